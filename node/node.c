@@ -291,7 +291,8 @@ static enum gn_err open_nat(struct gn_node *n, char why[GN_NODE_WHY_MAX])
 
 /* ---- Upkeep ---- */
 
-/* Pages of the store that were read stay in memory until that is needed: an idle node gives them back. */
+/* Pages of the store that were read, and those of buffers that a burst has filled, stay in memory until that is needed:
+ * an idle node gives them back. */
 static void on_upkeep(uv_timer_t *timer)
 {
     struct gn_node *n = timer->data;
@@ -303,6 +304,7 @@ static void on_upkeep(uv_timer_t *timer)
         gn_limits_count(n->limits, files.served_bytes + files.fetched_bytes);
     gn_store_trim(n->store);
     gn_spaces_trim(n->spaces);
+    gn_uv_udp_pool_trim(n->pool);
     if (!n->embedded)
         (void)malloc_trim(0);
 }

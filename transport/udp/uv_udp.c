@@ -1,6 +1,8 @@
 #include "transport/udp/uv_udp.h"
 
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/list.h"
@@ -79,6 +81,23 @@ free_received:
 free_pool:
     gn_alloc_free(alloc, pool);
     return GN_E_NO_MEMORY;
+}
+
+/* The whole pages among these bytes, whose content does not matter any more. */
+static void release_pages(uint8_t *bytes, size_t len)
+{
+    const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    const size_t skip = (page - (uintptr_t)bytes % page) % page;
+
+    if (len >= skip + page) {
+        (void)madvise(bytes + skip, (len - skip) / page * page, MADV_DONTNEED); /* else they stay, that is all */
+    }
+}
+
+void gn_uv_udp_pool_trim(struct gn_uv_udp_pool *pool)
+{
+    release_pages(pool->received, GN_OS_UDP_RECV_BYTES);
+    release_pages(pool->stage + pool->stage_len, STAGE_BYTES - pool->stage_len);
 }
 
 static void on_pool_closed(uv_handle_t *handle)

@@ -30,6 +30,8 @@ struct gn_uv_udp;
  * GN_E_NO_MEMORY, GN_E_SYSTEM. */
 GN_MUST_CHECK enum gn_err gn_uv_udp_pool_new(struct gn_uv_udp_pool **out, uv_loop_t *loop,
                                              const struct gn_alloc *alloc);
+/* Gives the pages that a burst has touched back to the system; what is staged stays. Not from a callback of a port. */
+void gn_uv_udp_pool_trim(struct gn_uv_udp_pool *pool);
 /* All ports must be closed. The memory goes when the loop has run its close callbacks. NULL is fine. */
 void gn_uv_udp_pool_close(struct gn_uv_udp_pool *pool);
 

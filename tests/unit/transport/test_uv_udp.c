@@ -1,7 +1,9 @@
 /* tests/unit/transport/test_uv_udp.c - the port on a loop: staging, backlog, rebinding, closing at bad moments. */
 #include <errno.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "tests/support/failing_alloc.h"
 #include "tests/support/gn_cmocka.h"
@@ -15,6 +17,8 @@ struct port {
     struct gn_addr addr;
     unsigned got, batches, writable;
     size_t bytes;
+    const uint8_t *last; /* where the last datagram lay */
+    uint8_t last_byte;
     unsigned close_after; /* closes itself in the receive callback of this datagram */
     bool closed;
     struct world *world;
@@ -43,6 +47,8 @@ static void on_receive(void *owner, const struct gn_udp_packet *packet)
     assert_false(p->closed);
     p->got++;
     p->bytes += packet->len;
+    p->last = packet->data;
+    p->last_byte = packet->data[packet->len - 1];
     if (p->close_after != 0 && p->got == p->close_after) {
         gn_uv_udp_close(p->udp, on_closed, p);
         p->udp = NULL;
@@ -138,6 +144,38 @@ static void datagrams_staged_in_one_turn_leave_together_before_the_loop_sleeps(v
     assert_int_equal(c.packets_out, 50);
     assert_int_equal(c.calls_out, 1);
     assert_true(w.port[1].batches >= 1);
+    end(&w);
+}
+
+static bool is_resident(const uint8_t *at)
+{
+    const uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
+    unsigned char state = 0;
+
+    assert_int_equal(mincore((void *)((uintptr_t)at / page * page), 1, &state), 0);
+    return state & 1U;
+}
+
+static void trimming_gives_back_what_a_burst_has_touched_and_keeps_what_is_staged(void **state)
+{
+    static uint8_t marked[sizeof bytes];
+    struct world w;
+
+    (void)state;
+    if (sysconf(_SC_PAGESIZE) > 16384) {
+        skip(); /* no whole page lies in a datagram */
+    }
+    memset(marked, 7, sizeof marked);
+    begin(&w, NULL, 0);
+    assert_int_equal(gn_uv_udp_send_one(w.port[0].udp, &w.port[1].addr, NULL, marked, sizeof marked), GN_OK);
+    gn_uv_udp_pool_trim(w.pool);
+    run_until(&w, &w.port[1].got, 1);
+    assert_int_equal(w.port[1].last_byte, 7);
+    const uint8_t *received = w.port[1].last + sizeof marked / 2;
+    const uint8_t *staged = gn_uv_udp_reserve(w.port[0].udp) + sizeof marked / 2;
+    assert_true(is_resident(received) && is_resident(staged));
+    gn_uv_udp_pool_trim(w.pool);
+    assert_false(is_resident(received) || is_resident(staged));
     end(&w);
 }
 
@@ -355,6 +393,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(datagrams_staged_in_one_turn_leave_together_before_the_loop_sleeps),
+        cmocka_unit_test(trimming_gives_back_what_a_burst_has_touched_and_keeps_what_is_staged),
         cmocka_unit_test(different_sizes_and_places_stay_what_they_are),
         cmocka_unit_test(a_train_of_small_datagrams_does_not_melt_into_the_one_before),
         cmocka_unit_test(what_cannot_be_sent_is_refused_at_once),
