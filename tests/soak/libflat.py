@@ -30,9 +30,14 @@ RESOURCES = {
 }
 
 
+def memory_of(pid: int) -> dict[str, float]:
+    text = pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text(encoding="ascii")
+    return {name: 1024 * int(re.search(rf"^{field}:\s+(\d+) kB", text, re.M)[1])
+            for name, field in (("heap", "Anonymous"), ("rss", "Rss"), ("pss", "Pss"))}
+
+
 def taken(pid: int, folder: str) -> dict[str, float]:
     """What the process and its data folder take now; cpu in seconds since its start."""
-    memory = pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text(encoding="ascii")
     status = pathlib.Path(f"/proc/{pid}/status").read_text(encoding="utf-8")
     clock = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rsplit(")", 1)[1].split()
     disk = 0
@@ -43,8 +48,7 @@ def taken(pid: int, folder: str) -> dict[str, float]:
             except FileNotFoundError:  # removed meanwhile
                 pass
     return {
-        **{name: 1024 * int(re.search(rf"^{field}:\s+(\d+) kB", memory, re.M)[1])
-           for name, field in (("heap", "Anonymous"), ("rss", "Rss"), ("pss", "Pss"))},
+        **memory_of(pid),
         "descriptors": len(os.listdir(f"/proc/{pid}/fd")),
         "threads": int(re.search(r"^Threads:\s+(\d+)", status, re.M)[1]),
         "disk": disk,

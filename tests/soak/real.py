@@ -5,7 +5,8 @@ usage: real.py MINUTES [--out FILE] [--seed N]
 
 Six public nodes and two behind home routers, in network namespaces. Values, files, a space, a topic and clients of the
 control API are used in turn, something every two seconds; three nodes are restarted now and then, in order or by a kill.
-Each minute FILE gets a line of JSON with what every node takes. At the end everything is read again, and the table says for
+Each minute FILE gets a line of JSON with what every node takes; of memory the least of that minute, since buffers come and
+go with each transfer and a leak raises the floor. At the end everything is read again, and the table says for
 each node what an hour adds to its memory, descriptors, threads and disk, after a warm-up of a quarter of the time: the line
 through eight blocks of samples, and its upper bound (95 %). The exit code is 1 when something is not flat, or failed. In less
 than an hour memory is hardly ever proved to be flat.
@@ -19,12 +20,13 @@ import sys
 import time
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in ("e2e", "nat")]
-from libflat import RESOURCES, Resource, taken, trend, verdict  # noqa: E402 - the path comes first
+from libflat import RESOURCES, Resource, memory_of, taken, trend, verdict  # noqa: E402 - the path comes first
 from libload import Load  # noqa: E402
 from libnat import HomeNode, Lab, NatSwarm, enter  # noqa: E402
 
 EVERY_S, SAMPLE_S, RESTART_S = 2, 60, 600
 GAUGES = ("records", "connections", "operations", "transfers", "files", "file_streams", "api_connections", "relay_circuits")
+Floors = dict[int, dict[str, float]]
 Samples = dict[int, list[tuple[float, dict[str, float]]]]
 
 
@@ -34,9 +36,16 @@ def gauges(node: HomeNode) -> dict[str, float]:
     return {name: float(re.search(rf"^ghostnet_{name} (\S+)$", text, re.M)[1]) for name in GAUGES}
 
 
-def sample(nodes: list[HomeNode], at: float, samples: Samples, out: pathlib.Path) -> None:
+def lower_floors(nodes: list[HomeNode], floors: Floors) -> None:
     for node in nodes:
-        now = taken(node.process.pid, node.dir)
+        now = memory_of(node.process.pid)
+        floors[node.index] = {name: min(value, floors.get(node.index, now)[name]) for name, value in now.items()}
+
+
+def sample(nodes: list[HomeNode], at: float, floors: Floors, samples: Samples, out: pathlib.Path) -> None:
+    """Takes the floors: the next ones begin anew."""
+    for node in nodes:
+        now = taken(node.process.pid, node.dir) | floors.pop(node.index)
         samples[node.index].append((at, now))
         with out.open("a", encoding="ascii") as lines:
             lines.write(json.dumps({"at_s": round(at), "node": node.index, "pid": node.process.pid, **now, **gauges(node)}) + "\n")
@@ -45,6 +54,7 @@ def sample(nodes: list[HomeNode], at: float, samples: Samples, out: pathlib.Path
 def soak(load: Load, seconds: float, out: pathlib.Path) -> tuple[Samples, list[HomeNode]]:
     """The load, the samples, and the nodes that were restarted."""
     samples: Samples = {node.index: [] for node in load.nodes}
+    floors: Floors = {}
     began = time.monotonic()
     sampled = restarted = began
     restless = [load.nodes[i] for i in (4, 5, 7)]
@@ -57,9 +67,10 @@ def soak(load: Load, seconds: float, out: pathlib.Path) -> tuple[Samples, list[H
             load.attempt("restart", lambda node=node, how=how: load.restart(node, how))
             restarted, rounds = restarted + RESTART_S, rounds + 1
         time.sleep(max(due - time.monotonic(), 0))
+        lower_floors(load.nodes, floors)
         if time.monotonic() >= sampled + SAMPLE_S:
             sampled += SAMPLE_S
-            sample(load.nodes, time.monotonic() - began, samples, out)
+            sample(load.nodes, time.monotonic() - began, floors, samples, out)
     return samples, restless if rounds else []
 
 
