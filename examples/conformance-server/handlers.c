@@ -249,8 +249,8 @@ void handlers_on_request(struct gn_exchange *x)
     static const struct {
         const char *path;
         void (*begin)(struct gn_exchange *x);
-    } routes[] = {{"/hello", begin_hello}, {"/echo", begin_echo}, {"/ws", begin_ws}, {"/page", begin_page},
-                  {"/wait", begin_wait},   {"/page", begin_page}, {"/", begin_hello}};
+    } routes[] = {{"/hello", begin_hello}, {"/echo", begin_echo}, {"/ws", begin_ws},
+                  {"/page", begin_page},   {"/wait", begin_wait}, {"/", begin_hello}};
     x->handler = &plain;
     if (x->request.method == GN_HTTP_OTHER) {
         answer_text(x, 501, "unknown method");

@@ -10,32 +10,33 @@
 #define HEARTBEAT GN_SECONDS(30)
 #define CLOSE_TIMEOUT GN_SECONDS(5)
 
+/* What each message needs comes first, up to the timer's loop: among many connections none of it is in the cache. */
 struct gn_uv_ws {
-    uv_timer_t timer;
     struct gn_exchange *x; /* NULL: closed */
     struct gn_ws *engine;
-    struct gn_buffer rest; /* read, but the messages in it must wait: at most what the connection reads at once */
-    const struct gn_alloc *alloc;
     const struct gn_uv_ws_handler *handler;
     void *app;
+    uint64_t heard_ms;     /* of the last byte from the client */
+    bool over;             /* the engine has had its final event */
+    bool paused;           /* the exchange is */
+    bool app_pause;        /* the application wants no message now */
+    bool full;             /* the engine has no room: no message is read until there is some */
+    bool client;           /* reads on when its queue is full: two ends that wait for each other would wait for ever */
+    bool reading;          /* inside on_data */
+    bool ended;            /* gn_exchange_end or _abort was called, or is due after the callback */
+    bool looked;           /* its time is over, and what had come by then was read */
+    bool broken;           /* abort as soon as that is allowed */
+    struct gn_buffer rest; /* read, but the messages in it must wait: at most what the connection reads at once */
+    uv_timer_t timer;
+    const struct gn_alloc *alloc;
     struct gn_slice protocol;
     uint64_t heartbeat_ms;
     uint64_t close_ms;
-    uint64_t heard_ms;     /* of the last byte from the client */
     uint64_t pinged_ms;    /* 0: never */
     uint64_t closed_at_ms; /* our close was queued; 0: not yet */
     unsigned code;
     uint8_t reason[GN_WS_CONTROL_MAX];
     uint8_t reason_len;
-    bool over;      /* the engine has had its final event */
-    bool paused;    /* the exchange is */
-    bool app_pause; /* the application wants no message now */
-    bool full;      /* the engine has no room: no message is read until there is some */
-    bool client;    /* reads on when its queue is full: two ends that wait for each other would wait for ever */
-    bool reading;   /* inside on_data */
-    bool ended;     /* gn_exchange_end or _abort was called, or is due after the callback */
-    bool looked;    /* its time is over, and what had come by then was read */
-    bool broken;    /* abort as soon as that is allowed */
 };
 
 static uint64_t to_ms(gn_time_us us)

@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "transport/http/buffer.h"
 
+/* What each message needs comes first: among many connections none of it is in the cache. */
 struct gn_ws {
     struct gn_ws_config config;
     struct gn_ws_deflate *deflate; /* NULL: not agreed */
@@ -27,21 +28,23 @@ struct gn_ws {
     uint64_t message_len;
     struct gn_utf8_state utf8;
     struct gn_buffer message;
-    uint8_t control[GN_WS_CONTROL_MAX];
-    uint8_t control_len;
-
-    /* the final event */
-    uint8_t reason[GN_WS_CONTROL_MAX];
-    uint8_t reason_len;
-    unsigned code;
 
     /* sending */
     struct gn_buffer out;
     bool close_sent;
     bool shrinking; /* the message that is being sent is compressed */
     bool pong_due;  /* out is full: only the last ping is answered, when there is room (section 5.5.3) */
-    uint8_t pong[GN_WS_CONTROL_MAX];
+
+    /* control frames: the one that is being read, and the pong that is due */
+    uint8_t control_len;
     uint8_t pong_len;
+    uint8_t control[GN_WS_CONTROL_MAX];
+    uint8_t pong[GN_WS_CONTROL_MAX];
+
+    /* the final event */
+    uint8_t reason[GN_WS_CONTROL_MAX];
+    uint8_t reason_len;
+    unsigned code;
 };
 
 static bool expand_payload(struct gn_ws *w, struct gn_slice bytes, bool last);
@@ -106,10 +109,10 @@ static const char *frame_fault(const struct gn_ws *w, const struct gn_ws_frame *
     return NULL;
 }
 
-static void begin_frame(struct gn_ws *w)
+static void begin_frame(struct gn_ws *w, const uint8_t *head)
 {
     struct gn_ws_frame *f = &w->frame;
-    if (gn_ws_frame_read(f, w->head)) {
+    if (gn_ws_frame_read(f, head)) {
         fail_ws(w, GN_WS_CODE_PROTOCOL, "no frame");
         return;
     }
@@ -138,6 +141,15 @@ static void begin_frame(struct gn_ws *w)
 /* False: more bytes are needed. */
 static bool read_head(struct gn_ws *w, struct gn_slice *in)
 {
+    if (in->len == 0)
+        return false;
+    if (w->head_len == 0 && in->len >= GN_WS_HEAD_MAX) { /* whole, wherever it ends */
+        const uint8_t *head = in->data;
+        size_t len = gn_ws_frame_head_len(head);
+        *in = gn_slice_of(head + len, in->len - len);
+        begin_frame(w, head);
+        return true;
+    }
     size_t need = w->head_len < 2 ? 2 : gn_ws_frame_head_len(w->head);
     do {
         size_t take = need - w->head_len < in->len ? need - w->head_len : in->len;
@@ -151,7 +163,7 @@ static bool read_head(struct gn_ws *w, struct gn_slice *in)
         need = gn_ws_frame_head_len(w->head);
     } while (w->head_len < need);
     w->head_len = 0;
-    begin_frame(w);
+    begin_frame(w, w->head);
     return true;
 }
 

@@ -77,10 +77,11 @@ size_t gn_ws_frame_write(uint8_t out[GN_WS_HEAD_MAX], const struct gn_ws_frame *
 
 void gn_ws_frame_mask(uint8_t *out, const uint8_t *in, size_t len, const uint8_t key[4], uint64_t at)
 {
-    uint8_t turned[8];
+    uint8_t keys[12];
     size_t i = 0;
-    for (size_t k = 0; k < sizeof turned; k++)
-        turned[k] = key[(at + k) % 4];
+    for (size_t k = 0; k < sizeof keys; k += 4)
+        memcpy(keys + k, key, 4);
+    const uint8_t *turned = keys + at % 4;
     uint64_t mask, word;
     memcpy(&mask, turned, sizeof mask);
     for (; len - i >= sizeof word; i += sizeof word) {

@@ -7,14 +7,14 @@
 struct gn_h1_server {
     struct gn_http_streams streams;
     struct gn_http_stream *s; /* the only one, again and again */
-    struct gn_h1 h1;
     struct gn_h1_output *out;
+    enum gn_h1_fate fate;
+    bool chunked; /* the answer is */
+    bool draining;
+    struct gn_h1 h1;
+    uint64_t since_ms; /* between requests: when the last one was over, or the head at hand began */
     const struct gn_log *log;
     bool (*upgrade)(void *conn, const struct gn_h1_head *head);
-    enum gn_h1_fate fate;
-    uint64_t since_ms; /* between requests: when the last one was over, or the head at hand began */
-    bool chunked;      /* the answer is */
-    bool draining;
 };
 
 /* Nothing more of the request will be read: it is whole, or no good. */

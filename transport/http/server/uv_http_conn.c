@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/sendfile.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -31,6 +32,7 @@ enum phase {
     CLOSING,
 };
 
+/* What each read and write needs comes first and lies together: among many connections none of it is in the cache. */
 struct conn {
     union {
         uv_stream_t stream;
@@ -38,27 +40,28 @@ struct conn {
         uv_tcp_t tcp;
         uv_handle_t handle;
     } u;
-    uv_write_t write;
-    uv_shutdown_t shutdown;
     struct gn_uv_http_base *base;
-    struct gn_list_node node;
     struct gn_uv_http_turn turn;
+    uv_os_fd_t fd; /* libuv's */
     enum phase phase;
+    bool reading;
+    bool eof;
+    bool moving;
+    uint64_t progress_ms;    /* of the last byte that moved, or the start of the phase */
     struct gn_tls *tls;      /* between the socket and the rest; NULL: nothing */
     struct gn_h1_server *h1; /* one of these two, when the version is known */
     struct gn_h2 *h2;
     struct gn_buffer stash;  /* read, not yet consumed */
     struct gn_h1_output out; /* written, not yet given to libuv */
     struct gn_buffer flight; /* with libuv */
+    size_t flight_left;      /* at the last look, to notice a client that takes nothing */
+    uv_write_t write;
+    uv_shutdown_t shutdown;
+    struct gn_list_node node;
     struct gn_addr local;
     struct gn_addr peer;
-    uint64_t progress_ms; /* of the last byte that moved, or the start of the phase */
-    size_t flight_left;   /* at the last look, to notice a client that takes nothing */
     bool is_unix;
     bool extra; /* above connections_max, for requests that are urgent */
-    bool reading;
-    bool eof;
-    bool moving;
 };
 
 static uint64_t now_ms(const struct conn *c)
@@ -167,13 +170,13 @@ static bool write_flight(struct conn *c)
     return uv_write(&c->write, &c->u.stream, &buf, 1, on_write) == 0;
 }
 
-/* Writes as much as the socket takes at once; the number, or less than 0: it is broken. */
+/* Writes as much as the socket takes at once; the number, or less than 0: it is broken. Not by uv_try_write, whose
+ * write(2) takes the way of files through the kernel. */
 static ssize_t try_write(struct conn *c, struct gn_slice data)
 {
-    uintptr_t at = (uintptr_t)data.data; /* libuv has no const there */
-    uv_buf_t buf = uv_buf_init((char *)at, (unsigned)data.len);
-    int n = uv_try_write(&c->u.stream, &buf, 1);
-    if (n == UV_EAGAIN)
+    GN_CHECK(c->flight.len == 0); /* or this would overtake it */
+    ssize_t n = send(c->fd, data.data, data.len, MSG_NOSIGNAL);
+    if (n < 0 && (errno == EAGAIN || errno == EINTR || errno == ENOBUFS))
         return 0;
     if (n > 0)
         c->base->counters.bytes_out += (size_t)n;
@@ -206,12 +209,9 @@ static bool send_file_piece(struct conn *c)
 /* What lies in a file, as far as the socket takes it. */
 static bool send_file(struct conn *c)
 {
-    uv_os_fd_t to;
     off_t at = (off_t)c->out.file_at;
-    if (uv_fileno(&c->u.handle, &to) != 0)
-        return false;
     size_t len = c->out.file_left < FILE_TURN ? (size_t)c->out.file_left : FILE_TURN;
-    ssize_t n = sendfile(to, c->out.file, &at, len);
+    ssize_t n = sendfile(c->fd, c->out.file, &at, len);
     if (n < 0 && errno == EAGAIN)
         return send_file_piece(c);
     if (n <= 0)
@@ -656,11 +656,8 @@ static void reject_conn(struct conn *c, bool is_tls)
 {
     static const char text[] = "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n"
                                "Retry-After: 1\r\n\r\n";
-    char bytes[sizeof text];
-    memcpy(bytes, text, sizeof text);
-    uv_buf_t buf = uv_buf_init(bytes, sizeof text - 1);
     if (!is_tls)
-        (void)uv_try_write(&c->u.stream, &buf, 1);
+        (void)send(c->fd, text, sizeof text - 1, MSG_NOSIGNAL);
     c->base->counters.rejected++;
     uv_close(&c->u.handle, on_rejected);
 }
@@ -735,7 +732,7 @@ enum gn_err gn_uv_http_conn_accept(struct gn_uv_http_base *b, uv_stream_t *liste
     }
     b->handles++;
     c->u.handle.data = c;
-    if (uv_accept(listener, &c->u.stream) != 0)
+    if (uv_accept(listener, &c->u.stream) != 0 || uv_fileno(&c->u.handle, &c->fd) != 0)
         uv_close(&c->u.handle, on_rejected);
     else if (!has_place(c))
         reject_conn(c, kind == GN_UV_HTTP_TLS);
