@@ -2,6 +2,7 @@
 #include "overlay/overlay.h"
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "overlay/kad/failed_peers.h"
 #include "overlay/kad/kad.h"
 #include "overlay/kad/key_transfer.h"
@@ -36,7 +37,6 @@ struct gn_overlay_own {
 
 /* ---- Looking into an overlay without changing it ---- */
 
-#define CACHE_LINE 64U
 #define SERVER_BYTES 320U /* of the answering side, with its limits */
 
 const struct gn_overlay_counters *gn_overlay_counters(const struct gn_overlay *o)
@@ -44,26 +44,18 @@ const struct gn_overlay_counters *gn_overlay_counters(const struct gn_overlay *o
     return o->kad.counters;
 }
 
-/* p may be NULL: there is nothing of it yet. */
-static void prefetch_range(const void *p, size_t len)
-{
-    for (size_t at = 0; p && at < len; at += CACHE_LINE) {
-        __builtin_prefetch((const uint8_t *)p + at);
-    }
-}
-
 void gn_overlay_prefetch(const struct gn_overlay *o)
 {
-    prefetch_range(o, offsetof(struct gn_overlay, kad.table.cluster));
-    prefetch_range(&o->kad.rpc, offsetof(struct gn_kad, alarms) + CACHE_LINE - offsetof(struct gn_kad, rpc));
+    gn_prefetch(o, offsetof(struct gn_overlay, kad.table.cluster));
+    gn_prefetch(&o->kad.rpc, offsetof(struct gn_kad, alarms) + GN_CACHE_LINE - offsetof(struct gn_kad, rpc));
 }
 
 void gn_overlay_prefetch_parts(const struct gn_overlay *o)
 {
-    prefetch_range(o->server, SERVER_BYTES);
-    prefetch_range(o->kad.publish, CACHE_LINE);
-    prefetch_range(o->kad.timers.heap.root, CACHE_LINE);
-    prefetch_range(o->kad.table.buckets, o->kad.table.buckets_len * sizeof *o->kad.table.buckets);
+    gn_prefetch(o->server, SERVER_BYTES);
+    gn_prefetch(o->kad.publish, GN_CACHE_LINE);
+    gn_prefetch(o->kad.timers.heap.root, GN_CACHE_LINE);
+    gn_prefetch(o->kad.table.buckets, o->kad.table.buckets_len * sizeof *o->kad.table.buckets);
 }
 
 size_t gn_overlay_peers_len(const struct gn_overlay *o)

@@ -75,6 +75,9 @@ static enum gn_err start_server(struct app *a, struct gn_uv_http_listen *listen,
     };
     err = gn_uv_http_threads_start(&a->threads, &config, listen, len);
     gn_tls_cert_fini(&cert);
+    const enum gn_err refused = !err && o->batch ? gn_uv_http_threads_batch(a->threads) : GN_OK;
+    if (refused)
+        (void)fprintf(stderr, "conformance-server: serves without batches: %s\n", gn_err_text(refused));
     return err;
 }
 

@@ -20,6 +20,7 @@ static const struct flag {
     {"key", TEXT, offsetof(struct options, key), "FILE  its private key (PEM); both are read again on SIGHUP"},
     {"files", TEXT, offsetof(struct options, files), "FOLDER  answers /files/ with what is in it"},
     {"ws-deflate", SWITCH, offsetof(struct options, ws_deflate), "on|off  compression of WebSocket messages [on]"},
+    {"batch", SWITCH, offsetof(struct options, batch), "on|off  many connections with one system call (io_uring) [on]"},
     {"threads", NUMBER, offsetof(struct options, threads), "N  event loops; 0 = as many as cores [1]"},
     {"max-body", SIZE, offsetof(struct options, max_body), "SIZE  of a request [1GiB]"},
     {"max-message", SIZE, offsetof(struct options, max_message), "SIZE  of a WebSocket message [16MiB]"},
@@ -85,6 +86,7 @@ static const struct flag *find_flag(const char *name)
 bool options_read(struct options *o, int *code, int argc, char **argv)
 {
     *o = (struct options){.ws_deflate = true,
+                          .batch = true,
                           .threads = 1,
                           .max_body = UINT64_C(1) << 30U,
                           .max_message = UINT64_C(16) << 20U,

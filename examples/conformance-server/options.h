@@ -15,7 +15,7 @@ struct options {
     struct gn_addr http, https; /* family NONE: no such listener */
     const char *cert, *key;     /* PEM files; NULL: a certificate for localhost is made */
     const char *files;          /* a folder; NULL: none */
-    bool ws_deflate;
+    bool ws_deflate, batch;
     uint64_t threads;
     uint64_t max_body, max_message, max_head, max_target, max_connections, queue;
     gn_time_us head_timeout, body_timeout, idle_timeout, write_timeout, drain;

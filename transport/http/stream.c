@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "transport/http/buffer.h"
 
 #define HEAD_MAX 16384U
@@ -183,6 +184,11 @@ static void reset_stream(struct gn_http_stream *s, enum gn_http_reset why)
 }
 
 /* ---- what a wire asks ---- */
+
+void gn_http_stream_prefetch(const struct gn_http_stream *s)
+{
+    gn_prefetch(s, sizeof *s);
+}
 
 void *gn_http_stream_wire(const struct gn_http_stream *s)
 {

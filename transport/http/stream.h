@@ -131,6 +131,7 @@ struct gn_http_stream *gn_http_stream_new(struct gn_http_streams *m, void *wire)
 void gn_http_stream_free(struct gn_http_stream *s, bool complete); /* ends its exchange */
 /* For the next request, when the exchange is over. */
 void gn_http_stream_reuse(struct gn_http_stream *s);
+void gn_http_stream_prefetch(const struct gn_http_stream *s); /* as gn_prefetch */
 void *gn_http_stream_wire(const struct gn_http_stream *s);
 /* The wire fills in the request, but for what is the same for the whole connection. */
 struct gn_exchange *gn_http_stream_exchange(struct gn_http_stream *s);

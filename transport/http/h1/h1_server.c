@@ -2,7 +2,10 @@
 #include "transport/http/h1/h1_server.h"
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "transport/http/h1/h1_write.h"
+
+#define APP_BYTES 768U /* of a handler's state: a WebSocket's, with the engine that is allocated behind it */
 
 struct gn_h1_server {
     struct gn_http_streams streams;
@@ -317,6 +320,18 @@ bool gn_h1_server_sent(struct gn_h1_server *h, uint64_t now_ms)
 }
 
 /* ---- the connection ---- */
+
+void gn_h1_server_places(const struct gn_h1_server *h, struct gn_h1_places *out)
+{
+    *out = (struct gn_h1_places){.server = h, .stream = h->s, .app = gn_http_stream_exchange(h->s)->app};
+}
+
+void gn_h1_server_prefetch(const struct gn_h1_places *places)
+{
+    gn_prefetch(places->server, sizeof *places->server);
+    gn_http_stream_prefetch(places->stream);
+    gn_prefetch(places->app, APP_BYTES);
+}
 
 void gn_h1_server_drain(struct gn_h1_server *h)
 {

@@ -63,6 +63,14 @@ void gn_h1_server_drain(struct gn_h1_server *h);
 /* eof: the client will send nothing more. */
 enum gn_h1_fate gn_h1_server_fate(const struct gn_h1_server *h, bool eof);
 bool gn_h1_server_is_paused(const struct gn_h1_server *h); /* its handler takes no more of the body */
+/* Where the state of a connection lies, so that it can be fetched into the cache without waiting for any of it. */
+struct gn_h1_places {
+    const struct gn_h1_server *server; /* none of these is ever read: they may be gone */
+    const struct gn_http_stream *stream;
+    const void *app;
+};
+void gn_h1_server_places(const struct gn_h1_server *h, struct gn_h1_places *out);
+void gn_h1_server_prefetch(const struct gn_h1_places *places);
 /* The time limits: without a request, for a head, between bytes of a body. What has to be done is kicked for. */
 void gn_h1_server_sweep(struct gn_h1_server *h, uint64_t now_ms, uint64_t idle_ms, uint64_t head_ms, uint64_t body_ms);
 

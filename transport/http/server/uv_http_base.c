@@ -23,19 +23,22 @@ static void on_idle(uv_idle_t *handle)
 
 void gn_uv_http_base_begin(struct gn_uv_http_base *b)
 {
-    (void)uv_idle_init(b->config.loop, &b->idle); /* cannot fail */
+    (void)uv_idle_init(b->config.loop, &b->idle); /* these cannot fail */
+    (void)uv_check_init(b->config.loop, &b->check);
     b->idle.data = b;
-    b->handles++;
+    b->check.data = b;
+    b->handles += 2;
 }
 
-static void on_idle_closed(uv_handle_t *handle)
+static void on_own_closed(uv_handle_t *handle)
 {
     gn_uv_http_base_closed(handle->data);
 }
 
 void gn_uv_http_base_end(struct gn_uv_http_base *b)
 {
-    uv_close((uv_handle_t *)&b->idle, on_idle_closed);
+    uv_close((uv_handle_t *)&b->idle, on_own_closed);
+    uv_close((uv_handle_t *)&b->check, on_own_closed);
 }
 
 void gn_uv_http_base_closed(struct gn_uv_http_base *b)
@@ -51,6 +54,22 @@ void gn_uv_http_base_enqueue(struct gn_uv_http_base *b, struct gn_uv_http_turn *
         return;
     gn_list_push_back(&b->turns, &t->node);
     (void)uv_idle_start(&b->idle, on_idle); /* fails only without a callback */
+}
+
+static void on_check(uv_check_t *handle)
+{
+    struct gn_uv_http_base *b = handle->data;
+    struct gn_uv_http_turn *t = b->after_poll;
+    (void)uv_check_stop(handle);
+    b->after_poll = NULL;
+    t->run(t);
+}
+
+void gn_uv_http_base_after_poll(struct gn_uv_http_base *b, struct gn_uv_http_turn *t)
+{
+    GN_CHECK(!b->after_poll || b->after_poll == t);
+    b->after_poll = t;
+    (void)uv_check_start(&b->check, on_check); /* fails only without a callback */
 }
 
 const char *gn_uv_http_base_date(struct gn_uv_http_base *b)

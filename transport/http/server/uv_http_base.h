@@ -19,6 +19,14 @@
 #include "transport/http/stream.h"
 #include "transport/tls/tls_cred.h"
 
+/* Something to do in the next turn of the loop. Zeroed, but for `run`. */
+struct gn_uv_http_turn {
+    struct gn_list_node node;
+    void (*run)(struct gn_uv_http_turn *t);
+};
+
+struct gn_uv_http_batch;
+
 struct gn_uv_http_base {
     struct gn_uv_http_server_config config;
     struct gn_http_pool pool;         /* of config.alloc, for connections and what belongs to them */
@@ -30,7 +38,8 @@ struct gn_uv_http_base {
     unsigned thread;  /* of those that listen on the same ports; 0: the first one, or the only one */
     struct gn_uv_http_server_counters counters;
     bool draining;
-    struct gn_list conns;                     /* of uv_http_conn.c, as the next two */
+    struct gn_list conns;                     /* of uv_http_conn.c, as the next three */
+    struct gn_uv_http_batch *batch;           /* NULL: libuv reads each connection by itself */
     size_t open[2];                           /* connections: of TCP, of Unix sockets */
     uint8_t read_buffer[GN_UV_HTTP_READ_MAX]; /* of whichever connection reads: idle ones hold no memory */
     struct gn_list quics;                     /* struct gn_uv_http_quic: listeners with their connections */
@@ -40,24 +49,23 @@ struct gn_uv_http_base {
     void (*on_closed)(struct gn_uv_http_base *b); /* one of `handles` is closed, and not counted any more */
     /* Of uv_http_base.c alone. */
     struct gn_list turns;
-    uv_idle_t idle;   /* runs while `turns` is not empty */
+    uv_idle_t idle; /* runs while `turns` is not empty */
+    struct gn_uv_http_turn *after_poll;
+    uv_check_t check; /* runs that */
     uint64_t date_s;  /* of `date` */
     uint64_t date_ms; /* of the loop, when it was made or found to be good */
     char date[GN_H1_DATE_LEN + 1];
 };
 
-/* Something to do in the next turn of the loop. Zeroed, but for `run`. */
-struct gn_uv_http_turn {
-    struct gn_list_node node;
-    void (*run)(struct gn_uv_http_turn *t);
-};
-
 /* Before it listens. */
 void gn_uv_http_server_set_thread(struct gn_uv_http_server *s, unsigned thread);
-void gn_uv_http_base_begin(struct gn_uv_http_base *b);  /* opens the idle handle, counted */
-void gn_uv_http_base_end(struct gn_uv_http_base *b);    /* closes it */
+void gn_uv_http_base_begin(struct gn_uv_http_base *b);  /* opens its handles, counted */
+void gn_uv_http_base_end(struct gn_uv_http_base *b);    /* closes them */
 void gn_uv_http_base_closed(struct gn_uv_http_base *b); /* a handle is */
 void gn_uv_http_base_enqueue(struct gn_uv_http_base *b, struct gn_uv_http_turn *t);
+/* Runs t once, as soon as libuv has told of all sockets that are ready: before any timer, and before a handle is
+ * closed. There is room for one. */
+void gn_uv_http_base_after_poll(struct gn_uv_http_base *b, struct gn_uv_http_turn *t);
 const char *gn_uv_http_base_date(struct gn_uv_http_base *b); /* value of the Date field */
 /* For a connection; kick, conn, peer and local are the caller's to fill in. extra: it is above connections_max, and
  * only urgent requests are answered while that is so. */

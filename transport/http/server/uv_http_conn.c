@@ -3,6 +3,9 @@
  * Everything moves in move_conn: it runs when bytes have come, when a write has ended and when a handler has done
  * something, and goes on until nothing can move. What is to be sent is appended to `out`; there is one write of libuv's
  * at a time, so small pieces that come while one is under way leave together with the next.
+ *
+ * A server with batches lets libuv only say which connections are readable. They are read together, each moves with its
+ * output held back, all outputs are sent together, and each moves again.
  */
 #include "transport/http/server/uv_http_conn.h"
 
@@ -13,8 +16,10 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "transport/http/h1/h1_server.h"
 #include "transport/http/h2/h2.h"
+#include "transport/http/server/os_ring.h"
 #include "transport/http/uv_http_socket.h"
 #include "transport/tls/tls.h"
 
@@ -23,6 +28,7 @@
 #define FILE_TURN ((size_t)4 << 20) /* bytes of a file that one connection sends in one turn of the loop */
 #define FILE_PIECE 65536U
 #define EXTRA_MAX 16U
+#define BATCH_BYTES ((size_t)GN_OS_RING_MAX * 16384) /* shared by those that are read together */
 
 enum phase {
     OPENING, /* no version of HTTP yet: too few bytes, or TLS is not done */
@@ -41,12 +47,15 @@ struct conn {
         uv_handle_t handle;
     } u;
     struct gn_uv_http_base *base;
+    struct gn_h1_places places;
     struct gn_uv_http_turn turn;
     uv_os_fd_t fd; /* libuv's */
     enum phase phase;
     bool reading;
     bool eof;
     bool moving;
+    bool batched;            /* it is among the readable ones of the batch */
+    bool held;               /* its output waits for that of the others */
     uint64_t progress_ms;    /* of the last byte that moved, or the start of the phase */
     struct gn_tls *tls;      /* between the socket and the rest; NULL: nothing */
     struct gn_h1_server *h1; /* one of these two, when the version is known */
@@ -62,6 +71,14 @@ struct conn {
     struct gn_addr peer;
     bool is_unix;
     bool extra; /* above connections_max, for requests that are urgent */
+};
+
+struct gn_uv_http_batch {
+    struct gn_os_ring *ring;
+    struct gn_uv_http_turn turn; /* for one that did not fill up */
+    struct conn *conns[GN_OS_RING_MAX];
+    size_t len;
+    uint8_t *bytes; /* BATCH_BYTES */
 };
 
 static uint64_t now_ms(const struct conn *c)
@@ -98,6 +115,7 @@ static void on_closed(uv_handle_t *handle)
     struct gn_uv_http_base *b = c->base;
     const struct gn_alloc *alloc = &b->pool.alloc;
     free_http(c);
+    GN_CHECK(!c->batched); /* libuv closes after its check handles have run */
     gn_list_remove(&c->node);
     gn_list_remove(&c->turn.node);
     b->counters.connections--;
@@ -170,19 +188,28 @@ static bool write_flight(struct conn *c)
     return uv_write(&c->write, &c->u.stream, &buf, 1, on_write) == 0;
 }
 
+static bool is_try_again(ssize_t result)
+{
+    return result == -EAGAIN || result == -EINTR || result == -ENOBUFS;
+}
+
+/* result: of a send, bytes or -errno. Returns the bytes, or less than 0: the connection is broken. */
+static ssize_t count_sent(struct conn *c, ssize_t result)
+{
+    if (result > 0)
+        c->base->counters.bytes_out += (size_t)result;
+    if (result > 0 && c->phase != OPENING) /* a handshake has one clock from its beginning */
+        c->progress_ms = now_ms(c);
+    return is_try_again(result) ? 0 : result;
+}
+
 /* Writes as much as the socket takes at once; the number, or less than 0: it is broken. Not by uv_try_write, whose
  * write(2) takes the way of files through the kernel. */
 static ssize_t try_write(struct conn *c, struct gn_slice data)
 {
     GN_CHECK(c->flight.len == 0); /* or this would overtake it */
-    ssize_t n = send(c->fd, data.data, data.len, MSG_NOSIGNAL);
-    if (n < 0 && (errno == EAGAIN || errno == EINTR || errno == ENOBUFS))
-        return 0;
-    if (n > 0)
-        c->base->counters.bytes_out += (size_t)n;
-    if (n > 0 && c->phase != OPENING) /* a handshake has one clock from its beginning */
-        c->progress_ms = now_ms(c);
-    return n;
+    const ssize_t n = send(c->fd, data.data, data.len, MSG_NOSIGNAL);
+    return count_sent(c, n < 0 ? -errno : n);
 }
 
 static void advance_file(struct conn *c, size_t len)
@@ -224,12 +251,20 @@ static bool send_file(struct conn *c)
     return true;
 }
 
-static bool flush_tls(struct conn *c)
+/* Moves the output to gn_tls_out. */
+static bool seal_output(struct conn *c)
 {
-    const struct gn_alloc *alloc = &c->base->pool.alloc;
     if (c->out.bytes.len > 0 && gn_tls_write(c->tls, gn_buffer_slice(&c->out.bytes)))
         return false;
     empty_buffer(c, &c->out.bytes);
+    return true;
+}
+
+static bool flush_tls(struct conn *c)
+{
+    const struct gn_alloc *alloc = &c->base->pool.alloc;
+    if (!seal_output(c))
+        return false;
     struct gn_slice sealed = gn_tls_out(c->tls);
     if (sealed.len == 0)
         return true;
@@ -246,12 +281,21 @@ static bool flush_tls(struct conn *c)
     return write_flight(c);
 }
 
+static bool has_output(const struct conn *c)
+{
+    return (c->phase == HTTP_1 || c->phase == HTTP_2) && c->flight.len == 0 && c->out.bytes.len > 0;
+}
+
 /* Sends what waits; false: the connection is broken. */
 static bool flush_conn(struct conn *c)
 {
     struct gn_buffer *out = &c->out.bytes;
     if (c->flight.len > 0)
         return true;
+    if (c->held && has_output(c)) {
+        enqueue_conn(c); /* it does not end before that has left */
+        return true;
+    }
     if (c->tls)
         return flush_tls(c);
     if (out->len == 0)
@@ -346,11 +390,14 @@ static bool wants_input(const struct conn *c)
     return c->phase != HTTP_1 || c->stash.len == 0 || !gn_h1_server_is_paused(c->h1);
 }
 
+/* Without a buffer libuv reads nothing, and tells on_read of UV_ENOBUFS. */
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
     struct conn *c = handle->data;
     (void)suggested;
-    *buf = uv_buf_init((char *)c->base->read_buffer, sizeof c->base->read_buffer);
+    gn_prefetch(&c->base, offsetof(struct conn, write) - offsetof(struct conn, base));
+    gn_h1_server_prefetch(&c->places); /* it comes while the kernel works */
+    *buf = uv_buf_init((char *)c->base->read_buffer, c->base->batch ? 0 : sizeof c->base->read_buffer);
 }
 
 static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf);
@@ -418,6 +465,7 @@ static bool move_http1(struct conn *c, struct gn_slice *in)
         return false;
     }
     bool again = gn_h1_server_sent(c->h1, now_ms(c));
+    gn_h1_server_places(c->h1, &c->places);
     if (c->flight.len == 0 && !is_all_sent(c))
         enqueue_conn(c); /* there was room, and it goes with the next turn: one fast client must not hog the loop */
     return again;
@@ -555,20 +603,21 @@ static void read_tls(struct conn *c, struct gn_slice in)
         close_conn(c);
 }
 
-static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
+/* n: so many bytes have come, or an error of libuv's. */
+static void take_read(struct conn *c, const uint8_t *bytes, ssize_t n)
 {
-    struct conn *c = stream->data;
     if (c->phase == CLOSING || n == 0)
         return;
     if (n < 0) {
         c->reading = false;
+        (void)uv_read_stop(&c->u.stream);
         if (n != UV_EOF || c->phase == LINGERING)
             close_conn(c);
         else
             end_input(c);
         return;
     }
-    const struct gn_slice in = gn_slice_of(buf->base, (size_t)n);
+    const struct gn_slice in = gn_slice_of(bytes, (size_t)n);
     c->base->counters.bytes_in += in.len;
     if (c->phase == LINGERING)
         return;
@@ -576,6 +625,126 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         read_tls(c, in);
     else
         take_input(c, in);
+}
+
+/* ---- batches ---- */
+
+/* Gives how many of `conns` have an output now; they come first. */
+static size_t receive_batch(struct gn_uv_http_batch *batch, struct conn **conns, size_t len)
+{
+    struct gn_os_ring_transfer reads[GN_OS_RING_MAX];
+    const size_t share = BATCH_BYTES / len < GN_UV_HTTP_READ_MAX ? BATCH_BYTES / len : GN_UV_HTTP_READ_MAX;
+    size_t writers = 0;
+    for (size_t i = 0; i < len; i++)
+        reads[i] = (struct gn_os_ring_transfer){.fd = conns[i]->fd, .to = batch->bytes + i * share, .len = share};
+    gn_os_ring_receive(batch->ring, reads, len);
+    for (size_t i = 0; i < len; i++) {
+        const ssize_t n = reads[i].result;
+        conns[i]->held = true;
+        take_read(conns[i], reads[i].to, n == 0 ? UV_EOF : is_try_again(n) ? 0 : n);
+        conns[i]->held = false;
+    }
+    for (size_t i = 0; i < len; i++) {
+        struct conn *c = conns[i];
+        if (!has_output(c))
+            continue;
+        if (!c->tls || seal_output(c))
+            conns[writers++] = c;
+        else
+            close_conn(c);
+    }
+    return writers;
+}
+
+/* What a socket does not take leaves the usual way, when its connection moves. */
+static void send_batch(struct gn_uv_http_batch *batch, struct conn **conns, size_t len)
+{
+    struct gn_os_ring_transfer writes[GN_OS_RING_MAX];
+    for (size_t i = 0; i < len; i++) {
+        const struct conn *c = conns[i];
+        const struct gn_slice out = c->tls ? gn_tls_out(c->tls) : gn_buffer_slice(&c->out.bytes);
+        writes[i] = (struct gn_os_ring_transfer){.fd = c->fd, .from = out.data, .len = out.len};
+    }
+    gn_os_ring_send(batch->ring, writes, len);
+    for (size_t i = 0; i < len; i++) { /* before any handler runs, which may write to any of them */
+        struct conn *c = conns[i];
+        const ssize_t n = count_sent(c, writes[i].result);
+        if (n < 0)
+            close_conn(c);
+        else if (c->tls)
+            gn_tls_sent(c->tls, (size_t)n);
+        else if ((size_t)n < writes[i].len)
+            gn_buffer_consume(&c->out.bytes, (size_t)n);
+        else
+            empty_buffer(c, &c->out.bytes);
+    }
+    for (size_t i = 0; i < len; i++)
+        move_conn(conns[i]);
+}
+
+static void serve_batch(struct gn_uv_http_turn *turn)
+{
+    struct gn_uv_http_batch *batch = GN_CONTAINER_OF(turn, struct gn_uv_http_batch, turn);
+    struct conn *conns[GN_OS_RING_MAX];
+    size_t len = 0;
+    for (size_t i = 0; i < batch->len; i++) {
+        struct conn *c = batch->conns[i];
+        c->batched = false;
+        if (c->reading && c->phase != CLOSING) /* else its descriptor may be another's */
+            conns[len++] = c;
+    }
+    batch->len = 0;
+    if (len > 0)
+        send_batch(batch, conns, receive_batch(batch, conns, len));
+}
+
+static void join_batch(struct conn *c)
+{
+    struct gn_uv_http_batch *batch = c->base->batch;
+    if (c->batched)
+        return;
+    c->batched = true;
+    batch->conns[batch->len++] = c;
+    if (batch->len == GN_OS_RING_MAX)
+        serve_batch(&batch->turn);
+    else
+        gn_uv_http_base_after_poll(c->base, &batch->turn);
+}
+
+static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
+{
+    struct conn *c = stream->data;
+    if (n == UV_ENOBUFS && buf->len == 0)
+        join_batch(c);
+    else
+        take_read(c, (const uint8_t *)buf->base, n);
+}
+
+enum gn_err gn_uv_http_conn_begin_batches(struct gn_uv_http_base *b)
+{
+    const struct gn_alloc *alloc = b->config.alloc;
+    if (b->batch)
+        return GN_OK;
+    b->batch = gn_alloc_zeroed(alloc, 1, sizeof *b->batch);
+    if (!b->batch)
+        return GN_E_NO_MEMORY;
+    b->batch->turn.run = serve_batch;
+    b->batch->bytes = gn_alloc_resize(alloc, NULL, BATCH_BYTES); /* pages that no read fills stay untouched */
+    const enum gn_err err = b->batch->bytes ? gn_os_ring_new(&b->batch->ring, alloc) : GN_E_NO_MEMORY;
+    if (err)
+        gn_uv_http_conn_end_batches(b);
+    return err;
+}
+
+void gn_uv_http_conn_end_batches(struct gn_uv_http_base *b)
+{
+    if (!b->batch)
+        return;
+    GN_CHECK(b->batch->len == 0);
+    gn_os_ring_free(b->batch->ring);
+    gn_alloc_free(b->config.alloc, b->batch->bytes);
+    gn_alloc_free(b->config.alloc, b->batch);
+    b->batch = NULL;
 }
 
 /* ---- time ---- */

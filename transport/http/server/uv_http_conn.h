@@ -18,6 +18,10 @@ enum gn_uv_http_kind { GN_UV_HTTP_TCP, GN_UV_HTTP_TLS, GN_UV_HTTP_UNIX };
  * it waits on. */
 GN_MUST_CHECK enum gn_err gn_uv_http_conn_accept(struct gn_uv_http_base *b, uv_stream_t *listener,
                                                  enum gn_uv_http_kind kind);
+/* As gn_uv_http_server_batch. */
+GN_MUST_CHECK enum gn_err gn_uv_http_conn_begin_batches(struct gn_uv_http_base *b);
+/* When all connections are closed. */
+void gn_uv_http_conn_end_batches(struct gn_uv_http_base *b);
 /* What is idle ends, tunnels are told, and the rest is answered. */
 void gn_uv_http_conn_drain_all(struct gn_uv_http_base *b);
 /* The timeouts; cut: the end of the drain's patience. */

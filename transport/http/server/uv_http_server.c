@@ -266,11 +266,17 @@ void gn_uv_http_server_free(struct gn_uv_http_server *s)
     if (!s)
         return;
     GN_CHECK(s->base.handles == 0);
+    gn_uv_http_conn_end_batches(&s->base);
     gn_tls_cred_free(s->base.cred);
     gn_http_pool_fini(&s->base.pool);
     gn_http_pool_fini(&s->base.library_pool);
     gn_os_blocks_fini(&s->base.homes);
     gn_alloc_free(s->base.config.alloc, s);
+}
+
+enum gn_err gn_uv_http_server_batch(struct gn_uv_http_server *s)
+{
+    return gn_uv_http_conn_begin_batches(&s->base);
 }
 
 const struct gn_uv_http_server_counters *gn_uv_http_server_counters(const struct gn_uv_http_server *s)

@@ -90,6 +90,11 @@ GN_MUST_CHECK enum gn_err gn_uv_http_server_listen_https(struct gn_uv_http_serve
 /* Credentials of a server, for all connections that come from now on: call it again when certificates have changed.
  * Takes a share. */
 void gn_uv_http_server_set_tls(struct gn_uv_http_server *s, struct gn_tls_cred *cred);
+/* From now on connections that are ready at the same time are read and written together, 32 with one system call
+ * (io_uring): a quarter less processor time for small requests and messages on many connections. It is not the default
+ * because a filter of system calls may end a process that tries. UNSUPPORTED: the system refuses; DESCRIPTORS,
+ * NO_MEMORY: the server works as before. */
+GN_MUST_CHECK enum gn_err gn_uv_http_server_batch(struct gn_uv_http_server *s);
 /* Stops accepting, closes at once connections that are idle or whose request has not come whole, lets requests that are
  * being answered finish (with Connection: close), closes WebSockets with 1001 (going away), cuts the rest after
  * timeout_us. done(data) comes once, from the loop,

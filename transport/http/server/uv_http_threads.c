@@ -7,6 +7,7 @@
 #include <uv.h>
 
 #include "base/check.h"
+#include "transport/http/server/os_ring.h"
 #include "transport/http/server/uv_http_base.h"
 
 struct worker {
@@ -23,6 +24,7 @@ struct worker {
 struct gn_uv_http_threads {
     const struct gn_alloc *alloc;
     unsigned count;
+    atomic_bool batching;
     atomic_bool stopping;
     gn_time_us timeout_us;
     struct worker workers[];
@@ -51,6 +53,8 @@ static void on_wake(uv_async_t *handle)
         gn_uv_http_server_set_tls(w->thread.server, cred);
         gn_tls_cred_free(cred);
     }
+    const enum gn_err err = atomic_load(&w->all->batching) ? gn_uv_http_server_batch(w->thread.server) : GN_OK;
+    (void)err; /* it serves all the same */
     if (atomic_load(&w->all->stopping) && !uv_is_closing((const uv_handle_t *)&w->wake)) {
         uv_close((uv_handle_t *)&w->wake, NULL); /* the last handle but the server's: then the loop ends */
         gn_uv_http_server_drain(w->thread.server, w->all->timeout_us, on_drained, w);
@@ -145,6 +149,19 @@ enum gn_err gn_uv_http_threads_set_tls(struct gn_uv_http_threads *t, const struc
         gn_tls_cred_free(atomic_exchange(&t->workers[i].next, cred));
         (void)uv_async_send(&t->workers[i].wake);
     }
+    return GN_OK;
+}
+
+enum gn_err gn_uv_http_threads_batch(struct gn_uv_http_threads *t)
+{
+    struct gn_os_ring *trial;
+    const enum gn_err err = gn_os_ring_new(&trial, t->alloc);
+    if (err)
+        return err;
+    gn_os_ring_free(trial);
+    atomic_store(&t->batching, true);
+    for (unsigned i = 0; i < t->count; i++)
+        (void)uv_async_send(&t->workers[i].wake);
     return GN_OK;
 }
 

@@ -54,6 +54,9 @@ unsigned gn_uv_http_threads_count(const struct gn_uv_http_threads *t);
 /* New credentials for connections that come from now on. Errors as gn_tls_cred_new: then nothing has changed. */
 GN_MUST_CHECK enum gn_err gn_uv_http_threads_set_tls(struct gn_uv_http_threads *t,
                                                      const struct gn_tls_cred_config *config);
+/* gn_uv_http_server_batch for each thread, soon; one that lacks the memory or a descriptor then works as before. Errors
+ * as there. */
+GN_MUST_CHECK enum gn_err gn_uv_http_threads_batch(struct gn_uv_http_threads *t);
 /* Drains every server as gn_uv_http_server_drain does, waits, frees. NULL is fine. */
 void gn_uv_http_threads_stop(struct gn_uv_http_threads *t, gn_time_us timeout_us);
 
