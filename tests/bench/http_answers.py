@@ -58,7 +58,7 @@ def load(server, connections, flags, requests):
     good = int(re.search(r"(\d+) succeeded", run.stdout).group(1))
     if good != requests or f"{good} 2xx" not in run.stdout:
         sys.exit(f"{server.name}: {run.stdout}")
-    return rate, good / (used or 0.01)
+    return rate, good / used
 
 
 def main():

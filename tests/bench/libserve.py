@@ -11,7 +11,6 @@ import time
 
 BUILD = pathlib.Path(os.environ["GN_BUILD_DIR"])
 AS_JSON = "--json" in sys.argv
-TICK = os.sysconf("SC_CLK_TCK")
 SERVER_CORE, CLIENT_CORE = "0", "1"
 HELLO = "Hello, world!"
 
@@ -29,9 +28,9 @@ def tree(pid):
     return pids
 
 
-def cpu_of(pid):
-    fields = open(f"/proc/{pid}/stat").read().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / TICK
+def cpu_of(pid: int) -> float:
+    """By the process's clock, as clock_getcpuclockid(3) names it: /proc counts in steps of 10 ms."""
+    return time.clock_gettime(~pid << 3 | 2)
 
 
 class Server:
@@ -94,8 +93,8 @@ def idle_kb(server: Server, talk: list[tuple[bytes, bytes]], count: int = 1000) 
     return kb
 
 
-def ghostnet():
-    return Server("ghostnet", [BUILD / "conformance-server", "--http", "127.0.0.1:{port}"])
+def ghostnet(*flags: str) -> Server:
+    return Server("ghostnet", [BUILD / "conformance-server", "--http", "127.0.0.1:{port}", *flags])
 
 
 def show(bench, system, metric, values, unit):

@@ -7,7 +7,7 @@ from libserve import AS_JSON, BUILD, CLIENT_CORE, Server, ghostnet, idle_kb, sho
 args = [a for a in sys.argv[1:] if a != "--json"]
 CONNECTIONS = int(args[0]) if args else 1000
 SECONDS = int(args[1]) if len(args) > 1 else 3
-ROUNDS, PACE = 3, 5000
+ROUNDS, PACE = 5, 5000
 ASK = b"GET /ws HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n" \
       b"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
 MESSAGE = b"\x82\xc0\0\0\0\0" + b"x" * 64
@@ -29,21 +29,23 @@ def load(server, rate):
     out = subprocess.run(["taskset", "-c", CLIENT_CORE, BUILD / "bench_ws_load", str(server.port), "/ws", str(CONNECTIONS), str(SECONDS),
                           str(rate)], capture_output=True, text=True, check=True).stdout.split()
     connect, messages, seconds, p50, p99, _ = map(float, out)
-    return connect, messages / seconds, messages / (server.cpu() - before or 0.01), p50 / 1000, p99 / 1000
+    return connect, messages / seconds, messages / (server.cpu() - before), p50 / 1000, p99 / 1000
 
 
 def main():
     servers = [ghostnet(), lws(), npm_ws()]
     closed, paced, memory = ({s: [] for s in servers} for _ in range(3))
+    plain, unbatched = ghostnet("--batch", "off"), []
     try:
         idle = {s: idle_kb(s, [(ASK, b"\r\n\r\n"), (MESSAGE, b"x" * 64)]) for s in servers}
         for _ in range(ROUNDS):
+            unbatched.append(load(plain, 0))
             for s in servers:
                 closed[s].append(load(s, 0))
                 paced[s].append(load(s, PACE))
                 memory[s].append(s.memory())
     finally:
-        for s in servers:
+        for s in [*servers, plain]:
             s.close()
     for s in servers:
         rounds, pace = list(zip(*closed[s])), list(zip(*paced[s]))
@@ -54,6 +56,8 @@ def main():
         show("ws", s.name, "paced_p99", pace[4], "ms")
         show("ws", s.name, "memory", memory[s], "MB")
         show("ws", s.name, "idle_connection", [idle[s]], "kB")
+    show("ws", plain.name, "unbatched_messages", [one[1] for one in unbatched], "messages/s")
+    show("ws", plain.name, "unbatched_messages_per_cpu_s", [one[2] for one in unbatched], "messages/CPU-s")
     if not AS_JSON:
         print(f"{CONNECTIONS} connections, median of {ROUNDS} rounds of {SECONDS} s; paced: {PACE} messages/s in all")
 
