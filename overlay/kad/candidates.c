@@ -260,15 +260,23 @@ void gn_candidates_meet(struct gn_kad *k, const struct gn_contact *c)
     }
 }
 
+/* Its bucket may have filled while it waited: a join queues many at once. Up to k they are worth their ping. */
+static bool is_still_wanted(struct gn_kad *k, const struct gn_contact *c)
+{
+    if (!gn_table_wants(&k->table, c, k->now)) {
+        return false;
+    }
+    return !is_spared(k, c) ||
+           (!is_refused(k, c) && gn_ratelimit_take(&k->candidates.wide_pace, GN_CANDIDATES_WIDE_S, k->now));
+}
+
 static void ping_nearest(struct gn_kad *k)
 {
     struct gn_candidates *q = &k->candidates;
     gn_book_handle h = dequeue_candidate(q, pick_candidate(k, true));
     const struct gn_contact *c = gn_book_get(k->book, h);
 
-    if (gn_table_wants(&k->table, c, k->now) &&
-        (!is_spared(k, c) || gn_ratelimit_take(&q->wide_pace, GN_CANDIDATES_WIDE_S, k->now)) &&
-        ping_believed(k, h, 0)) {
+    if (is_still_wanted(k, c) && ping_believed(k, h, 0)) {
         note_recent(k, c);
     }
     gn_book_drop(k->book, h);
