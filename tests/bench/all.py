@@ -19,7 +19,7 @@ from typing import Any
 from libtable import rows_of
 
 HERE = pathlib.Path(__file__).resolve().parent
-LONGEST_S = 240  # of one bench
+LONGEST_S = 360  # of one bench
 
 
 def hardware() -> dict[str, Any]:

@@ -1,6 +1,7 @@
 /* tests/bench/bench_dht.c - N nodes in one process over real loopback sockets, encryption on: join, put, get.
  *
- * Two threads, each with an event loop and half of the nodes. Values have 512 bytes. Prints one JSON object per line:
+ * Two threads, each with an event loop and half of the nodes. Values have 512 bytes. Each put comes from another node,
+ * to which most holders are strangers; put_by_one: from a node that has written a hundred before. Prints one JSON object per line:
  * {"bench":"dht","system":"ghostnet","metric":...,"value":...,"unit":...}
  */
 #include <malloc.h>
@@ -51,7 +52,7 @@ struct worker {
     uint32_t *samples; /* microseconds */
 };
 
-enum phase { PHASE_IDLE, PHASE_PUT, PHASE_GET, PHASE_QUIT };
+enum phase { PHASE_IDLE, PHASE_PUT, PHASE_PUT_BY_ONE, PHASE_GET, PHASE_QUIT };
 
 struct bench {
     struct node nodes[NODES_MAX];
@@ -151,7 +152,8 @@ static void start_put(struct worker *w, struct job *j)
     struct gn_command command = {.type = GN_CMD_PUT, .target = r.target, .record = gn_slice_of(bytes, len)};
     gn_op_id op;
     j->put = true;
-    err = gn_host_command(w->bench->nodes[random_node(w)].host, &op, &command, on_op, j);
+    const size_t writer = w->bench->phase == PHASE_PUT_BY_ONE ? w->last - 1 : random_node(w);
+    err = gn_host_command(w->bench->nodes[writer].host, &op, &command, on_op, j);
     GN_CHECK(!err);
 }
 
@@ -175,10 +177,10 @@ static void start_jobs(struct worker *w)
         j->worker = w;
         j->began = gn_os_clock_now();
         w->running++;
-        if (b->phase == PHASE_PUT)
-            start_put(w, j);
-        else
+        if (b->phase == PHASE_GET)
             start_get(w, j);
+        else
+            start_put(w, j);
     }
     if (w->running == 0 && b->want[me] > 0) {
         (void)pthread_mutex_lock(&b->lock);
@@ -307,15 +309,17 @@ static void queries_by_purpose(struct bench *b, uint64_t out[GN_WHYS])
             out[why] += gn_overlay_counters(gn_host_overlay(b->nodes[i].host))->queries_for[why];
 }
 
-static void print_purposes(struct bench *b, const uint64_t before[GN_WHYS], double seconds)
+/* Those since `before`, divided by `per`. */
+static void print_purposes(struct bench *b, const char *phase, const uint64_t before[GN_WHYS], double per,
+                           const char *unit)
 {
     uint64_t now[GN_WHYS];
     queries_by_purpose(b, now);
     for (size_t why = 0; why < GN_WHYS; why++) {
         char metric[64];
-        (void)snprintf(metric, sizeof metric, "idle_queries_%s", gn_overlay_why((enum gn_query_why)why));
+        (void)snprintf(metric, sizeof metric, "%s_queries_%s", phase, gn_overlay_why((enum gn_query_why)why));
         if (now[why] > before[why])
-            print(metric, (double)(now[why] - before[why]) / seconds / (double)b->nodes_len, "1/s");
+            print(metric, (double)(now[why] - before[why]) / per, unit);
     }
 }
 
@@ -409,9 +413,10 @@ static void measure(struct bench *b, double rss_before, gn_time_us began)
     (void)usleep(5000000);
     double idle = (double)(packets(b) - at) / 5.0;
     print("idle_packets_per_node", idle / (double)b->nodes_len, "1/s");
-    print_purposes(b, purposes, 5.0);
+    print_purposes(b, "idle", purposes, 5.0 * (double)b->nodes_len, "1/s");
 
     at = packets(b);
+    queries_by_purpose(b, purposes);
     const struct effort before = effort(b);
     double s = run_phase(b, PHASE_PUT, (long)b->keys_len, 1);
     const struct effort after = effort(b);
@@ -422,6 +427,11 @@ static void measure(struct bench *b, double rss_before, gn_time_us began)
     print("put_repeated", (double)(after.repeated - before.repeated) / KEYS, "queries");
     print("put_refused", (double)keep_acknowledged(b), "keys");
     print("put_packets", ((double)(packets(b) - at) - idle * s) / KEYS, "packets");
+    print_purposes(b, "put", purposes, KEYS, "queries");
+
+    for (unsigned round = 0; round < 2; round++) /* in the first it meets the holders */
+        (void)run_phase(b, PHASE_PUT_BY_ONE, KEYS, 1);
+    print("put_by_one_p50", percentile_ms(b, 0.5), "ms");
 
     (void)run_phase(b, PHASE_GET, (long)b->nodes_len * 4, 16); /* everybody has met somebody */
     at = packets(b);

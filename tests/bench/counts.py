@@ -44,7 +44,8 @@ def counted(pid: int) -> int:
 @contextlib.contextmanager
 def server(taken: list[int]) -> Iterator[int]:
     """Its port; when it has ended, what it took."""
-    command = [*VALGRIND, f"--log-file={FOLDER}/%p.count", str(BUILD / "conformance-server"), "--http", "127.0.0.1:0"]
+    command = [*VALGRIND, f"--log-file={FOLDER}/%p.count", str(BUILD / "conformance-server"), "--http", "127.0.0.1:0",
+               "--batch", "off"]  # how large a batch is depends on time
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         port = re.search(r"127\.0\.0\.1:(\d+)", process.stdout.readline() if process.stdout else "")
         if not port:

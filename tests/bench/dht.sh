@@ -22,7 +22,7 @@ out=$(mktemp)
 trap 'rm -f "$out"' EXIT
 for turn in 1 2 3; do
     apart "$GN_BUILD_DIR/bench_dht" "$nodes" 2 >>"$out"
-    [ "$turn" -gt 1 ] || apart "$peer" "$nodes" >>"$out"
+    apart "$peer" "$nodes" >>"$out"
 done
 if [ $json = 1 ]; then
     cat "$out"

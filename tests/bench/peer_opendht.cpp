@@ -133,10 +133,10 @@ static void wait_joined(Swarm &s)
             std::this_thread::sleep_for(std::chrono::milliseconds(5));
 }
 
-static void put_all(Swarm &s, size_t keys)
+// The median in ms. With a writer: all by that one, and nobody asks for these keys later.
+static double put_all(Swarm &s, size_t keys, dht::DhtRunner *writer)
 {
     std::vector<double> times;
-    double at = udp_packets();
     for (size_t i = 0; i < keys; i++) {
         std::vector<uint8_t> data(512);
         for (auto &b : data)
@@ -144,13 +144,13 @@ static void put_all(Swarm &s, size_t keys)
         auto key = dht::InfoHash::get(data);
         auto w = std::make_shared<Waiter>();
         auto began = Clock::now();
-        s.any().put(key, dht::Value(data), [w](bool) { w->finish(); });
+        (writer ? *writer : s.any()).put(key, dht::Value(data), [w](bool) { w->finish(); });
         w->wait();
         times.push_back(ms_since(began));
-        s.keys.push_back(key);
+        if (!writer)
+            s.keys.push_back(key);
     }
-    print("put_p50", percentile(times, 0.5), "ms");
-    print("put_packets", (udp_packets() - at) / double(keys), "packets");
+    return percentile(times, 0.5);
 }
 
 static void get_sequential(Swarm &s, size_t count)
@@ -224,12 +224,16 @@ int main(int argc, char **argv)
     }
     wait_joined(s);
     print("join", ms_since(began), "ms");
-    std::this_thread::sleep_for(std::chrono::seconds(3));
+    std::this_thread::sleep_for(std::chrono::seconds(10)); // as ours
     print("node_memory_start", (rss_kb() - rss) / double(count), "kB");
     double at = udp_packets();
     std::this_thread::sleep_for(std::chrono::seconds(5));
     print("idle_packets_per_node", (udp_packets() - at) / 5 / double(count), "1/s");
-    put_all(s, 100);
+    at = udp_packets();
+    print("put_p50", put_all(s, 100, nullptr), "ms");
+    print("put_packets", (udp_packets() - at) / 100, "packets");
+    put_all(s, 100, s.nodes[count / 2 - 1].get());
+    print("put_by_one_p50", put_all(s, 100, s.nodes[count / 2 - 1].get()), "ms");
     get_loaded(s, count, 16);
     get_sequential(s, 1000);
     get_loaded(s, 4000, 64);
