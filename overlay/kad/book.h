@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/contact.h"
 #include "base/err.h"
+#include "base/prefetch.h"
 
 typedef uint32_t gn_book_handle; /* 0 = no contact */
 #define GN_BOOK_HANDLE_BITS 28U  /* the others are free for the code that keeps handles */
@@ -72,11 +73,9 @@ static inline void gn_book_prefetch(const struct gn_book *b, const gn_book_handl
 {
     for (size_t i = 0; i < len; i++) {
         if (handles[i] - 1U < b->used) {
-            const uint8_t *card =
-                (const uint8_t *)&b
-                    ->chunks[(handles[i] - 1U) >> b->chunk_bits][(handles[i] - 1U) & ((1U << b->chunk_bits) - 1U)];
-            __builtin_prefetch(card);
-            __builtin_prefetch(card + sizeof(struct gn_book_card) - 1U);
+            gn_prefetch(
+                &b->chunks[(handles[i] - 1U) >> b->chunk_bits][(handles[i] - 1U) & ((1U << b->chunk_bits) - 1U)],
+                sizeof(struct gn_book_card));
         }
     }
 }

@@ -10,10 +10,11 @@ BANNED = {
     "atoi": "gn_units or strtoul", "atol": "strtol", "atoll": "strtoll", "rand": "struct gn_rng",
     "srand": "struct gn_rng", "random": "struct gn_rng", "alloca": "an array with a limit", "gets": "fgets",
     "mktemp": "mkstemp", "tmpnam": "mkstemp",
-    "system": "posix_spawn", "popen": "posix_spawn",
+    "system": "posix_spawn", "popen": "posix_spawn", "__builtin_prefetch": "gn_prefetch, which no compiler drops",
 }
 CALL = re.compile(r"(?<![\w.>])(" + "|".join(BANNED) + r")\s*\(")
 TESTS_MAY = {"system", "popen"}  # a test may use the shell
+OWNERS = {"__builtin_prefetch": "base/prefetch.h"}
 UNFINISHED = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b")
 
 
@@ -21,7 +22,7 @@ def problems_in(path, source):
     problems = []
     for number, line in enumerate(code_only(source).splitlines(), 1):
         problems += [f"{path}:{number}: {m.group(1)}: use {BANNED[m.group(1)]}" for m in CALL.finditer(line)
-                     if not (str(path).startswith("tests/") and m.group(1) in TESTS_MAY)]
+                     if not (str(path).startswith("tests/") and m.group(1) in TESTS_MAY) and OWNERS.get(m.group(1)) != str(path)]
     for number, line in enumerate(source.splitlines(), 1):
         if UNFINISHED.search(line):
             problems.append(f"{path}:{number}: unfinished: {line.strip()}")
