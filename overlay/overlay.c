@@ -53,9 +53,21 @@ void gn_overlay_prefetch(const struct gn_overlay *o)
 void gn_overlay_prefetch_parts(const struct gn_overlay *o)
 {
     gn_prefetch(o->server, SERVER_BYTES);
-    gn_prefetch(o->kad.publish, GN_CACHE_LINE);
-    gn_prefetch(o->kad.timers.heap.root, GN_CACHE_LINE);
+    gn_prefetch(o->kad.publish, 1);
+    gn_prefetch(o->kad.timers.heap.root, sizeof *o->kad.timers.heap.root);
     gn_prefetch(o->kad.table.buckets, o->kad.table.buckets_len * sizeof *o->kad.table.buckets);
+    gn_prefetch(&o->kad.probe, 1);
+}
+
+void gn_overlay_prefetch_for(const struct gn_overlay *o, const struct gn_id *from, const struct gn_id *target)
+{
+    gn_table_prefetch(&o->kad.table, from);
+    if (target) {
+        gn_table_prefetch_closest(&o->kad.table, target);
+        gn_server_prefetch(o->server);
+    } else {
+        gn_prefetch(o->kad.rpc.calls.objects, 1);
+    }
 }
 
 size_t gn_overlay_peers_len(const struct gn_overlay *o)

@@ -108,6 +108,8 @@ void gn_overlay_ripen_calm(struct gn_overlay *o, gn_time_us now);
  * needs first and, when that has come, what it points to. Changes nothing. */
 void gn_overlay_prefetch(const struct gn_overlay *o);
 void gn_overlay_prefetch_parts(const struct gn_overlay *o);
+/* After these: what a query of `from` for `target` needs, or (target NULL) its reply. */
+void gn_overlay_prefetch_for(const struct gn_overlay *o, const struct gn_id *from, const struct gn_id *target);
 
 /* ---- Looking in (never changes anything) ---- */
 const struct gn_overlay_counters *gn_overlay_counters(const struct gn_overlay *o);

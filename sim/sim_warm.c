@@ -3,6 +3,7 @@
  * From each range of ids that a bucket stands for, as many nodes as it holds, spread over the range: what lookups and
  * the choice by prefix leave in a table after some hours. Measured round-trip times are those of the links.
  */
+#include "base/prefetch.h"
 #include "base/slice.h"
 #include "overlay/kad/table.h"
 #include "sim/engine/draw.h"
@@ -13,7 +14,8 @@
 #define SILENT_CALM GN_MINUTES(40) /* where no node goes */
 _Static_assert(SILENT_CALM * 14U / 10U < GN_SIM_GROWN_AGE, "the world is old enough");
 
-#define TRIES 4U /* nodes with a short way are kept rather than others */
+#define GROUP 16U /* as many as gn_book_expect takes */
+#define TRIES 4U  /* nodes with a short way are kept rather than others */
 
 struct warmth {
     struct gn_sim *s;
@@ -40,18 +42,44 @@ static uint32_t pick_near(const struct warmth *w, uint32_t place, size_t first, 
     return near;
 }
 
+/* Nodes that are introduced together: each of them is three waits for memory, one behind the other. */
+struct group {
+    size_t len;
+    uint32_t others[GROUP];
+    gn_time_us ago[GROUP];
+};
+
+static void introduce_group(const struct warmth *w, uint32_t place, struct group *g)
+{
+    struct gn_contact contacts[GROUP];
+
+    for (size_t i = 0; i < g->len; i++) {
+        contacts[i] = w->contacts[g->others[i]];
+    }
+    gn_world_expect(w->s->world, place, contacts, g->len);
+    for (size_t i = 0; i < g->len; i++) {
+        gn_world_introduce(w->s->world, place, g->others[i], &contacts[i], g->ago[i]);
+    }
+    g->len = 0;
+}
+
 /* Introduces nodes from entries[first..end). */
 static void fill_bucket(const struct warmth *w, uint32_t place, unsigned bucket, size_t first, size_t end)
 {
     size_t size = end - first, cap = gn_table_bucket_cap(bucket), count = size < cap ? size : cap;
     gn_time_us silent = w->calm ? SILENT_CALM : SILENT;
+    struct group g = {.len = 0};
 
     for (size_t i = 0; i < count; i++) { /* one from each of `count` equal parts */
         size_t from = size * i / count, to = size * (i + 1U) / count;
         uint32_t other = pick_near(w, place, first + from, first + to);
         gn_time_us asked = silent + gn_draw_below(gn_sim_draw(w->s, place), (uint32_t)(silent * 4U / 10U));
-        gn_time_us ago = gn_draw_below(gn_sim_draw(w->s, place), (uint32_t)asked);
-        gn_world_introduce(w->s->world, place, other, &w->contacts[other], ago);
+        gn_prefetch(&w->contacts[other], sizeof w->contacts[other]);
+        g.others[g.len] = other;
+        g.ago[g.len++] = gn_draw_below(gn_sim_draw(w->s, place), (uint32_t)asked);
+        if (g.len == GROUP || i + 1U == count) {
+            introduce_group(w, place, &g);
+        }
     }
 }
 

@@ -10,6 +10,7 @@
 #define CHUNK_BITS 4U
 #define CHUNK_BITS_LARGE 8U
 #define LARGE 65536U /* contacts: a node alone has fewer */
+#define SPARSE 8192U /* contacts: from here on the second of a chain is a wait for memory, so it is made rare */
 #define INDEX_FIRST 64U
 #define EXPECTED_MAX 16U /* as many as a reply names */
 #define LIMIT_MAX ((UINT32_C(1) << GN_BOOK_HANDLE_BITS) - 1U)
@@ -144,7 +145,7 @@ static enum gn_err grow_index(struct gn_book *b)
 enum gn_err gn_book_take(struct gn_book *b, gn_book_handle *out, const struct gn_contact *c)
 {
     *out = 0;
-    if (b->len >= b->index_cap) {
+    if (b->len >= (b->len < SPARSE ? b->index_cap : b->index_cap / 4U)) {
         enum gn_err err = grow_index(b);
 
         if (err != GN_OK && b->index_cap == 0) {
@@ -206,7 +207,7 @@ void gn_book_expect(const struct gn_book *b, const struct gn_contact *contacts, 
     len = b->index_cap == 0 ? 0 : len < EXPECTED_MAX ? len : EXPECTED_MAX;
     for (size_t i = 0; i < len; i++) {
         chains[i] = chain_of(b, &contacts[i].id);
-        __builtin_prefetch(chains[i]);
+        gn_prefetch(chains[i], 1);
     }
     for (size_t i = 0; i < len; i++) {
         gn_book_prefetch(b, chains[i], 1);

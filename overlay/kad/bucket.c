@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "overlay/kad/scan.h"
 
 #define CLOCK_SLACK_S 60U /* that the clock keeps free */
@@ -37,6 +38,11 @@ struct gn_table_entry gn_bucket_get(const struct gn_bucket *b, const struct gn_b
                                    .group = groups_of(b)[at],
                                    .misses = (uint8_t)link.misses,
                                    .check = link.check};
+}
+
+void gn_bucket_prefetch(const struct gn_bucket *b)
+{
+    gn_prefetch(b->links, b->cap * NODE_BYTES);
 }
 
 void gn_bucket_expect(const struct gn_bucket *b, const struct gn_book *book, unsigned from, unsigned len)
@@ -233,9 +239,12 @@ unsigned gn_bucket_count_group(const struct gn_bucket *b, const struct gn_book *
     unsigned n = 0;
 
     for (unsigned i = 0; i < len; i++) {
-        if (groups[i] != hash) {
-            continue;
+        const uint8_t *found = memchr(groups + i, hash, len - i);
+
+        if (!found) {
+            break;
         }
+        i = (unsigned)(found - groups);
         const struct gn_contact *contact = gn_book_get(book, b->links[i].contact);
 
         n += gn_addr_group(&contact->addr) == group && !gn_id_eq(&contact->id, except);

@@ -124,6 +124,7 @@ static inline unsigned gn_bucket_prefix(const struct gn_bucket *b, unsigned at, 
 }
 
 struct gn_table_entry gn_bucket_get(const struct gn_bucket *b, const struct gn_bucket_clock *c, unsigned at);
+void gn_bucket_prefetch(const struct gn_bucket *b); /* its columns, as gn_prefetch */
 /* `len` places from `from` on will be looked at: their contacts are fetched from memory. */
 void gn_bucket_expect(const struct gn_bucket *b, const struct gn_book *book, unsigned from, unsigned len);
 /* A number of its own that changes with each answer. */

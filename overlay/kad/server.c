@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/list.h"
+#include "base/prefetch.h"
 #include "base/ratelimit.h"
 #include "overlay/kad/crowding.h"
 #include "overlay/kad/limit.h"
@@ -1357,6 +1358,12 @@ gn_time_us gn_server_deadline(const struct gn_server *s)
 size_t gn_server_waiting(const struct gn_server *s)
 {
     return s->waits_len;
+}
+
+void gn_server_prefetch(const struct gn_server *s)
+{
+    gn_prefetch(s->limit.ips.places, 1); /* mostly there is one */
+    gn_prefetch(s->limit.groups.places, 1);
 }
 
 bool gn_server_is_banned(const struct gn_server *s, const struct gn_addr *addr, gn_time_us now)

@@ -122,6 +122,8 @@ GN_MUST_CHECK enum gn_err gn_server_store(struct gn_server *s, struct gn_outbox 
 GN_MUST_CHECK enum gn_err gn_server_timer(struct gn_server *s, struct gn_outbox *box, gn_time_us now);
 gn_time_us gn_server_deadline(const struct gn_server *s);
 size_t gn_server_waiting(const struct gn_server *s);
+/* A query will come: as gn_prefetch, when the server itself is in the cache. */
+void gn_server_prefetch(const struct gn_server *s);
 /* Is this address banned now? For the core: do not put it into the table. */
 bool gn_server_is_banned(const struct gn_server *s, const struct gn_addr *addr, gn_time_us now);
 

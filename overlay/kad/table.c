@@ -278,6 +278,26 @@ static uint32_t wanted_since_s(const struct gn_table *t, enum gn_table_which whi
     return half_s < most_s ? half_s : most_s;
 }
 
+/* In the order of gn_table_closest, until the buckets hold more than `cap`: the asker may be among them. */
+static void prefetch_closest(const struct gn_table *t, unsigned own, size_t cap)
+{
+    size_t len = 0;
+
+    for (unsigned i = own; i < t->buckets_len && (i != own + 1U || len <= cap); i++) {
+        gn_bucket_prefetch(&t->buckets[i]);
+        len += t->buckets[i].len;
+    }
+    for (unsigned i = own < t->buckets_len ? own : t->buckets_len; len <= cap && i > 0; i--) {
+        gn_bucket_prefetch(&t->buckets[i - 1U]);
+        len += t->buckets[i - 1U].len;
+    }
+}
+
+void gn_table_prefetch_closest(const struct gn_table *t, const struct gn_id *target)
+{
+    prefetch_closest(t, gn_id_common_bits(&t->self, target), GN_KAD_K);
+}
+
 size_t gn_table_closest(const struct gn_table *t, gn_book_handle *out, size_t cap, const struct gn_table_filter *filter)
 {
     uint32_t now_s = gn_time_seconds(filter->now), patience = wanted_since_s(t, filter->which);
@@ -289,6 +309,7 @@ size_t gn_table_closest(const struct gn_table *t, gn_book_handle *out, size_t ca
                                       .since_s = now_s > patience ? now_s - patience : 0};
     struct gn_bucket_nearest n;
 
+    prefetch_closest(t, own, cap);
     gn_bucket_nearest_init(&n, t->book, &t->clock, &wanted, cap);
     /* The target's own bucket shares more bits with it than any other; all deeper ones share exactly `own` bits; each
      * shallower one is farther than everything before it. */
@@ -423,6 +444,9 @@ size_t gn_table_silent(const struct gn_table *t, gn_book_handle *out, size_t cap
 
     if (now_s < silence->from_s) {
         return 0;
+    }
+    for (unsigned i = 0; i < t->buckets_len; i++) {
+        gn_bucket_prefetch(&t->buckets[i]);
     }
     uint32_t since_s = now_s - silence->from_s;     /* a node that answered later may be silent */
     for (unsigned i = t->buckets_len; i > 0; i--) { /* the nearest to us first */
@@ -584,6 +608,15 @@ static struct gn_bucket *bucket_of(const struct gn_table *t, const struct gn_id 
     unsigned index = gn_id_common_bits(&t->self, id);
 
     return index < t->buckets_len ? &t->buckets[index] : NULL;
+}
+
+void gn_table_prefetch(const struct gn_table *t, const struct gn_id *id)
+{
+    const struct gn_bucket *b = bucket_of(t, id);
+
+    if (b) {
+        gn_bucket_prefetch(b);
+    }
 }
 
 static struct gn_table_entry look_up_entry(const struct gn_table *t, const struct gn_id *id, bool replacements)

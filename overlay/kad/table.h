@@ -164,4 +164,9 @@ bool gn_table_saved_missing(struct gn_contact *out, struct gn_slice snapshot, si
  * Addresses that must not be sent to are skipped by the caller. */
 bool gn_table_saved(struct gn_contact *out, struct gn_slice snapshot, size_t index);
 
+/* The bucket of this id will be looked into: as gn_prefetch. */
+void gn_table_prefetch(const struct gn_table *t, const struct gn_id *id);
+/* The same for the buckets that hold the k nearest to a target. */
+void gn_table_prefetch_closest(const struct gn_table *t, const struct gn_id *target);
+
 #endif

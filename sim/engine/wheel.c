@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 
 #define NEAR_SHIFT 8U                 /* 256 us */
 #define WIDE_SHIFT (NEAR_SHIFT + 12U) /* 2^20 us */
@@ -14,7 +15,6 @@
 
 struct gn_wheel_chunk {
     uint32_t next; /* + 1 */
-    uint32_t len;
     struct gn_event events[CHUNK_EVENTS];
 };
 
@@ -30,7 +30,7 @@ static enum gn_err slot_push(struct gn_wheel *w, struct gn_wheel_level *level, u
     uint32_t first = level->slots[slot];
     struct gn_wheel_chunk *c = first != 0 ? chunk_at(w, first) : NULL;
 
-    if (!c || c->len == CHUNK_EVENTS) {
+    if (!c || level->lens[slot] == CHUNK_EVENTS) {
         uint32_t number;
         void *chunk;
         enum gn_err err = gn_blocks_take(&w->chunks, &number, &chunk);
@@ -41,9 +41,9 @@ static enum gn_err slot_push(struct gn_wheel *w, struct gn_wheel_level *level, u
         level->used[slot / 64U] |= UINT64_C(1) << (slot % 64U);
         c = chunk;
         c->next = first;
-        c->len = 0;
+        level->lens[slot] = 0;
     }
-    c->events[c->len++] = *e;
+    c->events[level->lens[slot]++] = *e;
     return GN_OK;
 }
 
@@ -132,14 +132,18 @@ static enum gn_err empty_slot(struct gn_wheel *w, struct gn_wheel_level *level, 
     while (level->slots[slot] != 0) {
         uint32_t number = level->slots[slot];
         struct gn_wheel_chunk *c = chunk_at(w, number);
-        while (c->len > 0) {
-            enum gn_err err = place_event(w, &c->events[c->len - 1U]);
+        if (c->next != 0) {
+            gn_prefetch(chunk_at(w, c->next), sizeof *c);
+        }
+        while (level->lens[slot] > 0) {
+            enum gn_err err = place_event(w, &c->events[level->lens[slot] - 1U]);
             if (err != GN_OK) {
                 return err;
             }
-            c->len--;
+            level->lens[slot]--;
         }
         level->slots[slot] = c->next;
+        level->lens[slot] = CHUNK_EVENTS;
         gn_blocks_drop(&w->chunks, number - 1U);
     }
     level->used[slot / 64U] &= ~(UINT64_C(1) << (slot % 64U));

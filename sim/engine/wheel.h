@@ -25,6 +25,7 @@
 
 struct gn_wheel_level {
     uint32_t slots[GN_WHEEL_SLOTS]; /* first chunk of each, + 1; 0 = empty */
+    uint8_t lens[GN_WHEEL_SLOTS];   /* events in that chunk, the others are full: so a push waits for no memory */
     uint64_t used[GN_WHEEL_SLOTS / 64U];
 };
 

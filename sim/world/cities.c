@@ -5,18 +5,12 @@
 
 #include "base/check.h"
 
+/* By the upper four bits, without a branch: no processor guesses digits. */
 static uint32_t base64_digit(char c)
 {
-    if (c >= 'A' && c <= 'Z') {
-        return (uint32_t)(c - 'A');
-    }
-    if (c >= 'a' && c <= 'z') {
-        return (uint32_t)(c - 'a') + 26U;
-    }
-    if (c >= '0' && c <= '9') {
-        return (uint32_t)(c - '0') + 52U;
-    }
-    return c == '+' ? 62U : 63U;
+    static const int8_t offsets[8] = {0, 0, 62 - '+', 52 - '0', -'A', -'A', 26 - 'a', 26 - 'a'};
+
+    return (uint32_t)(c + offsets[(unsigned)c >> 4U & 7U] - (c == '-'));
 }
 
 gn_time_us gn_cities_rtt(uint32_t a, uint32_t b)

@@ -219,7 +219,8 @@ void gn_world_hostile_wake(struct gn_world *w, uint32_t place, gn_time_us at);
 void gn_world_stop(struct gn_world *w, uint32_t place);
 /* The node is shut down: it saves its table first. */
 void gn_world_leave(struct gn_world *w, uint32_t place);
-/* Errors are the overlay's about the command. */
+/* These will soon be introduced to the node at `place`: as gn_prefetch. */
+void gn_world_expect(const struct gn_world *w, uint32_t place, const struct gn_contact *contacts, size_t len);
 /* The node at `place` knows the one at `other`, whose contact this is, from now on, as if that had answered so long ago
  * (less than the world's age). Both are up. Also for jobs of gn_world_share. */
 void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, const struct gn_contact *contact,

@@ -2,16 +2,20 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "overlay/msg/msg.h"
 #include "sim/world/sealed.h"
 #include "sim/world/streams.h"
 #include "sim/world/world_state.h"
 
-#define CACHE_LINE 64U
-#define NODE_BYTES 128U /* of a node: what each event needs */
-#define AHEAD_NODE 5U   /* places in line behind the event that runs */
+#define NODE_BYTES 128U   /* of a node: what each event needs */
+#define PACKET_BYTES 128U /* of a packet: its head, and a query's target */
+#define TARGET_AT 15U /* in a query's body: behind array, txid, method, flags and its own head (overlay/msg/msg.h) */
+#define AHEAD_NODE 5U /* places in line behind the event that runs */
 #define AHEAD_OVERLAY 3U
 #define AHEAD_PARTS 1U
+#define AHEAD_BUCKETS 0U
+#define LARGE_PLACES 4096U /* the buckets of fewer nodes are in the cache */
 
 /* ---- Packets ---- */
 
@@ -184,35 +188,74 @@ static void take_event(struct gn_shard *l, const struct gn_event *e)
     }
 }
 
+/* The packet that this event brings to an overlay; NULL: it is none, or there is none. */
+static const struct gn_packet *packet_for_overlay(const struct gn_shard *l, const struct gn_event *e)
+{
+    bool brings = e && e->ref >> GN_WORLD_REF_BITS <= GN_WORLD_REPLY && l->world->nodes[e->to].overlay;
+
+    return brings ? gn_packets_get(&l->packets, e->ref & GN_WORLD_REF_MASK) : NULL;
+}
+
+static void prefetch_node(const struct gn_shard *l, const struct gn_event *e)
+{
+    const struct gn_world *w = l->world;
+
+    gn_prefetch(&w->nodes[e->to], NODE_BYTES);
+    gn_prefetch(&w->sites[e->to], 1);
+    gn_prefetch(&w->sites[e->from], 1);
+    if (e->ref >> GN_WORLD_REF_BITS <= GN_WORLD_STORED) {
+        gn_prefetch(gn_packets_get(&l->packets, e->ref & GN_WORLD_REF_MASK), PACKET_BYTES);
+    }
+}
+
+static void prefetch_overlay(const struct gn_shard *l, const struct gn_event *e)
+{
+    const struct gn_world_node *n = &l->world->nodes[e->to];
+    const struct gn_packet *p = packet_for_overlay(l, e);
+
+    if (n->overlay) {
+        gn_overlay_prefetch(n->overlay);
+        gn_book_prefetch(&l->book, &n->contact, 1);
+    }
+    if (p) {
+        gn_book_prefetch(&l->book, &p->contact, 1);
+    }
+}
+
+static void prefetch_for_packet(const struct gn_shard *l, const struct gn_event *e)
+{
+    const struct gn_packet *p = packet_for_overlay(l, e);
+    struct gn_id target;
+
+    if (!p || p->sealed || p->quic) {
+        return;
+    }
+    bool query = e->ref >> GN_WORLD_REF_BITS == GN_WORLD_QUERY && p->body_len >= TARGET_AT + sizeof target;
+    if (query) {
+        memcpy(&target, p->body + TARGET_AT, sizeof target);
+    }
+    gn_prefetch(p->body, p->body_len);
+    gn_overlay_prefetch_for(l->world->nodes[e->to].overlay, &gn_book_get(&l->book, p->contact)->id,
+                            query ? &target : NULL);
+}
+
 /* Much of the time of a large world is spent in waiting for memory: what the next events need is fetched while this one
  * runs, nearer to its turn from one place behind the other. */
 static void prefetch_next_events(const struct gn_shard *l)
 {
-    const struct gn_world *w = l->world;
-    const struct gn_event *far = gn_wheel_peek(&l->wheel, AHEAD_NODE);
-    const struct gn_event *middle = gn_wheel_peek(&l->wheel, AHEAD_OVERLAY);
-    const struct gn_event *near = gn_wheel_peek(&l->wheel, AHEAD_PARTS);
+    const struct gn_event *e;
 
-    if (far) {
-        const uint8_t *node = (const uint8_t *)&w->nodes[far->to];
-        for (size_t at = 0; at < NODE_BYTES; at += CACHE_LINE) {
-            __builtin_prefetch(node + at);
-        }
+    if ((e = gn_wheel_peek(&l->wheel, AHEAD_NODE)) != NULL) {
+        prefetch_node(l, e);
     }
-    if (far && far->ref >> GN_WORLD_REF_BITS <= GN_WORLD_STORED) {
-        const uint8_t *packet = (const uint8_t *)gn_packets_get(&l->packets, far->ref & GN_WORLD_REF_MASK);
-        __builtin_prefetch(packet);
-        __builtin_prefetch(packet + CACHE_LINE);
+    if ((e = gn_wheel_peek(&l->wheel, AHEAD_OVERLAY)) != NULL) {
+        prefetch_overlay(l, e);
     }
-    if (middle && w->nodes[middle->to].overlay) {
-        gn_overlay_prefetch(w->nodes[middle->to].overlay);
+    if ((e = gn_wheel_peek(&l->wheel, AHEAD_PARTS)) != NULL && l->world->nodes[e->to].overlay) {
+        gn_overlay_prefetch_parts(l->world->nodes[e->to].overlay);
     }
-    if (middle && middle->ref >> GN_WORLD_REF_BITS <= GN_WORLD_REPLY) {
-        const struct gn_packet *packet = gn_packets_get(&l->packets, middle->ref & GN_WORLD_REF_MASK);
-        __builtin_prefetch(gn_book_get(&l->book, packet->contact));
-    }
-    if (near && w->nodes[near->to].overlay) {
-        gn_overlay_prefetch_parts(w->nodes[near->to].overlay);
+    if (l->world->config.places >= LARGE_PLACES) {
+        prefetch_for_packet(l, gn_wheel_peek(&l->wheel, AHEAD_BUCKETS));
     }
 }
 

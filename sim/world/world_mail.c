@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "sim/world/world_state.h"
 
 /* ---- Events ---- */
@@ -103,6 +104,17 @@ static enum gn_err open_letter(struct gn_shard *l, const struct letter *letter)
     return err == GN_OK ? gn_wheel_push(&l->wheel, &e) : err;
 }
 
+/* The letters, which another processor wrote, and their senders' places in the book: waited for all at once. */
+static void prefetch_mail(const struct gn_shard *l, const struct gn_shard_mail *mail)
+{
+    gn_prefetch(mail->bytes, mail->len);
+    for (size_t at = 0; at < mail->len;) {
+        const struct letter *letter = (const struct letter *)(const void *)(mail->bytes + at);
+        gn_book_expect(&l->book, &letter->sender, 1);
+        at += letter->bytes;
+    }
+}
+
 void gn_world_read_mail(struct gn_shard *l)
 {
     const struct gn_world *w = l->world;
@@ -111,6 +123,7 @@ void gn_world_read_mail(struct gn_shard *l)
     for (unsigned i = 0; i < w->shards_len; i++) {
         const struct gn_shard_mail *mail = &w->shards[i]->mail[l->number][(w->round + 1U) & 1U];
         size_t at = 0;
+        prefetch_mail(l, mail);
         while (err == GN_OK && at < mail->len) {
             const struct letter *letter = (const struct letter *)(const void *)(mail->bytes + at);
             err = open_letter(l, letter);

@@ -235,6 +235,11 @@ bool gn_world_holds(const struct gn_world *w, uint32_t place, uint8_t kind, cons
 
 /* ---- What others do to a node ---- */
 
+void gn_world_expect(const struct gn_world *w, uint32_t place, const struct gn_contact *contacts, size_t len)
+{
+    gn_book_expect(&gn_world_shard(w, place)->book, contacts, len);
+}
+
 void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, const struct gn_contact *contact,
                         gn_time_us ago)
 {

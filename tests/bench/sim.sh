@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # tests/bench/sim.sh - the simulator: events a second, times real time, bytes a node. ./dev bench sim [--json] [NODES...]
 # apt: python3
-# all: 3 x 100 1000
+# all: 3 x 1000 100000
 #
 # With GN_PEERSIM, the Java class path of PeerSim with its Kademlia module, both also do the same job, in turn. PeerSim is
 # in no distribution; from a copy of github.com/leonrinkel/peersim-kademlia at 0a3b68f, with a JDK:
