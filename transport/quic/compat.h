@@ -73,6 +73,18 @@ static inline void gn_compat_no_grease(ngtcp2_conn *conn)
     params.out->grease_quic_bit = 0;
 }
 
+/* After a train. Until a round trip is measured 0.12 paces CUBIC as if it took 333 ms, and keeps to that pause when it
+ * knows better: 140 ms for a connection on loopback. The first window may leave at once (RFC 9002 section 7.7). */
+static inline void gn_compat_pace(ngtcp2_conn *conn, ngtcp2_tstamp ts)
+{
+    ngtcp2_conn_stat stat;
+
+    ngtcp2_conn_get_conn_stat(conn, &stat);
+    if (stat.pacing_rate > 0 || stat.first_rtt_sample_ts != UINT64_MAX) {
+        ngtcp2_conn_update_pkt_tx_time(conn, ts);
+    }
+}
+
 #else
 
 #define GN_COMPAT_CID_STATUS ngtcp2_connection_id_status_type
@@ -111,6 +123,11 @@ static inline void gn_compat_set_qlog(ngtcp2_settings *settings, ngtcp2_qlog_wri
 static inline void gn_compat_no_grease(ngtcp2_conn *conn)
 {
     (void)conn; /* off unless asked for */
+}
+
+static inline void gn_compat_pace(ngtcp2_conn *conn, ngtcp2_tstamp ts)
+{
+    ngtcp2_conn_update_pkt_tx_time(conn, ts);
 }
 
 #endif

@@ -212,7 +212,7 @@ static size_t fill_train(struct gn_quic_link *link, struct gn_udp_train *out, ui
         }
     }
     if (len > 0) {
-        ngtcp2_conn_update_pkt_tx_time(link->conn, ts);
+        gn_compat_pace(link->conn, ts);
         rotate_streams(link);
     }
     return len;

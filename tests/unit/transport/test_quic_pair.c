@@ -24,6 +24,27 @@ static bool echoed(struct quic_pair *p)
     return p->side[0].fin;
 }
 
+static void a_first_answer_takes_round_trips_and_no_pause(void **state)
+{
+    static const enum gn_quic_cc kinds[] = {GN_QUIC_CC_CUBIC, GN_QUIC_CC_BBR};
+    struct quic_pair p;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        quic_pair_init(&p, 2);
+        p.delay = GN_MS(1);
+        p.side[0].config.cc = p.side[1].config.cc = kinds[i];
+        quic_pair_start(&p);
+        p.side[1].echo = true;
+        const gn_time_us began = p.now;
+        assert_true(quic_pair_connect(&p));
+        (void)quic_pair_send(&p, 0, 100);
+        assert_true(quic_pair_run(&p, GN_SECONDS(1), echoed));
+        assert_in_range(p.now - began, 4 * p.delay, 8 * p.delay);
+        quic_pair_fini(&p);
+    }
+}
+
 static void a_stream_is_echoed_with_its_end(void **state)
 {
     struct quic_pair p;
@@ -71,6 +92,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(both_sides_learn_the_id_that_the_other_proved),
+        cmocka_unit_test(a_first_answer_takes_round_trips_and_no_pause),
         cmocka_unit_test(a_stream_is_echoed_with_its_end),
         cmocka_unit_test(a_clock_that_steps_back_harms_no_transfer),
     };
