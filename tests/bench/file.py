@@ -7,8 +7,10 @@ With --folder: seconds and CPU seconds of moving a folder of small files, beside
 
 With --fetchers: five nodes fetch the same file at once, in turn with one alone: MB/s of all copies together, CPU seconds
 per GiB of one copy, how many cores they keep busy, and what is sent for each byte that is wanted: by all, by the source.
+The same as fetchers_narrow where the source's line is the limit, and not the processor.
 """
 import filecmp
+import itertools
 import json
 import os
 import pathlib
@@ -32,6 +34,7 @@ MIB = int(args[0]) if args and not FOLDER else 256 if FETCHERS else 1024
 FILES = int(args[0]) if args else 10000
 RUNS = int(args[1]) if len(args) > 1 else 3
 TICK = os.sysconf("SC_CLK_TCK")
+NARROW = 50_000_000  # bytes a second
 
 
 def cpu_of(pid):
@@ -209,10 +212,12 @@ def bytes_sent(node):
     return int(re.search(r'^ghostnet_file_bytes_total\{direction="out"\} (\d+)', metrics, re.M)[1])
 
 
-def fetch_together(folder, source, count):
-    """Figures of `count` new nodes that fetch the file from one at the same time."""
+def fetch_together(folder, source, count, up):
+    """Figures of `count` new nodes that fetch the file from one at the same time, which sends `up` bytes a second; 0: any."""
     with libswarm.Swarm() as swarm:
         nodes = swarm.start(1 + count, ["--log-level", "warn"])
+        if up:
+            nodes[0].json("POST", "/v1/limits", {"name": "up", "value": str(up)})
         link = nodes[0].json("POST", "/v1/files", {"path": str(source)})["link"]
         before, began = sum(cpu_of(n.process.pid) for n in nodes), time.monotonic()
         sinks = [folder / f"copy{i}" for i in range(count)]
@@ -233,11 +238,13 @@ def fetch_together(folder, source, count):
 def run_fetchers(folder, source):
     runs = {}
     for turn in range(RUNS + 1):
-        for count in (1, 5):
-            for metric, (value, unit) in fetch_together(folder, source, count).items():
+        for (name, up), count in itertools.product((("fetchers", 0), ("fetchers_narrow", NARROW)), (1, 5)):
+            if up and turn == 0:
+                continue
+            for metric, (value, unit) in fetch_together(folder, source, count, up).items():
                 if turn > 0:
                     system = "ghostnet" if count > 1 else "one alone"  # which the table shows as a peer
-                    runs.setdefault((system, f"fetchers_{metric}", unit), []).append(value)
+                    runs.setdefault((system, f"{name}_{metric}", unit), []).append(value)
     print_rows([(system, metric, values, unit) for (system, metric, unit), values in runs.items()])
     if not AS_JSON:
         print(f"{MIB} MiB to five nodes at once, beside one alone, median of {RUNS} runs after a warm-up")
@@ -307,7 +314,7 @@ def print_rows(rows):
             for value in values:
                 print(json.dumps({"bench": "file", "system": name, "metric": metric, "value": round(value, 3), "unit": unit}))
         else:
-            print(f"{name:18} {metric:20} {statistics.median(values):9.2f} {unit}")
+            print(f"{name:18} {metric:28} {statistics.median(values):9.2f} {unit}")
 
 
 main()

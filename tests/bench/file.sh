@@ -4,8 +4,8 @@
 # With --fetchers: five nodes that fetch one file at the same time, against one alone.
 # ./dev bench file [--fetchers] [--json] [MIB] [RUNS]; ./dev bench file --folder [--json] [FILES] [RUNS]
 # apt: nginx-light curl openssh-server openssh-client openssl python3 rsync netcat-openbsd
-# all: 512 3
-# all: --folder 5000 2
-# all: --fetchers 256 2
+# all: 1024 5
+# all: --folder 10000 3
+# all: --fetchers 256 3
 set -euo pipefail
 exec python3 tests/bench/file.py "$@"
