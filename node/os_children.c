@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -12,6 +13,8 @@
 #include <unistd.h>
 
 #include "base/check.h"
+
+#define NOT_RUN 127 /* an exit code, as of shells */
 
 void gn_children_init(struct gn_children *c)
 {
@@ -51,17 +54,14 @@ void gn_children_signal(const struct gn_children *c, int signal_number)
 }
 
 /* In the child. Signals are as at the start of a program, whatever the parent held back. */
-static _Noreturn void exec_child(char *const *argv, int out, int err, pid_t parent)
+static bool become_child(int out, int err, pid_t parent)
 {
     sigset_t none;
 
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() == parent && dup2(out, STDOUT_FILENO) >= 0 && dup2(err, STDERR_FILENO) >= 0) {
-        (void)execv("/proc/self/exe", argv);
-    }
-    _exit(127);
+    return getppid() == parent && dup2(out, STDOUT_FILENO) >= 0 && dup2(err, STDERR_FILENO) >= 0;
 }
 
 static struct gn_child *free_child(struct gn_children *c)
@@ -74,7 +74,7 @@ static struct gn_child *free_child(struct gn_children *c)
     return NULL;
 }
 
-enum gn_err gn_children_start(struct gn_children *c, uint64_t number, char *const *argv)
+enum gn_err gn_children_fork(struct gn_children *c, uint64_t number, int (*run)(void *ctx, uint64_t number), void *ctx)
 {
     struct gn_child *child = free_child(c);
     int out[2] = {-1, -1}, err[2] = {-1, -1};
@@ -90,12 +90,14 @@ enum gn_err gn_children_start(struct gn_children *c, uint64_t number, char *cons
     if (!child->text) {
         return GN_E_NO_MEMORY;
     }
+    (void)fflush(stdout); /* or the child would print it again */
     if (pipe2(out, O_CLOEXEC) != 0 || pipe2(err, O_CLOEXEC) != 0 || (pid = fork()) < 0) {
         result = gn_err_from_errno(errno);
         close_pipe(&out[0]);
         close_pipe(&err[0]);
     } else if (pid == 0) {
-        exec_child(argv, out[1], err[1], parent);
+        const int code = become_child(out[1], err[1], parent) ? run(ctx, number) : NOT_RUN;
+        _exit(fflush(stdout) == 0 ? code : NOT_RUN);
     } else {
         child->number = number;
         child->pid = pid;
@@ -107,6 +109,18 @@ enum gn_err gn_children_start(struct gn_children *c, uint64_t number, char *cons
     close_pipe(&out[1]);
     close_pipe(&err[1]);
     return result;
+}
+
+static int exec_self(void *argv, uint64_t number)
+{
+    (void)number;
+    (void)execv("/proc/self/exe", *(char *const **)argv);
+    return NOT_RUN;
+}
+
+enum gn_err gn_children_start(struct gn_children *c, uint64_t number, char *const *argv)
+{
+    return gn_children_fork(c, number, exec_self, &argv);
 }
 
 /* ---- What they print ---- */

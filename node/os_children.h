@@ -49,6 +49,10 @@ void gn_children_end(struct gn_children *c);
 /* Starts this program with these arguments (argv[0] is its name, NULL ends them), which are borrowed for the call.
  * FULL: GN_CHILDREN_MAX are running. NO_MEMORY, DESCRIPTORS, SYSTEM, ... */
 GN_MUST_CHECK enum gn_err gn_children_start(struct gn_children *c, uint64_t number, char *const *argv);
+/* The same for a copy of this process as it is, which must have no other thread: there run(ctx, number) gives the exit
+ * code. */
+GN_MUST_CHECK enum gn_err gn_children_fork(struct gn_children *c, uint64_t number,
+                                           int (*run)(void *ctx, uint64_t number), void *ctx);
 /* Waits for a child to end, at most so long. TIMEOUT: none did. NOT_FOUND: none is running. */
 GN_MUST_CHECK enum gn_err gn_children_wait(struct gn_children *c, struct gn_child_end *out, gn_time_us timeout_us);
 /* Sends a signal to all that run. */

@@ -111,6 +111,12 @@ static enum gn_err run_rot(struct gn_sim *s, const struct gn_plan_entry *e)
     return gn_world_rot(s->world, e->place, e->args[0]);
 }
 
+static enum gn_err run_reseed(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    gn_world_reseed(s->world, e->args[0]);
+    return GN_OK;
+}
+
 /* Near a value that was never put there is nothing to do. */
 static enum gn_err run_hostile(struct gn_sim *s, const struct gn_plan_entry *e)
 {
@@ -202,6 +208,8 @@ const struct gn_action gn_actions[GN_ACTIONS] = {
                          .args = {{"region", GN_SHAPE_NUMBER, 1, GN_REGIONS_MAX},
                                   {"from", GN_SHAPE_NUMBER, 0, GN_REGIONS_MAX}},
                          .run = run_sever},
+    [GN_ACTION_RESEED] = {"reseed", "losses, delays and what nodes draw are others from now on", GN_ACTION_FAULT,
+                          .worldwide = true, .args = {{"branch", GN_SHAPE_NUMBER, 0, UINT32_MAX}}, .run = run_reseed},
 };
 
 const struct gn_action *gn_action_find(const char *name, size_t len)

@@ -41,6 +41,7 @@ enum gn_action_id {
     GN_ACTION_ROT,
     GN_ACTION_HOSTILE,
     GN_ACTION_SEVER,
+    GN_ACTION_RESEED,
     GN_ACTIONS,
 };
 

@@ -18,7 +18,7 @@
  *   run.c           runs a simulation and tells its end
  *   gossip.c, kv.c, reach.c  the same for topics, for spaces, and for nodes that reach each other
  *   scenario_run.c  `run`
- *   replay.c, shrink.c, diff.c, sweep.c, merge.c
+ *   replay.c, shrink.c, diff.c, sweep.c, merge.c, fork.c
  *   compare.c       two sweeps, or their results
  *   commands.c      the table of all
  */
@@ -47,6 +47,8 @@ bool gn_cli_sim_is_interrupted(void);
 bool gn_cli_sim_take_number(const struct gn_cli *cli, const char *name, uint64_t *out, uint64_t least, uint64_t most);
 /* The option --memory. --timeout, which every command of the program has, is refused. False: told. */
 bool gn_cli_sim_take_limits(const struct gn_cli *cli, uint64_t *out);
+/* The option --jobs, or one for each processor. False: told. */
+bool gn_cli_sim_take_jobs(const struct gn_cli *cli, uint64_t *out);
 /* No option was given that only the scenarios of the DHT know. False: told. */
 bool gn_cli_sim_is_plain(const struct gn_cli *cli, const char *scenario);
 /* The first ones, to stderr. */
@@ -217,6 +219,8 @@ GN_MUST_CHECK enum gn_err gn_cli_sim_write_plan(FILE *file, const struct gn_sim_
  * name it becomes. An empty path afterwards: it could not be written (told). */
 void gn_cli_sim_keep_plan(char path[PATH_MAX], const struct gn_sim_options *options,
                           const struct gn_cli_sim_outcome *outcome);
+/* The folder of --plans is there afterwards, and can be written to. -1, or the exit code (told). */
+int gn_cli_sim_make_plan_folder(const char *folder);
 /* The matrix of latencies, when the plan needs one: it does not hold it. -1, or the exit code (told);
  * gn_latency_matrix_free is the caller's. */
 int gn_cli_sim_take_matrix(const struct gn_cli *cli, struct gn_sim_options *options, struct gn_latency_matrix *matrix,
@@ -243,6 +247,7 @@ int gn_cli_sim_replay(struct gn_cli *cli);
 int gn_cli_sim_shrink(struct gn_cli *cli);
 int gn_cli_sim_diff(struct gn_cli *cli);
 int gn_cli_sim_sweep(struct gn_cli *cli);
+int gn_cli_sim_fork(struct gn_cli *cli);
 int gn_cli_sim_merge(struct gn_cli *cli);
 int gn_cli_sim_compare(struct gn_cli *cli);
 int gn_cli_sim_cities(struct gn_cli *cli);

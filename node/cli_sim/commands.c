@@ -44,6 +44,17 @@ static const struct gn_cli_option shrink_options[] = {
     {0},
 };
 
+static const struct gn_cli_option fork_options[] = {
+    {"at", 0, "T,T,...", "moments of virtual time (default: eight, up to the plan's failure or end)"},
+    {"branches", 0, "N", "from each moment (default 20)"},
+    {"jobs", 'j', "N", "so many branches at once, 1 to 64 (default: one for each processor)"},
+    {"plans", 0, "FOLDER", "where plans of failing branches go (default: nowhere)"},
+    {"memory", 0, "SIZE", "of the run and of each branch"},
+    {"latency", 0, "FILE", "the matrix of latencies, when the run had one"},
+    {"force", 0, NULL, "also a plan of another build"},
+    {0},
+};
+
 static const struct gn_cli_option diff_options[] = {
     {"memory", 0, "SIZE", "of each run"},
     {"latency", 0, "FILE", "the matrix of latencies, when the runs had one"},
@@ -96,6 +107,11 @@ const struct gn_cli_command gn_cli_sim_commands[] = {
      "or\n"
      "the end of the budget, writes the smallest so far. The result goes to PLAN with .small.plan instead of .plan.",
      shrink_options, 1, 1, gn_cli_sim_shrink},
+    {"sim fork", "PLAN", "when did a failure become inevitable?",
+     "Runs the plan, and from a snapshot at each moment many branches to the end. The same is done to each, but with\n"
+     "other luck: other packets are lost and late, nodes draw other numbers. A line for each moment says how many\n"
+     "branches violate an invariant; where that jumps, the failure was decided. Exit code 1: a branch failed.",
+     fork_options, 1, 1, gn_cli_sim_fork},
     {"sim diff", "A B", "where two runs part",
      "A and B are two plans, which are run, or two ladders (of --ladder), perhaps of two machines or builds. Tells "
      "the\n"

@@ -7,9 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/units.h"
 #include "node/cli_sim/cli_sim.h"
+#include "node/os_children.h"
 #include "rpc/json.h"
 
 /* ---- Interrupts ---- */
@@ -73,6 +75,14 @@ bool gn_cli_sim_take_limits(const struct gn_cli *cli, uint64_t *out)
         return false;
     }
     return true;
+}
+
+bool gn_cli_sim_take_jobs(const struct gn_cli *cli, uint64_t *out)
+{
+    long processors = sysconf(_SC_NPROCESSORS_ONLN);
+
+    *out = processors < 1 ? 1 : processors < (long)GN_CHILDREN_MAX ? (uint64_t)processors : GN_CHILDREN_MAX;
+    return gn_cli_sim_take_number(cli, "jobs", out, 1, GN_CHILDREN_MAX);
 }
 
 /* What runs of topics and spaces cannot do. */

@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/os_file.h"
 
@@ -142,6 +144,17 @@ void gn_cli_sim_keep_plan(char path[PATH_MAX], const struct gn_sim_options *opti
         }
         path[0] = '\0';
     }
+}
+
+int gn_cli_sim_make_plan_folder(const char *folder)
+{
+    struct stat st;
+    bool usable = gn_os_file_mkdirs(folder, 0777) == GN_OK && stat(folder, &st) == 0 && S_ISDIR(st.st_mode) &&
+                  access(folder, W_OK) == 0;
+
+    return usable
+               ? -1
+               : gn_cli_fail(GN_EXIT_FAILED, "plans cannot be written to %s: name another folder with --plans", folder);
 }
 
 /* ---- Reading ---- */

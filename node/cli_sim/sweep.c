@@ -6,11 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "base/os_file.h"
 #include "node/cli_sim/cli_sim.h"
 #include "node/os_children.h"
 #include "rpc/json.h"
@@ -376,13 +374,6 @@ static enum gn_err run_all(struct sweep *w, uint64_t jobs)
     return err;
 }
 
-static bool is_folder(const char *path)
-{
-    struct stat st;
-
-    return stat(path, &st) == 0 && S_ISDIR(st.st_mode) && access(path, W_OK) == 0;
-}
-
 void gn_cli_sim_print_results(const json_t *docs)
 {
     print_head();
@@ -399,8 +390,7 @@ void gn_cli_sim_print_results(const json_t *docs)
 static int run_sweep(struct gn_cli *cli, const char *scenario, json_t *kept, bool collects)
 {
     struct sweep *w = calloc(1, sizeof *w);
-    long processors = sysconf(_SC_NPROCESSORS_ONLN);
-    uint64_t jobs = processors > 0 && processors < (long)GN_CHILDREN_MAX ? (uint64_t)processors : 1;
+    uint64_t jobs = 1;
     uint64_t memory = 0; /* each run is given the option, too */
     int code = GN_EXIT_USAGE;
 
@@ -413,16 +403,14 @@ static int run_sweep(struct gn_cli *cli, const char *scenario, json_t *kept, boo
     w->collects = collects;
     w->has_plans = !gn_cli_sim_is_apart(w->scenario);
     w->folder = gn_cli_value(cli, "plans") ? gn_cli_value(cli, "plans") : ".";
-    if (!gn_cli_sim_take_limits(cli, &memory) || !gn_cli_sim_take_number(cli, "jobs", &jobs, 1, GN_CHILDREN_MAX) ||
-        !take_seeds(cli, w)) {
+    if (!gn_cli_sim_take_limits(cli, &memory) || !gn_cli_sim_take_jobs(cli, &jobs) || !take_seeds(cli, w)) {
         free(w);
         return code;
     }
     w->results = calloc(w->seeds, sizeof *w->results);
-    enum gn_err made = gn_os_file_mkdirs(w->folder, 0777); /* what is wrong with it is told below */
-    if (made != GN_OK || !is_folder(w->folder)) {
-        code =
-            gn_cli_fail(GN_EXIT_FAILED, "plans cannot be written to %s: name another folder with --plans", w->folder);
+    int unusable = gn_cli_sim_make_plan_folder(w->folder);
+    if (unusable >= 0) {
+        code = unusable;
     } else if (!w->results) {
         code = gn_cli_fail(GN_EXIT_FAILED, "out of memory: use fewer seeds");
     } else {

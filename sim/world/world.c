@@ -90,6 +90,7 @@ enum gn_err gn_world_new(struct gn_world **out, const struct gn_world_config *co
     w->meter.whole = config->meter;
     gn_event_heap_init(&w->alarms, &w->meter.alloc);
     w->second = gn_world_start_time(w) / GN_SECONDS(1);
+    w->luck = config->seed;
     w->key = gn_draw(config->seed, 0, GN_DRAW_IDENTITY, UINT64_MAX);
     if (furnish_world(w) != GN_OK) {
         gn_world_free(w);

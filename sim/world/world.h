@@ -219,6 +219,9 @@ void gn_world_hostile_wake(struct gn_world *w, uint32_t place, gn_time_us at);
 void gn_world_stop(struct gn_world *w, uint32_t place);
 /* The node is shut down: it saves its table first. */
 void gn_world_leave(struct gn_world *w, uint32_t place);
+/* From now on chance is another, by this number: what is lost, how long packets take, when disks fail, what nodes draw.
+ * Ids, places, NATs and the sides of a partition stay the seed's. */
+void gn_world_reseed(struct gn_world *w, uint64_t number);
 /* These will soon be introduced to the node at `place`: as gn_prefetch. */
 void gn_world_expect(const struct gn_world *w, uint32_t place, const struct gn_contact *contacts, size_t len);
 /* The node at `place` knows the one at `other`, whose contact this is, from now on, as if that had answered so long ago

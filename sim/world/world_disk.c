@@ -21,7 +21,7 @@ static bool does_fault_strike(const struct gn_world *w, const struct gn_world_no
 {
     uint64_t counter = COUNTER + UINT64_C(4) * n->disk_ops + (uint64_t)fault;
 
-    return ppm > 0 && gn_draw_hit(gn_draw(w->config.seed, gn_world_place(w, n), GN_DRAW_FAULT, counter), ppm);
+    return ppm > 0 && gn_draw_hit(gn_draw(w->luck, gn_world_place(w, n), GN_DRAW_FAULT, counter), ppm);
 }
 
 /* Has another node that is up the same bytes? */

@@ -60,10 +60,10 @@ static bool is_lost_in_burst(struct gn_shard *l, const struct gn_world_node *fro
     const struct gn_world *w = l->world;
     const struct gn_world_net *net = &w->config.net;
     uint32_t place = gn_world_place(w, from);
-    uint64_t fate = gn_draw(w->config.seed, place, GN_DRAW_LOSS, from->packets - 1U);
+    uint64_t fate = gn_draw(w->luck, place, GN_DRAW_LOSS, from->packets - 1U);
 
     return net->burst_gap_us > 0 && net->burst_us > 0 &&
-           gn_path_is_bad(path, w->config.seed, place, net->burst_gap_us, net->burst_us, l->now) &&
+           gn_path_is_bad(path, w->luck, place, net->burst_gap_us, net->burst_us, l->now) &&
            gn_draw_hit(gn_draw_mix(fate + 7U), net->burst_loss_ppm);
 }
 

@@ -82,8 +82,8 @@ static gn_time_us steady_way(const struct gn_shard *l, uint32_t a, uint32_t b)
 {
     struct gn_world *w = l->world;
     uint64_t turn = UINT64_C(1) << 63U | l->now >> STEADY_BITS, part = l->now & ((1U << STEADY_BITS) - 1U);
-    gn_time_us before = gn_world_way(w, a, b, gn_draw(w->config.seed, a, GN_DRAW_LATENCY, turn));
-    gn_time_us after = gn_world_way(w, a, b, gn_draw(w->config.seed, a, GN_DRAW_LATENCY, turn + 1U));
+    gn_time_us before = gn_world_way(w, a, b, gn_draw(w->luck, a, GN_DRAW_LATENCY, turn));
+    gn_time_us after = gn_world_way(w, a, b, gn_draw(w->luck, a, GN_DRAW_LATENCY, turn + 1U));
 
     return (before * ((1U << STEADY_BITS) - part) + after * part) >> STEADY_BITS;
 }
@@ -180,9 +180,9 @@ static void send_packet(struct gn_shard *l, struct gn_world_node *from, struct g
     struct gn_world *w = l->world;
     struct gn_packet *p = gn_packets_get(&l->packets, handle);
     uint32_t at = gn_world_place(w, from), place = gn_world_place(w, to), count = from->packets++;
-    uint64_t fate = gn_draw(w->config.seed, at, GN_DRAW_LOSS, count);
-    gn_time_us t = p->quic ? steady_way(l, at, place)
-                           : gn_world_way(w, at, place, gn_draw(w->config.seed, at, GN_DRAW_LATENCY, count));
+    uint64_t fate = gn_draw(w->luck, at, GN_DRAW_LOSS, count);
+    gn_time_us t =
+        p->quic ? steady_way(l, at, place) : gn_world_way(w, at, place, gn_draw(w->luck, at, GN_DRAW_LATENCY, count));
     struct gn_event way_of = {.from = at, .to = place, .ref = kind << GN_WORLD_REF_BITS | handle};
     enum gn_world_fate met = GN_WORLD_SENT;
 

@@ -44,12 +44,25 @@ static enum gn_err take_identity(struct gn_shard *l, struct gn_world_node *n)
     return GN_OK;
 }
 
+static void seed_node(const struct gn_world *w, struct gn_world_node *n)
+{
+    gn_rng_init_test(&n->rng, gn_draw(w->luck, gn_world_place(w, n), GN_DRAW_PROTOCOL, 0), n->life);
+}
+
+void gn_world_reseed(struct gn_world *w, uint64_t number)
+{
+    w->luck = gn_draw(w->luck, 0, GN_DRAW_PROTOCOL, gn_draw_mix(number) + 1U);
+    for (uint32_t place = 0; place < w->config.places; place++) {
+        seed_node(w, &w->nodes[place]);
+    }
+}
+
 static void prepare_node(struct gn_shard *l, struct gn_world_node *n)
 {
     struct gn_world *w = l->world;
 
     n->signer = (struct gn_null_signer){.key = w->key, .id = &gn_book_get(&l->book, n->contact)->id};
-    gn_rng_init_test(&n->rng, gn_draw(w->config.seed, gn_world_place(w, n), GN_DRAW_PROTOCOL, 0), n->life);
+    seed_node(w, n);
     n->timer_at = GN_TIME_NEVER;
     n->since = l->now;
 }

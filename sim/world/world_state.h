@@ -180,6 +180,7 @@ struct gn_world {
     struct gn_meter meter;       /* of what follows */
     struct gn_event_heap alarms; /* they stop all shards */
     uint64_t key;                /* of the null crypto */
+    uint64_t luck;               /* the seed of what gn_world_reseed changes */
     struct gn_sealed *sealed;    /* NULL: links are modelled */
     struct gn_streams *streams;  /* NULL: streams are */
     uint64_t fold;               /* of the sums of past seconds */

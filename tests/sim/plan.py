@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""plan.py - plans on the command line: recorded, kept, replayed, shrunk, compared, swept; bad input, interruption."""
+"""plan.py - plans on the command line: recorded, kept, replayed, shrunk, compared, swept, forked; bad input, interruption."""
 import json
 import os
 import pathlib
@@ -259,6 +259,39 @@ for name, number in (("Ctrl-C", signal.SIGINT), ("SIGTERM", signal.SIGTERM), ("S
             time.sleep(0.02)
         left = [child for child in children if os.path.exists(f"/proc/{child}")]
         check(process.returncode == (-9 if name == "SIGKILL" else 130) and not left, f"{name} ends a sweep and its runs")
+
+# ---- forking
+pathlib.Path("lossy.ini").write_text("[scenario]\nname = lossy\nrecover = 0s\n[users]\nlookup_every = 1m\n[network]\nloss = 20%\n",
+                                     encoding="utf-8")
+LOSSY = ("lossy.ini", "--nodes", "40", "--duration", "3m")
+unlucky = next(seed for seed in "123456789" if sim("run", *LOSSY, "--seed", seed, "--record", "lossy.plan").returncode == 1)
+run = sim("fork", "lossy.plan", "--json", "--branches", "12", "--plans", "branches")
+moments = [json.loads(line) for line in run.stdout.splitlines()]
+failed_at = json.loads(sim("replay", "lossy.plan", "--json").stdout)["invariants"]["failures"][0]["at_s"]
+check(one_line(run, 1, "branches failed") and [m["branches"] for m in moments] == [12] * 8, f"seed {unlucky} forks at eight moments")
+check(moments[0]["at_s"] == 0 and 0 < failed_at - moments[-1]["at_s"] <= 0.001, "from the beginning to just before its failure")
+check(any(0 < m["failed"] < 12 for m in moments[:-1]), "early on branches differ: some fail, some do not")
+check(moments[-1]["failed"] == 12, "in the last millisecond no luck helps")
+check(sim("fork", "lossy.plan", "--json", "--branches", "12", "-j", "1").stdout == run.stdout, "branches are the same each time, with any jobs")
+check(len(os.listdir("branches")) == sum(m["failed"] for m in moments), "each branch that fails leaves its plan")
+for moment in [m for m in moments if m["first"]][::3]:
+    first = moment["first"]
+    again = sim("replay", f"branches/fork-{round(moment['at_s'] * 1000)}ms-{first['branch']}.plan", "--json")
+    failure = json.loads(again.stdout)["invariants"]["failures"][0]
+    check("trace hash" not in again.stderr and (failure["invariant"], round(failure["at_s"], 3)) == (first["invariant"], round(first["at_s"], 3)),
+          f"a branch from {moment['at_s']} s is repeated by its plan, to the hash")
+run = sim("fork", "a.plan", "--at", "0s,2m", "--branches", "2")
+check(run.returncode == 0 and [line.split()[:3] for line in run.stdout.splitlines()[1:]] == [["0.000", "2", "0"], ["120.000", "2", "0"]],
+      "a sound run forks at the moments that are named, and no branch fails")
+check(one_line(sim("fork", "lossy.plan", "--at", f"{int(failed_at) + 1}s"), 1, "itself violates"), "behind the failure there is nothing to fork")
+for at in ("2m,1m", "1m,", "9h", "soon"):
+    check(one_line(sim("fork", "a.plan", "--at", at), 2, "--at"), f"--at {at} is refused")
+check(one_line(sim("fork", "a.plan", "--plans", "a.plan/x"), 1, "--plans"), "a folder for branches that cannot be made is told")
+process = subprocess.Popen([PROGRAM, "sim", "fork", "a.plan", "--branches", "100000"], stdout=subprocess.PIPE)
+process.stdout.readline()
+process.send_signal(signal.SIGINT)
+check(process.wait(60) == 130, "Ctrl-C ends it")
+process.stdout.close()
 os.chdir("/")
 folder.cleanup()
 sys.exit(1 if failures else 0)
