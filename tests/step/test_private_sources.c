@@ -3,6 +3,8 @@
  */
 #include "tests/support/gn_cmocka.h"
 
+#include "overlay/kad/candidates.h"
+#include "overlay/kad/table.h"
 #include "tests/support/step_script.h"
 
 #define FLOOD 2000U
@@ -107,12 +109,55 @@ static void a_node_on_loopback_needs_nobody_to_tell(void **state)
     script_end(&s);
 }
 
+/* Servers first..first + len - 1 send a query each, at once, and answer for 20 s. Their ids differ from the overlay's
+ * first in `bit`. */
+static void introduce(struct script *s, unsigned first, unsigned len, unsigned bit)
+{
+    struct gn_msg_query q = {.method = GN_MSG_PING, .txid = 1};
+    uint8_t body[GN_DATAGRAM_BODY_MAX];
+    size_t body_len = 0;
+
+    assert_int_equal(gn_msg_query_encode(body, &body_len, sizeof body, &q), GN_OK);
+    for (unsigned n = first; n < first + len; n++) {
+        struct gn_input in = {.type = GN_IN_QUERY};
+        struct gn_contact c = script_peer(n);
+
+        c.id.b[0] = (uint8_t)(s->self.b[0] ^ (0x80U >> bit));
+        c.addr = home;
+        c.addr.ip[3] = (uint8_t)n;
+        in.u.query = (struct gn_input_query){
+            .addr = c.addr, .has_self = true, .self = c, .reply_max = 1000, .body = gn_slice_of(body, body_len)};
+        assert_int_equal(script_step(s, &in), GN_OK);
+    }
+    for (unsigned i = 0; i < 200; i++) {
+        script_wait_us(s, GN_MS(100));
+        script_answer_all(s);
+        s->sent_len = 0;
+    }
+}
+
+static void candidates_that_waited_while_their_bucket_filled_are_not_pinged(void **state)
+{
+    struct script s;
+    struct gn_addr neighbour = {.family = GN_ADDR_V4, .ip = {192, 168, 1, 6}, .port = 4000};
+
+    (void)state;
+    script_begin_at(&s, GN_MODE_SERVER, &home);
+    hear(&s, &neighbour, &home);
+    introduce(&s, 10, GN_KAD_K, 1); /* so that those of the first bucket are no neighbours */
+    size_t known = gn_overlay_peers_len(s.o);
+    introduce(&s, 100, GN_CANDIDATES_MAX, 0);
+    assert_in_range(gn_overlay_peers_len(s.o) - known, GN_CANDIDATES_ENOUGH, GN_KAD_K);
+    script_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_private_source_is_a_stranger_on_a_public_network),
         cmocka_unit_test(a_private_source_has_no_limit_on_a_private_network),
         cmocka_unit_test(a_node_on_loopback_needs_nobody_to_tell),
+        cmocka_unit_test(candidates_that_waited_while_their_bucket_filled_are_not_pinged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
