@@ -1,7 +1,8 @@
 /* tests/bench/bench_dht.c - N nodes in one process over real loopback sockets, encryption on: join, put, get.
  *
  * Two threads, each with an event loop and half of the nodes. Values have 512 bytes. Each put comes from another node,
- * to which most holders are strangers; put_by_one: from a node that has written a hundred before. Prints one JSON object per line:
+ * to which most holders are strangers; put_by_one: from a node that has written a hundred before. Prints one JSON
+ * object per line:
  * {"bench":"dht","system":"ghostnet","metric":...,"value":...,"unit":...}
  */
 #include <malloc.h>
