@@ -18,6 +18,7 @@ After=multi-user.target
 [Service]
 Type=oneshot
 ExecStart=$2
+ExecStopPost=-sh -c '[ \$SERVICE_RESULT = success ] && [ \$EXIT_STATUS = 0 ] || journalctl -q --no-pager -n 40'
 ExecStopPost=sh -c 'echo ended with \$EXIT_STATUS; systemctl poweroff --force --force'
 StandardOutput=file:/dev/ttyS0
 StandardError=inherit
