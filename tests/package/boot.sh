@@ -26,7 +26,8 @@ UNIT
 mount -t cgroup2 cgroup2 "$tree/mnt"
 group=$tree/mnt$(sed -n 's/^0:://p' /proc/self/cgroup)/ghostnet-test.$$
 mkdir "$group"
-trap 'find "$group" -depth -type d -exec rmdir {} +' EXIT
+# the unit goes as well: it would run, and end the system, at each later start of the tree
+trap 'rm -f "$tree"/etc/systemd/system/{,multi-user.target.wants/}boot-test.service; find "$group" -depth -type d -exec rmdir {} +' EXIT
 
 code=0
 # shellcheck disable=SC2016 # expanded by the inner shells
