@@ -3,6 +3,8 @@
 
 #include "transport/link/link_stream.h"
 
+#define INITIAL_PTO GN_SECONDS(1) /* RFC 9002 section 6.2.2 */
+
 void gn_link_info_moved(struct gn_link_conn *c, const struct gn_addr *addr, gn_time_us now)
 {
     if (c->since == 0)
@@ -75,4 +77,21 @@ bool gn_link_info_find(const struct gn_links *l, struct gn_link_info *out, const
         found = true;
     }
     return found;
+}
+
+gn_time_us gn_link_rtt(const struct gn_link_stream *s)
+{
+    struct gn_quic_info quic;
+
+    if (s->ended || gn_quic_conn_info(s->conn->links->quic, &quic, s->conn->conn))
+        return 0;
+    /* Before the first sample, the smoothed value is only QUIC's initial guess. */
+    return quic.min_rtt > 0 ? quic.rtt : 0;
+}
+
+gn_time_us gn_link_pto(const struct gn_link_stream *s)
+{
+    gn_time_us pto = s->ended ? 0 : gn_quic_pto(s->conn->links->quic, s->conn->conn);
+
+    return pto > 0 ? pto : INITIAL_PTO;
 }

@@ -124,6 +124,11 @@ bool gn_link_is_over(const struct gn_link_stream *s);
 const struct gn_contact *gn_link_peer(const struct gn_link_stream *s);
 /* Where its connection leads now; family NONE: it has ended. */
 struct gn_addr gn_link_addr(const struct gn_link_stream *s);
+/* The smoothed round-trip time of the stream's connection; 0 until it has been measured, and after the stream ended. */
+gn_time_us gn_link_rtt(const struct gn_link_stream *s);
+/* QUIC's probe timeout for the stream's connection, without back-off: the round-trip time plus a margin for its
+ * variation and for delayed acknowledgements. It is 1 s while the round-trip time is unknown, and never 0. */
+gn_time_us gn_link_pto(const struct gn_link_stream *s);
 /* Its connection says something after so much silence, for as long as it lives. */
 void gn_link_keep_alive(struct gn_link_stream *s, gn_time_us interval);
 /* Do both run on one connection? */

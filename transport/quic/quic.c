@@ -427,6 +427,13 @@ enum gn_err gn_quic_conn_info(const struct gn_quic *q, struct gn_quic_info *out,
     return GN_OK;
 }
 
+gn_time_us gn_quic_pto(const struct gn_quic *q, gn_quic_conn conn)
+{
+    const struct gn_quic_link *link = gn_qconn_find(q, conn);
+
+    return link && link->conn ? ngtcp2_conn_get_pto(link->conn) / NGTCP2_MICROSECONDS : 0;
+}
+
 enum gn_err gn_quic_set_user(struct gn_quic *q, gn_quic_conn conn, void *user)
 {
     struct gn_quic_link *link = gn_qconn_find(q, conn);

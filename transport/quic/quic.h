@@ -206,6 +206,9 @@ void gn_quic_drain(struct gn_quic *q, uint64_t app_error, gn_time_us now);
 /* Connections that are not closed, handshakes included. */
 uint32_t gn_quic_conns(const struct gn_quic *q);
 GN_MUST_CHECK enum gn_err gn_quic_conn_info(const struct gn_quic *q, struct gn_quic_info *out, gn_quic_conn conn);
+/* The probe timeout (RFC 9002 section 6.2) without back-off. It is about 1 s until a round trip has been measured, and
+ * 0 if the connection is closed. */
+gn_time_us gn_quic_pto(const struct gn_quic *q, gn_quic_conn conn);
 enum gn_err gn_quic_set_user(struct gn_quic *q, gn_quic_conn conn, void *user);
 /* Turns the keep-alive of one connection on or off (0). At the latest after half of the silence that would end it. */
 enum gn_err gn_quic_set_keep_alive(struct gn_quic *q, gn_quic_conn conn, gn_time_us interval);
