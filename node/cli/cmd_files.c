@@ -16,6 +16,7 @@
 #include "node/cli/cmd.h"
 #include "node/cli/listing.h"
 #include "node/cli/progress.h"
+#include "node/cli/ticket.h"
 #include "overlay/files/link.h"
 
 #define TRIES 3U                       /* to read what others drop as soon as they have read it */
@@ -270,6 +271,8 @@ static int read_link(struct gn_cli *cli, struct gn_file_link *link, char text[GN
 {
     const char *given = cli->args[0];
     const enum gn_err err = gn_file_link_parse(link, given, strlen(given));
+    if (err && strcmp(given, "-") != 0 && gn_cli_is_ticket(given))
+        return gn_cli_fail(GN_EXIT_USAGE, "expected a link, got a space ticket. Use 'ghostnet kv space join TICKET'");
     if (err && !gn_cli_is_link(given))
         return gn_cli_fail(GN_EXIT_USAGE, "'%.60s' is not a link: it begins with ghost:", given);
     if (err)
@@ -280,6 +283,8 @@ static int read_link(struct gn_cli *cli, struct gn_file_link *link, char text[GN
         gn_cli_say(cli, "who shares it cannot be read in this link: others are searched for");
     else if (strchr(given, '?') && !link->has_size && link->peers_len == 0)
         gn_cli_say(cli, "this link ends early: a shell cuts it at '&' unless it stands in quotes");
+    else if (!strchr(given, '?') && !gn_cli_is_link(given)) /* A DHT query for the key would reveal a file's id. */
+        gn_cli_say(cli, "searching for a file with this id. If it is a key from 'put', use 'ghostnet get KEY'");
     return GN_EXIT_DONE;
 }
 

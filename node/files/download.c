@@ -277,6 +277,9 @@ static void explain_waiting(const struct transfer *t, char out[TRANSFER_DETAIL])
     const struct blame b = find_blame(t);
     const struct gn_files_get *g = find_file(t, b.file);
     char name[NAME_SHOWN + 1U], peer[GN_ID_TEXT_LEN + 1U], addr[GN_ADDR_TEXT_MAX];
+    if (b.why <= TRANSFER_SILENT &&
+        gn_limits_explain_stall(t->download->env->limits, out, TRANSFER_DETAIL, b.why <= TRANSFER_OFFLINE))
+        return;
     escape_name(name, shown_name_of(t, g ? g : find_waiting_file(t)));
     if (b.why == TRANSFER_FINE) {
         const bool alone = gn_overlay_peers_len(gn_host_overlay(t->download->env->host)) == 0;

@@ -1,6 +1,7 @@
 /* node/limits/limits.c - settings and the clock into a budget; counters into a month. */
 #include "node/limits/limits.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -82,18 +83,23 @@ static void apply_limits(struct gn_limits *l)
         gn_budget_set(l->config.budget, &now, gn_os_clock_now());
 }
 
-/* What is left of the month for all that can wait. Idling has to go on until older days no longer count. */
-static void apply_month(struct gn_limits *l, gn_wall_s wall)
+/* Returns the bytes that transfers may still use, or UINT64_MAX without a limit. A part of the limit is reserved for
+ * idle traffic, which continues until older days drop out of the 30-day window. */
+static uint64_t month_left(struct gn_limits *l, gn_wall_s wall)
 {
     const uint64_t month = l->config.values[GN_LIMIT_MONTH];
-    const uint64_t idle = gn_usage_idle_month(&l->usage), kept = idle < month / 4U ? idle : month / 4U;
-    const uint64_t used = gn_usage_month(&l->usage, wall) + kept;
-    if (month == 0) {
-        gn_budget_allow(l->config.budget, UINT64_MAX);
-        return;
-    }
-    gn_budget_allow(l->config.budget, used < month ? month - used : 0);
-    if (used >= month)
+    const uint64_t idle = gn_usage_idle_month(&l->usage), reserved = idle < month / 4U ? idle : month / 4U;
+    const uint64_t used = gn_usage_month(&l->usage, wall) + reserved;
+    if (month == 0)
+        return UINT64_MAX;
+    return used < month ? month - used : 0;
+}
+
+static void apply_month(struct gn_limits *l, gn_wall_s wall)
+{
+    const uint64_t left = month_left(l, wall);
+    gn_budget_allow(l->config.budget, left);
+    if (left == 0)
         gn_limits_bind(l, GN_LIMIT_MONTH);
 }
 
@@ -274,6 +280,37 @@ void gn_limits_state(struct gn_limits *l, struct gn_limit_state out[GN_LIMIT_KIN
     }
     out[GN_LIMIT_MEMORY].used = l->config.memory ? gn_memory_used(l->config.memory) : 0;
     out[GN_LIMIT_MONTH].used = gn_usage_month(&l->usage, gn_os_clock_wall());
+}
+
+/* Returns the limit that is holding downloads back, or GN_LIMIT_KINDS. */
+static enum gn_limit find_stalling_limit(struct gn_limits *l, bool unconnected)
+{
+    const gn_time_us now = gn_os_clock_now();
+    const struct gn_budget_limits *rates = gn_budget_limits(l->config.budget);
+    const uint64_t all = rates->all[GN_BUDGET_DOWN], peer = rates->peer[GN_BUDGET_DOWN];
+    const uint64_t connections = l->config.values[GN_LIMIT_CONNECTIONS];
+    if (month_left(l, gn_os_clock_wall()) == 0)
+        return GN_LIMIT_MONTH;
+    if (unconnected && connections > 0 && gn_links_len(gn_host_links(l->config.host)) >= connections)
+        return GN_LIMIT_CONNECTIONS;
+    if (!unconnected && (all > 0 || peer > 0) && gn_budget_binds(l->config.budget, GN_BUDGET_DOWN, now))
+        return peer > 0 && (all == 0 || peer < all) ? GN_LIMIT_PEER_DOWN : GN_LIMIT_DOWN;
+    look_who_waits(l);
+    if (l->bound_at[GN_LIMIT_MEMORY] > 0 && now - l->bound_at[GN_LIMIT_MEMORY] < BOUND_FOR)
+        return GN_LIMIT_MEMORY;
+    return GN_LIMIT_KINDS;
+}
+
+bool gn_limits_explain_stall(struct gn_limits *l, char *out, size_t cap, bool unconnected)
+{
+    const enum gn_limit which = l ? find_stalling_limit(l, unconnected) : GN_LIMIT_KINDS;
+    if (which == GN_LIMIT_KINDS)
+        return false;
+    (void)snprintf(out, cap,
+                   "this node has reached its own limit '%s'. The download continues when the limit allows it. "
+                   "See 'ghostnet limits', and raise the limit with 'ghostnet limits %s=VALUE'",
+                   names[which], names[which]);
+    return true;
 }
 
 uint64_t gn_limits_idle_month(const struct gn_limits *l)

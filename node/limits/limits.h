@@ -70,6 +70,11 @@ void gn_limits_bind(struct gn_limits *l, enum gn_limit which);
  * idles. */
 void gn_limits_count(struct gn_limits *l, uint64_t transferred);
 
+/* Returns true if one of this node's own limits explains why a download receives nothing, and then fills `out` with a
+ * message that names the limit. `unconnected` means that the download has no connection to a provider. `l` may be
+ * NULL. */
+bool gn_limits_explain_stall(struct gn_limits *l, char *out, size_t cap, bool unconnected);
+
 struct gn_limit_state {
     const char *name; /* "peer-up" */
     uint64_t value;   /* as it holds now: at some hours a schedule sets it; 0: no limit */
