@@ -20,6 +20,7 @@
 #include "overlay/msg/msg.h"
 #include "overlay/sodium_crypto.h"
 #include "transport/link/link_query.h"
+#include "transport/link/link_ways.h"
 #include "transport/link/uv_links.h"
 #include "transport/nat/stun.h"
 #include "transport/nat/stun_server.h"
@@ -29,6 +30,7 @@
 #define GN_HOST_REPLIES_MIN 8U
 #define GN_HOST_REPLIES_MAX 1024U
 #define GN_HOST_REPLY_AGE GN_SECONDS(10)
+#define BUCKET_CONTACTS_MAX 256U /* more than a bucket and its replacement cache hold */
 
 struct gn_host_reply {
     uint64_t token; /* 0: free */
@@ -761,7 +763,7 @@ void gn_host_note_sent(struct gn_host *h, const struct gn_addr *addr)
 
 /* ---- What node/reach needs of the host: probes, packets that came through a relay, the port ---- */
 
-#define PROBE_WAITS GN_SECONDS(4)
+#define PROBE_WAITS GN_SECONDS(8)
 
 void gn_host_set_paths(struct gn_host *h, const struct gn_host_paths *paths)
 {
@@ -1106,6 +1108,23 @@ const struct gn_id *gn_host_id(const struct gn_host *h)
     return gn_seal_id(h->seal);
 }
 
+bool gn_host_table_addr(const struct gn_host *h, struct gn_addr *out, const struct gn_id *peer)
+{
+    const struct gn_contact *contacts[BUCKET_CONTACTS_MAX];
+    const unsigned buckets = gn_overlay_buckets_len(h->overlay), common = gn_id_common_bits(gn_host_id(h), peer);
+    size_t waiting = 0, len = 0;
+
+    if (buckets > 0)
+        len = gn_overlay_contacts(h->overlay, common < buckets ? common : buckets - 1, contacts, BUCKET_CONTACTS_MAX,
+                                  &waiting);
+    for (size_t i = 0; i < len && i < BUCKET_CONTACTS_MAX; i++)
+        if (gn_id_eq(&contacts[i]->id, peer)) {
+            *out = contacts[i]->addr;
+            return true;
+        }
+    return false;
+}
+
 struct gn_overlay *gn_host_overlay(struct gn_host *h)
 {
     return h->overlay;
@@ -1253,6 +1272,11 @@ static enum gn_err make_overlay(struct gn_host *h)
     return err;
 }
 
+static size_t list_table_addrs(void *owner, struct gn_addr out[GN_LINKS_VERIFIED_MAX], const struct gn_id *peer)
+{
+    return gn_host_table_addr(owner, out, peer) ? 1 : 0;
+}
+
 static enum gn_err make_links(struct gn_host *h)
 {
     if (!h->config.links)
@@ -1275,6 +1299,7 @@ static enum gn_err make_links(struct gn_host *h)
     if (err)
         return err;
     h->links = gn_uv_links_links(h->uv_links);
+    gn_links_set_directory(h->links, list_table_addrs, h);
     host_query_start(h);
     return GN_OK;
 }

@@ -132,6 +132,8 @@ size_t gn_host_listen(const struct gn_host *h, struct gn_addr out[2]);
 /* What others may dial, best first, IPv6 before IPv4: what the owner announces; else addresses that are proved, the one
  * that peers see us at, those of interfaces (node/host/addrs.h). */
 size_t gn_host_addrs(const struct gn_host *h, struct gn_addr out[GN_HOST_ADDRS_MAX]);
+/* Fills `out` with the peer's address in the routing table. Returns false if the peer is not in the table. */
+bool gn_host_table_addr(const struct gn_host *h, struct gn_addr *out, const struct gn_id *peer);
 /* Does an interface have it? The port does not count. */
 bool gn_host_is_own_ip(const struct gn_host *h, const struct gn_addr *addr);
 

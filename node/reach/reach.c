@@ -92,26 +92,54 @@ static void on_record(void *data, const struct gn_op_event *ev)
     release_reach(r);
 }
 
-static bool look_up_ways(void *ctx, const struct gn_id *peer)
+static bool start_lookup(struct gn_reach *r, const struct gn_id *peer, const struct gn_command *command,
+                         gn_host_op_fn fn)
 {
-    struct gn_reach *r = ctx;
     struct lookup *l = gn_alloc_zeroed(r->config.alloc, 1, sizeof *l);
-    struct gn_record record = {
-        .kind = GN_RECORD_MUTABLE, .owner = *peer, .salt = gn_slice_of(GN_WAYS_SALT, sizeof GN_WAYS_SALT - 1)};
-    struct gn_command command = {.type = GN_CMD_GET, .kind = GN_RECORD_MUTABLE, .replies_min = 1};
     gn_op_id op = 0;
 
     if (!l)
         return false;
     *l = (struct lookup){.reach = r, .peer = *peer};
-    gn_record_set_target(&record, r->config.crypto);
-    command.target = record.target;
-    if (gn_host_command(r->config.host, &op, &command, on_record, l)) {
+    if (gn_host_command(r->config.host, &op, command, fn, l)) {
         gn_alloc_free(r->config.alloc, l);
         return false;
     }
     r->held++;
     return true;
+}
+
+static bool look_up_ways(void *ctx, const struct gn_id *peer)
+{
+    struct gn_reach *r = ctx;
+    struct gn_record record = {
+        .kind = GN_RECORD_MUTABLE, .owner = *peer, .salt = gn_slice_of(GN_WAYS_SALT, sizeof GN_WAYS_SALT - 1)};
+    struct gn_command command = {.type = GN_CMD_GET, .kind = GN_RECORD_MUTABLE, .replies_min = 1};
+
+    gn_record_set_target(&record, r->config.crypto);
+    command.target = record.target;
+    return start_lookup(r, peer, &command, on_record);
+}
+
+static void on_node_found(void *data, const struct gn_op_event *ev)
+{
+    struct lookup *l = data;
+    struct gn_reach *r = l->reach;
+
+    /* A hop reports the address without waiting for the rest of the lookup. */
+    if (ev->type == GN_OPEV_HOP && !r->closing && gn_id_eq(&ev->hop.contact.id, &l->peer))
+        gn_links_hint(r->links, &ev->hop.contact);
+    if (ev->type != GN_OPEV_DONE)
+        return;
+    gn_alloc_free(r->config.alloc, l);
+    release_reach(r);
+}
+
+static void find_node(void *ctx, const struct gn_id *peer)
+{
+    const struct gn_command command = {.type = GN_CMD_FIND, .flags = GN_CMDF_EXPLAIN, .target = *peer};
+
+    (void)start_lookup(ctx, peer, &command, on_node_found);
 }
 
 static void on_published(void *data, const struct gn_op_event *ev)
@@ -255,7 +283,7 @@ static void close_many_ports(void *ctx)
 #define CALLS \
     .probe = probe_contact, .send = send_datagram, .forward = forward_relayed, .deliver = deliver_to_host, \
     .relays = list_relay_candidates, .addrs = list_own_addrs, .observed = observed_addr, .is_dialled = is_dialled, \
-    .look_up = look_up_ways, .publish = publish_ways, .wake = wake_reach
+    .look_up = look_up_ways, .find_node = find_node, .publish = publish_ways, .wake = wake_reach
 
 static const struct gn_reach_calls calls = {CALLS};
 static const struct gn_reach_calls calls_with_search = {CALLS, .hold = send_from_many_ports,
@@ -284,6 +312,14 @@ static bool on_train(void *data, struct gn_udp_train *train, uint8_t *buf)
     struct gn_reach *r = data;
 
     return gn_reach_engine_train(r->engine, train, buf);
+}
+
+static size_t list_verified_addrs(void *owner, struct gn_addr out[GN_LINKS_VERIFIED_MAX], const struct gn_id *peer)
+{
+    const struct gn_reach *r = owner;
+    size_t len = r->config.find_neighbour && r->config.find_neighbour(r->config.owner, out, peer) ? 1 : 0;
+
+    return gn_host_table_addr(r->config.host, &out[len], peer) ? len + 1 : len;
 }
 
 /* What does not leave by the host's own port. */
@@ -432,6 +468,7 @@ static void begin_reach(struct gn_reach *r)
     r->paths =
         (struct gn_host_paths){.receive = on_packet, .answered = on_probe_answered, .relay = on_train, .data = r};
     gn_host_set_paths(r->config.host, &r->paths);
+    gn_links_set_directory(r->links, list_verified_addrs, r);
     gn_uv_udp_set_outlet(gn_host_udp(r->config.host), on_leaves, r);
     arm_reach_timer(r, 0);
 }
@@ -482,6 +519,7 @@ void gn_reach_close(struct gn_reach *r)
         return;
     r->closing = true;
     gn_reach_engine_stop(r->engine);
+    gn_links_set_directory(r->links, NULL, NULL);
     gn_uv_udp_set_outlet(gn_host_udp(r->config.host), NULL, NULL);
     gn_reach_ports_close(&r->ports);
     close_ways(r);

@@ -46,6 +46,8 @@ struct gn_reach_config {
         *turn; /* HOST:PORT of a TURN server of one's own, for a network that lets UDP out to no other host; NULL */
     struct gn_slice turn_user, turn_password; /* until gn_reach_new returns */
     void (*network_changed)(void *owner);     /* packets take another way out now */
+    /* Fills `out` and returns true if local discovery has found the peer in the LAN. May be NULL. */
+    bool (*find_neighbour)(void *owner, struct gn_addr *out, const struct gn_id *peer);
     void *owner;
 };
 

@@ -8,6 +8,7 @@
 #include "base/alloc.h"
 #include "base/list.h"
 #include "base/time.h"
+#include "transport/link/link_hints.h"
 #include "transport/link/link_ways.h"
 
 #define GN_LINK_EARLY_MAX (80U * 1024U) /* bytes written before the handshake is done: one query with a value */
@@ -24,6 +25,9 @@ struct gn_links {
     bool draining, stopped;
     gn_links_finder_fn finder; /* NULL: none */
     void *finder_owner;
+    gn_links_directory_fn directory; /* may be NULL */
+    void *directory_owner;
+    struct gn_link_hints hints;
     struct {
         gn_link_accept_fn accept;
         void *owner;
@@ -74,7 +78,13 @@ void gn_links_touch(struct gn_links *l);
 /* Dials; *out takes streams from now on. */
 GN_MUST_CHECK enum gn_err gn_link_conn_dial(struct gn_links *l, struct gn_link_conn **out,
                                             const struct gn_contact *peer, bool small);
-/* The same for one that waits for an address. */
+/* Passes the contact and all hints for the same peer to the finder, which must be set. */
+void gn_links_search(struct gn_links *l, const struct gn_contact *peer, enum gn_link_kind kind);
+/* Returns `least`, or three round trips of the connection if that is longer. */
+gn_time_us gn_link_conn_timeout(const struct gn_link_conn *c, gn_time_us least);
+/* Is the connection established, and has it waited for an acknowledgement for much longer than a round trip? */
+bool gn_link_conn_is_silent(const struct gn_link_conn *c);
+/* Dials for a placeholder connection that was waiting for an address. */
 GN_MUST_CHECK enum gn_err gn_link_conn_dial_place(struct gn_link_conn *c, const struct gn_addr *addr);
 /* It could not be made, or has ended: its streams go to another dial to the same peer, or end. */
 void gn_link_conn_lost(struct gn_link_conn *c, enum gn_err err);

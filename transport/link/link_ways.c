@@ -3,8 +3,8 @@
 
 #include "transport/link/link_stream.h"
 
-#define SILENT GN_SECONDS(3)     /* then another way to the peer is looked for */
-#define MOVE_TAKES GN_SECONDS(2) /* so long a path that is taken for a dead one may need to answer */
+#define REPLACE_AFTER GN_SECONDS(8) /* of silence on an inbound connection */
+#define MOVE_TAKES GN_SECONDS(2)    /* so long a path that is taken for a dead one may need to answer */
 
 void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *owner)
 {
@@ -12,10 +12,29 @@ void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *ow
     l->finder_owner = owner;
 }
 
-/* It waits for an answer, and none has come for longer than any path takes. */
-static bool is_silent(const struct gn_link_conn *c)
+void gn_links_set_directory(struct gn_links *l, gn_links_directory_fn directory, void *owner)
 {
-    return c->connected && gn_link_conn_waits(c, gn_time_sub(gn_links_now(c->links), SILENT));
+    l->directory = directory;
+    l->directory_owner = owner;
+}
+
+size_t gn_links_verified(const struct gn_links *l, struct gn_addr out[GN_LINKS_VERIFIED_MAX], const struct gn_id *peer)
+{
+    return l->directory ? l->directory(l->directory_owner, out, peer) : 0;
+}
+
+/* Peers move the connections that they dialled. If that does not happen and a stream of this node is waiting, the peer
+ * may have restarted elsewhere, and this node has to dial it. */
+static bool needs_replacement(const struct gn_link_conn *c)
+{
+    const gn_time_us since = gn_time_sub(gn_links_now(c->links), REPLACE_AFTER);
+
+    if (!c->inbound || !gn_link_conn_is_silent(c) || !gn_link_conn_waits(c, since))
+        return false;
+    GN_LIST_FOR (n, &c->streams)
+        if (!GN_CONTAINER_OF(n, struct gn_link_stream, node)->inbound)
+            return true;
+    return false;
 }
 
 static void move_to(struct gn_link_conn *c, const struct gn_addr *addr)
@@ -23,11 +42,12 @@ static void move_to(struct gn_link_conn *c, const struct gn_addr *addr)
     const struct gn_addr local = gn_addr_relayed_local(addr);
     const gn_time_us now = gn_links_now(c->links);
     const bool relayed = gn_addr_is_relayed(addr), better = gn_addr_is_relayed(&c->peer.addr) && !relayed;
-    const bool dead = is_silent(c);
+    const bool dead = gn_link_conn_is_silent(c);
     if (c->inbound || gn_addr_eq(&c->peer.addr, addr) || (!better && !dead) || now < c->moved_at)
         return; /* the peer moves its own */
     if (!gn_quic_migrate(c->links->quic, c->conn, addr, relayed ? &local : NULL, dead, now) && dead)
-        c->moved_at = gn_time_add(now, MOVE_TAKES); /* else the same way is found again while one is wanted */
+        c->moved_at = gn_time_add(
+            now, gn_link_conn_timeout(c, MOVE_TAKES)); /* else the same way is found again while one is wanted */
 }
 
 void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_addr *addr)
@@ -40,12 +60,12 @@ void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
         if (c->closing || c->small || !gn_id_eq(&c->peer.id, peer))
             continue;
-        if (c->connected) {
+        if (c->connected && !needs_replacement(c)) {
             move_to(c, addr);
             gn_links_touch(l);
             return;
         }
-        if (c->conn && gn_addr_eq(&c->peer.addr, addr))
+        if (!c->connected && c->conn && gn_addr_eq(&c->peer.addr, addr))
             return;
         if (c->looking && !c->conn)
             place = c;
@@ -77,11 +97,11 @@ bool gn_links_retry(struct gn_links *l)
     bool inbound = false;
     GN_LIST_FOR (n, &l->conns) {
         const struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
-        if (c->closing || c->small || !is_silent(c))
+        if (c->closing || c->small || !gn_link_conn_is_silent(c))
             continue;
         inbound = inbound || c->inbound;
-        if (l->finder && !c->inbound)
-            l->finder(l->finder_owner, &c->peer, GN_LINK_FILE);
+        if (l->finder && (!c->inbound || needs_replacement(c)))
+            gn_links_search(l, &c->peer, GN_LINK_FILE);
     }
     return inbound;
 }
@@ -100,7 +120,7 @@ bool gn_links_hears(const struct gn_links *l, const struct gn_id *peer)
 {
     GN_LIST_FOR (n, &l->conns) {
         const struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
-        if (c->connected && !c->closing && !c->small && gn_id_eq(&c->peer.id, peer) && !is_silent(c))
+        if (c->connected && !c->closing && !c->small && gn_id_eq(&c->peer.id, peer) && !gn_link_conn_is_silent(c))
             return true;
     }
     return false;

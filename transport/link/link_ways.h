@@ -14,6 +14,17 @@ typedef void (*gn_links_finder_fn)(void *owner, const struct gn_contact *peer, e
 /* With a finder only queries dial the address of a contact themselves: it is from the routing table and has answered.
  * NULL: there is none, all do. */
 void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *owner);
+
+#define GN_LINKS_VERIFIED_MAX 4U
+
+/* Fills `out` with addresses from which the peer has replied to this node, and returns their number. */
+typedef size_t (*gn_links_directory_fn)(void *owner, struct gn_addr out[GN_LINKS_VERIFIED_MAX],
+                                        const struct gn_id *peer);
+/* Sets the source of verified addresses, such as the routing table. NULL removes it. */
+void gn_links_set_directory(struct gn_links *l, gn_links_directory_fn directory, void *owner);
+/* Calls the directory. Returns 0 if none is set. */
+size_t gn_links_verified(const struct gn_links *l, struct gn_addr out[GN_LINKS_VERIFIED_MAX], const struct gn_id *peer);
+
 /* This address leads to the peer, directly or through a relay: it is dialled beside others, and the first that stands
  * takes all streams. A connection of ours that goes through a relay, or has fallen silent, moves there. */
 void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_addr *addr);

@@ -246,7 +246,8 @@ void gn_link_streams_finish(struct gn_links *l)
 }
 
 #define ASK_AFTER GN_MS(500)        /* of silence on a connection that may be dead */
-#define LOOKING_MAX GN_SECONDS(20)  /* the finder should have said by then that it knows no way */
+#define SILENT GN_SECONDS(3)        /* without an acknowledgement; then another path is searched for */
+#define LOOKING_MAX GN_SECONDS(40)  /* longer than any search of the finder */
 #define ANSWER_WITHIN GN_SECONDS(3) /* from the other side of the world, though a packet or two are lost */
 
 /* ---- Connections ----------------------------------------------------------------------------------------------- */
@@ -312,7 +313,18 @@ enum gn_err gn_link_conn_dial_place(struct gn_link_conn *c, const struct gn_addr
     return gn_quic_set_user(c->links->quic, c->conn, c);
 }
 
-/* Only a place for streams, until the finder knows an address. */
+void gn_links_search(struct gn_links *l, const struct gn_contact *peer, enum gn_link_kind kind)
+{
+    struct gn_addr hints[GN_LINK_HINTS_PER_PEER];
+    const size_t len = gn_link_hints_get(&l->hints, hints, &peer->id);
+
+    l->finder(l->finder_owner, peer, kind);
+    for (size_t i = 0; i < len; i++)
+        if (!gn_addr_eq(&hints[i], &peer->addr))
+            l->finder(l->finder_owner, &(struct gn_contact){.id = peer->id, .addr = hints[i]}, kind);
+}
+
+/* Creates a placeholder connection that queues streams until the finder reports an address. */
 static enum gn_err conn_await_addr(struct gn_links *l, struct gn_link_conn **out, const struct gn_contact *peer,
                                    enum gn_link_kind kind)
 {
@@ -322,7 +334,7 @@ static enum gn_err conn_await_addr(struct gn_links *l, struct gn_link_conn **out
     (*out)->peer = *peer;
     (*out)->dialled_at = gn_links_now(l);
     (*out)->looking = true;
-    l->finder(l->finder_owner, peer, kind);
+    gn_links_search(l, peer, kind);
     return GN_OK;
 }
 
@@ -342,6 +354,46 @@ enum gn_err gn_link_conn_dial(struct gn_links *l, struct gn_link_conn **out, con
     (*out)->dialled_at = gn_links_now(l);
     gn_links_touch(l);
     return GN_OK;
+}
+
+static bool is_dialling(const struct gn_links *l, const struct gn_contact *peer)
+{
+    GN_LIST_FOR (n, &l->conns) {
+        const struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        if (!c->closing && !c->small && gn_id_eq(&c->peer.id, &peer->id) && gn_addr_eq(&c->peer.addr, &peer->addr))
+            return true;
+    }
+    return false;
+}
+
+/* Without a finder, all known addresses are dialled concurrently. The first connection adopts the streams. */
+static enum gn_err dial_known_addrs(struct gn_links *l, struct gn_link_conn **out, const struct gn_contact *peer)
+{
+    struct gn_addr addrs[GN_LINKS_VERIFIED_MAX + GN_LINK_HINTS_PER_PEER];
+    size_t len = gn_links_verified(l, addrs, &peer->id);
+    enum gn_err err = gn_link_conn_dial(l, out, peer, false);
+
+    len += gn_link_hints_get(&l->hints, addrs + len, &peer->id);
+    for (size_t i = 0; i < len; i++) {
+        const struct gn_contact other = {.id = peer->id, .addr = addrs[i]};
+        if (!is_dialling(l, &other) && gn_link_conn_dial(l, out, &other, false) == GN_OK)
+            err = GN_OK;
+    }
+    return err;
+}
+
+void gn_links_hint(struct gn_links *l, const struct gn_contact *peer)
+{
+    if (l->stopped || l->draining || !gn_link_hints_add(&l->hints, l->alloc, &peer->id, &peer->addr))
+        return;
+    struct gn_link_conn *c = conn_find(l, &peer->id, GN_LINK_FILE);
+
+    if (!c || (c->connected && !gn_link_conn_is_silent(c)))
+        return;
+    if (l->finder)
+        l->finder(l->finder_owner, peer, GN_LINK_FILE);
+    else if (!c->connected && !is_dialling(l, peer))
+        (void)!gn_link_conn_dial(l, &c, peer, false); /* the dial in progress may still succeed */
 }
 
 /* The connection is gone: every stream will hear why. */
@@ -382,6 +434,18 @@ bool gn_link_conn_waits(const struct gn_link_conn *c, gn_time_us since)
     if (!c->connected)
         return c->dialled_at < since;
     return !gn_quic_conn_info(c->links->quic, &info, c->conn) && info.in_flight > 0 && info.heard_at < since;
+}
+
+gn_time_us gn_link_conn_timeout(const struct gn_link_conn *c, gn_time_us least)
+{
+    struct gn_quic_info info;
+
+    return gn_quic_conn_info(c->links->quic, &info, c->conn) || 3U * info.rtt < least ? least : 3U * info.rtt;
+}
+
+bool gn_link_conn_is_silent(const struct gn_link_conn *c)
+{
+    return c->connected && gn_link_conn_waits(c, gn_time_sub(gn_links_now(c->links), gn_link_conn_timeout(c, SILENT)));
 }
 
 bool gn_links_hurry(struct gn_links *l, const struct gn_contact *peer, gn_time_us since)
@@ -516,6 +580,13 @@ static void adopt_waiting_streams(struct gn_link_conn *to, struct gn_link_conn *
     conn_end(from, GN_E_CANCELLED);
 }
 
+/* Sends keep-alives on the connection. gn_links_sweep closes it unless the peer acknowledges one. */
+static void suspect_conn(struct gn_link_conn *c)
+{
+    c->suspected_at = gn_links_now(c->links);
+    (void)gn_quic_set_keep_alive(c->links->quic, c->conn, ASK_AFTER);
+}
+
 /* The peer has made a connection to us. Others to it may be those of a node that has crashed since, which QUIC notices
  * after half a minute: one that stands has to show that it lives. */
 static void replace_others(struct gn_links *l, struct gn_link_conn *latest)
@@ -527,8 +598,7 @@ static void replace_others(struct gn_links *l, struct gn_link_conn *latest)
         if (!c->connected && (c->small || !latest->small)) {
             adopt_waiting_streams(latest, c);
         } else if (c->connected) {
-            c->suspected_at = gn_links_now(l);
-            (void)gn_quic_set_keep_alive(l->quic, c->conn, ASK_AFTER);
+            suspect_conn(c);
         }
     }
     gn_links_touch(l);
@@ -544,7 +614,7 @@ static bool conn_still_lives(struct gn_link_conn *c, gn_time_us now)
         (void)gn_quic_set_keep_alive(c->links->quic, c->conn, c->keep_alive);
         return true;
     }
-    return gn_time_sub(now, c->suspected_at) < ANSWER_WITHIN;
+    return gn_time_sub(now, c->suspected_at) < gn_link_conn_timeout(c, ANSWER_WITHIN);
 }
 
 /* We dialled several addresses, and this one was the first. */
@@ -552,9 +622,12 @@ static void end_rivals(struct gn_links *l, struct gn_link_conn *first)
 {
     GN_LIST_FOR_SAFE (n, after, &l->conns) {
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
-        if (c != first && !c->connected && !c->closing && !c->small && !c->inbound &&
-            gn_id_eq(&c->peer.id, &first->peer.id))
+        if (c == first || c->closing || c->small || !gn_id_eq(&c->peer.id, &first->peer.id))
+            continue;
+        if (!c->connected)
             adopt_waiting_streams(first, c);
+        else if (gn_link_conn_is_silent(c))
+            suspect_conn(c);
     }
 }
 
@@ -774,11 +847,14 @@ enum gn_err gn_links_open(struct gn_links *l, struct gn_link_stream **out, const
     *out = NULL;
     if (l->stopped || l->draining)
         return GN_E_CLOSED;
+    if (kind != GN_LINK_QUERY)
+        gn_links_hint(l, peer);
     struct gn_link_conn *c = conn_find(l, &peer->id, kind);
     enum gn_err err = GN_OK;
-    if (!c)
-        err = l->finder && kind != GN_LINK_QUERY ? conn_await_addr(l, &c, peer, kind)
-                                                 : gn_link_conn_dial(l, &c, peer, kind == GN_LINK_QUERY);
+    if (!c && kind == GN_LINK_QUERY)
+        err = gn_link_conn_dial(l, &c, peer, true);
+    else if (!c)
+        err = l->finder ? conn_await_addr(l, &c, peer, kind) : dial_known_addrs(l, &c, peer);
     if (err)
         return err;
     if (!c->connected && c->streams_len >= GN_LINKS_WAITING_MAX)
@@ -850,5 +926,6 @@ void gn_links_free(struct gn_links *l)
         return;
     GN_CHECK(gn_list_is_empty(&l->conns) && gn_list_is_empty(&l->ended));
     gn_quic_free(l->quic);
+    gn_link_hints_fini(&l->hints, l->alloc);
     gn_alloc_free(l->alloc, l);
 }

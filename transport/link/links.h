@@ -96,11 +96,28 @@ void gn_links_event(struct gn_links *l, const struct gn_quic_event *ev);
 void gn_links_rest(struct gn_links *l);
 void gn_links_sweep(struct gn_links *l);
 
-/* Opens a stream to a peer (dialling if needed) and sends the kind byte. Borrows ops, calls none of them before it
- * returns. `closed` tells every later failure.
- * UNREACHABLE: the contact has no usable address. FULL: too many connections, or streams waiting. CLOSED: draining. */
+/* Opens a stream to the peer with the id peer->id and sends the kind byte. Borrows ops and calls none of them before it
+ * returns. `closed` reports every later failure.
+ *
+ * The peer is dialled by its id. peer->addr is only a hint: it may be stale, or have the family NONE. Callers do not
+ * look up addresses and do not try them one after the other. If there is no connection yet, these sources are tried
+ * concurrently, and the first path that works carries the stream:
+ *   - peer->addr, and the addresses given to earlier calls and to gn_links_hint;
+ *   - the routing table, if the links belong to a host (node/host/host.h);
+ *   - in a full node also LAN neighbours, a DHT lookup of the id, and the addresses and relays in the peer's signed
+ *     record.
+ * If no path works, `closed` reports UNREACHABLE, usually after 6 to 10 s and on slow networks after up to 40 s. The
+ * caller decides when to try again. The same sources are used when an established connection stops responding.
+ * GN_LINK_QUERY is the exception: it dials peer->addr and nothing else.
+ *
+ * UNREACHABLE: no address is known and none can be looked up; a full node returns this for queries only. FULL: too many
+ * connections or waiting streams. CLOSED: the links are draining. */
 GN_MUST_CHECK enum gn_err gn_links_open(struct gn_links *l, struct gn_link_stream **out, const struct gn_contact *peer,
                                         enum gn_link_kind kind, const struct gn_link_stream_ops *ops, void *user);
+/* Adds an address at which the peer may be reachable, for example from a link, a ticket or a provider record. Call it
+ * for every address, before or after gn_links_open: a dial in progress tries the address immediately. A hint alone
+ * sends no packet. The 12 newest hints of a peer are cached, and 256 in total. Unusable addresses are ignored. */
+void gn_links_hint(struct gn_links *l, const struct gn_contact *peer);
 
 /* The connection stands and the stream is open: bytes leave at once. */
 bool gn_link_stands(const struct gn_link_stream *s);

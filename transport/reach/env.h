@@ -41,6 +41,8 @@ struct gn_reach_calls {
     /* Looks for the record of how this peer is reached: gn_reach_engine_record for each that is found, then ..._over.
      * False: not now. */
     bool (*look_up)(void *ctx, const struct gn_id *peer);
+    /* Starts a DHT lookup of the node itself and passes its addresses to gn_links_hint. May be NULL. */
+    void (*find_node)(void *ctx, const struct gn_id *peer);
     /* Publishes how we are reached; gn_reach_engine_published follows. False: not now. */
     bool (*publish)(void *ctx, struct gn_slice ways);
     /* Sends this from each of many ports that are held open, and closes them again. NULL, both: no search among ports.

@@ -10,16 +10,23 @@
 #include "transport/reach/net.h"
 
 #define SEARCHES_MAX 256U
-#define PROBES_MAX 3U
+#define TARGETS_MAX 28U /* hints, the addresses of a record, and verified addresses */
+#define PROBES_MAX 4U
 #define PROBES_PER_S 5U /* to one group of addresses, whatever is looked for */
 #define PROBES_BURST 60U
+#define PRIVATE_PER_S 20U /* to all private addresses together, because they span thousands of groups */
+#define PRIVATE_BURST 120U
 #define GROUPS_MAX 1024U
 #define PROBE_AGAIN GN_MS(300)
 #define RECORD_AFTER GN_MS(100) /* a peer that answers a probe by then needs no other way */
 #define RECORD_AGAIN GN_MS(200) /* doubled each time */
 #define RECORDS_MAX 5U
 #define OFFER_EVERY GN_MS(2100) /* longer than links wait for a path to answer */
-#define GIVE_UP GN_SECONDS(10)
+#define FIND_NODE_AFTER GN_SECONDS(1)
+#define DIRECTORY_EVERY GN_SECONDS(1)
+#define LAST_PROBE_WAIT GN_SECONDS(4)
+#define GIVE_UP GN_SECONDS(10)       /* without progress */
+#define GIVE_UP_SLOW GN_SECONDS(35)  /* even with progress */
 #define CIRCUIT_SPARE GN_SECONDS(30) /* a circuit that nothing uses is kept for so long: the direct path may die */
 #define KEEP_ALIVE GN_SECONDS(15)
 #define CALLS_MAX 2U /* relays of one peer that are asked */
@@ -42,6 +49,7 @@ struct target {
     unsigned probes;
     gn_time_us next_at;
     bool answered;
+    bool verified; /* the peer has replied from this address before, so probes are not rate-limited */
 };
 
 struct search {
@@ -49,9 +57,13 @@ struct search {
     struct gn_reach_find *find;
     struct gn_id peer;
     uint64_t cookie; /* of the probe to targets[0]; the others follow */
-    struct target targets[GN_WAYS_ADDRS_MAX + 1U];
+    struct target targets[TARGETS_MAX];
     size_t targets_len;
     gn_time_us began_at;
+    gn_time_us progress_at;  /* when the last step succeeded; slow networks need several seconds for each step */
+    gn_time_us directory_at; /* when the verified addresses are read again */
+    bool node_looked_up;
+    bool has_record;
     bool direct_only; /* a relay must not be looked for behind a relay */
     bool any;         /* a probe was answered */
     unsigned records_asked;
@@ -66,6 +78,7 @@ struct gn_reach_find {
     struct gn_list searches, calls;
     size_t searches_len, calls_len;
     struct gn_ratelimit_table probes; /* by group of addresses */
+    struct gn_ratelimit private_probes;
     uint64_t next_cookie;
 };
 
@@ -87,6 +100,14 @@ static struct search *search_of(const struct gn_reach_find *f, const struct gn_i
     return NULL;
 }
 
+static void note_progress(const struct gn_reach_find *f, const struct gn_id *peer)
+{
+    struct search *s = search_of(f, peer);
+
+    if (s)
+        s->progress_at = gn_reach_net_now(f->env->net);
+}
+
 /* False: it cannot be used. */
 static bool on_connected(struct call *c, const struct gn_relay_frame *frame)
 {
@@ -103,6 +124,7 @@ static bool on_connected(struct call *c, const struct gn_relay_frame *frame)
     if (gn_circuits_add(f->env->circuits, &c->name, &circuit))
         return false;
     c->used_at = gn_reach_net_now(f->env->net);
+    note_progress(f, &c->peer);
     gn_reach_stream_keep_alive(c->stream, KEEP_ALIVE);
     GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.circuit", GN_F_ID("peer", &c->peer), GN_F_ID("relay", &c->relay.id));
     note_search_step(f, GN_REACH_RELAY_READY, &c->peer, &(struct gn_contact){.id = c->relay.id, .addr = frame->addr},
@@ -139,6 +161,8 @@ static void on_call_closed(void *user, enum gn_err err)
         note_search_step(f, GN_REACH_RELAY_FAILED, &c->peer, &c->relay, c->refused ? c->refused : gn_err_text(err));
     if (s && s->calls > 0)
         s->calls--;
+    if (s && s->calls == 0 && !s->asking) /* the record may have been stale */
+        s->record_at = gn_time_add(gn_reach_net_now(f->env->net), RECORD_AGAIN << s->records_asked);
     gn_circuits_remove(f->env->circuits, &c->name);
     gn_list_remove(&c->node);
     f->calls_len--;
@@ -178,14 +202,26 @@ static void call_relay(struct search *s, const struct gn_contact *relay)
 
 /* ---- The record ---- */
 
-static void add_target(struct search *s, const struct gn_addr *addr)
+/* The last slots are reserved for verified addresses, so that hints cannot crowd them out. */
+static void add_target(struct search *s, const struct gn_addr *addr, bool verified)
 {
-    if (!gn_addr_is_usable(addr) || s->targets_len == GN_ARRAY_LEN(s->targets))
-        return;
     for (size_t i = 0; i < s->targets_len; i++)
-        if (gn_addr_eq(&s->targets[i].addr, addr))
+        if (gn_addr_eq(&s->targets[i].addr, addr)) {
+            s->targets[i].verified = s->targets[i].verified || verified;
             return;
-    s->targets[s->targets_len++] = (struct target){.addr = *addr};
+        }
+    if (gn_addr_is_usable(addr) && s->targets_len < TARGETS_MAX - (verified ? 0 : GN_LINKS_VERIFIED_MAX))
+        s->targets[s->targets_len++] = (struct target){.addr = *addr, .verified = verified};
+}
+
+static void add_verified_targets(struct search *s, gn_time_us now)
+{
+    struct gn_addr addrs[GN_LINKS_VERIFIED_MAX];
+    const size_t len = gn_reach_net_verified(s->find->env->net, addrs, &s->peer);
+
+    for (size_t i = 0; i < len; i++)
+        add_target(s, &addrs[i], true);
+    s->directory_at = gn_time_add(now, DIRECTORY_EVERY);
 }
 
 void gn_reach_find_record(struct gn_reach_find *f, const struct gn_id *peer, struct gn_slice bytes)
@@ -198,9 +234,12 @@ void gn_reach_find_record(struct gn_reach_find *f, const struct gn_id *peer, str
     GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.record", GN_F_ID("peer", peer), GN_F_U64("addresses", ways.addrs_len),
            GN_F_U64("relays", ways.relays_len));
     note_search_step(f, GN_REACH_RECORD_FOUND, peer, NULL, NULL);
+    if (!s->has_record)
+        note_progress(f, peer);
+    s->has_record = true;
     for (size_t i = 0; i < ways.addrs_len; i++)
-        add_target(s, &ways.addrs[i]);
-    for (size_t i = 0; i < ways.relays_len; i++)
+        add_target(s, &ways.addrs[i], false);
+    for (size_t i = 0; i < ways.relays_len && !s->direct_only; i++)
         call_relay(s, &ways.relays[i]);
 }
 
@@ -255,7 +294,7 @@ void gn_reach_find_peer(struct gn_reach_find *f, const struct gn_contact *peer, 
     struct search *s = search_of(f, &peer->id);
 
     if (s) {
-        add_target(s, &peer->addr);
+        add_target(s, &peer->addr, false);
         return;
     }
     s = f->searches_len < SEARCHES_MAX ? gn_alloc_zeroed(f->env->alloc, 1, sizeof *s) : NULL;
@@ -266,9 +305,12 @@ void gn_reach_find_peer(struct gn_reach_find *f, const struct gn_contact *peer, 
     s->cookie = f->next_cookie;
     f->next_cookie += GN_ARRAY_LEN(s->targets);
     s->began_at = gn_reach_net_now(f->env->net);
+    s->progress_at = s->began_at;
     s->direct_only = kind == GN_LINK_RELAY;
-    add_target(s, &peer->addr);
-    s->record_at = gn_time_add(s->began_at, s->targets_len > 0 ? RECORD_AFTER : 0);
+    add_target(s, &peer->addr, false);
+    const gn_time_us record_after = s->direct_only ? FIND_NODE_AFTER : RECORD_AFTER; /* relays rarely move */
+
+    s->record_at = gn_time_add(s->began_at, s->targets_len > 0 ? record_after : 0);
     GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.search", GN_F_ID("peer", &peer->id), GN_F_ADDR("addr", &peer->addr));
     gn_list_push_back(&f->searches, &s->node);
     f->searches_len++;
@@ -281,6 +323,8 @@ bool gn_reach_find_answered(struct gn_reach_find *f, uint64_t cookie, const stru
         const uint64_t at = cookie - s->cookie;
         if (at >= s->targets_len || !gn_id_eq(&s->peer, &from->id))
             continue;
+        if (!s->any)
+            note_progress(f, &s->peer);
         s->any = true;
         if (!s->targets[at].answered) {
             note_search_step(f, GN_REACH_ANSWERED, &s->peer, from, NULL);
@@ -324,10 +368,16 @@ static void end_peer_search(struct search *s)
     gn_reach_net_ways_over(f->env->net, &peer);
 }
 
-/* The author of a record may name any addresses, and every node that looks for it would send probes there. */
+/* A record or link may name any address, including hosts in this node's LAN. The limits keep its author from using this
+ * node to flood or scan them. */
 static bool may_probe(struct gn_reach_find *f, const struct gn_addr *addr, gn_time_us now)
 {
-    return gn_addr_is_private(addr) || gn_ratelimit_table_take(&f->probes, gn_addr_group(addr), 1, now);
+    const bool is_private = gn_addr_is_private(addr);
+
+    if (is_private && gn_ratelimit_level(&f->private_probes, now) == 0)
+        return false;
+    return gn_ratelimit_table_take(&f->probes, gn_addr_group(addr), 1, now) &&
+           (!is_private || gn_ratelimit_take(&f->private_probes, 1, now));
 }
 
 static gn_time_us probe_search_targets(struct search *s, gn_time_us now)
@@ -339,15 +389,13 @@ static gn_time_us probe_search_targets(struct search *s, gn_time_us now)
         const struct gn_contact to = {.id = s->peer, .addr = t->addr};
         if (t->answered || t->probes == PROBES_MAX)
             continue;
-        if (t->next_at <= now && !may_probe(s->find, &t->addr, now)) {
-            t->probes = PROBES_MAX;
-            continue;
-        }
+        if (t->next_at <= now && !t->verified && !may_probe(s->find, &t->addr, now))
+            t->next_at = gn_time_add(now, PROBE_AGAIN);
         if (t->next_at <= now) {
             if (t->probes == 0)
                 note_search_step(s->find, GN_REACH_ASKED, &s->peer, &to, NULL);
             gn_reach_net_probe(s->find->env->net, s->cookie + i, &to);
-            t->next_at = gn_time_add(now, PROBE_AGAIN << t->probes);
+            t->next_at = gn_time_add(now, t->probes + 1U < PROBES_MAX ? PROBE_AGAIN << t->probes : LAST_PROBE_WAIT);
             t->probes++;
         }
         next = gn_time_min(next, t->next_at);
@@ -355,23 +403,42 @@ static gn_time_us probe_search_targets(struct search *s, gn_time_us now)
     return next;
 }
 
+static bool is_calling_relay(const struct search *s)
+{
+    GN_LIST_FOR (n, &s->find->calls) {
+        const struct call *c = GN_CONTAINER_OF(n, struct call, node);
+        if (c->name.family == GN_ADDR_NONE && gn_id_eq(&c->peer, &s->peer))
+            return true;
+    }
+    return false;
+}
+
 static bool search_is_over(const struct search *s, gn_time_us now)
 {
-    const gn_time_us age = gn_time_sub(now, s->began_at);
-    bool waits = !s->direct_only && (s->records_asked < RECORDS_MAX || s->asking || s->calls > 0);
+    /* Connecting to a relay takes four round trips, and nothing is reported in between. */
+    const gn_time_us patience = is_calling_relay(s) ? 2U * GIVE_UP : GIVE_UP;
+    bool waits = s->records_asked < RECORDS_MAX || s->asking || s->calls > 0;
 
     for (size_t i = 0; i < s->targets_len; i++)
         waits = waits || (!s->targets[i].answered && now < s->targets[i].next_at);
-    return age > GIVE_UP || !waits || gn_reach_net_hears(s->find->env->net, &s->peer);
+    return !waits || gn_time_sub(now, s->progress_at) > patience || gn_time_sub(now, s->began_at) > GIVE_UP_SLOW ||
+           gn_reach_net_hears(s->find->env->net, &s->peer);
 }
 
 static gn_time_us tick_search(struct search *s, gn_time_us now)
 {
+    if (now >= s->directory_at)
+        add_verified_targets(s, now);
     gn_time_us next = probe_search_targets(s, now);
 
+    if (!s->node_looked_up && !s->any && s->calls == 0 &&
+        (s->targets_len == 0 || gn_time_sub(now, s->began_at) >= FIND_NODE_AFTER)) {
+        s->node_looked_up = true;
+        gn_reach_net_find_node(s->find->env->net, &s->peer);
+    }
     if (now >= s->offer_at)
         offer_circuit(s, now);
-    if (!s->direct_only && !s->any && s->records_asked < RECORDS_MAX) {
+    if (!s->any && s->records_asked < RECORDS_MAX) {
         if (s->record_at <= now)
             ask_record(s);
         next = gn_time_min(next, s->record_at);
@@ -415,6 +482,7 @@ enum gn_err gn_reach_find_new(struct gn_reach_find **out, const struct gn_reach_
         return GN_E_NO_MEMORY;
     f->env = env;
     gn_ratelimit_table_init(&f->probes, env->alloc, PROBES_PER_S, PROBES_BURST, GROUPS_MAX);
+    gn_ratelimit_init(&f->private_probes, PRIVATE_PER_S, PRIVATE_BURST, gn_reach_net_now(env->net));
     gn_list_init(&f->searches);
     gn_list_init(&f->calls);
     gn_rng_bytes(env->rng, (uint8_t *)&f->next_cookie, sizeof f->next_cookie);

@@ -44,7 +44,9 @@ enum entry {
     LOOK_UP,
     PUBLISH,
     HOLD,
-    RELEASE
+    RELEASE,
+    VERIFIED,
+    FIND_NODE
 };
 
 struct gn_reach_stream {
@@ -182,6 +184,20 @@ static struct gn_addr answer_addr(struct gn_reach_net *n, enum entry what, uint6
         close_answer(n, &x);
     }
     return live;
+}
+
+static size_t answer_addrs(struct gn_reach_net *n, enum entry what, uint64_t asked, struct gn_addr *addrs, size_t len,
+                           size_t cap)
+{
+    struct gn_codec x;
+
+    if (!open_answer(n, &x, what, asked))
+        return len;
+    len = (size_t)gn_codec_up_to(&x, len, cap);
+    for (size_t i = 0; i < len; i++)
+        gn_codec_addr(&x, &addrs[i]);
+    close_answer(n, &x);
+    return len;
 }
 
 static bool net_is_live(const struct gn_reach_net *n)
@@ -435,6 +451,14 @@ bool gn_reach_net_link(struct gn_reach_net *n, struct gn_reach_link *out, const 
     return found;
 }
 
+size_t gn_reach_net_verified(struct gn_reach_net *n, struct gn_addr out[GN_LINKS_VERIFIED_MAX],
+                             const struct gn_id *peer)
+{
+    const size_t len = net_is_live(n) ? gn_links_verified(n->config.links, out, peer) : 0;
+
+    return answer_addrs(n, VERIFIED, sum_of_question(n, peer, NULL, empty_slice(), 0), out, len, GN_LINKS_VERIFIED_MAX);
+}
+
 void gn_reach_net_way(struct gn_reach_net *n, const struct gn_id *peer, const struct gn_addr *addr)
 {
     if (net_is_live(n))
@@ -498,16 +522,9 @@ size_t gn_reach_net_relays(struct gn_reach_net *n, struct gn_contact out[GN_REAC
 
 size_t gn_reach_net_addrs(struct gn_reach_net *n, struct gn_addr out[GN_WAYS_ADDRS_MAX])
 {
-    size_t len = net_is_live(n) ? n->config.calls->addrs(n->config.ctx, out) : 0;
-    struct gn_codec x;
+    const size_t len = net_is_live(n) ? n->config.calls->addrs(n->config.ctx, out) : 0;
 
-    if (!open_answer(n, &x, ADDRS, 0))
-        return len;
-    len = (size_t)gn_codec_up_to(&x, len, GN_WAYS_ADDRS_MAX);
-    for (size_t i = 0; i < len; i++)
-        gn_codec_addr(&x, &out[i]);
-    close_answer(n, &x);
-    return len;
+    return answer_addrs(n, ADDRS, 0, out, len, GN_WAYS_ADDRS_MAX);
 }
 
 struct gn_addr gn_reach_net_observed(struct gn_reach_net *n)
@@ -531,6 +548,13 @@ bool gn_reach_net_lookup(struct gn_reach_net *n, const struct gn_id *peer)
 {
     return code_number(n, LOOK_UP, sum_of_question(n, peer, NULL, empty_slice(), 0),
                        net_is_live(n) && n->config.calls->look_up(n->config.ctx, peer)) != 0;
+}
+
+void gn_reach_net_find_node(struct gn_reach_net *n, const struct gn_id *peer)
+{
+    if (net_is_live(n) && n->config.calls->find_node)
+        n->config.calls->find_node(n->config.ctx, peer);
+    (void)code_number(n, FIND_NODE, sum_of_question(n, peer, NULL, empty_slice(), 0), 0);
 }
 
 bool gn_reach_net_publish(struct gn_reach_net *n, struct gn_slice ways)

@@ -84,6 +84,8 @@ bool gn_reach_net_hears(struct gn_reach_net *n, const struct gn_id *peer);
 bool gn_reach_net_connected(struct gn_reach_net *n, const struct gn_id *peer);
 bool gn_reach_net_retry(struct gn_reach_net *n);
 bool gn_reach_net_link(struct gn_reach_net *n, struct gn_reach_link *out, const struct gn_id *peer);
+size_t gn_reach_net_verified(struct gn_reach_net *n, struct gn_addr out[GN_LINKS_VERIFIED_MAX],
+                             const struct gn_id *peer);
 void gn_reach_net_way(struct gn_reach_net *n, const struct gn_id *peer, const struct gn_addr *addr);
 void gn_reach_net_ways_over(struct gn_reach_net *n, const struct gn_id *peer);
 
@@ -111,6 +113,7 @@ struct gn_addr gn_reach_net_observed(struct gn_reach_net *n);
 bool gn_reach_net_is_dialled(struct gn_reach_net *n);
 bool gn_reach_net_peek_dialled(const struct gn_reach_net *n); /* for statistics: not recorded, as no input led to it */
 bool gn_reach_net_lookup(struct gn_reach_net *n, const struct gn_id *peer);
+void gn_reach_net_find_node(struct gn_reach_net *n, const struct gn_id *peer);
 bool gn_reach_net_publish(struct gn_reach_net *n, struct gn_slice ways);
 bool gn_reach_net_searches(const struct gn_reach_net *n); /* hold and release are there */
 void gn_reach_net_hold(struct gn_reach_net *n, const struct gn_punch_packet *packet);

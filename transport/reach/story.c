@@ -14,7 +14,7 @@ struct gn_reach_story {
 static const struct {
     const char *what, *text;
 } words[] = {
-    [GN_REACH_ASKED] = {"asked", "is the peer there? Small packets, up to three"},
+    [GN_REACH_ASKED] = {"asked", "is the peer there? Small packets, up to four"},
     [GN_REACH_ANSWERED] = {"answered", "it answers"},
     [GN_REACH_SILENT] = {"silent", "no answer"},
     [GN_REACH_RECORD_ASKED] = {"record-asked", "asked the network how the peer is reached"},

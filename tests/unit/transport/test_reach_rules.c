@@ -11,7 +11,8 @@ static struct rig {
     struct gn_links *links;
     struct gn_reach_engine *engine;
     gn_time_us now;
-    unsigned probes, near;
+    unsigned probes, near, node_lookups;
+    struct gn_addr last_probed, verified;
 } rig;
 
 static gn_time_us now_of(void *ctx)
@@ -30,6 +31,7 @@ static void on_probe(void *ctx, uint64_t cookie, const struct gn_contact *to)
     (void)ctx;
     (void)cookie;
     rig.probes++;
+    rig.last_probed = to->addr;
     rig.near += to->addr.ip[0] == 60;
 }
 
@@ -40,6 +42,21 @@ static bool nobody_looks(void *ctx, const struct gn_id *peer)
     return false;
 }
 
+static void find_node(void *ctx, const struct gn_id *peer)
+{
+    (void)ctx;
+    (void)peer;
+    rig.node_lookups++;
+}
+
+static size_t list_verified(void *owner, struct gn_addr out[GN_LINKS_VERIFIED_MAX], const struct gn_id *peer)
+{
+    (void)owner;
+    (void)peer;
+    out[0] = rig.verified;
+    return 1;
+}
+
 static bool is_dialled(void *ctx)
 {
     (void)ctx;
@@ -48,7 +65,7 @@ static bool is_dialled(void *ctx)
 
 static const struct gn_links_driver driver = {.now = now_of, .wake = nothing, .pump = nothing};
 static const struct gn_reach_calls calls = {
-    .probe = on_probe, .look_up = nobody_looks, .is_dialled = is_dialled, .wake = nothing};
+    .probe = on_probe, .look_up = nobody_looks, .find_node = find_node, .is_dialled = is_dialled, .wake = nothing};
 
 static void begin(void)
 {
@@ -92,10 +109,88 @@ static void names_of_others_do_not_make_a_node_dial_one_address_for_ever(void **
     end();
 }
 
+static void run_engine(gn_time_us span)
+{
+    for (const gn_time_us until = rig.now + span; rig.now < until; rig.now += GN_MS(20))
+        (void)gn_reach_engine_tick(rig.engine);
+}
+
+/* Delivers the records of 200 peers and runs the engine for 10 s in total. `spread` puts every address into a different
+ * /24. */
+static void feed_records_with_private_addrs(bool spread)
+{
+    for (unsigned i = 0; i < 200; i++) {
+        const struct gn_contact peer = {.id.b = {(uint8_t)i, 1}};
+        struct gn_ways ways = {.addrs_len = GN_WAYS_ADDRS_MAX};
+        uint8_t bytes[GN_WAYS_BYTES_MAX];
+        for (unsigned j = 0; j < GN_WAYS_ADDRS_MAX; j++)
+            ways.addrs[j] = (struct gn_addr){.family = GN_ADDR_V4,
+                                             .ip = {10, spread ? (uint8_t)i : 0, spread ? (uint8_t)j : 0, 1},
+                                             .port = (uint16_t)(1000 + i * 8 + j)};
+        gn_reach_engine_hint(rig.engine, &peer);
+        gn_reach_engine_record(rig.engine, &peer.id, gn_slice_of(bytes, gn_ways_encode(bytes, &ways)));
+        run_engine(GN_MS(40));
+    }
+    run_engine(GN_SECONDS(2));
+}
+
+static void probes_to_one_private_network_are_rate_limited(void **state)
+{
+    (void)state;
+    begin();
+    feed_records_with_private_addrs(false);
+    assert_in_range(rig.probes, 60, 60 + 5 * 10);
+    end();
+}
+
+static void probes_to_all_private_networks_share_a_rate_limit(void **state)
+{
+    (void)state;
+    begin();
+    feed_records_with_private_addrs(true);
+    assert_in_range(rig.probes, 120, 120 + 20 * 10);
+    end();
+}
+
+static void a_verified_address_is_probed_while_the_rate_limit_is_exhausted(void **state)
+{
+    (void)state;
+    begin();
+    feed_records_with_private_addrs(false);
+    rig.verified = (struct gn_addr){.family = GN_ADDR_V4, .ip = {10, 0, 0, 1}, .port = 4747};
+    gn_reach_engine_hint(rig.engine, &(struct gn_contact){.id.b = {9, 9}});
+    gn_links_set_directory(rig.links, list_verified, NULL);
+    (void)gn_reach_engine_tick(rig.engine);
+    assert_true(gn_addr_eq(&rig.last_probed, &rig.verified));
+    end();
+}
+
+static void a_stale_address_leads_to_a_node_lookup_and_to_the_directory(void **state)
+{
+    const struct gn_contact stale = {.id.b = {9}, .addr = {.family = GN_ADDR_V4, .ip = {70, 1, 1, 1}, .port = 1}};
+
+    (void)state;
+    begin();
+    gn_links_set_directory(rig.links, list_verified, NULL);
+    gn_reach_engine_hint(rig.engine, &stale);
+    run_engine(GN_MS(500));
+    assert_int_equal(rig.node_lookups, 0);
+    run_engine(GN_SECONDS(3));
+    assert_int_equal(rig.node_lookups, 1);
+    rig.verified = (struct gn_addr){.family = GN_ADDR_V4, .ip = {71, 1, 1, 1}, .port = 1};
+    run_engine(GN_MS(1100));
+    assert_true(gn_addr_eq(&rig.last_probed, &rig.verified));
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_of_others_do_not_make_a_node_dial_one_address_for_ever),
+        cmocka_unit_test(probes_to_one_private_network_are_rate_limited),
+        cmocka_unit_test(probes_to_all_private_networks_share_a_rate_limit),
+        cmocka_unit_test(a_verified_address_is_probed_while_the_rate_limit_is_exhausted),
+        cmocka_unit_test(a_stale_address_leads_to_a_node_lookup_and_to_the_directory),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
