@@ -6,29 +6,33 @@
 #include "base/list.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
-#include "transport/http/server/uv_http_server.h"
+#include "transport/http/server/uv_http_base.h"
 #include "transport/tls/os_cert.h"
 #include "transport/tls/tls_cred.h"
 #include "transport/ws/uv_ws.h"
 
 #define QUEUE_MAX ((size_t)512 * 1024) /* towards a node behind a slow line; QUIC takes what is dropped as loss */
 #define DRAIN GN_MS(500)
+#define PROOF_TIMEOUT_MS 10000U
+#define IDLE_TIMEOUT GN_SECONDS(10) /* for a TCP connection without a request */
 
 struct guest {
-    struct gn_list_node node;
+    struct gn_list_node node; /* in exits->guests until the guest is dismissed */
     struct gn_reach_exits *exits;
     struct gn_uv_ws *ws;
-    struct gn_uv_udp *udp;
+    struct gn_uv_udp *udp; /* NULL until the guest has proved its membership, and after it is dismissed */
     struct gn_tunnel gate;
     struct gn_ratelimit bytes;
     uint64_t group;
+    uint64_t opened_ms;
+    bool dismissed;
 };
 
 struct gn_reach_exits {
     struct gn_reach_exits_config config;
     struct gn_uv_http_server *server;
     struct gn_list guests;
-    size_t len;
+    uv_timer_t proof_timer;
     void (*closed)(void *data);
     void *closed_data;
 };
@@ -57,45 +61,6 @@ static void on_packet(void *owner, const struct gn_udp_packet *packet)
         return; /* full: lost, as on any slow line */
 }
 
-/* From the guest into the world. */
-static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
-{
-    struct guest *g = gn_uv_ws_app(ws);
-    struct gn_slice datagram;
-    struct gn_addr to;
-    const gn_time_us now = gn_os_clock_boot();
-
-    if (message->text || gn_tunnel_read(&to, &datagram, message->data)) {
-        gn_uv_ws_close(ws, GN_WS_CODE_POLICY, "one datagram in each message");
-        return;
-    }
-    if (g->udp && gn_tunnel_out(&g->gate, &to, datagram, now) && may_carry(g, datagram.len, now))
-        (void)gn_uv_udp_send_one(g->udp, &to, NULL, datagram.data, datagram.len);
-}
-
-static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reason)
-{
-    struct guest *g = gn_uv_ws_app(ws);
-    const struct gn_reach_exits_config *c = &g->exits->config;
-
-    (void)reason;
-    GN_LOG(c->log, GN_LOG_DEBUG, "reach.exit.closed", GN_F_U64("code", code), GN_F_U64("left", g->exits->len - 1));
-    gn_list_remove(&g->node);
-    g->exits->len--;
-    gn_uv_udp_close(g->udp, NULL, NULL);
-    gn_tunnel_fini(&g->gate);
-    gn_alloc_free(c->alloc, g);
-}
-
-static bool has_room(const struct gn_reach_exits *e, uint64_t group)
-{
-    size_t near = 0;
-
-    GN_LIST_FOR (n, &e->guests)
-        near += GN_CONTAINER_OF(n, struct guest, node)->group == group;
-    return e->len < GN_REACH_EXITS_MAX && near < GN_REACH_EXITS_PER_GROUP;
-}
-
 /* One port for IPv4 and one for IPv6, whichever this machine has. */
 static enum gn_err open_port(struct guest *g)
 {
@@ -110,9 +75,109 @@ static enum gn_err open_port(struct guest *g)
     const enum gn_err err4 = gn_uv_udp_open(g->udp, &any[0]), err6 = gn_uv_udp_open(g->udp, &any[1]);
 
     err = err4 && err6 ? err4 : GN_OK;
-    if (err)
+    if (err) {
         gn_uv_udp_close(g->udp, NULL, NULL);
+        g->udp = NULL;
+    }
     return err;
+}
+
+/* Releases the guest's slot and port. The WebSocket may stay open until the client has answered the close frame. */
+static void release_slot(struct guest *g)
+{
+    if (g->dismissed)
+        return;
+    g->dismissed = true;
+    gn_list_remove(&g->node);
+    gn_uv_udp_close(g->udp, NULL, NULL);
+    g->udp = NULL;
+}
+
+static void dismiss_guest(struct guest *g, unsigned code, const char *reason)
+{
+    release_slot(g);
+    gn_uv_ws_close(g->ws, code, reason);
+}
+
+static void free_guest(struct guest *g)
+{
+    release_slot(g);
+    gn_tunnel_fini(&g->gate);
+    gn_alloc_free(g->exits->config.alloc, g);
+}
+
+/* From the guest into the world. */
+static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
+{
+    struct guest *g = gn_uv_ws_app(ws);
+    struct gn_slice datagram;
+    struct gn_addr to;
+    const gn_time_us now = gn_os_clock_boot();
+
+    if (g->dismissed || g->exits->closed)
+        return;
+    if (message->text || gn_tunnel_read(&to, &datagram, message->data)) {
+        dismiss_guest(g, GN_WS_CODE_POLICY, "one datagram in each message");
+        return;
+    }
+    if (!g->udp && gn_tunnel_proves_membership(&g->gate, datagram, gn_host_wall(g->exits->config.host)) && open_port(g))
+        dismiss_guest(g, GN_WS_CODE_GOING_AWAY, "cannot open a UDP port");
+    if (g->udp && gn_tunnel_out(&g->gate, &to, datagram, now) && may_carry(g, datagram.len, now))
+        (void)gn_uv_udp_send_one(g->udp, &to, NULL, datagram.data, datagram.len);
+}
+
+static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reason)
+{
+    struct guest *g = gn_uv_ws_app(ws);
+    const struct gn_reach_exits *e = g->exits;
+
+    (void)reason;
+    free_guest(g);
+    GN_LOG(e->config.log, GN_LOG_DEBUG, "reach.exit.closed", GN_F_U64("code", code),
+           GN_F_U64("left", gn_reach_exits_len(e)));
+}
+
+/* Returns the oldest guest that has not proved its membership, or NULL. `group` restricts the search unless NULL. */
+static struct guest *oldest_unproved(const struct gn_reach_exits *e, const uint64_t *group)
+{
+    GN_LIST_FOR (n, &e->guests) {
+        struct guest *g = GN_CONTAINER_OF(n, struct guest, node);
+        if (!g->udp && (!group || g->group == *group))
+            return g;
+    }
+    return NULL;
+}
+
+static void dismiss_overdue_guests(uv_timer_t *timer)
+{
+    struct gn_reach_exits *e = timer->data;
+
+    for (struct guest *g = oldest_unproved(e, NULL); g; g = oldest_unproved(e, NULL)) {
+        const uint64_t age_ms = uv_now(e->config.loop) - g->opened_ms;
+        if (age_ms < PROOF_TIMEOUT_MS) {
+            (void)uv_timer_start(timer, dismiss_overdue_guests, PROOF_TIMEOUT_MS - age_ms, 0);
+            return;
+        }
+        dismiss_guest(g, GN_WS_CODE_POLICY, "not a member of this network");
+    }
+}
+
+/* Returns false if members occupy all slots that a client of this address group may use. */
+static bool make_room(struct gn_reach_exits *e, uint64_t group)
+{
+    size_t all = 0, in_group = 0;
+
+    GN_LIST_FOR (n, &e->guests) {
+        all++;
+        in_group += GN_CONTAINER_OF(n, struct guest, node)->group == group;
+    }
+    if (all < GN_REACH_EXITS_MAX && in_group < GN_REACH_EXITS_PER_GROUP)
+        return true;
+    struct guest *unproved = oldest_unproved(e, in_group < GN_REACH_EXITS_PER_GROUP ? NULL : &group);
+
+    if (unproved)
+        dismiss_guest(unproved, GN_WS_CODE_GOING_AWAY, "too many tunnels");
+    return unproved != NULL;
 }
 
 static struct guest *add_guest(struct gn_reach_exits *e, uint64_t group)
@@ -125,15 +190,18 @@ static struct guest *add_guest(struct gn_reach_exits *e, uint64_t group)
         return NULL;
     g->exits = e;
     g->group = group;
+    g->opened_ms = uv_now(e->config.loop);
     tunnel.alloc = e->config.alloc;
-    if (gn_os_random_fill(tunnel.hash_key, sizeof tunnel.hash_key) || open_port(g)) {
+    tunnel.self = *gn_host_id(e->config.host);
+    if (gn_os_random_fill(tunnel.hash_key, sizeof tunnel.hash_key)) {
         gn_alloc_free(e->config.alloc, g);
         return NULL;
     }
     gn_tunnel_init(&g->gate, &tunnel, now);
     gn_ratelimit_init(&g->bytes, e->config.rate, e->config.burst, now);
     gn_list_push_back(&e->guests, &g->node);
-    e->len++;
+    if (!uv_is_active((uv_handle_t *)&e->proof_timer))
+        (void)uv_timer_start(&e->proof_timer, dismiss_overdue_guests, PROOF_TIMEOUT_MS, 0);
     return g;
 }
 
@@ -151,7 +219,7 @@ static void on_request(struct gn_exchange *x)
                                            .out_max = QUEUE_MAX};
 
     x->handler = &refuse;
-    struct guest *g = has_room(e, group) ? add_guest(e, group) : NULL;
+    struct guest *g = !e->closed && make_room(e, group) ? add_guest(e, group) : NULL;
 
     if (!g) {
         gn_exchange_refuse(x, 503, "too many tunnels, in all or from your network: try another node");
@@ -163,11 +231,7 @@ static void on_request(struct gn_exchange *x)
         GN_LOG(e->config.log, GN_LOG_DEBUG, "reach.exit", GN_F_ADDR("peer", &x->request.peer));
         return;
     }
-    gn_list_remove(&g->node);
-    e->len--;
-    gn_uv_udp_close(g->udp, NULL, NULL);
-    gn_tunnel_fini(&g->gate);
-    gn_alloc_free(e->config.alloc, g);
+    free_guest(g);
     gn_uv_ws_refuse(x, err);
 }
 
@@ -206,6 +270,7 @@ enum gn_err gn_reach_exits_new(struct gn_reach_exits **out, const struct gn_reac
                                                     .log = config->log,
                                                     .loop = config->loop,
                                                     .connections_max = (size_t)2 * GN_REACH_EXITS_MAX,
+                                                    .idle_timeout_us = IDLE_TIMEOUT,
                                                     .on_request = on_request,
                                                     .app = e};
     enum gn_err err = gn_uv_http_server_new(&e->server, &server);
@@ -218,6 +283,9 @@ enum gn_err gn_reach_exits_new(struct gn_reach_exits **out, const struct gn_reac
         gn_alloc_free(config->alloc, e);
         return err;
     }
+    gn_uv_http_server_limit_clients(e->server, GN_REACH_EXITS_CONNECTIONS_PER_CLIENT);
+    (void)uv_timer_init(config->loop, &e->proof_timer);
+    e->proof_timer.data = e;
     GN_LOG(config->log, GN_LOG_INFO, "reach.exits", GN_F_ADDR("addr", &bound));
     *out = e;
     return GN_OK;
@@ -225,12 +293,18 @@ enum gn_err gn_reach_exits_new(struct gn_reach_exits **out, const struct gn_reac
 
 size_t gn_reach_exits_len(const struct gn_reach_exits *e)
 {
-    return e ? e->len : 0;
+    size_t len = 0;
+
+    if (!e)
+        return 0;
+    GN_LIST_FOR (n, &e->guests)
+        len += GN_CONTAINER_OF(n, struct guest, node)->udp != NULL;
+    return len;
 }
 
-static void on_drained(void *data)
+static void on_timer_closed(uv_handle_t *handle)
 {
-    struct gn_reach_exits *e = data;
+    struct gn_reach_exits *e = handle->data;
     void (*closed)(void *) = e->closed;
     void *closed_data = e->closed_data;
 
@@ -239,10 +313,18 @@ static void on_drained(void *data)
     closed(closed_data);
 }
 
+static void on_drained(void *data)
+{
+    struct gn_reach_exits *e = data;
+
+    uv_close((uv_handle_t *)&e->proof_timer, on_timer_closed);
+}
+
 void gn_reach_exits_close(struct gn_reach_exits *e, void (*closed)(void *data), void *data)
 {
     e->closed = closed;
     e->closed_data = data;
+    (void)uv_timer_stop(&e->proof_timer);
     GN_LIST_FOR (n, &e->guests) { /* the pool may end before the last goodbye is said */
         struct guest *g = GN_CONTAINER_OF(n, struct guest, node);
         gn_uv_udp_close(g->udp, NULL, NULL);

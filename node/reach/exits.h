@@ -2,6 +2,9 @@
  *
  * Life: gn_reach_exits_new .. gn_reach_exits_close, whose `closed` comes when its last handle is gone; it has freed
  * itself. Threads: the loop's. Purity: none. What may pass: transport/nat/tunnel.h.
+ *
+ * A client gets its UDP port when it has sent a query that proves membership of the network. A client that has not done
+ * so after 10 s is disconnected, and its slot is given to a new client earlier if the exit is full.
  */
 #ifndef GN_NODE_REACH_EXITS_H
 #define GN_NODE_REACH_EXITS_H
@@ -12,12 +15,14 @@
 #include "base/addr.h"
 #include "base/alloc.h"
 #include "base/log.h"
+#include "node/host/host.h"
 #include "transport/nat/relay.h"
 #include "transport/nat/tunnel.h"
 #include "transport/udp/uv_udp.h"
 
 #define GN_REACH_EXITS_MAX 256U
-#define GN_REACH_EXITS_PER_GROUP 16U /* of one group of addresses */
+#define GN_REACH_EXITS_PER_GROUP 16U              /* of one group of addresses */
+#define GN_REACH_EXITS_CONNECTIONS_PER_CLIENT 32U /* TCP connections, including those that are not tunnels yet */
 #define GN_REACH_TUNNEL_PROTOCOL "ghostnet-datagrams"
 
 struct gn_reach_exits;
@@ -26,13 +31,14 @@ struct gn_reach_exits_config {
     uv_loop_t *loop;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
+    struct gn_host *host; /* borrowed until close */
     struct gn_uv_udp_pool *pool;
     struct gn_relay *relay; /* borrowed, until close: its limits of bytes count here, too */
     uint64_t rate, burst;   /* bytes of one tunnel, both ways together; 0 = no limit */
     struct gn_addr listen;  /* TCP */
     const char *cert, *key; /* PEM files; those that are missing are made, if `own` */
     bool own;
-    struct gn_tunnel_config tunnel; /* alloc and hash_key are filled in */
+    struct gn_tunnel_config tunnel; /* alloc, hash_key and self are filled in */
 };
 
 /* Errors as those of listening and of certificates. */

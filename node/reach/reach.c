@@ -403,6 +403,7 @@ static enum gn_err open_exits(struct gn_reach *r)
     const struct gn_reach_exits_config config = {.loop = c->loop,
                                                  .alloc = c->alloc,
                                                  .log = c->log,
+                                                 .host = c->host,
                                                  .pool = c->pool,
                                                  .relay = gn_reach_engine_book(r->engine),
                                                  .rate = c->own_network ? 0 : TUNNEL_RATE,

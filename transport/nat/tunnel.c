@@ -1,9 +1,11 @@
 /* transport/nat/tunnel.c - the gate between a tunnel and its UDP port. */
 #include "transport/nat/tunnel.h"
 
+#include <sodium.h>
 #include <string.h>
 
 #include "transport/nat/punch.h"
+#include "transport/seal/seal_hidden.h"
 #include "transport/seal/seal_wire.h"
 #include "transport/udp/demux.h"
 
@@ -11,7 +13,6 @@
 #define OPEN GN_SECONDS(120)     /* so long an answer may come after we wrote */
 #define STRANGERS_PER_S 50U      /* packets to peers that have not answered */
 #define STRANGERS_BURST 200U
-#define TAG_AT 70U /* of the network, in a QUERY */
 #define TAG_BYTES 8U
 
 struct peer {
@@ -56,6 +57,7 @@ void gn_tunnel_init(struct gn_tunnel *t, const struct gn_tunnel_config *config, 
     gn_map_set_hash_key(&t->peers, config->hash_key);
     gn_seal_keys_net(&t->net, config->net_id);
     gn_ratelimit_init(&t->strangers, STRANGERS_PER_S, STRANGERS_BURST, now);
+    t->self = config->self;
     t->hidden = config->hidden;
     t->private_peers = config->private_peers;
 }
@@ -65,21 +67,46 @@ void gn_tunnel_fini(struct gn_tunnel *t)
     gn_map_fini(&t->peers);
 }
 
+static bool is_query(struct gn_slice d)
+{
+    enum gn_seal_type type = GN_SEAL_T_QUERY;
+
+    return gn_demux_classify(NULL, d.data, d.len) == GN_DEMUX_SEALED && !gn_seal_wire_type(&type, d) &&
+           type == GN_SEAL_T_QUERY;
+}
+
+static bool has_network_tag(const struct gn_tunnel *t, struct gn_slice query)
+{
+    uint8_t tag[TAG_BYTES];
+
+    gn_seal_keys_net_tag(tag, &t->net, query.data);
+    return sodium_memcmp(tag, query.data + GN_SEAL_Q_NET_TAG, sizeof tag) == 0;
+}
+
+bool gn_tunnel_proves_membership(const struct gn_tunnel *t, struct gn_slice datagram, gn_wall_s wall)
+{
+    struct gn_seal_hidden hidden;
+
+    if (datagram.len == 0 || !is_query(datagram)) {
+        return false;
+    }
+    if (!t->hidden) {
+        return has_network_tag(t, datagram);
+    }
+    gn_seal_hidden_init(&hidden, t->net.id, &t->self);
+    const bool valid = gn_seal_hidden_check(&hidden, datagram.data, wall);
+
+    gn_seal_hidden_fini(&hidden);
+    return valid;
+}
+
 /* Could any member of the network send this to a node it has never met? */
 static bool is_greeting(const struct gn_tunnel *t, struct gn_slice d)
 {
-    uint8_t tag[TAG_BYTES];
-    enum gn_seal_type type = GN_SEAL_T_QUERY;
-
     if (d.data[0] == GN_PUNCH_PACKET) {
         return d.len == GN_PUNCH_BYTES;
     }
-    if (gn_demux_classify(NULL, d.data, d.len) != GN_DEMUX_SEALED || gn_seal_wire_type(&type, d) ||
-        type != GN_SEAL_T_QUERY) {
-        return false;
-    }
-    gn_seal_keys_net_tag(tag, &t->net, d.data);
-    return t->hidden || memcmp(tag, d.data + TAG_AT, sizeof tag) == 0;
+    return is_query(d) && (t->hidden || has_network_tag(t, d));
 }
 
 /* Makes place: drops peers that were not written to for long. */

@@ -19,6 +19,7 @@
 #include "base/addr.h"
 #include "base/alloc.h"
 #include "base/err.h"
+#include "base/id.h"
 #include "base/map.h"
 #include "base/ratelimit.h"
 #include "base/slice.h"
@@ -39,6 +40,7 @@ struct gn_tunnel_config {
     const struct gn_alloc *alloc;
     uint8_t hash_key[16];
     uint8_t net_id[16];
+    struct gn_id self;  /* the id of the node that runs the exit */
     bool hidden;        /* the network's queries have tags that only their answerer can check */
     bool private_peers; /* addresses of private networks are peers, too */
 };
@@ -46,12 +48,17 @@ struct gn_tunnel_config {
 struct gn_tunnel {
     struct gn_map peers; /* address as on the wire -> when it was written to, and answered */
     struct gn_seal_net net;
+    struct gn_id self;
     struct gn_ratelimit strangers;
     bool hidden, private_peers;
 };
 
 void gn_tunnel_init(struct gn_tunnel *t, const struct gn_tunnel_config *config, gn_time_us now);
 void gn_tunnel_fini(struct gn_tunnel *t);
+/* Returns true if the datagram is a query that only a member of the network can create. In a hidden network the query
+ * must be addressed to this node, within an hour of `wall`. The owner forwards nothing until this has been true once.
+ */
+bool gn_tunnel_proves_membership(const struct gn_tunnel *t, struct gn_slice datagram, gn_wall_s wall);
 /* May the node behind the tunnel send this there? */
 bool gn_tunnel_out(struct gn_tunnel *t, const struct gn_addr *to, struct gn_slice datagram, gn_time_us now);
 /* May this come back to it? */

@@ -1,10 +1,12 @@
 /* tests/unit/transport/test_tunnel.c - what a relay lets out of a tunnel, and back in. */
+#include <sodium.h>
 #include <string.h>
 
 #include "tests/support/failing_alloc.h"
 #include "tests/support/gn_cmocka.h"
 #include "transport/nat/punch.h"
 #include "transport/nat/tunnel.h"
+#include "transport/seal/seal_hidden.h"
 
 static struct gn_failing_alloc memory;
 static const uint8_t net_id[16] = {1, 2, 3};
@@ -109,6 +111,49 @@ static void a_tunnel_that_lives_long_still_meets_new_peers(void **state)
     end(&t);
 }
 
+static void only_a_query_of_the_network_proves_membership(void **state)
+{
+    static const uint8_t foreign[16] = {9};
+    uint8_t bytes[400], probe[GN_PUNCH_BYTES] = {GN_PUNCH_PACKET};
+    struct gn_tunnel t;
+
+    (void)state;
+    begin(&t, (struct gn_tunnel_config){0});
+    assert_false(gn_tunnel_proves_membership(&t, gn_slice_of(probe, sizeof probe), 0));
+    assert_false(gn_tunnel_proves_membership(&t, query(bytes, foreign), 0));
+    assert_false(gn_tunnel_proves_membership(&t, gn_slice_of(query(bytes, net_id).data, 77), 0));
+    assert_true(gn_tunnel_proves_membership(&t, query(bytes, net_id), 0));
+    end(&t);
+}
+
+static struct gn_slice hidden_query(uint8_t out[400], const uint8_t net[16], const struct gn_id *to, uint64_t hour)
+{
+    const struct gn_slice bytes = query(out, net);
+    uint8_t key[16];
+
+    gn_seal_hidden_key(key, net, to, hour);
+    assert_int_equal(crypto_shorthash(out + GN_SEAL_Q_NET_TAG, out, GN_SEAL_Q_NET_TAG, key), 0);
+    return bytes;
+}
+
+static void in_a_hidden_network_the_proof_is_a_recent_query_to_the_exit(void **state)
+{
+    static const uint8_t foreign[16] = {9};
+    const struct gn_id self = {{1}}, another = {{2}};
+    const gn_wall_s wall = (gn_wall_s)500000 * 3600;
+    uint8_t bytes[400];
+    struct gn_tunnel t;
+
+    (void)state;
+    begin(&t, (struct gn_tunnel_config){.hidden = true, .self = self});
+    assert_false(gn_tunnel_proves_membership(&t, query(bytes, net_id), wall));
+    assert_false(gn_tunnel_proves_membership(&t, hidden_query(bytes, foreign, &self, 500000), wall));
+    assert_false(gn_tunnel_proves_membership(&t, hidden_query(bytes, net_id, &another, 500000), wall));
+    assert_false(gn_tunnel_proves_membership(&t, hidden_query(bytes, net_id, &self, 499998), wall));
+    assert_true(gn_tunnel_proves_membership(&t, hidden_query(bytes, net_id, &self, 500000), wall));
+    end(&t);
+}
+
 static void messages_come_back_as_they_were(void **state)
 {
     uint8_t message[GN_TUNNEL_MESSAGE_MAX];
@@ -133,6 +178,8 @@ int main(void)
         cmocka_unit_test(a_peer_that_has_answered_gets_everything_for_a_while),
         cmocka_unit_test(a_tunnel_cannot_flood_strangers_or_reach_the_relays_own_network),
         cmocka_unit_test(a_tunnel_that_lives_long_still_meets_new_peers),
+        cmocka_unit_test(only_a_query_of_the_network_proves_membership),
+        cmocka_unit_test(in_a_hidden_network_the_proof_is_a_recent_query_to_the_exit),
         cmocka_unit_test(messages_come_back_as_they_were),
     };
 

@@ -357,6 +357,11 @@ enum gn_h1_fate gn_h1_server_fate(const struct gn_h1_server *h, bool eof)
     return h->draining ? GN_H1_CUT : GN_H1_STAYS; /* nothing, or half a head, has come */
 }
 
+bool gn_h1_server_is_busy(const struct gn_h1_server *h)
+{
+    return gn_http_stream_is_live(h->s);
+}
+
 bool gn_h1_server_is_paused(const struct gn_h1_server *h)
 {
     return gn_http_stream_is_live(h->s) && gn_http_stream_is_paused(h->s);

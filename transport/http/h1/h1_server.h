@@ -62,6 +62,7 @@ GN_MUST_CHECK enum gn_err gn_h1_server_switch(struct gn_h1_server *h, const char
 void gn_h1_server_drain(struct gn_h1_server *h);
 /* eof: the client will send nothing more. */
 enum gn_h1_fate gn_h1_server_fate(const struct gn_h1_server *h, bool eof);
+bool gn_h1_server_is_busy(const struct gn_h1_server *h);   /* a handler has a request */
 bool gn_h1_server_is_paused(const struct gn_h1_server *h); /* its handler takes no more of the body */
 /* Where the state of a connection lies, so that it can be fetched into the cache without waiting for any of it. */
 struct gn_h1_places {

@@ -34,8 +34,9 @@ struct gn_uv_http_base {
     struct gn_os_blocks homes;        /* of connections of HTTP/2 */
     struct gn_tls_cred *cred;         /* of the next connection with TLS */
     char server_name[64];
-    char alt_svc[40]; /* value of Alt-Svc in answers over TLS; empty: none */
-    unsigned thread;  /* of those that listen on the same ports; 0: the first one, or the only one */
+    char alt_svc[40];  /* value of Alt-Svc in answers over TLS; empty: none */
+    unsigned thread;   /* of those that listen on the same ports; 0: the first one, or the only one */
+    size_t client_max; /* see gn_uv_http_server_limit_clients; 0: no limit */
     struct gn_uv_http_server_counters counters;
     bool draining;
     struct gn_list conns;                     /* of uv_http_conn.c, as the next three */
@@ -59,6 +60,10 @@ struct gn_uv_http_base {
 
 /* Before it listens. */
 void gn_uv_http_server_set_thread(struct gn_uv_http_server *s, unsigned thread);
+/* For a server that is open to the internet. One client (gn_addr_client) may have client_max TCP connections, and when
+ * connections_max are open, the oldest connection without a running request is closed in favor of a new one. Each
+ * accept scans the open connections, so this suits servers with hundreds of connections, not thousands. */
+void gn_uv_http_server_limit_clients(struct gn_uv_http_server *s, size_t client_max);
 void gn_uv_http_base_begin(struct gn_uv_http_base *b);  /* opens its handles, counted */
 void gn_uv_http_base_end(struct gn_uv_http_base *b);    /* closes them */
 void gn_uv_http_base_closed(struct gn_uv_http_base *b); /* a handle is */

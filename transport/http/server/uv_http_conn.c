@@ -846,10 +846,8 @@ static void read_addresses(struct conn *c)
 static void begin_conn(struct conn *c, enum gn_uv_http_kind kind)
 {
     struct gn_uv_http_base *b = c->base;
-    if (!c->is_unix) {
-        read_addresses(c);
+    if (!c->is_unix)
         (void)uv_tcp_nodelay(&c->u.tcp, 1);
-    }
     b->counters.accepted++;
     b->counters.connections++;
     b->open[c->is_unix]++;
@@ -874,9 +872,43 @@ static void close_oldest_extra(struct gn_uv_http_base *b, bool is_unix)
     }
 }
 
+static bool is_busy(const struct conn *c)
+{
+    return (c->h1 && gn_h1_server_is_busy(c->h1)) || (c->h2 && gn_h2_streams(c->h2) > 0);
+}
+
+/* Applies the policy of gn_uv_http_server_limit_clients to a new connection. */
+static bool admit_client(const struct conn *incoming)
+{
+    struct gn_uv_http_base *b = incoming->base;
+    const uint64_t client = gn_addr_client(&incoming->peer);
+    struct conn *oldest_idle = NULL;
+    size_t all = 0, of_client = 0;
+    GN_LIST_FOR (node, &b->conns) {
+        struct conn *c = GN_CONTAINER_OF(node, struct conn, node);
+        if (c->is_unix || c->phase == CLOSING)
+            continue;
+        all++;
+        of_client += gn_addr_client(&c->peer) == client;
+        if (!oldest_idle && !is_busy(c))
+            oldest_idle = c;
+    }
+    if (of_client >= b->client_max)
+        return false;
+    if (all < b->config.connections_max)
+        return true;
+    if (oldest_idle)
+        close_conn(oldest_idle);
+    return oldest_idle != NULL;
+}
+
 static bool has_place(struct conn *c)
 {
     struct gn_uv_http_base *b = c->base;
+    if (!c->is_unix)
+        read_addresses(c);
+    if (b->client_max > 0 && !c->is_unix)
+        return !b->draining && admit_client(c);
     const size_t open = b->open[c->is_unix], max = b->config.connections_max;
     c->extra = open >= max;
     if (b->draining || (c->extra && !b->config.is_urgent))

@@ -350,6 +350,11 @@ void gn_uv_http_server_set_thread(struct gn_uv_http_server *s, unsigned thread)
     s->base.thread = thread;
 }
 
+void gn_uv_http_server_limit_clients(struct gn_uv_http_server *s, size_t client_max)
+{
+    s->base.client_max = client_max;
+}
+
 void gn_uv_http_server_set_tls(struct gn_uv_http_server *s, struct gn_tls_cred *cred)
 {
     struct gn_tls_cred *old = s->base.cred;
