@@ -457,7 +457,13 @@ struct gn_api_checked {
     uint64_t damaged_files;
     uint64_t repairing; /* transfers that were begun */
     const struct gn_api_damaged *damaged;
-    size_t damaged_len; /* at most 1,000 */
+    size_t damaged_len;        /* at most 1,000 */
+    const uint64_t *transfers; /* the ids of the `repairing` transfers */
+};
+/* The file or folder that the node finds at a path. */
+struct gn_api_path_stat {
+    enum gn_err err; /* of stat(2) */
+    uint64_t device, inode;
 };
 struct gn_api_handle {
     uint64_t handle;
@@ -648,6 +654,8 @@ struct gn_api_ops {
     /* These answer at once. ready: may clients be sent here (GET /readyz)? metrics: calls emit once per sample. */
     bool (*ready)(void *node);
     void (*metrics)(void *node, gn_api_metric_fn emit, void *data);
+    /* Result: struct gn_api_path_stat. The path is absolute. */
+    void (*path_stat)(void *node, struct gn_api_call *call, const char *path);
 };
 
 #endif

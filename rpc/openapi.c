@@ -42,7 +42,7 @@ static const char *const types[][2] = {
     {"KvWritten", "{version:int expires:int replicas:int}"},
     {"File", "{root:id name:str path:str? kind:(file|folder) state:str link:str? size:int have:int served:int"
              " kept:bool pinned:bool}"},
-    {"Checked", "{files:int bytes:int damaged_files:int repairing:int damaged:[{root:id path:str?}]}"},
+    {"Checked", "{files:int bytes:int damaged_files:int repairing:int transfers:[int] damaged:[{root:id path:str?}]}"},
     {"Kept", "{root:id name:str size:int}"},
     {"Transfer", "{id:int root:id name:str? path:str? state:(searching|fetching|verifying|done|failed|cancelled) "
                  "detail:str? size:int"

@@ -58,6 +58,11 @@ void gn_api_files_check(void *node, struct gn_api_call *call, const struct gn_ap
     gn_files_api_check(files_of(node), call, req);
 }
 
+void gn_api_path_stat(void *node, struct gn_api_call *call, const char *path)
+{
+    gn_files_api_path_stat(files_of(node), call, path);
+}
+
 void gn_api_file_open(void *node, struct gn_api_call *call, const struct gn_id *root)
 {
     gn_files_api_file_open(files_of(node), call, root);

@@ -8,14 +8,13 @@
 
 #include "base/check.h"
 #include "base/id.h"
-#include "base/name.h"
 #include "base/os_clock.h"
 #include "base/pasted.h"
 #include "base/units.h"
-#include "base/utf8.h"
 #include "node/cli/cmd.h"
 #include "node/cli/listing.h"
 #include "node/cli/progress.h"
+#include "node/cli/same_path.h"
 #include "node/cli/ticket.h"
 #include "overlay/files/link.h"
 
@@ -116,27 +115,15 @@ static int post_stream(struct gn_cli *cli, const char *target, json_t *body, jso
     return code;
 }
 
-/* Adds a path of any bytes to a request, which is given back; NULL: no memory. */
-static json_t *with_path(json_t *body, const char *path)
-{
-    char text[3 * PATH_MAX];
-    const bool plain = gn_utf8_is_valid((const uint8_t *)path, strlen(path));
-    if (!plain && gn_name_escape(text, sizeof text, gn_slice_str(path), true))
-        text[0] = '\0'; /* it always fits */
-    if (!json_object_set_new(body, "path", json_string(plain ? path : text)) &&
-        (plain || !json_object_set_new(body, "escaped", json_true())))
-        return body;
-    json_decref(body);
-    return NULL;
-}
-
 static int share_one(struct gn_cli *cli, const char *argument)
 {
     char path[PATH_MAX], name[NAME_SHOWN], size[GN_UNITS_TEXT_MAX];
     json_t *file = NULL;
     int code = gn_cli_absolute(path, argument);
     if (!code)
-        code = post_stream(cli, "/v1/files", with_path(json_object(), path), &file);
+        code = gn_cli_same_path_source(cli, path);
+    if (!code)
+        code = post_stream(cli, "/v1/files", gn_cli_with_path(json_object(), path), &file);
     if (!code && cli->json)
         gn_cli_print_json(file);
     else if (!code) {
@@ -288,6 +275,18 @@ static int read_link(struct gn_cli *cli, struct gn_file_link *link, char text[GN
     return GN_EXIT_DONE;
 }
 
+/* The node may have written below a mount point that only the node has. A path with '%' may be escaped, and is not
+ * checked. */
+static int check_visible(const char *path)
+{
+    char shown[NAME_SHOWN];
+    struct stat st;
+    if (strchr(path, '%') || lstat(path, &st) == 0 || errno != ENOENT)
+        return GN_EXIT_DONE;
+    gn_cli_tame(shown, sizeof shown, path);
+    return gn_cli_fail(GN_EXIT_FAILED, "fetch: the node wrote %s, but this command finds nothing at that path", shown);
+}
+
 int gn_cmd_fetch(struct gn_cli *cli)
 {
     char path[PATH_MAX], size[GN_UNITS_TEXT_MAX], text[GN_FILE_LINK_MAX + 1U];
@@ -302,11 +301,15 @@ int gn_cmd_fetch(struct gn_cli *cli)
     if (wanted && strcmp(wanted, "-") == 0)
         return fetch_to_stdout(cli, &link, text);
     code = target_path(cli, path);
+    if (!code)
+        code = gn_cli_same_path_target(cli, path);
     if (code)
         return code;
     json_t *body =
-        with_path(json_pack("{s:s,s:b}", "link", text, "overwrite", gn_cli_value(cli, "force") != NULL), path);
+        gn_cli_with_path(json_pack("{s:s,s:b}", "link", text, "overwrite", gn_cli_value(cli, "force") != NULL), path);
     code = post_stream(cli, "/v1/transfers", body, &done);
+    if (!code)
+        code = check_visible(gn_cli_text(done, "path"));
     if (!code && cli->json)
         gn_cli_print_json(done);
     else if (!code) {

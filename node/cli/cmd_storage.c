@@ -2,11 +2,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/os_clock.h"
 #include "base/units.h"
 #include "node/cli/cmd.h"
 
 #define NAME_SHOWN 256U
+#define REPAIR_POLL_US 100000U
+#define REPAIR_PATIENCE GN_SECONDS(15) /* without a provider; the transfer then continues in the background */
 
 static const struct gn_cli_ids roots = {
     .target = "/v1/files", .array = "files", .member = "root", .what = "root", .command = "files"};
@@ -77,15 +81,63 @@ static int collect_garbage(struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
+/* Waits until a repair ends, or until it has been without a provider at `give_up_at`. Returns an exit code. */
+static int wait_for_repair(struct gn_cli *cli, json_int_t id, gn_time_us *give_up_at)
+{
+    char target[64], name[NAME_SHOWN], why[2U * NAME_SHOWN];
+    int code = -1;
+    (void)snprintf(target, sizeof target, "/v1/transfers/%lld", (long long)id);
+    while (code < 0) {
+        json_t *transfer = NULL;
+        struct gn_rpc_request request = {.method = "GET", .target = target};
+        const int failed = gn_cli_request(cli, &request, GN_SECONDS(10), NULL, &transfer);
+        if (failed)
+            return failed;
+        const char *state = gn_cli_text(transfer, "state");
+        const json_t *error = json_object_get(transfer, "error");
+        gn_cli_tame(name, sizeof name, gn_cli_text(transfer, "name"));
+        gn_cli_tame(why, sizeof why, gn_cli_text(json_is_object(error) ? error : transfer, "detail"));
+        if (strcmp(state, "done") == 0)
+            code = GN_EXIT_DONE;
+        else if (json_is_object(error))
+            code = gn_cli_fail(GN_EXIT_FAILED, "cannot repair %s: %s", name, why);
+        else if (strcmp(state, "searching") != 0)
+            *give_up_at = gn_os_clock_now() + REPAIR_PATIENCE;
+        else if (gn_os_clock_now() >= *give_up_at)
+            code = gn_cli_fail(GN_EXIT_FAILED, "%s is not repaired yet, and the node keeps trying: %s", name, why);
+        json_decref(transfer);
+        if (code < 0)
+            (void)usleep(REPAIR_POLL_US);
+    }
+    return code;
+}
+
+static int wait_for_repairs(struct gn_cli *cli, const json_t *transfers)
+{
+    gn_time_us give_up_at = gn_os_clock_now() + REPAIR_PATIENCE;
+    const json_t *id = NULL;
+    size_t i = 0;
+    int code = GN_EXIT_DONE;
+    json_array_foreach(transfers, i, id)
+    {
+        const int one = wait_for_repair(cli, json_integer_value(id), &give_up_at);
+        if (one && one != GN_EXIT_FAILED)
+            return one;
+        code = one ? one : code;
+    }
+    if (!code && i > 0)
+        gn_cli_say(cli, "the repair is complete. Each replaced file was kept as NAME.before-repair");
+    return code;
+}
+
 static int check_files(struct gn_cli *cli)
 {
     char size[GN_UNITS_TEXT_MAX], path[PATH_MAX];
     json_t *answer = NULL;
     const json_t *item = NULL;
     size_t i = 0;
-    const int code =
-        post_json(cli, "/v1/storage/check", json_pack("{s:b}", "repair", gn_cli_value(cli, "repair") != NULL),
-                  GN_HOURS(24), &answer);
+    int code = post_json(cli, "/v1/storage/check", json_pack("{s:b}", "repair", gn_cli_value(cli, "repair") != NULL),
+                         GN_HOURS(24), &answer);
     if (code)
         return code;
     const double damaged = gn_cli_number(answer, "damaged_files"), repairing = gn_cli_number(answer, "repairing");
@@ -99,11 +151,13 @@ static int check_files(struct gn_cli *cli)
             (void)printf("%s  damaged  %s\n", gn_cli_text(item, "root"), path);
     }
     gn_cli_say(cli, "%.0f files, %s, %.0f damaged%s", gn_cli_number(answer, "files"), size, damaged,
-               repairing > 0                                 ? ": they are fetched again, see 'ghostnet files'"
-               : damaged > 0 && !gn_cli_value(cli, "repair") ? ": --repair fetches them again"
-                                                             : "");
+               repairing > 0 ? ". Fetching them again"
+               : damaged > 0 && !gn_cli_value(cli, "repair")
+                   ? ". Run 'ghostnet files --check --repair' to fetch them again"
+                   : "");
+    code = damaged > 0 && repairing == 0 ? GN_EXIT_FAILED : wait_for_repairs(cli, json_object_get(answer, "transfers"));
     json_decref(answer);
-    return damaged > 0 && repairing == 0 ? GN_EXIT_FAILED : GN_EXIT_DONE;
+    return code;
 }
 
 int gn_cli_storage(struct gn_cli *cli)

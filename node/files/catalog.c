@@ -1100,7 +1100,7 @@ void gn_files_item_damaged(struct gn_files_catalog *c, const struct gn_id *id)
     struct gn_blob_entry entry;
     if (!item || item->state != GN_FILES_SHARED || gn_files_item_entry(c, &entry, id))
         return;
-    entry.mtime_ns = INT64_MIN; /* so that nobody takes it for what was hashed */
+    entry.mtime_ns = GN_FILES_DAMAGED_MTIME;
     if (queue_write(c, &entry, item) == GN_OK && gn_files_items_flush(c) == GN_OK)
         (void)suspect_item(c, item);
 }

@@ -17,6 +17,7 @@
 
 #define GN_FILES_ITEMS_MAX (1U << 20U) /* files known, members of folders included */
 #define GN_FILES_OTHERS 4U
+#define GN_FILES_DAMAGED_MTIME INT64_MIN /* marks the entry of a damaged file: no file has this time */
 
 enum gn_files_state {
     GN_FILES_SHARED,

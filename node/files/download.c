@@ -67,8 +67,9 @@ struct transfer {
     uint64_t id;
     struct gn_file_link link;
     char *link_text;
-    char *path;  /* what was asked for; NULL: data folder */
-    char *place; /* where it goes: the file or folder itself; NULL: data folder */
+    char *path;      /* what was asked for; NULL: data folder */
+    char *place;     /* where it goes: the file or folder itself; NULL: data folder */
+    bool kind_known; /* link.folder was decided by the content, and is no longer a hint */
     bool overwrite;
     bool mend; /* only what a disk has damaged */
     enum transfer_state state;
@@ -597,6 +598,7 @@ static enum gn_err add_wanted_file(struct transfer *t, const struct gn_blob_stat
         .mend = t->mend,
         .resumed = t->resumed,
         .single = t->phase == TRANSFER_FILES && !t->link.folder,
+        .maybe_file = t->phase == TRANSFER_MANIFEST && !t->kind_known,
         .quick = t->phase == TRANSFER_FILES && t->link.folder && what->length <= QUICK_MAX,
         .owner = t,
         .opened = on_get_opened,
@@ -914,12 +916,37 @@ static void fill_files(struct transfer *t)
         gn_files_gets_start(t->download->gets, gn_os_clock_now());
 }
 
+static enum gn_err switch_kind(struct transfer *t)
+{
+    gn_alloc_free(t->download->env->alloc, t->place);
+    t->place = NULL;
+    t->folder_ino = 0;
+    t->link.folder = !t->link.folder;
+    t->no_more = false;
+    const enum gn_err err = choose_place(t);
+    save_transfers(t->download);
+    return err;
+}
+
+/* The link's `kind` is only a hint. Its length can rule out a manifest. If the content may be a manifest and a folder
+ * is in the way of the file, an earlier fetch has probably created that folder. */
+static enum gn_err guess_kind(struct transfer *t)
+{
+    const bool may_be_manifest = t->length >= GN_MANIFEST_BEGIN && t->length <= GN_MANIFEST_BYTES_MAX;
+    if (t->kind_known)
+        return GN_OK;
+    if (t->link.folder)
+        return may_be_manifest ? GN_OK : switch_kind(t);
+    const bool size_fits_file = t->link.has_size && t->link.size == t->length;
+    return may_be_manifest && !size_fits_file && t->place && gn_os_get_is_folder(t->place) ? switch_kind(t) : GN_OK;
+}
+
 /* From the length and root on. */
 static void begin_wanted_files(struct transfer *t)
 {
-    enum gn_err err = GN_OK;
-    if (t->link.folder && t->length > GN_MANIFEST_BYTES_MAX) {
-        fail_transfer(t, GN_E_LIMIT, "the folder's list of files is too long");
+    enum gn_err err = guess_kind(t);
+    if (err) {
+        fail_transfer(t, err, NULL);
         return;
     }
     t->phase = t->link.folder ? TRANSFER_MANIFEST : TRANSFER_FILES;
@@ -1051,16 +1078,13 @@ static enum gn_err index_file(const struct transfer *t, const struct gn_files_ge
                              t->total);
 }
 
-/* A link that was cut behind its name says nothing of a folder, whose list of files is what came. */
-static void go_on_as_folder(struct transfer *t, struct gn_files_get *g)
+/* The content has arrived, and is not of the kind that the link suggested. */
+static void restart_as_other_kind(struct transfer *t, struct gn_files_get *g)
 {
     drop_file(t, g);
     gn_files_get_end(g, true);
-    gn_alloc_free(t->download->env->alloc, t->place);
-    t->place = NULL;
-    t->link.folder = true;
-    t->no_more = false;
-    enum gn_err err = choose_place(t);
+    t->kind_known = true;
+    const enum gn_err err = switch_kind(t);
     if (err)
         fail_transfer(t, err, NULL);
     else
@@ -1071,8 +1095,8 @@ static void go_on_as_folder(struct transfer *t, struct gn_files_get *g)
 static void on_get_finished(void *owner, struct gn_files_get *g, enum gn_err err)
 {
     struct transfer *t = owner;
-    if (err == GN_E_UNSUPPORTED && gn_files_get_is_manifest(g)) {
-        go_on_as_folder(t, g);
+    if (err == GN_E_UNSUPPORTED && gn_files_get_is_other_kind(g)) {
+        restart_as_other_kind(t, g);
         return;
     }
     if (err == GN_E_CORRUPT) { /* the disk has lost some of it: those ranges come again */
@@ -1535,8 +1559,8 @@ static enum gn_err new_transfer(struct transfer **out, struct gn_files_download 
     gn_list_init(&t->watchers);
     enum gn_err err = gn_file_link_parse(&t->link, link, strlen(link));
     const struct gn_files_item *known = err ? NULL : gn_files_item_get(d->catalog, &t->link.root);
-    if (known && (known->flags & GN_BLOB_MANIFEST)) /* the link may have been cut before it says so */
-        t->link.folder = true;
+    if (known && (known->name || (known->flags & GN_BLOB_MANIFEST)))
+        t->link.folder = (known->flags & GN_BLOB_MANIFEST) != 0;
     if (!err) {
         t->link_text = gn_files_text(d->env, link);
         t->path = path ? gn_files_text(d->env, path) : NULL;

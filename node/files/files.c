@@ -5,8 +5,10 @@
  */
 #include "node/files/files.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
@@ -334,6 +336,47 @@ void gn_files_api_clean(void *files, struct gn_api_call *call, const struct gn_a
 void gn_files_api_check(void *files, struct gn_api_call *call, const struct gn_api_check_files *req)
 {
     gn_files_verify_start(((struct gn_files *)files)->verify, call, req);
+}
+
+/* stat(2) runs on a worker thread, because it blocks while a network file system is unreachable. */
+struct path_stat {
+    struct gn_files_work work;
+    const struct gn_alloc *alloc;
+    struct gn_api_call *call;
+    struct gn_api_path_stat result;
+    char path[];
+};
+
+static void run_path_stat(struct gn_files_work *w)
+{
+    struct path_stat *p = GN_CONTAINER_OF(w, struct path_stat, work);
+    struct stat st;
+    if (stat(p->path, &st) == 0)
+        p->result = (struct gn_api_path_stat){.device = (uint64_t)st.st_dev, .inode = (uint64_t)st.st_ino};
+    else
+        p->result.err = gn_err_from_errno(errno);
+}
+
+static void on_path_stat(struct gn_files_work *w)
+{
+    struct path_stat *p = GN_CONTAINER_OF(w, struct path_stat, work);
+    gn_api_done(p->call, &p->result);
+    gn_alloc_free(p->alloc, p);
+}
+
+void gn_files_api_path_stat(void *files, struct gn_api_call *call, const char *path)
+{
+    struct gn_files *f = files;
+    const size_t size = strlen(path) + 1U;
+    struct path_stat *p = f->closing ? NULL : gn_alloc_zeroed(f->env.alloc, 1, sizeof *p + size);
+    if (!p) {
+        gn_api_fail(call, f->closing ? GN_E_CLOSED : GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    p->alloc = f->env.alloc;
+    p->call = call;
+    memcpy(p->path, path, size);
+    gn_files_work(f->pool, &p->work, run_path_stat, on_path_stat);
 }
 
 void gn_files_api_file_open(void *files, struct gn_api_call *call, const struct gn_id *root)

@@ -59,6 +59,7 @@ void gn_files_api_files(void *files, struct gn_api_call *call);
 void gn_files_api_pin(void *files, struct gn_api_call *call, const struct gn_api_pin *req);
 void gn_files_api_clean(void *files, struct gn_api_call *call, const struct gn_api_clean *req);
 void gn_files_api_check(void *files, struct gn_api_call *call, const struct gn_api_check_files *req);
+void gn_files_api_path_stat(void *files, struct gn_api_call *call, const char *path);
 void gn_files_api_unshare(void *files, struct gn_api_call *call, const struct gn_id *root);
 void gn_files_api_file_open(void *files, struct gn_api_call *call, const struct gn_id *root);
 void gn_files_api_file_read(void *files, struct gn_api_call *call, const struct gn_api_read *req);

@@ -93,6 +93,7 @@ enum gn_err gn_files_get_new(struct gn_files_get **out, struct gn_files_gets *al
                                  .overwrite = config->overwrite,
                                  .mend = config->mend,
                                  .single = config->single,
+                                 .maybe_file = config->maybe_file,
                                  .quick = config->quick,
                                  .resumed = config->resumed};
     gn_list_init(&g->writes);
@@ -113,9 +114,9 @@ bool gn_files_get_is_finishing(const struct gn_files_get *g)
     return g->want_finish || g->state == GN_FILES_GET_FINISHING;
 }
 
-bool gn_files_get_is_manifest(const struct gn_files_get *g)
+bool gn_files_get_is_other_kind(const struct gn_files_get *g)
 {
-    return g->disk.manifest;
+    return g->disk.other_kind;
 }
 
 const struct gn_blob_state *gn_files_get_what(const struct gn_files_get *g)

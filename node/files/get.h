@@ -28,10 +28,11 @@ struct gn_files_get_config {
     struct gn_blob_state what; /* id, root, length, flags, target */
     bool folder;               /* only a folder is to be made at the target */
     bool overwrite;
-    bool mend;    /* with overwrite: only what a disk has damaged (os_get.h) */
-    bool single;  /* a link names it as a file */
-    bool quick;   /* a small file of a folder: the owner syncs them all at once, at the end */
-    bool resumed; /* the transfer was cut off: an empty file at the target is what a power cut left */
+    bool mend;       /* with overwrite: only what a disk has damaged (os_get.h) */
+    bool single;     /* see os_get.h */
+    bool maybe_file; /* see os_get.h */
+    bool quick;      /* a small file of a folder: the owner syncs them all at once, at the end */
+    bool resumed;    /* the transfer was cut off: an empty file at the target is what a power cut left */
     void *owner;
     /* Told on the loop. opened: the part stands, or an error. finished: the file is at its target, or an error;
      * CORRUPT: some of it is missing again. After an error the owner calls gn_files_get_end, after AGAIN from `opened`
@@ -61,8 +62,8 @@ void gn_files_get_end(struct gn_files_get *g, bool discard);
 
 enum gn_files_get_state gn_files_get_state(const struct gn_files_get *g);
 bool gn_files_get_is_finishing(const struct gn_files_get *g); /* or will, when its last work is done */
-bool gn_files_get_is_manifest(
-    const struct gn_files_get *g); /* `finished` came with UNSUPPORTED: it is a folder's list */
+/* After `finished` with UNSUPPORTED: a supposed file is a manifest, or a supposed manifest is a file. */
+bool gn_files_get_is_other_kind(const struct gn_files_get *g);
 const struct gn_blob_state *gn_files_get_what(const struct gn_files_get *g);
 struct gn_blob_part *gn_files_get_part(const struct gn_files_get *g); /* NULL: it is not open */
 /* Of a finished file, for the index; NULL: the index knows it. */

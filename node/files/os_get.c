@@ -3,18 +3,22 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/utf8.h"
 #include "overlay/files/manifest.h"
 #include "storage/os_blob_folder.h"
 #include "storage/os_blob_sync.h"
 
 #define HASH_STEP (UINT64_C(64) * 1024U * 1024U)
 #define COMPARE_BYTES ((size_t)256 * 1024U)
+#define KEPT_NAME_MAX 230U /* bytes of a name that leave space for the suffix */
+#define KEPT_FILES_MAX 999U
 
 /* Of the path that a folder's own name would be in. */
 enum gn_err gn_os_get_mkdirs(const char *path)
@@ -86,9 +90,33 @@ static enum gn_err make_folder(struct gn_os_get *g)
     return err;
 }
 
-/* Gives the new file its name, for good: it is not fetched again, and what it replaces is gone. */
+/* Keeps the file at the target as NAME.before-repair, or with a number if that name is taken. A repair cannot tell
+ * damage from an edit that preserved the file's size and time. */
+static enum gn_err keep_old_file(const struct gn_os_get *g, int folder)
+{
+    const char *name = gn_blob_folder_name(g->what.target);
+    const int len = (int)gn_utf8_cut((const uint8_t *)name, strlen(name), KEPT_NAME_MAX);
+    int error = EEXIST;
+    for (unsigned n = 1; error == EEXIST && n <= KEPT_FILES_MAX; n++) {
+        char kept[NAME_MAX + 1U];
+        if (n == 1)
+            (void)snprintf(kept, sizeof kept, "%.*s.before-repair", len, name);
+        else
+            (void)snprintf(kept, sizeof kept, "%.*s.before-repair-%u", len, name, n);
+        /* A hard link leaves no moment without a file at the target. Some file systems can only rename. */
+        error = linkat(folder, name, folder, kept, 0) == 0 ? 0 : gn_blob_folder_rename(folder, name, folder, kept);
+    }
+    if (error)
+        return error == ENOENT ? GN_OK : gn_err_from_errno(error);
+    return gn_blob_folder_sync(folder);
+}
+
+/* Gives the new file its final name, and replaces any file at the target. */
 static enum gn_err rename_to_target(const struct gn_os_get *g, int folder, const char *tmp)
 {
+    const enum gn_err err = g->mend && !(g->what.flags & GN_BLOB_OWN_FILE) ? keep_old_file(g, folder) : GN_OK;
+    if (err)
+        return err;
     if (renameat(folder, tmp, folder, gn_blob_folder_name(g->what.target)) != 0)
         return gn_err_from_errno(errno);
     return g->quick ? GN_OK : gn_blob_folder_sync(folder);
@@ -118,32 +146,6 @@ static bool stat_target(const struct gn_os_get *g, int folder, struct stat *st)
     return fstatat(folder, gn_blob_folder_name(g->what.target), st, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-/* Has the target the same bytes as what is here? */
-static bool is_same_as_entry(const struct gn_os_get *g, int folder)
-{
-    bool same = false;
-    const uint64_t length = g->what.length;
-    uint8_t *buf = malloc(2U * COMPARE_BYTES);
-    int fa = open(g->entry.path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    int fb = open_target(g, folder);
-    if (!buf || fa < 0 || fb < 0)
-        goto out;
-    for (uint64_t at = 0; at < length; at += COMPARE_BYTES) {
-        size_t n = (size_t)(length - at < COMPARE_BYTES ? length - at : COMPARE_BYTES);
-        if (pread(fa, buf, n, (off_t)at) != (ssize_t)n || pread(fb, buf + COMPARE_BYTES, n, (off_t)at) != (ssize_t)n ||
-            memcmp(buf, buf + COMPARE_BYTES, n) != 0)
-            goto out;
-    }
-    same = true;
-out:
-    if (fa >= 0)
-        (void)close(fa);
-    if (fb >= 0)
-        (void)close(fb);
-    free(buf);
-    return same;
-}
-
 /* The content id of an open file, which is closed. */
 static enum gn_err identify_file(struct gn_id *id, int fd)
 {
@@ -168,6 +170,13 @@ static enum gn_err identify_file(struct gn_id *id, int fd)
         (void)close(fd);
     free(buf);
     return err;
+}
+
+/* Returns true if the open file, which is closed, has the requested content. */
+static bool has_content(const struct gn_os_get *g, int fd)
+{
+    struct gn_id id;
+    return identify_file(&id, fd) == GN_OK && gn_id_eq(&id, &g->what.id);
 }
 
 static bool is_target_zero(const struct gn_os_get *g, int folder)
@@ -216,9 +225,12 @@ static enum gn_err look_at_target(struct gn_os_get *g, int folder)
         return errno == ENOENT ? GN_E_NOT_FOUND : gn_err_from_errno(errno);
     if (!S_ISREG(st.st_mode) || (uint64_t)st.st_size != g->what.length)
         return GN_E_EXISTS;
-    if (g->copied)
-        return strcmp(g->entry.path, g->what.target) == 0 || is_same_as_entry(g, folder) ? GN_OK : GN_E_EXISTS;
-    return hash_target(g, folder);
+    if (!g->copied)
+        return hash_target(g, folder);
+    /* Size and time do not reveal damage, so the file is hashed, unless this very transfer verified it earlier. */
+    if (g->resumed && strcmp(g->entry.path, g->what.target) == 0)
+        return GN_OK;
+    return has_content(g, open_target(g, folder)) ? GN_OK : GN_E_EXISTS;
 }
 
 /* Empty, or nothing but zeros: what a power cut leaves of a file that was never synced. */
@@ -234,11 +246,9 @@ static bool is_left_over(const struct gn_os_get *g, int folder)
  * their hashes may be lost, while size and time are as they should be. */
 static void distrust_index(struct gn_os_get *g)
 {
-    struct gn_id id;
     if (!g->copied || !g->resumed || !g->quick)
         return;
-    bool whole = identify_file(&id, open(g->entry.path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK)) == GN_OK &&
-                 gn_id_eq(&id, &g->what.id);
+    bool whole = has_content(g, open(g->entry.path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK));
     bool here = strcmp(g->entry.path, g->what.target) == 0;
     if (whole && !here)
         return;
@@ -251,13 +261,12 @@ static void distrust_index(struct gn_os_get *g)
  * is at the target. NOT_FOUND: it is to be written again. */
 static enum gn_err distrust_target(struct gn_os_get *g, int folder)
 {
-    struct gn_id id;
     struct stat st;
     if (strcmp(g->entry.path, g->what.target) == 0)
         g->copied = false; /* no source for itself */
     if (!stat_target(g, folder, &st))
         return GN_E_NOT_FOUND;
-    if (!S_ISREG(st.st_mode) || identify_file(&id, open_target(g, folder)) || !gn_id_eq(&id, &g->what.id))
+    if (!S_ISREG(st.st_mode) || !has_content(g, open_target(g, folder)))
         return GN_OK;
     g->overwrite = true;
     g->mend = false;
@@ -286,6 +295,19 @@ static enum gn_err copy_file(const struct gn_os_get *g, int folder, const char *
     return err;
 }
 
+/* The new file may be read by those who might read the old one, and by no others; a private one by its owner. */
+static void keep_mode(const struct gn_os_get *g, int folder, const char *tmp)
+{
+    struct stat st;
+    if (!stat_target(g, folder, &st) || !S_ISREG(st.st_mode))
+        return;
+    mode_t run = g->mend ? st.st_mode & 0111U : 0U;
+    if (g->what.flags & GN_BLOB_EXECUTABLE)
+        run = (st.st_mode & 0444U) >> 2U;
+    const mode_t whom = g->what.flags & GN_BLOB_PRIVATE ? 0700U : 0777U;
+    (void)!fchmodat(folder, tmp, ((st.st_mode & 0666U) | run) & whom, 0); /* some file systems know no modes */
+}
+
 static enum gn_err copy_here(struct gn_os_get *g, int folder)
 {
     char path[GN_BLOB_PATH_MAX + 1U];
@@ -296,10 +318,12 @@ static enum gn_err copy_here(struct gn_os_get *g, int folder)
         return err;
     const char *tmp = gn_blob_folder_name(path);
     err = copy_file(g, folder, tmp);
-    if (!err)
-        err = gn_blob_entry_check(&g->entry); /* what was copied is from before any change */
-    if (!err)
+    if (!err && !has_content(g, openat(folder, tmp, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)))
+        err = GN_E_CHANGED; /* The local copy is damaged, or was modified meanwhile. */
+    if (!err) {
+        keep_mode(g, folder, tmp);
         err = rename_to_target(g, folder, tmp);
+    }
     if (err)
         (void)unlinkat(folder, tmp, 0);
     return err;
@@ -392,17 +416,6 @@ enum gn_err gn_os_get_open(struct gn_os_get *g)
 
 /* ---- in place ---- */
 
-/* The new file may be read by those who might read the old one, and by no others; a private one by its owner. */
-static void keep_mode(const struct gn_os_get *g, int folder, const char *tmp)
-{
-    struct stat st;
-    if (!stat_target(g, folder, &st) || !S_ISREG(st.st_mode))
-        return;
-    const mode_t run = g->what.flags & GN_BLOB_EXECUTABLE ? (st.st_mode & 0444U) >> 2U : 0U;
-    const mode_t whom = g->what.flags & GN_BLOB_PRIVATE ? 0700U : 0777U;
-    (void)!fchmodat(folder, tmp, ((st.st_mode & 0666U) | run) & whom, 0); /* some file systems know no modes */
-}
-
 /* The file that is there is replaced in one step: it is there until the new one is. */
 static enum gn_err replace_target(struct gn_os_get *g, int folder)
 {
@@ -448,8 +461,8 @@ static bool is_manifest(const struct gn_os_get *g)
 enum gn_err gn_os_get_finish(struct gn_os_get *g)
 {
     int folder = -1;
-    g->manifest = g->single && is_manifest(g);
-    if (g->manifest)
+    g->other_kind = g->single ? is_manifest(g) : g->maybe_file && !is_manifest(g);
+    if (g->other_kind)
         return GN_E_UNSUPPORTED;
     enum gn_err err = GN_OK;
     if (!gn_blob_folder_find_held(g->held, &folder, g->what.target, g->what.root_len)) {

@@ -16,12 +16,13 @@ struct gn_os_get {
     struct gn_blob_state what; /* id, root, length, flags, target */
     bool folder;               /* only a folder is to be made at the target */
     bool overwrite;
-    bool mend;          /* with overwrite: a file is replaced only if it was not written to since known_at */
+    bool mend;          /* with overwrite: replace only a file not modified since known_at, and keep its bytes */
     gn_wall_s known_at; /* since when the index knows this content; 0: it does not */
     bool quick;         /* a small file of a folder: the owner syncs them all at once, at the end */
     bool resumed;       /* it was cut off: an empty file at the target is what a power cut left */
-    bool single;        /* a link names it as a file: no folder's manifest, which a link that was cut leads to */
-    bool manifest;      /* it is one: it was not put in place */
+    bool single;        /* the content is fetched as a single file, but may turn out to be a manifest */
+    bool maybe_file;    /* the content is fetched as a manifest, but may turn out to be a single file */
+    bool other_kind;    /* the content is of the other kind, and was not moved to the target */
     bool copied;        /* it was here already and was copied: the index knows it */
     bool have_entry;    /* of the finished file: it goes to the index */
     struct gn_blob_folder_held *held; /* of this call, and of others before and after it; NULL: none */
@@ -33,7 +34,8 @@ struct gn_os_get {
  * g->copied: g->entry is what is here already. Sets g->have_entry when the target was found to be the file and is not
  * known yet. EXISTS: another file is at the target. Errors of storage/os_blob_part.h. */
 GN_MUST_CHECK enum gn_err gn_os_get_open(struct gn_os_get *g);
-/* Puts the complete part at its target and fills g->entry. UNSUPPORTED: g->manifest. Errors as gn_blob_part_finish. */
+/* Puts the complete part at its target and fills g->entry. UNSUPPORTED: g->other_kind. Errors as gn_blob_part_finish.
+ */
 GN_MUST_CHECK enum gn_err gn_os_get_finish(struct gn_os_get *g);
 /* Makes a folder and those above it. EXISTS: something else is there. */
 GN_MUST_CHECK enum gn_err gn_os_get_mkdirs(const char *path);

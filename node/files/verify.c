@@ -1,11 +1,14 @@
+/* node/files/verify.c - hashes every file again, and starts transfers that repair the damaged files. */
 #include "node/files/verify.h"
 
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/check.h"
+#include "node/files/damage.h"
 
 #define CHECK_STEP (UINT64_C(64) * 1024U * 1024U) /* bytes per work */
-#define DAMAGED_MAX 1000U                         /* in one answer; more are mended, and counted */
+#define DAMAGED_MAX 1000U                         /* listed and repaired by one check; the rest are only counted */
 
 struct damaged {
     struct gn_id id;
@@ -24,10 +27,15 @@ struct gn_files_verify {
     uint64_t files, bytes, total;
     struct damaged damaged[DAMAGED_MAX];
     size_t damaged_len;
-    uint64_t damaged_files, repairing;
+    uint64_t damaged_files;
+    uint64_t transfers[DAMAGED_MAX]; /* the repairs that were started */
+    size_t transfers_len;
+    struct gn_files_damage earlier; /* found by earlier checks; these files are read first */
+    struct gn_files_damage found;   /* found by this check */
     /* the file at work */
     struct gn_files_work work;
     struct gn_blob_entry entry;
+    bool indexed; /* the catalog serves the content from this file */
     struct gn_blob_hash *hash;
     enum gn_err err;
     /* folders of which some files are damaged */
@@ -39,10 +47,21 @@ static void check_next_file(struct gn_files_verify *v);
 
 /* ---- one file, on a thread ---- */
 
+/* The catalog has marked the entry as damaged, and has thereby lost its time. The mark still applies if the file was
+ * not modified after it was indexed. */
+static void restore_marked_time(struct gn_blob_entry *entry)
+{
+    struct stat st;
+    if (entry->mtime_ns == GN_FILES_DAMAGED_MTIME && stat(entry->path, &st) == 0 &&
+        st.st_mtime <= (time_t)entry->added_at)
+        entry->mtime_ns = (int64_t)st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
+}
+
 /* Without its tree at hand the whole file is hashed, and the tree made again. */
 static enum gn_err begin_reading(struct gn_files_verify *v)
 {
     struct gn_blob *blob = NULL;
+    restore_marked_time(&v->entry);
     enum gn_err err = gn_blob_entry_check(&v->entry);
     if (!err)
         err = gn_blob_hash_open(&v->hash, v->env->dir, v->entry.path);
@@ -84,6 +103,8 @@ static void clear_verify(struct gn_files_verify *v)
 {
     for (size_t i = 0; i < v->damaged_len; i++)
         gn_alloc_free(v->env->alloc, v->damaged[i].path);
+    gn_files_damage_fini(&v->earlier, v->env);
+    gn_files_damage_fini(&v->found, v->env);
     gn_alloc_free(v->env->alloc, v->ids);
     gn_alloc_free(v->env->alloc, v->folders);
     v->ids = v->folders = NULL;
@@ -101,11 +122,19 @@ static void end_verify(struct gn_files_verify *v, enum gn_err err)
     const struct gn_api_checked out = {.files = v->files,
                                        .bytes = v->bytes,
                                        .damaged_files = v->damaged_files,
-                                       .repairing = v->repairing,
+                                       .repairing = v->transfers_len,
+                                       .transfers = v->transfers,
                                        .damaged = items,
                                        .damaged_len = items ? v->damaged_len : 0};
     GN_LOG(v->env->log, v->damaged_files > 0 ? GN_LOG_ERROR : GN_LOG_INFO, "files.checked", GN_F_U64("files", v->files),
-           GN_F_U64("damaged", v->damaged_files), GN_F_U64("fetching", v->repairing));
+           GN_F_U64("damaged", v->damaged_files), GN_F_U64("fetching", v->transfers_len));
+    const bool list_may_differ = v->earlier.len > 0 || v->found.len > 0;
+    if (list_may_differ && v->earlier.at == v->earlier.len) {
+        const enum gn_err unsaved = gn_files_damage_save(&v->found, v->env);
+        if (unsaved)
+            GN_LOG(v->env->log, GN_LOG_ERROR, "files.index.failed", GN_F_ERR("err", unsaved),
+                   GN_F_STR("detail", gn_store_error_text(v->env->store)));
+    }
     if (call && err)
         gn_api_fail(call, err, NULL);
     else if (call)
@@ -114,30 +143,46 @@ static void end_verify(struct gn_files_verify *v, enum gn_err err)
     clear_verify(v);
 }
 
-/* Of a fetch that nobody waits for: it is listed among the transfers. */
-struct refetch {
-    struct gn_api_call call;
-    bool begun;
-};
-
-static void on_refetch(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+static void on_repair_started(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
-    struct refetch *r = call->asker;
+    struct gn_files_verify *v = call->asker;
     (void)detail;
-    (void)result;
-    r->begun = !err;
+    if (!err && v->transfers_len < DAMAGED_MAX)
+        v->transfers[v->transfers_len++] = ((const struct gn_api_transfer *)result)->id;
 }
 
-static void fetch_again(struct gn_files_verify *v, const struct gn_files_item *item)
+/* Starts a transfer that repairs the copy of `item` at `path`, or in the data folder if `path` is NULL. */
+static void fetch_again(struct gn_files_verify *v, const struct gn_files_item *item, const char *path)
 {
     char link[GN_FILE_LINK_MAX + 1U];
-    struct refetch r = {.call = {.finish = on_refetch}};
-    char *path = item->path ? gn_files_text(v->env, item->path) : NULL;
-    r.call.asker = &r;
+    struct gn_api_call call = {.finish = on_repair_started, .asker = v};
     gn_files_item_link(v->catalog, link, item);
-    gn_files_download_mend(v->download, &r.call, &(struct gn_api_fetch){.link = link, .path = path});
-    v->repairing += r.begun;
-    gn_alloc_free(v->env->alloc, path);
+    gn_files_download_mend(v->download, &call, &(struct gn_api_fetch){.link = link, .path = path});
+}
+
+static bool has_damage_below(const struct gn_files_verify *v, const char *folder)
+{
+    const size_t len = strlen(folder);
+    for (size_t i = 0; i < v->damaged_len; i++) {
+        const char *path = v->damaged[i].path;
+        if (path && strncmp(path, folder, len) == 0 && path[len] == '/')
+            return true;
+    }
+    return false;
+}
+
+/* A folder can be in several places. If no place has a damaged file, the damage is in the data folder. */
+static void repair_folder(struct gn_files_verify *v, const struct gn_files_item *item)
+{
+    bool started = false;
+    for (const char *path = item->path; path && *path; path += strlen(path) + 1U) {
+        if (!has_damage_below(v, path))
+            continue;
+        fetch_again(v, item, path);
+        started = true;
+    }
+    if (!started)
+        fetch_again(v, item, item->path);
 }
 
 static bool is_damaged(const struct gn_files_verify *v, const struct gn_id *id)
@@ -172,7 +217,7 @@ static void on_folders_found(struct gn_files_work *w)
     for (size_t i = 0; !v->closing && i < v->folders_len; i++) {
         const struct gn_files_item *item = gn_files_item_get(v->catalog, &v->folders[i]);
         if (item && item->name)
-            fetch_again(v, item);
+            repair_folder(v, item);
     }
     end_verify(v, v->closing ? GN_E_CLOSED : GN_OK);
 }
@@ -191,7 +236,7 @@ static void repair_damaged(struct gn_files_verify *v)
     for (size_t i = 0; i < v->damaged_len; i++) {
         item = gn_files_item_get(v->catalog, &v->damaged[i].id);
         if (item && item->name && !(item->flags & GN_BLOB_MANIFEST))
-            fetch_again(v, item);
+            fetch_again(v, item, item->path ? v->damaged[i].path : NULL);
     }
     gn_files_work_heavy(v->pool, &v->work, run_find_folders, on_folders_found);
 }
@@ -207,7 +252,9 @@ static void note_damaged(struct gn_files_verify *v)
         v->damaged[v->damaged_len].id = v->entry.id;
         v->damaged[v->damaged_len++].path = gn_files_text(v->env, v->entry.path);
     }
-    gn_files_item_damaged(v->catalog, &v->entry.id);
+    (void)!gn_files_damage_add(&v->found, v->env, &v->entry); /* The catalog's mark remains if the list is full. */
+    if (v->indexed)
+        gn_files_item_damaged(v->catalog, &v->entry.id);
 }
 
 static void on_file_checked(struct gn_files_work *w)
@@ -223,7 +270,7 @@ static void on_file_checked(struct gn_files_work *w)
         v->hash = NULL;
     } else if (v->err == GN_E_CORRUPT) {
         note_damaged(v);
-    } else if (v->err) {
+    } else if (v->err && v->indexed) {
         (void)gn_files_item_changed(v->catalog, &v->entry.id, v->err);
     }
     v->files++;
@@ -241,16 +288,39 @@ static void on_file_checked(struct gn_files_work *w)
     check_next_file(v);
 }
 
-static void check_next_file(struct gn_files_verify *v)
+static bool is_reported(const struct gn_files_verify *v, const struct gn_blob_entry *entry)
 {
+    for (size_t i = 0; i < v->damaged_len; i++) {
+        if (v->damaged[i].path && strcmp(v->damaged[i].path, entry->path) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Fills v->entry with the next file to read. Returns false when there is none. */
+static bool choose_next_file(struct gn_files_verify *v)
+{
+    v->indexed = false;
+    while (gn_files_damage_next(&v->earlier, &v->entry)) {
+        if (gn_files_item_get(v->catalog, &v->entry.id))
+            return true;
+    }
     while (v->at < v->len) {
         const struct gn_files_item *item = gn_files_item_get(v->catalog, &v->ids[v->at++]);
-        if (!item || item->state != GN_FILES_SHARED || gn_files_item_entry(v->catalog, &v->entry, &item->id))
+        if (!item || gn_files_item_entry(v->catalog, &v->entry, &item->id))
             continue;
-        gn_files_work_heavy(v->pool, &v->work, run_check_file, on_file_checked);
-        return;
+        v->indexed = item->state == GN_FILES_SHARED;
+        if ((v->indexed || v->entry.mtime_ns == GN_FILES_DAMAGED_MTIME) && !is_reported(v, &v->entry))
+            return true;
     }
-    if (v->repair && v->damaged_len > 0)
+    return false;
+}
+
+static void check_next_file(struct gn_files_verify *v)
+{
+    if (choose_next_file(v))
+        gn_files_work_heavy(v->pool, &v->work, run_check_file, on_file_checked);
+    else if (v->repair && v->damaged_len > 0)
         repair_damaged(v);
     else
         end_verify(v, GN_OK);
@@ -276,7 +346,9 @@ void gn_files_verify_start(struct gn_files_verify *v, struct gn_api_call *call, 
         return;
     }
     v->at = 0;
-    v->files = v->bytes = v->total = v->damaged_files = v->repairing = 0;
+    v->files = v->bytes = v->total = v->damaged_files = 0;
+    v->transfers_len = 0;
+    gn_files_damage_load(&v->earlier, v->env);
     for (uint32_t cursor = 0; (item = gn_files_item_next(v->catalog, &cursor));) {
         v->ids[v->len++] = item->id;
         v->total += item->length;

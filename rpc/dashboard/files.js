@@ -147,7 +147,7 @@ async function makeRoom() {
 
 async function checkFiles() {
   const { files, damaged_files: bad, repairing } = await api.ask("POST", "/v1/storage/check", { repair: true });
-  const mended = repairing ? " They are fetched again: see Transfers." : " Nobody is known who has them.";
+  const mended = repairing ? " The repairs are listed under Transfers. Each replaced file is kept as NAME.before-repair." : " No repair could be started.";
   toast(bad ? `${count(bad, "file")} of ${files} damaged on this disk.${mended}` : `All ${files} files are as they were shared.`, bad > 0);
   await loadFiles();
 }

@@ -1,4 +1,7 @@
 /* rpc/routes/storage.c - what the node keeps on its disk: pins, making room, and whether the bytes are still right. */
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "rpc/json.h"
 #include "rpc/route.h"
 
@@ -68,12 +71,15 @@ static void on_checked(struct gn_rpc_task *t, const void *result)
 {
     const struct gn_api_checked *c = result;
     struct gn_json j;
-    json_t *array = json_array();
+    json_t *array = json_array(), *transfers = json_array();
     gn_json_begin(&j);
     gn_json_set(&j, "files", gn_json_u64(c->files));
     gn_json_set(&j, "bytes", gn_json_u64(c->bytes));
     gn_json_set(&j, "damaged_files", gn_json_u64(c->damaged_files));
     gn_json_set(&j, "repairing", gn_json_u64(c->repairing));
+    for (size_t i = 0; c->transfers && i < c->repairing; i++)
+        j.bad |= !gn_json_append(transfers, gn_json_u64(c->transfers[i]));
+    gn_json_set(&j, "transfers", transfers);
     for (size_t i = 0; i < c->damaged_len; i++) {
         struct gn_json item;
         gn_json_begin(&item);
@@ -100,6 +106,47 @@ void gn_rpc_route_check_files(struct gn_rpc_task *t, struct gn_slice body)
         return;
     }
     ops->files_check(gn_rpc_task_node(t), gn_rpc_task_call(t, on_checked, t->lines ? on_check_progress : NULL), &req);
+    json_decref(doc);
+}
+
+static void on_path_stat(struct gn_rpc_task *t, const void *result)
+{
+    const struct gn_api_path_stat *st = result;
+    char identity[48];
+    struct gn_json j;
+    (void)snprintf(identity, sizeof identity, "%" PRIu64 ":%" PRIu64, st->device, st->inode);
+    gn_json_begin(&j);
+    gn_json_set(&j, "identity", gn_json_text(st->err ? NULL : identity));
+    gn_json_set(&j, "denied", json_boolean(st->err == GN_E_PERMISSION));
+    gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
+}
+
+void gn_rpc_route_path_stat(struct gn_rpc_task *t, struct gn_slice body)
+{
+    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
+    const char *path = NULL;
+    bool escaped = false;
+    const struct gn_json_member members[] = {
+        {.name = "path", .kind = GN_JSON_STRING, .required = true, .string = &path},
+        {.name = "escaped", .kind = GN_JSON_BOOL, .boolean = &escaped},
+    };
+    char detail[GN_JSON_DETAIL_MAX], unescaped[GN_RPC_PATH_MAX];
+    json_t *doc;
+    if (!gn_rpc_task_has(t, ops->path_stat != NULL))
+        return;
+    if (!t->x->request.from_unix) {
+        gn_rpc_task_fail(t, GN_E_PERMISSION, "a path is accepted only through the Unix socket");
+        return;
+    }
+    enum gn_err err = gn_json_read(&doc, detail, body, members, GN_ARRAY_LEN(members));
+    if (err) {
+        gn_rpc_task_fail(t, err, detail);
+        return;
+    }
+    if (gn_rpc_route_path_read(unescaped, &path, escaped) || path[0] != '/')
+        gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"path\": expected an absolute path of at most 4095 bytes");
+    else
+        ops->path_stat(gn_rpc_task_node(t), gn_rpc_task_call(t, on_path_stat, NULL), path);
     json_decref(doc);
 }
 

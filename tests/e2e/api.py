@@ -134,6 +134,7 @@ def ask_about_files(api, other):
     api.ask("DELETE", "/v1/transfers/{id}", id=transfer["id"])
     api.ask("POST", "/v1/files/{root}/pin", {"pinned": True}, root=shared["root"])
     api.ask("POST", "/v1/storage/check", {})
+    check(api.ask("POST", "/v1/storage/stat", {"path": "/"})["identity"], "the root folder has no identity")
     api.ask("POST", "/v1/storage/clean", {"dry_run": True})
     api.ask("DELETE", "/v1/files/{root}", root=shared["root"])
 

@@ -1,0 +1,33 @@
+/* node/files/damage.h - the stored list of files that a check found damaged.
+ *
+ * Life: gn_files_damage_load or gn_files_damage_add .. gn_files_damage_fini. Threads: the loop's. Purity: uses the
+ * store.
+ *
+ * The catalog stops pointing at a damaged file, because it serves the content from another copy or not at all. This
+ * list keeps the file's index entry, so that the next check reads the file again and a later repair finds it.
+ */
+#ifndef GN_NODE_FILES_DAMAGE_H
+#define GN_NODE_FILES_DAMAGE_H
+
+#include "node/files/env.h"
+
+/* A zeroed struct is an empty list. */
+struct gn_files_damage {
+    uint8_t *bytes;
+    size_t len;
+    size_t at; /* the position of gn_files_damage_next */
+};
+
+/* Fills `out` with the stored list. A list that is missing or unreadable is empty. */
+void gn_files_damage_load(struct gn_files_damage *out, const struct gn_files_env *env);
+/* Fills `out` with the next entry. Returns false at the end of the list. */
+bool gn_files_damage_next(struct gn_files_damage *list, struct gn_blob_entry *out);
+/* Copies `entry` to the end of the list. FULL: the list would exceed GN_STORE_META_MAX bytes. NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_files_damage_add(struct gn_files_damage *list, const struct gn_files_env *env,
+                                              const struct gn_blob_entry *entry);
+/* Replaces the stored list. Returns the errors of the store. */
+GN_MUST_CHECK enum gn_err gn_files_damage_save(const struct gn_files_damage *list, const struct gn_files_env *env);
+/* Frees the entries. The list is empty afterwards. */
+void gn_files_damage_fini(struct gn_files_damage *list, const struct gn_files_env *env);
+
+#endif
