@@ -1,6 +1,7 @@
 """life.py - a long transfer between homes goes on over what happens to networks.
 
 usage: life.py [CASE...] [--mib N] [--keep FOLDER]
+       life.py --seeds 1-50 [--rounds N] [-j N] [--plan] [--keep FOLDER]
 
   quiet      nothing happens: what the others are measured against
   rebind     both home routers forget their mappings, one after the other, as after a reboot
@@ -10,6 +11,7 @@ usage: life.py [CASE...] [--mib N] [--keep FOLDER]
              relays no limit, as one's own
   idle       a home does nothing for a minute: bytes a second that its reservations cost, for each relay, headers counted
 Each line: seconds in all, the longest time without a new byte, and how much more than the file came over the wire.
+With --seeds, a download, a space and a topic run while each seed's random plan changes the network and restarts nodes.
 """
 import argparse
 import filecmp
@@ -25,6 +27,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from libnat import Failure, Lab, NatSwarm, enter  # noqa: E402 - the path comes first
 from libswarm import check, wait_for  # noqa: E402
 from matrix import announced, settle  # noqa: E402
+from random_life import make_plan, parse_seeds, print_plans, run_plans  # noqa: E402
 
 MINUTE = 60
 PATIENCE = 30  # seconds without a new byte: it has ended
@@ -152,10 +155,20 @@ def main():
     parser.add_argument("cases", nargs="*", metavar="CASE", default=[*CASES, "idle"])
     parser.add_argument("--mib", type=int, default=1024, help="size of the file (1024)")
     parser.add_argument("--keep", metavar="FOLDER", help="the logs of all nodes go there")
+    parser.add_argument("--seeds", type=parse_seeds, help="run random plans instead of the cases: 7, 1-50 or 3,10-12")
+    parser.add_argument("--rounds", type=int, default=5, help="rounds of changes in each plan (5)")
+    parser.add_argument("-j", "--jobs", type=int, default=8, help="seeds that run concurrently (8)")
+    parser.add_argument("--plan", action="store_true", help="print the plans without running them")
     options = parser.parse_args()
+    plans = [make_plan(seed, options.rounds) for seed in options.seeds or ()]
+    if options.plan:
+        print_plans(plans)
+        return
     if options.keep:
         os.makedirs(options.keep, exist_ok=True)
     enter()
+    if plans:
+        sys.exit(0 if run_plans(plans, options.jobs, options.keep) else 1)
     good = True
     for name in options.cases:
         try:
