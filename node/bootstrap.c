@@ -1,24 +1,26 @@
-/* node/bootstrap.c - joining: resolve the configured peers, query them, try again with backoff while no peer is known.
- */
+/* node/bootstrap.c - joins the network through the configured peers, and contacts them again when they were lost. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/node_inside.h"
+#include "node/reach/resolve.h"
 #include "node/typed_addr.h"
 
 #define FIRST_WAIT GN_MS(500)
 #define FIRST_ROUND GN_SECONDS(3) /* a peer that has not answered by then does not hold up the start */
 #define ROUND GN_SECONDS(10)
-#define LONGEST_WAIT GN_SECONDS(60)
-#define CHECK_EVERY_MS 15000U /* is a peer known still? */
-#define CHECK_FIRST_MS 2000U  /* after joining: by then the first lookups have filled the table */
+#define LONGEST_WAIT GN_SECONDS(12)
+#define CHECK_EVERY GN_SECONDS(15)  /* how often a peer that has replied is checked */
+#define HEALTHY_PEERS 16U           /* with this many live peers the node is not on an island */
+#define HEALTHY_WAIT GN_MINUTES(10) /* between attempts of such a node */
+#define PEERS_SAMPLED 64U
+#define TICK GN_MS(1800) /* the second tick comes just after the first round */
 #define TEXT_MAX 384U
 
 /* ---- One peer: resolve, then query ----------------------------------------------------------------------------- */
-
-/* A name can have several addresses, and some of them may lead nowhere: all are asked at once. */
-#define ADDRS_MAX 8U
 
 struct joining;
 
@@ -32,11 +34,10 @@ struct joining {
     gn_bootstrap_fn fn; /* NULL: it has been told */
     void *data;
     gn_time_us timeout_us;
-    struct gn_contact contact; /* without an address while the name is looked up */
-    uv_getaddrinfo_t resolve;
-    struct attempt attempts[ADDRS_MAX];
-    size_t len;     /* of attempts */
-    size_t running; /* and one for the function that begins them */
+    struct gn_contact contact;                     /* without an address while the name is looked up */
+    struct attempt attempts[GN_RESOLVE_ADDRS_MAX]; /* all addresses of the name are queried concurrently */
+    size_t len;                                    /* of attempts */
+    size_t running;                                /* and one for the function that begins them */
     enum gn_err err;
 };
 
@@ -94,8 +95,6 @@ static void run_attempts(struct joining *j)
 
 static void add_attempt(struct joining *j, const struct gn_addr *addr)
 {
-    if (j->len == ADDRS_MAX)
-        return;
     struct attempt *a = &j->attempts[j->len++];
     a->joining = j;
     a->contact = j->contact;
@@ -113,50 +112,15 @@ static bool family_open(struct gn_node *n, uint8_t family)
     return false;
 }
 
-static struct gn_addr addr_of(const struct addrinfo *a, uint16_t port)
+static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
 {
-    struct gn_addr addr = {.port = port};
-    if (a->ai_family == AF_INET) {
-        addr.family = GN_ADDR_V4;
-        memcpy(addr.ip, &((struct sockaddr_in *)(void *)a->ai_addr)->sin_addr, 4);
-    } else if (a->ai_family == AF_INET6) {
-        addr.family = GN_ADDR_V6;
-        memcpy(addr.ip, &((struct sockaddr_in6 *)(void *)a->ai_addr)->sin6_addr, 16);
-    }
-    return addr;
-}
-
-static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *list)
-{
-    struct joining *j = request->data;
-    bool draining = j->node->draining; /* then the host may be gone */
-    for (struct addrinfo *a = status || draining ? NULL : list; a; a = a->ai_next) {
-        struct gn_addr addr = addr_of(a, j->contact.addr.port);
-        if (gn_addr_is_usable(&addr) && family_open(j->node, addr.family))
-            add_attempt(j, &addr);
-    }
-    uv_freeaddrinfo(list);
-    j->err = draining ? GN_E_CANCELLED : GN_E_NOT_FOUND; /* unless there is an attempt */
+    struct joining *j = owner;
+    const bool draining = j->node->draining; /* the host may already be closed */
+    for (size_t i = 0; !draining && i < len; i++)
+        if (family_open(j->node, addrs[i].family))
+            add_attempt(j, &addrs[i]);
+    j->err = draining ? GN_E_CANCELLED : err ? err : GN_E_UNREACHABLE; /* reported if there is no attempt */
     run_attempts(j);
-}
-
-/* "host:port" with a name: the port is kept, the name is looked up. */
-static enum gn_err resolve_host_port(struct joining *j, const char *host_port)
-{
-    char host[TEXT_MAX];
-    const char *colon = strrchr(host_port, ':');
-    size_t len = colon ? (size_t)(colon - host_port) : 0;
-    if (len == 0 || len >= sizeof host)
-        return GN_E_INVALID;
-    memcpy(host, host_port, len);
-    host[len] = '\0';
-    unsigned long port = strtoul(colon + 1, NULL, 10);
-    if (port == 0 || port > 65535)
-        return GN_E_INVALID;
-    j->contact.addr.port = (uint16_t)port;
-    struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = AI_ADDRCONFIG};
-    j->resolve.data = j;
-    return uv_getaddrinfo(&j->node->loop, &j->resolve, on_resolved, host, NULL, &hints) == 0 ? GN_OK : GN_E_INVALID;
 }
 
 enum gn_err gn_bootstrap_peer(struct gn_node *n, const char *typed, gn_time_us timeout_us, gn_bootstrap_fn fn,
@@ -190,8 +154,9 @@ enum gn_err gn_bootstrap_peer(struct gn_node *n, const char *typed, gn_time_us t
             return GN_OK;
         }
     }
+    struct gn_resolve *resolve = NULL;
     if (!err)
-        err = resolve_host_port(j, host_port);
+        err = gn_resolve_begin(&resolve, &n->loop, gn_alloc_default(), host_port, on_resolved, j);
     if (err)
         free(j);
     return err;
@@ -201,24 +166,35 @@ enum gn_err gn_bootstrap_peer(struct gn_node *n, const char *typed, gn_time_us t
 
 struct configured {
     struct gn_bootstrap *bootstrap;
-    const char *text;
+    char text[TEXT_MAX];        /* a copy, because a reload replaces the settings */
+    struct gn_contact contact;  /* the peer that replied last; family NONE: none has replied */
+    enum gn_err err;            /* of the last attempt */
+    bool joining;               /* an attempt is in progress */
+    struct gn_resolve *resolve; /* the check of the name that is in progress, or NULL */
+    struct gn_backoff backoff;
+    gn_time_us ended_at; /* of the last attempt */
+    gn_time_us due_at;   /* of the next attempt or check */
 };
 
 struct gn_bootstrap {
     struct gn_node *node;
     struct configured peers[GN_CONF_VALUES_MAX];
+    size_t peers_len;
     uv_timer_t timer;
-    struct gn_backoff backoff;
     struct gn_rng rng;
-    unsigned running;
-    unsigned held; /* by its timer and by peers in progress: freed at 0 */
+    unsigned held; /* by the timer and by attempts in progress; freed at 0 */
     bool first_over, joined, closing;
-    size_t saved;                             /* peers in the table when it was kept last */
-    struct gn_addr addrs[GN_CONF_VALUES_MAX]; /* that answered */
-    size_t addrs_len;
+    gn_time_us first_until;   /* the start does not wait longer, even for a name that is still being resolved */
+    size_t saved;             /* the size of the table when it was last saved */
+    uint64_t network_changes; /* the host's count at the last tick */
 };
 
-static void begin_round(struct gn_bootstrap *b);
+struct table_sample {
+    struct gn_peer_info peers[PEERS_SAMPLED];
+    size_t len, live;
+};
+
+static void on_timer(uv_timer_t *timer);
 
 static void release_bootstrap(struct gn_bootstrap *b)
 {
@@ -228,107 +204,195 @@ static void release_bootstrap(struct gn_bootstrap *b)
     free(b);
 }
 
-/* A node that is killed in the first minutes shall find the others again: the table is kept each time that it has
- * doubled. */
+/* Saves the table whenever it has doubled, so that a node that is killed in its first minutes finds its peers again. */
 static void save_table(struct gn_bootstrap *b, size_t peers)
 {
-    if (peers < 2 * b->saved)
+    if (peers == 0 || peers < 2 * b->saved)
         return;
     b->saved = peers;
     gn_host_save_table(b->node->host);
 }
 
-/* The start waits no longer, whether or not a peer has answered. */
+/* Reports the node as started, whether or not a peer has replied. */
 static void end_first_wait(struct gn_bootstrap *b)
 {
-    size_t wanted = gn_config_len(b->node->config, GN_CONF_BOOTSTRAP);
     if (b->first_over)
         return;
     b->first_over = true;
-    if (wanted > 0 && !b->joined)
-        GN_LOG(&b->node->log, GN_LOG_WARN, "bootstrap.nobody", GN_F_U64("configured", wanted),
+    b->joined = b->joined || gn_overlay_peers_len(gn_host_overlay(b->node->host)) > 0;
+    if (b->peers_len > 0 && !b->joined)
+        GN_LOG(&b->node->log, GN_LOG_WARN, "bootstrap.nobody", GN_F_U64("configured", b->peers_len),
                GN_F_STR("advice", "started alone, going on to try: see 'ghostnet doctor'"));
     b->node->ready(b->node);
+}
+
+static bool is_any_joining(const struct gn_bootstrap *b)
+{
+    for (size_t i = 0; i < b->peers_len; i++)
+        if (b->peers[i].joining)
+            return true;
+    return false;
+}
+
+/* A peer that keeps failing in the same way is logged as a warning only once. */
+static void note_failure(struct configured *c, enum gn_err err)
+{
+    struct gn_bootstrap *b = c->bootstrap;
+    GN_LOG(&b->node->log, err == c->err ? GN_LOG_DEBUG : GN_LOG_WARN, "bootstrap.failed", GN_F_STR("peer", c->text),
+           GN_F_ERR("err", err));
+    c->err = err;
+    c->ended_at = gn_os_clock_now();
+    c->due_at = gn_time_add(c->ended_at, gn_backoff_next(&c->backoff, &b->rng));
+}
+
+static void note_success(struct configured *c, const struct gn_contact *peer, gn_time_us rtt)
+{
+    struct gn_bootstrap *b = c->bootstrap;
+    const bool is_news = c->err || !gn_addr_eq(&c->contact.addr, &peer->addr);
+    GN_LOG(&b->node->log, is_news ? GN_LOG_INFO : GN_LOG_DEBUG, "bootstrap.answered", GN_F_ID("id", &peer->id),
+           GN_F_ADDR("addr", &peer->addr), GN_F_U64("rtt_us", rtt));
+    c->contact = *peer;
+    c->err = GN_OK;
+    c->ended_at = gn_os_clock_now();
+    c->due_at = gn_time_add(c->ended_at, CHECK_EVERY);
+    gn_backoff_reset(&c->backoff);
+    b->joined = true;
+    b->node->ready(b->node); /* one peer is enough to start */
+}
+
+static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt)
+{
+    struct configured *c = data;
+    struct gn_bootstrap *b = c->bootstrap;
+    c->joining = false;
+    if (!b->closing && err)
+        note_failure(c, err);
+    else if (!b->closing)
+        note_success(c, peer, rtt);
+    if (!b->closing && uv_is_active((uv_handle_t *)&b->timer) && !is_any_joining(b))
+        end_first_wait(b);
+    release_bootstrap(b);
+}
+
+static void join_configured(struct configured *c)
+{
+    struct gn_bootstrap *b = c->bootstrap;
+    c->joining = true;
+    b->held++;
+    const enum gn_err err = gn_bootstrap_peer(b->node, c->text, b->first_over ? ROUND : FIRST_ROUND, on_peer, c);
+    if (err)
+        on_peer(c, err, NULL, 0);
+}
+
+static void on_name_checked(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
+{
+    struct configured *c = owner;
+    c->resolve = NULL;
+    for (size_t i = 0; i < len; i++)
+        if (gn_addr_eq(&addrs[i], &c->contact.addr))
+            return;
+    if (!err && !c->bootstrap->node->draining)
+        join_configured(c);
+}
+
+/* Resolves the name again, and joins if it no longer has the address that replied. No packet is sent to the peer. */
+static void check_name(struct configured *c)
+{
+    char text[TEXT_MAX];
+    struct gn_addr numeric;
+    if (gn_typed_peer(text, sizeof text, c->text))
+        return;
+    const char *at = strchr(text, '@'), *host_port = at ? at + 1 : text;
+    if (gn_addr_parse(&numeric, host_port, strlen(host_port)) != GN_OK)
+        (void)!gn_resolve_begin(&c->resolve, &c->bootstrap->node->loop, gn_alloc_default(), host_port, on_name_checked,
+                                c); /* the next check tries again */
+}
+
+static void sample_table(const struct gn_bootstrap *b, struct table_sample *out)
+{
+    const size_t all = gn_overlay_peers(gn_host_overlay(b->node->host), out->peers, PEERS_SAMPLED);
+    out->len = all < PEERS_SAMPLED ? all : PEERS_SAMPLED;
+    out->live = 0;
+    for (size_t i = 0; i < out->len; i++)
+        out->live += out->peers[i].live;
+}
+
+/* Either match counts: the table may know the peer by another address, and the id may not be known. */
+static bool is_live(const struct table_sample *table, const struct gn_contact *peer)
+{
+    for (size_t i = 0; i < table->len; i++) {
+        const struct gn_contact *known = &table->peers[i].contact;
+        if (table->peers[i].live && (gn_id_eq(&known->id, &peer->id) || gn_addr_eq(&known->addr, &peer->addr)))
+            return true;
+    }
+    return false;
+}
+
+/* A few peers do not prove that the node is connected to the network: they may all be in its LAN. */
+static void check_configured(struct configured *c, const struct table_sample *table, gn_time_us now)
+{
+    const bool has_replied = !c->err && c->contact.addr.family != GN_ADDR_NONE;
+    c->due_at = gn_time_add(now, CHECK_EVERY);
+    if (table->live >= HEALTHY_PEERS && c->ended_at != 0) {
+        if (!has_replied && gn_time_sub(now, c->ended_at) >= HEALTHY_WAIT)
+            join_configured(c);
+    } else if (has_replied && is_live(table, &c->contact)) {
+        check_name(c);
+    } else {
+        join_configured(c);
+    }
+}
+
+/* Follows changes of the settings. An entry with an attempt in progress is updated by a later tick. */
+static void read_settings(struct gn_bootstrap *b)
+{
+    b->peers_len = gn_config_len(b->node->config, GN_CONF_BOOTSTRAP);
+    for (size_t i = 0; i < b->peers_len; i++) {
+        struct configured *c = &b->peers[i];
+        const char *text = gn_config_text_at(b->node->config, GN_CONF_BOOTSTRAP, i);
+        if (c->joining || (c->bootstrap && strncmp(c->text, text, sizeof c->text - 1) == 0))
+            continue;
+        gn_resolve_cancel(c->resolve);
+        *c = (struct configured){.bootstrap = b};
+        (void)snprintf(c->text, sizeof c->text, "%s", text);
+        gn_backoff_init(&c->backoff, FIRST_WAIT, LONGEST_WAIT);
+    }
+}
+
+static void check_due_peers(struct gn_bootstrap *b, gn_time_us now)
+{
+    struct table_sample table = {.len = 0};
+    const uint64_t changes = gn_host_network_changes(b->node->host);
+    read_settings(b);
+    for (size_t i = 0; i < b->peers_len; i++) {
+        struct configured *c = &b->peers[i];
+        if (changes != b->network_changes) {
+            gn_backoff_reset(&c->backoff);
+            c->due_at = now;
+        }
+        if (c->joining || c->resolve || now < c->due_at)
+            continue;
+        if (table.len == 0)
+            sample_table(b, &table);
+        check_configured(c, &table, now);
+    }
+    b->network_changes = changes;
 }
 
 static void on_timer(uv_timer_t *timer)
 {
     struct gn_bootstrap *b = timer->data;
-    if (b->running > 0) { /* the first round, and a name that is still being resolved */
+    const gn_time_us now = gn_os_clock_now();
+    const size_t peers = gn_overlay_peers_len(gn_host_overlay(b->node->host));
+    if (b->node->draining)
+        return;
+    if (now >= b->first_until)
         end_first_wait(b);
-        return;
-    }
-    size_t peers = gn_overlay_peers_len(gn_host_overlay(b->node->host));
-    if (peers > 0) {
-        uint64_t wait_ms = b->saved ? CHECK_EVERY_MS : CHECK_FIRST_MS;
-        b->joined = true;
-        gn_backoff_reset(&b->backoff);
-        save_table(b, peers);
-        (void)uv_timer_start(&b->timer, on_timer, wait_ms, 0);
-        return;
-    }
-    begin_round(b);
-}
-
-static void end_round(struct gn_bootstrap *b)
-{
-    bool known = gn_overlay_peers_len(gn_host_overlay(b->node->host)) > 0;
-    uint64_t wait_ms = CHECK_FIRST_MS;
-    b->joined = b->joined || known;
-    if (known)
-        gn_backoff_reset(&b->backoff);
-    else
-        wait_ms = gn_backoff_next(&b->backoff, &b->rng) / 1000 + 100;
-    (void)uv_timer_start(&b->timer, on_timer, wait_ms, 0);
-    end_first_wait(b);
-}
-
-static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt)
-{
-    const struct configured *c = data;
-    struct gn_bootstrap *b = c->bootstrap;
-    struct gn_node *n = b->node;
-    b->running--;
-    if (b->closing) {
-        release_bootstrap(b);
-        return;
-    }
-    if (err)
-        GN_LOG(&n->log, GN_LOG_WARN, "bootstrap.failed", GN_F_STR("peer", c->text), GN_F_ERR("err", err));
-    else {
-        GN_LOG(&n->log, GN_LOG_INFO, "bootstrap.answered", GN_F_ID("id", &peer->id), GN_F_ADDR("addr", &peer->addr),
-               GN_F_U64("rtt_us", rtt));
-        if (!gn_bootstrap_is_peer(b, &peer->addr) && b->addrs_len < GN_CONF_VALUES_MAX)
-            b->addrs[b->addrs_len++] = peer->addr;
-        b->joined = true;
-        n->ready(n); /* one is enough: the others' silence is not waited for */
-    }
-    if (b->running == 0)
-        end_round(b);
-    release_bootstrap(b);
-}
-
-static void begin_round(struct gn_bootstrap *b)
-{
-    size_t len = gn_config_len(b->node->config, GN_CONF_BOOTSTRAP);
-    b->running = 1; /* held until all are begun */
     if (!b->first_over)
-        (void)uv_timer_start(&b->timer, on_timer, FIRST_ROUND / 1000 + 500, 0);
-    for (size_t i = 0; i < len; i++) {
-        b->running++;
-        b->held++;
-        const char *text = gn_config_text_at(b->node->config, GN_CONF_BOOTSTRAP, i);
-        b->peers[i] = (struct configured){.bootstrap = b, .text = text};
-        gn_time_us timeout = b->first_over ? ROUND : FIRST_ROUND;
-        enum gn_err err = gn_bootstrap_peer(b->node, text, timeout, on_peer, &b->peers[i]);
-        if (err) {
-            b->running--;
-            b->held--;
-            GN_LOG(&b->node->log, GN_LOG_WARN, "bootstrap.failed", GN_F_STR("peer", text), GN_F_ERR("err", err));
-        }
-    }
-    if (--b->running == 0)
-        end_round(b);
+        return;
+    b->joined = b->joined || peers > 0;
+    save_table(b, peers);
+    check_due_peers(b, now);
 }
 
 enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, struct gn_node *n)
@@ -344,11 +408,14 @@ enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, struct gn_node *n)
     }
     b->node = n;
     b->held = 1;
-    gn_backoff_init(&b->backoff, FIRST_WAIT, LONGEST_WAIT);
+    b->first_until = gn_time_add(gn_os_clock_now(), FIRST_ROUND + GN_MS(500));
     (void)uv_timer_init(&n->loop, &b->timer);
     b->timer.data = b;
     *out = b;
-    begin_round(b);
+    check_due_peers(b, gn_os_clock_now());
+    (void)uv_timer_start(&b->timer, on_timer, TICK / GN_MS(1), TICK / GN_MS(1));
+    if (!is_any_joining(b))
+        end_first_wait(b);
     return GN_OK;
 }
 
@@ -359,8 +426,8 @@ bool gn_bootstrap_done(const struct gn_bootstrap *b)
 
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr)
 {
-    for (size_t i = 0; i < b->addrs_len; i++)
-        if (gn_addr_eq(&b->addrs[i], addr))
+    for (size_t i = 0; i < b->peers_len; i++)
+        if (gn_addr_eq(&b->peers[i].contact.addr, addr))
             return true;
     return false;
 }
@@ -375,5 +442,7 @@ void gn_bootstrap_close(struct gn_bootstrap *b)
     if (!b)
         return;
     b->closing = true;
+    for (size_t i = 0; i < GN_CONF_VALUES_MAX; i++)
+        gn_resolve_cancel(b->peers[i].resolve);
     uv_close((uv_handle_t *)&b->timer, on_closed);
 }

@@ -5,6 +5,7 @@
 
 #include "base/os_file.h"
 #include "node/node_inside.h"
+#include "node/reach/nat.h"
 #include "node/reach/reach.h"
 #include "node/topics/topics.h"
 
@@ -15,6 +16,21 @@ static void on_other_way_out(void *data)
     struct gn_node *n = data;
     gn_host_network_changed(n->host);
     gn_topics_network_changed(n->topics);
+}
+
+static bool find_lan_neighbour(void *data, struct gn_addr *out, const struct gn_id *peer)
+{
+    const struct gn_node *n = data;
+    struct gn_reach_nat_report report;
+    if (!n->nat)
+        return false;
+    gn_reach_nat_report(n->nat, &report);
+    for (size_t i = 0; i < report.neighbours_len; i++)
+        if (gn_id_eq(&report.neighbours[i].id, peer)) {
+            *out = report.neighbours[i].addr;
+            return true;
+        }
+    return false;
 }
 
 static enum gn_reach_relay relay_mode(const struct gn_config *c)
@@ -103,6 +119,7 @@ enum gn_err gn_node_open_reach(struct gn_node *n, char why[GN_NODE_WHY_MAX])
                                      .peers_len = gn_config_len(n->config, GN_CONF_BOOTSTRAP),
                                      .search = gn_config_bool(n->config, GN_CONF_SEARCH),
                                      .network_changed = on_other_way_out,
+                                     .find_neighbour = find_lan_neighbour,
                                      .owner = n};
     for (size_t i = 0; i < config.peers_len; i++)
         peers[i] = gn_config_text_at(n->config, GN_CONF_BOOTSTRAP, i);

@@ -60,6 +60,7 @@ struct gn_host {
     size_t wanted_len;
     uv_timer_t reopen; /* runs while one of them is missing */
     struct gn_backoff reopen_wait;
+    uint64_t network_changes;
     struct gn_stun_server stun;
     void (*stun_answered)(void *owner, const struct gn_udp_packet *packet); /* NULL: no server was asked */
     void *stun_owner;
@@ -146,8 +147,14 @@ static void host_listen_keep(struct gn_host *h)
     gn_backoff_init(&h->reopen_wait, FIRST_WAIT, LONGEST_WAIT);
 }
 
+uint64_t gn_host_network_changes(const struct gn_host *h)
+{
+    return h->network_changes;
+}
+
 static void announce_network_change(struct gn_host *h)
 {
+    h->network_changes++;
     gn_seal_network_changed(h->seal, host_now());
     host_share_self(h);
     struct gn_input in = {.type = GN_IN_NET_CHANGED};

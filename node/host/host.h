@@ -163,5 +163,7 @@ gn_wall_s gn_host_wall_past(struct gn_host *h);
 void gn_host_clock_changed(struct gn_host *h);
 /* Addresses, routes, or a resume: opens the sockets again where needed, new keys, pings the table. */
 void gn_host_network_changed(struct gn_host *h);
+/* Counts the changes of the network, for modules that check for them periodically. */
+uint64_t gn_host_network_changes(const struct gn_host *h);
 
 #endif

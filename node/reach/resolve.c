@@ -33,20 +33,53 @@ bool gn_resolve_is_host_port(const char *text)
     return strlen(text) < GN_RESOLVE_TEXT_MAX && !strchr(text, '@') && port_of(text, &colon) > 0;
 }
 
-static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *list)
+struct addr_list {
+    struct gn_addr addrs[GN_RESOLVE_ADDRS_MAX];
+    size_t len;
+};
+
+static void append_addr(struct addr_list *list, const struct gn_addr *addr)
+{
+    for (size_t i = 0; i < list->len; i++)
+        if (gn_addr_eq(&list->addrs[i], addr))
+            return;
+    if (list->len < GN_RESOLVE_ADDRS_MAX)
+        list->addrs[list->len++] = *addr;
+}
+
+static void collect_addrs(struct addr_list *out, const struct addrinfo *results, uint16_t port)
+{
+    struct addr_list preferred = {.len = 0}, other = {.len = 0};
+
+    for (const struct addrinfo *a = results; a; a = a->ai_next) {
+        struct sockaddr_storage found = {0};
+        struct gn_addr addr = {.family = GN_ADDR_NONE};
+        if (a->ai_addrlen > sizeof found)
+            continue;
+        memcpy(&found, a->ai_addr, a->ai_addrlen);
+        (void)gn_os_sockaddr_get(&addr, &found);
+        addr.port = port;
+        if (gn_addr_is_usable(&addr))
+            append_addr(a->ai_family == results->ai_family ? &preferred : &other, &addr);
+    }
+    for (size_t i = 0; i < GN_RESOLVE_ADDRS_MAX; i++) {
+        if (i < preferred.len)
+            append_addr(out, &preferred.addrs[i]);
+        if (i < other.len)
+            append_addr(out, &other.addrs[i]);
+    }
+}
+
+static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *results)
 {
     struct gn_resolve *r = request->data;
-    struct sockaddr_storage found = {0};
-    struct gn_addr addr = {.family = GN_ADDR_NONE};
+    struct addr_list list = {.len = 0};
 
-    if (!status && list->ai_addrlen <= sizeof found) {
-        memcpy(&found, list->ai_addr, list->ai_addrlen);
-        (void)gn_os_sockaddr_get(&addr, &found);
-    }
-    uv_freeaddrinfo(list);
-    addr.port = r->port;
+    if (!status)
+        collect_addrs(&list, results, r->port);
+    uv_freeaddrinfo(results);
     if (r->fn)
-        r->fn(r->owner, addr.family == GN_ADDR_NONE ? GN_E_NOT_FOUND : GN_OK, &addr);
+        r->fn(r->owner, list.len == 0 ? GN_E_NOT_FOUND : GN_OK, list.addrs, list.len);
     gn_alloc_free(r->alloc, r);
 }
 

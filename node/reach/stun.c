@@ -55,15 +55,21 @@ static void log_stun_failure(const struct gn_reach_stun *s, const char *name, co
 
 /* ---- A round ---- */
 
-static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addr)
+/* NAT types are a property of IPv4, so IPv6 addresses are queried only if the name has no others. */
+static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
 {
     struct server *server = owner;
+    uint8_t family = GN_ADDR_V6;
 
     server->resolve = NULL;
     if (err)
-        log_stun_failure(server->stun, server->name, addr, err);
-    else
-        query_stun_server(server->stun, addr);
+        log_stun_failure(server->stun, server->name, &(struct gn_addr){.family = GN_ADDR_NONE}, err);
+    for (size_t i = 0; i < len; i++)
+        if (addrs[i].family == GN_ADDR_V4)
+            family = GN_ADDR_V4;
+    for (size_t i = 0; i < len; i++)
+        if (addrs[i].family == family)
+            query_stun_server(server->stun, &addrs[i]);
 }
 
 static void begin_round(struct gn_reach_stun *s, gn_time_us now)

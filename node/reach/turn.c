@@ -12,6 +12,7 @@
 #include "transport/nat/turn.h"
 
 #define URL_HEAD 5U /* turn: */
+#define NEXT_ADDR_AFTER GN_SECONDS(8)
 #define AGAIN GN_SECONDS(60)
 #define UNUSED GN_MINUTES(2) /* then a peer's channel is given up: there are only so many */
 #define WAITING 16U          /* datagrams for peers whose channel is being made */
@@ -37,6 +38,9 @@ struct gn_reach_turn {
     struct gn_turn turn;   /* while there is a socket */
     bool ready;
     gn_time_us again_at;
+    gn_time_us next_addr_at; /* when an allocation that is still pending moves on to the next address */
+    size_t addrs_len;        /* the number of addresses that the name had when it was last resolved */
+    size_t failures;         /* selects the address to try */
     struct use uses[GN_TURN_PEERS_MAX];
     size_t uses_len;
     struct waiting waiting[WAITING];
@@ -83,7 +87,10 @@ static void drop_socket(struct gn_reach_turn *t)
 
 static void fail_turn(struct gn_reach_turn *t, enum gn_err err, unsigned code)
 {
-    t->again_at = gn_time_add(gn_os_clock_boot(), AGAIN);
+    /* The next address of the name is tried immediately. The pause follows when all of them have failed. */
+    t->failures++;
+    if (t->addrs_len == 0 || t->failures % t->addrs_len == 0)
+        t->again_at = gn_time_add(gn_os_clock_boot(), AGAIN);
     GN_LOG(t->config.log, GN_LOG_WARN, "reach.turn.failed", GN_F_STR("server", t->url), GN_F_ERR("err", err),
            GN_F_U64("code", code),
            GN_F_STR("hint", code == 401 ? "see the login in [nat] turn-login" : "see [nat] turn in the settings"));
@@ -221,20 +228,27 @@ static enum gn_err open_socket(struct gn_reach_turn *t)
 
 /* ---- The name ---- */
 
-static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addr)
+static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
 {
     struct gn_reach_turn *t = owner;
 
     t->resolve = NULL;
-    t->server = *addr;
-    if (!err)
+    t->addrs_len = len;
+    if (!err) {
+        t->server = addrs[t->failures % len];
+        t->next_addr_at = gn_time_add(gn_os_clock_boot(), NEXT_ADDR_AFTER);
         err = open_socket(t);
+    }
     if (err)
         fail_turn(t, err, 0);
 }
 
 void gn_reach_turn_begin(struct gn_reach_turn *t)
 {
+    if (t->udp && !t->ready && t->addrs_len > 1 && gn_os_clock_boot() >= t->next_addr_at) {
+        fail_turn(t, GN_E_TIMEOUT, 0);
+        drop_socket(t);
+    }
     if (t->udp || t->resolve || t->closed || gn_os_clock_boot() < t->again_at)
         return;
     const enum gn_err err =

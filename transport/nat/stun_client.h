@@ -15,7 +15,7 @@
 #include "base/time.h"
 #include "transport/nat/stun.h"
 
-#define GN_STUN_QUESTIONS_MAX 8U
+#define GN_STUN_QUESTIONS_MAX 64U /* four servers with 16 addresses each */
 #define GN_STUN_QUESTION_MAX 28U
 
 struct gn_stun_question {

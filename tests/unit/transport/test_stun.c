@@ -312,7 +312,7 @@ static void only_the_stun_server_that_was_asked_can_answer(void **state)
     gn_stun_server_fini(&s.server);
 }
 
-static void eight_questions_are_the_most(void **state)
+static void the_number_of_open_requests_is_limited(void **state)
 {
     const struct gn_addr server = address("192.0.2.1:3478");
     struct gn_rng rng;
@@ -341,7 +341,7 @@ int main(void)
         cmocka_unit_test(a_client_that_asks_too_often_gets_silence_and_others_do_not),
         cmocka_unit_test(a_question_is_repeated_seven_times_and_given_up),
         cmocka_unit_test(only_the_stun_server_that_was_asked_can_answer),
-        cmocka_unit_test(eight_questions_are_the_most),
+        cmocka_unit_test(the_number_of_open_requests_is_limited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
