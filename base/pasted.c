@@ -10,6 +10,7 @@
 #include "base/plain.h"
 
 #define ROUNDS_MAX 3U /* so often may a whole link have been encoded */
+#define LONG_WORD 20U /* A word of this many base32 characters is not prose. */
 
 static char lower_letter(char c)
 {
@@ -84,20 +85,8 @@ struct body {
     size_t len;
     size_t value; /* where the last parameter begins; 0: none yet */
     bool quoted;  /* a mail wrote "=3D" for '=', and '=' at the end of a line that it broke */
+    bool joined;  /* white space inside the link has been removed, so the text is wrapped */
 };
-
-/* May what follows white space still be the link? A line was broken there, or a sentence goes on. */
-static bool goes_on(const struct body *b, const char *next)
-{
-    const size_t word = strcspn(next, " \t\n");
-    const size_t digits = strspn(next, "0123456789");
-
-    if (word == 0) {
-        return false;
-    }
-    return b->value == 0 ? b->len < GN_ID_TEXT_LEN || strchr("?&", *next)
-                         : digits == word || strcspn(next, "=&@:?%") < word;
-}
 
 /* "&amp;" and the like, also made twice: skips them. */
 static const char *skip_entity(const char *at)
@@ -123,6 +112,76 @@ static bool is_in_name(const struct body *b)
     return is_in(b, "name=");
 }
 
+/* Returns the part of the last parameter's value that has been read, or nothing with a NULL pointer before its '='. */
+static struct gn_slice last_value(const struct body *b)
+{
+    const char *equals = b->value > 0 ? memchr(b->out + b->value, '=', b->len - b->value) : NULL;
+
+    return equals ? gn_slice_of(equals + 1, (size_t)(b->out + b->len - equals) - 1U) : gn_slice_of(NULL, 0);
+}
+
+/* Returns true if a peer's address has been read up to at least one digit of its port. */
+static bool has_port(struct gn_slice peer)
+{
+    size_t colon = peer.len;
+
+    while (colon > 0 && peer.data[colon - 1U] >= '0' && peer.data[colon - 1U] <= '9') {
+        colon--;
+    }
+    if (colon < 2U || colon == peer.len) {
+        return false;
+    }
+    if (peer.data[colon - 1U] != ':') { /* Some programs write the colon as "%3A". */
+        return colon >= 4U && begins_with((const char *)peer.data + colon - 3U, "%3a") &&
+               (!memchr(peer.data, 'B', colon) || peer.data[colon - 4U] == 'D');
+    }
+    return !memchr(peer.data, '[', colon) || peer.data[colon - 2U] == ']';
+}
+
+/* Decides whether the word after some white space continues a wrapped link, or belongs to the text around it. The
+ * word continues the link if the last parameter is incomplete, or if it has the form that the parameter requires. */
+static bool goes_on(const struct body *b, const char *next)
+{
+    const size_t word = strcspn(next, " \t\n");
+    const struct gn_slice value = last_value(b);
+    const size_t digits = strspn(next, "0123456789"), base32 = strspn(next, "abcdefghijklmnopqrstuvwxyz234567");
+
+    if (word == 0) {
+        return false;
+    }
+    if (b->value == 0) {
+        return b->len < GN_ID_TEXT_LEN || strchr("?&", *next);
+    }
+    if (*next == '&' || *next == ',') {
+        return true;
+    }
+    if (is_in(b, "peer=") || is_in(b, "size=")) {
+        return (is_in(b, "peer=") && !has_port(value)) || (digits > 0 && !is_word_char(next[digits]));
+    }
+    if (is_in(b, "read=") || is_in(b, "owner=") || (is_in(b, "seal=") && (value.len > 0 || b->joined))) {
+        return value.len < GN_ID_TEXT_LEN && base32 > 0;
+    }
+    if (is_in(b, "write=") && base32 > 0 && !is_word_char(next[base32]) && (b->joined || base32 >= LONG_WORD)) {
+        return true;
+    }
+    return digits == word || strcspn(next, "=&@:?%") < word ||
+           (b->joined && (!value.data || is_in(b, "kind=")) && value.len < strlen("folder") && base32 > 0);
+}
+
+/* Returns true if the text starts with the rest of a parameter's name, followed by '=' and a value. */
+static bool continues_key(const char *text)
+{
+    const size_t len = strcspn(text, "=&, \n");
+
+    return text[len] == '=' && text[len + 1U] != '\n';
+}
+
+/* Returns true if the '=' just read, at the end of a line, is a soft line break (RFC 2045 section 6.7). */
+static bool is_soft_break(const struct body *b)
+{
+    return *b->at == '\n' && (b->quoted || b->value == 0 || last_value(b).data || continues_key(b->at + 1));
+}
+
 /* White space: false ends the link. */
 static bool take_white_space(struct body *b)
 {
@@ -139,6 +198,7 @@ static bool take_white_space(struct body *b)
     } else if (!goes_on(b, next)) {
         return false;
     }
+    b->joined = true;
     b->at = next;
     return true;
 }
@@ -167,7 +227,12 @@ static bool take_char(struct body *b)
         return false;
     }
     b->at++;
-    if (c == '\\' || (b->quoted && c == '=' && *b->at == '\n')) { /* a shell's */
+    if (c == '\\') { /* a shell's escape character */
+        return true;
+    }
+    if (c == '=' && is_soft_break(b)) {
+        b->at++;
+        b->at += strspn(b->at, "> \t");
         return true;
     }
     b->at += b->quoted && c == '=' ? 2 : 0;

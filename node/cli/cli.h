@@ -53,6 +53,8 @@ struct gn_cli {
         const char *value; /* NULL for a switch */
     } given[GN_CLI_GIVEN_MAX];
     size_t given_len;
+    char paths[4 * PATH_MAX]; /* option values whose leading tilde was expanded */
+    size_t paths_len;
     char **args;
     int args_len;
     struct gn_rpc_client *client; /* opened by gn_cli_request */

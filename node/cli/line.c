@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -62,6 +63,44 @@ static bool is_global(const struct gn_cli_option *option)
     return false;
 }
 
+static bool names_a_path(const struct gn_cli_option *option)
+{
+    static const char *const metavars[] = {"DIR", "FILE", "FOLDER", "PATH"};
+    for (size_t i = 0; option->metavar && i < GN_ARRAY_LEN(metavars); i++)
+        if (strcmp(option->metavar, metavars[i]) == 0)
+            return true;
+    return false;
+}
+
+/* Shells do not expand the tilde in --option=~/path or --option=~user/path, so this function does. A path that exists
+ * as it is written stays unchanged. Returns 0 or an exit code. */
+static int expand_tilde(struct gn_cli *cli, const struct gn_cli_option *option, const char **value)
+{
+    char user[LOGIN_NAME_MAX];
+    const char *path = *value;
+    if (!names_a_path(option) || path[0] != '~' || access(path, F_OK) == 0)
+        return 0;
+    const char *rest = path + strcspn(path, "/");
+    (void)snprintf(user, sizeof user, "%.*s", (int)(rest - path - 1), path + 1);
+    const char *home = *user ? NULL : getenv("HOME");
+    if (!home || !*home) {
+        const struct passwd *account = *user ? getpwnam(user) : getpwuid(getuid());
+        home = account ? account->pw_dir : NULL;
+    }
+    if (!home && *user && !*rest)
+        return 0; /* This is a file name such as "~draft.txt". */
+    if (!home)
+        return gn_cli_fail(GN_EXIT_USAGE, "--%s: cannot find the home folder in '%.80s'. Use an absolute path",
+                           option->name, path);
+    const size_t room = sizeof cli->paths - cli->paths_len;
+    const int len = snprintf(cli->paths + cli->paths_len, room, "%s%s", home, rest);
+    if (len < 0 || (size_t)len >= room)
+        return gn_cli_fail(GN_EXIT_USAGE, "--%s: the path is too long", option->name);
+    *value = cli->paths + cli->paths_len;
+    cli->paths_len += (size_t)len + 1U;
+    return 0;
+}
+
 static int take_global(struct gn_cli *cli, const struct gn_cli_option *option, const char *value)
 {
     if (strcmp(option->name, "json") == 0)
@@ -120,10 +159,14 @@ static int parse_options(struct gn_cli *cli, int argc, char **argv, bool *help)
         const struct gn_cli_option *option = parser_find(&p, code);
         if (!option)
             return refuse_option(cli, &p, code, argv);
+        const char *value = option->metavar ? optarg : NULL;
+        const int unexpanded = value ? expand_tilde(cli, option, &value) : 0;
+        if (unexpanded)
+            return unexpanded;
         if (strcmp(option->name, "help") == 0) {
             *help = true;
         } else if (is_global(option)) {
-            int refused = take_global(cli, option, optarg);
+            int refused = take_global(cli, option, value ? value : "");
             if (refused)
                 return refused;
         } else {
@@ -131,7 +174,7 @@ static int parse_options(struct gn_cli *cli, int argc, char **argv, bool *help)
             if (cli->given_len == GN_CLI_GIVEN_MAX)
                 return gn_cli_fail(GN_EXIT_USAGE, "too many options: see 'ghostnet help %s'", cli->command->name);
             cli->given[cli->given_len].option = option;
-            cli->given[cli->given_len++].value = option->metavar ? optarg : NULL;
+            cli->given[cli->given_len++].value = value;
         }
     }
     return -1;

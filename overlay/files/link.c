@@ -93,6 +93,50 @@ static void take_parameter(struct gn_file_link *out, struct gn_slice key, struct
         take_peer(out, v);
 }
 
+static bool is_plain(char c)
+{
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           (c != '\0' && strchr("-._~:@[]", c));
+}
+
+/* Returns the value of an upper-case hexadecimal digit, or 16 for any other character. */
+static unsigned upper_hex(uint8_t c)
+{
+    return c >= '0' && c <= '9' ? c - (unsigned)'0' : c >= 'A' && c <= 'F' ? c - (unsigned)'A' + 10U : 16U;
+}
+
+/* Returns true if a value from gn_file_link_print was percent-encoded a second time, as in "a%2520b". The printer
+ * never produces this form, because it escapes the digit that follows a literal percent sign. */
+static bool is_encoded_twice(struct gn_slice raw)
+{
+    bool found = false;
+    for (size_t i = 0; i < raw.len; i++) {
+        const uint8_t *c = raw.data + i;
+        if (*c != '%')
+            continue;
+        if (i + 4U >= raw.len || c[1] != '2' || c[2] != '5' || upper_hex(c[3]) > 15U || upper_hex(c[4]) > 15U)
+            return false;
+        const unsigned byte = upper_hex(c[3]) << 4U | upper_hex(c[4]);
+        if (byte < ' ' || is_plain((char)byte))
+            return false;
+        found = true;
+    }
+    return found;
+}
+
+static enum gn_err decode_value(uint8_t out[VALUE_MAX], size_t *len, struct gn_slice raw)
+{
+    uint8_t inner[VALUE_MAX];
+    enum gn_err err = gn_name_unescape(out, len, VALUE_MAX, raw);
+    for (bool again = is_encoded_twice(raw); again && err == GN_OK;) {
+        const struct gn_slice encoded = gn_slice_of(inner, *len);
+        memcpy(inner, out, *len);
+        again = is_encoded_twice(encoded);
+        err = gn_name_unescape(out, len, VALUE_MAX, encoded);
+    }
+    return err;
+}
+
 /* One `key=value`; what is longer than any value we know is skipped with its key. */
 static enum gn_err read_parameter(struct gn_file_link *out, struct gn_slice p)
 {
@@ -102,7 +146,7 @@ static enum gn_err read_parameter(struct gn_file_link *out, struct gn_slice p)
     if (!equals)
         return GN_OK;
     size_t key_len = (size_t)(equals - p.data);
-    enum gn_err err = gn_name_unescape(value, &len, sizeof value, gn_slice_of(equals + 1, p.len - key_len - 1U));
+    enum gn_err err = decode_value(value, &len, gn_slice_of(equals + 1, p.len - key_len - 1U));
     if (err == GN_E_LIMIT)
         return GN_OK;
     if (err == GN_OK)
@@ -152,12 +196,6 @@ static void append_link_text(struct text *t, const char *s, size_t len)
     t->out[t->len] = '\0';
 }
 
-static bool is_plain(char c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           (c != '\0' && strchr("-._~:@[]", c));
-}
-
 static void put_parameter(struct text *t, const char *key, const char *value)
 {
     static const char digits[] = "0123456789ABCDEF";
@@ -167,7 +205,8 @@ static void put_parameter(struct text *t, const char *key, const char *value)
     append_link_text(t, "=", 1);
     for (const char *c = value; *c; c++) {
         const char escaped[3] = {'%', digits[(uint8_t)*c >> 4U], digits[(uint8_t)*c & 15U]};
-        if (is_plain(*c))
+        const bool after_percent = c > value && c[-1] == '%' && upper_hex((uint8_t)*c) < 16U;
+        if (is_plain(*c) && !after_percent)
             append_link_text(t, c, 1);
         else
             append_link_text(t, escaped, 3);
