@@ -207,6 +207,7 @@ static enum gn_err open_limits(struct gn_node *n, char why[GN_NODE_WHY_MAX])
                                       .store = n->store,
                                       .budget = n->budget,
                                       .memory = n->memory,
+                                      .relay = gn_reach_relay_book(n->reach),
                                       .slots = slots};
     for (unsigned i = 0; i < GN_LIMIT_KINDS; i++)
         config.values[i] = gn_config_number(c, gn_api_limit_key((enum gn_limit)i));
@@ -322,6 +323,7 @@ static void start_upkeep(struct gn_node *n)
 static enum gn_err open_services(struct gn_node *n, char why[GN_NODE_WHY_MAX], const char *data_dir)
 {
     const uint64_t memory = gn_config_number(n->config, GN_CONF_LIMIT_MEMORY);
+    gn_setting_files_read(&n->setting_files, n->config);
     enum gn_err err = gn_datadir_open(&n->dir, why, data_dir);
     if (!err && memory > 0 && gn_memory_new(&n->memory, memory))
         err = gn_node_fail(why, GN_E_NO_MEMORY, "cannot set up", "limits", "free some memory");

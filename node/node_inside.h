@@ -17,6 +17,7 @@
 #include "node/host/host.h"
 #include "node/node.h"
 #include "node/os_datadir.h"
+#include "node/setting_files.h"
 #include "node/spaces/spaces.h"
 #include "overlay/sodium_crypto.h"
 #include "rpc/api.h"
@@ -40,7 +41,8 @@ struct gn_node {
     void (*ready)(struct gn_node *n); /* the first round of joining is over, or there was none */
     bool embedded;                    /* in another program: nothing of daemon.c */
     const struct gn_config *config;
-    struct gn_reloaded *reloaded; /* older settings, whose texts may still be borrowed (reload.c) */
+    struct gn_reloaded *reloaded;          /* older settings, whose texts may still be borrowed (reload.c) */
+    struct gn_setting_files setting_files; /* the content that is in force */
     struct gn_datadir dir;
     struct gn_os_log log_sink;
     int log_file;                /* that it writes to; 0: stderr */

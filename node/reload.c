@@ -175,6 +175,36 @@ static enum gn_err compare_settings(const struct gn_node *n, struct gn_config *n
     return GN_OK;
 }
 
+/* Adds a setting to the list of changes unless it is there already. Returns its entry. */
+static struct gn_reload_change *ensure_change(struct gn_reload_change out[GN_CONF_KEYS], size_t *len,
+                                              enum gn_config_key key, bool applied)
+{
+    for (size_t i = 0; i < *len; i++)
+        if (out[i].key == key)
+            return &out[i];
+    out[*len] = (struct gn_reload_change){.key = key, .applied = applied};
+    return &out[(*len)++];
+}
+
+/* Reports the settings whose file has new content. The API reloads its certificate. The network key, the TURN login
+ * and the certificate of `relay-listen` are read only at the start. */
+static void compare_files(struct gn_node *n, const struct gn_config *next, struct gn_reload_change out[GN_CONF_KEYS],
+                          size_t *len)
+{
+    struct gn_setting_files now;
+    const bool has_exit = *gn_config_text(next, GN_CONF_RELAY_LISTEN) != '\0';
+    gn_setting_files_read(&now, next);
+    for (size_t i = 0; i < GN_SETTING_FILES; i++) {
+        const enum gn_config_key key = now.files[i].key;
+        if (gn_id_eq(&now.files[i].digest, &n->setting_files.files[i].digest))
+            continue;
+        const bool applied = applier_of(key) && !has_exit;
+        ensure_change(out, len, key, applied)->applied = applied;
+        if (applied)
+            n->setting_files.files[i] = now.files[i];
+    }
+}
+
 static void apply_changes(struct gn_node *n, const struct gn_reload_change *changes, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
@@ -199,6 +229,10 @@ enum gn_err gn_reload_settings(struct gn_node *n, struct gn_reload_change out[GN
     enum gn_err err = read_settings(n, &next->config, why);
     if (!err)
         err = compare_settings(n, &next->config, out, len);
+    if (!err)
+        compare_files(n, &next->config, out, len);
+    if (!err && n->limits && gn_limits_resume_schedule(n->limits))
+        (void)ensure_change(out, len, GN_CONF_LIMIT_SCHEDULE, true);
     if (err || *len == 0) {
         gn_config_fini(&next->config);
         free(next);

@@ -17,7 +17,8 @@ extern const struct gn_api_ops gn_node_api_ops; /* table.c */
 
 /* Listens if --api-tls says so. Fills why after an error. */
 GN_MUST_CHECK enum gn_err gn_api_tls_open(struct gn_node *n, char why[GN_NODE_WHY_MAX]);
-void gn_api_tls_reload(struct gn_node *n); /* its certificate; a bad one changes nothing */
+/* Reloads the certificate. After an error, which is also logged, the previous certificate stays in use. */
+enum gn_err gn_api_tls_reload(struct gn_node *n);
 void gn_api_tls_upkeep(struct gn_node *n); /* the same once a day: one of our own is renewed, the end is warned of */
 
 /* ---- self.c ---- */

@@ -117,6 +117,6 @@ void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_
                           "[transport] of config.ini, and start the node again");
         return;
     }
-    gn_limits_set(n->limits, (enum gn_limit)which, value);
+    gn_limits_override(n->limits, (enum gn_limit)which, value);
     gn_api_limits(node, call);
 }

@@ -33,9 +33,15 @@ void gn_api_reload(void *node, struct gn_api_call *call)
     char why[GN_RELOAD_WHY_MAX];
     size_t len = 0;
     const enum gn_err err = gn_reload_settings(node, changes, &len, why);
-    gn_api_tls_reload(node);
+    const enum gn_err cert_err = gn_api_tls_reload(node);
     if (err) {
         gn_api_fail(call, err, why);
+        return;
+    }
+    if (cert_err) {
+        gn_api_fail(call, GN_E_INVALID,
+                    "the settings were reloaded, but the API's certificate or key was rejected, so the previous "
+                    "certificate stays in use. Check that the key belongs to the certificate");
         return;
     }
     for (size_t i = 0; i < len; i++) {

@@ -86,13 +86,14 @@ enum gn_err gn_api_tls_open(struct gn_node *n, char why[GN_NODE_WHY_MAX])
     return GN_OK;
 }
 
-void gn_api_tls_reload(struct gn_node *n)
+enum gn_err gn_api_tls_reload(struct gn_node *n)
 {
     enum gn_err err = n->api_tls_url[0] ? load_node_cert(n) : GN_OK;
     if (err)
         GN_LOG(&n->log, GN_LOG_ERROR, "api.certificate.kept", GN_F_ERR("err", err)); /* the old one */
     else if (n->api_tls_url[0])
         GN_LOG_PLAIN(&n->log, GN_LOG_INFO, "api.certificate.read");
+    return err;
 }
 
 void gn_api_tls_upkeep(struct gn_node *n)

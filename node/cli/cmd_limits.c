@@ -60,9 +60,9 @@ void gn_cli_print_limits(const json_t *answer)
     const json_t *idle = json_object_get(answer, "idle_month");
     if (json_is_integer(idle)) {
         gn_units_show_size(value, (uint64_t)json_integer_value(idle));
-        (void)printf("idling       %s a month, at the pace of today\n", value);
+        (void)printf("idling       %s a month, estimated from the periods without transfers or lookups\n", value);
     } else if (answer) {
-        (void)printf("idling       what it costs is known after two minutes without transfers\n");
+        (void)printf("idling       not measured yet: that takes two minutes without transfers or lookups\n");
     }
 }
 

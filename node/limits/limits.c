@@ -8,10 +8,11 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/limits/memory.h"
+#include "node/limits/relay_month.h"
+#include "node/limits/saved.h"
 #include "node/limits/usage.h"
 
 #define TICK_MS 1000U
-#define SAVE_EVERY GN_MINUTES(10)
 #define LOG_EVERY GN_MINUTES(10)
 #define BOUND_FOR GN_MINUTES(1)
 #define HEADERS 28U /* of IPv4 and UDP: whoever counts a month's bytes counts them, too */
@@ -23,7 +24,9 @@ struct gn_limits {
     uv_timer_t timer; /* runs while there is a limit on traffic */
     struct gn_usage usage;
     uint64_t wire, loose[GN_BUDGET_WAYS]; /* as counted last: all with headers; payload that is no connection's */
-    uint64_t transferred;
+    uint64_t saved_wire;                  /* `wire` at the last save */
+    struct gn_usage_work work;            /* at `idled_at` */
+    struct gn_relay_month *relay_month;
     gn_time_us counted_at, idled_at, saved_at;
     uint64_t idle_wire;
     struct gn_budget_counters budget; /* the same */
@@ -31,6 +34,7 @@ struct gn_limits {
     uint64_t connections_max; /* what the endpoint has room for */
     gn_time_us bound_at[GN_LIMIT_KINDS], told_at[GN_LIMIT_KINDS];
     bool scheduled[GN_BUDGET_WAYS];
+    bool overridden[GN_BUDGET_WAYS]; /* The user has set this rate, so the schedule does not apply. */
 };
 
 static const char *const names[GN_LIMIT_KINDS] = {
@@ -74,7 +78,7 @@ static void apply_limits(struct gn_limits *l)
                                    .peers_per_second = v[GN_LIMIT_NEW_PEERS],
                                    .connections = v[GN_LIMIT_CONNECTIONS]};
     for (unsigned way = 0; way < GN_BUDGET_WAYS; way++) {
-        const struct gn_schedule_slot *slot = find_slot(l, way);
+        const struct gn_schedule_slot *slot = l->overridden[way] ? NULL : find_slot(l, way);
         l->scheduled[way] = slot != NULL;
         if (slot)
             now.all[way] = slot->rate[way];
@@ -164,15 +168,8 @@ static void save_usage(struct gn_limits *l, gn_time_us now)
     uint8_t bytes[GN_USAGE_BYTES];
     gn_usage_encode(bytes, &l->usage);
     l->saved_at = now;
-    gn_host_flush(l->config.host);
-    enum gn_err err = gn_store_begin(l->config.store);
-    if (!err) {
-        err = gn_store_meta_put(l->config.store, META, gn_slice_of(bytes, sizeof bytes));
-        const enum gn_err done = gn_store_commit(l->config.store);
-        err = err ? err : done;
-    }
-    if (err)
-        GN_LOG(l->config.log, GN_LOG_WARN, "limits.save.failed", GN_F_ERR("err", err));
+    l->saved_wire = l->wire;
+    gn_saved_put(l->config.host, l->config.store, l->config.log, META, gn_slice_of(bytes, sizeof bytes));
 }
 
 static void count_wire(struct gn_limits *l)
@@ -189,16 +186,30 @@ static void count_wire(struct gn_limits *l)
     apply_limits(l);
     apply_month(l, wall);
     look_who_waits(l);
-    if (now - l->saved_at >= SAVE_EVERY)
+    if (gn_usage_save_is_due(l->wire - l->saved_wire, now - l->saved_at, l->config.values[GN_LIMIT_MONTH]))
         save_usage(l, now);
+}
+
+static struct gn_usage_work count_work(const struct gn_limits *l, uint64_t transferred)
+{
+    const struct gn_overlay_counters *dht = gn_overlay_counters(gn_host_overlay(l->config.host));
+    struct gn_host_counters host;
+    gn_host_counters(l->config.host, &host);
+    return (struct gn_usage_work){.file_bytes = transferred,
+                                  .stream_bytes = host.quic.bytes_in + host.quic.bytes_out +
+                                                  (l->config.relay ? gn_relay_counters(l->config.relay)->bytes : 0),
+                                  .dht_requests = dht->queries_for[GN_WHY_USER] + dht->queries_for[GN_WHY_PUBLISH] +
+                                                  dht->stores_accepted + dht->stores_refused + dht->stores_quota};
 }
 
 void gn_limits_count(struct gn_limits *l, uint64_t transferred)
 {
     count_wire(l);
-    if (transferred == l->transferred && l->idled_at > 0)
-        gn_usage_add_idle(&l->usage, l->wire - l->idle_wire, l->counted_at - l->idled_at);
-    l->transferred = transferred;
+    const struct gn_usage_work work = count_work(l, transferred);
+    const gn_time_us interval = l->counted_at - l->idled_at;
+    if (l->idled_at > 0 && gn_usage_was_idle(&l->work, &work, interval))
+        gn_usage_add_idle(&l->usage, l->wire - l->idle_wire, interval);
+    l->work = work;
     l->idled_at = l->counted_at;
     l->idle_wire = l->wire;
 }
@@ -250,6 +261,21 @@ void gn_limits_set(struct gn_limits *l, enum gn_limit which, uint64_t value)
     l->bound_at[which] = l->told_at[which] = 0;
     apply_all(l);
     GN_LOG(l->config.log, GN_LOG_INFO, "limit.set", GN_F_STR("limit", names[which]), GN_F_U64("value", value));
+}
+
+void gn_limits_override(struct gn_limits *l, enum gn_limit which, uint64_t value)
+{
+    if (which == GN_LIMIT_UP || which == GN_LIMIT_DOWN)
+        l->overridden[which == GN_LIMIT_UP ? GN_BUDGET_UP : GN_BUDGET_DOWN] = true;
+    gn_limits_set(l, which, value);
+}
+
+bool gn_limits_resume_schedule(struct gn_limits *l)
+{
+    const bool suspended = l->config.slots_len > 0 && (l->overridden[GN_BUDGET_UP] || l->overridden[GN_BUDGET_DOWN]);
+    l->overridden[GN_BUDGET_UP] = l->overridden[GN_BUDGET_DOWN] = false;
+    apply_limits(l);
+    return suspended;
 }
 
 static void copy_slots(struct gn_limits *l, const struct gn_schedule_slot *slots, size_t len)
@@ -327,6 +353,18 @@ enum gn_err gn_limits_new(struct gn_limits **out, const struct gn_limits_config 
     *out = l;
     if (!l)
         return GN_E_NO_MEMORY;
+    const struct gn_relay_month_config relay = {.loop = config->loop,
+                                                .alloc = config->alloc,
+                                                .log = config->log,
+                                                .host = config->host,
+                                                .store = config->store,
+                                                .relay = config->relay};
+    if (config->relay && gn_relay_month_bucket(config->relay)->burst > 0 &&
+        gn_relay_month_new(&l->relay_month, &relay)) {
+        gn_alloc_free(config->alloc, l);
+        *out = NULL;
+        return GN_E_NO_MEMORY;
+    }
     l->config = *config;
     l->connections_max = config->values[GN_LIMIT_CONNECTIONS];
     copy_slots(l, config->slots, config->slots_len);
@@ -353,5 +391,6 @@ void gn_limits_close(struct gn_limits *l)
         return;
     count_wire(l);
     save_usage(l, gn_os_clock_now());
+    gn_relay_month_close(l->relay_month);
     uv_close((uv_handle_t *)&l->timer, on_timer_closed);
 }

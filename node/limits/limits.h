@@ -35,6 +35,7 @@ enum gn_limit {
 #define GN_LIMITS_SLOTS_MAX 64U
 
 struct gn_memory;
+struct gn_relay;
 
 struct gn_limits_config {
     uv_loop_t *loop;
@@ -44,6 +45,7 @@ struct gn_limits_config {
     struct gn_store *store;
     struct gn_budget *budget; /* that of the host */
     struct gn_memory *memory; /* that host and services take from; NULL: there is no limit */
+    struct gn_relay *relay;   /* Its usage of `relay-month` is saved. May be NULL. */
     uint64_t values[GN_LIMIT_KINDS];
     const struct gn_schedule_slot *slots; /* copied; the first that holds counts */
     size_t slots_len;
@@ -62,7 +64,11 @@ uint64_t gn_limits_value(const struct gn_limits *l, enum gn_limit which);
 bool gn_limits_may_set(const struct gn_limits *l, enum gn_limit which, uint64_t value);
 /* Holds at once, and until the node ends. */
 void gn_limits_set(struct gn_limits *l, enum gn_limit which, uint64_t value);
-/* The same for the rates at some hours; `slots` are copied, GN_LIMITS_SLOTS_MAX at most. */
+/* Like gn_limits_set, but a value for `up` or `down` also takes precedence over the schedule. */
+void gn_limits_override(struct gn_limits *l, enum gn_limit which, uint64_t value);
+/* Gives the schedule precedence again. Returns true if there is a schedule and it had been overridden. */
+bool gn_limits_resume_schedule(struct gn_limits *l);
+/* Replaces the schedule. `slots` are copied, GN_LIMITS_SLOTS_MAX at most. */
 void gn_limits_set_schedule(struct gn_limits *l, const struct gn_schedule_slot *slots, size_t len);
 /* Something was refused, or had to wait, because of it: the log says so now and then. */
 void gn_limits_bind(struct gn_limits *l, enum gn_limit which);

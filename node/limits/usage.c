@@ -7,6 +7,12 @@
 #define VERSION 1U
 #define DAY_S 86400U
 #define KNOWN_AFTER GN_MINUTES(2)
+#define IDLE_STREAM_BYTES_PER_S 2000U
+#define IDLE_REQUESTS_PER_S 2U
+#define SAVE_EVERY GN_MINUTES(10)
+#define SAVE_BUSY_EVERY GN_SECONDS(10)
+#define BUSY_BYTES (UINT64_C(1) << 20)
+#define SAVE_BYTES_MIN 16384U /* Idle traffic alone must not cause a write every second. */
 #define BELIEVED_AFTER_S 600U /* a machine without a clock of its own hears the time within minutes */
 
 /* A clock that is a month away from what was counted may be wrong: it is believed when it stays there. */
@@ -79,6 +85,20 @@ uint64_t gn_usage_idle_month(const struct gn_usage *u)
 {
     return u->idle_us < KNOWN_AFTER ? 0
                                     : (uint64_t)((double)u->idle_bytes * (double)GN_USAGE_MONTH / (double)u->idle_us);
+}
+
+bool gn_usage_was_idle(const struct gn_usage_work *before, const struct gn_usage_work *after, gn_time_us interval)
+{
+    const uint64_t seconds = interval / GN_SECONDS(1);
+    return after->file_bytes == before->file_bytes &&
+           after->stream_bytes - before->stream_bytes <= IDLE_STREAM_BYTES_PER_S * seconds &&
+           after->dht_requests - before->dht_requests <= IDLE_REQUESTS_PER_S * seconds;
+}
+
+bool gn_usage_save_is_due(uint64_t unsaved_bytes, gn_time_us since_save, uint64_t month)
+{
+    return since_save >= SAVE_EVERY || (since_save >= SAVE_BUSY_EVERY && unsaved_bytes >= BUSY_BYTES) ||
+           (month > 0 && unsaved_bytes > month / 200U && unsaved_bytes >= SAVE_BYTES_MIN);
 }
 
 void gn_usage_encode(uint8_t out[GN_USAGE_BYTES], const struct gn_usage *u)

@@ -29,6 +29,19 @@ void gn_usage_add_idle(struct gn_usage *u, uint64_t bytes, gn_time_us us);
 /* Bytes that 30 days of idling take at the pace of the last day; 0: not known yet. */
 uint64_t gn_usage_idle_month(const struct gn_usage *u);
 
+/* Counters that grow when a node works for its user or for other nodes. */
+struct gn_usage_work {
+    uint64_t file_bytes;   /* served and fetched */
+    uint64_t stream_bytes; /* on all QUIC connections, and relayed */
+    uint64_t dht_requests; /* sent for lookups and publishing, and received to store records */
+};
+
+/* Returns true if the counters grew no more in `interval` than keep-alives and occasional republishing explain. */
+bool gn_usage_was_idle(const struct gn_usage_work *before, const struct gn_usage_work *after, gn_time_us interval);
+/* Returns true if the usage should be saved now, because a crash would lose too much of it. `month` is the limit, or 0.
+ */
+bool gn_usage_save_is_due(uint64_t unsaved_bytes, gn_time_us since_save, uint64_t month);
+
 void gn_usage_encode(uint8_t out[GN_USAGE_BYTES], const struct gn_usage *u);
 /* Anything else than what gn_usage_encode wrote is as if nothing had been used. */
 void gn_usage_decode(struct gn_usage *out, struct gn_slice bytes);

@@ -346,6 +346,11 @@ void gn_reach_status(const struct gn_reach *r, struct gn_reach_status *out)
     out->tunnel = r->tunnel ? gn_reach_tunnel_url(r->tunnel) : NULL;
 }
 
+struct gn_relay *gn_reach_relay_book(const struct gn_reach *r)
+{
+    return gn_reach_engine_book(r->engine);
+}
+
 const struct gn_reach_story *gn_reach_story(const struct gn_reach *r)
 {
     return gn_reach_engine_story(r->engine);

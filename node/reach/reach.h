@@ -53,6 +53,8 @@ struct gn_reach_config {
 
 GN_MUST_CHECK enum gn_err gn_reach_new(struct gn_reach **out, const struct gn_reach_config *config);
 void gn_reach_status(const struct gn_reach *r, struct gn_reach_status *out);
+/* The reservations, circuits and limits of this node as a relay. Borrowed until gn_reach_free. */
+struct gn_relay *gn_reach_relay_book(const struct gn_reach *r);
 /* What was tried lately. Borrowed. */
 const struct gn_reach_story *gn_reach_story(const struct gn_reach *r);
 /* The relay behind an address of a connection (gn_addr_is_relayed), and where it sees the peer. False: there is none

@@ -329,6 +329,11 @@ bool gn_relay_news(struct gn_relay *r, struct gn_relay_end *to, struct gn_relay_
 
 /* ---- Looking in, and the end ---- */
 
+struct gn_ratelimit *gn_relay_month_bucket(struct gn_relay *r)
+{
+    return &r->month;
+}
+
 size_t gn_relay_reservations(const struct gn_relay *r)
 {
     return gn_map_len(&r->reservations);

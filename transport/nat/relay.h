@@ -19,6 +19,7 @@
 #include "base/alloc.h"
 #include "base/contact.h"
 #include "base/err.h"
+#include "base/ratelimit.h"
 #include "base/time.h"
 
 #define GN_RELAY_RESERVATIONS_MAX 128U
@@ -87,6 +88,8 @@ bool gn_relay_spend(struct gn_relay *r, size_t len, gn_time_us now);
  * be told, `moved` with the one that has moved. False: there is none. */
 bool gn_relay_news(struct gn_relay *r, struct gn_relay_end *to, struct gn_relay_end *moved, bool *to_asker);
 
+/* The token bucket that enforces `month`, for saving and restoring its level. Its burst is 0 without a limit. */
+struct gn_ratelimit *gn_relay_month_bucket(struct gn_relay *r);
 size_t gn_relay_reservations(const struct gn_relay *r);
 size_t gn_relay_circuits(const struct gn_relay *r);
 const struct gn_relay_counters *gn_relay_counters(const struct gn_relay *r);

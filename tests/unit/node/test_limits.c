@@ -102,6 +102,31 @@ static void a_clock_that_stood_wrong_spoils_no_month(void **state)
     assert_int_equal(gn_usage_month(&u, today + 30 * DAY), 0);
 }
 
+static void only_quiet_intervals_count_as_idle(void **state)
+{
+    const struct gn_usage_work before = {.file_bytes = 7, .stream_bytes = 1000, .dht_requests = 50};
+    const struct gn_usage_work quiet = {.file_bytes = 7, .stream_bytes = 9000, .dht_requests = 90};
+    struct gn_usage_work sharing = quiet, syncing = quiet, serving = quiet;
+    (void)state;
+    sharing.dht_requests += 20000;
+    syncing.stream_bytes += 1000000;
+    serving.file_bytes++;
+    assert_true(gn_usage_was_idle(&before, &quiet, GN_SECONDS(30)));
+    assert_false(gn_usage_was_idle(&before, &sharing, GN_SECONDS(30)));
+    assert_false(gn_usage_was_idle(&before, &syncing, GN_SECONDS(30)));
+    assert_false(gn_usage_was_idle(&before, &serving, GN_SECONDS(30)));
+}
+
+static void usage_is_saved_sooner_when_a_crash_would_lose_much(void **state)
+{
+    (void)state;
+    assert_true(gn_usage_save_is_due(200000, GN_SECONDS(1), 20000000));
+    assert_false(gn_usage_save_is_due(2000000, GN_SECONDS(1), 0));
+    assert_true(gn_usage_save_is_due(2000000, GN_SECONDS(10), 0));
+    assert_false(gn_usage_save_is_due(300, GN_MINUTES(9), 1000));
+    assert_true(gn_usage_save_is_due(300, GN_MINUTES(10), 0));
+}
+
 static void idling_is_reckoned_for_a_month(void **state)
 {
     struct gn_usage u = {.day = 0};
@@ -180,6 +205,8 @@ int main(void)
         cmocka_unit_test(what_is_no_schedule_is_refused),
         cmocka_unit_test(a_month_is_thirty_days),
         cmocka_unit_test(a_clock_that_stood_wrong_spoils_no_month),
+        cmocka_unit_test(only_quiet_intervals_count_as_idle),
+        cmocka_unit_test(usage_is_saved_sooner_when_a_crash_would_lose_much),
         cmocka_unit_test(idling_is_reckoned_for_a_month),
         cmocka_unit_test(what_was_used_is_read_as_it_was_written),
         cmocka_unit_test(no_more_memory_is_given_than_was_set),

@@ -1,0 +1,34 @@
+/* node/limits/relay_month.h - saves the used part of the `relay-month` allowance, so that a restart does not renew it.
+ *
+ * Life: gn_relay_month_new .. gn_relay_month_close; borrows everything in the configuration. Threads: the loop's.
+ * Purity: none.
+ */
+#ifndef GN_NODE_LIMITS_RELAY_MONTH_H
+#define GN_NODE_LIMITS_RELAY_MONTH_H
+
+#include <uv.h>
+
+#include "base/alloc.h"
+#include "base/log.h"
+#include "node/host/host.h"
+#include "storage/store.h"
+#include "transport/nat/relay.h"
+
+struct gn_relay_month;
+
+struct gn_relay_month_config {
+    uv_loop_t *loop;
+    const struct gn_alloc *alloc;
+    const struct gn_log *log;
+    struct gn_host *host;
+    struct gn_store *store;
+    struct gn_relay *relay;
+};
+
+/* Charges the relay with the saved usage, less the allowance that accrued while the node was stopped. From then on the
+ * usage is saved within a second whenever it has grown by 1% of a day's allowance. NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_relay_month_new(struct gn_relay_month **out, const struct gn_relay_month_config *config);
+/* Saves the usage. NULL is allowed. The loop must run once more. */
+void gn_relay_month_close(struct gn_relay_month *m);
+
+#endif
