@@ -88,6 +88,10 @@ size_t gn_os_udp_send(struct gn_os_udp *s, struct gn_os_udp_out *trains, size_t 
  * as usual. */
 void gn_os_udp_send_now(const struct gn_os_udp *s, const struct gn_addr *to, uint8_t ttl, const uint8_t *data,
                         size_t len);
+/* Like gn_os_udp_send_now, but from the local address `from`. If it is NULL or no longer assigned, the kernel chooses.
+ */
+void gn_os_udp_send_now_from(const struct gn_os_udp *s, const struct gn_addr *to, const struct gn_addr *from,
+                             uint8_t ttl, const uint8_t *data, size_t len);
 
 /* The largest UDP payload that the loopback device carries in one piece (its MTU less 48). 0: it cannot be told. */
 size_t gn_os_udp_loopback_payload(void);

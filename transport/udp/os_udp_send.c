@@ -253,23 +253,41 @@ size_t gn_os_udp_send(struct gn_os_udp *s, struct gn_os_udp_out *trains, size_t 
     return done;
 }
 
+/* Returns false if the kernel refused the datagram. */
+static bool send_single(const struct gn_os_udp *s, const struct gn_os_udp_out *o, uint8_t ttl)
+{
+    const bool v6 = o->train.remote.family == GN_ADDR_V6;
+    const int hops = ttl;
+    struct batch b;
+
+    b.count = 0;
+    add_message(&b, o, 0, 0, o->train.len);
+    struct msghdr *h = &b.messages[0].msg_hdr;
+
+    if (ttl > 0) {
+        h->msg_control = b.control[0].bytes;
+        memcpy(put_control(h, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_HOPLIMIT : IP_TTL, sizeof hops), &hops,
+               sizeof hops);
+    }
+    return sendmsg(s->fd, h, MSG_DONTWAIT) >= 0;
+}
+
+void gn_os_udp_send_now_from(const struct gn_os_udp *s, const struct gn_addr *to, const struct gn_addr *from,
+                             uint8_t ttl, const uint8_t *data, size_t len)
+{
+    struct gn_os_udp_out o = {.train = {.remote = *to, .len = len, .segment = len}, .data = data};
+
+    if (from) {
+        o.train.local = *from;
+    }
+    if (!send_single(s, &o, ttl) && from) {
+        o.no_source = true;
+        (void)send_single(s, &o, ttl);
+    }
+}
+
 void gn_os_udp_send_now(const struct gn_os_udp *s, const struct gn_addr *to, uint8_t ttl, const uint8_t *data,
                         size_t len)
 {
-    const bool v6 = to->family == GN_ADDR_V6;
-    const int level = v6 ? IPPROTO_IPV6 : IPPROTO_IP, option = v6 ? IPV6_UNICAST_HOPS : IP_TTL;
-    const int hops = ttl;
-    int usual = 0;
-    socklen_t usual_len = sizeof usual;
-    struct sockaddr_storage addr;
-    const socklen_t addr_len = gn_os_sockaddr_set(&addr, to);
-
-    if (ttl > 0 && (getsockopt(s->fd, level, option, &usual, &usual_len) != 0 ||
-                    setsockopt(s->fd, level, option, &hops, sizeof hops) != 0)) {
-        return;
-    }
-    (void)sendto(s->fd, data, len, MSG_DONTWAIT, (const struct sockaddr *)&addr, addr_len);
-    if (ttl > 0) {
-        (void)setsockopt(s->fd, level, option, &usual, sizeof usual); /* it has just taken another value */
-    }
+    gn_os_udp_send_now_from(s, to, NULL, ttl, data, len);
 }

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/list.h"
+#include "transport/udp/os_sources.h"
 
 #define STAGE_BYTES ((size_t)4 * 65536U)
 #define BACKLOG_DEFAULT ((size_t)1024 * 1024U)
@@ -39,6 +40,9 @@ struct port_socket {
     struct gn_uv_udp *port;
     struct gn_list backlog;
     size_t backlog_bytes;
+    struct gn_os_sources sources;         /* used only if the socket is bound to a wildcard address */
+    const struct gn_udp_packet *arriving; /* the datagram that is being passed to the owner, or NULL */
+    bool wildcard;
     bool retired;
 };
 
@@ -55,6 +59,27 @@ struct gn_uv_udp {
 };
 
 static void on_poll(uv_poll_t *handle, int status, int events);
+
+static gn_time_us loop_time(const struct gn_uv_udp *u)
+{
+    return GN_MS(uv_now(u->config.pool->prepare.loop));
+}
+
+static bool is_unspecified(const struct gn_addr *a)
+{
+    static const uint8_t none[sizeof a->ip];
+
+    return a->family == GN_ADDR_NONE || memcmp(a->ip, none, sizeof none) == 0;
+}
+
+/* Returns the source address for a datagram whose sender named none, or NULL if the kernel should choose. */
+static const struct gn_addr *source_for(const struct port_socket *s, const struct gn_addr *remote)
+{
+    if (s->arriving && gn_addr_eq(&s->arriving->remote, remote)) {
+        return &s->arriving->local;
+    }
+    return gn_os_sources_find(&s->sources, remote, loop_time(s->port));
+}
 
 enum gn_err gn_uv_udp_pool_new(struct gn_uv_udp_pool **out, uv_loop_t *loop, const struct gn_alloc *alloc)
 {
@@ -158,6 +183,7 @@ static void on_socket_closed(uv_handle_t *handle)
     struct port_socket *s = handle->data;
     struct gn_uv_udp *u = s->port;
 
+    gn_os_sources_fini(&s->sources);
     gn_alloc_free(u->config.alloc, s);
     u->handles--;
     if (u->closing && u->handles == 0) {
@@ -202,7 +228,9 @@ static enum gn_err start_socket(struct gn_uv_udp *u, struct port_socket **out, c
         return GN_E_NO_MEMORY;
     }
     s->port = u;
+    s->wildcard = is_unspecified(addr);
     gn_list_init(&s->backlog);
+    gn_os_sources_init(&s->sources, u->config.alloc, loop_time(u));
     enum gn_err err = gn_os_udp_open(&s->os, addr, &options);
 
     if (err != GN_OK) {
@@ -444,9 +472,15 @@ enum gn_err gn_uv_udp_commit(struct gn_uv_udp *u, const struct gn_udp_train *tra
         s->os.counters.dropped_full += (train->len + train->segment - 1) / train->segment;
         return GN_E_FULL;
     }
-    if (!merge_train(pool, s, train)) {
+    const struct gn_addr *source = is_unspecified(&train->local) ? source_for(s, &train->remote) : NULL;
+    struct gn_udp_train sourced = *train;
+
+    if (source) {
+        sourced.local = *source;
+    }
+    if (!merge_train(pool, s, &sourced)) {
         pool->staged[pool->staged_count] =
-            (struct gn_os_udp_out){.train = *train, .data = pool->stage + pool->stage_len};
+            (struct gn_os_udp_out){.train = sourced, .data = pool->stage + pool->stage_len};
         if (pool->staged[pool->staged_count].train.segment > train->len) {
             pool->staged[pool->staged_count].train.segment = train->len;
         }
@@ -483,7 +517,7 @@ void gn_uv_udp_send_now(const struct gn_uv_udp *u, const struct gn_addr *to, uin
     const struct port_socket *s = to->family == GN_ADDR_V6 ? u->v6 : u->v4;
 
     if (s && !u->closing) {
-        gn_os_udp_send_now(&s->os, to, ttl, data, len);
+        gn_os_udp_send_now_from(&s->os, to, source_for(s, to), ttl, data, len);
     }
 }
 
@@ -507,9 +541,14 @@ void gn_uv_udp_deliver(struct gn_uv_udp *u, const struct gn_udp_packet *packet)
 
 static bool on_datagram(void *data, const struct gn_udp_packet *packet)
 {
-    const struct port_socket *s = data;
+    struct port_socket *s = data;
 
+    if (s->wildcard) {
+        gn_os_sources_record(&s->sources, &packet->remote, &packet->local, loop_time(s->port));
+        s->arriving = packet;
+    }
     s->port->config.receive(s->port->config.owner, packet);
+    s->arriving = NULL;
     return !s->retired;
 }
 

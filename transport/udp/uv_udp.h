@@ -8,6 +8,9 @@
  * loop sleeps (or at gn_uv_udp_flush, or when the stage is full). When the kernel is full (EAGAIN) the rest
  * waits in a bounded backlog of the socket; beyond it datagrams are dropped and counted, as a network would. An idle
  * port costs two small structures; the buffers belong to the pool, once per loop.
+ *
+ * Source address: on a socket that is bound to a wildcard address, a datagram whose sender names no source address
+ * leaves from the address that its recipient contacted within the last 30 s. Otherwise the kernel chooses.
  */
 #ifndef GN_UDP_UV_UDP_H
 #define GN_UDP_UV_UDP_H
@@ -67,7 +70,7 @@ void gn_uv_udp_close(struct gn_uv_udp *u, void (*closed)(void *data), void *data
  * later. GN_E_INVALID: empty, more than GN_UV_UDP_TRAIN_MAX, or no usable address. GN_E_UNREACHABLE: no socket of that
  * family. GN_E_FULL: the backlog is full, the train was dropped and counted. */
 enum gn_err gn_uv_udp_send(struct gn_uv_udp *u, const struct gn_udp_train *train, const uint8_t *data);
-/* One datagram; the kernel picks the source address if local is NULL. */
+/* One datagram. If local is NULL, the source address is chosen as described above. */
 enum gn_err gn_uv_udp_send_one(struct gn_uv_udp *u, const struct gn_addr *to, const struct gn_addr *local,
                                const uint8_t *data, size_t len);
 #define GN_UV_UDP_TRAIN_MAX 65000U
