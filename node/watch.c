@@ -15,8 +15,10 @@
 #include "node/node_inside.h"
 #include "node/reach/nat.h"
 #include "node/topics/topics.h"
+#include "transport/nat/os_route.h"
 
-#define SETTLE_MS 500U /* an address change comes as a burst of messages */
+#define SETTLE_MS 500U      /* an address change comes as a burst of messages */
+#define SETTLE_MAX_MS 3000U /* a steady stream of messages does not delay the reaction for longer */
 #define TICK_S 5
 #define SUSPEND_MIN GN_SECONDS(10)
 #define CLOCK_JUMP_MIN_S 60
@@ -26,11 +28,13 @@ struct gn_watch {
     int fd, tick_fd;
     uv_poll_t poll, tick;
     uv_timer_t settle;
-    uint64_t addrs;       /* gn_addrs_digest */
-    bool overrun;         /* the kernel could not tell all that happened */
-    struct gn_addr seen;  /* where peers saw us last */
-    gn_time_us suspended; /* boot time ahead of monotonic time */
-    int64_t wall_ahead_s; /* wall time ahead of boot time */
+    uint64_t addrs;               /* gn_addrs_digest */
+    struct gn_os_route routes[2]; /* to the internet, over IPv4 and IPv6 */
+    uint64_t unsettled_ms;        /* when the current burst of messages began */
+    bool overrun;                 /* the kernel could not tell all that happened */
+    struct gn_addr seen;          /* where peers saw us last */
+    gn_time_us suspended;         /* boot time ahead of monotonic time */
+    int64_t wall_ahead_s;         /* wall time ahead of boot time */
     unsigned parts;
 };
 
@@ -48,13 +52,30 @@ static uint64_t digest_addrs(void)
     return gn_addrs_digest(list, gn_addrs_read(list));
 }
 
+/* Returns true if a route differs from the previous call's. Routing rules can change a route without any address. */
+static bool update_routes(struct gn_watch *w)
+{
+    bool changed = false;
+    for (size_t i = 0; i < 2; i++) {
+        struct gn_os_route route;
+        (void)gn_os_route_to_internet(&route, i == 0 ? GN_ADDR_V4 : GN_ADDR_V6);
+        changed = changed || !gn_os_route_eq(&route, &w->routes[i]);
+        w->routes[i] = route;
+    }
+    return changed;
+}
+
 /* Every advertisement of an IPv6 router is told as a new address: it only lasts longer. */
 static void on_settled(uv_timer_t *timer)
 {
     struct gn_watch *w = timer->data;
     uint64_t addrs = digest_addrs();
-    if (addrs == w->addrs && !w->overrun)
+    const bool rerouted = update_routes(w);
+    if (addrs == w->addrs && !rerouted && !w->overrun) {
+        if (w->node->nat) /* bridges and link-local addresses matter only to LAN discovery */
+            gn_reach_nat_interfaces_changed(w->node->nat);
         return;
+    }
     w->addrs = addrs;
     w->overrun = false;
     GN_LOG(&w->node->log, GN_LOG_INFO, "net.changed", GN_F_STR("by", "netlink"));
@@ -64,7 +85,8 @@ static void on_settled(uv_timer_t *timer)
 static bool is_change(const struct nlmsghdr *m)
 {
     return m->nlmsg_type == RTM_NEWADDR || m->nlmsg_type == RTM_DELADDR || m->nlmsg_type == RTM_NEWROUTE ||
-           m->nlmsg_type == RTM_DELROUTE;
+           m->nlmsg_type == RTM_DELROUTE || m->nlmsg_type == RTM_NEWRULE || m->nlmsg_type == RTM_DELRULE ||
+           m->nlmsg_type == RTM_NEWLINK;
 }
 
 static void on_netlink(uv_poll_t *poll, int status, int events)
@@ -87,7 +109,9 @@ static void on_netlink(uv_poll_t *poll, int status, int events)
         for (struct nlmsghdr *m = (struct nlmsghdr *)(void *)buf; NLMSG_OK(m, left); m = NLMSG_NEXT(m, left))
             changed = changed || is_change(m);
     }
-    if (changed)
+    if (!uv_is_active((uv_handle_t *)&w->settle))
+        w->unsettled_ms = uv_now(poll->loop);
+    if (changed && uv_now(poll->loop) - w->unsettled_ms < SETTLE_MAX_MS)
         (void)uv_timer_start(&w->settle, on_settled, SETTLE_MS, 0);
 }
 
@@ -152,7 +176,9 @@ static int open_netlink(void)
 {
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
     struct sockaddr_nl addr = {.nl_family = AF_NETLINK,
-                               .nl_groups = RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR | RTMGRP_IPV4_ROUTE};
+                               .nl_groups = RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR | RTMGRP_IPV4_ROUTE |
+                                            RTMGRP_IPV6_ROUTE | RTMGRP_LINK | RTMGRP_IPV4_RULE |
+                                            1U << (RTNLGRP_IPV6_RULE - 1U)};
     if (fd >= 0 && bind(fd, (struct sockaddr *)&addr, sizeof addr) != 0) {
         (void)close(fd);
         return -1;
@@ -175,6 +201,7 @@ enum gn_err gn_watch_new(struct gn_watch **out, struct gn_node *n)
     *out = w;
     w->node = n;
     w->addrs = digest_addrs();
+    (void)update_routes(w);
     w->suspended = gn_time_sub(gn_os_clock_boot(), gn_os_clock_now());
     w->wall_ahead_s = wall_ahead();
     w->parts = 2;

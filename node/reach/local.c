@@ -360,14 +360,6 @@ static bool is_same_link(const struct gn_multicast_link *a, const struct gn_mult
     return same;
 }
 
-static bool is_public(const struct gn_multicast_link *link)
-{
-    for (size_t i = 0; i < link->addrs_len; i++)
-        if (link->addrs[i].addr.family == GN_ADDR_V4 && !gn_addr_is_private(&link->addrs[i].addr))
-            return true;
-    return false;
-}
-
 void gn_reach_local_network_changed(struct gn_reach_local *l)
 {
     struct gn_multicast_link now[GN_MULTICAST_LINKS_MAX];
@@ -385,7 +377,7 @@ void gn_reach_local_network_changed(struct gn_reach_local *l)
         l->links[i] = l->links[--l->links_len];
     }
     for (size_t j = 0; j < len; j++)
-        if (!known[j] && !is_public(&now[j]) && l->links_len < GN_MULTICAST_LINKS_MAX)
+        if (!known[j] && l->links_len < GN_MULTICAST_LINKS_MAX)
             open_link(l, &now[j]);
 }
 

@@ -54,25 +54,32 @@ static void on_news(void *owner, const struct gn_portmap_news *news)
     offer_mapped_addr(m);
 }
 
-enum gn_err gn_reach_mapping_new(struct gn_reach_mapping **out, const struct gn_reach_mapping_config *config)
+static enum gn_err open_portmap(struct gn_reach_mapping *m)
 {
-    struct gn_reach_mapping *m = gn_alloc_zeroed(config->alloc, 1, sizeof *m);
     struct gn_addr listen[2];
     struct gn_rng rng;
-    *out = NULL;
-    if (!m)
-        return GN_E_NO_MEMORY;
-    m->config = *config;
-    m->news.state = GN_PORTMAP_NOT_NEEDED;
     enum gn_err err = gn_os_random_seed(&rng);
-    const size_t len = gn_host_listen(config->host, listen);
+    const size_t len = gn_host_listen(m->config.host, listen);
+    m->news = (struct gn_portmap_news){.state = GN_PORTMAP_NOT_NEEDED};
+    m->portmap = NULL;
     for (size_t i = 0; i < len && !err; i++) {
         const struct gn_uv_portmap_config portmap = {
-            .loop = config->loop, .rng = &rng, .listen = listen[i], .told = on_news, .owner = m};
+            .loop = m->config.loop, .rng = &rng, .listen = listen[i], .told = on_news, .owner = m};
         if (listen[i].family == GN_ADDR_V4)
             err = gn_uv_portmap_new(&m->portmap, &portmap);
     }
     gn_rng_wipe(&rng);
+    return err;
+}
+
+enum gn_err gn_reach_mapping_new(struct gn_reach_mapping **out, const struct gn_reach_mapping_config *config)
+{
+    struct gn_reach_mapping *m = gn_alloc_zeroed(config->alloc, 1, sizeof *m);
+    *out = NULL;
+    if (!m)
+        return GN_E_NO_MEMORY;
+    m->config = *config;
+    const enum gn_err err = open_portmap(m);
     if (err) {
         gn_alloc_free(config->alloc, m);
         return err;
@@ -83,8 +90,15 @@ enum gn_err gn_reach_mapping_new(struct gn_reach_mapping **out, const struct gn_
 
 void gn_reach_mapping_network_changed(struct gn_reach_mapping *m)
 {
-    if (m->portmap)
+    if (m->portmap && !gn_uv_portmap_is_bypassed(m->portmap)) {
         gn_uv_portmap_again(m->portmap);
+    } else {
+        if (m->portmap)
+            gn_uv_portmap_close(m->portmap, NULL, NULL);
+        const enum gn_err err = open_portmap(m);
+        if (err) /* the next change of the network tries again */
+            GN_LOG(m->config.log, GN_LOG_WARN, "portmap.no_service", GN_F_ERR("err", err));
+    }
     offer_mapped_addr(m); /* there may be a way out now */
 }
 

@@ -121,10 +121,15 @@ enum gn_err gn_reach_nat_new(struct gn_reach_nat **out, const struct gn_reach_na
     return GN_OK;
 }
 
-void gn_reach_nat_network_changed(struct gn_reach_nat *n)
+void gn_reach_nat_interfaces_changed(struct gn_reach_nat *n)
 {
     if (n->local)
         gn_reach_local_network_changed(n->local);
+}
+
+void gn_reach_nat_network_changed(struct gn_reach_nat *n)
+{
+    gn_reach_nat_interfaces_changed(n);
     if (n->mapping)
         gn_reach_mapping_network_changed(n->mapping);
     if (n->stun)

@@ -46,6 +46,8 @@ struct gn_reach_nat_report {
 GN_MUST_CHECK enum gn_err gn_reach_nat_new(struct gn_reach_nat **out, const struct gn_reach_nat_config *config);
 /* Other addresses, routes or interfaces, or a resume. */
 void gn_reach_nat_network_changed(struct gn_reach_nat *n);
+/* An interface may have changed, but the routes to the internet and the advertised addresses have not. */
+void gn_reach_nat_interfaces_changed(struct gn_reach_nat *n);
 void gn_reach_nat_report(const struct gn_reach_nat *n, struct gn_reach_nat_report *out);
 /* "unknown", "none", "endpoint-independent", "endpoint-dependent". */
 const char *gn_reach_nat_kind_name(enum gn_reach_nat_kind kind);

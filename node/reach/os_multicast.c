@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "transport/nat/mdns.h"
+#include "transport/nat/os_route.h"
 
 #ifndef IPV6_MULTICAST_ALL
 #define IPV6_MULTICAST_ALL 29 /* linux/in6.h, which netinet/in.h does not agree with */
@@ -55,25 +56,66 @@ static struct gn_multicast_link *link_of(struct gn_multicast_link *links, size_t
     return link;
 }
 
-size_t gn_multicast_links(struct gn_multicast_link out[GN_MULTICAST_LINKS_MAX])
+static bool is_public_ipv4(const struct ifaddrs *i)
+{
+    if (!i->ifa_addr || !i->ifa_netmask || i->ifa_addr->sa_family != AF_INET)
+        return false;
+    const struct gn_multicast_addr a = addr_of(i);
+    return !gn_addr_is_private(&a.addr);
+}
+
+static bool has_public_ipv4(const struct ifaddrs *list, const char *name)
+{
+    for (const struct ifaddrs *i = list; i; i = i->ifa_next)
+        if (strcmp(i->ifa_name, name) == 0 && is_public_ipv4(i))
+            return true;
+    return false;
+}
+
+enum rank { UPLINK, ADAPTER, CONTAINERS, RANKS };
+
+/* Interfaces of a lower rank are preferred when there are more than GN_MULTICAST_LINKS_MAX. */
+static enum rank rank_interface(const char *name, const char *uplink)
+{
+    static const char *const prefixes[] = {"docker", "virbr", "veth",   "br-",  "cni", "cali",
+                                           "lxc",    "lxd",   "podman", "vnet", "tap"};
+    if (strcmp(name, uplink) == 0)
+        return UPLINK;
+    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
+        if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0)
+            return CONTAINERS;
+    return ADAPTER;
+}
+
+static bool is_candidate(const struct ifaddrs *i)
 {
     const unsigned wanted = IFF_UP | IFF_RUNNING | IFF_MULTICAST, not_wanted = IFF_LOOPBACK | IFF_POINTOPOINT;
+    if ((i->ifa_flags & wanted) != wanted || (i->ifa_flags & not_wanted) != 0 || !i->ifa_addr || !i->ifa_netmask ||
+        (i->ifa_addr->sa_family != AF_INET && i->ifa_addr->sa_family != AF_INET6))
+        return false;
+    struct gn_addr addr = addr_of(i).addr;
+    addr.port = 1; /* an address without a port is not usable */
+    return gn_addr_is_usable(&addr);
+}
+
+size_t gn_multicast_links(struct gn_multicast_link out[GN_MULTICAST_LINKS_MAX])
+{
     struct ifaddrs *list = NULL;
+    struct gn_os_route route;
+    char uplink[IF_NAMESIZE] = "";
     size_t len = 0;
     if (getifaddrs(&list) != 0)
         return 0;
-    for (const struct ifaddrs *i = list; i; i = i->ifa_next) {
-        if ((i->ifa_flags & wanted) != wanted || (i->ifa_flags & not_wanted) != 0 || !i->ifa_addr || !i->ifa_netmask ||
-            (i->ifa_addr->sa_family != AF_INET && i->ifa_addr->sa_family != AF_INET6))
-            continue;
-        struct gn_multicast_addr a = addr_of(i);
-        a.addr.port = 1; /* an address without a port is not usable */
-        if (!gn_addr_is_usable(&a.addr))
-            continue;
-        a.addr.port = 0;
-        struct gn_multicast_link *link = link_of(out, &len, i->ifa_name);
-        if (link && link->addrs_len < GN_MULTICAST_ADDRS_MAX)
-            link->addrs[link->addrs_len++] = a;
+    if (gn_os_route_to_internet(&route, GN_ADDR_V4) || gn_os_route_to_internet(&route, GN_ADDR_V6))
+        (void)if_indextoname(route.interface, uplink);
+    for (enum rank rank = UPLINK; rank < RANKS; rank++) {
+        for (const struct ifaddrs *i = list; i; i = i->ifa_next) {
+            if (!is_candidate(i) || rank_interface(i->ifa_name, uplink) != rank || has_public_ipv4(list, i->ifa_name))
+                continue;
+            struct gn_multicast_link *link = link_of(out, &len, i->ifa_name);
+            if (link && link->addrs_len < GN_MULTICAST_ADDRS_MAX)
+                link->addrs[link->addrs_len++] = addr_of(i);
+        }
     }
     freeifaddrs(list);
     return len;

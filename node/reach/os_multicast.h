@@ -11,7 +11,7 @@
 
 #include "base/addr.h"
 
-#define GN_MULTICAST_LINKS_MAX 8U
+#define GN_MULTICAST_LINKS_MAX 32U
 #define GN_MULTICAST_ADDRS_MAX 8U
 
 struct gn_multicast_addr {
@@ -27,7 +27,8 @@ struct gn_multicast_link {
     size_t addrs_len;
 };
 
-/* Returns how many; those without an address are left out. */
+/* Returns the number of interfaces. Interfaces without an address or with a public IPv4 address are left out. If there
+ * are too many, the uplink comes first and the bridges of containers come last. */
 size_t gn_multicast_links(struct gn_multicast_link out[GN_MULTICAST_LINKS_MAX]);
 /* `addr` is in a network of this link. */
 bool gn_multicast_is_on_link(const struct gn_multicast_link *link, const struct gn_addr *addr);

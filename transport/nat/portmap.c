@@ -6,16 +6,18 @@
 
 #define TRIES 3U /* a gateway is one hop away: after 0, 0.25 and 0.75 s, given up after 1.75 s */
 #define FIRST_WAIT GN_MS(250)
-#define REST GN_MINUTES(10)     /* until all are asked again */
-#define CHECK GN_MINUTES(2)     /* between questions for the epoch */
-#define RENEW GN_MINUTES(10)    /* at the latest, where there is no epoch to ask for */
-#define NETWORK_FAILURE 7U      /* of PCP: the router has no external address */
-#define SHORTEST GN_SECONDS(10) /* between renewals, whatever life a router grants */
+#define REST GN_MINUTES(10)      /* until all are asked again */
+#define CHECK GN_MINUTES(2)      /* between questions for the epoch */
+#define RENEW GN_MINUTES(10)     /* at the latest, where there is no epoch to ask for */
+#define FIRST_REST GN_SECONDS(5) /* after a mapping was lost; it doubles up to REST */
+#define NETWORK_FAILURE 7U       /* of PCP: the router has no external address */
+#define SHORTEST GN_SECONDS(10)  /* between renewals, whatever life a router grants */
 
 void gn_portmap_init(struct gn_portmap *p, struct gn_rng *rng)
 {
     *p = (struct gn_portmap){
         .phase = GN_PORTMAP_RESTS, .due = GN_TIME_NEVER, .check_at = GN_TIME_NEVER, .ends_at = GN_TIME_NEVER};
+    p->rest = REST;
     gn_rng_bytes(rng, p->map.nonce, sizeof p->map.nonce);
 }
 
@@ -59,7 +61,8 @@ static void on_mapping_failed(struct gn_portmap *p, gn_time_us now)
                             : p->refused ? GN_PORTMAP_REFUSED
                                          : GN_PORTMAP_NO_SERVICE);
         p->phase = GN_PORTMAP_RESTS;
-        p->due = gn_time_add(now, REST);
+        p->due = gn_time_add(now, p->rest);
+        p->rest = gn_time_min(REST, 2 * p->rest);
     }
 }
 
@@ -74,6 +77,7 @@ static void on_mapping_granted(struct gn_portmap *p, const struct gn_addr *exter
     gn_time_us life = lifetime_s ? GN_SECONDS(lifetime_s) : GN_TIME_NEVER;
     p->phase = GN_PORTMAP_HOLDS;
     p->granted = true;
+    p->rest = FIRST_REST; /* a router's services start some time after its LAN ports */
     p->map.external = *external;
     p->map.lifetime_s = lifetime_s;
     p->ends_at = gn_time_add(now, life);
@@ -172,6 +176,7 @@ void gn_portmap_again(struct gn_portmap *p, const struct gn_addr *client, gn_tim
         p->epoch_at = 0;
         set_portmap_news(p, client ? GN_PORTMAP_ASKING : GN_PORTMAP_NOT_NEEDED);
     }
+    p->ends_at = now; /* the router may have restarted, so the mapping counts as lost unless it is granted again */
     p->stale = p->waiting;
     if (!p->waiting)
         begin_mapping(p, p->granted ? p->way : GN_PORTMAP_PCP, now);

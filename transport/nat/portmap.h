@@ -87,6 +87,7 @@ struct gn_portmap {
     bool stale;    /* and what it says will be of no use */
     bool news_due; /* not told yet */
     gn_time_us due;
+    gn_time_us rest;     /* the wait after the next round in which no protocol grants a mapping */
     gn_time_us check_at; /* the next question for the epoch */
     gn_time_us ends_at;  /* the mapping's life */
     uint32_t epoch_s;

@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "transport/nat/os_route.h"
 #include "transport/nat/uv_portmap_natpmp.h"
 #include "transport/nat/uv_portmap_upnp.h"
 
+#define GATEWAY_PORT 5351U      /* of PCP and NAT-PMP */
 #define LAST_WORD GN_SECONDS(3) /* a close does not wait longer for the router */
 
 struct gn_uv_portmap {
@@ -166,12 +168,28 @@ static bool connect_pcp_socket(struct gn_uv_portmap *u, const struct gn_addr *ga
 static bool find_router(const struct gn_addr *listen, struct gn_addr *gateway, struct gn_addr *client)
 {
     static const uint8_t any[4] = {0};
-    if (listen->family != GN_ADDR_V4 || gn_addr_is_loopback(listen) || !gn_uv_natpmp_gateway(gateway, client))
+    struct gn_os_route route;
+    if (listen->family != GN_ADDR_V4 || gn_addr_is_loopback(listen) || !gn_os_route_to_internet(&route, GN_ADDR_V4) ||
+        route.gateway.family != GN_ADDR_V4)
         return false;
+    *gateway = route.gateway;
+    gateway->port = GATEWAY_PORT;
+    *client = route.source;
     client->port = listen->port;
     if (memcmp(listen->ip, any, sizeof any) != 0 && !gn_addr_same_ip(listen, client))
         return false; /* it listens in another network */
     return gn_addr_is_private(client) && !gn_addr_is_loopback(client);
+}
+
+bool gn_uv_portmap_is_bypassed(const struct gn_uv_portmap *u)
+{
+    struct gn_addr gateway, client;
+    struct gn_os_route route;
+    if (u->gateway.family == GN_ADDR_NONE ||
+        (find_router(&u->config.listen, &gateway, &client) && gn_addr_eq(&gateway, &u->gateway)))
+        return false;
+    return gn_os_route_to(&route, &u->gateway) && route.gateway.family == GN_ADDR_NONE &&
+           gn_addr_same_ip(&route.source, &u->map.map.client);
 }
 
 void gn_uv_portmap_again(struct gn_uv_portmap *u)
@@ -179,13 +197,14 @@ void gn_uv_portmap_again(struct gn_uv_portmap *u)
     struct gn_addr gateway, client;
     GN_CHECK(!u->closing);
     bool found = find_router(&u->config.listen, &gateway, &client);
-    if (found && !gn_addr_eq(&gateway, &u->gateway)) {
+    if (found && !(gn_addr_eq(&gateway, &u->gateway) && gn_addr_eq(&client, &u->map.map.client))) {
         const struct gn_portmap_question question = {
             .client = client, .gateway = gateway, .lifetime_s = GN_PORTMAP_LIFETIME_S};
-        u->gateway = gateway;
-        found = connect_pcp_socket(u, &gateway);
+        gn_portmap_again(&u->map, NULL, now_of(u)); /* forgets the mapping of the previous router or address */
+        found = connect_pcp_socket(u, &gateway);    /* connecting fixes the socket's source address */
         gn_uv_upnp_prepare(u->upnp, &question);
     }
+    u->gateway = found ? gateway : (struct gn_addr){.family = GN_ADDR_NONE};
     gn_portmap_again(&u->map, found ? &client : NULL, now_of(u));
     schedule_portmap_step(u, 0);
 }

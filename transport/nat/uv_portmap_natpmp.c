@@ -28,20 +28,6 @@ static struct gn_addr addr_from_in(in_addr_t in, uint16_t port)
     return a;
 }
 
-bool gn_uv_natpmp_gateway(struct gn_addr *gateway, struct gn_addr *client)
-{
-    natpmp_t lib;
-    struct sockaddr_in own = {0};
-    socklen_t len = sizeof own;
-    if (initnatpmp(&lib, 0, 0) != 0)
-        return false;
-    bool found = getsockname(lib.s, (struct sockaddr *)&own, &len) == 0;
-    *gateway = addr_from_in(lib.gateway, NATPMP_PORT);
-    *client = addr_from_in(own.sin_addr.s_addr, 0);
-    (void)closenatpmp(&lib);
-    return found;
-}
-
 static void on_closed(uv_handle_t *handle)
 {
     struct gn_uv_natpmp *n = handle->data;
@@ -145,6 +131,8 @@ enum gn_err gn_uv_natpmp_request(struct gn_uv_natpmp **out, uv_loop_t *loop, con
     *n = (struct gn_uv_natpmp){.question = *question, .answered = answered, .owner = owner, .open = 2};
     memcpy(&gateway, question->gateway.ip, sizeof gateway);
     if (initnatpmp(&n->lib, 1, gateway) != 0) {
+        if (n->lib.s > 0) /* the library leaves its socket open when it fails */
+            (void)closenatpmp(&n->lib);
         free(n);
         return GN_E_DESCRIPTORS;
     }

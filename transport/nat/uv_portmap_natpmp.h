@@ -11,8 +11,6 @@
 
 struct gn_uv_natpmp;
 
-/* The default gateway, and our address as it sees it, without port. False: there is none. Sends nothing. */
-bool gn_uv_natpmp_gateway(struct gn_addr *gateway, struct gn_addr *client);
 /* Gives out, which lives until `answered` is called, from the loop, after two seconds at the latest. */
 GN_MUST_CHECK enum gn_err gn_uv_natpmp_request(struct gn_uv_natpmp **out, uv_loop_t *loop,
                                                const struct gn_portmap_question *question,

@@ -15,8 +15,8 @@
 #define OTHER_PORTS 8U /* tried when another host has ours */
 #define IP_TEXT 48U
 
-/* Codes of AddPortMapping (UPnP WANIPConnection:1, table 2.4.16). */
-enum { CONFLICT = 718, ONLY_PERMANENT = 725 };
+/* An error code of AddPortMapping (UPnP WANIPConnection:1, table 2.4.16). */
+enum { CONFLICT = 718 };
 
 /* What the thread works on. It belongs to the thread while `running`, to the loop else. */
 struct work {
@@ -31,6 +31,7 @@ struct work {
     struct gn_portmap_question question;
     bool only_prepare;
     struct gn_portmap_answer answer;
+    struct gn_portmap_question granted; /* the latest request that succeeded, with the port that it received */
 };
 
 struct gn_uv_upnp {
@@ -149,24 +150,63 @@ static struct gn_addr get_external_addr(struct work *w, unsigned port)
     return out;
 }
 
+/* After this machine has received a new address, the router may still forward the port to the previous address. */
+static void remove_outdated_mapping(struct work *w)
+{
+    char port[8], previous[IP_TEXT], client[IP_TEXT] = "", inside[8] = "";
+    if (!gn_addr_eq(&w->granted.gateway, &w->question.gateway) || gn_addr_eq(&w->granted.client, &w->question.client))
+        return;
+    (void)snprintf(port, sizeof port, "%u", (unsigned)w->granted.port);
+    print_ip(previous, &w->granted.client);
+    if (UPNP_GetSpecificPortMappingEntry(w->urls.controlURL, w->data.first.servicetype, port, "UDP", NULL, client,
+                                         inside, NULL, NULL, NULL) == UPNPCOMMAND_SUCCESS &&
+        strcmp(client, previous) == 0)
+        (void)UPNP_DeletePortMapping(w->urls.controlURL, w->data.first.servicetype, port, "UDP", NULL);
+}
+
+/* A router that grants only permanent leases should return 725, but 402 and 501 are common as well. */
+static int add_with_any_lease(struct work *w, unsigned port, uint32_t *lifetime_s)
+{
+    const int code = add_port_mapping(w, port, *lifetime_s);
+    if (code <= 0 || code == CONFLICT || *lifetime_s == 0)
+        return code;
+    *lifetime_s = 0;
+    return add_port_mapping(w, port, 0);
+}
+
 static void map_port(struct work *w)
 {
     unsigned port = w->question.port;
     uint32_t lifetime_s = w->question.lifetime_s;
-    int code = add_port_mapping(w, port, lifetime_s);
-    if (code == ONLY_PERMANENT) {
-        lifetime_s = 0;
-        code = add_port_mapping(w, port, lifetime_s);
-    }
+    remove_outdated_mapping(w);
+    int code = add_with_any_lease(w, port, &lifetime_s);
     for (unsigned i = 0; code == CONFLICT && i < OTHER_PORTS; i++) {
         port = port == UINT16_MAX ? 1024 : port + 1;
-        code = add_port_mapping(w, port, lifetime_s);
+        code = add_with_any_lease(w, port, &lifetime_s);
     }
     w->answer.external = get_external_addr(w, port);
     w->answer.lifetime_s = lifetime_s;
     w->answer.err = code > 0 ? GN_E_REFUSED : code < 0 ? GN_E_UNREACHABLE : GN_OK;
     if (!code && !gn_addr_is_usable(&w->answer.external))
         w->answer.err = GN_E_REFUSED; /* mapped to an address that the router does not have */
+    if (!w->answer.err) {
+        w->granted = w->question;
+        w->granted.port = (uint16_t)port;
+    }
+}
+
+/* A router that has restarted may serve UPnP on another port or path, so a failure with cached URLs causes a search. */
+static void find_router_and_map(struct work *w)
+{
+    const bool cached = w->found;
+    if (cached)
+        map_port(w);
+    if (cached ? !w->answer.err : w->searched)
+        return;
+    forget_router(w);
+    search_router(w);
+    if (w->found)
+        map_port(w);
 }
 
 static void unmap_port(struct work *w)
@@ -190,17 +230,15 @@ static void *run_upnp_work(void *arg)
     w->answer = (struct gn_portmap_answer){.err = GN_E_UNREACHABLE};
     if (!gn_addr_eq(&w->found_at, &w->question.gateway))
         forget_router(w);
-    if (!w->found && !w->searched && w->question.lifetime_s)
+    if (w->only_prepare) {
+        forget_router(w);
         search_router(w);
-    w->searched = w->only_prepare;
-    if (w->found && !w->only_prepare) {
-        if (w->question.lifetime_s)
-            map_port(w);
-        else
-            unmap_port(w);
-        if (w->answer.err == GN_E_UNREACHABLE)
-            forget_router(w); /* it may have restarted with another URL: search next time */
+    } else if (w->question.lifetime_s) {
+        find_router_and_map(w);
+    } else if (w->found) {
+        unmap_port(w);
     }
+    w->searched = w->only_prepare;
     uv_mutex_lock(&w->lock);
     w->running = false;
     bool orphan = !w->wake;

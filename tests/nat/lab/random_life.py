@@ -12,6 +12,7 @@ import shutil
 import statistics
 import subprocess
 import time
+import traceback
 from typing import Callable
 
 from changes import HOSTS, PUBLIC_HOSTS, Network, public_address6
@@ -188,7 +189,7 @@ def run_plan(plan: Plan, log_folder: str | None = None) -> Result:
                 for node in swarm.nodes if log_folder else ():
                     shutil.copy(node.dir + ".log", f"{log_folder}/seed{plan.seed}-{node.host}.log")
     except (Failure, OSError, http.client.HTTPException, subprocess.SubprocessError) as e:
-        result.failure = str(e) or type(e).__name__
+        result.failure = str(e) if isinstance(e, Failure) else traceback.format_exc()
     return result
 
 

@@ -1,0 +1,92 @@
+/* transport/nat/os_route.c - one RTM_GETROUTE request over netlink, as `ip route get` sends it. */
+#include "transport/nat/os_route.h"
+
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define REPLY_MAX 1024U
+
+struct route_request {
+    struct nlmsghdr header;
+    struct rtmsg route;
+    struct rtattr attribute;
+    uint8_t destination[16];
+};
+
+static size_t ip_bytes(uint8_t family)
+{
+    return family == GN_ADDR_V4 ? 4U : 16U;
+}
+
+static void read_route_attribute(struct gn_os_route *out, unsigned type, const uint8_t *value, size_t len,
+                                 uint8_t family)
+{
+    struct gn_addr *addr = type == RTA_PREFSRC ? &out->source : type == RTA_GATEWAY ? &out->gateway : NULL;
+
+    if (addr && len == ip_bytes(family)) {
+        addr->family = family;
+        memcpy(addr->ip, value, len);
+    } else if (type == RTA_OIF && len == sizeof out->interface) {
+        memcpy(&out->interface, value, len);
+    }
+}
+
+static bool read_route_reply(struct gn_os_route *out, const uint8_t *reply, size_t len, uint8_t family)
+{
+    struct nlmsghdr header;
+    struct rtattr attribute;
+    size_t at = sizeof header + sizeof(struct rtmsg);
+
+    if (len < at)
+        return false;
+    memcpy(&header, reply, sizeof header);
+    if (header.nlmsg_type != RTM_NEWROUTE)
+        return false;
+    while (at + sizeof attribute <= len) {
+        memcpy(&attribute, reply + at, sizeof attribute);
+        if (attribute.rta_len < sizeof attribute || attribute.rta_len > len - at)
+            break;
+        read_route_attribute(out, attribute.rta_type, reply + at + sizeof attribute,
+                             attribute.rta_len - sizeof attribute, family);
+        at += RTA_ALIGN(attribute.rta_len);
+    }
+    return true;
+}
+
+bool gn_os_route_to(struct gn_os_route *out, const struct gn_addr *to)
+{
+    const size_t ip_len = ip_bytes(to->family), len = offsetof(struct route_request, destination) + ip_len;
+    struct route_request request = {
+        .header = {.nlmsg_len = (uint32_t)len, .nlmsg_type = RTM_GETROUTE, .nlmsg_flags = NLM_F_REQUEST},
+        .route = {.rtm_family = to->family == GN_ADDR_V4 ? AF_INET : AF_INET6, .rtm_dst_len = (uint8_t)(8U * ip_len)},
+        .attribute = {.rta_len = (uint16_t)(sizeof(struct rtattr) + ip_len), .rta_type = RTA_DST}};
+    uint8_t reply[REPLY_MAX];
+    const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+
+    memset(out, 0, sizeof *out);
+    if (fd < 0)
+        return false;
+    memcpy(request.destination, to->ip, ip_len);
+    /* The kernel queues its reply before send returns. */
+    const ssize_t got = send(fd, &request, len, 0) == (ssize_t)len ? recv(fd, reply, sizeof reply, MSG_DONTWAIT) : -1;
+
+    (void)close(fd);
+    return got > 0 && read_route_reply(out, reply, (size_t)got, to->family);
+}
+
+bool gn_os_route_to_internet(struct gn_os_route *out, uint8_t family)
+{
+    /* Documentation prefixes and well-known DNS servers often have routes of their own, so they are unsuitable. */
+    static const struct gn_addr v4 = {.family = GN_ADDR_V4, .ip = {193, 37, 11, 1}};
+    static const struct gn_addr v6 = {.family = GN_ADDR_V6, .ip = {0x2a, 0x0e, 0x37, 0x11, [15] = 1}};
+
+    return gn_os_route_to(out, family == GN_ADDR_V4 ? &v4 : &v6);
+}
+
+bool gn_os_route_eq(const struct gn_os_route *a, const struct gn_os_route *b)
+{
+    return a->interface == b->interface && gn_addr_eq(&a->source, &b->source) && gn_addr_eq(&a->gateway, &b->gateway);
+}

@@ -1,0 +1,24 @@
+/* transport/nat/os_route.h - asks the kernel which route a packet would take, including policy routing rules.
+ *
+ * Life: plain values. Threads: any. Purity: system. No packet is sent.
+ */
+#ifndef GN_NAT_OS_ROUTE_H
+#define GN_NAT_OS_ROUTE_H
+
+#include <stdbool.h>
+
+#include "base/addr.h"
+
+struct gn_os_route {
+    struct gn_addr source;  /* the local address that the kernel would choose; port 0 */
+    struct gn_addr gateway; /* family NONE if the destination is on the link or the interface is a tunnel; port 0 */
+    unsigned interface;     /* its index */
+};
+
+/* Fills `out` and returns true if there is a route to `to`. Otherwise `out` is zeroed. */
+bool gn_os_route_to(struct gn_os_route *out, const struct gn_addr *to);
+/* Like gn_os_route_to, for a typical internet address of this family. */
+bool gn_os_route_to_internet(struct gn_os_route *out, uint8_t family);
+bool gn_os_route_eq(const struct gn_os_route *a, const struct gn_os_route *b);
+
+#endif
