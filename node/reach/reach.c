@@ -59,7 +59,11 @@ static void on_timer(uv_timer_t *timer)
         gn_reach_tunnel_tick(r->tunnel);
         gn_reach_ports_tick(&r->ports, now);
     }
-    arm_reach_timer(r, gn_time_min(gn_reach_engine_tick(r->engine), gn_time_add(r->ticked_at, TICK)));
+    const gn_time_us due = gn_time_min(gn_reach_engine_tick(r->engine), gn_time_add(r->ticked_at, TICK));
+
+    /* libuv before 1.45 runs a timer that restarts with a timeout of 0 again without polling, which starves the loop.
+     */
+    arm_reach_timer(r, gn_time_max(due, gn_time_add(gn_links_now(r->links), GN_MS(1))));
 }
 
 static void wake_reach(void *ctx)

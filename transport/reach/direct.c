@@ -409,10 +409,11 @@ static gn_time_us tick_attempt(struct attempt *a, gn_time_us now)
     if (a->state == PROBING)
         return probe_peer(a, now);
     if (a->state == AGREEING) {
-        if (now < a->next_at || !a->stream)
+        if (now < a->next_at)
             return a->next_at;
-        gn_reach_stream_abort(a->stream, GN_LINK_DONE);
-        return now;
+        if (a->stream)
+            gn_reach_stream_abort(a->stream, GN_LINK_DONE);
+        return gn_time_add(now, GN_MS(100)); /* the stream's end is reported later, from the loop */
     }
     if (a->asker && relayed && a->was_direct) { /* that path has died: what was tried before says nothing any more */
         a->was_direct = false;
