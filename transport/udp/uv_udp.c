@@ -52,6 +52,8 @@ struct gn_uv_udp {
     struct gn_os_udp_counters retired; /* of sockets closed before */
     gn_uv_udp_outlet_fn outlet;        /* NULL: the sockets are the way out */
     void *outlet_owner;
+    void (*observe)(void *data, const struct gn_udp_packet *packet);
+    void *observer_data;
     unsigned handles; /* sockets whose uv_close has not come back */
     bool closing;
     void (*closed)(void *data);
@@ -528,6 +530,13 @@ void gn_uv_udp_set_outlet(struct gn_uv_udp *u, gn_uv_udp_outlet_fn outlet, void 
     u->outlet_owner = owner;
 }
 
+void gn_uv_udp_set_observer(struct gn_uv_udp *u, void (*observe)(void *data, const struct gn_udp_packet *packet),
+                            void *data)
+{
+    u->observe = observe;
+    u->observer_data = data;
+}
+
 void gn_uv_udp_deliver(struct gn_uv_udp *u, const struct gn_udp_packet *packet)
 {
     if (u->closing) {
@@ -546,6 +555,9 @@ static bool on_datagram(void *data, const struct gn_udp_packet *packet)
     if (s->wildcard) {
         gn_os_sources_record(&s->sources, &packet->remote, &packet->local, loop_time(s->port));
         s->arriving = packet;
+    }
+    if (s->port->observe) {
+        s->port->observe(s->port->observer_data, packet);
     }
     s->port->config.receive(s->port->config.owner, packet);
     s->arriving = NULL;

@@ -88,7 +88,11 @@ enum gn_err gn_uv_udp_commit(struct gn_uv_udp *u, const struct gn_udp_train *tra
  * when trains would go to the kernel. False: the socket takes it after all. NULL: none any more. */
 typedef bool (*gn_uv_udp_outlet_fn)(void *owner, const struct gn_udp_packet *packet);
 void gn_uv_udp_set_outlet(struct gn_uv_udp *u, gn_uv_udp_outlet_fn outlet, void *owner);
-/* A datagram that has come back that way. Borrows it. */
+/* `observe` sees each datagram that arrives at a socket, before the owner does. It does not see the datagrams of
+ * gn_uv_udp_deliver, and it must not close the port. NULL removes the observer. */
+void gn_uv_udp_set_observer(struct gn_uv_udp *u, void (*observe)(void *data, const struct gn_udp_packet *packet),
+                            void *data);
+/* A datagram that has come back through the outlet. Borrows it. */
 void gn_uv_udp_deliver(struct gn_uv_udp *u, const struct gn_udp_packet *packet);
 
 /* false: its sockets alone do not keep the loop running. */
