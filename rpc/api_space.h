@@ -7,6 +7,9 @@
 
 #include "rpc/api.h"
 
+/* `trouble` begins with this text while the replica lacks entries that it could not store. */
+#define GN_API_SPACE_INCOMPLETE "this replica is incomplete"
+
 struct gn_api_space {
     struct gn_id id;
     const char *role;        /* "owner", "writer", "reader"; "keeper" of what it cannot read */
@@ -16,7 +19,7 @@ struct gn_api_space {
     uint64_t mark;           /* of what is in it: the same where replicas are equal */
     uint64_t members;        /* known beside this node */
     uint64_t reached;        /* of these, those whose last reconciliation went well */
-    gn_time_us equal_ago_us; /* since the last one; GN_TIME_NEVER */
+    gn_time_us equal_ago_us; /* since the last one that left both replicas equal; GN_TIME_NEVER */
     const char *trouble;     /* what a person should know; "" */
 };
 struct gn_api_spaces {
@@ -56,6 +59,15 @@ struct gn_api_space_revoke {
     struct gn_id space;
     struct gn_id writer;
     bool erase; /* what it wrote goes, too */
+};
+/* The operation space_revoke receives a pointer to the `base` of this struct. */
+struct gn_api_space_revocation {
+    struct gn_api_space_revoke base;
+    bool force; /* revoke even if the writer's entries cannot be collected first */
+};
+struct gn_api_space_revoked {
+    uint64_t pending;      /* members from which the writer's entries are collected when they return */
+    bool writer_unreached; /* the writer's own node was not synced, so entries that only it has are discarded */
 };
 
 struct gn_api_kv_watch {

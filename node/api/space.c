@@ -33,7 +33,7 @@ void gn_api_space_writers(void *node, struct gn_api_call *call, const struct gn_
 
 void gn_api_space_revoke(void *node, struct gn_api_call *call, const struct gn_api_space_revoke *req)
 {
-    gn_spaces_revoke(spaces_of(node), call, req);
+    gn_spaces_revoke_with(spaces_of(node), call, (const struct gn_api_space_revocation *)req);
 }
 
 void gn_api_space_leave(void *node, struct gn_api_call *call, const struct gn_id *space)

@@ -12,9 +12,11 @@
 #include "node/cli/listing.h"
 #include "node/cli/progress.h"
 #include "node/cli/ticket.h"
+#include "rpc/api_space.h"
 
 #define WITHIN GN_SECONDS(15)
 #define LEAVE_WITHIN GN_MINUTES(5)
+#define REVOKE_WITHIN GN_MINUTES(5)
 #define JOIN_WITHIN GN_SECONDS(10) /* without anything new */
 #define JOIN_LOOK_US 50000U        /* how often `join` looks whether the keys are here */
 
@@ -80,6 +82,11 @@ static int space_now(struct gn_cli *cli, const char *id, json_t **found)
     return code;
 }
 
+static bool is_incomplete(const json_t *space)
+{
+    return strncmp(gn_cli_text(space, "trouble"), GN_API_SPACE_INCOMPLETE, strlen(GN_API_SPACE_INCOMPLETE)) == 0;
+}
+
 /* Until this replica was once equal with another member's: what a script reads next is there. Takes and gives the space
  * as it is told by the node. */
 static json_t *await_keys(struct gn_cli *cli, json_t *space)
@@ -90,7 +97,7 @@ static json_t *await_keys(struct gn_cli *cli, json_t *space)
     gn_time_us from = gn_os_clock_now();
     (void)snprintf(id, sizeof id, "%s", gn_cli_text(space, "id"));
     gn_progress_init(&bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
-    while (space && !json_is_number(json_object_get(space, "equal_ago_ms"))) {
+    while (space && !is_incomplete(space) && !json_is_number(json_object_get(space, "equal_ago_ms"))) {
         const double now = gn_cli_number(space, "entries");
         if (now > entries && !cli->timeout_us) /* a large one takes its time */
             from = gn_os_clock_now();
@@ -105,7 +112,7 @@ static json_t *await_keys(struct gn_cli *cli, json_t *space)
     }
     gn_progress_end(&bar);
     const char *why = gn_cli_text(space, "trouble");
-    if (space && !json_is_number(json_object_get(space, "equal_ago_ms")))
+    if (space && !is_incomplete(space) && !json_is_number(json_object_get(space, "equal_ago_ms")))
         gn_cli_say(cli, "joined, but %s\nThe node goes on trying, see 'kv space list'",
                    *why          ? why
                    : entries > 0 ? "not all keys are here yet"
@@ -139,8 +146,11 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket)
         return GN_EXIT_FAILED;
     if (cli->json)
         gn_cli_print_json(answer);
+    if (is_incomplete(answer))
+        code = gn_cli_fail(GN_EXIT_FAILED, "joined, but %s. Free disk space, or raise the limit and restart the node",
+                           gn_cli_text(answer, "trouble"));
     json_decref(answer);
-    return GN_EXIT_DONE;
+    return code;
 }
 
 static int space_new(struct gn_cli *cli)
@@ -264,9 +274,23 @@ static int space_writers(struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
+static void print_revocation(struct gn_cli *cli, const json_t *report)
+{
+    const double pending = gn_cli_number(report, "pending");
+    if (json_is_true(json_object_get(report, "writer_unreached")))
+        gn_cli_say(cli, "revoked, but the writer's own node could not be synced. Entries that it has not sent to any "
+                        "other member will be discarded");
+    if (pending > 0)
+        gn_cli_say(cli,
+                   "revoked, but %.0f %s not been synced yet. This node collects the writer's entries from each member "
+                   "that returns within 30 days",
+                   pending, pending > 1 ? "members have" : "member has");
+}
+
 static int space_revoke(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
+    struct gn_rpc_response response;
     int code = read_id(cli->args[2], "writer");
     if (code)
         return code;
@@ -276,7 +300,18 @@ static int space_revoke(struct gn_cli *cli)
     gn_rpc_target_segment(&target, gn_slice_str(cli->args[2]));
     if (gn_cli_value(cli, "erase"))
         gn_rpc_target_query(&target, "erase", gn_slice_str("1"));
-    return gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, WITHIN, NULL, NULL);
+    if (gn_cli_value(cli, "force"))
+        gn_rpc_target_query(&target, "force", gn_slice_str("1"));
+    gn_rpc_target_query(&target, "report", gn_slice_str("1"));
+    code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, REVOKE_WITHIN,
+                          &response, NULL);
+    if (code)
+        return code;
+    /* An older node responds without a report. */
+    json_t *report = json_loadb((const char *)response.body.data, response.body.len, 0, NULL);
+    print_revocation(cli, report);
+    json_decref(report);
+    return GN_EXIT_DONE;
 }
 
 /* An owner's key goes with the replica, maybe the last one: the user gets it as a ticket. */

@@ -59,6 +59,15 @@ static void derive_key(struct gn_id *out, const struct gn_announce_space *sp, co
     gn_hash_pieces(out->b, sizeof out->b, ticket->read_key, sizeof ticket->read_key, pieces, GN_ARRAY_LEN(pieces));
 }
 
+/* A member publishes only its own writes. Older members reveal their writer key in no other way. */
+static void note_publisher(struct gn_announce_space *sp, const struct gn_id *publisher, struct gn_slice entry)
+{
+    const struct gn_member *m = gn_members_find(sp->members, publisher);
+    struct gn_kv_entry e;
+    if (m && gn_id_is_zero(&m->writer) && gn_kv_entry_decode(&e, entry) == GN_OK)
+        gn_members_set_writer(sp->members, publisher, &e.writer);
+}
+
 static void take_entries(struct gn_announce_space *sp, const struct gn_id *publisher, struct gn_slice plain)
 {
     struct gn_reader r;
@@ -70,8 +79,10 @@ static void take_entries(struct gn_announce_space *sp, const struct gn_id *publi
         const struct gn_slice entry = gn_reader_take(&r, len);
         if (r.failed)
             return;
-        /* An unknown writer: its grant comes with a meeting. */
-        missing |= gn_replica_take(sp->replica, entry, false) == GN_E_NOT_FOUND;
+        const enum gn_err err = gn_replica_take(sp->replica, entry, false);
+        if (!err)
+            note_publisher(sp, publisher, entry);
+        missing |= err == GN_E_NOT_FOUND; /* The writer is unknown, and a session will deliver its grant. */
     }
     if (missing)
         gn_members_want(sp->members, publisher, false);
@@ -98,7 +109,7 @@ static void on_topic_neighbour(void *data, const struct gn_contact *peer, bool u
     struct gn_announce_space *sp = data;
     if (!up || sp->leaving)
         return;
-    gn_members_add(sp->members, peer);
+    gn_members_add_candidate(sp->members, peer);
     gn_members_want(sp->members, &peer->id, true);
 }
 

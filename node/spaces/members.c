@@ -23,7 +23,7 @@ struct gn_members {
     const struct gn_kv_writers *writers;
     struct gn_member items[GN_MEMBERS_MAX];
     size_t len;
-    bool unsaved;
+    bool unsaved, writers_unsaved;
 };
 
 struct gn_members *gn_members_new(const struct gn_spaces_env *env, const struct gn_kv_writers *writers)
@@ -67,18 +67,28 @@ static struct gn_member *find_member(struct gn_members *ms, const struct gn_id *
     return m ? &ms->items[m - ms->items] : NULL;
 }
 
-/* A place for one more. When all are taken the member goes that has failed most often; NULL: all are well. */
-static struct gn_member *find_member_place(struct gn_members *ms)
+static bool is_worse(const struct gn_member *a, const struct gn_member *b)
+{
+    return a->candidate != b->candidate ? a->candidate : a->failures > b->failures;
+}
+
+/* Returns a slot for a new member. If the table is full, a candidate is evicted, or else the member that has failed
+ * most often. NULL: none may be evicted. */
+static struct gn_member *find_member_place(struct gn_members *ms, bool for_candidate)
 {
     struct gn_member *worst = NULL;
     if (ms->len < GN_MEMBERS_MAX)
         return &ms->items[ms->len++];
     for (size_t i = 0; i < ms->len; i++) {
         struct gn_member *m = &ms->items[i];
-        if ((!worst || m->failures > worst->failures) && !m->meeting)
+        if ((!worst || is_worse(m, worst)) && !m->meeting)
             worst = m;
     }
-    return worst && worst->failures > 0 ? worst : NULL;
+    if (!worst)
+        return NULL;
+    const bool evictable =
+        for_candidate ? worst->candidate && worst->failures > 0 : worst->candidate || worst->failures > 0;
+    return evictable ? worst : NULL;
 }
 
 /* The newest address stands first; dialling goes through them as they fail. */
@@ -104,21 +114,44 @@ static void try_next_address(struct gn_member *m)
     m->addrs[m->addrs_len - 1U] = failed;
 }
 
-void gn_members_add(struct gn_members *ms, const struct gn_contact *contact)
+static void add_member(struct gn_members *ms, const struct gn_contact *contact, bool candidate)
 {
     struct gn_member *m = find_member(ms, &contact->id);
     if (gn_id_eq(&contact->id, gn_host_id(ms->env->host)) || !gn_addr_is_usable(&contact->addr))
         return;
     if (!m) {
-        m = find_member_place(ms);
+        m = find_member_place(ms, candidate);
         if (!m)
             return;
-        *m = (struct gn_member){.id = contact->id, .behind = true};
+        *m = (struct gn_member){
+            .id = contact->id, .behind = true, .candidate = true, .last.refused_here = GN_KV_REFUSALS};
         gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
     }
-    ms->unsaved |= m->addrs_len == 0 || !gn_addr_eq(&m->addrs[0], &contact->addr);
+    const bool changed = m->candidate || !gn_addr_eq(&m->addrs[0], &contact->addr);
+    m->candidate &= candidate;
+    ms->unsaved |= changed && !m->candidate;
     add_address(m, &contact->addr);
     GN_CHECK(m->addrs_len > 0 && ms->len <= GN_MEMBERS_MAX);
+}
+
+void gn_members_add(struct gn_members *ms, const struct gn_contact *contact)
+{
+    add_member(ms, contact, false);
+}
+
+void gn_members_add_candidate(struct gn_members *ms, const struct gn_contact *contact)
+{
+    add_member(ms, contact, true);
+}
+
+void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const struct gn_id *writer)
+{
+    struct gn_member *m = find_member(ms, id);
+    if (!m || gn_id_eq(&m->writer, writer) || gn_kv_writers_check(ms->writers, writer, 1) == GN_E_NOT_FOUND)
+        return;
+    m->writer = *writer;
+    ms->writers_unsaved = true;
+    gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
 }
 
 size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_MEMBERS_MAX], const struct gn_id *but)
@@ -126,7 +159,7 @@ size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_
     size_t len = 0;
     for (size_t i = 0; i < ms->len; i++) {
         const struct gn_member *m = &ms->items[i];
-        if (m->equal_at && m->failures == 0 && !gn_id_eq(&m->id, but))
+        if (m->synced_at && m->failures == 0 && !gn_id_eq(&m->id, but))
             out[len++] = (struct gn_contact){.id = m->id, .addr = m->addrs[0]};
     }
     return len;
@@ -137,6 +170,8 @@ size_t gn_members_save(struct gn_members *ms, char text[GN_MEMBERS_TEXT_MAX])
     size_t len = 0;
     for (size_t i = 0; ms->unsaved && i < ms->len; i++) {
         char line[GN_CONTACT_TEXT_MAX];
+        if (ms->items[i].candidate)
+            continue;
         gn_contact_print(line, &(struct gn_contact){.id = ms->items[i].id, .addr = ms->items[i].addrs[0]});
         const size_t line_len = strlen(line);
         GN_CHECK(len + line_len < GN_MEMBERS_TEXT_MAX);
@@ -159,6 +194,31 @@ void gn_members_load(struct gn_members *ms, struct gn_slice text)
         text = gn_slice_of(text.data + len + (end ? 1 : 0), text.len - len - (end ? 1 : 0));
     }
     ms->unsaved = false;
+}
+
+size_t gn_members_save_writers(struct gn_members *ms, uint8_t out[GN_MEMBERS_WRITERS_MAX])
+{
+    struct gn_writer w;
+    gn_writer_init(&w, out, GN_MEMBERS_WRITERS_MAX);
+    for (size_t i = 0; ms->writers_unsaved && i < ms->len; i++) {
+        gn_writer_bytes(&w, ms->items[i].id.b, GN_ID_BYTES);
+        gn_writer_bytes(&w, ms->items[i].writer.b, GN_ID_BYTES);
+    }
+    ms->writers_unsaved = false;
+    return w.len;
+}
+
+void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes)
+{
+    struct gn_reader r;
+    gn_reader_init(&r, bytes);
+    while (gn_reader_left(&r) >= 2U * GN_ID_BYTES) {
+        struct gn_id id, writer;
+        gn_reader_copy(&r, id.b, GN_ID_BYTES);
+        gn_reader_copy(&r, writer.b, GN_ID_BYTES);
+        gn_members_set_writer(ms, &id, &writer);
+    }
+    ms->writers_unsaved = false;
 }
 
 /* ---- when to meet them ---- */
@@ -212,14 +272,14 @@ bool gn_members_were_offline(const struct gn_members *ms)
 {
     gn_time_us last = 0;
     for (size_t i = 0; i < ms->len; i++)
-        last = gn_time_max(last, ms->items[i].equal_at);
+        last = gn_time_max(last, ms->items[i].synced_at);
     return last == 0 || gn_os_clock_now() - last > AWAY;
 }
 
 bool gn_members_is_due(const struct gn_member *m)
 {
     const gn_time_us now = gn_os_clock_now();
-    return now >= m->after && (m->behind || now - m->equal_at >= MEET_AGAIN);
+    return now >= m->after && (m->behind || now - m->synced_at >= MEET_AGAIN);
 }
 
 void gn_members_begin(struct gn_members *ms, const struct gn_id *id)
@@ -238,30 +298,60 @@ void gn_members_set_meeting(struct gn_members *ms, const struct gn_id *id, bool 
         m->meeting = meeting;
 }
 
-void gn_members_met(struct gn_members *ms, const struct gn_id *id, enum gn_err err, bool again)
+void gn_members_heard(struct gn_members *ms, const struct gn_id *id)
+{
+    struct gn_member *m = find_member(ms, id);
+    if (m)
+        m->heard_at = gn_os_clock_now();
+}
+
+void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const struct gn_member_sync *sync)
 {
     const gn_time_us now = gn_os_clock_now();
     struct gn_member *m = find_member(ms, id);
     if (!m)
         return;
-    m->behind |= again || err;
-    if (err) {
-        try_next_address(m);
-        m->refused_at = err == GN_E_REFUSED ? now : m->refused_at;
-        if (m->failures == 0)
-            m->lost_at = now;
-        m->failures += m->failures < FAILURES_MAX;
-        const gn_time_us pause = gn_time_min(GN_SECONDS(1) << (m->failures - 1U), BACKOFF_MAX);
-        m->after = now + gn_rng_jitter(ms->env->rng, pause, 25);
-        GN_CHECK(m->failures > 0 && m->lost_at > 0);
-        return;
-    }
+    m->behind |= sync->cut;
     m->failures = 0;
     m->silent = false;
-    m->equal_at = now;
+    m->last = *sync;
+    m->synced_at = now;
+    if (!sync->cut && !sync->refused_there && sync->refused_here == GN_KV_REFUSALS)
+        m->equal_at = now;
     m->after = now + PAUSE;
     if (m->behind)
         gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
+}
+
+void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_err err)
+{
+    const gn_time_us now = gn_os_clock_now();
+    struct gn_member *m = find_member(ms, id);
+    if (!m)
+        return;
+    m->behind = true;
+    try_next_address(m);
+    m->refused_at = err == GN_E_REFUSED ? now : m->refused_at;
+    if (m->failures == 0)
+        m->lost_at = now;
+    m->failures += m->failures < FAILURES_MAX;
+    const gn_time_us pause = gn_time_min(GN_SECONDS(1) << (m->failures - 1U), BACKOFF_MAX);
+    m->after = now + gn_rng_jitter(ms->env->rng, pause, 25);
+    GN_CHECK(m->failures > 0 && m->lost_at > 0);
+}
+
+enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms)
+{
+    gn_time_us equal_at = 0;
+    for (size_t i = 0; i < ms->len; i++)
+        equal_at = gn_time_max(equal_at, ms->items[i].equal_at);
+    for (size_t i = 0; i < ms->len; i++) {
+        const struct gn_member *m = &ms->items[i];
+        /* The last session with an unreachable member is outdated by a later one that left two replicas equal. */
+        if (m->last.refused_here != GN_KV_REFUSALS && (m->failures == 0 || m->synced_at > equal_at))
+            return m->last.refused_here;
+    }
+    return GN_KV_REFUSALS;
 }
 
 void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t change)
@@ -299,7 +389,7 @@ void gn_members_ponged(struct gn_members *ms, const struct gn_contact *member, b
     if (!answered) {
         try_next_address(m);
     } else if (was_cut || m->silent) {
-        gn_members_add(ms, member); /* this address works */
+        add_member(ms, member, m->candidate); /* this address works */
         gn_members_want(ms, &member->id, true);
     }
     m->silent = !answered;

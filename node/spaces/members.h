@@ -24,6 +24,18 @@
 
 struct gn_members;
 
+#define GN_MEMBERS_WRITERS_MAX (GN_MEMBERS_MAX * 2U * GN_ID_BYTES)
+
+/* The outcome of a completed session. Entries of revoked writers do not count as refused. */
+struct gn_member_sync {
+    gn_time_us began_at;
+    bool initiated;                  /* this node opened the stream */
+    bool cut;                        /* a limit was reached, so another session is needed */
+    bool refused_there;              /* the member refused entries of this node */
+    enum gn_kv_refusal refused_here; /* why this node refused entries; GN_KV_REFUSALS: it refused none */
+    uint64_t adopted;                /* entries of frozen writers that this node accepted */
+};
+
 /* What is known of one; only members.c changes it. */
 struct gn_member {
     struct gn_id id;
@@ -38,8 +50,13 @@ struct gn_member {
     gn_time_us lost_at;                           /* the first of them */
     gn_time_us ping_at;                           /* whether it is back */
     bool silent;                                  /* it did not answer that the last time */
-    gn_time_us equal_at;                          /* 0: never */
-    uint64_t has;                                 /* all our changes up to this one are on its disk, or newer ones */
+    bool candidate;             /* it was seen in the topic, which anyone can join, and has not proved its membership */
+    gn_time_us heard_at;        /* when it last sent data in a session; 0: never */
+    gn_time_us synced_at;       /* when the last session was completed; 0: never */
+    gn_time_us equal_at;        /* the same for the last session in which no entry was refused */
+    struct gn_member_sync last; /* the last completed session */
+    struct gn_id writer;        /* the key that it writes with; zero: unknown, or it only reads */
+    uint64_t has;               /* all our changes up to this one are on its disk, or newer ones */
     bool clock_known;
     int64_t clock_ms;      /* as gn_members_clock_ms */
     struct gn_id clock_by; /* the writer that says so; when it agrees with ours none need */
@@ -57,12 +74,19 @@ const struct gn_member *gn_members_at(const struct gn_members *ms, size_t i);
 const struct gn_member *gn_members_find(const struct gn_members *ms, const struct gn_id *id); /* NULL: unknown */
 /* A new member is behind; one that is known is dialled at this address from now on. */
 void gn_members_add(struct gn_members *ms, const struct gn_contact *contact);
+/* The same for a neighbour in the topic. A candidate is not saved, not counted, and never displaces a member. */
+void gn_members_add_candidate(struct gn_members *ms, const struct gn_contact *contact);
+/* Records the key that a member writes with. Keys without a grant are ignored. */
+void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const struct gn_id *writer);
 /* Fills `out` with those that were reached lately, `but` one. Returns how many. */
 size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_MEMBERS_MAX], const struct gn_id *but);
 
 /* Fills `text` for the next start if there is news for it; returns its length, or 0. */
 size_t gn_members_save(struct gn_members *ms, char text[GN_MEMBERS_TEXT_MAX]);
 void gn_members_load(struct gn_members *ms, struct gn_slice text);
+/* The same for the members' writer keys, as pairs of a node id and a key. Load the members first. */
+size_t gn_members_save_writers(struct gn_members *ms, uint8_t out[GN_MEMBERS_WRITERS_MAX]);
+void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes);
 
 /* ---- when to meet them ---- */
 
@@ -82,8 +106,14 @@ bool gn_members_is_due(const struct gn_member *m);
 void gn_members_begin(struct gn_members *ms, const struct gn_id *id);
 /* Whether one runs, no matter which side began it. */
 void gn_members_set_meeting(struct gn_members *ms, const struct gn_id *id, bool meeting);
-/* A meeting ended; `again`: it could not find everything. */
-void gn_members_met(struct gn_members *ms, const struct gn_id *id, enum gn_err err, bool again);
+/* The member has sent data in a session. */
+void gn_members_heard(struct gn_members *ms, const struct gn_id *id);
+/* A session was completed. */
+void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const struct gn_member_sync *sync);
+/* A session that this node began has failed. The member is tried again with back-off. */
+void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_err err);
+/* Returns why this replica lacks entries that a member has offered, or GN_KV_REFUSALS if it lacks none. */
+enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms);
 /* All our changes up to this one are on a member's disk. */
 void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t change);
 

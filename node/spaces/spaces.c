@@ -17,6 +17,7 @@
 #include "node/spaces/announce.h"
 #include "node/spaces/cipher.h"
 #include "node/spaces/members.h"
+#include "node/spaces/revoke.h"
 #include "node/spaces/store.h"
 #include "node/spaces/sync.h"
 #include "overlay/sodium_crypto.h"
@@ -32,6 +33,7 @@ struct space {
     struct gn_spaces *spaces;
     struct gn_replica *replica;
     struct gn_members *members;
+    struct gn_revocations *revocations;
     struct gn_sync_space *sync;
     struct gn_announce_space *announce;
     gn_time_us opened_at;           /* made, joined, or read from the disk */
@@ -51,6 +53,7 @@ struct gn_spaces {
     struct gn_list awaiting; /* writes that are on our disk */
     size_t awaiting_len;
     int64_t clock_ms; /* at the last tick */
+    uint64_t lost;    /* gn_spaces_store_lost at the last tick */
     void (*closed)(void *data);
     void *closed_data;
 };
@@ -413,12 +416,14 @@ static const char *why_no_member_found(const struct gn_spaces *s)
 static const char *why_unreached(struct space *sp)
 {
     const gn_time_us now = gn_os_clock_now();
-    const size_t len = gn_members_len(sp->members);
-    size_t refused = 0, silent = 0;
-    for (size_t i = 0; i < len; i++) {
+    size_t len = 0, refused = 0, silent = 0;
+    for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        if (m->equal_at && m->failures == 0)
+        if (m->synced_at && m->failures == 0)
             return "";
+        if (m->candidate)
+            continue;
+        len++;
         const bool answers = m->refused_at && now - m->refused_at < LATELY;
         refused += answers;
         silent += !answers && (m->failures > 0 || (m->begun_at && now - m->begun_at > PATIENCE));
@@ -439,6 +444,23 @@ static const char *why_unreached(struct space *sp)
     return sp->unreached;
 }
 
+/* Returns the problem that the user should know about, or "". The text is borrowed until the next call. */
+static const char *trouble_of(struct space *sp)
+{
+    static const char *const incomplete[GN_KV_REFUSALS] = {
+        [GN_KV_REFUSED_WRITER] = "a member sent entries of an unknown writer, and this node refused them",
+        [GN_KV_REFUSED_AHEAD] =
+            "a member sent entries dated in the future, and this node refused them. Check the clocks",
+        [GN_KV_REFUSED_SIGNATURE] = "a member sent entries with invalid signatures, and this node refused them",
+        [GN_KV_REFUSED_SPACE] = GN_API_SPACE_INCOMPLETE ": the disk is full, or the limit 'spaces-max' is reached",
+    };
+    const enum gn_kv_refusal why = gn_members_why_incomplete(sp->members);
+    const char *trouble = gn_sync_trouble(sp->sync);
+    if (why == GN_KV_REFUSED_SPACE || (why != GN_KV_REFUSALS && !*trouble))
+        return incomplete[why];
+    return *trouble ? trouble : why_unreached(sp);
+}
+
 /* ---- the list ---- */
 
 static const char *role_of(const struct gn_kv_ticket *ticket)
@@ -453,22 +475,22 @@ static struct gn_api_space describe_space(struct space *sp)
 {
     const gn_time_us now = gn_os_clock_now();
     const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
-    const char *trouble = gn_sync_trouble(sp->sync);
     struct gn_api_space out = {.id = ticket->space,
                                .role = role_of(ticket),
                                .is_public = gn_announce_is_public(sp->announce),
                                .is_sealed = ticket->seal != GN_KV_SEAL_NONE,
-                               .members = gn_members_len(sp->members),
                                .equal_ago_us = GN_TIME_NEVER,
-                               .trouble = *trouble ? trouble : why_unreached(sp)};
+                               .trouble = trouble_of(sp)};
     out.entries = gn_replica_count(sp->replica, &out.mark);
-    for (size_t i = 0; i < out.members; i++) {
+    for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        if (m->equal_at && !m->failures) {
-            out.reached++;
+        out.members += !m->candidate;
+        out.reached += m->synced_at && !m->failures;
+        if (m->equal_at && !m->failures)
             out.equal_ago_us = gn_time_min(out.equal_ago_us, now - m->equal_at);
-        }
     }
+    if (gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_SPACE)
+        out.equal_ago_us = GN_TIME_NEVER;
     return out;
 }
 
@@ -494,6 +516,7 @@ static void free_space(struct space *sp)
         gn_announce_remove(sp->announce);
     if (sp->sync)
         gn_sync_remove(sp->sync);
+    gn_revocations_free(sp->revocations);
     gn_members_free(sp->members);
     gn_replica_free(sp->replica);
     gn_list_remove(&sp->node);
@@ -515,7 +538,8 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     sp->opened_at = gn_os_clock_now();
     gn_list_push_back(&s->spaces, &sp->node);
     sp->members = gn_members_new(&s->env, gn_replica_writers(replica));
-    sp->sync = sp->members ? gn_sync_add(s->sync, replica, sp->members) : NULL;
+    sp->revocations = sp->members ? gn_revocations_new(&s->env, s->store, replica, sp->members) : NULL;
+    sp->sync = sp->revocations ? gn_sync_add(s->sync, replica, sp->members, sp->revocations) : NULL;
     sp->announce = sp->sync ? gn_announce_add(s->announce, replica, sp->members) : NULL;
     if (!sp->announce) {
         free_space(sp);
@@ -523,6 +547,8 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     }
     if (gn_replica_note(replica, &members, "members") == GN_OK)
         gn_members_load(sp->members, members);
+    if (gn_replica_note(replica, &members, "member-writers") == GN_OK)
+        gn_members_load_writers(sp->members, members);
     gn_alarm_within(s->env.tick, GN_ALARM_SOON_MS);
     *out = sp;
     return GN_OK;
@@ -538,6 +564,8 @@ static enum gn_err load_spaces(struct gn_spaces *s, char why[GN_LMDB_STORE_WHY_M
     while (r && !err) {
         struct gn_replica *next = gn_spaces_store_next(s->store, r);
         err = add_space(s, &sp, r);
+        if (!err)
+            err = gn_revocations_load(sp->revocations);
         r = next;
     }
     return err;
@@ -754,6 +782,13 @@ void gn_spaces_writers(struct gn_spaces *s, struct gn_api_call *call, const stru
 
 void gn_spaces_revoke(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_revoke *req)
 {
+    gn_spaces_revoke_with(s, call, &(struct gn_api_space_revocation){.base = *req});
+}
+
+void gn_spaces_revoke_with(struct gn_spaces *s, struct gn_api_call *call,
+                           const struct gn_api_space_revocation *revocation)
+{
+    const struct gn_api_space_revoke *req = &revocation->base;
     const struct space *sp = need_space(s, call, &req->space);
     if (!sp)
         return;
@@ -763,11 +798,15 @@ void gn_spaces_revoke(struct gn_spaces *s, struct gn_api_call *call, const struc
                     known ? "only the owner of the space revokes writers" : "the space has no such writer");
         return;
     }
-    enum gn_err err = gn_replica_revoke(sp->replica, &req->writer, req->erase);
+    if (!req->erase) {
+        gn_revocations_start(sp->revocations, call, &req->writer, revocation->force);
+        return;
+    }
+    enum gn_err err = gn_replica_erase(sp->replica, &req->writer);
     if (err)
         fail_call(s, call, err);
     else
-        gn_api_done(call, NULL);
+        gn_api_done(call, &(struct gn_api_space_revoked){0});
 }
 
 /* ---- leaving ---- */
@@ -786,6 +825,7 @@ void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct
     gn_announce_leave(sp->announce);
     answer_writes(s); /* no call may wait for a write here when the space is gone */
     check_awaiting(s, sp);
+    gn_revocations_close(sp->revocations);
     gn_sync_leave(sp->sync);
     gn_alarm_within(s->env.tick, GN_ALARM_SOON_MS);
 }
@@ -840,17 +880,32 @@ static void check_space(struct space *sp)
         gn_alarm_within(sp->spaces->env.tick, GN_ALARM_SOON_MS);
 }
 
-static void tick_space(struct space *sp, bool clock_was_set)
+static void save_members(struct space *sp)
 {
     char text[GN_MEMBERS_TEXT_MAX];
+    uint8_t writers[GN_MEMBERS_WRITERS_MAX];
+    size_t len = gn_members_save(sp->members, text);
+    if (len > 0)
+        (void)!gn_replica_set_note(sp->replica, "members", gn_slice_of(text, len));
+    len = gn_members_save_writers(sp->members, writers);
+    if (len > 0)
+        (void)!gn_replica_set_note(sp->replica, "member-writers", gn_slice_of(writers, len));
+}
+
+static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost)
+{
     if (clock_was_set)
         gn_replica_check_again(sp->replica);
     check_space(sp);
-    if (gn_replica_take_news(sp->replica) || clock_was_set)
+    gn_revocations_tick(sp->revocations);
+    const bool has_news = gn_replica_take_news(sp->replica);
+    if (has_news)
+        gn_replica_erase_orphans(sp->replica);
+    /* A lost batch may have held entries that arrived by gossip. A session fetches them again or reports the gap. */
+    const bool may_lack = batch_was_lost && gn_members_why_incomplete(sp->members) != GN_KV_REFUSED_SPACE;
+    if (has_news || clock_was_set || may_lack)
         gn_members_changed(sp->members, NULL);
-    const size_t len = gn_members_save(sp->members, text);
-    if (len > 0)
-        (void)!gn_replica_set_note(sp->replica, "members", gn_slice_of(text, len));
+    save_members(sp);
 }
 
 static void on_tick_alarm(void *owner)
@@ -859,6 +914,8 @@ static void on_tick_alarm(void *owner)
     if (gn_list_is_empty(&s->spaces))
         return;
     const bool clock_was_set = was_clock_set(s);
+    const bool batch_was_lost = s->lost != gn_spaces_store_lost(s->store);
+    s->lost = gn_spaces_store_lost(s->store);
     gn_alarm_within(s->env.tick, TICK_MS);
     check_awaiting(s, NULL);
     GN_LIST_FOR_SAFE (n, after, &s->spaces) {
@@ -866,7 +923,7 @@ static void on_tick_alarm(void *owner)
         if (sp->leave_call)
             remove_space(sp);
         else
-            tick_space(sp, clock_was_set);
+            tick_space(sp, clock_was_set, batch_was_lost);
     }
     gn_spaces_store_tick(s->store);
     gn_announce_tick(s->announce);
@@ -965,7 +1022,9 @@ void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data
     }
     check_awaiting(s, NULL);
     GN_LIST_FOR (n, &s->spaces) {
-        struct gn_api_call *call = GN_CONTAINER_OF(n, struct space, node)->leave_call;
+        struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        struct gn_api_call *call = sp->leave_call;
+        gn_revocations_close(sp->revocations);
         if (call)
             gn_api_fail(call, GN_E_CLOSED, "the node ends: the rest is removed when it runs again");
     }

@@ -61,7 +61,12 @@ void gn_spaces_make(struct gn_spaces *s, struct gn_api_call *call, const struct 
 void gn_spaces_join(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_join *req);
 void gn_spaces_export(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_export *req);
 void gn_spaces_writers(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
+/* Without `erase` the call finishes after the writer's entries have been collected from the reachable members. It fails
+ * with REFUSED if no member is reachable. The result is a struct gn_api_space_revoked. */
 void gn_spaces_revoke(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_revoke *req);
+/* The same with further options. */
+void gn_spaces_revoke_with(struct gn_spaces *s, struct gn_api_call *call,
+                           const struct gn_api_space_revocation *revocation);
 void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
 
 /* The modules below that hold a space, for tests. False: this node is in no such space. */

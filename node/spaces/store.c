@@ -37,10 +37,9 @@ struct gn_replica {
     uint64_t seen;                  /* the highest version */
     struct gn_sodium_identity heir; /* the heir of `heir_of`, the last writer that was looked up */
     struct gn_id heir_of;
-    bool inherits;    /* this node signs anew what revoked writers have left */
-    bool heirs_named; /* since the check began */
-    bool checking;    /* entries are looked at again, from check_from on */
-    bool mended;      /* there was something to do */
+    bool heirs_unsaved; /* the grant of an heir may not be on the disk yet */
+    bool checking;      /* entries are looked at again, from check_from on */
+    bool mended;        /* there was something to do */
     bool news;
     gn_time_us check_began;
     uint8_t check_from[GN_KV_PLACE];
@@ -282,7 +281,7 @@ static bool is_inside(const uint8_t place[GN_KV_PLACE], const struct gn_sync_ran
 static bool is_handed_on(const struct gn_replica *r, struct gn_slice bytes)
 {
     struct gn_kv_entry e;
-    return gn_kv_entry_decode(&e, bytes) || gn_kv_writers_check(&r->writers, &e.writer, e.version) == GN_OK;
+    return gn_kv_entry_decode(&e, bytes) || gn_kv_writers_may_keep(&r->writers, &e.writer, e.version);
 }
 
 static enum gn_err read_replica_next(void *ctx, struct gn_slice *entry, uint8_t place[GN_KV_PLACE],
@@ -417,8 +416,6 @@ void gn_replica_see(struct gn_replica *r, uint64_t version)
         r->seen = version;
 }
 
-static bool inherits_from(const struct gn_replica *r, const struct gn_id *writer);
-
 /* With or without a look at the signature. Fills e and rank. */
 static enum gn_err judge_entry(struct gn_replica *r, struct gn_kv_entry *e, struct gn_kv_rank *rank,
                                struct gn_slice bytes, bool proved)
@@ -428,8 +425,6 @@ static enum gn_err judge_entry(struct gn_replica *r, struct gn_kv_entry *e, stru
     enum gn_err err = gn_kv_entry_decode(e, bytes);
     if (err)
         return err;
-    if (inherits_from(r, &e->writer))
-        return GN_E_PERMISSION;
     err = find_entry(r, &old, &stored, e->key);
     if (err && err != GN_E_NOT_FOUND)
         return err == GN_E_CORRUPT ? GN_E_IO : err; /* ours, not theirs */
@@ -459,15 +454,24 @@ enum gn_err gn_replica_note(const struct gn_replica *r, struct gn_slice *out, co
     return gn_lmdb_space_info(r->store->db, out, r->number, name);
 }
 
-enum gn_err gn_replica_set_note(struct gn_replica *r, const char *name, struct gn_slice value)
+static enum gn_err write_note(struct gn_replica *r, const char *name, struct gn_slice value)
 {
-    enum gn_err err = open_batch(r->store);
-    if (err)
-        return err;
-    err = gn_lmdb_space_set_info(r->store->db, r->number, name, value);
+    enum gn_err err = gn_lmdb_space_set_info(r->store->db, r->number, name, value);
     if (err)
         fail_batch(r->store, err);
     return err;
+}
+
+enum gn_err gn_replica_set_note(struct gn_replica *r, const char *name, struct gn_slice value)
+{
+    enum gn_err err = open_batch(r->store);
+    return err ? err : write_note(r, name, value);
+}
+
+enum gn_err gn_replica_set_urgent_note(struct gn_replica *r, const char *name, struct gn_slice value)
+{
+    enum gn_err err = open_batch_less(r->store);
+    return err ? err : write_note(r, name, value);
 }
 
 /* Writes ticket, writers and whether entries are looked at into the open batch, which is undone on an error. */
@@ -498,6 +502,14 @@ enum gn_err gn_replica_save(struct gn_replica *r)
 {
     enum gn_err err = open_batch(r->store);
     return err ? err : save_rights(r);
+}
+
+enum gn_err gn_replica_commit_rights(struct gn_replica *r)
+{
+    enum gn_err err = open_batch_less(r->store);
+    if (!err)
+        err = save_rights(r);
+    return err ? err : gn_spaces_store_commit(r->store);
 }
 
 /* ---- rights ---- */
@@ -567,8 +579,8 @@ enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *
     struct gn_kv_ticket before = r->ticket;
     GN_CHECK(gn_id_eq(&t->space, &r->ticket.space));
     join_rights(r, t);
-    if (r->ticket.seal != before.seal)
-        gn_replica_check_again(r); /* the index has the names as they were to us */
+    if (r->ticket.seal != before.seal || r->ticket.is_owner != before.is_owner)
+        gn_replica_check_again(r); /* The names can be decrypted now, or entries must be signed by an heir. */
     if (t->can_write)
         (void)!gn_kv_writers_take(&r->writers, &t->grant, &r->crypto);
     enum gn_err err = gn_replica_save(r);
@@ -602,10 +614,11 @@ enum gn_err gn_replica_take_grant(struct gn_replica *r, const struct gn_kv_grant
     enum gn_err err = gn_kv_writers_take(&r->writers, grant, &r->crypto);
     if (err)
         return err;
-    if (grant->until < until)
+    const bool revokes = grant->until < until || (old && gn_kv_grant_is_frozen(grant));
+    if (revokes)
         gn_replica_check_again(r);
     note_news_for_members(r);
-    err = grant->until < until ? open_batch_less(r->store) : open_batch(r->store);
+    err = revokes ? open_batch_less(r->store) : open_batch(r->store);
     return err ? err : save_rights(r);
 }
 
@@ -625,9 +638,8 @@ enum gn_err gn_replica_grant(struct gn_replica *r, struct gn_kv_grant *grant)
 
 /* ---- what revoked writers leave behind ---- */
 
-/* The writer of an entry dates it, so a revoked one could go on in its own past. The owner's node therefore signs what
- * it has of it anew, as an heir whose key only an owner can make, and then ends its right altogether. To members the
- * heir is a revoked writer like any other. */
+/* A writer chooses the versions of its entries, so a revoked writer could backdate new ones. An owner therefore signs
+ * the existing entries again as the writer's heir, whose key only an owner can derive. revoke.h describes when. */
 
 /* Every owner makes the same. Borrowed until the next call. */
 static struct gn_sodium_identity *heir_of(struct gn_replica *r, const struct gn_id *writer)
@@ -648,60 +660,49 @@ static const struct gn_kv_grant *grant_of_heir(struct gn_replica *r, const struc
     return gn_kv_writers_find(&r->writers, &heir_of(r, writer)->id);
 }
 
-/* The owner's word in memory; the caller saves it. */
-static enum gn_err sign_grant(struct gn_replica *r, struct gn_kv_grant *g)
+/* Must this node sign the writer's entries again? A second owner that was offline may learn of a revocation only after
+ * it has been completed. Its entries are as trustworthy as those of the first owner, so it still passes them on. */
+static bool inherits_from(struct gn_replica *r, const struct gn_id *writer)
 {
-    enum gn_err err = gn_kv_grant_sign(g, &r->ticket.space, &r->crypto);
-    return err ? err : gn_kv_writers_take(&r->writers, g, &r->crypto);
+    const struct gn_kv_grant *g = r->ticket.is_owner ? gn_kv_writers_find(&r->writers, writer) : NULL;
+    if (!g || (g->seq & (GN_KV_SEQ_FROZEN | GN_KV_SEQ_ERASED)) != GN_KV_SEQ_FROZEN)
+        return false;
+    const struct gn_kv_grant *heir = grant_of_heir(r, writer);
+    return heir ? heir->until == GN_KV_UNTIL_HEIR : gn_kv_grant_is_frozen(g);
 }
 
-/* Is this node to sign anew what it has of this writer, and to take nothing more? */
-static bool inherits_from(const struct gn_replica *r, const struct gn_id *writer)
+/* Creates the grant of the writer's heir if it is missing. The grant must be on the disk before any entry of the heir,
+ * or the entry would have an unknown writer after a restart. AGAIN: a batch was committed, so everything that was
+ * borrowed from the store is invalid. */
+static enum gn_err prepare_heir(struct gn_replica *r, const struct gn_id *writer)
 {
-    const struct gn_kv_grant *g = r->inherits ? gn_kv_writers_find(&r->writers, writer) : NULL;
-    return g && gn_kv_grant_has_past(g);
-}
-
-/* At an owner's node: looks for writers that were revoked, and have not been inherited from. */
-static void check_pasts(struct gn_replica *r)
-{
-    for (size_t i = 0; i < r->writers.len && r->ticket.is_owner && !r->inherits; i++)
-        r->inherits = gn_kv_grant_has_past(&r->writers.items[i]);
-    if (r->inherits)
-        gn_replica_check_again(r);
-}
-
-/* Heirs are on the disk before anything is theirs: after a restart it would be a stranger's. */
-static enum gn_err name_heirs(struct gn_replica *r)
-{
-    enum gn_err err = GN_OK;
-    for (size_t i = 0; i < r->writers.len && !err; i++) { /* a new one may push others back: they come twice */
-        struct gn_kv_grant g = r->writers.items[i];
-        if (!gn_kv_grant_has_past(&g) || grant_of_heir(r, &g.writer))
-            continue;
-        g.writer = heir_of(r, &g.writer)->id;
+    if (!grant_of_heir(r, writer) && r->writers.len < GN_KV_WRITERS_MAX) {
+        struct gn_kv_grant g = *gn_kv_writers_find(&r->writers, writer);
+        g.writer = heir_of(r, writer)->id;
         g.seq = 1;
         g.until = GN_KV_UNTIL_HEIR;
-        err = sign_grant(r, &g);
-        if (err == GN_E_FULL)
-            err = GN_OK; /* then the owner inherits */
+        enum gn_err err = gn_kv_grant_sign(&g, &r->ticket.space, &r->crypto);
+        if (!err)
+            err = gn_kv_writers_take(&r->writers, &g, &r->crypto);
+        if (err)
+            return err;
+        r->heirs_unsaved = true;
+        note_news_for_members(r);
     }
-    if (!err)
-        err = open_batch_less(r->store);
-    if (!err)
-        err = save_rights(r);
-    return err ? err : gn_spaces_store_commit(r->store);
+    if (!r->heirs_unsaved)
+        return GN_OK;
+    enum gn_err err = gn_replica_commit_rights(r);
+    r->heirs_unsaved = err != GN_OK;
+    return err ? err : GN_E_AGAIN;
 }
 
-/* Gives an entry of such a writer to its heir, in the open batch. AGAIN: look it up again. */
+/* Signs the entry as the writer's heir, or as the owner if the list of writers is full. AGAIN: as prepare_heir. */
 static enum gn_err inherit_entry(struct gn_replica *r, struct gn_kv_entry *e)
 {
     struct gn_crypto crypto = r->crypto;
-    if (!r->heirs_named) {
-        enum gn_err err = name_heirs(r);
-        r->heirs_named = !err;
-        return err ? err : GN_E_AGAIN; /* `e` lay in the store, which has moved */
-    }
+    enum gn_err err = prepare_heir(r, &e->writer);
+    if (err)
+        return err;
     const bool has_heir = grant_of_heir(r, &e->writer) != NULL;
     if (has_heir)
         gn_sodium_crypto_init(&crypto, &r->heir);
@@ -709,49 +710,72 @@ static enum gn_err inherit_entry(struct gn_replica *r, struct gn_kv_entry *e)
     return sign_entry(r, e, &crypto);
 }
 
-/* All is inherited, and on the disk: the writers' own words end. True: there were any; to be saved. */
-static bool end_pasts(struct gn_replica *r)
+enum gn_err gn_replica_weigh_adoption(struct gn_replica *r, struct gn_slice entry)
 {
-    bool any = false;
-    for (size_t i = 0; r->inherits && i < r->writers.len; i++) {
-        struct gn_kv_grant g = r->writers.items[i];
-        if (!gn_kv_grant_has_past(&g))
-            continue;
-        g.seq++;
-        g.until = 0;
-        any |= sign_grant(r, &g) == GN_OK;
-    }
-    r->inherits = false;
-    if (any)
-        note_news_for_members(r);
-    return any;
+    struct gn_kv_entry e;
+    struct gn_kv_rank rank;
+    enum gn_err err = judge_entry(r, &e, &rank, entry, true);
+    return err == GN_E_PERMISSION && inherits_from(r, &e.writer) ? GN_OK : err;
 }
 
-/* What a writer has left behind goes, too. */
-static enum gn_err revoke_heir(struct gn_replica *r, const struct gn_id *writer)
+enum gn_err gn_replica_adopt(struct gn_replica *r, struct gn_slice entry)
 {
-    const struct gn_kv_grant *heir = grant_of_heir(r, writer);
-    if (!heir)
-        return GN_OK;
-    struct gn_kv_grant g = *heir;
-    g.seq++;
-    g.until = 0;
-    return give_grant(r, &g);
+    struct gn_kv_entry e;
+    enum gn_err err = gn_replica_weigh_adoption(r, entry);
+    if (!err)
+        err = gn_kv_entry_decode(&e, entry);
+    if (err)
+        return err;
+    err = inherit_entry(r, &e);
+    return err == GN_E_AGAIN ? inherit_entry(r, &e) : err;
 }
 
-enum gn_err gn_replica_revoke(struct gn_replica *r, const struct gn_id *writer, bool erase)
+/* Replaces the writer's grant in the open batch. */
+static enum gn_err change_grant(struct gn_replica *r, const struct gn_id *writer, uint64_t seq_bits, uint64_t until)
 {
     const struct gn_kv_grant *old = gn_kv_writers_find(&r->writers, writer);
     GN_CHECK(old != NULL);
     struct gn_kv_grant g = *old;
-    const uint64_t now = gn_kv_version_at(gn_os_clock_wall_ms());
-    g.seq++;
-    g.until = erase ? 0 : now < old->until ? now : old->until;
-    enum gn_err err = erase ? revoke_heir(r, writer) : GN_OK;
+    g.seq = (g.seq + 1U) | seq_bits;
+    g.until = until < g.until ? until : g.until;
+    return give_grant(r, &g);
+}
+
+enum gn_err gn_replica_freeze(struct gn_replica *r, const struct gn_id *writer)
+{
+    /* Older members remove the writer's entries above `until`, and the writer's clock may be ahead of ours. */
+    const uint64_t until = gn_kv_version_next(&r->seen, gn_os_clock_wall_ms());
+    enum gn_err err = change_grant(r, writer, GN_KV_SEQ_FROZEN, until);
+    return err ? err : gn_spaces_store_commit(r->store);
+}
+
+enum gn_err gn_replica_end_grant(struct gn_replica *r, const struct gn_id *writer)
+{
+    enum gn_err err = change_grant(r, writer, 0, 0);
+    return err ? err : gn_spaces_store_commit(r->store);
+}
+
+static enum gn_err erase_heir(struct gn_replica *r, const struct gn_id *writer)
+{
+    const struct gn_kv_grant *heir = grant_of_heir(r, writer);
+    return heir && heir->until > 0 ? change_grant(r, &r->heir.id, GN_KV_SEQ_ERASED, 0) : GN_OK;
+}
+
+enum gn_err gn_replica_erase(struct gn_replica *r, const struct gn_id *writer)
+{
+    enum gn_err err = erase_heir(r, writer);
     if (!err)
-        err = gn_replica_grant(r, &g);
-    check_pasts(r);
-    return err;
+        err = change_grant(r, writer, GN_KV_SEQ_ERASED, 0);
+    return err ? err : gn_spaces_store_commit(r->store);
+}
+
+void gn_replica_erase_orphans(struct gn_replica *r)
+{
+    for (size_t i = 0; i < r->writers.len && r->ticket.is_owner; i++) {
+        const struct gn_kv_grant g = r->writers.items[i];
+        if (g.seq & GN_KV_SEQ_ERASED)
+            (void)!erase_heir(r, &g.writer); /* The store logs an error, and the grant is saved with the next one. */
+    }
 }
 
 /* ---- looking at all entries again ---- */
@@ -759,7 +783,6 @@ enum gn_err gn_replica_revoke(struct gn_replica *r, const struct gn_id *writer, 
 void gn_replica_check_again(struct gn_replica *r)
 {
     r->checking = true;
-    r->heirs_named = false;
     r->check_began = gn_os_clock_now();
     r->mended = false;
     r->check_lost = r->store->lost;
@@ -773,7 +796,10 @@ bool gn_replica_is_checking(const struct gn_replica *r)
 
 bool gn_replica_can_wait(const struct gn_replica *r)
 {
-    return !r->inherits && gn_os_clock_now() - r->check_began <= CHECK_PATIENCE;
+    for (size_t i = 0; i < r->writers.len && r->ticket.is_owner; i++)
+        if (gn_kv_grant_is_frozen(&r->writers.items[i]))
+            return false; /* A revocation is waiting for this check. */
+    return gn_os_clock_now() - r->check_began <= CHECK_PATIENCE;
 }
 
 /* Puts an entry into the index anew, under the name that it has since we got the key. `e` borrows the store. */
@@ -795,17 +821,17 @@ static enum gn_err remove_entry(struct gn_replica *r, const uint8_t place[GN_KV_
 
 enum fault { SOUND, REVOKED, LEFT, RENAMED, AHEAD };
 
-static enum fault entry_fault(const struct gn_replica *r, const struct gn_space_entry *row, const struct gn_kv_entry *e)
+static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry *row, const struct gn_kv_entry *e)
 {
     uint8_t name[GN_KV_ENTRY_KEY_MAX];
-    if (gn_kv_writers_check(&r->writers, &e->writer, e->version))
-        return REVOKED;
     if (inherits_from(r, &e->writer))
         return LEFT;
+    if (!gn_kv_writers_may_keep(&r->writers, &e->writer, e->version))
+        return REVOKED;
+    const bool is_ours = gn_id_eq(&e->writer, &r->writer.id) && !gn_kv_writers_is_frozen(&r->writers, &e->writer);
     if (!gn_slice_eq(unseal_name(r, name, e->key, row->place), row->key))
         return RENAMED;
-    return gn_kv_version_is_ahead(e->version, gn_os_clock_wall_ms()) && gn_id_eq(&e->writer, &r->writer.id) ? AHEAD
-                                                                                                            : SOUND;
+    return is_ours && gn_kv_version_is_ahead(e->version, gn_os_clock_wall_ms()) ? AHEAD : SOUND;
 }
 
 /* `e` borrows the store. */
@@ -842,11 +868,8 @@ static void end_check(struct gn_replica *r)
     if (r->mended)
         note_news_for_members(r); /* a member may have what a removed entry had replaced */
     r->checking = false;
-    const bool ended = end_pasts(r);
     enum gn_err err = open_batch_less(s);
-    if (!err && ended)
-        (void)!save_rights(r);
-    else if (!err)
+    if (!err)
         err = gn_lmdb_space_set_info(s->db, r->number, NOTE_CHECKING, gn_slice_of(NULL, 0));
     if (err)
         fail_batch(s, err);
@@ -1159,7 +1182,6 @@ static enum gn_err load_replica(struct gn_spaces_store *s, uint32_t number)
         (void)!gn_kv_writers_take(&r->writers, &grant, &r->crypto); /* verified again: the disk may lie */
     if (gn_lmdb_space_info(s->db, &info, number, NOTE_CHECKING) == GN_OK && info.len > 0)
         gn_replica_check_again(r); /* the node ended before it was through */
-    check_pasts(r);
     return GN_OK;
 }
 

@@ -84,6 +84,8 @@ GN_MUST_CHECK enum gn_err gn_replica_drop(struct gn_replica *r, bool *done);
 
 /* A named value of another module, in the open batch. name: at most 16 bytes. */
 GN_MUST_CHECK enum gn_err gn_replica_set_note(struct gn_replica *r, const char *name, struct gn_slice value);
+/* The same for a small note that must also be written when the store is full. */
+GN_MUST_CHECK enum gn_err gn_replica_set_urgent_note(struct gn_replica *r, const char *name, struct gn_slice value);
 /* Borrowed until the next call. NOT_FOUND. */
 GN_MUST_CHECK enum gn_err gn_replica_note(const struct gn_replica *r, struct gn_slice *out, const char *name);
 
@@ -96,14 +98,25 @@ const struct gn_id *gn_replica_writer(const struct gn_replica *r); /* this node 
 const struct gn_crypto *gn_replica_crypto(const struct gn_replica *r);
 const struct gn_kv_source *gn_replica_source(const struct gn_replica *r);
 
+/* Saves the ticket and the grants, also when the store is full, and commits the batch. */
+GN_MUST_CHECK enum gn_err gn_replica_commit_rights(struct gn_replica *r);
 /* What a second ticket allows holds from now on, too, when it is on the disk. */
 GN_MUST_CHECK enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *ticket);
 /* Takes another member's word about a writer. Errors as gn_kv_writers_take, and of the store. */
 GN_MUST_CHECK enum gn_err gn_replica_take_grant(struct gn_replica *r, const struct gn_kv_grant *grant);
 /* The owner's own word, which is on the disk when this returns. */
 GN_MUST_CHECK enum gn_err gn_replica_grant(struct gn_replica *r, struct gn_kv_grant *grant);
-/* Ends a known writer's right; `erase`: what it has written goes, too. */
-GN_MUST_CHECK enum gn_err gn_replica_revoke(struct gn_replica *r, const struct gn_id *writer, bool erase);
+
+/* The next three functions are for the owner and a known writer. The new grant is on the disk when they return OK. */
+
+/* Freezes the writer's grant, and starts a check that signs the writer's entries again as its heir. */
+GN_MUST_CHECK enum gn_err gn_replica_freeze(struct gn_replica *r, const struct gn_id *writer);
+/* Ends a frozen grant. Members then remove the entries that still carry the writer's own signature. */
+GN_MUST_CHECK enum gn_err gn_replica_end_grant(struct gn_replica *r, const struct gn_id *writer);
+/* Ends the grants of the writer and of its heir, so that members remove everything that the writer wrote. */
+GN_MUST_CHECK enum gn_err gn_replica_erase(struct gn_replica *r, const struct gn_id *writer);
+/* One owner may create an heir while another erases the writer. This erases such heirs, if this node is an owner. */
+void gn_replica_erase_orphans(struct gn_replica *r);
 
 /* ---- entries; what is read is borrowed until the next call ---- */
 
@@ -134,6 +147,11 @@ void gn_replica_see(struct gn_replica *r, uint64_t version);
 GN_MUST_CHECK enum gn_err gn_replica_take(struct gn_replica *r, struct gn_slice entry, bool proved);
 /* Would it be taken, if its signature is right? */
 GN_MUST_CHECK enum gn_err gn_replica_weigh(struct gn_replica *r, struct gn_slice entry);
+
+/* The same two for the owner and an entry of a frozen writer, whose signature the caller verifies. The entry is stored
+ * with the signature of the writer's heir. `entry` must not point into the store. */
+GN_MUST_CHECK enum gn_err gn_replica_adopt(struct gn_replica *r, struct gn_slice entry);
+GN_MUST_CHECK enum gn_err gn_replica_weigh_adoption(struct gn_replica *r, struct gn_slice entry);
 
 /* ---- looking at all entries again ---- */
 

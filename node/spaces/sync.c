@@ -40,6 +40,7 @@ struct gn_sync_space {
     struct gn_sync *sync;
     struct gn_replica *replica;
     struct gn_members *members;
+    struct gn_revocations *revocations;
     unsigned held; /* meetings that use it */
     bool leaving;
     char trouble[160];
@@ -55,12 +56,14 @@ struct meeting {
     struct gn_contact peer;
     unsigned proving; /* batches of entries that threads check */
     bool begins, fin_sent;
-    bool superseded;       /* ended because another one with the same member goes on */
-    bool more;             /* there is more to write in the next turn */
-    bool refused;          /* the other did not take all that it was sent */
-    uint64_t change;       /* the last one on our disk when it began */
-    uint64_t lost;         /* batches that the store had lost then */
-    uint64_t taken;        /* entries that were news */
+    bool superseded;  /* ended because another one with the same member goes on */
+    bool more;        /* there is more to write in the next turn */
+    bool refused;     /* the other did not take all that it was sent */
+    uint64_t change;  /* the last one on our disk when it began */
+    uint64_t lost;    /* batches that the store had lost then */
+    uint64_t taken;   /* entries that were news */
+    uint64_t adopted; /* entries of frozen writers among them */
+    gn_time_us began_at;
     struct proofs *proofs; /* entries of the data that is being read */
     gn_time_us met_at;     /* when it was clear that the other is a member; 0: it is not */
     gn_time_us heard_at, said_at;
@@ -328,6 +331,29 @@ static void abort_meeting(struct meeting *m, enum gn_err err)
                                                                     : GN_LINK_INTERNAL);
 }
 
+static enum gn_kv_refusal why_refused_here(const struct meeting *m)
+{
+    const struct gn_kv_result *result = gn_kv_session_result(m->session);
+    for (unsigned i = GN_KV_REFUSALS; i-- > 0;)
+        if (i != GN_KV_REFUSED_REVOKED && result->refused[i] > 0)
+            return (enum gn_kv_refusal)i;
+    return GN_KV_REFUSALS;
+}
+
+static void note_completed(struct meeting *m)
+{
+    const struct gn_member_sync sync = {.began_at = m->began_at,
+                                        .initiated = m->begins,
+                                        .cut = gn_kv_session_was_cut(m->session),
+                                        .refused_there = m->refused,
+                                        .refused_here = why_refused_here(m),
+                                        .adopted = m->adopted};
+    gn_members_synced(m->space->members, &m->peer.id, &sync);
+    if (!sync.cut && !m->refused)
+        gn_members_note_has(m->space->members, &m->peer.id, m->change);
+    gn_revocations_synced(m->space->revocations, &m->peer.id, &sync);
+}
+
 /* What members and their table hear of it. */
 static void note_end(struct meeting *m, enum gn_err err, bool equal)
 {
@@ -336,12 +362,10 @@ static void note_end(struct meeting *m, enum gn_err err, bool equal)
     /* What ended because another one goes on is no failure, no matter which side ended it. */
     const bool failed = m->begins && !m->superseded && !goes_on_elsewhere;
     gn_members_set_meeting(members, &m->peer.id, goes_on_elsewhere);
-    if (equal || failed) {
-        const bool cut = equal && gn_kv_session_was_cut(m->session);
-        gn_members_met(members, &m->peer.id, equal ? GN_OK : err ? err : GN_E_CLOSED, cut);
-        if (equal && !cut && !m->refused)
-            gn_members_note_has(members, &m->peer.id, m->change);
-    }
+    if (equal)
+        note_completed(m);
+    else if (failed)
+        gn_members_failed(members, &m->peer.id, err ? err : GN_E_CLOSED);
     GN_LOG(m->sync->env->log, GN_LOG_DEBUG, "spaces.sync.done", GN_F_ID("peer", &m->peer.id), GN_F_BOOL("equal", equal),
            GN_F_ERR("err", err), GN_F_U64("taken", m->taken),
            GN_F_U64("given", m->session ? gn_kv_session_given(m->session) : 0));
@@ -379,6 +403,7 @@ static struct gn_kv_session_config config_of(struct gn_sync_space *sp, const str
                                      .peer = *peer,
                                      .writer =
                                          ticket->is_owner || ticket->can_write ? gn_replica_writer(sp->replica) : NULL,
+                                     .proves_writer = true,
                                      .begins = begins,
                                      .wall_ms = gn_os_clock_wall_ms()};
     memcpy(c.read_key, ticket->read_key, sizeof c.read_key);
@@ -436,11 +461,15 @@ static void note_result(struct meeting *m, const struct gn_kv_result *result)
         "a member refused entries of this node: wrong signature",
         "a member could not keep entries: its disk is full, or its store",
     };
+    const struct gn_replica *replica = m->space->replica;
+    const bool is_revoked = gn_kv_writers_is_frozen(gn_replica_writers(replica), gn_replica_writer(replica));
     m->refused = false;
     for (size_t i = 0; i < GN_KV_REFUSALS; i++) {
-        if (result->refused[i] > 0)
-            log_space_trouble(m->space, "spaces.refused", why[i]);
-        m->refused |= result->refused[i] > 0;
+        /* Only the owner accepts the entries of a frozen writer, so it is normal that other members refuse them. */
+        if (result->refused[i] == 0 || (i == GN_KV_REFUSED_REVOKED && !is_revoked))
+            continue;
+        log_space_trouble(m->space, "spaces.refused", why[i]);
+        m->refused = true;
     }
     if (gn_members_clock_off(m->space->members) != 0)
         return;
@@ -457,6 +486,23 @@ static void note_verdict(struct meeting *m, enum gn_err verdict)
         gn_members_changed(m->space->members, &m->peer.id);
 }
 
+/* Is this an entry of a frozen writer that the owner still collects from this member? */
+static bool is_collected(const struct meeting *m, struct gn_slice entry)
+{
+    struct gn_kv_entry e;
+    return gn_kv_entry_decode(&e, entry) == GN_OK &&
+           gn_revocations_collects(m->space->revocations, &e.writer, &m->peer.id);
+}
+
+static enum gn_err store_entry(struct meeting *m, struct gn_slice entry)
+{
+    if (!is_collected(m, entry))
+        return gn_replica_take(m->space->replica, entry, true);
+    enum gn_err err = gn_replica_adopt(m->space->replica, entry);
+    m->adopted += err == GN_OK;
+    return err;
+}
+
 static void write_meeting(struct meeting *m);
 static void send_sign_of_life(struct meeting *m);
 
@@ -468,9 +514,7 @@ static void on_proved(struct proofs *p)
     m->proving--;
     const bool may = !gn_alarms_are_closing(m->sync->env->alarms) && !m->space->leaving;
     for (size_t i = 0; i < p->len; i++)
-        note_verdict(m, !p->items[i].good ? GN_E_AUTH
-                        : may             ? gn_replica_take(m->space->replica, p->items[i].entry, true)
-                                          : GN_E_CLOSED);
+        note_verdict(m, !p->items[i].good ? GN_E_AUTH : may ? store_entry(m, p->items[i].entry) : GN_E_CLOSED);
     if (m->stream)
         gn_link_consume(m->stream, p->credit);
     gn_alloc_free(m->sync->env->alloc, p);
@@ -482,7 +526,7 @@ static void on_proved(struct proofs *p)
 
 static void prove_entry(struct meeting *m, struct gn_slice entry)
 {
-    enum gn_err err = gn_replica_weigh(m->space->replica, entry);
+    enum gn_err err = (is_collected(m, entry) ? gn_replica_weigh_adoption : gn_replica_weigh)(m->space->replica, entry);
     if (err) {
         note_verdict(m, err);
         return;
@@ -527,6 +571,7 @@ static void on_session_event(struct meeting *m, const struct gn_kv_event *event)
         note_hello(m, event);
         return;
     case GN_KV_EVENT_CLOCK:
+        gn_members_set_writer(m->space->members, &m->peer.id, &event->writer);
         note_clock(m, event);
         return;
     case GN_KV_EVENT_GRANT:
@@ -669,6 +714,8 @@ static void on_meeting_data(void *user, struct gn_slice data, bool fin)
     enum gn_err err = read_meeting(m, data);
     if (m->session) /* until it says which member it is, nothing that it sends gives it more time */
         m->heard_at = gn_os_clock_now();
+    if (m->met_at)
+        gn_members_heard(m->space->members, &m->peer.id);
     if (m->proofs)
         run_proofs(m, data.len);
     else
@@ -692,7 +739,7 @@ static struct meeting *meeting_new(struct gn_sync *s, const struct gn_contact *p
         return NULL;
     m->sync = s;
     m->peer = *peer;
-    m->heard_at = m->said_at = gn_os_clock_now();
+    m->began_at = m->heard_at = m->said_at = gn_os_clock_now();
     gn_list_push_back(&s->meetings, &m->node);
     s->knocks_len++;
     return m;
@@ -830,7 +877,7 @@ static void meet_due_members(struct gn_sync_space *sp)
         gn_members_begin(sp->members, &m->id);
         enum gn_err err = begin_meeting(sp, &(struct gn_contact){.id = m->id, .addr = m->addrs[0]});
         if (err)
-            gn_members_met(sp->members, &m->id, err, false);
+            gn_members_failed(sp->members, &m->id, err);
     }
 }
 
@@ -851,7 +898,8 @@ void gn_sync_tick(struct gn_sync *s)
 
 /* ---- life ---- */
 
-struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica, struct gn_members *members)
+struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica, struct gn_members *members,
+                                  struct gn_revocations *revocations)
 {
     struct gn_sync_space *sp = gn_alloc_zeroed(s->env->alloc, 1, sizeof *sp);
     if (!sp)
@@ -859,6 +907,7 @@ struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica,
     sp->sync = s;
     sp->replica = replica;
     sp->members = members;
+    sp->revocations = revocations;
     gn_list_push_back(&s->spaces, &sp->node);
     return sp;
 }

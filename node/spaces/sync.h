@@ -11,6 +11,7 @@
 
 #include "node/spaces/env.h"
 #include "node/spaces/members.h"
+#include "node/spaces/revoke.h"
 #include "node/spaces/store.h"
 
 struct gn_sync;
@@ -24,8 +25,9 @@ void gn_sync_free(struct gn_sync *s); /* NULL is fine */
 /* Meets members that are due, ends conversations that are silent, asks lost members whether they are back. */
 void gn_sync_tick(struct gn_sync *s);
 
-/* Borrows both. NULL: no memory. */
-struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica, struct gn_members *members);
+/* Borrows all three. NULL: no memory. */
+struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica, struct gn_members *members,
+                                  struct gn_revocations *revocations);
 /* Ends its conversations: this node leaves the space. */
 void gn_sync_leave(struct gn_sync_space *sp);
 /* Does a conversation still use replica and members? */

@@ -4,7 +4,7 @@
 static bool is_stored_valid(const struct gn_kv_rank *stored, const struct gn_kv_writers *writers, uint64_t wall_ms)
 {
     return stored && !gn_kv_version_is_ahead(stored->version, wall_ms) &&
-           gn_kv_writers_check(writers, &stored->writer, stored->version) == GN_OK;
+           gn_kv_writers_may_keep(writers, &stored->writer, stored->version);
 }
 
 enum gn_err gn_kv_judge_unsigned(struct gn_kv_rank *rank, const struct gn_kv_entry *e, const struct gn_kv_rank *stored,
@@ -17,10 +17,15 @@ enum gn_err gn_kv_judge_unsigned(struct gn_kv_rank *rank, const struct gn_kv_ent
         return GN_E_EXPIRED;
     if (gn_kv_version_is_ahead(e->version, wall_ms))
         return GN_E_LIMIT;
+    const bool has_stored = is_stored_valid(stored, writers, wall_ms);
+    if (has_stored && e->version <= stored->version && gn_kv_writers_is_frozen(writers, &e->writer))
+        return GN_E_STALE;
     enum gn_err err = gn_kv_writers_check(writers, &e->writer, e->version);
-    if (err)
+    if (err || !has_stored)
         return err;
-    return is_stored_valid(stored, writers, wall_ms) && gn_kv_rank_cmp(rank, stored) <= 0 ? GN_E_STALE : GN_OK;
+    if (e->version == stored->version && gn_kv_writers_is_frozen(writers, &stored->writer))
+        return GN_OK; /* The heir's copy replaces the original. */
+    return gn_kv_rank_cmp(rank, stored) <= 0 ? GN_E_STALE : GN_OK;
 }
 
 enum gn_err gn_kv_judge(struct gn_kv_rank *rank, const struct gn_kv_entry *e, const struct gn_kv_rank *stored,

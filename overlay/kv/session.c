@@ -112,7 +112,7 @@ static void write_clock(struct gn_kv_session *s, struct gn_writer *w)
     uint8_t sig[64], oath[GN_KV_OATH];
     const struct gn_kv_session_config *c = &s->config;
     s->clock_sent = true;
-    if (!c->writer || gn_kv_clock_agrees(kv_session_clock(s)))
+    if (!c->writer || (!c->proves_writer && gn_kv_clock_agrees(kv_session_clock(s))))
         return;
     const size_t at = begin_kv_frame(w, GN_KV_CLOCK_FRAME);
     kv_session_oath(oath, s, true);
@@ -355,6 +355,11 @@ bool gn_kv_session_is_over(const struct gn_kv_session *s)
 bool gn_kv_session_was_cut(const struct gn_kv_session *s)
 {
     return s->cut;
+}
+
+const struct gn_kv_result *gn_kv_session_result(const struct gn_kv_session *s)
+{
+    return &s->result;
 }
 
 uint64_t gn_kv_session_given(const struct gn_kv_session *s)

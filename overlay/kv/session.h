@@ -6,7 +6,7 @@
  *
  *   HELLO    1  version 1 u8 | proof 32 | nonce 16 | milliseconds since 1970 u64 | mark of the writers u64
  *   WRITERS  2  grants one after the other (writers.h): before anything else, when the marks differ
- *   CLOCK   10  writer 32 | sig 64: a writer vouches for its HELLO's clock, when the two differ by too much
+ *   CLOCK   10  writer 32 | sig 64: proves which writer the sender is, and signs the clock of its HELLO
  *   MEMBERS  9  n times: id 32 | length u8 | address: other members that one may meet
  *   RANGES   3  records of overlay/sync/ranges.h
  *   ANSWERED 4  to a RANGES frame of the side that began: it has been answered completely
@@ -69,6 +69,7 @@ struct gn_kv_session_config {
     uint8_t read_key[32];
     struct gn_id self, peer;
     const struct gn_id *writer; /* that crypto signs for; borrowed. NULL: we only read */
+    bool proves_writer;         /* CLOCK is sent even if the clocks agree */
     bool begins;                /* we opened the stream */
     uint8_t nonce[GN_KV_NONCE]; /* random */
     uint64_t wall_ms;
@@ -135,6 +136,8 @@ bool gn_kv_session_is_ending(const struct gn_kv_session *s);
 /* Both sides have said everything. */
 bool gn_kv_session_is_over(const struct gn_kv_session *s);
 bool gn_kv_session_was_cut(const struct gn_kv_session *s);
+/* The verdicts on the entries that were received so far. */
+const struct gn_kv_result *gn_kv_session_result(const struct gn_kv_session *s);
 /* Entries sent so far. */
 uint64_t gn_kv_session_given(const struct gn_kv_session *s);
 

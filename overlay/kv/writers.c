@@ -167,7 +167,18 @@ enum gn_err gn_kv_writers_check(const struct gn_kv_writers *w, const struct gn_i
     const struct gn_kv_grant *g = gn_kv_writers_find(w, writer);
     if (!g)
         return GN_E_NOT_FOUND;
-    return version <= g->until ? GN_OK : GN_E_PERMISSION;
+    return version <= g->until && !gn_kv_grant_is_frozen(g) ? GN_OK : GN_E_PERMISSION;
+}
+
+bool gn_kv_writers_is_frozen(const struct gn_kv_writers *w, const struct gn_id *writer)
+{
+    const struct gn_kv_grant *g = gn_kv_writers_find(w, writer);
+    return g && gn_kv_grant_is_frozen(g);
+}
+
+bool gn_kv_writers_may_keep(const struct gn_kv_writers *w, const struct gn_id *writer, uint64_t version)
+{
+    return gn_kv_writers_check(w, writer, version) == GN_OK || gn_kv_writers_is_frozen(w, writer);
 }
 
 size_t gn_kv_writers_encode(const struct gn_kv_writers *w, uint8_t *out, size_t cap)

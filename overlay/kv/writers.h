@@ -5,9 +5,8 @@
  *   format 1 u8 | writer 32 | seq u64 | until u64 | n u8 | name n | sig 64
  *
  * sig = Ed25519(owner, "ghostnet/1 g" | space | BLAKE2b-256(all bytes before it)). Of two grants for one writer the one
- * with the higher seq counts. Entries with a version above `until` are refused: a revocation is a grant that ends now,
- * and soon at 0, when what the writer had written belongs to another one that signed it anew (GN_KV_UNTIL_HEIR), or to
- * none.
+ * with the higher seq counts. Entries with a version above `until` are refused. A revocation first freezes the grant.
+ * It sets `until` to 0 after the writer's entries have been signed again by an heir (GN_KV_UNTIL_HEIR).
  */
 #ifndef GN_OVERLAY_KV_WRITERS_H
 #define GN_OVERLAY_KV_WRITERS_H
@@ -31,6 +30,11 @@
 /* Of a grant for an heir, the key that what a revoked writer has written is signed anew with: almost no end, which
  * tells it from a writer. Nothing else is written under it. */
 #define GN_KV_UNTIL_HEIR (GN_KV_VERSION_MAX - 1U)
+
+/* Two bits of `seq` record the kind of a revocation. Older nodes only compare the number, so for them an erasure also
+ * wins over a freeze that another owner signed at the same time. */
+#define GN_KV_SEQ_FROZEN (UINT64_C(1) << 32U)
+#define GN_KV_SEQ_ERASED (UINT64_C(1) << 33U)
 
 struct gn_kv_grant {
     struct gn_id writer;
@@ -65,13 +69,23 @@ static inline bool gn_kv_grant_has_past(const struct gn_kv_grant *g)
     return g->until > 0 && g->until < GN_KV_UNTIL_HEIR;
 }
 
+/* A replica keeps the entries of a frozen writer that it already has, and accepts no others. Their versions do not
+ * matter, because the writer chooses them. */
+static inline bool gn_kv_grant_is_frozen(const struct gn_kv_grant *g)
+{
+    return gn_kv_grant_has_past(g) && (g->seq & GN_KV_SEQ_FROZEN) != 0;
+}
+
 /* Takes a grant if it is news. STALE: it is known, or a newer one is. AUTH: the owner did not sign it. FULL: there are
  * GN_KV_WRITERS_MAX. NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_kv_writers_take(struct gn_kv_writers *w, const struct gn_kv_grant *g,
                                              const struct gn_crypto *crypto);
-/* May this writer have written that version? NOT_FOUND: never heard of. PERMISSION: revoked before. */
+/* May a replica accept this version from this writer? NOT_FOUND: the writer is unknown. PERMISSION: it is revoked. */
 GN_MUST_CHECK enum gn_err gn_kv_writers_check(const struct gn_kv_writers *w, const struct gn_id *writer,
                                               uint64_t version);
+bool gn_kv_writers_is_frozen(const struct gn_kv_writers *w, const struct gn_id *writer);
+/* May a replica that already has this version from this writer keep it? */
+bool gn_kv_writers_may_keep(const struct gn_kv_writers *w, const struct gn_id *writer, uint64_t version);
 const struct gn_kv_grant *gn_kv_writers_find(const struct gn_kv_writers *w, const struct gn_id *writer);
 /* All grants one after the other. cap: GN_KV_WRITERS_BYTES_MAX is always enough. Returns the length. */
 size_t gn_kv_writers_encode(const struct gn_kv_writers *w, uint8_t *out, size_t cap);

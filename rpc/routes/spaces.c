@@ -168,15 +168,27 @@ void gn_rpc_route_space_writers(struct gn_rpc_task *t, struct gn_slice body)
         ops->space_writers(gn_rpc_task_node(t), gn_rpc_task_call(t, on_writers, NULL), &id);
 }
 
+static void on_revoked(struct gn_rpc_task *t, const void *result)
+{
+    const struct gn_api_space_revoked *revoked = result;
+    struct gn_json j;
+    gn_json_begin(&j);
+    gn_json_set(&j, "pending", gn_json_u64(revoked->pending));
+    gn_json_set(&j, "writer_unreached", json_boolean(revoked->writer_unreached));
+    gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
+}
+
 void gn_rpc_route_space_revoke(struct gn_rpc_task *t, struct gn_slice body)
 {
     const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_space_revoke req;
-    uint64_t erase = 0;
+    struct gn_api_space_revocation req;
+    uint64_t erase = 0, force = 0, report = 0;
     (void)body;
-    if (!gn_rpc_task_has(t, ops->space_revoke != NULL) || !gn_rpc_task_id(t, &req.space, 0, "the space") ||
-        !gn_rpc_task_id(t, &req.writer, 1, "the writer") || !gn_rpc_task_number(t, &erase, "erase"))
+    if (!gn_rpc_task_has(t, ops->space_revoke != NULL) || !gn_rpc_task_id(t, &req.base.space, 0, "the space") ||
+        !gn_rpc_task_id(t, &req.base.writer, 1, "the writer") || !gn_rpc_task_number(t, &erase, "erase") ||
+        !gn_rpc_task_number(t, &force, "force") || !gn_rpc_task_number(t, &report, "report"))
         return;
-    req.erase = erase != 0;
-    ops->space_revoke(gn_rpc_task_node(t), gn_rpc_task_call(t, on_done, NULL), &req);
+    req.base.erase = erase != 0;
+    req.force = force != 0;
+    ops->space_revoke(gn_rpc_task_node(t), gn_rpc_task_call(t, report ? on_revoked : on_done, NULL), &req.base);
 }

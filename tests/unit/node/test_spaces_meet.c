@@ -82,7 +82,7 @@ static void a_member_that_was_offline_is_met_when_it_answers_again(void **state)
     const int port = spaces_silent_port(&away.addr);
     gn_members_add(members, &away);
     for (unsigned i = 0; i < 12; i++)
-        gn_members_met(members, &away.id, GN_E_TIMEOUT, false);
+        gn_members_failed(members, &away.id, GN_E_TIMEOUT);
     assert_true(world_run_until(&sw.w, is_silent, (void *)(uintptr_t)gn_members_find(members, &away.id)));
     assert_int_equal(visits, 0);
     gn_members_add(members, &played); /* it is back */

@@ -105,14 +105,13 @@ static void a_revoked_writer_changes_nothing_that_is_older(void **state)
     assert_int_equal(a.version, version); /* a caller that compares and sets notices nothing */
 }
 
-static void what_a_member_took_before_it_heard_gives_way_to_what_was_there(void **state)
+static void entries_that_only_the_writer_has_are_collected_before_it_is_revoked(void **state)
 {
     (void)state;
-    assert_int_equal(date_back(1, "of the owner"), GN_OK);
-    assert_int_equal(date_back(1, "new"), GN_OK);
-    assert_true(has(1, "of the owner", "forged"));
+    assert_int_equal(date_back(1, "unsent"), GN_OK);
     assert_int_equal(spaces_revoke(&sw, 0, &a, &space, &writer, false), GN_OK);
     assert_true(world_run_until(&sw.w, is_inherited, NULL));
+    assert_true(has(0, "unsent", "forged") && has(1, "unsent", "forged"));
 }
 
 static bool is_erased(void *data)
@@ -151,7 +150,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_revoked_writer_changes_nothing_that_is_older, start, end),
-        cmocka_unit_test_setup_teardown(what_a_member_took_before_it_heard_gives_way_to_what_was_there, start, end),
+        cmocka_unit_test_setup_teardown(entries_that_only_the_writer_has_are_collected_before_it_is_revoked, start,
+                                        end),
         cmocka_unit_test_setup_teardown(a_revoked_writer_can_be_erased_later, start, end),
         cmocka_unit_test_setup_teardown(a_restart_goes_on_with_what_a_revocation_has_begun, start, end),
     };

@@ -1,0 +1,500 @@
+/* node/spaces/revoke.c - the steps of a revocation on the owner's node. */
+#include "node/spaces/revoke.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "rpc/api_space.h"
+
+#define QUIET GN_SECONDS(8)     /* A step stops waiting when no awaited member has sent anything for this long. */
+#define STEP_MAX GN_SECONDS(60) /* A member that keeps sending cannot prolong a step beyond this. */
+#define DISCOVERY GN_SECONDS(4) /* After a restart, members that joined in the meantime need this long to appear. */
+#define PENDING_S GN_KV_MARK_S  /* A member that is offline for longer must join again anyway. */
+#define NOTE_NAME_MAX 17U
+#define NOTE_FORMAT 1U
+#define NOTE_MAX (2U + 8U + GN_MEMBERS_MAX * GN_ID_BYTES)
+
+enum step {
+    SYNCING,    /* the grant is not frozen yet */
+    COLLECTING, /* from all pending members, including the writer's own node */
+    WAITING,    /* for members that were unreachable */
+};
+
+struct revocation {
+    struct gn_list_node node;
+    struct gn_revocations *all;
+    struct gn_id writer;
+    enum step step;
+    struct gn_api_call *call; /* NULL: no caller is waiting */
+    bool force;
+    bool unsaved;
+    bool surveyed;            /* step 1 has run since the node started */
+    bool writer_unidentified; /* at the end of step 1, no member was known to have the writer's key */
+    uint64_t lost;            /* gn_spaces_store_lost when the call began */
+    gn_time_us started_at;    /* of the call */
+    gn_time_us step_at;       /* when the step began */
+    gn_time_us progress_at;   /* when an awaited member last sent data */
+    gn_time_us signed_at;     /* when the heir had signed the stored entries; 0: not yet */
+    gn_wall_s deadline;       /* for the pending members */
+    struct gn_id pending[GN_MEMBERS_MAX];
+    size_t pending_len;
+};
+
+struct gn_revocations {
+    const struct gn_spaces_env *env;
+    struct gn_spaces_store *store;
+    struct gn_replica *replica;
+    struct gn_members *members;
+    struct gn_list list;
+    gn_time_us loaded_at; /* 0: the space was created or joined since the node started */
+};
+
+/* ---- the list ---- */
+
+static struct revocation *find_revocation(const struct gn_revocations *all, const struct gn_id *writer)
+{
+    GN_LIST_FOR (n, &all->list) {
+        struct revocation *r = GN_CONTAINER_OF(n, struct revocation, node);
+        if (gn_id_eq(&r->writer, writer))
+            return r;
+    }
+    return NULL;
+}
+
+static void begin_step(struct revocation *r, enum step step)
+{
+    r->step = step;
+    r->step_at = r->progress_at = gn_os_clock_now();
+    gn_alarm_within(r->all->env->tick, GN_ALARM_SOON_MS);
+}
+
+static struct revocation *add_revocation(struct gn_revocations *all, const struct gn_id *writer, enum step step)
+{
+    struct revocation *r = gn_alloc_zeroed(all->env->alloc, 1, sizeof *r);
+    if (!r)
+        return NULL;
+    *r = (struct revocation){.all = all, .writer = *writer, .started_at = gn_os_clock_now()};
+    begin_step(r, step);
+    gn_list_push_back(&all->list, &r->node);
+    return r;
+}
+
+static void remove_revocation(struct revocation *r)
+{
+    GN_CHECK(!r->call);
+    gn_list_remove(&r->node);
+    gn_alloc_free(r->all->env->alloc, r);
+}
+
+static const struct gn_kv_grant *grant_of(const struct revocation *r)
+{
+    return gn_kv_writers_find(gn_replica_writers(r->all->replica), &r->writer);
+}
+
+/* ---- pending members ---- */
+
+/* Returns pending_len if the member is not pending. */
+static size_t pending_index(const struct revocation *r, const struct gn_id *member)
+{
+    size_t i = 0;
+    while (i < r->pending_len && !gn_id_eq(&r->pending[i], member))
+        i++;
+    return i;
+}
+
+static bool is_pending(const struct revocation *r, const struct gn_id *member)
+{
+    return pending_index(r, member) < r->pending_len;
+}
+
+static void remove_pending(struct revocation *r, size_t i)
+{
+    r->pending[i] = r->pending[--r->pending_len];
+    r->unsaved = true;
+}
+
+static bool is_writers_node(const struct revocation *r, const struct gn_id *member)
+{
+    const struct gn_member *m = gn_members_find(r->all->members, member);
+    return m && gn_id_eq(&m->writer, &r->writer);
+}
+
+static void list_pending(struct revocation *r)
+{
+    r->deadline = gn_os_clock_wall() + PENDING_S;
+    r->unsaved = true;
+    for (size_t i = 0; i < gn_members_len(r->all->members); i++) {
+        const struct gn_member *m = gn_members_at(r->all->members, i);
+        if (!m->candidate)
+            r->pending[r->pending_len++] = m->id;
+    }
+}
+
+/* Returns true if the writer's node was still pending. */
+static bool exclude_writers_node(struct revocation *r)
+{
+    const size_t before = r->pending_len;
+    for (size_t i = r->pending_len; i-- > 0;)
+        if (is_writers_node(r, &r->pending[i]))
+            remove_pending(r, i);
+    return r->pending_len < before;
+}
+
+/* ---- the note on the disk: format u8 | collecting u8 | deadline u64 | ids of the pending members ---- */
+
+static void note_name(char out[NOTE_NAME_MAX], const struct gn_id *writer)
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    gn_id_print(id, writer);
+    (void)snprintf(out, NOTE_NAME_MAX, "r:%.14s", id);
+}
+
+/* Writes the note into the open batch. */
+static enum gn_err write_note(const struct revocation *r)
+{
+    char name[NOTE_NAME_MAX];
+    uint8_t bytes[NOTE_MAX];
+    struct gn_writer w;
+    gn_writer_init(&w, bytes, sizeof bytes);
+    gn_writer_u8(&w, NOTE_FORMAT);
+    gn_writer_u8(&w, r->step == COLLECTING);
+    gn_writer_u64(&w, r->deadline);
+    for (size_t i = 0; i < r->pending_len; i++)
+        gn_writer_bytes(&w, r->pending[i].b, GN_ID_BYTES);
+    note_name(name, &r->writer);
+    return gn_replica_set_urgent_note(r->all->replica, name, gn_slice_of(bytes, w.len));
+}
+
+static enum gn_err save_revocation(struct revocation *r)
+{
+    enum gn_err err = write_note(r);
+    if (!err)
+        err = gn_replica_commit_rights(r->all->replica);
+    r->unsaved = err != GN_OK;
+    return err;
+}
+
+/* A frozen grant without a note belongs to the revocation of another owner. */
+static enum gn_err load_revocation(struct gn_revocations *all, const struct gn_id *writer)
+{
+    char name[NOTE_NAME_MAX];
+    struct gn_slice note;
+    struct gn_reader in;
+    note_name(name, writer);
+    if (gn_replica_note(all->replica, &note, name))
+        return GN_OK;
+    gn_reader_init(&in, note);
+    if (gn_reader_u8(&in) != NOTE_FORMAT)
+        return GN_OK;
+    struct revocation *r = add_revocation(all, writer, gn_reader_u8(&in) ? COLLECTING : WAITING);
+    if (!r)
+        return GN_E_NO_MEMORY;
+    r->deadline = gn_reader_u64(&in);
+    while (gn_reader_left(&in) >= GN_ID_BYTES && r->pending_len < GN_MEMBERS_MAX)
+        gn_reader_copy(&in, r->pending[r->pending_len++].b, GN_ID_BYTES);
+    return GN_OK;
+}
+
+/* An earlier release revoked this writer and has not ended its grant. The writer may have been able to backdate entries
+ * since then, so no member is pending. */
+static enum gn_err resume_old_revocation(struct gn_revocations *all, const struct gn_id *writer)
+{
+    struct revocation *r = add_revocation(all, writer, WAITING);
+    if (!r)
+        return GN_E_NO_MEMORY;
+    r->unsaved = write_note(r) != GN_OK;
+    r->unsaved |= gn_replica_freeze(all->replica, writer) != GN_OK;
+    return GN_OK;
+}
+
+enum gn_err gn_revocations_load(struct gn_revocations *all)
+{
+    const struct gn_kv_writers *writers = gn_replica_writers(all->replica);
+    enum gn_err err = GN_OK;
+    all->loaded_at = gn_os_clock_now();
+    for (size_t i = 0; i < writers->len && !err && gn_replica_ticket(all->replica)->is_owner; i++) {
+        const struct gn_kv_grant g = writers->items[i];
+        if (gn_kv_grant_is_frozen(&g))
+            err = load_revocation(all, &g.writer);
+        else if (gn_kv_grant_has_past(&g))
+            err = resume_old_revocation(all, &g.writer);
+    }
+    return err;
+}
+
+/* ---- the call ---- */
+
+static struct gn_api_call *take_call(struct revocation *r)
+{
+    struct gn_api_call *call = r->call;
+    r->call = NULL;
+    if (call)
+        call->cancel = NULL;
+    return call;
+}
+
+/* `why` may be NULL. A revocation that has not frozen the grant yet is freed. */
+static void fail_revocation(struct revocation *r, enum gn_err err, const char *why)
+{
+    struct gn_api_call *call = take_call(r);
+    if (r->step == SYNCING)
+        remove_revocation(r);
+    if (call)
+        gn_api_fail(call, err, why && *why ? why : NULL);
+}
+
+static void on_revocation_cancel(struct gn_api_call *call)
+{
+    fail_revocation(call->work, GN_E_CANCELLED, NULL);
+}
+
+/* Notes the progress of a member for which the current step is waiting. */
+static void await_member(struct revocation *r, const struct gn_member *m)
+{
+    r->progress_at = gn_time_max(r->progress_at, m->heard_at);
+}
+
+static bool is_step_expired(const struct revocation *r)
+{
+    const gn_time_us now = gn_os_clock_now();
+    return now - r->progress_at > QUIET || now - r->step_at > STEP_MAX;
+}
+
+/* ---- steps 1 and 2: sync, then freeze ---- */
+
+struct survey {
+    size_t known, synced;
+    bool knows_writers_node;
+    bool writer_is_sending; /* the writer's node was reached, but no session with it was completed */
+};
+
+static struct survey survey_members(struct revocation *r)
+{
+    struct survey s = {0};
+    for (size_t i = 0; i < gn_members_len(r->all->members); i++) {
+        const struct gn_member *m = gn_members_at(r->all->members, i);
+        if (m->candidate)
+            continue;
+        const bool synced = m->last.began_at >= r->started_at && !m->last.cut;
+        const bool is_writer = gn_id_eq(&m->writer, &r->writer);
+        s.known++;
+        s.synced += synced;
+        s.knows_writers_node |= is_writer;
+        s.writer_is_sending |= is_writer && !synced && m->meeting && m->heard_at >= r->started_at;
+        if (!synced)
+            await_member(r, m);
+    }
+    return s;
+}
+
+/* Returns NULL if the revocation may go ahead. */
+static const char *why_refuse(const struct revocation *r, const struct survey *s)
+{
+    if (gn_members_why_incomplete(r->all->members) == GN_KV_REFUSED_SPACE)
+        return "the writer was not revoked, because this replica is full and cannot store all of the writer's entries. "
+               "Raise 'spaces-max' or free disk space, or use --erase or --force";
+    if (s->writer_is_sending)
+        return "the writer was not revoked, because its node has not finished sending entries. Try again, or use "
+               "--force to discard the entries that no other member has";
+    if (s->known > 0 && s->synced == 0)
+        return "the writer was not revoked, because no member is reachable and this node may lack entries of the "
+               "writer. Try again when a member is online, or use --force to discard the entries that only the "
+               "writer's node has";
+    return NULL;
+}
+
+static void freeze_writer(struct revocation *r)
+{
+    struct gn_revocations *all = r->all;
+    list_pending(r);
+    begin_step(r, COLLECTING);
+    enum gn_err err = write_note(r);
+    if (!err)
+        err = gn_replica_freeze(all->replica, &r->writer);
+    r->unsaved = err != GN_OK;
+    if (!gn_kv_grant_is_frozen(grant_of(r)))
+        r->step = SYNCING;
+    if (err)
+        fail_revocation(r, err, gn_spaces_store_error(all->store));
+}
+
+static void tick_syncing(struct revocation *r)
+{
+    if (gn_kv_grant_is_frozen(grant_of(r))) { /* Another owner has revoked the writer, too. */
+        list_pending(r);
+        (void)exclude_writers_node(r);
+        begin_step(r, COLLECTING);
+        return;
+    }
+    const struct survey s = survey_members(r);
+    const gn_time_us loaded_at = r->all->loaded_at;
+    const bool discovering = !s.knows_writers_node && loaded_at && gn_os_clock_now() - loaded_at < DISCOVERY;
+    if (discovering || (s.synced < s.known && !is_step_expired(r)))
+        return;
+    r->surveyed = true;
+    r->writer_unidentified = !s.knows_writers_node;
+    const char *why = r->force ? NULL : why_refuse(r, &s);
+    if (why)
+        fail_revocation(r, GN_E_REFUSED, why);
+    else
+        freeze_writer(r);
+}
+
+/* ---- steps 3 and 4: collect, then end the grant ---- */
+
+bool gn_revocations_collects(const struct gn_revocations *all, const struct gn_id *writer, const struct gn_id *member)
+{
+    const struct revocation *r = find_revocation(all, writer);
+    return r && is_pending(r, member) && gn_kv_grant_is_frozen(grant_of(r)) &&
+           (r->step == COLLECTING || !is_writers_node(r, member));
+}
+
+/* A member is done after a session in which it knew of the freeze before it compared entries, had nothing left to
+ * deliver, and stored the heir's copies. Only a session that this node began guarantees the first condition. */
+void gn_revocations_synced(struct gn_revocations *all, const struct gn_id *member, const struct gn_member_sync *sync)
+{
+    GN_LIST_FOR (n, &all->list) {
+        struct revocation *r = GN_CONTAINER_OF(n, struct revocation, node);
+        const size_t i = pending_index(r, member);
+        gn_alarm_within(all->env->tick, GN_ALARM_SOON_MS);
+        if (i == r->pending_len || !r->signed_at)
+            continue;
+        if (!sync->initiated || sync->began_at < r->signed_at || sync->adopted > 0 || sync->cut)
+            gn_members_want(all->members, member, false);
+        else if (!sync->refused_there && sync->refused_here == GN_KV_REFUSALS)
+            remove_pending(r, i);
+    }
+}
+
+static bool is_collecting(struct revocation *r)
+{
+    bool waits = false;
+    for (size_t i = 0; i < r->pending_len; i++) {
+        const struct gn_member *m = gn_members_find(r->all->members, &r->pending[i]);
+        /* Step 1 has already waited for unreachable members, unless it was skipped or the node has restarted. */
+        if (!m || (r->surveyed && m->heard_at < r->started_at))
+            continue;
+        await_member(r, m);
+        waits = true;
+    }
+    return waits && !is_step_expired(r);
+}
+
+static void finish_collecting(struct revocation *r)
+{
+    struct gn_api_space_revoked report = {.writer_unreached = exclude_writers_node(r)};
+    report.pending = r->pending_len;
+    /* A member whose key is unknown may be the writer's node, and is excluded when it identifies itself. */
+    report.writer_unreached |= r->writer_unidentified && r->pending_len > 0;
+    begin_step(r, WAITING);
+    enum gn_err err = save_revocation(r);
+    if (err) {
+        fail_revocation(r, err, gn_spaces_store_error(r->all->store));
+        return;
+    }
+    GN_LOG(r->all->env->log, report.writer_unreached ? GN_LOG_WARN : GN_LOG_INFO, "spaces.revoked",
+           GN_F_ID("writer", &r->writer), GN_F_U64("pending", report.pending),
+           GN_F_BOOL("writer_unreached", report.writer_unreached));
+    struct gn_api_call *call = take_call(r);
+    if (call)
+        gn_api_done(call, &report);
+}
+
+static void tick_waiting(struct revocation *r)
+{
+    (void)exclude_writers_node(r);
+    if (r->pending_len == 0 || gn_host_wall_past(r->all->env->host) > r->deadline)
+        (void)!gn_replica_end_grant(r->all->replica, &r->writer); /* After an error a restart ends it again. */
+    else if (r->unsaved)
+        (void)!save_revocation(r);
+}
+
+static void tick_revocation(struct revocation *r)
+{
+    if (grant_of(r)->until == 0) { /* Step 4 is done, or the writer was erased. */
+        struct gn_api_call *call = take_call(r);
+        remove_revocation(r);
+        if (call)
+            gn_api_done(call, &(struct gn_api_space_revoked){0});
+        return;
+    }
+    if (r->step == SYNCING) {
+        tick_syncing(r);
+        return;
+    }
+    if (!r->signed_at && gn_replica_is_checking(r->all->replica)) {
+        if (r->call && gn_spaces_store_lost(r->all->store) != r->lost)
+            fail_revocation(r, GN_E_NO_SPACE,
+                            "the writer is revoked, but its entries could not be signed again. Free disk space or "
+                            "raise 'spaces-max', and the node will complete the revocation");
+        return;
+    }
+    if (!r->signed_at) {
+        r->signed_at = gn_os_clock_now();
+        begin_step(r, r->step);
+        for (size_t i = 0; i < r->pending_len; i++)
+            gn_members_want(r->all->members, &r->pending[i], true);
+    }
+    if (r->step == WAITING && !r->call)
+        tick_waiting(r);
+    else if (!is_collecting(r))
+        finish_collecting(r);
+}
+
+void gn_revocations_tick(struct gn_revocations *all)
+{
+    GN_LIST_FOR_SAFE (n, after, &all->list)
+        tick_revocation(GN_CONTAINER_OF(n, struct revocation, node));
+}
+
+void gn_revocations_start(struct gn_revocations *all, struct gn_api_call *call, const struct gn_id *writer, bool force)
+{
+    struct revocation *r = find_revocation(all, writer);
+    if (r && r->call) {
+        gn_api_fail(call, GN_E_IN_USE, "another request is already revoking this writer");
+        return;
+    }
+    r = r ? r : add_revocation(all, writer, SYNCING);
+    if (!r) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    r->call = call;
+    r->force = force;
+    r->lost = gn_spaces_store_lost(all->store);
+    call->work = r;
+    call->cancel = on_revocation_cancel;
+    begin_step(r, r->step);
+    for (size_t i = 0; i < gn_members_len(all->members); i++)
+        gn_members_want(all->members, &gn_members_at(all->members, i)->id, true);
+}
+
+/* ---- life ---- */
+
+struct gn_revocations *gn_revocations_new(const struct gn_spaces_env *env, struct gn_spaces_store *store,
+                                          struct gn_replica *replica, struct gn_members *members)
+{
+    struct gn_revocations *all = gn_alloc_zeroed(env->alloc, 1, sizeof *all);
+    if (!all)
+        return NULL;
+    *all = (struct gn_revocations){.env = env, .store = store, .replica = replica, .members = members};
+    gn_list_init(&all->list);
+    return all;
+}
+
+void gn_revocations_close(struct gn_revocations *all)
+{
+    GN_LIST_FOR_SAFE (n, after, &all->list)
+        fail_revocation(GN_CONTAINER_OF(n, struct revocation, node), GN_E_CLOSED, NULL);
+}
+
+void gn_revocations_free(struct gn_revocations *all)
+{
+    if (!all)
+        return;
+    GN_LIST_FOR_SAFE (n, after, &all->list)
+        remove_revocation(GN_CONTAINER_OF(n, struct revocation, node));
+    gn_alloc_free(all->env->alloc, all);
+}
