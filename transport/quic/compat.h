@@ -131,4 +131,15 @@ static inline void gn_compat_pace(ngtcp2_conn *conn, ngtcp2_tstamp ts)
 }
 
 #endif
+
+/* ngtcp2 has no interface for an external congestion controller. However, its window never falls below two packets of
+ * max_tx_udp_payload_size, so the largest legal value keeps the window at 32 MiB or more. The real packet size is the
+ * size of the buffer that each write call gets. This requires no_tx_udp_payload_size_shaping, and holds in 0.12 and in
+ * 1.11. ngtcp2 does not pace unless gn_compat_pace is called. */
+static inline void gn_compat_lift_window(ngtcp2_settings *settings)
+{
+    settings->cc_algo = NGTCP2_CC_ALGO_RENO;
+    settings->max_tx_udp_payload_size = (1U << 24) - 1U;
+}
+
 #endif

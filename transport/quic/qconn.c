@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "transport/quic/qpath.h"
 #include "transport/quic/qstream.h"
 #include "transport/quic/qtls.h"
 #include "transport/quic/qwindow.h"
@@ -104,7 +105,7 @@ static void write_close(struct gn_quic_link *link, const ngtcp2_ccerr *reason, g
 {
     ngtcp2_path_storage ps;
     ngtcp2_pkt_info pi = {0};
-    uint8_t packet[GN_QUIC_PAYLOAD];
+    uint8_t packet[GN_QMTU_MIN];
 
     ngtcp2_path_storage_zero(&ps);
     const ngtcp2_ssize n =
@@ -345,8 +346,7 @@ static int on_handshake_completed(ngtcp2_conn *conn, void *user)
     }
     link->peer = peer;
     link->connected = true;
-    link->small =
-        ngtcp2_conn_get_remote_transport_params(conn)->max_udp_payload_size <= GN_QUIC_PAYLOAD_SMALL || link->small;
+    link->small = ngtcp2_conn_get_remote_transport_params(conn)->max_udp_payload_size <= GN_QMTU_MIN || link->small;
     link->resumed = gnutls_session_is_resumed(link->session) != 0;
     q->counters.handshakes_done++;
     q->counters.resumed += link->resumed;
@@ -434,10 +434,15 @@ static int on_path_validation(GN_COMPAT_PATH_VALIDATION)
     struct gn_quic_link *link = user;
     struct gn_addr now;
 
-    (void)conn;
     (void)flags;
     if (result != NGTCP2_PATH_VALIDATION_RESULT_SUCCESS) {
         return 0;
+    }
+    if (!link->inbound) {
+        /* ngtcp2 stops its loss timer here, so data that was lost on the old path would wait for the next write. It has
+         * no call that sends a reliable PING. Granting a stream early sends a MAX_STREAMS frame, which restarts it. */
+        ngtcp2_conn_extend_max_streams_bidi(conn, 1);
+        link->streams_granted_early++;
     }
     gn_qconn_addr_get(&now, &path->remote);
     if (!gn_addr_eq(&now, &link->remote)) {
@@ -508,16 +513,19 @@ static int on_stream_close(ngtcp2_conn *conn, uint32_t flags, int64_t id, uint64
                            void *stream_user)
 {
     struct gn_quic_stream *s = stream_user;
+    struct gn_quic_link *link = user;
 
-    (void)user;
     if (ngtcp2_conn_is_local_stream(conn, id)) {
         /* the peer says when there may be more */
+    } else if (ngtcp2_is_bidi_stream(id) && link->streams_granted_early > 0) {
+        link->streams_granted_early--;
     } else if (ngtcp2_is_bidi_stream(id)) {
         ngtcp2_conn_extend_max_streams_bidi(conn, 1);
     } else {
         ngtcp2_conn_extend_max_streams_uni(conn, 1);
     }
     if (s) {
+        gn_qmtu_forget(&s->link->path.mtu, id);
         s->forgotten = true;
         s->close_error = flags & NGTCP2_STREAM_CLOSE_FLAG_APP_ERROR_CODE_SET ? app_error : 0;
         gn_list_remove(&s->send_node);
@@ -649,10 +657,6 @@ static void qcallback_fill(ngtcp2_callbacks *out, bool inbound)
 
 #define PATHS 8U /* what ngtcp2 keeps at most */
 #define DATAGRAM_FRAME_MAX 65535U
-
-/* Packets of 16 KiB: each acknowledgement wakes the sender. What is less is acknowledged after an eighth of a round
- * trip (ngtcp2), so that small exchanges and the first flights do not wait. */
-#define LOOPBACK_ACK_EVERY 8U
 
 /* --- addresses --- */
 
@@ -839,8 +843,11 @@ void gn_qconn_rearm(struct gn_quic_link *link)
     /* Rounded up, so that a call at the deadline never finds that nothing is due yet. */
     const gn_time_us due =
         expiry == UINT64_MAX ? GN_TIME_NEVER : gn_time_sub(expiry / NGTCP2_MICROSECONDS + 1, GN_QUIC_EPOCH);
-    const gn_time_us deadline = link->held_until > 0 ? gn_time_min(due, link->held_until) : due;
+    gn_time_us deadline = link->held_until > 0 ? gn_time_min(due, link->held_until) : due;
 
+    if (link->paced_until > 0) {
+        deadline = gn_time_min(deadline, link->paced_until);
+    }
     if (deadline == GN_TIME_NEVER) {
         gn_qconn_stop_timer(link);
     } else {
@@ -858,19 +865,6 @@ void gn_qconn_hold(struct gn_quic_link *link, gn_time_us until)
 
 /* --- birth --- */
 
-static ngtcp2_cc_algo choose_cc(const struct gn_quic_config *config, const struct gn_addr *remote)
-{
-    switch (config->cc) {
-    case GN_QUIC_CC_CUBIC:
-        return NGTCP2_CC_ALGO_CUBIC;
-    case GN_QUIC_CC_BBR:
-        return NGTCP2_CC_ALGO_BBR;
-    case GN_QUIC_CC_AUTO:
-        break;
-    }
-    return gn_addr_is_loopback(remote) ? NGTCP2_CC_ALGO_CUBIC : NGTCP2_CC_ALGO_BBR;
-}
-
 static uint64_t at_most(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
@@ -882,21 +876,12 @@ static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, 
     const struct gn_quic_config *c = &link->q->config;
 
     ngtcp2_settings_default(settings);
-    settings->cc_algo = choose_cc(c, &link->remote);
+    gn_qpath_init(link, settings);
     settings->initial_ts = gn_quic_ts(now);
-    settings->max_tx_udp_payload_size = GN_QUIC_PAYLOAD;
-    if (c->loopback_payload > GN_QUIC_PAYLOAD && gn_addr_is_loopback(&link->remote) && !c->foreign) {
-        /* Nothing to discover on a device of this machine, and a third of the CPU time per byte. */
-        settings->max_tx_udp_payload_size = c->loopback_payload;
-        settings->no_tx_udp_payload_size_shaping = 1;
-        settings->no_pmtud = 1;
-        settings->ack_thresh = LOOPBACK_ACK_EVERY;
-    }
     settings->max_window = c->conn_window;
     settings->max_stream_window = 0; /* qwindow.h */
     settings->handshake_timeout = c->handshake_timeout * NGTCP2_MICROSECONDS;
     settings->rand_ctx.native_handle = link->q;
-    settings->no_pmtud = link->small || settings->no_pmtud;
     if (c->count_lost) {
         gn_compat_set_qlog(settings, qcallback_qlog);
     }
@@ -913,7 +898,7 @@ static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, 
     params->max_idle_timeout = c->idle_timeout * NGTCP2_MICROSECONDS;
     params->max_datagram_frame_size = c->foreign ? 0 : DATAGRAM_FRAME_MAX;
     if (link->small) {
-        params->max_udp_payload_size = GN_QUIC_PAYLOAD_SMALL; /* nor does the other side search */
+        params->max_udp_payload_size = GN_QMTU_MIN; /* nor does the other side search */
     }
 }
 

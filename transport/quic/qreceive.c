@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "transport/budget/budget.h"
 #include "transport/quic/qconn.h"
+#include "transport/quic/qpath.h"
 
 #define REPLIES_MAX 64U /* beyond it they are not made: each is an answer that the peer asks for again */
 #define REPLY_BYTES_MAX 1200U
@@ -66,6 +67,7 @@ static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *pa
         return rv;
     }
     link->heard_at = now;
+    gn_qpath_update(link, true);
     if (link->q->config.budget) {
         gn_budget_spend(link->q->config.budget, GN_BUDGET_DOWN, &link->peer, packet->len, now);
     }

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "transport/budget/budget.h"
 #include "transport/quic/qconn.h"
+#include "transport/quic/qpath.h"
 #include "transport/quic/qreceive.h"
 #include "transport/quic/qstream.h"
 
@@ -17,6 +18,7 @@ struct packet {
     ngtcp2_pkt_info pi;
     uint8_t *data;
     size_t cap;
+    struct gn_qpath_packet content;
 };
 
 static struct gn_quic_stream *next_stream(struct gn_quic_link *link)
@@ -51,6 +53,7 @@ static bool may_send_streams(struct gn_quic_link *link, gn_time_us now)
 static void on_stream_stopped(struct gn_quic_stream *s)
 {
     gn_list_remove(&s->send_node);
+    gn_qmtu_forget(&s->link->path.mtu, s->id);
     if (!s->out_over) {
         s->out_over = true;
         s->stopped = true;
@@ -59,10 +62,11 @@ static void on_stream_stopped(struct gn_quic_stream *s)
 }
 
 /* 0: nothing to write. < 0: ngtcp2's error. */
-static ngtcp2_ssize write_streams(struct gn_quic_link *link, struct packet *p, ngtcp2_tstamp ts)
+static ngtcp2_ssize write_streams(struct gn_quic_link *link, struct packet *p, bool allowed, ngtcp2_tstamp ts)
 {
-    const bool may = may_send_streams(link, link->q->now);
+    const bool may = allowed && may_send_streams(link, link->q->now);
 
+    p->cap = gn_qpath_packet_max(link, may ? next_stream(link) : NULL);
     for (;;) {
         struct gn_quic_stream *s = may ? next_stream(link) : NULL;
         ngtcp2_vec vectors[VECTORS];
@@ -85,6 +89,8 @@ static ngtcp2_ssize write_streams(struct gn_quic_link *link, struct packet *p, n
                 offered += vectors[i].len;
             }
             gn_qstream_sent(s, (size_t)taken, fin && (size_t)taken == offered);
+            p->content.fresh += (size_t)taken;
+            p->content.stream = taken > 0 ? s : p->content.stream;
         }
         switch (n) {
         case NGTCP2_ERR_WRITE_MORE:
@@ -120,10 +126,11 @@ static ngtcp2_ssize write_dgram(struct gn_quic_link *link, struct packet *p, ngt
     const ngtcp2_ssize rv = ngtcp2_conn_writev_datagram(link->conn, &p->ps.path, &p->pi, p->data, p->cap, &accepted,
                                                         NGTCP2_WRITE_DATAGRAM_FLAG_NONE, 0, &vector, count, ts);
     /* A frame that can never leave (the path or the peer's limit has shrunk) must not hold up those behind it. */
-    const bool impossible = rv == NGTCP2_ERR_INVALID_ARGUMENT || rv == NGTCP2_ERR_INVALID_STATE ||
-                            d->len + 29U > ngtcp2_conn_get_path_max_tx_udp_payload_size(link->conn);
+    const bool impossible =
+        rv == NGTCP2_ERR_INVALID_ARGUMENT || rv == NGTCP2_ERR_INVALID_STATE || d->len + 29U > link->path.mtu.size;
 
     if (accepted || impossible) {
+        p->content.fresh = accepted ? d->len : 0;
         gn_list_remove(n);
         link->dgrams_out_len--;
         gn_alloc_free(link->q->alloc, d);
@@ -131,13 +138,18 @@ static ngtcp2_ssize write_dgram(struct gn_quic_link *link, struct packet *p, ngt
     return rv == NGTCP2_ERR_INVALID_ARGUMENT || rv == NGTCP2_ERR_INVALID_STATE ? 0 : rv;
 }
 
-static ngtcp2_ssize write_packet(struct gn_quic_link *link, struct packet *p, ngtcp2_tstamp ts)
+/* `allowed`: the packet may carry new data. */
+static ngtcp2_ssize write_packet(struct gn_quic_link *link, struct packet *p, bool allowed, ngtcp2_tstamp ts)
 {
     ngtcp2_path_storage_zero(&p->ps);
-    p->pi = (ngtcp2_pkt_info){0};
-    const ngtcp2_ssize n = link->connected ? write_dgram(link, p, ts) : 0;
+    p->cap = link->path.mtu.size;
+    ngtcp2_ssize n = allowed && link->connected ? write_dgram(link, p, ts) : 0;
 
-    return n != 0 ? n : write_streams(link, p, ts);
+    n = n != 0 ? n : write_streams(link, p, allowed, ts);
+    if (link->path.uses_bbr) {
+        p->pi.ecn = 0; /* the controller cannot see congestion marks, so it must not ask for them (RFC 8311) */
+    }
+    return n;
 }
 
 static void train_of(struct gn_udp_train *out, const struct packet *p, size_t len)
@@ -172,27 +184,53 @@ static void rotate_streams(struct gn_quic_link *link)
     }
 }
 
+static size_t begin_train(struct gn_quic_link *link)
+{
+    const ngtcp2_path *current = ngtcp2_conn_get_path(link->conn);
+    struct gn_addr local, remote;
+
+    gn_qconn_addr_get(&local, &current->local);
+    gn_qconn_addr_get(&remote, &current->remote);
+    gn_qpath_follow(link, &local, &remote);
+    link->paced_until = 0;
+    return gn_qpath_begin_train(link);
+}
+
+/* The controller allows no new data, so the connection waits for an acknowledgement or for the pacer. After a
+ * retransmission ngtcp2 may have more of them, and they wait for the pacer only. */
+static void wait_for_controller(struct gn_quic_link *link, bool retransmitted)
+{
+    const bool has_data = !gn_list_is_empty(&link->sendable) || !gn_list_is_empty(&link->dgrams_out);
+    const gn_time_us at = retransmitted ? link->path.bbr.send_at : has_data ? gn_qpath_send_at(link) : GN_TIME_NEVER;
+
+    gn_list_remove(&link->ready_node);
+    link->paced_until = at == GN_TIME_NEVER ? 0 : gn_time_max(at, link->q->now + 1);
+}
+
 /* Fills a train from one live connection. Returns its length, 0: nothing to send now. Fills *rv with an error. */
 static size_t fill_train(struct gn_quic_link *link, struct gn_udp_train *out, uint8_t *buf, size_t cap, int *rv,
                          gn_time_us now)
 {
     struct gn_quic *q = link->q;
     const ngtcp2_tstamp ts = gn_quic_ts(now);
-    const size_t quantum = ngtcp2_conn_get_send_quantum(link->conn);
-    const size_t payload = ngtcp2_conn_get_max_tx_udp_payload_size(link->conn);
+    const size_t quantum = begin_train(link);
     ngtcp2_path_storage first;
     size_t len = 0;
+    bool exhausted = false, retransmitted = false;
 
     *rv = 0;
-    for (unsigned i = 0; i < SEGMENTS_MAX && cap - len >= payload && (len == 0 || len < quantum); i++) {
-        struct packet p = {.data = buf + len, .cap = payload};
-        const ngtcp2_ssize n = write_packet(link, &p, ts);
+    for (unsigned i = 0; i < SEGMENTS_MAX && cap - len >= link->path.mtu.max && (len == 0 || len < quantum); i++) {
+        struct packet p = {.data = buf + len};
+        const ngtcp2_ssize n = write_packet(link, &p, quantum > 0, ts);
 
         if (n <= 0) {
             *rv = (int)n;
+            exhausted = true;
             gn_list_remove(&link->ready_node);
             break;
         }
+        p.content.len = (size_t)n;
+        retransmitted = gn_qpath_packet_sent(link, &p.content);
         q->counters.packets_out++;
         q->counters.bytes_out += (uint64_t)n;
         if (q->config.budget) {
@@ -207,12 +245,15 @@ static size_t fill_train(struct gn_quic_link *link, struct gn_udp_train *out, ui
             break;
         }
         len += (size_t)n;
-        if ((size_t)n < out->segment) {
+        if ((size_t)n < out->segment || (size_t)n > link->path.mtu.size) { /* an MTU probe travels alone */
             break;
         }
     }
-    if (len > 0) {
-        gn_compat_pace(link->conn, ts);
+    gn_qpath_end_train(link, len, exhausted && quantum > 0);
+    if (quantum == 0 && (exhausted || retransmitted)) {
+        wait_for_controller(link, retransmitted);
+    }
+    if (len > 0 && quantum > 0) {
         rotate_streams(link);
     }
     return len;

@@ -5,7 +5,10 @@
 #include "base/check.h"
 #include "transport/quic/qwindow.h"
 
-#define SEGMENT_MIN 512U  /* small writes share a segment */
+#define SEGMENT_MIN 512U /* small writes share a segment */
+/* Bytes are released in order, so a packet that is lost twice holds three round trips of data. Startup needs more. */
+#define BUFFERED_BDPS 5U
+#define SEND_BUFFER_MAX (UINT64_C(32) * 1024U * 1024U)
 #define CROWDED_PARTS 16U /* see conn_send_buffer */
 
 static struct gn_quic_segment *segment_of(struct gn_list_node *n)
@@ -250,12 +253,28 @@ void gn_qstream_sent(struct gn_quic_stream *s, size_t len, bool fin)
     }
 }
 
+uint64_t gn_qstream_send_buffer(const struct gn_quic_link *link)
+{
+    const uint64_t first = link->q->config.send_buffer;
+    const uint64_t needed = link->q->send_buffer_grows ? BUFFERED_BDPS * gn_qbbr_bdp(&link->path.bbr) : 0;
+
+    return needed <= first ? first : needed < SEND_BUFFER_MAX ? needed : SEND_BUFFER_MAX;
+}
+
 uint64_t gn_qstream_send_max(const struct gn_quic_stream *s)
 {
     const struct gn_quic_config *c = &s->link->q->config;
     const bool crowded = c->conn_send_buffer > 0 && s->link->unacked >= c->conn_send_buffer;
 
-    return crowded ? c->send_buffer / CROWDED_PARTS : c->send_buffer;
+    return crowded ? c->send_buffer / CROWDED_PARTS : gn_qstream_send_buffer(s->link);
+}
+
+/* A buffer that has grown is refilled in steps of the same size as before, so that it stays nearly full. */
+static uint64_t writable_below(const struct gn_quic_stream *s)
+{
+    const uint64_t max = gn_qstream_send_max(s), first = s->link->q->config.send_buffer;
+
+    return max > first ? max - first / 2 : max / 2;
 }
 
 void gn_qstream_acked(struct gn_quic_stream *s, uint64_t len)
@@ -264,6 +283,7 @@ void gn_qstream_acked(struct gn_quic_stream *s, uint64_t len)
 
     s->acked += len;
     s->link->unacked -= len;
+    gn_qmtu_acked(&s->link->path.mtu, s->id, s->acked, s->link->q->now);
     while ((n = gn_list_first(&s->segments)) != NULL && n != s->cursor) {
         struct gn_quic_segment *segment = segment_of(n);
 
@@ -273,7 +293,7 @@ void gn_qstream_acked(struct gn_quic_stream *s, uint64_t len)
         s->first += segment->len;
         release_segment(s->link->q, segment);
     }
-    if (s->want_room && s->queued - s->acked <= gn_qstream_send_max(s) / 2) {
+    if (s->want_room && s->queued - s->acked <= writable_below(s)) {
         s->want_room = false;
         gn_qstream_notify(s, GN_QUIC_WANT_WRITABLE);
     }

@@ -41,5 +41,7 @@ void gn_qstream_drop_input(struct gn_quic_stream *s);
 void gn_qstream_recycle(struct gn_quic *q, struct gn_quic_chunk *chunk);
 /* Frees the free list: an endpoint without connections keeps no buffers. */
 void gn_qstream_trim(struct gn_quic *q);
+/* Returns how many unacknowledged bytes one stream may hold: config.send_buffer, or more on a path with a large BDP. */
+uint64_t gn_qstream_send_buffer(const struct gn_quic_link *link);
 
 #endif

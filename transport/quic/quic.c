@@ -109,6 +109,8 @@ enum gn_err gn_quic_new(struct gn_quic **out, const struct gn_quic_config *confi
     }
     q->config = *config;
     q->alloc = config->alloc;
+    q->send_buffer_grows = config->send_buffer == 0;
+    q->stream_window_grows = config->stream_window == 0 && config->conn_window == 0;
     set_defaults(&q->config);
     gn_rng_init(&q->rng, config->rng_seed);
     sodium_memzero(q->config.rng_seed, sizeof q->config.rng_seed);
@@ -420,9 +422,9 @@ enum gn_err gn_quic_conn_info(const struct gn_quic *q, struct gn_quic_info *out,
         ngtcp2_conn_get_conn_info(link->conn, &info);
         out->rtt = info.smoothed_rtt / NGTCP2_MICROSECONDS;
         out->min_rtt = info.min_rtt == UINT64_MAX ? 0 : info.min_rtt / NGTCP2_MICROSECONDS;
-        out->cwnd = info.cwnd;
+        out->cwnd = link->path.uses_bbr ? link->path.bbr.window : info.cwnd;
         out->in_flight = info.bytes_in_flight;
-        out->mtu = ngtcp2_conn_get_path_max_tx_udp_payload_size(link->conn);
+        out->mtu = link->path.mtu.size;
     }
     return GN_OK;
 }

@@ -51,7 +51,8 @@ struct gn_tls_cred;
 /* A connection: a number that is never used again, so that a late call gets GN_E_CLOSED. 0 is none. */
 typedef uint64_t gn_quic_conn;
 
-/* AUTO: CUBIC when the peer is on loopback (BBR costs CPU there and gains nothing), else BBR. */
+/* CUBIC is ngtcp2's. BBR is this library's own variant, which behaves alike with every version of ngtcp2. AUTO uses
+ * CUBIC when the peer is on loopback, where pacing costs CPU time and gains nothing, and BBR otherwise. */
 enum gn_quic_cc { GN_QUIC_CC_AUTO, GN_QUIC_CC_CUBIC, GN_QUIC_CC_BBR };
 
 #define GN_QUIC_CONNS_DEFAULT 1024U
@@ -73,18 +74,20 @@ struct gn_quic_config {
     uint32_t tickets_max;         /* [256] resumption tickets kept, oldest forgotten first */
     uint64_t conn_window;       /* [16 MiB] bytes received and not consumed, per connection: shared by its streams, each
                                  * of which has an equal part of it at least, whatever the others hold */
-    uint64_t stream_window;     /* [6 MiB] the same per stream */
+    uint64_t stream_window;     /* [6 MiB] the same per stream. If both are 0, a stream on a path with a large
+                                   bandwidth-delay product gets up to 26 MiB more. */
     uint64_t conn_window_first; /* [1.5 MiB] bytes that the peer may have on the way at first; doubled when they are
                                  * used up within 2 round trips */
     uint64_t stream_window_first; /* [1 MiB] what a stream may hold before any of it is consumed, while there is room */
-    uint64_t send_buffer;         /* [4 MiB] bytes written and not acknowledged per stream; see gn_quic_stream_write */
-    uint64_t conn_send_buffer;    /* [0 = no limit] the same per connection: beyond it gn_quic_stream_room counts with a
-                                     sixteenth of send_buffer for each stream */
-    gn_time_us idle_timeout;      /* [30 s] */
-    gn_time_us keep_alive;        /* [0 = off] PING after so much silence, while the application wants the connection */
+    uint64_t send_buffer;      /* [4 MiB, growing with the bandwidth-delay product up to 32 MiB] bytes written and not
+                                  acknowledged per stream; see gn_quic_stream_write */
+    uint64_t conn_send_buffer; /* [0 = no limit] the same per connection: beyond it gn_quic_stream_room counts with a
+                                  sixteenth of send_buffer for each stream */
+    gn_time_us idle_timeout;   /* [30 s] */
+    gn_time_us keep_alive;     /* [0 = off] PING after so much silence, while the application wants the connection */
     gn_time_us handshake_timeout; /* [10 s] */
     enum gn_quic_cc cc;
-    size_t loopback_payload;  /* [1,452] largest UDP payload towards loopback addresses, at most 16,384: the MTU of the
+    size_t loopback_payload;  /* [1,444] largest UDP payload towards loopback addresses, at most 16,384: the MTU of the
                                * loopback device less 48, as gn_os_udp_loopback_payload tells it */
     bool no_inbound;          /* refuse all inbound connections, silently */
     struct gn_budget *budget; /* what it may send, receive and accept; borrowed. NULL: no such limits */

@@ -67,7 +67,7 @@ enum gn_err gn_quic_stream_open_oneway(struct gn_quic *q, int64_t *out, gn_quic_
     return open_stream(q, out, conn, true);
 }
 
-static enum gn_err may_write(const struct gn_quic *q, struct gn_quic_stream *s)
+static enum gn_err may_write(struct gn_quic_stream *s)
 {
     if (s->stopped) {
         return GN_E_CANCELLED;
@@ -75,7 +75,7 @@ static enum gn_err may_write(const struct gn_quic *q, struct gn_quic_stream *s)
     if (s->out_over || s->forgotten || s->fin_wanted) {
         return GN_E_INVALID;
     }
-    if (s->queued - s->acked >= q->config.send_buffer) {
+    if (s->queued - s->acked >= gn_qstream_send_buffer(s->link)) {
         s->want_room = true;
         return GN_E_FULL;
     }
@@ -99,7 +99,7 @@ enum gn_err gn_quic_stream_write(struct gn_quic *q, gn_quic_conn conn, int64_t s
     if (data.len > GN_QUIC_WRITE_MAX) {
         return GN_E_LIMIT;
     }
-    err = may_write(q, s);
+    err = may_write(s);
     if (err != GN_OK) {
         return err;
     }
@@ -127,7 +127,7 @@ enum gn_err gn_quic_stream_write_pieces(struct gn_quic *q, gn_quic_conn conn, in
     for (size_t i = 0; i < len; i++) {
         total += pieces[i].len;
     }
-    err = total > GN_QUIC_WRITE_MAX ? GN_E_LIMIT : may_write(q, s);
+    err = total > GN_QUIC_WRITE_MAX ? GN_E_LIMIT : may_write(s);
     for (size_t i = 0; err == GN_OK && i < len; i++) {
         err = pieces[i].len > 0 ? gn_qstream_append(s, pieces[i]) : GN_OK;
     }
@@ -151,7 +151,7 @@ enum gn_err gn_quic_stream_lend(struct gn_quic *q, gn_quic_conn conn, int64_t st
     if (data.len > GN_QUIC_WRITE_MAX || data.len == 0) {
         return data.len == 0 ? GN_E_INVALID : GN_E_LIMIT;
     }
-    err = may_write(q, s);
+    err = may_write(s);
     if (err != GN_OK) {
         return err;
     }
@@ -226,6 +226,7 @@ enum gn_err gn_quic_stream_reset(struct gn_quic *q, gn_quic_conn conn, int64_t s
         return GN_OK;
     }
     s->out_over = true;
+    gn_qmtu_forget(&s->link->path.mtu, stream);
     gn_list_remove(&s->send_node);
     (void)ngtcp2_conn_shutdown_stream_write(s->link->conn, 0, stream, app_error);
     gn_qconn_wake(s->link);
@@ -271,7 +272,7 @@ size_t gn_quic_datagram_max(const struct gn_quic *q, gn_quic_conn conn)
     if (!params || params->max_datagram_frame_size <= DATAGRAM_OVERHEAD) {
         return 0;
     }
-    const size_t path = ngtcp2_conn_get_path_max_tx_udp_payload_size(link->conn) - DATAGRAM_OVERHEAD;
+    const size_t path = link->path.mtu.size - DATAGRAM_OVERHEAD;
     const uint64_t peer = params->max_datagram_frame_size - 3U; /* type and length of the frame count too */
 
     return peer < path ? (size_t)peer : path;

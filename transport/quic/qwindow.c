@@ -5,6 +5,14 @@
 
 #define SHARE_MIN UINT64_C(16384)
 #define ONEWAY UINT64_C(65536)
+/* On a path with a large BDP, a window may exceed config.stream_window: by this much for the streams of one connection,
+ * and by four times as much for the whole endpoint. */
+#define EXTRA_MAX (UINT64_C(26) * 1024U * 1024U)
+#define STEP_MAX \
+    (UINT64_C(512) * 1024U) /* a large window is reopened in steps of this size, so it stays nearly open \
+                             */
+#define BDPS \
+    6U /* a packet that is lost twice holds three round trips of data, and the sender must be able to speed up */
 #define FAST 4U /* half a window within so many round trips: it may be what holds the peer back */
 
 static uint64_t at_most(uint64_t a, uint64_t b)
@@ -35,18 +43,28 @@ static void set_window(struct gn_quic_stream *s, uint64_t window)
     s->window = window;
 }
 
+static void set_extra(struct gn_quic_stream *s, uint64_t extra)
+{
+    struct gn_quic_link *link = s->link;
+
+    link->q->extra_windows = link->q->extra_windows - s->extra + extra;
+    link->extra_windows = link->extra_windows - s->extra + extra;
+    s->extra = extra;
+}
+
 void gn_qwindow_open(struct gn_quic_stream *s)
 {
     const struct gn_quic *q = s->link->q;
 
     s->share = ngtcp2_is_bidi_stream(s->id) ? gn_qwindow_share(&q->config) : gn_qwindow_share_oneway(&q->config);
-    s->told_at = q->now;
+    s->told_at = s->metered_at = q->now;
     set_window(s, s->share);
 }
 
 void gn_qwindow_close(struct gn_quic_stream *s)
 {
     set_window(s, 0);
+    set_extra(s, 0);
 }
 
 /* The largest window that s may have now. While there is room it takes what others leave; when there is little, all
@@ -91,7 +109,9 @@ static bool is_fast(const struct gn_quic_stream *s)
     ngtcp2_conn_info info;
 
     ngtcp2_conn_get_conn_info(s->link->conn, &info);
-    return gn_time_sub(s->link->q->now, s->told_at) < FAST * info.smoothed_rtt / NGTCP2_MICROSECONDS;
+    const gn_time_us limit = FAST * info.smoothed_rtt / NGTCP2_MICROSECONDS;
+
+    return gn_time_sub(s->link->q->now, s->told_at) < limit * at_most(2U * s->due, s->window) / s->window;
 }
 
 /* May the peer send more now? */
@@ -115,17 +135,56 @@ void gn_qwindow_taken(struct gn_quic_stream *s, uint64_t len)
     gn_qwindow_resume(s);
 }
 
+/* Adds to the window when the application consumes so quickly that the window holds fewer than BDPS round trips. */
+static void grow_with_bdp(struct gn_quic_stream *s)
+{
+    struct gn_quic_link *link = s->link;
+    struct gn_quic *q = link->q;
+    const gn_time_us elapsed = gn_time_sub(q->now, s->metered_at);
+    ngtcp2_conn_info info;
+
+    ngtcp2_conn_get_conn_info(link->conn, &info);
+    const gn_time_us rtt = info.min_rtt / NGTCP2_MICROSECONDS;
+
+    if (elapsed <= rtt) {
+        return;
+    }
+    const uint64_t needed = BDPS * (s->consumed - s->metered) * rtt / elapsed, has = s->window + s->extra;
+    const uint64_t free = at_most(EXTRA_MAX - link->extra_windows, 4U * EXTRA_MAX - q->extra_windows);
+    const bool limited = q->config.budget && gn_budget_window(q->config.budget, GN_BUDGET_DOWN) != UINT64_MAX;
+
+    s->metered = s->consumed;
+    s->metered_at = q->now;
+    if (needed <= has || limited || s->window < largest_window(s)) {
+        return;
+    }
+    const uint64_t more = at_most(needed - has, free);
+
+    set_extra(s, s->extra + more);
+    extend_window(s, more);
+    /* ngtcp2 reopens the connection's window only when half of it is used, so that window gets a fixed addition. */
+    if (link->extra_windows > link->extra_credit) {
+        ngtcp2_conn_extend_max_offset(link->conn, link->extra_windows - link->extra_credit +
+                                                      (link->extra_credit == 0 ? q->config.conn_window / 2 : 0));
+        link->extra_credit = link->extra_windows;
+    }
+}
+
 void gn_qwindow_resume(struct gn_quic_stream *s)
 {
     /* not a frame for every few bytes */
-    if (s->forgotten || s->in_over || 2U * s->due <= s->window || !may_extend(s)) {
+    if (s->forgotten || s->in_over || s->due <= at_most(s->window / 2, STEP_MAX) || !may_extend(s)) {
         return;
     }
     const uint64_t max = largest_window(s);
-    uint64_t window = at_most(is_fast(s) ? 2U * s->window : s->window, max);
+    uint64_t window =
+        at_most(is_fast(s) ? at_least(2U * s->window, s->link->q->config.stream_window_first) : s->window, max);
 
     window = at_least(window, s->window - at_most(s->due, s->window)); /* what is promised stays promised */
     extend_window(s, s->due + window - s->window);
     s->due = 0;
     set_window(s, window);
+    if (s->link->q->stream_window_grows) {
+        grow_with_bdp(s);
+    }
 }

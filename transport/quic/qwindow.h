@@ -6,6 +6,9 @@
  * a stream whose bytes wait, for a disk, for a reader, for more of them, stops no other, however many do. What all hold
  * together has a limit all the same: a stream begins with its share of conn_window, has more while others leave it, and
  * gives it back when they want it.
+ *
+ * With the default configuration, a stream on a path with a large bandwidth-delay product (BDP) gets an extra window of
+ * up to 26 MiB. All streams of an endpoint share 104 MiB of such extra windows.
  */
 #ifndef GN_QUIC_QWINDOW_H
 #define GN_QUIC_QWINDOW_H

@@ -14,8 +14,10 @@
 #include "base/ratelimit.h"
 #include "base/rng.h"
 #include "transport/quic/compat.h"
+#include "transport/quic/qbbr.h"
 #include "transport/quic/qcid.h"
 #include "transport/quic/qheap.h"
+#include "transport/quic/qmtu.h"
 #include "transport/quic/qticket.h"
 #include "transport/quic/quic.h"
 
@@ -27,8 +29,7 @@
 #define GN_QUIC_TOKENS_MAX 8U /* stateless reset tokens remembered of one peer: of the ids that we use */
 #define GN_QUIC_DATAGRAMS_OUT_MAX 32U /* DATAGRAM frames waiting per connection, out */
 #define GN_QUIC_DATAGRAMS_IN_MAX 64U  /* the same, in; beyond it new ones are dropped: they are unreliable anyway */
-#define GN_QUIC_PAYLOAD_SMALL 1200U   /* what every path takes (RFC 9000 section 14) */
-#define GN_QUIC_PAYLOAD 1452U         /* the largest UDP payload tried: 1,500 less IPv6 and UDP headers */
+#define GN_QUIC_PAYLOAD 1444U         /* the largest UDP payload tried: the MTU of PPPoE less IPv6 and UDP headers */
 #define GN_QUIC_PAYLOAD_MAX 16250U    /* the same on loopback: four of them fill a train */
 
 /* Key of the table of connection ids. */
@@ -94,8 +95,11 @@ struct gn_quic_stream {
     struct gn_list chunks; /* struct gn_quic_chunk, not yet given to the application */
     uint64_t received, given, consumed;
     uint64_t window, share; /* qwindow.h: bytes that may be here at most, and what it began with */
-    uint64_t due;           /* consumed, and the peer does not know it yet */
-    gn_time_us told_at;     /* when it heard of more last */
+    uint64_t extra;         /* bytes beyond `window` on a path with a large BDP */
+    uint64_t metered;       /* `consumed` at the time metered_at */
+    gn_time_us metered_at;
+    uint64_t due;       /* consumed, and the peer does not know it yet */
+    gn_time_us told_at; /* when it heard of more last */
     uint64_t reset_error;
     bool fin_received, fin_given;
     bool in_over;   /* stopped by us or reset by the peer: what comes is dropped */
@@ -107,6 +111,16 @@ enum gn_quic_link_state {
     GN_QUIC_CLOSING,  /* our CONNECTION_CLOSE is out; it is repeated when packets still come */
     GN_QUIC_DRAINING, /* the peer closed: silence until the late packets have passed */
     GN_QUIC_DEAD,     /* only the CLOSED event is left */
+};
+
+/* The sending state of the path in use; see qpath.h. */
+struct gn_quic_path {
+    struct gn_addr local, remote;
+    struct gn_qmtu mtu;
+    bool uses_bbr; /* otherwise ngtcp2's CUBIC is in charge, and the fields below are not used */
+    struct gn_qbbr bbr;
+    uint64_t in_flight;     /* the last value that ngtcp2 reported */
+    uint64_t retransmitted; /* bytes of the current train */
 };
 
 /* One connection. */
@@ -124,6 +138,7 @@ struct gn_quic_link {
     char *host;        /* the same of a foreign server; owned */
     struct gn_addr local, remote;
     struct gn_addr other_local, other_remote; /* the path that we left or are trying; remote NONE: there is none */
+    struct gn_quic_path path;
     bool inbound, connected, resumed, half_open;
     bool small; /* dialled for small messages: see gn_quic_dial_small */
     bool reset_received;
@@ -135,8 +150,10 @@ struct gn_quic_link {
     struct gn_list sendable, blocked, event_streams, dgrams_in, dgrams_out;
     uint32_t dgrams_in_len, dgrams_out_len;
     uint64_t bytes_sent, bytes_received;
-    uint64_t unacked; /* bytes that its streams have queued */
-    uint64_t windows; /* of all its streams */
+    uint64_t unacked;                     /* bytes that its streams have queued */
+    uint64_t windows;                     /* of all its streams */
+    uint64_t extra_windows, extra_credit; /* the sum of its streams' `extra`, and the highest value of that sum */
+    uint32_t streams_granted_early;       /* see on_path_validation */
     uint32_t events;
     struct gn_list_node ready_node; /* in q->ready: may have packets to send */
     struct gn_list_node event_node; /* in q->event_links */
@@ -144,8 +161,9 @@ struct gn_quic_link {
     struct gn_heap_node timer;
     bool timed;
     gn_time_us deadline;
-    gn_time_us heard_at;   /* the last packet from the peer */
-    gn_time_us held_until; /* the budget lets nothing more out, or in, before that; 0: it does */
+    gn_time_us heard_at;    /* the last packet from the peer */
+    gn_time_us paced_until; /* the pacer has delayed a train until then; 0: it has not */
+    gn_time_us held_until;  /* the budget lets nothing more out, or in, before that; 0: it does */
     struct gn_quic_cid_key cids[GN_QUIC_CIDS_MAX];
     uint32_t cids_len;
     uint8_t tokens[GN_QUIC_TOKENS_MAX][NGTCP2_STATELESS_RESET_TOKENLEN]; /* with which the peer would reset us */
@@ -179,7 +197,9 @@ struct gn_quic {
     gn_quic_conn last_id;
     uint32_t live, half_open, tombs_len;
     bool draining;
-    bool creating; /* inside ngtcp2_conn_*_new: see the rand callback */
+    bool send_buffer_grows, stream_window_grows; /* with the BDP, because the configuration does not fix them */
+    uint64_t extra_windows;                      /* of all streams, beyond config.stream_window */
+    bool creating;                               /* inside ngtcp2_conn_*_new: see the rand callback */
     struct gn_list chunks_free;
     uint32_t chunks_free_len;
     struct gn_quic_chunk *lent_chunk; /* borrowed by the event that was taken last */

@@ -45,7 +45,7 @@ static void arm_quic_timer(struct gn_uv_quic *g, gn_time_us now, bool more)
         (void)uv_timer_stop(&g->timer);
         return;
     }
-    /* libuv counts whole milliseconds. Rounding down to 0 makes a busy loop near the deadline, so round up; ngtcp2's
+    /* libuv counts whole milliseconds. Rounding down to 0 makes a busy loop near the deadline, so round up; the
      * pacer knows that a timer may be a millisecond late and sends that much more. */
     const uint64_t ms = deadline <= now ? 0 : (deadline - now + US_PER_MS - 1) / US_PER_MS;
 

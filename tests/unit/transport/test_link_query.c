@@ -386,6 +386,7 @@ static void queries_travel_in_packets_that_every_path_takes(void **state)
     assert_true(r.nodes[1].answers == 1 && largest == 1200 && gn_links_len(r.nodes[0].links) == 1);
     /* files get one of their own, whichever side asks, and queries take either */
     assert_int_equal(gn_links_open(r.nodes[1].links, &stream, &back, GN_LINK_FILE, &stream_ops, NULL), GN_OK);
+    assert_int_equal(gn_link_write(stream, gn_slice_of(big, BIG), false), GN_OK); /* stream data probes the path */
     go_on(&r, GN_SECONDS(4));
     assert_true(largest > 1400 && gn_links_len(r.nodes[0].links) == 2);
     assert_int_equal(gn_links_open(r.nodes[0].links, &stream, &to, GN_LINK_FILE, &stream_ops, NULL), GN_OK);

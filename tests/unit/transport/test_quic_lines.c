@@ -1,0 +1,182 @@
+/* tests/unit/transport/test_quic_lines.c - path MTU changes and congestion control, under virtual time. */
+#include "tests/support/gn_cmocka.h"
+#include "tests/support/quic_pair.h"
+
+static struct quic_pair pair;
+
+/* The path from side 0 to side 1. */
+static struct {
+    size_t mtu;       /* larger UDP payloads are dropped; 0: no limit */
+    gn_time_us queue; /* packets that would wait for longer are dropped; 0: no limit */
+    uint64_t waited, packets;
+    size_t largest; /* of the packets that passed */
+} line;
+
+static bool pass_line(struct quic_pair *p, unsigned from, uint8_t *data, size_t len)
+{
+    const gn_time_us wait = gn_time_sub(p->busy_until[0], p->now);
+
+    (void)data;
+    if (from == 1) {
+        return true;
+    }
+    if ((line.mtu > 0 && len > line.mtu) || (line.queue > 0 && wait > line.queue)) {
+        return false;
+    }
+    line.waited += wait;
+    line.packets++;
+    line.largest = len > line.largest ? len : line.largest;
+    return true;
+}
+
+static bool has_fin(struct quic_pair *p)
+{
+    return p->side[1].fin;
+}
+
+static bool is_connected(struct quic_pair *p)
+{
+    return p->side[0].conn != 0;
+}
+
+/* `rate` is in bytes per millisecond. */
+static struct quic_pair *connect_over(enum gn_quic_cc cc, unsigned rate, gn_time_us rtt)
+{
+    struct quic_pair *p = &pair;
+    gn_quic_conn conn;
+
+    quic_pair_init(p, 7);
+    line.mtu = line.largest = 0;
+    line.queue = line.waited = line.packets = 0;
+    p->tap = pass_line;
+    p->rate = rate;
+    p->delay = rtt / 2;
+    p->side[0].config.cc = cc;
+    p->side[0].config.send_buffer = UINT64_C(64) << 20U;
+    quic_pair_start(p);
+    assert_int_equal(gn_quic_dial(p->side[0].q, &conn, gn_quic_id(p->side[1].q), &p->side[1].addr, NULL, p->now),
+                     GN_OK);
+    assert_true(quic_pair_run(p, GN_SECONDS(30), is_connected));
+    return p;
+}
+
+/* Returns the share of the link's rate, in percent, that a transfer of `len` bytes reached. */
+static uint64_t transfer(struct quic_pair *p, size_t len)
+{
+    const gn_time_us start = p->now;
+
+    (void)quic_pair_send(p, 0, len);
+    assert_true(quic_pair_run(p, GN_SECONDS(300), has_fin));
+    assert_true(quic_pair_got(p, 1, len));
+    return len * GN_MS(100) / p->rate / (p->now - start);
+}
+
+static void a_transfer_continues_when_the_mtu_shrinks_and_uses_it_when_it_grows(void **state)
+{
+    static const size_t mtus[] = {1372, 1252, 1200};
+
+    (void)state;
+    for (unsigned i = 0; i < 6; i++) {
+        const gn_time_us rtt = i < 3 ? GN_MS(20) : GN_MS(600);
+        struct quic_pair *p = connect_over(i % 2 ? GN_QUIC_CC_CUBIC : GN_QUIC_CC_BBR, 50, rtt);
+
+        (void)quic_pair_send(p, 0, 3000000);
+        assert_false(quic_pair_run(p, GN_SECONDS(5), has_fin));
+        assert_true(line.largest > 1400);
+        line.mtu = mtus[i % 3];
+        assert_false(quic_pair_run(p, GN_SECONDS(2), has_fin));
+        const size_t before = p->side[1].got_len;
+
+        assert_false(quic_pair_run(p, GN_SECONDS(12), has_fin));
+        assert_true(p->side[1].got_len > before + 50000);
+        line.mtu = 0;
+        line.largest = 0;
+        assert_true(quic_pair_run(p, GN_SECONDS(300), has_fin));
+        assert_true(quic_pair_got(p, 1, 3000000));
+        assert_true(line.largest > 1400);
+        quic_pair_fini(p);
+    }
+}
+
+static void a_black_hole_is_detected_while_small_messages_still_arrive(void **state)
+{
+    struct quic_pair *p = connect_over(GN_QUIC_CC_BBR, 1000, GN_MS(20));
+    int64_t chat;
+
+    (void)state;
+    (void)transfer(p, 100000);
+    p->side[1].fin = false;
+    line.mtu = 1300;
+    assert_int_equal(gn_quic_stream_open(p->side[0].q, &chat, p->side[0].conn), GN_OK);
+    (void)quic_pair_send(p, 0, 3000);
+    for (unsigned i = 0; i < 100 && !quic_pair_run(p, GN_MS(10), has_fin); i++) {
+        assert_int_equal(gn_quic_stream_write(p->side[0].q, p->side[0].conn, chat, gn_slice_of("x", 1), false), GN_OK);
+    }
+    assert_true(has_fin(p));
+    quic_pair_fini(p);
+}
+
+static void links_are_filled_with_few_retransmissions_and_a_short_queue(void **state)
+{
+    static const struct {
+        unsigned rate, rtt_ms, queue_ms, seconds, wait_max_ms;
+    } links[] = {{1250, 30, 500, 6, 20},   {1250, 30, 10, 6, 10},    {62, 100, 3000, 30, 200},
+                 {250, 600, 300, 40, 100}, {16, 100, 3000, 60, 700}, {60, 2500, 1000, 120, 500}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof links / sizeof links[0]; i++) {
+        struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, links[i].rate, GN_MS(links[i].rtt_ms));
+        const size_t len = (size_t)links[i].rate * links[i].seconds * 1000U;
+
+        line.queue = GN_MS(links[i].queue_ms);
+        assert_in_range(transfer(p, len), 85, 100);
+        assert_in_range(p->bytes[0], len, len * 108 / 100);
+        assert_in_range(line.waited / line.packets, 0, GN_MS(links[i].wait_max_ms));
+        assert_true(line.largest > 1400);
+        quic_pair_fini(p);
+    }
+}
+
+/* This also fails if a version of ngtcp2 applies its own congestion window again. */
+static void random_loss_does_not_slow_a_transfer(void **state)
+{
+    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 1250, GN_MS(150));
+
+    (void)state;
+    p->loss = 20;
+    line.queue = GN_MS(75);
+    assert_in_range(transfer(p, 16000000), 80, 100);
+    quic_pair_fini(p);
+}
+
+static void the_sender_follows_a_rate_that_falls_and_rises(void **state)
+{
+    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 1250, GN_MS(40));
+
+    (void)state;
+    line.queue = GN_MS(50);
+    (void)quic_pair_send(p, 0, 16000000);
+    for (unsigned i = 0; i < 3; i++) {
+        p->rate = i == 1 ? 125 : 1250;
+        assert_false(quic_pair_run(p, GN_SECONDS(4), has_fin));
+        const uint64_t got = p->side[1].got_len, sent = p->bytes[0];
+
+        assert_false(quic_pair_run(p, GN_SECONDS(1), has_fin));
+        assert_in_range(p->side[1].got_len - got, p->rate * 850U, p->rate * 1100U);
+        assert_in_range(p->bytes[0] - sent, 0, p->rate * 1100U);
+    }
+    quic_pair_fini(p);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_transfer_continues_when_the_mtu_shrinks_and_uses_it_when_it_grows),
+        cmocka_unit_test(a_black_hole_is_detected_while_small_messages_still_arrive),
+        cmocka_unit_test(links_are_filled_with_few_retransmissions_and_a_short_queue),
+        cmocka_unit_test(random_loss_does_not_slow_a_transfer),
+        cmocka_unit_test(the_sender_follows_a_rate_that_falls_and_rises),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,384 @@
+#include "transport/quic/qbbr.h"
+
+#include <stddef.h>
+
+#define PACKET UINT64_C(1444)
+#define WINDOW_MIN (4U * PACKET)
+#define WINDOW_FIRST (32U * PACKET)
+#define WINDOW_SMALL (256U * PACKET)
+#define BURST_FIRST (10U * PACKET) /* RFC 9002 section 7.7; the rest of the first window is paced */
+#define BURST_MAX UINT64_C(65536)
+#define RATE_MAX (UINT64_C(1) << 34) /* keeps products of a rate and a time within 64 bits */
+#define RTT_MAX GN_SECONDS(60)
+
+/* Pacing gains in percent. */
+#define GAIN_STARTUP 200U
+#define GAIN_PROBE 125U
+#define GAIN_CRUISE 99U
+#define GAIN_DRAIN 75U
+
+#define STARTUP_ROUNDS 3U /* without growth */
+#define DRAIN_ROUNDS 3U   /* at most: a queue that remains belongs to other flows */
+#define CRUISE_ROUNDS 6U
+#define ROUND_MIN GN_MS(4)   /* shorter rounds would measure the scheduler instead of the path */
+#define TIMER_SLACK GN_MS(8) /* the window also covers late timers and delayed acknowledgements */
+#define MIN_RTT_LIFE GN_SECONDS(10)
+#define EPOCH_BYTES (64U * PACKET) /* the loss rate is measured over at least this many bytes */
+#define HEAVY_LOSS 15U             /* percent */
+#define BETA 70U                   /* percent that remains after a reduction, as in CUBIC */
+
+static uint64_t min_u64(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t max_u64(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static uint64_t clamp_u64(uint64_t value, uint64_t low, uint64_t high)
+{
+    return min_u64(max_u64(value, low), high);
+}
+
+static uint64_t percent_of(uint64_t value, unsigned percent)
+{
+    return value * percent / 100U;
+}
+
+static uint64_t rate_of(uint64_t bytes, gn_time_us time)
+{
+    return min_u64(bytes * GN_SECONDS(1) / max_u64(time, 1), RATE_MAX);
+}
+
+/* ---- The model ---- */
+
+static uint64_t bandwidth(const struct gn_qbbr *b)
+{
+    return max_u64(b->rates[0], b->rates[1]);
+}
+
+static uint64_t bytes_within(const struct gn_qbbr *b, gn_time_us time)
+{
+    return bandwidth(b) * time / GN_SECONDS(1);
+}
+
+static uint64_t bytes_in_flight(const struct gn_qbbr *b)
+{
+    return b->sent - b->settled;
+}
+
+/* An RTT may exceed min_rtt by this much without indicating a queue. */
+static gn_time_us rtt_tolerance(const struct gn_qbbr *b)
+{
+    return clamp_u64(b->min_rtt / 8, GN_MS(4), GN_MS(16));
+}
+
+static bool shows_queue(const struct gn_qbbr *b, gn_time_us rtt)
+{
+    /* On a slow link, the packets of one burst wait for each other noticeably. */
+    const gn_time_us serialization = min_u64(2U * PACKET * GN_SECONDS(1) / max_u64(bandwidth(b), 1), b->min_rtt);
+
+    return rtt > b->min_rtt + rtt_tolerance(b) + serialization;
+}
+
+static void enter_state(struct gn_qbbr *b, enum gn_qbbr_state state)
+{
+    b->state = state;
+    b->rounds = 0;
+}
+
+static void begin_round(struct gn_qbbr *b, gn_time_us now)
+{
+    b->round = (struct gn_qbbr_round){.began_at = now, .min_rtt = GN_TIME_NEVER, .lost = b->lost};
+}
+
+/* Completes the newest mark that this acknowledgement covers (draft-cheng-iccrg-delivery-rate-estimation). */
+static void sample_rate(struct gn_qbbr *b)
+{
+    const struct gn_qbbr_mark *m = NULL;
+
+    while (b->marks_len > 0 && b->marks[b->marks_first].sent_at <= b->acked_sent_at) {
+        m = &b->marks[b->marks_first];
+        b->marks_first = (b->marks_first + 1) % GN_QBBR_MARKS;
+        b->marks_len--;
+    }
+    if (!m) {
+        return;
+    }
+    const uint64_t settled = b->settled - m->settled, lost = min_u64(b->lost - m->lost, settled);
+    const gn_time_us interval =
+        gn_time_max(gn_time_sub(b->acked_at, m->acked_at), gn_time_sub(b->acked_sent_at, m->acked_sent_at));
+    const uint64_t rate = rate_of(settled - lost, gn_time_max(interval, b->min_rtt));
+
+    b->rates[0] = max_u64(b->rates[0], rate);
+    b->round.rate = max_u64(b->round.rate, rate);
+    b->round.filled = b->round.filled || !m->app_limited;
+    b->queue_seen = shows_queue(b, b->recent_rtt);
+    b->queue_met = b->queue_met || b->queue_seen;
+    b->recent_rtt = GN_TIME_NEVER;
+}
+
+/* When min_rtt has not been confirmed for a while, the window is reduced to half of the BDP until the RTT has been
+ * measured without a queue of this connection. */
+static void sample_rtt(struct gn_qbbr *b, gn_time_us rtt, gn_time_us now)
+{
+    b->recent_rtt = gn_time_min(b->recent_rtt, rtt);
+    b->round.min_rtt = gn_time_min(b->round.min_rtt, rtt);
+    if (b->min_rtt == 0 || rtt <= b->min_rtt + b->min_rtt / 32) {
+        b->min_rtt = b->min_rtt == 0 ? rtt : gn_time_min(b->min_rtt, rtt);
+        b->min_rtt_at = now;
+        b->probing_rtt = false;
+        return;
+    }
+    if (!b->probing_rtt) {
+        b->probing_rtt = gn_time_sub(now, b->min_rtt_at) > gn_time_max(MIN_RTT_LIFE, 10 * b->min_rtt);
+        b->drained_at = GN_TIME_NEVER;
+        b->probed_rtt = rtt;
+        return;
+    }
+    b->probed_rtt = gn_time_min(b->probed_rtt, rtt);
+    if (b->drained_at == GN_TIME_NEVER && bytes_in_flight(b) <= b->window) {
+        b->drained_at = now;
+    }
+    if (b->acked_sent_at >= gn_time_add(b->drained_at, b->min_rtt / 2)) {
+        if (b->probed_rtt > 2 * b->min_rtt + TIMER_SLACK) { /* the old value has kept the window too small */
+            b->rate_before = 0;
+            enter_state(b, GN_QBBR_STARTUP);
+        }
+        b->min_rtt = b->probed_rtt;
+        b->min_rtt_at = now;
+        b->probing_rtt = false;
+    }
+}
+
+/* ---- Loss ---- */
+
+/* Heavy loss means a policer, a very short queue or a sudden fall in capacity, so the old samples are discarded. */
+static void check_heavy_loss(struct gn_qbbr *b)
+{
+    const uint64_t settled = b->settled - b->epoch_settled, lost = b->lost - b->epoch_lost;
+
+    if (settled < EPOCH_BYTES) {
+        return;
+    }
+    b->epoch_settled = b->settled;
+    b->epoch_lost = b->lost;
+    if (lost <= percent_of(settled, HEAVY_LOSS)) {
+        return;
+    }
+    b->rates[0] = b->rates[1] = max_u64(b->round.rate, percent_of(bandwidth(b), BETA));
+    if (b->state == GN_QBBR_STARTUP) {
+        b->rate_before = bandwidth(b);
+        enter_state(b, GN_QBBR_DRAIN);
+    }
+}
+
+/* The loss window follows additive increase and multiplicative decrease while there is a standing queue, and opens
+ * quickly when there is none. */
+static void update_loss_window(struct gn_qbbr *b, gn_time_us now)
+{
+    b->queued_rounds = shows_queue(b, b->round.min_rtt) ? b->queued_rounds + 1 : 0;
+    if (b->queued_rounds >= 2 && b->lost > b->round.lost && b->round.began_at > b->reduced_at) {
+        b->loss_window = max_u64(percent_of(b->round.in_flight, BETA), max_u64(gn_qbbr_bdp(b), WINDOW_MIN));
+        b->reduced_at = now;
+    } else if (b->loss_window > 2 * b->window) {
+        b->loss_window = 0;
+    } else if (b->loss_window > 0) {
+        b->loss_window += max_u64(b->loss_window / (b->queued_rounds > 0 ? 128U : 8U), PACKET);
+    }
+}
+
+/* ---- The state machine ---- */
+
+static void end_startup_round(struct gn_qbbr *b)
+{
+    if (bandwidth(b) >= percent_of(b->rate_before, 120)) {
+        b->rate_before = bandwidth(b);
+        b->rounds = 0;
+    } else if (b->round.filled || b->queued_rounds > 0) {
+        b->rounds++;
+    }
+    if (b->rounds >= (b->queued_rounds >= 2 ? 1U : STARTUP_ROUNDS)) {
+        b->rate_before = bandwidth(b);
+        enter_state(b, GN_QBBR_DRAIN);
+    }
+}
+
+static void begin_probe(struct gn_qbbr *b)
+{
+    if (b->cycle_filled) { /* a cycle without enough data does not show that the path has become slower */
+        b->rates[1] = b->rates[0];
+        b->rates[0] = 0;
+        b->cycle_filled = false;
+    }
+    b->rate_before = bandwidth(b);
+    enter_state(b, GN_QBBR_PROBE);
+}
+
+static void end_round(struct gn_qbbr *b, gn_time_us now)
+{
+    update_loss_window(b, now);
+    b->cycle_filled = b->cycle_filled || b->round.filled;
+    switch (b->state) {
+    case GN_QBBR_STARTUP:
+        end_startup_round(b);
+        break;
+    case GN_QBBR_DRAIN:
+        if (++b->rounds >= DRAIN_ROUNDS) {
+            enter_state(b, GN_QBBR_CRUISE);
+        }
+        break;
+    case GN_QBBR_CRUISE:
+        /* The result of a probe arrives one round later. A successful probe is repeated immediately. */
+        if (++b->rounds >= CRUISE_ROUNDS || (!b->queue_seen && bandwidth(b) >= percent_of(b->rate_before, 112))) {
+            begin_probe(b);
+        }
+        break;
+    case GN_QBBR_PROBE:
+        enter_state(b, GN_QBBR_DRAIN);
+        break;
+    }
+    check_heavy_loss(b);
+    begin_round(b, now);
+}
+
+/* ---- Outputs ---- */
+
+static unsigned pacing_gain(const struct gn_qbbr *b)
+{
+    switch (b->state) {
+    case GN_QBBR_STARTUP:
+        return GAIN_STARTUP;
+    case GN_QBBR_DRAIN:
+        return GAIN_DRAIN;
+    case GN_QBBR_CRUISE:
+        return GAIN_CRUISE;
+    case GN_QBBR_PROBE:
+        break;
+    }
+    return GAIN_PROBE;
+}
+
+static bool in_slow_start(const struct gn_qbbr *b)
+{
+    return b->state == GN_QBBR_STARTUP && !b->queue_met;
+}
+
+/* Startup begins as TCP's slow start does, but triples a small window. Once a queue has appeared, the window is 1.5
+ * BDPs, which lets the rate grow by half in each round trip and limits the queue to half a BDP. */
+static uint64_t startup_window(const struct gn_qbbr *b, uint64_t newly_settled)
+{
+    if (b->queue_met) {
+        return bytes_within(b, b->min_rtt * 3 / 2 + TIMER_SLACK) + WINDOW_MIN;
+    }
+    const uint64_t grown = b->window + (b->window < WINDOW_SMALL ? 2U : 1U) * newly_settled;
+
+    return max_u64(min_u64(grown, bytes_within(b, 4 * b->min_rtt + TIMER_SLACK) + 2U * WINDOW_FIRST), WINDOW_FIRST);
+}
+
+static void set_outputs(struct gn_qbbr *b, uint64_t newly_settled)
+{
+    uint64_t window = b->state == GN_QBBR_STARTUP ? startup_window(b, newly_settled)
+                                                  : bytes_within(b, 2 * b->min_rtt + TIMER_SLACK) + WINDOW_MIN;
+    const uint64_t rate = in_slow_start(b) ? rate_of(window, b->min_rtt) : bandwidth(b);
+
+    if (b->loss_window > 0) {
+        window = min_u64(window, b->loss_window);
+    }
+    if (b->probing_rtt) {
+        window = min_u64(window, gn_qbbr_bdp(b) / 2);
+    }
+    b->window = clamp_u64(window, WINDOW_MIN, GN_QBBR_WINDOW_MAX);
+    b->pacing_rate = max_u64(percent_of(rate, pacing_gain(b)), rate_of(PACKET, b->min_rtt + TIMER_SLACK));
+}
+
+void gn_qbbr_init(struct gn_qbbr *b)
+{
+    *b = (struct gn_qbbr){.window = WINDOW_FIRST, .recent_rtt = GN_TIME_NEVER, .app_limited_until = 1};
+    begin_round(b, 0);
+}
+
+gn_time_us gn_qbbr_send_at(const struct gn_qbbr *b)
+{
+    return bytes_in_flight(b) < (b->pacing_rate > 0 ? b->window : BURST_FIRST) ? b->send_at : GN_TIME_NEVER;
+}
+
+uint64_t gn_qbbr_burst(const struct gn_qbbr *b)
+{
+    const uint64_t millisecond = clamp_u64(b->pacing_rate / 1000U, 2U * PACKET, BURST_MAX);
+
+    return min_u64(millisecond, b->window - min_u64(bytes_in_flight(b), b->window));
+}
+
+static void add_mark(struct gn_qbbr *b, gn_time_us now)
+{
+    const uint32_t next = (b->marks_first + b->marks_len) % GN_QBBR_MARKS;
+    const struct gn_qbbr_mark *last = &b->marks[(next + GN_QBBR_MARKS - 1) % GN_QBBR_MARKS];
+    const gn_time_us spacing = gn_time_sub(b->acked_at, b->acked_sent_at) / 8;
+
+    if (b->marks_len == GN_QBBR_MARKS || (b->marks_len > 0 && now <= gn_time_add(last->sent_at, spacing))) {
+        return;
+    }
+    const bool idle = bytes_in_flight(b) == 0;
+
+    b->marks[next] = (struct gn_qbbr_mark){.sent_at = now,
+                                           .acked_at = idle ? now : b->acked_at,
+                                           .acked_sent_at = idle ? now : b->acked_sent_at,
+                                           .settled = b->settled,
+                                           .lost = b->lost,
+                                           .app_limited = b->settled <= b->app_limited_until || b->probing_rtt};
+    b->marks_len++;
+}
+
+void gn_qbbr_sent(struct gn_qbbr *b, uint64_t bytes, uint64_t retransmitted, gn_time_us now)
+{
+    b->lost += retransmitted;
+    add_mark(b, now);
+    b->sent += bytes;
+    b->round.in_flight = max_u64(b->round.in_flight, bytes_in_flight(b));
+    if (b->pacing_rate == 0) {
+        return;
+    }
+    /* Timers fire late, so a limited amount of unused time may be made up for. Sending early is always paid back. */
+    gn_time_us credit = clamp_u64(b->min_rtt / 4, GN_MS(2), GN_MS(10));
+
+    if (in_slow_start(b)) {
+        credit = gn_time_max(credit, BURST_FIRST * GN_SECONDS(1) / b->pacing_rate);
+    }
+    b->send_at = gn_time_max(b->send_at, gn_time_sub(now, credit)) + bytes * GN_SECONDS(1) / b->pacing_rate;
+}
+
+void gn_qbbr_app_limited(struct gn_qbbr *b)
+{
+    b->app_limited_until = b->sent;
+}
+
+void gn_qbbr_settled(struct gn_qbbr *b, uint64_t in_flight, gn_time_us rtt, gn_time_us now)
+{
+    const uint64_t newly_settled = bytes_in_flight(b) - min_u64(in_flight, bytes_in_flight(b));
+
+    b->settled += newly_settled;
+    if (rtt == 0) {
+        return;
+    }
+    rtt = gn_time_min(rtt, RTT_MAX);
+    b->acked_at = now;
+    b->acked_sent_at = gn_time_max(b->acked_sent_at, gn_time_sub(now, rtt));
+    sample_rtt(b, rtt, now);
+    sample_rate(b);
+    if (b->acked_sent_at >= b->round.began_at && gn_time_sub(now, b->round.began_at) >= ROUND_MIN) {
+        end_round(b, now);
+    }
+    if (b->state == GN_QBBR_DRAIN &&
+        bytes_in_flight(b) <= bytes_within(b, b->min_rtt + rtt_tolerance(b) / 2) + WINDOW_MIN / 2) {
+        enter_state(b, GN_QBBR_CRUISE);
+    }
+    set_outputs(b, newly_settled);
+}
+
+uint64_t gn_qbbr_bdp(const struct gn_qbbr *b)
+{
+    return bytes_within(b, b->min_rtt);
+}

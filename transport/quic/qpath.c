@@ -1,0 +1,173 @@
+#include "transport/quic/qpath.h"
+
+/* Headers, an acknowledgement and control frames do not exceed this size, so the rest of a packet is either new data
+ * or a retransmission. */
+#define PACKET_OVERHEAD_MAX 200U
+#define PROBE_BACKLOG 4U /* packets: those that follow a lost probe reveal the loss without a timeout */
+/* With packets of 16 KiB, each acknowledgement wakes the sender. ngtcp2 acknowledges fewer packets than this after an
+ * eighth of a round trip, so small exchanges do not wait. */
+#define LOOPBACK_ACK_EVERY 8U
+
+static bool has_large_loopback_packets(const struct gn_quic_link *link)
+{
+    const struct gn_quic_config *c = &link->q->config;
+
+    return c->loopback_payload > GN_QUIC_PAYLOAD && gn_addr_is_loopback(&link->remote) && !c->foreign;
+}
+
+static gn_time_us probe_timeout(const struct gn_quic_link *link)
+{
+    return ngtcp2_conn_get_pto(link->conn) / NGTCP2_MICROSECONDS;
+}
+
+void gn_qpath_init(struct gn_quic_link *link, ngtcp2_settings *settings)
+{
+    const struct gn_quic_config *c = &link->q->config;
+    struct gn_quic_path *p = &link->path;
+
+    if (has_large_loopback_packets(link)) {
+        /* A device of this machine needs no discovery, and large packets take a third of the CPU time per byte. */
+        gn_qmtu_init(&p->mtu, c->loopback_payload, c->loopback_payload);
+        settings->ack_thresh = LOOPBACK_ACK_EVERY;
+    } else {
+        gn_qmtu_init(&p->mtu, GN_QMTU_MIN, GN_QUIC_PAYLOAD);
+    }
+    settings->no_pmtud = 1;
+    settings->no_tx_udp_payload_size_shaping = 1;
+    settings->max_tx_udp_payload_size = p->mtu.max;
+    settings->cc_algo = NGTCP2_CC_ALGO_CUBIC;
+    p->local = link->local;
+    p->remote = link->remote;
+    p->uses_bbr = c->cc == GN_QUIC_CC_BBR || (c->cc == GN_QUIC_CC_AUTO && !gn_addr_is_loopback(&link->remote));
+    if (p->uses_bbr) {
+        gn_qbbr_init(&p->bbr);
+        gn_compat_lift_window(settings);
+    }
+}
+
+void gn_qpath_follow(struct gn_quic_link *link, const struct gn_addr *local, const struct gn_addr *remote)
+{
+    struct gn_quic_path *p = &link->path;
+
+    /* A change of the peer's port alone is a NAT rebinding, which keeps the path (RFC 9000 section 9.4). */
+    if (gn_addr_same_ip(remote, &p->remote) && gn_addr_eq(local, &p->local)) {
+        return;
+    }
+    p->local = *local;
+    p->remote = *remote;
+    gn_qmtu_init(&p->mtu, GN_QMTU_MIN, gn_addr_is_loopback(remote) ? p->mtu.max : GN_QUIC_PAYLOAD);
+    gn_qbbr_init(&p->bbr);
+    p->in_flight = 0;
+}
+
+void gn_qpath_update(struct gn_quic_link *link, bool received)
+{
+    struct gn_quic_path *p = &link->path;
+    ngtcp2_conn_info info;
+
+    if (!p->uses_bbr) {
+        return;
+    }
+    ngtcp2_conn_get_conn_info(link->conn, &info);
+    if (info.bytes_in_flight < p->in_flight) {
+        const bool measured = received && info.min_rtt != UINT64_MAX;
+
+        p->in_flight = info.bytes_in_flight;
+        gn_qbbr_settled(&p->bbr, p->in_flight, measured ? gn_time_max(info.latest_rtt / NGTCP2_MICROSECONDS, 1) : 0,
+                        link->q->now);
+    }
+}
+
+gn_time_us gn_qpath_send_at(const struct gn_quic_link *link)
+{
+    return link->path.uses_bbr && link->connected ? gn_qbbr_send_at(&link->path.bbr) : 0;
+}
+
+size_t gn_qpath_begin_train(struct gn_quic_link *link)
+{
+    struct gn_quic_path *p = &link->path;
+    const size_t size = p->mtu.size;
+
+    if (gn_qmtu_check(&p->mtu, probe_timeout(link), link->q->now)) {
+        GN_LOG(link->q->config.log, GN_LOG_DEBUG, "quic.mtu.lowered", GN_F_ADDR("addr", &p->remote),
+               GN_F_U64("from", size));
+    }
+    gn_qpath_update(link, false);
+    p->retransmitted = 0;
+    if (!p->uses_bbr) {
+        return ngtcp2_conn_get_send_quantum(link->conn);
+    }
+    if (!link->connected) {
+        return SIZE_MAX; /* a handshake is a few packets long */
+    }
+    return gn_qpath_send_at(link) <= link->q->now ? (size_t)gn_qbbr_burst(&p->bbr) : 0;
+}
+
+size_t gn_qpath_packet_max(const struct gn_quic_link *link, const struct gn_quic_stream *stream)
+{
+    const struct gn_qmtu *m = &link->path.mtu;
+    const size_t probe = stream && link->connected && !link->small ? gn_qmtu_probe_due(m, link->q->now) : 0;
+
+    return probe > 0 && stream->queued - stream->sent >= PROBE_BACKLOG * probe ? probe : m->size;
+}
+
+/* ngtcp2 does not report which stream a retransmission belongs to. The one with the most unacknowledged bytes stands
+ * for it. Returns NULL if no stream has any. */
+static const struct gn_quic_stream *stream_with_most_unacked(const struct gn_quic_link *link)
+{
+    const struct gn_quic_stream *best = NULL;
+    uint32_t cursor = 0;
+    void *value = NULL;
+
+    while (gn_map_next(&link->streams, &cursor, NULL, &value)) {
+        const struct gn_quic_stream *s = *(struct gn_quic_stream **)value;
+
+        if (!s->out_over && s->sent > s->acked && (!best || s->sent - s->acked > best->sent - best->acked)) {
+            best = s;
+        }
+    }
+    return best;
+}
+
+bool gn_qpath_packet_sent(struct gn_quic_link *link, const struct gn_qpath_packet *packet)
+{
+    struct gn_quic_path *p = &link->path;
+    const bool retransmits = link->connected && packet->len > packet->fresh + PACKET_OVERHEAD_MAX;
+
+    if (link->connected && gn_qmtu_wants(&p->mtu, packet->len)) {
+        const struct gn_quic_stream *s = packet->stream ? packet->stream : stream_with_most_unacked(link);
+
+        if (s) {
+            gn_qmtu_sent(&p->mtu, &(struct gn_qmtu_packet){
+                                      .len = packet->len, .stream = s->id, .end = s->sent, .since = link->q->now});
+        }
+    }
+    if (retransmits) {
+        p->retransmitted += packet->len - packet->fresh;
+        gn_qmtu_retransmitted(&p->mtu, probe_timeout(link), link->q->now);
+    }
+    return retransmits;
+}
+
+void gn_qpath_end_train(struct gn_quic_link *link, size_t len, bool exhausted)
+{
+    struct gn_quic_path *p = &link->path;
+    ngtcp2_conn_info info;
+
+    if (!p->uses_bbr) {
+        if (len > 0) {
+            gn_compat_pace(link->conn, gn_quic_ts(link->q->now));
+        }
+        return;
+    }
+    ngtcp2_conn_get_conn_info(link->conn, &info);
+    if (info.bytes_in_flight > p->in_flight) {
+        const uint64_t added = info.bytes_in_flight - p->in_flight;
+
+        gn_qbbr_sent(&p->bbr, added, p->retransmitted < added ? p->retransmitted : added, link->q->now);
+        p->in_flight = info.bytes_in_flight;
+    }
+    if (exhausted) {
+        gn_qbbr_app_limited(&p->bbr);
+    }
+}

@@ -1,0 +1,38 @@
+/* transport/quic/qpath.h - decides when a connection may send and how large its packets are.
+ *
+ * Life: acts on a live connection. Threads: one at a time. Purity: pure.
+ *
+ * This module feeds the congestion controller (qbbr.h) and path MTU discovery (qmtu.h) from ngtcp2's state, and resets
+ * both when the connection moves to another path. With CUBIC, ngtcp2 controls congestion and paces by itself.
+ */
+#ifndef GN_QUIC_QPATH_H
+#define GN_QUIC_QPATH_H
+
+#include "transport/quic/state.h"
+
+/* One packet that ngtcp2 has written. */
+struct gn_qpath_packet {
+    size_t len;
+    size_t fresh;                        /* bytes of application data that were sent for the first time */
+    const struct gn_quic_stream *stream; /* the last stream that contributed to `fresh`, or NULL */
+};
+
+/* Starts the state for link->remote, and fills the matching settings for ngtcp2. */
+void gn_qpath_init(struct gn_quic_link *link, ngtcp2_settings *settings);
+/* Reports the path that ngtcp2 is using now. */
+void gn_qpath_follow(struct gn_quic_link *link, const struct gn_addr *local, const struct gn_addr *remote);
+/* Call after ngtcp2 has read a packet (`received`) or handled a timer. */
+void gn_qpath_update(struct gn_quic_link *link, bool received);
+/* Begins a train, and returns how many bytes it may have. With 0, only acknowledgements, control frames and one
+ * retransmission may leave. */
+size_t gn_qpath_begin_train(struct gn_quic_link *link);
+/* Returns the size limit for the next packet. `stream` will fill the packet, and may be NULL. */
+size_t gn_qpath_packet_max(const struct gn_quic_link *link, const struct gn_quic_stream *stream);
+/* Returns true if the packet carried a retransmission. */
+bool gn_qpath_packet_sent(struct gn_quic_link *link, const struct gn_qpath_packet *packet);
+/* `exhausted`: the train ended because there was nothing more to send. */
+void gn_qpath_end_train(struct gn_quic_link *link, size_t len, bool exhausted);
+/* Returns when the pacer allows the next train, or GN_TIME_NEVER if only an acknowledgement can allow it. */
+gn_time_us gn_qpath_send_at(const struct gn_quic_link *link);
+
+#endif
