@@ -2,6 +2,7 @@
 #include "node/reach/tunnel.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/os_clock.h"
@@ -9,17 +10,20 @@
 #include "node/reach/exits.h"
 #include "node/reach/turn.h"
 #include "transport/nat/tunnel.h"
+#include "transport/udp/demux.h"
 #include "transport/ws/uv_ws_client.h"
 
 #define PORT 443U
 #define TRIES_AT_ONCE 4U
-#define SENT_MIN 3U               /* packets without an answer, before it looks blocked */
-#define NEVER_HEARD GN_SECONDS(2) /* ... for so long after the start or a change of the network */
-#define HEARD GN_SECONDS(20)      /* ... when answers came before */
+#define SENT_MIN 3U               /* unanswered packets before UDP counts as blocked */
+#define NEVER_HEARD GN_SECONDS(2) /* the silence that is required if nothing has ever arrived */
+#define HEARD GN_SECONDS(12)      /* the silence that is required if packets arrived earlier */
+#define PROBE_FIRST GN_SECONDS(3) /* between direct probes; it doubles up to PROBE_LAST while a tunnel is open */
+#define PROBE_LAST GN_SECONDS(60)
 #define OPEN_WITHIN GN_SECONDS(5)
-#define ROUND_AGAIN GN_SECONDS(30)
-#define UDP_AGAIN GN_SECONDS(60)
-#define HEARTBEAT GN_SECONDS(15) /* proxies forget a silent connection after 60 s, some after 30 */
+#define ROUND_AGAIN GN_SECONDS(10)
+#define REFUSED_FOR GN_SECONDS(60) /* an exit that has refused this node is skipped for this long */
+#define HEARTBEAT GN_SECONDS(6)    /* a connection that a change of the network has broken ends after two of these */
 #define QUEUE_MAX ((size_t)256 * 1024)
 
 struct attempt {
@@ -28,20 +32,35 @@ struct attempt {
     char url[GN_REACH_TUNNEL_HOST_TEXT + 16];
 };
 
+/* The time since the latest packet from a class of peers, and the packets that were sent to them in that time. */
+struct silence {
+    gn_time_us since;
+    unsigned sent;
+    bool ever_heard;
+};
+
+enum route { DIRECT, BY_PROXY, ROUTES };
+
 struct gn_reach_tunnel {
     struct gn_reach_tunnel_config config;
     const char *peers[GN_REACH_TUNNEL_HOSTS_MAX];
     size_t peers_len;
     struct gn_uv_udp *udp;
-    struct gn_http_client *http; /* NULL until it is needed */
+    struct gn_http_client *http[ROUTES]; /* NULL until it is needed */
+    enum route route;                    /* of the current round of attempts */
+    bool failure_logged;                 /* since the last tunnel was opened */
+    char refused_url[GN_REACH_TUNNEL_HOST_TEXT + 16];
+    gn_time_us refused_until;
     struct attempt attempts[TRIES_AT_ONCE];
     struct gn_uv_ws *ws;        /* NULL: no node lets us out */
     struct gn_reach_turn *turn; /* NULL: no server is known */
     unsigned held;              /* by the server's client, the HTTP client and the owner */
     char url[GN_REACH_TUNNEL_HOST_TEXT + 16];
-    uint64_t packets_in, sent_at_in; /* of the sockets, when something came last */
-    gn_time_us heard_at;             /* when that was, or when it began */
-    bool ever_heard;
+    struct silence anyone, internet;
+    uint64_t lan_groups[2]; /* this machine's IPv4 and IPv6 address groups, once a neighbour in them has been heard */
+    bool lan_heard;
+    gn_time_us now; /* of the latest tick, which is precise enough for arriving packets */
+    gn_time_us probe_interval;
     size_t next_host;            /* of the round */
     gn_time_us round_at, udp_at; /* of the next round, and the next try of UDP */
     uint64_t cookie;             /* of the latest such probe */
@@ -52,10 +71,41 @@ struct gn_reach_tunnel {
 
 /* ---- Datagrams ---- */
 
+/* A firewall that blocks UDP does not stand between this node and such a peer. */
+static bool is_neighbour(const struct gn_reach_tunnel *t, const struct gn_addr *peer)
+{
+    return gn_addr_is_private(peer) || gn_addr_group(peer) == t->lan_groups[peer->family == GN_ADDR_V6];
+}
+
+static void on_direct_packet(void *data, const struct gn_udp_packet *packet)
+{
+    struct gn_reach_tunnel *t = data;
+
+    t->anyone = (struct silence){.since = t->now, .ever_heard = true};
+    if (gn_addr_group(&packet->remote) == gn_addr_group(&packet->local))
+        t->lan_groups[packet->local.family == GN_ADDR_V6] = gn_addr_group(&packet->local);
+    if (is_neighbour(t, &packet->remote))
+        t->lan_heard = true;
+    else
+        t->internet = t->anyone;
+}
+
+/* Unlike an exit, a TURN server may reach private addresses. Until a neighbour answers directly, DHT packets to such
+ * addresses take both paths. */
+static bool send_to_neighbour(struct gn_reach_tunnel *t, const struct gn_udp_packet *packet)
+{
+    return !t->lan_heard && t->turn && !gn_addr_is_loopback(&packet->remote) && gn_reach_turn_send(t->turn, packet) &&
+           gn_demux_classify(NULL, packet->data, packet->len) != GN_DEMUX_SEALED;
+}
+
 bool gn_reach_tunnel_send(struct gn_reach_tunnel *t, const struct gn_udp_packet *packet)
 {
     uint8_t message[GN_TUNNEL_MESSAGE_MAX];
 
+    t->anyone.sent++;
+    if (is_neighbour(t, &packet->remote))
+        return send_to_neighbour(t, packet);
+    t->internet.sent++;
     if (t->past)
         return false;
     if (!t->ws)
@@ -86,21 +136,27 @@ static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
 
 /* ---- The connection ---- */
 
-static void begin_listening(struct gn_reach_tunnel *t)
-{
-    struct gn_os_udp_counters c;
-
-    gn_uv_udp_counters(t->udp, &c);
-    t->packets_in = c.packets_in;
-    t->sent_at_in = c.packets_out;
-    t->heard_at = gn_os_clock_boot();
-}
-
 static void search_exit_again(struct gn_reach_tunnel *t)
 {
-    begin_listening(t);
-    t->ever_heard = false;
+    t->now = gn_os_clock_boot();
+    t->anyone = t->internet = (struct silence){.since = t->now};
     t->round_at = 0;
+}
+
+static bool is_unanswered(const struct silence *s, gn_time_us now)
+{
+    return s->sent >= SENT_MIN && gn_time_sub(now, s->since) > (s->ever_heard ? HEARD : NEVER_HEARD);
+}
+
+static bool is_blocked(const struct gn_reach_tunnel *t, gn_time_us now)
+{
+    return is_unanswered(&t->internet, now) || is_unanswered(&t->anyone, now);
+}
+
+static void restart_probes(struct gn_reach_tunnel *t)
+{
+    t->probe_interval = PROBE_FIRST;
+    t->udp_at = gn_time_add(gn_os_clock_boot(), PROBE_FIRST);
 }
 
 static void on_turn(void *owner)
@@ -115,7 +171,7 @@ static void on_turn(void *owner)
         gn_reach_turn_end(t->turn); /* a node was quicker */
         return;
     }
-    t->udp_at = gn_time_add(gn_os_clock_boot(), UDP_AGAIN);
+    restart_probes(t);
     t->config.changed(t->config.owner);
 }
 
@@ -124,10 +180,16 @@ static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reas
     struct gn_reach_tunnel *t = gn_uv_ws_app(ws);
 
     (void)reason;
+    if (ws != t->ws)
+        return;
     t->ws = NULL;
     if (t->closed)
         return;
     GN_LOG(t->config.log, GN_LOG_INFO, "reach.tunnel.lost", GN_F_STR("url", t->url), GN_F_U64("code", code));
+    if (code == GN_WS_CODE_POLICY) { /* the exit belongs to another network */
+        memcpy(t->refused_url, t->url, sizeof t->url);
+        t->refused_until = gn_time_add(gn_os_clock_boot(), REFUSED_FOR);
+    }
     search_exit_again(t);
     t->config.changed(t->config.owner);
 }
@@ -141,18 +203,19 @@ static void on_open(struct gn_uv_ws *ws)
 
     a->client = NULL;
     gn_uv_ws_handle(ws, &handler, t);
-    if (gn_reach_tunnel_url(t) || t->closed) {
-        gn_uv_ws_close(ws, GN_WS_CODE_NORMAL, "another one was quicker");
+    if (gn_reach_tunnel_url(t) || t->closed || !is_blocked(t, gn_os_clock_boot())) {
+        gn_uv_ws_close(ws, GN_WS_CODE_NORMAL, "the tunnel is no longer needed");
         return;
     }
     t->ws = ws;
+    t->failure_logged = false;
     memcpy(t->url, a->url, sizeof t->url);
     GN_LOG(t->config.log, GN_LOG_INFO, "reach.tunnel", GN_F_STR("url", t->url),
            GN_F_STR("why", "this network lets no UDP out"));
     for (size_t i = 0; i < TRIES_AT_ONCE; i++)
         if (t->attempts[i].client)
             gn_uv_ws_client_cancel(t->attempts[i].client);
-    t->udp_at = gn_time_add(gn_os_clock_boot(), UDP_AGAIN);
+    restart_probes(t);
     t->config.changed(t->config.owner);
 }
 
@@ -161,18 +224,52 @@ static void on_fail(void *app, enum gn_err err, unsigned status, const char *why
     struct attempt *a = app;
 
     a->client = NULL;
-    if (err != GN_E_CANCELLED)
-        GN_LOG(a->tunnel->config.log, GN_LOG_DEBUG, "reach.tunnel.failed", GN_F_STR("url", a->url),
-               GN_F_U64("status", status), GN_F_STR("why", why));
+    if (err == GN_E_CANCELLED)
+        return;
+    const enum gn_log_level level = a->tunnel->failure_logged ? GN_LOG_DEBUG : GN_LOG_INFO;
+
+    GN_LOG(a->tunnel->config.log, level, "reach.tunnel.failed", GN_F_STR("url", a->url), GN_F_U64("status", status),
+           GN_F_STR("why", why));
+    a->tunnel->failure_logged = true;
+}
+
+/* Returns the value of the first of two environment variables that is not empty, or NULL. */
+static const char *read_variable(const char *name, const char *alternative)
+{
+    const char *value = getenv(name);
+
+    if (!value || !*value)
+        value = getenv(alternative);
+    return value && *value ? value : NULL;
+}
+
+/* With a proxy in the environment, rounds alternate, because a laptop keeps the variable when it leaves the office. */
+static void choose_next_route(struct gn_reach_tunnel *t)
+{
+    t->route = t->route == DIRECT && read_variable("https_proxy", "HTTPS_PROXY") ? BY_PROXY : DIRECT;
 }
 
 /* The other end sees sealed packets only, and QUIC proves which node they are from: any certificate will do. */
 static bool make_client(struct gn_reach_tunnel *t)
 {
-    const struct gn_http_client_config config = {
+    struct gn_http_client_config config = {
         .alloc = t->config.alloc, .loop = t->config.loop, .insecure = true, .connect_timeout_us = OPEN_WITHIN};
 
-    return t->http || !gn_http_client_new(&t->http, &config);
+    if (t->http[t->route])
+        return true;
+    if (t->route == BY_PROXY) {
+        config.https_proxy = read_variable("https_proxy", "HTTPS_PROXY");
+        config.no_proxy = read_variable("no_proxy", "NO_PROXY");
+    }
+    const enum gn_err err = gn_http_client_new(&t->http[t->route], &config);
+
+    if (err == GN_E_INVALID && !t->failure_logged) {
+        t->failure_logged = true;
+        GN_LOG(t->config.log, GN_LOG_WARN, "reach.tunnel.failed",
+               GN_F_STR("why", "invalid proxy variables: expected https_proxy=http://[USER:PASSWORD@]HOST:PORT, and "
+                               "no_proxy of at most 1,023 bytes"));
+    }
+    return !err;
 }
 
 static void try_exit_host(struct gn_reach_tunnel *t, struct attempt *a, const char *host)
@@ -181,6 +278,8 @@ static void try_exit_host(struct gn_reach_tunnel *t, struct attempt *a, const ch
 
     a->tunnel = t;
     (void)snprintf(a->url, sizeof a->url, "wss://%s:%u/", host, PORT);
+    if (gn_os_clock_boot() < t->refused_until && strcmp(a->url, t->refused_url) == 0)
+        return;
     const struct gn_uv_ws_client_config config = {.url = a->url,
                                                   .timeout_us = OPEN_WITHIN,
                                                   .ws = {.terms = {.protocols = protocols},
@@ -191,7 +290,8 @@ static void try_exit_host(struct gn_reach_tunnel *t, struct attempt *a, const ch
                                                   .on_open = on_open,
                                                   .on_fail = on_fail,
                                                   .app = a};
-    const enum gn_err err = make_client(t) ? gn_uv_ws_client_open(&a->client, t->http, &config) : GN_E_NO_MEMORY;
+    const enum gn_err err =
+        make_client(t) ? gn_uv_ws_client_open(&a->client, t->http[t->route], &config) : GN_E_NO_MEMORY;
 
     if (err) {
         a->client = NULL;
@@ -247,6 +347,7 @@ static void look_for_exit(struct gn_reach_tunnel *t, gn_time_us now)
             try_exit_host(t, &t->attempts[i], host);
         } else {
             t->next_host = 0;
+            choose_next_route(t);
             t->round_at = gn_time_add(now, ROUND_AGAIN);
             return;
         }
@@ -255,31 +356,33 @@ static void look_for_exit(struct gn_reach_tunnel *t, gn_time_us now)
 
 /* ---- Is UDP blocked? ---- */
 
-static bool is_blocked(struct gn_reach_tunnel *t, gn_time_us now)
+/* Chooses a different peer each time. Neighbours qualify only while none of them answers directly. */
+static bool choose_probe_target(const struct gn_reach_tunnel *t, struct gn_contact *out)
 {
-    struct gn_os_udp_counters c;
+    struct gn_peer_info peers[GN_REACH_TUNNEL_HOSTS_MAX];
+    const size_t all = gn_overlay_peers(gn_host_overlay(t->config.host), peers, GN_REACH_TUNNEL_HOSTS_MAX);
+    const size_t len = all < GN_REACH_TUNNEL_HOSTS_MAX ? all : GN_REACH_TUNNEL_HOSTS_MAX;
 
-    gn_uv_udp_counters(t->udp, &c);
-    if (c.packets_in != t->packets_in) {
-        begin_listening(t);
-        t->ever_heard = true;
-        return false;
+    for (size_t i = 0; i < len; i++) {
+        *out = peers[(t->cookie + i) % len].contact;
+        if (!t->lan_heard || !is_neighbour(t, &out->addr))
+            return true;
     }
-    return c.packets_out - t->sent_at_in >= SENT_MIN &&
-           gn_time_sub(now, t->heard_at) > (t->ever_heard ? HEARD : NEVER_HEARD);
+    return false;
 }
 
-/* A probe past the tunnel, to a peer that answers through it. */
+/* Sends a probe by plain UDP, also while a tunnel is open. */
 static void probe_past_tunnel(struct gn_reach_tunnel *t, gn_time_us now)
 {
-    struct gn_peer_info peer;
+    struct gn_contact peer;
 
-    t->udp_at = gn_time_add(now, UDP_AGAIN);
-    if (gn_overlay_peers(gn_host_overlay(t->config.host), &peer, 1) == 0)
+    t->udp_at = gn_time_add(now, t->probe_interval);
+    t->probe_interval = gn_time_min(PROBE_LAST, 2 * t->probe_interval);
+    if (!choose_probe_target(t, &peer))
         return;
     gn_uv_udp_flush(t->udp);
     t->past = true;
-    gn_host_probe(t->config.host, ++t->cookie, &peer.contact);
+    gn_host_probe(t->config.host, ++t->cookie, &peer);
     gn_uv_udp_flush(t->udp);
     t->past = false;
 }
@@ -288,7 +391,7 @@ bool gn_reach_tunnel_answered(struct gn_reach_tunnel *t, uint64_t cookie)
 {
     if (cookie != t->cookie)
         return false;
-    if (!gn_reach_tunnel_url(t) || t->closed)
+    if (!gn_reach_tunnel_url(t) || t->closed || is_blocked(t, gn_os_clock_boot()))
         return true;
     GN_LOG_PLAIN(t->config.log, GN_LOG_INFO, "reach.tunnel.over");
     if (t->ws)
@@ -302,6 +405,7 @@ void gn_reach_tunnel_tick(struct gn_reach_tunnel *t)
 {
     const gn_time_us now = gn_os_clock_boot();
 
+    t->now = now;
     if (gn_host_is_local(t->config.host))
         return;
     if (gn_reach_tunnel_url(t)) {
@@ -311,6 +415,9 @@ void gn_reach_tunnel_tick(struct gn_reach_tunnel *t)
         if (t->turn)
             gn_reach_turn_begin(t->turn);
         look_for_exit(t, now);
+    } else if (t->internet.sent >= SENT_MIN && gn_time_sub(now, t->internet.since) > PROBE_FIRST && now >= t->udp_at) {
+        t->probe_interval = PROBE_FIRST; /* the unanswered packets may have gone to peers that have left */
+        probe_past_tunnel(t, now);
     }
 }
 
@@ -352,7 +459,8 @@ enum gn_err gn_reach_tunnel_new(struct gn_reach_tunnel **out, const struct gn_re
         t->peers_len++;
     }
     t->udp = gn_host_udp(config->host);
-    begin_listening(t);
+    search_exit_again(t);
+    choose_next_route(t);
     t->held = 1;
     enum gn_err err = gn_os_random_fill(&t->cookie, sizeof t->cookie);
 
@@ -362,6 +470,7 @@ enum gn_err gn_reach_tunnel_new(struct gn_reach_tunnel **out, const struct gn_re
         gn_alloc_free(config->alloc, t);
         return err;
     }
+    gn_uv_udp_set_observer(t->udp, on_direct_packet, t);
     *out = t;
     return GN_OK;
 }
@@ -375,7 +484,8 @@ static void release_tunnel(void *data)
     void (*closed)(void *) = t->closed;
     void *closed_data = t->closed_data;
 
-    gn_http_client_free(t->http);
+    for (size_t i = 0; i < ROUTES; i++)
+        gn_http_client_free(t->http[i]);
     gn_alloc_free(t->config.alloc, t);
     closed(closed_data);
 }
@@ -384,13 +494,16 @@ void gn_reach_tunnel_close(struct gn_reach_tunnel *t, void (*closed)(void *data)
 {
     t->closed = closed;
     t->closed_data = data;
+    gn_uv_udp_set_observer(t->udp, NULL, NULL);
     if (t->turn) {
         t->held++;
         gn_reach_turn_close(t->turn, release_tunnel, t);
     }
-    if (t->http) {
+    for (size_t i = 0; i < ROUTES; i++) {
+        if (!t->http[i])
+            continue;
         t->held++;
-        gn_http_client_close(t->http, release_tunnel, t);
+        gn_http_client_close(t->http[i], release_tunnel, t);
     }
     release_tunnel(t);
 }

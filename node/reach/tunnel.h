@@ -6,6 +6,8 @@
  *
  * While packets are sent and none comes back, the server and nodes that we know of, on TCP port 443, are tried. Once
  * one has let us out the host goes on as if it had UDP, behind a careful NAT. Now and then UDP itself is tried again.
+ * Neighbours in the LAN do not count as proof that UDP works, and packets to them bypass the tunnel. The connection to
+ * an exit honors the environment variables https_proxy and no_proxy.
  */
 #ifndef GN_NODE_REACH_TUNNEL_H
 #define GN_NODE_REACH_TUNNEL_H
