@@ -9,6 +9,7 @@
 #include "transport/nat/stun_client.h"
 
 #define AGAIN GN_MINUTES(10)
+#define SECOND_ANSWER_WITHIN GN_SECONDS(5)
 #define SOON GN_MS(200) /* after a change the network may not be ready yet */
 
 struct server {
@@ -24,6 +25,8 @@ struct gn_reach_stun {
     struct gn_stun_client client;
     struct gn_addr by, seen; /* the first server to answer in this round, and how it sees us; family NONE: none */
     gn_time_us round_at;     /* when the next one begins */
+    gn_time_us warn_at;      /* when to report that only one server has answered; 0: no report is pending */
+    bool warned;
     uv_timer_t timer;
 };
 
@@ -31,7 +34,8 @@ static void on_timer(uv_timer_t *timer);
 
 static void arm_stun_timer(struct gn_reach_stun *s)
 {
-    const gn_time_us due = gn_time_min(s->round_at, gn_stun_client_deadline(&s->client));
+    const gn_time_us due = gn_time_min(gn_time_min(s->round_at, s->warn_at ? s->warn_at : GN_TIME_NEVER),
+                                       gn_stun_client_deadline(&s->client));
 
     uv_update_time(s->config.loop);
     (void)uv_timer_start(&s->timer, on_timer, (gn_time_sub(due, gn_os_clock_now()) + 999) / 1000, 0);
@@ -86,12 +90,24 @@ static void begin_round(struct gn_reach_stun *s, gn_time_us now)
     }
 }
 
+static void warn_of_single_server(struct gn_reach_stun *s)
+{
+    s->warn_at = 0;
+    if (s->warned || gn_host_nat_type(s->config.host)->mapping != GN_NAT_UNKNOWN)
+        return;
+    s->warned = true;
+    GN_LOG(s->config.log, GN_LOG_WARN, "nat.stun.failed", GN_F_STR("why", "only one server address has answered"),
+           GN_F_STR("hint", "to learn the NAT type, add a second STUN server with a different IP address"));
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct gn_reach_stun *s = timer->data;
     const gn_time_us now = gn_os_clock_now();
     struct gn_stun_event ev;
 
+    if (s->warn_at && now >= s->warn_at)
+        warn_of_single_server(s);
     if (now >= s->round_at)
         begin_round(s, now);
     for (gn_stun_client_step(&s->client, &ev, now); ev.type != GN_STUN_NOTHING;
@@ -125,6 +141,10 @@ static void on_answer(void *owner, const struct gn_udp_packet *packet)
     } else if (s->by.family == GN_ADDR_NONE) {
         s->by = ev.server;
         s->seen = ev.mapped;
+        s->warn_at = gn_time_add(gn_os_clock_now(), SECOND_ANSWER_WITHIN);
+        arm_stun_timer(s);
+        if (ev.mapped.family == GN_ADDR_V4 && gn_host_is_own_ip(s->config.host, &ev.mapped))
+            compare_mappings(s, &ev.mapped); /* one answer is enough to show that there is no NAT */
         if (ev.other.family != GN_ADDR_NONE && !gn_addr_same_ip(&ev.other, &ev.server))
             query_stun_server(s, &ev.other);
     } else if (!gn_addr_same_ip(&s->by, &ev.server) && s->seen.family == ev.mapped.family) {

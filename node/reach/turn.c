@@ -13,9 +13,11 @@
 
 #define URL_HEAD 5U /* turn: */
 #define NEXT_ADDR_AFTER GN_SECONDS(8)
-#define AGAIN GN_SECONDS(60)
+#define AGAIN GN_SECONDS(20)
+#define VERIFY_AFTER GN_SECONDS(5) /* of sending without any packet from the server */
+#define REDIRECTS_MAX 3U
 #define UNUSED GN_MINUTES(2) /* then a peer's channel is given up: there are only so many */
-#define WAITING 16U          /* datagrams for peers whose channel is being made */
+#define WAITING 64U          /* datagrams for peers whose channel is being made */
 
 struct use {
     struct gn_addr peer;
@@ -38,6 +40,8 @@ struct gn_reach_turn {
     struct gn_turn turn;   /* while there is a socket */
     bool ready;
     gn_time_us again_at;
+    gn_time_us verify_at;    /* 0: a packet has arrived since the latest one was sent */
+    unsigned redirects;      /* since the name was resolved */
     gn_time_us next_addr_at; /* when an allocation that is still pending moves on to the next address */
     size_t addrs_len;        /* the number of addresses that the name had when it was last resolved */
     size_t failures;         /* selects the address to try */
@@ -100,7 +104,7 @@ static void send_waiting_packets(struct gn_reach_turn *t, const struct gn_addr *
 {
     for (size_t i = 0; i < WAITING; i++) {
         struct waiting *w = &t->waiting[i];
-        if (!gn_addr_eq(&w->to, peer))
+        if (!gn_addr_same_ip(&w->to, peer))
             continue;
         const struct gn_udp_packet packet = {.remote = w->to, .data = w->data, .len = w->len};
         w->to.family = GN_ADDR_NONE;
@@ -116,6 +120,28 @@ static void forget_channel_use(struct gn_reach_turn *t, const struct gn_addr *pe
         t->uses[i] = t->uses[--t->uses_len];
         return;
     }
+}
+
+static enum gn_err open_socket(struct gn_reach_turn *t);
+
+static void on_allocation_failed(struct gn_reach_turn *t, const struct gn_turn_event *ev)
+{
+    const bool redirected = ev->code == GN_TURN_TRY_ALTERNATE && gn_addr_is_usable(&ev->peer) &&
+                            (!gn_addr_is_loopback(&ev->peer) || gn_addr_is_loopback(&t->server));
+
+    if (redirected && t->redirects++ < REDIRECTS_MAX) {
+        drop_socket(t);
+        t->server = ev->peer;
+        t->next_addr_at = gn_time_add(gn_os_clock_boot(), NEXT_ADDR_AFTER);
+        const enum gn_err err = open_socket(t);
+        if (err)
+            fail_turn(t, err, 0);
+        return;
+    }
+    fail_turn(t, ev->code ? GN_E_PERMISSION : GN_E_TIMEOUT, ev->code);
+    if (t->ready) /* the server has worked, so a new allocation is worth trying immediately */
+        t->again_at = 0;
+    drop_socket(t);
 }
 
 /* False: it was the last event. */
@@ -140,8 +166,7 @@ static bool handle_turn_event(struct gn_reach_turn *t, const struct gn_turn_even
         forget_channel_use(t, &ev->peer);
         return true;
     case GN_TURN_FAILED:
-        fail_turn(t, ev->code ? GN_E_PERMISSION : GN_E_TIMEOUT, ev->code);
-        drop_socket(t);
+        on_allocation_failed(t, ev);
         return false;
     case GN_TURN_GONE:
         drop_socket(t);
@@ -194,6 +219,7 @@ static void on_packet(void *owner, const struct gn_udp_packet *packet)
 
     if (!t->udp || !gn_addr_eq(&packet->remote, &t->server))
         return;
+    t->verify_at = 0;
     if (!gn_turn_receive(&t->turn, &inner.remote, &payload, packet->data, packet->len, gn_os_clock_boot())) {
         step_turn(t);
         return;
@@ -222,7 +248,7 @@ static enum gn_err open_socket(struct gn_reach_turn *t)
     if (err)
         drop_socket(t);
     else
-        step_turn(t);
+        (void)uv_timer_start(&t->timer, on_timer, 0, 0);
     return err;
 }
 
@@ -234,6 +260,7 @@ static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addr
 
     t->resolve = NULL;
     t->addrs_len = len;
+    t->redirects = 0;
     if (!err) {
         t->server = addrs[t->failures % len];
         t->next_addr_at = gn_time_add(gn_os_clock_boot(), NEXT_ADDR_AFTER);
@@ -284,22 +311,45 @@ static bool note_channel_use(struct gn_reach_turn *t, const struct gn_addr *peer
     return true;
 }
 
+/* Returns the length of the datagram for the server, or 0 if the peer's channel or permission is pending. */
+static size_t wrap_packet(struct gn_reach_turn *t, uint8_t *out, const struct gn_udp_packet *packet, gn_time_us now)
+{
+    if (!note_channel_use(t, &packet->remote, now))
+        return gn_turn_indicate(&t->turn, out, &packet->remote, gn_slice_of(packet->data, packet->len), now);
+    if (gn_turn_wrap(&t->turn, out, &packet->remote, packet->len, now))
+        return 0;
+    memcpy(out + GN_TURN_CHANNEL_HEADER, packet->data, packet->len);
+    return GN_TURN_CHANNEL_HEADER + packet->len;
+}
+
+/* A server silently drops the data of a client whose address has changed. Only a request reveals that. */
+static void verify_when_silent(struct gn_reach_turn *t, gn_time_us now)
+{
+    if (t->verify_at > now)
+        return;
+    if (t->verify_at != 0)
+        gn_turn_verify(&t->turn, now);
+    t->verify_at = gn_time_add(now, VERIFY_AFTER);
+}
+
 bool gn_reach_turn_send(struct gn_reach_turn *t, const struct gn_udp_packet *packet)
 {
-    uint8_t bytes[GN_TURN_CHANNEL_HEADER + GN_TUNNEL_DATAGRAM_MAX];
+    uint8_t bytes[GN_TURN_INDICATION_OVERHEAD + GN_TUNNEL_DATAGRAM_MAX];
     const gn_time_us now = gn_os_clock_boot();
 
     if (!t->ready)
         return false;
-    if (packet->len > GN_TUNNEL_DATAGRAM_MAX || !note_channel_use(t, &packet->remote, now))
+    if (packet->len > GN_TUNNEL_DATAGRAM_MAX)
         return true;
-    if (gn_turn_wrap(&t->turn, bytes, &packet->remote, packet->len, now)) {
+    const size_t len = wrap_packet(t, bytes, packet, now);
+
+    if (len > 0)
+        gn_uv_udp_send_now(t->udp, &t->server, 0, bytes, len);
+    else
         wait_for_channel(t, packet);
+    verify_when_silent(t, now);
+    if (gn_turn_deadline(&t->turn) <= now)
         (void)uv_timer_start(&t->timer, on_timer, 0, 0);
-        return true;
-    }
-    memcpy(bytes + GN_TURN_CHANNEL_HEADER, packet->data, packet->len);
-    gn_uv_udp_send_now(t->udp, &t->server, 0, bytes, GN_TURN_CHANNEL_HEADER + packet->len);
     return true;
 }
 

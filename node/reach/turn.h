@@ -34,7 +34,7 @@ struct gn_reach_turn_config {
 
 /* Sends nothing yet. INVALID: `server` is no HOST:PORT. LIMIT: user or password is too long. */
 GN_MUST_CHECK enum gn_err gn_reach_turn_new(struct gn_reach_turn **out, const struct gn_reach_turn_config *config);
-/* An address is wanted. Cheap to repeat: an attempt goes on, and rests a minute after a failure. */
+/* An address is wanted. Cheap to repeat: an attempt goes on, and rests for 20 s after a failure. */
 void gn_reach_turn_begin(struct gn_reach_turn *t);
 /* It is not needed any more: the server may take it back. */
 void gn_reach_turn_end(struct gn_reach_turn *t);

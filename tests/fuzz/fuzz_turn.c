@@ -49,6 +49,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             gn_turn_unbind(&t, &peer);
         else if (what & 8U)
             (void)gn_turn_bind(&t, &peer, now);
+        else if (what & 16U)
+            (void)gn_turn_indicate(&t, (uint8_t[GN_TURN_INDICATION_OVERHEAD + 4]){0}, &peer, gn_slice_str("ping"), now);
         now = what & 16U && gn_turn_deadline(&t) != GN_TIME_NEVER ? gn_turn_deadline(&t) : now + GN_MS(what);
         if (what == 255)
             gn_turn_close(&t, now);

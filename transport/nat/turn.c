@@ -12,6 +12,8 @@
 #define REBIND GN_MINUTES(4) /* a permission lives 5 minutes, a channel 10 (section 9 and 12) */
 #define CHANNEL GN_MINUTES(10)
 #define UNUSED GN_MINUTES(5) /* before a channel's number may mean another peer (section 12) */
+#define PERMISSION GN_MINUTES(5)
+#define PERMISSION_MARGIN GN_MINUTES(2) /* a permission that is in use is renewed this long before it expires */
 #define FIRST_CHANNEL 0x4000U
 #define UDP (UINT32_C(17) << 24)
 
@@ -45,6 +47,8 @@ enum gn_err gn_turn_init(struct gn_turn *t, struct gn_slice username, struct gn_
         return GN_E_LIMIT;
     for (size_t i = 0; i < GN_TURN_PEERS_MAX; i++)
         t->peers[i].bind.due = GN_TIME_NEVER;
+    for (size_t i = 0; i < GN_TURN_PERMITS_MAX; i++)
+        t->permits[i].request.due = GN_TIME_NEVER;
     begin_turn_request(t, &t->allocation, 0);
     return GN_OK;
 }
@@ -68,7 +72,26 @@ void gn_turn_close(struct gn_turn *t, gn_time_us now)
     begin_turn_request(t, &t->allocation, now);
 }
 
+void gn_turn_verify(struct gn_turn *t, gn_time_us now)
+{
+    if (t->phase == GN_TURN_STANDS && t->allocation.sent == 0)
+        t->allocation.due = now;
+}
+
 /* ---- Requests ---------------------------------------------------------------------------------------------------- */
+
+static void finish_turn_request(const struct gn_turn *t, struct gn_turn_event *ev, struct gn_writer *w)
+{
+    if (t->has_key) {
+        gn_stun_put(w, GN_STUN_USERNAME, t->username.data, t->username.len);
+        gn_stun_put(w, GN_STUN_REALM, t->realm.data, t->realm.len);
+        gn_stun_put(w, GN_STUN_NONCE, t->nonce.data, t->nonce.len);
+        gn_stun_put_integrity(w, t->key, sizeof t->key);
+    }
+    ev->type = GN_TURN_SEND;
+    ev->len = gn_stun_end(w);
+    GN_CHECK(ev->len > 0);
+}
 
 static void write_turn_request(const struct gn_turn *t, struct gn_turn_event *ev, const struct gn_turn_request *r,
                                enum gn_stun_method method, const struct gn_turn_peer *peer)
@@ -83,15 +106,7 @@ static void write_turn_request(const struct gn_turn *t, struct gn_turn_event *ev
         gn_stun_put_u32(&w, GN_STUN_CHANNEL_NUMBER, (FIRST_CHANNEL + (uint32_t)(peer - t->peers)) << 16);
         gn_stun_put_addr(&w, GN_STUN_XOR_PEER_ADDRESS, &peer->addr);
     }
-    if (t->has_key) {
-        gn_stun_put(&w, GN_STUN_USERNAME, t->username.data, t->username.len);
-        gn_stun_put(&w, GN_STUN_REALM, t->realm.data, t->realm.len);
-        gn_stun_put(&w, GN_STUN_NONCE, t->nonce.data, t->nonce.len);
-        gn_stun_put_integrity(&w, t->key, sizeof t->key);
-    }
-    ev->type = GN_TURN_SEND;
-    ev->len = gn_stun_end(&w);
-    GN_CHECK(ev->len > 0);
+    finish_turn_request(t, ev, &w);
 }
 
 /* The next wait; false: it was sent often enough. */
@@ -145,12 +160,29 @@ static void step_peer(struct gn_turn *t, struct gn_turn_event *ev, struct gn_tur
     }
 }
 
+static void step_permit(struct gn_turn *t, struct gn_turn_event *ev, struct gn_turn_permit *p, gn_time_us now)
+{
+    struct gn_writer w;
+    if (p->granted) {
+        p->granted = false;
+        ev->type = GN_TURN_BOUND;
+        ev->peer = p->addr;
+    } else if (p->request.due <= now && schedule_turn_retry(&p->request, TRIES, now)) {
+        gn_stun_begin(&w, ev->packet, sizeof ev->packet, GN_STUN_REQUEST, GN_STUN_CREATE_PERMISSION, p->request.id);
+        gn_stun_put_addr(&w, GN_STUN_XOR_PEER_ADDRESS, &p->addr);
+        finish_turn_request(t, ev, &w);
+    } else if (p->request.due <= now) {
+        begin_turn_request(t, &p->request, GN_TIME_NEVER);
+    }
+}
+
 static bool give_turn_news(struct gn_turn *t, struct gn_turn_event *ev)
 {
     if (t->phase == GN_TURN_ENDS) {
         t->phase = GN_TURN_ENDED;
         ev->type = GN_TURN_FAILED;
         ev->code = t->code;
+        ev->peer = t->alternate;
     } else if (t->ready) {
         t->ready = false;
         ev->type = GN_TURN_READY;
@@ -177,6 +209,8 @@ void gn_turn_step(struct gn_turn *t, struct gn_turn_event *ev, gn_time_us now)
         else if (p->bind.due <= now)
             step_peer(t, ev, p, now);
     }
+    for (size_t i = 0; i < GN_TURN_PERMITS_MAX && t->phase == GN_TURN_STANDS && ev->type == GN_TURN_NOTHING; i++)
+        step_permit(t, ev, &t->permits[i], now);
 }
 
 gn_time_us gn_turn_deadline(const struct gn_turn *t)
@@ -188,6 +222,8 @@ gn_time_us gn_turn_deadline(const struct gn_turn *t)
         return 0;
     for (size_t i = 0; i < GN_TURN_PEERS_MAX && t->phase == GN_TURN_STANDS; i++)
         next = gn_time_min(next, t->peers[i].news != GN_TURN_NOTHING ? 0 : t->peers[i].bind.due);
+    for (size_t i = 0; i < GN_TURN_PERMITS_MAX && t->phase == GN_TURN_STANDS; i++)
+        next = gn_time_min(next, t->permits[i].granted ? 0 : t->permits[i].request.due);
     return next;
 }
 
@@ -220,6 +256,11 @@ static void on_allocation(struct gn_turn *t, const struct gn_stun *m, gn_time_us
         t->allocation.due = now;
         return;
     }
+    /* RFC 8489 section 10: the redirection of a signed request must be signed, too. */
+    if (t->phase == GN_TURN_ALLOCATES && code == GN_TURN_TRY_ALTERNATE &&
+        ((t->has_key && gn_stun_authentic(m, t->key, sizeof t->key)) ||
+         !gn_stun_find_addr(m, &t->alternate, GN_STUN_ALTERNATE_SERVER)))
+        t->alternate.family = GN_ADDR_NONE;
     if (t->phase == GN_TURN_ALLOCATES && m->class == GN_STUN_SUCCESS) {
         if (!gn_stun_find_addr(m, &t->relayed, GN_STUN_XOR_RELAYED_ADDRESS) ||
             !gn_stun_find_addr(m, &t->mapped, GN_STUN_XOR_MAPPED_ADDRESS)) {
@@ -250,6 +291,15 @@ static void on_bound(struct gn_turn *t, const struct gn_stun *m, struct gn_turn_
         p->news = GN_TURN_REFUSED;
 }
 
+static void on_permit_response(struct gn_turn *t, const struct gn_stun *m, struct gn_turn_permit *p, gn_time_us now)
+{
+    const bool challenged = m->class == GN_STUN_ERROR && take_challenge(t, m, gn_stun_error(m));
+    p->granted = m->class == GN_STUN_SUCCESS;
+    if (p->granted)
+        p->valid_to = gn_time_add(now, PERMISSION);
+    begin_turn_request(t, &p->request, challenged ? now : GN_TIME_NEVER);
+}
+
 static bool answers_turn_request(const struct gn_turn_request *r, const struct gn_stun *m)
 {
     return r->sent > 0 && memcmp(r->id, m->id, sizeof r->id) == 0;
@@ -274,14 +324,26 @@ static void on_message(struct gn_turn *t, const uint8_t *data, size_t len, gn_ti
             return;
         }
     }
+    for (size_t i = 0; i < GN_TURN_PERMITS_MAX; i++)
+        if (answers_turn_request(&t->permits[i].request, &m))
+            on_permit_response(t, &m, &t->permits[i], now);
 }
 
 /* ---- Peers ------------------------------------------------------------------------------------------------------- */
+
+static bool read_data_indication(struct gn_addr *peer, struct gn_slice *payload, const uint8_t *data, size_t len)
+{
+    struct gn_stun m;
+    return !gn_stun_read(&m, data, len) && m.class == GN_STUN_INDICATION && m.method == GN_STUN_DATA_FROM &&
+           gn_stun_find_addr(&m, peer, GN_STUN_XOR_PEER_ADDRESS) && gn_stun_find(&m, payload, GN_STUN_DATA);
+}
 
 bool gn_turn_receive(struct gn_turn *t, struct gn_addr *peer, struct gn_slice *payload, const uint8_t *data, size_t len,
                      gn_time_us now)
 {
     if (len < GN_TURN_CHANNEL_HEADER || data[0] >> 6 != 1) {
+        if (t->phase == GN_TURN_STANDS && read_data_indication(peer, payload, data, len))
+            return true;
         on_message(t, data, len, now);
         return false;
     }
@@ -340,4 +402,31 @@ enum gn_err gn_turn_wrap(const struct gn_turn *t, uint8_t header[GN_TURN_CHANNEL
     gn_store_u16(header, (uint16_t)(FIRST_CHANNEL + (size_t)(p - t->peers)));
     gn_store_u16(header + 2, (uint16_t)len);
     return GN_OK;
+}
+
+static struct gn_turn_permit *find_or_add_permit(struct gn_turn *t, const struct gn_addr *peer)
+{
+    for (size_t i = 0; i < GN_TURN_PERMITS_MAX; i++)
+        if (gn_addr_same_ip(&t->permits[i].addr, peer))
+            return &t->permits[i];
+    struct gn_turn_permit *p = &t->permits[t->next_permit++ % GN_TURN_PERMITS_MAX];
+    *p = (struct gn_turn_permit){.addr = *peer, .request.due = GN_TIME_NEVER};
+    return p;
+}
+
+size_t gn_turn_indicate(struct gn_turn *t, uint8_t *out, const struct gn_addr *peer, struct gn_slice payload,
+                        gn_time_us now)
+{
+    struct gn_turn_permit *p = find_or_add_permit(t, peer);
+    uint8_t id[GN_STUN_ID];
+    struct gn_writer w;
+    if (p->request.due == GN_TIME_NEVER && gn_time_sub(p->valid_to, now) < PERMISSION_MARGIN)
+        begin_turn_request(t, &p->request, now);
+    if (t->phase != GN_TURN_STANDS || p->valid_to <= now)
+        return 0;
+    gn_rng_bytes(t->rng, id, sizeof id);
+    gn_stun_begin(&w, out, payload.len + GN_TURN_INDICATION_OVERHEAD, GN_STUN_INDICATION, GN_STUN_SEND, id);
+    gn_stun_put_addr(&w, GN_STUN_XOR_PEER_ADDRESS, peer);
+    gn_stun_put(&w, GN_STUN_DATA, payload.data, payload.len);
+    return gn_stun_end(&w);
 }

@@ -228,6 +228,81 @@ static void a_channels_number_is_not_given_to_another_peer_too_soon(void **state
     assert_int_equal(gn_turn_bind(&r.t, &peer, r.now), GN_OK);
 }
 
+static void a_peer_without_a_channel_is_reached_with_indications(void **state)
+{
+    const struct gn_addr peer = address("[2001:db8::9]:4747");
+    uint8_t out[1400 + GN_TURN_INDICATION_OVERHEAD], data[1400] = {7};
+    const struct gn_slice sent = gn_slice_of(data, sizeof data - 3);
+    struct gn_slice payload;
+    struct gn_addr from;
+    struct gn_stun m;
+    struct rig r;
+    (void)state;
+    allocate(&r);
+    assert_int_equal(gn_turn_indicate(&r.t, out, &peer, sent, r.now), 0);
+    assert_int_equal(step(&r), GN_TURN_SEND);
+    answer(&r);
+    assert_int_equal(r.asked.method, GN_STUN_CREATE_PERMISSION);
+    assert_int_equal(step(&r), GN_TURN_BOUND);
+    assert_int_equal(gn_stun_read(&m, out, gn_turn_indicate(&r.t, out, &peer, sent, r.now)), GN_OK);
+    assert_true(m.class == GN_STUN_INDICATION && m.method == GN_STUN_SEND);
+    assert_true(gn_stun_find(&m, &payload, GN_STUN_DATA) && gn_slice_eq(payload, sent));
+    assert_int_equal(step(&r), GN_TURN_NOTHING);
+
+    struct gn_writer w;
+    gn_stun_begin(&w, out, sizeof out, GN_STUN_INDICATION, GN_STUN_DATA_FROM, data);
+    gn_stun_put_addr(&w, GN_STUN_XOR_PEER_ADDRESS, &peer);
+    gn_stun_put(&w, GN_STUN_DATA, sent.data, sent.len);
+    assert_true(gn_turn_receive(&r.t, &from, &payload, out, gn_stun_end(&w), r.now));
+    assert_true(gn_addr_eq(&from, &peer) && gn_slice_eq(payload, sent));
+
+    r.now += GN_MINUTES(4); /* the permission is renewed before it expires */
+    assert_true(gn_turn_indicate(&r.t, out, &peer, sent, r.now) > 0);
+    assert_int_equal(step(&r), GN_TURN_SEND);
+    answer(&r);
+    assert_int_equal(r.asked.method, GN_STUN_CREATE_PERMISSION);
+}
+
+static void only_a_signed_redirection_names_an_alternate_server(void **state)
+{
+    const struct gn_addr other = address("192.0.2.51:3478");
+    uint8_t out[GN_STUN_MAX];
+    struct gn_slice payload;
+    struct gn_addr from;
+    struct gn_writer w;
+    struct rig r;
+    (void)state;
+    for (int is_signed = 0; is_signed < 2; is_signed++) {
+        begin(&r);
+        assert_int_equal(step(&r), GN_TURN_SEND);
+        answer(&r);
+        assert_int_equal(step(&r), GN_TURN_SEND);
+        assert_int_equal(gn_stun_read(&r.asked, r.ev.packet, r.ev.len), GN_OK);
+        gn_stun_begin(&w, out, sizeof out, GN_STUN_ERROR, GN_STUN_ALLOCATE, r.asked.id);
+        gn_stun_put_error(&w, GN_TURN_TRY_ALTERNATE);
+        gn_stun_put_addr(&w, GN_STUN_ALTERNATE_SERVER, &other);
+        if (is_signed)
+            gn_stun_put_integrity(&w, r.key, sizeof r.key);
+        assert_false(gn_turn_receive(&r.t, &from, &payload, out, gn_stun_end(&w), r.now));
+        assert_int_equal(step(&r), GN_TURN_FAILED);
+        assert_int_equal(r.ev.code, GN_TURN_TRY_ALTERNATE);
+        assert_int_equal(gn_addr_eq(&r.ev.peer, &other), is_signed);
+    }
+}
+
+static void verifying_an_allocation_that_the_server_has_lost_fails(void **state)
+{
+    struct rig r;
+    (void)state;
+    allocate(&r);
+    r.refuse = 437;
+    gn_turn_verify(&r.t, r.now);
+    assert_int_equal(step(&r), GN_TURN_SEND);
+    answer(&r);
+    assert_int_equal(step(&r), GN_TURN_FAILED);
+    assert_int_equal(r.ev.code, 437);
+}
+
 static void the_address_is_given_up_at_the_end_even_without_an_answer(void **state)
 {
     uint32_t lifetime_s = 1;
@@ -259,6 +334,9 @@ int main(void)
         cmocka_unit_test(a_channel_is_bound_anew_every_four_minutes),
         cmocka_unit_test(a_peer_that_the_server_forbids_is_refused_alone),
         cmocka_unit_test(a_channels_number_is_not_given_to_another_peer_too_soon),
+        cmocka_unit_test(a_peer_without_a_channel_is_reached_with_indications),
+        cmocka_unit_test(only_a_signed_redirection_names_an_alternate_server),
+        cmocka_unit_test(verifying_an_allocation_that_the_server_has_lost_fails),
         cmocka_unit_test(the_address_is_given_up_at_the_end_even_without_an_answer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
