@@ -171,18 +171,11 @@ int gn_cmd_status(struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
-/* Prints `id` at those of the addresses that are, or are not, of use on this machine alone. */
-static void print_contacts(const char *id, const json_t *addresses, bool loopback)
+static void print_contacts(const char *id, const json_t *addresses)
 {
-    const json_t *item = NULL;
-    size_t i = 0;
-    json_array_foreach(addresses, i, item)
-    {
-        struct gn_addr addr;
-        const char *text = json_string_value(item);
-        if ((text && gn_addr_parse(&addr, text, strlen(text)) == GN_OK && gn_addr_is_loopback(&addr)) == loopback)
-            (void)printf("%s@%s\n", id, text);
-    }
+    for (size_t i = 0; i < json_array_size(addresses); i++)
+        if (json_is_string(json_array_get(addresses, i)))
+            (void)printf("%s@%s\n", id, json_string_value(json_array_get(addresses, i)));
 }
 
 int gn_cmd_id(struct gn_cli *cli)
@@ -200,8 +193,7 @@ int gn_cmd_id(struct gn_cli *cli)
     } else if (json_array_size(external) == 0) {
         (void)printf("%s\n", gn_cli_text(info, "id"));
     } else {
-        print_contacts(gn_cli_text(info, "id"), external, false); /* the first one is for another machine */
-        print_contacts(gn_cli_text(info, "id"), external, true);
+        print_contacts(gn_cli_text(info, "id"), external);
     }
     json_decref(info);
     return GN_EXIT_DONE;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "base/check.h"
 #include "base/slice.h"
 
 #define LINE_MAX_BYTES 512U
@@ -75,7 +76,8 @@ static void read_lines(const char *path, struct routes *r, void (*take)(struct r
 
 static bool is_inner(const char *name)
 {
-    static const char *const prefixes[] = {"docker", "virbr", "veth", "br-", "cni", "lxc", "lxdbr", "podman", "vnet"};
+    static const char *const prefixes[] = {"docker", "virbr",  "veth", "br-",   "cni",     "lxc",
+                                           "lxdbr",  "podman", "vnet", "vmnet", "vboxnet", "kube-"};
     char path[64];
     for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
         if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0)
@@ -147,9 +149,9 @@ bool gn_addrs_has_way_out(const struct gn_addrs_entry *list, size_t len)
     return false;
 }
 
-enum { BEST, LAN = 4, LOOPBACK, NEVER };
+enum { BEST, LAN = 4, OTHER_LAN, LOOPBACK, NEVER };
 
-static unsigned rank_of(const struct gn_addrs_entry *e, bool has_way_out)
+static unsigned rank_of(const struct gn_addrs_entry *e)
 {
     if (gn_addr_is_loopback(&e->addr))
         return LOOPBACK;
@@ -157,17 +159,53 @@ static unsigned rank_of(const struct gn_addrs_entry *e, bool has_way_out)
         return BEST + (e->is_weak ? 2U : 0U) + (e->is_routed ? 0U : 1U);
     if (e->is_routed)
         return LAN;
-    return has_way_out || e->is_inner ? NEVER : LAN;
+    return e->is_inner ? NEVER : OTHER_LAN;
 }
 
 size_t gn_addrs_choose(struct gn_addr *out, size_t cap, const struct gn_addrs_entry *list, size_t len, uint8_t family)
 {
-    bool has_way_out = gn_addrs_has_way_out(list, len);
     size_t n = 0;
     for (unsigned rank = BEST; rank < NEVER && !(rank == LOOPBACK && n > 0); rank++)
         for (size_t i = 0; i < len && n < cap; i++)
-            if (list[i].addr.family == family && rank_of(&list[i], has_way_out) == rank)
+            if (list[i].addr.family == family && rank_of(&list[i]) == rank)
                 out[n++] = list[i].addr;
+    return n;
+}
+
+enum scope { PUBLIC_V6, PUBLIC_V4, PRIVATE_V4, PRIVATE_V6, MACHINE };
+
+static enum scope scope_of(const struct gn_addr *a)
+{
+    if (gn_addr_is_loopback(a))
+        return MACHINE;
+    if (gn_addr_is_private(a))
+        return a->family == GN_ADDR_V4 ? PRIVATE_V4 : PRIVATE_V6;
+    return a->family == GN_ADDR_V4 ? PUBLIC_V4 : PUBLIC_V6;
+}
+
+/* Returns the address after `skip` others of the same scope, or NULL. */
+static const struct gn_addr *nth_in_scope(const struct gn_addr *addrs, size_t len, enum scope scope, size_t skip)
+{
+    for (size_t i = 0; i < len; i++)
+        if (scope_of(&addrs[i]) == scope && skip-- == 0)
+            return &addrs[i];
+    return NULL;
+}
+
+size_t gn_addrs_order(struct gn_addr *out, size_t cap, const struct gn_addr *addrs, size_t len)
+{
+    /* Private IPv4 has two slots in each round, because a LAN and a VPN usually reach different peers. */
+    static const enum scope round[] = {PUBLIC_V6, PUBLIC_V4, PRIVATE_V4, PRIVATE_V4, PRIVATE_V6};
+    size_t taken[MACHINE] = {0}, n = 0;
+    for (size_t i = 0; i < len * GN_ARRAY_LEN(round) && n < cap; i++) {
+        const enum scope scope = round[i % GN_ARRAY_LEN(round)];
+        const struct gn_addr *next = nth_in_scope(addrs, len, scope, taken[scope]++);
+        if (next)
+            out[n++] = *next;
+    }
+    for (size_t i = 0; i < len && n < cap; i++)
+        if (scope_of(&addrs[i]) == MACHINE)
+            out[n++] = addrs[i];
     return n;
 }
 

@@ -24,10 +24,15 @@ struct gn_addrs_entry {
 /* Fills at most GN_ADDRS_MAX. Link-local addresses of IPv6 are left out: they need a zone. */
 size_t gn_addrs_read(struct gn_addrs_entry out[GN_ADDRS_MAX]);
 
-/* Fills at most cap addresses of one family, best first: what the default route uses, then other global ones; stable
- * before temporary ones. Where there is no default route at all: those of the LAN; where there is nothing else:
- * loopback. */
+/* Fills at most cap addresses of one family, best first. Public addresses precede private ones, stable addresses
+ * precede temporary ones, and the interface of the default route precedes others, such as a VPN. Container bridges are
+ * left out. Loopback is returned only if the family has no other address. */
 size_t gn_addrs_choose(struct gn_addr *out, size_t cap, const struct gn_addrs_entry *list, size_t len, uint8_t family);
+
+/* Puts addresses of both families into the order in which they are handed out, and returns their number, at most cap.
+ * Public IPv6, public IPv4, private IPv4 and private IPv6 addresses take turns, so that even a short list covers every
+ * kind of network. Loopback is last. Addresses of the same kind keep their order. */
+size_t gn_addrs_order(struct gn_addr *out, size_t cap, const struct gn_addr *addrs, size_t len);
 
 /* Does a way lead out of the networks that these belong to? */
 bool gn_addrs_has_way_out(const struct gn_addrs_entry *list, size_t len);

@@ -466,8 +466,6 @@ static void host_query_send(struct gn_host *h, uint64_t txid, const struct gn_co
 
 /* ---- What others know of us: our addresses, and the contact that the overlay hands out ---- */
 
-#define OTHER_FAMILY_LEAST 2U /* places that the one family leaves to the other */
-
 size_t gn_host_addrs(const struct gn_host *h, struct gn_addr out[GN_HOST_ADDRS_MAX])
 {
     memcpy(out, h->self_addrs, h->self_addrs_len * sizeof *out);
@@ -485,13 +483,13 @@ bool gn_host_is_own_ip(const struct gn_host *h, const struct gn_addr *addr)
 /* ---- What a list of addresses is made of ---- */
 
 struct list {
-    struct gn_addr addrs[GN_HOST_ADDRS_MAX];
+    struct gn_addr addrs[GN_ADDRS_MAX];
     size_t len;
 };
 
 static void add_addr(struct list *l, const struct gn_addr *addr)
 {
-    if (!gn_addr_is_usable(addr) || l->len == GN_HOST_ADDRS_MAX)
+    if (!gn_addr_is_usable(addr) || l->len == GN_ADDRS_MAX)
         return;
     for (size_t i = 0; i < l->len; i++)
         if (gn_addr_eq(&l->addrs[i], addr))
@@ -513,23 +511,20 @@ static void find_interface_addrs(struct list *l, const struct gn_addr *bound, co
         add_addr(l, bound);
         return;
     }
-    struct gn_addr found[GN_HOST_ADDRS_MAX];
-    size_t n = gn_addrs_choose(found, GN_HOST_ADDRS_MAX, entries, len, bound->family);
+    struct gn_addr found[GN_ADDRS_MAX];
+    size_t n = gn_addrs_choose(found, GN_ADDRS_MAX / 2U, entries, len, bound->family);
     for (size_t i = 0; i < n; i++) {
         found[i].port = bound->port;
         add_addr(l, &found[i]);
     }
 }
 
-/* What the owner has named, and nothing else of that family; or what is proved, how peers see us, what interfaces have.
- */
+/* Adds the proved, observed and interface addresses of a family, unless the owner has announced an address for it. */
 static void choose_addrs_to_tell(const struct gn_host *h, struct list *l, const struct list *own, uint8_t family)
 {
     for (size_t i = 0; i < h->announced_len; i++)
         if (h->outer[i].family == family)
-            add_addr(l, &h->outer[i]);
-    if (l->len > 0)
-        return;
+            return;
     for (size_t i = h->announced_len; i < h->outer_len; i++)
         if (h->outer[i].family == family && gn_overlay_is_proved(h->overlay, &h->outer[i]))
             add_addr(l, &h->outer[i]);
@@ -539,37 +534,47 @@ static void choose_addrs_to_tell(const struct gn_host *h, struct list *l, const 
         add_addr(l, &own->addrs[i]);
 }
 
-/* IPv6 first: no NAT translates it. Both families have places. */
-static void merge_families(struct gn_host *h, const struct list *v6, const struct list *v4)
+static bool is_listed(const struct gn_addr *addr, const struct gn_addr *addrs, size_t len)
 {
-    size_t least = v4->len < OTHER_FAMILY_LEAST ? v4->len : OTHER_FAMILY_LEAST;
-    size_t first = v6->len < GN_HOST_ADDRS_MAX - least ? v6->len : GN_HOST_ADDRS_MAX - least;
-    size_t rest = GN_HOST_ADDRS_MAX - first;
-    rest = v4->len < rest ? v4->len : rest;
-    memcpy(h->self_addrs, v6->addrs, first * sizeof v6->addrs[0]);
-    memcpy(h->self_addrs + first, v4->addrs, rest * sizeof v4->addrs[0]);
-    h->self_addrs_len = first + rest;
+    for (size_t i = 0; i < len; i++)
+        if (gn_addr_eq(addr, &addrs[i]))
+            return true;
+    return false;
+}
+
+/* Announced addresses are first. Loopback is handed out only if there is nothing else, or if a socket is bound to it.
+ */
+static void set_self_addrs(struct gn_host *h, const struct list *candidates, const struct gn_addr *bound,
+                           size_t bound_len)
+{
+    struct gn_addr ordered[GN_HOST_ADDRS_MAX];
+    const size_t len =
+        gn_addrs_order(ordered, GN_HOST_ADDRS_MAX - h->announced_len, candidates->addrs, candidates->len);
+    h->self_addrs_len = gn_addrs_order(h->self_addrs, GN_HOST_ADDRS_MAX, h->outer, h->announced_len);
+    for (size_t i = 0; i < len; i++)
+        if (!gn_addr_is_loopback(&ordered[i]) || h->self_addrs_len == 0 || gn_addr_is_loopback(&h->self_addrs[0]) ||
+            is_listed(&ordered[i], bound, bound_len))
+            h->self_addrs[h->self_addrs_len++] = ordered[i];
 }
 
 static void find_addrs(struct gn_host *h)
 {
     struct gn_addrs_entry entries[GN_ADDRS_MAX];
     size_t entries_len = gn_addrs_read(entries);
-    struct list own = {.len = 0}, v4 = {.len = 0}, v6 = {.len = 0};
+    struct list own = {.len = 0}, candidates = {.len = 0};
     struct gn_addr bound[2];
     size_t len = gn_host_listen(h, bound);
     bool on_loopback = len > 0;
     for (size_t i = 0; i < len; i++) {
         struct list found = {.len = 0};
         find_interface_addrs(&found, &bound[i], entries, entries_len);
-        choose_addrs_to_tell(h, bound[i].family == GN_ADDR_V6 ? &v6 : &v4, &found, bound[i].family);
+        choose_addrs_to_tell(h, &candidates, &found, bound[i].family);
         for (size_t j = 0; j < found.len; j++)
             add_addr(&own, &found.addrs[j]);
         on_loopback = on_loopback && gn_addr_is_loopback(&bound[i]);
     }
-    merge_families(h, &v6, &v4);
-    memcpy(h->own, own.addrs, sizeof h->own);
-    h->own_len = own.len;
+    set_self_addrs(h, &candidates, bound, len);
+    h->own_len = gn_addrs_order(h->own, GN_HOST_ADDRS_MAX, own.addrs, own.len);
     h->is_local = on_loopback || (entries_len > 0 && !gn_addrs_has_way_out(entries, entries_len));
 }
 

@@ -129,8 +129,9 @@ struct gn_uv_udp *gn_host_udp(const struct gn_host *h);
 const struct gn_id *gn_host_id(const struct gn_host *h);
 /* As bound, real ports. Returns how many. */
 size_t gn_host_listen(const struct gn_host *h, struct gn_addr out[2]);
-/* What others may dial, best first, IPv6 before IPv4: what the owner announces; else addresses that are proved, the one
- * that peers see us at, those of interfaces (node/host/addrs.h). */
+/* Fills `out` with the addresses to hand out, best first, and returns their number. Links, tickets, records and the API
+ * all use this list. Announced addresses are first and replace all others of their family. The proved, observed and
+ * interface addresses follow in the order of gn_addrs_order (node/host/addrs.h). */
 size_t gn_host_addrs(const struct gn_host *h, struct gn_addr out[GN_HOST_ADDRS_MAX]);
 /* Fills `out` with the peer's address in the routing table. Returns false if the peer is not in the table. */
 bool gn_host_table_addr(const struct gn_host *h, struct gn_addr *out, const struct gn_id *peer);

@@ -31,7 +31,7 @@ static const char *choose(const struct gn_addrs_entry *list, size_t len, uint8_t
     return line;
 }
 
-static void a_home_tells_the_address_of_its_default_route_and_no_bridge(void **state)
+static void a_home_hands_out_its_lan_and_vpn_addresses_and_no_bridge(void **state)
 {
     (void)state;
     const struct gn_addrs_entry list[] = {
@@ -39,7 +39,7 @@ static void a_home_tells_the_address_of_its_default_route_and_no_bridge(void **s
         entry("10.99.0.2", false, false, false), entry("192.168.1.5", true, false, false),
         entry("::1", false, false, false),
     };
-    assert_string_equal(choose(list, 5, GN_ADDR_V4), "192.168.1.5:0");
+    assert_string_equal(choose(list, 5, GN_ADDR_V4), "192.168.1.5:0 10.99.0.2:0");
     assert_string_equal(choose(list, 5, GN_ADDR_V6), "[::1]:0");
 }
 
@@ -66,6 +66,33 @@ static void without_a_way_out_the_lan_is_told_and_loopback_when_there_is_nothing
     assert_string_equal(choose(list, 1, GN_ADDR_V4), "127.0.0.1:0");
 }
 
+/* Orders the addresses and compares the result with their indices in `expected`. */
+static void assert_order(const char *const *texts, size_t len, const size_t *expected, size_t cap)
+{
+    struct gn_addr addrs[16], out[16];
+    for (size_t i = 0; i < len; i++)
+        addrs[i] = entry(texts[i], false, false, false).addr;
+    assert_int_equal(gn_addrs_order(out, cap, addrs, len), cap);
+    for (size_t i = 0; i < cap; i++)
+        assert_true(gn_addr_eq(&out[i], &addrs[expected[i]]));
+}
+
+static void a_short_list_covers_every_kind_of_network(void **state)
+{
+    const char *const texts[] = {"192.168.1.5", "10.8.0.1",    "198.51.100.1", "fd00::5",
+                                 "2001:db8::1", "2001:db8::2", "2001:db8::3",  "2001:db8::4"};
+    (void)state;
+    assert_order(texts, 8, (const size_t[]){4, 2, 0, 1}, 4);
+    assert_order(texts, 8, (const size_t[]){4, 2, 0, 1, 3, 5, 6, 7}, 8);
+}
+
+static void loopback_is_ordered_after_the_other_family(void **state)
+{
+    const char *const texts[] = {"::1", "192.168.7.11"};
+    (void)state;
+    assert_order(texts, 2, (const size_t[]){1, 0}, 2);
+}
+
 static void only_what_others_would_dial_counts_as_a_change(void **state)
 {
     (void)state;
@@ -87,7 +114,9 @@ static void only_what_others_would_dial_counts_as_a_change(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_home_tells_the_address_of_its_default_route_and_no_bridge),
+        cmocka_unit_test(a_home_hands_out_its_lan_and_vpn_addresses_and_no_bridge),
+        cmocka_unit_test(a_short_list_covers_every_kind_of_network),
+        cmocka_unit_test(loopback_is_ordered_after_the_other_family),
         cmocka_unit_test(public_addresses_come_alone_the_lasting_ones_first),
         cmocka_unit_test(without_a_way_out_the_lan_is_told_and_loopback_when_there_is_nothing_else),
         cmocka_unit_test(only_what_others_would_dial_counts_as_a_change),
