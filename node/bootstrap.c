@@ -432,6 +432,15 @@ bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *ad
     return false;
 }
 
+const char *gn_bootstrap_failure(const struct gn_bootstrap *b, enum gn_err *err)
+{
+    for (size_t i = 0; i < b->peers_len; i++)
+        if (!b->peers[i].err)
+            return NULL;
+    *err = b->peers[0].err;
+    return b->peers_len > 0 ? b->peers[0].text : NULL;
+}
+
 static void on_closed(uv_handle_t *handle)
 {
     release_bootstrap(handle->data);

@@ -112,10 +112,12 @@ void gn_daemon_close_deadline(struct gn_node *n);
 /* nat_settings.c: opens n->reach; n->host is open. */
 GN_MUST_CHECK enum gn_err gn_node_open_reach(struct gn_node *n, char why[GN_NODE_WHY_MAX]);
 
-/* bootstrap.c: joins through the configured peers, again with backoff while no peer is known. */
+/* bootstrap.c: joins through the configured peers, and again whenever one of them is lost or changes its address. */
 GN_MUST_CHECK enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, struct gn_node *n);
 bool gn_bootstrap_done(const struct gn_bootstrap *b); /* joined once, or no peer to join */
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr);
+/* If the last attempt failed for every configured peer, returns the first of them and fills `err`. Otherwise NULL. */
+const char *gn_bootstrap_failure(const struct gn_bootstrap *b, enum gn_err *err);
 void gn_bootstrap_close(struct gn_bootstrap *b);
 /* Resolves "ID@HOST:PORT" or "HOST:PORT" and queries it; fn is called once, with the peer or an error. */
 typedef void (*gn_bootstrap_fn)(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt_us);

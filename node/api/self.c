@@ -9,6 +9,7 @@
 #include "base/units.h"
 #include "node/api/api.h"
 #include "node/backup/backup.h"
+#include "node/host/advice.h"
 #include "node/machine.h"
 #include "node/reach/reach.h"
 #include "node/reload.h"
@@ -164,8 +165,20 @@ static void check_peers(struct gn_node *n, struct gn_machine_report *r)
 {
     size_t peers = gn_overlay_peers_len(gn_host_overlay(n->host));
     size_t wanted = gn_config_len(n->config, GN_CONF_BOOTSTRAP);
+    struct gn_reach_status reach;
+    enum gn_err err = GN_OK;
+    const char *failed = n->bootstrap ? gn_bootstrap_failure(n->bootstrap, &err) : NULL;
+    gn_reach_status(n->reach, &reach);
+    if (failed && (err == GN_E_NOT_FOUND || (peers > 0 && !gn_advice_knows_public_peer(n->host))))
+        gn_machine_say(r, "bootstrap", "warn", "check the address and the uplink; the node keeps trying",
+                       "no bootstrap peer can be reached: %.120s %s", failed,
+                       err == GN_E_NOT_FOUND ? "does not resolve to an address" : "does not respond");
     if (peers > 0)
         gn_machine_say(r, "peers", "ok", NULL, "%zu peer%s in the routing table", peers, peers == 1 ? "" : "s");
+    else if (reach.reservations > 0 && wanted == 0)
+        gn_machine_say(r, "peers", "ok", NULL,
+                       "relaying for %zu node%s; the routing table is empty because it lists only public nodes",
+                       reach.reservations, reach.reservations == 1 ? "" : "s");
     else if (wanted == 0)
         gn_machine_say(r, "peers", "warn", "give another node's address with --bootstrap ID@HOST:PORT",
                        "nobody is known and no bootstrap peer is configured");

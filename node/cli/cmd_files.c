@@ -136,6 +136,22 @@ static int share_one(struct gn_cli *cli, const char *argument)
     return code;
 }
 
+/* A node that listens on loopback only was set up that way on purpose, so it gets no warning. */
+static void warn_if_only_lan_reaches(struct gn_cli *cli)
+{
+    json_t *info = NULL;
+    struct gn_addr addr;
+    if (gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
+                       &info))
+        return;
+    const char *best = json_string_value(json_array_get(json_object_get(info, "external"), 0));
+    if (strcmp(gn_cli_text(info, "reachability"), "private") == 0 && best &&
+        gn_addr_parse(&addr, best, strlen(best)) == GN_OK && !gn_addr_is_loopback(&addr))
+        gn_cli_say(cli, "warning: this node is reachable only from its LAN or VPN. To share with another network, "
+                        "start both nodes with --bootstrap and the same public node");
+    json_decref(info);
+}
+
 int gn_cmd_share(struct gn_cli *cli)
 {
     int code = GN_EXIT_DONE;
@@ -146,6 +162,8 @@ int gn_cmd_share(struct gn_cli *cli)
         code = one ? one : code;
         (void)fflush(stdout);
     }
+    if (!code && !cli->json && !cli->quiet)
+        warn_if_only_lan_reaches(cli);
     return code;
 }
 

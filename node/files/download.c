@@ -12,6 +12,7 @@
 #include "base/utf8.h"
 #include "node/files/keep.h"
 #include "node/files/os_get.h"
+#include "node/host/advice.h"
 #include "node/limits/limits.h"
 #include "overlay/files/fetch.h"
 #include "overlay/files/manifest.h"
@@ -26,7 +27,7 @@
 #define TRANSFERS_KEPT 256U                   /* ended ones that are still listed */
 #define TRANSFER_GETS 32U                     /* files of one folder at once, */
 #define TRANSFER_LONG_GETS 16U                /* also when they are not short */
-#define TRANSFER_DETAIL 256U
+#define TRANSFER_DETAIL 320U
 #define RATE_EVERY GN_MS(500)
 #define TRANSFER_LATE GN_SECONDS(1) /* a dial that has no answer by then may go to an old address */
 
@@ -262,8 +263,7 @@ static struct blame find_blame(const struct transfer *t)
 static const struct {
     const char *before, *behind, *then;
 } trouble_words[] = {
-    [TRANSFER_OFFLINE] = {"cannot be reached, and nobody else is known who has ", "",
-                          "it goes on when the peer is back"},
+    [TRANSFER_OFFLINE] = {"cannot be reached, and nobody else is known who has ", "", NULL},
     [TRANSFER_BUSY] = {"is too busy to send ", "", "it goes on by itself"},
     [TRANSFER_PARTIAL] = {"has itself only a part of ", "", "it goes on when more of it is there"},
     [TRANSFER_SILENT] = {"has stopped sending ", "", "it is asked again"},
@@ -292,9 +292,11 @@ static void explain_waiting(const struct transfer *t, char out[TRANSFER_DETAIL])
     gn_id_print(peer, b.peer);
     gn_addr_print(addr, &b.addr);
     const bool others = b.why != TRANSFER_OFFLINE && b.offline > 0;
+    const char *advice =
+        b.why == TRANSFER_OFFLINE ? gn_advice_unreachable(t->download->env->host, &b.addr) : trouble_words[b.why].then;
     (void)snprintf(out, TRANSFER_DETAIL, "peer %.*s at %s %s%s%s: %s", PEER_SHOWN, peer, addr,
                    trouble_words[b.why].before, name, trouble_words[b.why].behind,
-                   others ? "it goes on if one comes back who has it, too" : trouble_words[b.why].then);
+                   others ? "it goes on if one comes back who has it, too" : advice);
 }
 
 /* Is there anything to come? Not while threads finish a file, or its disk is missing. */
@@ -448,6 +450,7 @@ static void add_provider(struct transfer *t, const struct gn_id *id, const struc
     }
     for (size_t i = 0; i < addrs_len; i++) {
         bool known = !gn_addr_is_usable(&addrs[i]);
+        gn_links_hint(t->download->env->links, &(struct gn_contact){.id = *id, .addr = addrs[i]});
         for (size_t j = 0; j < p->addrs_len; j++)
             known = known || gn_addr_eq(&p->addrs[j], &addrs[i]);
         if (!known && p->addrs_len < GN_HOST_ADDRS_MAX)

@@ -1,0 +1,24 @@
+/* node/host/advice.c - chooses the advice from the peer's address and the routing table. */
+#include "node/host/advice.h"
+
+#define PEERS_SAMPLED 64U
+
+bool gn_advice_knows_public_peer(struct gn_host *h)
+{
+    struct gn_peer_info peers[PEERS_SAMPLED];
+    const size_t len = gn_overlay_peers(gn_host_overlay(h), peers, PEERS_SAMPLED);
+
+    for (size_t i = 0; i < len && i < PEERS_SAMPLED; i++)
+        if (peers[i].live && !gn_addr_is_private(&peers[i].contact.addr))
+            return true;
+    return false;
+}
+
+const char *gn_advice_unreachable(struct gn_host *h, const struct gn_addr *addr)
+{
+    if (gn_addr_is_loopback(addr))
+        return "it goes on when the peer is back";
+    if (gn_addr_is_private(addr) && !gn_advice_knows_public_peer(h))
+        return "if the peer is on another network, both nodes need --bootstrap with the same public node";
+    return "the peer is offline, or it is behind NAT and both nodes need --bootstrap with the same public node";
+}
