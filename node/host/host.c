@@ -782,7 +782,7 @@ void gn_host_set_paths(struct gn_host *h, const struct gn_host_paths *paths)
     h->paths = paths;
 }
 
-void gn_host_probe(struct gn_host *h, uint64_t cookie, const struct gn_contact *to)
+static void send_probe(struct gn_host *h, struct gn_uv_udp *udp, uint64_t cookie, const struct gn_contact *to)
 {
     uint8_t body[64], packet[GN_SEAL_DATAGRAM_MAX];
     size_t body_len = 0, len = 0;
@@ -799,7 +799,18 @@ void gn_host_probe(struct gn_host *h, uint64_t cookie, const struct gn_contact *
     if (gn_seal_query(h->seal, packet, &len, &request, now))
         return;
     gn_host_note_sent(h, &to->addr);
-    (void)gn_uv_udp_send_one(h->udp, &to->addr, NULL, packet, len);
+    (void)gn_uv_udp_send_one(udp, &to->addr, NULL, packet, len);
+}
+
+void gn_host_probe(struct gn_host *h, uint64_t cookie, const struct gn_contact *to)
+{
+    send_probe(h, h->udp, cookie, to);
+}
+
+void gn_host_probe_aside(struct gn_host *h, uint64_t cookie, const struct gn_contact *to)
+{
+    if (!h->closing)
+        send_probe(h, host_stranger(h, to->addr.family), cookie, to);
 }
 
 void gn_host_deliver(struct gn_host *h, const struct gn_udp_packet *packet)

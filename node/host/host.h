@@ -113,6 +113,8 @@ void gn_host_flush(struct gn_host *h);
 void gn_host_set_paths(struct gn_host *h, const struct gn_host_paths *paths);
 /* A sealed PING that the overlay knows nothing of, as small as a packet can be. Errors are as good as a lost packet. */
 void gn_host_probe(struct gn_host *h, uint64_t cookie, const struct gn_contact *to);
+/* Sends the same PING from the second port, which leaves no state for the main port in the peer's NAT. */
+void gn_host_probe_aside(struct gn_host *h, uint64_t cookie, const struct gn_contact *to);
 /* A QUIC packet that came another way than from the socket. Borrows it. */
 void gn_host_deliver(struct gn_host *h, const struct gn_udp_packet *packet);
 /* Answers of STUN servers that were asked from our port go there. NULL: none is asked. */

@@ -197,6 +197,17 @@ static void probe_contact(void *ctx, uint64_t cookie, const struct gn_contact *t
     gn_host_probe(r->config.host, cookie, to);
 }
 
+/* A server needs no hole punch and keeps its second port for dial-backs. A tunnel carries only the main port. */
+static void probe_aside(void *ctx, uint64_t cookie, const struct gn_contact *to)
+{
+    const struct gn_reach *r = ctx;
+
+    if (gn_overlay_is_server(gn_host_overlay(r->config.host)) || (r->tunnel && gn_reach_tunnel_url(r->tunnel)))
+        gn_host_probe(r->config.host, cookie, to);
+    else
+        gn_host_probe_aside(r->config.host, cookie, to);
+}
+
 static void send_datagram(void *ctx, const struct gn_addr *to, uint8_t ttl, struct gn_slice datagram)
 {
     const struct gn_reach *r = ctx;
@@ -285,9 +296,10 @@ static void close_many_ports(void *ctx)
 }
 
 #define CALLS \
-    .probe = probe_contact, .send = send_datagram, .forward = forward_relayed, .deliver = deliver_to_host, \
-    .relays = list_relay_candidates, .addrs = list_own_addrs, .observed = observed_addr, .is_dialled = is_dialled, \
-    .look_up = look_up_ways, .find_node = find_node, .publish = publish_ways, .wake = wake_reach
+    .probe = probe_contact, .probe_aside = probe_aside, .send = send_datagram, .forward = forward_relayed, \
+    .deliver = deliver_to_host, .relays = list_relay_candidates, .addrs = list_own_addrs, .observed = observed_addr, \
+    .is_dialled = is_dialled, .look_up = look_up_ways, .find_node = find_node, .publish = publish_ways, \
+    .wake = wake_reach
 
 static const struct gn_reach_calls calls = {CALLS};
 static const struct gn_reach_calls calls_with_search = {CALLS, .hold = send_from_many_ports,

@@ -19,8 +19,10 @@
 #define HOLD_EVERY GN_SECONDS(3) /* routers keep a port open for 30 s; some packets are lost */
 #define MOVE_AGAIN GN_MS(100)    /* QUIC may have no spare connection id for the new path yet */
 
-/* After so much time the next attempt: NATs and what lies before them change. */
-static const gn_time_us pauses[] = {GN_SECONDS(2), GN_SECONDS(10), GN_SECONDS(60)};
+#define AGREE_WITHIN GN_SECONDS(12) /* a round trip through a relay can take 5 s */
+
+/* The pauses between attempts. The third outlasts the 30 s for which a router remembers the probes that failed. */
+static const gn_time_us pauses[] = {GN_SECONDS(2), GN_SECONDS(10), GN_SECONDS(35), GN_SECONDS(60)};
 
 enum state { AGREEING, PROBING, RESTING };
 
@@ -299,7 +301,7 @@ static void propose_attempt(struct attempt *a)
         return;
     }
     a->state = AGREEING;
-    a->next_at = gn_time_add(gn_reach_net_now(d->config.env->net), GN_PUNCH_LASTS);
+    a->next_at = gn_time_add(gn_reach_net_now(d->config.env->net), AGREE_WITHIN);
     if (send_ways(a))
         gn_reach_stream_abort(a->stream, GN_LINK_DONE);
 }

@@ -24,6 +24,8 @@
 struct gn_reach_calls {
     /* A small sealed query; gn_reach_engine_answered tells that it was answered. */
     void (*probe)(void *ctx, uint64_t cookie, const struct gn_contact *to);
+    /* Sends the same query from a second port. If NULL, `probe` is used. */
+    void (*probe_aside)(void *ctx, uint64_t cookie, const struct gn_contact *to);
     /* One datagram from the node's port; ttl 0: as usual. */
     void (*send)(void *ctx, const struct gn_addr *to, uint8_t ttl, struct gn_slice datagram);
     /* The same bytes go on to the other end of a circuit, with its token in their header. */

@@ -380,6 +380,15 @@ static bool may_probe(struct gn_reach_find *f, const struct gn_addr *addr, gn_ti
            (!is_private || gn_ratelimit_take(&f->private_probes, 1, now));
 }
 
+/* Some routers track an unsolicited packet for 30 s, and meanwhile give the peer another port towards its sender. A
+ * probe from the node's own port would therefore defeat the hole punch that follows. The last probe uses that port only
+ * if no relay leads to the peer, because a firewall may admit no other. */
+static bool needs_second_port(const struct search *s, const struct target *t)
+{
+    return !t->verified && !s->direct_only && !gn_addr_is_private(&t->addr) &&
+           (t->probes + 1U < PROBES_MAX || s->calls > 0);
+}
+
 static gn_time_us probe_search_targets(struct search *s, gn_time_us now)
 {
     gn_time_us next = GN_TIME_NEVER;
@@ -394,7 +403,7 @@ static gn_time_us probe_search_targets(struct search *s, gn_time_us now)
         if (t->next_at <= now) {
             if (t->probes == 0)
                 note_search_step(s->find, GN_REACH_ASKED, &s->peer, &to, NULL);
-            gn_reach_net_probe(s->find->env->net, s->cookie + i, &to);
+            gn_reach_net_probe(s->find->env->net, s->cookie + i, &to, needs_second_port(s, t));
             t->next_at = gn_time_add(now, t->probes + 1U < PROBES_MAX ? PROBE_AGAIN << t->probes : LAST_PROBE_WAIT);
             t->probes++;
         }

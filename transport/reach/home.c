@@ -7,8 +7,8 @@
 #include "transport/reach/net.h"
 
 #define REFUSED_MAX 64U
-#define ANSWER_WITHIN GN_SECONDS(5)
-#define KEEP_ALIVE GN_SECONDS(17) /* home routers forget a mapping after 30 s */
+#define ANSWER_WITHIN GN_SECONDS(15) /* a probe, a handshake and the request take up to five round trips */
+#define KEEP_ALIVE GN_SECONDS(17)    /* home routers forget a mapping after 30 s */
 /* So much later a node is asked again: one that never answered, one that refused (it may be new itself), one that was
  * our relay. */
 #define AGAIN_NEVER_HEARD GN_SECONDS(600)
@@ -179,10 +179,14 @@ static void on_closed(void *user, enum gn_err err)
     struct place *p = user;
     struct gn_reach_home *home = p->home;
     const bool was_up = p->state == UP;
+    struct gn_contact relays[GN_WAYS_RELAYS_MAX];
 
     GN_LOG(home->config.env->log, was_up ? GN_LOG_INFO : GN_LOG_DEBUG,
            was_up ? "reach.relay.lost" : "reach.relay.refused", GN_F_ID("relay", &p->relay.id), GN_F_ERR("err", err));
-    rest_relay(home, &p->relay.id, was_up ? AGAIN_LOST : p->refused ? AGAIN_REFUSED : AGAIN_NEVER_HEARD);
+    /* Without any working relay, the silence may be an outage of this node's own uplink. */
+    const bool retry_soon = p->refused || gn_reach_home_relays(home, relays) == 0;
+
+    rest_relay(home, &p->relay.id, was_up ? AGAIN_LOST : retry_soon ? AGAIN_REFUSED : AGAIN_NEVER_HEARD);
     drop_circuits(home, &p->relay.id);
     *p = (struct place){.home = home};
     if (was_up)

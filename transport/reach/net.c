@@ -475,9 +475,11 @@ void gn_reach_net_ways_over(struct gn_reach_net *n, const struct gn_id *peer)
 
 /* ---- The node ---- */
 
-void gn_reach_net_probe(struct gn_reach_net *n, uint64_t cookie, const struct gn_contact *to)
+void gn_reach_net_probe(struct gn_reach_net *n, uint64_t cookie, const struct gn_contact *to, bool aside)
 {
-    if (net_is_live(n))
+    if (net_is_live(n) && aside && n->config.calls->probe_aside)
+        n->config.calls->probe_aside(n->config.ctx, cookie, to);
+    else if (net_is_live(n))
         n->config.calls->probe(n->config.ctx, cookie, to);
     (void)code_number(n, PROBE, sum_of_question(n, &to->id, &to->addr, empty_slice(), cookie), 0);
 }

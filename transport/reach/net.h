@@ -101,7 +101,7 @@ const struct gn_id *gn_reach_stream_peer(const struct gn_reach_stream *s);
 struct gn_addr gn_reach_stream_addr(const struct gn_reach_stream *s);
 
 /* The node: as in transport/reach/env.h. */
-void gn_reach_net_probe(struct gn_reach_net *n, uint64_t cookie, const struct gn_contact *to);
+void gn_reach_net_probe(struct gn_reach_net *n, uint64_t cookie, const struct gn_contact *to, bool aside);
 void gn_reach_net_send(struct gn_reach_net *n, const struct gn_punch_packet *packet);
 void gn_reach_net_forward(struct gn_reach_net *n, const struct gn_addr *to, uint64_t token,
                           const struct gn_udp_packet *packet);

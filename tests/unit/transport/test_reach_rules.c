@@ -11,7 +11,7 @@ static struct rig {
     struct gn_links *links;
     struct gn_reach_engine *engine;
     gn_time_us now;
-    unsigned probes, near, node_lookups;
+    unsigned probes, near, node_lookups, aside;
     struct gn_addr last_probed, verified;
 } rig;
 
@@ -33,6 +33,12 @@ static void on_probe(void *ctx, uint64_t cookie, const struct gn_contact *to)
     rig.probes++;
     rig.last_probed = to->addr;
     rig.near += to->addr.ip[0] == 60;
+}
+
+static void on_probe_aside(void *ctx, uint64_t cookie, const struct gn_contact *to)
+{
+    rig.aside++;
+    on_probe(ctx, cookie, to);
 }
 
 static bool nobody_looks(void *ctx, const struct gn_id *peer)
@@ -64,8 +70,12 @@ static bool is_dialled(void *ctx)
 }
 
 static const struct gn_links_driver driver = {.now = now_of, .wake = nothing, .pump = nothing};
-static const struct gn_reach_calls calls = {
-    .probe = on_probe, .look_up = nobody_looks, .find_node = find_node, .is_dialled = is_dialled, .wake = nothing};
+static const struct gn_reach_calls calls = {.probe = on_probe,
+                                            .probe_aside = on_probe_aside,
+                                            .look_up = nobody_looks,
+                                            .find_node = find_node,
+                                            .is_dialled = is_dialled,
+                                            .wake = nothing};
 
 static void begin(void)
 {
@@ -183,10 +193,27 @@ static void a_stale_address_leads_to_a_node_lookup_and_to_the_directory(void **s
     end();
 }
 
+static void an_unverified_public_address_is_first_probed_from_the_second_port(void **state)
+{
+    const struct gn_contact peer = {.id.b = {9}, .addr = {.family = GN_ADDR_V4, .ip = {70, 1, 1, 1}, .port = 1}};
+
+    (void)state;
+    begin();
+    gn_reach_engine_hint(rig.engine, &peer);
+    run_engine(GN_SECONDS(2));
+    assert_int_equal(rig.probes, 3);
+    assert_int_equal(rig.aside, 3);
+    run_engine(GN_SECONDS(1)); /* no relay was found */
+    assert_int_equal(rig.probes, 4);
+    assert_int_equal(rig.aside, 3);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_of_others_do_not_make_a_node_dial_one_address_for_ever),
+        cmocka_unit_test(an_unverified_public_address_is_first_probed_from_the_second_port),
         cmocka_unit_test(probes_to_one_private_network_are_rate_limited),
         cmocka_unit_test(probes_to_all_private_networks_share_a_rate_limit),
         cmocka_unit_test(a_verified_address_is_probed_while_the_rate_limit_is_exhausted),
