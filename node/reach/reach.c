@@ -7,6 +7,7 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/host/journal.h"
+#include "node/reach/dual_stack.h"
 #include "node/reach/exits.h"
 #include "node/reach/ports.h"
 #include "node/reach/tunnel.h"
@@ -25,6 +26,7 @@ struct gn_reach {
     struct gn_reach_exits *exits; /* NULL: no node is let out here */
     struct gn_reach_tunnel *tunnel;
     struct gn_reach_ports ports;
+    struct gn_dual_stack dual_stack;
     struct gn_host_paths paths;
     uv_timer_t timer;
     gn_time_us ticked_at;
@@ -58,6 +60,7 @@ static void on_timer(uv_timer_t *timer)
         r->ticked_at = now;
         gn_reach_tunnel_tick(r->tunnel);
         gn_reach_ports_tick(&r->ports, now);
+        gn_dual_stack_tick(&r->dual_stack, r->config.relay != GN_REACH_RELAY_OFF, now);
     }
     const gn_time_us due = gn_time_min(gn_reach_engine_tick(r->engine), gn_time_add(r->ticked_at, TICK));
 
@@ -246,6 +249,8 @@ static size_t list_relay_candidates(void *ctx, struct gn_contact *out, size_t ca
     const size_t all = gn_overlay_peers(gn_host_overlay(r->config.host), peers, PEERS_MAX);
     size_t len = 0;
 
+    if (gn_dual_stack_needs_relay(&r->dual_stack))
+        return gn_dual_stack_relays(&r->dual_stack, out, cap);
     for (size_t i = 0; i < all && i < PEERS_MAX && len < cap; i++) {
         const struct gn_addr *addr = &peers[i].contact.addr;
         if (peers[i].live && !gn_addr_is_private(addr) && gn_addr_is_usable(addr))
@@ -281,6 +286,13 @@ static bool is_dialled(void *ctx)
     return gn_overlay_is_server(gn_host_overlay(r->config.host));
 }
 
+static bool needs_relay(void *ctx)
+{
+    const struct gn_reach *r = ctx;
+
+    return gn_dual_stack_needs_relay(&r->dual_stack);
+}
+
 static bool send_from_many_ports(void *ctx, const struct gn_punch_packet *packet)
 {
     struct gn_reach *r = ctx;
@@ -298,8 +310,8 @@ static void close_many_ports(void *ctx)
 #define CALLS \
     .probe = probe_contact, .probe_aside = probe_aside, .send = send_datagram, .forward = forward_relayed, \
     .deliver = deliver_to_host, .relays = list_relay_candidates, .addrs = list_own_addrs, .observed = observed_addr, \
-    .is_dialled = is_dialled, .look_up = look_up_ways, .find_node = find_node, .publish = publish_ways, \
-    .wake = wake_reach
+    .is_dialled = is_dialled, .needs_relay = needs_relay, .look_up = look_up_ways, .find_node = find_node, \
+    .publish = publish_ways, .wake = wake_reach
 
 static const struct gn_reach_calls calls = {CALLS};
 static const struct gn_reach_calls calls_with_search = {CALLS, .hold = send_from_many_ports,
@@ -513,6 +525,7 @@ enum gn_err gn_reach_new(struct gn_reach **out, const struct gn_reach_config *co
                                                 .probe = on_hit,
                                                 .owner = r};
     gn_reach_ports_init(&r->ports, &ports);
+    gn_dual_stack_init(&r->dual_stack, config->host, config->crypto);
     enum gn_err err = open_engine(r);
     if (!err)
         err = open_tunnel(r);

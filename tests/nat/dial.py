@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Nodes find a path to each other: after a late uplink, through a VPN, and between routers that track early packets."""
+"""Nodes find a path to each other: after a late uplink, through a VPN, between clash routers, across address families."""
 import os
 import subprocess
 
-from libnat import Lab, NatSwarm, enter
+from libnat import PROGRAM, HomeNode, Lab, NatSwarm, enter
 from libswarm import check, main, wait_for
 
 
@@ -66,6 +66,36 @@ def a_hint_does_not_spoil_the_hole_punch_between_clash_routers():
         check(reached["path"] == "direct", f"{reached}")
 
 
+class DualStackNode(HomeNode):
+    """Listens on the default addresses of both families."""
+
+    def start(self):
+        os.makedirs(self.dir, mode=0o700, exist_ok=True)
+        self.log = open(self.dir + ".log", "ab")
+        self.process = self.lab.popen(self.host, PROGRAM, "run", "--data-dir", self.dir, *self.options,
+                                      stdout=subprocess.PIPE, stderr=self.log)
+        return self
+
+
+def servers_of_different_address_families_meet_at_a_dual_stack_relay():
+    with Lab("portres", pubs=3) as lab, NatSwarm(lab) as swarm:
+        def start(host, *options):
+            swarm.nodes.append(DualStackNode(swarm, len(swarm.nodes), lab, host, ["--mode", "server", *options]).start())
+            return swarm.nodes[-1].wait_ready()
+
+        shell(lab, "inet", "sysctl -qw net.ipv6.conf.all.forwarding=1")
+        for n in (1, 2):
+            shell(lab, "inet", f"ip addr add 2a0{n}:1::fe/64 dev p-pub{n} nodad")
+            shell(lab, f"pub{n}", f"ip addr add 2a0{n}:1::1/64 dev wan nodad; ip -6 route add default via 2a0{n}:1::fe")
+        shell(lab, "pub2", "ip -4 addr flush dev wan")
+        relay = start("pub1")
+        six = start("pub2", "--bootstrap", f"{relay.id}@[2a01:1::1]:4747")
+        four = start("pub3", "--bootstrap", relay.address)
+        wait_for("reservations", lambda: all(node.json("GET", "/v1/node")["relays"] for node in (six, four)), 30)
+        done = six.cli("fetch", share(swarm, four).stdout.decode().strip(), "-o", "-", "--timeout", "20s")
+        check(done.stdout == b"content" * 1000, f"{done.stderr}")
+
+
 enter()
 main(lan_neighbours_join_the_network_when_the_uplink_returns, a_link_leads_through_a_vpn_and_share_warns_about_other_networks,
-     a_hint_does_not_spoil_the_hole_punch_between_clash_routers)
+     a_hint_does_not_spoil_the_hole_punch_between_clash_routers, servers_of_different_address_families_meet_at_a_dual_stack_relay)

@@ -89,7 +89,7 @@ gn_time_us gn_reach_engine_tick(struct gn_reach_engine *e)
 
     if (gn_time_sub(now, e->ticked_at) >= tick_interval(e, now)) {
         e->ticked_at = now;
-        gn_reach_home_tick(e->home, !gn_reach_net_is_dialled(e->env.net));
+        gn_reach_home_tick(e->home, !gn_reach_net_is_dialled(e->env.net) || gn_reach_net_needs_relay(e->env.net));
         gn_reach_serve_tick(e->serve);
         if (gn_reach_net_retry(e->env.net))
             gn_reach_home_show(e->home);

@@ -40,6 +40,8 @@ struct gn_reach_calls {
     struct gn_addr (*observed)(void *ctx);
     /* Others dial us: we serve the DHT. */
     bool (*is_dialled)(void *ctx);
+    /* Returns true if the node needs a relay although it is dialled, for another address family. May be NULL. */
+    bool (*needs_relay)(void *ctx);
     /* Looks for the record of how this peer is reached: gn_reach_engine_record for each that is found, then ..._over.
      * False: not now. */
     bool (*look_up)(void *ctx, const struct gn_id *peer);

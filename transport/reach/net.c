@@ -46,7 +46,8 @@ enum entry {
     HOLD,
     RELEASE,
     VERIFIED,
-    FIND_NODE
+    FIND_NODE,
+    NEEDS_RELAY
 };
 
 struct gn_reach_stream {
@@ -544,6 +545,13 @@ bool gn_reach_net_peek_dialled(const struct gn_reach_net *n)
 bool gn_reach_net_is_dialled(struct gn_reach_net *n)
 {
     return code_number(n, IS_DIALLED, 0, gn_reach_net_peek_dialled(n)) != 0;
+}
+
+bool gn_reach_net_needs_relay(struct gn_reach_net *n)
+{
+    const bool live = net_is_live(n) && n->config.calls->needs_relay && n->config.calls->needs_relay(n->config.ctx);
+
+    return code_number(n, NEEDS_RELAY, 0, live) != 0;
 }
 
 bool gn_reach_net_lookup(struct gn_reach_net *n, const struct gn_id *peer)

@@ -112,6 +112,7 @@ size_t gn_reach_net_addrs(struct gn_reach_net *n, struct gn_addr out[GN_WAYS_ADD
 struct gn_addr gn_reach_net_observed(struct gn_reach_net *n);
 bool gn_reach_net_is_dialled(struct gn_reach_net *n);
 bool gn_reach_net_peek_dialled(const struct gn_reach_net *n); /* for statistics: not recorded, as no input led to it */
+bool gn_reach_net_needs_relay(struct gn_reach_net *n);
 bool gn_reach_net_lookup(struct gn_reach_net *n, const struct gn_id *peer);
 void gn_reach_net_find_node(struct gn_reach_net *n, const struct gn_id *peer);
 bool gn_reach_net_publish(struct gn_reach_net *n, struct gn_slice ways);
