@@ -16,6 +16,7 @@ static void on_other_way_out(void *data)
     struct gn_node *n = data;
     gn_host_network_changed(n->host);
     gn_topics_network_changed(n->topics);
+    gn_spaces_network_changed(n->spaces);
 }
 
 static bool find_lan_neighbour(void *data, struct gn_addr *out, const struct gn_id *peer)

@@ -42,6 +42,7 @@ static void report_network_change(const struct gn_watch *w)
 {
     gn_host_network_changed(w->node->host);
     gn_topics_network_changed(w->node->topics);
+    gn_spaces_network_changed(w->node->spaces);
     if (w->node->nat)
         gn_reach_nat_network_changed(w->node->nat);
 }

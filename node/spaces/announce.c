@@ -50,6 +50,7 @@ struct gn_announce_space {
 #define NONCE crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
 #define TAG crypto_aead_xchacha20poly1305_ietf_ABYTES
 #define PLAIN_MAX (GN_GOSSIP_MESSAGE_MAX - NONCE - TAG)
+#define PAD_TO 256U
 #define PUBLISH_TURN 16U /* messages published in one turn */
 
 static void derive_key(struct gn_id *out, const struct gn_announce_space *sp, const char *label)
@@ -167,6 +168,19 @@ static bool collect_written(void *data, const struct gn_space_entry *row)
     return true;
 }
 
+/* Anyone can join the topic and see the length of a message. The padding has the form of an entry of the unknown format
+ * 0, which every release skips. */
+static void pad_message(struct gn_writer *out)
+{
+    const size_t padded = (out->len + 3U + PAD_TO - 1U) / PAD_TO * PAD_TO;
+    if (padded > PLAIN_MAX)
+        return;
+    const size_t len = padded - out->len - 3U;
+    gn_writer_u8(out, 0);
+    gn_writer_u16(out, (uint16_t)len);
+    gn_writer_zeros(out, len);
+}
+
 /* False: not everything could be told. */
 static bool publish_written(struct gn_announce_space *sp)
 {
@@ -177,8 +191,10 @@ static bool publish_written(struct gn_announce_space *sp)
         c.full = false;
         gn_writer_init(&c.out, plain, sizeof plain);
         err = gn_replica_changes(sp->replica, sp->published, collect_written, &c);
-        if (!err && c.out.len > 0)
-            err = publish_message(sp, gn_slice_of(plain, c.out.len));
+        if (err || c.out.len == 0)
+            continue;
+        pad_message(&c.out);
+        err = publish_message(sp, gn_slice_of(plain, c.out.len));
     }
     if (!err && c.large)
         err = publish_message(sp, gn_slice_of(NULL, 0));
@@ -430,8 +446,9 @@ struct watch {
     struct gn_announce *announce;
     struct gn_announce_space *space; /* NULL: the node's own */
     struct gn_api_call *call;
-    uint64_t cursor; /* the last change that it heard of */
-    size_t told;     /* in this turn */
+    uint64_t cursor;  /* the last change that it heard of */
+    uint64_t horizon; /* of the replica when the watch began */
+    size_t told;      /* in this turn */
     size_t prefix_len;
     uint8_t prefix[GN_KV_ENTRY_KEY_MAX];
     bool over; /* freed when it is not in use */
@@ -447,6 +464,17 @@ static void watch_free(struct watch *w)
     gn_alloc_free(a->env->alloc, w);
 }
 
+static const char *why_watch_fails(enum gn_err err)
+{
+    if (err == GN_E_STALE)
+        return "this replica has not issued the cursor; the node may have been restored from a backup. Discard your "
+               "copy and watch again from cursor 0";
+    if (err == GN_E_EXPIRED)
+        return "keys were removed after the cursor, and the replica has no record of them. Discard your copy and watch "
+               "again from cursor 0";
+    return NULL;
+}
+
 static void end_watch(struct watch *w, enum gn_err err)
 {
     if (w->over)
@@ -457,7 +485,7 @@ static void end_watch(struct watch *w, enum gn_err err)
     if (!w->busy)
         watch_free(w);
     if (err)
-        gn_api_fail(call, err, NULL);
+        gn_api_fail(call, err, why_watch_fails(err));
     else
         gn_api_done(call, NULL);
 }
@@ -484,10 +512,13 @@ static bool report_change_to_watch(void *data, const struct gn_space_entry *row)
 {
     struct watch *w = data;
     struct gn_kv_entry e;
-    if (!wants_key(w, row->key) || gn_replica_read(w->space->replica, &e, row)) {
+    const enum gn_err err = wants_key(w, row->key) ? gn_replica_read(w->space->replica, &e, row) : GN_E_NOT_FOUND;
+    if (err && err != GN_E_AUTH) {
         w->cursor = row->change;
         return true;
     }
+    if (err) /* A value that cannot be decrypted hides the key from lists, too. */
+        e = (struct gn_kv_entry){.flags = GN_KV_TOMBSTONE, .writer = e.writer, .version = e.version};
     const struct gn_api_kv_change change = {.key = row->key,
                                             .value = e.value,
                                             .deleted = !gn_kv_entry_is_live(&e, gn_os_clock_wall()),
@@ -511,7 +542,12 @@ static void report_changes_to_watches(struct gn_announce *a)
             continue;
         w->told = 0;
         w->busy = true;
-        enum gn_err err = gn_replica_changes(w->space->replica, w->cursor, report_change_to_watch, w);
+        uint64_t horizon = 0;
+        enum gn_err err = gn_replica_horizon(w->space->replica, &horizon);
+        if (!err && horizon > w->cursor && horizon > w->horizon)
+            err = GN_E_EXPIRED;
+        if (!err)
+            err = gn_replica_events(w->space->replica, w->cursor, report_change_to_watch, w);
         w->busy = false;
         if (w->over)
             watch_free(w);
@@ -532,6 +568,13 @@ static void end_watches(struct gn_announce *a, const struct gn_announce_space *o
     }
 }
 
+static enum gn_err check_watch(struct gn_announce_space *sp, uint64_t *horizon, const struct gn_api_kv_watch *req)
+{
+    (void)gn_spaces_store_commit(sp->announce->store);
+    enum gn_err err = req->resume && req->after > 0 ? gn_replica_check_cursor(sp->replica, req->after) : GN_OK;
+    return err ? err : gn_replica_horizon(sp->replica, horizon);
+}
+
 void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, struct gn_api_call *call,
                        const struct gn_api_kv_watch *req)
 {
@@ -545,15 +588,15 @@ void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, stru
                     req->prefix.len > GN_KV_ENTRY_KEY_MAX ? "no key is that long" : "too many watches");
         return;
     }
-    const bool closing = gn_alarms_are_closing(a->env->alarms);
-    struct watch *w = closing ? NULL : gn_alloc_zeroed(a->env->alloc, 1, sizeof *w);
+    uint64_t horizon = 0;
+    enum gn_err err = gn_alarms_are_closing(a->env->alarms) ? GN_E_CLOSED : sp ? check_watch(sp, &horizon, req) : GN_OK;
+    struct watch *w = err ? NULL : gn_alloc_zeroed(a->env->alloc, 1, sizeof *w);
     if (!w) {
-        gn_api_fail(call, closing ? GN_E_CLOSED : GN_E_NO_MEMORY, NULL);
+        gn_api_fail(call, err ? err : GN_E_NO_MEMORY, why_watch_fails(err));
         return;
     }
-    *w = (struct watch){.announce = a, .space = sp, .call = call, .prefix_len = req->prefix.len};
+    *w = (struct watch){.announce = a, .space = sp, .call = call, .horizon = horizon, .prefix_len = req->prefix.len};
     if (sp) {
-        (void)gn_spaces_store_commit(a->store);
         w->cursor = req->resume ? req->after : gn_spaces_store_last_change(a->store);
         call->on_room = on_watch_room;
     }

@@ -12,9 +12,13 @@
 #define PAUSE GN_MS(200)          /* between two meetings with one member */
 #define RELAY GN_MS(700)          /* what came from another is probably known to all: look later */
 #define BACKOFF_MAX GN_MINUTES(5)
+/* During the first hour of an outage, a member is dialled often enough to find it at a new address within 30 s. */
+#define RECENT_OUTAGE GN_MINUTES(60)
+#define RECENT_BACKOFF_MAX GN_SECONDS(12)
 #define FAILURES_MAX 16U
 #define PING_MIN GN_SECONDS(1)
-#define PING_MAX GN_MINUTES(5)
+#define PING_MAX GN_SECONDS(15) /* so that members sync within 30 s after a partition has healed */
+#define NO_PUSH GN_MINUTES(10)
 #define PING_PART 32U                /* of the time that it has been away */
 #define CLOCK_MS_MAX (INT64_MAX / 4) /* a member can say anything */
 
@@ -49,7 +53,7 @@ size_t gn_members_len(const struct gn_members *ms)
 
 const struct gn_member *gn_members_at(const struct gn_members *ms, size_t i)
 {
-    GN_CHECK(i < ms->len && ms->items[i].addrs_len > 0);
+    GN_CHECK(i < ms->len);
     return &ms->items[i];
 }
 
@@ -91,29 +95,6 @@ static struct gn_member *find_member_place(struct gn_members *ms, bool for_candi
     return evictable ? worst : NULL;
 }
 
-/* The newest address stands first; dialling goes through them as they fail. */
-static void add_address(struct gn_member *m, const struct gn_addr *addr)
-{
-    size_t at = 0;
-    while (at < m->addrs_len && !gn_addr_eq(&m->addrs[at], addr))
-        at++;
-    if (at == m->addrs_len && m->addrs_len < GN_ARRAY_LEN(m->addrs))
-        m->addrs_len++;
-    if (at == GN_ARRAY_LEN(m->addrs))
-        at--;
-    memmove(m->addrs + 1, m->addrs, at * sizeof *m->addrs);
-    m->addrs[0] = *addr;
-}
-
-/* The first one does not work just now. */
-static void try_next_address(struct gn_member *m)
-{
-    GN_CHECK(m->addrs_len > 0);
-    const struct gn_addr failed = m->addrs[0];
-    memmove(m->addrs, m->addrs + 1, (m->addrs_len - 1U) * sizeof failed);
-    m->addrs[m->addrs_len - 1U] = failed;
-}
-
 static void add_member(struct gn_members *ms, const struct gn_contact *contact, bool candidate)
 {
     struct gn_member *m = find_member(ms, &contact->id);
@@ -127,11 +108,11 @@ static void add_member(struct gn_members *ms, const struct gn_contact *contact, 
             .id = contact->id, .behind = true, .candidate = true, .last.refused_here = GN_KV_REFUSALS};
         gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
     }
-    const bool changed = m->candidate || !gn_addr_eq(&m->addrs[0], &contact->addr);
+    const bool changed = m->candidate || !gn_addr_eq(&m->addr, &contact->addr);
     m->candidate &= candidate;
     ms->unsaved |= changed && !m->candidate;
-    add_address(m, &contact->addr);
-    GN_CHECK(m->addrs_len > 0 && ms->len <= GN_MEMBERS_MAX);
+    m->addr = contact->addr;
+    gn_links_hint(gn_host_links(ms->env->host), contact);
 }
 
 void gn_members_add(struct gn_members *ms, const struct gn_contact *contact)
@@ -160,7 +141,7 @@ size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_
     for (size_t i = 0; i < ms->len; i++) {
         const struct gn_member *m = &ms->items[i];
         if (m->synced_at && m->failures == 0 && !gn_id_eq(&m->id, but))
-            out[len++] = (struct gn_contact){.id = m->id, .addr = m->addrs[0]};
+            out[len++] = (struct gn_contact){.id = m->id, .addr = m->addr};
     }
     return len;
 }
@@ -172,7 +153,7 @@ size_t gn_members_save(struct gn_members *ms, char text[GN_MEMBERS_TEXT_MAX])
         char line[GN_CONTACT_TEXT_MAX];
         if (ms->items[i].candidate)
             continue;
-        gn_contact_print(line, &(struct gn_contact){.id = ms->items[i].id, .addr = ms->items[i].addrs[0]});
+        gn_contact_print(line, &(struct gn_contact){.id = ms->items[i].id, .addr = ms->items[i].addr});
         const size_t line_len = strlen(line);
         GN_CHECK(len + line_len < GN_MEMBERS_TEXT_MAX);
         memcpy(text + len, line, line_len);
@@ -231,7 +212,7 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
         if (by && gn_id_eq(&m->id, by))
             continue;
         if (by && !m->behind)
-            m->after = gn_time_max(m->after, now + gn_rng_jitter(ms->env->rng, RELAY, 50));
+            m->after = gn_time_max(m->after, now + gn_rng_jitter(ms->env->rng, gn_time_max(RELAY, 2U * m->rtt), 50));
         m->behind = true;
     }
     if (!by)
@@ -249,15 +230,48 @@ void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once
     gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
 }
 
-void gn_members_hurry(struct gn_members *ms, uint64_t change)
+void gn_members_retry(struct gn_members *ms)
 {
     for (size_t i = 0; i < ms->len; i++) {
         struct gn_member *m = &ms->items[i];
-        m->behind |= m->has < change;
-        if (m->failures == 0)
-            m->after = 0;
+        m->behind = true;
+        m->after = m->ping_at = 0;
+        m->failures = m->failures > 0;
+        m->lost_at = gn_os_clock_now();
     }
     gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
+}
+
+void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t change)
+{
+    struct gn_member *m = find_member(ms, id);
+    if (!m || m->has >= change)
+        return;
+    m->behind = true;
+    if (m->failures == 0)
+        m->after = 0;
+    gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
+}
+
+void gn_members_pushing(struct gn_members *ms, const struct gn_id *id)
+{
+    struct gn_member *m = find_member(ms, id);
+    GN_CHECK(m != NULL);
+    m->pushes++;
+}
+
+void gn_members_pushed(struct gn_members *ms, const struct gn_id *id, uint64_t change, enum gn_err err)
+{
+    struct gn_member *m = find_member(ms, id);
+    if (!m)
+        return;
+    m->pushes -= m->pushes > 0;
+    if (!err) {
+        gn_members_note_has(ms, id, change);
+        return;
+    }
+    m->push_after = gn_os_clock_now() + (err == GN_E_REFUSED ? NO_PUSH : PAUSE);
+    gn_members_hurry(ms, id, change);
 }
 
 size_t gn_members_have(const struct gn_members *ms, uint64_t change)
@@ -298,11 +312,13 @@ void gn_members_set_meeting(struct gn_members *ms, const struct gn_id *id, bool 
         m->meeting = meeting;
 }
 
-void gn_members_heard(struct gn_members *ms, const struct gn_id *id)
+void gn_members_heard(struct gn_members *ms, const struct gn_id *id, gn_time_us rtt)
 {
     struct gn_member *m = find_member(ms, id);
-    if (m)
-        m->heard_at = gn_os_clock_now();
+    if (!m)
+        return;
+    m->heard_at = gn_os_clock_now();
+    m->rtt = rtt;
 }
 
 void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const struct gn_member_sync *sync)
@@ -330,12 +346,15 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
     if (!m)
         return;
     m->behind = true;
-    try_next_address(m);
     m->refused_at = err == GN_E_REFUSED ? now : m->refused_at;
-    if (m->failures == 0)
+    if (m->failures == 0) {
         m->lost_at = now;
+        m->push_after = 0; /* It may return with a newer release. */
+    }
     m->failures += m->failures < FAILURES_MAX;
-    const gn_time_us pause = gn_time_min(GN_SECONDS(1) << (m->failures - 1U), BACKOFF_MAX);
+    const bool is_recent = err != GN_E_REFUSED && !m->candidate && now - m->lost_at < RECENT_OUTAGE;
+    const gn_time_us first = gn_time_max(GN_SECONDS(1), m->rtt);
+    const gn_time_us pause = gn_time_min(first << (m->failures - 1U), is_recent ? RECENT_BACKOFF_MAX : BACKOFF_MAX);
     m->after = now + gn_rng_jitter(ms->env->rng, pause, 25);
     GN_CHECK(m->failures > 0 && m->lost_at > 0);
 }
@@ -386,9 +405,7 @@ void gn_members_ponged(struct gn_members *ms, const struct gn_contact *member, b
     struct gn_member *m = find_member(ms, &member->id);
     if (!m)
         return;
-    if (!answered) {
-        try_next_address(m);
-    } else if (was_cut || m->silent) {
+    if (answered && (was_cut || m->silent)) {
         add_member(ms, member, m->candidate); /* this address works */
         gn_members_want(ms, &member->id, true);
     }

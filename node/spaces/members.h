@@ -39,24 +39,26 @@ struct gn_member_sync {
 /* What is known of one; only members.c changes it. */
 struct gn_member {
     struct gn_id id;
-    struct gn_addr addrs[GN_KV_TICKET_PEERS_MAX]; /* the one to dial next is the first */
-    size_t addrs_len;                             /* at least 1 */
-    bool behind;                                  /* something changed here since we last were equal */
-    bool meeting;                                 /* it keeps its place so long */
-    gn_time_us after;                             /* not before: pause, or back-off */
-    unsigned failures;                            /* in a row */
-    gn_time_us refused_at;                        /* it answered, and would not; 0: never */
-    gn_time_us begun_at;                          /* when we last began a meeting; 0: never */
-    gn_time_us lost_at;                           /* the first of them */
-    gn_time_us ping_at;                           /* whether it is back */
-    bool silent;                                  /* it did not answer that the last time */
+    struct gn_addr addr;        /* the last known one, which is only a hint for gn_links_open */
+    bool behind;                /* something changed here since we last were equal */
+    bool meeting;               /* it keeps its place so long */
+    gn_time_us after;           /* not before: pause, or back-off */
+    unsigned failures;          /* in a row */
+    gn_time_us refused_at;      /* it answered, and would not; 0: never */
+    gn_time_us begun_at;        /* when we last began a meeting; 0: never */
+    gn_time_us lost_at;         /* the first of them */
+    gn_time_us ping_at;         /* whether it is back */
+    bool silent;                /* it did not answer that the last time */
     bool candidate;             /* it was seen in the topic, which anyone can join, and has not proved its membership */
     gn_time_us heard_at;        /* when it last sent data in a session; 0: never */
     gn_time_us synced_at;       /* when the last session was completed; 0: never */
     gn_time_us equal_at;        /* the same for the last session in which no entry was refused */
     struct gn_member_sync last; /* the last completed session */
     struct gn_id writer;        /* the key that it writes with; zero: unknown, or it only reads */
-    uint64_t has;               /* all our changes up to this one are on its disk, or newer ones */
+    uint64_t has;               /* our own writes up to this change are on its disk, or newer ones */
+    gn_time_us rtt;             /* in the last session; 0: unknown */
+    unsigned pushes;            /* in flight */
+    gn_time_us push_after;      /* no push is tried before this time */
     bool clock_known;
     int64_t clock_ms;      /* as gn_members_clock_ms */
     struct gn_id clock_by; /* the writer that says so; when it agrees with ours none need */
@@ -72,7 +74,7 @@ size_t gn_members_len(const struct gn_members *ms);
 /* Borrowed until the next one is added. i: below gn_members_len. */
 const struct gn_member *gn_members_at(const struct gn_members *ms, size_t i);
 const struct gn_member *gn_members_find(const struct gn_members *ms, const struct gn_id *id); /* NULL: unknown */
-/* A new member is behind; one that is known is dialled at this address from now on. */
+/* A new member is behind; for a known one the address is updated. */
 void gn_members_add(struct gn_members *ms, const struct gn_contact *contact);
 /* The same for a neighbour in the topic. A candidate is not saved, not counted, and never displaces a member. */
 void gn_members_add_candidate(struct gn_members *ms, const struct gn_contact *contact);
@@ -94,8 +96,12 @@ void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes);
 void gn_members_changed(struct gn_members *ms, const struct gn_id *by);
 /* There is something that this member has and we lack. at_once: it is there now, whatever happened before. */
 void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once);
-/* A write waits until members have our changes up to this one. */
-void gn_members_hurry(struct gn_members *ms, uint64_t change);
+/* A write waits until the member has our changes up to this one, and they cannot be pushed. */
+void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t change);
+void gn_members_pushing(struct gn_members *ms, const struct gn_id *id);
+/* A push of the changes up to this one has ended. After an error the changes are delivered in a session. REFUSED: the
+ * member may be too old to understand a push. */
+void gn_members_pushed(struct gn_members *ms, const struct gn_id *id, uint64_t change, enum gn_err err);
 /* How many have it. */
 size_t gn_members_have(const struct gn_members *ms, uint64_t change);
 /* No member has found us equal for so long that there may be much to catch up with. */
@@ -106,8 +112,10 @@ bool gn_members_is_due(const struct gn_member *m);
 void gn_members_begin(struct gn_members *ms, const struct gn_id *id);
 /* Whether one runs, no matter which side began it. */
 void gn_members_set_meeting(struct gn_members *ms, const struct gn_id *id, bool meeting);
-/* The member has sent data in a session. */
-void gn_members_heard(struct gn_members *ms, const struct gn_id *id);
+/* The member has sent data in a session, on a connection with this round-trip time. */
+void gn_members_heard(struct gn_members *ms, const struct gn_id *id, gn_time_us rtt);
+/* This node's network has changed: ends the back-off and syncs with all members. */
+void gn_members_retry(struct gn_members *ms);
 /* A session was completed. */
 void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const struct gn_member_sync *sync);
 /* A session that this node began has failed. The member is tried again with back-off. */

@@ -37,6 +37,7 @@ struct revocation {
     gn_time_us step_at;       /* when the step began */
     gn_time_us progress_at;   /* when an awaited member last sent data */
     gn_time_us signed_at;     /* when the heir had signed the stored entries; 0: not yet */
+    gn_time_us rtt;           /* the longest of the awaited members */
     gn_wall_s deadline;       /* for the pending members */
     struct gn_id pending[GN_MEMBERS_MAX];
     size_t pending_len;
@@ -254,12 +255,13 @@ static void on_revocation_cancel(struct gn_api_call *call)
 static void await_member(struct revocation *r, const struct gn_member *m)
 {
     r->progress_at = gn_time_max(r->progress_at, m->heard_at);
+    r->rtt = gn_time_max(r->rtt, m->rtt);
 }
 
 static bool is_step_expired(const struct revocation *r)
 {
     const gn_time_us now = gn_os_clock_now();
-    return now - r->progress_at > QUIET || now - r->step_at > STEP_MAX;
+    return now - r->progress_at > QUIET + 3U * r->rtt || now - r->step_at > STEP_MAX;
 }
 
 /* ---- steps 1 and 2: sync, then freeze ---- */

@@ -17,6 +17,7 @@
 #include "node/spaces/announce.h"
 #include "node/spaces/cipher.h"
 #include "node/spaces/members.h"
+#include "node/spaces/push.h"
 #include "node/spaces/revoke.h"
 #include "node/spaces/store.h"
 #include "node/spaces/sync.h"
@@ -34,8 +35,10 @@ struct space {
     struct gn_replica *replica;
     struct gn_members *members;
     struct gn_revocations *revocations;
+    struct gn_pushes *pushes;
     struct gn_sync_space *sync;
     struct gn_announce_space *announce;
+    bool has_undelivered;           /* a write has begun to wait for members */
     gn_time_us opened_at;           /* made, joined, or read from the disk */
     struct gn_api_call *leave_call; /* it is being removed, a piece at a time */
     char unreached[160];
@@ -186,9 +189,8 @@ void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct 
 
 /* ---- writes, until as many replicas have them as their user wants ---- */
 
-/* Members do not acknowledge single entries. One that has met us and refused nothing has all that was on our disk when
- * the meeting began, or something newer: so a write that is waited for makes members meet at once, and their number is
- * counted. */
+/* A member has a write after it has acknowledged a push that contained the write (push.h), or after a session that
+ * began later and in which the member refused nothing. */
 
 #define WITHIN_S 10U
 #define WITHIN_S_MAX 3600U
@@ -241,11 +243,26 @@ static void await_members(struct write *w)
     struct gn_spaces *s = w->space->spaces;
     const uint64_t within_s = w->within_s ? w->within_s : WITHIN_S;
     w->until = gn_os_clock_now() + GN_SECONDS(within_s < WITHIN_S_MAX ? within_s : WITHIN_S_MAX);
+    w->space->has_undelivered = true;
     gn_list_push_back(&s->awaiting, &w->waiter.node);
     s->awaiting_len++;
     w->call->work = w;
     w->call->cancel = on_write_cancel;
-    gn_members_hurry(w->space->members, w->change);
+}
+
+/* Sends the writes that are waiting to the members that lack them. */
+static void deliver_awaiting(struct space *sp)
+{
+    uint64_t first = UINT64_MAX, last = 0;
+    GN_LIST_FOR (n, &sp->spaces->awaiting) {
+        const struct write *w = GN_CONTAINER_OF(n, struct write, waiter.node);
+        if (w->space != sp)
+            continue;
+        first = w->change < first ? w->change : first;
+        last = w->change > last ? w->change : last;
+    }
+    if (last > 0 && !sp->leave_call)
+        gn_pushes_deliver(sp->pushes, first, last);
 }
 
 /* Ends the waits that are over; those for `leaving`, too. */
@@ -284,6 +301,12 @@ static void answer_writes(struct gn_spaces *s)
         else
             gn_api_fail(w->call, GN_E_FULL, "it is written here; too many others wait for members");
         gn_alloc_free(s->env.alloc, w);
+    }
+    GN_LIST_FOR (n, &s->spaces) {
+        struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        if (sp->has_undelivered)
+            deliver_awaiting(sp);
+        sp->has_undelivered = false;
     }
 }
 
@@ -516,6 +539,7 @@ static void free_space(struct space *sp)
         gn_announce_remove(sp->announce);
     if (sp->sync)
         gn_sync_remove(sp->sync);
+    gn_pushes_free(sp->pushes);
     gn_revocations_free(sp->revocations);
     gn_members_free(sp->members);
     gn_replica_free(sp->replica);
@@ -538,7 +562,8 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     sp->opened_at = gn_os_clock_now();
     gn_list_push_back(&s->spaces, &sp->node);
     sp->members = gn_members_new(&s->env, gn_replica_writers(replica));
-    sp->revocations = sp->members ? gn_revocations_new(&s->env, s->store, replica, sp->members) : NULL;
+    sp->pushes = sp->members ? gn_pushes_new(&s->env, replica, sp->members) : NULL;
+    sp->revocations = sp->pushes ? gn_revocations_new(&s->env, s->store, replica, sp->members) : NULL;
     sp->sync = sp->revocations ? gn_sync_add(s->sync, replica, sp->members, sp->revocations) : NULL;
     sp->announce = sp->sync ? gn_announce_add(s->announce, replica, sp->members) : NULL;
     if (!sp->announce) {
@@ -591,7 +616,7 @@ static struct space *install_space(struct gn_spaces *s, struct gn_api_call *call
     if (!err)
         err = add_space(s, &sp, replica);
     if (!err)
-        err = gn_replica_save(replica);
+        err = gn_replica_save_new(replica);
     if (!err && is_public)
         err = gn_announce_make_public(sp->announce);
     if (!err)
@@ -826,6 +851,7 @@ void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct
     answer_writes(s); /* no call may wait for a write here when the space is gone */
     check_awaiting(s, sp);
     gn_revocations_close(sp->revocations);
+    gn_pushes_close(sp->pushes);
     gn_sync_leave(sp->sync);
     gn_alarm_within(s->env.tick, GN_ALARM_SOON_MS);
 }
@@ -898,6 +924,7 @@ static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost
         gn_replica_check_again(sp->replica);
     check_space(sp);
     gn_revocations_tick(sp->revocations);
+    gn_pushes_tick(sp->pushes);
     const bool has_news = gn_replica_take_news(sp->replica);
     if (has_news)
         gn_replica_erase_orphans(sp->replica);
@@ -935,6 +962,14 @@ static void on_spaces_committed(void *owner)
     struct gn_spaces *s = owner;
     gn_announce_committed(s->announce); /* before an answer opens the next batch */
     answer_writes(s);
+}
+
+void gn_spaces_network_changed(struct gn_spaces *s)
+{
+    if (!s)
+        return;
+    GN_LIST_FOR (n, &s->spaces)
+        gn_members_retry(GN_CONTAINER_OF(n, struct space, node)->members);
 }
 
 void gn_spaces_trim(struct gn_spaces *s)
@@ -1025,6 +1060,7 @@ void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data
         struct space *sp = GN_CONTAINER_OF(n, struct space, node);
         struct gn_api_call *call = sp->leave_call;
         gn_revocations_close(sp->revocations);
+        gn_pushes_close(sp->pushes);
         if (call)
             gn_api_fail(call, GN_E_CLOSED, "the node ends: the rest is removed when it runs again");
     }

@@ -39,6 +39,8 @@ GN_MUST_CHECK enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB
                                         const struct gn_spaces_config *config);
 /* Ends watches and streams, commits what is open. `closed` comes from the loop. NULL: it comes at once. */
 void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data);
+/* Syncs with all members now, because an address or a route has changed. NULL is fine. */
+void gn_spaces_network_changed(struct gn_spaces *s);
 /* Gives memory back, as gn_store_trim. */
 void gn_spaces_trim(struct gn_spaces *s);
 

@@ -357,8 +357,33 @@ enum gn_err gn_replica_changes(struct gn_replica *r, uint64_t after, gn_space_vi
     return gn_lmdb_space_changes(r->store->db, r->number, after, visit, data);
 }
 
+enum gn_err gn_replica_events(struct gn_replica *r, uint64_t after, gn_space_visit_fn visit, void *data)
+{
+    return gn_lmdb_space_events(r->store->db, r->number, after, visit, data);
+}
+
+enum gn_err gn_replica_horizon(struct gn_replica *r, uint64_t *out)
+{
+    return gn_lmdb_space_horizon(r->store->db, out, r->number);
+}
+
+enum gn_err gn_replica_check_cursor(struct gn_replica *r, uint64_t cursor)
+{
+    uint64_t horizon = 0;
+    enum gn_err err = gn_lmdb_space_check_change(r->store->db, cursor);
+    if (!err)
+        err = gn_replica_horizon(r, &horizon);
+    return !err && cursor < horizon ? GN_E_EXPIRED : err;
+}
+
 enum gn_err gn_replica_read(struct gn_replica *r, struct gn_kv_entry *out, const struct gn_space_entry *row)
 {
+    if (row->removed && row->bytes.len == GN_ID_BYTES) {
+        *out = (struct gn_kv_entry){
+            .flags = GN_KV_TOMBSTONE, .version = row->version, .expires = row->ends - GN_KV_MARK_S};
+        memcpy(out->writer.b, row->bytes.data, GN_ID_BYTES);
+        return GN_OK;
+    }
     return gn_kv_entry_decode(out, row->bytes) ? GN_E_CORRUPT : unseal_value(r, out);
 }
 
@@ -502,6 +527,17 @@ enum gn_err gn_replica_save(struct gn_replica *r)
 {
     enum gn_err err = open_batch(r->store);
     return err ? err : save_rights(r);
+}
+
+enum gn_err gn_replica_save_new(struct gn_replica *r)
+{
+    enum gn_err err = gn_replica_save(r);
+    if (err)
+        return err;
+    err = gn_lmdb_space_forget(r->store->db, r->number);
+    if (err)
+        fail_batch(r->store, err);
+    return err;
 }
 
 enum gn_err gn_replica_commit_rights(struct gn_replica *r)
@@ -813,10 +849,10 @@ static enum gn_err rename_entry(struct gn_replica *r, struct gn_kv_entry *e)
     return err ? err : keep_entry(r, e, &rank);
 }
 
-static enum gn_err remove_entry(struct gn_replica *r, const uint8_t place[GN_KV_PLACE])
+static enum gn_err remove_entry(struct gn_replica *r, const uint8_t place[GN_KV_PLACE], const struct gn_id *writer)
 {
     enum gn_err err = open_batch_less(r->store);
-    return err ? err : gn_lmdb_space_remove(r->store->db, r->number, place);
+    return err ? err : gn_lmdb_space_retract(r->store->db, r->number, place, writer, gn_os_clock_wall() + GN_KV_MARK_S);
 }
 
 enum fault { SOUND, REVOKED, LEFT, RENAMED, AHEAD };
@@ -843,7 +879,7 @@ static enum gn_err mend_entry(struct gn_replica *r, enum fault fault, struct gn_
     case SOUND:
         return GN_OK;
     case REVOKED:
-        return remove_entry(r, place);
+        return remove_entry(r, place, &e->writer);
     case LEFT:
         return inherit_entry(r, e);
     case RENAMED:
@@ -1185,6 +1221,21 @@ static enum gn_err load_replica(struct gn_spaces_store *s, uint32_t number)
     return GN_OK;
 }
 
+/* Change numbers continue from the time in microseconds. If the folder was restored from an older copy, the cursors
+ * that were issued after the copy was made fall into the gap and are recognized as invalid. */
+static void skip_changes(struct gn_spaces_store *s)
+{
+    enum gn_err err = gn_lmdb_space_begin(s->db, true);
+    if (!err)
+        err = gn_lmdb_space_skip(s->db, gn_os_clock_wall_ms() * 1000U);
+    if (!err)
+        err = gn_lmdb_space_commit(s->db);
+    gn_lmdb_space_rollback(s->db);
+    if (err) /* The replicas must remain readable on a full disk. */
+        GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err),
+               GN_F_STR("why", gn_lmdb_space_error(s->db)));
+}
+
 enum gn_err gn_spaces_store_open(struct gn_spaces_store *s, char why[GN_LMDB_STORE_WHY_MAX])
 {
     uint32_t number = 0;
@@ -1198,6 +1249,8 @@ enum gn_err gn_spaces_store_open(struct gn_spaces_store *s, char why[GN_LMDB_STO
             (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "%.200s: what is known about a space is damaged",
                            s->options.path);
     }
+    if (err == GN_E_NOT_FOUND)
+        skip_changes(s);
     return err == GN_E_NOT_FOUND ? GN_OK : err;
 }
 

@@ -76,6 +76,8 @@ struct gn_spaces_waiter *gn_spaces_store_decided(struct gn_spaces_store *s);
 GN_MUST_CHECK enum gn_err gn_replica_new(struct gn_replica **out, struct gn_spaces_store *s,
                                          const struct gn_kv_ticket *ticket);
 GN_MUST_CHECK enum gn_err gn_replica_save(struct gn_replica *r);
+/* The first save. It also invalidates the cursors of an earlier membership in the same space. */
+GN_MUST_CHECK enum gn_err gn_replica_save_new(struct gn_replica *r);
 void gn_replica_free(struct gn_replica *r); /* from memory */
 /* It will be dropped: says so on the disk, where a restart goes on. */
 GN_MUST_CHECK enum gn_err gn_replica_leave(struct gn_replica *r);
@@ -129,6 +131,13 @@ GN_MUST_CHECK enum gn_err gn_replica_get(struct gn_replica *r, struct gn_kv_entr
 GN_MUST_CHECK enum gn_err gn_replica_list(struct gn_replica *r, struct gn_slice prefix, struct gn_slice after,
                                           gn_space_visit_fn visit, void *data);
 GN_MUST_CHECK enum gn_err gn_replica_changes(struct gn_replica *r, uint64_t after, gn_space_visit_fn visit, void *data);
+/* The changes together with the removals of revoked entries, which gn_replica_read returns as tombstones. */
+GN_MUST_CHECK enum gn_err gn_replica_events(struct gn_replica *r, uint64_t after, gn_space_visit_fn visit, void *data);
+/* A watcher whose cursor is below the horizon may have missed a deletion that the store has forgotten. */
+GN_MUST_CHECK enum gn_err gn_replica_horizon(struct gn_replica *r, uint64_t *out);
+/* STALE: this store has not issued the cursor, for example because it was restored from a backup. EXPIRED: the cursor
+ * is below the horizon. */
+GN_MUST_CHECK enum gn_err gn_replica_check_cursor(struct gn_replica *r, uint64_t cursor);
 /* Reads an entry of these as its user does. AUTH: as gn_replica_get. CORRUPT. */
 GN_MUST_CHECK enum gn_err gn_replica_read(struct gn_replica *r, struct gn_kv_entry *out,
                                           const struct gn_space_entry *row);

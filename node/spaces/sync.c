@@ -20,7 +20,8 @@
 #define QUICK GN_SECONDS(5)       /* any meeting may take so long, */
 #define QUICK_PER_S 100U          /* a longer one must bring so much */
 #define PINGS_MAX 8U              /* at once */
-#define PONG GN_MS(900)
+#define PONG GN_MS(900)           /* plus two round trips */
+#define DIAL_MAX GN_SECONDS(45)
 
 struct gn_sync {
     const struct gn_spaces_env *env;
@@ -56,6 +57,7 @@ struct meeting {
     struct gn_contact peer;
     unsigned proving; /* batches of entries that threads check */
     bool begins, fin_sent;
+    bool is_push;     /* it only receives a push (push.h), and does not make the replicas equal */
     bool superseded;  /* ended because another one with the same member goes on */
     bool more;        /* there is more to write in the next turn */
     bool refused;     /* the other did not take all that it was sent */
@@ -216,7 +218,7 @@ static bool meeting_goes_on(const struct meeting *m)
 
 static bool is_meeting_with(const struct meeting *m, const struct gn_sync_space *sp, const struct gn_id *id)
 {
-    return meeting_goes_on(m) && m->space == sp && gn_id_eq(&m->peer.id, id);
+    return meeting_goes_on(m) && !m->is_push && m->space == sp && gn_id_eq(&m->peer.id, id);
 }
 
 /* No matter which side began it. */
@@ -228,10 +230,16 @@ static bool is_meeting(const struct gn_sync_space *sp, const struct gn_id *id)
     return false;
 }
 
+/* Returns `least`, or this many probe timeouts if the connection is so slow that they take longer. */
+static gn_time_us meeting_timeout(const struct meeting *m, gn_time_us least, unsigned ptos)
+{
+    return m->stream ? gn_time_max(least, ptos * gn_link_pto(m->stream)) : least;
+}
+
 /* Nothing comes: it waits for its connection, or the other is gone. */
 static bool is_meeting_silent(const struct meeting *m)
 {
-    return gn_os_clock_now() - m->heard_at > SILENT;
+    return gn_os_clock_now() - m->heard_at > meeting_timeout(m, SILENT, 2);
 }
 
 bool gn_sync_is_hearing(const struct gn_sync_space *sp)
@@ -264,7 +272,8 @@ static bool is_catching_up(const struct gn_sync_space *sp, const struct gn_id *b
     GN_LIST_FOR (n, &sp->sync->meetings) {
         const struct meeting *m = GN_CONTAINER_OF(n, struct meeting, node);
         if (m->space == sp && meeting_goes_on(m) && m->met_at && !gn_id_eq(&m->peer.id, but) &&
-            (now - m->met_at < QUICK || m->taken > (now - m->met_at) / GN_SECONDS(1) * QUICK_PER_S))
+            (now - m->met_at < meeting_timeout(m, QUICK, 4) ||
+             m->taken > (now - m->met_at) / GN_SECONDS(1) * QUICK_PER_S))
             return true;
     }
     return false;
@@ -275,7 +284,8 @@ static bool is_answered(const struct gn_sync_space *sp, const struct gn_id *id)
 {
     GN_LIST_FOR (n, &sp->sync->meetings) {
         const struct meeting *m = GN_CONTAINER_OF(n, struct meeting, node);
-        if (is_meeting_with(m, sp, id) && m->begins && m->met_at && gn_os_clock_now() - m->met_at < QUICK)
+        if (is_meeting_with(m, sp, id) && m->begins && m->met_at &&
+            gn_os_clock_now() - m->met_at < meeting_timeout(m, QUICK, 4))
             return gn_id_cmp(gn_host_id(sp->sync->env->host), id) > 0;
     }
     return false;
@@ -376,9 +386,9 @@ static void on_meeting_closed(void *user, enum gn_err err)
     struct meeting *m = user;
     m->stream = NULL;
     const bool equal = m->session && gn_kv_session_is_over(m->session);
-    if (equal && !err && !m->begins)
+    if (equal && !err && !m->begins && !m->is_push)
         end_needless_meetings(m);
-    if (m->space)
+    if (m->space && !m->is_push)
         note_end(m, err, equal);
     free_ended_meeting(m);
 }
@@ -440,6 +450,9 @@ static enum gn_err answer_knock(struct meeting *m)
         struct gn_kv_session_config config = config_of(sp, &m->peer.id, false);
         if (sp->leaving || !gn_kv_session_knows(m->hello, &config))
             continue;
+        m->is_push = gn_kv_session_is_push(m->hello);
+        if (m->is_push)
+            return open_session(m, sp, &config);
         if (is_answered(sp, &m->peer.id)) {
             gn_link_abort(m->stream, GN_LINK_DONE);
             return GN_OK;
@@ -568,7 +581,8 @@ static void on_session_event(struct meeting *m, const struct gn_kv_event *event)
     case GN_KV_EVENT_NONE:
         return;
     case GN_KV_EVENT_HELLO:
-        note_hello(m, event);
+        if (!m->is_push)
+            note_hello(m, event);
         return;
     case GN_KV_EVENT_CLOCK:
         gn_members_set_writer(m->space->members, &m->peer.id, &event->writer);
@@ -684,7 +698,8 @@ static void send_sign_of_life(struct meeting *m)
 {
     static const uint8_t no_entries[] = GN_KV_SIGN_OF_LIFE;
     const gn_time_us now = gn_os_clock_now();
-    if (!meeting_goes_on(m) || !m->session || m->fin_sent || m->out_len > 0 || now - m->said_at < SIGN_OF_LIFE)
+    if (!meeting_goes_on(m) || !m->session || m->is_push || m->fin_sent || m->out_len > 0 ||
+        now - m->said_at < SIGN_OF_LIFE)
         return;
     m->said_at = now;
     (void)!gn_link_write(m->stream, gn_slice_of(no_entries, sizeof no_entries), false);
@@ -715,7 +730,7 @@ static void on_meeting_data(void *user, struct gn_slice data, bool fin)
     if (m->session) /* until it says which member it is, nothing that it sends gives it more time */
         m->heard_at = gn_os_clock_now();
     if (m->met_at)
-        gn_members_heard(m->space->members, &m->peer.id);
+        gn_members_heard(m->space->members, &m->peer.id, gn_link_rtt(m->stream));
     if (m->proofs)
         run_proofs(m, data.len);
     else
@@ -794,7 +809,8 @@ static void end_meetings(struct gn_sync *s, const struct gn_sync_space *of, bool
     const gn_time_us now = gn_os_clock_now();
     GN_LIST_FOR_SAFE (n, after, &s->meetings) {
         struct meeting *m = GN_CONTAINER_OF(n, struct meeting, node);
-        const bool silent = now - m->heard_at > GN_KV_SESSION_IDLE;
+        const bool dials = m->begins && m->stream && !gn_link_stands(m->stream); /* The links end a failed dial. */
+        const bool silent = now - m->heard_at > (dials ? DIAL_MAX : meeting_timeout(m, GN_KV_SESSION_IDLE, 4));
         if ((all || silent) && (!of || m->space == of) && m->stream)
             end_meeting(m, all ? GN_LINK_SHUTDOWN : GN_LINK_INTERNAL);
     }
@@ -816,8 +832,10 @@ struct ping {
 
 static void note_pong(struct gn_sync *s, const struct ping *p, bool answered)
 {
+    /* A handshake or a packet that has waited for less than three round trips is merely slow. */
+    const gn_time_us patience = gn_time_max(GN_SECONDS(1), 3U * (gn_os_clock_now() - p->at));
     const bool was_cut =
-        answered && gn_links_hurry(gn_host_links(s->env->host), &p->member, gn_time_sub(p->at, GN_SECONDS(1)));
+        answered && gn_links_hurry(gn_host_links(s->env->host), &p->member, gn_time_sub(p->at, patience));
     GN_LIST_FOR (n, &s->spaces)
         gn_members_ponged(GN_CONTAINER_OF(n, struct gn_sync_space, node)->members, &p->member, answered, was_cut);
 }
@@ -842,8 +860,9 @@ static void ping_member(struct gn_sync *s, const struct gn_member *m)
     if (!p)
         return;
     *p = (struct ping){
-        .sync = s, .alloc = s->env->alloc, .member = {.id = m->id, .addr = m->addrs[0]}, .at = gn_os_clock_now()};
-    const struct gn_command command = {.type = GN_CMD_PING, .contact = p->member, .timeout_us = PONG};
+        .sync = s, .alloc = s->env->alloc, .member = {.id = m->id, .addr = m->addr}, .at = gn_os_clock_now()};
+    (void)gn_host_table_addr(s->env->host, &p->member.addr, &m->id);
+    const struct gn_command command = {.type = GN_CMD_PING, .contact = p->member, .timeout_us = PONG + 2U * m->rtt};
     if (gn_host_command(s->env->host, &op, &command, on_ping_event, p)) {
         gn_alloc_free(s->env->alloc, p);
         return;
@@ -870,12 +889,12 @@ static void meet_due_members(struct gn_sync_space *sp)
     const struct gn_sync *s = sp->sync;
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        if (!gn_members_is_due(m) || is_meeting(sp, &m->id) ||
-            s->meetings_len >= MEETINGS_MAX / 2U || /* half is for those that members begin */
-            is_catching_up(sp, &m->id))
+        /* Half of the slots are reserved for incoming sessions. Unreachable members must not occupy all the others. */
+        const size_t slots = m->failures > 0 ? MEETINGS_MAX * 3U / 8U : MEETINGS_MAX / 2U;
+        if (!gn_members_is_due(m) || is_meeting(sp, &m->id) || s->meetings_len >= slots || is_catching_up(sp, &m->id))
             continue;
         gn_members_begin(sp->members, &m->id);
-        enum gn_err err = begin_meeting(sp, &(struct gn_contact){.id = m->id, .addr = m->addrs[0]});
+        enum gn_err err = begin_meeting(sp, &(struct gn_contact){.id = m->id, .addr = m->addr});
         if (err)
             gn_members_failed(sp->members, &m->id, err);
     }

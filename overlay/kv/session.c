@@ -21,6 +21,7 @@ enum gn_kv_frame {
     GN_KV_RESULT_FRAME,
     GN_KV_MEMBERS_FRAME,
     GN_KV_CLOCK_FRAME,
+    GN_KV_PUSH_FRAME,
 };
 
 struct gn_kv_session {
@@ -30,6 +31,7 @@ struct gn_kv_session {
     bool hello_sent, writers_sent, clock_sent, members_sent, asked, given_sent, result_sent;
     bool hello_came, clock_came, given_came, result_came;
     bool cut;
+    bool is_push;
     uint64_t their_writers, their_wall_ms;
     uint8_t their_nonce[GN_KV_NONCE];
     uint32_t open;    /* RANGES frames of ours, when we began, that are not answered */
@@ -83,17 +85,22 @@ static void write_empty(struct gn_writer *w, enum gn_kv_frame type)
     end_kv_frame(w, begin_kv_frame(w, type));
 }
 
-static void write_hello(struct gn_kv_session *s, struct gn_writer *w)
+static void write_greeting(struct gn_writer *w, const struct gn_kv_session_config *config, enum gn_kv_frame type)
 {
     struct gn_id proof;
-    const size_t at = begin_kv_frame(w, GN_KV_HELLO_FRAME);
-    kv_session_proof(&proof, &s->config, s->config.begins);
+    const size_t at = begin_kv_frame(w, type);
+    kv_session_proof(&proof, config, config->begins);
     gn_writer_u8(w, GN_KV_SESSION_VERSION);
     gn_writer_bytes(w, proof.b, GN_ID_BYTES);
-    gn_writer_bytes(w, s->config.nonce, sizeof s->config.nonce);
-    gn_writer_u64(w, s->config.wall_ms);
-    gn_writer_u64(w, gn_kv_writers_mark(s->config.writers));
+    gn_writer_bytes(w, config->nonce, sizeof config->nonce);
+    gn_writer_u64(w, config->wall_ms);
+    gn_writer_u64(w, gn_kv_writers_mark(config->writers));
     end_kv_frame(w, at);
+}
+
+static void write_hello(struct gn_kv_session *s, struct gn_writer *w)
+{
+    write_greeting(w, &s->config, GN_KV_HELLO_FRAME);
     s->hello_sent = true;
 }
 
@@ -219,7 +226,11 @@ static void write_result(struct gn_kv_session *s, struct gn_writer *w)
 /* What is next: at most one frame. False: nothing can be said until the other says more. */
 static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err *err)
 {
-    if (!s->hello_sent && (s->config.begins || s->hello_came)) {
+    if (s->is_push) {
+        if (!gn_kv_session_is_ending(s))
+            return false;
+        write_result(s, w);
+    } else if (!s->hello_sent && (s->config.begins || s->hello_came)) {
         write_hello(s, w);
     } else if (!s->hello_came) {
         return false; /* a stranger is told nothing */
@@ -262,6 +273,42 @@ enum gn_err gn_kv_session_write(struct gn_kv_session *s, uint8_t *out, size_t *l
 static uint32_t load_u24(const uint8_t *p)
 {
     return (uint32_t)p[0] << 16U | (uint32_t)p[1] << 8U | p[2];
+}
+
+/* ---- the sender of a push ---- */
+
+void gn_kv_push_begin(struct gn_writer *out, const struct gn_kv_session_config *config)
+{
+    GN_CHECK(config->begins);
+    write_greeting(out, config, GN_KV_PUSH_FRAME);
+}
+
+void gn_kv_push_entry(struct gn_writer *out, struct gn_slice entry)
+{
+    uint8_t header[GN_KV_HEADER + 3U] = {GN_KV_ENTRIES_FRAME};
+    store_u24(header + 1, entry.len + 3U);
+    store_u24(header + GN_KV_HEADER, entry.len);
+    gn_writer_bytes(out, header, sizeof header);
+    gn_writer_bytes(out, entry.data, entry.len);
+}
+
+void gn_kv_push_end(struct gn_writer *out)
+{
+    gn_writer_u8(out, GN_KV_GIVEN_FRAME);
+    gn_writer_zeros(out, 3);
+}
+
+bool gn_kv_push_succeeded(const uint8_t reply[GN_KV_PUSH_REPLY])
+{
+    static const uint8_t none_refused[4U * GN_KV_REFUSALS];
+    _Static_assert(GN_KV_PUSH_REPLY == GN_KV_HEADER + 4U + sizeof none_refused, "the size of a RESULT frame");
+    return reply[0] == GN_KV_RESULT_FRAME && load_u24(reply + 1) == GN_KV_PUSH_REPLY - GN_KV_HEADER &&
+           memcmp(reply + GN_KV_HEADER + 4U, none_refused, sizeof none_refused) == 0;
+}
+
+bool gn_kv_session_is_push(const uint8_t hello[GN_KV_HELLO])
+{
+    return hello[0] == GN_KV_PUSH_FRAME;
 }
 
 /* ---- which members are there ---- */
@@ -315,8 +362,8 @@ static bool is_proof(const uint8_t *given, const struct gn_kv_session_config *c)
 
 bool gn_kv_session_knows(const uint8_t hello[GN_KV_HELLO], const struct gn_kv_session_config *config)
 {
-    return hello[0] == GN_KV_HELLO_FRAME && load_u24(hello + 1) == GN_KV_HELLO - GN_KV_HEADER &&
-           is_proof(hello + GN_KV_HEADER + 1U, config);
+    return (hello[0] == GN_KV_HELLO_FRAME || gn_kv_session_is_push(hello)) &&
+           load_u24(hello + 1) == GN_KV_HELLO - GN_KV_HEADER && is_proof(hello + GN_KV_HEADER + 1U, config);
 }
 
 enum gn_err gn_kv_session_new(struct gn_kv_session **out, const struct gn_kv_session_config *config)
@@ -349,7 +396,7 @@ bool gn_kv_session_is_ending(const struct gn_kv_session *s)
 
 bool gn_kv_session_is_over(const struct gn_kv_session *s)
 {
-    return s->result_sent && s->result_came;
+    return s->result_sent && (s->result_came || s->is_push);
 }
 
 bool gn_kv_session_was_cut(const struct gn_kv_session *s)
@@ -472,6 +519,12 @@ static enum gn_err take_frame(struct gn_kv_session *s, struct gn_kv_event *event
     struct gn_reader body;
     const uint8_t type = s->in[0];
     gn_reader_init(&body, gn_slice_of(s->in + GN_KV_HEADER, s->in_want - GN_KV_HEADER));
+    if (type == GN_KV_PUSH_FRAME && !s->hello_came && !s->config.begins) {
+        s->is_push = true;
+        return take_hello(s, event, &body);
+    }
+    if (s->is_push && type != GN_KV_ENTRIES_FRAME && type != GN_KV_GIVEN_FRAME)
+        return GN_E_MALFORMED;
     if (!s->hello_came && type != GN_KV_HELLO_FRAME)
         return GN_E_MALFORMED;
     switch (type) {

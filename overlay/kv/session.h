@@ -5,6 +5,7 @@
  * Frames are `type u8 | length u24 | body`; docs/reference/protocol.md, "Spaces":
  *
  *   HELLO    1  version 1 u8 | proof 32 | nonce 16 | milliseconds since 1970 u64 | mark of the writers u64
+ *   PUSH    11  like HELLO, and begins a push: ENTRIES and GIVEN follow immediately, and the only reply is RESULT
  *   WRITERS  2  grants one after the other (writers.h): before anything else, when the marks differ
  *   CLOCK   10  writer 32 | sig 64: proves which writer the sender is, and signs the clock of its HELLO
  *   MEMBERS  9  n times: id 32 | length u8 | address: other members that one may meet
@@ -39,8 +40,9 @@
 #include "overlay/sync/ranges.h"
 
 #define GN_KV_NONCE 16U
-#define GN_KV_HELLO 69U    /* bytes of the frame, with its header */
-#define GN_KV_FRAME 60000U /* a longer frame holds one entry only */
+#define GN_KV_HELLO 69U      /* bytes of the frame, with its header */
+#define GN_KV_PUSH_REPLY 28U /* bytes */
+#define GN_KV_FRAME 60000U   /* a longer frame holds one entry only */
 #define GN_KV_FRAME_MAX (GN_KV_ENTRY_MAX + 8U)
 #define GN_KV_MEMBERS_MAX 32U
 #define GN_KV_TASKS_MAX 131072U    /* of each kind: ranges to tell about, ranges to send */
@@ -115,6 +117,15 @@ struct gn_kv_session;
 
 /* Does this first frame of a stream come from a member of the space? */
 bool gn_kv_session_knows(const uint8_t hello[GN_KV_HELLO], const struct gn_kv_session_config *config);
+/* Does the first frame begin a push? Such a session is created like any other that we did not begin. */
+bool gn_kv_session_is_push(const uint8_t hello[GN_KV_HELLO]);
+/* The sender of a push needs no session. It writes the first frame, any number of entries, and the end, with a config
+ * in which `begins` is set. The receiver must already have proved its membership. */
+void gn_kv_push_begin(struct gn_writer *out, const struct gn_kv_session_config *config);
+void gn_kv_push_entry(struct gn_writer *out, struct gn_slice entry);
+void gn_kv_push_end(struct gn_writer *out);
+/* Returns true if the reply is a RESULT frame that reports no refused entry. */
+bool gn_kv_push_succeeded(const uint8_t reply[GN_KV_PUSH_REPLY]);
 /* Do two clocks agree well enough for one to take what the other dates? */
 bool gn_kv_clock_agrees(int64_t clock_ms);
 GN_MUST_CHECK enum gn_err gn_kv_session_new(struct gn_kv_session **out, const struct gn_kv_session_config *config);

@@ -1,7 +1,9 @@
 /* rpc/routes/watch.c - changes of a replicated space as they come: a WebSocket, or lines of JSON. */
+#include "base/os_clock.h"
 #include "base/utf8.h"
 #include "rpc/api_space.h"
 #include "rpc/json.h"
+#include "rpc/problem.h"
 #include "rpc/route.h"
 
 #define VALUE_SHOWN 4096U /* bytes; a longer value is asked for by its key */
@@ -36,10 +38,20 @@ static void on_over(struct gn_rpc_task *t, const void *result)
 
 static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail)
 {
-    if (t->feed.open)
-        gn_rpc_feed_end(t);
-    else
+    char problem[GN_PROBLEM_MAX];
+    if (t->feed.open && !t->feed.ws && err != GN_E_CANCELLED) { /* The last line of the stream is the error. */
+        t->feed.open = false;
+        t->answered = false;
+    }
+    if (!t->feed.open) {
         gn_rpc_task_fail(t, err, detail);
+        return;
+    }
+    if (err != GN_E_CANCELLED) {
+        (void)gn_problem_write(problem, err, 0, detail);
+        gn_rpc_feed_send(t, "error", gn_os_clock_wall_ms(), json_loads(problem, 0, NULL));
+    }
+    gn_rpc_feed_end(t);
 }
 
 void gn_rpc_route_kv_watch(struct gn_rpc_task *t)

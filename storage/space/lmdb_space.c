@@ -9,7 +9,7 @@
 #include "storage/lmdb_format.h"
 
 enum gn_space_table {
-    GN_SPACE_SYSTEM,  /* "format"; "change" -> the last number given */
+    GN_SPACE_SYSTEM,  /* "format"; "change" -> the last number given; "gaps"; "horizon", space u32 */
     GN_SPACE_INFO,    /* space u32, name -> checksum, value */
     GN_SPACE_ENTRIES, /* space u32, place 16 -> checksum, header, key, entry */
     GN_SPACE_KEYS,    /* space u32, key -> place 16 */
@@ -22,6 +22,13 @@ enum gn_space_table {
 #define GN_SPACE_HEADER 58U /* of an entry: change u64 | version u64 | ends u64 | hash 32 | key length u8 */
 #define GN_SPACE_SUMMED 4U  /* digits of the smallest ranges with stored sums */
 #define GN_SPACE_DUE 28U    /* bytes of a key of GN_SPACE_EXPIRY */
+
+/* The removal records of a space are stored as the entries of a second space whose number has this bit. They therefore
+ * have change numbers and expire like entries, and earlier releases ignore them. */
+#define REMOVALS 0x80000000U
+#define GAPS_MAX 256U
+#define GAP_BYTES 16U /* the last number before the gap u64 | the last number in it u64 */
+#define HORIZON_KEY 11U
 
 struct gn_space_store {
     struct gn_lmdb_env env;
@@ -90,6 +97,7 @@ static enum gn_err space_decode(struct gn_space_store *s, struct gn_space_entry 
         return space_damaged(s, "an entry");
     gn_reader_init(&r, data);
     memcpy(out->place, (const uint8_t *)key.mv_data + 4, GN_SPACE_PLACE);
+    out->removed = (gn_load_u32(key.mv_data) & REMOVALS) != 0;
     out->change = gn_reader_u64(&r);
     out->version = gn_reader_u64(&r);
     out->ends = gn_reader_u64(&r);
@@ -289,6 +297,44 @@ enum gn_err gn_lmdb_space_changes(struct gn_space_store *s, uint32_t space, uint
     w.from = space_key_of(space, first, sizeof first);
     enum gn_err err = space_read(s, &w.txn);
     return err ? err : walk_index(&w);
+}
+
+struct merge {
+    gn_space_visit_fn visit;
+    void *data;
+    uint64_t after, before; /* only the changes between these two are visited */
+    bool stopped;
+};
+
+static bool note_first_change(void *data, const struct gn_space_entry *e)
+{
+    *(uint64_t *)data = e->change;
+    return false;
+}
+
+static bool visit_merged(void *data, const struct gn_space_entry *e)
+{
+    struct merge *m = data;
+    if (e->change > m->before)
+        return false;
+    m->after = e->change;
+    m->stopped = !m->visit(m->data, e);
+    return !m->stopped;
+}
+
+enum gn_err gn_lmdb_space_events(struct gn_space_store *s, uint32_t space, uint64_t after, gn_space_visit_fn visit,
+                                 void *data)
+{
+    struct merge m = {.visit = visit, .data = data, .after = after};
+    enum gn_err err = GN_OK;
+    /* Each round visits one of the two sequences up to the next change of the other. */
+    for (uint32_t from = space; !err && !m.stopped && m.before != UINT64_MAX; from ^= REMOVALS) {
+        m.before = UINT64_MAX;
+        err = gn_lmdb_space_changes(s, from ^ REMOVALS, m.after, note_first_change, &m.before);
+        if (!err)
+            err = gn_lmdb_space_changes(s, from, m.after, visit_merged, &m);
+    }
+    return err;
 }
 
 static void space_due_write(uint8_t out[GN_SPACE_DUE], const struct gn_space_due *due)
@@ -654,6 +700,122 @@ enum gn_err gn_lmdb_space_remove(struct gn_space_store *s, uint32_t space, const
     return err ? err : change_sums(s, space, at.bytes + 4, &old_hash, NULL);
 }
 
+/* ---- change numbers from which a reader cannot resume ---- */
+
+/* A missing row is read as an empty one. */
+static enum gn_err read_system_row(struct gn_space_store *s, struct gn_slice *out, MDB_val key)
+{
+    MDB_txn *txn = NULL;
+    MDB_val value;
+    *out = gn_slice_of(NULL, 0);
+    enum gn_err err = space_read(s, &txn);
+    if (err)
+        return err;
+    const int rc = mdb_get(txn, s->env.tables[GN_SPACE_SYSTEM], &key, &value);
+    if (rc == 0)
+        *out = slice_of(value);
+    return rc == MDB_NOTFOUND ? GN_OK : gn_lmdb_env_error(&s->env, rc, "reading");
+}
+
+static MDB_val horizon_key(uint8_t out[HORIZON_KEY], uint32_t space)
+{
+    memcpy(out, "horizon", 8);
+    gn_store_u32(out + 7, space & ~REMOVALS);
+    return gn_lmdb_env_val(out, HORIZON_KEY);
+}
+
+enum gn_err gn_lmdb_space_horizon(struct gn_space_store *s, uint64_t *out, uint32_t space)
+{
+    uint8_t key[HORIZON_KEY];
+    struct gn_slice row;
+    enum gn_err err = read_system_row(s, &row, horizon_key(key, space));
+    *out = row.len == 8U ? gn_load_u64(row.data) : 0;
+    return err;
+}
+
+static enum gn_err raise_horizon(struct gn_space_store *s, uint32_t space, uint64_t change)
+{
+    uint8_t key[HORIZON_KEY], value[8];
+    uint64_t horizon = 0;
+    enum gn_err err = gn_lmdb_space_horizon(s, &horizon, space);
+    if (err || horizon >= change)
+        return err;
+    gn_store_u64(value, change);
+    const int rc = put_row(s, GN_SPACE_SYSTEM, horizon_key(key, space), gn_lmdb_env_val(value, sizeof value));
+    return gn_lmdb_env_error(&s->env, rc, "writing");
+}
+
+enum gn_err gn_lmdb_space_forget(struct gn_space_store *s, uint32_t space)
+{
+    return raise_horizon(s, space, ++s->change);
+}
+
+enum gn_err gn_lmdb_space_skip(struct gn_space_store *s, uint64_t last)
+{
+    uint8_t gaps[GAPS_MAX * GAP_BYTES];
+    struct gn_slice old;
+    enum gn_err err = read_system_row(s, &old, gn_lmdb_env_val("gaps", 4));
+    if (err || last <= s->change)
+        return err;
+    uint64_t before = s->change;
+    size_t len = old.len - old.len % GAP_BYTES;
+    if (len > 0 && gn_load_u64(old.data + len - 8U) == s->change) { /* The last gap is extended. */
+        len -= GAP_BYTES;
+        before = gn_load_u64(old.data + len);
+    }
+    const size_t kept = len < sizeof gaps ? len : sizeof gaps - GAP_BYTES;
+    if (kept > 0)
+        memcpy(gaps, old.data + len - kept, kept);
+    gn_store_u64(gaps + kept, before);
+    gn_store_u64(gaps + kept + 8U, last);
+    s->change = last;
+    const int rc = put_row(s, GN_SPACE_SYSTEM, gn_lmdb_env_val("gaps", 4), gn_lmdb_env_val(gaps, kept + GAP_BYTES));
+    return gn_lmdb_env_error(&s->env, rc, "writing");
+}
+
+enum gn_err gn_lmdb_space_check_change(struct gn_space_store *s, uint64_t change)
+{
+    struct gn_slice gaps;
+    enum gn_err err = read_system_row(s, &gaps, gn_lmdb_env_val("gaps", 4));
+    if (err)
+        return err;
+    for (size_t at = 0; at + GAP_BYTES <= gaps.len; at += GAP_BYTES)
+        if (change > gn_load_u64(gaps.data + at) && change <= gn_load_u64(gaps.data + at + 8U))
+            return GN_E_STALE;
+    return change > s->change ? GN_E_STALE : GN_OK;
+}
+
+enum gn_err gn_lmdb_space_retract(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE],
+                                  const struct gn_id *writer, gn_wall_s ends)
+{
+    const struct gn_space_key at = space_key_of(space, place, GN_SPACE_PLACE);
+    uint8_t name[GN_SPACE_KEY_MAX];
+    struct gn_space_entry record;
+    bool found = false;
+    enum gn_err err = find_entry_in_batch(s, &record, &found, &at);
+    if (err || !found)
+        return err ? err : GN_E_NOT_FOUND;
+    memcpy(name, record.key.data, record.key.len);
+    record.key.data = name;
+    record.bytes = gn_slice_of(writer->b, GN_ID_BYTES);
+    record.ends = ends;
+    err = gn_lmdb_space_remove(s, space, record.place);
+    if (err)
+        return err;
+    return gn_lmdb_space_is_tight(s) ? gn_lmdb_space_forget(s, space) : gn_lmdb_space_put(s, space | REMOVALS, &record);
+}
+
+static enum gn_err remove_expired_entry(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE])
+{
+    const struct gn_space_key at = space_key_of(space, place, GN_SPACE_PLACE);
+    struct gn_space_entry old;
+    bool found = false;
+    enum gn_err err = find_entry_in_batch(s, &old, &found, &at);
+    if (!err && found)
+        err = raise_horizon(s, space, old.change);
+    return err ? err : gn_lmdb_space_remove(s, space, place);
+}
+
 enum gn_err gn_lmdb_space_expire(struct gn_space_store *s, size_t *removed, gn_wall_s now, size_t limit)
 {
     for (*removed = 0; *removed < limit; ++*removed) {
@@ -674,7 +836,7 @@ enum gn_err gn_lmdb_space_expire(struct gn_space_store *s, size_t *removed, gn_w
         memcpy(due, key.mv_data, sizeof due);
         if (gn_load_u64(due) > now)
             return GN_OK;
-        enum gn_err err = gn_lmdb_space_remove(s, gn_load_u32(due + 8), due + 12);
+        enum gn_err err = remove_expired_entry(s, gn_load_u32(due + 8), due + 12);
         if (err)
             return err == GN_E_NOT_FOUND ? space_damaged(s, "an index") : err;
     }
@@ -719,7 +881,9 @@ enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t sp
     *done = false;
     for (size_t i = 0; i < GN_SPACE_BATCH; i++) {
         uint8_t place[GN_SPACE_PLACE];
-        enum gn_err err = gn_lmdb_space_next(s, &e, space, first);
+        enum gn_err err = gn_lmdb_space_next(s, &e, space | REMOVALS, first);
+        if (err == GN_E_NOT_FOUND)
+            err = gn_lmdb_space_next(s, &e, space, first);
         if (err == GN_E_NOT_FOUND) {
             *done = true;
             return drop_info(s, space);
@@ -727,7 +891,7 @@ enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t sp
         if (err)
             return err;
         memcpy(place, e.place, sizeof place);
-        err = gn_lmdb_space_remove(s, space, place);
+        err = gn_lmdb_space_remove(s, e.removed ? space | REMOVALS : space, place);
         if (err)
             return err;
     }

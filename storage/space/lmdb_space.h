@@ -39,6 +39,7 @@ struct gn_space_entry {
     gn_wall_s ends;        /* UINT64_MAX: never */
     struct gn_slice bytes; /* the entry itself */
     uint64_t change;       /* given by put: higher than all before it, in all spaces */
+    bool removed;          /* it is a removal record, and `bytes` is the id of the removed entry's writer */
 };
 
 struct gn_space_store;
@@ -84,6 +85,23 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_list(struct gn_space_store *s, uint32_t 
 /* Entries by number of change, those above `after`. What was written twice comes once, as it is now. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_changes(struct gn_space_store *s, uint32_t space, uint64_t after,
                                                 gn_space_visit_fn visit, void *data);
+/* The same, merged with the removal records of gn_lmdb_space_retract. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_events(struct gn_space_store *s, uint32_t space, uint64_t after,
+                                               gn_space_visit_fn visit, void *data);
+/* Removes an entry and leaves a removal record with a new change number until `ends`. The record is not replicated.
+ * If the store is nearly full, the space's horizon is advanced instead. NOT_FOUND. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_retract(struct gn_space_store *s, uint32_t space,
+                                                const uint8_t place[GN_SPACE_PLACE], const struct gn_id *writer,
+                                                gn_wall_s ends);
+/* The horizon is the number of the last deletion that the store has forgotten. A reader whose cursor is lower may have
+ * missed a deletion. It is 0 if there is none. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_horizon(struct gn_space_store *s, uint64_t *out, uint32_t space);
+/* Moves the horizon past all change numbers so far. Inside a batch. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_forget(struct gn_space_store *s, uint32_t space);
+/* Leaves the change numbers up to `last` unused, and records the gap. Inside a batch. The newest 256 gaps are kept. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_skip(struct gn_space_store *s, uint64_t last);
+/* STALE: this store has not assigned the change number, because it is beyond the last one or in a gap. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_check_change(struct gn_space_store *s, uint64_t change);
 /* Where one is in the order in which entries end: first by time, over all spaces. */
 struct gn_space_due {
     gn_wall_s ends;

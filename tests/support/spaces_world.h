@@ -28,9 +28,9 @@ struct spaces_member {
 
 struct spaces_world {
     struct world w;
-    struct spaces_member members[SPACES_MEMBERS];
-    uint64_t limit_bytes;         /* of replicas that are started; 0: 64 MiB */
-    const struct gn_alloc *alloc; /* of theirs; NULL: the C library's */
+    struct spaces_member members[WORLD_NODES]; /* spaces_world_start starts SPACES_MEMBERS of them */
+    uint64_t limit_bytes;                      /* of replicas that are started; 0: 64 MiB */
+    const struct gn_alloc *alloc;              /* of theirs; NULL: the C library's */
 };
 
 /* What a call came to. */

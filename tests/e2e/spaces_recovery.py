@@ -1,0 +1,85 @@
+"""Replicated spaces after a restore, with a full store, after a move, and as seen by a node without a ticket."""
+import json
+import os
+import shutil
+
+from libswarm import Swarm, check, main, wait_for
+from spaces import get, join, put, team, wait_equal
+
+
+def restart(node):
+    node.id = None
+    node.start().wait_ready()
+
+
+def watch_from(node, space, cursor):
+    return node.cli("kv", "watch", "--json", "--space", space, "--after", str(cursor), "--timeout", "500ms")
+
+
+def a_cursor_from_before_a_restore_is_rejected_even_after_many_new_writes():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        space = node.json("POST", "/v1/spaces", {})["id"]
+        folder, copy = os.path.join(node.dir, "spaces"), os.path.join(swarm.dir, "copy")
+        put(node, space, "old", "1")
+        shutil.copytree(folder, copy)
+        put(node, space, "lost", "2")
+        lines = wait_for("two changes", lambda: (out := watch_from(node, space, 0).stdout.splitlines())[1:] and out)
+        valid, invalid = (json.loads(line)["cursor"] for line in lines)
+        node.stop()
+        shutil.rmtree(folder)
+        shutil.move(copy, folder)
+        restart(node)
+        for i in range(5):
+            put(node, space, f"new{i}", "3")
+        rejected = wait_for("the error", lambda: (run := watch_from(node, space, invalid)).returncode != 5 and run)
+        check(rejected.returncode != 0 and b"from cursor 0" in rejected.stderr, f"{rejected}")
+        wait_for("the five new keys", lambda: len(watch_from(node, space, valid).stdout.splitlines()) == 5)
+
+
+def joining_a_space_that_does_not_fit_fails():
+    with Swarm() as swarm:
+        settings = os.path.join(swarm.dir, "small.ini")
+        with open(settings, "w") as f:
+            f.write("[storage]\nspaces-max = 4MiB\n")
+        large, = swarm.start(1)
+        small, = swarm.start(1, ["--config", settings])
+        space = large.json("POST", "/v1/spaces", {})["id"]
+        for i in range(90):
+            put(large, space, f"k{i}", "x" * 60000)
+        joined = small.cli("kv", "space", "join", large.json("POST", f"/v1/spaces/{space}/tickets", {})["ticket"])
+        check(joined.returncode == 1 and b"spaces-max" in joined.stderr, f"{joined}")
+        state = small.json("GET", "/v1/spaces")["spaces"][0]
+        check(state["equal_ago_ms"] is None and "incomplete" in state["trouble"], f"{state}")
+
+
+def members_that_both_return_on_new_ports_sync():
+    with Swarm() as swarm:
+        (a, b), space, _ = team(swarm, 2)
+        put(a, space, "before", "1")
+        wait_equal([a, b], space)
+        a.stop()
+        b.stop()
+        restart(a)
+        put(a, space, "after", "2")
+        restart(b)
+        b.json("POST", "/v1/peers", {"address": a.address})
+        wait_for("the new key", lambda: get(b, space, "after") == "2", 30)
+
+
+def a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space():
+    with Swarm() as swarm:
+        owner, member, outsider = swarm.start(3)
+        space = owner.json("POST", "/v1/spaces", {})["id"]
+        join(owner, space, member)
+        put(owner, space, "secret-name", "secret-value")
+        wait_equal([owner, member], space)
+        check(outsider.cli("kv", "get", "secret-name", "--space", space).returncode == 3, "the key is in the DHT")
+        outsider.stop()
+        with open(os.path.join(outsider.dir, "store", "data.mdb"), "rb") as f:
+            check(b"secret-" not in f.read(), "the outsider stores a name or a value")
+
+
+if __name__ == "__main__":
+    main(a_cursor_from_before_a_restore_is_rejected_even_after_many_new_writes, joining_a_space_that_does_not_fit_fails,
+         members_that_both_return_on_new_ports_sync, a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space)
