@@ -85,6 +85,7 @@ static const struct gn_cli_option kv_space_options[] = {
     {"keep", 0, NULL, "export: a ticket to keep a sealed space without reading it, for a machine that is not trusted"},
     {"name", 0, "NAME", "export --write: whom it is for, shown by 'writers'"},
     {"erase", 0, NULL, "revoke: take back all that the writer wrote"},
+    {"force", 0, NULL, "revoke: also if no member is reachable; entries that only the writer's node has are lost"},
     {0},
 };
 static const struct gn_cli_option fetch_options[] = {

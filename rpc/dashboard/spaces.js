@@ -54,15 +54,19 @@ function writers(space) {
         const button = h("button", { type: "button", class: "quiet", "aria-label": `${words}: ${name}` }, words);
         button.addEventListener("click", act(button, async () => {
           if (!confirm(question)) return;
-          await api.ask("DELETE", `/v1/spaces/${space.id}/writers/${writer.id}${query}`);
-          toast(`${name} cannot write any more.`);
+          const revoke = (force) => api.ask("DELETE", `/v1/spaces/${space.id}/writers/${writer.id}${query}${force}`);
+          const report = await revoke("").catch((error) => {
+            if (error.status !== 403 || !confirm(`${error.message}.\n\nForce the revocation?`)) throw error;
+            return revoke("&force=1");
+          });
+          toast(`${name} cannot write any more.${report.writer_unreached ? " Entries that only the writer's own node has will be discarded." : ""}`);
           await load();
         }));
         return button;
       };
       return h("li", {}, h("b", {}, name), " ", h("code", { title: writer.id }, short(writer.id)), writer.revoked ? " may not write any more" : space.role === "owner" && h("span", { class: "actions" },
-        end("End the right to write", "", `End ${name}'s right to write? What ${name} wrote stays.`),
-        end("And remove what was written", "?erase=1", `End ${name}'s right to write, and remove all that ${name} wrote?`)));
+        end("End the right to write", "?report=1", `End ${name}'s right to write? What ${name} wrote stays.`),
+        end("And remove what was written", "?report=1&erase=1", `End ${name}'s right to write, and remove all that ${name} wrote?`)));
     }));
   }
   load().catch((error) => toast(error.message, true));

@@ -83,7 +83,7 @@ const struct gn_rpc_route gn_rpc_routes[] = {
     {GN_HTTP_GET, "/v1/spaces/{space}/writers", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_space_writers,
      "Who may write", NULL, NULL, 200, "{writers:[{id:id name:str revoked:bool}]}", NULL},
     {GN_HTTP_DELETE, "/v1/spaces/{space}/writers/{writer}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN,
-     gn_rpc_route_space_revoke, "End a writer's right", "erase?:int", NULL, 204, NULL, NULL},
+     gn_rpc_route_space_revoke, "End a writer's right", "erase?:int force?:int report?:int", NULL, 204, NULL, NULL},
 
     /* ---- files ---- */
     {GN_HTTP_POST, "/v1/files", GN_RPC_BODY_OWN, GN_RPC_RIGHT_TOKEN, gn_rpc_route_files_post,
