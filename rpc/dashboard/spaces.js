@@ -56,7 +56,7 @@ function writers(space) {
           if (!confirm(question)) return;
           const revoke = (force) => api.ask("DELETE", `/v1/spaces/${space.id}/writers/${writer.id}${query}${force}`);
           const report = await revoke("").catch((error) => {
-            if (error.status !== 403 || !confirm(`${error.message}.\n\nForce the revocation?`)) throw error;
+            if (error.code !== "REFUSED" || !confirm(`${error.message}.\n\nForce the revocation?`)) throw error;
             return revoke("&force=1");
           });
           toast(`${name} cannot write any more.${report.writer_unreached ? " Entries that only the writer's own node has will be discarded." : ""}`);
