@@ -1,0 +1,188 @@
+#!/usr/bin/env python3
+"""lines.py - file transfers on emulated Internet lines, beside TCP, rsync, libtorrent and Syncthing. Requires root.
+
+Every copy is compared with its source. The table shows medians and the spread (highest less lowest value, relative to the median). A ratio
+above 1 means that ghostnet is better than the best peer. With --json, each measurement is printed as one line instead."""
+import argparse
+import json
+import random
+import re
+import signal
+import statistics
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any, Callable
+
+from liblinepeers import SYSTEMS, Fetch, ghostnet
+from liblines import Lab, Line
+from libtable import rows_of, spread
+
+DSL = Line(50, 10, 30)
+FIBRE = Line(300, 300, 20, 20)
+FAR = Line(200, 200, 150, 75)
+MOBILE = Line(30, 10, 50, 100, jitter_ms=10, loss_percent=2, burst=4)
+SATELLITE = Line(20, 3, 600, 300)
+
+Figures = dict[tuple[str, str], float]  # by metric and unit
+
+
+def create_data(lab: Lab, mib: float) -> int:
+    """Creates one file, or with 0 MiB a folder of 3,000 files of 1 to 8 KiB. Returns the size in bytes."""
+    for name in "src", *lab.lines:
+        (lab.folder / name).mkdir()
+    data, rng = lab.folder / "src/data", random.Random(1)
+    if mib:
+        with data.open("wb") as out:
+            return sum(out.write(rng.randbytes(65536)) for _ in range(int(mib * 16)))
+    data.mkdir()
+    return sum((data / f"file{i}").write_bytes(rng.randbytes(rng.randint(1024, 8192))) for i in range(3000))
+
+
+def timed(lab: Lab, fetch: Fetch, hosts: list[str], size: int) -> Figures:
+    sent, began = lab.sent("a"), time.monotonic()
+    with ThreadPoolExecutor(len(hosts)) as pool:
+        began = min(start or began for start in pool.map(fetch, hosts))
+    figures = {("time", "s"): time.monotonic() - began, ("bytes sent", "x"): (lab.sent("a") - sent) / size}
+    for host in hosts:
+        lab.run(host, "diff", "-rq", lab.folder / "src/data", lab.folder / host / "data")
+    return figures
+
+
+def start_cubic_flow(lab: Lab, *options: str) -> None:
+    """Starts an endless TCP CUBIC transfer from b to c, or with -R from c to b."""
+    lab.spawn("c", "iperf3", "-s")
+    lab.wait_for_port("c", 5201)
+    lab.spawn("b", "iperf3", "-c", lab.ip["c"], "-t", 300, *options)
+
+
+def transfer(line: Line, mib: float, system: str, cold: bool = False) -> Figures:
+    with Lab(a=Line(), b=line) as lab:
+        size = create_data(lab, mib)
+        fetch = ghostnet(lab, ["b"], cold) if system == "ghostnet" else SYSTEMS[system](lab, ["b"])
+        return timed(lab, fetch, ["b"], size)
+
+
+def full_uplink(system: str) -> Figures:
+    with Lab(a=Line(), b=Line(16, 1, 30, up_queue_ms=2500), c=Line()) as lab:
+        size = create_data(lab, 0.25)
+        fetch = SYSTEMS[system](lab, ["b"])
+        start_cubic_flow(lab)
+        time.sleep(8)
+        return timed(lab, fetch, ["b"], size)
+
+
+def neighbour(system: str) -> Figures:
+    with Lab(a=Line(), b=DSL, c=Line()) as lab:
+        size = create_data(lab, 48)
+        fetch = SYSTEMS[system](lab, ["b"])
+        start_cubic_flow(lab, "-R")
+        time.sleep(3)
+        before = lab.sent("c")
+        figures = timed(lab, fetch, ["b"], size)
+        return {("time", "s"): figures["time", "s"], ("share left to CUBIC", ""): (lab.sent("c") - before) * 8e-6 / figures["time", "s"] / DSL.down}
+
+
+def swarm(system: str) -> Figures:
+    fetchers = list("bcdef")
+    with Lab(a=Line(50, 10, 30), **{host: Line(100, 100, 10) for host in fetchers}) as lab:
+        size = create_data(lab, 16)
+        return timed(lab, SYSTEMS[system](lab, fetchers), fetchers, size)
+
+
+def bloat(system: str) -> Figures:
+    line = replace(DSL, up_queue_ms=500)
+    with Lab(a=line, b=Line(), c=Line()) as lab:
+        size = create_data(lab, 14)
+        fetch = SYSTEMS[system](lab, ["b"])
+        ping = lab.spawn("a", "ping", "-i", 0.1, "-w", 11, lab.ip["c"], stdout=subprocess.PIPE)
+        figures = timed(lab, fetch, ["b"], size)
+        times = [float(ms) for ms in re.findall(r"time=([\d.]+)", ping.communicate()[0])]
+        return {("time", "s"): figures["time", "s"], ("delay added", "ms"): statistics.median(times) - line.rtt_ms}
+
+
+@dataclass
+class Row:
+    description: str
+    measure: Callable[[str], Figures]
+    peers: list[str]
+    concurrent: bool = True  # The systems run at the same time, each in its own laboratory, because they need little CPU time.
+
+
+TCP = ["tcp-cubic", "tcp-bbr"]
+ROWS = {
+    "dsl": Row("48 MiB, 50 Mbit/s, 30 ms", partial(transfer, DSL, 48), [*TCP, "libtorrent", "syncthing"]),
+    "fibre": Row("300 MiB, 300 Mbit/s, 20 ms", partial(transfer, FIBRE, 300), ["tcp-cubic"], False),
+    "loss-0.1": Row("300 MiB, 200 Mbit/s, 150 ms, 0.1% loss", partial(transfer, replace(FAR, loss_percent=0.1), 300), ["tcp-bbr-32MiB"], False),
+    "loss-1": Row("the same with 1% loss", partial(transfer, replace(FAR, loss_percent=1), 300), ["tcp-bbr-32MiB"], False),
+    "slow": Row("1 MiB, 0.5 Mbit/s, a queue of 3 s", partial(transfer, Line(0.5, 0.5, 100, 3000), 1), TCP),
+    "long-rtt": Row("256 KiB, a round trip of 2.2 s", partial(transfer, Line(10, 10, 2200, 500), 0.25), TCP),
+    "full-uplink": Row("256 KiB while an upload keeps a queue of 2.5 s full", full_uplink, TCP),
+    "folder": Row("3,000 small files, 200 Mbit/s, 150 ms", partial(transfer, FAR, 0), ["rsync", "syncthing"], False),
+    "neighbour": Row("48 MiB on DSL beside a CUBIC download", neighbour, ["tcp-bbr"]),
+    "swarm": Row("five fetchers, 16 MiB, one uplink of 10 Mbit/s", swarm, ["libtorrent"]),
+    "bloat": Row("ping beside an upload, 10 Mbit/s, a queue of 500 ms", bloat, TCP),
+} | {f"new-{name}": Row(f"2 MiB over a new connection, {name}", partial(transfer, line, 2, cold=True), TCP, name == "satellite")
+     for name, line in {"dsl": DSL, "fibre": FIBRE, "far": FAR, "mobile": MOBILE, "satellite": SATELLITE}.items()}
+
+
+def measure_row(name: str, failures: list[str]) -> list[dict[str, Any]]:
+    def measure(system: str) -> list[dict[str, Any]]:
+        try:
+            figures = row.measure(system)
+        except (RuntimeError, OSError, ValueError, subprocess.TimeoutExpired) as error:
+            failures.append(f"{name}, {system}: {error}")
+            return []
+        return [{"bench": "lines", "system": system, "metric": f"{name} {metric}", "value": round(value, 3), "unit": unit}
+                for (metric, unit), value in figures.items()]
+
+    row = ROWS[name]
+    systems = ["ghostnet", *row.peers]
+    with ThreadPoolExecutor(len(systems) if row.concurrent else 1) as pool:
+        return [figure for figures in pool.map(measure, systems) for figure in figures]
+
+
+def print_table(figures: list[dict[str, Any]]) -> None:
+    def cell(metric: str, system: str) -> str:
+        values = [figure["value"] for figure in figures if (figure["metric"], figure["system"]) == (metric, system)]
+        width = spread(values)
+        return f"{statistics.median(values):.2f}" + ("" if width is None else f" ({width:.0%})")
+
+    print(f"{'':32} {'unit':4} {'ghostnet':>14} {'ratio':>6}  peers")
+    for row in rows_of(figures):
+        metric = row["row"].removeprefix("lines ")
+        peers = ", ".join(f"{peer} {cell(metric, peer)}" for peer in row.get("peers", []))
+        print(f"{metric:32} {row['unit']:4} {cell(metric, 'ghostnet'):>14} {row['ratio'] or float('nan'):6.2f}  {peers}")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="./dev bench lines", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
+                                     epilog="rows:\n" + "\n".join(f"  {name:14} {row.description}" for name, row in ROWS.items()))
+    parser.add_argument("rows", nargs="*", metavar="ROW", help="a row's name, or its beginning (default: all rows)")
+    parser.add_argument("--rounds", type=int, default=1, help="how often each row is measured (default: 1)")
+    parser.add_argument("--json", action="store_true")
+    arguments = parser.parse_args()
+    for prefix in arguments.rows:
+        if not any(name.startswith(prefix) for name in ROWS):
+            parser.error(f"there is no row named '{prefix}'")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    figures: list[dict[str, Any]] = []
+    failures: list[str] = []
+    for name in [name for name in ROWS if name.startswith(tuple(arguments.rows or [""]))] * arguments.rounds:
+        print(f"{name}: {ROWS[name].description}", file=sys.stderr, flush=True)
+        measured = measure_row(name, failures)
+        figures += measured
+        for figure in measured if arguments.json else []:
+            print(json.dumps(figure), flush=True)
+    if not arguments.json:
+        print_table(figures)
+    for failure in failures:
+        print(f"failed: {failure}", file=sys.stderr)
+    return 1 if failures else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
