@@ -152,6 +152,9 @@ static void check_nat(const struct gn_api_ways *w, struct gn_machine_report *r)
 {
     const struct gn_reach_nat_report *nat = &w->nat;
     char text[GN_ADDR_TEXT_MAX];
+    if (nat->needs_second_stun)
+        gn_machine_say(r, "nat", "warn", "add a second STUN server with a different IP address",
+                       "the NAT type is unknown, because only one STUN server has answered");
     if (nat->kind == GN_REACH_NAT_INDEPENDENT)
         gn_machine_say(r, "nat", "ok", NULL, "the router keeps one port for all peers: direct paths can be opened");
     if (nat->kind == GN_REACH_NAT_DEPENDENT)

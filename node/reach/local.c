@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/addr_zone.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "base/ratelimit.h"
@@ -123,11 +124,12 @@ static void on_retry(uv_timer_t *timer)
 
 static bool can_dial(const struct link *link, const struct gn_addr *addr)
 {
-    struct gn_addr bound[2];
+    struct gn_addr bound[2], zoned = *addr;
     const size_t len = gn_host_listen(link->local->config.host, bound);
+    gn_addr_zone_pack(&zoned, link->where.index);
     for (size_t i = 0; i < len; i++)
         if (bound[i].family == addr->family)
-            return gn_addr_is_usable(addr) && gn_multicast_is_on_link(&link->where, addr);
+            return gn_addr_is_usable(&zoned) && gn_multicast_is_on_link(&link->where, addr);
     return false;
 }
 
@@ -143,6 +145,7 @@ static void add_neighbour(struct link *link, const struct gn_mdns_neighbour *who
         at++;
     if (at == card.addrs_len)
         return;
+    gn_addr_zone_pack(&card.addrs[at], link->where.index);
     struct neighbour *n = find_neighbour(l, &card.id);
     if (n && n->answered && gn_addr_eq(&n->contact.addr, &card.addrs[at]))
         return; /* on another link, too */

@@ -49,6 +49,7 @@ void gn_reach_nat_report(const struct gn_reach_nat *n, struct gn_reach_nat_repor
     memset(out, 0, sizeof *out);
     out->kind = find_kind(n);
     out->seen = gn_overlay_observed(gn_host_overlay(n->config.host));
+    out->needs_second_stun = n->stun && gn_reach_stun_needs_second_server(n->stun);
     out->mdns = n->config.mdns;
     out->portmap = n->config.portmap;
     out->mapping.state = GN_PORTMAP_NOT_NEEDED;

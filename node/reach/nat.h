@@ -37,6 +37,7 @@ struct gn_reach_nat_report {
     bool mdns, portmap;             /* both as configured */
     struct gn_portmap_news mapping; /* what the router said */
     bool mapping_reached;           /* others got through to mapping.external */
+    bool needs_second_stun;         /* only one STUN server has answered, so `kind` is unknown */
     bool carrier_nat;               /* there is another NAT behind the router: no mapping helps */
     struct gn_contact neighbours[GN_REACH_NEIGHBOURS_MAX]; /* nodes in the LAN that have answered */
     size_t neighbours_len;

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/addr_zone.h"
 #include "transport/nat/mdns.h"
 #include "transport/nat/os_route.h"
 
@@ -72,7 +73,7 @@ static bool has_public_ipv4(const struct ifaddrs *list, const char *name)
     return false;
 }
 
-enum rank { UPLINK, ADAPTER, CONTAINERS, RANKS };
+enum rank { UPLINK, ADAPTER, LINK_LOCAL, CONTAINERS, UNUSED };
 
 /* Interfaces of a lower rank are preferred when there are more than GN_MULTICAST_LINKS_MAX. */
 static enum rank rank_interface(const char *name, const char *uplink)
@@ -95,7 +96,29 @@ static bool is_candidate(const struct ifaddrs *i)
         return false;
     struct gn_addr addr = addr_of(i).addr;
     addr.port = 1; /* an address without a port is not usable */
-    return gn_addr_is_usable(&addr);
+    return gn_addr_is_usable(&addr) || gn_addr_zone_is_needed(&addr);
+}
+
+static bool is_link_local(const struct ifaddrs *i)
+{
+    const struct gn_multicast_addr a = addr_of(i);
+    return gn_addr_zone_is_needed(&a.addr);
+}
+
+/* A link-local IPv6 address is used only on an adapter that has no other address. */
+static enum rank rank_address(const struct ifaddrs *list, const struct ifaddrs *i, const char *uplink)
+{
+    if (!is_candidate(i))
+        return UNUSED;
+    const enum rank rank = rank_interface(i->ifa_name, uplink);
+    if (!is_link_local(i))
+        return rank;
+    if (rank == CONTAINERS)
+        return UNUSED;
+    for (const struct ifaddrs *other = list; other; other = other->ifa_next)
+        if (strcmp(other->ifa_name, i->ifa_name) == 0 && is_candidate(other) && !is_link_local(other))
+            return UNUSED;
+    return LINK_LOCAL;
 }
 
 size_t gn_multicast_links(struct gn_multicast_link out[GN_MULTICAST_LINKS_MAX])
@@ -108,9 +131,9 @@ size_t gn_multicast_links(struct gn_multicast_link out[GN_MULTICAST_LINKS_MAX])
         return 0;
     if (gn_os_route_to_internet(&route, GN_ADDR_V4) || gn_os_route_to_internet(&route, GN_ADDR_V6))
         (void)if_indextoname(route.interface, uplink);
-    for (enum rank rank = UPLINK; rank < RANKS; rank++) {
+    for (enum rank rank = UPLINK; rank < UNUSED; rank++) {
         for (const struct ifaddrs *i = list; i; i = i->ifa_next) {
-            if (!is_candidate(i) || rank_interface(i->ifa_name, uplink) != rank || has_public_ipv4(list, i->ifa_name))
+            if (rank_address(list, i, uplink) != rank || has_public_ipv4(list, i->ifa_name))
                 continue;
             struct gn_multicast_link *link = link_of(out, &len, i->ifa_name);
             if (link && link->addrs_len < GN_MULTICAST_ADDRS_MAX)

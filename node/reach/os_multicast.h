@@ -23,7 +23,7 @@ struct gn_multicast_addr {
 struct gn_multicast_link {
     char name[IF_NAMESIZE];
     unsigned index;
-    struct gn_multicast_addr addrs[GN_MULTICAST_ADDRS_MAX]; /* without the link-local ones of IPv6 */
+    struct gn_multicast_addr addrs[GN_MULTICAST_ADDRS_MAX]; /* link-local IPv6 only if there are no others */
     size_t addrs_len;
 };
 

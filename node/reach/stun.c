@@ -188,6 +188,11 @@ void gn_reach_stun_network_changed(struct gn_reach_stun *s)
     arm_stun_timer(s);
 }
 
+bool gn_reach_stun_needs_second_server(const struct gn_reach_stun *s)
+{
+    return s->warned && gn_host_nat_type(s->config.host)->mapping == GN_NAT_UNKNOWN;
+}
+
 static void on_closed(uv_handle_t *handle)
 {
     struct gn_reach_stun *s = handle->data;

@@ -29,6 +29,8 @@ struct gn_reach_stun_config {
 GN_MUST_CHECK enum gn_err gn_reach_stun_new(struct gn_reach_stun **out, const struct gn_reach_stun_config *config);
 /* What was found out may be wrong by now: asks again. */
 void gn_reach_stun_network_changed(struct gn_reach_stun *s);
+/* Returns true if only one server address has answered, which is too few to determine the NAT type. */
+bool gn_reach_stun_needs_second_server(const struct gn_reach_stun *s);
 void gn_reach_stun_close(struct gn_reach_stun *s); /* NULL is fine */
 
 #endif

@@ -117,7 +117,7 @@ class HomeNode(Node):
         os.makedirs(self.dir, mode=0o700, exist_ok=True)
         self.log = open(self.dir + ".log", "ab")
         command = [PROGRAM, "run", "--data-dir", self.dir, "--listen", f"0.0.0.0:{PORT}", "--log-level", os.environ.get("GN_NAT_LOG", "info")]
-        self.process = self.lab.popen(self.host, *command, *self.options, stdout=subprocess.PIPE, stderr=self.log)
+        self.process = self.lab.popen(self.host, *command, *self.options, stdout=subprocess.PIPE, stderr=self.log, env=self.env)
         return self
 
     @property

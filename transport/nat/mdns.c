@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/addr_zone.h"
 #include "base/check.h"
 
 #define TTL_S 4500U     /* RFC 6762 section 10 */
@@ -176,7 +177,8 @@ static void add_neighbour_addr(struct gn_mdns_neighbour *neighbour, const struct
 {
     struct gn_addr a = {.family = r->type == GN_MDNS_A ? GN_ADDR_V4 : GN_ADDR_V6, .port = neighbour->port};
     memcpy(a.ip, r->data.data, r->data.len);
-    if (!gn_addr_is_usable(&a) || gn_addr_is_loopback(&a) || neighbour->addrs_len == GN_MDNS_ADDRS_MAX)
+    const bool usable = gn_addr_is_usable(&a) || (gn_addr_zone_is_needed(&a) && a.port != 0);
+    if (!usable || gn_addr_is_loopback(&a) || neighbour->addrs_len == GN_MDNS_ADDRS_MAX)
         return;
     size_t at = neighbour->addrs_len++;
     for (; a.family == GN_ADDR_V4 && at > 0 && neighbour->addrs[at - 1].family == GN_ADDR_V6; at--)

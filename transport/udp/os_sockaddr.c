@@ -3,6 +3,8 @@
 #include <netinet/in.h>
 #include <string.h>
 
+#include "base/addr_zone.h"
+
 socklen_t gn_os_sockaddr_set(struct sockaddr_storage *out, const struct gn_addr *a)
 {
     memset(out, 0, sizeof *out);
@@ -14,8 +16,10 @@ socklen_t gn_os_sockaddr_set(struct sockaddr_storage *out, const struct gn_addr 
         return (socklen_t)sizeof in;
     }
     struct sockaddr_in6 in6 = {.sin6_family = AF_INET6, .sin6_port = htons(a->port)};
+    struct gn_addr plain = *a;
 
-    memcpy(&in6.sin6_addr, a->ip, sizeof in6.sin6_addr);
+    in6.sin6_scope_id = gn_addr_zone_unpack(&plain);
+    memcpy(&in6.sin6_addr, plain.ip, sizeof in6.sin6_addr);
     memcpy(out, &in6, sizeof in6);
     return (socklen_t)sizeof in6;
 }
@@ -39,6 +43,7 @@ bool gn_os_sockaddr_get(struct gn_addr *out, const struct sockaddr_storage *a)
         memcpy(out->ip, &in6.sin6_addr, sizeof in6.sin6_addr);
         out->port = ntohs(in6.sin6_port);
         out->family = GN_ADDR_V6;
+        gn_addr_zone_pack(out, in6.sin6_scope_id);
         return true;
     }
     return false;

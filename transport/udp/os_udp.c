@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/addr_zone.h"
 #include "transport/udp/os_sockaddr.h"
 
 /* Linux 4.18 and 5.0; older C libraries do not name them. */
@@ -161,6 +162,7 @@ static void read_control(struct arrival *out, struct msghdr *m)
 
             memcpy(&info, CMSG_DATA(c), sizeof info);
             memcpy(out->local.ip, &info.ipi6_addr, sizeof out->local.ip);
+            gn_addr_zone_pack(&out->local, info.ipi6_ifindex);
         } else if (c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_TOS) {
             out->ecn = *CMSG_DATA(c) & 3U;
         } else if (c->cmsg_level == IPPROTO_IPV6 && c->cmsg_type == IPV6_TCLASS) {

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/addr_zone.h"
 #include "transport/udp/os_sockaddr.h"
 #include "transport/udp/os_udp.h"
 
@@ -55,9 +56,10 @@ static void write_control(struct msghdr *h, const struct gn_os_udp_out *o, size_
 
     if (!o->no_source && o->train.local.family == o->train.remote.family && has_ip(&o->train.local)) {
         if (v6) {
-            struct in6_pktinfo info = {.ipi6_ifindex = 0};
+            struct gn_addr source = o->train.local;
+            struct in6_pktinfo info = {.ipi6_ifindex = gn_addr_zone_unpack(&source)};
 
-            memcpy(&info.ipi6_addr, o->train.local.ip, sizeof info.ipi6_addr);
+            memcpy(&info.ipi6_addr, source.ip, sizeof info.ipi6_addr);
             memcpy(put_control(h, IPPROTO_IPV6, IPV6_PKTINFO, sizeof info), &info, sizeof info);
         } else {
             struct in_pktinfo info = {.ipi_ifindex = 0};
