@@ -166,7 +166,7 @@ static const struct gn_config_row rows[GN_CONF_KEYS] = {
                             .type = GN_CONF_CHOICE,
                             .choices = "auto|bbr|cubic",
                             .standard = "auto",
-                            .help = "QUIC congestion control; auto: cubic on loopback and private addresses, else bbr"},
+                            .help = "QUIC congestion control; auto uses cubic on loopback and bbr elsewhere"},
     [GN_CONF_CONNECTIONS_MAX] = {.section = "transport",
                                  .name = "connections-max",
                                  .type = GN_CONF_COUNT,

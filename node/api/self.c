@@ -8,6 +8,7 @@
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "node/api/api.h"
+#include "node/api/mtu.h"
 #include "node/backup/backup.h"
 #include "node/host/advice.h"
 #include "node/machine.h"
@@ -250,6 +251,7 @@ static void answer_check_report(struct gn_node *n, struct gn_api_call *call, str
     struct gn_api_nat nat = {.reachability = NULL};
     struct gn_api_check checks[GN_MACHINE_CHECKS_MAX];
     gn_api_describe_ways(n, &nat, &ways, r);
+    gn_api_check_mtu(n->host, r);
     for (size_t i = 0; i < r->len; i++)
         checks[i] = (struct gn_api_check){.name = r->checks[i].name,
                                           .status = r->checks[i].status,

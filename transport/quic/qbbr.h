@@ -11,7 +11,7 @@
  * - Loss on a path with a standing queue reduces the bytes in flight as in CUBIC, so that TCP flows keep their share.
  *
  * The inputs are byte totals instead of per-packet events, because ngtcp2 reports nothing else. Lost bytes become known
- * when they are retransmitted. docs/design/congestion.md explains why ngtcp2's own BBR is not used.
+ * when they are retransmitted. docs/design/transport.md explains why ngtcp2's own BBR is not used.
  */
 #ifndef GN_QUIC_QBBR_H
 #define GN_QUIC_QBBR_H

@@ -267,10 +267,10 @@ enum gn_err gn_os_udp_receive(struct gn_os_udp *s, bool *more, uint8_t *buf,
     return GN_OK;
 }
 
-size_t gn_os_udp_loopback_payload(void)
+size_t gn_os_udp_path_mtu(const struct gn_addr *to)
 {
-    const struct gn_addr loopback = {.family = GN_ADDR_V4, .ip = {127, 0, 0, 1}, .port = 9}; /* nothing is sent there */
-    const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    const bool v6 = to->family == GN_ADDR_V6;
+    const int fd = socket(v6 ? AF_INET6 : AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     struct sockaddr_storage ss;
     int mtu = 0;
     socklen_t len = (socklen_t)sizeof mtu;
@@ -278,12 +278,19 @@ size_t gn_os_udp_loopback_payload(void)
     if (fd < 0) {
         return 0;
     }
-    if (connect(fd, (const struct sockaddr *)(const void *)&ss, gn_os_sockaddr_set(&ss, &loopback)) != 0 ||
-        getsockopt(fd, IPPROTO_IP, IP_MTU, &mtu, &len) != 0) {
+    if (connect(fd, (const struct sockaddr *)(const void *)&ss, gn_os_sockaddr_set(&ss, to)) != 0 ||
+        getsockopt(fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_MTU : IP_MTU, &mtu, &len) != 0) {
         mtu = 0;
     }
     (void)close(fd);
-    return mtu > HEADERS ? (size_t)(mtu - HEADERS) : 0;
+    return mtu > 0 ? (size_t)mtu : 0;
+}
+
+size_t gn_os_udp_loopback_payload(void)
+{
+    const size_t mtu = gn_os_udp_path_mtu(&(struct gn_addr){.family = GN_ADDR_V4, .ip = {127, 0, 0, 1}, .port = 9});
+
+    return mtu > HEADERS ? mtu - HEADERS : 0;
 }
 
 void gn_os_udp_counters_add(struct gn_os_udp_counters *a, const struct gn_os_udp_counters *b)

@@ -93,6 +93,9 @@ void gn_os_udp_send_now(const struct gn_os_udp *s, const struct gn_addr *to, uin
 void gn_os_udp_send_now_from(const struct gn_os_udp *s, const struct gn_addr *to, const struct gn_addr *from,
                              uint8_t ttl, const uint8_t *data, size_t len);
 
+/* Returns the IP MTU that the kernel knows for the path to `to`, from the route, the interface or ICMP. It sends
+ * nothing. Returns 0 if there is no route. */
+size_t gn_os_udp_path_mtu(const struct gn_addr *to);
 /* The largest UDP payload that the loopback device carries in one piece (its MTU less 48). 0: it cannot be told. */
 size_t gn_os_udp_loopback_payload(void);
 
