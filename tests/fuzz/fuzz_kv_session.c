@@ -61,6 +61,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         GN_CHECK(feed(greeter, gn_slice_of(hello, hello_len)) == GN_OK);
         GN_CHECK(gn_kv_session_write(greeter, hello, &hello_len, sizeof hello) == GN_OK);
     }
+    if (!begins && size > 0 && data[0] % 4U == 2U)
+        hello[0] = 11; /* PUSH has the same body as HELLO. */
+    if (size >= GN_KV_PUSH_REPLY)
+        (void)gn_kv_push_succeeded(data);
     GN_CHECK(feed(s, gn_slice_of(hello, GN_KV_HELLO)) == GN_OK);
     enum gn_err err = GN_OK;
     for (size_t at = 1; at < size && !err; at += 97) {

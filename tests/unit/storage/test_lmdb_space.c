@@ -390,6 +390,56 @@ static void a_full_store_refuses_writes_and_can_be_emptied(void **state)
     assert_int_equal(listed(7, "", ""), 0);
 }
 
+static bool append_event(void *data, const struct gn_space_entry *e)
+{
+    char *text = data;
+    const size_t len = strlen(text);
+    (void)snprintf(text + len, 64 - len, "%s%.*s ", e->removed ? "-" : "", (int)e->key.len, (const char *)e->key.data);
+    return true;
+}
+
+static void a_retraction_is_an_event_until_it_expires_and_then_raises_the_horizon(void **state)
+{
+    static const struct gn_id writer = {{1}};
+    char text[16], events[64] = "";
+    uint64_t horizon = 0;
+    size_t removed = 0;
+    (void)state;
+    assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
+    for (unsigned key = 0; key < 4; key++) {
+        struct gn_space_entry e = entry_of(key, 1, text);
+        assert_int_equal(gn_lmdb_space_put(s, 7, &e), GN_OK);
+        if (key % 2U == 0)
+            assert_int_equal(gn_lmdb_space_retract(s, 7, e.place, &writer, 100), GN_OK);
+    }
+    assert_int_equal(gn_lmdb_space_events(s, 7, 0, append_event, events), GN_OK);
+    assert_string_equal(events, "-key0 key1 -key2 key3 ");
+    assert_int_equal(listed(7, "", ""), 2);
+    assert_int_equal(gn_lmdb_space_horizon(s, &horizon, 7), GN_OK);
+    assert_int_equal(horizon, 0);
+    assert_int_equal(gn_lmdb_space_expire(s, &removed, 100, 10), GN_OK);
+    assert_int_equal(gn_lmdb_space_horizon(s, &horizon, 7), GN_OK);
+    assert_int_equal(horizon, 5);
+    assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+}
+
+static void skipped_change_numbers_are_invalid_after_reopening(void **state)
+{
+    char text[16];
+    struct gn_space_entry e = entry_of(1, 1, text);
+    (void)state;
+    assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
+    assert_int_equal(gn_lmdb_space_put(s, 7, &e), GN_OK);
+    assert_int_equal(gn_lmdb_space_skip(s, 10), GN_OK);
+    assert_int_equal(gn_lmdb_space_skip(s, 20), GN_OK);
+    assert_int_equal(gn_lmdb_space_put(s, 7, &e), GN_OK);
+    assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+    gn_lmdb_space_close(s);
+    open_store(0);
+    for (uint64_t change = 1; change < 25; change++)
+        assert_int_equal(gn_lmdb_space_check_change(s, change), change == 1 || change == 21 ? GN_OK : GN_E_STALE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -402,6 +452,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(entries_are_found_in_the_order_in_which_they_end, setup, teardown),
         cmocka_unit_test_setup_teardown(spaces_are_known_by_number_until_they_are_dropped, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_store_refuses_writes_and_can_be_emptied, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_retraction_is_an_event_until_it_expires_and_then_raises_the_horizon, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(skipped_change_numbers_are_invalid_after_reopening, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
