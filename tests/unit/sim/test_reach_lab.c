@@ -45,7 +45,7 @@ static void run(struct gn_lab *l, gn_time_us span)
 static struct gn_lab_fetch try_pair(const char *a, const char *b)
 {
     struct gn_lab *l = begin(7, 4);
-    struct gn_lab_fetch fetch;
+    struct gn_lab_fetch fetch, second;
 
     (void)start(l, "none");
     (void)start(l, "none");
@@ -54,6 +54,11 @@ static struct gn_lab_fetch try_pair(const char *a, const char *b)
     run(l, GN_SECONDS(2));
     assert_int_equal(gn_lab_fetch(l, &fetch, taker, giver, BYTES), GN_OK);
     run(l, GN_SECONDS(10));
+    if (fetch.direct_at == 0) { /* the transfer can end before the hole punch does, so a second one shows the path */
+        assert_int_equal(gn_lab_fetch(l, &second, taker, giver, 1000), GN_OK);
+        run(l, GN_SECONDS(1));
+        fetch.direct_at = second.direct_at;
+    }
     end(l);
     return fetch;
 }
@@ -132,30 +137,36 @@ static void a_transfer_goes_on_when_its_relay_dies(void **state)
     end(l);
 }
 
-/* Both sides, one after the other: the one that asked for the connection, and the one that is asked. */
-static void a_transfer_becomes_direct_again_in_another_network(void **state)
+static void roam_during_a_transfer(bool taker_roams)
 {
     struct gn_lab *l = begin(4, 4);
     struct gn_lab_fetch fetch;
 
-    (void)state;
     (void)start(l, "none");
     (void)start(l, "none");
     const uint32_t giver = start(l, "portres"), taker = start(l, "portres");
 
     run(l, GN_SECONDS(2));
-    assert_int_equal(gn_lab_fetch(l, &fetch, taker, giver, 400 * BYTES), GN_OK);
-    run(l, GN_SECONDS(3));
-    for (unsigned i = 0; i < 2; i++) {
-        assert_true(fetch.is_direct && fetch.done_at == 0);
-        const uint64_t got = fetch.got;
-        gn_lab_roam(l, i == 0 ? taker : giver);
-        run(l, GN_SECONDS(25));
-        assert_true(fetch.got > got);
-    }
+    assert_int_equal(gn_lab_fetch(l, &fetch, taker, giver, 64 * BYTES), GN_OK);
+    for (unsigned step = 0; step < 300 && fetch.got < 8 * BYTES; step++)
+        run(l, GN_MS(10));
+    assert_true(fetch.is_direct && fetch.done_at == 0);
+    gn_lab_roam(l, taker_roams ? taker : giver);
+    run(l, GN_SECONDS(1)); /* the packets in flight arrive */
+    const uint64_t got = fetch.got;
+
+    run(l, GN_SECONDS(24));
+    assert_true(fetch.got > got);
     assert_true(fetch.is_direct);
     assert_false(fetch.failed);
     end(l);
+}
+
+static void a_transfer_becomes_direct_again_in_another_network(void **state)
+{
+    (void)state;
+    roam_during_a_transfer(true);
+    roam_during_a_transfer(false);
 }
 
 /* ---- Recorded and repeated ---- */
