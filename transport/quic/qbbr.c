@@ -66,7 +66,7 @@ static uint64_t bytes_within(const struct gn_qbbr *b, gn_time_us time)
 
 static uint64_t bytes_in_flight(const struct gn_qbbr *b)
 {
-    return b->sent - b->settled;
+    return b->sent - b->totals.settled;
 }
 
 /* An RTT may exceed min_rtt by this much without indicating a queue. */
@@ -91,7 +91,17 @@ static void enter_state(struct gn_qbbr *b, enum gn_qbbr_state state)
 
 static void begin_round(struct gn_qbbr *b, gn_time_us now)
 {
-    b->round = (struct gn_qbbr_round){.began_at = now, .min_rtt = GN_TIME_NEVER, .lost = b->lost};
+    b->round = (struct gn_qbbr_round){.began_at = now, .min_rtt = GN_TIME_NEVER, .lost = b->totals.lost};
+}
+
+/* Returns how many of the bytes that have settled since `then` were lost. After a burst of losses, everything sent is a
+ * retransmission for many round trips although nothing more is lost. The progress of the streams reveals that case. */
+static uint64_t lost_since(const struct gn_qbbr *b, const struct gn_qbbr_totals *then)
+{
+    const uint64_t settled = b->totals.settled - then->settled, lost = min_u64(b->totals.lost - then->lost, settled);
+
+    return lost <= settled / 2 ? lost
+                               : min_u64(lost, settled - min_u64(b->totals.confirmed - then->confirmed, settled));
 }
 
 /* Completes the newest mark that this acknowledgement covers (draft-cheng-iccrg-delivery-rate-estimation). */
@@ -107,7 +117,7 @@ static void sample_rate(struct gn_qbbr *b)
     if (!m) {
         return;
     }
-    const uint64_t settled = b->settled - m->settled, lost = min_u64(b->lost - m->lost, settled);
+    const uint64_t settled = b->totals.settled - m->totals.settled, lost = lost_since(b, &m->totals);
     const gn_time_us interval =
         gn_time_max(gn_time_sub(b->acked_at, m->acked_at), gn_time_sub(b->acked_sent_at, m->acked_sent_at));
     const uint64_t rate = rate_of(settled - lost, gn_time_max(interval, b->min_rtt));
@@ -158,17 +168,16 @@ static void sample_rtt(struct gn_qbbr *b, gn_time_us rtt, gn_time_us now)
 /* Heavy loss means a policer, a very short queue or a sudden fall in capacity, so the old samples are discarded. */
 static void check_heavy_loss(struct gn_qbbr *b)
 {
-    const uint64_t settled = b->settled - b->epoch_settled, lost = b->lost - b->epoch_lost;
+    const uint64_t settled = b->totals.settled - b->epoch.settled, lost = lost_since(b, &b->epoch);
 
     if (settled < EPOCH_BYTES) {
         return;
     }
-    b->epoch_settled = b->settled;
-    b->epoch_lost = b->lost;
+    b->epoch = b->totals;
     if (lost <= percent_of(settled, HEAVY_LOSS)) {
         return;
     }
-    b->rates[0] = b->rates[1] = max_u64(b->round.rate, percent_of(bandwidth(b), BETA));
+    b->rates[0] = b->rates[1] = max_u64(b->round.rate, percent_of(bandwidth(b), lost > settled / 2 ? BETA / 2 : BETA));
     if (b->state == GN_QBBR_STARTUP) {
         b->rate_before = bandwidth(b);
         enter_state(b, GN_QBBR_DRAIN);
@@ -180,7 +189,7 @@ static void check_heavy_loss(struct gn_qbbr *b)
 static void update_loss_window(struct gn_qbbr *b, gn_time_us now)
 {
     b->queued_rounds = shows_queue(b, b->round.min_rtt) ? b->queued_rounds + 1 : 0;
-    if (b->queued_rounds >= 2 && b->lost > b->round.lost && b->round.began_at > b->reduced_at) {
+    if (b->queued_rounds >= 2 && b->totals.lost > b->round.lost && b->round.began_at > b->reduced_at) {
         b->loss_window = max_u64(percent_of(b->round.in_flight, BETA), max_u64(gn_qbbr_bdp(b), WINDOW_MIN));
         b->reduced_at = now;
     } else if (b->loss_window > 2 * b->window) {
@@ -305,6 +314,11 @@ gn_time_us gn_qbbr_send_at(const struct gn_qbbr *b)
     return bytes_in_flight(b) < (b->pacing_rate > 0 ? b->window : BURST_FIRST) ? b->send_at : GN_TIME_NEVER;
 }
 
+gn_time_us gn_qbbr_resend_at(const struct gn_qbbr *b)
+{
+    return bytes_in_flight(b) < (b->pacing_rate > 0 ? 2U * b->window : BURST_FIRST) ? b->send_at : GN_TIME_NEVER;
+}
+
 uint64_t gn_qbbr_burst(const struct gn_qbbr *b)
 {
     const uint64_t millisecond = clamp_u64(b->pacing_rate / 1000U, 2U * PACKET, BURST_MAX);
@@ -326,15 +340,14 @@ static void add_mark(struct gn_qbbr *b, gn_time_us now)
     b->marks[next] = (struct gn_qbbr_mark){.sent_at = now,
                                            .acked_at = idle ? now : b->acked_at,
                                            .acked_sent_at = idle ? now : b->acked_sent_at,
-                                           .settled = b->settled,
-                                           .lost = b->lost,
-                                           .app_limited = b->settled <= b->app_limited_until || b->probing_rtt};
+                                           .totals = b->totals,
+                                           .app_limited = b->totals.settled <= b->app_limited_until || b->probing_rtt};
     b->marks_len++;
 }
 
 void gn_qbbr_sent(struct gn_qbbr *b, uint64_t bytes, uint64_t retransmitted, gn_time_us now)
 {
-    b->lost += retransmitted;
+    b->totals.lost += retransmitted;
     add_mark(b, now);
     b->sent += bytes;
     b->round.in_flight = max_u64(b->round.in_flight, bytes_in_flight(b));
@@ -359,7 +372,7 @@ void gn_qbbr_settled(struct gn_qbbr *b, uint64_t in_flight, gn_time_us rtt, gn_t
 {
     const uint64_t newly_settled = bytes_in_flight(b) - min_u64(in_flight, bytes_in_flight(b));
 
-    b->settled += newly_settled;
+    b->totals.settled += newly_settled;
     if (rtt == 0) {
         return;
     }
@@ -376,6 +389,11 @@ void gn_qbbr_settled(struct gn_qbbr *b, uint64_t in_flight, gn_time_us rtt, gn_t
         enter_state(b, GN_QBBR_CRUISE);
     }
     set_outputs(b, newly_settled);
+}
+
+void gn_qbbr_confirmed(struct gn_qbbr *b, uint64_t bytes)
+{
+    b->totals.confirmed += bytes;
 }
 
 uint64_t gn_qbbr_bdp(const struct gn_qbbr *b)

@@ -26,11 +26,18 @@
 
 enum gn_qbbr_state { GN_QBBR_STARTUP, GN_QBBR_DRAIN, GN_QBBR_CRUISE, GN_QBBR_PROBE };
 
+/* Bytes since the path was first used. */
+struct gn_qbbr_totals {
+    uint64_t settled;   /* no longer in flight: acknowledged or lost */
+    uint64_t lost;      /* retransmitted */
+    uint64_t confirmed; /* stream bytes that are acknowledged without a gap before them */
+};
+
 /* The connection's totals when a packet was sent. Its acknowledgement completes one delivery rate sample. */
 struct gn_qbbr_mark {
     gn_time_us sent_at;
     gn_time_us acked_at, acked_sent_at; /* the newest acknowledged packet: when it was acknowledged, and sent */
-    uint64_t settled, lost;
+    struct gn_qbbr_totals totals;
     bool app_limited;
 };
 
@@ -47,8 +54,8 @@ struct gn_qbbr_round {
 struct gn_qbbr {
     enum gn_qbbr_state state;
     uint32_t rounds; /* completed in this state; in STARTUP, completed without growth */
-    /* Totals in bytes. A settled byte is no longer in flight: it was acknowledged or lost. */
-    uint64_t sent, settled, lost;
+    uint64_t sent;
+    struct gn_qbbr_totals totals;
     uint64_t app_limited_until; /* samples are application-limited until `settled` exceeds this value */
     gn_time_us acked_at, acked_sent_at;
     struct gn_qbbr_mark marks[GN_QBBR_MARKS]; /* a ring */
@@ -67,8 +74,8 @@ struct gn_qbbr {
     bool probing_rtt;
     gn_time_us drained_at, probed_rtt;
     /* Loss. */
-    uint64_t epoch_settled, epoch_lost; /* the totals when the current loss rate measurement began */
-    uint64_t loss_window;               /* limits the bytes in flight after congestive loss; 0: no limit */
+    struct gn_qbbr_totals epoch; /* when the current loss rate measurement began */
+    uint64_t loss_window;        /* limits the bytes in flight after congestive loss; 0: no limit */
     gn_time_us reduced_at;
     /* Outputs. */
     uint64_t window, pacing_rate;
@@ -78,6 +85,8 @@ struct gn_qbbr {
 void gn_qbbr_init(struct gn_qbbr *b);
 /* Returns when the next burst may leave, possibly in the past, or GN_TIME_NEVER while the window is full. */
 gn_time_us gn_qbbr_send_at(const struct gn_qbbr *b);
+/* The same for retransmissions, which may exceed the window for a while so that losses are counted promptly. */
+gn_time_us gn_qbbr_resend_at(const struct gn_qbbr *b);
 /* Returns how many bytes may leave in one burst. The last packet of the burst may exceed it. */
 uint64_t gn_qbbr_burst(const struct gn_qbbr *b);
 /* `bytes` were put in flight, and `retransmitted` of them replace lost bytes. */
@@ -87,6 +96,8 @@ void gn_qbbr_app_limited(struct gn_qbbr *b);
 /* Only `in_flight` bytes are still in flight. `rtt` is the RTT of the newest acknowledged packet, or 0 if no
  * acknowledgement caused the change. */
 void gn_qbbr_settled(struct gn_qbbr *b, uint64_t in_flight, gn_time_us rtt, gn_time_us now);
+/* `bytes` more of a stream are acknowledged without a gap. */
+void gn_qbbr_confirmed(struct gn_qbbr *b, uint64_t bytes);
 /* Returns the estimated BDP in bytes, or 0 before the first sample. */
 uint64_t gn_qbbr_bdp(const struct gn_qbbr *b);
 

@@ -283,6 +283,7 @@ void gn_qstream_acked(struct gn_quic_stream *s, uint64_t len)
 
     s->acked += len;
     s->link->unacked -= len;
+    gn_qbbr_confirmed(&s->link->path.bbr, len);
     gn_qmtu_acked(&s->link->path.mtu, s->id, s->acked, s->link->q->now);
     while ((n = gn_list_first(&s->segments)) != NULL && n != s->cursor) {
         struct gn_quic_segment *segment = segment_of(n);

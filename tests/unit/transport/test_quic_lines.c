@@ -168,6 +168,22 @@ static void the_sender_follows_a_rate_that_falls_and_rises(void **state)
     quic_pair_fini(p);
 }
 
+/* Everything in flight is lost at once, so the sender retransmits for many round trips at a reduced rate. */
+static void a_backlog_of_retransmissions_is_not_mistaken_for_new_loss(void **state)
+{
+    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 5000, GN_MS(200));
+
+    (void)state;
+    line.queue = GN_MS(50);
+    (void)quic_pair_send(p, 0, 8000000);
+    assert_false(quic_pair_run(p, GN_MS(1800), has_fin));
+    p->rate = 250;
+    const size_t left = 8000000 - p->side[1].got_len;
+
+    assert_true(quic_pair_run(p, GN_MS(left / p->rate * 5 / 4), has_fin));
+    quic_pair_fini(p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -176,6 +192,7 @@ int main(void)
         cmocka_unit_test(links_are_filled_with_few_retransmissions_and_a_short_queue),
         cmocka_unit_test(random_loss_does_not_slow_a_transfer),
         cmocka_unit_test(the_sender_follows_a_rate_that_falls_and_rises),
+        cmocka_unit_test(a_backlog_of_retransmissions_is_not_mistaken_for_new_loss),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
