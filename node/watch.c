@@ -28,13 +28,15 @@ struct gn_watch {
     int fd, tick_fd;
     uv_poll_t poll, tick;
     uv_timer_t settle;
-    uint64_t addrs;               /* gn_addrs_digest */
-    struct gn_os_route routes[2]; /* to the internet, over IPv4 and IPv6 */
-    uint64_t unsettled_ms;        /* when the current burst of messages began */
-    bool overrun;                 /* the kernel could not tell all that happened */
-    struct gn_addr seen;          /* where peers saw us last */
-    gn_time_us suspended;         /* boot time ahead of monotonic time */
-    int64_t wall_ahead_s;         /* wall time ahead of boot time */
+    uint64_t addrs;                                    /* gn_addrs_digest */
+    struct gn_os_route routes[2];                      /* to the internet, over IPv4 and IPv6 */
+    struct gn_os_route former[GN_UV_UDP_STRANDED_MAX]; /* the latest routes that were replaced */
+    size_t next_former;
+    uint64_t unsettled_ms; /* when the current burst of messages began */
+    bool overrun;          /* the kernel could not tell all that happened */
+    struct gn_addr seen;   /* where peers saw us last */
+    gn_time_us suspended;  /* boot time ahead of monotonic time */
+    int64_t wall_ahead_s;  /* wall time ahead of boot time */
     unsigned parts;
 };
 
@@ -53,6 +55,21 @@ static uint64_t digest_addrs(void)
     return gn_addrs_digest(list, gn_addrs_read(list));
 }
 
+/* When a VPN or a second uplink takes over, the previous address often stays configured, and connections would keep it
+ * as their source. Their packets would then leave through the new interface, where no reply can return. */
+static void update_stranded_sources(const struct gn_watch *w)
+{
+    struct gn_addr stranded[GN_UV_UDP_STRANDED_MAX];
+    size_t len = 0;
+    for (size_t i = 0; i < GN_UV_UDP_STRANDED_MAX; i++) {
+        const struct gn_addr *source = &w->former[i].source;
+        if (source->family != GN_ADDR_NONE && !gn_addr_eq(source, &w->routes[source->family == GN_ADDR_V6].source) &&
+            gn_os_route_interface_from(source) != w->former[i].interface)
+            stranded[len++] = *source;
+    }
+    gn_uv_udp_set_stranded(gn_host_udp(w->node->host), stranded, len);
+}
+
 /* Returns true if a route differs from the previous call's. Routing rules can change a route without any address. */
 static bool update_routes(struct gn_watch *w)
 {
@@ -61,6 +78,8 @@ static bool update_routes(struct gn_watch *w)
         struct gn_os_route route;
         (void)gn_os_route_to_internet(&route, i == 0 ? GN_ADDR_V4 : GN_ADDR_V6);
         changed = changed || !gn_os_route_eq(&route, &w->routes[i]);
+        if (w->routes[i].interface != 0 && w->routes[i].interface != route.interface)
+            w->former[w->next_former++ % GN_UV_UDP_STRANDED_MAX] = w->routes[i];
         w->routes[i] = route;
     }
     return changed;
@@ -72,6 +91,7 @@ static void on_settled(uv_timer_t *timer)
     struct gn_watch *w = timer->data;
     uint64_t addrs = digest_addrs();
     const bool rerouted = update_routes(w);
+    update_stranded_sources(w);
     if (addrs == w->addrs && !rerouted && !w->overrun) {
         if (w->node->nat) /* bridges and link-local addresses matter only to LAN discovery */
             gn_reach_nat_interfaces_changed(w->node->nat);

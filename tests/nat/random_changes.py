@@ -15,11 +15,11 @@ def a_seed_always_gives_the_same_plan():
     check(text(7, 2) == text(7, 5)[:2], "a shorter plan is not a prefix of the longer plan")
 
 
-def data_arrives_intact_after_router_restarts_and_a_new_address():
-    result = run_plan(make_plan(3, 2))
+def data_arrives_intact_after_a_second_uplink_takes_over_and_its_router_restarts():
+    result = run_plan(make_plan(1, 2))
     check(not result.failure, result.describe())
     return f"longest pause {max(result.pauses):.1f} s"
 
 
 enter()
-main(a_seed_always_gives_the_same_plan, data_arrives_intact_after_router_restarts_and_a_new_address)
+main(a_seed_always_gives_the_same_plan, data_arrives_intact_after_a_second_uplink_takes_over_and_its_router_restarts)

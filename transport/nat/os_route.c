@@ -12,8 +12,7 @@
 struct route_request {
     struct nlmsghdr header;
     struct rtmsg route;
-    struct rtattr attribute;
-    uint8_t destination[16];
+    uint8_t attributes[2 * (sizeof(struct rtattr) + 16)];
 };
 
 static size_t ip_bytes(uint8_t family)
@@ -56,20 +55,37 @@ static bool read_route_reply(struct gn_os_route *out, const uint8_t *reply, size
     return true;
 }
 
-bool gn_os_route_to(struct gn_os_route *out, const struct gn_addr *to)
+static void append_address(struct route_request *request, uint16_t type, const struct gn_addr *addr)
 {
-    const size_t ip_len = ip_bytes(to->family), len = offsetof(struct route_request, destination) + ip_len;
-    struct route_request request = {
-        .header = {.nlmsg_len = (uint32_t)len, .nlmsg_type = RTM_GETROUTE, .nlmsg_flags = NLM_F_REQUEST},
-        .route = {.rtm_family = to->family == GN_ADDR_V4 ? AF_INET : AF_INET6, .rtm_dst_len = (uint8_t)(8U * ip_len)},
-        .attribute = {.rta_len = (uint16_t)(sizeof(struct rtattr) + ip_len), .rta_type = RTA_DST}};
+    const struct rtattr attribute = {.rta_len = (uint16_t)(sizeof attribute + ip_bytes(addr->family)),
+                                     .rta_type = type};
+    uint8_t *at = request->attributes + (request->header.nlmsg_len - offsetof(struct route_request, attributes));
+
+    memcpy(at, &attribute, sizeof attribute);
+    memcpy(at + sizeof attribute, addr->ip, ip_bytes(addr->family));
+    request->header.nlmsg_len += attribute.rta_len;
+}
+
+/* `from` may be NULL. */
+static bool look_up_route(struct gn_os_route *out, const struct gn_addr *to, const struct gn_addr *from)
+{
+    const uint8_t bits = (uint8_t)(8U * ip_bytes(to->family));
+    struct route_request request = {.header = {.nlmsg_len = offsetof(struct route_request, attributes),
+                                               .nlmsg_type = RTM_GETROUTE,
+                                               .nlmsg_flags = NLM_F_REQUEST},
+                                    .route = {.rtm_family = to->family == GN_ADDR_V4 ? AF_INET : AF_INET6,
+                                              .rtm_dst_len = bits,
+                                              .rtm_src_len = from ? bits : 0}};
     uint8_t reply[REPLY_MAX];
     const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
 
     memset(out, 0, sizeof *out);
     if (fd < 0)
         return false;
-    memcpy(request.destination, to->ip, ip_len);
+    append_address(&request, RTA_DST, to);
+    if (from)
+        append_address(&request, RTA_SRC, from);
+    const size_t len = request.header.nlmsg_len;
     /* The kernel queues its reply before send returns. */
     const ssize_t got = send(fd, &request, len, 0) == (ssize_t)len ? recv(fd, reply, sizeof reply, MSG_DONTWAIT) : -1;
 
@@ -77,13 +93,30 @@ bool gn_os_route_to(struct gn_os_route *out, const struct gn_addr *to)
     return got > 0 && read_route_reply(out, reply, (size_t)got, to->family);
 }
 
-bool gn_os_route_to_internet(struct gn_os_route *out, uint8_t family)
+static const struct gn_addr *internet_address(uint8_t family)
 {
     /* Documentation prefixes and well-known DNS servers often have routes of their own, so they are unsuitable. */
     static const struct gn_addr v4 = {.family = GN_ADDR_V4, .ip = {193, 37, 11, 1}};
     static const struct gn_addr v6 = {.family = GN_ADDR_V6, .ip = {0x2a, 0x0e, 0x37, 0x11, [15] = 1}};
 
-    return gn_os_route_to(out, family == GN_ADDR_V4 ? &v4 : &v6);
+    return family == GN_ADDR_V4 ? &v4 : &v6;
+}
+
+bool gn_os_route_to(struct gn_os_route *out, const struct gn_addr *to)
+{
+    return look_up_route(out, to, NULL);
+}
+
+bool gn_os_route_to_internet(struct gn_os_route *out, uint8_t family)
+{
+    return look_up_route(out, internet_address(family), NULL);
+}
+
+unsigned gn_os_route_interface_from(const struct gn_addr *source)
+{
+    struct gn_os_route route;
+
+    return look_up_route(&route, internet_address(source->family), source) ? route.interface : 0;
 }
 
 bool gn_os_route_eq(const struct gn_os_route *a, const struct gn_os_route *b)

@@ -19,6 +19,8 @@ struct gn_os_route {
 bool gn_os_route_to(struct gn_os_route *out, const struct gn_addr *to);
 /* Like gn_os_route_to, for a typical internet address of this family. */
 bool gn_os_route_to_internet(struct gn_os_route *out, uint8_t family);
+/* Returns the interface through which a packet from `source` to the internet would leave, or 0 if there is none. */
+unsigned gn_os_route_interface_from(const struct gn_addr *source);
 bool gn_os_route_eq(const struct gn_os_route *a, const struct gn_os_route *b);
 
 #endif

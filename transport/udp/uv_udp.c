@@ -54,6 +54,8 @@ struct gn_uv_udp {
     void *outlet_owner;
     void (*observe)(void *data, const struct gn_udp_packet *packet);
     void *observer_data;
+    struct gn_addr stranded[GN_UV_UDP_STRANDED_MAX];
+    size_t stranded_len;
     unsigned handles; /* sockets whose uv_close has not come back */
     bool closing;
     void (*closed)(void *data);
@@ -72,6 +74,16 @@ static bool is_unspecified(const struct gn_addr *a)
     static const uint8_t none[sizeof a->ip];
 
     return a->family == GN_ADDR_NONE || memcmp(a->ip, none, sizeof none) == 0;
+}
+
+static bool is_stranded(const struct gn_uv_udp *u, const struct gn_addr *source)
+{
+    for (size_t i = 0; source && i < u->stranded_len; i++) {
+        if (gn_addr_same_ip(&u->stranded[i], source)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Returns the source address for a datagram whose sender named none, or NULL if the kernel should choose. */
@@ -480,6 +492,9 @@ enum gn_err gn_uv_udp_commit(struct gn_uv_udp *u, const struct gn_udp_train *tra
     if (source) {
         sourced.local = *source;
     }
+    if (is_stranded(u, &sourced.local)) {
+        memset(sourced.local.ip, 0, sizeof sourced.local.ip);
+    }
     if (!merge_train(pool, s, &sourced)) {
         pool->staged[pool->staged_count] =
             (struct gn_os_udp_out){.train = sourced, .data = pool->stage + pool->stage_len};
@@ -519,7 +534,16 @@ void gn_uv_udp_send_now(const struct gn_uv_udp *u, const struct gn_addr *to, uin
     const struct port_socket *s = to->family == GN_ADDR_V6 ? u->v6 : u->v4;
 
     if (s && !u->closing) {
-        gn_os_udp_send_now_from(&s->os, to, source_for(s, to), ttl, data, len);
+        const struct gn_addr *source = source_for(s, to);
+
+        gn_os_udp_send_now_from(&s->os, to, is_stranded(u, source) ? NULL : source, ttl, data, len);
+    }
+}
+
+void gn_uv_udp_set_stranded(struct gn_uv_udp *u, const struct gn_addr *addrs, size_t len)
+{
+    for (u->stranded_len = 0; u->stranded_len < len && u->stranded_len < GN_UV_UDP_STRANDED_MAX; u->stranded_len++) {
+        u->stranded[u->stranded_len] = addrs[u->stranded_len];
     }
 }
 

@@ -95,6 +95,11 @@ void gn_uv_udp_set_observer(struct gn_uv_udp *u, void (*observe)(void *data, con
 /* A datagram that has come back through the outlet. Borrows it. */
 void gn_uv_udp_deliver(struct gn_uv_udp *u, const struct gn_udp_packet *packet);
 
+/* Names local addresses that are no longer routed to the internet. The kernel chooses the source of datagrams that
+ * would leave from one of them. Copies at most GN_UV_UDP_STRANDED_MAX addresses, which replace the previous ones. */
+#define GN_UV_UDP_STRANDED_MAX 4U
+void gn_uv_udp_set_stranded(struct gn_uv_udp *u, const struct gn_addr *addrs, size_t len);
+
 /* false: its sockets alone do not keep the loop running. */
 void gn_uv_udp_ref(struct gn_uv_udp *u, bool on);
 /* Hands the staged trains to the kernel now. */

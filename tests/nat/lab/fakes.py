@@ -24,8 +24,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def respond(self, status: int, text: str) -> None:
         self.send_response(status)
         self.send_header("Content-Length", str(len(text)))
-        self.end_headers()
-        self.wfile.write(text.encode())
+        with contextlib.suppress(ConnectionError):  # the test may have killed the node
+            self.end_headers()
+            self.wfile.write(text.encode())
 
 
 class Upnp(Handler):
