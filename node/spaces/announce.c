@@ -446,7 +446,7 @@ struct watch {
     struct gn_announce *announce;
     struct gn_announce_space *space; /* NULL: the node's own */
     struct gn_api_call *call;
-    uint64_t cursor;  /* the last change that it heard of */
+    uint64_t cursor;  /* the last change that the watcher has received */
     uint64_t horizon; /* of the replica when the watch began */
     size_t told;      /* in this turn */
     size_t prefix_len;

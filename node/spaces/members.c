@@ -193,7 +193,7 @@ void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes)
 {
     struct gn_reader r;
     gn_reader_init(&r, bytes);
-    while (gn_reader_left(&r) >= 2U * GN_ID_BYTES) {
+    while (gn_reader_left(&r) >= 2U * sizeof(struct gn_id)) {
         struct gn_id id, writer;
         gn_reader_copy(&r, id.b, GN_ID_BYTES);
         gn_reader_copy(&r, writer.b, GN_ID_BYTES);

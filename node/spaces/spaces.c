@@ -475,7 +475,7 @@ static const char *trouble_of(struct space *sp)
         [GN_KV_REFUSED_AHEAD] =
             "a member sent entries dated in the future, and this node refused them. Check the clocks",
         [GN_KV_REFUSED_SIGNATURE] = "a member sent entries with invalid signatures, and this node refused them",
-        [GN_KV_REFUSED_SPACE] = GN_API_SPACE_INCOMPLETE ": the disk is full, or the limit 'spaces-max' is reached",
+        [GN_KV_REFUSED_SPACE] = (GN_API_SPACE_INCOMPLETE ": the disk is full, or the limit 'spaces-max' is reached"),
     };
     const enum gn_kv_refusal why = gn_members_why_incomplete(sp->members);
     const char *trouble = gn_sync_trouble(sp->sync);

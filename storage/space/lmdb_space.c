@@ -877,7 +877,7 @@ static enum gn_err drop_info(struct gn_space_store *s, uint32_t space)
 enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t space)
 {
     static const uint8_t first[GN_SPACE_PLACE];
-    struct gn_space_entry e;
+    struct gn_space_entry e = {0};
     *done = false;
     for (size_t i = 0; i < GN_SPACE_BATCH; i++) {
         uint8_t place[GN_SPACE_PLACE];
