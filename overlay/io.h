@@ -65,7 +65,7 @@ struct gn_command {
                             PUT; 0 = 3. When there are fewer in the end it is done all the same */
     uint64_t cas_seq;
     struct gn_slice record; /* PUT: encoded and signed (overlay/msg/record.h) */
-    gn_time_us timeout_us;  /* 0 = 10 s, and longer while the nodes that it needs take no more queries from us */
+    gn_time_us timeout_us;  /* 0 = 10 s; up to 28 s on a slow network, and longer while peers rate-limit us */
     uint32_t ttl_s;         /* PROVIDE without KEEP: how long others are told; 0 = 24 h, which is the most */
 };
 

@@ -170,6 +170,11 @@ uint32_t gn_overlay_network_size(const struct gn_overlay *o, unsigned *samples)
     return gn_netsize_estimate(&o->kad.size);
 }
 
+gn_time_us gn_overlay_stretch(const struct gn_overlay *o, gn_time_us timeout)
+{
+    return gn_rpc_stretch(&o->kad.rpc, timeout);
+}
+
 size_t gn_overlay_ops_len(const struct gn_overlay *o)
 {
     return gn_op_len(&o->kad);
@@ -451,12 +456,17 @@ static void learn_from_answer(struct gn_overlay *o, const struct gn_call *call, 
     bool may_enter = call->purpose.owner != GN_CALL_PROBE &&
                      (call->purpose.owner != GN_CALL_PING || gn_op_is_bootstrap(k, call->purpose.op));
 
+    const gn_time_us sample = gn_rpc_sample_of(call, k->now);
+
     gn_failed_peers_heard(k, &in->from);
+    if (sample > 0) {
+        gn_rtt_sample(&k->rpc.path, sample);
+    }
     if (call->first && call->measured) {
         gn_rtt_first_sample(&k->first, took);
     }
     if ((may_enter || gn_table_find(&k->table, &in->from.id).contact != 0) && gn_addr_is_usable(&in->from.addr)) {
-        note_answered_contact(o, &in->from, call->measured ? took : 0);
+        note_answered_contact(o, &in->from, sample);
     }
     if (in->via == GN_VIA_DATAGRAM) {
         gn_probe_heard(k, &in->from.addr, &in->observed);
@@ -465,6 +475,25 @@ static void learn_from_answer(struct gn_overlay *o, const struct gn_call *call, 
         gn_public_address_heard(k, o->observed,
                                 k->all_private ? gn_load_u64(in->from.id.b) : gn_addr_wide_group(&in->from.addr),
                                 &in->observed);
+    }
+}
+
+/* A reply that arrives after its call has timed out shows that the peer is alive and that the timeout was too short. */
+static void learn_from_overdue_reply(struct gn_overlay *o, const struct gn_input_reply *in)
+{
+    struct gn_kad *k = &o->kad;
+    struct gn_msg_reply reply;
+    uint8_t owner = GN_CALL_NO_OWNER;
+    const gn_time_us took = gn_rpc_take_expired(k, &owner, in->txid, &in->from.id);
+
+    if (took == 0 || gn_msg_reply_decode(&reply, in->body) != GN_OK || reply.txid != in->txid) {
+        return;
+    }
+    gn_rtt_sample(&k->rpc.path, took);
+    gn_failed_peers_heard(k, &in->from);
+    const bool may_enter = owner != GN_CALL_PROBE && owner != GN_CALL_PING;
+    if ((may_enter || gn_table_find(&k->table, &in->from.id).contact != 0) && gn_addr_is_usable(&in->from.addr)) {
+        note_answered_contact(o, &in->from, took);
     }
 }
 
@@ -477,6 +506,7 @@ static enum gn_err on_reply(struct gn_overlay *o, const struct gn_input *in)
 
     if (!call) {
         k->counters->replies_unknown++;
+        learn_from_overdue_reply(o, r);
         return GN_E_NOT_FOUND;
     }
     struct gn_call copy = *call;

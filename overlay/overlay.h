@@ -93,6 +93,9 @@ GN_MUST_CHECK enum gn_err gn_overlay_step(struct gn_overlay *o, struct gn_outbox
 #define GN_OVERLAY_TABLE_BYTES 21251U
 size_t gn_overlay_table(const struct gn_overlay *o, uint8_t *out, size_t cap);
 
+/* Returns `timeout` if the peers reply within about half a second, and up to six times as much on a slower network. */
+gn_time_us gn_overlay_stretch(const struct gn_overlay *o, gn_time_us timeout);
+
 /* When a GN_IN_TIMER must come at the latest; GN_TIME_NEVER if nothing waits. */
 gn_time_us gn_overlay_deadline(const struct gn_overlay *o);
 

@@ -920,6 +920,24 @@ bool gn_lookup_is_unsure(const struct gn_lookup *l)
     return false;
 }
 
+bool gn_lookup_await_late(struct gn_kad *k, const struct gn_lookup *l)
+{
+    unsigned answered = 0;
+    bool late = false;
+
+    for (unsigned i = 0; i < l->len && answered < GN_KAD_K; i++) {
+        const struct gn_lookup_node *n = &l->nodes[l->order[i]];
+        struct gn_call *call = n->state == GN_LOOKUP_LATE ? gn_rpc_get(k, n->call) : NULL;
+
+        answered += n->state == GN_LOOKUP_ANSWERED;
+        if (call) {
+            call->patient = call->patient || l->answers < GN_KAD_K / 2U;
+            late = true;
+        }
+    }
+    return late;
+}
+
 void gn_lookup_end(struct gn_kad *k, struct gn_lookup *l)
 {
     prefetch_last(k, l, l->len);

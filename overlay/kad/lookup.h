@@ -179,6 +179,9 @@ bool gn_lookup_is_finished(const struct gn_lookup *l);
 bool gn_lookup_is_quiet(const struct gn_lookup *l);
 /* One of the k nearest that answered was too busy to say whether it has the value. */
 bool gn_lookup_is_unsure(const struct gn_lookup *l);
+/* Returns true if a node among the k closest is late but has not timed out, so the caller must not report "not found"
+ * yet. If fewer than k/2 nodes have replied, the timeouts of those late calls are also extended. */
+bool gn_lookup_await_late(struct gn_kad *k, const struct gn_lookup *l);
 /* Fills the slots of the nearest nodes that answered, at most cap, nearest first. */
 size_t gn_lookup_closest(const struct gn_lookup *l, uint8_t *slots, size_t cap);
 /* Keeps the write token of the node in `slot`; without memory it has none. */

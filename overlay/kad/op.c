@@ -1190,6 +1190,7 @@ static const struct gn_op_kind op_put_kind = {
 #define WAKE_STARVED_US GN_MS(20)
 #define HOLD_US GN_MS(50)
 #define LARGE_NODES 4096U
+#define SLOW_OP_MAX_US GN_SECONDS(28) /* The command line waits 30 s for a result. */
 
 static const struct gn_op_kind *op_kind_of(const struct gn_op *op)
 {
@@ -1785,6 +1786,14 @@ static bool waits_for_pace(struct gn_kad *k, struct gn_op *op)
     return !allowed;
 }
 
+/* A read that has found nothing waits for late nodes, because one of them may hold the only copy. */
+static bool awaits_late_holder(struct gn_kad *k, const struct gn_op *op)
+{
+    const bool reads = op->type == GN_CMD_GET || op->type == GN_CMD_GET_PROVIDERS;
+
+    return reads && !op_kind_of(op)->has_result(op) && gn_lookup_await_late(k, &op->lookup);
+}
+
 /* Asks the next ones, or ends the lookup. */
 static void op_advance(struct gn_kad *k, struct gn_op *op)
 {
@@ -1813,9 +1822,10 @@ static void op_advance(struct gn_kad *k, struct gn_op *op)
     bool beside = gn_beside_pump(k, &op->beside, &op->lookup);
     gn_lookup_refill(k, &op->lookup);
     gn_lookup_pump(k, &op->lookup);
+    const bool late = awaits_late_holder(k, op);
     if (op->lookup.starved || gn_beside_is_starved(&op->beside)) {
         gn_timer_set(&k->timers, &op->wake, gn_time_add(k->now, WAKE_STARVED_US));
-    } else if (!beside && gn_lookup_is_finished(&op->lookup)) {
+    } else if (!beside && !late && gn_lookup_is_finished(&op->lookup)) {
         lookup_ended(k, op);
     }
 }
@@ -1916,7 +1926,13 @@ void gn_op_deadline(struct gn_kad *k, struct gn_op *op)
 {
     const struct gn_op_kind *kind = op_kind_of(op);
     bool has_result = kind->has_result && kind->has_result(op);
+    const gn_time_us stretched =
+        gn_time_add(op->began, gn_time_min(gn_rpc_stretch(&k->rpc, GN_OP_TIMEOUT_US), SLOW_OP_MAX_US));
 
+    if (op->is_patient && stretched > k->now && !(has_result && !op->told && op->id != 0)) {
+        gn_timer_set(&k->timers, &op->deadline, stretched);
+        return;
+    }
     /* Where most contacts are dead a write may have reached a few holders by now; the others get it behind. */
     if (has_result && is_write(op) && !op->told && op->ticket == 0 && (op->flags & GN_CMDF_CAS) == 0) {
         op_tell_done(k, op, GN_OK);

@@ -18,6 +18,8 @@
 /* From here on a lookup ends without it: twice the soft timeout, but not at once on a quick path. */
 #define LATE_MIN_US GN_MS(300)
 #define LATE_STREAM_US GN_MS(3000)
+#define PATIENT_US GN_SECONDS(4) /* A full uplink can add seconds to the round trip without warning. */
+#define EXPIRED_MS 30000U
 
 void gn_rpc_init(struct gn_rpc *rpc, const struct gn_alloc *alloc)
 {
@@ -62,7 +64,55 @@ void gn_rpc_note_silence(struct gn_rpc *rpc)
 
 bool gn_rpc_was_lost(const struct gn_call *call, gn_time_us now)
 {
-    return call->again_us != 0 && gn_time_sub(now, call->sent_at) >= call->again_us + call->soft_us / 3U;
+    return call->again_us != 0 && gn_time_sub(now, call->sent_at) >= call->again_us + call->soft_us / 3U &&
+           gn_rpc_sample_of(call, now) == 0;
+}
+
+gn_time_us gn_rpc_sample_of(const struct gn_call *call, gn_time_us now)
+{
+    const gn_time_us took = gn_time_sub(now, call->sent_at), since_resend = gn_time_sub(took, call->again_us);
+
+    if (call->measured) {
+        return took;
+    }
+    /* The reply may belong to either transmission (Karn), but the round trip is at least the time since the second.
+     * Without this sample, a peer that has become slower than its soft timeout would never be measured again. */
+    return call->read && since_resend > gn_time_max(call->soft_us, LATE_MIN_US) ? since_resend : 0;
+}
+
+gn_time_us gn_rpc_stretch(const struct gn_rpc *rpc, gn_time_us timeout)
+{
+    return gn_rtt_stretch(&rpc->path, timeout);
+}
+
+static void remember_expired(struct gn_kad *k, const struct gn_call *call)
+{
+    if (call->via != GN_VIA_DATAGRAM) {
+        return;
+    }
+    k->rpc.expired[k->rpc.expired_next] =
+        (struct gn_rpc_expired){.salt = (uint32_t)(call->txid >> 32U),
+                                .sent_ms = (uint32_t)(call->sent_at / GN_MS(1)),
+                                .peer = gn_load_u16(gn_book_get(k->book, call->to)->id.b),
+                                .owner = call->why == GN_WHY_JOIN ? (uint8_t)GN_CALL_LOOKUP : call->purpose.owner,
+                                .used = true};
+    k->rpc.expired_next = (uint8_t)((k->rpc.expired_next + 1U) % GN_RPC_EXPIRED);
+}
+
+gn_time_us gn_rpc_take_expired(struct gn_kad *k, uint8_t *owner, uint64_t txid, const struct gn_id *from)
+{
+    for (unsigned i = 0; i < GN_RPC_EXPIRED; i++) {
+        struct gn_rpc_expired *e = &k->rpc.expired[i];
+        const uint32_t took_ms = (uint32_t)(k->now / GN_MS(1)) - e->sent_ms;
+
+        if (e->used && e->salt == txid >> 32U && (e->peer == 0 || e->peer == gn_load_u16(from->b)) &&
+            took_ms <= EXPIRED_MS) {
+            e->used = false;
+            *owner = e->owner;
+            return GN_MS((gn_time_us)took_ms);
+        }
+    }
+    return 0;
 }
 
 bool gn_rpc_is_restless(const struct gn_rpc *rpc)
@@ -161,11 +211,17 @@ static void set_pace(struct gn_kad *k, struct gn_call *call, const struct gn_msg
     gn_time_us soft;
 
     call->first = rtt.srtt_us == 0;
-    call->measured = call->via == GN_VIA_DATAGRAM && !is_write(q);
+    call->read = call->via == GN_VIA_DATAGRAM && !is_write(q);
+    call->measured = call->read;
     if (call->via == GN_VIA_STREAM) {
-        soft = SOFT_STREAM_US;
+        soft = gn_rpc_stretch(&k->rpc, SOFT_STREAM_US);
     } else {
         soft = call->first ? gn_rtt_first_soft(&k->first) : gn_rtt_soft(&rtt);
+        if (call->first && k->rpc.path.srtt_us > soft) {
+            soft = gn_time_min(k->rpc.path.srtt_us + k->rpc.path.srtt_us / 4U, GN_RTT_STRETCH_MAX_US);
+        } else if (soft == GN_RTT_SOFT_MAX_US) { /* The table cannot store round trips above a second. */
+            soft = gn_time_max(soft, gn_rpc_stretch(&k->rpc, soft) * 5U / 8U);
+        }
         soft = k->tuning.slow_us != 0 ? k->tuning.slow_us : soft;
         if (is_write(q)) {
             soft = gn_time_max(soft, (q->flags & GN_MSG_LOOKS) != 0 ? SOFT_LOOKING_WRITE_US : SOFT_WRITE_US);
@@ -232,24 +288,39 @@ void gn_rpc_disown(struct gn_kad *k, uint32_t call)
     }
 }
 
+/* The deadline is computed at each stage, so a call benefits from measurements that were made after it was sent. */
+static gn_time_us hard_timeout(struct gn_kad *k, const struct gn_call *call, bool lossy)
+{
+    const bool stream = call->via == GN_VIA_STREAM;
+    const gn_time_us usual = stream ? GN_RTT_STREAM_US : lossy ? GN_RTT_LOSSY_US : GN_RTT_HARD_US;
+    const struct gn_rtt peer = gn_rtt_of(gn_table_find(&k->table, &gn_book_get(k->book, call->to)->id).rtt);
+    const gn_time_us hard = gn_time_max(gn_rpc_stretch(&k->rpc, usual), gn_rtt_stretch(&peer, usual));
+
+    if (!stream && k->tuning.timeout_us != 0) {
+        return k->tuning.timeout_us;
+    }
+    return call->patient ? gn_time_max(hard, PATIENT_US) : hard;
+}
+
 void gn_rpc_advance(struct gn_kad *k, struct gn_call *call)
 {
     bool stream = call->via == GN_VIA_STREAM;
     bool lossy = !stream && gn_rpc_is_lossy(&k->rpc);
-    gn_time_us hard = stream ? GN_RTT_STREAM_US : lossy ? GN_RTT_LOSSY_US : GN_RTT_HARD_US;
+    gn_time_us hard = hard_timeout(k, call, lossy);
     gn_time_us next;
 
-    hard = !stream && k->tuning.timeout_us != 0 ? k->tuning.timeout_us : hard;
     if (call->stage == GN_CALL_WAITING) {
         k->counters->timeouts_soft++;
         call->stage = GN_CALL_SLOW;
-        next = stream ? LATE_STREAM_US : gn_time_max(2U * (gn_time_us)call->soft_us, LATE_MIN_US);
+        next =
+            stream ? gn_rpc_stretch(&k->rpc, LATE_STREAM_US) : gn_time_max(2U * (gn_time_us)call->soft_us, LATE_MIN_US);
     } else if (call->stage == GN_CALL_SLOW || gn_time_sub(k->now, call->sent_at) < hard) {
         call->stage = GN_CALL_LATE;
         next = lossy ? gn_time_sub(k->now, call->sent_at) + gn_time_max(call->soft_us, LATE_MIN_US) : hard;
     } else {
         k->counters->timeouts_hard++;
         gn_rpc_note_silence(&k->rpc);
+        remember_expired(k, call);
         call->stage = GN_CALL_DEAD;
         call->err = GN_E_TIMEOUT;
         return;

@@ -6,6 +6,9 @@
  * for any longer; where many packets are lost this comes again and again, for its owner to repeat the query) -> dead
  * (hard timeout). An answer counts at any time before it is dead. A call outlives the operation that made it, so that
  * the table learns from every answer and every silence.
+ *
+ * The timeouts grow with the measured round-trip time. The last few calls that timed out are remembered, so that a
+ * reply that arrives even later still yields a measurement and lengthens the timeouts of the next calls.
  */
 #ifndef GN_OVERLAY_KAD_RPC_H
 #define GN_OVERLAY_KAD_RPC_H
@@ -17,8 +20,10 @@
 #include "base/timer.h"
 #include "overlay/io.h"
 #include "overlay/kad/book.h"
+#include "overlay/kad/rtt.h"
 
 #define GN_RPC_CALLS_MAX 1024U
+#define GN_RPC_EXPIRED 4U /* calls that are remembered after their timeout */
 
 struct gn_kad;
 struct gn_msg_query;
@@ -59,12 +64,26 @@ struct gn_call {
     uint8_t via;       /* enum gn_via */
     uint8_t stage;     /* enum gn_call_stage */
     uint8_t err;       /* enum gn_err: why it is dead, when the transport said so */
-    bool measured;     /* its time says something about the path: one transmission, no disk at the other end */
-    bool first;        /* nothing was known about the peer's round-trip time */
+    bool patient : 1;  /* A "not found" result depends on this reply, so it is awaited for longer. */
+    bool read : 1;     /* It is a datagram query that writes nothing, so the peer replies immediately. */
+    bool measured : 1; /* its time says something about the path: one transmission, no disk at the other end */
+    bool first : 1;    /* nothing was known about the peer's round-trip time */
+};
+
+/* A call that timed out. */
+struct gn_rpc_expired {
+    uint32_t salt;    /* the upper half of its txid */
+    uint32_t sent_ms; /* wraps around */
+    uint16_t peer;    /* the first bytes of the peer's id; 0 if the id was not known */
+    uint8_t owner;    /* enum gn_call_owner */
+    bool used;
 };
 
 struct gn_rpc {
     struct gn_slab calls;
+    struct gn_rtt path; /* over the replies of all peers */
+    struct gn_rpc_expired expired[GN_RPC_EXPIRED];
+    uint8_t expired_next;
     /* How many of the nodes that we asked lately answered, and how many did not: both are halved from time to time. */
     uint16_t answered, silent;
     uint16_t unheard; /* timeouts since the last answer */
@@ -86,6 +105,13 @@ void gn_rpc_note_lost(struct gn_rpc *rpc, unsigned silences);
 bool gn_rpc_is_restless(const struct gn_rpc *rpc);
 /* Many packets are lost: a silence says little, and a query is sent several times. */
 bool gn_rpc_is_lossy(const struct gn_rpc *rpc);
+/* Stretches a timeout that suits ordinary paths to the round-trip times that this node has measured. */
+gn_time_us gn_rpc_stretch(const struct gn_rpc *rpc, gn_time_us timeout);
+/* Returns the round-trip time that a reply to this call shows, or 0 if it shows none. */
+gn_time_us gn_rpc_sample_of(const struct gn_call *call, gn_time_us now);
+/* If this reply belongs to a remembered call that has timed out, forgets the call, fills `owner` and returns the time
+ * that the reply took. Otherwise returns 0. */
+gn_time_us gn_rpc_take_expired(struct gn_kad *k, uint8_t *owner, uint64_t txid, const struct gn_id *from);
 /* Drops all calls. */
 void gn_rpc_fini(struct gn_kad *k);
 

@@ -35,6 +35,13 @@ gn_time_us gn_rtt_soft(const struct gn_rtt *r)
     return gn_time_min(gn_time_max(soft, GN_RTT_SOFT_MIN_US), GN_RTT_SOFT_MAX_US);
 }
 
+gn_time_us gn_rtt_stretch(const struct gn_rtt *r, gn_time_us timeout)
+{
+    const gn_time_us rto = r->srtt_us + gn_time_max(r->srtt_us, 4U * (gn_time_us)r->rttvar_us);
+
+    return rto <= GN_SECONDS(1) ? timeout : timeout / GN_MS(1) * gn_time_min(rto, GN_RTT_STRETCH_MAX_US) / GN_MS(1);
+}
+
 /* Units of 16 us: up to 15 as they are; above, 4 bits of exponent + 1 and the 4 bits after the leading one. */
 static uint8_t short_of(uint32_t units)
 {

@@ -19,6 +19,7 @@
 /* A known peer's soft timeout stays within these: below the first a scheduling delay would look like a loss. */
 #define GN_RTT_SOFT_MIN_US GN_MS(20)
 #define GN_RTT_SOFT_MAX_US GN_MS(1000)
+#define GN_RTT_STRETCH_MAX_US GN_SECONDS(6)
 
 struct gn_rtt {
     uint32_t srtt_us; /* 0 = nothing measured */
@@ -29,6 +30,9 @@ struct gn_rtt {
 void gn_rtt_sample(struct gn_rtt *r, gn_time_us sample_us);
 /* srtt + 4 rttvar within the limits; r must have a sample. */
 gn_time_us gn_rtt_soft(const struct gn_rtt *r);
+/* Returns `timeout` for a path whose retransmission timeout, max(2 srtt, srtt + 4 rttvar), is up to a second. For a
+ * slower path the result grows in proportion, up to GN_RTT_STRETCH_MAX_US for each second. */
+gn_time_us gn_rtt_stretch(const struct gn_rtt *r, gn_time_us timeout);
 
 /* The same in 3 bytes, for tables: srtt in units of 16 us, rttvar to 1/16. */
 struct gn_rtt_kept {

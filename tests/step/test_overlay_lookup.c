@@ -106,8 +106,11 @@ static void late_answer_of_the_nearest_is_waited_for(void **state)
                 }
             }
             script_wait_us(&s, GN_MS(1200));
-            assert_int_equal(s.done, late == 1 || get);
-            if (!s.done) {
+            assert_int_equal(s.done, late == 1 && !get); /* Any late node may hold the only copy. */
+            if (get) {
+                script_answer(&s, &s.sent[late], &(struct gn_msg_reply){.status = GN_MSG_NOT_FOUND});
+                assert_true(s.done && s.end.err == GN_E_NOT_FOUND);
+            } else if (!s.done) {
                 script_answer(&s, &s.sent[0], &r);
                 assert_true(s.done && gn_id_eq(&s.end.closest[0].id, &s.sent[0].to.id));
             }
