@@ -65,6 +65,18 @@ static void print_message(const json_t *message)
     (void)printf("%.*s %s\n", ID_SHOWN, gn_cli_text(message, "publisher"), text);
 }
 
+/* The node drops events when this command reads too slowly. In JSON the loss is a line with `missed` and no message.
+ * It is printed immediately, because another message may never arrive. */
+static void print_dropped(const struct gn_cli *cli, const json_t *notice)
+{
+    const double events = gn_cli_number(notice, "events");
+    json_t *line = cli->json ? json_pack("{s:I}", "missed", (json_int_t)events) : NULL;
+    if (line)
+        gn_cli_print_json(line);
+    json_decref(line);
+    gn_cli_say(cli, "%.0f message%s lost because the output was read too slowly", events, gn_cli_plural(events));
+}
+
 static enum gn_err on_line(void *data, struct gn_slice line)
 {
     struct gn_cli *cli = data;
@@ -82,8 +94,7 @@ static enum gn_err on_line(void *data, struct gn_slice line)
     else if (strcmp(type, "neighbours") == 0 && cli->verbose)
         gn_cli_say(cli, "%.0f neighbour%s", gn_cli_number(what, "count"), gn_cli_plural(gn_cli_number(what, "count")));
     else if (strcmp(type, "dropped") == 0)
-        gn_cli_say(cli, "messages that were not shown, because they came faster than they were read: %.0f",
-                   gn_cli_number(what, "events"));
+        print_dropped(cli, what);
     json_decref(event);
     return gn_cli_end_line(cli);
 }

@@ -9,10 +9,15 @@
 #include "base/map.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
+#include "base/ratelimit.h"
 #include "base/rng.h"
 #include "overlay/msg/record.h"
 
 #define GN_TOPICS_ANNOUNCE_FOR_S 3600U /* short: a member that has left is soon not found any more */
+/* Receivers drop what exceeds 1,000 messages a second of one publisher, or 8,000 at once. The margin allows for
+ * messages that are delayed and then arrive together. */
+#define PUBLISH_PER_S 900U
+#define PUBLISH_BURST 2000U
 
 /* A member that the last search has found. */
 struct gn_topics_found {
@@ -61,9 +66,8 @@ struct gn_topics_post {
     struct gn_topics *topics;
     struct gn_topics_subscription *subscription;
     struct gn_id target;
-    gn_time_us due;         /* looked at next */
-    gn_time_us alone_until; /* without a neighbour it waits for one */
-    gn_time_us until;       /* published whatever is */
+    gn_time_us due;   /* looked at next */
+    gn_time_us until; /* published whatever is */
     gn_topics_posted_fn fn;
     void *user;
     size_t len;
@@ -81,7 +85,8 @@ struct gn_topics {
     struct gn_rng rng;
     struct gn_list topics, posts, ops;
     size_t posts_len;
-    struct gn_map streams; /* id -> struct gn_topics_stream * that we send on */
+    struct gn_ratelimit published; /* in all topics together */
+    struct gn_map streams;         /* id -> struct gn_topics_stream * that we send on */
     struct gn_list streams_all, unsent;
     struct gn_addr own_addrs[16]; /* that were ours since the start; the oldest give way */
     size_t own_addrs_next;
@@ -97,6 +102,12 @@ static void topics_look_for_twin(struct gn_topics *t, const struct gn_topics_top
 static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in);
 static void topics_arm(struct gn_topics *t);
 static struct gn_topics_topic *topics_find(const struct gn_topics *t, const struct gn_id *target);
+
+/* Lengthens a timeout according to the round-trip times that the DHT has measured. */
+static gn_time_us stretch_timeout(const struct gn_topics *t, gn_time_us timeout)
+{
+    return gn_overlay_stretch(gn_host_overlay(t->config.host), timeout);
+}
 
 /* ---- Why a topic has no neighbour: no member was found, none answers, or they refuse us ---- */
 
@@ -143,9 +154,9 @@ static enum gn_topics_alone topics_why_alone(const struct gn_topics *t, const st
         return GN_TOPICS_OFFLINE;
     for (size_t i = 0; i < topic->found_len; i++) {
         const struct gn_topics_found *f = &topic->found[i];
-        if (f->answers && now - f->at > PATIENCE)
+        if (f->answers && now - f->at > stretch_timeout(t, PATIENCE))
             return GN_TOPICS_REFUSED;
-        silent += f->silent || (!f->answers && now - f->at > PATIENCE);
+        silent += f->silent || (!f->answers && now - f->at > stretch_timeout(t, PATIENCE));
     }
     if (topic->found_len > 0)
         return silent == topic->found_len ? GN_TOPICS_SILENT : GN_TOPICS_NOT_ALONE;
@@ -630,9 +641,12 @@ static void take_member(struct gn_topics_op *op, struct gn_slice record)
     const struct gn_addr *addr = best_addr(t, &r);
     if (!addr)
         return;
-    for (size_t i = 0; i < op->found_len; i++)
-        if (gn_id_eq(&op->found[i].id, &r.owner))
-            return; /* a newer record of the same */
+    for (size_t i = 0; i < op->found_len; i++) {
+        if (gn_id_eq(&op->found[i].id, &r.owner)) {
+            op->found[i].addr = *addr; /* This record is newer, and the member may have moved. */
+            return;
+        }
+    }
     op->found_all++;
     size_t place = op->found_len < GN_GOSSIP_MEMBERS_MAX ? op->found_len++ : gn_rng_below(&t->rng, op->found_all);
     if (place < GN_GOSSIP_MEMBERS_MAX)
@@ -669,8 +683,9 @@ static void topics_search(struct gn_topics *t, const struct gn_id *target)
 
 /* ---- Messages without a subscription: wait for a neighbour, publish, tell ---- */
 
-#define WAIT GN_SECONDS(4) /* after joining for the first neighbour; after the call for room */
-#define AGAIN GN_MS(20)    /* the neighbours are behind */
+#define WAIT GN_SECONDS(4)      /* after joining, for the first neighbour */
+#define WAIT_MAX GN_SECONDS(18) /* for that on a slow network, and for capacity; `publish` waits 20 s */
+#define AGAIN GN_MS(20)         /* the neighbours are behind */
 #define POSTS_MAX 1024U
 
 static void end_post(struct gn_topics_post *p, enum gn_err err, size_t neighbours)
@@ -689,8 +704,11 @@ static bool publish_if_due(struct gn_topics_post *p)
     struct gn_topics *t = p->topics;
     gn_time_us now = gn_os_clock_now();
     size_t neighbours = gn_gossip_neighbours(t->gossip, &p->target, NULL, 0);
-    if (neighbours == 0 && now < p->alone_until) {
-        p->due = p->alone_until;
+    /* A node that was in the topic before has had its time to find neighbours: perhaps there are none. */
+    const gn_time_us alone_until =
+        gn_time_add(p->subscription->topic->joined_at, gn_time_min(stretch_timeout(t, WAIT), WAIT_MAX));
+    if (neighbours == 0 && now < alone_until) {
+        p->due = alone_until;
         return false;
     }
     enum gn_err err = gn_topics_publish(t, &p->target, gn_slice_of(p->bytes, p->len));
@@ -723,7 +741,7 @@ enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_post **post, st
         return GN_E_NO_MEMORY;
     *p = (struct gn_topics_post){.topics = t, .fn = fn, .user = user, .len = data.len};
     p->due = gn_os_clock_now();
-    p->until = gn_time_add(p->due, WAIT);
+    p->until = gn_time_add(p->due, WAIT_MAX);
     if (data.len > 0)
         memcpy(p->bytes, data.data, data.len);
     gn_topics_target(t, &p->target, name);
@@ -732,8 +750,6 @@ enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_post **post, st
         gn_alloc_free(t->config.alloc, p);
         return err;
     }
-    /* A node that was in the topic before has had its time to find neighbours: perhaps there are none. */
-    p->alone_until = gn_time_add(p->subscription->topic->joined_at, WAIT);
     gn_list_push_back(&t->posts, &p->node);
     t->posts_len++;
     *post = p;
@@ -825,7 +841,7 @@ static void topics_look_for_twin(struct gn_topics *t, const struct gn_topics_top
     const struct gn_command ping = {.type = GN_CMD_PING,
                                     .contact = {.id = own->owner, .addr = own->addrs[0]},
                                     .target = topic->target,
-                                    .timeout_us = WITHIN};
+                                    .timeout_us = stretch_timeout(t, WITHIN)};
     (void)!topics_begin_op(t, &ping, twin_on_answer);
 }
 
@@ -915,6 +931,7 @@ static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
 {
     in->now = gn_os_clock_now();
     in->wall = gn_host_wall(t->config.host);
+    gn_gossip_set_patience(t->gossip, stretch_timeout(t, GN_SECONDS(1)));
     struct gn_gossip_outbox *outbox = t->outboxes[t->filling];
     enum gn_err err = gn_gossip_step(t->gossip, outbox, in);
     if (t->acting) /* the loop below goes on with it */
@@ -1099,12 +1116,23 @@ void gn_topics_unsubscribe(struct gn_topics_subscription *s)
 enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, struct gn_slice data)
 {
     struct gn_gossip_input in = {.type = GN_GOSSIP_IN_PUBLISH, .topic = *target, .data = data};
-    return topics_step(t, &in);
+    const gn_time_us now = gn_os_clock_now();
+    if (gn_ratelimit_level(&t->published, now) == 0)
+        return GN_E_AGAIN;
+    const enum gn_err err = topics_step(t, &in);
+    if (!err)
+        (void)gn_ratelimit_take(&t->published, 1, now);
+    return err;
 }
 
 void gn_topics_network_changed(struct gn_topics *t)
 {
     struct gn_gossip_input in = {.type = GN_GOSSIP_IN_NET_CHANGED};
+    GN_LIST_FOR (n, &t->topics) { /* The published records name the old addresses. */
+        struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
+        topic->announce_failed = 0;
+        topic->announce_at = gn_time_min(topic->announce_at, gn_time_add(gn_os_clock_now(), RETRY_FIRST));
+    }
     (void)topics_step(t, &in);
 }
 
@@ -1121,6 +1149,7 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
     gn_list_init(&t->topics);
     gn_list_init(&t->posts);
     gn_list_init(&t->ops);
+    gn_ratelimit_init(&t->published, PUBLISH_PER_S, PUBLISH_BURST, gn_os_clock_now());
     const struct gn_gossip_config gossip = {
         .self = *gn_host_id(config->host), .allow_private = config->allow_private, .began = (uint32_t)config->epoch};
     enum gn_err err = gn_os_random_seed(&t->rng);

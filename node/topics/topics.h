@@ -69,15 +69,15 @@ GN_MUST_CHECK enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_top
                                               const struct gn_topics_listener *listener, void *data);
 void gn_topics_unsubscribe(struct gn_topics_subscription *s);
 /* To a topic that we are in, at once. Copies. LIMIT: longer than GN_GOSSIP_MESSAGE_MAX. NOT_FOUND: not joined. AGAIN:
- * the neighbours are behind, try again soon. */
+ * a neighbour is behind, or this node has published more than 900 messages a second; try again soon. */
 GN_MUST_CHECK enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, struct gn_slice data);
 
 /* Told once, from the loop: it was published, and `neighbours` got it. CANCELLED: the node ends. */
 typedef void (*gn_topics_posted_fn)(void *data, enum gn_err err, size_t neighbours);
 struct gn_topics_post;
-/* Joins if need be, waits for the first neighbour (four seconds at most), then publishes. Copies. *post is for
- * gn_topics_post_cancel until `fn` was called. Errors as both above, FULL also when too many wait; then fn is not
- * called. */
+/* Joins if need be, waits for the first neighbour (4 s, or up to 18 s on a slow network) and for capacity, then
+ * publishes. Copies. *post is for gn_topics_post_cancel until `fn` was called. Errors as both above, FULL also when too
+ * many wait; then fn is not called. */
 GN_MUST_CHECK enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_post **post, struct gn_slice name,
                                          struct gn_slice data, gn_topics_posted_fn fn, void *user);
 /* The result is not wanted any more: fn is not called. */

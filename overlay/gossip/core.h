@@ -34,6 +34,7 @@ struct gn_gossip_core {
     struct gn_gossip_outbox *out; /* NULL between steps */
     gn_time_us now;
     gn_wall_s wall;
+    gn_time_us second;      /* One second, stretched on a slow network. Timeouts are multiples of it. */
     uint32_t spent_session; /* of a topic that was left: no topic gets it again */
 };
 

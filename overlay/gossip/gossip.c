@@ -112,7 +112,7 @@ static enum gn_err on_frame(struct gn_gossip *g, const struct gn_gossip_input *i
         g->core.counters.malformed++;
         return err;
     }
-    gn_gossip_peer_heard(g->peers, &in->peer);
+    gn_gossip_peer_heard(g->peers, &in->peer, in->data.len);
     if (f.type == GN_GOSSIP_PING || f.type == GN_GOSSIP_PONG) {
         gn_gossip_peer_answer(g->peers, &in->peer, &f);
         return GN_OK;
@@ -192,7 +192,9 @@ static enum gn_err dispatch_gossip_input(struct gn_gossip *g, const struct gn_go
     case GN_GOSSIP_IN_ROOM:
         p = gn_gossip_peer_find(g->peers, &in->peer.id);
         if (p)
-            gn_gossip_peer_set_full(p, in->type == GN_GOSSIP_IN_FULL);
+            gn_gossip_peer_set_full(g->peers, p, in->type == GN_GOSSIP_IN_FULL);
+        for (size_t i = 0; p && in->type == GN_GOSSIP_IN_ROOM && i < g->topics_len; i++)
+            gn_gossip_view_writable(g->topics[i].view, &in->peer.id);
         return GN_OK;
     case GN_GOSSIP_IN_MEMBERS:
         t = find_topic(g, &in->topic);
@@ -215,6 +217,11 @@ enum gn_err gn_gossip_step(struct gn_gossip *g, struct gn_gossip_outbox *out, co
     enum gn_err err = dispatch_gossip_input(g, in);
     g->core.out = NULL;
     return err;
+}
+
+void gn_gossip_set_patience(struct gn_gossip *g, gn_time_us second)
+{
+    g->core.second = gn_time_max(second, GN_SECONDS(1));
 }
 
 gn_time_us gn_gossip_deadline(const struct gn_gossip *g)
@@ -264,7 +271,7 @@ enum gn_err gn_gossip_new(struct gn_gossip **out, const struct gn_gossip_config 
     *out = g;
     if (!g)
         return GN_E_NO_MEMORY;
-    g->core = (struct gn_gossip_core){.config = *config, .env = env, .now = now};
+    g->core = (struct gn_gossip_core){.config = *config, .env = env, .now = now, .second = GN_SECONDS(1)};
     g->core.spent_session = config->began > 0 ? config->began - 1U : 0;
     if (g->core.config.topics_max == 0 || g->core.config.topics_max > GN_GOSSIP_TOPICS_MAX)
         g->core.config.topics_max = GN_GOSSIP_TOPICS_MAX;

@@ -129,6 +129,9 @@ void gn_gossip_free(struct gn_gossip *g);
 /* Takes one input, appends its effects. Errors are about the input, or NO_MEMORY; the engine stays usable. */
 GN_MUST_CHECK enum gn_err gn_gossip_step(struct gn_gossip *g, struct gn_gossip_outbox *out,
                                          const struct gn_gossip_input *in);
+/* Lengthens the timeouts on a slow network. `second` is the time that replaces one second; less than a second has no
+ * effect. Once a neighbour's round-trip time is measured, the engine uses that measurement as well. */
+void gn_gossip_set_patience(struct gn_gossip *g, gn_time_us second);
 /* When an IN_TIMER must come at the latest; GN_TIME_NEVER if nothing waits. */
 gn_time_us gn_gossip_deadline(const struct gn_gossip *g);
 

@@ -195,8 +195,10 @@ void gn_gossip_history_free(struct gn_gossip_history *h)
 
 void gn_gossip_history_forget_links(struct gn_gossip_history *h, uint16_t links)
 {
-    for (uint64_t i = h->seen_first; i < h->seen_next; i++)
+    for (uint64_t i = h->seen_first; i < h->seen_next; i++) {
         seen_at(h, i)->knows &= (uint16_t)~links;
+        seen_at(h, i)->owed &= (uint16_t)~links;
+    }
 }
 
 /* ---- Do both have the same? ---- */

@@ -28,6 +28,7 @@ struct gn_gossip_seen {
     struct gn_gossip_kept *kept; /* NULL: not any more */
     uint32_t at;                 /* when it was published */
     uint16_t knows;              /* links whose peer has it: nothing to tell them */
+    uint16_t owed;               /* links that did not get it because their stream was full */
     uint8_t by;                  /* the link that it came by first */
     bool asked;                  /* we had to ask for it */
 };

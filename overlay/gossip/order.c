@@ -4,8 +4,8 @@
 #include "base/check.h"
 #include "base/map.h"
 
-#define WAIT GN_SECONDS(2) /* for one that is missing */
-#define WAITING_MAX 256U   /* messages of a topic that wait for an earlier one */
+#define WAIT_SECONDS 2U  /* for one that is missing */
+#define WAITING_MAX 256U /* messages of a topic that wait for an earlier one */
 #define PUBLISHERS_MAX 1024U
 
 struct publisher {
@@ -21,6 +21,7 @@ struct gn_gossip_order {
     struct gn_map publishers; /* id -> struct publisher */
     struct gn_list waiting;   /* the one that came first first */
     size_t waiting_len;
+    gn_time_us last_due; /* keeps `waiting` sorted when the timeout shrinks */
     uint64_t delivered, missed;
 };
 
@@ -150,7 +151,8 @@ void gn_gossip_order_deliver(struct gn_gossip_order *o, struct gn_gossip_kept *m
     }
     if (o->waiting_len == WAITING_MAX)
         deliver_despite_gap(o, GN_CONTAINER_OF(gn_list_first(&o->waiting), struct gn_gossip_kept, waiting));
-    m->due = gn_time_add(o->core->now, WAIT);
+    o->last_due = gn_time_max(o->last_due, gn_time_add(o->core->now, WAIT_SECONDS * o->core->second));
+    m->due = o->last_due;
     gn_gossip_history_hold(m);
     gn_list_push_back(&o->waiting, &m->waiting);
     o->waiting_len++;

@@ -6,7 +6,10 @@
 #include "base/ratelimit.h"
 
 #define KEEPALIVE_MS 5000U
-#define ANSWER_MIN GN_SECONDS(1)
+#define HOLD_BACK_SECONDS 10U
+/* A peer that sends faster than its link carries has its PINGs stuck in its own queue. It gets a PONG anyway. */
+#define REASSURE_BYTES 16384U
+#define REASSURE_EVERY GN_SECONDS(2)
 #define MISSED_MAX 2U
 #define HEALTH_MAX 7U
 #define LATE GN_MS(750) /* a timer that comes so much too late: we are slow, not the others */
@@ -31,6 +34,11 @@ struct gn_gossip_peer {
     uint32_t nonce;
     uint64_t topics; /* in which it is our neighbour, their tags xored */
     gn_time_us srtt_us;
+    uint32_t first_nonce;   /* of the oldest PING without a PONG */
+    gn_time_us first_asked; /* when that PING was sent; 0 if there is none */
+    gn_time_us ponged;      /* when we last sent a PONG */
+    size_t received;        /* bytes since then */
+    gn_time_us full_since;
     bool full; /* its stream takes no more */
     struct gn_ratelimit messages;
 };
@@ -71,9 +79,16 @@ bool gn_gossip_peer_is_full(const struct gn_gossip_peer *p)
     return p->full;
 }
 
-void gn_gossip_peer_set_full(struct gn_gossip_peer *p, bool full)
+void gn_gossip_peer_set_full(const struct gn_gossip_peers *ps, struct gn_gossip_peer *p, bool full)
 {
+    if (full && !p->full)
+        p->full_since = ps->core->now;
     p->full = full;
+}
+
+bool gn_gossip_peer_holds_back(const struct gn_gossip_peers *ps, const struct gn_gossip_peer *p)
+{
+    return p->full && gn_time_sub(ps->core->now, p->full_since) < HOLD_BACK_SECONDS * ps->core->second;
 }
 
 bool gn_gossip_peer_take_message(struct gn_gossip_peers *ps, struct gn_gossip_peer *p, const struct gn_id *publisher)
@@ -94,7 +109,8 @@ static gn_time_us due_of(const struct gn_gossip_peers *ps, const struct gn_gossi
 {
     if (p->asked == 0)
         return gn_time_add(p->heard, keepalive_interval(ps));
-    return gn_time_add(p->asked, gn_time_max(ANSWER_MIN, 4U * p->srtt_us) * (1U + ps->health));
+    const gn_time_us timeout = gn_time_max(ps->core->second, 4U * p->srtt_us) * (1U + ps->health);
+    return gn_time_add(p->asked, timeout << p->missed);
 }
 
 static void plan_peers_timer(struct gn_gossip_peers *ps)
@@ -151,6 +167,10 @@ static void send_ping(struct gn_gossip_peers *ps, struct gn_gossip_peer *p)
 {
     p->asked = ps->core->now;
     p->nonce = gn_rng_u32(ps->core->env->rng);
+    if (p->first_asked == 0) {
+        p->first_asked = p->asked;
+        p->first_nonce = p->nonce;
+    }
     struct gn_gossip_frame f = {.type = GN_GOSSIP_PING, .nonce = p->nonce, .topics = p->topics};
     gn_gossip_send(ps->core, &p->contact, &f);
 }
@@ -207,7 +227,18 @@ void gn_gossip_peers_suspect(struct gn_gossip_peers *ps)
     plan_peers_timer(ps);
 }
 
-void gn_gossip_peer_heard(struct gn_gossip_peers *ps, const struct gn_contact *from)
+/* `p` is NULL if no topic uses the peer. */
+static void send_pong(struct gn_gossip_peers *ps, struct gn_gossip_peer *p, const struct gn_contact *to, uint32_t nonce)
+{
+    const struct gn_gossip_frame pong = {.type = GN_GOSSIP_PONG, .nonce = nonce, .topics = p ? p->topics : 0};
+    gn_gossip_send(ps->core, to, &pong);
+    if (p) {
+        p->ponged = ps->core->now;
+        p->received = 0;
+    }
+}
+
+void gn_gossip_peer_heard(struct gn_gossip_peers *ps, const struct gn_contact *from, size_t len)
 {
     struct gn_gossip_peer *p = gn_gossip_peer_find(ps, &from->id);
     if (!p)
@@ -215,6 +246,9 @@ void gn_gossip_peer_heard(struct gn_gossip_peers *ps, const struct gn_contact *f
     p->heard = ps->core->now;
     if (from->addr.family != GN_ADDR_NONE)
         p->contact.addr = from->addr;
+    p->received += len;
+    if (p->received >= REASSURE_BYTES && gn_time_sub(p->heard, p->ponged) >= REASSURE_EVERY)
+        send_pong(ps, p, from, 0);
 }
 
 /* Both sides must mean the same topics. What differs twice in a row was lost with a connection: begin anew. */
@@ -232,10 +266,10 @@ void gn_gossip_peer_answer(struct gn_gossip_peers *ps, const struct gn_contact *
 {
     struct gn_gossip_peer *p = gn_gossip_peer_find(ps, &from->id);
     if (f->type == GN_GOSSIP_PING) {
-        struct gn_gossip_frame pong = {.type = GN_GOSSIP_PONG, .nonce = f->nonce, .topics = p ? p->topics : 0};
-        gn_gossip_send(ps->core, from, &pong);
-    } else if (p && p->asked > 0 && p->nonce == f->nonce) {
-        gn_time_us rtt = gn_time_sub(ps->core->now, p->asked);
+        send_pong(ps, p, from, f->nonce);
+    } else if (p && p->first_asked > 0 && (p->first_nonce == f->nonce || (p->asked > 0 && p->nonce == f->nonce))) {
+        gn_time_us rtt = gn_time_sub(ps->core->now, p->first_nonce == f->nonce ? p->first_asked : p->asked);
+        p->first_asked = 0;
         p->srtt_us = p->srtt_us ? (7U * p->srtt_us + rtt) / 8U : rtt;
         if (p->missed > 0 && ps->health < HEALTH_MAX)
             ps->health++; /* it was there all the time: we had been too quick */

@@ -36,12 +36,15 @@ const struct gn_contact *gn_gossip_peer_contact(const struct gn_gossip_peer *p);
 gn_time_us gn_gossip_peer_srtt(const struct gn_gossip_peer *p); /* 0 = unknown */
 /* Its stream takes no more for now. */
 bool gn_gossip_peer_is_full(const struct gn_gossip_peer *p);
-void gn_gossip_peer_set_full(struct gn_gossip_peer *p, bool full);
+void gn_gossip_peer_set_full(const struct gn_gossip_peers *ps, struct gn_gossip_peer *p, bool full);
+/* Returns true if the peer's stream is full, but not for so long that publishers should stop waiting for it. */
+bool gn_gossip_peer_holds_back(const struct gn_gossip_peers *ps, const struct gn_gossip_peer *p);
 /* One more new message came from it. False: too many of its own, or of this publisher by whatever peers. */
 GN_MUST_CHECK bool gn_gossip_peer_take_message(struct gn_gossip_peers *ps, struct gn_gossip_peer *p,
                                                const struct gn_id *publisher);
 
-void gn_gossip_peer_heard(struct gn_gossip_peers *ps, const struct gn_contact *from);
+/* A frame of `len` bytes has arrived. */
+void gn_gossip_peer_heard(struct gn_gossip_peers *ps, const struct gn_contact *from, size_t len);
 /* A PING or PONG has come. */
 void gn_gossip_peer_answer(struct gn_gossip_peers *ps, const struct gn_contact *from, const struct gn_gossip_frame *f);
 /* Asks how far away it is, unless that is known or asked already. */

@@ -27,6 +27,7 @@
 struct branch {
     struct gn_gossip_peer *peer; /* NULL: no neighbour there */
     bool eager;
+    bool is_owed;            /* Messages were held back while its stream was full. */
     uint8_t duplicates;      /* in a row */
     gn_time_us duplicate_at; /* the last one */
     uint64_t told;           /* messages up to this one were announced to it */
@@ -100,6 +101,35 @@ static struct gn_slice signed_bytes(uint8_t out[44], const struct gn_id *id)
     return gn_slice_of(out, 44);
 }
 
+/* Returns true if the neighbour's stream is full. The message is then sent by gn_gossip_tree_writable. */
+static bool defer_if_full(const struct gn_gossip_tree *t, struct branch *b, struct gn_gossip_seen *seen)
+{
+    if (!gn_gossip_peer_is_full(b->peer))
+        return false;
+    seen->owed |= bit_of(t, b);
+    b->is_owed = true;
+    return true;
+}
+
+static void send_kept(struct gn_gossip_tree *t, const struct branch *b, struct gn_gossip_seen *seen)
+{
+    struct gn_gossip_effect fx = {.type = GN_GOSSIP_FX_SEND, .peer = *gn_gossip_peer_contact(b->peer)};
+    gn_gossip_emit(t->core, &fx, gn_slice_of(seen->kept->frame, seen->kept->len));
+    seen->knows |= bit_of(t, b);
+}
+
+void gn_gossip_tree_writable(struct gn_gossip_tree *t, unsigned link)
+{
+    struct branch *b = branch_at(t, link);
+    const uint64_t end = b->is_owed ? gn_gossip_history_end(t->history) : 0;
+    b->is_owed = false;
+    for (uint64_t i = gn_gossip_history_first(t->history); i < end; i++) {
+        struct gn_gossip_seen *seen = gn_gossip_history_at(t->history, i);
+        if (seen->kept && (seen->owed & ~seen->knows & bit_of(t, b)))
+            send_kept(t, b, seen);
+    }
+}
+
 /* At once to those of the tree that do not have it; the others hear of it with the next announcement. */
 static void push_to_tree(struct gn_gossip_tree *t, struct gn_gossip_kept *m, struct gn_gossip_seen *seen)
 {
@@ -108,7 +138,7 @@ static void push_to_tree(struct gn_gossip_tree *t, struct gn_gossip_kept *m, str
     bool stored = false;
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++) {
         struct branch *b = &t->branches[i];
-        if (!b->peer || (seen->knows & (1U << i)) || gn_gossip_peer_is_full(b->peer) || !b->eager)
+        if (!b->peer || (seen->knows & (1U << i)) || !b->eager || defer_if_full(t, b, seen))
             continue;
         struct gn_gossip_effect fx = {.type = GN_GOSSIP_FX_SEND, .peer = *gn_gossip_peer_contact(b->peer)};
         fx.data.len = m->len;
@@ -123,10 +153,13 @@ static void push_to_tree(struct gn_gossip_tree *t, struct gn_gossip_kept *m, str
         t->tell_at = gn_time_add(c->now, TELL_EVERY);
 }
 
-static bool all_full(const struct gn_gossip_tree *t)
+/* A publisher waits for its slowest neighbour, but not for one that has stalled while others can be served. */
+static bool must_wait(const struct gn_gossip_tree *t)
 {
     unsigned up = 0, full = 0;
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++) {
+        if (t->branches[i].peer && gn_gossip_peer_holds_back(t->peers, t->branches[i].peer))
+            return true;
         up += t->branches[i].peer != NULL;
         full += t->branches[i].peer && gn_gossip_peer_is_full(t->branches[i].peer);
     }
@@ -139,7 +172,7 @@ enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice dat
     uint8_t sig[64], text[44];
     if (data.len > GN_GOSSIP_MESSAGE_MAX)
         return GN_E_LIMIT;
-    if (all_full(t))
+    if (must_wait(t))
         return GN_E_AGAIN;
     struct gn_gossip_frame f = {.type = GN_GOSSIP_MESSAGE,
                                 .topic = t->tag,
@@ -171,7 +204,7 @@ void gn_gossip_tree_begin(struct gn_gossip_tree *t)
     uint64_t first = gn_gossip_history_first(t->history);
     for (uint64_t i = t->unheard > first ? t->unheard : first; i < gn_gossip_history_end(t->history); i++) {
         struct gn_gossip_seen *seen = gn_gossip_history_at(t->history, i);
-        if (seen->kept && seen->at + UNHEARD_S >= t->core->wall)
+        if (seen->kept && seen->at + UNHEARD_S * t->core->second / GN_SECONDS(1) >= t->core->wall)
             push_to_tree(t, seen->kept, seen);
     }
 }
@@ -189,7 +222,7 @@ static void learn_lag(struct gn_gossip_tree *t, gn_time_us lag)
 static gn_time_us graft_delay(const struct gn_gossip_tree *t)
 {
     gn_time_us span = gn_time_max(2U * t->parent_srtt_us + GN_MS(20), t->lag_us + 4U * t->lag_dev_us);
-    return gn_time_min(gn_time_max(span, ASK_MIN), ASK_MAX);
+    return gn_time_min(gn_time_max(span, ASK_MIN), gn_time_max(ASK_MAX, t->parent_srtt_us / 2U));
 }
 
 /* A part of the tree no more, unless it is the last one. */
@@ -390,7 +423,9 @@ static struct branch *pick_graft_link(struct gn_gossip_tree *t, const struct wan
 static size_t send_graft(struct gn_gossip_tree *t, struct branch *b, bool old)
 {
     uint8_t *ids = gn_gossip_outbox_ids(t->core->out);
-    gn_time_us now = t->core->now, again = gn_time_max(2U * gn_gossip_peer_srtt(b->peer) + GN_MS(100), ASK_AGAIN_MIN);
+    const gn_time_us now = t->core->now, srtt = gn_gossip_peer_srtt(b->peer);
+    const gn_time_us again =
+        gn_time_max(srtt > 0 ? 2U * srtt + GN_MS(100) : t->core->second - GN_SECONDS(1), ASK_AGAIN_MIN);
     const void *key = NULL;
     void *value = NULL;
     size_t len = 0;
@@ -450,13 +485,12 @@ void gn_gossip_tree_on_graft(struct gn_gossip_tree *t, unsigned link, const stru
         b->eager = true;
         b->duplicates = 0;
     }
-    for (size_t i = 0; i < f->data.len && !gn_gossip_peer_is_full(b->peer); i += 8U) {
+    for (size_t i = 0; i < f->data.len; i += 8U) {
         struct gn_gossip_seen *seen = gn_gossip_history_find(t->history, gn_load_u64(f->data.data + i));
         if (!seen || !seen->kept || (seen->knows & bit_of(t, b)))
             continue; /* what was sent is on its way: streams lose nothing */
-        struct gn_gossip_effect fx = {.type = GN_GOSSIP_FX_SEND, .peer = *gn_gossip_peer_contact(b->peer)};
-        gn_gossip_emit(t->core, &fx, gn_slice_of(seen->kept->frame, seen->kept->len));
-        seen->knows |= bit_of(t, b);
+        if (!defer_if_full(t, b, seen))
+            send_kept(t, b, seen);
     }
 }
 

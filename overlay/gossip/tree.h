@@ -26,6 +26,9 @@ void gn_gossip_tree_begin(struct gn_gossip_tree *t);
  * asked. */
 void gn_gossip_tree_remove(struct gn_gossip_tree *t, unsigned link);
 
+/* The neighbour's stream accepts data again. Sends the cached messages that were held back. */
+void gn_gossip_tree_writable(struct gn_gossip_tree *t, unsigned link);
+
 /* As GN_GOSSIP_IN_PUBLISH. */
 GN_MUST_CHECK enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice data);
 /* A MESSAGE, `frame` as it came. `fresh`: nobody had sent it before. AUTH: its signature is wrong, which only the

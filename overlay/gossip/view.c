@@ -28,15 +28,17 @@
 #define SHUFFLE_AGE GN_SECONDS(30)
 #define RESCUE_ONE_IN 50U /* at most: each member of a small topic does more, so that some search is never far off */
 #define LOST_ONE_IN 4U    /* shuffles: a lost neighbour is asked again, */
-#define LOST_FOR GN_MINUTES(10)   /* for as long as messages are remembered */
-#define ASK_TIMEOUT GN_SECONDS(4) /* a handshake and an answer from the other side of the world */
-#define ASK_FRESH GN_SECONDS(1)   /* an answer is likely to come still */
-#define ASK_AT_ONCE 4U            /* twice as many when there is no neighbour at all */
+#define LOST_FOR GN_MINUTES(10) /* for as long as messages are remembered */
+#define ASK_DOUBLED_MAX 2U
+#define ASK_SECONDS 4U          /* a handshake and an answer from the other side of the world */
+#define ASK_FRESH GN_SECONDS(1) /* an answer is likely to come still */
+#define ASK_AT_ONCE 4U          /* twice as many when there is no neighbour at all */
 #define FILL_EVERY GN_MS(500)
 #define FILL_EVERY_MAX GN_SECONDS(30)
 #define SEARCH_EVERY GN_SECONDS(1) /* doubled each time */
 #define SEARCH_DOUBLED_MAX 6U
-#define SEARCH_FEW 5U /* times slower while there is a neighbour at all */
+#define SEARCH_EAGER 20U /* For this many searches, a member without neighbours pauses for 20 s at most. */
+#define SEARCH_FEW 5U    /* times slower while there is a neighbour at all */
 #define SEARCH_ANSWER GN_SECONDS(30)
 #define TRIED_MIN 5U
 
@@ -77,6 +79,7 @@ struct gn_gossip_view {
     unsigned searches;                         /* since we had neighbours enough */
     unsigned refused;                          /* members that had enough neighbours, in a row */
     unsigned tried, failed;                    /* members that were asked of late, and did not answer */
+    unsigned ask_doubled;                      /* back-off after ACCEPTs that arrived too late */
     bool searching, rescue;
     struct gn_gossip_member lost; /* the neighbour that was lost last: perhaps the network between us is */
     gn_time_us lost_at;           /* 0: none */
@@ -90,6 +93,11 @@ static struct link *find_link(struct gn_gossip_view *v, const struct gn_id *id)
         if (v->links[i].state != LINK_FREE && gn_id_eq(&gn_gossip_peer_contact(v->links[i].peer)->id, id))
             return &v->links[i];
     return NULL;
+}
+
+static gn_time_us ask_timeout(const struct gn_gossip_view *v)
+{
+    return ASK_SECONDS * v->core->second << v->ask_doubled;
 }
 
 static unsigned index_of(const struct gn_gossip_view *v, const struct link *l)
@@ -327,8 +335,12 @@ static void on_accept(struct gn_gossip_view *v, const struct gn_contact *from, c
     struct link *l = find_link(v, &from->id);
     if (!l) { /* the answer came too late */
         gn_gossip_send_plain(v->core, from, GN_GOSSIP_DISCONNECT, v->tag, GN_GOSSIP_STAYS);
+        v->ask_doubled += v->ask_doubled < ASK_DOUBLED_MAX;
+        remember_peer(v, from);
         return;
     }
+    if (v->ask_doubled > 0 && gn_time_sub(v->core->now, l->since) < ask_timeout(v) / 4U)
+        v->ask_doubled--;
     v->refused = 0;
     v->tried++;
     if (l->state != LINK_UP)
@@ -495,6 +507,8 @@ static gn_time_us next_search(const struct gn_gossip_view *v)
     unsigned doubled = v->searches < SEARCH_DOUBLED_MAX ? v->searches : SEARCH_DOUBLED_MAX;
     if (up >= ACTIVE_MIN)
         return GN_TIME_NEVER;
+    if (up == 0 && v->searches < SEARCH_EAGER && doubled == SEARCH_DOUBLED_MAX)
+        doubled--;
     gn_time_us span = v->searches == 0 ? 0 : (SEARCH_EVERY << doubled) / 2U * (up > 0 ? SEARCH_FEW : 1U);
     return gn_time_add(v->core->now, gn_rng_jitter(v->core->env->rng, span, 25));
 }
@@ -567,7 +581,7 @@ static void expire_asked(struct gn_gossip_view *v)
 {
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++) {
         struct link *l = &v->links[i];
-        if (l->state == LINK_ASKED && v->core->now >= gn_time_add(l->since, ASK_TIMEOUT)) {
+        if (l->state == LINK_ASKED && v->core->now >= gn_time_add(l->since, ask_timeout(v))) {
             v->tried++;
             v->failed++;
             end_link(v, l, false);
@@ -615,7 +629,7 @@ void gn_gossip_view_plan(struct gn_gossip_view *v)
         due = gn_time_min(due, v->fill_at);
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++)
         if (v->links[i].state == LINK_ASKED)
-            due = gn_time_min(due, gn_time_add(v->links[i].since, ASK_TIMEOUT));
+            due = gn_time_min(due, gn_time_add(v->links[i].since, ask_timeout(v)));
     gn_timer_set(&v->core->timers, &v->timer, due);
 }
 
@@ -708,6 +722,13 @@ void gn_gossip_view_drop(struct gn_gossip_view *v, const struct gn_id *peer)
     struct link *l = find_link(v, peer);
     if (l && l->state == LINK_UP)
         end_link(v, l, true);
+}
+
+void gn_gossip_view_writable(struct gn_gossip_view *v, const struct gn_id *peer)
+{
+    const struct link *l = find_link(v, peer);
+    if (l && l->state == LINK_UP)
+        gn_gossip_tree_writable(v->tree, index_of(v, l));
 }
 
 void gn_gossip_view_net_changed(struct gn_gossip_view *v)

@@ -30,6 +30,8 @@ void gn_gossip_view_members(struct gn_gossip_view *v, const struct gn_contact *m
 void gn_gossip_view_down(struct gn_gossip_view *v, const struct gn_id *peer);
 /* Ends the link of a neighbour, and tells it. */
 void gn_gossip_view_drop(struct gn_gossip_view *v, const struct gn_id *peer);
+/* The peer's stream accepts data again. */
+void gn_gossip_view_writable(struct gn_gossip_view *v, const struct gn_id *peer);
 void gn_gossip_view_net_changed(struct gn_gossip_view *v);
 /* A timer of kind VIEW or TREE, which belongs to some view. */
 void gn_gossip_view_timer(struct gn_timer *t);

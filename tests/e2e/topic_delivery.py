@@ -1,0 +1,80 @@
+"""An accepted message is delivered or counted as missed, also in a burst and after every subscriber has moved."""
+import contextlib
+import json
+import subprocess
+import threading
+import time
+
+from libswarm import PROGRAM, SANITIZED, Swarm, check, main, wait_for
+
+
+@contextlib.contextmanager
+def subscription(node, output=subprocess.DEVNULL):
+    command = [PROGRAM, "--data-dir", node.dir, "--json", "subscribe", "news"]
+    process = subprocess.Popen(command, stdout=output, stderr=subprocess.DEVNULL)
+    try:
+        yield process
+    finally:
+        process.kill()
+        process.wait()
+
+
+def topic(node):
+    return (node.json("GET", "/v1/topics")["topics"] or [{"neighbours": [], "delivered": 0}])[0]
+
+
+def post(node, body):
+    status, _, answer = node.ask("POST", "/v1/topics/news", body, {"Content-Type": "application/octet-stream"})
+    check(status == 200, f"{status} {answer!r}")
+    return json.loads(answer)["neighbours"]
+
+
+def a_burst_is_paced_below_the_limit_of_the_receivers():
+    with Swarm() as swarm:
+        publisher, subscriber = swarm.start(2)
+        with subscription(subscriber):
+            wait_for("a neighbour", lambda: post(publisher, b"first"), 20)
+            began = time.monotonic()
+            for number in range(5000):
+                post(publisher, b"%d" % number)
+            check(5000 <= 2000 + 1000 * (time.monotonic() - began), "the publisher was not slowed down")
+            wait_for("every message", lambda: topic(subscriber)["delivered"] >= 5001)
+            check(topic(subscriber)["missed"] == 0, f"{topic(subscriber)}")
+
+
+def a_slow_reader_finds_its_losses_in_missed():
+    with Swarm() as swarm:
+        publisher, subscriber = swarm.start(2)
+        with subscription(subscriber, subprocess.PIPE) as reader:
+            wait_for("a neighbour", lambda: post(publisher, b"first"), 20)
+            for _ in range(200):
+                post(publisher, b"x" * 16000)
+            wait_for("the node to receive them", lambda: topic(subscriber)["delivered"] > 200)
+            lines = []
+            threading.Thread(target=lambda: [lines.append(json.loads(line)) for line in reader.stdout], daemon=True).start()
+            wait_for("200 messages to be printed or counted",
+                     lambda: sum(line["missed"] + line.get("text", "").startswith("x") for line in lines) == 200)
+            check(any(line["missed"] for line in lines), "nothing was dropped, so the test shows nothing")
+
+
+def subscribers_find_each_other_after_all_of_them_have_moved():
+    def meet_and_crash(nodes):
+        with contextlib.ExitStack() as stack:
+            for node in nodes:
+                stack.enter_context(subscription(node))
+            wait_for("the subscribers to meet", lambda: all(len(topic(node)["neighbours"]) == 2 for node in nodes), 30)
+            for node in nodes:
+                node.kill()
+
+    with Swarm() as swarm:
+        moving = swarm.start(4)[1:]
+        meet_and_crash(moving)
+        for i, node in enumerate(moving):
+            node.options += ["--listen", f"127.0.0.{10 + i}:0"]
+            node.start()
+        meet_and_crash([node.wait_ready() for node in moving])
+
+
+if __name__ == "__main__":
+    slow = () if SANITIZED else (a_burst_is_paced_below_the_limit_of_the_receivers, subscribers_find_each_other_after_all_of_them_have_moved)
+    main(*slow, a_slow_reader_finds_its_losses_in_missed)

@@ -1,0 +1,74 @@
+/* tests/unit/overlay/test_gossip_backpressure.c - a neighbour whose stream is full slows the publisher and loses
+ * nothing. */
+#include "tests/support/gn_cmocka.h"
+
+#include "overlay/gossip/frame.h"
+#include "tests/support/gossip_bus.h"
+
+static struct gossip_bus bus;
+
+static void join_three_members(void)
+{
+    gossip_bus_init(&bus, 3, gn_alloc_default());
+    for (size_t i = 0; i < 3; i++)
+        assert_int_equal(gossip_bus_join(&bus, i), GN_OK);
+    gossip_bus_run(&bus, GN_SECONDS(5));
+}
+
+static void set_stream(size_t from, size_t to, enum gn_gossip_input_type type)
+{
+    assert_int_equal(
+        gossip_bus_step(&bus, from, (struct gn_gossip_input){.type = type, .peer = bus.members[to].contact}), GN_OK);
+}
+
+static void a_publisher_waits_for_one_full_neighbour_but_not_forever(void **state)
+{
+    (void)state;
+    join_three_members();
+    set_stream(0, 2, GN_GOSSIP_IN_FULL);
+    assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_E_AGAIN);
+    gossip_bus_run(&bus, GN_SECONDS(11));
+    assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
+    gossip_bus_fini(&bus);
+}
+
+static void held_back_messages_are_sent_when_the_stream_drains(void **state)
+{
+    (void)state;
+    join_three_members();
+    set_stream(0, 2, GN_GOSSIP_IN_FULL);
+    set_stream(1, 2, GN_GOSSIP_IN_FULL);
+    gossip_bus_run(&bus, GN_SECONDS(11));
+    for (unsigned i = 0; i < 100; i++)
+        assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
+    gossip_bus_run(&bus, GN_SECONDS(3));
+    assert_int_equal(bus.members[2].heard_len, 0);
+    set_stream(1, 2, GN_GOSSIP_IN_ROOM);
+    assert_int_equal(bus.members[2].heard_len, 100);
+    assert_int_equal(gn_gossip_counters(bus.members[2].engine)->missed, 0);
+    gossip_bus_fini(&bus);
+}
+
+static void a_silent_neighbour_gets_more_time_on_a_slow_network(void **state)
+{
+    (void)state;
+    join_three_members();
+    gn_gossip_set_patience(bus.members[0].engine, GN_SECONDS(5));
+    bus.members[2].silent = true;
+    gossip_bus_run(&bus, GN_SECONDS(12));
+    assert_int_equal(bus.members[0].down, 0);
+    assert_int_equal(bus.members[1].down, 1);
+    gossip_bus_run(&bus, GN_SECONDS(10));
+    assert_int_equal(bus.members[0].down, 1);
+    gossip_bus_fini(&bus);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_publisher_waits_for_one_full_neighbour_but_not_forever),
+        cmocka_unit_test(held_back_messages_are_sent_when_the_stream_drains),
+        cmocka_unit_test(a_silent_neighbour_gets_more_time_on_a_slow_network),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
