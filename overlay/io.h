@@ -52,6 +52,7 @@ enum gn_command_flags {
     GN_CMDF_BACKGROUND = 1U << 3, /* background concurrency (3) instead of interactive (6) */
     GN_CMDF_FAST = 1U << 4,       /* ten queries at once: a little sooner, for a few packets more */
     GN_CMDF_SECURE = 1U << 5,     /* FIND, GET, GET_PROVIDERS: over disjoint paths, as PUT and PROVIDE always do */
+    GN_CMDF_STRETCH = 1U << 6,    /* The default timeout grows to at most 28 s on a slow network. A host sets this. */
 };
 
 struct gn_command {
@@ -65,7 +66,7 @@ struct gn_command {
                             PUT; 0 = 3. When there are fewer in the end it is done all the same */
     uint64_t cas_seq;
     struct gn_slice record; /* PUT: encoded and signed (overlay/msg/record.h) */
-    gn_time_us timeout_us;  /* 0 = 10 s; up to 28 s on a slow network, and longer while peers rate-limit us */
+    gn_time_us timeout_us;  /* 0 = 10 s, or longer with GN_CMDF_STRETCH and while peers rate-limit this node */
     uint32_t ttl_s;         /* PROVIDE without KEEP: how long others are told; 0 = 24 h, which is the most */
 };
 

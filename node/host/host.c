@@ -296,6 +296,7 @@ enum gn_err gn_host_command(struct gn_host *h, gn_op_id *op, const struct gn_com
     if (++h->next_op == 0)
         h->next_op = 1;
     e->command.op = h->next_op;
+    e->command.flags |= GN_CMDF_STRETCH;
     const struct gn_host_op asker = {
         .fn = fn, .data = data, .type = command->type, .hops = (command->flags & GN_CMDF_EXPLAIN) != 0};
     enum gn_err err = gn_map_set(&h->ops, &e->command.op, &asker);
@@ -994,12 +995,14 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
         return;
     }
     gn_time_us now = host_now();
+    /* Joining can take two round trips, and their length is not known yet. */
+    const gn_time_us reply_wait = gn_overlay_stretch(h->overlay, GN_SECONDS(fx->u.query.why == GN_WHY_JOIN ? 10 : 4));
     struct gn_seal_request request = {.cookie = txid,
                                       .to = &fx->u.query.to,
                                       .body = fx->u.query.body,
                                       .introduce = fx->u.query.introduce,
                                       .brief = fx->u.query.brief,
-                                      .expires_at = gn_time_add(now, GN_SECONDS(4))};
+                                      .expires_at = gn_time_add(now, reply_wait)};
     enum gn_err err = gn_seal_query(h->seal, packet, &len, &request, now);
     const struct gn_addr *to = &fx->u.query.to.addr;
     if (!err)

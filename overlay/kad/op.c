@@ -1928,8 +1928,9 @@ void gn_op_deadline(struct gn_kad *k, struct gn_op *op)
     bool has_result = kind->has_result && kind->has_result(op);
     const gn_time_us stretched =
         gn_time_add(op->began, gn_time_min(gn_rpc_stretch(&k->rpc, GN_OP_TIMEOUT_US), SLOW_OP_MAX_US));
+    const bool may_stretch = op->id == 0 || ((op->flags & GN_CMDF_STRETCH) != 0 && !has_result);
 
-    if (op->is_patient && stretched > k->now && !(has_result && !op->told && op->id != 0)) {
+    if (op->is_patient && may_stretch && stretched > k->now) {
         gn_timer_set(&k->timers, &op->deadline, stretched);
         return;
     }

@@ -9,6 +9,7 @@ static const gn_time_us round_trips[] = {GN_MS(600), GN_MS(2500)};
 
 static struct step_net_op *run_command(struct step_net *n, unsigned node, struct gn_command command)
 {
+    command.flags |= GN_CMDF_STRETCH;
     struct step_net_op *op = step_net_command(n, node, &command);
     assert_true(step_net_finish(n, op, GN_SECONDS(30)));
     return op;

@@ -187,7 +187,7 @@ struct step_net_op *step_net_command(struct step_net *n, unsigned node, struct g
     command->op = n->ops_len;
     op->node = node;
     op->started = n->now;
-    const gn_time_us usual = n->config.latency_max_us > GN_SECONDS(1) ? GN_SECONDS(28) : GN_SECONDS(10);
+    const gn_time_us usual = (command->flags & GN_CMDF_STRETCH) != 0 ? GN_SECONDS(28) : GN_SECONDS(10);
     op->deadline = n->now + (command->timeout_us ? command->timeout_us : usual);
     in.u.command = *command;
     enum gn_err err = step_net_step(n, &n->nodes[node], &in);
