@@ -132,9 +132,11 @@ def what_lost_all_its_holders_comes_back_when_its_owner_publishes_again():
             keys.update(more)
         for node in doomed:  # a whole region of the key space, at once
             node.kill()
-        lost = count_missing(rng, safe, keys)
-        check(lost > 0, "nothing was lost: this test shows nothing")
+        copies_left = count_copies(safe)
+        check(copies_left < K * len(keys), f"{copies_left} copies are left: this test shows nothing")
+        lost = count_missing(rng, safe, keys)  # This can be 0: a get that outwaits the dead nodes may reach the owner.
         published, poorest, _ = republish(safe, keys)
+        check(count_copies(safe) >= K * len(keys), "the copies were not restored")
         check(published == len(keys) and poorest >= K, f"{published} of {len(keys)} keys, {poorest} copies")
         still = count_missing(rng, safe, keys)
         check(still == 0, f"{still} values missing after publishing again")
