@@ -8,8 +8,9 @@
 #include "base/slice.h"
 #include "transport/udp/os_sockaddr.h"
 
-#define LOOKUPS_PER_SECOND 1000U /* a lookup costs four system calls; beyond this rate, peers are pinned without one \
-                                  */
+#define LOOKUPS_PER_SECOND \
+    1000U /* a lookup costs four system calls; beyond this rate, peers are pinned without one \
+           */
 #define REFRESH GN_SECONDS(1)
 
 struct peer_key {
