@@ -162,7 +162,7 @@ static void the_sender_follows_a_rate_that_falls_and_rises(void **state)
         const uint64_t got = p->side[1].got_len, sent = p->bytes[0];
 
         assert_false(quic_pair_run(p, GN_SECONDS(1), has_fin));
-        assert_in_range(p->side[1].got_len - got, p->rate * 850U, p->rate * 1100U);
+        assert_true(p->side[1].got_len - got >= p->rate * UINT64_C(850)); /* a filled gap can release more */
         assert_in_range(p->bytes[0] - sent, 0, p->rate * 1100U);
     }
     quic_pair_fini(p);
