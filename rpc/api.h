@@ -426,6 +426,11 @@ struct gn_api_file {
     uint64_t served; /* bytes sent to others; of a folder, also of the files in it */
     bool kept;       /* in the data folder */
     bool pinned;     /* stays when room is made there */
+    bool is_public;  /* the DHT knows the content id, so any node can fetch the content */
+};
+struct gn_api_set_public {
+    struct gn_id root;
+    bool is_public;
 };
 struct gn_api_files {
     const struct gn_api_file *items;
@@ -654,6 +659,8 @@ struct gn_api_ops {
     /* These answer at once. ready: may clients be sent here (GET /readyz)? metrics: calls emit once per sample. */
     bool (*ready)(void *node);
     void (*metrics)(void *node, gn_api_metric_fn emit, void *data);
+    /* Result: struct gn_api_file. */
+    void (*file_set_public)(void *node, struct gn_api_call *call, const struct gn_api_set_public *req);
     /* Result: struct gn_api_path_stat. The path is absolute. */
     void (*path_stat)(void *node, struct gn_api_call *call, const char *path);
 };

@@ -41,7 +41,7 @@ static const char *const types[][2] = {
               " value_found:bool depth:int asked:int answered:int timeouts:int took_ms:num hops?:[Hop]}"},
     {"KvWritten", "{version:int expires:int replicas:int}"},
     {"File", "{root:id name:str path:str? kind:(file|folder) state:str link:str? size:int have:int served:int"
-             " kept:bool pinned:bool}"},
+             " kept:bool pinned:bool public:bool}"},
     {"Checked", "{files:int bytes:int damaged_files:int repairing:int transfers:[int] damaged:[{root:id path:str?}]}"},
     {"Kept", "{root:id name:str size:int}"},
     {"Transfer", "{id:int root:id name:str? path:str? state:(searching|fetching|verifying|done|failed|cancelled) "

@@ -89,6 +89,7 @@ void gn_rpc_route_files(struct gn_rpc_task *t, struct gn_slice body);
 void gn_rpc_route_unshare(struct gn_rpc_task *t, struct gn_slice body);
 /* routes/storage.c */
 void gn_rpc_route_pin(struct gn_rpc_task *t, struct gn_slice body);
+void gn_rpc_route_set_public(struct gn_rpc_task *t, struct gn_slice body);
 void gn_rpc_route_clean(struct gn_rpc_task *t, struct gn_slice body);
 void gn_rpc_route_check_files(struct gn_rpc_task *t, struct gn_slice body);
 void gn_rpc_route_path_stat(struct gn_rpc_task *t, struct gn_slice body);

@@ -25,6 +25,7 @@ enum gn_blob_flag {
     GN_BLOB_MEMBER = 8U,    /* belongs to a folder, not listed by itself */
     GN_BLOB_OWN_FILE = 16U, /* lives in blobs/, removed together with the entry */
     GN_BLOB_PRIVATE = 32U,  /* only its owner may read it */
+    GN_BLOB_PUBLIC = 64U,   /* its content id is announced in the DHT, not only its discovery key */
 };
 
 struct gn_blob_entry {

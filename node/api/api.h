@@ -112,6 +112,7 @@ void gn_api_upload_abort(void *node, uint64_t handle);
 void gn_api_files(void *node, struct gn_api_call *call);
 void gn_api_file_pin(void *node, struct gn_api_call *call, const struct gn_api_pin *req);
 void gn_api_files_clean(void *node, struct gn_api_call *call, const struct gn_api_clean *req);
+void gn_api_file_set_public(void *node, struct gn_api_call *call, const struct gn_api_set_public *req);
 void gn_api_path_stat(void *node, struct gn_api_call *call, const char *path);
 void gn_api_files_check(void *node, struct gn_api_call *call, const struct gn_api_check_files *req);
 void gn_api_unshare(void *node, struct gn_api_call *call, const struct gn_id *root);

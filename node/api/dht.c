@@ -8,6 +8,8 @@
 #include "node/api/api.h"
 #include "node/api/op.h"
 #include "node/events/events.h"
+#include "node/files/announce.h"
+#include "overlay/files/discovery.h"
 #include "overlay/msg/record.h"
 
 #define REPUBLISH_WITHIN_S 60U
@@ -50,6 +52,7 @@ static const char *hop_reason_name(const struct gn_hop *hop)
 }
 
 struct finding {
+    struct gn_id key; /* the key that is looked up */
     struct gn_contact providers[64];
     size_t providers_len;
     bool value_found;
@@ -119,7 +122,7 @@ static void on_find(struct gn_api_op *op, const struct gn_op_event *ev)
     for (size_t i = 0; i < len; i++)
         nearest[i] = (struct gn_api_found_peer){
             .contact = ev->closest[i],
-            .common_bits = gn_id_common_bits(&op->target, &ev->closest[i].id),
+            .common_bits = gn_id_common_bits(&f->key, &ev->closest[i].id),
         };
     set_round_trips(op->node, nearest, len);
     struct gn_api_found found = {.target = op->target,
@@ -156,8 +159,14 @@ void gn_api_dht_find(void *node, struct gn_api_call *call, const struct gn_api_f
         command.type = GN_CMD_GET;
         command.kind = GN_RECORD_IMMUTABLE;
     } else if (req->want && strcmp(req->want, "providers") == 0) {
+        /* The target is a content id, which a lookup would reveal. */
+        command.type = GN_CMD_GET_PROVIDERS;
+        if (!gn_files_announce_is_exposed(op->node->store, &req->target))
+            gn_discovery_key(&command.target, &req->target);
+    } else if (req->want && strcmp(req->want, "public-providers") == 0) {
         command.type = GN_CMD_GET_PROVIDERS;
     }
+    ((struct finding *)op->extra)->key = command.target;
     gn_api_op_run(op, &command, on_find);
 }
 

@@ -48,6 +48,11 @@ void gn_api_file_pin(void *node, struct gn_api_call *call, const struct gn_api_p
     gn_files_api_pin(files_of(node), call, req);
 }
 
+void gn_api_file_set_public(void *node, struct gn_api_call *call, const struct gn_api_set_public *req)
+{
+    gn_files_api_set_public(files_of(node), call, req);
+}
+
 void gn_api_files_clean(void *node, struct gn_api_call *call, const struct gn_api_clean *req)
 {
     gn_files_api_clean(files_of(node), call, req);

@@ -41,6 +41,7 @@ const struct gn_api_ops gn_node_api_ops = {
     .file_pin = gn_api_file_pin,
     .files_clean = gn_api_files_clean,
     .files_check = gn_api_files_check,
+    .file_set_public = gn_api_file_set_public,
     .path_stat = gn_api_path_stat,
     .file_open = gn_api_file_open,
     .file_read = gn_api_file_read,

@@ -144,8 +144,9 @@ int gn_cmd_find(struct gn_cli *cli)
     const char *want = gn_cli_value(cli, "want");
     if (gn_cli_read_id(target, cli->args[0]))
         return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' is not an id or key: it has 52 characters", cli->args[0]);
-    if (want && strcmp(want, "nodes") != 0 && strcmp(want, "value") != 0 && strcmp(want, "providers") != 0)
-        return gn_cli_fail(GN_EXIT_USAGE, "--want '%s': use nodes, value or providers", want);
+    if (want && strcmp(want, "nodes") != 0 && strcmp(want, "value") != 0 && strcmp(want, "providers") != 0 &&
+        strcmp(want, "public-providers") != 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "--want '%s': use nodes, value, providers or public-providers", want);
     int n = snprintf(body, sizeof body, "{\"target\":\"%s\",\"explain\":%s,\"secure\":%s,\"want\":\"%s\"}", target,
                      gn_cli_value(cli, "explain") ? "true" : "false", gn_cli_value(cli, "secure") ? "true" : "false",
                      want ? want : "nodes");

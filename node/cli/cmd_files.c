@@ -115,6 +115,16 @@ static int post_stream(struct gn_cli *cli, const char *target, json_t *body, jso
     return code;
 }
 
+/* Replaces *file with the node's description of it as a public file. */
+static int make_public(struct gn_cli *cli, json_t **file)
+{
+    char target[GN_ID_TEXT_LEN + 32];
+    (void)snprintf(target, sizeof target, "/v1/files/%.52s/public", gn_cli_text(*file, "root"));
+    json_decref(*file);
+    struct gn_rpc_request request = {.method = "POST", .target = target, .body = gn_slice_str("{}")};
+    return gn_cli_request(cli, &request, GN_SECONDS(10), NULL, file);
+}
+
 static int share_one(struct gn_cli *cli, const char *argument)
 {
     char path[PATH_MAX], name[NAME_SHOWN], size[GN_UNITS_TEXT_MAX];
@@ -124,6 +134,8 @@ static int share_one(struct gn_cli *cli, const char *argument)
         code = gn_cli_same_path_source(cli, path);
     if (!code)
         code = post_stream(cli, "/v1/files", gn_cli_with_path(json_object(), path), &file);
+    if (!code && gn_cli_value(cli, "public"))
+        code = make_public(cli, &file);
     if (!code && cli->json)
         gn_cli_print_json(file);
     else if (!code) {
@@ -131,6 +143,8 @@ static int share_one(struct gn_cli *cli, const char *argument)
         gn_units_show_size(size, (uint64_t)gn_cli_number(file, "size"));
         (void)printf("%s\n", gn_cli_text(file, "link"));
         gn_cli_say(cli, "sharing %s (%s, %s) as long as the node runs", name, gn_cli_text(file, "kind"), size);
+        if (json_is_true(json_object_get(file, "public")))
+            gn_cli_say(cli, "%s is public: any node of the network can fetch it without the link", name);
     }
     json_decref(file);
     return code;
@@ -283,6 +297,7 @@ static int read_link(struct gn_cli *cli, struct gn_file_link *link, char text[GN
     if (err)
         return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' is not a link: behind ghost: come the 52 characters of an id",
                            given);
+    link->is_public = link->is_public || gn_cli_value(cli, "public");
     gn_file_link_print(text, link);
     if (strstr(given, "peer=") && link->peers_len == 0)
         gn_cli_say(cli, "who shares it cannot be read in this link: others are searched for");

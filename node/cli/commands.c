@@ -38,7 +38,7 @@ static const struct gn_cli_option connect_options[] = {
 static const struct gn_cli_option find_options[] = {
     {"explain", 0, NULL, "print each hop as it happens, and why it was asked"},
     {"secure", 0, NULL, "search over four disjoint paths, against nodes that lie"},
-    {"want", 0, "WHAT", "nodes (default), value or providers"},
+    {"want", 0, "WHAT", "nodes (default), value, providers, or public-providers (which reveals the id)"},
     {0},
 };
 static const struct gn_cli_option ttl_options[] = {
@@ -88,9 +88,14 @@ static const struct gn_cli_option kv_space_options[] = {
     {"force", 0, NULL, "revoke: also if no member is reachable; entries that only the writer's node has are lost"},
     {0},
 };
+static const struct gn_cli_option share_options[] = {
+    {"public", 0, NULL, "announce the content id itself, so that any node of the network can fetch the content"},
+    {0},
+};
 static const struct gn_cli_option fetch_options[] = {
     {"output", 'o', "PATH", "file or folder to write, - for stdout (default: its own name in the current folder)"},
     {"force", 'f', NULL, "replace a file that is there"},
+    {"public", 0, NULL, "also search for older nodes that have the content; this reveals the link to the network"},
     {0},
 };
 static const struct gn_cli_option files_options[] = {
@@ -224,8 +229,9 @@ const struct gn_cli_command gn_cli_commands[] = {
      kv_space_options, 1, 3, gn_cmd_kv_space},
     {"share", "PATH...", "share files and folders, print links",
      "Hashes each PATH, announces it and keeps serving it from where it is. Prints a link per PATH:\n"
-     "  ghost:<root>?name=...&size=...&peer=...",
-     NULL, 1, -1, gn_cmd_share},
+     "  ghost:<root>?name=...&size=...&peer=...\n"
+     "Only holders of the link can fetch the content, unless you pass --public.",
+     share_options, 1, -1, gn_cmd_share},
     {"fetch", "LINK [PATH]", "download a shared file or folder",
      "Fetches from all providers at once and verifies every 16 KiB. Run it again to resume. Prints where it is.\n"
      "Put the link into quotes: a shell takes '&' in it for its own.",

@@ -11,6 +11,8 @@
 #include "base/map.h"
 #include "base/os_clock.h"
 #include "base/os_file.h"
+#include "node/files/announce.h"
+#include "overlay/files/discovery.h"
 #include "overlay/files/manifest_path.h"
 
 #define META_VERSION 1U
@@ -32,7 +34,8 @@ struct gn_files_catalog {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     bool closing;
-    struct gn_map items; /* id -> struct gn_files_item * */
+    struct gn_files_announcer *announcer;
+    struct gn_map items; /* discovery key -> struct gn_files_item * */
     size_t listed;
     uint64_t manifests;     /* put into the index since the start, again or not */
     struct gn_list pending; /* entries to be written to the index */
@@ -62,7 +65,15 @@ static void check_next_entries(struct recheck *r);
 
 static struct gn_files_item *find_item(struct gn_files_catalog *c, const struct gn_id *id)
 {
-    struct gn_files_item **item = gn_map_get(&c->items, id);
+    struct gn_id key;
+    gn_discovery_key(&key, id);
+    struct gn_files_item **item = gn_map_get(&c->items, &key);
+    return item ? *item : NULL;
+}
+
+const struct gn_files_item *gn_files_item_by_key(const struct gn_files_catalog *c, const struct gn_id *key)
+{
+    struct gn_files_item **item = gn_map_get(&c->items, key);
     return item ? *item : NULL;
 }
 
@@ -116,7 +127,9 @@ static enum gn_err item_new(struct gn_files_catalog *c, struct gn_files_item **o
     if (!item)
         return GN_E_NO_MEMORY;
     item->id = *id;
-    enum gn_err err = gn_map_set(&c->items, id, &item);
+    struct gn_id key;
+    gn_discovery_key(&key, id);
+    enum gn_err err = gn_map_set(&c->items, &key, &item);
     if (err)
         gn_alloc_free(c->env->alloc, item);
     else
@@ -416,21 +429,23 @@ enum gn_err gn_files_folder_contents(const struct gn_files_catalog *c, struct gn
 
 /* ---- announcing and links ---- */
 
-static void on_provided(void *data, const struct gn_op_event *ev)
+static bool is_public_item(struct gn_files_catalog *c, const struct gn_id *id)
 {
-    struct gn_files_catalog *c = data;
-    if (ev->type == GN_OPEV_DONE && ev->err)
-        GN_LOG(c->env->log, GN_LOG_DEBUG, "files.announce", GN_F_ERR("err", ev->err), GN_F_U64("stored", ev->stored));
+    const struct gn_files_item *item = find_item(c, id);
+    return item && (item->flags & GN_BLOB_PUBLIC);
 }
 
 void gn_files_provide(struct gn_files_catalog *c, const struct gn_id *id, bool provide)
 {
-    struct gn_command command = {.type = provide ? GN_CMD_PROVIDE : GN_CMD_UNPROVIDE, .target = *id};
     if (provide)
-        command.flags = GN_CMDF_KEEP | GN_CMDF_BACKGROUND;
-    enum gn_err err = gn_files_op(c->pool, &command, on_provided, c);
-    if (err && err != GN_E_CLOSED)
-        GN_LOG(c->env->log, GN_LOG_WARN, "files.announce.failed", GN_F_ID("content", id), GN_F_ERR("err", err));
+        gn_files_announce(c->announcer, id, is_public_item(c, id));
+    else
+        gn_files_announce_withdraw(c->announcer, id);
+}
+
+void gn_files_provide_restore(struct gn_files_catalog *c, const struct gn_id *id)
+{
+    gn_files_announce_restore(c->announcer, id, is_public_item(c, id));
 }
 
 /* The name is kept as it is shown; the file has it in all its bytes, unless it was fetched under another one. */
@@ -450,6 +465,7 @@ void gn_files_item_link(struct gn_files_catalog *c, char out[GN_FILE_LINK_MAX + 
     struct gn_file_link link = {.root = item->id, .has_size = true, .size = item->total};
     struct gn_addr addrs[GN_HOST_ADDRS_MAX];
     link.folder = (item->flags & GN_BLOB_MANIFEST) != 0;
+    link.is_public = (item->flags & GN_BLOB_PUBLIC) != 0;
     if (link.folder)
         (void)snprintf(link.private_files, sizeof link.private_files, "%s",
                        item->private_files ? item->private_files : "");
@@ -481,7 +497,8 @@ void gn_files_item_describe(struct gn_files_catalog *c, struct gn_api_file *out,
         .have = shared ? item->total : 0,
         .served = item->served + item->sent_members,
         .kept = !item->path,
-        .pinned = item->pinned};
+        .pinned = item->pinned,
+        .is_public = (item->flags & GN_BLOB_PUBLIC) != 0};
 }
 
 void gn_files_catalog_describe(struct gn_files_catalog *c, struct gn_api_file *out,
@@ -522,7 +539,7 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
     if (known && item->state == GN_FILES_SHARED && (item->flags & GN_BLOB_OWN_FILE) && !(e.flags & GN_BLOB_OWN_FILE) &&
         gn_blob_entry_get(c->env->store, &old, &e.id) == GN_OK)
         e = old; /* our own copy stays: no other program changes it. A newer own copy has taken its place already */
-    e.flags &= ~(uint32_t)GN_BLOB_MEMBER;
+    e.flags = (e.flags & ~(uint32_t)(GN_BLOB_MEMBER | GN_BLOB_PUBLIC)) | (item->flags & GN_BLOB_PUBLIC);
     if (!item->name)
         e.flags |= GN_BLOB_MEMBER;
     if (users) /* what the user has shared never goes to make room, also when it was fetched before, or to mend it */
@@ -571,7 +588,9 @@ static void erase_item(struct gn_files_catalog *c, struct gn_files_item *item)
     }
     if (queue_write(c, NULL, item))
         GN_LOG(c->env->log, GN_LOG_WARN, "files.remove.failed", GN_F_ID("content", &item->id));
-    (void)gn_map_remove(&c->items, &id);
+    struct gn_id key;
+    gn_discovery_key(&key, &id);
+    (void)gn_map_remove(&c->items, &key);
     item_free(c, item);
     gn_files_forget(c, &id, flags);
 }
@@ -648,6 +667,24 @@ enum gn_err gn_files_item_pin(struct gn_files_catalog *c, const struct gn_id *id
     return err ? err : gn_files_items_flush(c);
 }
 
+enum gn_err gn_files_item_set_public(struct gn_files_catalog *c, const struct gn_id *id, bool is_public)
+{
+    struct gn_blob_entry entry;
+    struct gn_files_item *item = find_item(c, id);
+    if (!item || !item->name)
+        return GN_E_NOT_FOUND;
+    enum gn_err err = gn_files_item_entry(c, &entry, id);
+    if (err)
+        return err;
+    entry.flags = is_public ? entry.flags | GN_BLOB_PUBLIC : entry.flags & ~(uint32_t)GN_BLOB_PUBLIC;
+    err = queue_write(c, &entry, item);
+    if (err)
+        return err;
+    item->flags = entry.flags;
+    gn_files_provide(c, id, !item->lost);
+    return gn_files_items_flush(c);
+}
+
 /* It stays, as a member of a folder. */
 static void unlist_item(struct gn_files_catalog *c, struct gn_files_item *item)
 {
@@ -659,11 +696,11 @@ static void unlist_item(struct gn_files_catalog *c, struct gn_files_item *item)
     gn_alloc_free(c->env->alloc, item->path);
     item->name = NULL;
     item->path = NULL;
-    item->flags |= GN_BLOB_MEMBER;
+    item->flags = (item->flags | GN_BLOB_MEMBER) & ~(uint32_t)GN_BLOB_PUBLIC;
     gn_files_provide(c, &item->id, false);
     if (gn_files_item_entry(c, &entry, &item->id))
         return;
-    entry.flags |= GN_BLOB_MEMBER;
+    entry.flags = (entry.flags | GN_BLOB_MEMBER) & ~(uint32_t)GN_BLOB_PUBLIC;
     if (queue_write(c, &entry, item))
         GN_LOG(c->env->log, GN_LOG_WARN, "files.unlist.failed", GN_F_ID("content", &item->id));
 }
@@ -1773,6 +1810,8 @@ enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_
     gn_list_init(&c->claims);
     enum gn_err err = places_new(c);
     if (!err)
+        err = gn_files_announcer_new(&c->announcer, env, pool);
+    if (!err)
         err = load_index(c);
     if (err)
         gn_files_catalog_free(c);
@@ -1783,6 +1822,11 @@ enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_
 
 void gn_files_catalog_start(struct gn_files_catalog *c)
 {
+    const struct gn_files_item *item;
+    for (uint32_t cursor = 0; (item = gn_files_item_next(c, &cursor));) {
+        if (item->name)
+            gn_files_provide_restore(c, &item->id);
+    }
     gn_files_recheck_start(c);
     unshare_leftovers(c);
     forget_strays(c);
@@ -1807,6 +1851,7 @@ void gn_files_catalog_free(struct gn_files_catalog *c)
         return;
     GN_CHECK(!c->places || !c->places->busy);
     places_free(c);
+    gn_files_announcer_free(c->announcer);
     free_items(c);
     gn_alloc_free(c->env->alloc, c);
 }
@@ -1815,5 +1860,6 @@ bool gn_files_catalog_tick(struct gn_files_catalog *c)
 {
     (void)!gn_files_items_flush(c); /* logged; tried again with the next tick */
     forget_doomed(c, FORGET_SLICE);
-    return !gn_list_is_empty(&c->pending) || !gn_list_is_empty(&c->doomed);
+    const bool announcing = !c->closing && gn_files_announcer_tick(c->announcer);
+    return announcing || !gn_list_is_empty(&c->pending) || !gn_list_is_empty(&c->doomed);
 }

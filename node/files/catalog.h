@@ -75,6 +75,8 @@ size_t gn_files_catalog_len(const struct gn_files_catalog *c);
 size_t gn_files_catalog_listed(const struct gn_files_catalog *c); /* of these, those with a name */
 /* NULL: not known. It stays valid until the next change. */
 const struct gn_files_item *gn_files_item_get(struct gn_files_catalog *c, const struct gn_id *id);
+/* Returns the item whose id has this discovery key, or NULL. */
+const struct gn_files_item *gn_files_item_by_key(const struct gn_files_catalog *c, const struct gn_id *key);
 /* Is it a copy in our own folder that was fetched, and can come again? */
 bool gn_files_item_is_kept(const struct gn_files_item *item);
 /* All of them: start with *cursor 0; NULL at the end. Changes end it. */
@@ -124,7 +126,12 @@ void gn_files_item_remove(struct gn_files_catalog *c, const struct gn_id *id);
 /* Removes a file, or a folder with the members that no other folder has. `call` NULL: to make room; of what the user
  * has elsewhere, too, only our own copy goes. */
 void gn_files_unshare(struct gn_files_catalog *c, struct gn_api_call *call, const struct gn_id *id);
+/* Announces the content in the DHT, or withdraws it (node/files/announce.h). */
 void gn_files_provide(struct gn_files_catalog *c, const struct gn_id *id, bool provide);
+/* After a start: brings the stored announcements of the content up to date. */
+void gn_files_provide_restore(struct gn_files_catalog *c, const struct gn_id *id);
+/* Sets whether the content id itself is announced. NOT_FOUND: the content is not listed. Errors of the store. */
+GN_MUST_CHECK enum gn_err gn_files_item_set_public(struct gn_files_catalog *c, const struct gn_id *id, bool is_public);
 
 /* ---- is it still there? ---- */
 

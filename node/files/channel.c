@@ -81,6 +81,7 @@ struct gn_files_channel {
     struct gn_link_stream *stream; /* NULL: over */
     unsigned ranges;               /* that have works or come still */
     bool up, closed;               /* closed by its owner */
+    bool reveal;                   /* requests carry the content id */
     uint64_t backlog;              /* bytes with threads */
     uint64_t owed;                 /* bytes that came and that the peer has no credit for yet */
     enum step step;
@@ -515,13 +516,17 @@ static enum gn_err receive_bytes(struct gn_files_channel *c, struct gn_slice dat
 static enum gn_err send_request(struct gn_files_channel *c, const struct expect *e, const struct gn_id *content,
                                 uint8_t flags)
 {
-    uint8_t bytes[GN_FILE_WIRE_REQUEST];
+    uint8_t bytes[GN_FILE_WIRE_BLIND];
     const struct gn_file_wire_request r = {
         .op = e->op, .flags = flags, .content = *content, .first = e->first, .count = e->count};
     if (c->expects_len == GN_FILE_WIRE_PENDING_MAX)
         return GN_E_FULL;
-    gn_file_wire_request_write(bytes, &r);
-    enum gn_err err = gn_link_write(c->stream, gn_slice_of(bytes, sizeof bytes), false);
+    if (c->reveal)
+        gn_file_wire_request_write(bytes, &r);
+    else
+        gn_file_wire_blind_write(bytes, &r, gn_host_id(c->all->env->host), &gn_link_peer(c->stream)->id);
+    const size_t len = c->reveal ? GN_FILE_WIRE_REQUEST : GN_FILE_WIRE_BLIND;
+    enum gn_err err = gn_link_write(c->stream, gn_slice_of(bytes, len), false);
     if (!err)
         c->expects[(c->expects_first + c->expects_len++) % GN_FILE_WIRE_PENDING_MAX] = *e;
     return err;
@@ -595,8 +600,10 @@ static void on_channel_closed(void *user, enum gn_err err)
 {
     struct gn_files_channel *c = user;
     struct range *r = c->range;
+    const bool too_old = !c->reveal && gn_link_was_bad_request(c->stream);
     if (!c->closed)
-        send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_LOST, .err = err});
+        send_channel_event(
+            c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_LOST, .err = err, .too_old = too_old});
     c->range = NULL;
     if (r)
         complete_range(r, GN_E_CANCELLED);
@@ -631,6 +638,11 @@ enum gn_err gn_files_channel_new(struct gn_files_channel **out, struct gn_files_
     gn_files_begun(all->pool);
     *out = c;
     return GN_OK;
+}
+
+void gn_files_channel_reveal(struct gn_files_channel *c)
+{
+    c->reveal = true;
 }
 
 void gn_files_channel_close(struct gn_files_channel *c)

@@ -31,6 +31,7 @@ struct gn_files_channel_event {
     uint64_t bytes;
     enum gn_err err;
     bool moving, idle, ended;
+    bool too_old;       /* LOST: the provider is of an earlier release, and does not understand blind requests */
     uint8_t op, status; /* overlay/files/wire.h */
     const struct gn_file_wire_info *info;
 };
@@ -46,6 +47,9 @@ void gn_files_channels_free(struct gn_files_channels *all); /* a quiet one */
 GN_MUST_CHECK enum gn_err gn_files_channel_new(struct gn_files_channel **out, struct gn_files_channels *all,
                                                const struct gn_contact *peer, uint32_t provider, gn_files_channel_fn fn,
                                                void *owner);
+/* Makes later requests carry the content id itself, as providers of earlier releases require. Call it only for a
+ * provider that is known to have the id. By default requests are blind (overlay/files/discovery.h). */
+void gn_files_channel_reveal(struct gn_files_channel *c);
 /* Closes it: only RANGE and OVER come still, for what threads have of it. */
 void gn_files_channel_close(struct gn_files_channel *c);
 bool gn_files_channel_up(const struct gn_files_channel *c);

@@ -10,6 +10,7 @@
 #include "base/os_file.h"
 #include "base/os_random.h"
 #include "base/utf8.h"
+#include "node/files/announce.h"
 #include "node/files/keep.h"
 #include "node/files/os_get.h"
 #include "node/host/advice.h"
@@ -29,6 +30,8 @@
 #define TRANSFER_LONG_GETS 16U                /* also when they are not short */
 #define TRANSFER_DETAIL 320U
 #define RATE_EVERY GN_MS(500)
+#define PROOF_FILE (UINT32_MAX - 1U) /* stands for a file number in the request that a provider proves itself with */
+#define PROOF_PATIENCE GN_SECONDS(15)
 #define TRANSFER_LATE GN_SECONDS(1) /* a dial that has no answer by then may go to an old address */
 
 enum transfer_phase { TRANSFER_INFO, TRANSFER_MANIFEST, TRANSFER_FILES };
@@ -53,6 +56,9 @@ struct provider {
     size_t addrs_len, addr_at;
     struct gn_files_channel *channel; /* NULL: not connected */
     gn_time_us locate_at;             /* if it has not answered by then */
+    bool knows_id;       /* the link names the provider, or the provider has proved that it knows the content id */
+    bool too_old;        /* the provider does not understand blind requests */
+    gn_time_us prove_by; /* the deadline for that proof; 0: no proof is awaited */
     enum transfer_trouble trouble;
     uint32_t trouble_file; /* the scheduler's; UINT32_MAX: all */
 };
@@ -81,8 +87,10 @@ struct transfer {
     struct provider *providers; /* GN_FETCH_PROVIDERS_MAX, most of its memory; NULL: it has ended long ago */
     uint32_t info_file;
     bool pumping, pump_again;
-    bool pump_later; /* with gn_files_download_settle */
-    bool searching, locating;
+    bool pump_later;   /* with gn_files_download_settle */
+    bool exposed;      /* the DHT knows the content id itself, so looking it up reveals nothing */
+    unsigned searches; /* lookups of providers that are in flight */
+    bool locating;
     struct gn_id located; /* which peer, while `locating` */
     gn_time_us help_at, help_search_at;
     bool announced;
@@ -284,9 +292,12 @@ static void explain_waiting(const struct transfer *t, char out[TRANSFER_DETAIL])
     escape_name(name, shown_name_of(t, g ? g : find_waiting_file(t)));
     if (b.why == TRANSFER_FINE) {
         const bool alone = gn_overlay_peers_len(gn_host_overlay(t->download->env->host)) == 0;
-        (void)snprintf(out, TRANSFER_DETAIL, "nobody is known who has %s: %s", name,
-                       alone ? "this node knows no peer to ask, see 'ghostnet doctor'"
-                             : "it goes on when somebody shares it");
+        (void)snprintf(
+            out, TRANSFER_DETAIL, "nobody is known who has %s: %s", name,
+            alone ? "this node knows no peer to ask, see 'ghostnet doctor'"
+            : t->link.is_public
+                ? "the download continues when a node shares it"
+                : "the download continues when a node shares it. If only older nodes have it, use 'fetch --public'");
         return;
     }
     gn_id_print(peer, b.peer);
@@ -434,7 +445,8 @@ static void locate_silent_provider(struct transfer *t, gn_time_us now)
     }
 }
 
-static void add_provider(struct transfer *t, const struct gn_id *id, const struct gn_addr *addrs, size_t addrs_len)
+static void add_provider(struct transfer *t, const struct gn_id *id, const struct gn_addr *addrs, size_t addrs_len,
+                         bool knows_id)
 {
     uint32_t number = 0;
     if (!t->fetch || gn_id_eq(id, gn_host_id(t->download->env->host)))
@@ -446,8 +458,10 @@ static void add_provider(struct transfer *t, const struct gn_id *id, const struc
     if (!err) { /* the number may have been another's */
         p->addrs_len = 0;
         p->addr_at = 0;
+        p->knows_id = p->too_old = false;
         note_trouble(t, number, TRANSFER_FINE, UINT32_MAX);
     }
+    p->knows_id = p->knows_id || knows_id;
     for (size_t i = 0; i < addrs_len; i++) {
         bool known = !gn_addr_is_usable(&addrs[i]);
         gn_links_hint(t->download->env->links, &(struct gn_contact){.id = *id, .addr = addrs[i]});
@@ -464,7 +478,7 @@ static void add_provider(struct transfer *t, const struct gn_id *id, const struc
 static void add_link_providers(struct transfer *t, const struct gn_file_link *link)
 {
     for (size_t i = 0; i < link->peers_len; i++)
-        add_provider(t, &link->peers[i].id, &link->peers[i].addr, 1);
+        add_provider(t, &link->peers[i].id, &link->peers[i].addr, 1, gn_id_eq(&link->root, &t->link.root));
 }
 
 static void on_provider_record(void *data, const struct gn_op_event *ev)
@@ -472,27 +486,39 @@ static void on_provider_record(void *data, const struct gn_op_event *ev)
     struct transfer *t = data;
     struct gn_record r;
     if (ev->type == GN_OPEV_DONE) {
-        t->searching = false;
+        t->searches--;
         pump_transfer(t);
         return;
     }
     if (ev->type != GN_OPEV_RECORD || gn_record_decode(&r, ev->record, &t->download->crypto) ||
         r.kind != GN_RECORD_PROVIDER)
         return;
-    add_provider(t, &r.owner, r.addrs, r.addrs_len);
+    add_provider(t, &r.owner, r.addrs, r.addrs_len, gn_id_eq(&r.target, &t->link.root));
     pump_transfer(t);
 }
 
-static void search_providers(struct transfer *t)
+static void look_up_providers(struct transfer *t, const struct gn_id *key)
 {
-    struct gn_command command = {.type = GN_CMD_GET_PROVIDERS, .target = t->link.root};
-    add_link_providers(t, &t->link);
-    if (t->searching)
-        return;
-    enum gn_err err = gn_files_op(t->download->pool, &command, on_provider_record, t);
-    t->searching = !err;
+    const struct gn_command command = {.type = GN_CMD_GET_PROVIDERS, .target = *key};
+    const enum gn_err err = gn_files_op(t->download->pool, &command, on_provider_record, t);
+    t->searches += !err;
     if (err)
         GN_LOG(t->download->env->log, GN_LOG_DEBUG, "files.search.failed", GN_F_ERR("err", err));
+}
+
+/* A lookup shows its key to the nodes on its path. The id itself is therefore looked up only if it is no secret. */
+static void search_providers(struct transfer *t)
+{
+    struct gn_id key;
+    add_link_providers(t, &t->link);
+    if (t->searches > 0)
+        return;
+    gn_discovery_key(&key, &t->link.root);
+    look_up_providers(t, &key);
+    t->exposed =
+        t->exposed || t->link.is_public || gn_files_announce_is_exposed(t->download->env->store, &t->link.root);
+    if (t->exposed)
+        look_up_providers(t, &t->link.root);
 }
 
 static void name_providers_to(const struct transfer *t, struct transfer *other)
@@ -501,7 +527,8 @@ static void name_providers_to(const struct transfer *t, struct transfer *other)
     for (uint32_t i = 0; i < GN_FETCH_PROVIDERS_MAX; i++) {
         const struct provider *p = &t->providers[i];
         if (p->addrs_len > 0 && !gn_id_is_zero(gn_fetch_provider_id(t->fetch, i))) /* zero: forgotten */
-            add_provider(other, gn_fetch_provider_id(t->fetch, i), p->addrs, p->addrs_len);
+            add_provider(other, gn_fetch_provider_id(t->fetch, i), p->addrs, p->addrs_len,
+                         p->knows_id && !other->link.folder);
     }
 }
 
@@ -743,6 +770,14 @@ static void run_read_manifest(struct gn_files_work *w)
 
 static void begin_folder_files(struct transfer *t)
 {
+    /* A provider may have been connected while the content was still taken for a single file. */
+    for (uint32_t i = 0; i < GN_FETCH_PROVIDERS_MAX; i++) {
+        const struct provider *p = &t->providers[i];
+        if (p->channel && gn_files_channel_up(p->channel) && !p->knows_id && p->prove_by == 0) {
+            close_channel(t, i);
+            gn_fetch_reconnect(t->fetch, i);
+        }
+    }
     t->lost_seen = gn_blob_sync_begin(t->download->env->dir);
     t->syncing = true;
     fill_files(t);
@@ -887,6 +922,8 @@ static void complete_transfer(struct transfer *t)
         err = list_content(t); /* it may be known from elsewhere: now it is here, too */
     else if (!err)
         err = gn_files_items_flush(t->download->catalog);
+    if (!err && item && t->link.is_public)
+        err = gn_files_item_set_public(t->download->catalog, &t->link.root, true);
     if (err) {
         fail_transfer(t, err, NULL);
         return;
@@ -1233,12 +1270,50 @@ static void note_available(struct transfer *t, uint32_t provider, uint32_t file,
         gn_fetch_available(t->fetch, provider, file, info->all, info->bits, now);
 }
 
+/* A provider that the DHT named may only be posing as one. Requests for a folder's files would show it their number and
+ * sizes, so it must first send the content's length and root, from which the id follows. Returns false if the provider
+ * need not do that. */
+static bool request_proof(struct transfer *t, uint32_t provider, gn_time_us now)
+{
+    struct provider *p = &t->providers[provider];
+    if (p->knows_id || !t->link.folder)
+        return false;
+    p->prove_by = gn_time_add(now, PROOF_PATIENCE);
+    if (gn_files_channel_query(p->channel, PROOF_FILE, &t->link.root))
+        p->prove_by = now;
+    return true;
+}
+
+static void accept_provider(struct transfer *t, uint32_t provider, const struct gn_file_wire_info *info)
+{
+    struct provider *p = &t->providers[provider];
+    struct gn_tree_hash root;
+    memcpy(root.b, info->root, sizeof root.b);
+    p->prove_by = 0;
+    p->knows_id = gn_tree_verify_id(&t->link.root, info->length, &root) == GN_OK;
+    if (p->knows_id)
+        gn_fetch_connected(t->fetch, provider, gn_os_clock_now());
+    else
+        gn_fetch_failed(t->fetch, provider, UINT32_MAX, 0, GN_FETCH_F_LIE, gn_os_clock_now());
+}
+
+static void start_using_provider(struct transfer *t, uint32_t provider)
+{
+    const gn_time_us now = gn_os_clock_now();
+    if (!request_proof(t, provider, now))
+        gn_fetch_connected(t->fetch, provider, now);
+}
+
 static void learn_content(struct transfer *t, uint32_t provider, uint32_t file, const struct gn_file_wire_info *info)
 {
     gn_time_us now = gn_os_clock_now();
     struct gn_tree_hash root;
     if (!t->fetch)
         return;
+    if (file == PROOF_FILE) {
+        accept_provider(t, provider, info);
+        return;
+    }
     if (file != t->info_file) {
         note_available(t, provider, file, info);
         return;
@@ -1248,6 +1323,7 @@ static void learn_content(struct transfer *t, uint32_t provider, uint32_t file, 
         gn_fetch_failed(t->fetch, provider, file, 0, GN_FETCH_F_LIE, now);
         return;
     }
+    t->providers[provider].knows_id = true;
     t->length = info->length;
     t->root = root;
     gn_fetch_done(t->fetch, provider, file, 0, now);
@@ -1259,6 +1335,11 @@ static void note_refusal(struct transfer *t, const struct gn_files_channel_event
     const gn_time_us now = gn_os_clock_now();
     if (!t->fetch)
         return;
+    if (ev->file == PROOF_FILE) {
+        note_trouble(t, ev->provider, trouble_of(ev->status), UINT32_MAX);
+        t->providers[ev->provider].prove_by = now; /* The next tick disconnects the provider. */
+        return;
+    }
     note_trouble(t, ev->provider, trouble_of(ev->status), ev->file);
     if (ev->op == GN_FILE_WIRE_OP_INFO && ev->file != t->info_file && why != GN_FETCH_F_BUSY)
         gn_fetch_available(t->fetch, ev->provider, ev->file, false, gn_slice_of(NULL, 0), now);
@@ -1303,6 +1384,13 @@ static void lose_channel(struct transfer *t, const struct gn_files_channel_event
     struct provider *p = &t->providers[ev->provider];
     const bool was_up = gn_files_channel_up(p->channel);
     p->channel = NULL;
+    p->prove_by = 0;
+    if (ev->too_old && p->knows_id && t->fetch) {
+        /* Nodes of earlier releases announce the id of everything that they have. */
+        p->too_old = t->exposed = true;
+        gn_fetch_reconnect(t->fetch, ev->provider);
+        return;
+    }
     if (!was_up)
         note_unreachable(t, ev->provider);
     if (!t->fetch)
@@ -1318,7 +1406,7 @@ static void on_channel_event(void *owner, const struct gn_files_channel_event *e
     switch (ev->type) {
     case GN_FILES_CHANNEL_UP:
         note_trouble(t, ev->provider, TRANSFER_FINE, UINT32_MAX);
-        gn_fetch_connected(t->fetch, ev->provider, gn_os_clock_now());
+        start_using_provider(t, ev->provider);
         break;
     case GN_FILES_CHANNEL_CAME:
         gn_fetch_progress(t->fetch, ev->provider, ev->bytes, gn_os_clock_now());
@@ -1364,6 +1452,7 @@ static void close_channel(struct transfer *t, uint32_t provider)
     else if (gn_files_channel_owes(c))
         note_trouble(t, provider, TRANSFER_SILENT, UINT32_MAX);
     p->channel = NULL;
+    p->prove_by = 0;
     gn_files_channel_close(c);
 }
 
@@ -1386,8 +1475,10 @@ static void connect_provider(struct transfer *t, uint32_t provider)
     }
     t->channels++;
     p->locate_at = gn_time_add(now, TRANSFER_LATE);
+    if (p->too_old)
+        gn_files_channel_reveal(p->channel);
     if (gn_files_channel_up(p->channel))
-        gn_fetch_connected(t->fetch, provider, now);
+        start_using_provider(t, provider);
 }
 
 static void lose_provider(struct transfer *t, uint32_t provider)
@@ -1710,6 +1801,8 @@ bool gn_files_download_tick(struct gn_files_download *d)
         for (uint32_t i = 0; i < GN_FETCH_PROVIDERS_MAX; i++) {
             if (t->providers[i].channel && gn_files_channel_is_excused(t->providers[i].channel, now))
                 gn_fetch_progress(t->fetch, i, 0, now);
+            if (t->providers[i].prove_by != 0 && now >= t->providers[i].prove_by)
+                lose_provider(t, i);
         }
         measure_rate(t, now);
         help_waiting_files(t, now);
@@ -1839,7 +1932,7 @@ static void forget_ended_transfers(struct gn_files_download *d)
             continue;
         gn_alloc_free(d->env->alloc, t->providers);
         t->providers = NULL;
-        if (n <= TRANSFERS_KEPT || t->reading || t->searching || t->locating || !gn_list_is_empty(&t->watchers))
+        if (n <= TRANSFERS_KEPT || t->reading || t->searches > 0 || t->locating || !gn_list_is_empty(&t->watchers))
             continue;
         free_transfer(t);
         n--;
@@ -1872,6 +1965,7 @@ static void take_fetch(struct gn_files_download *d, struct gn_api_call *call, co
     }
     struct transfer *twin = find_twin(t);
     if (twin) { /* this link may name a peer that has it */
+        twin->link.is_public = twin->link.is_public || t->link.is_public;
         add_link_providers(twin, &t->link);
         pump_transfer(twin);
         free_transfer(t);
@@ -2018,7 +2112,8 @@ static void load_transfer(struct gn_files_download *d, struct gn_reader *r, uint
         return;
     }
     t->id = id;
-    t->resumed = true;
+    t->resumed = t->announced = true;
+    gn_files_provide_restore(d->catalog, &t->link.root);
     t->folder_ino = folder_ino;
     if (id >= d->next_transfer)
         d->next_transfer = id + 1U;

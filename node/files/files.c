@@ -314,18 +314,29 @@ void gn_files_api_unshare(void *files, struct gn_api_call *call, const struct gn
         gn_files_unshare(catalog, call, root);
 }
 
-void gn_files_api_pin(void *files, struct gn_api_call *call, const struct gn_api_pin *req)
+/* Finishes a call that has changed a listed file, with the result `err`. */
+static void reply_with_file(struct gn_files *f, struct gn_api_call *call, const struct gn_id *root, enum gn_err err)
 {
-    struct gn_files *f = files;
     char link[GN_FILE_LINK_MAX + 1U];
     struct gn_api_file out;
-    const enum gn_err err = gn_files_item_pin(f->catalog, &req->root, req->pinned);
     if (err) {
         gn_api_fail(call, err, err == GN_E_NOT_FOUND ? "no such file is listed" : NULL);
         return;
     }
-    gn_files_item_describe(f->catalog, &out, link, gn_files_item_get(f->catalog, &req->root));
+    gn_files_item_describe(f->catalog, &out, link, gn_files_item_get(f->catalog, root));
     gn_api_done(call, &out);
+}
+
+void gn_files_api_pin(void *files, struct gn_api_call *call, const struct gn_api_pin *req)
+{
+    struct gn_files *f = files;
+    reply_with_file(f, call, &req->root, gn_files_item_pin(f->catalog, &req->root, req->pinned));
+}
+
+void gn_files_api_set_public(void *files, struct gn_api_call *call, const struct gn_api_set_public *req)
+{
+    struct gn_files *f = files;
+    reply_with_file(f, call, &req->root, gn_files_item_set_public(f->catalog, &req->root, req->is_public));
 }
 
 void gn_files_api_clean(void *files, struct gn_api_call *call, const struct gn_api_clean *req)

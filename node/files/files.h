@@ -57,6 +57,7 @@ void gn_files_api_upload_commit(void *files, struct gn_api_call *call, const str
 void gn_files_api_upload_abort(void *files, uint64_t handle);
 void gn_files_api_files(void *files, struct gn_api_call *call);
 void gn_files_api_pin(void *files, struct gn_api_call *call, const struct gn_api_pin *req);
+void gn_files_api_set_public(void *files, struct gn_api_call *call, const struct gn_api_set_public *req);
 void gn_files_api_clean(void *files, struct gn_api_call *call, const struct gn_api_clean *req);
 void gn_files_api_check(void *files, struct gn_api_call *call, const struct gn_api_check_files *req);
 void gn_files_api_path_stat(void *files, struct gn_api_call *call, const char *path);

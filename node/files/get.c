@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/files/os_get.h"
+#include "overlay/files/discovery.h"
 
 #define SAVE_BYTES (UINT64_C(64) * 1024U * 1024U)
 #define SAVE_EVERY GN_SECONDS(5)
@@ -26,6 +27,7 @@ struct gn_files_get {
     struct gn_list_node node;
     struct gn_files_gets *all;
     struct gn_files_get_config config;
+    struct gn_id key; /* the content's discovery key */
     uint64_t serial;
     enum gn_files_get_state state;
     struct gn_os_get disk;       /* a thread's while `busy`, but for the part */
@@ -86,6 +88,7 @@ enum gn_err gn_files_get_new(struct gn_files_get **out, struct gn_files_gets *al
         return GN_E_NO_MEMORY;
     g->all = all;
     g->config = *config;
+    gn_discovery_key(&g->key, &config->what.id);
     g->serial = all->next_serial++;
     g->disk = (struct gn_os_get){.dir = all->env->dir,
                                  .what = config->what,
@@ -528,6 +531,16 @@ void gn_files_get_end(struct gn_files_get *g, bool discard)
 }
 
 /* ---- serving it ---- */
+
+const struct gn_id *gn_files_gets_id_by_key(const struct gn_files_gets *all, const struct gn_id *key)
+{
+    GN_LIST_FOR (n, &all->list) {
+        const struct gn_files_get *g = GN_CONTAINER_OF(n, struct gn_files_get, node);
+        if (!g->config.folder && gn_id_eq(&g->key, key))
+            return &g->config.what.id;
+    }
+    return NULL;
+}
 
 struct gn_files_get *gn_files_get_pin(struct gn_files_gets *all, const struct gn_id *id)
 {

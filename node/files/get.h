@@ -112,6 +112,8 @@ void gn_files_get_write(struct gn_files_get *g, struct gn_files_write *w);
 
 /* ---- for the server ---- */
 
+/* Returns the id of the content with this discovery key if it is being fetched, or NULL. */
+const struct gn_id *gn_files_gets_id_by_key(const struct gn_files_gets *all, const struct gn_id *key);
 /* The file of this id that is being fetched and has verified leaves; NULL: none. To be given back: until then its part
  * can be read, also when the get has ended. */
 struct gn_files_get *gn_files_get_pin(struct gn_files_gets *all, const struct gn_id *id);

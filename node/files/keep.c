@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/files/announce.h"
 #include "overlay/files/wire.h"
 #include "overlay/msg/record.h"
 #include "overlay/sodium_crypto.h"
@@ -32,7 +33,10 @@ struct gn_files_keep {
     struct gn_id id;
     bool begun; /* there was one */
     /* looking for others that have it */
-    bool reading, searching;
+    bool reading;
+    unsigned searches; /* lookups of providers that are in flight */
+    bool is_public;    /* the DHT knows the candidate's id, so providers of earlier releases may be sent it */
+    bool reveal;       /* the current provider is of an earlier release */
     struct gn_files_work work;
     enum gn_err work_err;
     struct gn_id *contents; /* the candidate, and the files in it, by id */
@@ -136,7 +140,7 @@ static void forget_search(struct gn_files_keep *k)
         gn_files_channel_close(k->channel);
     k->channel = NULL;
     gn_files_ops_cancel(k->pool, k);
-    k->searching = false;
+    k->searches = 0;
     if (k->reading)
         return; /* the thread has it */
     gn_alloc_free(k->env->alloc, k->contents);
@@ -216,6 +220,8 @@ static void on_keep_channel(void *owner, const struct gn_files_channel_event *ev
         ask_contents(k);
     } else if (ev->type == GN_FILES_CHANNEL_LOST) {
         k->channel = NULL;
+        k->reveal = ev->too_old && k->is_public;
+        k->provider -= k->reveal; /* The same provider is dialled again. */
         ask_next_provider(k);
     } else if (ev->type == GN_FILES_CHANNEL_REFUSED || (ev->type == GN_FILES_CHANNEL_INFO && !is_enough(k, ev->info)) ||
                (ev->type == GN_FILES_CHANNEL_READ && ev->err)) {
@@ -231,12 +237,16 @@ static void on_keep_channel(void *owner, const struct gn_files_channel_event *ev
 
 static void ask_next_provider(struct gn_files_keep *k)
 {
+    const bool reveal = k->reveal;
+    k->reveal = false;
     k->asked = k->answered = 0;
     while (++k->provider <= k->providers_len) {
         k->heard_at = gn_os_clock_now();
         k->promised_from = gn_os_clock_boot();
         if (gn_files_channel_new(&k->channel, k->channels, &k->providers[k->provider - 1U], (uint32_t)k->provider,
                                  on_keep_channel, k) == GN_OK) {
+            if (reveal)
+                gn_files_channel_reveal(k->channel);
             if (gn_files_channel_up(k->channel))
                 ask_contents(k);
             return;
@@ -253,7 +263,8 @@ static void on_keep_provider(void *data, const struct gn_op_event *ev)
     if (ev->type == GN_OPEV_DONE && ev->err == GN_E_CANCELLED)
         return; /* of a candidate before */
     if (ev->type == GN_OPEV_DONE) {
-        k->searching = false;
+        if (k->searches == 0 || --k->searches > 0)
+            return;
         k->provider = 0;
         ask_next_provider(k);
         return;
@@ -270,10 +281,16 @@ static void on_keep_provider(void *data, const struct gn_op_event *ev)
 
 static void search_others(struct gn_files_keep *k)
 {
-    const struct gn_command command = {.type = GN_CMD_GET_PROVIDERS, .target = k->id};
+    struct gn_command command = {.type = GN_CMD_GET_PROVIDERS};
+    const struct gn_files_item *item = gn_files_item_get(k->catalog, &k->id);
+    gn_discovery_key(&command.target, &k->id);
+    k->is_public = (item && (item->flags & GN_BLOB_PUBLIC)) || gn_files_announce_is_exposed(k->env->store, &k->id);
     k->providers_len = 0;
-    k->searching = !is_held_back(k) && gn_files_op(k->pool, &command, on_keep_provider, k) == GN_OK;
-    if (!k->searching)
+    k->searches = !is_held_back(k) && gn_files_op(k->pool, &command, on_keep_provider, k) == GN_OK;
+    command.target = k->id;
+    if (k->searches > 0 && k->is_public)
+        k->searches += gn_files_op(k->pool, &command, on_keep_provider, k) == GN_OK;
+    if (k->searches == 0)
         judge_candidate(k, GN_FILES_ONLY_HERE);
 }
 

@@ -46,7 +46,7 @@ struct stream {
     bool alone;                    /* the next request is not for a bundle */
     struct bundle *bundle;         /* being read; its requests are in the queue still */
     unsigned lent;
-    uint8_t in_bytes[GN_FILE_WIRE_REQUEST];
+    uint8_t in_bytes[GN_FILE_WIRE_BLIND];
     struct gn_file_wire_part in;
     struct gn_file_wire_request queue[GN_FILE_WIRE_PENDING_MAX];
     unsigned queue_first, queue_len;
@@ -749,12 +749,30 @@ static void pump_stream(struct stream *s)
 
 /* ---- the stream ---- */
 
+/* Reads the request in s->in_bytes. A blind request gets the content's id if its proof is valid, and otherwise an id
+ * that no content has. The reply is therefore the same for a wrong proof and for unknown content. */
+static enum gn_err read_request(const struct stream *s, struct gn_file_wire_request *out)
+{
+    const struct gn_files_server *server = s->server;
+    if (s->in_bytes[0] != GN_FILE_WIRE_BLIND_VERSION)
+        return gn_file_wire_request_read(out, s->in_bytes);
+    const enum gn_err err = gn_file_wire_blind_read(out, s->in_bytes);
+    if (err)
+        return err;
+    const struct gn_files_item *item = gn_files_item_by_key(server->catalog, &out->content);
+    const struct gn_id *id = item ? &item->id : gn_files_gets_id_by_key(server->gets, &out->content);
+    const bool proved =
+        id && gn_discovery_verify(s->in_bytes + GN_FILE_WIRE_REQUEST, id, &s->peer, gn_host_id(server->env->host));
+    out->content = proved ? *id : (struct gn_id){{0}};
+    return GN_OK;
+}
+
 /* False: the peer broke the rules, the stream was given up. */
 static bool receive_requests(struct stream *s, struct gn_slice data)
 {
-    while (data.len > 0 && gn_file_wire_part_feed(&s->in, &data)) {
+    while (data.len > 0 && gn_file_wire_part_feed_request(&s->in, &data)) {
         struct gn_file_wire_request r;
-        if (s->queue_len == GN_FILE_WIRE_PENDING_MAX || gn_file_wire_request_read(&r, s->in_bytes)) {
+        if (s->queue_len == GN_FILE_WIRE_PENDING_MAX || read_request(s, &r)) {
             abort_stream(s, GN_LINK_BAD_REQUEST);
             return false;
         }

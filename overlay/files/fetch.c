@@ -447,6 +447,16 @@ void gn_fetch_disconnected(struct gn_fetch *f, uint32_t provider, gn_time_us now
         drop_provider(f, p, GN_FETCH_UNREACHABLE, now);
 }
 
+void gn_fetch_reconnect(struct gn_fetch *f, uint32_t provider)
+{
+    struct gn_fetch_provider *p = provider_of(f, provider);
+    if (p->state != GN_FETCH_P_CONNECTED && p->state != GN_FETCH_P_CONNECTING)
+        return;
+    remove_all_requests(f, p);
+    p->state = GN_FETCH_P_IDLE;
+    p->next_at = 0;
+}
+
 /* ---- what it has ---- */
 
 static bool copy_bits(struct gn_fetch *f, struct gn_fetch_have *h, struct gn_slice bits)

@@ -114,6 +114,8 @@ const struct gn_id *gn_fetch_provider_id(const struct gn_fetch *f, uint32_t prov
 void gn_fetch_connected(struct gn_fetch *f, uint32_t provider, gn_time_us now);
 /* The channel failed or ended by itself: what it owed is asked elsewhere. */
 void gn_fetch_disconnected(struct gn_fetch *f, uint32_t provider, gn_time_us now);
+/* The channel has ended through no fault of the provider, which is connected again immediately. */
+void gn_fetch_reconnect(struct gn_fetch *f, uint32_t provider);
 /* What it has of a file: everything, or (all false) the ranges whose bits are set, the first one in the highest bit of
  * the first byte; no bits: nothing. Copies the bits. Without this call a provider is taken to have everything. */
 void gn_fetch_available(struct gn_fetch *f, uint32_t provider, uint32_t file, bool all, struct gn_slice bits,

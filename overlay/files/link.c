@@ -89,6 +89,8 @@ static void take_parameter(struct gn_file_link *out, struct gn_slice key, struct
         out->has_size = read_size(&out->size, v) || out->has_size;
     else if (is_key(key, "kind"))
         out->folder = is_key(v, "folder");
+    else if (is_key(key, "public"))
+        out->is_public = is_key(v, "1");
     else if (is_key(key, "peer"))
         take_peer(out, v);
 }
@@ -241,6 +243,8 @@ void gn_file_link_print(char out[GN_FILE_LINK_MAX + 1U], const struct gn_file_li
     }
     if (link->folder)
         put_parameter(&t, "kind", "folder");
+    if (link->is_public)
+        put_parameter(&t, "public", "1");
     if (link->private_files[0] != '\0')
         put_parameter(&t, "private", link->private_files);
     for (size_t i = 0; i < link->peers_len && i < GN_FILE_LINK_PEERS_MAX; i++) {

@@ -23,7 +23,8 @@
 
 struct gn_file_link {
     struct gn_id root;
-    bool folder; /* kind=folder: the content is a manifest */
+    bool folder;    /* kind=folder: the content is a manifest */
+    bool is_public; /* public=1: the content id itself is announced, and may be looked up */
     bool has_size;
     uint64_t size;                         /* of the file, or of all files of the folder */
     char name[GN_NAME_COMPONENT_MAX + 1U]; /* to be shown (gn_name_sanitize); "" = none was given */

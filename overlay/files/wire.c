@@ -44,6 +44,24 @@ enum gn_err gn_file_wire_request_read(struct gn_file_wire_request *out, const ui
     return GN_OK;
 }
 
+void gn_file_wire_blind_write(uint8_t out[GN_FILE_WIRE_BLIND], const struct gn_file_wire_request *r,
+                              const struct gn_id *downloader, const struct gn_id *provider)
+{
+    struct gn_file_wire_request blind = *r;
+    gn_discovery_key(&blind.content, &r->content);
+    gn_file_wire_request_write(out, &blind);
+    out[0] = GN_FILE_WIRE_BLIND_VERSION;
+    gn_discovery_prove(out + GN_FILE_WIRE_REQUEST, &r->content, downloader, provider);
+}
+
+enum gn_err gn_file_wire_blind_read(struct gn_file_wire_request *out, const uint8_t in[GN_FILE_WIRE_BLIND])
+{
+    uint8_t plain[GN_FILE_WIRE_REQUEST];
+    memcpy(plain, in, sizeof plain);
+    plain[0] = in[0] == GN_FILE_WIRE_BLIND_VERSION ? GN_FILE_WIRE_VERSION : 0U;
+    return gn_file_wire_request_read(out, plain);
+}
+
 /* ---- replies ---- */
 
 void gn_file_wire_reply_write(uint8_t out[GN_FILE_WIRE_REPLY], const struct gn_file_wire_reply *r)
@@ -171,4 +189,11 @@ bool gn_file_wire_part_feed(struct gn_file_wire_part *p, struct gn_slice *data)
         *data = gn_slice_of(data->data + n, data->len - n);
     }
     return p->got == p->want;
+}
+
+bool gn_file_wire_part_feed_request(struct gn_file_wire_part *p, struct gn_slice *data)
+{
+    if (p->got == 0 && data->len > 0)
+        p->want = data->data[0] == GN_FILE_WIRE_BLIND_VERSION ? GN_FILE_WIRE_BLIND : GN_FILE_WIRE_REQUEST;
+    return gn_file_wire_part_feed(p, data);
 }

@@ -6,6 +6,7 @@
  * in the same order. Numbers are big endian.
  *
  *   request  version 1 u8 | op u8 | flags u8 | 0 u8 | content id 32 | first leaf u32 | count u32            44 bytes
+ *   blind    version 2 u8 | op u8 | flags u8 | 0 u8 | discovery key 32 | first u32 | count u32 | proof 16   60 bytes
  *   reply    version 1 u8 | op u8 | status u8 | flags u8 | length of what follows u32                        8 bytes
  *
  *   INFO OK  length u64 | root 32 | availability: nothing with flag ALL, else one bit per group of 256 leaves, the
@@ -28,9 +29,12 @@
 #include "base/id.h"
 #include "base/slice.h"
 #include "base/time.h"
+#include "overlay/files/discovery.h"
 
 #define GN_FILE_WIRE_VERSION 1U
 #define GN_FILE_WIRE_REQUEST 44U
+#define GN_FILE_WIRE_BLIND_VERSION 2U
+#define GN_FILE_WIRE_BLIND (GN_FILE_WIRE_REQUEST + GN_DISCOVERY_PROOF)
 #define GN_FILE_WIRE_REPLY 8U
 #define GN_FILE_WIRE_INFO 40U /* of an INFO reply without availability */
 #define GN_FILE_WIRE_PROOF 3U /* of a proof before its hashes */
@@ -83,6 +87,13 @@ void gn_file_wire_request_write(uint8_t out[GN_FILE_WIRE_REQUEST], const struct 
  * a range. */
 GN_MUST_CHECK enum gn_err gn_file_wire_request_read(struct gn_file_wire_request *out,
                                                     const uint8_t in[GN_FILE_WIRE_REQUEST]);
+/* Writes `r` as a blind request, which does not reveal r->content (overlay/files/discovery.h). */
+void gn_file_wire_blind_write(uint8_t out[GN_FILE_WIRE_BLIND], const struct gn_file_wire_request *r,
+                              const struct gn_id *downloader, const struct gn_id *provider);
+/* Reads a blind request. out->content is the discovery key, and the proof starts at in[GN_FILE_WIRE_REQUEST]. Returns
+ * the errors of gn_file_wire_request_read. */
+GN_MUST_CHECK enum gn_err gn_file_wire_blind_read(struct gn_file_wire_request *out,
+                                                  const uint8_t in[GN_FILE_WIRE_BLIND]);
 void gn_file_wire_reply_write(uint8_t out[GN_FILE_WIRE_REPLY], const struct gn_file_wire_reply *r);
 /* VERSION. MALFORMED: unknown op, status or flag, a length that such a reply cannot have. */
 GN_MUST_CHECK enum gn_err gn_file_wire_reply_read(struct gn_file_wire_reply *out, const uint8_t in[GN_FILE_WIRE_REPLY]);
@@ -109,6 +120,8 @@ struct gn_file_wire_part {
     size_t want, got;
 };
 void gn_file_wire_part_begin(struct gn_file_wire_part *p, uint8_t *buf, size_t want);
+/* Like gn_file_wire_part_feed, for a request of either version. The buffer must hold GN_FILE_WIRE_BLIND bytes. */
+bool gn_file_wire_part_feed_request(struct gn_file_wire_part *p, struct gn_slice *data);
 /* Takes what it needs off the front of *data. True: all `want` bytes are in buf. */
 bool gn_file_wire_part_feed(struct gn_file_wire_part *p, struct gn_slice *data);
 

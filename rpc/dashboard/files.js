@@ -117,6 +117,13 @@ async function pin(file) {
   await loadFiles();
 }
 
+async function togglePublic(file) {
+  if (!file.public && !confirm(`Make ${file.name} public? Any node of the network can then fetch it without the link.`)) return;
+  await api.ask("POST", `/v1/files/${file.root}/public`, { public: !file.public });
+  toast(file.public ? `The id of ${file.name} is no longer announced. Nodes that have seen it can still fetch the file.` : `${file.name} is public.`);
+  await loadFiles();
+}
+
 function actions(file) {
   const link = file.link && copyButton(file.link, "the link", "Copy link");
   if (file.state === "fetching") return h("span", { class: "actions" }, link); // Cancel stands above
@@ -127,7 +134,9 @@ function actions(file) {
   const out = file.kind === "file" ? get : !file.path && copyButton(`ghostnet fetch '${file.link}'`, "the command that writes the folder to where you run it", "Copy fetch command");
   const keep = h("button", { type: "button", class: "quiet", title: "Files that were fetched into the node's own folder go when room is needed, the longest unused first" }, file.pinned ? "Let it go" : "Keep");
   keep.addEventListener("click", act(keep, () => pin(file)));
-  return h("span", { class: "actions" }, isWhole(file) && [link, out, !file.path && file.state === "complete" && keep], stop);
+  const publicity = h("button", { type: "button", class: "quiet" }, file.public ? "Make link-only" : "Make public");
+  publicity.addEventListener("click", act(publicity, () => togglePublic(file)));
+  return h("span", { class: "actions" }, isWhole(file) && [link, out, publicity, !file.path && file.state === "complete" && keep], stop);
 }
 
 /* ---- Room and health of the disk ---- */

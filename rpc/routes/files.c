@@ -150,6 +150,7 @@ json_t *gn_rpc_route_file_json(const struct gn_api_file *f)
     gn_json_set(&j, "served", gn_json_u64(f->served));
     gn_json_set(&j, "kept", json_boolean(f->kept));
     gn_json_set(&j, "pinned", json_boolean(f->pinned));
+    gn_json_set(&j, "public", json_boolean(f->is_public));
     return gn_json_end(&j);
 }
 

@@ -74,7 +74,8 @@ static void on_found(struct gn_rpc_task *t, const void *result)
 
 static bool want_is_known(const char *want)
 {
-    return strcmp(want, "nodes") == 0 || strcmp(want, "value") == 0 || strcmp(want, "providers") == 0;
+    return strcmp(want, "nodes") == 0 || strcmp(want, "value") == 0 || strcmp(want, "providers") == 0 ||
+           strcmp(want, "public-providers") == 0;
 }
 
 void gn_rpc_route_find(struct gn_rpc_task *t, struct gn_slice body)

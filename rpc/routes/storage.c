@@ -150,7 +150,7 @@ void gn_rpc_route_path_stat(struct gn_rpc_task *t, struct gn_slice body)
     json_decref(doc);
 }
 
-static void on_pinned(struct gn_rpc_task *t, const void *result)
+static void on_file_changed(struct gn_rpc_task *t, const void *result)
 {
     gn_rpc_task_json(t, 200, gn_rpc_route_file_json(result), NULL, 0);
 }
@@ -169,6 +169,24 @@ void gn_rpc_route_pin(struct gn_rpc_task *t, struct gn_slice body)
         gn_rpc_task_fail(t, err, detail);
         return;
     }
-    ops->file_pin(gn_rpc_task_node(t), gn_rpc_task_call(t, on_pinned, NULL), &req);
+    ops->file_pin(gn_rpc_task_node(t), gn_rpc_task_call(t, on_file_changed, NULL), &req);
+    json_decref(doc);
+}
+
+void gn_rpc_route_set_public(struct gn_rpc_task *t, struct gn_slice body)
+{
+    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
+    struct gn_api_set_public req = {.is_public = true};
+    const struct gn_json_member members[] = {{.name = "public", .kind = GN_JSON_BOOL, .boolean = &req.is_public}};
+    char detail[GN_JSON_DETAIL_MAX];
+    json_t *doc;
+    if (!gn_rpc_task_has(t, ops->file_set_public != NULL) || !gn_rpc_task_id(t, &req.root, 0, "the root"))
+        return;
+    enum gn_err err = gn_json_read(&doc, detail, body, members, GN_ARRAY_LEN(members));
+    if (err) {
+        gn_rpc_task_fail(t, err, detail);
+        return;
+    }
+    ops->file_set_public(gn_rpc_task_node(t), gn_rpc_task_call(t, on_file_changed, NULL), &req);
     json_decref(doc);
 }

@@ -48,7 +48,7 @@ const struct gn_rpc_route gn_rpc_routes[] = {
     /* ---- lookups and records ---- */
     {GN_HTTP_POST, "/v1/dht/find", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_find,
      "Look for the nodes closest to a target", NULL,
-     "{target:id explain?:bool secure?:bool want?:(nodes|value|providers)}", 200, "Found",
+     "{target:id explain?:bool secure?:bool want?:(nodes|value|providers|public-providers)}", 200, "Found",
      "{hop?:Hop result?:Found error?:Problem}"},
     {GN_HTTP_POST, "/v1/dht/republish", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_republish,
      "Publish everything this node owns again, now", "timeout?:int", NULL, 200,
@@ -97,6 +97,9 @@ const struct gn_rpc_route gn_rpc_routes[] = {
      "Stop sharing a file; one without a path of its own is deleted", NULL, NULL, 204, NULL, NULL},
     {GN_HTTP_POST, "/v1/files/{root}/pin", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_pin,
      "Let a file stay when room is made, or let it go", NULL, "{pinned?:bool}", 200, "File", NULL},
+    {GN_HTTP_POST, "/v1/files/{root}/public", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_set_public,
+     "Announce the content id itself, so that any node can fetch the file, or stop that", NULL, "{public?:bool}", 200,
+     "File", NULL},
     {GN_HTTP_POST, "/v1/storage/clean", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_clean,
      "Remove fetched files that others have, the longest unused first", NULL, "{keep?:str dry_run?:bool force?:bool}",
      200, "{removed:[Kept] only_here:[Kept] enough:bool}", NULL},

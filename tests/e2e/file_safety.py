@@ -1,12 +1,14 @@
-"""A repair keeps the old bytes, a reported download exists for the user, and a link's parameters are only hints."""
+"""Shared files stay private, a repair keeps the old bytes, and a reported download exists for the user."""
 import filecmp
+import json
 import os
 import pathlib
 import random
 import shutil
 import subprocess
+import threading
 
-from libswarm import PROGRAM, Node, Swarm, check, main
+from libswarm import PROGRAM, Node, Swarm, Unix, check, main, wait_for
 
 
 def write(path, size, seed):
@@ -110,6 +112,28 @@ def a_path_that_differs_for_the_node_is_refused():
         succeed(node, "fetch", link, "-o", top / "common" / "file")
 
 
+def another_nodes_events_show_the_id_of_public_content_only():
+    with Swarm() as swarm:
+        top = pathlib.Path(swarm.dir)
+        owner, friend, curious = swarm.start(3)
+        wait_for("the peers", lambda: all(len(n.json("GET", "/v1/peers")["peers"]) == 2 for n in swarm.nodes))
+        connection = Unix(os.path.join(curious.dir, "api.sock"), 60)
+        connection.request("GET", "/v1/events", headers={"Accept": "application/x-ndjson"})
+        response, events = connection.getresponse(), []
+        threading.Thread(target=lambda: events.extend(iter(response.readline, b"")), daemon=True).start()
+        private = json.loads(succeed(owner, "share", "--json", write(top / "private", 100000, 1)))
+        succeed(friend, "fetch", f"ghost:{private['root']}", "-o", top / "copy")
+        found = friend.json("POST", "/v1/dht/find", {"target": private["root"], "want": "providers"})
+        check(owner.id in [p["id"] for p in found["providers"]], f"the provider is not found: {found}")
+        public = json.loads(succeed(owner, "share", "--json", "--public", write(top / "public", 100000, 2)))
+        check(public["public"] and not private["public"], f"{public} {private}")
+        wait_for("the public id", lambda: any(public["root"].encode() in event for event in events))
+        check(not any(private["root"].encode() in event for event in events), "an event shows the private id")
+        succeed(curious, "fetch", f"ghost:{public['root']}", "-o", top / "taken")
+        swarm.drain()
+
+
 if __name__ == "__main__":
     main(repair_after_a_check_and_a_restart_keeps_the_old_bytes, fetch_never_reports_a_damaged_local_copy_as_verified,
-         the_content_decides_between_file_and_folder, a_path_that_differs_for_the_node_is_refused)
+         the_content_decides_between_file_and_folder, a_path_that_differs_for_the_node_is_refused,
+         another_nodes_events_show_the_id_of_public_content_only)

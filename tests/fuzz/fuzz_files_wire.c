@@ -21,6 +21,21 @@ static void check_request(struct gn_slice in)
     }
 }
 
+static void check_blind_request(struct gn_slice in)
+{
+    uint8_t bytes[GN_FILE_WIRE_BLIND], again[GN_FILE_WIRE_REQUEST];
+    struct gn_file_wire_request r;
+    struct gn_file_wire_part p;
+    gn_file_wire_part_begin(&p, bytes, sizeof bytes);
+    while (gn_file_wire_part_feed_request(&p, &in)) {
+        if (p.got == GN_FILE_WIRE_BLIND && gn_file_wire_blind_read(&r, bytes) == GN_OK) {
+            gn_file_wire_request_write(again, &r);
+            GN_CHECK(bytes[0] == GN_FILE_WIRE_BLIND_VERSION && memcmp(bytes + 1, again + 1, sizeof again - 1U) == 0);
+        }
+        gn_file_wire_part_begin(&p, bytes, sizeof bytes);
+    }
+}
+
 static void check_reply(struct gn_slice in)
 {
     uint8_t again[GN_FILE_WIRE_REPLY];
@@ -44,6 +59,7 @@ static void check_reply(struct gn_slice in)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     check_request(gn_slice_of(data, size));
+    check_blind_request(gn_slice_of(data, size));
     check_reply(gn_slice_of(data, size));
     return 0;
 }

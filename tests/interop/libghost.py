@@ -297,7 +297,7 @@ class Client:
 
     def fetch(self, link: str) -> bytes:
         content = id_of(link.removeprefix("ghost:").split("?")[0])
-        for provider in self.providers(content):
+        for provider in self.providers(hashlib.blake2b(b"ghostnet/2 file discovery", digest_size=32, key=content).digest()):
             connection = self.connect(provider)
             stream = connection.open()
             connection.write(stream, b"\x02" + b"\x01\x01\0\0" + content + bytes(8))

@@ -12,7 +12,7 @@ struct stream {
     struct gn_list_node node;
     struct villain *villain;
     struct gn_link_stream *stream;
-    uint8_t in[GN_FILE_WIRE_REQUEST];
+    uint8_t in[GN_FILE_WIRE_BLIND];
     struct gn_file_wire_part part;
     uint8_t *out; /* what could not be written yet */
     size_t out_len, out_at;
@@ -115,9 +115,9 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     struct stream *s = user;
     size_t len = data.len;
     (void)fin;
-    while (gn_file_wire_part_feed(&s->part, &data)) {
+    while (gn_file_wire_part_feed_request(&s->part, &data)) {
         struct gn_file_wire_request r;
-        GN_CHECK(gn_file_wire_request_read(&r, s->in) == GN_OK);
+        GN_CHECK(gn_file_wire_blind_read(&r, s->in) == GN_OK);
         answer(s, &r);
         gn_file_wire_part_begin(&s->part, s->in, sizeof s->in);
     }

@@ -156,6 +156,7 @@ enum gn_err world_host_start(struct world *w, unsigned i, const struct gn_addr *
                                     .alloc = w->host_alloc ? w->host_alloc : gn_alloc_default(),
                                     .log = log_of(i),
                                     .store = n->store,
+                                    .journal = n->journal,
                                     .listen = listen,
                                     .listen_len = 1,
                                     .links = true,

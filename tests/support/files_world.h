@@ -20,6 +20,7 @@ struct world_node {
     struct gn_host *host;
     struct gn_files *files; /* NULL: a node without the service, for test servers */
     struct gn_store *store;
+    struct gn_host_journal *journal; /* borrowed by the host; NULL: nothing is recorded */
     char dir[WORLD_PATH];
 };
 

@@ -95,3 +95,8 @@ gn_time_us gn_link_pto(const struct gn_link_stream *s)
 
     return pto > 0 ? pto : INITIAL_PTO;
 }
+
+bool gn_link_was_bad_request(const struct gn_link_stream *s)
+{
+    return s->bad_request;
+}

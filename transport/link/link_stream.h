@@ -61,8 +61,9 @@ struct gn_link_stream {
     int64_t id; /* -1: not opened yet */
     const struct gn_link_stream_ops *ops;
     void *user;
-    bool ended;      /* in links->ended: `closed` is still to be called */
-    enum gn_err why; /* it ended */
+    bool ended;       /* in links->ended: `closed` is still to be called */
+    enum gn_err why;  /* it ended */
+    bool bad_request; /* the peer reset or stopped the stream with GN_LINK_BAD_REQUEST */
     bool inbound;
     bool kind_known; /* inbound: the first byte came */
     uint8_t kind;    /* enum gn_link_kind, once it is known */

@@ -703,6 +703,8 @@ static void on_stream_event(const struct gn_quic_event *ev)
     struct gn_link_stream *s = ev->stream_user;
     if (!s)
         return; /* its owner gave it up */
+    if (ev->type == GN_QUIC_STREAM_RESET || ev->type == GN_QUIC_STREAM_STOPPED)
+        s->bad_request = ev->app_error == GN_LINK_BAD_REQUEST;
     if (ev->type == GN_QUIC_STREAM_DATA)
         gn_link_stream_data(s, ev->data, ev->fin);
     else if (ev->type == GN_QUIC_WRITABLE)

@@ -137,6 +137,8 @@ void gn_link_abort(struct gn_link_stream *s, enum gn_link_code code);
 void gn_link_drop(struct gn_link_stream *s, enum gn_link_code code);
 /* Nothing comes any more but closed, whichever side ended it. */
 bool gn_link_is_over(const struct gn_link_stream *s);
+/* Inside of `closed`: returns true if the peer ended the stream with GN_LINK_BAD_REQUEST. */
+bool gn_link_was_bad_request(const struct gn_link_stream *s);
 /* The peer on the other end, and where it was when the stream began. */
 const struct gn_contact *gn_link_peer(const struct gn_link_stream *s);
 /* Where its connection leads now; family NONE: it has ended. */
