@@ -200,8 +200,9 @@ void gn_uv_portmap_again(struct gn_uv_portmap *u)
     if (found && !(gn_addr_eq(&gateway, &u->gateway) && gn_addr_eq(&client, &u->map.map.client))) {
         const struct gn_portmap_question question = {
             .client = client, .gateway = gateway, .lifetime_s = GN_PORTMAP_LIFETIME_S};
-        gn_portmap_again(&u->map, NULL, now_of(u)); /* forgets the mapping of the previous router or address */
-        found = connect_pcp_socket(u, &gateway);    /* connecting fixes the socket's source address */
+        if (gn_addr_eq(&client, &u->map.map.client)) /* only the router differs, so its mapping must be forgotten */
+            gn_portmap_again(&u->map, NULL, now_of(u));
+        found = connect_pcp_socket(u, &gateway); /* connecting fixes the socket's source address */
         gn_uv_upnp_prepare(u->upnp, &question);
     }
     u->gateway = found ? gateway : (struct gn_addr){.family = GN_ADDR_NONE};
