@@ -28,20 +28,26 @@ struct gn_files_channels {
 };
 
 enum step {
-    STEP_REPLY,  /* the next thing is a reply's header */
-    STEP_INFO,   /* the body of an INFO reply */
-    STEP_PROOF,  /* the fixed part of a proof */
-    STEP_HASHES, /* its hashes */
+    STEP_REPLY,    /* the next thing is a reply's header */
+    STEP_INFO,     /* the body of an INFO reply */
+    STEP_REFERRAL, /* the body of an ELSEWHERE reply */
+    STEP_PROOF,    /* the fixed part of a proof */
+    STEP_HASHES,   /* its hashes */
     STEP_DATA,
     STEP_SKIP, /* a range that is not wanted any more */
 };
 
 /* A request without its reply. */
 struct expect {
-    uint8_t op;
+    uint8_t op, flags;
     uint32_t file, range;  /* the owner's */
     uint32_t first, count; /* leaves that were asked for */
     uint64_t get;          /* the serial of what they are for */
+};
+
+struct group {
+    uint64_t get; /* serial; 0: none */
+    uint64_t number;
 };
 
 /* Leaves in a row, for one thread. */
@@ -85,16 +91,19 @@ struct gn_files_channel {
     uint64_t backlog;              /* bytes with threads */
     uint64_t owed;                 /* bytes that came and that the peer has no credit for yet */
     enum step step;
-    struct expect expects[GN_FILE_WIRE_PENDING_MAX];
+    struct expect expects[GN_FILE_WIRE_BLIND_PENDING_MAX];
     unsigned expects_first, expects_len;
     struct gn_file_wire_reply reply;
     struct gn_file_wire_part part;
-    uint8_t small[GN_FILE_WIRE_REPLY];
+    uint8_t small[GN_FILE_WIRE_CONTACT_MAX];
     uint8_t *info;
     struct range *range;
     struct gn_files_buf *buf; /* being filled */
     uint64_t left;            /* bytes of the range's data to come */
     gn_time_us pumped_at;
+    /* A proof covers a whole group, so it is requested once for consecutive blocks of that group. */
+    struct group requested, proved;
+    struct gn_tree_hash *proof; /* of `proved`; NULL: none */
 };
 
 static void send_channel_event(struct gn_files_channel *c, struct gn_files_channel_event ev)
@@ -113,6 +122,7 @@ static void free_channel_if_over(struct gn_files_channel *c)
     all->len--;
     gn_files_buf_give(all->pool, c->buf);
     gn_alloc_free(all->env->alloc, c->info);
+    gn_alloc_free(all->env->alloc, c->proof);
     gn_alloc_free(all->env->alloc, c);
     gn_files_ended(all->pool);
 }
@@ -341,20 +351,29 @@ static struct expect *expected_reply(struct gn_files_channel *c)
 static void await_next_reply(struct gn_files_channel *c)
 {
     GN_CHECK(c->expects_len > 0);
-    c->expects_first = (c->expects_first + 1U) % GN_FILE_WIRE_PENDING_MAX;
+    c->expects_first = (c->expects_first + 1U) % GN_FILE_WIRE_BLIND_PENDING_MAX;
     c->expects_len--;
     c->step = STEP_REPLY;
     gn_file_wire_part_begin(&c->part, c->small, GN_FILE_WIRE_REPLY);
 }
 
-static void receive_refusal_reply(struct gn_files_channel *c)
+static bool is_same_group(const struct group *group, const struct expect *e)
+{
+    return group->get == e->get && group->number == e->first / GN_TREE_GROUP_LEAVES;
+}
+
+static void receive_refusal_reply(struct gn_files_channel *c, const struct gn_contact *other)
 {
     const struct expect e = *expected_reply(c);
+    if ((e.flags & GN_FILE_WIRE_WANT_PROOF) && is_same_group(&c->requested, &e))
+        c->requested.get = 0;
     await_next_reply(c);
-    send_channel_event(
-        c,
-        (struct gn_files_channel_event){
-            .type = GN_FILES_CHANNEL_REFUSED, .file = e.file, .range = e.range, .op = e.op, .status = c->reply.status});
+    send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_REFUSED,
+                                                          .file = e.file,
+                                                          .range = e.range,
+                                                          .op = e.op,
+                                                          .status = c->reply.status,
+                                                          .other = other});
 }
 
 static enum gn_err begin_info(struct gn_files_channel *c)
@@ -382,6 +401,45 @@ static enum gn_err receive_info_reply(struct gn_files_channel *c)
     return err == GN_E_LIMIT ? GN_E_MALFORMED : err;
 }
 
+static enum gn_err receive_referral(struct gn_files_channel *c)
+{
+    struct gn_contact other = {0};
+    const char *text = (const char *)c->small;
+    const bool valid = c->reply.len == GN_ID_TEXT_LEN ? gn_id_parse(&other.id, text, c->reply.len) == GN_OK
+                                                      : gn_contact_parse(&other, text, c->reply.len) == GN_OK;
+    receive_refusal_reply(c, valid ? &other : NULL);
+    return GN_OK;
+}
+
+static size_t proof_bytes(const struct range *r)
+{
+    return (r->uncles + (size_t)r->group_count) * sizeof r->hashes[0];
+}
+
+/* Keeps the proof that has just arrived for the following blocks of its group. */
+static void remember_proof(struct gn_files_channel *c)
+{
+    const struct range *r = c->range;
+    gn_alloc_free(c->all->env->alloc, c->proof);
+    c->proof = r->count < r->group_count ? gn_alloc_zeroed(c->all->env->alloc, 1, proof_bytes(r)) : NULL;
+    c->proved = (struct group){.get = c->proof ? r->get : 0, .number = r->first / GN_TREE_GROUP_LEAVES};
+    if (c->proof)
+        memcpy(c->proof, r->hashes, proof_bytes(r));
+}
+
+/* The request that was to bring the group's proof was refused, so these leaves cannot be verified. */
+static void skip_unproved_range(struct gn_files_channel *c)
+{
+    const struct expect *e = expected_reply(c);
+    c->step = STEP_SKIP;
+    c->left = c->reply.len;
+    send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_REFUSED,
+                                                          .file = e->file,
+                                                          .range = e->range,
+                                                          .op = e->op,
+                                                          .status = GN_FILE_WIRE_OK});
+}
+
 static enum gn_err begin_range_reply(struct gn_files_channel *c)
 {
     const struct expect *e = expected_reply(c);
@@ -391,14 +449,25 @@ static enum gn_err begin_range_reply(struct gn_files_channel *c)
         c->left = c->reply.len;
         return GN_OK;
     }
+    const bool with_proof = (e->flags & GN_FILE_WIRE_WANT_PROOF) != 0;
+    if (!with_proof && !is_same_group(&c->proved, e)) {
+        skip_unproved_range(c);
+        return GN_OK;
+    }
     enum gn_err err = new_range(&c->range, c, g, e);
     if (err)
         return err;
     const struct range *r = c->range;
     c->left = gn_tree_range_len(r->length, r->first, r->count);
-    uint64_t want = GN_FILE_WIRE_PROOF + 32U * (r->uncles + r->group_count) + c->left;
-    if (!(c->reply.flags & GN_FILE_WIRE_HAS_PROOF) || c->reply.len != want)
+    const uint64_t want = (with_proof ? GN_FILE_WIRE_PROOF + proof_bytes(r) : 0) + c->left;
+    if (((c->reply.flags & GN_FILE_WIRE_HAS_PROOF) != 0) != with_proof || c->reply.len != want)
         return GN_E_MALFORMED;
+    if (!with_proof) {
+        memcpy(c->range->hashes, c->proof, proof_bytes(r));
+        c->step = STEP_DATA;
+        accept_proof(c->range);
+        return GN_OK;
+    }
     c->step = STEP_PROOF;
     gn_file_wire_part_begin(&c->part, c->small, GN_FILE_WIRE_PROOF);
     return GN_OK;
@@ -427,8 +496,13 @@ static enum gn_err begin_reply(struct gn_files_channel *c)
         return err;
     if (c->reply.op != expected_reply(c)->op)
         return GN_E_MALFORMED;
+    if (c->reply.status == GN_FILE_WIRE_ELSEWHERE) {
+        c->step = STEP_REFERRAL;
+        gn_file_wire_part_begin(&c->part, c->small, c->reply.len);
+        return expected_reply(c)->flags & GN_FILE_WIRE_MAY_REFER ? GN_OK : GN_E_MALFORMED;
+    }
     if (c->reply.status != GN_FILE_WIRE_OK) {
-        receive_refusal_reply(c);
+        receive_refusal_reply(c, NULL);
         return GN_OK;
     }
     return c->reply.op == GN_FILE_WIRE_OP_INFO ? begin_info(c) : begin_range_reply(c);
@@ -478,10 +552,13 @@ static enum gn_err receive_part(struct gn_files_channel *c)
         return begin_reply(c);
     case STEP_INFO:
         return receive_info_reply(c);
+    case STEP_REFERRAL:
+        return receive_referral(c);
     case STEP_PROOF:
         return begin_hashes(c);
     case STEP_HASHES:
         c->step = STEP_DATA;
+        remember_proof(c);
         accept_proof(c->range);
         return GN_OK;
     case STEP_DATA:
@@ -519,7 +596,7 @@ static enum gn_err send_request(struct gn_files_channel *c, const struct expect 
     uint8_t bytes[GN_FILE_WIRE_BLIND];
     const struct gn_file_wire_request r = {
         .op = e->op, .flags = flags, .content = *content, .first = e->first, .count = e->count};
-    if (c->expects_len == GN_FILE_WIRE_PENDING_MAX)
+    if (c->expects_len == (c->reveal ? GN_FILE_WIRE_PENDING_MAX : GN_FILE_WIRE_BLIND_PENDING_MAX))
         return GN_E_FULL;
     if (c->reveal)
         gn_file_wire_request_write(bytes, &r);
@@ -527,14 +604,23 @@ static enum gn_err send_request(struct gn_files_channel *c, const struct expect 
         gn_file_wire_blind_write(bytes, &r, gn_host_id(c->all->env->host), &gn_link_peer(c->stream)->id);
     const size_t len = c->reveal ? GN_FILE_WIRE_REQUEST : GN_FILE_WIRE_BLIND;
     enum gn_err err = gn_link_write(c->stream, gn_slice_of(bytes, len), false);
-    if (!err)
-        c->expects[(c->expects_first + c->expects_len++) % GN_FILE_WIRE_PENDING_MAX] = *e;
-    return err;
+    if (err)
+        return err;
+    struct expect *pending = &c->expects[(c->expects_first + c->expects_len++) % GN_FILE_WIRE_BLIND_PENDING_MAX];
+    *pending = *e;
+    pending->flags = flags;
+    return GN_OK;
 }
 
 enum gn_err gn_files_channel_query(struct gn_files_channel *c, uint32_t file, const struct gn_id *content)
 {
     return send_request(c, &(struct expect){.op = GN_FILE_WIRE_OP_INFO, .file = file}, content, 0);
+}
+
+enum gn_err gn_files_channel_query_blocks(struct gn_files_channel *c, uint32_t file, const struct gn_id *content)
+{
+    return send_request(c, &(struct expect){.op = GN_FILE_WIRE_OP_INFO, .file = file}, content,
+                        c->reveal ? 0U : GN_FILE_WIRE_IN_BLOCKS);
 }
 
 enum gn_err gn_files_channel_query_promise(struct gn_files_channel *c, uint32_t file, const struct gn_id *content)
@@ -544,15 +630,15 @@ enum gn_err gn_files_channel_query_promise(struct gn_files_channel *c, uint32_t 
 }
 
 enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_get *g, uint32_t file,
-                                     uint32_t range)
+                                     uint32_t range, bool may_refer)
 {
     const struct gn_blob_part *part = gn_files_get_part(g);
     GN_CHECK(part);
-    const uint64_t group = (uint64_t)range * GN_TREE_GROUP_LEAVES;
+    const uint64_t size = gn_files_get_range_leaves(g), start = range * size;
     const uint64_t leaves = gn_blob_part_leaves(part);
-    const uint64_t end = leaves - group < GN_TREE_GROUP_LEAVES ? leaves : group + GN_TREE_GROUP_LEAVES;
+    const uint64_t end = leaves - start < size ? leaves : start + size;
     uint64_t first = 0, run = 0;
-    if (!gn_blob_part_missing(part, &first, &run, group, 1) || first >= end)
+    if (!gn_blob_part_missing(part, &first, &run, start, 1) || first >= end)
         return GN_E_EXISTS;
     uint64_t last = end; /* leaves that are here at the end of the range need not come again */
     while (last > first + 1U && gn_blob_part_have(part, last - 1U))
@@ -563,7 +649,18 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn
                        .first = (uint32_t)first,
                        .count = (uint32_t)(last - first),
                        .get = gn_files_get_serial(g)};
-    return send_request(c, &e, &gn_files_get_what(g)->id, GN_FILE_WIRE_WANT_PROOF);
+    unsigned flags = is_same_group(&c->requested, &e) && size < GN_TREE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
+    if (!c->reveal && gn_files_get_is_in_blocks(g))
+        flags |= GN_FILE_WIRE_IN_BLOCKS | (may_refer ? GN_FILE_WIRE_MAY_REFER : 0U);
+    c->requested = (struct group){.get = e.get, .number = first / GN_TREE_GROUP_LEAVES};
+    return send_request(c, &e, &gn_files_get_what(g)->id, (uint8_t)flags);
+}
+
+void gn_files_channel_path(const struct gn_files_channel *c, struct gn_fetch_path *out)
+{
+    *out = (struct gn_fetch_path){.rtt = gn_link_rtt(c->stream),
+                                  .pto = gn_link_pto(c->stream),
+                                  .requests_max = c->reveal ? GN_FETCH_REQUESTS_MAX : GN_FETCH_REQUESTS_MOST};
 }
 
 /* ---- the stream ---- */
@@ -605,6 +702,11 @@ static void on_channel_closed(void *user, enum gn_err err)
         send_channel_event(
             c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_LOST, .err = err, .too_old = too_old});
     c->range = NULL;
+    if (r && c->buf && c->buf->len >= GN_TREE_LEAF) { /* On a slow link, these leaves took long to arrive. */
+        c->buf->len -= c->buf->len % GN_TREE_LEAF;
+        add_leaves(r, c->buf);
+        c->buf = NULL;
+    }
     if (r)
         complete_range(r, GN_E_CANCELLED);
     c->stream = NULL;
@@ -660,6 +762,15 @@ bool gn_files_channel_up(const struct gn_files_channel *c)
 bool gn_files_channel_owes(const struct gn_files_channel *c)
 {
     return c->expects_len > 0;
+}
+
+bool gn_files_channel_owes_data(const struct gn_files_channel *c)
+{
+    for (unsigned i = 0; i < c->expects_len; i++) {
+        if (c->expects[(c->expects_first + i) % GN_FILE_WIRE_BLIND_PENDING_MAX].op == GN_FILE_WIRE_OP_RANGE)
+            return true;
+    }
+    return false;
 }
 
 bool gn_files_channel_is_excused(const struct gn_files_channel *c, gn_time_us now)

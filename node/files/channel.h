@@ -7,6 +7,7 @@
 #define GN_NODE_FILES_CHANNEL_H
 
 #include "node/files/get.h"
+#include "overlay/files/fetch.h"
 #include "overlay/files/wire.h"
 
 struct gn_files_channels; /* what all of them share */
@@ -34,6 +35,7 @@ struct gn_files_channel_event {
     bool too_old;       /* LOST: the provider is of an earlier release, and does not understand blind requests */
     uint8_t op, status; /* overlay/files/wire.h */
     const struct gn_file_wire_info *info;
+    const struct gn_contact *other; /* REFUSED with ELSEWHERE: the downloader that has the range */
 };
 
 /* Hears of everything from the loop. Inside of it the owner may do all but free itself. */
@@ -53,10 +55,14 @@ void gn_files_channel_reveal(struct gn_files_channel *c);
 /* Closes it: only RANGE and OVER come still, for what threads have of it. */
 void gn_files_channel_close(struct gn_files_channel *c);
 bool gn_files_channel_up(const struct gn_files_channel *c);
-bool gn_files_channel_owes(const struct gn_files_channel *c); /* a reply */
+bool gn_files_channel_owes(const struct gn_files_channel *c);      /* a reply */
+bool gn_files_channel_owes_data(const struct gn_files_channel *c); /* a reply to a request for a range */
 /* It is not the provider that is slow: bytes of it wait for our threads or a limit, or its connection is busy with
  * other transfers of ours. */
 bool gn_files_channel_is_excused(const struct gn_files_channel *c, gn_time_us now);
+/* Like gn_files_channel_query, but the availability is reported by block if the provider supports that. */
+GN_MUST_CHECK enum gn_err gn_files_channel_query_blocks(struct gn_files_channel *c, uint32_t file,
+                                                        const struct gn_id *content);
 /* Asks for what it has of a file. FULL, errors of gn_link_write. */
 GN_MUST_CHECK enum gn_err gn_files_channel_query(struct gn_files_channel *c, uint32_t file,
                                                  const struct gn_id *content);
@@ -64,8 +70,11 @@ GN_MUST_CHECK enum gn_err gn_files_channel_query(struct gn_files_channel *c, uin
  * question ends the stream. */
 GN_MUST_CHECK enum gn_err gn_files_channel_query_promise(struct gn_files_channel *c, uint32_t file,
                                                          const struct gn_id *content);
-/* Asks for the missing leaves of a range. EXISTS: none is missing. */
+/* Requests the missing leaves of a range, which has gn_files_get_range_leaves leaves. With `may_refer`, the provider
+ * may reply ELSEWHERE. EXISTS: no leaf is missing. */
 GN_MUST_CHECK enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_get *g,
-                                                   uint32_t file, uint32_t range);
+                                                   uint32_t file, uint32_t range, bool may_refer);
+/* Fills `out` with the timing of the channel's connection, and the number of requests that its provider accepts. */
+void gn_files_channel_path(const struct gn_files_channel *c, struct gn_fetch_path *out);
 
 #endif

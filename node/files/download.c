@@ -26,13 +26,16 @@
 #define WINDOW (UINT64_C(64) * 1024U * 1024U) /* bytes asked for, all transfers together */
 #define TRANSFERS_MAX 100U                    /* at work; more are refused */
 #define TRANSFERS_KEPT 256U                   /* ended ones that are still listed */
-#define TRANSFER_GETS 32U                     /* files of one folder at once, */
-#define TRANSFER_LONG_GETS 16U                /* also when they are not short */
+/* A folder keeps more files open on longer round trips, because a file that is not open cannot be requested. */
+#define TRANSFER_GETS_MIN 32U
+#define TRANSFER_GETS_MAX GN_FETCH_FILES_MAX
+#define TRANSFER_GET_RTT ((gn_time_us)60)                  /* microseconds of round trip for each open file */
+#define TRANSFER_SHORT_BYTES (UINT64_C(8) * 1024U * 1024U) /* of open short files, which stay in memory */
+#define TRANSFER_LONG_GETS 16U /* open files that are not short, on the shortest round trips */
 #define TRANSFER_DETAIL 320U
 #define RATE_EVERY GN_MS(500)
 #define PROOF_FILE (UINT32_MAX - 1U) /* stands for a file number in the request that a provider proves itself with */
 #define PROOF_PATIENCE GN_SECONDS(15)
-#define TRANSFER_LATE GN_SECONDS(1) /* a dial that has no answer by then may go to an old address */
 
 enum transfer_phase { TRANSFER_INFO, TRANSFER_MANIFEST, TRANSFER_FILES };
 
@@ -52,10 +55,9 @@ enum transfer_trouble {
 };
 
 struct provider {
-    struct gn_addr addrs[GN_HOST_ADDRS_MAX];
-    size_t addrs_len, addr_at;
+    bool used;
+    struct gn_addr addr;              /* the first address that was named; family NONE: none was */
     struct gn_files_channel *channel; /* NULL: not connected */
-    gn_time_us locate_at;             /* if it has not answered by then */
     bool knows_id;       /* the link names the provider, or the provider has proved that it knows the content id */
     bool too_old;        /* the provider does not understand blind requests */
     gn_time_us prove_by; /* the deadline for that proof; 0: no proof is awaited */
@@ -90,8 +92,6 @@ struct transfer {
     bool pump_later;   /* with gn_files_download_settle */
     bool exposed;      /* the DHT knows the content id itself, so looking it up reveals nothing */
     unsigned searches; /* lookups of providers that are in flight */
-    bool locating;
-    struct gn_id located; /* which peer, while `locating` */
     gn_time_us help_at, help_search_at;
     bool announced;
     bool awaits_room; /* in the data folder: its files begin when there is some */
@@ -113,8 +113,10 @@ struct transfer {
     struct gn_files_work work;
     enum gn_err work_err;
     /* files */
-    struct file files[TRANSFER_GETS]; /* at work, or waiting */
-    size_t files_len;
+    struct file *files; /* TRANSFER_GETS_MAX; at work, or waiting. NULL when `providers` is */
+    size_t files_len, shorts_len;
+    uint64_t short_bytes;
+    gn_time_us rtt; /* the shortest round trip measured to any provider; 0: unknown */
     bool no_more;   /* all files have been begun */
     uint64_t total; /* bytes of all files; 0 = not known */
     uint64_t have;  /* of finished ones */
@@ -233,6 +235,8 @@ static enum transfer_trouble current_trouble(const struct transfer *t, const str
 {
     if (p->channel && !gn_files_channel_up(p->channel))
         return TRANSFER_OFFLINE;
+    if (p->trouble == TRANSFER_FINE && p->channel && gn_files_channel_owes_data(p->channel))
+        return TRANSFER_SILENT;
     if (p->trouble == TRANSFER_FINE) /* and yet nothing comes */
         return p->channel ? TRANSFER_PARTIAL : TRANSFER_OFFLINE;
     const bool open = p->trouble_file == t->info_file || find_file(t, p->trouble_file);
@@ -253,14 +257,14 @@ static struct blame find_blame(const struct transfer *t)
     struct blame b = {.why = TRANSFER_FINE, .file = UINT32_MAX};
     for (uint32_t i = 0; i < GN_FETCH_PROVIDERS_MAX; i++) {
         const struct provider *p = &t->providers[i];
-        if (p->addrs_len == 0 || gn_id_is_zero(gn_fetch_provider_id(t->fetch, i)))
+        if (!p->used || gn_id_is_zero(gn_fetch_provider_id(t->fetch, i)))
             continue;
         const enum transfer_trouble why = current_trouble(t, p);
         b.offline += why == TRANSFER_OFFLINE;
         if (why <= b.why)
             continue;
         b.peer = gn_fetch_provider_id(t->fetch, i);
-        b.addr = p->addrs[p->addr_at % p->addrs_len];
+        b.addr = p->addr;
         b.why = why;
         b.file = p->trouble_file;
     }
@@ -274,7 +278,7 @@ static const struct {
     [TRANSFER_OFFLINE] = {"cannot be reached, and nobody else is known who has ", "", NULL},
     [TRANSFER_BUSY] = {"is too busy to send ", "", "it goes on by itself"},
     [TRANSFER_PARTIAL] = {"has itself only a part of ", "", "it goes on when more of it is there"},
-    [TRANSFER_SILENT] = {"has stopped sending ", "", "it is asked again"},
+    [TRANSFER_SILENT] = {"has stopped sending ", "", "the download continues when the peer responds"},
     [TRANSFER_LIED] = {"sent something else than ", "", "waiting helps only if somebody else has it"},
     [TRANSFER_GONE] = {"does not have ", " any more", "it goes on when somebody shares it again"},
     [TRANSFER_UNREADABLE] = {"cannot read ", " from its disk", "it goes on when that is mended"},
@@ -339,140 +343,27 @@ static void note_waiting(struct transfer *t, bool moved, gn_time_us now)
 /* ---- peers that may have the content: those of the link, and those that the DHT knows ---- */
 
 #define HELP_EVERY GN_SECONDS(1)
-#define LOCATE_EVERY GN_SECONDS(5)
-#define NEIGHBOURS 64U /* of a bucket of the table, more than one holds */
 
-/* The address at which the overlay hears it now. A link may be old, and so may what others say of it. */
-static bool find_current_addr(const struct gn_files_download *d, struct gn_addr *out, const struct gn_id *id)
-{
-    const struct gn_overlay *o = gn_host_overlay(d->env->host);
-    const unsigned bits = gn_id_common_bits(gn_host_id(d->env->host), id), len = gn_overlay_buckets_len(o);
-    struct gn_peer_info peers[NEIGHBOURS];
-    if (len == 0)
-        return false;
-    size_t n = gn_overlay_bucket(o, bits < len ? bits : len - 1U, peers, NEIGHBOURS);
-    for (size_t i = 0; i < n && i < NEIGHBOURS; i++) {
-        if (gn_id_eq(&peers[i].contact.id, id)) {
-            *out = peers[i].contact.addr;
-            return gn_addr_is_usable(out);
-        }
-    }
-    return false;
-}
-
-/* The next dial goes there. */
-static void prefer_addr(struct provider *p, const struct gn_addr *addr)
-{
-    size_t i = 0;
-    while (i < p->addrs_len && !gn_addr_eq(&p->addrs[i], addr))
-        i++;
-    if (i == GN_HOST_ADDRS_MAX)
-        i--;
-    if (i >= p->addrs_len)
-        p->addrs_len = i + 1U;
-    p->addrs[i] = *addr;
-    p->addr_at = i;
-}
-
-/* It did not answer at the address that was tried. */
-static void note_unreachable(struct transfer *t, uint32_t provider)
-{
-    struct provider *p = &t->providers[provider];
-    const struct gn_addr tried = p->addrs[p->addr_at % p->addrs_len];
-    struct gn_addr now;
-    p->addr_at++;
-    note_trouble(t, provider, TRANSFER_OFFLINE, UINT32_MAX);
-    if (t->fetch && find_current_addr(t->download, &now, gn_fetch_provider_id(t->fetch, provider)) &&
-        !gn_addr_eq(&now, &tried))
-        prefer_addr(p, &now);
-}
-
-/* Transfers that wait for this peer go on at the address where it was found. */
-static void redirect_to_peer(struct gn_files_download *d, const struct gn_contact *peer)
-{
-    const gn_time_us since = gn_time_sub(gn_os_clock_now(), TRANSFER_LATE);
-    bool waits = false;
-    GN_LIST_FOR (n, &d->transfers) {
-        struct transfer *t = GN_CONTAINER_OF(n, struct transfer, node);
-        for (uint32_t i = 0; t->fetch && i < GN_FETCH_PROVIDERS_MAX; i++) {
-            struct provider *p = &t->providers[i];
-            if (p->addrs_len == 0 || !gn_id_eq(gn_fetch_provider_id(t->fetch, i), &peer->id))
-                continue;
-            const bool same = gn_addr_eq(&p->addrs[p->addr_at % p->addrs_len], &peer->addr);
-            waits = waits || (!same && p->channel && !gn_files_channel_up(p->channel));
-            prefer_addr(p, &peer->addr);
-        }
-    }
-    if (waits)
-        (void)gn_links_hurry(d->env->links, peer, since);
-}
-
-static void on_located(void *data, const struct gn_op_event *ev)
-{
-    struct transfer *t = data;
-    if (ev->type != GN_OPEV_DONE)
-        return;
-    t->locating = false;
-    for (size_t i = 0; i < ev->closest_len; i++) {
-        if (gn_id_eq(&ev->closest[i].id, &t->located))
-            redirect_to_peer(t->download, &ev->closest[i]);
-    }
-}
-
-static bool is_being_located(const struct gn_files_download *d, const struct gn_id *id)
-{
-    GN_LIST_FOR (n, &d->transfers) {
-        const struct transfer *t = GN_CONTAINER_OF(n, struct transfer, node);
-        if (t->locating && gn_id_eq(&t->located, id))
-            return true;
-    }
-    return false;
-}
-
-/* Of those that do not answer one after the other is looked for by its id. */
-static void locate_silent_provider(struct transfer *t, gn_time_us now)
-{
-    for (uint32_t i = 0; !t->locating && i < GN_FETCH_PROVIDERS_MAX; i++) {
-        struct provider *p = &t->providers[i];
-        if (!p->channel || gn_files_channel_up(p->channel) || now < p->locate_at)
-            continue;
-        p->locate_at = gn_time_add(now, LOCATE_EVERY);
-        t->located = *gn_fetch_provider_id(t->fetch, i);
-        if (is_being_located(t->download, &t->located))
-            continue;
-        struct gn_command command = {.type = GN_CMD_FIND, .target = t->located};
-        t->locating = gn_files_op(t->download->pool, &command, on_located, t) == GN_OK;
-    }
-}
-
+/* The links dial a provider by its id. Its addresses are only hints for them. */
 static void add_provider(struct transfer *t, const struct gn_id *id, const struct gn_addr *addrs, size_t addrs_len,
                          bool knows_id)
 {
+    const struct gn_files_env *env = t->download->env;
     uint32_t number = 0;
-    if (!t->fetch || gn_id_eq(id, gn_host_id(t->download->env->host)))
+    if (!t->fetch || gn_id_eq(id, gn_host_id(env->host)))
         return;
     enum gn_err err = gn_fetch_provider_add(t->fetch, &number, id, gn_os_clock_now());
     if (err && err != GN_E_EXISTS)
         return;
     struct provider *p = &t->providers[number];
-    if (!err) { /* the number may have been another's */
-        p->addrs_len = 0;
-        p->addr_at = 0;
-        p->knows_id = p->too_old = false;
-        note_trouble(t, number, TRANSFER_FINE, UINT32_MAX);
-    }
+    if (!err) /* The number may have belonged to another provider. */
+        *p = (struct provider){.used = true, .trouble_file = UINT32_MAX};
     p->knows_id = p->knows_id || knows_id;
-    for (size_t i = 0; i < addrs_len; i++) {
-        bool known = !gn_addr_is_usable(&addrs[i]);
-        gn_links_hint(t->download->env->links, &(struct gn_contact){.id = *id, .addr = addrs[i]});
-        for (size_t j = 0; j < p->addrs_len; j++)
-            known = known || gn_addr_eq(&p->addrs[j], &addrs[i]);
-        if (!known && p->addrs_len < GN_HOST_ADDRS_MAX)
-            p->addrs[p->addrs_len++] = addrs[i];
+    for (size_t i = 0; env->links && i < addrs_len; i++) {
+        gn_links_hint(env->links, &(struct gn_contact){.id = *id, .addr = addrs[i]});
+        if (!gn_addr_is_usable(&p->addr))
+            p->addr = addrs[i];
     }
-    struct gn_addr now;
-    if (!err && find_current_addr(t->download, &now, id))
-        prefer_addr(p, &now);
 }
 
 static void add_link_providers(struct transfer *t, const struct gn_file_link *link)
@@ -526,9 +417,8 @@ static void name_providers_to(const struct transfer *t, struct transfer *other)
     add_link_providers(other, &t->link);
     for (uint32_t i = 0; i < GN_FETCH_PROVIDERS_MAX; i++) {
         const struct provider *p = &t->providers[i];
-        if (p->addrs_len > 0 && !gn_id_is_zero(gn_fetch_provider_id(t->fetch, i))) /* zero: forgotten */
-            add_provider(other, gn_fetch_provider_id(t->fetch, i), p->addrs, p->addrs_len,
-                         p->knows_id && !other->link.folder);
+        if (p->used && !gn_id_is_zero(gn_fetch_provider_id(t->fetch, i))) /* zero: forgotten */
+            add_provider(other, gn_fetch_provider_id(t->fetch, i), &p->addr, 1, p->knows_id && !other->link.folder);
     }
 }
 
@@ -539,7 +429,6 @@ static void help_waiting_files(struct transfer *t, gn_time_us now)
     if (now < t->help_at)
         return;
     t->help_at = gn_time_add(now, HELP_EVERY);
-    locate_silent_provider(t, now);
     for (size_t i = 0; i < t->files_len; i++) {
         struct transfer *rival = gn_files_get_rival(t->files[i].get);
         if (!rival || rival == t)
@@ -634,18 +523,24 @@ static enum gn_err add_wanted_file(struct transfer *t, const struct gn_blob_stat
         .opened = on_get_opened,
         .finished = on_get_finished,
     };
-    GN_CHECK(t->files_len < TRANSFER_GETS);
+    GN_CHECK(t->files_len < TRANSFER_GETS_MAX);
     struct file *file = &t->files[t->files_len];
     enum gn_err err = gn_files_get_new(&file->get, t->download->gets, &config);
     file->number = UINT32_MAX;
-    t->files_len += !err;
-    return err;
+    if (err)
+        return err;
+    t->files_len++;
+    t->shorts_len += gn_files_get_is_short(file->get);
+    t->short_bytes += gn_files_get_is_short(file->get) ? what->length : 0;
+    return GN_OK;
 }
 
 static void drop_file(struct transfer *t, const struct gn_files_get *g)
 {
     *file_of(t, g) = t->files[t->files_len - 1U];
     t->files_len--;
+    t->shorts_len -= gn_files_get_is_short(g);
+    t->short_bytes -= gn_files_get_is_short(g) ? gn_files_get_what(g)->length : 0;
 }
 
 static void drop_files(struct transfer *t, bool discard)
@@ -835,23 +730,26 @@ static enum gn_err add_manifest_entry(struct transfer *t, const struct gn_manife
     return add_wanted_file(t, &what, folder);
 }
 
-/* May another file begin? */
-static bool has_place_for_file(const struct transfer *t)
+static size_t open_files_max(const struct transfer *t)
 {
-    const size_t max = gn_files_gets_max(t->download->gets);
-    size_t longs = 0;
-    for (size_t i = 0; i < t->files_len; i++)
-        longs += !gn_files_get_is_short(t->files[i].get);
-    return t->files_len < (max < TRANSFER_GETS ? max : TRANSFER_GETS) && longs < TRANSFER_LONG_GETS;
+    const gn_time_us files = t->rtt / TRANSFER_GET_RTT;
+    return files < TRANSFER_GETS_MIN   ? TRANSFER_GETS_MIN
+           : files < TRANSFER_GETS_MAX ? (size_t)files
+                                       : TRANSFER_GETS_MAX;
 }
 
-/* Small files begin many at a time: each of their steps, here and at the provider, is then one for all of them. */
+/* Returns true if another file of the folder may be opened. */
+static bool has_place_for_file(const struct transfer *t)
+{
+    const size_t descriptors_allow = gn_files_gets_max(t->download->gets), longs = t->files_len - t->shorts_len;
+    return t->files_len < open_files_max(t) && t->short_bytes < TRANSFER_SHORT_BYTES && longs < descriptors_allow &&
+           longs < TRANSFER_LONG_GETS * open_files_max(t) / TRANSFER_GETS_MIN;
+}
+
+/* Short files are opened in batches, so that each step handles many of them, here and at the provider. */
 static bool is_time_for_files(const struct transfer *t)
 {
-    size_t shorts = 0;
-    for (size_t i = 0; i < t->files_len; i++)
-        shorts += gn_files_get_is_short(t->files[i].get);
-    return shorts <= TRANSFER_GETS / 2U;
+    return t->shorts_len + TRANSFER_GETS_MIN / 2U <= open_files_max(t);
 }
 
 /* ---- all files are here ---- */
@@ -991,6 +889,8 @@ static void begin_wanted_files(struct transfer *t)
     }
     t->phase = t->link.folder ? TRANSFER_MANIFEST : TRANSFER_FILES;
     t->total = t->link.folder ? 0 : t->length;
+    const uint32_t range_leaves = t->link.folder ? GN_TREE_GROUP_LEAVES : gn_file_wire_block_leaves(t->length);
+    gn_fetch_set_range_bytes(t->fetch, (uint64_t)range_leaves * GN_TREE_LEAF);
     if (!t->link.folder && must_await_room(t))
         return;
     err = t->link.folder ? add_manifest(t) : add_single(t);
@@ -1005,13 +905,13 @@ static void begin_wanted_files(struct transfer *t)
 static void mark_present_ranges(struct transfer *t, const struct gn_files_get *g)
 {
     const struct gn_blob_part *part = gn_files_get_part(g);
-    const uint32_t ranges = gn_fetch_ranges(gn_files_get_what(g)->length);
-    const uint64_t leaves = gn_blob_part_leaves(part);
+    const uint64_t leaves = gn_blob_part_leaves(part), size = gn_files_get_range_leaves(g);
+    const uint32_t ranges = (uint32_t)((leaves + size - 1U) / size);
     uint64_t at, run; /* the next missing leaf: looked for once, not from each range anew */
     (void)gn_blob_part_missing(part, &at, &run, 0, 1);
     for (uint32_t r = 0; r < ranges; r++) {
-        uint64_t first = (uint64_t)r * GN_TREE_GROUP_LEAVES;
-        uint64_t end = leaves - first < GN_TREE_GROUP_LEAVES ? leaves : first + GN_TREE_GROUP_LEAVES;
+        uint64_t first = r * size;
+        uint64_t end = leaves - first < size ? leaves : first + size;
         if (at < first)
             (void)gn_blob_part_missing(part, &at, &run, first, 1);
         if (at >= end)
@@ -1243,6 +1143,10 @@ static enum gn_fetch_failure failure_of(uint8_t status)
 {
     if (status == GN_FILE_WIRE_NOT_HERE)
         return GN_FETCH_F_NOT_HERE;
+    if (status == GN_FILE_WIRE_ELSEWHERE)
+        return GN_FETCH_F_ELSEWHERE;
+    if (status == GN_FILE_WIRE_OK) /* The channel could not use the reply. */
+        return GN_FETCH_F_OURS;
     if (status == GN_FILE_WIRE_BUSY)
         return GN_FETCH_F_BUSY;
     return GN_FETCH_F_NOT_FOUND; /* also a provider that cannot read its disk, or whose file has changed */
@@ -1250,7 +1154,7 @@ static enum gn_fetch_failure failure_of(uint8_t status)
 
 static enum transfer_trouble trouble_of(uint8_t status)
 {
-    if (status == GN_FILE_WIRE_NOT_HERE) /* it fetches the file itself */
+    if (status == GN_FILE_WIRE_NOT_HERE || status == GN_FILE_WIRE_ELSEWHERE || status == GN_FILE_WIRE_OK)
         return TRANSFER_FINE;
     if (status == GN_FILE_WIRE_BUSY)
         return TRANSFER_BUSY;
@@ -1259,15 +1163,33 @@ static enum transfer_trouble trouble_of(uint8_t status)
     return status == GN_FILE_WIRE_FAILED ? TRANSFER_UNREADABLE : TRANSFER_GONE;
 }
 
+#define BLOCK_BITS_MAX 32U /* bytes: a file whose blocks are smaller than a group has at most 256 blocks */
+
+/* Returns the provider's availability with one bit for each range. Earlier releases report groups only. */
+static struct gn_slice bits_by_range(uint8_t blocks[BLOCK_BITS_MAX], const struct gn_files_get *g,
+                                     const struct gn_file_wire_info *info)
+{
+    const uint32_t size = gn_files_get_range_leaves(g);
+    if (info->all || info->by_block || size == GN_TREE_GROUP_LEAVES)
+        return info->bits;
+    memset(blocks, 0, BLOCK_BITS_MAX);
+    for (uint32_t block = 0; block < 8U * BLOCK_BITS_MAX; block++) {
+        if (gn_file_wire_bit(info->bits, block * size / GN_TREE_GROUP_LEAVES))
+            gn_file_wire_bit_set(blocks, block);
+    }
+    return gn_slice_of(blocks, BLOCK_BITS_MAX);
+}
+
 static void note_available(struct transfer *t, uint32_t provider, uint32_t file, const struct gn_file_wire_info *info)
 {
     const struct gn_files_get *g = find_file(t, file);
+    uint8_t blocks[BLOCK_BITS_MAX];
     gn_time_us now = gn_os_clock_now();
     if (g && (info->length != gn_files_get_what(g)->length ||
               memcmp(info->root, gn_files_get_what(g)->root.b, sizeof info->root) != 0))
         gn_fetch_failed(t->fetch, provider, file, 0, GN_FETCH_F_LIE, now);
     else
-        gn_fetch_available(t->fetch, provider, file, info->all, info->bits, now);
+        gn_fetch_available(t->fetch, provider, file, info->all, g ? bits_by_range(blocks, g, info) : info->bits, now);
 }
 
 /* A provider that the DHT named may only be posing as one. Requests for a folder's files would show it their number and
@@ -1297,9 +1219,22 @@ static void accept_provider(struct transfer *t, uint32_t provider, const struct 
         gn_fetch_failed(t->fetch, provider, UINT32_MAX, 0, GN_FETCH_F_LIE, gn_os_clock_now());
 }
 
+static void measure_path(struct transfer *t, uint32_t provider)
+{
+    struct gn_fetch_path path;
+    const struct gn_files_channel *c = t->providers[provider].channel;
+    if (!c || !gn_files_channel_up(c))
+        return;
+    gn_files_channel_path(c, &path);
+    gn_fetch_set_path(t->fetch, provider, &path);
+    if (path.rtt > 0 && (t->rtt == 0 || path.rtt < t->rtt))
+        t->rtt = path.rtt;
+}
+
 static void start_using_provider(struct transfer *t, uint32_t provider)
 {
     const gn_time_us now = gn_os_clock_now();
+    measure_path(t, provider);
     if (!request_proof(t, provider, now))
         gn_fetch_connected(t->fetch, provider, now);
 }
@@ -1329,12 +1264,23 @@ static void learn_content(struct transfer *t, uint32_t provider, uint32_t file, 
     gn_fetch_done(t->fetch, provider, file, 0, now);
 }
 
+static void add_fellow_downloader(struct transfer *t, const struct gn_contact *other)
+{
+    uint32_t number = 0;
+    add_provider(t, &other->id, &other->addr, 1, false);
+    if (!gn_id_eq(&other->id, gn_host_id(t->download->env->host)) &&
+        gn_fetch_provider_add(t->fetch, &number, &other->id, gn_os_clock_now()) == GN_E_EXISTS)
+        gn_fetch_provider_is_partial(t->fetch, number);
+}
+
 static void note_refusal(struct transfer *t, const struct gn_files_channel_event *ev)
 {
     const enum gn_fetch_failure why = failure_of(ev->status);
     const gn_time_us now = gn_os_clock_now();
     if (!t->fetch)
         return;
+    if (ev->other)
+        add_fellow_downloader(t, ev->other);
     if (ev->file == PROOF_FILE) {
         note_trouble(t, ev->provider, trouble_of(ev->status), UINT32_MAX);
         t->providers[ev->provider].prove_by = now; /* The next tick disconnects the provider. */
@@ -1392,7 +1338,7 @@ static void lose_channel(struct transfer *t, const struct gn_files_channel_event
         return;
     }
     if (!was_up)
-        note_unreachable(t, ev->provider);
+        note_trouble(t, ev->provider, TRANSFER_OFFLINE, UINT32_MAX);
     if (!t->fetch)
         return;
     GN_LOG(t->download->env->log, GN_LOG_DEBUG, "files.provider.lost",
@@ -1461,20 +1407,12 @@ static void close_channel(struct transfer *t, uint32_t provider)
 static void connect_provider(struct transfer *t, uint32_t provider)
 {
     struct provider *p = &t->providers[provider];
-    struct gn_contact peer = {.id = *gn_fetch_provider_id(t->fetch, provider)};
-    gn_time_us now = gn_os_clock_now();
-    enum gn_err err = p->addrs_len > 0 ? GN_OK : GN_E_UNREACHABLE;
-    if (!err) {
-        peer.addr = p->addrs[p->addr_at % p->addrs_len];
-        err = gn_files_channel_new(&p->channel, t->download->channels, &peer, provider, on_channel_event, t);
-    }
-    if (err) {
-        p->addr_at++;
-        gn_fetch_disconnected(t->fetch, provider, now);
+    const struct gn_contact peer = {.id = *gn_fetch_provider_id(t->fetch, provider), .addr = p->addr};
+    if (gn_files_channel_new(&p->channel, t->download->channels, &peer, provider, on_channel_event, t)) {
+        gn_fetch_disconnected(t->fetch, provider, gn_os_clock_now());
         return;
     }
     t->channels++;
-    p->locate_at = gn_time_add(now, TRANSFER_LATE);
     if (p->too_old)
         gn_files_channel_reveal(p->channel);
     if (gn_files_channel_up(p->channel))
@@ -1492,7 +1430,9 @@ static void query_file(struct transfer *t, const struct gn_fetch_act *act)
     struct gn_files_channel *c = t->providers[act->provider].channel;
     const struct gn_files_get *g = find_file(t, act->file);
     const struct gn_id *content = act->file == t->info_file ? &t->link.root : g ? &gn_files_get_what(g)->id : NULL;
-    if (content && (!c || gn_files_channel_query(c, act->file, content)))
+    const bool in_blocks = g && gn_files_get_is_in_blocks(g);
+    if (content && (!c || (in_blocks ? gn_files_channel_query_blocks(c, act->file, content)
+                                     : gn_files_channel_query(c, act->file, content))))
         lose_provider(t, act->provider);
 }
 
@@ -1504,7 +1444,7 @@ static void ask_for_range(struct transfer *t, const struct gn_fetch_act *act)
     if (act->file == t->info_file)
         err = c ? gn_files_channel_query(c, act->file, &t->link.root) : GN_E_CLOSED;
     else if (g && c)
-        err = gn_files_channel_request(c, g, act->file, act->range);
+        err = gn_files_channel_request(c, g, act->file, act->range, act->may_refer);
     if (err == GN_E_EXISTS)
         gn_fetch_done(t->fetch, act->provider, act->file, act->range, gn_os_clock_now());
     else if (err)
@@ -1648,6 +1588,7 @@ static enum gn_err new_transfer(struct transfer **out, struct gn_files_download 
         return GN_E_NO_MEMORY;
     t->download = d;
     t->providers = gn_alloc_zeroed(d->env->alloc, GN_FETCH_PROVIDERS_MAX, sizeof *t->providers);
+    t->files = gn_alloc_zeroed(d->env->alloc, TRANSFER_GETS_MAX, sizeof *t->files);
     t->overwrite = overwrite;
     t->info_file = UINT32_MAX;
     gn_list_init(&t->watchers);
@@ -1658,7 +1599,7 @@ static enum gn_err new_transfer(struct transfer **out, struct gn_files_download 
     if (!err) {
         t->link_text = gn_files_text(d->env, link);
         t->path = path ? gn_files_text(d->env, path) : NULL;
-        err = !t->providers || !t->link_text || (path && !t->path) ? GN_E_NO_MEMORY : GN_OK;
+        err = !t->providers || !t->files || !t->link_text || (path && !t->path) ? GN_E_NO_MEMORY : GN_OK;
     }
     if (!err) {
         choose_name(t);
@@ -1683,6 +1624,7 @@ static void free_transfer(struct transfer *t)
     gn_list_remove(&t->node);
     gn_fetch_free(t->fetch);
     gn_alloc_free(d->env->alloc, t->providers);
+    gn_alloc_free(d->env->alloc, t->files);
     gn_alloc_free(d->env->alloc, t->manifest_bytes);
     gn_alloc_free(d->env->alloc, t->link_text);
     gn_alloc_free(d->env->alloc, t->path);
@@ -1801,6 +1743,7 @@ bool gn_files_download_tick(struct gn_files_download *d)
         for (uint32_t i = 0; i < GN_FETCH_PROVIDERS_MAX; i++) {
             if (t->providers[i].channel && gn_files_channel_is_excused(t->providers[i].channel, now))
                 gn_fetch_progress(t->fetch, i, 0, now);
+            measure_path(t, i);
             if (t->providers[i].prove_by != 0 && now >= t->providers[i].prove_by)
                 lose_provider(t, i);
         }
@@ -1931,8 +1874,10 @@ static void forget_ended_transfers(struct gn_files_download *d)
         if (t->fetch || t->channels > 0)
             continue;
         gn_alloc_free(d->env->alloc, t->providers);
+        gn_alloc_free(d->env->alloc, t->files);
         t->providers = NULL;
-        if (n <= TRANSFERS_KEPT || t->reading || t->searches > 0 || t->locating || !gn_list_is_empty(&t->watchers))
+        t->files = NULL;
+        if (n <= TRANSFERS_KEPT || t->reading || t->searches > 0 || !gn_list_is_empty(&t->watchers))
             continue;
         free_transfer(t);
         n--;

@@ -18,7 +18,7 @@
 #define OPENS_MIN 4U
 #define OPENS_MAX 64U
 #define GETS_MIN 2U
-#define GETS_MAX 32U
+#define GETS_MAX 64U
 
 #define LISTING_PATIENCE GN_MS(500)
 #define STUCK_AFTER GN_SECONDS(5)

@@ -2,14 +2,16 @@
 #include "node/files/get.h"
 
 #include "base/check.h"
+#include "base/map.h"
 #include "base/os_clock.h"
 #include "node/files/os_get.h"
-#include "overlay/files/discovery.h"
+#include "overlay/files/wire.h"
 
 #define SAVE_BYTES (UINT64_C(64) * 1024U * 1024U)
 #define SAVE_EVERY GN_SECONDS(5)
 #define RETRY_AFTER GN_MS(500)
 #define TRIES_MAX 60U
+#define SHORT_MAX 1024U /* short files at work; they stay in memory and hold no descriptor */
 /* Threads at one file: while one writes, which the kernel lets only one do, the other hashes. */
 #define WRITERS 2U
 
@@ -18,7 +20,9 @@ struct gn_files_gets {
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     struct gn_list list;
-    size_t at_work, max;
+    size_t at_work, max; /* without the short ones */
+    size_t short_at_work, waiting;
+    struct gn_map by_key; /* discovery key -> the get that is at work on this content */
     uint64_t next_serial;
     bool closing;
 };
@@ -58,6 +62,7 @@ enum gn_err gn_files_gets_new(struct gn_files_gets **out, const struct gn_files_
         return GN_E_NO_MEMORY;
     *all = (struct gn_files_gets){.env = env, .pool = pool, .catalog = catalog, .max = max, .next_serial = 1};
     gn_list_init(&all->list);
+    gn_map_init(&all->by_key, env->alloc, GN_ID_BYTES, sizeof(struct gn_files_get *), 0);
     return GN_OK;
 }
 
@@ -65,7 +70,8 @@ void gn_files_gets_free(struct gn_files_gets *all)
 {
     if (!all)
         return;
-    GN_CHECK(gn_list_is_empty(&all->list) && all->at_work == 0);
+    GN_CHECK(gn_list_is_empty(&all->list) && all->at_work == 0 && all->short_at_work == 0);
+    gn_map_fini(&all->by_key);
     gn_alloc_free(all->env->alloc, all);
 }
 
@@ -101,6 +107,7 @@ enum gn_err gn_files_get_new(struct gn_files_get **out, struct gn_files_gets *al
                                  .resumed = config->resumed};
     gn_list_init(&g->writes);
     gn_list_push_back(&all->list, &g->node);
+    all->waiting++;
     gn_files_begun(all->pool);
     return GN_OK;
 }
@@ -149,6 +156,16 @@ bool gn_files_get_is_short(const struct gn_files_get *g)
     return g->config.folder || (g->config.quick && g->disk.what.length <= GN_FILES_SHORT);
 }
 
+bool gn_files_get_is_in_blocks(const struct gn_files_get *g)
+{
+    return g->config.single;
+}
+
+uint32_t gn_files_get_range_leaves(const struct gn_files_get *g)
+{
+    return gn_files_get_is_in_blocks(g) ? gn_file_wire_block_leaves(g->config.what.length) : GN_TREE_GROUP_LEAVES;
+}
+
 /* Opening and finishing: of a long file that may take as long as reading it. */
 static void start_disk_work(struct gn_files_get *g, void (*run)(struct gn_files_work *),
                             void (*done)(struct gn_files_work *))
@@ -177,16 +194,16 @@ static bool is_at_work(const struct gn_files_get *g)
     return g->state != GN_FILES_GET_WAITING;
 }
 
-/* Another fetch has the part of this content: two must not write one file. */
+static struct gn_files_get *find_by_key(const struct gn_files_gets *all, const struct gn_id *key)
+{
+    struct gn_files_get **g = gn_map_get(&all->by_key, key);
+    return g ? *g : NULL;
+}
+
+/* Returns the get that has the part of the same content, because two gets must not write one file. */
 static struct gn_files_get *find_same_content(const struct gn_files_get *g)
 {
-    GN_LIST_FOR (n, &g->all->list) {
-        struct gn_files_get *other = GN_CONTAINER_OF(n, struct gn_files_get, node);
-        if (other != g && !g->config.folder && !other->config.folder && is_at_work(other) &&
-            gn_id_eq(&other->config.what.id, &g->config.what.id))
-            return other;
-    }
-    return NULL;
+    return g->config.folder ? NULL : find_by_key(g->all, &g->key);
 }
 
 void *gn_files_get_rival(const struct gn_files_get *g)
@@ -204,8 +221,18 @@ static void run_open_part(struct gn_files_work *w)
 
 static void leave_work(struct gn_files_get *g)
 {
-    GN_CHECK(g->all->at_work > 0);
-    g->all->at_work--;
+    size_t *count = gn_files_get_is_short(g) ? &g->all->short_at_work : &g->all->at_work;
+    GN_CHECK(*count > 0);
+    --*count;
+}
+
+static void release_content(struct gn_files_get *g)
+{
+    if (find_by_key(g->all, &g->key) == g)
+        (void)gn_map_remove(&g->all->by_key, &g->key);
+    if (gn_map_len(&g->all->by_key) == 0)
+        gn_map_fini(&g->all->by_key);
+    gn_files_claim_drop(&g->claim);
 }
 
 void gn_files_get_retry(struct gn_files_get *g, gn_time_us at)
@@ -213,8 +240,9 @@ void gn_files_get_retry(struct gn_files_get *g, gn_time_us at)
     GN_CHECK(g->state == GN_FILES_GET_OPENING && !g->busy && !g->disk.part);
     g->state = GN_FILES_GET_WAITING;
     g->retry_at = at;
+    g->all->waiting++;
     leave_work(g);
-    gn_files_claim_drop(&g->claim);
+    release_content(g);
 }
 
 static void on_part_opened(struct gn_files_work *w)
@@ -247,11 +275,14 @@ static void start_get(struct gn_files_get *g)
     const struct gn_id *id = &g->config.what.id;
     const struct gn_files_item *item = g->config.folder ? NULL : gn_files_item_get(all->catalog, id);
     GN_CHECK(g->state == GN_FILES_GET_WAITING && !g->busy);
+    if (!g->config.folder && gn_map_set(&all->by_key, &g->key, &g))
+        return; /* The next tick tries again. */
     const bool known = item && gn_files_item_entry(all->catalog, &g->disk.entry, id) == GN_OK;
     g->disk.copied = known && item->state == GN_FILES_SHARED;
     g->disk.known_at = known ? g->disk.entry.added_at : 0;
     g->state = GN_FILES_GET_OPENING;
-    all->at_work++;
+    all->waiting--;
+    ++*(gn_files_get_is_short(g) ? &all->short_at_work : &all->at_work);
     if (!g->config.folder)
         gn_files_claim(all->catalog, &g->claim, GN_FILES_CLAIM_FETCH, id);
     start_disk_work(g, run_open_part, on_part_opened);
@@ -263,9 +294,10 @@ void gn_files_gets_start(struct gn_files_gets *all, gn_time_us now)
         return;
     GN_LIST_FOR (n, &all->list) {
         struct gn_files_get *g = GN_CONTAINER_OF(n, struct gn_files_get, node);
-        if (all->at_work >= all->max)
+        if (all->waiting == 0)
             return;
-        if (g->state == GN_FILES_GET_WAITING && now >= g->retry_at && !find_same_content(g))
+        const bool has_slot = gn_files_get_is_short(g) ? all->short_at_work < SHORT_MAX : all->at_work < all->max;
+        if (g->state == GN_FILES_GET_WAITING && has_slot && now >= g->retry_at && !find_same_content(g))
             start_get(g);
     }
 }
@@ -513,7 +545,7 @@ static void free_if_quiet(struct gn_files_get *g)
     if (part && (g->discard || g->config.quick) && !g->disk.have_entry) /* a quick one has no state to go on from */
         gn_blob_part_discard(part);
     gn_blob_part_close(part);
-    gn_files_claim_drop(&g->claim);
+    release_content(g);
     gn_list_remove(&g->node);
     gn_alloc_free(all->env->alloc, g);
     gn_files_gets_start(all, gn_os_clock_now());
@@ -524,6 +556,7 @@ void gn_files_get_end(struct gn_files_get *g, bool discard)
 {
     if (g->state != GN_FILES_GET_ENDED && is_at_work(g))
         leave_work(g);
+    g->all->waiting -= g->state == GN_FILES_GET_WAITING;
     g->state = GN_FILES_GET_ENDED;
     g->discard = discard;
     g->want_finish = false;
@@ -534,25 +567,21 @@ void gn_files_get_end(struct gn_files_get *g, bool discard)
 
 const struct gn_id *gn_files_gets_id_by_key(const struct gn_files_gets *all, const struct gn_id *key)
 {
-    GN_LIST_FOR (n, &all->list) {
-        const struct gn_files_get *g = GN_CONTAINER_OF(n, struct gn_files_get, node);
-        if (!g->config.folder && gn_id_eq(&g->key, key))
-            return &g->config.what.id;
-    }
-    return NULL;
+    const struct gn_files_get *g = find_by_key(all, key);
+    return g ? &g->config.what.id : NULL;
 }
 
 struct gn_files_get *gn_files_get_pin(struct gn_files_gets *all, const struct gn_id *id)
 {
-    GN_LIST_FOR (n, &all->list) {
-        struct gn_files_get *g = GN_CONTAINER_OF(n, struct gn_files_get, node);
-        const struct gn_blob_part *part = gn_files_get_part(g);
-        if (!part || !gn_id_eq(&g->config.what.id, id) || gn_blob_part_leaves_done(part) == 0)
-            continue;
-        g->pins++;
-        return g;
-    }
-    return NULL;
+    struct gn_id key;
+    gn_discovery_key(&key, id);
+    struct gn_files_get *g = find_by_key(all, &key);
+    const struct gn_blob_part *part = g ? gn_files_get_part(g) : NULL;
+    /* An empty part is served only in blocks, where other downloaders follow its progress from the start. */
+    if (!part || (gn_blob_part_leaves_done(part) == 0 && !gn_files_get_is_in_blocks(g)))
+        return NULL;
+    g->pins++;
+    return g;
 }
 
 void gn_files_get_unpin(struct gn_files_get *g)

@@ -88,6 +88,10 @@ struct gn_files_accept {
     void (*done)(struct gn_files_accept *a);
 };
 void gn_files_get_accept(struct gn_files_get *g, struct gn_files_accept *a);
+/* Returns true if the file is requested in blocks (overlay/files/wire.h). The files of a folder are requested in
+ * groups. */
+bool gn_files_get_is_in_blocks(const struct gn_files_get *g);
+uint32_t gn_files_get_range_leaves(const struct gn_files_get *g);
 /* Content of so few bytes is verified with its proof, and written, in one go. */
 bool gn_files_get_is_short(const struct gn_files_get *g);
 
@@ -114,7 +118,7 @@ void gn_files_get_write(struct gn_files_get *g, struct gn_files_write *w);
 
 /* Returns the id of the content with this discovery key if it is being fetched, or NULL. */
 const struct gn_id *gn_files_gets_id_by_key(const struct gn_files_gets *all, const struct gn_id *key);
-/* The file of this id that is being fetched and has verified leaves; NULL: none. To be given back: until then its part
+/* The file of this id that is being fetched and is open; NULL: none. To be given back: until then its part
  * can be read, also when the get has ended. */
 struct gn_files_get *gn_files_get_pin(struct gn_files_gets *all, const struct gn_id *id);
 void gn_files_get_unpin(struct gn_files_get *g);

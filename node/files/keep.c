@@ -377,10 +377,17 @@ void gn_files_keep_cancel(struct gn_files_keep *k, struct gn_files_clean *c)
     gn_list_remove(&c->node);
 }
 
+static gn_time_us patience(const struct gn_files_keep *k)
+{
+    struct gn_fetch_path path;
+    gn_files_channel_path(k->channel, &path);
+    return gn_time_max(PATIENCE, 4U * path.pto);
+}
+
 bool gn_files_keep_tick(struct gn_files_keep *k)
 {
     judge_next(k);
-    if (k->channel && gn_os_clock_now() - k->heard_at > PATIENCE)
+    if (k->channel && gn_os_clock_now() - k->heard_at > patience(k))
         give_up_provider(k);
     return !gn_list_is_empty(&k->waiting);
 }

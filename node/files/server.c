@@ -1,7 +1,8 @@
 /* node/files/server.c - answers other nodes: one range after the other, read by a thread, lent to QUIC.
  *
- * A stream has one read under way and up to LENT_MAX buffers with QUIC, so the next is read while the last ones travel.
- * A read fills READ_BUFS buffers: waking a thread, and the loop again, costs as much as reading a whole one.
+ * A stream has one read under way and as many buffers with QUIC as its send buffer holds, so the next is read while the
+ * last ones travel. A read fills READ_BUFS buffers: waking a thread, and the loop again, costs as much as reading a
+ * whole one.
  *
  * Requests for small files that came together are answered together: one work fills one buffer with their replies.
  *
@@ -19,6 +20,8 @@
 #include "transport/budget/budget.h"
 
 #define READ_BUFS 4U /* buffers filled by one work: 1 MiB */
+
+#define SENT_BLOCKS_MAX 4096U /* later blocks of a file, beyond 16 GiB, are never referred */
 
 #define BUNDLE_MAX 16U /* replies of one work */
 
@@ -48,8 +51,13 @@ struct stream {
     unsigned lent;
     uint8_t in_bytes[GN_FILE_WIRE_BLIND];
     struct gn_file_wire_part in;
-    struct gn_file_wire_request queue[GN_FILE_WIRE_PENDING_MAX];
-    unsigned queue_first, queue_len;
+    struct gn_file_wire_request *queue; /* a ring: first_queue, or a larger one */
+    struct gn_file_wire_request first_queue[GN_FILE_WIRE_PENDING_MAX];
+    unsigned queue_first, queue_len, queue_cap;
+    void (*parked)(struct gn_files_work *w); /* ends a read whose buffers wait for space in the send buffer */
+    /* The blocks of one file that this stream has carried, and that its peer serves to other downloaders. */
+    struct gn_id sent_content;
+    uint8_t sent_blocks[SENT_BLOCKS_MAX / 8U];
     /* the request at work */
     bool working;
     struct gn_file_wire_request now;
@@ -278,7 +286,28 @@ static void end_oldest_stream(struct gn_files_server *server)
 }
 
 #define SERVERS_MAX 512U
-#define LENT_MAX 15U /* with the proofs less than the send buffer of a stream (4 MiB) */
+#define LENT_ALWAYS 15U /* buffers that, with their proofs, fit the initial send buffer of a stream (4 MiB) */
+#define LENT_MAX 112U   /* the send buffer grows with the bandwidth-delay product */
+#define HEADS_ROOM ((uint64_t)64 * 1024U)
+
+_Static_assert(GN_CONTACT_TEXT_MAX <= GN_FILE_WIRE_CONTACT_MAX, "a referral has space for any contact");
+
+/* Returns true if the stream's send buffer has space for `bufs` more buffers of `bytes` in total. */
+static bool can_lend(const struct stream *s, unsigned bufs, uint64_t bytes)
+{
+    return s->lent + bufs <= LENT_ALWAYS ||
+           (s->lent + bufs <= LENT_MAX && gn_link_room(s->stream) > bytes + HEADS_ROOM);
+}
+
+/* The send buffer can shrink during a read. Returns true if `done` is postponed until a buffer is released. */
+static bool park_read(struct stream *s, void (*done)(struct gn_files_work *))
+{
+    uint64_t bytes = 0;
+    for (unsigned i = 0; i < s->bufs_len; i++)
+        bytes += s->bufs[i]->len;
+    s->parked = stream_goes_on(s) && !can_lend(s, s->bufs_len, bytes) ? done : NULL;
+    return s->parked != NULL;
+}
 
 _Static_assert(GN_FILE_WIRE_GROUP == GN_TREE_GROUP_LEAVES && GN_FILE_WIRE_LEAF == GN_TREE_LEAF, "one shape");
 
@@ -304,6 +333,8 @@ static void free_stream_if_over(struct stream *s)
     release_source(s);
     gn_list_remove(&s->node);
     gn_list_remove(&s->starved);
+    if (s->queue != s->first_queue)
+        gn_alloc_free(server->env->alloc, s->queue);
     gn_alloc_free(server->env->alloc, s);
     gn_files_ended(server->pool);
 }
@@ -358,13 +389,13 @@ static void send_status(struct stream *s, enum gn_err err)
     write_or_abort(s, gn_slice_of(bytes, sizeof bytes), false);
 }
 
-/* Which groups of a file that is being fetched are complete. */
-static void fill_info_bits(const struct gn_blob_part *p, uint8_t *bits, uint64_t leaves)
+/* Sets a bit for each complete run of `unit` leaves of a file that is being fetched. */
+static void fill_info_bits(const struct gn_blob_part *p, uint8_t *bits, uint64_t leaves, uint32_t unit)
 {
     uint64_t at, run; /* the next missing leaf: looked for once, not from each group anew */
     (void)gn_blob_part_missing(p, &at, &run, 0, 1);
-    for (uint64_t first = 0, group = 0; first < leaves; first += GN_TREE_GROUP_LEAVES, group++) {
-        uint64_t count = leaves - first < GN_TREE_GROUP_LEAVES ? leaves - first : GN_TREE_GROUP_LEAVES;
+    for (uint64_t first = 0, group = 0; first < leaves; first += unit, group++) {
+        uint64_t count = leaves - first < unit ? leaves - first : unit;
         if (at < first)
             (void)gn_blob_part_missing(p, &at, &run, first, 1);
         if (at >= first + count)
@@ -375,7 +406,9 @@ static void fill_info_bits(const struct gn_blob_part *p, uint8_t *bits, uint64_t
 static void send_info(struct stream *s)
 {
     bool all = s->open != NULL;
-    size_t bits_len = all ? 0 : gn_file_wire_bits_len(s->length);
+    const bool by_block = !all && (s->now.flags & GN_FILE_WIRE_IN_BLOCKS);
+    const uint32_t unit = by_block ? gn_file_wire_block_leaves(s->length) : GN_TREE_GROUP_LEAVES;
+    size_t bits_len = all ? 0 : gn_file_wire_bits_len_by(s->length, unit);
     size_t len = GN_FILE_WIRE_INFO + bits_len;
     uint8_t *bytes = gn_alloc_zeroed(s->server->env->alloc, 1, GN_FILE_WIRE_REPLY + len);
     if (!bytes) {
@@ -384,13 +417,15 @@ static void send_info(struct stream *s)
     }
     struct gn_file_wire_reply r = {
         .op = s->now.op, .status = GN_FILE_WIRE_OK, .flags = all ? GN_FILE_WIRE_ALL : 0U, .len = (uint32_t)len};
+    if (by_block)
+        r.flags = GN_FILE_WIRE_BY_BLOCK;
     if (all && (s->now.flags & GN_FILE_WIRE_WANT_PROMISE) &&
         gn_files_keep_promise(s->server->keep, &s->now.content, &s->peer))
         r.flags |= GN_FILE_WIRE_PROMISED;
     gn_file_wire_reply_write(bytes, &r);
     gn_file_wire_info_write(bytes + GN_FILE_WIRE_REPLY, s->length, s->root.b);
     if (!all)
-        fill_info_bits(s->part, bytes + GN_FILE_WIRE_REPLY + GN_FILE_WIRE_INFO, gn_tree_leaves(s->length));
+        fill_info_bits(s->part, bytes + GN_FILE_WIRE_REPLY + GN_FILE_WIRE_INFO, gn_tree_leaves(s->length), unit);
     end_served_request(s);
     write_or_abort(s, gn_slice_of(bytes, GN_FILE_WIRE_REPLY + len), false);
     gn_alloc_free(s->server->env->alloc, bytes);
@@ -445,9 +480,14 @@ static void on_released(struct gn_link_lend *lend)
     GN_CHECK(s->lent > 0 && server->bufs_lent > 0);
     gn_files_buf_give(server->pool, b);
     server->bufs_lent--;
-    s->lent--;
     if (s->stream)
         note_progress(s);
+    s->lent--;
+    if (s->parked) {
+        s->parked(&s->work); /* This may free the stream. */
+        feed_starved(server);
+        return;
+    }
     pump_stream(s);
     feed_peer_streams(s);
     free_stream_if_over(s);
@@ -521,6 +561,8 @@ static void fail_read(struct stream *s)
 static void on_bufs_read(struct gn_files_work *w)
 {
     struct stream *s = GN_CONTAINER_OF(w, struct stream, work);
+    if (park_read(s, on_bufs_read))
+        return;
     s->busy = false;
     if (stream_goes_on(s) && s->err)
         fail_read(s);
@@ -533,12 +575,61 @@ static void on_bufs_read(struct gn_files_work *w)
 
 /* ---- one request after the other ---- */
 
+/* Returns the stream of another downloader that was sent this block of the current request's file, or NULL. */
+static const struct stream *find_receiver(const struct stream *s, uint32_t block)
+{
+    GN_LIST_FOR (n, &s->server->streams) {
+        const struct stream *other = GN_CONTAINER_OF(n, struct stream, node);
+        if (gn_file_wire_bit(gn_slice_of(other->sent_blocks, sizeof other->sent_blocks), block) &&
+            gn_id_eq(&other->sent_content, &s->now.content) && stream_goes_on(other) &&
+            !gn_id_eq(&other->peer, &s->peer))
+            return other;
+    }
+    return NULL;
+}
+
+/* A source spends its uplink best on blocks that no downloader has. It therefore refers a request for any other block
+ * to the downloader that has the block, which also introduces the two. Returns true if it has done so. */
+static bool refer_request(struct stream *s, uint32_t block)
+{
+    uint8_t reply[GN_FILE_WIRE_REPLY + GN_CONTACT_TEXT_MAX];
+    char *text = (char *)reply + GN_FILE_WIRE_REPLY;
+    const struct stream *other = s->open && (s->now.flags & GN_FILE_WIRE_MAY_REFER) ? find_receiver(s, block) : NULL;
+    if (!other)
+        return false;
+    const struct gn_contact contact = {.id = other->peer, .addr = gn_link_addr(other->stream)};
+    if (gn_addr_is_relayed(&contact.addr))
+        gn_id_print(text, &contact.id);
+    else
+        gn_contact_print(text, &contact);
+    const size_t len = strlen(text);
+    gn_file_wire_reply_write(
+        reply, &(struct gn_file_wire_reply){.op = s->now.op, .status = GN_FILE_WIRE_ELSEWHERE, .len = (uint32_t)len});
+    end_served_request(s);
+    write_or_abort(s, gn_slice_of(reply, GN_FILE_WIRE_REPLY + len), false);
+    return true;
+}
+
+static void note_block_sent(struct stream *s, uint32_t block)
+{
+    if (!(s->now.flags & GN_FILE_WIRE_IN_BLOCKS) || block >= SENT_BLOCKS_MAX)
+        return;
+    if (!gn_id_eq(&s->sent_content, &s->now.content))
+        memset(s->sent_blocks, 0, sizeof s->sent_blocks);
+    s->sent_content = s->now.content;
+    gn_file_wire_bit_set(s->sent_blocks, block);
+}
+
 static void begin_served_range(struct stream *s)
 {
     if (s->now.first + (uint64_t)s->now.count > gn_tree_leaves(s->length)) {
         send_status(s, GN_E_INVALID);
         return;
     }
+    const uint32_t block = s->now.first / gn_file_wire_block_leaves(s->length);
+    if (refer_request(s, block))
+        return;
+    note_block_sent(s, block);
     s->at = (uint64_t)s->now.first * GN_TREE_LEAF;
     s->end = s->at + gn_tree_range_len(s->length, s->now.first, s->now.count);
     s->begun = false;
@@ -574,13 +665,13 @@ static void on_source_open(struct gn_files_waiter *w, struct gn_files_open *o, e
 
 static const struct gn_file_wire_request *queued_request(const struct stream *s, unsigned n)
 {
-    return &s->queue[(s->queue_first + n) % GN_FILE_WIRE_PENDING_MAX];
+    return &s->queue[(s->queue_first + n) % s->queue_cap];
 }
 
 static void drop_queued_requests(struct stream *s, unsigned n)
 {
     GN_CHECK(n <= s->queue_len);
-    s->queue_first = (s->queue_first + n) % GN_FILE_WIRE_PENDING_MAX;
+    s->queue_first = (s->queue_first + n) % s->queue_cap;
     s->queue_len -= n;
 }
 
@@ -666,6 +757,8 @@ static void on_bundle_read(struct gn_files_work *w)
 {
     struct stream *s = GN_CONTAINER_OF(w, struct stream, work);
     struct bundle *b = s->bundle;
+    if (park_read(s, on_bundle_read))
+        return;
     s->bundle = NULL;
     s->busy = false;
     if (stream_goes_on(s)) {
@@ -703,7 +796,7 @@ static bool begin_bundle(struct stream *s)
 {
     if (s->alone || !small_file_wanted(s, 0) || !small_file_wanted(s, 1))
         return false;
-    if (s->lent >= LENT_MAX || !take_bufs(s, 1))
+    if (!can_lend(s, 1, GN_FILES_BUF) || !take_bufs(s, 1))
         return true; /* later */
     s->bufs[0]->len = 0;
     s->bundle = gn_alloc_zeroed(s->server->env->alloc, 1, sizeof *s->bundle);
@@ -733,13 +826,13 @@ static void read_next_bufs(struct stream *s)
 static void pump_stream(struct stream *s)
 {
     while (stream_goes_on(s) && !s->busy && !s->working && s->queue_len > 0 && !gn_list_is_linked(&s->starved)) {
-        if (begin_bundle(s))
+        if (!can_lend(s, 0, 0) || begin_bundle(s))
             break;
         begin_next_request(s);
     }
     if (!stream_goes_on(s))
         return;
-    if (!s->busy && s->working && s->lent + READ_BUFS <= LENT_MAX && !gn_list_is_linked(&s->starved))
+    if (!s->busy && s->working && can_lend(s, READ_BUFS, READ_BUFS * GN_FILES_BUF) && !gn_list_is_linked(&s->starved))
         read_next_bufs(s);
     if (s->ended && !s->busy && !s->working && s->queue_len == 0) {
         s->ended = false;
@@ -767,16 +860,37 @@ static enum gn_err read_request(const struct stream *s, struct gn_file_wire_requ
     return GN_OK;
 }
 
+/* Returns false if the peer has too many requests pending, or memory has run out. */
+static bool reserve_queue_slot(struct stream *s)
+{
+    if (s->queue_len < s->queue_cap)
+        return true;
+    if (s->in_bytes[0] != GN_FILE_WIRE_BLIND_VERSION || s->queue != s->first_queue)
+        return false;
+    struct gn_file_wire_request *queue =
+        gn_alloc_zeroed(s->server->env->alloc, GN_FILE_WIRE_BLIND_PENDING_MAX, sizeof *queue);
+    if (!queue)
+        return false;
+    for (unsigned i = 0; i < s->queue_len; i++)
+        queue[i] = *queued_request(s, i);
+    s->queue = queue;
+    s->queue_first = 0;
+    s->queue_cap = GN_FILE_WIRE_BLIND_PENDING_MAX;
+    return true;
+}
+
 /* False: the peer broke the rules, the stream was given up. */
 static bool receive_requests(struct stream *s, struct gn_slice data)
 {
     while (data.len > 0 && gn_file_wire_part_feed_request(&s->in, &data)) {
         struct gn_file_wire_request r;
-        if (s->queue_len == GN_FILE_WIRE_PENDING_MAX || read_request(s, &r)) {
-            abort_stream(s, GN_LINK_BAD_REQUEST);
+        if (!reserve_queue_slot(s) || read_request(s, &r)) {
+            /* After a blind request, BAD_REQUEST would tell the peer that this node is of an earlier release. */
+            const bool full = s->queue_len == s->queue_cap && s->in_bytes[0] == GN_FILE_WIRE_BLIND_VERSION;
+            abort_stream(s, full ? GN_LINK_BUSY : GN_LINK_BAD_REQUEST);
             return false;
         }
-        s->queue[(s->queue_first + s->queue_len++) % GN_FILE_WIRE_PENDING_MAX] = r;
+        s->queue[(s->queue_first + s->queue_len++) % s->queue_cap] = r;
         gn_file_wire_part_begin(&s->in, s->in_bytes, sizeof s->in_bytes);
     }
     return true;
@@ -827,6 +941,8 @@ static void *on_stream_accept(void *owner, struct gn_link_stream *stream, const 
     s->server = server;
     s->stream = stream;
     s->peer = peer->id;
+    s->queue = s->first_queue;
+    s->queue_cap = GN_FILE_WIRE_PENDING_MAX;
     gn_file_wire_part_begin(&s->in, s->in_bytes, sizeof s->in_bytes);
     gn_list_push_back(&server->streams, &s->node);
     gn_files_begun(server->pool);

@@ -8,7 +8,7 @@
 
 #define GN_FETCH_NONE UINT32_MAX
 #define GN_FETCH_RANGE_DONE 0xffU /* else: how many providers are asked for it */
-#define GN_FETCH_SLOTS_BITS 5U    /* a file's number: slot, and above it how often the slot was used */
+#define GN_FETCH_SLOTS_BITS 9U    /* a file's number: slot, and above it how often the slot was used */
 
 struct gn_fetch_file {
     bool used;
@@ -16,9 +16,11 @@ struct gn_fetch_file {
     uint64_t length;
     uint64_t order; /* of opening: older files first */
     uint32_t ranges, done;
-    uint32_t first; /* every range before it is done */
-    uint8_t *state; /* per range */
-    bool told;      /* FILE_DONE was given */
+    uint32_t first;       /* every range before it is done */
+    uint32_t unrequested; /* ranges whose state is 0 */
+    uint8_t *state;       /* per range */
+    uint8_t *referred;    /* per range: a provider has sent it to another downloader; NULL: none yet */
+    bool told;            /* FILE_DONE was given */
 };
 
 enum gn_fetch_have_state { GN_FETCH_HAVE_ALL, GN_FETCH_HAVE_SOME, GN_FETCH_HAVE_NOTHING };
@@ -69,13 +71,20 @@ struct gn_fetch_provider {
     uint64_t in_flight; /* bytes */
     uint64_t partial;   /* of these have come */
     uint32_t requests_len;
-    struct gn_fetch_request requests[GN_FETCH_REQUESTS_MAX];
-    struct gn_fetch_have have[GN_FETCH_FILES_MAX];
+    struct gn_fetch_request *requests; /* GN_FETCH_REQUESTS_MOST */
+    struct gn_fetch_have *have;        /* GN_FETCH_FILES_MAX; an entry is valid while its file is open */
+    struct gn_fetch_path path;
+    bool is_partial;
+    uint64_t burst, last_burst; /* bytes received in the current and in the previous round trip */
+    gn_time_us burst_at;
 };
 
 struct gn_fetch {
     struct gn_fetch_config config;
     struct gn_fetch_file files[GN_FETCH_FILES_MAX];
+    uint32_t files_len; /* slots ever used */
+    uint64_t range_bytes;
+    bool in_swarm;                       /* other downloaders of a file with small ranges are known */
     struct gn_fetch_provider *providers; /* GN_FETCH_PROVIDERS_MAX */
     uint32_t providers_len;              /* slots ever used */
     uint32_t turn;                       /* the provider that is looked at first */
@@ -92,6 +101,22 @@ static inline uint32_t gn_fetch_slot(const struct gn_fetch_file *file)
 }
 
 static struct gn_fetch_file *fetch_file_of(struct gn_fetch *f, uint32_t number);
+
+static uint64_t range_len(const struct gn_fetch *f, const struct gn_fetch_file *file, uint32_t range)
+{
+    const uint64_t left = file->length - range * f->range_bytes;
+    return left < f->range_bytes ? left : f->range_bytes;
+}
+
+static bool has_small_ranges(const struct gn_fetch *f)
+{
+    return f->range_bytes < GN_FETCH_RANGE_BYTES;
+}
+
+static gn_time_us requery_interval(const struct gn_fetch *f)
+{
+    return has_small_ranges(f) ? GN_FETCH_REQUERY_SWARM : GN_FETCH_REQUERY;
+}
 
 /* ---- Which range next: first missing, rarest, late, end game ---- */
 
@@ -160,7 +185,7 @@ static uint32_t pick_rarest(struct gn_fetch *f, const struct gn_fetch_file *file
         if (file->state[at] != 0 || !fetch_pick_has(p, slot, at))
             continue;
         seen++;
-        uint32_t n = count_range_holders(f, slot, at);
+        uint32_t n = count_range_holders(f, slot, at) + (file->referred && file->referred[at]);
         if (n > best_holders)
             continue;
         equal = n < best_holders ? 1U : equal + 1U;
@@ -187,7 +212,7 @@ static bool is_quicker(struct gn_fetch *f, const struct gn_fetch_provider *p, co
     uint64_t ahead = 0, bytes = 0; /* of those that it owes, this one included; of this one */
     for (uint32_t i = 0; i <= last; i++) {
         const struct gn_fetch_file *file = fetch_file_of(f, owes->requests[i].file);
-        bytes = file ? gn_fetch_range_len(file->length, owes->requests[i].range) : 0;
+        bytes = file ? range_len(f, file, owes->requests[i].range) : 0;
         ahead += bytes;
     }
     ahead -= owes->partial < ahead ? owes->partial : ahead;
@@ -221,9 +246,9 @@ static bool pick_copy(struct gn_fetch *f, const struct gn_fetch_provider *p, boo
 static const struct gn_fetch_file *next_file(const struct gn_fetch *f, uint64_t after)
 {
     const struct gn_fetch_file *best = NULL;
-    for (uint32_t i = 0; i < GN_FETCH_FILES_MAX; i++) {
+    for (uint32_t i = 0; i < f->files_len; i++) {
         const struct gn_fetch_file *file = &f->files[i];
-        if (file->used && file->order > after && (!best || file->order < best->order))
+        if (file->used && file->unrequested > 0 && file->order > after && (!best || file->order < best->order))
             best = file;
     }
     return best;
@@ -241,7 +266,8 @@ static bool fetch_pick(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t
         if (at->done == at->ranges || p->have[gn_fetch_slot(at)].state == GN_FETCH_HAVE_NOTHING)
             continue;
         *file = at->number;
-        *range = any_provider_has_part(f, gn_fetch_slot(at)) ? pick_rarest(f, at, p) : pick_first(at, p);
+        *range =
+            at->referred || any_provider_has_part(f, gn_fetch_slot(at)) ? pick_rarest(f, at, p) : pick_first(at, p);
         if (*range != GN_FETCH_NONE)
             return true;
     }
@@ -254,7 +280,13 @@ static bool fetch_pick(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t
 /* ---- Providers: what they are asked, owe, deliver, and how they are judged ---- */
 
 #define WINDOW_US GN_MS(250)
-#define WINDOW_MIN (2U * GN_FETCH_RANGE_BYTES)
+#define WINDOW_FIRST ((uint64_t)512 * 1024U)
+/* A sender in slow start nearly triples its rate in each round trip, and requests must be two round trips ahead. */
+#define WINDOW_ROUND_TRIPS 8U
+#define WINDOW_ROUND_TRIPS_SWARM 2U
+#define ROUND_TRIP_MIN GN_MS(20)
+#define STALL_PTOS 4U
+#define STALL_DOUBLINGS_MAX 4U
 #define WINDOW_MAX (8U * GN_FETCH_RANGE_BYTES)
 #define MEASURE_US GN_MS(200)
 #define MEASURE_FIRST ((uint64_t)256 * 1024U) /* bytes that give a first idea of the rate */
@@ -278,7 +310,7 @@ static struct gn_fetch_provider *provider_of(struct gn_fetch *f, uint32_t provid
 static uint64_t request_bytes(struct gn_fetch *f, const struct gn_fetch_request *a)
 {
     const struct gn_fetch_file *file = fetch_file_of(f, a->file);
-    return file ? gn_fetch_range_len(file->length, a->range) : 0;
+    return file ? range_len(f, file, a->range) : 0;
 }
 
 /* Takes a request out; gives the file, if it is still open. False: it was not asked of p. */
@@ -295,7 +327,7 @@ static bool remove_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint
     f->in_flight -= bytes;
     if (file && file->state[a.range] != GN_FETCH_RANGE_DONE) {
         GN_CHECK(file->state[a.range] > 0);
-        file->state[a.range]--;
+        file->unrequested += --file->state[a.range] == 0;
         f->version++;
     }
     p->version = 0; /* it has room again */
@@ -323,6 +355,8 @@ static void fetch_provider_forget_file(struct gn_fetch *f, uint32_t slot)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
         struct gn_fetch_provider *p = &f->providers[i];
+        if (p->state == GN_FETCH_P_FREE)
+            continue;
         for (uint32_t j = p->requests_len; j > 0; j--) {
             if ((p->requests[j - 1U].file & (GN_FETCH_FILES_MAX - 1U)) == slot)
                 (void)remove_request(f, p, j - 1U);
@@ -336,7 +370,7 @@ static void fetch_provider_forget_file(struct gn_fetch *f, uint32_t slot)
 
 static void forget_have(struct gn_fetch *f, struct gn_fetch_provider *p)
 {
-    for (uint32_t i = 0; i < GN_FETCH_FILES_MAX; i++) {
+    for (uint32_t i = 0; i < f->files_len; i++) {
         gn_alloc_free(f->config.alloc, p->have[i].bits);
         p->have[i] = (struct gn_fetch_have){.look_at = GN_TIME_NEVER};
     }
@@ -344,7 +378,10 @@ static void forget_have(struct gn_fetch *f, struct gn_fetch_provider *p)
 
 static void fetch_provider_free(struct gn_fetch *f, struct gn_fetch_provider *p)
 {
-    forget_have(f, p);
+    if (p->state != GN_FETCH_P_FREE)
+        forget_have(f, p);
+    gn_alloc_free(f->config.alloc, p->have);
+    gn_alloc_free(f->config.alloc, p->requests);
     memset(p, 0, sizeof *p);
 }
 
@@ -375,11 +412,19 @@ enum gn_err gn_fetch_provider_add(struct gn_fetch *f, uint32_t *provider, const 
     struct gn_fetch_provider *p = *provider == GN_FETCH_NONE ? free_slot(f) : &f->providers[*provider];
     if (!p)
         return GN_E_FULL;
+    p->have = gn_alloc_zeroed(f->config.alloc, GN_FETCH_FILES_MAX, sizeof *p->have);
+    p->requests = gn_alloc_zeroed(f->config.alloc, GN_FETCH_REQUESTS_MOST, sizeof *p->requests);
+    if (!p->have || !p->requests) {
+        fetch_provider_free(f, p);
+        *provider = GN_FETCH_NONE;
+        return GN_E_NO_MEMORY;
+    }
     *provider = (uint32_t)(p - f->providers);
+    p->path.requests_max = GN_FETCH_REQUESTS_MAX;
     p->state = GN_FETCH_P_IDLE;
     p->id = *id;
     gn_backoff_init(&p->backoff, BACKOFF_FIRST, BACKOFF_MAX);
-    for (uint32_t i = 0; i < GN_FETCH_FILES_MAX; i++)
+    for (uint32_t i = 0; i < f->files_len; i++)
         p->have[i].look_at = GN_TIME_NEVER;
     return GN_OK;
 }
@@ -388,6 +433,17 @@ const struct gn_id *gn_fetch_provider_id(const struct gn_fetch *f, uint32_t prov
 {
     GN_CHECK(provider < f->providers_len);
     return &f->providers[provider].id;
+}
+
+void gn_fetch_provider_is_partial(struct gn_fetch *f, uint32_t provider)
+{
+    provider_of(f, provider)->is_partial = true;
+}
+
+void gn_fetch_set_path(struct gn_fetch *f, uint32_t provider, const struct gn_fetch_path *path)
+{
+    GN_CHECK(path->requests_max > 0 && path->requests_max <= GN_FETCH_REQUESTS_MOST);
+    provider_of(f, provider)->path = *path;
 }
 
 static void drop_provider(struct gn_fetch *f, struct gn_fetch_provider *p, enum gn_fetch_reason reason, gn_time_us now)
@@ -423,8 +479,11 @@ void gn_fetch_connected(struct gn_fetch *f, uint32_t provider, gn_time_us now)
     p->heard_at = now;
     p->pause_until = 0;
     begin_trial(p, now);
-    for (uint32_t i = 0; i < GN_FETCH_FILES_MAX; i++)
+    for (uint32_t i = 0; i < f->files_len; i++) {
         p->have[i].looking = false;
+        if (p->is_partial && f->files[i].used && p->have[i].state == GN_FETCH_HAVE_ALL)
+            p->have[i] = (struct gn_fetch_have){.state = GN_FETCH_HAVE_NOTHING, .look_at = now};
+    }
     f->version++;
 }
 
@@ -474,7 +533,7 @@ static bool is_useless(const struct gn_fetch *f, const struct gn_fetch_provider 
 {
     if (p->delivered)
         return false;
-    for (uint32_t i = 0; i < GN_FETCH_FILES_MAX; i++) {
+    for (uint32_t i = 0; i < f->files_len; i++) {
         if (f->files[i].used && p->have[i].state != GN_FETCH_HAVE_NOTHING)
             return false;
     }
@@ -490,14 +549,16 @@ void gn_fetch_available(struct gn_fetch *f, uint32_t provider, uint32_t file, bo
         return;
     struct gn_fetch_have *h = &p->have[gn_fetch_slot(at)];
     h->looking = false;
-    h->look_at = gn_time_add(now, GN_FETCH_REQUERY);
+    h->look_at = gn_time_add(now, requery_interval(f));
     h->state = GN_FETCH_HAVE_NOTHING;
     f->version++;
     if (all) {
-        h->state = GN_FETCH_HAVE_ALL;
+        gn_alloc_free(f->config.alloc, h->bits);
+        *h = (struct gn_fetch_have){.state = GN_FETCH_HAVE_ALL};
         h->look_at = GN_TIME_NEVER;
     } else if (bits.len > 0 && copy_bits(f, h, bits)) {
         h->state = GN_FETCH_HAVE_SOME;
+        f->in_swarm = has_small_ranges(f);
     } else {
         h->look_at = gn_time_add(now, LOOK_AT_NOTHING);
         if (is_useless(f, p))
@@ -545,6 +606,13 @@ void gn_fetch_progress(struct gn_fetch *f, uint32_t provider, uint64_t bytes, gn
     p->measured += bytes;
     p->came += bytes;
     p->partial += bytes;
+    const gn_time_us round_trip = gn_time_max(p->path.rtt, ROUND_TRIP_MIN);
+    if (gn_time_sub(now, p->burst_at) >= round_trip) {
+        p->last_burst = gn_time_sub(now, p->burst_at) < 2U * round_trip ? p->burst : 0;
+        p->burst = 0;
+        p->burst_at = now;
+    }
+    p->burst += bytes;
     if (bytes == 0)
         begin_trial(p, now);
     gn_time_us took = gn_time_sub(now, p->measure_at);
@@ -557,21 +625,61 @@ void gn_fetch_progress(struct gn_fetch *f, uint32_t provider, uint64_t bytes, gn
     p->version = 0; /* the window may have grown */
 }
 
-/* Bytes that it may have in flight. */
-static uint64_t fetch_provider_window(const struct gn_fetch_provider *p)
+/* Returns the bytes that p has recently delivered in one round trip. */
+static uint64_t recent_burst(const struct gn_fetch_provider *p)
 {
-    if (p->rate == 0 && !p->delivered)
+    return p->burst > p->last_burst ? p->burst : p->last_burst;
+}
+
+/* Returns the bytes that p may have in flight. */
+static uint64_t fetch_provider_window(const struct gn_fetch *f, const struct gn_fetch_provider *p)
+{
+    if (p->rate == 0 && !p->delivered && !has_small_ranges(f))
         return GN_FETCH_RANGE_BYTES;
-    uint64_t window = p->rate / (GN_SECONDS(1) / WINDOW_US);
-    if (window < WINDOW_MIN)
-        return WINDOW_MIN;
+    uint64_t window = f->in_swarm ? f->range_bytes + WINDOW_ROUND_TRIPS_SWARM * recent_burst(p)
+                                  : WINDOW_FIRST + WINDOW_ROUND_TRIPS * recent_burst(p);
+    const uint64_t by_rate = p->rate / (GN_SECONDS(1) / WINDOW_US);
+    window = window > by_rate ? window : by_rate;
+    window = window > 2U * f->range_bytes ? window : 2U * f->range_bytes;
     return window < WINDOW_MAX ? window : WINDOW_MAX;
+}
+
+/* Returns true if p owes only ranges that have arrived already, and more of them than are in flight anyway. */
+static bool is_overtaken(const struct gn_fetch *f, const struct gn_fetch_provider *p)
+{
+    for (uint32_t i = 0; i < p->requests_len; i++) {
+        if (!gn_fetch_has(f, p->requests[i].file, p->requests[i].range))
+            return false;
+    }
+    return p->requests_len > 0 && p->in_flight > p->partial + 2U * recent_burst(p);
+}
+
+/* The protocol cancels requests by resetting their stream. A new stream costs no round trip. */
+static void cancel_overtaken(struct gn_fetch *f, gn_time_us now)
+{
+    for (uint32_t i = 0; i < f->providers_len; i++) {
+        struct gn_fetch_provider *p = &f->providers[i];
+        if (!is_connected(p) || p->rate == 0 || !is_overtaken(f, p))
+            continue;
+        remove_all_requests(f, p);
+        p->state = GN_FETCH_P_IDLE;
+        p->next_at = now;
+        p->want_close = true;
+    }
+}
+
+static void note_referred(struct gn_fetch *f, struct gn_fetch_file *file, uint32_t range)
+{
+    if (!file->referred)
+        file->referred = gn_alloc_zeroed(f->config.alloc, file->ranges, 1);
+    if (file->referred)
+        file->referred[range] = 1;
+    f->in_swarm = has_small_ranges(f);
 }
 
 void gn_fetch_done(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range, gn_time_us now)
 {
     struct gn_fetch_provider *p = provider_of(f, provider);
-    (void)now;
     if (remove_request_for(f, p, file, range)) { /* else it came after all, from one that was given up */
         p->delivered = true;
         p->useful = true;
@@ -579,13 +687,14 @@ void gn_fetch_done(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_
         gn_backoff_reset(&p->backoff);
     }
     gn_fetch_file_mark(f, file, range);
+    cancel_overtaken(f, now);
 }
 
 void gn_fetch_failed(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range, enum gn_fetch_failure why,
                      gn_time_us now)
 {
     struct gn_fetch_provider *p = provider_of(f, provider);
-    const struct gn_fetch_file *at = fetch_file_of(f, file);
+    struct gn_fetch_file *at = fetch_file_of(f, file);
     (void)remove_request_for(f, p, file, range);
     if (p->state == GN_FETCH_P_DROPPED || p->state == GN_FETCH_P_FREE)
         return;
@@ -603,6 +712,10 @@ void gn_fetch_failed(struct gn_fetch *f, uint32_t provider, uint32_t file, uint3
     case GN_FETCH_F_BUSY:
         pause_provider(f, p, at, now);
         return;
+    case GN_FETCH_F_ELSEWHERE:
+        if (at)
+            note_referred(f, at, range);
+        return;
     case GN_FETCH_F_OURS:
         return;
     }
@@ -619,6 +732,19 @@ static bool is_last_provider(const struct gn_fetch *f, const struct gn_fetch_pro
             return false;
     }
     return true;
+}
+
+/* Closing the stream of the last provider gains nothing while the connection may still deliver. */
+static gn_time_us stall_deadline(const struct gn_fetch *f, const struct gn_fetch_provider *p)
+{
+    gn_time_us timeout = GN_FETCH_STALL;
+    if (p->path.pto > 0) {
+        const uint32_t doublings = p->stalls < STALL_DOUBLINGS_MAX ? p->stalls : STALL_DOUBLINGS_MAX;
+        timeout = gn_time_max(timeout, STALL_PTOS * p->path.pto) << doublings;
+        if (is_last_provider(f, p))
+            timeout = gn_time_max(timeout, GN_FETCH_LAST_STALL);
+    }
+    return gn_time_add(p->heard_at, timeout);
 }
 
 static void on_provider_stalled(struct gn_fetch *f, struct gn_fetch_provider *p, gn_time_us now)
@@ -687,7 +813,7 @@ static void fetch_provider_tick(struct gn_fetch *f, struct gn_fetch_provider *p,
     }
     if (p->state != GN_FETCH_P_CONNECTED || p->requests_len == 0)
         return;
-    if (gn_time_sub(now, p->heard_at) >= GN_FETCH_STALL) {
+    if (now >= stall_deadline(f, p)) {
         on_provider_stalled(f, p, now);
         return;
     }
@@ -696,7 +822,8 @@ static void fetch_provider_tick(struct gn_fetch *f, struct gn_fetch_provider *p,
         if (a->late || p->rate == 0 || (a->late_at != GN_TIME_NEVER && now < a->late_at))
             continue;
         /* Its rate now: the first bytes of a provider come faster than all others. */
-        a->late_at = gn_time_add(a->since, LATE_AT_LEAST + LATE_TIMES * a->ahead * GN_SECONDS(1) / p->rate);
+        a->late_at =
+            gn_time_add(a->since, LATE_AT_LEAST + 2U * p->path.rtt + LATE_TIMES * a->ahead * GN_SECONDS(1) / p->rate);
         if (now < a->late_at)
             continue;
         a->late = true;
@@ -717,6 +844,7 @@ enum gn_err gn_fetch_new(struct gn_fetch **out, const struct gn_fetch_config *co
         return GN_E_NO_MEMORY;
     f->config = *config;
     f->version = 1;
+    f->range_bytes = GN_FETCH_RANGE_BYTES;
     f->providers = gn_alloc_zeroed(config->alloc, GN_FETCH_PROVIDERS_MAX, sizeof *f->providers);
     if (!f->providers) {
         gn_alloc_free(config->alloc, f);
@@ -736,8 +864,10 @@ void gn_fetch_free(struct gn_fetch *f)
         return;
     for (uint32_t i = 0; i < f->providers_len; i++)
         fetch_provider_free(f, &f->providers[i]);
-    for (uint32_t i = 0; i < GN_FETCH_FILES_MAX; i++)
+    for (uint32_t i = 0; i < f->files_len; i++) {
         gn_alloc_free(f->config.alloc, f->files[i].state);
+        gn_alloc_free(f->config.alloc, f->files[i].referred);
+    }
     gn_alloc_free(f->config.alloc, f->providers);
     gn_alloc_free(f->config.alloc, f);
 }
@@ -771,6 +901,12 @@ static struct gn_fetch_file *fetch_file_of(struct gn_fetch *f, uint32_t number)
     return file->used && file->number == number ? file : NULL;
 }
 
+void gn_fetch_set_range_bytes(struct gn_fetch *f, uint64_t bytes)
+{
+    GN_CHECK(bytes > 0 && bytes <= GN_FETCH_RANGE_BYTES && f->in_flight == 0);
+    f->range_bytes = bytes;
+}
+
 enum gn_err gn_fetch_file_add(struct gn_fetch *f, uint32_t *file, uint64_t length)
 {
     *file = GN_FETCH_NONE;
@@ -779,7 +915,7 @@ enum gn_err gn_fetch_file_add(struct gn_fetch *f, uint32_t *file, uint64_t lengt
         struct gn_fetch_file *at = &f->files[slot];
         if (at->used)
             continue;
-        uint32_t ranges = gn_fetch_ranges(length);
+        const uint32_t ranges = (uint32_t)((length - 1U) / f->range_bytes + 1U);
         uint8_t *state = gn_alloc_zeroed(f->config.alloc, ranges, 1);
         if (!state)
             return GN_E_NO_MEMORY;
@@ -789,7 +925,9 @@ enum gn_err gn_fetch_file_add(struct gn_fetch *f, uint32_t *file, uint64_t lengt
                                      .length = length,
                                      .order = ++f->orders,
                                      .ranges = ranges,
+                                     .unrequested = ranges,
                                      .state = state};
+        f->files_len = slot < f->files_len ? f->files_len : slot + 1U;
         fetch_provider_forget_file(f, slot);
         f->version++;
         *file = at->number;
@@ -803,6 +941,7 @@ void gn_fetch_file_mark(struct gn_fetch *f, uint32_t file, uint32_t range)
     struct gn_fetch_file *at = fetch_file_of(f, file);
     if (!at || at->state[range] == GN_FETCH_RANGE_DONE)
         return;
+    at->unrequested -= at->state[range] == 0;
     at->state[range] = GN_FETCH_RANGE_DONE;
     at->done++;
     while (at->first < at->ranges && at->state[at->first] == GN_FETCH_RANGE_DONE)
@@ -816,6 +955,7 @@ void gn_fetch_file_remove(struct gn_fetch *f, uint32_t file)
         return;
     fetch_provider_forget_file(f, gn_fetch_slot(at));
     gn_alloc_free(f->config.alloc, at->state);
+    gn_alloc_free(f->config.alloc, at->referred);
     *at = (struct gn_fetch_file){.number = file};
     f->version++;
 }
@@ -854,7 +994,7 @@ static bool next_ending(struct gn_fetch *f, struct gn_fetch_act *out)
 
 static bool next_file_done(struct gn_fetch *f, struct gn_fetch_act *out)
 {
-    for (uint32_t i = 0; i < GN_FETCH_FILES_MAX; i++) {
+    for (uint32_t i = 0; i < f->files_len; i++) {
         struct gn_fetch_file *file = &f->files[i];
         if (!file->used || file->done < file->ranges || file->told)
             continue;
@@ -869,7 +1009,7 @@ static bool next_file_done(struct gn_fetch *f, struct gn_fetch_act *out)
 
 static bool lacks_ranges(const struct gn_fetch *f)
 {
-    for (uint32_t i = 0; i < GN_FETCH_FILES_MAX; i++) {
+    for (uint32_t i = 0; i < f->files_len; i++) {
         if (f->files[i].used && f->files[i].done < f->files[i].ranges)
             return true;
     }
@@ -909,11 +1049,11 @@ static bool next_availability_query(struct gn_fetch *f, struct gn_fetch_act *out
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
         struct gn_fetch_provider *p = &f->providers[i];
-        for (uint32_t j = 0; p->state == GN_FETCH_P_CONNECTED && j < GN_FETCH_FILES_MAX; j++) {
+        for (uint32_t j = 0; p->state == GN_FETCH_P_CONNECTED && j < f->files_len; j++) {
             struct gn_fetch_have *h = &p->have[j];
             if (!f->files[j].used || h->looking || now < h->look_at)
                 continue;
-            h->look_at = gn_time_add(now, GN_FETCH_REQUERY);
+            h->look_at = gn_time_add(now, requery_interval(f));
             if (!fetch_pick_lacks(p, &f->files[j]))
                 continue;
             h->looking = true;
@@ -927,17 +1067,17 @@ static bool next_availability_query(struct gn_fetch *f, struct gn_fetch_act *out
 
 static bool has_request_room(const struct gn_fetch *f, const struct gn_fetch_provider *p, gn_time_us now)
 {
-    return p->state == GN_FETCH_P_CONNECTED && now >= p->pause_until && p->requests_len < GN_FETCH_REQUESTS_MAX &&
-           p->in_flight < fetch_provider_window(p) &&
-           (f->in_flight == 0 || f->in_flight + GN_FETCH_RANGE_BYTES <= f->config.window_bytes);
+    return p->state == GN_FETCH_P_CONNECTED && now >= p->pause_until && p->requests_len < p->path.requests_max &&
+           p->in_flight < fetch_provider_window(f, p) &&
+           (f->in_flight == 0 || f->in_flight + f->range_bytes <= f->config.window_bytes);
 }
 
 static void add_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t file, uint32_t range, gn_time_us now)
 {
     struct gn_fetch_file *at = fetch_file_of(f, file);
     GN_CHECK(at != NULL);
-    uint64_t bytes = gn_fetch_range_len(at->length, range);
-    at->state[range]++;
+    uint64_t bytes = range_len(f, at, range);
+    at->unrequested -= at->state[range]++ == 0;
     if (p->requests_len == 0) { /* it was idle: what it owes is counted from here */
         p->heard_at = now;
         p->measure_at = now;
@@ -949,6 +1089,20 @@ static void add_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_
     f->in_flight += bytes;
 }
 
+/* A referral helps only for a range that no other downloader is known to have or to expect. */
+static bool may_be_referred(const struct gn_fetch *f, const struct gn_fetch_file *file, uint32_t range)
+{
+    if (file->ranges < 2U || file->state[range] != 0 || (file->referred && file->referred[range]))
+        return false;
+    for (uint32_t i = 0; i < f->providers_len; i++) {
+        const struct gn_fetch_provider *p = &f->providers[i];
+        if (is_connected(p) && p->have[gn_fetch_slot(file)].state == GN_FETCH_HAVE_SOME &&
+            fetch_pick_has(p, gn_fetch_slot(file), range))
+            return false;
+    }
+    return true;
+}
+
 static bool next_range_request(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
@@ -957,9 +1111,10 @@ static bool next_range_request(struct gn_fetch *f, struct gn_fetch_act *out, gn_
         uint32_t file, range;
         if (!has_request_room(f, p, now) || !fetch_pick(f, p, &file, &range))
             continue;
+        (void)set_fetch_act(out, GN_FETCH_REQUEST, at);
+        out->may_refer = may_be_referred(f, fetch_file_of(f, file), range);
         add_request(f, p, file, range, now);
         f->turn = at + 1U;
-        (void)set_fetch_act(out, GN_FETCH_REQUEST, at);
         out->file = file;
         out->range = range;
         return true;
@@ -1006,14 +1161,14 @@ static gn_time_us provider_deadline(const struct gn_fetch *f, const struct gn_fe
         return GN_TIME_NEVER;
     gn_time_us at = gn_time_add(p->judged_at, GN_FETCH_TRIAL);
     if (p->requests_len > 0)
-        at = gn_time_min(at, gn_time_add(p->heard_at, GN_FETCH_STALL));
+        at = gn_time_min(at, stall_deadline(f, p));
     for (uint32_t i = 0; i < p->requests_len; i++) {
         if (!p->requests[i].late)
             at = gn_time_min(at, p->requests[i].late_at);
     }
     if (p->pause_until > p->heard_at)
         at = gn_time_min(at, p->pause_until);
-    for (uint32_t i = 0; i < GN_FETCH_FILES_MAX; i++) {
+    for (uint32_t i = 0; i < f->files_len; i++) {
         if (f->files[i].used && !p->have[i].looking)
             at = gn_time_min(at, p->have[i].look_at);
     }
@@ -1036,7 +1191,7 @@ gn_time_us gn_fetch_deadline(const struct gn_fetch *f)
 void gn_fetch_stats(const struct gn_fetch *f, struct gn_fetch_stats *out)
 {
     *out = (struct gn_fetch_stats){.lied = f->lied, .stalled = f->stalled};
-    for (uint32_t i = 0; i < GN_FETCH_FILES_MAX; i++)
+    for (uint32_t i = 0; i < f->files_len; i++)
         out->files += f->files[i].used;
     for (uint32_t i = 0; i < f->providers_len; i++) {
         const struct gn_fetch_provider *p = &f->providers[i];

@@ -2,19 +2,22 @@
  *
  * Life: gn_fetch_new .. gn_fetch_free. Borrows alloc and rng. Threads: one owner. Purity: pure; time is an argument.
  *
- * A transfer has open files (a folder opens a few at a time), each cut into ranges of 256 leaves (4 MiB), and
- * providers. The driver tells what happens and carries out the acts that gn_fetch_next gives until it gives none.
+ * A transfer has providers and open files. Each file is cut into ranges of 4 MiB, or of gn_fetch_set_range_bytes. The
+ * driver reports what happens, and carries out the acts that gn_fetch_next returns until it returns none.
  *
  * Policy
  *   - Of the providers known, up to `connected_max` are connected; one that fails is tried again after a backoff.
- *   - Each has a window of ranges in flight: what it delivers in 250 ms, at least 2 and at most GN_FETCH_REQUESTS_MAX,
- *     and 1 until its first bytes. So the fast ones get more, and no range waits long behind others.
- *   - The next range: the rarest among the providers that are known to have only part, ties at random; when all have
- *     everything: the first missing one, so that a file grows from its beginning.
- *   - A provider that owes something and sends nothing for 2 s stalls: its connection is closed, its ranges go to
- *     others, it comes back after a backoff. After 3 stalls without a finished range between it is dropped, unless it
- * is the last one; it may be added again after GN_FETCH_FORGIVE. A range that takes over 4 times as long as its
- * provider's rate promises may be asked of a second one as well.
+ *   - Each provider has a window of requested bytes: the larger of what it delivers in 250 ms and in eight round trips,
+ *     from two ranges up to 32 MiB. In a swarm the window is two round trips, so that choices are based on fresh news.
+ *   - The next range is the first missing one, so that a file grows from its beginning. Once other downloaders are
+ *     known, it is the rarest one, with ties broken at random. A provider may refer the request for a range that it has
+ *     sent to another downloader. That range then counts as having one more holder.
+ *   - A provider that owes something and sends nothing for 2 s, or for four probe timeouts if that is longer, stalls.
+ *     Its stream is closed, its ranges go to other providers, and the timeout doubles. After 3 stalls without a
+ * finished range it is dropped for GN_FETCH_FORGIVE. The last provider is never dropped, and keeps its stream for
+ *     GN_FETCH_LAST_STALL. A range that takes over 4 times as long as its provider's rate promises may be requested
+ *     from a second provider.
+ *   - If all ranges that a provider owes have arrived from elsewhere, its stream is replaced, which cancels them.
  *   - A provider that for GN_FETCH_TRIAL finishes nothing and brings under 16 KiB/s (it says BUSY to everything, or
  *     lets bytes drip) loses its connection if another one waits for the place, or for the range that it keeps.
  *   - End game: when nothing is left to ask, idle providers are asked for ranges in flight elsewhere that they
@@ -39,16 +42,19 @@
 
 #define GN_FETCH_RANGE_BYTES (UINT64_C(4) * 1024U * 1024U)
 #define GN_FETCH_FILE_MAX (UINT64_C(1) << 44)
-#define GN_FETCH_FILES_MAX 32U     /* open at once */
+#define GN_FETCH_FILES_MAX 512U    /* open at once */
 #define GN_FETCH_PROVIDERS_MAX 64U /* known at once, dropped ones included */
 #define GN_FETCH_CONNECTED_MAX 8U
-#define GN_FETCH_REQUESTS_MAX 32U /* in flight at one provider: small files are short ranges */
-#define GN_FETCH_COPIES 3U        /* providers that are asked for one range at the same time */
+#define GN_FETCH_REQUESTS_MAX 32U /* in flight at one provider, unless gn_fetch_set_path allows more */
+#define GN_FETCH_REQUESTS_MOST 512U
+#define GN_FETCH_COPIES 3U /* providers that are asked for one range at the same time */
 #define GN_FETCH_STALL GN_SECONDS(2)
+#define GN_FETCH_LAST_STALL GN_SECONDS(30)
 #define GN_FETCH_STALLS_MAX 3U
 #define GN_FETCH_TRIAL GN_SECONDS(20)
 #define GN_FETCH_FORGIVE GN_MINUTES(2)
 #define GN_FETCH_REQUERY GN_SECONDS(2)       /* a provider with a part of a file is asked again what it has */
+#define GN_FETCH_REQUERY_SWARM GN_MS(100)    /* the same with small ranges, which complete more often */
 #define GN_FETCH_SEARCH_AGAIN GN_SECONDS(15) /* between two searches for providers, in the long run */
 #define GN_FETCH_SEARCH_SOON GN_SECONDS(2)   /* before the second; then doubled: others that began with us have some */
 
@@ -76,6 +82,7 @@ struct gn_fetch_act {
     enum gn_fetch_act_type type;
     uint32_t provider, file, range;
     enum gn_fetch_reason reason;
+    bool may_refer; /* REQUEST: the provider may refer to another downloader instead */
 };
 
 /* Why a range did not come. */
@@ -85,6 +92,7 @@ enum gn_fetch_failure {
     GN_FETCH_F_NOT_FOUND, /* the provider has not got this file */
     GN_FETCH_F_BUSY,      /* not now */
     GN_FETCH_F_OURS,      /* we could not take it: asked again, no provider is blamed */
+    GN_FETCH_F_ELSEWHERE, /* the provider has sent this range to another downloader */
 };
 
 struct gn_fetch_stats {
@@ -97,13 +105,15 @@ struct gn_fetch_stats {
 GN_MUST_CHECK enum gn_err gn_fetch_new(struct gn_fetch **out, const struct gn_fetch_config *config);
 void gn_fetch_free(struct gn_fetch *f);
 
+/* Sets the size of a range, at most GN_FETCH_RANGE_BYTES. No file may be open. */
+void gn_fetch_set_range_bytes(struct gn_fetch *f, uint64_t bytes);
 /* Opens a file of 1 .. GN_FETCH_FILE_MAX bytes; gives its number. FULL: GN_FETCH_FILES_MAX are open. NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_fetch_file_add(struct gn_fetch *f, uint32_t *file, uint64_t length);
 /* This range is there already. */
 void gn_fetch_file_mark(struct gn_fetch *f, uint32_t file, uint32_t range);
 /* Gives the file up; what is in flight of it may still be reported and is ignored. */
 void gn_fetch_file_remove(struct gn_fetch *f, uint32_t file);
-/* Ranges of a file of `length` bytes, and the bytes of one. */
+/* Ranges of a file of `length` bytes, and the bytes of one, at the default size of a range. */
 uint32_t gn_fetch_ranges(uint64_t length);
 uint64_t gn_fetch_range_len(uint64_t length, uint32_t range);
 
@@ -111,6 +121,15 @@ uint64_t gn_fetch_range_len(uint64_t length, uint32_t range);
 GN_MUST_CHECK enum gn_err gn_fetch_provider_add(struct gn_fetch *f, uint32_t *provider, const struct gn_id *id,
                                                 gn_time_us now);
 const struct gn_id *gn_fetch_provider_id(const struct gn_fetch *f, uint32_t provider);
+/* The provider is a downloader itself, so it is asked what it has before it is asked for a range. */
+void gn_fetch_provider_is_partial(struct gn_fetch *f, uint32_t provider);
+
+struct gn_fetch_path {
+    gn_time_us rtt, pto;   /* of the connection; 0: unknown */
+    uint32_t requests_max; /* that the provider accepts, at most GN_FETCH_REQUESTS_MOST */
+};
+/* Call it when the provider is connected, and then regularly. */
+void gn_fetch_set_path(struct gn_fetch *f, uint32_t provider, const struct gn_fetch_path *path);
 void gn_fetch_connected(struct gn_fetch *f, uint32_t provider, gn_time_us now);
 /* The channel failed or ended by itself: what it owed is asked elsewhere. */
 void gn_fetch_disconnected(struct gn_fetch *f, uint32_t provider, gn_time_us now);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#define BLOCKS_WANTED 256U
 #define LENGTH_MAX ((uint64_t)GN_FILE_WIRE_LEAVES_MAX * GN_FILE_WIRE_LEAF)
 #define RANGE_BYTES_MAX (GN_FILE_WIRE_PROOF_MAX + GN_FILE_WIRE_GROUP * GN_FILE_WIRE_LEAF)
 
@@ -59,7 +60,12 @@ enum gn_err gn_file_wire_blind_read(struct gn_file_wire_request *out, const uint
     uint8_t plain[GN_FILE_WIRE_REQUEST];
     memcpy(plain, in, sizeof plain);
     plain[0] = in[0] == GN_FILE_WIRE_BLIND_VERSION ? GN_FILE_WIRE_VERSION : 0U;
-    return gn_file_wire_request_read(out, plain);
+    const uint8_t extra = GN_FILE_WIRE_IN_BLOCKS | (in[1] == GN_FILE_WIRE_OP_RANGE ? GN_FILE_WIRE_MAY_REFER : 0U);
+    plain[2] &= (uint8_t)~extra;
+    const enum gn_err err = gn_file_wire_request_read(out, plain);
+    if (!err)
+        out->flags = in[2];
+    return err;
 }
 
 /* ---- replies ---- */
@@ -79,12 +85,15 @@ static bool reply_ok(const struct gn_file_wire_reply *r)
         return false;
     if (r->op != GN_FILE_WIRE_OP_INFO && r->op != GN_FILE_WIRE_OP_RANGE)
         return false;
+    if (r->status == GN_FILE_WIRE_ELSEWHERE)
+        return r->op == GN_FILE_WIRE_OP_RANGE && r->flags == 0 && r->len > 0 && r->len <= GN_FILE_WIRE_CONTACT_MAX;
     if (r->status != GN_FILE_WIRE_OK)
         return r->flags == 0 && r->len == 0;
     if (r->op == GN_FILE_WIRE_OP_INFO) {
         if ((r->flags & ~(unsigned)GN_FILE_WIRE_PROMISED) == GN_FILE_WIRE_ALL)
             return r->len == GN_FILE_WIRE_INFO;
-        return r->flags == 0 && r->len > GN_FILE_WIRE_INFO && r->len <= GN_FILE_WIRE_INFO + GN_FILE_WIRE_BITS_MAX;
+        return (r->flags == 0 || r->flags == GN_FILE_WIRE_BY_BLOCK) && r->len > GN_FILE_WIRE_INFO &&
+               r->len <= GN_FILE_WIRE_INFO + GN_FILE_WIRE_BITS_MAX;
     }
     if (r->flags == GN_FILE_WIRE_HAS_PROOF)
         return r->len > GN_FILE_WIRE_PROOF + 32U && r->len <= RANGE_BYTES_MAX;
@@ -111,15 +120,30 @@ void gn_file_wire_info_write(uint8_t out[GN_FILE_WIRE_INFO], uint64_t length, co
     memcpy(out + 8, root, 32);
 }
 
-static uint64_t groups_of(uint64_t length)
+static uint64_t count_units(uint64_t length, uint32_t leaves)
 {
-    const uint64_t group = (uint64_t)GN_FILE_WIRE_GROUP * GN_FILE_WIRE_LEAF;
-    return length / group + (length % group != 0);
+    const uint64_t unit = (uint64_t)leaves * GN_FILE_WIRE_LEAF;
+    return length / unit + (length % unit != 0);
+}
+
+uint32_t gn_file_wire_block_leaves(uint64_t length)
+{
+    uint32_t leaves = GN_FILE_WIRE_BLOCK_MIN;
+    if (count_units(length, GN_FILE_WIRE_GROUP) <= 1U)
+        return GN_FILE_WIRE_GROUP;
+    while (leaves < GN_FILE_WIRE_GROUP && count_units(length, leaves) > BLOCKS_WANTED)
+        leaves *= 2U;
+    return leaves;
+}
+
+size_t gn_file_wire_bits_len_by(uint64_t length, uint32_t leaves)
+{
+    return (size_t)((count_units(length, leaves) + 7U) / 8U);
 }
 
 size_t gn_file_wire_bits_len(uint64_t length)
 {
-    return (size_t)((groups_of(length) + 7U) / 8U);
+    return gn_file_wire_bits_len_by(length, GN_FILE_WIRE_GROUP);
 }
 
 enum gn_err gn_file_wire_info_read(struct gn_file_wire_info *out, struct gn_slice body, uint8_t flags)
@@ -135,11 +159,13 @@ enum gn_err gn_file_wire_info_read(struct gn_file_wire_info *out, struct gn_slic
         return GN_E_MALFORMED;
     if (info.length > LENGTH_MAX)
         return GN_E_LIMIT;
-    size_t want = all ? 0 : gn_file_wire_bits_len(info.length);
+    info.by_block = (flags & GN_FILE_WIRE_BY_BLOCK) != 0;
+    const uint32_t leaves = info.by_block ? gn_file_wire_block_leaves(info.length) : GN_FILE_WIRE_GROUP;
+    size_t want = all ? 0 : gn_file_wire_bits_len_by(info.length, leaves);
     if (gn_reader_left(&r) != want || (!all && info.length == 0))
         return GN_E_MALFORMED;
     info.bits = gn_reader_take(&r, want);
-    unsigned used = (unsigned)(groups_of(info.length) % 8U);
+    unsigned used = (unsigned)(count_units(info.length, leaves) % 8U);
     if (want > 0 && used > 0 && (info.bits.data[want - 1U] & (0xffU >> used)) != 0)
         return GN_E_MALFORMED;
     *out = info;

@@ -13,6 +13,7 @@
  *            first group is the highest bit of the first byte. An asker that wants to remove its own copy asks with
  *            flag WANT_PROMISE: only after a reply with PROMISED the provider keeps its copy for GN_FILE_WIRE_PROMISE
  *   RANGE OK with flag PROOF: uncles u8 | leaves u16 | uncles * 32 | leaves * 32; then the bytes of the leaves
+ *   ELSEWHERE  the contact of another downloader, as ID@HOST:PORT
  *   any other status: nothing
  *
  * A range lies inside one group of 256 leaves. Its proof is that of the whole group (what is left of it at the end of
@@ -46,10 +47,24 @@
 #define GN_FILE_WIRE_PROOF_MAX (GN_FILE_WIRE_PROOF + 32U * (GN_FILE_WIRE_UNCLES_MAX + GN_FILE_WIRE_GROUP))
 #define GN_FILE_WIRE_PROMISE GN_MINUTES(10)
 #define GN_FILE_WIRE_PENDING_MAX 64U /* requests that a peer may have unanswered on one stream; more end the stream */
+#define GN_FILE_WIRE_BLIND_PENDING_MAX 1024U /* the same limit for blind requests */
+#define GN_FILE_WIRE_BLOCK_MIN 16U           /* leaves; see gn_file_wire_block_leaves */
+#define GN_FILE_WIRE_CONTACT_MAX 128U        /* bytes of the body of an ELSEWHERE reply */
 
 enum gn_file_wire_op { GN_FILE_WIRE_OP_INFO = 1, GN_FILE_WIRE_OP_RANGE = 2 };
-enum gn_file_wire_request_flag { GN_FILE_WIRE_WANT_PROOF = 1U, GN_FILE_WIRE_WANT_PROMISE = 2U };
-enum gn_file_wire_reply_flag { GN_FILE_WIRE_ALL = 1U, GN_FILE_WIRE_HAS_PROOF = 2U, GN_FILE_WIRE_PROMISED = 4U };
+enum gn_file_wire_request_flag {
+    GN_FILE_WIRE_WANT_PROOF = 1U,
+    GN_FILE_WIRE_WANT_PROMISE = 2U,
+    /* The following flags exist in blind requests only. */
+    GN_FILE_WIRE_IN_BLOCKS = 4U, /* INFO: report availability by block. RANGE: the sender serves this block to others */
+    GN_FILE_WIRE_MAY_REFER = 8U, /* RANGE: the provider may reply ELSEWHERE */
+};
+enum gn_file_wire_reply_flag {
+    GN_FILE_WIRE_ALL = 1U,
+    GN_FILE_WIRE_HAS_PROOF = 2U,
+    GN_FILE_WIRE_PROMISED = 4U,
+    GN_FILE_WIRE_BY_BLOCK = 8U,
+};
 
 enum gn_file_wire_status {
     GN_FILE_WIRE_OK = 0,
@@ -59,8 +74,9 @@ enum gn_file_wire_status {
     GN_FILE_WIRE_CHANGED = 4,   /* the file was changed: it is not served any more */
     GN_FILE_WIRE_FAILED = 5,    /* it could not be read */
     GN_FILE_WIRE_BAD_RANGE = 6, /* the file has no such range */
+    GN_FILE_WIRE_ELSEWHERE = 7, /* another downloader was sent this block; the body is its contact, as text */
 };
-#define GN_FILE_WIRE_STATUS_LAST GN_FILE_WIRE_BAD_RANGE
+#define GN_FILE_WIRE_STATUS_LAST GN_FILE_WIRE_ELSEWHERE
 
 struct gn_file_wire_request {
     uint8_t op;    /* enum gn_file_wire_op */
@@ -79,6 +95,7 @@ struct gn_file_wire_info {
     uint8_t root[32];
     bool all;             /* everything is there */
     bool promised;        /* and stays */
+    bool by_block;        /* each of the bits stands for a block instead of a group */
     struct gn_slice bits; /* else; borrowed */
 };
 
@@ -103,6 +120,12 @@ void gn_file_wire_info_write(uint8_t out[GN_FILE_WIRE_INFO], uint64_t length, co
 /* Reads the whole body; borrows it. `flags` are those of the reply. MALFORMED: the availability has another length than
  * the file needs, or bits behind the end. LIMIT: the file is longer than 2^44 bytes. */
 GN_MUST_CHECK enum gn_err gn_file_wire_info_read(struct gn_file_wire_info *out, struct gn_slice body, uint8_t flags);
+/* Returns the number of leaves in a block, the unit in which the downloaders of one file exchange it. A file of one
+ * group has a single block. Otherwise a block is the smallest power of two from 16 to 256 leaves that divides the file
+ * into at most 256 blocks, so that small files spread quickly and large files need few requests. */
+uint32_t gn_file_wire_block_leaves(uint64_t length);
+/* Returns the bytes of availability of a file of `length` bytes, at one bit for each `leaves` leaves. */
+size_t gn_file_wire_bits_len_by(uint64_t length, uint32_t leaves);
 /* Bytes of availability of a file of `length` bytes. */
 size_t gn_file_wire_bits_len(uint64_t length);
 bool gn_file_wire_bit(struct gn_slice bits, uint64_t group);

@@ -71,14 +71,18 @@ static void say_range(struct stream *s, const struct gn_file_wire_request *r)
         data[len - 1U] ^= 0x40U;
     if (v->how == VILLAIN_WRONG_PROOF)
         leaves[0].b[0] ^= 1U;
-    uint32_t body = (uint32_t)(GN_FILE_WIRE_PROOF + 32U * (uncles_len + count) + len);
-    gn_file_wire_reply_write(
-        head, &(struct gn_file_wire_reply){.op = GN_FILE_WIRE_OP_RANGE, .flags = GN_FILE_WIRE_HAS_PROOF, .len = body});
+    const bool proved = (r->flags & GN_FILE_WIRE_WANT_PROOF) != 0;
+    uint32_t body = (uint32_t)((proved ? GN_FILE_WIRE_PROOF + 32U * (uncles_len + count) : 0U) + len);
+    gn_file_wire_reply_write(head, &(struct gn_file_wire_reply){.op = GN_FILE_WIRE_OP_RANGE,
+                                                                .flags = proved ? GN_FILE_WIRE_HAS_PROOF : 0U,
+                                                                .len = body});
     gn_file_wire_proof_write(proof, uncles_len, (size_t)count);
     say(s, head, sizeof head);
-    say(s, proof, sizeof proof);
-    say(s, uncles, 32U * uncles_len);
-    say(s, leaves, 32U * (size_t)count);
+    if (proved) {
+        say(s, proof, sizeof proof);
+        say(s, uncles, 32U * uncles_len);
+        say(s, leaves, 32U * (size_t)count);
+    }
     say(s, data, v->how == VILLAIN_HALF ? len / 2U : len);
     if (v->how == VILLAIN_EAGER)
         say(s, head, sizeof head);
@@ -177,6 +181,16 @@ void villain_start(struct villain *v, struct world *w, unsigned i, const char *p
     gn_blob_hash_close(h);
     GN_CHECK(gn_blob_open(&v->blob, v->dir, &v->entry) == GN_OK);
     gn_links_serve(v->links, GN_LINK_FILE, on_accept, v);
+}
+
+bool villain_has_unsent(const struct villain *v)
+{
+    GN_LIST_FOR (n, &v->streams) {
+        const struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
+        if (s->out_at < s->out_len)
+            return true;
+    }
+    return false;
 }
 
 void villain_stop(struct villain *v)

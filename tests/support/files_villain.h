@@ -34,6 +34,8 @@ struct villain {
 
 /* Serves the file at `path` on node i's links. */
 void villain_start(struct villain *v, struct world *w, unsigned i, const char *path, enum villainy how);
+/* Returns true if flow control is holding back some of the replies. */
+bool villain_has_unsent(const struct villain *v);
 void villain_stop(struct villain *v);
 
 #endif

@@ -8,6 +8,7 @@
 #include "tests/support/gn_cmocka.h"
 
 #define LENGTH ((UINT64_C(24) << 20U) + 777U)
+#define BLOCKS 97U /* of 256 KiB */
 
 static struct world w;
 static struct world_answer a;
@@ -100,7 +101,7 @@ static void an_honest_stranger_is_used(void **state)
     assert_int_equal(world_fetch_all(&w, 1, &a, uri, dst), GN_OK);
     assert_true(world_same(src, dst));
     assert_int_equal(a.dropped, 0);
-    assert_int_equal(villain.requests, 7); /* each range once */
+    assert_int_equal(villain.requests, BLOCKS); /* each block once */
 }
 
 #define POOL_THREADS 4U /* libuv's default */
@@ -134,14 +135,14 @@ static void a_provider_is_not_blamed_for_our_own_slow_threads(void **state)
     for (unsigned i = 0; i < POOL_THREADS; i++)
         assert_int_equal(uv_queue_work(&w.loop, &blockers[i], stand_still, NULL), 0);
     world_run_for(&w, STALL_MS);
-    const unsigned asked = villain.requests;
+    const bool held_back = villain_has_unsent(&villain);
     for (unsigned i = 0; i < POOL_THREADS; i++)
         uv_sem_post(&gate);
-    assert_true(asked < 7); /* the rest waits for the threads */
+    assert_true(held_back); /* the rest waits for the threads */
     assert_int_equal(world_wait(&w, 1, &a, transfer), GN_OK);
     assert_true(world_same(src, dst));
     assert_int_equal(a.dropped, 0);
-    assert_int_equal(villain.requests, 7); /* each range once */
+    assert_int_equal(villain.requests, BLOCKS); /* each block once */
     uv_sem_destroy(&gate);
 }
 

@@ -305,8 +305,9 @@ static void acknowledged_writes_stay_and_watchers_agree_with_the_store(void **st
     const uint64_t first = seed ? strtoull(seed, NULL, 10) : 3;
     (void)state;
     for (uint64_t i = 0; i < (seeds ? strtoull(seeds, NULL, 10) : 2); i++) {
-        print_message("seed %llu\n", (unsigned long long)(first + i));
-        run_history(first + i);
+        const uint64_t current = first + i;
+        print_message("seed %llu\n", (unsigned long long)current);
+        run_history(current);
     }
 }
 

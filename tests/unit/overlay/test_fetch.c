@@ -605,6 +605,7 @@ static void many_small_files_are_fetched_side_by_side(void **state)
     assert_true(gn_fetch_next(f, &act, now()));
     assert_int_equal(act.type, GN_FETCH_CONNECT);
     gn_fetch_connected(f, p->number, now());
+    gn_fetch_set_path(f, p->number, &(struct gn_fetch_path){.requests_max = GN_FETCH_REQUESTS_MOST});
     while (gn_fetch_next(f, &act, now())) {
         if (act.type != GN_FETCH_REQUEST)
             continue;
@@ -654,9 +655,11 @@ static void memory_may_fail_anywhere(void **state)
         enum gn_err err = gn_fetch_new(&g, &(struct gn_fetch_config){.alloc = &fa.alloc, .rng = &rng});
         if (err == GN_OK)
             err = gn_fetch_file_add(g, &number, 8U * MIB);
+        if (err == GN_OK)
+            err = gn_fetch_provider_add(g, &provider, &(struct gn_id){{3}}, now());
+        assert_int_equal(err, fa.failed ? GN_E_NO_MEMORY : GN_OK);
         if (err == GN_OK) {
             struct gn_fetch_act act;
-            assert_int_equal(gn_fetch_provider_add(g, &provider, &(struct gn_id){{3}}, now()), GN_OK);
             assert_true(gn_fetch_next(g, &act, now()));
             gn_fetch_connected(g, provider, now());
             gn_fetch_available(g, provider, number, false, gn_slice_of(bits, 1), now());

@@ -1,0 +1,137 @@
+/* tests/unit/overlay/test_fetch_paths.c - the scheduler on long round trips and among other downloaders. */
+#include "overlay/files/fetch.h"
+#include "tests/support/gn_cmocka.h"
+
+#define BLOCK ((uint64_t)256 * 1024U)
+#define BLOCKS 16U
+
+static struct gn_fetch *f;
+static struct gn_rng rng;
+static uint32_t file;
+static gn_time_us now;
+
+static int start(void **state)
+{
+    (void)state;
+    now = GN_SECONDS(100);
+    gn_rng_init_test(&rng, 1, 2);
+    assert_int_equal(gn_fetch_new(&f, &(struct gn_fetch_config){.alloc = gn_alloc_default(), .rng = &rng}), GN_OK);
+    gn_fetch_set_range_bytes(f, BLOCK);
+    assert_int_equal(gn_fetch_file_add(f, &file, BLOCKS * BLOCK), GN_OK);
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    gn_fetch_free(f);
+    return 0;
+}
+
+/* Skips other acts until there is one of this type. Returns false if there is none. */
+static bool next_act(enum gn_fetch_act_type type, struct gn_fetch_act *act)
+{
+    while (gn_fetch_next(f, act, now)) {
+        if (act->type == type)
+            return true;
+    }
+    return false;
+}
+
+static uint32_t add_provider(uint8_t name)
+{
+    uint32_t provider = 0;
+    assert_int_equal(gn_fetch_provider_add(f, &provider, &(struct gn_id){{name}}, now), GN_OK);
+    return provider;
+}
+
+static void connect_provider(uint32_t provider, gn_time_us rtt)
+{
+    struct gn_fetch_act act;
+    assert_true(next_act(GN_FETCH_CONNECT, &act));
+    assert_int_equal(act.provider, provider);
+    gn_fetch_set_path(f, provider, &(struct gn_fetch_path){.rtt = rtt, .pto = rtt, .requests_max = 32});
+    gn_fetch_connected(f, provider, now);
+}
+
+/* Lets time pass until a stream is closed, and returns that time. */
+static gn_time_us time_until_close(void)
+{
+    struct gn_fetch_act act;
+    const gn_time_us began = now;
+    while (!next_act(GN_FETCH_CLOSE, &act)) {
+        now += GN_MS(100);
+        assert_true(now - began < GN_MINUTES(5));
+    }
+    return now - began;
+}
+
+static void the_stall_timeout_follows_the_round_trip_and_doubles(void **state)
+{
+    (void)state;
+    const uint32_t slow = add_provider(1), other = add_provider(2);
+    struct gn_fetch_act act;
+    connect_provider(slow, GN_MS(2500));
+    assert_true(next_act(GN_FETCH_CONNECT, &act)); /* This provider stays in its handshake. */
+    assert_int_equal(act.provider, other);
+    assert_int_equal(time_until_close(), GN_SECONDS(10));
+    now += GN_SECONDS(1);
+    connect_provider(slow, GN_MS(2500));
+    assert_int_equal(time_until_close(), GN_SECONDS(20));
+}
+
+static void the_last_provider_keeps_its_stream_through_a_long_silence(void **state)
+{
+    (void)state;
+    connect_provider(add_provider(1), GN_MS(30));
+    assert_int_equal(time_until_close(), GN_FETCH_LAST_STALL);
+}
+
+static void a_referred_block_is_requested_last_and_cannot_be_referred_again(void **state)
+{
+    struct gn_fetch_act act;
+    (void)state;
+    const uint32_t source = add_provider(1);
+    connect_provider(source, GN_MS(30));
+    assert_true(next_act(GN_FETCH_REQUEST, &act));
+    assert_true(act.range == 0 && act.may_refer);
+    gn_fetch_failed(f, source, file, 0, GN_FETCH_F_ELSEWHERE, now);
+    bool in_order = true;
+    for (uint32_t i = 1; i < BLOCKS; i++) {
+        assert_true(next_act(GN_FETCH_REQUEST, &act));
+        assert_true(act.range != 0 && act.may_refer);
+        in_order = in_order && act.range == i;
+        gn_fetch_done(f, source, file, act.range, now);
+    }
+    assert_false(in_order);
+    assert_true(next_act(GN_FETCH_REQUEST, &act));
+    assert_true(act.range == 0 && !act.may_refer);
+}
+
+static void requests_that_another_provider_has_served_are_cancelled(void **state)
+{
+    struct gn_fetch_act act;
+    (void)state;
+    for (uint32_t range = 1; range < BLOCKS - 1U; range++)
+        gn_fetch_file_mark(f, file, range);
+    const uint32_t slow = add_provider(1);
+    connect_provider(slow, GN_MS(30));
+    assert_true(next_act(GN_FETCH_REQUEST, &act));
+    now += GN_SECONDS(1);
+    gn_fetch_progress(f, slow, 1000, now);
+    gn_fetch_done(f, add_provider(2), file, act.range, now);
+    assert_true(gn_fetch_next(f, &act, now));
+    assert_true(act.type == GN_FETCH_CLOSE && act.provider == slow);
+}
+
+int main(void)
+{
+#define T(name) cmocka_unit_test_setup_teardown(name, start, end)
+    const struct CMUnitTest tests[] = {
+        T(the_stall_timeout_follows_the_round_trip_and_doubles),
+        T(the_last_provider_keeps_its_stream_through_a_long_silence),
+        T(a_referred_block_is_requested_last_and_cannot_be_referred_again),
+        T(requests_that_another_provider_has_served_are_cancelled),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
