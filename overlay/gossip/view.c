@@ -384,6 +384,12 @@ static void on_forwardjoin(struct gn_gossip_view *v, const struct gn_contact *fr
     gn_gossip_send(v->core, gn_gossip_peer_contact(next->peer), &on);
 }
 
+static void search_soon(struct gn_gossip_view *v)
+{
+    if (!v->searching)
+        v->search_at = v->core->now;
+}
+
 void gn_gossip_view_down(struct gn_gossip_view *v, const struct gn_id *peer)
 {
     struct link *l = find_link(v, peer);
@@ -397,6 +403,10 @@ void gn_gossip_view_down(struct gn_gossip_view *v, const struct gn_id *peer)
         v->lost = (struct gn_gossip_member){.id = gn_gossip_peer_contact(l->peer)->id,
                                             .addr = gn_gossip_peer_contact(l->peer)->addr};
         v->lost_at = v->core->now;
+        if (count_neighbours(v) == 1U) { /* In a small topic, the searches have backed off to minutes by now. */
+            v->searches = 0;
+            search_soon(v);
+        }
     }
     v->refused = 0;
     end_link(v, l, false);
@@ -492,12 +502,6 @@ static void search_members(struct gn_gossip_view *v)
     v->search_at = gn_time_add(v->core->now, SEARCH_ANSWER); /* else the driver has forgotten us */
     v->core->counters.searches++;
     gn_gossip_emit(v->core, &fx, gn_slice_of(NULL, 0));
-}
-
-static void search_soon(struct gn_gossip_view *v)
-{
-    if (!v->searching)
-        v->search_at = v->core->now;
 }
 
 /* When to search: at once after a loss, soon while alone, more and more rarely when it does not help. */

@@ -91,6 +91,33 @@ static void a_silent_neighbour_is_given_up_after_two_questions(void **state)
     end(b);
 }
 
+static bool drop_every_frame(void *data, size_t from, size_t to, uint8_t *bytes, size_t len)
+{
+    (void)data;
+    (void)from;
+    (void)to;
+    (void)bytes;
+    (void)len;
+    return false;
+}
+
+/* Two members never have enough neighbours, so their searches have backed off to minutes before the outage. */
+static void a_member_that_loses_its_last_neighbour_searches_promptly(void **state)
+{
+    struct gossip_bus *b = begin(2);
+    (void)state;
+    for (unsigned outage = 0; outage < 10; outage++) {
+        gossip_bus_run(b, GN_MINUTES(5));
+        b->meddle = drop_every_frame;
+        gossip_bus_run(b, GN_SECONDS(12));
+        assert_int_equal(neighbours(b, 0) + neighbours(b, 1), 0);
+        b->meddle = NULL;
+        gossip_bus_run(b, GN_SECONDS(10));
+        assert_int_equal(neighbours(b, 0), 1);
+    }
+    end(b);
+}
+
 static void a_member_that_leaves_is_no_neighbour_any_more(void **state)
 {
     struct gossip_bus *b = begin(4);
@@ -372,6 +399,7 @@ int main(void)
         cmocka_unit_test(every_member_hears_every_message_once_and_in_order),
         cmocka_unit_test(a_tree_grows_so_that_messages_come_hardly_twice),
         cmocka_unit_test(a_silent_neighbour_is_given_up_after_two_questions),
+        cmocka_unit_test(a_member_that_loses_its_last_neighbour_searches_promptly),
         cmocka_unit_test(a_member_that_leaves_is_no_neighbour_any_more),
         cmocka_unit_test(a_message_published_before_there_is_a_neighbour_is_heard),
         cmocka_unit_test(who_joins_again_within_a_second_says_something_new),
