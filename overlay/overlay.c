@@ -408,6 +408,18 @@ static bool is_silence(enum gn_err err)
            err != GN_E_CANCELLED && err != GN_E_UNSUPPORTED && err != GN_E_REFUSED;
 }
 
+/* A timeout counts against a table entry only if the query was sent to the entry's address. The peer may have moved
+ * while the query was pending, or another node may have supplied an outdated address. */
+static void note_timeout(struct gn_kad *k, const struct gn_contact *to)
+{
+    const gn_book_handle known = gn_table_recall(&k->table, &to->id).contact;
+
+    if (known != 0 && gn_addr_eq(&gn_book_get(k->book, known)->addr, &to->addr)) {
+        gn_table_missed(&k->table, &to->id, k->now);
+    }
+    gn_failed_peers_note(k, to, false);
+}
+
 /* The call has moved to its next stage, or is over: the part that made it hears of it. */
 static void report_call_stage(struct gn_overlay *o, struct gn_call *call)
 {
@@ -418,8 +430,7 @@ static void report_call_stage(struct gn_overlay *o, struct gn_call *call)
     if (call->stage == GN_CALL_DEAD) {
         gn_rpc_end(k, call);
         if (is_silence(copy.err)) {
-            gn_table_missed(&k->table, &gn_book_get(k->book, to)->id, k->now);
-            gn_failed_peers_note(k, gn_book_get(k->book, to), false);
+            note_timeout(k, gn_book_get(k->book, to));
         }
         if (is_silence(copy.err) && instead != 0) {
             gn_candidates_silent(k, &copy);

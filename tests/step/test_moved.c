@@ -131,6 +131,28 @@ static void a_node_that_has_moved_is_found_there_within_ten_seconds(void **state
     script_end(&s);
 }
 
+static void a_timeout_at_another_address_does_not_count_against_a_peer(void **state)
+{
+    struct script s;
+    struct gn_contact stale = elsewhere(4002);
+    struct gn_command c = {.type = GN_CMD_PING, .contact = stale};
+    struct gn_peer_info peers[PEERS];
+
+    (void)state;
+    script_begin(&s, GN_MODE_CLIENT);
+    script_meet(&s, PEERS);
+    script_command(&s, &c);
+    for (unsigned step = 0; step < 200; step++) {
+        live_for(&s, GN_MS(100), &stale.addr);
+        assert_int_equal(gn_overlay_peers(s.o, peers, PEERS), PEERS);
+        for (size_t i = 0; i < PEERS; i++) {
+            assert_int_equal(peers[i].misses, 0);
+        }
+    }
+    assert_true(sent_to(&s, &stale.addr) > 0);
+    script_end(&s);
+}
+
 /* So nobody can pass a PING on to it and its answer back, as far as it knows its addresses. */
 static void a_node_answers_only_what_was_sent_to_its_own_address(void **state)
 {
@@ -157,6 +179,7 @@ int main(void)
         cmocka_unit_test(a_stranger_who_passes_packets_on_does_not_take_a_nodes_place),
         cmocka_unit_test(an_answer_from_elsewhere_does_not_move_a_node_that_is_there),
         cmocka_unit_test(a_node_that_has_moved_is_found_there_within_ten_seconds),
+        cmocka_unit_test(a_timeout_at_another_address_does_not_count_against_a_peer),
         cmocka_unit_test(a_node_answers_only_what_was_sent_to_its_own_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
