@@ -429,13 +429,37 @@ static int on_path_challenge(ngtcp2_conn *conn, uint8_t *data, void *user)
     return 0;
 }
 
+static void adopt_path(struct gn_quic_link *link, const ngtcp2_path *path)
+{
+    struct gn_addr remote;
+
+    link->path_unvalidated = false;
+    gn_qconn_addr_get(&remote, &path->remote);
+    if (!gn_addr_eq(&remote, &link->remote)) {
+        link->other_remote = link->remote;
+        link->other_local = link->local;
+        link->remote = remote;
+        gn_qconn_addr_get(&link->local, &path->local);
+        link->q->counters.path_changes++;
+        gn_qconn_notify(link, GN_QUIC_WANT_PATH);
+    }
+}
+
+void gn_qconn_received_on(struct gn_quic_link *link, const ngtcp2_path *path)
+{
+    if (link->path_unvalidated && ngtcp2_path_eq(path, ngtcp2_conn_get_path(link->conn))) {
+        adopt_path(link, path);
+    }
+}
+
 static int on_path_validation(GN_COMPAT_PATH_VALIDATION)
 {
     struct gn_quic_link *link = user;
-    struct gn_addr now;
 
     (void)flags;
     if (result != NGTCP2_PATH_VALIDATION_RESULT_SUCCESS) {
+        /* After an immediate migration, ngtcp2 stays on the new path even if the validation times out. */
+        link->path_unvalidated = !link->inbound;
         return 0;
     }
     if (!link->inbound) {
@@ -444,15 +468,7 @@ static int on_path_validation(GN_COMPAT_PATH_VALIDATION)
         ngtcp2_conn_extend_max_streams_bidi(conn, 1);
         link->streams_granted_early++;
     }
-    gn_qconn_addr_get(&now, &path->remote);
-    if (!gn_addr_eq(&now, &link->remote)) {
-        link->other_remote = link->remote;
-        link->other_local = link->local;
-        link->remote = now;
-        gn_qconn_addr_get(&link->local, &path->local);
-        link->q->counters.path_changes++;
-        gn_qconn_notify(link, GN_QUIC_WANT_PATH);
-    }
+    adopt_path(link, path);
     return 0;
 }
 

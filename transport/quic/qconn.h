@@ -15,6 +15,9 @@ struct gn_qconn_path {
 };
 void gn_qconn_path_set(struct gn_qconn_path *out, const struct gn_addr *local, const struct gn_addr *remote);
 void gn_qconn_addr_get(struct gn_addr *out, const ngtcp2_addr *a);
+/* Call after a packet has arrived on `path`. Completes a migration whose path began to work after its validation had
+ * failed. */
+void gn_qconn_received_on(struct gn_quic_link *link, const ngtcp2_path *path);
 
 /* What to dial: a node, or the server of a host. */
 struct gn_qconn_target {

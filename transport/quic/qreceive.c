@@ -67,6 +67,7 @@ static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *pa
         return rv;
     }
     link->heard_at = now;
+    gn_qconn_received_on(link, &path.path);
     gn_qpath_update(link, true);
     if (link->q->config.budget) {
         gn_budget_spend(link->q->config.budget, GN_BUDGET_DOWN, &link->peer, packet->len, now);

@@ -138,6 +138,7 @@ struct gn_quic_link {
     char *host;        /* the same of a foreign server; owned */
     struct gn_addr local, remote;
     struct gn_addr other_local, other_remote; /* the path that we left or are trying; remote NONE: there is none */
+    bool path_unvalidated; /* A migration was not validated, so `remote` may differ from the path in use. */
     struct gn_quic_path path;
     bool inbound, connected, resumed, half_open;
     bool small; /* dialled for small messages: see gn_quic_dial_small */

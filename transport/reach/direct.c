@@ -384,10 +384,23 @@ static void end_probing(struct attempt *a)
     rest_attempt(a);
 }
 
+/* A relay reports a peer's new address with a delay, so the report can arrive after probing has begun. */
+static void follow_moved_peer(struct attempt *a, gn_time_us now)
+{
+    const struct gn_circuit *circuit = gn_circuits_get(a->direct->config.env->circuits, &a->name);
+
+    if (!circuit || gn_addr_eq(&circuit->seen, &a->seen))
+        return;
+    a->seen = circuit->seen;
+    gn_punch_add(&a->punch, &a->seen, now);
+    note_attempt_step(a, GN_REACH_PROBED, &a->seen, NULL);
+}
+
 static gn_time_us probe_peer(struct attempt *a, gn_time_us now)
 {
     struct gn_punch_packet packet;
 
+    follow_moved_peer(a, now);
     while (gn_punch_next(&a->punch, &packet, now))
         send_probe(a->direct, &packet);
     if (a->direct->searcher == a && a->holds && now >= a->hold_at) {

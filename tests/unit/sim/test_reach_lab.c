@@ -152,11 +152,9 @@ static void roam_during_a_transfer(bool taker_roams)
         run(l, GN_MS(10));
     assert_true(fetch.is_direct && fetch.done_at == 0);
     gn_lab_roam(l, taker_roams ? taker : giver);
-    run(l, GN_SECONDS(1)); /* the packets in flight arrive */
-    const uint64_t got = fetch.got;
-
-    run(l, GN_SECONDS(24));
-    assert_true(fetch.got > got);
+    run(l, GN_SECONDS(25));
+    assert_int_equal(fetch.got, 64 * BYTES);
+    assert_true(fetch.done_at > 0);
     assert_true(fetch.is_direct);
     assert_false(fetch.failed);
     end(l);
