@@ -34,7 +34,7 @@
 #define TRANSFER_LONG_GETS 16U /* open files that are not short, on the shortest round trips */
 #define TRANSFER_DETAIL 320U
 #define RATE_EVERY GN_MS(500)
-#define PROOF_FILE (UINT32_MAX - 1U) /* stands for a file number in the request that a provider proves itself with */
+#define PROOF_FILE (UINT32_MAX - 1U) /* the file number of the request with which a provider proves itself */
 #define PROOF_PATIENCE GN_SECONDS(15)
 
 enum transfer_phase { TRANSFER_INFO, TRANSFER_MANIFEST, TRANSFER_FILES };
@@ -397,7 +397,7 @@ static void look_up_providers(struct transfer *t, const struct gn_id *key)
         GN_LOG(t->download->env->log, GN_LOG_DEBUG, "files.search.failed", GN_F_ERR("err", err));
 }
 
-/* A lookup shows its key to the nodes on its path. The id itself is therefore looked up only if it is no secret. */
+/* A lookup shows its key to the nodes on its path. The id itself is therefore looked up only if it is not a secret. */
 static void search_providers(struct transfer *t)
 {
     struct gn_id key;

@@ -1,7 +1,7 @@
 /* node/files/server.c - answers other nodes: one range after the other, read by a thread, lent to QUIC.
  *
- * A stream has one read under way and as many buffers with QUIC as its send buffer holds, so the next is read while the
- * last ones travel. A read fills READ_BUFS buffers: waking a thread, and the loop again, costs as much as reading a
+ * A stream has one read in progress and as many buffers with QUIC as its send buffer holds, so the next is read while
+ * the last ones travel. A read fills READ_BUFS buffers: waking a thread, and the loop again, costs as much as reading a
  * whole one.
  *
  * Requests for small files that came together are answered together: one work fills one buffer with their replies.

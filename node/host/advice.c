@@ -17,7 +17,7 @@ bool gn_advice_knows_public_peer(struct gn_host *h)
 const char *gn_advice_unreachable(struct gn_host *h, const struct gn_addr *addr)
 {
     if (gn_addr_is_loopback(addr))
-        return "it goes on when the peer is back";
+        return "the download continues when the peer is back";
     if (gn_addr_is_private(addr) && !gn_advice_knows_public_peer(h))
         return "if the peer is on another network, both nodes need --bootstrap with the same public node";
     return "the peer is offline, or it is behind NAT and both nodes need --bootstrap with the same public node";

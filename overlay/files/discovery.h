@@ -2,9 +2,9 @@
  *
  * Life: plain calls. Threads: any. Purity: pure. Format: docs/reference/protocol.md, "Files".
  *
- * The content id is the secret of a link: whoever knows it can download the content. The DHT and the requests of a
- * download therefore carry the discovery key, which cannot be reversed. A request also carries a proof that its sender
- * knows the id. The proof is bound to both nodes, so a node that receives it cannot use it elsewhere.
+ * The content id is the secret of a link: any node that knows it can download the content. The DHT and the requests of
+ * a download therefore carry the discovery key, which cannot be reversed. A request also carries a proof that its
+ * sender knows the id. The proof is bound to both nodes, so a node that receives it cannot use it elsewhere.
  */
 #ifndef GN_OVERLAY_FILES_DISCOVERY_H
 #define GN_OVERLAY_FILES_DISCOVERY_H

@@ -7,6 +7,7 @@
 #include "base/check.h"
 
 #define GN_FETCH_NONE UINT32_MAX
+#define REQUERY_AGE_PARTS 10U
 #define GN_FETCH_RANGE_DONE 0xffU /* else: how many providers are asked for it */
 #define GN_FETCH_SLOTS_BITS 9U    /* a file's number: slot, and above it how often the slot was used */
 
@@ -28,8 +29,9 @@ enum gn_fetch_have_state { GN_FETCH_HAVE_ALL, GN_FETCH_HAVE_SOME, GN_FETCH_HAVE_
 /* What a provider has of one open file. */
 struct gn_fetch_have {
     enum gn_fetch_have_state state;
-    bool looking;       /* LOOK was given, no answer yet */
-    gn_time_us look_at; /* look again; GN_TIME_NEVER: it has everything */
+    bool looking;          /* LOOK was given, no answer yet */
+    gn_time_us look_at;    /* look again; GN_TIME_NEVER: it has everything */
+    gn_time_us changed_at; /* when the bits last differed from the previous ones */
     uint8_t *bits;
     size_t bits_len;
 };
@@ -113,9 +115,11 @@ static bool has_small_ranges(const struct gn_fetch *f)
     return f->range_bytes < GN_FETCH_RANGE_BYTES;
 }
 
-static gn_time_us requery_interval(const struct gn_fetch *f)
+/* A provider that makes no progress is polled less and less often. */
+static gn_time_us requery_interval(const struct gn_fetch *f, const struct gn_fetch_have *h, gn_time_us now)
 {
-    return has_small_ranges(f) ? GN_FETCH_REQUERY_SWARM : GN_FETCH_REQUERY;
+    const gn_time_us by_age = gn_time_max(GN_FETCH_REQUERY_SWARM, gn_time_sub(now, h->changed_at) / REQUERY_AGE_PARTS);
+    return has_small_ranges(f) ? gn_time_min(by_age, GN_FETCH_REQUERY) : GN_FETCH_REQUERY;
 }
 
 /* ---- Which range next: first missing, rarest, late, end game ---- */
@@ -548,8 +552,10 @@ void gn_fetch_available(struct gn_fetch *f, uint32_t provider, uint32_t file, bo
     if (!at || p->state != GN_FETCH_P_CONNECTED)
         return;
     struct gn_fetch_have *h = &p->have[gn_fetch_slot(at)];
+    if (bits.len != h->bits_len || (bits.len > 0 && h->bits && memcmp(bits.data, h->bits, bits.len) != 0))
+        h->changed_at = now;
     h->looking = false;
-    h->look_at = gn_time_add(now, requery_interval(f));
+    h->look_at = gn_time_add(now, requery_interval(f, h, now));
     h->state = GN_FETCH_HAVE_NOTHING;
     f->version++;
     if (all) {
@@ -1053,7 +1059,7 @@ static bool next_availability_query(struct gn_fetch *f, struct gn_fetch_act *out
             struct gn_fetch_have *h = &p->have[j];
             if (!f->files[j].used || h->looking || now < h->look_at)
                 continue;
-            h->look_at = gn_time_add(now, requery_interval(f));
+            h->look_at = gn_time_add(now, requery_interval(f, h, now));
             if (!fetch_pick_lacks(p, &f->files[j]))
                 continue;
             h->looking = true;

@@ -7,7 +7,7 @@
  *
  * Policy
  *   - Of the providers known, up to `connected_max` are connected; one that fails is tried again after a backoff.
- *   - Each provider has a window of requested bytes: the larger of what it delivers in 250 ms and in eight round trips,
+ *   - Each provider has a window of requested bytes: its recent volume in 250 ms or in eight round trips,
  *     from two ranges up to 32 MiB. In a swarm the window is two round trips, so that choices are based on fresh news.
  *   - The next range is the first missing one, so that a file grows from its beginning. Once other downloaders are
  *     known, it is the rarest one, with ties broken at random. A provider may refer the request for a range that it has

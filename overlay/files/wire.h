@@ -16,6 +16,8 @@
  *   ELSEWHERE  the contact of another downloader, as ID@HOST:PORT
  *   any other status: nothing
  *
+ * Blind requests may ask for availability by block (gn_file_wire_block_leaves), and may allow ELSEWHERE.
+ *
  * A range lies inside one group of 256 leaves. Its proof is that of the whole group (what is left of it at the end of
  * the file): the hashes of all leaves of the group and the uncles of the group, lowest first.
  */
@@ -95,7 +97,7 @@ struct gn_file_wire_info {
     uint8_t root[32];
     bool all;             /* everything is there */
     bool promised;        /* and stays */
-    bool by_block;        /* each of the bits stands for a block instead of a group */
+    bool by_block;        /* each bit represents a block instead of a group */
     struct gn_slice bits; /* else; borrowed */
 };
 

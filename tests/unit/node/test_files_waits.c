@@ -93,7 +93,8 @@ static void a_peer_that_cannot_be_reached_is_named(void **state)
     (void)state;
     share(src);
     world_node_stop(&w, PROVIDER);
-    fetch_and_hear(" cannot be reached, and nobody else is known who has source.bin: it goes on when the peer is back");
+    fetch_and_hear(" cannot be reached, and nobody else is known who has source.bin: the download continues when the "
+                   "peer is back");
     assert_non_null(strstr(a.detail, address));
 }
 
