@@ -1098,7 +1098,7 @@ static void add_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_
 /* A referral helps only for a range that no other downloader is known to have or to expect. */
 static bool may_be_referred(const struct gn_fetch *f, const struct gn_fetch_file *file, uint32_t range)
 {
-    if (file->ranges < 2U || file->state[range] != 0 || (file->referred && file->referred[range]))
+    if (!file || file->ranges < 2U || file->state[range] != 0 || (file->referred && file->referred[range]))
         return false;
     for (uint32_t i = 0; i < f->providers_len; i++) {
         const struct gn_fetch_provider *p = &f->providers[i];
