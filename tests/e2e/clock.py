@@ -1,5 +1,6 @@
 """Wrong clocks with real nodes: who has one joins, is told, and is believed at once when it is set right."""
 import os
+import signal
 import time
 
 from libdays import movable_clock
@@ -119,10 +120,13 @@ def what_a_member_refused_for_its_date_comes_when_the_clock_is_right():
             b, = swarm.start(1, env=env)
             space = a.json("POST", "/v1/spaces", {})["id"]
             ticket = a.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write"})["ticket"]
+            a.ask("PUT", f"/v1/kv/{space}/k", b"v")
+            # A node refuses to write once a sync has shown that its clock is ahead, so the first sync must wait.
+            a.process.send_signal(signal.SIGSTOP)
             check(b.json("POST", "/v1/spaces", {"ticket": ticket})["id"] == space, "not joined")
             move(seconds)
-            a.ask("PUT", f"/v1/kv/{space}/k", b"v")
-            b.ask("PUT", f"/v1/kv/{space}/early", b"w")
+            check(b.ask("PUT", f"/v1/kv/{space}/early", b"w")[0] == 200, "the write before the first sync was refused")
+            a.process.send_signal(signal.SIGCONT)
             time.sleep(3)
             move(0)
             check(b.ask("PUT", f"/v1/kv/{space}/l", b"w")[0] == 200, "it may not write")
