@@ -319,7 +319,9 @@ static enum gn_limit find_stalling_limit(struct gn_limits *l, bool unconnected)
         return GN_LIMIT_MONTH;
     if (unconnected && connections > 0 && gn_links_len(gn_host_links(l->config.host)) >= connections)
         return GN_LIMIT_CONNECTIONS;
-    if (!unconnected && (all > 0 || peer > 0) && gn_budget_binds(l->config.budget, GN_BUDGET_DOWN, now))
+    /* A limit counts as binding for some seconds after it last held data back, which would overlap with an outage. */
+    const gn_time_us soon = now + GN_SECONDS(2);
+    if (!unconnected && (all > 0 || peer > 0) && gn_budget_binds(l->config.budget, GN_BUDGET_DOWN, soon))
         return peer > 0 && (all == 0 || peer < all) ? GN_LIMIT_PEER_DOWN : GN_LIMIT_DOWN;
     look_who_waits(l);
     if (l->bound_at[GN_LIMIT_MEMORY] > 0 && now - l->bound_at[GN_LIMIT_MEMORY] < BOUND_FOR)

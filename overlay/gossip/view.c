@@ -39,6 +39,9 @@
 #define SEARCH_DOUBLED_MAX 6U
 #define SEARCH_EAGER 20U /* For this many searches, a member without neighbours pauses for 20 s at most. */
 #define SEARCH_FEW 5U    /* times slower while there is a neighbour at all */
+/* For this long after it has lost its last neighbour, a member pauses for about 4 s between searches. */
+#define CUT_OFF_FOR GN_MINUTES(1)
+#define CUT_OFF_DOUBLED_MAX 3U
 #define SEARCH_ANSWER GN_SECONDS(30)
 #define TRIED_MIN 5U
 
@@ -513,6 +516,9 @@ static gn_time_us next_search(const struct gn_gossip_view *v)
         return GN_TIME_NEVER;
     if (up == 0 && v->searches < SEARCH_EAGER && doubled == SEARCH_DOUBLED_MAX)
         doubled--;
+    const bool cut_off = up == 0 && v->lost_at != 0 && gn_time_sub(v->core->now, v->lost_at) < CUT_OFF_FOR;
+    if (cut_off && doubled > CUT_OFF_DOUBLED_MAX)
+        doubled = CUT_OFF_DOUBLED_MAX;
     gn_time_us span = v->searches == 0 ? 0 : (SEARCH_EVERY << doubled) / 2U * (up > 0 ? SEARCH_FEW : 1U);
     return gn_time_add(v->core->now, gn_rng_jitter(v->core->env->rng, span, 25));
 }

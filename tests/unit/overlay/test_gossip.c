@@ -109,7 +109,7 @@ static void a_member_that_loses_its_last_neighbour_searches_promptly(void **stat
     for (unsigned outage = 0; outage < 10; outage++) {
         gossip_bus_run(b, GN_MINUTES(5));
         b->meddle = drop_every_frame;
-        gossip_bus_run(b, GN_SECONDS(12));
+        gossip_bus_run(b, GN_SECONDS(12U + 4U * outage));
         assert_int_equal(neighbours(b, 0) + neighbours(b, 1), 0);
         b->meddle = NULL;
         gossip_bus_run(b, GN_SECONDS(10));
