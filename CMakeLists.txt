@@ -57,11 +57,10 @@ gn_folder(node      BELOW base overlay storage transport rpc  THIRD gn_uv gn_sod
 
 if(GN_PROGRAM)
     gn_folder(sim   BELOW base overlay storage transport)
-    # the only files that know both the node and the simulator
-    file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/node/main.c ${PROJECT_SOURCE_DIR}/node/cli_sim/*.c)
-    add_executable(ghostnet ${sources})
-    target_link_libraries(ghostnet PRIVATE gn_flags gn_node gn_sim gn_jansson)
-    target_compile_definitions(ghostnet PRIVATE _GNU_SOURCE ${GN_NODE_DEFINITIONS})
+    gn_folder(cli   BELOW base node sim                       THIRD gn_uv gn_sodium gn_jansson)
+    add_executable(ghostnet ${PROJECT_SOURCE_DIR}/cli/main.c)
+    target_link_libraries(ghostnet PRIVATE gn_flags gn_cli gn_jansson)
+    target_compile_definitions(ghostnet PRIVATE _GNU_SOURCE)
     include(GnFingerprint)
     include(GnReport)
     if(GN_INSTALL)

@@ -47,9 +47,9 @@ bool gn_addr_is_private(const struct gn_addr *a);
  * link-local addresses of IPv6 (they need a zone, which struct gn_addr has not), port not 0. */
 bool gn_addr_is_usable(const struct gn_addr *a);
 
-/* The name of a path through a relay (transport/nat/circuits.h), which everything that keeps connections takes for an
- * address: 100::/64, to which nothing is ever sent (RFC 6666). It means something inside of one process only, is never
- * usable, and its groups are those of `group`, a number for where the peer behind the relay is. */
+/* The name of a path through a relay (transport/nat/relay/circuits.h), which everything that keeps connections takes
+ * for an address: 100::/64, to which nothing is ever sent (RFC 6666). It means something inside of one process only, is
+ * never usable, and its groups are those of `group`, a number for where the peer behind the relay is. */
 struct gn_addr gn_addr_relayed(uint32_t group, uint32_t number);
 bool gn_addr_is_relayed(const struct gn_addr *a);
 /* Our own side of that path, as QUIC is to know it: another one than that of direct paths. */

@@ -12,5 +12,5 @@ add_custom_command(OUTPUT ${folder}/fingerprint.h
     DEPENDS ${sources} ${PROJECT_SOURCE_DIR}/cmake/write_fingerprint.cmake
     COMMENT "Hashing what is simulated"
     VERBATIM)
-target_sources(ghostnet PRIVATE ${folder}/fingerprint.h)
-target_include_directories(ghostnet PRIVATE ${folder})
+target_sources(gn_cli PRIVATE ${folder}/fingerprint.h)
+target_include_directories(gn_cli PRIVATE ${folder})

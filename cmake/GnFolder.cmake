@@ -1,7 +1,7 @@
 # GnFolder.cmake - gn_folder(NAME BELOW folder... THIRD target...): NAME/**/*.c becomes the static library gn_NAME.
 #
 # A folder without any .c file yet becomes an empty interface library, so that the others can name it all the same.
-# Only files named os_*, uv_* and lmdb_* (and the folder node) see more than ISO C: they get _GNU_SOURCE.
+# Only files named os_*, uv_* and lmdb_* (and the folders node and cli) see more than ISO C: they get _GNU_SOURCE.
 
 set(GN_FOLDERS "")
 set(GN_NODE_DEFINITIONS GN_VERSION="${PROJECT_VERSION}" GN_BUILD="${GN_PRESET}")
@@ -10,7 +10,7 @@ function(gn_folder name)
     cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "BELOW;THIRD")
     list(TRANSFORM arg_BELOW PREPEND gn_)
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${name}/*.c)
-    list(FILTER sources EXCLUDE REGEX "/node/(main\\.c|cli_sim/.*)$")
+    list(FILTER sources EXCLUDE REGEX "/cli/main\\.c$")
     list(FILTER sources EXCLUDE REGEX "${GN_LEFT_OUT}")
     if(NOT sources)
         add_library(gn_${name} INTERFACE)
@@ -21,14 +21,14 @@ function(gn_folder name)
     add_library(gn_${name} STATIC ${sources})
     target_link_libraries(gn_${name} PRIVATE gn_flags PUBLIC ${arg_BELOW} PRIVATE ${arg_THIRD} Threads::Threads)
     foreach(source IN LISTS sources)
-        if(name STREQUAL "node" OR source MATCHES "/(os|uv|lmdb)_[^/]*$")
+        if(name MATCHES "^(node|cli)$" OR source MATCHES "/(os|uv|lmdb)_[^/]*$")
             set_property(SOURCE ${source} APPEND PROPERTY COMPILE_DEFINITIONS _GNU_SOURCE)
         endif()
     endforeach()
     if(GN_LTO AND name MATCHES "^(base|overlay|sim)$")
         target_compile_options(gn_${name} PRIVATE -O3) # what runs a million times a second in a simulation
     endif()
-    if(name MATCHES "^(rpc|node)$")
+    if(name MATCHES "^(rpc|node|cli)$")
         target_compile_definitions(gn_${name} PRIVATE ${GN_NODE_DEFINITIONS})
     endif()
     set(GN_FOLDERS ${GN_FOLDERS} ${name} PARENT_SCOPE)

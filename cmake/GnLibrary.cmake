@@ -6,7 +6,7 @@
 set(objects "")
 set(headers "")
 foreach(folder IN LISTS GN_FOLDERS)
-    if(NOT folder STREQUAL "sim")
+    if(NOT folder MATCHES "^(sim|cli)$")
         list(APPEND objects $<TARGET_OBJECTS:gn_${folder}>)
         file(GLOB_RECURSE found CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${folder}/*.h)
         list(APPEND headers ${found})

@@ -9,7 +9,8 @@ if(NOT CMAKE_SCRIPT_MODE_FILE)
         COMMAND ${CMAKE_COMMAND} -DOUT=${assets} -DFROM=${PROJECT_SOURCE_DIR}/sim/report/page -P ${CMAKE_CURRENT_LIST_FILE}
         DEPENDS ${files} ${CMAKE_CURRENT_LIST_FILE}
         COMMENT "Embedding the page of reports" VERBATIM)
-    target_sources(ghostnet PRIVATE ${assets})
+    target_sources(gn_cli PRIVATE ${assets})
+    set_property(SOURCE ${assets} APPEND PROPERTY COMPILE_DEFINITIONS _GNU_SOURCE)
     return()
 endif()
 
@@ -53,5 +54,5 @@ foreach(part before behind)
     string(REGEX REPLACE "([0-9a-f][0-9a-f])" "0x\\1," hex "${hex}")
     string(APPEND arrays "static const uint8_t ${part}[] = {\n${hex}\n};\n")
 endforeach()
-file(WRITE ${OUT} "/* made by cmake/GnReport.cmake */\n#include \"node/cli_sim/report.h\"\n\n${arrays}\n"
+file(WRITE ${OUT} "/* made by cmake/GnReport.cmake */\n#include \"cli/sim/report.h\"\n\n${arrays}\n"
     "const struct gn_slice gn_cli_sim_report_page[2] = {{before, sizeof before}, {behind, sizeof behind}};\n")

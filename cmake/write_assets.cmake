@@ -32,5 +32,5 @@ foreach(file IN LISTS FILES)
     math(EXPR number "${number} + 1")
 endforeach()
 file(REMOVE ${OUT}.gz)
-file(WRITE ${OUT} "/* made by cmake/write_assets.cmake */\n#include \"rpc/asset.h\"\n\n${arrays}\n"
+file(WRITE ${OUT} "/* made by cmake/write_assets.cmake */\n#include \"rpc/routes/asset.h\"\n\n${arrays}\n"
     "const struct gn_rpc_asset gn_rpc_assets[] = {\n${rows}    {.name = NULL},\n};\n")

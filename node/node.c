@@ -13,17 +13,17 @@
 #include "base/os_clock.h"
 #include "node/api/api.h"
 #include "node/backup/backup.h"
+#include "node/config/validate.h"
+#include "node/daemon/reload.h"
 #include "node/events/events.h"
 #include "node/host/journal.h"
 #include "node/limits/limits.h"
 #include "node/limits/memory.h"
-#include "node/node_inside.h"
-#include "node/reach/nat.h"
-#include "node/reach/reach.h"
-#include "node/reload.h"
-#include "node/settings.h"
+#include "node/state.h"
 #include "node/topics/topics.h"
-#include "storage/lmdb_store.h"
+#include "node/traversal/nat.h"
+#include "node/traversal/traversal.h"
+#include "storage/store/lmdb_store.h"
 
 #define UPKEEP_MS 30000U
 #define DRAIN_API GN_MS(2000) /* for requests in flight; the rest of GN_NODE_DRAIN is for closing */
@@ -31,7 +31,7 @@
 /* ---- Settings into parts --------------------------------------------------------------------------------------- */
 
 /* Which network this is: its name and secret. */
-static enum gn_err read_net_id(struct gn_node *n, char why[GN_NODE_WHY_MAX])
+static enum gn_err read_net_id(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const struct gn_config *c = n->config;
     const char *name = gn_config_text(c, GN_CONF_NETWORK);
@@ -52,7 +52,7 @@ static enum gn_err read_net_id(struct gn_node *n, char why[GN_NODE_WHY_MAX])
     return GN_OK;
 }
 
-static void tell_store_error(char why[GN_NODE_WHY_MAX], enum gn_err err, const char *path, const char *detail)
+static void tell_store_error(char why[GN_WHY_MAX], enum gn_err err, const char *path, const char *detail)
 {
     char move[96];
     (void)snprintf(move, sizeof move, "move %.16s/ away to begin with an empty one, or restore a backup",
@@ -62,17 +62,17 @@ static void tell_store_error(char why[GN_NODE_WHY_MAX], enum gn_err err, const c
                          : err == GN_E_VERSION  ? "start that version, or restore a backup of before"
                                                 : "check the data folder";
     if (strstr(detail, path))
-        (void)snprintf(why, GN_NODE_WHY_MAX, "%.400s: %s", detail, advice);
+        (void)snprintf(why, GN_WHY_MAX, "%.400s: %s", detail, advice);
     else
-        (void)snprintf(why, GN_NODE_WHY_MAX, "store %.200s: %.200s: %s", path, detail, advice);
+        (void)snprintf(why, GN_WHY_MAX, "store %.200s: %.200s: %s", path, detail, advice);
 }
 
-static enum gn_err open_store(struct gn_node *n, char why[GN_NODE_WHY_MAX])
+static enum gn_err open_store(struct gn_node *n, char why[GN_WHY_MAX])
 {
     char path[PATH_MAX], detail[GN_LMDB_STORE_WHY_MAX];
     enum gn_err err = gn_datadir_join(path, n->dir.path, "store");
     if (err)
-        return gn_node_fail(why, err, "data folder", n->dir.path, "use a shorter path");
+        return gn_why_fail(why, err, "data folder", n->dir.path, "use a shorter path");
     struct gn_lmdb_store_options options = {.path = path, .limit_bytes = gn_config_number(n->config, GN_CONF_DB_MAX)};
     err = gn_lmdb_store_open(&n->store, detail, gn_alloc_default(), &options);
     if (err)
@@ -107,7 +107,7 @@ static uint32_t connections_max(const struct gn_config *c)
 }
 
 /* One address per family; the default pair goes on without IPv6 where the machine has none. */
-static enum gn_err read_addrs(const struct gn_config *c, char why[GN_NODE_WHY_MAX], struct gn_addr out[2], size_t *len,
+static enum gn_err read_addrs(const struct gn_config *c, char why[GN_WHY_MAX], struct gn_addr out[2], size_t *len,
                               enum gn_config_key key)
 {
     *len = 0;
@@ -118,23 +118,23 @@ static enum gn_err read_addrs(const struct gn_config *c, char why[GN_NODE_WHY_MA
         if (!err && *len > 0 && (*len == 2 || out[0].family == a.family))
             err = GN_E_LIMIT;
         if (err)
-            return gn_node_fail(why, err, key == GN_CONF_LISTEN ? "--listen" : "--announce", text,
-                                "give at most one address per family");
+            return gn_why_fail(why, err, key == GN_CONF_LISTEN ? "--listen" : "--announce", text,
+                               "give at most one address per family");
         out[(*len)++] = a;
     }
     return GN_OK;
 }
 
-static enum gn_err open_journal(struct gn_node *n, char why[GN_NODE_WHY_MAX])
+static enum gn_err open_journal(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const char *path = gn_config_text(n->config, GN_CONF_RECORD);
     enum gn_err err = path && *path ? gn_host_journal_open(&n->journal, path, gn_alloc_default(), &n->log) : GN_OK;
 
-    return err ? gn_node_fail(why, err, "cannot record into", path, "name a new file in a folder that can be written")
+    return err ? gn_why_fail(why, err, "cannot record into", path, "name a new file in a folder that can be written")
                : GN_OK;
 }
 
-static enum gn_err open_host(struct gn_node *n, char why[GN_NODE_WHY_MAX])
+static enum gn_err open_host(struct gn_node *n, char why[GN_WHY_MAX])
 {
     struct gn_addr listen[2], announce[2], failed = {0};
     struct gn_host_config config = {.loop = &n->loop,
@@ -167,11 +167,11 @@ static enum gn_err open_host(struct gn_node *n, char why[GN_NODE_WHY_MAX])
     config.journal = n->journal;
     err = gn_uv_udp_pool_new(&n->pool, &n->loop, gn_alloc_default());
     if (err)
-        return gn_node_fail(why, err, "cannot set up", "UDP", "see the error");
+        return gn_why_fail(why, err, "cannot set up", "UDP", "see the error");
     config.pool = n->pool;
     err = gn_budget_new(&n->budget, gn_alloc_default());
     if (err)
-        return gn_node_fail(why, err, "cannot set up", "limits", "free some memory");
+        return gn_why_fail(why, err, "cannot set up", "limits", "free some memory");
     config.budget = n->budget;
     config.epoch = n->dir.epoch;
     memcpy(config.identity_seed, n->dir.seed, sizeof config.identity_seed);
@@ -187,16 +187,16 @@ static enum gn_err open_host(struct gn_node *n, char why[GN_NODE_WHY_MAX])
         char text[GN_ADDR_TEXT_MAX] = "";
         if (failed.family != GN_ADDR_NONE)
             gn_addr_print(text, &failed);
-        return gn_node_fail(why, err, "cannot listen on", text,
-                            err == GN_E_IN_USE
-                                ? "another program has the port: choose one with --listen HOST:PORT (port 0 picks one)"
-                            : err == GN_E_UNREACHABLE ? "this machine has no such address: choose another with --listen"
-                                                      : "choose another address with --listen");
+        return gn_why_fail(why, err, "cannot listen on", text,
+                           err == GN_E_IN_USE
+                               ? "another program has the port: choose one with --listen HOST:PORT (port 0 picks one)"
+                           : err == GN_E_UNREACHABLE ? "this machine has no such address: choose another with --listen"
+                                                     : "choose another address with --listen");
     }
     return GN_OK;
 }
 
-static enum gn_err open_limits(struct gn_node *n, char why[GN_NODE_WHY_MAX])
+static enum gn_err open_limits(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const struct gn_config *c = n->config;
     struct gn_schedule_slot slots[GN_LIMITS_SLOTS_MAX];
@@ -207,16 +207,16 @@ static enum gn_err open_limits(struct gn_node *n, char why[GN_NODE_WHY_MAX])
                                       .store = n->store,
                                       .budget = n->budget,
                                       .memory = n->memory,
-                                      .relay = gn_reach_relay_book(n->reach),
+                                      .relay = gn_traversal_relay_book(n->reach),
                                       .slots = slots};
     for (unsigned i = 0; i < GN_LIMIT_KINDS; i++)
-        config.values[i] = gn_config_number(c, gn_api_limit_key((enum gn_limit)i));
+        config.values[i] = gn_config_number(c, gn_api_limit_key((enum gn_query_limit)i));
     config.slots_len = gn_api_limit_schedule(slots, c);
     const enum gn_err err = gn_limits_new(&n->limits, &config);
-    return err ? gn_node_fail(why, err, "cannot set up", "limits", "free some memory") : GN_OK;
+    return err ? gn_why_fail(why, err, "cannot set up", "limits", "free some memory") : GN_OK;
 }
 
-static enum gn_err open_files(struct gn_node *n, char why[GN_NODE_WHY_MAX])
+static enum gn_err open_files(struct gn_node *n, char why[GN_WHY_MAX])
 {
     char path[PATH_MAX];
     enum gn_err err = gn_datadir_join(path, n->dir.path, "blobs");
@@ -231,10 +231,10 @@ static enum gn_err open_files(struct gn_node *n, char why[GN_NODE_WHY_MAX])
                                      .log = &n->log};
     if (!err)
         err = gn_files_new(&n->files, &config);
-    return err ? gn_node_fail(why, err, "cannot open", path, "check the data folder") : GN_OK;
+    return err ? gn_why_fail(why, err, "cannot open", path, "check the data folder") : GN_OK;
 }
 
-static enum gn_err open_topics(struct gn_node *n, char why[GN_NODE_WHY_MAX])
+static enum gn_err open_topics(struct gn_node *n, char why[GN_WHY_MAX])
 {
     struct gn_topics_config config = {.loop = &n->loop,
                                       .host = n->host,
@@ -245,10 +245,10 @@ static enum gn_err open_topics(struct gn_node *n, char why[GN_NODE_WHY_MAX])
                                       .allow_private = gn_config_bool(n->config, GN_CONF_PRIVATE)};
     memcpy(config.net_id, n->net_id, sizeof config.net_id);
     enum gn_err err = gn_topics_new(&n->topics, &config);
-    return err ? gn_node_fail(why, err, "cannot set up", "topics", "free some memory") : GN_OK;
+    return err ? gn_why_fail(why, err, "cannot set up", "topics", "free some memory") : GN_OK;
 }
 
-static enum gn_err open_spaces(struct gn_node *n, char why[GN_NODE_WHY_MAX])
+static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
 {
     char path[PATH_MAX], detail[GN_LMDB_STORE_WHY_MAX] = "";
     enum gn_err err = gn_datadir_join(path, n->dir.path, "spaces");
@@ -266,28 +266,28 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_NODE_WHY_MAX])
     return err;
 }
 
-static enum gn_err open_nat(struct gn_node *n, char why[GN_NODE_WHY_MAX])
+static enum gn_err open_nat(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const char *stun[GN_CONF_VALUES_MAX];
     const struct gn_config *c = n->config;
     const bool hidden = gn_config_bool(c, GN_CONF_NETWORK_HIDDEN); /* a hidden node never speaks to a stranger first */
-    struct gn_reach_nat_config config = {.loop = &n->loop,
-                                         .host = n->host,
-                                         .alloc = n->alloc,
-                                         .log = &n->log,
-                                         .own_network = *gn_config_text(c, GN_CONF_NETWORK_KEY) != '\0',
-                                         .mdns = gn_config_bool(c, GN_CONF_MDNS) && !hidden,
-                                         .portmap = gn_config_bool(c, GN_CONF_PORTMAP),
-                                         .stun = stun,
-                                         .stun_len = gn_config_len(c, GN_CONF_STUN)};
+    struct gn_traversal_nat_config config = {.loop = &n->loop,
+                                             .host = n->host,
+                                             .alloc = n->alloc,
+                                             .log = &n->log,
+                                             .own_network = *gn_config_text(c, GN_CONF_NETWORK_KEY) != '\0',
+                                             .mdns = gn_config_bool(c, GN_CONF_MDNS) && !hidden,
+                                             .portmap = gn_config_bool(c, GN_CONF_PORTMAP),
+                                             .stun = stun,
+                                             .stun_len = gn_config_len(c, GN_CONF_STUN)};
     for (size_t i = 0; i < config.stun_len; i++)
         stun[i] = gn_config_text_at(c, GN_CONF_STUN, i);
     memcpy(config.net_id, n->net_id, sizeof config.net_id);
-    const enum gn_err err = gn_reach_nat_new(&n->nat, &config);
+    const enum gn_err err = gn_traversal_nat_new(&n->nat, &config);
     if (err == GN_E_INVALID || err == GN_E_LIMIT)
-        return gn_node_fail(why, err, "no list of STUN servers", gn_config_text(c, GN_CONF_STUN),
-                            "--stun takes HOST:PORT, four times at most");
-    return err ? gn_node_fail(why, err, "cannot look at", "the NAT", "free some memory") : GN_OK;
+        return gn_why_fail(why, err, "no list of STUN servers", gn_config_text(c, GN_CONF_STUN),
+                           "--stun takes HOST:PORT, four times at most");
+    return err ? gn_why_fail(why, err, "cannot look at", "the NAT", "free some memory") : GN_OK;
 }
 
 /* ---- Upkeep ---- */
@@ -298,7 +298,7 @@ static void on_upkeep(uv_timer_t *timer)
 {
     struct gn_node *n = timer->data;
     struct gn_files_stats files = {0};
-    gn_api_tls_upkeep(n);
+    gn_https_upkeep(n);
     if (n->files)
         gn_files_stats(n->files, &files);
     if (n->limits)
@@ -320,16 +320,16 @@ static void start_upkeep(struct gn_node *n)
 
 /* ---- Life ------------------------------------------------------------------------------------------------------ */
 
-static enum gn_err open_services(struct gn_node *n, char why[GN_NODE_WHY_MAX], const char *data_dir)
+static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const char *data_dir)
 {
     const uint64_t memory = gn_config_number(n->config, GN_CONF_LIMIT_MEMORY);
     gn_setting_files_read(&n->setting_files, n->config);
     enum gn_err err = gn_datadir_open(&n->dir, why, data_dir);
     if (!err && memory > 0 && gn_memory_new(&n->memory, memory))
-        err = gn_node_fail(why, GN_E_NO_MEMORY, "cannot set up", "limits", "free some memory");
+        err = gn_why_fail(why, GN_E_NO_MEMORY, "cannot set up", "limits", "free some memory");
     n->alloc = n->memory ? gn_memory_alloc(n->memory) : gn_alloc_default();
     if (!err && gn_datadir_note_settings(&n->dir, n->config->file))
-        err = gn_node_fail(why, GN_E_IO, "cannot write into", data_dir, "check space and permissions");
+        err = gn_why_fail(why, GN_E_IO, "cannot write into", data_dir, "check space and permissions");
     if (!err)
         gn_backup_remove_copies(n->dir.path); /* of a backup that was cut off */
     if (!err)
@@ -350,18 +350,18 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_NODE_WHY_MAX], c
     return err ? err : open_spaces(n, why);
 }
 
-static enum gn_err open_watches(struct gn_node *n, char why[GN_NODE_WHY_MAX])
+static enum gn_err open_watches(struct gn_node *n, char why[GN_WHY_MAX])
 {
     start_upkeep(n);
     static const struct gn_events_view view = {
         .list_peers = gn_api_list_peers, .table_peers = gn_api_table_peers, .node_info = gn_api_node_info};
     enum gn_err err = n->embedded ? GN_OK : gn_daemon_watch_signals(n);
     if (!err)
-        err = gn_watch_new(&n->watch, n);
+        err = gn_network_monitor_new(&n->watch, n);
     if (!err && !n->embedded)
         err = gn_events_new(&n->events, n, &view);
     if (err)
-        return gn_node_fail(why, err, "cannot watch", "signals and network", "see the error");
+        return gn_why_fail(why, err, "cannot watch", "signals and network", "see the error");
     return open_nat(n, why);
 }
 
@@ -378,14 +378,14 @@ static void report_ready(struct gn_node *n)
 }
 
 /* log: of the program that the node is in; NULL: it is a program of its own. */
-static enum gn_err open_node(struct gn_node **out, char why[GN_NODE_WHY_MAX], const struct gn_config *config,
+static enum gn_err open_node(struct gn_node **out, char why[GN_WHY_MAX], const struct gn_config *config,
                              const char *data_dir, const struct gn_log *log)
 {
     *out = NULL;
     why[0] = '\0';
     struct gn_node *n = calloc(1, sizeof *n);
     if (!n)
-        return gn_node_fail(why, GN_E_NO_MEMORY, "cannot start", "", "free some memory");
+        return gn_why_fail(why, GN_E_NO_MEMORY, "cannot start", "", "free some memory");
     n->config = config;
     n->dir.lock_fd = -1;
     n->started = gn_os_clock_now();
@@ -394,8 +394,8 @@ static enum gn_err open_node(struct gn_node **out, char why[GN_NODE_WHY_MAX], co
     n->embedded = log != NULL;
     enum gn_err err = GN_OK;
     if (sodium_init() < 0 || uv_loop_init(&n->loop) != 0)
-        err = gn_node_fail(why, GN_E_SYSTEM, "cannot start", "the event loop",
-                           "check the limit of descriptors (ulimit -n)");
+        err = gn_why_fail(why, GN_E_SYSTEM, "cannot start", "the event loop",
+                          "check the limit of descriptors (ulimit -n)");
     else
         n->loop_ready = true;
     if (log)
@@ -416,7 +416,7 @@ static enum gn_err open_node(struct gn_node **out, char why[GN_NODE_WHY_MAX], co
     return GN_OK;
 }
 
-enum gn_err gn_node_new(struct gn_node **out, char why[GN_NODE_WHY_MAX], const struct gn_config *config,
+enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct gn_config *config,
                         const char *data_dir)
 {
     /* Few arenas, and memory goes back early: an idle node is small. */
@@ -425,7 +425,7 @@ enum gn_err gn_node_new(struct gn_node **out, char why[GN_NODE_WHY_MAX], const s
     return open_node(out, why, config, data_dir, NULL);
 }
 
-enum gn_err gn_node_new_embedded(struct gn_node **out, char why[GN_NODE_WHY_MAX], const struct gn_config *config,
+enum gn_err gn_node_new_embedded(struct gn_node **out, char why[GN_WHY_MAX], const struct gn_config *config,
                                  const char *data_dir, const struct gn_log *log)
 {
     return open_node(out, why, config, data_dir, log);
@@ -454,7 +454,7 @@ static void on_host_closed(void *data)
 {
     struct gn_node *n = data;
     n->host = NULL;
-    gn_reach_free(n->reach);
+    gn_traversal_free(n->reach);
     n->reach = NULL;
     gn_uv_udp_pool_close(n->pool);
     n->pool = NULL;
@@ -468,7 +468,7 @@ static void on_files_closed(void *data)
     n->files = NULL;
     gn_bootstrap_close(n->bootstrap);
     n->bootstrap = NULL;
-    gn_reach_close(n->reach);
+    gn_traversal_close(n->reach);
     gn_limits_close(n->limits);
     n->limits = NULL;
     gn_host_close(n->host, on_host_closed, n);
@@ -486,7 +486,7 @@ static void on_spaces_closed(void *data)
 static void on_api_drained(void *data)
 {
     struct gn_node *n = data;
-    gn_watch_close(n->watch);
+    gn_network_monitor_close(n->watch);
     n->watch = NULL;
     gn_events_close(n->events);
     n->events = NULL;
@@ -501,7 +501,7 @@ void gn_node_stop(struct gn_node *n)
     GN_LOG_PLAIN(&n->log, GN_LOG_INFO, "node.draining");
     if (!n->embedded)
         gn_daemon_limit_drain(n);
-    gn_reach_nat_close(n->nat);
+    gn_traversal_nat_close(n->nat);
     n->nat = NULL;
     if (n->rpc)
         gn_rpc_server_drain(n->rpc, DRAIN_API, on_api_drained, n);
@@ -514,8 +514,8 @@ void gn_node_free(struct gn_node *n)
     if (!n)
         return;
     /* After a failed start parts of it are open: close what is there, in reverse. */
-    gn_reach_nat_close(n->nat);
-    gn_watch_close(n->watch);
+    gn_traversal_nat_close(n->nat);
+    gn_network_monitor_close(n->watch);
     if (n->rpc && !n->draining) {
         n->draining = true;
         gn_rpc_server_drain(n->rpc, 0, on_api_drained, n);
@@ -523,7 +523,7 @@ void gn_node_free(struct gn_node *n)
     } else if (n->files) {
         gn_spaces_close(n->spaces, on_spaces_closed, n);
     } else if (n->host) {
-        gn_reach_close(n->reach);
+        gn_traversal_close(n->reach);
         gn_limits_close(n->limits);
         n->limits = NULL;
         gn_host_close(n->host, on_host_closed, n);

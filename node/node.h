@@ -8,19 +8,18 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "node/config.h"
-
-#define GN_NODE_WHY_MAX 512U
+#include "base/why.h"
+#include "node/config/config.h"
 
 struct gn_node;
 
 /* Opens everything: after it the ports are bound and the API listens. On an error `why` says what went wrong and what
  * to do. Borrows config until gn_node_free. LOCKED, CORRUPT, IN_USE, PERMISSION, NO_SPACE, INVALID, DESCRIPTORS, ... */
-GN_MUST_CHECK enum gn_err gn_node_new(struct gn_node **out, char why[GN_NODE_WHY_MAX], const struct gn_config *config,
+GN_MUST_CHECK enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct gn_config *config,
                                       const char *data_dir);
 /* The same for a node inside of another program: it has no control API, handles no signals, prints nothing and never
  * ends the process; only gn_node_stop ends it. Its events go to log, which is copied; a sink of NULL is fine. */
-GN_MUST_CHECK enum gn_err gn_node_new_embedded(struct gn_node **out, char why[GN_NODE_WHY_MAX],
+GN_MUST_CHECK enum gn_err gn_node_new_embedded(struct gn_node **out, char why[GN_WHY_MAX],
                                                const struct gn_config *config, const char *data_dir,
                                                const struct gn_log *log);
 /* Joins the network, prints the ready line to stdout, runs until SIGINT, SIGTERM or a stop by the API, drains within

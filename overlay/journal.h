@@ -5,7 +5,7 @@
  *
  * A journal is GN_JOURNAL_MAGIC, then items: length u32, kind u8, then the fields of one head, of inputs in their order
  * (overlay/io.h), and of an end with the routing table; between them pieces of the record of how peers were reached
- * (transport/reach/net.h). Numbers have 8 bytes, big endian. It is read by the same build only: another one may draw
+ * (transport/traversal/io.h). Numbers have 8 bytes, big endian. It is read by the same build only: another one may draw
  * other random numbers. The head has the seed of those, so a journal is as secret as what it tells: which peers the
  * node talked to.
  */

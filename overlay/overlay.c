@@ -30,7 +30,7 @@ struct gn_overlay {
  * reached: a simulation has a million that need nothing of it. */
 struct gn_overlay_own {
     struct gn_book book;
-    struct gn_sent sent;
+    struct gn_recent_sends sent;
     struct gn_observed observed;
     struct gn_overlay_counters counters;
 };
@@ -256,7 +256,7 @@ static uint32_t view_reach(void *ctx)
 
 static bool view_is_restless(void *ctx)
 {
-    return gn_rpc_is_restless(&((const struct gn_overlay *)ctx)->kad.rpc);
+    return gn_rpc_is_high_churn(&((const struct gn_overlay *)ctx)->kad.rpc);
 }
 
 static enum gn_err view_probe(void *ctx, struct gn_outbox *box, const struct gn_server_probe *probe)
@@ -573,13 +573,13 @@ void gn_overlay_assume(struct gn_overlay *o, uint32_t contact, gn_time_us rtt_us
 void gn_overlay_ripen(struct gn_overlay *o, gn_time_us now)
 {
     o->kad.now = now;
-    gn_maintain_ripen(&o->kad, &o->maintain, false);
+    gn_maintain_warm_start(&o->kad, &o->maintain, false);
 }
 
 void gn_overlay_ripen_calm(struct gn_overlay *o, gn_time_us now)
 {
     o->kad.now = now;
-    gn_maintain_ripen(&o->kad, &o->maintain, true);
+    gn_maintain_warm_start(&o->kad, &o->maintain, true);
 }
 
 /* ---- The other inputs ---- */
@@ -690,7 +690,7 @@ static enum gn_err on_command(struct gn_overlay *o, const struct gn_input *in)
     const struct gn_command *c = &in->u.command;
 
     if (c->type == GN_CMD_BOOTSTRAP && gn_addr_is_usable(&c->contact.addr)) {
-        gn_missing_add_seed(&o->kad, &c->contact);
+        gn_lost_peers_add_seed(&o->kad, &c->contact);
     }
     return gn_op_command(&o->kad, c);
 }

@@ -50,7 +50,7 @@ struct gn_overlay_config {
     uint32_t lookups_max;           /* 0 = 256 operations at once */
     uint8_t paths;                  /* disjoint paths of writes and of secure lookups; 0 = 4, at most 8 */
     uint8_t without;                /* enum gn_overlay_without */
-    struct gn_book *book;           /* overlay/kad/book.h; NULL = its own. A simulation's nodes share one (borrowed) */
+    struct gn_book *book; /* overlay/kad/address_book.h; NULL = its own. A simulation's nodes share one (borrowed) */
     struct gn_overlay_counters *counters; /* the same */
 };
 

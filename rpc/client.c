@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/buffer.h"
 #include "base/check.h"
-#include "rpc/problem.h"
-#include "transport/http/buffer.h"
+#include "rpc/json/problem.h"
 #include "transport/http/client/uv_http_call.h"
 #include "transport/http/fields.h"
 #include "transport/http/uri.h"

@@ -66,8 +66,9 @@ void gn_rpc_client_free(struct gn_rpc_client *c);
 /* Sends one request and waits for the end of the answer. Always fills *out.
  * GN_OK: the status is 2xx. UNREACHABLE with out->status 0: no node listens on the socket. TIMEOUT, CANCELLED, CLOSED
  * (the node went away in the middle), LIMIT, MALFORMED (not HTTP).
- * For every other status: the gn_err that the problem document names (see rpc/problem.h), detail from the document.
- * An ndjson stream whose last line is {"error": problem} ends with that error too; that line is not given to on_line.
+ * For every other status: the gn_err that the problem document names (see rpc/json/problem.h), detail from the
+ * document. An ndjson stream whose last line is {"error": problem} ends with that error too; that line is not given to
+ * on_line.
  */
 GN_MUST_CHECK enum gn_err gn_rpc_call(struct gn_rpc_client *c, struct gn_rpc_response *out,
                                       const struct gn_rpc_request *req);

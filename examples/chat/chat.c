@@ -10,7 +10,7 @@
 
 #include "base/list.h"
 #include "examples/chat/page.h"
-#include "transport/http/middle/uv_app.h"
+#include "transport/http/middleware/uv_app.h"
 #include "transport/ws/uv_ws.h"
 
 #define ROOMS_MAX 100U

@@ -3,8 +3,8 @@
 #include <string.h>
 #include <uv.h>
 
+#include "base/buffer.h"
 #include "options.h"
-#include "transport/http/buffer.h"
 #include "transport/http/server/uv_http_files.h"
 #include "transport/http/server/uv_http_threads.h"
 #include "transport/ws/uv_ws.h"

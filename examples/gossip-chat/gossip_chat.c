@@ -9,7 +9,7 @@
 #include "node/host/host.h"
 #include "node/topics/topics.h"
 #include "overlay/sodium_crypto.h"
-#include "storage/mem_store.h"
+#include "storage/store/mem_store.h"
 
 #define LINE_MAX_BYTES 1000U
 

@@ -15,7 +15,7 @@
 
 #include "base/os_file.h"
 #include "node/spaces/spaces.h"
-#include "storage/mem_store.h"
+#include "storage/store/mem_store.h"
 
 struct store {
     uv_loop_t loop;
@@ -29,7 +29,7 @@ struct store {
     size_t line_len;
 };
 
-/* ---- asking: a call of rpc/api.h, answered by printing ---- */
+/* ---- asking: a call of rpc/api/api.h, answered by printing ---- */
 
 struct question {
     struct gn_api_call call;

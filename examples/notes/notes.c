@@ -9,7 +9,7 @@
 
 #include "base/os_log.h"
 #include "transport/http/conditional.h"
-#include "transport/http/middle/uv_app.h"
+#include "transport/http/middleware/uv_app.h"
 
 #define NOTES_MAX 1000U
 #define BODY_MAX 16384U

@@ -5,7 +5,7 @@
 #include <uv.h>
 
 #include "base/os_log.h"
-#include "transport/http/middle/uv_app.h"
+#include "transport/http/middleware/uv_app.h"
 #include "transport/http/server/uv_http_files.h"
 
 /* A path of any length fits no route: the last link of the chain is the application. */

@@ -12,7 +12,7 @@
  *
  * | for                                              | see                                      |
  * | ------------------------------------------------ | ---------------------------------------- |
- * | a whole server: routes, TLS, an end on SIGTERM   | transport/http/middle/uv_app.h           |
+ * | a whole server: routes, TLS, an end on SIGTERM   | transport/http/middleware/uv_app.h           |
  * | its parts: listening, limits, certificates       | transport/http/server/uv_http_server.h   |
  * | a loop for each core                             | transport/http/server/uv_http_threads.h  |
  * | files of a folder                                | transport/http/server/uv_http_files.h    |
@@ -44,7 +44,7 @@ extern "C" {
 #include "transport/http/client/uv_http_client.h"
 #include "transport/http/conditional.h"
 #include "transport/http/cookie/cookie_jar.h"
-#include "transport/http/middle/uv_app.h"
+#include "transport/http/middleware/uv_app.h"
 #include "transport/http/server/uv_http_files.h"
 #include "transport/http/server/uv_http_server.h"
 #include "transport/http/server/uv_http_threads.h"

@@ -1,25 +1,25 @@
-/* node/api/api.h - what the control API asks of this node: the answers behind rpc/api.h, a file for each subject.
+/* node/api/api.h - what the control API asks of this node: the answers behind rpc/api/api.h, a file for each subject.
  *
- * Life: plain calls; those with a call finish it as rpc/api.h says. Threads: the loop's. Purity: none.
+ * Life: plain calls; those with a call finish it as rpc/api/api.h says. Threads: the loop's. Purity: none.
  */
 #ifndef GN_NODE_API_API_H
 #define GN_NODE_API_API_H
 
 #include "node/limits/limits.h"
-#include "node/machine.h"
-#include "node/node_inside.h"
-#include "node/reach/nat.h"
-#include "node/reach/reach.h"
+#include "node/state.h"
+#include "node/system/checks.h"
+#include "node/traversal/nat.h"
+#include "node/traversal/traversal.h"
 
 extern const struct gn_api_ops gn_node_api_ops; /* table.c */
 
 /* ---- tls.c: the API over HTTPS and HTTP/3 ---- */
 
 /* Listens if --api-tls says so. Fills why after an error. */
-GN_MUST_CHECK enum gn_err gn_api_tls_open(struct gn_node *n, char why[GN_NODE_WHY_MAX]);
+GN_MUST_CHECK enum gn_err gn_https_open(struct gn_node *n, char why[GN_WHY_MAX]);
 /* Reloads the certificate. After an error, which is also logged, the previous certificate stays in use. */
-enum gn_err gn_api_tls_reload(struct gn_node *n);
-void gn_api_tls_upkeep(struct gn_node *n); /* the same once a day: one of our own is renewed, the end is warned of */
+enum gn_err gn_https_reload(struct gn_node *n);
+void gn_https_upkeep(struct gn_node *n); /* the same once a day: one of our own is renewed, the end is warned of */
 
 /* ---- self.c ---- */
 
@@ -32,7 +32,7 @@ void gn_api_stop(void *node, struct gn_api_call *call);
 
 /* ---- limits.c ---- */
 
-enum gn_config_key gn_api_limit_key(enum gn_limit which); /* the setting with its first value */
+enum gn_config_key gn_api_limit_key(enum gn_query_limit which); /* the setting with its first value */
 /* The rates at some hours, as the settings have them. Returns how many. */
 size_t gn_api_limit_schedule(struct gn_schedule_slot out[GN_LIMITS_SLOTS_MAX], const struct gn_config *c);
 void gn_api_limits(void *node, struct gn_api_call *call);
@@ -43,8 +43,8 @@ void gn_api_metrics(void *node, gn_api_metric_fn emit, void *data);
 /* ---- nat.c ---- */
 
 struct gn_api_ways {
-    struct gn_reach_status reach;
-    struct gn_reach_nat_report nat;
+    struct gn_traversal_status reach;
+    struct gn_traversal_nat_report nat;
     struct gn_addr observed;
 };
 /* "public", "relayed", "private", "unproved", "behind-nat", "unknown" */

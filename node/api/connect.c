@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/api/api.h"
-#include "node/reach/reach.h"
+#include "node/traversal/traversal.h"
 #include "overlay/files/link.h"
 #include "transport/link/link_info.h"
 
@@ -71,14 +71,14 @@ static void on_gone(struct gn_api_call *call)
 
 /* ---- What is told ---------------------------------------------------------------------------------------------- */
 
-static void report_reach_step(struct connecting *c, const struct gn_reach_step *s)
+static void report_reach_step(struct connecting *c, const struct gn_traversal_step *s)
 {
-    const bool by_relay =
-        s->what == GN_REACH_RELAY_ASKED || s->what == GN_REACH_RELAY_READY || s->what == GN_REACH_RELAY_FAILED;
+    const bool by_relay = s->what == GN_TRAVERSAL_RELAY_ASKED || s->what == GN_TRAVERSAL_RELAY_READY ||
+                          s->what == GN_TRAVERSAL_RELAY_FAILED;
     const struct gn_api_reach_step step = {
         .at_us = (int64_t)s->at - (int64_t)c->began,
-        .what = gn_reach_what_name(s->what),
-        .text = gn_reach_what_text(s->what),
+        .what = gn_traversal_what_name(s->what),
+        .text = gn_traversal_what_text(s->what),
         .why = s->why,
         .address = s->via.addr,
         .relay = by_relay ? s->via.id : (struct gn_id){{0}},
@@ -111,19 +111,19 @@ static const char *explain_relayed_path(const struct connecting *c)
 
 static void read_story(struct connecting *c)
 {
-    struct gn_reach_step s;
-    while (gn_reach_story_next(gn_reach_story(c->node->reach), &s, &c->next, &c->peer)) {
+    struct gn_traversal_step s;
+    while (gn_traversal_trace_next(gn_traversal_trace(c->node->reach), &s, &c->next, &c->peer)) {
         if (s.at < c->from)
             continue;
-        c->record = c->record || s.what == GN_REACH_RECORD_FOUND;
-        if (s.what == GN_REACH_RELAY_READY)
+        c->record = c->record || s.what == GN_TRAVERSAL_RECORD_FOUND;
+        if (s.what == GN_TRAVERSAL_RELAY_READY)
             note_seen(c, &s.via.addr);
-        if (s.what == GN_REACH_RELAY_FAILED)
+        if (s.what == GN_TRAVERSAL_RELAY_FAILED)
             c->no_relay = s.why;
-        if (s.what == GN_REACH_PROBED)
+        if (s.what == GN_TRAVERSAL_PROBED)
             c->not_direct = NULL; /* another attempt */
-        c->searches = s.what == GN_REACH_SEARCH || (c->searches && s.what != GN_REACH_CLOSED);
-        if (s.what == GN_REACH_CLOSED)
+        c->searches = s.what == GN_TRAVERSAL_SEARCH || (c->searches && s.what != GN_TRAVERSAL_CLOSED);
+        if (s.what == GN_TRAVERSAL_CLOSED)
             c->not_direct = s.why;
         report_reach_step(c, &s);
     }
@@ -211,7 +211,7 @@ static void on_found(void *data, const struct gn_op_event *ev)
         if (!gn_id_eq(&ev->closest[i].id, &c->peer))
             continue;
         if (c->stream)
-            gn_reach_hint(c->node->reach, &ev->closest[i]);
+            gn_traversal_hint(c->node->reach, &ev->closest[i]);
         else if (open_stream(c, &ev->closest[i].addr))
             c->stream = NULL; /* the timer tells */
     }
@@ -244,7 +244,7 @@ static void begin_connecting(struct connecting *c)
         c->addrs[c->addrs_len++] = known.addr;
     enum gn_err err = open_stream(c, c->addrs_len > 0 ? &c->addrs[0] : &nowhere);
     for (size_t i = 1; !err && !stands && i < c->addrs_len; i++)
-        gn_reach_hint(c->node->reach, &(struct gn_contact){.id = c->peer, .addr = c->addrs[i]});
+        gn_traversal_hint(c->node->reach, &(struct gn_contact){.id = c->peer, .addr = c->addrs[i]});
     if (err) {
         gn_api_fail(end_connecting(c), err, err == GN_E_FULL ? "too many connections: try again" : NULL);
         return;

@@ -13,7 +13,7 @@ static const enum gn_config_key keys[GN_LIMIT_KINDS] = {
     [GN_LIMIT_FETCHED] = GN_CONF_LIMIT_FETCHED, [GN_LIMIT_UPLOADED] = GN_CONF_LIMIT_UPLOADED,
 };
 
-enum gn_config_key gn_api_limit_key(enum gn_limit which)
+enum gn_config_key gn_api_limit_key(enum gn_query_limit which)
 {
     return keys[which];
 }
@@ -26,7 +26,7 @@ size_t gn_api_limit_schedule(struct gn_schedule_slot out[GN_LIMITS_SLOTS_MAX], c
     return len;
 }
 
-static const char *unit_of(enum gn_limit which)
+static const char *unit_of(enum gn_query_limit which)
 {
     switch (which) {
     case GN_LIMIT_UP:
@@ -48,7 +48,7 @@ static const char *unit_of(enum gn_limit which)
     return "bytes";
 }
 
-static uint64_t used_of(struct gn_node *n, const struct gn_limit_state *state, enum gn_limit which)
+static uint64_t used_of(struct gn_node *n, const struct gn_limit_state *state, enum gn_query_limit which)
 {
     if (which == GN_LIMIT_CONNECTIONS)
         return gn_links_len(gn_host_links(n->host));
@@ -68,8 +68,8 @@ void gn_api_limits(void *node, struct gn_api_call *call)
     for (unsigned i = 0; i < GN_LIMIT_KINDS; i++)
         items[i] = (struct gn_api_limit){.name = states[i].name,
                                          .value = states[i].value,
-                                         .unit = unit_of((enum gn_limit)i),
-                                         .used = used_of(n, &states[i], (enum gn_limit)i),
+                                         .unit = unit_of((enum gn_query_limit)i),
+                                         .used = used_of(n, &states[i], (enum gn_query_limit)i),
                                          .binds = states[i].binds,
                                          .scheduled = states[i].scheduled,
                                          .help = gn_config_row(keys[i])->help};
@@ -97,7 +97,7 @@ void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_
     char why[GN_CONF_WHY_MAX];
     uint64_t value = 0;
     unsigned which = 0;
-    while (which < GN_LIMIT_KINDS && strcmp(gn_limits_name((enum gn_limit)which), req->name) != 0)
+    while (which < GN_LIMIT_KINDS && strcmp(gn_limits_name((enum gn_query_limit)which), req->name) != 0)
         which++;
     if (which == GN_LIMIT_KINDS || !n->limits) {
         gn_api_fail(call, n->limits ? GN_E_NOT_FOUND : GN_E_CLOSED,
@@ -109,7 +109,7 @@ void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_
         gn_api_fail(call, err == GN_E_LIMIT ? GN_E_INVALID : err, why[0] ? why : NULL);
         return;
     }
-    if (!gn_limits_may_set(n->limits, (enum gn_limit)which, value)) {
+    if (!gn_limits_may_set(n->limits, (enum gn_query_limit)which, value)) {
         gn_api_fail(call, GN_E_UNSUPPORTED,
                     which == GN_LIMIT_MEMORY
                         ? "this node began without a limit of memory: set it in config.ini, and start the node again"
@@ -117,6 +117,6 @@ void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_
                           "[transport] of config.ini, and start the node again");
         return;
     }
-    gn_limits_override(n->limits, (enum gn_limit)which, value);
+    gn_limits_override(n->limits, (enum gn_query_limit)which, value);
     gn_api_limits(node, call);
 }

@@ -5,8 +5,8 @@
 #include "base/os_clock.h"
 #include "node/api/api.h"
 #include "node/events/events.h"
-#include "node/os_process.h"
-#include "node/reach/reach.h"
+#include "node/system/os_process.h"
+#include "node/traversal/traversal.h"
 #include "transport/link/link_info.h"
 
 /* One counter: a field of a struct of counters, as one sample of `name`. Rows of one name stand together. */
@@ -233,17 +233,17 @@ static void emit_clock(const struct gn_node *n, gn_api_metric_fn emit, void *dat
 /* ---- How peers are reached ---- */
 
 static const struct row reach_rows[] = {
-    ROW(gn_reach_status, counters.bytes, "ghostnet_relay_bytes_total", "Bytes handed on for others, as their relay.",
-        NULL, NULL),
-    ROW(gn_reach_status, counters.packets, "ghostnet_relay_packets_total",
+    ROW(gn_traversal_status, counters.bytes, "ghostnet_relay_bytes_total",
+        "Bytes handed on for others, as their relay.", NULL, NULL),
+    ROW(gn_traversal_status, counters.packets, "ghostnet_relay_packets_total",
         "Packets handed on for others, as their relay.", NULL, NULL),
-    ROW(gn_reach_status, counters.dropped_limit, "ghostnet_relay_dropped_total", "Packets of others that were dropped.",
-        "reason", "limit"),
-    ROW(gn_reach_status, counters.dropped_unknown, "ghostnet_relay_dropped_total",
+    ROW(gn_traversal_status, counters.dropped_limit, "ghostnet_relay_dropped_total",
+        "Packets of others that were dropped.", "reason", "limit"),
+    ROW(gn_traversal_status, counters.dropped_unknown, "ghostnet_relay_dropped_total",
         "Packets of others that were dropped.", "reason", "unknown"),
-    ROW(gn_reach_status, counters.circuits, "ghostnet_relay_circuits_total",
+    ROW(gn_traversal_status, counters.circuits, "ghostnet_relay_circuits_total",
         "Connections of others through this relay.", "outcome", "made"),
-    ROW(gn_reach_status, counters.refused_busy, "ghostnet_relay_circuits_total",
+    ROW(gn_traversal_status, counters.refused_busy, "ghostnet_relay_circuits_total",
         "Connections of others through this relay.", "outcome", "refused"),
 };
 
@@ -259,7 +259,7 @@ static void emit_path(gn_api_metric_fn emit, void *data, struct gn_api_metric *m
 }
 
 /* Of all connections and their bytes: how many are direct, and how many go through relays. */
-static void emit_paths(struct gn_node *n, const struct gn_reach_status *reach, gn_api_metric_fn emit, void *data)
+static void emit_paths(struct gn_node *n, const struct gn_traversal_status *reach, gn_api_metric_fn emit, void *data)
 {
     const struct gn_links *links = gn_host_links(n->host);
     struct gn_quic_counters quic;
@@ -276,13 +276,13 @@ static void emit_paths(struct gn_node *n, const struct gn_reach_status *reach, g
     emit_path(emit, data, &m, "relayed", "out", reach->bytes_out);
 }
 
-static void emit_times(const struct gn_node *n, enum gn_reach_span span, const char *name, const char *help,
+static void emit_times(const struct gn_node *n, enum gn_traversal_span span, const char *name, const char *help,
                        gn_api_metric_fn emit, void *data)
 {
-    const struct gn_reach_times *t = gn_reach_story_times(gn_reach_story(n->reach), span);
-    const struct gn_api_histogram times = {.bounds = gn_reach_story_bounds,
+    const struct gn_traversal_times *t = gn_traversal_trace_times(gn_traversal_trace(n->reach), span);
+    const struct gn_api_histogram times = {.bounds = gn_traversal_trace_bounds,
                                            .counts = t->counts,
-                                           .len = GN_REACH_TIMES,
+                                           .len = GN_TRAVERSAL_TIMES,
                                            .count = t->count,
                                            .sum = (double)t->sum / 1e6};
     emit(data, &(struct gn_api_metric){.name = name, .help = help, .type = GN_API_HISTOGRAM, .histogram = &times});
@@ -290,10 +290,11 @@ static void emit_times(const struct gn_node *n, enum gn_reach_span span, const c
 
 static void emit_tries(const struct gn_node *n, gn_api_metric_fn emit, void *data)
 {
-    static const char *const ports[GN_WAYS_PORTS] = {
-        [GN_WAYS_PORT_UNKNOWN] = "unknown", [GN_WAYS_PORT_KEPT] = "kept", [GN_WAYS_PORT_CHANGES] = "changes"};
-    for (unsigned i = 0; i < 2U * GN_WAYS_PORTS * GN_WAYS_PORTS; i++) {
-        const enum gn_ways_port own = i / 2 / GN_WAYS_PORTS, peer = i / 2 % GN_WAYS_PORTS;
+    static const char *const ports[GN_NAT_CANDIDATES_PORTS] = {[GN_NAT_CANDIDATES_PORT_UNKNOWN] = "unknown",
+                                                               [GN_NAT_CANDIDATES_PORT_KEPT] = "kept",
+                                                               [GN_NAT_CANDIDATES_PORT_CHANGES] = "changes"};
+    for (unsigned i = 0; i < 2U * GN_NAT_CANDIDATES_PORTS * GN_NAT_CANDIDATES_PORTS; i++) {
+        const enum gn_nat_candidates_port own = i / 2 / GN_NAT_CANDIDATES_PORTS, peer = i / 2 % GN_NAT_CANDIDATES_PORTS;
         const struct gn_api_label labels[] = {
             {"own_port", ports[own]}, {"peer_port", ports[peer]}, {"outcome", i % 2 ? "open" : "closed"}};
         const struct gn_api_metric m = {
@@ -302,19 +303,19 @@ static void emit_tries(const struct gn_node *n, gn_api_metric_fn emit, void *dat
             .type = GN_API_COUNTER,
             .labels = labels,
             .labels_len = GN_ARRAY_LEN(labels),
-            .value = (double)gn_reach_story_tries(gn_reach_story(n->reach), own, peer, i % 2)};
+            .value = (double)gn_traversal_trace_tries(gn_traversal_trace(n->reach), own, peer, i % 2)};
         emit(data, &m);
     }
 }
 
 static void emit_reach(struct gn_node *n, gn_api_metric_fn emit, void *data)
 {
-    struct gn_reach_status reach;
-    gn_reach_status(n->reach, &reach);
+    struct gn_traversal_status reach;
+    gn_traversal_status(n->reach, &reach);
     emit_paths(n, &reach, emit, data);
-    emit_times(n, GN_REACH_FIRST_BYTE, "ghostnet_connect_duration_seconds",
+    emit_times(n, GN_TRAVERSAL_FIRST_BYTE, "ghostnet_connect_duration_seconds",
                "From the wish for a connection until bytes could flow, over whatever path.", emit, data);
-    emit_times(n, GN_REACH_DIRECT, "ghostnet_relayed_duration_seconds",
+    emit_times(n, GN_TRAVERSAL_DIRECT, "ghostnet_relayed_duration_seconds",
                "How long connections went through a relay before they were direct; 0: never.", emit, data);
     emit_tries(n, emit, data);
     emit_rows(reach_rows, GN_ARRAY_LEN(reach_rows), &reach, emit, data);

@@ -1,7 +1,7 @@
 #include "node/api/mtu.h"
 
 #include "node/host/host.h"
-#include "node/machine.h"
+#include "node/system/checks.h"
 #include "overlay/overlay.h"
 #include "transport/quic/qmtu.h"
 #include "transport/udp/os_udp.h"

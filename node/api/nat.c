@@ -6,14 +6,14 @@
 #include "base/units.h"
 #include "node/api/api.h"
 
-static void read_nat(const struct gn_node *n, struct gn_reach_nat_report *out)
+static void read_nat(const struct gn_node *n, struct gn_traversal_nat_report *out)
 {
-    *out = (struct gn_reach_nat_report){.mapping = {.state = GN_PORTMAP_NOT_NEEDED}};
+    *out = (struct gn_traversal_nat_report){.mapping = {.state = GN_PORTMAP_NOT_NEEDED}};
     if (n->nat) /* else the node ends */
-        gn_reach_nat_report(n->nat, out);
+        gn_traversal_nat_report(n->nat, out);
 }
 
-static const char *advise_on_nat(const struct gn_reach_nat_report *nat)
+static const char *advise_on_nat(const struct gn_traversal_nat_report *nat)
 {
     if (nat->carrier_nat)
         return "ask the provider for a public address, or use IPv6: behind its NAT no port of yours can be forwarded";
@@ -37,7 +37,7 @@ static const char *advise_on_nat(const struct gn_reach_nat_report *nat)
 
 const char *gn_api_reach_advice(const struct gn_node *n)
 {
-    struct gn_reach_nat_report nat;
+    struct gn_traversal_nat_report nat;
     read_nat(n, &nat);
     return advise_on_nat(&nat);
 }
@@ -55,7 +55,7 @@ static bool is_all_private(const struct gn_node *n)
 }
 
 /* "198.51.100.2:4747, 203.0.113.9:4747" */
-static void print_relays(char *out, size_t cap, const struct gn_reach_status *reach)
+static void print_relays(char *out, size_t cap, const struct gn_traversal_status *reach)
 {
     char text[GN_ADDR_TEXT_MAX];
     size_t at = 0;
@@ -94,10 +94,10 @@ const char *gn_api_judge_reachability(struct gn_node *n, struct gn_machine_repor
     struct gn_overlay *o = gn_host_overlay(n->host);
     const struct gn_addr observed = gn_overlay_observed(o);
     const unsigned long long reached = gn_overlay_counters(o)->probes_answered;
-    char relays[GN_WAYS_RELAYS_MAX * (GN_ADDR_TEXT_MAX + 2U)];
-    struct gn_reach_status reach;
-    struct gn_reach_nat_report nat;
-    gn_reach_status(n->reach, &reach);
+    char relays[GN_NAT_CANDIDATES_RELAYS_MAX * (GN_ADDR_TEXT_MAX + 2U)];
+    struct gn_traversal_status reach;
+    struct gn_traversal_nat_report nat;
+    gn_traversal_status(n->reach, &reach);
     read_nat(n, &nat);
     if (reach.relays_len > 0 && !reach.direct) {
         print_relays(relays, sizeof relays, &reach);
@@ -128,7 +128,7 @@ const char *gn_api_reachability(struct gn_node *n)
 
 /* ---- What was found -------------------------------------------------------------------------------------------- */
 
-static const char *state_name(const struct gn_reach_nat_report *nat)
+static const char *state_name(const struct gn_traversal_nat_report *nat)
 {
     static const char *const names[] = {
         [GN_PORTMAP_ASKING] = "asking",           [GN_PORTMAP_MAPPED] = "mapped",
@@ -138,7 +138,7 @@ static const char *state_name(const struct gn_reach_nat_report *nat)
     return nat->portmap ? names[nat->mapping.state] : "off";
 }
 
-static struct gn_api_portmap portmap_of(const struct gn_reach_nat_report *nat)
+static struct gn_api_portmap portmap_of(const struct gn_traversal_nat_report *nat)
 {
     const bool granted = nat->mapping.state == GN_PORTMAP_MAPPED || nat->mapping.state == GN_PORTMAP_CARRIER_NAT;
     return (struct gn_api_portmap){.state = state_name(nat),
@@ -150,14 +150,14 @@ static struct gn_api_portmap portmap_of(const struct gn_reach_nat_report *nat)
 
 static void check_nat(const struct gn_api_ways *w, struct gn_machine_report *r)
 {
-    const struct gn_reach_nat_report *nat = &w->nat;
+    const struct gn_traversal_nat_report *nat = &w->nat;
     char text[GN_ADDR_TEXT_MAX];
     if (nat->needs_second_stun)
         gn_machine_say(r, "nat", "warn", "add a second STUN server with a different IP address",
                        "the NAT type is unknown, because only one STUN server has answered");
-    if (nat->kind == GN_REACH_NAT_INDEPENDENT)
+    if (nat->kind == GN_TRAVERSAL_NAT_INDEPENDENT)
         gn_machine_say(r, "nat", "ok", NULL, "the router keeps one port for all peers: direct paths can be opened");
-    if (nat->kind == GN_REACH_NAT_DEPENDENT)
+    if (nat->kind == GN_TRAVERSAL_NAT_DEPENDENT)
         gn_machine_say(r, "nat", w->reach.direct ? "ok" : "warn", w->reach.direct ? NULL : advise_on_nat(nat),
                        "the router takes another port for each peer: some connections stay relayed");
     if (nat->mapping.state == GN_PORTMAP_MAPPED) {
@@ -173,7 +173,7 @@ static void check_nat(const struct gn_api_ways *w, struct gn_machine_report *r)
                        "UDP is blocked here: everything goes through %s", w->reach.tunnel);
 }
 
-static void check_relaying(const struct gn_reach_status *reach, struct gn_machine_report *r)
+static void check_relaying(const struct gn_traversal_status *reach, struct gn_machine_report *r)
 {
     char bytes[GN_UNITS_TEXT_MAX];
     gn_units_show_size(bytes, reach->counters.bytes);
@@ -197,7 +197,7 @@ static const char *mapping_of(const struct gn_node *n, const struct gn_addr *obs
 
 void gn_api_describe_ways(struct gn_node *n, struct gn_api_nat *out, struct gn_api_ways *w, struct gn_machine_report *r)
 {
-    gn_reach_status(n->reach, &w->reach);
+    gn_traversal_status(n->reach, &w->reach);
     read_nat(n, &w->nat);
     w->observed = gn_overlay_observed(gn_host_overlay(n->host));
     check_nat(w, r);
@@ -206,7 +206,7 @@ void gn_api_describe_ways(struct gn_node *n, struct gn_api_nat *out, struct gn_a
                                .mapping = mapping_of(n, &w->observed),
                                .external = &w->observed,
                                .external_len = w->observed.family != GN_ADDR_NONE,
-                               .nat = gn_reach_nat_kind_name(w->nat.kind),
+                               .nat = gn_traversal_nat_kind_name(w->nat.kind),
                                .carrier_nat = w->nat.carrier_nat,
                                .portmap = portmap_of(&w->nat),
                                .neighbours = w->nat.neighbours,

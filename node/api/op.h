@@ -6,7 +6,7 @@
 #ifndef GN_NODE_API_OP_H
 #define GN_NODE_API_OP_H
 
-#include "node/node_inside.h"
+#include "node/state.h"
 
 struct gn_api_op;
 typedef void (*gn_api_op_fn)(struct gn_api_op *op, const struct gn_op_event *event);

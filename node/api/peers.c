@@ -6,7 +6,7 @@
 #include "node/api/api.h"
 #include "node/api/op.h"
 #include "node/events/events.h"
-#include "node/reach/reach.h"
+#include "node/traversal/traversal.h"
 #include "transport/link/link_info.h"
 
 #define CONNECT_WITHIN_S 3U
@@ -67,7 +67,7 @@ static void set_path(struct gn_node *n, struct gn_api_peer *out, const struct gn
     }
     out->path = "relayed";
     out->rtt_us = link->rtt;
-    if (gn_reach_relay_of(n->reach, &out->relay, &seen, &link->peer.addr) && !out->in_table)
+    if (gn_traversal_relay_of(n->reach, &out->relay, &seen, &link->peer.addr) && !out->in_table)
         out->contact.addr = seen;
 }
 

@@ -4,7 +4,7 @@
 
 #include "node/api/api.h"
 #include "node/topics/topics.h"
-#include "rpc/api_topic.h"
+#include "rpc/api/topics.h"
 
 static void fail_topic_call(struct gn_api_call *call, enum gn_err err)
 {

@@ -13,8 +13,8 @@
 #include "base/os_file.h"
 #include "node/backup/entries.h"
 #include "node/backup/os_sealed.h"
-#include "node/os_datadir.h"
-#include "node/os_notify.h"
+#include "node/system/os_datadir.h"
+#include "node/system/os_notify.h"
 
 #define RESTORING "restore.part" /* in the data folder: what is not in place yet */
 #define TELL_EVERY (UINT64_C(64) << 20)

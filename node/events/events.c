@@ -11,10 +11,10 @@
 #include "base/map.h"
 #include "base/os_clock.h"
 #include "node/api/api.h"
-#include "node/node_inside.h"
-#include "node/reach/reach.h"
+#include "node/state.h"
+#include "node/traversal/traversal.h"
 #include "overlay/msg/record.h"
-#include "rpc/api_event.h"
+#include "rpc/api/events.h"
 
 #define GN_EVENTS_SAMPLES 720U /* an hour */
 #define GN_EVENTS_TIMES 13U    /* steps of the histogram of lookups */
@@ -64,7 +64,7 @@ struct gn_events {
     struct gn_api_brief brief;
     const char *reachability;
     struct gn_addr observed;
-    struct gn_id relays[GN_WAYS_RELAYS_MAX]; /* through which we are reached; zeros behind them */
+    struct gn_id relays[GN_NAT_CANDIDATES_RELAYS_MAX]; /* through which we are reached; zeros behind them */
 };
 
 static bool has_listeners(const struct gn_events *e);
@@ -208,9 +208,9 @@ static void compare_network(struct gn_events *e, bool silent)
 {
     const char *reachability = gn_api_reachability(e->node);
     struct gn_addr observed = gn_overlay_observed(gn_host_overlay(e->node->host));
-    struct gn_id relays[GN_WAYS_RELAYS_MAX] = {0};
-    struct gn_reach_status reach;
-    gn_reach_status(e->node->reach, &reach);
+    struct gn_id relays[GN_NAT_CANDIDATES_RELAYS_MAX] = {0};
+    struct gn_traversal_status reach;
+    gn_traversal_status(e->node->reach, &reach);
     for (size_t i = 0; i < reach.relays_len; i++)
         relays[i] = reach.relays[i].id;
     bool same = e->reachability && strcmp(reachability, e->reachability) == 0 && gn_addr_eq(&observed, &e->observed) &&

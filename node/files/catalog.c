@@ -401,9 +401,9 @@ static enum gn_err read_folder_manifest(const struct gn_files_catalog *c, uint8_
 
 static void manifest_member_id(struct gn_id *out, const struct gn_manifest_entry *e)
 {
-    struct gn_tree_hash root;
+    struct gn_merkle_hash root;
     memcpy(root.b, e->root, sizeof root.b);
-    gn_tree_content_id(out, e->length, &root);
+    gn_merkle_content_id(out, e->length, &root);
 }
 
 enum gn_err gn_files_folder_contents(const struct gn_files_catalog *c, struct gn_id **out, size_t *len,

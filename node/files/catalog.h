@@ -13,7 +13,7 @@
 #include "node/files/pool.h"
 #include "overlay/files/link.h"
 #include "overlay/files/manifest.h"
-#include "rpc/api.h"
+#include "rpc/api/api.h"
 
 #define GN_FILES_ITEMS_MAX (1U << 20U) /* files known, members of folders included */
 #define GN_FILES_OTHERS 4U
@@ -28,7 +28,7 @@ enum gn_files_state {
 
 struct gn_files_item {
     struct gn_id id;
-    struct gn_tree_hash root;
+    struct gn_merkle_hash root;
     uint64_t length; /* of the content: of a folder, its manifest */
     uint64_t total;  /* bytes of the file or of all files in the folder */
     uint64_t served;

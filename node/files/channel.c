@@ -22,7 +22,7 @@
 struct gn_files_channels {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
-    struct gn_files_gets *gets;
+    struct gn_files_parts *gets;
     size_t len;
     uint64_t backlog; /* bytes that came and wait for threads */
 };
@@ -76,7 +76,7 @@ struct range {
     struct gn_list waiting;
     struct piece *filling; /* not yet with a thread; NULL: none */
     struct gn_files_accept accept;
-    struct gn_tree_hash hashes[]; /* uncles, then the leaves of the group */
+    struct gn_merkle_hash hashes[]; /* uncles, then the leaves of the group */
 };
 
 struct gn_files_channel {
@@ -103,7 +103,7 @@ struct gn_files_channel {
     gn_time_us pumped_at;
     /* A proof covers a whole group, so it is requested once for consecutive blocks of that group. */
     struct group requested, proved;
-    struct gn_tree_hash *proof; /* of `proved`; NULL: none */
+    struct gn_merkle_hash *proof; /* of `proved`; NULL: none */
 };
 
 static void send_channel_event(struct gn_files_channel *c, struct gn_files_channel_event ev)
@@ -197,7 +197,7 @@ static void on_piece_written(struct gn_files_write *w)
 static void write_piece(struct piece *p)
 {
     struct range *r = p->range;
-    struct gn_files_get *g = r->err ? NULL : gn_files_get_find(r->channel->all->gets, r->get);
+    struct gn_files_part *g = r->err ? NULL : gn_files_part_find(r->channel->all->gets, r->get);
     if (!g) { /* it is not wanted any more */
         free_piece(p);
         return;
@@ -205,7 +205,7 @@ static void write_piece(struct piece *p)
     p->write.leaves = &r->hashes[r->uncles + (size_t)(p->write.first - r->group_first)];
     p->write.proof = r->short_one ? &r->accept : NULL;
     p->write.done = on_piece_written;
-    gn_files_get_write(g, &p->write);
+    gn_files_part_write(g, &p->write);
 }
 
 /* What was collected goes to a thread. */
@@ -239,16 +239,16 @@ static bool begin_piece(struct range *r, uint64_t first)
 /* Not when another provider was faster. */
 static bool are_leaves_wanted(const struct range *r, uint64_t first, uint64_t count)
 {
-    const struct gn_files_get *g = r->err ? NULL : gn_files_get_find(r->channel->all->gets, r->get);
+    const struct gn_files_part *g = r->err ? NULL : gn_files_part_find(r->channel->all->gets, r->get);
     uint64_t missing = 0, run = 0;
-    return g && gn_blob_part_missing(gn_files_get_part(g), &missing, &run, first, 1) && missing < first + count;
+    return g && gn_blob_part_missing(gn_files_part_part(g), &missing, &run, first, 1) && missing < first + count;
 }
 
 /* Takes buf with the next leaves. */
 static void add_leaves(struct range *r, struct gn_files_buf *buf)
 {
     struct gn_files_pool *pool = r->channel->all->pool;
-    const uint64_t first = r->next, count = gn_tree_leaves(buf->len);
+    const uint64_t first = r->next, count = gn_merkle_leaves(buf->len);
     const bool wanted = are_leaves_wanted(r, first, count);
     r->next += count;
     if (!wanted)
@@ -280,13 +280,13 @@ static void complete_range(struct range *r, enum gn_err err)
 
 /* ---- a range: its beginning ---- */
 
-static enum gn_err new_range(struct range **out, struct gn_files_channel *c, const struct gn_files_get *g,
+static enum gn_err new_range(struct range **out, struct gn_files_channel *c, const struct gn_files_part *g,
                              const struct expect *e)
 {
-    const uint64_t length = gn_files_get_what(g)->length;
+    const uint64_t length = gn_files_part_what(g)->length;
     uint64_t group = 0;
-    const uint64_t leaves = gn_tree_range_at(&group, length, e->first, GN_TREE_GROUP_LEAVES);
-    const size_t uncles = gn_tree_uncles(length, group, leaves);
+    const uint64_t leaves = gn_merkle_range_at(&group, length, e->first, GN_MERKLE_GROUP_LEAVES);
+    const size_t uncles = gn_merkle_uncles(length, group, leaves);
     struct range *r =
         gn_alloc_zeroed(c->all->env->alloc, 1, sizeof *r + (uncles + (size_t)leaves) * sizeof r->hashes[0]);
     *out = r;
@@ -322,7 +322,7 @@ static void on_proof_accepted(struct gn_files_accept *a)
 /* The proof is there. */
 static void accept_proof(struct range *r)
 {
-    struct gn_files_get *g = gn_files_get_find(r->channel->all->gets, r->get);
+    struct gn_files_part *g = gn_files_part_find(r->channel->all->gets, r->get);
     if (!g) {
         r->accepted = true; /* its pieces will find that they are not wanted */
         return;
@@ -333,11 +333,11 @@ static void accept_proof(struct range *r)
                                          .uncles = r->hashes,
                                          .uncles_len = r->uncles,
                                          .done = on_proof_accepted};
-    r->short_one = gn_files_get_is_short(g);
+    r->short_one = gn_files_part_is_short(g);
     r->accepting = !r->short_one;
     r->accepted = r->short_one;
     if (!r->short_one)
-        gn_files_get_accept(g, &r->accept);
+        gn_files_part_accept(g, &r->accept);
 }
 
 /* ---- replies ---- */
@@ -359,7 +359,7 @@ static void await_next_reply(struct gn_files_channel *c)
 
 static bool is_same_group(const struct group *group, const struct expect *e)
 {
-    return group->get == e->get && group->number == e->first / GN_TREE_GROUP_LEAVES;
+    return group->get == e->get && group->number == e->first / GN_MERKLE_GROUP_LEAVES;
 }
 
 static void receive_refusal_reply(struct gn_files_channel *c, const struct gn_contact *other)
@@ -422,7 +422,7 @@ static void remember_proof(struct gn_files_channel *c)
     const struct range *r = c->range;
     gn_alloc_free(c->all->env->alloc, c->proof);
     c->proof = r->count < r->group_count ? gn_alloc_zeroed(c->all->env->alloc, 1, proof_bytes(r)) : NULL;
-    c->proved = (struct group){.get = c->proof ? r->get : 0, .number = r->first / GN_TREE_GROUP_LEAVES};
+    c->proved = (struct group){.get = c->proof ? r->get : 0, .number = r->first / GN_MERKLE_GROUP_LEAVES};
     if (c->proof)
         memcpy(c->proof, r->hashes, proof_bytes(r));
 }
@@ -443,7 +443,7 @@ static void skip_unproved_range(struct gn_files_channel *c)
 static enum gn_err begin_range_reply(struct gn_files_channel *c)
 {
     const struct expect *e = expected_reply(c);
-    const struct gn_files_get *g = gn_files_get_find(c->all->gets, e->get);
+    const struct gn_files_part *g = gn_files_part_find(c->all->gets, e->get);
     if (!g) { /* it came from elsewhere meanwhile */
         c->step = STEP_SKIP;
         c->left = c->reply.len;
@@ -458,7 +458,7 @@ static enum gn_err begin_range_reply(struct gn_files_channel *c)
     if (err)
         return err;
     const struct range *r = c->range;
-    c->left = gn_tree_range_len(r->length, r->first, r->count);
+    c->left = gn_merkle_range_len(r->length, r->first, r->count);
     const uint64_t want = (with_proof ? GN_FILE_WIRE_PROOF + proof_bytes(r) : 0) + c->left;
     if (((c->reply.flags & GN_FILE_WIRE_HAS_PROOF) != 0) != with_proof || c->reply.len != want)
         return GN_E_MALFORMED;
@@ -629,12 +629,12 @@ enum gn_err gn_files_channel_query_promise(struct gn_files_channel *c, uint32_t 
                         GN_FILE_WIRE_WANT_PROMISE);
 }
 
-enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_get *g, uint32_t file,
+enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_part *g, uint32_t file,
                                      uint32_t range, bool may_refer)
 {
-    const struct gn_blob_part *part = gn_files_get_part(g);
+    const struct gn_blob_part *part = gn_files_part_part(g);
     GN_CHECK(part);
-    const uint64_t size = gn_files_get_range_leaves(g), start = range * size;
+    const uint64_t size = gn_files_part_range_leaves(g), start = range * size;
     const uint64_t leaves = gn_blob_part_leaves(part);
     const uint64_t end = leaves - start < size ? leaves : start + size;
     uint64_t first = 0, run = 0;
@@ -648,12 +648,12 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn
                        .range = range,
                        .first = (uint32_t)first,
                        .count = (uint32_t)(last - first),
-                       .get = gn_files_get_serial(g)};
-    unsigned flags = is_same_group(&c->requested, &e) && size < GN_TREE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
-    if (!c->reveal && gn_files_get_is_in_blocks(g))
+                       .get = gn_files_part_serial(g)};
+    unsigned flags = is_same_group(&c->requested, &e) && size < GN_MERKLE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
+    if (!c->reveal && gn_files_part_is_in_blocks(g))
         flags |= GN_FILE_WIRE_IN_BLOCKS | (may_refer ? GN_FILE_WIRE_MAY_REFER : 0U);
-    c->requested = (struct group){.get = e.get, .number = first / GN_TREE_GROUP_LEAVES};
-    return send_request(c, &e, &gn_files_get_what(g)->id, (uint8_t)flags);
+    c->requested = (struct group){.get = e.get, .number = first / GN_MERKLE_GROUP_LEAVES};
+    return send_request(c, &e, &gn_files_part_what(g)->id, (uint8_t)flags);
 }
 
 void gn_files_channel_path(const struct gn_files_channel *c, struct gn_fetch_path *out)
@@ -702,8 +702,8 @@ static void on_channel_closed(void *user, enum gn_err err)
         send_channel_event(
             c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_LOST, .err = err, .too_old = too_old});
     c->range = NULL;
-    if (r && c->buf && c->buf->len >= GN_TREE_LEAF) { /* On a slow link, these leaves took long to arrive. */
-        c->buf->len -= c->buf->len % GN_TREE_LEAF;
+    if (r && c->buf && c->buf->len >= GN_MERKLE_LEAF) { /* On a slow link, these leaves took long to arrive. */
+        c->buf->len -= c->buf->len % GN_MERKLE_LEAF;
         add_leaves(r, c->buf);
         c->buf = NULL;
     }
@@ -784,7 +784,7 @@ bool gn_files_channel_is_excused(const struct gn_files_channel *c, gn_time_us no
 /* ---- what all share ---- */
 
 enum gn_err gn_files_channels_new(struct gn_files_channels **out, const struct gn_files_env *env,
-                                  struct gn_files_pool *pool, struct gn_files_gets *gets)
+                                  struct gn_files_pool *pool, struct gn_files_parts *gets)
 {
     struct gn_files_channels *all = gn_alloc_zeroed(env->alloc, 1, sizeof *all);
     *out = all;

@@ -6,7 +6,7 @@
 #ifndef GN_NODE_FILES_CHANNEL_H
 #define GN_NODE_FILES_CHANNEL_H
 
-#include "node/files/get.h"
+#include "node/files/part.h"
 #include "overlay/files/fetch.h"
 #include "overlay/files/wire.h"
 
@@ -42,7 +42,7 @@ struct gn_files_channel_event {
 typedef void (*gn_files_channel_fn)(void *owner, const struct gn_files_channel_event *ev);
 
 GN_MUST_CHECK enum gn_err gn_files_channels_new(struct gn_files_channels **out, const struct gn_files_env *env,
-                                                struct gn_files_pool *pool, struct gn_files_gets *gets);
+                                                struct gn_files_pool *pool, struct gn_files_parts *gets);
 void gn_files_channels_free(struct gn_files_channels *all); /* a quiet one */
 
 /* Gives out. UNSUPPORTED: a host without links. NO_MEMORY, errors of gn_links_open. */
@@ -70,9 +70,9 @@ GN_MUST_CHECK enum gn_err gn_files_channel_query(struct gn_files_channel *c, uin
  * question ends the stream. */
 GN_MUST_CHECK enum gn_err gn_files_channel_query_promise(struct gn_files_channel *c, uint32_t file,
                                                          const struct gn_id *content);
-/* Requests the missing leaves of a range, which has gn_files_get_range_leaves leaves. With `may_refer`, the provider
+/* Requests the missing leaves of a range, which has gn_files_part_range_leaves leaves. With `may_refer`, the provider
  * may reply ELSEWHERE. EXISTS: no leaf is missing. */
-GN_MUST_CHECK enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_get *g,
+GN_MUST_CHECK enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_part *g,
                                                    uint32_t file, uint32_t range, bool may_refer);
 /* Fills `out` with the timing of the channel's connection, and the number of requests that its provider accepts. */
 void gn_files_channel_path(const struct gn_files_channel *c, struct gn_fetch_path *out);

@@ -11,8 +11,8 @@
 #include "base/os_random.h"
 #include "base/utf8.h"
 #include "node/files/announce.h"
-#include "node/files/keep.h"
-#include "node/files/os_get.h"
+#include "node/files/eviction.h"
+#include "node/files/os_part.h"
 #include "node/host/advice.h"
 #include "node/limits/limits.h"
 #include "overlay/files/fetch.h"
@@ -21,7 +21,7 @@
 #include "overlay/files/wire.h"
 #include "overlay/msg/record.h"
 #include "overlay/sodium_crypto.h"
-#include "storage/os_blob_sync.h"
+#include "storage/blob/os_blob_sync.h"
 
 #define WINDOW (UINT64_C(64) * 1024U * 1024U) /* bytes asked for, all transfers together */
 #define TRANSFERS_MAX 100U                    /* at work; more are refused */
@@ -66,7 +66,7 @@ struct provider {
 };
 
 struct file {
-    struct gn_files_get *get;
+    struct gn_files_part *get;
     uint32_t number; /* of the scheduler's file; UINT32_MAX: none */
 };
 
@@ -96,7 +96,7 @@ struct transfer {
     bool announced;
     bool awaits_room; /* in the data folder: its files begin when there is some */
     bool admitted;    /* there is, or no limit */
-    struct gn_tree_hash root;
+    struct gn_merkle_hash root;
     uint64_t length; /* of the content */
     /* a folder */
     uint8_t *manifest_bytes;
@@ -106,7 +106,7 @@ struct transfer {
     bool resumed;      /* it was cut off, by a stop or a kill */
     bool synced;       /* the small files of the folder are on the disk */
     bool disk_missing; /* its disk is not mounted, and `detail` says so */
-    bool syncing;      /* storage/os_blob_sync.h: between begin and end */
+    bool syncing;      /* storage/blob/os_blob_sync.h: between begin and end */
     uint32_t lost_seen;
     unsigned rounds;     /* how often a failed sync has made the small files come again */
     uint64_t folder_ino; /* of the folder that it goes into; 0: not known yet */
@@ -133,7 +133,7 @@ struct gn_files_download {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
-    struct gn_files_gets *gets;
+    struct gn_files_parts *gets;
     struct gn_files_channels *channels;
     struct gn_list transfers;
     uint64_t next_transfer, fetched_bytes;
@@ -147,8 +147,8 @@ struct gn_files_download {
 
 static void complete_transfer(struct transfer *t);
 static void fill_files(struct transfer *t);
-static void on_get_opened(void *owner, struct gn_files_get *g, enum gn_err err);
-static void on_get_finished(void *owner, struct gn_files_get *g, enum gn_err err);
+static void on_get_opened(void *owner, struct gn_files_part *g, enum gn_err err);
+static void on_get_finished(void *owner, struct gn_files_part *g, enum gn_err err);
 static enum gn_err choose_place(struct transfer *t);
 static void end_transfer(struct transfer *t, enum transfer_state state, enum gn_err err, const char *detail);
 static void close_channel(struct transfer *t, uint32_t provider);
@@ -158,7 +158,7 @@ static void notify_watchers(struct transfer *t, bool ended);
 
 /* ---- what it has ---- */
 
-static struct file *file_of(struct transfer *t, const struct gn_files_get *g)
+static struct file *file_of(struct transfer *t, const struct gn_files_part *g)
 {
     size_t i = 0;
     while (i < t->files_len && t->files[i].get != g)
@@ -167,7 +167,7 @@ static struct file *file_of(struct transfer *t, const struct gn_files_get *g)
     return &t->files[i];
 }
 
-static struct gn_files_get *find_file(const struct transfer *t, uint32_t number)
+static struct gn_files_part *find_file(const struct transfer *t, uint32_t number)
 {
     for (size_t i = 0; t->fetch && number != UINT32_MAX && i < t->files_len; i++) {
         if (t->files[i].number == number)
@@ -182,7 +182,7 @@ static uint64_t count_have(const struct transfer *t)
     if (t->state != TRANSFER_RUNNING || t->phase != TRANSFER_FILES)
         return have;
     for (size_t i = 0; i < t->files_len; i++) {
-        const struct gn_blob_part *part = gn_files_get_part(t->files[i].get);
+        const struct gn_blob_part *part = gn_files_part_part(t->files[i].get);
         if (part)
             have += gn_blob_part_bytes(part);
     }
@@ -203,22 +203,22 @@ static void note_trouble(struct transfer *t, uint32_t provider, enum transfer_tr
     p->trouble_file = file;
 }
 
-static const struct gn_files_get *find_waiting_file(const struct transfer *t)
+static const struct gn_files_part *find_waiting_file(const struct transfer *t)
 {
     for (size_t i = 0; i < t->files_len; i++) {
-        const struct gn_files_get *g = t->files[i].get;
-        if (gn_files_get_state(g) == GN_FILES_GET_RUNNING && !gn_files_get_is_finishing(g))
+        const struct gn_files_part *g = t->files[i].get;
+        if (gn_files_part_state(g) == GN_FILES_GET_RUNNING && !gn_files_part_is_finishing(g))
             return g;
     }
     return NULL;
 }
 
 /* Below the folder that is fetched, or by itself. */
-static const char *shown_name_of(const struct transfer *t, const struct gn_files_get *g)
+static const char *shown_name_of(const struct transfer *t, const struct gn_files_part *g)
 {
     if (!g || t->phase != TRANSFER_FILES || !t->link.folder || !t->place)
         return t->link.name;
-    return gn_files_get_what(g)->target + strlen(t->place) + 1U;
+    return gn_files_part_what(g)->target + strlen(t->place) + 1U;
 }
 
 static void escape_name(char out[NAME_SHOWN + 1U], const char *name)
@@ -288,7 +288,7 @@ static const struct {
 static void explain_waiting(const struct transfer *t, char out[TRANSFER_DETAIL])
 {
     const struct blame b = find_blame(t);
-    const struct gn_files_get *g = find_file(t, b.file);
+    const struct gn_files_part *g = find_file(t, b.file);
     char name[NAME_SHOWN + 1U], peer[GN_ID_TEXT_LEN + 1U], addr[GN_ADDR_TEXT_MAX];
     if (b.why <= TRANSFER_SILENT &&
         gn_limits_explain_stall(t->download->env->limits, out, TRANSFER_DETAIL, b.why <= TRANSFER_OFFLINE))
@@ -430,7 +430,7 @@ static void help_waiting_files(struct transfer *t, gn_time_us now)
         return;
     t->help_at = gn_time_add(now, HELP_EVERY);
     for (size_t i = 0; i < t->files_len; i++) {
-        struct transfer *rival = gn_files_get_rival(t->files[i].get);
+        struct transfer *rival = gn_files_part_rival(t->files[i].get);
         if (!rival || rival == t)
             continue;
         name_providers_to(t, rival);
@@ -510,7 +510,7 @@ static void fail_transfer(struct transfer *t, enum gn_err err, const char *detai
 
 static enum gn_err add_wanted_file(struct transfer *t, const struct gn_blob_state *what, bool folder)
 {
-    struct gn_files_get_config config = {
+    struct gn_files_part_config config = {
         .what = *what,
         .folder = folder,
         .overwrite = t->overwrite,
@@ -525,28 +525,28 @@ static enum gn_err add_wanted_file(struct transfer *t, const struct gn_blob_stat
     };
     GN_CHECK(t->files_len < TRANSFER_GETS_MAX);
     struct file *file = &t->files[t->files_len];
-    enum gn_err err = gn_files_get_new(&file->get, t->download->gets, &config);
+    enum gn_err err = gn_files_part_new(&file->get, t->download->gets, &config);
     file->number = UINT32_MAX;
     if (err)
         return err;
     t->files_len++;
-    t->shorts_len += gn_files_get_is_short(file->get);
-    t->short_bytes += gn_files_get_is_short(file->get) ? what->length : 0;
+    t->shorts_len += gn_files_part_is_short(file->get);
+    t->short_bytes += gn_files_part_is_short(file->get) ? what->length : 0;
     return GN_OK;
 }
 
-static void drop_file(struct transfer *t, const struct gn_files_get *g)
+static void drop_file(struct transfer *t, const struct gn_files_part *g)
 {
     *file_of(t, g) = t->files[t->files_len - 1U];
     t->files_len--;
-    t->shorts_len -= gn_files_get_is_short(g);
-    t->short_bytes -= gn_files_get_is_short(g) ? gn_files_get_what(g)->length : 0;
+    t->shorts_len -= gn_files_part_is_short(g);
+    t->short_bytes -= gn_files_part_is_short(g) ? gn_files_part_what(g)->length : 0;
 }
 
 static void drop_files(struct transfer *t, bool discard)
 {
     while (t->files_len > 0)
-        gn_files_get_end(t->files[--t->files_len].get, discard);
+        gn_files_part_end(t->files[--t->files_len].get, discard);
 }
 
 /* "<data folder>/<id>.data": content that is kept here. */
@@ -712,7 +712,7 @@ static enum gn_err add_manifest_entry(struct transfer *t, const struct gn_manife
     bool folder = e->type == GN_MANIFEST_FOLDER;
     memcpy(what.root.b, e->root, sizeof what.root.b);
     if (!folder)
-        gn_tree_content_id(&what.id, e->length, &what.root);
+        gn_merkle_content_id(&what.id, e->length, &what.root);
     if (e->type == GN_MANIFEST_PROGRAM)
         what.flags |= GN_BLOB_EXECUTABLE;
     if (!folder && gn_private_has(t->link.private_files, t->manifest_at))
@@ -741,7 +741,7 @@ static size_t open_files_max(const struct transfer *t)
 /* Returns true if another file of the folder may be opened. */
 static bool has_place_for_file(const struct transfer *t)
 {
-    const size_t descriptors_allow = gn_files_gets_max(t->download->gets), longs = t->files_len - t->shorts_len;
+    const size_t descriptors_allow = gn_files_parts_max(t->download->gets), longs = t->files_len - t->shorts_len;
     return t->files_len < open_files_max(t) && t->short_bytes < TRANSFER_SHORT_BYTES && longs < descriptors_allow &&
            longs < TRANSFER_LONG_GETS * open_files_max(t) / TRANSFER_GETS_MIN;
 }
@@ -815,7 +815,7 @@ static void complete_transfer(struct transfer *t)
     enum gn_err err = t->place ? gn_files_item_copied(t->download->catalog, &t->link.root, t->place) : GN_OK;
     const struct gn_files_item *item = gn_files_item_get(t->download->catalog, &t->link.root);
     if (!err && t->link.folder && t->manifest.entries == 0 && t->place)
-        err = gn_os_get_mkdirs(t->place);
+        err = gn_os_part_mkdirs(t->place);
     if (!err && item && (!item->name || (t->place && item->path && strcmp(t->place, item->path) != 0)))
         err = list_content(t); /* it may be known from elsewhere: now it is here, too */
     else if (!err)
@@ -851,7 +851,7 @@ static void fill_files(struct transfer *t)
     if (t->no_more && t->files_len == 0)
         complete_transfer(t);
     else
-        gn_files_gets_start(t->download->gets, gn_os_clock_now());
+        gn_files_parts_start(t->download->gets, gn_os_clock_now());
 }
 
 static enum gn_err switch_kind(struct transfer *t)
@@ -876,7 +876,7 @@ static enum gn_err guess_kind(struct transfer *t)
     if (t->link.folder)
         return may_be_manifest ? GN_OK : switch_kind(t);
     const bool size_fits_file = t->link.has_size && t->link.size == t->length;
-    return may_be_manifest && !size_fits_file && t->place && gn_os_get_is_folder(t->place) ? switch_kind(t) : GN_OK;
+    return may_be_manifest && !size_fits_file && t->place && gn_os_part_is_folder(t->place) ? switch_kind(t) : GN_OK;
 }
 
 /* From the length and root on. */
@@ -889,23 +889,23 @@ static void begin_wanted_files(struct transfer *t)
     }
     t->phase = t->link.folder ? TRANSFER_MANIFEST : TRANSFER_FILES;
     t->total = t->link.folder ? 0 : t->length;
-    const uint32_t range_leaves = t->link.folder ? GN_TREE_GROUP_LEAVES : gn_file_wire_block_leaves(t->length);
-    gn_fetch_set_range_bytes(t->fetch, (uint64_t)range_leaves * GN_TREE_LEAF);
+    const uint32_t range_leaves = t->link.folder ? GN_MERKLE_GROUP_LEAVES : gn_file_wire_block_leaves(t->length);
+    gn_fetch_set_range_bytes(t->fetch, (uint64_t)range_leaves * GN_MERKLE_LEAF);
     if (!t->link.folder && must_await_room(t))
         return;
     err = t->link.folder ? add_manifest(t) : add_single(t);
     if (err)
         fail_transfer(t, err, NULL);
     else
-        gn_files_gets_start(t->download->gets, gn_os_clock_now());
+        gn_files_parts_start(t->download->gets, gn_os_clock_now());
 }
 
 /* ---- a file opens, and is finished ---- */
 
-static void mark_present_ranges(struct transfer *t, const struct gn_files_get *g)
+static void mark_present_ranges(struct transfer *t, const struct gn_files_part *g)
 {
-    const struct gn_blob_part *part = gn_files_get_part(g);
-    const uint64_t leaves = gn_blob_part_leaves(part), size = gn_files_get_range_leaves(g);
+    const struct gn_blob_part *part = gn_files_part_part(g);
+    const uint64_t leaves = gn_blob_part_leaves(part), size = gn_files_part_range_leaves(g);
     const uint32_t ranges = (uint32_t)((leaves + size - 1U) / size);
     uint64_t at, run; /* the next missing leaf: looked for once, not from each range anew */
     (void)gn_blob_part_missing(part, &at, &run, 0, 1);
@@ -928,25 +928,25 @@ static void pump_after(struct transfer *t, bool is_short)
         pump_transfer(t);
 }
 
-static void schedule_ranges(struct transfer *t, struct gn_files_get *g)
+static void schedule_ranges(struct transfer *t, struct gn_files_part *g)
 {
-    if (gn_blob_part_complete(gn_files_get_part(g))) {
-        gn_files_get_finish(g);
+    if (gn_blob_part_complete(gn_files_part_part(g))) {
+        gn_files_part_finish(g);
         return;
     }
-    enum gn_err err = gn_fetch_file_add(t->fetch, &file_of(t, g)->number, gn_files_get_what(g)->length);
+    enum gn_err err = gn_fetch_file_add(t->fetch, &file_of(t, g)->number, gn_files_part_what(g)->length);
     if (err) {
         fail_transfer(t, err, NULL);
         return;
     }
     mark_present_ranges(t, g);
-    pump_after(t, gn_files_get_is_short(g));
+    pump_after(t, gn_files_part_is_short(g));
 }
 
-static void fail_get(struct transfer *t, const struct gn_files_get *g, enum gn_err err)
+static void fail_get(struct transfer *t, const struct gn_files_part *g, enum gn_err err)
 {
     char detail[TRANSFER_DETAIL];
-    const char *target = gn_files_get_what(g)->target;
+    const char *target = gn_files_part_what(g)->target;
     if (err == GN_E_REFUSED) {
         (void)snprintf(detail, sizeof detail, "a symbolic link leads out of the folder: %.160s", target);
         fail_transfer(t, err, detail);
@@ -962,12 +962,12 @@ static void fail_get(struct transfer *t, const struct gn_files_get *g, enum gn_e
         return;
     }
     (void)snprintf(detail, sizeof detail, "%s is at %.160s already",
-                   gn_os_get_is_folder(target) ? "a folder" : "another file", target);
+                   gn_os_part_is_folder(target) ? "a folder" : "another file", target);
     fail_transfer(t, err, detail);
 }
 
 /* The folder is missing, or an empty one is in its place: what came already is on a disk that is not mounted. */
-static void wait_for_disk(struct transfer *t, struct gn_files_get *g)
+static void wait_for_disk(struct transfer *t, struct gn_files_part *g)
 {
     if (!t->disk_missing)
         GN_LOG(t->download->env->log, GN_LOG_WARN, "files.transfer.away", GN_F_U64("transfer", t->id),
@@ -976,12 +976,12 @@ static void wait_for_disk(struct transfer *t, struct gn_files_get *g)
     (void)snprintf(t->detail, sizeof t->detail,
                    "waits for the disk of %.160s: it is not mounted, or the folder is gone",
                    t->place ? t->place : "the data folder");
-    gn_files_get_retry(g, gn_time_add(gn_os_clock_now(), AWAY_AGAIN));
+    gn_files_part_retry(g, gn_time_add(gn_os_clock_now(), AWAY_AGAIN));
 }
 
-static void note_target_folder(struct transfer *t, const struct gn_files_get *g)
+static void note_target_folder(struct transfer *t, const struct gn_files_part *g)
 {
-    const struct gn_blob_state *what = gn_files_get_what(g);
+    const struct gn_blob_state *what = gn_files_part_what(g);
     if (t->disk_missing)
         t->detail[0] = '\0';
     t->disk_missing = false;
@@ -992,7 +992,7 @@ static void note_target_folder(struct transfer *t, const struct gn_files_get *g)
         save_transfers(t->download);
 }
 
-static void on_get_opened(void *owner, struct gn_files_get *g, enum gn_err err)
+static void on_get_opened(void *owner, struct gn_files_part *g, enum gn_err err)
 {
     struct transfer *t = owner;
     if (err == GN_E_AGAIN) {
@@ -1007,22 +1007,22 @@ static void on_get_opened(void *owner, struct gn_files_get *g, enum gn_err err)
         schedule_ranges(t, g);
 }
 
-static enum gn_err index_file(const struct transfer *t, const struct gn_files_get *g)
+static enum gn_err index_file(const struct transfer *t, const struct gn_files_part *g)
 {
     bool single = !t->link.folder;
-    if (!gn_files_get_entry(g))
+    if (!gn_files_part_entry(g))
         return GN_OK;
-    struct gn_blob_entry entry = *gn_files_get_entry(g);
-    entry.flags |= gn_files_get_what(g)->flags;
+    struct gn_blob_entry entry = *gn_files_part_entry(g);
+    entry.flags |= gn_files_part_what(g)->flags;
     return gn_files_item_put(t->download->catalog, &entry, single ? t->link.name : NULL, single ? t->place : NULL,
                              t->total);
 }
 
 /* The content has arrived, and is not of the kind that the link suggested. */
-static void restart_as_other_kind(struct transfer *t, struct gn_files_get *g)
+static void restart_as_other_kind(struct transfer *t, struct gn_files_part *g)
 {
     drop_file(t, g);
-    gn_files_get_end(g, true);
+    gn_files_part_end(g, true);
     t->kind_known = true;
     const enum gn_err err = switch_kind(t);
     if (err)
@@ -1032,15 +1032,15 @@ static void restart_as_other_kind(struct transfer *t, struct gn_files_get *g)
     pump_transfer(t);
 }
 
-static void on_get_finished(void *owner, struct gn_files_get *g, enum gn_err err)
+static void on_get_finished(void *owner, struct gn_files_part *g, enum gn_err err)
 {
     struct transfer *t = owner;
-    if (err == GN_E_UNSUPPORTED && gn_files_get_is_other_kind(g)) {
+    if (err == GN_E_UNSUPPORTED && gn_files_part_is_other_kind(g)) {
         restart_as_other_kind(t, g);
         return;
     }
     if (err == GN_E_CORRUPT) { /* the disk has lost some of it: those ranges come again */
-        GN_LOG(t->download->env->log, GN_LOG_ERROR, "files.disk.lost", GN_F_ID("content", &gn_files_get_what(g)->id));
+        GN_LOG(t->download->env->log, GN_LOG_ERROR, "files.disk.lost", GN_F_ID("content", &gn_files_part_what(g)->id));
         schedule_ranges(t, g);
         return;
     }
@@ -1052,11 +1052,11 @@ static void on_get_finished(void *owner, struct gn_files_get *g, enum gn_err err
         fail_get(t, g, err);
         return;
     }
-    const bool is_short = gn_files_get_is_short(g);
+    const bool is_short = gn_files_part_is_short(g);
     if (t->phase == TRANSFER_FILES)
-        t->have += gn_files_get_what(g)->length;
+        t->have += gn_files_part_what(g)->length;
     drop_file(t, g);
-    gn_files_get_end(g, false);
+    gn_files_part_end(g, false);
     if (t->phase == TRANSFER_MANIFEST)
         start_reading_manifest(t);
     else
@@ -1166,15 +1166,15 @@ static enum transfer_trouble trouble_of(uint8_t status)
 #define BLOCK_BITS_MAX 32U /* bytes: a file whose blocks are smaller than a group has at most 256 blocks */
 
 /* Returns the provider's availability with one bit for each range. Earlier releases report groups only. */
-static struct gn_slice bits_by_range(uint8_t blocks[BLOCK_BITS_MAX], const struct gn_files_get *g,
+static struct gn_slice bits_by_range(uint8_t blocks[BLOCK_BITS_MAX], const struct gn_files_part *g,
                                      const struct gn_file_wire_info *info)
 {
-    const uint32_t size = gn_files_get_range_leaves(g);
-    if (info->all || info->by_block || size == GN_TREE_GROUP_LEAVES)
+    const uint32_t size = gn_files_part_range_leaves(g);
+    if (info->all || info->by_block || size == GN_MERKLE_GROUP_LEAVES)
         return info->bits;
     memset(blocks, 0, BLOCK_BITS_MAX);
     for (uint32_t block = 0; block < 8U * BLOCK_BITS_MAX; block++) {
-        if (gn_file_wire_bit(info->bits, block * size / GN_TREE_GROUP_LEAVES))
+        if (gn_file_wire_bit(info->bits, block * size / GN_MERKLE_GROUP_LEAVES))
             gn_file_wire_bit_set(blocks, block);
     }
     return gn_slice_of(blocks, BLOCK_BITS_MAX);
@@ -1182,11 +1182,11 @@ static struct gn_slice bits_by_range(uint8_t blocks[BLOCK_BITS_MAX], const struc
 
 static void note_available(struct transfer *t, uint32_t provider, uint32_t file, const struct gn_file_wire_info *info)
 {
-    const struct gn_files_get *g = find_file(t, file);
+    const struct gn_files_part *g = find_file(t, file);
     uint8_t blocks[BLOCK_BITS_MAX];
     gn_time_us now = gn_os_clock_now();
-    if (g && (info->length != gn_files_get_what(g)->length ||
-              memcmp(info->root, gn_files_get_what(g)->root.b, sizeof info->root) != 0))
+    if (g && (info->length != gn_files_part_what(g)->length ||
+              memcmp(info->root, gn_files_part_what(g)->root.b, sizeof info->root) != 0))
         gn_fetch_failed(t->fetch, provider, file, 0, GN_FETCH_F_LIE, now);
     else
         gn_fetch_available(t->fetch, provider, file, info->all, g ? bits_by_range(blocks, g, info) : info->bits, now);
@@ -1209,10 +1209,10 @@ static bool request_proof(struct transfer *t, uint32_t provider, gn_time_us now)
 static void accept_provider(struct transfer *t, uint32_t provider, const struct gn_file_wire_info *info)
 {
     struct provider *p = &t->providers[provider];
-    struct gn_tree_hash root;
+    struct gn_merkle_hash root;
     memcpy(root.b, info->root, sizeof root.b);
     p->prove_by = 0;
-    p->knows_id = gn_tree_verify_id(&t->link.root, info->length, &root) == GN_OK;
+    p->knows_id = gn_merkle_verify_id(&t->link.root, info->length, &root) == GN_OK;
     if (p->knows_id)
         gn_fetch_connected(t->fetch, provider, gn_os_clock_now());
     else
@@ -1242,7 +1242,7 @@ static void start_using_provider(struct transfer *t, uint32_t provider)
 static void learn_content(struct transfer *t, uint32_t provider, uint32_t file, const struct gn_file_wire_info *info)
 {
     gn_time_us now = gn_os_clock_now();
-    struct gn_tree_hash root;
+    struct gn_merkle_hash root;
     if (!t->fetch)
         return;
     if (file == PROOF_FILE) {
@@ -1254,7 +1254,7 @@ static void learn_content(struct transfer *t, uint32_t provider, uint32_t file, 
         return;
     }
     memcpy(root.b, info->root, sizeof root.b);
-    if (gn_tree_verify_id(&t->link.root, info->length, &root)) {
+    if (gn_merkle_verify_id(&t->link.root, info->length, &root)) {
         gn_fetch_failed(t->fetch, provider, file, 0, GN_FETCH_F_LIE, now);
         return;
     }
@@ -1428,9 +1428,9 @@ static void lose_provider(struct transfer *t, uint32_t provider)
 static void query_file(struct transfer *t, const struct gn_fetch_act *act)
 {
     struct gn_files_channel *c = t->providers[act->provider].channel;
-    const struct gn_files_get *g = find_file(t, act->file);
-    const struct gn_id *content = act->file == t->info_file ? &t->link.root : g ? &gn_files_get_what(g)->id : NULL;
-    const bool in_blocks = g && gn_files_get_is_in_blocks(g);
+    const struct gn_files_part *g = find_file(t, act->file);
+    const struct gn_id *content = act->file == t->info_file ? &t->link.root : g ? &gn_files_part_what(g)->id : NULL;
+    const bool in_blocks = g && gn_files_part_is_in_blocks(g);
     if (content && (!c || (in_blocks ? gn_files_channel_query_blocks(c, act->file, content)
                                      : gn_files_channel_query(c, act->file, content))))
         lose_provider(t, act->provider);
@@ -1439,7 +1439,7 @@ static void query_file(struct transfer *t, const struct gn_fetch_act *act)
 static void ask_for_range(struct transfer *t, const struct gn_fetch_act *act)
 {
     struct gn_files_channel *c = t->providers[act->provider].channel;
-    const struct gn_files_get *g = find_file(t, act->file);
+    const struct gn_files_part *g = find_file(t, act->file);
     enum gn_err err = GN_E_CLOSED;
     if (act->file == t->info_file)
         err = c ? gn_files_channel_query(c, act->file, &t->link.root) : GN_E_CLOSED;
@@ -1464,13 +1464,13 @@ static void note_dropped(struct transfer *t, const struct gn_fetch_act *act)
 
 static void end_scheduled_file(struct transfer *t, uint32_t file)
 {
-    struct gn_files_get *g = find_file(t, file);
+    struct gn_files_part *g = find_file(t, file);
     if (file == t->info_file) {
         t->info_file = UINT32_MAX;
         begin_wanted_files(t);
     } else if (g) {
         file_of(t, g)->number = UINT32_MAX;
-        gn_files_get_finish(g);
+        gn_files_part_finish(g);
     }
 }
 
@@ -1562,7 +1562,7 @@ static enum gn_err choose_place(struct transfer *t)
     if (!t->path)
         return GN_OK;
     size_t len = strlen(t->path);
-    bool inside = is_for_inside(t->path) || (!t->link.folder && gn_os_get_is_folder(t->path));
+    bool inside = is_for_inside(t->path) || (!t->link.folder && gn_os_part_is_folder(t->path));
     if (len >= 2U && strcmp(t->path + len - 2U, "/.") == 0)
         len--;
     while (len > 1U && t->path[len - 1U] == '/')
@@ -1636,7 +1636,7 @@ static void free_transfer(struct transfer *t)
 static bool is_known_already(struct transfer *t)
 {
     struct gn_id empty;
-    gn_tree_content_id(&empty, 0, &(struct gn_tree_hash){{0}});
+    gn_merkle_content_id(&empty, 0, &(struct gn_merkle_hash){{0}});
     if (gn_id_eq(&empty, &t->link.root))
         return true;
     const struct gn_files_item *item = gn_files_item_get(t->download->catalog, &t->link.root);
@@ -1679,7 +1679,7 @@ static const char *transfer_state_name(const struct transfer *t)
         return "searching";
     if (t->phase == TRANSFER_FILES && t->no_more && t->files_len > 0) {
         for (size_t i = 0; i < t->files_len; i++) {
-            if (gn_files_get_state(t->files[i].get) != GN_FILES_GET_FINISHING)
+            if (gn_files_part_state(t->files[i].get) != GN_FILES_GET_FINISHING)
                 return "fetching";
         }
         return "verifying";
@@ -1931,7 +1931,7 @@ void gn_files_download_fetch(struct gn_files_download *d, struct gn_api_call *ca
     take_fetch(d, call, req, false);
 }
 
-void gn_files_download_mend(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req)
+void gn_files_download_repair(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req)
 {
     take_fetch(d, call, req, true);
 }

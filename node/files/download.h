@@ -19,7 +19,7 @@ struct gn_files_download_config {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
-    struct gn_files_gets *gets;
+    struct gn_files_parts *gets;
     gn_time_us stuck_after; /* nothing has come for so long: a transfer says why */
 };
 
@@ -44,10 +44,10 @@ bool gn_files_download_refuse_kept(struct gn_files_download *d);
  * Returns how many there are. */
 size_t gn_files_download_describe(struct gn_files_download *d, struct gn_api_file *out);
 
-/* As in struct gn_api_ops (rpc/api.h). */
+/* As in struct gn_api_ops (rpc/api/api.h). */
 void gn_files_download_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req);
 /* The same of what is here already: replaces files that a disk has damaged, and none that somebody has changed. */
-void gn_files_download_mend(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req);
+void gn_files_download_repair(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req);
 void gn_files_download_list(struct gn_files_download *d, struct gn_api_call *call);
 void gn_files_download_watch(struct gn_files_download *d, struct gn_api_call *call, uint64_t id);
 void gn_files_download_cancel(struct gn_files_download *d, struct gn_api_call *call, uint64_t id);

@@ -12,9 +12,9 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "node/host/host.h"
-#include "storage/blob_entry.h"
-#include "storage/os_blob.h"
-#include "storage/store.h"
+#include "storage/blob/blob_entry.h"
+#include "storage/blob/os_blob.h"
+#include "storage/store/store.h"
 
 struct gn_budget;
 struct gn_limits;

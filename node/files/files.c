@@ -12,7 +12,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "node/files/inside.h"
+#include "node/files/state.h"
 
 /* Descriptors: a file that is served needs two, one that is fetched three. A quarter of the limit is ours. */
 #define OPENS_MIN 4U
@@ -96,7 +96,7 @@ static void on_files_tick(void *data, bool rested)
         return;
     }
     bool more = gn_files_download_tick(f->download);
-    more |= gn_files_gets_tick(f->gets, now);
+    more |= gn_files_parts_tick(f->gets, now);
     more |= gn_files_server_tick(f->server);
     more |= gn_files_catalog_tick(f->catalog);
     gn_files_quota_tick(f->quota, now);
@@ -123,7 +123,7 @@ static void free_files(struct gn_files *f)
     gn_files_quota_free(f->quota);
     gn_files_download_free(f->download);
     gn_files_keep_free(f->keep);
-    gn_files_gets_free(f->gets);
+    gn_files_parts_free(f->gets);
     gn_files_tally_free(f->tally);
     gn_files_catalog_free(f->catalog);
     gn_files_pool_free(f->pool);
@@ -187,7 +187,7 @@ static enum gn_err create_modules(struct gn_files *f, gn_time_us stuck_after)
     if (!err)
         err = gn_files_tally_new(&f->tally, env, f->pool, f->catalog);
     if (!err)
-        err = gn_files_gets_new(&f->gets, env, f->pool, f->catalog, clamp_size(GETS_MIN, ours / 6U, GETS_MAX));
+        err = gn_files_parts_new(&f->gets, env, f->pool, f->catalog, clamp_size(GETS_MIN, ours / 6U, GETS_MAX));
     if (!err)
         err = gn_files_keep_new(&f->keep, env, f->pool, f->catalog, f->gets);
     const struct gn_files_download_config download = {.env = env,
@@ -254,7 +254,7 @@ void gn_files_close(struct gn_files *f, void (*closed)(void *data), void *data)
     answer_listings_before(f, GN_TIME_NEVER);
     gn_files_keep_close(f->keep);
     gn_files_verify_close(f->verify);
-    gn_files_gets_close(f->gets);
+    gn_files_parts_close(f->gets);
     gn_files_download_close(f->download);
     gn_files_server_close(f->server);
     gn_files_import_close(f->import);

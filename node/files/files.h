@@ -3,8 +3,8 @@
  * Life: gn_files_new .. gn_files_close (asynchronous). Borrows loop, host, store, log. Threads: the loop's; hashing,
  * verifying and disk work run on libuv's worker threads. Purity: none.
  *
- * The functions gn_files_api_* are those of struct gn_api_ops (rpc/api.h says what each does) with the service in place
- * of the node.
+ * The functions gn_files_api_* are those of struct gn_api_ops (rpc/api/api.h says what each does) with the service in
+ * place of the node.
  */
 #ifndef GN_NODE_FILES_FILES_H
 #define GN_NODE_FILES_FILES_H
@@ -15,8 +15,8 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/host/host.h"
-#include "rpc/api.h"
-#include "storage/store.h"
+#include "rpc/api/api.h"
+#include "storage/store/store.h"
 
 struct gn_budget;
 struct gn_files;

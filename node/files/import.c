@@ -14,7 +14,7 @@
 #include "node/files/os_walk.h"
 #include "node/limits/limits.h"
 #include "overlay/files/manifest.h"
-#include "storage/os_blob_tree.h"
+#include "storage/blob/os_blob_tree.h"
 
 struct gn_files_import {
     const struct gn_files_env *env;
@@ -779,7 +779,7 @@ void gn_files_import_write(struct gn_files_import *import, struct gn_api_call *c
         gn_api_fail(call, GN_E_NOT_FOUND, "no such upload");
         return;
     }
-    if (req->data.len > GN_TREE_LENGTH_MAX - u->at) {
+    if (req->data.len > GN_MERKLE_LENGTH_MAX - u->at) {
         gn_api_fail(call, GN_E_LIMIT, "a file has at most 16 TiB");
         return;
     }

@@ -16,7 +16,7 @@ GN_MUST_CHECK enum gn_err gn_files_import_new(struct gn_files_import **out, cons
 void gn_files_import_close(struct gn_files_import *import); /* cancels what is at work */
 void gn_files_import_free(struct gn_files_import *import);  /* a quiet one */
 
-/* As in struct gn_api_ops (rpc/api.h): share, and the four of an upload. */
+/* As in struct gn_api_ops (rpc/api/api.h): share, and the four of an upload. */
 void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_share *req);
 void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_share *req);
 void gn_files_import_write(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_chunk *req);

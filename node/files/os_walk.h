@@ -17,7 +17,7 @@
 
 #include "base/alloc.h"
 #include "base/err.h"
-#include "storage/blob_entry.h"
+#include "storage/blob/blob_entry.h"
 
 #define GN_WALK_TOLD 16U
 #define GN_WALK_SHOWN 224U

@@ -9,8 +9,8 @@
 
 #include "base/list.h"
 #include "node/files/env.h"
-#include "storage/blob_entry.h"
-#include "storage/os_blob_folder.h"
+#include "storage/blob/blob_entry.h"
+#include "storage/blob/os_blob_folder.h"
 
 #define GN_FILES_BUF ((size_t)256 * 1024U) /* bytes of one buffer: 16 leaves */
 #define GN_FILES_HEAVY 2U /* long works at once: the other threads stay free for reading and verifying */

@@ -10,7 +10,7 @@
 #define GN_NODE_FILES_QUOTA_H
 
 #include "node/files/download.h"
-#include "node/files/keep.h"
+#include "node/files/eviction.h"
 
 struct gn_files_quota;
 
@@ -19,7 +19,7 @@ GN_MUST_CHECK enum gn_err gn_files_quota_new(struct gn_files_quota **out, const 
                                              struct gn_files_download *download);
 void gn_files_quota_free(struct gn_files_quota *q);
 void gn_files_quota_tick(struct gn_files_quota *q, gn_time_us now);
-/* As files_clean in struct gn_api_ops (rpc/api.h). */
+/* As files_clean in struct gn_api_ops (rpc/api/api.h). */
 void gn_files_quota_clean(struct gn_files_quota *q, struct gn_api_call *call, const struct gn_api_clean *req);
 
 #endif

@@ -17,7 +17,7 @@ bool gn_files_reader_tick(struct gn_files_reader *all);
 void gn_files_reader_close(struct gn_files_reader *all); /* each ends with its last work */
 void gn_files_reader_free(struct gn_files_reader *all);  /* a quiet one */
 
-/* As in struct gn_api_ops (rpc/api.h): file_open, file_read, file_close. */
+/* As in struct gn_api_ops (rpc/api/api.h): file_open, file_read, file_close. */
 void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call, const struct gn_id *root);
 void gn_files_reader_read(struct gn_files_reader *all, struct gn_api_call *call, const struct gn_api_read *req);
 void gn_files_reader_end(struct gn_files_reader *all, uint64_t handle);

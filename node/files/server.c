@@ -63,9 +63,9 @@ struct stream {
     struct gn_file_wire_request now;
     struct gn_files_waiter waiter;
     struct gn_files_open *open; /* a whole file, or */
-    struct gn_files_get *get;   /* one that is being fetched, and */
+    struct gn_files_part *get;  /* one that is being fetched, and */
     struct gn_blob_part *part;  /* its part, which stays as long as we have the get, also when that is finished */
-    struct gn_tree_hash root;
+    struct gn_merkle_hash root;
     uint64_t length, at, end; /* bytes */
     bool begun;               /* the reply's header is sent */
     struct gn_files_work work;
@@ -80,7 +80,7 @@ struct gn_files_server {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
-    struct gn_files_gets *gets;
+    struct gn_files_parts *gets;
     struct gn_files_keep *keep;
     struct gn_list streams;   /* the one that moved longest ago is first */
     struct gn_list starved;   /* of these, those that wait for a buffer */
@@ -309,7 +309,7 @@ static bool park_read(struct stream *s, void (*done)(struct gn_files_work *))
     return s->parked != NULL;
 }
 
-_Static_assert(GN_FILE_WIRE_GROUP == GN_TREE_GROUP_LEAVES && GN_FILE_WIRE_LEAF == GN_TREE_LEAF, "one shape");
+_Static_assert(GN_FILE_WIRE_GROUP == GN_MERKLE_GROUP_LEAVES && GN_FILE_WIRE_LEAF == GN_MERKLE_LEAF, "one shape");
 
 /* ---- the end of a request, of a stream ---- */
 
@@ -318,7 +318,7 @@ static void release_source(struct stream *s)
     if (s->open)
         gn_files_open_put(s->open);
     if (s->get)
-        gn_files_get_unpin(s->get);
+        gn_files_part_unpin(s->get);
     s->open = NULL;
     s->get = NULL;
 }
@@ -407,7 +407,7 @@ static void send_info(struct stream *s)
 {
     bool all = s->open != NULL;
     const bool by_block = !all && (s->now.flags & GN_FILE_WIRE_IN_BLOCKS);
-    const uint32_t unit = by_block ? gn_file_wire_block_leaves(s->length) : GN_TREE_GROUP_LEAVES;
+    const uint32_t unit = by_block ? gn_file_wire_block_leaves(s->length) : GN_MERKLE_GROUP_LEAVES;
     size_t bits_len = all ? 0 : gn_file_wire_bits_len_by(s->length, unit);
     size_t len = GN_FILE_WIRE_INFO + bits_len;
     uint8_t *bytes = gn_alloc_zeroed(s->server->env->alloc, 1, GN_FILE_WIRE_REPLY + len);
@@ -425,7 +425,7 @@ static void send_info(struct stream *s)
     gn_file_wire_reply_write(bytes, &r);
     gn_file_wire_info_write(bytes + GN_FILE_WIRE_REPLY, s->length, s->root.b);
     if (!all)
-        fill_info_bits(s->part, bytes + GN_FILE_WIRE_REPLY + GN_FILE_WIRE_INFO, gn_tree_leaves(s->length), unit);
+        fill_info_bits(s->part, bytes + GN_FILE_WIRE_REPLY + GN_FILE_WIRE_INFO, gn_merkle_leaves(s->length), unit);
     end_served_request(s);
     write_or_abort(s, gn_slice_of(bytes, GN_FILE_WIRE_REPLY + len), false);
     gn_alloc_free(s->server->env->alloc, bytes);
@@ -438,10 +438,10 @@ static void send_info(struct stream *s)
 static enum gn_err write_proof(uint8_t *out, size_t *len, struct gn_blob *blob, struct gn_blob_part *part,
                                uint64_t length, uint64_t at)
 {
-    struct gn_tree_hash hashes[GN_TREE_UNCLES_MAX + GN_TREE_GROUP_LEAVES], leaves[GN_TREE_GROUP_LEAVES];
+    struct gn_merkle_hash hashes[GN_MERKLE_UNCLES_MAX + GN_MERKLE_GROUP_LEAVES], leaves[GN_MERKLE_GROUP_LEAVES];
     uint64_t first = 0;
     size_t uncles = 0;
-    uint64_t count = gn_tree_range_at(&first, length, at, GN_TREE_GROUP_LEAVES);
+    uint64_t count = gn_merkle_range_at(&first, length, at, GN_MERKLE_GROUP_LEAVES);
     enum gn_err err = blob ? gn_blob_prove(blob, leaves, hashes, &uncles, first, count)
                            : gn_blob_part_prove(part, leaves, hashes, &uncles, first, count);
     if (err)
@@ -622,7 +622,7 @@ static void note_block_sent(struct stream *s, uint32_t block)
 
 static void begin_served_range(struct stream *s)
 {
-    if (s->now.first + (uint64_t)s->now.count > gn_tree_leaves(s->length)) {
+    if (s->now.first + (uint64_t)s->now.count > gn_merkle_leaves(s->length)) {
         send_status(s, GN_E_INVALID);
         return;
     }
@@ -630,8 +630,8 @@ static void begin_served_range(struct stream *s)
     if (refer_request(s, block))
         return;
     note_block_sent(s, block);
-    s->at = (uint64_t)s->now.first * GN_TREE_LEAF;
-    s->end = s->at + gn_tree_range_len(s->length, s->now.first, s->now.count);
+    s->at = (uint64_t)s->now.first * GN_MERKLE_LEAF;
+    s->end = s->at + gn_merkle_range_len(s->length, s->now.first, s->now.count);
     s->begun = false;
 }
 
@@ -683,11 +683,11 @@ static void begin_next_request(struct stream *s)
     s->alone = false;
     s->working = true;
     const struct gn_files_item *item = gn_files_item_get(server->catalog, &s->now.content);
-    s->get = item ? NULL : gn_files_get_pin(server->gets, &s->now.content);
+    s->get = item ? NULL : gn_files_part_pin(server->gets, &s->now.content);
     if (s->get) {
-        s->part = gn_files_get_part(s->get);
-        s->length = gn_files_get_what(s->get)->length;
-        s->root = gn_files_get_what(s->get)->root;
+        s->part = gn_files_part_part(s->get);
+        s->length = gn_files_part_what(s->get)->length;
+        s->root = gn_files_part_what(s->get)->root;
         serve_source(s);
         return;
     }
@@ -704,7 +704,7 @@ static void begin_next_request(struct stream *s)
 
 /* What a small file's reply may need beside its bytes. */
 #define BUNDLE_HEAD \
-    (GN_FILE_WIRE_REPLY + GN_FILE_WIRE_PROOF + 32U * (GN_TREE_UNCLES_MAX + GN_FILES_SHORT / GN_TREE_LEAF))
+    (GN_FILE_WIRE_REPLY + GN_FILE_WIRE_PROOF + 32U * (GN_MERKLE_UNCLES_MAX + GN_FILES_SHORT / GN_MERKLE_LEAF))
 
 _Static_assert(BUNDLE_MAX *BUNDLE_HEAD + 2U * GN_FILES_SHORT <= GN_FILES_BUF, "two always fit a buffer");
 
@@ -718,7 +718,7 @@ static const struct gn_files_item *small_file_wanted(const struct stream *s, uns
         return NULL;
     const struct gn_files_item *item = gn_files_item_get(s->server->catalog, &r->content);
     const bool small = item && item->state == GN_FILES_SHARED && item->length <= GN_FILES_SHORT;
-    return small && r->count == gn_tree_leaves(item->length) ? item : NULL;
+    return small && r->count == gn_merkle_leaves(item->length) ? item : NULL;
 }
 
 static enum gn_err read_bundled(struct gn_blob_dir *dir, const struct gn_blob_entry *entry, bool proof,
@@ -853,7 +853,7 @@ static enum gn_err read_request(const struct stream *s, struct gn_file_wire_requ
     if (err)
         return err;
     const struct gn_files_item *item = gn_files_item_by_key(server->catalog, &out->content);
-    const struct gn_id *id = item ? &item->id : gn_files_gets_id_by_key(server->gets, &out->content);
+    const struct gn_id *id = item ? &item->id : gn_files_parts_id_by_key(server->gets, &out->content);
     const bool proved =
         id && gn_discovery_verify(s->in_bytes + GN_FILE_WIRE_REQUEST, id, &s->peer, gn_host_id(server->env->host));
     out->content = proved ? *id : (struct gn_id){{0}};
@@ -955,7 +955,7 @@ static void *on_stream_accept(void *owner, struct gn_link_stream *stream, const 
 
 enum gn_err gn_files_server_new(struct gn_files_server **out, const struct gn_files_env *env,
                                 struct gn_files_pool *pool, struct gn_files_catalog *catalog,
-                                struct gn_files_gets *gets, struct gn_files_keep *keep)
+                                struct gn_files_parts *gets, struct gn_files_keep *keep)
 {
     struct gn_files_server *server = gn_alloc_zeroed(env->alloc, 1, sizeof *server);
     *out = server;

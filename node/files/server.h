@@ -6,7 +6,7 @@
 #ifndef GN_NODE_FILES_SERVER_H
 #define GN_NODE_FILES_SERVER_H
 
-#include "node/files/keep.h"
+#include "node/files/eviction.h"
 
 #define GN_FILES_SERVER_BUFS 256U /* buffers lent to peers, in all: 64 MiB */
 
@@ -14,7 +14,7 @@ struct gn_files_server;
 
 GN_MUST_CHECK enum gn_err gn_files_server_new(struct gn_files_server **out, const struct gn_files_env *env,
                                               struct gn_files_pool *pool, struct gn_files_catalog *catalog,
-                                              struct gn_files_gets *gets, struct gn_files_keep *keep);
+                                              struct gn_files_parts *gets, struct gn_files_keep *keep);
 void gn_files_server_start(struct gn_files_server *server); /* peers may ask */
 /* Ends streams that keep buffers and are not read. True: it needs the next tick. */
 bool gn_files_server_tick(struct gn_files_server *server);

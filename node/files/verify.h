@@ -19,7 +19,7 @@ GN_MUST_CHECK enum gn_err gn_files_verify_new(struct gn_files_verify **out, cons
 void gn_files_verify_close(struct gn_files_verify *v); /* its call fails with CLOSED */
 void gn_files_verify_free(struct gn_files_verify *v);
 
-/* As files_check in struct gn_api_ops (rpc/api.h). FULL: another one is under way. */
+/* As files_check in struct gn_api_ops (rpc/api/api.h). FULL: another one is under way. */
 void gn_files_verify_start(struct gn_files_verify *v, struct gn_api_call *call, const struct gn_api_check_files *req);
 
 #endif

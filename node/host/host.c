@@ -16,14 +16,14 @@
 #include "node/host/addrs.h"
 #include "node/host/journal.h"
 #include "node/host/store.h"
-#include "overlay/kad/sent.h"
+#include "overlay/kad/recent_sends.h"
 #include "overlay/msg/msg.h"
 #include "overlay/sodium_crypto.h"
+#include "transport/link/link_paths.h"
 #include "transport/link/link_query.h"
-#include "transport/link/link_ways.h"
 #include "transport/link/uv_links.h"
-#include "transport/nat/stun.h"
-#include "transport/nat/stun_server.h"
+#include "transport/nat/stun/stun.h"
+#include "transport/nat/stun/stun_server.h"
 
 /* Queries that we owe an answer. A ring: the overlay answers within a step or a commit, so the oldest are the ones that
  * it decided not to answer. */
@@ -100,7 +100,7 @@ struct gn_host {
     bool is_local;              /* nothing that we send leaves this machine, or its LAN */
     struct gn_addr observed;    /* what gn_overlay_observed last said */
     struct gn_uv_udp *stranger; /* for dial-backs; NULL: none was made yet */
-    struct gn_sent met;         /* addresses that something else than queries went to */
+    struct gn_recent_sends met; /* addresses that something else than queries went to */
     struct gn_addr met_last;
     struct gn_demux_counters demux;
     const struct gn_host_paths *paths; /* NULL: nothing looks after them */
@@ -771,10 +771,10 @@ void gn_host_note_sent(struct gn_host *h, const struct gn_addr *addr)
     if (gn_addr_same_ip(addr, &h->met_last)) /* a train of packets */
         return;
     h->met_last = *addr;
-    gn_sent_note(&h->met, addr, host_now());
+    gn_recent_sends_note(&h->met, addr, host_now());
 }
 
-/* ---- What node/reach needs of the host: probes, packets that came through a relay, the port ---- */
+/* ---- What node/traversal needs of the host: probes, packets that came through a relay, the port ---- */
 
 #define PROBE_WAITS GN_SECONDS(8)
 
@@ -890,7 +890,7 @@ static void input_query(struct gn_host *h, const struct gn_seal_event *ev)
                                          .via = GN_VIA_DATAGRAM,
                                          .addr = ev->addr,
                                          .addr_proved = ev->addr_proved,
-                                         .is_acquainted = gn_sent_lately(&h->met, &ev->addr, host_now()),
+                                         .is_acquainted = gn_recent_sends_lately(&h->met, &ev->addr, host_now()),
                                          .has_self = ev->has_self,
                                          .self = ev->self,
                                          .reply_max = ev->reply_body_max,

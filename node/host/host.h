@@ -17,9 +17,9 @@
 #include "base/contact.h"
 #include "base/log.h"
 #include "overlay/overlay.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 #include "transport/link/links.h"
-#include "transport/nat/nat_type.h"
+#include "transport/nat/stun/nat_type.h"
 #include "transport/seal/seal.h"
 #include "transport/udp/demux.h"
 #include "transport/udp/uv_udp.h"
@@ -71,7 +71,8 @@ struct gn_host_watcher {
     void *data;
 };
 
-/* Looks after paths that are more than an address: relays, and NATs to be opened (node/reach). Called from the loop.
+/* Looks after paths that are more than an address: relays, and NATs to be opened (node/traversal). Called from the
+ * loop.
  */
 struct gn_host_paths {
     /* A packet of kind RELAYED or PROBE; borrowed. */

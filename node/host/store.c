@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/os_clock.h"
-#include "storage/commit_pace.h"
+#include "storage/store/commit_pace.h"
 
 #define TABLE_NAME "kad.table"
 #define LIST_MAX 512U

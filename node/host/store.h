@@ -2,7 +2,8 @@
  *
  * Life: gn_host_store_new .. gn_host_store_free. Threads: one owner. Purity: waits for the disk.
  *
- * Writes that arrive in one turn of the loop share a commit; the next one follows at the pace of storage/commit_pace.h.
+ * Writes that arrive in one turn of the loop share a commit; the next one follows at the pace of
+ * storage/store/commit_pace.h.
  */
 #ifndef GN_NODE_HOST_STORE_H
 #define GN_NODE_HOST_STORE_H
@@ -10,7 +11,7 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "overlay/io.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 struct gn_host_store;
 

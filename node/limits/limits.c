@@ -50,7 +50,7 @@ static const char *const names[GN_LIMIT_KINDS] = {
     [GN_LIMIT_UPLOADED] = "uploaded",
 };
 
-const char *gn_limits_name(enum gn_limit which)
+const char *gn_limits_name(enum gn_query_limit which)
 {
     return names[which];
 }
@@ -109,7 +109,7 @@ static void apply_month(struct gn_limits *l, gn_wall_s wall)
 
 /* ---- a word when one binds ---- */
 
-void gn_limits_bind(struct gn_limits *l, enum gn_limit which)
+void gn_limits_bind(struct gn_limits *l, enum gn_query_limit which)
 {
     const gn_time_us now = gn_os_clock_now();
     l->bound_at[which] = now;
@@ -122,7 +122,8 @@ void gn_limits_bind(struct gn_limits *l, enum gn_limit which)
 
 static void look_who_waits(struct gn_limits *l)
 {
-    static const enum gn_limit own[] = {GN_LIMIT_PEER_UP, GN_LIMIT_PEER_DOWN}, all[] = {GN_LIMIT_UP, GN_LIMIT_DOWN};
+    static const enum gn_query_limit own[] = {GN_LIMIT_PEER_UP, GN_LIMIT_PEER_DOWN},
+                                     all[] = {GN_LIMIT_UP, GN_LIMIT_DOWN};
     const struct gn_budget_limits *limits = gn_budget_limits(l->config.budget);
     struct gn_budget_counters now;
     gn_budget_counters(l->config.budget, &now);
@@ -233,12 +234,12 @@ static void set_limits_timer(struct gn_limits *l)
 
 /* ---- values ---- */
 
-uint64_t gn_limits_value(const struct gn_limits *l, enum gn_limit which)
+uint64_t gn_limits_value(const struct gn_limits *l, enum gn_query_limit which)
 {
     return l->config.values[which];
 }
 
-bool gn_limits_may_set(const struct gn_limits *l, enum gn_limit which, uint64_t value)
+bool gn_limits_may_set(const struct gn_limits *l, enum gn_query_limit which, uint64_t value)
 {
     if (which == GN_LIMIT_CONNECTIONS)
         return value <= l->connections_max;
@@ -252,7 +253,7 @@ static void apply_all(struct gn_limits *l)
     set_limits_timer(l);
 }
 
-void gn_limits_set(struct gn_limits *l, enum gn_limit which, uint64_t value)
+void gn_limits_set(struct gn_limits *l, enum gn_query_limit which, uint64_t value)
 {
     GN_CHECK(gn_limits_may_set(l, which, value));
     if (which == GN_LIMIT_MEMORY)
@@ -263,7 +264,7 @@ void gn_limits_set(struct gn_limits *l, enum gn_limit which, uint64_t value)
     GN_LOG(l->config.log, GN_LOG_INFO, "limit.set", GN_F_STR("limit", names[which]), GN_F_U64("value", value));
 }
 
-void gn_limits_override(struct gn_limits *l, enum gn_limit which, uint64_t value)
+void gn_limits_override(struct gn_limits *l, enum gn_query_limit which, uint64_t value)
 {
     if (which == GN_LIMIT_UP || which == GN_LIMIT_DOWN)
         l->overridden[which == GN_LIMIT_UP ? GN_BUDGET_UP : GN_BUDGET_DOWN] = true;
@@ -309,7 +310,7 @@ void gn_limits_state(struct gn_limits *l, struct gn_limit_state out[GN_LIMIT_KIN
 }
 
 /* Returns the limit that is holding downloads back, or GN_LIMIT_KINDS. */
-static enum gn_limit find_stalling_limit(struct gn_limits *l, bool unconnected)
+static enum gn_query_limit find_stalling_limit(struct gn_limits *l, bool unconnected)
 {
     const gn_time_us now = gn_os_clock_now();
     const struct gn_budget_limits *rates = gn_budget_limits(l->config.budget);
@@ -331,7 +332,7 @@ static enum gn_limit find_stalling_limit(struct gn_limits *l, bool unconnected)
 
 bool gn_limits_explain_stall(struct gn_limits *l, char *out, size_t cap, bool unconnected)
 {
-    const enum gn_limit which = l ? find_stalling_limit(l, unconnected) : GN_LIMIT_KINDS;
+    const enum gn_query_limit which = l ? find_stalling_limit(l, unconnected) : GN_LIMIT_KINDS;
     if (which == GN_LIMIT_KINDS)
         return false;
     (void)snprintf(out, cap,

@@ -13,12 +13,12 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "node/config/schedule.h"
 #include "node/host/host.h"
-#include "node/limits/schedule.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 #include "transport/budget/budget.h"
 
-enum gn_limit {
+enum gn_query_limit {
     GN_LIMIT_UP,
     GN_LIMIT_DOWN,
     GN_LIMIT_PEER_UP,
@@ -58,20 +58,20 @@ GN_MUST_CHECK enum gn_err gn_limits_new(struct gn_limits **out, const struct gn_
 void gn_limits_close(struct gn_limits *l); /* saves what was used; NULL is fine. The loop must run once more */
 
 /* 0: no limit. */
-uint64_t gn_limits_value(const struct gn_limits *l, enum gn_limit which);
+uint64_t gn_limits_value(const struct gn_limits *l, enum gn_query_limit which);
 /* False: it needs a restart. So does a limit of memory when the node began without one, and more connections than it
  * began with. */
-bool gn_limits_may_set(const struct gn_limits *l, enum gn_limit which, uint64_t value);
+bool gn_limits_may_set(const struct gn_limits *l, enum gn_query_limit which, uint64_t value);
 /* Holds at once, and until the node ends. */
-void gn_limits_set(struct gn_limits *l, enum gn_limit which, uint64_t value);
+void gn_limits_set(struct gn_limits *l, enum gn_query_limit which, uint64_t value);
 /* Like gn_limits_set, but a value for `up` or `down` also takes precedence over the schedule. */
-void gn_limits_override(struct gn_limits *l, enum gn_limit which, uint64_t value);
+void gn_limits_override(struct gn_limits *l, enum gn_query_limit which, uint64_t value);
 /* Gives the schedule precedence again. Returns true if there is a schedule and it had been overridden. */
 bool gn_limits_resume_schedule(struct gn_limits *l);
 /* Replaces the schedule. `slots` are copied, GN_LIMITS_SLOTS_MAX at most. */
 void gn_limits_set_schedule(struct gn_limits *l, const struct gn_schedule_slot *slots, size_t len);
 /* Something was refused, or had to wait, because of it: the log says so now and then. */
-void gn_limits_bind(struct gn_limits *l, enum gn_limit which);
+void gn_limits_bind(struct gn_limits *l, enum gn_query_limit which);
 /* Now and then: counts what went over the wire. transferred: bytes of files, ever: where they stand still the node
  * idles. */
 void gn_limits_count(struct gn_limits *l, uint64_t transferred);
@@ -89,7 +89,7 @@ struct gn_limit_state {
     bool binds; /* it did in the last minute */
 };
 void gn_limits_state(struct gn_limits *l, struct gn_limit_state out[GN_LIMIT_KINDS]);
-const char *gn_limits_name(enum gn_limit which);
+const char *gn_limits_name(enum gn_query_limit which);
 uint64_t gn_limits_idle_month(const struct gn_limits *l); /* as gn_usage_idle_month */
 
 #endif

@@ -11,8 +11,8 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "node/host/host.h"
-#include "storage/store.h"
-#include "transport/nat/relay.h"
+#include "storage/store/store.h"
+#include "transport/nat/relay/relay.h"
 
 struct gn_relay_month;
 

@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "node/host/host.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 /* Commits the host's pending writes, then commits `bytes` under the metadata key `name`. A failure is logged. */
 void gn_saved_put(struct gn_host *host, struct gn_store *store, const struct gn_log *log, const char *name,

@@ -1,4 +1,4 @@
-/* node/peer/calls.c - join, put, get, share, fetch, publish: questions of rpc/api.h that wait for their answer. */
+/* node/peer/calls.c - join, put, get, share, fetch, publish: questions of rpc/api/api.h that wait for their answer. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/api/api.h"
-#include "node/peer/inside.h"
+#include "node/peer/state.h"
 
 _Static_assert(GN_PEER_KEY_MAX == GN_ID_TEXT_LEN + 1U, "a key is an id");
 _Static_assert(GN_PEER_ADDRESS_MAX >= GN_CONTACT_TEXT_MAX, "an address fits");

@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "node/api/api.h"
-#include "node/peer/inside.h"
+#include "node/peer/state.h"
 
 #define MESSAGES_MAX 1024U /* of up to 16 KiB: the callback may be slow, but not forever */
 

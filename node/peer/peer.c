@@ -7,14 +7,14 @@
 
 #include "base/check.h"
 #include "node/node.h"
-#include "node/peer/inside.h"
+#include "node/peer/state.h"
 
 #define JOIN_TIMEOUT_S 3U
 #define JOIN_TIMEOUT_S_MAX 60U
 #define FETCH_TIMEOUT_S 60U
 #define OPTION_MAX 64U
 
-_Static_assert(GN_PEER_WHY_MAX == GN_NODE_WHY_MAX, "what the node says fits");
+_Static_assert(GN_PEER_WHY_MAX == GN_WHY_MAX, "what the node says fits");
 
 /* ---- Options --------------------------------------------------------------------------------------------------- */
 

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "node/peer/inside.h"
+#include "node/peer/state.h"
 
 static void lock_peer(struct gn_peer *p)
 {

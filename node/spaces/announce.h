@@ -12,8 +12,8 @@
 #include "node/spaces/env.h"
 #include "node/spaces/members.h"
 #include "node/spaces/store.h"
-#include "rpc/api.h"
-#include "rpc/api_space.h"
+#include "rpc/api/api.h"
+#include "rpc/api/spaces.h"
 
 struct gn_announce;
 struct gn_announce_space; /* what it knows of one space */

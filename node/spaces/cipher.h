@@ -16,9 +16,9 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/slice.h"
-#include "overlay/kv/entry.h"
-#include "overlay/kv/session.h"
 #include "overlay/msg/record.h"
+#include "overlay/spaces/entry.h"
+#include "overlay/spaces/session.h"
 
 #define GN_CIPHER_NONCE 24U
 #define GN_CIPHER_BLOCK 32U     /* names and values are filled up to a multiple of it */

@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "overlay/kv/version.h"
+#include "overlay/spaces/version.h"
 
 #define MEET_AGAIN GN_SECONDS(60) /* when nothing is known to differ */
 #define AWAY GN_SECONDS(90)       /* more than that, and one meeting */

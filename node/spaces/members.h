@@ -15,9 +15,9 @@
 #include "base/contact.h"
 #include "base/time.h"
 #include "node/spaces/env.h"
-#include "overlay/kv/session.h"
-#include "overlay/kv/ticket.h"
-#include "overlay/kv/writers.h"
+#include "overlay/spaces/session.h"
+#include "overlay/spaces/ticket.h"
+#include "overlay/spaces/writers.h"
 
 #define GN_MEMBERS_MAX 32U /* per space; the one that was silent for longest makes place */
 #define GN_MEMBERS_TEXT_MAX (GN_MEMBERS_MAX * GN_CONTACT_TEXT_MAX)

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "node/spaces/cipher.h"
-#include "overlay/kv/ticket.h"
+#include "overlay/spaces/ticket.h"
 
 struct gn_space_reader {
     struct gn_cipher cipher;

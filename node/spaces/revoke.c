@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "rpc/api_space.h"
+#include "rpc/api/spaces.h"
 
 #define QUIET GN_SECONDS(8)     /* A step stops waiting when no awaited member has sent anything for this long. */
 #define STEP_MAX GN_SECONDS(60) /* A member that keeps sending cannot prolong a step beyond this. */

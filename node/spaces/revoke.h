@@ -19,7 +19,7 @@
 #include "node/spaces/env.h"
 #include "node/spaces/members.h"
 #include "node/spaces/store.h"
-#include "rpc/api.h"
+#include "rpc/api/api.h"
 
 /* The unfinished revocations of one space, at most one for each writer. */
 struct gn_revocations;

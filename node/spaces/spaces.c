@@ -334,7 +334,7 @@ static const char *why_too_large(const struct space *sp)
                : "a key has at most 255 bytes, a value 65536: share what is larger as a file, and put its link here";
 }
 
-/* The API's words for a condition are those of overlay/kv. */
+/* The API's words for a condition are those of overlay/spaces. */
 static struct gn_kv_change kv_change_of(const struct gn_api_kv_write *req, bool del)
 {
     static const enum gn_kv_if conds[] = {[GN_API_KV_ALWAYS] = GN_KV_ALWAYS,
@@ -478,7 +478,7 @@ static const char *trouble_of(struct space *sp)
         [GN_KV_REFUSED_SPACE] = (GN_API_SPACE_INCOMPLETE ": the disk is full, or the limit 'spaces-max' is reached"),
     };
     const enum gn_kv_refusal why = gn_members_why_incomplete(sp->members);
-    const char *trouble = gn_sync_trouble(sp->sync);
+    const char *trouble = gn_sync_error(sp->sync);
     if (why == GN_KV_REFUSED_SPACE || (why != GN_KV_REFUSALS && !*trouble))
         return incomplete[why];
     return *trouble ? trouble : why_unreached(sp);

@@ -5,7 +5,7 @@
  * Purity: none.
  *
  * Reads and writes answer from the replica here; a write is acknowledged when it is on the disk, and then travels to
- * the members that are known. The functions of the control API take a call of rpc/api.h and finish it.
+ * the members that are known. The functions of the control API take a call of rpc/api/api.h and finish it.
  */
 #ifndef GN_NODE_SPACES_SPACES_H
 #define GN_NODE_SPACES_SPACES_H
@@ -18,8 +18,8 @@
 #include "node/host/host.h"
 #include "node/topics/topics.h"
 #include "overlay/msg/record.h"
-#include "rpc/api_space.h"
-#include "storage/lmdb_store.h"
+#include "rpc/api/spaces.h"
+#include "storage/store/lmdb_store.h"
 
 struct gn_spaces;
 

@@ -8,9 +8,9 @@
 #include "base/hash.h"
 #include "base/os_clock.h"
 #include "node/spaces/cipher.h"
-#include "overlay/kv/judge.h"
 #include "overlay/sodium_crypto.h"
-#include "storage/commit_pace.h"
+#include "overlay/spaces/validate.h"
+#include "storage/store/commit_pace.h"
 
 #define REPLICATED_MS 250U /* what other members sent may wait so long: it was not acknowledged */
 #define CHECK_TURN 2000U   /* entries looked at again in one turn; */

@@ -4,8 +4,8 @@
  * Life: gn_spaces_store_new .. gn_spaces_store_free; a replica lives until it is dropped. Threads: the loop's. Purity:
  * touches the disk, reads the clocks.
  *
- * Writes gather in a batch that is committed soon, at the pace of storage/commit_pace.h when a write waits for it.
- * After any error of a write all of the batch is undone, and those that wait for it hear of that.
+ * Writes gather in a batch that is committed soon, at the pace of storage/store/commit_pace.h when a write waits for
+ * it. After any error of a write all of the batch is undone, and those that wait for it hear of that.
  *
  * Entries of a sealed space travel, are compared and lie on the disk sealed. Only the index by name, from which lists
  * are made, has names as they are: it never leaves the disk.
@@ -19,10 +19,10 @@
 
 #include "base/list.h"
 #include "node/spaces/env.h"
-#include "overlay/kv/session.h"
-#include "overlay/kv/ticket.h"
-#include "overlay/kv/write.h"
-#include "storage/space/lmdb_space.h"
+#include "overlay/spaces/session.h"
+#include "overlay/spaces/ticket.h"
+#include "overlay/spaces/write.h"
+#include "storage/spaces/lmdb_space.h"
 
 #define GN_SPACES_MAX 64U /* on one node */
 

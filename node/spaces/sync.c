@@ -1,7 +1,7 @@
 /* node/spaces/sync.c - meetings with other members.
  *
  * There is one with each member at a time, and few at a time that bring the same. The bytes are those of
- * overlay/kv/session.h; here are the stream, the clock and the threads.
+ * overlay/spaces/session.h; here are the stream, the clock and the threads.
  */
 #include "node/spaces/sync.h"
 
@@ -949,7 +949,7 @@ void gn_sync_remove(struct gn_sync_space *sp)
     gn_alloc_free(sp->sync->env->alloc, sp);
 }
 
-const char *gn_sync_trouble(const struct gn_sync_space *sp)
+const char *gn_sync_error(const struct gn_sync_space *sp)
 {
     return sp->trouble;
 }

@@ -37,6 +37,6 @@ void gn_sync_remove(struct gn_sync_space *sp); /* when it is not busy */
 /* Some member is being met, and may bring something. */
 bool gn_sync_is_hearing(const struct gn_sync_space *sp);
 /* The last thing about it that a person should know; "". */
-const char *gn_sync_trouble(const struct gn_sync_space *sp);
+const char *gn_sync_error(const struct gn_sync_space *sp);
 
 #endif

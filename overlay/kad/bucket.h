@@ -20,7 +20,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/slice.h"
-#include "overlay/kad/book.h"
+#include "overlay/kad/address_book.h"
 #include "overlay/kad/rtt.h"
 
 #define GN_BUCKET_HEAD_BITS 16U

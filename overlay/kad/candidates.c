@@ -205,7 +205,7 @@ static bool is_refused(const struct gn_kad *k, const struct gn_contact *c)
 {
     bool calm = k->all_private && !gn_table_is_near(&k->table, &c->id) && gn_candidates_believe(k, c);
 
-    return (calm || (!k->all_private && gn_rpc_is_restless(&k->rpc))) &&
+    return (calm || (!k->all_private && gn_rpc_is_high_churn(&k->rpc))) &&
            gn_table_bucket_len(&k->table, &c->id) >= GN_CANDIDATES_ENOUGH;
 }
 

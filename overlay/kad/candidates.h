@@ -19,7 +19,7 @@
 #include "base/ratelimit.h"
 #include "base/time.h"
 #include "overlay/io.h"
-#include "overlay/kad/book.h"
+#include "overlay/kad/address_book.h"
 
 #define GN_CANDIDATES_MAX 64U
 #define GN_CANDIDATES_PER_S 4U /* pings, each a key agreement; burst 16 */

@@ -39,7 +39,7 @@ static bool is_failing(const struct gn_kad *k, const struct gn_contact *c)
 void gn_failed_peers_note(struct gn_kad *k, const struct gn_contact *c, bool sure)
 {
     if (!sure && is_failing(k, c)) {
-        gn_missing_add(k, c);
+        gn_lost_peers_add(k, c);
     }
     if (!k->failed_peers) {
         k->failed_peers = gn_alloc_zeroed(k->env->alloc, 1, sizeof *k->failed_peers);
@@ -90,7 +90,7 @@ void gn_failed_peers_heard(struct gn_kad *k, const struct gn_contact *c)
     struct gn_failed_peers *g = k->failed_peers;
     unsigned at = g ? gn_scan_find_short(g->marks, GN_FAILED_PEERS_LEN, failed_peer_mark(g, c)) : GN_FAILED_PEERS_LEN;
 
-    gn_missing_heard(k, c);
+    gn_lost_peers_heard(k, c);
     if (at == GN_FAILED_PEERS_LEN || (g->told[at] && (uint16_t)(clock_s(k) - g->at_s[at]) < UNDER_WAY_S)) {
         return;
     }

@@ -15,16 +15,16 @@
 #include "base/timer.h"
 #include "overlay/env.h"
 #include "overlay/io.h"
+#include "overlay/kad/address_book.h"
 #include "overlay/kad/alarms.h"
-#include "overlay/kad/book.h"
 #include "overlay/kad/candidates.h"
 #include "overlay/kad/growth.h"
-#include "overlay/kad/missing.h"
+#include "overlay/kad/lost_peers.h"
 #include "overlay/kad/netsize.h"
 #include "overlay/kad/pace.h"
+#include "overlay/kad/recent_sends.h"
 #include "overlay/kad/rpc.h"
 #include "overlay/kad/rtt.h"
-#include "overlay/kad/sent.h"
 #include "overlay/kad/table.h"
 #include "overlay/overlay.h"
 
@@ -69,13 +69,13 @@ struct gn_kad {
     struct gn_candidates candidates;
     struct gn_rtt_first first;
     struct gn_netsize size;
-    struct gn_addr addr;      /* where others find us, as far as we know; our id is in the table */
-    struct gn_book *own_book; /* NULL: the book is shared */
-    struct gn_sent *sent;     /* kept while we do not know whether we are reached (GN_MODE_AUTO); else NULL */
-    struct gn_region *region; /* owned; NULL: none is known */
-    struct gn_probe *probe;   /* owned; NULL: not needed yet */
+    struct gn_addr addr;          /* where others find us, as far as we know; our id is in the table */
+    struct gn_book *own_book;     /* NULL: the book is shared */
+    struct gn_recent_sends *sent; /* kept while we do not know whether we are reached (GN_MODE_AUTO); else NULL */
+    struct gn_region *region;     /* owned; NULL: none is known */
+    struct gn_probe *probe;       /* owned; NULL: not needed yet */
     struct gn_failed_peers *failed_peers; /* owned; NULL: no node was silent lately (kad/failed_peers.h) */
-    struct gn_missing missing;
+    struct gn_lost_peers missing;
     struct gn_growth growth;
     struct gn_pace pace;
 };

@@ -80,7 +80,7 @@ static void finish_key_transfer(struct gn_kad *k, struct gn_key_transfer *h)
     if (h->asked < SOON) {
         arm_key_transfer(k, AGAIN_US);
     } else {
-        arm_key_transfer(k, gn_rpc_is_restless(&k->rpc) ? RESTLESS_US : EVERY_US);
+        arm_key_transfer(k, gn_rpc_is_high_churn(&k->rpc) ? RESTLESS_US : EVERY_US);
     }
 }
 

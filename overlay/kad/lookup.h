@@ -24,7 +24,7 @@
 #include <stdint.h>
 
 #include "overlay/io.h"
-#include "overlay/kad/book.h"
+#include "overlay/kad/address_book.h"
 #include "overlay/kad/rpc.h"
 #include "overlay/msg/msg.h"
 
@@ -38,7 +38,7 @@ struct gn_kad;
 #define GN_LOOKUP_PER_CELL 4U
 #define GN_LOOKUP_ALPHA 6U
 #define GN_LOOKUP_ALPHA_LARGE 9U
-#define GN_LOOKUP_ALPHA_RESTLESS 4U
+#define GN_LOOKUP_ALPHA_HIGH_CHURN 4U
 #define GN_LOOKUP_ALPHA_BACKGROUND 3U
 #define GN_LOOKUP_ALPHA_FAST 10U
 #define GN_LOOKUP_ALPHA_PATH 2U /* of each of several paths; in the background one */

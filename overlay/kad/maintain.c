@@ -41,7 +41,7 @@ static void arm_refresh(struct gn_kad *k)
 void gn_maintain_init(struct gn_kad *k, struct gn_maintain *m)
 {
     memset(m, 0, sizeof *m);
-    gn_missing_init(k);
+    gn_lost_peers_init(k);
     arm_jittered(k, GN_ALARM_LIVENESS, GN_MAINTAIN_LIVENESS_US);
     arm_jittered(k, GN_ALARM_REFRESH, REFRESH_FIRST_US); /* half of all nodes that ever join are gone by then or soon */
     arm_jittered(k, GN_ALARM_SELF_LOOKUP, SETTLE_FIRST_US);
@@ -59,10 +59,10 @@ static void drop_restored(struct gn_kad *k, struct gn_maintain *m)
     m->restored_at = 0;
 }
 
-void gn_maintain_ripen(struct gn_kad *k, struct gn_maintain *m, bool calm)
+void gn_maintain_warm_start(struct gn_kad *k, struct gn_maintain *m, bool calm)
 {
     if (calm) {
-        gn_table_ripen(&k->table, k->env->rng, k->now);
+        gn_table_warm_start(&k->table, k->env->rng, k->now);
     }
     m->settled = true;
     m->waits = UINT8_MAX - 1U; /* the next alarm looks for silent contacts */
@@ -73,7 +73,7 @@ void gn_maintain_ripen(struct gn_kad *k, struct gn_maintain *m, bool calm)
 void gn_maintain_fini(struct gn_kad *k, struct gn_maintain *m)
 {
     drop_restored(k, m);
-    gn_missing_fini(k);
+    gn_lost_peers_fini(k);
 }
 
 /* ---- Liveness ---- */
@@ -116,7 +116,7 @@ static bool ping_next_unchecked(struct gn_kad *k, struct gn_maintain *m)
         return false;
     }
     h = m->restored[m->restored_at++];
-    gn_missing_expect(k, gn_book_get(k->book, h));
+    gn_lost_peers_expect(k, gn_book_get(k->book, h));
     bool sent = !gn_table_wants(&k->table, gn_book_get(k->book, h), k->now) || gn_candidates_ping(k, h, GN_WHY_CHECK);
     gn_book_drop(k->book, h);
     return sent;
@@ -160,7 +160,7 @@ enum gn_err gn_maintain_restore(struct gn_kad *k, struct gn_maintain *m, struct 
         }
         if (gn_table_saved_missing(&c, snapshot, i) && gn_addr_is_usable(&c.addr) &&
             (k->table.allow_private || !gn_addr_is_private(&c.addr))) {
-            gn_missing_add(k, &c);
+            gn_lost_peers_add(k, &c);
         }
     }
     arm_alarm(k, GN_ALARM_SWEEP, 1);
@@ -174,7 +174,7 @@ static void refresh_idle_bucket(struct gn_kad *k, struct gn_maintain *m)
     int index = gn_table_idle_bucket(&k->table, k->now);
     struct gn_id target;
 
-    m->looks = gn_rpc_is_restless(&k->rpc) ? (uint8_t)(m->looks + 1U) : 0;
+    m->looks = gn_rpc_is_high_churn(&k->rpc) ? (uint8_t)(m->looks + 1U) : 0;
     if (index >= 0 && m->looks % REFRESH_RESTLESS == 0) {
         gn_table_random_id(&k->table, &target, (unsigned)index, k->env->rng);
         (void)gn_op_find_own(k, &target, GN_WHY_REFRESH); /* if there is no room, later */
@@ -195,7 +195,7 @@ static void look_up_self(struct gn_kad *k, struct gn_maintain *m)
     } else if (!m->settled) {
         m->settled = true;
         arm_jittered(k, GN_ALARM_SELF_LOOKUP,
-                     gn_rpc_is_restless(&k->rpc) ? GN_MAINTAIN_SELF_RESTLESS_US : GN_MAINTAIN_SELF_FIRST_US);
+                     gn_rpc_is_high_churn(&k->rpc) ? GN_MAINTAIN_SELF_HIGH_CHURN_US : GN_MAINTAIN_SELF_FIRST_US);
         return;
     }
     if (k->table.len > 0) {
@@ -206,8 +206,8 @@ static void look_up_self(struct gn_kad *k, struct gn_maintain *m)
 
 size_t gn_maintain_snapshot(const struct gn_kad *k, uint8_t *out, size_t cap)
 {
-    gn_book_handle missing[GN_MISSING_FAILED];
-    size_t n = gn_missing_list(k, missing, GN_MISSING_FAILED), len = gn_table_save(&k->table, out, cap, k->now);
+    gn_book_handle missing[GN_LOST_PEERS_FAILED];
+    size_t n = gn_lost_peers_list(k, missing, GN_LOST_PEERS_FAILED), len = gn_table_save(&k->table, out, cap, k->now);
 
     for (size_t i = 0; i < n; i++) {
         len = gn_table_save_missing(out, gn_book_get(k->book, missing[i]), i);

@@ -13,14 +13,14 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "overlay/kad/address_book.h"
 #include "overlay/kad/alarms.h"
-#include "overlay/kad/book.h"
 
 #define GN_MAINTAIN_LIVENESS_US GN_SECONDS(15)
 #define GN_MAINTAIN_SILENT_PERCENT 140U /* of the time between two looks: by then a silent contact has been asked */
 #define GN_MAINTAIN_PINGS_MAX 32U       /* at once; a table has at most some 700 entries, so their turns come in time */
 #define GN_MAINTAIN_SELF_FIRST_US GN_MINUTES(1)
-#define GN_MAINTAIN_SELF_RESTLESS_US GN_MINUTES(3) /* most newcomers are gone by then */
+#define GN_MAINTAIN_SELF_HIGH_CHURN_US GN_MINUTES(3) /* most newcomers are gone by then */
 #define GN_MAINTAIN_SAVE_US GN_MINUTES(5)
 #define GN_MAINTAIN_RESTORED_MAX 128U /* contacts of a snapshot that are pinged, the best first */
 #define GN_MAINTAIN_RESTORED_FIRST 50U
@@ -41,7 +41,7 @@ struct gn_maintain {
 void gn_maintain_init(struct gn_kad *k, struct gn_maintain *m);
 /* As if it had been up for hours: what is due at once, or for all nodes at the same time, is not. calm: in which no
  * node has gone. */
-void gn_maintain_ripen(struct gn_kad *k, struct gn_maintain *m, bool calm);
+void gn_maintain_warm_start(struct gn_kad *k, struct gn_maintain *m, bool calm);
 void gn_maintain_fini(struct gn_kad *k, struct gn_maintain *m);
 /* One of its alarms is due. */
 void gn_maintain_alarm(struct gn_kad *k, struct gn_maintain *m, enum gn_alarm which);

@@ -186,7 +186,7 @@ static bool finish_peer_check(struct gn_kad *k, struct gn_op *op, const struct g
     bool news = reply && is_news(k, reply);
 
     if (reply) {
-        gn_missing_looked(k, news);
+        gn_lost_peers_looked(k, news);
     }
     for (size_t i = 0; reply && !news && i < reply->contacts_len; i++) {
         gn_candidates_offer(k, &reply->contacts[i], false);
@@ -1379,7 +1379,7 @@ static void free_op(struct gn_kad *k, struct gn_op *op)
     if (op->sweeps && gn_region_is_awaited(k, &op->target)) {
         gn_region_drop(k); /* it failed, or there is a cluster */
     }
-    gn_beside_end(k, &op->beside);
+    gn_sybil_lookup_end(k, &op->beside);
     gn_lookup_end(k, &op->lookup);
     gn_book_drop(k->book, op->contact);
     gn_alloc_free(k->env->alloc, op->record);
@@ -1657,8 +1657,8 @@ static uint8_t alpha_of(const struct gn_kad *k)
     if (k->tuning.alpha != 0) {
         return k->tuning.alpha;
     }
-    if (gn_rpc_is_restless(&k->rpc)) {
-        return GN_LOOKUP_ALPHA_RESTLESS;
+    if (gn_rpc_is_high_churn(&k->rpc)) {
+        return GN_LOOKUP_ALPHA_HIGH_CHURN;
     }
     return is_large(k) ? GN_LOOKUP_ALPHA_LARGE : GN_LOOKUP_ALPHA;
 }
@@ -1687,7 +1687,7 @@ static void op_begin_lookup(struct gn_kad *k, struct gn_op *op, uint8_t method, 
     }
     if (!near && (op->flags & GN_CMDF_BACKGROUND) == 0 && k->tuning.alpha == 0) {
         uint32_t sure =
-            gn_netsize_reach(&k->size, gn_rpc_is_restless(&k->rpc) ? GN_OP_SURE_TENTHS : GN_HOLDERS_REGION_TENTHS);
+            gn_netsize_reach(&k->size, gn_rpc_is_high_churn(&k->rpc) ? GN_OP_SURE_TENTHS : GN_HOLDERS_REGION_TENTHS);
         goal.sure = method == GN_MSG_FIND_NODE || is_large(k) ? sure : 0;
         goal.quick = goal.paths == 1 ? sure : 0;
     }
@@ -1730,7 +1730,7 @@ static void lookup_ended(struct gn_kad *k, struct gn_op *op)
 {
     if (op->beside.begun == 0 && !op->swept) {
         learn_size(k, &op->lookup);
-        gn_beside_judge(k, &op->beside, &op->lookup);
+        gn_sybil_lookup_judge(k, &op->beside, &op->lookup);
         if (op->beside.crowded && op->lookup.goal.reach == 0) { /* the size was not known when it began */
             op->lookup.goal.reach = reach_of(k, op);
         }
@@ -1738,7 +1738,7 @@ static void lookup_ended(struct gn_kad *k, struct gn_op *op)
     if (op->sweeps && !op->beside.crowded) {
         gn_region_fill(k, &op->lookup);
     }
-    if (!gn_beside_widen(k, &op->beside, &op->lookup) || !gn_beside_pump(k, &op->beside, &op->lookup)) {
+    if (!gn_sybil_lookup_widen(k, &op->beside, &op->lookup) || !gn_sybil_lookup_pump(k, &op->beside, &op->lookup)) {
         end_lookup(k, op);
     }
 }
@@ -1819,11 +1819,11 @@ static void op_advance(struct gn_kad *k, struct gn_op *op)
     if (op->lookup.queries == 0 && k->pace.each && waits_for_pace(k, op)) {
         return;
     }
-    bool beside = gn_beside_pump(k, &op->beside, &op->lookup);
+    bool beside = gn_sybil_lookup_pump(k, &op->beside, &op->lookup);
     gn_lookup_refill(k, &op->lookup);
     gn_lookup_pump(k, &op->lookup);
     const bool late = awaits_late_holder(k, op);
-    if (op->lookup.starved || gn_beside_is_starved(&op->beside)) {
+    if (op->lookup.starved || gn_sybil_lookup_is_starved(&op->beside)) {
         gn_timer_set(&k->timers, &op->wake, gn_time_add(k->now, WAKE_STARVED_US));
     } else if (!beside && !late && gn_lookup_is_finished(&op->lookup)) {
         lookup_ended(k, op);
@@ -1882,7 +1882,7 @@ void gn_op_replied(struct gn_kad *k, const struct gn_call *call, const struct gn
     if (call->purpose.owner == GN_CALL_LOOKUP) {
         lookup_replied(k, op, call, reply);
     } else if (call->purpose.owner == GN_CALL_SIDE) {
-        gn_beside_replied(k, &op->beside, call, reply);
+        gn_sybil_lookup_replied(k, &op->beside, call, reply);
         op_advance(k, op);
     } else if (call->purpose.owner == GN_CALL_STORE) {
         op_store_replied(k, op, call->purpose.slot, reply);
@@ -1908,7 +1908,7 @@ void gn_op_stalled(struct gn_kad *k, const struct gn_call *call)
             op_advance(k, op);
         }
     } else if (call->purpose.owner == GN_CALL_SIDE) {
-        gn_beside_stalled(k, &op->beside, call);
+        gn_sybil_lookup_stalled(k, &op->beside, call);
         op_advance(k, op);
     } else if (call->purpose.owner == GN_CALL_STORE) {
         op_store_stalled(k, op, call->purpose.slot, call);

@@ -15,8 +15,8 @@
 #include "base/backoff.h"
 #include "base/timer.h"
 #include "overlay/io.h"
-#include "overlay/kad/beside.h"
 #include "overlay/kad/lookup.h"
+#include "overlay/kad/sybil_lookup.h"
 
 struct gn_kad;
 struct gn_publish_put;
@@ -88,7 +88,7 @@ struct gn_op {
     struct gn_op_provider *providers; /* owned; NULL before the first */
     uint8_t providers_len;
     struct gn_lookup lookup;
-    struct gn_beside beside;
+    struct gn_sybil_lookup beside;
 };
 
 /* Starts what the command asks for, or does it at once. INVALID: the command makes no sense. EXISTS: an operation with
@@ -99,7 +99,7 @@ enum gn_err gn_op_find_own(struct gn_kad *k, const struct gn_id *target, enum gn
 /* A BOOTSTRAP of our own, as good as may be. FULL, NO_MEMORY. */
 enum gn_err gn_op_bootstrap_own(struct gn_kad *k, gn_book_handle contact);
 /* Asks the contact once for our own neighbourhood. When it names several nodes there that we do not know, a BOOTSTRAP
- * of our own goes on with them; gn_missing_looked hears of it. FULL, NO_MEMORY. */
+ * of our own goes on with them; gn_lost_peers_looked hears of it. FULL, NO_MEMORY. */
 enum gn_err gn_op_check_own(struct gn_kad *k, gn_book_handle contact);
 /* A background PUT for the publisher, which is told the end under its ticket. FULL: no place, or the lookup of its
  * region is on its way. NO_MEMORY. */

@@ -403,12 +403,12 @@ static struct gn_proof *proof_of(struct gn_probe *p, const struct gn_probe_visit
 /* Would a box that keeps strangers out have let it in? */
 static bool is_stranger(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_visit *v, unsigned at)
 {
-    bool is_known = v->is_acquainted || (k->sent && gn_sent_lately(k->sent, v->from, k->now));
+    bool is_known = v->is_acquainted || (k->sent && gn_recent_sends_lately(k->sent, v->from, k->now));
 
     if (is_borrowed(k->probe, at)) { /* neighbours behind the same router come by the address that we share */
         return !is_known && !(seen && gn_addr_wide_group(&seen->majority) == gn_addr_wide_group(v->from));
     }
-    return !is_known || (v->nonce && k->sent && !gn_sent_lately_port(k->sent, v->from, k->now));
+    return !is_known || (v->nonce && k->sent && !gn_recent_sends_lately_port(k->sent, v->from, k->now));
 }
 
 static void add_group(struct gn_proof *a, uint64_t group)

@@ -26,7 +26,7 @@
 #include "base/ratelimit.h"
 #include "base/time.h"
 #include "overlay/io.h"
-#include "overlay/kad/book.h"
+#include "overlay/kad/address_book.h"
 #include "overlay/kad/server.h"
 
 #define GN_PROBE_GROUPS 2U

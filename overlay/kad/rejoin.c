@@ -20,7 +20,7 @@ static void arm_rejoin_backoff(struct gn_kad *k)
 
 void gn_rejoin_watch(struct gn_kad *k)
 {
-    struct gn_missing *r = &k->missing;
+    struct gn_lost_peers *r = &k->missing;
 
     if (!r->alone && (r->seeds_len > 0 || r->failed) && !gn_table_has_live(&k->table, 1, k->now)) {
         r->alone = true;
@@ -30,7 +30,7 @@ void gn_rejoin_watch(struct gn_kad *k)
 
 void gn_rejoin_net_changed(struct gn_kad *k)
 {
-    struct gn_missing *r = &k->missing;
+    struct gn_lost_peers *r = &k->missing;
 
     gn_backoff_reset(&r->backoff);
     if (r->seeds_len > 0 || r->failed) {
@@ -42,7 +42,7 @@ void gn_rejoin_net_changed(struct gn_kad *k)
 /* Seeds and missing peers in turn. */
 static void ask_next_missing(struct gn_kad *k)
 {
-    struct gn_missing *r = &k->missing;
+    struct gn_lost_peers *r = &k->missing;
     unsigned failed = r->failed ? r->failed->len : 0, all = r->seeds_len + failed;
 
     if (all == 0) {
@@ -64,18 +64,18 @@ static void start_peer_check(struct gn_kad *k, gn_book_handle contact)
 /* Takes those that are back off the list. Gives one of them, of which the caller gets a reference; 0: there is none. */
 static gn_book_handle take_returned(struct gn_kad *k, unsigned *count)
 {
-    struct gn_missing *r = &k->missing;
+    struct gn_lost_peers *r = &k->missing;
     gn_book_handle back = 0;
 
     *count = 0;
     for (unsigned i = r->failed ? r->failed->len : 0; i > 0; i--) {
         const struct gn_contact *c = gn_book_get(k->book, r->failed->contacts[i - 1U]);
 
-        if (gn_missing_is_with_us(k, c)) {
+        if (gn_lost_peers_is_with_us(k, c)) {
             gn_book_drop(k->book, back);
             back = gn_book_hold(k->book, gn_table_find(&k->table, &c->id).contact);
             ++*count;
-            gn_missing_drop(k, i - 1U);
+            gn_lost_peers_drop(k, i - 1U);
         }
     }
     return back;
@@ -83,7 +83,7 @@ static gn_book_handle take_returned(struct gn_kad *k, unsigned *count)
 
 static void check_returned_peer(struct gn_kad *k)
 {
-    struct gn_missing *r = &k->missing;
+    struct gn_lost_peers *r = &k->missing;
     unsigned count;
     gn_book_handle back = take_returned(k, &count);
     uint32_t rest_s = LOOK_GAP_S << (r->returned + count < MANY_RETURNED ? r->rests : 0U);
@@ -99,12 +99,12 @@ static void check_returned_peer(struct gn_kad *k)
 
 static void check_missing_seed(struct gn_kad *k)
 {
-    struct gn_missing *r = &k->missing;
+    struct gn_lost_peers *r = &k->missing;
 
-    gn_missing_plan_seed(k);
+    gn_lost_peers_plan_seed(k);
     for (unsigned i = 0; i < r->seeds_len; i++) {
         r->turn = (uint8_t)((r->turn + 1U) % r->seeds_len);
-        if (!gn_missing_is_with_us(k, gn_book_get(k->book, r->seeds[r->turn]))) {
+        if (!gn_lost_peers_is_with_us(k, gn_book_get(k->book, r->seeds[r->turn]))) {
             start_peer_check(k, r->seeds[r->turn]);
             return;
         }
@@ -113,24 +113,24 @@ static void check_missing_seed(struct gn_kad *k)
 
 static void ping_failed(struct gn_kad *k)
 {
-    struct gn_missing *r = &k->missing;
+    struct gn_lost_peers *r = &k->missing;
 
-    gn_missing_plan_ping(k);
+    gn_lost_peers_plan_ping(k);
     while (r->failed) {
         unsigned at = (unsigned)gn_rng_below(k->env->rng, r->failed->len);
         gn_book_handle h = r->failed->contacts[at];
 
-        if (!gn_missing_is_with_us(k, gn_book_get(k->book, h))) {
+        if (!gn_lost_peers_is_with_us(k, gn_book_get(k->book, h))) {
             (void)gn_candidates_ping(k, h, GN_WHY_SUSPECT);
             return;
         }
-        gn_missing_drop(k, at); /* back without our doing */
+        gn_lost_peers_drop(k, at); /* back without our doing */
     }
 }
 
 void gn_rejoin_alarm(struct gn_kad *k)
 {
-    struct gn_missing *r = &k->missing;
+    struct gn_lost_peers *r = &k->missing;
     uint32_t now_s = gn_time_seconds(k->now);
 
     r->alone = !gn_table_has_live(&k->table, 1, k->now);
@@ -148,5 +148,5 @@ void gn_rejoin_alarm(struct gn_kad *k)
     if (r->failed && r->ping_s <= now_s) {
         ping_failed(k);
     }
-    gn_missing_arm(k);
+    gn_lost_peers_arm(k);
 }

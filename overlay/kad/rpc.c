@@ -115,7 +115,7 @@ gn_time_us gn_rpc_take_expired(struct gn_kad *k, uint8_t *owner, uint64_t txid, 
     return 0;
 }
 
-bool gn_rpc_is_restless(const struct gn_rpc *rpc)
+bool gn_rpc_is_high_churn(const struct gn_rpc *rpc)
 {
     unsigned asked = (unsigned)rpc->answered + rpc->silent;
 
@@ -193,7 +193,7 @@ static enum gn_err push_query(struct gn_kad *k, const struct gn_call *call, stru
             gn_pace_note(k, &fx.u.query.to.addr);
         }
         if (err == GN_OK && k->sent) {
-            gn_sent_note(k->sent, &fx.u.query.to.addr, k->now);
+            gn_recent_sends_note(k->sent, &fx.u.query.to.addr, k->now);
         }
     }
     if (body != small) {

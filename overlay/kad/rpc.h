@@ -19,7 +19,7 @@
 #include "base/slab.h"
 #include "base/timer.h"
 #include "overlay/io.h"
-#include "overlay/kad/book.h"
+#include "overlay/kad/address_book.h"
 #include "overlay/kad/rtt.h"
 
 #define GN_RPC_CALLS_MAX 1024U
@@ -102,7 +102,7 @@ void gn_rpc_note_silence(struct gn_rpc *rpc);
 void gn_rpc_note_lost(struct gn_rpc *rpc, unsigned silences);
 /* A tenth of the nodes that we asked lately did not answer: nodes come and go, and what we learn today is over
  * tomorrow. */
-bool gn_rpc_is_restless(const struct gn_rpc *rpc);
+bool gn_rpc_is_high_churn(const struct gn_rpc *rpc);
 /* Many packets are lost: a silence says little, and a query is sent several times. */
 bool gn_rpc_is_lossy(const struct gn_rpc *rpc);
 /* Stretches a timeout that suits ordinary paths to the round-trip times that this node has measured. */

@@ -8,7 +8,7 @@
 #include "base/prefetch.h"
 #include "base/ratelimit.h"
 #include "overlay/kad/crowding.h"
-#include "overlay/kad/limit.h"
+#include "overlay/kad/query_limit.h"
 #include "overlay/kad/range.h"
 #include "overlay/kad/scan.h"
 #include "overlay/kad/token.h"
@@ -64,7 +64,7 @@ struct gn_server {
     const struct gn_env *env;
     struct gn_overlay_counters *counters;
     struct gn_server_view view;
-    struct gn_limit limit;
+    struct gn_query_limit limit;
     bool allow_private; /* then we may know contacts that lead nowhere from outside */
     uint64_t bytes_max;
     uint32_t keys_max;
@@ -770,7 +770,7 @@ static enum gn_err check_writer(struct gn_server *s, struct gn_outbox *box, cons
     struct gn_token_for purpose = {.addr = &in->addr, .client_key = in->client_key, .target = &query->q.target};
     bool looks = (query->q.flags & GN_MSG_LOOKS) != 0;
 
-    *may = (looks && (in->addr_proved || gn_limit_is_exempt(&s->limit, &in->addr))) ||
+    *may = (looks && (in->addr_proved || gn_query_limit_is_exempt(&s->limit, &in->addr))) ||
            gn_token_check(&s->token, query->q.token, &purpose, s->env->rng, now);
     if (*may) {
         return GN_OK;
@@ -848,7 +848,7 @@ static enum gn_err admit_put(struct gn_server *s, struct gn_outbox *box, struct 
     const struct gn_record *record = &offer->record;
     enum gn_err err;
 
-    w->exempt = gn_limit_is_exempt(&s->limit, offer->from);
+    w->exempt = gn_query_limit_is_exempt(&s->limit, offer->from);
     w->entry.kind = record->kind;
     w->entry.target = record->target;
     w->entry.seq = record->seq;
@@ -1161,7 +1161,7 @@ enum gn_err gn_server_new(struct gn_server **out, const struct gn_overlay_config
         s->providers_max = GN_SERVER_LIST_MAX;
     }
     gn_token_init(&s->token, env->rng, now);
-    gn_limit_init(&s->limit, env->alloc, env->rng, config->allow_private, now);
+    gn_query_limit_init(&s->limit, env->alloc, env->rng, config->allow_private, now);
     gn_ratelimit_init(&s->probes, PROBE_RATE, PROBE_BURST, now);
     gn_list_init(&s->order);
     return GN_OK;
@@ -1180,7 +1180,7 @@ void gn_server_free(struct gn_server *s)
     for (struct gn_list_node *n = gn_list_first(&s->order); n; n = gn_list_first(&s->order)) {
         server_wait_free(s, GN_CONTAINER_OF(n, struct gn_server_wait, node));
     }
-    gn_limit_fini(&s->limit);
+    gn_query_limit_fini(&s->limit);
     gn_token_wipe(&s->token);
     gn_alloc_free(s->env->alloc, s);
 }
@@ -1214,7 +1214,7 @@ static enum gn_err answer_probe(struct gn_server *s, struct gn_outbox *box, cons
     if (!probe_subject(s, &probe.subject, query, in)) {
         return server_reply_status(s, box, query, GN_MSG_REFUSED);
     }
-    if (!gn_limit_is_exempt(&s->limit, &in->addr) && !gn_ratelimit_take(&s->probes, 1, now)) {
+    if (!gn_query_limit_is_exempt(&s->limit, &in->addr) && !gn_ratelimit_take(&s->probes, 1, now)) {
         return server_reply_status(s, box, query, GN_MSG_BUSY);
     }
     memcpy(probe.nonce, query->q.nonce, sizeof(probe.nonce));
@@ -1275,7 +1275,7 @@ enum gn_err gn_server_query(struct gn_server *s, struct gn_outbox *box, struct g
     struct gn_server_request query; /* half a KiB: decoding clears the query in it */
     bool txid_known;
 
-    if (!gn_limit_admit(&s->limit, &in->addr, now)) {
+    if (!gn_query_limit_admit(&s->limit, &in->addr, now)) {
         s->counters->rate_limited++;
         return GN_E_LIMIT;
     }
@@ -1368,5 +1368,5 @@ void gn_server_prefetch(const struct gn_server *s)
 
 bool gn_server_is_banned(const struct gn_server *s, const struct gn_addr *addr, gn_time_us now)
 {
-    return gn_limit_is_banned(&s->limit, addr, now);
+    return gn_query_limit_is_banned(&s->limit, addr, now);
 }

@@ -72,7 +72,7 @@ struct gn_server_calls {
     uint32_t (*reach)(void *ctx);
     /* Is this certainly no address of ours? Then a node passes on what was meant for itself. NULL: no. */
     bool (*is_foreign)(void *ctx, const struct gn_addr *dialled);
-    /* Do nodes come and go (gn_rpc_is_restless)? NULL: no. */
+    /* Do nodes come and go (gn_rpc_is_high_churn)? NULL: no. */
     bool (*is_restless)(void *ctx);
 };
 

@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "base/alloc.h"
-#include "overlay/kad/book.h"
+#include "overlay/kad/address_book.h"
 
 struct gn_suspect {
     gn_book_handle contact; /* borrowed from the entry */

@@ -38,8 +38,8 @@ static void note_life(struct gn_table *t, uint32_t silent_s, bool gone)
 {
     uint32_t most_s = (uint32_t)t->refresh_s * PATIENCE_MAX;
 
-    gn_life_note(&t->life, silent_s, gone);
-    t->patience_s = gn_life_mean_s(&t->life) / LIFE_PARTS;
+    gn_lifetime_note(&t->life, silent_s, gone);
+    t->patience_s = gn_lifetime_mean_s(&t->life) / LIFE_PARTS;
     t->patience_s = t->patience_s < most_s ? t->patience_s : most_s;
 }
 
@@ -273,7 +273,7 @@ bool gn_table_has_live(const struct gn_table *t, size_t wanted, gn_time_us now)
 static uint32_t wanted_since_s(const struct gn_table *t, enum gn_table_which which)
 {
     uint32_t most_s = live_s(t);
-    uint32_t half_s = which == GN_TABLE_LIKELY ? gn_life_half_s(&t->life) : most_s;
+    uint32_t half_s = which == GN_TABLE_LIKELY ? gn_lifetime_half_s(&t->life) : most_s;
 
     return half_s < most_s ? half_s : most_s;
 }
@@ -476,7 +476,7 @@ static uint32_t rest_s(const struct gn_table *t, const struct gn_bucket *b, unsi
     return (uint32_t)t->refresh_s << (is_full(b, index) ? GN_TABLE_RESTS_MAX : b->rests);
 }
 
-void gn_table_ripen(struct gn_table *t, struct gn_rng *rng, gn_time_us now)
+void gn_table_warm_start(struct gn_table *t, struct gn_rng *rng, gn_time_us now)
 {
     note_life(t, UINT32_MAX, false);
     for (unsigned i = 0; i < t->buckets_len; i++) {

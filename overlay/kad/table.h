@@ -19,9 +19,9 @@
 #include "base/rng.h"
 #include "base/slice.h"
 #include "base/time.h"
-#include "overlay/kad/book.h"
+#include "overlay/kad/address_book.h"
 #include "overlay/kad/bucket.h"
-#include "overlay/kad/life.h"
+#include "overlay/kad/peer_lifetime.h"
 #include "overlay/kad/suspects.h"
 
 #define GN_KAD_K 16U
@@ -51,7 +51,7 @@ struct gn_table {
     struct gn_bucket_clock clock;
     uint32_t heard_s;            /* last answer of any node */
     uint32_t checks_left;        /* entries with `check` */
-    struct gn_life life;         /* of nodes in buckets */
+    struct gn_lifetime life;     /* of nodes in buckets */
     uint32_t patience_s;         /* what that means for gn_table_patience_s */
     struct gn_suspects suspects; /* entries and replacements with misses */
     bool counted;                /* `counters` have changed; the caller that takes them resets both */
@@ -121,7 +121,7 @@ gn_book_handle gn_table_next_check(struct gn_table *t);
  */
 uint32_t gn_table_patience_s(const struct gn_table *t);
 /* As if its nodes had been asked for days, and none had come or gone. */
-void gn_table_ripen(struct gn_table *t, struct gn_rng *rng, gn_time_us now);
+void gn_table_warm_start(struct gn_table *t, struct gn_rng *rng, gn_time_us now);
 /* Fills at most cap entries whose open miss may be checked again; the same ones until they answer or miss again. */
 size_t gn_table_suspected(const struct gn_table *t, gn_book_handle *out, size_t cap, gn_time_us now);
 

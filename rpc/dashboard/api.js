@@ -125,7 +125,7 @@ export function upload(file, onProgress) {
 
 /* ---- Feeds ---- */
 
-// Events as rpc/feed.h sends them, from a WebSocket that is opened again when it breaks. path: a function, asked each time.
+// Events as rpc/server/feed.h sends them, from a WebSocket that is opened again when it breaks. path: a function, asked each time.
 // onState: true when it is there, false when it is gone.
 export function listen(path, onEvent, onState = () => {}) {
   let feed, timer, wait = 500, over = false;

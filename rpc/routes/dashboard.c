@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "rpc/asset.h"
-#include "rpc/guard.h"
-#include "rpc/route.h"
+#include "rpc/routes/asset.h"
+#include "rpc/server/auth.h"
+#include "rpc/server/route.h"
 #include "transport/http/conditional.h"
 #include "transport/http/encode.h"
 
@@ -18,9 +18,9 @@
 
 static void respond_asset(struct gn_rpc_task *t, const struct gn_rpc_asset *a)
 {
-    char policy[sizeof POLICY + GN_GUARD_HOST_MAX];
+    char policy[sizeof POLICY + GN_AUTH_HOST_MAX];
     struct gn_slice host = t->x->request.host;
-    GN_CHECK(host.len <= GN_GUARD_HOST_MAX); /* the guard has seen to it */
+    GN_CHECK(host.len <= GN_AUTH_HOST_MAX); /* the guard has seen to it */
     (void)snprintf(policy, sizeof policy, POLICY, t->x->request.secure ? "wss" : "ws", (int)host.len,
                    (const char *)host.data);
     const struct gn_http_header *known = gn_rpc_task_header(t, "if-none-match");

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "rpc/json.h"
-#include "rpc/route.h"
+#include "rpc/json/json.h"
+#include "rpc/server/route.h"
 #include "transport/http/conditional.h"
 #include "transport/http/uri.h"
 

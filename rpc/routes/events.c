@@ -1,7 +1,7 @@
 /* rpc/routes/events.c - what happens on the node, as it happens; and the last hour in numbers. */
-#include "rpc/api_event.h"
-#include "rpc/json.h"
-#include "rpc/route.h"
+#include "rpc/api/events.h"
+#include "rpc/json/json.h"
+#include "rpc/server/route.h"
 
 static json_t *lookup_json(const struct gn_api_lookup *l)
 {

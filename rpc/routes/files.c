@@ -3,9 +3,9 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "rpc/json.h"
-#include "rpc/route.h"
-#include "rpc/server_inside.h"
+#include "rpc/json/json.h"
+#include "rpc/server/route.h"
+#include "rpc/server/state.h"
 
 /* ---- A file shared by sending its bytes, at the pace of the node's disk.  One piece is with the node at a time;
  * meanwhile the request is paused, and the client slowed down ---- */

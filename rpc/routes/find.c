@@ -1,8 +1,8 @@
 /* rpc/routes/find.c - lookups, with their hops as they happen or all together. */
 #include <string.h>
 
-#include "rpc/json.h"
-#include "rpc/route.h"
+#include "rpc/json/json.h"
+#include "rpc/server/route.h"
 
 #define HOPS_MAX 4096U /* collected for one answer; a lookup asks some dozens of peers */
 

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/utf8.h"
-#include "rpc/json.h"
-#include "rpc/precondition.h"
-#include "rpc/route.h"
+#include "rpc/json/json.h"
+#include "rpc/server/precondition.h"
+#include "rpc/server/route.h"
 #include "transport/http/conditional.h"
 
 #define LIST_MAX 1000U

@@ -1,6 +1,6 @@
 /* rpc/routes/limits.c - the limits of the node, and how to change one while it runs. */
-#include "rpc/json.h"
-#include "rpc/route.h"
+#include "rpc/json/json.h"
+#include "rpc/server/route.h"
 
 static json_t *limit_json(const struct gn_api_limit *l)
 {

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "rpc/route.h"
-#include "rpc/server_inside.h"
-#include "transport/http/buffer.h"
+#include "base/buffer.h"
+#include "rpc/server/route.h"
+#include "rpc/server/state.h"
 #include "transport/http/server/uv_http_server.h"
 
 struct page {

@@ -1,6 +1,6 @@
 /* rpc/routes/node.c - the node itself: what it is, its settings, its NAT, copies for a backup, stop. */
-#include "rpc/json.h"
-#include "rpc/route.h"
+#include "rpc/json/json.h"
+#include "rpc/server/route.h"
 
 static json_t *clock_json(const struct gn_api_clock *c)
 {

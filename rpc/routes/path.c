@@ -4,8 +4,8 @@
 
 #include "base/name.h"
 #include "base/utf8.h"
-#include "rpc/json.h"
-#include "rpc/route.h"
+#include "rpc/json/json.h"
+#include "rpc/server/route.h"
 
 /* Nothing that a terminal obeys, either. */
 static bool is_printable(const char *path)

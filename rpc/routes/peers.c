@@ -1,6 +1,6 @@
 /* rpc/routes/peers.c - known peers: list, connect, forget, ping. */
-#include "rpc/json.h"
-#include "rpc/route.h"
+#include "rpc/json/json.h"
+#include "rpc/server/route.h"
 
 static void set_contact(struct gn_json *j, const struct gn_contact *c)
 {

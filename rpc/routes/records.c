@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "base/hex.h"
-#include "rpc/json.h"
-#include "rpc/precondition.h"
-#include "rpc/route.h"
+#include "rpc/json/json.h"
+#include "rpc/server/precondition.h"
+#include "rpc/server/route.h"
 
 #define SALT_MAX 64U
 

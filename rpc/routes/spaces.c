@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "rpc/api_space.h"
-#include "rpc/json.h"
-#include "rpc/route.h"
+#include "rpc/api/spaces.h"
+#include "rpc/json/json.h"
+#include "rpc/server/route.h"
 
 /* ---- the list ---- */
 

@@ -2,8 +2,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "rpc/json.h"
-#include "rpc/route.h"
+#include "rpc/json/json.h"
+#include "rpc/server/route.h"
 
 static json_t *file_list_json(const struct gn_api_files *files)
 {

@@ -1,6 +1,6 @@
 /* rpc/routes/table.c - the table of all routes. */
 #include "base/check.h"
-#include "rpc/route.h"
+#include "rpc/server/route.h"
 
 #define KV_IF " @If-Match?:str @If-None-Match?:str"
 

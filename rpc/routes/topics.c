@@ -3,9 +3,9 @@
 
 #include "base/hex.h"
 #include "base/utf8.h"
-#include "rpc/api_topic.h"
-#include "rpc/json.h"
-#include "rpc/route.h"
+#include "rpc/api/topics.h"
+#include "rpc/json/json.h"
+#include "rpc/server/route.h"
 
 /* The topic's name in the path. False: answered. */
 static bool take_topic(struct gn_rpc_task *t, struct gn_slice *out)

@@ -2,9 +2,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "rpc/json.h"
-#include "rpc/problem.h"
-#include "rpc/route.h"
+#include "rpc/json/json.h"
+#include "rpc/json/problem.h"
+#include "rpc/server/route.h"
 
 static json_t *problem_json(const struct gn_api_transfer *t)
 {

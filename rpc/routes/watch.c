@@ -1,10 +1,10 @@
 /* rpc/routes/watch.c - changes of a replicated space as they come: a WebSocket, or lines of JSON. */
 #include "base/os_clock.h"
 #include "base/utf8.h"
-#include "rpc/api_space.h"
-#include "rpc/json.h"
-#include "rpc/problem.h"
-#include "rpc/route.h"
+#include "rpc/api/spaces.h"
+#include "rpc/json/json.h"
+#include "rpc/json/problem.h"
+#include "rpc/server/route.h"
 
 #define VALUE_SHOWN 4096U /* bytes; a longer value is asked for by its key */
 

@@ -15,7 +15,7 @@
 
 #include "base/alloc.h"
 #include "base/err.h"
-#include "sim/oracle.h"
+#include "sim/world/oracle.h"
 #include "sim/world/world.h"
 
 enum gn_adversary_kind {

@@ -3,7 +3,7 @@
  * Life: gn_recorder_new .. gn_recorder_free; given to a run in gn_sim_options, borrowed by it. Threads: one owner.
  * Purity: pure.
  *
- * The run fills it through sim/sim_record.c, the program tells it as JSON (node/cli_sim/report_json.c). Its memory
+ * The run fills it through sim/run/record.c, the program tells it as JSON (cli/sim/report_json.c). Its memory
  * (some 3 MB) does not depend on the nodes or the duration, and is not counted to the world, so that a run has the same
  * figures with or without one. Times are since the beginning of the run.
  */

@@ -1,10 +1,10 @@
-/* sim/world/disk.c - from the overlay's requests to storage/mem_store.h. */
+/* sim/world/disk.c - from the overlay's requests to storage/store/mem_store.h. */
 #include "sim/world/disk.h"
 
 #include <string.h>
 
-#include "storage/mem_store.h"
-#include "storage/store.h"
+#include "storage/store/mem_store.h"
+#include "storage/store/store.h"
 
 #define LIST_MAX 512U
 #define EXPIRE_MAX 256U

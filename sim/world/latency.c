@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "sim/engine/draw.h"
 #include "sim/engine/fixed.h"
-#include "sim/table.h"
+#include "sim/text/csv.h"
 #include "sim/world/cities.h"
 
 #define CLUSTERS 12U
@@ -104,7 +104,7 @@ gn_time_us gn_latency_way(const struct gn_latency *l, uint32_t from, uint32_t to
 struct reader {
     struct gn_latency_matrix *m;
     struct gn_text_error *e;
-    struct gn_table table;
+    struct gn_csv table;
     struct gn_slice names; /* of the columns; empty: there are none */
     bool row_names;        /* each line begins with one */
     bool by_name;          /* and says which spot it is of: lines may have another order than columns */
@@ -117,7 +117,7 @@ static uint32_t count_cells(const struct reader *r, struct gn_slice line)
     struct gn_slice cell;
     uint32_t n = 0;
 
-    while (gn_table_cell(&r->table, &cell, &line)) {
+    while (gn_csv_cell(&r->table, &cell, &line)) {
         n++;
     }
     return n;
@@ -130,7 +130,7 @@ static enum gn_err begin_matrix(struct reader *r, struct gn_slice line, bool fir
     struct gn_slice corner = {0}, below = r->names;
     const uint32_t names = count_cells(r, r->names), cells = count_cells(r, line);
 
-    const bool cornered = gn_table_cell(&r->table, &corner, &below) && corner.len == 0 && names == cells;
+    const bool cornered = gn_csv_cell(&r->table, &corner, &below) && corner.len == 0 && names == cells;
     r->row_names = !first_is_number || cornered; /* names may be numbers */
     m->spots = cells - r->row_names;
     if (m->spots == 0 || m->spots > GN_LATENCY_SPOTS_MAX) {
@@ -151,7 +151,7 @@ static uint32_t find_column(const struct reader *r, struct gn_slice name)
 {
     struct gn_slice names = r->names, cell;
 
-    for (uint32_t i = 0; gn_table_cell(&r->table, &cell, &names); i++) {
+    for (uint32_t i = 0; gn_csv_cell(&r->table, &cell, &names); i++) {
         if (name.len > 0 && gn_text_same(cell, name)) {
             return i;
         }
@@ -193,11 +193,11 @@ static enum gn_err read_row(struct reader *r, struct gn_slice line)
                             m->spots);
     }
     if (r->row_names) {
-        (void)gn_table_cell(&r->table, &cell, &line);
+        (void)gn_csv_cell(&r->table, &cell, &line);
     }
     enum gn_err err = find_row(r, &row, cell);
     for (uint32_t i = 0; err == GN_OK && i < m->spots; i++) {
-        if (!gn_table_cell(&r->table, &cell, &line) || gn_table_decimal(&r->table, &us, cell, 3) == GN_E_INVALID) {
+        if (!gn_csv_cell(&r->table, &cell, &line) || gn_csv_decimal(&r->table, &us, cell, 3) == GN_E_INVALID) {
             return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
                                 "time %" PRIu32 " of %" PRIu32 " is not a number of milliseconds like 12 or 0.5",
                                 i + 1U, m->spots);
@@ -207,7 +207,7 @@ static enum gn_err read_row(struct reader *r, struct gn_slice line)
         }
         m->way_us[(size_t)row * m->spots + i] = (uint32_t)(us / 2U);
     }
-    if (err == GN_OK && gn_table_cell(&r->table, &cell, &line)) {
+    if (err == GN_OK && gn_csv_cell(&r->table, &cell, &line)) {
         return gn_text_fail(r->e, GN_E_INVALID, r->table.line, "more than %" PRIu32 " times", m->spots);
     }
     r->rows++;
@@ -218,7 +218,7 @@ static bool is_number(const struct reader *r, struct gn_slice cell)
 {
     uint64_t number;
 
-    return gn_table_decimal(&r->table, &number, cell, 6) == GN_OK;
+    return gn_csv_decimal(&r->table, &number, cell, 6) == GN_OK;
 }
 
 static enum gn_err read_line(struct reader *r, struct gn_slice line, bool first_line)
@@ -227,8 +227,8 @@ static enum gn_err read_line(struct reader *r, struct gn_slice line, bool first_
     enum gn_err err = GN_OK;
 
     if (r->m->spots == 0) {
-        (void)gn_table_cell(&r->table, &first, &rest);
-        const bool times = is_number(r, first) || (gn_table_cell(&r->table, &second, &rest) && is_number(r, second));
+        (void)gn_csv_cell(&r->table, &first, &rest);
+        const bool times = is_number(r, first) || (gn_csv_cell(&r->table, &second, &rest) && is_number(r, second));
         if (first_line && (!times || first.len == 0)) { /* names, which may be numbers below an empty corner */
             r->names = line;
             return GN_OK;
@@ -250,8 +250,8 @@ enum gn_err gn_latency_parse(struct gn_latency_matrix *out, struct gn_text_error
 
     *out = (struct gn_latency_matrix){.alloc = alloc};
     *e = (struct gn_text_error){0};
-    enum gn_err err = gn_table_begin(&r.table, e, text, ',');
-    for (bool first = true; err == GN_OK && gn_table_line(&r.table, &line); first = false) {
+    enum gn_err err = gn_csv_begin(&r.table, e, text, ',');
+    for (bool first = true; err == GN_OK && gn_csv_line(&r.table, &line); first = false) {
         err = read_line(&r, line, first);
     }
     if (err == GN_OK && (out->spots == 0 || r.rows < out->spots)) {

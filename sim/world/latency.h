@@ -16,7 +16,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/time.h"
-#include "sim/text.h"
+#include "sim/text/text.h"
 
 #define GN_LATENCY_AWS_REGIONS 21U
 #define GN_LATENCY_SPOTS_MAX 1024U /* rows of a matrix */
@@ -36,8 +36,8 @@ struct gn_latency_matrix {
     uint32_t *way_us; /* from * spots + to: half of the round-trip time */
 };
 
-/* Reads a table (sim/table.h) of round-trip times in milliseconds: one line for each spot. A first line that holds no
- * times, or begins with an empty cell, names the columns; the first cell of each other line may be its name. Lines
+/* Reads a table (sim/text/csv.h) of round-trip times in milliseconds: one line for each spot. A first line that holds
+ * no times, or begins with an empty cell, names the columns; the first cell of each other line may be its name. Lines
  * whose names are those of columns may have any order. Gives out. INVALID: it is not like that, or not square. LIMIT:
  * more than GN_LATENCY_SPOTS_MAX spots, or a time above a minute. NO_MEMORY. On an error `e` tells and out is empty. */
 GN_MUST_CHECK enum gn_err gn_latency_parse(struct gn_latency_matrix *out, struct gn_text_error *e,

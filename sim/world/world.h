@@ -145,7 +145,7 @@ struct gn_world_event {
 };
 #define GN_WORLD_ENTRY 15U /* kind: no event of the world, but something that was done to it (gn_world_tell_entry) */
 
-/* Is told of each event: for ladders (sim/ladder.h). */
+/* Is told of each event: for ladders (sim/replay/digest.h). */
 struct gn_world_watch {
     void *ctx;
     /* A virtual second is over: the sum of the nodes' hashes, and how many events there were so far. */
@@ -232,7 +232,7 @@ void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, cons
 gn_time_us gn_world_distance(const struct gn_world *w, uint32_t from, uint32_t to);
 /* The node has been up for hours: its upkeep is at a random moment. calm: no node has gone meanwhile. Also for jobs of
  * gn_world_share. */
-void gn_world_ripen(struct gn_world *w, uint32_t place, bool calm);
+void gn_world_warm_start(struct gn_world *w, uint32_t place, bool calm);
 GN_MUST_CHECK enum gn_err gn_world_command(struct gn_world *w, uint32_t place, const struct gn_command *command);
 /* Calls the hook `alarm` at this time with this place; what <= GN_WORLD_WHAT_MAX. */
 GN_MUST_CHECK enum gn_err gn_world_alarm(struct gn_world *w, gn_time_us at, uint32_t place, uint32_t what);
@@ -255,7 +255,7 @@ uint32_t gn_world_place_at(const struct gn_world *w, const struct gn_addr *a);
 GN_MUST_CHECK enum gn_err gn_world_drift(struct gn_world *w, uint32_t place, int32_t ppm);
 GN_MUST_CHECK enum gn_err gn_world_jump(struct gn_world *w, uint32_t place, int64_t by_us);
 /* The machine sleeps for this time, if there is a node; a suspended one is told afterwards that the network changed, as
- * the program notices it (node/watch.c). */
+ * the program notices it (node/host/network_monitor.c). */
 GN_MUST_CHECK enum gn_err gn_world_sleep(struct gn_world *w, uint32_t place, enum gn_clock_sleep sleep,
                                          gn_time_us span);
 /* The time at which the monotonic clock of the place has gone on by `span`. */

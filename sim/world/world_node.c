@@ -274,7 +274,7 @@ void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, cons
     gn_book_drop(&l->book, handle);
 }
 
-void gn_world_ripen(struct gn_world *w, uint32_t place, bool calm)
+void gn_world_warm_start(struct gn_world *w, uint32_t place, bool calm)
 {
     struct gn_shard *l = gn_world_shard(w, place);
     struct gn_world_node *n = &w->nodes[place];

@@ -18,7 +18,7 @@
 #define GN_SIM_WORLD_WORLD_STATE_H
 
 #include "base/rng.h"
-#include "overlay/kad/book.h"
+#include "overlay/kad/address_book.h"
 #include "sim/engine/meter.h"
 #include "sim/engine/packets.h"
 #include "sim/engine/wheel.h"

@@ -21,7 +21,7 @@
 #include "node/host/host.h"
 #include "overlay/msg/record.h"
 #include "overlay/sodium_crypto.h"
-#include "storage/mem_store.h"
+#include "storage/store/mem_store.h"
 
 #define NODES_MAX 1024U
 #define THREADS_MAX 8U

@@ -17,7 +17,7 @@
 #include "node/host/host.h"
 #include "node/topics/topics.h"
 #include "overlay/sodium_crypto.h"
-#include "storage/mem_store.h"
+#include "storage/store/mem_store.h"
 
 #define NODES_MAX 256U
 #define MESSAGES_MAX 4000U

@@ -3,9 +3,9 @@
  *     bench_relay ID@HOST:PORT [--homes 128] [--askers 1000] [--kib 64] [--seconds 30]
  *
  * Each end has an address and a port of its own in 127.0.0.0/8, a QUIC endpoint, and the engine that nodes use
- * (transport/reach); its probes are thrown away, so that nothing becomes direct. Each asker fetches so many KiB from a
- * home. Prints one line of JSON: how many homes have a reservation, how many askers were connected and served, how
- * soon.
+ * (transport/traversal); its probes are thrown away, so that nothing becomes direct. Each asker fetches so many KiB
+ * from a home. Prints one line of JSON: how many homes have a reservation, how many askers were connected and served,
+ * how soon.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,8 +14,8 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "transport/link/uv_links.h"
-#include "transport/reach/engine.h"
 #include "transport/seal/seal.h"
+#include "transport/traversal/engine.h"
 #include "transport/udp/demux.h"
 
 #define TICK_MS 50U
@@ -25,7 +25,7 @@ struct end {
     struct gn_uv_udp *udp;
     struct gn_uv_links *uv_links;
     struct gn_links *links;
-    struct gn_reach_engine *engine;
+    struct gn_traversal_engine *engine;
     struct gn_id home; /* an asker's */
     struct gn_link_stream *stream;
     uint64_t left; /* bytes to send, or to come */
@@ -95,7 +95,7 @@ static size_t relays(void *ctx, struct gn_contact *out, size_t cap)
     return cap > 0;
 }
 
-static size_t no_addrs(void *ctx, struct gn_addr out[GN_WAYS_ADDRS_MAX])
+static size_t no_addrs(void *ctx, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX])
 {
     (void)ctx;
     (void)out;
@@ -126,17 +126,17 @@ static bool look_up(void *ctx, const struct gn_id *peer)
 
 static void answer(struct end *e)
 {
-    const struct gn_ways ways = {.relays = {b.relay}, .relays_len = 1};
-    uint8_t value[GN_WAYS_BYTES_MAX];
+    const struct gn_nat_candidates ways = {.relays = {b.relay}, .relays_len = 1};
+    uint8_t value[GN_NAT_CANDIDATES_BYTES_MAX];
 
     if (e->probed)
-        (void)gn_reach_engine_answered(e->engine, e->cookie, &b.relay);
+        (void)gn_traversal_engine_answered(e->engine, e->cookie, &b.relay);
     e->probed = false;
     if (!e->looks_up)
         return;
     e->looks_up = false;
-    gn_reach_engine_record(e->engine, &e->home, gn_slice_of(value, gn_ways_encode(value, &ways)));
-    gn_reach_engine_record_over(e->engine, &e->home);
+    gn_traversal_engine_record(e->engine, &e->home, gn_slice_of(value, gn_nat_candidates_encode(value, &ways)));
+    gn_traversal_engine_record_over(e->engine, &e->home);
 }
 
 static bool publish(void *ctx, struct gn_slice ways)
@@ -151,17 +151,17 @@ static void wake(void *ctx)
     (void)ctx; /* the timer comes soon */
 }
 
-static const struct gn_reach_calls calls = {.probe = probe,
-                                            .send = no_send,
-                                            .forward = no_forward,
-                                            .deliver = deliver,
-                                            .relays = relays,
-                                            .addrs = no_addrs,
-                                            .observed = not_observed,
-                                            .is_dialled = is_dialled,
-                                            .look_up = look_up,
-                                            .publish = publish,
-                                            .wake = wake};
+static const struct gn_traversal_calls calls = {.probe = probe,
+                                                .send = no_send,
+                                                .forward = no_forward,
+                                                .deliver = deliver,
+                                                .relays = relays,
+                                                .addrs = no_addrs,
+                                                .observed = not_observed,
+                                                .is_dialled = is_dialled,
+                                                .look_up = look_up,
+                                                .publish = publish,
+                                                .wake = wake};
 
 static void on_packet(void *owner, const struct gn_udp_packet *packet)
 {
@@ -171,7 +171,7 @@ static void on_packet(void *owner, const struct gn_udp_packet *packet)
     if (kind == GN_DEMUX_QUIC)
         gn_uv_links_receive(e->uv_links, packet);
     else if (kind == GN_DEMUX_RELAYED)
-        (void)gn_reach_engine_packet(e->engine, kind, packet);
+        (void)gn_traversal_engine_packet(e->engine, kind, packet);
 }
 
 static void on_received(void *owner)
@@ -185,7 +185,7 @@ static bool on_train(void *owner, struct gn_udp_train *train, uint8_t *buf)
 {
     struct end *e = owner;
 
-    return gn_reach_engine_train(e->engine, train, buf);
+    return gn_traversal_engine_train(e->engine, train, buf);
 }
 
 /* ---- Streams ---- */
@@ -275,7 +275,7 @@ static void begin_end(struct end *e, size_t i)
     const struct gn_uv_udp_config udp = {
         .pool = b.pool, .alloc = gn_alloc_default(), .receive = on_packet, .received = on_received, .owner = e};
     struct gn_uv_links_config links = {.loop = &b.loop, .relay = on_train, .relay_owner = e};
-    struct gn_reach_engine_config engine = {.alloc = gn_alloc_default(), .calls = &calls, .ctx = e};
+    struct gn_traversal_engine_config engine = {.alloc = gn_alloc_default(), .calls = &calls, .ctx = e};
 
     e->is_home = i < b.homes;
     e->left = b.bytes;
@@ -290,7 +290,7 @@ static void begin_end(struct end *e, size_t i)
     e->links = gn_uv_links_links(e->uv_links);
     engine.links = e->links;
     engine.self = *gn_quic_id(gn_links_quic(e->links));
-    if (gn_reach_engine_new(&e->engine, &engine))
+    if (gn_traversal_engine_new(&e->engine, &engine))
         die("an engine cannot be made");
     if (e->is_home)
         gn_links_serve(e->links, GN_LINK_FILE, on_accept, e);
@@ -298,11 +298,11 @@ static void begin_end(struct end *e, size_t i)
 
 static size_t reserved(void)
 {
-    struct gn_reach_status status;
+    struct gn_traversal_status status;
     size_t count = 0;
 
     for (size_t i = 0; i < b.homes; i++) {
-        gn_reach_engine_status(b.ends[i].engine, &status);
+        gn_traversal_engine_status(b.ends[i].engine, &status);
         count += status.relays_len > 0;
     }
     return count;
@@ -345,7 +345,7 @@ static void on_tick(uv_timer_t *timer)
 
     (void)timer;
     for (size_t i = 0; i < b.homes + asked; i++) {
-        (void)gn_reach_engine_tick(b.ends[i].engine);
+        (void)gn_traversal_engine_tick(b.ends[i].engine);
         answer(&b.ends[i]);
     }
     while (now > b.began && asked < b.askers && asked < b.askers * (now - b.began) / span) {

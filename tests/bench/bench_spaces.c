@@ -10,10 +10,10 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "overlay/kv/entry.h"
-#include "overlay/kv/ticket.h"
 #include "overlay/sodium_crypto.h"
-#include "storage/space/lmdb_space.h"
+#include "overlay/spaces/entry.h"
+#include "overlay/spaces/ticket.h"
+#include "storage/spaces/lmdb_space.h"
 
 static void put(struct gn_space_store *store, const struct gn_id *space, const struct gn_crypto *owner, uint64_t i)
 {

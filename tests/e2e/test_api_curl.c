@@ -12,7 +12,7 @@
 #include <uv.h>
 
 #include "base/check.h"
-#include "rpc/server.h"
+#include "rpc/server/server.h"
 #include "tests/support/fake_api.h"
 #include "tests/support/gn_cmocka.h"
 

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "storage/blob_state.h"
+#include "storage/blob/blob_state.h"
 
 #define ID_AT 8U
 #define ROOT_AT 40U
@@ -24,9 +24,9 @@ static void check_page(const struct gn_blob_state *s, const uint8_t *data, size_
     uint64_t index = pages > 0 ? pages - 1U : 0;
     (void)gn_blob_state_page_ok(page, s, index);
     gn_blob_state_seal(page, &s->id, index);
-    if (gn_blob_state_page_ok(page, s, index) && gn_tree_leaves(s->length) % GN_BLOB_STATE_PAGE_LEAVES != 0) {
+    if (gn_blob_state_page_ok(page, s, index) && gn_merkle_leaves(s->length) % GN_BLOB_STATE_PAGE_LEAVES != 0) {
         /* accepted: then no bit is set behind the last leaf */
-        uint64_t inside = gn_tree_leaves(s->length) - index * GN_BLOB_STATE_PAGE_LEAVES;
+        uint64_t inside = gn_merkle_leaves(s->length) - index * GN_BLOB_STATE_PAGE_LEAVES;
         if (inside < GN_BLOB_STATE_PAGE_LEAVES && (page[inside / 8U] >> (inside % 8U)) & 1U)
             abort();
     }
@@ -48,17 +48,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size > 0)
         memcpy(block + (mend & 4U ? 8U : 0U), data, size < sizeof block - 8U ? size : sizeof block - 8U);
     if (mend & 2U) {
-        struct gn_tree_hash root;
+        struct gn_merkle_hash root;
         struct gn_id id;
         memcpy(root.b, block + ROOT_AT, sizeof root.b);
-        gn_tree_content_id(&id, gn_load_u64(block + LENGTH_AT), &root);
+        gn_merkle_content_id(&id, gn_load_u64(block + LENGTH_AT), &root);
         memcpy(block + ID_AT, id.b, sizeof id.b);
     }
     if (mend & 1U)
         gn_store_u64(block + sizeof block - 8U, gn_hash_table(block, sizeof block - 8U));
     if (gn_blob_state_decode(&s, gn_slice_of(block, sizeof block)) != GN_OK)
         return 0;
-    if (s.length > GN_TREE_LENGTH_MAX || s.target[0] != '/' || !memchr(s.target, '\0', sizeof s.target))
+    if (s.length > GN_MERKLE_LENGTH_MAX || s.target[0] != '/' || !memchr(s.target, '\0', sizeof s.target))
         abort();
     static struct gn_blob_state twice;
     if (gn_blob_state_encode(again, &s) != GN_OK ||

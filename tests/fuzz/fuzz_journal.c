@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "overlay/journal.h"
-#include "sim/replay.h"
+#include "sim/replay/journal.h"
 #include "tests/support/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

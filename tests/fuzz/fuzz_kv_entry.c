@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "overlay/kv/entry.h"
-#include "overlay/kv/ticket.h"
-#include "overlay/kv/writers.h"
+#include "overlay/spaces/entry.h"
+#include "overlay/spaces/ticket.h"
+#include "overlay/spaces/writers.h"
 #include "tests/support/fuzz.h"
 
 static void hash(void *ctx, struct gn_id *out, const uint8_t key[32], const struct gn_slice *pieces, size_t pieces_len)

@@ -2,30 +2,30 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "sim/ladder.h"
+#include "sim/replay/digest.h"
 #include "tests/support/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    char line[GN_LADDER_LINE_MAX];
-    struct gn_ladder_difference d;
+    char line[GN_DIGEST_LINE_MAX];
+    struct gn_digest_difference d;
     struct gn_text_error e;
-    struct gn_ladder l;
+    struct gn_digest l;
 
-    gn_ladder_init(&l, gn_alloc_default(), GN_LADDER_NO_SECOND);
-    if (gn_ladder_parse(&l, &e, gn_slice_of(data, size)) != GN_OK) {
+    gn_digest_init(&l, gn_alloc_default(), GN_DIGEST_NO_SECOND);
+    if (gn_digest_parse(&l, &e, gn_slice_of(data, size)) != GN_OK) {
         GN_CHECK(e.why[0] != '\0' && !l.rungs && !l.events);
         return 0;
     }
-    gn_ladder_compare(&d, &l, &l);
+    gn_digest_compare(&d, &l, &l);
     GN_CHECK(d.same && d.second == l.rungs_len);
-    GN_CHECK(gn_ladder_print_head(line, &l) < sizeof line);
+    GN_CHECK(gn_digest_print_head(line, &l) < sizeof line);
     for (size_t i = 0; i < l.rungs_len; i++) {
-        GN_CHECK(gn_ladder_print_rung(line, &l, i) < sizeof line);
+        GN_CHECK(gn_digest_print_second(line, &l, i) < sizeof line);
     }
     for (size_t i = 0; i < l.events_len; i++) {
-        GN_CHECK(gn_ladder_print_event(line, &l, i) < sizeof line);
+        GN_CHECK(gn_digest_print_event(line, &l, i) < sizeof line);
     }
-    gn_ladder_fini(&l);
+    gn_digest_fini(&l);
     return 0;
 }

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/limits/schedule.h"
+#include "node/config/schedule.h"
 #include "node/limits/usage.h"
 #include "tests/support/fuzz.h"
 

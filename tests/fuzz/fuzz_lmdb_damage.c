@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #include "base/slice.h"
-#include "storage/lmdb_store.h"
-#include "storage/store.h"
+#include "storage/store/lmdb_store.h"
+#include "storage/store/store.h"
 
 #define RECORDS 120U
 #define PAGE 4096U

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tests/support/fuzz.h"
-#include "transport/nat/mdns.h"
+#include "transport/mdns/mdns.h"
 
 static void must(bool claim)
 {

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/pasted.h"
-#include "overlay/kv/ticket.h"
+#include "overlay/spaces/ticket.h"
 #include "tests/support/fuzz.h"
 
 static void check_ticket(struct gn_slice text)

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tests/support/fuzz.h"
-#include "transport/nat/portmap.h"
+#include "transport/nat/portmap/portmap.h"
 
 #define STEPS 64
 

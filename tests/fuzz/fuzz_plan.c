@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "sim/action.h"
-#include "sim/plan_parse.h"
-#include "sim/plan_text.h"
+#include "sim/replay/plan_parse.h"
+#include "sim/replay/plan_text.h"
+#include "sim/run/action.h"
 #include "tests/support/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

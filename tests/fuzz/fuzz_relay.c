@@ -4,10 +4,10 @@
 
 #include "base/check.h"
 #include "tests/support/fuzz.h"
+#include "transport/nat/candidates.h"
 #include "transport/nat/punch.h"
-#include "transport/nat/relay_wire.h"
-#include "transport/nat/tunnel.h"
-#include "transport/nat/ways.h"
+#include "transport/nat/relay/relay_wire.h"
+#include "transport/nat/relay/tunnel.h"
 
 static void check_frames(struct gn_slice data)
 {
@@ -25,14 +25,14 @@ static void check_frames(struct gn_slice data)
 
 static void check_ways(struct gn_slice data)
 {
-    struct gn_ways ways, again;
-    uint8_t bytes[GN_WAYS_BYTES_MAX];
+    struct gn_nat_candidates ways, again;
+    uint8_t bytes[GN_NAT_CANDIDATES_BYTES_MAX];
 
-    if (gn_ways_decode(&ways, data))
+    if (gn_nat_candidates_decode(&ways, data))
         return;
     for (size_t i = 0; i < ways.addrs_len; i++)
         GN_CHECK(gn_addr_is_usable(&ways.addrs[i]));
-    GN_CHECK(gn_ways_decode(&again, gn_slice_of(bytes, gn_ways_encode(bytes, &ways))) == GN_OK);
+    GN_CHECK(gn_nat_candidates_decode(&again, gn_slice_of(bytes, gn_nat_candidates_encode(bytes, &ways))) == GN_OK);
     GN_CHECK(memcmp(&ways, &again, sizeof ways) == 0);
 }
 

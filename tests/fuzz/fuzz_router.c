@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "rpc/precondition.h"
-#include "rpc/problem.h"
+#include "rpc/json/problem.h"
+#include "rpc/server/precondition.h"
 #include "tests/support/fuzz.h"
 #include "transport/http/conditional.h"
 #include "transport/http/router.h"

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "storage/blob_entry.h"
-#include "storage/lmdb_format.h"
+#include "storage/blob/blob_entry.h"
+#include "storage/store/lmdb_format.h"
 
 #define ID_AT 5U
 #define ROOT_AT 37U
@@ -20,10 +20,10 @@ static void try_entry(uint8_t *bytes, size_t size, uint8_t mend)
     static struct gn_blob_entry e;
     static uint8_t again[GN_BLOB_ENTRY_MAX];
     if (size > LENGTH_AT + 8U && (mend & 2U)) {
-        struct gn_tree_hash root;
+        struct gn_merkle_hash root;
         struct gn_id id;
         memcpy(root.b, bytes + ROOT_AT, sizeof root.b);
-        gn_tree_content_id(&id, gn_load_u64(bytes + LENGTH_AT), &root);
+        gn_merkle_content_id(&id, gn_load_u64(bytes + LENGTH_AT), &root);
         memcpy(bytes + ID_AT, id.b, sizeof id.b);
     }
     if (size > 8U && (mend & 1U))

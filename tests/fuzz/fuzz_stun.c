@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "tests/support/fuzz.h"
-#include "transport/nat/stun_client.h"
-#include "transport/nat/stun_server.h"
+#include "transport/nat/stun/stun_client.h"
+#include "transport/nat/stun/stun_server.h"
 
 static void must(bool claim)
 {

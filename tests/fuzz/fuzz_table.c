@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "sim/churn.h"
+#include "sim/scenario/churn.h"
 #include "sim/world/latency.h"
 #include "tests/support/fuzz.h"
 

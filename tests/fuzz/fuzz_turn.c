@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tests/support/fuzz.h"
-#include "transport/nat/turn.h"
+#include "transport/nat/stun/turn.h"
 
 static void must(bool claim)
 {

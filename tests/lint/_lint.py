@@ -7,7 +7,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("GN_BUILD_DIR", ROOT / "build" / "dev"))
-FOLDERS = ["base", "overlay", "storage", "transport", "rpc", "node", "sim"]
+FOLDERS = ["base", "overlay", "storage", "transport", "rpc", "node", "sim", "cli"]
 SYSTEM_FILE = re.compile(r"^(os|uv|lmdb)_")
 SKIPPED = 77
 

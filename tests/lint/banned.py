@@ -34,5 +34,5 @@ for call in BANNED:
 must_refuse(problems_in("x.c", "/* TO" "DO: later */"), "unfinished work")
 must_accept(problems_in("x.c", '/* strcpy(a, b) */ f("rand()"); my_rand(); rng->random(1);'), "comments and strings")
 
-paths = files({".c", ".h"}, ["base", "overlay", "storage", "transport", "rpc", "node", "sim", "tests", "examples", "include"])
+paths = files({".c", ".h"}, ["base", "overlay", "storage", "transport", "rpc", "node", "sim", "cli", "tests", "examples", "include"])
 finish([p for path in paths for p in problems_in(path, text(path))], len(paths), "files")

@@ -51,7 +51,7 @@ class Known:
         self.symbols = set(re.findall(r"\bgn_\w+", code))
         self.code = code
         self.dev = set(re.search(r"^ +(build \| .*)\)$", text("dev"), re.M)[1].split(" | "))
-        tables = [n for n in names if re.match(r"node/(cli\w*/.*|config)\.c$", n)]
+        tables = [n for n in names if re.match(r"(cli/.*|node/config/config)\.c$", n)]
         self.is_old = max((ROOT / n).stat().st_mtime for n in tables) > os.stat(PROGRAM).st_mtime
         done = subprocess.run([PROGRAM, "help", "--json"], capture_output=True, text=True, check=True)
         self.commands = {c["name"]: {o["name"] for o in c["options"]} | {o["short"] for o in c["options"] if o.get("short")}
@@ -131,12 +131,12 @@ def tables(known: Known) -> list[str]:
     code = "\n".join(text(n) for n in known.files if re.match(r"(node|rpc)/.*\.c$", n))
     problems = differences("metrics-and-logs.md", "metric", metrics, set(re.findall(r'"((?:ghostnet|process)_[a-z0-9_]+)"', code)))
     events = {s for s in spans if re.match(r"^[a-z]+(\.[a-z0-9_]+)+$", s)}
-    code = "\n".join(text(n) for n in known.files if re.match(r"(base|overlay|storage|transport|rpc|node)/.*\.c$", n))
+    code = "\n".join(text(n) for n in known.files if re.match(r"(base|overlay|storage|transport|rpc|node|cli)/.*\.c$", n))
     logged = {name for at in re.finditer(r"\b(?:GN_LOG(?:_PLAIN)?|write_event)\(", code)
               for name in re.findall(r'"([a-z]+(?:\.[a-z0-9_]+)+)"', code[at.end():at.end() + 200].split(";")[0])}
     problems += differences("metrics-and-logs.md", "log event", {e for e in events if f'"{e}"' not in code}, set())
     problems += differences("metrics-and-logs.md", "log event", events & logged, logged)
-    config = text("node/config.c")
+    config = text("node/config/config.c")
     rows = set(re.findall(r'\.name = "([a-z-]+)"', config))
     table = text("docs/reference/configuration.md").split("| setting |")[1]
     named = {s for line in table.split("\n") for s in SPAN.findall(line.split("|")[1] if line.startswith("|") else "")}
@@ -146,7 +146,7 @@ def tables(known: Known) -> list[str]:
 
 def routes(page: str) -> list[str]:
     """api.md has the routes of the table that the server dispatches by, and each name that they take or answer."""
-    table, schemas = text("rpc/routes/table.c"), text("rpc/openapi.c")
+    table, schemas = text("rpc/routes/table.c"), text("rpc/routes/openapi.c")
     real = {f"{method} {path}" for method, path in re.findall(r'\{GN_HTTP_(\w+), "(/[^"]*)"', table)}
     listed = {re.sub(r"\?.*", "", route) for row in re.findall(r"^\| ([A-Z]+ /[^|]*) \|", page, re.M) for route in row.split(", ")}
     problems = differences("api.md", "route", listed - {"GET /v1/kv/{space}/watch"}, real)

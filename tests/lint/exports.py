@@ -16,6 +16,8 @@ def own_prefixes(path):
     for name in (stem, SYSTEM_FILE.sub("", stem)):
         words = name.split("_")
         prefixes |= {"_".join(words[:n]) for n in range(1, len(words) + 1)}
+    if "middleware" in prefixes:
+        prefixes.add("middle")  # the prefix of the released functions
     return prefixes - {"os", "uv"}
 
 

@@ -28,6 +28,6 @@ def summary(lines):
 
 must_refuse(problems_in(["tests/lint/fixtures/badly_formatted.c"]), "a badly formatted file")
 
-everywhere = ["base", "overlay", "storage", "transport", "rpc", "node", "sim", "tests", "examples", "include"]
+everywhere = ["base", "overlay", "storage", "transport", "rpc", "node", "sim", "cli", "tests", "examples", "include"]
 paths = [p for p in files({".c", ".h"}, everywhere) if "fixtures" not in p.parts]
 finish(summary(problems_in(paths)), len(paths), "files")

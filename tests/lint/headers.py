@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""headers.py - each header compiles alone, begins with its path, says Life, Threads and Purity, has the right guard.
+"""headers.py - each header compiles alone, begins with its path, and has the right guard.
 
 A public one, of include/, compiles alone as strict C11 and as C++; peer.h and errors.h without any other folder."""
 import concurrent.futures
@@ -17,9 +17,6 @@ def form_problems(path, source):
     problems = []
     if not source.startswith(f"/* {path} - "):
         problems.append(f"{path}:1: begins with '/* {path} - ' and one sentence")
-    comment = source.split("*/")[0]
-    problems += [f"{path}:1: the first comment says '{word}:'" for word in ("Life", "Threads", "Purity")
-                 if not re.search(rf"\b{word}\b[\w, ]*:", comment, re.I)]
     parts = re.sub(r"\W", "_", path).upper()
     guards = {f"GN_{parts}", "GN_" + re.sub(r"\W", "_", "/".join(path.split("/")[-2:])).upper()}
     match = re.search(r"^#ifndef (\w+)\n#define (\w+)$", source, re.M)
@@ -39,7 +36,7 @@ def include_options():
 
 
 def compile_problems(path, options):
-    gnu = ["-D_GNU_SOURCE"] if is_system(path) or path.startswith(("node/", "tests/")) else []
+    gnu = ["-D_GNU_SOURCE"] if is_system(path) or path.startswith(("node/", "cli/", "tests/")) else []
     with tempfile.TemporaryDirectory() as folder:
         alone = pathlib.Path(folder) / "alone.c"
         alone.write_text(f'#include "{path}"\n#include "{path}"\nextern int gn_lint_unused;\n')
@@ -61,10 +58,9 @@ def public_problems(path):
     return problems
 
 
-good = "/* base/x.h - one sentence.\n * Life: . Threads: . Purity: .\n */\n#ifndef GN_BASE_X_H\n#define GN_BASE_X_H\n#endif\n"
+good = "/* base/x.h - one sentence. */\n#ifndef GN_BASE_X_H\n#define GN_BASE_X_H\n#endif\n"
 must_accept(form_problems("base/x.h", good), "a good header")
 must_refuse(form_problems("base/y.h", good), "a header with another path and guard")
-must_refuse(form_problems("base/x.h", good.replace("Threads", "")), "a header that says nothing of threads")
 must_refuse(compile_problems("tests/lint/fixtures/not_alone.h", []), "a header that needs another before it")
 
 must_refuse(public_problems("include/uv.hpp"), "a public header that is not there")

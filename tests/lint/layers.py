@@ -15,10 +15,10 @@ MAY = {
     "rpc": {"base", "transport", "rpc"},
     "node": {"base", "overlay", "storage", "transport", "rpc", "node"},
     "sim": {"base", "overlay", "storage", "transport", "sim"},
+    "cli": {"base", "overlay", "storage", "transport", "rpc", "node", "sim", "cli"},
     "include": set(),
     "include/ghostnet/web.h": {"transport"},  # the door to what programs use of it
 }
-MAIN = {"sim"}  # of the program, which joins the node and the simulator
 ISO_C = {"assert.h", "ctype.h", "errno.h", "float.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdbool.h",
          "stddef.h", "stdint.h", "stdio.h", "stdlib.h", "string.h"}
 # Libraries that compute and touch nothing outside; what they do when called is the business of purity.py.
@@ -27,11 +27,12 @@ LIBRARIES = {
     "overlay": r"msgpack\.h|msgpack/.*",
     "overlay/sodium_crypto.c": r"sodium\.h",
     "storage": r"nettle/.*",
-    "storage/sha256_pair.c": r"nettle/.*|cpuid\.h|immintrin\.h",  # the compiler's: instructions, no system
+    "storage/blob/sha256_pair.c": r"nettle/.*|cpuid\.h|immintrin\.h",  # the compiler's: instructions, no system
     # the socket headers are there for the address types in ngtcp2's interface
     "transport": r"sodium\.h|ngtcp2/.*|gnutls/.*|nettle/.*|nghttp[23]/.*|zlib\.h|brotli/.*|zstd\.h|libpsl\.h|sys/types\.h|sys/socket\.h|netinet/in\.h",
     "rpc": r"jansson\.h",
     "node": r".*",
+    "cli": r".*",
     "sim": r"",
     "include": r"",
 }
@@ -56,7 +57,7 @@ def layer_problems(path, source, exists=lambda p: True):
                 problems.append(f"{where}<{name}> belongs into a file named os_, uv_ or lmdb_, or another folder")
         elif name.split("/")[0] not in FOLDERS or not exists(name):
             problems.append(f'{where}"{name}" is not a path from the root')
-        elif name.split("/")[0] not in MAY.get(path, MAY[folder]) | (MAIN if re.match(r"node/(main\.c|cli_sim/\w+\.[ch])$", path) else set()):
+        elif name.split("/")[0] not in MAY.get(path, MAY[folder]):
             problems.append(f"{where}{folder} must not include {name}")
         elif folder == "sim" and name.startswith("transport/") and is_system(name):
             problems.append(f"{where}sim may include only the pure files of transport")
@@ -92,12 +93,12 @@ must_refuse(layer_problems("overlay/x.c", '#include "storage/y.h"\n'), "overlay 
 must_refuse(layer_problems("overlay/x.c", "#include <time.h>\n"), "a clock in the overlay")
 must_refuse(layer_problems("transport/x.c", "#include <uv.h>\n"), "libuv outside of uv_ files")
 must_refuse(layer_problems("base/x.c", '#include "y.h"\n'), "a path that is not from the root")
-must_refuse(layer_problems("node/cli/x.c", '#include "sim/sim.h"\n'), "a node that knows the simulator")
+must_refuse(layer_problems("node/x.c", '#include "sim/run/sim.h"\n'), "a node that knows the simulator")
 must_refuse(layer_problems("sim/x.c", '#include "node/node.h"\n'), "a simulator that knows the node")
 must_refuse(layer_problems("include/ghostnet/x.h", '#include "base/err.h"\n'), "a public header that needs the tree")
 must_refuse(layer_problems("include/ghostnet/x.h", "#include <uv.h>\n"), "a public header that needs libuv")
 must_accept(layer_problems("base/x.h", "#include <ghostnet/errors.h>\n"), "a public header")
-must_accept(layer_problems("node/cli_sim/x.c", '#include "sim/sim.h"\n'), "the program")
+must_accept(layer_problems("cli/sim/x.c", '#include "sim/run/sim.h"\n'), "the program")
 must_accept(layer_problems("transport/uv_x.c", '#include <uv.h>\n#include "base/err.h"\n'), "libuv in a uv_ file")
 must_refuse(circles(file_graph({"a/x.h": '#include "a/y.h"', "a/y.h": '#include "a/x.h"'})), "a circle of headers")
 must_accept(circles(file_graph({"a/x.c": '#include "a/x.h"', "a/y.h": '#include "a/x.h"'})), "no circle")

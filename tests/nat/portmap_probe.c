@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/os_random.h"
-#include "transport/nat/uv_portmap.h"
+#include "transport/nat/portmap/uv_portmap.h"
 
 struct probe {
     uv_udp_t udp;

@@ -14,8 +14,8 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
-#include "transport/nat/stun_client.h"
-#include "transport/nat/stun_server.h"
+#include "transport/nat/stun/stun_client.h"
+#include "transport/nat/stun/stun_server.h"
 
 #define PATIENCE GN_SECONDS(2)
 

@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
-#include "transport/nat/turn.h"
+#include "transport/nat/stun/turn.h"
 
 struct probe {
     uv_udp_t udp;

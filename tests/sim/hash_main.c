@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "sim/sim.h"
+#include "sim/run/sim.h"
 
 int main(int argc, char **argv)
 {

@@ -95,13 +95,13 @@ rule() {
     expect "$4" "$5" "$("$folder/rule" history 10)"
 }
 
-rule overlay/kv/judge.c 'gn_kv_rank_cmp(rank, stored) <= 0' 'rank->version <= stored->version' \
+rule overlay/spaces/validate.c 'gn_kv_rank_cmp(rank, stored) <= 0' 'rank->version <= stored->version' \
     "a replica that keeps whichever of two equal versions came first" kv.kept
-rule overlay/kv/judge.c 'gn_kv_rank_cmp(rank, stored) <= 0' 'gn_kv_rank_cmp(rank, stored) == 0' \
+rule overlay/spaces/validate.c 'gn_kv_rank_cmp(rank, stored) <= 0' 'gn_kv_rank_cmp(rank, stored) == 0' \
     "a replica that lets an old entry replace a new one" kv.session
-rule overlay/kv/write.c 'return version == change->version;' 'return version >= change->version;' \
+rule overlay/spaces/write.c 'return version == change->version;' 'return version >= change->version;' \
     "a condition that holds for later versions, too" kv.once
-rule overlay/kv/write.c 'e->version = gn_kv_version_next(seen, wall_ms);' 'e->version = gn_kv_version_at(wall_ms) + 1;' \
+rule overlay/spaces/write.c 'e->version = gn_kv_version_next(seen, wall_ms);' 'e->version = gn_kv_version_at(wall_ms) + 1;' \
     "a version that follows the clock alone" kv.session
-rule overlay/kv/session.c 'queue_task(s, &tasks.items[i]);' 'if (tasks.items[i].act != GN_RANGES_GIVE) queue_task(s, &tasks.items[i]);' \
+rule overlay/spaces/session.c 'queue_task(s, &tasks.items[i]);' 'if (tasks.items[i].act != GN_RANGES_GIVE) queue_task(s, &tasks.items[i]);' \
     "members that meet and give each other nothing" kv.converged

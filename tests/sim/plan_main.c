@@ -10,13 +10,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sim/expand.h"
-#include "sim/kv/trial.h"
-#include "sim/plan_parse.h"
-#include "sim/plan_text.h"
-#include "sim/shrink.h"
-#include "sim/sim.h"
-#include "sim/trial.h"
+#include "sim/models/spaces/trial.h"
+#include "sim/replay/plan_parse.h"
+#include "sim/replay/plan_text.h"
+#include "sim/replay/reproduce.h"
+#include "sim/replay/shrink.h"
+#include "sim/run/expand.h"
+#include "sim/run/sim.h"
 
 #define FILE_MAX (1U << 20U)
 

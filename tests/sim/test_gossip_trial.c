@@ -1,7 +1,7 @@
 /* tests/sim/test_gossip_trial.c - small topics, with seeds that once went wrong. */
 #include "tests/support/gn_cmocka.h"
 
-#include "sim/gossip/trial.h"
+#include "sim/models/gossip/trial.h"
 
 static void nothing_is_violated(const char *scenario, gn_time_us duration, uint64_t seed)
 {

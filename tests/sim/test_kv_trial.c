@@ -1,5 +1,5 @@
 /* tests/sim/test_kv_trial.c - `kv-history`: whatever happens to a space, what its users were promised holds. */
-#include "sim/kv/trial.h"
+#include "sim/models/spaces/trial.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/sim_run.h"
 

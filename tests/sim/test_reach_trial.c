@@ -1,7 +1,7 @@
 /* tests/sim/test_reach_trial.c - a small swarm at home: all fetch, and no relay carries more than it may. */
 #include "tests/support/gn_cmocka.h"
 
-#include "sim/reach/trial.h"
+#include "sim/models/traversal/trial.h"
 
 static void strangers_at_home_fetch_from_each_other(void **state)
 {

@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "sim/report/recorder.h"
-#include "sim/sim.h"
+#include "sim/run/sim.h"
 
 static struct gn_recorder *run(struct gn_sim_report *out, const char *name, bool record)
 {

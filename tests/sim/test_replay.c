@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sim/action.h"
 #include "sim/engine/draw.h"
-#include "sim/expand.h"
-#include "sim/plan_parse.h"
-#include "sim/plan_text.h"
-#include "sim/sim.h"
+#include "sim/replay/plan_parse.h"
+#include "sim/replay/plan_text.h"
+#include "sim/run/action.h"
+#include "sim/run/expand.h"
+#include "sim/run/sim.h"
 
 #define NODES 40U
 #define DURATION GN_MINUTES(3)

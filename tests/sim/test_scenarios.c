@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "sim/action.h"
-#include "sim/sim.h"
+#include "sim/run/action.h"
+#include "sim/run/sim.h"
 #include "tests/support/sim_run.h"
 
 static void the_same_seed_gives_the_same_run_however_it_is_cut(void **state)

@@ -4,7 +4,7 @@
 
 #include <sodium.h>
 
-#include "sim/sim.h"
+#include "sim/run/sim.h"
 #include "tests/support/sim_run.h"
 
 static void run(struct gn_sim_report *out, const char *name, uint32_t nodes, uint64_t seed, gn_time_us duration,

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "sim/sim.h"
+#include "sim/run/sim.h"
 #include "sim/world/world.h"
 #include "tests/support/sim_run.h"
 

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <uv.h>
 
-#include "rpc/server.h"
+#include "rpc/server/server.h"
 #include "tests/support/fake_api.h"
 #include "tests/support/http_peer.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "rpc/api_event.h"
+#include "rpc/api/events.h"
 
 const struct gn_id gn_fake_api_root = {{7, 7, 7}};
 

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "rpc/api.h"
+#include "rpc/api/api.h"
 
 #define GN_FAKE_HELD_MAX 16U
 #define GN_FAKE_VALUES_MAX 8U

@@ -43,7 +43,7 @@ static void say_info(struct stream *s)
 {
     struct villain *v = s->villain;
     uint8_t reply[GN_FILE_WIRE_REPLY], info[GN_FILE_WIRE_INFO];
-    struct gn_tree_hash root = v->entry.root;
+    struct gn_merkle_hash root = v->entry.root;
     if (v->how == VILLAIN_WRONG_ROOT)
         root.b[5] ^= 1U;
     const bool longer = v->how == VILLAIN_WRONG_LENGTH && v->requests > 0;
@@ -57,13 +57,13 @@ static void say_info(struct stream *s)
 static void say_range(struct stream *s, const struct gn_file_wire_request *r)
 {
     struct villain *v = s->villain;
-    struct gn_tree_hash leaves[GN_TREE_GROUP_LEAVES], uncles[GN_TREE_UNCLES_MAX];
+    struct gn_merkle_hash leaves[GN_MERKLE_GROUP_LEAVES], uncles[GN_MERKLE_UNCLES_MAX];
     uint8_t head[GN_FILE_WIRE_REPLY], proof[GN_FILE_WIRE_PROOF];
     uint64_t first = 0;
     size_t uncles_len = 0;
-    uint64_t count = gn_tree_range_at(&first, v->entry.length, r->first, GN_TREE_GROUP_LEAVES);
-    uint64_t at = (uint64_t)r->first * GN_TREE_LEAF;
-    size_t len = (size_t)gn_tree_range_len(v->entry.length, r->first, r->count);
+    uint64_t count = gn_merkle_range_at(&first, v->entry.length, r->first, GN_MERKLE_GROUP_LEAVES);
+    uint64_t at = (uint64_t)r->first * GN_MERKLE_LEAF;
+    size_t len = (size_t)gn_merkle_range_len(v->entry.length, r->first, r->count);
     uint8_t *data = malloc(len);
     GN_CHECK(data && gn_blob_prove(v->blob, leaves, uncles, &uncles_len, first, count) == GN_OK);
     GN_CHECK(gn_blob_read(v->blob, data, at, len) == GN_OK);

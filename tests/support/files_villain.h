@@ -7,7 +7,7 @@
 #define GN_TESTS_SUPPORT_FILES_VILLAIN_H
 
 #include "base/list.h"
-#include "storage/os_blob.h"
+#include "storage/blob/os_blob.h"
 #include "tests/support/files_world.h"
 
 enum villainy {

@@ -11,7 +11,7 @@
 
 #include "base/check.h"
 #include "base/rng.h"
-#include "storage/lmdb_store.h"
+#include "storage/store/lmdb_store.h"
 
 /* ---- the loop ---- */
 

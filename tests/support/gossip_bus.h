@@ -2,7 +2,7 @@
  *
  * Life: caller's memory, gossip_bus_init .. gossip_bus_fini. Threads: one. Purity: pure.
  *
- * For members by the thousand, with latencies, there is sim/gossip/net.h.
+ * For members by the thousand, with latencies, there is sim/models/gossip/net.h.
  */
 #ifndef GN_TESTS_SUPPORT_GOSSIP_BUS_H
 #define GN_TESTS_SUPPORT_GOSSIP_BUS_H

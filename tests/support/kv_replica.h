@@ -9,9 +9,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "overlay/kv/judge.h"
-#include "overlay/kv/session.h"
 #include "overlay/sodium_crypto.h"
+#include "overlay/spaces/session.h"
+#include "overlay/spaces/validate.h"
 #include "tests/support/sync_pair.h"
 
 struct gn_kv_replica {

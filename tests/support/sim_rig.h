@@ -1,7 +1,7 @@
 /* tests/support/sim_rig.h - a simulated network for experiments: honest nodes, hostile ones, and single operations.
  *
  * Life: sim_rig_new .. sim_rig_free. Threads: one. Purity: pure; everything follows from the seed.
- * Where a scenario (sim/scenario.h) lets users do what they do, an experiment decides each step itself.
+ * Where a scenario (sim/scenario/scenario.h) lets users do what they do, an experiment decides each step itself.
  */
 #ifndef GN_TESTS_SUPPORT_SIM_RIG_H
 #define GN_TESTS_SUPPORT_SIM_RIG_H
@@ -12,7 +12,7 @@
 
 #include "overlay/io.h"
 #include "sim/adversary/adversary.h"
-#include "sim/oracle.h"
+#include "sim/world/oracle.h"
 #include "sim/world/world.h"
 
 struct sim_rig_config {

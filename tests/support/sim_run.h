@@ -5,7 +5,7 @@
 #ifndef GN_TESTS_SUPPORT_SIM_RUN_H
 #define GN_TESTS_SUPPORT_SIM_RUN_H
 
-#include "sim/sim.h"
+#include "sim/run/sim.h"
 
 /* To the end, in steps of some seconds; prints what was violated. */
 void sim_run(struct gn_sim_report *out, const char *scenario, uint32_t nodes, uint64_t seed, gn_time_us duration,

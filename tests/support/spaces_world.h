@@ -13,8 +13,8 @@
 #include "node/spaces/members.h"
 #include "node/spaces/spaces.h"
 #include "node/spaces/store.h"
-#include "overlay/kv/session.h"
-#include "overlay/kv/ticket.h"
+#include "overlay/spaces/session.h"
+#include "overlay/spaces/ticket.h"
 #include "tests/support/files_world.h"
 
 #define SPACES_MEMBERS 2U

@@ -6,7 +6,7 @@
 #define GN_TESTS_SUPPORT_STEP_NET_STATE_H
 
 #include "base/rng.h"
-#include "overlay/kad/book.h"
+#include "overlay/kad/address_book.h"
 #include "tests/support/step_meter.h"
 #include "tests/support/step_net.h"
 #include "tests/support/step_store.h"

@@ -6,9 +6,9 @@
 #define GN_TRANSPORT_HTTP_ENCODE_H
 
 #include "base/alloc.h"
+#include "base/buffer.h"
 #include "base/err.h"
 #include "base/slice.h"
-#include "transport/http/buffer.h"
 #include "transport/http/http.h"
 
 enum gn_encode_coding {

@@ -88,7 +88,7 @@ struct gn_exchange {
     bool ended;
     bool bodyless;                     /* what is written of a body is left out: to HEAD, with 204 and 304 */
     uint64_t left;                     /* of an answer with a length */
-    struct gn_middle_exchange *middle; /* transport/http/middle */
+    struct gn_middle_exchange *middle; /* transport/http/middleware */
     void (*on_closed)(struct gn_exchange *x, bool complete);
 };
 
@@ -101,9 +101,9 @@ void gn_exchange_take(struct gn_exchange *x);
 void gn_exchange_refuse(struct gn_exchange *x, unsigned status, const char *detail);
 
 /* Inside on_request only. At most max bytes of body, else the carrier answers 413 itself, with what the chain adds to
- * every answer, and on_close comes with complete = false. gn_middle_body (transport/http/middle/links.h) sets one limit
- * for many handlers, and refuses a length that is too long before a handler has begun anything. Without a body on_body
- * gets an empty slice, on_end comes at once; both may come inside the call. */
+ * every answer, and on_close comes with complete = false. gn_middle_body (transport/http/middleware/builtin.h) sets one
+ * limit for many handlers, and refuses a length that is too long before a handler has begun anything. Without a body
+ * on_body gets an empty slice, on_end comes at once; both may come inside the call. */
 GN_MUST_CHECK enum gn_err gn_exchange_collect(struct gn_exchange *x, uint64_t max);
 GN_MUST_CHECK enum gn_err gn_exchange_stream(struct gn_exchange *x, uint64_t max);
 /* While paused no on_data comes and no on_end, and the client is slowed down. */

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
+#include "base/buffer.h"
 #include "base/check.h"
 #include "base/prefetch.h"
-#include "transport/http/buffer.h"
 
 #define HEAD_MAX 16384U
 #define TARGET_MAX 8192U

@@ -9,7 +9,7 @@
 #include "base/list.h"
 #include "base/time.h"
 #include "transport/link/link_hints.h"
-#include "transport/link/link_ways.h"
+#include "transport/link/link_paths.h"
 
 #define GN_LINK_EARLY_MAX (80U * 1024U) /* bytes written before the handshake is done: one query with a value */
 

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/os_random.h"
 #include "transport/http/client/rules/retry.h"
-#include "transport/http/middle/middle.h"
+#include "transport/http/middleware/middleware.h"
 #include "transport/http/url.h"
 #include "transport/proxy/proxy_fields.h"
 #include "transport/proxy/proxy_frames.h"

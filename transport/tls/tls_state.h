@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "transport/http/buffer.h"
+#include "base/buffer.h"
 #include "transport/tls/tls.h"
 #include "transport/tls/tls_cred.h"
 

@@ -5,7 +5,7 @@
  * One port serves several protocols (RFC 9443 section 3):
  *   0x00-0x03  STUN, if the magic cookie and the length fit (RFC 8489 section 5)
  *   0x04-0x07  sealed datagrams: QUERY, REPLY, REKEY, RETRY
- *   0x08       a packet through a relay (transport/nat/relay_wire.h)
+ *   0x08       a packet through a relay (transport/nat/relay/relay_wire.h)
  *   0x09       a probe of two nodes that open their NATs for each other (transport/nat/punch.h)
  *   0x40-0x7f  QUIC short header, 0xc0-0xff QUIC long header: the fixed bit must be set, we never grease it
  *   0x80-0xbf  QUIC Version Negotiation only (RFC 8999 section 6: it need not have the fixed bit)

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <uv.h>
 
+#include "base/buffer.h"
 #include "base/check.h"
-#include "transport/http/buffer.h"
 
 #define HEARTBEAT GN_SECONDS(30)
 #define CLOSE_TIMEOUT GN_SECONDS(5)

@@ -3,10 +3,10 @@
 
 #include <string.h>
 
+#include "base/buffer.h"
 #include "base/check.h"
 #include "base/rng.h"
 #include "base/utf8.h"
-#include "transport/http/buffer.h"
 
 /* What each message needs comes first: among many connections none of it is in the cache. */
 struct gn_ws {

@@ -11,9 +11,9 @@
 #include <stdint.h>
 
 #include "base/alloc.h"
+#include "base/buffer.h"
 #include "base/err.h"
 #include "base/slice.h"
-#include "transport/http/buffer.h"
 
 /* What both sides have agreed on. Window bits 8 .. 15. */
 struct gn_ws_deflate_params {

@@ -7,8 +7,8 @@ extern "C" {
 #endif
 #include "base/os_random.h"
 #include "node/host/host.h"
-#include "storage/mem_store.h"
-#include "storage/store.h"
+#include "storage/store/mem_store.h"
+#include "storage/store/store.h"
 #ifdef __cplusplus
 }
 #endif

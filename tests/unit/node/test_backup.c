@@ -14,7 +14,7 @@
 #include "node/backup/backup.h"
 #include "node/backup/entries.h"
 #include "node/backup/os_sealed.h"
-#include "node/os_datadir.h"
+#include "node/system/os_datadir.h"
 #include "tests/support/gn_cmocka.h"
 
 #define STORE_LEN 200001U /* three pieces and some */

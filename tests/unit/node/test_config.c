@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/time.h"
-#include "node/config.h"
+#include "node/config/config.h"
 #include "tests/support/gn_cmocka.h"
 
 #define PEER_ID "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "node/os_datadir.h"
+#include "node/system/os_datadir.h"
 #include "tests/support/gn_cmocka.h"
 
 static int lock_error;        /* what a file system says to locks; 0: nothing special */

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "storage/tree.h"
+#include "storage/blob/merkle.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
 
@@ -71,19 +71,19 @@ static void a_file_of_one_byte_arrives(void **state)
 static void a_leaf_less_a_byte_arrives(void **state)
 {
     (void)state;
-    share_and_fetch(GN_TREE_LEAF - 1U);
+    share_and_fetch(GN_MERKLE_LEAF - 1U);
 }
 
 static void a_file_of_one_leaf_arrives(void **state)
 {
     (void)state;
-    share_and_fetch(GN_TREE_LEAF);
+    share_and_fetch(GN_MERKLE_LEAF);
 }
 
 static void a_leaf_and_a_byte_arrive(void **state)
 {
     (void)state;
-    share_and_fetch(GN_TREE_LEAF + 1U);
+    share_and_fetch(GN_MERKLE_LEAF + 1U);
 }
 
 static void a_range_and_a_byte_arrive(void **state)

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/check.h"
-#include "node/files/inside.h"
+#include "node/files/state.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
 

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "rpc/api.h"
+#include "rpc/api/api.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
 

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/os_file.h"
-#include "node/files/inside.h"
+#include "node/files/state.h"
 #include "node/host/journal.h"
 #include "overlay/files/wire.h"
 #include "tests/support/files_world.h"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/files/inside.h"
+#include "node/files/state.h"
 #include "overlay/files/wire.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"

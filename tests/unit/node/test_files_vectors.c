@@ -10,18 +10,18 @@
 #include "overlay/files/link.h"
 #include "overlay/files/manifest.h"
 #include "overlay/files/wire.h"
-#include "storage/tree.h"
+#include "storage/blob/merkle.h"
 #include "tests/support/gn_cmocka.h"
 
-#define PATTERN (2U * GN_TREE_LEAF + 1U)
+#define PATTERN (2U * GN_MERKLE_LEAF + 1U)
 
 static char *json;
 static uint8_t pattern[PATTERN];
-static struct gn_tree_hash root, leaves[3];
+static struct gn_merkle_hash root, leaves[3];
 static struct gn_id content;
 static size_t leaves_len;
 
-static void take_leaf(void *data, uint64_t index, const struct gn_tree_hash *hash)
+static void take_leaf(void *data, uint64_t index, const struct gn_merkle_hash *hash)
 {
     (void)data;
     leaves[index] = *hash;
@@ -30,10 +30,10 @@ static void take_leaf(void *data, uint64_t index, const struct gn_tree_hash *has
 
 static void hash(size_t len)
 {
-    struct gn_tree_builder b;
-    gn_tree_builder_init(&b, take_leaf, NULL);
-    assert_int_equal(gn_tree_builder_add(&b, pattern, len), GN_OK);
-    gn_tree_builder_end(&b, &root, &content);
+    struct gn_merkle_builder b;
+    gn_merkle_builder_init(&b, take_leaf, NULL);
+    assert_int_equal(gn_merkle_builder_add(&b, pattern, len), GN_OK);
+    gn_merkle_builder_end(&b, &root, &content);
 }
 
 static int begin(void **state)
@@ -85,8 +85,8 @@ static void trees_and_content_ids_are_the_same(void **state)
         size_t len;
     } files[] = {{"empty", 0},
                  {"one byte", 1},
-                 {"a leaf", GN_TREE_LEAF},
-                 {"a leaf and a byte", GN_TREE_LEAF + 1U},
+                 {"a leaf", GN_MERKLE_LEAF},
+                 {"a leaf and a byte", GN_MERKLE_LEAF + 1U},
                  {"two leaves and a byte", PATTERN}};
     char hex[65], id[GN_ID_TEXT_LEN + 1U];
     (void)state;
@@ -161,13 +161,13 @@ static void add(struct gn_manifest_builder *b, uint8_t type, const char *path, s
 static void check_manifest(struct gn_manifest_builder *b, const char *name)
 {
     char id_text[GN_ID_TEXT_LEN + 1U];
-    struct gn_tree_builder t;
+    struct gn_merkle_builder t;
     struct gn_id id;
     struct gn_slice bytes = gn_manifest_builder_bytes(b);
     says_bytes(name, bytes.data, bytes.len);
-    gn_tree_builder_init(&t, NULL, NULL);
-    assert_int_equal(gn_tree_builder_add(&t, bytes.data, bytes.len), GN_OK);
-    gn_tree_builder_end(&t, NULL, &id);
+    gn_merkle_builder_init(&t, NULL, NULL);
+    assert_int_equal(gn_merkle_builder_add(&t, bytes.data, bytes.len), GN_OK);
+    gn_merkle_builder_end(&t, NULL, &id);
     gn_id_print(id_text, &id);
     says(name, "id", id_text);
 }

@@ -10,11 +10,11 @@
 #include "node/host/host.h"
 #include "overlay/msg/record.h"
 #include "overlay/sodium_crypto.h"
-#include "storage/store_ops.h"
+#include "storage/store/store_ops.h"
 #include "tests/support/failing_alloc.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
-#include "transport/nat/stun.h"
+#include "transport/nat/stun/stun.h"
 
 #define OPS_MAX 4096U /* of one host */
 

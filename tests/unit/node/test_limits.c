@@ -1,9 +1,9 @@
 /* tests/unit/node/test_limits.c - hours at which other rates hold, the bytes of a month, and what the profile sets. */
 #include <string.h>
 
-#include "node/config.h"
+#include "node/config/config.h"
+#include "node/config/schedule.h"
 #include "node/limits/memory.h"
-#include "node/limits/schedule.h"
 #include "node/limits/usage.h"
 #include "tests/support/gn_cmocka.h"
 

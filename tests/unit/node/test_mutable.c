@@ -4,7 +4,7 @@
 
 #include "base/os_clock.h"
 #include "node/api/api.h"
-#include "node/mutable.h"
+#include "node/api/signed_write.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
 
@@ -18,7 +18,7 @@ struct asked {
     unsigned finishes;
     enum gn_err err;
     char detail[GN_API_DETAIL_MAX];
-    struct gn_mutable_result result;
+    struct gn_signed_write_result result;
 };
 
 static void on_finish(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
@@ -33,9 +33,9 @@ static void on_finish(struct gn_api_call *call, enum gn_err err, const char *det
         memcpy(&a->result, result, sizeof a->result);
 }
 
-static void on_done(struct gn_api_op *op, const struct gn_mutable_result *result)
+static void on_done(struct gn_api_op *op, const struct gn_signed_write_result *result)
 {
-    struct gn_mutable_result copy = *result;
+    struct gn_signed_write_result copy = *result;
     gn_api_op_done(op, &copy);
 }
 
@@ -69,9 +69,9 @@ static int finish(void **state)
     return 0;
 }
 
-static struct gn_mutable_write write_of(const char *value)
+static struct gn_signed_write_write write_of(const char *value)
 {
-    struct gn_mutable_write m = {.salt = "k1", .salt_len = 2, .value = gn_slice_str(value)};
+    struct gn_signed_write_write m = {.salt = "k1", .salt_len = 2, .value = gn_slice_str(value)};
     return m;
 }
 
@@ -81,13 +81,13 @@ static void begin_call(struct asked *a)
     a->call.asker = a;
 }
 
-static void begin(struct asked *a, const struct gn_mutable_write *m)
+static void begin(struct asked *a, const struct gn_signed_write_write *m)
 {
     begin_call(a);
-    gn_mutable_write(&node, &a->call, m, on_done);
+    gn_signed_write_write(&node, &a->call, m, on_done);
 }
 
-static enum gn_err do_write(struct asked *a, const struct gn_mutable_write *m)
+static enum gn_err do_write(struct asked *a, const struct gn_signed_write_write *m)
 {
     begin(a, m);
     assert_true(world_run(&w, &a->over));
@@ -97,7 +97,7 @@ static enum gn_err do_write(struct asked *a, const struct gn_mutable_write *m)
 
 static enum gn_err write_if(struct asked *a, const char *value, enum gn_api_kv_if cond, uint64_t version)
 {
-    struct gn_mutable_write m = write_of(value);
+    struct gn_signed_write_write m = write_of(value);
     m.cond = cond;
     m.version = version;
     return do_write(a, &m);
@@ -105,7 +105,7 @@ static enum gn_err write_if(struct asked *a, const char *value, enum gn_api_kv_i
 
 static enum gn_err erase(struct asked *a)
 {
-    struct gn_mutable_write m = write_of("");
+    struct gn_signed_write_write m = write_of("");
     m.tombstone = true;
     return do_write(a, &m);
 }
@@ -113,7 +113,7 @@ static enum gn_err erase(struct asked *a)
 static void assert_stored(const char *value, uint64_t seq)
 {
     struct gn_record r;
-    assert_int_equal(gn_mutable_own(&node, &r, gn_slice_str("k1")), GN_OK);
+    assert_int_equal(gn_signed_write_own(&node, &r, gn_slice_str("k1")), GN_OK);
     assert_int_equal(r.seq, seq);
     assert_int_equal(r.value.len, strlen(value));
     assert_memory_equal(r.value.data, value, r.value.len);
@@ -127,14 +127,14 @@ static void each_write_is_one_version_more(void **state)
     struct asked a;
     struct gn_record none;
     (void)state;
-    assert_int_equal(gn_mutable_own(&node, &none, gn_slice_str("k1")), GN_E_NOT_FOUND);
+    assert_int_equal(gn_signed_write_own(&node, &none, gn_slice_str("k1")), GN_E_NOT_FOUND);
     for (uint64_t seq = 1; seq <= 3; seq++) {
         assert_int_equal(write_if(&a, seq == 2 ? "" : "value", GN_API_KV_ALWAYS, 0), GN_OK);
         assert_true(a.result.seq == seq && a.result.replicas == 1);
         assert_in_range(a.result.expires, gn_os_clock_wall() + 7000, gn_os_clock_wall() + 7200); /* 2 h by default */
         assert_stored(seq == 2 ? "" : "value", seq);
     }
-    struct gn_mutable_write other = write_of("elsewhere");
+    struct gn_signed_write_write other = write_of("elsewhere");
     other.salt[1] = '2';
     assert_int_equal(do_write(&a, &other), GN_OK);
     assert_int_equal(a.result.seq, 1); /* versions are the key's own */
@@ -168,7 +168,7 @@ static void what_is_deleted_is_absent_and_keeps_its_version(void **state)
     assert_int_equal(write_if(&a, "one", GN_API_KV_ALWAYS, 0), GN_OK);
     assert_int_equal(erase(&a), GN_OK);
     assert_int_equal(a.result.seq, 2);
-    assert_int_equal(gn_mutable_own(&node, &r, gn_slice_str("k1")), GN_OK);
+    assert_int_equal(gn_signed_write_own(&node, &r, gn_slice_str("k1")), GN_OK);
     assert_true((r.flags & GN_RECORD_TOMBSTONE) && r.value.len == 0);
     assert_int_equal(erase(&a), GN_E_NOT_FOUND);
     assert_int_equal(write_if(&a, "x", GN_API_KV_IF_EXISTS, 0), GN_E_CONFLICT);
@@ -180,7 +180,7 @@ static void what_is_deleted_is_absent_and_keeps_its_version(void **state)
 static void two_writers_with_one_condition_one_wins(void **state)
 {
     struct asked a, first, second;
-    struct gn_mutable_write m = write_of("first"), n = write_of("second");
+    struct gn_signed_write_write m = write_of("first"), n = write_of("second");
     (void)state;
     assert_int_equal(write_if(&a, "one", GN_API_KV_ALWAYS, 0), GN_OK);
     m.cond = n.cond = GN_API_KV_IF_VERSION;
@@ -196,7 +196,7 @@ static void two_writers_with_one_condition_one_wins(void **state)
 static void writes_of_one_key_wait_for_each_other_and_those_of_others_do_not(void **state)
 {
     static struct asked a[8], left, other;
-    struct gn_mutable_write m = write_of("v"), elsewhere = write_of("e");
+    struct gn_signed_write_write m = write_of("v"), elsewhere = write_of("e");
     (void)state;
     elsewhere.salt[1] = '2';
     for (size_t i = 0; i < 8; i++)
@@ -223,7 +223,7 @@ static void a_value_and_its_life_have_limits(void **state)
 {
     static uint8_t big[GN_RECORD_VALUE_MAX + 1U];
     struct asked a;
-    struct gn_mutable_write m = write_of("");
+    struct gn_signed_write_write m = write_of("");
     uint64_t ttl_s = 0;
     (void)state;
     m.value = gn_slice_of(big, sizeof big);
@@ -242,10 +242,10 @@ static void a_value_and_its_life_have_limits(void **state)
     assert_stored("short", 2);
     m.salt_len = GN_RECORD_SALT_MAX; /* the longest there is */
     assert_int_equal(do_write(&a, &m), GN_OK);
-    assert_int_equal(gn_mutable_ttl(&node, &ttl_s), GN_OK);
+    assert_int_equal(gn_signed_write_ttl(&node, &ttl_s), GN_OK);
     assert_int_equal(ttl_s, 7200);
     ttl_s = 1;
-    assert_true(gn_mutable_ttl(&node, &ttl_s) == GN_OK && ttl_s == 1);
+    assert_true(gn_signed_write_ttl(&node, &ttl_s) == GN_OK && ttl_s == 1);
 }
 
 /* ---- the network ---- */
@@ -327,7 +327,7 @@ static void a_folder_from_a_backup_writes_above_the_version_that_others_have(voi
 static void an_asker_that_left_is_told_nothing_and_nothing_leaks(void **state)
 {
     struct asked gone, never;
-    struct gn_mutable_write m = write_of("x");
+    struct gn_signed_write_write m = write_of("x");
     (void)state;
     begin(&gone, &m);
     assert_false(gone.over);
@@ -338,7 +338,7 @@ static void an_asker_that_left_is_told_nothing_and_nothing_leaks(void **state)
     assert_int_equal(gone.finishes, 1);
     never = (struct asked){.call = {.finish = on_finish, .gone = true}}; /* it left before we began */
     never.call.asker = &never;
-    gn_mutable_write(&node, &never.call, &m, on_done);
+    gn_signed_write_write(&node, &never.call, &m, on_done);
     assert_true(world_run(&w, &never.over));
     assert_true(never.err == GN_E_CANCELLED && never.finishes == 1);
     begin(&gone, &m);

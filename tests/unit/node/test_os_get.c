@@ -4,14 +4,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/files/os_get.h"
+#include "node/files/os_part.h"
 #include "tests/support/failing_disk.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
 
 static struct world w;
 static struct gn_blob_dir *dir;
-static struct gn_os_get get;
+static struct gn_os_part get;
 
 static int start(void **state)
 {
@@ -22,7 +22,7 @@ static int start(void **state)
     assert_int_equal(gn_blob_dir_open(&dir, gn_alloc_default(), world_path(&w, "blobs")), GN_OK);
     assert_int_equal(gn_blob_hash_open(&h, dir, world_path(&w, "here")), GN_OK);
     assert_int_equal(gn_blob_hash_step(h, 300000), GN_OK);
-    get = (struct gn_os_get){.dir = dir};
+    get = (struct gn_os_part){.dir = dir};
     assert_int_equal(gn_blob_hash_finish(h, &get.entry), GN_OK);
     gn_blob_hash_close(h);
     get.what = (struct gn_blob_state){.id = get.entry.id, .root = get.entry.root, .length = get.entry.length};
@@ -46,7 +46,7 @@ static void a_copy_counts_when_it_is_on_the_disk(void **state)
     for (bool failed = true; failed; failures += failed) {
         get.copied = true;
         gn_failing_disk_arm(failures + 1, EIO, false);
-        assert_int_equal(gn_os_get_open(&get), GN_OK);
+        assert_int_equal(gn_os_part_open(&get), GN_OK);
         failed = gn_failing_disk_disarm();
         assert_int_equal(get.copied, !failed);
         assert_true(failed == (get.part != NULL));

@@ -6,7 +6,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "node/os_notify.h"
+#include "node/system/os_notify.h"
 #include "tests/support/gn_cmocka.h"
 
 /* Binds a socket as systemd does and names it in the environment. `name` begins with '/' or '@'. */

@@ -1,7 +1,7 @@
 /* tests/unit/node/test_reach_nat.c - a node on loopback looks for no neighbours, asks no router, and says so. */
 #include <string.h>
 
-#include "node/reach/nat.h"
+#include "node/traversal/nat.h"
 #include "tests/support/failing_alloc.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
@@ -23,31 +23,31 @@ static int finish(void **state)
     return 0;
 }
 
-static struct gn_reach_nat_config config_of(const struct gn_alloc *alloc)
+static struct gn_traversal_nat_config config_of(const struct gn_alloc *alloc)
 {
-    return (struct gn_reach_nat_config){
+    return (struct gn_traversal_nat_config){
         .loop = &w.loop, .host = w.nodes[0].host, .alloc = alloc, .mdns = true, .portmap = true};
 }
 
 static void on_loopback_nothing_is_found_and_nothing_is_needed(void **state)
 {
-    const struct gn_reach_nat_config config = config_of(gn_alloc_default());
-    struct gn_reach_nat_report report;
-    struct gn_reach_nat *n = NULL;
+    const struct gn_traversal_nat_config config = config_of(gn_alloc_default());
+    struct gn_traversal_nat_report report;
+    struct gn_traversal_nat *n = NULL;
     (void)state;
-    assert_int_equal(gn_reach_nat_new(&n, &config), GN_OK);
+    assert_int_equal(gn_traversal_nat_new(&n, &config), GN_OK);
     for (unsigned i = 0; i < 2; i++) {
-        gn_reach_nat_report(n, &report);
-        assert_string_equal(gn_reach_nat_kind_name(report.kind), "unknown");
+        gn_traversal_nat_report(n, &report);
+        assert_string_equal(gn_traversal_nat_kind_name(report.kind), "unknown");
         assert_int_equal(report.mapping.state, GN_PORTMAP_NOT_NEEDED);
         assert_int_equal(report.neighbours_len, 0);
         assert_int_equal(report.seen.family, GN_ADDR_NONE);
         assert_true(report.mdns && report.portmap);
         assert_false(report.carrier_nat || report.mapping_reached);
-        gn_reach_nat_network_changed(n);
+        gn_traversal_nat_network_changed(n);
         world_run_for(&w, 50);
     }
-    gn_reach_nat_close(n);
+    gn_traversal_nat_close(n);
     world_run_for(&w, 50);
 }
 
@@ -57,12 +57,12 @@ static void the_nat_probe_without_memory_says_so_and_leaks_nothing(void **state)
     uint64_t at = 1;
     (void)state;
     for (;; at++) {
-        struct gn_reach_nat *n = NULL;
+        struct gn_traversal_nat *n = NULL;
         gn_failing_alloc_init(&failing, at);
-        const struct gn_reach_nat_config config = config_of(&failing.alloc);
-        const enum gn_err err = gn_reach_nat_new(&n, &config);
+        const struct gn_traversal_nat_config config = config_of(&failing.alloc);
+        const enum gn_err err = gn_traversal_nat_new(&n, &config);
         assert_int_equal(err, failing.failed ? GN_E_NO_MEMORY : GN_OK);
-        gn_reach_nat_close(n);
+        gn_traversal_nat_close(n);
         world_run_for(&w, 50);
         assert_int_equal(failing.live, 0);
         if (!failing.failed)

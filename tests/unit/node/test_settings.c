@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "node/settings.h"
+#include "node/config/validate.h"
 #include "tests/support/gn_cmocka.h"
 #include "transport/tls/tls_cert.h"
 
@@ -55,7 +55,7 @@ static void a_changed_key_is_refused_with_what_was_done_to_it(void **state)
     };
     (void)state;
     for (size_t i = 0; i < GN_ARRAY_LEN(keys); i++) {
-        char why[GN_NODE_WHY_MAX] = "";
+        char why[GN_WHY_MAX] = "";
         uint8_t *secret = NULL;
         size_t len = 0;
         write_file(path_a, keys[i].bytes, keys[i].len);
@@ -72,7 +72,7 @@ static void a_changed_key_is_refused_with_what_was_done_to_it(void **state)
 static void check_pair(struct gn_slice cert, struct gn_slice key, const char *wanted)
 {
     struct gn_config c;
-    char why[GN_NODE_WHY_MAX] = "";
+    char why[GN_WHY_MAX] = "";
     write_file(path_a, cert.data, cert.len);
     write_file(path_b, key.data, key.len);
     assert_int_equal(gn_config_init(&c), GN_OK);
@@ -120,7 +120,7 @@ static void settings_that_contradict_each_other_are_told(void **state)
     (void)state;
     for (size_t i = 0; i < GN_ARRAY_LEN(cases); i++) {
         struct gn_config c;
-        char why[GN_NODE_WHY_MAX] = "";
+        char why[GN_WHY_MAX] = "";
         assert_int_equal(gn_config_init(&c), GN_OK);
         for (size_t k = 0; k < GN_CONF_KEYS; k++)
             assert_int_equal(gn_settings_check(why, &c, (enum gn_config_key)k), GN_OK);
@@ -145,7 +145,7 @@ static void two_listeners_on_one_port_are_told(void **state)
     (void)state;
     for (size_t i = 0; i < GN_ARRAY_LEN(cases); i++) {
         struct gn_config c;
-        char why[GN_NODE_WHY_MAX] = "";
+        char why[GN_WHY_MAX] = "";
         assert_int_equal(gn_config_init(&c), GN_OK);
         assert_int_equal(gn_config_set(&c, why, GN_CONF_LISTEN, cases[i].listen, GN_CONF_FROM_FILE), GN_OK);
         assert_int_equal(gn_config_set(&c, why, GN_CONF_API, cases[i].api, GN_CONF_FROM_FILE), GN_OK);
@@ -161,7 +161,7 @@ static void two_listeners_on_one_port_are_told(void **state)
 static void a_certificate_that_nothing_uses_may_be_gone(void **state)
 {
     struct gn_config c;
-    char why[GN_NODE_WHY_MAX] = "";
+    char why[GN_WHY_MAX] = "";
     (void)state;
     assert_int_equal(gn_config_init(&c), GN_OK);
     assert_int_equal(gn_config_set(&c, why, GN_CONF_API_CERT, "/nonexistent/c", GN_CONF_FROM_FILE), GN_OK);

@@ -8,10 +8,10 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "overlay/kv/entry.h"
-#include "overlay/kv/ticket.h"
 #include "overlay/sodium_crypto.h"
-#include "storage/space/lmdb_space.h"
+#include "overlay/spaces/entry.h"
+#include "overlay/spaces/ticket.h"
+#include "storage/spaces/lmdb_space.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "overlay/kad/book.h"
+#include "overlay/kad/address_book.h"
 #include "tests/support/failing_alloc.h"
 
 static const uint8_t key[16] = {3};

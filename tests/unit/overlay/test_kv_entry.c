@@ -2,7 +2,7 @@
  */
 #include <string.h>
 
-#include "overlay/kv/ticket.h"
+#include "overlay/spaces/ticket.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/kv_replica.h"
 

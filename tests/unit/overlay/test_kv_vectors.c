@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "overlay/kv/ticket.h"
+#include "overlay/spaces/ticket.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/kv_replica.h"
 

@@ -3,13 +3,13 @@
 #include "tests/support/gn_cmocka.h"
 
 #include "base/rng.h"
-#include "overlay/kad/life.h"
+#include "overlay/kad/peer_lifetime.h"
 #include "overlay/kad/table.h"
 
 static const uint8_t key[16] = {1};
 
 /* Asks nodes that live for `mean_s` on average, each after a silence of up to `most_s`. */
-static void ask(struct gn_life *l, struct gn_rng *rng, uint32_t mean_s, uint32_t most_s, unsigned times)
+static void ask(struct gn_lifetime *l, struct gn_rng *rng, uint32_t mean_s, uint32_t most_s, unsigned times)
 {
     for (unsigned i = 0; i < times; i++) {
         uint32_t silent_s = 1U + (uint32_t)gn_rng_below(rng, most_s);
@@ -18,7 +18,7 @@ static void ask(struct gn_life *l, struct gn_rng *rng, uint32_t mean_s, uint32_t
         for (uint32_t s = 0; s < silent_s && !gone; s++) { /* each second one of `mean_s` leaves */
             gone = gn_rng_below(rng, mean_s) == 0;
         }
-        gn_life_note(l, silent_s, gone);
+        gn_lifetime_note(l, silent_s, gone);
     }
 }
 
@@ -28,14 +28,14 @@ static void half_of_the_nodes_last_as_long_as_estimated(void **state)
 
     (void)state;
     for (unsigned i = 0; i < 4; i++) {
-        struct gn_life l = {0};
+        struct gn_lifetime l = {0};
         struct gn_rng rng;
         uint64_t sum = 0;
 
         gn_rng_init_test(&rng, 7, i);
         for (unsigned round = 0; round < 200; round++) {
             ask(&l, &rng, means_s[i], 60, 1000);
-            sum += gn_life_half_s(&l);
+            sum += gn_lifetime_half_s(&l);
         }
         assert_in_range(sum / 200U, means_s[i] * 60U / 100U, means_s[i] * 80U / 100U);
     }
@@ -43,21 +43,21 @@ static void half_of_the_nodes_last_as_long_as_estimated(void **state)
 
 static void the_life_estimate_waits_for_some_to_leave_and_forgets_old_times(void **state)
 {
-    struct gn_life l = {0};
+    struct gn_lifetime l = {0};
     struct gn_rng rng;
 
     (void)state;
     gn_rng_init_test(&rng, 8, 0);
-    assert_int_equal(gn_life_half_s(&l), UINT32_MAX);
+    assert_int_equal(gn_lifetime_half_s(&l), UINT32_MAX);
     for (unsigned i = 0; i < 100000; i++) {
-        gn_life_note(&l, UINT32_MAX, false);
+        gn_lifetime_note(&l, UINT32_MAX, false);
     }
-    assert_int_equal(gn_life_half_s(&l), UINT32_MAX);
-    l = (struct gn_life){0};
+    assert_int_equal(gn_lifetime_half_s(&l), UINT32_MAX);
+    l = (struct gn_lifetime){0};
     ask(&l, &rng, 36000, 600, 20000);
-    assert_true(gn_life_half_s(&l) > 10000U);
+    assert_true(gn_lifetime_half_s(&l) > 10000U);
     ask(&l, &rng, 60, 30, 2000); /* now they come and go */
-    assert_true(gn_life_half_s(&l) < 100U);
+    assert_true(gn_lifetime_half_s(&l) < 100U);
 }
 
 static struct gn_contact contact(unsigned n)
@@ -89,7 +89,7 @@ static void a_peer_silent_for_longer_than_nodes_last_is_not_named(void **state)
         gn_book_drop(&book, h);
     }
     assert_int_equal(gn_table_closest(&table, found, 8, &wish), 8); /* no node knows better */
-    table.life = (struct gn_life){.seen_s = 1450, .gone = 10};      /* half of them last 100 s */
+    table.life = (struct gn_lifetime){.seen_s = 1450, .gone = 10};  /* half of them last 100 s */
     assert_int_equal(gn_table_closest(&table, found, 8, &wish), 4);
     for (unsigned i = 0; i < 4; i++) {
         assert_int_equal(gn_book_get(&book, found[i])->id.b[31], 4 + i);

@@ -22,12 +22,12 @@ static void one_silent_peer_in_ten_is_calm_and_one_in_eight_is_not(void **state)
 
     (void)state;
     ask(&restless, 24, 8);
-    assert_false(gn_rpc_is_restless(&restless)); /* too few to tell */
+    assert_false(gn_rpc_is_high_churn(&restless)); /* too few to tell */
     for (unsigned i = 0; i < 100; i++) {
         ask(&calm, 80, 11);
         ask(&restless, 80, 8);
-        assert_false(gn_rpc_is_restless(&calm));
-        assert_true(gn_rpc_is_restless(&restless));
+        assert_false(gn_rpc_is_high_churn(&calm));
+        assert_true(gn_rpc_is_high_churn(&restless));
     }
 }
 
@@ -40,9 +40,9 @@ static void a_night_without_network_says_nothing_about_the_others(void **state)
     for (unsigned i = 0; i < 100000; i++) {
         gn_rpc_note_silence(&rpc);
     }
-    assert_false(gn_rpc_is_restless(&rpc));
+    assert_false(gn_rpc_is_high_churn(&rpc));
     ask(&rpc, 10, 100);
-    assert_false(gn_rpc_is_restless(&rpc));
+    assert_false(gn_rpc_is_high_churn(&rpc));
 }
 
 static void what_was_long_ago_is_forgotten(void **state)
@@ -51,11 +51,11 @@ static void what_was_long_ago_is_forgotten(void **state)
 
     (void)state;
     ask(&rpc, 100000, 2);
-    assert_true(gn_rpc_is_restless(&rpc));
+    assert_true(gn_rpc_is_high_churn(&rpc));
     ask(&rpc, 3000, 100);
-    assert_false(gn_rpc_is_restless(&rpc));
+    assert_false(gn_rpc_is_high_churn(&rpc));
     ask(&rpc, 1000, 4);
-    assert_true(gn_rpc_is_restless(&rpc));
+    assert_true(gn_rpc_is_high_churn(&rpc));
 }
 
 /* Of so many queries every `nth` is lost, and answered when it is sent again. */
@@ -81,9 +81,9 @@ static void lost_packets_are_not_taken_for_nodes_that_go(void **state)
     lose(&rpc, 5000, 20);
     assert_false(gn_rpc_is_lossy(&rpc));
     ask(&rpc, 1000, 4); /* they do not answer, */
-    assert_true(gn_rpc_is_restless(&rpc));
+    assert_true(gn_rpc_is_high_churn(&rpc));
     gn_rpc_note_lost(&rpc, 240); /* but come back later */
-    assert_false(gn_rpc_is_restless(&rpc));
+    assert_false(gn_rpc_is_high_churn(&rpc));
     assert_true(gn_rpc_is_lossy(&rpc));
 }
 

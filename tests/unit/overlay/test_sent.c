@@ -2,7 +2,7 @@
  * period. */
 #include "tests/support/gn_cmocka.h"
 
-#include "overlay/kad/sent.h"
+#include "overlay/kad/recent_sends.h"
 
 static struct gn_addr addr(uint32_t n, uint16_t port)
 {
@@ -17,51 +17,51 @@ static struct gn_addr addr(uint32_t n, uint16_t port)
 
 static void an_address_that_was_sent_to_is_known_for_a_period_and_forgotten_after_two(void **state)
 {
-    struct gn_sent s = {0};
+    struct gn_recent_sends s = {0};
     struct gn_addr a = addr(7, 4747), other = addr(7, 5000), b = addr(8, 4747);
 
     (void)state;
     for (gn_time_us begin = 0; begin < GN_HOURS(1); begin += GN_SECONDS(37)) {
-        s = (struct gn_sent){0};
-        assert_false(gn_sent_lately(&s, &a, begin));
-        gn_sent_note(&s, &a, begin);
-        assert_true(gn_sent_lately(&s, &a, begin));
-        assert_true(gn_sent_lately(&s, &other, begin)); /* whatever the port */
-        assert_false(gn_sent_lately(&s, &b, begin));
-        assert_true(gn_sent_lately(&s, &a, begin + GN_SENT_PERIOD_US));
-        assert_false(gn_sent_lately(&s, &a, begin + 2U * GN_SENT_PERIOD_US));
+        s = (struct gn_recent_sends){0};
+        assert_false(gn_recent_sends_lately(&s, &a, begin));
+        gn_recent_sends_note(&s, &a, begin);
+        assert_true(gn_recent_sends_lately(&s, &a, begin));
+        assert_true(gn_recent_sends_lately(&s, &other, begin)); /* whatever the port */
+        assert_false(gn_recent_sends_lately(&s, &b, begin));
+        assert_true(gn_recent_sends_lately(&s, &a, begin + GN_RECENT_SENDS_PERIOD_US));
+        assert_false(gn_recent_sends_lately(&s, &a, begin + 2U * GN_RECENT_SENDS_PERIOD_US));
     }
 }
 
 static void no_address_that_was_sent_to_is_taken_for_a_stranger(void **state)
 {
-    struct gn_sent s = {0};
+    struct gn_recent_sends s = {0};
     unsigned wrong = 0;
 
     (void)state;
     for (uint32_t i = 0; i < 60; i++) {
         struct gn_addr a = addr(i * 7919U, 4747);
-        gn_sent_note(&s, &a, GN_SECONDS(i));
+        gn_recent_sends_note(&s, &a, GN_SECONDS(i));
     }
     for (uint32_t i = 0; i < 60; i++) {
         struct gn_addr a = addr(i * 7919U, 4747);
-        assert_true(gn_sent_lately(&s, &a, GN_SECONDS(60)));
+        assert_true(gn_recent_sends_lately(&s, &a, GN_SECONDS(60)));
     }
     for (uint32_t i = 0; i < 1000; i++) {
         struct gn_addr a = addr(1000000U + i * 31U, 4747);
-        wrong += gn_sent_lately(&s, &a, GN_SECONDS(60));
+        wrong += gn_recent_sends_lately(&s, &a, GN_SECONDS(60));
     }
     assert_true(wrong < 250); /* the other mistake costs a probe: 60 of 512 bits are set */
 }
 
 static void a_long_pause_forgets_all_addresses(void **state)
 {
-    struct gn_sent s = {0};
+    struct gn_recent_sends s = {0};
     struct gn_addr a = addr(7, 4747);
 
     (void)state;
-    gn_sent_note(&s, &a, GN_SECONDS(1));
-    assert_false(gn_sent_lately(&s, &a, GN_HOURS(9)));
+    gn_recent_sends_note(&s, &a, GN_SECONDS(1));
+    assert_false(gn_recent_sends_lately(&s, &a, GN_HOURS(9)));
 }
 
 int main(void)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "overlay/kad/limit.h"
+#include "overlay/kad/query_limit.h"
 #include "tests/unit/overlay/server_world.h"
 
 /* ---- Limits ---- */
@@ -129,27 +129,27 @@ static void a_swarm_on_one_machine_is_not_limited_when_that_is_allowed(void **st
 
 static void the_list_of_bans_is_bounded_and_forgets_the_ended(void **state)
 {
-    struct gn_limit l;
+    struct gn_query_limit l;
     struct gn_rng rng;
     struct gn_addr addr = test_addr("198.51.100.1:1");
     unsigned banned = 0;
 
     (void)state;
     gn_rng_init_test(&rng, 4, 4);
-    gn_limit_init(&l, gn_alloc_default(), &rng, false, T0);
-    for (unsigned i = 0; i < GN_LIMIT_BANS_MAX + 50; i++) {
+    gn_query_limit_init(&l, gn_alloc_default(), &rng, false, T0);
+    for (unsigned i = 0; i < GN_QUERY_LIMIT_BANS_MAX + 50; i++) {
         gn_store_u32(addr.ip, 0x50000000U + i * 256);
         for (unsigned k = 0; k < GN_SERVER_BURST_IP + GN_SERVER_STRIKES + 1U; k++) {
-            (void)gn_limit_admit(&l, &addr, T0);
+            (void)gn_query_limit_admit(&l, &addr, T0);
         }
-        banned += gn_limit_is_banned(&l, &addr, T0) ? 1U : 0U;
+        banned += gn_query_limit_is_banned(&l, &addr, T0) ? 1U : 0U;
     }
-    assert_int_equal(banned, GN_LIMIT_BANS_MAX);
+    assert_int_equal(banned, GN_QUERY_LIMIT_BANS_MAX);
     for (unsigned k = 0; k < GN_SERVER_BURST_IP + GN_SERVER_STRIKES + 1U; k++) { /* later the ended ones make place */
-        (void)gn_limit_admit(&l, &addr, T0 + GN_SERVER_BAN_US + GN_SECONDS(11));
+        (void)gn_query_limit_admit(&l, &addr, T0 + GN_SERVER_BAN_US + GN_SECONDS(11));
     }
-    assert_true(gn_limit_is_banned(&l, &addr, T0 + GN_SERVER_BAN_US + GN_SECONDS(11)));
-    gn_limit_fini(&l);
+    assert_true(gn_query_limit_is_banned(&l, &addr, T0 + GN_SERVER_BAN_US + GN_SECONDS(11)));
+    gn_query_limit_fini(&l);
 }
 
 /* ---- The waiting table ---- */

@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "rpc/client.h"
-#include "rpc/server.h"
+#include "rpc/server/server.h"
 #include "tests/support/fake_api.h"
 #include "tests/support/gn_cmocka.h"
 

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "rpc/pass.h"
+#include "rpc/server/session.h"
 #include "tests/support/gn_cmocka.h"
 
 #define NOW ((gn_wall_s)1766000000)
@@ -10,23 +10,24 @@
 static void a_pass_is_good_until_it_expires(void **state)
 {
     struct gn_id key, other;
-    char pass[GN_PASS_MAX];
+    char pass[GN_SESSION_MAX];
     const struct gn_slice none = gn_slice_of(NULL, 0);
     (void)state;
-    gn_pass_key(&key, gn_slice_str("a-token-of-somebody"));
-    gn_pass_key(&other, gn_slice_str("a-token-of-nobody"));
-    gn_pass_make(pass, &key, GN_PASS_SESSION, none, NOW + 10);
-    assert_int_equal(gn_pass_check(&key, GN_PASS_SESSION, none, gn_slice_str(pass), NOW), GN_OK);
-    assert_int_equal(gn_pass_check(&key, GN_PASS_SESSION, none, gn_slice_str(pass), NOW + 10), GN_E_EXPIRED);
-    assert_int_equal(gn_pass_check(&key, GN_PASS_LOGIN, none, gn_slice_str(pass), NOW), GN_E_AUTH);
-    assert_int_equal(gn_pass_check(&key, GN_PASS_SESSION, gn_slice_str("/x"), gn_slice_str(pass), NOW), GN_E_AUTH);
-    assert_int_equal(gn_pass_check(&other, GN_PASS_SESSION, none, gn_slice_str(pass), NOW), GN_E_AUTH);
+    gn_session_key(&key, gn_slice_str("a-token-of-somebody"));
+    gn_session_key(&other, gn_slice_str("a-token-of-nobody"));
+    gn_session_make(pass, &key, GN_SESSION_SESSION, none, NOW + 10);
+    assert_int_equal(gn_session_check(&key, GN_SESSION_SESSION, none, gn_slice_str(pass), NOW), GN_OK);
+    assert_int_equal(gn_session_check(&key, GN_SESSION_SESSION, none, gn_slice_str(pass), NOW + 10), GN_E_EXPIRED);
+    assert_int_equal(gn_session_check(&key, GN_SESSION_LOGIN, none, gn_slice_str(pass), NOW), GN_E_AUTH);
+    assert_int_equal(gn_session_check(&key, GN_SESSION_SESSION, gn_slice_str("/x"), gn_slice_str(pass), NOW),
+                     GN_E_AUTH);
+    assert_int_equal(gn_session_check(&other, GN_SESSION_SESSION, none, gn_slice_str(pass), NOW), GN_E_AUTH);
 }
 
 static void nothing_but_the_one_text_is_taken(void **state)
 {
     struct gn_id key;
-    char pass[GN_PASS_MAX], wrong[GN_PASS_MAX + 2];
+    char pass[GN_SESSION_MAX], wrong[GN_SESSION_MAX + 2];
     const struct gn_slice none = gn_slice_of(NULL, 0);
     static const char *const bad[] = {"",
                                       "s",
@@ -40,35 +41,35 @@ static void nothing_but_the_one_text_is_taken(void **state)
                                       "s1-.x",
                                       "s18446744073709551615-18446744073709551615.x"};
     (void)state;
-    gn_pass_key(&key, gn_slice_str("a-token-of-somebody"));
+    gn_session_key(&key, gn_slice_str("a-token-of-somebody"));
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
-        assert_int_equal(gn_pass_check(&key, GN_PASS_SESSION, none, gn_slice_str(bad[i]), NOW), GN_E_AUTH);
-    gn_pass_make(pass, &key, GN_PASS_SESSION, none, NOW + 10);
+        assert_int_equal(gn_session_check(&key, GN_SESSION_SESSION, none, gn_slice_str(bad[i]), NOW), GN_E_AUTH);
+    gn_session_make(pass, &key, GN_SESSION_SESSION, none, NOW + 10);
     for (size_t i = 0; i < strlen(pass); i++) {
         (void)snprintf(wrong, sizeof wrong, "%s", pass);
         wrong[i] = wrong[i] == '7' ? '6' : '7';
-        assert_int_equal(gn_pass_check(&key, GN_PASS_SESSION, none, gn_slice_str(wrong), NOW), GN_E_AUTH);
+        assert_int_equal(gn_session_check(&key, GN_SESSION_SESSION, none, gn_slice_str(wrong), NOW), GN_E_AUTH);
     }
     (void)snprintf(wrong, sizeof wrong, "%sa", pass);
-    assert_int_equal(gn_pass_check(&key, GN_PASS_SESSION, none, gn_slice_str(wrong), NOW), GN_E_AUTH);
+    assert_int_equal(gn_session_check(&key, GN_SESSION_SESSION, none, gn_slice_str(wrong), NOW), GN_E_AUTH);
 }
 
 static void passes_that_come_from_a_login_end_together(void **state)
 {
     struct gn_id key;
-    char pass[GN_PASS_MAX];
+    char pass[GN_SESSION_MAX];
     const struct gn_slice none = gn_slice_of(NULL, 0);
     (void)state;
-    gn_pass_key(&key, gn_slice_str("a-token-of-somebody"));
-    gn_pass_make_first(pass, &key, GN_PASS_SESSION, NOW + 10, NOW + 50);
-    assert_int_equal(gn_pass_last(gn_slice_str(pass)), NOW + 50);
-    assert_int_equal(gn_pass_check(&key, GN_PASS_SESSION, none, gn_slice_str(pass), NOW + 9), GN_OK);
-    assert_int_equal(gn_pass_check(&key, GN_PASS_SESSION, none, gn_slice_str(pass), NOW + 10), GN_E_EXPIRED);
-    gn_pass_make_first(pass, &key, GN_PASS_SESSION, NOW + 60, NOW + 50);
-    assert_int_equal(gn_pass_check(&key, GN_PASS_SESSION, none, gn_slice_str(pass), NOW + 49), GN_OK);
-    assert_int_equal(gn_pass_check(&key, GN_PASS_SESSION, none, gn_slice_str(pass), NOW + 50), GN_E_EXPIRED);
-    gn_pass_make(pass, &key, GN_PASS_SESSION, none, NOW + 10);
-    assert_int_equal(gn_pass_last(gn_slice_str(pass)), 0);
+    gn_session_key(&key, gn_slice_str("a-token-of-somebody"));
+    gn_session_make_first(pass, &key, GN_SESSION_SESSION, NOW + 10, NOW + 50);
+    assert_int_equal(gn_session_last(gn_slice_str(pass)), NOW + 50);
+    assert_int_equal(gn_session_check(&key, GN_SESSION_SESSION, none, gn_slice_str(pass), NOW + 9), GN_OK);
+    assert_int_equal(gn_session_check(&key, GN_SESSION_SESSION, none, gn_slice_str(pass), NOW + 10), GN_E_EXPIRED);
+    gn_session_make_first(pass, &key, GN_SESSION_SESSION, NOW + 60, NOW + 50);
+    assert_int_equal(gn_session_check(&key, GN_SESSION_SESSION, none, gn_slice_str(pass), NOW + 49), GN_OK);
+    assert_int_equal(gn_session_check(&key, GN_SESSION_SESSION, none, gn_slice_str(pass), NOW + 50), GN_E_EXPIRED);
+    gn_session_make(pass, &key, GN_SESSION_SESSION, none, NOW + 10);
+    assert_int_equal(gn_session_last(gn_slice_str(pass)), 0);
 }
 
 int main(void)

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "rpc/problem.h"
+#include "rpc/json/problem.h"
 #include "tests/support/gn_cmocka.h"
 
 static const enum gn_err all[] = {

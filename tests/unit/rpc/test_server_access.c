@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "rpc/pass.h"
+#include "rpc/server/session.h"
 #include "tests/support/api_rig.h"
 #include "tests/support/gn_cmocka.h"
 
@@ -223,21 +223,21 @@ static void what_a_pass_gets_ends_when_it_does(void **state)
 {
     struct gn_api_rig r;
     struct gn_id key;
-    char first[GN_PASS_MAX], next[128];
+    char first[GN_SESSION_MAX], next[128];
     const gn_wall_s now = gn_os_clock_wall();
     (void)state;
     gn_api_rig_begin(&r, &gn_fake_api_ops);
     get_pass(&r, next, "\"session\"");
-    assert_in_range(gn_pass_last(gn_slice_str(next)), now + GN_PASS_LAST_S, now + GN_PASS_LAST_S + 60);
-    gn_pass_key(&key, gn_slice_str(GN_API_RIG_TOKEN));
-    gn_pass_make_first(first, &key, GN_PASS_SESSION, now + 100, now + 1000);
+    assert_in_range(gn_session_last(gn_slice_str(next)), now + GN_SESSION_LAST_S, now + GN_SESSION_LAST_S + 60);
+    gn_session_key(&key, gn_slice_str(GN_API_RIG_TOKEN));
+    gn_session_make_first(first, &key, GN_SESSION_SESSION, now + 100, now + 1000);
     static const char *const heads[] = {PASSES("{\"for\":\"session\"}", "17"), PASSES("{\"for\":\"login\"}", "15")};
     for (size_t i = 0; i < GN_ARRAY_LEN(heads); i++) {
         assert_int_equal(status_with(&r, heads[i], first), 201);
         const char *pass = strstr(r.tcp_peer.got, "\"pass\":\"");
         assert_non_null(pass);
         assert_int_equal(sscanf(pass, "\"pass\":\"%127[^\"]", next), 1);
-        assert_int_equal(gn_pass_last(gn_slice_str(next)), now + 1000);
+        assert_int_equal(gn_session_last(gn_slice_str(next)), now + 1000);
     }
     gn_api_rig_finish(&r);
 }

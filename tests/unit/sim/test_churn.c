@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sim/churn.h"
 #include "sim/engine/draw.h"
 #include "sim/engine/fixed.h"
+#include "sim/scenario/churn.h"
 #include "tests/support/failing_alloc.h"
 
 #define N 40000U
@@ -20,10 +20,10 @@ static int by_time(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static void take_sample(const struct gn_span *s)
+static void take_sample(const struct gn_distribution *s)
 {
     for (uint64_t i = 0; i < N; i++) {
-        sample[i] = gn_span_draw(s, gn_draw(11, 3, GN_DRAW_CHURN, i));
+        sample[i] = gn_distribution_draw(s, gn_draw(11, 3, GN_DRAW_CHURN, i));
     }
     qsort(sample, N, sizeof *sample, by_time);
 }
@@ -39,12 +39,12 @@ static void share_up_to(gn_time_us t, unsigned permille)
     assert_in_range(n * 1000U / N, permille > 10U ? permille - 10U : 0, permille + 10U);
 }
 
-static struct gn_span parsed(const char *text)
+static struct gn_distribution parsed(const char *text)
 {
-    struct gn_span s;
+    struct gn_distribution s;
     const char *why;
 
-    assert_int_equal(gn_span_parse(&s, &why, text, strlen(text)), GN_OK);
+    assert_int_equal(gn_distribution_parse(&s, &why, text, strlen(text)), GN_OK);
     return s;
 }
 
@@ -93,7 +93,7 @@ static void roots_are_whole_parts(void **state)
 
 static void exponential_sessions_have_their_median(void **state)
 {
-    struct gn_span s = parsed("exponential median 84s");
+    struct gn_distribution s = parsed("exponential median 84s");
 
     (void)state;
     take_sample(&s);
@@ -106,7 +106,7 @@ static void exponential_sessions_have_their_median(void **state)
 /* P(t) = 1 - exp(-(t / scale)^shape) */
 static void weibull_sessions_of_kad_have_their_quantiles(void **state)
 {
-    struct gn_span s = parsed("weibull shape 0.68 scale 14900s");
+    struct gn_distribution s = parsed("weibull shape 0.68 scale 14900s");
 
     (void)state;
     take_sample(&s);
@@ -118,7 +118,7 @@ static void weibull_sessions_of_kad_have_their_quantiles(void **state)
 
 static void weibull_sessions_of_file_sharers_have_their_quantiles(void **state)
 {
-    struct gn_span s = parsed("weibull shape 0.62 scale 4h");
+    struct gn_distribution s = parsed("weibull shape 0.62 scale 4h");
 
     (void)state;
     take_sample(&s);
@@ -130,12 +130,12 @@ static void weibull_sessions_of_file_sharers_have_their_quantiles(void **state)
 
 static void weibull_of_shape_one_is_exponential(void **state)
 {
-    struct gn_span w = parsed("weibull shape 1 scale 1h"), e = parsed("exponential mean 1h");
+    struct gn_distribution w = parsed("weibull shape 1 scale 1h"), e = parsed("exponential mean 1h");
 
     (void)state;
     for (uint64_t i = 0; i < 1000; i++) {
         uint64_t draw = gn_draw(1, 1, GN_DRAW_CHURN, i);
-        gn_time_us a = gn_span_draw(&w, draw), b = gn_span_draw(&e, draw);
+        gn_time_us a = gn_distribution_draw(&w, draw), b = gn_distribution_draw(&e, draw);
         assert_in_range(a, b - b / 1000U - GN_MS(10), b + b / 1000U + GN_MS(10));
     }
 }
@@ -143,12 +143,12 @@ static void weibull_of_shape_one_is_exponential(void **state)
 /* P(t) = 1 - (least / t)^shape */
 static void pareto_sessions_have_their_quantiles(void **state)
 {
-    struct gn_span s = parsed("pareto shape 1.5 least 10m");
+    struct gn_distribution s = parsed("pareto shape 1.5 least 10m");
 
     (void)state;
     take_sample(&s);
     assert_true(sample[0] >= GN_MINUTES(10) - GN_MS(1));
-    assert_true(sample[N - 1U] <= GN_SPAN_MOST);
+    assert_true(sample[N - 1U] <= GN_DISTRIBUTION_MOST);
     share_up_to(GN_SECONDS(952), 500); /* 600 * 2^(1/1.5) */
     share_up_to(GN_MINUTES(40), 875);
     share_up_to(GN_MINUTES(100), 968);
@@ -156,40 +156,40 @@ static void pareto_sessions_have_their_quantiles(void **state)
 
 static void long_tails_are_cut(void **state)
 {
-    struct gn_span s = parsed("pareto shape 0.1 least 30d");
+    struct gn_distribution s = parsed("pareto shape 0.1 least 30d");
 
     (void)state;
-    assert_int_equal(gn_span_draw(&s, 1), GN_SPAN_MOST);
+    assert_int_equal(gn_distribution_draw(&s, 1), GN_DISTRIBUTION_MOST);
     s = parsed("weibull shape 0.1 scale 30d");
-    assert_int_equal(gn_span_draw(&s, 1), GN_SPAN_MOST);
-    assert_true(gn_span_draw(&s, UINT64_MAX) < GN_SECONDS(1));
+    assert_int_equal(gn_distribution_draw(&s, 1), GN_DISTRIBUTION_MOST);
+    assert_true(gn_distribution_draw(&s, UINT64_MAX) < GN_SECONDS(1));
 }
 
 static void never_and_fixed_need_no_draw(void **state)
 {
-    struct gn_span never = parsed("never"), fixed = parsed("fixed 10m");
+    struct gn_distribution never = parsed("never"), fixed = parsed("fixed 10m");
 
     (void)state;
-    assert_true(gn_span_draw(&never, 7) == GN_TIME_NEVER);
-    assert_int_equal(gn_span_draw(&fixed, 7), GN_MINUTES(10));
+    assert_true(gn_distribution_draw(&never, 7) == GN_TIME_NEVER);
+    assert_int_equal(gn_distribution_draw(&fixed, 7), GN_MINUTES(10));
     fixed = parsed("fixed 0");
-    assert_int_equal(gn_span_draw(&fixed, 7), 0);
+    assert_int_equal(gn_distribution_draw(&fixed, 7), 0);
 }
 
 static void spans_print_as_they_parse(void **state)
 {
     static const char *const texts[] = {"never", "fixed 10m", "exponential mean 1h", "weibull shape 0.680 scale 14900s",
                                         "pareto shape 1.500 least 10m"};
-    char text[GN_SPAN_TEXT_MAX];
+    char text[GN_DISTRIBUTION_TEXT_MAX];
 
     (void)state;
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
-        struct gn_span s = parsed(texts[i]);
-        gn_span_print(text, &s);
+        struct gn_distribution s = parsed(texts[i]);
+        gn_distribution_print(text, &s);
         assert_string_equal(text, texts[i]);
     }
-    struct gn_span longest = parsed("exponential median 30d"); /* printed as a mean of 43 days */
-    gn_span_print(text, &longest);
+    struct gn_distribution longest = parsed("exponential median 30d"); /* printed as a mean of 43 days */
+    gn_distribution_print(text, &longest);
     assert_int_equal(parsed(text).scale, longest.scale);
 }
 
@@ -213,12 +213,12 @@ static void bad_spans_are_refused_with_what_is_allowed(void **state)
                                         "weibull shape -1 scale 1h",
                                         "pareto shape 1.5 scale 1h",
                                         "pareto shape 99999999999999999999 least 1h"};
-    struct gn_span s;
+    struct gn_distribution s;
 
     (void)state;
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         const char *why = NULL;
-        assert_int_equal(gn_span_parse(&s, &why, texts[i], strlen(texts[i])), GN_E_INVALID);
+        assert_int_equal(gn_distribution_parse(&s, &why, texts[i], strlen(texts[i])), GN_E_INVALID);
         assert_non_null(strstr(why, "exponential median 84s"));
     }
 }
@@ -294,7 +294,7 @@ static void changing_one_part_leaves_the_other_draws_as_they_were(void **state)
 
 static void returns_come_by_day(void **state)
 {
-    struct gn_churn c = {.offline = {GN_SPAN_EXPONENTIAL, 0, GN_HOURS(1)}, .day_percent = 90};
+    struct gn_churn c = {.offline = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_HOURS(1)}, .day_percent = 90};
     gn_time_us night = 0, day = 0, flat = 0;
 
     (void)state;
@@ -310,7 +310,7 @@ static void returns_come_by_day(void **state)
     assert_true(night > day + day / 4U);
     c.day_percent = 100; /* no node comes at four in the morning, but later */
     assert_true(gn_churn_offline(&c, 2, 1, 1, 0) < GN_HOURS(48));
-    c.offline = (struct gn_span){0};
+    c.offline = (struct gn_distribution){0};
     assert_true(gn_churn_offline(&c, 2, 1, 1, 0) == GN_TIME_NEVER);
 }
 
@@ -435,8 +435,8 @@ static void a_trace_without_memory_is_refused_whole(void **state)
 
 static void in_the_steady_state_as_many_are_away_as_their_spans_say(void **state)
 {
-    struct gn_churn c = {.session = {GN_SPAN_EXPONENTIAL, 0, GN_HOURS(1)},
-                         .offline = {GN_SPAN_EXPONENTIAL, 0, GN_MINUTES(30)}};
+    struct gn_churn c = {.session = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_HOURS(1)},
+                         .offline = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_MINUTES(30)}};
     struct gn_churn_turn turn;
     unsigned up = 0;
     gn_time_us left = 0;
@@ -450,7 +450,7 @@ static void in_the_steady_state_as_many_are_away_as_their_spans_say(void **state
     assert_in_range(up, 1900, 2100);                            /* two thirds */
     assert_in_range(left / up, GN_MINUTES(55), GN_MINUTES(65)); /* it has no memory */
     assert_int_equal(gn_churn_warm_up(&c), GN_MINUTES(45));
-    c.session.kind = GN_SPAN_NEVER;
+    c.session.kind = GN_DISTRIBUTION_NEVER;
     gn_churn_steady(&turn, &c, 5, 1);
     assert_true(turn.up && turn.left == GN_TIME_NEVER);
     assert_int_equal(gn_churn_warm_up(&c), 0);

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "sim/action.h"
-#include "sim/expand.h"
-#include "sim/sim.h"
+#include "sim/run/action.h"
+#include "sim/run/expand.h"
+#include "sim/run/sim.h"
 #include "tests/support/failing_alloc.h"
 
 static void expand(struct gn_plan *p, const char *name, uint32_t nodes, uint64_t seed)

@@ -1,7 +1,7 @@
 /* tests/unit/sim/test_kv_history.c - the checker of histories objects to each broken promise, and to nothing else. */
 #include <string.h>
 
-#include "sim/kv/history.h"
+#include "sim/models/spaces/history.h"
 #include "tests/support/gn_cmocka.h"
 
 static struct gn_khist h;

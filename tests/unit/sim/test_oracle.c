@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/rng.h"
-#include "sim/oracle.h"
 #include "sim/world/cities.h"
+#include "sim/world/oracle.h"
 
 #define NODES 300U
 

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sim/action.h"
-#include "sim/expand.h"
-#include "sim/plan_parse.h"
-#include "sim/plan_text.h"
-#include "sim/sim.h"
+#include "sim/replay/plan_parse.h"
+#include "sim/replay/plan_text.h"
+#include "sim/run/action.h"
+#include "sim/run/expand.h"
+#include "sim/run/sim.h"
 #include "tests/support/failing_alloc.h"
 
 #define HEAD \

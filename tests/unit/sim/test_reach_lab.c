@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "sim/reach/lab.h"
+#include "sim/models/traversal/lab.h"
 #include "tests/support/failing_alloc.h"
 #include "tests/support/gn_cmocka.h"
 
@@ -107,7 +107,7 @@ static void the_same_seed_gives_the_same_times(void **state)
 static void a_transfer_goes_on_when_its_relay_dies(void **state)
 {
     struct gn_lab *l = begin(3, 5);
-    struct gn_reach_status status;
+    struct gn_traversal_status status;
     struct gn_lab_fetch fetch;
     uint32_t busiest = 0;
     uint64_t most = 0;
@@ -208,39 +208,40 @@ static void record_pair(const char *a, const char *b, uint32_t recorded)
 }
 
 /* Its end, and how many steps of each kind there were. */
-static enum gn_err repeat(unsigned steps[GN_REACH_CLOSED + 1], size_t len)
+static enum gn_err repeat(unsigned steps[GN_TRAVERSAL_CLOSED + 1], size_t len)
 {
     static const struct gn_log log;
     struct gn_failing_alloc again;
-    struct gn_reach_engine *e = NULL;
-    struct gn_reach_step step;
+    struct gn_traversal_engine *e = NULL;
+    struct gn_traversal_step step;
     uint64_t next = 0;
 
-    memset(steps, 0, (GN_REACH_CLOSED + 1) * sizeof *steps);
+    memset(steps, 0, (GN_TRAVERSAL_CLOSED + 1) * sizeof *steps);
     gn_failing_alloc_init(&again, 0);
-    enum gn_err err = gn_reach_engine_again(&e, &again.alloc, &log, gn_slice_of(record.bytes, len));
+    enum gn_err err = gn_traversal_engine_again(&e, &again.alloc, &log, gn_slice_of(record.bytes, len));
 
     while (!err) {
-        err = gn_reach_engine_repeat(e);
-        while (gn_reach_story_next(gn_reach_engine_story(e), &step, &next, NULL))
+        err = gn_traversal_engine_repeat(e);
+        while (gn_traversal_trace_next(gn_traversal_engine_trace(e), &step, &next, NULL))
             steps[step.what]++;
     }
-    gn_reach_engine_free(e);
+    gn_traversal_engine_free(e);
     assert_int_equal(again.live, 0);
     return err;
 }
 
 static void a_recorded_attempt_is_repeated_without_a_network(void **state)
 {
-    unsigned steps[GN_REACH_CLOSED + 1];
+    unsigned steps[GN_TRAVERSAL_CLOSED + 1];
 
     (void)state;
     record_pair("portres", "portres", 3); /* the node that fetches */
     assert_int_equal(repeat(steps, record.len), GN_E_NOT_FOUND);
-    assert_true(steps[GN_REACH_RELAY_READY] > 0 && steps[GN_REACH_OPEN] == 1 && steps[GN_REACH_CLOSED] == 0);
+    assert_true(steps[GN_TRAVERSAL_RELAY_READY] > 0 && steps[GN_TRAVERSAL_OPEN] == 1 &&
+                steps[GN_TRAVERSAL_CLOSED] == 0);
     record_pair("symmetric", "symmetric", 2); /* the node that is fetched from */
     assert_int_equal(repeat(steps, record.len), GN_E_NOT_FOUND);
-    assert_true(steps[GN_REACH_PROBED] > 0 && steps[GN_REACH_OPEN] == 0 && steps[GN_REACH_CLOSED] > 0);
+    assert_true(steps[GN_TRAVERSAL_PROBED] > 0 && steps[GN_TRAVERSAL_OPEN] == 0 && steps[GN_TRAVERSAL_CLOSED] > 0);
     record_pair("symmetric", "symmetric", 0); /* a relay */
     assert_int_equal(repeat(steps, record.len), GN_E_NOT_FOUND);
 }
@@ -248,7 +249,7 @@ static void a_recorded_attempt_is_repeated_without_a_network(void **state)
 /* An engine that goes another way is found out, and what is damaged ends in an error, never in a crash. */
 static void what_is_not_the_same_is_told(void **state)
 {
-    unsigned steps[GN_REACH_CLOSED + 1], changed = 0;
+    unsigned steps[GN_TRAVERSAL_CLOSED + 1], changed = 0;
 
     (void)state;
     record_pair("portres", "portres", 3);

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "sim/engine/draw.h"
-#include "sim/scenario_text.h"
+#include "sim/scenario/parse.h"
 #include "sim/world/latency.h"
 
 static enum gn_err parse(struct gn_scenario *s, struct gn_text_error *e, const char *text)
@@ -24,7 +24,7 @@ static void an_empty_file_is_a_quiet_network(void **state)
     assert_int_equal(s.nodes, 200);
     assert_int_equal(s.duration, GN_MINUTES(30));
     assert_int_equal(s.net.loss_ppm + s.net.burst_gap_us + s.net.up_kbit + s.net.narrow_ppm, 0);
-    assert_int_equal(s.churn.session.kind, GN_SPAN_NEVER);
+    assert_int_equal(s.churn.session.kind, GN_DISTRIBUTION_NEVER);
     assert_int_equal(s.lookup_every + s.put_every, 0);
 }
 
@@ -86,7 +86,7 @@ static void every_knob_is_read_in_its_unit(void **state)
     assert_int_equal(s.net.queue_bytes, 32768);
     assert_int_equal(s.churn.core_percent, 40);
     assert_int_equal(s.churn.fresh_percent, 50); /* of the model */
-    assert_int_equal(s.churn.session.kind, GN_SPAN_PARETO);
+    assert_int_equal(s.churn.session.kind, GN_DISTRIBUTION_PARETO);
     assert_int_equal(s.cluster_at.percent, 50);
     assert_int_equal(s.crash_at.at, GN_MINUTES(7));
     assert_int_equal(gn_scenario_when(&s.cluster_at, GN_HOURS(2)), GN_HOURS(1));

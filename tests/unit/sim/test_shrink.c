@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "sim/action.h"
-#include "sim/expand.h"
-#include "sim/shrink.h"
-#include "sim/sim.h"
+#include "sim/replay/shrink.h"
+#include "sim/run/action.h"
+#include "sim/run/expand.h"
+#include "sim/run/sim.h"
 #include "tests/support/failing_alloc.h"
 
 /* Fails when all of these have been met in this order; the last one is when. */

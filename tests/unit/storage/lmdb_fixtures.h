@@ -6,8 +6,8 @@
 #define GN_TESTS_UNIT_STORAGE_LMDB_FIXTURES_H
 
 #include "base/check.h"
-#include "storage/lmdb_store.h"
-#include "storage/store.h"
+#include "storage/store/lmdb_store.h"
+#include "storage/store/store.h"
 #include "tests/support/failing_disk.h"
 #include "tests/unit/storage/fixtures.h"
 

@@ -7,7 +7,7 @@
 
 #include <dirent.h>
 
-#include "storage/os_blob_part.h"
+#include "storage/blob/os_blob_part.h"
 #include "tests/support/failing_disk.h"
 #include "tests/unit/storage/fixtures.h"
 
@@ -18,8 +18,8 @@
 struct source {
     uint8_t *data;
     size_t length;
-    struct gn_tree_hash *hashes; /* stored order */
-    struct gn_tree_hash root;
+    struct gn_merkle_hash *hashes; /* stored order */
+    struct gn_merkle_hash root;
     struct gn_id id;
 };
 
@@ -30,33 +30,33 @@ struct world {
     struct gn_blob_state what;
 };
 
-static inline void source_leaf(void *data, uint64_t index, const struct gn_tree_hash *h)
+static inline void source_leaf(void *data, uint64_t index, const struct gn_merkle_hash *h)
 {
     ((struct source *)data)->hashes[index] = *h;
 }
 
 static inline void source_make(struct source *s, size_t length)
 {
-    struct gn_tree_builder b;
-    const uint64_t leaves = gn_tree_leaves(length);
-    const unsigned height = gn_tree_height(length);
+    struct gn_merkle_builder b;
+    const uint64_t leaves = gn_merkle_leaves(length);
+    const unsigned height = gn_merkle_height(length);
     const uint64_t width = UINT64_C(1) << height;
     *s = (struct source){.data = malloc(length + 1U), .length = length};
-    s->hashes = calloc(gn_tree_stored_len(length) + 1U, sizeof *s->hashes);
+    s->hashes = calloc(gn_merkle_stored_len(length) + 1U, sizeof *s->hashes);
     fill_pattern(s->data, length, 11);
-    gn_tree_builder_init(&b, source_leaf, s);
-    assert_int_equal(gn_tree_builder_add(&b, s->data, length), GN_OK);
-    gn_tree_builder_end(&b, &s->root, &s->id);
-    struct gn_tree_hash *row = calloc(width, sizeof *row);
+    gn_merkle_builder_init(&b, source_leaf, s);
+    assert_int_equal(gn_merkle_builder_add(&b, s->data, length), GN_OK);
+    gn_merkle_builder_end(&b, &s->root, &s->id);
+    struct gn_merkle_hash *row = calloc(width, sizeof *row);
     memcpy(row, s->hashes, leaves * sizeof *row);
     for (unsigned level = 0; level <= height; level++) {
         uint64_t pos = 0;
         for (uint64_t i = 0; i < width >> level; i++) {
-            if (gn_tree_stored_at(&pos, length, level, i))
+            if (gn_merkle_stored_at(&pos, length, level, i))
                 s->hashes[pos] = row[i];
         }
         for (uint64_t i = 0; i < (width >> level) / 2U; i++)
-            gn_tree_node_hash(&row[i], &row[2U * i], &row[2U * i + 1U]);
+            gn_merkle_node_hash(&row[i], &row[2U * i], &row[2U * i + 1U]);
     }
     free(row);
 }
@@ -67,7 +67,7 @@ static inline void source_free(struct source *s)
     free(s->hashes);
 }
 
-static inline enum gn_err source_read(void *data, uint64_t pos, struct gn_tree_hash *out, size_t count)
+static inline enum gn_err source_read(void *data, uint64_t pos, struct gn_merkle_hash *out, size_t count)
 {
     memcpy(out, ((struct source *)data)->hashes + pos, count * sizeof *out);
     return GN_OK;
@@ -116,19 +116,19 @@ static inline struct gn_blob_part *begin(struct world *w)
 /* The hashes of the range of `width` leaves around `leaf`, with their proof. */
 static inline enum gn_err accept(struct gn_blob_part *p, struct source *s, uint64_t leaf, uint64_t width)
 {
-    struct gn_tree_hash uncles[GN_TREE_UNCLES_MAX];
+    struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX];
     size_t n = 0;
     uint64_t first = 0;
-    uint64_t count = gn_tree_range_at(&first, s->length, leaf, width);
-    assert_int_equal(gn_tree_prove(uncles, &n, gn_tree_range_of(s->length, first, count), source_read, s), GN_OK);
+    uint64_t count = gn_merkle_range_at(&first, s->length, leaf, width);
+    assert_int_equal(gn_merkle_prove(uncles, &n, gn_merkle_range_of(s->length, first, count), source_read, s), GN_OK);
     return gn_blob_part_accept(p, first, count, s->hashes + first, uncles, n);
 }
 
 static inline enum gn_err write_run(struct gn_blob_part *p, const struct source *s, uint64_t first, uint64_t count)
 {
-    size_t len = (size_t)gn_tree_range_len(s->length, first, count);
+    size_t len = (size_t)gn_merkle_range_len(s->length, first, count);
     return gn_blob_part_write(p, NULL, first, count, s->hashes + first,
-                              gn_slice_of(s->data + first * GN_TREE_LEAF, len));
+                              gn_slice_of(s->data + first * GN_MERKLE_LEAF, len));
 }
 
 /* Fetches everything that is missing. */

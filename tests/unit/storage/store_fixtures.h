@@ -6,9 +6,9 @@
 #define GN_TESTS_UNIT_STORAGE_STORE_FIXTURES_H
 
 #include "base/check.h"
-#include "storage/lmdb_store.h"
-#include "storage/mem_store.h"
-#include "storage/store.h"
+#include "storage/store/lmdb_store.h"
+#include "storage/store/mem_store.h"
+#include "storage/store/store.h"
 #include "tests/unit/storage/fixtures.h"
 
 #define LIMIT (UINT64_C(4) * 1024U * 1024U)

@@ -1,5 +1,5 @@
 /* tests/unit/storage/test_avl.c - the balanced tree against an array of flags. */
-#include "storage/avl.h"
+#include "storage/store/avl.h"
 
 #include "base/check.h"
 #include "base/rng.h"

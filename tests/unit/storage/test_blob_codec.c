@@ -1,8 +1,8 @@
 /* tests/unit/storage/test_blob_codec.c - entries of the index and state files as bytes, whole and damaged. */
 #include "base/check.h"
-#include "storage/blob_entry.h"
-#include "storage/blob_state.h"
-#include "storage/mem_store.h"
+#include "storage/blob/blob_entry.h"
+#include "storage/blob/blob_state.h"
+#include "storage/store/mem_store.h"
 #include "tests/unit/storage/fixtures.h"
 
 static struct gn_blob_entry entry_of(uint64_t length, const char *path)
@@ -14,7 +14,7 @@ static struct gn_blob_entry entry_of(uint64_t length, const char *path)
                               .added_at = 1700000000,
                               .flags = GN_BLOB_EXECUTABLE | GN_BLOB_FETCHED};
     memset(e.root.b, 7, sizeof e.root.b);
-    gn_tree_content_id(&e.id, e.length, &e.root);
+    gn_merkle_content_id(&e.id, e.length, &e.root);
     (void)snprintf(e.path, sizeof e.path, "%s", path);
     return e;
 }
@@ -111,7 +111,7 @@ static struct gn_blob_state state_of(uint64_t length)
 {
     struct gn_blob_state s = {.length = length, .flags = GN_BLOB_MANIFEST, .started_at = 44};
     memset(s.root.b, 9, sizeof s.root.b);
-    gn_tree_content_id(&s.id, length, &s.root);
+    gn_merkle_content_id(&s.id, length, &s.root);
     (void)snprintf(s.target, sizeof s.target, "/tmp/target");
     return s;
 }
@@ -149,10 +149,10 @@ static void a_page_is_bound_to_its_file_its_place_and_its_bits(void **state)
     (void)state;
     uint8_t page[GN_BLOB_STATE_PAGE] = {0};
     static struct gn_blob_state s;
-    s = state_of(((uint64_t)GN_BLOB_STATE_PAGE_LEAVES + 5U) * GN_TREE_LEAF);
+    s = state_of(((uint64_t)GN_BLOB_STATE_PAGE_LEAVES + 5U) * GN_MERKLE_LEAF);
     assert_int_equal(gn_blob_state_pages(s.length), 2);
     assert_int_equal(gn_blob_state_pages(0), 0);
-    assert_int_equal(gn_blob_state_pages((uint64_t)GN_BLOB_STATE_PAGE_LEAVES * GN_TREE_LEAF), 1);
+    assert_int_equal(gn_blob_state_pages((uint64_t)GN_BLOB_STATE_PAGE_LEAVES * GN_MERKLE_LEAF), 1);
     page[0] = 0x1f;
     gn_blob_state_seal(page, &s.id, 1);
     assert_true(gn_blob_state_page_ok(page, &s, 1));

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/rng.h"
-#include "storage/space/lmdb_space.h"
+#include "storage/spaces/lmdb_space.h"
 #include "tests/support/gn_cmocka.h"
 
 #define KEYS 300U

@@ -1,8 +1,8 @@
 /* tests/unit/storage/test_mem_store.c - what only the store in memory promises: size when empty, failing allocations.
  */
-#include "storage/mem_store.h"
+#include "storage/store/mem_store.h"
 
-#include "storage/store.h"
+#include "storage/store/store.h"
 #include "tests/support/failing_alloc.h"
 #include "tests/unit/storage/fixtures.h"
 

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/rng.h"
-#include "storage/os_blob.h"
+#include "storage/blob/os_blob.h"
 #include "tests/support/failing_alloc.h"
 #include "tests/support/failing_disk.h"
 #include "tests/unit/storage/fixtures.h"
@@ -59,12 +59,12 @@ static enum gn_err hash_file(const struct world *w, struct gn_blob_entry *entry,
     return e;
 }
 
-static void root_of(struct gn_tree_hash *root, const uint8_t *data, size_t len)
+static void root_of(struct gn_merkle_hash *root, const uint8_t *data, size_t len)
 {
-    struct gn_tree_builder b;
-    gn_tree_builder_init(&b, NULL, NULL);
-    assert_int_equal(gn_tree_builder_add(&b, data, len), GN_OK);
-    gn_tree_builder_end(&b, root, NULL);
+    struct gn_merkle_builder b;
+    gn_merkle_builder_init(&b, NULL, NULL);
+    assert_int_equal(gn_merkle_builder_add(&b, data, len), GN_OK);
+    gn_merkle_builder_end(&b, root, NULL);
 }
 
 static unsigned count_files(const struct world *w, const char *suffix)
@@ -90,13 +90,13 @@ static void a_hashed_file_has_the_root_of_the_plain_builder(void **state)
     unsigned trees = 0;
     for (size_t i = 0; i < GN_ARRAY_LEN(lengths); i++) {
         static struct gn_blob_entry entry;
-        struct gn_tree_hash root;
+        struct gn_merkle_hash root;
         struct stat st;
         uint8_t *data = make_file(w, lengths[i]);
         assert_int_equal(hash_file(w, &entry, w->path), GN_OK);
         root_of(&root, data, lengths[i]);
-        assert_true(gn_tree_hash_eq(&root, &entry.root));
-        assert_int_equal(gn_tree_verify_id(&entry.id, lengths[i], &root), GN_OK);
+        assert_true(gn_merkle_hash_eq(&root, &entry.root));
+        assert_int_equal(gn_merkle_verify_id(&entry.id, lengths[i], &root), GN_OK);
         assert_int_equal(stat(w->path, &st), 0);
         assert_true(entry.length == lengths[i] && entry.inode == st.st_ino && entry.flags == 0);
         assert_string_equal(entry.path, w->path);
@@ -126,7 +126,7 @@ static void several_threads_hash_one_file_together(void **state)
     const size_t len = 50 * 1000 * 1000 + 77;
     static struct gn_blob_entry entry;
     struct gn_blob_hash *h = NULL;
-    struct gn_tree_hash root;
+    struct gn_merkle_hash root;
     pthread_t threads[4];
     uint8_t *data = make_file(w, len);
     assert_int_equal(gn_blob_hash_open(&h, w->blobs, w->path), GN_OK);
@@ -145,7 +145,7 @@ static void several_threads_hash_one_file_together(void **state)
     assert_int_equal(gn_blob_hash_finish(h, &again), GN_E_INVALID); /* once */
     gn_blob_hash_close(h);
     root_of(&root, data, len);
-    assert_true(gn_tree_hash_eq(&root, &entry.root));
+    assert_true(gn_merkle_hash_eq(&root, &entry.root));
     free(data);
 }
 
@@ -167,18 +167,18 @@ static void holes_of_a_10_gib_file_are_not_read(void **state)
     print_message("10 GiB of hole hashed in %ld ms of CPU time\n",
                   (long)((b.tv_sec - a.tv_sec) * 1000 + (b.tv_nsec - a.tv_nsec) / 1000000));
     /* the same tree from its parts: a zero leaf everywhere but in one place */
-    struct gn_tree_fold fold;
-    struct gn_tree_hash zero;
-    struct gn_tree_hash special;
-    struct gn_tree_hash root;
-    uint8_t leaf[GN_TREE_LEAF] = {'d', 'a', 't', 'a'};
-    gn_tree_zero_leaf_hash(&zero);
-    gn_tree_leaf_hash(&special, leaf, sizeof leaf);
-    gn_tree_fold_init(&fold);
-    for (uint64_t i = 0; i < gn_tree_leaves(length); i++)
-        gn_tree_fold_add(&fold, i == length / 2U / GN_TREE_LEAF ? &special : &zero, 0);
-    gn_tree_fold_root(&fold, &root, gn_tree_height(length));
-    assert_true(gn_tree_hash_eq(&root, &entry.root));
+    struct gn_merkle_fold fold;
+    struct gn_merkle_hash zero;
+    struct gn_merkle_hash special;
+    struct gn_merkle_hash root;
+    uint8_t leaf[GN_MERKLE_LEAF] = {'d', 'a', 't', 'a'};
+    gn_merkle_zero_leaf_hash(&zero);
+    gn_merkle_leaf_hash(&special, leaf, sizeof leaf);
+    gn_merkle_fold_init(&fold);
+    for (uint64_t i = 0; i < gn_merkle_leaves(length); i++)
+        gn_merkle_fold_add(&fold, i == length / 2U / GN_MERKLE_LEAF ? &special : &zero, 0);
+    gn_merkle_fold_root(&fold, &root, gn_merkle_height(length));
+    assert_true(gn_merkle_hash_eq(&root, &entry.root));
 }
 
 static void a_file_that_changes_while_it_is_hashed_is_noticed(void **state)
@@ -262,7 +262,7 @@ static void what_is_no_readable_file_is_refused(void **state)
     assert_string_equal(entry.path, odd);
     /* longer than a tree can be */
     int fd = open(w->path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (ftruncate(fd, (off_t)GN_TREE_LENGTH_MAX + 1) == 0)
+    if (ftruncate(fd, (off_t)GN_MERKLE_LENGTH_MAX + 1) == 0)
         assert_int_equal(gn_blob_hash_open(&h, w->blobs, w->path), GN_E_LIMIT);
     (void)close(fd);
 }
@@ -283,7 +283,7 @@ static void ranges_are_served_with_proofs_that_verify(void **state)
 {
     struct world *w = *state;
     static struct gn_blob_entry entry;
-    static struct gn_tree_hash leaves[GN_TREE_RANGE_MAX];
+    static struct gn_merkle_hash leaves[GN_MERKLE_RANGE_MAX];
     struct gn_blob *b = NULL;
     struct gn_rng rng;
     const size_t len = 9000001;
@@ -291,21 +291,22 @@ static void ranges_are_served_with_proofs_that_verify(void **state)
     uint8_t *buf = malloc(len);
     assert_int_equal(hash_file(w, &entry, w->path), GN_OK);
     assert_int_equal(gn_blob_open(&b, w->blobs, &entry), GN_OK);
-    assert_true(gn_blob_length(b) == len && gn_tree_hash_eq(gn_blob_root(b), &entry.root));
+    assert_true(gn_blob_length(b) == len && gn_merkle_hash_eq(gn_blob_root(b), &entry.root));
     gn_rng_init_test(&rng, 1, 1);
     for (unsigned i = 0; i < 100; i++) {
-        struct gn_tree_hash uncles[GN_TREE_UNCLES_MAX];
+        struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX];
         size_t n = 0;
         uint64_t first = 0;
-        uint64_t count = gn_tree_range_at(&first, len, gn_rng_below(&rng, gn_tree_leaves(len)),
-                                          UINT64_C(1) << gn_rng_below(&rng, 11));
+        uint64_t count = gn_merkle_range_at(&first, len, gn_rng_below(&rng, gn_merkle_leaves(len)),
+                                            UINT64_C(1) << gn_rng_below(&rng, 11));
         assert_int_equal(gn_blob_prove(b, leaves, uncles, &n, first, count), GN_OK);
-        assert_int_equal(gn_tree_verify(&entry.root, gn_tree_range_of(len, first, count), leaves, uncles, n), GN_OK);
-        size_t bytes = (size_t)gn_tree_range_len(len, first, count);
-        assert_int_equal(gn_blob_read(b, buf, first * GN_TREE_LEAF, bytes), GN_OK);
-        assert_memory_equal(buf, data + first * GN_TREE_LEAF, bytes);
+        assert_int_equal(gn_merkle_verify(&entry.root, gn_merkle_range_of(len, first, count), leaves, uncles, n),
+                         GN_OK);
+        size_t bytes = (size_t)gn_merkle_range_len(len, first, count);
+        assert_int_equal(gn_blob_read(b, buf, first * GN_MERKLE_LEAF, bytes), GN_OK);
+        assert_memory_equal(buf, data + first * GN_MERKLE_LEAF, bytes);
     }
-    struct gn_tree_hash uncles[GN_TREE_UNCLES_MAX];
+    struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX];
     size_t n = 9;
     assert_int_equal(gn_blob_prove(b, leaves, uncles, &n, 1, 2), GN_E_INVALID);
     assert_int_equal(gn_blob_read(b, buf, len - 5, 6), GN_E_INVALID);
@@ -354,7 +355,7 @@ static void a_small_file_is_served_without_a_tree(void **state)
     static const size_t lengths[] = {1, 16384, 16385, 50000, 65536};
     for (size_t i = 0; i < GN_ARRAY_LEN(lengths); i++) {
         static struct gn_blob_entry entry;
-        struct gn_tree_hash leaves[4], uncles[GN_TREE_UNCLES_MAX];
+        struct gn_merkle_hash leaves[4], uncles[GN_MERKLE_UNCLES_MAX];
         struct gn_blob *b = NULL;
         size_t n = 0;
         const size_t len = lengths[i], count = (len + 16383U) / 16384U;
@@ -363,9 +364,11 @@ static void a_small_file_is_served_without_a_tree(void **state)
         assert_int_equal(gn_blob_open(&b, w->blobs, &entry), GN_OK);
         for (size_t first = 0; first < count; first++) {
             assert_int_equal(gn_blob_prove(b, leaves, uncles, &n, first, 1), GN_OK);
-            assert_int_equal(gn_tree_verify(&entry.root, gn_tree_range_of(len, first, 1), leaves, uncles, n), GN_OK);
+            assert_int_equal(gn_merkle_verify(&entry.root, gn_merkle_range_of(len, first, 1), leaves, uncles, n),
+                             GN_OK);
             assert_int_equal(
-                gn_tree_verify_leaf(leaves, len, first, data + first * 16384U, gn_tree_leaf_len(len, first)), GN_OK);
+                gn_merkle_verify_leaf(leaves, len, first, data + first * 16384U, gn_merkle_leaf_len(len, first)),
+                GN_OK);
         }
         assert_int_equal(gn_blob_prove(b, leaves, uncles, &n, 0, count), GN_OK);
         /* a disk that changes bytes behind the system's back makes us send no false hashes */
@@ -398,8 +401,8 @@ static void a_damaged_tree_file_makes_no_malicious_node_of_us(void **state)
     assert_true(fd >= 0);
     assert_int_equal(pwrite(fd, "damage", 6, 128 + 32 * 3), 6); /* a leaf hash */
     assert_int_equal(gn_blob_open(&b, w->blobs, &entry), GN_OK);
-    struct gn_tree_hash leaves[8];
-    struct gn_tree_hash uncles[GN_TREE_UNCLES_MAX];
+    struct gn_merkle_hash leaves[8];
+    struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX];
     size_t n = 0;
     assert_int_equal(gn_blob_prove(b, leaves, uncles, &n, 0, 4), GN_E_CORRUPT);
     gn_blob_close(b);

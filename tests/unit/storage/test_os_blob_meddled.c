@@ -38,7 +38,7 @@ static void a_cut_is_noticed_by_the_next_write(void **state)
 {
     struct world *w = *state;
     struct gn_blob_part *p = begin_half(w);
-    assert_int_equal(truncate(part, 100 * GN_TREE_LEAF + 5), 0);
+    assert_int_equal(truncate(part, 100 * GN_MERKLE_LEAF + 5), 0);
     assert_int_equal(accept(p, &w->src, LEAVES - 1U, 1), GN_OK);
     assert_int_equal(write_run(p, &w->src, LEAVES - 1U, 1), GN_OK);
     assert_int_equal(gn_blob_part_leaves_done(p), 101);

@@ -29,8 +29,8 @@ static void a_complete_download_becomes_the_file_and_is_served(void **state)
     assert_true(st.st_mode & 0100);
     assert_true(gn_id_eq(&entry.id, &w->src.id) && entry.flags == (GN_BLOB_EXECUTABLE | GN_BLOB_FETCHED));
     assert_int_equal(gn_blob_open(&b, w->blobs, &entry), GN_OK);
-    static struct gn_tree_hash leaves[GN_TREE_RANGE_MAX];
-    struct gn_tree_hash uncles[GN_TREE_UNCLES_MAX];
+    static struct gn_merkle_hash leaves[GN_MERKLE_RANGE_MAX];
+    struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX];
     size_t n = 0;
     assert_int_equal(gn_blob_prove(b, leaves, uncles, &n, 512, 38), GN_OK);
     assert_int_equal(gn_blob_prove(b, leaves, uncles, &n, 256, 256), GN_OK);
@@ -77,7 +77,7 @@ static void missing_runs_are_found_in_any_order_of_arrival(void **state)
     assert_int_equal(write_run(p, &w->src, 140, 1), GN_OK); /* again: counted once */
     assert_int_equal(write_run(p, &w->src, 549, 1), GN_OK);
     assert_true(gn_blob_part_leaves_done(p) == 132);
-    assert_true(gn_blob_part_bytes(p) == 131U * GN_TREE_LEAF + gn_tree_leaf_len(LENGTH, 549));
+    assert_true(gn_blob_part_bytes(p) == 131U * GN_MERKLE_LEAF + gn_merkle_leaf_len(LENGTH, 549));
     assert_true(gn_blob_part_missing(p, &first, &run, 0, 64));
     assert_true(first == 130 && run == 10);
     assert_true(gn_blob_part_missing(p, &first, &run, 140, 64));
@@ -99,23 +99,23 @@ static void a_malicious_node_costs_nothing_that_was_verified(void **state)
     struct world *w = *state;
     struct gn_blob_part *p = begin(w);
     struct source *s = &w->src;
-    struct gn_tree_hash uncles[GN_TREE_UNCLES_MAX];
+    struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX];
     size_t n = 0;
     uint64_t bad = 99;
-    assert_int_equal(gn_tree_prove(uncles, &n, gn_tree_range_of(s->length, 64, 64), source_read, s), GN_OK);
+    assert_int_equal(gn_merkle_prove(uncles, &n, gn_merkle_range_of(s->length, 64, 64), source_read, s), GN_OK);
     uncles[0].b[0] ^= 1;
     assert_int_equal(gn_blob_part_accept(p, 64, 64, s->hashes + 64, uncles, n), GN_E_AUTH);
     uncles[0].b[0] ^= 1;
     assert_int_equal(gn_blob_part_accept(p, 64, 64, s->hashes + 64, uncles, n - 1), GN_E_MALFORMED);
     assert_int_equal(gn_blob_part_accept(p, 65, 64, s->hashes + 64, uncles, n), GN_E_INVALID);
-    size_t len = (size_t)gn_tree_range_len(s->length, 64, 4);
+    size_t len = (size_t)gn_merkle_range_len(s->length, 64, 4);
     /* no hash was accepted: nothing to verify against */
-    assert_int_equal(gn_blob_part_write(p, &bad, 64, 4, NULL, gn_slice_of(s->data + 64 * GN_TREE_LEAF, len)),
+    assert_int_equal(gn_blob_part_write(p, &bad, 64, 4, NULL, gn_slice_of(s->data + 64 * GN_MERKLE_LEAF, len)),
                      GN_E_AGAIN);
     assert_int_equal(gn_blob_part_accept(p, 64, 64, s->hashes + 64, uncles, n), GN_OK);
     uint8_t *lie = malloc(len);
-    memcpy(lie, s->data + 64 * GN_TREE_LEAF, len);
-    lie[2 * GN_TREE_LEAF + 5] ^= 1;
+    memcpy(lie, s->data + 64 * GN_MERKLE_LEAF, len);
+    lie[2 * GN_MERKLE_LEAF + 5] ^= 1;
     assert_int_equal(gn_blob_part_write(p, &bad, 64, 4, s->hashes + 64, gn_slice_of(lie, len)), GN_E_AUTH);
     assert_int_equal(bad, 66);
     assert_int_equal(gn_blob_part_write(p, NULL, 64, 4, NULL, gn_slice_of(lie, len)), GN_E_AUTH);
@@ -124,7 +124,7 @@ static void a_malicious_node_costs_nothing_that_was_verified(void **state)
     assert_int_equal(gn_blob_part_write(p, &bad, 64, 0, NULL, gn_slice_of(lie, 0)), GN_E_INVALID);
     assert_int_equal(gn_blob_part_write(p, &bad, 549, 2, NULL, gn_slice_of(lie, len)), GN_E_INVALID);
     assert_int_equal(gn_blob_part_write(p, &bad, 550, 1, NULL, gn_slice_of(lie, len)), GN_E_INVALID);
-    memcpy(lie, s->data + 64 * GN_TREE_LEAF, len);
+    memcpy(lie, s->data + 64 * GN_MERKLE_LEAF, len);
     assert_int_equal(gn_blob_part_write(p, &bad, 64, 4, NULL, gn_slice_of(lie, len)), GN_OK);
     assert_int_equal(gn_blob_part_leaves_done(p), 4);
     free(lie);
@@ -137,22 +137,23 @@ static void what_is_here_can_be_served_before_the_rest_comes(void **state)
 {
     struct world *w = *state;
     struct gn_blob_part *p = begin(w);
-    static struct gn_tree_hash leaves[GN_TREE_RANGE_MAX];
-    struct gn_tree_hash uncles[GN_TREE_UNCLES_MAX];
+    static struct gn_merkle_hash leaves[GN_MERKLE_RANGE_MAX];
+    struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX];
     uint8_t buf[100];
     size_t n = 0;
     assert_int_equal(gn_blob_part_prove(p, leaves, uncles, &n, 0, 16), GN_E_AGAIN);
     assert_int_equal(accept(p, &w->src, 256, 256), GN_OK);
-    assert_int_equal(gn_blob_part_read(p, buf, 300 * GN_TREE_LEAF, 100), GN_E_AGAIN);
+    assert_int_equal(gn_blob_part_read(p, buf, 300 * GN_MERKLE_LEAF, 100), GN_E_AGAIN);
     assert_int_equal(write_run(p, &w->src, 300, 2), GN_OK);
-    assert_int_equal(gn_blob_part_read(p, buf, 301 * GN_TREE_LEAF - 50, 100), GN_OK);
-    assert_memory_equal(buf, w->src.data + 301 * GN_TREE_LEAF - 50, 100);
-    assert_int_equal(gn_blob_part_read(p, buf, 302 * GN_TREE_LEAF - 50, 100), GN_E_AGAIN);
+    assert_int_equal(gn_blob_part_read(p, buf, 301 * GN_MERKLE_LEAF - 50, 100), GN_OK);
+    assert_memory_equal(buf, w->src.data + 301 * GN_MERKLE_LEAF - 50, 100);
+    assert_int_equal(gn_blob_part_read(p, buf, 302 * GN_MERKLE_LEAF - 50, 100), GN_E_AGAIN);
     assert_int_equal(gn_blob_part_read(p, buf, LENGTH, 1), GN_E_INVALID);
     assert_int_equal(gn_blob_part_read(p, buf, LENGTH, 0), GN_OK);
     for (uint64_t width = 1; width <= 256; width *= 4) {
         assert_int_equal(gn_blob_part_prove(p, leaves, uncles, &n, 256, width), GN_OK);
-        assert_int_equal(gn_tree_verify(&w->src.root, gn_tree_range_of(LENGTH, 256, width), leaves, uncles, n), GN_OK);
+        assert_int_equal(gn_merkle_verify(&w->src.root, gn_merkle_range_of(LENGTH, 256, width), leaves, uncles, n),
+                         GN_OK);
     }
     assert_int_equal(gn_blob_part_prove(p, leaves, uncles, &n, 257, 2), GN_E_INVALID);
     assert_int_equal(accept(p, &w->src, 0, 1024), GN_OK); /* all of it in one range */
@@ -174,7 +175,7 @@ static void *write_thread(void *data)
     x->ok = true;
     for (uint64_t i = x->from; i < LEAVES; i += 128) {
         uint64_t first = 0;
-        uint64_t count = gn_tree_range_at(&first, x->src->length, i, 64);
+        uint64_t count = gn_merkle_range_at(&first, x->src->length, i, 64);
         x->ok = x->ok && accept(x->part, x->src, i, 64) == GN_OK && write_run(x->part, x->src, first, count) == GN_OK;
     }
     return NULL;

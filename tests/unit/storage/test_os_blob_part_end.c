@@ -3,7 +3,7 @@
 #include <sys/mount.h>
 
 #include "base/check.h"
-#include "storage/os_blob_sync.h"
+#include "storage/blob/os_blob_sync.h"
 #include "tests/support/failing_alloc.h"
 #include "tests/unit/storage/part_fixtures.h"
 
@@ -59,7 +59,7 @@ static void damage_on_the_disk_is_found_before_the_file_gets_its_name(void **sta
     char id[GN_ID_TEXT_LEN + 1U];
     char name[128];
     char path[512];
-    struct gn_tree_hash h;
+    struct gn_merkle_hash h;
     struct gn_blob_part *p = begin(w);
     complete(p, &w->src);
     gn_id_print(id, &w->src.id);
@@ -72,8 +72,8 @@ static void damage_on_the_disk_is_found_before_the_file_gets_its_name(void **sta
     assert_false(gn_blob_part_have(p, 77));
     complete(p, &w->src);
     /* hashes and data agree, but on another file */
-    uint8_t leaf[GN_TREE_LEAF] = {1};
-    gn_tree_leaf_hash(&h, leaf, sizeof leaf);
+    uint8_t leaf[GN_MERKLE_LEAF] = {1};
+    gn_merkle_leaf_hash(&h, leaf, sizeof leaf);
     assert_int_equal(pwrite(fd, &h, sizeof h, 128 + 32 * 5), 32);
     assert_int_equal(gn_blob_part_write(p, NULL, 5, 1, NULL, gn_slice_of(leaf, sizeof leaf)), GN_OK);
     assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_E_CORRUPT);
@@ -95,7 +95,7 @@ static void bad_arguments_leave_nothing_behind(void **state)
     struct gn_blob_state bad = w->what;
     bad.length++;
     assert_int_equal(gn_blob_part_new(&p, w->blobs, &bad), GN_E_AUTH);
-    bad.length = GN_TREE_LENGTH_MAX + 1U;
+    bad.length = GN_MERKLE_LENGTH_MAX + 1U;
     assert_int_equal(gn_blob_part_new(&p, w->blobs, &bad), GN_E_LIMIT);
     bad = w->what;
     (void)snprintf(bad.target, sizeof bad.target, "relative");
@@ -120,7 +120,7 @@ static void every_disk_call_of_a_download_may_fail(void **state)
     struct world *w = *state;
     static struct gn_blob_entry entry;
     struct source small;
-    source_make(&small, 5 * GN_TREE_LEAF);
+    source_make(&small, 5 * GN_MERKLE_LEAF);
     what_of(&w->what, w, &small);
     for (int n = 1;; n++) {
         struct gn_blob_part *p = NULL;
@@ -167,7 +167,7 @@ static void a_small_file_of_a_folder_is_made_at_once(void **state)
     uint32_t lost = gn_blob_sync_begin(w->blobs);
     for (size_t i = 0; i < GN_ARRAY_LEN(lengths); i++) {
         struct source small;
-        struct gn_tree_hash leaves[4], uncles[GN_TREE_UNCLES_MAX];
+        struct gn_merkle_hash leaves[4], uncles[GN_MERKLE_UNCLES_MAX];
         struct gn_blob_part *p = NULL;
         uint8_t *got = malloc(lengths[i] + 1U);
         size_t n = 0;
@@ -224,7 +224,7 @@ static void every_allocation_of_a_download_may_fail(void **state)
     char path[512];
     static struct gn_blob_entry entry;
     struct source small;
-    source_make(&small, 5 * GN_TREE_LEAF);
+    source_make(&small, 5 * GN_MERKLE_LEAF);
     what_of(&w->what, w, &small);
     (void)temp_dir_join(&w->dir, path, "blobs");
     for (uint64_t n = 1;; n++) {

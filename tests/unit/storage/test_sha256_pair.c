@@ -1,11 +1,11 @@
 /* tests/unit/storage/test_sha256_pair.c - two hashes at once are the hashes that nettle makes one by one. */
-#include "storage/sha256_pair.h"
+#include "storage/blob/sha256_pair.h"
 
 #include <nettle/sha2.h>
 
 #include "base/hex.h"
 #include "base/rng.h"
-#include "storage/tree.h"
+#include "storage/blob/merkle.h"
 #include "tests/unit/storage/fixtures.h"
 
 static void need_support(void)
@@ -64,7 +64,7 @@ static void an_odd_number_of_leaves_and_a_short_last_one_hash_as_one_by_one(void
     const bool supported = gn_sha256_pair_supported();
     struct gn_rng rng;
     gn_rng_init_test(&rng, 8, 1);
-    const size_t size = (size_t)5 * GN_TREE_LEAF;
+    const size_t size = (size_t)5 * GN_MERKLE_LEAF;
     uint8_t *data = malloc(size);
     assert_non_null(data);
     gn_rng_bytes(&rng, data, size);
@@ -72,12 +72,12 @@ static void an_odd_number_of_leaves_and_a_short_last_one_hash_as_one_by_one(void
                                   32769, 49152, 49153, 65535, 65536, 65536 + 16383U, 81920};
     for (size_t i = 0; i < sizeof lens / sizeof lens[0]; i++) {
         for (int pairs = 0; pairs <= (supported ? 1 : 0); pairs++) {
-            struct gn_tree_hash got[6];
+            struct gn_merkle_hash got[6];
             memset(got, 0xee, sizeof got);
-            gn_tree_leaf_hashes(got, gn_slice_of(data, lens[i]), pairs == 1);
-            const size_t leaves = (size_t)gn_tree_leaves(lens[i]);
+            gn_merkle_leaf_hashes(got, gn_slice_of(data, lens[i]), pairs == 1);
+            const size_t leaves = (size_t)gn_merkle_leaves(lens[i]);
             for (size_t j = 0; j < leaves; j++)
-                expect_nettle(got[j].b, data + j * GN_TREE_LEAF, gn_tree_leaf_len(lens[i], j));
+                expect_nettle(got[j].b, data + j * GN_MERKLE_LEAF, gn_merkle_leaf_len(lens[i], j));
             assert_int_equal(got[leaves].b[0], 0xee); /* not one hash more than there are leaves */
         }
     }

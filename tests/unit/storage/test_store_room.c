@@ -1,6 +1,6 @@
 /* tests/unit/storage/test_store_room.c - a full store has room for owners that hold little, on every back end. */
 #include "base/addr.h"
-#include "storage/store_ops.h"
+#include "storage/store/store_ops.h"
 #include "tests/unit/storage/store_fixtures.h"
 
 #define BYTES 1000U

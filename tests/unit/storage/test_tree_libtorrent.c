@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 
 #include "base/hex.h"
-#include "storage/tree.h"
+#include "storage/blob/merkle.h"
 #include "tests/unit/storage/fixtures.h"
 
 #define FILES 12U
@@ -46,8 +46,8 @@ static void random_files_have_the_root_that_libtorrent_gives_them(void **state)
     char result[512];
     temp_dir_make(&dir);
     for (uint32_t i = 0; i < FILES; i++) {
-        struct gn_tree_builder b;
-        struct gn_tree_hash root;
+        struct gn_merkle_builder b;
+        struct gn_merkle_hash root;
         char name[32];
         uint8_t *data = malloc(lengths[i]);
         fill_pattern(data, lengths[i], i + (uint32_t)getpid());
@@ -55,9 +55,9 @@ static void random_files_have_the_root_that_libtorrent_gives_them(void **state)
         (void)temp_dir_join(&dir, names[i], name);
         write_file(names[i], data, lengths[i]);
         paths[i] = names[i];
-        gn_tree_builder_init(&b, NULL, NULL);
-        assert_int_equal(gn_tree_builder_add(&b, data, lengths[i]), GN_OK);
-        gn_tree_builder_end(&b, &root, NULL);
+        gn_merkle_builder_init(&b, NULL, NULL);
+        assert_int_equal(gn_merkle_builder_add(&b, data, lengths[i]), GN_OK);
+        gn_merkle_builder_end(&b, &root, NULL);
         gn_hex_encode(roots[i], sizeof roots[i], root.b, sizeof root.b);
         free(data);
     }

@@ -3,9 +3,9 @@
 
 #include "base/check.h"
 #include "tests/support/gn_cmocka.h"
-#include "transport/nat/circuits.h"
-#include "transport/nat/relay_wire.h"
-#include "transport/nat/ways.h"
+#include "transport/nat/candidates.h"
+#include "transport/nat/relay/circuits.h"
+#include "transport/nat/relay/relay_wire.h"
 
 static struct gn_addr v4(unsigned last, unsigned port)
 {
@@ -126,44 +126,44 @@ static void names_of_circuits_have_the_group_of_the_peer_and_are_not_usable(void
 
 static void ways_come_back_as_they_were_without_what_cannot_be_dialled(void **state)
 {
-    struct gn_ways sent = {.addrs = {v4(1, 2), v6(3), v4(9, 0)}, .addrs_len = 3, .relays_len = 2}, got;
-    uint8_t bytes[GN_WAYS_BYTES_MAX];
+    struct gn_nat_candidates sent = {.addrs = {v4(1, 2), v6(3), v4(9, 0)}, .addrs_len = 3, .relays_len = 2}, got;
+    uint8_t bytes[GN_NAT_CANDIDATES_BYTES_MAX];
 
     (void)state;
     sent.relays[0] = (struct gn_contact){.id.b = {1}, .addr = v4(4, 5)};
     sent.relays[1] = (struct gn_contact){.id.b = {2}, .addr = v6(6)};
-    const size_t len = gn_ways_encode(bytes, &sent);
+    const size_t len = gn_nat_candidates_encode(bytes, &sent);
 
-    assert_int_equal(gn_ways_decode(&got, gn_slice_of(bytes, len)), GN_OK);
+    assert_int_equal(gn_nat_candidates_decode(&got, gn_slice_of(bytes, len)), GN_OK);
     assert_int_equal(got.addrs_len, 2);
     assert_true(gn_addr_eq(&got.addrs[1], &sent.addrs[1]));
     assert_int_equal(got.relays_len, 2);
     assert_true(gn_id_eq(&got.relays[1].id, &sent.relays[1].id));
     for (size_t cut = 2; cut < len; cut++) {
-        const enum gn_err err = gn_ways_decode(&got, gn_slice_of(bytes, cut));
+        const enum gn_err err = gn_nat_candidates_decode(&got, gn_slice_of(bytes, cut));
         assert_true(err == GN_OK || err == GN_E_MALFORMED);
     }
     bytes[0] = 2;
-    assert_int_equal(gn_ways_decode(&got, gn_slice_of(bytes, len)), GN_E_VERSION);
+    assert_int_equal(gn_nat_candidates_decode(&got, gn_slice_of(bytes, len)), GN_E_VERSION);
 }
 
 static void ports_that_others_see_tell_what_the_nat_does(void **state)
 {
-    struct gn_ways w = {.seen = {v4(1, 5000)}, .seen_len = 1};
+    struct gn_nat_candidates w = {.seen = {v4(1, 5000)}, .seen_len = 1};
     int step = 1;
 
     (void)state;
-    assert_int_equal(gn_ways_port(&w, &step), GN_WAYS_PORT_UNKNOWN);
+    assert_int_equal(gn_nat_candidates_port(&w, &step), GN_NAT_CANDIDATES_PORT_UNKNOWN);
     w.seen[1] = v6(1);
     w.seen_len = 2;
-    assert_int_equal(gn_ways_port(&w, &step), GN_WAYS_PORT_UNKNOWN);
+    assert_int_equal(gn_nat_candidates_port(&w, &step), GN_NAT_CANDIDATES_PORT_UNKNOWN);
     w.seen[1] = v4(1, 5000);
-    assert_int_equal(gn_ways_port(&w, &step), GN_WAYS_PORT_KEPT);
+    assert_int_equal(gn_nat_candidates_port(&w, &step), GN_NAT_CANDIDATES_PORT_KEPT);
     w.seen[1] = v4(1, 5001);
-    assert_int_equal(gn_ways_port(&w, &step), GN_WAYS_PORT_CHANGES);
+    assert_int_equal(gn_nat_candidates_port(&w, &step), GN_NAT_CANDIDATES_PORT_CHANGES);
     assert_int_equal(step, 1);
     w.seen[1] = v4(1, 41234);
-    assert_int_equal(gn_ways_port(&w, &step), GN_WAYS_PORT_CHANGES);
+    assert_int_equal(gn_nat_candidates_port(&w, &step), GN_NAT_CANDIDATES_PORT_CHANGES);
     assert_int_equal(step, 0);
 }
 
@@ -172,18 +172,18 @@ static void probes_go_to_the_peer_alone(void **state)
 {
     const struct gn_addr seen = v4(1, 5000), elsewhere = v4(9, 4747),
                          printer = {.family = GN_ADDR_V4, .ip = {192, 168, 1, 9}, .port = 9100};
-    const struct gn_ways malicious_node = {
+    const struct gn_nat_candidates malicious_node = {
         .addrs = {elsewhere, printer, v4(1, 6000)}, .addrs_len = 3, .seen = {v4(9, 80), v4(9, 81)}, .seen_len = 2};
     struct gn_addr out[16];
 
     (void)state;
-    const size_t len = gn_ways_targets(out, 16, &malicious_node, &seen, &elsewhere);
+    const size_t len = gn_nat_candidates_targets(out, 16, &malicious_node, &seen, &elsewhere);
     assert_int_equal(len, 10); /* seen, 6000, and eight in sequence */
     for (size_t i = 0; i < len; i++)
         assert_true(gn_addr_same_ip(&out[i], &seen));
-    assert_int_equal(gn_ways_targets(out, 16, &malicious_node, &seen, &seen), 11);
+    assert_int_equal(gn_nat_candidates_targets(out, 16, &malicious_node, &seen, &seen), 11);
     assert_true(gn_addr_eq(&out[1], &printer)); /* both are behind one router */
-    assert_int_equal(gn_ways_targets(out, 2, &malicious_node, &seen, &seen), 2);
+    assert_int_equal(gn_nat_candidates_targets(out, 2, &malicious_node, &seen, &seen), 2);
 }
 
 /* So it comes into no table, record or vote: all of them ask. */

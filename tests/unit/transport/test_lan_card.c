@@ -2,20 +2,20 @@
 #include <string.h>
 
 #include "tests/support/gn_cmocka.h"
-#include "transport/nat/lan_card.h"
+#include "transport/mdns/txt_record.h"
 
 static const uint8_t net[16] = {1}, other_net[16] = {2};
 
-static struct gn_lan_card card_of(void)
+static struct gn_txt_record card_of(void)
 {
-    struct gn_lan_card card = {.id.b = {7, 8, 9}, .addrs_len = 2};
+    struct gn_txt_record card = {.id.b = {7, 8, 9}, .addrs_len = 2};
     assert_int_equal(gn_addr_parse(&card.addrs[0], "192.168.1.9:4747", 16), GN_OK);
     assert_int_equal(gn_addr_parse(&card.addrs[1], "[fd00::1:2]:4748", 16), GN_OK);
     return card;
 }
 
 /* What another node hears of it. */
-static struct gn_mdns_neighbour heard(const struct gn_lan_card_text *text, const struct gn_lan_card *card)
+static struct gn_mdns_neighbour heard(const struct gn_txt_record_text *text, const struct gn_txt_record *card)
 {
     struct gn_mdns_neighbour who = {.txt_len = (uint8_t)text->txt_len};
     memcpy(who.txt, text->txt, text->txt_len);
@@ -26,7 +26,7 @@ static struct gn_mdns_neighbour heard(const struct gn_lan_card_text *text, const
     return who;
 }
 
-static void assert_same(const struct gn_lan_card *a, const struct gn_lan_card *b)
+static void assert_same(const struct gn_txt_record *a, const struct gn_txt_record *b)
 {
     assert_true(gn_id_eq(&a->id, &b->id));
     assert_int_equal(a->addrs_len, b->addrs_len);
@@ -36,20 +36,20 @@ static void assert_same(const struct gn_lan_card *a, const struct gn_lan_card *b
 
 static void nodes_of_one_open_network_read_each_other(void **state)
 {
-    struct gn_lan_card card = card_of(), got;
-    struct gn_lan_card_text text;
+    struct gn_txt_record card = card_of(), got;
+    struct gn_txt_record_text text;
     (void)state;
-    gn_lan_card_write(&text, &card, net, false, NULL);
+    gn_txt_record_write(&text, &card, net, false, NULL);
     assert_string_equal(text.service, "_ghostnet");
     struct gn_mdns_neighbour who = heard(&text, &card);
-    assert_int_equal(gn_lan_card_read(&got, &who, net, false), GN_OK);
+    assert_int_equal(gn_txt_record_read(&got, &who, net, false), GN_OK);
     assert_same(&got, &card);
-    assert_int_equal(gn_lan_card_read(&got, &who, other_net, false), GN_E_NOT_FOUND);
+    assert_int_equal(gn_txt_record_read(&got, &who, other_net, false), GN_E_NOT_FOUND);
     who.txt_len--;
-    assert_int_equal(gn_lan_card_read(&got, &who, net, false), GN_E_MALFORMED);
+    assert_int_equal(gn_txt_record_read(&got, &who, net, false), GN_E_MALFORMED);
 }
 
-static bool contains(const struct gn_lan_card_text *text, const void *what, size_t len)
+static bool contains(const struct gn_txt_record_text *text, const void *what, size_t len)
 {
     for (size_t i = 0; i + len <= text->txt_len; i++)
         if (memcmp(text->txt + i, what, len) == 0)
@@ -59,35 +59,35 @@ static bool contains(const struct gn_lan_card_text *text, const void *what, size
 
 static void a_network_with_a_key_is_read_by_members_alone(void **state)
 {
-    struct gn_lan_card card = card_of(), got;
-    struct gn_lan_card_text text, again, foreign;
+    struct gn_txt_record card = card_of(), got;
+    struct gn_txt_record_text text, again, foreign;
     struct gn_rng rng;
     (void)state;
     gn_rng_init_test(&rng, 1, 1);
-    gn_lan_card_write(&text, &card, net, true, &rng);
+    gn_txt_record_write(&text, &card, net, true, &rng);
     struct gn_mdns_neighbour who = heard(&text, NULL);
-    assert_int_equal(gn_lan_card_read(&got, &who, net, true), GN_OK);
+    assert_int_equal(gn_txt_record_read(&got, &who, net, true), GN_OK);
     assert_same(&got, &card);
-    assert_int_equal(gn_lan_card_read(&got, &who, other_net, true), GN_E_AUTH);
+    assert_int_equal(gn_txt_record_read(&got, &who, other_net, true), GN_E_AUTH);
     who.txt[70] ^= 1U;
-    assert_int_equal(gn_lan_card_read(&got, &who, net, true), GN_E_AUTH);
+    assert_int_equal(gn_txt_record_read(&got, &who, net, true), GN_E_AUTH);
 
     assert_false(contains(&text, card.id.b, 4) || contains(&text, card.addrs[0].ip, 4) ||
                  contains(&text, "\x12\x8b", 2));
     assert_null(strstr(text.service, "ghost"));
     card.addrs_len = 0;
-    gn_lan_card_write(&again, &card, net, true, &rng);
+    gn_txt_record_write(&again, &card, net, true, &rng);
     assert_string_equal(text.service, again.service);
     assert_string_not_equal(text.instance, again.instance);
     assert_int_equal(text.txt_len, again.txt_len); /* its length tells nothing either */
-    gn_lan_card_write(&foreign, &card, other_net, true, &rng);
+    gn_txt_record_write(&foreign, &card, other_net, true, &rng);
     assert_string_not_equal(text.service, foreign.service);
 }
 
 static void every_card_fits_its_message(void **state)
 {
-    struct gn_lan_card card = card_of();
-    struct gn_lan_card_text text;
+    struct gn_txt_record card = card_of();
+    struct gn_txt_record_text text;
     struct gn_mdns_event ev;
     struct gn_mdns m;
     struct gn_rng rng;
@@ -97,7 +97,7 @@ static void every_card_fits_its_message(void **state)
         card.addrs[i] = card.addrs[1];
     card.addrs_len = GN_MDNS_ADDRS_MAX;
     for (unsigned sealed = 0; sealed < 2; sealed++) {
-        gn_lan_card_write(&text, &card, net, sealed, &rng);
+        gn_txt_record_write(&text, &card, net, sealed, &rng);
         const struct gn_mdns_config config = {.service = text.service,
                                               .instance = text.instance,
                                               .txt = gn_slice_of(text.txt, text.txt_len),

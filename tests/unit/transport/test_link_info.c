@@ -6,7 +6,7 @@
 
 #include "tests/support/quic_pair.h"
 #include "transport/link/link_info.h"
-#include "transport/link/link_ways.h"
+#include "transport/link/link_paths.h"
 
 static struct {
     struct quic_pair pair;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "tests/support/quic_pair.h"
-#include "transport/link/link_ways.h"
+#include "transport/link/link_paths.h"
 
 static struct {
     struct quic_pair pair;

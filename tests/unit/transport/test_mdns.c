@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "tests/support/gn_cmocka.h"
-#include "transport/nat/mdns.h"
+#include "transport/mdns/mdns.h"
 
 #define NODES 3U
 #define LOG_MAX 64U

@@ -1,6 +1,6 @@
 /* tests/unit/transport/test_nat_type.c - the type of a NAT, from what peers say. */
 #include "tests/support/gn_cmocka.h"
-#include "transport/nat/nat_type.h"
+#include "transport/nat/stun/nat_type.h"
 
 static struct gn_addr peer(unsigned network)
 {

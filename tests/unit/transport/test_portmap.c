@@ -3,7 +3,7 @@
 
 #include "base/slice.h"
 #include "tests/support/gn_cmocka.h"
-#include "transport/nat/portmap.h"
+#include "transport/nat/portmap/portmap.h"
 
 #define START GN_SECONDS(100)
 

@@ -4,12 +4,12 @@
 
 #include "tests/support/failing_alloc.h"
 #include "tests/support/gn_cmocka.h"
-#include "transport/reach/engine.h"
+#include "transport/traversal/engine.h"
 
 static struct rig {
     struct gn_failing_alloc memory;
     struct gn_links *links;
-    struct gn_reach_engine *engine;
+    struct gn_traversal_engine *engine;
     gn_time_us now;
     unsigned probes, near, node_lookups, aside;
     struct gn_addr last_probed, verified;
@@ -70,12 +70,12 @@ static bool is_dialled(void *ctx)
 }
 
 static const struct gn_links_driver driver = {.now = now_of, .wake = nothing, .pump = nothing};
-static const struct gn_reach_calls calls = {.probe = on_probe,
-                                            .probe_aside = on_probe_aside,
-                                            .look_up = nobody_looks,
-                                            .find_node = find_node,
-                                            .is_dialled = is_dialled,
-                                            .wake = nothing};
+static const struct gn_traversal_calls calls = {.probe = on_probe,
+                                                .probe_aside = on_probe_aside,
+                                                .look_up = nobody_looks,
+                                                .find_node = find_node,
+                                                .is_dialled = is_dialled,
+                                                .wake = nothing};
 
 static void begin(void)
 {
@@ -84,14 +84,14 @@ static void begin(void)
     gn_failing_alloc_init(&rig.memory, 0);
     const struct gn_links_config links = {.driver = &driver, .quic = {.alloc = &rig.memory.alloc, .seed = {1}}};
     assert_int_equal(gn_links_new(&rig.links, &links), GN_OK);
-    const struct gn_reach_engine_config engine = {.alloc = &rig.memory.alloc, .links = rig.links, .calls = &calls};
-    assert_int_equal(gn_reach_engine_new(&rig.engine, &engine), GN_OK);
+    const struct gn_traversal_engine_config engine = {.alloc = &rig.memory.alloc, .links = rig.links, .calls = &calls};
+    assert_int_equal(gn_traversal_engine_new(&rig.engine, &engine), GN_OK);
 }
 
 static void end(void)
 {
     gn_links_stop(rig.links);
-    gn_reach_engine_free(rig.engine);
+    gn_traversal_engine_free(rig.engine);
     gn_links_free(rig.links);
     assert_int_equal(rig.memory.live, 0);
 }
@@ -107,14 +107,14 @@ static void names_of_others_do_not_make_a_node_dial_one_address_for_ever(void **
         const struct gn_contact peer = {
             .id.b = {(uint8_t)i, (uint8_t)(i >> 8), 1},
             .addr = {.family = GN_ADDR_V4, .ip = {60, 1, 1, (uint8_t)(1 + i % 250)}, .port = (uint16_t)(1000 + i)}};
-        gn_reach_engine_hint(rig.engine, &peer);
-        (void)gn_reach_engine_tick(rig.engine);
+        gn_traversal_engine_hint(rig.engine, &peer);
+        (void)gn_traversal_engine_tick(rig.engine);
         rig.now += GN_MS(20);
     }
     assert_in_range(rig.near, 60, 60 + 5 * 21); /* a burst, then five a second */
     const unsigned before = rig.probes;
-    gn_reach_engine_hint(rig.engine, &(struct gn_contact){.id.b = {9, 9}, .addr = elsewhere});
-    (void)gn_reach_engine_tick(rig.engine);
+    gn_traversal_engine_hint(rig.engine, &(struct gn_contact){.id.b = {9, 9}, .addr = elsewhere});
+    (void)gn_traversal_engine_tick(rig.engine);
     assert_int_equal(rig.probes, before + 1); /* others are tried as ever */
     end();
 }
@@ -122,7 +122,7 @@ static void names_of_others_do_not_make_a_node_dial_one_address_for_ever(void **
 static void run_engine(gn_time_us span)
 {
     for (const gn_time_us until = rig.now + span; rig.now < until; rig.now += GN_MS(20))
-        (void)gn_reach_engine_tick(rig.engine);
+        (void)gn_traversal_engine_tick(rig.engine);
 }
 
 /* Delivers the records of 200 peers and runs the engine for 10 s in total. `spread` puts every address into a different
@@ -131,14 +131,14 @@ static void feed_records_with_private_addrs(bool spread)
 {
     for (unsigned i = 0; i < 200; i++) {
         const struct gn_contact peer = {.id.b = {(uint8_t)i, 1}};
-        struct gn_ways ways = {.addrs_len = GN_WAYS_ADDRS_MAX};
-        uint8_t bytes[GN_WAYS_BYTES_MAX];
-        for (unsigned j = 0; j < GN_WAYS_ADDRS_MAX; j++)
+        struct gn_nat_candidates ways = {.addrs_len = GN_NAT_CANDIDATES_ADDRS_MAX};
+        uint8_t bytes[GN_NAT_CANDIDATES_BYTES_MAX];
+        for (unsigned j = 0; j < GN_NAT_CANDIDATES_ADDRS_MAX; j++)
             ways.addrs[j] = (struct gn_addr){.family = GN_ADDR_V4,
                                              .ip = {10, spread ? (uint8_t)i : 0, spread ? (uint8_t)j : 0, 1},
                                              .port = (uint16_t)(1000 + i * 8 + j)};
-        gn_reach_engine_hint(rig.engine, &peer);
-        gn_reach_engine_record(rig.engine, &peer.id, gn_slice_of(bytes, gn_ways_encode(bytes, &ways)));
+        gn_traversal_engine_hint(rig.engine, &peer);
+        gn_traversal_engine_record(rig.engine, &peer.id, gn_slice_of(bytes, gn_nat_candidates_encode(bytes, &ways)));
         run_engine(GN_MS(40));
     }
     run_engine(GN_SECONDS(2));
@@ -168,9 +168,9 @@ static void a_verified_address_is_probed_while_the_rate_limit_is_exhausted(void 
     begin();
     feed_records_with_private_addrs(false);
     rig.verified = (struct gn_addr){.family = GN_ADDR_V4, .ip = {10, 0, 0, 1}, .port = 4747};
-    gn_reach_engine_hint(rig.engine, &(struct gn_contact){.id.b = {9, 9}});
+    gn_traversal_engine_hint(rig.engine, &(struct gn_contact){.id.b = {9, 9}});
     gn_links_set_directory(rig.links, list_verified, NULL);
-    (void)gn_reach_engine_tick(rig.engine);
+    (void)gn_traversal_engine_tick(rig.engine);
     assert_true(gn_addr_eq(&rig.last_probed, &rig.verified));
     end();
 }
@@ -182,7 +182,7 @@ static void a_stale_address_leads_to_a_node_lookup_and_to_the_directory(void **s
     (void)state;
     begin();
     gn_links_set_directory(rig.links, list_verified, NULL);
-    gn_reach_engine_hint(rig.engine, &stale);
+    gn_traversal_engine_hint(rig.engine, &stale);
     run_engine(GN_MS(500));
     assert_int_equal(rig.node_lookups, 0);
     run_engine(GN_SECONDS(3));
@@ -199,7 +199,7 @@ static void an_unverified_public_address_is_first_probed_from_the_second_port(vo
 
     (void)state;
     begin();
-    gn_reach_engine_hint(rig.engine, &peer);
+    gn_traversal_engine_hint(rig.engine, &peer);
     run_engine(GN_SECONDS(2));
     assert_int_equal(rig.probes, 3);
     assert_int_equal(rig.aside, 3);

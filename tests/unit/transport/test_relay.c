@@ -3,7 +3,7 @@
 
 #include "tests/support/failing_alloc.h"
 #include "tests/support/gn_cmocka.h"
-#include "transport/nat/relay.h"
+#include "transport/nat/relay/relay.h"
 
 static struct gn_failing_alloc memory;
 

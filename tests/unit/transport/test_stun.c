@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "tests/support/gn_cmocka.h"
-#include "transport/nat/stun.h"
-#include "transport/nat/stun_client.h"
-#include "transport/nat/stun_server.h"
+#include "transport/nat/stun/stun.h"
+#include "transport/nat/stun/stun_client.h"
+#include "transport/nat/stun/stun_server.h"
 
 #define PASSWORD "VOkJxbRl1RmTxUk/WvJxBt"
 #define BYTES(text) (const uint8_t *)(text), sizeof(text) - 1

@@ -5,7 +5,7 @@
 #include "tests/support/failing_alloc.h"
 #include "tests/support/gn_cmocka.h"
 #include "transport/nat/punch.h"
-#include "transport/nat/tunnel.h"
+#include "transport/nat/relay/tunnel.h"
 #include "transport/seal/seal_hidden.h"
 
 static struct gn_failing_alloc memory;

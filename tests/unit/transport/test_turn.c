@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "tests/support/gn_cmocka.h"
-#include "transport/nat/turn.h"
+#include "transport/nat/stun/turn.h"
 
 struct rig {
     struct gn_rng rng;

@@ -19,9 +19,9 @@
 
 #include <uv.h>
 
+#include "base/buffer.h"
 #include "base/list.h"
 #include "base/rng.h"
-#include "transport/http/buffer.h"
 #include "transport/http/client/rules/breaker.h"
 #include "transport/http/client/rules/eyeballs.h"
 #include "transport/http/client/rules/pool.h"

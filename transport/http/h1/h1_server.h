@@ -13,9 +13,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/buffer.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "transport/http/buffer.h"
 #include "transport/http/h1/h1.h"
 #include "transport/http/stream.h"
 

@@ -20,9 +20,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/buffer.h"
 #include "base/err.h"
 #include "base/slice.h"
-#include "transport/http/buffer.h"
 #include "transport/http/exchange.h"
 #include "transport/http/stream.h"
 

@@ -10,11 +10,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/buffer.h"
 #include "base/err.h"
 #include "base/list.h"
 #include "base/ratelimit.h"
 #include "base/slice.h"
-#include "transport/http/buffer.h"
 #include "transport/http/fields.h"
 #include "transport/http/stream.h"
 

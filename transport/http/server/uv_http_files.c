@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/buffer.h"
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "transport/http/buffer.h"
 #include "transport/http/conditional.h"
 #include "transport/http/encode.h"
 #include "transport/http/h1/h1_write.h"

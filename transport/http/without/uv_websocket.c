@@ -1,7 +1,7 @@
 /* transport/http/without/uv_websocket.c - a build without WebSocket: a request for one is refused, so none ever
  * exists. */
 #include "base/check.h"
-#include "transport/http/middle/middle.h"
+#include "transport/http/middleware/middleware.h"
 #include "transport/ws/uv_ws.h"
 #include "transport/ws/uv_ws_client.h"
 

@@ -10,7 +10,7 @@
 #include "tests/support/http_peer.h"
 #include "transport/http/client/uv_http_client.h"
 #include "transport/http/conditional.h"
-#include "transport/http/middle/uv_app.h"
+#include "transport/http/middleware/uv_app.h"
 #include "transport/http/server/uv_http_server.h"
 
 struct rig {

@@ -18,9 +18,9 @@
 #include <stdint.h>
 
 #include "base/alloc.h"
+#include "base/buffer.h"
 #include "base/err.h"
 #include "base/slice.h"
-#include "transport/http/buffer.h"
 #include "transport/http/http.h"
 
 struct gn_session;

@@ -1,0 +1,85 @@
+/* cli/args/cli.c - what all commands share: messages, exit codes, the options that were given. */
+#include "cli/args/cli.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/check.h"
+
+const struct gn_cli_option gn_cli_globals[] = {
+    {"data-dir", 0, "DIR", "folder of the node (default: $XDG_DATA_HOME/ghostnet or ~/.local/share/ghostnet)"},
+    {"json", 0, NULL, "machine-readable output: one document, or one line per item"},
+    {"timeout", 0, "T", "give up after this time: 500ms, 30s, 10m, 2h"},
+    {"quiet", 'q', NULL, "no messages, only data and errors; with run: log errors alone"},
+    {"verbose", 'v', NULL, "more messages; with run: log everything"},
+    {"help", 'h', NULL, "this help"},
+    {0},
+};
+
+int gn_cli_fail(int code, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    (void)fputs("ghostnet: ", stderr);
+    (void)vfprintf(stderr, format, args);
+    (void)fputc('\n', stderr);
+    va_end(args);
+    return code;
+}
+
+void gn_cli_say(const struct gn_cli *cli, const char *format, ...)
+{
+    va_list args;
+    if (cli->quiet)
+        return;
+    va_start(args, format);
+    (void)vfprintf(stderr, format, args);
+    (void)fputc('\n', stderr);
+    va_end(args);
+}
+
+int gn_cli_exit_of(enum gn_err err)
+{
+    static const struct {
+        enum gn_err err;
+        int code;
+    } exits[] = {
+        {GN_OK, GN_EXIT_DONE},           {GN_E_NOT_FOUND, GN_EXIT_NOT_FOUND}, {GN_E_TIMEOUT, GN_EXIT_TIMEOUT},
+        {GN_E_REFUSED, GN_EXIT_REFUSED}, {GN_E_QUOTA, GN_EXIT_REFUSED},       {GN_E_PERMISSION, GN_EXIT_REFUSED},
+        {GN_E_AUTH, GN_EXIT_REFUSED},    {GN_E_CONFLICT, GN_EXIT_REFUSED},    {GN_E_LIMIT, GN_EXIT_REFUSED},
+        {GN_E_INVALID, GN_EXIT_USAGE},
+    };
+    for (size_t i = 0; i < GN_ARRAY_LEN(exits); i++)
+        if (exits[i].err == err)
+            return exits[i].code;
+    return GN_EXIT_FAILED;
+}
+
+int gn_cli_flush(int code)
+{
+    errno = 0;
+    bool failed = fflush(stdout) != 0 || ferror(stdout);
+    if (!failed || errno == EPIPE) /* with EPIPE the reader has seen enough */
+        return code;
+    if (code != GN_EXIT_DONE)
+        return code; /* one line of errors was told already */
+    return gn_cli_fail(GN_EXIT_FAILED, "cannot write the answer: %s", errno ? strerror(errno) : "output error");
+}
+
+bool gn_cli_colours(int fd)
+{
+    const char *no = getenv("NO_COLOR"), *term = getenv("TERM");
+    return isatty(fd) && !(no && *no) && !(term && strcmp(term, "dumb") == 0);
+}
+
+const char *gn_cli_value(const struct gn_cli *cli, const char *name)
+{
+    for (size_t i = cli->given_len; i > 0; i--)
+        if (strcmp(cli->given[i - 1].option->name, name) == 0)
+            return cli->given[i - 1].value ? cli->given[i - 1].value : "";
+    return NULL;
+}

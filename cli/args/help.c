@@ -1,0 +1,78 @@
+/* cli/args/help.c - help for people from the table of commands. */
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/args/cli.h"
+#include "node/config/config.h"
+
+static void print_command(FILE *out, const struct gn_cli_command *c)
+{
+    char text[64];
+    (void)snprintf(text, sizeof text, "%s %s", c->name, c->args);
+    (void)fprintf(out, "  %-30s  %s\n", text, c->summary);
+}
+
+static void print_options(FILE *out, const char *title, const struct gn_cli_option *o)
+{
+    if (o && o->name)
+        (void)fprintf(out, "\n%s:\n", title);
+    for (; o && o->name; o++) {
+        if (!o->help)
+            continue;
+        char text[64];
+        (void)snprintf(text, sizeof text, "%s%c%s--%s%s%s", o->letter ? "-" : "", o->letter ? o->letter : ' ',
+                       o->letter ? ", " : "   ", o->name, o->metavar ? " " : "", o->metavar ? o->metavar : "");
+        (void)fprintf(out, "  %-30s  %s\n", text, o->help);
+    }
+}
+
+void gn_cli_help_all(FILE *out, const struct gn_cli_command *commands)
+{
+    (void)fprintf(out,
+                  "ghostnet %s - a peer-to-peer node: find, store, share\n\n"
+                  "usage: ghostnet COMMAND [OPTIONS] [ARGUMENTS]\n\ncommands:\n",
+                  GN_VERSION);
+    for (const struct gn_cli_command *c = commands; c->name; c++)
+        print_command(out, c);
+    print_options(out, "options of every command", gn_cli_globals);
+    (void)fprintf(out, "\nan argument that begins with a dash goes after '--': ghostnet put -- -1\n"
+                       "exit codes: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 no node is running, 5 timed out, "
+                       "6 refused\n"
+                       "first steps: 'ghostnet demo', then 'ghostnet run' and 'ghostnet help run'\n");
+}
+
+void gn_cli_help_group(FILE *out, const struct gn_cli_command *commands, const char *word)
+{
+    (void)fprintf(out, "usage: ghostnet %s COMMAND [OPTIONS] [ARGUMENTS]\n\ncommands:\n", word);
+    for (const struct gn_cli_command *c = commands; c->name; c++)
+        if (gn_cli_in_group(c, word))
+            print_command(out, c);
+    (void)fprintf(out, "\n'ghostnet help %s COMMAND' says more\n", word);
+}
+
+void gn_cli_help_command(FILE *out, const struct gn_cli_command *c)
+{
+    (void)fprintf(out, "usage: ghostnet %s [OPTIONS]%s%s\n\n%s\n", c->name, *c->args ? " " : "", c->args, c->help);
+    print_options(out, "options", c->options);
+    print_options(out, "options of every command", gn_cli_globals);
+}
+
+void gn_cli_help_settings(FILE *out)
+{
+    const char *section = "";
+    (void)fputs(
+        "config.ini in the data folder, or the file of 'ghostnet run --config', has these settings; flags override "
+        "them.\n'ghostnet config check FILE' tells every mistake, 'ghostnet config show' what is in force.\n",
+        out);
+    for (size_t k = 0; k < GN_CONF_KEYS; k++) {
+        const struct gn_config_row *row = gn_config_row((enum gn_config_key)k);
+        char allowed[GN_CONF_WHY_MAX];
+        if (strcmp(section, row->section) != 0)
+            (void)fprintf(out, "\n[%s]\n", row->section);
+        section = row->section;
+        gn_config_show_allowed(allowed, row);
+        (void)fprintf(out, "  %-18s %s\n%21s%s%s%s%s\n", row->name, row->help, "", allowed,
+                      row->repeatable ? ", may be given several times" : "", row->standard ? "; default " : "",
+                      row->standard ? row->standard : "");
+    }
+}

@@ -1,0 +1,282 @@
+/* cli/args/parse.c - from argv to a command: global options, the command's options, its arguments. */
+#include <errno.h>
+#include <fcntl.h>
+#include <getopt.h>
+#include <pwd.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/units.h"
+#include "cli/args/cli.h"
+#include "node/system/os_datadir.h"
+#include "rpc/client.h"
+
+#define OPTIONS_MAX 64U
+#define FIRST_CODE 1000 /* getopt's values for our options, above every letter */
+
+/* ---- Options --------------------------------------------------------------------------------------------------- */
+
+/* The tables of a command as getopt wants them. */
+struct parser {
+    const struct gn_cli_option *options[OPTIONS_MAX];
+    struct option longs[OPTIONS_MAX + 1];
+    char shorts[2 * OPTIONS_MAX + 3];
+    size_t len;
+};
+
+static void parser_add(struct parser *p, const struct gn_cli_option *options)
+{
+    for (; options && options->name; options++) {
+        GN_CHECK(p->len < OPTIONS_MAX);
+        p->options[p->len] = options;
+        p->longs[p->len] = (struct option){.name = options->name,
+                                           .has_arg = options->metavar ? required_argument : no_argument,
+                                           .val = FIRST_CODE + (int)p->len};
+        if (options->letter) {
+            size_t n = strlen(p->shorts);
+            p->shorts[n] = options->letter;
+            p->shorts[n + 1] = options->metavar ? ':' : '\0';
+        }
+        p->len++;
+    }
+}
+
+static const struct gn_cli_option *parser_find(const struct parser *p, int code)
+{
+    if (code >= FIRST_CODE)
+        return p->options[code - FIRST_CODE];
+    for (size_t i = 0; i < p->len; i++)
+        if (p->options[i]->letter == code)
+            return p->options[i];
+    return NULL;
+}
+
+static bool is_global(const struct gn_cli_option *option)
+{
+    for (const struct gn_cli_option *global = gn_cli_globals; global->name; global++)
+        if (option == global)
+            return true;
+    return false;
+}
+
+static bool names_a_path(const struct gn_cli_option *option)
+{
+    static const char *const metavars[] = {"DIR", "FILE", "FOLDER", "PATH"};
+    for (size_t i = 0; option->metavar && i < GN_ARRAY_LEN(metavars); i++)
+        if (strcmp(option->metavar, metavars[i]) == 0)
+            return true;
+    return false;
+}
+
+/* Shells do not expand the tilde in --option=~/path or --option=~user/path, so this function does. A path that exists
+ * as it is written stays unchanged. Returns 0 or an exit code. */
+static int expand_tilde(struct gn_cli *cli, const struct gn_cli_option *option, const char **value)
+{
+    char user[LOGIN_NAME_MAX];
+    const char *path = *value;
+    if (!names_a_path(option) || path[0] != '~' || access(path, F_OK) == 0)
+        return 0;
+    const char *rest = path + strcspn(path, "/");
+    (void)snprintf(user, sizeof user, "%.*s", (int)(rest - path - 1), path + 1);
+    const char *home = *user ? NULL : getenv("HOME");
+    if (!home || !*home) {
+        const struct passwd *account = *user ? getpwnam(user) : getpwuid(getuid());
+        home = account ? account->pw_dir : NULL;
+    }
+    if (!home && *user && !*rest)
+        return 0; /* This is a file name such as "~draft.txt". */
+    if (!home)
+        return gn_cli_fail(GN_EXIT_USAGE, "--%s: cannot find the home folder in '%.80s'. Use an absolute path",
+                           option->name, path);
+    const size_t room = sizeof cli->paths - cli->paths_len;
+    const int len = snprintf(cli->paths + cli->paths_len, room, "%s%s", home, rest);
+    if (len < 0 || (size_t)len >= room)
+        return gn_cli_fail(GN_EXIT_USAGE, "--%s: the path is too long", option->name);
+    *value = cli->paths + cli->paths_len;
+    cli->paths_len += (size_t)len + 1U;
+    return 0;
+}
+
+static int take_global(struct gn_cli *cli, const struct gn_cli_option *option, const char *value)
+{
+    if (strcmp(option->name, "json") == 0)
+        cli->json = true;
+    else if (strcmp(option->name, "quiet") == 0)
+        cli->quiet = true;
+    else if (strcmp(option->name, "verbose") == 0)
+        cli->verbose = true;
+    else if (strcmp(option->name, "timeout") == 0) {
+        if (gn_units_parse_duration(&cli->timeout_us, value, strlen(value)) || cli->timeout_us == 0)
+            return gn_cli_fail(GN_EXIT_USAGE, "--timeout '%s' is not a duration: use 500ms, 30s, 10m or 2h", value);
+    } else if (strcmp(option->name, "data-dir") == 0) {
+        if (!*value || strlen(value) >= sizeof cli->data_dir)
+            return gn_cli_fail(GN_EXIT_USAGE, "--data-dir: give a folder");
+        (void)snprintf(cli->data_dir, sizeof cli->data_dir, "%s", value);
+    }
+    return 0;
+}
+
+/* getopt leaves a letter in optopt, or one of our codes, or 0 for a long option that it does not know. */
+static int refuse_option(const struct gn_cli *cli, const struct parser *p, int code, char **argv)
+{
+    const char *hint = cli->command ? cli->command->name : "";
+    const char *gap = *hint ? " " : "";
+    const struct gn_cli_option *option = optopt ? parser_find(p, optopt) : NULL;
+    if (option && code == ':')
+        return gn_cli_fail(GN_EXIT_USAGE, "--%s wants a value (%s): see 'ghostnet help%s%s'", option->name,
+                           option->metavar, gap, hint);
+    if (option)
+        return gn_cli_fail(GN_EXIT_USAGE, "--%s takes no value: see 'ghostnet help%s%s'", option->name, gap, hint);
+    for (int i = 1; optopt && i <= optind && argv[i]; i++) {
+        const char *name = gn_cli_guess_dashes(cli->command, argv[i]);
+        if (name)
+            return gn_cli_fail(GN_EXIT_USAGE, "unknown option '%.80s': did you mean '--%s'?", argv[i], name);
+    }
+    if (optopt)
+        return gn_cli_fail(GN_EXIT_USAGE, "unknown option '-%c': see 'ghostnet help%s%s'", optopt, gap, hint);
+    const char *given = argv[optind - 1];
+    const char *similar = gn_cli_similar_option(cli->command, given + strspn(given, "-"));
+    if (similar)
+        return gn_cli_fail(GN_EXIT_USAGE, "unknown option '%.80s': did you mean '--%s'?", given, similar);
+    return gn_cli_fail(GN_EXIT_USAGE, "unknown option '%.80s': see 'ghostnet help%s%s'", given, gap, hint);
+}
+
+/* Parses options up to the first argument (words_first) or everywhere. -1: go on; else the exit code. */
+static int parse_options(struct gn_cli *cli, int argc, char **argv, bool *help)
+{
+    struct parser p = {0};
+    p.shorts[0] = cli->command ? ':' : '+'; /* before the command: stop at it */
+    p.shorts[1] = cli->command ? '\0' : ':';
+    parser_add(&p, gn_cli_globals);
+    parser_add(&p, cli->command ? cli->command->options : NULL);
+    optind = 0; /* glibc: start anew, with the order of p.shorts */
+    opterr = 0;
+    for (int code; (code = getopt_long(argc, argv, p.shorts, p.longs, NULL)) != -1;) {
+        const struct gn_cli_option *option = parser_find(&p, code);
+        if (!option)
+            return refuse_option(cli, &p, code, argv);
+        const char *value = option->metavar ? optarg : NULL;
+        const int unexpanded = value ? expand_tilde(cli, option, &value) : 0;
+        if (unexpanded)
+            return unexpanded;
+        if (strcmp(option->name, "help") == 0) {
+            *help = true;
+        } else if (is_global(option)) {
+            int refused = take_global(cli, option, value ? value : "");
+            if (refused)
+                return refused;
+        } else {
+            GN_CHECK(cli->command); /* before the command only global options are known */
+            if (cli->given_len == GN_CLI_GIVEN_MAX)
+                return gn_cli_fail(GN_EXIT_USAGE, "too many options: see 'ghostnet help %s'", cli->command->name);
+            cli->given[cli->given_len].option = option;
+            cli->given[cli->given_len++].value = value;
+        }
+    }
+    return -1;
+}
+
+/* ---- Commands -------------------------------------------------------------------------------------------------- */
+
+/* "kv" alone, "kv --help", "kv gte". */
+static int no_command_in_group(const struct gn_cli_command *commands, int argc, char **argv)
+{
+    char both[64];
+    if (argc > 1 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0)) {
+        gn_cli_help_group(stdout, commands, argv[0]);
+        return gn_cli_flush(GN_EXIT_DONE);
+    }
+    if (argc < 2 || argv[1][0] == '-')
+        return gn_cli_fail(GN_EXIT_USAGE, "%s wants a second word: see 'ghostnet help %s'", argv[0], argv[0]);
+    (void)snprintf(both, sizeof both, "%s %s", argv[0], argv[1]);
+    const char *similar = gn_cli_similar(commands, both);
+    if (similar)
+        return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%s': did you mean '%s'?", both, similar);
+    return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%s': see 'ghostnet help %s'", both, argv[0]);
+}
+
+static int no_command(const struct gn_cli_command *commands, int argc, char **argv)
+{
+    if (gn_cli_group(commands, argv[0]))
+        return no_command_in_group(commands, argc, argv);
+    if (gn_cli_guess_dashes(NULL, argv[0]))
+        return gn_cli_fail(GN_EXIT_USAGE, "'%.60s' begins with a long dash: type --%s", argv[0],
+                           gn_cli_guess_dashes(NULL, argv[0]));
+    const char *similar = gn_cli_similar(commands, argv[0]);
+    if (similar)
+        return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%.60s': did you mean '%s'?", argv[0], similar);
+    return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%.60s': see 'ghostnet help'", argv[0]);
+}
+
+static int run_command(struct gn_cli *cli, int argc, char **argv)
+{
+    bool help = false;
+    int code = parse_options(cli, argc, argv, &help);
+    if (code >= 0)
+        return code;
+    if (help) {
+        gn_cli_help_command(stdout, cli->command);
+        return gn_cli_flush(GN_EXIT_DONE);
+    }
+    cli->args = argv + optind;
+    cli->args_len = argc - optind;
+    if (cli->args_len < cli->command->args_min)
+        return gn_cli_fail(GN_EXIT_USAGE, "%s wants %s: see 'ghostnet help %s'", cli->command->name, cli->command->args,
+                           cli->command->name);
+    for (int i = 0; i < cli->args_len && cli->args_len > cli->command->args_max; i++)
+        if (gn_cli_guess_dashes(cli->command, cli->args[i]) && cli->args[i][0] != '-')
+            return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' begins with a long dash: type --%s", cli->args[i],
+                               gn_cli_guess_dashes(cli->command, cli->args[i]));
+    if (cli->command->args_max >= 0 && cli->args_len > cli->command->args_max)
+        return gn_cli_fail(GN_EXIT_USAGE, "too many arguments, from '%s' on: see 'ghostnet help %s'",
+                           cli->args[cli->command->args_max], cli->command->name);
+    code = cli->command->run(cli);
+    gn_rpc_client_free(cli->client);
+    return gn_cli_flush(code);
+}
+
+/* A socket must never get the number of a standard stream that was closed: answers would go into it. What is opened in
+ * its place fails like the closed one: a reader's end for writing, a writer's end for reading. */
+static void hold_standard_streams(void)
+{
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+        if (fcntl(fd, F_GETFD) < 0 && errno == EBADF)
+            (void)open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY); /* takes the lowest free number: fd */
+}
+
+int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands)
+{
+    struct gn_cli cli = {.commands = commands};
+    bool help = false;
+    int words = 0;
+    char version[] = "version";
+    char *asked_version[] = {argv[0], version, NULL};
+    hold_standard_streams();
+    (void)signal(SIGPIPE, SIG_IGN); /* EPIPE says the same, and can be handled */
+    if (argc == 2 &&
+        (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0 || strcmp(argv[1], "-version") == 0))
+        argv = asked_version;
+    int code = parse_options(&cli, argc, argv, &help);
+    if (code >= 0)
+        return code;
+    int at = optind;
+    if (at >= argc || help) {
+        gn_cli_help_all(help ? stdout : stderr, commands);
+        return gn_cli_flush(help ? GN_EXIT_DONE : GN_EXIT_USAGE);
+    }
+    struct gn_cli_words typed;
+    code = gn_cli_guess(&typed, commands, argc - at, argv + at);
+    if (code >= 0)
+        return code;
+    cli.command = gn_cli_find(commands, typed.len, typed.at, &words);
+    if (!cli.command)
+        return no_command(commands, typed.len, typed.at);
+    if (!cli.data_dir[0] && gn_datadir_default(cli.data_dir))
+        cli.data_dir[0] = '\0'; /* a command that needs it says so */
+    /* getopt takes the word before the options for the program's name. */
+    return run_command(&cli, typed.len - words + 1, typed.at + words - 1);
+}

@@ -1,0 +1,284 @@
+/* cli/args/suggest.c - words that are no command or option of ours. One that other programs have, with a clear meaning,
+ * is that command; one with several is answered with the whole commands that may be meant; else the most similar is
+ * named. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/edit_distance.h"
+#include "cli/args/cli.h"
+
+#define OPTION_MAX 60U
+
+struct guess {
+    const char *typed; /* one word or two */
+    const char *meant; /* words of a command, maybe with an option; NULL: see hint */
+    const char *hint;  /* {FILE} is the first argument, or stays what it is when there is none */
+};
+
+static const struct guess guesses[] = {
+    {"start", "run", NULL},
+    {"up", "run", NULL},
+    {"daemon", "run", NULL},
+    {"server", "run", NULL},
+    {"down", "stop", NULL},
+    {"quit", "stop", NULL},
+    {"exit", "stop", NULL},
+    {"shutdown", "stop", NULL},
+    {"info", "status", NULL},
+    {"stat", "status", NULL},
+    {"stats", "status", NULL},
+    {"whoami", "id", NULL},
+    {"me", "id", NULL},
+    {"address", "id", NULL},
+    {"addr", "id", NULL},
+    {"identity", "id", NULL},
+    {"peer", "peers", NULL},
+    {"peers list", "peers", NULL},
+    {"peers ls", "peers", NULL},
+    {"peer list", "peers", NULL},
+    {"peer ls", "peers", NULL},
+    {"nodes", "peers", NULL},
+    {"swarm peers", "peers", NULL},
+    {"peers add", "connect", NULL},
+    {"peer add", "connect", NULL},
+    {"peers connect", "connect", NULL},
+    {"swarm connect", "connect", NULL},
+    {"dial", "connect", NULL},
+    {"lookup", "find", NULL},
+    {"add", "share", NULL},
+    {"upload", "share", NULL},
+    {"seed", "share", NULL},
+    {"download", "fetch", NULL},
+    {"receive", "fetch", NULL},
+    {"recv", "fetch", NULL},
+    {"pull", "fetch", NULL},
+    {"ls", "files", NULL},
+    {"files list", "files", NULL},
+    {"files ls", "files", NULL},
+    {"unshare", "files --unshare", NULL},
+    {"cancel", "files --cancel", NULL},
+    {"set", "kv put", NULL},
+    {"kv set", "kv put", NULL},
+    {"kv add", "kv put", NULL},
+    {"kv read", "kv get", NULL},
+    {"kv ls", "kv list", NULL},
+    {"kv keys", "kv list", NULL},
+    {"kv rm", "kv del", NULL},
+    {"kv delete", "kv del", NULL},
+    {"kv remove", "kv del", NULL},
+    {"kv unset", "kv del", NULL},
+    {"kv help", "help kv", NULL},
+    {"kv spaces", "kv space list", NULL},
+    {"spaces", "kv space list", NULL},
+    {"space", "kv space", NULL},
+    {"pub", "publish", NULL},
+    {"sub", "subscribe", NULL},
+    {"listen", "subscribe", NULL},
+    {"topics list", "topics", NULL},
+    {"topics ls", "topics", NULL},
+    {"diagnose", "doctor", NULL},
+    {"web", "dashboard", NULL},
+    {"ui", "dashboard", NULL},
+    {"gui", "dashboard", NULL},
+    {"settings", "config show", NULL},
+    {"config list", "config show", NULL},
+    {"config ls", "config show", NULL},
+    {"config test", "config check", NULL},
+    {"config validate", "config check", NULL},
+    {"new-key", "network new-key", NULL},
+    {"network create", "network new-key", NULL},
+    {"network new", "network new-key", NULL},
+    {"sim ls", "sim list", NULL},
+    {"simulate", "sim run", NULL},
+    {"man", "help", NULL},
+    {"?", "help", NULL},
+    {"send", NULL, "a file is sent with 'ghostnet share {FILE}', a message with 'ghostnet publish {TOPIC} {MESSAGE}'"},
+    {"list", NULL, "use 'ghostnet files', 'ghostnet peers', 'ghostnet kv list' or 'ghostnet topics'"},
+    {"show", NULL, "use 'ghostnet status', 'ghostnet config show' or 'ghostnet kv get {KEY}'"},
+    {"rm", NULL, "a key goes with 'ghostnet kv del {KEY}', a shared file with 'ghostnet files --unshare {ROOT}'"},
+    {"del", NULL, "a key goes with 'ghostnet kv del {KEY}', a shared file with 'ghostnet files --unshare {ROOT}'"},
+    {"delete", NULL, "a key goes with 'ghostnet kv del {KEY}', a shared file with 'ghostnet files --unshare {ROOT}'"},
+    {"remove", NULL, "a key goes with 'ghostnet kv del {KEY}', a shared file with 'ghostnet files --unshare {ROOT}'"},
+    {"cat", NULL, "use 'ghostnet get {KEY}', 'ghostnet kv get {KEY}', or 'ghostnet fetch {LINK} -o -' for a file"},
+    {"read", NULL, "use 'ghostnet get {KEY}', 'ghostnet kv get {KEY}', or 'ghostnet fetch {LINK} -o -' for a file"},
+    {"join", NULL,
+     "a network is joined with 'ghostnet run --bootstrap {ID@HOST:PORT}', a space with 'ghostnet kv space join "
+     "{TICKET}'"},
+    {"check", NULL, "use 'ghostnet doctor' for the node, or 'ghostnet config check {FILE}' for its settings"},
+    {"restart", NULL, "use 'ghostnet stop && ghostnet run', with the options that it had"},
+    {"init", NULL, "nothing needs to be set up: 'ghostnet run' makes its identity and folder when it starts first"},
+    {"keygen", NULL,
+     "a node makes its own key when it starts first; that of a private network comes from 'ghostnet network new-key'"},
+    {"sync", NULL, "use 'ghostnet kv space new' for keys that several nodes hold, 'ghostnet share {FOLDER}' for files"},
+};
+
+/* How many words of argv the text is; 0: they are others. */
+static int match_words(const char *text, int argc, char **argv)
+{
+    const size_t first = strcspn(text, " ");
+    if (argc < 1 || strlen(argv[0]) != first || strncmp(argv[0], text, first) != 0)
+        return 0;
+    if (text[first] == '\0')
+        return 1;
+    return argc >= 2 && strcmp(argv[1], text + first + 1) == 0 ? 2 : 0;
+}
+
+/* The longest that fits, unless a command has that name. */
+static const struct guess *find_guess(const struct gn_cli_command *commands, int argc, char **argv, int *words)
+{
+    const struct guess *found = NULL;
+    int taken = 0;
+    const bool command = gn_cli_find(commands, argc, argv, &taken) || (argc > 0 && gn_cli_group(commands, argv[0]));
+    *words = command && taken == 0 ? 1 : taken; /* "kv" is a word of ours, "kv set" none */
+    for (size_t i = 0; i < GN_ARRAY_LEN(guesses); i++) {
+        const int n = match_words(guesses[i].typed, argc, argv);
+        if (n > *words) {
+            *words = n;
+            found = &guesses[i];
+        }
+    }
+    return found;
+}
+
+/* Prints a hint with the arguments that were typed in place of its first names. */
+static int tell_hint(const struct guess *g, int argc, char **argv)
+{
+    char text[1024];
+    size_t len = 0;
+    int at = 0;
+    for (const char *p = g->hint; *p && len + 1 < sizeof text;) {
+        const size_t name = *p == '{' ? strcspn(p, "}") : 0;
+        int n = 0;
+        if (strncmp(p, "ghostnet ", 9) == 0)
+            at = 0; /* the next command takes them anew */
+        if (name == 0)
+            n = snprintf(text + len, sizeof text - len, "%c", *p);
+        else if (at < argc && argv[at][0] != '-')
+            n = snprintf(text + len, sizeof text - len, strpbrk(argv[at], " &?*$") ? "\"%.200s\"" : "%.200s", argv[at]);
+        else
+            n = snprintf(text + len, sizeof text - len, "%.*s", (int)name - 1, p + 1);
+        at += name > 0;
+        len += n > 0 ? (size_t)n : 0;
+        p += name > 0 ? name + 1 : 1;
+    }
+    return gn_cli_fail(GN_EXIT_USAGE, "no command '%s': %s", g->typed, text);
+}
+
+int gn_cli_guess(struct gn_cli_words *out, const struct gn_cli_command *commands, int argc, char **argv)
+{
+    static const struct guess group_help = {"", "help", NULL};
+    int words = 0;
+    const struct guess *g = find_guess(commands, argc, argv, &words);
+    if (!g && argc >= 2 && strcmp(argv[1], "help") == 0 && gn_cli_group(commands, argv[0]) && words == 1) {
+        g = &group_help; /* "sim help run" is "help sim run" */
+        argv[1] = argv[0];
+        words = 1;
+    }
+    *out = (struct gn_cli_words){.len = argc, .at = argv};
+    if (!g)
+        return -1;
+    if (!g->meant)
+        return tell_hint(g, argc - words, argv + words);
+    (void)snprintf(out->text, sizeof out->text, "%s", g->meant);
+    out->len = 0;
+    out->all[0] = out->text;
+    out->at = out->all + 1;
+    char *rest = out->text;
+    for (char *word = strsep(&rest, " "); word; word = strsep(&rest, " "))
+        out->at[out->len++] = word;
+    for (int i = words; i < argc && out->len < GN_CLI_WORDS_MAX; i++)
+        out->at[out->len++] = argv[i];
+    return argc - words > GN_CLI_WORDS_MAX - 4 ? gn_cli_fail(GN_EXIT_USAGE, "too many arguments: use '%s'", g->meant)
+                                               : -1;
+}
+
+static void try_guesses(struct gn_similar *s)
+{
+    const char *best = s->best;
+    for (size_t i = 0; i < GN_ARRAY_LEN(guesses); i++) {
+        if (guesses[i].meant)
+            gn_similar_try(s, guesses[i].typed);
+        if (s->best != best)
+            best = s->best = guesses[i].meant;
+    }
+}
+
+const char *gn_cli_similar(const struct gn_cli_command *commands, const char *word)
+{
+    struct gn_similar s = gn_similar_to(word);
+    for (const struct gn_cli_command *c = commands; c->name; c++)
+        gn_similar_try(&s, c->name);
+    try_guesses(&s);
+    return s.best;
+}
+
+/* ---- Options --------------------------------------------------------------------------------------------------- */
+
+static bool has_option(const struct gn_cli_option *o, const char *name)
+{
+    while (o && o->name && strcmp(o->name, name) != 0)
+        o++;
+    return o && o->name;
+}
+
+static const char *guess_option(const struct gn_cli_command *command, const char *name)
+{
+    static const char *const options[][2] = {
+        {"port", "listen"},      {"address", "listen"},     {"bind", "listen"},     {"peer", "bootstrap"},
+        {"peers", "bootstrap"},  {"seed", "bootstrap"},     {"join", "bootstrap"},  {"connect", "bootstrap"},
+        {"key", "network-key"},  {"secret", "network-key"}, {"settings", "config"}, {"dir", "data-dir"},
+        {"datadir", "data-dir"}, {"folder", "data-dir"},    {"home", "data-dir"},   {"debug", "verbose"},
+        {"silent", "quiet"},     {"dest", "output"},        {"file", "output"},     {"overwrite", "force"},
+        {"expire", "ttl"},       {"expires", "ttl"},        {"lifetime", "ttl"},    {"file", "from"},
+    };
+    for (size_t i = 0; i < GN_ARRAY_LEN(options); i++)
+        if (strcmp(name, options[i][0]) == 0 &&
+            ((command && has_option(command->options, options[i][1])) || has_option(gn_cli_globals, options[i][1])))
+            return options[i][1];
+    return NULL;
+}
+
+static void try_options(struct gn_similar *s, const struct gn_cli_option *o)
+{
+    for (; o && o->name; o++)
+        if (o->help)
+            gn_similar_try(s, o->name);
+}
+
+const char *gn_cli_similar_option(const struct gn_cli_command *command, const char *name)
+{
+    char word[OPTION_MAX + 1];
+    size_t len = strcspn(name, "="); /* --naem=value */
+    if (len > OPTION_MAX)
+        return NULL;
+    memcpy(word, name, len);
+    word[len] = '\0';
+    const char *other = guess_option(command, word);
+    if (other)
+        return other;
+    struct gn_similar s = gn_similar_to(word);
+    try_options(&s, command ? command->options : NULL);
+    try_options(&s, gn_cli_globals);
+    return s.best;
+}
+
+const char *gn_cli_guess_dashes(const struct gn_cli_command *command, const char *argument)
+{
+    static const char *const dashes[] = {"\xe2\x80\x94", "\xe2\x80\x93",
+                                         "-"}; /* long ones of text programs; one alone */
+    const char *name = argument;
+    for (size_t i = 0; i < GN_ARRAY_LEN(dashes); i++)
+        if (strncmp(name, dashes[i], strlen(dashes[i])) == 0) {
+            name += strlen(dashes[i]);
+            i = GN_ARRAY_LEN(dashes);
+        }
+    name += name > argument && *name == '-';
+    char word[40];
+    const size_t len = strcspn(name, "=");
+    if (name == argument || strncmp(argument, "--", 2) == 0 || len < 2 || len >= sizeof word)
+        return NULL;
+    memcpy(word, name, len);
+    word[len] = '\0';
+    return has_option(gn_cli_globals, word) || (command && has_option(command->options, word)) ? name : NULL;
+}

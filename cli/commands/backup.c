@@ -1,0 +1,212 @@
+/* cli/commands/backup.c - backup and restore: the passphrase, and whether a node runs. */
+#include <errno.h>
+#include <fcntl.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "cli/commands/cmd.h"
+#include "node/backup/backup.h"
+#include "node/system/os_datadir.h"
+
+#define PASSPHRASE_MAX 1024U
+#define PASSPHRASE_MIN 8U
+
+/* ---- The passphrase ---------------------------------------------------------------------------------------------- */
+
+/* One line without its end. False: there is none, or it is too long. */
+static bool read_line(char out[PASSPHRASE_MAX], FILE *in)
+{
+    if (!fgets(out, PASSPHRASE_MAX, in))
+        return false;
+    const size_t len = strcspn(out, "\r\n");
+    const bool whole = out[len] != '\0' || feof(in);
+    out[len] = '\0';
+    return whole;
+}
+
+static int read_from_file(char out[PASSPHRASE_MAX], const char *path)
+{
+    FILE *in = fopen(path, "re");
+    if (!in)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, strerror(errno));
+    (void)setvbuf(in, NULL, _IONBF, 0); /* no copy of it stays in a buffer */
+    const bool good = read_line(out, in);
+    (void)fclose(in);
+    return good ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_USAGE, "%s has no passphrase of up to 1022 bytes", path);
+}
+
+/* From the terminal itself, whatever stdin is, and without showing it. */
+static int ask_terminal(char out[PASSPHRASE_MAX], const char *question)
+{
+    struct termios before;
+    FILE *terminal = fopen("/dev/tty", "r+e");
+    if (!terminal || tcgetattr(fileno(terminal), &before) != 0) {
+        if (terminal)
+            (void)fclose(terminal);
+        return gn_cli_fail(GN_EXIT_USAGE, "there is no terminal to ask for the passphrase: give --passphrase-file");
+    }
+    struct termios quiet = before;
+    quiet.c_lflag &= ~(tcflag_t)ECHO;
+    (void)setvbuf(terminal, NULL, _IONBF, 0);
+    (void)tcsetattr(fileno(terminal), TCSAFLUSH, &quiet);
+    (void)fputs(question, terminal);
+    const bool good = read_line(out, terminal);
+    (void)tcsetattr(fileno(terminal), TCSAFLUSH, &before);
+    (void)fputc('\n', terminal);
+    (void)fclose(terminal);
+    return good ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_USAGE, "no passphrase was given");
+}
+
+static int ask_for_new(char out[PASSPHRASE_MAX])
+{
+    char again[PASSPHRASE_MAX] = "";
+    int code = ask_terminal(out, "Passphrase of the backup: ");
+    if (!code)
+        code = ask_terminal(again, "Once more: ");
+    if (!code && strcmp(out, again) != 0)
+        code = gn_cli_fail(GN_EXIT_USAGE, "these are two different passphrases");
+    sodium_memzero(again, sizeof again);
+    return code;
+}
+
+static int take_passphrase(const struct gn_cli *cli, char out[PASSPHRASE_MAX], bool fresh)
+{
+    const char *file = gn_cli_value(cli, "passphrase-file");
+    int code = file    ? read_from_file(out, file)
+               : fresh ? ask_for_new(out)
+                       : ask_terminal(out, "Passphrase of the backup: ");
+    if (!code && fresh && strlen(out) < PASSPHRASE_MIN)
+        code =
+            gn_cli_fail(GN_EXIT_USAGE, "who has the file can try passphrases for years: give one of 8 bytes or more");
+    return code;
+}
+
+/* ---- backup ------------------------------------------------------------------------------------------------------ */
+
+static int tell_saved(const struct gn_cli *cli, enum gn_err err, const char *why)
+{
+    if (err)
+        return gn_cli_fail(gn_cli_exit_of(err), "%s", why);
+    if (*why)
+        gn_cli_say(cli, "%s", why);
+    return GN_EXIT_DONE;
+}
+
+static int save_running(struct gn_cli *cli, const char *file, struct gn_slice passphrase)
+{
+    char why[GN_BACKUP_WHY_MAX] = "", copies[PATH_MAX];
+    struct gn_rpc_request request = {.method = "POST", .target = "/v1/backup"};
+    /* Another backup of this node would take the place of the copies. */
+    const int folder = open(cli->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (folder < 0 || flock(folder, LOCK_EX) != 0) {
+        const int code = gn_cli_fail(GN_EXIT_FAILED, "cannot open %s: %s", cli->data_dir, strerror(errno));
+        if (folder >= 0)
+            (void)close(folder);
+        return code;
+    }
+    int code = gn_cli_request(cli, &request, GN_SECONDS(120), NULL, NULL);
+    if (!code) {
+        enum gn_err err = gn_datadir_join(copies, cli->data_dir, GN_BACKUP_COPIES);
+        if (!err)
+            err = gn_backup_save(why, file, cli->data_dir, copies, passphrase);
+        gn_backup_remove_copies(cli->data_dir);
+        code = tell_saved(cli, err, why);
+    }
+    (void)close(folder);
+    return code;
+}
+
+static int check_identity(const struct gn_cli *cli)
+{
+    char path[PATH_MAX];
+    if (gn_datadir_join(path, cli->data_dir, "identity.key") == GN_OK && access(path, R_OK) == 0)
+        return GN_EXIT_DONE;
+    return errno == EACCES
+               ? gn_cli_fail(GN_EXIT_REFUSED, "%s is another user's: only that one can back it up", cli->data_dir)
+               : gn_cli_fail(GN_EXIT_NOT_FOUND, "there is no node in %s: give its folder with --data-dir",
+                             cli->data_dir);
+}
+
+/* Told before somebody types a passphrase, and before a node is stopped for it. */
+static int check_place(const char *file)
+{
+    char folder[PATH_MAX];
+    const char *slash = strrchr(file, '/');
+    if (access(file, F_OK) == 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "%s is there already: a backup is never replaced, give another name", file);
+    (void)snprintf(folder, sizeof folder, "%.*s", slash ? (int)(slash - file) + 1 : 1, slash ? file : ".");
+    return access(folder, W_OK | X_OK) == 0
+               ? GN_EXIT_DONE
+               : gn_cli_fail(gn_cli_exit_of(gn_err_from_errno(errno)), "cannot make %s: %s", file, strerror(errno));
+}
+
+/* The lock keeps a node from starting meanwhile. */
+static int save_stopped(const struct gn_cli *cli, const char *file, struct gn_slice passphrase, bool move)
+{
+    char why[GN_BACKUP_WHY_MAX];
+    struct gn_datadir dir;
+    enum gn_err err = gn_datadir_open(&dir, why, cli->data_dir);
+    if (err)
+        return gn_cli_fail(gn_cli_exit_of(err), "%s", why);
+    err = gn_backup_save(why, file, dir.path, dir.path, passphrase);
+    if (!err && move) {
+        err = gn_datadir_mark_moved(&dir);
+        if (err)
+            (void)snprintf(why, sizeof why, "%s is made, but this node could start again: %s: never start it", file,
+                           gn_err_text(err));
+    }
+    gn_datadir_close(&dir);
+    return tell_saved(cli, err, why);
+}
+
+int gn_cli_cmd_backup(struct gn_cli *cli)
+{
+    char passphrase[PASSPHRASE_MAX] = "";
+    const char *file = cli->args[0];
+    const bool move = gn_cli_value(cli, "move") != NULL;
+    if (!cli->data_dir[0])
+        return gn_cli_fail(GN_EXIT_USAGE, "no data folder: set HOME or give --data-dir");
+    int code = check_place(file);
+    if (!code)
+        code = check_identity(cli);
+    if (!code)
+        code = take_passphrase(cli, passphrase, true);
+    const bool running = !code && gn_cli_has_node(cli);
+    const struct gn_slice secret = gn_slice_str(passphrase);
+    if (!code && running && move)
+        code = gn_cli_cmd_stop(cli);
+    const bool stopped = !code && running && move;
+    if (!code)
+        code = running && !move ? save_running(cli, file, secret) : save_stopped(cli, file, secret, move);
+    sodium_memzero(passphrase, sizeof passphrase);
+    if (code && stopped && access(file, F_OK) != 0)
+        gn_cli_say(cli, "the node has ended, and is not moved: start it again");
+    if (!code && move)
+        gn_cli_say(cli, "the node has moved into %s, and does not start here any more", file);
+    else if (!code)
+        gn_cli_say(cli, "backed up into %s", file);
+    return code;
+}
+
+/* ---- restore ----------------------------------------------------------------------------------------------------- */
+
+int gn_cli_cmd_restore(struct gn_cli *cli)
+{
+    char passphrase[PASSPHRASE_MAX] = "", why[GN_BACKUP_WHY_MAX];
+    if (!cli->data_dir[0])
+        return gn_cli_fail(GN_EXIT_USAGE, "no data folder: set HOME or give --data-dir");
+    int code = take_passphrase(cli, passphrase, false);
+    if (code)
+        return code;
+    const enum gn_err err = gn_backup_restore(why, cli->data_dir, cli->args[0], gn_slice_str(passphrase));
+    sodium_memzero(passphrase, sizeof passphrase);
+    if (err)
+        return gn_cli_fail(gn_cli_exit_of(err), "%s", why);
+    gn_cli_say(cli, "restored into %s: start it with 'ghostnet run', and its copy elsewhere never again",
+               cli->data_dir);
+    return GN_EXIT_DONE;
+}

@@ -1,0 +1,123 @@
+/* cli/commands/connect.c - connect: reaches a peer, and tells how, or what was tried. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/units.h"
+#include "cli/commands/cmd.h"
+#include "overlay/files/link.h"
+
+#define CONNECT_WITHIN GN_SECONDS(30) /* the node gives up after 25 s by itself */
+
+struct reaching {
+    struct gn_cli *cli;
+    json_t *result;
+    bool any; /* step was printed */
+};
+
+static void print_step(struct reaching *r, const json_t *step)
+{
+    const char *relay = gn_cli_text(step, "relay"), *address = gn_cli_text(step, "address");
+    const char *why = gn_cli_text(step, "why");
+    char place[96] = "";
+    if (*relay)
+        (void)snprintf(place, sizeof place, "relay %.8s %s", relay, address);
+    else
+        (void)snprintf(place, sizeof place, "%s", address);
+    if (!r->any)
+        (void)printf("%9s  %-36s  %s\n", "at ms", "where", "what");
+    r->any = true;
+    (void)printf("%9.1f  %-36s  %s%s%s\n", gn_cli_number(step, "at_ms"), *place ? place : "-",
+                 gn_cli_text(step, "text"), *why ? ": " : "", why);
+}
+
+static enum gn_err on_line(void *data, struct gn_slice line)
+{
+    struct reaching *r = data;
+    json_t *event = json_loadb((const char *)line.data, line.len, 0, NULL);
+    json_t *step = json_object_get(event, "step"), *result = json_object_get(event, "result");
+    if (step && r->cli->json)
+        gn_cli_print_json(event);
+    else if (step)
+        print_step(r, step);
+    if (result)
+        r->result = json_incref(result);
+    json_decref(event);
+    return gn_cli_end_line(r->cli);
+}
+
+static void print_connected(const struct reaching *r)
+{
+    const json_t *relay = json_object_get(r->result, "relay"), *rtt = json_object_get(r->result, "rtt_ms");
+    char round_trip[48] = "";
+    if (r->cli->json) {
+        gn_cli_print_json(r->result);
+        return;
+    }
+    if (json_is_number(rtt))
+        (void)snprintf(round_trip, sizeof round_trip, ", round trip %.2f ms", json_number_value(rtt));
+    if (r->any)
+        (void)printf("\n");
+    if (json_is_object(relay)) {
+        (void)printf("%s reached through relay %s@%s%s\n", gn_cli_text(r->result, "id"), gn_cli_text(relay, "id"),
+                     gn_cli_text(relay, "address"), round_trip);
+        gn_cli_say(r->cli, "not directly: %s\n  -> %s", gn_cli_text(r->result, "why"),
+                   gn_cli_text(r->result, "advice"));
+        return;
+    }
+    (void)printf("%s reached directly at %s%s\n", gn_cli_text(r->result, "id"), gn_cli_text(r->result, "address"),
+                 round_trip);
+}
+
+/* Of an id that the node knows the first characters are enough. */
+static int take_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char **peer)
+{
+    static const struct gn_cli_ids peers = {
+        .target = "/v1/peers", .array = "peers", .member = "id", .what = "peer", .command = "peers"};
+    if (strpbrk(*peer, ":@"))
+        return GN_EXIT_DONE;
+    int code = gn_cli_take_id(cli, id, *peer, &peers);
+    *peer = id;
+    return code;
+}
+
+int gn_cli_cmd_connect(struct gn_cli *cli)
+{
+    char id[GN_ID_TEXT_LEN + 1], target[48] = "/v1/connect";
+    char link[GN_FILE_LINK_MAX + 1U];
+    const char *peer = gn_cli_trim(cli->args[0]);
+    const bool explain = gn_cli_value(cli, "explain") != NULL;
+    struct reaching r = {.cli = cli};
+    struct gn_file_link parsed;
+    if (gn_cli_is_link(peer) && gn_file_link_parse(&parsed, peer, strlen(peer)) == GN_OK) {
+        gn_file_link_print(link, &parsed);
+        peer = link;
+    }
+    int code = take_peer(cli, id, &peer);
+    if (code)
+        return code;
+    if (cli->timeout_us)
+        (void)snprintf(target, sizeof target, "/v1/connect?timeout=%llu",
+                       (unsigned long long)((cli->timeout_us + GN_SECONDS(1) - 1) / GN_SECONDS(1)));
+    json_t *request = json_pack("{s:s,s:b}", "peer", peer, "explain", explain);
+    char *body = request ? json_dumps(request, JSON_COMPACT) : NULL;
+    json_decref(request);
+    if (!body)
+        return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' is not a peer", peer);
+    const struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
+    struct gn_rpc_request rpc_request = {.method = "POST", .target = target, .body = gn_slice_str(body)};
+    if (cli->timeout_us) /* the node's own word comes before the end of our patience */
+        rpc_request.timeout_us = gn_time_add(cli->timeout_us, GN_SECONDS(3));
+    if (explain) {
+        rpc_request.headers = &accept;
+        rpc_request.headers_len = 1;
+        rpc_request.on_line = on_line;
+        rpc_request.data = &r;
+    }
+    code = gn_cli_request(cli, &rpc_request, CONNECT_WITHIN, NULL, explain ? NULL : &r.result);
+    free(body);
+    if (!code && r.result)
+        print_connected(&r);
+    json_decref(r.result);
+    return code;
+}

@@ -1,0 +1,478 @@
+/* cli/commands/files.c - share, fetch, files. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/id.h"
+#include "base/os_clock.h"
+#include "base/pasted.h"
+#include "base/units.h"
+#include "cli/commands/cmd.h"
+#include "cli/commands/same_path.h"
+#include "cli/commands/ticket.h"
+#include "cli/term/progress.h"
+#include "cli/term/table.h"
+#include "overlay/files/link.h"
+
+#define TRIES 3U                       /* to read what others drop as soon as they have read it */
+#define NAME_SHOWN 256U                /* bytes of a name */
+#define WHY_SHOWN 320U                 /* bytes of a reason */
+#define QUIET_TOO_LONG GN_SECONDS(120) /* no progress at all for so long */
+#define SEARCH_TOLD GN_SECONDS(8)      /* without a terminal, and when the node has not said why by then */
+
+/* A request whose answer is a stream of progress and one result. */
+struct streaming {
+    struct gn_cli *cli;
+    struct gn_progress bar;
+    bool search_told;
+    char why[WHY_SHOWN]; /* told last */
+    json_t *result;
+};
+
+/* No peer that has it is there, or none any more: the node goes on looking. */
+static void show_search(struct streaming *s, const char *name, const json_t *p)
+{
+    char text[NAME_SHOWN + WHY_SHOWN], why[WHY_SHOWN];
+    const bool begun = gn_cli_number(p, "have") > 0;
+    gn_cli_sanitize(why, sizeof why, gn_cli_text(p, "detail"));
+    if (*why && strcmp(why, s->why) != 0) { /* in full: the bar has one line */
+        gn_progress_end(&s->bar);
+        gn_cli_say(s->cli, "%s", why);
+        memcpy(s->why, why, sizeof why);
+    }
+    (void)snprintf(text, sizeof text, "searching for somebody who has %s%s", begun ? "the rest of " : "", name);
+    gn_progress_wait(&s->bar, text);
+    if (s->bar.on || *s->why || s->search_told || gn_os_clock_now() - s->bar.began < SEARCH_TOLD)
+        return;
+    s->search_told = true;
+    gn_cli_say(s->cli, "%s", text);
+}
+
+static void show_transfer(struct streaming *s, const char *name, const json_t *p)
+{
+    const double have = gn_cli_number(p, "have"), size = gn_cli_number(p, "size");
+    if (strcmp(gn_cli_text(p, "state"), "searching") == 0)
+        show_search(s, name, p);
+    else if (gn_cli_number(p, "providers") < 1 && have < size)
+        show_search(s, name, p);
+    else
+        gn_progress_update(&s->bar, name, (uint64_t)have, (uint64_t)size, (uint64_t)gn_cli_number(p, "rate"));
+}
+
+static enum gn_err on_line(void *data, struct gn_slice line)
+{
+    struct streaming *s = data;
+    json_t *event = json_loadb((const char *)line.data, line.len, 0, NULL);
+    json_t *p = json_object_get(event, "progress");
+    json_t *result = json_object_get(event, "result");
+    if (p && s->cli->json && s->cli->verbose)
+        gn_cli_print_json(event);
+    char name[NAME_SHOWN];
+    gn_cli_sanitize(name, sizeof name, gn_cli_text(p, "name"));
+    if (strcmp(gn_cli_text(p, "stage"), "skip") == 0)
+        gn_cli_say(s->cli, "left out: %s", name);
+    else if (p && json_object_get(p, "done"))
+        gn_progress_update(&s->bar, name, (uint64_t)gn_cli_number(p, "done"), (uint64_t)gn_cli_number(p, "total"), 0);
+    else if (p)
+        show_transfer(s, name, p);
+    if (result)
+        s->result = json_incref(result);
+    json_decref(event);
+    return GN_OK;
+}
+
+/* Posts `body` (released) and waits for the result; progress on the terminal. */
+static int post_stream(struct gn_cli *cli, const char *target, json_t *body, json_t **result)
+{
+    struct streaming s = {.cli = cli};
+    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
+    json_decref(body);
+    *result = NULL;
+    if (!text)
+        return gn_cli_fail(GN_EXIT_FAILED, "the path or link cannot be sent: it is not valid UTF-8");
+    gn_progress_init(&s.bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
+    struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
+    struct gn_rpc_request request = {.method = "POST",
+                                     .target = target,
+                                     .headers = &accept,
+                                     .headers_len = 1,
+                                     .body = gn_slice_str(text),
+                                     .on_line = on_line,
+                                     .data = &s};
+    cli->bar = &s.bar;
+    int code = gn_cli_request(cli, &request, QUIET_TOO_LONG, NULL, NULL);
+    cli->bar = NULL;
+    gn_progress_end(&s.bar);
+    free(text);
+    if (!code && !s.result)
+        code = gn_cli_fail(GN_EXIT_FAILED,
+                           "the node went away before it was done: start it, then run the same command again");
+    *result = s.result;
+    return code;
+}
+
+/* Replaces *file with the node's description of it as a public file. */
+static int make_public(struct gn_cli *cli, json_t **file)
+{
+    char target[GN_ID_TEXT_LEN + 32];
+    (void)snprintf(target, sizeof target, "/v1/files/%.52s/public", gn_cli_text(*file, "root"));
+    json_decref(*file);
+    struct gn_rpc_request request = {.method = "POST", .target = target, .body = gn_slice_str("{}")};
+    return gn_cli_request(cli, &request, GN_SECONDS(10), NULL, file);
+}
+
+static int share_one(struct gn_cli *cli, const char *argument)
+{
+    char path[PATH_MAX], name[NAME_SHOWN], size[GN_UNITS_TEXT_MAX];
+    json_t *file = NULL;
+    int code = gn_cli_absolute(path, argument);
+    if (!code)
+        code = gn_cli_same_path_source(cli, path);
+    if (!code)
+        code = post_stream(cli, "/v1/files", gn_cli_with_path(json_object(), path), &file);
+    if (!code && gn_cli_value(cli, "public"))
+        code = make_public(cli, &file);
+    if (!code && cli->json)
+        gn_cli_print_json(file);
+    else if (!code) {
+        gn_cli_sanitize(name, sizeof name, gn_cli_text(file, "name"));
+        gn_units_show_size(size, (uint64_t)gn_cli_number(file, "size"));
+        (void)printf("%s\n", gn_cli_text(file, "link"));
+        gn_cli_say(cli, "sharing %s (%s, %s) as long as the node runs", name, gn_cli_text(file, "kind"), size);
+        if (json_is_true(json_object_get(file, "public")))
+            gn_cli_say(cli, "%s is public: any node of the network can fetch it without the link", name);
+    }
+    json_decref(file);
+    return code;
+}
+
+/* A node that listens on loopback only was set up that way on purpose, so it gets no warning. */
+static void warn_if_only_lan_reaches(struct gn_cli *cli)
+{
+    json_t *info = NULL;
+    struct gn_addr addr;
+    if (gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
+                       &info))
+        return;
+    const char *best = json_string_value(json_array_get(json_object_get(info, "external"), 0));
+    if (strcmp(gn_cli_text(info, "reachability"), "private") == 0 && best &&
+        gn_addr_parse(&addr, best, strlen(best)) == GN_OK && !gn_addr_is_loopback(&addr))
+        gn_cli_say(cli, "warning: this node is reachable only from its LAN or VPN. To share with another network, "
+                        "start both nodes with --bootstrap and the same public node");
+    json_decref(info);
+}
+
+int gn_cli_cmd_share(struct gn_cli *cli)
+{
+    int code = GN_EXIT_DONE;
+    for (int i = 0; i < cli->args_len; i++) {
+        int one = share_one(cli, cli->args[i]);
+        if (one == GN_EXIT_NO_NODE)
+            return one;
+        code = one ? one : code;
+        (void)fflush(stdout);
+    }
+    if (!code && !cli->json && !cli->quiet)
+        warn_if_only_lan_reaches(cli);
+    return code;
+}
+
+/* Where a fetched file goes: -o PATH, or its name in the current folder; -o DIR/ keeps the name, and so does a folder
+ * that is named behind the link, as with cp. */
+static int target_path(struct gn_cli *cli, char out[PATH_MAX])
+{
+    struct stat st;
+    const char *wanted = gn_cli_value(cli, "output");
+    const char *behind = !wanted && cli->args_len > 1 ? cli->args[1] : NULL;
+    int code = gn_cli_absolute(out, wanted ? wanted : behind ? behind : ".");
+    const size_t len = code ? 0 : strlen(out);
+    if (behind && len > 0 && len < PATH_MAX - 1U && out[len - 1] != '/' && stat(out, &st) == 0 && S_ISDIR(st.st_mode))
+        memcpy(out + len, "/", 2);
+    return code;
+}
+
+/* ---- fetch -o - ---- */
+
+static enum gn_err on_bytes(void *data, struct gn_slice bytes)
+{
+    struct gn_cli *cli = data;
+    if (fwrite(bytes.data, 1, bytes.len, stdout) == bytes.len)
+        return GN_OK;
+    cli->write_error = errno;
+    return GN_E_CANCELLED;
+}
+
+/* Is it whole on this node already, and a folder? */
+static int check_whole_here(struct gn_cli *cli, bool *here, bool *folder, const char *root)
+{
+    json_t *answer = NULL, *file = NULL;
+    size_t i = 0;
+    *here = *folder = false;
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/files"}, GN_SECONDS(10),
+                              NULL, &answer);
+    json_array_foreach(json_object_get(answer, "files"), i, file)
+    {
+        const char *state = gn_cli_text(file, "state");
+        if (strcmp(gn_cli_text(file, "root"), root) != 0)
+            continue;
+        *here |= strcmp(state, "shared") == 0 || strcmp(state, "complete") == 0;
+        *folder |= strcmp(gn_cli_text(file, "kind"), "folder") == 0;
+    }
+    json_decref(answer);
+    return code;
+}
+
+/* Until the node has it whole. */
+static int fetch_into_node(struct gn_cli *cli, bool *here, bool *folder, const char *root, const char *link)
+{
+    json_t *done = NULL;
+    bool now = false;
+    int code = check_whole_here(cli, here, folder, root);
+    if (!code && !*here)
+        code = post_stream(cli, "/v1/transfers", json_pack("{s:s}", "link", link), &done);
+    json_decref(done);
+    if (!code && !*here) /* a link that was cut does not say that it is of a folder */
+        code = check_whole_here(cli, &now, folder, root);
+    return code;
+}
+
+/* Another command that wrote the same file may have been quicker. */
+static int delete_if_there(struct gn_cli *cli, const char *target, int code)
+{
+    cli->may_miss = true;
+    int dropped =
+        gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target}, GN_SECONDS(10), NULL, NULL);
+    cli->may_miss = false;
+    return code || dropped == GN_EXIT_NOT_FOUND ? code : dropped;
+}
+
+/* The node fetches it into its data folder, verifies it, and gives it from there. A copy that was made for this only is
+ * dropped again: also by other commands that write the same file just now, and then it is fetched once more. */
+static int fetch_to_stdout(struct gn_cli *cli, const struct gn_file_link *link, const char *text)
+{
+    char root[GN_ID_TEXT_LEN + 1], target[GN_ID_TEXT_LEN + 16];
+    static const char is_folder[] = "the link is of a folder: only a file can go to stdout, give -o a path";
+    bool here = false, folder = false;
+    int code = GN_EXIT_NOT_FOUND;
+    if (link->folder)
+        return gn_cli_fail(GN_EXIT_USAGE, is_folder);
+    gn_id_print(root, &link->root);
+    (void)snprintf(target, sizeof target, "/v1/files/%s", root);
+    for (unsigned more = TRIES; code == GN_EXIT_NOT_FOUND && more-- > 0;) {
+        code = fetch_into_node(cli, &here, &folder, root, text);
+        if (code)
+            return code;
+        if (folder) {
+            code = gn_cli_fail(GN_EXIT_USAGE, is_folder);
+            break;
+        }
+        cli->may_miss = more > 0;
+        struct gn_rpc_request get = {.method = "GET", .target = target, .on_bytes = on_bytes, .data = cli};
+        code = gn_cli_request(cli, &get, QUIET_TOO_LONG, NULL, NULL);
+        cli->may_miss = false;
+    }
+    return here ? code : delete_if_there(cli, target, code);
+}
+
+bool gn_cli_is_link(const char *text)
+{
+    char body[GN_FILE_LINK_MAX + 1U];
+    size_t len = 0;
+    return gn_pasted_link(body, &len, sizeof body, "ghost:", gn_slice_str(text)) == GN_OK;
+}
+
+/* Fills link, and text with the same as this program writes it. */
+static int read_link(struct gn_cli *cli, struct gn_file_link *link, char text[GN_FILE_LINK_MAX + 1U])
+{
+    const char *given = cli->args[0];
+    const enum gn_err err = gn_file_link_parse(link, given, strlen(given));
+    if (err && strcmp(given, "-") != 0 && gn_cli_is_ticket(given))
+        return gn_cli_fail(GN_EXIT_USAGE, "expected a link, got a space ticket. Use 'ghostnet kv space join TICKET'");
+    if (err && !gn_cli_is_link(given))
+        return gn_cli_fail(GN_EXIT_USAGE, "'%.60s' is not a link: it begins with ghost:", given);
+    if (err)
+        return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' is not a link: behind ghost: come the 52 characters of an id",
+                           given);
+    link->is_public = link->is_public || gn_cli_value(cli, "public");
+    gn_file_link_print(text, link);
+    if (strstr(given, "peer=") && link->peers_len == 0)
+        gn_cli_say(cli, "who shares it cannot be read in this link: others are searched for");
+    else if (strchr(given, '?') && !link->has_size && link->peers_len == 0)
+        gn_cli_say(cli, "this link ends early: a shell cuts it at '&' unless it stands in quotes");
+    else if (!strchr(given, '?') && !gn_cli_is_link(given)) /* A DHT query for the key would reveal a file's id. */
+        gn_cli_say(cli, "searching for a file with this id. If it is a key from 'put', use 'ghostnet get KEY'");
+    return GN_EXIT_DONE;
+}
+
+/* The node may have written below a mount point that only the node has. A path with '%' may be escaped, and is not
+ * checked. */
+static int check_visible(const char *path)
+{
+    char shown[NAME_SHOWN];
+    struct stat st;
+    if (strchr(path, '%') || lstat(path, &st) == 0 || errno != ENOENT)
+        return GN_EXIT_DONE;
+    gn_cli_sanitize(shown, sizeof shown, path);
+    return gn_cli_fail(GN_EXIT_FAILED, "fetch: the node wrote %s, but this command finds nothing at that path", shown);
+}
+
+int gn_cli_cmd_fetch(struct gn_cli *cli)
+{
+    char path[PATH_MAX], size[GN_UNITS_TEXT_MAX], text[GN_FILE_LINK_MAX + 1U];
+    json_t *done = NULL;
+    struct gn_file_link link;
+    const char *wanted = gn_cli_value(cli, "output") ? gn_cli_value(cli, "output")
+                         : cli->args_len > 1         ? cli->args[1]
+                                                     : NULL;
+    int code = read_link(cli, &link, text);
+    if (code)
+        return code;
+    if (wanted && strcmp(wanted, "-") == 0)
+        return fetch_to_stdout(cli, &link, text);
+    code = target_path(cli, path);
+    if (!code)
+        code = gn_cli_same_path_target(cli, path);
+    if (code)
+        return code;
+    json_t *body =
+        gn_cli_with_path(json_pack("{s:s,s:b}", "link", text, "overwrite", gn_cli_value(cli, "force") != NULL), path);
+    code = post_stream(cli, "/v1/transfers", body, &done);
+    if (!code)
+        code = check_visible(gn_cli_text(done, "path"));
+    if (!code && cli->json)
+        gn_cli_print_json(done);
+    else if (!code) {
+        gn_units_show_size(size, (uint64_t)gn_cli_number(done, "size"));
+        (void)printf("%s\n", gn_cli_text(done, "path"));
+        gn_cli_say(cli, "%s fetched and verified", size);
+    }
+    json_decref(done);
+    return code;
+}
+
+/* ---- files ---- */
+
+static void list_file(struct gn_listing *l, const json_t *file)
+{
+    char size[GN_UNITS_TEXT_MAX], served[GN_UNITS_TEXT_MAX], name[NAME_SHOWN], have[16] = "all";
+    const double total = gn_cli_number(file, "size"), here = gn_cli_number(file, "have");
+    gn_units_show_size(size, (uint64_t)total);
+    gn_units_show_size(served, (uint64_t)gn_cli_number(file, "served"));
+    gn_cli_sanitize(name, sizeof name, gn_cli_text(file, "name"));
+    if (total > here || strcmp(gn_cli_text(file, "state"), "fetching") == 0)
+        (void)snprintf(have, sizeof have, "%.0f%%", total > 0 ? here * 100 / total : 0);
+    const char *const cells[] = {
+        gn_cli_text(file, "root"), gn_cli_text(file, "state"), gn_cli_text(file, "kind"), size, have, served, name};
+    gn_listing_add(l, cells);
+}
+
+/* For programs: this form does not change. */
+static void print_file(const json_t *file)
+{
+    char size[GN_UNITS_TEXT_MAX], served[GN_UNITS_TEXT_MAX], name[NAME_SHOWN];
+    double total = gn_cli_number(file, "size"), have = gn_cli_number(file, "have");
+    gn_units_show_size(size, (uint64_t)total);
+    gn_units_show_size(served, (uint64_t)gn_cli_number(file, "served"));
+    (void)printf("%s  %-8s %-6s %10s", gn_cli_text(file, "root"), gn_cli_text(file, "state"), gn_cli_text(file, "kind"),
+                 size);
+    if (total > have)
+        (void)printf(" %3.0f%%", total > 0 ? have * 100 / total : 0);
+    gn_cli_sanitize(name, sizeof name, gn_cli_text(file, "name"));
+    (void)printf("  %s served  %s\n", served, name);
+}
+
+static const struct gn_cli_ids roots = {
+    .target = "/v1/files", .array = "files", .member = "root", .what = "root", .command = "files"};
+
+static int delete_one(struct gn_cli *cli, const char *target)
+{
+    return gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target}, GN_SECONDS(10), NULL,
+                          NULL);
+}
+
+static int unshare_file(struct gn_cli *cli, const char *which)
+{
+    char target[128], root[GN_ID_TEXT_LEN + 1] = "";
+    int code = gn_cli_take_id(cli, root, which, &roots);
+    (void)snprintf(target, sizeof target, "/v1/files/%.52s", root);
+    return code ? code : delete_one(cli, target);
+}
+
+/* All fetches of this root that go on. */
+static int cancel_transfers(struct gn_cli *cli, const char *which)
+{
+    static const char *const over[] = {"done", "failed", "cancelled"};
+    char target[64], root[GN_ID_TEXT_LEN + 1] = "";
+    json_t *answer = NULL, *transfer = NULL;
+    size_t i = 0, found = 0;
+    int code = gn_cli_take_id(cli, root, which, &roots);
+    if (!code)
+        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/transfers"}, GN_SECONDS(10),
+                              NULL, &answer);
+    json_array_foreach(json_object_get(answer, "transfers"), i, transfer)
+    {
+        const char *state = gn_cli_text(transfer, "state");
+        bool ended = false;
+        for (size_t k = 0; k < GN_ARRAY_LEN(over); k++)
+            ended |= strcmp(state, over[k]) == 0;
+        if (code || ended || strcmp(gn_cli_text(transfer, "root"), root) != 0)
+            continue;
+        (void)snprintf(target, sizeof target, "/v1/transfers/%.0f", gn_cli_number(transfer, "id"));
+        code = delete_one(cli, target);
+        found++;
+    }
+    json_decref(answer);
+    return code || found > 0 ? code
+                             : gn_cli_fail(GN_EXIT_NOT_FOUND, "files: it is not being fetched: see 'ghostnet files'");
+}
+
+static int print_files(struct gn_cli *cli)
+{
+    static const struct gn_listing_column columns[] = {{.title = "root", .id = true, .drop = 4},
+                                                       {.title = "state"},
+                                                       {.title = "kind", .drop = 2},
+                                                       {.title = "size", .right = true},
+                                                       {.title = "have", .right = true, .drop = 1},
+                                                       {.title = "served", .right = true, .drop = 3},
+                                                       {.title = "name"},
+                                                       {0}};
+    const size_t width = cli->json ? 0 : gn_listing_width();
+    struct gn_listing listing;
+    json_t *answer = NULL, *file = NULL;
+    size_t i = 0;
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/files"}, GN_SECONDS(10),
+                              NULL, &answer);
+    if (code)
+        return code;
+    gn_listing_init(&listing, columns);
+    json_array_foreach(json_object_get(answer, "files"), i, file)
+    {
+        if (cli->json)
+            gn_cli_print_json(file);
+        else if (width)
+            list_file(&listing, file);
+        else
+            print_file(file);
+    }
+    gn_listing_print(&listing, stdout, width);
+    gn_listing_fini(&listing);
+    if (i == 0)
+        gn_cli_say(cli, "nothing is shared: 'ghostnet share PATH'");
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}
+
+int gn_cli_cmd_files(struct gn_cli *cli)
+{
+    if (gn_cli_value(cli, "unshare"))
+        return unshare_file(cli, gn_cli_value(cli, "unshare"));
+    if (gn_cli_value(cli, "cancel"))
+        return cancel_transfers(cli, gn_cli_value(cli, "cancel"));
+    if (gn_cli_is_storage(cli))
+        return gn_cli_storage(cli);
+    return print_files(cli);
+}

@@ -1,0 +1,150 @@
+/* cli/commands/help.c - help, version, demo. */
+#include <gnutls/gnutls.h>
+#include <lmdb.h>
+#include <ngtcp2/ngtcp2.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <uv.h>
+
+#include "base/check.h"
+#include "base/units.h"
+#include "cli/commands/cmd.h"
+#include "cli/demo/demo.h"
+
+#if defined(__clang__)
+#define COMPILER __VERSION__ /* it names itself */
+#else
+#define COMPILER "gcc " __VERSION__
+#endif
+
+int gn_cli_cmd_demo(struct gn_cli *cli)
+{
+    struct gn_demo_options options = {.keep = gn_cli_value(cli, "keep") != NULL,
+                                      .colours = gn_cli_colours(STDOUT_FILENO)};
+    const char *nodes = gn_cli_value(cli, "nodes"), *size = gn_cli_value(cli, "size");
+    if (nodes) {
+        bool number = strlen(nodes) <= 4 && strspn(nodes, "0123456789") == strlen(nodes);
+        options.nodes = number ? (unsigned)strtoul(nodes, NULL, 10) : 0;
+        if (options.nodes == 0)
+            return gn_cli_fail(GN_EXIT_USAGE, "--nodes '%.40s' is not a number: use 8 to 64", nodes);
+    }
+    if (size && gn_units_parse_size(&options.file_bytes, size, strlen(size)))
+        return gn_cli_fail(GN_EXIT_USAGE, "--size '%s' is not a size: use 64MiB or 1GiB", size);
+    return gn_demo_run(&options);
+}
+
+int gn_cli_cmd_version(struct gn_cli *cli)
+{
+    const char *quic = ngtcp2_version(0)->version_str;
+    const char *lmdb = mdb_version(NULL, NULL, NULL);
+    if (cli->json) {
+        json_t *v = json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s}", "version", GN_VERSION, "build", GN_BUILD, "compiler",
+                              COMPILER, "ngtcp2", quic, "gnutls", gnutls_check_version(NULL), "libsodium",
+                              sodium_version_string(), "libuv", uv_version_string(), "lmdb", lmdb);
+        gn_cli_print_json(v);
+        json_decref(v);
+        return GN_EXIT_DONE;
+    }
+    (void)printf("ghostnet %s (%s build, %s)\nngtcp2 %s, GnuTLS %s, libsodium %s, libuv %s, %s\n", GN_VERSION, GN_BUILD,
+                 COMPILER, quic, gnutls_check_version(NULL), sodium_version_string(), uv_version_string(), lmdb);
+    return GN_EXIT_DONE;
+}
+
+/* One line per command, for programs: its name, arguments, summary and options. */
+static void print_line(const struct gn_cli_command *c)
+{
+    json_t *options = json_array();
+    for (const struct gn_cli_option *o = c->options; o && o->name; o++)
+        if (o->help)
+            (void)json_array_append_new(
+                options, json_pack("{s:s,s:s?,s:s}", "name", o->name, "value", o->metavar, "help", o->help));
+    json_t *line = json_pack("{s:s,s:s,s:s,s:o}", "name", c->name, "arguments", c->args, "summary", c->summary,
+                             "options", options);
+    gn_cli_print_json(line);
+    json_decref(line);
+}
+
+/* All commands, or the one that was asked for, or its group. */
+static void print_lines(const struct gn_cli_command *commands, const struct gn_cli_command *one, const char *group)
+{
+    for (const struct gn_cli_command *c = commands; c->name; c++)
+        if (one ? c == one : !group || gn_cli_in_group(c, group))
+            print_line(c);
+}
+
+static void print_names(const struct gn_cli_command *commands)
+{
+    for (const struct gn_cli_command *c = commands; c->name; c++)
+        (void)printf("%s\n", c->name);
+}
+
+#define SETTINGS "config.ini" /* a page beside those of the commands */
+
+static int help_settings(const struct gn_cli *cli)
+{
+    if (gn_cli_value(cli, "man"))
+        gn_cli_help_man_settings(stdout);
+    else
+        gn_cli_help_settings(stdout);
+    return GN_EXIT_DONE;
+}
+
+static int help_completion(const struct gn_cli *cli)
+{
+    static const struct {
+        const char *shell;
+        void (*print)(FILE *out, const struct gn_cli_command *commands);
+    } shells[] = {{"bash", gn_cli_help_completion}, {"zsh", gn_cli_help_zsh}, {"fish", gn_cli_help_fish}};
+    const char *shell = cli->args_len > 0 ? cli->args[0] : "bash";
+    for (size_t i = 0; i < GN_ARRAY_LEN(shells); i++)
+        if (strcmp(shell, shells[i].shell) == 0) {
+            shells[i].print(stdout, cli->commands);
+            return GN_EXIT_DONE;
+        }
+    return gn_cli_fail(GN_EXIT_USAGE, "no completion for '%.40s': use bash, zsh or fish", shell);
+}
+
+/* Other words for a command have its help. -1: go on; else the exit code. */
+static int take_other_words(struct gn_cli *cli, struct gn_cli_words *words)
+{
+    int code = gn_cli_guess(words, cli->commands, cli->args_len, cli->args);
+    cli->args = words->at;
+    cli->args_len = words->len;
+    for (int i = 0; i < words->len; i++)
+        if (words->at[i][0] == '-')
+            cli->args_len = words->len = i;
+    return code;
+}
+
+int gn_cli_cmd_help(struct gn_cli *cli)
+{
+    struct gn_cli_words typed;
+    int words = 0;
+    if (gn_cli_value(cli, "completion"))
+        return help_completion(cli);
+    if (cli->args_len == 1 && strcmp(cli->args[0], SETTINGS) == 0)
+        return help_settings(cli);
+    int code = take_other_words(cli, &typed);
+    if (code >= 0)
+        return code;
+    const struct gn_cli_command *c = gn_cli_find(cli->commands, cli->args_len, cli->args, &words);
+    bool group = cli->args_len == 1 && gn_cli_group(cli->commands, cli->args[0]);
+    if (cli->args_len && !group && (!c || words != cli->args_len))
+        return gn_cli_fail(GN_EXIT_USAGE, "no command '%.60s%s%.60s': see 'ghostnet help'", cli->args[0],
+                           cli->args_len > 1 ? " " : "", cli->args_len > 1 ? cli->args[1] : "");
+    if (gn_cli_value(cli, "man"))
+        gn_cli_help_man(stdout, cli->commands, c);
+    else if (gn_cli_value(cli, "names"))
+        print_names(cli->commands);
+    else if (cli->json)
+        print_lines(cli->commands, c, group ? cli->args[0] : NULL);
+    else if (c)
+        gn_cli_help_command(stdout, c);
+    else if (group)
+        gn_cli_help_group(stdout, cli->commands, cli->args[0]);
+    else
+        gn_cli_help_all(stdout, cli->commands);
+    return GN_EXIT_DONE;
+}

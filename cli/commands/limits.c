@@ -1,0 +1,104 @@
+/* cli/commands/limits.c - limits: what they are, what is used of them, and changing one while the node runs. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/units.h"
+#include "cli/commands/cmd.h"
+#include "cli/term/table.h"
+
+static void show_amount(char out[GN_UNITS_TEXT_MAX], double value, const char *unit)
+{
+    char size[GN_UNITS_TEXT_MAX];
+    if (strncmp(unit, "bytes", 5) != 0) {
+        (void)snprintf(out, GN_UNITS_TEXT_MAX, "%.0f%s", value, strchr(unit, '/') ? "/s" : "");
+        return;
+    }
+    gn_units_show_size(size, (uint64_t)value);
+    (void)snprintf(out, GN_UNITS_TEXT_MAX, "%.30s%s", size, strchr(unit, '/') ? "/s" : "");
+}
+
+static void show_limit(char out[GN_UNITS_TEXT_MAX], const json_t *limit)
+{
+    if (gn_cli_number(limit, "value") > 0)
+        show_amount(out, gn_cli_number(limit, "value"), gn_cli_text(limit, "unit"));
+    else
+        (void)snprintf(out, GN_UNITS_TEXT_MAX, "none");
+}
+
+static void print_limits(const json_t *answer)
+{
+    char value[GN_UNITS_TEXT_MAX], used[GN_UNITS_TEXT_MAX];
+    const json_t *limit = NULL;
+    size_t i = 0;
+    json_array_foreach(json_object_get(answer, "limits"), i, limit)
+    {
+        show_limit(value, limit);
+        used[0] = '\0';
+        if (json_is_integer(json_object_get(limit, "used")))
+            show_amount(used, gn_cli_number(limit, "used"), gn_cli_text(limit, "unit"));
+        (void)printf("%-12s %-12s %s%s%s%s\n", gn_cli_text(limit, "name"), value, *used ? "used " : "", used,
+                     json_is_true(json_object_get(limit, "scheduled")) ? "at this hour" : "",
+                     json_is_true(json_object_get(limit, "binds")) ? "  reached" : "");
+    }
+}
+
+void gn_cli_print_limits(const json_t *answer)
+{
+    char value[GN_UNITS_TEXT_MAX];
+    const json_t *limit = NULL;
+    size_t i = 0;
+    json_array_foreach(json_object_get(answer, "limits"), i, limit)
+    {
+        if (!json_is_true(json_object_get(limit, "binds")))
+            continue;
+        show_limit(value, limit);
+        (void)printf("limit        %s: %s, reached in the last minute (see 'ghostnet limits')\n",
+                     gn_cli_text(limit, "name"), value);
+    }
+    const json_t *idle = json_object_get(answer, "idle_month");
+    if (json_is_integer(idle)) {
+        gn_units_show_size(value, (uint64_t)json_integer_value(idle));
+        (void)printf("idling       %s a month, estimated from the periods without transfers or lookups\n", value);
+    } else if (answer) {
+        (void)printf("idling       not measured yet: that takes two minutes without transfers or lookups\n");
+    }
+}
+
+/* "up=200kB" changes a limit. */
+static int change_limit(struct gn_cli *cli, const char *text, json_t **answer)
+{
+    const char *equals = strchr(text, '=');
+    if (!equals || equals == text)
+        return gn_cli_fail(GN_EXIT_USAGE, "'%s' is no NAME=VALUE: for example up=200kB, or up=0 for no limit", text);
+    json_t *body = json_pack("{s:s%,s:s}", "name", text, (size_t)(equals - text), "value", equals + 1);
+    char *bytes = body ? json_dumps(body, JSON_COMPACT) : NULL;
+    json_decref(body);
+    if (!bytes)
+        return gn_cli_fail(GN_EXIT_USAGE, "'%s' is no text in UTF-8", text);
+    struct gn_rpc_request request = {.method = "POST", .target = "/v1/limits", .body = gn_slice_str(bytes)};
+    const int code = gn_cli_request(cli, &request, GN_SECONDS(5), NULL, answer);
+    free(bytes);
+    return code;
+}
+
+int gn_cli_cmd_limits(struct gn_cli *cli)
+{
+    json_t *answer = NULL;
+    int code = GN_EXIT_DONE;
+    for (int i = 0; !code && i < cli->args_len; i++) {
+        json_decref(answer);
+        answer = NULL;
+        code = change_limit(cli, cli->args[i], &answer);
+    }
+    if (!code && !answer)
+        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/limits"}, GN_SECONDS(5),
+                              NULL, &answer);
+    if (!code && cli->json)
+        gn_cli_print_json(answer);
+    else if (!code)
+        print_limits(answer);
+    json_decref(answer);
+    return code;
+}

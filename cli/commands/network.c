@@ -1,0 +1,92 @@
+/* cli/commands/network.c - network new-key: the secret of a private network. */
+#include <errno.h>
+#include <fcntl.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/id.h"
+#include "base/os_random.h"
+#include "cli/commands/cmd.h"
+
+#define STANDARD_FILE "network.key"
+#define KEY_LEN (GN_ID_TEXT_LEN + 1U) /* 256 random bits as text, and a line feed */
+
+static bool write_all(int fd, const char *text, size_t len)
+{
+    while (len > 0) {
+        ssize_t n = write(fd, text, len);
+        if (n < 0 && errno != EINTR)
+            return false;
+        if (n > 0) {
+            text += n;
+            len -= (size_t)n;
+        }
+    }
+    return true;
+}
+
+/* A new file that no other user can read at any moment. What is there stays: a network would lose its members. */
+static int write_file(const char *path, const char key[KEY_LEN])
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (fd < 0 && errno == EEXIST)
+        return gn_cli_fail(GN_EXIT_FAILED, "%s is there already: a key is never replaced, give another name", path);
+    if (fd < 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot make %s: %s", path, strerror(errno));
+    bool good = fchmod(fd, 0600) == 0 && write_all(fd, key, KEY_LEN) && fsync(fd) == 0;
+    int why = errno;
+    if (close(fd) != 0 && good) {
+        good = false;
+        why = errno;
+    }
+    if (good)
+        return GN_EXIT_DONE;
+    (void)unlink(path);
+    return gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, strerror(why));
+}
+
+static int write_stdout(const char key[KEY_LEN])
+{
+    if (isatty(STDOUT_FILENO))
+        return gn_cli_fail(GN_EXIT_REFUSED, "a terminal is read by others, and remembers: give a file, or use a pipe");
+    return write_all(STDOUT_FILENO, key, KEY_LEN)
+               ? GN_EXIT_DONE
+               : gn_cli_fail(GN_EXIT_FAILED, "cannot write the key: %s", strerror(errno));
+}
+
+static void print_written_path(const struct gn_cli *cli, const char *path)
+{
+    char absolute[PATH_MAX];
+    if (gn_cli_absolute(absolute, path) != GN_EXIT_DONE)
+        return;
+    if (cli->json) {
+        json_t *answer = json_pack("{s:s}", "file", absolute);
+        gn_cli_print_json(answer);
+        json_decref(answer);
+        return;
+    }
+    (void)printf("%s\n", absolute);
+    gn_cli_say(cli, "copy it to every node of the network by a way that nobody reads, then on each:\n"
+                    "  ghostnet run --network NAME --network-key FILE --network-hidden yes ...");
+}
+
+int gn_cli_cmd_network_new_key(struct gn_cli *cli)
+{
+    const char *path = cli->args_len > 0 ? cli->args[0] : STANDARD_FILE;
+    struct gn_id random;
+    char key[KEY_LEN + 1U];
+    if (gn_os_random_fill(random.b, sizeof random.b))
+        return gn_cli_fail(GN_EXIT_FAILED, "the system gives no random numbers");
+    gn_id_print(key, &random);
+    key[GN_ID_TEXT_LEN] = '\n';
+    bool to_stdout = strcmp(path, "-") == 0;
+    int code = to_stdout ? write_stdout(key) : write_file(path, key);
+    sodium_memzero(key, sizeof key);
+    sodium_memzero(&random, sizeof random);
+    if (!code && !to_stdout)
+        print_written_path(cli, path);
+    return code;
+}

@@ -1,0 +1,245 @@
+/* cli/commands/node.c - run, stop, status, id. */
+#include <stdio.h>
+#include <stdio_ext.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/addr.h"
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "base/units.h"
+#include "cli/commands/cmd.h"
+#include "node/daemon/run.h"
+#include "node/system/os_datadir.h"
+
+#define STOP_LOOK_US 20000U /* how often `stop` looks whether the node has ended */
+
+/* What only a person can mend has a code of its own: service managers do not try it again (packaging/systemd). What may
+ * pass is GN_EXIT_FAILED: a port in use, a full disk, a file or group that is not there yet, a folder in use. */
+static int exit_of_run(enum gn_err err)
+{
+    static const struct {
+        enum gn_err err;
+        int code;
+    } lasting[] = {
+        {GN_OK, GN_EXIT_DONE},           {GN_E_INVALID, GN_EXIT_USAGE},      {GN_E_LIMIT, GN_EXIT_USAGE},
+        {GN_E_REFUSED, GN_EXIT_REFUSED}, {GN_E_PERMISSION, GN_EXIT_REFUSED}, {GN_E_VERSION, GN_EXIT_REFUSED},
+        {GN_E_CORRUPT, GN_EXIT_REFUSED},
+    };
+    for (size_t i = 0; i < GN_ARRAY_LEN(lasting); i++)
+        if (lasting[i].err == err)
+            return lasting[i].code;
+    return GN_EXIT_FAILED;
+}
+
+int gn_cli_cmd_run(struct gn_cli *cli)
+{
+    struct gn_config config;
+    if (!cli->data_dir[0])
+        return gn_cli_fail(GN_EXIT_USAGE, "no data folder: set HOME or give --data-dir");
+    int code = gn_cli_load_config(cli, &config);
+    if (!code)
+        code = exit_of_run(gn_run(&config, cli->data_dir));
+    gn_config_fini(&config);
+    /* A node whose stdout is not read has lost its ready line, which its log has too: that is no failure. */
+    __fpurge(stdout);
+    clearerr(stdout);
+    return code;
+}
+
+int gn_cli_cmd_stop(struct gn_cli *cli)
+{
+    json_t *info = NULL;
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
+                              &info);
+    if (code)
+        return code;
+    pid_t pid = (pid_t)gn_cli_number(info, "pid");
+    json_decref(info);
+    code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "POST", .target = "/v1/node/stop"}, GN_SECONDS(5),
+                          NULL, NULL);
+    if (code)
+        return code;
+    gn_rpc_client_free(cli->client); /* it would wait for us before it closes the connection */
+    cli->client = NULL;
+    /* Its lock is gone when it has ended, also while its parent has not yet asked for its exit code. */
+    gn_time_us until = gn_time_add(gn_os_clock_now(), cli->timeout_us ? cli->timeout_us : GN_SECONDS(10));
+    while (gn_datadir_is_locked(cli->data_dir)) {
+        if (gn_os_clock_now() > until)
+            return gn_cli_fail(GN_EXIT_TIMEOUT, "the node (pid %ld) has not ended yet: see its log", (long)pid);
+        (void)usleep(STOP_LOOK_US);
+    }
+    gn_cli_say(cli, "stopped");
+    return GN_EXIT_DONE;
+}
+
+/* One line; a node of an older version says nothing of its clock. */
+static void print_clock(const json_t *clock)
+{
+    char by[GN_UNITS_TEXT_MAX];
+    const char *state = gn_cli_text(clock, "state");
+    double ahead = gn_cli_number(clock, "ahead_s"), peers = gn_cli_number(clock, "peers");
+    gn_units_show_duration(by, GN_SECONDS(ahead < 0 ? -ahead : ahead));
+    if (!clock)
+        return;
+    if (strcmp(state, "right") == 0)
+        (void)printf("clock        right, as %.0f peers have it\n", peers);
+    else if (ahead == 0)
+        (void)printf("clock        not compared with enough peers yet\n");
+    else
+        (void)printf("clock        %s: %s %s that of %.0f peer%s (see 'ghostnet doctor')\n",
+                     strcmp(state, "wrong") == 0 ? "WRONG" : "uncertain", by, ahead < 0 ? "behind" : "ahead of", peers,
+                     peers == 1 ? "" : "s");
+}
+
+/* How others reach the node, and what would make it better. */
+static void print_reached(const json_t *nat)
+{
+    static const char *const words[][2] = {
+        {"public", "directly"},          {"private", "directly, from the local network alone"},
+        {"relayed", "through relays: "}, {"unproved", "maybe: nobody has proved it yet"},
+        {"unknown", "not known yet"},    {"behind-nat", "only by those that it talks to"},
+    };
+    const char *how = gn_cli_text(nat, "reachability");
+    const json_t *portmap = json_object_get(nat, "portmap");
+    json_t *item = NULL;
+    size_t i = 0;
+    for (i = 0; i < GN_ARRAY_LEN(words); i++)
+        if (strcmp(how, words[i][0]) == 0)
+            (void)printf("reached      %s", words[i][1]);
+    if (strcmp(how, "relayed") == 0) {
+        json_array_foreach(json_object_get(nat, "relays"), i, item)
+        {
+            (void)printf("%s%s", i ? ", " : "", gn_cli_text(item, "address"));
+        }
+    }
+    if (strcmp(how, "public") == 0 && json_is_true(json_object_get(portmap, "reached")))
+        (void)printf(", through a port that the router passes on (%s)", gn_cli_text(portmap, "by"));
+    (void)printf("\n");
+    json_array_foreach(json_object_get(nat, "checks"), i, item)
+    {
+        if (strcmp(gn_cli_text(item, "name"), "reachability") == 0 && *gn_cli_text(item, "advice"))
+            (void)printf("             -> %s\n", gn_cli_text(item, "advice"));
+    }
+    if (*gn_cli_text(nat, "tunnel"))
+        (void)printf("way out      through %s: UDP is blocked here\n", gn_cli_text(nat, "tunnel"));
+}
+
+int gn_cli_cmd_status(struct gn_cli *cli)
+{
+    char up[GN_UNITS_TEXT_MAX], held[GN_UNITS_TEXT_MAX], in[GN_UNITS_TEXT_MAX], out[GN_UNITS_TEXT_MAX];
+    json_t *info = NULL, *nat = NULL, *limits = NULL;
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
+                              &info);
+    if (!code && !cli->json)
+        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/nat"}, GN_SECONDS(5), NULL,
+                              &nat);
+    if (!code && !cli->json) {
+        cli->may_miss = true; /* a node of an older version has none */
+        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/limits"}, GN_SECONDS(5),
+                              NULL, &limits);
+        code = code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+    }
+    if (code || cli->json) {
+        if (!code)
+            gn_cli_print_json(info);
+        json_decref(info);
+        return code;
+    }
+    gn_units_show_duration(up, (gn_time_us)(gn_cli_number(info, "uptime_ms") * 1000));
+    gn_units_show_size(held, (uint64_t)gn_cli_number(info, "record_bytes"));
+    gn_units_show_size(in, (uint64_t)gn_cli_number(info, "bytes_in"));
+    gn_units_show_size(out, (uint64_t)gn_cli_number(info, "bytes_out"));
+    (void)printf("id           %s\nnetwork      %s, %s, %s\nlistening    ", gn_cli_text(info, "id"),
+                 gn_cli_text(info, "network"), gn_cli_text(info, "mode"),
+                 json_is_true(json_object_get(info, "ready")) ? "ready" : "joining");
+    gn_cli_print_addresses(json_object_get(info, "listen"));
+    (void)printf("reachable at ");
+    gn_cli_print_addresses(json_object_get(info, "external"));
+    print_reached(nat);
+    json_decref(nat);
+    (void)printf("api          %s\ndata folder  %s\nrunning      for %s, pid %.0f, version %s\n"
+                 "peers        %.0f known, %.0f connected\nrecords      %.0f, %s\nfiles        %.0f\ntraffic      %s "
+                 "in, %s out\n",
+                 gn_cli_text(info, "api_url"), gn_cli_text(info, "data_dir"), up, gn_cli_number(info, "pid"),
+                 gn_cli_text(info, "version"), gn_cli_number(info, "peers"), gn_cli_number(info, "connections"),
+                 gn_cli_number(info, "records"), held, gn_cli_number(info, "files"), in, out);
+    gn_cli_print_limits(limits);
+    json_decref(limits);
+    print_clock(json_object_get(info, "clock"));
+    json_decref(info);
+    return GN_EXIT_DONE;
+}
+
+static void print_contacts(const char *id, const json_t *addresses)
+{
+    for (size_t i = 0; i < json_array_size(addresses); i++)
+        if (json_is_string(json_array_get(addresses, i)))
+            (void)printf("%s@%s\n", id, json_string_value(json_array_get(addresses, i)));
+}
+
+int gn_cli_cmd_id(struct gn_cli *cli)
+{
+    json_t *info = NULL;
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
+                              &info);
+    if (code)
+        return code;
+    json_t *external = json_object_get(info, "external");
+    if (cli->json) {
+        json_t *answer = json_pack("{s:O,s:O}", "id", json_object_get(info, "id"), "addresses", external);
+        gn_cli_print_json(answer);
+        json_decref(answer);
+    } else if (json_array_size(external) == 0) {
+        (void)printf("%s\n", gn_cli_text(info, "id"));
+    } else {
+        print_contacts(gn_cli_text(info, "id"), external);
+    }
+    json_decref(info);
+    return GN_EXIT_DONE;
+}
+
+#define LINK_MAX_LEN 512U
+
+/* A listener on every address is asked at one that a browser can name. */
+static void make_dashboard_link(char out[LINK_MAX_LEN], const char *url, const char *pass)
+{
+    static const char any4[] = "http://0.0.0.0:", any6[] = "http://[::]:";
+    if (strncmp(url, any4, sizeof any4 - 1) == 0)
+        (void)snprintf(out, LINK_MAX_LEN, "http://127.0.0.1:%s/#%s", url + sizeof any4 - 1, pass);
+    else if (strncmp(url, any6, sizeof any6 - 1) == 0)
+        (void)snprintf(out, LINK_MAX_LEN, "http://[::1]:%s/#%s", url + sizeof any6 - 1, pass);
+    else
+        (void)snprintf(out, LINK_MAX_LEN, "%s/#%s", url, pass);
+}
+
+static void print_dashboard_link(const struct gn_cli *cli, const json_t *info, const json_t *pass)
+{
+    char link[LINK_MAX_LEN];
+    make_dashboard_link(link, gn_cli_text(info, "api_url"), gn_cli_text(pass, "pass"));
+    if (cli->json) {
+        json_t *answer = json_pack("{s:s,s:O}", "link", link, "expires", json_object_get(pass, "expires"));
+        gn_cli_print_json(answer);
+        json_decref(answer);
+        return;
+    }
+    (void)printf("%s\n", link);
+    gn_cli_say(cli, "open it in a browser of this machine within ten minutes");
+}
+
+int gn_cli_cmd_dashboard(struct gn_cli *cli)
+{
+    static const char body[] = "{\"for\":\"login\"}";
+    struct gn_rpc_request request = {
+        .method = "POST", .target = "/v1/passes", .body = gn_slice_of(body, sizeof body - 1)};
+    json_t *info = NULL, *pass = NULL;
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
+                              &info);
+    if (!code)
+        code = gn_cli_request(cli, &request, GN_SECONDS(5), NULL, &pass);
+    if (!code)
+        print_dashboard_link(cli, info, pass);
+    json_decref(info);
+    json_decref(pass);
+    return code;
+}

@@ -1,0 +1,77 @@
+/* cli/commands/peers.c - peers: those that the node knows. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/units.h"
+#include "cli/commands/cmd.h"
+#include "cli/term/table.h"
+
+/* For programs: this form does not change. */
+static void print_peer(const struct gn_cli *cli, const json_t *peer)
+{
+    const json_t *rtt = json_object_get(peer, "rtt_ms");
+    if (cli->json) {
+        gn_cli_print_json(peer);
+        return;
+    }
+    (void)printf("%s@%-21s %-12s", gn_cli_text(peer, "id"), gn_cli_text(peer, "address"), gn_cli_text(peer, "state"));
+    if (json_is_number(rtt))
+        (void)printf(" %8.2f ms", json_number_value(rtt));
+    (void)printf("%s%s\n", json_is_true(json_object_get(peer, "connected")) ? "  connected" : "",
+                 strcmp(gn_cli_text(peer, "path"), "relayed") == 0 ? "  relayed" : "");
+}
+
+static void list_peer(struct gn_listing *l, const json_t *peer)
+{
+    char rtt[32] = "-", heard[GN_UNITS_TEXT_MAX + 8U] = "never", ago[GN_UNITS_TEXT_MAX];
+    char path[GN_UNITS_TEXT_MAX + 16U] = "";
+    const json_t *for_ms = json_object_get(peer, "path_ms");
+    const json_t *ms = json_object_get(peer, "rtt_ms"), *seen = json_object_get(peer, "seen_ago_ms");
+    if (json_is_number(ms))
+        (void)snprintf(rtt, sizeof rtt, "%.2f ms", json_number_value(ms));
+    if (json_is_number(seen)) {
+        gn_units_show_duration(ago, (gn_time_us)(json_number_value(seen) * 1000.0));
+        (void)snprintf(heard, sizeof heard, "%s ago", ago);
+    }
+    if (json_is_number(for_ms)) {
+        gn_units_show_duration(ago, (gn_time_us)(json_number_value(for_ms) * 1000.0));
+        (void)snprintf(path, sizeof path, "%.8s for %s", gn_cli_text(peer, "path"), ago);
+    }
+    const char *const cells[] = {
+        gn_cli_text(peer, "id"), gn_cli_text(peer, "address"), gn_cli_text(peer, "state"), rtt, heard, path};
+    gn_listing_add(l, cells);
+}
+
+int gn_cli_cmd_peers(struct gn_cli *cli)
+{
+    static const struct gn_listing_column columns[] = {{.title = "peer", .id = true, .drop = 3},
+                                                       {.title = "address"},
+                                                       {.title = "state"},
+                                                       {.title = "round trip", .right = true},
+                                                       {.title = "heard", .right = true, .drop = 1},
+                                                       {.title = "connection", .drop = 2},
+                                                       {0}};
+    const size_t width = cli->json ? 0 : gn_listing_width();
+    struct gn_listing listing;
+    json_t *answer = NULL, *peer = NULL;
+    size_t i = 0;
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/peers"}, GN_SECONDS(5),
+                              NULL, &answer);
+    if (code)
+        return code;
+    json_t *peers = json_object_get(answer, "peers");
+    if (!cli->json && json_array_size(peers) == 0)
+        gn_cli_say(cli, "no peers: see 'ghostnet doctor'");
+    gn_listing_init(&listing, columns);
+    json_array_foreach(peers, i, peer)
+    {
+        if (width)
+            list_peer(&listing, peer);
+        else
+            print_peer(cli, peer);
+    }
+    gn_listing_print(&listing, stdout, width);
+    gn_listing_fini(&listing);
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}

@@ -1,0 +1,388 @@
+/* cli/commands/request.c - what every client command does: ask, read, print. */
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdio_ext.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "base/plain.h"
+#include "base/units.h"
+#include "base/utf8.h"
+#include "cli/commands/cmd.h"
+#include "cli/term/progress.h"
+#include "node/system/os_datadir.h"
+#include "rpc/json/json.h"
+
+#define TTL_MAX GN_HOURS(48)        /* of a record; the node would refuse it too */
+#define START_WITHIN GN_MS(300)     /* from the start of a node until it has its folder: no user should notice */
+#define ID_WITHIN GN_SECONDS(2)     /* the same for `id`, which is asked for where a node was just started */
+#define READY_WITHIN GN_SECONDS(10) /* until it listens */
+#define JOIN_WITHIN GN_SECONDS(5)   /* until it knows others */
+#define TEXT_MAX ((size_t)64 << 20)
+#define START_LOOK_US 20000U /* how often a node that is starting is asked */
+
+static enum gn_err new_client(struct gn_rpc_client **out, const struct gn_cli *cli)
+{
+    char path[PATH_MAX];
+    *out = NULL;
+    enum gn_err err = gn_datadir_join(path, cli->data_dir, "api.sock");
+    return err ? err : gn_rpc_client_new(out, gn_alloc_default(), path);
+}
+
+static int open_client(struct gn_cli *cli)
+{
+    if (cli->client)
+        return GN_EXIT_DONE;
+    if (!cli->data_dir[0])
+        return gn_cli_fail(GN_EXIT_USAGE, "no data folder: set HOME or give --data-dir");
+    enum gn_err err = new_client(&cli->client, cli);
+    if (err)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot use %s/api.sock: %s: use a shorter --data-dir", cli->data_dir,
+                           gn_err_text(err));
+    return GN_EXIT_DONE;
+}
+
+bool gn_cli_has_node(struct gn_cli *cli)
+{
+    struct gn_rpc_response response;
+    struct gn_rpc_request alive = {.method = "GET", .target = "/healthz", .timeout_us = GN_SECONDS(2)};
+    return open_client(cli) == GN_EXIT_DONE && gn_rpc_call(cli->client, &response, &alive) == GN_OK;
+}
+
+static bool is_command(const struct gn_cli *cli, const char *name)
+{
+    return strcmp(cli->command->name, name) == 0;
+}
+
+/* What has become of a command that we no longer wait for. */
+static const char *continuation_hint(const struct gn_cli *cli)
+{
+    return is_command(cli, "fetch") ? ": the node goes on with it, see 'ghostnet files'" : "";
+}
+
+int gn_cli_tell_write_error(const struct gn_cli *cli)
+{
+    __fpurge(stdout); /* it would fail again at the end */
+    clearerr(stdout);
+    if (cli->write_error == EPIPE)
+        return GN_EXIT_DONE;
+    return gn_cli_fail(GN_EXIT_FAILED, "cannot write the answer: %s", strerror(cli->write_error));
+}
+
+static int report_request_error(struct gn_cli *cli, enum gn_err err, const struct gn_rpc_response *response)
+{
+    const char *detail = *response->detail ? response->detail : gn_err_text(err);
+    if (cli->bar)
+        gn_progress_end(cli->bar);
+    if (cli->write_error)
+        return gn_cli_tell_write_error(cli);
+    if (gn_rpc_client_interrupted(cli->client) && cli->listening)
+        return GN_EXIT_INTERRUPTED;
+    if (gn_rpc_client_interrupted(cli->client))
+        return gn_cli_fail(GN_EXIT_INTERRUPTED, "%s: interrupted%s", cli->command->name, continuation_hint(cli));
+    if (err == GN_E_UNREACHABLE && gn_rpc_client_no_node(cli->client))
+        return gn_cli_fail(GN_EXIT_NO_NODE, "no node is running on %s: start one with 'ghostnet run'", cli->data_dir);
+    if (err == GN_E_TIMEOUT && response->status != 0 && *continuation_hint(cli))
+        return gn_cli_fail(GN_EXIT_TIMEOUT, "%s: not done in time%s", cli->command->name, continuation_hint(cli));
+    if (err == GN_E_TIMEOUT)
+        return gn_cli_fail(GN_EXIT_TIMEOUT, "%s: %s: try again, or give it longer with --timeout", cli->command->name,
+                           detail);
+    if (err == GN_E_CLOSED)
+        return gn_cli_fail(GN_EXIT_FAILED, "%s: %s: is it stopping? run the command again when it is back",
+                           cli->command->name, detail);
+    if (err == GN_E_EXISTS && is_command(cli, "fetch") && !gn_cli_value(cli, "force"))
+        return gn_cli_fail(gn_cli_exit_of(err), "%s: %s: use --force to replace it", cli->command->name, detail);
+    return gn_cli_fail(gn_cli_exit_of(err), "%s: %s", cli->command->name, detail);
+}
+
+/* Is there, or may there soon be, a node that does not listen yet? Scripts say `ghostnet run & ghostnet put x`, and
+ * `run --bootstrap $(ghostnet id)`: the program that was started first may not even have its folder then. */
+static bool may_node_be_starting(const struct gn_cli *cli, gn_time_us waited)
+{
+    const gn_time_us patience = is_command(cli, "id") ? ID_WITHIN : START_WITHIN;
+    return waited < READY_WITHIN && (waited < patience || gn_datadir_is_locked(cli->data_dir));
+}
+
+/* A node that has just started may have known no peer to ask yet. Waits until it has joined; false: it is no such node.
+ * With a client of its own, so that the answer that is there stays. */
+static bool wait_for_first_join(const struct gn_cli *cli)
+{
+    struct gn_rpc_client *client = NULL;
+    struct gn_rpc_response response;
+    const struct gn_rpc_request request = {.method = "GET", .target = "/v1/node", .timeout_us = GN_SECONDS(2)};
+    bool ready = false, young = new_client(&client, cli) == GN_OK;
+    while (young && !ready) {
+        young = gn_rpc_call(client, &response, &request) == GN_OK;
+        json_t *node = young ? json_loadb((const char *)response.body.data, response.body.len, 0, NULL) : NULL;
+        ready = json_is_true(json_object_get(node, "ready"));
+        young = json_is_object(node) && gn_cli_number(node, "uptime_ms") * 1000 < JOIN_WITHIN;
+        json_decref(node);
+        if (young && !ready)
+            (void)usleep(START_LOOK_US);
+    }
+    gn_rpc_client_free(client);
+    return young;
+}
+
+static enum gn_err call_node(struct gn_cli *cli, struct gn_rpc_request *request, struct gn_rpc_response *response)
+{
+    const gn_time_us began = gn_os_clock_now();
+    for (;;) {
+        enum gn_err err = gn_rpc_call(cli->client, response, request);
+        const gn_time_us waited = gn_os_clock_now() - began;
+        if (err != GN_E_UNREACHABLE || !gn_rpc_client_no_node(cli->client) || !may_node_be_starting(cli, waited) ||
+            (request->timeout_us && waited > request->timeout_us))
+            return err;
+        (void)usleep(START_LOOK_US);
+    }
+}
+
+int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_us standard,
+                   struct gn_rpc_response *response, json_t **body)
+{
+    struct gn_rpc_response own;
+    response = response ? response : &own;
+    if (body)
+        *body = NULL;
+    int code = open_client(cli);
+    if (code)
+        return code;
+    if (request->timeout_us == 0)
+        request->timeout_us = cli->timeout_us;
+    if (request->timeout_us == 0)
+        *(request->on_line || request->on_bytes ? &request->idle_timeout_us : &request->timeout_us) = standard;
+    request->interruptible = true;
+    enum gn_err err = call_node(cli, request, response);
+    if (err == GN_E_NOT_FOUND && strcmp(request->method, "GET") == 0 && wait_for_first_join(cli))
+        err = call_node(cli, request, response);
+    if (err == GN_E_NOT_FOUND && cli->may_miss)
+        return GN_EXIT_NOT_FOUND;
+    if (err && !cli->enough)
+        return report_request_error(cli, err, response);
+    if (body) {
+        *body = json_loadb((const char *)response->body.data, response->body.len, 0, NULL);
+        if (!*body)
+            return gn_cli_fail(GN_EXIT_FAILED, "the node's answer is not JSON: are program and node of one version?");
+    }
+    return GN_EXIT_DONE;
+}
+
+static void *await_reader(void *unused)
+{
+    struct pollfd out = {.fd = STDOUT_FILENO}; /* for no event: its errors are told all the same */
+    (void)unused;
+    while (poll(&out, 1, -1) < 0 && errno == EINTR)
+        continue;
+    if (out.revents & POLLERR)
+        (void)kill(getpid(), SIGTERM);
+    return NULL;
+}
+
+/* `subscribe T | head -n 1` is over with the first message: the pipe says so now, a write would with the next one,
+ * which may never come. The signal ends the request as Ctrl-C does; until there is one it is held back. */
+static void watch_reader(void)
+{
+    struct stat out;
+    sigset_t held;
+    pthread_t thread;
+    if (fstat(STDOUT_FILENO, &out) != 0 || !S_ISFIFO(out.st_mode))
+        return;
+    (void)sigemptyset(&held);
+    (void)sigaddset(&held, SIGTERM);
+    (void)pthread_sigmask(SIG_BLOCK, &held, NULL);
+    if (pthread_create(&thread, NULL, await_reader, NULL) == 0)
+        (void)pthread_detach(thread);
+}
+
+int gn_cli_listen(struct gn_cli *cli, struct gn_rpc_request *request)
+{
+    cli->listening = true;
+    watch_reader();
+    int code = gn_cli_request(cli, request, 0, NULL, NULL);
+    if (code == GN_EXIT_INTERRUPTED || cli->write_error == EPIPE)
+        return GN_EXIT_DONE;
+    return code ? code
+                : gn_cli_fail(GN_EXIT_FAILED, "%s: the node has ended: start it, then run this again",
+                              cli->command->name);
+}
+
+void gn_cli_print_json(const json_t *value)
+{
+    (void)json_dumpf(value, stdout, GN_JSON_PRINTED);
+    (void)fputc('\n', stdout);
+}
+
+enum gn_err gn_cli_end_line(struct gn_cli *cli)
+{
+    if (fflush(stdout) == 0)
+        return GN_OK;
+    cli->write_error = errno;
+    return GN_E_CANCELLED;
+}
+
+int gn_cli_read_value(uint8_t **data, size_t *len, const char *argument, size_t max)
+{
+    bool from_stdin = !argument || strcmp(argument, "-") == 0;
+    *data = NULL;
+    *len = from_stdin ? 0 : strlen(argument);
+    uint8_t *buf = malloc(max + 1);
+    if (!buf)
+        return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    while (from_stdin && *len <= max) {
+        ssize_t n = read(STDIN_FILENO, buf + *len, max + 1 - *len);
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n < 0) {
+            free(buf);
+            return gn_cli_fail(GN_EXIT_FAILED, "cannot read the value: %s", strerror(errno));
+        }
+        if (n == 0)
+            break;
+        *len += (size_t)n;
+    }
+    if (*len > max) {
+        free(buf);
+        return gn_cli_fail(GN_EXIT_REFUSED, "the value is longer than %zu bytes: share it as a file ('ghostnet share')",
+                           max);
+    }
+    if (!from_stdin && *len > 0)
+        memcpy(buf, argument, *len);
+    *data = buf;
+    return GN_EXIT_DONE;
+}
+
+int gn_cli_expect_stdin(struct gn_cli *cli, const char *what)
+{
+    struct gn_rpc_request alive = {.method = "GET", .target = "/v1/node"};
+    int code = gn_cli_request(cli, &alive, GN_SECONDS(5), NULL, NULL); /* before somebody types in vain */
+    if (!code && what && isatty(STDIN_FILENO))
+        gn_cli_say(cli, "type %s, then Ctrl-D on a line of its own (Ctrl-C: not at all)", what);
+    return code;
+}
+
+void gn_cli_tell_file(const struct gn_cli *cli, const char *value, const char *command)
+{
+    struct stat st;
+    if (strcmp(value, "-") != 0 && stat(value, &st) == 0 && S_ISREG(st.st_mode))
+        gn_cli_say(cli,
+                   "'%.80s' is a file here, and only its name was taken: 'ghostnet %s < %.80s' takes what is in it, "
+                   "'ghostnet share %.80s' shares it",
+                   value, command, value, value);
+}
+
+int gn_cli_read_text(uint8_t **text, size_t *len, const char *path)
+{
+    *text = NULL;
+    *len = 0;
+    FILE *in = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+    uint8_t *data = in ? malloc(TEXT_MAX + 1U) : NULL;
+    const size_t got = data ? fread(data, 1, TEXT_MAX + 1U, in) : 0;
+    const bool failed = !data || ferror(in);
+    const int why = errno;
+    if (in && in != stdin)
+        (void)fclose(in);
+    if (!failed && got <= TEXT_MAX) {
+        *text = data;
+        *len = got;
+        if (gn_plain_lines(gn_alloc_default(), text, len) == GN_OK)
+            return GN_EXIT_DONE;
+        *text = NULL;
+        *len = 0;
+    }
+    free(data);
+    return failed
+               ? gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, strerror(why))
+               : gn_cli_fail(GN_EXIT_USAGE, "%s is %s", path,
+                             got > TEXT_MAX ? "longer than 64 MiB: split it" : "UTF-16 that was cut: save it as UTF-8");
+}
+
+int gn_cli_take_ttl(const struct gn_cli *cli, struct gn_rpc_target *target)
+{
+    gn_time_us ttl = 0;
+    char seconds[24];
+    const char *text = gn_cli_value(cli, "ttl");
+    if (!text)
+        return GN_EXIT_DONE;
+    if (gn_units_parse_duration(&ttl, text, strlen(text)))
+        return gn_cli_fail(GN_EXIT_USAGE, "--ttl '%.40s' is not a duration: use 30s, 10m or 2h", text);
+    if (ttl < GN_SECONDS(1) || ttl > TTL_MAX)
+        return gn_cli_fail(GN_EXIT_USAGE, "--ttl '%.40s' is out of range: use 1s to 48h", text);
+    (void)snprintf(seconds, sizeof seconds, "%llu", (unsigned long long)(ttl / GN_SECONDS(1)));
+    gn_rpc_target_query(target, "ttl", gn_slice_str(seconds));
+    return GN_EXIT_DONE;
+}
+
+void gn_cli_show_left(char out[GN_CLI_LEFT_MAX], json_int_t expires)
+{
+    char text[GN_UNITS_TEXT_MAX];
+    gn_wall_s now = gn_os_clock_wall();
+    if (expires <= 0 || (gn_wall_s)expires <= now) {
+        (void)snprintf(out, GN_CLI_LEFT_MAX, "%s", expires == 0 ? "no end" : "expired");
+        return;
+    }
+    gn_units_show_duration(text, GN_SECONDS((gn_wall_s)expires - now));
+    (void)snprintf(out, GN_CLI_LEFT_MAX, "%.30s left", text);
+}
+
+const char *gn_cli_text(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text ? text : "";
+}
+
+void gn_cli_print_addresses(const json_t *addresses)
+{
+    size_t i = 0;
+    json_t *address = NULL;
+    json_array_foreach(addresses, i, address)
+    {
+        (void)printf("%s%s", i ? ", " : "", json_string_value(address));
+    }
+    (void)printf("%s\n", i ? "" : "none");
+}
+
+const char *gn_cli_plural(double n)
+{
+    return n >= 1 && n < 2 ? "" : "s";
+}
+
+void gn_cli_sanitize(char *out, size_t cap, const char *text)
+{
+    size_t len = gn_utf8_cut((const uint8_t *)text, strlen(text), cap - 1);
+    for (size_t i = 0; i < len; i++) {
+        unsigned char c = (unsigned char)text[i];
+        bool c1 = c == 0xc2 && i + 1 < len && (unsigned char)text[i + 1] < 0xa0; /* U+0080 to U+009F, as UTF-8 */
+        out[i] = c < ' ' || c == 0x7f ? '?' : text[i];
+        if (c1) {
+            out[i] = '?';
+            out[++i] = '?';
+        }
+    }
+    out[len] = '\0';
+}
+
+double gn_cli_number(const json_t *object, const char *name)
+{
+    return json_number_value(json_object_get(object, name));
+}
+
+int gn_cli_absolute(char out[PATH_MAX], const char *path)
+{
+    char cwd[PATH_MAX];
+    int n = 0;
+    if (path[0] == '\0')
+        return gn_cli_fail(GN_EXIT_USAGE, "an empty path: use . for the current folder");
+    if (path[0] == '/')
+        n = snprintf(out, PATH_MAX, "%s", path);
+    else if (getcwd(cwd, sizeof cwd))
+        n = snprintf(out, PATH_MAX, "%s/%s", cwd, path);
+    if (n <= 0 || n >= PATH_MAX)
+        return gn_cli_fail(GN_EXIT_FAILED, "the path '%.60s' is too long, or the current folder is gone", path);
+    return GN_EXIT_DONE;
+}

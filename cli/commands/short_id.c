@@ -1,0 +1,73 @@
+/* cli/commands/short_id.c - ids by their first characters, as lists on a terminal show them. */
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/commands/cmd.h"
+
+#define ENOUGH 6U /* characters: 30 bits, which hardly two of thousands of ids share */
+
+static int complete_short_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *part, int len,
+                             const struct gn_cli_ids *among)
+{
+    json_t *answer = NULL, *item = NULL;
+    size_t i = 0, found = 0;
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = among->target}, GN_SECONDS(10),
+                              NULL, &answer);
+    json_array_foreach(json_object_get(answer, among->array), i, item)
+    {
+        const char *one = gn_cli_text(item, among->member);
+        if (strncmp(one, part, (size_t)len) != 0)
+            continue;
+        (void)snprintf(id, GN_ID_TEXT_LEN + 1, "%s", one);
+        found++;
+    }
+    json_decref(answer);
+    if (code || found == 1)
+        return code;
+    if (found > 1)
+        return gn_cli_fail(GN_EXIT_USAGE, "more than one %s begins with '%.*s': give more of it", among->what, len,
+                           part);
+    return gn_cli_fail(GN_EXIT_NOT_FOUND, "no %s begins with '%.*s': see 'ghostnet %s'", among->what, len, part,
+                       among->command);
+}
+
+char *gn_cli_trim(char *text)
+{
+    static const char around[] = " \t\r\n\"'<>,;";
+    text += strspn(text, around);
+    size_t len = strlen(text);
+    while (len > 0 && (strchr(around, text[len - 1]) || text[len - 1] == '.'))
+        text[--len] = '\0';
+    return text;
+}
+
+enum gn_err gn_cli_read_id(char id[GN_ID_TEXT_LEN + 1], const char *text)
+{
+    struct gn_id whole;
+    size_t len = 0;
+    while (*text && !isalnum((unsigned char)*text))
+        text++;
+    while (isalnum((unsigned char)text[len]))
+        len++;
+    for (const char *rest = text + len; *rest; rest++)
+        if (isalnum((unsigned char)*rest))
+            return GN_E_INVALID;
+    enum gn_err err = gn_id_parse(&whole, text, len);
+    if (!err)
+        gn_id_print(id, &whole);
+    return err;
+}
+
+int gn_cli_take_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const struct gn_cli_ids *among)
+{
+    const size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz234567");
+    if (gn_cli_read_id(id, text) == GN_OK)
+        return GN_EXIT_DONE;
+    /* with the mark of what is left out, if it was copied from a list */
+    if (len >= ENOUGH && len < GN_ID_TEXT_LEN && (!text[len] || strcmp(text + len, "\u2026") == 0))
+        return complete_short_id(cli, id, text, (int)len, among);
+    return gn_cli_fail(GN_EXIT_USAGE,
+                       "'%.80s' is no %s: an id has 52 characters, of one in 'ghostnet %s' the first %u do", text,
+                       among->what, among->command, ENOUGH);
+}

@@ -1,0 +1,422 @@
+/* cli/commands/spaces.c - kv space ACTION: replicated key-value spaces; kv watch. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/id.h"
+#include "base/os_clock.h"
+#include "base/units.h"
+#include "cli/commands/cmd.h"
+#include "cli/commands/ticket.h"
+#include "cli/term/progress.h"
+#include "cli/term/table.h"
+#include "rpc/api/spaces.h"
+
+#define WITHIN GN_SECONDS(15)
+#define LEAVE_WITHIN GN_MINUTES(5)
+#define REVOKE_WITHIN GN_MINUTES(5)
+#define JOIN_WITHIN GN_SECONDS(10) /* without anything new */
+#define JOIN_LOOK_US 50000U        /* how often `join` looks whether the keys are here */
+
+/* Leaves the id alone in `text`, which has room for it: it holds one. */
+static int read_id(char *text, const char *what)
+{
+    char id[GN_ID_TEXT_LEN + 1];
+    if (gn_cli_read_id(id, text))
+        return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' is not the id of a %s: it has 52 characters", text, what);
+    memcpy(text, id, sizeof id);
+    return GN_EXIT_DONE;
+}
+
+/* ---- new, join, list ---- */
+
+/* For programs: this form does not change. */
+static void print_space(const struct gn_cli *cli, const json_t *space)
+{
+    char ago[GN_UNITS_TEXT_MAX] = "never";
+    const json_t *equal = json_object_get(space, "equal_ago_ms"), *trouble = json_object_get(space, "trouble");
+    if (cli->json) {
+        gn_cli_print_json(space);
+        return;
+    }
+    if (json_is_number(equal))
+        gn_units_show_duration(ago, (gn_time_us)(json_number_value(equal) * 1000.0));
+    (void)printf("%s  %-6s %8.0f entries  %.0f of %.0f members reached, equal %s%s\n", gn_cli_text(space, "id"),
+                 gn_cli_text(space, "role"), gn_cli_number(space, "entries"), gn_cli_number(space, "reached"),
+                 gn_cli_number(space, "members"), ago, json_is_number(equal) ? " ago" : "");
+    if (json_is_string(trouble))
+        (void)printf("  ! %s\n", json_string_value(trouble));
+}
+
+static void list_space(struct gn_listing *l, const json_t *space)
+{
+    char ago[GN_UNITS_TEXT_MAX], equal[GN_UNITS_TEXT_MAX + 8U] = "never", entries[32], members[64];
+    const json_t *since = json_object_get(space, "equal_ago_ms");
+    if (json_is_number(since)) {
+        gn_units_show_duration(ago, (gn_time_us)(json_number_value(since) * 1000.0));
+        (void)snprintf(equal, sizeof equal, "%s ago", ago);
+    }
+    (void)snprintf(entries, sizeof entries, "%.0f", gn_cli_number(space, "entries"));
+    (void)snprintf(members, sizeof members, "%.0f of %.0f", gn_cli_number(space, "reached"),
+                   gn_cli_number(space, "members"));
+    const char *const cells[] = {gn_cli_text(space, "id"), gn_cli_text(space, "role"), entries, members, equal};
+    gn_listing_add(l, cells);
+}
+
+/* Gives the space as the node sees it now; NULL: it is not in it. An exit code. */
+static int space_now(struct gn_cli *cli, const char *id, json_t **found)
+{
+    json_t *answer = NULL, *space = NULL;
+    size_t i = 0;
+    *found = NULL;
+    int code =
+        gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"}, WITHIN, NULL, &answer);
+    json_array_foreach(json_object_get(answer, "spaces"), i, space)
+    {
+        if (strcmp(gn_cli_text(space, "id"), id) == 0)
+            *found = json_incref(space);
+    }
+    json_decref(answer);
+    return code;
+}
+
+static bool is_incomplete(const json_t *space)
+{
+    return strncmp(gn_cli_text(space, "trouble"), GN_API_SPACE_INCOMPLETE, strlen(GN_API_SPACE_INCOMPLETE)) == 0;
+}
+
+/* Until this replica was once equal with another member's: what a script reads next is there. Takes and gives the space
+ * as it is told by the node. */
+static json_t *await_keys(struct gn_cli *cli, json_t *space)
+{
+    struct gn_progress bar;
+    char id[GN_ID_TEXT_LEN + 1], text[96];
+    double entries = 0;
+    gn_time_us from = gn_os_clock_now();
+    (void)snprintf(id, sizeof id, "%s", gn_cli_text(space, "id"));
+    gn_progress_init(&bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
+    while (space && !is_incomplete(space) && !json_is_number(json_object_get(space, "equal_ago_ms"))) {
+        const double now = gn_cli_number(space, "entries");
+        if (now > entries && !cli->timeout_us) /* a large one takes its time */
+            from = gn_os_clock_now();
+        entries = now;
+        if (gn_os_clock_now() - from > (cli->timeout_us ? cli->timeout_us : JOIN_WITHIN))
+            break;
+        (void)snprintf(text, sizeof text, "%s: %.0f keys", entries > 0 ? "fetching" : "looking for a member", entries);
+        gn_progress_wait(&bar, text);
+        (void)usleep(JOIN_LOOK_US);
+        json_decref(space);
+        (void)space_now(cli, id, &space);
+    }
+    gn_progress_end(&bar);
+    const char *why = gn_cli_text(space, "trouble");
+    if (space && !is_incomplete(space) && !json_is_number(json_object_get(space, "equal_ago_ms")))
+        gn_cli_say(cli, "joined, but %s\nThe node goes on trying, see 'kv space list'",
+                   *why          ? why
+                   : entries > 0 ? "not all keys are here yet"
+                                 : "no member answers yet");
+    return space;
+}
+
+/* new and join: prints the id alone, so that a script can keep it. */
+static int create_or_join_space(struct gn_cli *cli, const char *ticket)
+{
+    json_t *body = json_object(), *answer = NULL;
+    if (ticket)
+        (void)json_object_set_new(body, "ticket", json_string(ticket));
+    else
+        (void)json_object_set_new(body, "public", json_boolean(gn_cli_value(cli, "public") != NULL));
+    if (!ticket)
+        (void)json_object_set_new(body, "sealed", json_boolean(gn_cli_value(cli, "sealed") != NULL));
+    char *text = json_dumps(body, JSON_COMPACT);
+    struct gn_rpc_request request = {
+        .method = "POST", .target = "/v1/spaces", .body = gn_slice_str(text ? text : "{}")};
+    int code = gn_cli_request(cli, &request, WITHIN, NULL, &answer);
+    free(text);
+    json_decref(body);
+    if (code)
+        return code;
+    if (!cli->json)
+        (void)printf("%s\n", gn_cli_text(answer, "id"));
+    if (ticket && fflush(stdout) == 0)
+        answer = await_keys(cli, answer);
+    if (!answer)
+        return GN_EXIT_FAILED;
+    if (cli->json)
+        gn_cli_print_json(answer);
+    if (is_incomplete(answer))
+        code = gn_cli_fail(GN_EXIT_FAILED, "joined, but %s. Free disk space, or raise the limit and restart the node",
+                           gn_cli_text(answer, "trouble"));
+    json_decref(answer);
+    return code;
+}
+
+static int space_new(struct gn_cli *cli)
+{
+    return create_or_join_space(cli, NULL);
+}
+
+static int space_join(struct gn_cli *cli)
+{
+    char *ticket = NULL;
+    int code = gn_cli_ticket(&ticket, cli->args[1]);
+    if (!code)
+        code = create_or_join_space(cli, ticket);
+    free(ticket);
+    return code;
+}
+
+static int space_list(struct gn_cli *cli)
+{
+    static const struct gn_listing_column columns[] = {
+        {.title = "space", .id = true, .drop = 1},    {.title = "role"},
+        {.title = "entries", .right = true},          {.title = "members reached", .right = true, .drop = 3},
+        {.title = "equal", .right = true, .drop = 2}, {0}};
+    const size_t width = cli->json ? 0 : gn_listing_width();
+    struct gn_listing listing;
+    json_t *answer = NULL, *space = NULL;
+    size_t i = 0;
+    int code =
+        gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"}, WITHIN, NULL, &answer);
+    if (code)
+        return code;
+    gn_listing_init(&listing, columns);
+    json_array_foreach(json_object_get(answer, "spaces"), i, space)
+    {
+        if (width)
+            list_space(&listing, space);
+        else
+            print_space(cli, space);
+    }
+    gn_listing_print(&listing, stdout, width);
+    gn_listing_fini(&listing);
+    json_array_foreach(json_object_get(answer, "spaces"), i, space)
+    {
+        if (width && json_is_string(json_object_get(space, "trouble")))
+            (void)printf("! %.8s: %s\n", gn_cli_text(space, "id"), gn_cli_text(space, "trouble"));
+    }
+    if (i == 0)
+        gn_cli_say(cli, "this node is in no space: 'kv space new' makes one");
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}
+
+/* ---- export, writers, revoke, leave ---- */
+
+/* Gives the node's answer, which has a ticket to `space`; an exit code. */
+static int request_ticket(struct gn_cli *cli, const char *space, const char *right, const char *name, json_t **answer)
+{
+    struct gn_rpc_target target;
+    json_t *body = json_object();
+    (void)json_object_set_new(body, "right", json_string(right));
+    if (name)
+        (void)json_object_set_new(body, "name", json_string(name));
+    char *text = json_dumps(body, JSON_COMPACT);
+    json_decref(body);
+    if (!text)
+        return gn_cli_fail(GN_EXIT_USAGE, "the name must be UTF-8 text");
+    gn_rpc_target_init(&target, "/v1/spaces/");
+    gn_rpc_target_segment(&target, gn_slice_str(space));
+    gn_rpc_target_raw(&target, "/tickets");
+    int code = gn_cli_request(
+        cli, &(struct gn_rpc_request){.method = "POST", .target = target.text, .body = gn_slice_str(text)}, WITHIN,
+        NULL, answer);
+    free(text);
+    return code;
+}
+
+static int space_export(struct gn_cli *cli)
+{
+    json_t *answer = NULL;
+    const char *right = gn_cli_value(cli, "owner")   ? "owner"
+                        : gn_cli_value(cli, "write") ? "write"
+                        : gn_cli_value(cli, "keep")  ? "keep"
+                                                     : "read";
+    int code = request_ticket(cli, cli->args[1], right, gn_cli_value(cli, "name"), &answer);
+    if (code)
+        return code;
+    if (cli->json)
+        gn_cli_print_json(answer);
+    else
+        (void)printf("%s\n", gn_cli_text(answer, "ticket"));
+    if (!cli->json && json_is_string(json_object_get(answer, "writer")))
+        gn_cli_say(cli, "whoever has this ticket can write, until 'kv space revoke %s %s'", cli->args[1],
+                   gn_cli_text(answer, "writer"));
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}
+
+static int space_writers(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    json_t *answer = NULL, *writer = NULL;
+    size_t i = 0;
+    gn_rpc_target_init(&target, "/v1/spaces/");
+    gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
+    gn_rpc_target_raw(&target, "/writers");
+    int code =
+        gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text}, WITHIN, NULL, &answer);
+    if (code)
+        return code;
+    json_array_foreach(json_object_get(answer, "writers"), i, writer)
+    {
+        char name[160];
+        gn_cli_sanitize(name, sizeof name, gn_cli_text(writer, "name"));
+        if (cli->json)
+            gn_cli_print_json(writer);
+        else
+            (void)printf("%s  %s%s\n", gn_cli_text(writer, "id"), name,
+                         json_is_true(json_object_get(writer, "revoked")) ? " (revoked)" : "");
+    }
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}
+
+static void print_revocation(struct gn_cli *cli, const json_t *report)
+{
+    const double pending = gn_cli_number(report, "pending");
+    if (json_is_true(json_object_get(report, "writer_unreached")))
+        gn_cli_say(cli, "revoked, but the writer's own node could not be synced. Entries that it has not sent to any "
+                        "other member will be discarded");
+    if (pending > 0)
+        gn_cli_say(cli,
+                   "revoked, but %.0f %s not been synced yet. This node collects the writer's entries from each member "
+                   "that returns within 30 days",
+                   pending, pending > 1 ? "members have" : "member has");
+}
+
+static int space_revoke(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    struct gn_rpc_response response;
+    int code = read_id(cli->args[2], "writer");
+    if (code)
+        return code;
+    gn_rpc_target_init(&target, "/v1/spaces/");
+    gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
+    gn_rpc_target_raw(&target, "/writers/");
+    gn_rpc_target_segment(&target, gn_slice_str(cli->args[2]));
+    if (gn_cli_value(cli, "erase"))
+        gn_rpc_target_query(&target, "erase", gn_slice_str("1"));
+    if (gn_cli_value(cli, "force"))
+        gn_rpc_target_query(&target, "force", gn_slice_str("1"));
+    gn_rpc_target_query(&target, "report", gn_slice_str("1"));
+    code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, REVOKE_WITHIN,
+                          &response, NULL);
+    if (code)
+        return code;
+    /* An older node responds without a report. */
+    json_t *report = json_loadb((const char *)response.body.data, response.body.len, 0, NULL);
+    print_revocation(cli, report);
+    json_decref(report);
+    return GN_EXIT_DONE;
+}
+
+/* An owner's key goes with the replica, maybe the last one: the user gets it as a ticket. */
+static int space_leave(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    json_t *space = NULL, *answer = NULL;
+    int code = space_now(cli, cli->args[1], &space);
+    if (!code && strcmp(gn_cli_text(space, "role"), "owner") == 0)
+        code = request_ticket(cli, cli->args[1], "owner", NULL, &answer);
+    json_decref(space);
+    gn_rpc_target_init(&target, "/v1/spaces/");
+    gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
+    if (!code)
+        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, LEAVE_WITHIN,
+                              NULL, NULL);
+    if (!code && answer)
+        gn_cli_say(cli,
+                   "this node owned the space: unless another owner is left, nobody can let others write any more, or "
+                   "revoke.\nTo own it again: ghostnet kv space join '%s'",
+                   gn_cli_text(answer, "ticket"));
+    json_decref(answer);
+    return code;
+}
+
+static const struct {
+    const char *name, *args;
+    int args_len; /* behind the name; the first is a space, unless it is a ticket */
+    int (*run)(struct gn_cli *cli);
+} actions[] = {
+    {"new", "", 0, space_new},          {"join", " TICKET|-", 1, space_join}, {"list", "", 0, space_list},
+    {"export", " ID", 1, space_export}, {"writers", " ID", 1, space_writers}, {"revoke", " ID WRITER", 2, space_revoke},
+    {"leave", " ID", 1, space_leave},
+};
+
+const char *gn_cli_space_action(size_t index)
+{
+    return index < GN_ARRAY_LEN(actions) ? actions[index].name : NULL;
+}
+
+int gn_cli_cmd_kv_space(struct gn_cli *cli)
+{
+    for (size_t i = 0; i < GN_ARRAY_LEN(actions); i++) {
+        if (strcmp(cli->args[0], actions[i].name) != 0)
+            continue;
+        if (cli->args_len != 1 + actions[i].args_len)
+            return gn_cli_fail(GN_EXIT_USAGE, "use 'ghostnet kv space %s%s'", actions[i].name, actions[i].args);
+        int code = actions[i].args_len > 0 && actions[i].run != space_join ? read_id(cli->args[1], "space") : 0;
+        return code ? code : actions[i].run(cli);
+    }
+    return gn_cli_fail(GN_EXIT_USAGE, "'%.40s' is nothing to do with a space: see 'ghostnet help kv space'",
+                       cli->args[0]);
+}
+
+/* ---- watch ---- */
+
+static enum gn_err on_change(void *data, struct gn_slice line)
+{
+    struct gn_cli *cli = data;
+    json_t *message = json_loadb((const char *)line.data, line.len, 0, NULL);
+    const json_t *change = json_object_get(message, "data");
+    if (!message)
+        return GN_E_MALFORMED;
+    if (strcmp(gn_cli_text(message, "type"), "dropped") == 0) {
+        gn_cli_say(cli, "changes that were not shown, because they came faster than they were read: %.0f",
+                   gn_cli_number(change, "events"));
+    } else if (cli->json) {
+        gn_cli_print_json(change);
+    } else {
+        char key[1100], value[200];
+        const json_t *text = json_object_get(change, "value");
+        gn_cli_sanitize(key, sizeof key, gn_cli_text(change, "key"));
+        gn_cli_sanitize(value, sizeof value, json_is_string(text) ? json_string_value(text) : "(not a text)");
+        if (json_is_true(json_object_get(change, "deleted")))
+            (void)printf("%.0f  del %s\n", gn_cli_number(change, "cursor"), key);
+        else
+            (void)printf("%.0f  put %s = %s\n", gn_cli_number(change, "cursor"), key, value);
+    }
+    json_decref(message);
+    return gn_cli_end_line(cli);
+}
+
+int gn_cli_cmd_kv_watch(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    const char *space = gn_cli_value(cli, "space"), *after = gn_cli_value(cli, "after");
+    char id[GN_ID_TEXT_LEN + 1] = "own";
+    if (space && gn_cli_read_id(id, space))
+        return gn_cli_fail(GN_EXIT_USAGE, "--space '%.80s' is not an id: it has 52 characters", space);
+    if (after && (strspn(after, "0123456789") != strlen(after) || !*after))
+        return gn_cli_fail(GN_EXIT_USAGE, "--after '%.40s' is no cursor: use a number, 0 = from the beginning", after);
+    gn_rpc_target_init(&target, "/v1/kv/");
+    gn_rpc_target_segment(&target, gn_slice_str(id));
+    gn_rpc_target_raw(&target, "/watch");
+    if (cli->args_len)
+        gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
+    if (after)
+        gn_rpc_target_query(&target, "after", gn_slice_str(after));
+    struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
+    struct gn_rpc_request request = {.method = "GET",
+                                     .target = target.text,
+                                     .headers = &accept,
+                                     .headers_len = 1,
+                                     .interruptible = true,
+                                     .on_line = on_change,
+                                     .data = cli};
+    return gn_cli_listen(cli, &request);
+}

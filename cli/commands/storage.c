@@ -1,0 +1,170 @@
+/* cli/commands/storage.c - files --pin, --gc, --check: what stays on the disk, and whether it is still right. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "base/units.h"
+#include "cli/commands/cmd.h"
+
+#define NAME_SHOWN 256U
+#define REPAIR_POLL_US 100000U
+#define REPAIR_PATIENCE GN_SECONDS(15) /* without a provider; the transfer then continues in the background */
+
+static const struct gn_cli_ids roots = {
+    .target = "/v1/files", .array = "files", .member = "root", .what = "root", .command = "files"};
+
+bool gn_cli_is_storage(const struct gn_cli *cli)
+{
+    return gn_cli_value(cli, "pin") || gn_cli_value(cli, "unpin") || gn_cli_value(cli, "gc") ||
+           gn_cli_value(cli, "check");
+}
+
+/* Takes body. */
+static int post_json(struct gn_cli *cli, const char *target, json_t *body, gn_time_us timeout, json_t **answer)
+{
+    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
+    json_decref(body);
+    if (!text)
+        return gn_cli_fail(GN_EXIT_USAGE, "files: no text in UTF-8, or no memory");
+    struct gn_rpc_request request = {.method = "POST", .target = target, .body = gn_slice_str(text)};
+    const int code = gn_cli_request(cli, &request, timeout, NULL, answer);
+    free(text);
+    return code;
+}
+
+static int pin_file(struct gn_cli *cli, const char *which, bool pinned)
+{
+    char target[128], root[GN_ID_TEXT_LEN + 1] = "";
+    int code = gn_cli_take_id(cli, root, which, &roots);
+    (void)snprintf(target, sizeof target, "/v1/files/%.52s/pin", root);
+    return code ? code : post_json(cli, target, json_pack("{s:b}", "pinned", (int)pinned), GN_SECONDS(10), NULL);
+}
+
+static void print_list(const json_t *files, const char *what)
+{
+    char size[GN_UNITS_TEXT_MAX], name[NAME_SHOWN];
+    const json_t *file = NULL;
+    size_t i = 0;
+    json_array_foreach(files, i, file)
+    {
+        gn_units_show_size(size, (uint64_t)gn_cli_number(file, "size"));
+        gn_cli_sanitize(name, sizeof name, gn_cli_text(file, "name"));
+        (void)printf("%s  %-9s %10s  %s\n", gn_cli_text(file, "root"), what, size, name);
+    }
+}
+
+static int collect_garbage(struct gn_cli *cli)
+{
+    const bool dry = gn_cli_value(cli, "dry-run") != NULL;
+    json_t *answer = NULL;
+    json_t *body = json_pack("{s:b,s:b}", "dry_run", (int)dry, "force", gn_cli_value(cli, "force") != NULL);
+    if (body && gn_cli_value(cli, "keep"))
+        (void)json_object_set_new(body, "keep", json_string(gn_cli_value(cli, "keep")));
+    const int code = post_json(cli, "/v1/storage/clean", body, GN_MINUTES(30), &answer);
+    if (code)
+        return code;
+    const json_t *alone = json_object_get(answer, "only_here");
+    if (cli->json) {
+        gn_cli_print_json(answer);
+    } else {
+        print_list(json_object_get(answer, "removed"), dry ? "would go" : "removed");
+        print_list(alone, "only here");
+    }
+    if (json_array_size(alone) > 0)
+        gn_cli_say(cli, "%zu stay, since nobody else was found who has them: --force removes them, too",
+                   json_array_size(alone));
+    else if (json_array_size(json_object_get(answer, "removed")) == 0)
+        gn_cli_say(cli, "nothing to remove");
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}
+
+/* Waits until a repair ends, or until it has been without a provider at `give_up_at`. Returns an exit code. */
+static int wait_for_repair(struct gn_cli *cli, json_int_t id, gn_time_us *give_up_at)
+{
+    char target[64], name[NAME_SHOWN], why[2U * NAME_SHOWN];
+    int code = -1;
+    (void)snprintf(target, sizeof target, "/v1/transfers/%lld", (long long)id);
+    while (code < 0) {
+        json_t *transfer = NULL;
+        struct gn_rpc_request request = {.method = "GET", .target = target};
+        const int failed = gn_cli_request(cli, &request, GN_SECONDS(10), NULL, &transfer);
+        if (failed)
+            return failed;
+        const char *state = gn_cli_text(transfer, "state");
+        const json_t *error = json_object_get(transfer, "error");
+        gn_cli_sanitize(name, sizeof name, gn_cli_text(transfer, "name"));
+        gn_cli_sanitize(why, sizeof why, gn_cli_text(json_is_object(error) ? error : transfer, "detail"));
+        if (strcmp(state, "done") == 0)
+            code = GN_EXIT_DONE;
+        else if (json_is_object(error))
+            code = gn_cli_fail(GN_EXIT_FAILED, "cannot repair %s: %s", name, why);
+        else if (strcmp(state, "searching") != 0)
+            *give_up_at = gn_os_clock_now() + REPAIR_PATIENCE;
+        else if (gn_os_clock_now() >= *give_up_at)
+            code = gn_cli_fail(GN_EXIT_FAILED, "%s is not repaired yet, and the node keeps trying: %s", name, why);
+        json_decref(transfer);
+        if (code < 0)
+            (void)usleep(REPAIR_POLL_US);
+    }
+    return code;
+}
+
+static int wait_for_repairs(struct gn_cli *cli, const json_t *transfers)
+{
+    gn_time_us give_up_at = gn_os_clock_now() + REPAIR_PATIENCE;
+    const json_t *id = NULL;
+    size_t i = 0;
+    int code = GN_EXIT_DONE;
+    json_array_foreach(transfers, i, id)
+    {
+        const int one = wait_for_repair(cli, json_integer_value(id), &give_up_at);
+        if (one && one != GN_EXIT_FAILED)
+            return one;
+        code = one ? one : code;
+    }
+    if (!code && i > 0)
+        gn_cli_say(cli, "the repair is complete. Each replaced file was kept as NAME.before-repair");
+    return code;
+}
+
+static int check_files(struct gn_cli *cli)
+{
+    char size[GN_UNITS_TEXT_MAX], path[PATH_MAX];
+    json_t *answer = NULL;
+    const json_t *item = NULL;
+    size_t i = 0;
+    int code = post_json(cli, "/v1/storage/check", json_pack("{s:b}", "repair", gn_cli_value(cli, "repair") != NULL),
+                         GN_HOURS(24), &answer);
+    if (code)
+        return code;
+    const double damaged = gn_cli_number(answer, "damaged_files"), repairing = gn_cli_number(answer, "repairing");
+    gn_units_show_size(size, (uint64_t)gn_cli_number(answer, "bytes"));
+    if (cli->json)
+        gn_cli_print_json(answer);
+    json_array_foreach(json_object_get(answer, "damaged"), i, item)
+    {
+        gn_cli_sanitize(path, sizeof path, gn_cli_text(item, "path"));
+        if (!cli->json)
+            (void)printf("%s  damaged  %s\n", gn_cli_text(item, "root"), path);
+    }
+    gn_cli_say(cli, "%.0f files, %s, %.0f damaged%s", gn_cli_number(answer, "files"), size, damaged,
+               repairing > 0 ? ". Fetching them again"
+               : damaged > 0 && !gn_cli_value(cli, "repair")
+                   ? ". Run 'ghostnet files --check --repair' to fetch them again"
+                   : "");
+    code = damaged > 0 && repairing == 0 ? GN_EXIT_FAILED : wait_for_repairs(cli, json_object_get(answer, "transfers"));
+    json_decref(answer);
+    return code;
+}
+
+int gn_cli_storage(struct gn_cli *cli)
+{
+    if (gn_cli_value(cli, "pin"))
+        return pin_file(cli, gn_cli_value(cli, "pin"), true);
+    if (gn_cli_value(cli, "unpin"))
+        return pin_file(cli, gn_cli_value(cli, "unpin"), false);
+    return gn_cli_value(cli, "gc") ? collect_garbage(cli) : check_files(cli);
+}

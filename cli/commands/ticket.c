@@ -1,0 +1,51 @@
+/* cli/commands/ticket.c - a ticket from an argument or stdin. */
+#include "cli/commands/ticket.h"
+
+#include <sodium.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/pasted.h"
+#include "cli/commands/cmd.h"
+
+#define SCHEME "ghostspace:"
+#define TICKET_MAX 4096U
+
+bool gn_cli_is_ticket(const char *text)
+{
+    char body[TICKET_MAX + 1U];
+    size_t len = 0;
+    const bool is = strcmp(text, "-") == 0 || !gn_pasted_link(body, &len, sizeof body, SCHEME, gn_slice_str(text));
+    sodium_memzero(body, sizeof body);
+    return is;
+}
+
+int gn_cli_ticket(char **out, const char *argument)
+{
+    static const char scheme[] = SCHEME;
+    uint8_t *data = NULL;
+    size_t len = 0, body = 0;
+    *out = NULL;
+    int code = gn_cli_read_value(&data, &len, argument, TICKET_MAX);
+    if (code)
+        return code;
+    char *ticket = malloc(sizeof scheme + TICKET_MAX + 1U);
+    const enum gn_err err =
+        !ticket ? GN_E_NO_MEMORY
+                : gn_pasted_link(ticket + sizeof scheme - 1, &body, TICKET_MAX + 1U, SCHEME, gn_slice_of(data, len));
+    sodium_memzero(data, len);
+    free(data);
+    if (!err) {
+        memcpy(ticket, scheme, sizeof scheme - 1);
+        *out = ticket;
+        return GN_EXIT_DONE;
+    }
+    free(ticket);
+    if (gn_cli_is_link(argument))
+        return gn_cli_fail(GN_EXIT_USAGE, "expected a space ticket, got a file link. Use 'ghostnet fetch LINK'");
+    if (body == 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "stdin has no ticket: 'ghostnet kv space export ID' makes one");
+    return gn_cli_fail(GN_EXIT_USAGE, "this is not a ticket: it begins with " SCHEME);
+}

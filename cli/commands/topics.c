@@ -1,0 +1,144 @@
+/* cli/commands/topics.c - publish, subscribe, topics. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/commands/cmd.h"
+#include "node/topics/topics.h"
+#include "overlay/gossip/gossip.h"
+
+#define PUBLISH_TIMEOUT GN_SECONDS(20) /* a search for members is in it */
+#define SHOWN_MAX 4096U                /* bytes of a message on a line for people */
+#define NAME_SHOWN 256U
+#define ID_SHOWN 8 /* characters of the publisher */
+
+static int topic_target(struct gn_rpc_target *target, const char *topic)
+{
+    if (!*topic || strlen(topic) > GN_TOPICS_NAME_MAX)
+        return gn_cli_fail(GN_EXIT_USAGE, "a topic's name has 1 to %u characters", GN_TOPICS_NAME_MAX);
+    gn_rpc_target_init(target, "/v1/topics/");
+    gn_rpc_target_segment(target, gn_slice_str(topic));
+    return GN_EXIT_DONE;
+}
+
+int gn_cli_cmd_publish(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    uint8_t *data = NULL;
+    size_t len = 0;
+    json_t *answer = NULL;
+    int code = topic_target(&target, cli->args[0]);
+    if (!code && (cli->args_len < 2 || strcmp(cli->args[1], "-") == 0))
+        code = gn_cli_expect_stdin(cli, "the message");
+    if (!code)
+        code = gn_cli_read_value(&data, &len, cli->args_len > 1 ? cli->args[1] : NULL, GN_GOSSIP_MESSAGE_MAX);
+    if (code)
+        return code;
+    struct gn_rpc_request request = {.method = "POST",
+                                     .target = target.text,
+                                     .content_type = "application/octet-stream",
+                                     .body = gn_slice_of(data, len)};
+    code = gn_cli_request(cli, &request, PUBLISH_TIMEOUT, NULL, &answer);
+    free(data);
+    if (code)
+        return code;
+    double neighbours = gn_cli_number(answer, "neighbours");
+    if (cli->json)
+        gn_cli_print_json(answer);
+    else if (neighbours > 0)
+        gn_cli_say(cli, "published through %.0f neighbour%s", neighbours, gn_cli_plural(neighbours));
+    else
+        gn_cli_say(cli, "published, but nobody else is subscribed to '%.60s' now", cli->args[0]);
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}
+
+/* For people one line: the publisher, and the message. */
+static void print_message(const json_t *message)
+{
+    char text[SHOWN_MAX];
+    const char *data = json_string_value(json_object_get(message, "text"));
+    gn_cli_sanitize(text, sizeof text, data ? data : gn_cli_text(message, "hex"));
+    if (gn_cli_number(message, "missed") > 0)
+        (void)fprintf(stderr, "(messages of %.*s that are missing: %.0f)\n", ID_SHOWN,
+                      gn_cli_text(message, "publisher"), gn_cli_number(message, "missed"));
+    (void)printf("%.*s %s\n", ID_SHOWN, gn_cli_text(message, "publisher"), text);
+}
+
+/* The node drops events when this command reads too slowly. In JSON the loss is a line with `missed` and no message.
+ * It is printed immediately, because another message may never arrive. */
+static void print_dropped(const struct gn_cli *cli, const json_t *notice)
+{
+    const double events = gn_cli_number(notice, "events");
+    json_t *line = cli->json ? json_pack("{s:I}", "missed", (json_int_t)events) : NULL;
+    if (line)
+        gn_cli_print_json(line);
+    json_decref(line);
+    gn_cli_say(cli, "%.0f message%s lost because the output was read too slowly", events, gn_cli_plural(events));
+}
+
+static enum gn_err on_line(void *data, struct gn_slice line)
+{
+    struct gn_cli *cli = data;
+    json_t *event = json_loadb((const char *)line.data, line.len, 0, NULL);
+    const char *type = gn_cli_text(event, "type");
+    const json_t *what = json_object_get(event, "data");
+    if (!event)
+        return GN_E_MALFORMED;
+    if (strcmp(type, "message") == 0 && cli->json)
+        gn_cli_print_json(what);
+    else if (strcmp(type, "message") == 0)
+        print_message(what);
+    else if (strcmp(type, "neighbours") == 0 && *gn_cli_text(what, "trouble"))
+        gn_cli_say(cli, "%s", gn_cli_text(what, "trouble"));
+    else if (strcmp(type, "neighbours") == 0 && cli->verbose)
+        gn_cli_say(cli, "%.0f neighbour%s", gn_cli_number(what, "count"), gn_cli_plural(gn_cli_number(what, "count")));
+    else if (strcmp(type, "dropped") == 0)
+        print_dropped(cli, what);
+    json_decref(event);
+    return gn_cli_end_line(cli);
+}
+
+int gn_cli_cmd_subscribe(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
+    int code = topic_target(&target, cli->args[0]);
+    if (code)
+        return code;
+    struct gn_rpc_request request = {
+        .method = "GET", .target = target.text, .headers = &accept, .headers_len = 1, .on_line = on_line, .data = cli};
+    return gn_cli_listen(cli, &request);
+}
+
+static void print_topic(const char *name, const json_t *topic)
+{
+    const size_t neighbours = json_array_size(json_object_get(topic, "neighbours"));
+    const double messages = gn_cli_number(topic, "delivered");
+    (void)printf("%-24s %2zu neighbour%s, %.0f message%s, %.0f missed\n", name, neighbours,
+                 gn_cli_plural((double)neighbours), messages, gn_cli_plural(messages), gn_cli_number(topic, "missed"));
+}
+
+int gn_cli_cmd_topics(struct gn_cli *cli)
+{
+    json_t *answer = NULL, *topic = NULL;
+    size_t i = 0;
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/topics"}, GN_SECONDS(5),
+                              NULL, &answer);
+    if (code)
+        return code;
+    json_array_foreach(json_object_get(answer, "topics"), i, topic)
+    {
+        char name[NAME_SHOWN];
+        gn_cli_sanitize(name, sizeof name,
+                        *gn_cli_text(topic, "name") ? gn_cli_text(topic, "name") : gn_cli_text(topic, "id"));
+        if (cli->json)
+            gn_cli_print_json(topic);
+        else
+            print_topic(name, topic);
+    }
+    if (i == 0)
+        gn_cli_say(cli, "no topics: 'ghostnet subscribe TOPIC'");
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}

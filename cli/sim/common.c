@@ -1,0 +1,131 @@
+/* cli/sim/common.c - what several commands need: options, interrupts, violations. */
+#include <errno.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/units.h"
+#include "cli/sim/cli_sim.h"
+#include "cli/sim/os_children.h"
+#include "rpc/json/json.h"
+
+/* ---- Interrupts ---- */
+
+static void fill_interrupt_signals(sigset_t *set)
+{
+    (void)sigemptyset(set);
+    (void)sigaddset(set, SIGINT);
+    (void)sigaddset(set, SIGTERM);
+}
+
+void gn_cli_sim_hold_interrupts(void)
+{
+    sigset_t set;
+
+    fill_interrupt_signals(&set);
+    (void)sigprocmask(SIG_BLOCK, &set, NULL);
+}
+
+bool gn_cli_sim_is_interrupted(void)
+{
+    sigset_t set;
+
+    fill_interrupt_signals(&set);
+    return sigtimedwait(&set, NULL, &(struct timespec){0}) > 0;
+}
+
+/* ---- Options ---- */
+
+bool gn_cli_sim_take_number(const struct gn_cli *cli, const char *name, uint64_t *out, uint64_t least, uint64_t most)
+{
+    const char *text = gn_cli_value(cli, name);
+    char *end = NULL;
+
+    if (!text) {
+        return true;
+    }
+    errno = 0;
+    unsigned long long number = strtoull(text, &end, 10);
+    if (*text < '0' || *text > '9' || *end != '\0' || errno != 0 || number < least || number > most) {
+        (void)gn_cli_fail(GN_EXIT_USAGE, "--%s '%.40s' is not a number from %" PRIu64 " to %" PRIu64, name, text, least,
+                          most);
+        return false;
+    }
+    *out = number;
+    return true;
+}
+
+bool gn_cli_sim_take_limits(const struct gn_cli *cli, uint64_t *out)
+{
+    const char *memory = gn_cli_value(cli, "memory");
+
+    if (cli->timeout_us > 0) {
+        (void)gn_cli_fail(GN_EXIT_USAGE,
+                          "--timeout is for commands that ask a node: %s ends with its plan, or by Ctrl-C",
+                          cli->command->name);
+        return false;
+    }
+    if (memory && (gn_units_parse_size(out, memory, strlen(memory)) != GN_OK || *out == 0)) {
+        (void)gn_cli_fail(GN_EXIT_USAGE, "--memory '%.40s' is not a size: use 512MiB or 4GiB", memory);
+        return false;
+    }
+    return true;
+}
+
+bool gn_cli_sim_take_jobs(const struct gn_cli *cli, uint64_t *out)
+{
+    long processors = sysconf(_SC_NPROCESSORS_ONLN);
+
+    *out = processors < 1 ? 1 : processors < (long)GN_CHILDREN_MAX ? (uint64_t)processors : GN_CHILDREN_MAX;
+    return gn_cli_sim_take_number(cli, "jobs", out, 1, GN_CHILDREN_MAX);
+}
+
+/* What runs of topics and spaces cannot do. */
+static const char *const others[] = {"fidelity", "threads",   "warm",   "record",   "keep", "only-plan",
+                                     "ladder",   "events-of", "report", "baseline", NULL};
+
+bool gn_cli_sim_is_plain(const struct gn_cli *cli, const char *scenario)
+{
+    for (size_t i = 0; others[i]; i++)
+        if (gn_cli_value(cli, others[i])) {
+            (void)gn_cli_fail(GN_EXIT_USAGE, "--%s is for the scenarios of the DHT, not for %s", others[i], scenario);
+            return false;
+        }
+    return true;
+}
+
+/* ---- Violations ---- */
+
+void gn_cli_sim_print_violations(const struct gn_sim_claims *c)
+{
+    for (size_t i = 0; i < c->failures_len; i++)
+        (void)fprintf(stderr, "violated: %s at %.3f s: %s\n", c->failures[i].invariant, (double)c->failures[i].at / 1e6,
+                      c->failures[i].text);
+    if (c->violated > c->failures_len)
+        (void)fprintf(stderr, "and %" PRIu64 " more\n", c->violated - c->failures_len);
+}
+
+json_t *gn_cli_sim_invariants_json(const struct gn_sim_claims *c)
+{
+    json_t *list = json_array();
+    for (size_t i = 0; i < c->failures_len; i++)
+        (void)json_array_append_new(list, json_pack("{s:s,s:f,s:s}", "invariant", c->failures[i].invariant, "at_s",
+                                                    (double)c->failures[i].at / 1e6, "text", c->failures[i].text));
+    return json_pack("{s:I,s:I,s:o}", "checked", (json_int_t)c->checked, "violated", (json_int_t)c->violated,
+                     "failures", list);
+}
+
+int gn_cli_sim_put_json(const json_t *document)
+{
+    char *text = document ? json_dumps(document, GN_JSON_PRINTED) : NULL;
+    if (!text)
+        return gn_cli_fail(GN_EXIT_FAILED, "out of memory: the report was not written");
+    (void)puts(text);
+    free(text);
+    return GN_EXIT_DONE;
+}

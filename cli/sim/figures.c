@@ -1,0 +1,279 @@
+/* cli/sim/figures.c - the figures of a run, for people and for programs. */
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+
+#include "cli/sim/cli_sim.h"
+
+/* ---- For people ---- */
+
+static double percent_of(uint64_t part, uint64_t whole)
+{
+    return whole > 0 ? 100.0 * (double)part / (double)whole : 100.0;
+}
+
+static void print_traffic(const struct gn_sim_report *r)
+{
+    const char *before = ":";
+
+    (void)printf("  traffic     %" PRIu64 " bytes a node and second", r->traffic_bytes_per_node_s);
+    for (unsigned i = 0; i < GN_WHYS; i++) {
+        if (r->traffic_for[i] >= 500U) {
+            (void)printf("%s %s %.0f", before, gn_overlay_why((enum gn_query_why)i), (double)r->traffic_for[i] / 1e3);
+            before = ",";
+        }
+    }
+    (void)putchar('\n');
+}
+
+static void print_sealing(const struct gn_sim_report *r)
+{
+    if (r->fidelity != GN_WORLD_MODEL) {
+        (void)printf("  sealing     %" PRIu64 " key agreements, %" PRIu64 " epochs turned over, %" PRIu64
+                     " REKEY, %" PRIu64 " RETRY, %" PRIu64 " queries repeated for them\n",
+                     r->agreed, r->epochs, r->rekeys, r->retries, r->repeated);
+    }
+}
+
+static void print_streams(const struct gn_sim_report *r)
+{
+    const struct gn_world_streams *s = &r->streams;
+
+    if (r->fidelity == GN_WORLD_QUIC) {
+        (void)printf(
+            "  quic        %" PRIu64 " of %" PRIu64 " queries answered on streams; %" PRIu64 " of %" PRIu64
+            " connections stood, %" PRIu64 " resumed, %" PRIu64 " lost; %" PRIu64 " packets, %" PRIu64 " sent again\n",
+            s->answered, r->stream_queries, s->connected, s->dials, s->resumed, s->broken, s->packets, s->repeated);
+    }
+}
+
+static void print_faults(const struct gn_sim_report *r)
+{
+    if (r->burst_lost + r->overflowed + r->narrowed > 0) {
+        (void)printf("  lines       %" PRIu64 " lost in bursts, %" PRIu64 " dropped by full queues, %" PRIu64
+                     " larger than the MTU\n",
+                     r->burst_lost, r->overflowed, r->narrowed);
+    }
+    if (r->nat_refused + r->slept > 0) {
+        (void)printf("  NATs        %" PRIu64 " packets kept out; %" PRIu64 " came to machines that sleep\n",
+                     r->nat_refused, r->slept);
+    }
+    if (r->disk_errors + r->disk_forgotten + r->disk_torn + r->disk_rotten + r->disk_spared > 0) {
+        (void)printf("  disks       %" PRIu64 " errors, %" PRIu64 " writes forgotten, %" PRIu64 " torn, %" PRIu64
+                     " records rotten, %" PRIu64 " last copies spared\n",
+                     r->disk_errors, r->disk_forgotten, r->disk_torn, r->disk_rotten, r->disk_spared);
+    }
+}
+
+/* Each that did not find the nearest node, or was not judged, by name. */
+static void print_other_lookups(const struct gn_sim_report *r)
+{
+    const struct {
+        uint64_t count;
+        const char *what;
+    } others[] = {{r->lookups_judged - r->lookups_succeeded - r->lookups_failed, "found another node"},
+                  {r->lookups_failed, "found none"},
+                  {r->lookups_died, "not judged: their nodes went"},
+                  {r->lookups_slept, "not judged: their nodes slept"},
+                  {r->lookups_alone, "not judged: there was no other node"},
+                  {r->lookups_unjoined, "not begun: their nodes had not joined"}};
+    const char *before = "              ";
+
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        if (others[i].count > 0) {
+            (void)printf("%s%" PRIu64 " %s", before, others[i].count, others[i].what);
+            before = "; ";
+        }
+    }
+    if (before[0] == ';') {
+        (void)putchar('\n');
+    }
+}
+
+static void print_pace(const struct gn_cli_sim_pace *p, unsigned shards)
+{
+    char on[32] = "of processor time";
+    double took = (double)((shards > 1U ? p->took_us : p->cpu_us) + 1U) / 1e6;
+
+    if (shards > 1U) {
+        (void)snprintf(on, sizeof on, "on %u threads", shards);
+    }
+    if (p->virtual_us > 0) {
+        (void)printf("  after joining %.1f s virtual in %.2f s %s: %.1f x real time, %.0f events a second\n",
+                     (double)p->virtual_us / 1e6, took, on, (double)p->virtual_us / 1e6 / took,
+                     (double)p->events / took);
+    }
+}
+
+void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
+{
+    const struct gn_sim_report *r = &o->report;
+    double wall = (double)o->took / 1e6, virtual_s = (double)r->virtual_us / 1e6;
+
+    (void)printf("%s: %u nodes, seed %" PRIu64 "\n", r->scenario, r->nodes, r->seed);
+    (void)printf("  time        %.1f s virtual in %.2f s: %.1f x real time\n", virtual_s, wall, virtual_s / wall);
+    (void)printf("  events      %" PRIu64 ", %.0f a second; trace hash %016" PRIx64 "\n", r->events,
+                 (double)r->events / wall, r->trace_hash);
+    print_pace(&o->measured, r->shards);
+    (void)printf("  memory      %" PRIu64 " bytes a node at most\n", r->bytes_per_node);
+    (void)printf("  nodes       %u up, %" PRIu64 " starts, %" PRIu64 " crashes\n", r->nodes_up, r->starts, r->stops);
+    (void)printf("  packets     %" PRIu64 " sent, %" PRIu64 " lost, %" PRIu64 " twice, %" PRIu64 " damaged, %" PRIu64
+                 " refused for damage, %" PRIu64 " cut off\n",
+                 r->sent, r->lost, r->duplicated, r->corrupted, r->refused, r->cut);
+    print_traffic(r);
+    if (r->warm_up_us > 0) {
+        (void)printf("  warm-up     %.1f min in which nodes came and went before, with %" PRIu64
+                     " lookups: not in lookups, traffic and values\n",
+                     (double)r->warm_up_us / 60e6, r->lookups_early);
+    }
+    if (r->lookups_judged > 0) {
+        (void)printf("  lookups     %" PRIu64 ", %.2f %% right, p50 %.0f ms, p95 %.0f ms, %.2f hops\n",
+                     r->lookups_judged, percent_of(r->lookups_succeeded, r->lookups_judged), (double)r->p50_us / 1e3,
+                     (double)r->p95_us / 1e3, (double)r->mean_hops_milli / 1e3);
+    }
+    print_other_lookups(r);
+    print_faults(r);
+    if (r->heals.ended > 0) {
+        (void)printf("  partitions  %u ended; one network again after %u, within %.0f s and %.1f kB a node\n",
+                     r->heals.ended, r->heals.whole, (double)r->heals.most_us / 1e6, (double)r->heals.bytes / 1e3);
+    }
+    if (r->puts_started > 0) {
+        (void)printf("  values      %" PRIu64 " of %" PRIu64 " puts acknowledged, %" PRIu64 " of %" PRIu64
+                     " reads found theirs, %" PRIu64 " lost (%" PRIu64 " of them as all that held them crashed)\n",
+                     r->values_acknowledged, r->puts_started, r->gets_succeeded, r->gets_started,
+                     r->values_lost + r->values_orphaned, r->values_orphaned);
+        (void)printf("  replicas    %.1f %% of the 16 closest nodes hold their values at the end\n",
+                     percent_of(r->replicas_there, r->replicas_wanted));
+    }
+    if (r->hostile > 0) {
+        (void)printf("  hostile     %u nodes, asked %" PRIu64 " times, took and dropped %" PRIu64
+                     " writes, denied %" PRIu64 " reads; %" PRIu64 " alarms\n",
+                     r->hostile, r->hostile_asked, r->hostile_swallowed, r->hostile_denied, r->density_alarms);
+    }
+    print_sealing(r);
+    print_streams(r);
+    (void)printf("  invariants  %" PRIu64 " checks, %" PRIu64 " violated\n", r->claims.checked, r->claims.violated);
+    struct gn_cli_sim_demands demands;
+    gn_cli_sim_demands(&demands, o);
+    gn_cli_sim_print_demands(&demands);
+}
+
+/* ---- For programs ---- */
+
+static json_t *packets_json(const struct gn_sim_report *r)
+{
+    return json_pack("{s:I,s:I,s:I,s:I,s:I,s:I}", "sent", (json_int_t)r->sent, "lost", (json_int_t)r->lost,
+                     "duplicated", (json_int_t)r->duplicated, "damaged", (json_int_t)r->corrupted, "refused",
+                     (json_int_t)r->refused, "cut", (json_int_t)r->cut);
+}
+
+static json_t *traffic_json(const struct gn_sim_report *r)
+{
+    json_t *object = json_object();
+
+    for (unsigned i = 0; i < GN_WHYS; i++) {
+        (void)json_object_set_new(object, gn_overlay_why((enum gn_query_why)i),
+                                  json_real((double)r->traffic_for[i] / 1e3));
+    }
+    return object;
+}
+
+static json_t *faults_json(const struct gn_sim_report *r)
+{
+    return json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I}", "burst_lost", (json_int_t)r->burst_lost, "overflowed",
+                     (json_int_t)r->overflowed, "narrowed", (json_int_t)r->narrowed, "nat_refused",
+                     (json_int_t)r->nat_refused, "slept", (json_int_t)r->slept, "disk_errors",
+                     (json_int_t)r->disk_errors, "disk_forgotten", (json_int_t)r->disk_forgotten, "disk_torn",
+                     (json_int_t)r->disk_torn, "disk_rotten", (json_int_t)r->disk_rotten, "disk_spared",
+                     (json_int_t)r->disk_spared);
+}
+
+static json_t *sealing_json(const struct gn_sim_report *r)
+{
+    return json_pack("{s:s,s:I,s:I,s:I,s:I,s:I,s:I,s:I}", "fidelity", gn_world_fidelity_name(r->fidelity), "agreed",
+                     (json_int_t)r->agreed, "epochs", (json_int_t)r->epochs, "rekeys", (json_int_t)r->rekeys, "retries",
+                     (json_int_t)r->retries, "repeated", (json_int_t)r->repeated, "unsealed", (json_int_t)r->unsealed,
+                     "forged", (json_int_t)r->forged);
+}
+
+static json_t *streams_json(const struct gn_sim_report *r)
+{
+    const struct gn_world_streams *s = &r->streams;
+
+    return json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I}", "queries", (json_int_t)r->stream_queries, "answered",
+                     (json_int_t)s->answered, "dials", (json_int_t)s->dials, "connected", (json_int_t)s->connected,
+                     "resumed", (json_int_t)s->resumed, "lost", (json_int_t)s->broken, "packets",
+                     (json_int_t)s->packets, "packets_repeated", (json_int_t)s->repeated);
+}
+
+static json_t *partitions_json(const struct gn_sim_report *r)
+{
+    return json_pack("{s:I,s:I,s:f,s:I}", "ended", (json_int_t)r->heals.ended, "whole", (json_int_t)r->heals.whole,
+                     "whole_s", (double)r->heals.most_us / 1e6, "bytes_per_node", (json_int_t)r->heals.bytes);
+}
+
+static json_t *hostile_json(const struct gn_sim_report *r)
+{
+    return json_pack("{s:I,s:I,s:I,s:I,s:I}", "nodes", (json_int_t)r->hostile, "asked", (json_int_t)r->hostile_asked,
+                     "swallowed", (json_int_t)r->hostile_swallowed, "denied", (json_int_t)r->hostile_denied, "alarms",
+                     (json_int_t)r->density_alarms);
+}
+
+/* What is in no rate, by name; and what the scenario demands. */
+static bool add_named_losses(json_t *doc, const struct gn_cli_sim_outcome *o)
+{
+    const struct gn_sim_report *r = &o->report;
+    struct gn_cli_sim_demands demands;
+    json_t *lookups = json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I}", "wrong",
+                                (json_int_t)(r->lookups_judged - r->lookups_succeeded - r->lookups_failed), "failed",
+                                (json_int_t)r->lookups_failed, "node_died", (json_int_t)r->lookups_died, "node_slept",
+                                (json_int_t)r->lookups_slept, "alone", (json_int_t)r->lookups_alone, "not_joined",
+                                (json_int_t)r->lookups_unjoined, "warm_up", (json_int_t)r->lookups_early);
+    bool added = lookups && json_object_update(json_object_get(doc, "lookups"), lookups) == 0;
+
+    json_decref(lookups);
+    gn_cli_sim_demands(&demands, o);
+    return added && json_object_set_new(doc, "warm_up_s", json_real((double)r->warm_up_us / 1e6)) == 0 &&
+           json_object_set_new(json_object_get(doc, "values"), "reads_node_died",
+                               json_integer((json_int_t)r->gets_died)) == 0 &&
+           json_object_set_new(doc, "pass", gn_cli_sim_demands_json(&demands)) == 0;
+}
+
+json_t *gn_cli_sim_figures_json(const struct gn_cli_sim_outcome *o)
+{
+    const struct gn_sim_report *r = &o->report;
+    char hash[17];
+    double wall = (double)o->took / 1e6;
+
+    (void)snprintf(hash, sizeof hash, "%016" PRIx64, r->trace_hash);
+    json_t *doc = json_pack(
+        "{s:s,s:I,s:I,s:f,s:f,s:I,s:f,s:s,s:I,s:o,s:{s:I,s:I,s:I,s:I,s:f,s:f,s:f},s:I}", "scenario", r->scenario,
+        "seed", (json_int_t)r->seed, "nodes", (json_int_t)r->nodes, "virtual_s", (double)r->virtual_us / 1e6, "wall_s",
+        wall, "events", (json_int_t)r->events, "events_per_s", (double)r->events / wall, "trace_hash", hash,
+        "bytes_per_node", (json_int_t)r->bytes_per_node, "invariants", gn_cli_sim_invariants_json(&r->claims),
+        "lookups", "started", (json_int_t)r->lookups_started, "judged", (json_int_t)r->lookups_judged, "succeeded",
+        (json_int_t)r->lookups_succeeded, "exact", (json_int_t)r->lookups_exact, "p50_ms", (double)r->p50_us / 1e3,
+        "p95_ms", (double)r->p95_us / 1e3, "mean_hops", (double)r->mean_hops_milli / 1e3, "traffic_bytes_per_node_s",
+        (json_int_t)r->traffic_bytes_per_node_s);
+    json_t *more = json_pack(
+        "{s:s,s:f,s:b,s:{s:I,s:I,s:I,s:I,s:I,s:I,s:f,s:f,s:f},s:{s:I,s:I,s:I},s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:{s:f,s:f,s:"
+        "f,s:I,s:i}}",
+        "build", gn_cli_sim_build(), "duration_s", (double)r->duration_us / 1e6, "warm", (int)r->warm, "values",
+        "acknowledged", (json_int_t)r->values_acknowledged, "lost", (json_int_t)r->values_lost, "puts",
+        (json_int_t)r->puts_started, "reads", (json_int_t)r->gets_started, "reads_found", (json_int_t)r->gets_succeeded,
+        "orphaned", (json_int_t)r->values_orphaned, "overlap_percent",
+        percent_of(r->replicas_there, r->replicas_wanted), "read_p50_ms", (double)r->read_p50_us / 1e3, "read_p95_ms",
+        (double)r->read_p95_us / 1e3, "churn", "up", (json_int_t)r->nodes_up, "starts", (json_int_t)r->starts,
+        "crashes", (json_int_t)r->stops, "packets", packets_json(r), "partitions", partitions_json(r), "traffic_for",
+        traffic_json(r), "hostile", hostile_json(r), "faults", faults_json(r), "sealing", sealing_json(r), "streams",
+        streams_json(r), "measured", "virtual_s", (double)o->measured.virtual_us / 1e6, "real_s",
+        (double)o->measured.took_us / 1e6, "cpu_s", (double)o->measured.cpu_us / 1e6, "events",
+        (json_int_t)o->measured.events, "threads", (int)r->shards);
+    bool whole = doc && more && json_object_update(doc, more) == 0 && add_named_losses(doc, o);
+    json_decref(more);
+    if (!whole) {
+        json_decref(doc);
+        doc = NULL;
+    }
+    return doc;
+}

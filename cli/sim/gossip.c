@@ -1,0 +1,133 @@
+/* cli/sim/gossip.c - `sim run` of the scenarios of topics: their loop and their report. */
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "base/units.h"
+#include "cli/sim/cli_sim.h"
+#include "sim/models/gossip/trial.h"
+
+#define SHOW_EVERY GN_MS(200)
+
+static int take_options(const struct gn_cli *cli, struct gn_gtrial_options *o)
+{
+    const char *duration = gn_cli_value(cli, "duration");
+    uint64_t nodes = 0;
+    if (!gn_cli_sim_is_plain(cli, o->scenario->name))
+        return GN_EXIT_USAGE;
+    o->seed = 1;
+    if (!gn_cli_sim_take_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_GNET_PLACES_MAX) ||
+        !gn_cli_sim_take_number(cli, "seed", &o->seed, 0, INT64_MAX) || !gn_cli_sim_take_limits(cli, &o->memory_max))
+        return GN_EXIT_USAGE;
+    o->nodes = (uint32_t)nodes;
+    if (duration && (gn_units_parse_duration(&o->duration, duration, strlen(duration)) != GN_OK ||
+                     o->duration < GN_SIM_DURATION_MIN || o->duration > GN_HOURS(168)))
+        return gn_cli_fail(GN_EXIT_USAGE, "--duration '%.40s' is no time from 1m to 168h", duration);
+    return -1;
+}
+
+/* ---- Telling ---- */
+
+static void print_report(const struct gn_gtrial_report *r, double wall)
+{
+    double virtual_s = (double)r->virtual_us / 1e6;
+    (void)printf("%s: %u members, seed %" PRIu64 "\n", r->scenario, r->nodes, r->seed);
+    (void)printf("  time        %.1f s virtual in %.2f s: %.1f x real time\n", virtual_s, wall, virtual_s / wall);
+    (void)printf("  events      %" PRIu64 ", %.0f a second; trace hash %016" PRIx64 "\n", r->events,
+                 (double)r->events / wall, r->trace_hash);
+    (void)printf("  memory      %" PRIu64 " bytes a member at most\n", r->bytes_per_node);
+    (void)printf("  members     %u up, %.2f neighbours each, %u links known to one side only, %u banned\n", r->nodes_up,
+                 (double)r->neighbours_milli / 1e3, r->lopsided, r->banned);
+    (void)printf("  messages    %" PRIu64 ", reach %.4f %% on average, %.4f %% at least\n", r->messages,
+                 (double)r->reach_mean_ppm / 1e4, (double)r->reach_min_ppm / 1e4);
+    (void)printf("  delivery    %.1f hops to the last member, after %.0f ms on average, %.0f ms at most\n",
+                 (double)r->ldh_mean_milli / 1e3, (double)r->last_mean_us / 1e3, (double)r->last_max_us / 1e3);
+    (void)printf("  redundancy  %.4f copies too many for each delivery\n", (double)r->rmr_ppm / 1e6);
+    (void)printf("  traffic     %" PRIu64 " bytes a member and second\n", r->traffic_bytes_per_node_s);
+    (void)printf("  invariants  %" PRIu64 " checks, %" PRIu64 " violated\n", r->claims.checked, r->claims.violated);
+}
+
+/* The members that every scenario has come first; here nothing is looked up. */
+static int print_json(const struct gn_gtrial_report *r, double wall)
+{
+    char hash[17];
+    (void)snprintf(hash, sizeof hash, "%016" PRIx64, r->trace_hash);
+    json_t *doc = json_pack(
+        "{s:s,s:I,s:I,s:f,s:f,s:I,s:f,s:s,s:I,s:o,s:{s:i,s:i,s:i,s:i,s:i},s:I,s:{s:i,s:i}}", "scenario", r->scenario,
+        "seed", (json_int_t)r->seed, "nodes", (json_int_t)r->nodes, "virtual_s", (double)r->virtual_us / 1e6, "wall_s",
+        wall, "events", (json_int_t)r->events, "events_per_s", (double)r->events / wall, "trace_hash", hash,
+        "bytes_per_node", (json_int_t)r->bytes_per_node, "invariants", gn_cli_sim_invariants_json(&r->claims),
+        "lookups", "started", 0, "succeeded", 0, "p50_ms", 0, "p95_ms", 0, "mean_hops", 0, "traffic_bytes_per_node_s",
+        (json_int_t)r->traffic_bytes_per_node_s, "values", "acknowledged", 0, "lost", 0);
+    json_t *more = json_pack("{s:s,s:{s:I},s:I,s:f,s:f,s:f,s:f,s:f,s:f,s:f,s:I,s:I}", "build", gn_cli_sim_build(),
+                             "churn", "up", (json_int_t)r->nodes_up, "messages", (json_int_t)r->messages, "reach_mean",
+                             (double)r->reach_mean_ppm / 1e6, "reach_min", (double)r->reach_min_ppm / 1e6, "rmr",
+                             (double)r->rmr_ppm / 1e6, "ldh_mean", (double)r->ldh_mean_milli / 1e3, "last_mean_ms",
+                             (double)r->last_mean_us / 1e3, "last_max_ms", (double)r->last_max_us / 1e3, "neighbours",
+                             (double)r->neighbours_milli / 1e3, "searches", (json_int_t)r->searches, "banned",
+                             (json_int_t)r->banned);
+    const bool whole = doc && more && json_object_update(doc, more) == 0;
+    int code = gn_cli_sim_put_json(whole ? doc : NULL);
+    json_decref(doc);
+    json_decref(more);
+    return code;
+}
+
+/* ---- Running ---- */
+
+static enum gn_err run_gossip_trial(struct gn_gtrial *t, const struct gn_gtrial_scenario *s, bool show,
+                                    bool *interrupted)
+{
+    gn_time_us shown = gn_os_clock_now();
+    enum gn_err err = GN_OK;
+    gn_cli_sim_hold_interrupts();
+    while (!err && !gn_gtrial_is_over(t) && !*interrupted) {
+        err = gn_gtrial_run(t);
+        *interrupted = gn_cli_sim_is_interrupted();
+        if (show && gn_os_clock_now() - shown >= SHOW_EVERY) {
+            shown = gn_os_clock_now();
+            (void)fprintf(stderr, "\r\033[K%s: %.0f of %.0f s", s->name, (double)gn_gtrial_now(t) / 1e6,
+                          (double)gn_gtrial_end(t) / 1e6);
+            (void)fflush(stderr);
+        }
+    }
+    if (show)
+        (void)fputs("\r\033[K", stderr);
+    return err;
+}
+
+int gn_cli_sim_gossip(struct gn_cli *cli, const struct gn_gtrial_scenario *scenario)
+{
+    struct gn_gtrial_options options = {.scenario = scenario};
+    struct gn_gtrial_report report;
+    struct gn_gtrial *t = NULL;
+    bool interrupted = false;
+    int code = take_options(cli, &options);
+    if (code >= 0)
+        return code;
+    gn_time_us began = gn_os_clock_now();
+    enum gn_err err = gn_gtrial_new(&t, &options);
+    if (!err)
+        err = run_gossip_trial(t, scenario, !cli->quiet && isatty(STDERR_FILENO), &interrupted);
+    if (err) {
+        gn_gtrial_free(t);
+        return gn_cli_fail(GN_EXIT_FAILED, "%s ended: %s: use fewer --nodes, or more --memory", scenario->name,
+                           gn_err_text(err));
+    }
+    gn_gtrial_report(t, &report);
+    gn_gtrial_free(t);
+    double wall = (double)(gn_os_clock_now() - began + 1U) / 1e6;
+    if (cli->json)
+        code = print_json(&report, wall);
+    else
+        print_report(&report, wall);
+    gn_cli_sim_print_violations(&report.claims);
+    if (report.claims.violated > 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "%" PRIu64 " invariants were violated: repeat it with --seed %" PRIu64,
+                           report.claims.violated, report.seed);
+    return interrupted ? GN_EXIT_INTERRUPTED : code > 0 ? code : GN_EXIT_DONE;
+}

@@ -1,0 +1,76 @@
+/* cli/sim/pass.c - what a scenario demands of a run ([pass]), and whether the run shows it. */
+#include <jansson.h>
+#include <stdio.h>
+
+#include "cli/sim/cli_sim.h"
+
+static double share_of(uint64_t part, uint64_t whole)
+{
+    return whole > 0 ? 100.0 * (double)part / (double)whole : 0.0;
+}
+
+static void add_demand(struct gn_cli_sim_demands *d, const char *name, double limit, double value, const char *unit,
+                       bool at_least)
+{
+    if (limit > 0) {
+        d->list[d->len++] = (struct gn_cli_sim_demand){.name = name,
+                                                       .unit = unit,
+                                                       .limit = limit,
+                                                       .value = value,
+                                                       .at_least = at_least,
+                                                       .met = at_least ? value >= limit : value <= limit};
+    }
+}
+
+void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_outcome *o)
+{
+    const struct gn_scenario_pass *p = &o->pass;
+    const struct gn_sim_report *r = &o->report;
+    uint64_t gone = r->values_lost + r->values_orphaned;
+    /* What never happened cannot be good: times of no lookup are endless. */
+    double p50 = r->lookups_judged > 0 ? (double)r->p50_us / 1e3 : 1e12;
+    double p95 = r->lookups_judged > 0 ? (double)r->p95_us / 1e3 : 1e12;
+
+    d->len = 0;
+    add_demand(d, "lookups_right", p->lookups_right / 1e4, share_of(r->lookups_succeeded, r->lookups_judged), "%",
+               true);
+    add_demand(d, "lookup_p50", (double)p->lookup_p50 / 1e3, p50, "ms", false);
+    add_demand(d, "lookup_p95", (double)p->lookup_p95 / 1e3, p95, "ms", false);
+    add_demand(d, "reads_found", p->reads_found / 1e4, share_of(r->gets_succeeded, r->gets_started - r->gets_died), "%",
+               true);
+    add_demand(d, "values_kept", p->values_kept / 1e4, share_of(r->values_acknowledged - gone, r->values_acknowledged),
+               "%", true);
+    add_demand(d, "traffic", (double)p->traffic, (double)r->traffic_bytes_per_node_s, "B/s", false);
+}
+
+const struct gn_cli_sim_demand *gn_cli_sim_first_unmet(const struct gn_cli_sim_demands *d)
+{
+    for (size_t i = 0; i < d->len; i++) {
+        if (!d->list[i].met) {
+            return &d->list[i];
+        }
+    }
+    return NULL;
+}
+
+json_t *gn_cli_sim_demands_json(const struct gn_cli_sim_demands *d)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < d->len; i++) {
+        const struct gn_cli_sim_demand *one = &d->list[i];
+        (void)json_array_append_new(list, json_pack("{s:s,s:f,s:f,s:s,s:b}", "figure", one->name,
+                                                    one->at_least ? "at_least" : "at_most", one->limit, "value",
+                                                    one->value, "unit", one->unit, "met", (int)one->met));
+    }
+    return list;
+}
+
+void gn_cli_sim_print_demands(const struct gn_cli_sim_demands *d)
+{
+    for (size_t i = 0; i < d->len; i++) {
+        const struct gn_cli_sim_demand *one = &d->list[i];
+        (void)printf("  %-11s %s: %.2f %s, %s %g wanted\n", one->met ? "pass" : "FAIL", one->name, one->value,
+                     one->unit, one->at_least ? "at least" : "at most", one->limit);
+    }
+}

@@ -1,0 +1,182 @@
+/* cli/sim/run.c - runs a simulation: the loop with its progress line, the files that are wanted of it, its end. */
+#include <inttypes.h>
+#include <jansson.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "cli/sim/cli_sim.h"
+#include "cli/sim/report.h"
+#include "node/system/os_process.h"
+
+#define NODE_BYTES 14000U     /* of a node, about */
+#define SLICE GN_MS(250)      /* of virtual time between two looks at the clock */
+#define SHOW_EVERY GN_MS(200) /* of real time */
+
+/* ---- The loop ---- */
+
+static void show_progress(struct gn_sim *s, gn_time_us took)
+{
+    struct gn_sim_report r;
+    double seconds = (double)took / 1e6;
+
+    gn_sim_report(s, &r);
+    (void)fprintf(stderr, "\r\033[K%s: %.0f of %.0f s, %.0f x real time, %.0f events/s, %u nodes up", r.scenario,
+                  (double)r.virtual_us / 1e6, (double)gn_sim_end(s) / 1e6, (double)r.virtual_us / 1e6 / seconds,
+                  (double)r.events / seconds, r.nodes_up);
+    (void)fflush(stderr);
+}
+
+static struct gn_cli_sim_pace measure_pace(struct gn_sim *s)
+{
+    struct timespec cpu = {0};
+
+    (void)clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu);
+    return (struct gn_cli_sim_pace){.virtual_us = gn_sim_now(s),
+                                    .took_us = gn_os_clock_now(),
+                                    .cpu_us = GN_SECONDS((uint64_t)cpu.tv_sec) + (uint64_t)cpu.tv_nsec / 1000U,
+                                    .events = gn_sim_events(s)};
+}
+
+/* What was done since `from`. */
+static struct gn_cli_sim_pace pace_since(struct gn_sim *s, const struct gn_cli_sim_pace *from)
+{
+    struct gn_cli_sim_pace now = measure_pace(s);
+
+    return (struct gn_cli_sim_pace){.virtual_us = now.virtual_us - from->virtual_us,
+                                    .took_us = now.took_us - from->took_us,
+                                    .cpu_us = now.cpu_us - from->cpu_us,
+                                    .events = now.events - from->events};
+}
+
+static enum gn_err run_until_over(struct gn_sim *s, bool show, struct gn_cli_sim_outcome *out)
+{
+    gn_time_us began = gn_os_clock_now(), shown = began;
+    struct gn_cli_sim_pace joined = {0};
+    enum gn_err err = GN_OK;
+
+    gn_cli_sim_hold_interrupts();
+    while (err == GN_OK && !gn_sim_is_over(s) && !out->interrupted) {
+        err = gn_sim_run(s, gn_sim_now(s) + SLICE);
+        out->interrupted = gn_cli_sim_is_interrupted();
+        if (joined.virtual_us == 0 && gn_sim_now(s) >= gn_sim_begins(s)) {
+            joined = measure_pace(s);
+        }
+        gn_time_us now = gn_os_clock_now();
+        if (show && now - shown >= SHOW_EVERY) {
+            show_progress(s, now - began + 1U);
+            shown = now;
+        }
+    }
+    out->took = gn_os_clock_now() - began + 1U;
+    if (joined.virtual_us > 0) {
+        out->measured = pace_since(s, &joined);
+    }
+    if (show) {
+        (void)fputs("\r\033[K", stderr);
+    }
+    return err;
+}
+
+/* ---- Around it ---- */
+
+static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options *options,
+                          struct gn_cli_sim_outcome *out, struct gn_cli_sim_report *report)
+{
+    struct gn_sim_options recorded = *options;
+    struct gn_cli_sim_threads *threads;
+    struct gn_plan_head head = {0};
+    struct gn_sim *s = NULL;
+    int code = -1;
+
+    recorded.recorder = report->recorder;
+    if (sodium_init() < 0) { /* picks the fast implementations */
+        return gn_cli_fail(GN_EXIT_FAILED, "libsodium does not start");
+    }
+    if (gn_sim_head(&head, options) == GN_OK) { /* else gn_sim_new tells */
+        gn_os_expect_memory((size_t)head.nodes * NODE_BYTES);
+    }
+    if (!gn_cli_sim_take_threads(cli, &threads, head.nodes)) {
+        return GN_EXIT_USAGE;
+    }
+    recorded.threads = gn_cli_sim_threads_world(threads);
+    out->err = gn_sim_new(&s, &recorded);
+    if (out->err != GN_OK) {
+        gn_cli_sim_threads_free(threads);
+        return gn_cli_fail(GN_EXIT_FAILED, "the world cannot be built: %s: use fewer --nodes, or more --memory",
+                           gn_err_text(out->err));
+    }
+    out->err = run_until_over(s, !cli->quiet && isatty(STDERR_FILENO), out);
+    gn_sim_record_end(s);
+    gn_sim_report(s, &out->report);
+    gn_sim_free(s);
+    gn_cli_sim_threads_free(threads);
+    json_t *document = gn_cli_sim_figures_json(out);
+    if (cli->json) {
+        code = gn_cli_sim_put_json(document);
+    } else {
+        gn_cli_sim_print_figures(out);
+    }
+    gn_cli_sim_print_violations(&out->report.claims);
+    int written = gn_cli_sim_report_write(report, cli, options, out, document);
+    json_decref(document);
+    return code > 0 ? code : written;
+}
+
+int gn_cli_sim_go(const struct gn_cli *cli, const struct gn_sim_options *options, struct gn_cli_sim_outcome *out)
+{
+    struct gn_sim_options watched = *options;
+    struct gn_cli_sim_digest ladder;
+    struct gn_cli_sim_report report;
+
+    memset(out, 0, sizeof *out);
+    out->pass = options->plan ? out->pass : options->scenario->pass;
+    int code = gn_cli_sim_report_open(&report, cli);
+    int other = gn_cli_sim_open_digest(cli, &ladder);
+    code = code < 0 ? other : code;
+    watched.watch = ladder.to.path ? &ladder.ladder.watch : NULL;
+    if (code < 0) {
+        code = set_up_and_run(cli, &watched, out, &report);
+    }
+    other = gn_cli_sim_close_digest(&ladder, out->took > 0 ? &out->report : NULL);
+    gn_cli_sim_report_close(&report);
+    return code < 0 ? other : code;
+}
+
+int gn_cli_sim_tell_end(const struct gn_cli_sim_outcome *outcome, const char *plan)
+{
+    const struct gn_sim_report *r = &outcome->report;
+    struct gn_cli_sim_demands demands;
+
+    if (outcome->err == GN_E_NO_MEMORY) {
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "out of memory after %.0f virtual seconds, with %u nodes up: use fewer --nodes, or more "
+                           "--memory",
+                           (double)r->virtual_us / 1e6, r->nodes_up);
+    }
+    if (outcome->err != GN_OK) {
+        return gn_cli_fail(GN_EXIT_FAILED, "the run ended after %.0f virtual seconds: %s", (double)r->virtual_us / 1e6,
+                           gn_err_text(outcome->err));
+    }
+    if (r->claims.violated > 0 && plan) {
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "%" PRIu64 " invariants were violated: `ghostnet sim replay %s` repeats it, `sim shrink` "
+                           "makes it small",
+                           r->claims.violated, plan);
+    }
+    if (r->claims.violated > 0) {
+        return gn_cli_fail(GN_EXIT_FAILED, "%" PRIu64 " invariants were violated: repeat it with --seed %" PRIu64,
+                           r->claims.violated, r->seed);
+    }
+    if (outcome->interrupted) {
+        return GN_EXIT_INTERRUPTED;
+    }
+    gn_cli_sim_demands(&demands, outcome);
+    const struct gn_cli_sim_demand *d = gn_cli_sim_first_unmet(&demands);
+    return d ? gn_cli_fail(GN_EXIT_FAILED, "[pass] %s: %.2f %s, %s %g is wanted", d->name, d->value, d->unit,
+                           d->at_least ? "at least" : "at most", d->limit)
+             : GN_EXIT_DONE;
+}

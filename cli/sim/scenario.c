@@ -1,0 +1,192 @@
+/* cli/sim/scenario.c - scenarios by name and as files, with the files that they name; `list` and `show`. */
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os_file.h"
+#include "cli/sim/cli_sim.h"
+#include "rpc/json/json.h"
+#include "sim/models/gossip/trial.h"
+#include "sim/models/spaces/trial.h"
+#include "sim/models/traversal/trial.h"
+#include "sim/scenario/parse.h"
+#include "sim/world/cities.h"
+
+#define MATRIX_MAX ((size_t)32 << 20U)
+#define TRACE_MAX ((size_t)256 << 20U)
+
+static int fail_unreadable(const char *path, enum gn_err err, const char *what)
+{
+    return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED, "%s cannot be read: %s: %s", path,
+                       gn_err_text(err), what);
+}
+
+static int fail_scenario_text(const char *path, const struct gn_text_error *e)
+{
+    return e->line > 0 ? gn_cli_fail(GN_EXIT_FAILED, "%s:%u: %s", path, e->line, e->why)
+                       : gn_cli_fail(GN_EXIT_FAILED, "%s: %s", path, e->why);
+}
+
+/* ---- Files that a scenario names ---- */
+
+int gn_cli_sim_load_matrix(struct gn_latency_matrix *out, const char *path)
+{
+    struct gn_text_error e = {0};
+    uint8_t *text = NULL;
+    size_t len = 0;
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, MATRIX_MAX);
+
+    if (err != GN_OK) {
+        return fail_unreadable(path, err, "give a table of round-trip times in milliseconds, with commas between them");
+    }
+    err = gn_latency_parse(out, &e, gn_alloc_default(), gn_slice_of(text, len));
+    gn_alloc_free(gn_alloc_default(), text);
+    return err == GN_OK ? -1 : fail_scenario_text(path, &e);
+}
+
+static int load_trace(struct gn_churn_trace *out, const char *path)
+{
+    struct gn_text_error e = {0};
+    uint8_t *text = NULL;
+    size_t len = 0;
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, TRACE_MAX);
+
+    if (err != GN_OK) {
+        return fail_unreadable(path, err, "give lines of seconds, place, and up, new, crash or leave");
+    }
+    err = gn_churn_trace_parse(out, &e, gn_alloc_default(), gn_slice_of(text, len));
+    gn_alloc_free(gn_alloc_default(), text);
+    return err == GN_OK ? -1 : fail_scenario_text(path, &e);
+}
+
+/* A path in a scenario is relative to the folder of the scenario. */
+static bool resolve_scenario_path(char out[PATH_MAX], const char *scenario, const char *path)
+{
+    const char *slash = path[0] != '/' ? strrchr(scenario, '/') : NULL;
+    int n = snprintf(out, PATH_MAX, "%.*s%s", slash ? (int)(slash - scenario + 1) : 0, scenario, path);
+
+    return n > 0 && n < PATH_MAX;
+}
+
+static int load_named(struct gn_cli_sim_input *in, const char *scenario)
+{
+    char path[PATH_MAX];
+    int code = -1;
+
+    if (in->scenario.latency_file[0] != '\0') {
+        code = resolve_scenario_path(path, scenario, in->scenario.latency_file)
+                   ? gn_cli_sim_load_matrix(&in->matrix, path)
+                   : fail_unreadable(scenario, GN_E_LIMIT, "use shorter paths");
+    }
+    if (code < 0 && in->scenario.trace_file[0] != '\0') {
+        code = resolve_scenario_path(path, scenario, in->scenario.trace_file)
+                   ? load_trace(&in->trace, path)
+                   : fail_unreadable(scenario, GN_E_LIMIT, "use shorter paths");
+    }
+    return code;
+}
+
+/* ---- Scenarios ---- */
+
+static int no_scenario(const char *name)
+{
+    return gn_cli_fail(GN_EXIT_USAGE,
+                       "no scenario '%.40s': see 'ghostnet sim list', or name a file that ends with .ini", name);
+}
+
+static int load_file(struct gn_cli_sim_input *in, const char *path)
+{
+    struct gn_text_error e = {0};
+    uint8_t *text = NULL;
+    size_t len = 0;
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, GN_SCENARIO_TEXT_MAX);
+
+    if (err != GN_OK) {
+        return fail_unreadable(path, err, "`sim show churn` prints a scenario to begin with");
+    }
+    err = gn_scenario_parse(&in->scenario, &e, gn_slice_of(text, len));
+    gn_alloc_free(gn_alloc_default(), text);
+    return err == GN_OK ? load_named(in, path) : fail_scenario_text(path, &e);
+}
+
+bool gn_cli_sim_is_apart(const char *name)
+{
+    return gn_gtrial_find(name) || strcmp(name, GN_KTRIAL_NAME) == 0 || strcmp(name, GN_RTRIAL_NAME) == 0;
+}
+
+int gn_cli_sim_load_scenario(struct gn_cli_sim_input *in, const char *name)
+{
+    const struct gn_scenario *s = gn_scenario_find(name);
+    size_t len = strlen(name);
+
+    *in = (struct gn_cli_sim_input){0};
+    if (s) {
+        in->scenario = *s;
+        return -1;
+    }
+    return len > 4 && strcmp(name + len - 4U, ".ini") == 0 ? load_file(in, name) : no_scenario(name);
+}
+
+void gn_cli_sim_free_input(struct gn_cli_sim_input *in)
+{
+    gn_latency_matrix_free(&in->matrix);
+    gn_churn_trace_free(&in->trace);
+}
+
+/* ---- Commands ---- */
+
+static void list_one(const struct gn_cli *cli, const char *name, const char *what, uint32_t nodes, gn_time_us duration)
+{
+    if (!cli->json) {
+        (void)printf("%-14s %5u nodes, %5.0f min  %s\n", name, nodes, (double)duration / 60e6, what);
+        return;
+    }
+    json_t *line = json_pack("{s:s,s:s,s:I,s:f}", "scenario", name, "line", what, "nodes", (json_int_t)nodes,
+                             "duration_s", (double)duration / 1e6);
+    char *text = line ? json_dumps(line, GN_JSON_PRINTED) : NULL;
+    (void)puts(text ? text : "{}");
+    free(text);
+    json_decref(line);
+}
+
+int gn_cli_sim_list(struct gn_cli *cli)
+{
+    for (const struct gn_scenario *s = gn_scenarios; s->name[0] != '\0'; s++) {
+        list_one(cli, s->name, s->line, s->nodes, s->duration);
+    }
+    for (const struct gn_gtrial_scenario *s = gn_gtrial_scenarios; s->name; s++) {
+        list_one(cli, s->name, s->line, s->nodes, s->duration);
+    }
+    list_one(cli, GN_KTRIAL_NAME, GN_KTRIAL_LINE, GN_KTRIAL_NODES, GN_KTRIAL_DURATION);
+    list_one(cli, GN_RTRIAL_NAME, GN_RTRIAL_LINE, GN_RTRIAL_NODES, GN_RTRIAL_DURATION);
+    return GN_EXIT_DONE;
+}
+
+int gn_cli_sim_cities(struct gn_cli *cli)
+{
+    (void)cli;
+    for (uint32_t i = 0; i < GN_CITIES; i++) {
+        (void)puts(gn_cities_names[i]);
+    }
+    return GN_EXIT_DONE;
+}
+
+int gn_cli_sim_show(struct gn_cli *cli)
+{
+    struct gn_cli_sim_input in;
+    char text[GN_SCENARIO_TEXT_MAX];
+
+    if (gn_cli_sim_is_apart(cli->args[0])) {
+        return gn_cli_fail(GN_EXIT_USAGE, "%s has no knobs: `sim run %s` takes --nodes, --duration and --seed",
+                           cli->args[0], cli->args[0]);
+    }
+    int code = gn_cli_sim_load_scenario(&in, cli->args[0]);
+
+    gn_cli_sim_free_input(&in);
+    if (code >= 0) {
+        return code;
+    }
+    (void)gn_scenario_print(text, sizeof text, &in.scenario); /* the longest is a third of it */
+    (void)fputs(text, stdout);
+    return GN_EXIT_DONE;
+}

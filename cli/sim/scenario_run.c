@@ -1,0 +1,137 @@
+/* cli/sim/scenario_run.c - `ghostnet sim run`: a scenario with its options, and the plan that it leaves behind. */
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/units.h"
+#include "cli/sim/cli_sim.h"
+#include "sim/models/gossip/trial.h"
+#include "sim/models/spaces/trial.h"
+#include "sim/models/traversal/trial.h"
+
+/* ---- Options ---- */
+
+static int take_fidelity(const struct gn_cli *cli, struct gn_scenario *s)
+{
+    const char *text = gn_cli_value(cli, "fidelity");
+
+    uint32_t level = text ? 0 : s->net.fidelity;
+
+    while (text && level < GN_WORLD_FIDELITIES && strcmp(text, gn_world_fidelity_name(level)) != 0) {
+        level++;
+    }
+    if (level == GN_WORLD_FIDELITIES) {
+        return gn_cli_fail(GN_EXIT_USAGE, "--fidelity '%.40s' is none of model, sealed, quic", text);
+    }
+    s->net.fidelity = level;
+    if (level != GN_WORLD_MODEL && (s->hostile_percent > 0 || s->sybils > 0)) {
+        return gn_cli_fail(GN_EXIT_USAGE, "%s has hostile nodes, which choose their ids: use --fidelity model",
+                           s->name);
+    }
+    return -1;
+}
+
+/* -1: go on; else the exit code. */
+static int take_options(const struct gn_cli *cli, struct gn_sim_options *o, struct gn_cli_sim_input *in)
+{
+    const char *duration = gn_cli_value(cli, "duration");
+    uint64_t nodes = 0;
+
+    int code = gn_cli_sim_load_scenario(in, cli->args[0]);
+    if (code >= 0) {
+        return code;
+    }
+    o->scenario = &in->scenario;
+    o->matrix = in->matrix.spots > 0 ? &in->matrix : NULL;
+    o->trace = in->scenario.trace_file[0] != '\0' ? &in->trace : NULL;
+    o->seed = 1;
+    if (!gn_cli_sim_take_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_WORLD_PLACES_MAX) ||
+        !gn_cli_sim_take_number(cli, "seed", &o->seed, 0, INT64_MAX)) {
+        return GN_EXIT_USAGE;
+    }
+    o->nodes = (uint32_t)nodes;
+    o->warm = gn_cli_value(cli, "warm") != NULL;
+    if (duration && (gn_units_parse_duration(&o->duration, duration, strlen(duration)) != GN_OK ||
+                     o->duration < GN_SIM_DURATION_MIN || o->duration > GN_SIM_DURATION_MAX)) {
+        return gn_cli_fail(GN_EXIT_USAGE, "--duration '%.40s' is no time from 1m to 744h", duration);
+    }
+    int refused = take_fidelity(cli, &in->scenario);
+    return refused >= 0 ? refused : gn_cli_sim_take_limits(cli, &o->memory_max) ? -1 : GN_EXIT_USAGE;
+}
+
+/* ---- Running ---- */
+
+/* A failed run leaves its plan behind: where --keep says, or in a new file of the current folder. */
+static const char *keep_plan(const struct gn_cli *cli, char path[PATH_MAX], const struct gn_sim_options *options,
+                             const struct gn_cli_sim_outcome *outcome)
+{
+    const char *keep = gn_cli_value(cli, "keep");
+
+    (void)snprintf(path, PATH_MAX, "%s", keep ? keep : "");
+    gn_cli_sim_keep_plan(path, options, outcome);
+    return path[0] != '\0' ? path : NULL;
+}
+
+static int run_recorded(const struct gn_cli *cli, const struct gn_sim_options *options, struct gn_cli_sim_output *to)
+{
+    const char *path = to->path;
+    struct gn_cli_sim_outcome outcome = {0};
+    bool only_plan = gn_cli_value(cli, "only-plan") != NULL;
+    char kept[PATH_MAX];
+    int code = only_plan ? -1 : gn_cli_sim_go(cli, options, &outcome);
+
+    if (code >= 0) {
+        return code;
+    }
+    if (path) {
+        enum gn_err err = gn_cli_sim_write_plan(to->file, options, only_plan ? NULL : &outcome);
+        err = gn_cli_sim_close_output(to, err);
+        if (err != GN_OK) {
+            return gn_cli_fail(GN_EXIT_FAILED, "%s was not written: %s", path, gn_err_text(err));
+        }
+    } else if (outcome.report.claims.violated > 0) {
+        path = keep_plan(cli, kept, options, &outcome);
+    }
+    return only_plan ? GN_EXIT_DONE : gn_cli_sim_tell_end(&outcome, path);
+}
+
+/* A plan that was asked for is opened before the run: a path that cannot be written to is told at once. */
+static int run_file(const struct gn_cli *cli, const struct gn_sim_options *options)
+{
+    const char *path = gn_cli_value(cli, "record");
+    struct gn_cli_sim_output to = {0};
+
+    if (gn_cli_value(cli, "only-plan") && !path) {
+        return gn_cli_fail(GN_EXIT_USAGE, "--only-plan writes a plan: name its file with --record FILE");
+    }
+    int code = path ? gn_cli_sim_open_output(&to, path) : -1;
+    if (code < 0) {
+        code = run_recorded(cli, options, &to);
+    }
+    (void)gn_cli_sim_close_output(&to, GN_E_CANCELLED); /* of a run that never was */
+    return code;
+}
+
+int gn_cli_sim_run(struct gn_cli *cli)
+{
+    struct gn_cli_sim_input in = {0};
+    struct gn_sim_options options = {0};
+    const struct gn_gtrial_scenario *gossip = gn_gtrial_find(cli->args[0]);
+
+    if (gossip) {
+        return gn_cli_sim_gossip(cli, gossip);
+    }
+    if (strcmp(cli->args[0], GN_KTRIAL_NAME) == 0) {
+        return gn_cli_sim_kv(cli);
+    }
+    if (strcmp(cli->args[0], GN_RTRIAL_NAME) == 0) {
+        return gn_cli_sim_reach(cli);
+    }
+    int code = take_options(cli, &options, &in);
+
+    if (code < 0) {
+        code = run_file(cli, &options);
+    }
+    gn_cli_sim_free_input(&in);
+    return code;
+}

@@ -1,0 +1,217 @@
+/* cli/sim/shrink.c - `ghostnet sim shrink`: runs candidates in this process, within a budget. */
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "base/units.h"
+#include "cli/sim/cli_sim.h"
+#include "rpc/json/json.h"
+#include "sim/replay/reproduce.h"
+#include "sim/replay/shrink.h"
+
+#define BUDGET GN_MINUTES(10)
+#define SHOW_EVERY GN_MS(200) /* of real time */
+#define ENDING ".plan"
+
+struct task {
+    struct gn_trial trial;
+    uint64_t runs_max;
+    gn_time_us began, deadline, shown;
+    bool show, interrupted;
+};
+
+/* The budget, Ctrl-C, and the progress line. */
+static enum gn_err check_shrink_budget(void *ctx, const struct gn_plan *candidate, gn_time_us at)
+{
+    struct task *t = ctx;
+    gn_time_us now = gn_os_clock_now();
+
+    t->interrupted |= gn_cli_sim_is_interrupted();
+    if (t->interrupted || now >= t->deadline || (at == 0 && t->runs_max > 0 && t->trial.runs == t->runs_max)) {
+        return GN_E_CANCELLED;
+    }
+    if (t->show && now - t->shown >= SHOW_EVERY) {
+        (void)fprintf(stderr, "\r\033[Krun %" PRIu64 ", %.0f s: %zu nodes, %zu entries, %.0f of %.0f virtual seconds",
+                      t->trial.runs, (double)(now - t->began) / 1e6, gn_plan_places(candidate), candidate->len,
+                      (double)at / 1e6, (double)candidate->head.end / 1e6);
+        (void)fflush(stderr);
+        t->shown = now;
+    }
+    return GN_OK;
+}
+
+/* ---- The result ---- */
+
+static int print_result(const struct gn_cli *cli, const struct gn_plan *was, const struct gn_plan *p,
+                        const struct task *t, const char *path)
+{
+    double took = (double)(gn_os_clock_now() - t->began) / 1e6;
+
+    if (!cli->json) {
+        (void)printf("%s: %zu nodes, %zu entries, %.6g s, after %" PRIu64 " runs in %.1f s; it was %zu nodes, %zu "
+                     "entries, %.6g s\n",
+                     path, gn_plan_places(p), p->len, (double)p->head.end / 1e6, t->trial.runs, took,
+                     gn_plan_places(was), was->len, (double)was->head.end / 1e6);
+        (void)printf("violated: %s: %s\n", t->trial.wanted.invariant, t->trial.wanted.text);
+        return GN_EXIT_DONE;
+    }
+    json_t *doc = json_pack(
+        "{s:s,s:I,s:I,s:f,s:s,s:s,s:I,s:f,s:{s:I,s:I,s:f}}", "plan", path, "nodes", (json_int_t)gn_plan_places(p),
+        "entries", (json_int_t)p->len, "virtual_s", (double)p->head.end / 1e6, "invariant", t->trial.wanted.invariant,
+        "text", t->trial.wanted.text, "runs", (json_int_t)t->trial.runs, "wall_s", took, "was", "nodes",
+        (json_int_t)gn_plan_places(was), "entries", (json_int_t)was->len, "virtual_s", (double)was->head.end / 1e6);
+    char *text = doc ? json_dumps(doc, GN_JSON_PRINTED) : NULL;
+    json_decref(doc);
+    if (!text) {
+        return gn_cli_fail(GN_EXIT_FAILED, "out of memory: the result was not printed");
+    }
+    (void)puts(text);
+    free(text);
+    return GN_EXIT_DONE;
+}
+
+/* Runs the small plan to its end, so that its file has the trace hash and the violation of exactly that; the latter is
+ * what will be told. */
+static enum gn_err write_small(FILE *file, const struct gn_plan *p, struct task *t)
+{
+    struct gn_cli_sim_outcome outcome = {.took = 1};
+    struct gn_sim_options options = {
+        .plan = p, .memory_max = t->trial.options.memory_max, .matrix = t->trial.options.matrix};
+    struct gn_sim *s = NULL;
+    enum gn_err err = gn_sim_new(&s, &options);
+
+    if (err != GN_OK) {
+        return err;
+    }
+    outcome.err = gn_sim_run(s, gn_sim_end(s));
+    gn_sim_report(s, &outcome.report);
+    gn_sim_free(s);
+    const struct gn_sim_failure *small = gn_trial_find(&t->trial, &outcome.report.claims);
+    t->trial.wanted = small ? *small : t->trial.wanted;
+    return gn_cli_sim_write_plan(file, &options, &outcome);
+}
+
+/* Where the small plan goes: opened before the first run, so that a wrong path is told at once. */
+static int open_output(const struct gn_cli *cli, struct gn_cli_sim_output *to, char path[PATH_MAX])
+{
+    const char *output = gn_cli_value(cli, "output"), *plan = cli->args[0];
+    size_t len = strlen(plan), cut = strlen(ENDING);
+    int n;
+
+    if (output) {
+        n = snprintf(path, PATH_MAX, "%s", output);
+    } else {
+        len -= len > cut && strcmp(plan + len - cut, ENDING) == 0 ? cut : 0;
+        n = snprintf(path, PATH_MAX, "%.*s.small" ENDING, (int)len, plan);
+    }
+    if (n < 0 || n >= PATH_MAX) {
+        return gn_cli_fail(GN_EXIT_FAILED, "%s: the name is too long: name a file with -o", plan);
+    }
+    if (!output && access(path, F_OK) == 0) { /* a file that the user did not name is not overwritten */
+        return gn_cli_fail(GN_EXIT_FAILED, "%s is there already: name another file with -o", path);
+    }
+    return gn_cli_sim_open_output(to, path);
+}
+
+static int report_shrink_end(const struct task *t, enum gn_err err, const char *plan)
+{
+    if (t->interrupted) {
+        return GN_EXIT_INTERRUPTED;
+    }
+    if (err == GN_E_CANCELLED) {
+        (void)fprintf(stderr, "ghostnet: the budget is used up: `sim shrink` with the small plan goes on from there\n");
+    } else if (err != GN_OK) {
+        return gn_cli_fail(GN_EXIT_FAILED, "%s: %s: this is the smallest so far", plan, gn_err_text(err));
+    }
+    return GN_EXIT_DONE;
+}
+
+static int shrink_plan(const struct gn_cli *cli, struct gn_plan *p, struct task *t, struct gn_cli_sim_output *to)
+{
+    const struct gn_plan *plan = p;
+    struct gn_plan was;
+    enum gn_err err;
+
+    gn_plan_init(&was, gn_alloc_default());
+    was.head = p->head;
+    for (size_t i = 0; i < plan->len; i++) {
+        if (gn_plan_add(&was, &plan->entries[i]) != GN_OK) {
+            gn_plan_fini(&was);
+            return gn_cli_fail(GN_EXIT_FAILED, "out of memory: the plan is too large");
+        }
+    }
+    err = gn_shrink(p, &(struct gn_shrink_oracle){.ctx = &t->trial, .fails = gn_trial_fails});
+    if (t->show) {
+        (void)fputs("\r\033[K", stderr);
+    }
+    int code = -1;
+    if (err == GN_E_NOT_FOUND) {
+        code = gn_cli_fail(GN_EXIT_FAILED, "%s does not fail: nothing was made smaller", cli->args[0]);
+    } else if (!t->trial.wanted.invariant) {
+        code = t->interrupted ? GN_EXIT_INTERRUPTED
+                              : gn_cli_fail(GN_EXIT_FAILED, "%s did not fail within the budget: give it more --budget",
+                                            cli->args[0]);
+    } else {
+        enum gn_err written = gn_cli_sim_close_output(to, write_small(to->file, p, t));
+        if (written != GN_OK) {
+            code = gn_cli_fail(GN_EXIT_FAILED, "%s was not written: %s", to->path, gn_err_text(written));
+        }
+    }
+    if (code < 0) {
+        code = print_result(cli, &was, p, t, to->path);
+        int end = report_shrink_end(t, err, cli->args[0]);
+        code = code == GN_EXIT_DONE ? end : code;
+    }
+    gn_plan_fini(&was);
+    return code;
+}
+
+static int shrink_into(const struct gn_cli *cli, struct gn_plan *p, struct task *t)
+{
+    char path[PATH_MAX];
+    struct gn_cli_sim_output to = {0};
+    int code = open_output(cli, &to, path);
+
+    if (code < 0) {
+        code = shrink_plan(cli, p, t, &to);
+    }
+    (void)gn_cli_sim_close_output(&to, GN_E_CANCELLED); /* nothing was made smaller */
+    return code;
+}
+
+int gn_cli_sim_shrink(struct gn_cli *cli)
+{
+    const char *budget = gn_cli_value(cli, "budget");
+    struct task t = {.began = gn_os_clock_now(), .show = !cli->quiet && isatty(STDERR_FILENO)};
+    gn_time_us within = BUDGET;
+    struct gn_latency_matrix matrix = {0};
+    struct gn_plan p;
+
+    if (!gn_cli_sim_take_limits(cli, &t.trial.options.memory_max) ||
+        !gn_cli_sim_take_number(cli, "runs", &t.runs_max, 1, INT64_MAX)) {
+        return GN_EXIT_USAGE;
+    }
+    if (budget && (gn_units_parse_duration(&within, budget, strlen(budget)) != GN_OK || within == 0)) {
+        return gn_cli_fail(GN_EXIT_USAGE, "--budget '%.40s' is not a time: use 30s or 10m", budget);
+    }
+    t.trial.go_on = check_shrink_budget;
+    t.trial.ctx = &t;
+    t.deadline = gn_time_add(t.began, within);
+    int code = gn_cli_sim_load_plan(cli, &p, cli->args[0]);
+    if (code >= 0) {
+        return code;
+    }
+    t.trial.options.plan = &p;
+    code = gn_cli_sim_take_matrix(cli, &t.trial.options, &matrix, cli->args[0]);
+    if (code < 0) {
+        gn_cli_sim_hold_interrupts();
+        code = shrink_into(cli, &p, &t);
+    }
+    gn_latency_matrix_free(&matrix);
+    gn_plan_fini(&p);
+    return code;
+}

@@ -1,0 +1,284 @@
+/* node/api/signed_write.c - the steps of a signed write. */
+#include "node/api/signed_write.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "overlay/kad/table.h"
+
+struct gn_mutable_writing {
+    struct gn_mutable_writing *next; /* younger, of any key */
+    struct gn_api_op *op;
+    bool waits; /* for an older one of the same key: two at once would both be the next version */
+    struct gn_signed_write_write w;
+    gn_signed_write_fn done;
+    struct gn_signed_write_result result;
+    bool asked_network;
+    bool stored;      /* `result` is, though some say that they have a newer version */
+    bool beaten;      /* they do */
+    uint64_t current; /* seq of the newest known version; 0: none */
+    bool exists;      /* and it is not a tombstone */
+    uint8_t value[];
+};
+
+enum gn_err gn_signed_write_ttl(struct gn_node *n, uint64_t *ttl_s)
+{
+    if (*ttl_s == 0)
+        *ttl_s = gn_config_number(n->config, GN_CONF_RECORD_TTL) / GN_SECONDS(1);
+    return *ttl_s <= GN_RECORD_TTL_MAX ? GN_OK : GN_E_LIMIT;
+}
+
+static void target_of(struct gn_node *n, struct gn_id *out, struct gn_slice salt)
+{
+    struct gn_record r = {.kind = GN_RECORD_MUTABLE, .owner = *gn_host_id(n->host), .salt = salt};
+    gn_record_set_target(&r, &n->crypto);
+    *out = r.target;
+}
+
+enum gn_err gn_signed_write_own(struct gn_node *n, struct gn_record *out, struct gn_slice salt)
+{
+    struct gn_store_key key = {.kind = GN_STORE_MUTABLE};
+    struct gn_store_record stored;
+    target_of(n, &key.target, salt);
+    enum gn_err err = gn_store_get(n->store, &stored, &key);
+    return err ? err : gn_record_decode(out, stored.data, &n->crypto);
+}
+
+static void note_current(struct gn_mutable_writing *s, const struct gn_record *r)
+{
+    if (r->seq < s->current)
+        return;
+    s->current = r->seq;
+    s->exists = (r->flags & GN_RECORD_TOMBSTONE) == 0 && r->expiry > gn_host_wall(s->op->node->host);
+}
+
+/* Would a reader take `r`, and not what we have just written? */
+static bool is_newer_than_written(const struct gn_mutable_writing *s, const struct gn_record *r)
+{
+    const bool same = gn_slice_eq(r->value, s->w.value) && r->expiry == s->result.expires;
+    return r->seq > s->result.seq || (r->seq == s->result.seq && !same);
+}
+
+static void ask_network(struct gn_api_op *op);
+
+static void on_put(struct gn_api_op *op, const struct gn_op_event *ev)
+{
+    struct gn_mutable_writing *s = op->extra;
+    if (ev->type != GN_OPEV_DONE)
+        return;
+    bool newer_elsewhere = ev->err == GN_E_CONFLICT || ev->err == GN_E_STALE;
+    if (newer_elsewhere && !s->asked_network) {
+        ask_network(op);
+        return;
+    }
+    if (ev->err) {
+        gn_api_op_fail(op, newer_elsewhere ? GN_E_CONFLICT : ev->err,
+                       newer_elsewhere ? "another version was stored meanwhile" : gn_signed_write_not_stored(ev->err));
+        return;
+    }
+    s->result.replicas = ev->stored;
+    s->stored = ev->conflicts > 0 && !s->asked_network;
+    if (s->stored)
+        ask_network(op); /* our data folder was put back from a backup, or they lie */
+    else
+        s->done(op, &s->result);
+}
+
+const char *gn_signed_write_not_stored(enum gn_err err)
+{
+    if (err == GN_E_LIMIT)
+        return "this node publishes 65536 values and announcements of its own already: let some expire, and give new "
+               "ones a shorter time to live";
+    return gn_err_class(err) == GN_ERR_CLASS_FATAL ? NULL : "no node stored it";
+}
+
+bool gn_signed_write_wait(struct gn_api_op *op, struct gn_command *command, uint64_t wait)
+{
+    if (wait > GN_KAD_K) {
+        gn_api_op_fail(op, GN_E_INVALID, "a value lies on 16 nodes: wait for fewer");
+        return false;
+    }
+    command->replies_min = (uint8_t)wait;
+    return true;
+}
+
+bool gn_signed_write_waited(struct gn_api_op *op, uint64_t wait, uint64_t replicas)
+{
+    char why[GN_API_DETAIL_MAX];
+    if (replicas >= wait)
+        return true;
+    (void)snprintf(why, sizeof why, "%llu of %llu nodes acknowledged it; it is kept here and published again",
+                   (unsigned long long)replicas, (unsigned long long)wait);
+    gn_api_op_fail(op, GN_E_TIMEOUT, why);
+    return false;
+}
+
+static const char *why_refused(const struct gn_mutable_writing *s)
+{
+    switch (s->w.cond) {
+    case GN_API_KV_ALWAYS:
+        return NULL;
+    case GN_API_KV_IF_VERSION:
+        return s->w.version == (s->exists ? s->current : 0) ? NULL : "the version is another one by now";
+    case GN_API_KV_IF_EXISTS:
+        return s->exists ? NULL : "there is no such key";
+    case GN_API_KV_IF_ABSENT:
+        return s->exists ? "the key exists already" : NULL;
+    }
+    return NULL;
+}
+
+static void write_now(struct gn_api_op *op)
+{
+    struct gn_mutable_writing *s = op->extra;
+    const char *why = why_refused(s);
+    if (why) {
+        gn_api_op_fail(op, GN_E_CONFLICT, why);
+        return;
+    }
+    if (s->w.tombstone && !s->exists) {
+        gn_api_op_fail(op, GN_E_NOT_FOUND, "there is no such key");
+        return;
+    }
+    uint8_t *bytes = malloc(GN_RECORD_BYTES_MAX);
+    size_t len = 0;
+    struct gn_record r = {.kind = GN_RECORD_MUTABLE,
+                          .owner = *gn_host_id(op->node->host),
+                          .salt = gn_slice_of(s->w.salt, s->w.salt_len),
+                          .seq = s->current + 1,
+                          .expiry = gn_host_wall(op->node->host) + s->w.ttl_s,
+                          .flags = s->w.tombstone ? GN_RECORD_TOMBSTONE : 0,
+                          .value = s->w.value};
+    enum gn_err err = bytes ? gn_record_sign(&r, bytes, &len, GN_RECORD_BYTES_MAX, &op->node->crypto) : GN_E_NO_MEMORY;
+    if (err) {
+        free(bytes);
+        gn_api_op_fail(op, err, NULL);
+        return;
+    }
+    gn_record_set_target(&r, &op->node->crypto);
+    s->result = (struct gn_signed_write_result){.target = r.target, .seq = r.seq, .expires = r.expiry};
+    struct gn_command command = {
+        .type = GN_CMD_PUT, .flags = GN_CMDF_KEEP, .target = r.target, .record = gn_slice_of(bytes, len)};
+    if (s->w.cond != GN_API_KV_ALWAYS) {
+        command.flags |= GN_CMDF_CAS;
+        command.cas_seq = s->current;
+    }
+    if (gn_signed_write_wait(op, &command, s->w.wait))
+        gn_api_op_run(op, &command, on_put);
+    free(bytes);
+}
+
+static void on_get(struct gn_api_op *op, const struct gn_op_event *ev)
+{
+    struct gn_mutable_writing *s = op->extra;
+    struct gn_record r;
+    if (ev->type == GN_OPEV_RECORD && gn_record_decode(&r, ev->record, &op->node->crypto) == GN_OK) {
+        s->beaten = s->beaten || is_newer_than_written(s, &r);
+        note_current(s, &r);
+    }
+    if (ev->type != GN_OPEV_DONE)
+        return;
+    if (ev->err == GN_E_CANCELLED)
+        gn_api_op_fail(op, ev->err, NULL);
+    else if (s->stored && !s->beaten)
+        s->done(op, &s->result);
+    else
+        write_now(op); /* no node has it, or none answers: then ours is the newest known */
+}
+
+static void ask_network(struct gn_api_op *op)
+{
+    struct gn_mutable_writing *s = op->extra;
+    s->asked_network = true;
+    struct gn_command command = {.type = GN_CMD_GET, .kind = GN_RECORD_MUTABLE};
+    target_of(op->node, &command.target, gn_slice_of(s->w.salt, s->w.salt_len));
+    gn_api_op_run(op, &command, on_get);
+}
+
+/* ---- One after the other --------------------------------------------------------------------------------------- */
+
+static bool is_same_salt(const struct gn_mutable_writing *a, const struct gn_mutable_writing *b)
+{
+    return a->w.salt_len == b->w.salt_len && memcmp(a->w.salt, b->w.salt, a->w.salt_len) == 0;
+}
+
+static void write_from_own(struct gn_api_op *op)
+{
+    struct gn_mutable_writing *s = op->extra;
+    struct gn_node *n = op->node;
+    struct gn_record own;
+    s->waits = false;
+    enum gn_err err = gn_signed_write_own(n, &own, gn_slice_of(s->w.salt, s->w.salt_len));
+    if (err == GN_OK) {
+        note_current(s, &own);
+        write_now(op);
+    } else if (err == GN_E_NOT_FOUND) {
+        ask_network(op);
+    } else {
+        gn_api_op_fail(op, err, gn_store_error_text(n->store));
+    }
+}
+
+/* Takes it out of the line; the next one of the key begins. */
+static void on_over(struct gn_api_op *op)
+{
+    struct gn_mutable_writing *s = op->extra;
+    struct gn_mutable_writing **at = &op->node->writes;
+    while (*at != s)
+        at = &(*at)->next;
+    *at = s->next;
+    for (struct gn_mutable_writing *o = s->next; o; o = o->next)
+        if (o->waits && is_same_salt(o, s)) {
+            write_from_own(o->op);
+            return;
+        }
+}
+
+/* Puts it at the end of the line. True: it is the first of its key. */
+static bool queue_write_of_key(struct gn_mutable_writing *s)
+{
+    struct gn_mutable_writing **at = &s->op->node->writes;
+    for (; *at; at = &(*at)->next)
+        s->waits = s->waits || is_same_salt(*at, s);
+    *at = s;
+    s->op->over = on_over;
+    return !s->waits;
+}
+
+const struct gn_signed_write_write *gn_signed_write_written(const struct gn_api_op *op)
+{
+    return &((const struct gn_mutable_writing *)op->extra)->w;
+}
+
+void gn_signed_write_write(struct gn_node *n, struct gn_api_call *call, const struct gn_signed_write_write *write,
+                           gn_signed_write_fn done)
+{
+    struct gn_api_op *op = gn_api_op_new(n, call);
+    if (!op)
+        return;
+    uint64_t ttl_s = write->ttl_s;
+    if (write->value.len > GN_RECORD_VALUE_MAX) {
+        gn_api_op_fail(op, GN_E_LIMIT, "a value has at most 65536 bytes: share it as a file");
+        return;
+    }
+    if (gn_signed_write_ttl(n, &ttl_s)) {
+        gn_api_op_fail(op, GN_E_LIMIT, "a value lives at most 48 hours");
+        return;
+    }
+    struct gn_mutable_writing *s = calloc(1, sizeof *s + write->value.len);
+    if (!s) {
+        gn_api_op_fail(op, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    op->extra = s;
+    s->w = *write;
+    s->w.ttl_s = ttl_s;
+    s->done = done;
+    if (write->value.len > 0)
+        memcpy(s->value, write->value.data, write->value.len);
+    s->w.value = gn_slice_of(s->value, write->value.len);
+    s->op = op;
+    if (queue_write_of_key(s))
+        write_from_own(op);
+}

@@ -1,0 +1,731 @@
+/* node/config/config.c - the table of settings, and their checks. The file: config_file.c. */
+#include "node/config/config.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/addr.h"
+#include "base/check.h"
+#include "base/contact.h"
+#include "base/time.h"
+#include "base/units.h"
+#include "node/config/addr_defaults.h"
+#include "node/config/schedule.h"
+
+#define MIB (UINT64_C(1) << 20)
+#define TIB (UINT64_C(1) << 40)
+#define PEER_MAX 384U
+
+static const struct gn_config_row rows[GN_CONF_KEYS] = {
+    [GN_CONF_MODE] = {.section = "node",
+                      .name = "mode",
+                      .flag = "mode",
+                      .metavar = "MODE",
+                      .type = GN_CONF_CHOICE,
+                      .choices = "auto|client|server",
+                      .standard = "auto",
+                      .help = "serve the DHT to others: when others can reach us, never, always"},
+    [GN_CONF_NETWORK] = {.section = "node",
+                         .name = "network",
+                         .flag = "network",
+                         .metavar = "NAME",
+                         .type = GN_CONF_TEXT,
+                         .standard = "ghostnet",
+                         .max = 64,
+                         .help = "name of the network; nodes of other networks do not see this one"},
+    [GN_CONF_NETWORK_KEY] = {.section = "node",
+                             .name = "network-key",
+                             .flag = "network-key",
+                             .metavar = "FILE",
+                             .type = GN_CONF_PATH,
+                             .max = 4095,
+                             .help = "file with the secret of a private network (16 to 4096 bytes)"},
+    [GN_CONF_NETWORK_HIDDEN] = {.section = "node",
+                                .name = "network-hidden",
+                                .flag = "network-hidden",
+                                .metavar = "yes|no",
+                                .type = GN_CONF_BOOL,
+                                .standard = "no",
+                                .help = "a recorded packet finds no member; all nodes of the network must have it"},
+    [GN_CONF_LISTEN] = {.section = "node",
+                        .name = "listen",
+                        .flag = "listen",
+                        .metavar = "HOST:PORT",
+                        .type = GN_CONF_ADDR,
+                        .standard = "0.0.0.0:4747 [::]:4747",
+                        .repeatable = true,
+                        .help = "UDP address of the node, one per address family; port 0 picks one"},
+    [GN_CONF_BOOTSTRAP] = {.section = "node",
+                           .name = "bootstrap",
+                           .flag = "bootstrap",
+                           .metavar = "ID@HOST:PORT",
+                           .type = GN_CONF_PEER,
+                           .repeatable = true,
+                           .max = 320,
+                           .help = "a node to join through; without ID@ whoever answers there is trusted to be one"},
+    [GN_CONF_API] = {.section = "api",
+                     .name = "listen",
+                     .flag = "api",
+                     .metavar = "HOST:PORT",
+                     .type = GN_CONF_ADDR,
+                     .standard = "127.0.0.1:0",
+                     .help = "TCP address of the control API (bearer token from api.token)"},
+    [GN_CONF_API_GROUP] = {.section = "api",
+                           .name = "group",
+                           .type = GN_CONF_TEXT,
+                           .max = 64,
+                           .help = "members of this group of the system use the node through api.sock, too"},
+    [GN_CONF_API_TLS] = {.section = "api",
+                         .name = "tls",
+                         .flag = "api-tls",
+                         .metavar = "HOST:PORT",
+                         .type = GN_CONF_ADDR,
+                         .help = "the same over HTTPS (TCP) and HTTP/3 (UDP), beside the other"},
+    [GN_CONF_API_CERT] = {.section = "api",
+                          .name = "cert",
+                          .flag = "api-cert",
+                          .metavar = "FILE",
+                          .type = GN_CONF_PATH,
+                          .max = 4095,
+                          .help = "its certificates (PEM); without it one for localhost is made: api.crt"},
+    [GN_CONF_API_KEY] = {.section = "api",
+                         .name = "key",
+                         .flag = "api-key",
+                         .metavar = "FILE",
+                         .type = GN_CONF_PATH,
+                         .max = 4095,
+                         .help = "the private key of the certificate; both are read again on SIGHUP"},
+    [GN_CONF_LOG_LEVEL] = {.section = "log",
+                           .name = "level",
+                           .flag = "log-level",
+                           .metavar = "LEVEL",
+                           .type = GN_CONF_CHOICE,
+                           .choices = "error|warn|info|debug|off",
+                           .standard = "info",
+                           .help = "what to log"},
+    [GN_CONF_RECORD] = {.section = "log",
+                        .name = "record",
+                        .flag = "record",
+                        .metavar = "FILE",
+                        .type = GN_CONF_PATH,
+                        .max = 4095,
+                        .help =
+                            "new file for all that the DHT part of the node hears; `ghostnet sim replay` repeats it"},
+    [GN_CONF_LOG_FORMAT] = {.section = "log",
+                            .name = "format",
+                            .flag = "log-format",
+                            .metavar = "FORMAT",
+                            .type = GN_CONF_CHOICE,
+                            .choices = "text|json",
+                            .standard = "text",
+                            .help = "for people, or one JSON object per line"},
+    [GN_CONF_LOG_FILE] = {.section = "log",
+                          .name = "file",
+                          .type = GN_CONF_PATH,
+                          .max = 4095,
+                          .help =
+                              "append the log to this file, not to stderr; `ghostnet config reload` and SIGHUP open "
+                              "it again, after it was renamed"},
+    [GN_CONF_RECORD_TTL] = {.section = "dht",
+                            .name = "ttl",
+                            .type = GN_CONF_DURATION,
+                            .standard = "2h",
+                            .min = GN_MINUTES(1),
+                            .max = GN_HOURS(48),
+                            .help = "how long a value lives unless --ttl says otherwise"},
+    [GN_CONF_STORE_MAX] = {.section = "dht",
+                           .name = "store-max",
+                           .type = GN_CONF_SIZE,
+                           .standard = "64MiB",
+                           .min = MIB,
+                           .max = TIB,
+                           .help = "bytes of records held for others"},
+    [GN_CONF_DB_MAX] = {.section = "storage",
+                        .name = "db-max",
+                        .type = GN_CONF_SIZE,
+                        .standard = "1GiB",
+                        .min = 4 * MIB,
+                        .max = TIB,
+                        .help = "largest size of the database file"},
+    [GN_CONF_SPACES_MAX] = {.section = "storage",
+                            .name = "spaces-max",
+                            .type = GN_CONF_SIZE,
+                            .standard = "4GiB",
+                            .min = 4 * MIB,
+                            .max = TIB,
+                            .help = "largest size of the replicas of key-value spaces together"},
+    [GN_CONF_PRIVATE] = {.section = "dht",
+                         .name = "private-addresses",
+                         .type = GN_CONF_BOOL,
+                         .standard = "yes",
+                         .help = "peers on loopback and private addresses count like any other (LAN, one machine)"},
+    [GN_CONF_CONGESTION] = {.section = "transport",
+                            .name = "congestion",
+                            .type = GN_CONF_CHOICE,
+                            .choices = "auto|bbr|cubic",
+                            .standard = "auto",
+                            .help = "QUIC congestion control; auto uses cubic on loopback and bbr elsewhere"},
+    [GN_CONF_CONNECTIONS_MAX] = {.section = "transport",
+                                 .name = "connections-max",
+                                 .type = GN_CONF_COUNT,
+                                 .standard = "1024",
+                                 .min = 4,
+                                 .max = 65536,
+                                 .help = "QUIC connections at once; three quarters may be made by others"},
+    [GN_CONF_MDNS] = {.section = "nat",
+                      .name = "mdns",
+                      .flag = "no-mdns",
+                      .type = GN_CONF_BOOL,
+                      .standard = "yes",
+                      .help = "find nodes of this network in the LAN, and be found, by multicast DNS"},
+    [GN_CONF_PORTMAP] = {.section = "nat",
+                         .name = "portmap",
+                         .flag = "no-portmap",
+                         .type = GN_CONF_BOOL,
+                         .standard = "yes",
+                         .help = "ask the router to pass this node's port on (PCP, NAT-PMP, UPnP)"},
+    [GN_CONF_ANNOUNCE] = {.section = "nat",
+                          .name = "announce",
+                          .flag = "announce",
+                          .metavar = "HOST:PORT",
+                          .type = GN_CONF_ADDR,
+                          .repeatable = true,
+                          .help = "public address that leads to this node (a forwarded port, a cloud or container "
+                                  "address), one per family: others are told this one"},
+    [GN_CONF_SEARCH] = {.section = "nat",
+                        .name = "search",
+                        .flag = "no-search",
+                        .type = GN_CONF_BOOL,
+                        .standard = "yes",
+                        .help = "try many ports, some seconds long, where one router gives another port for each "
+                                "address"},
+    [GN_CONF_RELAY] = {.section = "nat",
+                       .name = "relay",
+                       .flag = "relay",
+                       .metavar = "auto|on|off",
+                       .type = GN_CONF_CHOICE,
+                       .choices = "auto|on|off",
+                       .standard = "auto",
+                       .help = "pass packets on between nodes that cannot reach each other; auto: while others reach "
+                               "this node directly"},
+    [GN_CONF_RELAY_RATE] = {.section = "nat",
+                            .name = "relay-rate",
+                            .flag = "relay-rate",
+                            .metavar = "SIZE",
+                            .type = GN_CONF_SIZE,
+                            .standard = "1MiB",
+                            .max = TIB,
+                            .help = "bytes per second of all that is passed on for others; 0: no limit"},
+    [GN_CONF_RELAY_MONTH] = {.section = "nat",
+                             .name = "relay-month",
+                             .flag = "relay-month",
+                             .metavar = "SIZE",
+                             .type = GN_CONF_SIZE,
+                             .standard = "200GB",
+                             .max = 1024 * TIB,
+                             .help = "bytes in any 30 days of the same; 0: no limit"},
+    [GN_CONF_RELAY_LISTEN] = {.section = "nat",
+                              .name = "relay-listen",
+                              .flag = "relay-listen",
+                              .metavar = "HOST:PORT",
+                              .type = GN_CONF_ADDR,
+                              .help = "let nodes out here whose network blocks UDP: a TCP port with TLS, which they "
+                                      "look for on port 443"},
+    [GN_CONF_TURN] = {.section = "nat",
+                      .name = "turn",
+                      .flag = "turn",
+                      .metavar = "HOST:PORT",
+                      .type = GN_CONF_HOST,
+                      .max = 255,
+                      .help = "a TURN server of yours, for a network that lets UDP out to nobody else"},
+    [GN_CONF_TURN_LOGIN] = {.section = "nat",
+                            .name = "turn-login",
+                            .flag = "turn-login",
+                            .metavar = "FILE",
+                            .type = GN_CONF_PATH,
+                            .max = 4095,
+                            .help = "file with its USER:PASSWORD"},
+    [GN_CONF_STUN] = {.section = "nat",
+                      .name = "stun",
+                      .flag = "stun",
+                      .metavar = "HOST:PORT",
+                      .type = GN_CONF_HOST,
+                      .max = 255,
+                      .repeatable = true,
+                      .help =
+                          "a STUN server to ask what the NAT does with the port, where few peers are there to tell"},
+    [GN_CONF_LIMIT_PROFILE] = {.section = "limits",
+                               .name = "profile",
+                               .flag = "profile",
+                               .metavar = "PROFILE",
+                               .type = GN_CONF_CHOICE,
+                               .choices = "normal|gentle",
+                               .standard = "normal",
+                               .help =
+                                   "gentle: defaults for home routers and mobile links; other settings still count"},
+    [GN_CONF_LIMIT_UP] = {.section = "limits",
+                          .name = "up",
+                          .type = GN_CONF_SIZE,
+                          .standard = "0",
+                          .max = TIB,
+                          .help = "bytes per second that the node sends; 0: no limit"},
+    [GN_CONF_LIMIT_DOWN] = {.section = "limits",
+                            .name = "down",
+                            .type = GN_CONF_SIZE,
+                            .standard = "0",
+                            .max = TIB,
+                            .help = "bytes per second that it lets others send to it; 0: no limit"},
+    [GN_CONF_LIMIT_PEER_UP] = {.section = "limits",
+                               .name = "peer-up",
+                               .type = GN_CONF_SIZE,
+                               .standard = "0",
+                               .max = TIB,
+                               .help = "the same to each peer; 0: no limit"},
+    [GN_CONF_LIMIT_PEER_DOWN] = {.section = "limits",
+                                 .name = "peer-down",
+                                 .type = GN_CONF_SIZE,
+                                 .standard = "0",
+                                 .max = TIB,
+                                 .help = "the same from each peer; 0: no limit"},
+    [GN_CONF_LIMIT_SCHEDULE] = {.section = "limits",
+                                .name = "schedule",
+                                .type = GN_CONF_SCHEDULE,
+                                .repeatable = true,
+                                .help = "other rates at some hours, local time: mon-fri 08:00-18:00 up=200kB down=1MB"},
+    [GN_CONF_LIMIT_MONTH] = {.section = "limits",
+                             .name = "month",
+                             .type = GN_CONF_SIZE,
+                             .standard = "0",
+                             .max = 1024 * TIB,
+                             .help = "bytes in any 30 days, both ways, with what idling takes; 0: no limit"},
+    [GN_CONF_LIMIT_MEMORY] = {.section = "limits",
+                              .name = "memory",
+                              .type = GN_CONF_SIZE,
+                              .standard = "0",
+                              .max = TIB,
+                              .help = "bytes for connections, transfers, topics and tables together; 0: no limit"},
+    [GN_CONF_LIMIT_NEW_PEERS] = {.section = "limits",
+                                 .name = "new-peers",
+                                 .type = GN_CONF_COUNT,
+                                 .standard = "0",
+                                 .max = 100000,
+                                 .help = "peers that may connect to the node in a second; 0: no limit"},
+    [GN_CONF_LIMIT_FETCHED] =
+        {.section = "limits",
+         .name = "fetched",
+         .type = GN_CONF_SIZE,
+         .standard = "0",
+         .max = 1024 * TIB,
+         .help = "bytes of fetched files in the data folder: the least recently used go first; 0: no limit"},
+    [GN_CONF_LIMIT_UPLOADED] = {.section = "limits",
+                                .name = "uploaded",
+                                .type = GN_CONF_SIZE,
+                                .standard = "0",
+                                .max = 1024 * TIB,
+                                .help = "bytes of files that were uploaded into the data folder; 0: no limit"},
+};
+
+const struct gn_config_row *gn_config_row(enum gn_config_key key)
+{
+    GN_CHECK(key < GN_CONF_KEYS);
+    return &rows[key];
+}
+
+const struct gn_config_row *gn_config_by_flag(const char *flag, enum gn_config_key *key)
+{
+    for (size_t i = 0; i < GN_CONF_KEYS; i++)
+        if (rows[i].flag && strcmp(rows[i].flag, flag) == 0) {
+            *key = (enum gn_config_key)i;
+            return &rows[i];
+        }
+    return NULL;
+}
+
+const char *gn_config_source_name(enum gn_config_source source)
+{
+    static const char *const names[] = {"default", "profile", "file", "flag"};
+    return names[source];
+}
+
+/* ---- What is allowed ------------------------------------------------------------------------------------------- */
+
+static void show_range(char min[GN_UNITS_TEXT_MAX], char max[GN_UNITS_TEXT_MAX], const struct gn_config_row *row)
+{
+    if (row->type == GN_CONF_DURATION) {
+        gn_units_print_duration(min, row->min);
+        gn_units_print_duration(max, row->max);
+    } else if (row->type == GN_CONF_SIZE) {
+        gn_units_print_size(min, row->min);
+        gn_units_print_size(max, row->max);
+    } else {
+        (void)snprintf(min, GN_UNITS_TEXT_MAX, "%llu", (unsigned long long)row->min);
+        (void)snprintf(max, GN_UNITS_TEXT_MAX, "%llu", (unsigned long long)row->max);
+    }
+}
+
+void gn_config_show_allowed(char out[GN_CONF_WHY_MAX], const struct gn_config_row *row)
+{
+    static const char *const words[] = {
+        [GN_CONF_TEXT] = "text",
+        [GN_CONF_PATH] = "path of a file",
+        [GN_CONF_ADDR] = "numeric HOST:PORT",
+        [GN_CONF_HOST] = "HOST:PORT",
+        [GN_CONF_PEER] = "ID@HOST:PORT or HOST:PORT",
+        [GN_CONF_DURATION] = "duration",
+        [GN_CONF_SIZE] = "size",
+        [GN_CONF_COUNT] = "number",
+        [GN_CONF_BOOL] = "yes|no",
+        [GN_CONF_SCHEDULE] = "[DAY[-DAY] ]HH:MM-HH:MM up=SIZE down=SIZE",
+    };
+    char min[GN_UNITS_TEXT_MAX], max[GN_UNITS_TEXT_MAX];
+    if (row->type == GN_CONF_CHOICE) {
+        (void)snprintf(out, GN_CONF_WHY_MAX, "%s", row->choices);
+    } else if (row->type == GN_CONF_DURATION || row->type == GN_CONF_SIZE || row->type == GN_CONF_COUNT) {
+        show_range(min, max, row);
+        (void)snprintf(out, GN_CONF_WHY_MAX, "%s from %s to %s", words[row->type], min, max);
+    } else {
+        (void)snprintf(out, GN_CONF_WHY_MAX, "%s", words[row->type]);
+    }
+}
+
+/* ---- Checks, one per type -------------------------------------------------------------------------------------- */
+
+static enum gn_err refuse_value(char why[GN_CONF_WHY_MAX], const char *text, const char *allowed)
+{
+    (void)snprintf(why, GN_CONF_WHY_MAX, "'%.80s' is not valid: use %s", text, allowed);
+    return GN_E_INVALID;
+}
+
+static bool choice_has(const char *choices, const char *text)
+{
+    size_t len = strlen(text);
+    for (const char *c = choices; c;) {
+        const char *end = strchr(c, '|');
+        size_t n = end ? (size_t)(end - c) : strlen(c);
+        if (n == len && memcmp(c, text, n) == 0)
+            return true;
+        c = end ? end + 1 : NULL;
+    }
+    return false;
+}
+
+static bool parse_bool(bool *out, const char *text)
+{
+    static const char *const yes[] = {"yes", "true", "on", "1"};
+    static const char *const no[] = {"no", "false", "off", "0"};
+    for (size_t i = 0; i < GN_ARRAY_LEN(yes); i++) {
+        if (strcasecmp(text, yes[i]) == 0)
+            return *out = true, true;
+        if (strcasecmp(text, no[i]) == 0)
+            return *out = false, true;
+    }
+    return false;
+}
+
+static enum gn_err parse_number(uint64_t *out, const struct gn_config_row *row, const char *text)
+{
+    if (row->type == GN_CONF_SIZE)
+        return gn_units_parse_size(out, text, strlen(text));
+    if (row->type == GN_CONF_DURATION)
+        return gn_units_parse_duration(out, text, strlen(text));
+    size_t digits = strspn(text, "0123456789");
+    if (digits == 0 || text[digits] != '\0' || digits > 18)
+        return GN_E_INVALID;
+    *out = strtoull(text, NULL, 10);
+    return GN_OK;
+}
+
+static enum gn_err check_number(char why[GN_CONF_WHY_MAX], const struct gn_config_row *row, const char *text)
+{
+    uint64_t n = 0;
+    if (parse_number(&n, row, text))
+        return refuse_value(why, text,
+                            row->type == GN_CONF_SIZE       ? "a size such as 64MiB"
+                            : row->type == GN_CONF_DURATION ? "a duration such as 30s or 2h"
+                                                            : "a whole number");
+    if (n >= row->min && n <= row->max)
+        return GN_OK;
+    char min[GN_UNITS_TEXT_MAX], max[GN_UNITS_TEXT_MAX];
+    show_range(min, max, row);
+    (void)snprintf(why, GN_CONF_WHY_MAX, "'%.80s' is out of range: use %s to %s", text, min, max);
+    return GN_E_LIMIT;
+}
+
+static enum gn_err check_text(char why[GN_CONF_WHY_MAX], const struct gn_config_row *row, const char *text)
+{
+    if (text[0] != '\0' && strlen(text) <= row->max)
+        return GN_OK;
+    (void)snprintf(why, GN_CONF_WHY_MAX, "'%.80s' is %s: use 1 to %llu bytes", text, *text ? "too long" : "empty",
+                   (unsigned long long)row->max);
+    return GN_E_INVALID;
+}
+
+/* A name, an IPv4 address, or an IPv6 one in brackets. What ends with digits alone is no name (RFC 1123 section 2.1).
+ */
+static bool is_host(const char *host, size_t len)
+{
+    struct gn_addr addr;
+    char text[GN_ADDR_TEXT_MAX + 8U];
+    size_t label = len;
+    if (len == 0 || len > 255U)
+        return false;
+    while (label > 0 && host[label - 1] != '.')
+        label--;
+    const bool numeric = host[0] == '[' || strspn(host + label, "0123456789") == len - label;
+    if (numeric)
+        return snprintf(text, sizeof text, "%.*s:1", (int)len, host) < (int)sizeof text &&
+               gn_addr_parse(&addr, text, strlen(text)) == GN_OK;
+    for (size_t i = 0; i < len; i++)
+        if ((unsigned char)host[i] < 0x80U && !isalnum((unsigned char)host[i]) && !strchr("-._", host[i]))
+            return false;
+    return true;
+}
+
+static bool is_host_port(const char *text)
+{
+    const char *colon = strrchr(text, ':');
+    if (!colon || colon[1] == '\0' || !is_host(text, (size_t)(colon - text)))
+        return false;
+    size_t digits = strspn(colon + 1, "0123456789");
+    if (colon[1 + digits] != '\0' || digits > 5)
+        return false;
+    unsigned long port = strtoul(colon + 1, NULL, 10);
+    return port >= 1 && port <= 65535;
+}
+
+static bool is_peer(const char *text)
+{
+    struct gn_id id;
+    const char *at = strchr(text, '@');
+    if (at && gn_id_parse(&id, text, (size_t)(at - text)))
+        return false;
+    return is_host_port(at ? at + 1 : text);
+}
+
+static enum gn_err check_value(char why[GN_CONF_WHY_MAX], const struct gn_config_row *row, const char *text)
+{
+    struct gn_schedule_slot slot;
+    struct gn_addr addr;
+    bool b;
+    switch (row->type) {
+    case GN_CONF_TEXT:
+    case GN_CONF_PATH:
+        return check_text(why, row, text);
+    case GN_CONF_CHOICE:
+        return choice_has(row->choices, text) ? GN_OK : refuse_value(why, text, row->choices);
+    case GN_CONF_ADDR:
+        return gn_addr_parse(&addr, text, strlen(text))
+                   ? refuse_value(why, text, "a numeric address such as 127.0.0.1:4747, 0.0.0.0:4747 or [::1]:4747")
+                   : GN_OK;
+    case GN_CONF_HOST:
+        return is_host_port(text) ? GN_OK : refuse_value(why, text, "HOST:PORT, such as turn.example:3478");
+    case GN_CONF_PEER:
+        return is_peer(text) ? GN_OK : refuse_value(why, text, "ID@HOST:PORT or HOST:PORT, IPv6 in brackets");
+    case GN_CONF_DURATION:
+    case GN_CONF_SIZE:
+    case GN_CONF_COUNT:
+        return check_number(why, row, text);
+    case GN_CONF_BOOL:
+        return parse_bool(&b, text) ? GN_OK : refuse_value(why, text, "yes or no");
+    case GN_CONF_SCHEDULE:
+        return gn_schedule_parse(&slot, text)
+                   ? refuse_value(why, text, "hours and rates such as mon-fri 08:00-18:00 up=200kB down=1MB")
+                   : GN_OK;
+    }
+    return GN_E_INVALID;
+}
+
+/* ---- Values ---------------------------------------------------------------------------------------------------- */
+
+static void value_clear(struct gn_config_value *v)
+{
+    for (size_t i = 0; i < v->len; i++)
+        free(v->texts[i]);
+    free(v->texts);
+    v->texts = NULL;
+    v->len = 0;
+}
+
+static enum gn_err value_add(struct gn_config_value *v, const char *text, size_t len)
+{
+    char **texts = realloc(v->texts, (v->len + 1) * sizeof *texts);
+    if (!texts)
+        return GN_E_NO_MEMORY;
+    v->texts = texts;
+    texts[v->len] = strndup(text, len);
+    if (!texts[v->len])
+        return GN_E_NO_MEMORY;
+    v->len++;
+    return GN_OK;
+}
+
+/* A port has one socket per family. */
+static enum gn_err check_families(char why[GN_CONF_WHY_MAX], const struct gn_config_value *v, const char *text)
+{
+    struct gn_addr added, there;
+    if (gn_addr_parse(&added, text, strlen(text)))
+        return GN_E_INVALID;
+    for (size_t i = 0; i < v->len; i++) {
+        if (gn_addr_parse(&there, v->texts[i], strlen(v->texts[i])) || there.family != added.family)
+            continue;
+        (void)snprintf(why, GN_CONF_WHY_MAX, "'%.60s' comes after '%.60s': give at most one address per family", text,
+                       v->texts[i]);
+        return GN_E_INVALID;
+    }
+    return GN_OK;
+}
+
+/* What a home router or a mobile link bears beside its other users. */
+static const struct {
+    enum gn_config_key key;
+    const char *value;
+} gentle[] = {
+    {GN_CONF_LIMIT_UP, "250kB"},      {GN_CONF_LIMIT_DOWN, "2MB"},  {GN_CONF_LIMIT_MONTH, "20GB"},
+    {GN_CONF_LIMIT_NEW_PEERS, "5"},   {GN_CONF_RELAY, "off"},       {GN_CONF_SEARCH, "no"},
+    {GN_CONF_CONNECTIONS_MAX, "128"}, {GN_CONF_STORE_MAX, "16MiB"},
+};
+
+/* Defaults again, or those of the profile, for all that nobody has set. */
+static enum gn_err apply_profile(struct gn_config *c, bool is_gentle)
+{
+    enum gn_err err = GN_OK;
+    for (size_t i = 0; !err && i < GN_ARRAY_LEN(gentle); i++) {
+        struct gn_config_value *v = &c->values[gentle[i].key];
+        const char *text = is_gentle ? gentle[i].value : rows[gentle[i].key].standard;
+        if (v->source > GN_CONF_FROM_PROFILE)
+            continue;
+        value_clear(v);
+        v->source = is_gentle ? GN_CONF_FROM_PROFILE : GN_CONF_FROM_DEFAULT;
+        err = value_add(v, text, strlen(text));
+    }
+    return err;
+}
+
+static enum gn_err set_whole(struct gn_config *c, char why[GN_CONF_WHY_MAX], enum gn_config_key key, const char *text,
+                             enum gn_config_source source)
+{
+    const struct gn_config_row *row = gn_config_row(key);
+    struct gn_config_value *v = &c->values[key];
+    why[0] = '\0';
+    if (source < v->source)
+        return GN_OK;
+    enum gn_err err = check_value(why, row, text);
+    if (err)
+        return err;
+    if (source > v->source || !row->repeatable)
+        value_clear(v);
+    v->source = source;
+    if (v->len == GN_CONF_VALUES_MAX) {
+        (void)snprintf(why, GN_CONF_WHY_MAX, "given too often: at most %u times", GN_CONF_VALUES_MAX);
+        return GN_E_LIMIT;
+    }
+    if (key == GN_CONF_LISTEN)
+        err = check_families(why, v, text);
+    if (!err)
+        err = value_add(v, text, strlen(text));
+    return err || key != GN_CONF_LIMIT_PROFILE ? err : apply_profile(c, strcmp(text, "gentle") == 0);
+}
+
+/* What the address lacks is taken from the default; a port alone goes with each host there. */
+static enum gn_err set_listener(struct gn_config *c, char why[GN_CONF_WHY_MAX], enum gn_config_key key,
+                                const char *text, enum gn_config_source source)
+{
+    const char *standard = rows[key].standard ? rows[key].standard : "";
+    enum gn_err err;
+    do {
+        char whole[GN_ADDR_TEXT_MAX], word[GN_ADDR_TEXT_MAX];
+        const size_t len = strcspn(standard, " ");
+        (void)snprintf(word, sizeof word, "%.*s", (int)len, standard);
+        err = set_whole(c, why, key, gn_typed_listener(whole, text, word) ? text : whole, source);
+        standard += len + (standard[len] == ' ');
+    } while (!err && *standard && gn_typed_is_port(text));
+    return err;
+}
+
+enum gn_err gn_config_set(struct gn_config *c, char why[GN_CONF_WHY_MAX], enum gn_config_key key, const char *text,
+                          enum gn_config_source source)
+{
+    char peer[PEER_MAX];
+    if (rows[key].type == GN_CONF_ADDR)
+        return set_listener(c, why, key, text, source);
+    if (rows[key].type == GN_CONF_PEER && gn_typed_peer(peer, sizeof peer, text) == GN_OK)
+        return set_whole(c, why, key, peer, source);
+    return set_whole(c, why, key, text, source);
+}
+
+enum gn_err gn_config_init(struct gn_config *c)
+{
+    memset(c, 0, sizeof *c);
+    for (size_t i = 0; i < GN_CONF_KEYS; i++) {
+        for (const char *s = rows[i].standard; s && *s;) {
+            size_t n = rows[i].repeatable ? strcspn(s, " ") : strlen(s);
+            if (value_add(&c->values[i], s, n)) {
+                gn_config_fini(c);
+                return GN_E_NO_MEMORY;
+            }
+            s += n + (s[n] == ' ');
+        }
+    }
+    return GN_OK;
+}
+
+void gn_config_fini(struct gn_config *c)
+{
+    for (size_t i = 0; i < GN_CONF_KEYS; i++)
+        value_clear(&c->values[i]);
+    free(c->file);
+    c->file = NULL;
+}
+
+bool gn_config_is_same(const struct gn_config *a, const struct gn_config *b, enum gn_config_key key)
+{
+    bool same = gn_config_len(a, key) == gn_config_len(b, key);
+    for (size_t i = 0; same && i < gn_config_len(a, key); i++)
+        same = strcmp(gn_config_text_at(a, key, i), gn_config_text_at(b, key, i)) == 0;
+    return same;
+}
+
+enum gn_err gn_config_copy(struct gn_config *to, const struct gn_config *from, enum gn_config_key key)
+{
+    enum gn_err err = GN_OK;
+    value_clear(&to->values[key]);
+    for (size_t i = 0; !err && i < gn_config_len(from, key); i++)
+        err = value_add(&to->values[key], gn_config_text_at(from, key, i), strlen(gn_config_text_at(from, key, i)));
+    if (err)
+        value_clear(&to->values[key]);
+    to->values[key].source = from->values[key].source;
+    return err;
+}
+
+const char *gn_config_text(const struct gn_config *c, enum gn_config_key key)
+{
+    return gn_config_text_at(c, key, 0);
+}
+
+size_t gn_config_len(const struct gn_config *c, enum gn_config_key key)
+{
+    return c->values[key].len;
+}
+
+const char *gn_config_text_at(const struct gn_config *c, enum gn_config_key key, size_t index)
+{
+    return index < c->values[key].len ? c->values[key].texts[index] : "";
+}
+
+uint64_t gn_config_number(const struct gn_config *c, enum gn_config_key key)
+{
+    uint64_t n = 0;
+    enum gn_err err = parse_number(&n, gn_config_row(key), gn_config_text(c, key));
+    GN_CHECK(!err); /* values were checked when they were set, defaults by a test */
+    return n;
+}
+
+bool gn_config_bool(const struct gn_config *c, enum gn_config_key key)
+{
+    bool b = false;
+    bool ok = parse_bool(&b, gn_config_text(c, key));
+    GN_CHECK(ok);
+    return b;
+}

@@ -1,0 +1,406 @@
+/* node/config/file.c - the INI file of settings: every line that is wrong is told, with what was meant. */
+#include <ctype.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "base/edit_distance.h"
+#include "base/plain.h"
+#include "base/utf8.h"
+#include "node/config/config.h"
+
+#define FILE_MAX ((size_t)1 << 20) /* bytes; the longest file that makes sense has a few thousand */
+#define NAME_SHOWN 64
+#define VALUE_LEN_MAX 4200U /* the longest path, and some more, so that it is called too long */
+
+struct reading {
+    struct gn_config *config;
+    FILE *errors;
+    const char *path;
+    unsigned line, wrong;
+    char section[NAME_SHOWN + 1];
+    enum gn_config_key last; /* a repeatable setting that goes on below; GN_CONF_KEYS: none */
+    unsigned bare;           /* its line, while it has no value yet; 0: it has */
+    bool no_memory;
+};
+
+static void report_line(struct reading *r, const char *what, const char *detail)
+{
+    r->wrong++;
+    (void)fprintf(r->errors, "%s:%u: %s%s\n", r->path, r->line, what, detail);
+}
+
+static bool is_blank(char c)
+{
+    return c == ' ' || c == '\t';
+}
+
+static char *skip_blanks(char *s)
+{
+    while (is_blank(*s))
+        s++;
+    return s;
+}
+
+static void cut_blanks(char *begin)
+{
+    size_t len = strlen(begin);
+    while (len > 0 && is_blank(begin[len - 1]))
+        begin[--len] = '\0';
+}
+
+/* ---- Paths ----------------------------------------------------------------------------------------------------- */
+
+enum gn_err gn_config_resolve_path(char out[GN_CONF_PATH_MAX], const char *from, const char *path)
+{
+    const char *home = getenv("HOME"), *slash = from ? strrchr(from, '/') : NULL;
+    char here[GN_CONF_PATH_MAX] = "";
+    int n;
+    if (from && from[0] != '/' && !getcwd(here, sizeof here))
+        return GN_E_NOT_FOUND;
+    if (path[0] == '~' && (path[1] == '/' || path[1] == '\0')) {
+        if (!home || !*home)
+            return GN_E_INVALID;
+        n = snprintf(out, GN_CONF_PATH_MAX, "%s%s", home, path + 1);
+    } else if (path[0] != '/' && from) {
+        n = snprintf(out, GN_CONF_PATH_MAX, "%s%s%.*s%s", here, *here ? "/" : "", slash ? (int)(slash - from + 1) : 0,
+                     from, path);
+    } else {
+        n = snprintf(out, GN_CONF_PATH_MAX, "%s", path);
+    }
+    return n >= 0 && (unsigned)n < GN_CONF_PATH_MAX ? GN_OK : GN_E_LIMIT;
+}
+
+/* Nodes that are started from one folder with a file in another may have their data below the first: what exists there
+ * alone stays in use. */
+static bool exists_here_alone(const char *path, const char *text)
+{
+    return text[0] != '/' && text[0] != '~' && access(path, F_OK) != 0 && access(text, F_OK) == 0;
+}
+
+/* ---- Values ---------------------------------------------------------------------------------------------------- */
+
+static void set_value(struct reading *r, enum gn_config_key key, const char *text)
+{
+    char why[GN_CONF_WHY_MAX], label[160], path[GN_CONF_PATH_MAX];
+    const struct gn_config_row *row = gn_config_row(key);
+    if (row->type == GN_CONF_PATH && *text && strlen(text) <= row->max) {
+        if (gn_config_resolve_path(path, r->path, text)) {
+            report_line(r, row->name, ": there is no such path: give a shorter one, from / on");
+            return;
+        }
+        if (!exists_here_alone(path, text))
+            text = path;
+    } else if (row->type != GN_CONF_PATH && !gn_utf8_is_valid((const uint8_t *)text, strlen(text))) {
+        report_line(r, row->name, ": it has characters of an old code page: save the file as UTF-8");
+        return;
+    }
+    enum gn_err err = gn_config_set(r->config, why, key, text, GN_CONF_FROM_FILE);
+    if (err == GN_E_NO_MEMORY) {
+        r->no_memory = true;
+    } else if (err) {
+        (void)snprintf(label, sizeof label, "%s: ", row->name);
+        report_line(r, label, why);
+    }
+}
+
+/* The quotation mark that closes what `s` opens, in bytes; NULL: it opens nothing. */
+static const char *closing_mark(const char *s, size_t *opening_len)
+{
+    static const char *const marks[][2] = {
+        {"\"", "\""},
+        {"'", "'"},
+        {"\xe2\x80\x9c", "\xe2\x80\x9d"}, /* as writing programs and pages set them */
+        {"\xe2\x80\x9e", "\xe2\x80\x9c"},
+        {"\xe2\x80\x98", "\xe2\x80\x99"},
+    };
+    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++) {
+        *opening_len = strlen(marks[i][0]);
+        if (strncmp(s, marks[i][0], *opening_len) == 0)
+            return marks[i][1];
+    }
+    return NULL;
+}
+
+static bool begins_remark(const char *begin, const char *s)
+{
+    return (*s == '#' || *s == ';') && (s == begin || is_blank(s[-1]));
+}
+
+/* Takes the value off *rest into out: what stands in quotation marks, or all up to a remark. False: there is none, or
+ * it was told what is wrong. */
+static bool take_value(struct reading *r, char out[VALUE_LEN_MAX], char **rest)
+{
+    size_t opening = 0;
+    char *s = skip_blanks(*rest);
+    const char *begin = s, *mark = closing_mark(s, &opening);
+    if (mark) {
+        char *end = strstr(s + opening, mark);
+        if (!end) {
+            report_line(r, "the quotation mark is not closed", "");
+            return false;
+        }
+        (void)snprintf(out, VALUE_LEN_MAX, "%.*s", (int)(end - s - (ptrdiff_t)opening), s + opening);
+        *rest = end + strlen(mark);
+        return true;
+    }
+    if (*s == '\0' || begins_remark(*rest, s))
+        return false;
+    while (*s && !begins_remark(begin, s))
+        s++;
+    (void)snprintf(out, VALUE_LEN_MAX, "%.*s", (int)(s - begin), begin);
+    cut_blanks(out);
+    *rest = s;
+    return true;
+}
+
+/* Several of them on a line are a mistake that people make. */
+static bool is_address_row(const struct gn_config_row *row)
+{
+    return row->repeatable && (row->type == GN_CONF_ADDR || row->type == GN_CONF_HOST || row->type == GN_CONF_PEER);
+}
+
+/* Remarks, variables and signs of other formats would become part of a name, and make another network. */
+static bool looks_like_more(const char *text)
+{
+    return strchr("=>$%", text[0]) ? *text != '\0' : strstr(text, " //") || strstr(text, " --") || strstr(text, "/*");
+}
+
+static void read_value(struct reading *r, enum gn_config_key key, char *rest)
+{
+    const struct gn_config_row *row = gn_config_row(key);
+    char text[VALUE_LEN_MAX] = "";
+    const unsigned wrong = r->wrong;
+    size_t opening = 0;
+    const bool quoted = closing_mark(skip_blanks(rest), &opening) != NULL;
+    const bool given = take_value(r, text, &rest);
+    rest = skip_blanks(rest);
+    if (r->wrong == wrong && *rest && *rest != '#' && *rest != ';')
+        report_line(r, row->name, ": something stands behind the quotation marks: give one value a line");
+    else if (r->wrong == wrong && is_address_row(row) && strpbrk(text, " \t,"))
+        report_line(r, row->name, ": one value a line: write the setting again for each");
+    else if (r->wrong == wrong && row->type == GN_CONF_TEXT && !quoted && looks_like_more(text))
+        report_line(r, row->name, ": is all of this meant? Then put it into quotation marks; a remark begins with '#'");
+    else if (r->wrong == wrong && (given || !row->repeatable))
+        set_value(r, key, text);
+    r->last = row->repeatable ? key : GN_CONF_KEYS;
+    r->bare = row->repeatable && !given && r->wrong == wrong ? r->line : 0;
+}
+
+/* No values come any more for the repeatable setting above. */
+static void end_values(struct reading *r)
+{
+    const unsigned line = r->line;
+    if (r->bare > 0) {
+        r->line = r->bare;
+        set_value(r, r->last, "");
+        r->line = line;
+    }
+    r->bare = 0;
+    r->last = GN_CONF_KEYS;
+}
+
+/* ---- Names ----------------------------------------------------------------------------------------------------- */
+
+/* A name that no setting of its section has: is it another section's, or mistyped? */
+static void report_name(struct reading *r, const char *name)
+{
+    char label[160], hint[160] = " in this section";
+    struct gn_similar similar = gn_similar_to(name);
+    const char *home = NULL;
+    for (size_t i = 0; i < GN_CONF_KEYS; i++) {
+        const struct gn_config_row *row = gn_config_row((enum gn_config_key)i);
+        if (strcmp(row->section, r->section) == 0)
+            gn_similar_try(&similar, row->name);
+        else if (strcmp(row->name, name) == 0)
+            home = row->section;
+    }
+    if (home)
+        (void)snprintf(hint, sizeof hint, " in this section: it belongs to [%s]", home);
+    else if (similar.best)
+        (void)snprintf(hint, sizeof hint, " in this section: did you mean '%s'?", similar.best);
+    (void)snprintf(label, sizeof label, "unknown setting '%.64s'", name);
+    report_line(r, label, hint);
+}
+
+static void report_no_section(struct reading *r, const char *name)
+{
+    char label[160];
+    const char *home = "node";
+    for (size_t i = 0; i < GN_CONF_KEYS; i++)
+        if (strcmp(gn_config_row((enum gn_config_key)i)->name, name) == 0)
+            home = gn_config_row((enum gn_config_key)i)->section;
+    (void)snprintf(label, sizeof label, "'%.64s' stands below no section: write [%s] above it", name, home);
+    report_line(r, label, "");
+}
+
+static void report_section(struct reading *r)
+{
+    char label[160];
+    struct gn_similar similar = gn_similar_to(r->section);
+    for (size_t i = 0; i < GN_CONF_KEYS; i++)
+        gn_similar_try(&similar, gn_config_row((enum gn_config_key)i)->section);
+    if (similar.best)
+        (void)snprintf(label, sizeof label, "unknown section '%.64s': did you mean [%s]?", r->section, similar.best);
+    else
+        (void)snprintf(label, sizeof label,
+                       "unknown section '%.64s': use [node], [api], [log], [dht], [storage], [transport], [nat] "
+                       "or [limits]",
+                       r->section);
+    report_line(r, label, "");
+}
+
+/* A capital, or '_' for '-', is no other name. */
+static bool is_name(const char *text, const char *name)
+{
+    while (*text && (*text == '_' ? '-' : tolower((unsigned char)*text)) == *name) {
+        text++;
+        name++;
+    }
+    return *text == *name;
+}
+
+/* GN_CONF_KEYS: the section has no such setting, which is told. */
+static enum gn_config_key find_setting(struct reading *r, const char *name)
+{
+    bool section_known = false;
+    for (size_t i = 0; i < GN_CONF_KEYS; i++) {
+        const struct gn_config_row *row = gn_config_row((enum gn_config_key)i);
+        const bool here = strcmp(row->section, r->section) == 0;
+        section_known = section_known || here;
+        if (here && is_name(name, row->name))
+            return (enum gn_config_key)i;
+    }
+    if (r->section[0] == '\0')
+        report_no_section(r, name);
+    else if (strpbrk(name, " \t"))
+        report_line(r, "a name has no blank in it", ": is an '=' missing behind it?");
+    else if (section_known)
+        report_name(r, name);
+    else
+        report_section(r);
+    return GN_CONF_KEYS;
+}
+
+/* ---- Lines ----------------------------------------------------------------------------------------------------- */
+
+static void read_section(struct reading *r, char *s)
+{
+    char *end = strchr(s, ']');
+    r->section[0] = '\0';
+    if (end) {
+        *end = '\0';
+        s = skip_blanks(s + 1);
+        cut_blanks(s);
+        (void)snprintf(r->section, sizeof r->section, "%.64s", s);
+        for (char *c = r->section; *c; c++)
+            *c = (char)tolower((unsigned char)*c);
+        end = skip_blanks(end + 1);
+    }
+    if (!end || (*end && *end != '#' && *end != ';'))
+        report_line(r, "neither a [section] nor a name = value", "");
+}
+
+static void read_setting(struct reading *r, char *name, char *sign)
+{
+    char label[160];
+    *sign = '\0';
+    cut_blanks(name);
+    enum gn_config_key key = find_setting(r, name);
+    if (key == GN_CONF_KEYS)
+        return;
+    struct gn_config_value *v = &r->config->values[key];
+    if (v->line > 0 && !gn_config_row(key)->repeatable) {
+        (void)snprintf(label, sizeof label, "%s was given in line %u already", gn_config_row(key)->name, v->line);
+        report_line(r, label, ": give it once");
+        return;
+    }
+    v->line = r->line;
+    read_value(r, key, sign + 1);
+}
+
+static void read_line(struct reading *r, char *line, size_t len)
+{
+    char *s = skip_blanks(line);
+    char *sign = strpbrk(s, "=:");
+    if (strlen(line) < len) {
+        report_line(r, "the line holds a NUL byte: this is no text", "");
+        return;
+    }
+    if (*s == '\0' || *s == '#' || *s == ';')
+        return;
+    if (s > line && r->last != GN_CONF_KEYS && !strchr(s, '=')) {
+        read_value(r, r->last, s);
+        return;
+    }
+    end_values(r);
+    if (*s == '[')
+        read_section(r, s);
+    else if (!sign || sign == s)
+        report_line(r, "neither a [section] nor a name = value", "");
+    else
+        read_setting(r, s, sign);
+}
+
+/* ---- The file -------------------------------------------------------------------------------------------------- */
+
+/* Not only of regular files: settings may come through a pipe. Gives the text with a NUL behind it. */
+static enum gn_err read_all(uint8_t **text, size_t *len, const char *path)
+{
+    FILE *file = fopen(path, "re");
+    if (!file)
+        return gn_err_from_errno(errno);
+    *text = gn_alloc_zeroed(gn_alloc_default(), FILE_MAX + 1U, 1);
+    *len = *text ? fread(*text, 1, FILE_MAX + 1U, file) : 0;
+    enum gn_err err = !*text ? GN_E_NO_MEMORY : ferror(file) ? GN_E_IO : *len > FILE_MAX ? GN_E_LIMIT : GN_OK;
+    (void)fclose(file);
+    return err;
+}
+
+/* Takes `text`, which has room for a NUL behind it. */
+static enum gn_err read_lines(struct reading *r, uint8_t *text, size_t len)
+{
+    enum gn_err err = gn_plain_text(gn_alloc_default(), &text, &len);
+    if (err == GN_E_INVALID)
+        report_line(r, "the file is UTF-16 that was cut, or joined with another text: save it as UTF-8", "");
+    for (char *line = (char *)text, *end = line + len; !err && line < end;) {
+        char *next = memchr(line, '\n', (size_t)(end - line));
+        next = next ? next : end;
+        *next = '\0';
+        r->line++;
+        read_line(r, line, (size_t)(next - line));
+        line = next + 1;
+    }
+    end_values(r);
+    gn_alloc_free(gn_alloc_default(), text);
+    if (r->no_memory)
+        return GN_E_NO_MEMORY;
+    return err ? err : r->wrong ? GN_E_INVALID : GN_OK;
+}
+
+enum gn_err gn_config_read_text(struct gn_config *c, const char *path, const void *text, size_t len, FILE *errors)
+{
+    struct reading r = {.config = c, .errors = errors, .path = path, .last = GN_CONF_KEYS};
+    uint8_t *copy = gn_alloc_zeroed(gn_alloc_default(), len + 1U, 1);
+    if (!copy)
+        return GN_E_NO_MEMORY;
+    if (len > 0)
+        memcpy(copy, text, len);
+    return read_lines(&r, copy, len);
+}
+
+enum gn_err gn_config_read_file(struct gn_config *c, const char *path, FILE *errors)
+{
+    struct reading r = {.config = c, .errors = errors, .path = path, .last = GN_CONF_KEYS};
+    uint8_t *text = NULL;
+    size_t len = 0;
+    enum gn_err err = read_all(&text, &len, path);
+    free(c->file);
+    c->file = strdup(path); /* a node reads it again */
+    if (!err)
+        return read_lines(&r, text, len);
+    gn_alloc_free(gn_alloc_default(), text);
+    return err;
+}

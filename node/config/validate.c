@@ -1,0 +1,347 @@
+/* node/config/validate.c - one check for each setting that can be right by itself and wrong all the same. */
+#include "node/config/validate.h"
+
+#include <ctype.h>
+#include <sodium.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/addr.h"
+#include "base/check.h"
+#include "base/id.h"
+#include "base/os_file.h"
+#include "base/utf8.h"
+#include "node/state.h"
+#include "node/traversal/stun.h"
+#include "transport/tls/os_cert.h"
+
+#define SECRET_MIN 16U
+#define SECRET_MAX 4096U
+#define LINE_MAX_LEN 76U /* what is no longer is one line, unless a program has broken it */
+#define PEM_MAX ((size_t)1 << 20)
+
+/* ---- The secret of a network ----------------------------------------------------------------------------------- */
+
+/* Text in which each character has two bytes, one of them 0. */
+static bool is_utf16(const uint8_t *data, size_t len)
+{
+    size_t zeros[2] = {0, 0};
+    for (size_t i = 0; i < len; i++)
+        zeros[i % 2U] += data[i] == 0;
+    return len >= 4 && (zeros[0] == 0 || zeros[1] == 0) && (zeros[0] + zeros[1]) * 2U + 4U >= len;
+}
+
+static bool is_plain_text(const uint8_t *data, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        if (data[i] < ' ' && data[i] != '\t' && data[i] != '\n' && data[i] != '\r')
+            return false;
+    return gn_utf8_is_valid(data, len);
+}
+
+/* Is it what `network new-key` writes, but not quite: broken, spaced, quoted, or with a capital? */
+static bool is_changed_key(const uint8_t *data, size_t len)
+{
+    char text[GN_ID_TEXT_LEN];
+    struct gn_id id;
+    size_t n = 0, small = 0, capital = 0;
+    for (size_t i = 0; i < len; i++) {
+        if (!isalnum(data[i]))
+            continue;
+        if (n == sizeof text)
+            return false;
+        small += islower(data[i]) != 0;
+        capital += isupper(data[i]) != 0;
+        text[n++] = (char)data[i];
+    }
+    return n == sizeof text && gn_id_parse(&id, text, n) == GN_OK && (len > n || (small > 0 && capital > 0));
+}
+
+/* Random text of another program, with blanks that were not there. */
+static bool is_spaced_key(const uint8_t *data, size_t len)
+{
+    size_t blanks = 0, odd = 0;
+    for (size_t i = 0; i < len; i++) {
+        blanks += data[i] == ' ' || data[i] == '\t';
+        odd += isdigit(data[i]) || isupper(data[i]) || data[i] == '+' || data[i] == '/';
+        if (!isalnum(data[i]) && !strchr("+/=-_ \t", data[i]))
+            return false;
+    }
+    return blanks > 0 && len - blanks >= 32U && odd * 4U >= len;
+}
+
+/* What a program did to a secret that was saved, pasted or mailed; NULL: nothing that one can see. */
+static const char *find_damage(const uint8_t *data, size_t len)
+{
+    static const char mark[] = "\xef\xbb\xbf";
+    if (len >= 3 && memcmp(data, mark, 3) == 0 && gn_utf8_is_valid(data, len))
+        return "it begins with a byte order mark, which an editor has put there";
+    if (len >= 2 && ((data[0] == 0xff && data[1] == 0xfe) || (data[0] == 0xfe && data[1] == 0xff)) &&
+        is_utf16(data + 2, len - 2))
+        return "it was saved as UTF-16";
+    if (is_utf16(data, len))
+        return "it was saved as UTF-16";
+    if (!is_plain_text(data, len))
+        return NULL; /* random bytes: all are the key's */
+    if (memchr(data, '\r', len))
+        return "it has the line ends of Windows in it";
+    if (memchr(data, '\n', len) && len <= LINE_MAX_LEN)
+        return "it was broken into several lines";
+    if (isblank(data[0]) || isblank(data[len - 1]))
+        return "it begins or ends with a blank";
+    if (len >= 2 && (memcmp(data, "\xc2\xa0", 2) == 0 || memcmp(data + len - 2, "\xc2\xa0", 2) == 0))
+        return "it begins or ends with a no-break space";
+    if (is_changed_key(data, len))
+        return "it has more than the 52 small letters and digits of its key";
+    return is_spaced_key(data, len) ? "it has blanks in it" : NULL;
+}
+
+enum gn_err gn_settings_read_secret(uint8_t **out, size_t *len, char why[GN_WHY_MAX], const char *path)
+{
+    enum gn_err err = gn_os_file_read(gn_alloc_default(), out, len, path, SECRET_MAX);
+    if (err)
+        return gn_why_fail(why, err, "cannot read the network key", path, "check --network-key");
+    while (*len > 0 && ((*out)[*len - 1] == '\n' || (*out)[*len - 1] == '\r'))
+        --*len;
+    const char *damage = *len >= SECRET_MIN ? find_damage(*out, *len) : NULL;
+    if (*len >= SECRET_MIN && !damage)
+        return GN_OK;
+    if (damage)
+        (void)snprintf(why, GN_WHY_MAX,
+                       "network key %.300s: %s: that would be another network: copy the file itself from another node",
+                       path, damage);
+    else
+        (void)gn_why_fail(why, GN_E_INVALID, "network key", path, "it must have 16 to 4096 bytes");
+    sodium_memzero(*out, *len);
+    gn_alloc_free(gn_alloc_default(), *out);
+    *out = NULL;
+    *len = 0;
+    return GN_E_INVALID;
+}
+
+static enum gn_err check_secret(char why[GN_WHY_MAX], const char *path)
+{
+    uint8_t *secret = NULL;
+    size_t len = 0;
+    enum gn_err err = *path ? gn_settings_read_secret(&secret, &len, why, path) : GN_OK;
+    if (secret)
+        sodium_memzero(secret, len);
+    gn_alloc_free(gn_alloc_default(), secret);
+    return err;
+}
+
+/* ---- A hidden network ------------------------------------------------------------------------------------------ */
+
+/* It needs a secret that cannot be guessed, and the ids of the peers that it asks. */
+static enum gn_err check_hidden(char why[GN_WHY_MAX], const struct gn_config *c)
+{
+    if (!gn_config_bool(c, GN_CONF_NETWORK_HIDDEN))
+        return GN_OK;
+    if (!*gn_config_text(c, GN_CONF_NETWORK_KEY))
+        return gn_why_fail(why, GN_E_INVALID, "--network-hidden", "yes",
+                           "it needs --network-key FILE ('ghostnet network new-key' makes one)");
+    for (size_t i = 0; i < gn_config_len(c, GN_CONF_BOOTSTRAP); i++)
+        if (!strchr(gn_config_text_at(c, GN_CONF_BOOTSTRAP, i), '@'))
+            return gn_why_fail(why, GN_E_INVALID, "--bootstrap", gn_config_text_at(c, GN_CONF_BOOTSTRAP, i),
+                               "nodes of a hidden network answer only who knows them: give ID@HOST:PORT");
+    return GN_OK;
+}
+
+/* ---- Certificates ---------------------------------------------------------------------------------------------- */
+
+/* What the file holds instead of `wanted`; NULL: that. */
+static const char *name_wrong_pem(const char *text, bool key)
+{
+    const bool has_key = strstr(text, "PRIVATE KEY-----"), has_cert = strstr(text, "BEGIN CERTIFICATE-----");
+    if (key && (strstr(text, "ENCRYPTED PRIVATE KEY") || strstr(text, "Proc-Type: 4,ENCRYPTED")))
+        return "the key has a passphrase: take it off with 'openssl pkey -in FILE -out NEW'";
+    if (key ? has_key : has_cert)
+        return NULL;
+    if (key && has_cert)
+        return "this is a certificate, no private key: were --api-cert and --api-key exchanged?";
+    if (!key && has_key)
+        return "this is a private key, no certificate: were --api-cert and --api-key exchanged?";
+    if (strstr(text, "CERTIFICATE REQUEST"))
+        return "this is a request for a certificate: give what the authority made of it";
+    if (strstr(text, "PUBLIC KEY"))
+        return "this is a public key";
+    return "there is no PEM text in it ('-----BEGIN ...'): is it a DER or PKCS#12 file? openssl makes PEM of both";
+}
+
+static enum gn_err check_pem(char why[GN_WHY_MAX], const char *path, bool key)
+{
+    const char *flag = key ? "--api-key" : "--api-cert";
+    uint8_t *text = NULL;
+    size_t len = 0;
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, PEM_MAX);
+    if (err) {
+        (void)snprintf(why, GN_WHY_MAX, "%s %.300s: %s: give a PEM file that this user may read", flag, path,
+                       gn_err_text(err));
+        return err;
+    }
+    const char *wrong = name_wrong_pem((const char *)text, key);
+    if (wrong)
+        (void)snprintf(why, GN_WHY_MAX, "%s %.300s: %s", flag, path, wrong);
+    sodium_memzero(text, len);
+    gn_alloc_free(gn_alloc_default(), text);
+    return wrong ? GN_E_INVALID : GN_OK;
+}
+
+static enum gn_err check_certificate(char why[GN_WHY_MAX], const struct gn_config *c)
+{
+    const char *cert = gn_config_text(c, GN_CONF_API_CERT), *key = gn_config_text(c, GN_CONF_API_KEY);
+    struct gn_tls_cert both;
+    if (!*cert && !*key)
+        return GN_OK;
+    if (!*cert || !*key) {
+        (void)snprintf(why, GN_WHY_MAX, "%s needs %s: a certificate and its private key belong together",
+                       *cert ? "--api-cert" : "--api-key", *cert ? "--api-key" : "--api-cert");
+        return GN_E_INVALID;
+    }
+    enum gn_err err = check_pem(why, cert, false);
+    if (!err)
+        err = check_pem(why, key, true);
+    if (err)
+        return err;
+    err = gn_os_cert_read(&both, gn_alloc_default(), cert, key);
+    if (err == GN_E_CONFLICT)
+        (void)snprintf(
+            why, GN_WHY_MAX,
+            "--api-key %.180s is not the key of the first certificate in --api-cert %.180s: give the one that it "
+            "was made with",
+            key, cert);
+    else if (err)
+        (void)snprintf(why, GN_WHY_MAX, "--api-cert %.180s and --api-key %.180s cannot be used: %s", cert, key,
+                       gn_err_text(err));
+    else
+        gn_tls_cert_fini(&both);
+    return err;
+}
+
+/* ---- Addresses ------------------------------------------------------------------------------------------------- */
+
+static enum gn_err check_announce(char why[GN_WHY_MAX], const struct gn_config *c)
+{
+    struct gn_addr first = {.family = GN_ADDR_NONE}, a;
+    for (size_t i = 0; i < gn_config_len(c, GN_CONF_ANNOUNCE); i++) {
+        const char *text = gn_config_text_at(c, GN_CONF_ANNOUNCE, i);
+        if (gn_addr_parse(&a, text, strlen(text)) || !gn_addr_is_usable(&a) || gn_addr_is_private(&a))
+            return gn_why_fail(why, GN_E_INVALID, "--announce", text, "give a public address and its port");
+        if (i > 1 || first.family == a.family)
+            return gn_why_fail(why, GN_E_LIMIT, "--announce", text, "give at most one address per family");
+        first = a;
+    }
+    return GN_OK;
+}
+
+/* ---- Other files ----------------------------------------------------------------------------------------------- */
+
+static enum gn_err check_record(char why[GN_WHY_MAX], const char *path)
+{
+    char folder[GN_CONF_PATH_MAX];
+    struct stat st;
+    (void)snprintf(folder, sizeof folder, "%s", path);
+    char *slash = strrchr(folder, '/');
+    if (!slash || slash == folder)
+        return GN_OK;
+    *slash = '\0';
+    if (stat(folder, &st) == 0 && S_ISDIR(st.st_mode))
+        return GN_OK;
+    return gn_why_fail(why, GN_E_NOT_FOUND, "cannot record into", path,
+                       "name a new file in a folder that can be written");
+}
+
+static enum gn_err check_login(char why[GN_WHY_MAX], const char *path)
+{
+    uint8_t *text = NULL;
+    size_t len = 0;
+    if (!*path)
+        return GN_OK;
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, SECRET_MAX);
+    if (!err && !memchr(text, ':', len + 1U))
+        err = GN_E_INVALID;
+    if (text)
+        sodium_memzero(text, len);
+    gn_alloc_free(gn_alloc_default(), text);
+    return err ? gn_why_fail(why, err, "cannot read the login of the TURN server", path,
+                             "it is one line, USER:PASSWORD")
+               : GN_OK;
+}
+
+/* ---- Who listens where ----------------------------------------------------------------------------------------- */
+
+static bool is_any(const struct gn_addr *a)
+{
+    static const uint8_t zeros[sizeof a->ip];
+    return memcmp(a->ip, zeros, a->family == GN_ADDR_V4 ? 4U : 16U) == 0;
+}
+
+static bool has_clash(const struct gn_addr *a, const struct gn_addr *b)
+{
+    return a->port != 0 && a->port == b->port && a->family == b->family &&
+           (is_any(a) || is_any(b) || memcmp(a->ip, b->ip, a->family == GN_ADDR_V4 ? 4U : 16U) == 0);
+}
+
+/* Is another setting's listener in the way of this one, on TCP or UDP? */
+static enum gn_err check_clashes(char why[GN_WHY_MAX], const struct gn_config *c, enum gn_config_key key)
+{
+    static const struct {
+        enum gn_config_key key;
+        bool tcp, udp;
+    } listeners[] = {{GN_CONF_LISTEN, false, true},
+                     {GN_CONF_API, true, false},
+                     {GN_CONF_API_TLS, true, true},
+                     {GN_CONF_RELAY_LISTEN, true, false}};
+    struct gn_addr ours, theirs;
+    size_t at = 0;
+    while (at < GN_ARRAY_LEN(listeners) && listeners[at].key != key)
+        at++;
+    const char *text = gn_config_text(c, key);
+    if (at == GN_ARRAY_LEN(listeners) || gn_addr_parse(&ours, text, strlen(text)))
+        return GN_OK;
+    for (size_t i = 0; i < at; i++) {
+        const bool same = (listeners[i].tcp && listeners[at].tcp) || (listeners[i].udp && listeners[at].udp);
+        for (size_t k = 0; same && k < gn_config_len(c, listeners[i].key); k++) {
+            const char *other = gn_config_text_at(c, listeners[i].key, k);
+            if (gn_addr_parse(&theirs, other, strlen(other)) || !has_clash(&ours, &theirs))
+                continue;
+            (void)snprintf(why, GN_WHY_MAX, "[%s] %s = %s has the port of [%s] %s = %s: choose another port",
+                           gn_config_row(key)->section, gn_config_row(key)->name, text,
+                           gn_config_row(listeners[i].key)->section, gn_config_row(listeners[i].key)->name, other);
+            return GN_E_IN_USE;
+        }
+    }
+    return GN_OK;
+}
+
+enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, enum gn_config_key key)
+{
+    if (key == GN_CONF_NETWORK_KEY)
+        return check_secret(why, gn_config_text(c, key));
+    if (key == GN_CONF_NETWORK_HIDDEN)
+        return check_hidden(why, c);
+    if (key == GN_CONF_API_CERT)
+        return check_certificate(why, c);
+    if (key == GN_CONF_ANNOUNCE)
+        return check_announce(why, c);
+    if (key == GN_CONF_RECORD)
+        return check_record(why, gn_config_text(c, key));
+    if (key == GN_CONF_TURN_LOGIN)
+        return check_login(why, gn_config_text(c, key));
+    if (key == GN_CONF_API || key == GN_CONF_API_TLS || key == GN_CONF_RELAY_LISTEN)
+        return check_clashes(why, c, key);
+    if (key == GN_CONF_STUN && gn_config_len(c, key) > GN_TRAVERSAL_STUN_SERVERS_MAX)
+        return gn_why_fail(why, GN_E_LIMIT, "--stun", gn_config_text_at(c, key, GN_TRAVERSAL_STUN_SERVERS_MAX),
+                           "give it four times at most");
+    return GN_OK;
+}
+
+enum gn_err gn_settings_check_start(char why[GN_WHY_MAX], const struct gn_config *c)
+{
+    const bool cert_used = *gn_config_text(c, GN_CONF_API_TLS) || *gn_config_text(c, GN_CONF_RELAY_LISTEN);
+    enum gn_err err = GN_OK;
+    for (size_t i = 0; !err && i < GN_CONF_KEYS; i++)
+        if (i != GN_CONF_API_CERT || cert_used)
+            err = gn_settings_check(why, c, (enum gn_config_key)i);
+    return err;
+}

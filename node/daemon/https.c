@@ -1,0 +1,102 @@
+/* node/daemon/https.c - the control API over HTTPS and HTTP/3: its listener, and the certificate that it shows. */
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "node/api/api.h"
+#include "node/config/config.h"
+#include "rpc/server/server.h"
+#include "transport/http/speaks.h"
+#include "transport/tls/os_cert.h"
+#include "transport/tls/tls_cred.h"
+
+#define DAY_S 86400U
+#define WARN_DAYS 14U
+
+/* The user's, or one of our own in the data folder, made when it is needed. */
+static enum gn_err read_cert(struct gn_tls_cert *out, const struct gn_node *n)
+{
+    static const char *const names[] = {"localhost", "127.0.0.1", "::1"};
+    const char *cert = gn_config_text(n->config, GN_CONF_API_CERT), *key = gn_config_text(n->config, GN_CONF_API_KEY);
+    char own_cert[PATH_MAX], own_key[PATH_MAX];
+    if (cert[0] || key[0])
+        return cert[0] && key[0] ? gn_os_cert_read(out, gn_alloc_default(), cert, key) : GN_E_INVALID;
+    enum gn_err err = gn_datadir_join(own_cert, n->dir.path, "api.crt");
+    if (!err)
+        err = gn_datadir_join(own_key, n->dir.path, "api.key");
+    return err ? err : gn_os_cert_keep(out, gn_alloc_default(), own_cert, own_key, names, GN_ARRAY_LEN(names));
+}
+
+static enum gn_err load_node_cert(struct gn_node *n)
+{
+    struct gn_tls_cert cert;
+    struct gn_tls_cred *cred;
+    n->cert_read_at = gn_os_clock_wall();
+    enum gn_err err = read_cert(&cert, n);
+    if (err)
+        return err;
+    const char *const *alpn;
+    size_t alpn_len = gn_http_alpn(&alpn);
+    const struct gn_tls_cred_config config = {.alloc = gn_alloc_default(),
+                                              .server = true,
+                                              .certs = &cert,
+                                              .certs_len = 1,
+                                              .alpn = alpn,
+                                              .alpn_len = alpn_len};
+    unsigned days = gn_tls_cert_days_left(&cert, n->cert_read_at);
+    if (days < WARN_DAYS)
+        GN_LOG(&n->log, GN_LOG_WARN, "api.certificate.ends", GN_F_U64("days", days));
+    err = gn_tls_cred_new(&cred, &config);
+    gn_tls_cert_fini(&cert);
+    if (err)
+        return err;
+    gn_rpc_server_set_tls(n->rpc, cred);
+    gn_tls_cred_free(cred);
+    return GN_OK;
+}
+
+enum gn_err gn_https_open(struct gn_node *n, char why[GN_WHY_MAX])
+{
+    const char *text = gn_config_text(n->config, GN_CONF_API_TLS);
+    char bound_text[GN_ADDR_TEXT_MAX];
+    struct gn_addr addr, bound;
+    if (!text[0])
+        return GN_OK;
+    enum gn_err err = load_node_cert(n);
+    if (err) {
+        (void)snprintf(why, GN_WHY_MAX,
+                       "cannot use the certificate of the API: %s: --api-cert and --api-key are PEM files that belong "
+                       "together; without both, api.crt and api.key in the data folder",
+                       gn_err_text(err));
+        return err;
+    }
+    err = gn_addr_parse(&addr, text, strlen(text));
+    if (!err)
+        err = gn_rpc_server_listen_tls(n->rpc, &bound, &addr);
+    if (err) {
+        (void)snprintf(why, GN_WHY_MAX, "cannot listen on %s (TCP and UDP): %s: choose another address with --api-tls",
+                       text, gn_err_text(err));
+        return err;
+    }
+    gn_addr_print(bound_text, &bound);
+    (void)snprintf(n->api_tls_url, sizeof n->api_tls_url, "https://%s", bound_text);
+    return GN_OK;
+}
+
+enum gn_err gn_https_reload(struct gn_node *n)
+{
+    enum gn_err err = n->api_tls_url[0] ? load_node_cert(n) : GN_OK;
+    if (err)
+        GN_LOG(&n->log, GN_LOG_ERROR, "api.certificate.kept", GN_F_ERR("err", err)); /* the old one */
+    else if (n->api_tls_url[0])
+        GN_LOG_PLAIN(&n->log, GN_LOG_INFO, "api.certificate.read");
+    return err;
+}
+
+void gn_https_upkeep(struct gn_node *n)
+{
+    if (n->api_tls_url[0] && gn_os_clock_wall() >= n->cert_read_at + DAY_S)
+        gn_https_reload(n);
+}

@@ -1,0 +1,258 @@
+/* node/daemon/reload.c - which settings can change while a node runs, and how. */
+#include "node/daemon/reload.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "node/api/api.h"
+#include "node/config/validate.h"
+#include "node/limits/limits.h"
+#include "node/state.h"
+
+/* Parts of the node borrow texts of the settings that they were made with. So none is freed before the node is: a
+ * reload that changes something costs a few kilobytes. */
+struct gn_reloaded {
+    struct gn_reloaded *older;
+    struct gn_config config;
+};
+
+/* ---- What can change --------------------------------------------------------------------------------------------- */
+
+static void apply_log_level(struct gn_node *n, enum gn_config_key key)
+{
+    enum gn_log_level level = GN_LOG_INFO;
+    const enum gn_err err = gn_log_level_parse(&level, gn_config_text(n->config, key));
+    GN_CHECK(err == GN_OK); /* the file was checked */
+    n->log_level = level;
+    n->log.level = level < GN_LOG_INFO ? GN_LOG_INFO : level;
+}
+
+static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt_us)
+{
+    struct gn_node *n = data;
+    (void)rtt_us;
+    if (err)
+        GN_LOG(&n->log, GN_LOG_WARN, "bootstrap.failed", GN_F_ERR("err", err));
+    else
+        GN_LOG(&n->log, GN_LOG_INFO, "bootstrap.answered", GN_F_ID("id", &peer->id), GN_F_ADDR("addr", &peer->addr));
+}
+
+/* Asked now, and again whenever the node knows nobody. */
+static void apply_bootstrap(struct gn_node *n, enum gn_config_key key)
+{
+    for (size_t i = 0; i < gn_config_len(n->config, key); i++) {
+        const char *text = gn_config_text_at(n->config, key, i);
+        const enum gn_err err = gn_bootstrap_peer(n, text, GN_SECONDS(10), on_peer, n);
+        if (err)
+            GN_LOG(&n->log, GN_LOG_WARN, "bootstrap.failed", GN_F_STR("peer", text), GN_F_ERR("err", err));
+    }
+}
+
+/* GN_LIMIT_KINDS: it is none. */
+static enum gn_query_limit limit_of(enum gn_config_key key)
+{
+    unsigned i = 0;
+    while (i < GN_LIMIT_KINDS && gn_api_limit_key((enum gn_query_limit)i) != key)
+        i++;
+    return (enum gn_query_limit)i;
+}
+
+static void apply_limit(struct gn_node *n, enum gn_config_key key)
+{
+    if (n->limits)
+        gn_limits_set(n->limits, limit_of(key), gn_config_number(n->config, key));
+}
+
+static void apply_schedule(struct gn_node *n, enum gn_config_key key)
+{
+    struct gn_schedule_slot slots[GN_LIMITS_SLOTS_MAX];
+    (void)key;
+    if (n->limits)
+        gn_limits_set_schedule(n->limits, slots, gn_api_limit_schedule(slots, n->config));
+}
+
+static void apply_when_used(struct gn_node *n, enum gn_config_key key)
+{
+    (void)n;
+    (void)key;
+}
+
+/* A setting without a row needs a restart. */
+static const struct {
+    enum gn_config_key key;
+    void (*apply)(struct gn_node *n, enum gn_config_key key);
+} appliers[] = {
+    {GN_CONF_LOG_LEVEL, apply_log_level},
+    {GN_CONF_BOOTSTRAP, apply_bootstrap},
+    {GN_CONF_RECORD_TTL, apply_when_used},
+    {GN_CONF_API_CERT, apply_when_used}, /* the caller reads both again */
+    {GN_CONF_API_KEY, apply_when_used},
+    {GN_CONF_LIMIT_PROFILE, apply_when_used}, /* the limits that it chose differ, too */
+    {GN_CONF_LIMIT_UP, apply_limit},
+    {GN_CONF_LIMIT_DOWN, apply_limit},
+    {GN_CONF_LIMIT_PEER_UP, apply_limit},
+    {GN_CONF_LIMIT_PEER_DOWN, apply_limit},
+    {GN_CONF_LIMIT_MONTH, apply_limit},
+    {GN_CONF_LIMIT_SCHEDULE, apply_schedule},
+    {GN_CONF_LIMIT_NEW_PEERS, apply_limit},
+    {GN_CONF_LIMIT_MEMORY, apply_limit},
+    {GN_CONF_CONNECTIONS_MAX, apply_limit},
+    {GN_CONF_LIMIT_FETCHED, apply_limit},
+    {GN_CONF_LIMIT_UPLOADED, apply_limit},
+};
+
+static void (*applier_of(enum gn_config_key key))(struct gn_node *n, enum gn_config_key key)
+{
+    for (size_t i = 0; i < GN_ARRAY_LEN(appliers); i++)
+        if (appliers[i].key == key)
+            return appliers[i].apply;
+    return NULL;
+}
+
+/* Can the node go on with what `next` has? */
+static bool can_apply(const struct gn_node *n, const struct gn_config *next, enum gn_config_key key)
+{
+    const enum gn_query_limit limit = limit_of(key);
+    return applier_of(key) &&
+           (limit == GN_LIMIT_KINDS || !n->limits || gn_limits_may_set(n->limits, limit, gn_config_number(next, key)));
+}
+
+/* ---- Reading ----------------------------------------------------------------------------------------------------- */
+
+/* The file that the node was started with; or one that has come into its folder since. */
+static enum gn_err read_settings(const struct gn_node *n, struct gn_config *out, char why[GN_RELOAD_WHY_MAX])
+{
+    char path[PATH_MAX], mistake[GN_WHY_MAX] = "", *report = NULL;
+    size_t report_len = 0;
+    enum gn_err err = gn_config_init(out);
+    for (size_t k = 0; !err && k < GN_CONF_KEYS; k++)
+        for (size_t i = 0; n->config->values[k].source == GN_CONF_FROM_FLAG && !err && i < n->config->values[k].len;
+             i++)
+            err = gn_config_set(out, mistake, (enum gn_config_key)k, n->config->values[k].texts[i], GN_CONF_FROM_FLAG);
+    if (!err)
+        err = gn_datadir_join(path, n->dir.path, "config.ini");
+    const char *file = n->config->file ? n->config->file : path;
+    if (err || (!n->config->file && access(path, F_OK) != 0)) {
+        (void)snprintf(why, GN_RELOAD_WHY_MAX, "%s", gn_err_text(err));
+        return err;
+    }
+    FILE *errors = open_memstream(&report, &report_len);
+    if (!errors)
+        return GN_E_NO_MEMORY;
+    err = gn_config_read_file(out, file, errors);
+    (void)fclose(errors);
+    if (err == GN_E_INVALID)
+        (void)snprintf(why, GN_RELOAD_WHY_MAX, "%.*s", (int)strcspn(report, "\n"), report);
+    else if (err)
+        (void)snprintf(why, GN_RELOAD_WHY_MAX, "cannot read %.300s: %s", file, gn_err_text(err));
+    free(report);
+    if (!err)
+        err = gn_settings_check_start(mistake, out);
+    if (err && mistake[0])
+        (void)snprintf(why, GN_RELOAD_WHY_MAX, "%s", mistake);
+    return err;
+}
+
+/* What needs a restart keeps its value in force in `next`. */
+static enum gn_err compare_settings(const struct gn_node *n, struct gn_config *next,
+                                    struct gn_reload_change out[GN_CONF_KEYS], size_t *len)
+{
+    *len = 0;
+    for (size_t k = 0; k < GN_CONF_KEYS; k++) {
+        const enum gn_config_key key = (enum gn_config_key)k;
+        if (gn_config_is_same(n->config, next, key))
+            continue;
+        out[*len] = (struct gn_reload_change){.key = key, .applied = can_apply(n, next, key)};
+        if (!out[(*len)++].applied) {
+            const enum gn_err err = gn_config_copy(next, n->config, key);
+            if (err)
+                return err;
+        }
+    }
+    return GN_OK;
+}
+
+/* Adds a setting to the list of changes unless it is there already. Returns its entry. */
+static struct gn_reload_change *ensure_change(struct gn_reload_change out[GN_CONF_KEYS], size_t *len,
+                                              enum gn_config_key key, bool applied)
+{
+    for (size_t i = 0; i < *len; i++)
+        if (out[i].key == key)
+            return &out[i];
+    out[*len] = (struct gn_reload_change){.key = key, .applied = applied};
+    return &out[(*len)++];
+}
+
+/* Reports the settings whose file has new content. The API reloads its certificate. The network key, the TURN login
+ * and the certificate of `relay-listen` are read only at the start. */
+static void compare_files(struct gn_node *n, const struct gn_config *next, struct gn_reload_change out[GN_CONF_KEYS],
+                          size_t *len)
+{
+    struct gn_setting_files now;
+    const bool has_exit = *gn_config_text(next, GN_CONF_RELAY_LISTEN) != '\0';
+    gn_setting_files_read(&now, next);
+    for (size_t i = 0; i < GN_SETTING_FILES; i++) {
+        const enum gn_config_key key = now.files[i].key;
+        if (gn_id_eq(&now.files[i].digest, &n->setting_files.files[i].digest))
+            continue;
+        const bool applied = applier_of(key) && !has_exit;
+        ensure_change(out, len, key, applied)->applied = applied;
+        if (applied)
+            n->setting_files.files[i] = now.files[i];
+    }
+}
+
+static void apply_changes(struct gn_node *n, const struct gn_reload_change *changes, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        const struct gn_config_row *row = gn_config_row(changes[i].key);
+        if (changes[i].applied)
+            applier_of(changes[i].key)(n, changes[i].key);
+        GN_LOG(&n->log, changes[i].applied ? GN_LOG_INFO : GN_LOG_WARN,
+               changes[i].applied ? "config.changed" : "config.needs_restart", GN_F_STR("section", row->section),
+               GN_F_STR("name", row->name));
+    }
+}
+
+enum gn_err gn_reload_settings(struct gn_node *n, struct gn_reload_change out[GN_CONF_KEYS], size_t *len,
+                               char why[GN_RELOAD_WHY_MAX])
+{
+    struct gn_reloaded *next = calloc(1, sizeof *next);
+    gn_daemon_reopen_log(n);
+    *len = 0;
+    (void)snprintf(why, GN_RELOAD_WHY_MAX, "%s", gn_err_text(GN_E_NO_MEMORY));
+    if (!next)
+        return GN_E_NO_MEMORY;
+    enum gn_err err = read_settings(n, &next->config, why);
+    if (!err)
+        err = compare_settings(n, &next->config, out, len);
+    if (!err)
+        compare_files(n, &next->config, out, len);
+    if (!err && n->limits && gn_limits_resume_schedule(n->limits))
+        (void)ensure_change(out, len, GN_CONF_LIMIT_SCHEDULE, true);
+    if (err || *len == 0) {
+        gn_config_fini(&next->config);
+        free(next);
+    } else {
+        next->older = n->reloaded;
+        n->reloaded = next;
+        n->config = &next->config;
+        apply_changes(n, out, *len);
+    }
+    if (err)
+        GN_LOG(&n->log, GN_LOG_WARN, "config.not_reloaded", GN_F_ERR("err", err), GN_F_STR("why", why));
+    return err;
+}
+
+void gn_reload_forget(struct gn_node *n)
+{
+    while (n->reloaded) {
+        struct gn_reloaded *r = n->reloaded;
+        n->reloaded = r->older;
+        gn_config_fini(&r->config);
+        free(r);
+    }
+}

@@ -1,0 +1,429 @@
+/* node/files/eviction.c - one candidate after the other: who has it? Each provider that the DHT names is asked for the
+ * content, and for all files of a folder, over a stream like that of a download. */
+#include "node/files/eviction.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "node/files/announce.h"
+#include "overlay/files/wire.h"
+#include "overlay/msg/record.h"
+#include "overlay/sodium_crypto.h"
+
+#define PROVIDERS_MAX 8U        /* that are asked about one candidate */
+#define PATIENCE GN_SECONDS(10) /* with a provider that says nothing new */
+#define JUDGE_SLICE GN_MS(10)   /* of each tick */
+
+struct gn_files_keep {
+    const struct gn_files_env *env;
+    struct gn_files_pool *pool;
+    struct gn_files_catalog *catalog;
+    struct gn_files_channels *channels;
+    struct gn_crypto crypto; /* to read records of providers, which are verified already */
+    struct gn_sodium_identity nobody;
+    struct gn_list waiting; /* struct gn_files_clean; the first is at work */
+    bool working;           /* it has begun */
+    bool judging;           /* a candidate of it */
+    bool dry;               /* nothing goes */
+    bool closing;
+    uint64_t stays;    /* bytes that are left if all went as planned */
+    gn_wall_s used_at; /* the candidate, and those before it are judged */
+    struct gn_id id;
+    bool begun; /* there was one */
+    /* looking for others that have it */
+    bool reading;
+    unsigned searches; /* lookups of providers that are in flight */
+    bool is_public;    /* the DHT knows the candidate's id, so providers of earlier releases may be sent it */
+    bool reveal;       /* the current provider is of an earlier release */
+    struct gn_files_work work;
+    enum gn_err work_err;
+    struct gn_id *contents; /* the candidate, and the files in it, by id */
+    size_t contents_len, asked, answered;
+    struct gn_contact providers[PROVIDERS_MAX];
+    size_t providers_len, provider;
+    struct gn_files_channel *channel;
+    gn_time_us heard_at;
+    gn_time_us promised_from; /* the first question to this provider (gn_os_clock_boot) */
+};
+
+static void ask_next_provider(struct gn_files_keep *k);
+
+static struct gn_files_clean *current_clean(const struct gn_files_keep *k)
+{
+    struct gn_list_node *n = gn_list_first(&k->waiting);
+    return n ? GN_CONTAINER_OF(n, struct gn_files_clean, node) : NULL;
+}
+
+/* ---- which ---- */
+
+/* Older, or of the same age with a smaller id. */
+static bool comes_before(gn_wall_s used_at, const struct gn_id *id, gn_wall_s than, const struct gn_id *than_id)
+{
+    return used_at != than ? used_at < than : memcmp(id->b, than_id->b, sizeof id->b) < 0;
+}
+
+static const struct gn_files_item *find_candidate(const struct gn_files_keep *k)
+{
+    const struct gn_files_item *item, *found = NULL;
+    for (uint32_t cursor = 0; (item = gn_files_item_next(k->catalog, &cursor));) {
+        const bool judged = k->begun && !comes_before(k->used_at, &k->id, item->used_at, &item->id);
+        if (!gn_files_item_is_kept(item) || item->pinned || judged)
+            continue;
+        if (!found || comes_before(item->used_at, &item->id, found->used_at, &found->id))
+            found = item;
+    }
+    return found;
+}
+
+uint64_t gn_files_keep_bytes(struct gn_files_catalog *catalog)
+{
+    const struct gn_files_item *item;
+    uint64_t bytes = 0;
+    for (uint32_t cursor = 0; (item = gn_files_item_next(catalog, &cursor));)
+        bytes += gn_files_item_is_kept(item) ? item->total : 0;
+    return bytes;
+}
+
+/* ---- promises ----
+ *
+ * Of two nodes that remove their copies at the same time each could count on the other's. So a copy only goes when
+ * another node has promised to keep its own for a while, and none that we have promised to keep. When two want to
+ * remove the same, the one with the smaller id does.
+ *
+ * Who asks again and again must not keep our disk full: once a promise has held a copy back that was to go, no other is
+ * made for it, or for a file beside it, until it had as long again to go. */
+
+static int compare_ids(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct gn_id));
+}
+
+static bool is_leaving(const struct gn_files_keep *k, const struct gn_id *content)
+{
+    return k->judging && !k->reading && k->contents && !k->dry &&
+           bsearch(content, k->contents, k->contents_len, sizeof *k->contents, compare_ids);
+}
+
+bool gn_files_keep_promise(struct gn_files_keep *k, const struct gn_id *content, const struct gn_id *asker)
+{
+    const struct gn_files_item *item = gn_files_item_get(k->catalog, content);
+    if (!item || item->state != GN_FILES_SHARED || item->withheld > gn_os_clock_boot() ||
+        (is_leaving(k, content) && compare_ids(gn_host_id(k->env->host), asker) < 0))
+        return false;
+    gn_files_item_promise(k->catalog, content, gn_os_clock_boot() + GN_FILE_WIRE_PROMISE);
+    return true;
+}
+
+/* Does another node count on something of the candidate? Then it does not go now. */
+static bool is_held_back(const struct gn_files_keep *k)
+{
+    gn_time_us until = 0;
+    for (size_t i = 0; i < k->contents_len; i++) {
+        const struct gn_files_item *item = gn_files_item_get(k->catalog, &k->contents[i]);
+        if (item && item->promised > until)
+            until = item->promised;
+    }
+    if (until <= gn_os_clock_boot())
+        return false;
+    for (size_t i = 0; !k->dry && i < k->contents_len; i++)
+        gn_files_item_withhold(k->catalog, &k->contents[i], until + GN_FILE_WIRE_PROMISE);
+    return true;
+}
+
+/* ---- the verdict ---- */
+
+static void forget_search(struct gn_files_keep *k)
+{
+    if (k->channel)
+        gn_files_channel_close(k->channel);
+    k->channel = NULL;
+    gn_files_ops_cancel(k->pool, k);
+    k->searches = 0;
+    if (k->reading)
+        return; /* the thread has it */
+    gn_alloc_free(k->env->alloc, k->contents);
+    k->contents = NULL;
+}
+
+static void end_clean(struct gn_files_keep *k, struct gn_files_clean *c, enum gn_err err)
+{
+    forget_search(k);
+    k->working = k->judging = false;
+    gn_list_remove(&c->node);
+    if (c->done)
+        c->done(c, err);
+}
+
+/* The next tick goes on with the next candidate. */
+static void judge_candidate(struct gn_files_keep *k, enum gn_files_verdict verdict)
+{
+    struct gn_files_clean *c = current_clean(k);
+    const struct gn_files_item *item = gn_files_item_get(k->catalog, &k->id);
+    forget_search(k);
+    k->judging = false;
+    if (c && item && gn_files_item_is_kept(item) && !item->pinned) { /* it may be gone, shared or pinned by now */
+        if (c->judged)
+            c->judged(c, item, verdict);
+        if (verdict == GN_FILES_REMOVED)
+            k->stays -= item->total < k->stays ? item->total : k->stays;
+        if (verdict == GN_FILES_REMOVED && !c->dry) {
+            GN_LOG(k->env->log, GN_LOG_INFO, "files.kept.removed", GN_F_ID("content", &k->id),
+                   GN_F_U64("bytes", item->total));
+            gn_files_unshare(k->catalog, NULL, &k->id);
+        }
+    }
+}
+
+/* ---- does anybody else have all of it? ---- */
+
+static void ask_contents(struct gn_files_keep *k)
+{
+    while (k->asked < k->contents_len && k->asked - k->answered < GN_FILE_WIRE_PENDING_MAX) {
+        const struct gn_id *content = &k->contents[k->asked];
+        if (k->dry ? gn_files_channel_query(k->channel, (uint32_t)k->asked, content)
+                   : gn_files_channel_query_promise(k->channel, (uint32_t)k->asked, content))
+            return; /* its end is told */
+        k->asked++;
+    }
+}
+
+static void give_up_provider(struct gn_files_keep *k)
+{
+    gn_files_channel_close(k->channel);
+    k->channel = NULL;
+    ask_next_provider(k);
+}
+
+/* The current provider has all of it. */
+static void end_questions(struct gn_files_keep *k)
+{
+    if (gn_os_clock_boot() - k->promised_from > GN_FILE_WIRE_PROMISE / 2U)
+        give_up_provider(k); /* its first promise may end before we have removed anything */
+    else
+        judge_candidate(k, is_held_back(k) ? GN_FILES_ONLY_HERE : GN_FILES_REMOVED);
+}
+
+static bool is_enough(const struct gn_files_keep *k, const struct gn_file_wire_info *info)
+{
+    return info->all && (info->promised || k->dry);
+}
+
+static void on_keep_channel(void *owner, const struct gn_files_channel_event *ev)
+{
+    struct gn_files_keep *k = owner;
+    if (!k->channel || ev->provider != k->provider)
+        return; /* the last words of one before */
+    k->heard_at = gn_os_clock_now();
+    if (ev->type == GN_FILES_CHANNEL_UP) {
+        ask_contents(k);
+    } else if (ev->type == GN_FILES_CHANNEL_LOST) {
+        k->channel = NULL;
+        k->reveal = ev->too_old && k->is_public;
+        k->provider -= k->reveal; /* The same provider is dialled again. */
+        ask_next_provider(k);
+    } else if (ev->type == GN_FILES_CHANNEL_REFUSED || (ev->type == GN_FILES_CHANNEL_INFO && !is_enough(k, ev->info)) ||
+               (ev->type == GN_FILES_CHANNEL_READ && ev->err)) {
+        give_up_provider(k);
+    } else if (ev->type == GN_FILES_CHANNEL_INFO) {
+        k->answered++;
+        if (k->answered == k->contents_len)
+            end_questions(k);
+        else
+            ask_contents(k);
+    }
+}
+
+static void ask_next_provider(struct gn_files_keep *k)
+{
+    const bool reveal = k->reveal;
+    k->reveal = false;
+    k->asked = k->answered = 0;
+    while (++k->provider <= k->providers_len) {
+        k->heard_at = gn_os_clock_now();
+        k->promised_from = gn_os_clock_boot();
+        if (gn_files_channel_new(&k->channel, k->channels, &k->providers[k->provider - 1U], (uint32_t)k->provider,
+                                 on_keep_channel, k) == GN_OK) {
+            if (reveal)
+                gn_files_channel_reveal(k->channel);
+            if (gn_files_channel_up(k->channel))
+                ask_contents(k);
+            return;
+        }
+        k->channel = NULL;
+    }
+    judge_candidate(k, GN_FILES_ONLY_HERE);
+}
+
+static void on_keep_provider(void *data, const struct gn_op_event *ev)
+{
+    struct gn_files_keep *k = data;
+    struct gn_record r;
+    if (ev->type == GN_OPEV_DONE && ev->err == GN_E_CANCELLED)
+        return; /* of a candidate before */
+    if (ev->type == GN_OPEV_DONE) {
+        if (k->searches == 0 || --k->searches > 0)
+            return;
+        k->provider = 0;
+        ask_next_provider(k);
+        return;
+    }
+    if (ev->type != GN_OPEV_RECORD || k->providers_len == PROVIDERS_MAX ||
+        gn_record_decode(&r, ev->record, &k->crypto) || r.kind != GN_RECORD_PROVIDER || r.addrs_len == 0 ||
+        gn_id_eq(&r.owner, gn_host_id(k->env->host)))
+        return;
+    for (size_t i = 0; i < k->providers_len; i++)
+        if (gn_id_eq(&k->providers[i].id, &r.owner))
+            return;
+    k->providers[k->providers_len++] = (struct gn_contact){.id = r.owner, .addr = r.addrs[0]};
+}
+
+static void search_others(struct gn_files_keep *k)
+{
+    struct gn_command command = {.type = GN_CMD_GET_PROVIDERS};
+    const struct gn_files_item *item = gn_files_item_get(k->catalog, &k->id);
+    gn_discovery_key(&command.target, &k->id);
+    k->is_public = (item && (item->flags & GN_BLOB_PUBLIC)) || gn_files_announce_is_exposed(k->env->store, &k->id);
+    k->providers_len = 0;
+    k->searches = !is_held_back(k) && gn_files_op(k->pool, &command, on_keep_provider, k) == GN_OK;
+    command.target = k->id;
+    if (k->searches > 0 && k->is_public)
+        k->searches += gn_files_op(k->pool, &command, on_keep_provider, k) == GN_OK;
+    if (k->searches == 0)
+        judge_candidate(k, GN_FILES_ONLY_HERE);
+}
+
+static void run_read_contents(struct gn_files_work *w)
+{
+    struct gn_files_keep *k = GN_CONTAINER_OF(w, struct gn_files_keep, work);
+    k->work_err = gn_files_folder_contents(k->catalog, &k->contents, &k->contents_len, &k->id);
+    if (!k->work_err)
+        qsort(k->contents, k->contents_len, sizeof *k->contents, compare_ids);
+}
+
+static void on_contents_read(struct gn_files_work *w)
+{
+    struct gn_files_keep *k = GN_CONTAINER_OF(w, struct gn_files_keep, work);
+    k->reading = false;
+    if (!k->judging) { /* the cleaning was cancelled, or another one waits */
+        forget_search(k);
+    } else if (k->work_err) {
+        judge_candidate(k, GN_FILES_ONLY_HERE);
+    } else {
+        search_others(k);
+    }
+}
+
+/* ---- one after the other ---- */
+
+static void begin_candidate(struct gn_files_keep *k, struct gn_files_clean *c, const struct gn_files_item *item)
+{
+    k->begun = k->judging = true;
+    k->dry = c->dry;
+    k->used_at = item->used_at;
+    k->id = item->id;
+    if (c->force) {
+        judge_candidate(k, GN_FILES_REMOVED);
+        return;
+    }
+    if (item->flags & GN_BLOB_MANIFEST) {
+        k->reading = true;
+        gn_files_work_heavy(k->pool, &k->work, run_read_contents, on_contents_read);
+        return;
+    }
+    k->contents = gn_alloc_zeroed(k->env->alloc, 1, sizeof *k->contents);
+    if (!k->contents) {
+        end_clean(k, c, GN_E_NO_MEMORY);
+        return;
+    }
+    k->contents[0] = item->id;
+    k->contents_len = 1;
+    search_others(k);
+}
+
+/* Until one is being judged by others, or there is nothing to do. Also begins the next cleaning. */
+static void judge_next(struct gn_files_keep *k)
+{
+    const gn_time_us until = gn_os_clock_now() + JUDGE_SLICE;
+    for (struct gn_files_clean *c; !k->judging && !k->reading && (c = current_clean(k)) && gn_os_clock_now() < until;) {
+        if (!k->working) {
+            k->working = true;
+            k->begun = false;
+            k->stays = gn_files_keep_bytes(k->catalog);
+        }
+        const struct gn_files_item *item = k->stays > c->room ? find_candidate(k) : NULL;
+        if (item)
+            begin_candidate(k, c, item);
+        else
+            end_clean(k, c, k->stays > c->room ? GN_E_QUOTA : GN_OK);
+    }
+}
+
+void gn_files_keep_clean(struct gn_files_keep *k, struct gn_files_clean *c)
+{
+    gn_list_push_back(&k->waiting, &c->node);
+    gn_files_tick_start(k->pool); /* which begins it */
+}
+
+void gn_files_keep_cancel(struct gn_files_keep *k, struct gn_files_clean *c)
+{
+    if (!gn_list_is_linked(&c->node))
+        return;
+    if (k->working && c == current_clean(k)) {
+        forget_search(k);
+        k->working = k->judging = false;
+    }
+    gn_list_remove(&c->node);
+}
+
+static gn_time_us patience(const struct gn_files_keep *k)
+{
+    struct gn_fetch_path path;
+    gn_files_channel_path(k->channel, &path);
+    return gn_time_max(PATIENCE, 4U * path.pto);
+}
+
+bool gn_files_keep_tick(struct gn_files_keep *k)
+{
+    judge_next(k);
+    if (k->channel && gn_os_clock_now() - k->heard_at > patience(k))
+        give_up_provider(k);
+    return !gn_list_is_empty(&k->waiting);
+}
+
+/* ---- life ---- */
+
+enum gn_err gn_files_keep_new(struct gn_files_keep **out, const struct gn_files_env *env, struct gn_files_pool *pool,
+                              struct gn_files_catalog *catalog, struct gn_files_parts *gets)
+{
+    static const uint8_t no_seed[32];
+    struct gn_files_keep *k = gn_alloc_zeroed(env->alloc, 1, sizeof *k);
+    *out = k;
+    if (!k)
+        return GN_E_NO_MEMORY;
+    k->env = env;
+    k->pool = pool;
+    k->catalog = catalog;
+    gn_list_init(&k->waiting);
+    gn_sodium_crypto_identity(&k->nobody, no_seed);
+    gn_sodium_crypto_init(&k->crypto, &k->nobody);
+    return gn_files_channels_new(&k->channels, env, pool, gets);
+}
+
+void gn_files_keep_close(struct gn_files_keep *k)
+{
+    k->closing = true;
+    for (struct gn_files_clean *c; (c = current_clean(k));)
+        end_clean(k, c, GN_E_CLOSED);
+}
+
+void gn_files_keep_free(struct gn_files_keep *k)
+{
+    if (!k)
+        return;
+    GN_CHECK(gn_list_is_empty(&k->waiting) && !k->reading);
+    gn_files_channels_free(k->channels);
+    gn_sodium_crypto_wipe(&k->nobody);
+    gn_alloc_free(k->env->alloc, k);
+}

@@ -1,0 +1,481 @@
+/* node/files/os_part.c - the slow parts of fetching a file. */
+#include "node/files/os_part.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/utf8.h"
+#include "overlay/files/manifest.h"
+#include "storage/blob/os_blob_folder.h"
+#include "storage/blob/os_blob_sync.h"
+
+#define HASH_STEP (UINT64_C(64) * 1024U * 1024U)
+#define COMPARE_BYTES ((size_t)256 * 1024U)
+#define KEPT_NAME_MAX 230U /* bytes of a name that leave space for the suffix */
+#define KEPT_FILES_MAX 999U
+
+/* Of the path that a folder's own name would be in. */
+enum gn_err gn_os_part_mkdirs(const char *path)
+{
+    char inside[GN_BLOB_PATH_MAX + 3U];
+    int fd = -1;
+    const size_t len = strlen(path);
+    if (len > GN_BLOB_PATH_MAX - 2U)
+        return GN_E_LIMIT;
+    (void)snprintf(inside, sizeof inside, "%s/.", path);
+    enum gn_err err = gn_blob_folder_open(&fd, inside, 0, true);
+    if (!err)
+        (void)close(fd);
+    return err;
+}
+
+bool gn_os_part_is_folder(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
+/* The folder that a file is put into, or, for files of a folder, the folder of them all. */
+static void target_folder_of(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_state *what)
+{
+    const size_t parent = (size_t)(gn_blob_folder_name(what->target) - what->target);
+    const size_t len = what->root_len > 0 ? what->root_len : parent > 1U ? parent - 1U : 1U;
+    memcpy(out, what->target, len);
+    out[len] = '\0';
+}
+
+/* Opens the folder of `path`, which is made if it is missing. Not when its disk is: AGAIN. */
+static enum gn_err enter_folder(struct gn_os_part *g, int *folder, const char *path)
+{
+    char whole[GN_BLOB_PATH_MAX + 1U];
+    struct stat st;
+    if (gn_blob_folder_find_held(g->held, folder, path, g->what.root_len)) {
+        g->what.folder_ino = g->held->ino;
+        return GN_OK;
+    }
+    target_folder_of(whole, &g->what);
+    if (g->what.folder_ino != 0 && gn_blob_folder_is_away(whole, g->what.folder_ino))
+        return GN_E_AGAIN;
+    enum gn_err err = gn_blob_folder_open(folder, path, g->what.root_len, true);
+    if (!err && g->what.folder_ino == 0 && stat(whole, &st) == 0)
+        g->what.folder_ino = (uint64_t)st.st_ino;
+    if (!err && g->held)
+        gn_blob_folder_hold(g->held, *folder, path, g->what.root_len, g->what.folder_ino);
+    return err;
+}
+
+static void leave_folder(const struct gn_os_part *g, int folder)
+{
+    if (!g->held)
+        (void)close(folder);
+}
+
+/* A folder in which there is nothing. */
+static enum gn_err make_folder(struct gn_os_part *g)
+{
+    char inside[GN_BLOB_PATH_MAX + 3U];
+    int fd = -1;
+    if (strlen(g->what.target) > GN_BLOB_PATH_MAX - 2U)
+        return GN_E_LIMIT;
+    (void)snprintf(inside, sizeof inside, "%s/.", g->what.target);
+    enum gn_err err = enter_folder(g, &fd, inside);
+    if (!err)
+        leave_folder(g, fd);
+    return err;
+}
+
+/* Keeps the file at the target as NAME.before-repair, or with a number if that name is taken. A repair cannot tell
+ * damage from an edit that preserved the file's size and time. */
+static enum gn_err keep_old_file(const struct gn_os_part *g, int folder)
+{
+    const char *name = gn_blob_folder_name(g->what.target);
+    const int len = (int)gn_utf8_cut((const uint8_t *)name, strlen(name), KEPT_NAME_MAX);
+    int error = EEXIST;
+    for (unsigned n = 1; error == EEXIST && n <= KEPT_FILES_MAX; n++) {
+        char kept[NAME_MAX + 1U];
+        if (n == 1)
+            (void)snprintf(kept, sizeof kept, "%.*s.before-repair", len, name);
+        else
+            (void)snprintf(kept, sizeof kept, "%.*s.before-repair-%u", len, name, n);
+        /* A hard link leaves no moment without a file at the target. Some file systems can only rename. */
+        error = linkat(folder, name, folder, kept, 0) == 0 ? 0 : gn_blob_folder_rename(folder, name, folder, kept);
+    }
+    if (error)
+        return error == ENOENT ? GN_OK : gn_err_from_errno(error);
+    return gn_blob_folder_sync(folder);
+}
+
+/* Gives the new file its final name, and replaces any file at the target. */
+static enum gn_err rename_to_target(const struct gn_os_part *g, int folder, const char *tmp)
+{
+    const enum gn_err err = g->mend && !(g->what.flags & GN_BLOB_OWN_FILE) ? keep_old_file(g, folder) : GN_OK;
+    if (err)
+        return err;
+    if (renameat(folder, tmp, folder, gn_blob_folder_name(g->what.target)) != 0)
+        return gn_err_from_errno(errno);
+    return g->quick ? GN_OK : gn_blob_folder_sync(folder);
+}
+
+/* A name beside the target that is ours. */
+static enum gn_err name_beside(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_state *what)
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    const char *name = gn_blob_folder_name(what->target);
+    gn_id_print(id, &what->id);
+    int n =
+        snprintf(out, GN_BLOB_PATH_MAX + 1U, "%.*s.%.16s.ghostnet-new", (int)(name - what->target), what->target, id);
+    return n < 0 || (size_t)n > GN_BLOB_PATH_MAX ? GN_E_LIMIT : GN_OK;
+}
+
+/* ---- what is there already ---- */
+
+static int open_target(const struct gn_os_part *g, int folder)
+{
+    return openat(folder, gn_blob_folder_name(g->what.target),
+                  O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW);
+}
+
+static bool stat_target(const struct gn_os_part *g, int folder, struct stat *st)
+{
+    return fstatat(folder, gn_blob_folder_name(g->what.target), st, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+/* The content id of an open file, which is closed. */
+static enum gn_err identify_file(struct gn_id *id, int fd)
+{
+    struct gn_merkle_builder b;
+    uint8_t *buf = malloc(COMPARE_BYTES);
+    enum gn_err err = buf ? GN_OK : GN_E_NO_MEMORY;
+    if (!err && fd < 0)
+        err = gn_err_from_errno(errno);
+    gn_merkle_builder_init(&b, NULL, NULL);
+    while (!err) {
+        ssize_t n = read(fd, buf, COMPARE_BYTES);
+        if (n == 0)
+            break;
+        if (n > 0)
+            err = gn_merkle_builder_add(&b, buf, (size_t)n);
+        else if (errno != EINTR)
+            err = gn_err_from_errno(errno);
+    }
+    if (!err)
+        gn_merkle_builder_end(&b, NULL, id);
+    if (fd >= 0)
+        (void)close(fd);
+    free(buf);
+    return err;
+}
+
+/* Returns true if the open file, which is closed, has the requested content. */
+static bool has_content(const struct gn_os_part *g, int fd)
+{
+    struct gn_id id;
+    return identify_file(&id, fd) == GN_OK && gn_id_eq(&id, &g->what.id);
+}
+
+static bool is_target_zero(const struct gn_os_part *g, int folder)
+{
+    const uint64_t length = g->what.length;
+    uint8_t *buf = malloc(COMPARE_BYTES);
+    int fd = open_target(g, folder);
+    bool zero = buf && fd >= 0;
+    for (uint64_t at = 0; zero && at < length; at += COMPARE_BYTES) {
+        size_t n = (size_t)(length - at < COMPARE_BYTES ? length - at : COMPARE_BYTES);
+        zero = pread(fd, buf, n, (off_t)at) == (ssize_t)n && buf[0] == 0 && memcmp(buf, buf + 1, n - 1U) == 0;
+    }
+    if (fd >= 0)
+        (void)close(fd);
+    free(buf);
+    return zero;
+}
+
+/* Is the file at the target the one we want? Then its tree is made, so that it can be served. */
+static enum gn_err hash_target(struct gn_os_part *g, int folder)
+{
+    struct gn_blob_hash *h = NULL;
+    struct gn_id id;
+    enum gn_err err = identify_file(&id, open_target(g, folder));
+    if (!err && !gn_id_eq(&id, &g->what.id))
+        return GN_E_EXISTS;
+    if (!err)
+        err = gn_blob_hash_open(&h, g->dir, g->what.target);
+    while (!err && !gn_blob_hash_done(h))
+        err = gn_blob_hash_step(h, HASH_STEP);
+    if (!err)
+        err = gn_blob_hash_finish(h, &g->entry);
+    gn_blob_hash_close(h);
+    if (err)
+        return err;
+    g->entry.flags |= g->what.flags | GN_BLOB_FETCHED;
+    g->have_entry = true;
+    return GN_OK;
+}
+
+/* NOT_FOUND: nothing is at the target. OK: the file we want. EXISTS: another one. */
+static enum gn_err look_at_target(struct gn_os_part *g, int folder)
+{
+    struct stat st;
+    if (!stat_target(g, folder, &st))
+        return errno == ENOENT ? GN_E_NOT_FOUND : gn_err_from_errno(errno);
+    if (!S_ISREG(st.st_mode) || (uint64_t)st.st_size != g->what.length)
+        return GN_E_EXISTS;
+    if (!g->copied)
+        return hash_target(g, folder);
+    /* Size and time do not reveal damage, so the file is hashed, unless this very transfer verified it earlier. */
+    if (g->resumed && strcmp(g->entry.path, g->what.target) == 0)
+        return GN_OK;
+    return has_content(g, open_target(g, folder)) ? GN_OK : GN_E_EXISTS;
+}
+
+/* Empty, or nothing but zeros: what a power cut leaves of a file that was never synced. */
+static bool is_left_over(const struct gn_os_part *g, int folder)
+{
+    struct stat st;
+    if (!g->resumed || !stat_target(g, folder, &st) || !S_ISREG(st.st_mode))
+        return false;
+    return st.st_size == 0 || (g->quick && (uint64_t)st.st_size == g->what.length && is_target_zero(g, folder));
+}
+
+/* Small files of a folder are synced at its end, but the index knows them before. After a power cut their bytes or
+ * their hashes may be lost, while size and time are as they should be. */
+static void distrust_index(struct gn_os_part *g)
+{
+    if (!g->copied || !g->resumed || !g->quick)
+        return;
+    bool whole = has_content(g, open(g->entry.path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK));
+    bool here = strcmp(g->entry.path, g->what.target) == 0;
+    if (whole && !here)
+        return;
+    g->copied = false; /* at the target: it is hashed again */
+    if (here && !whole && gn_blob_entry_check(&g->entry) == GN_OK)
+        g->overwrite = true; /* not changed since: it is ours */
+}
+
+/* The sync of all small files has failed: this one reads as it should, and may not be on the disk. OK: something else
+ * is at the target. NOT_FOUND: it is to be written again. */
+static enum gn_err distrust_target(struct gn_os_part *g, int folder)
+{
+    struct stat st;
+    if (strcmp(g->entry.path, g->what.target) == 0)
+        g->copied = false; /* no source for itself */
+    if (!stat_target(g, folder, &st))
+        return GN_E_NOT_FOUND;
+    if (!S_ISREG(st.st_mode) || !has_content(g, open_target(g, folder)))
+        return GN_OK;
+    g->overwrite = true;
+    g->mend = false;
+    return GN_E_NOT_FOUND;
+}
+
+/* Small files of a folder are synced at its end, all at once. */
+static enum gn_err copy_file(const struct gn_os_part *g, int folder, const char *to)
+{
+    const mode_t mode = g->what.flags & GN_BLOB_PRIVATE ? 0600 : 0666;
+    struct stat st;
+    enum gn_err err = g->quick ? gn_blob_sync_note(g->dir, folder) : GN_OK;
+    if (err)
+        return err;
+    int in = open(g->entry.path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    int out = in < 0 ? -1 : openat(folder, to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, mode);
+    err = out < 0 ? gn_err_from_errno(errno) : gn_blob_folder_copy(out, in, g->what.length);
+    if (!err && (g->what.flags & GN_BLOB_EXECUTABLE) && fstat(out, &st) == 0)
+        (void)fchmod(out, (st.st_mode & 0777U) | ((st.st_mode & 0444U) >> 2U));
+    if (!err && !g->quick && fsync(out) != 0)
+        err = gn_err_from_errno(errno);
+    if (in >= 0)
+        (void)close(in);
+    if (out >= 0 && close(out) != 0 && !err)
+        err = gn_err_from_errno(errno);
+    return err;
+}
+
+/* The new file may be read by those who might read the old one, and by no others; a private one by its owner. */
+static void keep_mode(const struct gn_os_part *g, int folder, const char *tmp)
+{
+    struct stat st;
+    if (!stat_target(g, folder, &st) || !S_ISREG(st.st_mode))
+        return;
+    mode_t run = g->mend ? st.st_mode & 0111U : 0U;
+    if (g->what.flags & GN_BLOB_EXECUTABLE)
+        run = (st.st_mode & 0444U) >> 2U;
+    const mode_t whom = g->what.flags & GN_BLOB_PRIVATE ? 0700U : 0777U;
+    (void)!fchmodat(folder, tmp, ((st.st_mode & 0666U) | run) & whom, 0); /* some file systems know no modes */
+}
+
+static enum gn_err copy_here(struct gn_os_part *g, int folder)
+{
+    char path[GN_BLOB_PATH_MAX + 1U];
+    enum gn_err err = gn_blob_entry_check(&g->entry);
+    if (!err)
+        err = name_beside(path, &g->what);
+    if (err)
+        return err;
+    const char *tmp = gn_blob_folder_name(path);
+    err = copy_file(g, folder, tmp);
+    if (!err && !has_content(g, openat(folder, tmp, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)))
+        err = GN_E_CHANGED; /* The local copy is damaged, or was modified meanwhile. */
+    if (!err) {
+        keep_mode(g, folder, tmp);
+        err = rename_to_target(g, folder, tmp);
+    }
+    if (err)
+        (void)unlinkat(folder, tmp, 0);
+    return err;
+}
+
+/* ---- begin, or go on ---- */
+
+static enum gn_err recheck_part(struct gn_blob_part *p)
+{
+    bool done = false;
+    enum gn_err err = GN_OK;
+    while (!err && !done)
+        err = gn_blob_part_recheck(p, &done, HASH_STEP);
+    return err;
+}
+
+/* Goes on with what an earlier try has left. NOT_FOUND: nothing that can be used. */
+static enum gn_err resume_part(struct gn_os_part *g)
+{
+    struct gn_blob_state what;
+    struct gn_blob_part *p = NULL;
+    enum gn_err err = gn_blob_part_find(&what, g->dir, &g->what.id);
+    if (!err && strcmp(what.target, g->what.target) != 0) {
+        gn_blob_part_forget(g->dir, &g->what.id); /* it was to go elsewhere */
+        return GN_E_NOT_FOUND;
+    }
+    if (!err)
+        err = gn_blob_part_resume(&p, g->dir, &g->what.id);
+    if (!err)
+        err = recheck_part(p);
+    if (err) {
+        gn_blob_part_close(p);
+        if (err == GN_E_CORRUPT)
+            gn_blob_part_forget(g->dir, &g->what.id);
+        return err == GN_E_CORRUPT ? GN_E_NOT_FOUND : err;
+    }
+    g->part = p;
+    return GN_OK;
+}
+
+/* Other bytes in a file that nobody has written to since it was hashed: a disk has changed them. */
+static bool is_damaged_target(const struct gn_os_part *g, const struct stat *st)
+{
+    return S_ISREG(st->st_mode) && (uint64_t)st->st_size == g->what.length && st->st_mtime <= (time_t)g->known_at;
+}
+
+/* No file takes the place of a folder: that is said before anything is fetched. */
+static bool may_replace(const struct gn_os_part *g, int folder)
+{
+    struct stat st;
+    if (!g->overwrite || !stat_target(g, folder, &st))
+        return g->overwrite;
+    return !S_ISDIR(st.st_mode) && (!g->mend || is_damaged_target(g, &st));
+}
+
+static enum gn_err begin_part(struct gn_os_part *g, int folder)
+{
+    distrust_index(g);
+    enum gn_err err = g->what.again ? distrust_target(g, folder) : look_at_target(g, folder);
+    if (err == GN_E_EXISTS && !g->overwrite)
+        g->overwrite = is_left_over(g, folder);
+    if (err == GN_E_EXISTS && may_replace(g, folder))
+        err = GN_E_NOT_FOUND;
+    if (err == GN_E_EXISTS && g->mend && !g->single)
+        return GN_OK; /* what somebody has changed in a folder stays, and the rest of it is mended */
+    if (err != GN_E_NOT_FOUND)
+        return err;
+    if (g->copied && copy_here(g, folder) == GN_OK)
+        return GN_OK;
+    g->copied = false;
+    return g->quick ? gn_blob_part_new_quick(&g->part, g->dir, &g->what) : gn_blob_part_new(&g->part, g->dir, &g->what);
+}
+
+enum gn_err gn_os_part_open(struct gn_os_part *g)
+{
+    int folder = -1;
+    g->have_entry = false;
+    if (g->folder)
+        return make_folder(g);
+    enum gn_err err = g->quick && gn_blob_is_treeless(g->what.length) ? GN_E_NOT_FOUND : resume_part(g);
+    if (err != GN_E_NOT_FOUND)
+        return err;
+    err = enter_folder(g, &folder, g->what.target);
+    if (err)
+        return err;
+    err = begin_part(g, folder);
+    leave_folder(g, folder);
+    return err;
+}
+
+/* ---- in place ---- */
+
+/* The file that is there is replaced in one step: it is there until the new one is. */
+static enum gn_err replace_target(struct gn_os_part *g, int folder)
+{
+    char path[GN_BLOB_PATH_MAX + 1U];
+    enum gn_err err = name_beside(path, &g->what);
+    if (err)
+        return err;
+    const char *tmp = gn_blob_folder_name(path);
+    (void)unlinkat(folder, tmp, 0); /* left by a killed one */
+    err = gn_blob_part_finish(g->part, &g->entry, path);
+    if (!err) {
+        keep_mode(g, folder, tmp);
+        err = rename_to_target(g, folder, tmp);
+    }
+    if (!err)
+        memcpy(g->entry.path, g->what.target, sizeof g->entry.path);
+    return err;
+}
+
+static enum gn_err finish_part(struct gn_os_part *g, int folder)
+{
+    if (g->what.again && may_replace(g, folder))
+        return replace_target(g, folder);
+    enum gn_err err = gn_blob_part_finish(g->part, &g->entry, NULL);
+    return err == GN_E_EXISTS && may_replace(g, folder) ? replace_target(g, folder) : err;
+}
+
+static bool is_manifest(const struct gn_os_part *g)
+{
+    const size_t len = (size_t)g->what.length;
+    uint8_t begin[GN_MANIFEST_BEGIN];
+    struct gn_manifest m;
+    if (g->what.length < sizeof begin || g->what.length > GN_MANIFEST_BYTES_MAX ||
+        gn_blob_part_read(g->part, begin, 0, sizeof begin) || !gn_manifest_is_claimed(gn_slice_of(begin, sizeof begin)))
+        return false;
+    uint8_t *bytes = malloc(len);
+    const bool is =
+        bytes && !gn_blob_part_read(g->part, bytes, 0, len) && !gn_manifest_open(&m, gn_slice_of(bytes, len));
+    free(bytes);
+    return is;
+}
+
+enum gn_err gn_os_part_finish(struct gn_os_part *g)
+{
+    int folder = -1;
+    g->other_kind = g->single ? is_manifest(g) : g->maybe_file && !is_manifest(g);
+    if (g->other_kind)
+        return GN_E_UNSUPPORTED;
+    enum gn_err err = GN_OK;
+    if (!gn_blob_folder_find_held(g->held, &folder, g->what.target, g->what.root_len)) {
+        err = gn_blob_folder_open(&folder, g->what.target, g->what.root_len, false);
+        if (!err && g->held)
+            gn_blob_folder_hold(g->held, folder, g->what.target, g->what.root_len, g->what.folder_ino);
+    }
+    if (err)
+        return err;
+    gn_blob_part_lend_folder(g->part, folder);
+    err = finish_part(g, folder);
+    gn_blob_part_lend_folder(g->part, -1);
+    leave_folder(g, folder);
+    /* a failed sync has cost some leaves: they are fetched again, unless the disk loses them each time */
+    return err && !gn_blob_part_complete(g->part) && !gn_blob_part_is_broken(g->part) ? GN_E_CORRUPT : err;
+}

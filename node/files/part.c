@@ -1,0 +1,593 @@
+/* node/files/part.c - files that are being fetched: when each starts, is written, saves its state, is finished, ends.
+ */
+#include "node/files/part.h"
+
+#include "base/check.h"
+#include "base/map.h"
+#include "base/os_clock.h"
+#include "node/files/os_part.h"
+#include "overlay/files/wire.h"
+
+#define SAVE_BYTES (UINT64_C(64) * 1024U * 1024U)
+#define SAVE_EVERY GN_SECONDS(5)
+#define RETRY_AFTER GN_MS(500)
+#define TRIES_MAX 60U
+#define SHORT_MAX 1024U /* short files at work; they stay in memory and hold no descriptor */
+/* Threads at one file: while one writes, which the kernel lets only one do, the other hashes. */
+#define WRITERS 2U
+
+struct gn_files_parts {
+    const struct gn_files_env *env;
+    struct gn_files_pool *pool;
+    struct gn_files_catalog *catalog;
+    struct gn_list list;
+    size_t at_work, max; /* without the short ones */
+    size_t short_at_work, waiting;
+    struct gn_map by_key; /* discovery key -> the get that is at work on this content */
+    uint64_t next_serial;
+    bool closing;
+};
+
+struct gn_files_part {
+    struct gn_list_node node;
+    struct gn_files_parts *all;
+    struct gn_files_part_config config;
+    struct gn_id key; /* the content's discovery key */
+    uint64_t serial;
+    enum gn_files_part_state state;
+    struct gn_os_part disk;      /* a thread's while `busy`, but for the part */
+    struct gn_files_claim claim; /* while it is at work */
+    unsigned works;              /* that write to the part */
+    unsigned pins;               /* of the streams that serve it */
+    unsigned writers;            /* threads that write now */
+    struct gn_list writes;       /* that wait for one of them */
+    bool busy;                   /* being opened, finished or saved for the end */
+    bool want_finish, discard, saved;
+    bool placed; /* a short one: with its last leaf it was finished, and nobody has heard of it. `err` says how */
+    bool checkpointing;
+    uint64_t unsaved; /* bytes since the last checkpoint */
+    gn_time_us saved_at, retry_at;
+    unsigned tries;
+    enum gn_err err;
+    struct gn_files_work work, checkpoint_work;
+};
+
+/* ---- all of them ---- */
+
+enum gn_err gn_files_parts_new(struct gn_files_parts **out, const struct gn_files_env *env, struct gn_files_pool *pool,
+                               struct gn_files_catalog *catalog, size_t max)
+{
+    struct gn_files_parts *all = gn_alloc_zeroed(env->alloc, 1, sizeof *all);
+    *out = all;
+    if (!all)
+        return GN_E_NO_MEMORY;
+    *all = (struct gn_files_parts){.env = env, .pool = pool, .catalog = catalog, .max = max, .next_serial = 1};
+    gn_list_init(&all->list);
+    gn_map_init(&all->by_key, env->alloc, GN_ID_BYTES, sizeof(struct gn_files_part *), 0);
+    return GN_OK;
+}
+
+void gn_files_parts_free(struct gn_files_parts *all)
+{
+    if (!all)
+        return;
+    GN_CHECK(gn_list_is_empty(&all->list) && all->at_work == 0 && all->short_at_work == 0);
+    gn_map_fini(&all->by_key);
+    gn_alloc_free(all->env->alloc, all);
+}
+
+void gn_files_parts_close(struct gn_files_parts *all)
+{
+    all->closing = true;
+}
+
+size_t gn_files_parts_max(const struct gn_files_parts *all)
+{
+    return all->max;
+}
+
+enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts *all,
+                              const struct gn_files_part_config *config)
+{
+    struct gn_files_part *g = gn_alloc_zeroed(all->env->alloc, 1, sizeof *g);
+    *out = g;
+    if (!g)
+        return GN_E_NO_MEMORY;
+    g->all = all;
+    g->config = *config;
+    gn_discovery_key(&g->key, &config->what.id);
+    g->serial = all->next_serial++;
+    g->disk = (struct gn_os_part){.dir = all->env->dir,
+                                  .what = config->what,
+                                  .folder = config->folder,
+                                  .overwrite = config->overwrite,
+                                  .mend = config->mend,
+                                  .single = config->single,
+                                  .maybe_file = config->maybe_file,
+                                  .quick = config->quick,
+                                  .resumed = config->resumed};
+    gn_list_init(&g->writes);
+    gn_list_push_back(&all->list, &g->node);
+    all->waiting++;
+    gn_files_begun(all->pool);
+    return GN_OK;
+}
+
+/* ---- looking in ---- */
+
+enum gn_files_part_state gn_files_part_state(const struct gn_files_part *g)
+{
+    return g->state;
+}
+
+bool gn_files_part_is_finishing(const struct gn_files_part *g)
+{
+    return g->want_finish || g->state == GN_FILES_GET_FINISHING;
+}
+
+bool gn_files_part_is_other_kind(const struct gn_files_part *g)
+{
+    return g->disk.other_kind;
+}
+
+const struct gn_blob_state *gn_files_part_what(const struct gn_files_part *g)
+{
+    return &g->disk.what;
+}
+
+struct gn_blob_part *gn_files_part_part(const struct gn_files_part *g)
+{
+    const bool opened = g->state == GN_FILES_GET_RUNNING || g->state == GN_FILES_GET_FINISHING;
+    return opened ? g->disk.part : NULL; /* until then it is a thread's */
+}
+
+const struct gn_blob_entry *gn_files_part_entry(const struct gn_files_part *g)
+{
+    GN_CHECK(!g->busy);
+    return g->disk.have_entry ? &g->disk.entry : NULL;
+}
+
+uint64_t gn_files_part_serial(const struct gn_files_part *g)
+{
+    return g->serial;
+}
+
+bool gn_files_part_is_short(const struct gn_files_part *g)
+{
+    return g->config.folder || (g->config.quick && g->disk.what.length <= GN_FILES_SHORT);
+}
+
+bool gn_files_part_is_in_blocks(const struct gn_files_part *g)
+{
+    return g->config.single;
+}
+
+uint32_t gn_files_part_range_leaves(const struct gn_files_part *g)
+{
+    return gn_files_part_is_in_blocks(g) ? gn_file_wire_block_leaves(g->config.what.length) : GN_MERKLE_GROUP_LEAVES;
+}
+
+/* Opening and finishing: of a long file that may take as long as reading it. */
+static void start_disk_work(struct gn_files_part *g, void (*run)(struct gn_files_work *),
+                            void (*done)(struct gn_files_work *))
+{
+    g->busy = true;
+    if (gn_files_part_is_short(g))
+        gn_files_work_short(g->all->pool, &g->work, run, done);
+    else
+        gn_files_work_heavy(g->all->pool, &g->work, run, done);
+}
+
+struct gn_files_part *gn_files_part_find(struct gn_files_parts *all, uint64_t serial)
+{
+    GN_LIST_FOR (n, &all->list) {
+        struct gn_files_part *g = GN_CONTAINER_OF(n, struct gn_files_part, node);
+        if (g->serial == serial)
+            return g->state == GN_FILES_GET_RUNNING && !g->want_finish ? g : NULL;
+    }
+    return NULL;
+}
+
+/* ---- opening ---- */
+
+static bool is_at_work(const struct gn_files_part *g)
+{
+    return g->state != GN_FILES_GET_WAITING;
+}
+
+static struct gn_files_part *find_by_key(const struct gn_files_parts *all, const struct gn_id *key)
+{
+    struct gn_files_part **g = gn_map_get(&all->by_key, key);
+    return g ? *g : NULL;
+}
+
+/* Returns the get that has the part of the same content, because two gets must not write one file. */
+static struct gn_files_part *find_same_content(const struct gn_files_part *g)
+{
+    return g->config.folder ? NULL : find_by_key(g->all, &g->key);
+}
+
+void *gn_files_part_rival(const struct gn_files_part *g)
+{
+    const struct gn_files_part *other = g->state == GN_FILES_GET_WAITING ? find_same_content(g) : NULL;
+    return other && other->state != GN_FILES_GET_ENDED ? other->config.owner : NULL;
+}
+
+static void run_open_part(struct gn_files_work *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    g->disk.held = w->held;
+    g->err = gn_os_part_open(&g->disk);
+}
+
+static void leave_work(struct gn_files_part *g)
+{
+    size_t *count = gn_files_part_is_short(g) ? &g->all->short_at_work : &g->all->at_work;
+    GN_CHECK(*count > 0);
+    --*count;
+}
+
+static void release_content(struct gn_files_part *g)
+{
+    if (find_by_key(g->all, &g->key) == g)
+        (void)gn_map_remove(&g->all->by_key, &g->key);
+    if (gn_map_len(&g->all->by_key) == 0)
+        gn_map_fini(&g->all->by_key);
+    gn_files_claim_drop(&g->claim);
+}
+
+void gn_files_part_retry(struct gn_files_part *g, gn_time_us at)
+{
+    GN_CHECK(g->state == GN_FILES_GET_OPENING && !g->busy && !g->disk.part);
+    g->state = GN_FILES_GET_WAITING;
+    g->retry_at = at;
+    g->all->waiting++;
+    leave_work(g);
+    release_content(g);
+}
+
+static void on_part_opened(struct gn_files_work *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    g->busy = false;
+    if (g->state == GN_FILES_GET_ENDED) {
+        gn_files_part_end(g, g->discard);
+        return;
+    }
+    if (g->err == GN_E_DESCRIPTORS && ++g->tries < TRIES_MAX) {
+        gn_files_part_retry(g, gn_time_add(gn_os_clock_now(), RETRY_AFTER));
+        return;
+    }
+    g->saved_at = gn_os_clock_now();
+    if (!g->err && g->disk.part) {
+        g->state = GN_FILES_GET_RUNNING;
+        g->config.opened(g->config.owner, g, GN_OK);
+    } else if (!g->err) { /* it was here already */
+        g->state = GN_FILES_GET_FINISHING;
+        g->config.finished(g->config.owner, g, GN_OK);
+    } else {
+        g->config.opened(g->config.owner, g, g->err);
+    }
+}
+
+static void start_get(struct gn_files_part *g)
+{
+    struct gn_files_parts *all = g->all;
+    const struct gn_id *id = &g->config.what.id;
+    const struct gn_files_item *item = g->config.folder ? NULL : gn_files_item_get(all->catalog, id);
+    GN_CHECK(g->state == GN_FILES_GET_WAITING && !g->busy);
+    if (!g->config.folder && gn_map_set(&all->by_key, &g->key, &g))
+        return; /* The next tick tries again. */
+    const bool known = item && gn_files_item_entry(all->catalog, &g->disk.entry, id) == GN_OK;
+    g->disk.copied = known && item->state == GN_FILES_SHARED;
+    g->disk.known_at = known ? g->disk.entry.added_at : 0;
+    g->state = GN_FILES_GET_OPENING;
+    all->waiting--;
+    ++*(gn_files_part_is_short(g) ? &all->short_at_work : &all->at_work);
+    if (!g->config.folder)
+        gn_files_claim(all->catalog, &g->claim, GN_FILES_CLAIM_FETCH, id);
+    start_disk_work(g, run_open_part, on_part_opened);
+}
+
+void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now)
+{
+    if (all->closing)
+        return;
+    GN_LIST_FOR (n, &all->list) {
+        struct gn_files_part *g = GN_CONTAINER_OF(n, struct gn_files_part, node);
+        if (all->waiting == 0)
+            return;
+        const bool has_slot = gn_files_part_is_short(g) ? all->short_at_work < SHORT_MAX : all->at_work < all->max;
+        if (g->state == GN_FILES_GET_WAITING && has_slot && now >= g->retry_at && !find_same_content(g))
+            start_get(g);
+    }
+}
+
+/* ---- works on the part ---- */
+
+static void finish_if_quiet(struct gn_files_part *g);
+static void end_finish(struct gn_files_part *g);
+static void free_if_quiet(struct gn_files_part *g);
+
+static void finish_or_free_if_quiet(struct gn_files_part *g)
+{
+    if (g->state == GN_FILES_GET_ENDED)
+        free_if_quiet(g);
+    else
+        finish_if_quiet(g);
+}
+
+static void end_work(struct gn_files_part *g)
+{
+    GN_CHECK(g->works > 0);
+    g->works--;
+    finish_or_free_if_quiet(g);
+}
+
+static void accept_now(struct gn_files_accept *a)
+{
+    a->err = gn_blob_part_accept(a->get->disk.part, a->first, a->count, a->leaves, a->uncles, a->uncles_len);
+}
+
+static void run_accept(struct gn_files_work *w)
+{
+    accept_now(GN_CONTAINER_OF(w, struct gn_files_accept, work));
+}
+
+static void on_range_accepted(struct gn_files_work *w)
+{
+    struct gn_files_accept *a = GN_CONTAINER_OF(w, struct gn_files_accept, work);
+    struct gn_files_part *g = a->get;
+    a->done(a);
+    end_work(g);
+}
+
+void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a)
+{
+    GN_CHECK(g->state == GN_FILES_GET_RUNNING);
+    a->get = g;
+    g->works++;
+    gn_files_work(g->all->pool, &a->work, run_accept, on_range_accepted);
+}
+
+/* A buffer after the other, written while it is still in the processor's cache from hashing. */
+static void run_write(struct gn_files_work *work)
+{
+    struct gn_files_write *w = GN_CONTAINER_OF(work, struct gn_files_write, work);
+    uint64_t at = 0;
+    if (w->proof) {
+        w->proof->get = w->get;
+        accept_now(w->proof);
+        w->err = w->proof->err;
+    }
+    struct gn_files_part *g = w->get;
+    for (unsigned i = 0; i < w->bufs_len && !w->err; i++) {
+        const struct gn_files_buf *b = w->bufs[i];
+        const uint64_t count = gn_merkle_leaves(b->len);
+        w->err =
+            gn_blob_part_write(g->disk.part, NULL, w->first + at, count, w->leaves + at, gn_slice_of(b->data, b->len));
+        at += count;
+        if (!w->err)
+            w->written += b->len;
+    }
+    if (!w->err && gn_files_part_is_short(g) && !g->placed && gn_blob_part_complete(g->disk.part)) {
+        g->disk.held = work->held;
+        g->err = gn_os_part_finish(&g->disk);
+        g->placed = true;
+    }
+}
+
+static void start_write(struct gn_files_write *w);
+
+static void on_leaves_written(struct gn_files_work *work)
+{
+    struct gn_files_write *w = GN_CONTAINER_OF(work, struct gn_files_write, work);
+    struct gn_files_part *g = w->get;
+    GN_CHECK(g->writers > 0);
+    g->writers--;
+    struct gn_list_node *next = gn_list_pop_front(&g->writes);
+    if (next)
+        start_write(GN_CONTAINER_OF(next, struct gn_files_write, node));
+    g->unsaved += w->written;
+    w->done(w);
+    if (g->placed && g->want_finish && g->works == 1U && g->state == GN_FILES_GET_RUNNING) {
+        g->works--;
+        g->want_finish = false;
+        end_finish(g);
+    } else {
+        end_work(g);
+    }
+}
+
+static void start_write(struct gn_files_write *w)
+{
+    w->get->writers++;
+    if (gn_files_part_is_short(w->get))
+        gn_files_work_short(w->get->all->pool, &w->work, run_write, on_leaves_written);
+    else
+        gn_files_work(w->get->all->pool, &w->work, run_write, on_leaves_written);
+}
+
+void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w)
+{
+    GN_CHECK(g->state == GN_FILES_GET_RUNNING);
+    w->get = g;
+    g->works++;
+    if (g->writers < (gn_files_part_is_short(g) ? 1U : WRITERS))
+        start_write(w);
+    else
+        gn_list_push_back(&g->writes, &w->node);
+}
+
+/* ---- saving ---- */
+
+static void run_checkpoint(struct gn_files_work *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, checkpoint_work);
+    enum gn_err err = gn_blob_part_checkpoint(g->disk.part);
+    if (err)
+        GN_LOG(g->all->env->log, GN_LOG_WARN, "files.checkpoint", GN_F_ERR("err", err));
+}
+
+static void on_checkpoint(struct gn_files_work *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, checkpoint_work);
+    g->checkpointing = false;
+    g->saved_at = gn_os_clock_now();
+    end_work(g);
+}
+
+static void start_checkpoint(struct gn_files_part *g)
+{
+    g->checkpointing = true;
+    g->unsaved = 0;
+    g->works++;
+    gn_files_work_heavy(g->all->pool, &g->checkpoint_work, run_checkpoint, on_checkpoint);
+}
+
+bool gn_files_parts_tick(struct gn_files_parts *all, gn_time_us now)
+{
+    GN_LIST_FOR (n, &all->list) {
+        struct gn_files_part *g = GN_CONTAINER_OF(n, struct gn_files_part, node);
+        if (now >= g->retry_at)
+            finish_if_quiet(g);
+        if (g->state != GN_FILES_GET_RUNNING || g->checkpointing || g->unsaved == 0 || g->config.quick)
+            continue;
+        if (g->unsaved >= SAVE_BYTES || gn_time_sub(now, g->saved_at) >= SAVE_EVERY)
+            start_checkpoint(g);
+    }
+    gn_files_parts_start(all, now);
+    return !gn_list_is_empty(&all->list);
+}
+
+/* ---- finishing ---- */
+
+static void run_finish(struct gn_files_work *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    g->disk.held = w->held;
+    if (!g->placed)
+        g->err = gn_os_part_finish(&g->disk);
+}
+
+/* Tells of it. */
+static void end_finish(struct gn_files_part *g)
+{
+    g->placed = false;
+    if (g->err == GN_E_DESCRIPTORS && ++g->tries < TRIES_MAX) { /* a small file is made only now */
+        g->state = GN_FILES_GET_RUNNING;
+        g->want_finish = true;
+        g->retry_at = gn_time_add(gn_os_clock_now(), RETRY_AFTER);
+        gn_files_tick_start(g->all->pool);
+        return;
+    }
+    g->state = GN_FILES_GET_FINISHING;
+    g->disk.have_entry = !g->err;
+    if (g->err == GN_E_CORRUPT || g->err == GN_E_AGAIN) {
+        g->err = GN_E_CORRUPT;
+        g->state = GN_FILES_GET_RUNNING;
+    }
+    g->config.finished(g->config.owner, g, g->err);
+}
+
+static void on_part_finished(struct gn_files_work *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    g->busy = false;
+    if (g->state == GN_FILES_GET_ENDED)
+        gn_files_part_end(g, g->discard);
+    else
+        end_finish(g);
+}
+
+static void finish_if_quiet(struct gn_files_part *g)
+{
+    if (!g->want_finish || g->works > 0 || g->busy || g->state != GN_FILES_GET_RUNNING)
+        return;
+    g->want_finish = false;
+    g->state = GN_FILES_GET_FINISHING;
+    start_disk_work(g, run_finish, on_part_finished);
+}
+
+void gn_files_part_finish(struct gn_files_part *g)
+{
+    g->want_finish = true;
+    finish_if_quiet(g);
+}
+
+/* ---- the end ---- */
+
+static void run_save(struct gn_files_work *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    (void)!gn_blob_part_checkpoint(g->disk.part); /* what is not saved is looked at again when it goes on */
+}
+
+static void on_saved(struct gn_files_work *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    g->busy = false;
+    free_if_quiet(g);
+}
+
+static void free_if_quiet(struct gn_files_part *g)
+{
+    struct gn_files_parts *all = g->all;
+    struct gn_blob_part *part = g->disk.part;
+    GN_CHECK(g->state == GN_FILES_GET_ENDED);
+    if (g->works > 0 || g->pins > 0 || g->busy)
+        return;
+    if (part && !g->discard && !g->disk.have_entry && !g->saved) {
+        g->saved = true;
+        g->busy = true;
+        gn_files_work_heavy(all->pool, &g->work, run_save, on_saved);
+        return;
+    }
+    if (part && (g->discard || g->config.quick) && !g->disk.have_entry) /* a quick one has no state to go on from */
+        gn_blob_part_discard(part);
+    gn_blob_part_close(part);
+    release_content(g);
+    gn_list_remove(&g->node);
+    gn_alloc_free(all->env->alloc, g);
+    gn_files_parts_start(all, gn_os_clock_now());
+    gn_files_ended(all->pool);
+}
+
+void gn_files_part_end(struct gn_files_part *g, bool discard)
+{
+    if (g->state != GN_FILES_GET_ENDED && is_at_work(g))
+        leave_work(g);
+    g->all->waiting -= g->state == GN_FILES_GET_WAITING;
+    g->state = GN_FILES_GET_ENDED;
+    g->discard = discard;
+    g->want_finish = false;
+    free_if_quiet(g);
+}
+
+/* ---- serving it ---- */
+
+const struct gn_id *gn_files_parts_id_by_key(const struct gn_files_parts *all, const struct gn_id *key)
+{
+    const struct gn_files_part *g = find_by_key(all, key);
+    return g ? &g->config.what.id : NULL;
+}
+
+struct gn_files_part *gn_files_part_pin(struct gn_files_parts *all, const struct gn_id *id)
+{
+    struct gn_id key;
+    gn_discovery_key(&key, id);
+    struct gn_files_part *g = find_by_key(all, &key);
+    const struct gn_blob_part *part = g ? gn_files_part_part(g) : NULL;
+    /* An empty part is served only in blocks, where other downloaders follow its progress from the start. */
+    if (!part || (gn_blob_part_leaves_done(part) == 0 && !gn_files_part_is_in_blocks(g)))
+        return NULL;
+    g->pins++;
+    return g;
+}
+
+void gn_files_part_unpin(struct gn_files_part *g)
+{
+    GN_CHECK(g->pins > 0);
+    g->pins--;
+    finish_or_free_if_quiet(g);
+}

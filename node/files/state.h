@@ -1,0 +1,40 @@
+/* node/files/state.h - what the file service is made of, for files.c and the tests of single modules.
+ *
+ * Life: see node/files/files.h. Threads: the loop's. Purity: none.
+ */
+#ifndef GN_NODE_FILES_STATE_H
+#define GN_NODE_FILES_STATE_H
+
+#include "node/files/download.h"
+#include "node/files/files.h"
+#include "node/files/folder_stats.h"
+#include "node/files/import.h"
+#include "node/files/quota.h"
+#include "node/files/reader.h"
+#include "node/files/server.h"
+#include "node/files/verify.h"
+
+struct gn_files {
+    struct gn_files_env env;
+    char *path;
+    /* Each may call those above it in this list. */
+    struct gn_files_pool *pool;
+    struct gn_files_catalog *catalog;
+    struct gn_files_tally *tally;
+    struct gn_files_parts *gets;
+    struct gn_files_keep *keep;
+    struct gn_files_download *download;
+    struct gn_files_quota *quota;
+    struct gn_files_verify *verify;
+    struct gn_files_server *server;
+    struct gn_files_reader *reader;
+    struct gn_files_import *import;
+
+    struct gn_list listings; /* calls for the list that wait until files were looked at */
+    bool serving;            /* peers had streams when we looked last */
+    bool closing, closed_told;
+    void (*closed)(void *data);
+    void *closed_data;
+};
+
+#endif

@@ -1,0 +1,458 @@
+/* node/host/bootstrap.c - joins the network through the configured peers, and contacts them again when they were lost.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os_clock.h"
+#include "base/os_random.h"
+#include "node/config/addr_defaults.h"
+#include "node/state.h"
+#include "node/traversal/resolve.h"
+
+#define FIRST_WAIT GN_MS(500)
+#define FIRST_ROUND GN_SECONDS(3) /* a peer that has not answered by then does not hold up the start */
+#define ROUND GN_SECONDS(10)
+#define LONGEST_WAIT GN_SECONDS(12)
+#define CHECK_EVERY GN_SECONDS(15)  /* how often a peer that has replied is checked */
+#define HEALTHY_PEERS 16U           /* with this many live peers the node is not on an island */
+#define HEALTHY_WAIT GN_MINUTES(10) /* between attempts of such a node */
+#define PEERS_SAMPLED 64U
+#define TICK GN_MS(1800) /* the second tick comes just after the first round */
+#define TEXT_MAX 384U
+
+/* ---- One peer: resolve, then query ----------------------------------------------------------------------------- */
+
+struct joining;
+
+struct attempt {
+    struct joining *joining;
+    struct gn_contact contact;
+};
+
+struct joining {
+    struct gn_node *node;
+    gn_bootstrap_fn fn; /* NULL: it has been told */
+    void *data;
+    gn_time_us timeout_us;
+    struct gn_contact contact;                     /* without an address while the name is looked up */
+    struct attempt attempts[GN_RESOLVE_ADDRS_MAX]; /* all addresses of the name are queried concurrently */
+    size_t len;                                    /* of attempts */
+    size_t running;                                /* and one for the function that begins them */
+    enum gn_err err;
+};
+
+/* The first that answers is the answer; an error only when none has. */
+static void report_join(struct joining *j, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt)
+{
+    gn_bootstrap_fn fn = j->fn;
+    j->fn = NULL;
+    if (fn)
+        fn(j->data, err, peer, rtt);
+}
+
+static void end_attempt(struct joining *j)
+{
+    if (--j->running > 0)
+        return;
+    report_join(j, j->err, NULL, 0);
+    free(j);
+}
+
+static void on_op(void *data, const struct gn_op_event *ev)
+{
+    struct attempt *a = data;
+    struct joining *j = a->joining;
+    if (ev->type != GN_OPEV_DONE)
+        return;
+    struct gn_contact peer = a->contact;
+    if (!ev->err && ev->closest_len > 0 && gn_id_is_zero(&peer.id))
+        for (size_t i = 0; i < ev->closest_len; i++)
+            if (gn_addr_eq(&ev->closest[i].addr, &peer.addr))
+                peer = ev->closest[i];
+    if (ev->err)
+        j->err = ev->err;
+    else
+        report_join(j, GN_OK, &peer, ev->rtt_us);
+    end_attempt(j);
+}
+
+/* Takes j. */
+static void run_attempts(struct joining *j)
+{
+    gn_op_id op = 0;
+    j->running = 1;
+    for (size_t i = 0; i < j->len; i++) {
+        struct attempt *a = &j->attempts[i];
+        struct gn_command command = {.type = GN_CMD_BOOTSTRAP, .contact = a->contact, .timeout_us = j->timeout_us};
+        enum gn_err err = gn_host_command(j->node->host, &op, &command, on_op, a);
+        if (err)
+            j->err = err;
+        else
+            j->running++;
+    }
+    end_attempt(j);
+}
+
+static void add_attempt(struct joining *j, const struct gn_addr *addr)
+{
+    struct attempt *a = &j->attempts[j->len++];
+    a->joining = j;
+    a->contact = j->contact;
+    a->contact.addr = *addr;
+}
+
+/* The port has a socket of one family or both: an address of the other cannot be dialled. */
+static bool family_open(struct gn_node *n, uint8_t family)
+{
+    struct gn_addr bound[2];
+    size_t len = gn_host_listen(n->host, bound);
+    for (size_t i = 0; i < len; i++)
+        if (bound[i].family == family)
+            return true;
+    return false;
+}
+
+static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
+{
+    struct joining *j = owner;
+    const bool draining = j->node->draining; /* the host may already be closed */
+    for (size_t i = 0; !draining && i < len; i++)
+        if (family_open(j->node, addrs[i].family))
+            add_attempt(j, &addrs[i]);
+    j->err = draining ? GN_E_CANCELLED : err ? err : GN_E_UNREACHABLE; /* reported if there is no attempt */
+    run_attempts(j);
+}
+
+enum gn_err gn_bootstrap_peer(struct gn_node *n, const char *typed, gn_time_us timeout_us, gn_bootstrap_fn fn,
+                              void *data)
+{
+    char text[TEXT_MAX];
+    if (gn_typed_peer(text, sizeof text, typed))
+        return GN_E_LIMIT;
+    struct joining *j = calloc(1, sizeof *j);
+    if (!j)
+        return GN_E_NO_MEMORY;
+    j->node = n;
+    j->fn = fn;
+    j->data = data;
+    j->timeout_us = timeout_us;
+    enum gn_err err = GN_OK;
+    const char *at = strchr(text, '@');
+    if (at)
+        err = gn_id_parse(&j->contact.id, text, (size_t)(at - text));
+    else if (gn_config_bool(n->config, GN_CONF_NETWORK_HIDDEN))
+        err = GN_E_INVALID; /* no node answers that does not know it */
+    const char *host_port = at ? at + 1 : text;
+    if (!err && gn_addr_parse(&j->contact.addr, host_port, strlen(host_port)) == GN_OK) {
+        if (!gn_addr_is_usable(&j->contact.addr))
+            err = GN_E_INVALID;
+        else if (!family_open(n, j->contact.addr.family))
+            err = GN_E_UNREACHABLE;
+        else {
+            add_attempt(j, &j->contact.addr);
+            run_attempts(j);
+            return GN_OK;
+        }
+    }
+    struct gn_resolve *resolve = NULL;
+    if (!err)
+        err = gn_resolve_begin(&resolve, &n->loop, gn_alloc_default(), host_port, on_resolved, j);
+    if (err)
+        free(j);
+    return err;
+}
+
+/* ---- All configured peers -------------------------------------------------------------------------------------- */
+
+struct configured {
+    struct gn_bootstrap *bootstrap;
+    char text[TEXT_MAX];        /* a copy, because a reload replaces the settings */
+    struct gn_contact contact;  /* the peer that replied last; family NONE: none has replied */
+    enum gn_err err;            /* of the last attempt */
+    bool joining;               /* an attempt is in progress */
+    struct gn_resolve *resolve; /* the check of the name that is in progress, or NULL */
+    struct gn_backoff backoff;
+    gn_time_us ended_at; /* of the last attempt */
+    gn_time_us due_at;   /* of the next attempt or check */
+};
+
+struct gn_bootstrap {
+    struct gn_node *node;
+    struct configured peers[GN_CONF_VALUES_MAX];
+    size_t peers_len;
+    uv_timer_t timer;
+    struct gn_rng rng;
+    unsigned held; /* by the timer and by attempts in progress; freed at 0 */
+    bool first_over, joined, closing;
+    gn_time_us first_until;   /* the start does not wait longer, even for a name that is still being resolved */
+    size_t saved;             /* the size of the table when it was last saved */
+    uint64_t network_changes; /* the host's count at the last tick */
+};
+
+struct table_sample {
+    struct gn_peer_info peers[PEERS_SAMPLED];
+    size_t len, live;
+};
+
+static void on_timer(uv_timer_t *timer);
+
+static void release_bootstrap(struct gn_bootstrap *b)
+{
+    if (--b->held > 0)
+        return;
+    gn_rng_wipe(&b->rng);
+    free(b);
+}
+
+/* Saves the table whenever it has doubled, so that a node that is killed in its first minutes finds its peers again. */
+static void save_table(struct gn_bootstrap *b, size_t peers)
+{
+    if (peers == 0 || peers < 2 * b->saved)
+        return;
+    b->saved = peers;
+    gn_host_save_table(b->node->host);
+}
+
+/* Reports the node as started, whether or not a peer has replied. */
+static void end_first_wait(struct gn_bootstrap *b)
+{
+    if (b->first_over)
+        return;
+    b->first_over = true;
+    b->joined = b->joined || gn_overlay_peers_len(gn_host_overlay(b->node->host)) > 0;
+    if (b->peers_len > 0 && !b->joined)
+        GN_LOG(&b->node->log, GN_LOG_WARN, "bootstrap.nobody", GN_F_U64("configured", b->peers_len),
+               GN_F_STR("advice", "started alone, going on to try: see 'ghostnet doctor'"));
+    b->node->ready(b->node);
+}
+
+static bool is_any_joining(const struct gn_bootstrap *b)
+{
+    for (size_t i = 0; i < b->peers_len; i++)
+        if (b->peers[i].joining)
+            return true;
+    return false;
+}
+
+/* A peer that keeps failing in the same way is logged as a warning only once. */
+static void note_failure(struct configured *c, enum gn_err err)
+{
+    struct gn_bootstrap *b = c->bootstrap;
+    GN_LOG(&b->node->log, err == c->err ? GN_LOG_DEBUG : GN_LOG_WARN, "bootstrap.failed", GN_F_STR("peer", c->text),
+           GN_F_ERR("err", err));
+    c->err = err;
+    c->ended_at = gn_os_clock_now();
+    c->due_at = gn_time_add(c->ended_at, gn_backoff_next(&c->backoff, &b->rng));
+}
+
+static void note_success(struct configured *c, const struct gn_contact *peer, gn_time_us rtt)
+{
+    struct gn_bootstrap *b = c->bootstrap;
+    const bool is_news = c->err || !gn_addr_eq(&c->contact.addr, &peer->addr);
+    GN_LOG(&b->node->log, is_news ? GN_LOG_INFO : GN_LOG_DEBUG, "bootstrap.answered", GN_F_ID("id", &peer->id),
+           GN_F_ADDR("addr", &peer->addr), GN_F_U64("rtt_us", rtt));
+    c->contact = *peer;
+    c->err = GN_OK;
+    c->ended_at = gn_os_clock_now();
+    c->due_at = gn_time_add(c->ended_at, CHECK_EVERY);
+    gn_backoff_reset(&c->backoff);
+    b->joined = true;
+    b->node->ready(b->node); /* one peer is enough to start */
+}
+
+static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt)
+{
+    struct configured *c = data;
+    struct gn_bootstrap *b = c->bootstrap;
+    c->joining = false;
+    if (!b->closing && err)
+        note_failure(c, err);
+    else if (!b->closing)
+        note_success(c, peer, rtt);
+    if (!b->closing && uv_is_active((uv_handle_t *)&b->timer) && !is_any_joining(b))
+        end_first_wait(b);
+    release_bootstrap(b);
+}
+
+static void join_configured(struct configured *c)
+{
+    struct gn_bootstrap *b = c->bootstrap;
+    c->joining = true;
+    b->held++;
+    const enum gn_err err = gn_bootstrap_peer(b->node, c->text, b->first_over ? ROUND : FIRST_ROUND, on_peer, c);
+    if (err)
+        on_peer(c, err, NULL, 0);
+}
+
+static void on_name_checked(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
+{
+    struct configured *c = owner;
+    c->resolve = NULL;
+    for (size_t i = 0; i < len; i++)
+        if (gn_addr_eq(&addrs[i], &c->contact.addr))
+            return;
+    if (!err && !c->bootstrap->node->draining)
+        join_configured(c);
+}
+
+/* Resolves the name again, and joins if it no longer has the address that replied. No packet is sent to the peer. */
+static void check_name(struct configured *c)
+{
+    char text[TEXT_MAX];
+    struct gn_addr numeric;
+    if (gn_typed_peer(text, sizeof text, c->text))
+        return;
+    const char *at = strchr(text, '@'), *host_port = at ? at + 1 : text;
+    if (gn_addr_parse(&numeric, host_port, strlen(host_port)) != GN_OK)
+        (void)!gn_resolve_begin(&c->resolve, &c->bootstrap->node->loop, gn_alloc_default(), host_port, on_name_checked,
+                                c); /* the next check tries again */
+}
+
+static void sample_table(const struct gn_bootstrap *b, struct table_sample *out)
+{
+    const size_t all = gn_overlay_peers(gn_host_overlay(b->node->host), out->peers, PEERS_SAMPLED);
+    out->len = all < PEERS_SAMPLED ? all : PEERS_SAMPLED;
+    out->live = 0;
+    for (size_t i = 0; i < out->len; i++)
+        out->live += out->peers[i].live;
+}
+
+/* Either match counts: the table may know the peer by another address, and the id may not be known. */
+static bool is_live(const struct table_sample *table, const struct gn_contact *peer)
+{
+    for (size_t i = 0; i < table->len; i++) {
+        const struct gn_contact *known = &table->peers[i].contact;
+        if (table->peers[i].live && (gn_id_eq(&known->id, &peer->id) || gn_addr_eq(&known->addr, &peer->addr)))
+            return true;
+    }
+    return false;
+}
+
+/* A few peers do not prove that the node is connected to the network: they may all be in its LAN. */
+static void check_configured(struct configured *c, const struct table_sample *table, gn_time_us now)
+{
+    const bool has_replied = !c->err && c->contact.addr.family != GN_ADDR_NONE;
+    c->due_at = gn_time_add(now, CHECK_EVERY);
+    if (table->live >= HEALTHY_PEERS && c->ended_at != 0) {
+        if (!has_replied && gn_time_sub(now, c->ended_at) >= HEALTHY_WAIT)
+            join_configured(c);
+    } else if (has_replied && is_live(table, &c->contact)) {
+        check_name(c);
+    } else {
+        join_configured(c);
+    }
+}
+
+/* Follows changes of the settings. An entry with an attempt in progress is updated by a later tick. */
+static void read_settings(struct gn_bootstrap *b)
+{
+    b->peers_len = gn_config_len(b->node->config, GN_CONF_BOOTSTRAP);
+    for (size_t i = 0; i < b->peers_len; i++) {
+        struct configured *c = &b->peers[i];
+        const char *text = gn_config_text_at(b->node->config, GN_CONF_BOOTSTRAP, i);
+        if (c->joining || (c->bootstrap && strncmp(c->text, text, sizeof c->text - 1) == 0))
+            continue;
+        gn_resolve_cancel(c->resolve);
+        *c = (struct configured){.bootstrap = b};
+        (void)snprintf(c->text, sizeof c->text, "%s", text);
+        gn_backoff_init(&c->backoff, FIRST_WAIT, LONGEST_WAIT);
+    }
+}
+
+static void check_due_peers(struct gn_bootstrap *b, gn_time_us now)
+{
+    struct table_sample table = {.len = 0};
+    const uint64_t changes = gn_host_network_changes(b->node->host);
+    read_settings(b);
+    for (size_t i = 0; i < b->peers_len; i++) {
+        struct configured *c = &b->peers[i];
+        if (changes != b->network_changes) {
+            gn_backoff_reset(&c->backoff);
+            c->due_at = now;
+        }
+        if (c->joining || c->resolve || now < c->due_at)
+            continue;
+        if (table.len == 0)
+            sample_table(b, &table);
+        check_configured(c, &table, now);
+    }
+    b->network_changes = changes;
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct gn_bootstrap *b = timer->data;
+    const gn_time_us now = gn_os_clock_now();
+    const size_t peers = gn_overlay_peers_len(gn_host_overlay(b->node->host));
+    if (b->node->draining)
+        return;
+    if (now >= b->first_until)
+        end_first_wait(b);
+    if (!b->first_over)
+        return;
+    b->joined = b->joined || peers > 0;
+    save_table(b, peers);
+    check_due_peers(b, now);
+}
+
+enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, struct gn_node *n)
+{
+    *out = NULL;
+    struct gn_bootstrap *b = calloc(1, sizeof *b);
+    if (!b)
+        return GN_E_NO_MEMORY;
+    enum gn_err err = gn_os_random_seed(&b->rng);
+    if (err) {
+        free(b);
+        return err;
+    }
+    b->node = n;
+    b->held = 1;
+    b->first_until = gn_time_add(gn_os_clock_now(), FIRST_ROUND + GN_MS(500));
+    (void)uv_timer_init(&n->loop, &b->timer);
+    b->timer.data = b;
+    *out = b;
+    check_due_peers(b, gn_os_clock_now());
+    (void)uv_timer_start(&b->timer, on_timer, TICK / GN_MS(1), TICK / GN_MS(1));
+    if (!is_any_joining(b))
+        end_first_wait(b);
+    return GN_OK;
+}
+
+bool gn_bootstrap_done(const struct gn_bootstrap *b)
+{
+    return b->joined || (b->first_over && gn_config_len(b->node->config, GN_CONF_BOOTSTRAP) == 0);
+}
+
+bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr)
+{
+    for (size_t i = 0; i < b->peers_len; i++)
+        if (gn_addr_eq(&b->peers[i].contact.addr, addr))
+            return true;
+    return false;
+}
+
+const char *gn_bootstrap_failure(const struct gn_bootstrap *b, enum gn_err *err)
+{
+    for (size_t i = 0; i < b->peers_len; i++)
+        if (!b->peers[i].err)
+            return NULL;
+    *err = b->peers[0].err;
+    return b->peers_len > 0 ? b->peers[0].text : NULL;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    release_bootstrap(handle->data);
+}
+
+void gn_bootstrap_close(struct gn_bootstrap *b)
+{
+    if (!b)
+        return;
+    b->closing = true;
+    for (size_t i = 0; i < GN_CONF_VALUES_MAX; i++)
+        gn_resolve_cancel(b->peers[i].resolve);
+    uv_close((uv_handle_t *)&b->timer, on_closed);
+}

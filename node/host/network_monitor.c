@@ -1,0 +1,266 @@
+/* node/host/network_monitor.c - notices that the network changed: netlink messages, a resume from suspend, a router
+ * that has got another public address; and jumps of the wall clock. */
+#include <errno.h>
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/timerfd.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "node/host/addrs.h"
+#include "node/state.h"
+#include "node/topics/topics.h"
+#include "node/traversal/nat.h"
+#include "transport/nat/os_route.h"
+
+#define SETTLE_MS 500U      /* an address change comes as a burst of messages */
+#define SETTLE_MAX_MS 3000U /* a steady stream of messages does not delay the reaction for longer */
+#define TICK_S 5
+#define SUSPEND_MIN GN_SECONDS(10)
+#define CLOCK_JUMP_MIN_S 60
+
+struct gn_network_monitor {
+    struct gn_node *node;
+    int fd, tick_fd;
+    uv_poll_t poll, tick;
+    uv_timer_t settle;
+    uint64_t addrs;                                    /* gn_addrs_digest */
+    struct gn_os_route routes[2];                      /* to the internet, over IPv4 and IPv6 */
+    struct gn_os_route former[GN_UV_UDP_STRANDED_MAX]; /* the latest routes that were replaced */
+    size_t next_former;
+    uint64_t unsettled_ms; /* when the current burst of messages began */
+    bool overrun;          /* the kernel could not tell all that happened */
+    struct gn_addr seen;   /* where peers saw us last */
+    gn_time_us suspended;  /* boot time ahead of monotonic time */
+    int64_t wall_ahead_s;  /* wall time ahead of boot time */
+    unsigned parts;
+};
+
+static void report_network_change(const struct gn_network_monitor *w)
+{
+    gn_host_network_changed(w->node->host);
+    gn_topics_network_changed(w->node->topics);
+    gn_spaces_network_changed(w->node->spaces);
+    if (w->node->nat)
+        gn_traversal_nat_network_changed(w->node->nat);
+}
+
+static uint64_t digest_addrs(void)
+{
+    struct gn_addrs_entry list[GN_ADDRS_MAX];
+    return gn_addrs_digest(list, gn_addrs_read(list));
+}
+
+/* When a VPN or a second uplink takes over, the previous address often stays configured, and connections would keep it
+ * as their source. Their packets would then leave through the new interface, where no reply can return. */
+static void update_stranded_sources(const struct gn_network_monitor *w)
+{
+    struct gn_addr stranded[GN_UV_UDP_STRANDED_MAX];
+    size_t len = 0;
+    for (size_t i = 0; i < GN_UV_UDP_STRANDED_MAX; i++) {
+        const struct gn_addr *source = &w->former[i].source;
+        if (source->family != GN_ADDR_NONE && !gn_addr_eq(source, &w->routes[source->family == GN_ADDR_V6].source) &&
+            gn_os_route_interface_from(source) != w->former[i].interface)
+            stranded[len++] = *source;
+    }
+    gn_uv_udp_set_stranded(gn_host_udp(w->node->host), stranded, len);
+}
+
+/* Returns true if a route differs from the previous call's. Routing rules can change a route without any address. */
+static bool update_routes(struct gn_network_monitor *w)
+{
+    bool changed = false;
+    for (size_t i = 0; i < 2; i++) {
+        struct gn_os_route route;
+        (void)gn_os_route_to_internet(&route, i == 0 ? GN_ADDR_V4 : GN_ADDR_V6);
+        changed = changed || !gn_os_route_eq(&route, &w->routes[i]);
+        if (w->routes[i].interface != 0 && w->routes[i].interface != route.interface)
+            w->former[w->next_former++ % GN_UV_UDP_STRANDED_MAX] = w->routes[i];
+        w->routes[i] = route;
+    }
+    return changed;
+}
+
+/* Every advertisement of an IPv6 router is told as a new address: it only lasts longer. */
+static void on_settled(uv_timer_t *timer)
+{
+    struct gn_network_monitor *w = timer->data;
+    uint64_t addrs = digest_addrs();
+    const bool rerouted = update_routes(w);
+    update_stranded_sources(w);
+    if (addrs == w->addrs && !rerouted && !w->overrun) {
+        if (w->node->nat) /* bridges and link-local addresses matter only to LAN discovery */
+            gn_traversal_nat_interfaces_changed(w->node->nat);
+        return;
+    }
+    w->addrs = addrs;
+    w->overrun = false;
+    GN_LOG(&w->node->log, GN_LOG_INFO, "net.changed", GN_F_STR("by", "netlink"));
+    report_network_change(w);
+}
+
+static bool is_change(const struct nlmsghdr *m)
+{
+    return m->nlmsg_type == RTM_NEWADDR || m->nlmsg_type == RTM_DELADDR || m->nlmsg_type == RTM_NEWROUTE ||
+           m->nlmsg_type == RTM_DELROUTE || m->nlmsg_type == RTM_NEWRULE || m->nlmsg_type == RTM_DELRULE ||
+           m->nlmsg_type == RTM_NEWLINK;
+}
+
+static void on_netlink(uv_poll_t *poll, int status, int events)
+{
+    struct gn_network_monitor *w = poll->data;
+    _Alignas(struct nlmsghdr) char buf[8192];
+    (void)events;
+    bool changed = false;
+    if (status < 0) /* an error is pending, and libuv has stopped the handle; reading takes the error */
+        (void)uv_poll_start(poll, UV_READABLE, on_netlink);
+    for (;;) {
+        ssize_t n = recv(w->fd, buf, sizeof buf, MSG_DONTWAIT);
+        if (n < 0 && errno == ENOBUFS) { /* more happened than the kernel could tell */
+            changed = w->overrun = true;
+            continue;
+        }
+        if (n <= 0)
+            break;
+        size_t left = (size_t)n;
+        for (struct nlmsghdr *m = (struct nlmsghdr *)(void *)buf; NLMSG_OK(m, left); m = NLMSG_NEXT(m, left))
+            changed = changed || is_change(m);
+    }
+    if (!uv_is_active((uv_handle_t *)&w->settle))
+        w->unsettled_ms = uv_now(poll->loop);
+    if (changed && uv_now(poll->loop) - w->unsettled_ms < SETTLE_MAX_MS)
+        (void)uv_timer_start(&w->settle, on_settled, SETTLE_MS, 0);
+}
+
+static int64_t wall_ahead(void)
+{
+    return (int64_t)gn_os_clock_wall() - (int64_t)(gn_os_clock_boot() / GN_SECONDS(1));
+}
+
+/* A router that has got another public address does not tell; peers do, when they answer. */
+static bool is_seen_elsewhere(struct gn_network_monitor *w)
+{
+    struct gn_addr seen = gn_overlay_observed(gn_host_overlay(w->node->host));
+    if (seen.family == GN_ADDR_NONE)
+        return false;
+    bool moved = w->seen.family == seen.family && !gn_addr_same_ip(&w->seen, &seen) && !gn_addr_is_private(&seen) &&
+                 !gn_host_is_own_ip(w->node->host, &seen);
+    w->seen = seen;
+    return moved;
+}
+
+static void on_tick(uv_poll_t *poll, int status, int events)
+{
+    struct gn_network_monitor *w = poll->data;
+    uint64_t times = 0;
+    (void)status;
+    (void)events;
+    if (read(w->tick_fd, &times, sizeof times) != (ssize_t)sizeof times)
+        return;
+    gn_time_us suspended = gn_time_sub(gn_os_clock_boot(), gn_os_clock_now());
+    gn_time_us slept = gn_time_sub(suspended, w->suspended);
+    w->suspended = suspended;
+    int64_t ahead = wall_ahead();
+    int64_t jump = ahead - w->wall_ahead_s;
+    w->wall_ahead_s = ahead;
+    if (jump > CLOCK_JUMP_MIN_S || jump < -CLOCK_JUMP_MIN_S) {
+        GN_LOG(&w->node->log, GN_LOG_WARN, "clock.jumped", GN_F_I64("seconds", jump));
+        gn_host_clock_changed(w->node->host);
+    }
+    bool moved = is_seen_elsewhere(w);
+    if (slept < SUSPEND_MIN && !moved)
+        return;
+    if (slept < SUSPEND_MIN)
+        GN_LOG(&w->node->log, GN_LOG_INFO, "net.changed", GN_F_STR("by", "peers"), GN_F_ADDR("seen", &w->seen));
+    else
+        GN_LOG(&w->node->log, GN_LOG_INFO, "net.changed", GN_F_STR("by", "resume"), GN_F_U64("slept_us", slept));
+    report_network_change(w);
+}
+
+/* On a clock that goes on while the machine sleeps: the timer is due when it wakes up. */
+static int open_tick(void)
+{
+    int fd = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
+    struct itimerspec every = {.it_interval.tv_sec = TICK_S, .it_value.tv_sec = TICK_S};
+    if (fd >= 0 && timerfd_settime(fd, 0, &every, NULL) != 0) {
+        (void)close(fd);
+        return -1;
+    }
+    return fd;
+}
+
+static int open_netlink(void)
+{
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
+    struct sockaddr_nl addr = {.nl_family = AF_NETLINK,
+                               .nl_groups = RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR | RTMGRP_IPV4_ROUTE |
+                                            RTMGRP_IPV6_ROUTE | RTMGRP_LINK | RTMGRP_IPV4_RULE |
+                                            1U << (RTNLGRP_IPV6_RULE - 1U)};
+    if (fd >= 0 && bind(fd, (struct sockaddr *)&addr, sizeof addr) != 0) {
+        (void)close(fd);
+        return -1;
+    }
+    return fd;
+}
+
+enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, struct gn_node *n)
+{
+    struct gn_network_monitor *w = calloc(1, sizeof *w);
+    *out = NULL;
+    if (!w)
+        return GN_E_NO_MEMORY;
+    w->tick_fd = open_tick();
+    if (w->tick_fd < 0) {
+        enum gn_err err = gn_err_from_errno(errno);
+        free(w);
+        return err;
+    }
+    *out = w;
+    w->node = n;
+    w->addrs = digest_addrs();
+    (void)update_routes(w);
+    w->suspended = gn_time_sub(gn_os_clock_boot(), gn_os_clock_now());
+    w->wall_ahead_s = wall_ahead();
+    w->parts = 2;
+    (void)uv_timer_init(&n->loop, &w->settle);
+    (void)uv_poll_init(&n->loop, &w->tick, w->tick_fd);
+    w->settle.data = w;
+    w->tick.data = w;
+    (void)uv_poll_start(&w->tick, UV_READABLE, on_tick);
+    w->fd = open_netlink();
+    if (w->fd < 0) {
+        /* Some containers forbid it: resumes are still noticed, and peers that do not answer. */
+        GN_LOG(&n->log, GN_LOG_WARN, "net.watch.unavailable", GN_F_STR("what", strerror(errno)));
+        return GN_OK;
+    }
+    (void)uv_poll_init(&n->loop, &w->poll, w->fd);
+    w->poll.data = w;
+    w->parts = 3;
+    (void)uv_poll_start(&w->poll, UV_READABLE, on_netlink);
+    return GN_OK;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct gn_network_monitor *w = handle->data;
+    if (--w->parts > 0)
+        return;
+    if (w->fd >= 0)
+        (void)close(w->fd);
+    (void)close(w->tick_fd);
+    free(w);
+}
+
+void gn_network_monitor_close(struct gn_network_monitor *w)
+{
+    if (!w)
+        return;
+    uv_close((uv_handle_t *)&w->settle, on_closed);
+    uv_close((uv_handle_t *)&w->tick, on_closed);
+    if (w->fd >= 0)
+        uv_close((uv_handle_t *)&w->poll, on_closed);
+}

@@ -1,0 +1,330 @@
+/* node/system/os_datadir.c - opens the data folder: folder, lock, identity, token. */
+#include "node/system/os_datadir.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <sodium.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "base/check.h"
+#include "base/hex.h"
+#include "base/os_clock.h"
+#include "base/os_file.h"
+#include "base/os_random.h"
+
+#define SECRET_HEX 64U
+#define EPOCH_AHEAD_S 60U
+#define SETTINGS_NOTE "config.path"
+
+enum gn_err gn_datadir_join(char out[PATH_MAX], const char *dir, const char *name)
+{
+    int n = snprintf(out, PATH_MAX, "%s/%s", dir, name);
+    return n > 0 && n < PATH_MAX ? GN_OK : GN_E_LIMIT;
+}
+
+enum gn_err gn_datadir_default(char path[PATH_MAX])
+{
+    const char *xdg = getenv("XDG_DATA_HOME");
+    if (xdg && xdg[0] == '/')
+        return gn_datadir_join(path, xdg, "ghostnet");
+    const char *home = getenv("HOME");
+    if (home && home[0] == '/')
+        return gn_datadir_join(path, home, ".local/share/ghostnet");
+    return GN_E_INVALID;
+}
+
+static enum gn_err fail_datadir(char why[GN_DATADIR_WHY_MAX], enum gn_err err, const char *what, const char *path,
+                                const char *advice)
+{
+    (void)snprintf(why, GN_DATADIR_WHY_MAX, "%s %.300s: %s%s%s", what, path, gn_err_text(err), *advice ? ": " : "",
+                   advice);
+    return err;
+}
+
+/* A folder that is not empty and holds nothing of ours belongs to another program. */
+static enum gn_err check_folder_is_ours(const char *path)
+{
+    static const char *const ours[] = {"identity.key", "api.token", "lock", "store", "blobs", "config.ini", "api.sock"};
+    DIR *dir = opendir(path);
+    if (!dir)
+        return gn_err_from_errno(errno);
+    bool foreign = false, known = false;
+    for (struct dirent *e; (e = readdir(dir));) {
+        if (e->d_name[0] == '.' || strcmp(e->d_name, "lost+found") == 0)
+            continue; /* an empty file system has the latter */
+        bool is_ours = false;
+        for (size_t i = 0; i < GN_ARRAY_LEN(ours); i++)
+            is_ours = is_ours || strcmp(e->d_name, ours[i]) == 0;
+        known = known || is_ours;
+        foreign = foreign || !is_ours;
+    }
+    (void)closedir(dir);
+    return foreign && !known ? GN_E_CORRUPT : GN_OK;
+}
+
+/* A user that may write to a folder may put other secrets in the place of ours. */
+static void shut_out_others(struct gn_datadir *d)
+{
+    struct stat st;
+    if (stat(d->path, &st) == 0 && (st.st_mode & 022) != 0)
+        d->open_to_others = chmod(d->path, st.st_mode & 07755U) != 0;
+}
+
+static enum gn_err explain_lock_holder(const struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
+{
+    char text[32], pid[48] = "it does not tell its pid: on another machine?";
+    ssize_t len = pread(d->lock_fd, text, sizeof text - 1U, 0);
+    text[len > 0 ? len : 0] = '\0';
+    if (strtol(text, NULL, 10) > 0)
+        (void)snprintf(pid, sizeof pid, "pid %ld", strtol(text, NULL, 10));
+    (void)snprintf(why, GN_DATADIR_WHY_MAX,
+                   "a node is running on %.300s already (%s): use --data-dir for a second one, or 'ghostnet stop'",
+                   d->path, pid);
+    return GN_E_LOCKED;
+}
+
+/* A node that begins twice in a second takes the next one. A lock of a later time than that is from a wrong clock. */
+static gn_wall_s next_epoch(const struct stat *lock)
+{
+    const gn_wall_s wall = gn_os_clock_wall();
+    const gn_wall_s last = lock->st_size > 0 && lock->st_mtime > 0 ? (gn_wall_s)lock->st_mtime : 0;
+    return last >= wall && last - wall < EPOCH_AHEAD_S ? last + 1U : wall;
+}
+
+static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
+{
+    char path[PATH_MAX], pid[32];
+    enum gn_err err = gn_datadir_join(path, d->path, "lock");
+    if (err)
+        return fail_datadir(why, err, "data folder", d->path, "use a shorter path");
+    d->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (d->lock_fd < 0)
+        return fail_datadir(why, gn_err_from_errno(errno), "cannot open", path, "check the owner of the data folder");
+    /* Of the open file, not of the process: that one would lose its lock with whatever else it opens and closes here.
+     */
+    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    if (fcntl(d->lock_fd, F_OFD_SETLK, &lock) != 0) {
+        if (errno == EAGAIN || errno == EACCES)
+            return explain_lock_holder(d, why);
+        return fail_datadir(
+            why, errno == EIO ? GN_E_IO : GN_E_UNSUPPORTED, "cannot lock", path,
+            "its file system has no locks, or their server is away: choose a folder on a disk of this machine "
+            "with --data-dir");
+    }
+    struct stat st = {.st_size = 0};
+    (void)fstat(d->lock_fd, &st);
+    d->epoch = next_epoch(&st);
+    int n = snprintf(pid, sizeof pid, "%ld\n", (long)getpid());
+    if (ftruncate(d->lock_fd, 0) != 0 || pwrite(d->lock_fd, pid, (size_t)n, 0) != n)
+        return fail_datadir(why, gn_err_from_errno(errno), "cannot write", path, "is the disk full?");
+    const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = (time_t)d->epoch}};
+    (void)futimens(d->lock_fd, times);
+    return GN_OK;
+}
+
+const char *gn_datadir_remote(const char *path)
+{
+    static const struct {
+        uint32_t magic; /* statfs(2) */
+        const char *name;
+    } known[] = {
+        {0x6969U, "NFS"},      {0x517bU, "SMB"},      {0xff534d42U, "SMB"},    {0xfe534d42U, "SMB"},
+        {0x01021997U, "9P"},   {0x00c36400U, "Ceph"}, {0x5346414fU, "AFS"},    {0x6b414653U, "AFS"},
+        {0x73757245U, "Coda"}, {0x47504653U, "GPFS"}, {0x0bd00bd0U, "Lustre"},
+    };
+    struct statfs fs;
+    if (statfs(path, &fs) != 0)
+        return NULL;
+    for (size_t i = 0; i < GN_ARRAY_LEN(known); i++)
+        if (known[i].magic == (uint32_t)fs.f_type)
+            return known[i].name;
+    return NULL;
+}
+
+bool gn_datadir_is_locked(const char *path)
+{
+    char name[PATH_MAX];
+    struct flock holder = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    if (gn_datadir_join(name, path, "lock"))
+        return false;
+    int fd = open(name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (fd < 0)
+        return false;
+    bool locked = fcntl(fd, F_GETLK, &holder) == 0 && holder.l_type != F_UNLCK;
+    (void)close(fd);
+    return locked;
+}
+
+static enum gn_err check_not_moved(const struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
+{
+    char path[PATH_MAX];
+    if (gn_datadir_join(path, d->path, "moved") != GN_OK || access(path, F_OK) != 0)
+        return GN_OK;
+    (void)snprintf(why, GN_DATADIR_WHY_MAX,
+                   "the node of %.300s has moved to another machine, and two with one key harm each other: if it will "
+                   "never run there, remove the file 'moved' in this folder",
+                   d->path);
+    return GN_E_REFUSED;
+}
+
+enum gn_err gn_datadir_mark_moved(const struct gn_datadir *d)
+{
+    static const char text[] = "This node has moved to another machine (ghostnet backup --move).\n";
+    char path[PATH_MAX];
+    const enum gn_err err = gn_datadir_join(path, d->path, "moved");
+    return err ? err : gn_os_file_write(path, text, sizeof text - 1, 0600);
+}
+
+/* Reads 32 bytes in hex from a file of mode 0600, or makes them. */
+static enum gn_err load_or_make_secret(const struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], uint8_t out[32],
+                                       const char *name)
+{
+    char path[PATH_MAX], text[SECRET_HEX + 2];
+    uint8_t *data = NULL;
+    size_t len = 0;
+    struct stat st;
+    enum gn_err err = gn_datadir_join(path, d->path, name);
+    if (err)
+        return fail_datadir(why, err, "data folder", d->path, "use a shorter path");
+    err = gn_os_file_read(gn_alloc_default(), &data, &len, path, 4096);
+    if (err == GN_E_NOT_FOUND) {
+        err = gn_os_random_fill(out, 32);
+        gn_hex_encode(text, sizeof text, out, 32);
+        text[SECRET_HEX] = '\n';
+        if (!err)
+            err = gn_os_file_write(path, text, SECRET_HEX + 1, 0600);
+        sodium_memzero(text, sizeof text);
+        return err ? fail_datadir(why, err, "cannot write", path, "check space and permissions") : GN_OK;
+    }
+    if (err)
+        return fail_datadir(why, err == GN_E_LIMIT ? GN_E_CORRUPT : err, "cannot read", path, "check the data folder");
+    while (len > 0 && (data[len - 1] == '\n' || data[len - 1] == '\r'))
+        len--;
+    size_t got = 0;
+    if (len != SECRET_HEX || gn_hex_decode(out, 32, &got, (const char *)data, len) || got != 32)
+        err = fail_datadir(why, GN_E_CORRUPT, "not a ghostnet file:", path,
+                           "restore it from a backup, or remove it to get a new one");
+    else if (stat(path, &st) == 0 && (st.st_mode & 077) != 0)
+        err = fail_datadir(why, GN_E_PERMISSION, "others may read", path, "chmod 600 it");
+    sodium_memzero(data, len);
+    gn_alloc_free(gn_alloc_default(), data);
+    return err;
+}
+
+static enum gn_err make_folder(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path)
+{
+    memset(d, 0, sizeof *d);
+    d->lock_fd = -1;
+    why[0] = '\0';
+    enum gn_err err = gn_os_file_mkdirs(path, 0700);
+    if (err)
+        return fail_datadir(why, err, "cannot make the data folder", path, "choose another with --data-dir");
+    if (!realpath(path, d->path))
+        return fail_datadir(why, gn_err_from_errno(errno), "cannot open the data folder", path, "");
+    return GN_OK;
+}
+
+enum gn_err gn_datadir_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path)
+{
+    enum gn_err err = make_folder(d, why, path);
+    if (!err)
+        err = take_lock(d, why);
+    if (err)
+        gn_datadir_close(d);
+    return err;
+}
+
+enum gn_err gn_datadir_open(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path)
+{
+    uint8_t token[32];
+    enum gn_err err = make_folder(d, why, path);
+    if (err)
+        return err;
+    err = check_folder_is_ours(d->path);
+    if (err == GN_E_PERMISSION)
+        return fail_datadir(why, err, "cannot read the data folder", d->path,
+                            "it is another user's: choose one with --data-dir");
+    if (err)
+        return fail_datadir(why, err, "the folder holds other files and nothing of ghostnet:", d->path,
+                            "choose an empty one with --data-dir");
+    shut_out_others(d);
+    err = take_lock(d, why);
+    if (!err)
+        err = check_not_moved(d, why);
+    if (!err)
+        err = load_or_make_secret(d, why, d->seed, "identity.key");
+    if (!err)
+        err = load_or_make_secret(d, why, token, "api.token");
+    if (!err)
+        gn_hex_encode(d->token, sizeof d->token, token, sizeof token);
+    sodium_memzero(token, sizeof token);
+    if (err)
+        gn_datadir_close(d);
+    return err;
+}
+
+enum gn_err gn_datadir_note_settings(const struct gn_datadir *d, const char *file)
+{
+    char note[PATH_MAX], own[PATH_MAX], path[PATH_MAX];
+    enum gn_err err = gn_datadir_join(note, d->path, SETTINGS_NOTE);
+    if (!err)
+        err = gn_datadir_join(own, d->path, "config.ini");
+    if (err)
+        return err;
+    if (file && realpath(file, path) && strcmp(path, own) != 0)
+        return gn_os_file_write(note, path, strlen(path), 0600);
+    return unlink(note) == 0 || errno == ENOENT ? GN_OK : gn_err_from_errno(errno);
+}
+
+enum gn_err gn_datadir_settings(char out[PATH_MAX], const char *path)
+{
+    uint8_t *text = NULL;
+    size_t len = 0;
+    enum gn_err err = gn_datadir_join(out, path, SETTINGS_NOTE);
+    if (err || gn_os_file_read(gn_alloc_default(), &text, &len, out, PATH_MAX - 1U))
+        return err ? err : gn_datadir_join(out, path, "config.ini");
+    memcpy(out, text, len);
+    out[len] = '\0';
+    gn_alloc_free(gn_alloc_default(), text);
+    return GN_OK;
+}
+
+/* Adds `mode`, of the group's bits, to what `path` allows. */
+static enum gn_err open_to_group(const char *path, gid_t group, mode_t mode)
+{
+    struct stat st;
+    if (stat(path, &st) != 0)
+        return gn_err_from_errno(errno);
+    if (st.st_gid != group && chown(path, (uid_t)-1, group) != 0) /* a service may not be allowed to ask */
+        return gn_err_from_errno(errno);
+    return chmod(path, (st.st_mode & 07777U) | mode) == 0 ? GN_OK : gn_err_from_errno(errno);
+}
+
+enum gn_err gn_datadir_admit_group(const struct gn_datadir *d, const char *socket, const char *name)
+{
+    errno = 0;
+    const struct group *group = getgrnam(name);
+    if (!group)
+        return errno == 0 || errno == ENOENT ? GN_E_NOT_FOUND : gn_err_from_errno(errno);
+    const gid_t id = group->gr_gid;
+    enum gn_err err = open_to_group(socket, id, 0060);
+    return err ? err : open_to_group(d->path, id, 0010);
+}
+
+void gn_datadir_close(struct gn_datadir *d)
+{
+    if (d->lock_fd >= 0)
+        (void)close(d->lock_fd);
+    d->lock_fd = -1;
+    sodium_memzero(d->seed, sizeof d->seed);
+    sodium_memzero(d->token, sizeof d->token);
+}

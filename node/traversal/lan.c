@@ -1,0 +1,424 @@
+/* node/traversal/lan.c - a Multicast DNS engine on each link of the LAN, and a query to each node that they find. */
+#include "node/traversal/lan.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/addr_zone.h"
+#include "base/os_clock.h"
+#include "base/os_random.h"
+#include "base/ratelimit.h"
+#include "node/traversal/os_multicast.h"
+#include "transport/mdns/txt_record.h"
+
+#define DATAGRAM_MAX 9000U /* RFC 6762 section 17 */
+#define READS_MAX 32U      /* datagrams of one link before others have their turn */
+#define DIALS_PER_S 1U     /* a malicious node that invents neighbours has us write this often into our own LAN */
+#define DIALS_BURST GN_TRAVERSAL_NEIGHBOURS_MAX
+#define RETRY_MS 30000U
+#define TRIES_MAX 5U
+
+enum { V4, V6, FAMILIES };
+static const uint8_t family_of[FAMILIES] = {GN_ADDR_V4, GN_ADDR_V6};
+
+struct link {
+    struct gn_traversal_local *local;
+    struct gn_multicast_link where;
+    struct gn_mdns engine;
+    uint8_t datagram[DATAGRAM_MAX];
+    int fds[FAMILIES]; /* -1: none */
+    uv_poll_t polls[FAMILIES];
+    uv_timer_t timer;
+    unsigned handles; /* that are not closed yet */
+};
+
+struct neighbour {
+    struct gn_contact contact; /* with the address that is asked */
+    const struct link *link;
+    unsigned tries; /* that were not answered */
+    bool answered;
+};
+
+struct gn_traversal_local {
+    struct gn_traversal_local_config config;
+    struct gn_rng rng;
+    struct link *links[GN_MULTICAST_LINKS_MAX];
+    size_t links_len;
+    struct neighbour neighbours[GN_TRAVERSAL_NEIGHBOURS_MAX];
+    size_t neighbours_len;
+    struct gn_ratelimit dials;
+    uv_timer_t retry;
+    bool closing;
+    unsigned held; /* by its timer, links and queries: freed at 0 */
+};
+
+static void release_local(struct gn_traversal_local *l)
+{
+    if (--l->held > 0)
+        return;
+    gn_rng_wipe(&l->rng);
+    gn_alloc_free(l->config.alloc, l);
+}
+
+/* ---- Neighbours ---- */
+
+struct dial {
+    struct gn_traversal_local *local;
+    struct gn_contact to;
+};
+
+static struct neighbour *find_neighbour(struct gn_traversal_local *l, const struct gn_id *id)
+{
+    for (size_t i = 0; i < l->neighbours_len; i++)
+        if (gn_id_eq(&l->neighbours[i].contact.id, id))
+            return &l->neighbours[i];
+    return NULL;
+}
+
+static void on_dialled(void *data, const struct gn_op_event *ev)
+{
+    struct dial *d = data;
+    struct gn_traversal_local *l = d->local;
+    if (ev->type != GN_OPEV_DONE)
+        return;
+    struct neighbour *n = l->closing ? NULL : find_neighbour(l, &d->to.id);
+    if (n && gn_addr_eq(&n->contact.addr, &d->to.addr)) {
+        if (!ev->err && !n->answered)
+            GN_LOG(l->config.log, GN_LOG_INFO, "local.found", GN_F_ID("id", &d->to.id), GN_F_ADDR("addr", &d->to.addr));
+        n->answered = !ev->err;
+        n->tries = ev->err ? n->tries + 1 : 0;
+    }
+    gn_alloc_free(l->config.alloc, d);
+    release_local(l);
+}
+
+/* A node that is alone joins through it; others only take it into their table. */
+static void dial_neighbour(struct gn_traversal_local *l, const struct gn_contact *to)
+{
+    const bool alone = gn_overlay_peers_len(gn_host_overlay(l->config.host)) == 0;
+    gn_op_id op = 0;
+    struct dial *d =
+        gn_ratelimit_take(&l->dials, 1, gn_os_clock_now()) ? gn_alloc_zeroed(l->config.alloc, 1, sizeof *d) : NULL;
+    if (!d) /* it is tried again */
+        return;
+    *d = (struct dial){.local = l, .to = *to};
+    const struct gn_command command = {.type = alone ? GN_CMD_BOOTSTRAP : GN_CMD_PING, .contact = *to};
+    if (gn_host_command(l->config.host, &op, &command, on_dialled, d)) {
+        gn_alloc_free(l->config.alloc, d);
+        return;
+    }
+    l->held++;
+}
+
+static void on_retry(uv_timer_t *timer)
+{
+    struct gn_traversal_local *l = timer->data;
+    const bool alone = gn_overlay_peers_len(gn_host_overlay(l->config.host)) == 0;
+    for (size_t i = 0; i < l->neighbours_len; i++) {
+        const struct neighbour *n = &l->neighbours[i];
+        if (alone || (!n->answered && n->tries < TRIES_MAX))
+            dial_neighbour(l, &n->contact);
+    }
+}
+
+static bool can_dial(const struct link *link, const struct gn_addr *addr)
+{
+    struct gn_addr bound[2], zoned = *addr;
+    const size_t len = gn_host_listen(link->local->config.host, bound);
+    gn_addr_zone_pack(&zoned, link->where.index);
+    for (size_t i = 0; i < len; i++)
+        if (bound[i].family == addr->family)
+            return gn_addr_is_usable(&zoned) && gn_multicast_is_on_link(&link->where, addr);
+    return false;
+}
+
+static void add_neighbour(struct link *link, const struct gn_mdns_neighbour *who)
+{
+    struct gn_traversal_local *l = link->local;
+    struct gn_txt_record card;
+    size_t at = 0;
+    if (gn_txt_record_read(&card, who, l->config.net_id, l->config.own_network) ||
+        gn_id_eq(&card.id, gn_host_id(l->config.host)))
+        return;
+    while (at < card.addrs_len && !can_dial(link, &card.addrs[at]))
+        at++;
+    if (at == card.addrs_len)
+        return;
+    gn_addr_zone_pack(&card.addrs[at], link->where.index);
+    struct neighbour *n = find_neighbour(l, &card.id);
+    if (n && n->answered && gn_addr_eq(&n->contact.addr, &card.addrs[at]))
+        return; /* on another link, too */
+    if (!n && l->neighbours_len == GN_TRAVERSAL_NEIGHBOURS_MAX)
+        return; /* enough to join through */
+    if (!n)
+        n = &l->neighbours[l->neighbours_len++];
+    *n = (struct neighbour){.contact = {.id = card.id, .addr = card.addrs[at]}, .link = link};
+    dial_neighbour(l, &n->contact);
+}
+
+static void remove_neighbours(struct gn_traversal_local *l, const struct link *link, const struct gn_id *id)
+{
+    for (size_t i = l->neighbours_len; i-- > 0;) {
+        const struct neighbour *n = &l->neighbours[i];
+        if (n->link == link && (!id || gn_id_eq(&n->contact.id, id)))
+            l->neighbours[i] = l->neighbours[--l->neighbours_len];
+    }
+}
+
+static void lose_neighbour(struct link *link, const struct gn_mdns_neighbour *who)
+{
+    struct gn_traversal_local *l = link->local;
+    struct gn_txt_record card;
+    if (gn_txt_record_read(&card, who, l->config.net_id, l->config.own_network))
+        return;
+    GN_LOG(l->config.log, GN_LOG_DEBUG, "local.lost", GN_F_ID("id", &card.id));
+    remove_neighbours(l, link, &card.id);
+}
+
+size_t gn_traversal_local_neighbours(const struct gn_traversal_local *l,
+                                     struct gn_contact out[GN_TRAVERSAL_NEIGHBOURS_MAX])
+{
+    size_t len = 0;
+    for (size_t i = 0; i < l->neighbours_len; i++)
+        if (l->neighbours[i].answered)
+            out[len++] = l->neighbours[i].contact;
+    return len;
+}
+
+/* ---- A link ---- */
+
+static void send_all(const struct link *link, const uint8_t *data, size_t len)
+{
+    for (unsigned f = 0; f < FAMILIES; f++)
+        if (link->fds[f] >= 0 && !gn_multicast_send(link->fds[f], &link->where, family_of[f], data, len))
+            GN_LOG(link->local->config.log, GN_LOG_DEBUG, "local.unsent", GN_F_STR("interface", link->where.name),
+                   GN_F_STR("why", strerror(errno)));
+}
+
+static void on_timer(uv_timer_t *timer);
+
+static void step_mdns_link(struct link *link)
+{
+    const gn_time_us now = gn_os_clock_now();
+    struct gn_mdns_event ev;
+    for (gn_mdns_step(&link->engine, &ev, now); ev.type != GN_MDNS_NOTHING; gn_mdns_step(&link->engine, &ev, now)) {
+        if (ev.type == GN_MDNS_SEND)
+            send_all(link, ev.packet, ev.len);
+        else if (ev.type == GN_MDNS_FOUND)
+            add_neighbour(link, &ev.who);
+        else
+            lose_neighbour(link, &ev.who);
+    }
+    const gn_time_us wait = gn_time_sub(gn_mdns_deadline(&link->engine), now);
+    (void)uv_timer_start(&link->timer, on_timer, wait / GN_MS(1) + 1, 0);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    step_mdns_link(timer->data);
+}
+
+static void on_readable(uv_poll_t *poll, int status, int events)
+{
+    struct link *link = poll->data;
+    const int fd = link->fds[poll - link->polls];
+    size_t len = 1;
+    (void)events;
+    if (status < 0) /* an error is pending, and libuv has stopped the handle; reading takes the error */
+        (void)uv_poll_start(poll, UV_READABLE, on_readable);
+    for (unsigned i = 0; i < READS_MAX && len > 0; i++) {
+        uint16_t port = 0;
+        len = gn_multicast_receive(fd, link->datagram, sizeof link->datagram, &port);
+        if (len > 0 && port == GN_MDNS_PORT) /* RFC 6762 section 11 */
+            gn_mdns_receive(&link->engine, link->datagram, len, gn_os_clock_now());
+    }
+    step_mdns_link(link);
+}
+
+static void on_link_closed(uv_handle_t *handle)
+{
+    struct link *link = handle->data;
+    struct gn_traversal_local *l = link->local;
+    if (--link->handles > 0)
+        return;
+    for (unsigned f = 0; f < FAMILIES; f++)
+        if (link->fds[f] >= 0)
+            (void)close(link->fds[f]);
+    gn_alloc_free(l->config.alloc, link);
+    release_local(l);
+}
+
+static void close_link(struct link *link)
+{
+    uint8_t packet[GN_MDNS_PACKET_MAX];
+    send_all(link, packet, gn_mdns_goodbye(&link->engine, packet));
+    remove_neighbours(link->local, link, NULL);
+    for (unsigned f = 0; f < FAMILIES; f++)
+        if (link->fds[f] >= 0)
+            uv_close((uv_handle_t *)&link->polls[f], on_link_closed);
+    uv_close((uv_handle_t *)&link->timer, on_link_closed);
+}
+
+/* What others may dial on this link: the addresses that we listen on. */
+static void choose_addrs(struct gn_txt_record *card, const struct gn_multicast_link *where, const struct gn_host *host)
+{
+    static const uint8_t any[16] = {0};
+    struct gn_addr bound[2];
+    const size_t len = gn_host_listen(host, bound);
+    card->addrs_len = 0;
+    for (size_t i = 0; i < len; i++)
+        for (size_t j = 0; j < where->addrs_len && card->addrs_len < GN_MDNS_ADDRS_MAX; j++) {
+            struct gn_addr a = where->addrs[j].addr;
+            if (a.family != bound[i].family ||
+                (memcmp(bound[i].ip, any, sizeof any) != 0 && !gn_addr_same_ip(&bound[i], &a)))
+                continue;
+            a.port = bound[i].port;
+            card->addrs[card->addrs_len++] = a;
+        }
+}
+
+/* One port is told: an address with another one cannot be. */
+static void keep_one_port(struct gn_txt_record *card)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < card->addrs_len; i++)
+        if (card->addrs[i].port == card->addrs[0].port)
+            card->addrs[len++] = card->addrs[i];
+    card->addrs_len = len;
+}
+
+static bool set_up_engine(struct link *link)
+{
+    struct gn_traversal_local *l = link->local;
+    struct gn_txt_record card = {.id = *gn_host_id(l->config.host)};
+    struct gn_txt_record_text text;
+    choose_addrs(&card, &link->where, l->config.host);
+    if (card.addrs_len == 0)
+        return false;
+    if (!l->config.own_network)
+        keep_one_port(&card);
+    gn_txt_record_write(&text, &card, l->config.net_id, l->config.own_network, &l->rng);
+    const struct gn_mdns_config config = {.service = text.service,
+                                          .instance = text.instance,
+                                          .txt = gn_slice_of(text.txt, text.txt_len),
+                                          .port = l->config.own_network ? 0 : card.addrs[0].port,
+                                          .listed = !l->config.own_network};
+    if (gn_mdns_init(&link->engine, &config, &l->rng))
+        return false;
+    gn_mdns_begin(&link->engine, card.addrs, card.addrs_len, gn_os_clock_now());
+    return true;
+}
+
+/* Sockets of the families in which others can dial us. */
+static bool open_sockets(struct link *link)
+{
+    bool open = false;
+    for (unsigned f = 0; f < FAMILIES; f++) {
+        bool wanted = false;
+        for (size_t i = 0; i < link->engine.addrs_len; i++)
+            wanted = wanted || link->engine.addrs[i].family == family_of[f];
+        link->fds[f] = wanted ? gn_multicast_open(&link->where, family_of[f]) : -1;
+        if (wanted && link->fds[f] < 0)
+            GN_LOG(link->local->config.log, GN_LOG_WARN, "local.unavailable", GN_F_STR("interface", link->where.name),
+                   GN_F_STR("why", strerror(errno)));
+        open = open || link->fds[f] >= 0;
+    }
+    return open;
+}
+
+static void open_link(struct gn_traversal_local *l, const struct gn_multicast_link *where)
+{
+    struct link *link = gn_alloc_zeroed(l->config.alloc, 1, sizeof *link);
+    if (!link)
+        return;
+    link->local = l;
+    link->where = *where;
+    if (!set_up_engine(link) || !open_sockets(link)) {
+        gn_alloc_free(l->config.alloc, link);
+        return;
+    }
+    (void)uv_timer_init(l->config.loop, &link->timer);
+    link->timer.data = link;
+    link->handles = 1;
+    for (unsigned f = 0; f < FAMILIES; f++) {
+        if (link->fds[f] < 0)
+            continue;
+        (void)uv_poll_init(l->config.loop, &link->polls[f], link->fds[f]);
+        link->polls[f].data = link;
+        link->handles++;
+        (void)uv_poll_start(&link->polls[f], UV_READABLE, on_readable);
+    }
+    l->links[l->links_len++] = link;
+    l->held++;
+    step_mdns_link(link);
+}
+
+/* ---- The network ---- */
+
+static bool is_same_link(const struct gn_multicast_link *a, const struct gn_multicast_link *b)
+{
+    bool same = a->index == b->index && a->addrs_len == b->addrs_len;
+    for (size_t i = 0; same && i < a->addrs_len; i++)
+        same = gn_addr_eq(&a->addrs[i].addr, &b->addrs[i].addr) && a->addrs[i].prefix == b->addrs[i].prefix;
+    return same;
+}
+
+void gn_traversal_local_network_changed(struct gn_traversal_local *l)
+{
+    struct gn_multicast_link now[GN_MULTICAST_LINKS_MAX];
+    const size_t len = gn_multicast_links(now);
+    bool known[GN_MULTICAST_LINKS_MAX] = {false};
+    for (size_t i = l->links_len; i-- > 0;) {
+        size_t j = 0;
+        while (j < len && !is_same_link(&l->links[i]->where, &now[j]))
+            j++;
+        if (j < len) {
+            known[j] = true;
+            continue;
+        }
+        close_link(l->links[i]);
+        l->links[i] = l->links[--l->links_len];
+    }
+    for (size_t j = 0; j < len; j++)
+        if (!known[j] && l->links_len < GN_MULTICAST_LINKS_MAX)
+            open_link(l, &now[j]);
+}
+
+enum gn_err gn_traversal_local_new(struct gn_traversal_local **out, const struct gn_traversal_local_config *config)
+{
+    struct gn_traversal_local *l = gn_alloc_zeroed(config->alloc, 1, sizeof *l);
+    *out = NULL;
+    if (!l)
+        return GN_E_NO_MEMORY;
+    const enum gn_err err = gn_os_random_seed(&l->rng);
+    if (err) {
+        gn_alloc_free(config->alloc, l);
+        return err;
+    }
+    l->config = *config;
+    gn_ratelimit_init(&l->dials, DIALS_PER_S, DIALS_BURST, gn_os_clock_now());
+    (void)uv_timer_init(config->loop, &l->retry);
+    l->retry.data = l;
+    l->held = 1;
+    (void)uv_timer_start(&l->retry, on_retry, RETRY_MS, RETRY_MS);
+    gn_traversal_local_network_changed(l);
+    *out = l;
+    return GN_OK;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    release_local(handle->data);
+}
+
+void gn_traversal_local_close(struct gn_traversal_local *l)
+{
+    if (!l)
+        return;
+    l->closing = true;
+    for (size_t i = 0; i < l->links_len; i++)
+        close_link(l->links[i]);
+    l->links_len = 0;
+    uv_close((uv_handle_t *)&l->retry, on_closed);
+}

@@ -1,0 +1,147 @@
+/* node/traversal/ports.c - sockets of a search, and the few that were hit. */
+#include "node/traversal/ports.h"
+
+#include <string.h>
+
+#include "transport/udp/demux.h"
+
+#define UNUSED_FOR GN_SECONDS(60)
+
+struct port {
+    struct gn_list_node node;
+    struct gn_traversal_ports *ports;
+    const struct gn_alloc *alloc; /* outlives `ports` */
+    struct gn_uv_udp *udp;
+    struct gn_addr remote; /* family NONE: no peer has hit it yet */
+    gn_time_us used_at;
+};
+
+/* The first probe of the attempt under way: what goes back to its sender must leave here from now on. */
+static void on_hit(struct port *port, const struct gn_udp_packet *packet)
+{
+    struct gn_traversal_ports *p = port->ports;
+
+    if (p->kept == GN_TRAVERSAL_PORTS_KEPT)
+        return;
+    port->remote = packet->remote;
+    if (!p->config.probe(p->config.owner, packet)) {
+        port->remote = (struct gn_addr){.family = GN_ADDR_NONE};
+        return;
+    }
+    port->used_at = gn_links_now(p->config.links);
+    p->held--;
+    p->kept++;
+}
+
+static void on_packet(void *owner, const struct gn_udp_packet *packet)
+{
+    struct port *port = owner;
+
+    if (port->remote.family != GN_ADDR_NONE) {
+        if (gn_addr_eq(&packet->remote, &port->remote))
+            gn_uv_udp_deliver(port->ports->config.udp, packet);
+    } else if (gn_demux_classify(NULL, packet->data, packet->len) == GN_DEMUX_PROBE) {
+        on_hit(port, packet);
+    }
+}
+
+static void free_port(void *data)
+{
+    struct port *port = data;
+
+    gn_alloc_free(port->alloc, port);
+}
+
+static void close_port(struct port *port)
+{
+    if (port->remote.family == GN_ADDR_NONE)
+        port->ports->held--;
+    else
+        port->ports->kept--;
+    gn_list_remove(&port->node);
+    gn_uv_udp_close(port->udp, free_port, port);
+}
+
+static bool open_port(struct gn_traversal_ports *p, uint8_t family)
+{
+    struct port *port = gn_alloc_zeroed(p->config.alloc, 1, sizeof *port);
+    const struct gn_uv_udp_config config = {
+        .pool = p->config.pool, .alloc = p->config.alloc, .receive = on_packet, .owner = port, .no_gro = true};
+    const struct gn_addr any = {.family = family};
+
+    if (!port)
+        return false;
+    port->ports = p;
+    port->alloc = p->config.alloc;
+    if (gn_uv_udp_new(&port->udp, &config)) {
+        gn_alloc_free(p->config.alloc, port);
+        return false;
+    }
+    gn_list_push_back(&p->ports, &port->node);
+    p->held++;
+    if (gn_uv_udp_open(port->udp, &any) == GN_OK)
+        return true;
+    close_port(port);
+    return false;
+}
+
+void gn_traversal_ports_init(struct gn_traversal_ports *p, const struct gn_traversal_ports_config *config)
+{
+    memset(p, 0, sizeof *p);
+    p->config = *config;
+    gn_list_init(&p->ports);
+}
+
+bool gn_traversal_ports_send_all(struct gn_traversal_ports *p, const struct gn_punch_packet *packet)
+{
+    while (p->held < GN_PUNCH_PORTS && open_port(p, packet->to.family))
+        ;
+    GN_LIST_FOR (n, &p->ports) {
+        const struct port *port = GN_CONTAINER_OF(n, struct port, node);
+        if (port->remote.family == GN_ADDR_NONE)
+            gn_uv_udp_send_now(port->udp, &packet->to, 0, packet->bytes, sizeof packet->bytes);
+    }
+    return p->held > 0;
+}
+
+void gn_traversal_ports_end(struct gn_traversal_ports *p)
+{
+    GN_LIST_FOR_SAFE (n, after, &p->ports) {
+        struct port *port = GN_CONTAINER_OF(n, struct port, node);
+        if (port->remote.family == GN_ADDR_NONE)
+            close_port(port);
+    }
+}
+
+bool gn_traversal_ports_send(struct gn_traversal_ports *p, const struct gn_udp_packet *packet)
+{
+    if (p->held + p->kept == 0)
+        return false;
+    GN_LIST_FOR (n, &p->ports) {
+        const struct port *port = GN_CONTAINER_OF(n, struct port, node);
+        if (!gn_addr_eq(&port->remote, &packet->remote))
+            continue;
+        gn_uv_udp_send_now(port->udp, &packet->remote, 0, packet->data, packet->len);
+        return true;
+    }
+    return false;
+}
+
+void gn_traversal_ports_tick(struct gn_traversal_ports *p, gn_time_us now)
+{
+    GN_LIST_FOR_SAFE (n, after, &p->ports) {
+        struct port *port = GN_CONTAINER_OF(n, struct port, node);
+        if (port->remote.family == GN_ADDR_NONE)
+            continue;
+        if (gn_links_uses(p->config.links, &port->remote))
+            port->used_at = now;
+        else if (gn_time_sub(now, port->used_at) > UNUSED_FOR)
+            close_port(port);
+    }
+}
+
+void gn_traversal_ports_close(struct gn_traversal_ports *p)
+{
+    GN_LIST_FOR_SAFE (n, after, &p->ports)
+        close_port(GN_CONTAINER_OF(n, struct port, node));
+}

@@ -1,0 +1,121 @@
+/* node/traversal/resolve.c - one lookup on the loop's thread pool. */
+#include "node/traversal/resolve.h"
+
+#include <netdb.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "transport/udp/os_sockaddr.h"
+
+struct gn_resolve {
+    uv_getaddrinfo_t request;
+    const struct gn_alloc *alloc;
+    uint16_t port;
+    gn_resolve_fn fn; /* NULL: it is not waited for any more */
+    void *owner;
+};
+
+/* The port, with the end of the host; 0: it is none. */
+static uint16_t port_of(const char *text, const char **colon)
+{
+    char *end = NULL;
+
+    *colon = strrchr(text, ':');
+    const unsigned long port = *colon ? strtoul(*colon + 1, &end, 10) : 0;
+
+    return *colon > text && port > 0 && port <= UINT16_MAX && *end == '\0' ? (uint16_t)port : 0;
+}
+
+bool gn_resolve_is_host_port(const char *text)
+{
+    const char *colon = NULL;
+
+    return strlen(text) < GN_RESOLVE_TEXT_MAX && !strchr(text, '@') && port_of(text, &colon) > 0;
+}
+
+struct addr_list {
+    struct gn_addr addrs[GN_RESOLVE_ADDRS_MAX];
+    size_t len;
+};
+
+static void append_addr(struct addr_list *list, const struct gn_addr *addr)
+{
+    for (size_t i = 0; i < list->len; i++)
+        if (gn_addr_eq(&list->addrs[i], addr))
+            return;
+    if (list->len < GN_RESOLVE_ADDRS_MAX)
+        list->addrs[list->len++] = *addr;
+}
+
+static void collect_addrs(struct addr_list *out, const struct addrinfo *results, uint16_t port)
+{
+    struct addr_list preferred = {.len = 0}, other = {.len = 0};
+
+    for (const struct addrinfo *a = results; a; a = a->ai_next) {
+        struct sockaddr_storage found = {0};
+        struct gn_addr addr = {.family = GN_ADDR_NONE};
+        if (a->ai_addrlen > sizeof found)
+            continue;
+        memcpy(&found, a->ai_addr, a->ai_addrlen);
+        (void)gn_os_sockaddr_get(&addr, &found);
+        addr.port = port;
+        if (gn_addr_is_usable(&addr))
+            append_addr(a->ai_family == results->ai_family ? &preferred : &other, &addr);
+    }
+    for (size_t i = 0; i < GN_RESOLVE_ADDRS_MAX; i++) {
+        if (i < preferred.len)
+            append_addr(out, &preferred.addrs[i]);
+        if (i < other.len)
+            append_addr(out, &other.addrs[i]);
+    }
+}
+
+static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *results)
+{
+    struct gn_resolve *r = request->data;
+    struct addr_list list = {.len = 0};
+
+    if (!status)
+        collect_addrs(&list, results, r->port);
+    uv_freeaddrinfo(results);
+    if (r->fn)
+        r->fn(r->owner, list.len == 0 ? GN_E_NOT_FOUND : GN_OK, list.addrs, list.len);
+    gn_alloc_free(r->alloc, r);
+}
+
+enum gn_err gn_resolve_begin(struct gn_resolve **out, uv_loop_t *loop, const struct gn_alloc *alloc, const char *text,
+                             gn_resolve_fn fn, void *owner)
+{
+    static const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = AI_ADDRCONFIG};
+    const char *colon = NULL;
+    char host[GN_RESOLVE_TEXT_MAX];
+
+    *out = NULL;
+    if (!gn_resolve_is_host_port(text))
+        return GN_E_INVALID;
+    struct gn_resolve *r = gn_alloc_zeroed(alloc, 1, sizeof *r);
+
+    if (!r)
+        return GN_E_NO_MEMORY;
+    *r = (struct gn_resolve){.alloc = alloc, .port = port_of(text, &colon), .fn = fn, .owner = owner};
+    const size_t brackets = text[0] == '[' && colon[-1] == ']' ? 1 : 0;
+    const size_t len = (size_t)(colon - text) - 2 * brackets;
+
+    memcpy(host, text + brackets, len);
+    host[len] = '\0';
+    r->request.data = r;
+    if (uv_getaddrinfo(loop, &r->request, on_resolved, host, NULL, &hints)) {
+        gn_alloc_free(alloc, r);
+        return GN_E_INVALID;
+    }
+    *out = r;
+    return GN_OK;
+}
+
+void gn_resolve_cancel(struct gn_resolve *r)
+{
+    if (!r)
+        return;
+    r->fn = NULL;
+    (void)uv_cancel((uv_req_t *)&r->request); /* on_resolved comes in any case */
+}

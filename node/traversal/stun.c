@@ -1,0 +1,212 @@
+/* node/traversal/stun.c - rounds of questions (transport/nat/stun/stun_client.h), and what two answers say together. */
+#include "node/traversal/stun.h"
+
+#include <string.h>
+
+#include "base/os_clock.h"
+#include "base/os_random.h"
+#include "node/traversal/resolve.h"
+#include "transport/nat/stun/stun_client.h"
+
+#define AGAIN GN_MINUTES(10)
+#define SECOND_ANSWER_WITHIN GN_SECONDS(5)
+#define SOON GN_MS(200) /* after a change the network may not be ready yet */
+
+struct server {
+    struct gn_traversal_stun *stun;
+    const char *name;           /* HOST:PORT */
+    struct gn_resolve *resolve; /* NULL: it is not being looked up */
+};
+
+struct gn_traversal_stun {
+    struct gn_traversal_stun_config config;
+    struct server servers[GN_TRAVERSAL_STUN_SERVERS_MAX];
+    struct gn_rng rng;
+    struct gn_stun_client client;
+    struct gn_addr by, seen; /* the first server to answer in this round, and how it sees us; family NONE: none */
+    gn_time_us round_at;     /* when the next one begins */
+    gn_time_us warn_at;      /* when to report that only one server has answered; 0: no report is pending */
+    bool warned;
+    uv_timer_t timer;
+};
+
+static void on_timer(uv_timer_t *timer);
+
+static void arm_stun_timer(struct gn_traversal_stun *s)
+{
+    const gn_time_us due = gn_time_min(gn_time_min(s->round_at, s->warn_at ? s->warn_at : GN_TIME_NEVER),
+                                       gn_stun_client_deadline(&s->client));
+
+    uv_update_time(s->config.loop);
+    (void)uv_timer_start(&s->timer, on_timer, (gn_time_sub(due, gn_os_clock_now()) + 999) / 1000, 0);
+}
+
+static void query_stun_server(struct gn_traversal_stun *s, const struct gn_addr *addr)
+{
+    if (!gn_stun_client_request(&s->client, addr, 0)) /* FULL: older questions are open, and will do */
+        arm_stun_timer(s);
+}
+
+static void log_stun_failure(const struct gn_traversal_stun *s, const char *name, const struct gn_addr *addr,
+                             enum gn_err err)
+{
+    char text[GN_ADDR_TEXT_MAX];
+
+    gn_addr_print(text, addr);
+    GN_LOG(s->config.log, GN_LOG_WARN, "nat.stun.failed", GN_F_STR("server", name ? name : text), GN_F_ERR("err", err),
+           GN_F_STR("hint", "see [nat] stun in the settings"));
+}
+
+/* ---- A round ---- */
+
+/* NAT types are a property of IPv4, so IPv6 addresses are queried only if the name has no others. */
+static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
+{
+    struct server *server = owner;
+    uint8_t family = GN_ADDR_V6;
+
+    server->resolve = NULL;
+    if (err)
+        log_stun_failure(server->stun, server->name, &(struct gn_addr){.family = GN_ADDR_NONE}, err);
+    for (size_t i = 0; i < len; i++)
+        if (addrs[i].family == GN_ADDR_V4)
+            family = GN_ADDR_V4;
+    for (size_t i = 0; i < len; i++)
+        if (addrs[i].family == family)
+            query_stun_server(server->stun, &addrs[i]);
+}
+
+static void begin_round(struct gn_traversal_stun *s, gn_time_us now)
+{
+    s->by.family = GN_ADDR_NONE;
+    s->round_at = gn_time_add(now, AGAIN);
+    for (size_t i = 0; i < s->config.servers_len; i++) {
+        struct server *server = &s->servers[i];
+        const enum gn_err err = server->resolve ? GN_OK
+                                                : gn_resolve_begin(&server->resolve, s->config.loop, s->config.alloc,
+                                                                   server->name, on_resolved, server);
+        if (err)
+            log_stun_failure(s, server->name, &s->by, err);
+    }
+}
+
+static void warn_of_single_server(struct gn_traversal_stun *s)
+{
+    s->warn_at = 0;
+    if (s->warned || gn_host_nat_type(s->config.host)->mapping != GN_NAT_UNKNOWN)
+        return;
+    s->warned = true;
+    GN_LOG(s->config.log, GN_LOG_WARN, "nat.stun.failed", GN_F_STR("why", "only one server address has answered"),
+           GN_F_STR("hint", "to learn the NAT type, add a second STUN server with a different IP address"));
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct gn_traversal_stun *s = timer->data;
+    const gn_time_us now = gn_os_clock_now();
+    struct gn_stun_event ev;
+
+    if (s->warn_at && now >= s->warn_at)
+        warn_of_single_server(s);
+    if (now >= s->round_at)
+        begin_round(s, now);
+    for (gn_stun_client_step(&s->client, &ev, now); ev.type != GN_STUN_NOTHING;
+         gn_stun_client_step(&s->client, &ev, now)) {
+        if (ev.type == GN_STUN_SEND_TO)
+            (void)gn_uv_udp_send_one(gn_host_udp(s->config.host), &ev.server, NULL, ev.packet, ev.len);
+        else
+            log_stun_failure(s, NULL, &ev.server, GN_E_TIMEOUT);
+    }
+    arm_stun_timer(s);
+}
+
+/* ---- Answers ---- */
+
+/* One port for both servers: it is the same for all. */
+static void compare_mappings(const struct gn_traversal_stun *s, const struct gn_addr *seen)
+{
+    gn_host_set_nat_mapping(s->config.host, gn_addr_eq(seen, &s->seen) ? GN_NAT_INDEPENDENT : GN_NAT_DEPENDENT, seen);
+}
+
+static void on_answer(void *owner, const struct gn_udp_packet *packet)
+{
+    struct gn_traversal_stun *s = owner;
+    struct gn_stun_event ev;
+
+    gn_stun_client_receive(&s->client, &ev, packet->data, packet->len, &packet->remote);
+    if (ev.type != GN_STUN_ANSWER)
+        return;
+    if (ev.error) {
+        log_stun_failure(s, NULL, &ev.server, GN_E_REFUSED);
+    } else if (s->by.family == GN_ADDR_NONE) {
+        s->by = ev.server;
+        s->seen = ev.mapped;
+        s->warn_at = gn_time_add(gn_os_clock_now(), SECOND_ANSWER_WITHIN);
+        arm_stun_timer(s);
+        if (ev.mapped.family == GN_ADDR_V4 && gn_host_is_own_ip(s->config.host, &ev.mapped))
+            compare_mappings(s, &ev.mapped); /* one answer is enough to show that there is no NAT */
+        if (ev.other.family != GN_ADDR_NONE && !gn_addr_same_ip(&ev.other, &ev.server))
+            query_stun_server(s, &ev.other);
+    } else if (!gn_addr_same_ip(&s->by, &ev.server) && s->seen.family == ev.mapped.family) {
+        compare_mappings(s, &ev.mapped);
+    }
+}
+
+/* ---- Life ---- */
+
+enum gn_err gn_traversal_stun_new(struct gn_traversal_stun **out, const struct gn_traversal_stun_config *config)
+{
+    *out = NULL;
+    if (config->servers_len > GN_TRAVERSAL_STUN_SERVERS_MAX)
+        return GN_E_LIMIT;
+    for (size_t i = 0; i < config->servers_len; i++)
+        if (!gn_resolve_is_host_port(config->servers[i]))
+            return GN_E_INVALID;
+    struct gn_traversal_stun *s = gn_alloc_zeroed(config->alloc, 1, sizeof *s);
+    const enum gn_err err = s ? gn_os_random_seed(&s->rng) : GN_E_NO_MEMORY;
+
+    if (err) {
+        gn_alloc_free(config->alloc, s);
+        return err;
+    }
+    s->config = *config;
+    s->config.servers = NULL; /* copied: */
+    for (size_t i = 0; i < config->servers_len; i++)
+        s->servers[i] = (struct server){.stun = s, .name = config->servers[i]};
+    gn_stun_client_init(&s->client, &s->rng);
+    (void)uv_timer_init(config->loop, &s->timer); /* cannot fail */
+    s->timer.data = s;
+    gn_host_set_stun_client(config->host, on_answer, s);
+    arm_stun_timer(s);
+    *out = s;
+    return GN_OK;
+}
+
+void gn_traversal_stun_network_changed(struct gn_traversal_stun *s)
+{
+    s->round_at = gn_time_add(gn_os_clock_now(), SOON);
+    arm_stun_timer(s);
+}
+
+bool gn_traversal_stun_needs_second_server(const struct gn_traversal_stun *s)
+{
+    return s->warned && gn_host_nat_type(s->config.host)->mapping == GN_NAT_UNKNOWN;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct gn_traversal_stun *s = handle->data;
+
+    gn_rng_wipe(&s->rng);
+    gn_alloc_free(s->config.alloc, s);
+}
+
+void gn_traversal_stun_close(struct gn_traversal_stun *s)
+{
+    if (!s)
+        return;
+    gn_host_set_stun_client(s->config.host, NULL, NULL);
+    for (size_t i = 0; i < s->config.servers_len; i++)
+        gn_resolve_cancel(s->servers[i].resolve);
+    uv_close((uv_handle_t *)&s->timer, on_closed);
+}

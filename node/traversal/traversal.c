@@ -1,0 +1,569 @@
+/* node/traversal/traversal.c - drives the engine (transport/traversal) on the loop: the host's packets, the DHT, one
+ * timer; and what needs sockets of its own. */
+#include "node/traversal/traversal.h"
+
+#include <string.h>
+
+#include "base/os_clock.h"
+#include "base/os_random.h"
+#include "node/host/journal.h"
+#include "node/traversal/dual_stack.h"
+#include "node/traversal/ports.h"
+#include "node/traversal/tunnel.h"
+#include "node/traversal/tunnel_server.h"
+#include "overlay/msg/record.h"
+
+#define TICK GN_SECONDS(1)
+#define TUNNEL_RATE ((uint64_t)256 * 1024) /* for strangers, after TUNNEL_BURST */
+#define TUNNEL_BURST ((uint64_t)4 * 1024 * 1024)
+#define RECORD_BYTES 1024U
+#define PEERS_MAX 64U
+
+struct gn_traversal {
+    struct gn_traversal_config config;
+    struct gn_links *links;
+    struct gn_traversal_engine *engine;
+    struct gn_traversal_exits *exits; /* NULL: no node is let out here */
+    struct gn_traversal_tunnel *tunnel;
+    struct gn_traversal_ports ports;
+    struct gn_dual_stack dual_stack;
+    struct gn_host_paths paths;
+    uv_timer_t timer;
+    gn_time_us ticked_at;
+    uint64_t seq; /* of the record that was published last */
+    bool closing;
+    unsigned held; /* by its timer, exits, tunnel, lookups and owner: freed at 0 */
+};
+
+/* ---- Time ---- */
+
+static void on_timer(uv_timer_t *timer);
+
+static void arm_reach_timer(struct gn_traversal *r, gn_time_us at)
+{
+    const gn_time_us now = gn_links_now(r->links), wait = at > now ? at - now : 0;
+
+    if (r->closing)
+        return;
+    uv_update_time(r->config.loop);
+    if (uv_is_active((uv_handle_t *)&r->timer) && uv_timer_get_due_in(&r->timer) <= (wait + 999) / 1000)
+        return;
+    (void)uv_timer_start(&r->timer, on_timer, (wait + 999) / 1000, 0);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct gn_traversal *r = timer->data;
+    const gn_time_us now = gn_links_now(r->links);
+
+    if (gn_time_sub(now, r->ticked_at) >= TICK) {
+        r->ticked_at = now;
+        gn_traversal_tunnel_tick(r->tunnel);
+        gn_traversal_ports_tick(&r->ports, now);
+        gn_dual_stack_tick(&r->dual_stack, r->config.relay != GN_TRAVERSAL_RELAY_OFF, now);
+    }
+    const gn_time_us due = gn_time_min(gn_traversal_engine_tick(r->engine), gn_time_add(r->ticked_at, TICK));
+
+    /* libuv before 1.45 runs a timer that restarts with a timeout of 0 again without polling, which starves the loop.
+     */
+    arm_reach_timer(r, gn_time_max(due, gn_time_add(gn_links_now(r->links), GN_MS(1))));
+}
+
+static void wake_reach(void *ctx)
+{
+    arm_reach_timer(ctx, 0);
+}
+
+/* ---- The DHT ---- */
+
+static void release_reach(void *data);
+
+struct lookup {
+    struct gn_traversal *reach;
+    struct gn_id peer;
+};
+
+static void on_record(void *data, const struct gn_op_event *ev)
+{
+    struct lookup *l = data;
+    struct gn_traversal *r = l->reach;
+    struct gn_record record;
+
+    if (ev->type == GN_OPEV_RECORD && !r->closing && !gn_record_decode(&record, ev->record, r->config.crypto))
+        gn_traversal_engine_record(r->engine, &l->peer, record.value);
+    if (ev->type != GN_OPEV_DONE)
+        return;
+    if (!r->closing)
+        gn_traversal_engine_record_over(r->engine, &l->peer);
+    gn_alloc_free(r->config.alloc, l);
+    release_reach(r);
+}
+
+static bool start_lookup(struct gn_traversal *r, const struct gn_id *peer, const struct gn_command *command,
+                         gn_host_op_fn fn)
+{
+    struct lookup *l = gn_alloc_zeroed(r->config.alloc, 1, sizeof *l);
+    gn_op_id op = 0;
+
+    if (!l)
+        return false;
+    *l = (struct lookup){.reach = r, .peer = *peer};
+    if (gn_host_command(r->config.host, &op, command, fn, l)) {
+        gn_alloc_free(r->config.alloc, l);
+        return false;
+    }
+    r->held++;
+    return true;
+}
+
+static bool look_up_ways(void *ctx, const struct gn_id *peer)
+{
+    struct gn_traversal *r = ctx;
+    struct gn_record record = {.kind = GN_RECORD_MUTABLE,
+                               .owner = *peer,
+                               .salt = gn_slice_of(GN_NAT_CANDIDATES_SALT, sizeof GN_NAT_CANDIDATES_SALT - 1)};
+    struct gn_command command = {.type = GN_CMD_GET, .kind = GN_RECORD_MUTABLE, .replies_min = 1};
+
+    gn_record_set_target(&record, r->config.crypto);
+    command.target = record.target;
+    return start_lookup(r, peer, &command, on_record);
+}
+
+static void on_node_found(void *data, const struct gn_op_event *ev)
+{
+    struct lookup *l = data;
+    struct gn_traversal *r = l->reach;
+
+    /* A hop reports the address without waiting for the rest of the lookup. */
+    if (ev->type == GN_OPEV_HOP && !r->closing && gn_id_eq(&ev->hop.contact.id, &l->peer))
+        gn_links_hint(r->links, &ev->hop.contact);
+    if (ev->type != GN_OPEV_DONE)
+        return;
+    gn_alloc_free(r->config.alloc, l);
+    release_reach(r);
+}
+
+static void find_node(void *ctx, const struct gn_id *peer)
+{
+    const struct gn_command command = {.type = GN_CMD_FIND, .flags = GN_CMDF_EXPLAIN, .target = *peer};
+
+    (void)start_lookup(ctx, peer, &command, on_node_found);
+}
+
+static void on_published(void *data, const struct gn_op_event *ev)
+{
+    struct gn_traversal *r = data;
+
+    if (ev->type != GN_OPEV_DONE)
+        return;
+    if (!r->closing) {
+        gn_traversal_engine_published(r->engine, ev->err);
+        GN_LOG(r->config.log, GN_LOG_DEBUG, "reach.published", GN_F_ERR("err", ev->err), GN_F_U64("nodes", ev->stored));
+        arm_reach_timer(r, gn_links_now(r->links));
+    }
+    release_reach(r);
+}
+
+static bool publish_ways(void *ctx, struct gn_slice ways)
+{
+    struct gn_traversal *r = ctx;
+    uint8_t bytes[RECORD_BYTES];
+    size_t len = 0;
+    gn_op_id op = 0;
+    const gn_wall_s wall = gn_os_clock_wall();
+
+    r->seq = r->seq + 1 > wall << 10 ? r->seq + 1 : wall << 10;
+    struct gn_record record = {.kind = GN_RECORD_MUTABLE,
+                               .owner = *gn_host_id(r->config.host),
+                               .salt = gn_slice_of(GN_NAT_CANDIDATES_SALT, sizeof GN_NAT_CANDIDATES_SALT - 1),
+                               .seq = r->seq,
+                               .expiry = wall + GN_RECORD_TTL_DEFAULT,
+                               .value = ways};
+
+    if (gn_record_sign(&record, bytes, &len, sizeof bytes, r->config.crypto))
+        return false;
+    gn_record_set_target(&record, r->config.crypto);
+    const struct gn_command command = {
+        .type = GN_CMD_PUT, .target = record.target, .record = gn_slice_of(bytes, len), .replies_min = 1};
+
+    if (gn_host_command(r->config.host, &op, &command, on_published, r))
+        return false;
+    r->held++;
+    return true;
+}
+
+/* ---- What the engine needs of the host ---- */
+
+static void probe_contact(void *ctx, uint64_t cookie, const struct gn_contact *to)
+{
+    const struct gn_traversal *r = ctx;
+
+    gn_host_probe(r->config.host, cookie, to);
+}
+
+/* A server needs no hole punch and keeps its second port for dial-backs. A tunnel carries only the main port. */
+static void probe_aside(void *ctx, uint64_t cookie, const struct gn_contact *to)
+{
+    const struct gn_traversal *r = ctx;
+
+    if (gn_overlay_is_server(gn_host_overlay(r->config.host)) || (r->tunnel && gn_traversal_tunnel_url(r->tunnel)))
+        gn_host_probe(r->config.host, cookie, to);
+    else
+        gn_host_probe_aside(r->config.host, cookie, to);
+}
+
+static void send_datagram(void *ctx, const struct gn_addr *to, uint8_t ttl, struct gn_slice datagram)
+{
+    const struct gn_traversal *r = ctx;
+    struct gn_uv_udp *udp = gn_host_udp(r->config.host);
+
+    gn_host_note_sent(r->config.host, to);
+    if (ttl > 0)
+        gn_uv_udp_send_now(udp, to, ttl, datagram.data, datagram.len);
+    else
+        (void)gn_uv_udp_send_one(udp, to, NULL, datagram.data, datagram.len);
+}
+
+static void forward_relayed(void *ctx, const struct gn_addr *to, uint64_t token, const struct gn_udp_packet *packet)
+{
+    const struct gn_traversal *r = ctx;
+    struct gn_uv_udp *udp = gn_host_udp(r->config.host);
+    const struct gn_udp_train train = {.remote = *to, .len = packet->len, .segment = packet->len, .ecn = packet->ecn};
+    uint8_t *buf = gn_uv_udp_reserve(udp);
+
+    memcpy(buf, packet->data, packet->len);
+    gn_store_u64(buf + 1, token);
+    (void)gn_uv_udp_commit(udp, &train);
+}
+
+static void deliver_to_host(void *ctx, const struct gn_udp_packet *packet)
+{
+    const struct gn_traversal *r = ctx;
+
+    gn_host_deliver(r->config.host, packet);
+}
+
+static size_t list_relay_candidates(void *ctx, struct gn_contact *out, size_t cap)
+{
+    const struct gn_traversal *r = ctx;
+    struct gn_peer_info peers[PEERS_MAX];
+    const size_t all = gn_overlay_peers(gn_host_overlay(r->config.host), peers, PEERS_MAX);
+    size_t len = 0;
+
+    if (gn_dual_stack_needs_relay(&r->dual_stack))
+        return gn_dual_stack_relays(&r->dual_stack, out, cap);
+    for (size_t i = 0; i < all && i < PEERS_MAX && len < cap; i++) {
+        const struct gn_addr *addr = &peers[i].contact.addr;
+        if (peers[i].live && !gn_addr_is_private(addr) && gn_addr_is_usable(addr))
+            out[len++] = peers[i].contact;
+    }
+    return len;
+}
+
+static size_t list_own_addrs(void *ctx, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX])
+{
+    const struct gn_traversal *r = ctx;
+    struct gn_addr all[GN_HOST_ADDRS_MAX];
+    const size_t all_len = gn_host_addrs(r->config.host, all);
+    size_t len = 0;
+
+    for (size_t i = 0; i < all_len && len < GN_NAT_CANDIDATES_ADDRS_MAX; i++)
+        if (!gn_addr_is_loopback(&all[i]))
+            out[len++] = all[i];
+    return len;
+}
+
+static struct gn_addr observed_addr(void *ctx)
+{
+    const struct gn_traversal *r = ctx;
+
+    return gn_overlay_observed(gn_host_overlay(r->config.host));
+}
+
+static bool is_dialled(void *ctx)
+{
+    const struct gn_traversal *r = ctx;
+
+    return gn_overlay_is_server(gn_host_overlay(r->config.host));
+}
+
+static bool needs_relay(void *ctx)
+{
+    const struct gn_traversal *r = ctx;
+
+    return gn_dual_stack_needs_relay(&r->dual_stack);
+}
+
+static bool send_from_many_ports(void *ctx, const struct gn_punch_packet *packet)
+{
+    struct gn_traversal *r = ctx;
+
+    return gn_traversal_ports_send_all(&r->ports, packet);
+}
+
+static void close_many_ports(void *ctx)
+{
+    struct gn_traversal *r = ctx;
+
+    gn_traversal_ports_end(&r->ports);
+}
+
+#define CALLS \
+    .probe = probe_contact, .probe_aside = probe_aside, .send = send_datagram, .forward = forward_relayed, \
+    .deliver = deliver_to_host, .relays = list_relay_candidates, .addrs = list_own_addrs, .observed = observed_addr, \
+    .is_dialled = is_dialled, .needs_relay = needs_relay, .look_up = look_up_ways, .find_node = find_node, \
+    .publish = publish_ways, .wake = wake_reach
+
+static const struct gn_traversal_calls calls = {CALLS};
+static const struct gn_traversal_calls calls_with_search = {CALLS, .hold = send_from_many_ports,
+                                                            .release = close_many_ports};
+
+/* ---- What the host asks ---- */
+
+static void on_packet(void *data, enum gn_demux_kind kind, const struct gn_udp_packet *packet)
+{
+    struct gn_traversal *r = data;
+
+    if (!r->closing)
+        (void)gn_traversal_engine_packet(r->engine, kind, packet);
+}
+
+static bool on_probe_answered(void *data, uint64_t cookie, const struct gn_contact *from)
+{
+    struct gn_traversal *r = data;
+
+    return !r->closing &&
+           (gn_traversal_engine_answered(r->engine, cookie, from) || gn_traversal_tunnel_answered(r->tunnel, cookie));
+}
+
+static bool on_train(void *data, struct gn_udp_train *train, uint8_t *buf)
+{
+    struct gn_traversal *r = data;
+
+    return gn_traversal_engine_train(r->engine, train, buf);
+}
+
+static size_t list_verified_addrs(void *owner, struct gn_addr out[GN_LINKS_VERIFIED_MAX], const struct gn_id *peer)
+{
+    const struct gn_traversal *r = owner;
+    size_t len = r->config.find_neighbour && r->config.find_neighbour(r->config.owner, out, peer) ? 1 : 0;
+
+    return gn_host_table_addr(r->config.host, &out[len], peer) ? len + 1 : len;
+}
+
+/* What does not leave by the host's own port. */
+static bool on_leaves(void *owner, const struct gn_udp_packet *packet)
+{
+    struct gn_traversal *r = owner;
+
+    return gn_traversal_ports_send(&r->ports, packet) || gn_traversal_tunnel_send(r->tunnel, packet);
+}
+
+static bool on_hit(void *owner, const struct gn_udp_packet *packet)
+{
+    struct gn_traversal *r = owner;
+
+    return gn_traversal_engine_packet(r->engine, GN_DEMUX_PROBE, packet);
+}
+
+/* ---- Looking in ---- */
+
+void gn_traversal_status(const struct gn_traversal *r, struct gn_traversal_status *out)
+{
+    gn_traversal_engine_status(r->engine, out);
+    out->exits = gn_traversal_exits_len(r->exits);
+    out->tunnel = r->tunnel ? gn_traversal_tunnel_url(r->tunnel) : NULL;
+}
+
+struct gn_relay *gn_traversal_relay_book(const struct gn_traversal *r)
+{
+    return gn_traversal_engine_book(r->engine);
+}
+
+const struct gn_traversal_trace *gn_traversal_trace(const struct gn_traversal *r)
+{
+    return gn_traversal_engine_trace(r->engine);
+}
+
+bool gn_traversal_relay_of(const struct gn_traversal *r, struct gn_contact *relay, struct gn_addr *seen,
+                           const struct gn_addr *name)
+{
+    const struct gn_circuit *circuit = gn_traversal_engine_circuit(r->engine, name);
+
+    if (!circuit)
+        return false;
+    *relay = circuit->relay;
+    *seen = circuit->seen;
+    return true;
+}
+
+void gn_traversal_hint(struct gn_traversal *r, const struct gn_contact *peer)
+{
+    gn_traversal_engine_hint(r->engine, peer);
+}
+
+/* ---- Life ---- */
+
+static void put_record(void *owner, struct gn_slice piece)
+{
+    const struct gn_traversal *r = owner;
+    const struct gn_journal_item item = {.kind = GN_JOURNAL_REACH, .u.reach = piece};
+
+    gn_host_journal_item(r->config.journal, &item);
+}
+
+static enum gn_err open_engine(struct gn_traversal *r)
+{
+    const struct gn_traversal_config *c = &r->config;
+    struct gn_traversal_engine_config config = {.alloc = c->alloc,
+                                                .log = c->log,
+                                                .links = r->links,
+                                                .self = *gn_host_id(c->host),
+                                                .calls = c->search ? &calls_with_search : &calls,
+                                                .ctx = r,
+                                                .relay = c->relay,
+                                                .relay_rate = c->relay_rate,
+                                                .relay_month = c->relay_month,
+                                                .own_network = c->own_network,
+                                                .sink = {.put = c->journal ? put_record : NULL, .owner = r}};
+    const enum gn_err err = gn_os_random_fill(config.rng_seed, sizeof config.rng_seed);
+
+    return err ? err : gn_traversal_engine_new(&r->engine, &config);
+}
+
+static enum gn_err open_exits(struct gn_traversal *r)
+{
+    const struct gn_traversal_config *c = &r->config;
+    const struct gn_traversal_exits_config config = {.loop = c->loop,
+                                                     .alloc = c->alloc,
+                                                     .log = c->log,
+                                                     .host = c->host,
+                                                     .pool = c->pool,
+                                                     .relay = gn_traversal_engine_book(r->engine),
+                                                     .rate = c->own_network ? 0 : TUNNEL_RATE,
+                                                     .burst = TUNNEL_BURST,
+                                                     .listen = c->exits,
+                                                     .cert = c->cert,
+                                                     .key = c->key,
+                                                     .own = c->own_cert,
+                                                     .tunnel = c->tunnel};
+
+    return c->exits.family == GN_ADDR_NONE ? GN_OK : gn_traversal_exits_new(&r->exits, &config);
+}
+
+static enum gn_err open_tunnel(struct gn_traversal *r)
+{
+    const struct gn_traversal_config *c = &r->config;
+    const struct gn_traversal_tunnel_config config = {.loop = c->loop,
+                                                      .alloc = c->alloc,
+                                                      .log = c->log,
+                                                      .host = c->host,
+                                                      .peers = c->peers,
+                                                      .peers_len = c->peers_len,
+                                                      .pool = c->pool,
+                                                      .turn = c->turn,
+                                                      .turn_user = c->turn_user,
+                                                      .turn_password = c->turn_password,
+                                                      .changed = c->network_changed,
+                                                      .owner = c->owner};
+
+    return gn_traversal_tunnel_new(&r->tunnel, &config);
+}
+
+static void release_reach(void *data)
+{
+    struct gn_traversal *r = data;
+
+    if (--r->held > 0)
+        return;
+    gn_traversal_engine_free(r->engine);
+    gn_alloc_free(r->config.alloc, r);
+}
+
+/* What has handles of its own, and frees itself. */
+static void close_ways(struct gn_traversal *r)
+{
+    if (r->tunnel) {
+        r->held++;
+        gn_traversal_tunnel_close(r->tunnel, release_reach, r);
+    }
+    if (r->exits) {
+        r->held++;
+        gn_traversal_exits_close(r->exits, release_reach, r);
+    }
+    r->tunnel = NULL;
+    r->exits = NULL;
+}
+
+static void begin_reach(struct gn_traversal *r)
+{
+    (void)uv_timer_init(r->config.loop, &r->timer); /* cannot fail */
+    r->timer.data = r;
+    r->held++;
+    r->paths =
+        (struct gn_host_paths){.receive = on_packet, .answered = on_probe_answered, .relay = on_train, .data = r};
+    gn_host_set_paths(r->config.host, &r->paths);
+    gn_links_set_directory(r->links, list_verified_addrs, r);
+    gn_uv_udp_set_outlet(gn_host_udp(r->config.host), on_leaves, r);
+    arm_reach_timer(r, 0);
+}
+
+enum gn_err gn_traversal_new(struct gn_traversal **out, const struct gn_traversal_config *config)
+{
+    struct gn_traversal *r = gn_alloc_zeroed(config->alloc, 1, sizeof *r);
+
+    *out = NULL;
+    if (!r)
+        return GN_E_NO_MEMORY;
+    r->config = *config;
+    r->links = gn_host_links(config->host);
+    r->held = 1;
+    const struct gn_traversal_ports_config ports = {.alloc = config->alloc,
+                                                    .log = config->log,
+                                                    .pool = config->pool,
+                                                    .udp = gn_host_udp(config->host),
+                                                    .links = r->links,
+                                                    .probe = on_hit,
+                                                    .owner = r};
+    gn_traversal_ports_init(&r->ports, &ports);
+    gn_dual_stack_init(&r->dual_stack, config->host, config->crypto);
+    enum gn_err err = open_engine(r);
+    if (!err)
+        err = open_tunnel(r);
+    if (!err)
+        err = open_exits(r);
+    if (err) {
+        if (r->engine)
+            gn_traversal_engine_stop(r->engine);
+        close_ways(r);
+        release_reach(r);
+        return err;
+    }
+    begin_reach(r);
+    *out = r;
+    return GN_OK;
+}
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+    release_reach(handle->data);
+}
+
+void gn_traversal_close(struct gn_traversal *r)
+{
+    if (!r || r->closing)
+        return;
+    r->closing = true;
+    gn_traversal_engine_stop(r->engine);
+    gn_links_set_directory(r->links, NULL, NULL);
+    gn_uv_udp_set_outlet(gn_host_udp(r->config.host), NULL, NULL);
+    gn_traversal_ports_close(&r->ports);
+    close_ways(r);
+    uv_close((uv_handle_t *)&r->timer, on_timer_closed);
+}
+
+void gn_traversal_free(struct gn_traversal *r)
+{
+    if (r)
+        release_reach(r);
+}

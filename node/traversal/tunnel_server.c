@@ -1,0 +1,334 @@
+/* node/traversal/tunnel_server.c - tunnels of others, their ports, their limits. */
+#include "node/traversal/tunnel_server.h"
+
+#include <string.h>
+
+#include "base/list.h"
+#include "base/os_clock.h"
+#include "base/os_random.h"
+#include "transport/http/server/uv_http_base.h"
+#include "transport/tls/os_cert.h"
+#include "transport/tls/tls_cred.h"
+#include "transport/ws/uv_ws.h"
+
+#define QUEUE_MAX ((size_t)512 * 1024) /* towards a node behind a slow line; QUIC takes what is dropped as loss */
+#define DRAIN GN_MS(500)
+#define PROOF_TIMEOUT_MS 10000U
+#define IDLE_TIMEOUT GN_SECONDS(10) /* for a TCP connection without a request */
+
+struct guest {
+    struct gn_list_node node; /* in exits->guests until the guest is dismissed */
+    struct gn_traversal_exits *exits;
+    struct gn_uv_ws *ws;
+    struct gn_uv_udp *udp; /* NULL until the guest has proved its membership, and after it is dismissed */
+    struct gn_tunnel gate;
+    struct gn_ratelimit bytes;
+    uint64_t group;
+    uint64_t opened_ms;
+    bool dismissed;
+};
+
+struct gn_traversal_exits {
+    struct gn_traversal_exits_config config;
+    struct gn_uv_http_server *server;
+    struct gn_list guests;
+    uv_timer_t proof_timer;
+    void (*closed)(void *data);
+    void *closed_data;
+};
+
+static bool may_carry(struct guest *g, size_t len, gn_time_us now)
+{
+    const struct gn_traversal_exits_config *c = &g->exits->config;
+
+    return (c->rate == 0 || gn_ratelimit_take(&g->bytes, len, now)) && gn_relay_spend(c->relay, len, now);
+}
+
+/* From the world to the guest. */
+static void on_packet(void *owner, const struct gn_udp_packet *packet)
+{
+    struct guest *g = owner;
+    uint8_t message[GN_TUNNEL_MESSAGE_MAX];
+    const struct gn_slice datagram = gn_slice_of(packet->data, packet->len);
+    const gn_time_us now = gn_os_clock_boot();
+
+    if (!g->ws || !gn_tunnel_in(&g->gate, &packet->remote, datagram, now) || !may_carry(g, packet->len, now))
+        return;
+    const size_t header = gn_tunnel_header(message, &packet->remote);
+
+    memcpy(message + header, packet->data, packet->len);
+    if (gn_uv_ws_send(g->ws, false, gn_slice_of(message, header + packet->len), true, true))
+        return; /* full: lost, as on any slow line */
+}
+
+/* One port for IPv4 and one for IPv6, whichever this machine has. */
+static enum gn_err open_port(struct guest *g)
+{
+    const struct gn_traversal_exits_config *c = &g->exits->config;
+    const struct gn_uv_udp_config config = {
+        .pool = c->pool, .alloc = c->alloc, .log = c->log, .receive = on_packet, .owner = g};
+    const struct gn_addr any[2] = {{.family = GN_ADDR_V4}, {.family = GN_ADDR_V6}};
+    enum gn_err err = gn_uv_udp_new(&g->udp, &config);
+
+    if (err)
+        return err;
+    const enum gn_err err4 = gn_uv_udp_open(g->udp, &any[0]), err6 = gn_uv_udp_open(g->udp, &any[1]);
+
+    err = err4 && err6 ? err4 : GN_OK;
+    if (err) {
+        gn_uv_udp_close(g->udp, NULL, NULL);
+        g->udp = NULL;
+    }
+    return err;
+}
+
+/* Releases the guest's slot and port. The WebSocket may stay open until the client has answered the close frame. */
+static void release_slot(struct guest *g)
+{
+    if (g->dismissed)
+        return;
+    g->dismissed = true;
+    gn_list_remove(&g->node);
+    gn_uv_udp_close(g->udp, NULL, NULL);
+    g->udp = NULL;
+}
+
+static void dismiss_guest(struct guest *g, unsigned code, const char *reason)
+{
+    release_slot(g);
+    gn_uv_ws_close(g->ws, code, reason);
+}
+
+static void free_guest(struct guest *g)
+{
+    release_slot(g);
+    gn_tunnel_fini(&g->gate);
+    gn_alloc_free(g->exits->config.alloc, g);
+}
+
+/* From the guest into the world. */
+static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
+{
+    struct guest *g = gn_uv_ws_app(ws);
+    struct gn_slice datagram;
+    struct gn_addr to;
+    const gn_time_us now = gn_os_clock_boot();
+
+    if (g->dismissed || g->exits->closed)
+        return;
+    if (message->text || gn_tunnel_read(&to, &datagram, message->data)) {
+        dismiss_guest(g, GN_WS_CODE_POLICY, "one datagram in each message");
+        return;
+    }
+    if (!g->udp && gn_tunnel_proves_membership(&g->gate, datagram, gn_host_wall(g->exits->config.host)) && open_port(g))
+        dismiss_guest(g, GN_WS_CODE_GOING_AWAY, "cannot open a UDP port");
+    if (g->udp && gn_tunnel_out(&g->gate, &to, datagram, now) && may_carry(g, datagram.len, now))
+        (void)gn_uv_udp_send_one(g->udp, &to, NULL, datagram.data, datagram.len);
+}
+
+static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reason)
+{
+    struct guest *g = gn_uv_ws_app(ws);
+    const struct gn_traversal_exits *e = g->exits;
+
+    (void)reason;
+    free_guest(g);
+    GN_LOG(e->config.log, GN_LOG_DEBUG, "reach.exit.closed", GN_F_U64("code", code),
+           GN_F_U64("left", gn_traversal_exits_len(e)));
+}
+
+/* Returns the oldest guest that has not proved its membership, or NULL. `group` restricts the search unless NULL. */
+static struct guest *oldest_unproved(const struct gn_traversal_exits *e, const uint64_t *group)
+{
+    GN_LIST_FOR (n, &e->guests) {
+        struct guest *g = GN_CONTAINER_OF(n, struct guest, node);
+        if (!g->udp && (!group || g->group == *group))
+            return g;
+    }
+    return NULL;
+}
+
+static void dismiss_overdue_guests(uv_timer_t *timer)
+{
+    struct gn_traversal_exits *e = timer->data;
+
+    for (struct guest *g = oldest_unproved(e, NULL); g; g = oldest_unproved(e, NULL)) {
+        const uint64_t age_ms = uv_now(e->config.loop) - g->opened_ms;
+        if (age_ms < PROOF_TIMEOUT_MS) {
+            (void)uv_timer_start(timer, dismiss_overdue_guests, PROOF_TIMEOUT_MS - age_ms, 0);
+            return;
+        }
+        dismiss_guest(g, GN_WS_CODE_POLICY, "not a member of this network");
+    }
+}
+
+/* Returns false if members occupy all slots that a client of this address group may use. */
+static bool make_room(struct gn_traversal_exits *e, uint64_t group)
+{
+    size_t all = 0, in_group = 0;
+
+    GN_LIST_FOR (n, &e->guests) {
+        all++;
+        in_group += GN_CONTAINER_OF(n, struct guest, node)->group == group;
+    }
+    if (all < GN_TRAVERSAL_EXITS_MAX && in_group < GN_TRAVERSAL_EXITS_PER_GROUP)
+        return true;
+    struct guest *unproved = oldest_unproved(e, in_group < GN_TRAVERSAL_EXITS_PER_GROUP ? NULL : &group);
+
+    if (unproved)
+        dismiss_guest(unproved, GN_WS_CODE_GOING_AWAY, "too many tunnels");
+    return unproved != NULL;
+}
+
+static struct guest *add_guest(struct gn_traversal_exits *e, uint64_t group)
+{
+    struct gn_tunnel_config tunnel = e->config.tunnel;
+    struct guest *g = gn_alloc_zeroed(e->config.alloc, 1, sizeof *g);
+    const gn_time_us now = gn_os_clock_boot();
+
+    if (!g)
+        return NULL;
+    g->exits = e;
+    g->group = group;
+    g->opened_ms = uv_now(e->config.loop);
+    tunnel.alloc = e->config.alloc;
+    tunnel.self = *gn_host_id(e->config.host);
+    if (gn_os_random_fill(tunnel.hash_key, sizeof tunnel.hash_key)) {
+        gn_alloc_free(e->config.alloc, g);
+        return NULL;
+    }
+    gn_tunnel_init(&g->gate, &tunnel, now);
+    gn_ratelimit_init(&g->bytes, e->config.rate, e->config.burst, now);
+    gn_list_push_back(&e->guests, &g->node);
+    if (!uv_is_active((uv_handle_t *)&e->proof_timer))
+        (void)uv_timer_start(&e->proof_timer, dismiss_overdue_guests, PROOF_TIMEOUT_MS, 0);
+    return g;
+}
+
+static void on_request(struct gn_exchange *x)
+{
+    static const struct gn_exchange_handler refuse = {.on_close = NULL};
+    static const struct gn_uv_ws_handler handler = {.on_message = on_message, .on_close = on_ws_close};
+    static const char *const protocols[] = {GN_TRAVERSAL_TUNNEL_PROTOCOL, NULL};
+    struct gn_traversal_exits *e = x->server_app;
+    const uint64_t group = gn_addr_group(&x->request.peer);
+    const struct gn_uv_ws_config config = {.alloc = e->config.alloc,
+                                           .loop = e->config.loop,
+                                           .terms = {.protocols = protocols},
+                                           .message_max = GN_TUNNEL_MESSAGE_MAX,
+                                           .out_max = QUEUE_MAX};
+
+    x->handler = &refuse;
+    struct guest *g = !e->closed && make_room(e, group) ? add_guest(e, group) : NULL;
+
+    if (!g) {
+        gn_exchange_refuse(x, 503, "too many tunnels, in all or from your network: try another node");
+        return;
+    }
+    const enum gn_err err = gn_uv_ws_accept(&g->ws, x, &config, &handler, g);
+
+    if (!err) {
+        GN_LOG(e->config.log, GN_LOG_DEBUG, "reach.exit", GN_F_ADDR("peer", &x->request.peer));
+        return;
+    }
+    free_guest(g);
+    gn_uv_ws_refuse(x, err);
+}
+
+static enum gn_err set_cert(struct gn_traversal_exits *e)
+{
+    static const char *const names[] = {"localhost"};
+    const struct gn_traversal_exits_config *c = &e->config;
+    struct gn_tls_cert cert;
+    struct gn_tls_cred *cred = NULL;
+    enum gn_err err = c->own ? gn_os_cert_keep(&cert, c->alloc, c->cert, c->key, names, 1)
+                             : gn_os_cert_read(&cert, c->alloc, c->cert, c->key);
+
+    if (err)
+        return err;
+    const struct gn_tls_cred_config config = {.alloc = c->alloc, .server = true, .certs = &cert, .certs_len = 1};
+    err = gn_tls_cred_new(&cred, &config);
+    gn_tls_cert_fini(&cert);
+    if (err)
+        return err;
+    gn_uv_http_server_set_tls(e->server, cred);
+    gn_tls_cred_free(cred);
+    return GN_OK;
+}
+
+enum gn_err gn_traversal_exits_new(struct gn_traversal_exits **out, const struct gn_traversal_exits_config *config)
+{
+    struct gn_traversal_exits *e = gn_alloc_zeroed(config->alloc, 1, sizeof *e);
+    struct gn_addr bound;
+
+    *out = NULL;
+    if (!e)
+        return GN_E_NO_MEMORY;
+    e->config = *config;
+    gn_list_init(&e->guests);
+    const struct gn_uv_http_server_config server = {.alloc = config->alloc,
+                                                    .log = config->log,
+                                                    .loop = config->loop,
+                                                    .connections_max = (size_t)2 * GN_TRAVERSAL_EXITS_MAX,
+                                                    .idle_timeout_us = IDLE_TIMEOUT,
+                                                    .on_request = on_request,
+                                                    .app = e};
+    enum gn_err err = gn_uv_http_server_new(&e->server, &server);
+    if (!err)
+        err = set_cert(e);
+    if (!err)
+        err = gn_uv_http_server_listen_tls(e->server, &bound, &config->listen);
+    if (err) {
+        gn_uv_http_server_free(e->server);
+        gn_alloc_free(config->alloc, e);
+        return err;
+    }
+    gn_uv_http_server_limit_clients(e->server, GN_TRAVERSAL_EXITS_CONNECTIONS_PER_CLIENT);
+    (void)uv_timer_init(config->loop, &e->proof_timer);
+    e->proof_timer.data = e;
+    GN_LOG(config->log, GN_LOG_INFO, "reach.exits", GN_F_ADDR("addr", &bound));
+    *out = e;
+    return GN_OK;
+}
+
+size_t gn_traversal_exits_len(const struct gn_traversal_exits *e)
+{
+    size_t len = 0;
+
+    if (!e)
+        return 0;
+    GN_LIST_FOR (n, &e->guests)
+        len += GN_CONTAINER_OF(n, struct guest, node)->udp != NULL;
+    return len;
+}
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+    struct gn_traversal_exits *e = handle->data;
+    void (*closed)(void *) = e->closed;
+    void *closed_data = e->closed_data;
+
+    gn_uv_http_server_free(e->server);
+    gn_alloc_free(e->config.alloc, e);
+    closed(closed_data);
+}
+
+static void on_drained(void *data)
+{
+    struct gn_traversal_exits *e = data;
+
+    uv_close((uv_handle_t *)&e->proof_timer, on_timer_closed);
+}
+
+void gn_traversal_exits_close(struct gn_traversal_exits *e, void (*closed)(void *data), void *data)
+{
+    e->closed = closed;
+    e->closed_data = data;
+    (void)uv_timer_stop(&e->proof_timer);
+    GN_LIST_FOR (n, &e->guests) { /* the pool may end before the last goodbye is said */
+        struct guest *g = GN_CONTAINER_OF(n, struct guest, node);
+        gn_uv_udp_close(g->udp, NULL, NULL);
+        g->udp = NULL;
+    }
+    gn_uv_http_server_drain(e->server, DRAIN, on_drained, e);
+}

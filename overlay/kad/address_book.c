@@ -1,0 +1,220 @@
+/* overlay/kad/address_book.c - interning by hash chains whose links are handles. */
+#include "overlay/kad/address_book.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "base/hash.h"
+#include "base/slice.h"
+
+#define CHUNK_BITS 4U
+#define CHUNK_BITS_LARGE 8U
+#define LARGE 65536U /* contacts: a node alone has fewer */
+#define SPARSE 8192U /* contacts: from here on the second of a chain is a wait for memory, so it is made rare */
+#define INDEX_FIRST 64U
+#define EXPECTED_MAX 16U /* as many as a reply names */
+#define LIMIT_MAX ((UINT32_C(1) << GN_BOOK_HANDLE_BITS) - 1U)
+
+void gn_book_init(struct gn_book *b, const struct gn_alloc *alloc, const uint8_t hash_key[16], uint32_t limit)
+{
+    memset(b, 0, sizeof *b);
+    b->alloc = alloc;
+    b->limit = limit < LIMIT_MAX ? limit : LIMIT_MAX;
+    b->chunk_bits = limit > LARGE ? CHUNK_BITS_LARGE : CHUNK_BITS;
+    for (size_t i = 0; i < GN_ARRAY_LEN(b->factors); i++) {
+        uint8_t number = (uint8_t)i;
+        b->factors[i] = gn_hash_short(hash_key, &number, 1);
+    }
+}
+
+void gn_book_fini(struct gn_book *b)
+{
+    for (uint32_t i = 0; i < b->chunks_len; i++) {
+        gn_alloc_free(b->alloc, b->chunks[i]);
+    }
+    gn_alloc_free(b->alloc, b->chunks);
+    gn_alloc_free(b->alloc, b->index);
+    b->chunks = NULL;
+    b->chunks_len = 0;
+    b->chunks_cap = 0;
+    b->index = NULL;
+    b->index_cap = 0;
+    b->used = 0;
+    b->len = 0;
+    b->free = 0;
+}
+
+static struct gn_book_card *book_place(const struct gn_book *b, gn_book_handle h)
+{
+    return &b->chunks[(h - 1U) >> b->chunk_bits][(h - 1U) & ((1U << b->chunk_bits) - 1U)];
+}
+
+static struct gn_book_card *card_of(const struct gn_book *b, gn_book_handle h)
+{
+    GN_CHECK(h != 0 && h <= b->used);
+    struct gn_book_card *card = book_place(b, h);
+    GN_CHECK(card->refs > 0);
+    return card;
+}
+
+static enum gn_err add_chunk(struct gn_book *b)
+{
+    if (b->chunks_len == b->chunks_cap) {
+        uint32_t cap = b->chunks_cap ? b->chunks_cap * 2U : 4U;
+        struct gn_book_card **grown = gn_alloc_resize(b->alloc, b->chunks, cap * sizeof *grown);
+
+        if (!grown) {
+            return GN_E_NO_MEMORY;
+        }
+        b->chunks = grown;
+        b->chunks_cap = cap;
+    }
+    struct gn_book_card *cards = gn_alloc_zeroed(b->alloc, (size_t)1 << b->chunk_bits, sizeof *cards);
+    if (!cards) {
+        return GN_E_NO_MEMORY;
+    }
+    b->chunks[b->chunks_len++] = cards;
+    return GN_OK;
+}
+
+static enum gn_err take_place(struct gn_book *b, gn_book_handle *out)
+{
+    if (b->free != 0) {
+        *out = b->free;
+        b->free = book_place(b, *out)->next;
+    } else if (b->used == b->limit) {
+        return GN_E_FULL;
+    } else {
+        if (b->used == b->chunks_len << b->chunk_bits) {
+            enum gn_err err = add_chunk(b);
+
+            if (err != GN_OK) {
+                return err;
+            }
+        }
+        *out = ++b->used;
+    }
+    b->len++;
+    return GN_OK;
+}
+
+/* Multilinear hashing: two ids that were chosen without knowing the factors meet once in 2^32 cases, whatever they are
+ * (Carter and Wegman 1979; Lemire and Kaser 2014). A tenth of the time of SipHash: each contact that is named in a
+ * reply is looked for here. */
+static uint32_t *chain_of(const struct gn_book *b, const struct gn_id *id)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < GN_ARRAY_LEN(b->factors); i++) {
+        sum += b->factors[i] * gn_load_u32(id->b + 4U * i);
+    }
+    return &b->index[(sum >> 32U) & (b->index_cap - 1U)];
+}
+
+static bool contact_eq(const struct gn_contact *x, const struct gn_contact *y)
+{
+    return gn_id_eq(&x->id, &y->id) && memcmp(x->epk, y->epk, sizeof x->epk) == 0 && gn_addr_eq(&x->addr, &y->addr);
+}
+
+/* Twice as many chains; every contact is linked anew, by place, so that the order depends on history only. */
+static enum gn_err grow_index(struct gn_book *b)
+{
+    uint32_t cap = b->index_cap ? b->index_cap * 2U : INDEX_FIRST;
+    uint32_t *index = gn_alloc_zeroed(b->alloc, cap, sizeof *index);
+
+    if (!index) {
+        return GN_E_NO_MEMORY;
+    }
+    gn_alloc_free(b->alloc, b->index);
+    b->index = index;
+    b->index_cap = cap;
+    for (gn_book_handle h = 1; h <= b->used; h++) {
+        struct gn_book_card *card = book_place(b, h);
+
+        if (card->refs == 0) {
+            continue;
+        }
+        uint32_t *chain = chain_of(b, &card->contact.id);
+
+        card->next = *chain;
+        *chain = h;
+    }
+    return GN_OK;
+}
+
+enum gn_err gn_book_take(struct gn_book *b, gn_book_handle *out, const struct gn_contact *c)
+{
+    *out = 0;
+    if (b->len >= (b->len < SPARSE ? b->index_cap : b->index_cap / 4U)) {
+        enum gn_err err = grow_index(b);
+
+        if (err != GN_OK && b->index_cap == 0) {
+            return err; /* later: longer chains, no harm */
+        }
+    }
+    uint32_t *chain = chain_of(b, &c->id);
+    for (gn_book_handle h = *chain; h != 0; h = card_of(b, h)->next) {
+        if (contact_eq(&card_of(b, h)->contact, c)) {
+            *out = gn_book_hold(b, h);
+            return GN_OK;
+        }
+    }
+    enum gn_err err = take_place(b, out);
+    if (err != GN_OK) {
+        return err;
+    }
+    struct gn_book_card *card = book_place(b, *out);
+    card->contact = *c;
+    card->refs = 1;
+    card->next = *chain;
+    *chain = *out;
+    return GN_OK;
+}
+
+gn_book_handle gn_book_hold(struct gn_book *b, gn_book_handle h)
+{
+    if (h != 0) {
+        card_of(b, h)->refs++;
+    }
+    return h;
+}
+
+void gn_book_drop(struct gn_book *b, gn_book_handle h)
+{
+    if (h == 0) {
+        return;
+    }
+    struct gn_book_card *card = card_of(b, h);
+    GN_CHECK(card->refs > 0);
+    if (--card->refs > 0) {
+        return;
+    }
+    uint32_t *at = chain_of(b, &card->contact.id);
+    while (*at != h) {
+        GN_CHECK(*at != 0);
+        at = &card_of(b, *at)->next;
+    }
+    *at = card->next;
+    card->next = b->free;
+    b->free = h;
+    b->len--;
+}
+
+void gn_book_expect(const struct gn_book *b, const struct gn_contact *contacts, size_t len)
+{
+    const uint32_t *chains[EXPECTED_MAX];
+
+    len = b->index_cap == 0 ? 0 : len < EXPECTED_MAX ? len : EXPECTED_MAX;
+    for (size_t i = 0; i < len; i++) {
+        chains[i] = chain_of(b, &contacts[i].id);
+        gn_prefetch(chains[i], 1);
+    }
+    for (size_t i = 0; i < len; i++) {
+        gn_book_prefetch(b, chains[i], 1);
+    }
+}
+
+uint32_t gn_book_len(const struct gn_book *b)
+{
+    return b->len;
+}

@@ -1,0 +1,28 @@
+/* overlay/kad/peer_lifetime.c - sums that forget: both are halved from time to time. */
+#include "overlay/kad/peer_lifetime.h"
+
+#define GONE_LEAST 4U
+#define GONE_MAX 64U
+#define SEEN_MAX_S 1000000U /* eleven days of silence in all */
+
+void gn_lifetime_note(struct gn_lifetime *l, uint32_t silent_s, bool gone)
+{
+    uint32_t s = silent_s < SEEN_MAX_S ? silent_s : SEEN_MAX_S;
+
+    l->seen_s += gone ? s / 2U : s; /* it left at some moment of its silence */
+    l->gone += gone;
+    if (l->gone >= GONE_MAX || l->seen_s > SEEN_MAX_S) {
+        l->seen_s /= 2U;
+        l->gone /= 2U;
+    }
+}
+
+uint32_t gn_lifetime_mean_s(const struct gn_lifetime *l)
+{
+    return l->seen_s / (l->gone + 1U);
+}
+
+uint32_t gn_lifetime_half_s(const struct gn_lifetime *l)
+{
+    return l->gone >= GONE_LEAST ? (uint32_t)((uint64_t)l->seen_s * 69U / 100U / l->gone) : UINT32_MAX;
+}

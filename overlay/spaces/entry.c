@@ -1,0 +1,111 @@
+/* overlay/spaces/entry.c - entries of a replicated space. */
+#include "overlay/spaces/entry.h"
+
+#include <string.h>
+
+#define FORMAT 1U
+#define SIG 64U
+#define MESSAGE (12U + 2U * GN_ID_BYTES)
+
+_Static_assert(GN_KV_ENTRY_FIXED == 2U + 32U + 8U + 8U + 1U + 4U + SIG, "as the header says");
+
+enum gn_err gn_kv_entry_decode(struct gn_kv_entry *out, struct gn_slice bytes)
+{
+    struct gn_reader r;
+    memset(out, 0, sizeof *out);
+    gn_reader_init(&r, bytes);
+    if (gn_reader_u8(&r) != FORMAT)
+        return r.failed ? GN_E_MALFORMED : GN_E_VERSION;
+    out->flags = gn_reader_u8(&r);
+    gn_reader_copy(&r, out->writer.b, GN_ID_BYTES);
+    out->version = gn_reader_u64(&r);
+    out->expires = gn_reader_u64(&r);
+    out->key = gn_reader_take(&r, gn_reader_u8(&r));
+    const uint32_t value_len = gn_reader_u32(&r);
+    out->value = gn_reader_take(&r, value_len);
+    out->bytes = bytes;
+    const bool deleted = (out->flags & GN_KV_TOMBSTONE) != 0; /* and when: a mark must end */
+    if (r.failed || gn_reader_left(&r) != SIG || out->flags > GN_KV_TOMBSTONE || out->key.len == 0 ||
+        value_len > GN_KV_ENTRY_VALUE_MAX || (deleted && (value_len > 0 || out->expires == 0)) || out->version == 0 ||
+        out->version > GN_KV_VERSION_MAX)
+        return GN_E_MALFORMED;
+    return GN_OK;
+}
+
+/* What is signed about `bytes`, an entry without its signature. */
+static void message_of(uint8_t out[MESSAGE], const struct gn_id *space, struct gn_slice bytes,
+                       const struct gn_crypto *crypto)
+{
+    struct gn_id hash;
+    crypto->hash(crypto->ctx, &hash, NULL, &bytes, 1);
+    memcpy(out, "ghostnet/1 k", 12);
+    memcpy(out + 12, space->b, GN_ID_BYTES);
+    memcpy(out + 12 + GN_ID_BYTES, hash.b, GN_ID_BYTES);
+}
+
+enum gn_err gn_kv_entry_sign(struct gn_kv_entry *e, uint8_t *out, size_t cap, const struct gn_id *space,
+                             const struct gn_crypto *writer)
+{
+    struct gn_writer w;
+    uint8_t message[MESSAGE], sig[SIG];
+    if (e->key.len == 0 || ((e->flags & GN_KV_TOMBSTONE) && (e->value.len > 0 || e->expires == 0)))
+        return GN_E_INVALID;
+    if (e->key.len > GN_KV_ENTRY_KEY_MAX || e->value.len > GN_KV_ENTRY_VALUE_MAX || e->version > GN_KV_VERSION_MAX)
+        return GN_E_LIMIT;
+    gn_writer_init(&w, out, cap);
+    gn_writer_u8(&w, FORMAT);
+    gn_writer_u8(&w, e->flags);
+    gn_writer_bytes(&w, e->writer.b, GN_ID_BYTES);
+    gn_writer_u64(&w, e->version);
+    gn_writer_u64(&w, e->expires);
+    gn_writer_u8(&w, (uint8_t)e->key.len);
+    gn_writer_bytes(&w, e->key.data, e->key.len);
+    gn_writer_u32(&w, (uint32_t)e->value.len);
+    gn_writer_bytes(&w, e->value.data, e->value.len);
+    if (w.overflow || cap - w.len < SIG)
+        return GN_E_LIMIT;
+    message_of(message, space, gn_slice_of(out, w.len), writer);
+    writer->sign(writer->ctx, sig, gn_slice_of(message, sizeof message));
+    gn_writer_bytes(&w, sig, SIG);
+    e->bytes = gn_slice_of(out, w.len);
+    return GN_OK;
+}
+
+bool gn_kv_entry_verify(const struct gn_kv_entry *e, const struct gn_id *space, const struct gn_crypto *crypto)
+{
+    uint8_t message[MESSAGE];
+    const size_t len = e->bytes.len - SIG;
+    message_of(message, space, gn_slice_of(e->bytes.data, len), crypto);
+    return crypto->verify(crypto->ctx, e->bytes.data + len, gn_slice_of(message, sizeof message), &e->writer);
+}
+
+void gn_kv_entry_hash(struct gn_id *out, const struct gn_kv_entry *e, const struct gn_crypto *crypto)
+{
+    crypto->hash(crypto->ctx, out, NULL, &e->bytes, 1);
+}
+
+void gn_kv_entry_place(uint8_t out[GN_KV_PLACE], const struct gn_id *space, struct gn_slice key,
+                       const struct gn_crypto *crypto)
+{
+    struct gn_id hash;
+    crypto->hash(crypto->ctx, &hash, space->b, &key, 1);
+    memcpy(out, hash.b, GN_KV_PLACE);
+}
+
+bool gn_kv_entry_is_live(const struct gn_kv_entry *e, gn_wall_s wall)
+{
+    return (e->flags & GN_KV_TOMBSTONE) == 0 && (e->expires == 0 || e->expires > wall);
+}
+
+gn_wall_s gn_kv_entry_ends(const struct gn_kv_entry *e)
+{
+    return e->expires == 0 || e->expires > UINT64_MAX - GN_KV_MARK_S ? UINT64_MAX : e->expires + GN_KV_MARK_S;
+}
+
+int gn_kv_rank_cmp(const struct gn_kv_rank *a, const struct gn_kv_rank *b)
+{
+    if (a->version != b->version)
+        return a->version < b->version ? -1 : 1;
+    const int by_writer = gn_id_cmp(&a->writer, &b->writer);
+    return by_writer ? by_writer : gn_id_cmp(&a->hash, &b->hash);
+}

@@ -1,0 +1,654 @@
+/* overlay/spaces/session.c - a conversation between two replicas: what is read and written. */
+#include "overlay/spaces/session.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "overlay/spaces/tasks.h"
+
+#define GN_KV_SESSION_VERSION 1U
+#define GN_KV_HEADER 4U         /* type u8, length u24 */
+#define GN_KV_ANSWERED_TASK 200 /* beside enum gn_ranges_act: a frame has been answered up to here */
+
+enum gn_kv_frame {
+    GN_KV_HELLO_FRAME = 1,
+    GN_KV_WRITERS_FRAME,
+    GN_KV_RANGES_FRAME,
+    GN_KV_ANSWERED_FRAME,
+    GN_KV_ENTRIES_FRAME,
+    GN_KV_REQUEST_FRAME,
+    GN_KV_GIVEN_FRAME,
+    GN_KV_RESULT_FRAME,
+    GN_KV_MEMBERS_FRAME,
+    GN_KV_CLOCK_FRAME,
+    GN_KV_PUSH_FRAME,
+};
+
+struct gn_kv_session {
+    struct gn_kv_session_config config;
+    struct gn_ranges ranges;
+    /* said, and heard */
+    bool hello_sent, writers_sent, clock_sent, members_sent, asked, given_sent, result_sent;
+    bool hello_came, clock_came, given_came, result_came;
+    bool cut;
+    bool is_push;
+    uint64_t their_writers, their_wall_ms;
+    uint8_t their_nonce[GN_KV_NONCE];
+    uint32_t open;    /* RANGES frames of ours, when we began, that are not answered */
+    uint32_t records; /* that the other sent */
+    uint64_t given;
+    struct gn_kv_result result;
+    uint32_t unjudged;              /* entries that were given out */
+    struct gn_kv_tasks questions;   /* to be written as RANGES */
+    struct gn_kv_tasks gives;       /* to be written as ENTRIES */
+    uint8_t give_from[GN_KV_PLACE]; /* how far the first of them is done */
+    /* the frame that comes */
+    size_t in_len, in_want; /* 0: the header is not complete */
+    struct gn_reader items; /* entries, grants or members of `in` that were not given out */
+    uint8_t items_type;
+    uint8_t in[GN_KV_FRAME_MAX];
+};
+
+/* What is signed about a clock: ours, or the other's. */
+#define GN_KV_SIGNED_TIME (12U + 3U * GN_ID_BYTES + GN_KV_NONCE + 8U)
+
+static void kv_session_proof(struct gn_id *out, const struct gn_kv_session_config *c, bool by_initiator);
+static int64_t kv_session_clock(const struct gn_kv_session *s);
+static void kv_session_oath(uint8_t out[GN_KV_SIGNED_TIME], const struct gn_kv_session *s, bool ours);
+
+/* ---- A conversation between two replicas: what is said ---- */
+
+static void store_u24(uint8_t *p, size_t v)
+{
+    p[0] = (uint8_t)(v >> 16U);
+    p[1] = (uint8_t)(v >> 8U);
+    p[2] = (uint8_t)v;
+}
+
+/* A frame begins with room for its header; its end fills it in. */
+static size_t begin_kv_frame(struct gn_writer *w, enum gn_kv_frame type)
+{
+    const size_t at = w->len;
+    gn_writer_u8(w, (uint8_t)type);
+    gn_writer_zeros(w, 3);
+    return at;
+}
+
+static void end_kv_frame(struct gn_writer *w, size_t at)
+{
+    GN_CHECK(!w->overflow);
+    store_u24(w->data + at + 1U, w->len - at - GN_KV_HEADER);
+}
+
+static void write_empty(struct gn_writer *w, enum gn_kv_frame type)
+{
+    end_kv_frame(w, begin_kv_frame(w, type));
+}
+
+static void write_greeting(struct gn_writer *w, const struct gn_kv_session_config *config, enum gn_kv_frame type)
+{
+    struct gn_id proof;
+    const size_t at = begin_kv_frame(w, type);
+    kv_session_proof(&proof, config, config->begins);
+    gn_writer_u8(w, GN_KV_SESSION_VERSION);
+    gn_writer_bytes(w, proof.b, GN_ID_BYTES);
+    gn_writer_bytes(w, config->nonce, sizeof config->nonce);
+    gn_writer_u64(w, config->wall_ms);
+    gn_writer_u64(w, gn_kv_writers_mark(config->writers));
+    end_kv_frame(w, at);
+}
+
+static void write_hello(struct gn_kv_session *s, struct gn_writer *w)
+{
+    write_greeting(w, &s->config, GN_KV_HELLO_FRAME);
+    s->hello_sent = true;
+}
+
+static void write_writers(struct gn_kv_session *s, struct gn_writer *w)
+{
+    s->writers_sent = true;
+    if (s->config.writers->len == 0 || s->their_writers == gn_kv_writers_mark(s->config.writers))
+        return;
+    const size_t at = begin_kv_frame(w, GN_KV_WRITERS_FRAME);
+    w->len += gn_kv_writers_encode(s->config.writers, w->data + w->len, w->cap - w->len);
+    end_kv_frame(w, at);
+}
+
+static void write_clock(struct gn_kv_session *s, struct gn_writer *w)
+{
+    uint8_t sig[64], oath[GN_KV_SIGNED_TIME];
+    const struct gn_kv_session_config *c = &s->config;
+    s->clock_sent = true;
+    if (!c->writer || (!c->proves_writer && gn_kv_clock_agrees(kv_session_clock(s))))
+        return;
+    const size_t at = begin_kv_frame(w, GN_KV_CLOCK_FRAME);
+    kv_session_oath(oath, s, true);
+    c->crypto->sign(c->crypto->ctx, sig, gn_slice_of(oath, sizeof oath));
+    gn_writer_bytes(w, c->writer->b, GN_ID_BYTES);
+    gn_writer_bytes(w, sig, sizeof sig);
+    end_kv_frame(w, at);
+}
+
+static void write_members(struct gn_kv_session *s, struct gn_writer *w)
+{
+    const size_t len = s->config.members_len < GN_KV_MEMBERS_MAX ? s->config.members_len : GN_KV_MEMBERS_MAX;
+    s->members_sent = true;
+    if (len == 0)
+        return;
+    const size_t at = begin_kv_frame(w, GN_KV_MEMBERS_FRAME);
+    for (size_t i = 0; i < len; i++) {
+        uint8_t addr[GN_ADDR_WIRE_MAX];
+        const size_t addr_len = gn_addr_to_wire(addr, &s->config.members[i].addr);
+        gn_writer_bytes(w, s->config.members[i].id.b, GN_ID_BYTES);
+        gn_writer_u8(w, (uint8_t)addr_len);
+        gn_writer_bytes(w, addr, addr_len);
+    }
+    end_kv_frame(w, at);
+}
+
+/* Records until the frame is full, the queue is empty, or the other's frame is answered. */
+static enum gn_err write_ranges(struct gn_kv_session *s, struct gn_writer *w)
+{
+    const struct gn_ranges_task *task = gn_kv_tasks_first(&s->questions);
+    if (task->act == GN_KV_ANSWERED_TASK) {
+        gn_kv_tasks_pop(&s->questions);
+        write_empty(w, GN_KV_ANSWERED_FRAME);
+        return GN_OK;
+    }
+    const size_t at = begin_kv_frame(w, GN_KV_RANGES_FRAME);
+    while (task && task->act != GN_KV_ANSWERED_TASK && w->len - at + GN_RANGES_RECORD_MAX <= GN_KV_FRAME) {
+        enum gn_err err = gn_ranges_write(&s->ranges, w, task);
+        if (err)
+            return err;
+        gn_kv_tasks_pop(&s->questions);
+        task = gn_kv_tasks_first(&s->questions);
+    }
+    end_kv_frame(w, at);
+    s->open += s->config.begins ? 1U : 0U;
+    return GN_OK;
+}
+
+static void next_give(struct gn_kv_session *s)
+{
+    gn_kv_tasks_pop(&s->gives);
+    memset(s->give_from, 0, sizeof s->give_from);
+}
+
+/* The next entry that the other lacks. NOT_FOUND: there is none. */
+static enum gn_err next_entry(struct gn_kv_session *s, struct gn_slice *entry, uint8_t place[GN_KV_PLACE])
+{
+    const struct gn_kv_source *source = s->config.source;
+    for (const struct gn_ranges_task *task; (task = gn_kv_tasks_first(&s->gives)); next_give(s)) {
+        const uint8_t *from =
+            memcmp(s->give_from, task->range.place, GN_KV_PLACE) < 0 ? task->range.place : s->give_from;
+        enum gn_err err = source->next(source->ctx, entry, place, &task->range, from);
+        if (err != GN_E_NOT_FOUND)
+            return err;
+    }
+    return GN_E_NOT_FOUND;
+}
+
+static enum gn_err write_entries(struct gn_kv_session *s, struct gn_writer *w)
+{
+    struct gn_slice entry;
+    uint8_t place[GN_KV_PLACE], len[3];
+    const size_t at = begin_kv_frame(w, GN_KV_ENTRIES_FRAME);
+    enum gn_err err;
+    while (!(err = next_entry(s, &entry, place))) {
+        const bool is_first = w->len - at == GN_KV_HEADER;
+        if (!is_first && w->len - at + 3U + entry.len > GN_KV_FRAME)
+            break;
+        store_u24(len, entry.len);
+        gn_writer_bytes(w, len, sizeof len);
+        gn_writer_bytes(w, entry.data, entry.len);
+        s->given++;
+        memcpy(s->give_from, place, sizeof place);
+        if (!gn_sync_next_place(s->give_from))
+            next_give(s);
+    }
+    if (w->len - at == GN_KV_HEADER)
+        w->len = at; /* what was to be given has gone meanwhile */
+    else
+        end_kv_frame(w, at);
+    return err == GN_E_NOT_FOUND ? GN_OK : err;
+}
+
+static void write_result(struct gn_kv_session *s, struct gn_writer *w)
+{
+    const size_t at = begin_kv_frame(w, GN_KV_RESULT_FRAME);
+    gn_writer_u32(w, s->result.taken);
+    for (size_t i = 0; i < GN_KV_REFUSALS; i++)
+        gn_writer_u32(w, s->result.refused[i]);
+    end_kv_frame(w, at);
+    s->result_sent = true;
+}
+
+/* What is next: at most one frame. False: nothing can be said until the other says more. */
+static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err *err)
+{
+    if (s->is_push) {
+        if (!gn_kv_session_is_ending(s))
+            return false;
+        write_result(s, w);
+    } else if (!s->hello_sent && (s->config.begins || s->hello_came)) {
+        write_hello(s, w);
+    } else if (!s->hello_came) {
+        return false; /* a stranger is told nothing */
+    } else if (!s->writers_sent) {
+        write_writers(s, w);
+    } else if (!s->clock_sent) {
+        write_clock(s, w);
+    } else if (!s->members_sent) {
+        write_members(s, w);
+    } else if (s->questions.len > 0) {
+        *err = write_ranges(s, w);
+    } else if (s->config.begins && !s->asked && s->open == 0) {
+        s->asked = true; /* answers come in order: all have come, and led to no question */
+        write_empty(w, GN_KV_REQUEST_FRAME);
+    } else if (s->gives.len > 0) {
+        *err = write_entries(s, w);
+    } else if (s->asked && !s->given_sent) {
+        s->given_sent = true;
+        write_empty(w, GN_KV_GIVEN_FRAME);
+    } else if (s->given_sent && gn_kv_session_is_ending(s)) {
+        write_result(s, w);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+enum gn_err gn_kv_session_write(struct gn_kv_session *s, uint8_t *out, size_t *len, size_t cap)
+{
+    struct gn_writer w;
+    enum gn_err err = GN_OK;
+    GN_CHECK(cap >= GN_KV_FRAME_MAX);
+    gn_writer_init(&w, out, cap);
+    while (!err && cap - w.len >= GN_KV_FRAME_MAX && write_next(s, &w, &err)) {
+    }
+    *len = w.len;
+    return err;
+}
+
+static uint32_t load_u24(const uint8_t *p)
+{
+    return (uint32_t)p[0] << 16U | (uint32_t)p[1] << 8U | p[2];
+}
+
+/* ---- the sender of a push ---- */
+
+void gn_kv_push_begin(struct gn_writer *out, const struct gn_kv_session_config *config)
+{
+    GN_CHECK(config->begins);
+    write_greeting(out, config, GN_KV_PUSH_FRAME);
+}
+
+void gn_kv_push_entry(struct gn_writer *out, struct gn_slice entry)
+{
+    uint8_t header[GN_KV_HEADER + 3U] = {GN_KV_ENTRIES_FRAME};
+    store_u24(header + 1, entry.len + 3U);
+    store_u24(header + GN_KV_HEADER, entry.len);
+    gn_writer_bytes(out, header, sizeof header);
+    gn_writer_bytes(out, entry.data, entry.len);
+}
+
+void gn_kv_push_end(struct gn_writer *out)
+{
+    gn_writer_u8(out, GN_KV_GIVEN_FRAME);
+    gn_writer_zeros(out, 3);
+}
+
+bool gn_kv_push_succeeded(const uint8_t reply[GN_KV_PUSH_REPLY])
+{
+    static const uint8_t none_refused[4U * GN_KV_REFUSALS];
+    _Static_assert(GN_KV_PUSH_REPLY == GN_KV_HEADER + 4U + sizeof none_refused, "the size of a RESULT frame");
+    return reply[0] == GN_KV_RESULT_FRAME && load_u24(reply + 1) == GN_KV_PUSH_REPLY - GN_KV_HEADER &&
+           memcmp(reply + GN_KV_HEADER + 4U, none_refused, sizeof none_refused) == 0;
+}
+
+bool gn_kv_session_is_push(const uint8_t hello[GN_KV_HELLO])
+{
+    return hello[0] == GN_KV_PUSH_FRAME;
+}
+
+/* ---- which members are there ---- */
+
+static void kv_session_proof(struct gn_id *out, const struct gn_kv_session_config *c, bool by_initiator)
+{
+    const uint8_t role = by_initiator ? 1 : 2;
+    const struct gn_id *first = c->begins ? &c->self : &c->peer;
+    const struct gn_id *second = c->begins ? &c->peer : &c->self;
+    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 s"), gn_slice_of(&role, 1),
+                                      gn_slice_of(c->writers->space.b, GN_ID_BYTES), gn_slice_of(first->b, GN_ID_BYTES),
+                                      gn_slice_of(second->b, GN_ID_BYTES)};
+    c->crypto->hash(c->crypto->ctx, out, c->read_key, pieces, GN_ARRAY_LEN(pieces));
+}
+
+/* How far the other's clock is ahead of ours. */
+static int64_t kv_session_clock(const struct gn_kv_session *s)
+{
+    return s->their_wall_ms > INT64_MAX ? INT64_MAX : (int64_t)s->their_wall_ms - (int64_t)s->config.wall_ms;
+}
+
+bool gn_kv_clock_agrees(int64_t clock_ms)
+{
+    return clock_ms >= -(int64_t)GN_KV_DRIFT_MS && clock_ms <= (int64_t)GN_KV_DRIFT_MS;
+}
+
+/* The nonce of the side that is told makes it good for this conversation alone. */
+static void kv_session_oath(uint8_t out[GN_KV_SIGNED_TIME], const struct gn_kv_session *s, bool ours)
+{
+    const struct gn_kv_session_config *c = &s->config;
+    struct gn_writer w;
+    gn_writer_init(&w, out, GN_KV_SIGNED_TIME);
+    gn_writer_bytes(&w, "ghostnet/1 w", 12);
+    gn_writer_bytes(&w, c->writers->space.b, GN_ID_BYTES);
+    gn_writer_bytes(&w, ours ? c->self.b : c->peer.b, GN_ID_BYTES);
+    gn_writer_bytes(&w, ours ? c->peer.b : c->self.b, GN_ID_BYTES);
+    gn_writer_bytes(&w, ours ? s->their_nonce : c->nonce, GN_KV_NONCE);
+    gn_writer_u64(&w, ours ? c->wall_ms : s->their_wall_ms);
+}
+
+/* Compared without telling by the time it takes how much was right. */
+static bool is_proof(const uint8_t *given, const struct gn_kv_session_config *c)
+{
+    struct gn_id want;
+    uint8_t differs = 0;
+    kv_session_proof(&want, c, !c->begins);
+    for (size_t i = 0; i < GN_ID_BYTES; i++)
+        differs |= given[i] ^ want.b[i];
+    return differs == 0;
+}
+
+bool gn_kv_session_knows(const uint8_t hello[GN_KV_HELLO], const struct gn_kv_session_config *config)
+{
+    return (hello[0] == GN_KV_HELLO_FRAME || gn_kv_session_is_push(hello)) &&
+           load_u24(hello + 1) == GN_KV_HELLO - GN_KV_HEADER && is_proof(hello + GN_KV_HEADER + 1U, config);
+}
+
+enum gn_err gn_kv_session_new(struct gn_kv_session **out, const struct gn_kv_session_config *config)
+{
+    *out = NULL;
+    struct gn_kv_session *s = gn_alloc_zeroed(config->alloc, 1, sizeof *s);
+    if (!s)
+        return GN_E_NO_MEMORY;
+    s->config = *config;
+    s->ranges.set = &config->source->set;
+    *out = s;
+    return GN_OK;
+}
+
+void gn_kv_session_free(struct gn_kv_session *s)
+{
+    if (!s)
+        return;
+    const struct gn_alloc *alloc = s->config.alloc;
+    gn_kv_tasks_fini(&s->questions, alloc);
+    gn_kv_tasks_fini(&s->gives, alloc);
+    memset(s->config.read_key, 0, sizeof s->config.read_key);
+    gn_alloc_free(alloc, s);
+}
+
+bool gn_kv_session_is_ending(const struct gn_kv_session *s)
+{
+    return s->given_came && s->unjudged == 0 && !s->result_sent;
+}
+
+bool gn_kv_session_is_over(const struct gn_kv_session *s)
+{
+    return s->result_sent && (s->result_came || s->is_push);
+}
+
+bool gn_kv_session_was_cut(const struct gn_kv_session *s)
+{
+    return s->cut;
+}
+
+const struct gn_kv_result *gn_kv_session_result(const struct gn_kv_session *s)
+{
+    return &s->result;
+}
+
+uint64_t gn_kv_session_given(const struct gn_kv_session *s)
+{
+    return s->given;
+}
+
+/* ---- frames ---- */
+
+static enum gn_err take_hello(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_reader *body)
+{
+    uint8_t proof[GN_ID_BYTES];
+    if (gn_reader_u8(body) != GN_KV_SESSION_VERSION)
+        return GN_E_VERSION;
+    gn_reader_copy(body, proof, sizeof proof);
+    gn_reader_copy(body, s->their_nonce, sizeof s->their_nonce);
+    s->their_wall_ms = gn_reader_u64(body);
+    s->their_writers = gn_reader_u64(body);
+    if (body->failed || gn_reader_left(body) > 0 || s->hello_came)
+        return GN_E_MALFORMED;
+    if (!is_proof(proof, &s->config))
+        return GN_E_AUTH;
+    for (size_t i = 0; i < GN_KV_NONCE; i++) /* the same on both sides, chosen by neither alone */
+        s->ranges.key[i] = s->their_nonce[i] ^ s->config.nonce[i];
+    s->hello_came = true;
+    if (s->config.begins) {
+        const struct gn_ranges_task first = gn_ranges_begin();
+        if (!gn_kv_tasks_push(&s->questions, s->config.alloc, &first, GN_KV_TASKS_MAX))
+            return GN_E_NO_MEMORY;
+    }
+    event->type = GN_KV_EVENT_HELLO;
+    event->clock_ms = kv_session_clock(s);
+    return GN_OK;
+}
+
+static enum gn_err take_clock(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_reader *body)
+{
+    uint8_t sig[64], oath[GN_KV_SIGNED_TIME];
+    const struct gn_crypto *crypto = s->config.crypto;
+    gn_reader_copy(body, event->writer.b, GN_ID_BYTES);
+    gn_reader_copy(body, sig, sizeof sig);
+    if (body->failed || gn_reader_left(body) > 0 || s->clock_came)
+        return GN_E_MALFORMED;
+    s->clock_came = true;
+    kv_session_oath(oath, s, false);
+    if (!crypto->verify(crypto->ctx, sig, gn_slice_of(oath, sizeof oath), &event->writer))
+        return GN_E_AUTH;
+    event->type = GN_KV_EVENT_CLOCK;
+    event->clock_ms = kv_session_clock(s);
+    return GN_OK;
+}
+
+static void queue_task(struct gn_kv_session *s, const struct gn_ranges_task *task)
+{
+    struct gn_kv_tasks *queue = task->act == GN_RANGES_GIVE ? &s->gives : &s->questions;
+    s->cut |= !gn_kv_tasks_push(queue, s->config.alloc, task, GN_KV_TASKS_MAX);
+}
+
+static enum gn_err take_ranges(struct gn_kv_session *s, struct gn_reader *body)
+{
+    static const struct gn_ranges_task answered = {.act = GN_KV_ANSWERED_TASK};
+    struct gn_ranges_tasks tasks;
+    while (gn_reader_left(body) > 0) {
+        enum gn_err err = gn_ranges_step(&s->ranges, &tasks, body);
+        if (err)
+            return err;
+        if (++s->records > GN_KV_RECORDS_MAX)
+            return GN_E_LIMIT;
+        for (size_t i = 0; i < tasks.len; i++)
+            queue_task(s, &tasks.items[i]);
+    }
+    /* The queue is in order: when this one comes to its front all answers have been written. */
+    if (!s->config.begins && !gn_kv_tasks_push(&s->questions, s->config.alloc, &answered, 2U * GN_KV_TASKS_MAX))
+        return GN_E_NO_MEMORY;
+    return GN_OK;
+}
+
+static enum gn_err take_result(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_reader *body)
+{
+    event->result.taken = gn_reader_u32(body);
+    for (size_t i = 0; i < GN_KV_REFUSALS; i++)
+        event->result.refused[i] = gn_reader_u32(body);
+    if (body->failed || gn_reader_left(body) > 0 || !s->given_came || s->result_came)
+        return GN_E_MALFORMED;
+    s->result_came = true;
+    event->type = GN_KV_EVENT_RESULT;
+    return GN_OK;
+}
+
+/* A frame without a body that may come once. */
+static enum gn_err take_empty_frame(bool *came, bool allowed, const struct gn_reader *body)
+{
+    if (*came || !allowed || gn_reader_left(body) > 0)
+        return GN_E_MALFORMED;
+    *came = true;
+    return GN_OK;
+}
+
+static enum gn_err take_answered(struct gn_kv_session *s, const struct gn_reader *body)
+{
+    if (s->open == 0 || gn_reader_left(body) > 0)
+        return GN_E_MALFORMED;
+    s->open--;
+    return GN_OK;
+}
+
+/* A complete frame. Entries and grants stay in s->in and are given out one by one. */
+static enum gn_err take_frame(struct gn_kv_session *s, struct gn_kv_event *event)
+{
+    struct gn_reader body;
+    const uint8_t type = s->in[0];
+    gn_reader_init(&body, gn_slice_of(s->in + GN_KV_HEADER, s->in_want - GN_KV_HEADER));
+    if (type == GN_KV_PUSH_FRAME && !s->hello_came && !s->config.begins) {
+        s->is_push = true;
+        return take_hello(s, event, &body);
+    }
+    if (s->is_push && type != GN_KV_ENTRIES_FRAME && type != GN_KV_GIVEN_FRAME)
+        return GN_E_MALFORMED;
+    if (!s->hello_came && type != GN_KV_HELLO_FRAME)
+        return GN_E_MALFORMED;
+    switch (type) {
+    case GN_KV_HELLO_FRAME:
+        return take_hello(s, event, &body);
+    case GN_KV_CLOCK_FRAME:
+        return take_clock(s, event, &body);
+    case GN_KV_RANGES_FRAME:
+        return take_ranges(s, &body);
+    case GN_KV_ANSWERED_FRAME:
+        return take_answered(s, &body);
+    case GN_KV_WRITERS_FRAME:
+    case GN_KV_MEMBERS_FRAME:
+    case GN_KV_ENTRIES_FRAME:
+        s->items = body;
+        s->items_type = type;
+        return GN_OK;
+    case GN_KV_REQUEST_FRAME:
+        return take_empty_frame(&s->asked, !s->config.begins, &body);
+    case GN_KV_GIVEN_FRAME:
+        return take_empty_frame(&s->given_came, true, &body);
+    case GN_KV_RESULT_FRAME:
+        return take_result(s, event, &body);
+    default:
+        return GN_E_MALFORMED;
+    }
+}
+
+static enum gn_err take_member(struct gn_kv_session *s, struct gn_contact *member)
+{
+    gn_reader_copy(&s->items, member->id.b, GN_ID_BYTES);
+    const struct gn_slice addr = gn_reader_take(&s->items, gn_reader_u8(&s->items));
+    return s->items.failed || gn_addr_from_wire(&member->addr, addr.data, addr.len) ? GN_E_MALFORMED : GN_OK;
+}
+
+static enum gn_err take_item(struct gn_kv_session *s, struct gn_kv_event *event)
+{
+    if (s->items_type == GN_KV_WRITERS_FRAME) {
+        event->type = GN_KV_EVENT_GRANT;
+        return gn_kv_grant_decode(&event->grant, &s->items);
+    }
+    if (s->items_type == GN_KV_MEMBERS_FRAME) {
+        event->type = GN_KV_EVENT_MEMBER;
+        return take_member(s, &event->member);
+    }
+    const struct gn_slice len = gn_reader_take(&s->items, 3);
+    event->entry = gn_reader_take(&s->items, len.len ? load_u24(len.data) : 0);
+    event->type = GN_KV_EVENT_ENTRY;
+    if (s->items.failed || event->entry.len == 0)
+        return GN_E_MALFORMED;
+    s->unjudged++;
+    return GN_OK;
+}
+
+/* Moves bytes into s->in until the frame is complete. */
+static enum gn_err collect_frame(struct gn_kv_session *s, struct gn_slice *in, bool *complete)
+{
+    for (;;) {
+        const size_t want = s->in_want ? s->in_want : GN_KV_HEADER;
+        const size_t more = want - s->in_len < in->len ? want - s->in_len : in->len;
+        if (more > 0) { /* the end of a stream may come without data */
+            memcpy(s->in + s->in_len, in->data, more);
+            *in = gn_slice_of(in->data + more, in->len - more);
+        }
+        s->in_len += more;
+        *complete = s->in_want > 0 && s->in_len == s->in_want;
+        if (s->in_len < want || *complete)
+            return GN_OK;
+        s->in_want = GN_KV_HEADER + load_u24(s->in + 1);
+        if (s->in_want > sizeof s->in)
+            return GN_E_MALFORMED;
+    }
+}
+
+enum gn_err gn_kv_session_read(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_slice *in)
+{
+    memset(event, 0, sizeof *event);
+    for (;;) {
+        bool complete = false;
+        if (gn_reader_left(&s->items) > 0)
+            return take_item(s, event);
+        enum gn_err err = collect_frame(s, in, &complete);
+        if (err || !complete)
+            return err;
+        err = take_frame(s, event);
+        s->in_len = 0;
+        s->in_want = 0;
+        if (err || event->type != GN_KV_EVENT_NONE)
+            return err;
+    }
+}
+
+void gn_kv_session_judged(struct gn_kv_session *s, enum gn_err verdict)
+{
+    GN_CHECK(s->unjudged > 0);
+    s->unjudged--;
+    switch ((int)verdict) {
+    case GN_OK:
+    case GN_E_STALE:
+    case GN_E_EXPIRED:
+        s->result.taken++;
+        return;
+    case GN_E_NOT_FOUND:
+        s->result.refused[GN_KV_REFUSED_WRITER]++;
+        return;
+    case GN_E_PERMISSION:
+        s->result.refused[GN_KV_REFUSED_REVOKED]++;
+        return;
+    case GN_E_LIMIT:
+        s->result.refused[GN_KV_REFUSED_AHEAD]++;
+        return;
+    case GN_E_AUTH:
+    case GN_E_MALFORMED:
+    case GN_E_VERSION:
+        s->result.refused[GN_KV_REFUSED_SIGNATURE]++;
+        return;
+    default:
+        s->result.refused[GN_KV_REFUSED_SPACE]++;
+        return;
+    }
+}
+
+void gn_kv_session_lost(struct gn_kv_session *s, uint32_t entries)
+{
+    s->result.taken -= entries < s->result.taken ? entries : s->result.taken;
+    s->result.refused[GN_KV_REFUSED_SPACE] += entries;
+}

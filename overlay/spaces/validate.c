@@ -1,0 +1,38 @@
+/* overlay/spaces/validate.c - keeping an entry or not. */
+#include "overlay/spaces/validate.h"
+
+static bool is_stored_valid(const struct gn_kv_rank *stored, const struct gn_kv_writers *writers, uint64_t wall_ms)
+{
+    return stored && !gn_kv_version_is_ahead(stored->version, wall_ms) &&
+           gn_kv_writers_may_keep(writers, &stored->writer, stored->version);
+}
+
+enum gn_err gn_kv_judge_unsigned(struct gn_kv_rank *rank, const struct gn_kv_entry *e, const struct gn_kv_rank *stored,
+                                 const struct gn_kv_writers *writers, const struct gn_crypto *crypto, uint64_t wall_ms)
+{
+    rank->version = e->version;
+    rank->writer = e->writer;
+    gn_kv_entry_hash(&rank->hash, e, crypto);
+    if (gn_kv_entry_ends(e) <= wall_ms / 1000U)
+        return GN_E_EXPIRED;
+    if (gn_kv_version_is_ahead(e->version, wall_ms))
+        return GN_E_LIMIT;
+    const bool has_stored = is_stored_valid(stored, writers, wall_ms);
+    if (has_stored && e->version <= stored->version && gn_kv_writers_is_frozen(writers, &e->writer))
+        return GN_E_STALE;
+    enum gn_err err = gn_kv_writers_check(writers, &e->writer, e->version);
+    if (err || !has_stored)
+        return err;
+    if (e->version == stored->version && gn_kv_writers_is_frozen(writers, &stored->writer))
+        return GN_OK; /* The heir's copy replaces the original. */
+    return gn_kv_rank_cmp(rank, stored) <= 0 ? GN_E_STALE : GN_OK;
+}
+
+enum gn_err gn_kv_judge(struct gn_kv_rank *rank, const struct gn_kv_entry *e, const struct gn_kv_rank *stored,
+                        const struct gn_kv_writers *writers, const struct gn_crypto *crypto, uint64_t wall_ms)
+{
+    enum gn_err err = gn_kv_judge_unsigned(rank, e, stored, writers, crypto, wall_ms);
+    if (err)
+        return err;
+    return gn_kv_entry_verify(e, &writers->space, crypto) ? GN_OK : GN_E_AUTH;
+}

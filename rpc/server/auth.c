@@ -1,0 +1,131 @@
+/* rpc/server/auth.c - Host, Origin, token, passes. */
+#include "rpc/server/auth.h"
+
+#include <string.h>
+
+#include "base/hash.h"
+#include "rpc/server/session.h"
+#include "transport/http/router.h"
+#include "transport/http/uri.h"
+#include "transport/tls/tls_cred.h"
+
+/* The address of a host without a port; family NONE when it is a name. */
+static struct gn_addr addr_of_host(struct gn_slice host)
+{
+    struct gn_addr addr = {.family = GN_ADDR_NONE};
+    char text[GN_ADDR_TEXT_MAX];
+    if (host.len + 2 < sizeof text) {
+        memcpy(text, host.data, host.len);
+        memcpy(text + host.len, ":1", 2); /* gn_addr_parse wants a port */
+        if (gn_addr_parse(&addr, text, host.len + 2))
+            addr.family = GN_ADDR_NONE;
+    }
+    return addr;
+}
+
+static bool is_own_host(const struct gn_exchange_request *req, const struct gn_tls_cred *cred,
+                        struct gn_slice authority)
+{
+    struct gn_slice host;
+    uint16_t port;
+    if (authority.len > GN_AUTH_HOST_MAX || gn_uri_parse_authority(&host, &port, authority))
+        return false; /* a port may have any number of zeros in front */
+    if (req->secure && cred && gn_tls_cred_is_for(cred, host))
+        return true; /* whatever the port: it may have been forwarded */
+    if (!req->from_unix && (port ? port : req->secure ? 443 : 80) != req->local.port)
+        return false;
+    if (gn_http_slice_like(host, "localhost"))
+        return true;
+    struct gn_addr addr = addr_of_host(host);
+    if (addr.family == GN_ADDR_NONE)
+        return false;
+    return gn_addr_is_loopback(&addr) || (!req->from_unix && gn_addr_same_ip(&addr, &req->local));
+}
+
+static bool is_own_origin(const struct gn_exchange_request *req, struct gn_slice origin)
+{
+    const char *scheme = req->secure ? "https://" : "http://";
+    size_t len = strlen(scheme);
+    if (origin.len <= len || !gn_http_slice_like(gn_slice_of(origin.data, len), scheme))
+        return false;
+    struct gn_slice rest = gn_slice_of(origin.data + len, origin.len - len);
+    return gn_slice_eq(rest, req->host);
+}
+
+enum gn_auth_verdict gn_auth_check_site(const struct gn_exchange_request *req, const struct gn_tls_cred *cred)
+{
+    struct gn_slice origin;
+    if (!is_own_host(req, cred, req->host))
+        return GN_AUTH_WRONG_HOST;
+    enum gn_err err = gn_http_headers_one(&origin, req->headers, "origin");
+    if (err == GN_E_NOT_FOUND)
+        return GN_AUTH_PASS;
+    return !err && is_own_origin(req, origin) ? GN_AUTH_PASS : GN_AUTH_WRONG_ORIGIN;
+}
+
+/* ---- token and passes ---- */
+
+void gn_auth_secret(struct gn_auth_secret *out, struct gn_slice token)
+{
+    gn_hash_256(&out->token_hash, token);
+    gn_session_key(&out->pass_key, token);
+}
+
+static struct gn_slice text_after(struct gn_slice text, const char *start)
+{
+    size_t len = strlen(start);
+    if (text.len <= len || !gn_http_slice_like(gn_slice_of(text.data, len), start))
+        return gn_slice_of(NULL, 0);
+    return gn_http_trim(gn_slice_of(text.data + len, text.len - len));
+}
+
+/* Empty: nothing is shown. */
+static struct gn_slice shown_token(const struct gn_exchange_request *req)
+{
+    struct gn_slice value, element;
+    if (gn_http_headers_one(&value, req->headers, "authorization") == GN_OK)
+        return text_after(value, "Bearer ");
+    if (req->tunnel.len > 0 && gn_http_headers_one(&value, req->headers, "sec-websocket-protocol") == GN_OK)
+        while (gn_http_list_next(&element, &value)) {
+            struct gn_slice pass = text_after(element, "ghostnet.pass.");
+            if (pass.len > 0)
+                return pass;
+        }
+    return gn_slice_of(NULL, 0);
+}
+
+static bool has_path_pass(const struct gn_exchange_request *req, const struct gn_id *key, gn_wall_s now)
+{
+    uint8_t pass[GN_SESSION_MAX];
+    size_t len = 0;
+    return (req->method == GN_HTTP_GET || req->method == GN_HTTP_HEAD) &&
+           gn_router_query(pass, &len, sizeof pass, req->query, "pass") == GN_OK &&
+           gn_session_check(key, GN_SESSION_PATH, req->path, gn_slice_of(pass, len), now) == GN_OK;
+}
+
+enum gn_auth_verdict gn_auth_check_right(const struct gn_exchange_request *req, const struct gn_auth_secret *secret,
+                                         gn_wall_s now)
+{
+    const struct gn_slice nothing = gn_slice_of(NULL, 0);
+    struct gn_slice text = shown_token(req);
+    struct gn_id hash;
+    if (text.len == 0)
+        return has_path_pass(req, &secret->pass_key, now) ? GN_AUTH_PASS : GN_AUTH_NO_TOKEN;
+    /* Hashes have one length, so that not even the token's length shows in the time. */
+    gn_hash_256(&hash, text);
+    if (gn_hash_equal(hash.b, secret->token_hash.b, sizeof hash.b) ||
+        gn_session_check(&secret->pass_key, GN_SESSION_SESSION, nothing, text, now) == GN_OK)
+        return GN_AUTH_PASS;
+    return gn_session_check(&secret->pass_key, GN_SESSION_LOGIN, nothing, text, now) ? GN_AUTH_NO_TOKEN
+                                                                                     : GN_AUTH_LOGIN_ONLY;
+}
+
+gn_wall_s gn_auth_last(const struct gn_exchange_request *req, const struct gn_auth_secret *secret, gn_wall_s now)
+{
+    const struct gn_slice nothing = gn_slice_of(NULL, 0);
+    const struct gn_slice text = req->from_unix ? nothing : shown_token(req);
+    const bool is_pass = gn_session_check(&secret->pass_key, GN_SESSION_SESSION, nothing, text, now) == GN_OK ||
+                         gn_session_check(&secret->pass_key, GN_SESSION_LOGIN, nothing, text, now) == GN_OK;
+    const gn_wall_s last = is_pass ? gn_session_last(text) : 0;
+    return last ? last : now + GN_SESSION_LAST_S;
+}

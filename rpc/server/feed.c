@@ -1,0 +1,184 @@
+/* rpc/server/feed.c - numbered messages to one listener, which may be slow. */
+#include "rpc/server/feed.h"
+
+#include "base/check.h"
+#include "rpc/json/json.h"
+#include "rpc/server/state.h"
+#include "rpc/server/task.h"
+#include "transport/ws/uv_ws.h"
+
+#define MESSAGE_MAX 65536U /* from the client */
+
+static enum gn_err write_text(struct gn_rpc_task *t, struct gn_slice line)
+{
+    if (t->feed.ws) /* a message needs no line feed */
+        return gn_uv_ws_send(t->feed.ws, true, gn_slice_of(line.data, line.len - 1), true, true);
+    return gn_exchange_write(t->x, line);
+}
+
+static enum gn_err write_message(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)
+{
+    struct gn_json j;
+    char *text = NULL;
+    size_t len = 0;
+    gn_json_begin(&j);
+    gn_json_set(&j, "seq", gn_json_u64(t->feed.seq));
+    gn_json_set(&j, "type", gn_json_text(type));
+    gn_json_set(&j, "at_ms", gn_json_u64(at_ms));
+    gn_json_set(&j, "data", data);
+    json_t *doc = gn_json_end(&j);
+    enum gn_err err = gn_json_print(&text, &len, doc);
+    if (!err)
+        err = write_text(t, gn_slice_of(text, len));
+    gn_json_free_text(text);
+    json_decref(doc);
+    return err;
+}
+
+/* True when nothing is left untold. */
+static bool report_dropped_events(struct gn_rpc_task *t)
+{
+    struct gn_json j;
+    if (t->feed.dropped == 0)
+        return true;
+    gn_json_begin(&j);
+    gn_json_set(&j, "events", gn_json_u64(t->feed.dropped));
+    if (write_message(t, "dropped", t->feed.dropped_ms, gn_json_end(&j)))
+        return false;
+    t->feed.dropped = 0;
+    return true;
+}
+
+/* The node brings what found no room again, if it can. */
+static bool is_event_repeated(struct gn_rpc_task *t)
+{
+    t->call.full = t->pending && t->call.on_room;
+    return t->call.full;
+}
+
+static void on_room(struct gn_rpc_task *t)
+{
+    if (!report_dropped_events(t) || !t->call.full)
+        return;
+    t->call.full = false;
+    t->call.on_room(&t->call);
+}
+
+void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)
+{
+    enum gn_err err = GN_E_FULL;
+    if (!t->x || !t->feed.open) {
+        json_decref(data);
+        return;
+    }
+    bool told = report_dropped_events(t);
+    t->feed.seq++;
+    if (told)
+        err = write_message(t, type, at_ms, data);
+    else
+        json_decref(data);
+    if (!err)
+        return;
+    if (err == GN_E_FULL && is_event_repeated(t)) {
+        t->feed.seq--;
+        return;
+    }
+    t->feed.dropped++;
+    t->feed.dropped_ms = at_ms;
+}
+
+/* ---- a WebSocket ---- */
+
+static void on_ws_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
+{
+    struct gn_rpc_task *t = gn_uv_ws_app(ws);
+    if (t->feed.on_message)
+        t->feed.on_message(t, message->data);
+}
+
+static void on_ws_room(struct gn_uv_ws *ws)
+{
+    on_room(gn_uv_ws_app(ws));
+}
+
+static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reason)
+{
+    struct gn_rpc_task *t = gn_uv_ws_app(ws);
+    (void)code;
+    (void)reason;
+    t->feed.open = false;
+    t->feed.ws = NULL;
+    gn_rpc_task_closed(t);
+}
+
+static bool open_ws(struct gn_rpc_task *t)
+{
+    static const char *const protocols[] = {GN_RPC_FEED_PROTOCOL, NULL};
+    static const struct gn_uv_ws_handler handler = {
+        .on_message = on_ws_message, .on_room = on_ws_room, .on_close = on_ws_close};
+    const struct gn_uv_ws_config config = {.alloc = t->server->config.alloc,
+                                           .loop = t->server->config.loop,
+                                           .message_max = MESSAGE_MAX,
+                                           .out_max = GN_RPC_FEED_ROOM,
+                                           .terms = {.protocols = protocols}};
+    enum gn_err err = gn_uv_ws_accept(&t->feed.ws, t->x, &config, &handler, t);
+    if (err == GN_E_UNSUPPORTED || err == GN_E_VERSION)
+        gn_rpc_task_fail_as(t, 426, err, "this is a WebSocket, version 13, or lines with Accept: application/x-ndjson");
+    else if (err)
+        gn_rpc_task_fail(t, err, NULL);
+    return err == GN_OK;
+}
+
+/* ---- lines ---- */
+
+static void on_line_room(struct gn_exchange *x)
+{
+    on_room(x->app);
+}
+
+static void on_line_close(struct gn_exchange *x, bool complete)
+{
+    struct gn_rpc_task *t = x->app;
+    (void)complete;
+    t->feed.open = false;
+    gn_rpc_task_closed(t);
+}
+
+static bool open_lines(struct gn_rpc_task *t)
+{
+    static const struct gn_exchange_handler handler = {.on_room = on_line_room, .on_close = on_line_close};
+    enum gn_err err = gn_rpc_task_start_lines(t);
+    if (err) {
+        gn_rpc_task_fail(t, err, NULL);
+        return false;
+    }
+    t->x->handler = &handler;
+    return true;
+}
+
+/* ---- both ---- */
+
+bool gn_rpc_feed_open(struct gn_rpc_task *t, void (*on_message)(struct gn_rpc_task *t, struct gn_slice text))
+{
+    GN_CHECK(!t->feed.open);
+    if (!t->x || t->answered)
+        return false;
+    t->feed.on_message = on_message;
+    bool upgrade = t->x->request.tunnel.len > 0;
+    t->feed.open = !upgrade && t->lines ? open_lines(t) : open_ws(t);
+    if (t->feed.open)
+        t->answered = true; /* nothing but messages may follow */
+    return t->feed.open;
+}
+
+void gn_rpc_feed_end(struct gn_rpc_task *t)
+{
+    if (!t->x || !t->feed.open)
+        return;
+    if (t->feed.ws) {
+        gn_uv_ws_close(t->feed.ws, GN_WS_CODE_GOING_AWAY, "");
+        return;
+    }
+    t->feed.open = false;
+    gn_exchange_end(t->x);
+}

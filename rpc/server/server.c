@@ -1,0 +1,266 @@
+/* rpc/server/server.c - the control API: authority, bodies, dispatch. */
+#include "rpc/server/server.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "rpc/server/auth.h"
+#include "rpc/server/route.h"
+#include "rpc/server/state.h"
+#include "rpc/server/task.h"
+#include "transport/http/server/uv_http_server.h"
+#include "transport/tls/tls_cred.h"
+
+#define CONNECTIONS_MAX 256U
+#define VALUE_BODY_MAX ((size_t)1024 * 1024)
+
+/* ---- bodies ---- */
+
+/* A web form can send other types to any site without asking; these two it cannot. */
+static void take_json(struct gn_rpc_task *t)
+{
+    if (gn_rpc_task_type_is(t, "application/json"))
+        gn_rpc_task_collect(t, GN_RPC_JSON_MAX);
+    else
+        gn_rpc_task_fail_as(t, 415, GN_E_INVALID, "Content-Type must be application/json");
+}
+
+static void take_bytes(struct gn_rpc_task *t)
+{
+    if (!gn_rpc_task_header(t, "content-type") || gn_rpc_task_type_is(t, "application/octet-stream"))
+        gn_rpc_task_collect(t, t->server->config.body_max);
+    else
+        gn_rpc_task_fail_as(t, 415, GN_E_INVALID, "Content-Type must be application/octet-stream");
+}
+
+static void on_body(struct gn_exchange *x, struct gn_slice body)
+{
+    struct gn_rpc_task *t = x->app;
+    if (!t->answered)
+        t->route->begin(t, body.data ? body : gn_slice_of("", 0));
+}
+
+static void on_close(struct gn_exchange *x, bool complete)
+{
+    (void)complete;
+    gn_rpc_task_closed(x->app);
+}
+
+static const struct gn_exchange_handler task_handler = {.on_body = on_body, .on_close = on_close};
+
+/* ---- requests ---- */
+
+static bool check_guard(struct gn_rpc_task *t)
+{
+    const struct gn_exchange_request *req = &t->x->request;
+    enum gn_rpc_right right = t->route ? t->route->right : GN_RPC_RIGHT_TOKEN;
+    enum gn_auth_verdict verdict = gn_auth_check_site(req, t->server->cred);
+    if (verdict == GN_AUTH_PASS && !req->from_unix && right != GN_RPC_RIGHT_NONE)
+        verdict = gn_auth_check_right(req, &t->server->secret, gn_os_clock_wall());
+    t->login_only = verdict == GN_AUTH_LOGIN_ONLY;
+    if (verdict == GN_AUTH_PASS || (t->login_only && right == GN_RPC_RIGHT_LOGIN))
+        return true;
+    t->server->denied++;
+    if (verdict == GN_AUTH_WRONG_HOST)
+        gn_rpc_task_fail_as(t, 421, GN_E_REFUSED, "the Host field does not name this listener");
+    else if (verdict == GN_AUTH_WRONG_ORIGIN)
+        gn_rpc_task_fail_as(t, 403, GN_E_REFUSED, "requests of web pages of other sites are refused");
+    else
+        gn_rpc_task_fail_as(t, 401, GN_E_AUTH, "a bearer token is needed: the line in api.token");
+    return false;
+}
+
+static void no_route(struct gn_rpc_task *t)
+{
+    switch (t->match.status) {
+    case 405:
+        gn_rpc_task_fail_as(t, 405, GN_E_UNSUPPORTED, "this resource does not take that method");
+        return;
+    case 501:
+        gn_rpc_task_fail_as(t, 501, GN_E_UNSUPPORTED, "unknown method");
+        return;
+    case 400:
+        gn_rpc_task_fail(t, GN_E_INVALID, "broken percent-escape in the path");
+        return;
+    case 414:
+        gn_rpc_task_fail_as(t, 414, GN_E_LIMIT, "the path is too long");
+        return;
+    default:
+        gn_rpc_task_fail(t, GN_E_NOT_FOUND, "no such resource");
+        return;
+    }
+}
+
+static bool wants_lines(const struct gn_rpc_task *t)
+{
+    const struct gn_http_header *h = gn_rpc_task_header(t, "accept");
+    return h && gn_http_list_has(h->value, "application/x-ndjson");
+}
+
+static void dispatch_task(struct gn_rpc_task *t)
+{
+    const struct gn_exchange_request *req = &t->x->request;
+    gn_router_find(&t->match, t->server->patterns, t->server->routes_len, req->method, req->path);
+    if (t->match.status == 200)
+        t->route = &t->server->routes[t->match.route->id];
+    if (!check_guard(t)) /* before anything is said about what exists */
+        return;
+    if (!t->route) {
+        no_route(t);
+        return;
+    }
+    t->lines = wants_lines(t);
+    switch (t->route->body) {
+    case GN_RPC_BODY_NONE:
+    case GN_RPC_BODY_OWN:
+        t->route->begin(t, gn_slice_of(NULL, 0));
+        return;
+    case GN_RPC_BODY_JSON:
+        take_json(t);
+        return;
+    case GN_RPC_BODY_BYTES:
+        take_bytes(t);
+        return;
+    }
+}
+
+static const struct gn_exchange_handler *no_memory_handler(void);
+
+static void on_request(struct gn_exchange *x)
+{
+    struct gn_rpc_server *s = x->server_app;
+    struct gn_rpc_task *t = gn_alloc_zeroed(s->config.alloc, 1, sizeof *t);
+    s->requests++;
+    if (!t) {
+        x->handler = no_memory_handler();
+        gn_exchange_respond(x, 503, (struct gn_http_headers){NULL, 0}, gn_slice_of(NULL, 0));
+        return;
+    }
+    t->server = s;
+    t->x = x;
+    x->app = t;
+    x->handler = &task_handler;
+    gn_list_push_back(&s->tasks, &t->node);
+    dispatch_task(t);
+}
+
+static void forget_exchange(struct gn_exchange *x, bool complete)
+{
+    (void)x;
+    (void)complete;
+}
+
+static const struct gn_exchange_handler *no_memory_handler(void)
+{
+    static const struct gn_exchange_handler handler = {.on_close = forget_exchange};
+    return &handler;
+}
+
+/* ---- life ---- */
+
+static bool token_is_good(const char *token)
+{
+    size_t len = strlen(token);
+    if (len < GN_RPC_TOKEN_MIN || len > GN_RPC_TOKEN_MAX)
+        return false;
+    for (size_t i = 0; i < len; i++)
+        if (token[i] <= 0x20 || token[i] >= 0x7f)
+            return false;
+    return true;
+}
+
+/* Whoever watches over the node must not take it for dead because many others use it. */
+static bool is_health_check(const struct gn_exchange_request *r)
+{
+    return gn_http_slice_is(r->path, "/healthz") || gn_http_slice_is(r->path, "/readyz");
+}
+
+static enum gn_err new_http(struct gn_rpc_server *s)
+{
+    const struct gn_uv_http_server_config http = {
+        .alloc = s->config.alloc,
+        .log = s->config.log,
+        .loop = s->config.loop,
+        .server = s->name,
+        .connections_max = s->config.connections_max ? s->config.connections_max : CONNECTIONS_MAX,
+        .idle_timeout_us = s->config.idle_timeout_us,
+        .on_request = on_request,
+        .app = s,
+        .is_urgent = is_health_check,
+    };
+    return gn_uv_http_server_new(&s->http, &http);
+}
+
+enum gn_err gn_rpc_server_new(struct gn_rpc_server **out, const struct gn_rpc_server_config *config)
+{
+    GN_CHECK(config->alloc && config->loop && config->ops);
+    *out = NULL;
+    if (config->token && !token_is_good(config->token))
+        return GN_E_INVALID;
+    struct gn_rpc_server *s = gn_alloc_zeroed(config->alloc, 1, sizeof *s);
+    if (!s)
+        return GN_E_NO_MEMORY;
+    s->config = *config;
+    if (s->config.body_max == 0)
+        s->config.body_max = VALUE_BODY_MAX;
+    if (config->token) /* only hashes of it are kept */
+        gn_auth_secret(&s->secret, gn_slice_str(config->token));
+    s->routes = gn_rpc_routes;
+    s->routes_len = gn_rpc_routes_len;
+    for (unsigned i = 0; i < s->routes_len; i++)
+        s->patterns[i] = (struct gn_route){s->routes[i].method, s->routes[i].pattern, i};
+    s->config.token = config->token ? "" : NULL;
+    (void)snprintf(s->name, sizeof s->name, "ghostnet/%s", config->version ? config->version : "0");
+    s->config.version = NULL;
+    gn_list_init(&s->tasks);
+    enum gn_err err = new_http(s);
+    if (err) {
+        gn_alloc_free(config->alloc, s);
+        return err;
+    }
+    *out = s;
+    return GN_OK;
+}
+
+enum gn_err gn_rpc_server_listen_unix(struct gn_rpc_server *s, const char *path)
+{
+    return gn_uv_http_server_listen_unix(s->http, path);
+}
+
+enum gn_err gn_rpc_server_listen_tcp(struct gn_rpc_server *s, struct gn_addr *bound, const struct gn_addr *addr)
+{
+    if (!s->config.token)
+        return GN_E_INVALID;
+    return gn_uv_http_server_listen_tcp(s->http, bound, addr);
+}
+
+void gn_rpc_server_set_tls(struct gn_rpc_server *s, struct gn_tls_cred *cred)
+{
+    gn_uv_http_server_set_tls(s->http, cred);
+    gn_tls_cred_free(s->cred);
+    s->cred = gn_tls_cred_share(cred);
+}
+
+enum gn_err gn_rpc_server_listen_tls(struct gn_rpc_server *s, struct gn_addr *bound, const struct gn_addr *addr)
+{
+    return s->config.token ? gn_uv_http_server_listen_https(s->http, bound, addr) : GN_E_INVALID;
+}
+
+void gn_rpc_server_drain(struct gn_rpc_server *s, gn_time_us timeout_us, void (*done)(void *data), void *data)
+{
+    GN_LIST_FOR_SAFE (at, after, &s->tasks)
+        gn_rpc_feed_end(GN_CONTAINER_OF(at, struct gn_rpc_task, node)); /* it would not end by itself */
+    gn_uv_http_server_drain(s->http, timeout_us, done, data);
+}
+
+void gn_rpc_server_free(struct gn_rpc_server *s)
+{
+    if (!s)
+        return;
+    GN_CHECK(gn_list_is_empty(&s->tasks)); /* the node has finished every call */
+    gn_uv_http_server_free(s->http);
+    gn_tls_cred_free(s->cred);
+    gn_alloc_free(s->config.alloc, s);
+}

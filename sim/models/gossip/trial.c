@@ -1,0 +1,381 @@
+/* sim/models/gossip/trial.c - the table of scenarios, and the run second by second. */
+#include "sim/models/gossip/trial.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "sim/engine/draw.h"
+
+#define JOIN GN_SECONDS(60)    /* all members come within this time, */
+#define SETTLE GN_SECONDS(90)  /* and have so much to find their places */
+#define AFTER GN_SECONDS(5)    /* the last message, before the end */
+#define HEAL GN_SECONDS(65)    /* after a partition, before the end */
+#define SETTLED GN_SECONDS(10) /* a member that came less than this before a message need not hear it */
+#define MESSAGE_BYTES 64U
+#define TALK GN_SECONDS(20) /* before anything is measured members talk for so long: a tree grows */
+#define NODES_MIN 20U
+#define COPIES_NODES 300U /* of fewer, one link more than a tree has is a share that says nothing */
+#define DURATION_MIN GN_MINUTES(1)
+#define DURATION_MAX GN_HOURS(24 * 7)
+
+const struct gn_gtrial_scenario gn_gtrial_scenarios[] = {
+    {.name = "gossip",
+     .line = "a topic: random members talk, 1 % of them crash each minute: nearly all of them hear all within 2 s",
+     .nodes = 1000,
+     .duration = GN_MINUTES(3),
+     .churn_ppm_per_min = 10000,
+     .within = GN_SECONDS(2),
+     .reach_ppm = 999900,
+     .lowest_ppm = 990000,
+     .copies_ppm = 100000},
+    {.name = "chatter",
+     .line =
+         "a topic in which many talk at once, ten messages a second: still hardly a copy too many, and no member waits",
+     .nodes = 300,
+     .duration = GN_MINUTES(3),
+     .talk_per_s = 10,
+     .churn_ppm_per_min = 10000,
+     .within = GN_SECONDS(2),
+     .reach_ppm = 999900,
+     .lowest_ppm = 990000,
+     .copies_ppm = 100000},
+    {.name = "islands",
+     .line = "a topic in which nothing fails for a long time: no part of it may shuffle itself off the rest",
+     .nodes = 1000,
+     .duration = GN_MINUTES(25),
+     .within = GN_SECONDS(3),
+     .reach_ppm = 1000000,
+     .lowest_ppm = 1000000,
+     .copies_ppm = 100000},
+    {.name = "mass-crash",
+     .line = "80 % of a topic's members crash at once: three keep-alives later the others hear each other again",
+     .nodes = 1000,
+     .duration = GN_MINUTES(2),
+     .crash_percent = 80,
+     .recover = GN_SECONDS(15),
+     .within = GN_SECONDS(2),
+     .reach_ppm = 999000,
+     .lowest_ppm = 950000},
+    {.name = "partition-heal",
+     .line = "a topic in two halves for five minutes: a minute after it is whole all have heard everything",
+     .nodes = 1000,
+     .duration = GN_MINUTES(7),
+     .cut_for = GN_MINUTES(5),
+     .reach_ppm = 1000000,
+     .lowest_ppm = 1000000},
+    {.name = "silencer",
+     .line = "a tenth of a topic's members take part in everything, but pass no message on",
+     .nodes = 1000,
+     .duration = GN_MINUTES(3),
+     .hostile_kind = GN_GNET_SILENCER,
+     .hostile_percent = 10,
+     .within = GN_SECONDS(3),
+     .reach_ppm = 999000,
+     .lowest_ppm = 950000},
+    {.name = "liar",
+     .line = "a tenth of a topic's members change what they pass on, and announce messages that do not exist",
+     .nodes = 1000,
+     .duration = GN_MINUTES(3),
+     .hostile_kind = GN_GNET_MALICIOUS,
+     .hostile_percent = 10,
+     .within = GN_SECONDS(3),
+     .reach_ppm = 999000,
+     .lowest_ppm = 950000},
+    {.name = NULL},
+};
+
+const struct gn_gtrial_scenario *gn_gtrial_find(const char *name)
+{
+    for (const struct gn_gtrial_scenario *s = gn_gtrial_scenarios; s->name; s++)
+        if (strcmp(s->name, name) == 0)
+            return s;
+    return NULL;
+}
+
+struct gn_gtrial {
+    const struct gn_gtrial_scenario *scenario;
+    struct gn_gnet *net;
+    uint32_t nodes, hostile, joined;
+    uint64_t seed, draws;
+    gn_time_us end, begins, last_message, cut_for;
+    gn_time_us broken_at, whole_at; /* GN_TIME_NEVER: not yet */
+    uint64_t churn;                 /* millionths of a member that are due to crash */
+    size_t judged;                  /* messages so far, in order */
+    struct gn_gnet_totals before;   /* when the measured part began */
+    uint64_t reach_sum, hops_sum, last_sum;
+    uint64_t missed; /* by members, of all messages together */
+    struct gn_gtrial_report report;
+};
+
+static uint32_t draw_gossip_below(struct gn_gtrial *t, uint32_t bound)
+{
+    return gn_draw_below(gn_draw(t->seed, 0, GN_DRAW_WORKLOAD, t->draws++), bound);
+}
+
+__attribute__((format(printf, 4, 5))) static void holds(struct gn_gtrial *t, bool claim, const char *invariant,
+                                                        const char *format, ...)
+{
+    char text[GN_SIM_FAILURE_TEXT];
+    va_list args;
+    if (!claim) {
+        va_start(args, format);
+        (void)vsnprintf(text, sizeof text, format, args);
+        va_end(args);
+    }
+    gn_sim_claims_add(&t->report.claims, gn_gnet_now(t->net), claim, invariant, text);
+}
+
+/* ---- Members ---- */
+
+static enum gn_err start_member(struct gn_gtrial *t, uint32_t place)
+{
+    return gn_gnet_start(t->net, place, place < t->hostile ? t->scenario->hostile_kind : GN_GNET_HONEST);
+}
+
+/* In an order that has nothing to do with which members are hostile, nor with the halves of a partition. */
+static enum gn_err join_some(struct gn_gtrial *t, gn_time_us now)
+{
+    uint32_t due = now >= JOIN ? t->nodes : (uint32_t)((uint64_t)t->nodes * now / JOIN) + 1U;
+    enum gn_err err = GN_OK;
+    for (; t->joined < due && !err; t->joined++)
+        err = start_member(t, (uint32_t)((uint64_t)t->joined * 7919U % t->nodes));
+    return err;
+}
+
+static uint32_t honest_one(struct gn_gtrial *t)
+{
+    for (;;) {
+        uint32_t place = draw_gossip_below(t, t->nodes);
+        if (gn_gnet_since(t->net, place) != GN_TIME_NEVER)
+            return place;
+    }
+}
+
+static enum gn_err churn_members(struct gn_gtrial *t)
+{
+    enum gn_err err = GN_OK;
+    t->churn += (uint64_t)t->nodes * t->scenario->churn_ppm_per_min / 60U;
+    for (; t->churn >= 1000000U && !err; t->churn -= 1000000U) {
+        uint32_t place = honest_one(t);
+        gn_gnet_stop(t->net, place);
+        err = start_member(t, place);
+    }
+    return err;
+}
+
+static void cause_fault(struct gn_gtrial *t, gn_time_us now)
+{
+    const struct gn_gtrial_scenario *s = t->scenario;
+    if (t->broken_at == GN_TIME_NEVER && now >= t->begins + (t->end - t->begins) / 8U &&
+        (s->crash_percent > 0 || s->cut_for > 0)) {
+        t->broken_at = now;
+        for (uint32_t i = 0; i < (uint32_t)((uint64_t)t->nodes * s->crash_percent / 100U); i++)
+            gn_gnet_stop(t->net, honest_one(t));
+        if (s->cut_for > 0)
+            gn_gnet_cut(t->net, true);
+    }
+    if (s->cut_for > 0 && t->whole_at == GN_TIME_NEVER && t->broken_at != GN_TIME_NEVER &&
+        now >= t->broken_at + t->cut_for) {
+        t->whole_at = now;
+        gn_gnet_cut(t->net, false);
+    }
+}
+
+/* ---- Messages ---- */
+
+/* Since then, and still is. */
+static bool is_member_since(const struct gn_gtrial *t, uint32_t place, gn_time_us then)
+{
+    gn_time_us since = gn_gnet_since(t->net, place);
+    return since != GN_TIME_NEVER && since <= then;
+}
+
+/* Of those that were there before and still are, how many have it? Fills `missing` with the number of the others. */
+static uint32_t reach_of(const struct gn_gtrial *t, const struct gn_gnet_message *m, uint64_t *missing)
+{
+    uint64_t there = 0, have = 0;
+    for (uint32_t i = 0; i < t->nodes; i++) {
+        if (!is_member_since(t, i, m->at - SETTLED))
+            continue;
+        there++;
+        have += gn_gnet_has(m, i);
+    }
+    *missing = there - have;
+    return there > 0 ? (uint32_t)(have * 1000000U / there) : 1000000U;
+}
+
+/* Is a share of the members as large as it must be? Where not all are demanded, one may be missing, however few there
+ * are: of twelve that is a twelfth. */
+static bool is_reach_enough(uint32_t reach_ppm, uint32_t least_ppm, uint64_t missing)
+{
+    return reach_ppm >= least_ppm || (least_ppm < 1000000U && missing <= 1U);
+}
+
+static void judge_message(struct gn_gtrial *t, const struct gn_gnet_message *m)
+{
+    struct gn_gtrial_report *r = &t->report;
+    bool after_crash = t->scenario->crash_percent > 0;
+    if (m->at < t->begins || !is_member_since(t, m->from, m->at))
+        return;
+    if (after_crash && (t->broken_at == GN_TIME_NEVER || m->at < t->broken_at + t->scenario->recover))
+        return;
+    uint64_t missing;
+    uint32_t reach = reach_of(t, m, &missing);
+    r->messages++;
+    t->reach_sum += reach;
+    t->missed += missing;
+    t->hops_sum += m->hops;
+    t->last_sum += m->last - m->at;
+    r->last_max_us = gn_time_max(r->last_max_us, m->last - m->at);
+    r->reach_min_ppm = r->messages == 1 || reach < r->reach_min_ppm ? reach : r->reach_min_ppm;
+    holds(t, is_reach_enough(reach, t->scenario->lowest_ppm, missing), "gossip.reach",
+          "a message reaches %.2f %% of the members", (double)reach / 1e4);
+}
+
+static void judge_due(struct gn_gtrial *t, bool all)
+{
+    size_t len = 0;
+    const struct gn_gnet_message *m = gn_gnet_messages(t->net, &len);
+    gn_time_us now = gn_gnet_now(t->net), within = t->scenario->within;
+    while (t->judged < len && (all || (within > 0 && now >= m[t->judged].at + within)))
+        judge_message(t, &m[t->judged++]);
+}
+
+/* ---- The run ---- */
+
+enum gn_err gn_gtrial_run(struct gn_gtrial *t)
+{
+    gn_time_us now = gn_gnet_now(t->net);
+    enum gn_err err = join_some(t, now);
+    if (now == t->begins)
+        gn_gnet_totals(t->net, &t->before);
+    if (!err && now >= t->begins && now <= t->last_message) {
+        cause_fault(t, now);
+        err = churn_members(t);
+    }
+    const uint32_t talk = t->scenario->talk_per_s > 0 ? t->scenario->talk_per_s : 1U;
+    for (uint32_t i = 1; i <= talk && !err; i++) {
+        if (now >= t->begins - TALK && now <= t->last_message)
+            err = gn_gnet_publish(t->net, honest_one(t), MESSAGE_BYTES);
+        if (!err)
+            err = gn_gnet_run(t->net, now + GN_SECONDS(1) * i / talk);
+        judge_due(t, false); /* at each step, so that a message has its time and not more */
+    }
+    return err;
+}
+
+enum gn_err gn_gtrial_new(struct gn_gtrial **out, const struct gn_gtrial_options *o)
+{
+    uint32_t nodes = o->nodes > 0 ? o->nodes : o->scenario->nodes;
+    gn_time_us duration = o->duration > 0 ? o->duration : o->scenario->duration;
+    *out = NULL;
+    if (nodes < NODES_MIN || nodes > GN_GNET_PLACES_MAX || duration < DURATION_MIN || duration > DURATION_MAX)
+        return GN_E_INVALID;
+    struct gn_gtrial *t = gn_alloc_zeroed(gn_alloc_default(), 1, sizeof *t);
+    if (!t)
+        return GN_E_NO_MEMORY;
+    t->scenario = o->scenario;
+    t->nodes = nodes;
+    t->hostile = (uint32_t)((uint64_t)nodes * o->scenario->hostile_percent / 100U);
+    t->seed = o->seed;
+    t->begins = JOIN + SETTLE + TALK;
+    t->end = t->begins + duration;
+    t->last_message = t->end - gn_time_max(AFTER, o->scenario->within);
+    t->cut_for = gn_time_min(o->scenario->cut_for, gn_time_max(gn_time_sub(duration / 8U * 7U, HEAL), duration / 8U));
+    t->broken_at = t->whole_at = GN_TIME_NEVER;
+    struct gn_gnet_config config = {.seed = o->seed, .places = nodes, .memory_max = o->memory_max};
+    enum gn_err err = gn_gnet_new(&t->net, &config);
+    if (err) {
+        gn_alloc_free(gn_alloc_default(), t);
+        return err;
+    }
+    *out = t;
+    return GN_OK;
+}
+
+void gn_gtrial_free(struct gn_gtrial *t)
+{
+    if (!t)
+        return;
+    gn_gnet_free(t->net);
+    gn_alloc_free(gn_alloc_default(), t);
+}
+
+bool gn_gtrial_is_over(const struct gn_gtrial *t)
+{
+    return gn_gnet_now(t->net) >= t->end;
+}
+
+gn_time_us gn_gtrial_now(const struct gn_gtrial *t)
+{
+    return gn_gnet_now(t->net);
+}
+
+gn_time_us gn_gtrial_end(const struct gn_gtrial *t)
+{
+    return t->end;
+}
+
+/* ---- Telling ---- */
+
+/* *reached: by the first member; *links: of all. */
+static void count_members(struct gn_gtrial *t, uint32_t *reached, uint32_t *links)
+{
+    struct gn_gtrial_report *r = &t->report;
+    if (gn_gnet_connected(t->net, reached, &r->nodes_up) != GN_OK)
+        *reached = r->nodes_up;
+    r->lopsided = gn_gnet_lopsided(t->net, links);
+    r->neighbours_milli = r->nodes_up > 0 ? (uint32_t)((uint64_t)*links * 1000U / r->nodes_up) : 0;
+}
+
+static void check_end(struct gn_gtrial *t, const struct gn_gnet_totals *totals, uint32_t reached, uint32_t links)
+{
+    const struct gn_gtrial_scenario *s = t->scenario;
+    struct gn_gtrial_report *r = &t->report;
+    for (uint32_t i = 0; i < t->nodes; i++)
+        if (gn_gnet_engine(t->net, i))
+            holds(t, gn_gossip_is_sound(gn_gnet_engine(t->net, i)), "gossip.sound", "member %u does not hold", i);
+    holds(t, reached == r->nodes_up, "gossip.one_piece", "%u of %u members are connected", reached, r->nodes_up);
+    holds(t, (uint64_t)r->lopsided * 50U <= links, "gossip.symmetric", "%u of %u links are known to one side only",
+          r->lopsided, links);
+    holds(t, totals->forged == 0, "gossip.signed", "%u forged messages were delivered", (unsigned)totals->forged);
+    holds(t, totals->twice == 0, "gossip.once", "%u messages were delivered twice", (unsigned)totals->twice);
+    holds(t, is_reach_enough(r->reach_mean_ppm, s->reach_ppm, t->missed), "gossip.reach_mean",
+          "a message reaches %.3f %% of the members", (double)r->reach_mean_ppm / 1e4);
+    holds(t, s->copies_ppm == 0 || t->nodes < COPIES_NODES || r->rmr_ppm <= s->copies_ppm, "gossip.rmr",
+          "%.3f copies too many a delivery", (double)r->rmr_ppm / 1e6);
+}
+
+void gn_gtrial_report(struct gn_gtrial *t, struct gn_gtrial_report *out)
+{
+    struct gn_gtrial_report *r = &t->report;
+    struct gn_gnet_totals totals;
+    uint32_t reached = 0, links = 0;
+    gn_gnet_totals(t->net, &totals);
+    judge_due(t, gn_gtrial_is_over(t));
+    r->scenario = t->scenario->name;
+    r->seed = t->seed;
+    r->nodes = t->nodes;
+    r->virtual_us = gn_gnet_now(t->net);
+    r->events = totals.events;
+    r->trace_hash = gn_gnet_hash(t->net);
+    r->bytes_per_node = gn_gnet_bytes_most(t->net) / t->nodes;
+    r->searches = (uint32_t)totals.searches;
+    r->banned = (uint32_t)totals.banned;
+    if (r->messages > 0) {
+        r->reach_mean_ppm = (uint32_t)(t->reach_sum / r->messages);
+        r->ldh_mean_milli = t->hops_sum * 1000U / r->messages;
+        r->last_mean_us = t->last_sum / r->messages;
+    }
+    uint64_t delivered = totals.delivered - t->before.delivered, copies = totals.duplicates - t->before.duplicates;
+    r->rmr_ppm = delivered > 0 ? (uint32_t)(copies * 1000000U / delivered) : 0;
+    gn_time_us measured = gn_time_sub(r->virtual_us, t->begins) / GN_SECONDS(1);
+    if (measured > 0)
+        r->traffic_bytes_per_node_s = (totals.bytes - t->before.bytes) / measured / t->nodes;
+    count_members(t, &reached, &links);
+    if (gn_gtrial_is_over(t))
+        check_end(t, &totals, reached, links);
+    *out = *r;
+}

@@ -1,0 +1,678 @@
+/* sim/models/traversal/lab.c - nodes, their packets on the way, and their clocks. */
+#include "sim/models/traversal/lab.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "sim/engine/draw.h"
+#include "sim/engine/event_heap.h"
+#include "transport/link/link_paths.h"
+
+#define START GN_SECONDS(100) /* time 0 means "never" in some places */
+#define PING 0x04U            /* stands for the sealed query of a node's probe, and for its answer: */
+#define PONG 0x05U
+#define PING_BYTES 9U
+#define ROUNDS_MAX 64U
+#define PIECE 16384U
+#define RELAYS_MAX 32U /* that a node knows */
+
+enum what { ARRIVES, WAKES };
+
+struct flying {
+    struct gn_addr from, to;
+    uint8_t *bytes;
+    uint32_t len, next_free;
+};
+
+struct node {
+    struct gn_lab *lab;
+    uint32_t number;
+    gn_time_us line;
+    struct gn_sim_nat nat;
+    struct gn_links *links; /* NULL: no node is here */
+    struct gn_traversal_engine *engine;
+    struct gn_addr addr; /* outside */
+    struct gn_id id;
+    gn_time_us wakes_at, sweep_at, tick_at;
+    uint32_t seq;
+    bool awake, pumping, wants_tick;
+    uint8_t record[GN_NAT_CANDIDATES_BYTES_MAX]; /* that every node finds */
+    size_t record_len;
+    gn_time_us published_at; /* the answer to calls->publish is due; GN_TIME_NEVER: none */
+    struct gn_id looked_up;
+    gn_time_us found_at; /* the same of look_up */
+};
+
+struct gn_lab {
+    struct gn_lab_config config;
+    gn_time_us now;
+    struct gn_rng rng;
+    struct node *nodes;
+    uint32_t len;
+    struct gn_event_heap events;
+    struct flying *flying;
+    uint32_t flying_len, flying_cap, free; /* free: number + 1 of the first */
+    uint64_t happened, hash;
+    enum gn_err err;
+};
+
+/* A stream that content is fetched by, on either side. */
+struct fetching {
+    struct node *node;
+    struct gn_link_stream *stream;
+    struct gn_lab_fetch *fetch; /* NULL: the side that gives */
+    uint64_t left;
+};
+
+static void set_lab_error(struct gn_lab *l, enum gn_err err)
+{
+    l->err = l->err ? l->err : err;
+}
+
+/* ---- The network ---- */
+
+static struct gn_addr address_of(uint32_t number)
+{
+    return (struct gn_addr){.family = GN_ADDR_V4,
+                            .ip = {(uint8_t)(20U + number % 100U), (uint8_t)(number >> 8U), (uint8_t)number, 7},
+                            .port = GN_SIM_NAT_PORT};
+}
+
+static struct node *lab_node_at(const struct gn_lab *l, const struct gn_addr *a)
+{
+    const uint32_t number = (uint32_t)a->ip[1] << 8U | a->ip[2];
+
+    return number < l->len && gn_addr_same_ip(a, &l->nodes[number].addr) ? &l->nodes[number] : NULL;
+}
+
+static void push_lab_event(struct gn_lab *l, struct node *from, const struct node *to, gn_time_us at, uint32_t ref)
+{
+    const struct gn_event e = {.at = at, .to = to->number, .from = from->number, .seq = from->seq++, .ref = ref};
+
+    set_lab_error(l, gn_event_heap_push(&l->events, &e));
+}
+
+static bool take_flying_place(struct gn_lab *l, uint32_t *place)
+{
+    if (l->free > 0) {
+        *place = l->free - 1U;
+        l->free = l->flying[*place].next_free;
+        return true;
+    }
+    if (l->flying_len == l->flying_cap) {
+        const uint32_t cap = l->flying_cap > 0 ? 2U * l->flying_cap : 256U;
+        struct flying *grown = gn_alloc_resize(l->config.alloc, l->flying, cap * sizeof *grown);
+
+        if (!grown) {
+            set_lab_error(l, GN_E_NO_MEMORY);
+            return false;
+        }
+        l->flying = grown;
+        l->flying_cap = cap;
+    }
+    *place = l->flying_len++;
+    return true;
+}
+
+/* ttl: a packet that dies on the way has opened its own NAT all the same. */
+static void send_lab_datagram(struct node *n, const struct gn_addr *to, uint8_t ttl, struct gn_slice bytes)
+{
+    struct gn_lab *l = n->lab;
+    struct gn_addr from = n->addr;
+    struct node *there = lab_node_at(l, to);
+    uint32_t place = 0;
+
+    if (!gn_sim_nat_out(&n->nat, &from.port, to, l->now) || ttl > 0 || !there || !take_flying_place(l, &place)) {
+        return;
+    }
+    struct flying *f = &l->flying[place];
+
+    *f = (struct flying){.from = from, .to = *to, .len = (uint32_t)bytes.len};
+    f->bytes = gn_alloc_zeroed(l->config.alloc, 1, bytes.len);
+    if (!f->bytes) {
+        set_lab_error(l, GN_E_NO_MEMORY);
+        return;
+    }
+    memcpy(f->bytes, bytes.data, bytes.len);
+    push_lab_event(l, n, there, gn_time_add(l->now, n->line + there->line), place << 1U | ARRIVES);
+}
+
+/* ---- What the engine needs ---- */
+
+static void arm_node(struct node *n, gn_time_us at)
+{
+    struct gn_lab *l = n->lab;
+
+    at = gn_time_max(at, gn_time_add(l->now, 1));
+    if (at < n->wakes_at) {
+        n->wakes_at = at;
+        push_lab_event(l, n, n, at, WAKES);
+    }
+}
+
+static void on_probe(void *ctx, uint64_t cookie, const struct gn_contact *to)
+{
+    uint8_t bytes[PING_BYTES] = {PING};
+
+    gn_store_u64(bytes + 1, cookie);
+    send_lab_datagram(ctx, &to->addr, 0, gn_slice_of(bytes, sizeof bytes));
+}
+
+static void on_send(void *ctx, const struct gn_addr *to, uint8_t ttl, struct gn_slice datagram)
+{
+    send_lab_datagram(ctx, to, ttl, datagram);
+}
+
+static void on_forward(void *ctx, const struct gn_addr *to, uint64_t token, const struct gn_udp_packet *packet)
+{
+    uint8_t bytes[GN_QUIC_TRAIN_MIN];
+
+    memcpy(bytes, packet->data, packet->len);
+    gn_store_u64(bytes + 1, token);
+    send_lab_datagram(ctx, to, 0, gn_slice_of(bytes, packet->len));
+}
+
+static void on_deliver(void *ctx, const struct gn_udp_packet *packet)
+{
+    const struct node *n = ctx;
+
+    gn_quic_receive(gn_links_quic(n->links), packet, n->lab->now);
+}
+
+static bool is_public(const struct node *n)
+{
+    return n->nat.kind->public && n->nat.kind->lets_in == GN_SIM_NAT_BY_NONE;
+}
+
+/* Some of all, as a routing table has. */
+static size_t on_relays(void *ctx, struct gn_contact *out, size_t cap)
+{
+    const struct node *n = ctx;
+    const struct gn_lab *l = n->lab;
+    size_t len = 0;
+
+    for (uint32_t i = 0; i < l->len && len < cap && len < RELAYS_MAX; i++) {
+        const struct node *other = &l->nodes[(n->number * 7919U + i) % l->len];
+        if (other != n && other->links && is_public(other)) {
+            out[len++] = (struct gn_contact){.id = other->id, .addr = other->addr};
+        }
+    }
+    return len;
+}
+
+static size_t on_addrs(void *ctx, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX])
+{
+    const struct node *n = ctx;
+
+    if (n->nat.kind->public) {
+        *out = n->addr;
+    }
+    return n->nat.kind->public;
+}
+
+static struct gn_addr on_observed(void *ctx)
+{
+    return ((const struct node *)ctx)->addr;
+}
+
+static bool on_is_dialled(void *ctx)
+{
+    return is_public(ctx);
+}
+
+static bool on_look_up(void *ctx, const struct gn_id *peer)
+{
+    struct node *n = ctx;
+
+    if (n->found_at != GN_TIME_NEVER) {
+        return false;
+    }
+    n->looked_up = *peer;
+    n->found_at = gn_time_add(n->lab->now, 4U * n->line); /* there and back, by nodes elsewhere */
+    arm_node(n, n->found_at);
+    return true;
+}
+
+static bool on_publish(void *ctx, struct gn_slice ways)
+{
+    struct node *n = ctx;
+
+    memcpy(n->record, ways.data, ways.len);
+    n->record_len = ways.len;
+    n->published_at = gn_time_add(n->lab->now, 4U * n->line);
+    arm_node(n, n->published_at);
+    return true;
+}
+
+static void on_wake(void *ctx)
+{
+    struct node *n = ctx;
+
+    n->wants_tick = true;
+    arm_node(n, 0);
+}
+
+static const struct gn_traversal_calls calls = {.probe = on_probe,
+                                                .send = on_send,
+                                                .forward = on_forward,
+                                                .deliver = on_deliver,
+                                                .relays = on_relays,
+                                                .addrs = on_addrs,
+                                                .observed = on_observed,
+                                                .is_dialled = on_is_dialled,
+                                                .look_up = on_look_up,
+                                                .publish = on_publish,
+                                                .wake = on_wake};
+
+/* The DHT answers. */
+static void answer_from_dht(struct node *n)
+{
+    struct gn_lab *l = n->lab;
+
+    if (n->published_at <= l->now) {
+        n->published_at = GN_TIME_NEVER;
+        gn_traversal_engine_published(n->engine, GN_OK);
+    }
+    if (n->found_at > l->now) {
+        return;
+    }
+    const struct gn_id peer = n->looked_up;
+
+    n->found_at = GN_TIME_NEVER;
+    for (uint32_t i = 0; i < l->len; i++) {
+        const struct node *other = &l->nodes[i];
+        if (other->record_len > 0 && gn_id_eq(&other->id, &peer)) {
+            gn_traversal_engine_record(n->engine, &peer, gn_slice_of(other->record, other->record_len));
+        }
+    }
+    gn_traversal_engine_record_over(n->engine, &peer);
+}
+
+/* ---- The links ---- */
+
+static gn_time_us now_of(void *ctx)
+{
+    return ((const struct node *)ctx)->lab->now;
+}
+
+static void wake_links(void *ctx)
+{
+    struct node *n = ctx;
+
+    n->awake = true;
+    arm_node(n, 0);
+}
+
+static bool send_trains(struct node *n)
+{
+    uint8_t buf[GN_QUIC_TRAIN_MIN + GN_CIRCUITS_TRAIN_ROOM];
+    struct gn_udp_train train;
+    bool any = false;
+
+    while (gn_quic_send(gn_links_quic(n->links), &train, buf, GN_QUIC_TRAIN_MIN, n->lab->now)) {
+        any = true;
+        if (gn_addr_is_relayed(&train.remote) && !gn_traversal_engine_train(n->engine, &train, buf)) {
+            continue;
+        }
+        for (size_t at = 0; at < train.len; at += train.segment) {
+            const size_t len = train.len - at < train.segment ? train.len - at : train.segment;
+            send_lab_datagram(n, &train.remote, 0, gn_slice_of(buf + at, len));
+        }
+    }
+    return any;
+}
+
+static void pump_node(void *ctx)
+{
+    struct node *n = ctx;
+    struct gn_quic_event ev;
+
+    if (n->pumping) {
+        n->awake = true;
+        return;
+    }
+    n->pumping = true;
+    for (unsigned i = 0; i < ROUNDS_MAX; i++) {
+        bool any = false;
+
+        n->awake = false;
+        while (gn_quic_next_event(gn_links_quic(n->links), &ev)) {
+            gn_links_event(n->links, &ev);
+            any = true;
+        }
+        gn_links_rest(n->links);
+        if (!send_trains(n) && !any && !n->awake) {
+            break;
+        }
+    }
+    n->pumping = false;
+}
+
+static const struct gn_links_driver driver = {.now = now_of, .wake = wake_links, .pump = pump_node};
+
+/* ---- Fetching ---- */
+
+static void write_fetch_pieces(struct fetching *f)
+{
+    static const uint8_t piece[PIECE];
+
+    while (f->left > 0) {
+        const size_t len = f->left < PIECE ? (size_t)f->left : PIECE;
+        if (gn_link_write(f->stream, gn_slice_of(piece, len), len == f->left)) {
+            return;
+        }
+        f->left -= len;
+    }
+}
+
+static void on_room(void *user)
+{
+    struct fetching *f = user;
+
+    if (!f->fetch) {
+        write_fetch_pieces(f);
+    }
+}
+
+static void on_data(void *user, struct gn_slice data, bool fin)
+{
+    struct fetching *f = user;
+    const gn_time_us now = f->node->lab->now;
+
+    gn_link_consume(f->stream, data.len);
+    if (!f->fetch) { /* how much is wanted */
+        f->left = data.len == 8 ? gn_load_u64(data.data) : 0;
+        write_fetch_pieces(f);
+        return;
+    }
+    const struct gn_addr at = gn_link_addr(f->stream);
+
+    f->fetch->got += data.len;
+    f->fetch->first_at = f->fetch->first_at > 0 ? f->fetch->first_at : now;
+    f->fetch->is_direct = !gn_addr_is_relayed(&at);
+    if (f->fetch->direct_at == 0 && f->fetch->is_direct) {
+        f->fetch->direct_at = now;
+    }
+    if (fin) {
+        f->fetch->done_at = now;
+    }
+}
+
+static void on_closed(void *user, enum gn_err err)
+{
+    struct fetching *f = user;
+
+    (void)err;
+    if (f->fetch && f->fetch->done_at == 0) {
+        f->fetch->failed = true;
+    }
+    gn_alloc_free(f->node->lab->config.alloc, f);
+}
+
+static const struct gn_link_stream_ops ops = {.data = on_data, .writable = on_room, .closed = on_closed};
+
+static void *on_accept(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
+                       const struct gn_link_stream_ops **out)
+{
+    struct node *n = owner;
+    struct fetching *f = gn_alloc_zeroed(n->lab->config.alloc, 1, sizeof *f);
+
+    (void)peer;
+    if (f) {
+        *f = (struct fetching){.node = n, .stream = stream};
+        *out = &ops;
+    }
+    return f;
+}
+
+enum gn_err gn_lab_fetch(struct gn_lab *l, struct gn_lab_fetch *fetch, uint32_t number, uint32_t from, uint64_t bytes)
+{
+    struct node *n = &l->nodes[number];
+    struct gn_contact peer = {.id = l->nodes[from].id};
+    struct fetching *f = gn_alloc_zeroed(l->config.alloc, 1, sizeof *f);
+    uint8_t wanted[8];
+
+    if (!f) {
+        return GN_E_NO_MEMORY;
+    }
+    if (l->nodes[from].nat.kind->public) {
+        peer.addr = l->nodes[from].addr; /* as records of providers tell */
+    }
+    *fetch = (struct gn_lab_fetch){.asked_at = l->now};
+    *f = (struct fetching){.node = n, .fetch = fetch};
+    gn_store_u64(wanted, bytes);
+    const enum gn_err err = gn_links_open(n->links, &f->stream, &peer, GN_LINK_FILE, &ops, f);
+
+    if (err) {
+        gn_alloc_free(l->config.alloc, f);
+        return err;
+    }
+    return gn_link_write(f->stream, gn_slice_of(wanted, sizeof wanted), true);
+}
+
+/* ---- Time ---- */
+
+static void rearm_node(struct node *n)
+{
+    gn_time_us next = gn_quic_deadline(gn_links_quic(n->links));
+
+    next = gn_time_min(next, gn_links_len(n->links) > 0 ? n->sweep_at : GN_TIME_NEVER);
+    next = gn_time_min(gn_time_min(next, n->tick_at), gn_time_min(n->published_at, n->found_at));
+    if (next != GN_TIME_NEVER) {
+        arm_node(n, next);
+    }
+}
+
+static void run_due_work(struct node *n)
+{
+    const gn_time_us now = n->lab->now;
+
+    answer_from_dht(n);
+    if (n->sweep_at <= now) {
+        gn_links_sweep(n->links);
+        n->sweep_at = gn_time_add(now, GN_LINKS_SWEEP);
+    }
+    if (n->tick_at <= now || n->wants_tick) {
+        n->wants_tick = false;
+        n->tick_at = gn_traversal_engine_tick(n->engine);
+    }
+    if (gn_quic_deadline(gn_links_quic(n->links)) <= now) {
+        gn_quic_expire(gn_links_quic(n->links), now);
+    }
+}
+
+static void take_ping(struct node *n, const struct flying *f)
+{
+    struct gn_contact from = {.addr = f->from};
+    const struct node *other = lab_node_at(n->lab, &f->from);
+    uint8_t pong[PING_BYTES];
+
+    if (f->bytes[0] == PING) {
+        memcpy(pong, f->bytes, sizeof pong);
+        pong[0] = PONG;
+        send_lab_datagram(n, &f->from, 0, gn_slice_of(pong, sizeof pong));
+    } else if (other) {
+        from.id = other->id;
+        (void)gn_traversal_engine_answered(n->engine, gn_load_u64(f->bytes + 1), &from);
+    }
+}
+
+static void take_packet(struct node *n, const struct flying *f)
+{
+    const struct gn_udp_packet packet = {.local = n->addr, .remote = f->from, .data = f->bytes, .len = f->len};
+    const enum gn_demux_kind kind = gn_demux_classify(NULL, f->bytes, f->len);
+
+    if (f->len == PING_BYTES && (f->bytes[0] == PING || f->bytes[0] == PONG)) {
+        take_ping(n, f);
+    } else if (kind == GN_DEMUX_QUIC) {
+        gn_quic_receive(gn_links_quic(n->links), &packet, n->lab->now);
+    } else {
+        (void)gn_traversal_engine_packet(n->engine, kind, &packet);
+    }
+}
+
+static void take_event(struct gn_lab *l, const struct gn_event *e)
+{
+    struct node *n = &l->nodes[e->to];
+
+    if ((e->ref & 1U) == WAKES) {
+        if (!n->links || e->at != n->wakes_at) {
+            return; /* an earlier one came since */
+        }
+        n->wakes_at = GN_TIME_NEVER;
+        run_due_work(n);
+    } else {
+        const uint32_t place = e->ref >> 1U;
+        struct flying f = l->flying[place];
+
+        l->flying[place].next_free = l->free;
+        l->free = place + 1U;
+        if (n->links && gn_sim_nat_in(&n->nat, &f.from, f.to.port, l->now)) {
+            take_packet(n, &f);
+        }
+        gn_alloc_free(l->config.alloc, f.bytes);
+        if (!n->links) {
+            return;
+        }
+    }
+    pump_node(n);
+    rearm_node(n);
+}
+
+enum gn_err gn_lab_run(struct gn_lab *l, gn_time_us until)
+{
+    while (!l->err && gn_event_heap_first(&l->events) <= until) {
+        const struct gn_event e = gn_event_heap_pop(&l->events);
+
+        l->now = e.at;
+        l->happened++;
+        l->hash = gn_draw_mix(l->hash ^ e.at ^ (uint64_t)e.to << 40U ^ (uint64_t)(e.ref & 1U) << 63U);
+        take_event(l, &e);
+    }
+    l->now = gn_time_max(l->now, until);
+    return l->err;
+}
+
+gn_time_us gn_lab_now(const struct gn_lab *l)
+{
+    return l->now;
+}
+
+uint64_t gn_lab_events(const struct gn_lab *l, uint64_t *hash)
+{
+    *hash = l->hash;
+    return l->happened;
+}
+
+void gn_lab_status(const struct gn_lab *l, uint32_t number, struct gn_traversal_status *out)
+{
+    gn_traversal_engine_status(l->nodes[number].engine, out);
+}
+
+/* ---- Life ---- */
+
+enum gn_err gn_lab_new(struct gn_lab **out, const struct gn_lab_config *config)
+{
+    struct gn_lab *l = gn_alloc_zeroed(config->alloc, 1, sizeof *l);
+
+    *out = l;
+    if (!l) {
+        return GN_E_NO_MEMORY;
+    }
+    l->config = *config;
+    l->now = START;
+    gn_rng_init_test(&l->rng, config->seed, 0);
+    gn_event_heap_init(&l->events, config->alloc);
+    l->nodes = gn_alloc_zeroed(config->alloc, config->nodes, sizeof *l->nodes);
+    if (!l->nodes) {
+        gn_lab_free(l);
+        *out = NULL;
+        return GN_E_NO_MEMORY;
+    }
+    return GN_OK;
+}
+
+enum gn_err gn_lab_start(struct gn_lab *l, uint32_t *number, const struct gn_sim_nat_kind *kind)
+{
+    struct node *n = &l->nodes[l->len];
+    struct gn_links_config links = {.driver = &driver, .ctx = n};
+    struct gn_traversal_engine_config engine = {
+        .alloc = l->config.alloc, .calls = &calls, .ctx = n, .relay_rate = l->config.relay_rate};
+
+    GN_CHECK(l->len < l->config.nodes);
+    if (l->len == l->config.recorded)
+        engine.sink = l->config.sink;
+    *n = (struct node){.lab = l,
+                       .number = l->len,
+                       .addr = address_of(l->len),
+                       .line = GN_MS(1) + gn_rng_below(&l->rng, l->config.line_most),
+                       .wakes_at = GN_TIME_NEVER,
+                       .published_at = GN_TIME_NEVER,
+                       .found_at = GN_TIME_NEVER,
+                       .sweep_at = gn_time_add(l->now, GN_LINKS_SWEEP)};
+    gn_sim_nat_init(&n->nat, kind, l->config.alloc, &l->rng);
+    links.quic.alloc = l->config.alloc;
+    gn_rng_bytes(&l->rng, links.quic.seed, sizeof links.quic.seed);
+    gn_rng_bytes(&l->rng, links.quic.rng_seed, sizeof links.quic.rng_seed);
+    gn_rng_bytes(&l->rng, engine.rng_seed, sizeof engine.rng_seed);
+    enum gn_err err = gn_links_new(&n->links, &links);
+
+    if (err) {
+        return err;
+    }
+    *number = l->len++;
+    n->id = *gn_quic_id(gn_links_quic(n->links));
+    engine.links = n->links;
+    engine.self = n->id;
+    gn_links_serve(n->links, GN_LINK_FILE, on_accept, n);
+    err = gn_traversal_engine_new(&n->engine, &engine);
+    if (!err) {
+        arm_node(n, 0);
+    }
+    return err ? err : l->err;
+}
+
+void gn_lab_stop(struct gn_lab *l, uint32_t number)
+{
+    struct node *n = &l->nodes[number];
+
+    if (n->links) {
+        gn_links_stop(n->links);
+        gn_traversal_engine_free(n->engine);
+        gn_links_free(n->links);
+    }
+    n->links = NULL;
+    n->engine = NULL;
+}
+
+void gn_lab_roam(struct gn_lab *l, uint32_t number)
+{
+    struct node *n = &l->nodes[number];
+    const struct gn_sim_nat_kind *kind = n->nat.kind;
+
+    n->addr.ip[3]++;
+    gn_sim_nat_fini(&n->nat);
+    gn_sim_nat_init(&n->nat, kind, l->config.alloc, &l->rng);
+}
+
+void gn_lab_free(struct gn_lab *l)
+{
+    if (!l) {
+        return;
+    }
+    for (uint32_t i = 0; l->nodes && i < l->len; i++) {
+        gn_lab_stop(l, i);
+        gn_sim_nat_fini(&l->nodes[i].nat);
+    }
+    while (gn_event_heap_first(&l->events) != GN_TIME_NEVER) {
+        const struct gn_event e = gn_event_heap_pop(&l->events);
+        if ((e.ref & 1U) == ARRIVES) {
+            gn_alloc_free(l->config.alloc, l->flying[e.ref >> 1U].bytes);
+        }
+    }
+    gn_event_heap_fini(&l->events);
+    gn_alloc_free(l->config.alloc, l->flying);
+    gn_alloc_free(l->config.alloc, l->nodes);
+    gn_rng_wipe(&l->rng);
+    gn_alloc_free(l->config.alloc, l);
+}

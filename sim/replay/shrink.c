@@ -1,0 +1,417 @@
+/* sim/replay/shrink.c - candidates, from the largest step to the smallest. */
+#include "sim/replay/shrink.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "sim/run/action.h"
+
+#define ROUNDS_MAX 16U
+#define SEEDS 8U            /* other seeds that a plan of */
+#define SEEDS_ENTRIES 60U   /* so many entries is tried with */
+#define KEEP UINT32_MAX     /* no unit */
+#define GAPS_MAX 200U       /* plans with more entries have their times left alone */
+#define SLACK GN_MINUTES(5) /* a smaller plan may take so much longer to fail */
+
+struct work {
+    struct gn_plan *plan; /* the best so far: it fails */
+    struct gn_plan candidate;
+    const struct gn_shrink_oracle *oracle;
+    uint32_t *unit; /* of each entry, in the pass that leaves units out */
+    gn_time_us end; /* of the plan that it began with */
+    uint64_t seed;  /* that things are left out under */
+    bool better;    /* something helped in this round */
+};
+
+/* ---- Candidates ---- */
+
+/* What comes after the failure does not matter: a run up to there is the same without it. */
+static void cut_plan_end(struct gn_plan *p, gn_time_us at)
+{
+    p->head.end = gn_time_min(p->head.end, at);
+    while (p->len > 0 && p->entries[p->len - 1U].at > p->head.end) {
+        p->len--;
+    }
+}
+
+/* Begins a candidate: the same as the best. */
+static enum gn_err copy_best_plan(struct work *w)
+{
+    struct gn_plan *c = &w->candidate;
+
+    c->head = w->plan->head;
+    c->len = 0;
+    for (size_t i = 0; i < w->plan->len; i++) {
+        enum gn_err err = gn_plan_add(c, &w->plan->entries[i]);
+        if (err != GN_OK) {
+            return err;
+        }
+    }
+    return GN_OK;
+}
+
+/* Runs the candidate. *kept: it fails as well and is the best now. */
+static enum gn_err try_candidate(struct work *w, bool *kept)
+{
+    gn_time_us at = 0;
+    enum gn_err err;
+
+    if (!gn_world_net_is_usable(&w->candidate.head.net)) {
+        *kept = false;
+        return GN_OK;
+    }
+    w->candidate.head.end = gn_time_min(w->candidate.head.end + SLACK, w->end);
+    err = w->oracle->fails(w->oracle->ctx, kept, &at, &w->candidate);
+    *kept = *kept && err == GN_OK;
+    if (*kept) {
+        cut_plan_end(&w->candidate, at);
+        w->plan->head = w->candidate.head;
+        w->plan->len = w->candidate.len; /* never longer: no step adds entries */
+        if (w->candidate.len > 0) {
+            memcpy(w->plan->entries, w->candidate.entries, w->candidate.len * sizeof *w->plan->entries);
+        }
+        w->better = true;
+    }
+    return err;
+}
+
+/* ---- Leaving out ---- */
+
+enum pass { PASS_FAULTS, PASS_NODES, PASS_WORK, PASS_STARTS, PASSES };
+
+/* Gives each entry the number of its unit: units are left out as a whole. Returns how many there are. */
+static uint32_t number_units(struct work *w, enum pass pass, uint32_t *unit_of_place)
+{
+    uint32_t units = 0;
+
+    memset(unit_of_place, 0xff, w->plan->head.nodes * sizeof *unit_of_place);
+    for (size_t i = 0; i < w->plan->len; i++) {
+        const struct gn_plan_entry *e = &w->plan->entries[i];
+        const struct gn_action *a = &gn_actions[e->act];
+        bool in_pass = (pass == PASS_FAULTS && a->kind == GN_ACTION_FAULT) ||
+                       (pass == PASS_WORK && a->kind == GN_ACTION_WORK) ||
+                       (pass == PASS_STARTS && a->kind == GN_ACTION_NODE);
+        if (pass == PASS_NODES && !a->worldwide) {
+            uint32_t *unit = &unit_of_place[e->place];
+            *unit = *unit == KEEP ? units++ : *unit;
+            w->unit[i] = *unit;
+        } else {
+            w->unit[i] = in_pass ? units++ : KEEP;
+        }
+    }
+    return units;
+}
+
+/* Leaves out the units from `first` on, `count` of them. *kept: it still fails without, under the seed w->seed; those
+ * behind have moved up. */
+static enum gn_err leave_out_units(struct work *w, bool *kept, uint32_t first, uint32_t count)
+{
+    struct gn_plan *c = &w->candidate;
+    size_t units = 0;
+    enum gn_err err = copy_best_plan(w);
+
+    if (err != GN_OK) {
+        return err;
+    }
+    c->len = 0;
+    for (size_t i = 0; i < w->plan->len; i++) {
+        uint32_t unit = w->unit[i];
+        if (unit == KEEP || unit < first || unit >= first + count) {
+            c->entries[c->len++] = w->plan->entries[i];
+        }
+    }
+    if (c->len == w->plan->len) { /* the end came earlier meanwhile, and took them along */
+        *kept = false;
+        return GN_OK;
+    }
+    size_t was = w->plan->len;
+    c->head.seed = w->seed;
+    err = try_candidate(w, kept);
+    for (size_t i = 0; *kept && i < was; i++) {
+        uint32_t unit = w->unit[i];
+        if (unit == KEEP || unit < first) {
+            w->unit[units++] = unit;
+        } else if (unit >= first + count) {
+            w->unit[units++] = unit - count;
+        }
+    }
+    return err;
+}
+
+static enum gn_err run_shrink_pass(struct work *w, enum pass pass, uint32_t *unit_of_place)
+{
+    uint32_t units = number_units(w, pass, unit_of_place);
+    enum gn_err err = GN_OK;
+
+    for (uint32_t chunk = units; chunk > 0 && err == GN_OK; chunk /= 2U) {
+        for (uint32_t first = 0; first < units && err == GN_OK;) {
+            uint32_t count = chunk < units - first ? chunk : units - first;
+            bool kept = false;
+            err = leave_out_units(w, &kept, first, count);
+            if (kept) {
+                units -= count;
+            } else {
+                first += count;
+            }
+        }
+    }
+    return err;
+}
+
+static enum gn_err leave_everything_out(struct work *w)
+{
+    const struct gn_alloc *alloc = w->plan->alloc;
+    uint32_t *unit_of_place = gn_alloc_zeroed(alloc, w->plan->head.nodes, sizeof *unit_of_place);
+    enum gn_err err = unit_of_place ? GN_OK : GN_E_NO_MEMORY;
+
+    for (unsigned pass = 0; err == GN_OK && pass < PASSES; pass++) {
+        err = run_shrink_pass(w, (enum pass)pass, unit_of_place);
+    }
+    gn_alloc_free(alloc, unit_of_place);
+    return err;
+}
+
+/* What fails by chance fails under another seed with less: ids, distances and losses are others. */
+static enum gn_err other_seeds(struct work *w)
+{
+    enum gn_err err = GN_OK;
+
+    if (w->better || w->plan->len > SEEDS_ENTRIES) {
+        return GN_OK;
+    }
+    for (unsigned i = 1; err == GN_OK && !w->better && i <= SEEDS; i++) {
+        w->seed = w->plan->head.seed + i;
+        err = leave_everything_out(w);
+    }
+    w->seed = w->plan->head.seed;
+    return err;
+}
+
+/* ---- Simplifying ---- */
+
+/* A number that a candidate may have smaller. `set` puts it into the candidate. */
+struct knob {
+    void (*set)(struct gn_plan *candidate, const struct knob *k, uint64_t value);
+    bool of_entry;
+    size_t index; /* of an entry, or a field of the network */
+    unsigned arg;
+    uint64_t value, least;
+};
+
+static void set_net(struct gn_plan *candidate, const struct knob *k, uint64_t value)
+{
+    gn_plan_net_set(&candidate->head.net, &gn_plan_net_fields[k->index], (uint32_t)value);
+}
+
+static void set_arg(struct gn_plan *candidate, const struct knob *k, uint64_t value)
+{
+    candidate->entries[k->index].args[k->arg] = value;
+}
+
+/* All that is at `from` or later comes earlier by `less`. */
+static void shift_plan(struct gn_plan *candidate, gn_time_us from, gn_time_us less)
+{
+    gn_time_us *others[] = {&candidate->head.begin, &candidate->head.work_end, &candidate->head.end};
+
+    for (size_t i = 0; i < candidate->len; i++) {
+        candidate->entries[i].at -= candidate->entries[i].at >= from ? less : 0;
+    }
+    for (size_t i = 0; i < GN_ARRAY_LEN(others); i++) {
+        *others[i] -= *others[i] >= from ? less : 0;
+    }
+}
+
+/* Before an entry. */
+static void set_gap(struct gn_plan *candidate, const struct knob *k, uint64_t value)
+{
+    shift_plan(candidate, candidate->entries[k->index].at, k->value - value);
+}
+
+/* Before the measured part. */
+static void set_begin(struct gn_plan *candidate, const struct knob *k, uint64_t value)
+{
+    shift_plan(candidate, candidate->head.begin, k->value - value);
+}
+
+/* As low as it goes: the least, or halfway there as often as it helps. */
+static enum gn_err lower_knob(struct work *w, struct knob k)
+{
+    uint64_t to = k.least;
+    enum gn_err err = GN_OK;
+
+    while (err == GN_OK && k.value > to) {
+        bool kept = false;
+        err = copy_best_plan(w);
+        if (err == GN_OK) {
+            k.set(&w->candidate, &k, to);
+            err = try_candidate(w, &kept);
+        }
+        if (k.of_entry && k.index >= w->plan->len) {
+            break; /* the end came earlier, and took the entry along */
+        }
+        if (kept) {
+            k.value = to;
+        } else if (to != k.least) {
+            break;
+        }
+        to = k.least + (k.value - k.least) / 2U;
+    }
+    return err;
+}
+
+static enum gn_err calm_network(struct work *w)
+{
+    enum gn_err err = GN_OK;
+
+    for (size_t i = 0; err == GN_OK && gn_plan_net_fields[i].name; i++) {
+        uint64_t value = gn_plan_net_get(&w->plan->head.net, &gn_plan_net_fields[i]);
+        err = lower_knob(w, (struct knob){.set = set_net, .index = i, .value = value});
+    }
+    return err;
+}
+
+static enum gn_err least_arguments(struct work *w)
+{
+    enum gn_err err = GN_OK;
+
+    for (size_t i = 0; err == GN_OK && i < w->plan->len; i++) {
+        for (unsigned arg = 0; err == GN_OK && i < w->plan->len && arg < 2U; arg++) {
+            const struct gn_plan_entry *e = &w->plan->entries[i];
+            const struct gn_action_arg *shape = &gn_actions[e->act].args[arg];
+            if (shape->shape == GN_SHAPE_NUMBER || shape->shape == GN_SHAPE_TIME) {
+                err = lower_knob(
+                    w, (struct knob){
+                           .set = set_arg, .index = i, .arg = arg, .value = e->args[arg], .least = shape->least});
+            }
+        }
+    }
+    return err;
+}
+
+/* The time of the last entry before `t`. */
+static gn_time_us last_entry_before(const struct gn_plan *p, gn_time_us t)
+{
+    gn_time_us last = 0;
+
+    for (size_t i = 0; i < p->len && p->entries[i].at < t; i++) {
+        last = p->entries[i].at;
+    }
+    return last;
+}
+
+/* Whatever waits, waits no longer; the measured part begins between the same entries as before. */
+static enum gn_err close_gaps(struct work *w)
+{
+    const struct gn_plan *p = w->plan;
+    gn_time_us begin = p->head.begin;
+    enum gn_err err = GN_OK;
+
+    if (p->len <= GAPS_MAX && begin <= p->head.end) {
+        err = lower_knob(w, (struct knob){.set = set_begin, .value = begin - last_entry_before(p, begin)});
+    }
+    for (size_t i = 0; err == GN_OK && i < p->len && p->len <= GAPS_MAX; i++) {
+        gn_time_us at = p->entries[i].at, from = last_entry_before(p, at);
+        from = p->head.begin <= at ? gn_time_max(from, p->head.begin) : from;
+        err = lower_knob(w, (struct knob){.set = set_gap, .of_entry = true, .index = i, .value = at - from});
+    }
+    return err;
+}
+
+/* Places 0, 1, 2, ... in the order of their numbers: other ids and other distances, so it often does not help. */
+static enum gn_err renumber_places(struct work *w)
+{
+    const struct gn_alloc *alloc = w->plan->alloc;
+    uint32_t *place = gn_alloc_zeroed(alloc, w->plan->head.nodes, sizeof *place), places = 0;
+    bool kept = false;
+    enum gn_err err = place ? copy_best_plan(w) : GN_E_NO_MEMORY;
+
+    for (size_t i = 0; err == GN_OK && i < w->candidate.len; i++) {
+        place[w->candidate.entries[i].place] = 1;
+    }
+    for (uint32_t i = 0; err == GN_OK && i < w->plan->head.nodes; i++) {
+        place[i] = place[i] != 0 ? places++ : 0;
+    }
+    if (err == GN_OK && places > 0 && places < w->plan->head.nodes) {
+        for (size_t i = 0; i < w->candidate.len; i++) {
+            w->candidate.entries[i].place = place[w->candidate.entries[i].place];
+        }
+        w->candidate.head.nodes = places;
+        err = try_candidate(w, &kept);
+    }
+    gn_alloc_free(alloc, place);
+    return err;
+}
+
+/* No more places than the highest one that is used. */
+static enum gn_err fewer_places(struct work *w)
+{
+    uint32_t highest = 0;
+    bool kept = false;
+    enum gn_err err = copy_best_plan(w);
+
+    for (size_t i = 0; err == GN_OK && i < w->candidate.len; i++) {
+        uint32_t place = w->candidate.entries[i].place;
+        highest = place > highest ? place : highest;
+    }
+    if (err != GN_OK || highest + 1U == w->candidate.head.nodes) {
+        return err;
+    }
+    w->candidate.head.nodes = highest + 1U;
+    return try_candidate(w, &kept);
+}
+
+/* ---- All of it ---- */
+
+static enum gn_err round_of_steps(struct work *w)
+{
+    static enum gn_err (*const steps[])(struct work *) = {
+        leave_everything_out, renumber_places, fewer_places, calm_network, least_arguments, close_gaps, other_seeds};
+    enum gn_err err = GN_OK;
+
+    w->better = false;
+    for (size_t i = 0; err == GN_OK && i < GN_ARRAY_LEN(steps); i++) {
+        err = steps[i](w);
+    }
+    return err;
+}
+
+enum gn_err gn_shrink(struct gn_plan *plan, const struct gn_shrink_oracle *oracle)
+{
+    struct work w = {.plan = plan, .oracle = oracle, .end = plan->head.end, .seed = plan->head.seed};
+    bool fails = false;
+    enum gn_err err;
+
+    gn_plan_init(&w.candidate, plan->alloc);
+    w.unit = gn_alloc_zeroed(plan->alloc, plan->len + 1U, sizeof *w.unit);
+    err = w.unit ? copy_best_plan(&w) : GN_E_NO_MEMORY;
+    if (err == GN_OK) {
+        err = try_candidate(&w, &fails);
+    }
+    if (err == GN_OK && !fails) {
+        err = GN_E_NOT_FOUND;
+    }
+    for (unsigned i = 0; err == GN_OK && i < ROUNDS_MAX && w.better; i++) {
+        err = round_of_steps(&w);
+    }
+    gn_alloc_free(plan->alloc, w.unit);
+    gn_plan_fini(&w.candidate);
+    return err;
+}
+
+bool gn_shrink_is_same(const char *invariant_a, const char *why_a, const char *invariant_b, const char *why_b)
+{
+    const char *digits = "0123456789";
+
+    if (strcmp(invariant_a, invariant_b) != 0) {
+        return false;
+    }
+    while (*why_a != '\0' && *why_b != '\0') {
+        size_t a = strspn(why_a, digits), b = strspn(why_b, digits);
+        if ((a > 0) != (b > 0) || (a == 0 && *why_a != *why_b)) {
+            return false;
+        }
+        why_a += a > 0 ? a : 1U;
+        why_b += b > 0 ? b : 1U;
+    }
+    return *why_a == *why_b;
+}

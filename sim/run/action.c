@@ -1,0 +1,259 @@
+/* sim/run/action.c - the table, and the small functions that stand between a plan's entry and the run. */
+#include "sim/run/action.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "sim/run/state.h"
+
+static const char *const start_words[] = {
+    [GN_START_FRESH] = "fresh",
+    [GN_START_AGAIN] = "again",
+    NULL,
+};
+
+/* The names of gn_plan_net_fields, in their order. */
+static const char *const net_words[] = {
+    "loss",         "duplicate",   "reorder",   "corrupt",    "jitter",     "latency",     "burst-gap",   "burst",
+    "burst-loss",   "up",          "down",      "queue",      "narrow",     "mtu",         "nat-timeout", "nat-rebind",
+    "nat-preserve", "nat-hairpin", "disk-slow", "disk-delay", "disk-error", "disk-forget", "disk-torn",   "disk-spare",
+    "fidelity",     "k",           "alpha",     "replicas",   "slow",       "timeout",     "refresh",     "region1",
+    "region2",      "region3",     "region4",   "region5",    "region6",    NULL};
+
+/* In the order of enum gn_groups_kind, and of enum gn_nat_kind. */
+static const char *const split_words[] = {"islands", "one-way", "flapping", "clogged", "chain", NULL};
+static const char *const hostile_words[] = {"dropper", "eclipse", "poison", "replay", "flood", NULL};
+_Static_assert(sizeof hostile_words / sizeof *hostile_words == GN_ADVERSARY_KINDS + 1U, "a word for each kind");
+
+static const char *const nat_words[] = {"none",    "full-cone", "address", "port", "symmetric",
+                                        "carrier", "blocked",   "open",    NULL};
+static const char *const disk_words[] = {[GN_DISK_FULL] = "full", [GN_DISK_FREE] = "free", NULL};
+
+_Static_assert(sizeof split_words / sizeof *split_words == GN_GROUPS_KINDS + 1U, "a word for each kind");
+_Static_assert(sizeof nat_words / sizeof *nat_words == GN_NAT_KINDS + 1U, "a word for each kind");
+
+static enum gn_err run_start(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    return gn_world_is_up(s->world, e->place) || gn_world_is_hostile(s->world, e->place)
+               ? GN_OK
+               : gn_sim_start(s, e->place, e->word == GN_START_FRESH);
+}
+
+static enum gn_err run_crash(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    if (gn_world_is_up(s->world, e->place)) {
+        gn_sim_crash(s, e->place);
+    }
+    return GN_OK;
+}
+
+static enum gn_err run_leave(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    if (gn_world_is_up(s->world, e->place)) {
+        gn_sim_leave(s, e->place);
+    }
+    return GN_OK;
+}
+
+static enum gn_err run_cut(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    struct gn_groups groups;
+    uint32_t span = (uint32_t)(e->args[1] > 0 ? e->args[1] : GN_SECONDS(1));
+
+    if (e->act == GN_ACTION_SPLIT) {
+        gn_groups_make(&groups, (enum gn_groups_kind)e->word, (unsigned)e->args[0], span, gn_world_now(s->world));
+    } else {
+        gn_groups_make(&groups, GN_GROUPS_ISLANDS, 2, 0, gn_world_now(s->world));
+    }
+    gn_sim_cut(s, e->act == GN_ACTION_HEAL ? NULL : &groups);
+    return GN_OK;
+}
+
+static enum gn_err run_sever(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    struct gn_groups groups;
+    uint32_t other = e->args[1] > 0 ? (uint32_t)e->args[1] - 1U : GN_GROUPS_ALL;
+
+    gn_groups_sever(&groups, (uint32_t)e->args[0] - 1U, other, gn_world_now(s->world));
+    gn_sim_cut(s, &groups);
+    return GN_OK;
+}
+
+static enum gn_err run_nat(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    s->has_nats = true;
+    return gn_world_is_up(s->world, e->place) ? GN_OK : gn_world_set_nat(s->world, e->place, (enum gn_nat_kind)e->word);
+}
+
+static enum gn_err run_clock(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    gn_sim_disturbed(s);
+    gn_sim_op_excuse(s, e->place); /* its timeouts were reckoned by the clock as it was */
+    return e->act == GN_ACTION_DRIFT ? gn_world_drift(s->world, e->place, (int32_t)(int64_t)e->args[0])
+                                     : gn_world_jump(s->world, e->place, (int64_t)e->args[0]);
+}
+
+static enum gn_err run_sleep(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    enum gn_clock_sleep sleep = e->act == GN_ACTION_FREEZE ? GN_CLOCK_FROZEN : GN_CLOCK_SUSPENDED;
+
+    return gn_world_is_up(s->world, e->place) ? gn_sim_sleep(s, e->place, sleep, e->args[0]) : GN_OK;
+}
+
+static enum gn_err run_disk(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    gn_world_set_full(s->world, e->place, e->word == GN_DISK_FULL);
+    return GN_OK;
+}
+
+static enum gn_err run_rot(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    return gn_world_rot(s->world, e->place, e->args[0]);
+}
+
+static enum gn_err run_reseed(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    gn_world_reseed(s->world, e->args[0]);
+    return GN_OK;
+}
+
+/* Near a value that was never put there is nothing to do. */
+static enum gn_err run_hostile(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    bool here = gn_world_is_up(s->world, e->place) || gn_world_is_hostile(s->world, e->place);
+
+    return here ? GN_OK : gn_sim_hostile(s, e->place, (enum gn_adversary_kind)e->word, (uint32_t)e->args[0]);
+}
+
+static enum gn_err run_net(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    const struct gn_plan_net_field *field = &gn_plan_net_fields[e->word];
+    struct gn_world_net net = s->head.net;
+
+    gn_plan_net_set(&net, field, (uint32_t)(e->args[0] < field->most ? e->args[0] : field->most));
+    if (!gn_world_net_is_usable(&net)) { /* no node could live there: passed over */
+        return GN_OK;
+    }
+    s->head.net = net;
+    gn_world_set_net(s->world, &s->head.net);
+    gn_sim_disturbed(s);
+    return GN_OK;
+}
+
+static enum gn_err run_lookup(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    return gn_sim_lookup(s, e->place, e->args[0]);
+}
+
+static enum gn_err run_put(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    return gn_sim_put(s, e->place, (uint32_t)e->args[0], (size_t)e->args[1]);
+}
+
+static enum gn_err run_get(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    return gn_sim_get(s, e->place, (uint32_t)e->args[0]);
+}
+
+static enum gn_err run_read_all(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    (void)e;
+    return gn_sim_read_all(s);
+}
+
+const struct gn_action gn_actions[GN_ACTIONS] = {
+    [GN_ACTION_START] = {"start", "a node begins: a new one, or the last one of the place with what it had saved",
+                         GN_ACTION_NODE, .words = start_words, .run = run_start},
+    [GN_ACTION_CRASH] = {"crash", "the node crashes; no other node is told", GN_ACTION_FAULT, .run = run_crash},
+    [GN_ACTION_CUT] = {"cut", "the network falls into two halves", GN_ACTION_FAULT, .worldwide = true, .run = run_cut},
+    [GN_ACTION_HEAL] = {"heal", "the halves are one again", GN_ACTION_FAULT, .worldwide = true, .run = run_cut},
+    [GN_ACTION_NET] = {"net", "a parameter of all links changes", GN_ACTION_FAULT, .worldwide = true,
+                       .words = net_words, .args = {{"to", GN_SHAPE_NUMBER, 0, UINT32_MAX}}, .run = run_net},
+    [GN_ACTION_LOOKUP] = {"lookup", "a user looks up an id that begins with these 8 bytes", GN_ACTION_WORK,
+                          .args = {{"target", GN_SHAPE_HEX, 0, 0}}, .run = run_lookup},
+    [GN_ACTION_PUT] = {"put", "a user stores a value of so many bytes; values are numbered in the order of time",
+                       GN_ACTION_WORK,
+                       .args = {{"value", GN_SHAPE_NUMBER, 0, UINT32_MAX},
+                                {"bytes", GN_SHAPE_NUMBER, 1, GN_SIM_VALUE_MAX}},
+                       .run = run_put},
+    [GN_ACTION_GET] = {"get", "a user reads a value, if it has been acknowledged", GN_ACTION_WORK,
+                       .args = {{"value", GN_SHAPE_NUMBER, 0, UINT32_MAX}}, .run = run_get},
+    [GN_ACTION_READ_ALL] = {"read-all", "every acknowledged value is read within half a minute", GN_ACTION_WORK,
+                            .worldwide = true, .run = run_read_all},
+    [GN_ACTION_LEAVE] = {"leave", "the node saves its table and ends", GN_ACTION_FAULT, .run = run_leave},
+    [GN_ACTION_SPLIT] = {"split", "the network falls into so many groups of places", GN_ACTION_FAULT, .worldwide = true,
+                         .words = split_words,
+                         .args = {{"groups", GN_SHAPE_NUMBER, 2, GN_GROUPS_MAX},
+                                  {"time", GN_SHAPE_TIME, 0, UINT32_MAX}},
+                         .run = run_cut},
+    [GN_ACTION_NAT] = {"nat", "the place gets a NAT, while no node is there", GN_ACTION_FAULT, .words = nat_words,
+                       .run = run_nat},
+    [GN_ACTION_DRIFT] = {"drift", "the clocks of the place run too fast by so many millionths", GN_ACTION_FAULT,
+                         .args = {{"ppm", GN_SHAPE_SIGNED, 0, GN_CLOCK_DRIFT_MAX}}, .run = run_clock},
+    [GN_ACTION_JUMP] = {"jump", "the wall clock of the place is set forward by so many microseconds", GN_ACTION_FAULT,
+                        .args = {{"us", GN_SHAPE_SIGNED, 0, GN_HOURS(24 * 365)}}, .run = run_clock},
+    [GN_ACTION_FREEZE] = {"freeze", "the node gets no processor time for so long; packets wait", GN_ACTION_FAULT,
+                          .args = {{"for", GN_SHAPE_TIME, 1, GN_HOURS(24 * 14)}}, .run = run_sleep},
+    [GN_ACTION_SUSPEND] = {"suspend", "the machine sleeps for so long; packets to it are lost", GN_ACTION_FAULT,
+                           .args = {{"for", GN_SHAPE_TIME, 1, GN_HOURS(24 * 14)}}, .run = run_sleep},
+    [GN_ACTION_DISK] = {"disk", "the disk of the place is full, or has room again", GN_ACTION_FAULT,
+                        .words = disk_words, .run = run_disk},
+    [GN_ACTION_ROT] = {"rot", "a bit of a stored record turns over; the number decides which", GN_ACTION_FAULT,
+                       .args = {{"draw", GN_SHAPE_HEX, 0, 0}}, .run = run_rot},
+    [GN_ACTION_HOSTILE] = {"hostile", "a hostile node begins, nearer to the value of this number than any honest one",
+                           GN_ACTION_FAULT, .words = hostile_words,
+                           .args = {{"value", GN_SHAPE_NUMBER, 0, GN_SIM_VALUE_NONE}}, .run = run_hostile},
+    [GN_ACTION_SEVER] = {"sever", "a region is cut off from another one, or (0) from all others, and lives on",
+                         GN_ACTION_FAULT, .worldwide = true,
+                         .args = {{"region", GN_SHAPE_NUMBER, 1, GN_REGIONS_MAX},
+                                  {"from", GN_SHAPE_NUMBER, 0, GN_REGIONS_MAX}},
+                         .run = run_sever},
+    [GN_ACTION_RESEED] = {"reseed", "losses, delays and what nodes draw are others from now on", GN_ACTION_FAULT,
+                          .worldwide = true, .args = {{"branch", GN_SHAPE_NUMBER, 0, UINT32_MAX}}, .run = run_reseed},
+};
+
+const struct gn_action *gn_action_find(const char *name, size_t len)
+{
+    for (size_t i = 0; i < GN_ACTIONS; i++) {
+        if (strlen(gn_actions[i].name) == len && memcmp(gn_actions[i].name, name, len) == 0) {
+            return &gn_actions[i];
+        }
+    }
+    return NULL;
+}
+
+enum gn_action_id gn_action_id(const struct gn_action *a)
+{
+    return (enum gn_action_id)(a - gn_actions);
+}
+
+static bool arg_fits(const struct gn_action_arg *arg, uint64_t value)
+{
+    switch (arg->shape) {
+    case GN_SHAPE_NONE:
+        return value == 0;
+    case GN_SHAPE_NUMBER:
+    case GN_SHAPE_TIME:
+        return value >= arg->least && value <= arg->most;
+    case GN_SHAPE_SIGNED:
+        return (value >> 63U ? 0 - value : value) <= arg->most;
+    case GN_SHAPE_HEX:
+        return true;
+    }
+    return false;
+}
+
+bool gn_action_is_valid(const struct gn_plan_entry *e, uint32_t nodes)
+{
+    size_t words = 0;
+
+    if (e->act >= GN_ACTIONS || e->place >= nodes) {
+        return false;
+    }
+    const struct gn_action *a = &gn_actions[e->act];
+    while (a->words && a->words[words]) {
+        words++;
+    }
+    return (a->words ? e->word < words : e->word == 0) && !(a->worldwide && e->place != 0) &&
+           arg_fits(&a->args[0], e->args[0]) && arg_fits(&a->args[1], e->args[1]);
+}

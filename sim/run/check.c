@@ -1,0 +1,314 @@
+/* sim/run/check.c - lookups and tables against the truth.
+ *
+ * Right is a lookup whose first contact is the nearest of the nodes that had joined when it began or when it ended, or
+ * one still nearer that is just joining: it did answer. The asker itself does not count, nor, during a partition, the
+ * other half.
+ */
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/slice.h"
+#include "overlay/kad/table.h"
+#include "sim/run/state.h"
+
+/* ---- Invariants of tables, and how violations are counted and told ---- */
+
+#define ROUND 300U /* seconds in which every table is checked once */
+
+bool gn_sim_holds(struct gn_sim *s, bool claim, const char *invariant, const char *format, ...)
+{
+    char text[GN_SIM_FAILURE_TEXT];
+    va_list args;
+
+    if (!claim) {
+        va_start(args, format);
+        (void)vsnprintf(text, sizeof text, format, args);
+        va_end(args);
+    }
+    gn_sim_claims_add(&s->claims, gn_world_now(s->world) - s->origin, claim, invariant, text);
+    gn_sim_record_claim(s, invariant, claim ? NULL : text);
+    return claim;
+}
+
+/* How often this key has come since the tally began. Places of earlier tallies count as free. */
+static uint32_t count_tally_key(struct gn_sim_tally *t, uint64_t key)
+{
+    uint32_t at = (uint32_t)((key * UINT64_C(0x9e3779b97f4a7c15) >> 32U) % GN_SIM_TALLY);
+
+    while (t->places[at].round == t->round && t->places[at].key != key) {
+        at = (at + 1U) % GN_SIM_TALLY;
+    }
+    if (t->places[at].round != t->round) {
+        t->places[at] = (struct gn_sim_tally_place){.key = key, .round = t->round};
+    }
+    return ++t->places[at].count;
+}
+
+/* Of one address group (/24) a bucket has few, those that wait for a place included. */
+static uint32_t most_alike(struct gn_sim_looker *l, size_t len)
+{
+    uint32_t most = 0;
+
+    l->tally.round++;
+    for (size_t i = 0; i < len; i++) {
+        uint32_t alike = count_tally_key(&l->tally, gn_addr_group(&l->contacts[i]->addr));
+        most = alike > most ? alike : most;
+    }
+    return most;
+}
+
+/* A node that strangers do not reach should have met none. But a node that knew it before it got its NAT goes on
+ * knowing it until it stays silent, and the nodes that it sends something to itself still hear from it when they
+ * ask. */
+static bool is_client(const struct gn_sim *s, const struct gn_contact *c)
+{
+    uint32_t place = s->has_nats ? gn_world_place_at(s->world, &c->addr) : GN_WORLD_PLACES_MAX;
+
+    return place < s->head.nodes && gn_nat_hides(gn_world_nat(s->world, place)) && !s->places[place].was_open;
+}
+
+static void inspect_bucket(const struct gn_sim *s, struct gn_sim_looker *l, struct gn_sim_check *out, uint32_t place,
+                           unsigned bucket)
+{
+    const struct gn_id *self = &gn_world_contact(s->world, place)->id;
+    size_t waiting,
+        len = gn_overlay_contacts(gn_world_overlay(s->world, place), bucket, l->contacts, GN_SIM_PEERS_MAX, &waiting);
+    uint32_t held = (uint32_t)(len - waiting);
+
+    len = len < GN_SIM_PEERS_MAX ? len : GN_SIM_PEERS_MAX;
+    l->tally.round++;
+    for (size_t i = 0; i < len; i++) {
+        const struct gn_contact *c = l->contacts[i];
+        out->twice += count_tally_key(&l->tally, gn_sim_mark(&c->id)) > 1U;
+        out->wrong += bucket != gn_id_common_bits(self, &c->id); /* no node can be in two buckets */
+        out->own += gn_id_eq(self, &c->id);
+        out->clients += is_client(s, c);
+    }
+    out->crowded += held > gn_table_bucket_cap(bucket) ? held - gn_table_bucket_cap(bucket) : 0;
+    uint32_t alike = most_alike(l, len);
+    out->alike = alike > out->alike ? alike : out->alike;
+}
+
+static void inspect_table(const struct gn_sim *s, struct gn_sim_looker *l, struct gn_sim_check *out, uint32_t place)
+{
+    const struct gn_overlay *o = gn_world_overlay(s->world, place);
+
+    for (unsigned i = 0; i < gn_overlay_buckets_len(o); i++) {
+        inspect_bucket(s, l, out, place, i);
+    }
+    out->sound = gn_overlay_is_sound(o);
+}
+
+static uint32_t place_to_check(const struct gn_sim *s, uint32_t i)
+{
+    return (s->check_at + i) % s->head.nodes;
+}
+
+static void inspect_tables(void *ctx, unsigned shard)
+{
+    const struct gn_sim *s = ctx;
+
+    for (uint32_t i = 0; i < s->looks_len; i++) {
+        uint32_t place = place_to_check(s, i);
+        if (gn_world_shard_of(s->world, place) == shard && gn_world_is_up(s->world, place)) {
+            s->looks[i] = (struct gn_sim_check){0};
+            inspect_table(s, &s->lookers[shard], &s->looks[i], place);
+        }
+    }
+}
+
+static void judge_table(struct gn_sim *s, const struct gn_sim_check *l, uint32_t place)
+{
+    (void)gn_sim_holds(s, l->wrong == 0, "table.right_bucket", "node %u: %u contacts in a wrong bucket", place,
+                       l->wrong);
+    (void)gn_sim_holds(s, l->crowded == 0, "table.bucket_size", "node %u: %u contacts more than buckets may have",
+                       place, l->crowded);
+    (void)gn_sim_holds(s, l->own == 0, "table.no_self", "node %u has itself in its table", place);
+    (void)gn_sim_holds(s, l->clients == 0, "table.no_client", "node %u: %u contacts that no node reaches", place,
+                       l->clients);
+    (void)gn_sim_holds(s, l->twice == 0, "table.no_duplicate", "node %u: %u contacts are there twice", place, l->twice);
+    (void)gn_sim_holds(s, l->sound, "table.sound", "node %u: the table or its timers do not hold", place);
+    (void)gn_sim_holds(s, l->alike <= GN_TABLE_BUCKET_PER_GROUP, "table.diversity",
+                       "node %u: %u contacts of one address group in a bucket", place, l->alike);
+}
+
+void gn_sim_check_tables(struct gn_sim *s)
+{
+    gn_world_share(s->world, inspect_tables, s);
+    for (uint32_t i = 0; i < s->looks_len; i++) {
+        uint32_t place = place_to_check(s, i);
+        if (gn_world_is_up(s->world, place)) {
+            judge_table(s, &s->looks[i], place);
+        }
+    }
+    s->check_at = place_to_check(s, s->looks_len);
+}
+
+enum gn_err gn_sim_lookers_new(struct gn_sim *s)
+{
+    s->looks_len = s->head.nodes / ROUND + 1U;
+    s->looks = gn_alloc_zeroed(&s->meter.alloc, s->looks_len, sizeof *s->looks);
+    s->lookers = gn_alloc_zeroed(&s->meter.alloc, gn_world_shards(s->world), sizeof *s->lookers);
+    s->check_at = 1;
+    return s->looks && s->lookers ? GN_OK : GN_E_NO_MEMORY;
+}
+
+uint64_t gn_sim_mark(const struct gn_id *id)
+{
+    uint64_t mark = 0;
+
+    for (size_t i = 0; i < GN_ID_BYTES; i += 8U) {
+        mark ^= gn_load_u64(id->b + i);
+    }
+    return mark;
+}
+
+bool gn_sim_is_calm(const struct gn_sim *s)
+{
+    return s->measuring && !s->cut && s->head.recover != GN_TIME_NEVER &&
+           gn_world_now(s->world) >= gn_time_add(s->calm_from, s->head.recover);
+}
+
+/* Fills out with those nearest to target that `asker` can reach; returns how many, at most cap. */
+static size_t nearest_reachable(struct gn_sim *s, uint32_t *out, size_t cap, uint32_t asker, const struct gn_id *target)
+{
+    uint32_t places[GN_ORACLE_MOST];
+    size_t most = s->cut || cap >= GN_ORACLE_MOST ? GN_ORACLE_MOST : cap + 1U; /* the asker may be among them */
+    size_t found = gn_oracle_nearest(&s->oracle, places, most, target), len = 0;
+
+    for (size_t i = 0; i < found && len < cap; i++) {
+        bool apart =
+            s->cut && (!gn_world_reaches(s->world, places[i], asker) || !gn_world_reaches(s->world, asker, places[i]));
+        if (places[i] != asker && !apart) {
+            out[len++] = places[i];
+        }
+    }
+    return len;
+}
+
+void gn_sim_nearest(struct gn_sim *s, struct gn_id *out, uint32_t asker, const struct gn_id *target)
+{
+    uint32_t place;
+
+    memset(out, 0, sizeof *out);
+    if (nearest_reachable(s, &place, 1, asker, target) == 1) {
+        *out = gn_world_contact(s->world, place)->id;
+    }
+}
+
+static bool is_right(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
+{
+    struct gn_id nearest;
+    size_t at = 0;
+
+    while (at < event->closest_len && gn_adversary_has(s->adversary, &event->closest[at].id)) {
+        at++; /* it lives where it says, so it is rightly named */
+    }
+    if (event->err != GN_OK || at == event->closest_len) {
+        return false;
+    }
+    const struct gn_id *first = &event->closest[at].id;
+    gn_sim_nearest(s, &nearest, op->place, &op->target);
+    return gn_id_eq(first, &op->nearest) || gn_id_is_zero(&nearest) || gn_id_closer(&op->target, first, &nearest) <= 0;
+}
+
+static bool was_asked(const struct gn_sim_op *op, const struct gn_id *id)
+{
+    uint64_t mark = gn_sim_mark(id);
+
+    for (uint32_t i = 0; i < op->asked_len; i++) {
+        if (op->asked[i].mark == mark) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Are the k closest all found? An answer that takes longer than twice the soft timeout is not waited for
+ * (docs/design/dht.md, "Lookups"), so a node may be missing because it was late; never because no node named it.
+ */
+static void check_true_k(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
+{
+    uint32_t places[GN_SIM_K];
+    size_t len = nearest_reachable(s, places, GN_SIM_K, op->place, &op->target), found = 0, late = 0;
+
+    for (size_t i = 0; i < len; i++) {
+        const struct gn_id *id = &gn_world_contact(s->world, places[i])->id;
+        bool there = false;
+        for (size_t j = 0; j < event->closest_len && !there; j++) {
+            there = gn_id_eq(&event->closest[j].id, id);
+        }
+        found += there;
+        late += !there && was_asked(op, id);
+    }
+    s->lookups_exact += found == len;
+    (void)gn_sim_holds(s, found + late == len, "lookup.true_k", "node %u never hears of %zu of the %zu closest nodes",
+                       op->place, len - found - late, len);
+}
+
+void gn_sim_keep_time(struct gn_sim *s, struct gn_sim_times *t, gn_time_us elapsed)
+{
+    if (t->len == t->cap) {
+        size_t cap = t->cap + t->cap / 2U + 1024U;
+        uint32_t *us = gn_alloc_resize(&s->meter.alloc, t->us, cap * sizeof *us);
+        if (!us) {
+            s->err = GN_E_NO_MEMORY;
+            return;
+        }
+        t->us = us;
+        t->cap = cap;
+    }
+    t->us[t->len++] = (uint32_t)gn_time_min(elapsed, UINT32_MAX);
+}
+
+/* Returns at which depth the nearest node was asked; 0: it was not. */
+static unsigned count_hops(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
+{
+    uint64_t mark = event->closest_len > 0 ? gn_sim_mark(&event->closest[0].id) : 0;
+
+    for (uint32_t i = 0; i < op->asked_len; i++) {
+        if (op->asked[i].mark == mark && event->closest_len > 0) {
+            s->hops += op->asked[i].depth;
+            s->hops_of++;
+            return op->asked[i].depth;
+        }
+    }
+    return 0;
+}
+
+/* There was no other node that it could have found, nor is there now. */
+static bool is_alone(struct gn_sim *s, const struct gn_sim_op *op)
+{
+    struct gn_id nearest;
+
+    gn_sim_nearest(s, &nearest, op->place, &op->target);
+    return gn_id_is_zero(&op->nearest) && gn_id_is_zero(&nearest);
+}
+
+void gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
+{
+    bool right = is_right(s, op, event);
+    bool calm = op->strict && gn_sim_is_calm(s);
+
+    if (!op->counted) {
+        return;
+    }
+    if (is_alone(s, op)) {
+        s->lookups_alone++;
+        return;
+    }
+    s->lookups_judged++;
+    s->lookups_succeeded += right;
+    s->lookups_failed += event->err != GN_OK;
+    gn_sim_record_lookup(s, event->elapsed_us, count_hops(s, op, event));
+    gn_sim_keep_time(s, &s->latencies, event->elapsed_us);
+    if (calm) {
+        (void)gn_sim_holds(s, right, "lookup.right", "node %u does not find the node nearest to its target: %s",
+                           op->place, gn_err_text(event->err));
+    }
+    if (calm && s->head.calm) {
+        check_true_k(s, op, event);
+    }
+}

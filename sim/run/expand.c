@@ -1,0 +1,303 @@
+/* sim/run/expand.c - sources of entries, and how those of some seconds are put in order. */
+#include "sim/run/expand.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "sim/engine/draw.h"
+#include "sim/run/action.h"
+#include "sim/run/generate.h"
+
+#define SETTLE GN_MINUTES(2)
+#define SETTLE_WARM GN_SECONDS(29)
+#define TAIL GN_SECONDS(20)         /* operations take at most 10 s */
+#define TAIL_VALUES GN_SECONDS(150) /* every value is read once more, three times if it must be */
+#define WINDOW GN_SECONDS(8)        /* so much is put in order at a time */
+
+/* Where a source is at one place. */
+struct cursor {
+    gn_time_us last; /* of the entry before; the beginning of the run before the first */
+    gn_time_us at;   /* of the next one; GN_TIME_NEVER: there is none */
+    uint32_t number; /* of the next one, from 0 */
+};
+
+/* An entry and what decides between entries of one time and place. */
+struct due {
+    struct gn_plan_entry entry;
+    uint32_t source;
+    uint32_t number;
+};
+
+struct gn_expand {
+    const struct gn_alloc *alloc;
+    struct gn_generator_view view; /* what sources know */
+    struct cursor **cursors;       /* of each source, by place; NULL: it has no more entries */
+    struct due *due;               /* of this window, in order */
+    size_t due_len;
+    size_t due_cap;
+    size_t due_next;
+    gn_time_us window_end;
+    bool filling;    /* the window is not complete */
+    uint32_t values; /* put so far */
+};
+
+/* ---- Putting in order ---- */
+
+static uint32_t places_of(const struct gn_expand *x, size_t source)
+{
+    return gn_generators[source].worldwide ? 1U : x->view.head.nodes;
+}
+
+/* Fills e with the entry that the cursor stands at, and the cursor with its time. */
+static void peek_entry(const struct gn_expand *x, struct cursor *c, struct gn_plan_entry *e, size_t source,
+                       uint32_t place)
+{
+    *e = (struct gn_plan_entry){.at = c->last, .place = place};
+    c->at = gn_generators[source].next(&x->view, e, c->number) && e->at <= x->view.head.end ? e->at : GN_TIME_NEVER;
+}
+
+static enum gn_err add_due_entry(struct gn_expand *x, const struct gn_plan_entry *e, size_t source, uint32_t number)
+{
+    if (x->due_len == x->due_cap) {
+        size_t cap = x->due_cap ? x->due_cap * 2U : 256U;
+        struct due *due = gn_alloc_resize(x->alloc, x->due, cap * sizeof *due);
+        if (!due) {
+            return GN_E_NO_MEMORY;
+        }
+        x->due = due;
+        x->due_cap = cap;
+    }
+    x->due[x->due_len++] = (struct due){.entry = *e, .source = (uint32_t)source, .number = number};
+    return GN_OK;
+}
+
+static int by_time(const void *a, const void *b)
+{
+    const struct due *x = a, *y = b;
+
+    if (x->entry.at != y->entry.at) {
+        return x->entry.at < y->entry.at ? -1 : 1;
+    }
+    if (x->entry.place != y->entry.place) {
+        return x->entry.place < y->entry.place ? -1 : 1;
+    }
+    if (x->source != y->source) {
+        return x->source < y->source ? -1 : 1;
+    }
+    return (x->number > y->number) - (x->number < y->number);
+}
+
+/* Notes what one source has to do at one place before `until`. */
+static enum gn_err gather_entries(struct gn_expand *x, struct cursor *c, size_t source, uint32_t place,
+                                  gn_time_us until)
+{
+    struct gn_plan_entry e;
+    enum gn_err err = GN_OK;
+
+    while (err == GN_OK && c->at < until) {
+        peek_entry(x, c, &e, source, place);
+        err = add_due_entry(x, &e, source, c->number);
+        if (err == GN_OK) {
+            c->last = c->at;
+            c->number++;
+            peek_entry(x, c, &e, source, place);
+        }
+    }
+    return err;
+}
+
+static gn_time_us first_of_all(const struct gn_expand *x)
+{
+    gn_time_us first = GN_TIME_NEVER;
+
+    for (size_t i = 0; i < GN_GENERATORS; i++) {
+        for (uint32_t place = 0; x->cursors[i] && place < places_of(x, i); place++) {
+            first = gn_time_min(first, x->cursors[i][place].at);
+        }
+    }
+    return first;
+}
+
+/* The next window that has entries. NOT_FOUND: there is none. Repeated after NO_MEMORY it goes on where it was. */
+static enum gn_err fill_next_window(struct gn_expand *x)
+{
+    if (!x->filling) {
+        gn_time_us first = first_of_all(x);
+        if (first == GN_TIME_NEVER) {
+            return GN_E_NOT_FOUND;
+        }
+        x->due_len = x->due_next = 0;
+        x->window_end = first + WINDOW;
+        x->filling = true;
+    }
+    for (size_t i = 0; i < GN_GENERATORS; i++) {
+        gn_time_us next = GN_TIME_NEVER;
+        for (uint32_t place = 0; x->cursors[i] && place < places_of(x, i); place++) {
+            enum gn_err err = gather_entries(x, &x->cursors[i][place], i, place, x->window_end);
+            if (err != GN_OK) {
+                return err;
+            }
+            next = gn_time_min(next, x->cursors[i][place].at);
+        }
+        if (next == GN_TIME_NEVER) { /* as the source of joins, when all have begun */
+            gn_alloc_free(x->alloc, x->cursors[i]);
+            x->cursors[i] = NULL;
+        }
+    }
+    qsort(x->due, x->due_len, sizeof *x->due, by_time);
+    x->filling = false;
+    return GN_OK;
+}
+
+/* Numbers values in the order of time. False: there is nothing to read yet, or the place of a trace is not there. */
+static bool number_values(struct gn_expand *x, struct gn_plan_entry *e)
+{
+    if (e->place >= x->view.head.nodes) {
+        return false;
+    }
+    if (e->act == GN_ACTION_PUT) {
+        e->args[0] = x->values++;
+    } else if (e->act == GN_ACTION_GET) {
+        if (x->values == 0) {
+            return false;
+        }
+        e->args[0] = gn_draw_below(e->args[0], x->values);
+    }
+    return true;
+}
+
+enum gn_err gn_expand_next(struct gn_expand *x, struct gn_plan_entry *out)
+{
+    for (;;) {
+        if (x->filling || x->due_next == x->due_len) {
+            enum gn_err err = fill_next_window(x);
+            if (err != GN_OK) {
+                return err;
+            }
+        }
+        *out = x->due[x->due_next++].entry;
+        if (number_values(x, out)) {
+            GN_CHECK(gn_action_is_valid(out, x->view.head.nodes));
+            return GN_OK;
+        }
+    }
+}
+
+/* ---- Life ---- */
+
+void gn_expand_head(struct gn_plan_head *out, const struct gn_scenario *scenario, uint32_t nodes, uint64_t seed,
+                    gn_time_us duration)
+{
+    GN_CHECK(nodes > 0 && duration > 0);
+    *out =
+        (struct gn_plan_head){.seed = seed,
+                              .nodes = nodes,
+                              .begin = gn_generator_join_span(nodes, false) + SETTLE + gn_generator_warm_up(scenario),
+                              .warm_up = gn_generator_warm_up(scenario),
+                              .net = scenario->net,
+                              .recover = scenario->recover,
+                              .calm = scenario->calm,
+                              .keep_tables = gn_generator_keeps_tables(scenario)};
+    (void)snprintf(out->scenario, sizeof out->scenario, "%s", scenario->name);
+    out->work_end = out->begin + duration;
+    out->end = out->work_end + (scenario->put_every > 0 ? TAIL_VALUES : TAIL);
+}
+
+void gn_expand_warm(struct gn_plan_head *head)
+{
+    gn_time_us sooner = head->begin - (gn_generator_join_span(head->nodes, true) + SETTLE_WARM + head->warm_up);
+
+    GN_CHECK(!head->warm);
+    head->warm = true;
+    head->begin -= sooner;
+    head->work_end -= sooner;
+    head->end -= sooner;
+}
+
+/* Only sources that have something to do take memory. */
+static enum gn_err open_source(struct gn_expand *x, size_t source)
+{
+    uint32_t places = places_of(x, source), first = 0;
+    struct gn_plan_entry e;
+    struct cursor c = {0};
+
+    for (; first < places; first++) {
+        peek_entry(x, &c, &e, source, first);
+        if (c.at != GN_TIME_NEVER) {
+            break;
+        }
+    }
+    if (first == places) {
+        return GN_OK;
+    }
+    x->cursors[source] = gn_alloc_zeroed(x->alloc, places, sizeof **x->cursors);
+    if (!x->cursors[source]) {
+        return GN_E_NO_MEMORY;
+    }
+    for (uint32_t place = 0; place < places; place++) {
+        peek_entry(x, &x->cursors[source][place], &e, source, place);
+    }
+    return GN_OK;
+}
+
+enum gn_err gn_expand_new(struct gn_expand **out, const struct gn_plan_head *head, const struct gn_scenario *scenario,
+                          const struct gn_churn_trace *trace, const struct gn_alloc *alloc)
+{
+    struct gn_expand *x = gn_alloc_zeroed(alloc, 1, sizeof *x);
+    enum gn_err err;
+
+    *out = NULL;
+    if (!x) {
+        return GN_E_NO_MEMORY;
+    }
+    *x = (struct gn_expand){.alloc = alloc, .view = {.head = *head, .scenario = scenario, .trace = trace}};
+    x->cursors = gn_alloc_zeroed(alloc, GN_GENERATORS, sizeof *x->cursors);
+    err = x->cursors ? GN_OK : GN_E_NO_MEMORY;
+    for (size_t i = 0; err == GN_OK && i < GN_GENERATORS; i++) {
+        err = open_source(x, i);
+    }
+    if (err != GN_OK) {
+        gn_expand_free(x);
+        return err;
+    }
+    *out = x;
+    return GN_OK;
+}
+
+void gn_expand_free(struct gn_expand *x)
+{
+    if (!x) {
+        return;
+    }
+    const struct gn_alloc *alloc = x->alloc;
+    for (size_t i = 0; x->cursors && i < GN_GENERATORS; i++) {
+        gn_alloc_free(alloc, x->cursors[i]);
+    }
+    gn_alloc_free(alloc, x->cursors);
+    gn_alloc_free(alloc, x->due);
+    gn_alloc_free(alloc, x);
+}
+
+enum gn_err gn_expand_all(struct gn_plan *out, const struct gn_plan_head *head, const struct gn_scenario *scenario,
+                          const struct gn_churn_trace *trace)
+{
+    struct gn_expand *x = NULL;
+    struct gn_plan_entry e;
+    enum gn_err err = gn_expand_new(&x, head, scenario, trace, out->alloc);
+
+    out->head = *head;
+    while (err == GN_OK) {
+        err = gn_expand_next(x, &e);
+        if (err == GN_OK) {
+            err = gn_plan_add(out, &e);
+        }
+    }
+    gn_expand_free(x);
+    if (err != GN_E_NOT_FOUND) {
+        gn_plan_fini(out);
+        return err;
+    }
+    return GN_OK;
+}

@@ -1,0 +1,472 @@
+/* sim/run/generate.c - one small function for each kind of thing that happens. */
+#include "sim/run/generate.h"
+
+#include "base/check.h"
+#include "sim/engine/draw.h"
+#include "sim/run/action.h"
+#include "sim/run/state.h"
+
+#define JOIN_LEAST GN_SECONDS(30)
+#define JOIN_EACH GN_MS(3)
+#define VALUE_MIN 32U
+#define VALUE_SPAN 900U
+#define SEEDS_LEAST 4U /* so many places, and a sixteenth, are reached by every node whatever the scenario says */
+
+/* Counters of draws about faults, by purpose; a place's group of partitions is 0, its crash 1. */
+#define DRAW_CRASH 1U
+#define DRAW_NAT 2U
+#define DRAW_CLOCK 3U
+#define DRAW_FULL 6U
+#define DRAW_CUT 7U /* five */
+#define DRAW_BACK 12U
+#define DRAW_LEAVE 13U
+#define LEAVE_WITHIN 4U                 /* the first quarter of the warm-up */
+#define DRAW_SLEEP (UINT64_C(1) << 33U) /* two streams of 2^33 */
+#define DRAW_ROT (UINT64_C(1) << 35U)
+
+static uint64_t draw_fault(const struct gn_generator_view *v, uint32_t place, uint64_t counter)
+{
+    return gn_draw(v->head.seed, place, GN_DRAW_FAULT, counter);
+}
+
+static gn_time_us plan_time(const struct gn_generator_view *v, const struct gn_scenario_time *t)
+{
+    return v->head.begin + gn_scenario_when(t, v->head.work_end - v->head.begin);
+}
+
+static bool is_chosen(const struct gn_generator_view *v, uint32_t place, uint64_t counter, uint32_t percent)
+{
+    return percent > 0 && gn_draw_below(draw_fault(v, place, counter), 100) < percent;
+}
+
+/* ---- Nodes come and go ---- */
+
+gn_time_us gn_generator_join_span(uint32_t nodes, bool warm)
+{
+    return warm ? GN_SIM_WARM_AT : JOIN_LEAST + nodes * JOIN_EACH;
+}
+
+bool gn_generator_keeps_tables(const struct gn_scenario *s)
+{
+    bool back = s->churn.session.kind != GN_DISTRIBUTION_NEVER && s->churn.fresh_percent < 100;
+
+    return back || s->restart_over > 0 || s->gone_region > 0 || s->trace_file[0] != '\0';
+}
+
+gn_time_us gn_generator_warm_up(const struct gn_scenario *s)
+{
+    gn_time_us by_itself = s->trace_file[0] == '\0' ? gn_churn_warm_up(&s->churn) : 0;
+
+    return by_itself > 0 && s->warm_up != GN_SCENARIO_AUTO ? s->warm_up : by_itself;
+}
+
+/* When nodes begin to come and go. */
+static gn_time_us churn_begins(const struct gn_generator_view *v)
+{
+    return v->head.begin - v->head.warm_up;
+}
+
+/* How many nodes cluster around each key, and how many keys there is place for. */
+static uint32_t cluster_size(const struct gn_generator_view *v)
+{
+    return v->scenario->sybils < v->head.nodes / 3U ? v->scenario->sybils : v->head.nodes / 3U;
+}
+
+static uint32_t count_clusters(const struct gn_generator_view *v)
+{
+    uint32_t each = cluster_size(v), most = each > 0 ? v->head.nodes / 3U / each : 0;
+
+    return v->scenario->sybil_keys < most ? v->scenario->sybil_keys : most;
+}
+
+/* The first place of hostile nodes: those that cluster come first, then those with random ids. */
+static uint32_t hostile_from(const struct gn_generator_view *v)
+{
+    uint64_t share = (uint64_t)v->head.nodes * v->scenario->hostile_percent / 100U;
+
+    return v->head.nodes - (uint32_t)share - cluster_size(v) * count_clusters(v);
+}
+
+static bool next_hostile(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    uint32_t from = hostile_from(v), each = cluster_size(v), clustered = each * count_clusters(v);
+
+    if (number > 0 || e->place < from) {
+        return false;
+    }
+    e->at = plan_time(v, &v->scenario->hostile_at);
+    e->act = GN_ACTION_HOSTILE;
+    e->word = (uint16_t)v->scenario->hostile_kind;
+    e->args[0] = e->place - from < clustered ? (e->place - from) / each : GN_SIM_VALUE_NONE;
+    return true;
+}
+
+/* When the first node of a place begins. */
+static gn_time_us first_start(const struct gn_generator_view *v, uint32_t place)
+{
+    const struct gn_scenario *s = v->scenario;
+    uint32_t cluster = (uint32_t)((uint64_t)v->head.nodes * s->cluster_percent / 100U), there = v->head.nodes - cluster;
+
+    if (place >= there) {
+        return plan_time(v, &s->cluster_at) + s->cluster_over * (place - there) / cluster;
+    }
+    return gn_generator_join_span(v->head.nodes, v->head.warm) * place / v->head.nodes;
+}
+
+static void end_life(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t life)
+{
+    bool graceful = gn_churn_is_graceful(&v->scenario->churn, v->head.seed, e->place, life);
+
+    e->act = graceful ? GN_ACTION_LEAVE : GN_ACTION_CRASH;
+}
+
+/* ---- Regions ---- */
+
+static bool is_in_region(const struct gn_generator_view *v, uint32_t place, uint32_t number)
+{
+    return number > 0 && gn_regions_of(v->head.net.regions, v->head.seed, place) + 1U == number;
+}
+
+#define BACK_WITHIN GN_MINUTES(1) /* when there is power again */
+
+static gn_time_us region_is_back(const struct gn_generator_view *v, uint32_t place)
+{
+    return plan_time(v, &v->scenario->gone_at) + v->scenario->gone_for +
+           gn_draw_below(draw_fault(v, place, DRAW_BACK), (uint32_t)BACK_WITHIN);
+}
+
+static bool next_region_gone(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    e->at = number == 0 ? plan_time(v, &v->scenario->gone_at) : region_is_back(v, e->place);
+    e->act = number == 0 ? GN_ACTION_CRASH : GN_ACTION_START;
+    e->word = number == 0 ? 0 : GN_START_AGAIN;
+    return number <= 1 && v->scenario->gone_for > 0 && e->place < hostile_from(v) &&
+           is_in_region(v, e->place, v->scenario->gone_region);
+}
+
+/* No node can begin where there is no power. */
+static gn_time_us when_power_is_back(const struct gn_generator_view *v, uint32_t place, gn_time_us at)
+{
+    const struct gn_scenario *s = v->scenario;
+    gn_time_us gone = s->gone_region > 0 ? plan_time(v, &s->gone_at) : GN_TIME_NEVER;
+
+    return at >= gone && at < gone + s->gone_for && is_in_region(v, place, s->gone_region) ? region_is_back(v, place)
+                                                                                           : at;
+}
+
+static bool next_region_severed(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    const struct gn_scenario *s = v->scenario;
+
+    e->at = plan_time(v, &s->severed_at) + (number == 0 ? 0 : s->severed_for);
+    e->act = number == 0 ? GN_ACTION_SEVER : GN_ACTION_HEAL;
+    e->args[0] = number == 0 ? s->severed_region : 0;
+    e->args[1] = number == 0 ? s->severed_from : 0;
+    return number <= 1 && s->severed_region > 0 && s->severed_for > 0;
+}
+
+/* In the steady state some places are empty: their nodes leave in the first part of the warm-up. Fills e with the end
+ * of the first session, or with the return after it. False: the place is in neither. */
+static bool end_first_turn(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    gn_time_us from = churn_begins(v), soon = v->head.warm_up / LEAVE_WITHIN;
+    struct gn_churn_turn turn;
+
+    if (v->head.warm_up == 0 || number > 2U || first_start(v, e->place) >= from) {
+        return false;
+    }
+    gn_churn_steady(&turn, &v->scenario->churn, v->head.seed, e->place);
+    bool stays = turn.up || turn.left <= soon; /* or is back so soon that it need not have left */
+    if (number == 2U && !stays) {
+        e->at = gn_time_add(from, turn.left);
+    } else if (number == 1U && turn.up) {
+        e->at = gn_time_add(from, turn.left);
+    } else if (number == 1U && !stays) {
+        e->at = from + gn_draw_below(draw_fault(v, e->place, DRAW_LEAVE), (uint32_t)(soon / GN_MS(1)) + 1U) * GN_MS(1);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+/* A node joins, leaves when its session is over, and a node comes back. Churn begins with the warm-up, or the measured
+ * part; a session that begins before it lasts at least until then. */
+static bool next_life(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    const struct gn_churn *c = &v->scenario->churn;
+    uint32_t life = (number + 1U) / 2U;
+
+    if (e->place >= hostile_from(v)) {
+        return false;
+    }
+    if (number == 0) {
+        e->at = first_start(v, e->place);
+        e->act = GN_ACTION_START;
+        e->word = GN_START_FRESH;
+        return true;
+    }
+    if (v->trace) {
+        return false;
+    }
+    bool known = end_first_turn(v, e, number);
+    if (number % 2U == 1U) {
+        gn_time_us from = gn_time_max(e->at, churn_begins(v));
+        e->at = known ? e->at : gn_time_add(from, gn_churn_session(c, v->head.seed, e->place, life));
+        end_life(v, e, life);
+    } else {
+        e->at = known ? e->at : gn_time_add(e->at, gn_churn_offline(c, v->head.seed, e->place, life, e->at));
+        e->at = when_power_is_back(v, e->place, e->at);
+        e->act = GN_ACTION_START;
+        e->word = gn_churn_is_fresh(c, v->head.seed, e->place, life) ? GN_START_FRESH : GN_START_AGAIN;
+    }
+    return e->at != GN_TIME_NEVER;
+}
+
+static bool next_trace(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    if (!v->trace || number >= v->trace->len) {
+        return false;
+    }
+    const struct gn_churn_step *step = &v->trace->steps[number];
+    bool starts = step->act == GN_CHURN_UP || step->act == GN_CHURN_NEW;
+    e->at = v->head.begin + step->at;
+    e->place = step->place;
+    e->act = starts ? GN_ACTION_START : step->act == GN_CHURN_CRASH ? GN_ACTION_CRASH : GN_ACTION_LEAVE;
+    e->word = step->act == GN_CHURN_UP ? GN_START_AGAIN : 0;
+    return e->at < v->head.work_end;
+}
+
+static bool next_mass_crash(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    e->at = plan_time(v, &v->scenario->crash_at);
+    e->act = GN_ACTION_CRASH;
+    return number == 0 && is_chosen(v, e->place, DRAW_CRASH, v->scenario->crash_percent);
+}
+
+static bool next_restart(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    const struct gn_scenario *s = v->scenario;
+
+    if (number == 0) {
+        e->at = plan_time(v, &s->restart_at) + s->restart_over / v->head.nodes * e->place;
+        end_life(v, e, UINT32_MAX);
+    } else {
+        e->at += s->restart_down;
+        e->act = GN_ACTION_START;
+        e->word = GN_START_AGAIN;
+    }
+    return s->restart_over > 0 && number <= 1;
+}
+
+/* ---- What fails ---- */
+
+static bool next_nat(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    uint32_t x = gn_draw_below(draw_fault(v, e->place, DRAW_NAT), 100), seeds = v->head.nodes / 16U;
+
+    e->at = 0;
+    e->act = GN_ACTION_NAT;
+    if (number > 0 || e->place < (seeds > SEEDS_LEAST ? seeds : SEEDS_LEAST)) {
+        return false;
+    }
+    for (uint32_t kind = GN_NAT_NONE + 1U; kind < GN_NAT_KINDS; kind++) {
+        uint32_t percent = v->scenario->nat_percent[kind];
+        if (x < percent) {
+            e->word = (uint16_t)kind;
+            return true;
+        }
+        x -= percent;
+    }
+    return false;
+}
+
+/* As likely between one and two minutes as between three and six hours. */
+static gn_time_us varied_span(const struct gn_generator_view *v, gn_time_us most)
+{
+    gn_time_us span = GN_MINUTES(1);
+    uint32_t doublings = 1;
+
+    while (span << doublings < most) {
+        doublings++;
+    }
+    span <<= gn_draw_below(draw_fault(v, 0, DRAW_CUT), doublings);
+    span += span / 1000U * gn_draw_below(draw_fault(v, 0, DRAW_CUT + 1U), 1000);
+    return gn_time_min(span, most);
+}
+
+static void vary_split(const struct gn_generator_view *v, struct gn_plan_entry *e)
+{
+    static const uint16_t kinds[] = {GN_GROUPS_ISLANDS, GN_GROUPS_ONE_WAY, GN_GROUPS_CLOGGED};
+
+    e->act = GN_ACTION_SPLIT;
+    e->word = kinds[gn_draw_below(draw_fault(v, 0, DRAW_CUT + 2U), sizeof kinds / sizeof kinds[0])];
+    e->args[0] = 2U + gn_draw_below(draw_fault(v, 0, DRAW_CUT + 3U), GN_GROUPS_MAX - 1U);
+    e->args[1] = e->word == GN_GROUPS_CLOGGED ? GN_SECONDS(2U + gn_draw_below(draw_fault(v, 0, DRAW_CUT + 4U), 9)) : 0;
+}
+
+static bool next_cut(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    const struct gn_scenario *s = v->scenario;
+    gn_time_us duration = v->head.work_end - v->head.begin;
+    gn_time_us most =
+        gn_time_min(s->cut_for, s->cut_varies ? duration / 4U * 3U : duration / 4U); /* it is seen to heal */
+
+    e->at = plan_time(v, &s->cut_at) + (number == 0 ? 0 : s->cut_varies ? varied_span(v, most) : most);
+    if (number == 1) {
+        e->act = GN_ACTION_HEAL;
+    } else if (s->cut_varies) {
+        vary_split(v, e);
+    } else if (s->cut_kind == GN_GROUPS_ISLANDS && s->cut_groups == 2) {
+        e->act = GN_ACTION_CUT;
+    } else {
+        e->act = GN_ACTION_SPLIT;
+        e->word = (uint16_t)s->cut_kind;
+        e->args[0] = s->cut_groups;
+        e->args[1] = s->cut_time;
+    }
+    return number <= 1 && s->cut_for > 0;
+}
+
+/* -most .. most, as two's complement */
+static uint64_t either_way(uint64_t draw, uint64_t most)
+{
+    return (uint64_t)((int64_t)gn_draw_below(draw, (uint32_t)(2U * most + 1U)) - (int64_t)most);
+}
+
+static bool next_drift(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    const struct gn_scenario *s = v->scenario;
+
+    e->at = v->head.begin;
+    e->act = GN_ACTION_DRIFT;
+    e->args[0] = either_way(draw_fault(v, e->place, DRAW_CLOCK + 1U), s->drift_ppm);
+    return number == 0 && s->drift_ppm > 0 && is_chosen(v, e->place, DRAW_CLOCK, s->clock_percent);
+}
+
+static bool next_jump(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    const struct gn_scenario *s = v->scenario;
+
+    e->at = plan_time(v, &s->clock_at);
+    e->act = GN_ACTION_JUMP;
+    e->args[0] = either_way(draw_fault(v, e->place, DRAW_CLOCK + 2U), s->jump / GN_SECONDS(1)) * GN_SECONDS(1);
+    return number == 0 && s->jump > 0 && is_chosen(v, e->place, DRAW_CLOCK, s->clock_percent);
+}
+
+static bool next_sleep(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number, gn_time_us every,
+                       gn_time_us span)
+{
+    uint64_t counter = DRAW_SLEEP * (e->act == GN_ACTION_FREEZE ? 1U : 2U) + number;
+
+    e->at = gn_time_max(e->at + (number > 0 ? span : 0), v->head.begin) +
+            gn_draw_exponential(draw_fault(v, e->place, counter), every);
+    e->args[0] = span;
+    return every > 0 && span > 0 && e->at + span < v->head.work_end;
+}
+
+static bool next_freeze(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    e->act = GN_ACTION_FREEZE;
+    return next_sleep(v, e, number, v->scenario->freeze_every, v->scenario->freeze_for);
+}
+
+static bool next_suspend(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    e->act = GN_ACTION_SUSPEND;
+    return next_sleep(v, e, number, v->scenario->suspend_every, v->scenario->suspend_for);
+}
+
+static bool next_full(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    const struct gn_scenario *s = v->scenario;
+
+    e->at = plan_time(v, &s->full_at) + (number == 1 ? s->full_for : 0);
+    e->act = GN_ACTION_DISK;
+    e->word = number == 0 ? GN_DISK_FULL : GN_DISK_FREE;
+    return number <= 1 && s->full_for > 0 && is_chosen(v, e->place, DRAW_FULL, s->full_percent);
+}
+
+static bool next_rot(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    gn_time_us every = v->scenario->rot_every;
+    uint64_t draw = draw_fault(v, e->place, DRAW_ROT + number);
+
+    e->at = gn_time_max(e->at, v->head.begin) + gn_draw_exponential(draw, every);
+    e->act = GN_ACTION_ROT;
+    e->args[0] = gn_draw_mix(draw);
+    return every > 0 && e->at < v->head.work_end;
+}
+
+/* ---- What users do ---- */
+
+/* Random numbers of what users do: a stream for each action, so that adding one leaves the others as they are. */
+static uint64_t draw_work(const struct gn_generator_view *v, const struct gn_plan_entry *e, uint32_t number,
+                          unsigned which)
+{
+    uint64_t counter = ((uint64_t)e->act + 1U) << 48U | (uint64_t)number << 4U | which;
+
+    return gn_draw(v->head.seed, e->place, GN_DRAW_WORKLOAD, counter);
+}
+
+/* Users come at random, independent of each other: the times between are exponentially distributed. Lookups keep tables
+ * fresh, and so begin with the warm-up. */
+static bool next_work(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number, gn_time_us every)
+{
+    e->at = gn_time_max(e->at, e->act == GN_ACTION_LOOKUP ? churn_begins(v) : v->head.begin) +
+            gn_draw_exponential(draw_work(v, e, number, 0), every);
+    return every > 0 && e->at < v->head.work_end;
+}
+
+static bool next_lookup(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    e->act = GN_ACTION_LOOKUP;
+    e->args[0] = draw_work(v, e, number, 1);
+    return next_work(v, e, number, v->scenario->lookup_every);
+}
+
+/* One in 16 is so large that it travels on a stream. */
+static bool next_put(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    e->act = GN_ACTION_PUT;
+    e->args[1] = (draw_work(v, e, number, 1) & 15U) == 0
+                     ? GN_SIM_VALUE_MAX
+                     : VALUE_MIN + gn_draw_below(draw_work(v, e, number, 2), VALUE_SPAN);
+    return next_work(v, e, number, v->scenario->put_every);
+}
+
+/* Which value is decided when it is known how many there are (sim/run/expand.c). */
+static bool next_get(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    e->act = GN_ACTION_GET;
+    e->args[0] = draw_work(v, e, number, 1);
+    return next_work(v, e, number, v->scenario->get_every);
+}
+
+static bool next_read_all(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    e->at = v->head.work_end;
+    e->act = GN_ACTION_READ_ALL;
+    return number == 0 && v->scenario->put_every > 0;
+}
+
+const struct gn_generator gn_generators[GN_GENERATORS] = {
+    {.next = next_nat},
+    {.next = next_life},
+    {.next = next_mass_crash},
+    {.next = next_trace, .worldwide = true},
+    {.next = next_restart},
+    {.next = next_cut, .worldwide = true},
+    {.next = next_drift},
+    {.next = next_jump},
+    {.next = next_freeze},
+    {.next = next_suspend},
+    {.next = next_full},
+    {.next = next_rot},
+    {.next = next_lookup},
+    {.next = next_put},
+    {.next = next_get},
+    {.next = next_read_all, .worldwide = true},
+    {.next = next_hostile},
+    {.next = next_region_gone},
+    {.next = next_region_severed, .worldwide = true},
+};

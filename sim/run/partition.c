@@ -1,0 +1,98 @@
+/* sim/run/partition.c - after a partition: how soon is it one network again, and what does that cost?
+ *
+ * It is one when every node knows the node nearest to itself: on that lookups and values depend, and after a split the
+ * nearest one is as likely as not from another part. A node that has come or returned just now does not count.
+ */
+#include "sim/run/state.h"
+
+#define WITHIN GN_MINUTES(10)
+#define SETTLED GN_MINUTES(2)
+#define TABLES 2048U /* of more nodes every n-th is looked at */
+#define MISSING_PERCENT 1U
+
+static bool is_settled(const struct gn_sim *s, uint32_t place)
+{
+    return s->places[place].listed && s->places[place].since + SETTLED <= gn_world_now(s->world);
+}
+
+static bool knows_place(struct gn_sim *s, uint32_t place, uint32_t other)
+{
+    const struct gn_overlay *o = gn_world_overlay(s->world, place);
+    const struct gn_id *id = &gn_world_contact(s->world, other)->id;
+    unsigned bucket = gn_id_common_bits(&gn_world_contact(s->world, place)->id, id);
+    size_t len = bucket < gn_overlay_buckets_len(o) ? gn_sim_peers(s, place, bucket) : 0;
+
+    for (size_t i = 0; i < len; i++) {
+        if (gn_id_eq(&s->lookers[0].peers[i].contact.id, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool knows_nearest(struct gn_sim *s, uint32_t place)
+{
+    uint32_t near[2];
+    size_t len = gn_oracle_nearest(&s->oracle, near, 2, &gn_world_contact(s->world, place)->id);
+    uint32_t other = len > 0 && near[0] != place ? near[0] : near[len > 1];
+
+    return len < 2 || !is_settled(s, other) || knows_place(s, place, other);
+}
+
+/* Counts the settled nodes, and gives how many of them lack their nearest one. */
+static uint32_t count_apart(struct gn_sim *s, uint32_t *settled)
+{
+    uint32_t step = s->head.nodes / TABLES + 1U, apart = 0;
+
+    *settled = 0;
+    for (uint32_t i = 0; i < s->head.nodes; i += step) {
+        if (is_settled(s, i)) {
+            ++*settled;
+            apart += !knows_nearest(s, i);
+        }
+    }
+    return apart;
+}
+
+static uint64_t bytes_so_far(const struct gn_sim *s)
+{
+    struct gn_world_totals totals;
+
+    gn_world_totals(s->world, &totals);
+    return totals.bytes;
+}
+
+void gn_sim_whole_begins(struct gn_sim *s, bool cut)
+{
+    s->mending = !cut && s->cut;
+    if (s->mending) {
+        s->healed_at = gn_world_now(s->world);
+        s->healed_bytes = bytes_so_far(s);
+        s->heals.ended++;
+    }
+}
+
+void gn_sim_whole_tick(struct gn_sim *s)
+{
+    gn_time_us took = s->mending ? gn_world_now(s->world) - s->healed_at : 0;
+    uint32_t settled;
+
+    if (!s->mending) {
+        return;
+    }
+    uint32_t apart = count_apart(s, &settled);
+    bool whole = apart * 100U <= settled * MISSING_PERCENT;
+    if (!whole && took < WITHIN) {
+        return;
+    }
+    s->mending = false;
+    (void)gn_sim_holds(s, whole, "network.whole",
+                       "%u of %u nodes do not know the node nearest to them %u s after the partition", apart, settled,
+                       (unsigned)(took / GN_SECONDS(1)));
+    if (whole && s->joined > 0) {
+        uint64_t each = (bytes_so_far(s) - s->healed_bytes) / s->joined;
+        s->heals.whole++;
+        s->heals.most_us = gn_time_max(s->heals.most_us, took);
+        s->heals.bytes = each > s->heals.bytes ? each : s->heals.bytes;
+    }
+}

@@ -1,0 +1,274 @@
+/* sim/run/sim.c - the beginning and the end of a run, the plan that it follows, and what alarms are for. */
+#include "sim/run/sim.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "sim/engine/draw.h"
+#include "sim/run/action.h"
+#include "sim/run/state.h"
+#include "sim/world/latency.h"
+
+#define STORE_US GN_MS(2)
+
+static enum gn_err on_tick(struct gn_sim *s)
+{
+    gn_time_us now = gn_world_now(s->world);
+
+    gn_sim_op_overdue(s);
+    gn_sim_check_tables(s);
+    gn_sim_whole_tick(s);
+    if (s->head.net.fidelity != GN_WORLD_MODEL) {
+        uint64_t forged = gn_world_forged(s->world);
+        (void)gn_sim_holds(s, forged == 0, "seal.refuses", "%u damaged datagrams were opened", (unsigned)forged);
+    }
+    gn_sim_record_tick(s);
+    return gn_sim_alarm(s, now + GN_SECONDS(1), 0, GN_SIM_TICK, 0); /* also behind the end: nothing may depend on it */
+}
+
+static enum gn_err dispatch_sim_alarm(struct gn_sim *s, uint32_t place, enum gn_sim_what what, uint32_t argument)
+{
+    switch (what) {
+    case GN_SIM_AGAIN:
+        return gn_sim_again(s, place, argument);
+    case GN_SIM_WARM:
+        return gn_sim_warm(s);
+    case GN_SIM_BEGIN:
+        gn_sim_begin(s);
+        return GN_OK;
+    case GN_SIM_TICK:
+        return on_tick(s);
+    case GN_SIM_WAKE:
+        return gn_sim_wake(s, place, argument);
+    case GN_SIM_RECHECK:
+        return gn_sim_recheck(s, argument);
+    }
+    return GN_E_INVALID;
+}
+
+static enum gn_err on_alarm(void *ctx, uint32_t place, uint32_t what)
+{
+    struct gn_sim *s = ctx;
+    enum gn_err err = dispatch_sim_alarm(s, place, (enum gn_sim_what)(what & ((1U << GN_SIM_WHAT_BITS) - 1U)),
+                                         what >> GN_SIM_WHAT_BITS);
+
+    return err != GN_OK ? err : s->err;
+}
+
+/* ---- Beginning ---- */
+
+/* Fills s->entry with the next entry of the plan. */
+static enum gn_err next_entry(struct gn_sim *s)
+{
+    enum gn_err err = GN_OK;
+
+    if (!s->plan) {
+        err = gn_expand_next(s->expand, &s->entry);
+    } else if (s->plan_next < s->plan->len) {
+        s->entry = s->plan->entries[s->plan_next++];
+    } else {
+        err = GN_E_NOT_FOUND;
+    }
+    if (err == GN_E_NOT_FOUND) {
+        s->entry = (struct gn_plan_entry){.at = GN_TIME_NEVER};
+        return GN_OK;
+    }
+    return err;
+}
+
+enum gn_err gn_sim_head(struct gn_plan_head *out, const struct gn_sim_options *o)
+{
+    uint32_t nodes = o->nodes;
+    gn_time_us duration = o->duration;
+
+    if (o->plan) {
+        *out = o->plan->head;
+        return GN_OK;
+    }
+    nodes = nodes > 0 ? nodes : o->scenario->nodes;
+    duration = duration > 0 ? duration : o->scenario->duration;
+    if (nodes < GN_SIM_NODES_MIN || nodes > GN_WORLD_PLACES_MAX || duration < GN_SIM_DURATION_MIN ||
+        duration > GN_SIM_DURATION_MAX) {
+        return GN_E_INVALID;
+    }
+    gn_expand_head(out, o->scenario, nodes, o->seed, duration);
+    if (o->warm) {
+        gn_expand_warm(out);
+    }
+    return GN_OK;
+}
+
+static void on_hostile(void *ctx, uint32_t place, const struct gn_input *in)
+{
+    struct gn_sim *s = ctx;
+
+    gn_adversary_step(s->adversary, place, in);
+}
+
+/* Hostile nodes know of each other, and so cannot be in several shards. */
+static bool may_be_hostile(const struct gn_sim_options *o)
+{
+    bool found = false;
+
+    if (!o->plan) {
+        return o->scenario->hostile_percent > 0 || o->scenario->sybils > 0;
+    }
+    for (size_t i = 0; i < o->plan->len && !found; i++) {
+        found = o->plan->entries[i].act == GN_ACTION_HOSTILE;
+    }
+    return found;
+}
+
+static enum gn_err build_sim(struct gn_sim *s, const struct gn_sim_options *o)
+{
+    struct gn_world_config config = {.seed = s->head.seed,
+                                     .places = s->head.nodes,
+                                     .net = s->head.net,
+                                     .matrix = o->matrix,
+                                     .store_us = STORE_US,
+                                     .age = s->head.warm ? GN_SIM_GROWN_AGE : 0,
+                                     .keep_tables = s->head.keep_tables,
+                                     .threads = may_be_hostile(o) ? NULL : o->threads,
+                                     .meter = &s->meter,
+                                     .one_count = true};
+    struct gn_world_hooks hooks = {
+        .ctx = s, .watch = o->watch, .op = gn_sim_on_op, .alarm = on_alarm, .hostile = on_hostile, .hostile_ctx = s};
+    gn_sim_record_begin(s, &hooks);
+    enum gn_err err = GN_E_INVALID;
+
+    if (!gn_world_net_is_usable(&s->head.net)) {
+        return err;
+    }
+    if (s->head.net.latency != GN_LATENCY_MATRIX || o->matrix) {
+        err = gn_world_new(&s->world, &config, &hooks);
+    }
+
+    if (err == GN_OK) {
+        err = gn_adversary_new(&s->adversary, &s->meter.alloc, s->world, &s->oracle, s->head.seed);
+    }
+    s->plan = o->plan;
+    if (err == GN_OK && !s->plan) {
+        err = gn_expand_new(&s->expand, &s->head, o->scenario, o->trace, &s->meter.alloc);
+    }
+    if (err == GN_OK) {
+        s->places = gn_alloc_zeroed(&s->meter.alloc, s->head.nodes, sizeof *s->places);
+        err = s->places ? gn_sim_lookers_new(s) : GN_E_NO_MEMORY;
+    }
+    return err == GN_OK ? next_entry(s) : err;
+}
+
+static enum gn_err set_clocks(struct gn_sim *s)
+{
+    enum gn_err err;
+
+    s->origin = gn_world_now(s->world);
+    s->end = s->origin + s->head.end;
+    err = gn_sim_alarm(s, s->origin + s->head.begin, 0, GN_SIM_BEGIN, 0);
+    if (err == GN_OK && s->head.warm) {
+        err = gn_sim_alarm(s, s->origin + GN_SIM_WARM_AT, 0, GN_SIM_WARM, 0);
+    }
+    return err == GN_OK ? gn_sim_alarm(s, s->origin + GN_SECONDS(1), 0, GN_SIM_TICK, 0) : err;
+}
+
+enum gn_err gn_sim_new(struct gn_sim **out, const struct gn_sim_options *options)
+{
+    struct gn_sim *s = gn_alloc_zeroed(gn_alloc_default(), 1, sizeof *s);
+    enum gn_err err;
+
+    *out = NULL;
+    if (!s) {
+        return GN_E_NO_MEMORY;
+    }
+    s->actions = gn_actions;
+    gn_meter_init(&s->meter, options->memory_max);
+    gn_oracle_init(&s->oracle, &s->meter.alloc);
+    s->recorder = options->recorder;
+    err = gn_sim_head(&s->head, options);
+    if (err == GN_OK) {
+        err = build_sim(s, options);
+    }
+    if (err == GN_OK) {
+        err = set_clocks(s);
+    }
+    if (err != GN_OK) {
+        gn_sim_free(s);
+        return err;
+    }
+    *out = s;
+    return GN_OK;
+}
+
+void gn_sim_free(struct gn_sim *s)
+{
+    if (!s) {
+        return;
+    }
+    gn_world_free(s->world);
+    gn_expand_free(s->expand);
+    for (uint32_t i = 0; i < s->ops_len; i++) {
+        gn_alloc_free(&s->meter.alloc, s->ops[i]->asked);
+        gn_alloc_free(&s->meter.alloc, s->ops[i]);
+    }
+    gn_alloc_free(&s->meter.alloc, s->ops);
+    gn_alloc_free(&s->meter.alloc, s->values);
+    gn_alloc_free(&s->meter.alloc, s->latencies.us);
+    gn_alloc_free(&s->meter.alloc, s->reads.us);
+    gn_alloc_free(&s->meter.alloc, s->looks);
+    gn_alloc_free(&s->meter.alloc, s->lookers);
+    gn_alloc_free(&s->meter.alloc, s->places);
+    gn_adversary_free(s->adversary);
+    gn_oracle_fini(&s->oracle);
+    GN_CHECK(s->meter.bytes == 0);
+    gn_alloc_free(gn_alloc_default(), s);
+}
+
+/* ---- Running ---- */
+
+/* What the world does at the time of an entry comes before the entry, and what follows from one entry comes before the
+ * next, so that a run is the same however it is cut. */
+enum gn_err gn_sim_run(struct gn_sim *s, gn_time_us until)
+{
+    enum gn_err err = GN_OK;
+
+    until = gn_time_min(until, s->head.end);
+    while (err == GN_OK && s->entry.at <= until) {
+        err = gn_world_run(s->world, s->origin + s->entry.at);
+        if (err == GN_OK) {
+            gn_sim_record_entry(s, &s->entry);
+            err = gn_actions[s->entry.act].run(s, &s->entry);
+            gn_world_tell_entry(s->world, s->entry.place, s->entry.act);
+        }
+        if (err == GN_OK) {
+            err = s->err != GN_OK ? s->err : next_entry(s);
+        }
+    }
+    if (err == GN_OK) {
+        err = gn_world_run(s->world, s->origin + until);
+    }
+    return err != GN_OK ? err : s->err;
+}
+
+unsigned gn_sim_shards(const struct gn_sim *s)
+{
+    return gn_world_shards(s->world);
+}
+
+gn_time_us gn_sim_begins(const struct gn_sim *s)
+{
+    return s->head.begin;
+}
+
+uint64_t gn_sim_events(const struct gn_sim *s)
+{
+    return gn_world_events(s->world);
+}
+
+gn_time_us gn_sim_end(const struct gn_sim *s)
+{
+    return s->end - s->origin;
+}
+
+bool gn_sim_is_over(const struct gn_sim *s)
+{
+    return gn_world_now(s->world) >= s->end;
+}

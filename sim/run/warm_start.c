@@ -1,0 +1,151 @@
+/* sim/run/warm_start.c - a network that has grown before the run: each node knows those that its buckets would have
+ * found.
+ *
+ * From each range of ids that a bucket stands for, as many nodes as it holds, spread over the range: what lookups and
+ * the choice by prefix leave in a table after some hours. Measured round-trip times are those of the links.
+ */
+#include "base/prefetch.h"
+#include "base/slice.h"
+#include "overlay/kad/table.h"
+#include "sim/engine/draw.h"
+#include "sim/run/state.h"
+
+/* A contact that is silent for so long is asked, each at a moment of its own between that and 1.4 times as much. */
+#define SILENT GN_MINUTES(10)
+#define SILENT_CALM GN_MINUTES(40) /* where no node goes */
+_Static_assert(SILENT_CALM * 14U / 10U < GN_SIM_GROWN_AGE, "the world is old enough");
+
+#define GROUP 16U /* as many as gn_book_expect takes */
+#define TRIES 4U  /* nodes with a short way are kept rather than others */
+
+struct warmth {
+    struct gn_sim *s;
+    struct gn_oracle all;
+    struct gn_contact *contacts; /* by place: a shard cannot look into another one */
+    bool calm;
+};
+
+/* Of some from entries[first..end), the one with the shortest way. */
+static uint32_t pick_near(const struct warmth *w, uint32_t place, size_t first, size_t end)
+{
+    gn_time_us best = GN_TIME_NEVER;
+    uint32_t near = 0;
+
+    for (unsigned i = 0; i < TRIES && i < end - first; i++) {
+        size_t at = first + gn_draw_below(gn_sim_draw(w->s, place), (uint32_t)(end - first));
+        uint32_t other = w->all.entries[at].place;
+        gn_time_us way = gn_world_distance(w->s->world, place, other);
+        if (way < best) {
+            best = way;
+            near = other;
+        }
+    }
+    return near;
+}
+
+/* Nodes that are introduced together: each of them is three waits for memory, one behind the other. */
+struct group {
+    size_t len;
+    uint32_t others[GROUP];
+    gn_time_us ago[GROUP];
+};
+
+static void introduce_group(const struct warmth *w, uint32_t place, struct group *g)
+{
+    struct gn_contact contacts[GROUP];
+
+    for (size_t i = 0; i < g->len; i++) {
+        contacts[i] = w->contacts[g->others[i]];
+    }
+    gn_world_expect(w->s->world, place, contacts, g->len);
+    for (size_t i = 0; i < g->len; i++) {
+        gn_world_introduce(w->s->world, place, g->others[i], &contacts[i], g->ago[i]);
+    }
+    g->len = 0;
+}
+
+/* Introduces nodes from entries[first..end). */
+static void fill_bucket(const struct warmth *w, uint32_t place, unsigned bucket, size_t first, size_t end)
+{
+    size_t size = end - first, cap = gn_table_bucket_cap(bucket), count = size < cap ? size : cap;
+    gn_time_us silent = w->calm ? SILENT_CALM : SILENT;
+    struct group g = {.len = 0};
+
+    for (size_t i = 0; i < count; i++) { /* one from each of `count` equal parts */
+        size_t from = size * i / count, to = size * (i + 1U) / count;
+        uint32_t other = pick_near(w, place, first + from, first + to);
+        gn_time_us asked = silent + gn_draw_below(gn_sim_draw(w->s, place), (uint32_t)(silent * 4U / 10U));
+        gn_prefetch(&w->contacts[other], sizeof w->contacts[other]);
+        g.others[g.len] = other;
+        g.ago[g.len++] = gn_draw_below(gn_sim_draw(w->s, place), (uint32_t)asked);
+        if (g.len == GROUP || i + 1U == count) {
+            introduce_group(w, place, &g);
+        }
+    }
+}
+
+static void fill_table(const struct warmth *w, uint32_t place)
+{
+    uint64_t head = gn_load_u64(w->contacts[place].id.b);
+    size_t first, end;
+
+    for (unsigned bucket = 0; bucket < 64U; bucket++) {
+        uint64_t other = head ^ UINT64_C(1) << (63U - bucket); /* the bit in which its nodes differ from us */
+        gn_oracle_range(&w->all, &first, &end, other, bucket + 1U);
+        fill_bucket(w, place, bucket, first, end);
+        gn_oracle_range(&w->all, &first, &end, head, bucket + 1U);
+        if (end - first <= 1U) {
+            return; /* no node but itself is nearer */
+        }
+    }
+}
+
+static void fill_tables(void *ctx, unsigned shard)
+{
+    const struct warmth *w = ctx;
+    const struct gn_world *world = w->s->world;
+
+    for (uint32_t i = 0; i < w->s->head.nodes; i++) {
+        if (gn_world_shard_of(world, i) == shard && gn_world_is_up(world, i)) {
+            fill_table(w, i);
+            gn_world_warm_start(w->s->world, i, w->calm);
+        }
+    }
+}
+
+static enum gn_err list_all(struct warmth *w)
+{
+    const struct gn_world *world = w->s->world;
+    enum gn_err err = w->contacts ? GN_OK : GN_E_NO_MEMORY;
+
+    gn_oracle_cluster_begins(&w->all);
+    for (uint32_t i = 0; err == GN_OK && i < w->s->head.nodes; i++) {
+        w->contacts[i] = *gn_world_contact(world, i);
+        if (gn_world_is_up(world, i) && gn_overlay_is_server(gn_world_overlay(world, i))) {
+            err = gn_oracle_add(&w->all, &w->contacts[i].id, i);
+        }
+    }
+    gn_oracle_cluster_ends(&w->all);
+    return err;
+}
+
+enum gn_err gn_sim_warm(struct gn_sim *s)
+{
+    struct warmth w = {.s = s,
+                       .contacts = gn_alloc_zeroed(&s->meter.alloc, s->head.nodes, sizeof *w.contacts),
+                       .calm = s->head.warm_up == 0};
+
+    gn_oracle_init(&w.all, &s->meter.alloc);
+    enum gn_err err = list_all(&w);
+    if (err == GN_OK) {
+        gn_world_share(s->world, fill_tables, &w);
+    }
+    gn_oracle_cluster_begins(&s->oracle);
+    for (uint32_t i = 0; err == GN_OK && i < s->head.nodes; i++) {
+        err = gn_world_is_up(s->world, i) ? gn_sim_grown(s, i) : GN_OK;
+    }
+    gn_oracle_cluster_ends(&s->oracle);
+    gn_oracle_fini(&w.all);
+    gn_alloc_free(&s->meter.alloc, w.contacts);
+    return err;
+}

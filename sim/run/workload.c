@@ -1,0 +1,772 @@
+/* sim/run/workload.c - nodes come, leave, crash and are cut off; what their users do. */
+#include <string.h>
+
+#include "base/check.h"
+#include "base/slice.h"
+#include "overlay/msg/record.h"
+#include "sim/engine/draw.h"
+#include "sim/run/state.h"
+
+/* ---- Operations that were given to nodes, and what the nodes tell about them ---- */
+
+#define TIMEOUT GN_SECONDS(10) /* the overlay's own, when none is asked for */
+#define OVERDUE GN_SECONDS(1)
+
+static bool grow_ops(struct gn_sim *s)
+{
+    uint32_t cap = s->ops_cap ? s->ops_cap * 2U : 64U;
+    struct gn_sim_op **ops = gn_alloc_resize(&s->meter.alloc, s->ops, cap * sizeof(struct gn_sim_op *));
+
+    if (!ops) {
+        return false;
+    }
+    s->ops = ops;
+    s->ops_cap = cap;
+    return true;
+}
+
+struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uint32_t place, gn_time_us timeout)
+{
+    struct gn_sim_op *op;
+
+    if (s->op_free != 0) {
+        op = s->ops[s->op_free - 1U];
+        s->op_free = op->next_free;
+    } else {
+        if (s->ops_len == s->ops_cap && !grow_ops(s)) {
+            return NULL;
+        }
+        op = gn_alloc_zeroed(&s->meter.alloc, 1, sizeof *op);
+        if (!op) {
+            return NULL;
+        }
+        op->number = s->ops_len;
+        s->ops[s->ops_len++] = op;
+    }
+    op->type = type;
+    op->running = true;
+    op->strict = gn_sim_is_calm(s);
+    op->counted = s->measuring;
+    op->found = false;
+    op->place = place;
+    op->value = 0;
+    op->stored = 0;
+    op->asked_len = 0;
+    op->began = gn_world_now(s->world);
+    op->deadline = gn_world_when(s->world, place, timeout > 0 ? timeout : TIMEOUT);
+    op->excused = false;
+    return op;
+}
+
+static void release_op(struct gn_sim *s, struct gn_sim_op *op)
+{
+    gn_alloc_free(&s->meter.alloc, op->asked);
+    op->asked = NULL;
+    op->asked_cap = 0;
+    op->running = false;
+    op->next_free = s->op_free;
+    s->op_free = op->number + 1U;
+}
+
+enum gn_err gn_sim_op_start(struct gn_sim *s, struct gn_sim_op *op, struct gn_command *command)
+{
+    enum gn_err err;
+
+    command->op = op->number + 1U;
+    gn_sim_record_op(s, op, NULL);
+    err = gn_world_command(s->world, op->place, command);
+    if (err == GN_OK || !op->running) {
+        return s->err;
+    }
+    release_op(s, op);
+    if (err == GN_E_NO_MEMORY) { /* the run has reached its limit: no fault of the overlay */
+        return err;
+    }
+    (void)gn_sim_holds(s, false, "op.accepted", "node %u refuses a command: %s", op->place, gn_err_text(err));
+    return s->err;
+}
+
+void gn_sim_op_forget(struct gn_sim *s, uint32_t place)
+{
+    for (uint32_t i = 0; i < s->ops_len; i++) {
+        if (s->ops[i]->running && s->ops[i]->place == place) {
+            s->lookups_died += s->ops[i]->type == GN_SIM_OP_LOOKUP && s->ops[i]->counted;
+            s->gets_died += s->ops[i]->type == GN_SIM_OP_GET;
+            release_op(s, s->ops[i]);
+        }
+    }
+}
+
+void gn_sim_op_overdue(struct gn_sim *s)
+{
+    gn_time_us now = gn_world_now(s->world);
+
+    for (uint32_t i = 0; i < s->ops_len; i++) {
+        struct gn_sim_op *op = s->ops[i];
+        if (op->running && op->deadline + OVERDUE < now) {
+            (void)gn_sim_holds(s, false, "op.ends", "node %u: an operation of type %u has not ended after %u ms",
+                               op->place, (unsigned)op->type, (unsigned)((now - op->began) / 1000U));
+            op->deadline = GN_TIME_NEVER - OVERDUE; /* told once */
+        }
+    }
+}
+
+void gn_sim_op_excuse(struct gn_sim *s, uint32_t place)
+{
+    for (uint32_t i = 0; i < s->ops_len; i++) {
+        if (s->ops[i]->running && s->ops[i]->place == place) {
+            s->ops[i]->deadline = GN_TIME_NEVER - OVERDUE;
+            s->ops[i]->excused = true;
+        }
+    }
+}
+
+/* Most lookups ask about twenty nodes. */
+static bool grow_asked(struct gn_sim *s, struct gn_sim_op *op)
+{
+    uint32_t cap = op->asked_cap ? op->asked_cap * 2U : GN_SIM_REQUESTS_MAX / 8U;
+    struct gn_sim_request *asked = gn_alloc_resize(&s->meter.alloc, op->asked, cap * sizeof *asked);
+
+    if (!asked) {
+        s->err = GN_E_NO_MEMORY;
+        return false;
+    }
+    op->asked = asked;
+    op->asked_cap = cap;
+    return true;
+}
+
+static void note_hop(struct gn_sim *s, struct gn_sim_op *op, const struct gn_hop *hop)
+{
+    uint64_t mark = gn_sim_mark(&hop->contact.id);
+    bool twice = false;
+
+    if (hop->status != GN_HOP_ASKED) {
+        return;
+    }
+    for (uint32_t i = 0; hop->reason != GN_HOP_RETRY && i < op->asked_len; i++) {
+        twice |= op->asked[i].mark == mark && gn_addr_eq(&op->asked[i].addr, &hop->contact.addr);
+    }
+    (void)gn_sim_holds(s, !twice, "lookup.asks_once", "node %u asks one node twice in one lookup", op->place);
+    if (op->asked_len < GN_SIM_REQUESTS_MAX && (op->asked_len < op->asked_cap || grow_asked(s, op))) {
+        op->asked[op->asked_len++] =
+            (struct gn_sim_request){.mark = mark, .addr = hop->contact.addr, .depth = hop->depth};
+    }
+}
+
+static void op_done(struct gn_sim *s, struct gn_sim_op *op, const struct gn_op_event *event)
+{
+    gn_time_us now = gn_world_now(s->world);
+
+    gn_sim_record_op(s, op, event);
+    (void)gn_sim_holds(s, now <= op->deadline, "op.in_time", "node %u: an operation of type %u took %u ms", op->place,
+                       (unsigned)op->type, (unsigned)((now - op->began) / 1000U));
+    switch (op->type) {
+    case GN_SIM_OP_JOIN:
+        gn_sim_joined(s, op->place, event->err);
+        break;
+    case GN_SIM_OP_LOOKUP:
+        if (!op->excused) {
+            gn_sim_judge(s, op, event);
+        }
+        s->lookups_slept += op->excused && op->counted;
+        break;
+    case GN_SIM_OP_PUT:
+        gn_sim_put_done(s, op, event);
+        break;
+    case GN_SIM_OP_GET:
+        if (!op->excused || op->found) {
+            gn_sim_get_done(s, op, event);
+        } else {
+            s->gets_died++;
+        }
+        break;
+    }
+    release_op(s, op);
+}
+
+void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event)
+{
+    struct gn_sim *s = ctx;
+
+    GN_CHECK(event->op > 0 && event->op <= s->ops_len);
+    struct gn_sim_op *op = s->ops[event->op - 1U];
+    if (!gn_sim_holds(s, op->running && op->place == place, "op.done_is_last", "node %u: an event after the end",
+                      place)) {
+        return;
+    }
+    switch (event->type) {
+    case GN_OPEV_HOP:
+        note_hop(s, op, &event->hop);
+        break;
+    case GN_OPEV_RECORD:
+        if (!op->found) {
+            gn_sim_keep_time(s, &s->reads, gn_world_now(s->world) - op->began);
+        }
+        op->found = true;
+        break;
+    case GN_OPEV_STORED:
+        op->stored++;
+        break;
+    case GN_OPEV_DONE:
+        op_done(s, op, event);
+        break;
+    }
+}
+
+/* ---- What users do: they look up random ids, store values, read values of others ---- */
+
+#define RECHECK_AFTER GN_SECONDS(30)
+#define UNSURE_AFTER GN_SECONDS(5)
+#define RECHECKS 3U
+#define EXPIRY_SPARE UINT64_C(14400) /* s; jumps of the built-in scenarios are smaller */
+#define READ_SPAN GN_SECONDS(30)     /* at the end all values are read within this time */
+
+/* ---- Lookups ---- */
+
+/* The plan names the first 8 bytes; the others follow from them. */
+static void make_target(struct gn_id *out, uint64_t head)
+{
+    uint64_t word = head;
+
+    for (size_t i = 0; i < GN_ID_BYTES; i += 8) {
+        gn_store_u64(out->b + i, word);
+        word = gn_draw_mix(word + 1U);
+    }
+}
+
+enum gn_err gn_sim_lookup(struct gn_sim *s, uint32_t place, uint64_t target)
+{
+    struct gn_command c = {.type = GN_CMD_FIND, .flags = GN_CMDF_EXPLAIN};
+
+    if (!s->places[place].joined) {
+        s->lookups_unjoined += s->measuring && gn_world_is_up(s->world, place) && gn_world_is_awake(s->world, place);
+        return GN_OK;
+    }
+    struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_LOOKUP, place, 0);
+    if (!op) {
+        return GN_E_NO_MEMORY;
+    }
+    make_target(&op->target, target);
+    gn_sim_nearest(s, &op->nearest, place, &op->target);
+    c.target = op->target;
+    s->lookups_started += op->counted;
+    s->lookups_early += !op->counted;
+    return gn_sim_op_start(s, op, &c);
+}
+
+/* ---- Values ---- */
+
+static struct gn_sim_value *new_value(struct gn_sim *s)
+{
+    if (s->values_len == s->values_cap) {
+        uint32_t cap = s->values_cap ? s->values_cap * 2U : 256U;
+        struct gn_sim_value *values = gn_alloc_resize(&s->meter.alloc, s->values, cap * sizeof *values);
+        if (!values) {
+            return NULL;
+        }
+        s->values = values;
+        s->values_cap = cap;
+    }
+    struct gn_sim_value *v = &s->values[s->values_len++];
+    memset(v, 0, sizeof *v);
+    return v;
+}
+
+/* NULL: the plan's value of this number was never put. */
+static struct gn_sim_value *find_value(const struct gn_sim *s, uint32_t number)
+{
+    uint32_t low = 0, high = s->values_len;
+
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2U;
+        if (s->values[middle].number < number) {
+            low = middle + 1U;
+        } else {
+            high = middle;
+        }
+    }
+    return low < s->values_len && s->values[low].number == number ? &s->values[low] : NULL;
+}
+
+/* Writes a value that there is once in the world, as a record that ends by the clock of the node that stores it.
+ * Returns its length. */
+static size_t make_record(struct gn_sim *s, uint8_t *out, size_t cap, uint32_t place, struct gn_sim_value *v,
+                          size_t len)
+{
+    uint8_t value[GN_SIM_VALUE_MAX];
+    struct gn_record r = {.kind = GN_RECORD_IMMUTABLE, .expiry = gn_world_wall_of(s->world, place) + GN_RECORD_TTL_MAX};
+    uint64_t draw = gn_draw(s->head.seed, 0, GN_DRAW_WORKLOAD, v->number);
+    struct gn_crypto crypto = gn_world_crypto(s->world, place);
+    size_t bytes = 0;
+    enum gn_err err;
+
+    for (size_t i = 0; i < len; i++) {
+        value[i] = (uint8_t)(gn_draw_mix(draw + i / 8U) >> (8U * (i % 8U)));
+    }
+    r.value = gn_slice_of(value, len);
+    gn_record_set_target(&r, &crypto);
+    v->target = r.target;
+    v->expires_at = gn_record_expiry(&r, gn_world_wall(s->world));
+    err = gn_record_sign(&r, out, &bytes, cap, &crypto);
+    GN_CHECK(err == GN_OK);
+    return bytes;
+}
+
+enum gn_err gn_sim_put(struct gn_sim *s, uint32_t place, uint32_t number, size_t len)
+{
+    uint8_t record[GN_SIM_VALUE_MAX + 64U];
+    struct gn_command c = {.type = GN_CMD_PUT, .flags = GN_CMDF_KEEP};
+
+    GN_CHECK(len > 0 && len <= GN_SIM_VALUE_MAX);
+    if (!s->places[place].joined || (s->values_len > 0 && s->values[s->values_len - 1U].number >= number)) {
+        return GN_OK;
+    }
+    struct gn_sim_value *v = new_value(s);
+    struct gn_sim_op *op = v ? gn_sim_op_take(s, GN_SIM_OP_PUT, place, 0) : NULL;
+    if (!op) {
+        return GN_E_NO_MEMORY;
+    }
+    v->number = number;
+    op->value = s->values_len - 1U;
+    c.record = gn_slice_of(record, make_record(s, record, sizeof record, place, v, len));
+    s->puts_started++;
+    return gn_sim_op_start(s, op, &c);
+}
+
+/* A clock that is fast by hours ends it earlier. */
+static bool has_value_expired(const struct gn_sim *s, const struct gn_sim_value *v)
+{
+    return gn_world_wall(s->world) + EXPIRY_SPARE >= v->expires_at;
+}
+
+/* By the right time: nothing is lost any more. */
+static bool has_value_ended(const struct gn_sim *s, const struct gn_sim_value *v)
+{
+    return gn_world_wall(s->world) >= v->expires_at;
+}
+
+/* ---- Which nodes hold it ---- */
+
+#define NO_PLACE UINT32_MAX
+
+static bool holds_value(const struct gn_sim *s, uint32_t place, const struct gn_sim_value *v)
+{
+    return gn_world_is_up(s->world, place) && gn_world_holds(s->world, place, GN_RECORD_IMMUTABLE, &v->target);
+}
+
+/* A node that is up and holds the value, not `except`. Where it should be is looked at first. */
+static uint32_t find_holder(const struct gn_sim *s, const struct gn_sim_value *v, uint32_t except)
+{
+    uint32_t places[GN_ORACLE_MOST];
+    size_t len = gn_oracle_nearest(&s->oracle, places, GN_ORACLE_MOST, &v->target);
+
+    for (size_t i = 0; i < len; i++) {
+        if (places[i] != except && holds_value(s, places[i], v)) {
+            return places[i];
+        }
+    }
+    for (uint32_t i = 0; i < s->head.nodes; i++) {
+        if (i != except && holds_value(s, i, v)) {
+            return i;
+        }
+    }
+    return NO_PLACE;
+}
+
+void gn_sim_values_go(struct gn_sim *s, uint32_t place)
+{
+    for (uint32_t i = 0; i < s->values_len; i++) {
+        struct gn_sim_value *v = &s->values[i];
+        if (v->acknowledged && !v->lost && !v->orphaned && !has_value_ended(s, v) && holds_value(s, place, v) &&
+            find_holder(s, v, place) == NO_PLACE) {
+            v->orphaned = true;
+            s->values_orphaned++;
+        }
+    }
+}
+
+void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
+{
+    struct gn_sim_value *v = &s->values[op->value];
+
+    if (event->err != GN_OK) {
+        return;
+    }
+    v->acknowledged = true;
+    s->values_acknowledged++;
+    bool crashed = s->crashed_at >= op->began; /* perhaps just those that had stored it */
+    v->orphaned = crashed && find_holder(s, v, NO_PLACE) == NO_PLACE;
+    s->values_orphaned += v->orphaned;
+    (void)gn_sim_holds(s, event->stored > 0 && (crashed || find_holder(s, v, NO_PLACE) != NO_PLACE), "put.stored",
+                       "node %u: a put of value %u that no node stored succeeds", op->place, v->number);
+    (void)gn_sim_holds(s, event->stored == op->stored, "put.counted",
+                       "node %u: a put of value %u claims %u replicas and named %u", op->place, v->number,
+                       (unsigned)event->stored, op->stored);
+}
+
+static enum gn_err read_value(struct gn_sim *s, uint32_t place, uint32_t value)
+{
+    struct gn_command c = {.type = GN_CMD_GET, .target = s->values[value].target, .kind = GN_RECORD_IMMUTABLE};
+    struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_GET, place, 0);
+
+    if (!op) {
+        return GN_E_NO_MEMORY;
+    }
+    op->value = value;
+    s->gets_started++;
+    return gn_sim_op_start(s, op, &c);
+}
+
+enum gn_err gn_sim_get(struct gn_sim *s, uint32_t place, uint32_t number)
+{
+    const struct gn_sim_value *v = find_value(s, number);
+
+    if (!v || !v->acknowledged || has_value_expired(s, v) || !s->places[place].joined) {
+        return GN_OK;
+    }
+    return read_value(s, place, (uint32_t)(v - s->values));
+}
+
+enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_kind kind, uint32_t number)
+{
+    const struct gn_sim_value *v = find_value(s, number);
+    uint32_t nearest;
+    struct gn_id id;
+    unsigned bits = 0;
+
+    if (number != GN_SIM_VALUE_NONE && (!v || gn_oracle_nearest(&s->oracle, &nearest, 1, &v->target) == 0)) {
+        return GN_OK;
+    }
+    make_target(&id, gn_draw(s->head.seed, place, GN_DRAW_FAULT, UINT64_C(1) << 36U));
+    if (number != GN_SIM_VALUE_NONE) {
+        bits = gn_id_common_bits(&v->target, &gn_world_contact(s->world, nearest)->id) + 1U;
+        gn_adversary_id(&id, &v->target, bits, s->head.seed, place);
+    }
+    gn_sim_disturbed(s);
+    return gn_adversary_add(s->adversary, place, kind, &id);
+}
+
+enum gn_err gn_sim_recheck(struct gn_sim *s, uint32_t value)
+{
+    uint32_t reader = gn_sim_somebody(s, value % s->head.nodes);
+    const struct gn_sim_value *v = &s->values[value];
+
+    if (!v->acknowledged || v->lost || has_value_expired(s, v) || !s->places[reader].joined) {
+        return GN_OK;
+    }
+    return read_value(s, reader, value);
+}
+
+/* How far the nodes that should be asked now and those that were given the value are the same (Kang and others, 2009:
+ * 18 % in Kad). */
+static void count_replicas(struct gn_sim *s, const struct gn_sim_value *v)
+{
+    uint32_t places[GN_SIM_K];
+    size_t len = gn_oracle_nearest(&s->oracle, places, GN_SIM_K, &v->target);
+
+    for (size_t i = 0; i < len; i++) {
+        s->replicas_there += holds_value(s, places[i], v);
+    }
+    s->replicas_wanted += len;
+}
+
+enum gn_err gn_sim_read_all(struct gn_sim *s)
+{
+    enum gn_err err = GN_OK;
+
+    for (uint32_t i = 0; i < s->values_len; i++) {
+        if (s->values[i].acknowledged && !has_value_expired(s, &s->values[i])) {
+            count_replicas(s, &s->values[i]);
+        }
+    }
+    for (uint32_t i = 0; err == GN_OK && i < s->values_len; i++) {
+        err = gn_sim_alarm(s, gn_world_now(s->world) + READ_SPAN * i / s->values_len, 0, GN_SIM_RECHECK, i);
+    }
+    return err;
+}
+
+/* Three readers in a row did not find it. */
+static void count_lost(struct gn_sim *s, struct gn_sim_value *v)
+{
+    uint32_t holders = 0;
+
+    for (uint32_t i = 0; i < s->head.nodes; i++) {
+        holders += holds_value(s, i, v);
+    }
+    v->lost = true;
+    s->values_lost++;
+    (void)gn_sim_holds(s, false, holders > 0 ? "value.readable" : "value.kept",
+                       "value %u was acknowledged and is not found by %u readers; %u nodes hold it", v->number,
+                       RECHECKS, holders);
+}
+
+/* Where disks fail, a reader may be told that a node that may have the value could not look. That says nothing about
+ * the value: of eight writes that need three of the disk's answers one succeeds when half of the answers are errors, so
+ * two of 16 holders have it, and three readers in a row miss both in one of 64 cases. Such a reader asks again. But
+ * when no node that is up has the value it is lost, whatever readers are told. */
+static bool is_unsure(const struct gn_sim *s, const struct gn_sim_value *v, const struct gn_op_event *event)
+{
+    return s->head.net.disk_error_ppm > 0 && (event->err == GN_E_AGAIN || event->err == GN_E_IO) &&
+           find_holder(s, v, NO_PLACE) != NO_PLACE;
+}
+
+void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
+{
+    struct gn_sim_value *v = &s->values[op->value];
+
+    s->gets_succeeded += op->found;
+    if (op->found && v->orphaned) { /* a node that held it is back */
+        v->orphaned = false;
+        s->values_orphaned--;
+    }
+    if (op->found || v->lost || v->orphaned || has_value_expired(s, v)) {
+        (void)gn_sim_holds(s, true, "value.readable", "value %u", v->number);
+        v->misses = 0;
+        return;
+    }
+    /* The other half may have it; and for a reader whose clock is days ahead it has expired. */
+    bool unsure = is_unsure(s, v, event);
+    bool excused = unsure || s->cut || gn_world_wall_of(s->world, op->place) >= v->expires_at;
+    v->misses += !excused;
+    if (v->misses >= RECHECKS) {
+        count_lost(s, v);
+        return;
+    }
+    gn_time_us after = unsure ? UNSURE_AFTER : RECHECK_AFTER;
+    enum gn_err err = gn_sim_alarm(s, gn_world_now(s->world) + after, 0, GN_SIM_RECHECK, op->value);
+
+    s->err = s->err != GN_OK ? s->err : err;
+}
+
+#define AGAIN_AFTER GN_SECONDS(5)
+#define TRIES 64U
+#define JOINED_WITHIN GN_MINUTES(1)
+
+static bool is_node_there(const struct gn_sim_place *p, bool listed)
+{
+    return listed ? p->listed : p->joined;
+}
+
+/* listed: one that others can find. */
+static uint32_t draw_other_node(struct gn_sim *s, uint32_t except, bool listed)
+{
+    uint32_t place = 0;
+
+    for (unsigned i = 0; i < TRIES; i++) {
+        place = gn_draw_below(gn_sim_draw(s, except), s->head.nodes);
+        if (is_node_there(&s->places[place], listed) && place != except) {
+            return place;
+        }
+    }
+    for (uint32_t i = 0; i < s->head.nodes; i++) {
+        place = place + 1U < s->head.nodes ? place + 1U : 0;
+        if (is_node_there(&s->places[place], listed) && place != except) {
+            return place;
+        }
+    }
+    return except;
+}
+
+uint32_t gn_sim_somebody(struct gn_sim *s, uint32_t except)
+{
+    return draw_other_node(s, except, false);
+}
+
+static enum gn_err bootstrap_node(struct gn_sim *s, uint32_t place)
+{
+    uint32_t other = draw_other_node(s, place, true);
+    struct gn_command c = {.type = GN_CMD_BOOTSTRAP};
+
+    if (other == place) { /* the first one */
+        gn_sim_joined(s, place, GN_OK);
+        return s->err;
+    }
+    struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_JOIN, place, 0);
+    if (!op) {
+        return GN_E_NO_MEMORY;
+    }
+    c.contact = *gn_world_contact(s->world, other);
+    return gn_sim_op_start(s, op, &c);
+}
+
+enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh)
+{
+    gn_sim_record_life(s, place, true);
+    enum gn_err err = gn_world_start(s->world, place, fresh);
+
+    s->places[place].life++;
+    s->places[place].was_open |= !gn_nat_hides(gn_world_nat(s->world, place));
+    s->places[place].since = gn_world_now(s->world);
+    if (err == GN_OK && s->head.warm && gn_sim_now(s) < GN_SIM_WARM_AT) {
+        return GN_OK; /* gn_sim_warm does the rest */
+    }
+    return err == GN_OK ? bootstrap_node(s, place) : err;
+}
+
+enum gn_err gn_sim_again(struct gn_sim *s, uint32_t place, uint32_t life)
+{
+    const struct gn_sim_place *p = &s->places[place];
+
+    return life == p->life && gn_world_is_up(s->world, place) && gn_world_is_awake(s->world, place) && !p->joined
+               ? bootstrap_node(s, place)
+               : GN_OK;
+}
+
+/* Lookups are judged by those that can be found: not clients, not sleepers. */
+static enum gn_err set_listed(struct gn_sim *s, uint32_t place, bool listed)
+{
+    struct gn_sim_place *p = &s->places[place];
+    const struct gn_id *id = &gn_world_contact(s->world, place)->id;
+
+    if (p->listed == listed) {
+        return GN_OK;
+    }
+    p->listed = listed;
+    if (!listed) {
+        gn_oracle_remove(&s->oracle, id);
+        return GN_OK;
+    }
+    return gn_oracle_add(&s->oracle, id, place);
+}
+
+static bool is_server(struct gn_sim *s, uint32_t place)
+{
+    return gn_overlay_is_server(gn_world_overlay(s->world, place));
+}
+
+void gn_sim_joined(struct gn_sim *s, uint32_t place, enum gn_err err)
+{
+    struct gn_sim_place *p = &s->places[place];
+
+    if (err == GN_OK) {
+        s->joined += !p->joined;
+        p->joined = true;
+        err = set_listed(s, place, is_server(s, place));
+    } else {
+        err = gn_sim_alarm(s, gn_world_now(s->world) + AGAIN_AFTER, place, GN_SIM_AGAIN, p->life);
+    }
+    s->err = s->err != GN_OK ? s->err : err;
+}
+
+enum gn_err gn_sim_grown(struct gn_sim *s, uint32_t place)
+{
+    if (gn_world_is_awake(s->world, place)) {
+        gn_sim_joined(s, place, GN_OK);
+    } else {
+        s->places[place].asleep = true;
+    }
+    return s->err;
+}
+
+/* It is gone, or sleeps. */
+static void withdraw_node(struct gn_sim *s, uint32_t place)
+{
+    struct gn_sim_place *p = &s->places[place];
+
+    s->joined -= p->joined;
+    p->joined = false;
+    (void)set_listed(s, place, false); /* taking a node off needs no memory */
+}
+
+static void forget_node(struct gn_sim *s, uint32_t place)
+{
+    withdraw_node(s, place);
+    s->places[place].asleep = false;
+    gn_sim_op_forget(s, place);
+    gn_sim_values_go(s, place);
+    s->crashed_at = gn_world_now(s->world);
+    gn_sim_record_life(s, place, false);
+}
+
+void gn_sim_crash(struct gn_sim *s, uint32_t place)
+{
+    forget_node(s, place);
+    gn_world_stop(s->world, place);
+    gn_sim_disturbed(s);
+}
+
+void gn_sim_leave(struct gn_sim *s, uint32_t place)
+{
+    forget_node(s, place);
+    gn_world_leave(s->world, place);
+    gn_sim_disturbed(s);
+}
+
+enum gn_err gn_sim_sleep(struct gn_sim *s, uint32_t place, enum gn_clock_sleep sleep, gn_time_us span)
+{
+    struct gn_sim_place *p = &s->places[place];
+    enum gn_err err = GN_OK;
+
+    if (!gn_world_is_awake(s->world, place)) {
+        return GN_OK;
+    }
+    gn_sim_op_excuse(s, place);
+    p->asleep = p->joined;
+    withdraw_node(s, place);
+    err = gn_world_sleep(s->world, place, sleep, span);
+    gn_sim_disturbed(s);
+    return err == GN_OK ? gn_sim_alarm(s, gn_world_now(s->world) + span, place, GN_SIM_WAKE, p->life) : err;
+}
+
+enum gn_err gn_sim_wake(struct gn_sim *s, uint32_t place, uint32_t life)
+{
+    struct gn_sim_place *p = &s->places[place];
+
+    if (life != p->life || !gn_world_is_up(s->world, place) || !p->asleep || p->joined) {
+        return GN_OK;
+    }
+    p->asleep = false;
+    gn_sim_joined(s, place, GN_OK);
+    return s->err;
+}
+
+/* Nodes find out by themselves whether others reach them. */
+enum gn_err gn_sim_relist(struct gn_sim *s)
+{
+    enum gn_err err = GN_OK;
+
+    for (uint32_t i = 0; err == GN_OK && i < s->head.nodes; i++) {
+        if (s->places[i].joined && gn_world_nat(s->world, i) != GN_NAT_NONE) {
+            bool server = is_server(s, i), hidden = gn_nat_hides(gn_world_nat(s->world, i));
+            (void)gn_sim_holds(s, !server || !hidden, "nat.client", "node %u is a server that no node reaches", i);
+            err = set_listed(s, i, server);
+        }
+    }
+    return err;
+}
+
+void gn_sim_begin(struct gn_sim *s)
+{
+    struct gn_world_totals totals;
+    gn_time_us now = gn_world_now(s->world);
+    uint32_t up = 0, joined = 0;
+
+    gn_world_totals(s->world, &totals);
+    s->bytes_at_begin = totals.bytes;
+    memcpy(s->bytes_for_at_begin, totals.bytes_for, sizeof s->bytes_for_at_begin);
+    s->up_at_begin = totals.up_us;
+    s->measuring = true;
+    gn_sim_disturbed(s); /* nothing is asked of the network before */
+    for (uint32_t i = 0; i < s->head.nodes; i++) {
+        bool judged = gn_world_is_up(s->world, i) && gn_world_nat(s->world, i) != GN_NAT_BLOCKED &&
+                      !s->places[i].asleep && s->places[i].since + JOINED_WITHIN <= now;
+        up += judged;
+        joined += judged && s->places[i].joined;
+    }
+    (void)gn_sim_holds(s, joined == up || s->cut, "join.all", "%u of %u nodes have joined", joined, up);
+}
+
+void gn_sim_cut(struct gn_sim *s, const struct gn_groups *groups)
+{
+    gn_sim_record_fault(s, "partition", groups != NULL);
+    gn_world_set_groups(s->world, groups);
+    gn_sim_whole_begins(s, groups != NULL);
+    s->cut = groups != NULL;
+    gn_sim_disturbed(s);
+}
+
+void gn_sim_disturbed(struct gn_sim *s)
+{
+    s->calm_from = gn_world_now(s->world);
+}

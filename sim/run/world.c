@@ -1,0 +1,32 @@
+/* sim/run/world.c - what all parts of a run ask of its world. */
+#include "sim/engine/draw.h"
+#include "sim/run/state.h"
+
+enum gn_err gn_sim_alarm(struct gn_sim *s, gn_time_us at, uint32_t place, enum gn_sim_what what, uint32_t argument)
+{
+    uint32_t most = GN_WORLD_WHAT_MAX >> GN_SIM_WHAT_BITS;
+
+    return gn_world_alarm(s->world, at, place, (argument & most) << GN_SIM_WHAT_BITS | (uint32_t)what);
+}
+
+uint64_t gn_sim_draw(struct gn_sim *s, uint32_t place)
+{
+    return gn_draw(s->head.seed, place, GN_DRAW_WORKLOAD, s->places[place].draws++);
+}
+
+gn_time_us gn_sim_now(const struct gn_sim *s)
+{
+    return gn_world_now(s->world) - s->origin;
+}
+
+size_t gn_sim_peers(struct gn_sim *s, uint32_t place, unsigned bucket)
+{
+    const struct gn_peer_info *peers = s->lookers[0].peers;
+    size_t len = gn_overlay_bucket(gn_world_overlay(s->world, place), bucket, s->lookers[0].peers, GN_SIM_PEERS_MAX);
+
+    len = len < GN_SIM_PEERS_MAX ? len : GN_SIM_PEERS_MAX;
+    while (len > 0 && peers[len - 1U].replacement) {
+        len--;
+    }
+    return len;
+}

@@ -1,0 +1,301 @@
+/* sim/scenario/churn.c - draws, the hours of a day, and the lines of a trace. */
+#include "sim/scenario/churn.h"
+
+#include <inttypes.h>
+
+#include "sim/engine/draw.h"
+#include "sim/text/csv.h"
+
+/* Counters of the draws of one place. */
+#define DRAW_GRACEFUL (UINT64_C(1) << 40U)
+#define DRAW_FRESH (UINT64_C(2) << 40U)
+#define DRAW_CORE (UINT64_C(3) << 40U)
+#define DRAW_ZONE (DRAW_CORE + 1U)
+
+#define HOUR GN_HOURS(1)
+#define DAY_HOURS 24U
+
+/* 1000 cos(2 pi (h - 16) / 24): most people come at four in the afternoon, fewest at four in the morning. */
+static const int16_t day_curve[DAY_HOURS] = {-500, -707, -866, -966, -1000, -966, -866, -707, -500, -259, 0, 259,
+                                             500,  707,  866,  966,  1000,  966,  866,  707,  500,  259,  0, -259};
+
+const struct gn_churn_preset gn_churn_presets[] = {
+    {.name = "none", .churn = {.core_percent = 0}},
+    {.name = "kad",
+     .churn = {.session = {GN_DISTRIBUTION_WEIBULL, 680, GN_SECONDS(14900)},
+               .offline = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_MINUTES(30)},
+               .graceful_percent = 50}},
+    {.name = "files",
+     .churn = {.session = {GN_DISTRIBUTION_WEIBULL, 620, GN_MINUTES(240)},
+               .offline = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_HOURS(2)},
+               .graceful_percent = 50}},
+    {.name = "ipfs",
+     .churn = {.session = {GN_DISTRIBUTION_WEIBULL, 795,
+                           GN_SECONDS(11417)}, /* median 2 h, 12.4 % stay longer than 8 h */
+               .offline = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_HOURS(1)},
+               .core_percent = 55,
+               .graceful_percent = 30,
+               .fresh_percent = 50}},
+    {.name = "opendht",
+     .churn = {.session = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_MS(316271)}, /* 600 s / -ln 0.15 */
+               .offline = {GN_DISTRIBUTION_FIXED, 0, 0},
+               .fresh_percent = 100}},
+    {.name = "bamboo",
+     .churn = {.session = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_MS(121184)}, /* median 84 s = mean * ln 2 */
+               .offline = {GN_DISTRIBUTION_FIXED, 0, 0},
+               .fresh_percent = 100}},
+    {0},
+};
+
+static bool draw_churn_chance(uint64_t seed, uint32_t place, uint64_t counter, unsigned percent)
+{
+    return percent > 0 && gn_draw_below(gn_draw(seed, place, GN_DRAW_CHURN, counter), 100U) < percent;
+}
+
+bool gn_churn_is_core(const struct gn_churn *c, uint64_t seed, uint32_t place)
+{
+    return draw_churn_chance(seed, place, DRAW_CORE, c->core_percent);
+}
+
+gn_time_us gn_churn_session(const struct gn_churn *c, uint64_t seed, uint32_t place, uint32_t life)
+{
+    if (c->session.kind == GN_DISTRIBUTION_NEVER || gn_churn_is_core(c, seed, place)) {
+        return GN_TIME_NEVER;
+    }
+    return gn_distribution_draw(&c->session, gn_draw(seed, place, GN_DRAW_CHURN, UINT64_C(2) * life));
+}
+
+/* Shares of the world's users by time zone: 45 % east Asia, 30 % Europe, 25 % America. */
+static unsigned zone_of(uint64_t seed, uint32_t place)
+{
+    uint32_t x = gn_draw_below(gn_draw(seed, place, GN_DRAW_CHURN, DRAW_ZONE), 100U);
+
+    return x < 45U ? 8U : x < 75U ? 1U : 18U;
+}
+
+/* A span that passes at the pace of the hour: in an hour of activity 0.5 half as much of it passes. */
+static gn_time_us stretch_by_hour(gn_time_us span, unsigned percent, unsigned zone, gn_time_us now)
+{
+    gn_time_us end = now;
+
+    while (end - now < GN_DISTRIBUTION_MOST) {
+        unsigned hour = (unsigned)((end / HOUR + zone) % DAY_HOURS);
+        uint64_t pace = (uint64_t)(100000 + (int64_t)percent * day_curve[hour]); /* 100,000: as it is */
+        gn_time_us left = HOUR - end % HOUR, passes = left * pace / 100000U;
+        if (passes > span) {
+            return end - now + span * 100000U / pace;
+        }
+        span -= passes;
+        end += left;
+    }
+    return GN_DISTRIBUTION_MOST;
+}
+
+gn_time_us gn_churn_offline(const struct gn_churn *c, uint64_t seed, uint32_t place, uint32_t life, gn_time_us now)
+{
+    gn_time_us span = gn_distribution_draw(&c->offline, gn_draw(seed, place, GN_DRAW_CHURN, UINT64_C(2) * life + 1U));
+
+    if (c->day_percent == 0 || span == GN_TIME_NEVER) {
+        return span;
+    }
+    return stretch_by_hour(span, c->day_percent, zone_of(seed, place), now);
+}
+
+bool gn_churn_is_graceful(const struct gn_churn *c, uint64_t seed, uint32_t place, uint32_t life)
+{
+    return draw_churn_chance(seed, place, DRAW_GRACEFUL + life, c->graceful_percent);
+}
+
+bool gn_churn_is_fresh(const struct gn_churn *c, uint64_t seed, uint32_t place, uint32_t life)
+{
+    return draw_churn_chance(seed, place, DRAW_FRESH + life, c->fresh_percent);
+}
+
+/* ---- The steady state ---- */
+
+#define PAST_LIVES (UINT32_C(1) << 30U) /* lives before the run are numbered from here on */
+#define PAST_TURNS 20U                  /* of mean length, about, before the run begins */
+#define PAST_LIVES_MAX 1000U
+#define WARM_UP_MAX GN_HOURS(6)
+
+void gn_churn_steady(struct gn_churn_turn *out, const struct gn_churn *c, uint64_t seed, uint32_t place)
+{
+    gn_time_us past = PAST_TURNS * gn_time_min(gn_time_add(c->session.scale, c->offline.scale), GN_DISTRIBUTION_MOST),
+               at = 0;
+
+    past -= past % GN_HOURS(DAY_HOURS) * (c->day_percent > 0); /* so that it ends at the hour at which the run begins */
+    for (uint32_t i = 0; i < PAST_LIVES_MAX; i++) {
+        gn_time_us session = gn_churn_session(c, seed, place, PAST_LIVES + i);
+        at = gn_time_add(at, session);
+        if (at > past) {
+            *out = (struct gn_churn_turn){.up = true, .left = at == GN_TIME_NEVER ? at : at - past};
+            return;
+        }
+        at = gn_time_add(at, gn_churn_offline(c, seed, place, PAST_LIVES + i, at));
+        if (at > past) {
+            *out = (struct gn_churn_turn){.left = at == GN_TIME_NEVER ? at : at - past};
+            return;
+        }
+    }
+    *out = (struct gn_churn_turn){.up = true, .left = gn_churn_session(c, seed, place, PAST_LIVES)};
+}
+
+gn_time_us gn_churn_warm_up(const struct gn_churn *c)
+{
+    if (c->session.kind == GN_DISTRIBUTION_NEVER || c->offline.kind == GN_DISTRIBUTION_NEVER ||
+        c->core_percent >= 100) {
+        return 0;
+    }
+    return gn_time_min((c->session.scale + c->offline.scale) / 2U, WARM_UP_MAX);
+}
+
+/* ---- A recorded trace ---- */
+
+struct reader {
+    struct gn_churn_trace *trace;
+    struct gn_text_error *e;
+    uint8_t *down; /* by place: a bit */
+    size_t down_len;
+    size_t cap;
+    struct gn_csv table;
+};
+
+/* Spreadsheets begin a cell with a capital. */
+static bool is_word(struct gn_slice text, const char *word)
+{
+    return gn_text_same(text, gn_slice_str(word));
+}
+
+static enum gn_err read_act(enum gn_churn_act *out, struct gn_slice word)
+{
+    static const char *const names[] = {"up", "new", "crash", "leave"};
+
+    for (unsigned i = 0; i < sizeof names / sizeof *names; i++) {
+        if (is_word(word, names[i])) {
+            *out = (enum gn_churn_act)i;
+            return GN_OK;
+        }
+    }
+    return GN_E_INVALID;
+}
+
+/* Remembers that the place goes up or down. INVALID: it is so already. */
+static enum gn_err set_place_up(struct reader *r, uint32_t place, bool up)
+{
+    size_t at = place / 8U;
+    uint8_t bit = (uint8_t)(1U << (place % 8U));
+
+    if (at >= r->down_len) {
+        size_t len = (at + 1U) * 2U;
+        uint8_t *down = gn_alloc_resize(r->trace->alloc, r->down, len);
+        if (!down) {
+            return gn_text_fail(r->e, GN_E_NO_MEMORY, r->table.line, "out of memory");
+        }
+        for (size_t i = r->down_len; i < len; i++) {
+            down[i] = 0;
+        }
+        r->down = down;
+        r->down_len = len;
+    }
+    if (up == ((r->down[at] & bit) == 0)) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->table.line, "place %" PRIu32 " is %s already: every place begins up",
+                            place, up ? "up" : "down");
+    }
+    r->down[at] ^= bit;
+    return GN_OK;
+}
+
+static enum gn_err add_step(struct reader *r, const struct gn_churn_step *step)
+{
+    struct gn_churn_trace *t = r->trace;
+
+    if (t->len == r->cap) {
+        size_t cap = r->cap ? r->cap * 2U : 256U;
+        struct gn_churn_step *steps = gn_alloc_resize(t->alloc, t->steps, cap * sizeof *steps);
+        if (!steps) {
+            return gn_text_fail(r->e, GN_E_NO_MEMORY, r->table.line, "out of memory");
+        }
+        t->steps = steps;
+        r->cap = cap;
+    }
+    t->steps[t->len++] = *step;
+    t->places = step->place >= t->places ? step->place + 1U : t->places;
+    return GN_OK;
+}
+
+/* A first line may name the columns, if it names ours. */
+static bool are_names(const struct reader *r, struct gn_slice line)
+{
+    static const char *const names[3][7] = {{"seconds", "second", "s", "time", "t", "at"},
+                                            {"place", "node", "peer", "number"},
+                                            {"what", "act", "action", "event", "state"}};
+    struct gn_slice cell;
+
+    for (size_t i = 0; i < 3; i++) {
+        size_t k = 0;
+        if (!gn_csv_cell(&r->table, &cell, &line)) {
+            return false;
+        }
+        while (names[i][k] && !is_word(cell, names[i][k])) {
+            k++;
+        }
+        if (!names[i][k]) {
+            return false;
+        }
+    }
+    return !gn_csv_cell(&r->table, &cell, &line);
+}
+
+static enum gn_err read_line(struct reader *r, struct gn_slice rest)
+{
+    const struct gn_csv *table = &r->table;
+    struct gn_churn_trace *t = r->trace;
+    struct gn_churn_step step = {0};
+    struct gn_slice at, place, act, more;
+    uint64_t number = 0;
+
+    if (!gn_csv_cell(table, &at, &rest) || gn_csv_decimal(table, &step.at, at, 6) != GN_OK ||
+        step.at > GN_DISTRIBUTION_MOST || !gn_csv_cell(table, &place, &rest) ||
+        gn_text_decimal(&number, place, 0) != GN_OK || number >= (UINT32_C(1) << 20U) ||
+        !gn_csv_cell(table, &act, &rest) || read_act(&step.act, act) != GN_OK || gn_csv_cell(table, &more, &rest)) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
+                            "a line is: seconds, place (0 to 1048575), and up, new, crash or leave");
+    }
+    if (t->len > 0 && step.at < t->steps[t->len - 1U].at) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
+                            "this is before the line above: lines are ordered by time");
+    }
+    if (t->len == GN_CHURN_TRACE_MAX) {
+        return gn_text_fail(r->e, GN_E_LIMIT, r->table.line, "at most %u lines are read", GN_CHURN_TRACE_MAX);
+    }
+    step.place = (uint32_t)number;
+    enum gn_err err = set_place_up(r, step.place, step.act == GN_CHURN_UP || step.act == GN_CHURN_NEW);
+    return err != GN_OK ? err : add_step(r, &step);
+}
+
+enum gn_err gn_churn_trace_parse(struct gn_churn_trace *out, struct gn_text_error *e, const struct gn_alloc *alloc,
+                                 struct gn_slice text)
+{
+    struct reader r = {.trace = out, .e = e};
+    struct gn_slice line;
+
+    *out = (struct gn_churn_trace){.alloc = alloc};
+    *e = (struct gn_text_error){0};
+    enum gn_err err = gn_csv_begin(&r.table, e, text, ' ');
+    for (bool first = true; err == GN_OK && gn_csv_line(&r.table, &line); first = false) {
+        err = first && are_names(&r, line) ? GN_OK : read_line(&r, line);
+    }
+    gn_alloc_free(alloc, r.down);
+    if (err != GN_OK) {
+        gn_churn_trace_free(out);
+    }
+    return err;
+}
+
+void gn_churn_trace_free(struct gn_churn_trace *t)
+{
+    if (t->alloc) {
+        gn_alloc_free(t->alloc, t->steps);
+    }
+    *t = (struct gn_churn_trace){0};
+}

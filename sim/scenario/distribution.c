@@ -1,0 +1,158 @@
+/* sim/scenario/distribution.c - drawn by inversion: the quantile function at a uniform draw. */
+#include "sim/scenario/distribution.h"
+
+#include <inttypes.h>
+#include <stdbool.h>
+#include <stdio.h>
+
+#include "base/units.h"
+#include "sim/engine/draw.h"
+#include "sim/engine/fixed.h"
+#include "sim/text/text.h"
+
+#define LN2_MILLIONTHS UINT64_C(693147)
+
+static gn_time_us cap_span(uint64_t t)
+{
+    return gn_time_min(t, GN_DISTRIBUTION_MOST);
+}
+
+/* scale * (-ln u)^(1 / shape) */
+static uint64_t draw_weibull(const struct gn_distribution *s, uint64_t draw)
+{
+    uint64_t nats = gn_draw_nats(draw);
+    int64_t log = gn_fixed_log2(nats > 0 ? nats : 1U) - (int64_t)GN_FIXED_BITS * GN_FIXED_ONE;
+
+    return gn_fixed_scale(s->scale, log * 1000 / (int64_t)s->shape_milli);
+}
+
+/* least * u^(-1 / shape) */
+static uint64_t draw_pareto(const struct gn_distribution *s, uint64_t draw)
+{
+    return gn_fixed_scale(s->scale, (int64_t)gn_draw_bits(draw) * 1000 / (int64_t)s->shape_milli);
+}
+
+gn_time_us gn_distribution_draw(const struct gn_distribution *s, uint64_t draw)
+{
+    switch (s->kind) {
+    case GN_DISTRIBUTION_FIXED:
+        return s->scale;
+    case GN_DISTRIBUTION_EXPONENTIAL:
+        return gn_draw_exponential(draw, s->scale);
+    case GN_DISTRIBUTION_WEIBULL:
+        return cap_span(draw_weibull(s, draw));
+    case GN_DISTRIBUTION_PARETO:
+        return cap_span(draw_pareto(s, draw));
+    case GN_DISTRIBUTION_NEVER:
+        break;
+    }
+    return GN_TIME_NEVER;
+}
+
+struct gn_distribution gn_distribution_median(gn_time_us median)
+{
+    return (struct gn_distribution){.kind = GN_DISTRIBUTION_EXPONENTIAL, .scale = median * 1000000U / LN2_MILLIONTHS};
+}
+
+/* ---- As text ---- */
+
+static const char allowed[] = "never, 'fixed 10m', 'exponential mean 1h', 'exponential median 84s', 'weibull shape "
+                              "0.68 scale 4h' or 'pareto shape 1.5 least 10m': shapes 0.1 to 10, times up to 30d";
+
+/* It is the last of each span, and may have several words: "1h 30m". */
+static bool take_time(gn_time_us *out, struct gn_slice *rest, gn_time_us most)
+{
+    struct gn_slice text = *rest;
+
+    *rest = gn_slice_of(NULL, 0);
+    return text.len > 0 && gn_units_parse_duration(out, (const char *)text.data, text.len) == GN_OK && *out <= most;
+}
+
+static bool take_name(struct gn_slice *rest, const char *name)
+{
+    struct gn_slice word;
+
+    return gn_text_word(&word, rest) && gn_text_is(word, name);
+}
+
+static bool take_shaped(struct gn_distribution *out, struct gn_slice *rest, const char *scale)
+{
+    struct gn_slice word;
+    uint64_t shape = 0;
+    bool whole = take_name(rest, "shape") && gn_text_word(&word, rest) && gn_text_decimal(&shape, word, 3) == GN_OK &&
+                 take_name(rest, scale) && take_time(&out->scale, rest, GN_DISTRIBUTION_SCALE_MAX);
+
+    out->shape_milli = (uint32_t)(shape <= GN_DISTRIBUTION_SHAPE_MAX ? shape : 0);
+    return whole && out->shape_milli >= GN_DISTRIBUTION_SHAPE_MIN && out->scale > 0;
+}
+
+static bool take_exponential(struct gn_distribution *out, struct gn_slice *rest)
+{
+    struct gn_slice word;
+
+    if (!gn_text_word(&word, rest) || (!gn_text_is(word, "mean") && !gn_text_is(word, "median"))) {
+        return false;
+    }
+    bool median = gn_text_is(word, "median");
+    /* The longest median is printed as its mean, which must be taken as well. */
+    bool whole =
+        take_time(&out->scale, rest,
+                  median ? GN_DISTRIBUTION_SCALE_MAX : gn_distribution_median(GN_DISTRIBUTION_SCALE_MAX).scale);
+    if (whole && median) {
+        out->scale = gn_distribution_median(out->scale).scale;
+    }
+    return whole;
+}
+
+enum gn_err gn_distribution_parse(struct gn_distribution *out, const char **why, const char *text, size_t len)
+{
+    struct gn_slice rest = gn_slice_of(text, len), word;
+    struct gn_distribution s = {.kind = GN_DISTRIBUTION_NEVER};
+    bool known = gn_text_word(&word, &rest), whole;
+
+    if (known && gn_text_is(word, "fixed")) {
+        s.kind = GN_DISTRIBUTION_FIXED;
+        whole = take_time(&s.scale, &rest, GN_DISTRIBUTION_SCALE_MAX);
+    } else if (known && gn_text_is(word, "exponential")) {
+        s.kind = GN_DISTRIBUTION_EXPONENTIAL;
+        whole = take_exponential(&s, &rest);
+    } else if (known && gn_text_is(word, "weibull")) {
+        s.kind = GN_DISTRIBUTION_WEIBULL;
+        whole = take_shaped(&s, &rest, "scale");
+    } else if (known && gn_text_is(word, "pareto")) {
+        s.kind = GN_DISTRIBUTION_PARETO;
+        whole = take_shaped(&s, &rest, "least");
+    } else {
+        whole = known && gn_text_is(word, "never");
+    }
+    *why = allowed;
+    if (!whole || gn_text_word(&word, &rest)) {
+        return GN_E_INVALID;
+    }
+    *out = s;
+    return GN_OK;
+}
+
+void gn_distribution_print(char out[GN_DISTRIBUTION_TEXT_MAX], const struct gn_distribution *s)
+{
+    char scale[GN_UNITS_TEXT_MAX];
+
+    gn_units_print_duration(scale, s->scale);
+    switch (s->kind) {
+    case GN_DISTRIBUTION_NEVER:
+        (void)snprintf(out, GN_DISTRIBUTION_TEXT_MAX, "never");
+        break;
+    case GN_DISTRIBUTION_FIXED:
+        (void)snprintf(out, GN_DISTRIBUTION_TEXT_MAX, "fixed %s", scale);
+        break;
+    case GN_DISTRIBUTION_EXPONENTIAL:
+        (void)snprintf(out, GN_DISTRIBUTION_TEXT_MAX, "exponential mean %s", scale);
+        break;
+    case GN_DISTRIBUTION_WEIBULL:
+    case GN_DISTRIBUTION_PARETO:
+        (void)snprintf(out, GN_DISTRIBUTION_TEXT_MAX, "%s shape %" PRIu32 ".%03" PRIu32 " %s %s",
+                       s->kind == GN_DISTRIBUTION_WEIBULL ? "weibull" : "pareto", s->shape_milli / 1000U,
+                       s->shape_milli % 1000U, s->kind == GN_DISTRIBUTION_WEIBULL ? "scale" : "least", scale);
+        break;
+    }
+}

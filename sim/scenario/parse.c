@@ -1,0 +1,523 @@
+/* sim/scenario/parse.c - reads and writes what the table of knobs says. */
+#include "sim/scenario/parse.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/units.h"
+#include "sim/scenario/params.h"
+#include "sim/world/cities.h"
+#include "sim/world/latency.h"
+
+#define TURN_LEAST GN_SECONDS(1) /* from one start of a place to the next, about */
+#define EVERY_LEAST GN_MS(10)    /* as [users] has it */
+
+/* ---- Reading ---- */
+
+struct reader {
+    struct gn_scenario *s;
+    struct gn_text_error *e;
+    const char *section; /* NULL: none yet */
+    unsigned line;
+    uint64_t set[3]; /* bits of the knobs that were named */
+    bool any;
+    char cause[80]; /* what is wrong with a value, where its kind does not say it; "": nothing */
+};
+
+static void *knob_value_at(struct gn_scenario *s, const struct gn_param *k)
+{
+    return (uint8_t *)s + k->offset;
+}
+
+static bool take_time(gn_time_us *out, struct gn_slice v, const struct gn_param *k)
+{
+    return gn_units_parse_duration(out, (const char *)v.data, v.len) == GN_OK && *out >= k->least && *out <= k->most;
+}
+
+/* "1.5%" in units of 10^-places per cent. */
+static bool take_percent(uint64_t *out, struct gn_slice v, unsigned places)
+{
+    if (v.len < 2 || v.data[v.len - 1U] != '%') {
+        return false;
+    }
+    v.len--;
+    return gn_text_decimal(out, gn_text_trim(v), places) == GN_OK;
+}
+
+static bool take_u32(void *to, uint64_t x, const struct gn_param *k)
+{
+    uint32_t value = (uint32_t)x;
+
+    if (x < k->least || x > k->most || x > UINT32_MAX) {
+        return false;
+    }
+    memcpy(to, &value, sizeof value);
+    return true;
+}
+
+/* "20Mbit", "512kbit", "1Gbit" a second; "0" is no limit. */
+static bool take_rate(void *to, struct gn_slice v, const struct gn_param *k)
+{
+    static const struct {
+        const char *unit;
+        uint64_t kbit;
+    } units[] = {{"kbit", 1}, {"Mbit", 1000}, {"Gbit", 1000000}};
+    uint64_t x = 0;
+
+    if (gn_text_is(v, "0")) {
+        return take_u32(to, 0, k);
+    }
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        size_t len = strlen(units[i].unit);
+        if (v.len > len && memcmp(v.data + v.len - len, units[i].unit, len) == 0) {
+            v.len -= len;
+            return gn_text_decimal(&x, gn_text_trim(v), 0) == GN_OK && x <= GN_WORLD_KBIT_MAX &&
+                   take_u32(to, x * units[i].kbit, k);
+        }
+    }
+    return false;
+}
+
+static bool take_text(char *to, struct gn_slice v, size_t cap)
+{
+    if (v.len >= cap || (v.len > 0 && memchr(v.data, '\0', v.len))) {
+        return false;
+    }
+    memset(to, 0, cap);
+    memcpy(to, v.data, v.len);
+    return true;
+}
+
+static bool take_name(char *to, struct gn_slice v, size_t cap)
+{
+    for (size_t i = 0; i < v.len; i++) {
+        uint8_t c = v.data[i];
+        if (!(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z') && !(c >= '0' && c <= '9') && c != '-' && c != '_') {
+            return false;
+        }
+    }
+    return v.len > 0 && take_text(to, v, cap);
+}
+
+static bool take_choice(void *to, struct gn_slice v, const char *const *words)
+{
+    for (uint32_t i = 0; words[i]; i++) {
+        if (gn_text_is(v, words[i])) {
+            memcpy(to, &i, sizeof i);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool take_when(struct gn_scenario_time *to, struct gn_slice v, const struct gn_param *k)
+{
+    struct gn_scenario_time t = {0};
+    uint64_t percent = 0;
+
+    if (take_percent(&percent, v, 0)) {
+        t.percent = (uint32_t)percent;
+        *to = t;
+        return percent >= 1 && percent <= 95;
+    }
+    bool good = take_time(&t.at, v, k);
+    *to = good ? t : *to;
+    return good;
+}
+
+/* As spreadsheets name them. */
+static bool is_table_file(struct gn_slice path)
+{
+    static const char *const ends[] = {".csv", ".tsv", ".txt"};
+
+    for (size_t i = 0; path.len > 4 && i < sizeof ends / sizeof *ends; i++) {
+        size_t same = 0;
+        while (same < 4 && (path.data[path.len - 4U + same] | 0x20U) == (uint8_t)(ends[i][same] | 0x20)) {
+            same++;
+        }
+        if (same == 4) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* GN_CITIES: there is none of this name. */
+static uint32_t find_city(struct gn_slice name)
+{
+    uint32_t city = 0;
+
+    while (city < GN_CITIES && !gn_text_is(name, gn_cities_names[city])) {
+        city++;
+    }
+    return city;
+}
+
+/* "Frankfurt 30%". False: the cause is told. */
+static bool take_place(struct reader *r, uint32_t *out, struct gn_slice piece)
+{
+    struct gn_slice name = {0}, share = {0}, more;
+    uint64_t percent = 0;
+
+    if (!gn_text_word(&name, &piece) || !gn_text_word(&share, &piece) || gn_text_word(&more, &piece)) {
+        return false;
+    }
+    if (find_city(name) == GN_CITIES) {
+        (void)snprintf(r->cause, sizeof r->cause, "there is no city '%.*s'; ", (int)(name.len < 40 ? name.len : 40),
+                       (const char *)name.data);
+        return false;
+    }
+    if (!take_percent(&percent, share, 0) || percent == 0 || percent > 100) {
+        (void)snprintf(r->cause, sizeof r->cause, "'%.*s' is no share; ", (int)(share.len < 40 ? share.len : 40),
+                       (const char *)share.data);
+        return false;
+    }
+    *out = gn_regions_make(find_city(name), (uint32_t)percent);
+    return true;
+}
+
+/* "Frankfurt 30%, Singapore 45%" */
+static bool take_regions(struct reader *r, struct gn_slice v)
+{
+    uint32_t *regions = r->s->net.regions;
+    struct gn_slice piece;
+    uint32_t sum = 0;
+
+    memset(regions, 0, GN_REGIONS_MAX * sizeof *regions);
+    for (unsigned i = 0; gn_text_piece(&piece, &v, ','); i++) {
+        if (i == GN_REGIONS_MAX || !take_place(r, &regions[i], piece)) {
+            return false;
+        }
+        sum += gn_regions_percent(regions[i]);
+        for (unsigned j = 0; j < i; j++) {
+            if (gn_regions_city(regions[j]) == gn_regions_city(regions[i])) {
+                (void)snprintf(r->cause, sizeof r->cause, "a city is there twice; ");
+                return false;
+            }
+        }
+    }
+    if (sum > 100) {
+        (void)snprintf(r->cause, sizeof r->cause, "that is %" PRIu32 "%% together; ", sum);
+    }
+    return sum <= 100 && sum > 0;
+}
+
+static bool take_region(void *to, struct gn_slice v, const uint32_t regions[GN_REGIONS_MAX])
+{
+    uint32_t city = find_city(v);
+
+    for (uint32_t i = 0; i < GN_REGIONS_MAX && city < GN_CITIES; i++) {
+        if (gn_regions_is_set(regions[i]) && gn_regions_city(regions[i]) == city) {
+            i++;
+            memcpy(to, &i, sizeof i);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool take_latency(struct gn_scenario *s, struct gn_slice v, const struct gn_param *k)
+{
+    s->latency_file[0] = '\0';
+    if (take_choice(knob_value_at(s, k), v, k->words)) {
+        return true;
+    }
+    s->net.latency = GN_LATENCY_MATRIX;
+    return is_table_file(v) && take_text(s->latency_file, v, sizeof s->latency_file);
+}
+
+static bool take_preset(struct gn_churn *to, struct gn_slice v)
+{
+    for (const struct gn_churn_preset *p = gn_churn_presets; p->name; p++) {
+        if (gn_text_is(v, p->name)) {
+            *to = p->churn;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool take_like(struct reader *r, struct gn_slice v)
+{
+    for (const struct gn_scenario *s = gn_scenarios; !r->any && s->name[0] != '\0'; s++) {
+        if (gn_text_is(v, s->name)) {
+            *r->s = *s;
+            /* what that one demands need not be true of this one */
+            (void)snprintf(r->s->line, sizeof r->s->line, "like %s, with settings of its own", s->name);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool take_knob_value(struct reader *r, const struct gn_param *k, struct gn_slice v)
+{
+    void *to = knob_value_at(r->s, k);
+    const char *why;
+    uint64_t x = 0;
+
+    switch (k->shape) {
+    case GN_PARAM_NAME:
+        return take_name(to, v, k->most);
+    case GN_PARAM_TEXT:
+        return take_text(to, v, k->most);
+    case GN_PARAM_COUNT:
+        return gn_text_decimal(&x, v, 0) == GN_OK && take_u32(to, x, k);
+    case GN_PARAM_WHOLE:
+        return take_percent(&x, v, 0) && take_u32(to, x, k);
+    case GN_PARAM_SHARE:
+        return take_percent(&x, v, 4) && take_u32(to, x, k);
+    case GN_PARAM_BYTES:
+        return gn_units_parse_size(&x, (const char *)v.data, v.len) == GN_OK && take_u32(to, x, k);
+    case GN_PARAM_RATE:
+        return take_rate(to, v, k);
+    case GN_PARAM_TIME:
+        return take_time(to, v, k);
+    case GN_PARAM_TIME32:
+        return take_time(&x, v, k) && take_u32(to, x, k);
+    case GN_PARAM_SECONDS:
+        return take_time(&x, v, k) && x % GN_SECONDS(1) == 0 && take_u32(to, x / GN_SECONDS(1), k);
+    case GN_PARAM_AUTO:
+        *(gn_time_us *)to = GN_SCENARIO_AUTO;
+        return gn_text_is(v, "auto") || take_time(to, v, k);
+    case GN_PARAM_REGIONS:
+        return take_regions(r, v);
+    case GN_PARAM_REGION:
+        return take_region(to, v, r->s->net.regions);
+    case GN_PARAM_SPAN:
+        return gn_distribution_parse(to, &why, (const char *)v.data, v.len) == GN_OK;
+    case GN_PARAM_WHEN:
+        return take_when(to, v, k);
+    case GN_PARAM_YES:
+        x = gn_text_is(v, "yes");
+        return (x == 1U || gn_text_is(v, "no")) && take_u32(to, x, k);
+    case GN_PARAM_CALM:
+        *(bool *)to = gn_text_is(v, "yes");
+        return *(bool *)to || gn_text_is(v, "no");
+    case GN_PARAM_CHOICE:
+        return take_choice(to, v, k->words);
+    case GN_PARAM_RECOVER:
+        *(gn_time_us *)to = GN_TIME_NEVER;
+        return gn_text_is(v, "never") || take_time(to, v, k);
+    case GN_PARAM_LATENCY:
+        return take_latency(r->s, v, k);
+    case GN_PARAM_PRESET:
+        return take_preset(to, v);
+    case GN_PARAM_LIKE:
+        return take_like(r, v);
+    }
+    return false;
+}
+
+/* ---- Lines ---- */
+
+static enum gn_err read_section(struct reader *r, struct gn_slice line)
+{
+    struct gn_slice name = gn_slice_of(line.data + 1, line.len >= 2U ? line.len - 2U : 0);
+    char all[GN_TEXT_WHY_MAX] = "";
+    size_t len = 0;
+
+    r->section = NULL;
+    for (size_t i = 0; i < gn_params_len; i++) {
+        const char *section = gn_params[i].section;
+        if (line.data[line.len - 1U] == ']' && gn_text_is(name, section)) {
+            r->section = section;
+            return GN_OK;
+        }
+        if (i == 0 || strcmp(section, gn_params[i - 1U].section) != 0) {
+            int n = snprintf(all + len, sizeof all - len, "%s[%s]", i > 0 ? ", " : "", section);
+            len += n > 0 ? (size_t)n : 0;
+        }
+    }
+    return gn_text_fail(r->e, GN_E_INVALID, r->line, "no section '%.*s': use %s", (int)(line.len < 40 ? line.len : 40),
+                        (const char *)line.data, all);
+}
+
+/* Tells the names that the section has. */
+static enum gn_err no_knob(struct reader *r, struct gn_slice name)
+{
+    char all[GN_TEXT_WHY_MAX] = "";
+    size_t len = 0;
+
+    for (size_t i = 0; i < gn_params_len && len < sizeof all; i++) {
+        if (strcmp(gn_params[i].section, r->section) == 0) {
+            int n = snprintf(all + len, sizeof all - len, "%s%s", len > 0 ? ", " : "", gn_params[i].name);
+            len += n > 0 ? (size_t)n : 0;
+        }
+    }
+    return gn_text_fail(r->e, GN_E_INVALID, r->line, "[%s] has no '%.*s': use %s", r->section,
+                        (int)(name.len < 40 ? name.len : 40), (const char *)name.data, all);
+}
+
+static enum gn_err read_knob(struct reader *r, size_t i, struct gn_slice value)
+{
+    const struct gn_param *k = &gn_params[i];
+    char allowed[GN_TEXT_WHY_MAX];
+
+    if ((r->set[i / 64U] >> (i % 64U) & 1U) != 0) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "'%s' is there twice", k->name);
+    }
+    r->set[i / 64U] |= UINT64_C(1) << (i % 64U);
+    if (!take_knob_value(r, k, value)) {
+        gn_params_allowed(allowed, sizeof allowed, k);
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "%s = '%.*s': %sit takes %s", k->name,
+                            (int)(value.len < 40 ? value.len : 40), (const char *)value.data, r->cause, allowed);
+    }
+    r->any = true;
+    return GN_OK;
+}
+
+static enum gn_err read_line(struct reader *r, struct gn_slice line)
+{
+    struct gn_slice name, value, rest = line;
+
+    if (line.len == 0) {
+        return GN_OK;
+    }
+    if (line.data[0] == '[') {
+        return read_section(r, line);
+    }
+    if (!gn_text_piece(&name, &rest, '=') || !rest.data) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "a line is [section], or name = value");
+    }
+    value = gn_text_unquote(gn_text_trim(rest));
+    if (!r->section) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "a [section] must come before the first knob");
+    }
+    for (size_t i = 0; i < gn_params_len; i++) {
+        if (strcmp(gn_params[i].section, r->section) == 0 && gn_text_is(name, gn_params[i].name)) {
+            return read_knob(r, i, value);
+        }
+    }
+    return no_knob(r, name);
+}
+
+/* ---- Do the knobs fit together? ---- */
+
+/* Sessions and absences of no length would follow each other for ever in one moment. */
+static bool does_churn_advance(const struct gn_churn *c)
+{
+    bool ends = c->session.kind == GN_DISTRIBUTION_NEVER || c->offline.kind == GN_DISTRIBUTION_NEVER;
+
+    return ends || c->session.scale + c->offline.scale >= TURN_LEAST;
+}
+
+static bool is_too_often(gn_time_us every)
+{
+    return every > 0 && every < EVERY_LEAST;
+}
+
+static bool nodes_fail(const struct gn_scenario *s)
+{
+    bool come_and_go = s->churn.session.kind != GN_DISTRIBUTION_NEVER || s->trace_file[0] != '\0' ||
+                       s->cluster_percent > 0 || s->crash_percent > 0 || s->restart_over > 0;
+    bool sleep = s->freeze_every > 0 || s->suspend_every > 0;
+
+    return come_and_go || sleep || s->cut_for > 0 || s->gone_region > 0 || s->severed_region > 0 ||
+           s->hostile_percent > 0 || s->sybils > 0;
+}
+
+/* Bandwidth and small MTUs are there to lose some, too. */
+static bool packets_fail(const struct gn_world_net *n)
+{
+    bool lost = n->loss_ppm > 0 || n->corrupt_ppm > 0 || (n->burst_us > 0 && n->burst_loss_ppm > 0);
+    bool late = n->reorder_ppm > 0 || n->up_kbit > 0 || n->down_kbit > 0;
+
+    return lost || late || n->narrow_ppm > 0;
+}
+
+static enum gn_err check_network(const struct reader *r)
+{
+    const struct gn_scenario *s = r->s;
+
+    if (!gn_world_net_is_usable(&s->net)) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0,
+                            "[network] mtu = %" PRIu32 " where mtu_share is above 0%%: a node needs %u bytes, as IPv6 "
+                            "does, and could never join there",
+                            s->net.mtu_bytes, GN_WORLD_MTU_LEAST);
+    }
+    if (s->net.regions[0] != 0 && s->net.latency != GN_LATENCY_CITIES) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[regions] places are cities: [network] latency must be, too");
+    }
+    if ((s->gone_region > 0) != (s->gone_for > 0) || (s->severed_region > 0) != (s->severed_for > 0)) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[regions] gone and gone_for, cut and cut_for belong together");
+    }
+    if (s->severed_region > 0 && (s->cut_for > 0 || s->severed_from == s->severed_region)) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0,
+                            s->cut_for > 0
+                                ? "[regions] cut and [partition] for cannot be at the same time: use one of them"
+                                : "[regions] cut and cut_from are the same region");
+    }
+    return GN_OK;
+}
+
+/* What would be demanded of nothing, or done by nobody. */
+static enum gn_err check_demands(struct reader *r)
+{
+    const struct gn_scenario *s = r->s;
+    const bool of_lookups = s->pass.lookups_right > 0 || s->pass.lookup_p50 > 0 || s->pass.lookup_p95 > 0;
+    const char *missing = of_lookups && s->lookup_every == 0 ? "[pass] demands lookups: [users] lookup_every"
+                          : s->pass.reads_found > 0 && s->get_every == 0 ? "[pass] reads_found: [users] get_every"
+                          : s->pass.values_kept > 0 && s->put_every == 0 ? "[pass] values_kept: [users] put_every"
+                          : s->hostile_kind > 0 && s->hostile_percent + s->sybils == 0
+                              ? "[hostile] kind: share or sybils"
+                              : NULL;
+
+    return missing ? gn_text_fail(r->e, GN_E_INVALID, 0, "%s is missing", missing) : GN_OK;
+}
+
+static enum gn_err check_whole(struct reader *r)
+{
+    const struct gn_scenario *s = r->s;
+    uint32_t nats = 0;
+    bool timed = s->cut_kind == GN_GROUPS_FLAPPING || s->cut_kind == GN_GROUPS_CLOGGED;
+
+    for (size_t i = 0; i < GN_NAT_KINDS; i++) {
+        nats += s->nat_percent[i];
+    }
+    if (nats > 100) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[nat] adds up to %" PRIu32 "%%: at most 100%%", nats);
+    }
+    if (s->cut_for > 0 && timed && s->cut_time == 0) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[partition] of kind flapping or clogged needs a time");
+    }
+    if ((s->net.burst_gap_us > 0) != (s->net.burst_us > 0)) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[network] burst_gap and burst_length belong together");
+    }
+    if ((s->freeze_every > 0) != (s->freeze_for > 0) || (s->suspend_every > 0) != (s->suspend_for > 0)) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[clock] every and for belong together");
+    }
+    if (is_too_often(s->freeze_every) || is_too_often(s->suspend_every) || is_too_often(s->rot_every)) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[clock] and [disk] every: 0s, or 10ms at least");
+    }
+    if (s->get_every > 0 && s->put_every == 0) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[users] get_every needs put_every: there is nothing to read");
+    }
+    if (!does_churn_advance(&s->churn)) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[churn] session and offline are too short: a second together");
+    }
+    if (s->calm && (nats > 0 || nodes_fail(s) || packets_fail(&s->net))) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[scenario] calm says that nothing fails");
+    }
+    enum gn_err err = check_demands(r);
+    return err == GN_OK ? check_network(r) : err;
+}
+
+enum gn_err gn_scenario_parse(struct gn_scenario *out, struct gn_text_error *e, struct gn_slice text)
+{
+    struct reader r = {.s = out, .e = e};
+    struct gn_slice line;
+    enum gn_err err = GN_OK;
+
+    gn_params_begin(out);
+    *e = (struct gn_text_error){0};
+    if (text.len > GN_SCENARIO_TEXT_MAX) {
+        return gn_text_fail(e, GN_E_LIMIT, 0, "longer than %u bytes", GN_SCENARIO_TEXT_MAX);
+    }
+    while (err == GN_OK && gn_text_line(&line, &text)) {
+        r.line++;
+        err = read_line(&r, line);
+    }
+    return err == GN_OK ? check_whole(&r) : err;
+}

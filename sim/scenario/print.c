@@ -1,0 +1,198 @@
+/* sim/scenario/print.c - a scenario as text: the knobs that differ from those of an empty file. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/units.h"
+#include "sim/scenario/params.h"
+#include "sim/scenario/parse.h"
+#include "sim/world/cities.h"
+#include "sim/world/latency.h"
+
+struct printer {
+    char *out;
+    size_t cap;
+    size_t len;
+    const char *section; /* the last that was written */
+};
+
+__attribute__((format(printf, 2, 3))) static void put(struct printer *p, const char *format, ...)
+{
+    char line[GN_SCENARIO_PATH_MAX + 64U];
+    va_list args;
+
+    va_start(args, format);
+    int n = vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    size_t len = n > 0 ? (size_t)n : 0, room = p->len + 1U < p->cap ? p->cap - p->len - 1U : 0;
+    if (room > 0) {
+        memcpy(p->out + p->len, line, len < room ? len : room);
+        p->out[p->len + (len < room ? len : room)] = '\0';
+    }
+    p->len += len;
+}
+
+static uint32_t u32_of(const void *at)
+{
+    uint32_t x;
+
+    memcpy(&x, at, sizeof x);
+    return x;
+}
+
+static void put_time(struct printer *p, gn_time_us t)
+{
+    char text[GN_UNITS_TEXT_MAX];
+
+    gn_units_print_duration(text, t);
+    put(p, "%s", t == GN_TIME_NEVER ? "never" : t == 0 ? "0s" : text);
+}
+
+static void put_share(struct printer *p, uint32_t ppm)
+{
+    uint32_t rest = ppm % 10000U;
+    int places = 4;
+
+    while (rest > 0 && rest % 10U == 0) {
+        rest /= 10U;
+        places--;
+    }
+    if (rest > 0) {
+        put(p, "%" PRIu32 ".%0*" PRIu32 "%%", ppm / 10000U, places, rest);
+    } else {
+        put(p, "%" PRIu32 "%%", ppm / 10000U);
+    }
+}
+
+static void put_rate(struct printer *p, uint32_t kbit)
+{
+    if (kbit == 0) {
+        put(p, "0");
+    } else if (kbit % 1000U == 0) {
+        put(p, "%" PRIu32 "Mbit", kbit / 1000U);
+    } else {
+        put(p, "%" PRIu32 "kbit", kbit);
+    }
+}
+
+static void put_when(struct printer *p, const struct gn_scenario_time *t)
+{
+    if (t->percent > 0) {
+        put(p, "%" PRIu32 "%%", t->percent);
+    } else {
+        put_time(p, t->at);
+    }
+}
+
+static void put_span(struct printer *p, const struct gn_distribution *s)
+{
+    char text[GN_DISTRIBUTION_TEXT_MAX];
+
+    gn_distribution_print(text, s);
+    put(p, "%s", text);
+}
+
+static void put_regions(struct printer *p, const uint32_t regions[GN_REGIONS_MAX])
+{
+    for (unsigned i = 0; i < GN_REGIONS_MAX && gn_regions_is_set(regions[i]); i++) {
+        put(p, "%s%s %" PRIu32 "%%", i > 0 ? ", " : "", gn_cities_names[gn_regions_city(regions[i])],
+            gn_regions_percent(regions[i]));
+    }
+}
+
+static void put_value(struct printer *p, const struct gn_scenario *s, const struct gn_param *k)
+{
+    const void *at = gn_params_at(s, k);
+
+    switch (k->shape) {
+    case GN_PARAM_NAME:
+    case GN_PARAM_TEXT:
+        put(p, "%s", (const char *)at);
+        break;
+    case GN_PARAM_COUNT:
+    case GN_PARAM_BYTES:
+        put(p, "%" PRIu32, u32_of(at));
+        break;
+    case GN_PARAM_WHOLE:
+        put(p, "%" PRIu32 "%%", u32_of(at));
+        break;
+    case GN_PARAM_SHARE:
+        put_share(p, u32_of(at));
+        break;
+    case GN_PARAM_RATE:
+        put_rate(p, u32_of(at));
+        break;
+    case GN_PARAM_TIME:
+    case GN_PARAM_RECOVER:
+        put_time(p, *(const gn_time_us *)at);
+        break;
+    case GN_PARAM_AUTO:
+        if (*(const gn_time_us *)at == GN_SCENARIO_AUTO) {
+            put(p, "auto");
+        } else {
+            put_time(p, *(const gn_time_us *)at);
+        }
+        break;
+    case GN_PARAM_SECONDS:
+        put_time(p, GN_SECONDS((gn_time_us)u32_of(at)));
+        break;
+    case GN_PARAM_REGIONS:
+        put_regions(p, s->net.regions);
+        break;
+    case GN_PARAM_REGION:
+        put(p, "%s", u32_of(at) > 0 ? gn_cities_names[gn_regions_city(s->net.regions[u32_of(at) - 1U])] : "");
+        break;
+    case GN_PARAM_TIME32:
+        put_time(p, u32_of(at));
+        break;
+    case GN_PARAM_SPAN:
+        put_span(p, at);
+        break;
+    case GN_PARAM_WHEN:
+        put_when(p, at);
+        break;
+    case GN_PARAM_YES:
+        put(p, "%s", u32_of(at) ? "yes" : "no");
+        break;
+    case GN_PARAM_CALM:
+        put(p, "%s", *(const bool *)at ? "yes" : "no");
+        break;
+    case GN_PARAM_CHOICE:
+        put(p, "%s", k->words[u32_of(at)]);
+        break;
+    case GN_PARAM_LATENCY:
+        put(p, "%s", u32_of(at) == GN_LATENCY_MATRIX ? s->latency_file : k->words[u32_of(at)]);
+        break;
+    case GN_PARAM_PRESET:
+    case GN_PARAM_LIKE:
+        break; /* their parts are written */
+    }
+}
+
+size_t gn_scenario_print(char *out, size_t cap, const struct gn_scenario *s)
+{
+    struct printer p = {.out = out, .cap = cap};
+    struct gn_scenario empty;
+
+    out[0] = '\0';
+    gn_params_begin(&empty);
+    for (size_t i = 0; i < gn_params_len; i++) {
+        const struct gn_param *k = &gn_params[i];
+        char one[GN_SCENARIO_PATH_MAX], other[GN_SCENARIO_PATH_MAX];
+        struct printer a = {.out = one, .cap = sizeof one}, b = {.out = other, .cap = sizeof other};
+        one[0] = other[0] = '\0';
+        put_value(&a, s, k);
+        put_value(&b, &empty, k);
+        if (k->shape == GN_PARAM_PRESET || k->shape == GN_PARAM_LIKE ||
+            (strcmp(one, other) == 0 && strcmp(k->section, "scenario") != 0)) {
+            continue;
+        }
+        if (!p.section || strcmp(p.section, k->section) != 0) {
+            put(&p, "%s[%s]\n", p.section ? "\n" : "", k->section);
+            p.section = k->section;
+        }
+        put(&p, "%s = %s\n", k->name, one);
+    }
+    return p.len;
+}

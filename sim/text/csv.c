@@ -1,0 +1,273 @@
+/* sim/text/csv.c - looks at all lines first: one alone may not tell how they were saved. */
+#include "sim/text/csv.h"
+
+#include <string.h>
+
+#define NUMBER_MAX 32U /* characters */
+
+/* ---- Lines and cells ---- */
+
+static bool is_blank(uint8_t c)
+{
+    return c == ' ' || c == '\t' || c == '\r';
+}
+
+static bool is_end_of_cell(char separator, uint8_t c)
+{
+    return separator == ' ' ? is_blank(c) : c == (uint8_t)separator;
+}
+
+static bool begins_comment(char separator, struct gn_slice line, size_t i)
+{
+    const bool mark = line.data[i] == '#' || (line.data[i] == ';' && separator != ';');
+    const bool apart = i == 0 || line.data[i - 1U] == ' ' || (line.data[i - 1U] == '\t' && separator != '\t');
+
+    return mark && apart;
+}
+
+static struct gn_slice cut_comment(char separator, struct gn_slice line)
+{
+    bool quoted = false;
+
+    for (size_t i = 0; i < line.len; i++) {
+        quoted = quoted != (line.data[i] == '"');
+        if (!quoted && begins_comment(separator, line, i)) {
+            line.len = i;
+        }
+    }
+    return line;
+}
+
+/* Without the empty cells at its end, which spreadsheets add. */
+static struct gn_slice cut_empty_cells(char separator, struct gn_slice line)
+{
+    size_t len = 0;
+
+    for (size_t i = 0; i < line.len; i++) {
+        if (!is_blank(line.data[i]) && line.data[i] != '"' && !is_end_of_cell(separator, line.data[i])) {
+            len = i + 1U;
+        }
+    }
+    while (len > 0 && len < line.len && !is_end_of_cell(separator, line.data[len]) &&
+           (line.data[len] == '"' || is_blank(line.data[len]))) {
+        len++; /* to the end of its own cell */
+    }
+    return gn_slice_of(line.data, len);
+}
+
+static bool take_line(struct gn_slice *rest, char separator, struct gn_slice *line)
+{
+    if (rest->len == 0) {
+        return false;
+    }
+    const uint8_t *end = memchr(rest->data, '\n', rest->len);
+    size_t len = end ? (size_t)(end - rest->data) : rest->len;
+    *line = cut_empty_cells(separator, cut_comment(separator, gn_slice_of(rest->data, len)));
+    *rest = end ? gn_slice_of(end + 1, rest->len - len - 1U) : gn_slice_of(NULL, 0);
+    return true;
+}
+
+static bool take_cell(char separator, struct gn_slice *cell, struct gn_slice *line)
+{
+    size_t len = 0;
+    bool quoted = false;
+
+    if (separator == ' ') {
+        *line = gn_text_trim(*line);
+    }
+    if (line->len == 0) {
+        return false;
+    }
+    while (len < line->len && (quoted || !is_end_of_cell(separator, line->data[len]))) {
+        quoted = quoted != (line->data[len] == '"');
+        len++;
+    }
+    *cell = gn_text_unquote(gn_text_trim(gn_slice_of(line->data, len)));
+    *line = len < line->len ? gn_slice_of(line->data + len + 1U, line->len - len - 1U) : gn_slice_of(NULL, 0);
+    return true;
+}
+
+bool gn_csv_line(struct gn_csv *t, struct gn_slice *line)
+{
+    while (take_line(&t->rest, t->separator, line)) {
+        t->line++;
+        if (line->len > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool gn_csv_cell(const struct gn_csv *t, struct gn_slice *cell, struct gn_slice *line)
+{
+    return take_cell(t->separator, cell, line);
+}
+
+/* ---- Numbers ---- */
+
+/* How a number is written; counts[] are those of '.' and ','. */
+struct number_form {
+    bool is_number;
+    unsigned counts[2];
+    char last;   /* the mark that comes last; 0: none */
+    bool groups; /* one to three digits, then threes: the marks may part thousands */
+};
+
+static struct number_form look_at_number(struct gn_slice cell)
+{
+    struct number_form f = {0};
+    size_t after = 0;
+    bool thousands = cell.len > 0 && cell.data[0] != '0'; /* what stands before the last mark */
+
+    for (size_t i = 0; i < cell.len; i++) {
+        uint8_t c = cell.data[i];
+        if (c >= '0' && c <= '9') {
+            after++;
+            continue;
+        }
+        if ((c != '.' && c != ',') || after == 0) {
+            return (struct number_form){0};
+        }
+        thousands = thousands && (f.last ? after == 3 : after <= 3);
+        f.counts[c == ',']++;
+        f.last = (char)c;
+        after = 0;
+    }
+    const unsigned marks = f.counts[0] + f.counts[1], same = f.counts[f.last == ','];
+    f.groups = thousands && f.last && after == 3;
+    /* Others are addresses, versions, or cells of a table that is parted in another way. */
+    f.is_number = after > 0 && (marks <= 1 || (marks == 2 && same == 2 && f.groups) || (same == 1 && thousands));
+    return f;
+}
+
+/* What the numbers of a table say of its decimal mark. */
+struct marks {
+    bool decimal[2];     /* '.', ',' surely are it */
+    unsigned unclear[2]; /* a line where they may part thousands as well */
+};
+
+static void note_marks(struct marks *m, struct gn_slice cell, unsigned line)
+{
+    struct number_form f = look_at_number(cell);
+    unsigned comma = f.last == ',';
+
+    if (!f.is_number || !f.last) {
+        return;
+    }
+    if (f.counts[0] > 0 && f.counts[1] > 0) {
+        m->decimal[comma] = true;
+    } else if (f.counts[comma] > 1) { /* 1.234.567 */
+        m->decimal[!comma] = true;
+    } else if (!f.groups) {
+        m->decimal[comma] = true;
+    } else if (m->unclear[comma] == 0) {
+        m->unclear[comma] = line;
+    }
+}
+
+static enum gn_err find_decimal(struct gn_csv *t, struct gn_text_error *e)
+{
+    struct gn_csv lines = *t;
+    struct gn_slice line, cell;
+    struct marks m = {0};
+
+    while (gn_csv_line(&lines, &line)) {
+        while (gn_csv_cell(t, &cell, &line)) {
+            note_marks(&m, cell, lines.line);
+        }
+    }
+    if (m.decimal[0] && m.decimal[1]) {
+        return gn_text_fail(e, GN_E_INVALID, 0, "it has numbers with a decimal point and numbers with a decimal comma");
+    }
+    t->decimal = m.decimal[1] ? ',' : '.';
+    /* Where ',' or white space parts the cells, a point is what it has always been. */
+    const unsigned unclear = m.unclear[1] > 0                             ? m.unclear[1]
+                             : t->separator == ',' || t->separator == ' ' ? 0
+                                                                          : m.unclear[0];
+    if (unclear > 0 && !m.decimal[0] && !m.decimal[1]) {
+        return gn_text_fail(e, GN_E_INVALID, unclear,
+                            "a number may be a thousand times another here: write 1234 or 1.2, not 1,234 or 1.234");
+    }
+    return GN_OK;
+}
+
+enum gn_err gn_csv_decimal(const struct gn_csv *t, uint64_t *out, struct gn_slice cell, unsigned places)
+{
+    uint8_t plain[NUMBER_MAX];
+    size_t len = 0, group = 0;
+    bool point = false, parted = false, good = cell.len > 0 && cell.len <= sizeof plain;
+
+    for (size_t i = 0; good && i < cell.len; i++) {
+        uint8_t c = cell.data[i];
+        if (c != '.' && c != ',') {
+            group++;
+            plain[len++] = c;
+            continue;
+        }
+        good = !point && group > 0 && (parted ? group == 3 : c == (uint8_t)t->decimal || group <= 3);
+        if (c == (uint8_t)t->decimal) {
+            point = true;
+            plain[len++] = '.';
+        } else {
+            parted = true;
+            group = 0;
+        }
+    }
+    good = good && (point || !parted || group == 3);
+    return good ? gn_text_decimal(out, gn_slice_of(plain, len), places) : GN_E_INVALID;
+}
+
+/* ---- How it was saved ---- */
+
+/* Do these cells hold numbers behind the first one, and nothing else if `strict`? */
+static bool does_part_numbers(char separator, struct gn_slice line, bool strict)
+{
+    struct gn_slice cell;
+    unsigned numbers = 0, others = 0;
+
+    for (bool first = true; take_cell(separator, &cell, &line); first = false) {
+        numbers += !first && look_at_number(cell).is_number;
+        others += !first && cell.len > 0 && !look_at_number(cell).is_number;
+    }
+    return numbers > 0 && (!strict || others == 0);
+}
+
+/* The first line that says it. Blanks come before commas, which may stand in the numbers between them. */
+static char find_separator(struct gn_slice text, char standard, bool strict)
+{
+    const char *const others = standard == ' ' ? ";," : "\t; ,";
+    struct gn_slice line;
+
+    while (take_line(&text, standard, &line)) { /* what follows " ;" is a comment still */
+        for (const char *s = others; *s; s++) {
+            if (does_part_numbers(*s, line, strict)) {
+                return *s;
+            }
+        }
+    }
+    return strict ? 0 : standard;
+}
+
+/* A first line "sep=;" tells one spreadsheet what it is to take. */
+static bool take_hint(struct gn_csv *t)
+{
+    const struct gn_slice s = t->rest;
+
+    if (s.len < 5 || memcmp(s.data, "sep=", 4) != 0 || !strchr(";,\t", s.data[4]) || (s.len > 5 && s.data[5] != '\n')) {
+        return false;
+    }
+    t->separator = (char)s.data[4];
+    t->rest = s.len > 6 ? gn_slice_of(s.data + 6, s.len - 6U) : gn_slice_of(NULL, 0);
+    t->line = 1;
+    return true;
+}
+
+enum gn_err gn_csv_begin(struct gn_csv *t, struct gn_text_error *e, struct gn_slice text, char separator)
+{
+    *t = (struct gn_csv){.rest = text};
+    if (!take_hint(t)) {
+        t->separator = find_separator(text, separator, true);
+        t->separator = t->separator ? t->separator : find_separator(text, separator, false);
+    }
+    return find_decimal(t, e);
+}

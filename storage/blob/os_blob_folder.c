@@ -1,0 +1,286 @@
+/* storage/blob/os_blob_folder.c - folders of downloads, opened without being led elsewhere. */
+#include "storage/blob/os_blob_folder.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/openat2.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "storage/blob/blob_entry.h"
+#include "storage/blob/os_blob_tree.h"
+
+#define FOLDER_MODE 0777
+#define COPY_BYTES ((size_t)256 * 1024U)
+#define FLAGS (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+
+const char *gn_blob_folder_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash ? slash + 1 : path;
+}
+
+/* ---- opening ---- */
+
+/* Without openat2 (Linux before 5.6, and some sandboxes): component by component, where no link at all is followed. */
+static int open_step_by_step(int root, const char *path)
+{
+    char name[GN_BLOB_PATH_MAX + 1U];
+    int at = openat(root, ".", FLAGS);
+    while (at >= 0 && *path) {
+        const size_t len = strcspn(path, "/");
+        memcpy(name, path, len);
+        name[len] = '\0';
+        path += path[len] ? len + 1U : len;
+        if (len == 0)
+            continue;
+        int next = strcmp(name, "..") == 0 ? -1 : openat(at, name, FLAGS | O_NOFOLLOW);
+        int error = errno;
+        struct stat st;
+        if (next < 0 && error == ENOTDIR && fstatat(at, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode))
+            error = ELOOP;
+        (void)close(at);
+        at = next;
+        errno = error;
+    }
+    return at;
+}
+
+/* A folder below `root`; errno EXDEV or ELOOP: a link leads out of it. */
+static int open_beneath(int root, const char *path)
+{
+    const struct open_how how = {.flags = FLAGS, .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
+    long fd = -1;
+    for (unsigned tries = 0; tries < 100U; tries++) { /* EAGAIN: something was renamed meanwhile */
+        fd = syscall(SYS_openat2, root, *path ? path : ".", &how, sizeof how);
+        if (fd >= 0 || errno != EAGAIN)
+            break;
+    }
+    if (fd < 0 && (errno == ENOSYS || errno == EPERM || errno == EINVAL))
+        return open_step_by_step(root, path);
+    return (int)fd;
+}
+
+/* Makes what is missing of `path` below root, and opens it. Changes `path` on the way. */
+static int make_beneath(int root, char *path)
+{
+    int at = openat(root, ".", FLAGS);
+    for (char *end = path; at >= 0 && *end;) {
+        char *name = end;
+        end += strcspn(end, "/");
+        const char after = *end;
+        *end = '\0';
+        if (mkdirat(at, name, FOLDER_MODE) != 0 && errno != EEXIST) {
+            struct stat st;
+            int error = errno; /* on a read-only parent it may not say EEXIST */
+            if (fstatat(at, name, &st, 0) != 0) {
+                (void)close(at);
+                errno = error;
+                return -1;
+            }
+        }
+        (void)close(at);
+        at = open_beneath(root, path);
+        *end = after;
+        end += after ? 1 : 0;
+    }
+    return at;
+}
+
+static enum gn_err open_error(int error, bool beneath)
+{
+    if (error == EXDEV || (beneath && error == ELOOP))
+        return GN_E_REFUSED;
+    return error == ENOTDIR ? GN_E_EXISTS : gn_err_from_errno(error);
+}
+
+/* mkdir -p, where links are followed. */
+static bool make_folder_path(char *path)
+{
+    for (char *end = path + 1; *end;) {
+        struct stat st;
+        end += strcspn(end, "/");
+        const char after = *end;
+        *end = '\0';
+        const int error = mkdir(path, FOLDER_MODE) == 0 ? 0 : errno;
+        const bool there = error == 0 || error == EEXIST || stat(path, &st) == 0;
+        *end = after;
+        end += after ? 1 : 0;
+        errno = error;
+        if (!there)
+            return false;
+    }
+    return true;
+}
+
+/* The user's own part of the path. */
+static int open_root(char *path, bool make)
+{
+    int fd = open(path, FLAGS);
+    return fd < 0 && errno == ENOENT && make && make_folder_path(path) ? open(path, FLAGS) : fd;
+}
+
+enum gn_err gn_blob_folder_open(int *fd, const char *path, size_t root_len, bool make)
+{
+    char root_path[GN_BLOB_PATH_MAX + 1U] = "/", below[GN_BLOB_PATH_MAX + 1U] = "";
+    const char *slash = strrchr(path, '/');
+    *fd = -1;
+    if (path[0] != '/' || strlen(path) > GN_BLOB_PATH_MAX)
+        return GN_E_INVALID;
+    const size_t len = (size_t)(slash - path);
+    const bool beneath = root_len > 0 && root_len < len;
+    const size_t first = beneath ? root_len : len;
+    if (first > 0)
+        memcpy(root_path, path, first);
+    root_path[first > 0 ? first : 1U] = '\0';
+    int root = open_root(root_path, make);
+    if (root < 0)
+        return open_error(errno, false);
+    if (!beneath) {
+        *fd = root;
+        return GN_OK;
+    }
+    const char *rest = path + first + strspn(path + first, "/");
+    if (rest < slash)
+        memcpy(below, rest, (size_t)(slash - rest)); /* zeroed behind it */
+    *fd = open_beneath(root, below);
+    if (*fd < 0 && errno == ENOENT && make)
+        *fd = make_beneath(root, below);
+    const int error = errno;
+    (void)close(root);
+    return *fd >= 0 ? GN_OK : open_error(error, true);
+}
+
+/* ---- one for many files ---- */
+
+bool gn_blob_folder_find_held(const struct gn_blob_folder_held *h, int *fd, const char *path, size_t root_len)
+{
+    const size_t len = (size_t)(gn_blob_folder_name(path) - path);
+    if (!h || !h->open || h->path_len != len || h->root_len != root_len || memcmp(h->path, path, len) != 0)
+        return false;
+    *fd = h->fd;
+    return true;
+}
+
+void gn_blob_folder_hold(struct gn_blob_folder_held *h, int fd, const char *path, size_t root_len, uint64_t ino)
+{
+    gn_blob_folder_release(h);
+    h->path_len = (size_t)(gn_blob_folder_name(path) - path);
+    memcpy(h->path, path, h->path_len);
+    h->root_len = root_len;
+    h->ino = ino;
+    h->fd = fd;
+    h->open = true;
+}
+
+void gn_blob_folder_release(struct gn_blob_folder_held *h)
+{
+    if (h->open)
+        (void)close(h->fd);
+    h->open = false;
+}
+
+enum gn_err gn_blob_folder_sync(int fd)
+{
+    /* some file systems cannot sync a folder and say EINVAL: then there is nothing to be done */
+    return fsync(fd) == 0 || errno == EINVAL || errno == EOPNOTSUPP ? GN_OK : gn_err_from_errno(errno);
+}
+
+/* ---- names ---- */
+
+int gn_blob_folder_rename(int from_fd, const char *from, int to_fd, const char *to)
+{
+    if (renameat2(from_fd, from, to_fd, to, RENAME_NOREPLACE) == 0)
+        return 0;
+    if (errno != EINVAL && errno != ENOSYS && errno != EOPNOTSUPP)
+        return errno;
+    if (linkat(from_fd, from, to_fd, to, 0) == 0)
+        return unlinkat(from_fd, from, 0) == 0 ? 0 : errno;
+    if (errno == EEXIST || errno == ENOENT || errno == EXDEV)
+        return errno;
+    /* No hard links either, as on FAT and under many FUSE programs: the name is taken with an empty file of our own,
+     * and that is what the rename replaces. */
+    int fd = openat(to_fd, to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (fd < 0)
+        return errno;
+    (void)close(fd);
+    if (renameat(from_fd, from, to_fd, to) == 0)
+        return 0;
+    const int error = errno;
+    (void)unlinkat(to_fd, to, 0);
+    return error;
+}
+
+/* ---- copies ---- */
+
+static enum gn_err copy_through_buffer(int to, int from, uint64_t at, uint64_t end)
+{
+    enum gn_err e = GN_OK;
+    uint8_t *buf = malloc(COPY_BYTES);
+    if (!buf)
+        return GN_E_NO_MEMORY;
+    for (; e == GN_OK && at < end; at += COPY_BYTES) {
+        const size_t n = (size_t)(end - at < COPY_BYTES ? end - at : COPY_BYTES);
+        e = gn_blob_tree_pread(from, buf, n, at);
+        if (e == GN_OK)
+            e = gn_blob_tree_pwrite(to, buf, n, at);
+    }
+    free(buf);
+    return e;
+}
+
+static enum gn_err copy_run(int to, int from, uint64_t at, uint64_t end)
+{
+    off_t in = (off_t)at, out = (off_t)at;
+    while ((uint64_t)in < end) {
+        const ssize_t n = copy_file_range(from, &in, to, &out, (size_t)(end - (uint64_t)in), 0);
+        if (n <= 0)
+            return copy_through_buffer(to, from, (uint64_t)in, end); /* which says what is wrong */
+    }
+    return GN_OK;
+}
+
+enum gn_err gn_blob_folder_copy(int to, int from, uint64_t length)
+{
+    enum gn_err e = ftruncate(to, (off_t)length) == 0 ? GN_OK : gn_err_from_errno(errno);
+    for (uint64_t at = 0; e == GN_OK && at < length;) {
+        const off_t data = lseek(from, (off_t)at, SEEK_DATA);
+        if (data < 0 && errno == ENXIO)
+            break; /* a hole up to the end */
+        const off_t hole = data < 0 ? -1 : lseek(from, data, SEEK_HOLE);
+        const uint64_t first = data < 0 ? at : (uint64_t)data;
+        const uint64_t end = hole <= data || (uint64_t)hole > length ? length : (uint64_t)hole;
+        e = copy_run(to, from, first, end);
+        at = end;
+    }
+    struct stat st;
+    if (e == GN_OK && (fstat(from, &st) != 0 || (uint64_t)st.st_size < length))
+        e = GN_E_CHANGED;
+    return e;
+}
+
+/* ---- is its disk there? ---- */
+
+static bool is_empty(const char *path)
+{
+    DIR *dir = opendir(path);
+    bool empty = true;
+    for (const struct dirent *e = dir ? readdir(dir) : NULL; e && empty; e = readdir(dir))
+        empty = strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0;
+    if (dir)
+        (void)closedir(dir);
+    return empty;
+}
+
+bool gn_blob_folder_is_away(const char *path, uint64_t ino)
+{
+    struct stat st;
+    if (stat(path, &st) != 0)
+        return errno == ENOENT || errno == ENOTDIR || errno == ENOTCONN || errno == ENODEV || errno == EIO;
+    return (ino == 0 || (uint64_t)st.st_ino != ino) && S_ISDIR(st.st_mode) && is_empty(path);
+}

@@ -1,0 +1,1315 @@
+/* storage/blob/os_blob_part.c - downloads: begun, resumed, written and verified, finished, discarded. */
+#include "storage/blob/os_blob_part.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/name.h"
+#include "base/utf8.h"
+#include "storage/blob/blob_state.h"
+#include "storage/blob/os_blob_folder.h"
+#include "storage/blob/os_blob_tree.h"
+
+#define GN_BLOB_PART_PAGE_WORDS (GN_BLOB_STATE_PAGE_BITS / 8U) /* 511: a page holds whole words of the bitmap */
+
+struct gn_blob_part {
+    struct gn_blob_dir *dir;
+    struct gn_blob_state what;
+    char path[GN_BLOB_PATH_MAX + 1U]; /* the part file */
+    int folder;                       /* that it is in, while it is made or finished; else -1 */
+    int lent;                         /* the same, of the caller; -1: none */
+    int fd;
+    uint8_t *small;               /* the bytes of a small file of a folder, which has no part file before it is whole */
+    _Atomic uint32_t small_taken; /* its leaves that a thread has copied, or does */
+    int state_fd;
+    struct gn_blob_tree tree;
+    uint64_t leaves;
+    uint64_t pages;
+    _Atomic uint64_t *bits;  /* pages * 511 words, leaf 0 is the lowest bit of the first */
+    _Atomic uint64_t *kept;  /* of these, the leaves whose data and hashes were synced */
+    _Atomic uint8_t *dirty;  /* per page: has bits that the disk has not */
+    _Atomic uint32_t losses; /* failed syncs, and cuts */
+    _Atomic uint32_t lost_in_a_row;
+    _Atomic int lost_err; /* of the last one */
+    atomic_bool no_holes; /* the file system cannot make them */
+    _Atomic uint64_t done;
+    _Atomic uint64_t done_bytes;
+    uint64_t recheck_at; /* the next leaf that recheck looks at */
+    bool placed;         /* the data file already stands at the target */
+    bool quick;          /* no state, no syncs */
+    bool unreserved;     /* what is missing of it counts as dir->to_be_taken */
+    bool tree_placed;    /* and the tree has its final name */
+};
+
+/* Suffixes in the folder of blobs. */
+#define GN_BLOB_PART_STATE ".state"
+#define GN_BLOB_PART_TREE ".ptree"
+
+static enum gn_err blob_part_enter(struct gn_blob_part *p);
+static void blob_part_leave(struct gn_blob_part *p);
+static bool blob_part_mark(struct gn_blob_part *p, uint64_t leaf);
+static void blob_part_unmark(struct gn_blob_part *p, uint64_t leaf);
+static void blob_part_lose(struct gn_blob_part *p, enum gn_err err);
+static bool blob_part_is_away(const struct gn_blob_part *p);
+static void blob_part_unlink(struct gn_blob_part *p);
+
+/* ---- A download at work: hashes accepted, leaves written, checkpoints, looking again after a kill ---- */
+
+#define SNAPSHOT_PAGES 16U /* bitmap pages synced at once: 64 KiB of memory, 8 GiB of file */
+#define RECHECK_HASHES 256U
+#define VERIFY_LEAVES 64U
+#define LOSSES_MAX 3U /* syncs that fail one after the other: the disk does not get well by itself */
+
+/* ---- hashes ---- */
+
+/* The inner nodes over accepted leaves that a stored tree has: level 8 and what is above it in this range. */
+static enum gn_err keep_nodes(struct gn_blob_part *p, uint64_t first, uint64_t count,
+                              const struct gn_merkle_hash *leaves)
+{
+    struct gn_merkle_hash row[GN_MERKLE_RANGE_MAX / GN_MERKLE_GROUP_LEAVES];
+    const unsigned height = gn_merkle_height(p->what.length);
+    uint64_t pos = 0;
+    size_t n = 0;
+    enum gn_err e = GN_OK;
+    if (height < GN_MERKLE_GROUP_LEVEL || first % GN_MERKLE_GROUP_LEAVES != 0 ||
+        (count < GN_MERKLE_GROUP_LEAVES && first + count < p->leaves))
+        return GN_OK;
+    for (uint64_t i = 0; i < count; n++) {
+        struct gn_merkle_fold fold;
+        gn_merkle_fold_init(&fold);
+        for (unsigned j = 0; j < GN_MERKLE_GROUP_LEAVES && i < count; j++, i++)
+            gn_merkle_fold_add(&fold, &leaves[i], 0);
+        gn_merkle_fold_root(&fold, &row[n], GN_MERKLE_GROUP_LEVEL);
+    }
+    for (unsigned level = GN_MERKLE_GROUP_LEVEL; e == GN_OK && n > 0; level++) {
+        if (gn_merkle_stored_at(&pos, p->what.length, level, first >> level))
+            e = gn_blob_tree_write(&p->tree, pos, row, n);
+        if (n == 1U || level == height)
+            break;
+        struct gn_merkle_hash pad;
+        gn_merkle_pad_hash(&pad, level);
+        for (size_t i = 0; i < n; i += 2U)
+            gn_merkle_node_hash(&row[i / 2U], &row[i], i + 1U < n ? &row[i + 1U] : &pad);
+        n = (n + 1U) / 2U;
+    }
+    return e;
+}
+
+/* The uncles that a stored tree has: so that what is here can be proved to others. */
+static enum gn_err keep_uncles(struct gn_blob_part *p, uint64_t first, uint64_t count,
+                               const struct gn_merkle_hash *uncles)
+{
+    const unsigned height = gn_merkle_height(p->what.length);
+    unsigned level = 0;
+    while ((UINT64_C(1) << level) < count)
+        level++;
+    for (; level < height; level++) {
+        uint64_t pos = 0;
+        uint64_t sibling = (first >> level) ^ 1U;
+        if (sibling > (p->leaves - 1U) >> level)
+            continue; /* all padding: not in the proof */
+        if (level >= GN_MERKLE_GROUP_LEVEL && gn_merkle_stored_at(&pos, p->what.length, level, sibling)) {
+            enum gn_err e = gn_blob_tree_write(&p->tree, pos, uncles, 1);
+            if (e != GN_OK)
+                return e;
+        }
+        uncles++;
+    }
+    return GN_OK;
+}
+
+enum gn_err gn_blob_part_accept(struct gn_blob_part *p, uint64_t first, uint64_t count,
+                                const struct gn_merkle_hash *leaves, const struct gn_merkle_hash *uncles,
+                                size_t uncles_len)
+{
+    enum gn_err e =
+        gn_merkle_verify(&p->what.root, gn_merkle_range_of(p->what.length, first, count), leaves, uncles, uncles_len);
+    if (p->small)
+        return e;
+    if (e == GN_OK)
+        e = gn_blob_tree_write(&p->tree, first, leaves, (size_t)count);
+    if (e == GN_OK)
+        e = keep_nodes(p, first, count, leaves);
+    if (e == GN_OK)
+        e = keep_uncles(p, first, count, uncles);
+    return e;
+}
+
+/* ---- data ---- */
+
+/* Leaves that are verified; each is copied once. */
+static void keep_small_leaves(struct gn_blob_part *p, uint64_t first, uint64_t count, const uint8_t *data)
+{
+    for (uint64_t i = first; i < first + count; i++) {
+        const uint32_t bit = UINT32_C(1) << i;
+        if (atomic_fetch_or(&p->small_taken, bit) & bit)
+            continue;
+        memcpy(p->small + i * GN_MERKLE_LEAF, data + (i - first) * GN_MERKLE_LEAF,
+               gn_merkle_leaf_len(p->what.length, i));
+        (void)blob_part_mark(p, i);
+    }
+}
+
+/* At most VERIFY_LEAVES leaves from `first`, against hashes of the caller or of the tree file. */
+static enum gn_err verify_some(const struct gn_blob_part *p, uint64_t *bad, uint64_t first, size_t count,
+                               const struct gn_merkle_hash *leaves, struct gn_slice data)
+{
+    struct gn_merkle_hash stored[VERIFY_LEAVES];
+    struct gn_merkle_hash got[VERIFY_LEAVES];
+    enum gn_err e = leaves ? GN_OK : gn_blob_tree_read(&p->tree, first, stored, count);
+    const struct gn_merkle_hash *want = leaves ? leaves : stored;
+    if (e != GN_OK)
+        return e;
+    gn_merkle_leaf_hashes(got, data, p->dir->sha_pairs);
+    for (size_t i = 0; i < count; i++) {
+        if (!leaves && gn_merkle_hash_is_zero(&want[i]))
+            return GN_E_AGAIN;
+        if (!gn_merkle_hash_eq(&got[i], &want[i])) {
+            *bad = first + i;
+            return GN_E_AUTH;
+        }
+    }
+    return GN_OK;
+}
+
+/* data.len is that of the leaves. */
+static enum gn_err verify_leaves(const struct gn_blob_part *p, uint64_t *bad, uint64_t first, uint64_t count,
+                                 const struct gn_merkle_hash *leaves, struct gn_slice data)
+{
+    enum gn_err e = GN_OK;
+    for (uint64_t i = 0; e == GN_OK && i < count; i += VERIFY_LEAVES) {
+        const size_t n = (size_t)(count - i < VERIFY_LEAVES ? count - i : VERIFY_LEAVES);
+        const size_t len = (size_t)gn_merkle_range_len(p->what.length, first + i, n);
+        e = verify_some(p, bad, first + i, n, leaves ? leaves + i : NULL,
+                        gn_slice_of(data.data + i * GN_MERKLE_LEAF, len));
+    }
+    return e;
+}
+
+static bool is_zero(const uint8_t *data, size_t len)
+{
+    return data[0] == 0 && memcmp(data, data + 1, len - 1U) == 0;
+}
+
+/* Gives back the room that was reserved: such a file is as sparse here as where it came from. */
+static bool make_hole(struct gn_blob_part *p, uint64_t offset, size_t len)
+{
+    if (atomic_load(&p->no_holes))
+        return false;
+    const bool made = fallocate(p->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)len) == 0;
+    if (!made)
+        atomic_store(&p->no_holes, true);
+    return made;
+}
+
+/* Whole leaves of zeros become holes where that is possible. */
+static enum gn_err write_leaves(struct gn_blob_part *p, struct gn_slice data, uint64_t offset)
+{
+    enum gn_err e = GN_OK;
+    for (size_t at = 0, end; e == GN_OK && at < data.len; at = end) {
+        const bool zero = data.len - at >= GN_MERKLE_LEAF && is_zero(data.data + at, GN_MERKLE_LEAF);
+        for (end = at; end < data.len; end += GN_MERKLE_LEAF) {
+            const bool whole = data.len - end >= GN_MERKLE_LEAF;
+            if ((whole && is_zero(data.data + end, GN_MERKLE_LEAF)) != zero)
+                break;
+        }
+        end = end < data.len ? end : data.len;
+        if (!zero || !make_hole(p, offset + at, end - at))
+            e = gn_blob_tree_pwrite(p->fd, data.data + at, end - at, offset + at);
+    }
+    return e;
+}
+
+/* Gives the file its length again if another program has changed it; what was behind a cut is missing then. Not every
+ * file system would show a hole there. */
+static enum gn_err blob_part_mend_cut(struct gn_blob_part *p)
+{
+    struct stat st;
+    if (fstat(p->fd, &st) != 0)
+        return gn_err_from_errno(errno);
+    if ((uint64_t)st.st_size == p->what.length)
+        return GN_OK;
+    if ((uint64_t)st.st_size < p->what.length)
+        atomic_fetch_add(&p->losses, 1); /* before we look: a thread that writes now compares it afterwards */
+    for (uint64_t leaf = (uint64_t)st.st_size / GN_MERKLE_LEAF; leaf < p->leaves; leaf++)
+        blob_part_unmark(p, leaf);
+    return ftruncate(p->fd, (off_t)p->what.length) == 0 ? GN_OK : gn_err_from_errno(errno);
+}
+
+enum gn_err gn_blob_part_write(struct gn_blob_part *p, uint64_t *bad, uint64_t first, uint64_t count,
+                               const struct gn_merkle_hash *leaves, struct gn_slice data)
+{
+    uint64_t unused = 0;
+    if (first >= p->leaves || count == 0 || count > p->leaves - first)
+        return GN_E_INVALID;
+    if (data.len != gn_merkle_range_len(p->what.length, first, count))
+        return GN_E_MALFORMED;
+    if (gn_blob_part_is_broken(p))
+        return (enum gn_err)atomic_load(&p->lost_err);
+    if (p->small && !leaves)
+        return GN_E_AGAIN;
+    enum gn_err e = verify_leaves(p, bad ? bad : &unused, first, count, leaves, data);
+    if (p->small) {
+        if (e == GN_OK)
+            keep_small_leaves(p, first, count, data.data);
+        return e;
+    }
+    if (e == GN_OK)
+        e = blob_part_mend_cut(p);
+    const uint32_t losses = atomic_load(&p->losses);
+    if (e == GN_OK)
+        e = write_leaves(p, data, first * GN_MERKLE_LEAF);
+    for (uint64_t i = 0; e == GN_OK && i < count; i++)
+        (void)blob_part_mark(p, first + i);
+    /* a sync that failed meanwhile, or a cut, may have been about these */
+    for (uint64_t i = 0; e == GN_OK && atomic_load(&p->losses) != losses && i < count; i++)
+        blob_part_unmark(p, first + i);
+    return e;
+}
+
+enum gn_err gn_blob_part_read(struct gn_blob_part *p, uint8_t *buf, uint64_t offset, size_t len)
+{
+    if (offset > p->what.length || len > p->what.length - offset)
+        return GN_E_INVALID;
+    if (len == 0)
+        return GN_OK;
+    for (uint64_t i = offset / GN_MERKLE_LEAF; i <= (offset + len - 1U) / GN_MERKLE_LEAF; i++) {
+        if (!gn_blob_part_have(p, i))
+            return GN_E_AGAIN;
+    }
+    if (!p->small)
+        return gn_blob_tree_pread(p->fd, buf, len, offset);
+    memcpy(buf, p->small + offset, len);
+    return GN_OK;
+}
+
+static enum gn_err read_part_tree(void *data, uint64_t pos, struct gn_merkle_hash *out, size_t count)
+{
+    const struct gn_blob_part *p = data;
+    struct gn_merkle_hash small[GN_BLOB_TREELESS];
+    if (!p->small)
+        return gn_blob_tree_read(&p->tree, pos, out, count);
+    if (!gn_blob_part_complete(p))
+        return GN_E_AGAIN;
+    gn_merkle_leaf_hashes(small, gn_slice_of(p->small, (size_t)p->what.length), p->dir->sha_pairs);
+    memcpy(out, small + pos, count * sizeof *out);
+    return GN_OK;
+}
+
+enum gn_err gn_blob_part_prove(struct gn_blob_part *p, struct gn_merkle_hash *leaves,
+                               struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX], size_t *uncles_len, uint64_t first,
+                               uint64_t count)
+{
+    *uncles_len = 0;
+    if (!gn_merkle_range_ok(p->what.length, first, count))
+        return GN_E_INVALID;
+    enum gn_err e = read_part_tree(p, first, leaves, (size_t)count);
+    if (e == GN_OK)
+        e = gn_merkle_prove(uncles, uncles_len, gn_merkle_range_of(p->what.length, first, count), read_part_tree, p);
+    if (e != GN_OK)
+        return e;
+    e = gn_merkle_verify(&p->what.root, gn_merkle_range_of(p->what.length, first, count), leaves, uncles, *uncles_len);
+    return e == GN_OK ? GN_OK : GN_E_AGAIN;
+}
+
+bool gn_blob_part_is_broken(const struct gn_blob_part *p)
+{
+    return atomic_load(&p->lost_in_a_row) >= LOSSES_MAX;
+}
+
+/* ---- checkpoints ---- */
+
+struct snapshot {
+    size_t len;
+    uint64_t index[SNAPSHOT_PAGES];
+    uint8_t page[SNAPSHOT_PAGES][GN_BLOB_STATE_PAGE];
+};
+
+/* Copies dirty pages from `from` on; returns where to go on. */
+static uint64_t take_snapshot(struct gn_blob_part *p, struct snapshot *s, uint64_t from)
+{
+    for (s->len = 0; from < p->pages && s->len < SNAPSHOT_PAGES; from++) {
+        if (!atomic_exchange(&p->dirty[from], 0))
+            continue;
+        uint8_t *page = s->page[s->len];
+        memset(page, 0, GN_BLOB_STATE_PAGE);
+        for (size_t i = 0; i < GN_BLOB_PART_PAGE_WORDS; i++) {
+            uint64_t word = atomic_load(&p->bits[from * GN_BLOB_PART_PAGE_WORDS + i]);
+            for (unsigned b = 0; b < 8; b++)
+                page[i * 8U + b] = (uint8_t)(word >> (8U * b));
+        }
+        gn_blob_state_seal(page, &p->what.id, from);
+        s->index[s->len++] = from;
+    }
+    return from;
+}
+
+static void note_kept(struct gn_blob_part *p, const struct snapshot *s)
+{
+    for (size_t i = 0; i < s->len; i++) {
+        for (size_t word = 0; word < GN_BLOB_PART_PAGE_WORDS; word++) {
+            uint64_t bits = 0;
+            for (unsigned b = 0; b < 8; b++)
+                bits |= (uint64_t)s->page[i][word * 8U + b] << (8U * b);
+            atomic_fetch_or(&p->kept[s->index[i] * GN_BLOB_PART_PAGE_WORDS + word], bits);
+        }
+    }
+    atomic_store(&p->lost_in_a_row, 0);
+}
+
+/* Data and hashes first, then the bits that speak of them. */
+static enum gn_err save_snapshot(struct gn_blob_part *p, const struct snapshot *s)
+{
+    enum gn_err e = fdatasync(p->fd) == 0 ? GN_OK : gn_err_from_errno(errno);
+    if (e == GN_OK)
+        e = gn_blob_tree_sync(&p->tree);
+    if (e != GN_OK) {
+        blob_part_lose(p, e);
+        return e;
+    }
+    note_kept(p, s);
+    for (size_t i = 0; e == GN_OK && i < s->len; i++)
+        e = gn_blob_tree_pwrite(p->state_fd, s->page[i], GN_BLOB_STATE_PAGE,
+                                GN_BLOB_STATE_HEADER + s->index[i] * GN_BLOB_STATE_PAGE);
+    if (e == GN_OK && fdatasync(p->state_fd) != 0)
+        e = gn_err_from_errno(errno);
+    return e;
+}
+
+enum gn_err gn_blob_part_checkpoint(struct gn_blob_part *p)
+{
+    enum gn_err e = GN_OK;
+    if (p->quick)
+        return GN_OK;
+    struct snapshot *s = gn_alloc_zeroed(p->dir->alloc, 1, sizeof *s);
+    if (!s)
+        return GN_E_NO_MEMORY;
+    for (uint64_t at = 0; e == GN_OK && at < p->pages;) {
+        at = take_snapshot(p, s, at);
+        if (s->len > 0)
+            e = save_snapshot(p, s);
+    }
+    for (size_t i = 0; e != GN_OK && i < s->len; i++)
+        atomic_store(&p->dirty[s->index[i]], 1);
+    gn_alloc_free(p->dir->alloc, s);
+    return e;
+}
+
+/* ---- after a kill ---- */
+
+static enum gn_err recheck_leaf(struct gn_blob_part *p, uint8_t *buf, const struct gn_merkle_hash *hash, uint64_t leaf)
+{
+    size_t len = gn_merkle_leaf_len(p->what.length, leaf);
+    enum gn_err e = gn_blob_tree_pread(p->fd, buf, len, leaf * GN_MERKLE_LEAF);
+    if (e == GN_OK && gn_merkle_verify_leaf(hash, p->what.length, leaf, buf, len) == GN_OK)
+        (void)blob_part_mark(p, leaf);
+    return e == GN_E_IO ? GN_OK : e; /* what cannot be read comes again */
+}
+
+/* Looks at up to RECHECK_HASHES leaves; adds what it read to `bytes`. */
+static enum gn_err recheck_some(struct gn_blob_part *p, uint8_t *buf, uint64_t *bytes)
+{
+    struct gn_merkle_hash hashes[RECHECK_HASHES];
+    const uint64_t first = p->recheck_at;
+    size_t n = (size_t)(p->leaves - first < RECHECK_HASHES ? p->leaves - first : RECHECK_HASHES);
+    enum gn_err e = gn_blob_tree_read(&p->tree, first, hashes, n);
+    *bytes += n * sizeof hashes[0];
+    for (size_t i = 0; e == GN_OK && i < n; i++) {
+        if (gn_blob_part_have(p, first + i) || gn_merkle_hash_is_zero(&hashes[i]))
+            continue;
+        e = recheck_leaf(p, buf, &hashes[i], first + i);
+        *bytes += GN_MERKLE_LEAF;
+    }
+    if (e == GN_OK)
+        p->recheck_at += n;
+    return e;
+}
+
+enum gn_err gn_blob_part_recheck(struct gn_blob_part *p, bool *done, uint64_t bytes_max)
+{
+    enum gn_err e = GN_OK;
+    uint8_t *buf = gn_alloc_zeroed(p->dir->alloc, 1, GN_MERKLE_LEAF);
+    *done = false;
+    if (!buf)
+        return GN_E_NO_MEMORY;
+    for (uint64_t bytes = 0; e == GN_OK && bytes < bytes_max && p->recheck_at < p->leaves;)
+        e = recheck_some(p, buf, &bytes);
+    gn_alloc_free(p->dir->alloc, buf);
+    if (e != GN_OK || p->recheck_at < p->leaves)
+        return e;
+    *done = true;
+    if (!p->placed || gn_blob_part_complete(p))
+        return GN_OK;
+    gn_blob_part_discard(p); /* the file at the target is another one: it stays as it is */
+    return GN_E_NOT_FOUND;
+}
+
+/* ---- A complete download becomes a file at its target ---- */
+
+#define COMPARE_BYTES ((size_t)64 * 1024U)
+
+/* ---- the tree ---- */
+
+/* Looks at leaves [first, end) and forgets those that are not what the hashes say. Returns how many. */
+static uint64_t forget_wrong(struct gn_blob_part *p, uint8_t *buf, uint64_t first, uint64_t end)
+{
+    uint64_t bad = 0;
+    for (uint64_t i = first; i < end; i++) {
+        struct gn_merkle_hash h;
+        size_t len = gn_merkle_leaf_len(p->what.length, i);
+        if (gn_blob_tree_read(&p->tree, i, &h, 1) == GN_OK &&
+            gn_blob_tree_pread(p->fd, buf, len, i * GN_MERKLE_LEAF) == GN_OK &&
+            gn_merkle_verify_leaf(&h, p->what.length, i, buf, len) == GN_OK)
+            continue;
+        blob_part_unmark(p, i);
+        bad++;
+    }
+    return bad;
+}
+
+/* CORRUPT, and the state does not speak any more of what was forgotten. */
+static enum gn_err save_damage(struct gn_blob_part *p)
+{
+    enum gn_err e = gn_blob_part_checkpoint(p);
+    return e == GN_OK ? GN_E_CORRUPT : e;
+}
+
+/* The root is wrong although every leaf was verified: the disk changed hashes or data. Forgets the leaves that do not
+ * fit. */
+static enum gn_err find_damage(struct gn_blob_part *p)
+{
+    uint8_t *buf = gn_alloc_zeroed(p->dir->alloc, 1, GN_MERKLE_LEAF);
+    if (!buf)
+        return GN_E_NO_MEMORY;
+    uint64_t bad = forget_wrong(p, buf, 0, p->leaves);
+    gn_alloc_free(p->dir->alloc, buf);
+    for (uint64_t i = 0; bad == 0 && i < p->leaves; i++)
+        blob_part_unmark(p, i); /* data and hashes agree on something else: nothing can be trusted */
+    return save_damage(p);
+}
+
+static enum gn_err complete_tree(struct gn_blob_part *p)
+{
+    struct gn_merkle_hash root;
+    enum gn_err e = gn_blob_tree_build(&p->tree, &root, false);
+    if (e != GN_OK)
+        return e;
+    return gn_merkle_hash_eq(&root, &p->what.root) ? GN_OK : find_damage(p);
+}
+
+/* ---- what other programs did to the part file ---- */
+
+/* The hole [*first, *end) at or after `from`, as leaves that touch it; false: no more. */
+static bool next_hole(const struct gn_blob_part *p, uint64_t *first, uint64_t *end, uint64_t from)
+{
+    const off_t hole = lseek(p->fd, (off_t)from, SEEK_HOLE);
+    if (hole < 0 || (uint64_t)hole >= p->what.length)
+        return false;
+    const off_t data = lseek(p->fd, hole, SEEK_DATA);
+    *first = (uint64_t)hole / GN_MERKLE_LEAF;
+    *end = data < 0 ? p->leaves : ((uint64_t)data + GN_MERKLE_LEAF - 1U) / GN_MERKLE_LEAF;
+    return true;
+}
+
+/* A program that cuts a file leaves a hole, also when the file grows again: the only right ones are where the content
+ * is zeros. */
+static enum gn_err look_for_cuts(struct gn_blob_part *p)
+{
+    struct gn_merkle_hash zero, h;
+    uint64_t bad = 0, first = 0, end = 0;
+    enum gn_err e = blob_part_mend_cut(p);
+    if (e == GN_OK && !gn_blob_part_complete(p))
+        return save_damage(p);
+    if (e != GN_OK)
+        return e;
+    uint8_t *buf = gn_alloc_zeroed(p->dir->alloc, 1, GN_MERKLE_LEAF);
+    if (!buf)
+        return GN_E_NO_MEMORY;
+    gn_merkle_zero_leaf_hash(&zero);
+    for (uint64_t at = 0; at < p->what.length && next_hole(p, &first, &end, at); at = end * GN_MERKLE_LEAF) {
+        for (uint64_t i = first; i < end; i++) {
+            if (gn_blob_tree_read(&p->tree, i, &h, 1) != GN_OK || !gn_merkle_hash_eq(&h, &zero))
+                bad += forget_wrong(p, buf, i, i + 1U);
+        }
+    }
+    gn_alloc_free(p->dir->alloc, buf);
+    return bad > 0 ? save_damage(p) : GN_OK;
+}
+
+/* Copies the data into a new file at the part's name, which takes the place of ours. */
+static enum gn_err replace_with_copy(struct gn_blob_part *p)
+{
+    const char *name = gn_blob_folder_name(p->path);
+    (void)unlinkat(p->folder, name, 0);
+    int fd = openat(p->folder, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY,
+                    p->what.flags & GN_BLOB_PRIVATE ? 0600 : 0666);
+    if (fd < 0)
+        return gn_err_from_errno(errno);
+    enum gn_err e = gn_blob_folder_copy(fd, p->fd, p->what.length);
+    if (e == GN_OK && dup3(fd, p->fd, O_CLOEXEC) < 0) /* in one step: others read from it */
+        e = gn_err_from_errno(errno);
+    if (e != GN_OK)
+        (void)unlinkat(p->folder, name, 0);
+    (void)close(fd);
+    return e;
+}
+
+/* The part file was removed, or another put in its place: what we hold open has no name. */
+static enum gn_err check_name(struct gn_blob_part *p)
+{
+    struct stat ours, there;
+    if (p->placed)
+        return GN_OK;
+    if (fstat(p->fd, &ours) != 0)
+        return gn_err_from_errno(errno);
+    const bool same = fstatat(p->folder, gn_blob_folder_name(p->path), &there, AT_SYMLINK_NOFOLLOW) == 0 &&
+                      there.st_dev == ours.st_dev && there.st_ino == ours.st_ino;
+    if (same)
+        return GN_OK;
+    return blob_part_is_away(p) ? GN_E_NOT_FOUND : replace_with_copy(p);
+}
+
+/* ---- the file ---- */
+
+/* Has the file `name` in `folder` the same bytes as the part file? */
+static bool is_identical(struct gn_blob_part *p, int folder, const char *name)
+{
+    struct stat st;
+    bool same = false;
+    uint8_t *buf = gn_alloc_zeroed(p->dir->alloc, 2, COMPARE_BYTES);
+    int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY | O_NONBLOCK);
+    if (!buf || fd < 0 || fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || (uint64_t)st.st_size != p->what.length)
+        goto out;
+    same = true;
+    for (uint64_t at = 0; same && at < p->what.length; at += COMPARE_BYTES) {
+        uint64_t left = p->what.length - at;
+        size_t n = (size_t)(left < COMPARE_BYTES ? left : COMPARE_BYTES);
+        same = gn_blob_tree_pread(fd, buf, n, at) == GN_OK &&
+               gn_blob_tree_pread(p->fd, buf + COMPARE_BYTES, n, at) == GN_OK &&
+               memcmp(buf, buf + COMPARE_BYTES, n) == 0;
+    }
+out:
+    if (fd >= 0)
+        (void)close(fd);
+    gn_alloc_free(p->dir->alloc, buf);
+    return same;
+}
+
+static enum gn_err sync_data(struct gn_blob_part *p)
+{
+    struct stat st;
+    /* Those who may read may run it: the umask was applied when the file was made. Some file systems know no modes. */
+    if ((p->what.flags & GN_BLOB_EXECUTABLE) && !p->placed && fstat(p->fd, &st) == 0)
+        (void)fchmod(p->fd, (st.st_mode & 0777U) | ((st.st_mode & 0444U) >> 2U));
+    if (p->quick)
+        return GN_OK;
+    enum gn_err e = fsync(p->fd) == 0 ? GN_OK : gn_err_from_errno(errno);
+    if (e == GN_OK)
+        e = gn_blob_tree_sync(&p->tree);
+    if (e != GN_OK)
+        blob_part_lose(p, e);
+    return e;
+}
+
+static enum gn_err place_part(struct gn_blob_part *p, const char *target)
+{
+    int to = -1;
+    if (p->placed)
+        return p->quick ? GN_OK : gn_blob_folder_sync(p->folder); /* an earlier try may have ended here */
+    enum gn_err e = p->lent < 0 ? gn_blob_folder_open(&to, target, p->what.root_len, false) : GN_OK;
+    to = p->lent < 0 ? to : p->lent;
+    if (e != GN_OK)
+        return e;
+    const char *name = gn_blob_folder_name(target);
+    int rc = gn_blob_folder_rename(p->folder, gn_blob_folder_name(p->path), to, name);
+    if (rc == EEXIST && is_identical(p, to, name)) {
+        (void)unlinkat(p->folder, gn_blob_folder_name(p->path), 0);
+        rc = 0;
+    }
+    if (rc != 0) {
+        e = rc == EXDEV ? GN_E_INVALID : gn_err_from_errno(rc);
+    } else {
+        memmove(p->what.target, target, strlen(target) + 1U);
+        p->placed = true;
+        e = p->quick ? GN_OK : gn_blob_folder_sync(to);
+    }
+    blob_part_leave(p);
+    p->folder = to;
+    return e;
+}
+
+static enum gn_err place_tree(struct gn_blob_part *p)
+{
+    char from[GN_BLOB_NAME_MAX];
+    char to[GN_BLOB_NAME_MAX];
+    if (p->tree_placed || gn_blob_is_treeless(p->what.length))
+        return GN_OK; /* of a small file it goes with the state */
+    gn_blob_tree_name(from, &p->what.id, GN_BLOB_PART_TREE);
+    gn_blob_tree_name(to, &p->what.id, ".tree");
+    enum gn_err e = gn_blob_tree_seal(&p->tree, &p->what.id, &p->what.root, true);
+    if (e == GN_OK && !p->quick)
+        e = gn_blob_tree_sync(&p->tree);
+    if (e != GN_OK)
+        return e;
+    if (renameat(p->dir->fd, from, p->dir->fd, to) != 0)
+        return gn_err_from_errno(errno);
+    p->tree_placed = true;
+    return GN_OK;
+}
+
+static enum gn_err fill_entry(struct gn_blob_part *p, struct gn_blob_entry *entry)
+{
+    struct stat st;
+    if (fstatat(p->folder, gn_blob_folder_name(p->what.target), &st, AT_SYMLINK_NOFOLLOW) != 0)
+        return gn_err_from_errno(errno);
+    if (!S_ISREG(st.st_mode) || (uint64_t)st.st_size != p->what.length)
+        return GN_E_CHANGED;
+    entry->id = p->what.id;
+    entry->root = p->what.root;
+    entry->length = p->what.length;
+    entry->mtime_ns = (int64_t)st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
+    entry->inode = (uint64_t)st.st_ino;
+    entry->dev = (uint64_t)st.st_dev;
+    entry->flags = p->what.flags | GN_BLOB_FETCHED;
+    memcpy(entry->path, p->what.target, sizeof entry->path);
+    return GN_OK;
+}
+
+/* Why could no file be made in an open folder? FAT cannot have every name, and under FUSE that may be called "not
+ * found". */
+static enum gn_err explain_create_error(int folder, int error)
+{
+    struct stat st;
+    const bool there = fstat(folder, &st) == 0 && st.st_nlink > 0;
+    return error == ENOENT && there ? GN_E_INVALID : gn_err_from_errno(error);
+}
+
+static enum gn_err open_new_part(struct gn_blob_part *p)
+{
+    p->fd =
+        openat(p->folder, gn_blob_folder_name(p->path), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY,
+               p->what.flags & GN_BLOB_PRIVATE ? 0600 : 0666);
+    return p->fd < 0 ? explain_create_error(p->folder, errno) : GN_OK;
+}
+
+/* A small file's part file, in one write. */
+static enum gn_err write_small_file(struct gn_blob_part *p)
+{
+    if (p->fd >= 0)
+        return GN_OK; /* an earlier try */
+    enum gn_err e = gn_blob_sync_note(p->dir, p->folder);
+    if (e == GN_OK)
+        e = open_new_part(p);
+    if (e == GN_OK && p->what.length > 0)
+        e = gn_blob_tree_pwrite(p->fd, p->small, (size_t)p->what.length, 0);
+    if (e == GN_OK || p->fd < 0)
+        return e;
+    (void)unlinkat(p->folder, gn_blob_folder_name(p->path), 0);
+    (void)close(p->fd);
+    p->fd = -1;
+    return e;
+}
+
+/* All data is in the part file. */
+static enum gn_err place_data(struct gn_blob_part *p, struct gn_blob_entry *entry, const char *target)
+{
+    enum gn_err e = sync_data(p);
+    if (e == GN_OK)
+        e = place_part(p, target);
+    return e == GN_OK ? fill_entry(p, entry) : e;
+}
+
+static enum gn_err finish_small_file(struct gn_blob_part *p, struct gn_blob_entry *entry, const char *target)
+{
+    enum gn_err e = write_small_file(p);
+    if (e == GN_OK)
+        e = place_data(p, entry, target);
+    if (e != GN_OK)
+        return e;
+    (void)close(p->fd); /* here, on a thread: the loop has others to serve */
+    p->fd = -1;
+    return GN_OK;
+}
+
+static enum gn_err finish_in_folder(struct gn_blob_part *p, struct gn_blob_entry *entry, const char *target)
+{
+    enum gn_err e = complete_tree(p);
+    if (e == GN_OK && !p->placed)
+        e = look_for_cuts(p);
+    if (e == GN_OK)
+        e = check_name(p);
+    if (e == GN_OK)
+        e = place_data(p, entry, target);
+    if (e == GN_OK)
+        e = place_tree(p);
+    if (e != GN_OK)
+        return e;
+    blob_part_unlink(p); /* the state: last */
+    return p->quick || fsync(p->dir->fd) == 0 ? GN_OK : gn_err_from_errno(errno);
+}
+
+enum gn_err gn_blob_part_finish(struct gn_blob_part *p, struct gn_blob_entry *entry, const char *target)
+{
+    memset(entry, 0, sizeof *entry);
+    if (!target || p->placed)
+        target = p->what.target;
+    size_t len = strlen(target);
+    if (len == 0 || len > GN_BLOB_PATH_MAX || target[0] != '/' || target[len - 1U] == '/')
+        return GN_E_INVALID;
+    if (!gn_blob_part_complete(p))
+        return GN_E_AGAIN;
+    enum gn_err e = blob_part_enter(p);
+    if (e == GN_OK)
+        e = p->small ? finish_small_file(p, entry, target) : finish_in_folder(p, entry, target);
+    blob_part_leave(p);
+    return e;
+}
+
+#define PART_SUFFIX ".ghostnet-part"
+#define NAME_KEPT 180U /* bytes of the target's name in the part's */
+#define ID_KEPT 8      /* characters of the id in the part's name */
+
+/* ---- paths ---- */
+
+/* The part file of a download. LIMIT: the target is too long. */
+static enum gn_err blob_part_path(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_state *what)
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    const char *slash = strrchr(what->target, '/');
+    if (!slash || slash[1] == '\0')
+        return GN_E_INVALID;
+    if (strlen(slash + 1) > GN_NAME_COMPONENT_MAX)
+        return GN_E_LIMIT; /* the last rename would fail */
+    gn_id_print(id, &what->id);
+    size_t name_len = gn_utf8_cut((const uint8_t *)slash + 1, strlen(slash + 1), NAME_KEPT);
+    int n = snprintf(out, GN_BLOB_PATH_MAX + 1U, "%.*s/.%.*s.%.*s" PART_SUFFIX, (int)(slash - what->target),
+                     what->target, (int)name_len, slash + 1, ID_KEPT, id);
+    return n < 0 || (size_t)n > GN_BLOB_PATH_MAX ? GN_E_LIMIT : GN_OK;
+}
+
+/* Opens the folder of the download as p->folder; to be closed with _leave. */
+static enum gn_err blob_part_enter(struct gn_blob_part *p)
+{
+    p->folder = p->lent;
+    if (p->lent >= 0)
+        return GN_OK;
+    return gn_blob_folder_open(&p->folder, p->path, p->what.root_len, false);
+}
+
+static void blob_part_leave(struct gn_blob_part *p)
+{
+    if (p->folder >= 0 && p->folder != p->lent)
+        (void)close(p->folder);
+    p->folder = -1;
+}
+
+/* ---- the bitmap ---- */
+
+/* Marks a leaf as verified and written; true when it was not yet. */
+static bool blob_part_mark(struct gn_blob_part *p, uint64_t leaf)
+{
+    const uint64_t bit = UINT64_C(1) << (leaf % 64U);
+    GN_CHECK(leaf < p->leaves); /* the bits behind the last leaf stay 0 */
+    if (atomic_fetch_or(&p->bits[leaf / 64U], bit) & bit)
+        return false;
+    atomic_store(&p->dirty[leaf / GN_BLOB_STATE_PAGE_LEAVES],
+                 1); /* after the bit: a checkpoint clears before it copies */
+    atomic_fetch_add(&p->done_bytes, gn_merkle_leaf_len(p->what.length, leaf));
+    atomic_fetch_add(&p->done, 1);
+    if (p->unreserved)
+        atomic_fetch_sub(&p->dir->to_be_taken, gn_merkle_leaf_len(p->what.length, leaf));
+    return true;
+}
+
+static void blob_part_unmark(struct gn_blob_part *p, uint64_t leaf)
+{
+    const uint64_t bit = UINT64_C(1) << (leaf % 64U);
+    atomic_fetch_and(&p->kept[leaf / 64U], ~bit);
+    if (!(atomic_fetch_and(&p->bits[leaf / 64U], ~bit) & bit))
+        return;
+    atomic_store(&p->dirty[leaf / GN_BLOB_STATE_PAGE_LEAVES], 1);
+    atomic_fetch_sub(&p->done_bytes, gn_merkle_leaf_len(p->what.length, leaf));
+    atomic_fetch_sub(&p->done, 1);
+    if (p->unreserved)
+        atomic_fetch_add(&p->dir->to_be_taken, gn_merkle_leaf_len(p->what.length, leaf));
+}
+
+/* A sync has failed. The system reports that once, and forgets the pages: later syncs succeed, and reads may give what
+ * never reached the disk. So all that was written since the last good sync is missing again. */
+static void blob_part_lose(struct gn_blob_part *p, enum gn_err err)
+{
+    static const struct gn_merkle_hash none;
+    /* The lost pages go from the system's cache, too: ext4 would take what is written to them next for bytes that have
+     * their place on the disk, and after a mount there would be zeros. */
+    (void)posix_fadvise(p->fd, 0, 0, POSIX_FADV_DONTNEED);
+    (void)posix_fadvise(p->tree.fd, 0, 0, POSIX_FADV_DONTNEED);
+    atomic_store(&p->lost_err, (int)err);
+    atomic_fetch_add(&p->lost_in_a_row, 1);
+    atomic_fetch_add(&p->losses, 1); /* before we look: a thread that writes now compares it afterwards */
+    for (uint64_t leaf = 0; leaf < p->leaves; leaf++) {
+        const uint64_t lost = atomic_load(&p->bits[leaf / 64U]) & ~atomic_load(&p->kept[leaf / 64U]);
+        if (leaf % 64U == 0 && lost == 0) {
+            leaf += 63U;
+            continue;
+        }
+        if (!((lost >> (leaf % 64U)) & 1U))
+            continue;
+        blob_part_unmark(p, leaf);
+        /* without its hash the leaf is not looked at after a kill, when it may still be in the system's cache */
+        (void)!gn_blob_tree_write(&p->tree, leaf, &none, 1);
+    }
+}
+
+bool gn_blob_part_have(const struct gn_blob_part *p, uint64_t leaf)
+{
+    return leaf < p->leaves && (atomic_load(&p->bits[leaf / 64U]) >> (leaf % 64U)) & 1U;
+}
+
+bool gn_blob_part_missing(const struct gn_blob_part *p, uint64_t *first, uint64_t *run, uint64_t from, uint64_t run_max)
+{
+    *run = 0;
+    while (from < p->leaves && gn_blob_part_have(p, from)) {
+        /* whole words that are full are skipped at once */
+        if (from % 64U == 0 && atomic_load(&p->bits[from / 64U]) == UINT64_MAX)
+            from += 64U;
+        else
+            from++;
+    }
+    *first = from;
+    while (*run < run_max && from + *run < p->leaves && !gn_blob_part_have(p, from + *run))
+        ++*run;
+    return *run > 0;
+}
+
+uint64_t gn_blob_part_leaves(const struct gn_blob_part *p)
+{
+    return p->leaves;
+}
+
+uint64_t gn_blob_part_leaves_done(const struct gn_blob_part *p)
+{
+    return atomic_load(&p->done);
+}
+
+uint64_t gn_blob_part_bytes(const struct gn_blob_part *p)
+{
+    return atomic_load(&p->done_bytes);
+}
+
+bool gn_blob_part_complete(const struct gn_blob_part *p)
+{
+    return atomic_load(&p->done) == p->leaves;
+}
+
+const struct gn_blob_state *gn_blob_part_what(const struct gn_blob_part *p)
+{
+    return &p->what;
+}
+
+/* ---- making ---- */
+
+static enum gn_err part_alloc(struct gn_blob_part **out, struct gn_blob_dir *d, const struct gn_blob_state *what,
+                              bool quick)
+{
+    struct gn_blob_part *p = gn_alloc_zeroed(d->alloc, 1, sizeof *p);
+    *out = NULL;
+    if (!p)
+        return GN_E_NO_MEMORY;
+    p->dir = d;
+    p->what = *what;
+    p->folder = -1;
+    p->lent = -1;
+    p->fd = -1;
+    p->state_fd = -1;
+    p->tree.fd = -1;
+    p->leaves = gn_merkle_leaves(what->length);
+    p->pages = gn_blob_state_pages(what->length);
+    p->quick = quick;
+    const bool is_small = quick && gn_blob_is_treeless(what->length);
+    const size_t words = (is_small ? 0 : (size_t)p->pages * GN_BLOB_PART_PAGE_WORDS) + 1U;
+    if (is_small)
+        p->small = gn_alloc_resize(d->alloc, NULL, (size_t)what->length + 1U);
+    p->bits = gn_alloc_zeroed(d->alloc, words, sizeof *p->bits);
+    p->kept = gn_alloc_zeroed(d->alloc, words, sizeof *p->kept);
+    p->dirty = gn_alloc_zeroed(d->alloc, (size_t)p->pages + 1U, sizeof *p->dirty);
+    const bool allocated = (p->small || !is_small) && p->bits && p->kept && p->dirty;
+    enum gn_err e = allocated ? blob_part_path(p->path, what) : GN_E_NO_MEMORY;
+    if (e == GN_OK)
+        *out = p;
+    else
+        gn_blob_part_close(p);
+    return e;
+}
+
+/* On tmpfs reserving takes a tenth of the time of the transfer, and nothing but the room can run out: so that is
+ * counted, with what other downloads to it still need. UNSUPPORTED: it has to be reserved. */
+static enum gn_err count_room_in_memory(struct gn_blob_part *p)
+{
+    struct gn_blob_dir *d = p->dir;
+    struct statfs fs;
+    struct stat st;
+    if (fstatfs(p->fd, &fs) != 0 || (unsigned long)fs.f_type != TMPFS_MAGIC || fs.f_blocks == 0 ||
+        fstat(p->fd, &st) != 0)
+        return GN_E_UNSUPPORTED;
+    enum gn_err e = GN_E_UNSUPPORTED;
+    (void)pthread_mutex_lock(&d->disks_lock);
+    const uint64_t others = atomic_load(&d->to_be_taken);
+    if (others == 0 || d->memory_dev == (uint64_t)st.st_dev)
+        e = others + p->what.length <= (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize ? GN_OK : GN_E_NO_SPACE;
+    p->unreserved = e == GN_OK;
+    if (p->unreserved) {
+        d->memory_dev = (uint64_t)st.st_dev;
+        atomic_fetch_add(&d->to_be_taken, p->what.length);
+    }
+    (void)pthread_mutex_unlock(&d->disks_lock);
+    return e == GN_OK && ftruncate(p->fd, (off_t)p->what.length) != 0 ? gn_err_from_errno(errno) : e;
+}
+
+/* Reserves the room. Where the file system cannot, at least asks whether there is enough now: many of those under FUSE
+ * say that nothing at all is free, which the first write finds out. */
+static enum gn_err reserve_disk_space(int fd, uint64_t length)
+{
+    struct statvfs fs;
+    if (length == 0)
+        return GN_OK;
+    int rc = 0;
+    do {
+        rc = fallocate(fd, 0, 0, (off_t)length);
+    } while (rc != 0 && errno == EINTR);
+    if (rc == 0)
+        return GN_OK;
+    if (errno == EFBIG || errno == ENOSPC || errno == EDQUOT || errno == EIO)
+        return errno == EFBIG ? GN_E_NO_SPACE : gn_err_from_errno(errno);
+    if (fstatvfs(fd, &fs) == 0 && fs.f_bavail > 0 && (uint64_t)fs.f_bavail * fs.f_frsize < length)
+        return GN_E_NO_SPACE;
+    return ftruncate(fd, (off_t)length) == 0 ? GN_OK : gn_err_from_errno(errno);
+}
+
+static enum gn_err make_data(struct gn_blob_part *p)
+{
+    struct stat st;
+    enum gn_err e = blob_part_enter(p);
+    if (e != GN_OK)
+        return e;
+    if (p->what.folder_ino == 0 && fstat(p->folder, &st) == 0)
+        p->what.folder_ino = (uint64_t)st.st_ino;
+    if (p->quick)
+        e = gn_blob_sync_note(p->dir, p->folder);
+    if (e != GN_OK)
+        return e;
+    e = open_new_part(p);
+    if (e != GN_OK)
+        return e;
+    e = count_room_in_memory(p);
+    return e == GN_E_UNSUPPORTED ? reserve_disk_space(p->fd, p->what.length) : e;
+}
+
+static enum gn_err make_tree(struct gn_blob_part *p)
+{
+    char name[GN_BLOB_NAME_MAX];
+    gn_blob_tree_name(name, &p->what.id, GN_BLOB_PART_TREE);
+    enum gn_err e = gn_blob_tree_create(&p->tree, p->dir, name, p->what.length);
+    if (e == GN_OK)
+        e = gn_blob_tree_seal(&p->tree, &p->what.id, &p->what.root, false);
+    return e == GN_OK && !p->quick ? gn_blob_tree_sync(&p->tree) : e;
+}
+
+/* Last, and whole or not at all: where there is a state, there is the rest. */
+static enum gn_err make_state(struct gn_blob_part *p)
+{
+    char name[GN_BLOB_NAME_MAX];
+    char tmp[GN_BLOB_NAME_MAX];
+    uint8_t block[GN_BLOB_STATE_HEADER];
+    uint8_t page[GN_BLOB_STATE_PAGE] = {0};
+    gn_blob_tree_name(name, &p->what.id, GN_BLOB_PART_STATE);
+    gn_blob_tree_name(tmp, &p->what.id, ".tmp");
+    enum gn_err e = gn_blob_state_encode(block, &p->what);
+    if (e != GN_OK)
+        return e;
+    p->state_fd = openat(p->dir->fd, tmp, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (p->state_fd < 0)
+        return gn_err_from_errno(errno);
+    e = gn_blob_tree_pwrite(p->state_fd, block, sizeof block, 0);
+    for (uint64_t i = 0; e == GN_OK && i < p->pages; i++) {
+        gn_blob_state_seal(page, &p->what.id, i);
+        e = gn_blob_tree_pwrite(p->state_fd, page, sizeof page, sizeof block + i * sizeof page);
+    }
+    if (e == GN_OK && fsync(p->state_fd) != 0)
+        e = gn_err_from_errno(errno);
+    if (e == GN_OK)
+        e = gn_blob_folder_sync(p->folder);
+    if (e == GN_OK && renameat(p->dir->fd, tmp, p->dir->fd, name) != 0)
+        e = gn_err_from_errno(errno);
+    if (e != GN_OK)
+        (void)unlinkat(p->dir->fd, tmp, 0);
+    else if (fsync(p->dir->fd) != 0)
+        e = gn_err_from_errno(errno);
+    return e;
+}
+
+static enum gn_err part_make(struct gn_blob_part **out, struct gn_blob_dir *d, const struct gn_blob_state *what,
+                             bool quick)
+{
+    *out = NULL;
+    struct gn_blob_part *p = NULL;
+    struct stat st;
+    char name[GN_BLOB_NAME_MAX];
+    if (!memchr(what->target, '\0', sizeof what->target) || what->target[0] != '/')
+        return GN_E_INVALID;
+    enum gn_err e = gn_merkle_verify_id(&what->id, what->length, &what->root);
+    if (e != GN_OK)
+        return e;
+    gn_blob_tree_name(name, &what->id, GN_BLOB_PART_STATE);
+    if (!(quick && gn_blob_is_treeless(what->length)) && fstatat(d->fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0)
+        return GN_E_EXISTS;
+    e = part_alloc(&p, d, what, quick);
+    if (e != GN_OK)
+        return e;
+    if (p->small) {
+        *out = p;
+        return GN_OK;
+    }
+    e = make_data(p);
+    if (e == GN_OK)
+        e = make_tree(p);
+    if (e == GN_OK && !quick)
+        e = make_state(p);
+    if (e == GN_OK) {
+        blob_part_leave(p);
+        p->recheck_at = p->leaves; /* nothing to look at */
+        *out = p;
+        return GN_OK;
+    }
+    if (p->fd >= 0)
+        (void)unlinkat(p->folder, gn_blob_folder_name(p->path), 0);
+    blob_part_unlink(p);
+    gn_blob_part_close(p);
+    return e;
+}
+
+enum gn_err gn_blob_part_new(struct gn_blob_part **out, struct gn_blob_dir *d, const struct gn_blob_state *what)
+{
+    return part_make(out, d, what, false);
+}
+
+enum gn_err gn_blob_part_new_quick(struct gn_blob_part **out, struct gn_blob_dir *d, const struct gn_blob_state *what)
+{
+    return part_make(out, d, what, true);
+}
+
+/* ---- resuming ---- */
+
+static enum gn_err load_page(struct gn_blob_part *p, uint64_t index)
+{
+    uint8_t page[GN_BLOB_STATE_PAGE];
+    enum gn_err e =
+        gn_blob_tree_pread(p->state_fd, page, sizeof page, GN_BLOB_STATE_HEADER + index * GN_BLOB_STATE_PAGE);
+    if (e != GN_OK && e != GN_E_CHANGED)
+        return e;
+    if (e == GN_E_CHANGED || !gn_blob_state_page_ok(page, &p->what, index)) {
+        atomic_store(&p->dirty[index], 1); /* torn: its leaves are looked at again, and it is written anew */
+        return GN_OK;
+    }
+    for (uint64_t i = 0; i < GN_BLOB_STATE_PAGE_LEAVES; i++) {
+        const uint64_t leaf = index * GN_BLOB_STATE_PAGE_LEAVES + i;
+        if (!((page[i / 8U] >> (i % 8U)) & 1U))
+            continue;
+        (void)blob_part_mark(p, leaf);
+        atomic_fetch_or(&p->kept[leaf / 64U], UINT64_C(1) << (leaf % 64U));
+    }
+    atomic_store(&p->dirty[index], 0);
+    return GN_OK;
+}
+
+/* Its folder is missing, or an empty one in its place: the disk is not mounted. */
+/* Nothing of the download is where it was: because the disk is not? */
+static bool blob_part_is_away(const struct gn_blob_part *p)
+{
+    char folder[GN_BLOB_PATH_MAX + 1U] = "/";
+    const size_t parent = (size_t)(strrchr(p->path, '/') - p->path);
+    const size_t len = p->what.root_len > 0 ? p->what.root_len : parent;
+    memcpy(folder, p->path, len > 0 ? len : 1U);
+    return gn_blob_folder_is_away(folder, p->what.folder_ino);
+}
+
+static enum gn_err explain_missing(const struct gn_blob_part *p)
+{
+    return blob_part_is_away(p) ? GN_E_AGAIN : GN_E_NOT_FOUND;
+}
+
+/* The part file, or the finished file when a kill came right after its renaming. */
+static enum gn_err open_data(struct gn_blob_part *p)
+{
+    struct stat st;
+    enum gn_err e = blob_part_enter(p);
+    if (e != GN_OK)
+        return e == GN_E_NOT_FOUND ? explain_missing(p) : e;
+    p->fd = openat(p->folder, gn_blob_folder_name(p->path), O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY);
+    if (p->fd < 0 && errno == ENOENT) {
+        p->placed = true;
+        p->fd = openat(p->folder, gn_blob_folder_name(p->what.target),
+                       O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW);
+    }
+    if (p->fd < 0 && errno == ENOENT)
+        return explain_missing(p);
+    if (p->fd < 0)
+        return errno == ELOOP ? GN_E_NOT_FOUND : gn_err_from_errno(errno);
+    if (fstat(p->fd, &st) != 0)
+        return gn_err_from_errno(errno);
+    /* What the last process was told is lost is clean in the system's cache, and goes from it: from here on we see what
+     * the disk has. */
+    (void)posix_fadvise(p->fd, 0, 0, POSIX_FADV_DONTNEED);
+    return S_ISREG(st.st_mode) && (uint64_t)st.st_size == p->what.length ? GN_OK : GN_E_NOT_FOUND;
+}
+
+/* The tree of the download, which may have its final name when the file has. */
+static enum gn_err open_hashes(struct gn_blob_part *p)
+{
+    char name[GN_BLOB_NAME_MAX];
+    char final[GN_BLOB_NAME_MAX];
+    const struct gn_blob_tree_of of = {.id = &p->what.id, .root = &p->what.root, .length = p->what.length};
+    gn_blob_tree_name(name, of.id, GN_BLOB_PART_TREE);
+    gn_blob_tree_name(final, of.id, ".tree");
+    enum gn_err e = gn_blob_tree_open(&p->tree, p->dir, name, &of, false);
+    if (e == GN_E_NOT_FOUND && p->placed && renameat(p->dir->fd, final, p->dir->fd, name) == 0)
+        e = gn_blob_tree_open(&p->tree, p->dir, name, &of, false);
+    return e;
+}
+
+static enum gn_err read_state(struct gn_blob_state *out, int *fd, const struct gn_blob_dir *d, const struct gn_id *id)
+{
+    char name[GN_BLOB_NAME_MAX];
+    uint8_t block[GN_BLOB_STATE_HEADER];
+    memset(out, 0, sizeof *out);
+    gn_blob_tree_name(name, id, GN_BLOB_PART_STATE);
+    *fd = openat(d->fd, name, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+    if (*fd < 0)
+        return gn_err_from_errno(errno);
+    enum gn_err e = gn_blob_tree_pread(*fd, block, sizeof block, 0);
+    if (e == GN_OK)
+        e = gn_blob_state_decode(out, gn_slice_of(block, sizeof block));
+    if (e == GN_E_CHANGED || (e == GN_OK && !gn_id_eq(&out->id, id)))
+        e = GN_E_CORRUPT;
+    if (e != GN_OK) {
+        (void)close(*fd);
+        *fd = -1;
+    }
+    return e;
+}
+
+enum gn_err gn_blob_part_find(struct gn_blob_state *out, struct gn_blob_dir *d, const struct gn_id *id)
+{
+    int fd = -1;
+    enum gn_err e = read_state(out, &fd, d, id);
+    if (e == GN_OK)
+        (void)close(fd);
+    return e;
+}
+
+enum gn_err gn_blob_part_resume(struct gn_blob_part **out, struct gn_blob_dir *d, const struct gn_id *id)
+{
+    *out = NULL;
+    struct gn_blob_state what;
+    struct gn_blob_part *p = NULL;
+    int fd = -1;
+    enum gn_err e = read_state(&what, &fd, d, id);
+    if (e != GN_OK)
+        return e;
+    e = part_alloc(&p, d, &what, false);
+    if (e != GN_OK) {
+        (void)close(fd);
+        return e;
+    }
+    p->state_fd = fd;
+    e = open_data(p);
+    blob_part_leave(p);
+    if (e == GN_OK)
+        e = open_hashes(p);
+    if (e == GN_E_NOT_FOUND)
+        gn_blob_part_discard(p);
+    for (uint64_t i = 0; e == GN_OK && !p->placed && i < p->pages; i++)
+        e = load_page(p, i);
+    if (e == GN_OK)
+        *out = p;
+    else
+        gn_blob_part_close(p);
+    return e;
+}
+
+/* ---- ending ---- */
+
+/* Removes state and tree of an open download from the folder of blobs. */
+static void blob_part_unlink(struct gn_blob_part *p)
+{
+    char name[GN_BLOB_NAME_MAX];
+    gn_blob_tree_name(name, &p->what.id, GN_BLOB_PART_TREE);
+    (void)unlinkat(p->dir->fd, name, 0);
+    gn_blob_tree_name(name, &p->what.id, GN_BLOB_PART_STATE);
+    (void)unlinkat(p->dir->fd, name, 0);
+}
+
+void gn_blob_part_discard(struct gn_blob_part *p)
+{
+    if (p->small && p->fd < 0)
+        return; /* nothing of it is on the disk */
+    /* the state goes last: a kill in between leaves something that resume can clear away */
+    if (blob_part_enter(p) == GN_OK)
+        (void)unlinkat(p->folder, gn_blob_folder_name(p->path), 0);
+    blob_part_leave(p);
+    if (!p->small)
+        blob_part_unlink(p);
+}
+
+void gn_blob_part_forget(struct gn_blob_dir *d, const struct gn_id *id)
+{
+    struct gn_blob_state what;
+    char path[GN_BLOB_PATH_MAX + 1U];
+    char name[GN_BLOB_NAME_MAX];
+    int fd = -1, folder = -1;
+    if (read_state(&what, &fd, d, id) == GN_OK) {
+        (void)close(fd);
+        if (blob_part_path(path, &what) == GN_OK && gn_blob_folder_open(&folder, path, what.root_len, false) == GN_OK) {
+            (void)unlinkat(folder, gn_blob_folder_name(path), 0);
+            (void)close(folder);
+        }
+    }
+    gn_blob_tree_name(name, id, GN_BLOB_PART_TREE);
+    (void)unlinkat(d->fd, name, 0);
+    gn_blob_tree_name(name, id, GN_BLOB_PART_STATE);
+    (void)unlinkat(d->fd, name, 0);
+}
+
+void gn_blob_part_lend_folder(struct gn_blob_part *p, int folder)
+{
+    p->lent = folder;
+}
+
+void gn_blob_part_close(struct gn_blob_part *p)
+{
+    if (!p)
+        return;
+    if (p->fd >= 0)
+        (void)close(p->fd);
+    if (p->state_fd >= 0)
+        (void)close(p->state_fd);
+    blob_part_leave(p);
+    gn_blob_tree_close(&p->tree);
+    if (p->unreserved)
+        atomic_fetch_sub(&p->dir->to_be_taken, p->what.length - gn_blob_part_bytes(p));
+    gn_alloc_free(p->dir->alloc, p->small);
+    gn_alloc_free(p->dir->alloc, p->bits);
+    gn_alloc_free(p->dir->alloc, p->kept);
+    gn_alloc_free(p->dir->alloc, p->dirty);
+    gn_alloc_free(p->dir->alloc, p);
+}

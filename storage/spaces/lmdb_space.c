@@ -1,0 +1,900 @@
+/* storage/spaces/lmdb_space.c - replicas of spaces on disk: batches, and writing entries with their indexes and sums.
+ */
+#include "storage/spaces/lmdb_space.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "storage/store/lmdb_env.h"
+#include "storage/store/lmdb_format.h"
+
+enum gn_space_table {
+    GN_SPACE_SYSTEM,  /* "format"; "change" -> the last number given; "gaps"; "horizon", space u32 */
+    GN_SPACE_INFO,    /* space u32, name -> checksum, value */
+    GN_SPACE_ENTRIES, /* space u32, place 16 -> checksum, header, key, entry */
+    GN_SPACE_KEYS,    /* space u32, key -> place 16 */
+    GN_SPACE_CHANGES, /* space u32, change u64 -> place 16 */
+    GN_SPACE_EXPIRY,  /* ends u64, space u32, place 16 -> nothing */
+    GN_SPACE_SUMS,    /* space u32, depth u8, digits u16 -> checksum, sum */
+    GN_SPACE_TABLES
+};
+
+#define GN_SPACE_HEADER 58U /* of an entry: change u64 | version u64 | ends u64 | hash 32 | key length u8 */
+#define GN_SPACE_SUMMED 4U  /* digits of the smallest ranges with stored sums */
+#define GN_SPACE_DUE 28U    /* bytes of a key of GN_SPACE_EXPIRY */
+
+/* The removal records of a space are stored as the entries of a second space whose number has this bit. They therefore
+ * have change numbers and expire like entries, and earlier releases ignore them. */
+#define REMOVALS 0x80000000U
+#define GAPS_MAX 256U
+#define GAP_BYTES 16U /* the last number before the gap u64 | the last number in it u64 */
+#define HORIZON_KEY 11U
+
+struct gn_space_store {
+    struct gn_lmdb_env env;
+    uint64_t change, change_before;                                       /* the last number given; as committed */
+    uint8_t row[GN_SPACE_HEADER + GN_SPACE_KEY_MAX + GN_SPACE_BYTES_MAX]; /* being put together */
+};
+
+/* space u32 and what lies behind it; room for one byte more than a key has. */
+struct gn_space_key {
+    uint8_t bytes[4U + GN_SPACE_KEY_MAX + 1U];
+    size_t len;
+};
+
+struct walk;
+static enum gn_err walk_index(const struct walk *w);
+
+/* ---- The reading half of the spaces' store ---- */
+
+static struct gn_space_key space_key_of(uint32_t space, const void *data, size_t len)
+{
+    struct gn_space_key k = {.len = 4U + len};
+    gn_store_u32(k.bytes, space);
+    if (len > 0)
+        memcpy(k.bytes + 4, data, len);
+    return k;
+}
+
+static MDB_val space_key_val(const struct gn_space_key *k)
+{
+    return gn_lmdb_env_val(k->bytes, k->len);
+}
+
+/* The key of the sum of the range that begins with `depth` digits of place. */
+static struct gn_space_key space_sum_key(uint32_t space, const uint8_t place[GN_SPACE_PLACE], unsigned depth)
+{
+    const unsigned digits = (unsigned)gn_load_u16(place) & (0xffffU << (16U - 4U * depth));
+    const uint8_t rest[3] = {(uint8_t)depth, (uint8_t)(digits >> 8U), (uint8_t)digits};
+    return space_key_of(space, rest, sizeof rest);
+}
+
+/* Says that `what` is damaged; returns CORRUPT. */
+static enum gn_err space_damaged(struct gn_space_store *s, const char *what)
+{
+    (void)snprintf(s->env.why, sizeof s->env.why, "%.160s: %s is damaged", s->env.path, what);
+    return GN_E_CORRUPT;
+}
+
+/* Every read begins here: what the one before it lent ends. */
+static enum gn_err space_read(struct gn_space_store *s, MDB_txn **txn)
+{
+    gn_lmdb_env_release(&s->env);
+    return gn_lmdb_env_read(&s->env, txn);
+}
+
+static struct gn_slice slice_of(MDB_val v)
+{
+    return gn_slice_of(v.mv_data, v.mv_size);
+}
+
+/* Out of a row of GN_SPACE_ENTRIES; borrows it. */
+static enum gn_err space_decode(struct gn_space_store *s, struct gn_space_entry *out, MDB_val key, MDB_val value)
+{
+    struct gn_slice data;
+    struct gn_reader r;
+    if (key.mv_size != 4U + GN_SPACE_PLACE || gn_lmdb_format_unwrap(&data, slice_of(key), slice_of(value)))
+        return space_damaged(s, "an entry");
+    gn_reader_init(&r, data);
+    memcpy(out->place, (const uint8_t *)key.mv_data + 4, GN_SPACE_PLACE);
+    out->removed = (gn_load_u32(key.mv_data) & REMOVALS) != 0;
+    out->change = gn_reader_u64(&r);
+    out->version = gn_reader_u64(&r);
+    out->ends = gn_reader_u64(&r);
+    gn_reader_copy(&r, out->hash.b, GN_ID_BYTES);
+    out->key = gn_reader_take(&r, gn_reader_u8(&r));
+    out->bytes = gn_reader_take(&r, gn_reader_left(&r));
+    return r.failed ? space_damaged(s, "an entry") : GN_OK;
+}
+
+/* ---- by place ---- */
+
+enum gn_err gn_lmdb_space_next(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,
+                               const uint8_t from[GN_SPACE_PLACE])
+{
+    MDB_txn *txn = NULL;
+    MDB_cursor *cursor = NULL;
+    enum gn_err err = space_read(s, &txn);
+    if (err)
+        return err;
+    const struct gn_space_key first = space_key_of(space, from, GN_SPACE_PLACE);
+    MDB_val key = space_key_val(&first), value;
+    int rc = mdb_cursor_open(txn, s->env.tables[GN_SPACE_ENTRIES], &cursor);
+    if (rc == 0) {
+        rc = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
+        mdb_cursor_close(cursor);
+    }
+    if (rc == 0 && (key.mv_size < 4U || gn_load_u32(key.mv_data) != space))
+        rc = MDB_NOTFOUND;
+    return rc ? gn_lmdb_env_error(&s->env, rc, "reading") : space_decode(s, out, key, value);
+}
+
+/* A stored sum; zero when there is none. */
+static enum gn_err space_sum_get(struct gn_space_store *s, MDB_txn *txn, struct gn_set_sum *out,
+                                 const struct gn_space_key *key)
+{
+    MDB_val k = space_key_val(key), value;
+    struct gn_slice data;
+    memset(out, 0, sizeof *out);
+    int rc = mdb_get(txn, s->env.tables[GN_SPACE_SUMS], &k, &value);
+    if (rc == MDB_NOTFOUND)
+        return GN_OK;
+    if (rc)
+        return gn_lmdb_env_error(&s->env, rc, "reading");
+    if (gn_lmdb_format_unwrap(&data, slice_of(k), slice_of(value)) || data.len != GN_SET_SUM_BYTES)
+        return space_damaged(s, "a sum");
+    gn_set_sum_read(out, data.data);
+    return GN_OK;
+}
+
+static unsigned digit_at(const uint8_t *place, unsigned i)
+{
+    return i % 2U ? place[i / 2U] & 15U : place[i / 2U] >> 4U;
+}
+
+static bool begins_alike(const uint8_t *a, const uint8_t *b, unsigned digits)
+{
+    return memcmp(a, b, digits / 2U) == 0 && (digits % 2U == 0 || digit_at(a, digits - 1U) == digit_at(b, digits - 1U));
+}
+
+enum gn_err gn_lmdb_space_range(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE],
+                                unsigned depth, gn_space_visit_fn visit, void *data)
+{
+    const struct gn_space_key from = space_key_of(space, place, GN_SPACE_PLACE);
+    MDB_txn *txn = NULL;
+    MDB_cursor *cursor = NULL;
+    MDB_val key = space_key_val(&from), value;
+    enum gn_err err = space_read(s, &txn);
+    if (err)
+        return err;
+    int rc = mdb_cursor_open(txn, s->env.tables[GN_SPACE_ENTRIES], &cursor);
+    if (rc)
+        return gn_lmdb_env_error(&s->env, rc, "reading");
+    rc = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
+    while (rc == 0 && key.mv_size == from.len && memcmp(key.mv_data, from.bytes, 4) == 0 &&
+           begins_alike((const uint8_t *)key.mv_data + 4, place, depth)) {
+        struct gn_space_entry e;
+        err = space_decode(s, &e, key, value);
+        if (err || !visit(data, &e))
+            break;
+        rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
+    }
+    mdb_cursor_close(cursor);
+    return err || rc == 0 || rc == MDB_NOTFOUND ? err : gn_lmdb_env_error(&s->env, rc, "reading");
+}
+
+struct adding {
+    struct gn_set_sum *sums;
+    unsigned depth;
+};
+
+static bool add_to_digit_sum(void *data, const struct gn_space_entry *e)
+{
+    const struct adding *a = data;
+    gn_set_sum_add(&a->sums[digit_at(e->place, a->depth)], &e->hash);
+    return true;
+}
+
+enum gn_err gn_lmdb_space_sums(struct gn_space_store *s, struct gn_set_sum out[16], uint32_t space,
+                               const uint8_t place[GN_SPACE_PLACE], unsigned depth)
+{
+    MDB_txn *txn = NULL;
+    memset(out, 0, 16U * sizeof *out);
+    if (depth >= GN_SPACE_SUMMED) /* below the stored sums few entries are left: they are added up */
+        return gn_lmdb_space_range(s, space, place, depth, add_to_digit_sum,
+                                   &(struct adding){.sums = out, .depth = depth});
+    enum gn_err err = space_read(s, &txn);
+    for (unsigned i = 0; i < 16 && !err; i++) {
+        uint8_t part[GN_SPACE_PLACE];
+        memcpy(part, place, sizeof part);
+        part[depth / 2U] |= (uint8_t)(depth % 2U ? i : i << 4U);
+        const struct gn_space_key key = space_sum_key(space, part, depth + 1U);
+        err = space_sum_get(s, txn, &out[i], &key);
+    }
+    return err;
+}
+
+/* ---- by key, by change ---- */
+
+struct walk {
+    struct gn_space_store *s;
+    MDB_txn *txn;
+    enum gn_space_table table;
+    struct gn_space_key from; /* the first row that is wanted, or would be */
+    size_t same;              /* rows end where these first bytes of `from` change */
+    gn_space_visit_fn visit;
+    void *data;
+};
+
+/* The entry that a row of an index leads to. NOT_FOUND: a name that leads nowhere, or to an entry of another name. Such
+ * rows were left by versions that did not expect an entry to change its name. */
+static enum gn_err follow_index_row(const struct walk *w, struct gn_space_entry *e, MDB_val key, MDB_val place)
+{
+    const struct gn_space_key at =
+        space_key_of(gn_load_u32(key.mv_data), place.mv_data, place.mv_size == GN_SPACE_PLACE ? GN_SPACE_PLACE : 0);
+    const struct gn_slice name = gn_slice_of((const uint8_t *)key.mv_data + 4, key.mv_size - 4U);
+    const bool by_name = w->table == GN_SPACE_KEYS;
+    MDB_val entry_key = space_key_val(&at), value;
+    int rc = mdb_get(w->txn, w->s->env.tables[GN_SPACE_ENTRIES], &entry_key, &value);
+    if (rc)
+        return rc == MDB_NOTFOUND && by_name ? GN_E_NOT_FOUND : space_damaged(w->s, "an index");
+    enum gn_err err = space_decode(w->s, e, entry_key, value);
+    return !err && by_name && !gn_slice_eq(e->key, name) ? GN_E_NOT_FOUND : err;
+}
+
+/* Goes through an index and gives the entries that it names. */
+static enum gn_err walk_index(const struct walk *w)
+{
+    struct gn_space_store *s = w->s;
+    MDB_cursor *cursor = NULL;
+    MDB_val key = space_key_val(&w->from), place;
+    enum gn_err err = GN_OK;
+    int rc = mdb_cursor_open(w->txn, s->env.tables[w->table], &cursor);
+    if (rc)
+        return gn_lmdb_env_error(&s->env, rc, "reading");
+    rc = mdb_cursor_get(cursor, &key, &place, MDB_SET_RANGE);
+    for (bool more = true; rc == 0 && !err && more; rc = more ? mdb_cursor_get(cursor, &key, &place, MDB_NEXT) : 0) {
+        struct gn_space_entry e;
+        if (key.mv_size < w->same || memcmp(key.mv_data, w->from.bytes, w->same) != 0)
+            break;
+        err = follow_index_row(w, &e, key, place);
+        more = err == GN_E_NOT_FOUND || (!err && w->visit(w->data, &e));
+        err = err == GN_E_NOT_FOUND ? GN_OK : err;
+    }
+    mdb_cursor_close(cursor);
+    return err || rc == 0 || rc == MDB_NOTFOUND ? err : gn_lmdb_env_error(&s->env, rc, "reading");
+}
+
+enum gn_err gn_lmdb_space_list(struct gn_space_store *s, uint32_t space, struct gn_slice prefix, struct gn_slice after,
+                               gn_space_visit_fn visit, void *data)
+{
+    struct walk w = {.s = s, .table = GN_SPACE_KEYS, .same = 4U + prefix.len, .visit = visit, .data = data};
+    if (prefix.len > GN_SPACE_KEY_MAX)
+        return GN_OK; /* no key is that long */
+    enum gn_err err = space_read(s, &w.txn);
+    if (err)
+        return err;
+    const size_t both = prefix.len < after.len ? prefix.len : after.len;
+    const int order = both ? memcmp(after.data, prefix.data, both) : 0;
+    if (order > 0)
+        return GN_OK; /* behind all that begin with the prefix */
+    w.from = space_key_of(space, prefix.data, prefix.len);
+    if (order == 0 && after.len > 0 && after.len >= prefix.len) {
+        w.from = space_key_of(space, after.data, after.len < GN_SPACE_KEY_MAX ? after.len : GN_SPACE_KEY_MAX);
+        w.from.bytes[w.from.len++] = 0; /* the first that can lie behind it */
+    }
+    return walk_index(&w);
+}
+
+enum gn_err gn_lmdb_space_changes(struct gn_space_store *s, uint32_t space, uint64_t after, gn_space_visit_fn visit,
+                                  void *data)
+{
+    struct walk w = {.s = s, .table = GN_SPACE_CHANGES, .same = 4, .visit = visit, .data = data};
+    uint8_t first[8];
+    if (after == UINT64_MAX)
+        return GN_OK;
+    gn_store_u64(first, after + 1U);
+    w.from = space_key_of(space, first, sizeof first);
+    enum gn_err err = space_read(s, &w.txn);
+    return err ? err : walk_index(&w);
+}
+
+struct merge {
+    gn_space_visit_fn visit;
+    void *data;
+    uint64_t after, before; /* only the changes between these two are visited */
+    bool stopped;
+};
+
+static bool note_first_change(void *data, const struct gn_space_entry *e)
+{
+    *(uint64_t *)data = e->change;
+    return false;
+}
+
+static bool visit_merged(void *data, const struct gn_space_entry *e)
+{
+    struct merge *m = data;
+    if (e->change > m->before)
+        return false;
+    m->after = e->change;
+    m->stopped = !m->visit(m->data, e);
+    return !m->stopped;
+}
+
+enum gn_err gn_lmdb_space_events(struct gn_space_store *s, uint32_t space, uint64_t after, gn_space_visit_fn visit,
+                                 void *data)
+{
+    struct merge m = {.visit = visit, .data = data, .after = after};
+    enum gn_err err = GN_OK;
+    /* Each round visits one of the two sequences up to the next change of the other. */
+    for (uint32_t from = space; !err && !m.stopped && m.before != UINT64_MAX; from ^= REMOVALS) {
+        m.before = UINT64_MAX;
+        err = gn_lmdb_space_changes(s, from ^ REMOVALS, m.after, note_first_change, &m.before);
+        if (!err)
+            err = gn_lmdb_space_changes(s, from, m.after, visit_merged, &m);
+    }
+    return err;
+}
+
+static void space_due_write(uint8_t out[GN_SPACE_DUE], const struct gn_space_due *due)
+{
+    gn_store_u64(out, due->ends);
+    gn_store_u32(out + 8, due->space);
+    memcpy(out + 12, due->place, GN_SPACE_PLACE);
+}
+
+enum gn_err gn_lmdb_space_ending(struct gn_space_store *s, struct gn_space_entry *out, struct gn_space_due *at)
+{
+    MDB_txn *txn = NULL;
+    MDB_cursor *cursor = NULL;
+    uint8_t behind[GN_SPACE_DUE + 1U] = {0}; /* one byte more: the first that can lie behind it */
+    enum gn_err err = space_read(s, &txn);
+    if (err)
+        return err;
+    space_due_write(behind, at);
+    MDB_val key = gn_lmdb_env_val(behind, sizeof behind), value;
+    int rc = mdb_cursor_open(txn, s->env.tables[GN_SPACE_EXPIRY], &cursor);
+    if (rc == 0) {
+        rc = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
+        mdb_cursor_close(cursor);
+    }
+    if (rc)
+        return gn_lmdb_env_error(&s->env, rc, "reading");
+    if (key.mv_size != GN_SPACE_DUE)
+        return space_damaged(s, "an index");
+    const uint8_t *due = key.mv_data;
+    at->ends = gn_load_u64(due);
+    at->space = gn_load_u32(due + 8);
+    memcpy(at->place, due + 12, GN_SPACE_PLACE);
+    err = gn_lmdb_space_next(s, out, at->space, at->place);
+    const bool damaged = err == GN_E_NOT_FOUND || (!err && memcmp(out->place, at->place, GN_SPACE_PLACE) != 0);
+    return damaged ? space_damaged(s, "an index") : err;
+}
+
+uint64_t gn_lmdb_space_last_change(const struct gn_space_store *s)
+{
+    return s->change;
+}
+
+uint64_t gn_lmdb_space_last_durable(const struct gn_space_store *s)
+{
+    return s->env.write ? s->change_before : s->change;
+}
+
+/* ---- info ---- */
+
+enum gn_err gn_lmdb_space_info(struct gn_space_store *s, struct gn_slice *out, uint32_t space, const char *name)
+{
+    MDB_txn *txn = NULL;
+    enum gn_err err = space_read(s, &txn);
+    if (err)
+        return err;
+    const struct gn_space_key k = space_key_of(space, name, strlen(name));
+    MDB_val key = space_key_val(&k), value;
+    int rc = mdb_get(txn, s->env.tables[GN_SPACE_INFO], &key, &value);
+    if (rc)
+        return gn_lmdb_env_error(&s->env, rc, "reading");
+    return gn_lmdb_format_unwrap(out, slice_of(key), slice_of(value)) ? space_damaged(s, name) : GN_OK;
+}
+
+enum gn_err gn_lmdb_space_number(struct gn_space_store *s, uint32_t *out, uint32_t after)
+{
+    MDB_txn *txn = NULL;
+    MDB_cursor *cursor = NULL;
+    if (after == UINT32_MAX)
+        return GN_E_NOT_FOUND;
+    enum gn_err err = space_read(s, &txn);
+    if (err)
+        return err;
+    const struct gn_space_key first = space_key_of(after + 1U, NULL, 0);
+    MDB_val key = space_key_val(&first), value;
+    int rc = mdb_cursor_open(txn, s->env.tables[GN_SPACE_INFO], &cursor);
+    if (rc == 0) {
+        rc = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
+        mdb_cursor_close(cursor);
+    }
+    if (rc)
+        return gn_lmdb_env_error(&s->env, rc, "reading");
+    if (key.mv_size < 4U)
+        return space_damaged(s, "the list of spaces");
+    *out = gn_load_u32(key.mv_data);
+    return GN_OK;
+}
+
+static const char *const table_names[GN_SPACE_TABLES] = {"system",  "info",   "entries", "keys",
+                                                         "changes", "expiry", "sums"};
+
+static const struct gn_lmdb_schema schema = {
+    .format = "ghostnet spaces", .version = 1, .tables = table_names, .tables_len = GN_SPACE_TABLES};
+
+/* ---- life ---- */
+
+static enum gn_err read_change(struct gn_space_store *s)
+{
+    MDB_txn *txn = NULL;
+    enum gn_err err = space_read(s, &txn);
+    if (err)
+        return err;
+    MDB_val key = gn_lmdb_env_val("change", 6), value;
+    int rc = mdb_get(txn, s->env.tables[GN_SPACE_SYSTEM], &key, &value);
+    if (rc == 0 && value.mv_size == 8U)
+        s->change = gn_load_u64(value.mv_data);
+    return rc == 0 || rc == MDB_NOTFOUND ? GN_OK : gn_lmdb_env_error(&s->env, rc, "reading");
+}
+
+enum gn_err gn_lmdb_space_open(struct gn_space_store **out, char why[GN_LMDB_STORE_WHY_MAX],
+                               const struct gn_alloc *alloc, const struct gn_lmdb_store_options *options)
+{
+    *out = NULL;
+    why[0] = '\0';
+    struct gn_space_store *s = gn_alloc_zeroed(alloc, 1, sizeof *s);
+    if (!s) {
+        (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "%s", gn_err_text(GN_E_NO_MEMORY));
+        return GN_E_NO_MEMORY;
+    }
+    enum gn_err err = gn_lmdb_env_open(&s->env, alloc, options, &schema);
+    if (!err)
+        err = read_change(s);
+    if (err) {
+        memcpy(why, s->env.why, GN_LMDB_STORE_WHY_MAX);
+        gn_lmdb_env_close(&s->env);
+        gn_alloc_free(alloc, s);
+        return err;
+    }
+    *out = s;
+    return GN_OK;
+}
+
+void gn_lmdb_space_close(struct gn_space_store *s)
+{
+    if (!s)
+        return;
+    const struct gn_alloc *alloc = s->env.alloc;
+    gn_lmdb_env_close(&s->env);
+    gn_alloc_free(alloc, s);
+}
+
+const char *gn_lmdb_space_error(const struct gn_space_store *s)
+{
+    return s->env.why;
+}
+
+void gn_lmdb_space_trim(struct gn_space_store *s)
+{
+    gn_lmdb_env_trim(&s->env);
+}
+
+/* ---- batches ---- */
+
+static int put_row(struct gn_space_store *s, enum gn_space_table table, MDB_val key, MDB_val value)
+{
+    return mdb_put(s->env.write, s->env.tables[table], &key, &value, 0);
+}
+
+bool gn_lmdb_space_is_tight(const struct gn_space_store *s)
+{
+    return gn_lmdb_env_is_tight(&s->env);
+}
+
+enum gn_err gn_lmdb_space_begin(struct gn_space_store *s, bool removing)
+{
+    s->env.why[0] = '\0';
+    s->change_before = s->change;
+    return gn_lmdb_env_begin(&s->env, removing && gn_lmdb_env_is_tight(&s->env));
+}
+
+enum gn_err gn_lmdb_space_commit(struct gn_space_store *s)
+{
+    uint8_t change[8];
+    gn_store_u64(change, s->change);
+    int rc = s->change == s->change_before
+                 ? 0
+                 : put_row(s, GN_SPACE_SYSTEM, gn_lmdb_env_val("change", 6), gn_lmdb_env_val(change, sizeof change));
+    enum gn_err err = gn_lmdb_env_error(&s->env, rc, "writing");
+    if (!err)
+        err = gn_lmdb_env_commit(&s->env);
+    if (err)
+        gn_lmdb_space_rollback(s);
+    s->change_before = s->change;
+    return err;
+}
+
+void gn_lmdb_space_rollback(struct gn_space_store *s)
+{
+    gn_lmdb_env_abort(&s->env);
+    s->change = s->change_before;
+}
+
+bool gn_lmdb_space_in_batch(const struct gn_space_store *s)
+{
+    return s->env.write != NULL;
+}
+
+/* ---- an entry and all that follows from it ---- */
+
+/* Replaces `old` by `now` in the sums of the ranges that hold the place; either may be NULL. */
+static enum gn_err change_sums(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE],
+                               const struct gn_id *old, const struct gn_id *now)
+{
+    enum gn_err err = GN_OK;
+    for (unsigned depth = 1; depth <= GN_SPACE_SUMMED && !err; depth++) {
+        const struct gn_space_key key = space_sum_key(space, place, depth);
+        uint8_t bytes[GN_SET_SUM_BYTES], row[GN_LMDB_FORMAT_SUM + GN_SET_SUM_BYTES];
+        struct gn_set_sum sum;
+        err = space_sum_get(s, s->env.write, &sum, &key);
+        if (err)
+            return err;
+        if (old)
+            gn_set_sum_take(&sum, old);
+        if (now)
+            gn_set_sum_add(&sum, now);
+        gn_set_sum_write(bytes, &sum);
+        gn_lmdb_format_wrap(row, gn_slice_of(key.bytes, key.len), gn_slice_of(bytes, sizeof bytes));
+        MDB_val k = space_key_val(&key);
+        int rc = sum.count ? put_row(s, GN_SPACE_SUMS, k, gn_lmdb_env_val(row, sizeof row))
+                           : mdb_del(s->env.write, s->env.tables[GN_SPACE_SUMS], &k, NULL);
+        err = gn_lmdb_env_error(&s->env, rc, "writing");
+    }
+    return err;
+}
+
+static struct gn_space_key change_key(uint32_t space, uint64_t change)
+{
+    uint8_t bytes[8];
+    gn_store_u64(bytes, change);
+    return space_key_of(space, bytes, sizeof bytes);
+}
+
+static void due_key(uint8_t out[GN_SPACE_DUE], uint32_t space, const struct gn_space_entry *e)
+{
+    struct gn_space_due due = {.ends = e->ends, .space = space};
+    memcpy(due.place, e->place, GN_SPACE_PLACE);
+    space_due_write(out, &due);
+}
+
+/* A name leads to one place. Two entries may have had the same name, though, or the index another one than the entry:
+ * a space that is opened with its key renames its entries one by one, and what others write is not ours to trust. So
+ * each entry takes out only the row that leads to itself, and a row that is not there is no damage. */
+static int unindex_name(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *old)
+{
+    const struct gn_space_key name = space_key_of(space, old->key.data, old->key.len);
+    MDB_val key = space_key_val(&name), place;
+    int rc = mdb_get(s->env.write, s->env.tables[GN_SPACE_KEYS], &key, &place);
+    if (rc == 0 && place.mv_size == GN_SPACE_PLACE && memcmp(place.mv_data, old->place, GN_SPACE_PLACE) == 0)
+        rc = mdb_del(s->env.write, s->env.tables[GN_SPACE_KEYS], &key, NULL);
+    return rc == MDB_NOTFOUND ? 0 : rc;
+}
+
+/* Takes what the indexes say of an entry out of them; its name stays when another entry of the same name follows. */
+static int unindex_entry(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *old, bool with_name)
+{
+    const struct gn_space_key change = change_key(space, old->change);
+    uint8_t due[GN_SPACE_DUE];
+    MDB_val k = space_key_val(&change);
+    int rc = with_name ? unindex_name(s, space, old) : 0; /* first: the name lies in the row that is going */
+    if (rc == 0)
+        rc = mdb_del(s->env.write, s->env.tables[GN_SPACE_CHANGES], &k, NULL);
+    if (rc == 0 && old->ends != UINT64_MAX) {
+        due_key(due, space, old);
+        MDB_val d = gn_lmdb_env_val(due, sizeof due);
+        rc = mdb_del(s->env.write, s->env.tables[GN_SPACE_EXPIRY], &d, NULL);
+    }
+    return rc;
+}
+
+/* Writes nothing when the name leads there already, as it does with every new version of an entry. */
+static int index_name(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e)
+{
+    const struct gn_space_key name = space_key_of(space, e->key.data, e->key.len);
+    MDB_val key = space_key_val(&name), place = gn_lmdb_env_val(e->place, GN_SPACE_PLACE);
+    int rc = mdb_put(s->env.write, s->env.tables[GN_SPACE_KEYS], &key, &place, MDB_NOOVERWRITE);
+    if (rc != MDB_KEYEXIST)
+        return rc;
+    if (place.mv_size == GN_SPACE_PLACE && memcmp(place.mv_data, e->place, GN_SPACE_PLACE) == 0)
+        return 0;
+    return put_row(s, GN_SPACE_KEYS, key, gn_lmdb_env_val(e->place, GN_SPACE_PLACE));
+}
+
+static int index_entry(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e)
+{
+    const struct gn_space_key change = change_key(space, e->change);
+    uint8_t due[GN_SPACE_DUE];
+    int rc = put_row(s, GN_SPACE_CHANGES, space_key_val(&change), gn_lmdb_env_val(e->place, GN_SPACE_PLACE));
+    if (rc == 0)
+        rc = index_name(s, space, e);
+    if (rc == 0 && e->ends != UINT64_MAX) {
+        due_key(due, space, e);
+        rc = put_row(s, GN_SPACE_EXPIRY, gn_lmdb_env_val(due, sizeof due), gn_lmdb_env_val("", 0));
+    }
+    return rc;
+}
+
+static int write_row(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e)
+{
+    const struct gn_space_key at = space_key_of(space, e->place, GN_SPACE_PLACE);
+    struct gn_writer w;
+    gn_writer_init(&w, s->row, sizeof s->row);
+    gn_writer_u64(&w, e->change);
+    gn_writer_u64(&w, e->version);
+    gn_writer_u64(&w, e->ends);
+    gn_writer_bytes(&w, e->hash.b, GN_ID_BYTES);
+    gn_writer_u8(&w, (uint8_t)e->key.len);
+    gn_writer_bytes(&w, e->key.data, e->key.len);
+    gn_writer_bytes(&w, e->bytes.data, e->bytes.len);
+    GN_CHECK(!w.overflow);
+    MDB_val key = space_key_val(&at), value = {.mv_size = GN_LMDB_FORMAT_SUM + w.len};
+    int rc = mdb_put(s->env.write, s->env.tables[GN_SPACE_ENTRIES], &key, &value, MDB_RESERVE);
+    if (rc == 0)
+        gn_lmdb_format_wrap(value.mv_data, gn_slice_of(at.bytes, at.len), gn_slice_of(s->row, w.len));
+    return rc;
+}
+
+/* What is at a place, inside the batch. `found` false: nothing. */
+static enum gn_err find_entry_in_batch(struct gn_space_store *s, struct gn_space_entry *old, bool *found,
+                                       const struct gn_space_key *at)
+{
+    MDB_val key = space_key_val(at), value;
+    GN_CHECK(s->env.write);
+    int rc = mdb_get(s->env.write, s->env.tables[GN_SPACE_ENTRIES], &key, &value);
+    *found = rc == 0;
+    if (rc == MDB_NOTFOUND)
+        return GN_OK;
+    return rc ? gn_lmdb_env_error(&s->env, rc, "reading") : space_decode(s, old, key, value);
+}
+
+enum gn_err gn_lmdb_space_put(struct gn_space_store *s, uint32_t space, struct gn_space_entry *e)
+{
+    const struct gn_space_key at = space_key_of(space, e->place, GN_SPACE_PLACE);
+    struct gn_space_entry old;
+    bool found = false;
+    GN_CHECK(e->key.len > 0 && e->key.len <= GN_SPACE_KEY_MAX && e->bytes.len <= GN_SPACE_BYTES_MAX);
+    enum gn_err err = find_entry_in_batch(s, &old, &found, &at);
+    if (err)
+        return err;
+    const struct gn_id old_hash = found ? old.hash : (struct gn_id){{0}};
+    int rc = found ? unindex_entry(s, space, &old, !gn_slice_eq(old.key, e->key)) : 0;
+    e->change = ++s->change;
+    if (rc == 0)
+        rc = write_row(s, space, e);
+    if (rc == 0)
+        rc = index_entry(s, space, e);
+    err = rc == MDB_NOTFOUND ? space_damaged(s, "an index") : gn_lmdb_env_error(&s->env, rc, "writing");
+    return err ? err : change_sums(s, space, e->place, found ? &old_hash : NULL, &e->hash);
+}
+
+enum gn_err gn_lmdb_space_remove(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE])
+{
+    const struct gn_space_key at = space_key_of(space, place, GN_SPACE_PLACE);
+    struct gn_space_entry old;
+    bool found = false;
+    enum gn_err err = find_entry_in_batch(s, &old, &found, &at);
+    if (err || !found)
+        return err ? err : GN_E_NOT_FOUND;
+    const struct gn_id old_hash = old.hash;
+    MDB_val key = space_key_val(&at);
+    int rc = unindex_entry(s, space, &old, true);
+    if (rc == 0)
+        rc = mdb_del(s->env.write, s->env.tables[GN_SPACE_ENTRIES], &key, NULL);
+    err = rc == MDB_NOTFOUND ? space_damaged(s, "an index") : gn_lmdb_env_error(&s->env, rc, "writing");
+    return err ? err : change_sums(s, space, at.bytes + 4, &old_hash, NULL);
+}
+
+/* ---- change numbers from which a reader cannot resume ---- */
+
+/* A missing row is read as an empty one. */
+static enum gn_err read_system_row(struct gn_space_store *s, struct gn_slice *out, MDB_val key)
+{
+    MDB_txn *txn = NULL;
+    MDB_val value;
+    *out = gn_slice_of(NULL, 0);
+    enum gn_err err = space_read(s, &txn);
+    if (err)
+        return err;
+    const int rc = mdb_get(txn, s->env.tables[GN_SPACE_SYSTEM], &key, &value);
+    if (rc == 0)
+        *out = slice_of(value);
+    return rc == MDB_NOTFOUND ? GN_OK : gn_lmdb_env_error(&s->env, rc, "reading");
+}
+
+static MDB_val horizon_key(uint8_t out[HORIZON_KEY], uint32_t space)
+{
+    memcpy(out, "horizon", 8);
+    gn_store_u32(out + 7, space & ~REMOVALS);
+    return gn_lmdb_env_val(out, HORIZON_KEY);
+}
+
+enum gn_err gn_lmdb_space_horizon(struct gn_space_store *s, uint64_t *out, uint32_t space)
+{
+    uint8_t key[HORIZON_KEY];
+    struct gn_slice row;
+    enum gn_err err = read_system_row(s, &row, horizon_key(key, space));
+    *out = row.len == 8U ? gn_load_u64(row.data) : 0;
+    return err;
+}
+
+static enum gn_err raise_horizon(struct gn_space_store *s, uint32_t space, uint64_t change)
+{
+    uint8_t key[HORIZON_KEY], value[8];
+    uint64_t horizon = 0;
+    enum gn_err err = gn_lmdb_space_horizon(s, &horizon, space);
+    if (err || horizon >= change)
+        return err;
+    gn_store_u64(value, change);
+    const int rc = put_row(s, GN_SPACE_SYSTEM, horizon_key(key, space), gn_lmdb_env_val(value, sizeof value));
+    return gn_lmdb_env_error(&s->env, rc, "writing");
+}
+
+enum gn_err gn_lmdb_space_forget(struct gn_space_store *s, uint32_t space)
+{
+    return raise_horizon(s, space, ++s->change);
+}
+
+enum gn_err gn_lmdb_space_skip(struct gn_space_store *s, uint64_t last)
+{
+    uint8_t gaps[GAPS_MAX * GAP_BYTES];
+    struct gn_slice old;
+    enum gn_err err = read_system_row(s, &old, gn_lmdb_env_val("gaps", 4));
+    if (err || last <= s->change)
+        return err;
+    uint64_t before = s->change;
+    size_t len = old.len - old.len % GAP_BYTES;
+    if (len > 0 && gn_load_u64(old.data + len - 8U) == s->change) { /* The last gap is extended. */
+        len -= GAP_BYTES;
+        before = gn_load_u64(old.data + len);
+    }
+    const size_t kept = len < sizeof gaps ? len : sizeof gaps - GAP_BYTES;
+    if (kept > 0)
+        memcpy(gaps, old.data + len - kept, kept);
+    gn_store_u64(gaps + kept, before);
+    gn_store_u64(gaps + kept + 8U, last);
+    s->change = last;
+    const int rc = put_row(s, GN_SPACE_SYSTEM, gn_lmdb_env_val("gaps", 4), gn_lmdb_env_val(gaps, kept + GAP_BYTES));
+    return gn_lmdb_env_error(&s->env, rc, "writing");
+}
+
+enum gn_err gn_lmdb_space_check_change(struct gn_space_store *s, uint64_t change)
+{
+    struct gn_slice gaps;
+    enum gn_err err = read_system_row(s, &gaps, gn_lmdb_env_val("gaps", 4));
+    if (err)
+        return err;
+    for (size_t at = 0; at + GAP_BYTES <= gaps.len; at += GAP_BYTES)
+        if (change > gn_load_u64(gaps.data + at) && change <= gn_load_u64(gaps.data + at + 8U))
+            return GN_E_STALE;
+    return change > s->change ? GN_E_STALE : GN_OK;
+}
+
+enum gn_err gn_lmdb_space_retract(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE],
+                                  const struct gn_id *writer, gn_wall_s ends)
+{
+    const struct gn_space_key at = space_key_of(space, place, GN_SPACE_PLACE);
+    uint8_t name[GN_SPACE_KEY_MAX];
+    struct gn_space_entry record;
+    bool found = false;
+    enum gn_err err = find_entry_in_batch(s, &record, &found, &at);
+    if (err || !found)
+        return err ? err : GN_E_NOT_FOUND;
+    memcpy(name, record.key.data, record.key.len);
+    record.key.data = name;
+    record.bytes = gn_slice_of(writer->b, GN_ID_BYTES);
+    record.ends = ends;
+    err = gn_lmdb_space_remove(s, space, record.place);
+    if (err)
+        return err;
+    return gn_lmdb_space_is_tight(s) ? gn_lmdb_space_forget(s, space) : gn_lmdb_space_put(s, space | REMOVALS, &record);
+}
+
+static enum gn_err remove_expired_entry(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE])
+{
+    const struct gn_space_key at = space_key_of(space, place, GN_SPACE_PLACE);
+    struct gn_space_entry old;
+    bool found = false;
+    enum gn_err err = find_entry_in_batch(s, &old, &found, &at);
+    if (!err && found)
+        err = raise_horizon(s, space, old.change);
+    return err ? err : gn_lmdb_space_remove(s, space, place);
+}
+
+enum gn_err gn_lmdb_space_expire(struct gn_space_store *s, size_t *removed, gn_wall_s now, size_t limit)
+{
+    for (*removed = 0; *removed < limit; ++*removed) {
+        MDB_cursor *cursor = NULL;
+        MDB_val key, value;
+        uint8_t due[GN_SPACE_DUE];
+        int rc = mdb_cursor_open(s->env.write, s->env.tables[GN_SPACE_EXPIRY], &cursor);
+        if (rc == 0) {
+            rc = mdb_cursor_get(cursor, &key, &value, MDB_FIRST);
+            mdb_cursor_close(cursor);
+        }
+        if (rc == MDB_NOTFOUND)
+            return GN_OK;
+        if (rc)
+            return gn_lmdb_env_error(&s->env, rc, "reading");
+        if (key.mv_size != sizeof due)
+            return space_damaged(s, "an index");
+        memcpy(due, key.mv_data, sizeof due);
+        if (gn_load_u64(due) > now)
+            return GN_OK;
+        enum gn_err err = remove_expired_entry(s, gn_load_u32(due + 8), due + 12);
+        if (err)
+            return err == GN_E_NOT_FOUND ? space_damaged(s, "an index") : err;
+    }
+    return GN_OK;
+}
+
+/* ---- info ---- */
+
+enum gn_err gn_lmdb_space_set_info(struct gn_space_store *s, uint32_t space, const char *name, struct gn_slice data)
+{
+    const struct gn_space_key k = space_key_of(space, name, strlen(name));
+    MDB_val key = space_key_val(&k), value = {.mv_size = GN_LMDB_FORMAT_SUM + data.len};
+    GN_CHECK(s->env.write && data.len <= GN_SPACE_INFO_MAX);
+    int rc = mdb_put(s->env.write, s->env.tables[GN_SPACE_INFO], &key, &value, MDB_RESERVE);
+    if (rc == 0)
+        gn_lmdb_format_wrap(value.mv_data, gn_slice_of(k.bytes, k.len), data);
+    return gn_lmdb_env_error(&s->env, rc, "writing");
+}
+
+static enum gn_err drop_info(struct gn_space_store *s, uint32_t space)
+{
+    MDB_cursor *cursor = NULL;
+    const struct gn_space_key first = space_key_of(space, NULL, 0);
+    MDB_val key = space_key_val(&first), value;
+    int rc = mdb_cursor_open(s->env.write, s->env.tables[GN_SPACE_INFO], &cursor);
+    if (rc)
+        return gn_lmdb_env_error(&s->env, rc, "writing");
+    rc = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
+    while (rc == 0 && key.mv_size >= 4U && gn_load_u32(key.mv_data) == space) {
+        rc = mdb_cursor_del(cursor, 0);
+        if (rc == 0)
+            rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
+    }
+    mdb_cursor_close(cursor);
+    return rc == MDB_NOTFOUND ? GN_OK : gn_lmdb_env_error(&s->env, rc, "writing");
+}
+
+enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t space)
+{
+    static const uint8_t first[GN_SPACE_PLACE];
+    struct gn_space_entry e = {0};
+    *done = false;
+    for (size_t i = 0; i < GN_SPACE_BATCH; i++) {
+        uint8_t place[GN_SPACE_PLACE];
+        enum gn_err err = gn_lmdb_space_next(s, &e, space | REMOVALS, first);
+        if (err == GN_E_NOT_FOUND)
+            err = gn_lmdb_space_next(s, &e, space, first);
+        if (err == GN_E_NOT_FOUND) {
+            *done = true;
+            return drop_info(s, space);
+        }
+        if (err)
+            return err;
+        memcpy(place, e.place, sizeof place);
+        err = gn_lmdb_space_remove(s, e.removed ? space | REMOVALS : space, place);
+        if (err)
+            return err;
+    }
+    return GN_OK;
+}

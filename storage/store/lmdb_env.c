@@ -1,0 +1,570 @@
+/* storage/store/lmdb_env.c - the LMDB environment under the store. */
+#include "storage/store/lmdb_env.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/os_file.h"
+#include "base/slice.h"
+#include "storage/store/lmdb_check.h"
+
+/* The worst that one batch can write: each of its GN_STORE_BATCH_OPS operations copies some 20 pages of the tables'
+ * paths, and the payload lies on pages of its own. This is address space, not disk. */
+#define HEADROOM (UINT64_C(128) * 1024U * 1024U)
+#define RESERVE_MIN (UINT64_C(1024) * 1024U)
+#define FULL_BELOW UINT64_C(262144)   /* bytes */
+#define DISK_RESERVE UINT64_C(524288) /* behind the file's end: what a removal writes before it frees anything */
+#define PATH_LEN_MAX 4000U
+
+#define FORMAT_MAX 32U
+#define FILE_LEN_MAX (PATH_LEN_MAX + 20U)
+#define DATA_FILE "data.mdb"
+#define NEW_FOLDER "new"
+
+MDB_val gn_lmdb_env_val(const void *data, size_t len)
+{
+    MDB_val v = {.mv_size = len};
+    memcpy(&v.mv_data, &data, sizeof data); /* LMDB's type lacks the const that its use keeps */
+    return v;
+}
+
+/* ---- errors ---- */
+
+static enum gn_err code_of(int rc)
+{
+    switch (rc) {
+    case MDB_SUCCESS:
+        return GN_OK;
+    case MDB_NOTFOUND:
+        return GN_E_NOT_FOUND;
+    case MDB_MAP_FULL:
+    case ENOSPC:
+    case EDQUOT:
+    case EFBIG:
+        return GN_E_NO_SPACE;
+    case MDB_CORRUPTED:
+    case MDB_PAGE_NOTFOUND:
+    case MDB_INVALID:
+    case MDB_INCOMPATIBLE:
+    case MDB_VERSION_MISMATCH:
+    case MDB_BAD_VALSIZE:
+    case MDB_BAD_DBI:
+        return GN_E_CORRUPT;
+    case MDB_PANIC:
+    case EIO:
+        return GN_E_IO;
+    case ENOMEM:
+        return GN_E_NO_MEMORY;
+    default:
+        return rc > 0 ? gn_err_from_errno(rc) : GN_E_SYSTEM;
+    }
+}
+
+enum gn_err gn_lmdb_env_error(struct gn_lmdb_env *env, int rc, const char *what)
+{
+    enum gn_err e = code_of(rc);
+    if (rc == MDB_MAP_FULL && !env->disk_full && env->map_bytes < env->limit)
+        (void)snprintf(env->why, sizeof env->why, "%s: no address space for more than %llu bytes (ulimit -v, LimitAS)",
+                       what, (unsigned long long)env->map_bytes);
+    else if (rc == MDB_MAP_FULL && env->disk_full)
+        (void)snprintf(env->why, sizeof env->why, "%s: no space left on the disk", what);
+    else if (rc == MDB_MAP_FULL)
+        (void)snprintf(env->why, sizeof env->why, "%s: the store's limit of %llu bytes is reached", what,
+                       (unsigned long long)env->limit);
+    else if (rc != MDB_SUCCESS && rc != MDB_NOTFOUND)
+        (void)snprintf(env->why, sizeof env->why, "%s: %s", what, mdb_strerror(rc));
+    return e;
+}
+
+static enum gn_err fail_env(struct gn_lmdb_env *env, enum gn_err e, const char *text)
+{
+    (void)snprintf(env->why, sizeof env->why, "%s: %s", env->path ? env->path : "store", text);
+    return e;
+}
+
+/* LMDB says EIO for a write that was cut short, which is what a disk does that is just becoming full. */
+static bool disk_is_full(const struct gn_lmdb_env *env)
+{
+    struct statvfs fs;
+    return statvfs(env->path, &fs) == 0 && (uint64_t)fs.f_bavail * fs.f_frsize < FULL_BELOW;
+}
+
+/* ---- opening ---- */
+
+static void name_file(const struct gn_lmdb_env *env, char out[FILE_LEN_MAX], const char *name)
+{
+    (void)snprintf(out, FILE_LEN_MAX, "%s/%s", env->path, name);
+}
+
+/* Looks at the data file before LMDB does. `missing`: there is none yet. */
+static enum gn_err inspect_data_file(struct gn_lmdb_env *env, bool *missing)
+{
+    char file[FILE_LEN_MAX];
+    if (mkdir(env->path, 0700) != 0 && errno != EEXIST)
+        return gn_lmdb_env_error(env, errno, "making the store's folder");
+    name_file(env, file, DATA_FILE);
+    int fd = open(file, O_RDONLY | O_CLOEXEC);
+    *missing = fd < 0 && errno == ENOENT;
+    if (*missing)
+        return GN_OK;
+    if (fd < 0)
+        return gn_lmdb_env_error(env, errno, "opening the store");
+    const char *why = "";
+    enum gn_err e = gn_lmdb_check_file(&why, env->alloc, fd);
+    (void)close(fd);
+    if (e == GN_E_CORRUPT) {
+        (void)snprintf(env->why, sizeof env->why, "%.160s/" DATA_FILE " is damaged or not ours: %s", env->path, why);
+        return e;
+    }
+    return e == GN_OK ? GN_OK : fail_env(env, e, gn_err_text(e));
+}
+
+static uint64_t reserve_of(const struct gn_lmdb_env *env)
+{
+    return env->limit / 16U > RESERVE_MIN ? env->limit / 16U : RESERVE_MIN;
+}
+
+static uint64_t whole_pages(uint64_t bytes)
+{
+    uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
+    return (bytes + page - 1U) / page * page;
+}
+
+/* The map for a batch when `used` bytes are taken: doubles, up to the limit. */
+static uint64_t map_for(const struct gn_lmdb_env *env, uint64_t used)
+{
+    uint64_t size = HEADROOM;
+    while (size < used + HEADROOM && size < env->limit)
+        size *= 2U;
+    return whole_pages(size < env->limit ? size : env->limit);
+}
+
+static int check_format(struct gn_lmdb_env *env, MDB_txn *txn, enum gn_err *e)
+{
+    MDB_val key = gn_lmdb_env_val("format", 6);
+    MDB_val value;
+    int rc = mdb_get(txn, env->tables[0], &key, &value);
+    const size_t len = strlen(env->schema->format);
+    if (rc == MDB_NOTFOUND ||
+        (rc == 0 && (value.mv_size != len + 4U || memcmp(value.mv_data, env->schema->format, len) != 0))) {
+        *e = fail_env(env, GN_E_CORRUPT, "this LMDB folder belongs to another program");
+        return 0;
+    }
+    if (rc != 0)
+        return rc;
+    const uint32_t found = gn_load_u32((const uint8_t *)value.mv_data + len);
+    char text[128];
+    (void)snprintf(text, sizeof text, "a newer version of ghostnet wrote it (format %u, this one knows %u)", found,
+                   env->schema->version);
+    if (found > env->schema->version)
+        *e = fail_env(env, GN_E_VERSION, text);
+    else if (found < env->schema->version)
+        *e = fail_env(env, GN_E_VERSION, "an older version of ghostnet wrote it, and this one cannot read it");
+    return 0;
+}
+
+/* Opens the tables of a store that exists. `fresh` becomes true, and nothing was done, when the environment is empty.
+ */
+static int open_tables(struct gn_lmdb_env *env, bool *fresh, enum gn_err *e)
+{
+    MDB_txn *txn = NULL;
+    MDB_dbi main_table = 0;
+    MDB_stat st;
+    int rc = mdb_txn_begin(env->env, NULL, MDB_RDONLY, &txn);
+    if (rc != 0)
+        return rc;
+    rc = mdb_dbi_open(txn, NULL, 0, &main_table);
+    if (rc == 0)
+        rc = mdb_stat(txn, main_table, &st);
+    *fresh = rc == 0 && st.ms_entries == 0;
+    for (unsigned i = 0; rc == 0 && !*fresh && i < env->schema->tables_len; i++)
+        rc = mdb_dbi_open(txn, env->schema->tables[i], 0, &env->tables[i]);
+    if (rc == MDB_NOTFOUND || rc == MDB_INCOMPATIBLE) {
+        *e = fail_env(env, GN_E_CORRUPT, "this LMDB folder belongs to another program");
+        rc = 0;
+    } else if (rc == 0 && !*fresh) {
+        rc = check_format(env, txn, e);
+    }
+    if (rc != 0 || *e != GN_OK || *fresh)
+        mdb_txn_abort(txn);
+    else
+        rc = mdb_txn_commit(txn); /* keeps the tables' handles */
+    return rc;
+}
+
+static int make_tables(struct gn_lmdb_env *env)
+{
+    MDB_txn *txn = NULL;
+    uint8_t format[FORMAT_MAX + 4U];
+    const size_t len = strlen(env->schema->format);
+    GN_CHECK(len <= FORMAT_MAX);
+    int rc = mdb_txn_begin(env->env, NULL, 0, &txn);
+    if (rc != 0)
+        return rc;
+    for (unsigned i = 0; rc == 0 && i < env->schema->tables_len; i++)
+        rc = mdb_dbi_open(txn, env->schema->tables[i], MDB_CREATE, &env->tables[i]);
+    memcpy(format, env->schema->format, len);
+    gn_store_u32(format + len, env->schema->version);
+    MDB_val key = gn_lmdb_env_val("format", 6);
+    MDB_val value = gn_lmdb_env_val(format, len + 4U);
+    if (rc == 0)
+        rc = mdb_put(txn, env->tables[0], &key, &value, 0);
+    if (rc == 0)
+        return mdb_txn_commit(txn);
+    mdb_txn_abort(txn);
+    return rc;
+}
+
+static void close_env(struct gn_lmdb_env *env)
+{
+    gn_lmdb_env_abort(env);
+    if (env->read)
+        mdb_txn_abort(env->read);
+    env->read = NULL;
+    env->read_live = false;
+    if (env->env)
+        mdb_env_close(env->env);
+    env->env = NULL;
+    if (env->witness >= 0)
+        (void)close(env->witness);
+    env->witness = -1;
+}
+
+static int open_folder(struct gn_lmdb_env *env, const char *folder, unsigned more)
+{
+    /* NOLOCK: the folder has one owner (the node's lock sees to it), and no snapshot of ours lives while we write.
+     * LMDB's own lock file would be mapped for writing: on a full disk that is a SIGBUS. */
+    const unsigned flags = MDB_NORDAHEAD | MDB_NOTLS | MDB_NOLOCK | more;
+    int rc = mdb_env_create(&env->env);
+    if (rc == 0)
+        rc = mdb_env_set_maxdbs(env->env, env->schema->tables_len);
+    env->map_bytes = map_for(env, 0);
+    if (rc == 0)
+        rc = mdb_env_set_mapsize(env->env, env->map_bytes);
+    return rc ? rc : mdb_env_open(env->env, folder, flags, 0600);
+}
+
+/* A new data file is made in a folder of its own and comes here when its tables are on the disk. So one that is empty
+ * or cut was never left by us: it has lost what was in it. */
+static enum gn_err make_file(struct gn_lmdb_env *env, const char *file)
+{
+    char folder[FILE_LEN_MAX], fresh[FILE_LEN_MAX];
+    name_file(env, folder, NEW_FOLDER);
+    name_file(env, fresh, NEW_FOLDER "/" DATA_FILE);
+    int rc = mkdir(folder, 0700) == 0 || errno == EEXIST ? 0 : errno;
+    if (rc == 0 && unlink(fresh) != 0 && errno != ENOENT)
+        rc = errno;
+    if (rc == 0)
+        rc = open_folder(env, folder, 0);
+    if (rc == 0)
+        rc = make_tables(env);
+    close_env(env);
+    if (rc == 0 && rename(fresh, file) != 0)
+        rc = errno;
+    if (rc == EIO && disk_is_full(env))
+        rc = ENOSPC;
+    if (rc != 0)
+        (void)unlink(fresh);
+    (void)rmdir(folder);
+    enum gn_err e = gn_lmdb_env_error(env, rc, "making the store");
+    if (e == GN_OK)
+        e = gn_os_file_sync_dir(env->path);
+    return e == GN_OK || rc != 0 ? e : fail_env(env, e, gn_err_text(e));
+}
+
+/* Keeps room on the disk for removals, so that a full one can be emptied. Where the file system cannot there is none.
+ */
+static void keep_reserve(struct gn_lmdb_env *env)
+{
+    const uint64_t used = gn_lmdb_env_used(env);
+    mdb_filehandle_t fd = -1;
+    if (used + DISK_RESERVE / 2U <= env->reserved || mdb_env_get_fd(env->env, &fd) != 0 || disk_is_full(env))
+        return;
+    if (fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)used, (off_t)DISK_RESERVE) == 0)
+        env->reserved = used + DISK_RESERVE;
+}
+
+/* Opens env->path; closed again on an error. */
+static enum gn_err open_env(struct gn_lmdb_env *env)
+{
+    char file[FILE_LEN_MAX];
+    bool missing = false, fresh = false;
+    name_file(env, file, DATA_FILE);
+    enum gn_err e = inspect_data_file(env, &missing);
+    if (e == GN_OK && missing)
+        e = make_file(env, file);
+    if (e != GN_OK)
+        return e;
+    int rc = open_folder(env, env->path, env->no_sync ? MDB_NOSYNC : 0U);
+    if (rc == 0)
+        rc = open_tables(env, &fresh, &e);
+    if (rc == 0 && fresh) /* as a node leaves it that was killed while it made its store at once under this name */
+        rc = make_tables(env);
+    if (rc == 0 && (env->witness = open(file, O_RDONLY | O_CLOEXEC)) < 0)
+        rc = errno;
+    MDB_stat st;
+    if (rc == 0 && (rc = mdb_env_stat(env->env, &st)) == 0)
+        env->page_bytes = st.ms_psize;
+    if (rc != 0)
+        e = gn_lmdb_env_error(env, rc, "opening the store");
+    env->reserved = 0;
+    if (e == GN_OK)
+        keep_reserve(env);
+    else
+        close_env(env);
+    return e;
+}
+
+enum gn_err gn_lmdb_env_open(struct gn_lmdb_env *env, const struct gn_alloc *alloc,
+                             const struct gn_lmdb_store_options *options, const struct gn_lmdb_schema *schema)
+{
+    GN_CHECK(schema->tables_len <= GN_LMDB_TABLES_MAX);
+    memset(env, 0, sizeof *env);
+    env->witness = -1;
+    env->alloc = alloc;
+    env->schema = schema;
+    env->limit = options->limit_bytes ? options->limit_bytes : GN_LMDB_STORE_LIMIT;
+    env->no_sync = options->no_sync;
+    size_t len = options->path ? strlen(options->path) : 0;
+    if (len == 0 || len > PATH_LEN_MAX)
+        return fail_env(env, GN_E_INVALID, "the path is empty or too long");
+    if (env->limit < GN_LMDB_STORE_LIMIT_MIN)
+        return fail_env(env, GN_E_INVALID, "the limit is below 1 MiB");
+    env->path = gn_alloc_zeroed(alloc, 1, len + 1U);
+    if (!env->path)
+        return fail_env(env, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));
+    memcpy(env->path, options->path, len);
+    enum gn_err e = open_env(env);
+    if (e != GN_OK)
+        gn_lmdb_env_close(env);
+    return e;
+}
+
+void gn_lmdb_env_close(struct gn_lmdb_env *env)
+{
+    close_env(env);
+    gn_alloc_free(env->alloc, env->path);
+    env->path = NULL;
+}
+
+/* ---- transactions ---- */
+
+/* After a failed write of its meta page LMDB refuses everything: the only way on is to open anew. */
+static enum gn_err reopen_env(struct gn_lmdb_env *env)
+{
+    close_env(env);
+    return open_env(env);
+}
+
+/* Writes the first two pages again, as they are, and waits for the disk. */
+static int rewrite_roots(struct gn_lmdb_env *env, int fd)
+{
+    const size_t len = (size_t)2U * env->page_bytes;
+    uint8_t *roots = gn_alloc_zeroed(env->alloc, 1, len);
+    int rc = roots ? 0 : ENOMEM;
+    errno = EIO; /* of a call that does only a part */
+    if (rc == 0 &&
+        (pread(fd, roots, len, 0) != (ssize_t)len || pwrite(fd, roots, len, 0) != (ssize_t)len || fsync(fd) != 0))
+        rc = errno;
+    gn_alloc_free(env->alloc, roots);
+    return rc;
+}
+
+/* Linux tells of pages that it could not write once, and then takes them for clean: the next sync succeeds though they
+ * are not on the disk. No committed tree has such a page, for LMDB writes each page of a batch to a free place and
+ * syncs before it points there. But which tree the disk's first two pages point to is open now, and the next batch may
+ * write over that one. So they are settled first; then memory lets go of the file, for ext4 would write to a lost
+ * page's place again in a way that ends as zeros on the disk, and it is checked and opened as the disk has it. */
+static enum gn_err settle_lost_write(struct gn_lmdb_env *env)
+{
+    char file[FILE_LEN_MAX];
+    name_file(env, file, DATA_FILE);
+    int fd = open(file, O_RDWR | O_CLOEXEC);
+    int rc = fd < 0 ? errno : rewrite_roots(env, fd);
+    enum gn_err e = gn_lmdb_env_error(env, rc, "the disk lost a write, and takes no other yet");
+    if (e == GN_OK) {
+        close_env(env);
+        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+        e = open_env(env);
+    }
+    if (fd >= 0)
+        (void)close(fd);
+    env->suspect = e != GN_OK;
+    return e;
+}
+
+void gn_lmdb_env_release(struct gn_lmdb_env *env)
+{
+    if (env->read_live)
+        mdb_txn_reset(env->read);
+    env->read_live = false;
+}
+
+/* LMDB lets go of the old map before it makes the new one. When that fails there is none: everything is closed, and the
+ * next call opens it anew. */
+static int set_map(struct gn_lmdb_env *env, uint64_t bytes)
+{
+    int rc = mdb_env_set_mapsize(env->env, bytes);
+    if (rc != 0)
+        close_env(env);
+    return rc;
+}
+
+/* Begins, or renews when it exists, a transaction; maps anew when the file became larger than the map. */
+static int begin_txn(struct gn_lmdb_env *env, MDB_txn **txn, unsigned flags)
+{
+    int rc = *txn ? mdb_txn_renew(*txn) : mdb_txn_begin(env->env, NULL, flags, txn);
+    if (rc != MDB_MAP_RESIZED)
+        return rc;
+    rc = set_map(env, 0);
+    if (rc != 0)
+        return rc;
+    return *txn ? mdb_txn_renew(*txn) : mdb_txn_begin(env->env, NULL, flags, txn);
+}
+
+static int open_snapshot(struct gn_lmdb_env *env)
+{
+    int rc = begin_txn(env, &env->read, MDB_RDONLY);
+    env->read_live = rc == 0;
+    return rc;
+}
+
+enum gn_err gn_lmdb_env_read(struct gn_lmdb_env *env, MDB_txn **out)
+{
+    *out = env->write;
+    if (env->write)
+        return GN_OK;
+    if (!env->env) {
+        enum gn_err e = reopen_env(env);
+        if (e != GN_OK)
+            return e;
+    }
+    if (!env->read_live) {
+        int rc = open_snapshot(env);
+        if (rc == MDB_PANIC) {
+            enum gn_err e = reopen_env(env);
+            if (e != GN_OK)
+                return e;
+            rc = open_snapshot(env);
+        }
+        if (rc != 0)
+            return gn_lmdb_env_error(env, rc, "reading");
+    }
+    *out = env->read;
+    return GN_OK;
+}
+
+uint64_t gn_lmdb_env_used(const struct gn_lmdb_env *env)
+{
+    MDB_envinfo info;
+    MDB_stat st;
+    if (!env->env || mdb_env_info(env->env, &info) != 0 || mdb_env_stat(env->env, &st) != 0)
+        return 0;
+    return ((uint64_t)info.me_last_pgno + 1U) * st.ms_psize;
+}
+
+bool gn_lmdb_env_is_tight(const struct gn_lmdb_env *env)
+{
+    return disk_is_full(env) || gn_lmdb_env_used(env) + reserve_of(env) > env->limit;
+}
+
+/* Is there address space for so much more? */
+static bool can_map(uint64_t bytes)
+{
+    void *at = mmap(NULL, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    return at != MAP_FAILED && munmap(at, bytes) == 0;
+}
+
+static int fit_map(struct gn_lmdb_env *env, bool shrinking)
+{
+    uint64_t used = gn_lmdb_env_used(env);
+    uint64_t want = map_for(env, used);
+    env->disk_full = disk_is_full(env);
+    if (shrinking)
+        want = whole_pages((used > env->limit ? used : env->limit) + reserve_of(env));
+    else if (env->disk_full)
+        want = whole_pages(used); /* the file's free pages, and not the reserve behind it */
+    const bool fits = want <= env->map_bytes && env->map_bytes <= whole_pages(env->limit);
+    if (want == env->map_bytes || (fits && !env->disk_full))
+        return 0; /* big enough, and not the reserve of an earlier removal */
+    if (want > env->map_bytes && !can_map(want - env->map_bytes))
+        return 0;                /* on with the map that there is, as if it were the limit */
+    int rc = set_map(env, want); /* not below what is used: LMDB sees to it */
+    if (rc == 0)
+        env->map_bytes = want;
+    return rc;
+}
+
+/* Where LMDB has mapped the file: it does not say, but every page of a tree carries its number. NULL: not known. */
+static void *map_address(struct gn_lmdb_env *env)
+{
+    MDB_txn *txn = NULL;
+    MDB_stat st;
+    MDB_val key = gn_lmdb_env_val("format", 6);
+    MDB_val value;
+    uint64_t number = 0;
+    if (gn_lmdb_env_read(env, &txn) != GN_OK || mdb_env_stat(env->env, &st) != 0 ||
+        mdb_get(txn, env->tables[0], &key, &value) != 0)
+        return NULL;
+    const uintptr_t page = (uintptr_t)value.mv_data / st.ms_psize * st.ms_psize;
+    uint8_t *at = (uint8_t *)value.mv_data - ((uintptr_t)value.mv_data - page);
+    memcpy(&number, at, sizeof number);
+    return number <= page / st.ms_psize ? at - number * st.ms_psize : NULL;
+}
+
+void gn_lmdb_env_trim(struct gn_lmdb_env *env)
+{
+    if (env->write)
+        return;
+    void *map = map_address(env);
+    gn_lmdb_env_release(env);
+    if (map) /* a shared, read-only mapping of a file: what is dropped here is read again when it is needed */
+        (void)madvise(map, (size_t)gn_lmdb_env_used(env), MADV_DONTNEED);
+}
+
+enum gn_err gn_lmdb_env_begin(struct gn_lmdb_env *env, bool shrinking)
+{
+    MDB_txn *snapshot = NULL;
+    GN_CHECK(!env->write);
+    enum gn_err e = env->suspect ? settle_lost_write(env) : GN_OK;
+    if (e == GN_OK)
+        e = gn_lmdb_env_read(env, &snapshot); /* opens anew what a failure closed */
+    if (e != GN_OK)
+        return e;
+    gn_lmdb_env_release(env); /* the map must not move under it */
+    int rc = fit_map(env, shrinking);
+    if (rc == 0)
+        rc = begin_txn(env, &env->write, 0);
+    return gn_lmdb_env_error(env, rc, "beginning a write");
+}
+
+enum gn_err gn_lmdb_env_commit(struct gn_lmdb_env *env)
+{
+    MDB_txn *txn = env->write;
+    env->write = NULL;
+    if (!txn)
+        return GN_E_IO;
+    int rc = mdb_txn_commit(txn);
+    /* Every open file is told of lost pages, so ours knows also when LMDB's error was another one. */
+    if (rc != 0 && !env->no_sync && (fdatasync(env->witness) != 0 || rc == EIO))
+        env->suspect = true;
+    if (rc == EIO && disk_is_full(env))
+        rc = ENOSPC;
+    if (rc == 0)
+        keep_reserve(env);
+    return gn_lmdb_env_error(env, rc, "writing to the disk");
+}
+
+void gn_lmdb_env_abort(struct gn_lmdb_env *env)
+{
+    if (env->write)
+        mdb_txn_abort(env->write);
+    env->write = NULL;
+}

@@ -1,0 +1,598 @@
+/* storage/store/lmdb_store.c - the store on disk: reading, and batches of records with their indexes. */
+#include "storage/store/lmdb_store.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/addr.h"
+#include "base/check.h"
+#include "base/slice.h"
+#include "storage/store/lmdb_env.h"
+#include "storage/store/lmdb_format.h"
+#include "storage/store/store.h"
+#include "storage/store/store_ops.h"
+
+enum gn_lmdb_table {
+    GN_LMDB_SYSTEM,  /* "format", "totals" */
+    GN_LMDB_RECORDS, /* key 65 -> header, encoded record */
+    GN_LMDB_EXPIRY,  /* expires_at u64be, key 65 -> nothing */
+    GN_LMDB_GROUPS,  /* group u64be -> count, bytes */
+    GN_LMDB_META,    /* name -> checksum, value */
+    GN_LMDB_FILES,   /* id 32 -> checksum, entry */
+    GN_LMDB_TABLES,
+};
+
+struct gn_lmdb_store {
+    struct gn_store store;
+    struct gn_lmdb_env env;
+    struct gn_store_stats totals; /* as the open batch sees them */
+    struct gn_store_stats before; /* as committed */
+    size_t writes;                /* in the open batch */
+    bool totals_known;
+};
+
+static inline struct gn_lmdb_store *gn_lmdb_store_of(struct gn_store *s)
+{
+    return GN_CONTAINER_OF(s, struct gn_lmdb_store, store);
+}
+
+static inline struct gn_slice gn_lmdb_slice(MDB_val v)
+{
+    return gn_slice_of(v.mv_data, v.mv_size);
+}
+
+static enum gn_err lmdb_read_oldest(struct gn_lmdb_store *l, uint8_t out[GN_LMDB_FORMAT_DUE]);
+
+/* ---- The reading half of the store on disk ---- */
+
+/* Says that the checksum of `what` is wrong; returns CORRUPT. */
+static enum gn_err lmdb_read_damaged(struct gn_lmdb_store *l, const char *what)
+{
+    (void)snprintf(l->env.why, sizeof l->env.why, "%.160s: the checksum of %s is wrong", l->env.path, what);
+    return GN_E_CORRUPT;
+}
+
+static MDB_dbi lmdb_read_table(const struct gn_lmdb_store *l, enum gn_store_table table)
+{
+    return l->env.tables[table == GN_STORE_TABLE_META ? GN_LMDB_META : GN_LMDB_FILES];
+}
+
+/* Reads the totals if they are not known yet. */
+static enum gn_err lmdb_read_totals(struct gn_lmdb_store *l)
+{
+    if (l->totals_known)
+        return GN_OK;
+    MDB_txn *txn = NULL;
+    enum gn_err e = gn_lmdb_env_read(&l->env, &txn);
+    if (e != GN_OK)
+        return e;
+    memset(&l->totals, 0, sizeof l->totals);
+    MDB_val key = gn_lmdb_env_val("totals", 6);
+    MDB_val value;
+    int rc = mdb_get(txn, l->env.tables[GN_LMDB_SYSTEM], &key, &value);
+    if (rc != 0 && rc != MDB_NOTFOUND)
+        return gn_lmdb_env_error(&l->env, rc, "reading");
+    if (rc == 0 && gn_lmdb_format_totals_read(&l->totals, gn_lmdb_slice(value)) != GN_OK)
+        return lmdb_read_damaged(l, "the totals");
+    l->totals_known = true;
+    return GN_OK;
+}
+
+/* Every read begins here: the snapshot of the read before it ends, and with it what that one lent. */
+static enum gn_err begin_snapshot(struct gn_lmdb_store *l, MDB_txn **txn)
+{
+    gn_lmdb_env_release(&l->env);
+    return gn_lmdb_env_read(&l->env, txn);
+}
+
+static enum gn_err lookup_key(struct gn_lmdb_store *l, MDB_val *value, MDB_dbi table, MDB_val key)
+{
+    MDB_txn *txn = NULL;
+    enum gn_err e = begin_snapshot(l, &txn);
+    if (e != GN_OK)
+        return e;
+    return gn_lmdb_env_error(&l->env, mdb_get(txn, table, &key, value), "reading");
+}
+
+/* The reading half of struct gn_store_ops. */
+static enum gn_err lmdb_read_get(struct gn_store *s, struct gn_store_record *out, const struct gn_store_key *key)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    uint8_t bytes[GN_STORE_KEY_BYTES];
+    gn_store_key_encode(bytes, key);
+    MDB_val k = gn_lmdb_env_val(bytes, sizeof bytes);
+    MDB_val value;
+    enum gn_err e = lookup_key(l, &value, l->env.tables[GN_LMDB_RECORDS], k);
+    if (e == GN_OK && gn_lmdb_format_record_read(out, gn_lmdb_slice(k), gn_lmdb_slice(value), true) != GN_OK)
+        e = lmdb_read_damaged(l, "a record");
+    if (e == GN_OK)
+        out->flags &= ~GN_STORE_WIDE;
+    return e;
+}
+
+/* In the snapshot that reads share. */
+static enum gn_err open_cursor(struct gn_lmdb_store *l, MDB_cursor **out, unsigned table)
+{
+    MDB_txn *txn = NULL;
+    enum gn_err e = begin_snapshot(l, &txn);
+    int rc = e == GN_OK ? mdb_cursor_open(txn, l->env.tables[table], out) : 0;
+    return rc == 0 ? e : gn_lmdb_env_error(&l->env, rc, "reading");
+}
+
+static enum gn_err lmdb_read_walk(struct gn_store *s, const struct gn_store_key *from, bool with_data,
+                                  gn_store_visit_fn visit, void *data)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    uint8_t bytes[GN_STORE_KEY_BYTES];
+    gn_store_key_encode(bytes, from);
+    MDB_cursor *cursor = NULL;
+    enum gn_err e = open_cursor(l, &cursor, GN_LMDB_RECORDS);
+    if (e != GN_OK)
+        return e;
+    MDB_val key = gn_lmdb_env_val(bytes, sizeof bytes);
+    MDB_val value;
+    int rc = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
+    while (rc == 0) {
+        struct gn_store_record r;
+        if (gn_lmdb_format_record_read(&r, gn_lmdb_slice(key), gn_lmdb_slice(value), with_data) != GN_OK)
+            e = lmdb_read_damaged(l, "a record");
+        if (e != GN_OK)
+            break;
+        r.flags &= ~GN_STORE_WIDE;
+        if (!visit(data, &r))
+            break;
+        rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
+    }
+    mdb_cursor_close(cursor);
+    if (e == GN_OK && rc != 0 && rc != MDB_NOTFOUND)
+        e = gn_lmdb_env_error(&l->env, rc, "reading");
+    return e;
+}
+
+static enum gn_err lmdb_read_group_usage(struct gn_store *s, struct gn_store_usage *out, uint64_t group)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    uint8_t bytes[8];
+    gn_store_u64(bytes, group);
+    MDB_val value;
+    enum gn_err e = lookup_key(l, &value, l->env.tables[GN_LMDB_GROUPS], gn_lmdb_env_val(bytes, sizeof bytes));
+    if (e == GN_E_NOT_FOUND)
+        return GN_OK;
+    if (e != GN_OK)
+        return e;
+    if (value.mv_size != 16U)
+        return lmdb_read_damaged(l, "an address group");
+    out->count = gn_load_u64(value.mv_data);
+    out->bytes = gn_load_u64((const uint8_t *)value.mv_data + 8);
+    return GN_OK;
+}
+
+static enum gn_err lmdb_read_next_expiry(struct gn_store *s, gn_wall_s *out)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    uint8_t due[GN_LMDB_FORMAT_DUE] = {0};
+    MDB_txn *txn = NULL;
+    enum gn_err e = begin_snapshot(l, &txn);
+    if (e == GN_OK)
+        e = lmdb_read_oldest(l, due);
+    if (e == GN_OK)
+        *out = gn_load_u64(due);
+    return e == GN_E_NOT_FOUND ? GN_OK : e;
+}
+
+static enum gn_err lmdb_read_stats(struct gn_store *s, struct gn_store_stats *out)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    MDB_txn *txn = NULL;
+    MDB_stat meta;
+    MDB_stat files;
+    enum gn_err e = begin_snapshot(l, &txn);
+    if (e == GN_OK)
+        e = lmdb_read_totals(l);
+    if (e != GN_OK)
+        return e;
+    int rc = mdb_stat(txn, l->env.tables[GN_LMDB_META], &meta);
+    if (rc == 0)
+        rc = mdb_stat(txn, l->env.tables[GN_LMDB_FILES], &files);
+    if (rc != 0)
+        return gn_lmdb_env_error(&l->env, rc, "reading");
+    *out = l->totals;
+    out->meta_count = meta.ms_entries;
+    out->file_count = files.ms_entries;
+    out->size_bytes = gn_lmdb_env_used(&l->env);
+    out->limit_bytes = l->env.limit;
+    return GN_OK;
+}
+
+static enum gn_err unwrap_value(struct gn_lmdb_store *l, struct gn_slice *out, MDB_val key, MDB_val value)
+{
+    if (gn_lmdb_format_unwrap(out, gn_lmdb_slice(key), gn_lmdb_slice(value)) != GN_OK)
+        return lmdb_read_damaged(l, "a named value or a file's entry");
+    return GN_OK;
+}
+
+static enum gn_err lmdb_read_blob(struct gn_store *s, struct gn_slice *out, enum gn_store_table table,
+                                  struct gn_slice name)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    MDB_val key = gn_lmdb_env_val(name.data, name.len);
+    MDB_val value;
+    enum gn_err e = lookup_key(l, &value, lmdb_read_table(l, table), key);
+    return e == GN_OK ? unwrap_value(l, out, key, value) : e;
+}
+
+static enum gn_err show_file(struct gn_lmdb_store *l, bool *more, MDB_val key, MDB_val value,
+                             gn_store_file_visit_fn visit, void *data)
+{
+    struct gn_id id;
+    struct gn_slice entry;
+    enum gn_err e = unwrap_value(l, &entry, key, value);
+    if (e == GN_OK && key.mv_size != sizeof id.b)
+        e = lmdb_read_damaged(l, "a file's id");
+    *more = false;
+    if (e != GN_OK)
+        return e;
+    memcpy(id.b, key.mv_data, sizeof id.b);
+    *more = visit(data, &id, entry);
+    return GN_OK;
+}
+
+static enum gn_err lmdb_read_files(struct gn_store *s, const struct gn_id *after, size_t limit,
+                                   gn_store_file_visit_fn visit, void *data)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    MDB_cursor *cursor = NULL;
+    enum gn_err e = open_cursor(l, &cursor, GN_LMDB_FILES);
+    if (e != GN_OK)
+        return e;
+    MDB_val key = gn_lmdb_env_val(after ? after->b : NULL, after ? sizeof after->b : 0);
+    MDB_val value;
+    int rc = mdb_cursor_get(cursor, &key, &value, after ? MDB_SET_RANGE : MDB_FIRST);
+    if (rc == 0 && after && key.mv_size == sizeof after->b && memcmp(key.mv_data, after->b, sizeof after->b) == 0)
+        rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
+    for (bool more = true; rc == 0 && limit > 0; limit--) {
+        e = show_file(l, &more, key, value, visit, data);
+        if (!more)
+            break;
+        rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
+    }
+    mdb_cursor_close(cursor);
+    if (e == GN_OK && rc != 0 && rc != MDB_NOTFOUND)
+        e = gn_lmdb_env_error(&l->env, rc, "reading");
+    return e;
+}
+
+/* The oldest entry of the expiry index, as the open batch sees it. NOT_FOUND: it is empty. */
+static enum gn_err lmdb_read_oldest(struct gn_lmdb_store *l, uint8_t out[GN_LMDB_FORMAT_DUE])
+{
+    MDB_txn *txn = NULL;
+    MDB_cursor *cursor = NULL;
+    MDB_val key;
+    MDB_val value;
+    enum gn_err e = gn_lmdb_env_read(&l->env, &txn);
+    if (e != GN_OK)
+        return e;
+    int rc = mdb_cursor_open(txn, l->env.tables[GN_LMDB_EXPIRY], &cursor);
+    if (rc == 0) {
+        rc = mdb_cursor_get(cursor, &key, &value, MDB_FIRST);
+        if (rc == 0 && key.mv_size != GN_LMDB_FORMAT_DUE)
+            rc = MDB_CORRUPTED;
+        if (rc == 0)
+            memcpy(out, key.mv_data, GN_LMDB_FORMAT_DUE);
+        mdb_cursor_close(cursor);
+    }
+    return gn_lmdb_env_error(&l->env, rc, "reading");
+}
+
+static const char *const table_names[GN_LMDB_TABLES] = {"system", "records", "expiry", "groups", "meta", "files"};
+
+static const struct gn_lmdb_schema schema = {
+    .format = "ghostnet store", .version = GN_LMDB_STORE_FORMAT, .tables = table_names, .tables_len = GN_LMDB_TABLES};
+
+/* ---- batches ---- */
+
+static int totals_save(struct gn_lmdb_store *l)
+{
+    uint8_t bytes[GN_LMDB_FORMAT_TOTALS];
+    MDB_val key = gn_lmdb_env_val("totals", 6);
+    MDB_val value = gn_lmdb_env_val(bytes, sizeof bytes);
+    gn_lmdb_format_totals_write(bytes, &l->totals);
+    return mdb_put(l->env.write, l->env.tables[GN_LMDB_SYSTEM], &key, &value, 0);
+}
+
+static enum gn_err begin_batch(struct gn_lmdb_store *l, bool shrinking)
+{
+    enum gn_err e = lmdb_read_totals(l);
+    if (e == GN_OK)
+        e = gn_lmdb_env_begin(&l->env, shrinking);
+    l->before = l->totals;
+    l->writes = 0;
+    return e;
+}
+
+static enum gn_err store_begin(struct gn_store *s)
+{
+    gn_lmdb_store_of(s)->env.why[0] = '\0';
+    return begin_batch(gn_lmdb_store_of(s), false);
+}
+
+static void store_rollback(struct gn_store *s)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    gn_lmdb_env_abort(&l->env);
+    l->totals = l->before;
+}
+
+static enum gn_err store_commit(struct gn_store *s)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    int rc = l->writes > 0 ? totals_save(l) : 0;
+    enum gn_err e = gn_lmdb_env_error(&l->env, rc, "writing");
+    if (e == GN_OK)
+        e = gn_lmdb_env_commit(&l->env);
+    if (e != GN_OK) {
+        store_rollback(s);
+        l->totals_known = false; /* a disk that fails may have taken the write all the same: read them again */
+    }
+    return e;
+}
+
+/* After a failed write LMDB's transaction is of no more use: ends it, so that reads see what is committed. */
+static enum gn_err write_result(struct gn_lmdb_store *l, int rc)
+{
+    l->writes++;
+    if (rc == 0)
+        return GN_OK;
+    store_rollback(&l->store);
+    return rc == MDB_NOTFOUND ? lmdb_read_damaged(l, "an index") : gn_lmdb_env_error(&l->env, rc, "writing");
+}
+
+/* Before a removal, when nothing else is in the batch yet: near the limit it gets the reserve, so that a full store can
+ * be emptied. */
+static enum gn_err begin_removal(struct gn_lmdb_store *l)
+{
+    if (l->writes > 0 || !gn_lmdb_env_is_tight(&l->env))
+        return GN_OK;
+    gn_lmdb_env_abort(&l->env);
+    return begin_batch(l, true);
+}
+
+/* ---- writes ---- */
+
+static int count_group(struct gn_lmdb_store *l, const struct gn_store_record *r, uint64_t number, bool plus)
+{
+    uint8_t group[8];
+    uint8_t usage[16] = {0};
+    gn_store_u64(group, number);
+    MDB_val key = gn_lmdb_env_val(group, sizeof group);
+    MDB_val value;
+    int rc = mdb_get(l->env.write, l->env.tables[GN_LMDB_GROUPS], &key, &value);
+    if (rc != 0 && (rc != MDB_NOTFOUND || !plus))
+        return rc;
+    if (rc == 0 && value.mv_size != sizeof usage)
+        return MDB_CORRUPTED;
+    if (rc == 0)
+        memcpy(usage, value.mv_data, sizeof usage);
+    const uint64_t bytes = r->data.len + GN_STORE_OVERHEAD;
+    uint64_t count = gn_load_u64(usage);
+    gn_store_u64(usage, plus ? count + 1U : count - 1U);
+    gn_store_u64(usage + 8, plus ? gn_load_u64(usage + 8) + bytes : gn_load_u64(usage + 8) - bytes);
+    if (!plus && count <= 1U)
+        return mdb_del(l->env.write, l->env.tables[GN_LMDB_GROUPS], &key, NULL);
+    value = gn_lmdb_env_val(usage, sizeof usage);
+    return mdb_put(l->env.write, l->env.tables[GN_LMDB_GROUPS], &key, &value, 0);
+}
+
+/* Records without GN_STORE_WIDE were written when wider groups were not counted yet. */
+static int group_add(struct gn_lmdb_store *l, const struct gn_store_record *r, bool plus)
+{
+    int rc = count_group(l, r, r->group, plus);
+    uint64_t wider = r->flags & GN_STORE_WIDE ? gn_addr_group_wider(r->group) : 0;
+    for (; rc == 0 && wider != 0; wider = gn_addr_group_wider(wider))
+        rc = count_group(l, r, wider, plus);
+    return rc;
+}
+
+static void usage_add(struct gn_store_usage *u, const struct gn_store_record *r, bool plus)
+{
+    uint64_t bytes = r->data.len + GN_STORE_OVERHEAD;
+    u->count = plus ? u->count + 1U : u->count - 1U;
+    u->bytes = plus ? u->bytes + bytes : u->bytes - bytes;
+}
+
+/* Everything that follows from a record's being there or not. */
+static int index_record(struct gn_lmdb_store *l, const struct gn_store_record *r, const uint8_t key[GN_STORE_KEY_BYTES],
+                        bool plus)
+{
+    int rc = 0;
+    if (r->expires_at != UINT64_MAX) {
+        uint8_t bytes[GN_LMDB_FORMAT_DUE];
+        gn_lmdb_format_due(bytes, r->expires_at, key);
+        MDB_val due = gn_lmdb_env_val(bytes, sizeof bytes);
+        MDB_val nothing = gn_lmdb_env_val("", 0);
+        if (plus)
+            rc = mdb_put(l->env.write, l->env.tables[GN_LMDB_EXPIRY], &due, &nothing, 0);
+        else
+            rc = mdb_del(l->env.write, l->env.tables[GN_LMDB_EXPIRY], &due, NULL);
+    }
+    if (rc == 0)
+        rc = group_add(l, r, plus);
+    usage_add(&l->totals.all, r, plus);
+    if (r->flags & GN_STORE_OWNED)
+        usage_add(&l->totals.owned, r, plus);
+    uint64_t *kind = &l->totals.kind_count[r->key.kind];
+    *kind = plus ? *kind + 1U : *kind - 1U;
+    return rc;
+}
+
+/* Takes a record's traces out of the indexes. NOT_FOUND: there is none, nothing happened. */
+static enum gn_err unindex_record(struct gn_lmdb_store *l, const uint8_t bytes[GN_STORE_KEY_BYTES])
+{
+    struct gn_store_record old;
+    MDB_val key = gn_lmdb_env_val(bytes, GN_STORE_KEY_BYTES);
+    MDB_val value;
+    int rc = mdb_get(l->env.write, l->env.tables[GN_LMDB_RECORDS], &key, &value);
+    if (rc == MDB_NOTFOUND)
+        return GN_E_NOT_FOUND;
+    if (rc != 0)
+        return write_result(l, rc);
+    if (gn_lmdb_format_record_read(&old, gn_lmdb_slice(key), gn_lmdb_slice(value), false) != GN_OK) {
+        store_rollback(&l->store);
+        return lmdb_read_damaged(l, "a record");
+    }
+    return write_result(l, index_record(l, &old, bytes, false));
+}
+
+/* What deletes a key is a record that takes its place: it may use the reserve, too. That of an empty value is as long.
+ */
+static bool is_removal(struct gn_lmdb_store *l, const uint8_t bytes[GN_STORE_KEY_BYTES],
+                       const struct gn_store_record *r)
+{
+    MDB_val key = gn_lmdb_env_val(bytes, GN_STORE_KEY_BYTES);
+    MDB_val value;
+    const size_t len = GN_LMDB_FORMAT_HEADER + r->data.len;
+    return mdb_get(l->env.write, l->env.tables[GN_LMDB_RECORDS], &key, &value) == 0 &&
+           (value.mv_size > len || (value.mv_size == len && r->key.kind == GN_STORE_MUTABLE));
+}
+
+static enum gn_err store_put(struct gn_store *s, const struct gn_store_record *r)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    uint8_t bytes[GN_STORE_KEY_BYTES];
+    gn_store_key_encode(bytes, &r->key);
+    enum gn_err e = l->writes == 0 && is_removal(l, bytes, r) ? begin_removal(l) : GN_OK;
+    if (e == GN_OK)
+        e = unindex_record(l, bytes);
+    if (e != GN_OK && e != GN_E_NOT_FOUND)
+        return e;
+    MDB_val key = gn_lmdb_env_val(bytes, sizeof bytes);
+    MDB_val value = {.mv_size = GN_LMDB_FORMAT_HEADER + r->data.len};
+    int rc = mdb_put(l->env.write, l->env.tables[GN_LMDB_RECORDS], &key, &value, MDB_RESERVE);
+    if (rc == 0) {
+        gn_lmdb_format_record_write(value.mv_data, gn_lmdb_slice(key), r);
+        rc = index_record(l, r, bytes, true);
+    }
+    return write_result(l, rc);
+}
+
+static enum gn_err remove_record(struct gn_lmdb_store *l, const uint8_t bytes[GN_STORE_KEY_BYTES])
+{
+    enum gn_err e = unindex_record(l, bytes);
+    if (e != GN_OK)
+        return e;
+    MDB_val key = gn_lmdb_env_val(bytes, GN_STORE_KEY_BYTES);
+    return write_result(l, mdb_del(l->env.write, l->env.tables[GN_LMDB_RECORDS], &key, NULL));
+}
+
+static enum gn_err store_del(struct gn_store *s, const struct gn_store_key *key)
+{
+    uint8_t bytes[GN_STORE_KEY_BYTES];
+    gn_store_key_encode(bytes, key);
+    enum gn_err e = begin_removal(gn_lmdb_store_of(s));
+    return e == GN_OK ? remove_record(gn_lmdb_store_of(s), bytes) : e;
+}
+
+static enum gn_err store_expire(struct gn_store *s, size_t *removed, gn_wall_s now, size_t limit)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    enum gn_err e = begin_removal(l);
+    for (*removed = 0; e == GN_OK && *removed < limit; ++*removed) {
+        uint8_t due[GN_LMDB_FORMAT_DUE] = {0};
+        e = lmdb_read_oldest(l, due);
+        if (e == GN_E_NOT_FOUND || (e == GN_OK && gn_load_u64(due) > now))
+            return GN_OK;
+        if (e != GN_OK) {
+            store_rollback(s);
+            return e;
+        }
+        e = remove_record(l, due + 8);
+        if (e == GN_E_NOT_FOUND)
+            return write_result(l, MDB_NOTFOUND); /* an index entry without its record */
+    }
+    return e;
+}
+
+static enum gn_err store_blob_put(struct gn_store *s, enum gn_store_table table, struct gn_slice name,
+                                  struct gn_slice data)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    MDB_val key = gn_lmdb_env_val(name.data, name.len);
+    MDB_val value = {.mv_size = GN_LMDB_FORMAT_SUM + data.len};
+    int rc = mdb_put(l->env.write, lmdb_read_table(l, table), &key, &value, MDB_RESERVE);
+    if (rc == 0)
+        gn_lmdb_format_wrap(value.mv_data, name, data);
+    return write_result(l, rc);
+}
+
+static enum gn_err store_blob_del(struct gn_store *s, enum gn_store_table table, struct gn_slice name)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    enum gn_err e = begin_removal(l);
+    if (e != GN_OK)
+        return e;
+    MDB_val key = gn_lmdb_env_val(name.data, name.len);
+    int rc = mdb_del(l->env.write, lmdb_read_table(l, table), &key, NULL);
+    return rc == MDB_NOTFOUND ? GN_E_NOT_FOUND : write_result(l, rc);
+}
+
+/* ---- life ---- */
+
+static void store_trim(struct gn_store *s)
+{
+    gn_lmdb_env_trim(&gn_lmdb_store_of(s)->env);
+}
+
+static void store_close(struct gn_store *s)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    const struct gn_alloc *alloc = l->env.alloc;
+    gn_lmdb_env_close(&l->env);
+    gn_alloc_free(alloc, l);
+}
+
+static const struct gn_store_ops lmdb_ops = {
+    .begin = store_begin,
+    .commit = store_commit,
+    .rollback = store_rollback,
+    .get = lmdb_read_get,
+    .put = store_put,
+    .del = store_del,
+    .walk = lmdb_read_walk,
+    .group_usage = lmdb_read_group_usage,
+    .expire = store_expire,
+    .next_expiry = lmdb_read_next_expiry,
+    .stats = lmdb_read_stats,
+    .blob_get = lmdb_read_blob,
+    .blob_put = store_blob_put,
+    .blob_del = store_blob_del,
+    .file_walk = lmdb_read_files,
+    .trim = store_trim,
+    .close = store_close,
+};
+
+enum gn_err gn_lmdb_store_open(struct gn_store **out, char why[GN_LMDB_STORE_WHY_MAX], const struct gn_alloc *alloc,
+                               const struct gn_lmdb_store_options *options)
+{
+    *out = NULL;
+    why[0] = '\0';
+    struct gn_lmdb_store *l = gn_alloc_zeroed(alloc, 1, sizeof *l);
+    if (!l) {
+        (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "%s", gn_err_text(GN_E_NO_MEMORY));
+        return GN_E_NO_MEMORY;
+    }
+    l->store.ops = &lmdb_ops;
+    l->store.error_text = l->env.why;
+    enum gn_err e = gn_lmdb_env_open(&l->env, alloc, options, &schema);
+    if (e == GN_OK)
+        e = lmdb_read_totals(l);
+    if (e == GN_OK) {
+        *out = &l->store;
+        return GN_OK;
+    }
+    memcpy(why, l->env.why, GN_LMDB_STORE_WHY_MAX);
+    store_close(&l->store);
+    return e;
+}

@@ -1,0 +1,138 @@
+/* transport/http/middleware/access.c - which requests are let in: tokens, passwords, pages of other origins. */
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/hash.h"
+#include "transport/http/middleware/builtin.h"
+
+#define BASIC_MAX 128U
+
+/* What stands behind "Bearer " or "Basic "; false: nothing of that kind, or several. */
+static bool read_credentials(struct gn_slice *out, const struct gn_exchange *x, const char *scheme)
+{
+    struct gn_slice value;
+    size_t len = strlen(scheme);
+    if (gn_http_headers_one(&value, x->request.headers, "authorization") || value.len <= len ||
+        !gn_http_slice_like(gn_slice_of(value.data, len), scheme))
+        return false;
+    *out = gn_http_trim(gn_slice_of(value.data + len, value.len - len));
+    return true;
+}
+
+/* Hashes have one length: not even that of the secret shows in the time. */
+static bool is_secret(struct gn_slice shown, struct gn_slice secret)
+{
+    struct gn_id a, b;
+    gn_hash_256(&a, shown);
+    gn_hash_256(&b, secret);
+    return gn_hash_equal(a.b, b.b, sizeof a.b);
+}
+
+static bool demand_login(struct gn_exchange *x, const char *challenge)
+{
+    if (gn_middle_add(x, "WWW-Authenticate", challenge))
+        gn_middle_refuse(x, 500, "the challenge is too long");
+    else
+        gn_middle_refuse(x, 401, "this needs a login");
+    return false;
+}
+
+bool gn_middle_bearer(struct gn_exchange *x, const void *config)
+{
+    const struct gn_middle_bearer *c = config;
+    struct gn_slice shown;
+    bool good = false;
+    if (read_credentials(&shown, x, "Bearer "))
+        for (const char *const *token = c->tokens; *token; token++)
+            good |= is_secret(shown, gn_slice_str(*token)); /* all of them, always */
+    return good || demand_login(x, "Bearer");
+}
+
+bool gn_middle_basic(struct gn_exchange *x, const void *config)
+{
+    const struct gn_middle_basic *c = config;
+    char text[sodium_base64_ENCODED_LEN(BASIC_MAX, sodium_base64_VARIANT_ORIGINAL)];
+    char challenge[256];
+    struct gn_slice shown;
+    bool good = false;
+    if (read_credentials(&shown, x, "Basic "))
+        for (const char *const *user = c->users; *user; user++) {
+            size_t len = strlen(*user);
+            if (len > BASIC_MAX)
+                continue;
+            (void)sodium_bin2base64(text, sizeof text, (const unsigned char *)*user, len,
+                                    sodium_base64_VARIANT_ORIGINAL);
+            good |= is_secret(shown, gn_slice_str(text));
+        }
+    (void)snprintf(challenge, sizeof challenge, "Basic realm=\"%s\", charset=\"UTF-8\"", c->realm);
+    return good || demand_login(x, challenge);
+}
+
+bool gn_middle_auth(struct gn_exchange *x, const void *config)
+{
+    const struct gn_middle_auth *c = config;
+    return c->allows(x, c->data) || demand_login(x, c->challenge);
+}
+
+/* ---- other origins ---- */
+
+static bool has_text(const char *const *texts, struct gn_slice text)
+{
+    for (; *texts; texts++)
+        if (gn_http_slice_is(text, *texts))
+            return true;
+    return false;
+}
+
+static enum gn_err add_slice(struct gn_exchange *x, const char *name, struct gn_slice value)
+{
+    char text[256];
+    if (value.len >= sizeof text)
+        return GN_E_LIMIT;
+    memcpy(text, value.data, value.len);
+    text[value.len] = '\0';
+    return gn_middle_add(x, name, text);
+}
+
+/* Caches keep answers for the next request, which may come from elsewhere: so those to pages of this server say that
+ * others would get another one, or what all get. */
+static enum gn_err add_answer(struct gn_exchange *x, const struct gn_middle_cors *c, struct gn_slice origin, bool all,
+                              bool friendly)
+{
+    enum gn_err err = all ? gn_middle_add(x, "Access-Control-Allow-Origin", "*") : gn_middle_add(x, "Vary", "Origin");
+    if (!err && friendly && !all)
+        err = add_slice(x, "Access-Control-Allow-Origin", origin);
+    if (!err && friendly && !all && c->credentials)
+        err = gn_middle_add(x, "Access-Control-Allow-Credentials", "true");
+    if (!err && friendly && c->expose)
+        err = gn_middle_add(x, "Access-Control-Expose-Headers", c->expose);
+    return err;
+}
+
+static enum gn_err add_preflight_answer(struct gn_exchange *x, const struct gn_middle_cors *c)
+{
+    enum gn_err err = gn_middle_add(x, "Access-Control-Allow-Methods", c->methods);
+    if (!err && c->headers)
+        err = gn_middle_add(x, "Access-Control-Allow-Headers", c->headers);
+    return err ? err : gn_middle_add(x, "Access-Control-Max-Age", "600");
+}
+
+bool gn_middle_cors(struct gn_exchange *x, const void *config)
+{
+    const struct gn_middle_cors *c = config;
+    const struct gn_http_header *field = gn_http_headers_find(x->request.headers, "origin");
+    const struct gn_slice origin = field ? field->value : gn_slice_str("");
+    bool all = has_text(c->origins, gn_slice_str("*"));
+    bool friendly = all || has_text(c->origins, origin); /* else the browser keeps the answer from the page */
+    bool preflight = field && friendly && x->request.method == GN_HTTP_OPTIONS &&
+                     gn_http_headers_find(x->request.headers, "access-control-request-method");
+    enum gn_err err = add_answer(x, c, origin, all, friendly);
+    if (!err && preflight)
+        err = add_preflight_answer(x, c);
+    if (err)
+        gn_middle_refuse(x, 500, "the fields for other origins are too long");
+    else if (preflight)
+        gn_exchange_respond(x, 204, (struct gn_http_headers){NULL, 0}, gn_slice_of(NULL, 0));
+    return !err && !preflight;
+}

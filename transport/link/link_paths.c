@@ -1,0 +1,127 @@
+/* transport/link/link_paths.c - addresses that a finder has found: dialled beside each other, or moved to. */
+#include "transport/link/link_paths.h"
+
+#include "transport/link/link_stream.h"
+
+#define REPLACE_AFTER GN_SECONDS(8) /* of silence on an inbound connection */
+#define MOVE_TAKES GN_SECONDS(2)    /* so long a path that is taken for a dead one may need to answer */
+
+void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *owner)
+{
+    l->finder = finder;
+    l->finder_owner = owner;
+}
+
+void gn_links_set_directory(struct gn_links *l, gn_links_directory_fn directory, void *owner)
+{
+    l->directory = directory;
+    l->directory_owner = owner;
+}
+
+size_t gn_links_verified(const struct gn_links *l, struct gn_addr out[GN_LINKS_VERIFIED_MAX], const struct gn_id *peer)
+{
+    return l->directory ? l->directory(l->directory_owner, out, peer) : 0;
+}
+
+/* Peers move the connections that they dialled. If that does not happen and a stream of this node is waiting, the peer
+ * may have restarted elsewhere, and this node has to dial it. */
+static bool needs_replacement(const struct gn_link_conn *c)
+{
+    const gn_time_us since = gn_time_sub(gn_links_now(c->links), REPLACE_AFTER);
+
+    if (!c->inbound || !gn_link_conn_is_silent(c) || !gn_link_conn_waits(c, since))
+        return false;
+    GN_LIST_FOR (n, &c->streams)
+        if (!GN_CONTAINER_OF(n, struct gn_link_stream, node)->inbound)
+            return true;
+    return false;
+}
+
+static void move_to(struct gn_link_conn *c, const struct gn_addr *addr)
+{
+    const struct gn_addr local = gn_addr_relayed_local(addr);
+    const gn_time_us now = gn_links_now(c->links);
+    const bool relayed = gn_addr_is_relayed(addr), better = gn_addr_is_relayed(&c->peer.addr) && !relayed;
+    const bool dead = gn_link_conn_is_silent(c);
+    if (c->inbound || gn_addr_eq(&c->peer.addr, addr) || (!better && !dead) || now < c->moved_at)
+        return; /* the peer moves its own */
+    if (!gn_quic_migrate(c->links->quic, c->conn, addr, relayed ? &local : NULL, dead, now) && dead)
+        c->moved_at = gn_time_add(
+            now, gn_link_conn_timeout(c, MOVE_TAKES)); /* else the same way is found again while one is wanted */
+}
+
+void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_addr *addr)
+{
+    const struct gn_contact to = {.id = *peer, .addr = *addr};
+    struct gn_link_conn *place = NULL, *added = NULL;
+    if (l->stopped || l->draining)
+        return;
+    GN_LIST_FOR (n, &l->conns) {
+        struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        if (c->closing || c->small || !gn_id_eq(&c->peer.id, peer))
+            continue;
+        if (c->connected && !needs_replacement(c)) {
+            move_to(c, addr);
+            gn_links_touch(l);
+            return;
+        }
+        if (!c->connected && c->conn && gn_addr_eq(&c->peer.addr, addr))
+            return;
+        if (c->looking && !c->conn)
+            place = c;
+        added = c;
+    }
+    enum gn_err err = GN_OK;
+    if (place)
+        err = gn_link_conn_dial_place(place, addr);
+    else if (added) /* streams wait, and other addresses are being dialled */
+        err = gn_link_conn_dial(l, &added, &to, false);
+    (void)err; /* another address may do; gn_links_ways_over tells when none does */
+    gn_links_touch(l);
+}
+
+void gn_links_ways_over(struct gn_links *l, const struct gn_id *peer)
+{
+    GN_LIST_FOR_SAFE (n, after, &l->conns) {
+        struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        if (!c->looking || !gn_id_eq(&c->peer.id, peer))
+            continue;
+        c->looking = false;
+        if (!c->conn && !c->closing)
+            gn_link_conn_lost(c, GN_E_UNREACHABLE);
+    }
+}
+
+bool gn_links_retry(struct gn_links *l)
+{
+    bool inbound = false;
+    GN_LIST_FOR (n, &l->conns) {
+        const struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        if (c->closing || c->small || !gn_link_conn_is_silent(c))
+            continue;
+        inbound = inbound || c->inbound;
+        if (l->finder && (!c->inbound || needs_replacement(c)))
+            gn_links_search(l, &c->peer, GN_LINK_FILE);
+    }
+    return inbound;
+}
+
+bool gn_links_uses(const struct gn_links *l, const struct gn_addr *addr)
+{
+    GN_LIST_FOR (n, &l->conns) {
+        const struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        if (c->conn && gn_addr_eq(&c->peer.addr, addr))
+            return true;
+    }
+    return false;
+}
+
+bool gn_links_hears(const struct gn_links *l, const struct gn_id *peer)
+{
+    GN_LIST_FOR (n, &l->conns) {
+        const struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        if (c->connected && !c->closing && !c->small && gn_id_eq(&c->peer.id, peer) && !gn_link_conn_is_silent(c))
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,155 @@
+/* transport/nat/candidates.c - addresses and relays of a node, to bytes and back. */
+#include "transport/nat/candidates.h"
+
+#include <string.h>
+
+#include "base/check.h"
+
+#define VERSION 1U
+
+#define PREDICTED 8 /* ports that a NAT may have come to since the relays saw it */
+#define STEP_MAX 16 /* between two ports that a NAT gives one after the other */
+
+enum kind { ADDRESS = 1, RELAY = 2, SEEN = 3, SEARCH = 4 };
+
+static void put_addrs(struct gn_writer *to, enum kind kind, const struct gn_addr *addrs, size_t addrs_len)
+{
+    uint8_t addr[GN_ADDR_WIRE_MAX];
+
+    for (size_t i = 0; i < addrs_len; i++) {
+        const size_t len = gn_addr_to_wire(addr, &addrs[i]);
+
+        gn_writer_u8(to, (uint8_t)kind);
+        gn_writer_u8(to, (uint8_t)len);
+        gn_writer_bytes(to, addr, len);
+    }
+}
+
+size_t gn_nat_candidates_encode(uint8_t out[GN_NAT_CANDIDATES_BYTES_MAX], const struct gn_nat_candidates *w)
+{
+    struct gn_writer to;
+    uint8_t addr[GN_ADDR_WIRE_MAX];
+
+    gn_writer_init(&to, out, GN_NAT_CANDIDATES_BYTES_MAX);
+    gn_writer_u8(&to, VERSION);
+    put_addrs(&to, ADDRESS, w->addrs, w->addrs_len);
+    put_addrs(&to, SEEN, w->seen, w->seen_len);
+    if (w->search) {
+        gn_writer_u8(&to, SEARCH);
+        gn_writer_u8(&to, 0);
+    }
+    for (size_t i = 0; i < w->relays_len; i++) {
+        const size_t len = gn_addr_to_wire(addr, &w->relays[i].addr);
+
+        gn_writer_u8(&to, RELAY);
+        gn_writer_u8(&to, (uint8_t)(sizeof w->relays[i].id.b + len));
+        gn_writer_bytes(&to, w->relays[i].id.b, sizeof w->relays[i].id.b);
+        gn_writer_bytes(&to, addr, len);
+    }
+    GN_CHECK(!to.overflow);
+    return to.len;
+}
+
+static enum gn_err take_way(struct gn_nat_candidates *out, unsigned kind, struct gn_slice body)
+{
+    struct gn_contact c = {.addr = {.family = GN_ADDR_NONE}};
+
+    out->search = out->search || kind == SEARCH;
+    if (kind != ADDRESS && kind != RELAY && kind != SEEN) {
+        return GN_OK;
+    }
+    if (kind == RELAY) {
+        if (body.len < sizeof c.id.b) {
+            return GN_E_MALFORMED;
+        }
+        memcpy(c.id.b, body.data, sizeof c.id.b);
+        body = gn_slice_of(body.data + sizeof c.id.b, body.len - sizeof c.id.b);
+    }
+    if (gn_addr_from_wire(&c.addr, body.data, body.len)) {
+        return GN_E_MALFORMED;
+    }
+    if (!gn_addr_is_usable(&c.addr)) {
+        return GN_OK;
+    }
+    if (kind == ADDRESS && out->addrs_len < GN_NAT_CANDIDATES_ADDRS_MAX) {
+        out->addrs[out->addrs_len++] = c.addr;
+    } else if (kind == RELAY && out->relays_len < GN_NAT_CANDIDATES_RELAYS_MAX) {
+        out->relays[out->relays_len++] = c;
+    } else if (kind == SEEN && out->seen_len < GN_NAT_CANDIDATES_SEEN_MAX) {
+        out->seen[out->seen_len++] = c.addr;
+    }
+    return GN_OK;
+}
+
+enum gn_nat_candidates_port gn_nat_candidates_port(const struct gn_nat_candidates *w, int *step)
+{
+    enum gn_nat_candidates_port port = GN_NAT_CANDIDATES_PORT_UNKNOWN;
+
+    *step = 0;
+    for (size_t i = 1; i < w->seen_len; i++) {
+        const int grown = (int)w->seen[i].port - (int)w->seen[i - 1].port;
+
+        if (w->seen[i].family != w->seen[0].family) {
+            continue;
+        }
+        if (grown != 0) {
+            *step = grown > 0 && grown <= STEP_MAX ? grown : 0;
+            return GN_NAT_CANDIDATES_PORT_CHANGES;
+        }
+        port = GN_NAT_CANDIDATES_PORT_KEPT;
+    }
+    return port;
+}
+
+size_t gn_nat_candidates_targets(struct gn_addr *out, size_t cap, const struct gn_nat_candidates *peer,
+                                 const struct gn_addr *seen, const struct gn_addr *own)
+{
+    const bool in_one_lan = gn_addr_same_ip(own, seen);
+    size_t len = 0;
+    int step = 0;
+
+    if (cap > 0) {
+        out[len++] = *seen;
+    }
+    for (size_t i = 0; i < peer->addrs_len && len < cap; i++) {
+        const struct gn_addr *a = &peer->addrs[i];
+
+        if (gn_addr_is_private(a) ? in_one_lan : gn_addr_same_ip(a, seen)) {
+            out[len++] = *a;
+        }
+    }
+    if (gn_nat_candidates_port(peer, &step) != GN_NAT_CANDIDATES_PORT_CHANGES || step == 0) {
+        return len;
+    }
+    for (int i = 1; i <= PREDICTED && len < cap; i++) {
+        out[len] = *seen;
+        out[len++].port = (uint16_t)(peer->seen[peer->seen_len - 1].port + step * i);
+    }
+    return len;
+}
+
+enum gn_err gn_nat_candidates_decode(struct gn_nat_candidates *out, struct gn_slice bytes)
+{
+    struct gn_reader r;
+
+    memset(out, 0, sizeof *out);
+    gn_reader_init(&r, bytes);
+    const uint8_t version = gn_reader_u8(&r);
+
+    if (r.failed) {
+        return GN_E_MALFORMED;
+    }
+    if (version != VERSION) {
+        return GN_E_VERSION;
+    }
+    while (gn_reader_left(&r) > 0) {
+        const unsigned kind = gn_reader_u8(&r);
+        const struct gn_slice body = gn_reader_take(&r, gn_reader_u8(&r));
+
+        if (r.failed || take_way(out, kind, body)) {
+            memset(out, 0, sizeof *out);
+            return GN_E_MALFORMED;
+        }
+    }
+    return GN_OK;
+}

@@ -1,0 +1,150 @@
+#include "transport/nat/portmap/uv_portmap_natpmp.h"
+
+#include <natpmp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "base/check.h"
+
+#define TRIES 3 /* the library waits 0.25, 0.5 and 1 s for an answer, and longer after that */
+
+struct gn_uv_natpmp {
+    natpmp_t lib;
+    uv_poll_t poll;
+    uv_timer_t timer;
+    unsigned open; /* handles that are not closed yet */
+    struct gn_portmap_question question;
+    struct gn_portmap_answer answer;
+    bool knows_address; /* the first of the two questions is answered */
+    void (*answered)(void *owner, const struct gn_portmap_answer *answer);
+    void *owner;
+};
+
+static struct gn_addr addr_from_in(in_addr_t in, uint16_t port)
+{
+    struct gn_addr a = {.family = GN_ADDR_V4, .port = port};
+    memcpy(a.ip, &in, sizeof in);
+    return a;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct gn_uv_natpmp *n = handle->data;
+    if (--n->open == 0)
+        free(n);
+}
+
+void gn_uv_natpmp_cancel(struct gn_uv_natpmp *n)
+{
+    (void)uv_poll_stop(&n->poll);
+    (void)closenatpmp(&n->lib);
+    uv_close((uv_handle_t *)&n->poll, on_closed);
+    uv_close((uv_handle_t *)&n->timer, on_closed);
+}
+
+static void finish_natpmp(struct gn_uv_natpmp *n, enum gn_err err)
+{
+    n->answer.err = err;
+    n->answered(n->owner, &n->answer);
+    gn_uv_natpmp_cancel(n);
+}
+
+static void on_timer(uv_timer_t *timer);
+
+/* Waits for what comes first, a datagram or the library's next try. */
+static void wait_for_response(struct gn_uv_natpmp *n)
+{
+    struct timeval left = {0};
+    if (getnatpmprequesttimeout(&n->lib, &left) != 0)
+        left = (struct timeval){0};
+    uint64_t ms = left.tv_sec < 0 ? 0 : (uint64_t)left.tv_sec * 1000 + (uint64_t)left.tv_usec / 1000 + 1;
+    (void)uv_timer_start(&n->timer, on_timer, ms, 0);
+}
+
+/* Whether the mapping was asked for, once the address is known. */
+static bool ask_for_mapping(struct gn_uv_natpmp *n)
+{
+    const struct gn_portmap_question *q = &n->question;
+    n->knows_address = true;
+    return sendnewportmappingrequest(&n->lib, NATPMP_PROTOCOL_UDP, q->client.port, q->lifetime_s ? q->port : 0,
+                                     q->lifetime_s) >= 0;
+}
+
+static void on_response(struct gn_uv_natpmp *n, const natpmpresp_t *response)
+{
+    if (response->type == NATPMP_RESPTYPE_PUBLICADDRESS && !n->knows_address) {
+        n->answer.external = addr_from_in(response->pnu.publicaddress.addr.s_addr, 0);
+        if (!ask_for_mapping(n))
+            finish_natpmp(n, GN_E_UNREACHABLE);
+        else
+            wait_for_response(n);
+    } else if (response->type == NATPMP_RESPTYPE_UDPPORTMAPPING && n->knows_address) {
+        n->answer.external.port = response->pnu.newportmapping.mappedpublicport;
+        n->answer.lifetime_s = response->pnu.newportmapping.lifetime;
+        finish_natpmp(n, n->question.lifetime_s && !n->answer.lifetime_s ? GN_E_REFUSED : GN_OK);
+    } else {
+        wait_for_response(n);
+    }
+}
+
+static void on_natpmp_refused(struct gn_uv_natpmp *n, int code)
+{
+    if (code == NATPMP_ERR_NETWORKFAILURE)
+        n->answer.external = (struct gn_addr){.family = GN_ADDR_V4}; /* it has no address to give */
+    finish_natpmp(n, GN_E_REFUSED);
+}
+
+static void read_response(struct gn_uv_natpmp *n)
+{
+    natpmpresp_t response;
+    int rc = readnatpmpresponseorretry(&n->lib, &response);
+    if (rc == 0)
+        on_response(n, &response);
+    else if (rc == NATPMP_TRYAGAIN && n->lib.try_number <= TRIES)
+        wait_for_response(n);
+    else if (rc <= NATPMP_ERR_UNDEFINEDERROR && rc > NATPMP_TRYAGAIN) /* the server's own codes */
+        on_natpmp_refused(n, rc);
+    else
+        finish_natpmp(n, GN_E_UNREACHABLE);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    read_response(timer->data);
+}
+
+static void on_poll(uv_poll_t *poll, int status, int events)
+{
+    (void)status;
+    (void)events;
+    read_response(poll->data);
+}
+
+enum gn_err gn_uv_natpmp_request(struct gn_uv_natpmp **out, uv_loop_t *loop, const struct gn_portmap_question *question,
+                                 void (*answered)(void *owner, const struct gn_portmap_answer *answer), void *owner)
+{
+    struct gn_uv_natpmp *n = calloc(1, sizeof *n);
+    in_addr_t gateway;
+    if (!n)
+        return GN_E_NO_MEMORY;
+    *n = (struct gn_uv_natpmp){.question = *question, .answered = answered, .owner = owner, .open = 2};
+    memcpy(&gateway, question->gateway.ip, sizeof gateway);
+    if (initnatpmp(&n->lib, 1, gateway) != 0) {
+        if (n->lib.s > 0) /* the library leaves its socket open when it fails */
+            (void)closenatpmp(&n->lib);
+        free(n);
+        return GN_E_DESCRIPTORS;
+    }
+    if (sendpublicaddressrequest(&n->lib) < 0 || uv_poll_init(loop, &n->poll, n->lib.s) != 0) {
+        (void)closenatpmp(&n->lib);
+        free(n);
+        return GN_E_UNREACHABLE;
+    }
+    (void)uv_timer_init(loop, &n->timer);
+    n->poll.data = n->timer.data = n;
+    (void)uv_poll_start(&n->poll, UV_READABLE, on_poll);
+    wait_for_response(n);
+    *out = n;
+    return GN_OK;
+}

@@ -1,0 +1,364 @@
+/* transport/nat/relay/relay.c - reservations by node, circuits by token. */
+#include "transport/nat/relay/relay.h"
+
+#include <string.h>
+
+#include "base/list.h"
+#include "base/map.h"
+#include "base/ratelimit.h"
+#include "base/rng.h"
+
+#define MONTH_DAYS 30U
+
+struct reservation {
+    struct gn_contact peer;
+    void *user;
+    uint32_t circuits;
+};
+
+struct gn_relay_circuit {
+    struct gn_list_node node; /* in r->circuits */
+    struct gn_relay_end ends[2];
+    struct gn_addr told[2]; /* where each of them is, as the other one knows it */
+    uint64_t group;         /* of the asker */
+    gn_time_us used_at;
+    struct gn_ratelimit bytes;
+};
+
+struct gn_relay {
+    struct gn_relay_config config;
+    struct gn_map reservations; /* struct gn_id -> struct reservation */
+    struct gn_map tokens;       /* uint64_t -> struct gn_relay_circuit * */
+    struct gn_list circuits;
+    size_t circuits_len;
+    struct gn_rng rng;
+    struct gn_ratelimit bytes, month;
+    struct gn_relay_counters counters;
+};
+
+enum gn_err gn_relay_new(struct gn_relay **out, const struct gn_relay_config *config, gn_time_us now)
+{
+    struct gn_relay *r = gn_alloc_zeroed(config->alloc, 1, sizeof *r);
+    uint8_t hash_key[16];
+
+    *out = r;
+    if (!r) {
+        return GN_E_NO_MEMORY;
+    }
+    r->config = *config;
+    if (r->config.reservations_max == 0) {
+        r->config.reservations_max = GN_RELAY_RESERVATIONS_MAX;
+    }
+    gn_rng_init(&r->rng, config->rng_seed);
+    gn_map_init(&r->reservations, config->alloc, sizeof(struct gn_id), sizeof(struct reservation),
+                r->config.reservations_max);
+    gn_map_init(&r->tokens, config->alloc, sizeof(uint64_t), sizeof(struct gn_relay_circuit *),
+                2U * GN_RELAY_CIRCUITS_MAX);
+    gn_rng_bytes(&r->rng, hash_key, sizeof hash_key);
+    gn_map_set_hash_key(&r->reservations, hash_key);
+    gn_list_init(&r->circuits);
+    gn_ratelimit_init(&r->bytes, config->rate, 2U * config->rate, now);
+    /* A day's share may go at once; with what comes back meanwhile no 30 days see more than the month's. */
+    const uint64_t day = config->month / MONTH_DAYS;
+    gn_ratelimit_init(&r->month, (config->month - day) / (MONTH_DAYS * 24U * 3600U), day, now);
+    return GN_OK;
+}
+
+/* ---- Reservations ---- */
+
+static uint32_t count_client(const struct gn_relay *r, const struct gn_contact *peer)
+{
+    const uint64_t client = gn_addr_client(&peer->addr);
+    uint32_t cursor = 0, n = 0;
+    void *value = NULL;
+
+    while (gn_map_next(&r->reservations, &cursor, NULL, &value)) {
+        const struct reservation *other = value;
+
+        n += gn_addr_client(&other->peer.addr) == client && !gn_id_eq(&other->peer.id, &peer->id);
+    }
+    return n;
+}
+
+enum gn_err gn_relay_reserve(struct gn_relay *r, const struct gn_contact *peer, void *user)
+{
+    void *value = NULL;
+
+    if (count_client(r, peer) >= GN_RELAY_PER_CLIENT_MAX) {
+        return GN_E_FULL;
+    }
+    const enum gn_err err = gn_map_add(&r->reservations, &value, &peer->id);
+    struct reservation *v = value;
+
+    if (err && err != GN_E_EXISTS) {
+        return err;
+    }
+    v->peer = *peer;
+    v->user = user;
+    if (v->circuits > 0) { /* they are told over the new stream from now on */
+        GN_LIST_FOR (n, &r->circuits) {
+            struct gn_relay_circuit *c = GN_CONTAINER_OF(n, struct gn_relay_circuit, node);
+            if (gn_id_eq(&c->ends[1].peer.id, &peer->id)) {
+                c->ends[1].user = user;
+                c->ends[1].peer.addr = peer->addr;
+            }
+        }
+    }
+    return GN_OK;
+}
+
+void gn_relay_forget(struct gn_relay *r, const void *user)
+{
+    const void *key = NULL;
+    void *value = NULL;
+    uint32_t cursor = 0;
+
+    while (gn_map_next(&r->reservations, &cursor, &key, &value)) {
+        if (((const struct reservation *)value)->user == user) {
+            const struct gn_id id = *(const struct gn_id *)key;
+            (void)gn_map_remove(&r->reservations, &id);
+            break;
+        }
+    }
+    GN_LIST_FOR (n, &r->circuits) {
+        struct gn_relay_circuit *c = GN_CONTAINER_OF(n, struct gn_relay_circuit, node);
+        for (unsigned i = 0; i < 2; i++) {
+            if (c->ends[i].user == user) {
+                c->ends[i].user = NULL;
+            }
+        }
+    }
+}
+
+/* ---- Circuits ---- */
+
+static struct gn_relay_circuit *find_relay_circuit(const struct gn_relay *r, uint64_t token)
+{
+    struct gn_relay_circuit **found = gn_map_get(&r->tokens, &token);
+
+    return found ? *found : NULL;
+}
+
+static unsigned side_of(const struct gn_relay_circuit *c, uint64_t token)
+{
+    return c->ends[0].token == token ? 0 : 1;
+}
+
+static void drop_relay_circuit(struct gn_relay *r, struct gn_relay_circuit *c)
+{
+    struct reservation *target = gn_map_get(&r->reservations, &c->ends[1].peer.id);
+
+    if (target && target->circuits > 0) {
+        target->circuits--;
+    }
+    for (unsigned i = 0; i < 2; i++) {
+        (void)gn_map_remove(&r->tokens, &c->ends[i].token);
+    }
+    gn_list_remove(&c->node);
+    r->circuits_len--;
+    gn_alloc_free(r->config.alloc, c);
+}
+
+static bool has_circuit_room(const struct gn_relay *r, const struct reservation *target, uint64_t group)
+{
+    uint32_t same = 0;
+
+    if (r->circuits_len >= GN_RELAY_CIRCUITS_MAX || target->circuits >= GN_RELAY_PER_TARGET_MAX) {
+        return false;
+    }
+    GN_LIST_FOR (n, &r->circuits)
+        same += GN_CONTAINER_OF(n, struct gn_relay_circuit, node)->group == group;
+    return same < GN_RELAY_PER_GROUP_MAX;
+}
+
+/* True: the token was free, and the circuit is found by it. */
+static bool add_token(struct gn_relay *r, struct gn_relay_circuit *c, unsigned side)
+{
+    enum gn_err err;
+    void *value = NULL;
+
+    do {
+        c->ends[side].token = gn_rng_u64(&r->rng);
+        err = gn_map_add(&r->tokens, &value, &c->ends[side].token);
+    } while (err == GN_E_EXISTS);
+    if (err) {
+        return false;
+    }
+    *(struct gn_relay_circuit **)value = c;
+    return true;
+}
+
+enum gn_err gn_relay_connect(struct gn_relay *r, struct gn_relay_end ends[2], const struct gn_contact *asker,
+                             void *user, const struct gn_id *target, gn_time_us now)
+{
+    struct reservation *v = gn_map_get(&r->reservations, target);
+    const uint64_t group = gn_addr_group(&asker->addr);
+
+    if (!v || gn_id_eq(&asker->id, target)) {
+        return GN_E_NOT_FOUND;
+    }
+    if (!has_circuit_room(r, v, group)) {
+        r->counters.refused_busy++;
+        return GN_E_FULL;
+    }
+    struct gn_relay_circuit *c = gn_alloc_zeroed(r->config.alloc, 1, sizeof *c);
+
+    if (!c) {
+        return GN_E_NO_MEMORY;
+    }
+    c->ends[0].peer = *asker;
+    c->ends[0].user = user;
+    c->ends[1].peer = v->peer;
+    c->ends[1].user = v->user;
+    c->told[0] = asker->addr;
+    c->told[1] = v->peer.addr;
+    c->group = group;
+    c->used_at = now;
+    gn_ratelimit_init(&c->bytes, r->config.circuit_rate, r->config.circuit_burst, now);
+    if (!add_token(r, c, 0) || !add_token(r, c, 1)) {
+        (void)gn_map_remove(&r->tokens, &c->ends[0].token);
+        gn_alloc_free(r->config.alloc, c);
+        return GN_E_NO_MEMORY;
+    }
+    v->circuits++;
+    gn_list_push_back(&r->circuits, &c->node);
+    r->circuits_len++;
+    r->counters.circuits++;
+    memcpy(ends, c->ends, sizeof c->ends);
+    return GN_OK;
+}
+
+bool gn_relay_disconnect(struct gn_relay *r, struct gn_relay_end *other, uint64_t token)
+{
+    struct gn_relay_circuit *c = find_relay_circuit(r, token);
+
+    if (!c) {
+        return false;
+    }
+    if (other) {
+        *other = c->ends[1U - side_of(c, token)];
+    }
+    drop_relay_circuit(r, c);
+    return true;
+}
+
+bool gn_relay_ended(struct gn_relay *r, struct gn_relay_end ends[2], gn_time_us now)
+{
+    GN_LIST_FOR (n, &r->circuits) {
+        struct gn_relay_circuit *c = GN_CONTAINER_OF(n, struct gn_relay_circuit, node);
+        const bool idle = gn_time_sub(now, c->used_at) >= GN_RELAY_CIRCUIT_IDLE;
+
+        if (idle || !gn_map_get(&r->reservations, &c->ends[1].peer.id)) {
+            memcpy(ends, c->ends, sizeof c->ends);
+            drop_relay_circuit(r, c);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- Packets ---- */
+
+bool gn_relay_spend(struct gn_relay *r, size_t len, gn_time_us now)
+{
+    if ((r->config.rate > 0 && !gn_ratelimit_take(&r->bytes, len, now)) ||
+        (r->config.month > 0 && !gn_ratelimit_take(&r->month, len, now))) {
+        r->counters.dropped_limit++;
+        return false;
+    }
+    r->counters.packets++;
+    r->counters.bytes += len;
+    return true;
+}
+
+enum gn_err gn_relay_pass(struct gn_relay *r, struct gn_relay_end *to, uint64_t token, const struct gn_addr *from,
+                          size_t len, gn_time_us now)
+{
+    struct gn_relay_circuit *c = find_relay_circuit(r, token);
+
+    if (!c) {
+        r->counters.dropped_unknown++;
+        return GN_E_NOT_FOUND;
+    }
+    const unsigned side = side_of(c, token);
+
+    if (!gn_addr_eq(from, &c->ends[side].peer.addr)) {
+        r->counters.dropped_unknown++;
+        *to = c->ends[side];
+        return GN_E_CHANGED;
+    }
+    if (r->config.circuit_rate > 0 && !gn_ratelimit_take(&c->bytes, len, now)) {
+        r->counters.dropped_limit++;
+        return GN_E_FULL;
+    }
+    if (!gn_relay_spend(r, len, now)) {
+        return GN_E_FULL;
+    }
+    c->used_at = now;
+    *to = c->ends[1U - side];
+    return GN_OK;
+}
+
+void gn_relay_moved(struct gn_relay *r, uint64_t token, const struct gn_addr *addr)
+{
+    struct gn_relay_circuit *c = find_relay_circuit(r, token);
+
+    if (c) {
+        c->ends[side_of(c, token)].peer.addr = *addr;
+    }
+}
+
+bool gn_relay_news(struct gn_relay *r, struct gn_relay_end *to, struct gn_relay_end *moved, bool *to_asker)
+{
+    GN_LIST_FOR (n, &r->circuits) {
+        struct gn_relay_circuit *c = GN_CONTAINER_OF(n, struct gn_relay_circuit, node);
+
+        for (unsigned i = 0; i < 2; i++) {
+            if (gn_addr_eq(&c->told[i], &c->ends[i].peer.addr)) {
+                continue;
+            }
+            c->told[i] = c->ends[i].peer.addr;
+            *moved = c->ends[i];
+            *to = c->ends[1U - i];
+            *to_asker = i == 1U;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- Looking in, and the end ---- */
+
+struct gn_ratelimit *gn_relay_month_bucket(struct gn_relay *r)
+{
+    return &r->month;
+}
+
+size_t gn_relay_reservations(const struct gn_relay *r)
+{
+    return gn_map_len(&r->reservations);
+}
+
+size_t gn_relay_circuits(const struct gn_relay *r)
+{
+    return r->circuits_len;
+}
+
+const struct gn_relay_counters *gn_relay_counters(const struct gn_relay *r)
+{
+    return &r->counters;
+}
+
+void gn_relay_free(struct gn_relay *r)
+{
+    if (!r) {
+        return;
+    }
+    for (struct gn_list_node *n; (n = gn_list_first(&r->circuits));) {
+        drop_relay_circuit(r, GN_CONTAINER_OF(n, struct gn_relay_circuit, node));
+    }
+    gn_map_fini(&r->reservations);
+    gn_map_fini(&r->tokens);
+    gn_rng_wipe(&r->rng);
+    gn_alloc_free(r->config.alloc, r);
+}

@@ -1,0 +1,510 @@
+/* transport/traversal/dial.c - searches: probes, the record, circuits. */
+#include "transport/traversal/dial.h"
+
+#include <string.h>
+
+#include "base/list.h"
+#include "base/ratelimit.h"
+#include "transport/nat/candidates.h"
+#include "transport/nat/relay/relay_wire.h"
+#include "transport/traversal/io.h"
+
+#define SEARCHES_MAX 256U
+#define TARGETS_MAX 28U /* hints, the addresses of a record, and verified addresses */
+#define PROBES_MAX 4U
+#define PROBES_PER_S 5U /* to one group of addresses, whatever is looked for */
+#define PROBES_BURST 60U
+#define PRIVATE_PER_S 20U /* to all private addresses together, because they span thousands of groups */
+#define PRIVATE_BURST 120U
+#define GROUPS_MAX 1024U
+#define PROBE_AGAIN GN_MS(300)
+#define RECORD_AFTER GN_MS(100) /* a peer that answers a probe by then needs no other way */
+#define RECORD_AGAIN GN_MS(200) /* doubled each time */
+#define RECORDS_MAX 5U
+#define OFFER_EVERY GN_MS(2100) /* longer than links wait for a path to answer */
+#define FIND_NODE_AFTER GN_SECONDS(1)
+#define DIRECTORY_EVERY GN_SECONDS(1)
+#define LAST_PROBE_WAIT GN_SECONDS(4)
+#define GIVE_UP GN_SECONDS(10)       /* without progress */
+#define GIVE_UP_SLOW GN_SECONDS(35)  /* even with progress */
+#define CIRCUIT_SPARE GN_SECONDS(30) /* a circuit that nothing uses is kept for so long: the direct path may die */
+#define KEEP_ALIVE GN_SECONDS(15)
+#define CALLS_MAX 2U /* relays of one peer that are asked */
+
+/* A circuit that we asked for: as long as its stream to the relay is open. */
+struct call {
+    struct gn_list_node node;
+    struct gn_traversal_find *find;
+    struct gn_traversal_stream *stream;
+    struct gn_relay_reader reader;
+    struct gn_contact relay;
+    struct gn_id peer;
+    struct gn_addr name; /* family NONE: not connected yet */
+    const char *refused; /* why; NULL: it was not */
+    gn_time_us used_at;
+};
+
+struct target {
+    struct gn_addr addr;
+    unsigned probes;
+    gn_time_us next_at;
+    bool answered;
+    bool verified; /* the peer has replied from this address before, so probes are not rate-limited */
+};
+
+struct search {
+    struct gn_list_node node;
+    struct gn_traversal_find *find;
+    struct gn_id peer;
+    uint64_t cookie; /* of the probe to targets[0]; the others follow */
+    struct target targets[TARGETS_MAX];
+    size_t targets_len;
+    gn_time_us began_at;
+    gn_time_us progress_at;  /* when the last step succeeded; slow networks need several seconds for each step */
+    gn_time_us directory_at; /* when the verified addresses are read again */
+    bool node_looked_up;
+    bool has_record;
+    bool direct_only; /* a relay must not be looked for behind a relay */
+    bool any;         /* a probe was answered */
+    unsigned records_asked;
+    gn_time_us record_at; /* of the next question; GN_TIME_NEVER: one runs, or a relay is known */
+    gn_time_us offer_at;  /* of the next circuit that stands already */
+    bool asking;          /* the network, for the record */
+    unsigned calls;
+};
+
+struct gn_traversal_find {
+    const struct gn_traversal_env *env;
+    struct gn_list searches, calls;
+    size_t searches_len, calls_len;
+    struct gn_ratelimit_table probes; /* by group of addresses */
+    struct gn_ratelimit private_probes;
+    uint64_t next_cookie;
+};
+
+static void note_search_step(const struct gn_traversal_find *f, enum gn_traversal_what what, const struct gn_id *peer,
+                             const struct gn_contact *via, const char *why)
+{
+    gn_traversal_trace_tell(f->env->story, gn_traversal_net_now(f->env->net), what, peer, via, why);
+}
+
+/* ---- Circuits ---- */
+
+static struct search *search_of(const struct gn_traversal_find *f, const struct gn_id *peer)
+{
+    GN_LIST_FOR (n, &f->searches) {
+        struct search *s = GN_CONTAINER_OF(n, struct search, node);
+        if (gn_id_eq(&s->peer, peer))
+            return s;
+    }
+    return NULL;
+}
+
+static void note_progress(const struct gn_traversal_find *f, const struct gn_id *peer)
+{
+    struct search *s = search_of(f, peer);
+
+    if (s)
+        s->progress_at = gn_traversal_net_now(f->env->net);
+}
+
+/* False: it cannot be used. */
+static bool on_connected(struct call *c, const struct gn_relay_frame *frame)
+{
+    struct gn_traversal_find *f = c->find;
+    const struct gn_circuit circuit = {
+        .relay = {.id = c->relay.id, .addr = gn_traversal_stream_addr(c->stream)},
+        .token = frame->token,
+        .peer = c->peer,
+        .seen = frame->addr,
+    };
+
+    if (c->name.family != GN_ADDR_NONE) /* the peer has moved */
+        return gn_circuits_seen(f->env->circuits, &c->relay.id, frame->token, &frame->addr);
+    if (gn_circuits_add(f->env->circuits, &c->name, &circuit))
+        return false;
+    c->used_at = gn_traversal_net_now(f->env->net);
+    note_progress(f, &c->peer);
+    gn_traversal_stream_keep_alive(c->stream, KEEP_ALIVE);
+    GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.circuit", GN_F_ID("peer", &c->peer), GN_F_ID("relay", &c->relay.id));
+    note_search_step(f, GN_TRAVERSAL_RELAY_READY, &c->peer,
+                     &(struct gn_contact){.id = c->relay.id, .addr = frame->addr}, NULL);
+    gn_traversal_net_way(f->env->net, &c->peer, &c->name);
+    return true;
+}
+
+static void on_call_data(void *user, struct gn_slice data, bool fin)
+{
+    struct call *c = user;
+    struct gn_relay_frame frame;
+    enum gn_err err = GN_OK;
+
+    while ((err = gn_relay_frame_read(&c->reader, &frame, &data)) == GN_OK)
+        if (frame.type != GN_RELAY_CONNECTED || !on_connected(c, &frame))
+            break;
+    if (err == GN_OK && frame.type == GN_RELAY_REFUSED) {
+        c->refused = gn_relay_reason_text(frame.reason);
+        GN_LOG(c->find->env->log, GN_LOG_DEBUG, "reach.circuit.refused", GN_F_ID("peer", &c->peer),
+               GN_F_ID("relay", &c->relay.id), GN_F_STR("reason", c->refused));
+    }
+    if (fin || err != GN_E_NOT_FOUND)
+        gn_traversal_stream_abort(c->stream, GN_LINK_DONE);
+}
+
+static void on_call_closed(void *user, enum gn_err err)
+{
+    struct call *c = user;
+    struct gn_traversal_find *f = c->find;
+    struct search *s = search_of(f, &c->peer);
+
+    if (c->name.family == GN_ADDR_NONE)
+        note_search_step(f, GN_TRAVERSAL_RELAY_FAILED, &c->peer, &c->relay, c->refused ? c->refused : gn_err_text(err));
+    if (s && s->calls > 0)
+        s->calls--;
+    if (s && s->calls == 0 && !s->asking) /* the record may have been stale */
+        s->record_at = gn_time_add(gn_traversal_net_now(f->env->net), RECORD_AGAIN << s->records_asked);
+    gn_circuits_remove(f->env->circuits, &c->name);
+    gn_list_remove(&c->node);
+    f->calls_len--;
+    gn_alloc_free(f->env->alloc, c);
+}
+
+static const struct gn_link_stream_ops call_ops = {.data = on_call_data, .closed = on_call_closed};
+
+static void call_relay(struct search *s, const struct gn_contact *relay)
+{
+    struct gn_traversal_find *f = s->find;
+    uint8_t bytes[GN_RELAY_FRAME_MAX];
+
+    if (s->calls >= CALLS_MAX || gn_id_eq(&relay->id, &f->env->self) || gn_id_eq(&relay->id, &s->peer))
+        return;
+    struct call *c = gn_alloc_zeroed(f->env->alloc, 1, sizeof *c);
+
+    if (!c)
+        return;
+    c->find = f;
+    c->relay = *relay;
+    c->peer = s->peer;
+    const size_t len = gn_relay_frame_write(bytes, &(struct gn_relay_frame){.type = GN_RELAY_CONNECT, .id = s->peer});
+    enum gn_err err = gn_traversal_net_open(f->env->net, &c->stream, relay, GN_LINK_RELAY, &call_ops, c);
+
+    if (err) {
+        gn_alloc_free(f->env->alloc, c);
+        return;
+    }
+    gn_list_push_back(&f->calls, &c->node);
+    f->calls_len++;
+    s->calls++;
+    note_search_step(f, GN_TRAVERSAL_RELAY_ASKED, &s->peer, relay, NULL);
+    if (gn_traversal_stream_write(c->stream, gn_slice_of(bytes, len), false))
+        gn_traversal_stream_abort(c->stream, GN_LINK_DONE);
+}
+
+/* ---- The record ---- */
+
+/* The last slots are reserved for verified addresses, so that hints cannot crowd them out. */
+static void add_target(struct search *s, const struct gn_addr *addr, bool verified)
+{
+    for (size_t i = 0; i < s->targets_len; i++)
+        if (gn_addr_eq(&s->targets[i].addr, addr)) {
+            s->targets[i].verified = s->targets[i].verified || verified;
+            return;
+        }
+    if (gn_addr_is_usable(addr) && s->targets_len < TARGETS_MAX - (verified ? 0 : GN_LINKS_VERIFIED_MAX))
+        s->targets[s->targets_len++] = (struct target){.addr = *addr, .verified = verified};
+}
+
+static void add_verified_targets(struct search *s, gn_time_us now)
+{
+    struct gn_addr addrs[GN_LINKS_VERIFIED_MAX];
+    const size_t len = gn_traversal_net_verified(s->find->env->net, addrs, &s->peer);
+
+    for (size_t i = 0; i < len; i++)
+        add_target(s, &addrs[i], true);
+    s->directory_at = gn_time_add(now, DIRECTORY_EVERY);
+}
+
+void gn_traversal_find_record(struct gn_traversal_find *f, const struct gn_id *peer, struct gn_slice bytes)
+{
+    struct search *s = search_of(f, peer);
+    struct gn_nat_candidates ways;
+
+    if (!s || gn_nat_candidates_decode(&ways, bytes))
+        return;
+    GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.record", GN_F_ID("peer", peer), GN_F_U64("addresses", ways.addrs_len),
+           GN_F_U64("relays", ways.relays_len));
+    note_search_step(f, GN_TRAVERSAL_RECORD_FOUND, peer, NULL, NULL);
+    if (!s->has_record)
+        note_progress(f, peer);
+    s->has_record = true;
+    for (size_t i = 0; i < ways.addrs_len; i++)
+        add_target(s, &ways.addrs[i], false);
+    for (size_t i = 0; i < ways.relays_len && !s->direct_only; i++)
+        call_relay(s, &ways.relays[i]);
+}
+
+void gn_traversal_find_record_over(struct gn_traversal_find *f, const struct gn_id *peer)
+{
+    struct search *s = search_of(f, peer);
+
+    if (!s || !s->asking) /* it may have ended meanwhile */
+        return;
+    s->asking = false;
+    if (s->calls > 0)
+        return;
+    /* it may have begun just now, and publish its relays in a moment */
+    note_search_step(f, GN_TRAVERSAL_RECORD_NONE, peer, NULL, NULL);
+    s->record_at = gn_time_add(gn_traversal_net_now(f->env->net), RECORD_AGAIN << s->records_asked);
+}
+
+static void ask_record(struct search *s)
+{
+    const struct gn_traversal_env *env = s->find->env;
+
+    s->records_asked++;
+    s->record_at = GN_TIME_NEVER;
+    note_search_step(s->find, GN_TRAVERSAL_RECORD_ASKED, &s->peer, NULL, NULL);
+    s->asking = gn_traversal_net_lookup(env->net, &s->peer);
+    if (!s->asking)
+        s->records_asked = RECORDS_MAX;
+}
+
+/* ---- Searches ---- */
+
+/* The path in use has died: circuits that led to the peer before are still there, one after the other. */
+static void offer_circuit(struct search *s, gn_time_us now)
+{
+    struct gn_traversal_find *f = s->find;
+    struct gn_list_node *n = gn_list_first(&f->calls);
+
+    s->offer_at = gn_time_add(now, OFFER_EVERY);
+    for (size_t i = 0; n && i < f->calls_len; i++, n = gn_list_first(&f->calls)) {
+        const struct call *c = GN_CONTAINER_OF(n, struct call, node);
+        gn_list_move_back(&f->calls, n); /* the next time another one */
+        if (c->name.family != GN_ADDR_NONE && gn_id_eq(&c->peer, &s->peer) &&
+            !gn_traversal_net_uses(f->env->net, &c->name)) {
+            gn_traversal_net_way(f->env->net, &s->peer, &c->name);
+            return;
+        }
+    }
+}
+
+void gn_traversal_find_peer(struct gn_traversal_find *f, const struct gn_contact *peer, enum gn_link_kind kind)
+{
+    struct search *s = search_of(f, &peer->id);
+
+    if (s) {
+        add_target(s, &peer->addr, false);
+        return;
+    }
+    s = f->searches_len < SEARCHES_MAX ? gn_alloc_zeroed(f->env->alloc, 1, sizeof *s) : NULL;
+    if (!s)
+        return; /* the links give up by themselves */
+    s->find = f;
+    s->peer = peer->id;
+    s->cookie = f->next_cookie;
+    f->next_cookie += GN_ARRAY_LEN(s->targets);
+    s->began_at = gn_traversal_net_now(f->env->net);
+    s->progress_at = s->began_at;
+    s->direct_only = kind == GN_LINK_RELAY;
+    add_target(s, &peer->addr, false);
+    const gn_time_us record_after = s->direct_only ? FIND_NODE_AFTER : RECORD_AFTER; /* relays rarely move */
+
+    s->record_at = gn_time_add(s->began_at, s->targets_len > 0 ? record_after : 0);
+    GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.search", GN_F_ID("peer", &peer->id), GN_F_ADDR("addr", &peer->addr));
+    gn_list_push_back(&f->searches, &s->node);
+    f->searches_len++;
+}
+
+bool gn_traversal_find_answered(struct gn_traversal_find *f, uint64_t cookie, const struct gn_contact *from)
+{
+    GN_LIST_FOR (n, &f->searches) {
+        struct search *s = GN_CONTAINER_OF(n, struct search, node);
+        const uint64_t at = cookie - s->cookie;
+        if (at >= s->targets_len || !gn_id_eq(&s->peer, &from->id))
+            continue;
+        if (!s->any)
+            note_progress(f, &s->peer);
+        s->any = true;
+        if (!s->targets[at].answered) {
+            note_search_step(f, GN_TRAVERSAL_ANSWERED, &s->peer, from, NULL);
+            gn_traversal_net_way(f->env->net, &s->peer, &from->addr);
+        }
+        s->targets[at].answered = true;
+        return true;
+    }
+    return false;
+}
+
+/* Notes for the story what became of it. */
+static void note_search_end(const struct search *s)
+{
+    const struct gn_traversal_find *f = s->find;
+    struct gn_traversal_link link;
+
+    for (size_t i = 0; i < s->targets_len; i++)
+        if (!s->targets[i].answered && s->targets[i].probes > 0)
+            note_search_step(f, GN_TRAVERSAL_SILENT, &s->peer,
+                             &(struct gn_contact){.id = s->peer, .addr = s->targets[i].addr}, NULL);
+    if (!gn_traversal_net_link(f->env->net, &link, &s->peer) || link.since < s->began_at)
+        return;
+    gn_traversal_trace_took(f->env->story, GN_TRAVERSAL_FIRST_BYTE, link.since - s->began_at);
+    if (!gn_addr_is_relayed(&link.addr))
+        gn_traversal_trace_took(f->env->story, GN_TRAVERSAL_DIRECT, 0);
+}
+
+static void end_peer_search(struct search *s)
+{
+    struct gn_traversal_find *f = s->find;
+    const struct gn_id peer = s->peer;
+    const bool connected = gn_traversal_net_hears(f->env->net, &peer);
+
+    note_search_end(s);
+    GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.search.over", GN_F_ID("peer", &peer), GN_F_BOOL("connected", connected),
+           GN_F_U64("took_us", gn_time_sub(gn_traversal_net_now(f->env->net), s->began_at)));
+    gn_list_remove(&s->node);
+    f->searches_len--;
+    gn_alloc_free(f->env->alloc, s);
+    gn_traversal_net_ways_over(f->env->net, &peer);
+}
+
+/* A record or link may name any address, including hosts in this node's LAN. The limits keep its author from using this
+ * node to flood or scan them. */
+static bool may_probe(struct gn_traversal_find *f, const struct gn_addr *addr, gn_time_us now)
+{
+    const bool is_private = gn_addr_is_private(addr);
+
+    if (is_private && gn_ratelimit_level(&f->private_probes, now) == 0)
+        return false;
+    return gn_ratelimit_table_take(&f->probes, gn_addr_group(addr), 1, now) &&
+           (!is_private || gn_ratelimit_take(&f->private_probes, 1, now));
+}
+
+/* Some routers track an unsolicited packet for 30 s, and meanwhile give the peer another port towards its sender. A
+ * probe from the node's own port would therefore defeat the hole punch that follows. The last probe uses that port only
+ * if no relay leads to the peer, because a firewall may admit no other. */
+static bool needs_second_port(const struct search *s, const struct target *t)
+{
+    return !t->verified && !s->direct_only && !gn_addr_is_private(&t->addr) &&
+           (t->probes + 1U < PROBES_MAX || s->calls > 0);
+}
+
+static gn_time_us probe_search_targets(struct search *s, gn_time_us now)
+{
+    gn_time_us next = GN_TIME_NEVER;
+
+    for (size_t i = 0; i < s->targets_len; i++) {
+        struct target *t = &s->targets[i];
+        const struct gn_contact to = {.id = s->peer, .addr = t->addr};
+        if (t->answered || t->probes == PROBES_MAX)
+            continue;
+        if (t->next_at <= now && !t->verified && !may_probe(s->find, &t->addr, now))
+            t->next_at = gn_time_add(now, PROBE_AGAIN);
+        if (t->next_at <= now) {
+            if (t->probes == 0)
+                note_search_step(s->find, GN_TRAVERSAL_ASKED, &s->peer, &to, NULL);
+            gn_traversal_net_probe(s->find->env->net, s->cookie + i, &to, needs_second_port(s, t));
+            t->next_at = gn_time_add(now, t->probes + 1U < PROBES_MAX ? PROBE_AGAIN << t->probes : LAST_PROBE_WAIT);
+            t->probes++;
+        }
+        next = gn_time_min(next, t->next_at);
+    }
+    return next;
+}
+
+static bool is_calling_relay(const struct search *s)
+{
+    GN_LIST_FOR (n, &s->find->calls) {
+        const struct call *c = GN_CONTAINER_OF(n, struct call, node);
+        if (c->name.family == GN_ADDR_NONE && gn_id_eq(&c->peer, &s->peer))
+            return true;
+    }
+    return false;
+}
+
+static bool search_is_over(const struct search *s, gn_time_us now)
+{
+    /* Connecting to a relay takes four round trips, and nothing is reported in between. */
+    const gn_time_us patience = is_calling_relay(s) ? 2U * GIVE_UP : GIVE_UP;
+    bool waits = s->records_asked < RECORDS_MAX || s->asking || s->calls > 0;
+
+    for (size_t i = 0; i < s->targets_len; i++)
+        waits = waits || (!s->targets[i].answered && now < s->targets[i].next_at);
+    return !waits || gn_time_sub(now, s->progress_at) > patience || gn_time_sub(now, s->began_at) > GIVE_UP_SLOW ||
+           gn_traversal_net_hears(s->find->env->net, &s->peer);
+}
+
+static gn_time_us tick_search(struct search *s, gn_time_us now)
+{
+    if (now >= s->directory_at)
+        add_verified_targets(s, now);
+    gn_time_us next = probe_search_targets(s, now);
+
+    if (!s->node_looked_up && !s->any && s->calls == 0 &&
+        (s->targets_len == 0 || gn_time_sub(now, s->began_at) >= FIND_NODE_AFTER)) {
+        s->node_looked_up = true;
+        gn_traversal_net_find_node(s->find->env->net, &s->peer);
+    }
+    if (now >= s->offer_at)
+        offer_circuit(s, now);
+    if (!s->any && s->records_asked < RECORDS_MAX) {
+        if (s->record_at <= now)
+            ask_record(s);
+        next = gn_time_min(next, s->record_at);
+    }
+    if (search_is_over(s, now)) {
+        end_peer_search(s);
+        return GN_TIME_NEVER;
+    }
+    return gn_time_min(next, gn_time_add(now, GN_MS(200)));
+}
+
+/* A circuit ends when nothing has used it for a while. */
+static gn_time_us tick_calls(struct gn_traversal_find *f, gn_time_us now)
+{
+    GN_LIST_FOR_SAFE (n, after, &f->calls) {
+        struct call *c = GN_CONTAINER_OF(n, struct call, node);
+        if (c->name.family == GN_ADDR_NONE || gn_traversal_net_uses(f->env->net, &c->name))
+            c->used_at = now;
+        else if (gn_time_sub(now, c->used_at) > CIRCUIT_SPARE)
+            gn_traversal_stream_abort(c->stream, GN_LINK_DONE);
+    }
+    return gn_list_is_empty(&f->calls) ? GN_TIME_NEVER : gn_time_add(now, GN_SECONDS(1));
+}
+
+gn_time_us gn_traversal_find_tick(struct gn_traversal_find *f)
+{
+    const gn_time_us now = gn_traversal_net_now(f->env->net);
+    gn_time_us next = tick_calls(f, now);
+
+    GN_LIST_FOR_SAFE (n, after, &f->searches)
+        next = gn_time_min(next, tick_search(GN_CONTAINER_OF(n, struct search, node), now));
+    return next;
+}
+
+enum gn_err gn_traversal_find_new(struct gn_traversal_find **out, const struct gn_traversal_env *env)
+{
+    struct gn_traversal_find *f = gn_alloc_zeroed(env->alloc, 1, sizeof *f);
+
+    *out = f;
+    if (!f)
+        return GN_E_NO_MEMORY;
+    f->env = env;
+    gn_ratelimit_table_init(&f->probes, env->alloc, PROBES_PER_S, PROBES_BURST, GROUPS_MAX);
+    gn_ratelimit_init(&f->private_probes, PRIVATE_PER_S, PRIVATE_BURST, gn_traversal_net_now(env->net));
+    gn_list_init(&f->searches);
+    gn_list_init(&f->calls);
+    gn_rng_bytes(env->rng, (uint8_t *)&f->next_cookie, sizeof f->next_cookie);
+    return GN_OK;
+}
+
+void gn_traversal_find_free(struct gn_traversal_find *f)
+{
+    if (!f)
+        return;
+    for (struct gn_list_node *n; (n = gn_list_pop_front(&f->searches));)
+        gn_alloc_free(f->env->alloc, GN_CONTAINER_OF(n, struct search, node));
+    GN_CHECK(gn_list_is_empty(&f->calls)); /* the links have closed them */
+    gn_ratelimit_table_fini(&f->probes);
+    gn_alloc_free(f->env->alloc, f);
+}

@@ -1,0 +1,402 @@
+/* transport/traversal/engine.c - joins the parts: packets to the part they are for, the record, the clock. */
+#include "transport/traversal/engine.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "transport/traversal/dial.h"
+#include "transport/traversal/hole_punch.h"
+#include "transport/traversal/io.h"
+#include "transport/traversal/relay_client.h"
+#include "transport/traversal/relay_server.h"
+
+#define TICK GN_SECONDS(1)
+#define TICK_YOUNG GN_MS(100) /* until a node relays for us: others may want us at once */
+#define YOUNG GN_SECONDS(10)
+#define CIRCUIT_RATE ((uint64_t)256 * 1024) /* for strangers, after CIRCUIT_BURST */
+#define CIRCUIT_BURST ((uint64_t)4 * 1024 * 1024)
+#define PUBLISH_SOON GN_MS(50) /* a second relay may follow the first at once */
+#define PUBLISH_EVERY GN_SECONDS(3600)
+#define PUBLISH_FAILED GN_SECONDS(10)
+#define BEGINNING_MAX 256U /* of a record */
+
+struct gn_traversal_engine {
+    struct gn_traversal_env env;
+    struct gn_circuits circuits;
+    struct gn_rng rng;
+    enum gn_traversal_relay relay;
+    struct gn_traversal_serve *serve;
+    struct gn_traversal_home *home;
+    struct gn_traversal_find *find;
+    struct gn_traversal_direct *direct;
+    uint64_t bytes_in, bytes_out; /* of our own, through relays */
+    gn_time_us born, ticked_at;
+    gn_time_us publish_at; /* GN_TIME_NEVER: nothing is to be told */
+    bool publishing;
+};
+
+/* ---- The record that says how we are reached ---- */
+
+static void publish_own_ways(struct gn_traversal_engine *e, gn_time_us now)
+{
+    const struct gn_traversal_env *env = &e->env;
+    struct gn_addr addrs[GN_NAT_CANDIDATES_ADDRS_MAX];
+    uint8_t value[GN_NAT_CANDIDATES_BYTES_MAX];
+    struct gn_nat_candidates ways = {.addrs_len = 0};
+    const size_t len = gn_traversal_net_addrs(env->net, addrs);
+
+    e->publish_at = GN_TIME_NEVER;
+    ways.relays_len = gn_traversal_home_relays(e->home, ways.relays);
+    if (ways.relays_len == 0)
+        return; /* what was told last ends by itself */
+    for (size_t i = 0; i < len; i++)
+        if (!gn_addr_is_private(&addrs[i]))
+            ways.addrs[ways.addrs_len++] = addrs[i];
+    e->publishing = gn_traversal_net_publish(env->net, gn_slice_of(value, gn_nat_candidates_encode(value, &ways)));
+    if (!e->publishing)
+        e->publish_at = gn_time_add(now, PUBLISH_FAILED);
+}
+
+void gn_traversal_engine_published(struct gn_traversal_engine *e, enum gn_err err)
+{
+    gn_traversal_net_hear(e->env.net,
+                          &(struct gn_traversal_heard){.what = GN_TRAVERSAL_IN_PUBLISHED, .number = (uint64_t)err});
+    e->publishing = false;
+    if (e->publish_at == GN_TIME_NEVER) /* else another set is to be told already */
+        e->publish_at = gn_time_add(gn_traversal_net_now(e->env.net), err ? PUBLISH_FAILED : PUBLISH_EVERY);
+}
+
+static void on_relays_changed(void *owner)
+{
+    struct gn_traversal_engine *e = owner;
+
+    e->publish_at = gn_time_add(gn_traversal_net_now(e->env.net), PUBLISH_SOON);
+    gn_traversal_net_wake(e->env.net);
+}
+
+/* ---- Time ---- */
+
+static gn_time_us tick_interval(const struct gn_traversal_engine *e, gn_time_us now)
+{
+    struct gn_contact relays[GN_NAT_CANDIDATES_RELAYS_MAX];
+
+    return gn_time_sub(now, e->born) < YOUNG && gn_traversal_home_relays(e->home, relays) == 0 ? TICK_YOUNG : TICK;
+}
+
+gn_time_us gn_traversal_engine_tick(struct gn_traversal_engine *e)
+{
+    gn_traversal_net_hear(e->env.net, &(struct gn_traversal_heard){.what = GN_TRAVERSAL_IN_TICK});
+    const gn_time_us now = gn_traversal_net_now(e->env.net);
+
+    if (gn_time_sub(now, e->ticked_at) >= tick_interval(e, now)) {
+        e->ticked_at = now;
+        gn_traversal_home_tick(e->home,
+                               !gn_traversal_net_is_dialled(e->env.net) || gn_traversal_net_needs_relay(e->env.net));
+        gn_traversal_serve_tick(e->serve);
+        if (gn_traversal_net_retry(e->env.net))
+            gn_traversal_home_show(e->home);
+    }
+    if (e->publish_at <= now && !e->publishing)
+        publish_own_ways(e, now);
+    gn_time_us next = gn_time_min(gn_traversal_find_tick(e->find), gn_time_add(e->ticked_at, tick_interval(e, now)));
+    next = gn_time_min(next, gn_traversal_direct_tick(e->direct));
+    return e->publishing ? next : gn_time_min(next, e->publish_at);
+}
+
+/* ---- What the node and the links bring ---- */
+
+bool gn_traversal_engine_packet(struct gn_traversal_engine *e, enum gn_demux_kind kind,
+                                const struct gn_udp_packet *packet)
+{
+    const struct gn_traversal_heard heard = {.what = GN_TRAVERSAL_IN_PACKET,
+                                             .number = kind,
+                                             .peer.addr = packet->remote,
+                                             .bytes = gn_slice_of(packet->data, packet->len)};
+    struct gn_udp_packet inner;
+
+    gn_traversal_net_hear(e->env.net, &heard);
+    if (kind == GN_DEMUX_PROBE)
+        return gn_traversal_direct_packet(e->direct, packet);
+    if (kind != GN_DEMUX_RELAYED)
+        return false;
+    if (!gn_circuits_unwrap(&e->circuits, &inner, packet))
+        return gn_traversal_serve_packet(e->serve, packet);
+    if (gn_demux_classify(NULL, inner.data, inner.len) != GN_DEMUX_QUIC)
+        return false;
+    e->bytes_in += inner.len;
+    gn_traversal_net_deliver(e->env.net, &inner);
+    return true;
+}
+
+bool gn_traversal_engine_train(struct gn_traversal_engine *e, struct gn_udp_train *train, uint8_t *buf)
+{
+    e->bytes_out += train->len;
+    return gn_circuits_wrap(&e->circuits, train, buf);
+}
+
+bool gn_traversal_engine_answered(struct gn_traversal_engine *e, uint64_t cookie, const struct gn_contact *from)
+{
+    gn_traversal_net_hear(
+        e->env.net, &(struct gn_traversal_heard){.what = GN_TRAVERSAL_IN_ANSWERED, .number = cookie, .peer = *from});
+    return gn_traversal_find_answered(e->find, cookie, from);
+}
+
+void gn_traversal_engine_record(struct gn_traversal_engine *e, const struct gn_id *peer, struct gn_slice ways)
+{
+    gn_traversal_net_hear(
+        e->env.net, &(struct gn_traversal_heard){.what = GN_TRAVERSAL_IN_RECORD, .peer.id = *peer, .bytes = ways});
+    gn_traversal_find_record(e->find, peer, ways);
+}
+
+void gn_traversal_engine_record_over(struct gn_traversal_engine *e, const struct gn_id *peer)
+{
+    gn_traversal_net_hear(e->env.net,
+                          &(struct gn_traversal_heard){.what = GN_TRAVERSAL_IN_RECORD_OVER, .peer.id = *peer});
+    gn_traversal_find_record_over(e->find, peer);
+}
+
+void gn_traversal_engine_hint(struct gn_traversal_engine *e, const struct gn_contact *peer)
+{
+    gn_traversal_net_hear(e->env.net, &(struct gn_traversal_heard){.what = GN_TRAVERSAL_IN_HINT, .peer = *peer});
+    gn_traversal_find_peer(e->find, peer, GN_LINK_FILE);
+    gn_traversal_net_wake(e->env.net);
+}
+
+static void on_wanted(void *owner, const struct gn_contact *peer, enum gn_link_kind kind)
+{
+    struct gn_traversal_engine *e = owner;
+
+    if (kind != GN_LINK_PUNCH) /* else a circuit is in use: gn_traversal_direct_tick sees it */
+        gn_traversal_find_peer(e->find, peer, kind);
+    gn_traversal_net_wake(e->env.net);
+}
+
+static bool is_willing(void *owner)
+{
+    const struct gn_traversal_engine *e = owner;
+
+    return e->relay == GN_TRAVERSAL_RELAY_ON ||
+           (e->relay == GN_TRAVERSAL_RELAY_AUTO && gn_traversal_net_is_dialled(e->env.net));
+}
+
+static size_t addrs_seen_by_relays(void *owner, struct gn_addr out[GN_NAT_CANDIDATES_SEEN_MAX])
+{
+    const struct gn_traversal_engine *e = owner;
+
+    return gn_traversal_home_seen(e->home, out);
+}
+
+/* ---- Looking in ---- */
+
+void gn_traversal_engine_status(const struct gn_traversal_engine *e, struct gn_traversal_status *out)
+{
+    const struct gn_relay *book = gn_traversal_serve_book(e->serve);
+
+    memset(out, 0, sizeof *out);
+    out->direct = gn_traversal_net_peek_dialled(e->env.net);
+    out->relays_len = gn_traversal_home_relays(e->home, out->relays);
+    out->relaying = e->relay == GN_TRAVERSAL_RELAY_ON || (e->relay == GN_TRAVERSAL_RELAY_AUTO && out->direct);
+    out->reservations = gn_relay_reservations(book);
+    out->circuits = gn_relay_circuits(book);
+    out->counters = *gn_relay_counters(book);
+    out->bytes_in = e->bytes_in;
+    out->bytes_out = e->bytes_out;
+}
+
+const struct gn_traversal_trace *gn_traversal_engine_trace(const struct gn_traversal_engine *e)
+{
+    return e->env.story;
+}
+
+struct gn_relay *gn_traversal_engine_book(const struct gn_traversal_engine *e)
+{
+    return gn_traversal_serve_book(e->serve);
+}
+
+const struct gn_circuit *gn_traversal_engine_circuit(const struct gn_traversal_engine *e, const struct gn_addr *name)
+{
+    return gn_circuits_get(&e->circuits, name);
+}
+
+/* ---- Life ---- */
+
+/* What is repeated comes as it came then. */
+static void take_reach_input(void *owner, const struct gn_traversal_heard *in)
+{
+    struct gn_traversal_engine *e = owner;
+    const struct gn_udp_packet packet = {.remote = in->peer.addr, .data = in->bytes.data, .len = in->bytes.len};
+
+    switch (in->what) {
+    case GN_TRAVERSAL_IN_TICK:
+        (void)gn_traversal_engine_tick(e);
+        return;
+    case GN_TRAVERSAL_IN_PACKET:
+        if (gn_demux_classify(NULL, packet.data, packet.len) == (enum gn_demux_kind)in->number) /* else: damaged */
+            (void)gn_traversal_engine_packet(e, (enum gn_demux_kind)in->number, &packet);
+        return;
+    case GN_TRAVERSAL_IN_ANSWERED:
+        (void)gn_traversal_engine_answered(e, in->number, &in->peer);
+        return;
+    case GN_TRAVERSAL_IN_RECORD:
+        gn_traversal_engine_record(e, &in->peer.id, in->bytes);
+        return;
+    case GN_TRAVERSAL_IN_RECORD_OVER:
+        gn_traversal_engine_record_over(e, &in->peer.id);
+        return;
+    case GN_TRAVERSAL_IN_PUBLISHED:
+        gn_traversal_engine_published(e, (enum gn_err)in->number);
+        return;
+    case GN_TRAVERSAL_IN_HINT:
+        gn_traversal_engine_hint(e, &in->peer);
+        return;
+    case GN_TRAVERSAL_INPUTS:
+        return;
+    }
+}
+
+static enum gn_err make_parts(struct gn_traversal_engine *e, const struct gn_traversal_engine_config *c)
+{
+    const struct gn_traversal_serve_config serve = {.env = &e->env,
+                                                    .relay = {.circuit_rate = c->own_network ? 0 : CIRCUIT_RATE,
+                                                              .circuit_burst = CIRCUIT_BURST,
+                                                              .rate = c->relay_rate,
+                                                              .month = c->relay_month},
+                                                    .willing = is_willing,
+                                                    .owner = e};
+    const struct gn_traversal_home_config home = {.env = &e->env, .changed = on_relays_changed, .owner = e};
+    const struct gn_traversal_direct_config direct = {.env = &e->env, .seen = addrs_seen_by_relays, .owner = e};
+    enum gn_err err = gn_traversal_trace_new(&e->env.story, c->alloc);
+
+    if (!err)
+        err = gn_traversal_serve_new(&e->serve, &serve);
+    if (!err)
+        err = gn_traversal_home_new(&e->home, &home);
+    if (!err)
+        err = gn_traversal_find_new(&e->find, &e->env);
+    if (!err)
+        err = gn_traversal_direct_new(&e->direct, &direct);
+    return err;
+}
+
+struct beginning {
+    struct gn_traversal_engine_config config;
+    gn_time_us now;
+    bool searches;
+};
+
+static void codec_beginning(struct gn_codec *x, struct beginning *b)
+{
+    struct gn_traversal_engine_config *c = &b->config;
+
+    gn_codec_raw(x, c->self.b, sizeof c->self.b);
+    gn_codec_raw(x, c->rng_seed, sizeof c->rng_seed);
+    c->relay = (enum gn_traversal_relay)gn_codec_up_to(x, c->relay, GN_TRAVERSAL_RELAY_OFF);
+    c->relay_rate = gn_codec_num(x, c->relay_rate);
+    c->relay_month = gn_codec_num(x, c->relay_month);
+    c->own_network = gn_codec_flag(x, c->own_network);
+    b->now = gn_codec_num(x, b->now);
+    b->searches = gn_codec_flag(x, b->searches);
+}
+
+static void write_beginning(const struct beginning *b)
+{
+    uint8_t bytes[BEGINNING_MAX];
+    struct beginning copy = *b; /* it is not changed, but goes through the same function */
+    struct gn_writer w;
+
+    gn_writer_init(&w, bytes, sizeof bytes);
+    codec_beginning(&(struct gn_codec){.w = &w}, &copy);
+    b->config.sink.put(b->config.sink.owner, gn_slice_of(bytes, w.len));
+    sodium_memzero(bytes, sizeof bytes);
+    sodium_memzero(&copy, sizeof copy);
+}
+
+static enum gn_err make_engine(struct gn_traversal_engine **out, const struct beginning *b, struct gn_slice record)
+{
+    const struct gn_traversal_engine_config *c = &b->config;
+    struct gn_traversal_engine *e = gn_alloc_zeroed(c->alloc, 1, sizeof *e);
+    const struct gn_traversal_net_config net = {.alloc = c->alloc,
+                                                .links = c->links,
+                                                .calls = c->calls,
+                                                .ctx = c->ctx,
+                                                .now = b->now,
+                                                .sink = c->sink,
+                                                .record = record,
+                                                .searches = b->searches,
+                                                .wanted = on_wanted,
+                                                .take = take_reach_input,
+                                                .owner = e};
+    uint8_t hash_key[16];
+
+    *out = NULL;
+    if (!e)
+        return GN_E_NO_MEMORY;
+    gn_rng_init(&e->rng, c->rng_seed);
+    gn_rng_bytes(&e->rng, hash_key, sizeof hash_key);
+    gn_circuits_init(&e->circuits, c->alloc, hash_key);
+    e->relay = c->relay;
+    e->publish_at = GN_TIME_NEVER;
+    e->born = b->now;
+    e->env = (struct gn_traversal_env){
+        .alloc = c->alloc, .log = c->log, .circuits = &e->circuits, .rng = &e->rng, .self = c->self};
+    enum gn_err err = gn_traversal_net_new(&e->env.net, &net);
+
+    if (!err)
+        err = make_parts(e, c);
+    if (err) {
+        gn_traversal_engine_free(e);
+        return err;
+    }
+    *out = e;
+    return GN_OK;
+}
+
+enum gn_err gn_traversal_engine_new(struct gn_traversal_engine **out, const struct gn_traversal_engine_config *config)
+{
+    const struct beginning b = {
+        .config = *config, .now = gn_links_now(config->links), .searches = config->calls->hold != NULL};
+
+    if (config->sink.put)
+        write_beginning(&b);
+    return make_engine(out, &b, gn_slice_of(NULL, 0));
+}
+
+enum gn_err gn_traversal_engine_again(struct gn_traversal_engine **out, const struct gn_alloc *alloc,
+                                      const struct gn_log *log, struct gn_slice record)
+{
+    struct beginning b = {.config = {.alloc = alloc, .log = log}};
+    struct gn_reader r;
+    struct gn_codec x = {.r = &r};
+
+    *out = NULL;
+    gn_reader_init(&r, record);
+    codec_beginning(&x, &b);
+    return x.bad || r.failed ? GN_E_MALFORMED : make_engine(out, &b, gn_reader_take(&r, gn_reader_left(&r)));
+}
+
+enum gn_err gn_traversal_engine_repeat(struct gn_traversal_engine *e)
+{
+    return gn_traversal_net_repeat(e->env.net);
+}
+
+void gn_traversal_engine_stop(struct gn_traversal_engine *e)
+{
+    gn_traversal_net_stop(e->env.net);
+}
+
+void gn_traversal_engine_free(struct gn_traversal_engine *e)
+{
+    if (!e)
+        return;
+    if (e->env.net)
+        gn_traversal_net_close(e->env.net);
+    gn_traversal_direct_free(e->direct);
+    gn_traversal_find_free(e->find);
+    gn_traversal_home_free(e->home);
+    gn_traversal_serve_free(e->serve);
+    gn_traversal_net_free(e->env.net);
+    gn_traversal_trace_free(e->env.story);
+    gn_circuits_fini(&e->circuits);
+    gn_rng_wipe(&e->rng);
+    gn_alloc_free(e->env.alloc, e);
+}

@@ -1,0 +1,506 @@
+/* transport/traversal/hole_punch.c - attempts: the asker writes what it knows of itself, the other side answers, then
+ * both probe. */
+#include "transport/traversal/hole_punch.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "base/list.h"
+#include "transport/nat/candidates.h"
+#include "transport/nat/punch.h"
+#include "transport/traversal/io.h"
+
+#define ATTEMPTS_MAX 128U
+#define VERSION 1U
+#define ASK_BYTES (1U + GN_PUNCH_SECRET)
+#define MESSAGE_MAX (ASK_BYTES + GN_NAT_CANDIDATES_BYTES_MAX)
+#define SEARCH_EVERY GN_SECONDS(60)
+#define PLAIN_LASTS GN_MS(1500)  /* where a search may follow: what opens without one does so within a second */
+#define HOLD_EVERY GN_SECONDS(3) /* routers keep a port open for 30 s; some packets are lost */
+#define MOVE_AGAIN GN_MS(100)    /* QUIC may have no spare connection id for the new path yet */
+
+#define AGREE_WITHIN GN_SECONDS(12) /* a round trip through a relay can take 5 s */
+
+/* The pauses between attempts. The third outlasts the 30 s for which a router remembers the probes that failed. */
+static const gn_time_us pauses[] = {GN_SECONDS(2), GN_SECONDS(10), GN_SECONDS(35), GN_SECONDS(60)};
+
+enum state { AGREEING, PROBING, RESTING };
+
+struct attempt {
+    struct gn_list_node node;
+    struct gn_traversal_direct *direct;
+    struct gn_id peer;
+    struct gn_addr name; /* of the circuit */
+    struct gn_addr seen; /* where the relay sees the peer */
+    enum state state;
+    bool asker;
+    bool was_direct;                                 /* the connection, since the last try */
+    bool heard;                                      /* a probe of the peer has come */
+    bool search;                                     /* among many ports, if the other side would, too */
+    bool holds;                                      /* those ports open */
+    enum gn_nat_candidates_port own_port, peer_port; /* as both sides have told */
+    bool hurry;                                      /* the next try is such a search */
+    gn_time_us hold_at;
+    gn_time_us opened_at; /* when a path was found */
+    unsigned tries;
+    gn_time_us next_at; /* RESTING: of the next try; else when this one has failed */
+    struct gn_traversal_stream *stream;
+    uint8_t secret[GN_PUNCH_SECRET];
+    uint8_t message[MESSAGE_MAX]; /* of the other side */
+    size_t message_len;
+    struct gn_punch punch;
+};
+
+struct gn_traversal_direct {
+    struct gn_traversal_direct_config config;
+    struct gn_list attempts;
+    size_t attempts_len;
+    struct attempt *searcher; /* one at a time searches among many ports */
+    gn_time_us search_at;     /* not before */
+};
+
+static void end_port_search(const struct attempt *a)
+{
+    if (a->direct->searcher != a)
+        return;
+    a->direct->searcher = NULL;
+    gn_traversal_net_release(a->direct->config.env->net);
+}
+
+static void remove_attempt(struct attempt *a)
+{
+    struct gn_traversal_direct *d = a->direct;
+
+    end_port_search(a);
+    gn_list_remove(&a->node);
+    d->attempts_len--;
+    sodium_memzero(a, sizeof *a);
+    gn_alloc_free(d->config.env->alloc, a);
+}
+
+static struct attempt *find_attempt(const struct gn_traversal_direct *d, const struct gn_id *peer, bool asker)
+{
+    GN_LIST_FOR (n, &d->attempts) {
+        struct attempt *a = GN_CONTAINER_OF(n, struct attempt, node);
+        if (a->asker == asker && gn_id_eq(&a->peer, peer))
+            return a;
+    }
+    return NULL;
+}
+
+static struct attempt *add_path_attempt(struct gn_traversal_direct *d, const struct gn_id *peer,
+                                        const struct gn_addr *name, bool asker)
+{
+    const struct gn_circuit *circuit = gn_circuits_get(d->config.env->circuits, name);
+    struct attempt *a =
+        circuit && d->attempts_len < ATTEMPTS_MAX ? gn_alloc_zeroed(d->config.env->alloc, 1, sizeof *a) : NULL;
+
+    if (!a)
+        return NULL;
+    a->direct = d;
+    a->peer = *peer;
+    a->name = *name;
+    a->seen = circuit->seen;
+    a->asker = asker;
+    a->state = asker ? RESTING : AGREEING;
+    gn_list_push_back(&d->attempts, &a->node);
+    d->attempts_len++;
+    return a;
+}
+
+static void note_attempt_step(const struct attempt *a, enum gn_traversal_what what, const struct gn_addr *addr,
+                              const char *why)
+{
+    const struct gn_contact via = {.id = a->peer, .addr = addr ? *addr : (struct gn_addr){.family = GN_ADDR_NONE}};
+
+    gn_traversal_trace_tell(a->direct->config.env->story, gn_traversal_net_now(a->direct->config.env->net), what,
+                            &a->peer, &via, why);
+}
+
+/* ---- What both tell each other ---- */
+
+/* A search costs thousands of packets: only after a try without one has failed, and not often. */
+static bool may_search(const struct attempt *a)
+{
+    const struct gn_traversal_direct *d = a->direct;
+
+    return gn_traversal_net_searches(d->config.env->net) && !d->searcher &&
+           gn_traversal_net_now(d->config.env->net) >= d->search_at && (!a->asker || a->tries > 0);
+}
+
+static void collect_ways(const struct attempt *a, struct gn_nat_candidates *out)
+{
+    const struct gn_traversal_direct_config *c = &a->direct->config;
+    struct gn_addr addrs[GN_NAT_CANDIDATES_ADDRS_MAX];
+    const size_t len = gn_traversal_net_addrs(c->env->net, addrs);
+
+    memset(out, 0, sizeof *out);
+    for (size_t i = 0; i < len; i++)
+        if (!gn_addr_is_loopback(&addrs[i]))
+            out->addrs[out->addrs_len++] = addrs[i];
+    out->seen_len = c->seen(c->owner, out->seen);
+    out->search = a->search;
+}
+
+static enum gn_err send_ways(const struct attempt *a)
+{
+    uint8_t bytes[MESSAGE_MAX];
+    struct gn_nat_candidates ways;
+    size_t at = 1;
+
+    collect_ways(a, &ways);
+    bytes[0] = VERSION;
+    if (a->asker) {
+        memcpy(bytes + at, a->secret, sizeof a->secret);
+        at += sizeof a->secret;
+    }
+    at += gn_nat_candidates_encode(bytes + at, &ways);
+    return gn_traversal_stream_write(a->stream, gn_slice_of(bytes, at), true);
+}
+
+/* Exactly one side has another port for each peer: it holds many open, the other one tries ports at random. */
+static void begin_search(struct attempt *a, const struct gn_nat_candidates *peer, gn_time_us now)
+{
+    struct gn_traversal_direct *d = a->direct;
+    struct gn_nat_candidates own;
+    int step = 0;
+
+    collect_ways(a, &own);
+    const enum gn_nat_candidates_port ours = gn_nat_candidates_port(&own, &step),
+                                      theirs = gn_nat_candidates_port(peer, &step);
+
+    a->own_port = ours;
+    a->peer_port = theirs;
+    const bool sensible =
+        ours != theirs && ours != GN_NAT_CANDIDATES_PORT_UNKNOWN && theirs != GN_NAT_CANDIDATES_PORT_UNKNOWN;
+
+    a->search = a->search && peer->search && sensible;
+    a->hurry = sensible && a->tries == 0 && gn_traversal_net_searches(d->config.env->net);
+    if (a->hurry)
+        a->next_at = gn_time_add(now, PLAIN_LASTS);
+    if (!a->search)
+        return;
+    GN_LOG(d->config.env->log, GN_LOG_DEBUG, "reach.direct.search", GN_F_ID("peer", &a->peer),
+           GN_F_BOOL("holds", ours == GN_NAT_CANDIDATES_PORT_CHANGES));
+    note_attempt_step(a, GN_TRAVERSAL_SEARCH, NULL, NULL);
+    d->searcher = a;
+    d->search_at = gn_time_add(now, SEARCH_EVERY);
+    a->holds = ours == GN_NAT_CANDIDATES_PORT_CHANGES;
+    a->hold_at = now;
+    if (a->holds)
+        gn_punch_hold(&a->punch, now);
+    else
+        gn_punch_guess(&a->punch, &a->seen, now);
+    a->next_at = gn_time_add(now, GN_PUNCH_SEARCH_LASTS);
+}
+
+/* False: it makes no sense. */
+static bool begin_probing(struct attempt *a)
+{
+    struct gn_traversal_direct *d = a->direct;
+    const gn_time_us now = gn_traversal_net_now(d->config.env->net);
+    const size_t head = a->asker ? 1U : ASK_BYTES; /* the asked one gets the secret, too */
+    struct gn_addr targets[GN_PUNCH_TARGETS_MAX];
+    struct gn_nat_candidates ways;
+
+    if (a->message_len <= head || a->message[0] != VERSION ||
+        gn_nat_candidates_decode(&ways, gn_slice_of(a->message + head, a->message_len - head)))
+        return false;
+    if (!a->asker)
+        memcpy(a->secret, a->message + 1, sizeof a->secret);
+    gn_punch_begin(&a->punch, a->secret, a->asker, d->config.env->rng, now);
+    const struct gn_addr own = gn_traversal_net_observed(d->config.env->net);
+    const size_t targets_len = gn_nat_candidates_targets(targets, GN_PUNCH_TARGETS_MAX, &ways, &a->seen, &own);
+
+    for (size_t i = 0; i < targets_len; i++)
+        gn_punch_add(&a->punch, &targets[i], now);
+    for (size_t i = 0; i < a->punch.targets_len; i++)
+        note_attempt_step(a, GN_TRAVERSAL_PROBED, &a->punch.targets[i].addr, NULL);
+    a->heard = false;
+    a->state = PROBING;
+    a->next_at = gn_time_add(now, GN_PUNCH_LASTS);
+    if (!a->asker)
+        a->search = ways.search && may_search(a);
+    begin_search(a, &ways, now);
+    gn_traversal_net_wake(d->config.env->net);
+    return true;
+}
+
+static void rest_attempt(struct attempt *a)
+{
+    const size_t last = GN_ARRAY_LEN(pauses) - 1;
+
+    end_port_search(a);
+    a->state = RESTING;
+    a->next_at = gn_time_add(gn_traversal_net_now(a->direct->config.env->net),
+                             a->hurry ? MOVE_AGAIN : pauses[a->tries < last ? a->tries : last]);
+    a->tries++;
+}
+
+static void on_data(void *user, struct gn_slice data, bool fin)
+{
+    struct attempt *a = user;
+
+    if (data.len > MESSAGE_MAX - a->message_len) {
+        gn_traversal_stream_abort(a->stream, GN_LINK_BAD_REQUEST);
+        return;
+    }
+    if (data.len > 0)
+        memcpy(a->message + a->message_len, data.data, data.len);
+    a->message_len += data.len;
+    if (!fin)
+        return;
+    if (!begin_probing(a) || (!a->asker && send_ways(a)))
+        gn_traversal_stream_abort(a->stream, GN_LINK_BAD_REQUEST);
+}
+
+static void on_closed(void *user, enum gn_err err)
+{
+    struct attempt *a = user;
+
+    (void)err;
+    a->stream = NULL;
+    if (a->state != AGREEING)
+        return;
+    note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL, "the peer did not agree on a direct path");
+    if (a->asker)
+        rest_attempt(a);
+    else
+        remove_attempt(a);
+}
+
+static const struct gn_link_stream_ops ops = {.data = on_data, .closed = on_closed};
+
+static void *accept_attempt(void *owner, struct gn_traversal_stream *stream, const struct gn_contact *peer,
+                            const struct gn_link_stream_ops **out)
+{
+    struct gn_traversal_direct *d = owner;
+    const struct gn_addr name = gn_traversal_stream_addr(stream);
+    struct attempt *a = find_attempt(d, &peer->id, false);
+
+    if (a && a->stream)
+        return NULL; /* one at a time */
+    if (a)
+        remove_attempt(a);
+    a = add_path_attempt(d, &peer->id, &name, false);
+    if (!a)
+        return NULL; /* not through a relay */
+    a->stream = stream;
+    *out = &ops;
+    return a;
+}
+
+static void propose_attempt(struct attempt *a)
+{
+    struct gn_traversal_direct *d = a->direct;
+    const struct gn_contact peer = {.id = a->peer, .addr = a->name};
+
+    a->message_len = 0;
+    a->search = may_search(a);
+    gn_rng_bytes(d->config.env->rng, a->secret, sizeof a->secret);
+    if (gn_traversal_net_open(d->config.env->net, &a->stream, &peer, GN_LINK_PUNCH, &ops, a)) {
+        rest_attempt(a);
+        return;
+    }
+    a->state = AGREEING;
+    a->next_at = gn_time_add(gn_traversal_net_now(d->config.env->net), AGREE_WITHIN);
+    if (send_ways(a))
+        gn_traversal_stream_abort(a->stream, GN_LINK_DONE);
+}
+
+/* ---- Probes ---- */
+
+static void send_probe(const struct gn_traversal_direct *d, const struct gn_punch_packet *p)
+{
+    const struct gn_traversal_env *env = d->config.env;
+
+    gn_traversal_net_send(env->net, p);
+}
+
+static void move_to_found_path(struct attempt *a, gn_time_us now)
+{
+    gn_traversal_net_way(a->direct->config.env->net, &a->peer, &a->punch.found);
+    a->next_at = gn_time_add(now, MOVE_AGAIN);
+}
+
+static void note_path_open(const struct attempt *a, gn_time_us now)
+{
+    struct gn_traversal_link link;
+
+    note_attempt_step(a, GN_TRAVERSAL_OPEN, &a->punch.found, NULL);
+    if (gn_traversal_net_link(a->direct->config.env->net, &link, &a->peer) && gn_addr_is_relayed(&link.addr))
+        gn_traversal_trace_took(a->direct->config.env->story, GN_TRAVERSAL_DIRECT, gn_time_sub(now, link.path_since));
+}
+
+static void on_open(struct attempt *a, gn_time_us now)
+{
+    GN_LOG(a->direct->config.env->log, GN_LOG_DEBUG, "reach.direct", GN_F_ID("peer", &a->peer),
+           GN_F_ADDR("addr", &a->punch.found), GN_F_U64("took_us", gn_time_sub(now, a->punch.began_at)));
+    note_path_open(a, now);
+    gn_traversal_trace_tried(a->direct->config.env->story, a->own_port, a->peer_port, true);
+    a->opened_at = now;
+    end_port_search(a);
+    if (a->asker)
+        move_to_found_path(a, now);
+}
+
+/* False: it is none of this attempt. */
+static bool take_probe(struct attempt *a, const struct gn_udp_packet *packet, gn_time_us now)
+{
+    const bool found = a->punch.found.family != GN_ADDR_NONE;
+    struct gn_punch_packet answer;
+    const bool probed = gn_punch_receive(&a->punch, &answer, &packet->remote, packet->data, now);
+    const bool opened = !found && a->punch.found.family != GN_ADDR_NONE;
+
+    if (probed) {
+        send_probe(a->direct, &answer);
+        if (!a->heard && !found)
+            note_attempt_step(a, GN_TRAVERSAL_HEARD, &packet->remote, NULL);
+        a->heard = true;
+    }
+    if (opened)
+        on_open(a, now);
+    return probed || opened;
+}
+
+bool gn_traversal_direct_packet(struct gn_traversal_direct *d, const struct gn_udp_packet *packet)
+{
+    GN_LIST_FOR (n, &d->attempts) {
+        struct attempt *a = GN_CONTAINER_OF(n, struct attempt, node);
+        if (a->state != AGREEING && memcmp(gn_punch_name_of(packet->data), a->punch.name, sizeof a->punch.name) == 0)
+            return take_probe(a, packet, gn_traversal_net_now(d->config.env->net));
+    }
+    return false;
+}
+
+/* ---- Time ---- */
+
+static void end_probing(struct attempt *a)
+{
+    if (a->punch.found.family == GN_ADDR_NONE && !a->hurry) { /* else it goes on at once */
+        gn_traversal_trace_tried(a->direct->config.env->story, a->own_port, a->peer_port, false);
+        note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL,
+                          a->heard ? "the peer's packets arrive here, ours not there"
+                                   : "no packet of the peer got through");
+    }
+    rest_attempt(a);
+}
+
+/* A relay reports a peer's new address with a delay, so the report can arrive after probing has begun. */
+static void follow_moved_peer(struct attempt *a, gn_time_us now)
+{
+    const struct gn_circuit *circuit = gn_circuits_get(a->direct->config.env->circuits, &a->name);
+
+    if (!circuit || gn_addr_eq(&circuit->seen, &a->seen))
+        return;
+    a->seen = circuit->seen;
+    gn_punch_add(&a->punch, &a->seen, now);
+    note_attempt_step(a, GN_TRAVERSAL_PROBED, &a->seen, NULL);
+}
+
+static gn_time_us probe_peer(struct attempt *a, gn_time_us now)
+{
+    struct gn_punch_packet packet;
+
+    follow_moved_peer(a, now);
+    while (gn_punch_next(&a->punch, &packet, now))
+        send_probe(a->direct, &packet);
+    if (a->direct->searcher == a && a->holds && now >= a->hold_at) {
+        gn_punch_probe(&a->punch, &packet, &a->seen);
+        gn_traversal_net_hold(a->direct->config.env->net, &packet);
+        a->hold_at = gn_time_add(now, HOLD_EVERY);
+    }
+    if (now >= a->next_at) {
+        if (a->punch.found.family != GN_ADDR_NONE && a->asker && gn_time_sub(now, a->opened_at) < GN_PUNCH_LASTS)
+            move_to_found_path(a, now);
+        else
+            end_probing(a);
+    }
+    return gn_time_min(gn_punch_deadline(&a->punch), a->next_at);
+}
+
+static gn_time_us tick_attempt(struct attempt *a, gn_time_us now)
+{
+    const bool relayed = gn_traversal_net_uses(a->direct->config.env->net, &a->name);
+
+    if (a->state == PROBING)
+        return probe_peer(a, now);
+    if (a->state == AGREEING) {
+        if (now < a->next_at)
+            return a->next_at;
+        if (a->stream)
+            gn_traversal_stream_abort(a->stream, GN_LINK_DONE);
+        return gn_time_add(now, GN_MS(100)); /* the stream's end is reported later, from the loop */
+    }
+    if (a->asker && relayed && a->was_direct) { /* that path has died: what was tried before says nothing any more */
+        a->was_direct = false;
+        a->tries = 0;
+        a->next_at = now;
+    }
+    a->was_direct = a->was_direct || (a->asker && !relayed);
+    if (now < a->next_at)
+        return a->next_at;
+    if (a->asker && relayed) {
+        propose_attempt(a);
+        return a->next_at;
+    }
+    if (!a->stream)
+        remove_attempt(a); /* direct by now, or over */
+    return GN_TIME_NEVER;
+}
+
+/* A connection of ours runs through a circuit: it shall not stay there. */
+static void begin_attempts(struct gn_traversal_direct *d)
+{
+    const struct gn_circuit *circuit = NULL;
+    struct gn_addr name;
+    uint32_t cursor = 0;
+
+    while (gn_circuits_next(d->config.env->circuits, &cursor, &name, &circuit)) {
+        if (circuit->inbound || !gn_traversal_net_connected(d->config.env->net, &circuit->peer) ||
+            !gn_traversal_net_uses(d->config.env->net, &name))
+            continue;
+        struct attempt *a = find_attempt(d, &circuit->peer, true);
+        if (!a)
+            a = add_path_attempt(d, &circuit->peer, &name, true);
+        if (a && a->state == RESTING) { /* it may go through another relay by now */
+            a->name = name;
+            a->seen = circuit->seen;
+        }
+    }
+}
+
+gn_time_us gn_traversal_direct_tick(struct gn_traversal_direct *d)
+{
+    const gn_time_us now = gn_traversal_net_now(d->config.env->net);
+    gn_time_us next = GN_TIME_NEVER;
+
+    begin_attempts(d);
+    GN_LIST_FOR_SAFE (n, after, &d->attempts)
+        next = gn_time_min(next, tick_attempt(GN_CONTAINER_OF(n, struct attempt, node), now));
+    return next;
+}
+
+/* ---- Life ---- */
+
+enum gn_err gn_traversal_direct_new(struct gn_traversal_direct **out, const struct gn_traversal_direct_config *config)
+{
+    struct gn_traversal_direct *d = gn_alloc_zeroed(config->env->alloc, 1, sizeof *d);
+
+    *out = d;
+    if (!d)
+        return GN_E_NO_MEMORY;
+    d->config = *config;
+    gn_list_init(&d->attempts);
+    gn_traversal_net_serve(config->env->net, GN_LINK_PUNCH, accept_attempt, d);
+    return GN_OK;
+}
+
+void gn_traversal_direct_free(struct gn_traversal_direct *d)
+{
+    if (!d)
+        return;
+    for (struct gn_list_node *n; (n = gn_list_first(&d->attempts));)
+        remove_attempt(GN_CONTAINER_OF(n, struct attempt, node));
+    gn_alloc_free(d->config.env->alloc, d);
+}

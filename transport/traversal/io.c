@@ -1,0 +1,729 @@
+/* transport/traversal/io.c - entries of the record, streams, and one small function for each question. */
+#include "transport/traversal/io.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "base/hash.h"
+#include "base/list.h"
+#include "transport/link/link_info.h"
+#include "transport/link/link_paths.h"
+
+#define PACKET_SEEN 64U /* no more is looked at of a packet that is handed on */
+#define PIECE_MAX 4096U /* of a stream, in one entry */
+#define ENTRY_MAX 8192U /* GN_TRAVERSAL_CANDIDATES contacts fit */
+#define BYTES_MAX 65536U
+
+enum entry {
+    /* heard: enum gn_traversal_input, and */
+    WANTED = GN_TRAVERSAL_INPUTS,
+    ACCEPTED,
+    DATA,
+    CLOSED,
+    /* asked */
+    USES,
+    HEARS,
+    CONNECTED,
+    LOOK_AGAIN,
+    LINK,
+    WAY,
+    WAYS_OVER,
+    OPEN,
+    WRITE,
+    ABORT,
+    KEEP_ALIVE,
+    ADDR,
+    PROBE,
+    SEND,
+    FORWARD,
+    DELIVER,
+    RELAYS,
+    ADDRS,
+    OBSERVED,
+    IS_DIALLED,
+    LOOK_UP,
+    PUBLISH,
+    HOLD,
+    RELEASE,
+    VERIFIED,
+    FIND_NODE,
+    NEEDS_RELAY
+};
+
+struct gn_traversal_stream {
+    struct gn_list_node node;
+    struct gn_traversal_net *net;
+    uint64_t number;
+    struct gn_link_stream *link; /* NULL: repeats */
+    const struct gn_link_stream_ops *ops;
+    void *user;
+    struct gn_id peer;
+    bool aborted;
+};
+
+struct served {
+    struct gn_traversal_net *net;
+    enum gn_link_kind kind;
+    gn_traversal_accept_fn accept;
+    void *owner;
+};
+
+struct gn_traversal_net {
+    struct gn_traversal_net_config config;
+    gn_time_us now;
+    struct gn_list streams;
+    uint64_t last_stream;
+    struct served served[GN_LINK_KINDS];
+    struct gn_reader record; /* repeats: what is still to come */
+    enum gn_err err;         /* why it goes on no more */
+    struct gn_writer w;      /* the entry that is being written, in: */
+    uint8_t room[ENTRY_MAX];
+};
+
+/* ---- Entries ---- */
+
+static bool is_recorded(const struct gn_traversal_net *n)
+{
+    return n->config.sink.put != NULL || !n->config.links;
+}
+
+static void fail_replay(struct gn_traversal_net *n, enum gn_err err)
+{
+    n->err = n->err ? n->err : err;
+    (void)gn_reader_take(&n->record, gn_reader_left(&n->record)); /* the answers are zeros from now on */
+}
+
+/* What was asked, in short: 0 where it is not compared. */
+static uint64_t sum_of_question(const struct gn_traversal_net *n, const struct gn_id *peer, const struct gn_addr *addr,
+                                struct gn_slice bytes, uint64_t number)
+{
+    uint8_t all[sizeof *peer + sizeof addr->ip + 4U * sizeof(uint64_t)];
+    struct gn_writer w;
+
+    if (!is_recorded(n))
+        return 0;
+    gn_writer_init(&w, all, sizeof all);
+    gn_writer_u64(&w, number);
+    gn_writer_u64(&w, bytes.len > 0 ? gn_hash_table(bytes.data, bytes.len) : 0);
+    if (peer)
+        gn_writer_bytes(&w, peer->b, sizeof peer->b);
+    if (addr) {
+        gn_writer_bytes(&w, addr->ip, sizeof addr->ip);
+        gn_writer_u64(&w, addr->port);
+        gn_writer_u64(&w, addr->family);
+    }
+    return gn_hash_table(all, w.len);
+}
+
+static struct gn_codec write_entry(struct gn_traversal_net *n, unsigned what)
+{
+    gn_writer_init(&n->w, n->room, sizeof n->room);
+    gn_writer_u8(&n->w, (uint8_t)what);
+    return (struct gn_codec){.w = &n->w};
+}
+
+static void put_entry(struct gn_traversal_net *n)
+{
+    n->config.sink.put(n->config.sink.owner, gn_slice_of(n->room, n->w.len));
+}
+
+/* The answer is next: while something is asked nothing comes but the links' request for a way. */
+static bool find_record_entry(struct gn_traversal_net *n, enum entry what)
+{
+    struct gn_reader *r = &n->record;
+
+    while (!n->err && gn_reader_left(r) > 0 && r->data[r->at] == WANTED)
+        (void)!gn_traversal_net_repeat(n);
+    if (gn_reader_left(r) == 0)
+        fail_replay(n, GN_E_NOT_FOUND);
+    else if (gn_reader_u8(r) != (uint8_t)what)
+        fail_replay(n, GN_E_CHANGED);
+    return n->err == GN_OK;
+}
+
+/* False: nothing is recorded. Else the answer goes through the codec, and close_answer follows. */
+static bool open_answer(struct gn_traversal_net *n, struct gn_codec *x, enum entry what, uint64_t asked)
+{
+    if (!is_recorded(n))
+        return false;
+    if (n->config.sink.put) {
+        *x = write_entry(n, what);
+        (void)gn_codec_num(x, asked);
+        return true;
+    }
+    *x = (struct gn_codec){.r = &n->record};
+    if (find_record_entry(n, what) && gn_codec_num(x, 0) != asked)
+        fail_replay(n, GN_E_CHANGED);
+    return true;
+}
+
+static void close_answer(struct gn_traversal_net *n, const struct gn_codec *x)
+{
+    if (x->w)
+        put_entry(n);
+    else if (!n->err && (x->bad || x->r->failed))
+        fail_replay(n, GN_E_MALFORMED);
+}
+
+static uint64_t code_number(struct gn_traversal_net *n, enum entry what, uint64_t asked, uint64_t live)
+{
+    struct gn_codec x;
+
+    if (open_answer(n, &x, what, asked)) {
+        live = gn_codec_num(&x, live);
+        close_answer(n, &x);
+    }
+    return live;
+}
+
+static struct gn_addr answer_addr(struct gn_traversal_net *n, enum entry what, uint64_t asked, struct gn_addr live)
+{
+    struct gn_codec x;
+
+    if (open_answer(n, &x, what, asked)) {
+        gn_codec_addr(&x, &live);
+        close_answer(n, &x);
+    }
+    return live;
+}
+
+static size_t answer_addrs(struct gn_traversal_net *n, enum entry what, uint64_t asked, struct gn_addr *addrs,
+                           size_t len, size_t cap)
+{
+    struct gn_codec x;
+
+    if (!open_answer(n, &x, what, asked))
+        return len;
+    len = (size_t)gn_codec_up_to(&x, len, cap);
+    for (size_t i = 0; i < len; i++)
+        gn_codec_addr(&x, &addrs[i]);
+    close_answer(n, &x);
+    return len;
+}
+
+static bool net_is_live(const struct gn_traversal_net *n)
+{
+    return n->config.links != NULL;
+}
+
+static struct gn_slice empty_slice(void)
+{
+    return gn_slice_of(NULL, 0);
+}
+
+/* ---- What is heard ---- */
+
+/* The fields of every input. `len` is more than there are bytes where the rest does not matter. */
+static void code_reach_input(struct gn_codec *x, struct gn_traversal_net *n, struct gn_traversal_heard *in, size_t *len)
+{
+    n->now = gn_codec_num(x, n->now);
+    in->number = gn_codec_num(x, in->number);
+    gn_codec_contact(x, &in->peer);
+    *len = (size_t)gn_codec_up_to(x, *len, BYTES_MAX);
+    gn_codec_slice(x, &in->bytes);
+}
+
+static void record_input(struct gn_traversal_net *n, unsigned what, const struct gn_traversal_heard *in)
+{
+    struct gn_traversal_heard copy = *in;
+    size_t len = in->bytes.len;
+
+    if (!net_is_live(n))
+        return;
+    n->now = gn_links_now(n->config.links);
+    if (!n->config.sink.put)
+        return;
+    struct gn_codec x = write_entry(n, what);
+
+    if (what == GN_TRAVERSAL_IN_PACKET && len > PACKET_SEEN)
+        copy.bytes.len = PACKET_SEEN;
+    code_reach_input(&x, n, &copy, &len);
+    put_entry(n);
+}
+
+void gn_traversal_net_hear(struct gn_traversal_net *n, const struct gn_traversal_heard *in)
+{
+    record_input(n, in->what, in);
+}
+
+static void on_wanted(void *owner, const struct gn_contact *peer, enum gn_link_kind kind)
+{
+    struct gn_traversal_net *n = owner;
+
+    record_input(n, WANTED, &(struct gn_traversal_heard){.number = kind, .peer = *peer});
+    n->config.wanted(n->config.owner, peer, kind);
+}
+
+/* ---- Streams ---- */
+
+static struct gn_traversal_stream *add_stream(struct gn_traversal_net *n, struct gn_link_stream *link,
+                                              const struct gn_id *peer)
+{
+    struct gn_traversal_stream *s = gn_alloc_zeroed(n->config.alloc, 1, sizeof *s);
+
+    if (!s)
+        return NULL;
+    s->net = n;
+    s->number = ++n->last_stream;
+    s->link = link;
+    s->peer = *peer;
+    gn_list_push_back(&n->streams, &s->node);
+    return s;
+}
+
+static void remove_stream(struct gn_traversal_stream *s)
+{
+    gn_list_remove(&s->node);
+    gn_alloc_free(s->net->config.alloc, s);
+}
+
+static void take_data(struct gn_traversal_stream *s, struct gn_slice data, bool fin)
+{
+    if (s->ops->data)
+        s->ops->data(s->user, data, fin);
+}
+
+static void on_data(void *user, struct gn_slice data, bool fin)
+{
+    struct gn_traversal_stream *s = user;
+
+    gn_link_consume(s->link, data.len);
+    do {
+        const struct gn_slice piece = gn_slice_of(data.data, data.len < PIECE_MAX ? data.len : PIECE_MAX);
+        data = data.len > piece.len ? gn_slice_of(data.data + piece.len, data.len - piece.len) : empty_slice();
+        record_input(s->net, DATA,
+                     &(struct gn_traversal_heard){.number = s->number << 1U | (fin && data.len == 0), .bytes = piece});
+        take_data(s, piece, fin && data.len == 0);
+    } while (data.len > 0 && !s->aborted);
+}
+
+static void take_closed(struct gn_traversal_stream *s, enum gn_err err)
+{
+    const struct gn_link_stream_ops *ops = s->ops;
+    void *user = s->user;
+
+    remove_stream(s);
+    if (ops->closed)
+        ops->closed(user, err);
+}
+
+static void on_closed(void *user, enum gn_err err)
+{
+    struct gn_traversal_stream *s = user;
+
+    record_input(s->net, CLOSED, &(struct gn_traversal_heard){.number = s->number << 8U | (uint8_t)err});
+    take_closed(s, err);
+}
+
+static const struct gn_link_stream_ops stream_ops = {.data = on_data, .closed = on_closed};
+
+/* NULL: refused. */
+static struct gn_traversal_stream *take_accept(const struct served *served, struct gn_link_stream *link,
+                                               const struct gn_contact *peer)
+{
+    struct gn_traversal_stream *s = served->accept ? add_stream(served->net, link, &peer->id) : NULL;
+
+    if (!s)
+        return NULL;
+    s->user = served->accept(served->owner, s, peer, &s->ops);
+    if (s->user)
+        return s;
+    remove_stream(s);
+    return NULL;
+}
+
+static void *on_accept(void *owner, struct gn_link_stream *link, const struct gn_contact *peer,
+                       const struct gn_link_stream_ops **ops)
+{
+    const struct served *served = owner;
+
+    record_input(served->net, ACCEPTED, &(struct gn_traversal_heard){.number = served->kind, .peer = *peer});
+    *ops = &stream_ops;
+    return take_accept(served, link, peer);
+}
+
+void gn_traversal_net_serve(struct gn_traversal_net *n, enum gn_link_kind kind, gn_traversal_accept_fn accept,
+                            void *owner)
+{
+    n->served[kind] = (struct served){.net = n, .kind = kind, .accept = accept, .owner = owner};
+    if (net_is_live(n))
+        gn_links_serve(n->config.links, kind, on_accept, &n->served[kind]);
+}
+
+enum gn_err gn_traversal_net_open(struct gn_traversal_net *n, struct gn_traversal_stream **out,
+                                  const struct gn_contact *peer, enum gn_link_kind kind,
+                                  const struct gn_link_stream_ops *ops, void *user)
+{
+    struct gn_traversal_stream *s = add_stream(n, NULL, &peer->id);
+
+    *out = NULL;
+    if (!s)
+        return GN_E_NO_MEMORY;
+    s->ops = ops;
+    s->user = user;
+    enum gn_err err = net_is_live(n) ? gn_links_open(n->config.links, &s->link, peer, kind, &stream_ops, s) : GN_OK;
+
+    err = (enum gn_err)code_number(n, OPEN, sum_of_question(n, &peer->id, &peer->addr, empty_slice(), kind),
+                                   (uint64_t)err);
+    if (err)
+        remove_stream(s);
+    else
+        *out = s;
+    return err;
+}
+
+enum gn_err gn_traversal_stream_write(struct gn_traversal_stream *s, struct gn_slice data, bool fin)
+{
+    struct gn_traversal_net *n = s->net;
+    const enum gn_err err = net_is_live(n) ? gn_link_write(s->link, data, fin) : GN_OK;
+
+    return (enum gn_err)code_number(n, WRITE, sum_of_question(n, NULL, NULL, data, s->number << 1U | fin),
+                                    (uint64_t)err);
+}
+
+void gn_traversal_stream_abort(struct gn_traversal_stream *s, enum gn_link_code code)
+{
+    struct gn_traversal_net *n = s->net;
+
+    s->aborted = true;
+    if (net_is_live(n))
+        gn_link_abort(s->link, code);
+    (void)code_number(n, ABORT, sum_of_question(n, NULL, NULL, empty_slice(), s->number << 8U | (uint8_t)code), 0);
+}
+
+void gn_traversal_stream_keep_alive(struct gn_traversal_stream *s, gn_time_us interval)
+{
+    struct gn_traversal_net *n = s->net;
+
+    if (net_is_live(n))
+        gn_link_keep_alive(s->link, interval);
+    (void)code_number(n, KEEP_ALIVE, sum_of_question(n, &s->peer, NULL, empty_slice(), interval), 0);
+}
+
+const struct gn_id *gn_traversal_stream_peer(const struct gn_traversal_stream *s)
+{
+    return &s->peer;
+}
+
+struct gn_addr gn_traversal_stream_addr(const struct gn_traversal_stream *s)
+{
+    struct gn_traversal_net *n = s->net;
+    const struct gn_addr live = net_is_live(n) ? gn_link_addr(s->link) : (struct gn_addr){.family = GN_ADDR_NONE};
+
+    return answer_addr(n, ADDR, s->number, live);
+}
+
+/* ---- The links ---- */
+
+bool gn_traversal_net_uses(struct gn_traversal_net *n, const struct gn_addr *addr)
+{
+    return code_number(n, USES, sum_of_question(n, NULL, addr, empty_slice(), 0),
+                       net_is_live(n) && gn_links_uses(n->config.links, addr)) != 0;
+}
+
+bool gn_traversal_net_hears(struct gn_traversal_net *n, const struct gn_id *peer)
+{
+    return code_number(n, HEARS, sum_of_question(n, peer, NULL, empty_slice(), 0),
+                       net_is_live(n) && gn_links_hears(n->config.links, peer)) != 0;
+}
+
+bool gn_traversal_net_connected(struct gn_traversal_net *n, const struct gn_id *peer)
+{
+    return code_number(n, CONNECTED, sum_of_question(n, peer, NULL, empty_slice(), 0),
+                       net_is_live(n) && gn_links_connected(n->config.links, peer)) != 0;
+}
+
+bool gn_traversal_net_retry(struct gn_traversal_net *n)
+{
+    return code_number(n, LOOK_AGAIN, 0, net_is_live(n) && gn_links_retry(n->config.links)) != 0;
+}
+
+bool gn_traversal_net_link(struct gn_traversal_net *n, struct gn_traversal_link *out, const struct gn_id *peer)
+{
+    struct gn_link_info info = {.since = 0};
+    bool found = net_is_live(n) && gn_link_info_find(n->config.links, &info, peer);
+    struct gn_codec x;
+
+    *out = (struct gn_traversal_link){.addr = info.peer.addr, .since = info.since, .path_since = info.path_since};
+    if (open_answer(n, &x, LINK, sum_of_question(n, peer, NULL, empty_slice(), 0))) {
+        found = gn_codec_flag(&x, found);
+        gn_codec_addr(&x, &out->addr);
+        out->since = gn_codec_num(&x, out->since);
+        out->path_since = gn_codec_num(&x, out->path_since);
+        close_answer(n, &x);
+    }
+    return found;
+}
+
+size_t gn_traversal_net_verified(struct gn_traversal_net *n, struct gn_addr out[GN_LINKS_VERIFIED_MAX],
+                                 const struct gn_id *peer)
+{
+    const size_t len = net_is_live(n) ? gn_links_verified(n->config.links, out, peer) : 0;
+
+    return answer_addrs(n, VERIFIED, sum_of_question(n, peer, NULL, empty_slice(), 0), out, len, GN_LINKS_VERIFIED_MAX);
+}
+
+void gn_traversal_net_way(struct gn_traversal_net *n, const struct gn_id *peer, const struct gn_addr *addr)
+{
+    if (net_is_live(n))
+        gn_links_way(n->config.links, peer, addr);
+    (void)code_number(n, WAY, sum_of_question(n, peer, addr, empty_slice(), 0), 0);
+}
+
+void gn_traversal_net_ways_over(struct gn_traversal_net *n, const struct gn_id *peer)
+{
+    if (net_is_live(n))
+        gn_links_ways_over(n->config.links, peer);
+    (void)code_number(n, WAYS_OVER, sum_of_question(n, peer, NULL, empty_slice(), 0), 0);
+}
+
+/* ---- The node ---- */
+
+void gn_traversal_net_probe(struct gn_traversal_net *n, uint64_t cookie, const struct gn_contact *to, bool aside)
+{
+    if (net_is_live(n) && aside && n->config.calls->probe_aside)
+        n->config.calls->probe_aside(n->config.ctx, cookie, to);
+    else if (net_is_live(n))
+        n->config.calls->probe(n->config.ctx, cookie, to);
+    (void)code_number(n, PROBE, sum_of_question(n, &to->id, &to->addr, empty_slice(), cookie), 0);
+}
+
+void gn_traversal_net_send(struct gn_traversal_net *n, const struct gn_punch_packet *packet)
+{
+    const struct gn_slice bytes = gn_slice_of(packet->bytes, sizeof packet->bytes);
+
+    if (net_is_live(n))
+        n->config.calls->send(n->config.ctx, &packet->to, packet->ttl, bytes);
+    (void)code_number(n, SEND, sum_of_question(n, NULL, &packet->to, bytes, packet->ttl), 0);
+}
+
+void gn_traversal_net_forward(struct gn_traversal_net *n, const struct gn_addr *to, uint64_t token,
+                              const struct gn_udp_packet *packet)
+{
+    if (net_is_live(n))
+        n->config.calls->forward(n->config.ctx, to, token, packet);
+    (void)code_number(n, FORWARD, sum_of_question(n, NULL, to, empty_slice(), token), 0);
+}
+
+void gn_traversal_net_deliver(struct gn_traversal_net *n, const struct gn_udp_packet *packet)
+{
+    (void)code_number(n, DELIVER, sum_of_question(n, NULL, &packet->remote, empty_slice(), packet->len), 0);
+    if (net_is_live(n))
+        n->config.calls->deliver(n->config.ctx, packet);
+}
+
+size_t gn_traversal_net_relays(struct gn_traversal_net *n, struct gn_contact out[GN_TRAVERSAL_CANDIDATES])
+{
+    size_t len = net_is_live(n) ? n->config.calls->relays(n->config.ctx, out, GN_TRAVERSAL_CANDIDATES) : 0;
+    struct gn_codec x;
+
+    if (!open_answer(n, &x, RELAYS, 0))
+        return len;
+    len = (size_t)gn_codec_up_to(&x, len, GN_TRAVERSAL_CANDIDATES);
+    for (size_t i = 0; i < len; i++)
+        gn_codec_contact(&x, &out[i]);
+    close_answer(n, &x);
+    return len;
+}
+
+size_t gn_traversal_net_addrs(struct gn_traversal_net *n, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX])
+{
+    const size_t len = net_is_live(n) ? n->config.calls->addrs(n->config.ctx, out) : 0;
+
+    return answer_addrs(n, ADDRS, 0, out, len, GN_NAT_CANDIDATES_ADDRS_MAX);
+}
+
+struct gn_addr gn_traversal_net_observed(struct gn_traversal_net *n)
+{
+    return answer_addr(n, OBSERVED, 0,
+                       net_is_live(n) ? n->config.calls->observed(n->config.ctx)
+                                      : (struct gn_addr){.family = GN_ADDR_NONE});
+}
+
+bool gn_traversal_net_peek_dialled(const struct gn_traversal_net *n)
+{
+    return net_is_live(n) && n->config.calls->is_dialled(n->config.ctx);
+}
+
+bool gn_traversal_net_is_dialled(struct gn_traversal_net *n)
+{
+    return code_number(n, IS_DIALLED, 0, gn_traversal_net_peek_dialled(n)) != 0;
+}
+
+bool gn_traversal_net_needs_relay(struct gn_traversal_net *n)
+{
+    const bool live = net_is_live(n) && n->config.calls->needs_relay && n->config.calls->needs_relay(n->config.ctx);
+
+    return code_number(n, NEEDS_RELAY, 0, live) != 0;
+}
+
+bool gn_traversal_net_lookup(struct gn_traversal_net *n, const struct gn_id *peer)
+{
+    return code_number(n, LOOK_UP, sum_of_question(n, peer, NULL, empty_slice(), 0),
+                       net_is_live(n) && n->config.calls->look_up(n->config.ctx, peer)) != 0;
+}
+
+void gn_traversal_net_find_node(struct gn_traversal_net *n, const struct gn_id *peer)
+{
+    if (net_is_live(n) && n->config.calls->find_node)
+        n->config.calls->find_node(n->config.ctx, peer);
+    (void)code_number(n, FIND_NODE, sum_of_question(n, peer, NULL, empty_slice(), 0), 0);
+}
+
+bool gn_traversal_net_publish(struct gn_traversal_net *n, struct gn_slice ways)
+{
+    return code_number(n, PUBLISH, sum_of_question(n, NULL, NULL, ways, 0),
+                       net_is_live(n) && n->config.calls->publish(n->config.ctx, ways)) != 0;
+}
+
+bool gn_traversal_net_searches(const struct gn_traversal_net *n)
+{
+    return net_is_live(n) ? n->config.calls->hold != NULL : n->config.searches;
+}
+
+void gn_traversal_net_hold(struct gn_traversal_net *n, const struct gn_punch_packet *packet)
+{
+    if (net_is_live(n))
+        (void)n->config.calls->hold(n->config.ctx, packet); /* some ports will do */
+    (void)code_number(n, HOLD, sum_of_question(n, NULL, &packet->to, empty_slice(), 0), 0);
+}
+
+void gn_traversal_net_release(struct gn_traversal_net *n)
+{
+    if (!gn_traversal_net_searches(n))
+        return;
+    if (net_is_live(n))
+        n->config.calls->release(n->config.ctx);
+    (void)code_number(n, RELEASE, 0, 0);
+}
+
+void gn_traversal_net_wake(struct gn_traversal_net *n)
+{
+    if (net_is_live(n))
+        n->config.calls->wake(n->config.ctx);
+}
+
+/* ---- Repeating ---- */
+
+static struct gn_traversal_stream *stream_of(const struct gn_traversal_net *n, uint64_t number)
+{
+    GN_LIST_FOR (node, &n->streams) {
+        struct gn_traversal_stream *s = GN_CONTAINER_OF(node, struct gn_traversal_stream, node);
+        if (s->number == number)
+            return s;
+    }
+    return NULL;
+}
+
+/* False: a stream that there is not. */
+static bool take_stream(struct gn_traversal_net *n, unsigned what, const struct gn_traversal_heard *in)
+{
+    struct gn_traversal_stream *s = stream_of(n, what == DATA ? in->number >> 1U : in->number >> 8U);
+
+    if (!s || (what == DATA && s->aborted))
+        return false;
+    if (what == DATA)
+        take_data(s, in->bytes, (in->number & 1U) != 0);
+    else
+        take_closed(s, (enum gn_err)(uint8_t)in->number);
+    return true;
+}
+
+static bool dispatch_input(struct gn_traversal_net *n, unsigned what, struct gn_traversal_heard *in)
+{
+    if (what < GN_TRAVERSAL_INPUTS) {
+        in->what = (enum gn_traversal_input)what;
+        n->config.take(n->config.owner, in);
+        return true;
+    }
+    if (what == DATA || what == CLOSED)
+        return take_stream(n, what, in);
+    if (in->number == 0 || in->number >= GN_LINK_KINDS)
+        return false;
+    if (what == WANTED)
+        n->config.wanted(n->config.owner, &in->peer, (enum gn_link_kind)in->number);
+    else
+        (void)take_accept(&n->served[in->number], NULL, &in->peer);
+    return true;
+}
+
+enum gn_err gn_traversal_net_repeat(struct gn_traversal_net *n)
+{
+    struct gn_reader *r = &n->record;
+    struct gn_codec x = {.r = r};
+    struct gn_traversal_heard in = {.number = 0};
+    size_t len = 0;
+
+    if (n->err || gn_reader_left(r) == 0)
+        return n->err ? n->err : GN_E_NOT_FOUND;
+    const unsigned what = gn_reader_u8(r);
+
+    if (what >= USES) { /* it was asked then, and is not now */
+        fail_replay(n, GN_E_CHANGED);
+        return n->err;
+    }
+    code_reach_input(&x, n, &in, &len);
+    if (what == 0 || x.bad || r->failed || in.bytes.len > len) {
+        fail_replay(n, GN_E_MALFORMED);
+        return n->err;
+    }
+    uint8_t *bytes = gn_alloc_zeroed(n->config.alloc, 1, len + 1U); /* zeros: what was not recorded of a packet */
+
+    if (!bytes) {
+        fail_replay(n, GN_E_NO_MEMORY);
+        return n->err;
+    }
+    if (in.bytes.len > 0)
+        memcpy(bytes, in.bytes.data, in.bytes.len);
+    in.bytes = gn_slice_of(bytes, len);
+    if (!dispatch_input(n, what, &in))
+        fail_replay(n, GN_E_MALFORMED);
+    gn_alloc_free(n->config.alloc, bytes);
+    return n->err;
+}
+
+/* ---- Life ---- */
+
+gn_time_us gn_traversal_net_now(const struct gn_traversal_net *n)
+{
+    return n->now;
+}
+
+enum gn_err gn_traversal_net_new(struct gn_traversal_net **out, const struct gn_traversal_net_config *config)
+{
+    struct gn_traversal_net *n = gn_alloc_zeroed(config->alloc, 1, sizeof *n);
+
+    *out = NULL;
+    if (!n)
+        return GN_E_NO_MEMORY;
+    n->config = *config;
+    n->now = config->now;
+    gn_reader_init(&n->record, config->record);
+    gn_list_init(&n->streams);
+    if (config->links)
+        gn_links_set_finder(config->links, on_wanted, n);
+    *out = n;
+    return GN_OK;
+}
+
+void gn_traversal_net_stop(struct gn_traversal_net *n)
+{
+    if (net_is_live(n))
+        gn_links_set_finder(n->config.links, NULL, NULL);
+}
+
+void gn_traversal_net_close(struct gn_traversal_net *n)
+{
+    if (net_is_live(n))
+        return;
+    for (struct gn_list_node *node; (node = gn_list_first(&n->streams));)
+        take_closed(GN_CONTAINER_OF(node, struct gn_traversal_stream, node), GN_E_CANCELLED);
+}
+
+void gn_traversal_net_free(struct gn_traversal_net *n)
+{
+    if (!n)
+        return;
+    GN_CHECK(gn_list_is_empty(&n->streams));
+    gn_alloc_free(n->config.alloc, n);
+}

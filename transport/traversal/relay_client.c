@@ -1,0 +1,283 @@
+/* transport/traversal/relay_client.c - which relay to ask for a reservation, asking, and keeping it. */
+#include "transport/traversal/relay_client.h"
+
+#include <string.h>
+
+#include "transport/nat/relay/relay_wire.h"
+#include "transport/traversal/io.h"
+
+#define REFUSED_MAX 64U
+#define ANSWER_WITHIN GN_SECONDS(15) /* a probe, a handshake and the request take up to five round trips */
+#define KEEP_ALIVE GN_SECONDS(17)    /* home routers forget a mapping after 30 s */
+/* So much later a node is asked again: one that never answered, one that refused (it may be new itself), one that was
+ * our relay. */
+#define AGAIN_NEVER_HEARD GN_SECONDS(600)
+#define AGAIN_REFUSED GN_SECONDS(15)
+#define AGAIN_LOST GN_SECONDS(5)
+
+enum state { FREE, ASKING, UP };
+
+struct place {
+    struct gn_traversal_home *home;
+    enum state state;
+    struct gn_contact relay;
+    struct gn_traversal_stream *stream;
+    struct gn_relay_reader reader;
+    bool refused;
+    gn_time_us since;
+    gn_time_us renew_at;
+    struct gn_addr seen; /* where the relay sees us */
+};
+
+struct refused {
+    struct gn_id id;
+    gn_time_us until;
+};
+
+struct gn_traversal_home {
+    struct gn_traversal_home_config config;
+    struct place places[GN_TRAVERSAL_RELAYS];
+    struct refused refused[REFUSED_MAX]; /* a ring */
+    size_t refused_next;
+};
+
+/* ---- Which relay to ask ---- */
+
+static void rest_relay(struct gn_traversal_home *home, const struct gn_id *id, gn_time_us wait)
+{
+    home->refused[home->refused_next] =
+        (struct refused){.id = *id, .until = gn_time_add(gn_traversal_net_now(home->config.env->net), wait)};
+    home->refused_next = (home->refused_next + 1) % REFUSED_MAX;
+}
+
+static bool may_ask_relay(const struct gn_traversal_home *home, const struct gn_contact *peer, gn_time_us now)
+{
+    for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
+        if (home->places[i].state != FREE && gn_id_eq(&home->places[i].relay.id, &peer->id))
+            return false;
+    for (size_t i = 0; i < REFUSED_MAX; i++)
+        if (home->refused[i].until > now && gn_id_eq(&home->refused[i].id, &peer->id))
+            return false;
+    return true;
+}
+
+/* Does another reservation stand in the same network? It would be gone at the same time. */
+static bool is_near(const struct gn_traversal_home *home, const struct gn_contact *c)
+{
+    for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
+        if (home->places[i].state != FREE &&
+            gn_addr_wide_group(&home->places[i].relay.addr) == gn_addr_wide_group(&c->addr))
+            return true;
+    return false;
+}
+
+/* Any relay that we know, at random, so that the load is shared; one from another network first. */
+static bool choose_relay(struct gn_traversal_home *home, struct gn_contact *out)
+{
+    const struct gn_traversal_env *env = home->config.env;
+    struct gn_contact peers[GN_TRAVERSAL_CANDIDATES];
+    const gn_time_us now = gn_traversal_net_now(home->config.env->net);
+    const size_t len = gn_traversal_net_relays(env->net, peers);
+    size_t best = 0;
+
+    for (size_t i = 0; i < len; i++) {
+        if (!may_ask_relay(home, &peers[i], now))
+            continue;
+        const size_t rank =
+            1 + (size_t)gn_rng_below(home->config.env->rng, 1000) + (is_near(home, &peers[i]) ? 0 : 1000);
+        if (rank > best) {
+            best = rank;
+            *out = peers[i];
+        }
+    }
+    return best > 0;
+}
+
+/* ---- One reservation ---- */
+
+static void send_reserve(struct place *p)
+{
+    uint8_t bytes[GN_RELAY_FRAME_MAX];
+    const size_t len = gn_relay_frame_write(bytes, &(struct gn_relay_frame){.type = GN_RELAY_RESERVE});
+
+    if (gn_traversal_stream_write(p->stream, gn_slice_of(bytes, len), false)) /* `since` ends it */
+        GN_LOG(p->home->config.env->log, GN_LOG_DEBUG, "reach.relay.full", GN_F_ID("relay", &p->relay.id));
+}
+
+static void on_reserved(struct place *p, const struct gn_relay_frame *f)
+{
+    const gn_time_us now = gn_traversal_net_now(p->home->config.env->net);
+    const bool fresh = p->state != UP;
+
+    p->renew_at = gn_time_add(now, GN_SECONDS(f->seconds) / 2U);
+    p->state = UP;
+    p->seen = f->addr;
+    if (!fresh)
+        return;
+    p->relay.addr = gn_traversal_stream_addr(p->stream);
+    gn_traversal_stream_keep_alive(p->stream, KEEP_ALIVE);
+    GN_LOG(p->home->config.env->log, GN_LOG_INFO, "reach.relay.reserved", GN_F_ID("relay", &p->relay.id),
+           GN_F_ADDR("addr", &p->relay.addr));
+    p->home->config.changed(p->home->config.owner);
+}
+
+static void on_incoming(const struct place *p, const struct gn_relay_frame *f)
+{
+    const struct gn_circuit circuit = {
+        .relay = p->relay, .token = f->token, .peer = f->id, .seen = f->addr, .inbound = true};
+    struct gn_addr name;
+
+    if (gn_circuits_seen(p->home->config.env->circuits, &p->relay.id, f->token, &f->addr))
+        return; /* that peer has moved */
+    const enum gn_err err = gn_circuits_add(p->home->config.env->circuits, &name, &circuit);
+
+    if (err)
+        GN_LOG(p->home->config.env->log, GN_LOG_WARN, "reach.circuit.failed", GN_F_ID("peer", &f->id),
+               GN_F_ERR("err", err));
+}
+
+static void on_frame(struct place *p, const struct gn_relay_frame *f)
+{
+    struct gn_addr name;
+
+    if (f->type == GN_RELAY_RESERVED)
+        on_reserved(p, f);
+    else if (f->type == GN_RELAY_INCOMING)
+        on_incoming(p, f);
+    else if (f->type == GN_RELAY_ENDED &&
+             gn_circuits_find(p->home->config.env->circuits, &name, &p->relay.id, f->token))
+        gn_circuits_remove(p->home->config.env->circuits, &name);
+}
+
+static void on_data(void *user, struct gn_slice data, bool fin)
+{
+    struct place *p = user;
+    struct gn_relay_frame f;
+    enum gn_err err = GN_OK;
+
+    while ((err = gn_relay_frame_read(&p->reader, &f, &data)) == GN_OK && f.type != GN_RELAY_REFUSED)
+        on_frame(p, &f);
+    p->refused = err == GN_OK;
+    if (fin || err != GN_E_NOT_FOUND) /* refused, or nonsense */
+        gn_traversal_stream_abort(p->stream, GN_LINK_DONE);
+}
+
+/* No peer comes through this relay any more. */
+static void drop_circuits(struct gn_traversal_home *home, const struct gn_id *relay)
+{
+    struct gn_addr name;
+    const struct gn_circuit *c = NULL;
+    uint32_t cursor = 0;
+
+    while (gn_circuits_next(home->config.env->circuits, &cursor, &name, &c))
+        if (c->inbound && gn_id_eq(&c->relay.id, relay))
+            gn_circuits_remove(home->config.env->circuits, &name);
+}
+
+static void on_closed(void *user, enum gn_err err)
+{
+    struct place *p = user;
+    struct gn_traversal_home *home = p->home;
+    const bool was_up = p->state == UP;
+    struct gn_contact relays[GN_NAT_CANDIDATES_RELAYS_MAX];
+
+    GN_LOG(home->config.env->log, was_up ? GN_LOG_INFO : GN_LOG_DEBUG,
+           was_up ? "reach.relay.lost" : "reach.relay.refused", GN_F_ID("relay", &p->relay.id), GN_F_ERR("err", err));
+    /* Without any working relay, the silence may be an outage of this node's own uplink. */
+    const bool retry_soon = p->refused || gn_traversal_home_relays(home, relays) == 0;
+
+    rest_relay(home, &p->relay.id, was_up ? AGAIN_LOST : retry_soon ? AGAIN_REFUSED : AGAIN_NEVER_HEARD);
+    drop_circuits(home, &p->relay.id);
+    *p = (struct place){.home = home};
+    if (was_up)
+        home->config.changed(home->config.owner);
+}
+
+static const struct gn_link_stream_ops ops = {.data = on_data, .closed = on_closed};
+
+static void request_reservation(struct gn_traversal_home *home, struct place *p)
+{
+    if (!choose_relay(home, &p->relay))
+        return;
+    const enum gn_err err = gn_traversal_net_open(home->config.env->net, &p->stream, &p->relay, GN_LINK_RELAY, &ops, p);
+
+    if (err) {
+        rest_relay(home, &p->relay.id, AGAIN_LOST);
+        return;
+    }
+    p->state = ASKING;
+    p->since = gn_traversal_net_now(home->config.env->net);
+    send_reserve(p);
+}
+
+void gn_traversal_home_tick(struct gn_traversal_home *home, bool wanted)
+{
+    const gn_time_us now = gn_traversal_net_now(home->config.env->net);
+
+    for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++) {
+        struct place *p = &home->places[i];
+        if (p->state == FREE && wanted)
+            request_reservation(home, p);
+        else if (p->state == ASKING && gn_time_sub(now, p->since) > ANSWER_WITHIN)
+            gn_traversal_stream_abort(p->stream, GN_LINK_DONE);
+        else if (p->state == UP && !wanted)
+            gn_traversal_stream_abort(p->stream, GN_LINK_DONE);
+        else if (p->state == UP && now >= p->renew_at) {
+            p->renew_at = gn_time_add(now, GN_SECONDS(60));
+            send_reserve(p);
+        }
+    }
+}
+
+size_t gn_traversal_home_seen(const struct gn_traversal_home *home, struct gn_addr out[GN_NAT_CANDIDATES_SEEN_MAX])
+{
+    const struct place *a = &home->places[0], *b = &home->places[1];
+    size_t len = 0;
+
+    if (a->since > b->since) {
+        a = b;
+        b = &home->places[0];
+    }
+    if (a->state == UP)
+        out[len++] = a->seen;
+    if (b->state == UP)
+        out[len++] = b->seen;
+    return len;
+}
+
+void gn_traversal_home_show(struct gn_traversal_home *home)
+{
+    for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
+        if (home->places[i].state == UP)
+            send_reserve(&home->places[i]);
+}
+
+size_t gn_traversal_home_relays(const struct gn_traversal_home *home,
+                                struct gn_contact out[GN_NAT_CANDIDATES_RELAYS_MAX])
+{
+    size_t len = 0;
+
+    for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
+        if (home->places[i].state == UP)
+            out[len++] = home->places[i].relay;
+    return len;
+}
+
+enum gn_err gn_traversal_home_new(struct gn_traversal_home **out, const struct gn_traversal_home_config *config)
+{
+    struct gn_traversal_home *home = gn_alloc_zeroed(config->env->alloc, 1, sizeof *home);
+
+    *out = home;
+    if (!home)
+        return GN_E_NO_MEMORY;
+    home->config = *config;
+    for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
+        home->places[i].home = home;
+    return GN_OK;
+}
+
+void gn_traversal_home_free(struct gn_traversal_home *home)
+{
+    if (home)
+        gn_alloc_free(home->config.env->alloc, home);
+}

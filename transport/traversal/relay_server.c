@@ -1,0 +1,244 @@
+/* transport/traversal/relay_server.c - streams of nodes that want to be reached, and of nodes that want to reach them.
+ */
+#include "transport/traversal/relay_server.h"
+
+#include <string.h>
+
+#include "base/list.h"
+#include "base/slice.h"
+#include "transport/nat/relay/relay_wire.h"
+#include "transport/traversal/io.h"
+
+/* A stream to us as a relay: for one reservation, or for one circuit. */
+struct visitor {
+    struct gn_list_node node;
+    struct gn_traversal_serve *serve;
+    struct gn_traversal_stream *stream;
+    struct gn_relay_reader reader;
+    gn_time_us until; /* of the reservation; 0: it has none */
+    uint64_t token;   /* of the asker's end of the circuit */
+    bool has_circuit;
+    bool deaf; /* it does not read what we say */
+};
+
+struct gn_traversal_serve {
+    struct gn_traversal_serve_config config;
+    struct gn_relay *relay;
+    struct gn_list visitors;
+};
+
+static void send_visitor_frame(struct visitor *v, const struct gn_relay_frame *frame)
+{
+    uint8_t bytes[GN_RELAY_FRAME_MAX];
+    const size_t len = gn_relay_frame_write(bytes, frame);
+
+    if (gn_traversal_stream_write(v->stream, gn_slice_of(bytes, len), false))
+        v->deaf = true;
+}
+
+static void refuse_visitor(struct visitor *v, enum gn_relay_reason reason)
+{
+    send_visitor_frame(v, &(struct gn_relay_frame){.type = GN_RELAY_REFUSED, .reason = (uint8_t)reason});
+}
+
+static void on_reserve(struct visitor *v)
+{
+    struct gn_traversal_serve *s = v->serve;
+    const struct gn_contact peer = {.id = *gn_traversal_stream_peer(v->stream),
+                                    .addr = gn_traversal_stream_addr(v->stream)};
+
+    if (!s->config.willing(s->config.owner)) {
+        refuse_visitor(v, GN_RELAY_NO_RELAY);
+        return;
+    }
+    if (gn_addr_is_relayed(&peer.addr) || gn_relay_reserve(s->relay, &peer, v)) { /* one relay on the way, not two */
+        refuse_visitor(v, GN_RELAY_FULL);
+        return;
+    }
+    v->until = gn_time_add(gn_traversal_net_now(s->config.env->net), GN_TRAVERSAL_RESERVATION);
+    send_visitor_frame(v, &(struct gn_relay_frame){.type = GN_RELAY_RESERVED,
+                                                   .seconds = (uint32_t)(GN_TRAVERSAL_RESERVATION / GN_SECONDS(1)),
+                                                   .rate = (uint32_t)s->config.relay.circuit_rate,
+                                                   .addr = peer.addr});
+}
+
+static void on_connect(struct visitor *v, const struct gn_id *target)
+{
+    struct gn_traversal_serve *s = v->serve;
+    const struct gn_contact asker = {.id = *gn_traversal_stream_peer(v->stream),
+                                     .addr = gn_traversal_stream_addr(v->stream)};
+    struct gn_relay_end ends[2];
+
+    if (v->has_circuit || gn_addr_is_relayed(&asker.addr)) {
+        refuse_visitor(v, GN_RELAY_BUSY);
+        return;
+    }
+    const enum gn_err err =
+        gn_relay_connect(s->relay, ends, &asker, v, target, gn_traversal_net_now(s->config.env->net));
+
+    if (err) {
+        refuse_visitor(v, err == GN_E_NOT_FOUND ? GN_RELAY_UNKNOWN : GN_RELAY_BUSY);
+        return;
+    }
+    v->has_circuit = true;
+    v->token = ends[0].token;
+    ends[1].peer.addr =
+        gn_traversal_stream_addr(((const struct visitor *)ends[1].user)->stream); /* it may have moved since */
+    gn_relay_moved(s->relay, ends[1].token, &ends[1].peer.addr);
+    /* The target first, so that it knows the circuit when the first packet comes. */
+    send_visitor_frame(ends[1].user,
+                       &(struct gn_relay_frame){
+                           .type = GN_RELAY_INCOMING, .token = ends[1].token, .id = asker.id, .addr = asker.addr});
+    send_visitor_frame(
+        v, &(struct gn_relay_frame){.type = GN_RELAY_CONNECTED, .token = ends[0].token, .addr = ends[1].peer.addr});
+}
+
+static void on_data(void *user, struct gn_slice data, bool fin)
+{
+    struct visitor *v = user;
+    struct gn_relay_frame frame;
+    enum gn_err err = GN_OK;
+
+    while (v->stream && (err = gn_relay_frame_read(&v->reader, &frame, &data)) == GN_OK) {
+        if (frame.type == GN_RELAY_RESERVE)
+            on_reserve(v);
+        else if (frame.type == GN_RELAY_CONNECT)
+            on_connect(v, &frame.id);
+    }
+    if (v->stream && (fin || err == GN_E_MALFORMED))
+        gn_traversal_stream_abort(v->stream, fin ? GN_LINK_DONE : GN_LINK_BAD_REQUEST);
+}
+
+static void notify_circuit_ended(const struct gn_relay_end *end)
+{
+    struct visitor *v = end->user;
+
+    if (v)
+        send_visitor_frame(v, &(struct gn_relay_frame){.type = GN_RELAY_ENDED, .token = end->token});
+}
+
+static void on_closed(void *user, enum gn_err err)
+{
+    struct visitor *v = user;
+    struct gn_traversal_serve *s = v->serve;
+    struct gn_relay_end other;
+
+    (void)err;
+    v->stream = NULL;
+    gn_list_remove(&v->node);
+    gn_relay_forget(s->relay, v);
+    if (v->has_circuit && gn_relay_disconnect(s->relay, &other, v->token))
+        notify_circuit_ended(&other);
+    gn_alloc_free(s->config.env->alloc, v);
+}
+
+static const struct gn_link_stream_ops ops = {.data = on_data, .closed = on_closed};
+
+static void *accept_visitor(void *owner, struct gn_traversal_stream *stream, const struct gn_contact *peer,
+                            const struct gn_link_stream_ops **out)
+{
+    struct gn_traversal_serve *s = owner;
+    struct visitor *v = gn_alloc_zeroed(s->config.env->alloc, 1, sizeof *v);
+
+    (void)peer;
+    if (!v)
+        return NULL;
+    v->serve = s;
+    v->stream = stream;
+    gn_list_push_back(&s->visitors, &v->node);
+    *out = &ops;
+    return v;
+}
+
+/* ---- Packets ---- */
+
+bool gn_traversal_serve_packet(struct gn_traversal_serve *s, const struct gn_udp_packet *packet)
+{
+    const uint64_t token = gn_load_u64(packet->data + 1);
+    const gn_time_us now = gn_traversal_net_now(s->config.env->net);
+    struct gn_relay_end to;
+    enum gn_err err = gn_relay_pass(s->relay, &to, token, &packet->remote, packet->len, now);
+
+    if (err == GN_E_CHANGED) { /* QUIC has proved the new address of that end before we believe it */
+        const struct visitor *v = to.user;
+        const struct gn_addr at = v ? gn_traversal_stream_addr(v->stream) : (struct gn_addr){.family = GN_ADDR_NONE};
+        if (!gn_addr_eq(&at, &packet->remote))
+            return true;
+        gn_relay_moved(s->relay, token, &at);
+        err = gn_relay_pass(s->relay, &to, token, &packet->remote, packet->len, now);
+    }
+    if (!err)
+        gn_traversal_net_forward(s->config.env->net, &to.peer.addr, to.token, packet);
+    return err != GN_E_NOT_FOUND;
+}
+
+/* ---- Life ---- */
+
+/* The other end hears it as when the circuit began: it may want to send probes there. */
+static void notify_moved_peers(struct gn_traversal_serve *s)
+{
+    struct gn_relay_end to, moved;
+    bool to_asker = false;
+
+    while (gn_relay_news(s->relay, &to, &moved, &to_asker))
+        if (to.user)
+            send_visitor_frame(to.user,
+                               &(struct gn_relay_frame){.type = to_asker ? GN_RELAY_CONNECTED : GN_RELAY_INCOMING,
+                                                        .token = to.token,
+                                                        .id = moved.peer.id,
+                                                        .addr = moved.peer.addr});
+}
+
+void gn_traversal_serve_tick(struct gn_traversal_serve *s)
+{
+    const gn_time_us now = gn_traversal_net_now(s->config.env->net);
+    struct gn_relay_end ends[2];
+
+    notify_moved_peers(s);
+
+    while (gn_relay_ended(s->relay, ends, now)) {
+        notify_circuit_ended(&ends[0]);
+        notify_circuit_ended(&ends[1]);
+    }
+    GN_LIST_FOR_SAFE (n, after, &s->visitors) {
+        struct visitor *v = GN_CONTAINER_OF(n, struct visitor, node);
+        if (v->deaf || (v->until > 0 && v->until < now))
+            gn_traversal_stream_abort(v->stream, GN_LINK_DONE);
+    }
+}
+
+struct gn_relay *gn_traversal_serve_book(const struct gn_traversal_serve *s)
+{
+    return s->relay;
+}
+
+enum gn_err gn_traversal_serve_new(struct gn_traversal_serve **out, const struct gn_traversal_serve_config *config)
+{
+    const struct gn_traversal_env *env = config->env;
+    struct gn_traversal_serve *s = gn_alloc_zeroed(env->alloc, 1, sizeof *s);
+
+    *out = NULL;
+    if (!s)
+        return GN_E_NO_MEMORY;
+    s->config = *config;
+    s->config.relay.alloc = env->alloc;
+    gn_rng_bytes(env->rng, s->config.relay.rng_seed, sizeof s->config.relay.rng_seed);
+    gn_list_init(&s->visitors);
+    const enum gn_err err = gn_relay_new(&s->relay, &s->config.relay, gn_traversal_net_now(env->net));
+
+    if (err) {
+        gn_alloc_free(env->alloc, s);
+        return err;
+    }
+    gn_traversal_net_serve(env->net, GN_LINK_RELAY, accept_visitor, s);
+    *out = s;
+    return GN_OK;
+}
+
+void gn_traversal_serve_free(struct gn_traversal_serve *s)
+{
+    if (!s)
+        return;
+    gn_relay_free(s->relay);
+    gn_alloc_free(s->config.env->alloc, s);
+}

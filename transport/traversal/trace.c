@@ -1,0 +1,122 @@
+/* transport/traversal/trace.c - a ring of steps, and how long peers took to be reached. */
+#include "transport/traversal/trace.h"
+
+#include "base/check.h"
+
+struct gn_traversal_trace {
+    const struct gn_alloc *alloc;
+    struct gn_traversal_step steps[GN_TRAVERSAL_STEPS]; /* number n is at n % GN_TRAVERSAL_STEPS */
+    uint64_t end;                                       /* number of the next one */
+    struct gn_traversal_times times[GN_TRAVERSAL_SPANS];
+    uint64_t tries[GN_NAT_CANDIDATES_PORTS][GN_NAT_CANDIDATES_PORTS][2]; /* own, peer's, open */
+};
+
+static const struct {
+    const char *what, *text;
+} words[] = {
+    [GN_TRAVERSAL_ASKED] = {"asked", "is the peer there? Small packets, up to four"},
+    [GN_TRAVERSAL_ANSWERED] = {"answered", "it answers"},
+    [GN_TRAVERSAL_SILENT] = {"silent", "no answer"},
+    [GN_TRAVERSAL_RECORD_ASKED] = {"record-asked", "asked the network how the peer is reached"},
+    [GN_TRAVERSAL_RECORD_FOUND] = {"record-found", "the peer says how, in a signed record"},
+    [GN_TRAVERSAL_RECORD_NONE] = {"record-none", "the network knows no relay of it"},
+    [GN_TRAVERSAL_RELAY_ASKED] = {"relay-asked", "asked this relay for a way to the peer"},
+    [GN_TRAVERSAL_RELAY_READY] = {"relay-ready", "the relay leads to the peer, and sees it at this address"},
+    [GN_TRAVERSAL_RELAY_FAILED] = {"relay-failed", "no way through this relay"},
+    [GN_TRAVERSAL_PROBED] = {"probed", "for a direct path both sides send now, so that each router lets the other in"},
+    [GN_TRAVERSAL_SEARCH] = {"search",
+                             "one router takes another port for each peer: many are tried now, for 15 s at most"},
+    [GN_TRAVERSAL_HEARD] = {"heard", "a packet of the peer has come from here"},
+    [GN_TRAVERSAL_OPEN] = {"open", "packets pass both ways: the connection moves here"},
+    [GN_TRAVERSAL_CLOSED] = {"closed", "no direct path"},
+};
+
+const char *gn_traversal_what_name(enum gn_traversal_what what)
+{
+    return words[what].what;
+}
+
+const char *gn_traversal_what_text(enum gn_traversal_what what)
+{
+    return words[what].text;
+}
+
+const double gn_traversal_trace_bounds[GN_TRAVERSAL_TIMES] = {0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 60};
+
+enum gn_err gn_traversal_trace_new(struct gn_traversal_trace **out, const struct gn_alloc *alloc)
+{
+    *out = gn_alloc_zeroed(alloc, 1, sizeof **out);
+    if (!*out)
+        return GN_E_NO_MEMORY;
+    (*out)->alloc = alloc;
+    return GN_OK;
+}
+
+void gn_traversal_trace_free(struct gn_traversal_trace *s)
+{
+    if (s)
+        gn_alloc_free(s->alloc, s);
+}
+
+void gn_traversal_trace_tell(struct gn_traversal_trace *s, gn_time_us at, enum gn_traversal_what what,
+                             const struct gn_id *peer, const struct gn_contact *via, const char *why)
+{
+    struct gn_traversal_step *step = &s->steps[s->end++ % GN_TRAVERSAL_STEPS];
+
+    *step = (struct gn_traversal_step){.what = what, .at = at, .peer = *peer, .why = why};
+    if (via)
+        step->via = *via;
+}
+
+bool gn_traversal_trace_next(const struct gn_traversal_trace *s, struct gn_traversal_step *out, uint64_t *next,
+                             const struct gn_id *peer)
+{
+    if (s->end > GN_TRAVERSAL_STEPS && *next < s->end - GN_TRAVERSAL_STEPS)
+        *next = s->end - GN_TRAVERSAL_STEPS; /* what was before it is gone */
+    while (*next < s->end) {
+        const struct gn_traversal_step *step = &s->steps[(*next)++ % GN_TRAVERSAL_STEPS];
+        if (!peer || gn_id_eq(&step->peer, peer)) {
+            *out = *step;
+            return true;
+        }
+    }
+    return false;
+}
+
+uint64_t gn_traversal_trace_end(const struct gn_traversal_trace *s)
+{
+    return s->end;
+}
+
+void gn_traversal_trace_took(struct gn_traversal_trace *s, enum gn_traversal_span span, gn_time_us took)
+{
+    struct gn_traversal_times *t = &s->times[span];
+
+    GN_CHECK(span < GN_TRAVERSAL_SPANS);
+    t->count++;
+    t->sum = gn_time_add(t->sum, took);
+    for (size_t i = 0; i < GN_TRAVERSAL_TIMES; i++)
+        if ((double)took / 1e6 <= gn_traversal_trace_bounds[i]) {
+            t->counts[i]++;
+            return;
+        }
+}
+
+void gn_traversal_trace_tried(struct gn_traversal_trace *s, enum gn_nat_candidates_port own,
+                              enum gn_nat_candidates_port peer, bool open)
+{
+    s->tries[own][peer][open]++;
+}
+
+uint64_t gn_traversal_trace_tries(const struct gn_traversal_trace *s, enum gn_nat_candidates_port own,
+                                  enum gn_nat_candidates_port peer, bool open)
+{
+    return s->tries[own][peer][open];
+}
+
+const struct gn_traversal_times *gn_traversal_trace_times(const struct gn_traversal_trace *s,
+                                                          enum gn_traversal_span span)
+{
+    GN_CHECK(span < GN_TRAVERSAL_SPANS);
+    return &s->times[span];
+}
