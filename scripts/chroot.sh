@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# chroot.sh deb13 | bare 12|13 - builds and tests the project in a Debian chroot. See `./dev help`.
+set -euo pipefail
+# shellcheck source=../dev
+. "$(dirname "${BASH_SOURCE[0]}")/../dev"
+# shellcheck source=trees.sh
+. scripts/trees.sh
+
+cmd_deb13() {
+    make_tree trixie "$deb13_tree"
+    copy_source "$deb13_tree/src"
+    in_tree "$deb13_tree" /src/dev unit
+}
+
+cmd_bare() {
+    local suite tree=$root/build/bare${1:-}
+    case ${1:-} in
+    12) suite=bookworm ;;
+    13) suite=trixie ;;
+    *) die "invalid Debian version '${1:-}': expected 12 or 13" ;;
+    esac
+    [ "$(id -u)" = 0 ] || die "creating a Debian chroot requires root. Run: sudo ./dev bare $1"
+    rm -rf "$tree"
+    make_tree "$suite" "$tree"
+    in_tree "$tree" sh -c 'apt-get update -qq && apt-get install -y -qq --no-install-recommends git' >/dev/null 2>&1
+    say "fresh clone of $(git rev-parse --short HEAD) into $tree/src"
+    git clone -q --no-hardlinks "file://$root" "$tree/src"
+    in_tree "$tree" /src/dev demo
+    in_tree "$tree" /src/dev test
+    say "Debian $1: ./dev demo and ./dev test succeeded from a fresh clone"
+}
+
+case ${1:-} in
+deb13) cmd_deb13 ;;
+bare) cmd_bare "${2:-}" ;;
+*) die "usage: scripts/chroot.sh deb13 | bare 12|13" ;;
+esac

@@ -1,0 +1,60 @@
+# shellcheck shell=bash disable=SC2154 # ./dev sets root and jobs
+# trees.sh - functions that create Debian chroots and run commands in them. Source ./dev first.
+
+# in_tree TREE COMMAND...: runs a command in a chroot with /proc, /dev and name resolution. The mounts are in a private
+# mount namespace, so they disappear however the command ends.
+in_tree() {
+    local tree=$1
+    shift
+    cp -L /etc/resolv.conf /etc/hosts "$tree/etc/"
+    # shellcheck disable=SC2016 # expanded by the inner shell
+    as_root unshare --mount --propagation private bash -c '
+        tree=$1; shift
+        # `ip netns` requires the root folder to be a mount point.
+        mount --bind "$tree" "$tree" && mount -t proc proc "$tree/proc" && mount -t sysfs sysfs "$tree/sys" &&
+        mount --rbind /dev "$tree/dev" && mount -t tmpfs tmpfs "$tree/run" &&
+        exec env -i HOME=/root TERM="${TERM:-dumb}" PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+            GN_JOBS='"$jobs"' chroot "$tree" "$@"' in_tree "$tree" "$@"
+}
+
+# Prints the Debian mirror that apt uses on this machine.
+mirror() {
+    local found=${GN_DEBIAN_MIRROR:-}
+    # shellcheck disable=SC2016 # expanded by apt-get
+    [ -n "$found" ] || found=$(apt-get indextargets --format '$(REPO_URI) $(LABEL)' 'Created-By: Packages' |
+        sed -n 's/ Debian$//p' | head -n 1)
+    [ -n "$found" ] || die "no Debian mirror was found. Run apt-get update, or set GN_DEBIAN_MIRROR"
+    echo "$found"
+}
+
+# make_tree SUITE TREE: installs a minimal Debian into TREE, unless it is already installed.
+make_tree() {
+    [ ! -e "$2/etc/gn-tree-ready" ] || return 0
+    [ "$(id -u)" = 0 ] || die "creating a Debian chroot requires root. Run the command again with sudo"
+    need tree
+    say "debootstrap of Debian $1 into $2"
+    rm -rf "$2"
+    mkdir -p "$2"
+    debootstrap --variant=minbase "$1" "$2" "$(mirror)" >"$(log_of "debootstrap-$1")" 2>&1 ||
+        die "debootstrap failed: see build/log/debootstrap-$1.log"
+    touch "$2/etc/gn-tree-ready"
+}
+
+list_source() {
+    if git rev-parse HEAD >/dev/null 2>&1; then
+        git ls-files -z --cached --others --exclude-standard
+    else # The source is not a git checkout.
+        find . -path ./build -prune -o -type f -print0 -o -type l -print0
+    fi
+}
+
+# copy_source FOLDER: copies the working tree, including uncommitted changes.
+copy_source() {
+    say "copying the source into $1"
+    rm -rf "$1"
+    mkdir -p "$1"
+    list_source | tar -c --null --ignore-failed-read -T - 2>/dev/null | tar -x -C "$1"
+}
+
+# shellcheck disable=SC2034 # used by the scripts that source this file
+deb13_tree=${GN_DEB13_TREE:-$root/build/deb13}
