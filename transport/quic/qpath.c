@@ -57,6 +57,7 @@ void gn_qpath_follow(struct gn_quic_link *link, const struct gn_addr *local, con
     p->remote = *remote;
     gn_qmtu_init(&p->mtu, GN_QMTU_MIN, gn_addr_is_loopback(remote) ? p->mtu.max : GN_QUIC_PAYLOAD);
     gn_qbbr_init(&p->bbr);
+    p->limit = (struct gn_qlimit){0};
     p->in_flight = 0;
 }
 
@@ -80,7 +81,9 @@ void gn_qpath_update(struct gn_quic_link *link, bool received)
 
 gn_time_us gn_qpath_send_at(const struct gn_quic_link *link)
 {
-    return link->path.uses_bbr && link->connected ? gn_qbbr_send_at(&link->path.bbr) : 0;
+    const struct gn_quic_path *p = &link->path;
+
+    return p->uses_bbr && link->connected ? gn_time_max(gn_qbbr_send_at(&p->bbr), gn_qlimit_send_at(&p->limit)) : 0;
 }
 
 size_t gn_qpath_begin_train(struct gn_quic_link *link)
@@ -99,6 +102,9 @@ size_t gn_qpath_begin_train(struct gn_quic_link *link)
     }
     if (!link->connected) {
         return SIZE_MAX; /* a handshake is a few packets long */
+    }
+    if (p->limit.rate == 0 && link->q->lookup_limit && gn_addr_is_relayed(&p->remote)) {
+        link->q->lookup_limit(link->q->lookup_limit_owner, &p->limit, &p->remote);
     }
     return gn_qpath_send_at(link) <= link->q->now ? (size_t)gn_qbbr_burst(&p->bbr) : 0;
 }
@@ -160,6 +166,7 @@ void gn_qpath_end_train(struct gn_quic_link *link, size_t len, bool exhausted)
         }
         return;
     }
+    gn_qlimit_sent(&p->limit, len, link->q->now);
     ngtcp2_conn_get_conn_info(link->conn, &info);
     if (info.bytes_in_flight > p->in_flight) {
         const uint64_t added = info.bytes_in_flight - p->in_flight;

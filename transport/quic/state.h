@@ -17,6 +17,7 @@
 #include "transport/quic/qbbr.h"
 #include "transport/quic/qcid.h"
 #include "transport/quic/qheap.h"
+#include "transport/quic/qlimit.h"
 #include "transport/quic/qmtu.h"
 #include "transport/quic/qticket.h"
 #include "transport/quic/quic.h"
@@ -119,6 +120,7 @@ struct gn_quic_path {
     struct gn_qmtu mtu;
     bool uses_bbr; /* otherwise ngtcp2's CUBIC is in charge, and the fields below are not used */
     struct gn_qbbr bbr;
+    struct gn_qlimit limit;
     uint64_t in_flight;     /* the last value that ngtcp2 reported */
     uint64_t retransmitted; /* bytes of the current train */
 };
@@ -198,6 +200,8 @@ struct gn_quic {
     gn_quic_conn last_id;
     uint32_t live, half_open, tombs_len;
     bool draining;
+    gn_qlimit_lookup_fn lookup_limit;
+    void *lookup_limit_owner;
     bool send_buffer_grows, stream_window_grows; /* with the BDP, because the configuration does not fix them */
     uint64_t extra_windows;                      /* of all streams, beyond config.stream_window */
     bool creating;                               /* inside ngtcp2_conn_*_new: see the rand callback */

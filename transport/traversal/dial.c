@@ -139,9 +139,12 @@ static void on_call_data(void *user, struct gn_slice data, bool fin)
     struct gn_relay_frame frame;
     enum gn_err err = GN_OK;
 
-    while ((err = gn_relay_frame_read(&c->reader, &frame, &data)) == GN_OK)
-        if (frame.type != GN_RELAY_CONNECTED || !on_connected(c, &frame))
+    while ((err = gn_relay_frame_read(&c->reader, &frame, &data)) == GN_OK) {
+        if (frame.type == GN_RELAY_LIMIT)
+            gn_circuits_set_limit(c->find->env->circuits, &c->relay.id, frame.token, frame.rate, frame.burst);
+        else if (frame.type != GN_RELAY_CONNECTED || !on_connected(c, &frame))
             break;
+    }
     if (err == GN_OK && frame.type == GN_RELAY_REFUSED) {
         c->refused = gn_relay_reason_text(frame.reason);
         GN_LOG(c->find->env->log, GN_LOG_DEBUG, "reach.circuit.refused", GN_F_ID("peer", &c->peer),

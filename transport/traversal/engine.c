@@ -128,6 +128,15 @@ bool gn_traversal_engine_packet(struct gn_traversal_engine *e, enum gn_demux_kin
     return true;
 }
 
+static void lookup_circuit_limit(void *owner, struct gn_qlimit *out, const struct gn_addr *remote)
+{
+    const struct gn_traversal_engine *e = owner;
+    const struct gn_circuit *circuit = gn_circuits_get(&e->circuits, remote);
+
+    if (circuit)
+        gn_qlimit_init(out, circuit->rate, circuit->burst);
+}
+
 bool gn_traversal_engine_train(struct gn_traversal_engine *e, struct gn_udp_train *train, uint8_t *buf)
 {
     e->bytes_out += train->len;
@@ -325,6 +334,7 @@ static enum gn_err make_engine(struct gn_traversal_engine **out, const struct be
                                                 .searches = b->searches,
                                                 .wanted = on_wanted,
                                                 .take = take_reach_input,
+                                                .lookup_limit = lookup_circuit_limit,
                                                 .owner = e};
     uint8_t hash_key[16];
 

@@ -700,16 +700,20 @@ enum gn_err gn_traversal_net_new(struct gn_traversal_net **out, const struct gn_
     n->now = config->now;
     gn_reader_init(&n->record, config->record);
     gn_list_init(&n->streams);
-    if (config->links)
+    if (config->links) {
         gn_links_set_finder(config->links, on_wanted, n);
+        gn_qlimit_set_lookup(gn_links_quic(config->links), config->lookup_limit, config->owner);
+    }
     *out = n;
     return GN_OK;
 }
 
 void gn_traversal_net_stop(struct gn_traversal_net *n)
 {
-    if (net_is_live(n))
+    if (net_is_live(n)) {
         gn_links_set_finder(n->config.links, NULL, NULL);
+        gn_qlimit_set_lookup(gn_links_quic(n->config.links), NULL, NULL);
+    }
 }
 
 void gn_traversal_net_close(struct gn_traversal_net *n)

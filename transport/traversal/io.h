@@ -12,6 +12,7 @@
 
 #include "base/codec.h"
 #include "transport/link/links.h"
+#include "transport/quic/qlimit.h"
 #include "transport/traversal/env.h"
 
 struct gn_traversal_net;
@@ -48,6 +49,7 @@ struct gn_traversal_net_config {
     /* The links want a way to a peer; while it repeats, the next input is to be taken. */
     void (*wanted)(void *owner, const struct gn_contact *peer, enum gn_link_kind kind);
     void (*take)(void *owner, const struct gn_traversal_heard *in);
+    gn_qlimit_lookup_fn lookup_limit; /* Only reads the state of the engine, so its calls are not recorded. */
     void *owner;
 };
 

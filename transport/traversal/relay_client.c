@@ -144,6 +144,8 @@ static void on_frame(struct place *p, const struct gn_relay_frame *f)
         on_reserved(p, f);
     else if (f->type == GN_RELAY_INCOMING)
         on_incoming(p, f);
+    else if (f->type == GN_RELAY_LIMIT)
+        gn_circuits_set_limit(p->home->config.env->circuits, &p->relay.id, f->token, f->rate, f->burst);
     else if (f->type == GN_RELAY_ENDED &&
              gn_circuits_find(p->home->config.env->circuits, &name, &p->relay.id, f->token))
         gn_circuits_remove(p->home->config.env->circuits, &name);

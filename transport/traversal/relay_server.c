@@ -62,6 +62,17 @@ static void on_reserve(struct visitor *v)
                                                    .addr = peer.addr});
 }
 
+static void announce_limit(const struct gn_traversal_serve *s, const struct gn_relay_end *end)
+{
+    const struct gn_relay_config *c = &s->config.relay;
+
+    if (c->circuit_rate > 0)
+        send_visitor_frame(end->user, &(struct gn_relay_frame){.type = GN_RELAY_LIMIT,
+                                                               .token = end->token,
+                                                               .rate = (uint32_t)c->circuit_rate,
+                                                               .burst = (uint32_t)c->circuit_burst});
+}
+
 static void on_connect(struct visitor *v, const struct gn_id *target)
 {
     struct gn_traversal_serve *s = v->serve;
@@ -91,6 +102,8 @@ static void on_connect(struct visitor *v, const struct gn_id *target)
                            .type = GN_RELAY_INCOMING, .token = ends[1].token, .id = asker.id, .addr = asker.addr});
     send_visitor_frame(
         v, &(struct gn_relay_frame){.type = GN_RELAY_CONNECTED, .token = ends[0].token, .addr = ends[1].peer.addr});
+    announce_limit(s, &ends[0]);
+    announce_limit(s, &ends[1]);
 }
 
 static void on_data(void *user, struct gn_slice data, bool fin)

@@ -137,6 +137,28 @@ static void a_transfer_goes_on_when_its_relay_dies(void **state)
     end(l);
 }
 
+static void a_relayed_sender_stays_within_the_announced_limit(void **state)
+{
+    const uint64_t size = UINT64_C(8) << 20; /* the relay's burst of 4 MiB, and 16 s at its rate */
+    struct gn_lab *l = begin(5, 3);
+    struct gn_traversal_status status;
+    struct gn_lab_fetch fetch;
+
+    (void)state;
+    const uint32_t relay = start(l, "none"), sender = start(l, "symmetric"), receiver = start(l, "cgnat");
+
+    run(l, GN_SECONDS(2));
+    assert_int_equal(gn_lab_fetch(l, &fetch, receiver, sender, size), GN_OK);
+    run(l, GN_SECONDS(21));
+    assert_int_equal(fetch.got, size);
+    assert_false(fetch.is_direct);
+    gn_lab_status(l, relay, &status);
+    assert_int_equal(status.counters.dropped_limit, 0);
+    gn_lab_status(l, sender, &status);
+    assert_in_range(status.bytes_out, size, size + size / 20);
+    end(l);
+}
+
 static void roam_during_a_transfer(bool taker_roams)
 {
     struct gn_lab *l = begin(4, 4);
@@ -273,6 +295,7 @@ int main(void)
         cmocka_unit_test(every_pair_that_real_routers_let_through_is_direct_and_all_others_are_relayed),
         cmocka_unit_test(the_same_seed_gives_the_same_times),
         cmocka_unit_test(a_transfer_goes_on_when_its_relay_dies),
+        cmocka_unit_test(a_relayed_sender_stays_within_the_announced_limit),
         cmocka_unit_test(a_transfer_becomes_direct_again_in_another_network),
         cmocka_unit_test(a_recorded_attempt_is_repeated_without_a_network),
         cmocka_unit_test(what_is_not_the_same_is_told),

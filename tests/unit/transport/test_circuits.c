@@ -27,6 +27,7 @@ static void frames_survive_any_cut_and_unknown_ones_are_skipped(void **state)
         {.type = GN_RELAY_INCOMING, .token = 7, .id.b = {4, 5}, .addr = v6(1)},
         {.type = GN_RELAY_ENDED, .token = 8},
         {.type = GN_RELAY_REFUSED, .reason = GN_RELAY_FULL},
+        {.type = GN_RELAY_LIMIT, .token = 7, .rate = 262144, .burst = 4194304},
     };
     uint8_t bytes[GN_RELAY_FRAME_MAX * 16];
     size_t len = 0;

@@ -99,6 +99,20 @@ bool gn_circuits_seen(struct gn_circuits *c, const struct gn_id *relay, uint64_t
     return gn_map_set(&c->names, &number, &changed) == GN_OK;
 }
 
+void gn_circuits_set_limit(struct gn_circuits *c, const struct gn_id *relay, uint64_t token, uint32_t rate,
+                           uint32_t burst)
+{
+    struct gn_addr name;
+
+    if (gn_circuits_find(c, &name, relay, token)) {
+        const uint32_t number = gn_addr_relayed_number(&name);
+        struct gn_circuit *circuit = gn_map_get(&c->names, &number);
+
+        circuit->rate = rate;
+        circuit->burst = burst;
+    }
+}
+
 void gn_circuits_remove(struct gn_circuits *c, const struct gn_addr *name)
 {
     const struct gn_circuit *circuit = gn_circuits_get(c, name);

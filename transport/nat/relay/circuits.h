@@ -25,11 +25,12 @@
 struct gn_circuit {
     struct gn_contact relay; /* where packets go */
     uint64_t token;
-    struct gn_id peer;   /* the node at the other end, as the relay says: QUIC proves it */
-    struct gn_addr seen; /* where the relay sees that one now */
-    uint32_t group;      /* of addresses, when it began: a part of the name; filled by gn_circuits_add */
-    bool inbound;        /* the other one asked for it */
-    void *user;          /* the caller's */
+    struct gn_id peer;    /* the node at the other end, as the relay says: QUIC proves it */
+    struct gn_addr seen;  /* where the relay sees that one now */
+    uint32_t group;       /* of addresses, when it began: a part of the name; filled by gn_circuits_add */
+    bool inbound;         /* the other one asked for it */
+    uint32_t rate, burst; /* the limit that the relay announced; a rate of 0 means no limit */
+    void *user;           /* the caller's */
 };
 
 struct gn_circuits {
@@ -51,6 +52,9 @@ const struct gn_circuit *gn_circuits_get(const struct gn_circuits *c, const stru
 bool gn_circuits_find(const struct gn_circuits *c, struct gn_addr *name, const struct gn_id *relay, uint64_t token);
 /* The relay sees the peer of this circuit elsewhere now. False: there is none. */
 bool gn_circuits_seen(struct gn_circuits *c, const struct gn_id *relay, uint64_t token, const struct gn_addr *addr);
+/* Records the limit that a relay announced for a circuit. An unknown token is ignored. */
+void gn_circuits_set_limit(struct gn_circuits *c, const struct gn_id *relay, uint64_t token, uint32_t rate,
+                           uint32_t burst);
 void gn_circuits_remove(struct gn_circuits *c, const struct gn_addr *name);
 /* Goes through all, from *cursor 0; false at the end. Both may be NULL. */
 bool gn_circuits_next(const struct gn_circuits *c, uint32_t *cursor, struct gn_addr *name,

@@ -33,6 +33,11 @@ size_t gn_relay_frame_write(uint8_t out[GN_RELAY_FRAME_MAX], const struct gn_rel
     case GN_RELAY_ENDED:
         gn_writer_u64(&w, f->token);
         break;
+    case GN_RELAY_LIMIT:
+        gn_writer_u64(&w, f->token);
+        gn_writer_u32(&w, f->rate);
+        gn_writer_u32(&w, f->burst);
+        break;
     case GN_RELAY_REFUSED:
         gn_writer_u8(&w, f->reason);
         break;
@@ -81,6 +86,11 @@ static enum gn_err decode_relay_frame(struct gn_relay_frame *out, const uint8_t 
         break;
     case GN_RELAY_ENDED:
         out->token = gn_reader_u64(&r);
+        break;
+    case GN_RELAY_LIMIT:
+        out->token = gn_reader_u64(&r);
+        out->rate = gn_reader_u32(&r);
+        out->burst = gn_reader_u32(&r);
         break;
     case GN_RELAY_REFUSED:
         out->reason = gn_reader_u8(&r);

@@ -12,6 +12,7 @@
  *   INCOMING   token u64 | id 32 | address 6 or 18 a node wants to reach you
  *   ENDED      token u64                           the circuit is over
  *   REFUSED    reason u8
+ *   LIMIT      token u64 | rate u32 | burst u32    the token bucket of the circuit
  *
  * As a datagram, between an end of a circuit and the relay:  0x08 | token u64 | a QUIC packet
  */
@@ -39,6 +40,7 @@ enum gn_relay_frame_type {
     GN_RELAY_INCOMING = 5,
     GN_RELAY_ENDED = 6,
     GN_RELAY_REFUSED = 7,
+    GN_RELAY_LIMIT = 8,
 };
 
 enum gn_relay_reason {
@@ -51,7 +53,7 @@ enum gn_relay_reason {
 struct gn_relay_frame {
     uint8_t type; /* enum gn_relay_frame_type */
     uint8_t reason;
-    uint32_t seconds, rate;
+    uint32_t seconds, rate, burst;
     uint64_t token;
     struct gn_id id;
     struct gn_addr addr;
