@@ -1,13 +1,9 @@
 #!/usr/bin/env python3
-"""calls.py - inside of a folder calls go one way: no object file can be called back by those that it calls.
+"""calls.py - checks that calls go one way in the whole tree: no object file is part of a call cycle.
 
-What must be told upwards goes through a function pointer that was given at creation, which symbols do not show. Reads the
-objects of a plain build (preset dev). Also prints how much of the whole tree is in such circles."""
+A module notifies its owner through a function pointer that it received at creation, and the symbol tables do not show
+such calls. The check reads the objects of the dev preset."""
 from _lint import finish, must_accept, must_refuse, tables_of
-
-ONE_WAY = ["node/files", "node/spaces", "node/topics", "node/host", "sim/world", "overlay/gossip", "transport/http/client",
-           "transport/http/server"]
-NOT_YET: list[str] = []  # of these; it may only shrink
 
 
 def graph_of(tables):
@@ -54,30 +50,19 @@ def circles(graph):
     return found
 
 
-def problems_of(folder, graph):
-    inside = {source: calls for source, calls in graph.items() if source.startswith(folder + "/")}
-    return [f"{folder}: a circle of calls: {' '.join(c.removeprefix(folder + '/') for c in circle)}"
-            for circle in circles(inside)]
+def problems_of(graph):
+    return [f"a call cycle: {' '.join(circle)}" for circle in circles(graph)]
 
 
 def example(*pairs):
     return graph_of({source: table for source, table in pairs})
 
 
-must_refuse(problems_of("a", example(("a/x.c", "0 T fx\n U fy"), ("a/y.c", "0 T fy\n U fz"), ("a/z.c", "0 T fz\n U fx"))),
+must_refuse(problems_of(example(("a/x.c", "0 T fx\n U fy"), ("a/y.c", "0 T fy\n U fz"), ("a/z.c", "0 T fz\n U fx"))),
             "a circle of three")
-must_accept(problems_of("a", example(("a/x.c", "0 T fx\n U fy\n U fz"), ("a/y.c", "0 T fy\n U fz"), ("a/z.c", "0 T fz\n U read"))),
+must_accept(problems_of(example(("a/x.c", "0 T fx\n U fy\n U fz"), ("a/y.c", "0 T fy\n U fz"), ("a/z.c", "0 T fz\n U read"))),
             "calls that go one way")
-must_accept(problems_of("a", example(("a/x.c", "0 T fx\n U fy"), ("b/y.c", "0 T fy\n U fx"))), "another folder's circle")
+must_refuse(problems_of(example(("a/x.c", "0 T fx\n U fy"), ("b/y.c", "0 T fy\n U fx"))), "a cycle across folders")
 
 tree = graph_of({source.as_posix(): table for source, table in tables_of("nm").items()})
-problems = []
-for folder in ONE_WAY:
-    found = problems_of(folder, tree)
-    if folder not in NOT_YET:
-        problems += found
-    elif not found:
-        print(f"{folder} is clean: take it off the list NOT_YET")
-tied = sum(len(circle) for circle in circles(tree))
-print(f"{tied} of {len(tree)} objects of the whole tree are in circles ({100 * tied // max(len(tree), 1)} %)")
-finish(problems, len(tree), "objects")
+finish(problems_of(tree), len(tree), "objects")

@@ -12,17 +12,6 @@ void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *ow
     l->finder_owner = owner;
 }
 
-void gn_links_set_directory(struct gn_links *l, gn_links_directory_fn directory, void *owner)
-{
-    l->directory = directory;
-    l->directory_owner = owner;
-}
-
-size_t gn_links_verified(const struct gn_links *l, struct gn_addr out[GN_LINKS_VERIFIED_MAX], const struct gn_id *peer)
-{
-    return l->directory ? l->directory(l->directory_owner, out, peer) : 0;
-}
-
 /* Peers move the connections that they dialled. If that does not happen and a stream of this node is waiting, the peer
  * may have restarted elsewhere, and this node has to dial it. */
 static bool needs_replacement(const struct gn_link_conn *c)

@@ -366,6 +366,17 @@ static bool is_dialling(const struct gn_links *l, const struct gn_contact *peer)
     return false;
 }
 
+void gn_links_set_directory(struct gn_links *l, gn_links_directory_fn directory, void *owner)
+{
+    l->directory = directory;
+    l->directory_owner = owner;
+}
+
+size_t gn_links_verified(const struct gn_links *l, struct gn_addr out[GN_LINKS_VERIFIED_MAX], const struct gn_id *peer)
+{
+    return l->directory ? l->directory(l->directory_owner, out, peer) : 0;
+}
+
 /* Without a finder, all known addresses are dialled concurrently. The first connection adopts the streams. */
 static enum gn_err dial_known_addrs(struct gn_links *l, struct gn_link_conn **out, const struct gn_contact *peer)
 {

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "transport/quic/qpath.h"
 #include "transport/quic/qstream.h"
+#include "transport/quic/qtimer.h"
 #include "transport/quic/qtls.h"
 #include "transport/quic/qwindow.h"
 #include "transport/quic/state.h"
@@ -68,7 +69,7 @@ static void end_live_state(struct gn_quic_link *link)
     }
     q->live--;
     gn_list_remove(&link->ready_node);
-    gn_qconn_stop_timer(link);
+    gn_qtimer_stop(link);
 }
 
 void gn_qend_forget(struct gn_quic_link *link)
@@ -84,7 +85,7 @@ void gn_qend_forget(struct gn_quic_link *link)
     free_dgrams(q, &link->dgrams_out);
     drop_libraries(link);
     gn_qconn_remove_cids(link);
-    gn_qconn_stop_timer(link);
+    gn_qtimer_stop(link);
     if (gn_list_is_linked(&link->tomb_node)) {
         gn_list_remove(&link->tomb_node);
         q->tombs_len--;
@@ -161,7 +162,7 @@ static void make_tomb(struct gn_quic_link *link, gn_time_us until)
     }
     gn_list_push_back(&q->tombs, &link->tomb_node);
     q->tombs_len++;
-    gn_qconn_set_timer(link, until);
+    gn_qtimer_set(link, until);
     if (link->close_due) {
         gn_qconn_wake(link);
     }
@@ -210,7 +211,7 @@ void gn_qend_bury(struct gn_quic_link *link)
 {
     GN_CHECK(link->state != GN_QUIC_LIVE);
     gn_qconn_remove_cids(link);
-    gn_qconn_stop_timer(link);
+    gn_qtimer_stop(link);
     gn_list_remove(&link->ready_node);
     if (gn_list_is_linked(&link->tomb_node)) {
         gn_list_remove(&link->tomb_node);
@@ -831,54 +832,6 @@ void gn_qconn_notify(struct gn_quic_link *link, uint32_t bits)
     }
 }
 
-void gn_qconn_set_timer(struct gn_quic_link *link, gn_time_us deadline)
-{
-    if (link->timed && link->deadline == deadline) {
-        return;
-    }
-    link->deadline = deadline;
-    if (link->timed) {
-        gn_heap_rekey(&link->q->timers, &link->timer);
-    } else {
-        gn_heap_insert(&link->q->timers, &link->timer);
-        link->timed = true;
-    }
-}
-
-void gn_qconn_stop_timer(struct gn_quic_link *link)
-{
-    if (link->timed) {
-        gn_heap_remove(&link->q->timers, &link->timer);
-        link->timed = false;
-    }
-}
-
-void gn_qconn_rearm(struct gn_quic_link *link)
-{
-    const ngtcp2_tstamp expiry = ngtcp2_conn_get_expiry(link->conn);
-    /* Rounded up, so that a call at the deadline never finds that nothing is due yet. */
-    const gn_time_us due =
-        expiry == UINT64_MAX ? GN_TIME_NEVER : gn_time_sub(expiry / NGTCP2_MICROSECONDS + 1, GN_QUIC_EPOCH);
-    gn_time_us deadline = link->held_until > 0 ? gn_time_min(due, link->held_until) : due;
-
-    if (link->paced_until > 0) {
-        deadline = gn_time_min(deadline, link->paced_until);
-    }
-    if (deadline == GN_TIME_NEVER) {
-        gn_qconn_stop_timer(link);
-    } else {
-        gn_qconn_set_timer(link, deadline);
-    }
-}
-
-void gn_qconn_hold(struct gn_quic_link *link, gn_time_us until)
-{
-    link->held_until = link->held_until > 0 ? gn_time_min(link->held_until, until) : until;
-    if (!link->timed || link->deadline > until) {
-        gn_qconn_set_timer(link, until);
-    }
-}
-
 /* --- birth --- */
 
 static uint64_t at_most(uint64_t a, uint64_t b)
@@ -966,7 +919,7 @@ static enum gn_err start_conn(struct gn_quic_link *link)
     if (link->q->config.keep_alive != 0) {
         ngtcp2_conn_set_keep_alive_timeout(link->conn, link->q->config.keep_alive * NGTCP2_MICROSECONDS);
     }
-    gn_qconn_rearm(link);
+    gn_qtimer_rearm(link);
     gn_qconn_wake(link);
     return GN_OK;
 }

@@ -57,12 +57,6 @@ struct gn_quic_link *gn_qconn_by_token(const struct gn_quic *q, const uint8_t *p
 void gn_qconn_wake(struct gn_quic_link *link);
 /* Adds GN_QUIC_WANT_ bits and puts it where gn_quic_next_event looks. */
 void gn_qconn_notify(struct gn_quic_link *link, uint32_t bits);
-void gn_qconn_set_timer(struct gn_quic_link *link, gn_time_us deadline);
-void gn_qconn_stop_timer(struct gn_quic_link *link);
-/* The budget wants it to wait until then: it is woken, and its streams may take and give more. */
-void gn_qconn_hold(struct gn_quic_link *link, gn_time_us until);
-/* Runs its timer at ngtcp2's next deadline, or when it need not be held any more. */
-void gn_qconn_rearm(struct gn_quic_link *link);
 
 /* Why a live connection ends. */
 struct gn_qend {

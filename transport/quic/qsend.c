@@ -8,6 +8,7 @@
 #include "transport/quic/qpath.h"
 #include "transport/quic/qreceive.h"
 #include "transport/quic/qstream.h"
+#include "transport/quic/qtimer.h"
 
 #define VECTORS 8U
 #define SEGMENTS_MAX 64U /* of one train: what UDP_SEGMENT takes */
@@ -44,7 +45,7 @@ static bool may_send_streams(struct gn_quic_link *link, gn_time_us now)
     const gn_time_us at = gn_budget_ready(budget, GN_BUDGET_UP, &link->peer, now);
 
     if (at > now) {
-        gn_qconn_hold(link, at);
+        gn_qtimer_hold(link, at);
     }
     return at <= now;
 }
@@ -286,7 +287,7 @@ static bool send_link(struct gn_quic_link *link, struct gn_udp_train *out, uint8
     if (rv < 0) {
         gn_qend_by(link, rv, now);
     } else {
-        gn_qconn_rearm(link);
+        gn_qtimer_rearm(link);
         if (gn_list_is_linked(&link->ready_node)) { /* more to send: behind the others */
             gn_list_move_back(&link->q->ready, &link->ready_node);
         }

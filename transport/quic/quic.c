@@ -10,6 +10,7 @@
 #include "transport/quic/qreceive.h"
 #include "transport/quic/qsend.h"
 #include "transport/quic/qstream.h"
+#include "transport/quic/qtimer.h"
 #include "transport/quic/qtls.h"
 #include "transport/quic/qwindow.h"
 #include "transport/tls/tls_cred.h"
@@ -237,7 +238,7 @@ void gn_quic_expire(struct gn_quic *q, gn_time_us now)
             gn_qend_bury(link);
             continue;
         }
-        gn_qconn_stop_timer(link); /* gn_quic_send sets it again */
+        gn_qtimer_stop(link); /* gn_quic_send sets it again */
         const bool due = ngtcp2_conn_get_expiry(link->conn) <= gn_quic_ts(now);
         const int rv = due ? ngtcp2_conn_handle_expiry(link->conn, gn_quic_ts(now)) : 0;
 

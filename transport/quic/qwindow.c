@@ -1,7 +1,7 @@
 #include "transport/quic/qwindow.h"
 
 #include "transport/budget/budget.h"
-#include "transport/quic/qconn.h"
+#include "transport/quic/qtimer.h"
 
 #define SHARE_MIN UINT64_C(16384)
 #define ONEWAY UINT64_C(65536)
@@ -123,7 +123,7 @@ static bool may_extend(const struct gn_quic_stream *s)
         link->q->config.budget ? gn_budget_ready(link->q->config.budget, GN_BUDGET_DOWN, &link->peer, now) : now;
 
     if (at > now) {
-        gn_qconn_hold(link, at);
+        gn_qtimer_hold(link, at);
     }
     return at <= now;
 }

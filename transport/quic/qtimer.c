@@ -1,0 +1,49 @@
+#include "transport/quic/qtimer.h"
+
+void gn_qtimer_set(struct gn_quic_link *link, gn_time_us deadline)
+{
+    if (link->timed && link->deadline == deadline) {
+        return;
+    }
+    link->deadline = deadline;
+    if (link->timed) {
+        gn_heap_rekey(&link->q->timers, &link->timer);
+    } else {
+        gn_heap_insert(&link->q->timers, &link->timer);
+        link->timed = true;
+    }
+}
+
+void gn_qtimer_stop(struct gn_quic_link *link)
+{
+    if (link->timed) {
+        gn_heap_remove(&link->q->timers, &link->timer);
+        link->timed = false;
+    }
+}
+
+void gn_qtimer_rearm(struct gn_quic_link *link)
+{
+    const ngtcp2_tstamp expiry = ngtcp2_conn_get_expiry(link->conn);
+    /* Rounded up, so that a call at the deadline never finds that nothing is due yet. */
+    const gn_time_us due =
+        expiry == UINT64_MAX ? GN_TIME_NEVER : gn_time_sub(expiry / NGTCP2_MICROSECONDS + 1, GN_QUIC_EPOCH);
+    gn_time_us deadline = link->held_until > 0 ? gn_time_min(due, link->held_until) : due;
+
+    if (link->paced_until > 0) {
+        deadline = gn_time_min(deadline, link->paced_until);
+    }
+    if (deadline == GN_TIME_NEVER) {
+        gn_qtimer_stop(link);
+    } else {
+        gn_qtimer_set(link, deadline);
+    }
+}
+
+void gn_qtimer_hold(struct gn_quic_link *link, gn_time_us until)
+{
+    link->held_until = link->held_until > 0 ? gn_time_min(link->held_until, until) : until;
+    if (!link->timed || link->deadline > until) {
+        gn_qtimer_set(link, until);
+    }
+}
