@@ -122,7 +122,7 @@ def urls_are_fetched_over_few_connections():
             code, out, err = run("http-client", url + "nothing")
             check(code == 1 and err.startswith("404"), f"{code} {err}")
     code, out, err = run("http-client", "http://127.0.0.1:1/")
-    check(code == 1 and "nobody answers there" in err, err)
+    check(code == 1 and "cannot connect to" in err, err)
 
 
 def lines_go_to_a_websocket_and_back():

@@ -67,7 +67,7 @@ def a_password_is_asked_for_and_given():
         code, out, err = fetch(f"http://ada:secret@127.0.0.1:{port}", *urls)
         check(code == 0 and out == "Hello, world!" * 2, f"{code} {out} {err}")
         code, out, err = fetch(f"http://ada:wrong@127.0.0.1:{port}", *urls)
-        check(code == 1 and "Hello" not in out and "the proxy opens no tunnel: 40" in err, f"{code} {out} {err}")
+        check(code == 1 and "Hello" not in out and "the proxy refused to open a tunnel: 40" in err, f"{code} {out} {err}")
 
 
 main(http_and_https_go_through_tinyproxy, a_password_is_asked_for_and_given)

@@ -450,7 +450,7 @@ static void sweep_stream(struct gn_http_stream *s, uint64_t body_ms, uint64_t wr
         reset_stream(s, GN_HTTP_ENOUGH);
     } else if (body && s->answer == GN_ANSWER_AWAITED) {
         count_event(m, GN_HTTP_LATE);
-        gn_http_stream_refuse(s, 408, "the request did not come in time");
+        gn_http_stream_refuse(s, 408, "timed out waiting for the request");
     } else if (head || answer || (body && m->wire->in_order)) {
         count_event(m, GN_HTTP_LATE);
         reset_stream(s, GN_HTTP_CANCEL);

@@ -45,18 +45,18 @@ static bool is_for_us(const struct gn_exchange_request *q)
 
 unsigned gn_proxy_screen(const char **why, const struct gn_exchange_request *request, const char *name)
 {
-    *why = "the request has been here before: the proxy is among its own servers";
+    *why = "forwarding loop: the request has already passed through this proxy";
     if (gn_proxy_fields_loops(request->headers, name))
         return 502;
-    *why = "TRACE would show what only the servers are to see";
+    *why = "TRACE is not supported because it would reveal internal header fields";
     if (gn_http_slice_is(request->method_text, "TRACE"))
         return 501;
-    *why = "of the protocols behind CONNECT only WebSocket passes";
+    *why = "unsupported protocol in extended CONNECT: expected websocket";
     if (request->tunnel_is_connect && !gn_http_slice_like(request->tunnel, "websocket"))
         return 501;
-    *why = "the path has a segment . or .., and means another one";
+    *why = "the path must not contain a '.' or '..' segment";
     if (has_steps(request->path))
         return 400;
-    *why = "this is a proxy, and no server was to be asked"; /* RFC 9110 section 7.6.2 */
+    *why = "the proxy did not forward the request because Max-Forwards is 0"; /* RFC 9110 section 7.6.2 */
     return is_for_us(request) ? 200 : 0;
 }

@@ -346,13 +346,13 @@ static bool try_another(struct relay *r, const struct gn_http_transfer *a, enum 
 static void refuse_failed_request(struct relay *r, enum gn_err err)
 {
     if (err == GN_E_TIMEOUT)
-        refuse_client(r, 504, "the server behind did not answer in time");
+        refuse_client(r, 504, "the upstream server did not respond in time");
     else if (err == GN_E_FULL || err == GN_E_NO_MEMORY || err == GN_E_DESCRIPTORS)
-        refuse_client(r, 503, "too much is under way");
+        refuse_client(r, 503, "the proxy is overloaded");
     else if (err == GN_E_MALFORMED || err == GN_E_LIMIT)
-        refuse_client(r, 502, "the answer of the server behind is of no use");
+        refuse_client(r, 502, "the upstream server sent an invalid or oversized response");
     else
-        refuse_client(r, 502, "no server behind could answer");
+        refuse_client(r, 502, "no upstream server is available");
 }
 
 static void on_server_done(struct gn_http_transfer *a, enum gn_err err)
@@ -472,7 +472,7 @@ void gn_uv_proxy_answer(struct gn_uv_proxy *p, struct gn_exchange *x)
     r->tunnel = x->request.method == GN_HTTP_GET && gn_http_slice_like(x->request.tunnel, "websocket");
     r->has_body = x->request.has_body && x->request.body_len > 0 && !r->tunnel;
     if (!try_next_server(r))
-        refuse_client(r, 503, "too much is under way, or the request is too long for a proxy");
+        refuse_client(r, 503, "the proxy is overloaded, or the request is too long to forward");
     else if (r->has_body && gn_exchange_stream(x, p->config.body_max))
         refuse_client(r, 503, "out of memory");
 }

@@ -30,7 +30,7 @@ int gn_tls_cred_verify(const struct gn_tls_cred *c, gnutls_session_t session, co
     if (!c->server)
         data[n++] = (gnutls_typed_vdata_st){.type = GNUTLS_DT_DNS_HOSTNAME, .data = (unsigned char *)name};
     if (gnutls_certificate_verify_peers(session, data, n, &status) < 0) {
-        (void)snprintf(why, cap, "the peer showed no certificate that can be checked");
+        (void)snprintf(why, cap, "the peer did not present a verifiable certificate");
         return GNUTLS_E_CERTIFICATE_ERROR;
     }
     if (status == 0)

@@ -237,7 +237,7 @@ static void on_room(struct gn_exchange *x)
 
 static void on_drain(struct gn_exchange *x)
 {
-    gn_uv_ws_close(x->app, GN_WS_CODE_GOING_AWAY, "the server ends");
+    gn_uv_ws_close(x->app, GN_WS_CODE_GOING_AWAY, "the server is shutting down");
 }
 
 static void on_timer_closed(uv_handle_t *handle)
@@ -362,7 +362,8 @@ enum gn_err gn_uv_ws_accept(struct gn_uv_ws **out, struct gn_exchange *x, const 
 
 void gn_uv_ws_refuse(struct gn_exchange *x, enum gn_err err)
 {
-    static const char body[] = "{\"type\":\"about:blank\",\"title\":\"This is a WebSocket\"}\n";
+    static const char body[] =
+        "{\"type\":\"about:blank\",\"title\":\"This endpoint requires a valid WebSocket handshake\"}\n";
     const struct gn_http_header fields[] = {gn_http_header_of("Content-Type", "application/problem+json"),
                                             gn_http_header_of("Sec-WebSocket-Version", "13"),
                                             gn_http_header_of("Upgrade", "websocket")};

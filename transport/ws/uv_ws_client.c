@@ -73,9 +73,9 @@ static void on_head(struct gn_http_transfer *a)
     struct gn_uv_ws_client *c = a->app;
     struct gn_ws_agreement agreement;
     struct gn_uv_ws *ws;
-    const char *why = "the server agreed to something that was not offered";
+    const char *why = "the server's WebSocket handshake is invalid or selects an option that was not offered";
     if (a->status != 101) {
-        fail_ws_client(c, GN_E_REFUSED, a->status, "the server does not want a WebSocket there");
+        fail_ws_client(c, GN_E_REFUSED, a->status, "the server refused the WebSocket upgrade");
         gn_http_transfer_cancel(a, GN_E_REFUSED);
         return;
     }

@@ -88,7 +88,7 @@ static void fail_ws_for(struct gn_ws *w, enum gn_err err)
     else if (err == GN_E_NO_MEMORY)
         fail_ws(w, GN_WS_CODE_INTERNAL, "out of memory");
     else
-        fail_ws(w, GN_WS_CODE_DATA, "the compressed message does not expand");
+        fail_ws(w, GN_WS_CODE_DATA, "cannot decompress the message");
 }
 
 /* ---- heads ---- */
@@ -97,15 +97,15 @@ static void fail_ws_for(struct gn_ws *w, enum gn_err err)
 static const char *frame_fault(const struct gn_ws *w, const struct gn_ws_frame *f)
 {
     if (f->masked != w->config.server)
-        return f->masked ? "a server must not mask" : "a client must mask"; /* section 5.1 */
+        return f->masked ? "a server must not mask its frames" : "a client must mask its frames"; /* section 5.1 */
     if (gn_ws_is_control(f->opcode))
         return NULL;
     if (f->opcode == GN_WS_CONTINUATION && !w->in_message)
-        return "a continuation of nothing";
+        return "received a continuation frame outside a fragmented message";
     if (f->opcode != GN_WS_CONTINUATION && w->in_message)
-        return "a new message before the end of the last";
+        return "a new message started before the previous message ended";
     if (f->rsv1 && (!w->deflate || f->opcode == GN_WS_CONTINUATION))
-        return "RSV1 without meaning";
+        return "RSV1 is set, but compression is not allowed on this frame";
     return NULL;
 }
 
@@ -113,7 +113,7 @@ static void begin_frame(struct gn_ws *w, const uint8_t *head)
 {
     struct gn_ws_frame *f = &w->frame;
     if (gn_ws_frame_read(f, head)) {
-        fail_ws(w, GN_WS_CODE_PROTOCOL, "no frame");
+        fail_ws(w, GN_WS_CODE_PROTOCOL, "invalid frame header");
         return;
     }
     const char *why = frame_fault(w, f);
@@ -173,7 +173,7 @@ static bool check_text(struct gn_ws *w, const uint8_t *data, size_t len)
 {
     if (!w->text || gn_utf8_feed(&w->utf8, data, len))
         return true;
-    fail_ws(w, GN_WS_CODE_DATA, "the text is no UTF-8"); /* at once, section 8.1 */
+    fail_ws(w, GN_WS_CODE_DATA, "the text message is not valid UTF-8"); /* at once, section 8.1 */
     return false;
 }
 
@@ -257,7 +257,7 @@ static void take_close(struct gn_ws *w)
     struct gn_slice reason = gn_slice_of(NULL, 0);
     unsigned code = GN_WS_CODE_NONE;
     if (w->control_len == 1) {
-        fail_ws(w, GN_WS_CODE_PROTOCOL, "half a status code");
+        fail_ws(w, GN_WS_CODE_PROTOCOL, "the Close frame has a truncated status code");
         return;
     }
     if (w->control_len >= 2) {
@@ -265,11 +265,11 @@ static void take_close(struct gn_ws *w)
         reason = gn_slice_of(w->control + 2, w->control_len - 2U);
     }
     if (w->control_len >= 2 && !ws_code_is_valid(code)) {
-        fail_ws(w, GN_WS_CODE_PROTOCOL, "no status code of a close");
+        fail_ws(w, GN_WS_CODE_PROTOCOL, "the Close frame has an invalid status code");
         return;
     }
     if (!gn_utf8_is_valid(reason.data, reason.len)) {
-        fail_ws(w, GN_WS_CODE_DATA, "the reason is no UTF-8");
+        fail_ws(w, GN_WS_CODE_DATA, "the close reason is not valid UTF-8");
         return;
     }
     enum gn_err err = gn_ws_close(w, code, gn_slice_of(NULL, 0)); /* the answer, unless ours was the first */
@@ -309,7 +309,7 @@ static bool end_data(struct gn_ws *w, struct gn_ws_event *ev)
     if (w->compressed && !expand_payload(w, gn_slice_of(NULL, 0), true))
         return false;
     if (w->text && !gn_utf8_is_whole(&w->utf8)) {
-        fail_ws(w, GN_WS_CODE_DATA, "the text ends within a character");
+        fail_ws(w, GN_WS_CODE_DATA, "the text message ends in the middle of a UTF-8 character");
         return false;
     }
     w->in_message = false;

@@ -95,8 +95,7 @@ static void report_dial_failure(struct gn_http_link *l)
 {
     char why[GN_HTTP_WHY_MAX];
     if (l->last_err == GN_E_UNREACHABLE && l->last_rc != 0)
-        (void)snprintf(why, sizeof why, "%.100s: nobody answers there (%.50s)", l->origin->name,
-                       uv_strerror(l->last_rc));
+        (void)snprintf(why, sizeof why, "cannot connect to %.100s: %.50s", l->origin->name, uv_strerror(l->last_rc));
     else
         (void)snprintf(why, sizeof why, "%.100s: %s", l->origin->name, gn_err_text(l->last_err));
     l->on_dial(l, GN_HTTP_DIAL_FAILED, why);
@@ -190,7 +189,8 @@ static void on_lookup(uv_getaddrinfo_t *req, int status, struct addrinfo *info)
     if (l->state == GN_HTTP_LINK_DIALS && len > 0) {
         dial_addrs(l, addrs, len);
     } else if (l->state == GN_HTTP_LINK_DIALS) {
-        (void)snprintf(why, sizeof why, "%.100s: %s", host_of(l), status ? uv_strerror(status) : "no address");
+        (void)snprintf(why, sizeof why, "%.100s: %s", host_of(l),
+                       status ? uv_strerror(status) : "the host name has no address");
         l->last_err = GN_E_UNREACHABLE;
         l->on_dial(l, GN_HTTP_DIAL_FAILED, why);
     }

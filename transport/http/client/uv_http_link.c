@@ -241,7 +241,7 @@ static void on_opened(struct gn_http_link *l)
     GN_CHECK(l->origin); /* every open connection has one */
     bool two = gn_http_slice_is(info.alpn, "h2");
     if (!two && l->origin->version == GN_HTTP_2)
-        gn_http_link_close(l, GN_E_UNSUPPORTED, "the server does not speak HTTP/2");
+        gn_http_link_close(l, GN_E_UNSUPPORTED, "the server does not support HTTP/2");
     else
         become_ready(l, two ? GN_HTTP_2 : GN_HTTP_1);
 }
@@ -272,7 +272,7 @@ static void read_tls(struct gn_http_link *l, struct gn_slice in)
             break;
         case GN_TLS_CLOSED:
             l->clean = true;
-            gn_http_link_close(l, GN_E_CLOSED, "the server ended the connection");
+            gn_http_link_close(l, GN_E_CLOSED, "the server closed the connection");
             return;
         case GN_TLS_FAILED:
             tls_failed(l, ev.reason);
@@ -322,7 +322,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         return;
     if (n < 0) {
         l->clean = l->clean || (n == UV_EOF && !l->tls);
-        gn_http_link_close(l, GN_E_CLOSED, "the server ended the connection");
+        gn_http_link_close(l, GN_E_CLOSED, "the server closed the connection");
         return;
     }
     l->heard_at = gn_http_turns_now(&l->client->turns);
@@ -384,7 +384,7 @@ static void on_link_timer(struct gn_http_timer *timer)
     } else if (l->busy == 0) {
         gn_http_link_close(l, GN_E_CLOSED, "");
     } else if (l->probed) {
-        gn_http_link_close(l, GN_E_CLOSED, "the connection is dead");
+        gn_http_link_close(l, GN_E_CLOSED, "the connection was lost: the server did not respond to a ping");
     } else {
         l->probed = true;
         l->session->type->probe(l->session);

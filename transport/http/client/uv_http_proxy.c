@@ -51,18 +51,18 @@ enum gn_err gn_http_proxy_read(struct gn_http_link *l, char why[GN_HTTP_WHY_MAX]
     if (ev.type == GN_H1_MORE)
         return GN_E_AGAIN;
     if (ev.type != GN_H1_HEAD) {
-        (void)snprintf(why, GN_HTTP_WHY_MAX, "the proxy's answer is no HTTP");
+        (void)snprintf(why, GN_HTTP_WHY_MAX, "the proxy's response is not valid HTTP");
         return GN_E_MALFORMED;
     }
     const unsigned status = ev.head->status;
     if (status / 100 != 2) {
         bool forbidden = status == 401 || status == 403 || status == 407;
-        (void)snprintf(why, GN_HTTP_WHY_MAX, "%.100s: the proxy opens no tunnel: %u %s", l->origin->name, status,
-                       gn_http_reason(status));
+        (void)snprintf(why, GN_HTTP_WHY_MAX, "%.100s: the proxy refused to open a tunnel: %u %s", l->origin->name,
+                       status, gn_http_reason(status));
         return forbidden ? GN_E_PERMISSION : GN_E_UNREACHABLE;
     }
     if (in.len > 0) { /* in a tunnel to a web server the client speaks first */
-        (void)snprintf(why, GN_HTTP_WHY_MAX, "the proxy says more than it was asked");
+        (void)snprintf(why, GN_HTTP_WHY_MAX, "the proxy sent unexpected data after its response to CONNECT");
         return GN_E_MALFORMED;
     }
     return GN_OK;

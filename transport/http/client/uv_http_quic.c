@@ -203,7 +203,7 @@ static void dial_due_quic_addrs(struct gn_http_link *l)
         l->quic[l->quic_len++] = conn;
     }
     if (gn_eyeballs_is_over(&l->eyes)) {
-        gn_http_link_close(l, l->last_err, "the server does not answer over QUIC");
+        gn_http_link_close(l, l->last_err, "cannot connect to the server over QUIC");
         return;
     }
     gn_time_us due = gn_time_min(gn_eyeballs_deadline(&l->eyes), l->give_up_at);
@@ -262,7 +262,7 @@ static void on_closed(struct gn_http_link *l, const struct gn_quic_event *e)
     if (l->state == GN_HTTP_LINK_READY) {
         if (e->err == GN_E_TIMEOUT && l->busy > 0)
             gn_http_quic_failed(l->origin); /* packets of QUIC get lost on the way: TCP then */
-        gn_http_link_close(l, GN_E_CLOSED, "the server ended the connection");
+        gn_http_link_close(l, GN_E_CLOSED, "the server closed the connection");
         return;
     }
     l->last_err = e->err == GN_E_AUTH ? GN_E_AUTH : GN_E_UNREACHABLE;
@@ -328,7 +328,7 @@ static void on_quic_timer(struct gn_http_link *l)
         if (l->busy == 0)
             gn_http_link_close(l, GN_E_CLOSED, "");
     } else if (now >= l->give_up_at) {
-        gn_http_link_close(l, GN_E_TIMEOUT, "the server does not answer over QUIC");
+        gn_http_link_close(l, GN_E_TIMEOUT, "cannot connect to the server over QUIC");
     } else {
         l->handles++;
         if (!l->origin->quic_raced && now >= l->quic_race_at) {

@@ -247,13 +247,13 @@ static void start_transfer(struct gn_http_transfer_state *a)
     a->tries++;
     enum gn_err err = gn_http_origin_get(&a->origin, c, &a->at, a->version, a->request.upgrade);
     if (err) {
-        end_soon(a, err, err == GN_E_FULL ? "too many servers at once" : gn_err_text(err));
+        end_soon(a, err, err == GN_E_FULL ? "too many servers are in use at the same time" : gn_err_text(err));
         return;
     }
     a->origin->transfers++;
     if (!gn_breaker_allows(&a->origin->breaker, gn_http_turns_now(&c->turns))) {
         char why[GN_HTTP_WHY_MAX];
-        (void)snprintf(why, sizeof why, "the server is left alone for a while after %u failures; last: %s",
+        (void)snprintf(why, sizeof why, "requests to this server are suspended after %u failures; last error: %s",
                        (unsigned)a->origin->breaker.failures, a->origin->last);
         a->pub.unseen = true;
         end_soon(a, GN_E_UNREACHABLE, why);
@@ -346,7 +346,7 @@ void gn_http_transfer_end(struct gn_http_transfer *transfer)
     if (a->ended || a->bodyless)
         return;
     if (!a->tunnel && a->written < a->request.length) /* the server might wait for the rest */
-        end_soon(a, GN_E_INVALID, "the body is shorter than was promised");
+        end_soon(a, GN_E_INVALID, "the request body is shorter than its declared length");
     else if (a->stream.session && !is_replaying(a))
         a->stream.session->type->end(&a->stream);
 }
@@ -387,7 +387,7 @@ static void give_body_piece(struct gn_http_transfer_state *a, struct gn_slice da
     } else if (a->request.on_data) {
         a->request.on_data(&a->pub, data);
     } else if (data.len > a->request.body_max - a->whole.len) {
-        end_soon(a, GN_E_LIMIT, "the answer is too long");
+        end_soon(a, GN_E_LIMIT, "the response body is larger than the limit (body_max)");
     } else if (!gn_buffer_append(&a->whole, alloc_of(a), data.data, data.len)) {
         end_soon(a, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));
     }
@@ -410,7 +410,7 @@ static void give_decoded_body(struct gn_http_transfer_state *a, struct gn_slice 
     while ((data->len > 0 || (a->decode && gn_decode_has_more(a->decode))) && !a->paused && !a->ended) {
         enum gn_err err = gn_decode_read(a->decode, piece, &len, sizeof piece, data);
         if (err)
-            end_soon(a, err, "the compressed answer is broken");
+            end_soon(a, err, "cannot decompress the response body");
         else
             give_body_piece(a, gn_slice_of(piece, len));
     }
@@ -477,9 +477,9 @@ static void choose_answer_plan(struct gn_http_transfer_state *a)
         enum gn_err err = a->redirects++ == a->request.redirects_max ? GN_E_LIMIT : gn_http_request_move(a, location);
         if (err)
             end_soon(a, err,
-                     err == GN_E_REFUSED   ? "the answer leads to a place where it would not be safe to go"
+                     err == GN_E_REFUSED   ? "refused an unsafe redirect to another scheme or Unix socket"
                      : err == GN_E_LIMIT   ? "too many redirects"
-                     : err == GN_E_INVALID ? "the answer leads to something that is no URL"
+                     : err == GN_E_INVALID ? "the redirect's Location field is not a valid URL"
                                            : gn_err_text(err));
     }
 }
@@ -596,10 +596,10 @@ static void on_end(struct gn_session_stream *s, enum gn_err err, bool untouched)
     } else {
         a->pub.unseen = untouched;
         end_soon(a, err,
-                 err == GN_E_CLOSED        ? "the server ended the connection before its answer was complete"
-                 : err == GN_E_MALFORMED   ? "the server's answer is no HTTP"
-                 : err == GN_E_UNSUPPORTED ? "the server wants HTTP/1.1 for this"
-                 : err == GN_E_LIMIT       ? "the head of the answer is too long"
+                 err == GN_E_CLOSED        ? "the server closed the connection before the response was complete"
+                 : err == GN_E_MALFORMED   ? "the server's response is not valid HTTP"
+                 : err == GN_E_UNSUPPORTED ? "the server requires HTTP/1.1 for this request"
+                 : err == GN_E_LIMIT       ? "the response's header section is too large"
                                            : gn_err_text(err));
     }
 }
@@ -671,7 +671,7 @@ static void run_transfer_turn(struct gn_http_turn *turn)
         resume_answer(a);
     if (a->ended && !a->err && !is_answer_held(a) && a->decode && !gn_decode_is_complete(a->decode)) {
         a->err = GN_E_MALFORMED;
-        set_failure_reason(a, "the compressed answer is not complete");
+        set_failure_reason(a, "the compressed response body is truncated");
     }
     if (a->ended && !a->paused && (a->err || !is_answer_held(a)))
         finish_transfer(a, a->err);
@@ -690,7 +690,7 @@ static void on_idle(struct gn_http_timer *timer)
     if (due > now)
         gn_http_turns_set(&a->client->turns, &a->idle, due);
     else
-        end_soon(a, GN_E_TIMEOUT, "nothing has moved for too long");
+        end_soon(a, GN_E_TIMEOUT, "timed out: no data was sent or received within the idle timeout");
 }
 
 static void on_rest_over(struct gn_http_timer *timer)
@@ -702,10 +702,11 @@ static void on_deadline(struct gn_http_timer *timer)
 {
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(timer, struct gn_http_transfer_state, deadline);
     if (a->breaking)
-        gn_http_origin_bad(a->origin, "there was no answer in time");
+        gn_http_origin_bad(a->origin, "timed out waiting for a response");
     a->breaking = false;
     unpause_transfer(a);
-    end_soon(a, GN_E_TIMEOUT, a->told ? "the answer was not complete in time" : "there was no answer in time");
+    end_soon(a, GN_E_TIMEOUT,
+             a->told ? "timed out before the response was complete" : "timed out waiting for a response");
 }
 
 /* ---- the beginning ---- */

@@ -80,21 +80,23 @@ static enum gn_h1_event_type refuse_long_head(struct gn_h1 *h, const struct gn_h
 {
     if (h->server && b == &h->lines && !memchr(b->data, '\n', b->len))
         return refuse_h1_message(h, 414, "the request line is too long");
-    return refuse_h1_message(h, 431, "the head is too long");
+    return refuse_h1_message(h, 431, "the header section is too large");
 }
 
 /* Looks at what was just appended: the end of a line, or less. MORE: go on. HEAD: the empty line is there. */
 static enum gn_h1_event_type check_h1_line(struct gn_h1 *h, struct gn_h1_buffer *b, bool ends)
 {
     if (ends && (b->len < 2 || b->data[b->len - 2] != '\r'))
-        return refuse_h1_message(h, 400, "line feed without carriage return"); /* at once: the end may never come */
+        return refuse_h1_message(h, 400, "a line ends with LF, expected CRLF"); /* at once: the end may never come */
     if (b->data[0] != '\r' && !gn_http_is_tchar(b->data[0]))
-        return refuse_h1_message(h, 400, "this is not HTTP");
+        return refuse_h1_message(h, 400, "the data is not an HTTP message");
     if (ends && b->len == 2) {
         if (b == &h->trailer)
             return GN_H1_HEAD;
         clear_h1_lines(b, h->alloc); /* an empty line in front of the start line */
-        return ++h->blank_lines > BLANK_LINES_MAX ? refuse_h1_message(h, 400, "too many empty lines") : GN_H1_MORE;
+        return ++h->blank_lines > BLANK_LINES_MAX
+                   ? refuse_h1_message(h, 400, "too many empty lines before the start line")
+                   : GN_H1_MORE;
     }
     if (ends && b->data[b->len - 3] == '\n')
         return GN_H1_HEAD;
@@ -196,7 +198,7 @@ static enum gn_h1_event_type finish_head(struct gn_h1 *h)
     if (!h->server && h->head->status < 200) {
         /* Interim answers are left out; 101 answers an Upgrade that was not sent. */
         if (h->head->status == 101 || ++h->interims > INTERIMS_MAX)
-            return refuse_h1_message(h, 502, "unexpected interim answer");
+            return refuse_h1_message(h, 502, "unexpected 101 response, or too many interim responses");
         if (h->on_interim)
             h->on_interim(h, h->head);
         clear_h1_lines(&h->lines, h->alloc);
@@ -268,7 +270,7 @@ static enum gn_h1_event_type read_chunks(struct gn_h1 *h, struct gn_h1_event *ev
     case GN_H1_CHUNK_BYTES:
         return give_h1_body(h, ev, data);
     case GN_H1_CHUNK_BAD:
-        return refuse_h1_message(h, 400, "malformed chunk");
+        return refuse_h1_message(h, 400, "malformed chunk in the chunked body");
     case GN_H1_CHUNK_LAST:
         break;
     }
@@ -321,7 +323,7 @@ void gn_h1_eof(struct gn_h1 *h, struct gn_h1_event *ev)
     } else if (gn_h1_is_idle(h))
         ev->type = GN_H1_MORE;
     else
-        ev->type = refuse_h1_message(h, 400, "the connection was closed inside a message");
+        ev->type = refuse_h1_message(h, 400, "the connection was closed in the middle of a message");
     ev->refusal = h->refusal;
 }
 

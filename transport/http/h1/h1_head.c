@@ -40,14 +40,14 @@ static enum gn_err read_framing(struct gn_h1_head *head, struct gn_h1_refusal *r
     head->framing = GN_H1_NO_BODY;
     head->length = 0;
     if (has_length == GN_E_INVALID)
-        return gn_h1_screen_refuse(refusal, 400, "more than one Content-Length");
+        return gn_h1_screen_refuse(refusal, 400, "the message has more than one Content-Length field");
     if (has_coding != GN_E_NOT_FOUND && has_length != GN_E_NOT_FOUND)
-        return gn_h1_screen_refuse(refusal, 400, "Content-Length together with Transfer-Encoding");
+        return gn_h1_screen_refuse(refusal, 400, "the message has both Content-Length and Transfer-Encoding");
     if (has_coding == GN_E_INVALID)
-        return gn_h1_screen_refuse(refusal, 400, "more than one Transfer-Encoding");
+        return gn_h1_screen_refuse(refusal, 400, "the message has more than one Transfer-Encoding field");
     if (has_coding == GN_OK) {
         if (head->minor == 0)
-            return gn_h1_screen_refuse(refusal, 400, "Transfer-Encoding in HTTP/1.0");
+            return gn_h1_screen_refuse(refusal, 400, "Transfer-Encoding is not allowed in HTTP/1.0");
         if (!gn_http_slice_like(coding, "chunked")) {
             struct gn_slice last = {NULL, 0};
             struct gn_slice one;
@@ -59,12 +59,12 @@ static enum gn_err read_framing(struct gn_h1_head *head, struct gn_h1_refusal *r
             /* A coding that we do not know may still be framed; without chunked, once, at the end it is not even that.
              */
             unsigned status = chunked == 1 && gn_http_slice_like(last, "chunked") ? 501 : 400;
-            return gn_h1_screen_refuse(refusal, status, "only the transfer coding chunked is understood");
+            return gn_h1_screen_refuse(refusal, status, "unsupported Transfer-Encoding: expected chunked");
         }
         head->framing = GN_H1_CHUNKED;
     } else if (has_length == GN_OK) {
         if (gn_http_number(&head->length, length))
-            return gn_h1_screen_refuse(refusal, 400, "invalid Content-Length");
+            return gn_h1_screen_refuse(refusal, 400, "invalid Content-Length: expected a decimal number");
         head->framing = head->length ? GN_H1_LENGTH : GN_H1_NO_BODY;
     }
     return GN_OK;
@@ -75,13 +75,13 @@ static enum gn_err read_host(struct gn_h1_head *head, struct gn_h1_refusal *refu
 {
     enum gn_err err = gn_http_headers_one(&head->host, fields_of(head), "host");
     if (err == GN_E_INVALID)
-        return gn_h1_screen_refuse(refusal, 400, "more than one Host");
+        return gn_h1_screen_refuse(refusal, 400, "the request has more than one Host field");
     if (err == GN_E_NOT_FOUND && head->minor == 1)
-        return gn_h1_screen_refuse(refusal, 400, "no Host");
+        return gn_h1_screen_refuse(refusal, 400, "the request has no Host field, which HTTP/1.1 requires");
     struct gn_slice name;
     uint16_t port;
     if (!err && gn_uri_parse_authority(&name, &port, head->host))
-        return gn_h1_screen_refuse(refusal, 400, "invalid Host");
+        return gn_h1_screen_refuse(refusal, 400, "invalid Host field: expected HOST or HOST:PORT");
     if (head->uri.authority.len > 0) /* section 3.2.2: the absolute form wins */
         head->host = head->uri.authority;
     return GN_OK;
@@ -94,7 +94,7 @@ static enum gn_err read_expect(struct gn_h1_head *head, struct gn_h1_refusal *re
     if (err == GN_E_NOT_FOUND || head->minor == 0) /* RFC 9110 section 10.1.1: ignored from HTTP/1.0 */
         return GN_OK;
     if (err || !gn_http_slice_like(value, "100-continue"))
-        return gn_h1_screen_refuse(refusal, 417, "unknown expectation");
+        return gn_h1_screen_refuse(refusal, 417, "unsupported Expect field: expected 100-continue");
     head->expects_continue = head->framing != GN_H1_NO_BODY;
     return GN_OK;
 }
@@ -109,11 +109,12 @@ enum gn_err gn_h1_head_request(struct gn_h1_head *out, struct gn_h1_refusal *ref
         gn_h1_screen_request_line(out, refusal, line, target_max) || gn_h1_screen_fields(out, refusal, fields))
         return GN_E_MALFORMED;
     if (gn_http_slice_is(out->method, "CONNECT"))
-        return gn_h1_screen_refuse(refusal, 501, "this is no proxy");
+        return gn_h1_screen_refuse(refusal, 501, "CONNECT is not supported because this server is not a forward proxy");
     if (gn_uri_parse_target(&out->uri, out->target))
-        return gn_h1_screen_refuse(refusal, 400, "invalid target");
+        return gn_h1_screen_refuse(refusal, 400,
+                                   "invalid request target: expected a percent-encoded path or an absolute URL");
     if (gn_http_slice_is(out->uri.path, "*") && !gn_http_slice_is(out->method, "OPTIONS"))
-        return gn_h1_screen_refuse(refusal, 400, "the target * is for OPTIONS only");
+        return gn_h1_screen_refuse(refusal, 400, "the request target * is allowed only with OPTIONS");
     if (read_host(out, refusal) || read_framing(out, refusal) || read_expect(out, refusal))
         return GN_E_MALFORMED;
     read_connection(out);
@@ -132,7 +133,7 @@ enum gn_err gn_h1_head_response(struct gn_h1_head *out, struct gn_h1_refusal *re
     read_connection(out);
     bool bodyless = out->status < 200 || out->status == 204 || out->status == 304; /* RFC 9112 section 6.3 */
     if (bodyless && out->status != 304 && out->framing == GN_H1_CHUNKED)
-        return gn_h1_screen_refuse(refusal, 400, "Transfer-Encoding in an answer that has no body");
+        return gn_h1_screen_refuse(refusal, 400, "Transfer-Encoding is not allowed in a response without a body");
     if (bodyless || to_head) {
         out->framing = GN_H1_NO_BODY;
     } else if (out->framing == GN_H1_NO_BODY && !gn_http_headers_find(fields_of(out), "content-length")) {

@@ -14,11 +14,11 @@ enum gn_err gn_h1_screen_split(struct gn_slice *line, struct gn_slice *fields, s
                                struct gn_slice bytes)
 {
     if (bytes.len < 4 || memcmp(bytes.data + bytes.len - 4, "\r\n\r\n", 4) != 0)
-        return gn_h1_screen_refuse(refusal, 400, "the head does not end with an empty line");
+        return gn_h1_screen_refuse(refusal, 400, "the header section does not end with an empty line");
     const uint8_t *end = memchr(bytes.data, '\r', bytes.len); /* there is one */
     size_t len = (size_t)(end - bytes.data);
     if (end[1] != '\n')
-        return gn_h1_screen_refuse(refusal, 400, "carriage return without line feed");
+        return gn_h1_screen_refuse(refusal, 400, "a line contains a CR that is not followed by LF");
     *line = gn_slice_of(bytes.data, len);
     *fields = gn_slice_of(end + 2, bytes.len - len - 4);
     return GN_OK;
@@ -43,16 +43,16 @@ enum gn_err gn_h1_screen_fields(struct gn_h1_head *head, struct gn_h1_refusal *r
         struct gn_slice line;
         size_t name = 0;
         if (!cut_line(&line, at, end))
-            return gn_h1_screen_refuse(refusal, 400, "carriage return without line feed");
+            return gn_h1_screen_refuse(refusal, 400, "a line contains a CR that is not followed by LF");
         while (name < line.len && gn_http_is_tchar(line.data[name]))
             name++;
         if (name == 0 || name == line.len || line.data[name] != ':') /* folded, too: a blank is no token */
-            return gn_h1_screen_refuse(refusal, 400, "field line without a valid name");
+            return gn_h1_screen_refuse(refusal, 400, "invalid header field: expected a name followed by a colon");
         struct gn_slice value = gn_slice_of(at + name + 1, line.len - name - 1);
         if (!gn_http_is_field_value(value))
-            return gn_h1_screen_refuse(refusal, 400, "control character in the head");
+            return gn_h1_screen_refuse(refusal, 400, "the message head contains a control character");
         if (n == GN_H1_HEADERS_MAX)
-            return gn_h1_screen_refuse(refusal, 431, "too many fields");
+            return gn_h1_screen_refuse(refusal, 431, "the message has too many header fields");
         if (head)
             head->fields[n] = (struct gn_http_header){.name = gn_slice_of(at, name), .value = gn_http_trim(value)};
         n++;
@@ -73,9 +73,9 @@ static enum gn_err read_version(struct gn_h1_head *head, struct gn_h1_refusal *r
 {
     if (v.len != 8 || memcmp(v.data, "HTTP/", 5) != 0 || !is_digit(v.data[5]) || v.data[6] != '.' ||
         !is_digit(v.data[7]))
-        return gn_h1_screen_refuse(refusal, 400, "not an HTTP version");
+        return gn_h1_screen_refuse(refusal, 400, "invalid HTTP version: expected HTTP/1.0 or HTTP/1.1");
     if (v.data[5] != '1')
-        return gn_h1_screen_refuse(refusal, 505, "only HTTP/1.0 and HTTP/1.1 are spoken here");
+        return gn_h1_screen_refuse(refusal, 505, "unsupported HTTP version: expected HTTP/1.0 or HTTP/1.1");
     head->minor = v.data[7] > '0'; /* RFC 9110 section 2.5: a higher one is taken as the highest that we know */
     return GN_OK;
 }
@@ -85,22 +85,23 @@ enum gn_err gn_h1_screen_request_line(struct gn_h1_head *head, struct gn_h1_refu
 {
     const uint8_t *blank = line.len ? memchr(line.data, ' ', line.len) : NULL;
     if (!blank || !gn_http_is_token(gn_slice_of(line.data, (size_t)(blank - line.data))))
-        return gn_h1_screen_refuse(refusal, 400, "no valid method");
+        return gn_h1_screen_refuse(refusal, 400, "the request line does not start with a valid method");
     head->method = gn_slice_of(line.data, (size_t)(blank - line.data));
     struct gn_slice rest = gn_slice_of(blank + 1, line.len - head->method.len - 1);
     blank = rest.len ? memchr(rest.data, ' ', rest.len) : NULL;
     if (!blank) {
         if (rest.len > target_max)
-            return gn_h1_screen_refuse(refusal, 414, "the target is too long");
-        return gn_h1_screen_refuse(refusal, 400, "request line without a version");
+            return gn_h1_screen_refuse(refusal, 414, "the request target is too long");
+        return gn_h1_screen_refuse(refusal, 400, "the request line has no HTTP version");
     }
     head->target = gn_slice_of(rest.data, (size_t)(blank - rest.data));
     if (head->target.len > target_max)
-        return gn_h1_screen_refuse(refusal, 414, "the target is too long");
+        return gn_h1_screen_refuse(refusal, 414, "the request target is too long");
     struct gn_slice version = gn_slice_of(blank + 1, rest.len - head->target.len - 1);
     struct gn_uri_target uri;
     if (!memchr(version.data, '/', version.len) && gn_uri_parse_target(&uri, head->target))
-        return gn_h1_screen_refuse(refusal, 0, "this is not HTTP"); /* three words: no use to answer them */
+        return gn_h1_screen_refuse(refusal, 0,
+                                   "the data is not an HTTP message"); /* three words: no use to answer them */
     return read_version(head, refusal, version);
 }
 
@@ -108,18 +109,18 @@ enum gn_err gn_h1_screen_status_line(struct gn_h1_head *head, struct gn_h1_refus
 {
     /* RFC 9112 section 4 wants a blank behind the code, too, but some servers without a reason leave it out */
     if (line.len < 12 || line.data[8] != ' ' || (line.len > 12 && line.data[12] != ' '))
-        return gn_h1_screen_refuse(refusal, 400, "not a status line");
+        return gn_h1_screen_refuse(refusal, 400, "invalid status line: expected an HTTP version and a status code");
     if (read_version(head, refusal, gn_slice_of(line.data, 8)))
         return GN_E_MALFORMED;
     if (!gn_http_is_field_value(line))
-        return gn_h1_screen_refuse(refusal, 400, "control character in the head");
+        return gn_h1_screen_refuse(refusal, 400, "the message head contains a control character");
     head->status = 0;
     for (size_t i = 9; i < 12; i++) {
         if (!is_digit(line.data[i]))
-            return gn_h1_screen_refuse(refusal, 400, "not a status code");
+            return gn_h1_screen_refuse(refusal, 400, "invalid status code: expected three digits");
         head->status = head->status * 10 + (unsigned)(line.data[i] - '0');
     }
     if (head->status < 100 || head->status > 599)
-        return gn_h1_screen_refuse(refusal, 400, "status code out of range");
+        return gn_h1_screen_refuse(refusal, 400, "invalid status code: expected 100 to 599");
     return GN_OK;
 }

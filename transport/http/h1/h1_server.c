@@ -381,6 +381,6 @@ void gn_h1_server_sweep(struct gn_h1_server *h, uint64_t now_ms, uint64_t idle_m
         config->count(config->ctx, GN_HTTP_LATE);
     worsen_fate(h, idle ? GN_H1_CUT : GN_H1_ENDS);
     if (!idle)
-        gn_http_stream_refuse(h->s, 408, "the request did not come in time");
+        gn_http_stream_refuse(h->s, 408, "timed out waiting for the request");
     config->kick(config->conn);
 }

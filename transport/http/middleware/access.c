@@ -32,9 +32,9 @@ static bool is_secret(struct gn_slice shown, struct gn_slice secret)
 static bool demand_login(struct gn_exchange *x, const char *challenge)
 {
     if (gn_middle_add(x, "WWW-Authenticate", challenge))
-        gn_middle_refuse(x, 500, "the challenge is too long");
+        gn_middle_refuse(x, 500, "the configured WWW-Authenticate challenge is too long");
     else
-        gn_middle_refuse(x, 401, "this needs a login");
+        gn_middle_refuse(x, 401, "authentication is required: the credentials are missing or wrong");
     return false;
 }
 
@@ -131,7 +131,7 @@ bool gn_middle_cors(struct gn_exchange *x, const void *config)
     if (!err && preflight)
         err = add_preflight_answer(x, c);
     if (err)
-        gn_middle_refuse(x, 500, "the fields for other origins are too long");
+        gn_middle_refuse(x, 500, "the CORS response fields are too long");
     else if (preflight)
         gn_exchange_respond(x, 204, (struct gn_http_headers){NULL, 0}, gn_slice_of(NULL, 0));
     return !err && !preflight;

@@ -54,7 +54,7 @@ bool gn_middle_body(struct gn_exchange *x, const void *config)
         m->body_max = c->max;
     if (x->request.body_len == GN_EXCHANGE_UNKNOWN || x->request.body_len <= m->body_max)
         return true;
-    gn_middle_refuse(x, 413, "the body is too large");
+    gn_middle_refuse(x, 413, "the request body is too large");
     return false;
 }
 

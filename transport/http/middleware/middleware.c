@@ -424,7 +424,7 @@ static void time_out_answer(struct gn_exchange *x)
     if (x->started)
         gn_exchange_abort(x);
     else
-        gn_middle_refuse(x, 504, "the answer took too long");
+        gn_middle_refuse(x, 504, "timed out waiting for the handler to respond");
 }
 
 gn_time_us gn_middle_sweep(struct gn_middle_host *host)

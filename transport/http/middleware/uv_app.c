@@ -67,14 +67,28 @@ static void ignore_close(struct gn_exchange *x, bool complete)
     (void)complete;
 }
 
+static const char *unrouted_reason(unsigned status)
+{
+    switch (status) {
+    case 400:
+        return "the path contains an invalid percent-encoding";
+    case 404:
+        return "no resource exists at this path";
+    case 414:
+        return "the path is too long";
+    default:
+        return "this method is not supported for this path";
+    }
+}
+
 static void refuse_unrouted(struct gn_exchange *x, const struct gn_router_match *match)
 {
     if (match->allow[0] && gn_middle_add(x, "Allow", match->allow))
-        gn_middle_refuse(x, 500, "no room for the field Allow");
+        gn_middle_refuse(x, 500, "cannot add the Allow field: the response has too many fields");
     else if (match->status == 405 && x->request.method == GN_HTTP_OPTIONS)
         gn_exchange_respond(x, 204, (struct gn_http_headers){NULL, 0}, gn_slice_of(NULL, 0));
     else
-        gn_middle_refuse(x, match->status, match->status == 404 ? "there is nothing here" : "this cannot be done here");
+        gn_middle_refuse(x, match->status, unrouted_reason(match->status));
 }
 
 void gn_uv_app_on_request(struct gn_exchange *x)

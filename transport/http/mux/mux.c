@@ -147,7 +147,7 @@ static unsigned finish_head(struct gn_mux_stream *m, struct gn_exchange_request 
 {
     struct gn_uri_target target;
     if (m->head_too_big) {
-        *why = "the head is too big";
+        *why = "the header section is too large";
         return 431;
     }
     if (m->cookies.len > 0 &&
@@ -165,21 +165,21 @@ static unsigned finish_head(struct gn_mux_stream *m, struct gn_exchange_request 
     r->tunnel_is_connect = r->tunnel.len > 0;
     if (r->tunnel_is_connect)
         r->method = GN_HTTP_GET; /* what it is in HTTP/1.1: routes are the same for all versions */
-    *why = "there are no proxies here";
+    *why = "CONNECT is not supported because this server is not a forward proxy";
     if (gn_http_slice_is(r->method_text, "CONNECT") && !r->tunnel_is_connect)
         return 501;
-    *why = "the target is too long";
+    *why = "the request target is too long";
     if (r->target.len > m->all->config.target_max)
         return 414;
-    *why = "malformed target";
+    *why = "invalid :path field: expected a percent-encoded path";
     if (gn_uri_parse_target(&target, r->target) || target.authority.len > 0)
         return 400;
     r->path = target.path;
     r->query = target.query;
-    *why = "no host, or more than one";
+    *why = "the :authority or Host field is missing, invalid or ambiguous";
     if (!read_host(m, r))
         return 400;
-    *why = "malformed content-length";
+    *why = "invalid Content-Length: expected one decimal number that matches the body";
     return read_length(r) ? 0 : 400;
 }
 
@@ -194,7 +194,7 @@ void gn_mux_stream_begin(struct gn_mux_stream *m, const char *version, bool has_
     if (status)
         gn_http_stream_refuse(m->s, status, why);
     else if (!read_expect(&awaits_continue, r))
-        gn_http_stream_refuse(m->s, 417, "unknown expectation");
+        gn_http_stream_refuse(m->s, 417, "unsupported Expect field: expected 100-continue");
     else
         gn_http_stream_begin(m->s, awaits_continue);
 }

@@ -19,7 +19,7 @@ enum gn_err gn_uv_ws_accept(struct gn_uv_ws **out, struct gn_exchange *x, const 
 void gn_uv_ws_refuse(struct gn_exchange *x, enum gn_err err)
 {
     (void)err;
-    gn_middle_refuse(x, 501, "this build has no WebSocket");
+    gn_middle_refuse(x, 501, "this build does not support WebSocket");
 }
 
 void *gn_uv_ws_app(const struct gn_uv_ws *ws)

@@ -127,12 +127,12 @@ static void a_silent_server_times_out(void **state)
                      GN_OK);
     assert_true(gn_http_peer_say(gn_client_rig_accept(&rig), "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nabc"));
     assert_int_equal(gn_client_rig_wait(&rig, &got), GN_E_TIMEOUT);
-    assert_string_equal(got.why, "the answer was not complete in time");
+    assert_string_equal(got.why, "timed out before the response was complete");
     assert_int_equal(gn_client_rig_ask(&rig, &got, &(struct gn_http_request){.url = "/", .idle_timeout_us = GN_MS(30)}),
                      GN_OK);
     (void)gn_client_rig_accept(&rig);
     assert_int_equal(gn_client_rig_wait(&rig, &got), GN_E_TIMEOUT);
-    assert_string_equal(got.why, "nothing has moved for too long");
+    assert_string_equal(got.why, "timed out: no data was sent or received within the idle timeout");
 }
 
 static void a_cancelled_request_ends_from_the_loop(void **state)

@@ -391,11 +391,11 @@ static void an_absent_server_is_unreachable_and_soon_left_alone(void **state)
     for (int i = 0; i < 5; i++) {
         assert_int_equal(gn_client_rig_ask(&rig, &got, &once), GN_OK);
         assert_int_equal(gn_client_rig_wait(&rig, &got), GN_E_UNREACHABLE);
-        assert_non_null(strstr(got.why, "nobody answers there (connection refused)"));
+        assert_true(strstr(got.why, "cannot connect to") && strstr(got.why, ": connection refused"));
     }
     assert_int_equal(gn_client_rig_ask(&rig, &got, &once), GN_OK);
     assert_int_equal(gn_client_rig_wait(&rig, &got), GN_E_UNREACHABLE);
-    assert_non_null(strstr(got.why, "left alone"));
+    assert_non_null(strstr(got.why, "suspended"));
     assert_non_null(strstr(got.why, "connection refused"));
 }
 

@@ -47,7 +47,7 @@ static void what_is_not_http_is_answered_400_and_closed(void **state)
     assert_true(gn_http_peer_expect_eof(p));
     assert_non_null(strstr(p->got, "HTTP/1.1 400 Bad Request\r\n"));
     assert_non_null(strstr(p->got, "Connection: close\r\n"));
-    assert_non_null(strstr(p->got, "\"detail\":\"more than one Host\""));
+    assert_non_null(strstr(p->got, "\"detail\":\"the request has more than one Host field\""));
     assert_null(strstr(p->got, "Hello"));
     assert_int_equal(a.closed, 0); /* no handler ever saw it */
     gn_http_app_finish(&a);

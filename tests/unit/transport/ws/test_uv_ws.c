@@ -325,7 +325,7 @@ static void a_server_that_drains_says_goodbye(void **state)
     begin(&a);
     upgrade(&a);
     gn_uv_http_server_drain(a.server, GN_SECONDS(60), on_drained, &a.drained);
-    assert_true(gn_http_peer_expect(&a.peer, "\x88\x11\x03\xe9the server ends"));
+    assert_true(gn_http_peer_expect(&a.peer, "\x88\x1d\x03\xe9the server is shutting down"));
     say_frame(&a, 0x88, "\x03\xe9", 2);
     expect_closed(&a);
     assert_int_equal(a.code, GN_WS_CODE_GOING_AWAY);
