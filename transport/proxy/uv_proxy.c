@@ -42,7 +42,6 @@ struct gn_uv_proxy {
 };
 
 struct relay;
-static enum gn_err request_from_server(struct relay *r);
 static bool try_next_server(struct relay *r);
 static gn_time_us uv_proxy_now(const struct gn_uv_proxy *p);
 static void uv_proxy_tell(struct gn_uv_proxy *p, size_t i, enum gn_proxy_pick_result result);
@@ -323,8 +322,6 @@ static void on_server_interim(struct gn_http_transfer *a, unsigned status, struc
     (void)err; /* the client can do without */
     gn_http_fields_fini(&fields, alloc_of(r));
 }
-
-static bool try_next_server(struct relay *r);
 
 /* Has the request a chance with another server, or once more with this one? */
 static bool try_another(struct relay *r, const struct gn_http_transfer *a, enum gn_err err)

@@ -47,7 +47,6 @@ struct gn_ws {
     unsigned code;
 };
 
-static bool expand_payload(struct gn_ws *w, struct gn_slice bytes, bool last);
 static bool ws_pong(struct gn_ws *w, struct gn_slice data);
 static bool ws_code_is_valid(unsigned code);
 
