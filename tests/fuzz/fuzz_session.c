@@ -95,10 +95,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         s->type->read(s, gn_slice_of(settings, sizeof settings), 1);
     for (size_t at = 1, i = 0; at < size && !s->type->is_over(s); at += piece, i++) {
         struct ask *a = &asks[i % ASKS];
-        const struct gn_session_question q = {.method = gn_slice_str(i % 3 ? "GET" : "HEAD"),
-                                              .target = gn_slice_str("/"),
-                                              .authority = gn_slice_str("a"),
-                                              .length = i % 2 ? GN_SESSION_NO_BODY : GN_SESSION_STREAMED};
+        const struct gn_session_request q = {.method = gn_slice_str(i % 3 ? "GET" : "HEAD"),
+                                             .target = gn_slice_str("/"),
+                                             .authority = gn_slice_str("a"),
+                                             .length = i % 2 ? GN_SESSION_NO_BODY : GN_SESSION_STREAMED};
         if (!a->open && s->type->capacity(s) > 0) {
             *a = (struct ask){.open = true, .stream = {.handler = &handler}};
             err = s->type->request(s, &a->stream, &q);

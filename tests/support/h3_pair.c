@@ -206,7 +206,7 @@ struct h3_pair_ask *h3_pair_ask(struct h3_pair *p, const char *method, const cha
     GN_CHECK(p->asks_len <= H3_PAIR_ASKS);
     for (; extra && extra[2 * n]; n++)
         fields[n] = gn_http_header_of(extra[2 * n], extra[2 * n + 1]);
-    const struct gn_session_question q = {
+    const struct gn_session_request q = {
         .method = gn_slice_str(method),
         .target = gn_slice_str(path),
         .authority = gn_slice_str("localhost"),

@@ -59,7 +59,7 @@ static bool read_month(struct date *d, struct gn_slice s)
 }
 
 /* Each token is the first thing that it can be and that is not there yet. */
-static void take_token(struct date *d, struct gn_slice token)
+static void parse_token(struct date *d, struct gn_slice token)
 {
     struct gn_slice day = token, year = token;
     if (!d->has_time && read_time(d, token))
@@ -72,7 +72,7 @@ static void take_token(struct date *d, struct gn_slice token)
         d->has_year = true;
 }
 
-static bool is_real(struct date *d)
+static bool is_valid_date(struct date *d)
 {
     static const unsigned days[12] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
     if (!d->has_time || !d->has_day || !d->has_month || !d->has_year)
@@ -108,10 +108,10 @@ enum gn_err gn_date_parse(gn_wall_s *out, struct gn_slice text)
         while (end < text.len && !is_delimiter(text.data[end]))
             end++;
         if (end > at)
-            take_token(&d, gn_slice_of(text.data + at, end - at));
+            parse_token(&d, gn_slice_of(text.data + at, end - at));
         at = end + 1;
     }
-    if (!is_real(&d))
+    if (!is_valid_date(&d))
         return GN_E_INVALID;
     *out = seconds_of(&d);
     return GN_OK;

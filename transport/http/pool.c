@@ -23,7 +23,7 @@ static struct gn_http_pool_block *block_of(void *p)
     return b;
 }
 
-static void *hand_out(struct gn_http_pool_block *b, size_t size)
+static void *mark_in_use(struct gn_http_pool_block *b, size_t size)
 {
     if (!b)
         return NULL;
@@ -33,25 +33,25 @@ static void *hand_out(struct gn_http_pool_block *b, size_t size)
 }
 
 /* One that never waits. */
-static void *take_new(const struct gn_http_pool *p, size_t size, bool zeroed)
+static void *alloc_new_block(const struct gn_http_pool *p, size_t size, bool zeroed)
 {
     if (size > SIZE_MAX - HEAD)
         return NULL;
-    return hand_out(zeroed ? gn_alloc_zeroed(p->from, 1, HEAD + size) : gn_alloc_resize(p->from, NULL, HEAD + size),
-                    size);
+    return mark_in_use(zeroed ? gn_alloc_zeroed(p->from, 1, HEAD + size) : gn_alloc_resize(p->from, NULL, HEAD + size),
+                       size);
 }
 
-static void *take_block(struct gn_http_pool *p, size_t size, bool zeroed)
+static void *alloc_block(struct gn_http_pool *p, size_t size, bool zeroed)
 {
     if (size > GN_HTTP_POOL_SIZE_MAX)
-        return take_new(p, size, zeroed);
+        return alloc_new_block(p, size, zeroed);
     size = size ? (size + GN_HTTP_POOL_STEP - 1) / GN_HTTP_POOL_STEP * GN_HTTP_POOL_STEP : GN_HTTP_POOL_STEP;
     struct gn_http_pool_block **list = &p->waiting[size / GN_HTTP_POOL_STEP], *b = *list;
     if (!b)
-        return take_new(p, size, zeroed);
+        return alloc_new_block(p, size, zeroed);
     *list = b->next;
     p->held -= size;
-    void *out = hand_out(b, size);
+    void *out = mark_in_use(b, size);
     if (zeroed)
         memset(out, 0, size);
     return out;
@@ -76,20 +76,20 @@ static void pool_free(void *ctx, void *ptr)
 
 static void *pool_calloc(void *ctx, size_t n, size_t size)
 {
-    return size > 0 && n > SIZE_MAX / size ? NULL : take_block(ctx, n * size, true);
+    return size > 0 && n > SIZE_MAX / size ? NULL : alloc_block(ctx, n * size, true);
 }
 
 static void *pool_realloc(void *ctx, void *ptr, size_t size)
 {
     struct gn_http_pool *p = ctx;
     if (!ptr)
-        return take_block(p, size, false);
+        return alloc_block(p, size, false);
     struct gn_http_pool_block *b = block_of(ptr);
     if (size <= b->size && b->size <= GN_HTTP_POOL_SIZE_MAX)
         return ptr;
     if (b->size > GN_HTTP_POOL_SIZE_MAX && size > GN_HTTP_POOL_SIZE_MAX && size <= SIZE_MAX - HEAD)
-        return hand_out(gn_alloc_resize(p->from, b, HEAD + size), size);
-    void *moved = take_block(p, size, false);
+        return mark_in_use(gn_alloc_resize(p->from, b, HEAD + size), size);
+    void *moved = alloc_block(p, size, false);
     if (!moved)
         return NULL;
     memcpy(moved, ptr, b->size < size ? b->size : size);

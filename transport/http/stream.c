@@ -28,7 +28,7 @@ struct gn_http_stream {
     struct gn_list_node turn; /* of those whose handler is called later, outside of its own calls */
     enum gn_http_request_phase request;
     enum body_use use;
-    enum gn_http_answer_phase answer;
+    enum gn_http_response_phase response;
     struct gn_buffer in; /* a body that is collected, or that waits because the handler has paused */
     size_t unconsumed;   /* bytes of the body that the client has not been given credit for */
     size_t waiting;      /* bytes of the answer */
@@ -75,10 +75,10 @@ static void restart_clock(struct gn_http_stream *s)
 }
 
 /* An answer only goes forward: whatever a handler does with one that was reset, it stays so. */
-static void advance_answer(struct gn_http_stream *s, enum gn_http_answer_phase phase)
+static void advance_response(struct gn_http_stream *s, enum gn_http_response_phase phase)
 {
-    if (s->answer < phase)
-        s->answer = phase;
+    if (s->response < phase)
+        s->response = phase;
 }
 
 /* ---- life ---- */
@@ -133,7 +133,7 @@ static void end_exchange(struct gn_http_stream *s, bool complete)
     if (!gn_http_stream_is_live(s))
         return;
     if (!complete)
-        count_event(s->all, GN_HTTP_GONE);
+        count_event(s->all, GN_HTTP_ABORTED);
     gn_exchange_closed(&s->x, complete);
     s->x.handler = NULL;
     gn_buffer_clear(&s->in, s->all->config.alloc);
@@ -168,7 +168,7 @@ void gn_http_stream_reuse(struct gn_http_stream *s)
     memset(&s->x, 0, sizeof s->x);
     s->request = GN_REQUEST_HEAD;
     s->use = DROP;
-    s->answer = GN_ANSWER_AWAITED;
+    s->response = GN_RESPONSE_AWAITED;
     s->unconsumed = 0;
     s->body_got = 0;
     s->informs = 0;
@@ -178,7 +178,7 @@ void gn_http_stream_reuse(struct gn_http_stream *s)
 
 static void reset_stream(struct gn_http_stream *s, enum gn_http_reset why)
 {
-    advance_answer(s, GN_ANSWER_RESET);
+    advance_response(s, GN_RESPONSE_RESET);
     s->all->wire->reset(s, why);
     kick_wire(s->all);
 }
@@ -205,14 +205,14 @@ enum gn_http_request_phase gn_http_stream_request(const struct gn_http_stream *s
     return s->request;
 }
 
-enum gn_http_answer_phase gn_http_stream_answer(const struct gn_http_stream *s)
+enum gn_http_response_phase gn_http_stream_response(const struct gn_http_stream *s)
 {
-    return s->answer;
+    return s->response;
 }
 
 bool gn_http_stream_has_ended(const struct gn_http_stream *s)
 {
-    return s->answer >= GN_ANSWER_ENDED && s->answer < GN_ANSWER_RESET;
+    return s->response >= GN_RESPONSE_ENDED && s->response < GN_RESPONSE_RESET;
 }
 
 bool gn_http_stream_is_live(const struct gn_http_stream *s)
@@ -232,7 +232,7 @@ bool gn_http_stream_is_paused(const struct gn_http_stream *s)
 
 bool gn_http_stream_wants_body(const struct gn_http_stream *s)
 {
-    return gn_http_stream_is_live(s) && s->answer < GN_ANSWER_ENDED && s->use != DROP;
+    return gn_http_stream_is_live(s) && s->response < GN_RESPONSE_ENDED && s->use != DROP;
 }
 
 /* ---- the request ---- */
@@ -273,9 +273,9 @@ static void deliver_body(struct gn_http_stream *s)
 static void deliver_body_end(struct gn_http_stream *s)
 {
     bool held_up = s->use != COLLECT && (s->paused || s->in.len > 0);
-    if (s->request != GN_REQUEST_WHOLE || !gn_http_stream_wants_body(s) || held_up)
+    if (s->request != GN_REQUEST_COMPLETE || !gn_http_stream_wants_body(s) || held_up)
         return;
-    s->request = GN_REQUEST_TOLD;
+    s->request = GN_REQUEST_DELIVERED;
     if (s->use == TUNNEL)
         reset_stream(s, GN_HTTP_CANCEL); /* the client is gone, as when it closes a connection of HTTP/1.1 */
     else if (s->use == STREAM)
@@ -287,7 +287,7 @@ static void deliver_body_end(struct gn_http_stream *s)
 void gn_http_stream_fail(struct gn_http_stream *s, unsigned status, const char *why)
 {
     bool wanted = gn_http_stream_wants_body(s);
-    if (s->answer == GN_ANSWER_AWAITED &&
+    if (s->response == GN_RESPONSE_AWAITED &&
         (wanted || status != 413)) /* a long unwanted body: the handler's answer says more */
         gn_http_stream_refuse(s, status, why);
     else if (wanted)
@@ -306,13 +306,13 @@ static void drop_body(struct gn_http_stream *s, size_t len)
     s->body_got += len;
     consume_body(s, len);
     if (was_fine && is_too_long(s))
-        reset_stream(s, GN_HTTP_ENOUGH);
+        reset_stream(s, GN_HTTP_BODY_UNWANTED);
 }
 
 void gn_http_stream_body(struct gn_http_stream *s, struct gn_slice data)
 {
     s->unconsumed += data.len;
-    if (s->answer == GN_ANSWER_LINGERING) {
+    if (s->response == GN_RESPONSE_LINGERING) {
         drop_body(s, data.len);
         return;
     }
@@ -335,20 +335,20 @@ void gn_http_stream_body(struct gn_http_stream *s, struct gn_slice data)
 void gn_http_stream_end(struct gn_http_stream *s)
 {
     GN_CHECK(s->request <= GN_REQUEST_BODY);
-    s->request = GN_REQUEST_WHOLE;
+    s->request = GN_REQUEST_COMPLETE;
     restart_clock(s);
     deliver_body_end(s);
 }
 
 void gn_http_stream_refuse(struct gn_http_stream *s, unsigned status, const char *why)
 {
-    static const struct gn_exchange_handler nobody = {.on_close = NULL};
+    static const struct gn_exchange_handler no_handler = {.on_close = NULL};
     count_event(s->all, GN_HTTP_REFUSED);
     if (gn_http_stream_is_live(s)) {
         gn_exchange_take(&s->x);
     } else {
         s->x.carrier = &carrier;
-        s->x.handler = &nobody;
+        s->x.handler = &no_handler;
     }
     gn_exchange_refuse(&s->x, status, why); /* an observer of the exchange, such as a chain, sees it like any other */
 }
@@ -365,7 +365,7 @@ static size_t queue_max(const struct gn_http_stream *s)
 
 static bool has_regained_room(const struct gn_http_stream *s)
 {
-    return s->low && s->answer < GN_ANSWER_ENDED && s->waiting <= queue_max(s) / 2;
+    return s->low && s->response < GN_RESPONSE_ENDED && s->waiting <= queue_max(s) / 2;
 }
 
 static void set_waiting(struct gn_http_stream *s, size_t len)
@@ -385,13 +385,13 @@ void gn_http_stream_waits(struct gn_http_stream *s, size_t len)
 
 void gn_http_stream_finish(struct gn_http_stream *s)
 {
-    advance_answer(s, GN_ANSWER_SENT);
+    advance_response(s, GN_RESPONSE_SENT);
     schedule_turn(s);
 }
 
 void gn_http_stream_linger(struct gn_http_stream *s)
 {
-    advance_answer(s, GN_ANSWER_LINGERING);
+    advance_response(s, GN_RESPONSE_LINGERING);
     restart_clock(s);
     consume_body(s, s->unconsumed);
     s->use = DROP;
@@ -402,13 +402,13 @@ void gn_http_stream_linger(struct gn_http_stream *s)
 
 /* ---- all of a connection ---- */
 
-static void take_turn(struct gn_http_stream *s)
+static void run_stream_turn(struct gn_http_stream *s)
 {
-    if (s->answer == GN_ANSWER_SENT || s->answer == GN_ANSWER_LINGERING) {
+    if (s->response == GN_RESPONSE_SENT || s->response == GN_RESPONSE_LINGERING) {
         end_exchange(s, true);
         return;
     }
-    if (is_too_long(s) && s->answer == GN_ANSWER_AWAITED)
+    if (is_too_long(s) && s->response == GN_RESPONSE_AWAITED)
         gn_http_stream_fail(s, 413, "the body is too long");
     deliver_body(s);
     deliver_body_end(s);
@@ -422,7 +422,7 @@ static void take_turn(struct gn_http_stream *s)
 void gn_http_streams_take_turns(struct gn_http_streams *m)
 {
     for (struct gn_list_node *turn = NULL; (turn = gn_list_pop_front(&m->turns)) != NULL;)
-        take_turn(GN_CONTAINER_OF(turn, struct gn_http_stream, turn));
+        run_stream_turn(GN_CONTAINER_OF(turn, struct gn_http_stream, turn));
 }
 
 void gn_http_streams_drain(struct gn_http_streams *m)
@@ -442,17 +442,17 @@ static void sweep_stream(struct gn_http_stream *s, uint64_t body_ms, uint64_t wr
     struct gn_http_streams *m = s->all;
     if (s->progress_ms == AT_NEXT_SWEEP)
         s->progress_ms = m->now_ms;
-    uint64_t still = m->now_ms - s->progress_ms;
-    bool body = s->request == GN_REQUEST_BODY && s->use != TUNNEL && !s->paused && still >= body_ms;
-    bool head = s->request == GN_REQUEST_HEAD && s->answer == GN_ANSWER_AWAITED && still >= body_ms;
-    bool answer = s->waiting > 0 && still >= write_ms;
-    if (s->answer == GN_ANSWER_LINGERING && still >= m->config.linger_ms) {
-        reset_stream(s, GN_HTTP_ENOUGH);
-    } else if (body && s->answer == GN_ANSWER_AWAITED) {
-        count_event(m, GN_HTTP_LATE);
+    uint64_t stalled_ms = m->now_ms - s->progress_ms;
+    bool body = s->request == GN_REQUEST_BODY && s->use != TUNNEL && !s->paused && stalled_ms >= body_ms;
+    bool head = s->request == GN_REQUEST_HEAD && s->response == GN_RESPONSE_AWAITED && stalled_ms >= body_ms;
+    bool response = s->waiting > 0 && stalled_ms >= write_ms;
+    if (s->response == GN_RESPONSE_LINGERING && stalled_ms >= m->config.linger_ms) {
+        reset_stream(s, GN_HTTP_BODY_UNWANTED);
+    } else if (body && s->response == GN_RESPONSE_AWAITED) {
+        count_event(m, GN_HTTP_TIMED_OUT);
         gn_http_stream_refuse(s, 408, "timed out waiting for the request");
-    } else if (head || answer || (body && m->wire->in_order)) {
-        count_event(m, GN_HTTP_LATE);
+    } else if (head || response || (body && m->wire->in_order)) {
+        count_event(m, GN_HTTP_TIMED_OUT);
         reset_stream(s, GN_HTTP_CANCEL);
     }
 }
@@ -477,7 +477,7 @@ static enum gn_err carrier_want_body(struct gn_exchange *x, bool whole, uint64_t
     if (!fits) { /* 413 comes, not 100 (RFC 9110 section 10.1.1) */
         s->body_got = max + 1;
         schedule_turn(s); /* refused when the handler is back: it must not be called inside */
-    } else if (s->awaits_continue && s->answer == GN_ANSWER_AWAITED && s->body_got == 0) {
+    } else if (s->awaits_continue && s->response == GN_RESPONSE_AWAITED && s->body_got == 0) {
         enum gn_err err = s->all->wire->inform(s, 100, (struct gn_http_headers){NULL, 0});
         if (err)
             return err;
@@ -499,7 +499,7 @@ static void carrier_pause(struct gn_exchange *x, bool paused)
 static enum gn_err carrier_inform(struct gn_exchange *x, unsigned status, struct gn_http_headers headers)
 {
     struct gn_http_stream *s = stream_of(x);
-    if (s->answer != GN_ANSWER_AWAITED || s->informs == INFORMS_MAX)
+    if (s->response != GN_RESPONSE_AWAITED || s->informs == INFORMS_MAX)
         return GN_OK;
     s->informs++;
     enum gn_err err = s->all->wire->inform(s, status, headers);
@@ -515,7 +515,7 @@ static enum gn_err carrier_start(struct gn_exchange *x, unsigned status, struct 
     enum gn_err err = s->all->wire->start(s, status, headers, length);
     if (err)
         return err;
-    advance_answer(s, GN_ANSWER_STARTED);
+    advance_response(s, GN_RESPONSE_STARTED);
     restart_clock(s);
     kick_wire(s->all);
     return GN_OK; /* the wire may have lost the stream meanwhile: its free is on the way */
@@ -576,7 +576,7 @@ static void carrier_abort(struct gn_exchange *x)
 static void carrier_end(struct gn_exchange *x)
 {
     struct gn_http_stream *s = stream_of(x);
-    advance_answer(s, GN_ANSWER_ENDED);
+    advance_response(s, GN_RESPONSE_ENDED);
     s->paused = false;     /* the rest of the request's body is dropped */
     if (s->use != COLLECT) /* that one may still be in its handler's hands */
         gn_buffer_clear(&s->in, s->all->config.alloc);

@@ -24,9 +24,9 @@
 struct gn_http_stream;
 
 enum gn_http_count {
-    GN_HTTP_REFUSED, /* a request, by us */
-    GN_HTTP_LATE,    /* something did not move for too long */
-    GN_HTTP_GONE,    /* an exchange ended without its whole answer */
+    GN_HTTP_REFUSED,   /* a request, by us */
+    GN_HTTP_TIMED_OUT, /* something did not move for too long */
+    GN_HTTP_ABORTED,   /* an exchange ended without its whole answer */
 };
 
 struct gn_http_streams_config {
@@ -50,9 +50,9 @@ struct gn_http_streams_config {
 };
 
 enum gn_http_reset {
-    GN_HTTP_CANCEL,   /* it is of no use any more */
-    GN_HTTP_INTERNAL, /* we could not */
-    GN_HTTP_ENOUGH,   /* the answer is complete: the rest of the request is not wanted */
+    GN_HTTP_CANCEL,        /* it is of no use any more */
+    GN_HTTP_INTERNAL,      /* we could not */
+    GN_HTTP_BODY_UNWANTED, /* the answer is complete: the rest of the request is not wanted */
 };
 
 /* What a version does with an answer. None of these calls back into the stream. */
@@ -112,18 +112,18 @@ void gn_http_streams_sweep(struct gn_http_streams *m, uint64_t now_ms, uint64_t 
 enum gn_http_request_phase {
     GN_REQUEST_HEAD, /* not all of its fields */
     GN_REQUEST_BODY,
-    GN_REQUEST_WHOLE,
-    GN_REQUEST_TOLD, /* and its handler, which waited for the end, knows */
+    GN_REQUEST_COMPLETE,
+    GN_REQUEST_DELIVERED, /* and its handler, which waited for the end, knows */
 };
 
 /* How far the answer is. */
-enum gn_http_answer_phase {
-    GN_ANSWER_AWAITED, /* from the handler */
-    GN_ANSWER_STARTED,
-    GN_ANSWER_ENDED,     /* by the handler; some of it may wait */
-    GN_ANSWER_SENT,      /* to its end */
-    GN_ANSWER_LINGERING, /* the same, and the rest of the request is dropped */
-    GN_ANSWER_RESET,
+enum gn_http_response_phase {
+    GN_RESPONSE_AWAITED, /* from the handler */
+    GN_RESPONSE_STARTED,
+    GN_RESPONSE_ENDED,     /* by the handler; some of it may wait */
+    GN_RESPONSE_SENT,      /* to its end */
+    GN_RESPONSE_LINGERING, /* the same, and the rest of the request is dropped */
+    GN_RESPONSE_RESET,
 };
 
 /* wire: for gn_http_stream_wire. NULL: out of memory. */
@@ -137,7 +137,7 @@ void *gn_http_stream_wire(const struct gn_http_stream *s);
 struct gn_exchange *gn_http_stream_exchange(struct gn_http_stream *s);
 
 enum gn_http_request_phase gn_http_stream_request(const struct gn_http_stream *s);
-enum gn_http_answer_phase gn_http_stream_answer(const struct gn_http_stream *s);
+enum gn_http_response_phase gn_http_stream_response(const struct gn_http_stream *s);
 bool gn_http_stream_has_ended(const struct gn_http_stream *s); /* the answer, and not by a reset */
 bool gn_http_stream_is_live(const struct gn_http_stream *s);   /* a handler has it */
 bool gn_http_stream_is_tunnel(const struct gn_http_stream *s); /* or was one */

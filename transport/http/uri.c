@@ -38,7 +38,7 @@ static bool is_escape(struct gn_slice s, size_t at)
 static bool is_clean(struct gn_slice s)
 {
     static const uint64_t harmless[4] = {UINT64_C(0x7fffffd600000000), UINT64_C(0x7fffffffffffffff), 0, 0};
-    bool in_query = false, has_letters = false;
+    bool in_query = false, has_non_ascii = false;
     size_t path_len = s.len;
     for (size_t i = 0; i < s.len; i++) {
         uint8_t c = s.data[i];
@@ -50,11 +50,11 @@ static bool is_clean(struct gn_slice s)
             in_query = true;
             path_len = i;
         }
-        has_letters |= !in_query && c > 0x7f;
+        has_non_ascii |= !in_query && c > 0x7f;
         if (!in_query && c == '%' && !is_escape(s, i))
             return false;
     }
-    return !has_letters || gn_utf8_is_valid(s.data, path_len);
+    return !has_non_ascii || gn_utf8_is_valid(s.data, path_len);
 }
 
 static bool cut_scheme(struct gn_slice *rest, struct gn_slice target, const char *scheme)

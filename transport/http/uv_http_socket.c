@@ -26,7 +26,7 @@ void gn_uv_http_socket_ignore_sigpipe(void)
 }
 
 /* Does a process accept on that socket file? */
-static enum gn_err probe_socket_file(const struct sockaddr_un *sun, bool *answers)
+static enum gn_err probe_socket_file(const struct sockaddr_un *sun, bool *listening)
 {
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
@@ -34,7 +34,7 @@ static enum gn_err probe_socket_file(const struct sockaddr_un *sun, bool *answer
     int rc = connect(fd, (const struct sockaddr *)sun, sizeof *sun);
     int code = errno;
     (void)close(fd);
-    *answers = rc == 0 || code == EAGAIN || code == EINPROGRESS; /* EAGAIN: its queue is full */
+    *listening = rc == 0 || code == EAGAIN || code == EINPROGRESS; /* EAGAIN: its queue is full */
     if (rc != 0 && code == EACCES)
         return GN_E_PERMISSION;
     return GN_OK;
@@ -43,15 +43,15 @@ static enum gn_err probe_socket_file(const struct sockaddr_un *sun, bool *answer
 static enum gn_err clear_stale(const struct sockaddr_un *sun)
 {
     struct stat st;
-    bool answers = false;
+    bool listening = false;
     if (lstat(sun->sun_path, &st) != 0)
         return errno == ENOENT ? GN_OK : gn_err_from_errno(errno);
     if (!S_ISSOCK(st.st_mode))
         return GN_E_INVALID;
-    enum gn_err err = probe_socket_file(sun, &answers);
+    enum gn_err err = probe_socket_file(sun, &listening);
     if (err)
         return err;
-    if (answers)
+    if (listening)
         return GN_E_IN_USE;
     if (unlink(sun->sun_path) != 0 && errno != ENOENT)
         return gn_err_from_errno(errno);

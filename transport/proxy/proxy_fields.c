@@ -17,7 +17,7 @@ static bool is_one_of(struct gn_slice name, const char *const *names, size_t len
 }
 
 /* What only a proxy may say. Servers of the CGI kind take '_' for '-': "X_Forwarded_For" says the same. */
-static bool is_claim(struct gn_slice name)
+static bool is_forwarding_field(struct gn_slice name)
 {
     static const char *const claims[] = {"forwarded", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto",
                                          "x-real-ip"};
@@ -109,7 +109,7 @@ static bool add_forwarded(struct gn_http_fields *out, const struct gn_alloc *all
 }
 
 /* RFC 9110 section 7.6.2: one hop less. */
-static bool add_one_less(struct gn_http_fields *out, const struct gn_alloc *alloc, struct gn_slice value)
+static bool add_max_forwards(struct gn_http_fields *out, const struct gn_alloc *alloc, struct gn_slice value)
 {
     char text[24];
     uint64_t hops;
@@ -124,9 +124,9 @@ enum gn_err gn_proxy_fields_request(struct gn_http_fields *out, const struct gn_
 {
     for (size_t i = 0; i < request->headers.len; i++) {
         const struct gn_http_header *h = &request->headers.items[i];
-        if ((!behind && is_claim(h->name)) || is_for_this_hop(request->headers, h->name))
+        if ((!behind && is_forwarding_field(h->name)) || is_for_this_hop(request->headers, h->name))
             continue;
-        bool good = gn_http_slice_like(h->name, "max-forwards") ? add_one_less(out, alloc, h->value)
+        bool good = gn_http_slice_like(h->name, "max-forwards") ? add_max_forwards(out, alloc, h->value)
                                                                 : gn_http_fields_add(out, alloc, h->name, h->value);
         if (!good)
             return GN_E_NO_MEMORY;
@@ -138,8 +138,8 @@ enum gn_err gn_proxy_fields_request(struct gn_http_fields *out, const struct gn_
                : GN_E_NO_MEMORY;
 }
 
-enum gn_err gn_proxy_fields_answer(struct gn_http_fields *out, const struct gn_alloc *alloc,
-                                   struct gn_http_headers headers, const char *version, const char *name)
+enum gn_err gn_proxy_fields_response(struct gn_http_fields *out, const struct gn_alloc *alloc,
+                                     struct gn_http_headers headers, const char *version, const char *name)
 {
     for (size_t i = 0; i < headers.len; i++) {
         const struct gn_http_header *h = &headers.items[i];

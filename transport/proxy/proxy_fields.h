@@ -21,8 +21,9 @@ GN_MUST_CHECK enum gn_err gn_proxy_fields_request(struct gn_http_fields *out, co
                                                   const struct gn_exchange_request *request, const char *name,
                                                   bool behind);
 /* The same for an answer that came by `version` ("1.1"). Alt-Svc is about the server behind: it goes, too. */
-GN_MUST_CHECK enum gn_err gn_proxy_fields_answer(struct gn_http_fields *out, const struct gn_alloc *alloc,
-                                                 struct gn_http_headers headers, const char *version, const char *name);
+GN_MUST_CHECK enum gn_err gn_proxy_fields_response(struct gn_http_fields *out, const struct gn_alloc *alloc,
+                                                   struct gn_http_headers headers, const char *version,
+                                                   const char *name);
 /* This request has been here before: Via has our name. */
 bool gn_proxy_fields_loops(struct gn_http_headers headers, const char *name);
 

@@ -3,22 +3,22 @@
 
 #include "base/check.h"
 
-#define REST_FIRST GN_SECONDS(1)
-#define REST_MAX GN_SECONDS(10)
-#define SICK 2U
+#define BACKOFF_FIRST GN_SECONDS(1)
+#define BACKOFF_MAX GN_SECONDS(10)
+#define FAILED_CHECKS_MAX 2U
 
 void gn_proxy_pick_init(struct gn_proxy_pick *p, size_t len)
 {
     GN_CHECK(len > 0 && len <= GN_PROXY_PICK_MAX);
     *p = (struct gn_proxy_pick){.len = len};
     for (size_t i = 0; i < len; i++)
-        gn_breaker_init(&p->servers[i].breaker, 1, REST_FIRST, REST_MAX);
+        gn_breaker_init(&p->servers[i].breaker, 1, BACKOFF_FIRST, BACKOFF_MAX);
 }
 
 bool gn_proxy_pick_works(const struct gn_proxy_pick *p, size_t i, gn_time_us now)
 {
     const struct gn_proxy_server *s = &p->servers[i];
-    return s->sick < SICK && now >= s->breaker.closed_until && !s->breaker.testing;
+    return s->failed_checks < FAILED_CHECKS_MAX && now >= s->breaker.closed_until && !s->breaker.testing;
 }
 
 static size_t least_busy(const struct gn_proxy_pick *p, uint64_t tried, gn_time_us now, bool any)
@@ -48,8 +48,8 @@ size_t gn_proxy_pick_next(struct gn_proxy_pick *p, uint64_t tried, gn_time_us no
     return i;
 }
 
-void gn_proxy_pick_tell(struct gn_proxy_pick *p, size_t i, enum gn_proxy_pick_result result, struct gn_rng *rng,
-                        gn_time_us now)
+void gn_proxy_pick_report(struct gn_proxy_pick *p, size_t i, enum gn_proxy_pick_result result, struct gn_rng *rng,
+                          gn_time_us now)
 {
     struct gn_breaker *b = &p->servers[i].breaker;
     if (result == GN_PROXY_PICK_WORKS)
@@ -70,9 +70,9 @@ void gn_proxy_pick_health(struct gn_proxy_pick *p, size_t i, bool good)
 {
     struct gn_proxy_server *s = &p->servers[i];
     if (good) {
-        s->sick = 0;
+        s->failed_checks = 0;
         gn_breaker_good(&s->breaker);
-    } else if (s->sick < UINT32_MAX) {
-        s->sick++;
+    } else if (s->failed_checks < UINT32_MAX) {
+        s->failed_checks++;
     }
 }

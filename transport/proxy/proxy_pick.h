@@ -21,7 +21,7 @@
 struct gn_proxy_server {
     size_t busy; /* requests that it answers now */
     struct gn_breaker breaker;
-    uint32_t sick; /* health checks in a row that went wrong */
+    uint32_t failed_checks; /* health checks in a row that went wrong */
 };
 
 struct gn_proxy_pick {
@@ -40,8 +40,8 @@ enum gn_proxy_pick_result {
     GN_PROXY_PICK_UNKNOWN,     /* the request ended before that was clear */
 };
 /* Once for each request, as soon as it is known. */
-void gn_proxy_pick_tell(struct gn_proxy_pick *p, size_t i, enum gn_proxy_pick_result result, struct gn_rng *rng,
-                        gn_time_us now);
+void gn_proxy_pick_report(struct gn_proxy_pick *p, size_t i, enum gn_proxy_pick_result result, struct gn_rng *rng,
+                          gn_time_us now);
 void gn_proxy_pick_done(struct gn_proxy_pick *p, size_t i);
 /* A health check: the second bad one in a row counts, a good one ends every rest. */
 void gn_proxy_pick_health(struct gn_proxy_pick *p, size_t i, bool good);

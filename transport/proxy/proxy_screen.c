@@ -4,7 +4,7 @@
 #include "transport/proxy/proxy_fields.h"
 
 /* Takes the next character off a path; of the escapes only those of '.' and '/' matter here. */
-static uint8_t take_path_char(struct gn_slice *path)
+static uint8_t next_path_char(struct gn_slice *path)
 {
     const uint8_t *at = path->data;
     const bool escaped = path->len >= 3 && at[0] == '%';
@@ -18,11 +18,11 @@ static uint8_t take_path_char(struct gn_slice *path)
 
 /* "/a/../b" is "/b" for the server, and for many that decode first "/a/%2e%2e%2fb" is, too: a guard of "/b" in front of
  * us must not be passed by it. */
-static bool has_steps(struct gn_slice path)
+static bool has_dot_segment(struct gn_slice path)
 {
     size_t len = 0, dots = 0; /* of the segment at hand */
     while (path.len > 0) {
-        uint8_t c = take_path_char(&path);
+        uint8_t c = next_path_char(&path);
         if (c != '/') {
             len++;
             dots += c == '.';
@@ -55,7 +55,7 @@ unsigned gn_proxy_screen(const char **why, const struct gn_exchange_request *req
     if (request->tunnel_is_connect && !gn_http_slice_like(request->tunnel, "websocket"))
         return 501;
     *why = "the path must not contain a '.' or '..' segment";
-    if (has_steps(request->path))
+    if (has_dot_segment(request->path))
         return 400;
     *why = "the proxy did not forward the request because Max-Forwards is 0"; /* RFC 9110 section 7.6.2 */
     return is_for_us(request) ? 200 : 0;

@@ -41,10 +41,10 @@ struct gn_uv_proxy {
     void *closed_data;
 };
 
-struct relay;
-static bool try_next_server(struct relay *r);
+struct forward;
+static bool try_next_server(struct forward *r);
 static gn_time_us uv_proxy_now(const struct gn_uv_proxy *p);
-static void uv_proxy_tell(struct gn_uv_proxy *p, size_t i, enum gn_proxy_pick_result result);
+static void report_server_result(struct gn_uv_proxy *p, size_t i, enum gn_proxy_pick_result result);
 
 /* ---- One request on its way through: a client in front, a server behind ---- */
 
@@ -54,7 +54,7 @@ struct flow {
     bool ended; /* nothing more will come */
 };
 
-struct relay {
+struct forward {
     struct gn_uv_proxy *proxy;
     struct gn_exchange *x;             /* NULL: the client has its answer, or is gone */
     struct gn_http_transfer *transfer; /* NULL: no server works on it */
@@ -66,22 +66,22 @@ struct relay {
     bool sent;                      /* bytes of the request's body have left: no other server can have them */
     bool tunnel;                    /* it asks for a WebSocket */
     bool opened;                    /* and has it */
-    bool leaving;                   /* the proxy drains: the client of a WebSocket is to hear so */
+    bool draining;                  /* the proxy drains: the client of a WebSocket is to hear so */
     bool left;                      /* and has: what the server still says to it is dropped */
     struct gn_proxy_frames frames;  /* of the server's */
-    bool told;                      /* how the server does */
-    bool again;                     /* it went to the same server a second time */
+    bool result_reported;           /* how the server does */
+    bool retried_same_server;       /* it went to the same server a second time */
     struct gn_ws_question question; /* for clients whose HTTP has no keys */
 };
 
-static const struct gn_alloc *alloc_of(const struct relay *r)
+static const struct gn_alloc *alloc_of(const struct forward *r)
 {
     return r->proxy->config.alloc;
 }
 
 /* ---- the end ---- */
 
-static void free_when_over(struct relay *r)
+static void free_when_over(struct forward *r)
 {
     if (r->x || r->transfer)
         return;
@@ -92,7 +92,7 @@ static void free_when_over(struct relay *r)
 
 static void on_close(struct gn_exchange *x, bool complete)
 {
-    struct relay *r = x->app;
+    struct forward *r = x->app;
     (void)complete;
     r->x = NULL;
     if (r->transfer)
@@ -100,15 +100,15 @@ static void on_close(struct gn_exchange *x, bool complete)
     free_when_over(r);
 }
 
-static void note_server_result(struct relay *r, enum gn_proxy_pick_result result)
+static void note_server_result(struct forward *r, enum gn_proxy_pick_result result)
 {
-    if (!r->told)
-        uv_proxy_tell(r->proxy, r->server, result);
-    r->told = true;
+    if (!r->result_reported)
+        report_server_result(r->proxy, r->server, result);
+    r->result_reported = true;
 }
 
 /* r may be gone afterwards. */
-static void refuse_client(struct relay *r, unsigned status, const char *why)
+static void refuse_client(struct forward *r, unsigned status, const char *why)
 {
     if (r->x->started)
         gn_exchange_abort(r->x);
@@ -119,7 +119,7 @@ static void refuse_client(struct relay *r, unsigned status, const char *why)
 /* ---- bytes of the client ---- */
 
 /* Sends as much as there is room for; with none at all one byte asks to be told of it. */
-static enum gn_err write_to_server(struct relay *r, struct gn_slice *data)
+static enum gn_err write_to_server(struct forward *r, struct gn_slice *data)
 {
     while (data->len > 0) {
         size_t room = gn_http_transfer_room(r->transfer);
@@ -135,7 +135,7 @@ static enum gn_err write_to_server(struct relay *r, struct gn_slice *data)
 
 /* Is the rest of the body of no use? An answer without it has begun, or its beginning is with a server that is gone.
  * While neither is so the next server gets the whole. */
-static bool is_body_useless(struct relay *r, enum gn_err err)
+static bool is_body_useless(struct forward *r, enum gn_err err)
 {
     if (err == GN_OK || err == GN_E_FULL)
         return false;
@@ -144,7 +144,7 @@ static bool is_body_useless(struct relay *r, enum gn_err err)
     return r->sent || !r->x || r->x->started;
 }
 
-static void flush_to_server(struct relay *r)
+static void flush_to_server(struct forward *r)
 {
     struct gn_slice rest = gn_buffer_slice(&r->up.held);
     if (is_body_useless(r, write_to_server(r, &rest)))
@@ -161,7 +161,7 @@ static void flush_to_server(struct relay *r)
 
 static void on_client_data(struct gn_exchange *x, struct gn_slice data)
 {
-    struct relay *r = x->app;
+    struct forward *r = x->app;
     enum gn_err err = r->transfer && r->up.held.len == 0 ? write_to_server(r, &data) : GN_E_FULL;
     if (data.len == 0 || is_body_useless(r, err))
         return;
@@ -172,7 +172,7 @@ static void on_client_data(struct gn_exchange *x, struct gn_slice data)
 
 static void on_client_end(struct gn_exchange *x)
 {
-    struct relay *r = x->app;
+    struct forward *r = x->app;
     r->up.ended = true;
     if (r->up.held.len == 0 && r->transfer)
         gn_http_transfer_end(r->transfer);
@@ -180,7 +180,7 @@ static void on_client_end(struct gn_exchange *x)
 
 /* ---- bytes of the server ---- */
 
-static enum gn_err write_to_client(struct relay *r, struct gn_slice *data)
+static enum gn_err write_to_client(struct forward *r, struct gn_slice *data)
 {
     while (data->len > 0) {
         size_t room = gn_exchange_room(r->x);
@@ -195,7 +195,7 @@ static enum gn_err write_to_client(struct relay *r, struct gn_slice *data)
 
 static void on_client_room(struct gn_exchange *x)
 {
-    struct relay *r = x->app;
+    struct forward *r = x->app;
     struct gn_slice rest = gn_buffer_slice(&r->down.held);
     enum gn_err err = write_to_client(r, &rest);
     gn_buffer_consume(&r->down.held, r->down.held.len - rest.len);
@@ -207,7 +207,7 @@ static void on_client_room(struct gn_exchange *x)
     }
 }
 
-static void send_to_client(struct relay *r, struct gn_slice data)
+static void send_to_client(struct forward *r, struct gn_slice data)
 {
     enum gn_err err = r->down.held.len == 0 ? write_to_client(r, &data) : GN_E_FULL;
     if (err == GN_E_FULL) {
@@ -220,7 +220,7 @@ static void send_to_client(struct relay *r, struct gn_slice data)
 
 /* Between two frames of the server the client hears that we are going away. Its own Close goes to the server, which
  * then ends the connection as ever. */
-static void say_goodbye(struct relay *r)
+static void send_going_away(struct forward *r)
 {
     uint8_t out[GN_PROXY_FRAMES_GOODBYE_LEN];
     if (!r->opened || r->x->ended || !gn_proxy_frames_goodbye(&r->frames, out))
@@ -231,23 +231,23 @@ static void say_goodbye(struct relay *r)
 
 static void on_server_data(struct gn_http_transfer *a, struct gn_slice data)
 {
-    struct relay *r = a->app;
+    struct forward *r = a->app;
     if (!r->x || !r->x->started || r->x->ended || r->left)
         return;
     if (r->opened)
-        data.len = gn_proxy_frames_pass(&r->frames, data, r->leaving);
+        data.len = gn_proxy_frames_pass(&r->frames, data, r->draining);
     if (data.len > 0)
         send_to_client(r, data);
-    if (r->leaving)
-        say_goodbye(r);
+    if (r->draining)
+        send_going_away(r);
 }
 
 static void on_drain(struct gn_exchange *x)
 {
-    struct relay *r = x->app;
-    r->leaving = true;
+    struct forward *r = x->app;
+    r->draining = true;
     if (r->transfer)
-        say_goodbye(r);
+        send_going_away(r);
 }
 
 static void on_server_room(struct gn_http_transfer *a)
@@ -270,7 +270,7 @@ static uint64_t length_of(const struct gn_http_transfer *a)
 }
 
 /* The key that we made up was for the server alone: it must have understood it, and the client knows of none. */
-static enum gn_err open_tunnel(struct relay *r, struct gn_http_fields *fields)
+static enum gn_err open_tunnel(struct forward *r, struct gn_http_fields *fields)
 {
     if (!r->x->request.tunnel_is_connect)
         return gn_exchange_tunnel(r->x, gn_http_fields_all(fields));
@@ -288,12 +288,12 @@ static enum gn_err open_tunnel(struct relay *r, struct gn_http_fields *fields)
 static void on_server_head(struct gn_http_transfer *a)
 {
     static const char *const versions[] = {[GN_HTTP_1] = "1.1", [GN_HTTP_2] = "2", [GN_HTTP_3] = "3"};
-    struct relay *r = a->app;
+    struct forward *r = a->app;
     struct gn_http_fields fields = {0};
     note_server_result(r, GN_PROXY_PICK_WORKS);
     if (!r->x)
         return;
-    enum gn_err err = gn_proxy_fields_answer(&fields, alloc_of(r), a->headers, versions[a->version], r->proxy->name);
+    enum gn_err err = gn_proxy_fields_response(&fields, alloc_of(r), a->headers, versions[a->version], r->proxy->name);
     const struct gn_http_header *offer = a->status == 426 ? gn_http_headers_find(a->headers, "upgrade") : NULL;
     if (!err && offer && !gn_http_fields_add(&fields, alloc_of(r), offer->name, offer->value))
         err = GN_E_NO_MEMORY;
@@ -312,11 +312,11 @@ static void on_server_head(struct gn_http_transfer *a)
 /* RFC 9110 section 15.2: interim answers are for the client, but for 100, which it got from us. */
 static void on_server_interim(struct gn_http_transfer *a, unsigned status, struct gn_http_headers headers)
 {
-    struct relay *r = a->app;
+    struct forward *r = a->app;
     struct gn_http_fields fields = {0};
     if (!r->x || r->x->started || status <= 101)
         return;
-    enum gn_err err = gn_proxy_fields_answer(&fields, alloc_of(r), headers, "1.1", r->proxy->name);
+    enum gn_err err = gn_proxy_fields_response(&fields, alloc_of(r), headers, "1.1", r->proxy->name);
     if (!err)
         err = gn_exchange_inform(r->x, status, gn_http_fields_all(&fields));
     (void)err; /* the client can do without */
@@ -324,7 +324,7 @@ static void on_server_interim(struct gn_http_transfer *a, unsigned status, struc
 }
 
 /* Has the request a chance with another server, or once more with this one? */
-static bool try_another(struct relay *r, const struct gn_http_transfer *a, enum gn_err err)
+static bool try_another(struct forward *r, const struct gn_http_transfer *a, enum gn_err err)
 {
     const struct gn_exchange_request *q = &r->x->request;
     bool harmless = !r->has_body && gn_retry_is_idempotent(q->method_text, q->headers);
@@ -333,14 +333,14 @@ static bool try_another(struct relay *r, const struct gn_http_transfer *a, enum 
         return false;
     if (try_next_server(r))
         return true;
-    if (err != GN_E_CLOSED || r->again)
+    if (err != GN_E_CLOSED || r->retried_same_server)
         return false;
-    r->again = true; /* a kept connection that was just being closed */
+    r->retried_same_server = true; /* a kept connection that was just being closed */
     r->tried = ~(UINT64_C(1) << last);
     return try_next_server(r);
 }
 
-static void refuse_failed_request(struct relay *r, enum gn_err err)
+static void refuse_failed_request(struct forward *r, enum gn_err err)
 {
     if (err == GN_E_TIMEOUT)
         refuse_client(r, 504, "the upstream server did not respond in time");
@@ -354,7 +354,7 @@ static void refuse_failed_request(struct relay *r, enum gn_err err)
 
 static void on_server_done(struct gn_http_transfer *a, enum gn_err err)
 {
-    struct relay *r = a->app;
+    struct forward *r = a->app;
     bool silent = err == GN_E_TIMEOUT || err == GN_E_UNREACHABLE || err == GN_E_AUTH;
     note_server_result(r, silent ? GN_PROXY_PICK_UNREACHABLE : GN_PROXY_PICK_UNKNOWN);
     gn_proxy_pick_done(&r->proxy->pick, r->server);
@@ -378,7 +378,7 @@ static bool write_url(char *out, size_t cap, const struct gn_uv_proxy_link *l, c
     return n > 0 && (size_t)n < cap;
 }
 
-static bool add_tunnel_fields(struct relay *r, struct gn_http_fields *fields)
+static bool add_tunnel_fields(struct forward *r, struct gn_http_fields *fields)
 {
     static const struct gn_ws_terms terms = {.protocols = NULL}; /* what the client offers is among its fields */
     bool good = gn_http_fields_add(fields, alloc_of(r), gn_slice_str("Upgrade"), gn_slice_str("websocket"));
@@ -388,7 +388,7 @@ static bool add_tunnel_fields(struct relay *r, struct gn_http_fields *fields)
            gn_http_fields_add(fields, alloc_of(r), gn_slice_str("Sec-WebSocket-Key"), gn_slice_str(r->question.key));
 }
 
-static enum gn_err request_from_server(struct relay *r)
+static enum gn_err request_from_server(struct forward *r)
 {
     const struct gn_exchange_request *q = &r->x->request;
     const struct gn_uv_proxy_link *l = &r->proxy->links[r->server];
@@ -426,14 +426,14 @@ static enum gn_err request_from_server(struct relay *r)
 }
 
 /* False: there is no server left to ask, or the question cannot be put. */
-static bool try_next_server(struct relay *r)
+static bool try_next_server(struct forward *r)
 {
     struct gn_uv_proxy *p = r->proxy;
     r->server = gn_proxy_pick_next(&p->pick, r->tried, uv_proxy_now(p));
     if (r->server == GN_PROXY_PICK_NONE)
         return false;
     r->tried |= UINT64_C(1) << r->server;
-    r->told = false;
+    r->result_reported = false;
     if (request_from_server(r) == GN_OK)
         return true;
     note_server_result(r, GN_PROXY_PICK_UNKNOWN);
@@ -457,7 +457,7 @@ void gn_uv_proxy_answer(struct gn_uv_proxy *p, struct gn_exchange *x)
     static const struct gn_exchange_handler refused_handler = {.on_close = on_refused};
     const char *why;
     unsigned status = gn_proxy_screen(&why, &x->request, p->name);
-    struct relay *r = status == 0 ? gn_alloc_zeroed(p->config.alloc, 1, sizeof *r) : NULL;
+    struct forward *r = status == 0 ? gn_alloc_zeroed(p->config.alloc, 1, sizeof *r) : NULL;
     x->handler = r ? &handler : &refused_handler;
     if (!r) {
         gn_middle_refuse(x, status ? status : 503, status ? why : "out of memory");
@@ -500,9 +500,9 @@ static void log_server_health(struct gn_uv_proxy *p, size_t i)
 }
 
 /* What a request or a check has told about a server; the log hears of changes. */
-static void uv_proxy_tell(struct gn_uv_proxy *p, size_t i, enum gn_proxy_pick_result result)
+static void report_server_result(struct gn_uv_proxy *p, size_t i, enum gn_proxy_pick_result result)
 {
-    gn_proxy_pick_tell(&p->pick, i, result, &p->rng, uv_proxy_now(p));
+    gn_proxy_pick_report(&p->pick, i, result, &p->rng, uv_proxy_now(p));
     log_server_health(p, i);
 }
 

@@ -149,7 +149,7 @@ static bool step_handshake(struct gn_tls *t)
     int rc = gnutls_handshake(t->session);
     t->handshake_bytes += before - t->in->len;
     if (rc == 0) {
-        t->phase = GN_TLS_TALKING;
+        t->phase = GN_TLS_ESTABLISHED;
         return true;
     }
     if (gnutls_error_is_fatal(rc) || t->handshake_bytes > GN_TLS_HANDSHAKE_MAX) {
@@ -182,7 +182,7 @@ static bool step_record(struct gn_tls *t, struct gn_slice *data)
     return rc != GNUTLS_E_AGAIN || t->in->len < before; /* it says AGAIN after a ticket, too */
 }
 
-static void give_tls_end(const struct gn_tls *t, struct gn_tls_event *ev)
+static void emit_tls_end(const struct gn_tls *t, struct gn_tls_event *ev)
 {
     if (t->phase == GN_TLS_OVER) {
         ev->type = GN_TLS_CLOSED;
@@ -199,20 +199,20 @@ void gn_tls_read(struct gn_tls *t, struct gn_tls_event *ev, struct gn_slice *in)
     t->packet = NULL;
     t->in = in;
     while (t->phase == GN_TLS_HANDSHAKING && step_handshake(t)) {
-        if (t->phase == GN_TLS_TALKING) {
+        if (t->phase == GN_TLS_ESTABLISHED) {
             ev->type = GN_TLS_OPENED;
             t->in = NULL;
             return;
         }
     }
-    while (t->phase == GN_TLS_TALKING && step_record(t, &ev->data)) {
+    while (t->phase == GN_TLS_ESTABLISHED && step_record(t, &ev->data)) {
         if (ev->data.len > 0) {
             ev->type = GN_TLS_DATA;
             break;
         }
     }
     t->in = NULL;
-    give_tls_end(t, ev);
+    emit_tls_end(t, ev);
 }
 
 /* ---- writing ---- */

@@ -29,7 +29,7 @@ struct gn_tls_cred {
     size_t alpn_len;
 };
 
-enum gn_tls_phase { GN_TLS_HANDSHAKING, GN_TLS_TALKING, GN_TLS_OVER, GN_TLS_BROKEN };
+enum gn_tls_phase { GN_TLS_HANDSHAKING, GN_TLS_ESTABLISHED, GN_TLS_OVER, GN_TLS_BROKEN };
 
 struct gn_tls {
     struct gn_tls_cred *cred;

@@ -16,7 +16,7 @@ struct gn_uv_ws {
     struct gn_ws *engine;
     const struct gn_uv_ws_handler *handler;
     void *app;
-    uint64_t heard_ms;     /* of the last byte from the client */
+    uint64_t received_ms;  /* of the last byte from the client */
     bool over;             /* the engine has had its final event */
     bool paused;           /* the exchange is */
     bool app_pause;        /* the application wants no message now */
@@ -24,7 +24,7 @@ struct gn_uv_ws {
     bool client;           /* reads on when its queue is full: two ends that wait for each other would wait for ever */
     bool reading;          /* inside on_data */
     bool ended;            /* gn_exchange_end or _abort was called, or is due after the callback */
-    bool looked;           /* its time is over, and what had come by then was read */
+    bool final_read_done;  /* its time is over, and what had come by then was read */
     bool broken;           /* abort as soon as that is allowed */
     struct gn_buffer rest; /* read, but the messages in it must wait: at most what the connection reads at once */
     uv_timer_t timer;
@@ -215,7 +215,7 @@ static void settle_and_notify(struct gn_uv_ws *ws)
 static void on_data(struct gn_exchange *x, struct gn_slice data)
 {
     struct gn_uv_ws *ws = x->app;
-    ws->heard_ms = uv_now(ws->timer.loop);
+    ws->received_ms = uv_now(ws->timer.loop);
     if (ws->rest.len == 0)
         process_messages(ws, &data);
     if (data.len > 0 && !ws->over && !gn_buffer_append(&ws->rest, ws->alloc, data.data, data.len))
@@ -275,19 +275,19 @@ static void on_timer(uv_timer_t *timer)
         return;
     }
     if (ws->app_pause)
-        ws->heard_ms = now;
-    bool silent = now - ws->heard_ms >= ws->heartbeat_ms;
-    bool asked = ws->pinged_ms > ws->heard_ms;
-    bool late = ws->closed_at_ms > 0 || (silent && asked && now - ws->pinged_ms >= ws->heartbeat_ms);
-    if (late && ws->looked) {
+        ws->received_ms = now;
+    bool silent = now - ws->received_ms >= ws->heartbeat_ms;
+    bool ping_pending = ws->pinged_ms > ws->received_ms;
+    bool late = ws->closed_at_ms > 0 || (silent && ping_pending && now - ws->pinged_ms >= ws->heartbeat_ms);
+    if (late && ws->final_read_done) {
         ws->broken = true;
     } else if (late) {
         (void)uv_timer_start(timer, on_timer, 1, ws->heartbeat_ms);
-    } else if (silent && !asked) {
+    } else if (silent && !ping_pending) {
         ws->pinged_ms = now;
         ws->broken |= gn_ws_ping(ws->engine, gn_slice_of(NULL, 0)) == GN_E_NO_MEMORY;
     }
-    ws->looked = late;
+    ws->final_read_done = late;
     settle_and_notify(ws);
 }
 
@@ -320,7 +320,7 @@ enum gn_err gn_uv_ws_begin(struct gn_uv_ws **out, struct gn_exchange *x, const s
     ws->x = x;
     (void)uv_timer_init(config->loop, &ws->timer); /* cannot fail */
     ws->timer.data = ws;
-    ws->heard_ms = uv_now(config->loop);
+    ws->received_ms = uv_now(config->loop);
     (void)uv_timer_start(&ws->timer, on_timer, ws->heartbeat_ms, ws->heartbeat_ms);
     x->handler = &tunnel_handler;
     x->app = ws;

@@ -17,7 +17,7 @@ struct gn_uv_ws_client {
     struct gn_ws_question question;
     struct gn_rng rng; /* the masks of its frames */
     bool open;
-    bool told; /* of the failure */
+    bool failure_reported; /* of the failure */
 };
 
 /* ---- the tunnel, as uv_ws.c sees it ---- */
@@ -62,9 +62,9 @@ static const struct gn_exchange_carrier carrier = {
 
 static void fail_ws_client(struct gn_uv_ws_client *c, enum gn_err err, unsigned status, const char *why)
 {
-    if (c->told)
+    if (c->failure_reported)
         return;
-    c->told = true;
+    c->failure_reported = true;
     c->config.on_fail(c->config.app, err, status, why);
 }
 

@@ -21,7 +21,7 @@ struct gn_ws {
     bool text;                 /* the message is */
     bool compressed;           /* the message is */
     bool begun;                /* config.pieces: a piece of it was given out */
-    bool given;                /* `message` was given out, and is emptied with the next read */
+    bool delivered;            /* `message` was given out, and is emptied with the next read */
     enum gn_ws_event_type end; /* the final event; GN_WS_MORE: not yet */
     struct gn_ws_frame frame;
     uint64_t frame_at; /* bytes of its payload read */
@@ -32,8 +32,8 @@ struct gn_ws {
     /* sending */
     struct gn_buffer out;
     bool close_sent;
-    bool shrinking; /* the message that is being sent is compressed */
-    bool pong_due;  /* out is full: only the last ping is answered, when there is room (section 5.5.3) */
+    bool compressing; /* the message that is being sent is compressed */
+    bool pong_due;    /* out is full: only the last ping is answered, when there is room (section 5.5.3) */
 
     /* control frames: the one that is being read, and the pong that is due */
     uint8_t control_len;
@@ -56,7 +56,7 @@ static bool ws_code_is_valid(unsigned code);
 
 /* ---- the end ---- */
 
-static void give_ws_end(const struct gn_ws *w, struct gn_ws_event *ev)
+static void emit_ws_end(const struct gn_ws *w, struct gn_ws_event *ev)
 {
     *ev = (struct gn_ws_event){.type = w->end, .code = w->code, .data = gn_slice_of(w->reason, w->reason_len)};
 }
@@ -177,7 +177,7 @@ static bool check_text(struct gn_ws *w, const uint8_t *data, size_t len)
 }
 
 /* len bytes of a payload, from `in`, to the end of the message. */
-static void take_plain(struct gn_ws *w, const uint8_t *in, size_t len)
+static void read_plain(struct gn_ws *w, const uint8_t *in, size_t len)
 {
     uint8_t *room = gn_buffer_room(&w->message, w->config.alloc, len);
     if (!room) {
@@ -208,7 +208,7 @@ static bool expand_payload(struct gn_ws *w, struct gn_slice bytes, bool last)
     return err == GN_OK;
 }
 
-static void take_compressed(struct gn_ws *w, const uint8_t *in, size_t len)
+static void read_compressed(struct gn_ws *w, const uint8_t *in, size_t len)
 {
     uint8_t bytes[STEP];
     for (size_t at = 0; at < len;) {
@@ -223,7 +223,7 @@ static void take_compressed(struct gn_ws *w, const uint8_t *in, size_t len)
     }
 }
 
-static void take_control(struct gn_ws *w, const uint8_t *in, size_t len)
+static void read_control(struct gn_ws *w, const uint8_t *in, size_t len)
 {
     uint8_t *to = w->control + w->control_len;
     if (w->frame.masked)
@@ -233,25 +233,25 @@ static void take_control(struct gn_ws *w, const uint8_t *in, size_t len)
     w->control_len = (uint8_t)(w->control_len + len);
 }
 
-static void take_payload(struct gn_ws *w, struct gn_slice *in)
+static void read_payload(struct gn_ws *w, struct gn_slice *in)
 {
     uint64_t left = w->frame.len - w->frame_at;
     size_t len = left < in->len ? (size_t)left : in->len;
     if (len == 0)
         return;
     if (gn_ws_is_control(w->frame.opcode))
-        take_control(w, in->data, len);
+        read_control(w, in->data, len);
     else if (w->compressed)
-        take_compressed(w, in->data, len);
+        read_compressed(w, in->data, len);
     else
-        take_plain(w, in->data, len);
+        read_plain(w, in->data, len);
     w->frame_at += len;
     *in = gn_slice_of(in->data + len, in->len - len);
 }
 
 /* ---- ends of frames ---- */
 
-static void take_close(struct gn_ws *w)
+static void handle_close(struct gn_ws *w)
 {
     struct gn_slice reason = gn_slice_of(NULL, 0);
     unsigned code = GN_WS_CODE_NONE;
@@ -280,7 +280,7 @@ static bool end_control(struct gn_ws *w, struct gn_ws_event *ev)
 {
     struct gn_slice data = gn_slice_of(w->control, w->control_len);
     if (w->frame.opcode == GN_WS_CLOSE) {
-        take_close(w);
+        handle_close(w);
         return false;
     }
     if (w->frame.opcode == GN_WS_PING && !ws_pong(w, data)) {
@@ -291,12 +291,12 @@ static bool end_control(struct gn_ws *w, struct gn_ws_event *ev)
     return true;
 }
 
-static bool give_message(struct gn_ws *w, struct gn_ws_event *ev, bool last)
+static bool emit_message(struct gn_ws *w, struct gn_ws_event *ev, bool last)
 {
     *ev = (struct gn_ws_event){
         .type = GN_WS_MESSAGE, .text = w->text, .first = !w->begun, .last = last, .data = gn_buffer_slice(&w->message)};
     w->begun = true;
-    w->given = true;
+    w->delivered = true;
     return true;
 }
 
@@ -312,7 +312,7 @@ static bool end_data(struct gn_ws *w, struct gn_ws_event *ev)
         return false;
     }
     w->in_message = false;
-    return give_message(w, ev, true);
+    return emit_message(w, ev, true);
 }
 
 static bool end_frame(struct gn_ws *w, struct gn_ws_event *ev)
@@ -323,8 +323,8 @@ static bool end_frame(struct gn_ws *w, struct gn_ws_event *ev)
 
 void gn_ws_read(struct gn_ws *w, struct gn_ws_event *ev, struct gn_slice *in)
 {
-    if (w->given) {
-        w->given = false;
+    if (w->delivered) {
+        w->delivered = false;
         gn_buffer_fini(&w->message, w->config.alloc);
     }
     while (w->end == GN_WS_MORE) {
@@ -332,7 +332,7 @@ void gn_ws_read(struct gn_ws *w, struct gn_ws_event *ev, struct gn_slice *in)
             break;
         if (w->end != GN_WS_MORE)
             break;
-        take_payload(w, in);
+        read_payload(w, in);
         if (w->end != GN_WS_MORE)
             break;
         if (w->frame_at == w->frame.len) {
@@ -343,9 +343,9 @@ void gn_ws_read(struct gn_ws *w, struct gn_ws_event *ev, struct gn_slice *in)
         }
     }
     if (w->end != GN_WS_MORE)
-        give_ws_end(w, ev);
+        emit_ws_end(w, ev);
     else if (w->config.pieces && w->in_message && w->message.len > 0)
-        (void)give_message(w, ev, false);
+        (void)emit_message(w, ev, false);
     else
         *ev = (struct gn_ws_event){.type = GN_WS_MORE};
 }
@@ -451,7 +451,7 @@ static bool put_control(struct gn_ws *w, enum gn_ws_opcode opcode, struct gn_sli
     return put_frame(w, &frame, payload);
 }
 
-static enum gn_err send_shrunk(struct gn_ws *w, struct gn_ws_frame *frame, struct gn_slice data)
+static enum gn_err send_compressed(struct gn_ws *w, struct gn_ws_frame *frame, struct gn_slice data)
 {
     struct gn_buffer small = {0};
     enum gn_err err = gn_ws_deflate_shrink(w->deflate, &small, data, frame->fin);
@@ -470,14 +470,14 @@ enum gn_err gn_ws_send(struct gn_ws *w, bool text, struct gn_slice data, bool fi
     if (text && first && last && !gn_utf8_is_valid(data.data, data.len))
         return GN_E_INVALID;
     if (first) /* the length of a message in pieces is not known */
-        w->shrinking = w->deflate && (!last || data.len >= w->config.compress_min);
+        w->compressing = w->deflate && (!last || data.len >= w->config.compress_min);
     struct gn_ws_frame frame = {.opcode = !first ? GN_WS_CONTINUATION
                                           : text ? GN_WS_TEXT
                                                  : GN_WS_BINARY,
                                 .fin = last,
-                                .rsv1 = first && w->shrinking};
-    if (w->shrinking)
-        return send_shrunk(w, &frame, data);
+                                .rsv1 = first && w->compressing};
+    if (w->compressing)
+        return send_compressed(w, &frame, data);
     return put_frame(w, &frame, data) ? GN_OK : GN_E_NO_MEMORY;
 }
 

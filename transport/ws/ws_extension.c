@@ -55,7 +55,7 @@ static bool set_bits(uint8_t *bits, struct gn_slice value)
 }
 
 /* False: a parameter that is unknown or repeated, or a wrong value. */
-static bool take_parameter(struct offer *o, struct gn_slice text)
+static bool parse_parameter(struct offer *o, struct gn_slice text)
 {
     bool has_value = text.len > 0 && memchr(text.data, '=', text.len) != NULL;
     struct gn_slice name = cut_extension_part(&text, '='), value = gn_http_trim(text);
@@ -80,7 +80,7 @@ static enum gn_err parse_offer(struct offer *o, struct gn_slice element)
     if (!gn_http_slice_like(cut_extension_part(&element, ';'), NAME))
         return GN_E_NOT_FOUND;
     while (element.len > 0)
-        if (!take_parameter(o, cut_extension_part(&element, ';')))
+        if (!parse_parameter(o, cut_extension_part(&element, ';')))
             return GN_E_MALFORMED;
     return GN_OK;
 }
@@ -112,7 +112,7 @@ static bool accept_offer(struct gn_ws_deflate_params *out, const struct offer *o
     return out->server_bits >= BITS_OURS_MIN;
 }
 
-static void write_answer(char text[GN_WS_EXTENSIONS_MAX], const struct gn_ws_deflate_params *p)
+static void write_response(char text[GN_WS_EXTENSIONS_MAX], const struct gn_ws_deflate_params *p)
 {
     (void)snprintf(text, GN_WS_EXTENSIONS_MAX, NAME);
     if (p->server_no_takeover)
@@ -136,7 +136,7 @@ void gn_ws_extension_accept(struct gn_ws_deflate_params *out, char text[GN_WS_EX
             continue;
         while (gn_http_list_next(&element, &rest))
             if (!parse_offer(&o, element) && accept_offer(out, &o, want)) {
-                write_answer(text, out);
+                write_response(text, out);
                 return;
             }
     }

@@ -29,7 +29,7 @@ void gn_http_dial_close_tries(struct gn_http_link *l)
 {
     GN_LIST_FOR_SAFE (node, after, &l->tries)
         gn_http_dial_close_socket(GN_CONTAINER_OF(node, struct gn_http_socket, node));
-    if (l->looking)
+    if (l->resolving)
         (void)uv_cancel((uv_req_t *)&l->lookup); /* too late: its callback comes all the same */
 }
 
@@ -47,13 +47,13 @@ static void on_connect(uv_connect_t *req, int status)
 {
     struct gn_http_socket *s = GN_CONTAINER_OF(req, struct gn_http_socket, connect);
     struct gn_http_link *l = s->link;
-    if (status == UV_ECANCELED || l->state != GN_HTTP_LINK_DIALS)
+    if (status == UV_ECANCELED || l->state != GN_HTTP_LINK_DIALING)
         return;
     if (status != 0) {
         l->last_rc = status;
         l->last_err = dial_error_of(status);
         gn_http_dial_close_socket(s);
-        gn_eyeballs_fail(&l->eyes, gn_http_turns_now(&l->client->turns));
+        gn_eyeballs_fail(&l->eyeballs, gn_http_turns_now(&l->client->turns));
         dial_due_addrs(l);
         return;
     }
@@ -107,7 +107,7 @@ static void dial_due_addrs(struct gn_http_link *l)
     struct gn_http_client *c = l->client;
     const struct gn_addr *addr;
     gn_time_us now = gn_http_turns_now(&c->turns);
-    while ((addr = gn_eyeballs_next(&l->eyes, now)) != NULL) {
+    while ((addr = gn_eyeballs_next(&l->eyeballs, now)) != NULL) {
         struct gn_http_socket *s = new_socket(l);
         int rc = s ? connect_socket(s, addr) : UV_ENOMEM;
         if (rc == 0)
@@ -116,13 +116,13 @@ static void dial_due_addrs(struct gn_http_link *l)
         l->last_err = dial_error_of(rc);
         if (s)
             gn_http_dial_close_socket(s);
-        gn_eyeballs_fail(&l->eyes, now);
+        gn_eyeballs_fail(&l->eyeballs, now);
     }
-    if (gn_eyeballs_is_over(&l->eyes)) {
+    if (gn_eyeballs_is_over(&l->eyeballs)) {
         report_dial_failure(l);
         return;
     }
-    gn_time_us next = gn_eyeballs_deadline(&l->eyes);
+    gn_time_us next = gn_eyeballs_deadline(&l->eyeballs);
     gn_http_turns_set(&c->turns, &l->timer, next < l->give_up_at ? next : l->give_up_at);
 }
 
@@ -165,7 +165,7 @@ static void dial_addrs(struct gn_http_link *l, struct gn_addr *addrs, size_t len
     for (size_t i = 0; i < len; i++)
         addrs[i].port = port_of(l);
     l->last_err = GN_E_UNREACHABLE;
-    gn_eyeballs_init(&l->eyes, addrs, len, &l->origin->good);
+    gn_eyeballs_init(&l->eyeballs, addrs, len, &l->origin->good);
     if (l->is_quic)
         l->on_dial(l, GN_HTTP_DIAL_FOUND, "");
     else
@@ -178,7 +178,7 @@ static void on_lookup(uv_getaddrinfo_t *req, int status, struct addrinfo *info)
     struct gn_addr addrs[ADDRS_MAX];
     char why[GN_HTTP_WHY_MAX];
     size_t len = 0;
-    l->looking = false;
+    l->resolving = false;
     for (const struct addrinfo *i = info; i && len < ADDRS_MAX; i = i->ai_next) {
         struct sockaddr_storage sys = {0};
         memcpy(&sys, i->ai_addr, i->ai_addrlen);
@@ -186,9 +186,9 @@ static void on_lookup(uv_getaddrinfo_t *req, int status, struct addrinfo *info)
         len += addrs[len].family != GN_ADDR_NONE;
     }
     uv_freeaddrinfo(info);
-    if (l->state == GN_HTTP_LINK_DIALS && len > 0) {
+    if (l->state == GN_HTTP_LINK_DIALING && len > 0) {
         dial_addrs(l, addrs, len);
-    } else if (l->state == GN_HTTP_LINK_DIALS) {
+    } else if (l->state == GN_HTTP_LINK_DIALING) {
         (void)snprintf(why, sizeof why, "%.100s: %s", host_of(l),
                        status ? uv_strerror(status) : "the host name has no address");
         l->last_err = GN_E_UNREACHABLE;
@@ -203,7 +203,7 @@ static enum gn_err look_up_host(struct gn_http_link *l)
     int rc = uv_getaddrinfo(l->client->config.loop, &l->lookup, on_lookup, host_of(l), NULL, &hints);
     if (rc != 0)
         return gn_uv_http_socket_err(rc);
-    l->looking = true;
+    l->resolving = true;
     l->handles++;
     gn_http_turns_set(&l->client->turns, &l->timer, l->give_up_at);
     return GN_OK;
@@ -217,7 +217,7 @@ static enum gn_err dial_unix(struct gn_http_link *l)
     struct gn_http_socket *s = new_socket(l);
     if (!s)
         return GN_E_NO_MEMORY;
-    l->eyes = (struct gn_eyeballs){.len = 1, .tried = 1};
+    l->eyeballs = (struct gn_eyeballs){.len = 1, .tried = 1};
     gn_http_turns_set(&l->client->turns, &l->timer, l->give_up_at);
     uv_pipe_connect(&s->connect, &s->u.pipe, l->origin->host, on_connect);
     return GN_OK;

@@ -21,7 +21,7 @@ static const struct gn_alloc *alloc_of(const struct gn_http_link *l)
 
 static bool is_open(const struct gn_http_link *l)
 {
-    return l->state == GN_HTTP_LINK_TUNNELS || l->state == GN_HTTP_LINK_SHAKES || l->state == GN_HTTP_LINK_READY;
+    return l->state == GN_HTTP_LINK_TUNNELING || l->state == GN_HTTP_LINK_HANDSHAKING || l->state == GN_HTTP_LINK_READY;
 }
 
 enum gn_err gn_http_link_cred(struct gn_tls_cred **out, struct gn_http_client *c, enum gn_http_version version)
@@ -109,7 +109,7 @@ void gn_http_link_close(struct gn_http_link *l, enum gn_err err, const char *why
         gn_http_dial_close_socket(l->socket);
     l->socket = NULL;
     if (l->is_quic)
-        l->way->hang_up(l);
+        l->ops->hang_up(l);
     o->transfers++; /* nor is the origin */
     if (l->session)
         l->session->type->eof(l->session, err, l->clean);
@@ -152,7 +152,7 @@ static bool take_encrypted(struct gn_http_link *l)
 static bool fill_flight(struct gn_http_link *l)
 {
     struct gn_buffer *plain = l->tls ? &l->out : &l->flight;
-    if (l->state == GN_HTTP_LINK_TUNNELS) {
+    if (l->state == GN_HTTP_LINK_TUNNELING) {
         struct gn_buffer spare = l->flight; /* what the proxy is to hear */
         l->flight = l->out;
         l->out = spare;
@@ -208,7 +208,7 @@ static void start_or_stop_reading(struct gn_http_link *l)
 void gn_http_link_ready(struct gn_http_link *l, enum gn_http_version version)
 {
     l->version = version;
-    l->origin->speaks = version;
+    l->origin->negotiated = version;
     l->state = GN_HTTP_LINK_READY;
     l->client->counters.connects++;
     gn_http_turns_later(&l->client->turns, &l->turn);
@@ -249,11 +249,11 @@ static void on_opened(struct gn_http_link *l)
 static void tls_failed(struct gn_http_link *l, const char *reason)
 {
     char why[GN_HTTP_WHY_MAX];
-    bool shaking = l->state == GN_HTTP_LINK_SHAKES;
+    bool handshaking = l->state == GN_HTTP_LINK_HANDSHAKING;
     (void)snprintf(why, sizeof why, "%.80s: %.100s", l->origin->name, reason);
     l->send_broken = false;
     flush_link(l); /* the alert; libuv writes at once what the socket takes */
-    gn_http_link_close(l, shaking ? GN_E_AUTH : GN_E_MALFORMED, why);
+    gn_http_link_close(l, handshaking ? GN_E_AUTH : GN_E_MALFORMED, why);
 }
 
 static void read_tls(struct gn_http_link *l, struct gn_slice in)
@@ -286,7 +286,7 @@ static void open_link(struct gn_http_link *l)
 {
     struct gn_http_origin *o = l->origin;
     struct gn_tls_cred *cred;
-    l->state = GN_HTTP_LINK_SHAKES;
+    l->state = GN_HTTP_LINK_HANDSHAKING;
     if (!o->secure) {
         become_ready(l, o->version == GN_HTTP_2 ? GN_HTTP_2 : GN_HTTP_1);
         return;
@@ -304,7 +304,7 @@ static void open_link(struct gn_http_link *l)
         run_link_turn(&l->turn);
 }
 
-static void read_proxy_answer(struct gn_http_link *l, struct gn_slice in)
+static void read_proxy_response(struct gn_http_link *l, struct gn_slice in)
 {
     char why[GN_HTTP_WHY_MAX];
     enum gn_err err = gn_http_proxy_read(l, why, in);
@@ -328,8 +328,8 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     l->heard_at = gn_http_turns_now(&l->client->turns);
     l->moved_at = l->heard_at;
     l->probed = false;
-    if (l->state == GN_HTTP_LINK_TUNNELS)
-        read_proxy_answer(l, gn_slice_of(buf->base, (size_t)n));
+    if (l->state == GN_HTTP_LINK_TUNNELING)
+        read_proxy_response(l, gn_slice_of(buf->base, (size_t)n));
     else if (l->tls)
         read_tls(l, gn_slice_of(buf->base, (size_t)n));
     else
@@ -374,12 +374,12 @@ static void on_link_timer(struct gn_http_timer *timer)
 {
     struct gn_http_link *l = GN_CONTAINER_OF(timer, struct gn_http_link, timer);
     if (l->is_quic && l->quic_len > 0) {
-        l->way->on_timer(l);
-    } else if (l->state == GN_HTTP_LINK_DIALS) {
+        l->ops->on_timer(l);
+    } else if (l->state == GN_HTTP_LINK_DIALING) {
         gn_http_dial_on_timer(l);
-    } else if (l->state == GN_HTTP_LINK_TUNNELS) {
+    } else if (l->state == GN_HTTP_LINK_TUNNELING) {
         gn_http_link_close(l, GN_E_TIMEOUT, "the proxy did not open the tunnel in time");
-    } else if (l->state == GN_HTTP_LINK_SHAKES) {
+    } else if (l->state == GN_HTTP_LINK_HANDSHAKING) {
         gn_http_link_close(l, GN_E_TIMEOUT, "the server did not finish the TLS handshake in time");
     } else if (l->busy == 0) {
         gn_http_link_close(l, GN_E_CLOSED, "");
@@ -397,7 +397,7 @@ static void on_link_timer(struct gn_http_timer *timer)
 static void run_link_turn(struct gn_http_turn *t)
 {
     struct gn_http_link *l = GN_CONTAINER_OF(t, struct gn_http_link, turn);
-    if (l->state == GN_HTTP_LINK_DIALS) {
+    if (l->state == GN_HTTP_LINK_DIALING) {
         enum gn_err err = gn_http_dial(l);
         if (err)
             gn_http_link_close(l, err, gn_err_text(err));
@@ -405,7 +405,7 @@ static void run_link_turn(struct gn_http_turn *t)
     }
     if (l->is_quic) {
         if (l->state == GN_HTTP_LINK_READY)
-            l->way->take_turn(l);
+            l->ops->take_turn(l);
         return;
     }
     if (l->state == GN_HTTP_LINK_READY) {
@@ -441,7 +441,7 @@ static void use_socket(struct gn_http_link *l)
         open_link(l);
         return;
     }
-    l->state = GN_HTTP_LINK_TUNNELS;
+    l->state = GN_HTTP_LINK_TUNNELING;
     gn_http_turns_set(&l->client->turns, &l->timer, l->give_up_at);
     enum gn_err err = gn_http_proxy_request(l);
     if (err)
@@ -454,7 +454,7 @@ static void on_dial(struct gn_http_link *l, enum gn_http_dial_event event, const
 {
     switch (event) {
     case GN_HTTP_DIAL_FOUND:
-        l->way->dial(l);
+        l->ops->dial(l);
         break;
     case GN_HTTP_DIAL_CONNECTED:
         use_socket(l);
@@ -468,7 +468,7 @@ static void on_dial(struct gn_http_link *l, enum gn_http_dial_event event, const
     }
 }
 
-enum gn_err gn_http_link_new(struct gn_http_origin *o, const struct gn_http_link_way *way,
+enum gn_err gn_http_link_new(struct gn_http_origin *o, const struct gn_http_link_ops *ops,
                              gn_http_link_event_fn *on_link)
 {
     struct gn_http_client *c = o->client;
@@ -477,8 +477,8 @@ enum gn_err gn_http_link_new(struct gn_http_origin *o, const struct gn_http_link
         return GN_E_NO_MEMORY;
     l->client = c;
     l->origin = o;
-    l->way = way;
-    l->is_quic = way != NULL;
+    l->ops = ops;
+    l->is_quic = ops != NULL;
     l->on_link = on_link;
     l->on_dial = on_dial;
     l->turn.run = run_link_turn;

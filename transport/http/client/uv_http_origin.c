@@ -8,9 +8,9 @@
 #include "transport/http/uri.h"
 
 #define ORIGINS_MAX 1024U
-#define REST_FIRST GN_SECONDS(1)
-#define REST_MAX GN_MINUTES(1)
-#define ALONE GN_SECONDS(1)
+#define BACKOFF_FIRST GN_SECONDS(1)
+#define BACKOFF_MAX GN_MINUTES(1)
+#define DIAL_PAUSE GN_SECONDS(1)
 
 /* ---- life ---- */
 
@@ -61,7 +61,7 @@ static void run_origin_turn(struct gn_http_turn *t)
     gn_http_origin_pump(GN_CONTAINER_OF(t, struct gn_http_origin, turn));
 }
 
-static void on_alone_over(struct gn_http_timer *t)
+static void on_dial_pause_over(struct gn_http_timer *t)
 {
     gn_http_origin_pump(GN_CONTAINER_OF(t, struct gn_http_origin, again));
 }
@@ -70,15 +70,15 @@ enum gn_err gn_http_origin_get(struct gn_http_origin **out, struct gn_http_clien
                                enum gn_http_version version, bool upgrade)
 {
     char name[GN_URL_ORIGIN_MAX];
-    struct gn_http_origin way = {.client = c};
-    gn_http_proxy_choose(&way, url, upgrade);
-    if (way.proxy && version == GN_HTTP_3)
+    struct gn_http_origin route = {.client = c};
+    gn_http_proxy_choose(&route, url, upgrade);
+    if (route.proxy && version == GN_HTTP_3)
         return GN_E_UNSUPPORTED;
     gn_url_origin(name, url);
     *out = NULL;
     GN_LIST_FOR (node, &c->origins) {
         struct gn_http_origin *o = GN_CONTAINER_OF(node, struct gn_http_origin, node);
-        if (o->version == version && o->tunnels == way.tunnels && strcmp(o->name, name) == 0) {
+        if (o->version == version && o->tunnels == route.tunnels && strcmp(o->name, name) == 0) {
             gn_list_move_back(&c->origins, node);
             *out = o;
             return GN_OK;
@@ -97,13 +97,13 @@ enum gn_err gn_http_origin_get(struct gn_http_origin **out, struct gn_http_clien
     memcpy(o->name, name, sizeof name);
     o->client = c;
     o->turn.run = run_origin_turn;
-    o->again.fire = on_alone_over;
-    o->proxy = way.proxy;
-    o->tunnels = way.tunnels;
+    o->again.fire = on_dial_pause_over;
+    o->proxy = route.proxy;
+    o->tunnels = route.tunnels;
     o->version = version;
     gn_list_init(&o->links);
     gn_list_init(&o->waiting);
-    gn_breaker_init(&o->breaker, c->config.failures_max, REST_FIRST, REST_MAX);
+    gn_breaker_init(&o->breaker, c->config.failures_max, BACKOFF_FIRST, BACKOFF_MAX);
     gn_list_push_back(&c->origins, &o->node);
     c->origins_len++;
     *out = o;
@@ -180,7 +180,7 @@ static struct gn_http_link *pick_link_for(const struct gn_http_origin *o, const 
 static size_t per_link(const struct gn_http_origin *o)
 {
     uint32_t many = o->client->config.streams_max ? o->client->config.streams_max : 100;
-    enum gn_http_version version = o->speaks != GN_HTTP_ANY ? o->speaks : o->version;
+    enum gn_http_version version = o->negotiated != GN_HTTP_ANY ? o->negotiated : o->version;
     if (version == GN_HTTP_ANY)
         version = o->secure ? GN_HTTP_2 : GN_HTTP_1;
     return version >= GN_HTTP_2 ? many : 1;
@@ -272,7 +272,7 @@ static void open_links(struct gn_http_origin *o)
 {
     if (open_quic(o))
         return;
-    if (is_any_link_at_work(o) && gn_http_turns_now(&o->client->turns) < o->alone_until)
+    if (is_any_link_at_work(o) && gn_http_turns_now(&o->client->turns) < o->no_dial_until)
         return;
     struct gn_http_link *old = link_to_replace(o);
     if (old) {
@@ -311,7 +311,7 @@ void gn_http_origin_pump(struct gn_http_origin *o)
 
 /* A transfer with a single try has other servers to turn to: that is better than to wait for a connection in use to a
  * server that takes no new ones. */
-static void fail_impatient(struct gn_http_origin *o, enum gn_err err, const char *why)
+static void fail_single_try_waiters(struct gn_http_origin *o, enum gn_err err, const char *why)
 {
     GN_LIST_FOR_SAFE (node, after, &o->waiting) {
         struct gn_http_waiter *w = GN_CONTAINER_OF(node, struct gn_http_waiter, node);
@@ -333,11 +333,12 @@ static void fail_origin(struct gn_http_origin *o, enum gn_err err, const char *w
     size_t n = o->waiting_len; /* those that come back at once wait for the next result */
     gn_http_origin_bad(o, why);
     if (is_any_link_at_work(o)) {
-        o->alone_until = gn_time_add(gn_http_turns_now(&o->client->turns), ALONE); /* another connection may do */
-        gn_http_turns_set(&o->client->turns, &o->again, o->alone_until);
+        o->no_dial_until =
+            gn_time_add(gn_http_turns_now(&o->client->turns), DIAL_PAUSE); /* another connection may do */
+        gn_http_turns_set(&o->client->turns, &o->again, o->no_dial_until);
         gn_http_origin_pump(o);
         if (count_connecting(o) == 0)
-            fail_impatient(o, err, why);
+            fail_single_try_waiters(o, err, why);
         return;
     }
     for (; n > 0 && (w = first_waiter(o)) != NULL; n--)

@@ -15,8 +15,8 @@
 #include "transport/udp/demux.h"
 
 #define HEAD_START GN_MS(250)
-#define REST_FIRST GN_MINUTES(5)
-#define REST_DOUBLINGS_MAX 6U
+#define BACKOFF_FIRST GN_MINUTES(5)
+#define BACKOFF_DOUBLINGS_MAX 6U
 #define PING_AFTER GN_SECONDS(15) /* of silence while answers are awaited */
 
 struct gn_http_quic {
@@ -183,9 +183,9 @@ static void hang_up_quic(struct gn_http_link *l)
 
 void gn_http_quic_failed(struct gn_http_origin *o)
 {
-    const uint32_t doublings = o->quic_failures < REST_DOUBLINGS_MAX ? o->quic_failures : REST_DOUBLINGS_MAX;
+    const uint32_t doublings = o->quic_failures < BACKOFF_DOUBLINGS_MAX ? o->quic_failures : BACKOFF_DOUBLINGS_MAX;
     o->quic_failures++;
-    o->quic_rest_until = gn_time_add(gn_http_turns_now(&o->client->turns), REST_FIRST << doublings);
+    o->quic_retry_at = gn_time_add(gn_http_turns_now(&o->client->turns), BACKOFF_FIRST << doublings);
 }
 
 static void dial_due_quic_addrs(struct gn_http_link *l)
@@ -193,20 +193,20 @@ static void dial_due_quic_addrs(struct gn_http_link *l)
     const gn_time_us now = gn_http_turns_now(&l->client->turns);
     const struct gn_addr *addr;
     struct gn_quic *quic = l->client->quic->quic;
-    while (l->quic_len < GN_EYEBALLS_MAX && (addr = gn_eyeballs_next(&l->eyes, now)) != NULL) {
+    while (l->quic_len < GN_EYEBALLS_MAX && (addr = gn_eyeballs_next(&l->eyeballs, now)) != NULL) {
         gn_quic_conn conn;
         if (gn_quic_dial_host(quic, &conn, l->origin->host, addr, NULL, gn_uv_quic_now())) {
-            gn_eyeballs_fail(&l->eyes, now);
+            gn_eyeballs_fail(&l->eyeballs, now);
             continue;
         }
         (void)gn_quic_set_user(quic, conn, l);
         l->quic[l->quic_len++] = conn;
     }
-    if (gn_eyeballs_is_over(&l->eyes)) {
+    if (gn_eyeballs_is_over(&l->eyeballs)) {
         gn_http_link_close(l, l->last_err, "cannot connect to the server over QUIC");
         return;
     }
-    gn_time_us due = gn_time_min(gn_eyeballs_deadline(&l->eyes), l->give_up_at);
+    gn_time_us due = gn_time_min(gn_eyeballs_deadline(&l->eyeballs), l->give_up_at);
     if (!l->origin->quic_raced)
         due = gn_time_min(due, l->quic_race_at);
     gn_http_turns_set(&l->client->turns, &l->timer, due);
@@ -224,7 +224,7 @@ static void dial_quic(struct gn_http_link *l)
     l->origin->quic_raced = false;
     l->quic_race_at = gn_time_add(gn_http_turns_now(&l->client->turns), HEAD_START);
     dial_due_quic_addrs(l);
-    if (l->state == GN_HTTP_LINK_DIALS)
+    if (l->state == GN_HTTP_LINK_DIALING)
         gn_uv_quic_pump(l->client->quic->driver);
     gn_http_link_unref(l);
 }
@@ -266,7 +266,7 @@ static void on_closed(struct gn_http_link *l, const struct gn_quic_event *e)
         return;
     }
     l->last_err = e->err == GN_E_AUTH ? GN_E_AUTH : GN_E_UNREACHABLE;
-    gn_eyeballs_fail(&l->eyes, gn_http_turns_now(&l->client->turns));
+    gn_eyeballs_fail(&l->eyeballs, gn_http_turns_now(&l->client->turns));
     dial_due_quic_addrs(l);
 }
 
@@ -335,7 +335,7 @@ static void on_quic_timer(struct gn_http_link *l)
             l->origin->quic_raced = true;
             l->on_link(l, GN_HTTP_LINK_ROOM, GN_OK, "");
         }
-        if (l->state == GN_HTTP_LINK_DIALS)
+        if (l->state == GN_HTTP_LINK_DIALING)
             dial_due_quic_addrs(l);
         gn_http_link_unref(l);
     }
@@ -343,9 +343,9 @@ static void on_quic_timer(struct gn_http_link *l)
 
 enum gn_err gn_http_quic_link(struct gn_http_origin *o, gn_http_link_event_fn *on_link)
 {
-    static const struct gn_http_link_way way = {
+    static const struct gn_http_link_ops ops = {
         .dial = dial_quic, .take_turn = take_quic_turn, .on_timer = on_quic_timer, .hang_up = hang_up_quic};
-    return gn_http_link_new(o, &way, on_link);
+    return gn_http_link_new(o, &ops, on_link);
 }
 
 /* ---- what is known about a server ---- */
@@ -383,5 +383,5 @@ bool gn_http_quic_is_wanted(const struct gn_http_origin *o)
     if (o->version == GN_HTTP_3)
         return true;
     return o->version == GN_HTTP_ANY && !o->proxy && o->quic_port != 0 && now < o->quic_until &&
-           now >= o->quic_rest_until;
+           now >= o->quic_retry_at;
 }

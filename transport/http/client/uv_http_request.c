@@ -22,14 +22,14 @@ bool gn_http_request_streams(const struct gn_http_transfer_state *a)
     return a->request.streams && !a->bodyless;
 }
 
-bool gn_http_request_is_whole(const struct gn_http_transfer_state *a)
+bool gn_http_request_is_replayable(const struct gn_http_transfer_state *a)
 {
     return !gn_http_request_streams(a) || (!a->refused && a->body.len == a->written);
 }
 
 bool gn_http_request_is_repeatable(const struct gn_http_transfer_state *a)
 {
-    return gn_http_request_is_whole(a) &&
+    return gn_http_request_is_replayable(a) &&
            gn_retry_is_idempotent(gn_slice_str(a->method), gn_http_fields_all(&a->fields));
 }
 
@@ -53,7 +53,7 @@ static uint64_t length_of(const struct gn_http_transfer_state *a)
                                                                                       : a->body.len;
 }
 
-void gn_http_request_take_cookies(struct gn_http_transfer_state *a)
+void gn_http_request_store_cookies(struct gn_http_transfer_state *a)
 {
     struct gn_cookie_jar *jar = a->client->config.cookies;
     for (size_t i = 0; i < a->pub.headers.len && jar; i++) {
@@ -68,7 +68,7 @@ void gn_http_request_take_cookies(struct gn_http_transfer_state *a)
 /* Only what fits into w; a Cookie field of the caller's own comes instead. */
 static bool put_cookies(struct gn_writer *w, const struct gn_http_transfer_state *a)
 {
-    const struct gn_cookie_request how = {.cross_site = a->crossed,
+    const struct gn_cookie_request how = {.cross_site = a->cross_site,
                                           .safe = strcmp(a->method, "GET") == 0 || strcmp(a->method, "HEAD") == 0};
     if (a->client->config.cookies && !gn_http_headers_find(gn_http_fields_all(&a->fields), "cookie"))
         gn_cookie_jar_write(a->client->config.cookies, w, &a->at, &how, gn_os_clock_wall());
@@ -92,67 +92,67 @@ enum gn_err gn_http_request_send(struct gn_http_transfer_state *a, struct gn_ses
     gn_writer_init(&w, cookies, sizeof cookies);
     if (put_cookies(&w, a))
         fields[n++] = (struct gn_http_header){gn_slice_str("Cookie"), gn_slice_of(cookies, w.len)};
-    bool handed = a->origin->proxy && !a->origin->tunnels; /* the proxy is asked: RFC 9112 section 3.2.2 */
-    if (handed && a->origin->proxy->login[0])
+    bool via_proxy = a->origin->proxy && !a->origin->tunnels; /* the proxy is asked: RFC 9112 section 3.2.2 */
+    if (via_proxy && a->origin->proxy->login[0])
         fields[n++] = gn_http_header_of("Proxy-Authorization", a->origin->proxy->login);
-    const struct gn_session_question question = {
+    const struct gn_session_request request_head = {
         .method = gn_slice_str(a->method),
-        .target = handed ? gn_buffer_slice(&a->url) : a->at.target,
+        .target = via_proxy ? gn_buffer_slice(&a->url) : a->at.target,
         .authority = gn_slice_str(a->host[0] ? a->host : authority),
         .headers = {.items = fields, .len = n},
         .length = length_of(a),
         .secure = gn_url_is_secure(&a->at),
         .tunnel = a->request.upgrade,
     };
-    return session->type->request(session, &a->stream, &question);
+    return session->type->request(session, &a->stream, &request_head);
 }
 
 /* ---- redirects ---- */
 
 /* What may go along to the next place. */
-static enum gn_err choose_fields(struct gn_http_fields *out, const struct gn_http_transfer_state *a, bool elsewhere,
+static enum gn_err choose_fields(struct gn_http_fields *out, const struct gn_http_transfer_state *a, bool cross_origin,
                                  bool to_get)
 {
     for (size_t i = 0; i < a->fields.len; i++) {
         const struct gn_http_header *h = &a->fields.items[i];
-        if ((!elsewhere || gn_redirect_keeps_field(h->name)) && !(to_get && gn_redirect_is_of_body(h->name)) &&
+        if ((!cross_origin || gn_redirect_keeps_field(h->name)) && !(to_get && gn_redirect_is_of_body(h->name)) &&
             !gn_http_fields_add(out, a->client->config.alloc, h->name, h->value))
             return GN_E_NO_MEMORY;
     }
     return GN_OK;
 }
 
-enum gn_err gn_http_request_move(struct gn_http_transfer_state *a, struct gn_slice location)
+enum gn_err gn_http_request_redirect(struct gn_http_transfer_state *a, struct gn_slice location)
 {
     const struct gn_alloc *alloc = a->client->config.alloc;
     struct gn_buffer url = {0};
     struct gn_http_fields fields = {0};
     struct gn_url next = {0};
     struct gn_writer w;
-    bool elsewhere = false;
+    bool cross_origin = false;
     bool to_get = gn_redirect_changes_method(a->pub.status, gn_slice_str(a->method));
     uint8_t *room = gn_buffer_room(&url, alloc, GN_URL_MAX);
     if (!room)
         return GN_E_NO_MEMORY;
     gn_writer_init(&w, room, GN_URL_MAX);
-    enum gn_err err = gn_redirect_follow(&elsewhere, &w, &a->at, location, a->request.downgrade);
+    enum gn_err err = gn_redirect_follow(&cross_origin, &w, &a->at, location, a->request.downgrade);
     if (!err)
         err = gn_url_parse(&next, gn_slice_of(room, w.len));
     if (!err)
-        err = choose_fields(&fields, a, elsewhere, to_get);
+        err = choose_fields(&fields, a, cross_origin, to_get);
     if (err) {
         gn_buffer_fini(&url, alloc);
         gn_http_fields_fini(&fields, alloc);
         return err;
     }
-    a->crossed = a->crossed || (elsewhere && !gn_cookie_jar_same_site(&a->at, &next));
+    a->cross_site = a->cross_site || (cross_origin && !gn_cookie_jar_same_site(&a->at, &next));
     gn_buffer_grow(&url, w.len);
     gn_buffer_fini(&a->url, alloc);
     gn_http_fields_fini(&a->fields, alloc);
     a->url = url;
     a->at = next;
     a->fields = fields;
-    if (elsewhere)
+    if (cross_origin)
         a->host[0] = '\0';
     if (to_get) {
         memcpy(a->method, "GET", sizeof "GET");

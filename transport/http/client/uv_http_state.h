@@ -93,15 +93,15 @@ struct gn_http_origin {
     size_t waiting_len;
     size_t transfers; /* those that name it */
     struct gn_breaker breaker;
-    char last[160];              /* why the last request failed */
-    gn_time_us alone_until;      /* a further connection has failed: the others do until then */
-    struct gn_http_timer again;  /* then the next one is tried, whatever the others do */
-    enum gn_http_version speaks; /* what the last connection agreed on; ANY: none yet */
-    struct gn_addr good;         /* the address that worked the last time */
+    char last[160];                  /* why the last request failed */
+    gn_time_us no_dial_until;        /* a further connection has failed: the others do until then */
+    struct gn_http_timer again;      /* then the next one is tried, whatever the others do */
+    enum gn_http_version negotiated; /* what the last connection agreed on; ANY: none yet */
+    struct gn_addr good;             /* the address that worked the last time */
     /* HTTP/3 */
     uint16_t quic_port;    /* that Alt-Svc has named; 0: none */
     gn_time_us quic_until; /* that was true for so long */
-    gn_time_us quic_rest_until;
+    gn_time_us quic_retry_at;
     uint32_t quic_failures; /* in a row */
     bool quic_raced;        /* its head start is over: TCP, too */
     uint8_t *ticket;        /* of TLS */
@@ -109,9 +109,9 @@ struct gn_http_origin {
 };
 
 enum gn_http_link_state {
-    GN_HTTP_LINK_DIALS,
-    GN_HTTP_LINK_TUNNELS, /* waits for what the proxy says to CONNECT */
-    GN_HTTP_LINK_SHAKES,  /* TLS */
+    GN_HTTP_LINK_DIALING,
+    GN_HTTP_LINK_TUNNELING,   /* waits for what the proxy says to CONNECT */
+    GN_HTTP_LINK_HANDSHAKING, /* TLS */
     GN_HTTP_LINK_READY,
     GN_HTTP_LINK_CLOSED,
 };
@@ -148,7 +148,7 @@ typedef void gn_http_link_event_fn(struct gn_http_link *l, enum gn_http_link_eve
                                    const char *why);
 
 /* What QUIC does in another way than sockets. */
-struct gn_http_link_way {
+struct gn_http_link_ops {
     void (*dial)(struct gn_http_link *l); /* its addresses are in l->eyes */
     void (*take_turn)(struct gn_http_link *l);
     void (*on_timer)(struct gn_http_link *l);
@@ -159,7 +159,7 @@ struct gn_http_link {
     struct gn_list_node node;
     struct gn_http_client *client;
     struct gn_http_origin *origin;      /* NULL when closed */
-    const struct gn_http_link_way *way; /* NULL: a socket */
+    const struct gn_http_link_ops *ops; /* NULL: a socket */
     gn_http_link_event_fn *on_link;     /* upwards */
     void (*on_dial)(struct gn_http_link *l, enum gn_http_dial_event event, const char *why);
     struct gn_http_turn turn;
@@ -168,8 +168,8 @@ struct gn_http_link {
     unsigned handles; /* of libuv, not closed yet */
     /* dialling */
     uv_getaddrinfo_t lookup;
-    bool looking;
-    struct gn_eyeballs eyes;
+    bool resolving;
+    struct gn_eyeballs eyeballs;
     struct gn_list tries;
     gn_time_us give_up_at;
     enum gn_err last_err;
@@ -202,10 +202,10 @@ struct gn_http_link {
 };
 
 enum gn_http_transfer_plan {
-    GN_HTTP_PLAN_GIVE, /* the answer goes to the application */
-    GN_HTTP_PLAN_MOVE, /* it was a redirect: its body is dropped, then the next request begins */
-    GN_HTTP_PLAN_AGAIN,
-    GN_HTTP_PLAN_ELSEWHERE, /* the same at once, over another connection */
+    GN_HTTP_PLAN_DELIVER,  /* the answer goes to the application */
+    GN_HTTP_PLAN_REDIRECT, /* it was a redirect: its body is dropped, then the next request begins */
+    GN_HTTP_PLAN_RETRY,
+    GN_HTTP_PLAN_RETRY_OVER_TCP, /* the same at once, over another connection */
 };
 
 /* Who waits for a connection to a server. */
@@ -242,24 +242,24 @@ struct gn_http_transfer_state {
     bool bodyless; /* a redirect has made it a GET */
     /* the answer */
     enum gn_http_transfer_plan plan;
-    struct gn_http_fields answer;
+    struct gn_http_fields response;
     struct gn_decode *decode; /* NULL: it is taken as it comes */
     struct gn_buffer held;    /* what came while it was paused */
-    struct gn_buffer whole;
+    struct gn_buffer collected;
     uint64_t dropped;
     uint32_t redirects;
     uint32_t tries;
-    uint32_t forgiven;            /* of them: the server has not looked at it */
+    uint32_t uncounted_tries;     /* of them: the server has not looked at it */
     bool lost;                    /* a kept connection was closed under it */
     enum gn_http_version version; /* that the next try goes by */
-    gn_time_us rest_us;           /* what the server asks for */
+    gn_time_us retry_after_us;    /* what the server asks for */
     gn_time_us moved_at;
-    bool crossed; /* a redirect led from another site */
-    bool tunnel;  /* 101 has come: bytes go both ways */
-    bool told;    /* the application has seen the head */
+    bool cross_site;     /* a redirect led from another site */
+    bool tunnel;         /* 101 has come: bytes go both ways */
+    bool head_delivered; /* the application has seen the head */
     bool paused;
-    bool breaking; /* the breaker waits for a result */
-    bool ended;    /* on_done is due, as soon as what is held was taken */
+    bool breaker_pending; /* the breaker waits for a result */
+    bool ended;           /* on_done is due, as soon as what is held was taken */
     enum gn_err err;
     char why[GN_HTTP_WHY_MAX];
 };
@@ -293,7 +293,7 @@ GN_MUST_CHECK enum gn_err gn_http_proxy_read(struct gn_http_link *l, char why[GN
 GN_MUST_CHECK enum gn_err gn_http_link_cred(struct gn_tls_cred **out, struct gn_http_client *c,
                                             enum gn_http_version version);
 /* way: of QUIC; NULL: TCP, or a Unix socket. It dials with the next turn. */
-GN_MUST_CHECK enum gn_err gn_http_link_new(struct gn_http_origin *o, const struct gn_http_link_way *way,
+GN_MUST_CHECK enum gn_err gn_http_link_new(struct gn_http_origin *o, const struct gn_http_link_ops *ops,
                                            gn_http_link_event_fn *on_link);
 void gn_http_link_ready(struct gn_http_link *l, enum gn_http_version version); /* its session is there */
 /* Ends its requests with err, or well where that was the end of an answer. */
@@ -334,12 +334,12 @@ void gn_http_origin_free_all(struct gn_http_client *c);
 GN_MUST_CHECK enum gn_err gn_http_request_copy(struct gn_http_transfer_state *a, const struct gn_http_request *r);
 bool gn_http_request_streams(const struct gn_http_transfer_state *a); /* its body comes from the application */
 /* All of its body that was sent so far is still there. */
-bool gn_http_request_is_whole(const struct gn_http_transfer_state *a);
+bool gn_http_request_is_replayable(const struct gn_http_transfer_state *a);
 bool gn_http_request_is_repeatable(const struct gn_http_transfer_state *a);
-void gn_http_request_take_cookies(struct gn_http_transfer_state *a); /* of its answer */
+void gn_http_request_store_cookies(struct gn_http_transfer_state *a); /* of its answer */
 GN_MUST_CHECK enum gn_err gn_http_request_send(struct gn_http_transfer_state *a, struct gn_session *session);
 /* Makes it the one that a redirect asks for. As gn_redirect_follow; the request is unchanged after an error. */
-GN_MUST_CHECK enum gn_err gn_http_request_move(struct gn_http_transfer_state *a, struct gn_slice location);
+GN_MUST_CHECK enum gn_err gn_http_request_redirect(struct gn_http_transfer_state *a, struct gn_slice location);
 
 /* uv_http_transfer.c: a request on its way, and its answer */
 

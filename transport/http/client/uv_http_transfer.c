@@ -9,9 +9,9 @@
 #include "transport/http/client/rules/retry.h"
 #include "transport/http/client/uv_http_state.h"
 
-#define REST_FIRST GN_MS(200)
-#define REST_MAX GN_SECONDS(10)
-#define FORGIVEN_MAX 8U
+#define BACKOFF_FIRST GN_MS(200)
+#define BACKOFF_MAX GN_SECONDS(10)
+#define UNCOUNTED_TRIES_MAX 8U
 #define KEPT_MAX 65536U  /* bytes of a streamed body that may have to be sent again */
 #define PIECE_MAX 16384U /* of a compressed answer, handed out at once */
 #define DROP_MAX 65536U  /* bytes of a redirect's body that are read to keep the connection */
@@ -26,7 +26,7 @@ static struct gn_http_transfer_state *state_of(const struct gn_http_transfer *a)
 static void run_transfer_turn(struct gn_http_turn *turn);
 static void on_deadline(struct gn_http_timer *timer);
 static void on_idle(struct gn_http_timer *timer);
-static void on_rest_over(struct gn_http_timer *timer);
+static void on_retry_timer(struct gn_http_timer *timer);
 static bool on_turn(struct gn_http_waiter *w, struct gn_http_link *l, enum gn_err err, const char *why);
 
 static const struct gn_alloc *alloc_of(const struct gn_http_transfer_state *a)
@@ -61,9 +61,9 @@ static void leave_origin(struct gn_http_transfer_state *a)
     struct gn_http_origin *o = a->origin;
     if (!o)
         return;
-    if (a->breaking)
+    if (a->breaker_pending)
         gn_breaker_unknown(&o->breaker);
-    a->breaking = false;
+    a->breaker_pending = false;
     gn_http_origin_unwait(o, &a->wait);
     o->transfers--;
     a->origin = NULL;
@@ -85,10 +85,10 @@ static void free_transfer(struct gn_http_transfer_state *a)
     gn_buffer_fini(&a->url, c->config.alloc);
     gn_http_fields_fini(&a->fields, c->config.alloc);
     gn_buffer_fini(&a->body, c->config.alloc);
-    gn_http_fields_fini(&a->answer, c->config.alloc);
+    gn_http_fields_fini(&a->response, c->config.alloc);
     gn_decode_free(a->decode);
     gn_buffer_fini(&a->held, c->config.alloc);
-    gn_buffer_fini(&a->whole, c->config.alloc);
+    gn_buffer_fini(&a->collected, c->config.alloc);
     gn_alloc_free(c->config.alloc, a);
 }
 
@@ -99,7 +99,7 @@ static void init_transfer(struct gn_http_transfer_state *a)
     a->moved_at = gn_http_turns_now(&c->turns);
     a->deadline.fire = on_deadline;
     a->idle.fire = on_idle;
-    a->rest.fire = on_rest_over;
+    a->rest.fire = on_retry_timer;
     a->wait.on_turn = on_turn;
     gn_list_push_back(&c->transfers, &a->node);
     if (c->transfers_len++ == 0)
@@ -111,7 +111,7 @@ static void finish_transfer(struct gn_http_transfer_state *a, enum gn_err err)
 {
     leave_link(a);
     leave_origin(a);
-    a->pub.body = gn_buffer_slice(&a->whole);
+    a->pub.body = gn_buffer_slice(&a->collected);
     a->pub.why = err && !a->why[0] ? gn_err_text(err) : a->why;
     a->request.on_done(&a->pub, err);
     free_transfer(a);
@@ -171,10 +171,10 @@ void gn_http_transfer_drop_all(struct gn_http_client *c)
 
 static void start_transfer(struct gn_http_transfer_state *a);
 
-static void rest_before_retry(struct gn_http_transfer_state *a, gn_time_us least)
+static void schedule_retry(struct gn_http_transfer_state *a, gn_time_us least)
 {
     struct gn_backoff b;
-    gn_backoff_init(&b, REST_FIRST, REST_MAX);
+    gn_backoff_init(&b, BACKOFF_FIRST, BACKOFF_MAX);
     b.tries = a->tries - 1;
     gn_time_us wait = gn_time_max(least, gn_backoff_next(&b, &a->client->rng));
     gn_http_turns_set(&a->client->turns, &a->rest, gn_time_add(gn_http_turns_now(&a->client->turns), wait));
@@ -191,18 +191,18 @@ static void reset_transfer(struct gn_http_transfer_state *a)
 {
     leave_link(a);
     leave_origin(a);
-    gn_http_fields_clear(&a->answer);
-    a->plan = GN_HTTP_PLAN_GIVE;
+    gn_http_fields_clear(&a->response);
+    a->plan = GN_HTTP_PLAN_DELIVER;
     a->pub.status = 0;
     a->body_at = 0;
     a->dropped = 0;
 }
 
-static bool forgive_try(struct gn_http_transfer_state *a)
+static bool discount_try(struct gn_http_transfer_state *a)
 {
-    if (a->forgiven == FORGIVEN_MAX)
+    if (a->uncounted_tries == UNCOUNTED_TRIES_MAX)
         return false;
-    a->forgiven++;
+    a->uncounted_tries++;
     return true;
 }
 
@@ -213,19 +213,20 @@ static void try_again(struct gn_http_transfer_state *a, bool at_once)
     if (at_once)
         start_transfer(a);
     else
-        rest_before_retry(a, a->rest_us);
+        schedule_retry(a, a->retry_after_us);
 }
 
 static bool may_try(const struct gn_http_transfer_state *a, enum gn_err err, bool untouched)
 {
-    return !a->told && !a->ended && gn_http_request_is_whole(a) && a->tries - a->forgiven < a->request.tries_max &&
-           gn_retry_is_passing(err) && (untouched || gn_http_request_is_repeatable(a));
+    return !a->head_delivered && !a->ended && gn_http_request_is_replayable(a) &&
+           a->tries - a->uncounted_tries < a->request.tries_max && gn_retry_is_transient(err) &&
+           (untouched || gn_http_request_is_repeatable(a));
 }
 
 static void fail_try(struct gn_http_transfer_state *a, enum gn_err err, const char *why)
 {
-    a->rest_us = 0;
-    if (may_try(a, err, true) && has_time(a, REST_FIRST)) {
+    a->retry_after_us = 0;
+    if (may_try(a, err, true) && has_time(a, BACKOFF_FIRST)) {
         try_again(a, false);
         return;
     }
@@ -259,7 +260,7 @@ static void start_transfer(struct gn_http_transfer_state *a)
         end_soon(a, GN_E_UNREACHABLE, why);
         return;
     }
-    a->breaking = true;
+    a->breaker_pending = true;
     a->wait.single_try = a->request.tries_max == 1;
     a->wait.risk = risk_of(a);
     gn_http_origin_wait(a->origin, &a->wait);
@@ -302,9 +303,9 @@ static void forget_body(struct gn_http_transfer_state *a)
 /* What was written, as long as all of it fits. */
 static void keep_for_replay(struct gn_http_transfer_state *a, struct gn_slice data)
 {
-    bool whole = !a->told && !a->tunnel && gn_http_request_is_whole(a);
+    bool intact = !a->head_delivered && !a->tunnel && gn_http_request_is_replayable(a);
     a->written += data.len;
-    if (!whole)
+    if (!intact)
         return;
     if (a->written <= KEPT_MAX && gn_buffer_append(&a->body, alloc_of(a), data.data, data.len))
         a->body_at = a->body.len;
@@ -380,31 +381,31 @@ void gn_http_transfer_pause(struct gn_http_transfer *transfer, bool paused)
 
 /* ---- the answer: to be repeated, to be followed, or for the application ---- */
 
-static void give_body_piece(struct gn_http_transfer_state *a, struct gn_slice data)
+static void deliver_body_piece(struct gn_http_transfer_state *a, struct gn_slice data)
 {
     if (data.len == 0) {
         return;
     } else if (a->request.on_data) {
         a->request.on_data(&a->pub, data);
-    } else if (data.len > a->request.body_max - a->whole.len) {
+    } else if (data.len > a->request.body_max - a->collected.len) {
         end_soon(a, GN_E_LIMIT, "the response body is larger than the limit (body_max)");
-    } else if (!gn_buffer_append(&a->whole, alloc_of(a), data.data, data.len)) {
+    } else if (!gn_buffer_append(&a->collected, alloc_of(a), data.data, data.len)) {
         end_soon(a, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));
     }
 }
 
-static bool is_answer_held(const struct gn_http_transfer_state *a)
+static bool is_response_held(const struct gn_http_transfer_state *a)
 {
     return a->held.len > 0 || (a->decode && gn_decode_has_more(a->decode));
 }
 
 /* As much as the application takes now; the rest stays in *data. */
-static void give_decoded_body(struct gn_http_transfer_state *a, struct gn_slice *data)
+static void deliver_decoded_body(struct gn_http_transfer_state *a, struct gn_slice *data)
 {
     uint8_t piece[PIECE_MAX];
     size_t len;
     if (!a->decode) {
-        give_body_piece(a, *data);
+        deliver_body_piece(a, *data);
         data->len = 0;
     }
     while ((data->len > 0 || (a->decode && gn_decode_has_more(a->decode))) && !a->paused && !a->ended) {
@@ -412,7 +413,7 @@ static void give_decoded_body(struct gn_http_transfer_state *a, struct gn_slice 
         if (err)
             end_soon(a, err, "cannot decompress the response body");
         else
-            give_body_piece(a, gn_slice_of(piece, len));
+            deliver_body_piece(a, gn_slice_of(piece, len));
     }
 }
 
@@ -420,7 +421,7 @@ static void on_data(struct gn_session_stream *s, struct gn_slice data)
 {
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(s, struct gn_http_transfer_state, stream);
     a->moved_at = gn_http_turns_now(&a->client->turns);
-    if (a->plan != GN_HTTP_PLAN_GIVE) {
+    if (a->plan != GN_HTTP_PLAN_DELIVER) {
         a->dropped += data.len;
         if (a->dropped > DROP_MAX) {
             leave_link(a);
@@ -428,21 +429,21 @@ static void on_data(struct gn_session_stream *s, struct gn_slice data)
         }
         return;
     }
-    if (!a->paused && !is_answer_held(a))
-        give_decoded_body(a, &data);
+    if (!a->paused && !is_response_held(a))
+        deliver_decoded_body(a, &data);
     if (data.len > 0 && !a->ended && !gn_buffer_append(&a->held, alloc_of(a), data.data, data.len))
         end_soon(a, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));
 }
 
 /* During it a->ended may be set already: the answer is complete, and was only held back. */
-static void resume_answer(struct gn_http_transfer_state *a)
+static void resume_response(struct gn_http_transfer_state *a)
 {
     struct gn_buffer held = a->held;
     struct gn_slice rest = gn_buffer_slice(&held);
     bool ended = a->ended;
     memset(&a->held, 0, sizeof a->held);
     a->ended = false;
-    give_decoded_body(a, &rest);
+    deliver_decoded_body(a, &rest);
     a->ended = a->ended || ended;
     if (a->err || rest.len == 0) {
         gn_buffer_fini(&held, alloc_of(a));
@@ -459,22 +460,23 @@ static bool is_misdirected(const struct gn_http_transfer_state *a)
 }
 
 /* What is to be done with this answer? */
-static void choose_answer_plan(struct gn_http_transfer_state *a)
+static void choose_response_plan(struct gn_http_transfer_state *a)
 {
     struct gn_slice location;
     bool replay = !gn_http_request_streams(a);
-    a->plan = GN_HTTP_PLAN_GIVE;
+    a->plan = GN_HTTP_PLAN_DELIVER;
     if (is_misdirected(a) && replay) {
-        a->plan = GN_HTTP_PLAN_ELSEWHERE;
-    } else if (gn_retry_is_worth(a->pub.status)) {
-        a->rest_us = gn_retry_after(a->pub.headers, gn_os_clock_wall());
-        if (replay && a->tries - a->forgiven < a->request.tries_max && gn_http_request_is_repeatable(a) &&
-            has_time(a, a->rest_us))
-            a->plan = GN_HTTP_PLAN_AGAIN;
+        a->plan = GN_HTTP_PLAN_RETRY_OVER_TCP;
+    } else if (gn_retry_is_retryable_status(a->pub.status)) {
+        a->retry_after_us = gn_retry_after(a->pub.headers, gn_os_clock_wall());
+        if (replay && a->tries - a->uncounted_tries < a->request.tries_max && gn_http_request_is_repeatable(a) &&
+            has_time(a, a->retry_after_us))
+            a->plan = GN_HTTP_PLAN_RETRY;
     } else if (!a->request.no_redirects && gn_redirect_is(&location, a->pub.status, a->pub.headers) &&
                (replay || a->pub.status == 303)) {
-        a->plan = GN_HTTP_PLAN_MOVE;
-        enum gn_err err = a->redirects++ == a->request.redirects_max ? GN_E_LIMIT : gn_http_request_move(a, location);
+        a->plan = GN_HTTP_PLAN_REDIRECT;
+        enum gn_err err =
+            a->redirects++ == a->request.redirects_max ? GN_E_LIMIT : gn_http_request_redirect(a, location);
         if (err)
             end_soon(a, err,
                      err == GN_E_REFUSED   ? "refused an unsafe redirect to another scheme or Unix socket"
@@ -501,31 +503,31 @@ static void on_head(struct gn_session_stream *s, unsigned status, struct gn_http
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(s, struct gn_http_transfer_state, stream);
     struct gn_http_client *c = a->client;
     a->moved_at = gn_http_turns_now(&c->turns);
-    if (a->breaking && (status == 502 || status == 503 || status == 504))
+    if (a->breaker_pending && (status == 502 || status == 503 || status == 504))
         gn_http_origin_bad(a->origin, gn_http_reason(status));
-    else if (a->breaking)
+    else if (a->breaker_pending)
         gn_breaker_good(&a->origin->breaker);
-    a->breaking = false;
-    gn_http_fields_clear(&a->answer);
-    if (!gn_http_fields_copy(&a->answer, c->config.alloc, headers)) {
+    a->breaker_pending = false;
+    gn_http_fields_clear(&a->response);
+    if (!gn_http_fields_copy(&a->response, c->config.alloc, headers)) {
         end_soon(a, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));
         return;
     }
     a->lost = false;
     a->pub.status = status;
-    a->pub.headers = gn_http_fields_all(&a->answer);
+    a->pub.headers = gn_http_fields_all(&a->response);
     a->pub.version = a->link->version;
-    gn_http_request_take_cookies(a);
+    gn_http_request_store_cookies(a);
     if (is_misdirected(a))
         gn_http_quic_drop(a->origin);
     else
         gn_http_quic_learn(a->origin, headers);
-    choose_answer_plan(a);
-    if (a->plan != GN_HTTP_PLAN_GIVE || a->ended)
+    choose_response_plan(a);
+    if (a->plan != GN_HTTP_PLAN_DELIVER || a->ended)
         return;
     if (a->request.decompress && !choose_decoder(a))
         return;
-    a->told = true;
+    a->head_delivered = true;
     if (gn_http_request_streams(a) && !is_replaying(a))
         forget_body(a);
     a->tunnel = status == 101;
@@ -556,14 +558,14 @@ static void on_sent(struct gn_session_stream *s)
  * that may be repeated are, on a new connection: other kept ones may have ended as well. */
 static bool was_lost_on_kept_link(const struct gn_http_transfer_state *a, enum gn_err err)
 {
-    return a->link->used && err == GN_E_CLOSED && !a->lost && !a->told && gn_http_request_is_repeatable(a);
+    return a->link->used && err == GN_E_CLOSED && !a->lost && !a->head_delivered && gn_http_request_is_repeatable(a);
 }
 
 /* The server wants this request by HTTP/1.1: may it have it so? */
 static bool may_fall_back(const struct gn_http_transfer_state *a, enum gn_err err, bool untouched)
 {
-    return err == GN_E_UNSUPPORTED && a->version == GN_HTTP_ANY && !a->told && gn_http_request_is_whole(a) &&
-           (untouched || gn_http_request_is_repeatable(a));
+    return err == GN_E_UNSUPPORTED && a->version == GN_HTTP_ANY && !a->head_delivered &&
+           gn_http_request_is_replayable(a) && (untouched || gn_http_request_is_repeatable(a));
 }
 
 static void on_end(struct gn_session_stream *s, enum gn_err err, bool untouched)
@@ -572,26 +574,27 @@ static void on_end(struct gn_session_stream *s, enum gn_err err, bool untouched)
     bool kept = a->link->used;
     if (a->ended) {
         leave_link(a);
-    } else if (a->plan != GN_HTTP_PLAN_GIVE) {
+    } else if (a->plan != GN_HTTP_PLAN_DELIVER) {
         leave_link(a);
         gn_http_turns_later(&a->client->turns, &a->turn);
     } else if (!err) {
         leave_link(a);
         end_soon(a, GN_OK, "");
-    } else if (may_fall_back(a, err, untouched) && forgive_try(a)) {
+    } else if (may_fall_back(a, err, untouched) && discount_try(a)) {
         a->version = GN_HTTP_1;
         try_again(a, true);
-    } else if (untouched && err != GN_E_UNSUPPORTED && !a->told && gn_http_request_is_whole(a) && forgive_try(a)) {
-        a->rest_us = 0; /* this connection takes no more requests: the next one, or its next free place, may */
-        try_again(a, a->forgiven == 1);
-    } else if (was_lost_on_kept_link(a, err) && forgive_try(a)) {
+    } else if (untouched && err != GN_E_UNSUPPORTED && !a->head_delivered && gn_http_request_is_replayable(a) &&
+               discount_try(a)) {
+        a->retry_after_us = 0; /* this connection takes no more requests: the next one, or its next free place, may */
+        try_again(a, a->uncounted_tries == 1);
+    } else if (was_lost_on_kept_link(a, err) && discount_try(a)) {
         a->lost = true;
         try_again(a, true);
     } else if (may_try(a, err, untouched)) {
-        a->rest_us = 0;
-        if (!kept && !untouched && a->breaking)
+        a->retry_after_us = 0;
+        if (!kept && !untouched && a->breaker_pending)
             gn_http_origin_bad(a->origin, gn_err_text(err));
-        a->breaking = a->breaking && (kept || untouched);
+        a->breaker_pending = a->breaker_pending && (kept || untouched);
         try_again(a, false);
     } else {
         a->pub.unseen = untouched;
@@ -640,16 +643,16 @@ static bool on_turn(struct gn_http_waiter *w, struct gn_http_link *l, enum gn_er
 
 /* ---- turns and timers ---- */
 
-static void follow_answer_plan(struct gn_http_transfer_state *a)
+static void follow_response_plan(struct gn_http_transfer_state *a)
 {
-    if (a->plan != GN_HTTP_PLAN_MOVE) {
-        bool at_once = a->plan == GN_HTTP_PLAN_ELSEWHERE && forgive_try(a);
+    if (a->plan != GN_HTTP_PLAN_REDIRECT) {
+        bool at_once = a->plan == GN_HTTP_PLAN_RETRY_OVER_TCP && discount_try(a);
         try_again(a, at_once);
         return;
     }
     reset_transfer(a);
     a->tries = 0;
-    a->forgiven = 0;
+    a->uncounted_tries = 0;
     a->lost = false;
     a->version = a->request.version;
     a->client->counters.redirects++;
@@ -663,17 +666,17 @@ static void run_transfer_turn(struct gn_http_turn *turn)
         start_transfer(a);
         return;
     }
-    if (!a->ended && a->plan != GN_HTTP_PLAN_GIVE) {
-        follow_answer_plan(a);
+    if (!a->ended && a->plan != GN_HTTP_PLAN_DELIVER) {
+        follow_response_plan(a);
         return;
     }
-    if (!a->paused && is_answer_held(a) && !a->err)
-        resume_answer(a);
-    if (a->ended && !a->err && !is_answer_held(a) && a->decode && !gn_decode_is_complete(a->decode)) {
+    if (!a->paused && is_response_held(a) && !a->err)
+        resume_response(a);
+    if (a->ended && !a->err && !is_response_held(a) && a->decode && !gn_decode_is_complete(a->decode)) {
         a->err = GN_E_MALFORMED;
         set_failure_reason(a, "the compressed response body is truncated");
     }
-    if (a->ended && !a->paused && (a->err || !is_answer_held(a)))
+    if (a->ended && !a->paused && (a->err || !is_response_held(a)))
         finish_transfer(a, a->err);
     else if (!a->paused && a->stream.session)
         a->stream.session->type->pause(&a->stream, false);
@@ -693,7 +696,7 @@ static void on_idle(struct gn_http_timer *timer)
         end_soon(a, GN_E_TIMEOUT, "timed out: no data was sent or received within the idle timeout");
 }
 
-static void on_rest_over(struct gn_http_timer *timer)
+static void on_retry_timer(struct gn_http_timer *timer)
 {
     start_transfer(GN_CONTAINER_OF(timer, struct gn_http_transfer_state, rest));
 }
@@ -701,12 +704,12 @@ static void on_rest_over(struct gn_http_timer *timer)
 static void on_deadline(struct gn_http_timer *timer)
 {
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(timer, struct gn_http_transfer_state, deadline);
-    if (a->breaking)
+    if (a->breaker_pending)
         gn_http_origin_bad(a->origin, "timed out waiting for a response");
-    a->breaking = false;
+    a->breaker_pending = false;
     unpause_transfer(a);
     end_soon(a, GN_E_TIMEOUT,
-             a->told ? "timed out before the response was complete" : "timed out waiting for a response");
+             a->head_delivered ? "timed out before the response was complete" : "timed out waiting for a response");
 }
 
 /* ---- the beginning ---- */

@@ -111,7 +111,7 @@ static bool begins_like(struct gn_slice s, const char *prefix)
 }
 
 /* Section 5.7, steps about prefixes; without case, because some servers compare so. */
-static bool keeps_promises(const struct gn_cookie *c)
+static bool satisfies_prefix(const struct gn_cookie *c)
 {
     if (c->name.len == 0)
         return !begins_like(c->value, "__Secure-") && !begins_like(c->value, "__Host-");
@@ -123,7 +123,7 @@ static bool keeps_promises(const struct gn_cookie *c)
 }
 
 /* A connection without TLS must not cover a Secure cookie with one of its own. */
-static bool covers_secure(const struct gn_cookie_jar *j, const struct gn_cookie *c)
+static bool shadows_secure(const struct gn_cookie_jar *j, const struct gn_cookie *c)
 {
     char domain[GN_URL_HOST_MAX + 1], other[GN_URL_HOST_MAX + 1];
     if (!to_name(domain, c->domain))
@@ -251,7 +251,7 @@ enum gn_err gn_cookie_jar_take(struct gn_cookie_jar *j, const struct gn_url *url
                           .same_site = text.same_site};
     bool tls = gn_url_is_secure(url);
     if (!to_name(host, url->host) || !choose_domain(&c, text.domain, host, domain) || (c.secure && !tls) ||
-        (c.same_site == GN_COOKIE_SITE_NONE && !c.secure) || !keeps_promises(&c) || (!tls && covers_secure(j, &c)))
+        (c.same_site == GN_COOKIE_SITE_NONE && !c.secure) || !satisfies_prefix(&c) || (!tls && shadows_secure(j, &c)))
         return GN_E_REFUSED;
     return store_cookie(j, &c, now);
 }

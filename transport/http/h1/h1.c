@@ -218,7 +218,7 @@ static enum gn_h1_event_type read_head(struct gn_h1 *h, struct gn_slice *in)
     return type;
 }
 
-static enum gn_h1_event_type give_h1_body(struct gn_h1 *h, struct gn_h1_event *ev, struct gn_slice data)
+static enum gn_h1_event_type emit_h1_body(struct gn_h1 *h, struct gn_h1_event *ev, struct gn_slice data)
 {
     if (data.len > h->body_max - h->body)
         return refuse_h1_message(h, 413, "the body is too long");
@@ -227,7 +227,7 @@ static enum gn_h1_event_type give_h1_body(struct gn_h1 *h, struct gn_h1_event *e
     return GN_H1_BODY;
 }
 
-static struct gn_slice take_body_bytes(struct gn_slice *in, uint64_t max)
+static struct gn_slice consume_body_bytes(struct gn_slice *in, uint64_t max)
 {
     struct gn_slice data = gn_slice_of(in->data, in->len < max ? in->len : (size_t)max);
     in->data += data.len;
@@ -241,11 +241,11 @@ static enum gn_h1_event_type read_length(struct gn_h1 *h, struct gn_h1_event *ev
         return refuse_h1_message(h, 413, "the body is too long");
     if (in->len == 0)
         return GN_H1_MORE;
-    struct gn_slice data = take_body_bytes(in, h->left);
+    struct gn_slice data = consume_body_bytes(in, h->left);
     h->left -= data.len;
     if (h->left == 0)
         h->state = GN_H1_STATE_END;
-    return give_h1_body(h, ev, data);
+    return emit_h1_body(h, ev, data);
 }
 
 static enum gn_h1_event_type read_trailer(struct gn_h1 *h, struct gn_slice *in)
@@ -268,7 +268,7 @@ static enum gn_h1_event_type read_chunks(struct gn_h1 *h, struct gn_h1_event *ev
     case GN_H1_CHUNK_MORE:
         return GN_H1_MORE;
     case GN_H1_CHUNK_BYTES:
-        return give_h1_body(h, ev, data);
+        return emit_h1_body(h, ev, data);
     case GN_H1_CHUNK_BAD:
         return refuse_h1_message(h, 400, "malformed chunk in the chunked body");
     case GN_H1_CHUNK_LAST:
@@ -296,7 +296,7 @@ void gn_h1_read(struct gn_h1 *h, struct gn_h1_event *ev, struct gn_slice *in)
         ev->type = read_trailer(h, in);
         break;
     case GN_H1_STATE_CLOSE:
-        ev->type = in->len ? give_h1_body(h, ev, take_body_bytes(in, UINT64_MAX)) : GN_H1_MORE;
+        ev->type = in->len ? emit_h1_body(h, ev, consume_body_bytes(in, UINT64_MAX)) : GN_H1_MORE;
         break;
     case GN_H1_STATE_END:
         ev->type = GN_H1_END;

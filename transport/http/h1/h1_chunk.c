@@ -76,7 +76,7 @@ static bool step_chunk_byte(struct gn_h1_chunk *c, uint8_t byte)
     return false;
 }
 
-static enum gn_h1_chunk_result take_data(struct gn_h1_chunk *c, struct gn_slice *data, struct gn_slice *in)
+static enum gn_h1_chunk_result consume_data(struct gn_h1_chunk *c, struct gn_slice *data, struct gn_slice *in)
 {
     size_t len = in->len < c->left ? in->len : (size_t)c->left;
     *data = gn_slice_of(in->data, len);
@@ -93,7 +93,7 @@ enum gn_h1_chunk_result gn_h1_chunk_read(struct gn_h1_chunk *c, struct gn_slice 
     GN_CHECK(c->state != GN_H1_CHUNK_ENDED);
     while (in->len > 0) {
         if (c->state == GN_H1_CHUNK_DATA)
-            return take_data(c, data, in);
+            return consume_data(c, data, in);
         uint8_t byte = in->data[0];
         in->data++;
         in->len--;

@@ -11,7 +11,7 @@ struct gn_h1_server {
     struct gn_http_streams streams;
     struct gn_http_stream *s; /* the only one, again and again */
     struct gn_h1_output *out;
-    enum gn_h1_fate fate;
+    enum gn_h1_disposition disposition;
     bool chunked; /* the answer is */
     bool draining;
     struct gn_h1 h1;
@@ -23,13 +23,13 @@ struct gn_h1_server {
 /* Nothing more of the request will be read: it is whole, or no good. */
 static bool has_read_request(const struct gn_h1_server *h)
 {
-    return gn_http_stream_request(h->s) >= GN_REQUEST_WHOLE || h->h1.state == GN_H1_STATE_REFUSED;
+    return gn_http_stream_request(h->s) >= GN_REQUEST_COMPLETE || h->h1.state == GN_H1_STATE_REFUSED;
 }
 
-static void worsen_fate(struct gn_h1_server *h, enum gn_h1_fate fate)
+static void escalate_disposition(struct gn_h1_server *h, enum gn_h1_disposition disposition)
 {
-    if (h->fate < fate)
-        h->fate = fate;
+    if (h->disposition < disposition)
+        h->disposition = disposition;
 }
 
 /* ---- what leaves ---- */
@@ -39,17 +39,17 @@ static bool put_output(struct gn_h1_server *h, const void *data, size_t len)
     return gn_buffer_append(&h->out->bytes, h->streams.config.alloc, data, len);
 }
 
-static enum gn_err put_head(struct gn_h1_server *h, const struct gn_h1_answer *answer)
+static enum gn_err put_head(struct gn_h1_server *h, const struct gn_h1_response *response)
 {
     size_t cap = 512; /* for what is not among the fields */
-    for (size_t i = 0; i < answer->headers.len; i++)
-        cap += answer->headers.items[i].name.len + answer->headers.items[i].value.len + 4;
+    for (size_t i = 0; i < response->headers.len; i++)
+        cap += response->headers.items[i].name.len + response->headers.items[i].value.len + 4;
     uint8_t *room = gn_buffer_room(&h->out->bytes, h->streams.config.alloc, cap);
     if (!room)
         return GN_E_NO_MEMORY;
     struct gn_writer w;
     gn_writer_init(&w, room, cap);
-    enum gn_err err = gn_h1_write_answer(&w, answer);
+    enum gn_err err = gn_h1_write_response(&w, response);
     if (!err)
         gn_buffer_grow(&h->out->bytes, w.len);
     return err;
@@ -57,12 +57,12 @@ static enum gn_err put_head(struct gn_h1_server *h, const struct gn_h1_answer *a
 
 enum gn_err gn_h1_server_switch(struct gn_h1_server *h, const char *protocol)
 {
-    const struct gn_h1_answer answer = {.status = 101, .upgrade = gn_slice_str(protocol)};
-    return put_head(h, &answer);
+    const struct gn_h1_response response = {.status = 101, .upgrade = gn_slice_str(protocol)};
+    return put_head(h, &response);
 }
 
 /* Whether another request can follow this answer. */
-static bool is_last_answer(const struct gn_h1_server *h, const struct gn_h1_head *head, unsigned status)
+static bool is_last_response(const struct gn_h1_server *h, const struct gn_h1_head *head, unsigned status)
 {
     bool unread = !has_read_request(h) && head->framing != GN_H1_NO_BODY;
     bool wanted = gn_http_stream_wants_body(h->s);
@@ -74,36 +74,36 @@ static bool is_last_answer(const struct gn_h1_server *h, const struct gn_h1_head
     return !head->keep_alive || h->draining;
 }
 
-static enum gn_err start_h1_answer(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers,
-                                   uint64_t length)
+static enum gn_err start_h1_response(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers,
+                                     uint64_t length)
 {
     struct gn_h1_server *h = gn_http_stream_wire(s);
     const struct gn_http_streams_config *config = &h->streams.config;
     const struct gn_exchange *x = gn_http_stream_exchange(s);
     const struct gn_h1_head *head = gn_http_stream_request(s) > GN_REQUEST_HEAD ? h->h1.head : NULL;
     bool old = head && head->minor == 0;
-    struct gn_h1_answer answer = {.status = status,
-                                  .headers = headers,
-                                  .date = config->date ? config->date(config->ctx) : NULL,
-                                  .server = config->server};
+    struct gn_h1_response response = {.status = status,
+                                      .headers = headers,
+                                      .date = config->date ? config->date(config->ctx) : NULL,
+                                      .server = config->server};
     h->chunked = length == GN_EXCHANGE_UNKNOWN && !old && !x->bodyless && status != 101;
     if (status == 101) {
-        answer.upgrade = x->request.tunnel;
+        response.upgrade = x->request.tunnel;
     } else {
-        if ((head && is_last_answer(h, head, status)) || (length == GN_EXCHANGE_UNKNOWN && old && !x->bodyless))
-            worsen_fate(h, GN_H1_ENDS);
-        answer.length = length != GN_EXCHANGE_UNKNOWN ? length : old ? GN_H1_WRITE_NO_LENGTH : GN_H1_WRITE_CHUNKED;
-        answer.close = h->fate != GN_H1_STAYS;
-        answer.keep_alive = old;
-        answer.alt_svc = config->alt_svc;
+        if ((head && is_last_response(h, head, status)) || (length == GN_EXCHANGE_UNKNOWN && old && !x->bodyless))
+            escalate_disposition(h, GN_H1_CLOSE_AFTER_RESPONSE);
+        response.length = length != GN_EXCHANGE_UNKNOWN ? length : old ? GN_H1_WRITE_NO_LENGTH : GN_H1_WRITE_CHUNKED;
+        response.close = h->disposition != GN_H1_KEEP_OPEN;
+        response.keep_alive = old;
+        response.alt_svc = config->alt_svc;
     }
-    enum gn_err err = put_head(h, &answer);
+    enum gn_err err = put_head(h, &response);
     if (!err && status == 101)
-        worsen_fate(h, GN_H1_ENDS);
+        escalate_disposition(h, GN_H1_CLOSE_AFTER_RESPONSE);
     return err;
 }
 
-static bool write_h1_answer(struct gn_http_stream *s, struct gn_slice data)
+static bool write_h1_response(struct gn_http_stream *s, struct gn_slice data)
 {
     struct gn_h1_server *h = gn_http_stream_wire(s);
     uint8_t line[GN_H1_CHUNK_HEAD_MAX];
@@ -116,7 +116,7 @@ static bool write_h1_answer(struct gn_http_stream *s, struct gn_slice data)
     return false;
 }
 
-static bool end_h1_answer(struct gn_http_stream *s)
+static bool end_h1_response(struct gn_http_stream *s)
 {
     struct gn_h1_server *h = gn_http_stream_wire(s);
     return !h->chunked || put_output(h, "0\r\n\r\n", 5);
@@ -131,10 +131,10 @@ static enum gn_err queue_h1_file(struct gn_http_stream *s, int fd, uint64_t at, 
     return GN_OK;
 }
 
-static void cut_h1_connection(struct gn_http_stream *s, enum gn_http_reset why)
+static void abort_h1_connection(struct gn_http_stream *s, enum gn_http_reset why)
 {
     (void)why;
-    worsen_fate(gn_http_stream_wire(s), GN_H1_CUT);
+    escalate_disposition(gn_http_stream_wire(s), GN_H1_ABORT);
 }
 
 static void want_h1_body(struct gn_http_stream *s, uint64_t max)
@@ -146,25 +146,25 @@ static void want_h1_body(struct gn_http_stream *s, uint64_t max)
 static enum gn_err inform_h1_client(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers)
 {
     struct gn_h1_server *h = gn_http_stream_wire(s);
-    const struct gn_h1_answer answer = {.status = status, .headers = headers};
-    return h->h1.head->minor == 0 ? GN_OK : put_head(h, &answer); /* RFC 9110 section 15.2 */
+    const struct gn_h1_response response = {.status = status, .headers = headers};
+    return h->h1.head->minor == 0 ? GN_OK : put_head(h, &response); /* RFC 9110 section 15.2 */
 }
 
 /* ---- life ---- */
 
 enum gn_err gn_h1_server_new(struct gn_h1_server **out, const struct gn_h1_server_config *config, uint64_t now_ms)
 {
-    static const struct gn_http_wire wire = {.start = start_h1_answer,
-                                             .write = write_h1_answer,
-                                             .end = end_h1_answer,
-                                             .reset = cut_h1_connection,
+    static const struct gn_http_wire wire = {.start = start_h1_response,
+                                             .write = write_h1_response,
+                                             .end = end_h1_response,
+                                             .reset = abort_h1_connection,
                                              .inform = inform_h1_client,
                                              .want = want_h1_body,
                                              .in_order = true};
-    static const struct gn_http_wire wire_with_files = {.start = start_h1_answer,
-                                                        .write = write_h1_answer,
-                                                        .end = end_h1_answer,
-                                                        .reset = cut_h1_connection,
+    static const struct gn_http_wire wire_with_files = {.start = start_h1_response,
+                                                        .write = write_h1_response,
+                                                        .end = end_h1_response,
+                                                        .reset = abort_h1_connection,
                                                         .file = queue_h1_file,
                                                         .inform = inform_h1_client,
                                                         .want = want_h1_body,
@@ -237,7 +237,7 @@ static void refuse_input(struct gn_h1_server *h, const struct gn_h1_refusal *why
 {
     GN_LOG(h->log, GN_LOG_DEBUG, "http.refused", GN_F_U64("status", why->status), GN_F_STR("reason", why->reason),
            GN_F_ADDR("peer", &h->streams.config.peer));
-    worsen_fate(h, GN_H1_ENDS);
+    escalate_disposition(h, GN_H1_CLOSE_AFTER_RESPONSE);
     if (why->status != 0) /* else nobody there would understand an answer */
         gn_http_stream_fail(h->s, why->status, why->reason);
 }
@@ -247,7 +247,7 @@ static bool step_h1_input(struct gn_h1_server *h, struct gn_slice *in, uint64_t 
 {
     struct gn_h1_event ev;
     bool live = gn_http_stream_is_live(h->s);
-    if (live ? has_read_request(h) || gn_http_stream_is_paused(h->s) : h->fate != GN_H1_STAYS)
+    if (live ? has_read_request(h) || gn_http_stream_is_paused(h->s) : h->disposition != GN_H1_KEEP_OPEN)
         return false;
     if (gn_http_stream_is_tunnel(h->s)) {
         struct gn_slice data = *in;
@@ -286,10 +286,10 @@ bool gn_h1_server_read(struct gn_h1_server *h, struct gn_slice *in, uint64_t now
     gn_http_streams_enter(&h->streams, now_ms);
     do
         gn_http_streams_turn(&h->streams);
-    while (h->fate != GN_H1_CUT && step_h1_input(h, in, now_ms));
+    while (h->disposition != GN_H1_ABORT && step_h1_input(h, in, now_ms));
     gn_http_streams_turn(&h->streams);
     gn_http_streams_leave(&h->streams);
-    return h->fate != GN_H1_CUT;
+    return h->disposition != GN_H1_ABORT;
 }
 
 static bool is_all_sent(const struct gn_h1_server *h)
@@ -303,12 +303,12 @@ bool gn_h1_server_sent(struct gn_h1_server *h, uint64_t now_ms)
     gn_http_streams_enter(&h->streams, now_ms);
     gn_http_stream_waits(h->s, h->out->bytes.len + h->out->flight);
     gn_http_streams_turn(&h->streams);
-    if (gn_http_stream_answer(h->s) == GN_ANSWER_ENDED && is_all_sent(h) &&
-        (has_read_request(h) || h->fate != GN_H1_STAYS)) {
+    if (gn_http_stream_response(h->s) == GN_RESPONSE_ENDED && is_all_sent(h) &&
+        (has_read_request(h) || h->disposition != GN_H1_KEEP_OPEN)) {
         gn_http_stream_finish(h->s);
         gn_http_streams_turn(&h->streams);
-        worsen_fate(h, h->draining ? GN_H1_ENDS : GN_H1_STAYS);
-        again = h->fate == GN_H1_STAYS;
+        escalate_disposition(h, h->draining ? GN_H1_CLOSE_AFTER_RESPONSE : GN_H1_KEEP_OPEN);
+        again = h->disposition == GN_H1_KEEP_OPEN;
     }
     if (again) {
         gn_h1_next(&h->h1, false);
@@ -321,16 +321,16 @@ bool gn_h1_server_sent(struct gn_h1_server *h, uint64_t now_ms)
 
 /* ---- the connection ---- */
 
-void gn_h1_server_places(const struct gn_h1_server *h, struct gn_h1_places *out)
+void gn_h1_server_get_hints(const struct gn_h1_server *h, struct gn_h1_prefetch_hints *out)
 {
-    *out = (struct gn_h1_places){.server = h, .stream = h->s, .app = gn_http_stream_exchange(h->s)->app};
+    *out = (struct gn_h1_prefetch_hints){.server = h, .stream = h->s, .app = gn_http_stream_exchange(h->s)->app};
 }
 
-void gn_h1_server_prefetch(const struct gn_h1_places *places)
+void gn_h1_server_prefetch(const struct gn_h1_prefetch_hints *hints)
 {
-    gn_prefetch(places->server, sizeof *places->server);
-    gn_http_stream_prefetch(places->stream);
-    gn_prefetch(places->app, APP_BYTES);
+    gn_prefetch(hints->server, sizeof *hints->server);
+    gn_http_stream_prefetch(hints->stream);
+    gn_prefetch(hints->app, APP_BYTES);
 }
 
 void gn_h1_server_drain(struct gn_h1_server *h)
@@ -339,22 +339,22 @@ void gn_h1_server_drain(struct gn_h1_server *h)
     gn_http_streams_drain(&h->streams);
 }
 
-enum gn_h1_fate gn_h1_server_fate(const struct gn_h1_server *h, bool eof)
+enum gn_h1_disposition gn_h1_server_disposition(const struct gn_h1_server *h, bool eof)
 {
-    enum gn_http_answer_phase answer = gn_http_stream_answer(h->s);
-    if (h->fate == GN_H1_CUT)
-        return GN_H1_CUT;
+    enum gn_http_response_phase response = gn_http_stream_response(h->s);
+    if (h->disposition == GN_H1_ABORT)
+        return GN_H1_ABORT;
     if (gn_http_stream_is_live(h->s)) {
         /* A handler that waits for a body which the client has not sent whole: a drain need not wait for that client.
          */
-        bool half = answer == GN_ANSWER_AWAITED && !has_read_request(h) && gn_http_stream_wants_body(h->s);
-        return (eof && answer < GN_ANSWER_ENDED) || (h->draining && half) ? GN_H1_CUT : GN_H1_STAYS;
+        bool half = response == GN_RESPONSE_AWAITED && !has_read_request(h) && gn_http_stream_wants_body(h->s);
+        return (eof && response < GN_RESPONSE_ENDED) || (h->draining && half) ? GN_H1_ABORT : GN_H1_KEEP_OPEN;
     }
     if (!is_all_sent(h))
-        return GN_H1_STAYS;
-    if (h->fate == GN_H1_ENDS || eof)
-        return GN_H1_ENDS;
-    return h->draining ? GN_H1_CUT : GN_H1_STAYS; /* nothing, or half a head, has come */
+        return GN_H1_KEEP_OPEN;
+    if (h->disposition == GN_H1_CLOSE_AFTER_RESPONSE || eof)
+        return GN_H1_CLOSE_AFTER_RESPONSE;
+    return h->draining ? GN_H1_ABORT : GN_H1_KEEP_OPEN; /* nothing, or half a head, has come */
 }
 
 bool gn_h1_server_is_busy(const struct gn_h1_server *h)
@@ -375,11 +375,11 @@ void gn_h1_server_sweep(struct gn_h1_server *h, uint64_t now_ms, uint64_t idle_m
         gn_http_streams_sweep(&h->streams, now_ms, body_ms, UINT64_MAX);
         return;
     }
-    if (h->fate != GN_H1_STAYS || now_ms - h->since_ms < (idle ? idle_ms : head_ms))
+    if (h->disposition != GN_H1_KEEP_OPEN || now_ms - h->since_ms < (idle ? idle_ms : head_ms))
         return;
     if (config->count)
-        config->count(config->ctx, GN_HTTP_LATE);
-    worsen_fate(h, idle ? GN_H1_CUT : GN_H1_ENDS);
+        config->count(config->ctx, GN_HTTP_TIMED_OUT);
+    escalate_disposition(h, idle ? GN_H1_ABORT : GN_H1_CLOSE_AFTER_RESPONSE);
     if (!idle)
         gn_http_stream_refuse(h->s, 408, "timed out waiting for the request");
     config->kick(config->conn);

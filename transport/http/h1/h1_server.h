@@ -41,10 +41,10 @@ struct gn_h1_server_config {
 };
 
 /* What is to become of the connection. */
-enum gn_h1_fate {
-    GN_H1_STAYS,
-    GN_H1_ENDS, /* after the answer: no further request */
-    GN_H1_CUT,  /* at once */
+enum gn_h1_disposition {
+    GN_H1_KEEP_OPEN,
+    GN_H1_CLOSE_AFTER_RESPONSE, /* after the answer: no further request */
+    GN_H1_ABORT,                /* at once */
 };
 
 /* NO_MEMORY. */
@@ -61,17 +61,17 @@ GN_MUST_CHECK enum gn_err gn_h1_server_switch(struct gn_h1_server *h, const char
 /* No request is begun from now on; tunnels are told. May be called again. */
 void gn_h1_server_drain(struct gn_h1_server *h);
 /* eof: the client will send nothing more. */
-enum gn_h1_fate gn_h1_server_fate(const struct gn_h1_server *h, bool eof);
+enum gn_h1_disposition gn_h1_server_disposition(const struct gn_h1_server *h, bool eof);
 bool gn_h1_server_is_busy(const struct gn_h1_server *h);   /* a handler has a request */
 bool gn_h1_server_is_paused(const struct gn_h1_server *h); /* its handler takes no more of the body */
 /* Where the state of a connection lies, so that it can be fetched into the cache without waiting for any of it. */
-struct gn_h1_places {
+struct gn_h1_prefetch_hints {
     const struct gn_h1_server *server; /* none of these is ever read: they may be gone */
     const struct gn_http_stream *stream;
     const void *app;
 };
-void gn_h1_server_places(const struct gn_h1_server *h, struct gn_h1_places *out);
-void gn_h1_server_prefetch(const struct gn_h1_places *places);
+void gn_h1_server_get_hints(const struct gn_h1_server *h, struct gn_h1_prefetch_hints *out);
+void gn_h1_server_prefetch(const struct gn_h1_prefetch_hints *hints);
 /* The time limits: without a request, for a head, between bytes of a body. What has to be done is kicked for. */
 void gn_h1_server_sweep(struct gn_h1_server *h, uint64_t now_ms, uint64_t idle_ms, uint64_t head_ms, uint64_t body_ms);
 

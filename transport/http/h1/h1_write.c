@@ -62,7 +62,7 @@ static void put_upgrade(struct gn_writer *w, struct gn_slice protocol)
     put_literal(w, "\r\n");
 }
 
-enum gn_err gn_h1_write_answer(struct gn_writer *w, const struct gn_h1_answer *a)
+enum gn_err gn_h1_write_response(struct gn_writer *w, const struct gn_h1_response *a)
 {
     if (a->status < 100 || a->status > 599)
         return GN_E_INVALID;
@@ -103,7 +103,7 @@ static bool is_target(struct gn_slice s)
     return s.len > 0;
 }
 
-enum gn_err gn_h1_write_question(struct gn_writer *w, const struct gn_h1_question *q)
+enum gn_err gn_h1_write_request(struct gn_writer *w, const struct gn_h1_request *q)
 {
     if (!gn_http_is_token(q->method) || !is_target(q->target) || !gn_http_is_field_value(q->host))
         return GN_E_INVALID;

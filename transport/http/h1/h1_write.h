@@ -22,7 +22,7 @@
     (UINT64_MAX - 1) /* neither field: an answer without a body, or one that ends by close \
                       */
 
-struct gn_h1_answer {
+struct gn_h1_response {
     unsigned status;
     struct gn_http_headers headers;
     uint64_t length;         /* or one of the two above. 204 and 304 never get a Content-Length here */
@@ -33,9 +33,9 @@ struct gn_h1_answer {
     const char *server;      /* value of Server; NULL: none */
     const char *alt_svc;     /* value of Alt-Svc; NULL: none */
 };
-GN_MUST_CHECK enum gn_err gn_h1_write_answer(struct gn_writer *w, const struct gn_h1_answer *a);
+GN_MUST_CHECK enum gn_err gn_h1_write_response(struct gn_writer *w, const struct gn_h1_response *a);
 
-struct gn_h1_question {
+struct gn_h1_request {
     struct gn_slice method;
     struct gn_slice target;
     struct gn_slice host;
@@ -44,7 +44,7 @@ struct gn_h1_question {
     bool close;
     bool upgrade; /* Connection: Upgrade; the field Upgrade is among headers */
 };
-GN_MUST_CHECK enum gn_err gn_h1_write_question(struct gn_writer *w, const struct gn_h1_question *q);
+GN_MUST_CHECK enum gn_err gn_h1_write_request(struct gn_writer *w, const struct gn_h1_request *q);
 
 #define GN_H1_DATE_LEN 29U
 /* "Mon, 23 Nov 2026 15:31:39 GMT" (IMF-fixdate, RFC 9110 section 5.6.7) and a NUL, for seconds since 1970. */

@@ -31,7 +31,7 @@ struct gn_h2 {
     size_t out_max;
     uint32_t streams_max;
     bool draining;
-    size_t home_left; /* at the end of this block, for the session while it is made */
+    size_t arena_left; /* at the end of this block, for the session while it is made */
     const struct gn_alloc *home;
     const struct gn_alloc *library;
 };
@@ -117,7 +117,7 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
 
 /* After all that has come was read: what reads frames and what answers do not fit a processor's first cache together,
  * so that each request would fetch the code of both again. */
-static void begin_whole_requests(struct gn_h2 *h)
+static void begin_bodyless_requests(struct gn_h2 *h)
 {
     for (struct gn_list_node *node = NULL; (node = gn_list_pop_front(&h->whole)) != NULL;) {
         struct gn_mux_stream *m = GN_CONTAINER_OF(node, struct gn_mux_stream, whole);
@@ -159,7 +159,7 @@ static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *u
                 (frame->hd.type == NGHTTP2_DATA || frame->hd.type == NGHTTP2_HEADERS);
     if (frame->hd.type == NGHTTP2_RST_STREAM)
         return on_reset_sent(user, frame->rst_stream.error_code);
-    if (!m || !ends || gn_http_stream_request(m->s) >= GN_REQUEST_WHOLE)
+    if (!m || !ends || gn_http_stream_request(m->s) >= GN_REQUEST_COMPLETE)
         return 0;
     if (gn_http_stream_is_tunnel(m->s))
         return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id, NGHTTP2_NO_ERROR);
@@ -234,41 +234,41 @@ static nghttp2_nv nv_of(const struct gn_http_header *field, uint8_t flags)
                         .flags = flags};
 }
 
-static void fill_nv(nghttp2_nv *nv, const struct gn_mux_answer *answer)
+static void fill_nv(nghttp2_nv *nv, const struct gn_mux_response *response)
 {
-    for (size_t i = 0; i < answer->len; i++)
-        nv[i] = nv_of(&answer->fields[i], i < answer->own ? NGHTTP2_NV_FLAG_NO_COPY_NAME : NGHTTP2_NV_FLAG_NONE);
+    for (size_t i = 0; i < response->len; i++)
+        nv[i] = nv_of(&response->fields[i], i < response->own ? NGHTTP2_NV_FLAG_NO_COPY_NAME : NGHTTP2_NV_FLAG_NONE);
 }
 
-static enum gn_err start_h2_answer(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers,
-                                   uint64_t length)
+static enum gn_err start_h2_response(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers,
+                                     uint64_t length)
 {
     struct gn_mux_stream *m = gn_http_stream_wire(s);
     const nghttp2_data_provider body = {.source = {.ptr = m}, .read_callback = on_read_data};
-    struct gn_mux_answer answer GN_MUX_UNFILLED;
-    nghttp2_nv nv[GN_MUX_ANSWER_MAX] GN_MUX_UNFILLED;
-    enum gn_err err = gn_mux_answer_head(&answer, m, status, headers, length);
+    struct gn_mux_response response GN_MUX_UNFILLED;
+    nghttp2_nv nv[GN_MUX_RESPONSE_MAX] GN_MUX_UNFILLED;
+    enum gn_err err = gn_mux_response_head(&response, m, status, headers, length);
     if (err)
         return err;
-    fill_nv(nv, &answer);
-    int rc = nghttp2_submit_response(h2_of(m)->session, (int32_t)m->id, nv, answer.len, &body);
+    fill_nv(nv, &response);
+    int rc = nghttp2_submit_response(h2_of(m)->session, (int32_t)m->id, nv, response.len, &body);
     return rc == NGHTTP2_ERR_NOMEM ? GN_E_NO_MEMORY : GN_OK;
 }
 
 static enum gn_err inform_h2_client(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers)
 {
     const struct gn_mux_stream *m = gn_http_stream_wire(s);
-    struct gn_mux_answer answer GN_MUX_UNFILLED;
-    nghttp2_nv nv[GN_MUX_ANSWER_MAX] GN_MUX_UNFILLED;
-    enum gn_err err = gn_mux_answer_head(&answer, m, status, headers, GN_EXCHANGE_UNKNOWN);
+    struct gn_mux_response response GN_MUX_UNFILLED;
+    nghttp2_nv nv[GN_MUX_RESPONSE_MAX] GN_MUX_UNFILLED;
+    enum gn_err err = gn_mux_response_head(&response, m, status, headers, GN_EXCHANGE_UNKNOWN);
     if (err)
         return err;
-    fill_nv(nv, &answer);
-    int rc = nghttp2_submit_headers(h2_of(m)->session, NGHTTP2_FLAG_NONE, (int32_t)m->id, NULL, nv, answer.len, NULL);
+    fill_nv(nv, &response);
+    int rc = nghttp2_submit_headers(h2_of(m)->session, NGHTTP2_FLAG_NONE, (int32_t)m->id, NULL, nv, response.len, NULL);
     return rc == NGHTTP2_ERR_NOMEM ? GN_E_NO_MEMORY : GN_OK;
 }
 
-static bool resume_h2_answer(struct gn_http_stream *s)
+static bool resume_h2_response(struct gn_http_stream *s)
 {
     struct gn_mux_stream *m = gn_http_stream_wire(s);
     if (!m->asleep)
@@ -279,9 +279,9 @@ static bool resume_h2_answer(struct gn_http_stream *s)
     return true;
 }
 
-static bool write_h2_answer(struct gn_http_stream *s, struct gn_slice data)
+static bool write_h2_response(struct gn_http_stream *s, struct gn_slice data)
 {
-    return gn_mux_stream_write(gn_http_stream_wire(s), data) && resume_h2_answer(s);
+    return gn_mux_stream_write(gn_http_stream_wire(s), data) && resume_h2_response(s);
 }
 
 static void consume_h2_body(struct gn_http_stream *s, size_t len)
@@ -295,7 +295,7 @@ static void reset_h2_stream(struct gn_http_stream *s, enum gn_http_reset why)
 {
     static const uint32_t codes[] = {[GN_HTTP_CANCEL] = NGHTTP2_CANCEL,
                                      [GN_HTTP_INTERNAL] = NGHTTP2_INTERNAL_ERROR,
-                                     [GN_HTTP_ENOUGH] = NGHTTP2_NO_ERROR};
+                                     [GN_HTTP_BODY_UNWANTED] = NGHTTP2_NO_ERROR};
     const struct gn_mux_stream *m = gn_http_stream_wire(s);
     int rc = nghttp2_submit_rst_stream(h2_of(m)->session, NGHTTP2_FLAG_NONE, (int32_t)m->id, codes[why]);
     (void)rc; /* out of memory: the next read or write says so */
@@ -304,26 +304,26 @@ static void reset_h2_stream(struct gn_http_stream *s, enum gn_http_reset why)
 /* ---- life ---- */
 
 /* What a session keeps as long as the connection lies behind struct gn_h2 in the connection's own block. */
-static bool is_at_home(const struct gn_h2 *h, const void *p)
+static bool is_in_arena(const struct gn_h2 *h, const void *p)
 {
-    return (uintptr_t)p - (uintptr_t)h < GN_H2_HOME;
+    return (uintptr_t)p - (uintptr_t)h < GN_H2_ARENA;
 }
 
 static void *library_malloc(size_t size, void *h2)
 {
     struct gn_h2 *h = h2;
     const size_t len = (size + 15) / 16 * 16;
-    if (len == 0 || len > h->home_left)
+    if (len == 0 || len > h->arena_left)
         return gn_alloc_resize(h->library, NULL, size ? size : 1);
-    uint8_t *at = (uint8_t *)h + GN_H2_HOME - h->home_left;
-    h->home_left -= len;
+    uint8_t *at = (uint8_t *)h + GN_H2_ARENA - h->arena_left;
+    h->arena_left -= len;
     return at;
 }
 
 static void *library_calloc(size_t n, size_t size, void *h2)
 {
     struct gn_h2 *h = h2;
-    if (n == 0 || size == 0 || n > h->home_left / size)
+    if (n == 0 || size == 0 || n > h->arena_left / size)
         return gn_alloc_zeroed(h->library, n ? n : 1, size ? size : 1);
     void *p = library_malloc(n * size, h);
     if (p)
@@ -334,12 +334,12 @@ static void *library_calloc(size_t n, size_t size, void *h2)
 static void *library_realloc(void *ptr, size_t size, void *h2)
 {
     struct gn_h2 *h = h2;
-    if (ptr && !is_at_home(h, ptr))
+    if (ptr && !is_in_arena(h, ptr))
         return gn_alloc_resize(h->library, ptr, size ? size : 1);
     void *moved = library_malloc(size, h);
     if (!ptr || !moved)
         return moved;
-    size_t most = GN_H2_HOME - (size_t)((uint8_t *)ptr - (uint8_t *)h); /* its own size is not known */
+    size_t most = GN_H2_ARENA - (size_t)((uint8_t *)ptr - (uint8_t *)h); /* its own size is not known */
     memmove(moved, ptr, size < most ? size : most);
     return moved;
 }
@@ -347,7 +347,7 @@ static void *library_realloc(void *ptr, size_t size, void *h2)
 static void library_free(void *ptr, void *h2)
 {
     const struct gn_h2 *h = h2;
-    if (ptr && !is_at_home(h, ptr))
+    if (ptr && !is_in_arena(h, ptr))
         gn_alloc_free(h->library, ptr);
 }
 
@@ -377,7 +377,7 @@ static bool make_session(struct gn_h2 *h)
     nghttp2_option_set_stream_reset_rate_limit(option, RESETS_BURST, RESETS_RATE);
     if (nghttp2_session_server_new3(&h->session, calls, h, option, &memory) != 0)
         h->session = NULL;
-    h->home_left = 0;
+    h->arena_left = 0;
 end:
     nghttp2_session_callbacks_del(calls);
     nghttp2_option_del(option);
@@ -398,18 +398,19 @@ static bool queue_settings(struct gn_h2 *h)
 
 enum gn_err gn_h2_new(struct gn_h2 **out, const struct gn_h2_config *config)
 {
-    static const struct gn_http_wire wire = {.start = start_h2_answer,
-                                             .write = write_h2_answer,
-                                             .end = resume_h2_answer,
+    static const struct gn_http_wire wire = {.start = start_h2_response,
+                                             .write = write_h2_response,
+                                             .end = resume_h2_response,
                                              .reset = reset_h2_stream,
                                              .inform = inform_h2_client,
                                              .consume = consume_h2_body};
     const struct gn_alloc *home = config->home ? config->home : config->http.alloc;
-    struct gn_h2 *h = gn_alloc_resize(home, NULL, GN_H2_HOME);
+    struct gn_h2 *h = gn_alloc_resize(home, NULL, GN_H2_ARENA);
     *out = NULL;
     if (!h)
         return GN_E_NO_MEMORY;
-    *h = (struct gn_h2){.home = home, .library = config->library, .home_left = GN_H2_HOME - (sizeof *h + 15) / 16 * 16};
+    *h = (struct gn_h2){
+        .home = home, .library = config->library, .arena_left = GN_H2_ARENA - (sizeof *h + 15) / 16 * 16};
     gn_http_streams_init(&h->streams, &config->http, &wire);
     h->streams_max = config->streams_max ? config->streams_max : STREAMS_MAX;
     gn_h2_screen_init(&h->screen, GN_H2_PREFACE_LEN);
@@ -445,7 +446,7 @@ enum gn_h2_guess gn_h2_detect(struct gn_slice first)
 
 /* Connection must name both fields, Upgrade the protocol. HTTP2-Settings is the payload of a SETTINGS frame in
  * base64url. */
-bool gn_h2_is_asked_for(struct gn_h2_settings *out, struct gn_http_headers fields)
+bool gn_h2_is_upgrade_request(struct gn_h2_settings *out, struct gn_http_headers fields)
 {
     struct gn_slice protocols, connection, text;
     return !gn_http_headers_one(&protocols, fields, "upgrade") && gn_http_list_has(protocols, "h2c") &&
@@ -457,7 +458,7 @@ bool gn_h2_is_asked_for(struct gn_h2_settings *out, struct gn_http_headers field
 }
 
 /* Fields that are about a connection of HTTP/1.1 (RFC 9113 section 8.2.2). */
-static bool is_of_connection(struct gn_slice name)
+static bool is_connection_specific(struct gn_slice name)
 {
     return gn_http_slice_like(name, "connection") || gn_http_slice_like(name, "upgrade") ||
            gn_http_slice_like(name, "http2-settings") || gn_http_slice_like(name, "host") ||
@@ -475,7 +476,7 @@ static bool copy_head(struct gn_h2 *h, struct gn_mux_stream *m, const struct gn_
         err = gn_mux_stream_field(m, &h->waste, pseudo[i].name, pseudo[i].value);
     for (size_t i = 0; !err && i < r->headers.len; i++) {
         const struct gn_http_header *field = &r->headers.items[i];
-        if (!is_of_connection(field->name))
+        if (!is_connection_specific(field->name))
             err = gn_mux_stream_field(m, &h->waste, field->name, field->value);
     }
     return !err;
@@ -508,7 +509,7 @@ enum gn_err gn_h2_read(struct gn_h2 *h, struct gn_slice bytes, uint64_t now_ms)
     gn_http_streams_enter(&h->streams, now_ms);
     ssize_t n = nghttp2_session_mem_recv(h->session, bytes.data, good);
     if (n >= 0)
-        begin_whole_requests(h);
+        begin_bodyless_requests(h);
     if (code && n >= 0) /* the rest is ignored from here on */
         n = nghttp2_session_terminate_session(h->session, code);
     gn_http_streams_turn(&h->streams);

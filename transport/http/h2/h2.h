@@ -31,7 +31,7 @@ struct gn_h2;
 #define GN_H2_PREFACE "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" /* RFC 9113 section 3.4 */
 #define GN_H2_PREFACE_LEN 24U
 
-#define GN_H2_HOME 28656U /* bytes; with what an allocator may put in front of them, seven pages */
+#define GN_H2_ARENA 28656U /* bytes; with what an allocator may put in front of them, seven pages */
 
 struct gn_h2_config {
     struct gn_http_streams_config http;
@@ -55,7 +55,7 @@ struct gn_h2_settings {
     uint8_t bytes[240]; /* 40 settings */
 };
 /* Whether a request in HTTP/1.1 asks to go on in HTTP/2; fills the settings that it sends along. */
-bool gn_h2_is_asked_for(struct gn_h2_settings *out, struct gn_http_headers fields);
+bool gn_h2_is_upgrade_request(struct gn_h2_settings *out, struct gn_http_headers fields);
 /* Before the first read: the request that asked in HTTP/1.1 to go on here, without a body, becomes stream 1 (RFC 7540
  * section 3.2). settings: of its field HTTP2-Settings, decoded. MALFORMED: they are none. NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_h2_upgrade(struct gn_h2 *h, const struct gn_exchange_request *request,

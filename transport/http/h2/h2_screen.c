@@ -27,7 +27,7 @@ static void note_new_stream(struct gn_h2_screen *s, uint32_t id)
 }
 
 /* HEADERS or DATA; even streams, stream 0 and DATA in front of HEADERS are nghttp2's business. */
-static uint32_t judge_stream(struct gn_h2_screen *s, uint32_t id, uint8_t type, uint8_t flags)
+static uint32_t check_stream(struct gn_h2_screen *s, uint32_t id, uint8_t type, uint8_t flags)
 {
     if (id % 2 == 0 || (id > s->last && type == NGHTTP2_DATA))
         return NGHTTP2_NO_ERROR;
@@ -45,12 +45,12 @@ static uint32_t judge_stream(struct gn_h2_screen *s, uint32_t id, uint8_t type, 
     return NGHTTP2_NO_ERROR;
 }
 
-static uint32_t judge_h2_frame(struct gn_h2_screen *s)
+static uint32_t check_h2_frame(struct gn_h2_screen *s)
 {
     uint32_t id = gn_load_u32(s->head + 5) & INT32_MAX;
     uint8_t type = s->head[3];
     if (type == NGHTTP2_HEADERS || type == NGHTTP2_DATA)
-        return judge_stream(s, id, type, s->head[4]);
+        return check_stream(s, id, type, s->head[4]);
     if (type == NGHTTP2_RST_STREAM && id % 2 == 1 && id <= s->last)
         s->closed |= bit_of(s, id);
     if (type == NGHTTP2_PRIORITY &&
@@ -85,7 +85,7 @@ uint32_t gn_h2_screen_read(struct gn_h2_screen *s, size_t *good, struct gn_slice
         at += n;
         if (s->have < frame_bytes_wanted(s))
             continue;
-        uint32_t code = judge_h2_frame(s);
+        uint32_t code = check_h2_frame(s);
         if (code)
             return code;
         size_t length = (size_t)s->head[0] << 16 | (size_t)s->head[1] << 8 | s->head[2];

@@ -7,14 +7,14 @@
 #include "transport/http/mux/mux.h"
 
 #define STREAMS_MAX 128U
-#define TAKEN_BACK_BURST 1000U /* requests that a client may take back or spoil, at once and per second */
-#define TAKEN_BACK_RATE 33U
+#define CANCEL_BURST 1000U /* requests that a client may take back or spoil, at once and per second */
+#define CANCEL_RATE 33U
 #define GOAWAY_MS 100U /* until the connection closes after GOAWAY, so that a request on its way gets its rejection */
 
 struct gn_h3 {
     struct gn_h3_core core;
     struct gn_http_streams streams;
-    struct gn_ratelimit taken_back;
+    struct gn_ratelimit cancellations;
     struct gn_ratelimit waste; /* of gn_mux_stream_field */
     uint32_t streams_max;
     uint64_t streams_seen;
@@ -114,7 +114,8 @@ static int on_stream_close(nghttp3_conn *conn, int64_t id, uint64_t code, void *
     (void)code;
     if (!m)
         return 0;
-    if (gn_http_stream_answer(m->s) < GN_ANSWER_SENT && !gn_ratelimit_take(&h->taken_back, 1, h->streams.now_ms * 1000))
+    if (gn_http_stream_response(m->s) < GN_RESPONSE_SENT &&
+        !gn_ratelimit_take(&h->cancellations, 1, h->streams.now_ms * 1000))
         gn_h3_core_close(&h->core, NGHTTP3_H3_EXCESSIVE_LOAD);
     gn_mux_stream_free(m, false); /* whose answer has left is finished already */
     return 0;
@@ -155,50 +156,50 @@ static void on_written(struct gn_h3_core *c, int64_t id)
     if (!s)
         return;
     gn_http_stream_finish(s);
-    if (gn_http_stream_request(s) < GN_REQUEST_WHOLE)
+    if (gn_http_stream_request(s) < GN_REQUEST_COMPLETE)
         c->quic.stop(c->quic.ctx, id, NGHTTP3_H3_NO_ERROR);
 }
 
-static enum gn_err start_h3_answer(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers,
-                                   uint64_t length)
+static enum gn_err start_h3_response(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers,
+                                     uint64_t length)
 {
     static const nghttp3_data_reader body = {.read_data = on_read_data};
     const struct gn_mux_stream *m = gn_http_stream_wire(s);
-    struct gn_mux_answer answer GN_MUX_UNFILLED;
-    nghttp3_nv nv[GN_MUX_ANSWER_MAX] GN_MUX_UNFILLED;
-    enum gn_err err = gn_mux_answer_head(&answer, m, status, headers, length);
+    struct gn_mux_response response GN_MUX_UNFILLED;
+    nghttp3_nv nv[GN_MUX_RESPONSE_MAX] GN_MUX_UNFILLED;
+    enum gn_err err = gn_mux_response_head(&response, m, status, headers, length);
     if (err)
         return err;
-    for (size_t i = 0; i < answer.len; i++)
-        nv[i] = gn_h3_core_nv(&answer.fields[i]);
-    int rv = nghttp3_conn_submit_response(h3_of(m)->core.conn, m->id, nv, answer.len, &body);
+    for (size_t i = 0; i < response.len; i++)
+        nv[i] = gn_h3_core_nv(&response.fields[i]);
+    int rv = nghttp3_conn_submit_response(h3_of(m)->core.conn, m->id, nv, response.len, &body);
     return rv == 0 || rv == NGHTTP3_ERR_STREAM_NOT_FOUND ? GN_OK : GN_E_NO_MEMORY;
 }
 
 static enum gn_err inform_h3_client(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers)
 {
     const struct gn_mux_stream *m = gn_http_stream_wire(s);
-    struct gn_mux_answer answer GN_MUX_UNFILLED;
-    nghttp3_nv nv[GN_MUX_ANSWER_MAX] GN_MUX_UNFILLED;
-    enum gn_err err = gn_mux_answer_head(&answer, m, status, headers, GN_EXCHANGE_UNKNOWN);
+    struct gn_mux_response response GN_MUX_UNFILLED;
+    nghttp3_nv nv[GN_MUX_RESPONSE_MAX] GN_MUX_UNFILLED;
+    enum gn_err err = gn_mux_response_head(&response, m, status, headers, GN_EXCHANGE_UNKNOWN);
     if (err)
         return err;
-    for (size_t i = 0; i < answer.len; i++)
-        nv[i] = gn_h3_core_nv(&answer.fields[i]);
-    int rv = nghttp3_conn_submit_info(h3_of(m)->core.conn, m->id, nv, answer.len);
+    for (size_t i = 0; i < response.len; i++)
+        nv[i] = gn_h3_core_nv(&response.fields[i]);
+    int rv = nghttp3_conn_submit_info(h3_of(m)->core.conn, m->id, nv, response.len);
     return rv == NGHTTP3_ERR_NOMEM ? GN_E_NO_MEMORY : GN_OK;
 }
 
-static bool resume_h3_answer(struct gn_http_stream *s)
+static bool resume_h3_response(struct gn_http_stream *s)
 {
     const struct gn_mux_stream *m = gn_http_stream_wire(s);
     gn_h3_core_resume(&h3_of(m)->core, m->id);
     return true;
 }
 
-static bool write_h3_answer(struct gn_http_stream *s, struct gn_slice data)
+static bool write_h3_response(struct gn_http_stream *s, struct gn_slice data)
 {
-    return gn_mux_stream_write(gn_http_stream_wire(s), data) && resume_h3_answer(s);
+    return gn_mux_stream_write(gn_http_stream_wire(s), data) && resume_h3_response(s);
 }
 
 static void consume_h3_body(struct gn_http_stream *s, size_t len)
@@ -212,7 +213,7 @@ static void reset_h3_stream(struct gn_http_stream *s, enum gn_http_reset why)
 {
     static const uint64_t codes[] = {[GN_HTTP_CANCEL] = NGHTTP3_H3_REQUEST_CANCELLED,
                                      [GN_HTTP_INTERNAL] = NGHTTP3_H3_INTERNAL_ERROR,
-                                     [GN_HTTP_ENOUGH] = NGHTTP3_H3_NO_ERROR};
+                                     [GN_HTTP_BODY_UNWANTED] = NGHTTP3_H3_NO_ERROR};
     const struct gn_mux_stream *m = gn_http_stream_wire(s);
     gn_h3_core_abandon(&h3_of(m)->core, m->id, codes[why]);
 }
@@ -231,9 +232,9 @@ enum gn_err gn_h3_new(struct gn_h3 **out, const struct gn_h3_config *config)
         .end_headers = on_end_headers,
         .end_stream = on_end_stream,
     };
-    static const struct gn_http_wire wire = {.start = start_h3_answer,
-                                             .write = write_h3_answer,
-                                             .end = resume_h3_answer,
+    static const struct gn_http_wire wire = {.start = start_h3_response,
+                                             .write = write_h3_response,
+                                             .end = resume_h3_response,
                                              .reset = reset_h3_stream,
                                              .inform = inform_h3_client,
                                              .consume = consume_h3_body};
@@ -243,7 +244,7 @@ enum gn_err gn_h3_new(struct gn_h3 **out, const struct gn_h3_config *config)
         return GN_E_NO_MEMORY;
     gn_http_streams_init(&h->streams, &config->http, &wire);
     h->streams_max = config->streams_max ? config->streams_max : STREAMS_MAX;
-    gn_ratelimit_init(&h->taken_back, TAKEN_BACK_RATE, TAKEN_BACK_BURST, 0);
+    gn_ratelimit_init(&h->cancellations, CANCEL_RATE, CANCEL_BURST, 0);
     gn_mux_waste_init(&h->waste);
     const struct gn_h3_core_config core = {
         .alloc = config->http.alloc,

@@ -231,7 +231,7 @@ nghttp3_ssize gn_h3_core_lend(struct gn_h3_core *c, nghttp3_vec *vec, uint32_t *
     if (len == left && ends) {
         *flags |= NGHTTP3_DATA_FLAG_EOF;
     } else if (len == 0) {
-        c->bare = true;
+        c->stream_empty = true;
         return NGHTTP3_ERR_WOULDBLOCK;
     }
     *vec = (nghttp3_vec){.base = (uint8_t *)at, .len = len};
@@ -270,13 +270,13 @@ void gn_h3_core_write(struct gn_h3_core *c)
         nghttp3_vec vec[VECTORS];
         int64_t id = -1;
         int fin = 0;
-        c->bare = false;
+        c->stream_empty = false;
         nghttp3_ssize count = nghttp3_conn_writev_stream(c->conn, &id, &fin, vec, VECTORS);
         if (count < 0) {
             gn_h3_core_fail(c, (int)count);
             return;
         }
-        if (id < 0 && !c->bare) /* else only that stream has nothing: the next one may */
+        if (id < 0 && !c->stream_empty) /* else only that stream has nothing: the next one may */
             return;
         if (id >= 0 && !send_pieces(c, id, vec, (size_t)count, fin != 0))
             return;

@@ -21,8 +21,8 @@ struct gn_h3_core {
     nghttp3_conn *conn;
     struct gn_h3_screen screen;
     void (*on_written)(struct gn_h3_core *c, int64_t stream);
-    bool over; /* the connection was given up */
-    bool bare; /* a stream had nothing to send */
+    bool over;         /* the connection was given up */
+    bool stream_empty; /* a stream had nothing to send */
 };
 
 struct gn_h3_core_config {

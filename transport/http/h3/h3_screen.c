@@ -9,7 +9,7 @@
 enum step { TYPE, LENGTH, NUMBER, SETTING, VALUE, SKIP };
 
 /* A number as RFC 9000 section 16 writes them. False: it is not complete yet. */
-static bool take_number(struct gn_h3_screen *s, uint64_t *out, uint8_t byte)
+static bool parse_varint(struct gn_h3_screen *s, uint64_t *out, uint8_t byte)
 {
     s->number[s->number_len++] = byte;
     if (s->number_len < (size_t)1 << (s->number[0] >> 6U))
@@ -21,7 +21,7 @@ static bool take_number(struct gn_h3_screen *s, uint64_t *out, uint8_t byte)
     return true;
 }
 
-static uint64_t take_setting(struct gn_h3_screen *s, uint64_t id)
+static uint64_t check_setting(struct gn_h3_screen *s, uint64_t id)
 {
     for (size_t i = 0; i < s->settings_len; i++)
         if (s->settings[i] == id)
@@ -41,7 +41,7 @@ static enum step first_step(const struct gn_h3_screen *s)
 }
 
 /* The one number of a frame: nothing may follow it (section 7.1). */
-static uint64_t take_only_number(struct gn_h3_screen *s, uint64_t n)
+static uint64_t check_frame_number(struct gn_h3_screen *s, uint64_t n)
 {
     bool shrinks = s->type == FRAME_MAX_PUSH_ID && s->push_seen && n < s->push_max;
     if (s->left > 0)
@@ -53,14 +53,14 @@ static uint64_t take_only_number(struct gn_h3_screen *s, uint64_t n)
     return shrinks ? NGHTTP3_H3_ID_ERROR : 0;
 }
 
-static uint64_t take_frame_byte(struct gn_h3_screen *s, uint8_t byte)
+static uint64_t parse_frame_byte(struct gn_h3_screen *s, uint8_t byte)
 {
     const enum step step = s->step;
     uint64_t error = 0;
     uint64_t n = 0;
     if (step >= NUMBER)
         s->left--;
-    if (step != SKIP && !take_number(s, &n, byte))
+    if (step != SKIP && !parse_varint(s, &n, byte))
         return step >= NUMBER && s->left == 0 ? NGHTTP3_H3_FRAME_ERROR : 0;
     switch (step) {
     case TYPE:
@@ -72,11 +72,11 @@ static uint64_t take_frame_byte(struct gn_h3_screen *s, uint8_t byte)
         s->step = first_step(s);
         return 0;
     case NUMBER:
-        error = take_only_number(s, n);
+        error = check_frame_number(s, n);
         break;
     case SETTING:
         s->step = VALUE;
-        return s->left == 0 ? NGHTTP3_H3_FRAME_ERROR : take_setting(s, n);
+        return s->left == 0 ? NGHTTP3_H3_FRAME_ERROR : check_setting(s, n);
     case VALUE:
         s->step = SETTING;
         break;
@@ -97,6 +97,6 @@ uint64_t gn_h3_screen_read(struct gn_h3_screen *s, int64_t stream, uint64_t offs
         at = 1;
     }
     while (stream == s->stream && at < data.len && error == 0)
-        error = take_frame_byte(s, data.data[at++]);
+        error = parse_frame_byte(s, data.data[at++]);
     return error;
 }

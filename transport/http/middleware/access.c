@@ -21,10 +21,10 @@ static bool read_credentials(struct gn_slice *out, const struct gn_exchange *x, 
 }
 
 /* Hashes have one length: not even that of the secret shows in the time. */
-static bool is_secret(struct gn_slice shown, struct gn_slice secret)
+static bool is_secret(struct gn_slice presented, struct gn_slice secret)
 {
     struct gn_id a, b;
-    gn_hash_256(&a, shown);
+    gn_hash_256(&a, presented);
     gn_hash_256(&b, secret);
     return gn_hash_equal(a.b, b.b, sizeof a.b);
 }
@@ -41,11 +41,11 @@ static bool demand_login(struct gn_exchange *x, const char *challenge)
 bool gn_middle_bearer(struct gn_exchange *x, const void *config)
 {
     const struct gn_middle_bearer *c = config;
-    struct gn_slice shown;
+    struct gn_slice presented;
     bool good = false;
-    if (read_credentials(&shown, x, "Bearer "))
+    if (read_credentials(&presented, x, "Bearer "))
         for (const char *const *token = c->tokens; *token; token++)
-            good |= is_secret(shown, gn_slice_str(*token)); /* all of them, always */
+            good |= is_secret(presented, gn_slice_str(*token)); /* all of them, always */
     return good || demand_login(x, "Bearer");
 }
 
@@ -54,16 +54,16 @@ bool gn_middle_basic(struct gn_exchange *x, const void *config)
     const struct gn_middle_basic *c = config;
     char text[sodium_base64_ENCODED_LEN(BASIC_MAX, sodium_base64_VARIANT_ORIGINAL)];
     char challenge[256];
-    struct gn_slice shown;
+    struct gn_slice presented;
     bool good = false;
-    if (read_credentials(&shown, x, "Basic "))
+    if (read_credentials(&presented, x, "Basic "))
         for (const char *const *user = c->users; *user; user++) {
             size_t len = strlen(*user);
             if (len > BASIC_MAX)
                 continue;
             (void)sodium_bin2base64(text, sizeof text, (const unsigned char *)*user, len,
                                     sodium_base64_VARIANT_ORIGINAL);
-            good |= is_secret(shown, gn_slice_str(text));
+            good |= is_secret(presented, gn_slice_str(text));
         }
     (void)snprintf(challenge, sizeof challenge, "Basic realm=\"%s\", charset=\"UTF-8\"", c->realm);
     return good || demand_login(x, challenge);
@@ -97,20 +97,20 @@ static enum gn_err add_slice(struct gn_exchange *x, const char *name, struct gn_
 
 /* Caches keep answers for the next request, which may come from elsewhere: so those to pages of this server say that
  * others would get another one, or what all get. */
-static enum gn_err add_answer(struct gn_exchange *x, const struct gn_middle_cors *c, struct gn_slice origin, bool all,
-                              bool friendly)
+static enum gn_err add_response(struct gn_exchange *x, const struct gn_middle_cors *c, struct gn_slice origin, bool all,
+                                bool allowed)
 {
     enum gn_err err = all ? gn_middle_add(x, "Access-Control-Allow-Origin", "*") : gn_middle_add(x, "Vary", "Origin");
-    if (!err && friendly && !all)
+    if (!err && allowed && !all)
         err = add_slice(x, "Access-Control-Allow-Origin", origin);
-    if (!err && friendly && !all && c->credentials)
+    if (!err && allowed && !all && c->credentials)
         err = gn_middle_add(x, "Access-Control-Allow-Credentials", "true");
-    if (!err && friendly && c->expose)
+    if (!err && allowed && c->expose)
         err = gn_middle_add(x, "Access-Control-Expose-Headers", c->expose);
     return err;
 }
 
-static enum gn_err add_preflight_answer(struct gn_exchange *x, const struct gn_middle_cors *c)
+static enum gn_err add_preflight_response(struct gn_exchange *x, const struct gn_middle_cors *c)
 {
     enum gn_err err = gn_middle_add(x, "Access-Control-Allow-Methods", c->methods);
     if (!err && c->headers)
@@ -124,12 +124,12 @@ bool gn_middle_cors(struct gn_exchange *x, const void *config)
     const struct gn_http_header *field = gn_http_headers_find(x->request.headers, "origin");
     const struct gn_slice origin = field ? field->value : gn_slice_str("");
     bool all = has_text(c->origins, gn_slice_str("*"));
-    bool friendly = all || has_text(c->origins, origin); /* else the browser keeps the answer from the page */
-    bool preflight = field && friendly && x->request.method == GN_HTTP_OPTIONS &&
+    bool allowed = all || has_text(c->origins, origin); /* else the browser keeps the answer from the page */
+    bool preflight = field && allowed && x->request.method == GN_HTTP_OPTIONS &&
                      gn_http_headers_find(x->request.headers, "access-control-request-method");
-    enum gn_err err = add_answer(x, c, origin, all, friendly);
+    enum gn_err err = add_response(x, c, origin, all, allowed);
     if (!err && preflight)
-        err = add_preflight_answer(x, c);
+        err = add_preflight_response(x, c);
     if (err)
         gn_middle_refuse(x, 500, "the CORS response fields are too long");
     else if (preflight)

@@ -243,8 +243,8 @@ static bool needs_vary(const struct gn_middle_exchange *m, struct gn_http_header
     return true;
 }
 
-static enum gn_err start_answer_with(struct gn_middle_exchange *m, unsigned status, struct gn_http_headers headers,
-                                     uint64_t length, struct gn_http_header *all)
+static enum gn_err start_response_with(struct gn_middle_exchange *m, unsigned status, struct gn_http_headers headers,
+                                       uint64_t length, struct gn_http_header *all)
 {
     size_t len = 0;
     for (size_t i = 0; i < headers.len; i++)
@@ -262,14 +262,15 @@ static enum gn_err start_answer_with(struct gn_middle_exchange *m, unsigned stat
     return m->carrier->start(m->x, status, (struct gn_http_headers){all, len}, plain ? length : GN_EXCHANGE_UNKNOWN);
 }
 
-static enum gn_err start_answer(struct gn_exchange *x, unsigned status, struct gn_http_headers headers, uint64_t length)
+static enum gn_err start_response(struct gn_exchange *x, unsigned status, struct gn_http_headers headers,
+                                  uint64_t length)
 {
     struct gn_middle_exchange *m = x->middle;
     struct gn_http_header *all =
         gn_alloc_zeroed(m->host->alloc, headers.len + m->fields_len + 2, sizeof *all); /* two: see above */
     if (!all)
         return GN_E_NO_MEMORY;
-    enum gn_err err = start_answer_with(m, status, headers, length, all);
+    enum gn_err err = start_response_with(m, status, headers, length, all);
     gn_alloc_free(m->host->alloc, all);
     if (err)
         gn_middle_deflate_end(m);
@@ -315,7 +316,7 @@ static enum gn_err send_file(struct gn_exchange *x, int fd, uint64_t at, uint64_
     return err;
 }
 
-static void end_answer(struct gn_exchange *x)
+static void end_response(struct gn_exchange *x)
 {
     struct gn_middle_exchange *m = x->middle;
     if (m->deflate && x->request.method != GN_HTTP_HEAD &&
@@ -326,12 +327,12 @@ static void end_answer(struct gn_exchange *x)
     m->carrier->end(x);
 }
 
-static void abort_answer(struct gn_exchange *x)
+static void abort_response(struct gn_exchange *x)
 {
     x->middle->carrier->abort(x);
 }
 
-static size_t answer_room(const struct gn_exchange *x)
+static size_t response_room(const struct gn_exchange *x)
 {
     return x->middle->carrier->room(x); /* what is compressed takes no more */
 }
@@ -339,13 +340,13 @@ static size_t answer_room(const struct gn_exchange *x)
 static const struct gn_exchange_carrier middle_carrier = {
     .want_body = want_body,
     .pause = pause_body,
-    .start = start_answer,
+    .start = start_response,
     .tunnel = start_tunnel,
     .write = write_body,
     .file = send_file,
-    .end = end_answer,
-    .abort = abort_answer,
-    .room = answer_room,
+    .end = end_response,
+    .abort = abort_response,
+    .room = response_room,
     .inform = send_interim,
 };
 
@@ -414,7 +415,7 @@ bool gn_middle_run(struct gn_middle_host *host, struct gn_exchange *x, const str
     return true;
 }
 
-static void time_out_answer(struct gn_exchange *x)
+static void time_out_response(struct gn_exchange *x)
 {
     if (x->ended)
         return; /* answered in time: the client is slow to take it */
@@ -443,7 +444,7 @@ gn_time_us gn_middle_sweep(struct gn_middle_host *host)
         gn_list_push_back(&late, at);
     }
     while ((node = gn_list_pop_front(&late)) != NULL)
-        time_out_answer(GN_CONTAINER_OF(node, struct gn_middle_exchange, node)->x);
+        time_out_response(GN_CONTAINER_OF(node, struct gn_middle_exchange, node)->x);
     return next;
 }
 

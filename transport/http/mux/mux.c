@@ -202,7 +202,7 @@ void gn_mux_stream_begin(struct gn_mux_stream *m, const char *version, bool has_
 /* ---- the answer ---- */
 
 /* What the server says of itself, and how long the answer is. */
-static size_t add_own_fields(struct gn_mux_answer *out, const struct gn_http_streams_config *config,
+static size_t add_own_fields(struct gn_mux_response *out, const struct gn_http_streams_config *config,
                              struct gn_http_headers headers, unsigned status, uint64_t length)
 {
     struct gn_http_header *fields = out->fields;
@@ -220,8 +220,8 @@ static size_t add_own_fields(struct gn_mux_answer *out, const struct gn_http_str
     return n;
 }
 
-enum gn_err gn_mux_answer_head(struct gn_mux_answer *out, const struct gn_mux_stream *m, unsigned status,
-                               struct gn_http_headers headers, uint64_t length)
+enum gn_err gn_mux_response_head(struct gn_mux_response *out, const struct gn_mux_stream *m, unsigned status,
+                                 struct gn_http_headers headers, uint64_t length)
 {
     if (status == 101) /* a tunnel, which extended CONNECT agrees to like this */
         status = 200;

@@ -19,7 +19,7 @@
 #include "transport/http/stream.h"
 
 #define GN_MUX_FIELDS_MAX 100U
-#define GN_MUX_ANSWER_MAX (GN_MUX_FIELDS_MAX + 5U) /* with those that are not the handler's */
+#define GN_MUX_RESPONSE_MAX (GN_MUX_FIELDS_MAX + 5U) /* with those that are not the handler's */
 
 struct gn_mux_stream {
     struct gn_http_stream *s;
@@ -53,8 +53,8 @@ void gn_mux_waste_init(struct gn_ratelimit *waste);
 void gn_mux_stream_begin(struct gn_mux_stream *m, const char *version, bool has_body);
 
 /* The head of an answer as fields, ":status" first. */
-struct gn_mux_answer {
-    struct gn_http_header fields[GN_MUX_ANSWER_MAX];
+struct gn_mux_response {
+    struct gn_http_header fields[GN_MUX_RESPONSE_MAX];
     size_t len;
     size_t own; /* the first of them are not the caller's: their names stay where they are */
     char status[GN_HTTP_DIGITS], length[GN_HTTP_DIGITS];
@@ -69,8 +69,8 @@ struct gn_mux_answer {
 #define GN_MUX_UNFILLED
 #endif
 /* As start and inform of struct gn_http_wire; fills *out, which borrows the headers. */
-GN_MUST_CHECK enum gn_err gn_mux_answer_head(struct gn_mux_answer *out, const struct gn_mux_stream *m, unsigned status,
-                                             struct gn_http_headers headers, uint64_t length);
+GN_MUST_CHECK enum gn_err gn_mux_response_head(struct gn_mux_response *out, const struct gn_mux_stream *m,
+                                               unsigned status, struct gn_http_headers headers, uint64_t length);
 
 bool gn_mux_stream_write(struct gn_mux_stream *m, struct gn_slice data); /* false: out of memory */
 void gn_mux_stream_sent(struct gn_mux_stream *m, size_t len);            /* the first ones in `out` have left */

@@ -54,15 +54,15 @@ static void unmap_slab(struct gn_os_blocks *b, struct slab *s)
     gn_alloc_free(NULL, s);
 }
 
-static struct slab *slab_with_place(struct gn_os_blocks *b)
+static struct slab *slab_with_free_block(struct gn_os_blocks *b)
 {
     struct gn_list_node *first = gn_list_first(&b->open);
     return first ? GN_CONTAINER_OF(first, struct slab, node) : map_slab(b);
 }
 
-static void *take_block(struct gn_os_blocks *b, size_t size)
+static void *alloc_block(struct gn_os_blocks *b, size_t size)
 {
-    struct slab *s = size <= b->size ? slab_with_place(b) : NULL;
+    struct slab *s = size <= b->size ? slab_with_free_block(b) : NULL;
     if (!s)
         return NULL;
     const unsigned i = (unsigned)__builtin_ctzll(s->free & s->warm ? s->free & s->warm : s->free);
@@ -108,7 +108,7 @@ static void blocks_free(void *ctx, void *p)
 
 static void *blocks_calloc(void *ctx, size_t n, size_t size)
 {
-    void *p = n <= SIZE_MAX / size ? take_block(ctx, n * size) : NULL;
+    void *p = n <= SIZE_MAX / size ? alloc_block(ctx, n * size) : NULL;
     if (p)
         memset(p, 0, n * size);
     return p;
@@ -118,7 +118,7 @@ static void *blocks_realloc(void *ctx, void *p, size_t size)
 {
     const struct gn_os_blocks *b = ctx;
     if (!p)
-        return take_block(ctx, size);
+        return alloc_block(ctx, size);
     return size <= b->size ? p : NULL;
 }
 

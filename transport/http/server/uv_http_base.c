@@ -117,8 +117,8 @@ static void on_count(void *ctx, enum gn_http_count what)
 {
     struct gn_uv_http_server_counters *counters = &((struct gn_uv_http_base *)ctx)->counters;
     counters->refused += what == GN_HTTP_REFUSED;
-    counters->timeouts += what == GN_HTTP_LATE;
-    counters->gone += what == GN_HTTP_GONE;
+    counters->timeouts += what == GN_HTTP_TIMED_OUT;
+    counters->gone += what == GN_HTTP_ABORTED;
 }
 
 struct gn_http_streams_config gn_uv_http_base_streams(struct gn_uv_http_base *b, bool secure, bool extra)

@@ -31,7 +31,7 @@ struct gn_uv_http_base {
     struct gn_uv_http_server_config config;
     struct gn_http_pool pool;         /* of config.alloc, for connections and what belongs to them */
     struct gn_http_pool library_pool; /* of the C library, for nghttp2 */
-    struct gn_os_blocks homes;        /* of connections of HTTP/2 */
+    struct gn_os_blocks h2_arenas;    /* of connections of HTTP/2 */
     struct gn_tls_cred *cred;         /* of the next connection with TLS */
     char server_name[64];
     char alt_svc[40];  /* value of Alt-Svc in answers over TLS; empty: none */

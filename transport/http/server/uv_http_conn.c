@@ -23,7 +23,7 @@
 #include "transport/http/uv_http_socket.h"
 #include "transport/tls/tls.h"
 
-#define ANSWERS_MAX 16U             /* of pipelined requests, in one turn of the loop */
+#define RESPONSES_MAX 16U           /* of pipelined requests, in one turn of the loop */
 #define OUT_STEP 65536U             /* frames are made while less than this waits for the socket */
 #define FILE_TURN ((size_t)4 << 20) /* bytes of a file that one connection sends in one turn of the loop */
 #define FILE_PIECE 65536U
@@ -47,13 +47,13 @@ struct conn {
         uv_handle_t handle;
     } u;
     struct gn_uv_http_base *base;
-    struct gn_h1_places places;
+    struct gn_h1_prefetch_hints hints;
     struct gn_uv_http_turn turn;
     uv_os_fd_t fd; /* libuv's */
     enum phase phase;
     bool reading;
     bool eof;
-    bool moving;
+    bool pumping;
     bool batched;            /* it is among the readable ones of the batch */
     bool held;               /* its output waits for that of the others */
     uint64_t progress_ms;    /* of the last byte that moved, or the start of the phase */
@@ -152,7 +152,7 @@ static void on_kick(void *conn)
 
 /* ---- what leaves ---- */
 
-static void move_conn(struct conn *c);
+static void pump_conn(struct conn *c);
 
 static bool is_all_sent(const struct conn *c)
 {
@@ -176,7 +176,7 @@ static void on_write(uv_write_t *req, int status)
     if (status < 0)
         close_conn(c);
     else
-        move_conn(c);
+        pump_conn(c);
 }
 
 /* Gives libuv what lies in `flight`. */
@@ -333,7 +333,7 @@ static bool begin_http2(struct conn *c)
     const bool sanitized = GN_HTTP_POOL_HELD == 0; /* it knows no memory but the C library's */
     const struct gn_h2_config config = {.http = streams_of(c),
                                         .library = &c->base->library_pool.alloc,
-                                        .home = sanitized ? NULL : &c->base->homes.alloc};
+                                        .home = sanitized ? NULL : &c->base->h2_arenas.alloc};
     c->phase = HTTP_2;
     return gn_h2_new(&c->h2, &config) == GN_OK;
 }
@@ -345,7 +345,7 @@ static bool upgrade_to_http2(void *conn, const struct gn_h1_head *head)
     struct conn *c = conn;
     const struct gn_http_headers fields = {.items = head->fields, .len = head->fields_len};
     struct gn_h2_settings settings;
-    if (head->minor != 1 || c->tls || head->framing != GN_H1_NO_BODY || !gn_h2_is_asked_for(&settings, fields))
+    if (head->minor != 1 || c->tls || head->framing != GN_H1_NO_BODY || !gn_h2_is_upgrade_request(&settings, fields))
         return false;
     const struct gn_exchange_request request = {.method = gn_http_method_parse(head->method),
                                                 .method_text = head->method,
@@ -396,7 +396,7 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
     struct conn *c = handle->data;
     (void)suggested;
     gn_prefetch(&c->base, offsetof(struct conn, write) - offsetof(struct conn, base));
-    gn_h1_server_prefetch(&c->places); /* it comes while the kernel works */
+    gn_h1_server_prefetch(&c->hints); /* it comes while the kernel works */
     *buf = uv_buf_init((char *)c->base->read_buffer, c->base->batch ? 0 : sizeof c->base->read_buffer);
 }
 
@@ -428,7 +428,7 @@ static void begin_lingering(struct conn *c)
         read_if_wanted(c);
 }
 
-static bool move_http2(struct conn *c, struct gn_slice *in)
+static bool pump_http2(struct conn *c, struct gn_slice *in)
 {
     uint64_t now = now_ms(c);
     if (in->len > 0) {
@@ -450,7 +450,7 @@ static bool move_http2(struct conn *c, struct gn_slice *in)
 }
 
 /* Consumes input as far as it goes. True if an answer was finished on the way, so that more may be possible. */
-static bool move_http1(struct conn *c, struct gn_slice *in)
+static bool pump_http1(struct conn *c, struct gn_slice *in)
 {
     bool stays = gn_h1_server_read(c->h1, in, now_ms(c));
     if (c->phase == HTTP_2) { /* just now: the rest of the input is for it */
@@ -465,7 +465,7 @@ static bool move_http1(struct conn *c, struct gn_slice *in)
         return false;
     }
     bool again = gn_h1_server_sent(c->h1, now_ms(c));
-    gn_h1_server_places(c->h1, &c->places);
+    gn_h1_server_get_hints(c->h1, &c->hints);
     if (c->flight.len == 0 && !is_all_sent(c))
         enqueue_conn(c); /* there was room, and it goes with the next turn: one fast client must not hog the loop */
     return again;
@@ -476,20 +476,20 @@ static bool consume_input(struct conn *c, struct gn_slice *in)
     if (c->phase == OPENING && !c->tls)
         detect_version(c, *in);
     if (c->phase == HTTP_1)
-        return move_http1(c, in);
-    bool fine = c->phase == HTTP_2 ? move_http2(c, in) : c->phase == CLOSING || flush_conn(c);
+        return pump_http1(c, in);
+    bool fine = c->phase == HTTP_2 ? pump_http2(c, in) : c->phase == CLOSING || flush_conn(c);
     if (!fine)
         close_conn(c);
     return false;
 }
 
-static enum gn_h1_fate fate_of(const struct conn *c)
+static enum gn_h1_disposition disposition_of(const struct conn *c)
 {
     if (c->phase == HTTP_1)
-        return gn_h1_server_fate(c->h1, c->eof);
+        return gn_h1_server_disposition(c->h1, c->eof);
     if (c->phase == HTTP_2 && !c->eof) /* half-closed connections are of no use here */
-        return gn_h2_is_over(c->h2) && is_all_sent(c) ? GN_H1_ENDS : GN_H1_STAYS;
-    return c->eof || c->base->draining ? GN_H1_CUT : GN_H1_STAYS;
+        return gn_h2_is_over(c->h2) && is_all_sent(c) ? GN_H1_CLOSE_AFTER_RESPONSE : GN_H1_KEEP_OPEN;
+    return c->eof || c->base->draining ? GN_H1_ABORT : GN_H1_KEEP_OPEN;
 }
 
 /* After everything moved: what is left to do about the connection itself. */
@@ -497,60 +497,61 @@ static void settle_conn(struct conn *c)
 {
     if (c->phase >= LINGERING)
         return;
-    enum gn_h1_fate fate = gn_list_is_linked(&c->turn.node) ? GN_H1_STAYS : fate_of(c); /* there is more to do, soon */
-    if (fate == GN_H1_CUT)
+    enum gn_h1_disposition disposition =
+        gn_list_is_linked(&c->turn.node) ? GN_H1_KEEP_OPEN : disposition_of(c); /* there is more to do, soon */
+    if (disposition == GN_H1_ABORT)
         close_conn(c);
-    else if (fate == GN_H1_ENDS)
+    else if (disposition == GN_H1_CLOSE_AFTER_RESPONSE)
         begin_lingering(c);
     else
         read_if_wanted(c);
 }
 
-static void move_input(struct conn *c, struct gn_slice *in)
+static void pump_input(struct conn *c, struct gn_slice *in)
 {
-    unsigned answers = 0;
-    c->moving = true;
+    unsigned responses = 0;
+    c->pumping = true;
     gn_list_remove(&c->turn.node);
     if (c->base->draining && c->phase == HTTP_1)
         gn_h1_server_drain(c->h1);
     while (consume_input(c, in)) {
-        if (++answers == ANSWERS_MAX) {
+        if (++responses == RESPONSES_MAX) {
             enqueue_conn(c); /* the rest with the next turn: others wait, too */
             break;
         }
     }
-    c->moving = false;
+    c->pumping = false;
 }
 
-static void move_conn(struct conn *c)
+static void pump_conn(struct conn *c)
 {
-    if (c->phase == CLOSING || c->moving)
+    if (c->phase == CLOSING || c->pumping)
         return;
     struct gn_slice in = gn_buffer_slice(&c->stash);
     size_t before = in.len;
-    move_input(c, &in);
+    pump_input(c, &in);
     gn_buffer_consume(&c->stash, before - in.len);
     if (c->stash.len == 0)
         empty_buffer(c, &c->stash);
     settle_conn(c);
 }
 
-static void take_turn(struct gn_uv_http_turn *t)
+static void run_conn_turn(struct gn_uv_http_turn *t)
 {
-    move_conn(GN_CONTAINER_OF(t, struct conn, turn));
+    pump_conn(GN_CONTAINER_OF(t, struct conn, turn));
 }
 
 /* Plain bytes of the client. */
-static void take_input(struct conn *c, struct gn_slice in)
+static void process_input(struct conn *c, struct gn_slice in)
 {
     const struct gn_alloc *alloc = &c->base->pool.alloc;
     bool waits = c->stash.len > 0;
     if (!waits)
-        move_input(c, &in);
+        pump_input(c, &in);
     if (c->phase != CLOSING && in.len > 0 && !gn_buffer_append(&c->stash, alloc, in.data, in.len))
         close_conn(c);
     if (waits)
-        move_conn(c);
+        pump_conn(c);
     else
         settle_conn(c);
 }
@@ -564,7 +565,7 @@ static void begin_http(struct conn *c)
     if (!(gn_http_slice_is(info.alpn, "h2") ? begin_http2(c) : begin_http1(c)))
         close_conn(c);
     else
-        take_input(c, gn_slice_of(NULL, 0)); /* HTTP/2: our settings go out */
+        process_input(c, gn_slice_of(NULL, 0)); /* HTTP/2: our settings go out */
 }
 
 static void fail_tls(struct conn *c, const char *reason)
@@ -580,7 +581,7 @@ static void fail_tls(struct conn *c, const char *reason)
 static void end_input(struct conn *c)
 {
     c->eof = true;
-    move_conn(c); /* requests that came before the end; then it closes */
+    pump_conn(c); /* requests that came before the end; then it closes */
 }
 
 static void read_tls(struct conn *c, struct gn_slice in)
@@ -591,7 +592,7 @@ static void read_tls(struct conn *c, struct gn_slice in)
         if (ev.type == GN_TLS_OPENED)
             begin_http(c);
         else if (ev.type == GN_TLS_DATA)
-            take_input(c, ev.data);
+            process_input(c, ev.data);
     } while (c->phase < LINGERING && (ev.type == GN_TLS_OPENED || ev.type == GN_TLS_DATA));
     if (c->phase >= LINGERING)
         return;
@@ -604,7 +605,7 @@ static void read_tls(struct conn *c, struct gn_slice in)
 }
 
 /* n: so many bytes have come, or an error of libuv's. */
-static void take_read(struct conn *c, const uint8_t *bytes, ssize_t n)
+static void handle_read(struct conn *c, const uint8_t *bytes, ssize_t n)
 {
     if (c->phase == CLOSING || n == 0)
         return;
@@ -624,7 +625,7 @@ static void take_read(struct conn *c, const uint8_t *bytes, ssize_t n)
     if (c->tls)
         read_tls(c, in);
     else
-        take_input(c, in);
+        process_input(c, in);
 }
 
 /* ---- batches ---- */
@@ -641,7 +642,7 @@ static size_t receive_batch(struct gn_uv_http_batch *batch, struct conn **conns,
     for (size_t i = 0; i < len; i++) {
         const ssize_t n = reads[i].result;
         conns[i]->held = true;
-        take_read(conns[i], reads[i].to, n == 0 ? UV_EOF : is_try_again(n) ? 0 : n);
+        handle_read(conns[i], reads[i].to, n == 0 ? UV_EOF : is_try_again(n) ? 0 : n);
         conns[i]->held = false;
     }
     for (size_t i = 0; i < len; i++) {
@@ -679,7 +680,7 @@ static void send_batch(struct gn_uv_http_batch *batch, struct conn **conns, size
             empty_buffer(c, &c->out.bytes);
     }
     for (size_t i = 0; i < len; i++)
-        move_conn(conns[i]);
+        pump_conn(conns[i]);
 }
 
 static void serve_batch(struct gn_uv_http_turn *turn)
@@ -717,7 +718,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     if (n == UV_ENOBUFS && buf->len == 0)
         join_batch(c);
     else
-        take_read(c, (const uint8_t *)buf->base, n);
+        handle_read(c, (const uint8_t *)buf->base, n);
 }
 
 enum gn_err gn_uv_http_conn_begin_batches(struct gn_uv_http_base *b)
@@ -750,7 +751,7 @@ void gn_uv_http_conn_end_batches(struct gn_uv_http_base *b)
 /* ---- time ---- */
 
 /* The limit of what the connection itself is waiting for; 0: nothing, it is up to the version of HTTP. */
-static uint64_t patience_ms(const struct conn *c)
+static uint64_t conn_timeout_ms(const struct conn *c)
 {
     const struct gn_uv_http_server_config *config = &c->base->config;
     if (c->phase == LINGERING)
@@ -775,29 +776,29 @@ static void sweep_http2(struct conn *c, uint64_t now)
 static void sweep_conn(struct conn *c, uint64_t now)
 {
     const struct gn_uv_http_server_config *config = &c->base->config;
-    uint64_t patience = patience_ms(c);
+    uint64_t timeout = conn_timeout_ms(c);
     if (c->flight.len > 0) {
         size_t left = uv_stream_get_write_queue_size(&c->u.stream);
         if (left < c->flight_left)
             c->progress_ms = now;
         c->flight_left = left < c->flight_left ? left : c->flight_left;
     }
-    if (patience > 0 && now - c->progress_ms >= patience) {
+    if (timeout > 0 && now - c->progress_ms >= timeout) {
         c->base->counters.timeouts += c->phase != LINGERING;
         close_conn(c);
-    } else if (patience == 0 && c->phase == HTTP_2) {
+    } else if (timeout == 0 && c->phase == HTTP_2) {
         sweep_http2(c, now);
-    } else if (patience == 0 && c->phase == HTTP_1) {
+    } else if (timeout == 0 && c->phase == HTTP_1) {
         gn_h1_server_sweep(c->h1, now, to_ms(config->idle_timeout_us), to_ms(config->head_timeout_us),
                            to_ms(config->body_timeout_us));
     }
 }
 
-void gn_uv_http_conn_sweep_all(struct gn_uv_http_base *b, bool cut)
+void gn_uv_http_conn_sweep_all(struct gn_uv_http_base *b, bool force)
 {
     GN_LIST_FOR_SAFE (node, after, &b->conns) { /* closing frees later, from the loop */
         struct conn *c = GN_CONTAINER_OF(node, struct conn, node);
-        if (cut)
+        if (force)
             close_conn(c);
         else
             sweep_conn(c, uv_now(b->config.loop));
@@ -902,7 +903,7 @@ static bool admit_client(const struct conn *incoming)
     return oldest_idle != NULL;
 }
 
-static bool has_place(struct conn *c)
+static bool admit_conn(struct conn *c)
 {
     struct gn_uv_http_base *b = c->base;
     if (!c->is_unix)
@@ -924,7 +925,7 @@ enum gn_err gn_uv_http_conn_accept(struct gn_uv_http_base *b, uv_stream_t *liste
     if (!c)
         return GN_E_NO_MEMORY;
     c->base = b;
-    c->turn.run = take_turn;
+    c->turn.run = run_conn_turn;
     c->is_unix = kind == GN_UV_HTTP_UNIX;
     int rc = c->is_unix ? uv_pipe_init(b->config.loop, &c->u.pipe, 0) : uv_tcp_init(b->config.loop, &c->u.tcp);
     if (rc != 0) {
@@ -935,7 +936,7 @@ enum gn_err gn_uv_http_conn_accept(struct gn_uv_http_base *b, uv_stream_t *liste
     c->u.handle.data = c;
     if (uv_accept(listener, &c->u.stream) != 0 || uv_fileno(&c->u.handle, &c->fd) != 0)
         uv_close(&c->u.handle, on_rejected);
-    else if (!has_place(c))
+    else if (!admit_conn(c))
         reject_conn(c, kind == GN_UV_HTTP_TLS);
     else
         begin_conn(c, kind);

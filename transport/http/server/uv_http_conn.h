@@ -25,6 +25,6 @@ void gn_uv_http_conn_end_batches(struct gn_uv_http_base *b);
 /* What is idle ends, tunnels are told, and the rest is answered. */
 void gn_uv_http_conn_drain_all(struct gn_uv_http_base *b);
 /* The timeouts; cut: the end of the drain's patience. */
-void gn_uv_http_conn_sweep_all(struct gn_uv_http_base *b, bool cut);
+void gn_uv_http_conn_sweep_all(struct gn_uv_http_base *b, bool force);
 
 #endif

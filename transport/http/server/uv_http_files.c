@@ -17,13 +17,13 @@
 #include "transport/http/uri.h"
 
 #define PIECE 32768U
-#define PACK_MIN 1024 /* shorter files are not worth it */
+#define COMPRESS_MIN 1024 /* shorter files are not worth it */
 #define FIELDS_MAX 8U
 #define RANGE_MAX 80U
-#define TYPE_END_MAX 16U /* longer ends are unknown */
+#define EXTENSION_MAX 16U /* longer ends are unknown */
 
 struct type {
-    const char *ends; /* of names, in small letters, each behind a blank */
+    const char *extensions; /* of names, in small letters, each behind a blank */
     const char *type;
     bool text; /* worth compressing */
 };
@@ -136,7 +136,7 @@ static const struct packed {
 } packed[] = {{GN_ENCODE_BR, ".br"}, {GN_ENCODE_ZSTD, ".zst"}, {GN_ENCODE_GZIP, ".gz"}};
 
 /* A file on its way through memory. */
-struct sending {
+struct file_send {
     const struct gn_alloc *alloc;
     int fd;
     uint64_t at, left;        /* of the file */
@@ -164,12 +164,12 @@ static bool has_word(const char *list, const char *word, size_t len)
 static const struct type *type_of(const char *path)
 {
     const char *dot = strrchr(path, '.'), *slash = strrchr(path, '/');
-    char end[TYPE_END_MAX];
+    char end[EXTENSION_MAX];
     size_t len = 0;
     const struct type *t = types;
     for (const char *c = dot && dot > slash ? dot + 1 : ""; *c && len < sizeof end; c++)
         end[len++] = (char)(*c >= 'A' && *c <= 'Z' ? *c + ('a' - 'A') : *c);
-    while (t->ends && !has_word(t->ends, end, len))
+    while (t->extensions && !has_word(t->extensions, end, len))
         t++;
     return t;
 }
@@ -232,9 +232,9 @@ static int open_best(char *path, size_t cap, struct gn_http_headers headers, str
 
 /* ---- sending through memory ---- */
 
-static void sending_closed(struct gn_exchange *x, bool complete)
+static void on_send_closed(struct gn_exchange *x, bool complete)
 {
-    struct sending *s = x->app;
+    struct file_send *s = x->app;
     (void)complete;
     (void)close(s->fd);
     gn_encode_free(s->encode);
@@ -243,7 +243,7 @@ static void sending_closed(struct gn_exchange *x, bool complete)
 }
 
 /* The next bytes of the file. False: it is shorter than it was, or cannot be read. */
-static bool read_piece(struct sending *s, uint8_t *out, size_t cap, size_t *len)
+static bool read_piece(struct file_send *s, uint8_t *out, size_t cap, size_t *len)
 {
     ssize_t n = pread(s->fd, out, s->left < cap ? (size_t)s->left : cap, (off_t)s->at);
     if (n <= 0 && s->left > 0)
@@ -254,7 +254,7 @@ static bool read_piece(struct sending *s, uint8_t *out, size_t cap, size_t *len)
     return true;
 }
 
-static bool fill_file_piece(struct sending *s)
+static bool fill_file_piece(struct file_send *s)
 {
     size_t len = 0;
     gn_buffer_clear(&s->packed, s->alloc);
@@ -273,7 +273,7 @@ static bool fill_file_piece(struct sending *s)
 
 static void send_file_pieces(struct gn_exchange *x)
 {
-    struct sending *s = x->app;
+    struct file_send *s = x->app;
     for (;;) {
         if (s->ready.len == 0 && s->done) {
             gn_exchange_end(x);
@@ -301,8 +301,8 @@ static void send_file_pieces(struct gn_exchange *x)
 static void send_through_memory(const struct gn_uv_http_files *files, struct gn_exchange *x, int fd,
                                 const struct gn_range *part, enum gn_encode_coding pack)
 {
-    static const struct gn_exchange_handler handler = {.on_room = send_file_pieces, .on_close = sending_closed};
-    struct sending *s = gn_alloc_zeroed(files->alloc, 1, sizeof *s);
+    static const struct gn_exchange_handler handler = {.on_room = send_file_pieces, .on_close = on_send_closed};
+    struct file_send *s = gn_alloc_zeroed(files->alloc, 1, sizeof *s);
     if (!s || (pack && gn_encode_new(&s->encode, files->alloc, pack))) {
         gn_alloc_free(files->alloc, s);
         (void)close(fd);
@@ -320,20 +320,20 @@ static void send_through_memory(const struct gn_uv_http_files *files, struct gn_
 
 /* ---- answers ---- */
 
-struct answer {
+struct response {
     unsigned status;
     enum gn_encode_coding pack; /* on the way */
     struct gn_http_header fields[FIELDS_MAX];
     size_t len;
 };
 
-static void add_file_field(struct answer *a, const char *name, const char *value)
+static void add_file_field(struct response *a, const char *name, const char *value)
 {
     GN_CHECK(a->len < FIELDS_MAX);
     a->fields[a->len++] = gn_http_header_of(name, value);
 }
 
-static void answer_plain(struct gn_exchange *x, const struct answer *a)
+static void respond_plain(struct gn_exchange *x, const struct response *a)
 {
     const struct gn_http_headers headers = {.items = a->fields, .len = a->len};
     const char *text = a->status == 304 ? "" : gn_http_reason(a->status);
@@ -341,8 +341,8 @@ static void answer_plain(struct gn_exchange *x, const struct answer *a)
 }
 
 /* Takes fd. */
-static void answer_file(const struct gn_uv_http_files *files, struct gn_exchange *x, int fd,
-                        const struct gn_range *part, const struct answer *a)
+static void respond_file(const struct gn_uv_http_files *files, struct gn_exchange *x, int fd,
+                         const struct gn_range *part, const struct response *a)
 {
     const struct gn_http_headers headers = {.items = a->fields, .len = a->len};
     if (gn_exchange_start(x, a->status, headers, a->pack ? GN_EXCHANGE_UNKNOWN : part->len)) {
@@ -359,13 +359,13 @@ static void answer_file(const struct gn_uv_http_files *files, struct gn_exchange
 }
 
 /* What names the file as it goes out, and room for the fields that say so. */
-struct names {
+struct validator_fields {
     struct gn_validators v;
     char tag[66]; /* in quotes */
     char date[GN_H1_DATE_LEN + 1];
 };
 
-static void name_file(struct names *n, const struct stat *st, enum gn_encode_coding pack)
+static void make_validators(struct validator_fields *n, const struct stat *st, enum gn_encode_coding pack)
 {
     const gn_wall_s now = gn_os_clock_wall();
     const gn_wall_s changed = st->st_mtim.tv_sec > 0 ? (gn_wall_s)st->st_mtim.tv_sec : 0;
@@ -381,10 +381,10 @@ static void name_file(struct names *n, const struct stat *st, enum gn_encode_cod
 }
 
 /* A client that names the file as it lies there means that, whatever else it would take. */
-static enum gn_encode_coding choose_packing(const struct stat *st, struct gn_http_headers headers)
+static enum gn_encode_coding choose_coding(const struct stat *st, struct gn_http_headers headers)
 {
-    struct names plain;
-    name_file(&plain, st, GN_ENCODE_NONE);
+    struct validator_fields plain;
+    make_validators(&plain, st, GN_ENCODE_NONE);
     return gn_http_headers_find(headers, "range") ||
                    gn_conditional_names_tag(headers, "if-match", plain.v.tag, false) ||
                    gn_conditional_names_tag(headers, "if-none-match", plain.v.tag, true)
@@ -393,7 +393,7 @@ static enum gn_encode_coding choose_packing(const struct stat *st, struct gn_htt
 }
 
 /* Which part of the file goes out, and what else there is to say about it. range: room for a field's value. */
-static void choose_part(struct answer *a, struct gn_range *part, char range[RANGE_MAX], const struct gn_exchange *x,
+static void choose_part(struct response *a, struct gn_range *part, char range[RANGE_MAX], const struct gn_exchange *x,
                         uint64_t size, const struct gn_validators *v)
 {
     const struct gn_exchange_request *r = &x->request;
@@ -414,36 +414,36 @@ static void choose_part(struct answer *a, struct gn_range *part, char range[RANG
 }
 
 /* Takes fd. coding: of the file that was opened. */
-static void answer_opened(const struct gn_uv_http_files *files, struct gn_exchange *x, const char *path, int fd,
-                          const struct stat *st, enum gn_encode_coding coding)
+static void respond_opened(const struct gn_uv_http_files *files, struct gn_exchange *x, const char *path, int fd,
+                           const struct stat *st, enum gn_encode_coding coding)
 {
     static const unsigned statuses[] = {
         [GN_CONDITION_HOLDS] = 200, [GN_CONDITION_UNCHANGED] = 304, [GN_CONDITION_FAILED] = 412};
     const struct type *type = type_of(path);
     const struct gn_exchange_request *r = &x->request;
     const uint64_t size = (uint64_t)st->st_size;
-    bool packs = !coding && files->pack && type->text && size >= PACK_MIN;
-    struct answer a = {.pack = packs ? choose_packing(st, r->headers) : GN_ENCODE_NONE};
+    bool packs = !coding && files->pack && type->text && size >= COMPRESS_MIN;
+    struct response a = {.pack = packs ? choose_coding(st, r->headers) : GN_ENCODE_NONE};
     struct gn_range part = {.len = size};
-    struct names names;
+    struct validator_fields validator_fields;
     char range[RANGE_MAX];
-    name_file(&names, st, a.pack);
-    add_file_field(&a, "ETag", names.tag);
-    add_file_field(&a, "Last-Modified", names.date);
+    make_validators(&validator_fields, st, a.pack);
+    add_file_field(&a, "ETag", validator_fields.tag);
+    add_file_field(&a, "Last-Modified", validator_fields.date);
     add_file_field(&a, "Vary", "Accept-Encoding");
-    a.status = statuses[gn_conditional_check(r->method, r->headers, &names.v)];
+    a.status = statuses[gn_conditional_check(r->method, r->headers, &validator_fields.v)];
     if (a.status == 200)
-        choose_part(&a, &part, range, x, size, &names.v);
+        choose_part(&a, &part, range, x, size, &validator_fields.v);
     if (a.status >= 300) {
         (void)close(fd);
-        answer_plain(x, &a);
+        respond_plain(x, &a);
         return;
     }
     add_file_field(&a, "Content-Type", type->type);
     add_file_field(&a, "Accept-Ranges", "bytes");
     if (coding || a.pack)
         add_file_field(&a, "Content-Encoding", gn_encode_name(coding ? coding : a.pack));
-    answer_file(files, x, fd, &part, &a);
+    respond_file(files, x, fd, &part, &a);
 }
 
 static bool is_folder(const char *path)
@@ -464,13 +464,13 @@ static void put_ascii(struct gn_writer *w, struct gn_slice text)
 
 /* Links in a folder's page lead into the folder only when its own address ends with a slash. False: there is no such
  * address. */
-static bool answer_with_slash(struct gn_exchange *x)
+static bool respond_with_slash(struct gn_exchange *x)
 {
     const struct gn_exchange_request *r = &x->request;
     struct gn_slice path = r->path;
     char to[PATH_MAX];
     struct gn_writer w;
-    struct answer a = {.status = 301};
+    struct response a = {.status = 301};
     while (path.len > 0 && (path.data[0] == '/' || path.data[0] == '\\')) /* two of them would begin a host's name */
         path = gn_slice_of(path.data + 1, path.len - 1);
     if (path.len == 0 || path.data[path.len - 1] == '/')
@@ -487,7 +487,7 @@ static bool answer_with_slash(struct gn_exchange *x)
         return false;
     to[w.len] = '\0';
     add_file_field(&a, "Location", to);
-    answer_plain(x, &a);
+    respond_plain(x, &a);
     return true;
 }
 
@@ -497,18 +497,18 @@ void gn_uv_http_files_answer(const struct gn_uv_http_files *files, struct gn_exc
     char name[PATH_MAX];
     struct stat st;
     enum gn_encode_coding coding = GN_ENCODE_NONE;
-    struct answer a = {.status = 404};
+    struct response a = {.status = 404};
     x->handler = &plain;
     if (x->request.method != GN_HTTP_GET && x->request.method != GN_HTTP_HEAD) {
         a.status = 405;
         add_file_field(&a, "Allow", "GET, HEAD");
-        answer_plain(x, &a);
+        respond_plain(x, &a);
         return;
     }
     bool possible = make_path(name, sizeof name, files, path);
     int fd = possible ? open_best(name, sizeof name, x->request.headers, &st, &coding) : -1;
     if (fd >= 0)
-        answer_opened(files, x, name, fd, &st, coding);
-    else if (!possible || !is_folder(name) || !answer_with_slash(x))
-        answer_plain(x, &a);
+        respond_opened(files, x, name, fd, &st, coding);
+    else if (!possible || !is_folder(name) || !respond_with_slash(x))
+        respond_plain(x, &a);
 }

@@ -190,7 +190,7 @@ void gn_uv_http_quic_drain(struct gn_uv_http_quic *q)
     }
 }
 
-void gn_uv_http_quic_sweep(struct gn_uv_http_quic *q, uint64_t now, bool cut)
+void gn_uv_http_quic_sweep(struct gn_uv_http_quic *q, uint64_t now, bool force)
 {
     const struct gn_uv_http_server_config *config = &q->base->config;
     GN_LIST_FOR (node, &q->conns) { /* connections are freed by their last event */
@@ -198,7 +198,7 @@ void gn_uv_http_quic_sweep(struct gn_uv_http_quic *q, uint64_t now, bool cut)
         gn_h3_sweep(c->h3, now, config->body_timeout_us / 1000, config->write_timeout_us / 1000);
         on_kick(c);
     }
-    if (cut || (q->draining && q->conns_len == 0))
+    if (force || (q->draining && q->conns_len == 0))
         close_h3_conns(q);
 }
 

@@ -26,7 +26,7 @@ struct gn_uv_http_quic *gn_uv_http_quic_of(struct gn_list_node *node);
 /* Says GOAWAY to all; closes when every request is answered. */
 void gn_uv_http_quic_drain(struct gn_uv_http_quic *q);
 /* The timeouts; cut: the end of the drain's patience. May free q, later, from the loop. */
-void gn_uv_http_quic_sweep(struct gn_uv_http_quic *q, uint64_t now_ms, bool cut);
+void gn_uv_http_quic_sweep(struct gn_uv_http_quic *q, uint64_t now_ms, bool force);
 void gn_uv_http_quic_set_tls(struct gn_uv_http_quic *q, struct gn_tls_cred *cred);
 size_t gn_uv_http_quic_conns(const struct gn_uv_http_quic *q);
 

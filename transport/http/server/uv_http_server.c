@@ -78,11 +78,11 @@ static void on_sweep(uv_timer_t *handle)
 {
     struct gn_uv_http_server *s = handle->data;
     uint64_t now = uv_now(s->base.config.loop);
-    bool cut = s->base.draining && now >= s->drain_until_ms;
-    gn_uv_http_conn_sweep_all(&s->base, cut);
+    bool force = s->base.draining && now >= s->drain_until_ms;
+    gn_uv_http_conn_sweep_all(&s->base, force);
     size_t quic_conns = 0;
     GN_LIST_FOR (quic, &s->base.quics) { /* the same */
-        gn_uv_http_quic_sweep(gn_uv_http_quic_of(quic), now, cut);
+        gn_uv_http_quic_sweep(gn_uv_http_quic_of(quic), now, force);
         quic_conns += gn_uv_http_quic_conns(gn_uv_http_quic_of(quic));
     }
     if (gn_list_is_empty(&s->base.conns) && quic_conns == 0 && !s->base.draining)
@@ -249,7 +249,7 @@ enum gn_err gn_uv_http_server_new(struct gn_uv_http_server **out, const struct g
         memcpy(s->base.server_name, config->server, strlen(config->server) + 1);
     gn_http_pool_init(&s->base.pool, s->base.config.alloc);
     gn_http_pool_init(&s->base.library_pool, NULL);
-    gn_os_blocks_init(&s->base.homes, GN_H2_HOME);
+    gn_os_blocks_init(&s->base.h2_arenas, GN_H2_ARENA);
     s->base.on_opened = on_conn_opened;
     s->base.on_closed = on_handle_closed;
     gn_uv_http_socket_ignore_sigpipe();
@@ -270,7 +270,7 @@ void gn_uv_http_server_free(struct gn_uv_http_server *s)
     gn_tls_cred_free(s->base.cred);
     gn_http_pool_fini(&s->base.pool);
     gn_http_pool_fini(&s->base.library_pool);
-    gn_os_blocks_fini(&s->base.homes);
+    gn_os_blocks_fini(&s->base.h2_arenas);
     gn_alloc_free(s->base.config.alloc, s);
 }
 

@@ -8,7 +8,7 @@ enum gn_h2_guess gn_h2_detect(struct gn_slice first)
     return first.len > 0 ? GN_H2_NO : GN_H2_TOO_FEW; /* HTTP/1.1's parser refuses the preface */
 }
 
-bool gn_h2_is_asked_for(struct gn_h2_settings *out, struct gn_http_headers fields)
+bool gn_h2_is_upgrade_request(struct gn_h2_settings *out, struct gn_http_headers fields)
 {
     (void)out;
     (void)fields;

@@ -25,11 +25,11 @@ void gn_uv_http_quic_drain(struct gn_uv_http_quic *q)
     GN_CHECK(!q);
 }
 
-void gn_uv_http_quic_sweep(struct gn_uv_http_quic *q, uint64_t now_ms, bool cut)
+void gn_uv_http_quic_sweep(struct gn_uv_http_quic *q, uint64_t now_ms, bool force)
 {
     GN_CHECK(!q);
     (void)now_ms;
-    (void)cut;
+    (void)force;
 }
 
 void gn_uv_http_quic_set_tls(struct gn_uv_http_quic *q, struct gn_tls_cred *cred)

@@ -316,27 +316,27 @@ static void written_heads_are_read_back(void **state)
     struct gn_writer w;
     (void)state;
     gn_writer_init(&w, bytes, sizeof bytes);
-    const struct gn_h1_question q = {
+    const struct gn_h1_request q = {
         .method = S("PUT"), .target = S("/x?y"), .host = S("h:1"), .headers = {fields, 2}, .length = 7};
-    assert_int_equal(gn_h1_write_question(&w, &q), GN_OK);
+    assert_int_equal(gn_h1_write_request(&w, &q), GN_OK);
     assert_int_equal(gn_h1_head_request(&head, &why, gn_slice_of(bytes, w.len), 100), GN_OK);
     assert_int_equal(head.framing, GN_H1_LENGTH);
     assert_int_equal(head.length, 7);
     assert_true(gn_http_slice_is(head.host, "h:1"));
     gn_writer_init(&w, bytes, sizeof bytes);
-    const struct gn_h1_answer a = {.status = 206,
-                                   .headers = {fields, 2},
-                                   .length = GN_H1_WRITE_CHUNKED,
-                                   .close = true,
-                                   .date = "d",
-                                   .server = "s"};
-    assert_int_equal(gn_h1_write_answer(&w, &a), GN_OK);
+    const struct gn_h1_response a = {.status = 206,
+                                     .headers = {fields, 2},
+                                     .length = GN_H1_WRITE_CHUNKED,
+                                     .close = true,
+                                     .date = "d",
+                                     .server = "s"};
+    assert_int_equal(gn_h1_write_response(&w, &a), GN_OK);
     assert_int_equal(gn_h1_head_response(&head, &why, gn_slice_of(bytes, w.len), false), GN_OK);
     assert_int_equal(head.framing, GN_H1_CHUNKED);
     assert_false(head.keep_alive);
     assert_int_equal(head.status, 206);
     gn_writer_init(&w, bytes, 40);
-    assert_int_equal(gn_h1_write_answer(&w, &a), GN_E_LIMIT);
+    assert_int_equal(gn_h1_write_response(&w, &a), GN_E_LIMIT);
 }
 
 static void heads_that_could_be_split_are_not_written(void **state)
@@ -350,16 +350,16 @@ static void heads_that_could_be_split_are_not_written(void **state)
         const struct gn_http_header h = i < GN_ARRAY_LEN(values)
                                             ? gn_http_header_of("A", values[i])
                                             : gn_http_header_of(names[i - GN_ARRAY_LEN(values)], "1");
-        const struct gn_h1_answer a = {.status = 200, .headers = {&h, 1}};
-        const struct gn_h1_question q = {.method = S("GET"), .target = S("/"), .host = S("h"), .headers = {&h, 1}};
+        const struct gn_h1_response a = {.status = 200, .headers = {&h, 1}};
+        const struct gn_h1_request q = {.method = S("GET"), .target = S("/"), .host = S("h"), .headers = {&h, 1}};
         gn_writer_init(&w, bytes, sizeof bytes);
-        assert_int_equal(gn_h1_write_answer(&w, &a), GN_E_INVALID);
+        assert_int_equal(gn_h1_write_response(&w, &a), GN_E_INVALID);
         gn_writer_init(&w, bytes, sizeof bytes);
-        assert_int_equal(gn_h1_write_question(&w, &q), GN_E_INVALID);
+        assert_int_equal(gn_h1_write_request(&w, &q), GN_E_INVALID);
     }
-    const struct gn_h1_question spaces = {.method = S("GET"), .target = S("/ HTTP/1.1\r\nX: y"), .host = S("h")};
+    const struct gn_h1_request spaces = {.method = S("GET"), .target = S("/ HTTP/1.1\r\nX: y"), .host = S("h")};
     gn_writer_init(&w, bytes, sizeof bytes);
-    assert_int_equal(gn_h1_write_question(&w, &spaces), GN_E_INVALID);
+    assert_int_equal(gn_h1_write_request(&w, &spaces), GN_E_INVALID);
 }
 
 static void chunk_heads_are_hexadecimal(void **state)

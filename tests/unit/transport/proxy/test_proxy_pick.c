@@ -40,13 +40,13 @@ static void a_server_out_of_reach_rests_and_then_one_request_tests_it(void **sta
     (void)state;
     start(2);
     assert_int_equal(gn_proxy_pick_next(&p, 0, now), 0);
-    gn_proxy_pick_tell(&p, 0, GN_PROXY_PICK_UNREACHABLE, &rng, now);
+    gn_proxy_pick_report(&p, 0, GN_PROXY_PICK_UNREACHABLE, &rng, now);
     gn_proxy_pick_done(&p, 0);
     for (int i = 0; i < 5; i++)
         assert_int_equal(gn_proxy_pick_next(&p, 0, now), 1);
     assert_int_equal(gn_proxy_pick_next(&p, 0, now + GN_SECONDS(2)), 0);
     assert_int_equal(gn_proxy_pick_next(&p, 0, now + GN_SECONDS(2)), 1); /* the test is under way */
-    gn_proxy_pick_tell(&p, 0, GN_PROXY_PICK_WORKS, &rng, now + GN_SECONDS(2));
+    gn_proxy_pick_report(&p, 0, GN_PROXY_PICK_WORKS, &rng, now + GN_SECONDS(2));
     assert_int_equal(gn_proxy_pick_next(&p, 0, now + GN_SECONDS(2)), 0);
 }
 
@@ -55,7 +55,7 @@ static void when_all_servers_rest_one_is_asked_all_the_same(void **state)
     (void)state;
     start(1);
     assert_int_equal(gn_proxy_pick_next(&p, 0, now), 0);
-    gn_proxy_pick_tell(&p, 0, GN_PROXY_PICK_UNREACHABLE, &rng, now);
+    gn_proxy_pick_report(&p, 0, GN_PROXY_PICK_UNREACHABLE, &rng, now);
     assert_false(gn_proxy_pick_works(&p, 0, now));
     assert_int_equal(gn_proxy_pick_next(&p, 0, now), 0);
 }

@@ -26,7 +26,7 @@ void gn_breaker_good(struct gn_breaker *b)
 }
 
 /* At least half of the ceiling: full jitter alone could make the rest as short as nothing. */
-static gn_time_us rest_of(struct gn_breaker *b, struct gn_rng *rng)
+static gn_time_us suspension_of(struct gn_breaker *b, struct gn_rng *rng)
 {
     gn_time_us half = gn_backoff_ceiling(&b->rest) / 2;
     return half + gn_backoff_next(&b->rest, rng) / 2 + 1;
@@ -41,7 +41,7 @@ void gn_breaker_bad(struct gn_breaker *b, struct gn_rng *rng, gn_time_us now)
     if (b->failures_max == 0 || b->failures < b->failures_max)
         return;
     if (tested || b->closed_until == 0) /* others that were under way do not make it longer */
-        b->closed_until = gn_time_add(now, rest_of(b, rng));
+        b->closed_until = gn_time_add(now, suspension_of(b, rng));
 }
 
 void gn_breaker_unknown(struct gn_breaker *b)

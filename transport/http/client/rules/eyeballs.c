@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-static bool take_new_addr(struct gn_eyeballs *e, const struct gn_addr *a)
+static bool add_unique_addr(struct gn_eyeballs *e, const struct gn_addr *a)
 {
     for (size_t i = 0; i < e->len; i++)
         if (gn_addr_eq(&e->addrs[i], a))
@@ -13,11 +13,12 @@ static bool take_new_addr(struct gn_eyeballs *e, const struct gn_addr *a)
 }
 
 /* Takes the next address of that family from the list; false: there is none left. */
-static bool take_family(struct gn_eyeballs *e, const struct gn_addr *addrs, size_t len, size_t *at, uint8_t family)
+static bool add_next_of_family(struct gn_eyeballs *e, const struct gn_addr *addrs, size_t len, size_t *at,
+                               uint8_t family)
 {
     while (*at < len) {
         const struct gn_addr *a = &addrs[(*at)++];
-        if (a->family == family && take_new_addr(e, a))
+        if (a->family == family && add_unique_addr(e, a))
             return true;
     }
     return false;
@@ -30,15 +31,15 @@ void gn_eyeballs_init(struct gn_eyeballs *e, const struct gn_addr *addrs, size_t
     memset(e, 0, sizeof *e);
     for (size_t i = 0; i < len && e->len == 0; i++)
         if (gn_addr_eq(&addrs[i], first)) /* only while the name still has it */
-            (void)take_new_addr(e, first);
+            (void)add_unique_addr(e, first);
     /* The next one is of the other family; without a first one the resolver's order says which begins. */
     const uint8_t leads = e->len == 1 ? first->family : len > 0 ? addrs[0].family : GN_ADDR_NONE;
     const uint8_t other = leads == GN_ADDR_V6 ? GN_ADDR_V4 : GN_ADDR_V6;
     const uint8_t turns[2] = {e->len == 1 ? other : leads, e->len == 1 ? leads : other};
     while (more && e->len < GN_EYEBALLS_MAX) {
-        more = take_family(e, addrs, len, &at[0], turns[0]);
+        more = add_next_of_family(e, addrs, len, &at[0], turns[0]);
         if (e->len < GN_EYEBALLS_MAX)
-            more = take_family(e, addrs, len, &at[1], turns[1]) || more;
+            more = add_next_of_family(e, addrs, len, &at[1], turns[1]) || more;
     }
 }
 

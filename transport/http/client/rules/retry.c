@@ -15,12 +15,12 @@ bool gn_retry_is_idempotent(struct gn_slice method, struct gn_http_headers heade
     return gn_http_headers_find(headers, "idempotency-key") != NULL;
 }
 
-bool gn_retry_is_worth(unsigned status)
+bool gn_retry_is_retryable_status(unsigned status)
 {
     return status == 429 || status == 502 || status == 503 || status == 504;
 }
 
-bool gn_retry_is_passing(enum gn_err err)
+bool gn_retry_is_transient(enum gn_err err)
 {
     return err == GN_E_CLOSED || err == GN_E_UNREACHABLE || err == GN_E_REFUSED || err == GN_E_DESCRIPTORS;
 }

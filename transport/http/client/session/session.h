@@ -29,7 +29,7 @@ struct gn_session_stream;
 #define GN_SESSION_NO_BODY (UINT64_MAX - 1) /* as a length: no body at all */
 #define GN_SESSION_STREAMED UINT64_MAX      /* its length is not known yet */
 
-struct gn_session_question {
+struct gn_session_request {
     struct gn_slice method;
     struct gn_slice target;
     struct gn_slice authority;
@@ -61,7 +61,7 @@ struct gn_session_stream {
 
 struct gn_session_type {
     /* Begins a request; copies its head. FULL: no capacity. INVALID: a field cannot be sent. NO_MEMORY. */
-    enum gn_err (*request)(struct gn_session *s, struct gn_session_stream *stream, const struct gn_session_question *q);
+    enum gn_err (*request)(struct gn_session *s, struct gn_session_stream *stream, const struct gn_session_request *q);
     /* A piece of the body. FULL: more than the room, on_room will come. CLOSED: the server wants no more of it. */
     enum gn_err (*write)(struct gn_session_stream *stream, struct gn_slice data);
     size_t (*room_of)(const struct gn_session_stream *stream);

@@ -68,9 +68,9 @@ static void cancel_h1_stream(struct gn_session_stream *stream)
 
 /* ---- sending ---- */
 
-static enum gn_err write_head(struct h1_session *s, const struct gn_session_question *q)
+static enum gn_err write_head(struct h1_session *s, const struct gn_session_request *q)
 {
-    const struct gn_h1_question question = {
+    const struct gn_h1_request request = {
         .method = q->method,
         .target = q->target,
         .host = q->authority,
@@ -88,14 +88,14 @@ static enum gn_err write_head(struct h1_session *s, const struct gn_session_ques
     if (!room)
         return GN_E_NO_MEMORY;
     gn_writer_init(&w, room, cap);
-    enum gn_err err = gn_h1_write_question(&w, &question);
+    enum gn_err err = gn_h1_write_request(&w, &request);
     if (!err)
         gn_buffer_grow(&s->out, w.len);
     return err;
 }
 
 static enum gn_err send_request(struct gn_session *base, struct gn_session_stream *stream,
-                                const struct gn_session_question *q)
+                                const struct gn_session_request *q)
 {
     struct h1_session *s = h1_session_of(base);
     if (s->stream || s->over)
@@ -235,7 +235,7 @@ static enum gn_err h1_error_of(const struct gn_h1_refusal *refusal)
     }
 }
 
-static void give_head(struct h1_session *s, const struct gn_h1_head *head)
+static void deliver_head(struct h1_session *s, const struct gn_h1_head *head)
 {
     struct gn_session_stream *stream = s->stream;
     s->tunnel = head->status == 101;
@@ -253,7 +253,7 @@ static void on_h1_interim(struct gn_h1 *h1, const struct gn_h1_head *head)
         stream->handler->on_interim(stream, head->status, headers);
 }
 
-static void read_h1_answer(struct gn_session *base, struct gn_slice in, uint64_t now_ms)
+static void read_h1_response(struct gn_session *base, struct gn_slice in, uint64_t now_ms)
 {
     struct h1_session *s = h1_session_of(base);
     struct gn_h1_event ev;
@@ -264,7 +264,7 @@ static void read_h1_answer(struct gn_session *base, struct gn_slice in, uint64_t
         case GN_H1_MORE:
             return;
         case GN_H1_HEAD:
-            give_head(s, ev.head);
+            deliver_head(s, ev.head);
             break;
         case GN_H1_BODY:
             s->stream->handler->on_data(s->stream, ev.body);
@@ -340,7 +340,7 @@ enum gn_err gn_session_h1(struct gn_session **out, const struct gn_session_confi
         .capacity = h1_capacity,
         .is_over = h1_is_over,
         .free = free_h1_session,
-        .read = read_h1_answer,
+        .read = read_h1_response,
         .eof = handle_h1_eof,
         .take = take_h1_output,
         .room = handle_h1_room,

@@ -85,7 +85,7 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
     return 0;
 }
 
-static void consume_h2_answer(struct gn_session_mux_stream *s, size_t len)
+static void consume_h2_response(struct gn_session_mux_stream *s, size_t len)
 {
     int rc = nghttp2_session_consume_stream(nghttp2_session_of(s), (int32_t)s->id, len);
     (void)rc; /* out of memory: the next read or write says so */
@@ -106,7 +106,7 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
     if (s && s->paused)
         s->unconsumed += len;
     else if (s && len > 0)
-        consume_h2_answer(s, len);
+        consume_h2_response(s, len);
     return 0;
 }
 
@@ -183,7 +183,7 @@ static void forget_h2_request(struct gn_session_mux_stream *s)
 
 /* ---- bytes ---- */
 
-static void read_h2_answers(struct gn_session *base, struct gn_slice bytes, uint64_t now_ms)
+static void read_h2_responses(struct gn_session *base, struct gn_slice bytes, uint64_t now_ms)
 {
     struct h2_session *s = h2_session_of(base);
     (void)now_ms;
@@ -288,7 +288,7 @@ enum gn_err gn_session_h2(struct gn_session **out, const struct gn_session_confi
         .capacity = h2_capacity,
         .is_over = h2_is_over,
         .free = free_h2_session,
-        .read = read_h2_answers,
+        .read = read_h2_responses,
         .eof = gn_session_mux_eof,
         .take = take_h2_output,
         .room = gn_session_mux_room,
@@ -297,7 +297,7 @@ enum gn_err gn_session_h2(struct gn_session **out, const struct gn_session_confi
     };
     static const struct gn_session_mux_wire wire = {.submit = submit_h2_request,
                                                     .resume = resume_h2_request,
-                                                    .consume = consume_h2_answer,
+                                                    .consume = consume_h2_response,
                                                     .abandon = abandon_h2_request,
                                                     .forget = forget_h2_request};
     struct h2_session *s = gn_alloc_zeroed(config->alloc, 1, sizeof *s);

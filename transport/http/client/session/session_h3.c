@@ -202,7 +202,7 @@ static void resume_h3_request(struct gn_session_mux_stream *s)
     gn_h3_core_resume(core_of(s), s->id);
 }
 
-static void consume_h3_answer(struct gn_session_mux_stream *s, size_t len)
+static void consume_h3_response(struct gn_session_mux_stream *s, size_t len)
 {
     struct gn_h3_core *c = core_of(s);
     c->quic.consume(c->quic.ctx, s->id, len);
@@ -312,7 +312,7 @@ enum gn_err gn_session_h3(struct gn_session **out, const struct gn_session_confi
     };
     static const struct gn_session_mux_wire wire = {.submit = submit_h3_request,
                                                     .resume = resume_h3_request,
-                                                    .consume = consume_h3_answer,
+                                                    .consume = consume_h3_response,
                                                     .abandon = abandon_h3_request,
                                                     .forget = forget_h3_request};
     struct h3_session *s = gn_alloc_zeroed(config->alloc, 1, sizeof *s);

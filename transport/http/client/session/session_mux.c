@@ -113,7 +113,7 @@ void gn_session_mux_head(struct gn_session_mux_stream *s)
 
 /* ---- the request ---- */
 
-static enum gn_err submit_session_request(struct gn_session_mux_stream *s, const struct gn_session_question *q)
+static enum gn_err submit_session_request(struct gn_session_mux_stream *s, const struct gn_session_request *q)
 {
     struct gn_http_header fields[GN_SESSION_MUX_REQUEST_MAX];
     char length[NUMBER_MAX];
@@ -137,7 +137,7 @@ static enum gn_err submit_session_request(struct gn_session_mux_stream *s, const
 }
 
 enum gn_err gn_session_mux_request(struct gn_session *base, struct gn_session_stream *stream,
-                                   const struct gn_session_question *q)
+                                   const struct gn_session_request *q)
 {
     struct gn_session_mux *m = session_mux_of(base);
     if (q->tunnel)

@@ -72,7 +72,7 @@ void gn_session_mux_sent(struct gn_session_mux_stream *s, size_t len);
 /* ---- members of gn_session_type ---- */
 
 GN_MUST_CHECK enum gn_err gn_session_mux_request(struct gn_session *base, struct gn_session_stream *stream,
-                                                 const struct gn_session_question *q);
+                                                 const struct gn_session_request *q);
 GN_MUST_CHECK enum gn_err gn_session_mux_write(struct gn_session_stream *stream, struct gn_slice data);
 size_t gn_session_mux_room_of(const struct gn_session_stream *stream);
 void gn_session_mux_end(struct gn_session_stream *stream);
