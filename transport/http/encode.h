@@ -1,6 +1,6 @@
-/* transport/http/encode.h - codings of content on the way out: zstd, br and gzip, chosen by what the client says.
+/* transport/http/encode.h - compresses response bodies with zstd, br or gzip, as negotiated by Accept-Encoding.
  *
- * Life: gn_encode_new .. free. Threads: one owner. Purity: pure; memory comes from the given allocator.
+ * An encoder must be used by one thread at a time.
  */
 #ifndef GN_TRANSPORT_HTTP_ENCODE_H
 #define GN_TRANSPORT_HTTP_ENCODE_H
@@ -19,28 +19,32 @@ enum gn_encode_coding {
 };
 #define GN_ENCODE_CODINGS 4U
 
-/* As Content-Encoding names it; "identity" for NONE. */
+/* Returns the name of `coding` as used in Content-Encoding. The name of GN_ENCODE_NONE is "identity". */
 const char *gn_encode_name(enum gn_encode_coding coding);
-/* The weight that Accept-Encoding gives a coding, in thousandths; 0: it must not be used (RFC 9110 section 12.5.3).
- * Without the field all but NONE have 0. A malformed weight counts as 0, "*" means gzip, which every client that writes
- * it knows. */
+/* Returns the weight, in thousandths, that the request's Accept-Encoding gives to `coding`. A weight of 0 means that
+ * the coding must not be used (RFC 9110 section 12.5.3). Without the field, every coding except GN_ENCODE_NONE has
+ * weight 0. A malformed weight counts as 0. "*" selects only gzip, which all clients support. */
 unsigned gn_encode_weight(struct gn_http_headers request, enum gn_encode_coding coding);
-/* The one with the greatest weight; of equal ones the first of the list above. NONE: it is to stay as it is. */
+/* Returns the coding with the highest weight. Ties are resolved in the order zstd, br, gzip. GN_ENCODE_NONE means
+ * that the body should not be compressed. */
 enum gn_encode_coding gn_encode_choose(struct gn_http_headers request);
 
 struct gn_encode;
 
 enum gn_encode_flush {
-    GN_ENCODE_GO_ON, /* bytes may stay inside, to be packed better */
-    GN_ENCODE_FLUSH, /* the other end can read all that was given */
+    GN_ENCODE_GO_ON, /* The encoder may buffer input to compress it better. */
+    GN_ENCODE_FLUSH, /* The receiver can decode all input that was written so far. */
     GN_ENCODE_END,
 };
 
-/* coding: not NONE. Takes about 200 KiB for gzip, 550 for zstd, 700 for br. NO_MEMORY. */
+/* Creates an encoder for `coding`, which must not be GN_ENCODE_NONE. An encoder uses about 200 KiB for gzip, 550 KiB
+ * for zstd and 700 KiB for br. `alloc` must outlive the encoder. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_encode_new(struct gn_encode **out, const struct gn_alloc *alloc,
                                         enum gn_encode_coding coding);
-void gn_encode_free(struct gn_encode *e); /* NULL is fine */
-/* Takes all of data, appends what comes of it to out. NO_MEMORY: of no use any more. */
+/* Frees the encoder. `e` may be NULL. */
+void gn_encode_free(struct gn_encode *e);
+/* Compresses all of `data` and appends the output to `out`, which must use the encoder's allocator. Pass
+ * GN_ENCODE_END with the last piece. After GN_E_NO_MEMORY, the encoder can only be freed. */
 GN_MUST_CHECK enum gn_err gn_encode_write(struct gn_encode *e, struct gn_buffer *out, struct gn_slice data,
                                           enum gn_encode_flush flush);
 

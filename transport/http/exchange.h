@@ -1,16 +1,17 @@
-/* transport/http/exchange.h - one request and its answer, as handlers see them: the same for every version of HTTP.
+/* transport/http/exchange.h - one HTTP request and its response, as a handler sees them in every HTTP version.
  *
- * Life: owned by the carrier (the server driver). Valid from its on_request callback until the handler's on_close has
- * returned, which comes exactly once for every exchange, always last. Threads: the server's loop. Purity: pure; it only
- * forwards to the carrier.
+ * The carrier, which is the server's implementation of an HTTP version, owns the exchange. An exchange is valid from
+ * the server's on_request callback until the handler's on_close returns. on_close is called exactly once and is
+ * always the last callback. All functions must be called on the server's event loop thread.
  *
- * A handler gets an exchange in on_request, sets x->handler and x->app there, and answers then or any time later:
- *   gn_exchange_respond                                   the whole answer at once
- *   gn_exchange_start, gn_exchange_write ..., gn_exchange_end   in pieces, with back-pressure
- *   gn_exchange_tunnel                                    no answer: from here on bytes go both ways (WebSocket)
- * If it wants the request's body it calls gn_exchange_collect or gn_exchange_stream inside on_request; otherwise the
- * body is read and dropped (or the connection closed, if it is long).
- * When the client goes away first, on_close comes with complete = false: forget the exchange, whatever is pending.
+ * In on_request, the handler sets x->handler and x->app. It can respond immediately or later, in one of three ways:
+ *   gn_exchange_respond               sends a complete response
+ *   gn_exchange_start, _write, _end   stream a response, with back-pressure
+ *   gn_exchange_tunnel                switches to a bidirectional byte stream (WebSocket)
+ *
+ * To receive the request body, call gn_exchange_collect or gn_exchange_stream inside on_request. Otherwise the
+ * server discards the body, or closes the connection if the body is long. If the client disconnects first, on_close
+ * is called with complete = false, and the handler must drop every reference to the exchange.
  */
 #ifndef GN_TRANSPORT_HTTP_EXCHANGE_H
 #define GN_TRANSPORT_HTTP_EXCHANGE_H
@@ -27,123 +28,147 @@
 struct gn_exchange;
 struct gn_middle_exchange;
 
-#define GN_EXCHANGE_UNKNOWN UINT64_MAX /* a length */
+#define GN_EXCHANGE_UNKNOWN UINT64_MAX /* Length value for a body whose size is not known in advance. */
 
 struct gn_exchange_request {
     enum gn_http_method method;
     struct gn_slice method_text;
-    struct gn_slice target; /* as sent */
-    struct gn_slice path;   /* percent-encoded */
+    struct gn_slice target; /* The request target exactly as the client sent it. */
+    struct gn_slice path;   /* The path of the target, still percent-encoded. */
     struct gn_slice query;
-    struct gn_slice host; /* "host:port" that the client means */
+    struct gn_slice host; /* The requested authority, as "host" or "host:port". */
     struct gn_http_headers headers;
     bool has_body;
-    uint64_t body_len;      /* GN_EXCHANGE_UNKNOWN: chunked */
-    struct gn_slice tunnel; /* what the client asks to switch to: Upgrade, or :protocol of RFC 8441; empty: nothing */
-    bool tunnel_is_connect; /* the latter; method is GET all the same, as routes know it */
-    const char *version;    /* "1.0", "1.1", "2", "3" */
-    bool from_unix;         /* through a Unix socket */
-    bool secure;            /* over TLS or QUIC */
-    struct gn_addr peer;    /* family NONE from a Unix socket */
-    struct gn_addr local;   /* the listener's */
+    uint64_t body_len;      /* Body length in bytes, or GN_EXCHANGE_UNKNOWN if the client did not declare it. */
+    struct gn_slice tunnel; /* Protocol requested in Upgrade or :protocol (RFC 8441), or empty if there is none. */
+    /* The request is an extended CONNECT. `method` is still GET, so that the same routes match. */
+    bool tunnel_is_connect;
+    const char *version;  /* The HTTP version: "1.0", "1.1", "2" or "3". */
+    bool from_unix;       /* The request arrived through a Unix socket. */
+    bool secure;          /* The request arrived over TLS or QUIC. */
+    struct gn_addr peer;  /* The client's address. The family is GN_ADDR_NONE for a Unix socket. */
+    struct gn_addr local; /* The local address on which the request arrived. */
 };
 
-/* Each may be NULL. */
+/* The callbacks of a request handler. A callback that the handler does not need may be NULL. */
 struct gn_exchange_handler {
-    /* After gn_exchange_collect: the whole body, borrowed. */
+    /* Delivers the complete request body after gn_exchange_collect. `body` is valid only during the call. */
     void (*on_body)(struct gn_exchange *x, struct gn_slice body);
-    /* After gn_exchange_stream: bytes of the body as they come, borrowed; then on_end. */
+    /* Delivers a piece of the request body after gn_exchange_stream. `data` is valid only during the call. on_end
+     * follows the last piece. */
     void (*on_data)(struct gn_exchange *x, struct gn_slice data);
     void (*on_end)(struct gn_exchange *x);
-    /* After a write that left less than half of the room: there is room again. */
+    /* Called when the send queue has space again, after a write was rejected or filled more than half of the queue. */
     void (*on_room)(struct gn_exchange *x);
-    /* The server drains: a tunnel is to say goodbye and to end soon, or it is cut when the drain's time is over. */
+    /* Called on tunnels when the server starts to drain. The handler should close the tunnel soon, because the
+     * server aborts it at the drain deadline. */
     void (*on_drain)(struct gn_exchange *x);
-    /* The exchange is over; complete: the answer was handed to the system in full. */
+    /* Called last, when the exchange ends. `complete` is true if the entire response was passed to the operating
+     * system. */
     void (*on_close)(struct gn_exchange *x, bool complete);
 };
 
-/* Implemented by the carriers. */
+/* The operations that a carrier implements for its HTTP version. */
 struct gn_exchange_carrier {
     enum gn_err (*want_body)(struct gn_exchange *x, bool whole, uint64_t max);
     void (*pause)(struct gn_exchange *x, bool paused);
     enum gn_err (*start)(struct gn_exchange *x, unsigned status, struct gn_http_headers headers, uint64_t length);
     enum gn_err (*tunnel)(struct gn_exchange *x, struct gn_http_headers headers);
     enum gn_err (*write)(struct gn_exchange *x, struct gn_slice data, bool bounded);
-    enum gn_err (*file)(struct gn_exchange *x, int fd, uint64_t at, uint64_t len); /* NULL: UNSUPPORTED */
+    /* May be NULL if the carrier cannot send files. */
+    enum gn_err (*file)(struct gn_exchange *x, int fd, uint64_t at, uint64_t len);
     void (*end)(struct gn_exchange *x);
     void (*abort)(struct gn_exchange *x);
     size_t (*room)(const struct gn_exchange *x);
-    enum gn_err (*inform)(struct gn_exchange *x, unsigned status, struct gn_http_headers headers); /* NULL: ignored */
+    /* May be NULL, in which case interim responses are dropped. */
+    enum gn_err (*inform)(struct gn_exchange *x, unsigned status, struct gn_http_headers headers);
 };
 
 struct gn_exchange {
-    struct gn_exchange_request request; /* its slices are valid until on_close */
+    struct gn_exchange_request request; /* The slices in the request stay valid until on_close. */
     const struct gn_exchange_handler *handler;
-    void *app;        /* the handler's own */
-    void *server_app; /* of the server's configuration */
-    /* private to exchange.c and the carrier */
+    void *app;        /* Free for the handler's use. */
+    void *server_app; /* The `app` pointer from the server's configuration. */
+    /* The remaining fields are private to exchange.c and the carrier. */
     const struct gn_exchange_carrier *carrier;
     bool started;
     bool ended;
-    bool bodyless;                     /* what is written of a body is left out: to HEAD, with 204 and 304 */
-    uint64_t left;                     /* of an answer with a length */
-    struct gn_middle_exchange *middle; /* transport/http/middleware */
+    bool bodyless; /* Body bytes are discarded because the request is HEAD or the status is 204 or 304. */
+    uint64_t left; /* Body bytes still to be written, if the response has a declared length. */
+    struct gn_middle_exchange *middle; /* Middleware state, or NULL if no middleware has run. */
     void (*on_closed)(struct gn_exchange *x, bool complete);
 };
 
-/* For carriers: tells the handler, then the chain, that it is over. */
+/* Calls the handler's on_close and then notifies the middleware. Only carriers call this function. */
 void gn_exchange_closed(struct gn_exchange *x, bool complete);
-/* For carriers and chains, that are to answer in the place of the handler: on_close comes now, with complete = false.
- */
+/* Detaches the handler so that a carrier or middleware can respond in its place. Calls the handler's on_close
+ * immediately with complete = false. */
 void gn_exchange_take(struct gn_exchange *x);
-/* Answers with a problem document (RFC 9457); detail needs no escapes in JSON and has at most 300 bytes. */
+/* Responds with a problem document (RFC 9457). `detail` must be at most 300 bytes long and must not need JSON
+ * escaping. May call on_close before returning. */
 void gn_exchange_refuse(struct gn_exchange *x, unsigned status, const char *detail);
 
-/* Inside on_request only. At most max bytes of body, else the carrier answers 413 itself, with what the chain adds to
- * every answer, and on_close comes with complete = false. gn_middle_body (transport/http/middleware/builtin.h) sets one
- * limit for many handlers, and refuses a length that is too long before a handler has begun anything. Without a body
- * on_body gets an empty slice, on_end comes at once; both may come inside the call. */
+/* Requests the complete body, which is delivered to on_body. Call this function only inside on_request.
+ *
+ * If the body is longer than `max` bytes, on_close is called with complete = false and the server responds with 413,
+ * including any fields added by middleware. To apply one limit to many handlers before they start work, use
+ * gn_middle_body. If the request has no body, on_body receives an empty slice. on_body may be called before this
+ * function returns. Returns GN_E_NO_MEMORY if 100 Continue cannot be queued.
+ */
 GN_MUST_CHECK enum gn_err gn_exchange_collect(struct gn_exchange *x, uint64_t max);
+/* Works like gn_exchange_collect, but delivers the body in pieces to on_data and then calls on_end. If the request
+ * has no body, on_end may be called before this function returns. */
 GN_MUST_CHECK enum gn_err gn_exchange_stream(struct gn_exchange *x, uint64_t max);
-/* While paused no on_data comes and no on_end, and the client is slowed down. */
+/* Pauses or resumes delivery of the request body. While paused, on_data and on_end are not called and flow control
+ * slows the client down. */
 void gn_exchange_pause(struct gn_exchange *x, bool paused);
 
-/* Sends an interim answer before the real one, such as 103 with Link fields (RFC 8297); a few, and none to clients of
- * HTTP/1.0 or to one that takes nothing. Never calls back. INVALID: a field that cannot be sent. NO_MEMORY. */
+/* Sends an interim (1xx) response, such as 103 with Link fields (RFC 8297). The response is silently dropped for
+ * HTTP/1.0 clients and after 16 interim responses. Never invokes a callback. Returns GN_E_INVALID if a field cannot
+ * be sent, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_exchange_inform(struct gn_exchange *x, unsigned status, struct gn_http_headers headers);
 
-/* An exchange is answered once, by one of the following; a second answer is a mistake of the program and aborts it.
+/* Sends a complete response and ends the exchange. Copies `headers` and `body`. Each exchange gets exactly one
+ * response, and starting a second one aborts the program.
  *
- * Sends everything and ends; copies. body is left out for HEAD (its length is still sent), 204 and 304. INVALID: a
- * header that cannot be sent (500 is sent instead). May call on_close before it returns: x must not be touched
- * afterwards. */
+ * The body is omitted for status 204 and 304, and for HEAD requests, which still get its length. If a header field
+ * cannot be sent, the client gets status 500 instead. on_close may be called before this function returns, so do not
+ * use `x` afterwards.
+ */
 void gn_exchange_respond(struct gn_exchange *x, unsigned status, struct gn_http_headers headers, struct gn_slice body);
 
-/* Sends the head; its Date and Server take the place of the carrier's. length: GN_EXCHANGE_UNKNOWN = chunked. Never
- * calls back.
- * INVALID: a header that cannot be sent; nothing was started. NO_MEMORY. */
+/* Starts a streamed response by sending its status and header fields. Date and Server fields in `headers` override
+ * the server's own. `length` is the body length, or GN_EXCHANGE_UNKNOWN. Never invokes a callback. Returns
+ * GN_E_INVALID if a field cannot be sent, or GN_E_NO_MEMORY. After an error, the response has not started. */
 GN_MUST_CHECK enum gn_err gn_exchange_start(struct gn_exchange *x, unsigned status, struct gn_http_headers headers,
                                             uint64_t length);
-/* Agrees to what request.tunnel asks for, with these fields. The rules of an answer hold from here on for raw bytes:
- * on_data gets those of the client (gn_exchange_pause slows it down), gn_exchange_write sends, on_room tells of room,
- * gn_exchange_end closes after everything was sent. A client that closes its side is gone: on_close comes. Never calls
- * back. INVALID: a header that cannot be sent; nothing was started. UNSUPPORTED: the client did not ask. NO_MEMORY. */
+/* Accepts the protocol switch in request.tunnel and sends `headers` with the acceptance. Never invokes a callback.
+ *
+ * Afterwards, on_data delivers the client's raw bytes and gn_exchange_write sends raw bytes. gn_exchange_pause and
+ * on_room work as they do for a body. gn_exchange_end closes the tunnel after the queued bytes are sent. If the
+ * client closes its side, on_close is called.
+ *
+ * Returns GN_E_UNSUPPORTED if the client did not request a tunnel, GN_E_INVALID if a field cannot be sent, or
+ * GN_E_NO_MEMORY. After an error, the response has not started.
+ */
 GN_MUST_CHECK enum gn_err gn_exchange_tunnel(struct gn_exchange *x, struct gn_http_headers headers);
-/* Copies data into the connection's queue. Never calls back.
- * FULL: more than gn_exchange_room; nothing was taken, on_room will come. NO_MEMORY: nothing was taken.
- * LIMIT: more than the length that was promised. */
+/* Copies `data` into the send queue. Never invokes a callback. Returns GN_E_FULL if `data` does not fit (see
+ * gn_exchange_room), and calls on_room later. Returns GN_E_LIMIT if `data` exceeds the declared length, or
+ * GN_E_NO_MEMORY. After an error, nothing was queued. */
 GN_MUST_CHECK enum gn_err gn_exchange_write(struct gn_exchange *x, struct gn_slice data);
-/* The rest of an answer with a length, `len` bytes, lies in an open file from `at` on: the system sends it without a
- * copy. Takes fd and closes it, when it gives GN_OK; then only gn_exchange_end may follow. UNSUPPORTED: not on this
- * connection (TLS, HTTP/2): read and write. LIMIT: not the length that was promised. */
+/* Sends the rest of a response of known length directly from a file: `len` bytes of `fd`, starting at offset `at`.
+ * On success, the exchange owns and closes `fd`, and the next call must be gn_exchange_end.
+ *
+ * Returns GN_E_UNSUPPORTED if the connection cannot send files, as with TLS or HTTP/2. In that case, read the file
+ * and use gn_exchange_write. Returns GN_E_LIMIT if `len` differs from the remaining length.
+ */
 GN_MUST_CHECK enum gn_err gn_exchange_file(struct gn_exchange *x, int fd, uint64_t at, uint64_t len);
-/* Bytes that gn_exchange_write will take now. */
+/* Returns the number of bytes that gn_exchange_write accepts now. */
 size_t gn_exchange_room(const struct gn_exchange *x);
-/* The answer is complete. If bytes that were promised are missing, the connection is cut instead, so that the client
- * notices. May call on_close before it returns. */
+/* Ends the response. If fewer bytes were written than declared, aborts the response so that the client notices. May
+ * call on_close before returning. */
 void gn_exchange_end(struct gn_exchange *x);
-/* Cuts the connection: the client sees that the answer is not complete. May call on_close before it returns. */
+/* Aborts the response, so that the client sees that it is incomplete. May call on_close before returning. */
 void gn_exchange_abort(struct gn_exchange *x);
 
 #endif

@@ -1,10 +1,10 @@
-/* transport/http/router.h - finds the route of a request: patterns like "/v1/kv/{space}/{key}", methods, 404 and 405.
+/* transport/http/router.h - matches a request's method and path against patterns such as "/v1/kv/{space}/{key}".
  *
- * Life: the routes are a constant table of the user; a match is caller's memory. Threads: any. Purity: pure.
+ * A pattern is a list of segments separated by slashes. A {name} segment matches exactly one non-empty path segment,
+ * which is then percent-decoded. "%2F" is therefore a slash inside a segment and never a separator. Literal segments
+ * are compared with the undecoded path. If several routes match, the first one in the table wins.
  *
- * A pattern is a list of segments between slashes; {name} takes exactly one segment, which must not be empty and is
- * percent-decoded (so "%2F" is a slash inside a segment, never a separator). The literal segments are compared with the
- * undecoded path. Of several patterns that fit, the first of the table wins.
+ * The caller owns the route table and the match. The functions may be called from any thread.
  */
 #ifndef GN_TRANSPORT_HTTP_ROUTER_H
 #define GN_TRANSPORT_HTTP_ROUTER_H
@@ -18,31 +18,34 @@
 #include "transport/http/http.h"
 
 #define GN_ROUTER_PARAMS_MAX 4U
-#define GN_ROUTER_TEXT_MAX 2048U /* decoded bytes of all parameters of one path */
+#define GN_ROUTER_TEXT_MAX 2048U /* Maximum total size of a path's decoded parameters in bytes. */
 #define GN_ROUTER_ALLOW_MAX 64U
 
 struct gn_route {
-    enum gn_http_method method; /* a GET route also answers HEAD */
+    enum gn_http_method method; /* A GET route also matches HEAD requests. */
     const char *pattern;
-    unsigned id; /* of the user */
+    unsigned id; /* Chosen by the caller to identify the route. */
 };
 
 struct gn_router_match {
-    unsigned status; /* 200, 400 (broken escape), 404, 405, 414 (parameters too long), 501 (unknown method) */
-    const struct gn_route *route;                 /* with 200 */
-    struct gn_slice params[GN_ROUTER_PARAMS_MAX]; /* decoded, in the order of the pattern; borrow from `text` */
+    /* 200 for a match. Otherwise 400 (invalid escape), 404, 405, 414 (parameters too long) or 501 (unknown method). */
+    unsigned status;
+    const struct gn_route *route;                 /* The matching route, if `status` is 200. */
+    struct gn_slice params[GN_ROUTER_PARAMS_MAX]; /* Decoded parameters in pattern order. They point into `text`. */
     size_t params_len;
-    char allow[GN_ROUTER_ALLOW_MAX]; /* with 405 and for OPTIONS: "GET, HEAD, PUT" */
+    char allow[GN_ROUTER_ALLOW_MAX]; /* Value for the Allow field if `status` is 405, such as "GET, HEAD, PUT". */
     uint8_t text[GN_ROUTER_TEXT_MAX];
 };
 
-/* Fills *out, which must not be moved afterwards. path: still encoded, without the query.
- * OPTIONS without a route of its own gives 405 with `allow` filled: the user may turn that into a 204. */
+/* Finds the route for `method` and `path`, which is percent-encoded and has no query. Fills *out, which must not be
+ * moved afterwards because it points into itself. An OPTIONS request without its own route gets status 405 with
+ * `allow` filled, so the caller can respond with 204 instead. */
 void gn_router_find(struct gn_router_match *out, const struct gn_route *routes, size_t routes_len,
                     enum gn_http_method method, struct gn_slice path);
 
-/* Decodes the value of a query parameter into out (at most cap bytes). NOT_FOUND: it is absent (*len 0).
- * INVALID: broken escape, or the name comes twice. LIMIT: longer than cap. */
+/* Decodes the value of the query parameter `name` into `out` and stores its length in *len. Returns GN_E_NOT_FOUND
+ * if the parameter is absent, GN_E_INVALID if it occurs twice, or GN_E_LIMIT if the value is longer than `cap`
+ * bytes. */
 GN_MUST_CHECK enum gn_err gn_router_query(uint8_t *out, size_t *len, size_t cap, struct gn_slice query,
                                           const char *name);
 

@@ -1,19 +1,19 @@
-/* transport/proxy/uv_proxy.h - a reverse proxy: requests of a server, of whatever version, are answered by servers
- * behind it.
+/* transport/proxy/uv_proxy.h - a reverse proxy that forwards requests of any HTTP version to upstream servers.
  *
- * Life: new, gn_uv_proxy_answer ..., close after the server was drained, and when its callback has come free.
- * Threads: the loop's thread. Purity: none.
+ *       static void on_request(struct gn_exchange *x)
+ *       {
+ *           gn_uv_proxy_answer(x->server_app, x);
+ *       }
  *
- *     static void on_request(struct gn_exchange *x)
- *     {
- *         gn_uv_proxy_answer(x->server_app, x);
- *     }
+ * Bodies are streamed in both directions with back-pressure and little buffering. WebSockets are forwarded too, even
+ * from HTTP/2 or HTTP/3 clients to an HTTP/1.1 server. Each request goes to the least busy healthy server.
  *
- * Bodies stream both ways; a slow reader slows down the writer, and little is kept in between. WebSockets pass through,
- * also from HTTP/2 and HTTP/3 to a server that knows HTTP/1.1 alone. Which server gets a request is decided by
- * transport/proxy/proxy_pick.h. A request goes to another server when the first one cannot have seen it, or may see it
- * twice (RFC 9110 section 9.2.2), and nothing of its body has left. After that: 502, 504 when there was no answer in
- * time, 503 when too much is under way.
+ * A failed request is sent to another server if none of its body was sent, and it either was not processed or is
+ * idempotent (RFC 9110 section 9.2.2). Otherwise the client gets 502, or 504 after a timeout, or 503 if the proxy is
+ * overloaded.
+ *
+ * To stop, drain the HTTP server, call gn_uv_proxy_close, and free the proxy after its callback. All functions must
+ * be called on the event loop's thread.
  */
 #ifndef GN_TRANSPORT_PROXY_UV_PROXY_H
 #define GN_TRANSPORT_PROXY_UV_PROXY_H
@@ -35,35 +35,41 @@ struct gn_uv_proxy;
 #define GN_UV_PROXY_SERVERS_MAX 64U
 
 struct gn_uv_proxy_server {
-    const char *origin;           /* "http://10.0.0.1:8080", "https://app.example", "unix:/run/app.sock"; copied */
-    enum gn_http_version version; /* ANY, or GN_HTTP_2 for one that speaks it without TLS */
+    /* For example "http://10.0.0.1:8080", "https://app.example" or "unix:/run/app.sock". The string is copied. */
+    const char *origin;
+    enum gn_http_version version; /* GN_HTTP_ANY, or GN_HTTP_2 for a server that supports HTTP/2 without TLS. */
 };
 
 struct gn_uv_proxy_config {
-    const struct gn_alloc *alloc;             /* borrowed, outlives the proxy */
-    const struct gn_log *log;                 /* borrowed; tells of servers that go and come. NULL: silent */
-    struct uv_loop_s *loop;                   /* borrowed */
-    const struct gn_uv_proxy_server *servers; /* 1..GN_UV_PROXY_SERVERS_MAX */
+    const struct gn_alloc *alloc;             /* Borrowed. It must outlive the proxy. */
+    const struct gn_log *log;                 /* Borrowed log for upstream servers going down and up, or NULL. */
+    struct uv_loop_s *loop;                   /* Borrowed. It must outlive the object that uses it. */
+    const struct gn_uv_proxy_server *servers; /* The upstream servers, from 1 to GN_UV_PROXY_SERVERS_MAX. */
     size_t servers_len;
-    const char *name;              /* ours in Via, a token, copied; NULL: one that is made up. No two may be the same */
-    bool behind;                   /* another proxy is in front: what it says about clients is passed on */
-    struct gn_slice trust;         /* as in struct gn_http_client_config */
-    bool insecure;                 /* the same */
-    uint64_t body_max;             /* of a request; 0: no limit */
-    uint32_t requests_max;         /* under way; 0 = 4,096 */
-    uint32_t links_per_server;     /* connections; 0 = 64, which is the most. HTTP/2 needs one */
-    gn_time_us connect_timeout_us; /* 0 = 3 s */
-    gn_time_us timeout_us;         /* without a byte that moves; 0 = 60 s */
-    const char *health;            /* path that answers below 400 while a server is well; copied; NULL: no checks */
-    gn_time_us health_every_us;    /* 0 = 5 s */
+    /* The token that names this proxy in Via. It is copied and must be unique. NULL generates a random name. */
+    const char *name;
+    bool behind; /* Another proxy is in front of this one, so incoming Forwarded fields are trusted and passed on. */
+    struct gn_slice trust;         /* PEM certificates of the trusted authorities. Empty selects the system's. */
+    bool insecure;                 /* Disables verification of upstream certificates. Use this only in tests. */
+    uint64_t body_max;             /* Maximum size of a request body in bytes. 0 means no limit. */
+    uint32_t requests_max;         /* Maximum concurrent requests. 0 means 4,096. */
+    uint32_t links_per_server;     /* Maximum connections per upstream server, up to 64. 0 means 64. */
+    gn_time_us connect_timeout_us; /* Time limit for connecting to an upstream server. 0 means 3 s. */
+    gn_time_us timeout_us;         /* Maximum time without sending or receiving a byte. 0 means 60 s. */
+    /* Path for health checks, or NULL for none. A status below 400 means healthy. The string is copied. */
+    const char *health;
+    gn_time_us health_every_us; /* Interval between health checks. 0 means 5 s. */
 };
 
-/* INVALID: no server or too many, an origin that is none, a name that is no token. As gn_http_client_new. */
+/* Creates a proxy. Returns GN_E_INVALID if the number of servers is out of range, or if an origin, the name or the
+ * health path is invalid. Also returns the errors of gn_http_client_new. */
 GN_MUST_CHECK enum gn_err gn_uv_proxy_new(struct gn_uv_proxy **out, const struct gn_uv_proxy_config *config);
-/* Inside on_request: takes x over and answers it. */
+/* Takes over `x` and forwards the request. Call it inside on_request. Failures are reported to the client as error
+ * responses. */
 void gn_uv_proxy_answer(struct gn_uv_proxy *p, struct gn_exchange *x);
-/* Cancels what is still under way; then done(data), from the loop. */
+/* Cancels the remaining requests. Calls done(data) from the event loop when that has finished. */
 void gn_uv_proxy_close(struct gn_uv_proxy *p, void (*done)(void *data), void *data);
-void gn_uv_proxy_free(struct gn_uv_proxy *p); /* after close; NULL is fine */
+/* Frees the proxy. Call it only after the callback of gn_uv_proxy_close. `p` may be NULL. */
+void gn_uv_proxy_free(struct gn_uv_proxy *p);
 
 #endif

@@ -1,15 +1,12 @@
-/* transport/ws/ws.h - the WebSocket engine: bytes in, messages out, for both ends of a connection (RFC 6455, RFC 7692).
+/* transport/ws/ws.h - the WebSocket protocol engine for servers and clients (RFC 6455 and RFC 7692).
  *
- * Life: gn_ws_new .. gn_ws_free. Threads: one owner. Purity: pure.
+ * The engine does no I/O. The caller passes received bytes to gn_ws_read until it reports GN_WS_MORE, and sends the
+ * bytes that gn_ws_out returns. The engine replies to Ping and Close frames itself. After GN_WS_CLOSED or
+ * GN_WS_FAILED, the caller sends the remaining output. A server then closes the connection, and a client waits for
+ * the server to do so (RFC 6455 section 7.1.1).
  *
- * The driver offers bytes, the engine consumes some and gives one event; what is to be sent lies in gn_ws_out until the
- * driver has taken it away. Pings are answered by the engine, and so is a close. After CLOSED or FAILED the driver
- * sends what is left in gn_ws_out; then a server ends the connection, and a client waits for that (RFC 6455 section
- * 7.1.1).
- *
- *     while (in.len > 0 || ...) { gn_ws_read(ws, &ev, &in); if (ev.type == GN_WS_MORE) break; ... }
- *
- * An idle connection holds no buffer, and no compression context unless one was agreed to outlive a message.
+ * An idle engine holds no buffers, and holds a compression context only if context takeover was negotiated. An
+ * engine must be used by one thread at a time.
  */
 #ifndef GN_TRANSPORT_WS_WS_H
 #define GN_TRANSPORT_WS_WS_H
@@ -27,13 +24,13 @@
 struct gn_rng;
 struct gn_ws;
 
-/* Status codes that this engine gives (RFC 6455 section 7.4.1). */
+/* Close status codes (RFC 6455 section 7.4.1). */
 #define GN_WS_CODE_NORMAL 1000U
 #define GN_WS_CODE_GOING_AWAY 1001U
 #define GN_WS_CODE_PROTOCOL 1002U
-#define GN_WS_CODE_NONE 1005U     /* the peer's close had no code; never sent */
-#define GN_WS_CODE_ABNORMAL 1006U /* no close came; never sent */
-#define GN_WS_CODE_DATA 1007U     /* a text that is no UTF-8, a compressed message that does not expand */
+#define GN_WS_CODE_NONE 1005U     /* The peer's Close frame had no code. This code is never sent. */
+#define GN_WS_CODE_ABNORMAL 1006U /* The connection ended without a Close frame. This code is never sent. */
+#define GN_WS_CODE_DATA 1007U     /* A text message is not valid UTF-8, or a message cannot be decompressed. */
 #define GN_WS_CODE_POLICY 1008U
 #define GN_WS_CODE_TOO_BIG 1009U
 #define GN_WS_CODE_INTERNAL 1011U
@@ -41,57 +38,69 @@ struct gn_ws;
 #define GN_WS_REASON_MAX 123U
 
 struct gn_ws_config {
-    const struct gn_alloc *alloc; /* borrowed, outlives the engine */
+    const struct gn_alloc *alloc; /* Borrowed. It must outlive the engine. */
     bool server;
-    struct gn_rng *rng;  /* a client's masks; borrowed. NULL for a server */
-    size_t message_max;  /* bytes of one message, expanded; 0 = 1 MiB */
-    size_t out_max;      /* gn_ws_send refuses while more than this waits; 0 = 256 KiB */
-    bool pieces;         /* messages come as their bytes do; else whole */
-    size_t compress_min; /* shorter messages are sent as they are; 0 = 128 */
+    struct gn_rng *rng;  /* Borrowed generator for a client's masking keys. NULL for a server. */
+    size_t message_max;  /* Maximum size of a received message after decompression. 0 means 1 MiB. */
+    size_t out_max;      /* gn_ws_send fails while more than this many bytes are queued. 0 means 256 KiB. */
+    bool pieces;         /* Deliver messages in pieces as they arrive, instead of complete. */
+    size_t compress_min; /* Messages shorter than this many bytes are not compressed. 0 means 128. */
     struct gn_ws_deflate_params deflate;
 };
 
 enum gn_ws_event_type {
-    GN_WS_MORE,    /* everything consumed: offer more */
-    GN_WS_MESSAGE, /* ev->data, text, first, last */
-    GN_WS_PINGED,  /* ev->data; the answer is in gn_ws_out */
-    GN_WS_PONGED,  /* ev->data */
-    GN_WS_CLOSED,  /* the peer's close: ev->code, ev->data the reason. Repeated for ever */
-    GN_WS_FAILED,  /* the peer broke the rules, or memory is short: ev->code, ev->data the reason. Repeated for ever */
+    GN_WS_MORE,    /* All input was consumed. Call again when more input arrives. */
+    GN_WS_MESSAGE, /* A message or a piece of one arrived. See `data`, `text`, `first` and `last`. */
+    GN_WS_PINGED,  /* A Ping with the payload `data` arrived. The engine queues the Pong. */
+    GN_WS_PONGED,  /* A Pong with the payload `data` arrived. */
+    /* The peer sent a Close frame with `code` and the reason `data`. This event repeats on every later call. */
+    GN_WS_CLOSED,
+    /* The peer violated the protocol or memory ran out. See `code` and the reason `data`. This event repeats on
+     * every later call. */
+    GN_WS_FAILED,
 };
 
 struct gn_ws_event {
     enum gn_ws_event_type type;
     bool text;
-    bool first, last;     /* of its message's pieces; both, unless config.pieces */
-    struct gn_slice data; /* borrowed until the next call; of a text in pieces, characters may be cut */
+    bool first, last;     /* Mark the first and last piece of a message. Both are true unless config.pieces is set. */
+    struct gn_slice data; /* Valid until the next call. A piece of a text message may end inside a UTF-8 character. */
     unsigned code;
 };
 
-/* NO_MEMORY. */
+/* Creates an engine and copies `config`. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_ws_new(struct gn_ws **out, const struct gn_ws_config *config);
-void gn_ws_free(struct gn_ws *w); /* NULL is fine */
+/* Frees the engine. `w` may be NULL. */
+void gn_ws_free(struct gn_ws *w);
 
-/* Consumes from *in, fills *ev. */
+/* Consumes bytes from *in and stores the next event in *ev. */
 void gn_ws_read(struct gn_ws *w, struct gn_ws_event *ev, struct gn_slice *in);
 
-/* Queues a message, or a piece of one: first begins it, last ends it; pieces of two messages must not be mixed.
- * FULL: more than out_max waits; nothing was taken. CLOSED: a close was queued. INVALID: a text that is no UTF-8 (of
- * whole messages only). NO_MEMORY: the connection is of no use any more. */
+/* Queues a copy of a message or of one fragment. `first` starts a message and `last` ends it. Fragments of different
+ * messages must not be interleaved.
+ *
+ * Returns GN_E_FULL, without queuing anything, if more than out_max bytes are queued. Returns GN_E_CLOSED after a
+ * Close frame was queued, and GN_E_INVALID if an unfragmented text message is not valid UTF-8. After GN_E_NO_MEMORY,
+ * the connection must be closed.
+ */
 GN_MUST_CHECK enum gn_err gn_ws_send(struct gn_ws *w, bool text, struct gn_slice data, bool first, bool last);
-/* data: at most GN_WS_CONTROL_MAX bytes, else INVALID. FULL, CLOSED, NO_MEMORY as above. */
+/* Queues a Ping frame. Returns GN_E_INVALID if `data` exceeds GN_WS_CONTROL_MAX bytes. Returns GN_E_FULL,
+ * GN_E_CLOSED and GN_E_NO_MEMORY as gn_ws_send does. */
 GN_MUST_CHECK enum gn_err gn_ws_ping(struct gn_ws *w, struct gn_slice data);
-/* Queues a close, once. code: GN_WS_CODE_NONE sends none. INVALID: a code that must not be sent, a reason that is too
- * long or no UTF-8. CLOSED: one is queued already. NO_MEMORY. */
+/* Queues a Close frame. GN_WS_CODE_NONE sends no code and no reason. Returns GN_E_INVALID if `code` may not be sent,
+ * or if `reason` exceeds GN_WS_REASON_MAX bytes or is not valid UTF-8. Returns GN_E_CLOSED if a Close frame was
+ * already queued, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_ws_close(struct gn_ws *w, unsigned code, struct gn_slice reason);
-bool gn_ws_close_sent(const struct gn_ws *w); /* or queued */
+/* Returns true if a Close frame has been queued or sent. */
+bool gn_ws_close_sent(const struct gn_ws *w);
 
-/* What waits to be sent; borrowed until the next call. */
+/* Returns the bytes that are waiting to be sent. They are valid until the next call on the engine. */
 struct gn_slice gn_ws_out(const struct gn_ws *w);
+/* Removes the first `len` bytes from the output after the caller has sent them. */
 void gn_ws_sent(struct gn_ws *w, size_t len);
-/* gn_ws_send would not answer FULL. */
+/* Returns true if gn_ws_send would not fail with GN_E_FULL. */
 bool gn_ws_has_room(const struct gn_ws *w);
-/* Bytes of buffers held now, compression contexts not counted. */
+/* Returns the engine's current memory use in bytes, excluding compression contexts. */
 size_t gn_ws_memory(const struct gn_ws *w);
 
 #endif

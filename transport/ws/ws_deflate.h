@@ -1,7 +1,7 @@
-/* transport/ws/ws_deflate.h - permessage-deflate: the two contexts of one connection (RFC 7692).
+/* transport/ws/ws_deflate.h - permessage-deflate compression for one WebSocket connection (RFC 7692).
  *
- * Life: gn_ws_deflate_new .. _free; a direction without context takeover holds memory only during a message.
- * Threads: one owner. Purity: pure (zlib allocates through the allocator).
+ * A direction without context takeover holds zlib memory only during a message. The state must be used by one thread
+ * at a time.
  */
 #ifndef GN_TRANSPORT_WS_WS_DEFLATE_H
 #define GN_TRANSPORT_WS_WS_DEFLATE_H
@@ -15,29 +15,32 @@
 #include "base/err.h"
 #include "base/slice.h"
 
-/* What both sides have agreed on. Window bits 8 .. 15. */
+/* The negotiated compression parameters. Window sizes are 8 to 15 bits. */
 struct gn_ws_deflate_params {
     bool on;
     uint8_t server_bits;
     uint8_t client_bits;
-    bool server_no_takeover; /* the server's context is new with every message */
+    bool server_no_takeover; /* The server resets its compression context after every message. */
     bool client_no_takeover;
 };
 
 struct gn_ws_deflate;
 
-/* Allocates no context yet. NO_MEMORY. params: on; the side that we are must not have 8 window bits, which zlib cannot
- * do (gn_ws_handshake never agrees to that). */
+/* Creates the compression state. The zlib contexts are allocated on first use. The local side's window must be at
+ * least 9 bits, because zlib cannot compress with 8. The handshake never agrees to 8. Returns GN_E_NO_MEMORY if
+ * allocation fails. */
 GN_MUST_CHECK enum gn_err gn_ws_deflate_new(struct gn_ws_deflate **out, const struct gn_alloc *alloc, bool server,
                                             const struct gn_ws_deflate_params *params);
-void gn_ws_deflate_free(struct gn_ws_deflate *d); /* NULL is fine */
+/* Frees the compression state. `d` may be NULL. */
+void gn_ws_deflate_free(struct gn_ws_deflate *d);
 
-/* Appends what these bytes of a message expand to. last: they are the message's last (it may have none).
- * MALFORMED: no deflate stream. LIMIT: out would hold more than max bytes. NO_MEMORY. */
+/* Decompresses a piece of a message and appends the result to `out`. Set `last` for the final piece, which may be
+ * empty. Returns GN_E_MALFORMED for invalid deflate data, GN_E_LIMIT if `out` would exceed `max` bytes, or
+ * GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_ws_deflate_expand(struct gn_ws_deflate *d, struct gn_buffer *out, struct gn_slice in,
                                                bool last, size_t max);
-/* Appends the compressed form of a piece of a message. last: ends it. NO_MEMORY: the connection is of no use any more.
- */
+/* Compresses a piece of a message and appends the result to `out`. Set `last` for the final piece. After
+ * GN_E_NO_MEMORY, the connection must be closed. */
 GN_MUST_CHECK enum gn_err gn_ws_deflate_shrink(struct gn_ws_deflate *d, struct gn_buffer *out, struct gn_slice in,
                                                bool last);
 

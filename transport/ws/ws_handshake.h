@@ -1,7 +1,7 @@
-/* transport/ws/ws_handshake.h - how an HTTP request becomes a WebSocket: RFC 6455 section 4, RFC 8441, RFC 7692
- * section 5.
+/* transport/ws/ws_handshake.h - the WebSocket opening handshake (RFC 6455 section 4, RFC 8441 and RFC 7692 section
+ * 5).
  *
- * Life: plain values that borrow from the headers they were made of. Threads: any. Purity: pure.
+ * The functions keep no state and may be called from any thread.
  */
 #ifndef GN_TRANSPORT_WS_WS_HANDSHAKE_H
 #define GN_TRANSPORT_WS_WS_HANDSHAKE_H
@@ -18,53 +18,60 @@
 
 struct gn_rng;
 
-#define GN_WS_KEY_LEN 24U         /* base64 of 16 bytes */
-#define GN_WS_ACCEPT_LEN 28U      /* base64 of 20 bytes */
-#define GN_WS_EXTENSIONS_MAX 160U /* what we write into Sec-WebSocket-Extensions, with its NUL */
+#define GN_WS_KEY_LEN 24U         /* Length of Sec-WebSocket-Key, which is 16 bytes in base64. */
+#define GN_WS_ACCEPT_LEN 28U      /* Length of Sec-WebSocket-Accept, which is 20 bytes in base64. */
+#define GN_WS_EXTENSIONS_MAX 160U /* Buffer size for an outgoing Sec-WebSocket-Extensions value, including the NUL. */
 #define GN_WS_HANDSHAKE_FIELDS 5U
 
-/* What this end would agree to. */
+/* The options that the local endpoint is willing to negotiate. */
 struct gn_ws_terms {
-    const char *const *protocols; /* subprotocols, the best first; ended by NULL. NULL: none */
-    /* on: permessage-deflate. Bits 9 .. 15 (0 = 15): at most, of each side's window; takeovers: what we insist on */
+    const char *const *protocols; /* NULL-terminated list of subprotocols in order of preference, or NULL. */
+    /* `on` enables permessage-deflate. The bits fields limit each side's window to 9 to 15 bits, and 0 means 15. A
+     * no_takeover flag that is set is required of the connection. */
     struct gn_ws_deflate_params deflate;
 };
 
-/* What both have agreed on. */
+/* The result of the negotiation. */
 struct gn_ws_agreement {
-    struct gn_slice protocol; /* borrowed from the terms; empty: none */
+    struct gn_slice protocol; /* The selected subprotocol, which points into the terms, or empty. */
     struct gn_ws_deflate_params deflate;
-    char accept[GN_WS_ACCEPT_LEN + 1]; /* empty where the handshake has none (HTTP/2, HTTP/3) */
+    /* Value of Sec-WebSocket-Accept. It is empty for HTTP/2 and HTTP/3, which use no key. */
+    char accept[GN_WS_ACCEPT_LEN + 1];
     char extensions[GN_WS_EXTENSIONS_MAX];
 };
 
-/* ---- A server ---- */
+/* ---- Server side ---- */
 
-/* Looks at a request. UNSUPPORTED: it asks for no WebSocket (answer 426, or whatever else the path has to offer).
- * VERSION: another version than 13 (answer 426 with "Sec-WebSocket-Version: 13"). MALFORMED: answer 400. */
+/* Validates a handshake request and negotiates its options. Returns GN_E_UNSUPPORTED if the request does not ask for
+ * a WebSocket. Returns GN_E_VERSION if its version is not 13, which calls for status 426 with
+ * "Sec-WebSocket-Version: 13". Returns GN_E_MALFORMED if the request is invalid, which calls for status 400. */
 GN_MUST_CHECK enum gn_err gn_ws_handshake_accept(struct gn_ws_agreement *out, const struct gn_exchange_request *request,
                                                  const struct gn_ws_terms *terms);
-/* Fills at most GN_WS_HANDSHAKE_FIELDS fields of the answer (for gn_exchange_tunnel), which borrow from a. */
+/* Fills `out` with the response fields for gn_exchange_tunnel and returns their number. The fields point into `a`. */
 size_t gn_ws_handshake_fields(struct gn_http_header out[GN_WS_HANDSHAKE_FIELDS], const struct gn_ws_agreement *a);
 
-/* ---- A client ---- */
+/* ---- Client side ---- */
 
 struct gn_ws_question {
     char key[GN_WS_KEY_LEN + 1];
-    char extensions[GN_WS_EXTENSIONS_MAX]; /* empty: nothing is offered */
-    char protocols[256];                   /* empty: none */
+    char extensions[GN_WS_EXTENSIONS_MAX]; /* The offered extensions, or empty. */
+    char protocols[256];                   /* The offered subprotocols, separated by commas, or empty. */
 };
 
-/* LIMIT: the names of the subprotocols are too long together. */
+/* Prepares a client handshake with a random key. Returns GN_E_LIMIT if the subprotocol list does not fit into
+ * out->protocols. */
 GN_MUST_CHECK enum gn_err gn_ws_handshake_ask(struct gn_ws_question *out, struct gn_rng *rng,
                                               const struct gn_ws_terms *terms);
-/* Fills the fields of the request, Connection left to HTTP; they borrow from q. Returns how many. */
+/* Fills `out` with the request fields and returns their number. The fields point into `q`. The HTTP client adds the
+ * Connection field. */
 size_t gn_ws_handshake_question_fields(struct gn_http_header out[GN_WS_HANDSHAKE_FIELDS],
                                        const struct gn_ws_question *q);
-/* Looks at the fields of an answer 101. MALFORMED: it is none to this question, or agrees to what was not offered. */
+/* Validates the fields of a 101 response to the handshake `q` and fills *out. Returns GN_E_MALFORMED if the response
+ * does not match the request or selects an option that was not offered. */
 GN_MUST_CHECK enum gn_err gn_ws_handshake_check(struct gn_ws_agreement *out, struct gn_http_headers headers,
                                                 const struct gn_ws_question *q, const struct gn_ws_terms *terms);
-/* Is this the Sec-WebSocket-Accept that belongs to this Sec-WebSocket-Key? For a proxy that passes the rest on. */
+/* Returns true if `value` is the correct Sec-WebSocket-Accept for `key`. A proxy that forwards the other fields
+ * needs only this check. */
 bool gn_ws_handshake_is_accept(struct gn_slice value, const char *key);
 
 #endif

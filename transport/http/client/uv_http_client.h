@@ -1,24 +1,25 @@
-/* transport/http/client/uv_http_client.h - an HTTP client on libuv: HTTP/1.1, HTTP/2 and HTTP/3, over TCP, TLS, QUIC
- * and Unix sockets.
+/* transport/http/client/uv_http_client.h - an HTTP/1.1, HTTP/2 and HTTP/3 client on libuv, for TCP, TLS, QUIC and
+ * Unix sockets.
  *
- * Life: new, requests ..., close, and when its callback has come free. Threads: the loop's thread. Purity: none;
- * SIGPIPE is ignored from new on.
+ *       static void on_done(struct gn_http_transfer *a, enum gn_err err)
+ *       {
+ *           if (err)
+ *               fprintf(stderr, "%s\n", a->why);
+ *           else
+ *               printf("%u, %zu bytes\n", a->status, a->body.len);
+ *       }
+ *       ...
+ *       err = gn_http_client_get(client, "https://example.org/", on_done, NULL);
  *
- *     static void on_done(struct gn_http_transfer *a, enum gn_err err)
- *     {
- *         if (err)
- *             fprintf(stderr, "%s\n", a->why);
- *         else
- *             printf("%u, %zu bytes\n", a->status, a->body.len);
- *     }
- *     ...
- *     err = gn_http_client_get(client, "https://example.org/", on_done, NULL);
+ * The client pools connections: several per origin for HTTP/1.1, and one for HTTP/2. If a server advertises HTTP/3,
+ * the client tries QUIC first and falls back to TCP. It resolves host names, races their addresses (RFC 8305),
+ * verifies certificates and follows redirects. Idempotent requests are retried with backoff, and a circuit breaker
+ * suspends requests to a server that keeps failing. These features can be limited or disabled per client or per
+ * request.
  *
- * Connections are kept and shared: some per server with HTTP/1.1, one with HTTP/2 (agreed on in the TLS handshake).
- * A server that has announced HTTP/3 is asked over QUIC first, and over TCP when that does not get through.
- * Names are resolved, their addresses raced (RFC 8305), certificates and names checked, redirects followed. What may be
- * repeated is repeated when a server fails, after a pause; a server that fails again and again is left alone for a
- * while. All of that can be limited or turned off, per client or per request.
+ * To stop, call gn_http_client_close and free the client after its callback. All functions must be called on the
+ * event loop's thread. Creating a client makes the process ignore SIGPIPE, unless the program handles or blocks that
+ * signal.
  */
 #ifndef GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_CLIENT_H
 #define GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_CLIENT_H
@@ -39,134 +40,162 @@ struct gn_http_client;
 struct gn_cookie_jar;
 struct uv_loop_s;
 
-#define GN_HTTP_NEVER GN_TIME_NEVER /* as a timeout: none */
+#define GN_HTTP_NEVER GN_TIME_NEVER /* Timeout value that disables the timeout. */
 
-/* Zeros are good values: each says what it stands for. */
+/* Client configuration. Only `loop` is required. Every other field has a default for 0 or NULL. */
 struct gn_http_client_config {
-    const struct gn_alloc *alloc;  /* borrowed, outlives the client; NULL: the C library's */
-    struct uv_loop_s *loop;        /* borrowed */
-    struct gn_cookie_jar *cookies; /* borrowed, transport/http/cookie/cookie_jar.h; NULL: none are kept */
-    const char *user_agent;        /* copied, at most 127 bytes; NULL: none is sent */
-    /* TLS */
-    struct gn_slice trust; /* PEM of the authorities to trust, copied; empty: the system's */
-    bool insecure;         /* takes any certificate for any name. For tests */
-    /* Proxies, as people write them into http_proxy, https_proxy and no_proxy ("http://name:password@proxy:3128",
-     * "localhost, .example.org, 10.0.0.0/8"); the environment itself is not read. Copied; NULL: none. http: requests
-     * are handed to the first; https:, ws: and wss: go through a tunnel that the second one (for ws: the first) opens.
-     * What goes through a proxy does not use HTTP/3, and the proxy looks up the name. */
+    const struct gn_alloc *alloc;  /* Borrowed, and must outlive the client. NULL selects the C library's allocator. */
+    struct uv_loop_s *loop;        /* Borrowed. It must outlive the object that uses it. */
+    struct gn_cookie_jar *cookies; /* Borrowed cookie jar (see cookie_jar.h), or NULL to ignore cookies. */
+    const char *user_agent; /* Value of User-Agent, at most 127 bytes, or NULL to omit it. The string is copied. */
+    /* TLS settings. */
+    /* PEM certificates of the trusted authorities, which are copied. Empty selects the system's. */
+    struct gn_slice trust;
+    bool insecure; /* Disables certificate verification. Use this only in tests. */
+    /* Proxy settings in the format of the environment variables with the same names, such as
+     * "http://name:password@proxy:3128" and "localhost, .example.org, 10.0.0.0/8". The environment itself is not
+     * read. The strings are copied and may be NULL.
+     *
+     * http requests are forwarded by http_proxy, and ws requests are tunneled through it. https and wss requests are
+     * tunneled through https_proxy. The proxy resolves the host name, and HTTP/3 is not used.
+     */
     const char *http_proxy;
     const char *https_proxy;
-    const char *no_proxy; /* at most 1,023 bytes */
-    /* Limits */
-    uint32_t links_per_origin;     /* connections to one server; 0 = 8, at most 64 */
-    uint32_t links_max;            /* connections in all; 0 = 256 */
-    uint32_t asks_max;             /* requests under way or waiting; 0 = 4,096 */
-    uint32_t streams_max;          /* requests at once on a connection with HTTP/2; 0 = 100 */
-    size_t head_max;               /* bytes of an answer's head; 0 = 64 KiB */
-    size_t write_queue_max;        /* bytes of a streamed request that wait; 0 = 256 KiB */
-    gn_time_us connect_timeout_us; /* name, TCP and TLS; 0 = 10 s */
-    gn_time_us idle_timeout_us;    /* of a kept connection; 0 = 60 s */
-    uint32_t failures_max;         /* in a row, before a server is left alone; 0 = 5 */
+    const char *no_proxy; /* Hosts that are contacted directly. At most 1,023 bytes. */
+    /* Limits. */
+    uint32_t links_per_origin;     /* Maximum connections to one origin, up to 64. 0 means 8. */
+    uint32_t links_max;            /* Maximum connections in total. 0 means 256. */
+    uint32_t asks_max;             /* Maximum requests that are active or waiting. 0 means 4,096. */
+    uint32_t streams_max;          /* Maximum concurrent requests on one HTTP/2 or HTTP/3 connection. 0 means 100. */
+    size_t head_max;               /* Maximum size of a response's header section in bytes. 0 means 64 KiB. */
+    size_t write_queue_max;        /* Size of a request body's send queue in bytes. 0 means 256 KiB. */
+    gn_time_us connect_timeout_us; /* Time limit for name lookup, TCP and TLS together. 0 means 10 s. */
+    gn_time_us idle_timeout_us;    /* Time after which an idle connection is closed. 0 means 60 s. */
+    uint32_t failures_max;         /* Consecutive failures after which requests to a server are suspended. 0 means 5. */
 };
 
 struct gn_http_transfer;
 
 struct gn_http_request {
-    const char *method;             /* NULL: GET, or POST with a body */
-    const char *url;                /* absolute; see transport/http/url.h */
-    struct gn_http_headers headers; /* Host among them takes the place of ours; framing is not theirs to set */
+    const char *method; /* NULL means GET, or POST if the request has a body. */
+    const char *url;    /* An absolute URL, as described in transport/http/url.h. */
+    /* A Host field overrides the URL's host. Framing fields such as Content-Length are not allowed. */
+    struct gn_http_headers headers;
     struct gn_slice body;
-    bool streams;    /* the body comes by gn_http_transfer_write instead. Such a request is never repeated */
-    uint64_t length; /* of a streamed body; 0: not known */
-    /* Asks to switch to the protocol that the field Upgrade names, by HTTP/1.1. After an answer 101 bytes go both ways:
-     * on_data and on_room, gn_http_transfer_write, and gn_http_transfer_end to close when all was sent; no timeout
-     * counts then. URLs may begin with ws: and wss:. For WebSockets there is transport/ws/uv_ws_client.h. */
+    /* The body is supplied through gn_http_transfer_write. The request is retried only if the connection fails
+     * within the first 64 KiB of the body. */
+    bool streams;
+    uint64_t length; /* Length of a streamed body, or 0 if it is unknown. */
+    /* Requests a switch to the protocol named in the Upgrade field, using HTTP/1.1. After a 101 response, the
+     * transfer is a tunnel without timeouts. on_data receives bytes, gn_http_transfer_write sends them, and
+     * gn_http_transfer_end closes the tunnel after the queued bytes are sent. ws and wss URLs are allowed. For
+     * WebSockets, use transport/ws/uv_ws_client.h instead. */
     bool upgrade;
     enum gn_http_version version;
-    gn_time_us timeout_us;      /* for all of it, with redirects and repetitions; 0 = 60 s */
-    gn_time_us idle_timeout_us; /* without a byte that moves; 0: none */
-    size_t body_max;            /* bytes that are collected; 0 = 16 MiB. Streamed answers have no limit */
-    uint32_t redirects_max;     /* 0 = 10 */
-    uint32_t tries_max;         /* of a request that may be repeated; 0 = 3 */
-    bool decompress;            /* asks for gzip, br or zstd and hands out what was compressed; headers stay as sent */
-    bool no_redirects;          /* hand out 3xx answers */
-    bool downgrade;             /* redirects may lead from https to http */
-    /* The head of the answer: status, headers and url are there. NULL: not wanted. */
+    gn_time_us timeout_us;      /* Time limit for the entire request, including redirects and retries. 0 means 60 s. */
+    gn_time_us idle_timeout_us; /* Maximum time without sending or receiving a byte. 0 means no limit. */
+    size_t body_max; /* Maximum size of a collected response body. 0 means 16 MiB. It does not apply with on_data. */
+    uint32_t redirects_max; /* Maximum number of redirects to follow. 0 means 10. */
+    uint32_t tries_max;     /* Maximum number of attempts for a request that can be retried. 0 means 3. */
+    bool decompress;   /* Accept gzip, br and zstd, and decompress the body. The response fields are not changed. */
+    bool no_redirects; /* Deliver 3xx responses instead of following them. */
+    bool downgrade;    /* Allow redirects from https to http. */
+    /* Called when a->status, a->headers and a->url are available. May be NULL. */
     void (*on_head)(struct gn_http_transfer *a);
-    /* Bytes of its body, borrowed. NULL: they are collected in a->body. */
+    /* Delivers a piece of the response body, which is valid only during the call. If NULL, the body is collected in
+     * a->body. */
     void (*on_data)(struct gn_http_transfer *a, struct gn_slice data);
-    /* streams: there is room for the body, the first time or again. */
+    /* Called when a streamed request body can be written, both initially and after the queue was full. */
     void (*on_room)(struct gn_http_transfer *a);
-    /* Last, exactly once; a ends with it. GN_OK: the answer is complete, whatever its status. Must be there.
-     * UNREACHABLE: nothing listens there, no such host, or the server is left alone. PERMISSION. AUTH: its certificate
-     * is not good. TIMEOUT. CANCELLED. CLOSED: the connection ended before the answer did. MALFORMED: the answer is no
-     * HTTP. LIMIT: it is too long, or there were too many redirects. REFUSED: a redirect that would not be safe.
-     * UNSUPPORTED: the server does not speak the version that was asked for. NO_MEMORY, DESCRIPTORS, SYSTEM. a->why
-     * says more, for people. */
+    /* Required. Called exactly once, as the last callback. `a` is freed when it returns. GN_OK means that a complete
+     * response arrived, with any status. For these errors, a->why has the details:
+     *   GN_E_UNREACHABLE  The host is unknown or unreachable, or requests to it are suspended.
+     *   GN_E_AUTH         The TLS handshake or certificate verification failed.
+     *   GN_E_PERMISSION   The system or a proxy denied access.
+     *   GN_E_CLOSED       The connection closed before the response was complete.
+     *   GN_E_MALFORMED    The response is not valid HTTP.
+     *   GN_E_LIMIT        The response is too large, or there were too many redirects.
+     *   GN_E_REFUSED      A redirect was unsafe.
+     *   GN_E_UNSUPPORTED  The server does not support the requested HTTP version.
+     * Other errors are GN_E_TIMEOUT, GN_E_CANCELLED, GN_E_NO_MEMORY, GN_E_DESCRIPTORS and GN_E_SYSTEM. */
     void (*on_done)(struct gn_http_transfer *a, enum gn_err err);
     void *app;
-    /* Interim answers, such as 100 and 103 (RFC 8297); both are borrowed. Makes no calls about a. NULL: not wanted. */
+    /* Called for interim responses such as 100 and 103 (RFC 8297). `headers` is valid only during the call. The
+     * callback must not call any function on `a`. May be NULL. */
     void (*on_interim)(struct gn_http_transfer *a, unsigned status, struct gn_http_headers headers);
 };
 
-/* A request under way, as its handler sees it. */
+/* A request in progress, as its callbacks see it. */
 struct gn_http_transfer {
-    unsigned status;                /* 0: no answer yet */
-    struct gn_http_headers headers; /* valid until on_done has returned, as all the rest */
-    struct gn_slice body;           /* in on_done, unless there is an on_data */
-    struct gn_slice url;            /* whose answer this is, after redirects */
-    const char *why;                /* in on_done, after an error: one sentence. Never NULL there */
-    enum gn_http_version version;   /* that the answer came by */
-    bool unseen; /* in on_done, after an error: no server has looked at the request, it may be sent elsewhere */
+    unsigned status; /* The response status, or 0 before the response arrives. */
+    /* The response fields. Like the other members, they are valid until on_done returns. */
+    struct gn_http_headers headers;
+    struct gn_slice body;         /* The response body. It is set in on_done if the request has no on_data. */
+    struct gn_slice url;          /* The final URL, after redirects. */
+    const char *why;              /* Human-readable error message. It is never NULL when on_done reports an error. */
+    enum gn_http_version version; /* The HTTP version of the response. */
+    /* Set when on_done reports an error and no server has processed the request, so it is safe to resend. */
+    bool unseen;
     void *app;
 };
 
-/* Fills *out. INVALID: user_agent cannot be sent, a proxy is none. MALFORMED: trust is no PEM. NO_MEMORY. */
+/* Creates a client. Returns GN_E_INVALID if user_agent or a proxy setting is invalid, GN_E_MALFORMED if `trust` is
+ * not valid PEM, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_http_client_new(struct gn_http_client **out, const struct gn_http_client_config *config);
-/* Sends a request; copies everything of it. Callbacks come from the loop, never inside a function of
- * this file. *out (may be NULL) is valid until on_done returns. INVALID: URL, method or a field cannot be sent; no
- * callback comes, as after FULL (asks_max), UNSUPPORTED (this build lacks the version) and NO_MEMORY. */
+/* Starts a request and copies everything in `request`. Callbacks run from the event loop, never inside a function of
+ * this file. If `out` is not NULL, *out receives the transfer, which is valid until on_done returns.
+ *
+ * Returns GN_E_INVALID if the URL, method or a field is invalid, GN_E_FULL if asks_max is reached, GN_E_UNSUPPORTED
+ * if this build lacks the HTTP version, GN_E_CLOSED if the client is closing, or GN_E_NO_MEMORY. After an error, no
+ * callback is called.
+ */
 GN_MUST_CHECK enum gn_err gn_http_client_request(struct gn_http_transfer **out, struct gn_http_client *c,
                                                  const struct gn_http_request *request);
-/* The short form: the whole answer at once. */
+/* Starts a GET request with default options and delivers the complete response to `on_done`. Returns the errors of
+ * gn_http_client_request. */
 GN_MUST_CHECK enum gn_err gn_http_client_get(struct gn_http_client *c, const char *url,
                                              void (*on_done)(struct gn_http_transfer *a, enum gn_err err), void *app);
-/* Names this host (as URLs write it) by hand: up to 16 addresses, whose ports do not count, instead of what the system
- * says. None: as the system says again. LIMIT: more than 64 such names. NO_MEMORY. */
+/* Overrides name resolution for `host`, written as in a URL. The addresses are copied and their ports are ignored. A
+ * `len` of 0 removes the override. Returns GN_E_LIMIT for more than 16 addresses or 64 hosts, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_http_client_resolve(struct gn_http_client *c, const char *host,
                                                  const struct gn_addr *addrs, size_t len);
-/* Full, without the zeros; borrowed. */
+/* Returns the client's configuration with its defaults filled in. The client owns the result. */
 const struct gn_http_client_config *gn_http_client_config(const struct gn_http_client *c);
-/* Cancels all requests, closes everything; then done(data), from the loop. */
+/* Cancels all requests and closes all connections. Calls done(data) from the event loop when that has finished. */
 void gn_http_client_close(struct gn_http_client *c, void (*done)(void *data), void *data);
-void gn_http_client_free(struct gn_http_client *c); /* after close; NULL is fine */
+/* Frees the client. Call it only after the callback of gn_http_client_close. `c` may be NULL. */
+void gn_http_client_free(struct gn_http_client *c);
 
-/* ---- A request under way ---- */
+/* ---- Requests in progress ---- */
 
-/* A piece of a streamed body, or for the tunnel of an upgrade. FULL: more than the room, on_room will come. CLOSED: the
- * server wants no more of it, or the connection is gone: on_done tells. LIMIT: more than the length that was promised.
- * NO_MEMORY. */
+/* Copies a piece of a streamed request body, or tunnel data, into the send queue. Returns GN_E_FULL if `data` does
+ * not fit, and calls on_room later. Returns GN_E_CLOSED if the server accepts no more data or the connection is
+ * lost, in which case on_done reports the outcome. Returns GN_E_LIMIT if `data` exceeds the declared length, or
+ * GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_http_transfer_write(struct gn_http_transfer *transfer, struct gn_slice data);
+/* Returns the number of bytes that gn_http_transfer_write accepts now. */
 size_t gn_http_transfer_room(const struct gn_http_transfer *transfer);
-/* The streamed body is complete. If it is shorter than the length that was promised, on_done comes with INVALID. */
+/* Ends a streamed request body. If the body is shorter than its declared length, on_done reports GN_E_INVALID. */
 void gn_http_transfer_end(struct gn_http_transfer *transfer);
-/* While paused no on_data and no on_done comes, and the server is slowed down. */
+/* Pauses or resumes the response. While paused, on_data and on_done are not called and flow control slows the server
+ * down. */
 void gn_http_transfer_pause(struct gn_http_transfer *transfer, bool paused);
-/* on_done comes with `err` (not GN_OK), soon. */
+/* Cancels the request. on_done is called from the event loop with `err`, which must not be GN_OK. */
 void gn_http_transfer_cancel(struct gn_http_transfer *transfer, enum gn_err err);
 
 struct gn_http_client_counters {
-    uint64_t asks;      /* that have begun */
-    uint64_t repeated;  /* tries behind the first */
-    uint64_t redirects; /* followed */
-    uint64_t connects;  /* connections that were made */
-    uint64_t failures;  /* connections that could not be made */
-    uint64_t links;     /* open now */
-    uint64_t waiting;   /* requests that wait for a connection, now */
+    uint64_t asks;      /* Requests started. */
+    uint64_t repeated;  /* Retries, not counting first attempts. */
+    uint64_t redirects; /* Redirects followed. */
+    uint64_t connects;  /* Connections established. */
+    uint64_t failures;  /* Connection attempts that failed. */
+    uint64_t links;     /* Connections that are currently open. */
+    uint64_t waiting;   /* Requests that are currently waiting for a connection. */
 };
+/* Copies the client's counters to *out. */
 void gn_http_client_counters(struct gn_http_client_counters *out, const struct gn_http_client *c);
 
-/* ---- Deprecated: the names of the first programs; new ones use those above ---- */
+/* ---- Deprecated aliases, kept for source compatibility ---- */
 
 /* NOLINTBEGIN(readability-identifier-naming) */
 #define gn_http_ask gn_http_transfer

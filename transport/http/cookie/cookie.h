@@ -1,6 +1,6 @@
-/* transport/http/cookie/cookie.h - reads one Set-Cookie field (RFC 6265bis section 5.6).
+/* transport/http/cookie/cookie.h - parses one Set-Cookie field (RFC 6265bis section 5.6).
  *
- * Life: plain values that borrow from the field. Threads: any. Purity: pure.
+ * A parsed cookie points into the field value. The parser may be called from any thread.
  */
 #ifndef GN_TRANSPORT_HTTP_COOKIE_COOKIE_H
 #define GN_TRANSPORT_HTTP_COOKIE_COOKIE_H
@@ -11,30 +11,32 @@
 #include "base/slice.h"
 #include "base/time.h"
 
-#define GN_COOKIE_MAX 4096U           /* bytes of name and value together */
-#define GN_COOKIE_ATTRIBUTE_MAX 1024U /* bytes of an attribute's value; longer ones are left out */
+#define GN_COOKIE_MAX 4096U           /* Maximum combined size of a cookie's name and value in bytes. */
+#define GN_COOKIE_ATTRIBUTE_MAX 1024U /* Maximum size of an attribute value in bytes. Longer attributes are ignored. \
+                                       */
 #define GN_COOKIE_AGE_MAX (UINT64_C(400) * 86400)
 
 enum gn_cookie_same_site {
-    GN_COOKIE_SITE_DEFAULT, /* not said: as Lax */
+    GN_COOKIE_SITE_DEFAULT, /* The cookie has no SameSite attribute and is treated as Lax. */
     GN_COOKIE_SITE_NONE,
     GN_COOKIE_SITE_LAX,
     GN_COOKIE_SITE_STRICT,
 };
 
 struct gn_cookie_text {
-    struct gn_slice name; /* may be empty, not together with value */
+    struct gn_slice name; /* The name may be empty if the value is not. */
     struct gn_slice value;
-    struct gn_slice domain; /* without a leading dot; empty: none */
-    struct gn_slice path;   /* begins with '/'; empty: none */
-    gn_wall_s expires;      /* GN_TIME_NEVER: with the session */
+    struct gn_slice domain; /* The Domain attribute without a leading dot, or empty. */
+    struct gn_slice path;   /* The Path attribute, which starts with '/', or empty. */
+    gn_wall_s expires;      /* Expiry time, or GN_TIME_NEVER for a session cookie. */
     bool secure;
     bool http_only;
     enum gn_cookie_same_site same_site;
 };
 
-/* INVALID: a control character, nothing in it, or too long. Attributes that make no sense are left out, as the RFC
- * wants it. */
+/* Parses the Set-Cookie value `field`. `now` is the base for Max-Age and for the lifetime limit. Invalid attributes
+ * are ignored, as the RFC requires. Returns GN_E_INVALID if the cookie is empty, is too long or contains a control
+ * character. */
 GN_MUST_CHECK enum gn_err gn_cookie_parse(struct gn_cookie_text *out, struct gn_slice field, gn_wall_s now);
 
 #endif

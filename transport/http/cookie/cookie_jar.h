@@ -1,11 +1,9 @@
-/* transport/http/cookie/cookie_jar.h - keeps cookies and knows which of them a request gets (RFC 6265bis section 5.7
- * and 5.8).
+/* transport/http/cookie/cookie_jar.h - stores cookies and selects those to send with a request (RFC 6265bis sections
+ * 5.7 and 5.8).
  *
- * Life: new .. free. Threads: one owner. Purity: pure; the wall clock's time is an argument. The public suffix list is
- * the one that libpsl was built with.
- *
- * Bounded: 50 cookies of one domain, 3,000 in all. When there are more, expired ones go first, then those that are not
- * Secure, then the one that was used least recently.
+ * A jar holds at most 50 cookies per domain and 3,000 in total. It evicts expired cookies first, then cookies
+ * without Secure, and then the least recently used one. The public suffix list is the one built into libpsl. A jar
+ * must be used by one thread at a time.
  */
 #ifndef GN_TRANSPORT_HTTP_COOKIE_COOKIE_JAR_H
 #define GN_TRANSPORT_HTTP_COOKIE_COOKIE_JAR_H
@@ -25,35 +23,45 @@ struct gn_cookie_jar;
 #define GN_COOKIE_JAR_DOMAIN_MAX 50U
 #define GN_COOKIE_JAR_MAX 3000U
 
-/* NO_MEMORY. */
+/* Creates an empty jar. `alloc` must outlive the jar. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_cookie_jar_new(struct gn_cookie_jar **out, const struct gn_alloc *alloc);
-void gn_cookie_jar_free(struct gn_cookie_jar *j); /* NULL is fine */
+/* Frees the jar and its cookies. `j` may be NULL. */
+void gn_cookie_jar_free(struct gn_cookie_jar *j);
 
-/* Takes in the value of a Set-Cookie field of an answer from `url`. INVALID: it is no cookie. REFUSED: that server must
- * not set it: a domain that is not its own or belongs to many, Secure without TLS, a broken __Host- or __Secure-
- * promise, SameSite=None without Secure. NO_MEMORY. The jar is unchanged then. */
+/* Stores a copy of the cookie in `field`, the value of a Set-Cookie field in a response from `url`. After an error,
+ * the jar is unchanged.
+ *
+ * Returns GN_E_INVALID if `field` is not a valid cookie, or GN_E_NO_MEMORY. Returns GN_E_REFUSED if the server may
+ * not set the cookie: its domain is foreign or a public suffix, it is Secure without TLS, it violates its __Host- or
+ * __Secure- prefix, or it has SameSite=None without Secure.
+ */
 GN_MUST_CHECK enum gn_err gn_cookie_jar_take(struct gn_cookie_jar *j, const struct gn_url *url, struct gn_slice field,
                                              gn_wall_s now);
 
 struct gn_cookie_request {
-    bool cross_site; /* another site led to it (a redirect) */
-    bool safe;       /* GET or HEAD: then Lax cookies are sent all the same */
+    bool cross_site; /* A redirect from another site led to this request. */
+    bool safe;       /* The method is GET or HEAD, so Lax cookies are sent even on a cross-site request. */
 };
-/* Appends "a=1; b=2", or nothing. Cookies that do not fit into the writer are left out. */
+/* Appends the value of the Cookie field for a request to `url`, such as "a=1; b=2". Appends nothing if no cookie
+ * matches. Cookies that do not fit into `w` are omitted. */
 void gn_cookie_jar_write(struct gn_cookie_jar *j, struct gn_writer *w, const struct gn_url *url,
                          const struct gn_cookie_request *request, gn_wall_s now);
-/* Same scheme and registrable domain: "a.example.co.uk" and "example.co.uk". */
+/* Returns true if both URLs have the same scheme and registrable domain, as "a.example.co.uk" and "example.co.uk"
+ * do. */
 bool gn_cookie_jar_same_site(const struct gn_url *a, const struct gn_url *b);
 
 struct gn_cookie {
     struct gn_slice name, value, domain, path;
-    gn_wall_s expires; /* GN_TIME_NEVER: with the session */
+    gn_wall_s expires; /* Expiry time, or GN_TIME_NEVER for a session cookie. */
     bool host_only, secure, http_only;
     enum gn_cookie_same_site same_site;
 };
-/* Goes through all, to show or save them: start with *cursor 0; false at the end. Borrowed until the next change. */
+/* Iterates over all cookies. Start with *cursor set to 0. Returns false after the last cookie. The slices in *out
+ * are valid until the jar changes. */
 bool gn_cookie_jar_next(const struct gn_cookie_jar *j, size_t *cursor, struct gn_cookie *out);
+/* Returns the number of stored cookies. */
 size_t gn_cookie_jar_len(const struct gn_cookie_jar *j);
+/* Deletes all cookies. */
 void gn_cookie_jar_clear(struct gn_cookie_jar *j);
 
 #endif

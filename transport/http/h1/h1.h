@@ -1,11 +1,12 @@
-/* transport/http/h1/h1.h - the HTTP/1.1 engine: bytes in, events out, for both ends of a connection (RFC 9112).
+/* transport/http/h1/h1.h - an incremental HTTP/1.1 parser for servers and clients (RFC 9112).
  *
- * Life: gn_h1_init / gn_h1_fini; it owns a buffer for the head at hand. Threads: one owner. Purity: pure.
+ * The parser does no I/O. The caller passes in bytes, and each call consumes some of them and produces one event. A
+ * message produces GN_H1_HEAD, any number of GN_H1_BODY events and GN_H1_END. The "head" is the start line plus the
+ * header section. After GN_H1_END, the parser consumes nothing until gn_h1_next. Pipelined requests therefore wait
+ * in the caller's buffer and in the kernel, which provides back-pressure without a queue.
  *
- * The driver offers bytes, the engine consumes some and gives one event. A server's sequence for one request is HEAD,
- * any number of BODY, END; then it takes nothing until gn_h1_next, so pipelined requests wait in the driver's buffer,
- * and behind that in the kernel: back-pressure without a queue. A client's sequence is the same for the answer.
- * After REFUSED the connection is beyond repair: answer ev->refusal (a server) and close.
+ * After GN_H1_REFUSED, the connection must be closed. A server first responds as ev->refusal describes. A parser
+ * must be used by one thread at a time.
  */
 #ifndef GN_TRANSPORT_HTTP_H1_H1_H
 #define GN_TRANSPORT_HTTP_H1_H1_H
@@ -21,17 +22,17 @@
 #include "transport/http/h1/h1_head.h"
 
 struct gn_h1_limits {
-    size_t head_max;   /* bytes of a head with its start line, and of a trailer section; 0 = 16 KiB */
-    size_t target_max; /* 0 = 8 KiB */
-    uint64_t body_max; /* 0 = no limit; a server may change it per request (gn_h1_body_max) */
+    size_t head_max;   /* Maximum size of a head or a trailer section in bytes. 0 means 16 KiB. */
+    size_t target_max; /* Maximum length of the request target in bytes. 0 means 8 KiB. */
+    uint64_t body_max; /* Maximum body size in bytes. 0 means no limit. gn_h1_body_max overrides it for one message. */
 };
 
 enum gn_h1_event_type {
-    GN_H1_MORE,    /* everything consumed: offer more */
-    GN_H1_HEAD,    /* ev->head: stays valid until gn_h1_next */
-    GN_H1_BODY,    /* ev->body: borrowed from the input, never empty */
-    GN_H1_END,     /* the message is complete; repeated until gn_h1_next */
-    GN_H1_REFUSED, /* ev->refusal; repeated for ever */
+    GN_H1_MORE,    /* All input was consumed. Call again when more input arrives. */
+    GN_H1_HEAD,    /* ev->head holds the parsed head, which stays valid until gn_h1_next. */
+    GN_H1_BODY,    /* ev->body holds a non-empty piece of the body, which points into the input. */
+    GN_H1_END,     /* The message is complete. This event repeats until gn_h1_next. */
+    GN_H1_REFUSED, /* The input was rejected, and ev->refusal says why. This event repeats on every later call. */
 };
 
 struct gn_h1_event {
@@ -46,7 +47,7 @@ enum gn_h1_state {
     GN_H1_STATE_LENGTH,
     GN_H1_STATE_CHUNKS,
     GN_H1_STATE_TRAILER,
-    GN_H1_STATE_CLOSE, /* the body ends with the connection */
+    GN_H1_STATE_CLOSE, /* The body ends when the connection closes. */
     GN_H1_STATE_END,
     GN_H1_STATE_REFUSED,
 };
@@ -62,40 +63,46 @@ struct gn_h1 {
     struct gn_h1_limits limits;
     enum gn_h1_state state;
     bool server;
-    bool to_head;              /* client: the request was a HEAD */
-    unsigned tunnel;           /* client: the status that ends HTTP on this connection; 0: none */
-    unsigned blank_lines;      /* CRLF in front of a request line, skipped */
-    unsigned interims;         /* 1xx answers skipped */
-    struct gn_h1_buffer lines; /* of the head; what was handed out borrows from it */
+    bool to_head;              /* Client only: the request method was HEAD. */
+    unsigned tunnel;           /* Client only: the status that turns the connection into a tunnel, or 0. */
+    unsigned blank_lines;      /* Number of empty lines skipped before the start line. */
+    unsigned interims;         /* Number of interim (1xx) responses skipped. */
+    struct gn_h1_buffer lines; /* The raw bytes of the head. The parsed head points into this buffer. */
     struct gn_h1_buffer trailer;
-    uint64_t left;     /* with LENGTH */
-    uint64_t body;     /* bytes of body handed out */
-    uint64_t body_max; /* of this message */
+    uint64_t left;     /* Body bytes still expected in GN_H1_STATE_LENGTH. */
+    uint64_t body;     /* Body bytes delivered so far. */
+    uint64_t body_max; /* Body size limit of the current message. */
     struct gn_h1_chunk chunk;
     struct gn_h1_refusal refusal;
-    struct gn_h1_head *head; /* allocated with the first head, kept; with room for head_fields fields only */
+    struct gn_h1_head *head; /* Reused for every message. The allocation holds only `head_fields` fields. */
     size_t head_fields;
-    /* client: hears of interim answers, which are no events; set after init, may be NULL. Makes no calls. */
+    /* Client only: called for each interim response, because those produce no event. Set it after gn_h1_init, or
+     * leave it NULL. The callback must not call the parser. */
     void (*on_interim)(struct gn_h1 *h, const struct gn_h1_head *head);
 };
 
-/* server: reads requests, else answers. limits is copied. Allocates nothing. */
+/* Initializes a parser for requests if `server` is true, and for responses otherwise. Copies `limits` and allocates
+ * nothing. `alloc` must outlive the parser. */
 void gn_h1_init(struct gn_h1 *h, const struct gn_alloc *alloc, bool server, const struct gn_h1_limits *limits);
+/* Frees the parser's buffers. */
 void gn_h1_fini(struct gn_h1 *h);
-/* Consumes from *in, fills *ev. Out of memory is a refusal with status 503. */
+/* Consumes bytes from *in and stores the next event in *ev. Running out of memory produces a refusal with status
+ * 503. */
 void gn_h1_read(struct gn_h1 *h, struct gn_h1_event *ev, struct gn_slice *in);
-/* The peer has closed its side. MORE: fine, nothing was at hand. END: that was the end of the body.
- * REFUSED: in the middle of a message; the bytes so far must not be taken for the whole (RFC 9112 section 8). */
+/* Tells the parser that the peer closed its side, and stores the result in *ev. GN_H1_MORE means that no message was
+ * in progress. GN_H1_END means that the message is complete. GN_H1_REFUSED means that the message is truncated and
+ * must not be treated as complete (RFC 9112 section 8). */
 void gn_h1_eof(struct gn_h1 *h, struct gn_h1_event *ev);
-/* Between HEAD and the next read: the most body bytes this message may have. */
+/* Sets the body size limit of the current message. Call it after GN_H1_HEAD and before the next gn_h1_read. */
 void gn_h1_body_max(struct gn_h1 *h, uint64_t max);
-/* Ready for the next message; only after END (or before anything was read). to_head: client, the next request is HEAD.
- * The head handed out before is gone. */
+/* Prepares for the next message and invalidates the previous head. Call it only after GN_H1_END or while the parser
+ * is idle. A client sets `to_head` if its next request uses the HEAD method. */
 void gn_h1_next(struct gn_h1 *h, bool to_head);
-/* Client, behind gn_h1_next: this request asks for a tunnel. After an answer 101 (for Upgrade) or, for 200, of any 2xx
- * (CONNECT, RFC 9110 section 9.3.6), whatever comes until the end is handed out as its body. */
+/* Declares that the client's next request asks for a tunnel. Call it after gn_h1_next. Pass 101 for Upgrade, or 200
+ * to accept any 2xx response to CONNECT (RFC 9110 section 9.3.6). All bytes after such a response are delivered as
+ * its body. */
 void gn_h1_expect_tunnel(struct gn_h1 *h, unsigned status);
-/* No byte of the message at hand was read yet. */
+/* Returns true if no byte of the current message has been read yet. */
 bool gn_h1_is_idle(const struct gn_h1 *h);
 
 #endif

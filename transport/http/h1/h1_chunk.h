@@ -1,8 +1,7 @@
-/* transport/http/h1/h1_chunk.h - takes the chunked transfer coding apart, and writes it (RFC 9112 section 7.1).
+/* transport/http/h1/h1_chunk.h - decodes and encodes the chunked transfer coding (RFC 9112 section 7.1).
  *
- * Life: caller's memory. Threads: one owner. Purity: pure.
- *
- * Strict: CRLF only, 1 to 16 hex digits, a bounded chunk line. Chunk extensions are skipped, as section 7.1.1 says.
+ * The decoder is strict. Lines must end with CRLF, a size has 1 to 16 hex digits, and a chunk-size line is limited
+ * to GN_H1_CHUNK_LINE_MAX bytes. Chunk extensions are ignored (section 7.1.1).
  */
 #ifndef GN_TRANSPORT_HTTP_H1_H1_CHUNK_H
 #define GN_TRANSPORT_HTTP_H1_H1_CHUNK_H
@@ -16,7 +15,7 @@
 enum gn_h1_chunk_state {
     GN_H1_CHUNK_SIZE_FIRST,
     GN_H1_CHUNK_SIZE,
-    GN_H1_CHUNK_BLANK, /* between the size and the ';' of an extension */
+    GN_H1_CHUNK_BLANK, /* In whitespace between the size and the ';' of an extension. */
     GN_H1_CHUNK_EXTENSION,
     GN_H1_CHUNK_SIZE_LF,
     GN_H1_CHUNK_DATA,
@@ -27,24 +26,27 @@ enum gn_h1_chunk_state {
 
 struct gn_h1_chunk {
     enum gn_h1_chunk_state state;
-    uint64_t left; /* bytes of the chunk at hand */
-    unsigned line; /* bytes of the chunk line so far */
+    uint64_t left; /* Bytes remaining in the current chunk. */
+    unsigned line; /* Bytes of the chunk-size line read so far. */
     unsigned digits;
 };
 
 enum gn_h1_chunk_result {
-    GN_H1_CHUNK_MORE,  /* everything consumed, nothing to hand out */
-    GN_H1_CHUNK_BYTES, /* *data is filled */
-    GN_H1_CHUNK_LAST,  /* the line of the last chunk is consumed; the trailer section follows */
+    GN_H1_CHUNK_MORE,  /* All input was consumed without producing data. */
+    GN_H1_CHUNK_BYTES, /* *data holds a piece of the body. */
+    GN_H1_CHUNK_LAST,  /* The last chunk was consumed. The trailer section follows. */
     GN_H1_CHUNK_BAD,
 };
 
+/* Initializes a decoder. The decoder allocates no memory. */
 void gn_h1_chunk_init(struct gn_h1_chunk *c);
-/* Consumes from *in. After LAST or BAD it must not be called again. *data borrows from *in. */
+/* Decodes bytes from *in. *data points into the input. Do not call this function again after GN_H1_CHUNK_LAST or
+ * GN_H1_CHUNK_BAD. */
 enum gn_h1_chunk_result gn_h1_chunk_read(struct gn_h1_chunk *c, struct gn_slice *data, struct gn_slice *in);
 
 #define GN_H1_CHUNK_HEAD_MAX 18U
-/* The line in front of a chunk of len bytes (len > 0); behind the chunk goes "\r\n", at the end "0\r\n\r\n". */
+/* Writes the chunk-size line for a chunk of `len` bytes and returns the line's length. `len` must not be 0. The
+ * caller appends "\r\n" after each chunk and "0\r\n\r\n" after the last one. */
 size_t gn_h1_chunk_write_head(uint8_t out[GN_H1_CHUNK_HEAD_MAX], uint64_t len);
 
 #endif

@@ -1,10 +1,10 @@
-/* transport/http/h1/h1_head.h - reads the complete head of an HTTP/1.1 message and decides how its body is framed.
+/* transport/http/h1/h1_head.h - parses the head of an HTTP/1.1 message and determines how its body is framed.
  *
- * Life: caller's memory; a parsed head borrows the bytes it was parsed from. Threads: any. Purity: pure.
+ * The head is the start line plus the header section. h1_screen.c first checks its syntax byte by byte. Then the
+ * rules for Host, Content-Length and Transfer-Encoding are applied (RFC 9112 sections 3.2, 6 and 7). Ambiguous input
+ * is rejected and never repaired, as docs/design/http.md explains.
  *
- * Two steps, each strict. First the lines are taken apart and looked at byte by byte (h1_screen). Then come the rules
- * for Host, Content-Length and Transfer-Encoding, RFC 9112 sections 3.2, 6 and 7. What is doubtful is refused, never
- * repaired: docs/design/http.md.
+ * A parsed head points into its input. The functions may be called from any thread.
  */
 #ifndef GN_TRANSPORT_HTTP_H1_H1_HEAD_H
 #define GN_TRANSPORT_HTTP_H1_H1_HEAD_H
@@ -22,42 +22,48 @@
 
 enum gn_h1_framing {
     GN_H1_NO_BODY,
-    GN_H1_LENGTH,      /* Content-Length */
-    GN_H1_CHUNKED,     /* Transfer-Encoding: chunked */
-    GN_H1_UNTIL_CLOSE, /* responses only */
+    GN_H1_LENGTH,      /* The body length is given by Content-Length. */
+    GN_H1_CHUNKED,     /* The body uses Transfer-Encoding: chunked. */
+    GN_H1_UNTIL_CLOSE, /* The body ends when the connection closes. Only responses use this framing. */
 };
 
 struct gn_h1_head {
-    struct gn_slice method;   /* requests; a token */
-    struct gn_slice target;   /* requests, as sent */
-    struct gn_uri_target uri; /* requests, taken apart */
-    struct gn_slice host;     /* requests: what the request is for, "host:port"; empty only on HTTP/1.0 */
-    unsigned status;          /* responses, 100..599 */
-    unsigned minor;           /* HTTP/1.minor, 0 or 1 */
+    struct gn_slice method;   /* Requests only: the method token. */
+    struct gn_slice target;   /* Requests only: the target exactly as it was sent. */
+    struct gn_uri_target uri; /* Requests only: the parsed target. */
+    struct gn_slice host;     /* Requests only: the requested "host:port". It can be empty only in HTTP/1.0. */
+    unsigned status;          /* Responses only: the status code, 100 to 599. */
+    unsigned minor;           /* The minor HTTP version, 0 or 1. */
     enum gn_h1_framing framing;
-    uint64_t length;       /* with GN_H1_LENGTH */
-    bool keep_alive;       /* the sender wants the connection to stay */
-    bool expects_continue; /* requests: Expect: 100-continue */
-    bool upgrade;          /* Upgrade with Connection: upgrade; the value is in the fields */
+    uint64_t length;       /* The body length, if `framing` is GN_H1_LENGTH. */
+    bool keep_alive;       /* The sender wants to keep the connection open. */
+    bool expects_continue; /* Requests only: the client sent Expect: 100-continue. */
+    bool upgrade;          /* The message has an Upgrade field and lists it in Connection. */
     size_t fields_len;
-    struct gn_http_header fields[GN_H1_HEADERS_MAX]; /* last: the engine keeps only as many as there are */
+    /* This member must be last, because the parser allocates only the entries that it uses. */
+    struct gn_http_header fields[GN_H1_HEADERS_MAX];
 };
 
-/* What to answer when a head is refused; the connection must be closed after it. */
+/* Describes the response to a rejected head. The connection must be closed after that response. */
 struct gn_h1_refusal {
-    unsigned status;    /* 400, 414, 417, 431, 501, 505; 0: what came is so strange that nothing is answered */
-    const char *reason; /* literal, for the log and the answer's body */
+    /* Status to send, such as 400, 414, 417, 431, 501 or 505. 0 means that the input is not HTTP and gets no
+     * response. */
+    unsigned status;
+    const char *reason; /* Static text for the log and the response body. */
 };
 
-/* bytes: from the first byte of the start line to the empty line, CRLF CRLF included. target_max: longest target.
- * MALFORMED with *refusal filled: the head must not be used. *out is not to be copied (it is big), but may be moved. */
+/* Parses a request head. `bytes` runs from the start line through the final CRLF CRLF. `target_max` is the maximum
+ * length of the request target. *out points into `bytes`. Returns GN_E_MALFORMED and fills *refusal if the head is
+ * invalid, in which case *out must not be used. */
 GN_MUST_CHECK enum gn_err gn_h1_head_request(struct gn_h1_head *out, struct gn_h1_refusal *refusal,
                                              struct gn_slice bytes, size_t target_max);
-/* The same for the head of an answer. to_head: the request was a HEAD, so that there is no body whatever the fields
- * say. MALFORMED: not to be trusted. */
+/* Parses a response head, like gn_h1_head_request. Set `to_head` if the request method was HEAD, because the
+ * response then has no body regardless of its fields. Returns GN_E_MALFORMED and fills *refusal if the head is
+ * invalid. */
 GN_MUST_CHECK enum gn_err gn_h1_head_response(struct gn_h1_head *out, struct gn_h1_refusal *refusal,
                                               struct gn_slice bytes, bool to_head);
-/* The fields behind the last chunk, with the empty line at their end. They are checked and dropped. */
+/* Validates a trailer section, including its final empty line, and discards the fields. Returns GN_E_MALFORMED and
+ * fills *refusal if the section is invalid. */
 GN_MUST_CHECK enum gn_err gn_h1_head_trailer(struct gn_h1_refusal *refusal, struct gn_slice bytes);
 
 #endif

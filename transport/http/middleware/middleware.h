@@ -1,21 +1,22 @@
-/* transport/http/middleware/middleware.h - what happens to every request before its handler sees it, and to every
- * answer.
+/* transport/http/middleware/middleware.h - middleware chains, which process requests before the handler and modify
+ * responses.
  *
- * Life: a gn_middle_exchange belongs to its exchange, from gn_middle_run until after the handler's on_close. Chains are
- * the user's constants. Threads: the loop's. Purity: pure; the driver gives the time and looks at deadlines.
+ * A chain is an array of struct gn_middle that ends with a NULL function. Each middleware inspects the request and
+ * either passes it on or responds itself. A middleware that wants to change the response registers the change in
+ * advance:
  *
- * A chain is an array of links, ended by one without a function. Each link looks at the request and lets it through, or
- * answers it itself. Whatever it wants to happen to the answer, it says beforehand:
+ *       static bool be_polite(struct gn_exchange *x, const void *config)
+ *       {
+ *           return gn_middle_add(x, "X-Greeting", config) == GN_OK;
+ *       }
+ *       static const struct gn_middle chain[] = {
+ *           {gn_middle_log, NULL}, {gn_middle_compress, NULL}, {be_polite, "hello"}, {NULL, NULL}};
  *
- *     static bool be_polite(struct gn_exchange *x, const void *config)
- *     {
- *         return gn_middle_add(x, "X-Greeting", config) == GN_OK;
- *     }
- *     static const struct gn_middle chain[] = {
- *         {gn_middle_log, NULL}, {gn_middle_compress, NULL}, {be_polite, "hello"}, {NULL, NULL}};
+ * Handlers work the same with or without middleware. builtin.h has the built-in middleware, and uv_app.h combines
+ * chains with routes.
  *
- * Handlers notice nothing of it: they answer at once or later, in one piece or many, and may be cut off. The links that
- * come with it are in links.h, an application with routes in uv_app.h.
+ * The caller owns the chains. A gn_middle_exchange exists from gn_middle_run until after the handler's on_close. All
+ * functions must be called on the event loop's thread.
  */
 #ifndef GN_TRANSPORT_HTTP_MIDDLEWARE_MIDDLEWARE_H
 #define GN_TRANSPORT_HTTP_MIDDLEWARE_MIDDLEWARE_H
@@ -32,25 +33,25 @@
 #include "transport/http/encode.h"
 #include "transport/http/exchange.h"
 
-#define GN_MIDDLE_FIELDS_MAX 16U /* that links may add to one answer */
-#define GN_MIDDLE_TEXT_MAX 1024U /* bytes of their names and values */
+#define GN_MIDDLE_FIELDS_MAX 16U /* Maximum number of fields that middleware can add to one response. */
+#define GN_MIDDLE_TEXT_MAX 1024U /* Maximum total size of the added fields' names and values in bytes. */
 
-/* True: the request goes on to the next link. False: this one has answered, or will. */
+/* A middleware function. Returns true to pass the request on, or false if it has responded or will respond itself. */
 typedef bool (*gn_middle_fn)(struct gn_exchange *x, const void *config);
 struct gn_middle {
     gn_middle_fn run;
     const void *config;
 };
 
-/* What links may need; one per server. */
+/* State that all middleware of one server shares. */
 struct gn_middle_host {
     const struct gn_alloc *alloc;
-    const struct gn_log *log;  /* of gn_middle_log; NULL: silent */
-    struct gn_rng rng;         /* of request ids */
-    struct gn_list live;       /* exchanges with a deadline */
-    gn_time_us now;            /* kept up to date by the driver */
-    gn_time_us (*clock)(void); /* asked when an answer has ended, for the log; NULL: `now` is good enough */
-    /* A deadline was set; may be NULL. The driver calls gn_middle_sweep then and when. */
+    const struct gn_log *log;  /* Log for gn_middle_log, or NULL for no logging. */
+    struct gn_rng rng;         /* Generates request ids. */
+    struct gn_list live;       /* The exchanges that have a deadline. */
+    gn_time_us now;            /* The current time, which the driver keeps up to date. */
+    gn_time_us (*clock)(void); /* Reads the time at the end of a response, for the log. If NULL, `now` is used. */
+    /* Called when a deadline is set, so that the driver starts to call gn_middle_sweep periodically. May be NULL. */
     void (*wake)(struct gn_middle_host *h);
 };
 
@@ -59,46 +60,53 @@ struct gn_middle_deflate;
 struct gn_middle_exchange {
     struct gn_middle_host *host;
     struct gn_exchange *x;
-    const struct gn_exchange_carrier *carrier; /* the real one */
-    struct gn_list_node node;                  /* of host->live */
+    const struct gn_exchange_carrier *carrier; /* The server's carrier, which the middleware wraps. */
+    struct gn_list_node node;                  /* Entry in host->live. */
     gn_time_us began;
-    gn_time_us deadline; /* GN_TIME_NEVER */
+    gn_time_us deadline; /* GN_TIME_NEVER if the exchange has no deadline. */
     uint64_t body_max;
     struct gn_http_header fields[GN_MIDDLE_FIELDS_MAX];
     size_t fields_len;
     uint8_t text[GN_MIDDLE_TEXT_MAX];
     size_t text_len;
-    struct gn_slice id; /* of the request; empty: none */
-    unsigned status;    /* of the answer; 0: none yet */
-    uint64_t sent;      /* bytes of its body, as they leave */
-    bool may_compress;  /* a link has said so: the answer depends on Accept-Encoding */
+    struct gn_slice id; /* The request id, or empty if there is none. */
+    unsigned status;    /* The response status, or 0 before the response starts. */
+    uint64_t sent;      /* Response body bytes sent, counted after compression. */
+    bool may_compress;  /* gn_middle_compress has run, so the response depends on Accept-Encoding. */
     size_t compress_min;
-    enum gn_encode_coding coding;      /* that the client likes best */
-    struct gn_middle_deflate *deflate; /* while an answer is compressed */
-    struct gn_http_headers asked;      /* the request's fields as they came, when the handler sees other tags */
-    void *restored;                    /* memory of what it sees */
+    enum gn_encode_coding coding;      /* The content coding that the client prefers. */
+    struct gn_middle_deflate *deflate; /* Compression state, or NULL if the response is not being compressed. */
+    struct gn_http_headers asked; /* The original request fields, if the entity tags were rewritten for the handler. */
+    void *restored;               /* Owns the rewritten request fields. */
     bool wants_log;
 };
 
-/* Sends x through the chain; true: it went through all links. Call it inside on_request, x->handler set; a second chain
- * may follow. NO_MEMORY is answered with 503. */
+/* Runs `chain` on `x` and returns true if every middleware passed the request on. Call it inside on_request after
+ * setting x->handler. Several chains may run on one exchange. If memory runs out, responds with 503 and returns
+ * false. */
 bool gn_middle_run(struct gn_middle_host *host, struct gn_exchange *x, const struct gn_middle *chain);
-/* Answers 504 where the deadline has passed, cuts off answers that had begun. Returns the next deadline. */
+/* Times out the exchanges whose deadline has passed, by responding with 504 or aborting a started response. Returns
+ * the next deadline, or GN_TIME_NEVER. */
 gn_time_us gn_middle_sweep(struct gn_middle_host *host);
 
-/* ---- for links ---- */
+/* ---- Functions for middleware ---- */
 
-/* A field for the answer, whichever part of the chain gives it. Copies. LIMIT. */
+/* Adds a field to the eventual response, whether middleware or the handler sends it. Copies `name` and `value`.
+ * Returns GN_E_LIMIT if GN_MIDDLE_FIELDS_MAX or GN_MIDDLE_TEXT_MAX would be exceeded. */
 GN_MUST_CHECK enum gn_err gn_middle_add(struct gn_exchange *x, const char *name, const char *value);
-/* NULL: x did not come through a chain. */
+/* Returns the middleware state of `x`, or NULL if no chain has run on it. */
 struct gn_middle_exchange *gn_middle_of(const struct gn_exchange *x);
-/* Answers with a problem document (RFC 9457). */
+/* Responds with a problem document (RFC 9457), like gn_exchange_refuse. */
 void gn_middle_refuse(struct gn_exchange *x, unsigned status, const char *detail);
 
-/* An answer that is worth it begins to be compressed; its ETag may change. False: it stays as it is. */
+/* Starts to compress the response if its type and length make that worthwhile, and updates the ETag in `fields`.
+ * Returns false if the response stays uncompressed. */
 bool gn_middle_deflate_begin(struct gn_middle_exchange *m, struct gn_http_header *fields, size_t len, uint64_t length);
+/* Compresses `data` and queues the output. `last` ends the compressed stream. Returns GN_E_FULL if `bounded` is set
+ * and the send queue has no space, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_middle_deflate_write(struct gn_middle_exchange *m, struct gn_slice data, bool bounded,
                                                   bool last);
+/* Frees the compression state, if there is any. */
 void gn_middle_deflate_end(struct gn_middle_exchange *m);
 
 #endif

@@ -1,11 +1,12 @@
-/* transport/http/server/uv_http_files.h - the files of a folder as answers: types, ranges, conditions, packed forms.
+/* transport/http/server/uv_http_files.h - serves static files from a folder, with media types, ranges, conditional
+ * requests and compression.
  *
- * Life: plain calls; a file in flight belongs to its exchange. Threads: the exchange's. Purity: reads files, which is
- * meant for those that the system has in memory: a slow disk stops the loop.
+ * If NAME.br, NAME.zst or NAME.gz exists and the client accepts that coding, it is sent instead of NAME. A request
+ * for a folder gets its index.html, after a redirect if the trailing slash is missing. Names that start with a dot
+ * get 404. A request path cannot escape the folder, but a symbolic link in the folder can.
  *
- * NAME.br, NAME.zst or NAME.gz beside a file goes out in its place when the client takes that coding. A folder is its
- * index.html; without a slash at its end it leads to where there is one. Names that begin with a dot are not there, and
- * no path leads out of the folder; a link in it may.
+ * Files are read synchronously on the event loop's thread. This suits files in the page cache, but a slow disk
+ * blocks the loop.
  */
 #ifndef GN_TRANSPORT_HTTP_SERVER_UV_HTTP_FILES_H
 #define GN_TRANSPORT_HTTP_SERVER_UV_HTTP_FILES_H
@@ -18,13 +19,13 @@
 #include "transport/http/exchange.h"
 
 struct gn_uv_http_files {
-    const struct gn_alloc *alloc; /* borrowed */
-    const char *folder;           /* borrowed */
-    bool pack;                    /* texts without a packed form are compressed on the way */
+    const struct gn_alloc *alloc; /* Borrowed. It must outlive every response. */
+    const char *folder;           /* Path of the folder to serve. The string is borrowed. */
+    bool pack;                    /* Compress text files on the fly if they have no precompressed version. */
 };
 
-/* Answers x, whose handler is replaced: the file at `path` (percent-encoded, begins with a slash), or 301, 304, 404,
- * 405, 412, 416. Sends with sendfile where there is neither TLS nor HTTP/2. */
+/* Responds to `x` with the file at `path`, which is percent-encoded and starts with a slash. Replaces x->handler.
+ * The status is 200, 206, 301, 304, 404, 405, 412 or 416. Uses sendfile on HTTP/1.1 connections without TLS. */
 void gn_uv_http_files_answer(const struct gn_uv_http_files *files, struct gn_exchange *x, struct gn_slice path);
 
 #endif
