@@ -1,7 +1,8 @@
 /* node/node.c - a node's life: opened in order, ready, drained, closed in reverse. */
 #include "node/node.h"
 
-#include <malloc.h>
+#include <errno.h>
+#include <limits.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,12 +12,12 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "node/api/api.h"
+#include "base/os_file.h"
 #include "node/backup/backup.h"
 #include "node/config/validate.h"
-#include "node/daemon/reload.h"
 #include "node/events/events.h"
 #include "node/host/journal.h"
+#include "node/host/network_monitor.h"
 #include "node/limits/limits.h"
 #include "node/limits/memory.h"
 #include "node/state.h"
@@ -26,7 +27,7 @@
 #include "storage/store/lmdb_store.h"
 
 #define UPKEEP_MS 30000U
-#define DRAIN_API GN_MS(2000) /* for requests in flight; the rest of GN_NODE_DRAIN is for closing */
+#define LOGIN_FILE_MAX 4096U
 
 /* ---- Settings into parts --------------------------------------------------------------------------------------- */
 
@@ -52,7 +53,7 @@ static enum gn_err read_net_id(struct gn_node *n, char why[GN_WHY_MAX])
     return GN_OK;
 }
 
-static void tell_store_error(char why[GN_WHY_MAX], enum gn_err err, const char *path, const char *detail)
+static void describe_store_error(char why[GN_WHY_MAX], enum gn_err err, const char *path, const char *detail)
 {
     char move[96];
     (void)snprintf(move, sizeof move, "move %.16s/ away to begin with an empty one, or restore a backup",
@@ -76,7 +77,7 @@ static enum gn_err open_store(struct gn_node *n, char why[GN_WHY_MAX])
     struct gn_lmdb_store_options options = {.path = path, .limit_bytes = gn_config_number(n->config, GN_CONF_DB_MAX)};
     err = gn_lmdb_store_open(&n->store, detail, gn_alloc_default(), &options);
     if (err)
-        tell_store_error(why, err, path, detail);
+        describe_store_error(why, err, path, detail);
     return err;
 }
 
@@ -196,6 +197,128 @@ static enum gn_err open_host(struct gn_node *n, char why[GN_WHY_MAX])
     return GN_OK;
 }
 
+static void notify_network_change(void *data)
+{
+    struct gn_node *n = data;
+    gn_host_network_changed(n->host);
+    gn_topics_network_changed(n->topics);
+    gn_spaces_network_changed(n->spaces);
+}
+
+static bool find_lan_neighbour(void *data, struct gn_addr *out, const struct gn_id *peer)
+{
+    const struct gn_node *n = data;
+    struct gn_traversal_nat_report report;
+    if (!n->nat)
+        return false;
+    gn_traversal_nat_report(n->nat, &report);
+    for (size_t i = 0; i < report.neighbours_len; i++)
+        if (gn_id_eq(&report.neighbours[i].id, peer)) {
+            *out = report.neighbours[i].addr;
+            return true;
+        }
+    return false;
+}
+
+static enum gn_traversal_relay relay_mode(const struct gn_config *c)
+{
+    const char *text = gn_config_text(c, GN_CONF_RELAY);
+    if (strcmp(text, "on") == 0)
+        return GN_TRAVERSAL_RELAY_ON;
+    return strcmp(text, "off") == 0 ? GN_TRAVERSAL_RELAY_OFF : GN_TRAVERSAL_RELAY_AUTO;
+}
+
+/* The port for nodes without UDP shows the certificate of the API, or one of its own. */
+static enum gn_err read_tunnel_listener(struct gn_node *n, struct gn_traversal_config *out, char cert[PATH_MAX],
+                                        char key[PATH_MAX])
+{
+    const char *text = gn_config_text(n->config, GN_CONF_RELAY_LISTEN);
+    if (!*text)
+        return GN_OK;
+    out->own_cert = *gn_config_text(n->config, GN_CONF_API_CERT) == '\0';
+    out->cert = out->own_cert ? cert : gn_config_text(n->config, GN_CONF_API_CERT);
+    out->key = out->own_cert ? key : gn_config_text(n->config, GN_CONF_API_KEY);
+    enum gn_err err = gn_datadir_join(cert, n->dir.path, "relay.crt");
+    if (!err)
+        err = gn_datadir_join(key, n->dir.path, "relay.key");
+    return err ? err : gn_addr_parse(&out->exits, text, strlen(text));
+}
+
+/* "USER:PASSWORD" of the TURN server; *text is the caller's to wipe and free, also after an error. */
+static enum gn_err read_login(struct gn_traversal_config *out, uint8_t **text, size_t *len, const char *file)
+{
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), text, len, file, LOGIN_FILE_MAX);
+    if (err)
+        return err;
+    const uint8_t *colon = *len > 0 ? memchr(*text, ':', *len) : NULL;
+    size_t end = *len;
+    while (end > 0 && ((*text)[end - 1] == '\n' || (*text)[end - 1] == '\r'))
+        end--;
+    if (!colon || (size_t)(colon - *text) >= end)
+        return GN_E_INVALID;
+    out->turn_user = gn_slice_of(*text, (size_t)(colon - *text));
+    out->turn_password = gn_slice_of(colon + 1, end - out->turn_user.len - 1);
+    return GN_OK;
+}
+
+static enum gn_err start_traversal(struct gn_node *n, struct gn_traversal_config *config, char why[GN_WHY_MAX])
+{
+    const char *login = gn_config_text(n->config, GN_CONF_TURN_LOGIN), *turn = gn_config_text(n->config, GN_CONF_TURN);
+    uint8_t *text = NULL;
+    size_t len = 0;
+    config->turn = *turn ? turn : NULL;
+    enum gn_err err = *turn && *login ? read_login(config, &text, &len, login) : GN_OK;
+    if (err) {
+        (void)gn_why_fail(why, err, "cannot read the login of the TURN server", login, "it is one line, USER:PASSWORD");
+    } else {
+        err = gn_traversal_new(&n->reach, config);
+        if (err && config->exits.family != GN_ADDR_NONE)
+            (void)gn_why_fail(why, err, "cannot listen on", gn_config_text(n->config, GN_CONF_RELAY_LISTEN),
+                              "choose another address with --relay-listen, and see --api-cert and --api-key");
+        else if (err == GN_E_INVALID || err == GN_E_LIMIT)
+            (void)gn_why_fail(why, err, "no TURN server", turn,
+                              "--turn takes HOST:PORT, and a login at most 128 bytes a part");
+        else if (err)
+            (void)gn_why_fail(why, err, "cannot set up", "relays", "free some memory");
+    }
+    if (text)
+        sodium_memzero(text, len);
+    gn_alloc_free(gn_alloc_default(), text);
+    return err;
+}
+
+static enum gn_err open_traversal(struct gn_node *n, char why[GN_WHY_MAX])
+{
+    const char *peers[GN_CONF_VALUES_MAX];
+    char cert[PATH_MAX], key[PATH_MAX];
+    struct gn_traversal_config config = {.loop = &n->loop,
+                                         .host = n->host,
+                                         .alloc = gn_alloc_default(),
+                                         .log = &n->log,
+                                         .crypto = &n->crypto,
+                                         .relay = relay_mode(n->config),
+                                         .relay_rate = gn_config_number(n->config, GN_CONF_RELAY_RATE),
+                                         .relay_month = gn_config_number(n->config, GN_CONF_RELAY_MONTH),
+                                         .own_network = *gn_config_text(n->config, GN_CONF_NETWORK_KEY) != '\0',
+                                         .journal = n->journal,
+                                         .pool = n->pool,
+                                         .peers = peers,
+                                         .peers_len = gn_config_len(n->config, GN_CONF_BOOTSTRAP),
+                                         .search = gn_config_bool(n->config, GN_CONF_SEARCH),
+                                         .network_changed = notify_network_change,
+                                         .find_neighbour = find_lan_neighbour,
+                                         .owner = n};
+    for (size_t i = 0; i < config.peers_len; i++)
+        peers[i] = gn_config_text_at(n->config, GN_CONF_BOOTSTRAP, i);
+    memcpy(config.tunnel.net_id, n->net_id, sizeof n->net_id);
+    config.tunnel.hidden = gn_config_bool(n->config, GN_CONF_NETWORK_HIDDEN);
+    const enum gn_err err = read_tunnel_listener(n, &config, cert, key);
+    if (err)
+        return gn_why_fail(why, err, "cannot listen on", gn_config_text(n->config, GN_CONF_RELAY_LISTEN),
+                           "use a shorter path for the data folder");
+    return start_traversal(n, &config, why);
+}
+
 static enum gn_err open_limits(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const struct gn_config *c = n->config;
@@ -210,8 +333,8 @@ static enum gn_err open_limits(struct gn_node *n, char why[GN_WHY_MAX])
                                       .relay = gn_traversal_relay_book(n->reach),
                                       .slots = slots};
     for (unsigned i = 0; i < GN_LIMIT_KINDS; i++)
-        config.values[i] = gn_config_number(c, gn_api_limit_key((enum gn_query_limit)i));
-    config.slots_len = gn_api_limit_schedule(slots, c);
+        config.values[i] = gn_config_number(c, gn_limits_setting((enum gn_query_limit)i));
+    config.slots_len = gn_limits_read_schedule(slots, c);
     const enum gn_err err = gn_limits_new(&n->limits, &config);
     return err ? gn_why_fail(why, err, "cannot set up", "limits", "free some memory") : GN_OK;
 }
@@ -262,7 +385,7 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
     if (!err)
         err = gn_spaces_new(&n->spaces, detail, &config);
     if (err)
-        tell_store_error(why, err, path, detail);
+        describe_store_error(why, err, path, detail);
     return err;
 }
 
@@ -298,7 +421,6 @@ static void on_upkeep(uv_timer_t *timer)
 {
     struct gn_node *n = timer->data;
     struct gn_files_stats files = {0};
-    gn_https_upkeep(n);
     if (n->files)
         gn_files_stats(n->files, &files);
     if (n->limits)
@@ -306,16 +428,8 @@ static void on_upkeep(uv_timer_t *timer)
     gn_store_trim(n->store);
     gn_spaces_trim(n->spaces);
     gn_uv_udp_pool_trim(n->pool);
-    if (!n->embedded)
-        (void)malloc_trim(0);
-}
-
-static void start_upkeep(struct gn_node *n)
-{
-    (void)uv_timer_init(&n->loop, &n->upkeep);
-    n->upkeep.data = n;
-    (void)uv_timer_start(&n->upkeep, on_upkeep, UPKEEP_MS, UPKEEP_MS);
-    n->upkeep_ready = true;
+    if (n->hooks.upkeep)
+        n->hooks.upkeep(n->hooks.owner);
 }
 
 /* ---- Life ------------------------------------------------------------------------------------------------------ */
@@ -323,7 +437,6 @@ static void start_upkeep(struct gn_node *n)
 static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const char *data_dir)
 {
     const uint64_t memory = gn_config_number(n->config, GN_CONF_LIMIT_MEMORY);
-    gn_setting_files_read(&n->setting_files, n->config);
     enum gn_err err = gn_datadir_open(&n->dir, why, data_dir);
     if (!err && memory > 0 && gn_memory_new(&n->memory, memory))
         err = gn_why_fail(why, GN_E_NO_MEMORY, "cannot set up", "limits", "free some memory");
@@ -339,7 +452,7 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
     if (!err) {
         gn_sodium_crypto_identity(&n->identity, n->dir.seed);
         gn_sodium_crypto_init(&n->crypto, &n->identity);
-        err = gn_node_open_reach(n, why);
+        err = open_traversal(n, why);
     }
     if (!err)
         err = open_limits(n, why);
@@ -350,105 +463,105 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
     return err ? err : open_spaces(n, why);
 }
 
-static enum gn_err open_watches(struct gn_node *n, char why[GN_WHY_MAX])
+static void on_log(void *data, enum gn_log_level level, const char *event, const struct gn_field *fields,
+                   size_t fields_len)
 {
-    start_upkeep(n);
-    static const struct gn_events_view view = {
-        .list_peers = gn_api_list_peers, .table_peers = gn_api_table_peers, .node_info = gn_api_node_info};
-    enum gn_err err = n->embedded ? GN_OK : gn_daemon_watch_signals(n);
-    if (!err)
-        err = gn_network_monitor_new(&n->watch, n);
-    if (!err && !n->embedded)
-        err = gn_events_new(&n->events, n, &view);
-    if (err)
-        return gn_why_fail(why, err, "cannot watch", "signals and network", "see the error");
-    return open_nat(n, why);
+    struct gn_node *n = data;
+    const int saved_errno = errno;
+    if (n->output.sink && level <= n->output.level)
+        n->output.sink(n->output.sink_data, level, event, fields, fields_len);
+    if (level <= GN_LOG_INFO)
+        gn_log_tail_add(&n->log_tail, level, event, fields, fields_len);
+    gn_recent_errors_note(&n->recent_errors, level, event, fields, fields_len, gn_os_clock_boot());
+    errno = saved_errno;
 }
 
-static void report_ready(struct gn_node *n)
+void gn_node_set_log_level(struct gn_node *n, enum gn_log_level level)
 {
-    struct gn_addr listen[2];
-    if (n->ready_told || n->draining)
-        return;
-    n->ready_told = true;
-    (void)gn_host_listen(n->host, listen);
-    if (!n->embedded)
-        gn_daemon_tell_ready(n);
-    GN_LOG(&n->log, GN_LOG_INFO, "node.ready", GN_F_ID("id", gn_host_id(n->host)), GN_F_ADDR("listen", &listen[0]));
+    n->output.level = level;
+    n->log.level = level < GN_LOG_INFO ? GN_LOG_INFO : level;
 }
 
-/* log: of the program that the node is in; NULL: it is a program of its own. */
-static enum gn_err open_node(struct gn_node **out, char why[GN_WHY_MAX], const struct gn_config *config,
-                             const char *data_dir, const struct gn_log *log)
+enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct gn_node_config *config)
 {
     *out = NULL;
     why[0] = '\0';
     struct gn_node *n = calloc(1, sizeof *n);
     if (!n)
-        return gn_why_fail(why, GN_E_NO_MEMORY, "cannot start", "", "free some memory");
-    n->config = config;
+        return gn_why_fail(why, GN_E_NO_MEMORY, "cannot start", "the node", "free some memory");
+    if (sodium_init() < 0 || uv_loop_init(&n->loop) != 0) {
+        free(n);
+        return gn_why_fail(why, GN_E_SYSTEM, "cannot start", "the event loop",
+                           "check the limit on open files (ulimit -n)");
+    }
+    /* On Linux, the initialization of a mutex with default attributes cannot fail. */
+    GN_CHECK(gn_log_tail_init(&n->log_tail) == GN_OK && gn_recent_errors_init(&n->recent_errors) == GN_OK);
+    n->config = config->settings;
+    n->hooks = config->hooks;
     n->dir.lock_fd = -1;
     n->started = gn_os_clock_now();
-    n->stop = gn_node_stop;
-    n->ready = report_ready;
-    n->embedded = log != NULL;
-    enum gn_err err = GN_OK;
-    if (sodium_init() < 0 || uv_loop_init(&n->loop) != 0)
-        err = gn_why_fail(why, GN_E_SYSTEM, "cannot start", "the event loop",
-                          "check the limit of descriptors (ulimit -n)");
-    else
-        n->loop_ready = true;
-    if (log)
-        n->log = *log;
-    else if (!err)
-        err = gn_daemon_open_log(n, why);
-    if (!err)
-        err = open_services(n, why, data_dir);
-    if (!err && !n->embedded)
-        err = gn_daemon_open_api(n, why);
-    if (!err)
-        err = open_watches(n, why);
-    if (err) {
+    n->output = config->log;
+    n->log = (struct gn_log){.sink = on_log, .sink_data = n};
+    gn_node_set_log_level(n, config->log.level);
+    (void)uv_timer_init(&n->loop, &n->upkeep);
+    n->upkeep.data = n;
+    const enum gn_err err = open_services(n, why, config->data_dir);
+    if (err)
         gn_node_free(n);
-        return err;
-    }
-    *out = n;
-    return GN_OK;
+    else
+        *out = n;
+    return err;
 }
 
-enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct gn_config *config,
-                        const char *data_dir)
+static void on_network_change(void *data, enum gn_network_change change)
 {
-    /* Few arenas, and memory goes back early: an idle node is small. */
-    (void)mallopt(M_ARENA_MAX, 2);
-    (void)mallopt(M_TRIM_THRESHOLD, 256 * 1024);
-    return open_node(out, why, config, data_dir, NULL);
+    struct gn_node *n = data;
+    if (change == GN_NETWORK_CHANGE_PATHS)
+        notify_network_change(n);
+    if (n->nat && change == GN_NETWORK_CHANGE_PATHS)
+        gn_traversal_nat_network_changed(n->nat);
+    else if (n->nat)
+        gn_traversal_nat_interfaces_changed(n->nat);
 }
 
-enum gn_err gn_node_new_embedded(struct gn_node **out, char why[GN_WHY_MAX], const struct gn_config *config,
-                                 const char *data_dir, const struct gn_log *log)
+static void report_ready(void *data)
 {
-    return open_node(out, why, config, data_dir, log);
+    struct gn_node *n = data;
+    struct gn_addr listen[2];
+    if (n->ready_reported || n->draining)
+        return;
+    n->ready_reported = true;
+    (void)gn_host_listen(n->host, listen);
+    if (n->hooks.ready)
+        n->hooks.ready(n->hooks.owner);
+    GN_LOG(&n->log, GN_LOG_INFO, "node.ready", GN_F_ID("id", gn_host_id(n->host)), GN_F_ADDR("listen", &listen[0]));
 }
 
-enum gn_err gn_node_run(struct gn_node *n)
+enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX])
 {
-    enum gn_err err = gn_bootstrap_new(&n->bootstrap, n);
+    const struct gn_network_monitor_config monitor = {
+        .loop = &n->loop, .host = n->host, .log = &n->log, .on_change = on_network_change, .owner = n};
+    const struct gn_bootstrap_config bootstrap = {
+        .loop = &n->loop, .host = n->host, .log = &n->log, .settings = n->config, .on_ready = report_ready, .owner = n};
+    (void)uv_timer_start(&n->upkeep, on_upkeep, UPKEEP_MS, UPKEEP_MS);
+    enum gn_err err = gn_network_monitor_new(&n->monitor, &monitor);
+    if (err)
+        return gn_why_fail(why, err, "cannot start", "the network monitor",
+                           "check the limit on open files (ulimit -n)");
+    err = open_nat(n, why);
     if (err)
         return err;
+    err = gn_bootstrap_new(&n->bootstrap, &bootstrap);
+    return err ? gn_why_fail(why, err, "cannot join", "the network", "free some memory") : GN_OK;
+}
+
+void gn_node_run(struct gn_node *n)
+{
     (void)uv_run(&n->loop, UV_RUN_DEFAULT);
     GN_LOG(&n->log, GN_LOG_INFO, "node.ended", GN_F_U64("uptime_us", gn_os_clock_now() - n->started));
-    return n->err;
 }
 
 /* ---- The end --------------------------------------------------------------------------------------------------- */
-
-static void close_upkeep(struct gn_node *n)
-{
-    if (n->upkeep_ready)
-        uv_close((uv_handle_t *)&n->upkeep, NULL);
-    n->upkeep_ready = false;
-}
 
 static void on_host_closed(void *data)
 {
@@ -458,8 +571,7 @@ static void on_host_closed(void *data)
     n->reach = NULL;
     gn_uv_udp_pool_close(n->pool);
     n->pool = NULL;
-    gn_daemon_close_signals(n);
-    close_upkeep(n);
+    uv_close((uv_handle_t *)&n->upkeep, NULL);
 }
 
 static void on_files_closed(void *data)
@@ -483,72 +595,58 @@ static void on_spaces_closed(void *data)
     gn_files_close(n->files, on_files_closed, n);
 }
 
-static void on_api_drained(void *data)
+static void stop_joining(struct gn_node *n)
 {
-    struct gn_node *n = data;
-    gn_network_monitor_close(n->watch);
-    n->watch = NULL;
-    gn_events_close(n->events);
-    n->events = NULL;
-    gn_spaces_close(n->spaces, on_spaces_closed, n);
-}
-
-void gn_node_stop(struct gn_node *n)
-{
-    if (n->draining)
-        return;
     n->draining = true;
-    GN_LOG_PLAIN(&n->log, GN_LOG_INFO, "node.draining");
-    if (!n->embedded)
-        gn_daemon_limit_drain(n);
+    gn_bootstrap_stop(n->bootstrap);
     gn_traversal_nat_close(n->nat);
     n->nat = NULL;
-    if (n->rpc)
-        gn_rpc_server_drain(n->rpc, DRAIN_API, on_api_drained, n);
-    else
-        on_api_drained(n);
+}
+
+void gn_node_drain(struct gn_node *n)
+{
+    GN_LOG_PLAIN(&n->log, GN_LOG_INFO, "node.draining");
+    stop_joining(n);
+}
+
+void gn_node_close(struct gn_node *n)
+{
+    if (n->closing)
+        return;
+    n->closing = true;
+    stop_joining(n);
+    gn_network_monitor_close(n->monitor);
+    n->monitor = NULL;
+    gn_events_close(n->events);
+    n->events = NULL;
+    /* If gn_node_new failed, only some services are open. Skip the steps for those that were never opened. */
+    if (n->files) {
+        gn_spaces_close(n->spaces, on_spaces_closed, n);
+    } else if (n->host) {
+        on_files_closed(n);
+    } else {
+        if (n->pool) /* A host that failed to start may still be closing its sockets. */
+            (void)uv_run(&n->loop, UV_RUN_DEFAULT);
+        on_host_closed(n);
+    }
 }
 
 void gn_node_free(struct gn_node *n)
 {
     if (!n)
         return;
-    /* After a failed start parts of it are open: close what is there, in reverse. */
-    gn_traversal_nat_close(n->nat);
-    gn_network_monitor_close(n->watch);
-    if (n->rpc && !n->draining) {
-        n->draining = true;
-        gn_rpc_server_drain(n->rpc, 0, on_api_drained, n);
-        n->watch = NULL;
-    } else if (n->files) {
-        gn_spaces_close(n->spaces, on_spaces_closed, n);
-    } else if (n->host) {
-        gn_traversal_close(n->reach);
-        gn_limits_close(n->limits);
-        n->limits = NULL;
-        gn_host_close(n->host, on_host_closed, n);
-    } else {
-        if (n->loop_ready && n->pool)
-            (void)uv_run(&n->loop, UV_RUN_DEFAULT); /* what a failed host had opened */
-        gn_uv_udp_pool_close(n->pool);
-        gn_daemon_close_signals(n);
-        close_upkeep(n);
-    }
-    if (n->loop_ready) {
-        gn_daemon_close_deadline(n);
-        (void)uv_run(&n->loop, UV_RUN_DEFAULT);
-        int busy = uv_loop_close(&n->loop);
-        GN_CHECK_SLOW(busy == 0);
-        (void)busy;
-        gn_host_journal_close(n->journal);
-    }
-    gn_rpc_server_free(n->rpc);
+    gn_node_close(n);
+    (void)uv_run(&n->loop, UV_RUN_DEFAULT);
+    const int busy = uv_loop_close(&n->loop);
+    GN_CHECK_SLOW(busy == 0);
+    (void)busy;
+    gn_host_journal_close(n->journal);
     gn_budget_free(n->budget);
     gn_memory_free(n->memory);
     gn_store_close(n->store);
     gn_datadir_close(&n->dir);
-    gn_reload_forget(n);
     gn_sodium_crypto_wipe(&n->identity);
-    gn_daemon_close_log(n);
+    gn_recent_errors_fini(&n->recent_errors);
+    gn_log_tail_fini(&n->log_tail);
     free(n);
 }

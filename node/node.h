@@ -1,7 +1,9 @@
-/* node/node.h - the daemon: data folder, store, host, files, control API, bootstrap, network watch, and its end.
+/* node/node.h - a complete node: the data folder, the store, the host and the services that run on the host.
  *
- * Life: gn_node_new .. gn_node_run (returns when the node has ended) .. gn_node_free. Threads: one; run() owns it.
- * Purity: none.
+ * A front end (node/daemon or node/peer) owns the node and calls, in this order, gn_node_new, gn_node_start,
+ * gn_node_run and gn_node_free. To make gn_node_run return, it calls gn_node_drain and then gn_node_close from the
+ * node's event loop. The node installs no signal handlers, prints nothing and changes no process-wide settings, so a
+ * process can run several nodes. Only one thread may use a node at a time.
  */
 #ifndef GN_NODE_NODE_H
 #define GN_NODE_NODE_H
@@ -11,21 +13,46 @@
 #include "base/why.h"
 #include "node/config/config.h"
 
+struct gn_api_call;
 struct gn_node;
 
-/* Opens everything: after it the ports are bound and the API listens. On an error `why` says what went wrong and what
- * to do. Borrows config until gn_node_free. LOCKED, CORRUPT, IN_USE, PERMISSION, NO_SPACE, INVALID, DESCRIPTORS, ... */
-GN_MUST_CHECK enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct gn_config *config,
-                                      const char *data_dir);
-/* The same for a node inside of another program: it has no control API, handles no signals, prints nothing and never
- * ends the process; only gn_node_stop ends it. Its events go to log, which is copied; a sink of NULL is fine. */
-GN_MUST_CHECK enum gn_err gn_node_new_embedded(struct gn_node **out, char why[GN_WHY_MAX],
-                                               const struct gn_config *config, const char *data_dir,
-                                               const struct gn_log *log);
-/* Joins the network, prints the ready line to stdout, runs until SIGINT, SIGTERM or a stop by the API, drains within
- * GN_NODE_DRAIN. Returns the first fatal error of the run, or GN_OK. */
-GN_MUST_CHECK enum gn_err gn_node_run(struct gn_node *n);
-#define GN_NODE_DRAIN GN_SECONDS(5)
+/* Callbacks through which the node reaches its front end. Each callback may be NULL. */
+struct gn_node_hooks {
+    /* Called once, when the first attempt to join the network has ended. This may happen inside gn_node_start. */
+    void (*ready)(void *owner);
+    /* Called every 30 seconds, after the node has released its unused buffers. */
+    void (*upkeep)(void *owner);
+    /* Called when an API client requests a shutdown. If NULL, the request fails. */
+    void (*stop)(void *owner);
+    /* Called when an API client requests a reload of the settings. Must finish `call`. If NULL, the request fails. */
+    void (*reload)(void *owner, struct gn_api_call *call);
+    void *owner;
+};
+
+struct gn_node_config {
+    const struct gn_config *settings; /* Must stay valid until gn_node_free. */
+    const char *data_dir;
+    struct gn_log log; /* The destination of log events. The sink may be NULL. */
+    struct gn_node_hooks hooks;
+};
+
+/* Locks the data folder, opens the stores and binds the ports. On failure, `why` receives a message for the user.
+ * Typical errors are GN_E_LOCKED, GN_E_CORRUPT, GN_E_IN_USE, GN_E_PERMISSION, GN_E_NO_SPACE and GN_E_INVALID. */
+GN_MUST_CHECK enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct gn_node_config *config);
+/* Starts network monitoring and NAT discovery, and contacts the bootstrap nodes. On failure, `why` receives a message
+ * for the user and the caller must free the node. */
+GN_MUST_CHECK enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX]);
+/* Runs the node's event loop until gn_node_close has closed all services. */
+void gn_node_run(struct gn_node *n);
+/* Sets the most verbose level that is passed to the front end's log sink. */
+void gn_node_set_log_level(struct gn_node *n, enum gn_log_level level);
+/* Starts the shutdown. The node stops joining and reports that it is not ready, but its services stay open so that
+ * pending API requests can finish. */
+void gn_node_drain(struct gn_node *n);
+/* Closes the services asynchronously. Further calls have no effect. */
+void gn_node_close(struct gn_node *n);
+/* Closes any open services, runs the event loop until they are closed, and frees the node. The front end must have
+ * called uv_close on its own handles in that loop. `n` may be NULL. */
 void gn_node_free(struct gn_node *n);
 
 #endif

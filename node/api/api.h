@@ -13,13 +13,12 @@
 
 extern const struct gn_api_ops gn_node_api_ops; /* table.c */
 
-/* ---- tls.c: the API over HTTPS and HTTP/3 ---- */
+/* ---- events.c ---- */
 
-/* Listens if --api-tls says so. Fills why after an error. */
-GN_MUST_CHECK enum gn_err gn_https_open(struct gn_node *n, char why[GN_WHY_MAX]);
-/* Reloads the certificate. After an error, which is also logged, the previous certificate stays in use. */
-enum gn_err gn_https_reload(struct gn_node *n);
-void gn_https_upkeep(struct gn_node *n); /* the same once a day: one of our own is renewed, the end is warned of */
+/* Creates n->events, which the node closes. Returns GN_E_NO_MEMORY or GN_E_SYSTEM on failure. */
+GN_MUST_CHECK enum gn_err gn_api_open_events(struct gn_node *n);
+void gn_api_events(void *node, struct gn_api_call *call);
+void gn_api_history(void *node, struct gn_api_call *call);
 
 /* ---- self.c ---- */
 
@@ -32,9 +31,6 @@ void gn_api_stop(void *node, struct gn_api_call *call);
 
 /* ---- limits.c ---- */
 
-enum gn_config_key gn_api_limit_key(enum gn_query_limit which); /* the setting with its first value */
-/* The rates at some hours, as the settings have them. Returns how many. */
-size_t gn_api_limit_schedule(struct gn_schedule_slot out[GN_LIMITS_SLOTS_MAX], const struct gn_config *c);
 void gn_api_limits(void *node, struct gn_api_call *call);
 void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_limit_set *req);
 bool gn_api_ready(void *node);
@@ -78,7 +74,6 @@ void gn_api_reach(void *node, struct gn_api_call *call, const struct gn_api_reac
 
 /* ---- dht.c ---- */
 
-struct gn_api_hop gn_api_hop_of(const struct gn_hop *h); /* without its number */
 void gn_api_dht_find(void *node, struct gn_api_call *call, const struct gn_api_find *req);
 void gn_api_dht_republish(void *node, struct gn_api_call *call, const struct gn_api_republish *req);
 

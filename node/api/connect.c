@@ -276,7 +276,7 @@ static enum gn_err resolve_peer_address(struct connecting *c, const char *text)
     const char *at = strchr(text, '@');
     if (at && gn_id_parse(&c->peer, text, (size_t)(at - text)))
         return GN_E_INVALID;
-    const enum gn_err err = gn_bootstrap_peer(c->node, text, RESOLVE_WITHIN, on_joined, c);
+    const enum gn_err err = gn_bootstrap_peer(c->node->bootstrap, text, RESOLVE_WITHIN, on_joined, c);
     if (!err)
         c->held++;
     return err;

@@ -17,40 +17,6 @@
 
 /* ---- Find ------------------------------------------------------------------------------------------------------ */
 
-static const char *hop_outcome_name(const struct gn_hop *hop)
-{
-    switch (hop->status) {
-    case GN_HOP_ASKED:
-        return "asked";
-    case GN_HOP_ANSWERED:
-        return hop->has_value ? "value" : "answered";
-    case GN_HOP_SLOW:
-        return "slow";
-    case GN_HOP_LATE:
-        return "late";
-    case GN_HOP_DEAD:
-        return "timeout";
-    case GN_HOP_LIED:
-        return "lied";
-    case GN_HOP_REFUSED:
-        return "refused";
-    }
-    return "unknown";
-}
-
-static const char *hop_reason_name(const struct gn_hop *hop)
-{
-    switch (hop->reason) {
-    case GN_HOP_FROM_TABLE:
-        return "closest in our table";
-    case GN_HOP_FROM_REPLY:
-        return "named by a closer peer";
-    case GN_HOP_RETRY:
-        return "asked once more";
-    }
-    return "unknown";
-}
-
 struct finding {
     struct gn_id key; /* the key that is looked up */
     struct gn_contact providers[64];
@@ -59,24 +25,12 @@ struct finding {
     uint32_t hops;
 };
 
-struct gn_api_hop gn_api_hop_of(const struct gn_hop *h)
-{
-    return (struct gn_api_hop){.round = h->depth ? h->depth - 1 : 0,
-                               .at_us = h->at_us,
-                               .peer = h->contact,
-                               .common_bits = h->common_bits,
-                               .rtt_us = h->rtt_us,
-                               .outcome = hop_outcome_name(h),
-                               .reason = hop_reason_name(h),
-                               .learned = h->contacts};
-}
-
 static void report_hop(struct gn_api_op *op, const struct gn_hop *h)
 {
     struct finding *f = op->extra;
     if (h->status == GN_HOP_ASKED)
         return; /* its end will be told */
-    struct gn_api_hop hop = gn_api_hop_of(h);
+    struct gn_api_hop hop = gn_events_hop_of(h);
     hop.seq = f->hops++;
     gn_api_part(op->call, &hop);
 }

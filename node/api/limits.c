@@ -5,27 +5,6 @@
 #include "base/check.h"
 #include "node/api/api.h"
 
-static const enum gn_config_key keys[GN_LIMIT_KINDS] = {
-    [GN_LIMIT_UP] = GN_CONF_LIMIT_UP,           [GN_LIMIT_DOWN] = GN_CONF_LIMIT_DOWN,
-    [GN_LIMIT_PEER_UP] = GN_CONF_LIMIT_PEER_UP, [GN_LIMIT_PEER_DOWN] = GN_CONF_LIMIT_PEER_DOWN,
-    [GN_LIMIT_MONTH] = GN_CONF_LIMIT_MONTH,     [GN_LIMIT_CONNECTIONS] = GN_CONF_CONNECTIONS_MAX,
-    [GN_LIMIT_MEMORY] = GN_CONF_LIMIT_MEMORY,   [GN_LIMIT_NEW_PEERS] = GN_CONF_LIMIT_NEW_PEERS,
-    [GN_LIMIT_FETCHED] = GN_CONF_LIMIT_FETCHED, [GN_LIMIT_UPLOADED] = GN_CONF_LIMIT_UPLOADED,
-};
-
-enum gn_config_key gn_api_limit_key(enum gn_query_limit which)
-{
-    return keys[which];
-}
-
-size_t gn_api_limit_schedule(struct gn_schedule_slot out[GN_LIMITS_SLOTS_MAX], const struct gn_config *c)
-{
-    size_t len = 0;
-    for (size_t i = 0; i < gn_config_len(c, GN_CONF_LIMIT_SCHEDULE) && len < GN_LIMITS_SLOTS_MAX; i++)
-        len += gn_schedule_parse(&out[len], gn_config_text_at(c, GN_CONF_LIMIT_SCHEDULE, i)) == GN_OK;
-    return len;
-}
-
 static const char *unit_of(enum gn_query_limit which)
 {
     switch (which) {
@@ -72,7 +51,7 @@ void gn_api_limits(void *node, struct gn_api_call *call)
                                          .used = used_of(n, &states[i], (enum gn_query_limit)i),
                                          .binds = states[i].binds,
                                          .scheduled = states[i].scheduled,
-                                         .help = gn_config_row(keys[i])->help};
+                                         .help = gn_config_row(gn_limits_setting(i))->help};
     gn_api_done(call, &(struct gn_api_limits){
                           .items = items, .len = GN_LIMIT_KINDS, .idle_month = gn_limits_idle_month(n->limits)});
 }
@@ -104,7 +83,7 @@ void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_
                     "no such limit: ask for the list of them ('ghostnet limits')");
         return;
     }
-    const enum gn_err err = read_value(&value, why, keys[which], req->value);
+    const enum gn_err err = read_value(&value, why, gn_limits_setting(which), req->value);
     if (err) {
         gn_api_fail(call, err == GN_E_LIMIT ? GN_E_INVALID : err, why[0] ? why : NULL);
         return;

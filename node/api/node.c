@@ -10,7 +10,6 @@
 #include "node/api/api.h"
 #include "node/api/mtu.h"
 #include "node/backup/backup.h"
-#include "node/daemon/reload.h"
 #include "node/host/advice.h"
 #include "node/system/checks.h"
 #include "node/traversal/traversal.h"
@@ -24,33 +23,21 @@ bool gn_api_ready(void *node)
 void gn_api_stop(void *node, struct gn_api_call *call)
 {
     struct gn_node *n = node;
+    if (!n->hooks.stop) {
+        gn_api_fail(call, GN_E_UNSUPPORTED, "only the program that embeds this node can stop it");
+        return;
+    }
     gn_api_done(call, NULL);
-    n->stop(n);
+    n->hooks.stop(n->hooks.owner);
 }
 
 void gn_api_reload(void *node, struct gn_api_call *call)
 {
-    struct gn_reload_change changes[GN_CONF_KEYS];
-    struct gn_api_change items[GN_CONF_KEYS];
-    char why[GN_RELOAD_WHY_MAX];
-    size_t len = 0;
-    const enum gn_err err = gn_reload_settings(node, changes, &len, why);
-    const enum gn_err cert_err = gn_https_reload(node);
-    if (err) {
-        gn_api_fail(call, err, why);
-        return;
-    }
-    if (cert_err) {
-        gn_api_fail(call, GN_E_INVALID,
-                    "the settings were reloaded, but the API's certificate or key was rejected, so the previous "
-                    "certificate stays in use. Check that the key belongs to the certificate");
-        return;
-    }
-    for (size_t i = 0; i < len; i++) {
-        const struct gn_config_row *row = gn_config_row(changes[i].key);
-        items[i] = (struct gn_api_change){.section = row->section, .name = row->name, .applied = changes[i].applied};
-    }
-    gn_api_done(call, &(struct gn_api_changes){.items = items, .len = len});
+    struct gn_node *n = node;
+    if (n->hooks.reload)
+        n->hooks.reload(n->hooks.owner, call);
+    else
+        gn_api_fail(call, GN_E_UNSUPPORTED, "an embedded node has no configuration file to reload");
 }
 
 /* All of both databases that is acknowledged is in their files, and nothing else writes to them while we copy. */
@@ -234,7 +221,7 @@ static void add_troubles(struct gn_node *n, struct gn_machine_report *r)
 {
     struct gn_recent_error troubles[GN_RECENT_ERRORS_MAX];
     gn_time_us now = gn_os_clock_boot();
-    size_t len = gn_recent_errors_list(&n->troubles, troubles, now);
+    size_t len = gn_recent_errors_list(&n->recent_errors, troubles, now);
     for (size_t i = 0; i < len; i++) {
         const struct gn_recent_error *t = &troubles[i];
         char ago[GN_UNITS_TEXT_MAX], times[32] = "";

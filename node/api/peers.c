@@ -232,7 +232,7 @@ void gn_api_peer_connect(void *node, struct gn_api_call *call, const struct gn_a
     c->node = node;
     c->call = call;
     gn_time_us timeout = GN_SECONDS(req->timeout_s ? req->timeout_s : CONNECT_WITHIN_S);
-    enum gn_err err = gn_bootstrap_peer(node, req->address, timeout, on_joined, c);
+    enum gn_err err = gn_bootstrap_peer(c->node->bootstrap, req->address, timeout, on_joined, c);
     if (err) {
         free(c);
         gn_api_fail(call, err, "not an address: use ID@HOST:PORT or HOST:PORT");

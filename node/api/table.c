@@ -1,6 +1,5 @@
 /* node/api/table.c - the table of what this node answers. */
 #include "node/api/api.h"
-#include "node/events/events.h"
 
 const struct gn_api_ops gn_node_api_ops = {
     .node_info = gn_api_node_info,

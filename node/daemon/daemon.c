@@ -1,7 +1,10 @@
-/* node/daemon/daemon.c - what only a node has that is a program of its own: a log on stderr, the control API, signals,
- * what the service manager is told, the line that says that it is ready, and an end that waits for nothing too long. */
+/* node/daemon/daemon.c - owns a node and connects it to the process: log output, API listeners, signals, the service
+ * manager and the shutdown deadline. */
+#include "node/daemon/daemon.h"
+
 #include <errno.h>
 #include <fcntl.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,135 +13,89 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "node/api/api.h"
+#include "base/os_log.h"
+#include "node/api/server.h"
+#include "node/daemon/https.h"
 #include "node/daemon/reload.h"
 #include "node/state.h"
 #include "node/system/os_notify.h"
 
-/* ---- The log --------------------------------------------------------------------------------------------------- */
+#define API_DRAIN_TIMEOUT GN_MS(2000) /* How long a shutdown waits for pending API requests. */
+#define SHUTDOWN_TIMEOUT_MS 4750U     /* The process must exit within five seconds of a stop request. */
 
-static void on_log(void *data, enum gn_log_level level, const char *event, const struct gn_field *fields,
-                   size_t fields_len)
-{
-    struct gn_node *n = data;
-    if (level <= n->log_level)
-        gn_os_log_sink(&n->log_sink, level, event, fields, fields_len);
-    if (level <= GN_LOG_INFO)
-        gn_log_tail_add(&n->log_tail, level, event, fields, fields_len);
-    gn_recent_errors_note(&n->troubles, level, event, fields, fields_len, gn_os_clock_boot());
-}
+static const int signal_numbers[] = {SIGINT, SIGTERM, SIGHUP};
 
-/* Until it is closed the old file takes what is written. */
-static enum gn_err open_log_file(struct gn_node *n)
+struct gn_daemon {
+    struct gn_node *node;
+    struct gn_rpc_server *api;
+    struct gn_https https;
+    struct gn_reload reload;
+    struct gn_os_log log_sink;
+    int log_file; /* The descriptor of the log file, or 0 if the log is written to stderr. */
+    uv_signal_t signals[GN_ARRAY_LEN(signal_numbers)];
+    uv_timer_t watchdog;      /* Sends keep-alive messages to the service manager. */
+    uv_timer_t deadline;      /* Exits the process if the shutdown takes too long. */
+    bool stops_with_terminal; /* True if the process started in a terminal and without nohup. */
+};
+
+/* ---- Log output ---- */
+
+/* Switches the log to a newly opened file. The previous file is closed last, so no line is lost. */
+static enum gn_err open_log_file(struct gn_daemon *d, const char *path)
 {
-    const char *path = gn_config_text(n->config, GN_CONF_LOG_FILE);
-    const int old = n->log_file, file = *path ? open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640) : 0;
+    const int old = d->log_file, file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
     if (file < 0)
         return gn_err_from_errno(errno);
     if (file > 0)
-        gn_os_log_set_fd(&n->log_sink, file);
-    n->log_file = file;
+        gn_os_log_set_fd(&d->log_sink, file);
+    d->log_file = file;
     if (old > 0)
         (void)close(old);
     return GN_OK;
 }
 
-void gn_daemon_reopen_log(struct gn_node *n)
+/* Opens the log file again, because logrotate may have renamed it. */
+static void reopen_log(struct gn_daemon *d)
 {
-    const enum gn_err err = n->log_file > 0 ? open_log_file(n) : GN_OK;
+    const char *path = gn_config_text(d->node->config, GN_CONF_LOG_FILE);
+    const enum gn_err err = d->log_file > 0 ? open_log_file(d, path) : GN_OK;
     if (err)
-        GN_LOG(&n->log, GN_LOG_WARN, "log.not_reopened", GN_F_STR("file", gn_config_text(n->config, GN_CONF_LOG_FILE)),
-               GN_F_ERR("err", err));
+        GN_LOG(&d->node->log, GN_LOG_WARN, "log.not_reopened", GN_F_STR("file", path), GN_F_ERR("err", err));
 }
 
-enum gn_err gn_daemon_open_log(struct gn_node *n, char why[GN_WHY_MAX])
+static enum gn_err open_log(struct gn_daemon *d, char why[GN_WHY_MAX], const struct gn_config *settings)
 {
-    bool json = strcmp(gn_config_text(n->config, GN_CONF_LOG_FORMAT), "json") == 0;
-    const char *no_color = getenv("NO_COLOR"), *path = gn_config_text(n->config, GN_CONF_LOG_FILE);
-    bool colours = !json && !*path && isatty(STDERR_FILENO) && !(no_color && *no_color);
-    enum gn_err err = gn_os_log_init(&n->log_sink, STDERR_FILENO, json ? GN_OS_LOG_JSON : GN_OS_LOG_TEXT, colours);
-    if (!err) {
-        err = gn_log_tail_init(&n->log_tail);
-        if (!err) {
-            err = gn_recent_errors_init(&n->troubles);
-            if (err)
-                gn_log_tail_fini(&n->log_tail);
-        }
-        if (err)
-            gn_os_log_fini(&n->log_sink);
-    }
+    const bool json = strcmp(gn_config_text(settings, GN_CONF_LOG_FORMAT), "json") == 0;
+    const char *no_color = getenv("NO_COLOR"), *path = gn_config_text(settings, GN_CONF_LOG_FILE);
+    const bool colours = !json && !*path && isatty(STDERR_FILENO) && !(no_color && *no_color);
+    enum gn_err err = gn_os_log_init(&d->log_sink, STDERR_FILENO, json ? GN_OS_LOG_JSON : GN_OS_LOG_TEXT, colours);
     if (err)
-        return gn_why_fail(why, err, "cannot open the log", "", "try again");
-    n->log_ready = true;
-    err = open_log_file(n);
-    if (err)
-        return gn_why_fail(why, err, "cannot write the log into", path, "check the setting file in [log]");
-    err = gn_log_level_parse(&n->log_level, gn_config_text(n->config, GN_CONF_LOG_LEVEL));
-    n->log = (struct gn_log){
-        .level = n->log_level < GN_LOG_INFO ? GN_LOG_INFO : n->log_level, .sink = on_log, .sink_data = n};
-    return err;
-}
-
-void gn_daemon_close_log(struct gn_node *n)
-{
-    if (!n->log_ready)
-        return;
-    gn_recent_errors_fini(&n->troubles);
-    gn_log_tail_fini(&n->log_tail);
-    gn_os_log_fini(&n->log_sink);
-    if (n->log_file > 0)
-        (void)close(n->log_file);
-}
-
-/* ---- The control API ------------------------------------------------------------------------------------------- */
-
-enum gn_err gn_daemon_open_api(struct gn_node *n, char why[GN_WHY_MAX])
-{
-    char path[PATH_MAX];
-    struct gn_rpc_server_config config = {.alloc = gn_alloc_default(),
-                                          .log = &n->log,
-                                          .loop = &n->loop,
-                                          .ops = &gn_node_api_ops,
-                                          .node = n,
-                                          .token = n->dir.token,
-                                          .version = GN_VERSION};
-    enum gn_err err = gn_datadir_join(path, n->dir.path, "api.sock");
+        return gn_why_fail(why, err, "cannot open", "the log", "try again");
+    err = *path ? open_log_file(d, path) : GN_OK;
     if (!err)
-        err = gn_rpc_server_new(&n->rpc, &config);
-    if (!err)
-        err = gn_rpc_server_listen_unix(n->rpc, path);
-    if (err)
-        return gn_why_fail(why, err, "cannot listen on", path,
-                           err == GN_E_INVALID ? "a socket path has at most 107 bytes: use a shorter --data-dir"
-                                               : "check the data folder");
-    const char *group = gn_config_text(n->config, GN_CONF_API_GROUP);
-    err = *group ? gn_datadir_admit_group(&n->dir, path, group) : GN_OK;
-    if (err)
-        return gn_why_fail(why, err, "cannot let use the API the group", group,
-                           "the setting group in [api] names a group that this user is in");
-    const char *text = gn_config_text(n->config, GN_CONF_API);
-    struct gn_addr addr, bound;
-    char bound_text[GN_ADDR_TEXT_MAX];
-    err = gn_addr_parse(&addr, text, strlen(text));
-    if (!err)
-        err = gn_rpc_server_listen_tcp(n->rpc, &bound, &addr);
-    if (err)
-        return gn_why_fail(why, err, "cannot listen on", text, "choose another address with --api (port 0 picks one)");
-    gn_addr_print(bound_text, &bound);
-    (void)snprintf(n->api_url, sizeof n->api_url, "http://%s", bound_text);
-    if (!gn_addr_is_loopback(&bound))
-        GN_LOG(&n->log, GN_LOG_WARN, "api.clear_text", GN_F_STR("api", bound_text),
-               GN_F_STR("hint", "who sees the traffic sees the token: use --api-tls"));
-    return gn_https_open(n, why);
+        return GN_OK;
+    gn_os_log_fini(&d->log_sink);
+    return gn_why_fail(why, err, "cannot write the log into", path, "check the setting file in [log]");
 }
 
-/* ---- The service manager ---------------------------------------------------------------------------------------- */
+static void warn_about_folder(struct gn_node *n)
+{
+    const char *remote = gn_datadir_remote(n->dir.path);
+    if (remote)
+        GN_LOG(&n->log, GN_LOG_WARN, "folder.remote", GN_F_STR("folder", n->dir.path), GN_F_STR("on", remote),
+               GN_F_STR("advice", "the store wants a disk of this machine"));
+    if (n->dir.open_to_others)
+        GN_LOG(&n->log, GN_LOG_WARN, "folder.open", GN_F_STR("folder", n->dir.path),
+               GN_F_STR("advice", "others may write to it: chmod go-w it"));
+}
 
-static void notify_manager(struct gn_node *n, const char *state)
+/* ---- Service manager ---- */
+
+static void notify_manager(struct gn_daemon *d, const char *state)
 {
     const enum gn_err err = gn_os_notify(state);
     if (err && err != GN_E_NOT_FOUND)
-        GN_LOG(&n->log, GN_LOG_WARN, "manager.not_told", GN_F_STR("state", state), GN_F_ERR("err", err));
+        GN_LOG(&d->node->log, GN_LOG_WARN, "manager.not_told", GN_F_STR("state", state), GN_F_ERR("err", err));
 }
 
 static void on_watchdog(uv_timer_t *timer)
@@ -146,44 +103,101 @@ static void on_watchdog(uv_timer_t *timer)
     notify_manager(timer->data, "WATCHDOG=1");
 }
 
-static void start_watchdog(struct gn_node *n)
+static void on_ready(void *data)
 {
-    const uint64_t half_ms = gn_os_notify_watchdog() / 2000U;
-    if (half_ms > 0 && n->signals_ready)
-        (void)uv_timer_start(&n->watchdog, on_watchdog, half_ms, half_ms);
-}
-
-/* Between both messages the manager lets others wait who need the settings in force. */
-static void reload(struct gn_node *n)
-{
-    char state[64];
-    (void)snprintf(state, sizeof state, "RELOADING=1\nMONOTONIC_USEC=%llu", (unsigned long long)gn_os_clock_now());
-    notify_manager(n, state);
-    struct gn_reload_change changes[GN_CONF_KEYS];
-    char why[GN_RELOAD_WHY_MAX];
-    size_t len = 0;
-    (void)gn_reload_settings(n, changes, &len, why); /* the log has it */
-    gn_https_reload(n);
-    notify_manager(n, "READY=1");
-}
-
-void gn_daemon_tell_ready(struct gn_node *n)
-{
+    struct gn_daemon *d = data;
     struct gn_addr listen[2];
     char text[GN_ADDR_TEXT_MAX], id[GN_ID_TEXT_LEN + 1];
-    (void)gn_host_listen(n->host, listen);
+    (void)gn_host_listen(d->node->host, listen);
     gn_addr_print(text, &listen[0]);
-    gn_id_print(id, gn_host_id(n->host));
-    (void)printf("ready id=%s listen=%s api=%s%s%s\n", id, text, n->api_url, n->api_tls_url[0] ? " api-tls=" : "",
-                 n->api_tls_url);
+    gn_id_print(id, gn_host_id(d->node->host));
+    (void)printf("ready id=%s listen=%s api=%s%s%s\n", id, text, d->node->api_url, d->https.url[0] ? " api-tls=" : "",
+                 d->https.url);
     (void)fflush(stdout);
-    notify_manager(n, "READY=1");
-    start_watchdog(n);
+    notify_manager(d, "READY=1");
+    const uint64_t half_interval_ms = gn_os_notify_watchdog() / 2000U;
+    if (half_interval_ms > 0)
+        (void)uv_timer_start(&d->watchdog, on_watchdog, half_interval_ms, half_interval_ms);
 }
 
-/* ---- Signals --------------------------------------------------------------------------------------------------- */
+/* ---- Reload and upkeep ---- */
 
-/* Does the process have a terminal, open and its own? */
+static void on_reload_request(void *data, struct gn_api_call *call)
+{
+    struct gn_daemon *d = data;
+    struct gn_reload_change changes[GN_CONF_KEYS];
+    struct gn_api_change items[GN_CONF_KEYS];
+    char why[GN_RELOAD_WHY_MAX];
+    size_t len = 0;
+    reopen_log(d);
+    const enum gn_err err = gn_reload_settings(&d->reload, d->node, changes, &len, why);
+    const enum gn_err cert_err = gn_https_reload(&d->https);
+    if (err) {
+        gn_api_fail(call, err, why);
+        return;
+    }
+    if (cert_err) {
+        gn_api_fail(call, GN_E_INVALID,
+                    "the settings were reloaded, but the API's certificate or key was rejected, so the previous "
+                    "certificate stays in use. Check that the key belongs to the certificate");
+        return;
+    }
+    for (size_t i = 0; i < len; i++) {
+        const struct gn_config_row *row = gn_config_row(changes[i].key);
+        items[i] = (struct gn_api_change){.section = row->section, .name = row->name, .applied = changes[i].applied};
+    }
+    gn_api_done(call, &(struct gn_api_changes){.items = items, .len = len});
+}
+
+/* Reloads after SIGHUP. Between RELOADING and READY, systemd delays the jobs that depend on the new settings. */
+static void reload_on_signal(struct gn_daemon *d)
+{
+    struct gn_reload_change changes[GN_CONF_KEYS];
+    char state[64], why[GN_RELOAD_WHY_MAX];
+    size_t len = 0;
+    (void)snprintf(state, sizeof state, "RELOADING=1\nMONOTONIC_USEC=%llu", (unsigned long long)gn_os_clock_now());
+    notify_manager(d, state);
+    reopen_log(d);
+    (void)gn_reload_settings(&d->reload, d->node, changes, &len, why); /* The function logs its errors. */
+    gn_https_reload(&d->https);
+    notify_manager(d, "READY=1");
+}
+
+static void on_upkeep(void *data)
+{
+    struct gn_daemon *d = data;
+    gn_https_upkeep(&d->https);
+    (void)malloc_trim(0);
+}
+
+/* ---- Shutdown and signals ---- */
+
+static void on_deadline(uv_timer_t *timer)
+{
+    struct gn_daemon *d = timer->data;
+    /* Acknowledged writes are already on disk. Exiting now only leaves peers without a notice of the shutdown. */
+    GN_LOG_PLAIN(&d->node->log, GN_LOG_WARN, "node.drain.late");
+    gn_store_close(d->node->store);
+    _exit(0);
+}
+
+static void on_api_drained(void *node)
+{
+    gn_node_close(node);
+}
+
+static void stop_daemon(void *data)
+{
+    struct gn_daemon *d = data;
+    if (d->node->draining)
+        return;
+    gn_node_drain(d->node);
+    notify_manager(d, "STOPPING=1");
+    (void)uv_timer_start(&d->deadline, on_deadline, SHUTDOWN_TIMEOUT_MS, 0);
+    gn_rpc_server_drain(d->api, API_DRAIN_TIMEOUT, on_api_drained, d->node);
+}
+
+/* Returns true if the process has a controlling terminal that is still open. */
 static bool has_terminal(void)
 {
     const int fd = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC | O_NONBLOCK);
@@ -192,71 +206,104 @@ static bool has_terminal(void)
     return fd >= 0;
 }
 
+/* SIGINT and SIGTERM stop the node. SIGHUP reloads the settings, unless it was sent because the terminal was closed. */
 static void on_signal(uv_signal_t *handle, int number)
 {
-    struct gn_node *n = handle->data;
-    GN_LOG(&n->log, GN_LOG_INFO, "node.signal", GN_F_I64("number", number));
-    if (number != SIGHUP || (n->hangs_up && !has_terminal()))
-        n->stop(n);
-    else if (!n->draining) /* else parts that would take new settings are gone */
-        reload(n);
+    struct gn_daemon *d = handle->data;
+    GN_LOG(&d->node->log, GN_LOG_INFO, "node.signal", GN_F_I64("number", number));
+    if (number != SIGHUP || (d->stops_with_terminal && !has_terminal()))
+        stop_daemon(d);
+    else if (!d->node->draining) /* During a shutdown, the services that would apply the settings may be closed. */
+        reload_on_signal(d);
 }
 
-enum gn_err gn_daemon_watch_signals(struct gn_node *n)
+/* ---- Startup ---- */
+
+static enum gn_err open_api(struct gn_daemon *d, char why[GN_WHY_MAX])
 {
-    uv_signal_t *const handles[] = {&n->sigint, &n->sigterm, &n->sighup};
-    static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
-    for (size_t i = 0; i < GN_ARRAY_LEN(handles); i++) {
-        (void)uv_signal_init(&n->loop, handles[i]);
-        handles[i]->data = n;
-    }
+    struct gn_node *n = d->node;
+    enum gn_err err = gn_api_server_open(&d->api, why, n);
+    if (err)
+        return err;
+    const char *text = gn_config_text(n->config, GN_CONF_API);
+    struct gn_addr addr, bound;
+    char bound_text[GN_ADDR_TEXT_MAX];
+    err = gn_addr_parse(&addr, text, strlen(text));
+    if (!err)
+        err = gn_rpc_server_listen_tcp(d->api, &bound, &addr);
+    if (err)
+        return gn_why_fail(why, err, "cannot listen on", text, "choose another address with --api (port 0 picks one)");
+    gn_addr_print(bound_text, &bound);
+    (void)snprintf(n->api_url, sizeof n->api_url, "http://%s", bound_text);
+    if (!gn_addr_is_loopback(&bound))
+        GN_LOG(&n->log, GN_LOG_WARN, "api.clear_text", GN_F_STR("api", bound_text),
+               GN_F_STR("hint", "who sees the traffic sees the token: use --api-tls"));
+    return gn_https_open(&d->https, why, n, d->api);
+}
+
+static enum gn_err watch_signals(struct gn_daemon *d, char why[GN_WHY_MAX])
+{
     struct sigaction hangup;
-    n->hangs_up = sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN && has_terminal();
-    (void)uv_timer_init(&n->loop, &n->watchdog);
-    n->watchdog.data = n;
-    (void)uv_timer_init(&n->loop, &n->deadline);
-    n->deadline.data = n;
-    n->deadline_ready = true;
-    n->signals_ready = true;
-    for (size_t i = 0; i < GN_ARRAY_LEN(handles); i++)
-        if (uv_signal_start(handles[i], on_signal, numbers[i]) != 0)
-            return GN_E_SYSTEM;
+    d->stops_with_terminal = sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN && has_terminal();
+    for (size_t i = 0; i < GN_ARRAY_LEN(d->signals); i++)
+        if (uv_signal_start(&d->signals[i], on_signal, signal_numbers[i]) != 0)
+            return gn_why_fail(why, GN_E_SYSTEM, "cannot install", "the signal handlers", "try again");
     return GN_OK;
 }
 
-void gn_daemon_close_signals(struct gn_node *n)
+/* Opens the API and runs the node. Before returning, starts to close the daemon's handles in the node's loop. */
+static enum gn_err serve(struct gn_daemon *d, char why[GN_WHY_MAX])
 {
-    if (!n->signals_ready)
-        return;
-    n->signals_ready = false;
-    uv_close((uv_handle_t *)&n->sigint, NULL);
-    uv_close((uv_handle_t *)&n->sigterm, NULL);
-    uv_close((uv_handle_t *)&n->sighup, NULL);
-    uv_close((uv_handle_t *)&n->watchdog, NULL);
+    uv_handle_t *const handles[] = {(uv_handle_t *)&d->signals[0], (uv_handle_t *)&d->signals[1],
+                                    (uv_handle_t *)&d->signals[2], (uv_handle_t *)&d->watchdog,
+                                    (uv_handle_t *)&d->deadline};
+    for (size_t i = 0; i < GN_ARRAY_LEN(d->signals); i++)
+        (void)uv_signal_init(&d->node->loop, &d->signals[i]);
+    (void)uv_timer_init(&d->node->loop, &d->watchdog);
+    (void)uv_timer_init(&d->node->loop, &d->deadline);
+    for (size_t i = 0; i < GN_ARRAY_LEN(handles); i++) {
+        handles[i]->data = d;
+        uv_unref(handles[i]); /* The event loop must end as soon as the node is closed. */
+    }
+    enum gn_err err = open_api(d, why);
+    if (!err)
+        err = watch_signals(d, why);
+    if (!err) {
+        warn_about_folder(d->node);
+        err = gn_node_start(d->node, why);
+    }
+    if (!err)
+        gn_node_run(d->node);
+    else if (d->api)
+        gn_rpc_server_drain(d->api, 0, on_api_drained, d->node);
+    for (size_t i = 0; i < GN_ARRAY_LEN(handles); i++)
+        uv_close(handles[i], NULL);
+    return err;
 }
 
-/* ---- The end --------------------------------------------------------------------------------------------------- */
-
-static void on_deadline(uv_timer_t *timer)
+enum gn_err gn_daemon_run(char why[GN_WHY_MAX], const struct gn_config *settings, const char *data_dir)
 {
-    struct gn_node *n = timer->data;
-    /* What is acknowledged is on the disk already: leaving now loses nothing but politeness. */
-    GN_LOG_PLAIN(&n->log, GN_LOG_WARN, "node.drain.late");
-    if (n->store)
-        gn_store_close(n->store);
-    _exit(0);
-}
-
-void gn_daemon_limit_drain(struct gn_node *n)
-{
-    notify_manager(n, "STOPPING=1");
-    (void)uv_timer_start(&n->deadline, on_deadline, GN_NODE_DRAIN / 1000 - 250, 0);
-    uv_unref((uv_handle_t *)&n->deadline);
-}
-
-void gn_daemon_close_deadline(struct gn_node *n)
-{
-    if (n->deadline_ready)
-        uv_close((uv_handle_t *)&n->deadline, NULL);
-    n->deadline_ready = false;
+    struct gn_daemon d = {.node = NULL};
+    struct gn_node_config config = {
+        .settings = settings,
+        .data_dir = data_dir,
+        .log = {.sink = gn_os_log_sink, .sink_data = &d.log_sink},
+        .hooks = {
+            .ready = on_ready, .upkeep = on_upkeep, .stop = stop_daemon, .reload = on_reload_request, .owner = &d}};
+    enum gn_err err = gn_log_level_parse(&config.log.level, gn_config_text(settings, GN_CONF_LOG_LEVEL));
+    GN_CHECK(err == GN_OK); /* The level was validated when the setting was parsed. */
+    err = open_log(&d, why, settings);
+    if (err)
+        return err;
+    gn_reload_init(&d.reload, settings);
+    err = gn_node_new(&d.node, why, &config);
+    if (!err)
+        err = serve(&d, why);
+    gn_node_free(d.node);
+    gn_rpc_server_free(d.api);
+    gn_reload_fini(&d.reload);
+    gn_os_log_fini(&d.log_sink);
+    if (d.log_file > 0)
+        (void)close(d.log_file);
+    return err;
 }

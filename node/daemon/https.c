@@ -1,13 +1,13 @@
 /* node/daemon/https.c - the control API over HTTPS and HTTP/3: its listener, and the certificate that it shows. */
+#include "node/daemon/https.h"
+
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "node/api/api.h"
-#include "node/config/config.h"
-#include "rpc/server/server.h"
+#include "node/state.h"
 #include "transport/http/speaks.h"
 #include "transport/tls/os_cert.h"
 #include "transport/tls/tls_cred.h"
@@ -29,12 +29,12 @@ static enum gn_err read_cert(struct gn_tls_cert *out, const struct gn_node *n)
     return err ? err : gn_os_cert_keep(out, gn_alloc_default(), own_cert, own_key, names, GN_ARRAY_LEN(names));
 }
 
-static enum gn_err load_node_cert(struct gn_node *n)
+static enum gn_err load_node_cert(struct gn_https *h)
 {
     struct gn_tls_cert cert;
     struct gn_tls_cred *cred;
-    n->cert_read_at = gn_os_clock_wall();
-    enum gn_err err = read_cert(&cert, n);
+    h->cert_read_at = gn_os_clock_wall();
+    enum gn_err err = read_cert(&cert, h->node);
     if (err)
         return err;
     const char *const *alpn;
@@ -45,26 +45,27 @@ static enum gn_err load_node_cert(struct gn_node *n)
                                               .certs_len = 1,
                                               .alpn = alpn,
                                               .alpn_len = alpn_len};
-    unsigned days = gn_tls_cert_days_left(&cert, n->cert_read_at);
+    unsigned days = gn_tls_cert_days_left(&cert, h->cert_read_at);
     if (days < WARN_DAYS)
-        GN_LOG(&n->log, GN_LOG_WARN, "api.certificate.ends", GN_F_U64("days", days));
+        GN_LOG(&h->node->log, GN_LOG_WARN, "api.certificate.ends", GN_F_U64("days", days));
     err = gn_tls_cred_new(&cred, &config);
     gn_tls_cert_fini(&cert);
     if (err)
         return err;
-    gn_rpc_server_set_tls(n->rpc, cred);
+    gn_rpc_server_set_tls(h->server, cred);
     gn_tls_cred_free(cred);
     return GN_OK;
 }
 
-enum gn_err gn_https_open(struct gn_node *n, char why[GN_WHY_MAX])
+enum gn_err gn_https_open(struct gn_https *h, char why[GN_WHY_MAX], struct gn_node *n, struct gn_rpc_server *server)
 {
+    *h = (struct gn_https){.node = n, .server = server};
     const char *text = gn_config_text(n->config, GN_CONF_API_TLS);
     char bound_text[GN_ADDR_TEXT_MAX];
     struct gn_addr addr, bound;
     if (!text[0])
         return GN_OK;
-    enum gn_err err = load_node_cert(n);
+    enum gn_err err = load_node_cert(h);
     if (err) {
         (void)snprintf(why, GN_WHY_MAX,
                        "cannot use the certificate of the API: %s: --api-cert and --api-key are PEM files that belong "
@@ -74,29 +75,29 @@ enum gn_err gn_https_open(struct gn_node *n, char why[GN_WHY_MAX])
     }
     err = gn_addr_parse(&addr, text, strlen(text));
     if (!err)
-        err = gn_rpc_server_listen_tls(n->rpc, &bound, &addr);
+        err = gn_rpc_server_listen_tls(h->server, &bound, &addr);
     if (err) {
         (void)snprintf(why, GN_WHY_MAX, "cannot listen on %s (TCP and UDP): %s: choose another address with --api-tls",
                        text, gn_err_text(err));
         return err;
     }
     gn_addr_print(bound_text, &bound);
-    (void)snprintf(n->api_tls_url, sizeof n->api_tls_url, "https://%s", bound_text);
+    (void)snprintf(h->url, sizeof h->url, "https://%s", bound_text);
     return GN_OK;
 }
 
-enum gn_err gn_https_reload(struct gn_node *n)
+enum gn_err gn_https_reload(struct gn_https *h)
 {
-    enum gn_err err = n->api_tls_url[0] ? load_node_cert(n) : GN_OK;
+    enum gn_err err = h->url[0] ? load_node_cert(h) : GN_OK;
     if (err)
-        GN_LOG(&n->log, GN_LOG_ERROR, "api.certificate.kept", GN_F_ERR("err", err)); /* the old one */
-    else if (n->api_tls_url[0])
-        GN_LOG_PLAIN(&n->log, GN_LOG_INFO, "api.certificate.read");
+        GN_LOG(&h->node->log, GN_LOG_ERROR, "api.certificate.kept", GN_F_ERR("err", err)); /* the old one */
+    else if (h->url[0])
+        GN_LOG_PLAIN(&h->node->log, GN_LOG_INFO, "api.certificate.read");
     return err;
 }
 
-void gn_https_upkeep(struct gn_node *n)
+void gn_https_upkeep(struct gn_https *h)
 {
-    if (n->api_tls_url[0] && gn_os_clock_wall() >= n->cert_read_at + DAY_S)
-        gn_https_reload(n);
+    if (h->url[0] && gn_os_clock_wall() >= h->cert_read_at + DAY_S)
+        gn_https_reload(h);
 }

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "node/api/api.h"
 #include "node/config/validate.h"
 #include "node/limits/limits.h"
 #include "node/state.h"
@@ -26,36 +25,21 @@ static void apply_log_level(struct gn_node *n, enum gn_config_key key)
     enum gn_log_level level = GN_LOG_INFO;
     const enum gn_err err = gn_log_level_parse(&level, gn_config_text(n->config, key));
     GN_CHECK(err == GN_OK); /* the file was checked */
-    n->log_level = level;
-    n->log.level = level < GN_LOG_INFO ? GN_LOG_INFO : level;
+    gn_node_set_log_level(n, level);
 }
 
-static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt_us)
-{
-    struct gn_node *n = data;
-    (void)rtt_us;
-    if (err)
-        GN_LOG(&n->log, GN_LOG_WARN, "bootstrap.failed", GN_F_ERR("err", err));
-    else
-        GN_LOG(&n->log, GN_LOG_INFO, "bootstrap.answered", GN_F_ID("id", &peer->id), GN_F_ADDR("addr", &peer->addr));
-}
-
-/* Asked now, and again whenever the node knows nobody. */
 static void apply_bootstrap(struct gn_node *n, enum gn_config_key key)
 {
-    for (size_t i = 0; i < gn_config_len(n->config, key); i++) {
-        const char *text = gn_config_text_at(n->config, key, i);
-        const enum gn_err err = gn_bootstrap_peer(n, text, GN_SECONDS(10), on_peer, n);
-        if (err)
-            GN_LOG(&n->log, GN_LOG_WARN, "bootstrap.failed", GN_F_STR("peer", text), GN_F_ERR("err", err));
-    }
+    (void)key;
+    if (n->bootstrap)
+        gn_bootstrap_reload(n->bootstrap, n->config);
 }
 
-/* GN_LIMIT_KINDS: it is none. */
+/* Returns the limit that `key` configures, or GN_LIMIT_KINDS if `key` is not a limit. */
 static enum gn_query_limit limit_of(enum gn_config_key key)
 {
     unsigned i = 0;
-    while (i < GN_LIMIT_KINDS && gn_api_limit_key((enum gn_query_limit)i) != key)
+    while (i < GN_LIMIT_KINDS && gn_limits_setting((enum gn_query_limit)i) != key)
         i++;
     return (enum gn_query_limit)i;
 }
@@ -71,7 +55,7 @@ static void apply_schedule(struct gn_node *n, enum gn_config_key key)
     struct gn_schedule_slot slots[GN_LIMITS_SLOTS_MAX];
     (void)key;
     if (n->limits)
-        gn_limits_set_schedule(n->limits, slots, gn_api_limit_schedule(slots, n->config));
+        gn_limits_set_schedule(n->limits, slots, gn_limits_read_schedule(slots, n->config));
 }
 
 static void apply_when_used(struct gn_node *n, enum gn_config_key key)
@@ -188,7 +172,7 @@ static struct gn_reload_change *ensure_change(struct gn_reload_change out[GN_CON
 
 /* Reports the settings whose file has new content. The API reloads its certificate. The network key, the TURN login
  * and the certificate of `relay-listen` are read only at the start. */
-static void compare_files(struct gn_node *n, const struct gn_config *next, struct gn_reload_change out[GN_CONF_KEYS],
+static void compare_files(struct gn_reload *r, const struct gn_config *next, struct gn_reload_change out[GN_CONF_KEYS],
                           size_t *len)
 {
     struct gn_setting_files now;
@@ -196,12 +180,12 @@ static void compare_files(struct gn_node *n, const struct gn_config *next, struc
     gn_setting_files_read(&now, next);
     for (size_t i = 0; i < GN_SETTING_FILES; i++) {
         const enum gn_config_key key = now.files[i].key;
-        if (gn_id_eq(&now.files[i].digest, &n->setting_files.files[i].digest))
+        if (gn_id_eq(&now.files[i].digest, &r->files.files[i].digest))
             continue;
         const bool applied = applier_of(key) && !has_exit;
         ensure_change(out, len, key, applied)->applied = applied;
         if (applied)
-            n->setting_files.files[i] = now.files[i];
+            r->files.files[i] = now.files[i];
     }
 }
 
@@ -217,11 +201,10 @@ static void apply_changes(struct gn_node *n, const struct gn_reload_change *chan
     }
 }
 
-enum gn_err gn_reload_settings(struct gn_node *n, struct gn_reload_change out[GN_CONF_KEYS], size_t *len,
-                               char why[GN_RELOAD_WHY_MAX])
+enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn_reload_change out[GN_CONF_KEYS],
+                               size_t *len, char why[GN_RELOAD_WHY_MAX])
 {
     struct gn_reloaded *next = calloc(1, sizeof *next);
-    gn_daemon_reopen_log(n);
     *len = 0;
     (void)snprintf(why, GN_RELOAD_WHY_MAX, "%s", gn_err_text(GN_E_NO_MEMORY));
     if (!next)
@@ -230,15 +213,15 @@ enum gn_err gn_reload_settings(struct gn_node *n, struct gn_reload_change out[GN
     if (!err)
         err = compare_settings(n, &next->config, out, len);
     if (!err)
-        compare_files(n, &next->config, out, len);
+        compare_files(r, &next->config, out, len);
     if (!err && n->limits && gn_limits_resume_schedule(n->limits))
         (void)ensure_change(out, len, GN_CONF_LIMIT_SCHEDULE, true);
     if (err || *len == 0) {
         gn_config_fini(&next->config);
         free(next);
     } else {
-        next->older = n->reloaded;
-        n->reloaded = next;
+        next->older = r->newest;
+        r->newest = next;
         n->config = &next->config;
         apply_changes(n, out, *len);
     }
@@ -247,12 +230,18 @@ enum gn_err gn_reload_settings(struct gn_node *n, struct gn_reload_change out[GN
     return err;
 }
 
-void gn_reload_forget(struct gn_node *n)
+void gn_reload_init(struct gn_reload *r, const struct gn_config *settings)
 {
-    while (n->reloaded) {
-        struct gn_reloaded *r = n->reloaded;
-        n->reloaded = r->older;
-        gn_config_fini(&r->config);
-        free(r);
+    r->newest = NULL;
+    gn_setting_files_read(&r->files, settings);
+}
+
+void gn_reload_fini(struct gn_reload *r)
+{
+    while (r->newest) {
+        struct gn_reloaded *version = r->newest;
+        r->newest = version->older;
+        gn_config_fini(&version->config);
+        free(version);
     }
 }

@@ -1,29 +1,30 @@
-/* node/daemon/reload.h - a running node reads its settings again: `config reload` and SIGHUP.
- *
- * Life: plain calls, and gn_reload_forget at the end of the node. Threads: the loop's. Purity: reads a file.
- */
+/* node/daemon/reload.h - reloads the settings of a running node, for `ghostnet config reload` and SIGHUP. */
 #ifndef GN_NODE_DAEMON_RELOAD_H
 #define GN_NODE_DAEMON_RELOAD_H
 
-#include <stdbool.h>
-#include <stddef.h>
-
-#include "base/err.h"
-#include "node/config/config.h"
-
-struct gn_node;
+#include "node/config/setting_files.h"
+#include "node/node.h"
 
 #define GN_RELOAD_WHY_MAX 512U
 
-struct gn_reload_change {
-    enum gn_config_key key;
-    bool applied; /* else it needs a restart, and the old value stays in force */
+struct gn_reload {
+    struct gn_reloaded *newest;    /* A list of all reloaded settings, whose strings services may still be using. */
+    struct gn_setting_files files; /* Digests of the key and certificate files that are in use. */
 };
 
-/* Fills `out` with the settings that differ. Flags stay above the file. INVALID: the file has mistakes, the first is in
- * `why`; NOT_FOUND, PERMISSION, IO: it cannot be read; NO_MEMORY: nothing has changed then. */
-enum gn_err gn_reload_settings(struct gn_node *n, struct gn_reload_change out[GN_CONF_KEYS], size_t *len,
-                               char why[GN_RELOAD_WHY_MAX]);
-void gn_reload_forget(struct gn_node *n);
+struct gn_reload_change {
+    enum gn_config_key key;
+    bool applied; /* If false, the change needs a restart and the old value stays in effect. */
+};
+
+/* Records the state of the files that `settings` names. Call this before the node reads those files. */
+void gn_reload_init(struct gn_reload *r, const struct gn_config *settings);
+/* Frees the reloaded settings. Call this after gn_node_free. */
+void gn_reload_fini(struct gn_reload *r);
+/* Reads the configuration file again, applies the changes that need no restart, and lists all changes in `out`.
+ * Command-line flags still override the file. On failure, no setting changes and `why` describes the first error.
+ * Returns GN_E_INVALID if the file contains errors, GN_E_NO_MEMORY, or the error from reading the file. */
+enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn_reload_change out[GN_CONF_KEYS],
+                               size_t *len, char why[GN_RELOAD_WHY_MAX]);
 
 #endif

@@ -3,16 +3,12 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <uv.h>
 
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "base/os_clock.h"
-#include "node/api/api.h"
-#include "node/state.h"
-#include "node/traversal/traversal.h"
 #include "overlay/msg/record.h"
 #include "rpc/api/events.h"
 
@@ -39,8 +35,7 @@ struct gn_events_transfer {
 };
 
 struct gn_events {
-    struct gn_node *node;
-    const struct gn_events_view *view;
+    struct gn_events_config config;
     struct gn_list listeners;
     uv_timer_t tick;    /* while there is a listener */
     uv_timer_t sampler; /* always */
@@ -100,7 +95,7 @@ static void compare_peer(struct gn_events *e, const struct gn_api_peer *peer, bo
 static void compare_peers(struct gn_events *e, bool silent)
 {
     size_t len = 0;
-    struct gn_api_peer *peers = e->view->list_peers(e->node, &len);
+    struct gn_api_peer *peers = e->config.list_peers(e->config.owner, &len);
     if (len > 0 && !peers)
         return;
     for (size_t i = 0; i < len; i++)
@@ -157,7 +152,7 @@ static void compare_transfers(struct gn_events *e, bool silent)
 {
     struct looking l = {.events = e, .silent = silent};
     struct gn_api_call call = {.finish = on_transfers, .asker = &l};
-    gn_api_transfers(e->node, &call); /* answers at once */
+    e->config.transfers(e->config.owner, &call); /* answers at once */
     const void *key = NULL;
     void *value = NULL;
     for (uint32_t cursor = 0; gn_map_next(&e->transfers, &cursor, &key, &value);) {
@@ -198,7 +193,7 @@ static void compare_node(struct gn_events *e, bool silent)
 {
     struct gn_api_brief brief = e->brief;
     struct gn_api_call call = {.finish = on_info, .asker = &brief};
-    e->view->node_info(e->node, &call);
+    e->config.node_info(e->config.owner, &call);
     if (!silent && !is_same_brief(&brief, &e->brief))
         notify_listeners(e, &(struct gn_api_event){.type = GN_API_NODE_CHANGED, .u.node = brief});
     e->brief = brief;
@@ -206,11 +201,11 @@ static void compare_node(struct gn_events *e, bool silent)
 
 static void compare_network(struct gn_events *e, bool silent)
 {
-    const char *reachability = gn_api_reachability(e->node);
-    struct gn_addr observed = gn_overlay_observed(gn_host_overlay(e->node->host));
+    const char *reachability = e->config.reachability(e->config.owner);
+    struct gn_addr observed = gn_overlay_observed(gn_host_overlay(e->config.host));
     struct gn_id relays[GN_NAT_CANDIDATES_RELAYS_MAX] = {0};
     struct gn_traversal_status reach;
-    gn_traversal_status(e->node->reach, &reach);
+    gn_traversal_status(e->config.traversal, &reach);
     for (size_t i = 0; i < reach.relays_len; i++)
         relays[i] = reach.relays[i].id;
     bool same = e->reachability && strcmp(reachability, e->reachability) == 0 && gn_addr_eq(&observed, &e->observed) &&
@@ -302,8 +297,8 @@ static void events_take_sample(struct gn_events *e, struct gn_api_sample *out)
 {
     struct gn_host_counters counters;
     size_t len = 0;
-    struct gn_peer_info *peers = e->view->table_peers(e->node, &len);
-    gn_host_counters(e->node->host, &counters);
+    struct gn_peer_info *peers = e->config.table_peers(e->config.owner, &len);
+    gn_host_counters(e->config.host, &counters);
     if (peers || len == 0)
         note_peers(e, peers, len);
     *out = (struct gn_api_sample){
@@ -313,7 +308,7 @@ static void events_take_sample(struct gn_events *e, struct gn_api_sample *out)
         .lookups = e->lookups,
         .lookup_us = e->interval_lookups ? e->interval_us / e->interval_lookups : 0,
         .rtt_us = median_rtt(peers, peers ? len : 0),
-        .peers = (uint32_t)gn_overlay_peers_len(gn_host_overlay(e->node->host)),
+        .peers = (uint32_t)gn_overlay_peers_len(gn_host_overlay(e->config.host)),
     };
     free(peers);
     e->interval_lookups = 0;
@@ -354,10 +349,10 @@ static bool on_command(void *data, const struct gn_command *command)
     struct gn_record record;
     if (!lookup.kind || !has_listeners(e))
         return false;
-    if (command->type == GN_CMD_PUT && gn_record_decode(&record, command->record, &e->node->crypto) == GN_OK)
+    if (command->type == GN_CMD_PUT && gn_record_decode(&record, command->record, e->config.crypto) == GN_OK)
         lookup.target = record.target;
     if (command->type == GN_CMD_BOOTSTRAP)
-        lookup.target = *gn_host_id(e->node->host);
+        lookup.target = *gn_host_id(e->config.host);
     notify_listeners(e, &(struct gn_api_event){.type = GN_API_LOOKUP_STARTED, .u.lookup = lookup});
     return true;
 }
@@ -382,6 +377,52 @@ void gn_events_lookup_times(const struct gn_events *e, struct gn_api_histogram *
                                      .len = GN_EVENTS_TIMES,
                                      .count = e->lookups,
                                      .sum = (double)e->lookup_us / 1e6};
+}
+
+static const char *hop_outcome_name(const struct gn_hop *hop)
+{
+    switch (hop->status) {
+    case GN_HOP_ASKED:
+        return "asked";
+    case GN_HOP_ANSWERED:
+        return hop->has_value ? "value" : "answered";
+    case GN_HOP_SLOW:
+        return "slow";
+    case GN_HOP_LATE:
+        return "late";
+    case GN_HOP_DEAD:
+        return "timeout";
+    case GN_HOP_LIED:
+        return "lied";
+    case GN_HOP_REFUSED:
+        return "refused";
+    }
+    return "unknown";
+}
+
+static const char *hop_reason_name(const struct gn_hop *hop)
+{
+    switch (hop->reason) {
+    case GN_HOP_FROM_TABLE:
+        return "closest in our table";
+    case GN_HOP_FROM_REPLY:
+        return "named by a closer peer";
+    case GN_HOP_RETRY:
+        return "asked once more";
+    }
+    return "unknown";
+}
+
+struct gn_api_hop gn_events_hop_of(const struct gn_hop *h)
+{
+    return (struct gn_api_hop){.round = h->depth ? h->depth - 1 : 0,
+                               .at_us = h->at_us,
+                               .peer = h->contact,
+                               .common_bits = h->common_bits,
+                               .rtt_us = h->rtt_us,
+                               .outcome = hop_outcome_name(h),
+                               .reason = hop_reason_name(h),
+                               .learned = h->contacts};
 }
 
 static void on_done(struct gn_events *e, enum gn_command_type type, const struct gn_op_event *ev)
@@ -414,7 +455,7 @@ static void on_event(void *data, enum gn_command_type type, const struct gn_op_e
     if (ev->type != GN_OPEV_HOP || !has_listeners(e))
         return;
     struct gn_api_event event = {.type = GN_API_LOOKUP_HOP, .u.lookup.id = ev->op};
-    event.u.hop = gn_api_hop_of(&ev->hop);
+    event.u.hop = gn_events_hop_of(&ev->hop);
     notify_listeners(e, &event);
 }
 
@@ -438,7 +479,7 @@ static void events_watch_host(struct gn_events *e)
 {
     e->watcher =
         (struct gn_host_watcher){.on_command = on_command, .on_event = on_event, .on_stored = on_stored, .data = e};
-    gn_host_watch(e->node->host, &e->watcher);
+    gn_host_watch(e->config.host, &e->watcher);
 }
 
 #define TICK_MS 1000U
@@ -468,7 +509,7 @@ static void notify_listeners(struct gn_events *e, struct gn_api_event *event)
 static void send_log_lines(struct gn_events *e, struct listener *l)
 {
     char line[GN_LOG_LINE_MAX];
-    while (gn_log_tail_next(&e->node->log_tail, line, &l->line)) {
+    while (gn_log_tail_next(e->config.log_tail, line, &l->line)) {
         const struct gn_api_event event = {.type = GN_API_LOG, .at_ms = gn_os_clock_wall_ms(), .u.log = line};
         gn_api_part(l->call, &event);
     }
@@ -523,13 +564,11 @@ static void on_gone(struct gn_api_call *call)
     end_listener(call->work, GN_E_CANCELLED);
 }
 
-void gn_api_events(void *node, struct gn_api_call *call)
+void gn_events_subscribe(struct gn_events *e, struct gn_api_call *call)
 {
-    struct gn_node *n = node;
-    struct gn_events *e = n->events;
-    struct listener *l = e && !n->draining ? calloc(1, sizeof *l) : NULL;
+    struct listener *l = calloc(1, sizeof *l);
     if (!l) {
-        gn_api_fail(call, e && !n->draining ? GN_E_NO_MEMORY : GN_E_CLOSED, NULL);
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
     l->call = call;
@@ -546,10 +585,8 @@ void gn_api_events(void *node, struct gn_api_call *call)
         call, &(struct gn_api_event){.type = GN_API_NODE_CHANGED, .at_ms = gn_os_clock_wall_ms(), .u.node = e->brief});
 }
 
-void gn_api_history(void *node, struct gn_api_call *call)
+void gn_events_history(const struct gn_events *e, struct gn_api_call *call)
 {
-    struct gn_node *n = node;
-    const struct gn_events *e = n->events;
     size_t len = !e ? 0 : e->samples_len < GN_EVENTS_SAMPLES ? (size_t)e->samples_len : GN_EVENTS_SAMPLES;
     struct gn_api_sample *items = calloc(len + 1, sizeof *items);
     if (!items) {
@@ -564,31 +601,30 @@ void gn_api_history(void *node, struct gn_api_call *call)
 
 /* ---- Life ------------------------------------------------------------------------------------------------------ */
 
-enum gn_err gn_events_new(struct gn_events **out, struct gn_node *n, const struct gn_events_view *view)
+enum gn_err gn_events_new(struct gn_events **out, const struct gn_events_config *config)
 {
     struct gn_events *e = calloc(1, sizeof *e);
     *out = NULL;
     if (!e)
         return GN_E_NO_MEMORY;
-    if (uv_async_init(&n->loop, &e->lines, on_lines) != 0) {
+    if (uv_async_init(config->loop, &e->lines, on_lines) != 0) {
         free(e);
         return GN_E_SYSTEM;
     }
-    e->node = n;
-    e->view = view;
+    e->config = *config;
     e->parts = 3;
     gn_list_init(&e->listeners);
     gn_map_init(&e->peers, gn_alloc_default(), sizeof(struct gn_id), sizeof(struct gn_events_peer), 0);
     gn_map_init(&e->met, gn_alloc_default(), sizeof(struct gn_id), sizeof(struct gn_events_met), 0);
     gn_map_init(&e->transfers, gn_alloc_default(), sizeof(uint64_t), sizeof(struct gn_events_transfer), 0);
-    (void)uv_timer_init(&n->loop, &e->tick);
-    (void)uv_timer_init(&n->loop, &e->sampler);
+    (void)uv_timer_init(config->loop, &e->tick);
+    (void)uv_timer_init(config->loop, &e->sampler);
     e->lines.data = e;
     e->tick.data = e;
     e->sampler.data = e;
     (void)uv_timer_start(&e->sampler, on_sample, 0, GN_API_SAMPLE_S * 1000U);
     events_watch_host(e);
-    gn_log_tail_wake(&n->log_tail, wake_log_listeners, e);
+    gn_log_tail_wake(config->log_tail, wake_log_listeners, e);
     *out = e;
     return GN_OK;
 }
@@ -604,8 +640,8 @@ void gn_events_close(struct gn_events *e)
 {
     if (!e)
         return;
-    gn_log_tail_wake(&e->node->log_tail, NULL, NULL);
-    gn_host_watch(e->node->host, NULL);
+    gn_log_tail_wake(e->config.log_tail, NULL, NULL);
+    gn_host_watch(e->config.host, NULL);
     GN_LIST_FOR_SAFE (at, after, &e->listeners)
         end_listener(GN_CONTAINER_OF(at, struct listener, node), GN_OK);
     forget_state(e);

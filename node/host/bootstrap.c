@@ -1,13 +1,15 @@
 /* node/host/bootstrap.c - joins the network through the configured peers, and contacts them again when they were lost.
  */
+#include "node/host/bootstrap.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/backoff.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/config/addr_defaults.h"
-#include "node/state.h"
 #include "node/traversal/resolve.h"
 
 #define FIRST_WAIT GN_MS(500)
@@ -21,6 +23,39 @@
 #define TICK GN_MS(1800) /* the second tick comes just after the first round */
 #define TEXT_MAX 384U
 
+struct configured {
+    struct gn_bootstrap *bootstrap;
+    char text[TEXT_MAX];        /* a copy, because a reload replaces the settings */
+    struct gn_contact contact;  /* the peer that replied last; family NONE: none has replied */
+    enum gn_err err;            /* of the last attempt */
+    bool joining;               /* an attempt is in progress */
+    struct gn_resolve *resolve; /* the check of the name that is in progress, or NULL */
+    struct gn_backoff backoff;
+    gn_time_us ended_at; /* of the last attempt */
+    gn_time_us due_at;   /* of the next attempt or check */
+};
+
+struct gn_bootstrap {
+    struct gn_bootstrap_config config;
+    struct configured peers[GN_CONF_VALUES_MAX];
+    size_t peers_len;
+    uv_timer_t timer;
+    struct gn_rng rng;
+    unsigned held; /* by the timer and by attempts in progress; freed at 0 */
+    bool first_over, joined, stopped, closing;
+    gn_time_us first_until;   /* the start does not wait longer, even for a name that is still being resolved */
+    size_t saved;             /* the size of the table when it was last saved */
+    uint64_t network_changes; /* the host's count at the last tick */
+};
+
+static void release_bootstrap(struct gn_bootstrap *b)
+{
+    if (--b->held > 0)
+        return;
+    gn_rng_wipe(&b->rng);
+    free(b);
+}
+
 /* ---- One peer: resolve, then query ----------------------------------------------------------------------------- */
 
 struct joining;
@@ -31,7 +66,7 @@ struct attempt {
 };
 
 struct joining {
-    struct gn_node *node;
+    struct gn_bootstrap *bootstrap;
     gn_bootstrap_fn fn; /* NULL: it has been told */
     void *data;
     gn_time_us timeout_us;
@@ -56,6 +91,7 @@ static void end_attempt(struct joining *j)
     if (--j->running > 0)
         return;
     report_join(j, j->err, NULL, 0);
+    release_bootstrap(j->bootstrap);
     free(j);
 }
 
@@ -85,7 +121,7 @@ static void run_attempts(struct joining *j)
     for (size_t i = 0; i < j->len; i++) {
         struct attempt *a = &j->attempts[i];
         struct gn_command command = {.type = GN_CMD_BOOTSTRAP, .contact = a->contact, .timeout_us = j->timeout_us};
-        enum gn_err err = gn_host_command(j->node->host, &op, &command, on_op, a);
+        enum gn_err err = gn_host_command(j->bootstrap->config.host, &op, &command, on_op, a);
         if (err)
             j->err = err;
         else
@@ -103,10 +139,10 @@ static void add_attempt(struct joining *j, const struct gn_addr *addr)
 }
 
 /* The port has a socket of one family or both: an address of the other cannot be dialled. */
-static bool family_open(struct gn_node *n, uint8_t family)
+static bool family_open(const struct gn_bootstrap *b, uint8_t family)
 {
     struct gn_addr bound[2];
-    size_t len = gn_host_listen(n->host, bound);
+    size_t len = gn_host_listen(b->config.host, bound);
     for (size_t i = 0; i < len; i++)
         if (bound[i].family == family)
             return true;
@@ -116,24 +152,27 @@ static bool family_open(struct gn_node *n, uint8_t family)
 static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
 {
     struct joining *j = owner;
-    const bool draining = j->node->draining; /* the host may already be closed */
+    const bool draining = j->bootstrap->stopped; /* the host may already be closed */
     for (size_t i = 0; !draining && i < len; i++)
-        if (family_open(j->node, addrs[i].family))
+        if (family_open(j->bootstrap, addrs[i].family))
             add_attempt(j, &addrs[i]);
     j->err = draining ? GN_E_CANCELLED : err ? err : GN_E_UNREACHABLE; /* reported if there is no attempt */
     run_attempts(j);
 }
 
-enum gn_err gn_bootstrap_peer(struct gn_node *n, const char *typed, gn_time_us timeout_us, gn_bootstrap_fn fn,
+enum gn_err gn_bootstrap_peer(struct gn_bootstrap *b, const char *typed, gn_time_us timeout_us, gn_bootstrap_fn fn,
                               void *data)
 {
     char text[TEXT_MAX];
+    if (!b)
+        return GN_E_CLOSED;
     if (gn_typed_peer(text, sizeof text, typed))
         return GN_E_LIMIT;
     struct joining *j = calloc(1, sizeof *j);
     if (!j)
         return GN_E_NO_MEMORY;
-    j->node = n;
+    b->held++;
+    j->bootstrap = b;
     j->fn = fn;
     j->data = data;
     j->timeout_us = timeout_us;
@@ -141,13 +180,13 @@ enum gn_err gn_bootstrap_peer(struct gn_node *n, const char *typed, gn_time_us t
     const char *at = strchr(text, '@');
     if (at)
         err = gn_id_parse(&j->contact.id, text, (size_t)(at - text));
-    else if (gn_config_bool(n->config, GN_CONF_NETWORK_HIDDEN))
+    else if (gn_config_bool(b->config.settings, GN_CONF_NETWORK_HIDDEN))
         err = GN_E_INVALID; /* no node answers that does not know it */
     const char *host_port = at ? at + 1 : text;
     if (!err && gn_addr_parse(&j->contact.addr, host_port, strlen(host_port)) == GN_OK) {
         if (!gn_addr_is_usable(&j->contact.addr))
             err = GN_E_INVALID;
-        else if (!family_open(n, j->contact.addr.family))
+        else if (!family_open(b, j->contact.addr.family))
             err = GN_E_UNREACHABLE;
         else {
             add_attempt(j, &j->contact.addr);
@@ -157,53 +196,20 @@ enum gn_err gn_bootstrap_peer(struct gn_node *n, const char *typed, gn_time_us t
     }
     struct gn_resolve *resolve = NULL;
     if (!err)
-        err = gn_resolve_begin(&resolve, &n->loop, gn_alloc_default(), host_port, on_resolved, j);
-    if (err)
+        err = gn_resolve_begin(&resolve, b->config.loop, gn_alloc_default(), host_port, on_resolved, j);
+    if (err) {
+        b->held--;
         free(j);
+    }
     return err;
 }
 
 /* ---- All configured peers -------------------------------------------------------------------------------------- */
 
-struct configured {
-    struct gn_bootstrap *bootstrap;
-    char text[TEXT_MAX];        /* a copy, because a reload replaces the settings */
-    struct gn_contact contact;  /* the peer that replied last; family NONE: none has replied */
-    enum gn_err err;            /* of the last attempt */
-    bool joining;               /* an attempt is in progress */
-    struct gn_resolve *resolve; /* the check of the name that is in progress, or NULL */
-    struct gn_backoff backoff;
-    gn_time_us ended_at; /* of the last attempt */
-    gn_time_us due_at;   /* of the next attempt or check */
-};
-
-struct gn_bootstrap {
-    struct gn_node *node;
-    struct configured peers[GN_CONF_VALUES_MAX];
-    size_t peers_len;
-    uv_timer_t timer;
-    struct gn_rng rng;
-    unsigned held; /* by the timer and by attempts in progress; freed at 0 */
-    bool first_over, joined, closing;
-    gn_time_us first_until;   /* the start does not wait longer, even for a name that is still being resolved */
-    size_t saved;             /* the size of the table when it was last saved */
-    uint64_t network_changes; /* the host's count at the last tick */
-};
-
 struct table_sample {
     struct gn_peer_info peers[PEERS_SAMPLED];
     size_t len, live;
 };
-
-static void on_timer(uv_timer_t *timer);
-
-static void release_bootstrap(struct gn_bootstrap *b)
-{
-    if (--b->held > 0)
-        return;
-    gn_rng_wipe(&b->rng);
-    free(b);
-}
 
 /* Saves the table whenever it has doubled, so that a node that is killed in its first minutes finds its peers again. */
 static void save_table(struct gn_bootstrap *b, size_t peers)
@@ -211,7 +217,7 @@ static void save_table(struct gn_bootstrap *b, size_t peers)
     if (peers == 0 || peers < 2 * b->saved)
         return;
     b->saved = peers;
-    gn_host_save_table(b->node->host);
+    gn_host_save_table(b->config.host);
 }
 
 /* Reports the node as started, whether or not a peer has replied. */
@@ -220,11 +226,11 @@ static void end_first_wait(struct gn_bootstrap *b)
     if (b->first_over)
         return;
     b->first_over = true;
-    b->joined = b->joined || gn_overlay_peers_len(gn_host_overlay(b->node->host)) > 0;
+    b->joined = b->joined || gn_overlay_peers_len(gn_host_overlay(b->config.host)) > 0;
     if (b->peers_len > 0 && !b->joined)
-        GN_LOG(&b->node->log, GN_LOG_WARN, "bootstrap.nobody", GN_F_U64("configured", b->peers_len),
+        GN_LOG(b->config.log, GN_LOG_WARN, "bootstrap.nobody", GN_F_U64("configured", b->peers_len),
                GN_F_STR("advice", "started alone, going on to try: see 'ghostnet doctor'"));
-    b->node->ready(b->node);
+    b->config.on_ready(b->config.owner);
 }
 
 static bool is_any_joining(const struct gn_bootstrap *b)
@@ -239,7 +245,7 @@ static bool is_any_joining(const struct gn_bootstrap *b)
 static void note_failure(struct configured *c, enum gn_err err)
 {
     struct gn_bootstrap *b = c->bootstrap;
-    GN_LOG(&b->node->log, err == c->err ? GN_LOG_DEBUG : GN_LOG_WARN, "bootstrap.failed", GN_F_STR("peer", c->text),
+    GN_LOG(b->config.log, err == c->err ? GN_LOG_DEBUG : GN_LOG_WARN, "bootstrap.failed", GN_F_STR("peer", c->text),
            GN_F_ERR("err", err));
     c->err = err;
     c->ended_at = gn_os_clock_now();
@@ -250,7 +256,7 @@ static void note_success(struct configured *c, const struct gn_contact *peer, gn
 {
     struct gn_bootstrap *b = c->bootstrap;
     const bool is_news = c->err || !gn_addr_eq(&c->contact.addr, &peer->addr);
-    GN_LOG(&b->node->log, is_news ? GN_LOG_INFO : GN_LOG_DEBUG, "bootstrap.answered", GN_F_ID("id", &peer->id),
+    GN_LOG(b->config.log, is_news ? GN_LOG_INFO : GN_LOG_DEBUG, "bootstrap.answered", GN_F_ID("id", &peer->id),
            GN_F_ADDR("addr", &peer->addr), GN_F_U64("rtt_us", rtt));
     c->contact = *peer;
     c->err = GN_OK;
@@ -258,7 +264,7 @@ static void note_success(struct configured *c, const struct gn_contact *peer, gn
     c->due_at = gn_time_add(c->ended_at, CHECK_EVERY);
     gn_backoff_reset(&c->backoff);
     b->joined = true;
-    b->node->ready(b->node); /* one peer is enough to start */
+    b->config.on_ready(b->config.owner); /* one peer is enough to start */
 }
 
 static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt)
@@ -272,15 +278,13 @@ static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, 
         note_success(c, peer, rtt);
     if (!b->closing && uv_is_active((uv_handle_t *)&b->timer) && !is_any_joining(b))
         end_first_wait(b);
-    release_bootstrap(b);
 }
 
 static void join_configured(struct configured *c)
 {
     struct gn_bootstrap *b = c->bootstrap;
     c->joining = true;
-    b->held++;
-    const enum gn_err err = gn_bootstrap_peer(b->node, c->text, b->first_over ? ROUND : FIRST_ROUND, on_peer, c);
+    const enum gn_err err = gn_bootstrap_peer(b, c->text, b->first_over ? ROUND : FIRST_ROUND, on_peer, c);
     if (err)
         on_peer(c, err, NULL, 0);
 }
@@ -292,7 +296,7 @@ static void on_name_checked(void *owner, enum gn_err err, const struct gn_addr *
     for (size_t i = 0; i < len; i++)
         if (gn_addr_eq(&addrs[i], &c->contact.addr))
             return;
-    if (!err && !c->bootstrap->node->draining)
+    if (!err && !c->bootstrap->stopped)
         join_configured(c);
 }
 
@@ -305,13 +309,13 @@ static void check_name(struct configured *c)
         return;
     const char *at = strchr(text, '@'), *host_port = at ? at + 1 : text;
     if (gn_addr_parse(&numeric, host_port, strlen(host_port)) != GN_OK)
-        (void)!gn_resolve_begin(&c->resolve, &c->bootstrap->node->loop, gn_alloc_default(), host_port, on_name_checked,
+        (void)!gn_resolve_begin(&c->resolve, c->bootstrap->config.loop, gn_alloc_default(), host_port, on_name_checked,
                                 c); /* the next check tries again */
 }
 
 static void sample_table(const struct gn_bootstrap *b, struct table_sample *out)
 {
-    const size_t all = gn_overlay_peers(gn_host_overlay(b->node->host), out->peers, PEERS_SAMPLED);
+    const size_t all = gn_overlay_peers(gn_host_overlay(b->config.host), out->peers, PEERS_SAMPLED);
     out->len = all < PEERS_SAMPLED ? all : PEERS_SAMPLED;
     out->live = 0;
     for (size_t i = 0; i < out->len; i++)
@@ -347,10 +351,10 @@ static void check_configured(struct configured *c, const struct table_sample *ta
 /* Follows changes of the settings. An entry with an attempt in progress is updated by a later tick. */
 static void read_settings(struct gn_bootstrap *b)
 {
-    b->peers_len = gn_config_len(b->node->config, GN_CONF_BOOTSTRAP);
+    b->peers_len = gn_config_len(b->config.settings, GN_CONF_BOOTSTRAP);
     for (size_t i = 0; i < b->peers_len; i++) {
         struct configured *c = &b->peers[i];
-        const char *text = gn_config_text_at(b->node->config, GN_CONF_BOOTSTRAP, i);
+        const char *text = gn_config_text_at(b->config.settings, GN_CONF_BOOTSTRAP, i);
         if (c->joining || (c->bootstrap && strncmp(c->text, text, sizeof c->text - 1) == 0))
             continue;
         gn_resolve_cancel(c->resolve);
@@ -363,7 +367,7 @@ static void read_settings(struct gn_bootstrap *b)
 static void check_due_peers(struct gn_bootstrap *b, gn_time_us now)
 {
     struct table_sample table = {.len = 0};
-    const uint64_t changes = gn_host_network_changes(b->node->host);
+    const uint64_t changes = gn_host_network_changes(b->config.host);
     read_settings(b);
     for (size_t i = 0; i < b->peers_len; i++) {
         struct configured *c = &b->peers[i];
@@ -384,8 +388,8 @@ static void on_timer(uv_timer_t *timer)
 {
     struct gn_bootstrap *b = timer->data;
     const gn_time_us now = gn_os_clock_now();
-    const size_t peers = gn_overlay_peers_len(gn_host_overlay(b->node->host));
-    if (b->node->draining)
+    const size_t peers = gn_overlay_peers_len(gn_host_overlay(b->config.host));
+    if (b->stopped)
         return;
     if (now >= b->first_until)
         end_first_wait(b);
@@ -396,7 +400,7 @@ static void on_timer(uv_timer_t *timer)
     check_due_peers(b, now);
 }
 
-enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, struct gn_node *n)
+enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstrap_config *config)
 {
     *out = NULL;
     struct gn_bootstrap *b = calloc(1, sizeof *b);
@@ -407,10 +411,10 @@ enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, struct gn_node *n)
         free(b);
         return err;
     }
-    b->node = n;
+    b->config = *config;
     b->held = 1;
     b->first_until = gn_time_add(gn_os_clock_now(), FIRST_ROUND + GN_MS(500));
-    (void)uv_timer_init(&n->loop, &b->timer);
+    (void)uv_timer_init(config->loop, &b->timer);
     b->timer.data = b;
     *out = b;
     check_due_peers(b, gn_os_clock_now());
@@ -420,9 +424,37 @@ enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, struct gn_node *n)
     return GN_OK;
 }
 
+static void log_reload_result(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt_us)
+{
+    const struct gn_bootstrap *b = data;
+    (void)rtt_us;
+    if (err)
+        GN_LOG(b->config.log, GN_LOG_WARN, "bootstrap.failed", GN_F_ERR("err", err));
+    else
+        GN_LOG(b->config.log, GN_LOG_INFO, "bootstrap.answered", GN_F_ID("id", &peer->id),
+               GN_F_ADDR("addr", &peer->addr));
+}
+
+void gn_bootstrap_reload(struct gn_bootstrap *b, const struct gn_config *settings)
+{
+    b->config.settings = settings;
+    for (size_t i = 0; i < gn_config_len(settings, GN_CONF_BOOTSTRAP); i++) {
+        const char *text = gn_config_text_at(settings, GN_CONF_BOOTSTRAP, i);
+        const enum gn_err err = gn_bootstrap_peer(b, text, ROUND, log_reload_result, b);
+        if (err)
+            GN_LOG(b->config.log, GN_LOG_WARN, "bootstrap.failed", GN_F_STR("peer", text), GN_F_ERR("err", err));
+    }
+}
+
+void gn_bootstrap_stop(struct gn_bootstrap *b)
+{
+    if (b)
+        b->stopped = true;
+}
+
 bool gn_bootstrap_done(const struct gn_bootstrap *b)
 {
-    return b->joined || (b->first_over && gn_config_len(b->node->config, GN_CONF_BOOTSTRAP) == 0);
+    return b->joined || (b->first_over && gn_config_len(b->config.settings, GN_CONF_BOOTSTRAP) == 0);
 }
 
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr)

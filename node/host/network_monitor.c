@@ -1,5 +1,7 @@
 /* node/host/network_monitor.c - notices that the network changed: netlink messages, a resume from suspend, a router
  * that has got another public address; and jumps of the wall clock. */
+#include "node/host/network_monitor.h"
+
 #include <errno.h>
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
@@ -12,9 +14,6 @@
 
 #include "base/os_clock.h"
 #include "node/host/addrs.h"
-#include "node/state.h"
-#include "node/topics/topics.h"
-#include "node/traversal/nat.h"
 #include "transport/nat/os_route.h"
 
 #define SETTLE_MS 500U      /* an address change comes as a burst of messages */
@@ -24,7 +23,7 @@
 #define CLOCK_JUMP_MIN_S 60
 
 struct gn_network_monitor {
-    struct gn_node *node;
+    struct gn_network_monitor_config config;
     int fd, tick_fd;
     uv_poll_t poll, tick;
     uv_timer_t settle;
@@ -39,15 +38,6 @@ struct gn_network_monitor {
     int64_t wall_ahead_s;  /* wall time ahead of boot time */
     unsigned parts;
 };
-
-static void report_network_change(const struct gn_network_monitor *w)
-{
-    gn_host_network_changed(w->node->host);
-    gn_topics_network_changed(w->node->topics);
-    gn_spaces_network_changed(w->node->spaces);
-    if (w->node->nat)
-        gn_traversal_nat_network_changed(w->node->nat);
-}
 
 static uint64_t digest_addrs(void)
 {
@@ -67,7 +57,7 @@ static void update_stranded_sources(const struct gn_network_monitor *w)
             gn_os_route_interface_from(source) != w->former[i].interface)
             stranded[len++] = *source;
     }
-    gn_uv_udp_set_stranded(gn_host_udp(w->node->host), stranded, len);
+    gn_uv_udp_set_stranded(gn_host_udp(w->config.host), stranded, len);
 }
 
 /* Returns true if a route differs from the previous call's. Routing rules can change a route without any address. */
@@ -93,14 +83,13 @@ static void on_settled(uv_timer_t *timer)
     const bool rerouted = update_routes(w);
     update_stranded_sources(w);
     if (addrs == w->addrs && !rerouted && !w->overrun) {
-        if (w->node->nat) /* bridges and link-local addresses matter only to LAN discovery */
-            gn_traversal_nat_interfaces_changed(w->node->nat);
+        w->config.on_change(w->config.owner, GN_NETWORK_CHANGE_INTERFACES);
         return;
     }
     w->addrs = addrs;
     w->overrun = false;
-    GN_LOG(&w->node->log, GN_LOG_INFO, "net.changed", GN_F_STR("by", "netlink"));
-    report_network_change(w);
+    GN_LOG(w->config.log, GN_LOG_INFO, "net.changed", GN_F_STR("by", "netlink"));
+    w->config.on_change(w->config.owner, GN_NETWORK_CHANGE_PATHS);
 }
 
 static bool is_change(const struct nlmsghdr *m)
@@ -144,11 +133,11 @@ static int64_t wall_ahead(void)
 /* A router that has got another public address does not tell; peers do, when they answer. */
 static bool is_seen_elsewhere(struct gn_network_monitor *w)
 {
-    struct gn_addr seen = gn_overlay_observed(gn_host_overlay(w->node->host));
+    struct gn_addr seen = gn_overlay_observed(gn_host_overlay(w->config.host));
     if (seen.family == GN_ADDR_NONE)
         return false;
     bool moved = w->seen.family == seen.family && !gn_addr_same_ip(&w->seen, &seen) && !gn_addr_is_private(&seen) &&
-                 !gn_host_is_own_ip(w->node->host, &seen);
+                 !gn_host_is_own_ip(w->config.host, &seen);
     w->seen = seen;
     return moved;
 }
@@ -168,17 +157,17 @@ static void on_tick(uv_poll_t *poll, int status, int events)
     int64_t jump = ahead - w->wall_ahead_s;
     w->wall_ahead_s = ahead;
     if (jump > CLOCK_JUMP_MIN_S || jump < -CLOCK_JUMP_MIN_S) {
-        GN_LOG(&w->node->log, GN_LOG_WARN, "clock.jumped", GN_F_I64("seconds", jump));
-        gn_host_clock_changed(w->node->host);
+        GN_LOG(w->config.log, GN_LOG_WARN, "clock.jumped", GN_F_I64("seconds", jump));
+        gn_host_clock_changed(w->config.host);
     }
     bool moved = is_seen_elsewhere(w);
     if (slept < SUSPEND_MIN && !moved)
         return;
     if (slept < SUSPEND_MIN)
-        GN_LOG(&w->node->log, GN_LOG_INFO, "net.changed", GN_F_STR("by", "peers"), GN_F_ADDR("seen", &w->seen));
+        GN_LOG(w->config.log, GN_LOG_INFO, "net.changed", GN_F_STR("by", "peers"), GN_F_ADDR("seen", &w->seen));
     else
-        GN_LOG(&w->node->log, GN_LOG_INFO, "net.changed", GN_F_STR("by", "resume"), GN_F_U64("slept_us", slept));
-    report_network_change(w);
+        GN_LOG(w->config.log, GN_LOG_INFO, "net.changed", GN_F_STR("by", "resume"), GN_F_U64("slept_us", slept));
+    w->config.on_change(w->config.owner, GN_NETWORK_CHANGE_PATHS);
 }
 
 /* On a clock that goes on while the machine sleeps: the timer is due when it wakes up. */
@@ -207,7 +196,7 @@ static int open_netlink(void)
     return fd;
 }
 
-enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, struct gn_node *n)
+enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, const struct gn_network_monitor_config *config)
 {
     struct gn_network_monitor *w = calloc(1, sizeof *w);
     *out = NULL;
@@ -220,24 +209,24 @@ enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, struct gn_no
         return err;
     }
     *out = w;
-    w->node = n;
+    w->config = *config;
     w->addrs = digest_addrs();
     (void)update_routes(w);
     w->suspended = gn_time_sub(gn_os_clock_boot(), gn_os_clock_now());
     w->wall_ahead_s = wall_ahead();
     w->parts = 2;
-    (void)uv_timer_init(&n->loop, &w->settle);
-    (void)uv_poll_init(&n->loop, &w->tick, w->tick_fd);
+    (void)uv_timer_init(config->loop, &w->settle);
+    (void)uv_poll_init(config->loop, &w->tick, w->tick_fd);
     w->settle.data = w;
     w->tick.data = w;
     (void)uv_poll_start(&w->tick, UV_READABLE, on_tick);
     w->fd = open_netlink();
     if (w->fd < 0) {
         /* Some containers forbid it: resumes are still noticed, and peers that do not answer. */
-        GN_LOG(&n->log, GN_LOG_WARN, "net.watch.unavailable", GN_F_STR("what", strerror(errno)));
+        GN_LOG(config->log, GN_LOG_WARN, "net.watch.unavailable", GN_F_STR("what", strerror(errno)));
         return GN_OK;
     }
-    (void)uv_poll_init(&n->loop, &w->poll, w->fd);
+    (void)uv_poll_init(config->loop, &w->poll, w->fd);
     w->poll.data = w;
     w->parts = 3;
     (void)uv_poll_start(&w->poll, UV_READABLE, on_netlink);

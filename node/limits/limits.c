@@ -397,3 +397,26 @@ void gn_limits_close(struct gn_limits *l)
     gn_relay_month_close(l->relay_month);
     uv_close((uv_handle_t *)&l->timer, on_timer_closed);
 }
+
+/* ---- Settings ---- */
+
+static const enum gn_config_key keys[GN_LIMIT_KINDS] = {
+    [GN_LIMIT_UP] = GN_CONF_LIMIT_UP,           [GN_LIMIT_DOWN] = GN_CONF_LIMIT_DOWN,
+    [GN_LIMIT_PEER_UP] = GN_CONF_LIMIT_PEER_UP, [GN_LIMIT_PEER_DOWN] = GN_CONF_LIMIT_PEER_DOWN,
+    [GN_LIMIT_MONTH] = GN_CONF_LIMIT_MONTH,     [GN_LIMIT_CONNECTIONS] = GN_CONF_CONNECTIONS_MAX,
+    [GN_LIMIT_MEMORY] = GN_CONF_LIMIT_MEMORY,   [GN_LIMIT_NEW_PEERS] = GN_CONF_LIMIT_NEW_PEERS,
+    [GN_LIMIT_FETCHED] = GN_CONF_LIMIT_FETCHED, [GN_LIMIT_UPLOADED] = GN_CONF_LIMIT_UPLOADED,
+};
+
+enum gn_config_key gn_limits_setting(enum gn_query_limit which)
+{
+    return keys[which];
+}
+
+size_t gn_limits_read_schedule(struct gn_schedule_slot out[GN_LIMITS_SLOTS_MAX], const struct gn_config *c)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < gn_config_len(c, GN_CONF_LIMIT_SCHEDULE) && len < GN_LIMITS_SLOTS_MAX; i++)
+        len += gn_schedule_parse(&out[len], gn_config_text_at(c, GN_CONF_LIMIT_SCHEDULE, i)) == GN_OK;
+    return len;
+}

@@ -13,6 +13,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "node/config/config.h"
 #include "node/config/schedule.h"
 #include "node/host/host.h"
 #include "storage/store/store.h"
@@ -91,5 +92,10 @@ struct gn_limit_state {
 void gn_limits_state(struct gn_limits *l, struct gn_limit_state out[GN_LIMIT_KINDS]);
 const char *gn_limits_name(enum gn_query_limit which);
 uint64_t gn_limits_idle_month(const struct gn_limits *l); /* as gn_usage_idle_month */
+
+/* Returns the setting that configures the limit `which`. */
+enum gn_config_key gn_limits_setting(enum gn_query_limit which);
+/* Parses the `schedule` setting into `out` and returns the number of time slots. */
+size_t gn_limits_read_schedule(struct gn_schedule_slot out[GN_LIMITS_SLOTS_MAX], const struct gn_config *c);
 
 #endif

@@ -1,5 +1,4 @@
 /* node/peer/peer.c - a peer inside of another program: its options, its node, the node's thread, the end. */
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -90,13 +89,11 @@ static void on_log(void *data, enum gn_log_level level, const char *event, const
                    size_t fields_len)
 {
     const struct gn_peer *p = data;
-    const int saved = errno;
     char line[GN_LOG_LINE_MAX];
     size_t len = gn_log_format_text(line, "", level, event, fields, fields_len);
     while (len > 0 && line[len - 1] == '\n')
         line[--len] = '\0';
     p->log(p->log_data, line);
-    errno = saved;
 }
 
 /* ---- The node's thread ----------------------------------------------------------------------------------------- */
@@ -128,20 +125,16 @@ static void on_wake(uv_async_t *wake)
     gn_peer_cancel_running(p);
     gn_peer_end_subscriptions(p);
     uv_close((uv_handle_t *)wake, NULL);
-    gn_node_stop(p->node);
+    gn_node_drain(p->node);
+    gn_node_close(p->node);
 }
 
 static void *run_node(void *peer)
 {
     struct gn_peer *p = peer;
     (void)is_closing(p); /* until gn_peer_new has noted both threads */
-    const enum gn_err err = gn_node_run(p->node);
-    if (err)
-        GN_LOG(&p->node->log, GN_LOG_ERROR, "peer.ended", GN_F_ERR("err", err));
-    begin_closing(p);
+    gn_node_run(p->node);
     gn_peer_fail_running(p);
-    if (!uv_is_closing((uv_handle_t *)&p->wake))
-        uv_close((uv_handle_t *)&p->wake, NULL);
     gn_node_free(p->node);
     return NULL;
 }
@@ -172,16 +165,20 @@ static bool start_threads(struct gn_peer *p)
 
 static enum gn_err open_node(struct gn_peer *p, char why[GN_PEER_WHY_MAX], const char *data_dir)
 {
-    struct gn_log log = {.level = GN_LOG_OFF};
+    struct gn_node_config config = {.settings = &p->config, .data_dir = data_dir, .log.level = GN_LOG_OFF};
     enum gn_err err = GN_OK;
     if (p->log) {
-        log = (struct gn_log){.sink = on_log, .sink_data = p};
-        err = gn_log_level_parse(&log.level, gn_config_text(&p->config, GN_CONF_LOG_LEVEL));
+        config.log = (struct gn_log){.sink = on_log, .sink_data = p};
+        err = gn_log_level_parse(&config.log.level, gn_config_text(&p->config, GN_CONF_LOG_LEVEL));
     }
     if (!err)
-        err = gn_node_new_embedded(&p->node, why, &p->config, data_dir, &log);
-    if (err)
+        err = gn_node_new(&p->node, why, &config);
+    if (!err)
+        err = gn_node_start(p->node, why);
+    if (err) {
+        gn_node_free(p->node);
         return err;
+    }
     (void)uv_async_init(&p->node->loop, &p->wake, on_wake); /* cannot fail: the loop has one of its own already */
     p->wake.data = p;
     if (start_threads(p))

@@ -1,0 +1,35 @@
+/* node/api/server.c - connects the RPC server to a node and listens on api.sock. */
+#include "node/api/server.h"
+
+#include <limits.h>
+
+#include "node/api/api.h"
+
+enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX], struct gn_node *n)
+{
+    *out = NULL;
+    char path[PATH_MAX];
+    struct gn_rpc_server_config config = {.alloc = gn_alloc_default(),
+                                          .log = &n->log,
+                                          .loop = &n->loop,
+                                          .ops = &gn_node_api_ops,
+                                          .node = n,
+                                          .token = n->dir.token,
+                                          .version = GN_VERSION};
+    enum gn_err err = gn_datadir_join(path, n->dir.path, "api.sock");
+    if (!err)
+        err = gn_rpc_server_new(out, &config);
+    if (!err)
+        err = gn_rpc_server_listen_unix(*out, path);
+    if (err)
+        return gn_why_fail(why, err, "cannot listen on", path,
+                           err == GN_E_INVALID ? "a socket path is limited to 107 bytes, so use a shorter --data-dir"
+                                               : "check the data folder");
+    const char *group = gn_config_text(n->config, GN_CONF_API_GROUP);
+    err = *group ? gn_datadir_admit_group(&n->dir, path, group) : GN_OK;
+    if (err)
+        return gn_why_fail(why, err, "cannot give API access to the group", group,
+                           "'group' in [api] must be a group that this user belongs to");
+    err = gn_api_open_events(n);
+    return err ? gn_why_fail(why, err, "cannot start", "the event stream", "free some memory") : GN_OK;
+}

@@ -1,0 +1,15 @@
+/* node/api/server.h - serves a node's control API on api.sock in the data folder. Either front end can open it. */
+#ifndef GN_NODE_API_SERVER_H
+#define GN_NODE_API_SERVER_H
+
+#include "node/node.h"
+#include "rpc/server/server.h"
+
+/* Creates the server and listens on api.sock. Call this between gn_node_new and gn_node_start. The caller may add TCP
+ * listeners. On failure, `why` receives a message for the user.
+ *
+ * If *out is not NULL, even after a failure, the caller must drain the server before gn_node_close and free the server
+ * after gn_node_free. */
+GN_MUST_CHECK enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX], struct gn_node *n);
+
+#endif

@@ -1,0 +1,51 @@
+/* node/host/bootstrap.h - joins the network through the configured bootstrap nodes, and contacts them again when
+ * they are lost or change their address.
+ *
+ * All functions must be called on the event loop's thread.
+ */
+#ifndef GN_NODE_HOST_BOOTSTRAP_H
+#define GN_NODE_HOST_BOOTSTRAP_H
+
+#include <uv.h>
+
+#include "node/config/config.h"
+#include "node/host/host.h"
+
+struct gn_bootstrap;
+
+/* All pointers must stay valid until gn_bootstrap_close. */
+struct gn_bootstrap_config {
+    uv_loop_t *loop;
+    struct gn_host *host;
+    const struct gn_log *log;
+    const struct gn_config *settings; /* Only `bootstrap` and `network-hidden` are read. */
+    /* Called whenever a bootstrap node responds, and when the first round of attempts has ended. If there is no node
+     * to contact, the first round ends inside gn_bootstrap_new. */
+    void (*on_ready)(void *owner);
+    void *owner;
+};
+
+/* Starts to contact the configured bootstrap nodes. */
+GN_MUST_CHECK enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstrap_config *config);
+/* Switches to reloaded settings and contacts every bootstrap node that they list. */
+void gn_bootstrap_reload(struct gn_bootstrap *b, const struct gn_config *settings);
+/* Stops the periodic checks and cancels attempts that are still resolving a name. `b` may be NULL. */
+void gn_bootstrap_stop(struct gn_bootstrap *b);
+/* Closes `b`, which must have been stopped. The memory is freed when the last attempt has ended. `b` may be NULL. */
+void gn_bootstrap_close(struct gn_bootstrap *b);
+
+/* Returns true if the node has joined at least once, or if no bootstrap node is configured. */
+bool gn_bootstrap_done(const struct gn_bootstrap *b);
+/* Returns true if a configured bootstrap node last responded from `addr`. */
+bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr);
+/* If the last attempt failed for every bootstrap node, returns the first node's address as configured and stores its
+ * error in `err`. Otherwise returns NULL. */
+const char *gn_bootstrap_failure(const struct gn_bootstrap *b, enum gn_err *err);
+
+typedef void (*gn_bootstrap_fn)(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt_us);
+/* Resolves `typed` ("ID@HOST:PORT" or "HOST:PORT") and joins through that peer. If the function returns GN_OK, `fn` is
+ * called exactly once, with the peer or with an error. Returns GN_E_CLOSED if `b` is NULL. */
+GN_MUST_CHECK enum gn_err gn_bootstrap_peer(struct gn_bootstrap *b, const char *typed, gn_time_us timeout_us,
+                                            gn_bootstrap_fn fn, void *data);
+
+#endif
