@@ -4,7 +4,7 @@
 Columns: name, least, median and most of all seeds, target, pass or fail. A row passes when every seed does; exit 1 when one fails.
 Rows whose name contains one of the WORDs, or all. Speeds depend on the machine; the rest does not.
 --big: also what takes long: 10,000 nodes over three seeds, 100,000 and 1,000,000 with one (the last takes 16 GiB of memory).
---document: puts "LEAST to MOST" into the tables of FILE (docs/design/measurements.md), where rows "NAME: A; B" stand.
+--document: puts "LEAST to MOST" into the tables of FILE (docs/design/measurements.md), in the rows "| EXPERIMENT | FIGURE | ... |".
 --names: runs nothing, and prints the names of the rows."""
 import argparse
 import concurrent.futures
@@ -59,12 +59,6 @@ def growth(*arguments: str) -> list[Doc]:
         return list(pool.map(run, range(1, options.seeds + 1)))
 
 
-def names_cited(line: str) -> list[str]:
-    """A line of a table, "| NAME: A; B | 1; 2 |", names the rows "NAME: A" and "NAME: B"."""
-    what, colon, figures = line.split(" | ")[0].removeprefix("| ").partition(": ")
-    return [f"{what}: {figure}" for figure in figures.split("; ")] if colon and line.startswith("| ") else []
-
-
 def number(value: float, unit: str) -> str:
     """As a reader wants it; 100 % are all."""
     if unit == "%":
@@ -75,7 +69,7 @@ def number(value: float, unit: str) -> str:
 
 def cell(values: list[float], unit: str) -> str:
     least, most = number(values[0], unit), number(values[-1], unit)
-    return (least if least == most else f"{least} to {most}") + (f" {unit}" if unit else "")
+    return (least if least == most else f"{least} to {most}") + (unit if unit in ("", "%") else f" {unit}")
 
 
 def fill_tables(path: str) -> None:
@@ -83,9 +77,9 @@ def fill_tables(path: str) -> None:
     with open(path, encoding="utf-8") as file:
         lines = file.read().split("\n")
     for i, line in enumerate(lines):
-        cited = names_cited(line)
-        if cited and all(name in cells for name in cited):
-            lines[i] = f"| {line.split(' | ')[0][2:]} | {'; '.join(cells[name] for name in cited)} |"
+        columns = line.strip("| ").split(" | ")
+        if len(columns) == 3 and (name := f"{columns[0]}: {columns[1]}") in cells:
+            lines[i] = f"| {columns[0]} | {columns[1]} | {cells[name]} |"
     with open(path, "w", encoding="utf-8") as file:
         file.write("\n".join(lines))
 
@@ -168,51 +162,51 @@ def unsafe(name: str, **sections: str) -> str:
 
 # ---- docs/design/measurements.md, DHT
 HOUR = ("lookup", "--nodes", "1000", "--duration", "20m")  # targets: Kademlia, 2002
-row("1,000 nodes, nothing fails: lookups right", of(right, *HOUR), "%", least=99.9)
-row("1,000 nodes, nothing fails: p50", of(p50, *HOUR), "ms", most=600)
-row("1,000 nodes, nothing fails: hops", of(member("lookups.mean_hops"), *HOUR), "", most=2)
+row("1,000 nodes without failures: successful lookups", of(right, *HOUR), "%", least=99.9)
+row("1,000 nodes without failures: p50", of(p50, *HOUR), "ms", most=600)
+row("1,000 nodes without failures: hops", of(member("lookups.mean_hops"), *HOUR), "", most=2)
 for dead in (False, True):
     TEN = unsafe("lookup", users="put_every = 30m\nget_every = 6m", **({"churn": "crash = 20%\ncrash_at = 1s"} if dead else {}))
-    WHAT, HOW = f"10,000 nodes{', 20 % dead contacts' if dead else ''}", (TEN, "--nodes", "10000", "--duration", "2m")
+    WHAT, HOW = f"10,000 nodes{', 20% dead contacts' if dead else ''}", (TEN, "--nodes", "10000", "--duration", "2m")
     row(f"{WHAT}: p50 of a lookup", of(p50, *HOW, seeds=3), "ms", most=1200 if dead else 600, big=True)
-    row(f"{WHAT}: of the first copy of a value", of(first_copy, *HOW, seeds=3), "ms", most=None if dead else 180, big=True)
+    row(f"{WHAT}: p50 of a read", of(first_copy, *HOW, seeds=3), "ms", most=None if dead else 180, big=True)
 BAMBOO = ("bamboo", "--nodes", "1000", "--duration", "5m")  # targets: Rhea, 2004
-row("half of 1,000 nodes gone after 84 s (`bamboo`): lookups right", of(right_of_begun, *BAMBOO), "%", least=99)
-row("half of 1,000 nodes gone after 84 s (`bamboo`): with those of nodes that had not joined yet", of(right, *BAMBOO), "%")
-row("half of 1,000 nodes gone after 84 s (`bamboo`): traffic", of(traffic, *BAMBOO), "B/s", most=900)
+row("1,000 nodes with a median session of 84 s (`bamboo`): successful lookups", of(right_of_begun, *BAMBOO), "%", least=99)
+row("1,000 nodes with a median session of 84 s (`bamboo`): successful lookups, counting nodes that had not joined yet", of(right, *BAMBOO), "%")
+row("1,000 nodes with a median session of 84 s (`bamboo`): traffic", of(traffic, *BAMBOO), "B/s", most=900)
 for loss, wanted in ((10, 99), (20, 98), (30, 95)):
-    row(f"300 nodes, {loss} % of all packets lost: lookups right", of(right, like("churn", network=f"loss = {loss}%"), "--nodes", "300", "--duration", "20m"),
+    row(f"300 nodes, {loss}% packet loss: successful lookups", of(right, like("churn", network=f"loss = {loss}%"), "--nodes", "300", "--duration", "20m"),
         "%", least=wanted)
-row("30 % of 500 nodes crash (`kv`): acknowledged values lost", of(lost, "kv"), "", most=0)
-row("85 % of 300 nodes replaced every 10 min (`turnover`): values lost", of(lost, "turnover", "--nodes", "300"), "", most=0)
-STAY = (like("churn", users="put_every = 20m\nget_every = 20m"), "--nodes", "300", "--duration", "40m")  # 2009: 18 % in Kad
-row("300 nodes, sessions of 1 h: closest nodes that hold their values", of(member("values.overlap_percent"), *STAY), "%", least=95)
-row("300 nodes of `churn`: memory of a node", of(memory, "churn", "--nodes", "300", "--duration", "20m"), "B")
-row("two to eight islands for up to six hours: whole again after", of(member("partitions.whole_s"), "long-partition"), "s", most=600)
+row("30% of 500 nodes crash (`kv`): acknowledged values lost", of(lost, "kv"), "", most=0)
+row("85% of 300 nodes replaced every 10 min (`turnover`): values lost", of(lost, "turnover", "--nodes", "300"), "", most=0)
+STAY = (like("churn", users="put_every = 20m\nget_every = 20m"), "--nodes", "300", "--duration", "40m")  # 2009: 18% in Kad
+row("300 nodes, sessions of 1 h: closest nodes that hold a value", of(member("values.overlap_percent"), *STAY), "%", least=95)
+row("300 nodes of `churn`: memory per node", of(memory, "churn", "--nodes", "300", "--duration", "20m"), "B")
+row("two to eight partitions for up to six hours: time to merge", of(member("partitions.whole_s"), "long-partition"), "s", most=600)
 row("40 nodes, two days of a public network (`week`): values without a holder", of(lost, "week", "--nodes", "40", "--duration", "2d"), "")
 row("40 nodes, two days of a public network (`week`): traffic", of(traffic, "week", "--nodes", "40", "--duration", "2d"), "B/s")
-# 2 % of its nodes are where UDP is blocked; the way out over TCP is not simulated
+# 2% of its nodes are where UDP is blocked; the way out over TCP is not simulated
 NAT = ("nat", "--nodes", "200", "--duration", "40m")
-row("half of 200 nodes behind NAT: lookups right", of(right_of_begun, *NAT), "%", least=99)
-row("half of 200 nodes behind NAT: with those of nodes without UDP", of(right, *NAT), "%")
+row("half of 200 nodes behind NAT: successful lookups", of(right_of_begun, *NAT), "%", least=99)
+row("half of 200 nodes behind NAT: successful lookups, counting nodes without UDP", of(right, *NAT), "%")
 for nodes, figure, unit in (("1000", "p50", "ms"), ("1000", "p95", "ms"), ("1000", "holders in the end", ""), ("300", "packets a put", ""), ("300", "bytes a put", "B")):
-    row(f"put, {int(nodes):,} nodes, 1 % loss: {figure}", told(figure, "put", nodes, "0"), unit)
-row("1,000 keys published again, 1,000 nodes: lookups a key", told("lookups a key", "sweep", "1000", "1000", "0"), "", most=0.05)  # kubo: -97 %
-row("1,000 keys published again, 1,000 nodes: traffic a key", told("bytes a key", "sweep", "1000", "1000", "0"), "B")
+    row(f"put, {int(nodes):,} nodes, 1% loss: {figure.replace(' a ', ' per ')}", told(figure, "put", nodes, "0"), unit)
+row("1,000 keys republished, 1,000 nodes: lookups per key", told("lookups a key", "sweep", "1000", "1000", "0"), "", most=0.05)  # kubo: -97%
+row("1,000 keys republished, 1,000 nodes: traffic per key", told("bytes a key", "sweep", "1000", "1000", "0"), "B")
 
 # ---- hostile nodes
 for sybils in ("20", "40"):  # arXiv 2307.12212, 2505.01139
     CROWD = ("crowd", "300", "eclipse", sybils, "0")
-    row(f"{sybils} ids around a key, 300 nodes: puts that noticed", told("puts into a crowd that noticed", *CROWD), "%", least=99)
-    row(f"{sybils} ids around a key, 300 nodes: values lost", told("values lost", *CROWD), "", most=0)
-    row(f"{sybils} ids around a key, 300 nodes: p50 of a put", told("put p50", *CROWD), "ms")
-    row(f"{sybils} ids around a key, 300 nodes: false alarms in 10,000 lookups", lambda crowd=CROWD: [
+    row(f"{sybils} Sybil ids around a key, 300 nodes: puts that detected the attack", told("puts into a crowd that noticed", *CROWD), "%", least=99)
+    row(f"{sybils} Sybil ids around a key, 300 nodes: values lost", told("values lost", *CROWD), "", most=0)
+    row(f"{sybils} Sybil ids around a key, 300 nodes: p50 of a put", told("put p50", *CROWD), "ms")
+    row(f"{sybils} Sybil ids around a key, 300 nodes: false alarms in 10,000 lookups", lambda crowd=CROWD: [
         1e4 * doc["false alarms"] / max(doc["lookups without a crowd"], 1) for doc in growth(*crowd)], "", most=10)
 for share in (20, 30, 40):  # S/Kademlia, 2007
     for paths in (1, 4):
         what = ("paths", "500", "poison", str(share), str(paths))
-        row(f"500 nodes, {share} % name junk, {paths} disjoint path{'s'[:paths - 1]}: lookups right", told("lookups that name the nearest honest node", *what), "%")
-        row(f"500 nodes, {share} % name junk, {paths} disjoint path{'s'[:paths - 1]}: their mean, less the formula", lambda w=what, s=share, p=paths: [
+        row(f"500 nodes, {share}% return false contacts, {paths} disjoint path{'s'[:paths - 1]}: successful lookups", told("lookups that name the nearest honest node", *what), "%")
+        row(f"500 nodes, {share}% return false contacts, {paths} disjoint path{'s'[:paths - 1]}: mean above the paper's formula", lambda w=what, s=share, p=paths: [
             statistics.mean(doc["lookups that name the nearest honest node"] - 100 * (1 - (1 - (1 - s / 100) ** doc["hops"]) ** p) for doc in growth(*w))],
             "points", least=0)
 for error in ("p50", "p95"):
@@ -220,42 +214,42 @@ for error in ("p50", "p95"):
 
 # ---- topics: HyParView and Plumtree, 2007
 row("300 members, ten messages a second (`chatter`): reach within 2 s", of(reach, "chatter"), "%", least=99.99)
-row("300 members, ten messages a second (`chatter`): last member", of(member("last_mean_ms"), "chatter"), "ms")
-row("300 members, ten messages a second (`chatter`): superfluous copies a delivery", of(member("rmr"), "chatter"), "", most=0.1)
+row("300 members, ten messages a second (`chatter`): delay to the last member", of(member("last_mean_ms"), "chatter"), "ms")
+row("300 members, ten messages a second (`chatter`): redundant copies per delivery", of(member("rmr"), "chatter"), "", most=0.1)
 row("halves of a topic, 500 members, 5 min apart: reach 60 s later", of(lambda doc: 100 * doc["reach_min"], "partition-heal", "--nodes", "500"), "%", least=100)
-for what, name in (("1 % crash each minute", "gossip"), ("80 % crash", "mass-crash")):
+for what, name in (("1% crash each minute", "gossip"), ("80% crash", "mass-crash")):
     row(f"10,000 members, {what} (`{name}`): reach within 2 s", of(reach, name, "--nodes", "10000", "--duration", "1m", seeds=3), "%", least=99.9, big=True)
 
 # ---- the four questions of docs/guides/simulator.md
 for k, alpha in ((0, 0), (8, 8)):
     MOBILE = (like("churn", network="loss = 30%", churn="session = exponential mean 20m\noffline = exponential mean 20m", overlay=f"k = {k}\nalpha = {alpha}"),
               "--nodes", "200", "--duration", "20m")
-    WHAT = f"200 mobile nodes, 30 % loss, {f'k = {k}, alpha = {alpha}' if k else 'k and alpha as usual'}"
-    row(f"{WHAT}: lookups right", of(right, *MOBILE), "%")
+    WHAT = f"200 mobile nodes, 30% loss, {f'k = {k}, alpha = {alpha}' if k else 'default k and alpha'}"
+    row(f"{WHAT}: successful lookups", of(right, *MOBILE), "%")
     row(f"{WHAT}: p50", of(p50, *MOBILE), "ms")
     row(f"{WHAT}: traffic", of(traffic, *MOBILE), "B/s")
 REGION = "places = Frankfurt 30%, Singapore 40%, Chicago 30%\n"
-for what, knobs in (("gone", "gone = Frankfurt\ngone_for = 1h"), ("cut off, but alive,", "cut = Frankfurt\ncut_for = 1h")):
+for what, knobs in (("offline", "gone = Frankfurt\ngone_for = 1h"), ("partitioned", "cut = Frankfurt\ncut_for = 1h")):
     AWAY = (unsafe("lookup", users="lookup_every = 2m\nput_every = 30m\nget_every = 5m", regions=REGION + knobs), "--nodes", "100", "--duration", "2h")
-    row(f"30 of 100 nodes {what} for one of two hours: lookups right", of(right, *AWAY), "%")
-    row(f"30 of 100 nodes {what} for one of two hours: reads that found", of(found, *AWAY), "%")
+    row(f"30 of 100 nodes {what} for one of two hours: successful lookups", of(right, *AWAY), "%")
+    row(f"30 of 100 nodes {what} for one of two hours: successful reads", of(found, *AWAY), "%")
     row(f"30 of 100 nodes {what} for one of two hours: values lost", of(lost, *AWAY), "")
 for nodes, seeds in ((1000, 0), (10000, 3), (100000, 1)):
     SIZE = ("--nodes", str(nodes), "--duration", "10m", "--warm")  # the last 50 s are without users
-    row(f"traffic of {nodes:,} nodes: calm", of(traffic, "lookup", *SIZE, seeds=seeds), "B/s", big=nodes > 1000)
-    row(f"traffic of {nodes:,} nodes: churning", of(traffic, like("churn", churn="warm_up = 10m"), *SIZE, seeds=seeds), "B/s", big=nodes > 1000)
+    row(f"traffic of {nodes:,} nodes: without churn", of(traffic, "lookup", *SIZE, seeds=seeds), "B/s", big=nodes > 1000)
+    row(f"traffic of {nodes:,} nodes: with churn", of(traffic, like("churn", churn="warm_up = 10m"), *SIZE, seeds=seeds), "B/s", big=nodes > 1000)
 
 # ---- the simulator itself: speeds depend on the machine
 for nodes in (1000, 10000, 100000, 1000000):
     SIZE = ("lookup", "--nodes", str(nodes), "--duration", "2m" if nodes < 1000000 else "1m", "--warm", "-j", "1")
-    row(f"simulating {nodes:,} nodes: times real time", of(speed, *SIZE, seeds=3 if nodes < 100000 else 1), "", least=500 if nodes == 1000 else None, big=nodes > 1000)
-    row(f"simulating {nodes:,} nodes: memory of a node", of(memory, *SIZE, seeds=3 if nodes < 100000 else 1), "B",
+    row(f"simulating {nodes:,} nodes: speed relative to real time", of(speed, *SIZE, seeds=3 if nodes < 100000 else 1), "", least=500 if nodes == 1000 else None, big=nodes > 1000)
+    row(f"simulating {nodes:,} nodes: memory per node", of(memory, *SIZE, seeds=3 if nodes < 100000 else 1), "B",
         most=25500 / 5 if nodes == 1000 else 16384, big=nodes > 1000)  # 1/5 of PeerSim's heap
 for level in ("model", "sealed", "quic"):
     HOMES = (like("home", network=f"fidelity = {level}"), "--nodes", "50", "--duration", "10m", "-j", "1")
     row(f"50 nodes of `home`, `{level}`: p50", of(p50, *HOMES), "ms")
     row(f"50 nodes of `home`, `{level}`: traffic", of(traffic, *HOMES), "B/s")
-    row(f"50 nodes of `home`, `{level}`: events a second", of(events, *HOMES), "")
+    row(f"50 nodes of `home`, `{level}`: events per second", of(events, *HOMES), "")
 
 # ---- what must hold, and is no figure
 for name in ("nat", "restart", "clocks", "disks", "home", "sybil", "eclipse"):

@@ -64,7 +64,7 @@ def test_of(page: pathlib.Path) -> Callable[[], str]:
 
 
 if __name__ == "__main__":
-    folders = ("guides", "operate", "reference")
+    folders = ("guides", "recipes", "operate", "reference")
     found = [SOURCE / "README.md", *(page for name in folders for page in sorted(SOURCE.glob(f"docs/{name}/*.md")))]
     pages = list(filter(blocks_of, found))
     check(len(pages) > 5, f"only {len(pages)} pages have commands")

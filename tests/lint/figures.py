@@ -24,14 +24,13 @@ def figures_in(page: str) -> tuple[dict[str, tuple[str, bool]], list[str]]:
             head = ""
             continue
         head = head or line
-        name, figure = line.strip("| ").split(" | ", 1)
         if line == head or line.startswith("| ---") or not head.startswith("| simulated"):
             continue
-        what, _, parts = name.partition(": ")
-        names, values = parts.split("; "), figure.split("; ")
-        if len(names) != len(values):
-            problems.append(f"{PAGE}: {what}: {len(names)} names, {len(values)} figures")
-        found |= {f"{what}: {part}": (value, "--big" in head) for part, value in zip(names, values)}
+        columns = line.strip("| ").split(" | ")
+        if len(columns) != 3 or ";" in line:
+            problems.append(f"{PAGE}: expected an experiment, one figure and its value: {line}")
+        else:
+            found[f"{columns[0]}: {columns[1]}"] = (columns[2], "--big" in head)
     return found, problems
 
 
@@ -45,12 +44,12 @@ def problems_of(page: str, known: set[str], big: set[str]) -> list[str]:
 def main() -> None:
     known = rows()
     big = rows("--big") - known
-    head = "| simulated, ten seeds | least to most |\n| --- | --- |\n"
-    some = sorted(known)[0]
+    head = "| simulated experiment | figure | range |\n| --- | --- | --- |\n"
+    some = sorted(known)[0].replace(": ", " | ")
     must_accept(problems_of(f"{head}| {some} | 1 to 2 |\n", known, big), "a figure of the tables")
-    must_refuse(problems_of(f"{head}| 7 nodes: luck | 1 |\n", known, big), "a figure that no row repeats")
+    must_refuse(problems_of(f"{head}| 7 nodes | luck | 1 |\n", known, big), "a figure that no row repeats")
     must_refuse(problems_of(f"{head}| {some}; luck | 1 |\n", known, big), "two names for one figure")
-    must_refuse(problems_of(f"{head}| {sorted(big)[0]} | 1 |\n", known, big), "a figure of --big among the others")
+    must_refuse(problems_of(f"{head}| {sorted(big)[0].replace(': ', ' | ')} | 1 |\n", known, big), "a figure of --big among the others")
     found, problems = figures_in(text(PAGE))
     finish(problems_of(text(PAGE), known, big), len(found), "figures")
 

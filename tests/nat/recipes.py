@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+"""recipes.py - runs the `HOST$ COMMAND` lines of the README and the recipes on hosts behind real routers.
+
+An output line that ends with "..." stands for the first line of the preceding command's output. Later commands may quote it."""
+import filecmp
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+
+from libnat import Lab, enter
+from libswarm import PATIENCE, PROGRAM, check, main
+
+SOURCE = pathlib.Path(os.environ.get("GN_SOURCE_DIR", "."))
+HOSTS = {"server": "pub1", "alice": "a", "bob": "b"}
+
+
+def run_page(page, lab, folder):
+    """Returns the output of the page's last command."""
+    blocks = re.findall(r"^ *```console\n(.*?)^ *```", (SOURCE / page).read_text(), re.S | re.M)
+    values, nodes, output = {}, [], ""
+    if lab.env["NATLAB_PUBS"] != "0":
+        values["server.example.org"] = lab.address("pub1")
+    for name in [*HOSTS, "bin", "alice/Photos"]:
+        (folder / name).mkdir()
+    (folder / "bin/ghostnet").symlink_to(os.path.abspath(PROGRAM))
+    (folder / "alice/Photos/beach.jpg").write_bytes(os.urandom(300_000))
+    try:
+        for line in map(str.strip, "".join(blocks).splitlines()):
+            host, prompt, command = line.partition("$ ")
+            if not prompt:
+                if line.endswith("..."):
+                    values[line] = output.splitlines()[0]
+                continue
+            for placeholder, value in values.items():
+                command = command.replace(placeholder, value)
+            home = folder / host
+            if "team.key" in command and host != "server":
+                shutil.copy(folder / "server/team.key", home)
+            process = lab.popen(HOSTS[host], "bash", "-c", "exec " + command.removesuffix("&"), cwd=home, text=True,
+                                env={"HOME": str(home), "PATH": f"{folder}/bin:{os.environ['PATH']}"}, stdout=subprocess.PIPE)
+            if command.endswith("&"):
+                nodes.append(process)
+                check(process.stdout.readline().startswith("ready "), f"{page}: the node did not start: {line}")
+            else:
+                output = process.communicate(timeout=60 * PATIENCE)[0]
+                check(process.returncode == 0, f"{page}: exit code {process.returncode} of: {line}\n{output}")
+    finally:
+        for node in nodes:
+            node.kill()
+            node.wait()
+    return output
+
+
+def check_that_bob_receives_the_photos(page, lab):
+    with tempfile.TemporaryDirectory(prefix="gn-") as name:
+        folder = pathlib.Path(name)
+        run_page(page, lab, folder)
+        check(filecmp.cmp(folder / "alice/Photos/beach.jpg", folder / "bob/Photos/beach.jpg", shallow=False), "the copy differs")
+
+
+def the_readme_shares_a_folder_on_one_lan():
+    with Lab("portres/same", pubs=0) as lab:
+        check_that_bob_receives_the_photos("README.md", lab)
+
+
+def a_folder_is_sent_to_another_network():
+    with Lab("portres/portres", pubs=1) as lab:
+        check_that_bob_receives_the_photos("docs/recipes/send-a-folder.md", lab)
+
+
+def a_public_node_connects_two_homes_that_have_no_direct_path():
+    with Lab("symmetric/cgnat", pubs=1) as lab, tempfile.TemporaryDirectory(prefix="gn-") as name:
+        output = run_page("docs/recipes/public-node.md", lab, pathlib.Path(name))
+        check("relay" in output, f"the connection does not use the relay:\n{output}")
+
+
+if __name__ == "__main__":
+    enter()
+    main(the_readme_shares_a_folder_on_one_lan, a_folder_is_sent_to_another_network,
+         a_public_node_connects_two_homes_that_have_no_direct_path)
