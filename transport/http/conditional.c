@@ -1,11 +1,12 @@
-/* transport/http/conditional.c - entity tags and ranges. */
+/* transport/http/conditional.c - evaluates preconditions and Range fields. */
 #include "transport/http/conditional.h"
 
 #include <string.h>
 
 #include "transport/http/date.h"
 
-/* Cuts one tag off a list: [W/]"..." and the comma behind it. False: the end, or nothing that is a tag. */
+/* Removes the next entity tag, [W/]"...", from the list *rest. Returns false at the end of the list or on invalid
+ * input. */
 static bool next_tag(struct gn_slice *tag, bool *weak, struct gn_slice *rest)
 {
     while (rest->len > 0 && (rest->data[0] == ',' || rest->data[0] == ' ' || rest->data[0] == '\t')) {
@@ -60,7 +61,7 @@ enum gn_err gn_conditional_one_tag(struct gn_slice *tag, struct gn_slice value)
     return GN_OK;
 }
 
-/* "first-last", "first-" or "-suffix" for `size` bytes. */
+/* Parses one range ("first-last", "first-" or "-suffix") for a representation of `size` bytes. */
 static enum gn_range_result parse_range(struct gn_range *out, struct gn_slice spec, uint64_t size)
 {
     const uint8_t *dash = spec.len ? memchr(spec.data, '-', spec.len) : NULL;
@@ -94,7 +95,7 @@ static enum gn_range_result parse_range(struct gn_range *out, struct gn_slice sp
     return GN_RANGE_OK;
 }
 
-/* Whether the one field of that name holds a date; others are as good as none. */
+/* Returns true if the field `name` occurs exactly once and holds a valid date. Otherwise the field is ignored. */
 static bool read_date(gn_wall_s *out, struct gn_http_headers headers, const char *name)
 {
     struct gn_slice value;
@@ -121,7 +122,8 @@ enum gn_condition gn_conditional_check(enum gn_http_method method, struct gn_htt
     return GN_CONDITION_HOLDS;
 }
 
-/* Section 13.1.5: a part is of use only to who has the rest of exactly this. */
+/* Evaluates If-Range (RFC 9110 section 13.1.5). A range is useful only if the client has the rest of the same
+ * version. */
 static bool fits_if_range(struct gn_http_headers headers, const struct gn_validators *v)
 {
     struct gn_slice value, tag;

@@ -1,4 +1,4 @@
-/* transport/http/date.c - dates as servers write them. */
+/* transport/http/date.c - parses the dates in HTTP fields and cookies. */
 #include "transport/http/date.h"
 
 #include <string.h>
@@ -16,7 +16,7 @@ static bool is_delimiter(uint8_t c)
            (c >= 0x7b && c <= 0x7e);
 }
 
-/* Reads min..max digits that end with the text or a byte that is none. */
+/* Reads a number of `min` to `max` digits from *s. Fails if more digits follow. */
 static bool read_number(unsigned *out, struct gn_slice *s, size_t min, size_t max)
 {
     size_t n = 0;
@@ -58,7 +58,7 @@ static bool read_month(struct date *d, struct gn_slice s)
     return false;
 }
 
-/* Each token is the first thing that it can be and that is not there yet. */
+/* Assigns `token` to the first missing part of the date (time, day, month or year) whose syntax it matches. */
 static void parse_token(struct date *d, struct gn_slice token)
 {
     struct gn_slice day = token, year = token;
@@ -86,13 +86,13 @@ static bool is_valid_date(struct date *d)
     return d->year >= 1601 && d->day >= 1 && d->day <= last && d->hour <= 23 && d->minute <= 59 && d->second <= 59;
 }
 
-/* Days since 1970, by eras of 400 years that begin in March, as gn_h1_write_date counts. */
+/* Converts a date to Unix time. Like gn_h1_write_date, it counts in 400-year eras whose years start in March. */
 static gn_wall_s seconds_of(const struct date *d)
 {
     if (d->year < 1970)
         return 0;
     uint64_t year = d->year - (d->month <= 2 ? 1U : 0U);
-    uint64_t month = d->month > 2 ? d->month - 3 : d->month + 9; /* from March */
+    uint64_t month = d->month > 2 ? d->month - 3 : d->month + 9; /* March is month 0. */
     uint64_t yoe = year % 400;
     uint64_t day = year / 400 * 146097 + yoe * 365 + yoe / 4 - yoe / 100 + (153 * month + 2) / 5 + d->day - 1 - 719468;
     return day * 86400 + d->hour * UINT64_C(3600) + d->minute * UINT64_C(60) + d->second;

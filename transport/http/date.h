@@ -1,7 +1,4 @@
-/* transport/http/date.h - reads dates of HTTP fields and cookies.
- *
- * Life: plain calls. Threads: any. Purity: pure. Writing one: gn_h1_write_date.
- */
+/* transport/http/date.h - parses the dates in HTTP fields and cookies. gn_h1_write_date formats them. */
 #ifndef GN_TRANSPORT_HTTP_DATE_H
 #define GN_TRANSPORT_HTTP_DATE_H
 
@@ -9,11 +6,12 @@
 #include "base/slice.h"
 #include "base/time.h"
 
-/* The forgiving rules for cookies (RFC 6265 section 5.1.1), which take all three forms of RFC 9110 section 5.6.7.
- * INVALID: no date; a date before 1970 gives 0. */
+/* Parses a date by the lenient cookie rules (RFC 6265 section 5.1.1), which cover all three HTTP date formats. A
+ * date before 1970 becomes 0. Returns GN_E_INVALID if `text` is not a date. */
 GN_MUST_CHECK enum gn_err gn_date_parse(gn_wall_s *out, struct gn_slice text);
 
-/* For conditions: only these three forms, which are all in GMT. INVALID: anything else, which is to be ignored. */
+/* Parses a date in one of the three GMT formats of RFC 9110 section 5.6.7, as preconditions require. Returns
+ * GN_E_INVALID for any other text, and the caller must then ignore the field. */
 GN_MUST_CHECK enum gn_err gn_date_parse_http(gn_wall_s *out, struct gn_slice text);
 
 #endif

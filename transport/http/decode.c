@@ -1,4 +1,4 @@
-/* transport/http/decode.c - gzip, deflate, br and zstd behind one call. */
+/* transport/http/decode.c - one decompression interface for gzip, deflate, br and zstd. */
 #include "transport/http/decode.h"
 
 #include <brotli/decode.h>
@@ -9,8 +9,8 @@
 #include "base/check.h"
 #include "transport/http/http.h"
 
-#define GZIP_WINDOW (15 + 16) /* zlib: the largest window, in gzip's format */
-#define ZSTD_WINDOW_LOG 23    /* RFC 9659: 8 MiB */
+#define GZIP_WINDOW (15 + 16) /* zlib's windowBits value for the largest window in gzip format. */
+#define ZSTD_WINDOW_LOG 23    /* RFC 9659 limits the zstd window to 8 MiB. */
 
 enum coding { GZIP, DEFLATE, BR, ZSTD };
 
@@ -18,9 +18,9 @@ struct gn_decode {
     const struct gn_alloc *alloc;
     enum coding coding;
     bool begun;
-    bool complete; /* at the end of a frame or member */
+    bool complete; /* The decoder is at the end of a frame or gzip member. */
     bool has_more;
-    bool raw; /* deflate without its zlib head, as some servers send it */
+    bool raw; /* The deflate data has no zlib header. Some servers send it that way. */
     union {
         z_stream zlib;
         BrotliDecoderState *br;
@@ -42,7 +42,7 @@ static void zlib_free(void *opaque, void *p)
 
 static enum gn_err zlib_open(struct gn_decode *d, int window)
 {
-    uintptr_t alloc = (uintptr_t)d->alloc; /* zlib hands it back, and does not write to it */
+    uintptr_t alloc = (uintptr_t)d->alloc; /* The cast drops const. zlib only passes the pointer back. */
     memset(&d->u.zlib, 0, sizeof d->u.zlib);
     d->u.zlib.zalloc = zlib_alloc;
     d->u.zlib.zfree = zlib_free;
@@ -50,7 +50,7 @@ static enum gn_err zlib_open(struct gn_decode *d, int window)
     return inflateInit2(&d->u.zlib, window) == Z_OK ? GN_OK : GN_E_NO_MEMORY;
 }
 
-/* RFC 9110 section 8.4.1.2: "deflate" has a zlib head; what has none is taken, too. */
+/* Detects raw deflate data. RFC 9110 section 8.4.1.2 requires a zlib header, but data without one is accepted too. */
 static enum gn_err choose_deflate(struct gn_decode *d, struct gn_slice in)
 {
     if (d->coding != DEFLATE || d->begun || in.len == 0)
@@ -68,14 +68,14 @@ static enum gn_err zlib_read(struct gn_decode *d, uint8_t *out, size_t *len, siz
     enum gn_err err = choose_deflate(d, *in);
     if (err)
         return err;
-    if (d->complete && in->len > 0) { /* a further member, RFC 1952 section 2.2 */
+    if (d->complete && in->len > 0) { /* Another gzip member follows (RFC 1952 section 2.2). */
         if (d->coding != GZIP)
             return GN_E_MALFORMED;
         (void)inflateReset(z);
         d->complete = false;
     }
     size_t offered = in->len < UINT32_MAX ? in->len : UINT32_MAX;
-    uintptr_t next = (uintptr_t)in->data; /* zlib does not write to it */
+    uintptr_t next = (uintptr_t)in->data; /* The cast drops const. zlib does not modify its input. */
     z->next_in = (uint8_t *)next;
     z->avail_in = (unsigned)offered;
     z->next_out = out;
@@ -119,7 +119,7 @@ static enum gn_err zstd_read(struct gn_decode *d, uint8_t *out, size_t *len, siz
     ZSTD_outBuffer to = {.dst = out, .size = cap};
     ZSTD_inBuffer from = {.src = in->data, .size = in->len};
     if (d->complete && in->len == 0)
-        return GN_OK; /* it would begin a new frame */
+        return GN_OK; /* Calling zstd now would start a new frame. */
     size_t rc = ZSTD_decompressStream(d->u.zstd, &to, &from);
     in->data += from.pos;
     in->len -= from.pos;
@@ -128,14 +128,14 @@ static enum gn_err zstd_read(struct gn_decode *d, uint8_t *out, size_t *len, siz
     return ZSTD_isError(rc) ? GN_E_MALFORMED : GN_OK;
 }
 
-/* ---- all ---- */
+/* ---- All codings ---- */
 
 enum gn_err gn_decode_read(struct gn_decode *d, uint8_t *out, size_t *len, size_t cap, struct gn_slice *in)
 {
     enum gn_err err = GN_OK;
     GN_CHECK(cap > 0);
     *len = 0;
-    /* Until there is something to hand out: a decoder may first want to read heads of frames and members. */
+    /* Loop until there is output, because a decoder may consume frame headers without producing any. */
     for (bool moves = in->len > 0 || d->has_more; moves && *len == 0 && !err;) {
         size_t before = in->len;
         err = d->coding == BR     ? br_read(d, out, len, cap, in)
@@ -160,7 +160,7 @@ bool gn_decode_is_complete(const struct gn_decode *d)
 
 static enum gn_err open_decoder(struct gn_decode *d)
 {
-    uintptr_t alloc = (uintptr_t)d->alloc; /* handed back, and not written to */
+    uintptr_t alloc = (uintptr_t)d->alloc; /* The cast drops const. Brotli only passes the pointer back. */
     switch (d->coding) {
     case GZIP:
         return zlib_open(d, GZIP_WINDOW);

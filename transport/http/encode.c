@@ -1,4 +1,4 @@
-/* transport/http/encode.c - zstd, br and gzip behind one call. */
+/* transport/http/encode.c - one compression interface for zstd, br and gzip. */
 #include "transport/http/encode.h"
 
 #include <brotli/encode.h>
@@ -10,7 +10,8 @@
 
 #define PIECE ((size_t)16384)
 #define WEIGHT_ONE 1000U
-/* Quick ones of each: an answer waits for them. Small windows, because each answer in progress has one. */
+/* The levels are fast because the response waits for compression. The windows are small because every active
+ * response has its own. */
 #define GZIP_WINDOW (15 + 16)
 #define GZIP_MEMORY 7
 #define GZIP_LEVEL 5
@@ -28,13 +29,13 @@ struct gn_encode {
         BrotliEncoderState *br;
         ZSTD_CStream *zstd;
     } u;
-    /* libbrotlienc ends the program when it gets no memory. So it always does: what the allocator refuses comes from
-     * here (pages that are otherwise never touched), and the call that needed it is the last one. */
+    /* libbrotlienc exits the process if an allocation fails. Failed allocations are therefore served from this
+     * reserve, whose pages are otherwise never touched. The write that used the reserve then returns GN_E_NO_MEMORY. */
     uint8_t *reserve;
     size_t reserved;
 };
 
-/* ---- what the client takes ---- */
+/* ---- Accept-Encoding ---- */
 
 const char *gn_encode_name(enum gn_encode_coding coding)
 {
@@ -42,7 +43,7 @@ const char *gn_encode_name(enum gn_encode_coding coding)
     return names[coding];
 }
 
-/* "q=0.5", at most three decimals (RFC 9110 section 12.4.2). */
+/* Parses a weight such as "q=0.5" into thousandths (RFC 9110 section 12.4.2). Returns 0 if it is malformed. */
 static unsigned weight_of(struct gn_slice parameter)
 {
     struct gn_slice s = gn_http_trim(parameter);
@@ -60,7 +61,7 @@ static unsigned weight_of(struct gn_slice parameter)
     return weight <= WEIGHT_ONE ? weight : 0;
 }
 
-/* Whether a list names the coding, or all that it does not name. */
+/* Returns true and sets *weight if `list` names `coding`. For gzip, stores the weight of a "*" entry in *others. */
 static bool find_weight(unsigned *weight, unsigned *others, struct gn_slice list, enum gn_encode_coding coding)
 {
     struct gn_slice one;
@@ -80,8 +81,9 @@ static bool find_weight(unsigned *weight, unsigned *others, struct gn_slice list
 
 unsigned gn_encode_weight(struct gn_http_headers request, enum gn_encode_coding coding)
 {
-    unsigned weight = 0, others = coding == GN_ENCODE_NONE ? 1 : 0; /* not named: good when nothing else is */
-    for (size_t i = 0; i < request.len; i++)                        /* several fields are one list */
+    /* An unlisted identity coding is the last resort. */
+    unsigned weight = 0, others = coding == GN_ENCODE_NONE ? 1 : 0;
+    for (size_t i = 0; i < request.len; i++) /* Repeated Accept-Encoding fields form one list. */
         if (gn_http_slice_like(request.items[i].name, "accept-encoding") &&
             find_weight(&weight, &others, request.items[i].value, coding))
             return weight;
@@ -102,7 +104,7 @@ enum gn_encode_coding gn_encode_choose(struct gn_http_headers request)
     return best;
 }
 
-/* ---- memory ---- */
+/* ---- Memory allocation ---- */
 
 static void *on_zlib_alloc(void *opaque, uInt n, uInt size)
 {
@@ -133,14 +135,14 @@ static void on_free(void *opaque, void *p)
     gn_alloc_free(opaque, p);
 }
 
-/* The libraries hand it back, and do not write to it. */
+/* Casts away const. The compression libraries only pass the pointer back. */
 static void *opaque_of(const struct gn_alloc *alloc)
 {
     uintptr_t at = (uintptr_t)alloc;
     return (void *)at;
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 static bool open_zlib(struct gn_encode *e)
 {
@@ -158,7 +160,7 @@ static bool open_br(struct gn_encode *e)
            BrotliEncoderSetParameter(e->u.br, BROTLI_PARAM_LGWIN, BR_WINDOW);
 }
 
-/* Its own memory: the call that takes an allocator is not in the stable part of the library. */
+/* zstd allocates its own memory, because its custom allocator API is not stable. */
 static bool open_zstd(struct gn_encode *e)
 {
     e->u.zstd = ZSTD_createCStream();
@@ -190,16 +192,17 @@ void gn_encode_free(struct gn_encode *e)
     if (e->coding == GN_ENCODE_GZIP)
         (void)deflateEnd(&e->u.zlib);
     else if (e->coding == GN_ENCODE_BR)
-        BrotliEncoderDestroyInstance(e->u.br); /* NULL is fine, as below */
+        BrotliEncoderDestroyInstance(e->u.br); /* Brotli and zstd both accept NULL here. */
     else
         (void)ZSTD_freeCStream(e->u.zstd);
     gn_alloc_free(e->alloc, e->reserve);
     gn_alloc_free(e->alloc, e);
 }
 
-/* ---- one piece of output: false, when the library has failed. more: it has not said all ---- */
+/* Each step function produces one piece of output. It returns false if the library failed, and sets *more if more
+ * output is pending. */
 
-/* At the end there is often no input, and no address to count from. */
+/* Advances *in by `len` bytes. Empty input may have a NULL pointer, which must not be used in arithmetic. */
 static void skip_input(struct gn_slice *in, size_t len)
 {
     if (len > 0)
@@ -212,11 +215,11 @@ static bool step_zlib(struct gn_encode *e, uint8_t *place, size_t *len, struct g
     static const int modes[] = {Z_NO_FLUSH, Z_SYNC_FLUSH, Z_FINISH};
     z_stream *z = &e->u.zlib;
     GN_CHECK(in->len <= UINT32_MAX);
-    memcpy(&z->next_in, &in->data, sizeof z->next_in); /* zlib knows no const */
+    memcpy(&z->next_in, &in->data, sizeof z->next_in); /* memcpy drops const, which zlib's API lacks. */
     z->avail_in = (uInt)in->len;
     z->next_out = place;
     z->avail_out = (uInt)PIECE;
-    int rc = deflate(z, modes[flush]); /* Z_BUF_ERROR: there was nothing to do */
+    int rc = deflate(z, modes[flush]); /* Z_BUF_ERROR only means that there was nothing to do. */
     skip_input(in, in->len - z->avail_in);
     *len = PIECE - z->avail_out;
     *more = z->avail_out == 0;

@@ -1,4 +1,4 @@
-/* transport/http/exchange.c - the rules of an answer that hold for every carrier. */
+/* transport/http/exchange.c - the response rules that apply to every carrier. */
 #include "transport/http/exchange.h"
 
 #include <stdio.h>
@@ -59,7 +59,8 @@ enum gn_err gn_exchange_inform(struct gn_exchange *x, unsigned status, struct gn
 enum gn_err gn_exchange_start(struct gn_exchange *x, unsigned status, struct gn_http_headers headers, uint64_t length)
 {
     GN_CHECK(!x->started);
-    x->bodyless = x->request.method == GN_HTTP_HEAD || status == 204 || status == 304; /* RFC 9110 section 6.4.1 */
+    /* These responses have no content (RFC 9110 section 6.4.1). */
+    x->bodyless = x->request.method == GN_HTTP_HEAD || status == 204 || status == 304;
     enum gn_err err = x->carrier->start(x, status, headers, length);
     if (err)
         return err;
@@ -77,7 +78,7 @@ enum gn_err gn_exchange_tunnel(struct gn_exchange *x, struct gn_http_headers hea
     if (err)
         return err;
     x->started = true;
-    x->bodyless = false; /* whatever answer was tried before */
+    x->bodyless = false; /* A failed gn_exchange_start may have set this flag. */
     x->left = GN_EXCHANGE_UNKNOWN;
     return GN_OK;
 }
@@ -149,7 +150,8 @@ void gn_exchange_respond(struct gn_exchange *x, unsigned status, struct gn_http_
         err = gn_exchange_start(x, 500, none, 0);
     }
     if (!err)
-        err = write_counted(x, body, false); /* one answer, of a size that its maker has bounded */
+        /* Skip the queue limit, because the caller already holds the entire body in memory. */
+        err = write_counted(x, body, false);
     if (err)
         gn_exchange_abort(x);
     else

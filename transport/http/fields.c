@@ -1,4 +1,4 @@
-/* transport/http/fields.c - header fields that own their bytes. */
+/* transport/http/fields.c - a growable list of header fields that owns their text. */
 #include "transport/http/fields.h"
 
 #include <string.h>
@@ -6,7 +6,7 @@
 #define TEXT_FIRST 512U
 #define ITEMS_FIRST 16U
 
-/* The fields point into the text: when it moves, they move with it. */
+/* Makes space for `more` bytes of text. If the text moves, updates the fields that point into it. */
 static bool grow_text(struct gn_http_fields *f, const struct gn_alloc *alloc, size_t more)
 {
     if (f->text_cap - f->text_len >= more)

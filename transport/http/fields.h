@@ -1,6 +1,6 @@
-/* transport/http/fields.h - header fields that own their bytes.
+/* transport/http/fields.h - a growable list of header fields that owns their text.
  *
- * Life: caller's memory, zeroed to begin with; gn_http_fields_fini frees. Threads: one owner. Purity: pure.
+ * A zeroed struct is an empty list. gn_http_fields_fini frees its memory.
  */
 #ifndef GN_TRANSPORT_HTTP_FIELDS_H
 #define GN_TRANSPORT_HTTP_FIELDS_H
@@ -12,7 +12,7 @@
 #include "transport/http/http.h"
 
 struct gn_http_fields {
-    char *text; /* names and values */
+    char *text; /* Storage for all names and values. */
     size_t text_len;
     size_t text_cap;
     struct gn_http_header *items;
@@ -20,13 +20,16 @@ struct gn_http_fields {
     size_t cap;
 };
 
-/* Copies both. False: out of memory, nothing changed. The caller bounds their number and size. */
+/* Appends a copy of a field. Returns false, leaving the list unchanged, if memory runs out. The caller must limit
+ * the number and size of fields. */
 bool gn_http_fields_add(struct gn_http_fields *f, const struct gn_alloc *alloc, struct gn_slice name,
                         struct gn_slice value);
-/* Copies all. False: out of memory, some may be there. */
+/* Appends copies of all `headers`. Returns false if memory runs out, in which case some may have been added. */
 bool gn_http_fields_copy(struct gn_http_fields *f, const struct gn_alloc *alloc, struct gn_http_headers headers);
-struct gn_http_headers gn_http_fields_all(const struct gn_http_fields *f); /* borrowed until the next change */
-void gn_http_fields_clear(struct gn_http_fields *f);                       /* keeps the memory */
+/* Returns a view of the fields, which is valid until the list changes. */
+struct gn_http_headers gn_http_fields_all(const struct gn_http_fields *f);
+/* Empties the list but keeps its memory for reuse. */
+void gn_http_fields_clear(struct gn_http_fields *f);
 void gn_http_fields_fini(struct gn_http_fields *f, const struct gn_alloc *alloc);
 
 #endif

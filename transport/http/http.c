@@ -1,4 +1,4 @@
-/* transport/http/http.c - methods, header fields and status codes. */
+/* transport/http/http.c - helpers for methods, header fields and status codes. */
 #include "transport/http/http.h"
 
 #include <string.h>
@@ -35,7 +35,7 @@ struct gn_slice gn_http_trim(struct gn_slice s)
     return s;
 }
 
-/* The first field of that name from `at` on; their number: none. */
+/* Returns the index of the first field called `name` at or after `at`, or headers.len if there is none. */
 static size_t find_field(struct gn_http_headers headers, size_t at, const char *name)
 {
     const size_t len = strlen(name);
@@ -88,7 +88,7 @@ bool gn_http_list_next(struct gn_slice *element, struct gn_slice *rest)
         *element = gn_http_trim(gn_slice_of(rest->data, len));
         rest->data += skip;
         rest->len -= skip;
-        if (element->len > 0) /* RFC 9110 section 5.6.1.2: empty elements do not count */
+        if (element->len > 0) /* Empty list elements are ignored (RFC 9110 section 5.6.1.2). */
             return true;
     }
     return false;
@@ -111,7 +111,7 @@ bool gn_http_is_token(struct gn_slice s)
     return s.len > 0;
 }
 
-/* Is there a byte below 0x20, or 0x7f, among these eight? All at once (Mycroft's test for a zero byte). */
+/* Returns true if any of the eight bytes at `p` is below 0x20 or equals 0x7f. Uses Mycroft's zero-byte test. */
 static bool has_control(const uint8_t *p)
 {
     const uint64_t ones = UINT64_C(0x0101010101010101);
@@ -126,7 +126,7 @@ bool gn_http_is_field_value(struct gn_slice s)
     size_t i = 0;
     while (s.len - i >= 8 && !has_control(s.data + i))
         i += 8;
-    for (; i < s.len; i++) /* a tab is allowed */
+    for (; i < s.len; i++) /* Check the remaining bytes one by one, allowing tabs. */
         if ((s.data[i] < 0x20 && s.data[i] != '\t') || s.data[i] == 0x7f)
             return false;
     return true;
@@ -140,7 +140,7 @@ static const char *const method_names[GN_HTTP_METHODS] = {
 enum gn_http_method gn_http_method_parse(struct gn_slice s)
 {
     for (unsigned m = GN_HTTP_GET; m < GN_HTTP_METHODS; m++)
-        if (gn_http_slice_is(s, method_names[m])) /* methods are case-sensitive, RFC 9110 section 9.1 */
+        if (gn_http_slice_is(s, method_names[m])) /* Methods are case-sensitive (RFC 9110 section 9.1). */
             return (enum gn_http_method)m;
     return GN_HTTP_OTHER;
 }
@@ -157,7 +157,7 @@ const char *gn_http_reason(unsigned status)
         unsigned status;
         const char *text;
     } reasons[] = {
-        {200, "OK"}, /* the most usual one first */
+        {200, "OK"}, /* The most common status is first, to shorten the search. */
         {100, "Continue"},
         {101, "Switching Protocols"},
         {102, "Processing"},
@@ -194,7 +194,7 @@ const char *gn_http_reason(unsigned status)
         {429, "Too Many Requests"},
         {431, "Request Header Fields Too Large"},
         {451, "Unavailable For Legal Reasons"},
-        {499, "Client Closed Request"}, /* not of RFC 9110; nginx's number for a call that was given up */
+        {499, "Client Closed Request"}, /* nginx's status for a cancelled request. It is not in RFC 9110. */
         {500, "Internal Server Error"},
         {501, "Not Implemented"},
         {502, "Bad Gateway"},
@@ -222,11 +222,11 @@ struct gn_slice gn_http_write_number(char digits[GN_HTTP_DIGITS], uint64_t n)
 enum gn_err gn_http_number(uint64_t *out, struct gn_slice s)
 {
     *out = 0;
-    while (s.len > 1 && s.data[0] == '0') { /* however many: they say nothing */
+    while (s.len > 1 && s.data[0] == '0') { /* Skip any number of leading zeros. */
         s.data++;
         s.len--;
     }
-    if (s.len == 0 || s.len > 19) /* 19 digits cannot exceed UINT64_MAX */
+    if (s.len == 0 || s.len > 19) /* A number of up to 19 digits cannot overflow uint64_t. */
         return GN_E_INVALID;
     uint64_t n = 0;
     for (size_t i = 0; i < s.len; i++) {

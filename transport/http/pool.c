@@ -1,4 +1,4 @@
-/* transport/http/pool.c - lists of freed blocks, one for each size. */
+/* transport/http/pool.c - an allocator with one free list per block size. */
 #include "transport/http/pool.h"
 
 #include <stdalign.h>
@@ -8,10 +8,11 @@
 
 #include "base/check.h"
 
-/* In front of what the owner sees. */
+/* Header that precedes the memory returned to the caller. */
 struct gn_http_pool_block {
-    alignas(max_align_t) struct gn_http_pool_block *next; /* while it waits; in use: itself */
-    size_t size;                                          /* without this head */
+    /* Next block in the free list. A block that is in use points to itself. */
+    alignas(max_align_t) struct gn_http_pool_block *next;
+    size_t size; /* Usable size in bytes, excluding this header. */
 };
 
 #define HEAD sizeof(struct gn_http_pool_block)
@@ -32,7 +33,7 @@ static void *mark_in_use(struct gn_http_pool_block *b, size_t size)
     return b + 1;
 }
 
-/* One that never waits. */
+/* Allocates a block from the underlying allocator, bypassing the free lists. */
 static void *alloc_new_block(const struct gn_http_pool *p, size_t size, bool zeroed)
 {
     if (size > SIZE_MAX - HEAD)

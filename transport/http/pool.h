@@ -1,10 +1,10 @@
-/* transport/http/pool.h - memory of a server's loop, for the small objects that come and go with every request.
+/* transport/http/pool.h - a caching allocator for the small objects that a server allocates for each request.
  *
- * Life: caller's memory, init .. fini, when all blocks are back. Threads: one owner. Purity: memory only.
+ * Freed blocks are kept in per-size free lists, which is cheaper than calling the C library. At most
+ * GN_HTTP_POOL_HELD bytes are cached. With AddressSanitizer nothing is cached, so that every use after free is
+ * detected.
  *
- * A freed block waits in a list of its size for the next one who asks, instead of going through the C library's
- * allocator. Bounded: GN_HTTP_POOL_HELD bytes wait, and more are given back. With the address sanitizer none do, so
- * that it sees every use after free.
+ * A pool belongs to one thread. Free all blocks before calling gn_http_pool_fini.
  */
 #ifndef GN_TRANSPORT_HTTP_POOL_H
 #define GN_TRANSPORT_HTTP_POOL_H
@@ -14,7 +14,7 @@
 #include "base/alloc.h"
 
 #define GN_HTTP_POOL_STEP 16U
-#define GN_HTTP_POOL_SIZE_MAX 4096U /* larger blocks do not wait */
+#define GN_HTTP_POOL_SIZE_MAX 4096U /* Blocks larger than this are not cached. */
 
 #ifdef __has_feature
 #if __has_feature(address_sanitizer)
@@ -31,13 +31,13 @@
 struct gn_http_pool_block;
 
 struct gn_http_pool {
-    struct gn_alloc alloc; /* what others borrow */
+    struct gn_alloc alloc; /* The allocator interface that users of the pool call. */
     const struct gn_alloc *from;
-    size_t held; /* bytes that wait */
+    size_t held; /* Total bytes in the free lists. */
     struct gn_http_pool_block *waiting[GN_HTTP_POOL_SIZE_MAX / GN_HTTP_POOL_STEP + 1];
 };
 
-/* from: where blocks come from and go to; borrowed. */
+/* Initializes a pool on top of the allocator `from`, which must outlive the pool. */
 void gn_http_pool_init(struct gn_http_pool *p, const struct gn_alloc *from);
 void gn_http_pool_fini(struct gn_http_pool *p);
 

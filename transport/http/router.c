@@ -1,4 +1,4 @@
-/* transport/http/router.c - patterns, methods, parameters. */
+/* transport/http/router.c - matches paths against route patterns and decodes their parameters. */
 #include "transport/http/router.h"
 
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "transport/http/uri.h"
 
-/* Cuts the segment up to the next slash off *rest; false when the path is used up. */
+/* Removes the next slash-separated segment from *rest. Returns false at the end of the path. */
 static bool next_segment(struct gn_slice *segment, struct gn_slice *rest, bool *more)
 {
     if (!*more)
@@ -28,7 +28,7 @@ static bool is_param(struct gn_slice segment)
     return segment.len > 2 && segment.data[0] == '{';
 }
 
-/* Does the path have the shape of the pattern? Fills raw[] with its parameters, still encoded. */
+/* Returns true if `path` matches `pattern`, and stores the undecoded parameters in raw[]. */
 static bool shape_fits(struct gn_slice raw[GN_ROUTER_PARAMS_MAX], size_t *raw_len, const char *pattern,
                        struct gn_slice path)
 {
@@ -81,7 +81,7 @@ static void write_allow(struct gn_router_match *out, const bool have[GN_HTTP_MET
         const char *name = gn_http_method_name((enum gn_http_method)m);
         gn_writer_bytes(&w, name, strlen(name));
     }
-    GN_CHECK(!w.overflow); /* all seven names fit */
+    GN_CHECK(!w.overflow); /* The buffer is large enough for all seven method names. */
     out->allow[w.len] = '\0';
 }
 
@@ -112,7 +112,7 @@ void gn_router_find(struct gn_router_match *out, const struct gn_route *routes, 
             have[GN_HTTP_HEAD] = true;
     }
     if (method == GN_HTTP_OTHER) {
-        out->status = 501; /* RFC 9110 section 9.1: a method that no resource here knows */
+        out->status = 501; /* No resource supports this method (RFC 9110 section 9.1). */
         return;
     }
     if (any) {

@@ -1,4 +1,5 @@
-/* transport/http/speaks.c - what CMake has chosen: cmake/GnParts.cmake defines both numbers for this file alone. */
+/* transport/http/speaks.c - reports the supported HTTP versions. cmake/GnParts.cmake defines GN_HTTP2 and GN_HTTP3
+ * for this file only. */
 #include "transport/http/speaks.h"
 
 bool gn_http_speaks(enum gn_http_version version)

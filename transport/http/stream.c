@@ -1,4 +1,4 @@
-/* transport/http/stream.c - the state of an exchange, and the carrier that handlers talk to. */
+/* transport/http/stream.c - the state machine of a server exchange, and the carrier that handlers call. */
 #include "transport/http/stream.h"
 
 #include <string.h>
@@ -10,41 +10,44 @@
 #define HEAD_MAX 16384U
 #define TARGET_MAX 8192U
 #define QUEUE_MAX 65536U
-#define QUEUES_FULL 4U /* queues that may be full on a connection; then each stream has a part of one */
+/* Once a connection has this many full queues, each stream is limited to 1/QUEUE_PARTS of a queue. */
+#define QUEUES_FULL 4U
 #define QUEUE_PARTS 16U
 #define DROP_MAX 65536U
 #define LINGER_MS 1000U
-#define INFORMS_MAX 16U          /* interim answers to a request; a server behind a proxy may send any number */
-#define AT_NEXT_SWEEP UINT64_MAX /* a clock that starts then: a call from outside of the wire knows no time */
+/* Maximum interim responses per request. An upstream server could otherwise send any number through a proxy. */
+#define INFORMS_MAX 16U
+/* Marks a timeout that starts at the next sweep, because calls from handlers do not know the current time. */
+#define AT_NEXT_SWEEP UINT64_MAX
 
-/* What the handler wants of the request's body. */
-enum body_use { DROP, COLLECT, STREAM, TUNNEL /* raw bytes, as they come */ };
+/* How the handler wants to receive the request body. */
+enum body_use { DROP, COLLECT, STREAM, TUNNEL /* Raw bytes are delivered as they arrive. */ };
 
 struct gn_http_stream {
-    struct gn_exchange x; /* live while it has a handler */
+    struct gn_exchange x; /* The exchange is active while x.handler is set. */
     struct gn_http_streams *all;
     void *wire;
     struct gn_list_node node;
-    struct gn_list_node turn; /* of those whose handler is called later, outside of its own calls */
+    struct gn_list_node turn; /* Entry in the list of streams with deferred handler callbacks. */
     enum gn_http_request_phase request;
     enum body_use use;
     enum gn_http_response_phase response;
-    struct gn_buffer in; /* a body that is collected, or that waits because the handler has paused */
-    size_t unconsumed;   /* bytes of the body that the client has not been given credit for */
-    size_t waiting;      /* bytes of the answer */
+    struct gn_buffer in; /* Request body bytes that are being collected, or are buffered while the handler is paused. */
+    size_t unconsumed;   /* Body bytes for which the client has not yet received flow control credit. */
+    size_t waiting;      /* Response bytes that are queued but not sent. */
     uint64_t body_got;
     uint64_t body_max;
     uint64_t progress_ms;
-    unsigned informs; /* interim answers so far */
+    unsigned informs; /* Number of interim responses sent so far. */
     bool paused;
     bool awaits_continue;
-    bool low;     /* the handler waits for room */
-    bool drained; /* its tunnel was told to end */
+    bool low;     /* The handler is waiting for on_room. */
+    bool drained; /* The tunnel's handler has received on_drain. */
 };
 
 static struct gn_http_stream *stream_of(const struct gn_exchange *x)
 {
-    /* The exchange lies inside its stream, which is not constant. */
+    /* The cast drops const, which is safe because the enclosing stream is never const. */
     uintptr_t at = (uintptr_t)x - offsetof(struct gn_http_stream, x);
     return (struct gn_http_stream *)at;
 }
@@ -68,20 +71,20 @@ static void count_event(struct gn_http_streams *m, enum gn_http_count what)
         m->config.count(m->config.ctx, what);
 }
 
-/* Something has moved, or a phase begins. */
+/* Restarts the stream's inactivity timeout after progress or a phase change. */
 static void restart_clock(struct gn_http_stream *s)
 {
     s->progress_ms = s->all->inside ? s->all->now_ms : AT_NEXT_SWEEP;
 }
 
-/* An answer only goes forward: whatever a handler does with one that was reset, it stays so. */
+/* Advances the response phase. The phase never goes back, so a reset stream stays reset whatever the handler does. */
 static void advance_response(struct gn_http_stream *s, enum gn_http_response_phase phase)
 {
     if (s->response < phase)
         s->response = phase;
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 void gn_http_streams_init(struct gn_http_streams *m, const struct gn_http_streams_config *config,
                           const struct gn_http_wire *wire)
@@ -139,7 +142,7 @@ static void end_exchange(struct gn_http_stream *s, bool complete)
     gn_buffer_clear(&s->in, s->all->config.alloc);
 }
 
-/* These bytes of the body are done with: the client may send as many more. */
+/* Gives the client flow control credit for `len` body bytes that have been processed. */
 static void consume_body(struct gn_http_stream *s, size_t len)
 {
     GN_CHECK(len <= s->unconsumed);
@@ -183,7 +186,7 @@ static void reset_stream(struct gn_http_stream *s, enum gn_http_reset why)
     kick_wire(s->all);
 }
 
-/* ---- what a wire asks ---- */
+/* ---- Accessors for the wire ---- */
 
 void gn_http_stream_prefetch(const struct gn_http_stream *s)
 {
@@ -235,7 +238,7 @@ bool gn_http_stream_wants_body(const struct gn_http_stream *s)
     return gn_http_stream_is_live(s) && s->response < GN_RESPONSE_ENDED && s->use != DROP;
 }
 
-/* ---- the request ---- */
+/* ---- Request ---- */
 
 static const struct gn_exchange_carrier carrier;
 
@@ -258,7 +261,7 @@ void gn_http_stream_begin(struct gn_http_stream *s, bool awaits_continue)
     GN_CHECK(s->x.handler);
 }
 
-/* What waits goes to the handler, until it pauses. */
+/* Delivers buffered body bytes to the handler until it pauses. */
 static void deliver_body(struct gn_http_stream *s)
 {
     while (gn_http_stream_wants_body(s) && s->use != COLLECT && !s->paused && s->in.len > 0) {
@@ -277,7 +280,8 @@ static void deliver_body_end(struct gn_http_stream *s)
         return;
     s->request = GN_REQUEST_DELIVERED;
     if (s->use == TUNNEL)
-        reset_stream(s, GN_HTTP_CANCEL); /* the client is gone, as when it closes a connection of HTTP/1.1 */
+        /* A client that ends its side of a tunnel counts as disconnected, as in HTTP/1.1. */
+        reset_stream(s, GN_HTTP_CANCEL);
     else if (s->use == STREAM)
         s->x.handler->on_end(&s->x);
     else
@@ -287,11 +291,11 @@ static void deliver_body_end(struct gn_http_stream *s)
 void gn_http_stream_fail(struct gn_http_stream *s, unsigned status, const char *why)
 {
     bool wanted = gn_http_stream_wants_body(s);
-    if (s->response == GN_RESPONSE_AWAITED &&
-        (wanted || status != 413)) /* a long unwanted body: the handler's answer says more */
+    /* If the handler does not want the oversized body, its own response is more useful than 413. */
+    if (s->response == GN_RESPONSE_AWAITED && (wanted || status != 413))
         gn_http_stream_refuse(s, status, why);
     else if (wanted)
-        reset_stream(s, GN_HTTP_CANCEL); /* the answer cannot be right without the rest */
+        reset_stream(s, GN_HTTP_CANCEL); /* The response cannot be correct without the rest of the body. */
 }
 
 static bool is_too_long(const struct gn_http_stream *s)
@@ -299,7 +303,8 @@ static bool is_too_long(const struct gn_http_stream *s)
     return s->body_got > s->body_max && s->use != TUNNEL;
 }
 
-/* After the answer. A client whose window is empty cannot end its request. */
+/* Discards body bytes that arrive after the response. Credit is still returned, because a client with an empty
+ * window cannot finish its request. */
 static void drop_body(struct gn_http_stream *s, size_t len)
 {
     bool was_fine = !is_too_long(s);
@@ -319,7 +324,7 @@ void gn_http_stream_body(struct gn_http_stream *s, struct gn_slice data)
     restart_clock(s);
     s->body_got += data.len;
     if (is_too_long(s)) {
-        gn_http_stream_fail(s, 413, "the body is too long"); /* the window runs dry */
+        gn_http_stream_fail(s, 413, "the body is too long"); /* No credit is returned, so the client stops sending. */
     } else if (!gn_http_stream_wants_body(s)) {
         consume_body(s, data.len);
     } else if (s->use != COLLECT && !s->paused && s->in.len == 0) {
@@ -350,13 +355,14 @@ void gn_http_stream_refuse(struct gn_http_stream *s, unsigned status, const char
         s->x.carrier = &carrier;
         s->x.handler = &no_handler;
     }
-    gn_exchange_refuse(&s->x, status, why); /* an observer of the exchange, such as a chain, sees it like any other */
+    /* Use the normal response path, so that middleware sees this response too. */
+    gn_exchange_refuse(&s->x, status, why);
 }
 
-/* ---- the answer ---- */
+/* ---- Response ---- */
 
-/* Bytes that may wait on this stream. A client that asks for much and reads nothing must not fill the memory, nor stop
- * the answers that it does read. */
+/* Returns the stream's send queue limit. The limit shrinks when many queues are full, so that a client that does not
+ * read some responses can neither exhaust memory nor block its other responses. */
 static size_t queue_max(const struct gn_http_stream *s)
 {
     size_t max = s->all->config.queue_max;
@@ -400,7 +406,7 @@ void gn_http_stream_linger(struct gn_http_stream *s)
     schedule_turn(s);
 }
 
-/* ---- all of a connection ---- */
+/* ---- All streams of a connection ---- */
 
 static void run_stream_turn(struct gn_http_stream *s)
 {
@@ -464,7 +470,7 @@ void gn_http_streams_sweep(struct gn_http_streams *m, uint64_t now_ms, uint64_t 
         sweep_stream(GN_CONTAINER_OF(node, struct gn_http_stream, node), body_ms, write_ms);
 }
 
-/* ---- what exchange.c calls ---- */
+/* ---- The carrier that exchange.c calls ---- */
 
 static enum gn_err carrier_want_body(struct gn_exchange *x, bool whole, uint64_t max)
 {
@@ -474,9 +480,10 @@ static enum gn_err carrier_want_body(struct gn_exchange *x, bool whole, uint64_t
     s->body_max = max;
     if (s->all->wire->want)
         s->all->wire->want(s, max);
-    if (!fits) { /* 413 comes, not 100 (RFC 9110 section 10.1.1) */
+    if (!fits) { /* Respond with 413 instead of 100 Continue (RFC 9110 section 10.1.1). */
         s->body_got = max + 1;
-        schedule_turn(s); /* refused when the handler is back: it must not be called inside */
+        /* Reject the request later, because the handler must not be called from inside its own call. */
+        schedule_turn(s);
     } else if (s->awaits_continue && s->response == GN_RESPONSE_AWAITED && s->body_got == 0) {
         enum gn_err err = s->all->wire->inform(s, 100, (struct gn_http_headers){NULL, 0});
         if (err)
@@ -493,7 +500,7 @@ static void carrier_pause(struct gn_exchange *x, bool paused)
     s->paused = paused;
     restart_clock(s);
     if (!paused)
-        schedule_turn(s); /* what waits must not come inside this call */
+        schedule_turn(s); /* Deliver buffered data later, because this call must not invoke callbacks. */
 }
 
 static enum gn_err carrier_inform(struct gn_exchange *x, unsigned status, struct gn_http_headers headers)
@@ -518,7 +525,7 @@ static enum gn_err carrier_start(struct gn_exchange *x, unsigned status, struct 
     advance_response(s, GN_RESPONSE_STARTED);
     restart_clock(s);
     kick_wire(s->all);
-    return GN_OK; /* the wire may have lost the stream meanwhile: its free is on the way */
+    return GN_OK; /* If the wire has already lost the stream, it frees the stream soon. */
 }
 
 static enum gn_err carrier_tunnel(struct gn_exchange *x, struct gn_http_headers headers)
@@ -529,7 +536,7 @@ static enum gn_err carrier_tunnel(struct gn_exchange *x, struct gn_http_headers 
         return err;
     s->use = TUNNEL;
     if (s->all->wire->in_order)
-        s->request = GN_REQUEST_BODY; /* the request has ended; what comes now is the tunnel's */
+        s->request = GN_REQUEST_BODY; /* The HTTP/1.1 request has ended, so treat further bytes as tunnel data. */
     return GN_OK;
 }
 
@@ -544,7 +551,8 @@ static enum gn_err carrier_write(struct gn_exchange *x, struct gn_slice data, bo
 {
     struct gn_http_stream *s = stream_of(x);
     bool fits = data.len <= carrier_room(x) || (s->waiting == 0 && data.len <= s->all->config.queue_max);
-    if (bounded && !fits) { /* a writer of pieces of one size gets on, too */
+    if (bounded && !fits) {
+        /* An empty queue accepts up to queue_max bytes, so a writer of fixed-size pieces always makes progress. */
         s->low = true;
         return GN_E_FULL;
     }
@@ -577,8 +585,8 @@ static void carrier_end(struct gn_exchange *x)
 {
     struct gn_http_stream *s = stream_of(x);
     advance_response(s, GN_RESPONSE_ENDED);
-    s->paused = false;     /* the rest of the request's body is dropped */
-    if (s->use != COLLECT) /* that one may still be in its handler's hands */
+    s->paused = false;     /* The rest of the request body is discarded. */
+    if (s->use != COLLECT) /* The handler may still be using a collected body. */
         gn_buffer_clear(&s->in, s->all->config.alloc);
     if (!s->all->wire->end(s))
         carrier_abort(x);

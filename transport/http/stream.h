@@ -1,12 +1,12 @@
-/* transport/http/stream.h - a request and its answer at the server: the rules that hold for every version of HTTP.
+/* transport/http/stream.h - the server's state for one request and response, shared by all HTTP versions.
  *
- * Life: new .. free, within the gn_http_streams of a connection, which needs no end. Threads: one owner. Purity: pure.
+ * A wire is the version-specific layer: h1_server.c, h2.c or h3.c. It parses the client's bytes and calls
+ * gn_http_stream_begin, _body and _end. It sends the output that it receives through struct gn_http_wire, and
+ * reports how much is still queued. This module handles everything between the wire and the handler: body limits,
+ * pausing, back-pressure, error responses and timeouts. HTTP/1.1 reuses a single stream for all requests.
  *
- * A wire (h1_server.c, h2.c, h3.c) reads the client's bytes and tells a stream what has come: begin, body ..., end. It
- * sends what the stream gives to its struct gn_http_wire, and says how much of it still waits. Everything between that
- * and the handler is here: bodies and their limits, pauses, back-pressure, refusals, time. HTTP/1.1 has one stream at a
- * time and uses it again. Handlers are called from these functions and from gn_http_streams_turn, never inside a call
- * that they make.
+ * A turn is deferred work on a stream. Handlers are called from the functions in this file and from
+ * gn_http_streams_turn, but not from inside their own calls.
  */
 #ifndef GN_TRANSPORT_HTTP_STREAM_H
 #define GN_TRANSPORT_HTTP_STREAM_H
@@ -24,141 +24,160 @@
 struct gn_http_stream;
 
 enum gn_http_count {
-    GN_HTTP_REFUSED,   /* a request, by us */
-    GN_HTTP_TIMED_OUT, /* something did not move for too long */
-    GN_HTTP_ABORTED,   /* an exchange ended without its whole answer */
+    GN_HTTP_REFUSED,   /* The server rejected a request. */
+    GN_HTTP_TIMED_OUT, /* A request or response made no progress in time. */
+    GN_HTTP_ABORTED,   /* An exchange ended before its response was complete. */
 };
 
 struct gn_http_streams_config {
-    const struct gn_alloc *alloc;   /* borrowed, outlives the connection */
-    size_t head_max;                /* bytes of a request's fields, in HTTP/2 and 3 32 more for each; 0 = 16 KiB */
-    size_t target_max;              /* 0 = 8 KiB */
-    size_t queue_max;               /* bytes of an answer that wait; 0 = 64 KiB; fewer when others wait */
-    uint64_t drop_max;              /* bytes of an unwanted body that are read; 0 = 64 KiB */
-    uint64_t linger_ms;             /* how long the rest of a body is dropped after the answer; 0 = 1 s */
-    const char *server;             /* value of the Server field, borrowed; NULL: none */
-    const char *alt_svc;            /* the same of Alt-Svc */
-    const char *(*date)(void *ctx); /* value of the Date field; NULL: none */
-    void (*on_request)(void *ctx, struct gn_exchange *x); /* as in struct gn_uv_http_server_config */
-    void (*count)(void *ctx, enum gn_http_count what);    /* NULL: nobody counts */
-    void *ctx;                                            /* of these three */
-    void (*kick)(void *conn); /* a call of a handler made something to send or to do: see to it soon */
+    const struct gn_alloc *alloc; /* Borrowed. It must outlive the connection. */
+    /* Maximum size of a request's header section. HTTP/2 and HTTP/3 count 32 extra bytes per field. 0 means 16 KiB. */
+    size_t head_max;
+    size_t target_max; /* Maximum length of the request target in bytes. 0 means 8 KiB. */
+    /* Size of a response's send queue. 0 means 64 KiB. The limit shrinks when other streams have full queues. */
+    size_t queue_max;
+    uint64_t drop_max;              /* Maximum bytes of an unwanted request body to read and discard. 0 means 64 KiB. */
+    uint64_t linger_ms;             /* How long to keep discarding the request body after the response. 0 means 1 s. */
+    const char *server;             /* Borrowed value of the Server field, or NULL to omit it. */
+    const char *alt_svc;            /* Borrowed value of the Alt-Svc field, or NULL to omit it. */
+    const char *(*date)(void *ctx); /* Returns the value of the Date field. NULL omits the field. */
+    void (*on_request)(void *ctx, struct gn_exchange *x); /* Called for each request. See gn_uv_http_server_config. */
+    void (*count)(void *ctx, enum gn_http_count what);    /* Increments a server counter. May be NULL. */
+    void *ctx;                                            /* Passed to date, on_request and count. */
+    /* Asks the driver to service the connection soon, because a handler produced output or other work. */
+    void (*kick)(void *conn);
     void *conn;
-    void *server_app;       /* x->server_app */
-    bool from_unix, secure; /* as in struct gn_exchange_request */
+    void *server_app;       /* Application pointer that handlers receive as x->server_app. */
+    bool from_unix, secure; /* Copied into each gn_exchange_request. */
     struct gn_addr peer, local;
 };
 
 enum gn_http_reset {
-    GN_HTTP_CANCEL,        /* it is of no use any more */
-    GN_HTTP_INTERNAL,      /* we could not */
-    GN_HTTP_BODY_UNWANTED, /* the answer is complete: the rest of the request is not wanted */
+    GN_HTTP_CANCEL,        /* The stream is no longer needed. */
+    GN_HTTP_INTERNAL,      /* The server failed to produce the response. */
+    GN_HTTP_BODY_UNWANTED, /* The response is complete, and the rest of the request is not needed. */
 };
 
-/* What a version does with an answer. None of these calls back into the stream. */
+/* The output operations that each HTTP version implements. None of them calls back into the stream. */
 struct gn_http_wire {
-    /* Queues the head. status 101: agrees to what x->request.tunnel asks for. INVALID: a field that cannot be sent, and
-     * nothing was queued; NO_MEMORY. */
+    /* Queues the response head. Status 101 accepts the tunnel in x->request.tunnel. Returns GN_E_INVALID, without
+     * queuing anything, if a field cannot be sent, or GN_E_NO_MEMORY. */
     enum gn_err (*start)(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers, uint64_t length);
-    bool (*write)(struct gn_http_stream *s, struct gn_slice data); /* queues; false: out of memory, nothing queued */
-    bool (*end)(struct gn_http_stream *s);                         /* queues the end; false: out of memory */
+    /* Queues body bytes. Returns false, without queuing anything, if memory runs out. */
+    bool (*write)(struct gn_http_stream *s, struct gn_slice data);
+    bool (*end)(struct gn_http_stream *s); /* Queues the end of the response. Returns false if memory runs out. */
     void (*reset)(struct gn_http_stream *s, enum gn_http_reset why);
-    /* NULL, or as gn_exchange_file. */
+    /* Implements gn_exchange_file. May be NULL. */
     enum gn_err (*file)(struct gn_http_stream *s, int fd, uint64_t at, uint64_t len);
-    /* Queues an interim answer, 100 for example. Errors as start. */
+    /* Queues an interim response, such as 100 Continue. Returns the same errors as `start`. */
     enum gn_err (*inform)(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers);
-    void (*want)(struct gn_http_stream *s, uint64_t max);  /* NULL, or: the handler wants so much of the body at most */
-    void (*consume)(struct gn_http_stream *s, size_t len); /* NULL, or: the client may send as many more */
-    bool in_order; /* the next request comes behind this one's body: what is missing of it holds up the connection */
+    /* Reports that the handler accepts up to `max` body bytes. May be NULL. */
+    void (*want)(struct gn_http_stream *s, uint64_t max);
+    /* Gives the client flow control credit for `len` bytes. May be NULL. */
+    void (*consume)(struct gn_http_stream *s, size_t len);
+    bool in_order; /* Requests are sequential, so an unfinished body blocks the entire connection. */
 };
 
-/* One connection. Its wire may read the first three; the rest is private to stream.c. */
+/* The streams of one connection. The wire may read `config`, `len` and `now_ms`. The other fields are private to
+ * stream.c. */
 struct gn_http_streams {
-    struct gn_http_streams_config config; /* with its defaults filled in */
-    size_t len;                           /* streams that there are */
+    struct gn_http_streams_config config; /* The configuration with its defaults filled in. */
+    size_t len;                           /* Number of open streams. */
     uint64_t now_ms;
     const struct gn_http_wire *wire;
     struct gn_list all;
     struct gn_list turns;
-    size_t waiting; /* bytes of all answers */
+    size_t waiting; /* Queued response bytes of all streams. */
     bool inside;
 };
 
 void gn_http_streams_init(struct gn_http_streams *m, const struct gn_http_streams_config *config,
                           const struct gn_http_wire *wire);
-/* One after the other; s: NULL is before the first, and comes behind the last. */
+/* Returns the stream after `s`, or the first stream if `s` is NULL. Returns NULL after the last stream. */
 struct gn_http_stream *gn_http_streams_next(const struct gn_http_streams *m, const struct gn_http_stream *s);
-/* Around what a wire does with the client's bytes or its own: now_ms is the time, and no kick is needed. */
+/* The wire brackets its input and output processing with enter and leave. In between, `now_ms` is the current time
+ * and `kick` is not called. */
 void gn_http_streams_enter(struct gn_http_streams *m, uint64_t now_ms);
 void gn_http_streams_leave(struct gn_http_streams *m);
 static inline bool gn_http_streams_want_turn(const struct gn_http_streams *m)
 {
     return !gn_list_is_empty(&m->turns);
 }
-void gn_http_streams_take_turns(struct gn_http_streams *m); /* of the next one */
-/* Calls handlers about bodies that waited, about room, and about answers that have left. */
+/* Runs all deferred work. This is the slow path of gn_http_streams_turn. */
+void gn_http_streams_take_turns(struct gn_http_streams *m);
+/* Runs the deferred handler callbacks for buffered bodies, freed queue space and finished responses. */
 static inline void gn_http_streams_turn(struct gn_http_streams *m)
 {
     if (gn_http_streams_want_turn(m))
         gn_http_streams_take_turns(m);
 }
-/* Tells tunnels that the server drains, each once. */
+/* Calls on_drain once for each open tunnel. */
 void gn_http_streams_drain(struct gn_http_streams *m);
-/* Ends streams whose head, whose body (while its handler waits for it) or whose answer has not moved for so long, and
- * those that have lingered long enough. */
+/* Times out streams whose header section or awaited body has made no progress for `body_ms`, or whose response has
+ * made none for `write_ms`. Also resets streams whose linger time has expired. */
 void gn_http_streams_sweep(struct gn_http_streams *m, uint64_t now_ms, uint64_t body_ms, uint64_t write_ms);
 
-/* What has come of the request. */
+/* How much of the request has arrived. */
 enum gn_http_request_phase {
-    GN_REQUEST_HEAD, /* not all of its fields */
+    GN_REQUEST_HEAD, /* The header section is incomplete. */
     GN_REQUEST_BODY,
     GN_REQUEST_COMPLETE,
-    GN_REQUEST_DELIVERED, /* and its handler, which waited for the end, knows */
+    GN_REQUEST_DELIVERED, /* The request is complete and the handler has been notified. */
 };
 
-/* How far the answer is. */
+/* The progress of the response. */
 enum gn_http_response_phase {
-    GN_RESPONSE_AWAITED, /* from the handler */
+    GN_RESPONSE_AWAITED, /* The handler has not started the response. */
     GN_RESPONSE_STARTED,
-    GN_RESPONSE_ENDED,     /* by the handler; some of it may wait */
-    GN_RESPONSE_SENT,      /* to its end */
-    GN_RESPONSE_LINGERING, /* the same, and the rest of the request is dropped */
+    GN_RESPONSE_ENDED,     /* The handler has ended the response, but some bytes may still be queued. */
+    GN_RESPONSE_SENT,      /* The entire response was sent. */
+    GN_RESPONSE_LINGERING, /* The entire response was sent, and the rest of the request is being discarded. */
     GN_RESPONSE_RESET,
 };
 
-/* wire: for gn_http_stream_wire. NULL: out of memory. */
+/* Creates a stream. gn_http_stream_wire later returns `wire`. Returns NULL if memory runs out. */
 struct gn_http_stream *gn_http_stream_new(struct gn_http_streams *m, void *wire);
-void gn_http_stream_free(struct gn_http_stream *s, bool complete); /* ends its exchange */
-/* For the next request, when the exchange is over. */
+void gn_http_stream_free(struct gn_http_stream *s, bool complete); /* Frees the stream and closes its exchange. */
+/* Resets the stream for the next request. The previous exchange must have ended. */
 void gn_http_stream_reuse(struct gn_http_stream *s);
-void gn_http_stream_prefetch(const struct gn_http_stream *s); /* as gn_prefetch */
+/* Prefetches the stream into the CPU cache. */
+void gn_http_stream_prefetch(const struct gn_http_stream *s);
 void *gn_http_stream_wire(const struct gn_http_stream *s);
-/* The wire fills in the request, but for what is the same for the whole connection. */
+/* Returns the stream's exchange. The wire fills in its request, except for the fields that are the same for the
+ * entire connection. */
 struct gn_exchange *gn_http_stream_exchange(struct gn_http_stream *s);
 
 enum gn_http_request_phase gn_http_stream_request(const struct gn_http_stream *s);
 enum gn_http_response_phase gn_http_stream_response(const struct gn_http_stream *s);
-bool gn_http_stream_has_ended(const struct gn_http_stream *s); /* the answer, and not by a reset */
-bool gn_http_stream_is_live(const struct gn_http_stream *s);   /* a handler has it */
-bool gn_http_stream_is_tunnel(const struct gn_http_stream *s); /* or was one */
+/* Returns true if the response ended normally, without a reset. */
+bool gn_http_stream_has_ended(const struct gn_http_stream *s);
+/* Returns true if a handler is attached to the stream. */
+bool gn_http_stream_is_live(const struct gn_http_stream *s);
+/* Returns true if the stream is or was a tunnel. */
+bool gn_http_stream_is_tunnel(const struct gn_http_stream *s);
 bool gn_http_stream_is_paused(const struct gn_http_stream *s);
-bool gn_http_stream_wants_body(const struct gn_http_stream *s); /* its handler does, for its answer */
+/* Returns true if the handler asked for the request body and has not ended its response. */
+bool gn_http_stream_wants_body(const struct gn_http_stream *s);
 
-/* The request's head is there; awaits_continue: the client may hold its body back until it hears that it is wanted. */
+/* Passes the request to the handler after its header section has arrived. `awaits_continue` means that the client
+ * sent Expect: 100-continue. */
 void gn_http_stream_begin(struct gn_http_stream *s, bool awaits_continue);
 void gn_http_stream_body(struct gn_http_stream *s, struct gn_slice data);
 void gn_http_stream_end(struct gn_http_stream *s);
-/* The rest of the request cannot be had: it is refused, unless its answer does not depend on that. */
+/* Reports that the rest of the request cannot be read. Rejects the request with `status`, unless the response does
+ * not depend on the rest. */
 void gn_http_stream_fail(struct gn_http_stream *s, unsigned status, const char *why);
-/* Answers in the place of the handler, which is told that it is over. */
+/* Closes the handler, if there is one, and responds with an error in its place. */
 void gn_http_stream_refuse(struct gn_http_stream *s, unsigned status, const char *why);
 
-/* So many bytes of the answer wait for the client. */
+/* Reports that `len` response bytes are still queued. */
 void gn_http_stream_waits(struct gn_http_stream *s, size_t len);
-/* The answer has left, to its end: the handler hears so with the next turn, though the stream may live on. */
+/* Reports that the entire response was sent. The handler is closed in the next turn, although the stream may stay
+ * open. */
 void gn_http_stream_finish(struct gn_http_stream *s);
-/* The same, while the client still sends: many clients drop an answer that a reset follows at once. Up to drop_max
- * bytes are dropped for linger_ms, then the stream is reset. */
+/* Works like gn_http_stream_finish while the client is still sending. Many clients drop a response that is
+ * immediately followed by a reset. The stream therefore discards up to drop_max bytes for linger_ms before it is
+ * reset. */
 void gn_http_stream_linger(struct gn_http_stream *s);
 
 #endif

@@ -1,4 +1,4 @@
-/* transport/http/uri.c - percent-encoding, queries and request targets. */
+/* transport/http/uri.c - percent-encoding, query strings and request targets. */
 #include "transport/http/uri.h"
 
 #include <string.h>
@@ -33,8 +33,9 @@ static bool is_escape(struct gn_slice s, size_t at)
     return s.len - at >= 3 && hex_digit(s.data[at + 1]) >= 0 && hex_digit(s.data[at + 2]) >= 0;
 }
 
-/* No blanks, control characters or '#'; curl sends letters in UTF-8 as they were typed, other bytes above ASCII are a
- * mistake. Every '%' is at the head of an escape, but behind the '?' browsers send what they like. */
+/* Returns true if the target `s` contains no space, control character or '#'. In the path, every '%' must start an
+ * escape, and non-ASCII bytes must be valid UTF-8, which curl sends unencoded. The query is exempt from both rules
+ * because browsers do not follow them. */
 static bool is_clean(struct gn_slice s)
 {
     static const uint64_t harmless[4] = {UINT64_C(0x7fffffd600000000), UINT64_C(0x7fffffffffffffff), 0, 0};
@@ -94,7 +95,7 @@ enum gn_err gn_uri_parse_target(struct gn_uri_target *out, struct gn_slice targe
     out->path = gn_slice_of(rest.data, path_len);
     if (mark)
         out->query = gn_slice_of(mark + 1, rest.len - path_len - 1);
-    if (path_len == 0) /* "http://host": the path is "/", RFC 9110 section 4.2.3 */
+    if (path_len == 0) /* The empty path of "http://host" means "/" (RFC 9110 section 4.2.3). */
         out->path = gn_slice_of("/", 1);
     return GN_OK;
 }
@@ -154,10 +155,10 @@ bool gn_uri_query_next(struct gn_slice *name, struct gn_slice *value, struct gn_
     return false;
 }
 
-/* The length of the host at the front of an authority; 0 when there is none. */
+/* Returns the length of the host at the start of the authority `a`, or 0 if the host is missing or invalid. */
 static size_t host_length(struct gn_slice a)
 {
-    /* unreserved characters, those of "!$&'()*+;=", and '%' */
+    /* Bitmap of the characters allowed in a host name: unreserved characters, "!$&'()*+;=" and '%'. */
     static const uint64_t names[4] = {UINT64_C(0x2bff6ff200000000), UINT64_C(0x47fffffe87fffffe), 0, 0};
     if (a.len > 0 && a.data[0] == '[') {
         const uint8_t *end = memchr(a.data, ']', a.len);

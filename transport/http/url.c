@@ -1,4 +1,4 @@
-/* transport/http/url.c - absolute and relative URLs. */
+/* transport/http/url.c - parses absolute URLs and resolves relative ones. */
 #include "transport/http/url.h"
 
 #include <stdio.h>
@@ -32,21 +32,21 @@ static size_t find_char(struct gn_slice s, char c)
     return at ? (size_t)(at - s.data) : s.len;
 }
 
-/* ---- a reference and its parts, RFC 3986 section 4.1 ---- */
+/* ---- Splitting a URI reference (RFC 3986 section 4.1) ---- */
 
 struct parts {
     bool has_scheme, has_host, has_query;
     enum gn_url_scheme scheme;
-    struct gn_slice host; /* with its port; of UNIX the path of the socket */
+    struct gn_slice host; /* The host with its port, or the socket path for GN_URL_UNIX. */
     struct gn_slice path, query;
 };
 
-/* Cuts "scheme:" off. False: there is one, but none of ours. */
+/* Removes a leading "scheme:" from *rest. Returns false if the scheme is not supported. */
 static bool cut_scheme(struct parts *p, struct gn_slice *rest)
 {
     size_t colon = find_char(*rest, ':');
     if (colon == rest->len || find_char(*rest, '/') < colon || find_char(*rest, '?') < colon)
-        return true; /* relative */
+        return true; /* A relative reference has no scheme. */
     for (size_t i = 0; i < GN_ARRAY_LEN(schemes); i++)
         if (gn_http_slice_like(head_of(*rest, colon), schemes[i].name)) {
             p->has_scheme = true;
@@ -81,7 +81,7 @@ static bool split_url(struct parts *p, struct gn_slice text)
         p->host = head_of(rest, len);
         rest = slice_behind(rest, len);
     } else if (p->has_scheme) {
-        return false; /* "http:path" */
+        return false; /* A scheme without an authority, as in "http:path", is invalid. */
     }
     size_t mark = find_char(rest, '?');
     p->path = head_of(rest, mark);
@@ -91,10 +91,10 @@ static bool split_url(struct parts *p, struct gn_slice text)
     return true;
 }
 
-/* ---- writing ---- */
+/* ---- Writing ---- */
 
-/* Bytes that a request target may hold stay, a stray '%' too; others are percent-encoded. False: a control character.
- */
+/* Appends `s`, percent-encoding the bytes that a request target must not contain. A stray '%' is kept. Returns false
+ * if `s` contains a control character. */
 static bool put_clean(struct gn_writer *w, struct gn_slice s)
 {
     for (size_t i = 0; i < s.len; i++) {
@@ -109,7 +109,7 @@ static bool put_clean(struct gn_writer *w, struct gn_slice s)
     return true;
 }
 
-/* The writer ends with '/': takes the segment before it away. */
+/* Removes the last path segment from the writer, whose content must end with '/'. */
 static void drop_segment(struct gn_writer *w, size_t start)
 {
     if (w->overflow || w->len <= start + 1)
@@ -119,7 +119,8 @@ static void drop_segment(struct gn_writer *w, size_t start)
         w->len--;
 }
 
-/* Appends a path to the one that begins at `start` and ends with '/', without dot segments (RFC 3986 section 5.2.4). */
+/* Appends `path` and resolves its dot segments (RFC 3986 section 5.2.4). The writer's existing path starts at
+ * `start` and ends with '/'. */
 static bool put_path(struct gn_writer *w, size_t start, struct gn_slice path)
 {
     if (path.len > 0 && path.data[0] == '/')
@@ -147,7 +148,7 @@ static void put_text(struct gn_writer *w, const char *text)
     gn_writer_bytes(w, text, strlen(text));
 }
 
-/* Nobody can listen there; without digits it is the scheme's port. */
+/* Returns true if the authority has an explicit port 0, which is invalid. An empty port means the default port. */
 static bool names_port_zero(struct gn_slice authority, struct gn_slice host, uint16_t port)
 {
     return port == 0 && authority.len > host.len + 1;
@@ -170,7 +171,7 @@ static enum gn_err put_host(struct gn_writer *w, enum gn_url_scheme scheme, stru
         return GN_E_LIMIT;
     for (size_t i = 0; i < host.len; i++) {
         uint8_t c = host.data[i];
-        if (c == '%') /* foreign letters belong into xn-- form */
+        if (c == '%') /* Internationalized names must use the xn-- form, not percent-encoding. */
             return GN_E_INVALID;
         gn_writer_u8(w, c >= 'A' && c <= 'Z' ? (uint8_t)(c + ('a' - 'A')) : c);
     }
@@ -229,7 +230,7 @@ enum gn_err gn_url_resolve(struct gn_writer *w, const struct gn_url *base, struc
     return w->overflow ? GN_E_LIMIT : GN_OK;
 }
 
-/* ---- reading ---- */
+/* ---- Reading ---- */
 
 enum gn_err gn_url_parse(struct gn_url *out, struct gn_slice text)
 {
@@ -270,7 +271,7 @@ void gn_url_origin(char out[GN_URL_ORIGIN_MAX], const struct gn_url *u)
                 ? snprintf(out, GN_URL_ORIGIN_MAX, "unix:%.*s", (int)u->host.len, u->host.data)
                 : snprintf(out, GN_URL_ORIGIN_MAX, "%s://%.*s:%u", gn_url_is_secure(u) ? "https" : "http",
                            (int)u->host.len, u->host.data, u->port);
-    GN_CHECK(n > 0 && (size_t)n < GN_URL_ORIGIN_MAX); /* the host was measured */
+    GN_CHECK(n > 0 && (size_t)n < GN_URL_ORIGIN_MAX); /* The host's length was checked when the URL was parsed. */
 }
 
 void gn_url_authority(char out[GN_URL_ORIGIN_MAX], const struct gn_url *u)

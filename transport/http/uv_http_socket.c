@@ -1,4 +1,4 @@
-/* transport/http/uv_http_socket.c - listening sockets. */
+/* transport/http/uv_http_socket.c - creates listening sockets. */
 #include "transport/http/uv_http_socket.h"
 
 #include <errno.h>
@@ -11,7 +11,8 @@
 
 enum gn_err gn_uv_http_socket_err(int uv_result)
 {
-    return uv_result < 0 ? gn_err_from_errno(-uv_result) : GN_OK; /* on Linux libuv's codes are -errno */
+    /* On Linux, libuv's error codes are negated errno values. */
+    return uv_result < 0 ? gn_err_from_errno(-uv_result) : GN_OK;
 }
 
 void gn_uv_http_socket_ignore_sigpipe(void)
@@ -25,7 +26,7 @@ void gn_uv_http_socket_ignore_sigpipe(void)
         (void)sigaction(SIGPIPE, &ignore, NULL);
 }
 
-/* Does a process accept on that socket file? */
+/* Checks whether a process is listening on the socket file `sun`. */
 static enum gn_err probe_socket_file(const struct sockaddr_un *sun, bool *listening)
 {
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -34,7 +35,8 @@ static enum gn_err probe_socket_file(const struct sockaddr_un *sun, bool *listen
     int rc = connect(fd, (const struct sockaddr *)sun, sizeof *sun);
     int code = errno;
     (void)close(fd);
-    *listening = rc == 0 || code == EAGAIN || code == EINPROGRESS; /* EAGAIN: its queue is full */
+    /* EAGAIN means that the listener's backlog is full. */
+    *listening = rc == 0 || code == EAGAIN || code == EINPROGRESS;
     if (rc != 0 && code == EACCES)
         return GN_E_PERMISSION;
     return GN_OK;
@@ -73,8 +75,8 @@ enum gn_err gn_uv_http_socket_unix(int *fd, uint64_t *dev, uint64_t *ino, const 
     int s = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (s < 0)
         return gn_err_from_errno(errno);
-    /* On Linux the file takes over the socket's own mode: no moment in which others could connect, no umask to change.
-     */
+    /* On Linux, bind gives the file the socket's mode. Calling fchmod first means that other users can never
+     * connect, without changing the umask. */
     if (fchmod(s, 0600) != 0 || bind(s, (const struct sockaddr *)&sun, sizeof sun) != 0 || lstat(path, &st) != 0 ||
         listen(s, SOMAXCONN) != 0) {
         err = gn_err_from_errno(errno);
@@ -99,7 +101,7 @@ enum gn_err gn_uv_http_socket_tcp(int *fd, struct gn_addr *bound, const struct g
     int s = socket(sys.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (s < 0)
         return gn_err_from_errno(errno);
-    /* Without REUSEADDR a restart would have to wait for the last connections' TIME_WAIT. */
+    /* Without SO_REUSEADDR, a restarted server would have to wait for old connections to leave TIME_WAIT. */
     if (setsockopt(s, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
         (shared && setsockopt(s, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on) != 0) ||
         (addr->family == GN_ADDR_V6 && setsockopt(s, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on) != 0) ||

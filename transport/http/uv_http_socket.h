@@ -1,7 +1,4 @@
-/* transport/http/uv_http_socket.h - makes listening sockets: the Unix kind with a safe mode and without stale files.
- *
- * Life: gives file descriptors and uv handles. Threads: any. Purity: asks the system.
- */
+/* transport/http/uv_http_socket.h - creates listening TCP and Unix sockets, and converts addresses and libuv errors. */
 #ifndef GN_TRANSPORT_HTTP_UV_HTTP_SOCKET_H
 #define GN_TRANSPORT_HTTP_UV_HTTP_SOCKET_H
 
@@ -12,25 +9,27 @@
 #include "base/addr.h"
 #include "base/err.h"
 
-/* Gives a listening Unix stream socket, close-on-exec and non-blocking; its file has mode 0600 from the first moment. A
- * socket file on which nothing answers is removed first; *dev and *ino name the new file. INVALID: the path is empty,
- * too long, or something that is not a socket. IN_USE: a process answers there. PERMISSION, NOT_FOUND (no such folder),
- * DESCRIPTORS, SYSTEM. */
+/* Creates a non-blocking, close-on-exec Unix listener whose file has mode 0600 from the start. Replaces a stale
+ * socket file. *dev and *ino identify the new file.
+ *
+ * Returns GN_E_INVALID if `path` is empty, too long or an existing file of another type. Returns GN_E_IN_USE if a
+ * process listens there, and GN_E_NOT_FOUND if the folder does not exist. Other errors are GN_E_PERMISSION,
+ * GN_E_DESCRIPTORS and GN_E_SYSTEM.
+ */
 GN_MUST_CHECK enum gn_err gn_uv_http_socket_unix(int *fd, uint64_t *dev, uint64_t *ino, const char *path);
-/* Gives a listening TCP socket; port 0 picks one. shared: others that say so, too, may have the same. Fills *bound.
- * IN_USE, PERMISSION, INVALID (no such address), ... */
+/* Creates a TCP listener and stores its address in *bound. Port 0 selects a free port. `shared` sets SO_REUSEPORT.
+ * Returns GN_E_INVALID if the address is not local, GN_E_IN_USE, GN_E_PERMISSION or another system error. */
 GN_MUST_CHECK enum gn_err gn_uv_http_socket_tcp(int *fd, struct gn_addr *bound, const struct gn_addr *addr,
                                                 bool shared);
-/* Removes the file if it is still the one of dev and ino. */
+/* Deletes `path` if it is still the file that `dev` and `ino` identify. */
 void gn_uv_http_socket_remove(const char *path, uint64_t dev, uint64_t ino);
 
 void gn_uv_http_socket_to_sys(struct sockaddr_storage *out, const struct gn_addr *addr);
 void gn_uv_http_socket_from_sys(struct gn_addr *out, const struct sockaddr_storage *sys);
-/* libuv writes with write(2): unless the process ignores SIGPIPE, any peer that leaves could end it. If the signal is
- * at its default it is ignored from now on; a handler of the program's own is left alone, and so is all when this
- * thread blocks it. */
+/* Makes the process ignore SIGPIPE, which would otherwise kill it when libuv writes to a disconnected peer. Does
+ * nothing if the program has its own handler or the calling thread blocks the signal. */
 void gn_uv_http_socket_ignore_sigpipe(void);
-/* The gn_err for a negative result of libuv. */
+/* Converts a libuv result to a gn_err. Non-negative results become GN_OK. */
 enum gn_err gn_uv_http_socket_err(int uv_result);
 
 #endif

@@ -1,4 +1,4 @@
-/* transport/proxy/proxy_fields.c - what of a message is for the next hop, and what we add. */
+/* transport/proxy/proxy_fields.c - removes hop-by-hop fields and adds the proxy's own fields. */
 #include "transport/proxy/proxy_fields.h"
 
 #include <stdio.h>
@@ -16,7 +16,8 @@ static bool is_one_of(struct gn_slice name, const char *const *names, size_t len
     return false;
 }
 
-/* What only a proxy may say. Servers of the CGI kind take '_' for '-': "X_Forwarded_For" says the same. */
+/* Returns true for a field that only a proxy may set. CGI-style servers treat '_' as '-', so "X_Forwarded_For"
+ * matches too. */
 static bool is_forwarding_field(struct gn_slice name)
 {
     static const char *const claims[] = {"forwarded", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto",
@@ -29,7 +30,7 @@ static bool is_forwarding_field(struct gn_slice name)
     return is_one_of(gn_slice_of(plain, name.len), claims, GN_ARRAY_LEN(claims));
 }
 
-/* Named by Connection, which may come several times. */
+/* Returns true if any Connection field lists `name`. */
 static bool is_connection_option(struct gn_http_headers headers, struct gn_slice name)
 {
     for (size_t i = 0; i < headers.len; i++) {
@@ -74,7 +75,7 @@ static bool add_via(struct gn_http_fields *out, const struct gn_alloc *alloc, co
     return add_text_field(out, alloc, "Via", text);
 }
 
-/* "192.0.2.1", "[2001:db8::1]"; "unknown" through a Unix socket. */
+/* Formats the client's IP address as "192.0.2.1" or "[2001:db8::1]". A Unix socket client is "unknown". */
 static void print_client(char out[GN_ADDR_TEXT_MAX], const struct gn_exchange_request *r)
 {
     (void)snprintf(out, GN_ADDR_TEXT_MAX, "unknown");
@@ -96,7 +97,7 @@ static bool add_forwarded(struct gn_http_fields *out, const struct gn_alloc *all
     (void)snprintf(host, sizeof host, "%.*s", (int)r->host.len, (const char *)r->host.data);
     (void)snprintf(text, sizeof text, "for=%s%s%s%s%s%s;proto=%s", six ? "\"" : "", client, six ? "\"" : "",
                    host[0] ? ";host=\"" : "", host, host[0] ? "\"" : "", scheme);
-    bool plain = !strpbrk(host, "\"\\"); /* no name that is one has these */
+    bool plain = !strpbrk(host, "\"\\"); /* A valid host has no quote or backslash, which would break the quoting. */
     if (plain && !add_text_field(out, alloc, "Forwarded", text))
         return false;
     if (six)
@@ -108,7 +109,7 @@ static bool add_forwarded(struct gn_http_fields *out, const struct gn_alloc *all
             (!host[0] || add_text_field(out, alloc, "X-Forwarded-Host", host)));
 }
 
-/* RFC 9110 section 7.6.2: one hop less. */
+/* Adds Max-Forwards with its value decremented (RFC 9110 section 7.6.2). */
 static bool add_max_forwards(struct gn_http_fields *out, const struct gn_alloc *alloc, struct gn_slice value)
 {
     char text[24];
@@ -131,7 +132,7 @@ enum gn_err gn_proxy_fields_request(struct gn_http_fields *out, const struct gn_
         if (!good)
             return GN_E_NO_MEMORY;
     }
-    /* HTTP/1.0 has requests without a host: the server's own name is added then */
+    /* An HTTP/1.0 request may have no host. The HTTP client then uses the upstream server's name. */
     return (request->host.len == 0 || gn_http_fields_add(out, alloc, gn_slice_str("Host"), request->host)) &&
                    add_via(out, alloc, request->version, name) && add_forwarded(out, alloc, request, behind)
                ? GN_OK
@@ -156,7 +157,7 @@ bool gn_proxy_fields_loops(struct gn_http_headers headers, const char *name)
         struct gn_slice hop, rest = headers.items[i].value;
         if (!gn_http_slice_like(headers.items[i].name, "via"))
             continue;
-        while (gn_http_list_next(&hop, &rest)) { /* "1.1 name (comment)" */
+        while (gn_http_list_next(&hop, &rest)) { /* A Via element looks like "1.1 name (comment)". */
             const uint8_t *blank = memchr(hop.data, ' ', hop.len);
             if (!blank)
                 continue;

@@ -1,4 +1,4 @@
-/* transport/proxy/proxy_frames.c - where a frame ends. */
+/* transport/proxy/proxy_frames.c - finds the frame boundaries in a forwarded WebSocket stream. */
 #include "transport/proxy/proxy_frames.h"
 
 #include <string.h>
@@ -12,7 +12,7 @@ static bool is_between_frames(const struct gn_proxy_frames *f)
     return f->have == 0 && f->left == 0;
 }
 
-/* One more byte of a head. */
+/* Adds one byte to the current frame header, and parses the header once it is complete. */
 static void follow_head(struct gn_proxy_frames *f, uint8_t byte)
 {
     struct gn_ws_frame frame;

@@ -1,7 +1,7 @@
-/* transport/proxy/proxy_frames.h - follows one direction of a WebSocket that passes a proxy, to know where a frame of
- * the proxy's own may stand (RFC 6455 section 5.4: a control frame may come between any two).
+/* transport/proxy/proxy_frames.h - tracks the frame boundaries in one direction of a forwarded WebSocket.
  *
- * Life: a zeroed value. Threads: one owner. Purity: pure.
+ * This lets the proxy insert its own Close frame between two frames (RFC 6455 section 5.4). A zeroed struct is ready
+ * to use.
  */
 #ifndef GN_TRANSPORT_PROXY_PROXY_FRAMES_H
 #define GN_TRANSPORT_PROXY_PROXY_FRAMES_H
@@ -15,17 +15,17 @@
 
 struct gn_proxy_frames {
     uint8_t head[GN_WS_HEAD_MAX];
-    size_t have;   /* bytes of the head at hand */
-    uint64_t left; /* of its payload */
-    bool closed;   /* a Close has passed: nothing may follow it */
-    bool lost;     /* these are no frames */
+    size_t have;   /* Bytes of the current frame header received so far. */
+    uint64_t left; /* Remaining payload bytes of the current frame. */
+    bool closed;   /* A Close frame has passed, so no frame may be inserted. */
+    bool lost;     /* A frame header was invalid, so the boundaries are unknown. */
 };
 
-/* How many bytes of data pass now. stops: only the rest of the frame at hand. */
+/* Returns how many bytes of `data` to forward. If `stops` is set, forwarding stops at the end of the current frame. */
 size_t gn_proxy_frames_pass(struct gn_proxy_frames *f, struct gn_slice data, bool stops);
 #define GN_PROXY_FRAMES_GOODBYE_LEN 4U
-/* Fills out with a server's Close that says 1001, going away, and counts it as passed. False: not now, there was one
- * already, or it would not be understood. */
+/* Writes a server Close frame with code 1001 (going away) to `out`. Returns false if the stream is inside a frame,
+ * has already had a Close frame or is invalid. */
 bool gn_proxy_frames_goodbye(struct gn_proxy_frames *f, uint8_t out[GN_PROXY_FRAMES_GOODBYE_LEN]);
 
 #endif

@@ -1,4 +1,4 @@
-/* transport/proxy/proxy_pick.c - the least busy server that works. */
+/* transport/proxy/proxy_pick.c - chooses the least busy healthy upstream server. */
 #include "transport/proxy/proxy_pick.h"
 
 #include "base/check.h"
@@ -38,7 +38,8 @@ size_t gn_proxy_pick_next(struct gn_proxy_pick *p, uint64_t tried, gn_time_us no
 {
     size_t i = least_busy(p, tried, now, false);
     if (i != GN_PROXY_PICK_NONE)
-        (void)gn_breaker_allows(&p->servers[i].breaker, now); /* says yes: it works */
+        /* This always returns true here, and may start the breaker's trial request. */
+        (void)gn_breaker_allows(&p->servers[i].breaker, now);
     else
         i = least_busy(p, tried, now, true);
     if (i == GN_PROXY_PICK_NONE)

@@ -1,10 +1,8 @@
-/* transport/proxy/proxy_pick.h - which of several servers gets the next request.
+/* transport/proxy/proxy_pick.h - the load balancer, which chooses the upstream server for each request.
  *
- * Life: plain values. Threads: one owner. Purity: pure; time and randomness are arguments.
- *
- * The least busy one that works; equals take turns. One that could not be reached rests for a while, which doubles; one
- * whose health is bad gets nothing until it is good again. When that leaves none, the least busy one is tried all the
- * same: a server that has just come back must not wait for our clocks.
+ * The least busy healthy server is chosen, with round robin among equals. An unreachable server is skipped for a
+ * period that doubles with each failure. A server that fails its health checks is skipped until it passes one. If no
+ * server is healthy, the least busy one is tried anyway, because it may have just recovered.
  */
 #ifndef GN_TRANSPORT_PROXY_PROXY_PICK_H
 #define GN_TRANSPORT_PROXY_PROXY_PICK_H
@@ -19,9 +17,9 @@
 #define GN_PROXY_PICK_NONE SIZE_MAX
 
 struct gn_proxy_server {
-    size_t busy; /* requests that it answers now */
+    size_t busy; /* Number of requests that the server is handling. */
     struct gn_breaker breaker;
-    uint32_t failed_checks; /* health checks in a row that went wrong */
+    uint32_t failed_checks; /* Number of consecutive failed health checks. */
 };
 
 struct gn_proxy_pick {
@@ -30,20 +28,23 @@ struct gn_proxy_pick {
     size_t turn;
 };
 
-void gn_proxy_pick_init(struct gn_proxy_pick *p, size_t len); /* len: 1..GN_PROXY_PICK_MAX */
-/* Counts as busy; gn_proxy_pick_done must follow. tried: a bit for each server that is not to be taken. NONE: all. */
+/* Initializes the balancer for `len` servers, from 1 to GN_PROXY_PICK_MAX. */
+void gn_proxy_pick_init(struct gn_proxy_pick *p, size_t len);
+/* Chooses a server and counts it as busy until gn_proxy_pick_done. `tried` is a bitmask of servers to exclude.
+ * Returns GN_PROXY_PICK_NONE if all are excluded. */
 size_t gn_proxy_pick_next(struct gn_proxy_pick *p, uint64_t tried, gn_time_us now);
 
 enum gn_proxy_pick_result {
-    GN_PROXY_PICK_WORKS,       /* it has answered, whatever that was */
-    GN_PROXY_PICK_UNREACHABLE, /* no connection, or no word in time */
-    GN_PROXY_PICK_UNKNOWN,     /* the request ended before that was clear */
+    GN_PROXY_PICK_WORKS,       /* The server responded, with any status. */
+    GN_PROXY_PICK_UNREACHABLE, /* The connection failed or the request timed out. */
+    GN_PROXY_PICK_UNKNOWN,     /* The request ended without showing whether the server works. */
 };
-/* Once for each request, as soon as it is known. */
+/* Reports the outcome of a request to server `i`. Call it once per request, as soon as the outcome is known. */
 void gn_proxy_pick_report(struct gn_proxy_pick *p, size_t i, enum gn_proxy_pick_result result, struct gn_rng *rng,
                           gn_time_us now);
 void gn_proxy_pick_done(struct gn_proxy_pick *p, size_t i);
-/* A health check: the second bad one in a row counts, a good one ends every rest. */
+/* Reports a health check. Two consecutive failures mark the server as unhealthy, and one success makes it available
+ * immediately. */
 void gn_proxy_pick_health(struct gn_proxy_pick *p, size_t i, bool good);
 bool gn_proxy_pick_works(const struct gn_proxy_pick *p, size_t i, gn_time_us now);
 

@@ -1,9 +1,10 @@
-/* transport/proxy/proxy_screen.c - requests that must not, or need not, reach a server. */
+/* transport/proxy/proxy_screen.c - detects requests that the proxy does not forward. */
 #include "transport/proxy/proxy_screen.h"
 
 #include "transport/proxy/proxy_fields.h"
 
-/* Takes the next character off a path; of the escapes only those of '.' and '/' matter here. */
+/* Removes and returns the next character of a path. Only the escapes for '.' and '/' are decoded, and other escapes
+ * yield '%'. */
 static uint8_t next_path_char(struct gn_slice *path)
 {
     const uint8_t *at = path->data;
@@ -16,11 +17,11 @@ static uint8_t next_path_char(struct gn_slice *path)
     return low == 'f' ? '/' : at[0];
 }
 
-/* "/a/../b" is "/b" for the server, and for many that decode first "/a/%2e%2e%2fb" is, too: a guard of "/b" in front of
- * us must not be passed by it. */
+/* Returns true if `path` has a "." or ".." segment, even a percent-encoded one. A server may resolve "/a/../b" or
+ * "/a/%2e%2e%2fb" to "/b", which would bypass an access check on "/b" in front of the proxy. */
 static bool has_dot_segment(struct gn_slice path)
 {
-    size_t len = 0, dots = 0; /* of the segment at hand */
+    size_t len = 0, dots = 0; /* Length and number of dots of the current segment. */
     while (path.len > 0) {
         uint8_t c = next_path_char(&path);
         if (c != '/') {
@@ -57,6 +58,7 @@ unsigned gn_proxy_screen(const char **why, const struct gn_exchange_request *req
     *why = "the path must not contain a '.' or '..' segment";
     if (has_dot_segment(request->path))
         return 400;
-    *why = "the proxy did not forward the request because Max-Forwards is 0"; /* RFC 9110 section 7.6.2 */
+    /* The proxy is the final recipient (RFC 9110 section 7.6.2). */
+    *why = "the proxy did not forward the request because Max-Forwards is 0";
     return is_for_us(request) ? 200 : 0;
 }

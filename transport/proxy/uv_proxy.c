@@ -1,4 +1,4 @@
-/* transport/proxy/uv_proxy.c - its life, the health of the servers behind it, and their answers. */
+/* transport/proxy/uv_proxy.c - forwards requests to upstream servers and checks their health. */
 #include "transport/proxy/uv_proxy.h"
 
 #include <stdio.h>
@@ -23,20 +23,20 @@ struct gn_uv_proxy_link {
     struct gn_uv_proxy *proxy;
     char origin[GN_URL_ORIGIN_MAX];
     enum gn_http_version version;
-    bool checking; /* its health */
-    bool works;    /* as the log knows */
+    bool checking; /* A health check is in flight. */
+    bool works;    /* The health state that was last logged. */
 };
 
 struct gn_uv_proxy {
     struct gn_uv_proxy_config config;
     char name[GN_UV_PROXY_NAME_MAX];
-    char health[GN_UV_PROXY_PATH_MAX]; /* empty: no health checks */
+    char health[GN_UV_PROXY_PATH_MAX]; /* Path for health checks, or empty if they are disabled. */
     struct gn_http_client *client;
     struct gn_uv_proxy_link links[GN_UV_PROXY_SERVERS_MAX];
     struct gn_proxy_pick pick;
     struct gn_rng rng;
-    uv_timer_t timer; /* of the health checks */
-    unsigned open;    /* what close waits for */
+    uv_timer_t timer; /* Triggers the health checks. */
+    unsigned open;    /* Number of parts that gn_uv_proxy_close is still waiting for. */
     void (*closed)(void *data);
     void *closed_data;
 };
@@ -46,32 +46,34 @@ static bool try_next_server(struct forward *r);
 static gn_time_us uv_proxy_now(const struct gn_uv_proxy *p);
 static void report_server_result(struct gn_uv_proxy *p, size_t i, enum gn_proxy_pick_result result);
 
-/* ---- One request on its way through: a client in front, a server behind ---- */
+/* ---- Forwarding one request ---- */
 
-/* Bytes that wait for room; while there are some their source is paused. */
+/* One direction of a forwarded exchange. While `held` has bytes that the receiver cannot accept yet, the sender is
+ * paused. */
 struct flow {
     struct gn_buffer held;
-    bool ended; /* nothing more will come */
+    bool ended; /* The sender has finished. */
 };
 
 struct forward {
     struct gn_uv_proxy *proxy;
-    struct gn_exchange *x;             /* NULL: the client has its answer, or is gone */
-    struct gn_http_transfer *transfer; /* NULL: no server works on it */
+    struct gn_exchange *x;             /* The client's exchange, or NULL once it has closed. */
+    struct gn_http_transfer *transfer; /* The upstream request, or NULL if none is active. */
     size_t server;
     uint64_t tried;
     struct flow up;
     struct flow down;
     bool has_body;
-    bool sent;                      /* bytes of the request's body have left: no other server can have them */
-    bool tunnel;                    /* it asks for a WebSocket */
-    bool opened;                    /* and has it */
-    bool draining;                  /* the proxy drains: the client of a WebSocket is to hear so */
-    bool left;                      /* and has: what the server still says to it is dropped */
-    struct gn_proxy_frames frames;  /* of the server's */
-    bool result_reported;           /* how the server does */
-    bool retried_same_server;       /* it went to the same server a second time */
-    struct gn_ws_question question; /* for clients whose HTTP has no keys */
+    bool sent;                     /* Part of the request body was sent, so the request cannot be retried. */
+    bool tunnel;                   /* The client requested a WebSocket. */
+    bool opened;                   /* The WebSocket is open. */
+    bool draining;                 /* The server is draining, so the WebSocket client is due a Close frame. */
+    bool left;                     /* The Close frame was sent, so further upstream data is dropped. */
+    struct gn_proxy_frames frames; /* Tracks the frame boundaries in the upstream server's data. */
+    bool result_reported;          /* The outcome of this attempt was reported to the load balancer. */
+    bool retried_same_server;      /* The request was already retried once on the same server. */
+    /* Holds the WebSocket key that is generated for HTTP/2 and HTTP/3 clients, which send none. */
+    struct gn_ws_question question;
 };
 
 static const struct gn_alloc *alloc_of(const struct forward *r)
@@ -79,7 +81,7 @@ static const struct gn_alloc *alloc_of(const struct forward *r)
     return r->proxy->config.alloc;
 }
 
-/* ---- the end ---- */
+/* ---- Closing ---- */
 
 static void free_when_over(struct forward *r)
 {
@@ -96,7 +98,7 @@ static void on_close(struct gn_exchange *x, bool complete)
     (void)complete;
     r->x = NULL;
     if (r->transfer)
-        gn_http_transfer_cancel(r->transfer, GN_E_CANCELLED); /* on_done comes */
+        gn_http_transfer_cancel(r->transfer, GN_E_CANCELLED); /* on_server_done frees `r` later. */
     free_when_over(r);
 }
 
@@ -107,7 +109,7 @@ static void note_server_result(struct forward *r, enum gn_proxy_pick_result resu
     r->result_reported = true;
 }
 
-/* r may be gone afterwards. */
+/* Sends an error response, or aborts the response if it has started. This may free `r`. */
 static void refuse_client(struct forward *r, unsigned status, const char *why)
 {
     if (r->x->started)
@@ -116,9 +118,10 @@ static void refuse_client(struct forward *r, unsigned status, const char *why)
         gn_middle_refuse(r->x, status, why);
 }
 
-/* ---- bytes of the client ---- */
+/* ---- From the client to the server ---- */
 
-/* Sends as much as there is room for; with none at all one byte asks to be told of it. */
+/* Writes as much of *data as the upstream request accepts. If its queue is full, tries one byte, because a rejected
+ * write schedules on_room. */
 static enum gn_err write_to_server(struct forward *r, struct gn_slice *data)
 {
     while (data->len > 0) {
@@ -133,14 +136,14 @@ static enum gn_err write_to_server(struct forward *r, struct gn_slice *data)
     return GN_OK;
 }
 
-/* Is the rest of the body of no use? An answer without it has begun, or its beginning is with a server that is gone.
- * While neither is so the next server gets the whole. */
+/* Returns true if the rest of the request body should be discarded after the write error `err`. The body is kept
+ * only if none of it was sent and no response has started, because the request can then be retried. */
 static bool is_body_useless(struct forward *r, enum gn_err err)
 {
     if (err == GN_OK || err == GN_E_FULL)
         return false;
     if (err != GN_E_CLOSED)
-        gn_http_transfer_cancel(r->transfer, err); /* of a closed one on_done tells */
+        gn_http_transfer_cancel(r->transfer, err); /* For GN_E_CLOSED, on_server_done follows without a cancel. */
     return r->sent || !r->x || r->x->started;
 }
 
@@ -178,7 +181,7 @@ static void on_client_end(struct gn_exchange *x)
         gn_http_transfer_end(r->transfer);
 }
 
-/* ---- bytes of the server ---- */
+/* ---- From the server to the client ---- */
 
 static enum gn_err write_to_client(struct forward *r, struct gn_slice *data)
 {
@@ -218,8 +221,8 @@ static void send_to_client(struct forward *r, struct gn_slice data)
         gn_http_transfer_cancel(r->transfer, err);
 }
 
-/* Between two frames of the server the client hears that we are going away. Its own Close goes to the server, which
- * then ends the connection as ever. */
+/* Sends the WebSocket client a Close frame (going away) if the stream is between frames. The client's Close is
+ * forwarded to the upstream server, which then closes the connection. */
 static void send_going_away(struct forward *r)
 {
     uint8_t out[GN_PROXY_FRAMES_GOODBYE_LEN];
@@ -255,9 +258,9 @@ static void on_server_room(struct gn_http_transfer *a)
     flush_to_server(a->app);
 }
 
-/* ---- the answer ---- */
+/* ---- Response ---- */
 
-/* Answers without a body have no length of one; of HEAD it is that of what GET would bring. */
+/* Returns the body length to declare to the client. For a HEAD request, this is the length that GET would return. */
 static uint64_t length_of(const struct gn_http_transfer *a)
 {
     struct gn_slice text;
@@ -269,7 +272,8 @@ static uint64_t length_of(const struct gn_http_transfer *a)
                : length;
 }
 
-/* The key that we made up was for the server alone: it must have understood it, and the client knows of none. */
+/* Accepts the client's tunnel. For extended CONNECT, the proxy generated the key, so it verifies
+ * Sec-WebSocket-Accept and removes that field. */
 static enum gn_err open_tunnel(struct forward *r, struct gn_http_fields *fields)
 {
     if (!r->x->request.tunnel_is_connect)
@@ -300,7 +304,8 @@ static void on_server_head(struct gn_http_transfer *a)
     if (!err && a->status == 101)
         err = open_tunnel(r, &fields);
     else if (!err && r->x->request.tunnel_is_connect && a->status < 300)
-        err = GN_E_MALFORMED; /* it has not noticed the question; for the client this would be a tunnel */
+        /* The server ignored the upgrade, but the client would take a 2xx status as an open tunnel. */
+        err = GN_E_MALFORMED;
     else if (!err)
         err = gn_exchange_start(r->x, a->status, gn_http_fields_all(&fields), length_of(a));
     gn_http_fields_fini(&fields, alloc_of(r));
@@ -309,7 +314,7 @@ static void on_server_head(struct gn_http_transfer *a)
         gn_http_transfer_cancel(a, err == GN_E_INVALID ? GN_E_MALFORMED : err);
 }
 
-/* RFC 9110 section 15.2: interim answers are for the client, but for 100, which it got from us. */
+/* Forwards interim responses (RFC 9110 section 15.2), except 100 Continue, which the proxy sends itself. */
 static void on_server_interim(struct gn_http_transfer *a, unsigned status, struct gn_http_headers headers)
 {
     struct forward *r = a->app;
@@ -319,11 +324,12 @@ static void on_server_interim(struct gn_http_transfer *a, unsigned status, struc
     enum gn_err err = gn_proxy_fields_response(&fields, alloc_of(r), headers, "1.1", r->proxy->name);
     if (!err)
         err = gn_exchange_inform(r->x, status, gn_http_fields_all(&fields));
-    (void)err; /* the client can do without */
+    (void)err; /* Interim responses are optional, so the error is ignored. */
     gn_http_fields_fini(&fields, alloc_of(r));
 }
 
-/* Has the request a chance with another server, or once more with this one? */
+/* Retries a failed request, if that is safe, on another server or once more on the same one. Returns true if a retry
+ * started. */
 static bool try_another(struct forward *r, const struct gn_http_transfer *a, enum gn_err err)
 {
     const struct gn_exchange_request *q = &r->x->request;
@@ -335,7 +341,7 @@ static bool try_another(struct forward *r, const struct gn_http_transfer *a, enu
         return true;
     if (err != GN_E_CLOSED || r->retried_same_server)
         return false;
-    r->retried_same_server = true; /* a kept connection that was just being closed */
+    r->retried_same_server = true; /* The server may just have closed a pooled connection. */
     r->tried = ~(UINT64_C(1) << last);
     return try_next_server(r);
 }
@@ -367,7 +373,7 @@ static void on_server_done(struct gn_http_transfer *a, enum gn_err err)
         refuse_failed_request(r, err);
 }
 
-/* ---- the question ---- */
+/* ---- Upstream request ---- */
 
 static bool write_url(char *out, size_t cap, const struct gn_uv_proxy_link *l, const struct gn_exchange_request *q)
 {
@@ -380,7 +386,8 @@ static bool write_url(char *out, size_t cap, const struct gn_uv_proxy_link *l, c
 
 static bool add_tunnel_fields(struct forward *r, struct gn_http_fields *fields)
 {
-    static const struct gn_ws_terms terms = {.protocols = NULL}; /* what the client offers is among its fields */
+    /* The client's own offers are already among the forwarded fields. */
+    static const struct gn_ws_terms terms = {.protocols = NULL};
     bool good = gn_http_fields_add(fields, alloc_of(r), gn_slice_str("Upgrade"), gn_slice_str("websocket"));
     if (!good || !r->x->request.tunnel_is_connect)
         return good;
@@ -425,7 +432,7 @@ static enum gn_err request_from_server(struct forward *r)
     return err;
 }
 
-/* False: there is no server left to ask, or the question cannot be put. */
+/* Sends the request to the next untried server. Returns false if none is left or the request cannot be sent. */
 static bool try_next_server(struct forward *r)
 {
     struct gn_uv_proxy *p = r->proxy;
@@ -486,7 +493,7 @@ static gn_time_us uv_proxy_now(const struct gn_uv_proxy *p)
     return GN_MS(uv_now(p->config.loop));
 }
 
-/* ---- which servers work ---- */
+/* ---- Server health ---- */
 
 static void log_server_health(struct gn_uv_proxy *p, size_t i)
 {
@@ -499,7 +506,7 @@ static void log_server_health(struct gn_uv_proxy *p, size_t i)
            GN_F_STR("server", l->origin));
 }
 
-/* What a request or a check has told about a server; the log hears of changes. */
+/* Reports a request's outcome to the load balancer, and logs any change in the server's health. */
 static void report_server_result(struct gn_uv_proxy *p, size_t i, enum gn_proxy_pick_result result)
 {
     gn_proxy_pick_report(&p->pick, i, result, &p->rng, uv_proxy_now(p));
@@ -539,7 +546,7 @@ static void on_timer(uv_timer_t *timer)
     }
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 static bool read_origin(char out[GN_URL_ORIGIN_MAX], const char *text)
 {
@@ -550,7 +557,7 @@ static bool read_origin(char out[GN_URL_ORIGIN_MAX], const char *text)
     if (gn_url_resolve(&w, NULL, gn_slice_str(text)) || gn_url_parse(&url, gn_slice_of(room, w.len)))
         return false;
     if (url.scheme == GN_URL_WS || url.scheme == GN_URL_WSS || url.target.len != 1)
-        return false; /* a path of its own would have to be put before all others */
+        return false; /* Path prefixes in an upstream origin are not supported. */
     gn_url_origin(out, &url);
     return true;
 }
@@ -600,7 +607,7 @@ enum gn_err gn_uv_proxy_new(struct gn_uv_proxy **out, const struct gn_uv_proxy_c
         .links_max = GN_UV_PROXY_SERVERS_MAX * LINKS,
         .asks_max = config->requests_max,
         .connect_timeout_us = config->connect_timeout_us ? config->connect_timeout_us : CONNECT_TIMEOUT,
-        .failures_max = UINT32_MAX, /* the proxy itself decides which server rests */
+        .failures_max = UINT32_MAX, /* Disable the client's circuit breaker, because the load balancer has its own. */
     };
     enum gn_err err = read_config(p);
     if (!err)
@@ -610,7 +617,7 @@ enum gn_err gn_uv_proxy_new(struct gn_uv_proxy **out, const struct gn_uv_proxy_c
         return err;
     }
     gn_proxy_pick_init(&p->pick, config->servers_len);
-    (void)uv_timer_init(config->loop, &p->timer); /* cannot fail */
+    (void)uv_timer_init(config->loop, &p->timer); /* This call cannot fail. */
     p->timer.data = p;
     if (p->health[0])
         (void)uv_timer_start(&p->timer, on_timer, 0, p->config.health_every_us / 1000);

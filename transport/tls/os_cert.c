@@ -1,4 +1,4 @@
-/* transport/tls/os_cert.c - certificates in files. */
+/* transport/tls/os_cert.c - loads and saves certificates as PEM files. */
 #include "transport/tls/os_cert.h"
 
 #include <sodium.h>
@@ -7,7 +7,7 @@
 #include "base/os_file.h"
 
 #define PEM_MAX ((size_t)1 << 20)
-#define DAYS 397U /* the longest that browsers take from an authority; from none they take what they are told to */
+#define DAYS 397U /* The longest validity that browsers accept from a certificate authority. */
 #define DAYS_LEFT 30U
 
 enum gn_err gn_os_cert_read(struct gn_tls_cert *out, const struct gn_alloc *alloc, const char *chain_path,
@@ -27,7 +27,8 @@ enum gn_err gn_os_cert_read(struct gn_tls_cert *out, const struct gn_alloc *allo
     return err;
 }
 
-/* The key first: a certificate without its key would be refused by the next start. */
+/* Generates a certificate and writes both files. The key is written first, so that a new certificate never exists
+ * without its key. */
 static enum gn_err make_cert_files(struct gn_tls_cert *out, const struct gn_alloc *alloc, const char *chain_path,
                                    const char *key_path, const char *const *names, size_t names_len)
 {
@@ -50,7 +51,8 @@ enum gn_err gn_os_cert_keep(struct gn_tls_cert *out, const struct gn_alloc *allo
         return GN_OK;
     if (err == GN_OK)
         gn_tls_cert_fini(out);
-    else if (err != GN_E_NOT_FOUND && err != GN_E_CONFLICT) /* CONFLICT: a crash between the two files */
+    /* GN_E_CONFLICT results from a crash between writing the two files. */
+    else if (err != GN_E_NOT_FOUND && err != GN_E_CONFLICT)
         return err;
     return make_cert_files(out, alloc, chain_path, key_path, names, names_len);
 }

@@ -7,10 +7,10 @@
 
 #include "transport/tls/tls_state.h"
 
-/* A message of a handshake; a client's certificates must fit. */
+/* Maximum size of one handshake message. A client's certificate chain must fit. */
 #define MESSAGE_MAX ((size_t)64 * 1024)
 
-/* ---- between GnuTLS and memory ---- */
+/* ---- GnuTLS transport callbacks, which use memory buffers ---- */
 
 static ssize_t pull_tls_input(gnutls_transport_ptr_t ptr, void *data, size_t cap)
 {
@@ -47,7 +47,7 @@ static ssize_t push_tls_output(gnutls_transport_ptr_t ptr, const giovec_t *iov, 
     return (ssize_t)sum;
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 static bool set_alpn(struct gn_tls *t)
 {
@@ -55,7 +55,7 @@ static bool set_alpn(struct gn_tls *t)
     struct gn_tls_cred *c = t->cred;
     for (size_t i = 0; i < c->alpn_len; i++)
         names[i] = (gnutls_datum_t){.data = (unsigned char *)c->alpn[i], .size = (unsigned)strlen(c->alpn[i])};
-    /* A client that offers only protocols that we do not speak is told so (RFC 7301 section 3.2). */
+    /* A server rejects a client that offers only unsupported protocols (RFC 7301 section 3.2). */
     const unsigned flags = c->server ? GNUTLS_ALPN_MANDATORY | GNUTLS_ALPN_SERVER_PRECEDENCE : 0;
     return c->alpn_len == 0 || gnutls_alpn_set_protocols(t->session, names, (unsigned)c->alpn_len, flags) >= 0;
 }
@@ -73,10 +73,10 @@ static enum gn_err configure_client(struct gn_tls *t, const char *host, struct g
     if (len == 0 || len >= sizeof t->host)
         return GN_E_INVALID;
     memcpy(t->host, host, len + 1);
-    /* Addresses are not sent (RFC 6066 section 3). */
+    /* SNI must not contain an IP address (RFC 6066 section 3). */
     if (!gn_tls_cert_address(&addr, host) && gnutls_server_name_set(t->session, GNUTLS_NAME_DNS, host, len) < 0)
         return GN_E_INVALID;
-    if (ticket.len > 0) /* refused data only means a full handshake */
+    if (ticket.len > 0) /* An unusable ticket only causes a full handshake. */
         (void)gnutls_session_set_data(t->session, ticket.data, ticket.len);
     return GN_OK;
 }
@@ -131,7 +131,7 @@ void gn_tls_free(struct gn_tls *t)
     gn_tls_cred_free(cred);
 }
 
-/* ---- reading ---- */
+/* ---- Reading ---- */
 
 static void fail_tls(struct gn_tls *t, int rc)
 {
@@ -139,10 +139,11 @@ static void fail_tls(struct gn_tls *t, int rc)
     if (t->reason[0] == '\0')
         (void)snprintf(t->reason, sizeof t->reason, "%s", t->no_memory ? "out of memory" : gnutls_strerror(rc));
     if (!t->no_memory)
-        (void)gnutls_alert_send_appropriate(t->session, rc); /* a courtesy; it goes into memory */
+        /* The alert is best effort and is only queued in t->out. */
+        (void)gnutls_alert_send_appropriate(t->session, rc);
 }
 
-/* One step of the handshake. False: everything was consumed. */
+/* Advances the handshake. Returns false if more input is needed. */
 static bool step_handshake(struct gn_tls *t)
 {
     size_t before = t->in->len;
@@ -159,7 +160,7 @@ static bool step_handshake(struct gn_tls *t)
     return rc != GNUTLS_E_AGAIN || t->in->len < before;
 }
 
-/* One record. False: everything was consumed. */
+/* Decrypts one record into *data. Returns false if more input is needed. */
 static bool step_record(struct gn_tls *t, struct gn_slice *data)
 {
     gnutls_datum_t plain;
@@ -174,12 +175,13 @@ static bool step_record(struct gn_tls *t, struct gn_slice *data)
         t->phase = GN_TLS_OVER;
         return true;
     }
-    /* A second handshake (TLS 1.2) is refused: it costs as much as the first and has no use here. */
+    /* TLS 1.2 renegotiation is refused because it is expensive and not needed. */
     if (gnutls_error_is_fatal((int)rc) || rc == GNUTLS_E_REHANDSHAKE) {
         fail_tls(t, (int)rc);
         return true;
     }
-    return rc != GNUTLS_E_AGAIN || t->in->len < before; /* it says AGAIN after a ticket, too */
+    /* GnuTLS also returns AGAIN after it has processed a session ticket. */
+    return rc != GNUTLS_E_AGAIN || t->in->len < before;
 }
 
 static void emit_tls_end(const struct gn_tls *t, struct gn_tls_event *ev)
@@ -215,7 +217,7 @@ void gn_tls_read(struct gn_tls *t, struct gn_tls_event *ev, struct gn_slice *in)
     emit_tls_end(t, ev);
 }
 
-/* ---- writing ---- */
+/* ---- Writing ---- */
 
 enum gn_err gn_tls_write(struct gn_tls *t, struct gn_slice data)
 {
@@ -239,7 +241,8 @@ void gn_tls_close(struct gn_tls *t)
     if (t->close_sent || t->phase == GN_TLS_HANDSHAKING || t->phase == GN_TLS_BROKEN)
         return;
     t->close_sent = true;
-    (void)gnutls_bye(t->session, GNUTLS_SHUT_WR); /* goes into memory; without any there is no close_notify */
+    /* This only queues close_notify, which is skipped if memory runs out. */
+    (void)gnutls_bye(t->session, GNUTLS_SHUT_WR);
 }
 
 struct gn_slice gn_tls_out(const struct gn_tls *t)
@@ -254,7 +257,7 @@ void gn_tls_sent(struct gn_tls *t, size_t len)
         gn_buffer_clear(&t->out, t->cred->alloc);
 }
 
-/* ---- what was agreed ---- */
+/* ---- Negotiated parameters ---- */
 
 void gn_tls_info(const struct gn_tls *t, struct gn_tls_info *out)
 {

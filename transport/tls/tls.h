@@ -1,14 +1,11 @@
-/* transport/tls/tls.h - one TLS session without a socket: ciphertext in, plaintext out, and the reverse.
+/* transport/tls/tls.h - one TLS session without I/O, which converts between ciphertext and plaintext.
  *
- * Life: gn_tls_new .. gn_tls_free. Threads: one owner. Purity: GnuTLS inside reads its clock and entropy.
+ * The driver passes received bytes to gn_tls_read until it reports GN_TLS_MORE, GN_TLS_CLOSED or GN_TLS_FAILED.
+ * After every call, the driver sends the bytes that gn_tls_out returns. A client starts the handshake by calling
+ * gn_tls_read with empty input.
  *
- * The driver offers what came from the peer, the engine consumes some and gives one event; what is for the peer lies in
- * gn_tls_out until the driver has taken it away: look there after every call.
- *
- *     do { gn_tls_read(t, &ev, &in); ... } while (ev.type is neither MORE nor CLOSED nor FAILED);
- *
- * A client begins with an empty `in`. If the connection ends without the event CLOSED an attacker may have cut it:
- * bytes whose end was to be told by the connection's end are then not the whole (RFC 9112 section 9.8).
+ * If the connection ends without GN_TLS_CLOSED, an attacker may have truncated it. A message that is delimited by
+ * the connection's close must then be treated as incomplete (RFC 9112 section 9.8).
  */
 #ifndef GN_TRANSPORT_TLS_TLS_H
 #define GN_TRANSPORT_TLS_TLS_H
@@ -23,56 +20,62 @@
 struct gn_tls;
 struct gn_tls_cred;
 
-/* Bytes of a handshake, after which it is given up. */
+/* A handshake fails if the peer sends more than this many bytes. */
 #define GN_TLS_HANDSHAKE_MAX ((size_t)256 * 1024)
 
 enum gn_tls_event_type {
-    GN_TLS_MORE,   /* everything consumed: offer more */
-    GN_TLS_OPENED, /* once, first: the handshake is done, gn_tls_write works */
-    GN_TLS_DATA,   /* ev->data */
-    GN_TLS_CLOSED, /* the peer's close_notify: nothing more comes. Repeated for ever */
-    GN_TLS_FAILED, /* ev->reason; an alert is in gn_tls_out. Repeated for ever */
+    GN_TLS_MORE, /* All input was consumed. Call again when more input arrives. */
+    /* The handshake is complete, and gn_tls_write can be used. This event occurs once, before any data. */
+    GN_TLS_OPENED,
+    GN_TLS_DATA,   /* ev->data holds decrypted bytes. */
+    GN_TLS_CLOSED, /* The peer sent close_notify. This event repeats on every later call. */
+    /* The session failed for ev->reason, and an alert is in gn_tls_out. This event repeats on every later call. */
+    GN_TLS_FAILED,
 };
 
 struct gn_tls_event {
     enum gn_tls_event_type type;
-    struct gn_slice data; /* borrowed until the next gn_tls_read; never empty */
-    const char *reason;   /* for people; borrowed from the session */
+    struct gn_slice data; /* Non-empty plaintext, valid until the next gn_tls_read. */
+    const char *reason;   /* Human-readable message, owned by the session. */
 };
 
 struct gn_tls_info {
-    struct gn_slice alpn; /* what was agreed; empty: nothing */
-    const char *version;  /* "TLS1.3" */
+    struct gn_slice alpn; /* The negotiated ALPN protocol, or empty. */
+    const char *version;  /* The protocol version, such as "TLS1.3". */
     const char *cipher;
     bool resumed;
-    bool stapled;   /* client: an OCSP response came with the certificate, and is good */
-    char host[254]; /* server: the name that the client asked for (SNI); empty: none */
+    bool stapled;   /* Client only: the server stapled a valid OCSP response. */
+    char host[254]; /* Server only: the host name from the client's SNI, or empty. */
 };
 
-/* Takes a share of cred. host: a client's peer, a name or a numeric address, which its certificate must be for; NULL
- * for a server. ticket: of gn_tls_ticket, from a session with the same host and the same demands, or empty; one that is
- * of no use does no harm. INVALID: host. NO_MEMORY. */
+/* Creates a session, which takes its own reference to `cred`. A client passes the DNS name or IP address to verify
+ * as `host`, and a server passes NULL. `ticket` is empty, or comes from gn_tls_ticket of a session with the same
+ * host and verification settings. An unusable ticket is ignored. Returns GN_E_INVALID if `host` is invalid, or
+ * GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_tls_new(struct gn_tls **out, struct gn_tls_cred *cred, const char *host,
                                      struct gn_slice ticket);
-void gn_tls_free(struct gn_tls *t); /* NULL is fine */
+void gn_tls_free(struct gn_tls *t); /* Does nothing if the argument is NULL. */
 
-/* Consumes from *in, fills *ev. */
+/* Consumes bytes from *in and stores the next event in *ev. */
 void gn_tls_read(struct gn_tls *t, struct gn_tls_event *ev, struct gn_slice *in);
-/* Encrypts all of data into gn_tls_out; the caller bounds the size. AGAIN: before OPENED. CLOSED: after gn_tls_close or
- * a failure. NO_MEMORY, CRYPTO: the session is of no use any more. */
+/* Encrypts all of `data` into gn_tls_out. The caller must limit the amount. Returns GN_E_AGAIN before GN_TLS_OPENED,
+ * and GN_E_CLOSED after gn_tls_close or a failure. After GN_E_NO_MEMORY or GN_E_CRYPTO, the session can only be
+ * freed. */
 GN_MUST_CHECK enum gn_err gn_tls_write(struct gn_tls *t, struct gn_slice data);
-/* Puts close_notify into gn_tls_out, once. Data of the peer can still come. */
+/* Queues close_notify in gn_tls_out, once. The peer's data can still be read. */
 void gn_tls_close(struct gn_tls *t);
 
-struct gn_slice gn_tls_out(const struct gn_tls *t); /* borrowed until the next call */
+/* Returns the ciphertext that is waiting to be sent. It is valid until the next call on the session. */
+struct gn_slice gn_tls_out(const struct gn_tls *t);
 void gn_tls_sent(struct gn_tls *t, size_t len);
 
-/* After OPENED; borrows from the session. */
+/* Fills *out with the negotiated parameters, which point into the session. Call it after GN_TLS_OPENED. */
 void gn_tls_info(const struct gn_tls *t, struct gn_tls_info *out);
-/* The peer's own certificate (DER), borrowed; empty: it showed none. After OPENED. */
+/* Returns the peer's leaf certificate in DER, or an empty slice if it presented none. The session owns the bytes.
+ * Call it after GN_TLS_OPENED. */
 struct gn_slice gn_tls_peer(const struct gn_tls *t);
-/* Client: fills buf with a ticket for the next session with this host; a secret. Servers give them after the handshake,
- * so ask when the connection has been used. Returns its length, 0: none yet, or it does not fit. */
+/* Copies a client's secret resumption ticket to `buf` and returns its length. Returns 0 if there is no ticket or it
+ * does not fit. Servers send tickets after the handshake, so call this after the connection has been used. */
 size_t gn_tls_ticket(const struct gn_tls *t, uint8_t *buf, size_t cap);
 #define GN_TLS_TICKET_MAX 8192U
 

@@ -27,7 +27,7 @@ static void wipe_pem(const struct gn_alloc *alloc, struct gn_slice *s)
     union {
         const uint8_t *in;
         uint8_t *out;
-    } bytes = {.in = s->data}; /* our own copy, const towards the others */
+    } bytes = {.in = s->data}; /* The slice is const only for callers. This module owns the memory. */
     if (bytes.out)
         sodium_memzero(bytes.out, s->len);
     gn_alloc_free(alloc, bytes.out);
@@ -48,7 +48,7 @@ unsigned gn_tls_cert_days_left(const struct gn_tls_cert *c, gn_wall_s now)
     return now >= c->until ? 0 : (unsigned)((c->until - now) / DAY_S);
 }
 
-/* ---- making ---- */
+/* ---- Generating ---- */
 
 bool gn_tls_cert_address(struct gn_addr *out, const char *name)
 {
@@ -69,7 +69,7 @@ static enum gn_err add_name(gnutls_x509_crt_t crt, const char *name)
 {
     struct gn_addr addr;
     int rc;
-    if (gn_tls_cert_address(&addr, name)) { /* RFC 5280 section 4.2.1.6 wants them as bytes */
+    if (gn_tls_cert_address(&addr, name)) { /* IP addresses are encoded in binary (RFC 5280 section 4.2.1.6). */
         rc = gnutls_x509_crt_set_subject_alt_name(crt, GNUTLS_SAN_IPADDRESS, addr.ip,
                                                   addr.family == GN_ADDR_V6 ? 16U : 4U, GNUTLS_FSAN_APPEND);
     } else if (is_dns_name(name)) {
@@ -81,7 +81,8 @@ static enum gn_err add_name(gnutls_x509_crt_t crt, const char *name)
     return rc < 0 ? GN_E_CRYPTO : GN_OK;
 }
 
-/* The serial number must differ between certificates of one name, or browsers refuse the second: the key's digest. */
+/* Fills in the certificate's fields. The serial number is derived from the key, because browsers reject two
+ * certificates with the same name and serial number. */
 static bool describe_cert(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key, gn_wall_s now, unsigned days)
 {
     uint8_t id[64];
@@ -89,7 +90,7 @@ static bool describe_cert(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key, gn_w
     static const char name[] = "ghostnet";
     if (gnutls_x509_privkey_get_key_id(key, GNUTLS_KEYID_USE_SHA256, id, &id_len) < 0 || id_len < SERIAL_LEN)
         return false;
-    id[0] = (uint8_t)((id[0] & 0x3f) | 0x40); /* positive, and never shorter */
+    id[0] = (uint8_t)((id[0] & 0x3f) | 0x40); /* Make the serial number positive and of fixed length. */
     return gnutls_x509_crt_set_version(crt, 3) >= 0 && gnutls_x509_crt_set_serial(crt, id, SERIAL_LEN) >= 0 &&
            gnutls_x509_crt_set_dn_by_oid(crt, GNUTLS_OID_X520_COMMON_NAME, 0, name, sizeof name - 1) >= 0 &&
            gnutls_x509_crt_set_activation_time(crt, (time_t)(now > DAY_S ? now - DAY_S : 0)) >= 0 &&
@@ -147,7 +148,7 @@ free_crt:
     return err;
 }
 
-/* ---- reading ---- */
+/* ---- Reading ---- */
 
 static bool same_key(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key)
 {
@@ -160,7 +161,7 @@ static bool same_key(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key)
            memcmp(a, b, a_len) == 0;
 }
 
-/* Both texts are what they should be and belong together; tells when the certificate is valid. */
+/* Checks that the chain and key are valid PEM and match each other, and stores the validity period in *out. */
 static enum gn_err check_cert_pair(struct gn_tls_cert *out, struct gn_slice chain, struct gn_slice secret)
 {
     gnutls_x509_crt_t list[CHAIN_MAX];

@@ -20,7 +20,7 @@ int gn_tls_cred_verify(const struct gn_tls_cred *c, gnutls_session_t session, co
     gnutls_datum_t text = {.data = NULL};
     char server[] = GNUTLS_KP_TLS_WWW_SERVER;
     char client[] = GNUTLS_KP_TLS_WWW_CLIENT;
-    uintptr_t name = (uintptr_t)host; /* GnuTLS has no const there, and does not write */
+    uintptr_t name = (uintptr_t)host; /* The cast drops const. GnuTLS does not modify the name. */
     unsigned n = 0;
     (void)gnutls_certificate_get_peers(session, &shown);
     if (c->insecure || (shown == 0 && c->clients == GN_TLS_CRED_CLIENTS_ASKED))
@@ -58,7 +58,7 @@ enum gn_err gn_tls_cred_secret(const struct gn_tls_cred *c, uint8_t out[32], con
     return GN_OK;
 }
 
-/* Only full handshakes come here: a ticket tells that its session was verified. */
+/* Verifies the peer during a full handshake. A resumed session was verified when its ticket was issued. */
 static int verify_tls_peer(gnutls_session_t session)
 {
     struct gn_tls *t = gnutls_session_get_ptr(session);
@@ -102,7 +102,8 @@ static enum gn_err add_ticket_key(struct gn_tls_cred *c, struct gn_slice key, st
     memcpy(c->ticket_key.data, key.data, key.len);
     if (c->clients == GN_TLS_CRED_CLIENTS_ANY)
         return GN_OK;
-    /* Only tickets of servers that ask clients for the same certificates: others prove nothing here. */
+    /* Bind the ticket key to the client certificate policy, so that a ticket from a server with another policy
+     * cannot bypass verification. */
     const uint8_t clients = (uint8_t)c->clients;
     const struct gn_slice pieces[] = {gn_slice_of(&clients, 1), trust};
     gn_hash_pieces(c->ticket_key.data, key.len, key.data, key.len, pieces, GN_ARRAY_LEN(pieces));
@@ -129,7 +130,8 @@ static enum gn_err fill_tls_cred(struct gn_tls_cred *c, const struct gn_tls_cred
         return GN_E_INVALID;
     if (gnutls_certificate_allocate_credentials(&c->x509) < 0)
         return GN_E_NO_MEMORY;
-    gnutls_certificate_set_flags(c->x509, GNUTLS_CERTIFICATE_API_V2); /* set_x509_key tells the index, for the staple */
+    /* Makes set_x509_key return the certificate's index, which stapling needs. */
+    gnutls_certificate_set_flags(c->x509, GNUTLS_CERTIFICATE_API_V2);
     gnutls_certificate_set_verify_function(c->x509, verify_tls_peer);
     if (gnutls_priority_init(&c->priority, PRIORITY, NULL) < 0)
         return GN_E_CRYPTO;

@@ -1,7 +1,5 @@
-/* transport/tls/tls_state.h - the insides of credentials and sessions, for the files of this folder.
- *
- * Life: see tls.h and tls_cred.h. Threads: one owner. Purity: pure.
- */
+/* transport/tls/tls_state.h - the internal state of TLS credentials and sessions, shared only by the files in this
+ * folder. */
 #ifndef GN_TRANSPORT_TLS_TLS_STATE_H
 #define GN_TRANSPORT_TLS_TLS_STATE_H
 
@@ -24,7 +22,7 @@ struct gn_tls_cred {
     enum gn_tls_cred_clients clients;
     gnutls_certificate_credentials_t x509;
     gnutls_priority_t priority;
-    gnutls_datum_t ticket_key; /* server */
+    gnutls_datum_t ticket_key; /* Server only: the key that encrypts session tickets. */
     char alpn[GN_TLS_CRED_ALPN_MAX][16];
     size_t alpn_len;
 };
@@ -35,17 +33,17 @@ struct gn_tls {
     struct gn_tls_cred *cred;
     gnutls_session_t session;
     enum gn_tls_phase phase;
-    struct gn_slice *in;    /* during a call: what the peer sent */
-    gnutls_packet_t packet; /* what the last event borrows from */
-    struct gn_buffer out;   /* for the peer */
-    size_t handshake_bytes; /* taken so far */
+    struct gn_slice *in;    /* The peer's ciphertext, set only during gn_tls_read. */
+    gnutls_packet_t packet; /* Owns the plaintext of the last event. */
+    struct gn_buffer out;   /* Ciphertext that is waiting to be sent. */
+    size_t handshake_bytes; /* Bytes consumed by the handshake so far. */
     bool close_sent;
     bool no_memory;
-    char host[GN_TLS_HOST_MAX]; /* client: the name that the certificate must have */
+    char host[GN_TLS_HOST_MAX]; /* Client only: the name that the server's certificate must match. */
     char reason[GN_TLS_REASON_MAX];
 };
 
-/* Borrows. GnuTLS has no const there, and does not write. */
+/* Wraps `s` as a datum without copying. The cast drops const, but GnuTLS does not modify the data. */
 static inline gnutls_datum_t gn_tls_datum(struct gn_slice s)
 {
     union {

@@ -1,4 +1,4 @@
-/* transport/ws/uv_ws.c - the driver between an exchange and the engine. */
+/* transport/ws/uv_ws.c - connects the WebSocket engine to an HTTP tunnel and a libuv timer. */
 #include "transport/ws/uv_ws.h"
 
 #include <string.h>
@@ -10,30 +10,32 @@
 #define HEARTBEAT GN_SECONDS(30)
 #define CLOSE_TIMEOUT GN_SECONDS(5)
 
-/* What each message needs comes first, up to the timer's loop: among many connections none of it is in the cache. */
+/* The fields that every message needs are grouped at the start, because with many connections each access is a cache
+ * miss. */
 struct gn_uv_ws {
-    struct gn_exchange *x; /* NULL: closed */
+    struct gn_exchange *x; /* The tunnel, or NULL after on_close. */
     struct gn_ws *engine;
     const struct gn_uv_ws_handler *handler;
     void *app;
-    uint64_t received_ms;  /* of the last byte from the client */
-    bool over;             /* the engine has had its final event */
-    bool paused;           /* the exchange is */
-    bool app_pause;        /* the application wants no message now */
-    bool full;             /* the engine has no room: no message is read until there is some */
-    bool client;           /* reads on when its queue is full: two ends that wait for each other would wait for ever */
-    bool reading;          /* inside on_data */
-    bool ended;            /* gn_exchange_end or _abort was called, or is due after the callback */
-    bool final_read_done;  /* its time is over, and what had come by then was read */
-    bool broken;           /* abort as soon as that is allowed */
-    struct gn_buffer rest; /* read, but the messages in it must wait: at most what the connection reads at once */
+    uint64_t received_ms; /* Time at which the last byte arrived from the peer. */
+    bool over;            /* The engine has reported GN_WS_CLOSED or GN_WS_FAILED. */
+    bool paused;          /* The exchange is paused. */
+    bool app_pause;       /* The application has paused message delivery. */
+    bool full;            /* The send queue is full, so on_room is due when it drains. */
+    bool client;  /* A client keeps reading when its send queue is full, because both sides would otherwise deadlock. */
+    bool reading; /* process_messages is running. */
+    bool ended;   /* The exchange has been ended, aborted or closed. */
+    bool final_read_done; /* A timeout has expired, and the loop was given one more chance to read. */
+    bool broken;          /* Abort the connection as soon as callbacks are allowed. */
+    /* Received bytes whose messages cannot be delivered yet. It holds at most one socket read. */
+    struct gn_buffer rest;
     uv_timer_t timer;
     const struct gn_alloc *alloc;
     struct gn_slice protocol;
     uint64_t heartbeat_ms;
     uint64_t close_ms;
-    uint64_t pinged_ms;    /* 0: never */
-    uint64_t closed_at_ms; /* our close was queued; 0: not yet */
+    uint64_t pinged_ms;    /* Time of the last Ping, or 0 if none was sent. */
+    uint64_t closed_at_ms; /* Time at which the closing handshake started, or 0. */
     unsigned code;
     uint8_t reason[GN_WS_CONTROL_MAX];
     uint8_t reason_len;
@@ -44,9 +46,9 @@ static uint64_t to_ms(gn_time_us us)
     return (us + 999) / 1000;
 }
 
-/* ---- sending ---- */
+/* ---- Sending ---- */
 
-/* As much as the connection takes. */
+/* Moves as much of the engine's output to the tunnel as it accepts. */
 static void flush_ws(struct gn_uv_ws *ws)
 {
     for (;;) {
@@ -55,7 +57,7 @@ static void flush_ws(struct gn_uv_ws *ws)
         size_t len = out.len < room ? out.len : room;
         if (out.len == 0)
             return;
-        /* with no room at all, one byte asks for on_room */
+        /* If the queue is full, try to write one byte, because a rejected write schedules on_room. */
         enum gn_err err = gn_exchange_write(ws->x, gn_slice_of(out.data, len > 0 ? len : 1));
         if (err == GN_E_FULL)
             return;
@@ -99,7 +101,7 @@ static bool may_read(const struct gn_uv_ws *ws)
     return !ws->over && !ws->broken && !ws->app_pause && (ws->client || gn_ws_has_room(ws->engine));
 }
 
-/* Messages, until the application or the queue has enough of them. */
+/* Delivers messages from *in until the application pauses or the send queue fills. */
 static void process_messages(struct gn_uv_ws *ws, struct gn_slice *in)
 {
     struct gn_ws_event ev;
@@ -113,14 +115,14 @@ static void process_messages(struct gn_uv_ws *ws, struct gn_slice *in)
         else if (ev.type == GN_WS_CLOSED || ev.type == GN_WS_FAILED)
             remember_end(ws, &ev);
         if (!gn_ws_has_room(ws->engine))
-            flush_ws(ws); /* it may be the connection that has room */
+            flush_ws(ws); /* Flushing to the tunnel may free space in the engine's queue. */
     }
     ws->reading = false;
 }
 
 static void process_rest(struct gn_uv_ws *ws)
 {
-    struct gn_buffer rest = ws->rest; /* the end of the messages gives ws->rest back */
+    struct gn_buffer rest = ws->rest; /* Take over the buffer, because remember_end frees ws->rest. */
     struct gn_slice in = gn_buffer_slice(&rest);
     memset(&ws->rest, 0, sizeof ws->rest);
     process_messages(ws, &in);
@@ -131,9 +133,12 @@ static void process_rest(struct gn_uv_ws *ws)
         gn_buffer_fini(&rest, ws->alloc);
 }
 
-/* After anything has moved. The exchange may be gone afterwards. A client waits for the server to end the connection
- * (RFC 6455 section 7.1.1): if it went first, what is still on the way to it would be answered with a reset, and the
- * server might lose the close that it has not read yet. */
+/* Flushes output, delivers buffered messages and ends the tunnel if it is finished. The exchange may be closed on
+ * return.
+ *
+ * A client waits for the server to close the connection (RFC 6455 section 7.1.1). If the client closed first, data
+ * in flight would trigger a TCP reset, and the server could lose the unread Close frame.
+ */
 static void settle_ws(struct gn_uv_ws *ws)
 {
     if (ws->reading || ws->ended)
@@ -163,13 +168,14 @@ enum gn_err gn_uv_ws_send(struct gn_uv_ws *ws, bool text, struct gn_slice data, 
     enum gn_err err = gn_ws_send(ws->engine, text, data, first, last);
     if (err == GN_E_NO_MEMORY) {
         ws->broken = true;
-        (void)uv_timer_start(&ws->timer, ws->timer.timer_cb, 0, 0); /* from the loop, as promised */
+        /* The callback must run from the event loop, not from inside the caller. */
+        (void)uv_timer_start(&ws->timer, ws->timer.timer_cb, 0, 0);
         return err;
     }
     if (!err && !ws->reading)
         flush_ws(ws);
     if (!gn_ws_has_room(ws->engine))
-        ws->full = true; /* on_room was promised */
+        ws->full = true; /* The application now expects on_room. */
     return err;
 }
 
@@ -184,7 +190,7 @@ void gn_uv_ws_pause(struct gn_uv_ws *ws, bool paused)
     if (ws->ended || ws->reading)
         return;
     pause_if_full(ws);
-    if (!paused && ws->rest.len > 0) /* messages that wait come from the loop */
+    if (!paused && ws->rest.len > 0) /* Deliver the buffered messages from the event loop. */
         (void)uv_timer_start(&ws->timer, ws->timer.timer_cb, 0, ws->heartbeat_ms);
 }
 
@@ -201,7 +207,7 @@ void gn_uv_ws_close(struct gn_uv_ws *ws, unsigned code, const char *reason)
     limit_close(ws);
 }
 
-/* As settle_ws, and tells of room. */
+/* Calls settle_ws, and then on_room if the send queue has space again. */
 static void settle_and_notify(struct gn_uv_ws *ws)
 {
     bool was_full = ws->full;
@@ -210,7 +216,7 @@ static void settle_and_notify(struct gn_uv_ws *ws)
         ws->handler->on_room(ws);
 }
 
-/* ---- receiving ---- */
+/* ---- Receiving ---- */
 
 static void on_data(struct gn_exchange *x, struct gn_slice data)
 {
@@ -225,7 +231,7 @@ static void on_data(struct gn_exchange *x, struct gn_slice data)
 
 static void on_end(struct gn_exchange *x)
 {
-    (void)x; /* a tunnel ends with on_close */
+    (void)x; /* The end of a tunnel is reported through on_close. */
 }
 
 static void on_room(struct gn_exchange *x)
@@ -233,7 +239,7 @@ static void on_room(struct gn_exchange *x)
     settle_and_notify(x->app);
 }
 
-/* ---- the end ---- */
+/* ---- Closing ---- */
 
 static void on_drain(struct gn_exchange *x)
 {
@@ -261,15 +267,16 @@ static void on_close(struct gn_exchange *x, bool complete)
 static const struct gn_exchange_handler tunnel_handler = {
     .on_data = on_data, .on_end = on_end, .on_room = on_room, .on_drain = on_drain, .on_close = on_close};
 
-/* Only time in which the client could be heard counts: not while the application wants no messages, nor while this loop
- * was held up or the machine slept. So a ping always comes first, and before the end one more look at what has come. */
+/* Handles the heartbeat and the close timeout. A pause by the application, a stalled loop or a suspended machine
+ * must not count as peer silence. A Ping is therefore always sent first, and the loop polls once more before the
+ * connection is aborted. */
 static void on_timer(uv_timer_t *timer)
 {
     struct gn_uv_ws *ws = timer->data;
     uint64_t now = uv_now(timer->loop);
     if (ws->ended)
         return;
-    if (ws->closed_at_ms > 0 && now - ws->closed_at_ms < ws->close_ms) { /* woken for another reason */
+    if (ws->closed_at_ms > 0 && now - ws->closed_at_ms < ws->close_ms) { /* The timer fired early for another reason. */
         (void)uv_timer_start(timer, on_timer, ws->close_ms - (now - ws->closed_at_ms), 0);
         settle_and_notify(ws);
         return;
@@ -291,7 +298,7 @@ static void on_timer(uv_timer_t *timer)
     settle_and_notify(ws);
 }
 
-/* ---- the beginning ---- */
+/* ---- Setup ---- */
 
 enum gn_err gn_uv_ws_begin(struct gn_uv_ws **out, struct gn_exchange *x, const struct gn_uv_ws_config *config,
                            const struct gn_ws_agreement *agreement, struct gn_rng *rng)
@@ -318,7 +325,7 @@ enum gn_err gn_uv_ws_begin(struct gn_uv_ws **out, struct gn_exchange *x, const s
     ws->heartbeat_ms = to_ms(config->heartbeat_us ? config->heartbeat_us : HEARTBEAT);
     ws->close_ms = to_ms(config->close_timeout_us ? config->close_timeout_us : CLOSE_TIMEOUT);
     ws->x = x;
-    (void)uv_timer_init(config->loop, &ws->timer); /* cannot fail */
+    (void)uv_timer_init(config->loop, &ws->timer); /* This call cannot fail. */
     ws->timer.data = ws;
     ws->received_ms = uv_now(config->loop);
     (void)uv_timer_start(&ws->timer, on_timer, ws->heartbeat_ms, ws->heartbeat_ms);

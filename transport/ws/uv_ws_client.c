@@ -1,5 +1,4 @@
-/* transport/ws/uv_ws_client.c - the handshake of a client, and its tunnel as an exchange, which is what uv_ws.c drives.
- */
+/* transport/ws/uv_ws_client.c - performs the client handshake and presents the tunnel to uv_ws.c as an exchange. */
 #include "transport/ws/uv_ws_client.h"
 
 #include <string.h>
@@ -13,18 +12,18 @@ struct gn_uv_ws_client {
     struct gn_exchange x;
     struct gn_http_transfer *transfer;
     const struct gn_alloc *alloc;
-    struct gn_uv_ws_client_config config; /* its URL and headers are not used */
+    struct gn_uv_ws_client_config config; /* A copy of the configuration, whose URL and headers must not be used. */
     struct gn_ws_question question;
-    struct gn_rng rng; /* the masks of its frames */
+    struct gn_rng rng; /* Generates the handshake key and the masking keys. */
     bool open;
-    bool failure_reported; /* of the failure */
+    bool failure_reported; /* on_fail has been called. */
 };
 
-/* ---- the tunnel, as uv_ws.c sees it ---- */
+/* ---- The tunnel as a gn_exchange ---- */
 
 static struct gn_uv_ws_client *client_of(const struct gn_exchange *x)
 {
-    /* The exchange lies at the front of the client, which is not constant. */
+    /* The cast drops const, which is safe because the enclosing client is never const. */
     uintptr_t at = (uintptr_t)x - offsetof(struct gn_uv_ws_client, x);
     return (struct gn_uv_ws_client *)at;
 }
@@ -58,7 +57,7 @@ static size_t tunnel_room(const struct gn_exchange *x)
 static const struct gn_exchange_carrier carrier = {
     .pause = tunnel_pause, .write = tunnel_write, .end = tunnel_end, .abort = tunnel_abort, .room = tunnel_room};
 
-/* ---- the handshake ---- */
+/* ---- Handshake ---- */
 
 static void fail_ws_client(struct gn_uv_ws_client *c, enum gn_err err, unsigned status, const char *why)
 {

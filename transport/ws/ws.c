@@ -1,4 +1,4 @@
-/* transport/ws/ws.c - life, sending and reading. */
+/* transport/ws/ws.c - the WebSocket protocol engine, which parses and generates frames. */
 #include "transport/ws/ws.h"
 
 #include <string.h>
@@ -8,40 +8,41 @@
 #include "base/rng.h"
 #include "base/utf8.h"
 
-/* What each message needs comes first: among many connections none of it is in the cache. */
+/* The fields that every message needs are grouped at the start, because with many connections each access is a cache
+ * miss. */
 struct gn_ws {
     struct gn_ws_config config;
-    struct gn_ws_deflate *deflate; /* NULL: not agreed */
+    struct gn_ws_deflate *deflate; /* Compression state, or NULL if compression was not negotiated. */
 
-    /* reading */
+    /* Receive state. */
     uint8_t head[GN_WS_HEAD_MAX];
     uint8_t head_len;
-    bool in_frame;             /* its head is read */
-    bool in_message;           /* a first frame came, the last one has not ended */
-    bool text;                 /* the message is */
-    bool compressed;           /* the message is */
-    bool begun;                /* config.pieces: a piece of it was given out */
-    bool delivered;            /* `message` was given out, and is emptied with the next read */
-    enum gn_ws_event_type end; /* the final event; GN_WS_MORE: not yet */
+    bool in_frame;             /* The current frame's header has been parsed. */
+    bool in_message;           /* A message has started, and its final frame has not ended. */
+    bool text;                 /* The current message is text. */
+    bool compressed;           /* The current message is compressed. */
+    bool begun;                /* A piece of the current message has already been delivered. */
+    bool delivered;            /* `message` was delivered and is freed by the next read. */
+    enum gn_ws_event_type end; /* The final event, or GN_WS_MORE while the connection is open. */
     struct gn_ws_frame frame;
-    uint64_t frame_at; /* bytes of its payload read */
+    uint64_t frame_at; /* Payload bytes of the current frame read so far. */
     uint64_t message_len;
     struct gn_utf8_state utf8;
     struct gn_buffer message;
 
-    /* sending */
+    /* Send state. */
     struct gn_buffer out;
     bool close_sent;
-    bool compressing; /* the message that is being sent is compressed */
-    bool pong_due;    /* out is full: only the last ping is answered, when there is room (section 5.5.3) */
+    bool compressing; /* The outgoing message is compressed. */
+    bool pong_due;    /* The queue was full, so the latest Ping still needs its Pong (RFC 6455 section 5.5.3). */
 
-    /* control frames: the one that is being read, and the pong that is due */
+    /* Payloads of the incoming control frame and the pending Pong. */
     uint8_t control_len;
     uint8_t pong_len;
     uint8_t control[GN_WS_CONTROL_MAX];
     uint8_t pong[GN_WS_CONTROL_MAX];
 
-    /* the final event */
+    /* Close reason and code of the final event. */
     uint8_t reason[GN_WS_CONTROL_MAX];
     uint8_t reason_len;
     unsigned code;
@@ -50,11 +51,9 @@ struct gn_ws {
 static bool ws_pong(struct gn_ws *w, struct gn_slice data);
 static bool ws_code_is_valid(unsigned code);
 
-/* ---- The reading half ---- */
-
 #define STEP 4096U
 
-/* ---- the end ---- */
+/* ---- Closing ---- */
 
 static void emit_ws_end(const struct gn_ws *w, struct gn_ws_event *ev)
 {
@@ -71,7 +70,7 @@ static void end_ws_with(struct gn_ws *w, enum gn_ws_event_type type, unsigned co
     gn_buffer_fini(&w->message, w->config.alloc);
 }
 
-/* The peer is told why; without memory for that, the close of the connection says enough. */
+/* Fails the connection and queues a Close frame with the reason. If memory runs out, no Close frame is sent. */
 static void fail_ws(struct gn_ws *w, unsigned code, const char *reason)
 {
     struct gn_slice text = gn_slice_of(reason, strlen(reason));
@@ -90,13 +89,14 @@ static void fail_ws_for(struct gn_ws *w, enum gn_err err)
         fail_ws(w, GN_WS_CODE_DATA, "cannot decompress the message");
 }
 
-/* ---- heads ---- */
+/* ---- Frame headers ---- */
 
-/* What is wrong with a frame that is well-formed in itself; NULL: nothing. */
+/* Returns why a well-formed frame is not allowed in the current state, or NULL if it is allowed. */
 static const char *frame_fault(const struct gn_ws *w, const struct gn_ws_frame *f)
 {
     if (f->masked != w->config.server)
-        return f->masked ? "a server must not mask its frames" : "a client must mask its frames"; /* section 5.1 */
+        /* Only clients mask their frames (RFC 6455 section 5.1). */
+        return f->masked ? "a server must not mask its frames" : "a client must mask its frames";
     if (gn_ws_is_control(f->opcode))
         return NULL;
     if (f->opcode == GN_WS_CONTINUATION && !w->in_message)
@@ -134,15 +134,16 @@ static void begin_frame(struct gn_ws *w, const uint8_t *head)
         memset(&w->utf8, 0, sizeof w->utf8);
     }
     if (!w->compressed && f->len > w->config.message_max - w->message_len)
-        fail_ws_for(w, GN_E_LIMIT); /* before its bytes come */
+        fail_ws_for(w, GN_E_LIMIT); /* Reject an oversized message before its payload arrives. */
 }
 
-/* False: more bytes are needed. */
+/* Reads a frame header from *in. Returns false if more bytes are needed. */
 static bool read_head(struct gn_ws *w, struct gn_slice *in)
 {
     if (in->len == 0)
         return false;
-    if (w->head_len == 0 && in->len >= GN_WS_HEAD_MAX) { /* whole, wherever it ends */
+    if (w->head_len == 0 && in->len >= GN_WS_HEAD_MAX) {
+        /* The input holds a complete header, so parse it without copying. */
         const uint8_t *head = in->data;
         size_t len = gn_ws_frame_head_len(head);
         *in = gn_slice_of(head + len, in->len - len);
@@ -166,17 +167,18 @@ static bool read_head(struct gn_ws *w, struct gn_slice *in)
     return true;
 }
 
-/* ---- payload ---- */
+/* ---- Payload ---- */
 
 static bool check_text(struct gn_ws *w, const uint8_t *data, size_t len)
 {
     if (!w->text || gn_utf8_feed(&w->utf8, data, len))
         return true;
-    fail_ws(w, GN_WS_CODE_DATA, "the text message is not valid UTF-8"); /* at once, section 8.1 */
+    /* Fail at the first invalid byte (RFC 6455 section 8.1). */
+    fail_ws(w, GN_WS_CODE_DATA, "the text message is not valid UTF-8");
     return false;
 }
 
-/* len bytes of a payload, from `in`, to the end of the message. */
+/* Unmasks `len` bytes of uncompressed payload and appends them to the message. */
 static void read_plain(struct gn_ws *w, const uint8_t *in, size_t len)
 {
     uint8_t *room = gn_buffer_room(&w->message, w->config.alloc, len);
@@ -196,13 +198,15 @@ static void read_plain(struct gn_ws *w, const uint8_t *in, size_t len)
 static bool expand_payload(struct gn_ws *w, struct gn_slice bytes, bool last)
 {
     size_t before = w->message.len;
-    /* what was given out in pieces counts as well */
+    /* Pieces that were already delivered count towards the limit too. */
     size_t max = w->config.message_max - (size_t)w->message_len + before;
     enum gn_err err = gn_ws_deflate_expand(w->deflate, &w->message, bytes, last, max);
     size_t got = w->message.len - before;
     w->message_len += got;
     if (got > 0 && !check_text(w, w->message.data + w->message.at + before, got))
-        return false; /* also when the error came behind it: how the bytes were cut must not matter */
+        /* Report invalid UTF-8 before a later decompression error, so that the result does not depend on how the
+         * input was split. */
+        return false;
     if (err)
         fail_ws_for(w, err);
     return err == GN_OK;
@@ -249,7 +253,7 @@ static void read_payload(struct gn_ws *w, struct gn_slice *in)
     *in = gn_slice_of(in->data + len, in->len - len);
 }
 
-/* ---- ends of frames ---- */
+/* ---- Completed frames ---- */
 
 static void handle_close(struct gn_ws *w)
 {
@@ -271,7 +275,8 @@ static void handle_close(struct gn_ws *w)
         fail_ws(w, GN_WS_CODE_DATA, "the close reason is not valid UTF-8");
         return;
     }
-    enum gn_err err = gn_ws_close(w, code, gn_slice_of(NULL, 0)); /* the answer, unless ours was the first */
+    /* Echo the Close frame, unless one was already sent. */
+    enum gn_err err = gn_ws_close(w, code, gn_slice_of(NULL, 0));
     (void)err;
     end_ws_with(w, GN_WS_CLOSED, code, reason);
 }
@@ -300,7 +305,7 @@ static bool emit_message(struct gn_ws *w, struct gn_ws_event *ev, bool last)
     return true;
 }
 
-/* A frame of a message is complete. True: there is an event. */
+/* Handles the end of a data frame. Returns true if it stored an event in *ev. */
 static bool end_data(struct gn_ws *w, struct gn_ws_event *ev)
 {
     if (!w->frame.fin)
@@ -402,7 +407,7 @@ void gn_ws_sent(struct gn_ws *w, size_t len)
     if (w->pong_due && gn_ws_has_room(w)) {
         w->pong_due = false;
         if (!ws_pong(w, gn_slice_of(w->pong, w->pong_len)))
-            w->pong_due = true; /* with the next bytes that leave */
+            w->pong_due = true; /* Memory ran out, so retry at the next gn_ws_sent. */
     }
 }
 
@@ -421,9 +426,9 @@ bool gn_ws_close_sent(const struct gn_ws *w)
     return w->close_sent;
 }
 
-/* ---- frames ---- */
+/* ---- Sending frames ---- */
 
-/* Queues one frame. False: out of memory, nothing was queued. */
+/* Queues one frame. Returns false, without queuing anything, if memory runs out. */
 static bool put_frame(struct gn_ws *w, struct gn_ws_frame *frame, struct gn_slice payload)
 {
     const struct gn_alloc *alloc = w->config.alloc;
@@ -431,7 +436,8 @@ static bool put_frame(struct gn_ws *w, struct gn_ws_frame *frame, struct gn_slic
     frame->len = payload.len;
     frame->masked = !w->config.server;
     if (frame->masked)
-        gn_rng_bytes(w->config.rng, frame->key, sizeof frame->key); /* unpredictable (section 10.3) */
+        /* Masking keys must be unpredictable (RFC 6455 section 10.3). */
+        gn_rng_bytes(w->config.rng, frame->key, sizeof frame->key);
     size_t head_len = gn_ws_frame_write(head, frame);
     uint8_t *room = gn_buffer_room(&w->out, alloc, head_len + payload.len);
     if (!room)
@@ -469,7 +475,7 @@ enum gn_err gn_ws_send(struct gn_ws *w, bool text, struct gn_slice data, bool fi
         return GN_E_FULL;
     if (text && first && last && !gn_utf8_is_valid(data.data, data.len))
         return GN_E_INVALID;
-    if (first) /* the length of a message in pieces is not known */
+    if (first) /* A fragmented message ignores compress_min because its length is unknown. */
         w->compressing = w->deflate && (!last || data.len >= w->config.compress_min);
     struct gn_ws_frame frame = {.opcode = !first ? GN_WS_CONTINUATION
                                           : text ? GN_WS_TEXT
@@ -492,7 +498,7 @@ enum gn_err gn_ws_ping(struct gn_ws *w, struct gn_slice data)
     return put_control(w, GN_WS_PING, data) ? GN_OK : GN_E_NO_MEMORY;
 }
 
-/* Answers a ping. False: out of memory. */
+/* Queues a Pong, or defers it if the queue is full. Returns false if memory runs out. */
 static bool ws_pong(struct gn_ws *w, struct gn_slice data)
 {
     if (w->close_sent)
@@ -506,7 +512,7 @@ static bool ws_pong(struct gn_ws *w, struct gn_slice data)
     return true;
 }
 
-/* A code that may stand in a close frame (section 7.4). */
+/* Returns true if `code` may appear in a Close frame (RFC 6455 section 7.4). */
 static bool ws_code_is_valid(unsigned code)
 {
     return (code >= 1000 && code <= 1003) || (code >= 1007 && code <= 1014) || (code >= 3000 && code <= 4999);

@@ -1,7 +1,7 @@
-/* transport/ws/ws_deflate.c - zlib behind permessage-deflate.
+/* transport/ws/ws_deflate.c - implements permessage-deflate with zlib.
  *
- * A message is a raw deflate stream that ends with a sync flush whose last four bytes, 00 00 ff ff, are not sent
- * (RFC 7692 section 7.2).
+ * A message is a raw deflate stream that ends with a sync flush. The last four bytes of the flush, 00 00 ff ff, are
+ * not sent (RFC 7692 section 7.2).
  */
 #include "transport/ws/ws_deflate.h"
 
@@ -13,7 +13,7 @@
 
 #define STEP 16384U
 #define MEMORY_LEVEL 8
-#define AT_BLOCK_END 128 /* in data_type, as zlib.h says of inflate() */
+#define AT_BLOCK_END 128 /* Bit that inflate() sets in data_type at the end of a block. */
 
 struct gn_ws_deflate {
     const struct gn_alloc *alloc;
@@ -21,7 +21,7 @@ struct gn_ws_deflate {
     z_stream out;
     int in_bits;
     int out_bits;
-    bool in_keep; /* context takeover */
+    bool in_keep; /* Keep the context between messages (context takeover). */
     bool out_keep;
     bool in_open;
     bool out_open;
@@ -52,7 +52,7 @@ enum gn_err gn_ws_deflate_new(struct gn_ws_deflate **out, const struct gn_alloc 
     d->in_keep = server ? !params->client_no_takeover : !params->server_no_takeover;
     d->out_keep = server ? !params->server_no_takeover : !params->client_no_takeover;
     GN_CHECK(d->in_bits >= 8 && d->in_bits <= 15 && d->out_bits > 8 && d->out_bits <= 15);
-    /* zlib only hands it back to the two functions above, which do not change it */
+    /* memcpy drops const. zlib only passes the pointer to on_alloc and on_free. */
     memcpy(&d->in.opaque, &alloc, sizeof alloc);
     memcpy(&d->out.opaque, &alloc, sizeof alloc);
     d->in.zalloc = d->out.zalloc = on_alloc;
@@ -83,19 +83,19 @@ void gn_ws_deflate_free(struct gn_ws_deflate *d)
     gn_alloc_free(d->alloc, d);
 }
 
-/* ---- expanding ---- */
+/* ---- Decompression ---- */
 
 static void feed_zlib(z_stream *z, struct gn_slice in)
 {
-    uintptr_t at = (uintptr_t)in.data; /* zlib's input is not const, but it does not write there */
+    uintptr_t at = (uintptr_t)in.data; /* The cast drops const. zlib does not modify its input. */
     z->next_in = (Bytef *)at;
     z->avail_in = (uInt)in.len;
 }
 
-/* One call of inflate: at most STEP bytes of output. *more: there may be more without further input. */
+/* Calls inflate once, for up to STEP bytes of output. Sets *more if another call may produce more output. */
 static enum gn_err expand_step(struct gn_ws_deflate *d, struct gn_buffer *out, size_t max, bool *more)
 {
-    /* one byte more than allowed, so that going over the limit is seen */
+    /* Allow one byte beyond the limit, to detect an oversized message. */
     size_t left = max - out->len + 1, step = left < STEP ? left : STEP;
     uint8_t *room = gn_buffer_room(out, d->alloc, step);
     if (!room)
@@ -108,7 +108,7 @@ static enum gn_err expand_step(struct gn_ws_deflate *d, struct gn_buffer *out, s
         return GN_E_LIMIT;
     if (rc == Z_MEM_ERROR)
         return GN_E_NO_MEMORY;
-    if (rc == Z_STREAM_END) /* a final block: what follows is a new stream (RFC 7692 section 7.2.3.4) */
+    if (rc == Z_STREAM_END) /* A new deflate stream follows a final block (RFC 7692 section 7.2.3.4). */
         rc = inflateReset(&d->in);
     if (rc != Z_OK && rc != Z_BUF_ERROR)
         return GN_E_MALFORMED;
@@ -144,13 +144,13 @@ enum gn_err gn_ws_deflate_expand(struct gn_ws_deflate *d, struct gn_buffer *out,
     if (!err && last)
         err = expand_all(d, out, gn_slice_of(tail, sizeof tail), max);
     if (!err && last && !(d->in.data_type & AT_BLOCK_END))
-        err = GN_E_MALFORMED; /* cut within a block */
+        err = GN_E_MALFORMED; /* The message ends in the middle of a deflate block. */
     if (!err && last && !d->in_keep)
         close_inflater(d);
     return err;
 }
 
-/* ---- shrinking ---- */
+/* ---- Compression ---- */
 
 static enum gn_err shrink_all(struct gn_ws_deflate *d, struct gn_buffer *out, int flush)
 {
@@ -161,7 +161,7 @@ static enum gn_err shrink_all(struct gn_ws_deflate *d, struct gn_buffer *out, in
         d->out.next_out = room;
         d->out.avail_out = STEP;
         int rc = deflate(&d->out, flush);
-        GN_CHECK(rc == Z_OK || rc == Z_BUF_ERROR); /* the others are misuse */
+        GN_CHECK(rc == Z_OK || rc == Z_BUF_ERROR); /* Any other result would be a programming error. */
         gn_buffer_grow(out, STEP - d->out.avail_out);
     } while (d->out.avail_out == 0);
     return GN_OK;
@@ -191,8 +191,8 @@ enum gn_err gn_ws_deflate_shrink(struct gn_ws_deflate *d, struct gn_buffer *out,
         return err;
     if (!d->out_keep)
         close_deflater(d);
-    /* The tail is there: a sync flush ends with it. With a context that had been flushed already and nothing since,
-     * zlib writes nothing: then the message is one empty block, whose first byte is sent. */
+    /* Remove the four-byte tail of the sync flush. If nothing was written since the last flush, zlib produces no
+     * output. In that case, send the first byte of an empty block. */
     if (out->len - before >= sizeof tail && memcmp(out->data + out->at + out->len - 4, tail, sizeof tail) == 0)
         out->len -= sizeof tail;
     if (out->len == before && !gn_buffer_append(out, d->alloc, "", 1))

@@ -1,4 +1,4 @@
-/* transport/ws/ws_extension.c - permessage-deflate in Sec-WebSocket-Extensions. */
+/* transport/ws/ws_extension.c - negotiates permessage-deflate in Sec-WebSocket-Extensions. */
 #include "transport/ws/ws_extension.h"
 
 #include <stdio.h>
@@ -6,15 +6,15 @@
 
 #define NAME "permessage-deflate"
 #define BITS_MAX 15U
-#define BITS_OURS_MIN 9U /* zlib's raw deflate cannot do 8 */
+#define BITS_OURS_MIN 9U /* zlib cannot compress raw deflate data with an 8-bit window. */
 
-/* One element of the list. Bits: 0 = not mentioned. */
+/* The parameters of one permessage-deflate list element. A window size of 0 means that the parameter is absent. */
 struct offer {
     bool server_no_takeover;
     bool client_no_takeover;
     uint8_t server_bits;
     uint8_t client_bits;
-    bool client_bits_open; /* mentioned without a value: the client can do it */
+    bool client_bits_open; /* client_max_window_bits appeared without a value, so the server may choose one. */
 };
 
 static struct gn_slice cut_extension_part(struct gn_slice *rest, char at)
@@ -28,7 +28,8 @@ static struct gn_slice cut_extension_part(struct gn_slice *rest, char at)
     return gn_http_trim(first);
 }
 
-/* 8 .. 15, without a leading zero, in quotes or not (section 7.1.2). 0: something else. */
+/* Parses an optionally quoted window size of 8 to 15 without a leading zero (RFC 7692 section 7.1.2). Returns 0 if
+ * it is invalid. */
 static uint8_t parse_bits(struct gn_slice v)
 {
     if (v.len >= 2 && v.data[0] == '"' && v.data[v.len - 1] == '"')
@@ -54,7 +55,7 @@ static bool set_bits(uint8_t *bits, struct gn_slice value)
     return fine && *bits != 0;
 }
 
-/* False: a parameter that is unknown or repeated, or a wrong value. */
+/* Parses one extension parameter. Returns false if it is unknown, repeated or has an invalid value. */
 static bool parse_parameter(struct offer *o, struct gn_slice text)
 {
     bool has_value = text.len > 0 && memchr(text.data, '=', text.len) != NULL;
@@ -73,7 +74,7 @@ static bool parse_parameter(struct offer *o, struct gn_slice text)
     return o->client_bits == 0;
 }
 
-/* NOT_FOUND: another extension. MALFORMED. */
+/* Parses one list element. Returns GN_E_NOT_FOUND for another extension, or GN_E_MALFORMED for invalid parameters. */
 static enum gn_err parse_offer(struct offer *o, struct gn_slice element)
 {
     memset(o, 0, sizeof *o);
@@ -97,7 +98,7 @@ static void put_extension_parameter(char text[GN_WS_EXTENSIONS_MAX], const char 
     (void)snprintf(text + len, GN_WS_EXTENSIONS_MAX - len, bits ? "; %s=%u" : "; %s", name, bits);
 }
 
-/* False: we cannot do what it asks for. */
+/* Combines the client's offer with the server's preferences. Returns false if the offer cannot be supported. */
 static bool accept_offer(struct gn_ws_deflate_params *out, const struct offer *o,
                          const struct gn_ws_deflate_params *want)
 {
@@ -158,7 +159,7 @@ void gn_ws_extension_offer(char text[GN_WS_EXTENSIONS_MAX], const struct gn_ws_d
     put_extension_parameter(text, "client_max_window_bits", want->client_bits < BITS_MAX ? want->client_bits : 0);
 }
 
-/* Section 7.1: the answer must not loosen what was asked for. */
+/* Returns true if the server's response respects the limits in the client's offer (RFC 7692 section 7.1). */
 static bool is_within(const struct offer *o, const struct gn_ws_deflate_params *want)
 {
     uint8_t server_max = at_most(0, want->server_bits);

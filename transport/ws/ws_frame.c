@@ -1,4 +1,4 @@
-/* transport/ws/ws_frame.c - heads and masks. */
+/* transport/ws/ws_frame.c - parses and writes frame headers, and masks payloads. */
 #include "transport/ws/ws_frame.h"
 
 #include <string.h>

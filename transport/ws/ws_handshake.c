@@ -1,4 +1,4 @@
-/* transport/ws/ws_handshake.c - keys, versions, subprotocols. */
+/* transport/ws/ws_handshake.c - validates and generates the fields of the opening handshake. */
 #include "transport/ws/ws_handshake.h"
 
 #include <nettle/base64.h>
@@ -10,7 +10,8 @@
 
 static const char guid[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 
-/* Base64 of the SHA-1 of the key and the guid (section 4.2.2). SHA-1 is the protocol's choice; it guards nothing. */
+/* Computes Sec-WebSocket-Accept, the base64 SHA-1 of the key and the GUID (RFC 6455 section 4.2.2). The protocol
+ * mandates SHA-1 and does not rely on it for security. */
 static void make_accept(char out[GN_WS_ACCEPT_LEN + 1], struct gn_slice key)
 {
     struct sha1_ctx sha;
@@ -30,7 +31,7 @@ bool gn_ws_handshake_is_accept(struct gn_slice value, const char *key)
     return gn_http_slice_is(value, accept);
 }
 
-/* 16 bytes in base64: 22 digits, of which the last has four zero bits, and "==". */
+/* Returns true if `s` is the canonical base64 encoding of 16 bytes. */
 static bool is_key(struct gn_slice s)
 {
     struct base64_decode_ctx ctx;
@@ -54,7 +55,7 @@ static bool is_offered(struct gn_http_headers headers, struct gn_slice name)
         if (!gn_http_slice_like(headers.items[i].name, "sec-websocket-protocol"))
             continue;
         while (gn_http_list_next(&element, &rest))
-            if (gn_slice_eq(element, name)) /* case counts */
+            if (gn_slice_eq(element, name)) /* Subprotocol names are case-sensitive. */
                 return true;
     }
     return false;
@@ -104,7 +105,7 @@ size_t gn_ws_handshake_fields(struct gn_http_header out[GN_WS_HANDSHAKE_FIELDS],
     return n;
 }
 
-/* ---- a client ---- */
+/* ---- Client side ---- */
 
 static bool join_protocols(char *out, size_t cap, const char *const *protocols)
 {

@@ -1,4 +1,4 @@
-/* transport/http/client/uv_http_call.c - the client with its own loop. */
+/* transport/http/client/uv_http_call.c - a blocking HTTP client that runs its own event loop. */
 #include "transport/http/client/uv_http_call.h"
 
 #include <signal.h>
@@ -14,19 +14,19 @@
 #include "transport/http/uv_http_socket.h"
 
 #define SOURCE_MAX 32768U
-#define URL_ROOM 512U /* of the socket's part */
+#define URL_ROOM 512U /* Buffer size for the socket part of the URL. */
 
 struct gn_uv_http_call {
     const struct gn_alloc *alloc;
     uv_loop_t loop;
     uv_signal_t signals[2];
-    sigset_t held; /* the caller's signal mask, during an interruptible run */
+    sigset_t held; /* The caller's signal mask, saved during an interruptible request. */
     struct gn_http_client *client;
-    const struct gn_uv_http_call_request *req; /* during a run */
-    struct gn_http_transfer *transfer;         /* NULL: done */
+    const struct gn_uv_http_call_request *req; /* The current request, valid during gn_uv_http_call_run. */
+    struct gn_http_transfer *transfer;         /* The active transfer, or NULL once it has finished. */
     bool closed;
     enum gn_err result;
-    char url[URL_ROOM]; /* "unix:" and the socket */
+    char url[URL_ROOM]; /* "unix:" followed by the percent-encoded socket path. */
     uint8_t piece[SOURCE_MAX];
 };
 
@@ -61,7 +61,7 @@ static void on_room(struct gn_http_transfer *a)
             return;
         }
         err = gn_http_transfer_write(a, gn_slice_of(c->piece, len));
-        if (err) /* CLOSED: the answer says why */
+        if (err) /* on_done reports why the write failed. */
             return;
     }
 }
@@ -71,7 +71,7 @@ static void on_done(struct gn_http_transfer *a, enum gn_err err)
     struct gn_uv_http_call *c = a->app;
     c->transfer = NULL;
     c->result = err;
-    uv_stop(&c->loop); /* a timer has told it before the loop looks at its sockets: there is nothing to wait for */
+    uv_stop(&c->loop); /* This runs from a timer, so stop the loop before it blocks in poll. */
 }
 
 static void on_signal(uv_signal_t *handle, int number)
@@ -82,8 +82,8 @@ static void on_signal(uv_signal_t *handle, int number)
         gn_http_transfer_cancel(c->transfer, GN_E_CANCELLED);
 }
 
-/* A caller may hold the two signals back (it then sees a pending one at a moment of its choice): they are let through
- * only while there is a handler, so that none of them ever meets the default action, which is to end the process. */
+/* Installs handlers for SIGINT and SIGTERM and then unblocks both. The caller may keep these signals blocked, and
+ * they must never be delivered without a handler because that would kill the process. */
 static void catch_signals(struct gn_uv_http_call *c)
 {
     sigset_t ours;
@@ -131,7 +131,7 @@ static enum gn_err send_request(struct gn_uv_http_call *c, const struct gn_uv_ht
 enum gn_err gn_uv_http_call_run(struct gn_uv_http_call *c, const struct gn_uv_http_call_request *req)
 {
     c->req = req;
-    uv_update_time(&c->loop); /* it stood still since the last run */
+    uv_update_time(&c->loop); /* The loop's cached time is stale after the pause since the last request. */
     enum gn_err err = send_request(c, req);
     if (err)
         return err;
@@ -164,7 +164,7 @@ static enum gn_err init_loop(struct gn_uv_http_call *c)
     return gn_uv_http_socket_err(rc);
 }
 
-/* "unix:" and the path, in which a colon would end the socket's part. */
+/* Builds the "unix:" URL prefix. The path is percent-encoded because a colon would end the socket part. */
 static enum gn_err name_socket(struct gn_uv_http_call *c, const char *path)
 {
     struct gn_writer w;
@@ -196,7 +196,10 @@ enum gn_err gn_uv_http_call_new(struct gn_uv_http_call **out, const struct gn_al
         return err;
     }
     const struct gn_http_client_config config = {
-        .alloc = alloc, .loop = &c->loop, .failures_max = UINT32_MAX}; /* the caller knows when to try again */
+        /* Disable the circuit breaker, because the caller decides when to retry. */
+        .alloc = alloc,
+        .loop = &c->loop,
+        .failures_max = UINT32_MAX};
     err = gn_http_client_new(&c->client, &config);
     if (err) {
         gn_uv_http_call_free(c);
@@ -214,7 +217,7 @@ void gn_uv_http_call_free(struct gn_uv_http_call *c)
         uv_close((uv_handle_t *)&c->signals[i], NULL);
     if (c->client)
         gn_http_client_close(c->client, on_closed, c);
-    (void)uv_run(&c->loop, UV_RUN_DEFAULT); /* returns when every handle is closed */
+    (void)uv_run(&c->loop, UV_RUN_DEFAULT); /* uv_run returns when every handle is closed. */
     GN_CHECK(c->closed || !c->client);
     gn_http_client_free(c->client);
     int rc = uv_loop_close(&c->loop);

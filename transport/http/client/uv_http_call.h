@@ -1,7 +1,7 @@
-/* transport/http/client/uv_http_call.h - one HTTP request after the other, each waited for: the client for simple
- * programs.
+/* transport/http/client/uv_http_call.h - a blocking HTTP client for a Unix socket, which sends one request at a
+ * time.
  *
- * Life: new, run ..., free. Threads: one owner; run blocks. Purity: none; it has a loop of its own.
+ * The client runs its own event loop. It must be used by one thread at a time.
  */
 #ifndef GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_CALL_H
 #define GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_CALL_H
@@ -23,23 +23,27 @@ struct gn_uv_http_call_request {
     struct gn_slice target;
     struct gn_http_headers headers;
     struct gn_slice body;
-    gn_time_us timeout_us;      /* for all of it; 0: none */
-    gn_time_us idle_timeout_us; /* since the last byte that moved; 0: none */
-    bool interruptible; /* SIGINT and SIGTERM end the run with CANCELLED; caught, and unblocked, only meanwhile */
-    /* The first error that one of them returns ends the run, and is its result. */
+    gn_time_us timeout_us;      /* Time limit for the entire request. 0 means no limit. */
+    gn_time_us idle_timeout_us; /* Maximum time without sending or receiving a byte. 0 means no limit. */
+    /* SIGINT and SIGTERM cancel the request with GN_E_CANCELLED. They are caught and unblocked only during the
+     * request. */
+    bool interruptible;
+    /* If a callback returns an error, the request ends with that error. */
     enum gn_err (*on_head)(void *data, unsigned status, struct gn_http_headers headers);
     enum gn_err (*on_bytes)(void *data, struct gn_slice bytes);
-    /* Not NULL: the body is streamed from it. Fills at most cap bytes; *len 0 is the end. May block. */
+    /* Optional source of a streamed request body. It writes up to `cap` bytes to `out`, sets *len to 0 at the end,
+     * and may block. */
     enum gn_err (*source)(void *data, uint8_t *out, size_t *len, size_t cap);
     void *data;
 };
 
-/* INVALID: the path does not fit into a socket address. NO_MEMORY, DESCRIPTORS, SYSTEM. */
+/* Creates a client for the socket at `unix_path`. Returns GN_E_INVALID if the path is empty or too long,
+ * GN_E_NO_MEMORY, GN_E_DESCRIPTORS or GN_E_SYSTEM. */
 GN_MUST_CHECK enum gn_err gn_uv_http_call_new(struct gn_uv_http_call **out, const struct gn_alloc *alloc,
                                               const char *unix_path);
-void gn_uv_http_call_free(struct gn_uv_http_call *c); /* NULL is fine */
-/* Sends, and waits for the end of the answer. Results as on_done of struct gn_http_request; UNREACHABLE at once,
- * without further tries. */
+void gn_uv_http_call_free(struct gn_uv_http_call *c); /* Does nothing if the argument is NULL. */
+/* Sends a request and blocks until the response is complete. Returns the errors of gn_http_request.on_done. An
+ * unreachable server is not retried. */
 GN_MUST_CHECK enum gn_err gn_uv_http_call_run(struct gn_uv_http_call *c, const struct gn_uv_http_call_request *req);
 
 #endif

@@ -1,4 +1,4 @@
-/* transport/http/client/uv_http_client.c - the client's life, and where requests come in. */
+/* transport/http/client/uv_http_client.c - creates and closes the HTTP client, and accepts its requests. */
 #include "transport/http/client/uv_http_client.h"
 
 #include <stdio.h>
@@ -19,7 +19,7 @@
 #define FAILURES_MAX 5U
 #define NAMES_MAX 64U
 
-/* ---- names that are set by hand ---- */
+/* ---- Name resolution overrides ---- */
 
 static void drop_name(struct gn_http_client *c, struct gn_http_name *n)
 {
@@ -51,7 +51,7 @@ enum gn_err gn_http_client_resolve(struct gn_http_client *c, const char *host, c
     return GN_OK;
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 static void fill_defaults(struct gn_http_client_config *c)
 {
@@ -83,7 +83,8 @@ static enum gn_err copy_config(struct gn_http_client *c, const struct gn_http_cl
     memcpy(c->trust, config->trust.data, config->trust.len);
     c->config.trust.data = c->trust;
     struct gn_tls_cred *cred;
-    enum gn_err err = gn_http_link_cred(&cred, c, GN_HTTP_ANY); /* now, so that a mistake is told now */
+    /* Create the credentials now, to report invalid `trust` early. */
+    enum gn_err err = gn_http_link_cred(&cred, c, GN_HTTP_ANY);
     return err ? err : gn_os_random_seed(&c->rng);
 }
 
@@ -103,7 +104,7 @@ static void finish_close(struct gn_http_client *c)
     if (!c->closing || !c->turns_closed || c->links_len > 0)
         return;
     if (c->quic)
-        gn_http_quic_close(c); /* comes back here */
+        gn_http_quic_close(c); /* finish_close is called again when QUIC has closed. */
     if (c->quic || !c->closed)
         return;
     void (*closed)(void *) = c->closed;
@@ -150,7 +151,7 @@ static void on_turns_closed(struct gn_http_turns *turns)
 {
     struct gn_http_client *c = GN_CONTAINER_OF(turns, struct gn_http_client, turns);
     c->turns_closed = true;
-    gn_http_transfer_drop_all(c); /* from the loop, as promised */
+    gn_http_transfer_drop_all(c); /* The callback must run from the event loop, not from inside the caller. */
     gn_http_link_free_all(c);
     finish_close(c);
 }
@@ -181,7 +182,7 @@ void gn_http_client_counters(struct gn_http_client_counters *out, const struct g
         out->waiting += GN_CONTAINER_OF(node, struct gn_http_origin, node)->waiting_len;
 }
 
-/* ---- requests ---- */
+/* ---- Requests ---- */
 
 enum gn_err gn_http_client_request(struct gn_http_transfer **out, struct gn_http_client *c,
                                    const struct gn_http_request *request)

@@ -1,4 +1,4 @@
-/* transport/http/client/uv_http_dial.c - from a name to an open socket: addresses are raced (RFC 8305). */
+/* transport/http/client/uv_http_dial.c - resolves a host name and races connections to its addresses (RFC 8305). */
 #include <stdio.h>
 #include <string.h>
 #include <sys/un.h>
@@ -7,9 +7,9 @@
 #include "transport/http/client/uv_http_state.h"
 #include "transport/http/uv_http_socket.h"
 
-#define ADDRS_MAX 64U /* of an answer of the resolver that are looked at */
+#define ADDRS_MAX 64U /* Maximum number of resolver results to consider. */
 
-/* ---- sockets ---- */
+/* ---- Sockets ---- */
 
 static void on_socket_closed(uv_handle_t *handle)
 {
@@ -30,7 +30,8 @@ void gn_http_dial_close_tries(struct gn_http_link *l)
     GN_LIST_FOR_SAFE (node, after, &l->tries)
         gn_http_dial_close_socket(GN_CONTAINER_OF(node, struct gn_http_socket, node));
     if (l->resolving)
-        (void)uv_cancel((uv_req_t *)&l->lookup); /* too late: its callback comes all the same */
+        /* If it is too late to cancel, on_lookup still runs and ignores the result. */
+        (void)uv_cancel((uv_req_t *)&l->lookup);
 }
 
 static enum gn_err dial_error_of(int status)
@@ -101,7 +102,7 @@ static void report_dial_failure(struct gn_http_link *l)
     l->on_dial(l, GN_HTTP_DIAL_FAILED, why);
 }
 
-/* Tries addresses that are due, sets the timer for the next one. */
+/* Connects to the addresses whose turn has come, and sets the timer for the next address. */
 static void dial_due_addrs(struct gn_http_link *l)
 {
     struct gn_http_client *c = l->client;
@@ -136,7 +137,7 @@ void gn_http_dial_on_timer(struct gn_http_link *l)
     report_dial_failure(l);
 }
 
-/* ---- names ---- */
+/* ---- Name resolution ---- */
 
 struct gn_http_name *gn_http_dial_name(const struct gn_http_client *c, const char *host)
 {
@@ -223,7 +224,7 @@ static enum gn_err dial_unix(struct gn_http_link *l)
     return GN_OK;
 }
 
-/* RFC 6761 section 6.3: never asked of a resolver. */
+/* Returns true for "localhost" and its subdomains, which are never sent to a resolver (RFC 6761 section 6.3). */
 static bool is_localhost(const char *host)
 {
     static const char name[] = "localhost";
@@ -231,7 +232,8 @@ static bool is_localhost(const char *host)
     return len >= own && strcmp(host + len - own, name) == 0 && (len == own || host[len - own - 1] == '.');
 }
 
-/* Fills addresses that need no resolver; 0: one is needed. */
+/* Fills `out` if the host is overridden, localhost or an IP address. Returns the number of addresses, or 0 if a
+ * lookup is needed. */
 static size_t known_addrs(struct gn_addr out[GN_EYEBALLS_MAX], const struct gn_http_link *l)
 {
     static const struct gn_addr loopback[] = {{.family = GN_ADDR_V6, .ip = {[15] = 1}},

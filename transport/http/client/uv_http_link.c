@@ -1,4 +1,5 @@
-/* transport/http/client/uv_http_link.c - one connection: bytes between its socket, TLS and the session. */
+/* transport/http/client/uv_http_link.c - one client connection, which moves bytes between the socket, TLS and the
+ * HTTP session. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,9 +11,9 @@
 #include "transport/http/uv_http_socket.h"
 #include "transport/tls/tls_cred.h"
 
-#define FLIGHT_MAX 65536U           /* bytes given to libuv at once */
-#define PROBE_AFTER GN_SECONDS(15)  /* of silence while requests are under way */
-#define PROBE_TIMEOUT GN_SECONDS(5) /* then it is dead */
+#define FLIGHT_MAX 65536U           /* Maximum bytes to take from the session for one libuv write. */
+#define PROBE_AFTER GN_SECONDS(15)  /* Send an HTTP/2 PING after this much silence during a request. */
+#define PROBE_TIMEOUT GN_SECONDS(5) /* Close the connection if the PING gets no response in this time. */
 
 static const struct gn_alloc *alloc_of(const struct gn_http_link *l)
 {
@@ -40,7 +41,7 @@ enum gn_err gn_http_link_cred(struct gn_tls_cred **out, struct gn_http_client *c
     return err;
 }
 
-/* ---- the end ---- */
+/* ---- Closing ---- */
 
 static void free_link(struct gn_http_link *l)
 {
@@ -67,7 +68,7 @@ void gn_http_link_unref(struct gn_http_link *l)
         free_link(l);
 }
 
-/* For the next connection: the handshake is shorter with it. */
+/* Saves the TLS session ticket, which shortens the next handshake with this origin. */
 static void keep_ticket(struct gn_http_link *l)
 {
     struct gn_http_origin *o = l->origin;
@@ -79,14 +80,14 @@ static void keep_ticket(struct gn_http_link *l)
         o->ticket_len = gn_tls_ticket(l->tls, o->ticket, GN_TLS_TICKET_MAX);
 }
 
-/* TLS wants an alert at the end (RFC 8446 section 6.1); the close does not wait for the socket to take it. */
+/* Sends close_notify (RFC 8446 section 6.1) if the socket accepts it immediately. */
 static void send_close_alert(struct gn_http_link *l)
 {
     if (!l->tls || l->state != GN_HTTP_LINK_READY || l->send_broken || l->flight.len > 0)
         return;
     gn_tls_close(l->tls);
     struct gn_slice out = gn_tls_out(l->tls);
-    uintptr_t data = (uintptr_t)out.data; /* libuv does not write to it */
+    uintptr_t data = (uintptr_t)out.data; /* The cast drops const. libuv does not modify the data. */
     uv_buf_t buf = uv_buf_init((char *)data, (unsigned)out.len);
     (void)uv_try_write(&l->socket->u.stream, &buf, 1);
 }
@@ -103,14 +104,14 @@ void gn_http_link_close(struct gn_http_link *l, enum gn_err err, const char *why
     l->state = GN_HTTP_LINK_CLOSED;
     gn_list_remove(&l->node);
     o->links_len--;
-    l->handles++; /* not freed in here */
+    l->handles++; /* Keep the link alive until the end of this function. */
     gn_http_dial_close_tries(l);
     if (l->socket)
         gn_http_dial_close_socket(l->socket);
     l->socket = NULL;
     if (l->is_quic)
         l->ops->hang_up(l);
-    o->transfers++; /* nor is the origin */
+    o->transfers++; /* Keep the origin from being evicted during the callbacks. */
     if (l->session)
         l->session->type->eof(l->session, err, l->clean);
     l->on_link(l, was_ready ? GN_HTTP_LINK_LOST : GN_HTTP_LINK_FAILED, err, why);
@@ -119,7 +120,7 @@ void gn_http_link_close(struct gn_http_link *l, enum gn_err err, const char *why
     gn_http_link_unref(l);
 }
 
-/* ---- sending ---- */
+/* ---- Sending ---- */
 
 static void flush_link(struct gn_http_link *l);
 
@@ -132,14 +133,14 @@ static void on_write(uv_write_t *req, int status)
     if (!is_open(l))
         return;
     if (status != 0) {
-        l->send_broken = true; /* an answer like 413 may be waiting to be read; the end comes from there */
+        l->send_broken = true; /* Keep reading, because a response such as 413 may be waiting. */
         return;
     }
     l->moved_at = gn_http_turns_now(&l->client->turns);
     run_link_turn(&l->turn);
 }
 
-/* What TLS has for the peer joins the flight. */
+/* Moves the pending TLS output to l->flight. Returns false if memory runs out. */
 static bool take_encrypted(struct gn_http_link *l)
 {
     struct gn_slice out = gn_tls_out(l->tls);
@@ -153,7 +154,7 @@ static bool fill_flight(struct gn_http_link *l)
 {
     struct gn_buffer *plain = l->tls ? &l->out : &l->flight;
     if (l->state == GN_HTTP_LINK_TUNNELING) {
-        struct gn_buffer spare = l->flight; /* what the proxy is to hear */
+        struct gn_buffer spare = l->flight; /* Swap the buffers to send the CONNECT request to the proxy. */
         l->flight = l->out;
         l->out = spare;
         return true;
@@ -185,7 +186,7 @@ static void flush_link(struct gn_http_link *l)
     }
 }
 
-/* ---- receiving ---- */
+/* ---- Receiving ---- */
 
 static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf);
 
@@ -233,12 +234,12 @@ static void become_ready(struct gn_http_link *l, enum gn_http_version version)
     gn_http_link_ready(l, version);
 }
 
-/* The handshake is done: which HTTP was agreed on? */
+/* Starts the HTTP version that ALPN selected in the TLS handshake. */
 static void on_opened(struct gn_http_link *l)
 {
     struct gn_tls_info info;
     gn_tls_info(l->tls, &info);
-    GN_CHECK(l->origin); /* every open connection has one */
+    GN_CHECK(l->origin); /* Only a closed link has no origin. */
     bool two = gn_http_slice_is(info.alpn, "h2");
     if (!two && l->origin->version == GN_HTTP_2)
         gn_http_link_close(l, GN_E_UNSUPPORTED, "the server does not support HTTP/2");
@@ -252,7 +253,7 @@ static void tls_failed(struct gn_http_link *l, const char *reason)
     bool handshaking = l->state == GN_HTTP_LINK_HANDSHAKING;
     (void)snprintf(why, sizeof why, "%.80s: %.100s", l->origin->name, reason);
     l->send_broken = false;
-    flush_link(l); /* the alert; libuv writes at once what the socket takes */
+    flush_link(l); /* Send the TLS alert. libuv writes immediately if the socket has space. */
     gn_http_link_close(l, handshaking ? GN_E_AUTH : GN_E_MALFORMED, why);
 }
 
@@ -281,7 +282,7 @@ static void read_tls(struct gn_http_link *l, struct gn_slice in)
     } while (is_open(l));
 }
 
-/* The way to the server is open: TLS, or the session at once. */
+/* Starts TLS, or the HTTP session for a plaintext origin, once the socket or proxy tunnel is open. */
 static void open_link(struct gn_http_link *l)
 {
     struct gn_http_origin *o = l->origin;
@@ -348,13 +349,14 @@ bool gn_http_link_is_alive(const struct gn_http_link *l)
         return false;
     ssize_t n = recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
     if (n > 0)
-        return l->tls || l->version == GN_HTTP_2; /* tickets, settings; HTTP/1.1 sends nothing unasked */
+        /* Pending bytes can be TLS tickets or HTTP/2 settings, but plain HTTP/1.1 sends nothing unsolicited. */
+        return l->tls || l->version == GN_HTTP_2;
     return n < 0 && (errno == EAGAIN || errno == EINTR);
 }
 
-/* ---- time ---- */
+/* ---- Timeouts ---- */
 
-/* An idle connection does not keep the program's loop running. */
+/* Sets the idle or PING timer. An idle connection is unreferenced so that it does not keep the event loop running. */
 static void set_timer(struct gn_http_link *l)
 {
     struct gn_http_client *c = l->client;
@@ -392,7 +394,7 @@ static void on_link_timer(struct gn_http_timer *timer)
     }
 }
 
-/* ---- turns ---- */
+/* ---- Deferred work ---- */
 
 static void run_link_turn(struct gn_http_turn *t)
 {
@@ -431,7 +433,7 @@ void gn_http_link_kick(void *link)
     gn_http_turns_later(&l->client->turns, &l->turn);
 }
 
-/* ---- the beginning ---- */
+/* ---- Setup ---- */
 
 static void use_socket(struct gn_http_link *l)
 {
@@ -490,7 +492,7 @@ enum gn_err gn_http_link_new(struct gn_http_origin *o, const struct gn_http_link
     o->links_len++;
     c->links_len++;
     gn_http_turns_later(&c->turns,
-                        &l->turn); /* dials with the next turn: a failure must not come inside the caller's call */
+                        &l->turn); /* Dial later, so that a failure is not reported from inside the caller. */
     return GN_OK;
 }
 

@@ -1,4 +1,4 @@
-/* transport/http/client/uv_http_origin.c - a server: its connections and the transfers that wait for them. */
+/* transport/http/client/uv_http_origin.c - an origin's connection pool and its queue of waiting requests. */
 #include <stdio.h>
 #include <string.h>
 
@@ -12,7 +12,7 @@
 #define BACKOFF_MAX GN_MINUTES(1)
 #define DIAL_PAUSE GN_SECONDS(1)
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 static void free_origin(struct gn_http_origin *o)
 {
@@ -25,7 +25,7 @@ static void free_origin(struct gn_http_origin *o)
     gn_alloc_free(c->config.alloc, o);
 }
 
-/* The one that was unused for longest makes place. */
+/* Evicts the least recently used idle origin if the table is full. Returns false if no slot can be freed. */
 static bool evict_unused_origin(struct gn_http_client *c)
 {
     if (c->origins_len < ORIGINS_MAX)
@@ -116,7 +116,7 @@ void gn_http_origin_free_all(struct gn_http_client *c)
         free_origin(GN_CONTAINER_OF(node, struct gn_http_origin, node));
 }
 
-/* ---- waiting transfers ---- */
+/* ---- Waiting requests ---- */
 
 void gn_http_origin_wait(struct gn_http_origin *o, struct gn_http_waiter *w)
 {
@@ -156,7 +156,7 @@ static const struct gn_http_link *quic_link(const struct gn_http_origin *o)
 
 static struct gn_http_link *pick_link_for(const struct gn_http_origin *o, const struct gn_http_waiter *w)
 {
-    struct gn_pool_link views[GN_HTTP_LINKS_PER_ORIGIN_MAX + 1]; /* QUIC does not count among them */
+    struct gn_pool_link views[GN_HTTP_LINKS_PER_ORIGIN_MAX + 1]; /* The extra entry is for a QUIC connection. */
     struct gn_http_link *links[GN_HTTP_LINKS_PER_ORIGIN_MAX + 1];
     size_t len = 0;
     const struct gn_http_link *quic = quic_link(o);
@@ -175,8 +175,8 @@ static struct gn_http_link *pick_link_for(const struct gn_http_origin *o, const 
     return i == GN_POOL_NONE ? NULL : links[i];
 }
 
-/* Requests that one connection will carry at once, as far as that is known. Before the first TLS handshake it is not:
- * then one connection is made, and it tells. */
+/* Returns the expected number of concurrent requests per connection. Before the first TLS handshake, HTTP/2 is
+ * assumed, so that only one connection is opened. */
 static size_t per_link(const struct gn_http_origin *o)
 {
     uint32_t many = o->client->config.streams_max ? o->client->config.streams_max : 100;
@@ -204,7 +204,8 @@ static struct gn_http_link *idle_link(const struct gn_http_origin *o)
     return NULL;
 }
 
-/* An idle connection makes place when there are too many in all; not one that others are about to use. */
+/* Returns true if links_max allows another connection. Otherwise closes an idle connection that no other origin is
+ * about to use. */
 static bool may_connect(const struct gn_http_origin *o)
 {
     struct gn_http_client *c = o->client;
@@ -215,7 +216,7 @@ static bool may_connect(const struct gn_http_origin *o)
         struct gn_http_link *l = other == o || other->waiting_len == 0 ? idle_link(other) : NULL;
         if (l) {
             gn_http_link_close(l, GN_E_CLOSED, "");
-            return false; /* gn_http_origin_wake comes when it is gone */
+            return false; /* gn_http_origin_wake retries once that connection has closed. */
         }
     }
     return false;
@@ -235,7 +236,7 @@ void gn_http_origin_wake(struct gn_http_client *c)
 static void fail_origin(struct gn_http_origin *o, enum gn_err err, const char *why);
 static void on_link(struct gn_http_link *l, enum gn_http_link_event event, enum gn_err err, const char *why);
 
-/* One connection over QUIC, if the server has announced HTTP/3. True: TCP is to wait for what becomes of it. */
+/* Opens a QUIC connection if the server supports HTTP/3. Returns true if TCP connections should not be opened now. */
 static bool open_quic(struct gn_http_origin *o)
 {
     const struct gn_http_link *quic = quic_link(o);
@@ -250,14 +251,15 @@ static bool open_quic(struct gn_http_origin *o)
     return o->version == GN_HTTP_3 || (quic && quic->state < GN_HTTP_LINK_READY && !o->quic_raced);
 }
 
-/* One that the first request in the queue does not risk, where there may be no more of them. */
+/* If the pool is full, returns an idle HTTP/1.1 connection that the first waiting request considers too risky to
+ * reuse. Otherwise returns NULL. */
 static struct gn_http_link *link_to_replace(const struct gn_http_origin *o)
 {
     struct gn_http_link *l = o->links_len >= o->client->config.links_per_origin ? idle_link(o) : NULL;
     return l && l->version == GN_HTTP_1 && l->session->type->capacity(l->session) > 0 ? l : NULL;
 }
 
-/* Are there connections whose news will make the queue move? */
+/* Returns true if a connection is being established or is busy, so that a later event will advance the queue. */
 static bool is_any_link_at_work(const struct gn_http_origin *o)
 {
     GN_LIST_FOR (node, &o->links) {
@@ -276,7 +278,7 @@ static void open_links(struct gn_http_origin *o)
         return;
     struct gn_http_link *old = link_to_replace(o);
     if (old) {
-        gn_http_link_close(old, GN_E_CLOSED, ""); /* which comes back here */
+        gn_http_link_close(old, GN_E_CLOSED, ""); /* Closing the link calls gn_http_origin_pump again. */
         return;
     }
     size_t more = gn_pool_more(o->waiting_len, count_connecting(o), o->links_len, o->client->config.links_per_origin,
@@ -303,14 +305,14 @@ void gn_http_origin_pump(struct gn_http_origin *o)
         }
         gn_http_origin_unwait(o, w);
         if (w->on_turn(w, l, GN_OK, "") && !l->is_quic)
-            (void)open_quic(o); /* for the next ones */
+            (void)open_quic(o); /* Try QUIC for later requests. */
     }
     if (o->waiting_len > 0)
         open_links(o);
 }
 
-/* A transfer with a single try has other servers to turn to: that is better than to wait for a connection in use to a
- * server that takes no new ones. */
+/* Fails the waiting requests that allow only one attempt. Their callers can use another server, which is better than
+ * waiting for a server that refuses new connections. */
 static void fail_single_try_waiters(struct gn_http_origin *o, enum gn_err err, const char *why)
 {
     GN_LIST_FOR_SAFE (node, after, &o->waiting) {
@@ -326,15 +328,16 @@ void gn_http_origin_bad(struct gn_http_origin *o, const char *why)
     (void)snprintf(o->last, sizeof o->last, "%.159s", why);
 }
 
-/* A connection could not be made. */
+/* Handles a failed connection attempt. */
 static void fail_origin(struct gn_http_origin *o, enum gn_err err, const char *why)
 {
     struct gn_http_waiter *w;
-    size_t n = o->waiting_len; /* those that come back at once wait for the next result */
+    size_t n = o->waiting_len; /* Requests that requeue themselves during the loop wait for the next attempt. */
     gn_http_origin_bad(o, why);
     if (is_any_link_at_work(o)) {
         o->no_dial_until =
-            gn_time_add(gn_http_turns_now(&o->client->turns), DIAL_PAUSE); /* another connection may do */
+            /* Use the existing connections for a while before dialing again. */
+            gn_time_add(gn_http_turns_now(&o->client->turns), DIAL_PAUSE);
         gn_http_turns_set(&o->client->turns, &o->again, o->no_dial_until);
         gn_http_origin_pump(o);
         if (count_connecting(o) == 0)

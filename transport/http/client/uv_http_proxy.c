@@ -1,4 +1,4 @@
-/* transport/http/client/uv_http_proxy.c - connections through a proxy: which one, and the tunnel that it opens. */
+/* transport/http/client/uv_http_proxy.c - selects a forward proxy and opens CONNECT tunnels through it. */
 #include <stdio.h>
 #include <string.h>
 
@@ -10,7 +10,7 @@ enum gn_err gn_http_proxy_init(struct gn_http_client *c, const struct gn_http_cl
     if (strlen(except) >= sizeof c->no_proxy)
         return GN_E_INVALID;
     memcpy(c->no_proxy, except, strlen(except) + 1);
-    c->config.http_proxy = NULL; /* copied, as no_proxy */
+    c->config.http_proxy = NULL; /* The client keeps its own copies of the proxy strings. */
     c->config.https_proxy = NULL;
     c->config.no_proxy = NULL;
     enum gn_err err = gn_proxy_rule_parse(&c->proxies[0], config->http_proxy);
@@ -61,7 +61,7 @@ enum gn_err gn_http_proxy_read(struct gn_http_link *l, char why[GN_HTTP_WHY_MAX]
                        status, gn_http_reason(status));
         return forbidden ? GN_E_PERMISSION : GN_E_UNREACHABLE;
     }
-    if (in.len > 0) { /* in a tunnel to a web server the client speaks first */
+    if (in.len > 0) { /* The client sends first in the tunnel, so any earlier data is an error. */
         (void)snprintf(why, GN_HTTP_WHY_MAX, "the proxy sent unexpected data after its response to CONNECT");
         return GN_E_MALFORMED;
     }

@@ -1,8 +1,8 @@
-/* transport/http/client/uv_http_quic.c - connections over QUIC: the client's UDP port, handshakes, HTTP/3 on them.
+/* transport/http/client/uv_http_quic.c - the client's UDP socket and its HTTP/3 connections.
  *
- * A server that has announced HTTP/3 (Alt-Svc) is asked that way first; TCP follows HEAD_START later, and the
- * connection that is ready first takes the requests. After a failure QUIC is left alone for a while, longer each
- * time. */
+ * If a server has advertised HTTP/3 in Alt-Svc, QUIC is tried first and TCP follows after HEAD_START. The connection
+ * that is ready first gets the requests. After a failure, QUIC is not tried for a period that doubles each time.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -17,7 +17,7 @@
 #define HEAD_START GN_MS(250)
 #define BACKOFF_FIRST GN_MINUTES(5)
 #define BACKOFF_DOUBLINGS_MAX 6U
-#define PING_AFTER GN_SECONDS(15) /* of silence while answers are awaited */
+#define PING_AFTER GN_SECONDS(15) /* Send a keep-alive after this much silence during a request. */
 
 struct gn_http_quic {
     struct gn_http_client *client;
@@ -25,11 +25,11 @@ struct gn_http_quic {
     struct gn_uv_udp *udp;
     struct gn_quic *quic;
     struct gn_uv_quic *driver;
-    size_t busy; /* connections with requests, or that are being made: they keep the loop running */
+    size_t busy; /* Number of busy or connecting links, which keep the event loop running. */
     bool closing;
 };
 
-/* ---- the port ---- */
+/* ---- UDP socket ---- */
 
 static void on_event(void *owner, const struct gn_quic_event *e);
 
@@ -76,7 +76,7 @@ static enum gn_err make_client_port(struct gn_http_quic *q)
     if (err)
         return err;
     err = gn_uv_udp_open(q->udp, &four);
-    return gn_uv_udp_open(q->udp, &six) ? err : GN_OK; /* one family is enough */
+    return gn_uv_udp_open(q->udp, &six) ? err : GN_OK; /* It is enough if either IPv4 or IPv6 works. */
 }
 
 static enum gn_err get_port(struct gn_http_client *c)
@@ -131,21 +131,22 @@ void gn_http_quic_close(struct gn_http_client *c)
     struct gn_http_quic *q = c->quic;
     if (!q || q->closing)
         return;
-    gn_uv_quic_pump(q->driver); /* the last packets of connections that were closed */
+    gn_uv_quic_pump(q->driver); /* Send the final packets of the closed connections. */
     q->closing = true;
     gn_uv_quic_ref(q->driver, true);
     gn_uv_udp_ref(q->udp, true);
     gn_uv_quic_close(q->driver, on_driver_closed, q);
 }
 
-/* Both sides end a silent connection; one on which an answer is awaited stays (RFC 9114 section 5.1). */
+/* Enables keep-alives while a response is awaited, so that the connection does not reach its idle timeout (RFC 9114
+ * section 5.1). */
 static void ping_while_busy(const struct gn_http_link *l)
 {
     if (l->state == GN_HTTP_LINK_READY)
         (void)gn_quic_set_keep_alive(l->client->quic->quic, l->quic[0], l->quic_busy ? PING_AFTER : 0);
 }
 
-/* Idle connections do not keep the program's loop running. */
+/* Marks the link as busy or idle. Only busy links keep the event loop running. */
 static void set_busy(struct gn_http_link *l, bool busy)
 {
     struct gn_http_quic *q = l->client->quic;
@@ -158,16 +159,17 @@ static void set_busy(struct gn_http_link *l, bool busy)
     ping_while_busy(l);
 }
 
-/* ---- one connection ----
+/* ---- Connections ----
  *
- * It has no libuv handle, so its end frees it at once: a function that calls something which may end it counts as a
- * handle meanwhile. */
+ * A QUIC link has no libuv handle, so closing it frees it immediately. A function that may close the link indirectly
+ * increments l->handles to keep it alive.
+ */
 
 static void close_quic_attempt(struct gn_http_link *l, size_t i)
 {
     struct gn_quic *quic = l->client->quic->quic;
     (void)gn_quic_set_user(quic, l->quic[i], NULL);
-    (void)gn_quic_close(quic, l->quic[i], 0x100, gn_uv_quic_now()); /* H3_NO_ERROR */
+    (void)gn_quic_close(quic, l->quic[i], 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
     l->quic[i] = l->quic[--l->quic_len];
 }
 
@@ -261,7 +263,7 @@ static void on_closed(struct gn_http_link *l, const struct gn_quic_event *e)
             l->quic[i] = l->quic[--l->quic_len];
     if (l->state == GN_HTTP_LINK_READY) {
         if (e->err == GN_E_TIMEOUT && l->busy > 0)
-            gn_http_quic_failed(l->origin); /* packets of QUIC get lost on the way: TCP then */
+            gn_http_quic_failed(l->origin); /* QUIC packets are being lost, so fall back to TCP. */
         gn_http_link_close(l, GN_E_CLOSED, "the server closed the connection");
         return;
     }
@@ -348,7 +350,7 @@ enum gn_err gn_http_quic_link(struct gn_http_origin *o, gn_http_link_event_fn *o
     return gn_http_link_new(o, &ops, on_link);
 }
 
-/* ---- what is known about a server ---- */
+/* ---- Tracking HTTP/3 support ---- */
 
 static void leave_quic_links(struct gn_http_origin *o)
 {

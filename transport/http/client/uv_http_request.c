@@ -1,4 +1,4 @@
-/* transport/http/client/uv_http_request.c - what a request consists of: made once, changed by redirects, sent. */
+/* transport/http/client/uv_http_request.c - copies a request, updates it for redirects and submits it to a session. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +9,7 @@
 #include "transport/http/client/uv_http_state.h"
 #include "transport/http/cookie/cookie_jar.h"
 
-#define FIELDS_MAX 128U /* what a server takes, and a little for a proxy's own */
+#define FIELDS_MAX 128U /* Enough for the 100 fields that a server accepts, plus those that a proxy adds. */
 #define EXTRA_FIELDS 5U
 #define COOKIES_MAX 8192U
 #define TIMEOUT GN_SECONDS(60)
@@ -33,7 +33,7 @@ bool gn_http_request_is_repeatable(const struct gn_http_transfer_state *a)
            gn_retry_is_idempotent(gn_slice_str(a->method), gn_http_fields_all(&a->fields));
 }
 
-/* ---- sending ---- */
+/* ---- Sending ---- */
 
 static bool is_one_of(const char *method, const char *const *methods, size_t len)
 {
@@ -43,7 +43,8 @@ static bool is_one_of(const char *method, const char *const *methods, size_t len
     return false;
 }
 
-/* RFC 9110 section 8.6: a length of 0 is told where the method means a body. */
+/* Returns the body length for the session. An empty body gets Content-Length: 0 only if the method normally has a
+ * body (RFC 9110 section 8.6). */
 static uint64_t length_of(const struct gn_http_transfer_state *a)
 {
     static const char *const bodyless[] = {"GET", "HEAD", "DELETE", "OPTIONS", "TRACE"};
@@ -60,12 +61,13 @@ void gn_http_request_store_cookies(struct gn_http_transfer_state *a)
         const struct gn_http_header *h = &a->pub.headers.items[i];
         if (gn_http_slice_like(h->name, "set-cookie")) {
             enum gn_err err = gn_cookie_jar_take(jar, &a->at, h->value, gn_os_clock_wall());
-            (void)err; /* a cookie that is not kept is no reason to lose the answer */
+            (void)err; /* A rejected cookie must not fail the response. */
         }
     }
 }
 
-/* Only what fits into w; a Cookie field of the caller's own comes instead. */
+/* Writes the jar's matching cookies to `w`, unless the request has its own Cookie field. Returns true if any were
+ * written. */
 static bool put_cookies(struct gn_writer *w, const struct gn_http_transfer_state *a)
 {
     const struct gn_cookie_request how = {.cross_site = a->cross_site,
@@ -92,7 +94,8 @@ enum gn_err gn_http_request_send(struct gn_http_transfer_state *a, struct gn_ses
     gn_writer_init(&w, cookies, sizeof cookies);
     if (put_cookies(&w, a))
         fields[n++] = (struct gn_http_header){gn_slice_str("Cookie"), gn_slice_of(cookies, w.len)};
-    bool via_proxy = a->origin->proxy && !a->origin->tunnels; /* the proxy is asked: RFC 9112 section 3.2.2 */
+    /* A request that the proxy forwards uses the absolute form (RFC 9112 section 3.2.2). */
+    bool via_proxy = a->origin->proxy && !a->origin->tunnels;
     if (via_proxy && a->origin->proxy->login[0])
         fields[n++] = gn_http_header_of("Proxy-Authorization", a->origin->proxy->login);
     const struct gn_session_request request_head = {
@@ -107,9 +110,9 @@ enum gn_err gn_http_request_send(struct gn_http_transfer_state *a, struct gn_ses
     return session->type->request(session, &a->stream, &request_head);
 }
 
-/* ---- redirects ---- */
+/* ---- Redirects ---- */
 
-/* What may go along to the next place. */
+/* Copies the request fields that may be sent to the redirect target. */
 static enum gn_err choose_fields(struct gn_http_fields *out, const struct gn_http_transfer_state *a, bool cross_origin,
                                  bool to_get)
 {
@@ -162,7 +165,7 @@ enum gn_err gn_http_request_redirect(struct gn_http_transfer_state *a, struct gn
     return GN_OK;
 }
 
-/* ---- the beginning ---- */
+/* ---- Setup ---- */
 
 static enum gn_err copy_url(struct gn_http_transfer_state *a, const char *text)
 {

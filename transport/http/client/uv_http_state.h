@@ -1,18 +1,17 @@
-/* transport/http/client/uv_http_state.h - the parts of the HTTP client; for the files of this folder only.
+/* transport/http/client/uv_http_state.h - the HTTP client's internal state, shared only by the files in this folder.
  *
- * Life: as transport/http/client/uv_http_client.h. Threads: the loop's thread. Purity: none.
+ *   uv_http_client.c    creation and shutdown
+ *   uv_http_turns.c     timers and deferred work
+ *   uv_http_request.c   the contents of a request
+ *   uv_http_transfer.c  a request's attempts, body, response and completion
+ *   uv_http_origin.c    an origin's connection pool and waiting requests
+ *   uv_http_link.c      one connection: socket, TLS and session
+ *   uv_http_dial.c      name resolution and connecting
+ *   uv_http_proxy.c     proxy selection and CONNECT tunnels
+ *   uv_http_quic.c      HTTP/3 connections
  *
- *   uv_http_client.c    the object
- *   uv_http_turns.c     its timers and its turns
- *   uv_http_request.c   what a request consists of
- *   uv_http_transfer.c  how it goes: tries, its body, what comes back, the end
- *   uv_http_origin.c    a server: waiting transfers, and which connection carries each
- *   uv_http_link.c      a connection: bytes between the socket, TLS and the session
- *   uv_http_dial.c      how it comes to be: name, addresses, sockets
- *   uv_http_proxy.c     through a proxy: which, and the tunnel that it opens
- *   uv_http_quic.c      the same and more for HTTP/3
- *
- * A turn is work that must not happen inside a call of the application: it is done when the loop is back.
+ * A link is a connection. A turn is work that is deferred to the event loop because it must not run inside a call
+ * from the application.
  */
 #ifndef GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_STATE_H
 #define GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_STATE_H
@@ -45,21 +44,21 @@ struct gn_http_client {
     struct gn_http_client_config config;
     char user_agent[128];
     uint8_t *trust;
-    struct gn_proxy_rule proxies[2]; /* of http:, of https: */
+    struct gn_proxy_rule proxies[2]; /* The proxies for http ([0]) and https ([1]). */
     char no_proxy[1024];
-    struct gn_tls_cred *creds[GN_HTTP_VERSIONS]; /* made when needed */
+    struct gn_tls_cred *creds[GN_HTTP_VERSIONS]; /* TLS credentials for each HTTP version, created on first use. */
     struct gn_rng rng;
     struct gn_http_turns turns;
     struct gn_list transfers;
     size_t transfers_len;
-    struct gn_list origins; /* the one used last is last */
+    struct gn_list origins; /* The list is ordered from least to most recently used. */
     size_t origins_len;
-    struct gn_list names; /* set by hand */
+    struct gn_list names; /* Overrides from gn_http_client_resolve. */
     size_t names_len;
-    size_t links_len; /* until libuv has closed them */
+    size_t links_len; /* Number of links, including those that libuv is still closing. */
     struct gn_http_client_counters counters;
-    struct gn_http_quic *quic;                     /* NULL: not needed yet */
-    void (*part_closed)(struct gn_http_client *c); /* upwards: a connection, or the port of QUIC, is gone */
+    struct gn_http_quic *quic;                     /* The QUIC endpoint, or NULL until it is needed. */
+    void (*part_closed)(struct gn_http_client *c); /* Called when a link or the QUIC endpoint has been freed. */
     bool closing;
     bool turns_closed;
     void (*closed)(void *data);
@@ -74,44 +73,44 @@ struct gn_http_name {
     size_t len;
 };
 
-/* A server, by one way to speak to it. */
+/* A server, combined with a requested HTTP version and proxy mode. Each origin has its own connection pool. */
 struct gn_http_origin {
     struct gn_list_node node;
     struct gn_http_client *client;
-    struct gn_http_turn turn; /* a place for a connection may be free */
+    struct gn_http_turn turn; /* Scheduled when a connection slot may have become free. */
     char name[GN_URL_ORIGIN_MAX];
     enum gn_http_version version;
     bool secure;
     bool is_unix;
-    char host[GN_URL_HOST_MAX + 1]; /* without brackets; of a Unix socket its path */
+    char host[GN_URL_HOST_MAX + 1]; /* The host without IPv6 brackets, or the path of a Unix socket. */
     uint16_t port;
-    const struct gn_proxy_rule *proxy; /* NULL: it is asked itself */
-    bool tunnels;                      /* the proxy opens a tunnel, by CONNECT */
+    const struct gn_proxy_rule *proxy; /* The proxy to use, or NULL for direct connections. */
+    bool tunnels;                      /* Connections use a CONNECT tunnel through the proxy. */
     struct gn_list links;
     size_t links_len;
-    struct gn_list waiting; /* requests without a connection */
+    struct gn_list waiting; /* Requests that are waiting for a connection. */
     size_t waiting_len;
-    size_t transfers; /* those that name it */
+    size_t transfers; /* Number of transfers that refer to this origin. */
     struct gn_breaker breaker;
-    char last[160];                  /* why the last request failed */
-    gn_time_us no_dial_until;        /* a further connection has failed: the others do until then */
-    struct gn_http_timer again;      /* then the next one is tried, whatever the others do */
-    enum gn_http_version negotiated; /* what the last connection agreed on; ANY: none yet */
-    struct gn_addr good;             /* the address that worked the last time */
-    /* HTTP/3 */
-    uint16_t quic_port;    /* that Alt-Svc has named; 0: none */
-    gn_time_us quic_until; /* that was true for so long */
+    char last[160];                  /* Error message of the most recent failure. */
+    gn_time_us no_dial_until;        /* After a failed dial, only existing connections are used until this time. */
+    struct gn_http_timer again;      /* Fires at no_dial_until to allow dialing again. */
+    enum gn_http_version negotiated; /* HTTP version of the last connection, or GN_HTTP_ANY before the first. */
+    struct gn_addr good;             /* The address of the last successful connection. */
+    /* HTTP/3 state. */
+    uint16_t quic_port;    /* UDP port advertised in Alt-Svc, or 0. */
+    gn_time_us quic_until; /* Time at which the Alt-Svc advertisement expires. */
     gn_time_us quic_retry_at;
-    uint32_t quic_failures; /* in a row */
-    bool quic_raced;        /* its head start is over: TCP, too */
-    uint8_t *ticket;        /* of TLS */
+    uint32_t quic_failures; /* Number of consecutive failures. */
+    bool quic_raced;        /* QUIC's head start has expired, so TCP is tried too. */
+    uint8_t *ticket;        /* TLS session ticket for resumption, or NULL. */
     size_t ticket_len;
 };
 
 enum gn_http_link_state {
     GN_HTTP_LINK_DIALING,
-    GN_HTTP_LINK_TUNNELING,   /* waits for what the proxy says to CONNECT */
-    GN_HTTP_LINK_HANDSHAKING, /* TLS */
+    GN_HTTP_LINK_TUNNELING,   /* Waiting for the proxy's response to CONNECT. */
+    GN_HTTP_LINK_HANDSHAKING, /* The TLS handshake is running. */
     GN_HTTP_LINK_READY,
     GN_HTTP_LINK_CLOSED,
 };
@@ -124,7 +123,7 @@ struct gn_http_socket {
         uv_tcp_t tcp;
     } u;
     uv_connect_t connect;
-    struct gn_list_node node; /* of the link's tries */
+    struct gn_list_node node; /* Entry in the link's list of connection attempts. */
     struct gn_http_link *link;
     struct gn_addr addr;
 };
@@ -132,24 +131,24 @@ struct gn_http_socket {
 struct gn_http_link;
 
 enum gn_http_dial_event {
-    GN_HTTP_DIAL_FOUND,     /* of QUIC only: addresses are in l->eyes */
-    GN_HTTP_DIAL_CONNECTED, /* l->socket */
-    GN_HTTP_DIAL_FAILED,    /* l->last_err */
-    GN_HTTP_DIAL_RELEASED,  /* one of its handles is closed */
+    GN_HTTP_DIAL_FOUND,     /* QUIC only: the resolved addresses are in l->eyeballs. */
+    GN_HTTP_DIAL_CONNECTED, /* l->socket is connected. */
+    GN_HTTP_DIAL_FAILED,    /* Dialing failed with l->last_err. */
+    GN_HTTP_DIAL_RELEASED,  /* One of the link's libuv handles has closed. */
 };
 
 enum gn_http_link_event {
-    GN_HTTP_LINK_ROOM,   /* it may take requests */
-    GN_HTTP_LINK_LOST,   /* it was ready, and has ended */
-    GN_HTTP_LINK_FAILED, /* it could not be made */
+    GN_HTTP_LINK_ROOM,   /* The link may be able to accept requests. */
+    GN_HTTP_LINK_LOST,   /* An established link has closed. */
+    GN_HTTP_LINK_FAILED, /* The link could not be established. */
 };
 
 typedef void gn_http_link_event_fn(struct gn_http_link *l, enum gn_http_link_event event, enum gn_err err,
                                    const char *why);
 
-/* What QUIC does in another way than sockets. */
+/* The operations in which a QUIC link differs from a socket link. */
 struct gn_http_link_ops {
-    void (*dial)(struct gn_http_link *l); /* its addresses are in l->eyes */
+    void (*dial)(struct gn_http_link *l); /* Connects to the addresses in l->eyeballs. */
     void (*take_turn)(struct gn_http_link *l);
     void (*on_timer)(struct gn_http_link *l);
     void (*hang_up)(struct gn_http_link *l);
@@ -158,194 +157,212 @@ struct gn_http_link_ops {
 struct gn_http_link {
     struct gn_list_node node;
     struct gn_http_client *client;
-    struct gn_http_origin *origin;      /* NULL when closed */
-    const struct gn_http_link_ops *ops; /* NULL: a socket */
-    gn_http_link_event_fn *on_link;     /* upwards */
+    struct gn_http_origin *origin;      /* NULL once the link is closed. */
+    const struct gn_http_link_ops *ops; /* The QUIC operations, or NULL for a socket link. */
+    gn_http_link_event_fn *on_link;     /* Reports the link's events to its origin. */
     void (*on_dial)(struct gn_http_link *l, enum gn_http_dial_event event, const char *why);
     struct gn_http_turn turn;
     struct gn_http_timer timer;
     enum gn_http_link_state state;
-    unsigned handles; /* of libuv, not closed yet */
-    /* dialling */
+    unsigned handles; /* Open libuv handles and temporary references. A closed link is freed at 0. */
+    /* State while dialing. */
     uv_getaddrinfo_t lookup;
     bool resolving;
     struct gn_eyeballs eyeballs;
     struct gn_list tries;
     gn_time_us give_up_at;
     enum gn_err last_err;
-    int last_rc; /* of libuv, the same; 0: none */
-    /* open */
+    int last_rc; /* The libuv error behind last_err, or 0. */
+    /* State once connected. */
     struct gn_http_socket *socket;
-    struct gn_h1 tunnel; /* the proxy's answer */
-    struct gn_tls *tls;  /* NULL: none */
+    struct gn_h1 tunnel; /* Parses the proxy's response to CONNECT. */
+    struct gn_tls *tls;  /* The TLS session, or NULL for a plaintext connection. */
     struct gn_session *session;
     enum gn_http_version version;
     uv_write_t write;
-    struct gn_buffer out;    /* from the session, not yet encrypted */
-    struct gn_buffer flight; /* with libuv */
-    size_t busy;             /* requests on it */
+    struct gn_buffer out;    /* Session output that has not been encrypted yet. */
+    struct gn_buffer flight; /* Bytes that libuv is currently writing. */
+    size_t busy;             /* Number of active requests on this link. */
     gn_time_us heard_at;
-    gn_time_us moved_at; /* a byte, either way */
+    gn_time_us moved_at; /* Time at which a byte was last sent or received. */
     bool reading;
-    bool used; /* has carried a request to its end */
+    bool used; /* At least one request has ended on this link. */
     bool probed;
-    bool send_broken; /* the server takes no more; its answer may still be there to read */
-    bool clean;       /* TLS has said that this is the end */
-    /* over QUIC: no socket, no TLS */
+    bool send_broken; /* Writing failed, but a response may still be readable. */
+    bool clean;       /* The server closed cleanly, with close_notify or a plaintext EOF. */
+    /* State of a QUIC link, which has no socket or TLS session of its own. */
     bool is_quic;
     bool quic_busy;
-    bool dropped;                       /* the server does not want to be asked there any more */
-    gn_quic_conn quic[GN_EYEBALLS_MAX]; /* one when ready */
+    bool dropped; /* The server has withdrawn HTTP/3, so the link gets no new requests. */
+    /* The racing connection attempts. Only the winner remains once the link is ready. */
+    gn_quic_conn quic[GN_EYEBALLS_MAX];
     size_t quic_len;
     gn_time_us quic_race_at;
     struct gn_h3_quic_conn at;
 };
 
 enum gn_http_transfer_plan {
-    GN_HTTP_PLAN_DELIVER,  /* the answer goes to the application */
-    GN_HTTP_PLAN_REDIRECT, /* it was a redirect: its body is dropped, then the next request begins */
+    GN_HTTP_PLAN_DELIVER,  /* Deliver the response to the application. */
+    GN_HTTP_PLAN_REDIRECT, /* Discard the response body and then follow the redirect. */
     GN_HTTP_PLAN_RETRY,
-    GN_HTTP_PLAN_RETRY_OVER_TCP, /* the same at once, over another connection */
+    GN_HTTP_PLAN_RETRY_OVER_TCP, /* Retry immediately, because the HTTP/3 server responded with 421. */
 };
 
-/* Who waits for a connection to a server. */
+/* A request's entry in an origin's queue for a connection. */
 struct gn_http_waiter {
     struct gn_list_node node;
     enum gn_pool_risk risk;
-    bool single_try; /* it would rather fail than wait for a connection in use */
-    /* Upwards: it goes over this connection. NULL: there will be none, for that reason. Returns whether it uses it. */
+    bool single_try; /* If dialing fails, fail instead of waiting for a busy connection. */
+    /* Offers the link `l` to the request, and returns true if the request uses it. If `l` is NULL, no link could be
+     * opened and `err` and `why` give the reason. */
     bool (*on_turn)(struct gn_http_waiter *w, struct gn_http_link *l, enum gn_err err, const char *why);
 };
 
 struct gn_http_transfer_state {
     struct gn_http_transfer pub;
     struct gn_http_client *client;
-    struct gn_http_request request; /* callbacks and options; its slices are not used */
+    struct gn_http_request request; /* The request's callbacks and options. Its strings and slices must not be used. */
     struct gn_list_node node;
     struct gn_http_waiter wait;
     struct gn_http_turn turn;
     struct gn_http_timer deadline, idle, rest;
     struct gn_http_origin *origin;
-    struct gn_http_link *link; /* NULL: none carries it */
+    struct gn_http_link *link; /* The link that carries the request, or NULL. */
     struct gn_session_stream stream;
-    /* the request */
+    /* Request state. */
     char method[32];
     struct gn_buffer url;
     struct gn_url at;
-    char host[GN_URL_ORIGIN_MAX]; /* given by hand; empty: of the URL */
+    char host[GN_URL_ORIGIN_MAX]; /* The caller's Host field, or empty to use the URL's host. */
     struct gn_http_fields fields;
-    struct gn_buffer body; /* of a streamed one its beginning, to be sent again, while it is short */
-    size_t body_at;        /* sent on this connection */
-    uint64_t written;      /* streamed */
-    bool refused;          /* the application was told to send no more of it */
+    struct gn_buffer body; /* The request body. A streamed body is kept here for retries only while it is short. */
+    size_t body_at;        /* Bytes of `body` sent on the current link. */
+    uint64_t written;      /* Bytes of a streamed body that the application has written. */
+    bool refused;          /* A write returned GN_E_CLOSED, so the application has stopped sending the body. */
     bool body_ended;
-    bool bodyless; /* a redirect has made it a GET */
-    /* the answer */
+    bool bodyless; /* A redirect changed the method to GET and dropped the body. */
+    /* Response state. */
     enum gn_http_transfer_plan plan;
     struct gn_http_fields response;
-    struct gn_decode *decode; /* NULL: it is taken as it comes */
-    struct gn_buffer held;    /* what came while it was paused */
+    struct gn_decode *decode; /* The decompressor, or NULL if the body is delivered unchanged. */
+    struct gn_buffer held;    /* Body bytes that arrived while the transfer was paused. */
     struct gn_buffer collected;
     uint64_t dropped;
     uint32_t redirects;
     uint32_t tries;
-    uint32_t uncounted_tries;     /* of them: the server has not looked at it */
-    bool lost;                    /* a kept connection was closed under it */
-    enum gn_http_version version; /* that the next try goes by */
-    gn_time_us retry_after_us;    /* what the server asks for */
+    /* Attempts that do not count towards tries_max, such as those that the server did not process. */
+    uint32_t uncounted_tries;
+    bool lost;                    /* The last attempt failed because a reused connection closed. */
+    enum gn_http_version version; /* HTTP version for the next attempt. */
+    gn_time_us retry_after_us;    /* Minimum delay before the next attempt, from Retry-After. */
     gn_time_us moved_at;
-    bool cross_site;     /* a redirect led from another site */
-    bool tunnel;         /* 101 has come: bytes go both ways */
-    bool head_delivered; /* the application has seen the head */
+    bool cross_site;     /* A redirect crossed sites, which restricts SameSite cookies. */
+    bool tunnel;         /* A 101 response has turned the transfer into a tunnel. */
+    bool head_delivered; /* The application has received the response head. */
     bool paused;
-    bool breaker_pending; /* the breaker waits for a result */
-    bool ended;           /* on_done is due, as soon as what is held was taken */
+    bool breaker_pending; /* The circuit breaker is waiting for this attempt's result. */
+    bool ended;           /* The result is known. on_done is called once the held bytes are delivered. */
     enum gn_err err;
     char why[GN_HTTP_WHY_MAX];
 };
 
-/* In the order of calls: a file calls only what stands above its own part here. What it has to tell the others goes
- * through the function pointers in the structures. */
+/* The declarations are in dependency order. A file calls only the functions that are declared above its own section,
+ * and reaches later files through callbacks. */
 
-/* uv_http_dial.c: from a name to an open socket */
+/* ---- uv_http_dial.c ---- */
 
-GN_MUST_CHECK enum gn_err gn_http_dial(struct gn_http_link *l); /* begins to connect: on_dial follows, maybe inside */
-void gn_http_dial_on_timer(struct gn_http_link *l);             /* the next address, or the end */
+/* Starts to connect. l->on_dial reports the result, possibly before this function returns. */
+GN_MUST_CHECK enum gn_err gn_http_dial(struct gn_http_link *l);
+/* Tries the next address, or fails if the connect timeout has expired. */
+void gn_http_dial_on_timer(struct gn_http_link *l);
 void gn_http_dial_close_tries(struct gn_http_link *l);
 void gn_http_dial_close_socket(struct gn_http_socket *s);
-struct gn_http_name *gn_http_dial_name(const struct gn_http_client *c, const char *host); /* set by hand, or NULL */
+/* Returns the address override for `host`, or NULL. */
+struct gn_http_name *gn_http_dial_name(const struct gn_http_client *c, const char *host);
 
-/* uv_http_proxy.c: which one, and the tunnel that it opens */
+/* ---- uv_http_proxy.c ---- */
 
-/* INVALID: a proxy is none, no_proxy is too long. */
+/* Parses the proxy settings. Returns GN_E_INVALID if a proxy is invalid or no_proxy is too long. */
 GN_MUST_CHECK enum gn_err gn_http_proxy_init(struct gn_http_client *c, const struct gn_http_client_config *config);
-/* Fills o->proxy and o->tunnels. */
+/* Sets o->proxy and o->tunnels for a request to `url`. */
 void gn_http_proxy_choose(struct gn_http_origin *o, const struct gn_url *url, bool upgrade);
-/* Queues CONNECT in l->out. NO_MEMORY. */
+/* Queues the CONNECT request in l->out. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_http_proxy_request(struct gn_http_link *l);
-/* Reads the proxy's answer. OK: the tunnel is open. AGAIN: the answer is not complete. Others: there is none, and
- * why is filled. */
+/* Parses the proxy's response to CONNECT. Returns GN_OK if the tunnel is open, or GN_E_AGAIN if the response is
+ * incomplete. For any other error, writes a message to `why`. */
 GN_MUST_CHECK enum gn_err gn_http_proxy_read(struct gn_http_link *l, char why[GN_HTTP_WHY_MAX], struct gn_slice in);
 
-/* uv_http_link.c: one connection */
+/* ---- uv_http_link.c ---- */
 
-/* Borrows; made at the first call. As gn_tls_cred_new. */
+/* Stores the client's TLS credentials for `version` in *out, creating them on first use. The client keeps ownership.
+ * Returns the errors of gn_tls_cred_new. */
 GN_MUST_CHECK enum gn_err gn_http_link_cred(struct gn_tls_cred **out, struct gn_http_client *c,
                                             enum gn_http_version version);
-/* way: of QUIC; NULL: TCP, or a Unix socket. It dials with the next turn. */
+/* Creates a link, which starts to dial from the event loop. `ops` is NULL for TCP and Unix sockets. */
 GN_MUST_CHECK enum gn_err gn_http_link_new(struct gn_http_origin *o, const struct gn_http_link_ops *ops,
                                            gn_http_link_event_fn *on_link);
-void gn_http_link_ready(struct gn_http_link *l, enum gn_http_version version); /* its session is there */
-/* Ends its requests with err, or well where that was the end of an answer. */
+/* Marks the link as ready after its session has been created. */
+void gn_http_link_ready(struct gn_http_link *l, enum gn_http_version version);
+/* Closes the link and fails its requests with `err`. A response that is delimited by a clean close succeeds instead. */
 void gn_http_link_close(struct gn_http_link *l, enum gn_err err, const char *why);
-/* Asks the system about an idle connection: its end may be there, while the loop has not seen it yet. */
+/* Checks the socket of an idle link for a close that the event loop has not reported yet. */
 bool gn_http_link_is_alive(const struct gn_http_link *l);
-void gn_http_link_kick(void *link);              /* a turn of it is due */
-void gn_http_link_unref(struct gn_http_link *l); /* one of its handles is closed */
+/* Schedules the link to be serviced from the event loop. */
+void gn_http_link_kick(void *link);
+/* Decrements l->handles, and frees a closed link when the count reaches 0. */
+void gn_http_link_unref(struct gn_http_link *l);
 void gn_http_link_free_all(struct gn_http_client *c);
 
-/* uv_http_quic.c: connections over QUIC, and what is known of servers that offer it */
+/* ---- uv_http_quic.c ---- */
 
 GN_MUST_CHECK enum gn_err gn_http_quic_link(struct gn_http_origin *o, gn_http_link_event_fn *on_link);
-void gn_http_quic_close(struct gn_http_client *c); /* part_closed follows */
-/* Remembers that QUIC does not get through to this server. */
+/* Closes the QUIC endpoint and then calls c->part_closed. */
+void gn_http_quic_close(struct gn_http_client *c);
+/* Records that QUIC failed for this origin, which suspends QUIC for a while. */
 void gn_http_quic_failed(struct gn_http_origin *o);
-/* The server does not answer there (421): it is asked over TCP. */
+/* Stops using HTTP/3 for this origin after a 421 response. */
 void gn_http_quic_drop(struct gn_http_origin *o);
-void gn_http_quic_learn(struct gn_http_origin *o, struct gn_http_headers headers); /* of an answer */
+/* Updates the origin's HTTP/3 port from the Alt-Svc field of a response. */
+void gn_http_quic_learn(struct gn_http_origin *o, struct gn_http_headers headers);
 bool gn_http_quic_is_wanted(const struct gn_http_origin *o);
 
-/* uv_http_origin.c: a server, its connections, and who waits for them */
+/* ---- uv_http_origin.c ---- */
 
-/* FULL: too many servers at once. NO_MEMORY. */
+/* Finds or creates the origin for `url`. Returns GN_E_FULL if too many origins are in use, GN_E_UNSUPPORTED for
+ * HTTP/3 through a proxy, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_http_origin_get(struct gn_http_origin **out, struct gn_http_client *c,
                                              const struct gn_url *url, enum gn_http_version version, bool upgrade);
 void gn_http_origin_wait(struct gn_http_origin *o, struct gn_http_waiter *w);
 void gn_http_origin_unwait(struct gn_http_origin *o, struct gn_http_waiter *w);
-/* Gives waiting requests to connections, opens more. */
+/* Assigns waiting requests to connections, and opens more connections if needed. */
 void gn_http_origin_pump(struct gn_http_origin *o);
-/* A connection is gone, or idle. If there were as many as there may be, a transfer that waits for one gets a turn. */
+/* Wakes the origins that may be blocked by links_max. Call it when a link closes or becomes idle. */
 void gn_http_origin_wake(struct gn_http_client *c);
-void gn_http_origin_bad(struct gn_http_origin *o, const char *why); /* for the breaker */
+/* Reports a failure to the origin's circuit breaker. */
+void gn_http_origin_bad(struct gn_http_origin *o, const char *why);
 void gn_http_origin_free_all(struct gn_http_client *c);
 
-/* uv_http_request.c: what a request consists of */
+/* ---- uv_http_request.c ---- */
 
 GN_MUST_CHECK enum gn_err gn_http_request_copy(struct gn_http_transfer_state *a, const struct gn_http_request *r);
-bool gn_http_request_streams(const struct gn_http_transfer_state *a); /* its body comes from the application */
-/* All of its body that was sent so far is still there. */
+/* Returns true if the application streams the request body. */
+bool gn_http_request_streams(const struct gn_http_transfer_state *a);
+/* Returns true if every body byte that was sent so far is still available for a retry. */
 bool gn_http_request_is_replayable(const struct gn_http_transfer_state *a);
 bool gn_http_request_is_repeatable(const struct gn_http_transfer_state *a);
-void gn_http_request_store_cookies(struct gn_http_transfer_state *a); /* of its answer */
+/* Stores the response's cookies in the client's cookie jar. */
+void gn_http_request_store_cookies(struct gn_http_transfer_state *a);
 GN_MUST_CHECK enum gn_err gn_http_request_send(struct gn_http_transfer_state *a, struct gn_session *session);
-/* Makes it the one that a redirect asks for. As gn_redirect_follow; the request is unchanged after an error. */
+/* Rewrites the request to follow a redirect to `location`. Returns the errors of gn_redirect_follow. After an error,
+ * the request is unchanged. */
 GN_MUST_CHECK enum gn_err gn_http_request_redirect(struct gn_http_transfer_state *a, struct gn_slice location);
 
-/* uv_http_transfer.c: a request on its way, and its answer */
+/* ---- uv_http_transfer.c ---- */
 
-/* As gn_http_client_request, which has looked at the limits. */
+/* Implements gn_http_client_request after that function has checked the client's limits. */
 GN_MUST_CHECK enum gn_err gn_http_transfer_new(struct gn_http_transfer **out, struct gn_http_client *c,
                                                const struct gn_http_request *request);
-void gn_http_transfer_drop_all(struct gn_http_client *c); /* cancels */
+/* Ends all transfers with GN_E_CANCELLED. */
+void gn_http_transfer_drop_all(struct gn_http_client *c);
 
 #endif

@@ -1,5 +1,4 @@
-/* transport/http/client/uv_http_transfer.c - a request from its beginning to on_done, over as many tries as it takes.
- */
+/* transport/http/client/uv_http_transfer.c - drives a request through its attempts and redirects until on_done. */
 #include <stdio.h>
 #include <string.h>
 
@@ -12,13 +11,13 @@
 #define BACKOFF_FIRST GN_MS(200)
 #define BACKOFF_MAX GN_SECONDS(10)
 #define UNCOUNTED_TRIES_MAX 8U
-#define KEPT_MAX 65536U  /* bytes of a streamed body that may have to be sent again */
-#define PIECE_MAX 16384U /* of a compressed answer, handed out at once */
-#define DROP_MAX 65536U  /* bytes of a redirect's body that are read to keep the connection */
+#define KEPT_MAX 65536U  /* Maximum bytes of a streamed body that are kept for a retry. */
+#define PIECE_MAX 16384U /* Maximum decompressed bytes per on_data call. */
+#define DROP_MAX 65536U  /* Maximum bytes of an unwanted response body to discard in order to keep the connection. */
 
 static struct gn_http_transfer_state *state_of(const struct gn_http_transfer *a)
 {
-    /* The public part lies at the front of its state, which is not constant. */
+    /* The cast drops const, which is safe because the enclosing state is never const. */
     uintptr_t at = (uintptr_t)a - offsetof(struct gn_http_transfer_state, pub);
     return (struct gn_http_transfer_state *)at;
 }
@@ -39,7 +38,7 @@ static void set_failure_reason(struct gn_http_transfer_state *a, const char *why
     (void)snprintf(a->why, sizeof a->why, "%s", why);
 }
 
-/* ---- the end ---- */
+/* ---- Closing ---- */
 
 static void leave_link(struct gn_http_transfer_state *a)
 {
@@ -53,7 +52,8 @@ static void leave_link(struct gn_http_transfer_state *a)
     l->used = true;
     gn_http_turns_later(&a->client->turns, &l->turn);
     if (l->busy == 0)
-        gn_http_origin_wake(a->client); /* after that turn: its own server comes first */
+        /* This is queued after the link's turn, so the link's own origin can reuse it first. */
+        gn_http_origin_wake(a->client);
 }
 
 static void leave_origin(struct gn_http_transfer_state *a)
@@ -103,10 +103,10 @@ static void init_transfer(struct gn_http_transfer_state *a)
     a->wait.on_turn = on_turn;
     gn_list_push_back(&c->transfers, &a->node);
     if (c->transfers_len++ == 0)
-        gn_http_turns_ref(&c->turns, true); /* only requests keep the loop running */
+        gn_http_turns_ref(&c->turns, true); /* Only active requests keep the event loop running. */
 }
 
-/* Only from the loop. */
+/* Calls on_done and frees the transfer. Must be called from the event loop, not from inside an application call. */
 static void finish_transfer(struct gn_http_transfer_state *a, enum gn_err err)
 {
     leave_link(a);
@@ -117,7 +117,7 @@ static void finish_transfer(struct gn_http_transfer_state *a, enum gn_err err)
     free_transfer(a);
 }
 
-/* Nothing is sent any more: not now, nor when a connection is free or a rest is over. */
+/* Stops the current attempt and cancels any wait for a connection or a retry. */
 static void stop_transfer(struct gn_http_transfer_state *a)
 {
     leave_link(a);
@@ -126,7 +126,7 @@ static void stop_transfer(struct gn_http_transfer_state *a)
     gn_http_turns_cancel(&a->client->turns, &a->rest);
 }
 
-/* The result is there; on_done comes with the next turn, or when what is held was taken. */
+/* Records the result. on_done is called from the event loop, after any held bytes are delivered. */
 static void end_soon(struct gn_http_transfer_state *a, enum gn_err err, const char *why)
 {
     if (a->ended)
@@ -141,7 +141,7 @@ static void end_soon(struct gn_http_transfer_state *a, enum gn_err err, const ch
     gn_http_turns_later(&a->client->turns, &a->turn);
 }
 
-/* A transfer that ended while it was paused needs a turn to report its end. */
+/* Resumes the transfer. If it ended while it was paused, schedules on_done. */
 static void unpause_transfer(struct gn_http_transfer_state *a)
 {
     a->paused = false;
@@ -153,7 +153,7 @@ void gn_http_transfer_cancel(struct gn_http_transfer *transfer, enum gn_err err)
 {
     struct gn_http_transfer_state *a = state_of(transfer);
     GN_CHECK(err != GN_OK);
-    if (a->ended && !a->err) { /* complete, but still held back */
+    if (a->ended && !a->err) { /* The response is complete but not delivered, so it can still be cancelled. */
         a->ended = false;
     }
     unpause_transfer(a);
@@ -167,7 +167,7 @@ void gn_http_transfer_drop_all(struct gn_http_client *c)
         finish_transfer(GN_CONTAINER_OF(node, struct gn_http_transfer_state, node), GN_E_CANCELLED);
 }
 
-/* ---- tries ---- */
+/* ---- Attempts ---- */
 
 static void start_transfer(struct gn_http_transfer_state *a);
 
@@ -180,7 +180,7 @@ static void schedule_retry(struct gn_http_transfer_state *a, gn_time_us least)
     gn_http_turns_set(&a->client->turns, &a->rest, gn_time_add(gn_http_turns_now(&a->client->turns), wait));
 }
 
-/* Before the deadline there must be time for the rest. */
+/* Returns true if the transfer's deadline is more than `wait` away. */
 static bool has_time(const struct gn_http_transfer_state *a, gn_time_us wait)
 {
     return !gn_timer_is_set(&a->deadline.timer) ||
@@ -267,7 +267,7 @@ static void start_transfer(struct gn_http_transfer_state *a)
     gn_http_origin_pump(a->origin);
 }
 
-/* ---- the request's body ---- */
+/* ---- Request body ---- */
 
 static void feed_body(struct gn_http_transfer_state *a)
 {
@@ -275,7 +275,7 @@ static void feed_body(struct gn_http_transfer_state *a)
     while (a->body_at < a->body.len) {
         size_t room = type->room_of(&a->stream), left = a->body.len - a->body_at;
         size_t len = left < room ? left : room;
-        /* with no room at all, one byte asks for on_room */
+        /* If the queue is full, try to write one byte, because a rejected write schedules on_room. */
         enum gn_err err =
             type->write(&a->stream, gn_slice_of(gn_buffer_slice(&a->body).data + a->body_at, len ? len : 1));
         if (err == GN_E_NO_MEMORY)
@@ -288,7 +288,7 @@ static void feed_body(struct gn_http_transfer_state *a)
         type->end(&a->stream);
 }
 
-/* Bytes that were lost with another connection come before new ones. */
+/* Returns true while buffered body bytes are being resent after a retry. They must precede new writes. */
 static bool is_replaying(const struct gn_http_transfer_state *a)
 {
     return gn_http_request_streams(a) && a->body_at < a->body.len;
@@ -300,7 +300,7 @@ static void forget_body(struct gn_http_transfer_state *a)
     a->body_at = 0;
 }
 
-/* What was written, as long as all of it fits. */
+/* Keeps a copy of the streamed body for a retry, until the body exceeds KEPT_MAX. */
 static void keep_for_replay(struct gn_http_transfer_state *a, struct gn_slice data)
 {
     bool intact = !a->head_delivered && !a->tunnel && gn_http_request_is_replayable(a);
@@ -328,7 +328,7 @@ enum gn_err gn_http_transfer_write(struct gn_http_transfer *transfer, struct gn_
         return GN_E_CLOSED;
     }
     if (!a->stream.session || is_replaying(a))
-        return GN_E_FULL; /* not connected yet: on_room will come */
+        return GN_E_FULL; /* The request is not ready for data yet. on_room is called when it is. */
     if (a->request.length > 0 && data.len > a->request.length - a->written)
         return GN_E_LIMIT;
     enum gn_err err = a->stream.session->type->write(&a->stream, data);
@@ -346,7 +346,8 @@ void gn_http_transfer_end(struct gn_http_transfer *transfer)
     a->body_ended = true;
     if (a->ended || a->bodyless)
         return;
-    if (!a->tunnel && a->written < a->request.length) /* the server might wait for the rest */
+    /* Fail now, because the server would wait for the missing bytes. */
+    if (!a->tunnel && a->written < a->request.length)
         end_soon(a, GN_E_INVALID, "the request body is shorter than its declared length");
     else if (a->stream.session && !is_replaying(a))
         a->stream.session->type->end(&a->stream);
@@ -373,13 +374,13 @@ void gn_http_transfer_pause(struct gn_http_transfer *transfer, bool paused)
     struct gn_http_transfer_state *a = state_of(transfer);
     a->paused = paused;
     a->moved_at = gn_http_turns_now(&a->client->turns);
-    if (!paused) /* what waits must not come inside this call */
+    if (!paused) /* Deliver buffered data later, because this call must not invoke callbacks. */
         gn_http_turns_later(&a->client->turns, &a->turn);
     else if (a->stream.session)
         a->stream.session->type->pause(&a->stream, true);
 }
 
-/* ---- the answer: to be repeated, to be followed, or for the application ---- */
+/* ---- Response: retry, redirect or deliver ---- */
 
 static void deliver_body_piece(struct gn_http_transfer_state *a, struct gn_slice data)
 {
@@ -399,7 +400,7 @@ static bool is_response_held(const struct gn_http_transfer_state *a)
     return a->held.len > 0 || (a->decode && gn_decode_has_more(a->decode));
 }
 
-/* As much as the application takes now; the rest stays in *data. */
+/* Decompresses and delivers *data until the application pauses. The unconsumed rest stays in *data. */
 static void deliver_decoded_body(struct gn_http_transfer_state *a, struct gn_slice *data)
 {
     uint8_t piece[PIECE_MAX];
@@ -435,7 +436,8 @@ static void on_data(struct gn_session_stream *s, struct gn_slice data)
         end_soon(a, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));
 }
 
-/* During it a->ended may be set already: the answer is complete, and was only held back. */
+/* Delivers the bytes that were held during a pause. a->ended may already be set if the complete response has
+ * arrived. */
 static void resume_response(struct gn_http_transfer_state *a)
 {
     struct gn_buffer held = a->held;
@@ -453,13 +455,14 @@ static void resume_response(struct gn_http_transfer_state *a)
     a->held = held;
 }
 
-/* RFC 9110 section 15.5.20: nothing was done, and the server itself will answer. */
+/* Returns true for a 421 response over HTTP/3. The request was not processed and can be retried over TCP (RFC 9110
+ * section 15.5.20). */
 static bool is_misdirected(const struct gn_http_transfer_state *a)
 {
     return a->pub.status == 421 && a->link->is_quic && a->version == GN_HTTP_ANY;
 }
 
-/* What is to be done with this answer? */
+/* Decides whether to deliver the response, retry the request or follow a redirect. */
 static void choose_response_plan(struct gn_http_transfer_state *a)
 {
     struct gn_slice location;
@@ -486,7 +489,7 @@ static void choose_response_plan(struct gn_http_transfer_state *a)
     }
 }
 
-/* A coding that we did not ask for is handed out as it is; its name is among the headers. */
+/* Creates the decompressor. A body with an unknown coding is delivered unchanged. Returns false if memory runs out. */
 static bool choose_decoder(struct gn_http_transfer_state *a)
 {
     struct gn_slice coding;
@@ -554,14 +557,14 @@ static void on_sent(struct gn_session_stream *s)
     a->moved_at = gn_http_turns_now(&a->client->turns);
 }
 
-/* RFC 9112 section 9.3.1: a server may close a kept connection at any time, also while a request is on its way. Those
- * that may be repeated are, on a new connection: other kept ones may have ended as well. */
+/* Returns true if a reused connection closed during an idempotent request (RFC 9112 section 9.3.1). The retry uses a
+ * new connection, because other pooled connections may be closed too. */
 static bool was_lost_on_kept_link(const struct gn_http_transfer_state *a, enum gn_err err)
 {
     return a->link->used && err == GN_E_CLOSED && !a->lost && !a->head_delivered && gn_http_request_is_repeatable(a);
 }
 
-/* The server wants this request by HTTP/1.1: may it have it so? */
+/* Returns true if the server requires HTTP/1.1 and the request can be resent with that version. */
 static bool may_fall_back(const struct gn_http_transfer_state *a, enum gn_err err, bool untouched)
 {
     return err == GN_E_UNSUPPORTED && a->version == GN_HTTP_ANY && !a->head_delivered &&
@@ -585,7 +588,8 @@ static void on_end(struct gn_session_stream *s, enum gn_err err, bool untouched)
         try_again(a, true);
     } else if (untouched && err != GN_E_UNSUPPORTED && !a->head_delivered && gn_http_request_is_replayable(a) &&
                discount_try(a)) {
-        a->retry_after_us = 0; /* this connection takes no more requests: the next one, or its next free place, may */
+        /* The server did not process the request, so another connection or stream may accept it. */
+        a->retry_after_us = 0;
         try_again(a, a->uncounted_tries == 1);
     } else if (was_lost_on_kept_link(a, err) && discount_try(a)) {
         a->lost = true;
@@ -607,7 +611,7 @@ static void on_end(struct gn_session_stream *s, enum gn_err err, bool untouched)
     }
 }
 
-/* ---- a connection ---- */
+/* ---- Getting a connection ---- */
 
 static enum gn_err begin_on_link(struct gn_http_transfer_state *a, struct gn_http_link *l)
 {
@@ -628,7 +632,7 @@ static enum gn_err begin_on_link(struct gn_http_transfer_state *a, struct gn_htt
     return GN_OK;
 }
 
-/* Its turn at the server: a connection that takes it, or none. */
+/* Sends the request on `l`, or fails the attempt if `l` is NULL. Returns true if the link is used. */
 static bool on_turn(struct gn_http_waiter *w, struct gn_http_link *l, enum gn_err err, const char *why)
 {
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(w, struct gn_http_transfer_state, wait);
@@ -641,7 +645,7 @@ static bool on_turn(struct gn_http_waiter *w, struct gn_http_link *l, enum gn_er
     return err == GN_OK;
 }
 
-/* ---- turns and timers ---- */
+/* ---- Deferred work and timers ---- */
 
 static void follow_response_plan(struct gn_http_transfer_state *a)
 {
@@ -682,7 +686,8 @@ static void run_transfer_turn(struct gn_http_turn *turn)
         a->stream.session->type->pause(&a->stream, false);
 }
 
-/* Silence counts from the last byte that moved, on a connection of its own also from those that only libuv saw. */
+/* Enforces the idle timeout. If the transfer has the connection to itself, any traffic on the connection counts as
+ * progress. */
 static void on_idle(struct gn_http_timer *timer)
 {
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(timer, struct gn_http_transfer_state, idle);
@@ -712,7 +717,7 @@ static void on_deadline(struct gn_http_timer *timer)
              a->head_delivered ? "timed out before the response was complete" : "timed out waiting for a response");
 }
 
-/* ---- the beginning ---- */
+/* ---- Setup ---- */
 
 enum gn_err gn_http_transfer_new(struct gn_http_transfer **out, struct gn_http_client *c,
                                  const struct gn_http_request *request)

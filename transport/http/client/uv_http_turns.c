@@ -1,6 +1,6 @@
 #include "transport/http/client/uv_http_turns.h"
 
-#define ROUNDS_MAX 8U /* of turns, before the loop looks at its sockets again */
+#define ROUNDS_MAX 8U /* Maximum rounds of deferred work before the event loop polls its sockets again. */
 
 gn_time_us gn_http_turns_now(const struct gn_http_turns *t)
 {
@@ -86,7 +86,7 @@ void gn_http_turns_init(struct gn_http_turns *t, uv_loop_t *loop)
     t->loop = loop;
     gn_timer_queue_init(&t->timers);
     gn_list_init(&t->due);
-    (void)uv_timer_init(loop, &t->clock); /* cannot fail */
+    (void)uv_timer_init(loop, &t->clock); /* This call cannot fail. */
     t->clock.data = t;
     gn_http_turns_ref(t, false);
 }

@@ -1,8 +1,7 @@
-/* transport/http/client/uv_http_turns.h - the client's timers, and what it does when the loop is back.
+/* transport/http/client/uv_http_turns.h - the client's timers and deferred work ("turns"), driven by one libuv
+ * timer.
  *
- * Life: init .. close and its callback, caller's memory. Threads: the loop's thread. Purity: none.
- *
- * Whoever owns a timer or a turn is called through it, from the loop and never from inside of a call of its own.
+ * Callbacks always run from the event loop, never from inside the call that scheduled them.
  */
 #ifndef GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_TURNS_H
 #define GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_TURNS_H
@@ -24,7 +23,7 @@ struct gn_http_timer {
 };
 
 struct gn_http_turns {
-    uv_loop_t *loop; /* borrowed */
+    uv_loop_t *loop; /* Borrowed. It must outlive the object that uses it. */
     uv_timer_t clock;
     struct gn_timers timers;
     struct gn_list due;
@@ -33,18 +32,18 @@ struct gn_http_turns {
     void (*closed)(struct gn_http_turns *t);
 };
 
-/* It does not keep the loop running. */
+/* Initializes the scheduler, which does not keep the event loop running by default. */
 void gn_http_turns_init(struct gn_http_turns *t, uv_loop_t *loop);
-/* No timer fires and no turn is taken any more. closed comes from the loop. */
+/* Stops all timers and turns. Calls `closed` from the event loop afterwards. */
 void gn_http_turns_close(struct gn_http_turns *t, void (*closed)(struct gn_http_turns *t));
-/* Does it keep the loop running? */
+/* Sets whether the scheduler keeps the event loop running. */
 void gn_http_turns_ref(struct gn_http_turns *t, bool wanted);
 gn_time_us gn_http_turns_now(const struct gn_http_turns *t);
-/* The turn is taken when the loop is back. Twice is once. */
+/* Schedules `turn` to run from the event loop. Does nothing if it is already scheduled. */
 void gn_http_turns_later(struct gn_http_turns *t, struct gn_http_turn *turn);
-/* GN_TIME_NEVER cancels. */
+/* Sets `timer` to fire at `due_us`. GN_TIME_NEVER cancels the timer. */
 void gn_http_turns_set(struct gn_http_turns *t, struct gn_http_timer *timer, gn_time_us due_us);
-/* A timer that will not be set again; nothing happens when it is not set. */
+/* Cancels `timer`. Does nothing if it is not set. */
 void gn_http_turns_cancel(struct gn_http_turns *t, struct gn_http_timer *timer);
 
 #endif

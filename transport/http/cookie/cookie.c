@@ -1,4 +1,4 @@
-/* transport/http/cookie/cookie.c - the text of a Set-Cookie field. */
+/* transport/http/cookie/cookie.c - parses the value of a Set-Cookie field. */
 #include "transport/http/cookie/cookie.h"
 
 #include <string.h>
@@ -29,7 +29,8 @@ static gn_wall_s cap_expiry(gn_wall_s expires, gn_wall_s now)
     return expires > now + GN_COOKIE_AGE_MAX ? now + GN_COOKIE_AGE_MAX : expires;
 }
 
-/* Section 5.6.2: wins over Expires; a number that is not positive means the earliest time there is. */
+/* Parses Max-Age, which overrides Expires (RFC 6265bis section 5.6.2). A zero or negative age expires the cookie
+ * immediately. */
 static bool read_age(gn_wall_s *expires, struct gn_slice value, gn_wall_s now)
 {
     bool minus = value.len > 0 && value.data[0] == '-';
@@ -41,7 +42,7 @@ static bool read_age(gn_wall_s *expires, struct gn_slice value, gn_wall_s now)
     if (digits.len == 0)
         return false;
     if (!minus && gn_http_number(&age, digits))
-        age = GN_COOKIE_AGE_MAX; /* more digits than there are seconds */
+        age = GN_COOKIE_AGE_MAX; /* The number overflowed, so use the maximum age. */
     *expires = age == 0 ? 0 : cap_expiry(now + (age < GN_COOKIE_AGE_MAX ? age : GN_COOKIE_AGE_MAX), now);
     return true;
 }

@@ -1,4 +1,4 @@
-/* transport/http/cookie/cookie_jar.c - which cookies are kept, and which are sent. */
+/* transport/http/cookie/cookie_jar.c - decides which cookies to store and which to send. */
 #include "transport/http/cookie/cookie_jar.h"
 
 #include <libpsl.h>
@@ -10,9 +10,9 @@
 #include "transport/http/http.h"
 
 struct entry {
-    struct gn_list_node node; /* the one used last is last */
-    struct gn_cookie c;       /* its slices point behind the entry */
-    uint64_t created;         /* a number that grows */
+    struct gn_list_node node; /* The list is ordered from least to most recently used. */
+    struct gn_cookie c;       /* The cookie's slices point into `bytes`. */
+    uint64_t created;         /* Sequence number that records the creation order. */
     uint8_t bytes[];
 };
 
@@ -23,9 +23,9 @@ struct gn_cookie_jar {
     uint64_t created;
 };
 
-/* ---- domains ---- */
+/* ---- Domains ---- */
 
-/* Small letters and a NUL, as libpsl wants it. False: too long. */
+/* Copies `s` as a lowercase C string, which libpsl requires. Returns false if `s` is too long. */
 static bool to_name(char out[GN_URL_HOST_MAX + 1], struct gn_slice s)
 {
     if (s.len > GN_URL_HOST_MAX)
@@ -46,7 +46,7 @@ static bool is_ip_text(const char *host)
     return host[0] == '[' || gn_addr_parse(&a, text, len + 2) == GN_OK;
 }
 
-/* Section 5.1.3: `host` is `domain` or lies below it. */
+/* Returns true if `host` is `domain` or one of its subdomains (RFC 6265bis section 5.1.3). */
 static bool domain_matches(const char *host, struct gn_slice domain)
 {
     size_t len = strlen(host);
@@ -56,15 +56,14 @@ static bool domain_matches(const char *host, struct gn_slice domain)
            memcmp(host + len - domain.len, domain.data, domain.len) == 0 && !is_ip_text(host);
 }
 
-/* "a.com." is a name like "a.com", but a host of its own. */
+/* A trailing dot makes a distinct host, so "a.com." does not share cookies with "a.com". */
 static bool ends_with_dot(const char *name)
 {
     size_t len = strlen(name);
     return len > 0 && name[len - 1] == '.';
 }
 
-/* Many unrelated parties have names below it: "com", "co.uk", "github.io". The list knows no name with a dot behind it.
- */
+/* Returns true for a public suffix such as "com", "co.uk" or "github.io". The list has no names with a trailing dot. */
 static bool is_public_suffix(const char *domain)
 {
     return psl_is_public_suffix2(psl_builtin(), domain, PSL_TYPE_ANY) != 0;
@@ -84,9 +83,10 @@ bool gn_cookie_jar_same_site(const struct gn_url *a, const struct gn_url *b)
     return x && y && strcmp(x, y) == 0;
 }
 
-/* ---- paths ---- */
+/* ---- Paths ---- */
 
-/* Section 5.1.4: up to the last slash, but not the only one. */
+/* Returns the default cookie path, which is the URL's path before its last slash, or "/" (RFC 6265bis section
+ * 5.1.4). */
 static struct gn_slice default_path(const struct gn_url *url)
 {
     struct gn_slice path = gn_url_path(url);
@@ -102,7 +102,7 @@ static bool path_matches(struct gn_slice path, struct gn_slice cookie)
     return path.len == cookie.len || cookie.data[cookie.len - 1] == '/' || path.data[cookie.len] == '/';
 }
 
-/* ---- what a site may set ---- */
+/* ---- Rules for accepting a cookie ---- */
 
 static bool begins_like(struct gn_slice s, const char *prefix)
 {
@@ -110,7 +110,8 @@ static bool begins_like(struct gn_slice s, const char *prefix)
     return s.len >= len && gn_http_slice_like(gn_slice_of(s.data, len), prefix);
 }
 
-/* Section 5.7, steps about prefixes; without case, because some servers compare so. */
+/* Checks the requirements of the __Secure- and __Host- prefixes (RFC 6265bis section 5.7). Case is ignored because
+ * some servers ignore it. */
 static bool satisfies_prefix(const struct gn_cookie *c)
 {
     if (c->name.len == 0)
@@ -122,7 +123,7 @@ static bool satisfies_prefix(const struct gn_cookie *c)
     return true;
 }
 
-/* A connection without TLS must not cover a Secure cookie with one of its own. */
+/* Returns true if `c` would shadow a stored Secure cookie, which a response without TLS must not do. */
 static bool shadows_secure(const struct gn_cookie_jar *j, const struct gn_cookie *c)
 {
     char domain[GN_URL_HOST_MAX + 1], other[GN_URL_HOST_MAX + 1];
@@ -137,7 +138,8 @@ static bool shadows_secure(const struct gn_cookie_jar *j, const struct gn_cookie
     return false;
 }
 
-/* Fills domain and host_only. host: of the server. name: room for the domain in small letters. */
+/* Sets c->domain and c->host_only from the Domain attribute `wanted`, using `name` as storage. Returns false if the
+ * server `host` may not set that domain. */
 static bool choose_domain(struct gn_cookie *c, struct gn_slice wanted, const char *host, char name[GN_URL_HOST_MAX + 1])
 {
     if (!to_name(name, wanted))
@@ -155,7 +157,7 @@ static bool choose_domain(struct gn_cookie *c, struct gn_slice wanted, const cha
     return domain_matches(host, c->domain);
 }
 
-/* ---- keeping ---- */
+/* ---- Storage ---- */
 
 static void drop_cookie(struct gn_cookie_jar *j, struct entry *e)
 {
@@ -175,13 +177,13 @@ static struct entry *find_cookie(const struct gn_cookie_jar *j, const struct gn_
     return NULL;
 }
 
-/* The highest one is evicted first. */
+/* Returns a cookie's eviction priority. The cookie with the highest value is evicted first. */
 static unsigned eviction_rank(const struct entry *e, gn_wall_s now)
 {
     return e->c.expires <= now ? 3 : e->c.secure ? 1 : 2;
 }
 
-/* Makes place among those of `domain`, or (NULL) among all. */
+/* Evicts one cookie if `domain` already has `max` cookies. If `domain` is NULL, the limit applies to the entire jar. */
 static void evict_cookie(struct gn_cookie_jar *j, const struct gn_slice *domain, size_t max, gn_wall_s now)
 {
     struct entry *worst = NULL;
@@ -256,7 +258,7 @@ enum gn_err gn_cookie_jar_take(struct gn_cookie_jar *j, const struct gn_url *url
     return store_cookie(j, &c, now);
 }
 
-/* ---- sending ---- */
+/* ---- Sending ---- */
 
 static bool cookie_is_for(const struct gn_cookie *c, const struct gn_url *url, const char *host,
                           const struct gn_cookie_request *r)
@@ -269,7 +271,7 @@ static bool cookie_is_for(const struct gn_cookie *c, const struct gn_url *url, c
     return c->same_site != GN_COOKIE_SITE_STRICT && r->safe;
 }
 
-/* Section 5.8.3: longer paths first, then the older. */
+/* Orders cookies by longer path first, then by earlier creation (RFC 6265bis section 5.8.3). */
 static bool goes_before(const struct entry *a, const struct entry *b)
 {
     return a->c.path.len != b->c.path.len ? a->c.path.len > b->c.path.len : a->created < b->created;
@@ -316,7 +318,7 @@ void gn_cookie_jar_write(struct gn_cookie_jar *j, struct gn_writer *w, const str
     }
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 bool gn_cookie_jar_next(const struct gn_cookie_jar *j, size_t *cursor, struct gn_cookie *out)
 {

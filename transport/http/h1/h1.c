@@ -1,4 +1,4 @@
-/* transport/http/h1/h1.c - the HTTP/1.1 engine: collects heads, hands out bodies. */
+/* transport/http/h1/h1.c - the incremental HTTP/1.1 parser, which buffers heads and streams bodies. */
 #include "transport/http/h1/h1.h"
 
 #include <string.h>
@@ -10,8 +10,8 @@
 #define BUF_FIRST 512U
 #define FIELDS_STEP 8U
 #define BUF_KEEP 4096U
-#define BLANK_LINES_MAX 4U /* RFC 9112 section 2.2 wants at least one skipped */
-#define INTERIMS_MAX 16U   /* 1xx answers in front of the real one */
+#define BLANK_LINES_MAX 4U /* RFC 9112 section 2.2 asks servers to skip at least one empty line. */
+#define INTERIMS_MAX 16U   /* Maximum number of 1xx responses before the final response. */
 
 void gn_h1_init(struct gn_h1 *h, const struct gn_alloc *alloc, bool server, const struct gn_h1_limits *limits)
 {
@@ -64,7 +64,7 @@ static bool append_h1_bytes(struct gn_h1_buffer *b, const struct gn_alloc *alloc
     return true;
 }
 
-/* Ready for new lines. A buffer that had to grow is given back: idle connections do not keep their longest head. */
+/* Empties a line buffer. A large buffer is freed, so that idle connections hold little memory. */
 static void clear_h1_lines(struct gn_h1_buffer *b, const struct gn_alloc *alloc)
 {
     b->len = 0;
@@ -75,7 +75,7 @@ static void clear_h1_lines(struct gn_h1_buffer *b, const struct gn_alloc *alloc)
     }
 }
 
-/* Too long a head: what exactly was too long decides about the status. */
+/* Rejects an oversized head with 414 if the request line is still incomplete, and with 431 otherwise. */
 static enum gn_h1_event_type refuse_long_head(struct gn_h1 *h, const struct gn_h1_buffer *b)
 {
     if (h->server && b == &h->lines && !memchr(b->data, '\n', b->len))
@@ -83,17 +83,19 @@ static enum gn_h1_event_type refuse_long_head(struct gn_h1 *h, const struct gn_h
     return refuse_h1_message(h, 431, "the header section is too large");
 }
 
-/* Looks at what was just appended: the end of a line, or less. MORE: go on. HEAD: the empty line is there. */
+/* Checks the bytes just appended to `b`. `ends` means that they end a line. Returns GN_H1_HEAD at the final empty
+ * line, or GN_H1_MORE to continue. */
 static enum gn_h1_event_type check_h1_line(struct gn_h1 *h, struct gn_h1_buffer *b, bool ends)
 {
     if (ends && (b->len < 2 || b->data[b->len - 2] != '\r'))
-        return refuse_h1_message(h, 400, "a line ends with LF, expected CRLF"); /* at once: the end may never come */
+        /* Reject non-HTTP input immediately, because the line may never end. */
+        return refuse_h1_message(h, 400, "a line ends with LF, expected CRLF");
     if (b->data[0] != '\r' && !gn_http_is_tchar(b->data[0]))
         return refuse_h1_message(h, 400, "the data is not an HTTP message");
     if (ends && b->len == 2) {
         if (b == &h->trailer)
             return GN_H1_HEAD;
-        clear_h1_lines(b, h->alloc); /* an empty line in front of the start line */
+        clear_h1_lines(b, h->alloc); /* Skip an empty line before the start line. */
         return ++h->blank_lines > BLANK_LINES_MAX
                    ? refuse_h1_message(h, 400, "too many empty lines before the start line")
                    : GN_H1_MORE;
@@ -103,12 +105,13 @@ static enum gn_h1_event_type check_h1_line(struct gn_h1 *h, struct gn_h1_buffer 
     return b->len >= h->limits.head_max ? refuse_long_head(h, b) : GN_H1_MORE;
 }
 
-/* Collects lines until the empty one: HEAD then, MORE when the input is used up. */
+/* Buffers lines up to the final empty line and then returns GN_H1_HEAD. Returns GN_H1_MORE if the input runs out
+ * first. */
 static enum gn_h1_event_type collect_h1_lines(struct gn_h1 *h, struct gn_h1_buffer *b, struct gn_slice *in)
 {
     enum gn_h1_event_type type = GN_H1_MORE;
     while (in->len > 0 && type == GN_H1_MORE) {
-        size_t room = h->limits.head_max - b->len; /* never 0: it would have been refused */
+        size_t room = h->limits.head_max - b->len; /* Never 0, because a full buffer was already rejected. */
         size_t len = in->len < room ? in->len : room;
         const uint8_t *end = memchr(in->data, '\n', len);
         if (end)
@@ -150,7 +153,8 @@ static bool opens_tunnel(const struct gn_h1 *h)
     return h->tunnel != 0 && (h->tunnel == h->head->status || (h->tunnel == 200 && h->head->status / 100 == 2));
 }
 
-/* Copies what there is of it: room for all fields that could come would be most of what an idle connection holds. */
+/* Copies the head, allocating only the fields that are present. A full field array would dominate the memory of an
+ * idle connection. */
 static bool keep_head(struct gn_h1 *h, const struct gn_h1_head *head)
 {
     const size_t before = offsetof(struct gn_h1_head, fields);
@@ -166,13 +170,13 @@ static bool keep_head(struct gn_h1 *h, const struct gn_h1_head *head)
     return true;
 }
 
-/* RFC 9112 section 5.2: in an answer a field may go on in the next line, whose beginning becomes blanks. A request with
- * such fields is refused. */
+/* Replaces obsolete line folding in a response with spaces (RFC 9112 section 5.2). Folded requests are rejected
+ * later. */
 static void unfold_fields(const struct gn_h1 *h, struct gn_h1_buffer *b)
 {
     if (h->server)
         return;
-    const uint8_t *line = b == &h->lines ? memchr(b->data, '\n', b->len) : NULL; /* the first one is no field */
+    const uint8_t *line = b == &h->lines ? memchr(b->data, '\n', b->len) : NULL; /* Skip the start line. */
     for (size_t i = line ? (size_t)(line - b->data) + 1 : 0; i + 2 < b->len; i++)
         if (b->data[i] == '\r' && b->data[i + 1] == '\n' && (b->data[i + 2] == ' ' || b->data[i + 2] == '\t'))
             memset(b->data + i, ' ', 2);
@@ -196,7 +200,7 @@ static enum gn_h1_event_type finish_head(struct gn_h1 *h)
         return begin_body(h);
     }
     if (!h->server && h->head->status < 200) {
-        /* Interim answers are left out; 101 answers an Upgrade that was not sent. */
+        /* Interim responses produce no event. A 101 is an error here because no upgrade was requested. */
         if (h->head->status == 101 || ++h->interims > INTERIMS_MAX)
             return refuse_h1_message(h, 502, "unexpected 101 response, or too many interim responses");
         if (h->on_interim)
@@ -210,7 +214,7 @@ static enum gn_h1_event_type finish_head(struct gn_h1 *h)
 static enum gn_h1_event_type read_head(struct gn_h1 *h, struct gn_slice *in)
 {
     enum gn_h1_event_type type = GN_H1_MORE;
-    while (type == GN_H1_MORE && in->len > 0) { /* more than once: interim answers */
+    while (type == GN_H1_MORE && in->len > 0) { /* The loop repeats after an interim response. */
         type = collect_h1_lines(h, &h->lines, in);
         if (type == GN_H1_HEAD)
             type = finish_head(h);
@@ -237,7 +241,7 @@ static struct gn_slice consume_body_bytes(struct gn_slice *in, uint64_t max)
 
 static enum gn_h1_event_type read_length(struct gn_h1 *h, struct gn_h1_event *ev, struct gn_slice *in)
 {
-    if (h->left > h->body_max - h->body) /* says at once that it will be too long */
+    if (h->left > h->body_max - h->body) /* Reject the body early if its declared length exceeds the limit. */
         return refuse_h1_message(h, 413, "the body is too long");
     if (in->len == 0)
         return GN_H1_MORE;

@@ -1,4 +1,4 @@
-/* transport/http/h1/h1_chunk.c - the chunked transfer coding. */
+/* transport/http/h1/h1_chunk.c - decodes and encodes the chunked transfer coding. */
 #include "transport/http/h1/h1_chunk.h"
 
 #include "base/check.h"
@@ -19,7 +19,7 @@ static int hex_digit(uint8_t c)
     return -1;
 }
 
-/* A byte of the chunk line behind the first digit. False: refused. */
+/* Parses one byte of the chunk-size line after its first digit. Returns false if the byte is invalid. */
 static bool in_size(struct gn_h1_chunk *c, uint8_t byte)
 {
     int digit = hex_digit(byte);
@@ -42,7 +42,7 @@ static bool in_size(struct gn_h1_chunk *c, uint8_t byte)
     return false;
 }
 
-/* One byte that is not chunk data. False: refused. */
+/* Parses one byte of chunk framing. Returns false if the byte is invalid. */
 static bool step_chunk_byte(struct gn_h1_chunk *c, uint8_t byte)
 {
     switch (c->state) {

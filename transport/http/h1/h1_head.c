@@ -1,18 +1,16 @@
-/* transport/http/h1/h1_head.c - the head of a message: the rules of framing. */
+/* transport/http/h1/h1_head.c - applies the HTTP/1.1 rules for message framing, Host and Expect. */
 #include "transport/http/h1/h1_head.h"
 
 #include <string.h>
 
 #include "transport/http/h1/h1_screen.h"
 
-/* ---- rules ---- */
-
 static struct gn_http_headers fields_of(const struct gn_h1_head *head)
 {
     return (struct gn_http_headers){.items = head->fields, .len = head->fields_len};
 }
 
-/* All Connection fields are one list (RFC 9110 section 7.6.1). */
+/* Returns true if any Connection field lists `token` (RFC 9110 section 7.6.1). */
 static bool connection_has(const struct gn_h1_head *head, const char *token)
 {
     for (size_t i = 0; i < head->fields_len; i++)
@@ -30,7 +28,7 @@ static void read_connection(struct gn_h1_head *head)
     head->upgrade = connection_has(head, "upgrade") && gn_http_headers_find(fields_of(head), "upgrade") != NULL;
 }
 
-/* Content-Length and Transfer-Encoding, RFC 9112 sections 6.1 to 6.3. Sets framing to what the fields say. */
+/* Sets head->framing from Content-Length and Transfer-Encoding (RFC 9112 sections 6.1 to 6.3). */
 static enum gn_err read_framing(struct gn_h1_head *head, struct gn_h1_refusal *refusal)
 {
     struct gn_slice coding;
@@ -56,8 +54,7 @@ static enum gn_err read_framing(struct gn_h1_head *head, struct gn_h1_refusal *r
                 last = one;
                 chunked += gn_http_slice_like(one, "chunked");
             }
-            /* A coding that we do not know may still be framed; without chunked, once, at the end it is not even that.
-             */
+            /* An unknown coding gets 501 if the framing is valid, which requires "chunked" exactly once, at the end. */
             unsigned status = chunked == 1 && gn_http_slice_like(last, "chunked") ? 501 : 400;
             return gn_h1_screen_refuse(refusal, status, "unsupported Transfer-Encoding: expected chunked");
         }
@@ -70,7 +67,7 @@ static enum gn_err read_framing(struct gn_h1_head *head, struct gn_h1_refusal *r
     return GN_OK;
 }
 
-/* RFC 9112 section 3.2: exactly one valid Host in HTTP/1.1. */
+/* Sets head->host. HTTP/1.1 requires exactly one valid Host field (RFC 9112 section 3.2). */
 static enum gn_err read_host(struct gn_h1_head *head, struct gn_h1_refusal *refusal)
 {
     enum gn_err err = gn_http_headers_one(&head->host, fields_of(head), "host");
@@ -82,7 +79,7 @@ static enum gn_err read_host(struct gn_h1_head *head, struct gn_h1_refusal *refu
     uint16_t port;
     if (!err && gn_uri_parse_authority(&name, &port, head->host))
         return gn_h1_screen_refuse(refusal, 400, "invalid Host field: expected HOST or HOST:PORT");
-    if (head->uri.authority.len > 0) /* section 3.2.2: the absolute form wins */
+    if (head->uri.authority.len > 0) /* An absolute-form target overrides Host (RFC 9112 section 3.2.2). */
         head->host = head->uri.authority;
     return GN_OK;
 }
@@ -91,7 +88,7 @@ static enum gn_err read_expect(struct gn_h1_head *head, struct gn_h1_refusal *re
 {
     struct gn_slice value;
     enum gn_err err = gn_http_headers_one(&value, fields_of(head), "expect");
-    if (err == GN_E_NOT_FOUND || head->minor == 0) /* RFC 9110 section 10.1.1: ignored from HTTP/1.0 */
+    if (err == GN_E_NOT_FOUND || head->minor == 0) /* Expect is ignored in HTTP/1.0 (RFC 9110 section 10.1.1). */
         return GN_OK;
     if (err || !gn_http_slice_like(value, "100-continue"))
         return gn_h1_screen_refuse(refusal, 417, "unsupported Expect field: expected 100-continue");
@@ -131,7 +128,8 @@ enum gn_err gn_h1_head_response(struct gn_h1_head *out, struct gn_h1_refusal *re
         gn_h1_screen_fields(out, refusal, fields) || read_framing(out, refusal))
         return GN_E_MALFORMED;
     read_connection(out);
-    bool bodyless = out->status < 200 || out->status == 204 || out->status == 304; /* RFC 9112 section 6.3 */
+    /* These responses never have a body (RFC 9112 section 6.3). */
+    bool bodyless = out->status < 200 || out->status == 204 || out->status == 304;
     if (bodyless && out->status != 304 && out->framing == GN_H1_CHUNKED)
         return gn_h1_screen_refuse(refusal, 400, "Transfer-Encoding is not allowed in a response without a body");
     if (bodyless || to_head) {

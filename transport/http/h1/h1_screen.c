@@ -1,4 +1,4 @@
-/* transport/http/h1/h1_screen.c - lines and control characters of a head. */
+/* transport/http/h1/h1_screen.c - checks the syntax of an HTTP/1.1 start line and field lines. */
 #include "transport/http/h1/h1_screen.h"
 
 #include <string.h>
@@ -15,7 +15,7 @@ enum gn_err gn_h1_screen_split(struct gn_slice *line, struct gn_slice *fields, s
 {
     if (bytes.len < 4 || memcmp(bytes.data + bytes.len - 4, "\r\n\r\n", 4) != 0)
         return gn_h1_screen_refuse(refusal, 400, "the header section does not end with an empty line");
-    const uint8_t *end = memchr(bytes.data, '\r', bytes.len); /* there is one */
+    const uint8_t *end = memchr(bytes.data, '\r', bytes.len); /* Never NULL, because the head ends with CRLF. */
     size_t len = (size_t)(end - bytes.data);
     if (end[1] != '\n')
         return gn_h1_screen_refuse(refusal, 400, "a line contains a CR that is not followed by LF");
@@ -24,7 +24,7 @@ enum gn_err gn_h1_screen_split(struct gn_slice *line, struct gn_slice *fields, s
     return GN_OK;
 }
 
-/* One line, which begins at s and ends before `end`; false: it has no CRLF. */
+/* Finds the line that starts at `s`. Returns false if the first CR before `end` is missing or not followed by LF. */
 static bool cut_line(struct gn_slice *line, const uint8_t *s, const uint8_t *end)
 {
     const uint8_t *cr = memchr(s, '\r', (size_t)(end - s));
@@ -46,7 +46,8 @@ enum gn_err gn_h1_screen_fields(struct gn_h1_head *head, struct gn_h1_refusal *r
             return gn_h1_screen_refuse(refusal, 400, "a line contains a CR that is not followed by LF");
         while (name < line.len && gn_http_is_tchar(line.data[name]))
             name++;
-        if (name == 0 || name == line.len || line.data[name] != ':') /* folded, too: a blank is no token */
+        /* This also rejects folded lines, which start with whitespace. */
+        if (name == 0 || name == line.len || line.data[name] != ':')
             return gn_h1_screen_refuse(refusal, 400, "invalid header field: expected a name followed by a colon");
         struct gn_slice value = gn_slice_of(at + name + 1, line.len - name - 1);
         if (!gn_http_is_field_value(value))
@@ -68,7 +69,7 @@ static bool is_digit(uint8_t c)
     return c >= '0' && c <= '9';
 }
 
-/* "HTTP/1.0" or "HTTP/1.1". */
+/* Parses an HTTP version such as "HTTP/1.1" and sets head->minor. */
 static enum gn_err read_version(struct gn_h1_head *head, struct gn_h1_refusal *refusal, struct gn_slice v)
 {
     if (v.len != 8 || memcmp(v.data, "HTTP/", 5) != 0 || !is_digit(v.data[5]) || v.data[6] != '.' ||
@@ -76,7 +77,7 @@ static enum gn_err read_version(struct gn_h1_head *head, struct gn_h1_refusal *r
         return gn_h1_screen_refuse(refusal, 400, "invalid HTTP version: expected HTTP/1.0 or HTTP/1.1");
     if (v.data[5] != '1')
         return gn_h1_screen_refuse(refusal, 505, "unsupported HTTP version: expected HTTP/1.0 or HTTP/1.1");
-    head->minor = v.data[7] > '0'; /* RFC 9110 section 2.5: a higher one is taken as the highest that we know */
+    head->minor = v.data[7] > '0'; /* A higher minor version is treated as HTTP/1.1 (RFC 9110 section 2.5). */
     return GN_OK;
 }
 
@@ -100,14 +101,15 @@ enum gn_err gn_h1_screen_request_line(struct gn_h1_head *head, struct gn_h1_refu
     struct gn_slice version = gn_slice_of(blank + 1, rest.len - head->target.len - 1);
     struct gn_uri_target uri;
     if (!memchr(version.data, '/', version.len) && gn_uri_parse_target(&uri, head->target))
-        return gn_h1_screen_refuse(refusal, 0,
-                                   "the data is not an HTTP message"); /* three words: no use to answer them */
+        /* The line is just three words, so the sender would not understand a response. */
+        return gn_h1_screen_refuse(refusal, 0, "the data is not an HTTP message");
     return read_version(head, refusal, version);
 }
 
 enum gn_err gn_h1_screen_status_line(struct gn_h1_head *head, struct gn_h1_refusal *refusal, struct gn_slice line)
 {
-    /* RFC 9112 section 4 wants a blank behind the code, too, but some servers without a reason leave it out */
+    /* RFC 9112 section 4 requires a space after the status code, but some servers omit it along with the reason
+     * phrase. */
     if (line.len < 12 || line.data[8] != ' ' || (line.len > 12 && line.data[12] != ' '))
         return gn_h1_screen_refuse(refusal, 400, "invalid status line: expected an HTTP version and a status code");
     if (read_version(head, refusal, gn_slice_of(line.data, 8)))

@@ -1,26 +1,27 @@
-/* transport/http/h1/h1_server.c - HTTP/1.1 as a connection with one stream at a time. */
+/* transport/http/h1/h1_server.c - serves HTTP/1.1 as a connection with one reusable stream. */
 #include "transport/http/h1/h1_server.h"
 
 #include "base/check.h"
 #include "base/prefetch.h"
 #include "transport/http/h1/h1_write.h"
 
-#define APP_BYTES 768U /* of a handler's state: a WebSocket's, with the engine that is allocated behind it */
+/* Bytes of handler state to prefetch. This covers a WebSocket and the engine that is allocated after it. */
+#define APP_BYTES 768U
 
 struct gn_h1_server {
     struct gn_http_streams streams;
-    struct gn_http_stream *s; /* the only one, again and again */
+    struct gn_http_stream *s; /* The connection's only stream, which is reused for every request. */
     struct gn_h1_output *out;
     enum gn_h1_disposition disposition;
-    bool chunked; /* the answer is */
+    bool chunked; /* The current response uses the chunked coding. */
     bool draining;
     struct gn_h1 h1;
-    uint64_t since_ms; /* between requests: when the last one was over, or the head at hand began */
+    uint64_t since_ms; /* Time at which the last exchange ended or the current request head started. */
     const struct gn_log *log;
     bool (*upgrade)(void *conn, const struct gn_h1_head *head);
 };
 
-/* Nothing more of the request will be read: it is whole, or no good. */
+/* Returns true if the request is complete or was rejected, so that no more of it will be read. */
 static bool has_read_request(const struct gn_h1_server *h)
 {
     return gn_http_stream_request(h->s) >= GN_REQUEST_COMPLETE || h->h1.state == GN_H1_STATE_REFUSED;
@@ -32,7 +33,7 @@ static void escalate_disposition(struct gn_h1_server *h, enum gn_h1_disposition 
         h->disposition = disposition;
 }
 
-/* ---- what leaves ---- */
+/* ---- Output ---- */
 
 static bool put_output(struct gn_h1_server *h, const void *data, size_t len)
 {
@@ -41,7 +42,7 @@ static bool put_output(struct gn_h1_server *h, const void *data, size_t len)
 
 static enum gn_err put_head(struct gn_h1_server *h, const struct gn_h1_response *response)
 {
-    size_t cap = 512; /* for what is not among the fields */
+    size_t cap = 512; /* Space for the status line and the fields that the server adds. */
     for (size_t i = 0; i < response->headers.len; i++)
         cap += response->headers.items[i].name.len + response->headers.items[i].value.len + 4;
     uint8_t *room = gn_buffer_room(&h->out->bytes, h->streams.config.alloc, cap);
@@ -61,15 +62,17 @@ enum gn_err gn_h1_server_switch(struct gn_h1_server *h, const char *protocol)
     return put_head(h, &response);
 }
 
-/* Whether another request can follow this answer. */
+/* Returns true if the connection must close after this response. */
 static bool is_last_response(const struct gn_h1_server *h, const struct gn_h1_head *head, unsigned status)
 {
     bool unread = !has_read_request(h) && head->framing != GN_H1_NO_BODY;
     bool wanted = gn_http_stream_wants_body(h->s);
-    /* A client that waits for 100 Continue may never send the unwanted body. */
+    /* An unwanted body cannot be skipped if it is too long, or if the client waits for 100 Continue and may never
+     * send it. */
     if (unread && !wanted && (head->expects_continue || head->length > h->streams.config.drop_max))
         return true;
-    if (unread && (wanted ? status >= 400 : status == 408)) /* an upload that failed: its rest may be long */
+    /* The rest of a failed upload may be long, so do not read it. */
+    if (unread && (wanted ? status >= 400 : status == 408))
         return true;
     return !head->keep_alive || h->draining;
 }
@@ -147,10 +150,11 @@ static enum gn_err inform_h1_client(struct gn_http_stream *s, unsigned status, s
 {
     struct gn_h1_server *h = gn_http_stream_wire(s);
     const struct gn_h1_response response = {.status = status, .headers = headers};
-    return h->h1.head->minor == 0 ? GN_OK : put_head(h, &response); /* RFC 9110 section 15.2 */
+    /* HTTP/1.0 clients must not get interim responses (RFC 9110 section 15.2). */
+    return h->h1.head->minor == 0 ? GN_OK : put_head(h, &response);
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 enum gn_err gn_h1_server_new(struct gn_h1_server **out, const struct gn_h1_server_config *config, uint64_t now_ms)
 {
@@ -201,9 +205,10 @@ void gn_h1_server_free(struct gn_h1_server *h)
     gn_alloc_free(h->streams.config.alloc, h);
 }
 
-/* ---- what comes ---- */
+/* ---- Input ---- */
 
-/* HTTP/1.0 knows no Upgrade (RFC 9110 section 7.8). */
+/* Returns the protocol that the request asks to upgrade to, or an empty slice. Upgrade is ignored in HTTP/1.0 (RFC
+ * 9110 section 7.8). */
 static struct gn_slice upgrade_of(const struct gn_h1_head *head)
 {
     const struct gn_http_headers fields = {.items = head->fields, .len = head->fields_len};
@@ -232,17 +237,17 @@ static void begin_request(struct gn_h1_server *h, const struct gn_h1_head *head)
     gn_http_stream_begin(h->s, head->expects_continue);
 }
 
-/* What came is not HTTP, or too big. Nothing more is read as a request. */
+/* Rejects malformed or oversized input. The connection accepts no further requests. */
 static void refuse_input(struct gn_h1_server *h, const struct gn_h1_refusal *why)
 {
     GN_LOG(h->log, GN_LOG_DEBUG, "http.refused", GN_F_U64("status", why->status), GN_F_STR("reason", why->reason),
            GN_F_ADDR("peer", &h->streams.config.peer));
     escalate_disposition(h, GN_H1_CLOSE_AFTER_RESPONSE);
-    if (why->status != 0) /* else nobody there would understand an answer */
+    if (why->status != 0) /* Status 0 means that the client does not use HTTP, so it gets no response. */
         gn_http_stream_fail(h->s, why->status, why->reason);
 }
 
-/* One event of the parser. False: nothing more can be done with the input for now. */
+/* Processes one parser event. Returns false if no more input can be processed for now. */
 static bool step_h1_input(struct gn_h1_server *h, struct gn_slice *in, uint64_t now_ms)
 {
     struct gn_h1_event ev;
@@ -319,7 +324,7 @@ bool gn_h1_server_sent(struct gn_h1_server *h, uint64_t now_ms)
     return again;
 }
 
-/* ---- the connection ---- */
+/* ---- Connection state ---- */
 
 void gn_h1_server_get_hints(const struct gn_h1_server *h, struct gn_h1_prefetch_hints *out)
 {
@@ -345,8 +350,7 @@ enum gn_h1_disposition gn_h1_server_disposition(const struct gn_h1_server *h, bo
     if (h->disposition == GN_H1_ABORT)
         return GN_H1_ABORT;
     if (gn_http_stream_is_live(h->s)) {
-        /* A handler that waits for a body which the client has not sent whole: a drain need not wait for that client.
-         */
+        /* A drain does not wait for a client that has not finished sending the body that its handler needs. */
         bool half = response == GN_RESPONSE_AWAITED && !has_read_request(h) && gn_http_stream_wants_body(h->s);
         return (eof && response < GN_RESPONSE_ENDED) || (h->draining && half) ? GN_H1_ABORT : GN_H1_KEEP_OPEN;
     }
@@ -354,7 +358,7 @@ enum gn_h1_disposition gn_h1_server_disposition(const struct gn_h1_server *h, bo
         return GN_H1_KEEP_OPEN;
     if (h->disposition == GN_H1_CLOSE_AFTER_RESPONSE || eof)
         return GN_H1_CLOSE_AFTER_RESPONSE;
-    return h->draining ? GN_H1_ABORT : GN_H1_KEEP_OPEN; /* nothing, or half a head, has come */
+    return h->draining ? GN_H1_ABORT : GN_H1_KEEP_OPEN; /* The connection is idle or has only part of a request head. */
 }
 
 bool gn_h1_server_is_busy(const struct gn_h1_server *h)

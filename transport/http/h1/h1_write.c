@@ -1,4 +1,4 @@
-/* transport/http/h1/h1_write.c - heads of HTTP/1.1 messages. */
+/* transport/http/h1/h1_write.c - serializes the heads of HTTP/1.1 messages. */
 #include "transport/http/h1/h1_write.h"
 
 #include <stdio.h>
@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 
-/* inline, so that the length of a literal is known */
+/* This function is inline so that the lengths of literals are computed at compile time. */
 static inline void put_literal(struct gn_writer *w, const char *text)
 {
     gn_writer_bytes(w, text, strlen(text));
@@ -54,7 +54,7 @@ static void put_length(struct gn_writer *w, uint64_t length)
     put_literal(w, "\r\n");
 }
 
-/* The client's own word comes back: it was a field value, or it would not be here. */
+/* Echoes the protocol from the client's Upgrade field, which was already validated as a field value. */
 static void put_upgrade(struct gn_writer *w, struct gn_slice protocol)
 {
     put_literal(w, "Connection: Upgrade\r\nUpgrade: ");
@@ -79,7 +79,8 @@ enum gn_err gn_h1_write_response(struct gn_writer *w, const struct gn_h1_respons
         put_field(w, "Alt-Svc", a->alt_svc);
     if (a->status >= 200 && a->status != 204 && a->status != 304)
         put_length(w, a->length);
-    bool offers = a->status == 426 && gn_http_headers_find(a->headers, "upgrade"); /* RFC 9110 section 7.8 */
+    /* An Upgrade field must be listed in Connection (RFC 9110 section 7.8). */
+    bool offers = a->status == 426 && gn_http_headers_find(a->headers, "upgrade");
     if (offers)
         put_field(w, "Connection", a->close ? "close, Upgrade" : "Upgrade");
     else if (a->close)
@@ -125,16 +126,16 @@ enum gn_err gn_h1_write_request(struct gn_writer *w, const struct gn_h1_request 
     return w->overflow ? GN_E_LIMIT : GN_OK;
 }
 
-/* Days since 1970 to a date of the Gregorian calendar, by eras of 400 years (146,097 days) that begin in March. */
+/* Converts Unix time to a Gregorian date, using 400-year eras (146,097 days) whose years start in March. */
 void gn_h1_write_date(char out[GN_H1_DATE_LEN + 1], uint64_t unix_s)
 {
     static const char days[7][4] = {"Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"};
     static const char months[12][4] = {"Mar", "Apr", "May", "Jun", "Jul", "Aug",
                                        "Sep", "Oct", "Nov", "Dec", "Jan", "Feb"};
-    uint64_t last = UINT64_C(253402300799); /* the last second of the year 9999: four digits */
+    uint64_t last = UINT64_C(253402300799); /* The last second of 9999, because the year must have four digits. */
     uint64_t s = unix_s < last ? unix_s : last;
     uint64_t day = s / 86400;
-    uint64_t z = day + 719468; /* from 0000-03-01 */
+    uint64_t z = day + 719468; /* Days since 0000-03-01. */
     uint64_t era = z / 146097;
     uint64_t doe = z % 146097;
     uint64_t yoe = (doe - doe / 1460 + doe / 36524 - doe / 146096) / 365;

@@ -1,10 +1,8 @@
-/* transport/http/h1/h1_write.h - writes the heads of HTTP/1.1 messages.
+/* transport/http/h1/h1_write.h - serializes the heads of HTTP/1.1 messages.
  *
- * Life: plain calls into a bounded writer. Threads: any. Purity: pure.
- *
- * Framing fields are this file's business: the caller's fields must not contain Content-Length, Transfer-Encoding,
- * Connection, Keep-Alive or (an answer) Upgrade, and no field may carry a CR, LF or NUL: INVALID, and what is in the
- * writer must be dropped. LIMIT: the writer is too small.
+ * These functions write the framing fields themselves. They return GN_E_INVALID if the caller's fields include
+ * Content-Length, Transfer-Encoding, Connection or Keep-Alive, or contain a control character. They return
+ * GN_E_LIMIT if the writer is too small. After an error, discard the writer's contents.
  */
 #ifndef GN_TRANSPORT_HTTP_H1_H1_WRITE_H
 #define GN_TRANSPORT_HTTP_H1_H1_WRITE_H
@@ -17,21 +15,21 @@
 #include "base/slice.h"
 #include "transport/http/http.h"
 
-#define GN_H1_WRITE_CHUNKED UINT64_MAX /* as a length: the body comes in chunks */
-#define GN_H1_WRITE_NO_LENGTH \
-    (UINT64_MAX - 1) /* neither field: an answer without a body, or one that ends by close \
-                      */
+#define GN_H1_WRITE_CHUNKED UINT64_MAX /* Length value that selects the chunked coding. */
+/* Length value that omits both framing fields, for a message without a body or one that ends with the connection. */
+#define GN_H1_WRITE_NO_LENGTH (UINT64_MAX - 1)
 
 struct gn_h1_response {
     unsigned status;
     struct gn_http_headers headers;
-    uint64_t length;         /* or one of the two above. 204 and 304 never get a Content-Length here */
-    bool close;              /* Connection: close */
-    bool keep_alive;         /* say so aloud: for HTTP/1.0 */
-    struct gn_slice upgrade; /* status 101: the protocol that begins after it; empty: none */
-    const char *date;        /* value of Date; NULL: none */
-    const char *server;      /* value of Server; NULL: none */
-    const char *alt_svc;     /* value of Alt-Svc; NULL: none */
+    /* Body length, GN_H1_WRITE_CHUNKED or GN_H1_WRITE_NO_LENGTH. It is ignored for 1xx, 204 and 304. */
+    uint64_t length;
+    bool close;              /* Send "Connection: close". */
+    bool keep_alive;         /* Send "Connection: keep-alive", which HTTP/1.0 needs. */
+    struct gn_slice upgrade; /* The new protocol for status 101, otherwise empty. */
+    const char *date;        /* Value of the Date field, or NULL to omit it. */
+    const char *server;      /* Value of the Server field, or NULL to omit it. */
+    const char *alt_svc;     /* Value of the Alt-Svc field, or NULL to omit it. */
 };
 GN_MUST_CHECK enum gn_err gn_h1_write_response(struct gn_writer *w, const struct gn_h1_response *a);
 
@@ -42,12 +40,13 @@ struct gn_h1_request {
     struct gn_http_headers headers;
     uint64_t length;
     bool close;
-    bool upgrade; /* Connection: Upgrade; the field Upgrade is among headers */
+    bool upgrade; /* Send "Connection: Upgrade". The caller puts the Upgrade field in `headers`. */
 };
 GN_MUST_CHECK enum gn_err gn_h1_write_request(struct gn_writer *w, const struct gn_h1_request *q);
 
 #define GN_H1_DATE_LEN 29U
-/* "Mon, 23 Nov 2026 15:31:39 GMT" (IMF-fixdate, RFC 9110 section 5.6.7) and a NUL, for seconds since 1970. */
+/* Formats Unix time as a NUL-terminated IMF-fixdate, such as "Mon, 23 Nov 2026 15:31:39 GMT" (RFC 9110 section
+ * 5.6.7). */
 void gn_h1_write_date(char out[GN_H1_DATE_LEN + 1], uint64_t unix_s);
 
 #endif

@@ -1,4 +1,4 @@
-/* transport/http/h2/h2.c - the session with nghttp2. */
+/* transport/http/h2/h2.c - the server side of HTTP/2, built on nghttp2. */
 #include "transport/http/h2/h2.h"
 
 #include <nghttp2/nghttp2.h>
@@ -12,26 +12,28 @@
 
 #define STREAMS_MAX 128U
 #define CONNECTION_WINDOW (1 << 20)
-#define CONTINUATIONS_MAX 8U /* CONTINUATION frames of one head */
+#define CONTINUATIONS_MAX 8U /* Maximum CONTINUATION frames per header section. */
 #define FRAME_HEAD 9U
-#define OUT_FIRST 1024U    /* bytes of frames that a turn has room for, without its buffer growing */
-#define RESETS_BURST 1000U /* streams that a client may reset, or make us reset, at once and per second */
+#define OUT_FIRST 1024U    /* Initial size of the output buffer, which avoids regrowing it for small responses. */
+#define RESETS_BURST 1000U /* Burst size and rate per second of the stream resets that a client may send or provoke. \
+                            */
 #define RESETS_RATE 33U
-#define SETTINGS_NO_RFC7540_PRIORITIES 9 /* RFC 9218 section 2.1 */
+#define SETTINGS_NO_RFC7540_PRIORITIES 9 /* Setting identifier from RFC 9218 section 2.1. */
 
 struct gn_h2 {
     struct gn_http_streams streams;
     nghttp2_session *session;
     struct gn_h2_screen screen;
     struct gn_ratelimit faults;
-    struct gn_ratelimit waste;  /* of gn_mux_stream_field */
-    struct gn_mux_stream *last; /* found, and most likely the next one, too */
-    struct gn_list whole;       /* requests without a body that no handler has seen yet */
-    struct gn_buffer *out;      /* inside gn_h2_write: where frames go */
+    struct gn_ratelimit waste;  /* Budget for decoding oversized header sections. See gn_mux_stream_field. */
+    struct gn_mux_stream *last; /* Caches the most recently looked-up stream. */
+    struct gn_list whole;       /* Requests without a body that have not been passed to a handler yet. */
+    struct gn_buffer *out;      /* The output buffer, valid only during gn_h2_write. */
     size_t out_max;
     uint32_t streams_max;
     bool draining;
-    size_t arena_left; /* at the end of this block, for the session while it is made */
+    /* Free bytes in the arena after this struct. The arena is used only while the session is being created. */
+    size_t arena_left;
     const struct gn_alloc *home;
     const struct gn_alloc *library;
 };
@@ -41,7 +43,7 @@ static struct gn_h2 *h2_of(const struct gn_mux_stream *m)
     return GN_CONTAINER_OF(m->all, struct gn_h2, streams);
 }
 
-/* ---- what nghttp2 tells ---- */
+/* ---- nghttp2 callbacks ---- */
 
 static struct gn_mux_stream *find_h2_stream(struct gn_h2 *h, int32_t id)
 {
@@ -80,7 +82,7 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     return err ? NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE : 0;
 }
 
-/* Section 8.2.1: a malformed field makes the request malformed. */
+/* A malformed field makes the entire request malformed (RFC 9113 section 8.2.1). */
 /* NOLINTNEXTLINE(readability-function-size) */
 static int on_invalid_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name, size_t name_len,
                              const uint8_t *value, size_t value_len, uint8_t flags, void *user)
@@ -115,8 +117,8 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
     return 0;
 }
 
-/* After all that has come was read: what reads frames and what answers do not fit a processor's first cache together,
- * so that each request would fetch the code of both again. */
+/* Passes the queued bodyless requests to their handlers after all input has been parsed. The parser and handler code
+ * do not fit into the L1 cache together, so alternating between them would be slower. */
 static void begin_bodyless_requests(struct gn_h2 *h)
 {
     for (struct gn_list_node *node = NULL; (node = gn_list_pop_front(&h->whole)) != NULL;) {
@@ -126,7 +128,7 @@ static void begin_bodyless_requests(struct gn_h2 *h)
     }
 }
 
-/* The window of the connection is open always: a body that waits holds back its own stream, not the others. */
+/* Returns connection-level credit immediately, so that a paused body blocks only its own stream. */
 static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *data, size_t len, void *user)
 {
     struct gn_mux_stream *m = find_h2_stream(user, id);
@@ -140,18 +142,19 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
 
 static int on_reset_sent(struct gn_h2 *h, uint32_t code)
 {
-    /* Section 6.9.2: SETTINGS that overflow a window are an error of the connection; nghttp2 ends only the stream. */
+    /* A SETTINGS frame that overflows a window is a connection error (RFC 9113 section 6.9.2), but nghttp2 only
+     * resets the stream. */
     if (code == NGHTTP2_FLOW_CONTROL_ERROR)
         return nghttp2_session_terminate_session(h->session, NGHTTP2_FLOW_CONTROL_ERROR);
-    /* A client whose mistakes make us reset frees places as quickly as one that resets (CVE-2025-8671); nghttp2 counts
-     * only what the client resets. */
+    /* A client that provokes resets frees stream slots as quickly as one that sends them (CVE-2025-8671). nghttp2
+     * limits only the resets that the client sends. */
     if (code == NGHTTP2_PROTOCOL_ERROR && !gn_ratelimit_take(&h->faults, 1, h->streams.now_ms * 1000))
         return nghttp2_session_terminate_session(h->session, NGHTTP2_ENHANCE_YOUR_CALM);
     return 0;
 }
 
-/* Section 8.1 allows a reset when the answer is complete before the request is, but clients that have not yet read the
- * answer then drop it. */
+/* Lingers if the response ends before the request does. RFC 9113 section 8.1 allows an immediate reset, but clients
+ * that have not read the response yet would drop it. */
 static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *user)
 {
     struct gn_mux_stream *m = find_h2_stream(user, frame->hd.stream_id);
@@ -177,9 +180,9 @@ static int on_stream_close(nghttp2_session *session, int32_t id, uint32_t code, 
     return 0;
 }
 
-/* ---- what leaves ---- */
+/* ---- Output ---- */
 
-/* How much there is for a frame; on_send_data takes it. */
+/* Tells nghttp2 how many body bytes the next DATA frame has. on_send_data copies them. */
 /* NOLINTNEXTLINE(readability-function-size): nghttp2 gives the parameters */
 static ssize_t on_read_data(nghttp2_session *session, int32_t id, uint8_t *out, size_t cap, uint32_t *flags,
                             nghttp2_data_source *source, void *user)
@@ -201,7 +204,7 @@ static ssize_t on_read_data(nghttp2_session *session, int32_t id, uint8_t *out, 
     return m->asleep ? NGHTTP2_ERR_DEFERRED : (ssize_t)len;
 }
 
-/* A frame of DATA, from the stream's buffer straight into the connection's. */
+/* Copies a DATA frame directly from the stream's buffer to the connection's output. */
 /* NOLINTNEXTLINE(readability-function-size) */
 static int on_send_data(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head, size_t len,
                         nghttp2_data_source *source, void *user)
@@ -223,7 +226,7 @@ static int on_send_data(nghttp2_session *session, nghttp2_frame *frame, const ui
     return 0;
 }
 
-/* nghttp2 does not write to them, and copies what no flag keeps it from. */
+/* Converts a field for nghttp2, which never modifies it and copies it unless `flags` says otherwise. */
 static nghttp2_nv nv_of(const struct gn_http_header *field, uint8_t flags)
 {
     uintptr_t name = (uintptr_t)field->name.data, value = (uintptr_t)field->value.data;
@@ -275,7 +278,7 @@ static bool resume_h2_response(struct gn_http_stream *s)
         return true;
     m->asleep = false;
     int rc = nghttp2_session_resume_data(h2_of(m)->session, (int32_t)m->id);
-    (void)rc; /* out of memory: the next read or write says so */
+    (void)rc; /* If memory ran out, the next read or write reports the error. */
     return true;
 }
 
@@ -288,7 +291,7 @@ static void consume_h2_body(struct gn_http_stream *s, size_t len)
 {
     const struct gn_mux_stream *m = gn_http_stream_wire(s);
     int rc = nghttp2_session_consume_stream(h2_of(m)->session, (int32_t)m->id, len);
-    (void)rc; /* out of memory: the next read or write says so */
+    (void)rc; /* If memory ran out, the next read or write reports the error. */
 }
 
 static void reset_h2_stream(struct gn_http_stream *s, enum gn_http_reset why)
@@ -298,12 +301,12 @@ static void reset_h2_stream(struct gn_http_stream *s, enum gn_http_reset why)
                                      [GN_HTTP_BODY_UNWANTED] = NGHTTP2_NO_ERROR};
     const struct gn_mux_stream *m = gn_http_stream_wire(s);
     int rc = nghttp2_submit_rst_stream(h2_of(m)->session, NGHTTP2_FLAG_NONE, (int32_t)m->id, codes[why]);
-    (void)rc; /* out of memory: the next read or write says so */
+    (void)rc; /* If memory ran out, the next read or write reports the error. */
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
-/* What a session keeps as long as the connection lies behind struct gn_h2 in the connection's own block. */
+/* Returns true if `p` is in the arena after struct gn_h2, which holds the session's long-lived allocations. */
 static bool is_in_arena(const struct gn_h2 *h, const void *p)
 {
     return (uintptr_t)p - (uintptr_t)h < GN_H2_ARENA;
@@ -339,7 +342,8 @@ static void *library_realloc(void *ptr, size_t size, void *h2)
     void *moved = library_malloc(size, h);
     if (!ptr || !moved)
         return moved;
-    size_t most = GN_H2_ARENA - (size_t)((uint8_t *)ptr - (uint8_t *)h); /* its own size is not known */
+    /* The old size is unknown, so use the end of the arena as a bound. */
+    size_t most = GN_H2_ARENA - (size_t)((uint8_t *)ptr - (uint8_t *)h);
     memmove(moved, ptr, size < most ? size : most);
     return moved;
 }
@@ -373,7 +377,8 @@ static bool make_session(struct gn_h2 *h)
     nghttp2_option_set_no_auto_window_update(option, 1);
     nghttp2_option_set_no_closed_streams(option, 1);
     nghttp2_option_set_max_continuations(option, CONTINUATIONS_MAX);
-    nghttp2_option_set_builtin_recv_extension_type(option, NGHTTP2_PRIORITY_UPDATE); /* RFC 9218 section 7.1 */
+    /* Parse PRIORITY_UPDATE frames (RFC 9218 section 7.1). */
+    nghttp2_option_set_builtin_recv_extension_type(option, NGHTTP2_PRIORITY_UPDATE);
     nghttp2_option_set_stream_reset_rate_limit(option, RESETS_BURST, RESETS_RATE);
     if (nghttp2_session_server_new3(&h->session, calls, h, option, &memory) != 0)
         h->session = NULL;
@@ -434,7 +439,7 @@ void gn_h2_free(struct gn_h2 *h)
     gn_alloc_free(h->home, h);
 }
 
-/* ---- from HTTP/1.1 ---- */
+/* ---- Upgrade from HTTP/1.1 ---- */
 
 enum gn_h2_guess gn_h2_detect(struct gn_slice first)
 {
@@ -444,8 +449,7 @@ enum gn_h2_guess gn_h2_detect(struct gn_slice first)
     return len == GN_H2_PREFACE_LEN ? GN_H2_YES : GN_H2_TOO_FEW;
 }
 
-/* Connection must name both fields, Upgrade the protocol. HTTP2-Settings is the payload of a SETTINGS frame in
- * base64url. */
+/* Upgrade must list h2c, and Connection must list HTTP2-Settings. That field holds a SETTINGS payload in base64url. */
 bool gn_h2_is_upgrade_request(struct gn_h2_settings *out, struct gn_http_headers fields)
 {
     struct gn_slice protocols, connection, text;
@@ -457,7 +461,7 @@ bool gn_h2_is_upgrade_request(struct gn_h2_settings *out, struct gn_http_headers
            out->len % 6 == 0;
 }
 
-/* Fields that are about a connection of HTTP/1.1 (RFC 9113 section 8.2.2). */
+/* Returns true for HTTP/1.1 fields that must not be carried over to HTTP/2 (RFC 9113 section 8.2.2). */
 static bool is_connection_specific(struct gn_slice name)
 {
     return gn_http_slice_like(name, "connection") || gn_http_slice_like(name, "upgrade") ||
@@ -500,7 +504,7 @@ enum gn_err gn_h2_upgrade(struct gn_h2 *h, const struct gn_exchange_request *req
     return ok ? GN_OK : GN_E_NO_MEMORY;
 }
 
-/* ---- bytes ---- */
+/* ---- Input and output ---- */
 
 enum gn_err gn_h2_read(struct gn_h2 *h, struct gn_slice bytes, uint64_t now_ms)
 {
@@ -510,7 +514,7 @@ enum gn_err gn_h2_read(struct gn_h2 *h, struct gn_slice bytes, uint64_t now_ms)
     ssize_t n = nghttp2_session_mem_recv(h->session, bytes.data, good);
     if (n >= 0)
         begin_bodyless_requests(h);
-    if (code && n >= 0) /* the rest is ignored from here on */
+    if (code && n >= 0) /* The screen found a connection error, so the remaining input is ignored. */
         n = nghttp2_session_terminate_session(h->session, code);
     gn_http_streams_turn(&h->streams);
     gn_http_streams_leave(&h->streams);
@@ -537,12 +541,12 @@ enum gn_err gn_h2_write(struct gn_h2 *h, struct gn_buffer *out, size_t max, uint
         const uint8_t *data = NULL;
         ssize_t n = nghttp2_session_mem_send(h->session, &data);
         if (n < 0)
-            err = GN_E_NO_MEMORY; /* nothing else can fail here */
+            err = GN_E_NO_MEMORY; /* Running out of memory is the only possible failure here. */
         else if (n == 0 && !gn_http_streams_want_turn(&h->streams))
             break;
         else if (n > 0 && !append_frame(h, gn_slice_of(data, (size_t)n)))
             err = GN_E_NO_MEMORY;
-        gn_http_streams_turn(&h->streams); /* there may be room now */
+        gn_http_streams_turn(&h->streams); /* Sending may have freed queue space for the handlers. */
     }
     gn_http_streams_leave(&h->streams);
     return err;
@@ -566,13 +570,13 @@ size_t gn_h2_streams(const struct gn_h2 *h)
 
 void gn_h2_drain(struct gn_h2 *h)
 {
-    gn_http_streams_drain(&h->streams); /* also those that have begun since the last call */
+    gn_http_streams_drain(&h->streams); /* Repeat this on every call, because new tunnels may have opened. */
     if (h->draining)
         return;
     h->draining = true;
     int32_t last = nghttp2_session_get_last_proc_stream_id(h->session);
     int rc = nghttp2_submit_goaway(h->session, NGHTTP2_FLAG_NONE, last, NGHTTP2_NO_ERROR, NULL, 0);
-    (void)rc; /* out of memory: the close of the connection says enough */
+    (void)rc; /* If memory ran out, the client sees the connection close without GOAWAY. */
 }
 
 void gn_h2_sweep(struct gn_h2 *h, uint64_t now_ms, uint64_t body_ms, uint64_t write_ms)

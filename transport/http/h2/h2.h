@@ -1,17 +1,15 @@
-/* transport/http/h2/h2.h - a server's HTTP/2 connection: bytes in, exchanges out, bytes out (RFC 9113), on nghttp2.
+/* transport/http/h2/h2.h - the server side of an HTTP/2 connection (RFC 9113), built on nghttp2, without I/O.
  *
- * Life: gn_h2_new .. gn_h2_free, which ends every exchange that is still open. Threads: one owner. Purity: pure.
+ * The driver passes received bytes to gn_h2_read and sends the bytes that gn_h2_write appends. Each stream is a
+ * struct gn_exchange, so handlers work as they do for HTTP/1.1. Back-pressure is per stream: a response has a send
+ * queue of queue_max bytes, and flow control holds back a paused request body. Extended CONNECT opens tunnels (RFC
+ * 8441). gn_h2_free closes all open exchanges.
  *
- * The driver gives what it reads to gn_h2_read and sends what gn_h2_write appends. Every stream is a struct
- * gn_exchange: handlers see no difference to HTTP/1.1. Back-pressure is per stream: an answer waits in a queue of
- * queue_max bytes, a body that a handler has paused is held back by flow control. Extended CONNECT opens tunnels
- * (RFC 8441).
+ * nghttp2's long-lived allocations share one block with the connection state, so that few pages are touched. Its
+ * other allocations use config.library.
  *
- * What nghttp2 keeps as long as the connection lies in one block with our own state, so that a turn touches few pages.
- * Its other memory comes from the C library, or through what config.library puts in front of it.
- *
- * Bounded: streams at once, bytes of a head, bytes of body that wait (a stream's window each), frames that wait to be
- * acknowledged, continuations, resets by the client and those that its mistakes cause.
+ * There are limits on concurrent streams, header size, buffered body bytes, unacknowledged frames, CONTINUATION
+ * frames, and the resets that a client sends or provokes.
  */
 #ifndef GN_TRANSPORT_HTTP_H2_H2_H
 #define GN_TRANSPORT_HTTP_H2_H2_H
@@ -28,51 +26,57 @@
 
 struct gn_h2;
 
-#define GN_H2_PREFACE "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" /* RFC 9113 section 3.4 */
+#define GN_H2_PREFACE "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" /* The client connection preface (RFC 9113 section 3.4). */
 #define GN_H2_PREFACE_LEN 24U
 
-#define GN_H2_ARENA 28656U /* bytes; with what an allocator may put in front of them, seven pages */
+#define GN_H2_ARENA \
+    28656U /* Size of a connection's memory block. With an allocator's header, it fills seven pages. \
+            */
 
 struct gn_h2_config {
     struct gn_http_streams_config http;
-    uint32_t streams_max;           /* 0 = 128 */
-    const struct gn_alloc *library; /* for nghttp2, borrowed. It must not fail while there is memory: 1.52 frees twice
-                                     * when an allocation fails under a queued frame. NULL: the C library's */
-    const struct gn_alloc *home;    /* for one block of GN_H2_HOME bytes, of which most are never written to; borrowed.
-                                     * NULL: http.alloc */
+    uint32_t streams_max; /* Maximum concurrent streams. 0 means 128. */
+    /* Borrowed allocator for nghttp2, or NULL for the C library. It must not fail artificially, because nghttp2 1.52
+     * has a double free when an allocation for a queued frame fails. */
+    const struct gn_alloc *library;
+    /* Borrowed allocator for the block of GN_H2_ARENA bytes, most of which is never written. NULL means http.alloc. */
+    const struct gn_alloc *home;
 };
 
-/* NO_MEMORY. Queues our settings. */
+/* Creates a connection and queues the server's SETTINGS frame. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_h2_new(struct gn_h2 **out, const struct gn_h2_config *config);
-void gn_h2_free(struct gn_h2 *h); /* NULL is fine */
+void gn_h2_free(struct gn_h2 *h); /* Does nothing if the argument is NULL. */
 
 enum gn_h2_guess { GN_H2_TOO_FEW, GN_H2_YES, GN_H2_NO };
-/* Whether a connection begins with the preface; TOO_FEW bytes to tell. */
+/* Checks whether a connection starts with the HTTP/2 preface. Returns GN_H2_TOO_FEW if more bytes are needed to
+ * decide. */
 enum gn_h2_guess gn_h2_detect(struct gn_slice first);
 
 struct gn_h2_settings {
     size_t len;
-    uint8_t bytes[240]; /* 40 settings */
+    uint8_t bytes[240]; /* Space for 40 settings of 6 bytes each. */
 };
-/* Whether a request in HTTP/1.1 asks to go on in HTTP/2; fills the settings that it sends along. */
+/* Returns true if an HTTP/1.1 request asks for an upgrade to h2c, and decodes its HTTP2-Settings field into *out. */
 bool gn_h2_is_upgrade_request(struct gn_h2_settings *out, struct gn_http_headers fields);
-/* Before the first read: the request that asked in HTTP/1.1 to go on here, without a body, becomes stream 1 (RFC 7540
- * section 3.2). settings: of its field HTTP2-Settings, decoded. MALFORMED: they are none. NO_MEMORY. */
+/* Turns the bodyless HTTP/1.1 request that asked for the upgrade into stream 1 (RFC 7540 section 3.2). Call it
+ * before the first gn_h2_read. `settings` is the decoded HTTP2-Settings field. Returns GN_E_MALFORMED if the
+ * settings are invalid, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_h2_upgrade(struct gn_h2 *h, const struct gn_exchange_request *request,
                                         struct gn_slice settings, uint64_t now_ms);
-/* Takes bytes of the client, the preface included; now_ms is any clock that does not go back. MALFORMED: this is no
- * HTTP/2; NO_MEMORY: after both only gn_h2_free. Errors of the protocol are answered with GOAWAY instead, and
- * gn_h2_is_over is true when that has left. */
+/* Processes bytes from the client, starting with the preface. `now_ms` is a monotonic time. Returns GN_E_MALFORMED
+ * if the input is not HTTP/2, or GN_E_NO_MEMORY. After either error, the connection can only be freed. Other
+ * protocol errors queue a GOAWAY frame, and gn_h2_is_over becomes true once it is written. */
 GN_MUST_CHECK enum gn_err gn_h2_read(struct gn_h2 *h, struct gn_slice bytes, uint64_t now_ms);
-/* Appends frames while out holds less than max bytes. NO_MEMORY: only gn_h2_free. */
+/* Appends frames while `out` holds fewer than `max` bytes. After GN_E_NO_MEMORY, the connection can only be freed. */
 GN_MUST_CHECK enum gn_err gn_h2_write(struct gn_h2 *h, struct gn_buffer *out, size_t max, uint64_t now_ms);
 bool gn_h2_wants_write(const struct gn_h2 *h);
-/* Nothing more is to be read or written: close. */
+/* Returns true if there is nothing more to read or write, so the driver should close the connection. */
 bool gn_h2_is_over(const struct gn_h2 *h);
-/* Says GOAWAY: streams in flight are finished, new ones are not begun. */
+/* Sends GOAWAY. Open streams may finish, but new streams are not accepted. */
 void gn_h2_drain(struct gn_h2 *h);
-/* As gn_http_streams_sweep. */
+/* Enforces the stream timeouts. See gn_http_streams_sweep. */
 void gn_h2_sweep(struct gn_h2 *h, uint64_t now_ms, uint64_t body_ms, uint64_t write_ms);
-size_t gn_h2_streams(const struct gn_h2 *h); /* open now */
+/* Returns the number of open streams. */
+size_t gn_h2_streams(const struct gn_h2 *h);
 
 #endif

@@ -10,7 +10,8 @@ void gn_h2_screen_init(struct gn_h2_screen *s, size_t preface)
     s->skip = preface;
 }
 
-/* The bit of a stream that is not above the last one; 0: too long ago. */
+/* Returns the bitmap bit of stream `id`, which must not exceed s->last. Returns 0 if the stream is too old to be
+ * tracked. */
 static uint64_t bit_of(const struct gn_h2_screen *s, uint32_t id)
 {
     uint32_t back = (s->last - id) / 2;
@@ -26,7 +27,7 @@ static void note_new_stream(struct gn_h2_screen *s, uint32_t id)
     s->last = id;
 }
 
-/* HEADERS or DATA; even streams, stream 0 and DATA in front of HEADERS are nghttp2's business. */
+/* Checks a HEADERS or DATA frame. nghttp2 itself rejects even stream ids, stream 0 and DATA before HEADERS. */
 static uint32_t check_stream(struct gn_h2_screen *s, uint32_t id, uint8_t type, uint8_t flags)
 {
     if (id % 2 == 0 || (id > s->last && type == NGHTTP2_DATA))
@@ -35,9 +36,10 @@ static uint32_t check_stream(struct gn_h2_screen *s, uint32_t id, uint8_t type, 
         note_new_stream(s, id);
     } else {
         uint64_t bit = bit_of(s, id);
-        if (bit && !(s->begun & bit)) /* section 5.1.1: passed over, so it is closed and was never open */
+        /* The client skipped this id, which closed the stream (RFC 9113 section 5.1.1). */
+        if (bit && !(s->begun & bit))
             return NGHTTP2_PROTOCOL_ERROR;
-        if (s->closed & bit) /* section 5.1 */
+        if (s->closed & bit) /* The client has already ended this stream (RFC 9113 section 5.1). */
             return NGHTTP2_STREAM_CLOSED;
     }
     if (flags & NGHTTP2_FLAG_END_STREAM)
@@ -55,11 +57,13 @@ static uint32_t check_h2_frame(struct gn_h2_screen *s)
         s->closed |= bit_of(s, id);
     if (type == NGHTTP2_PRIORITY &&
         (id == 0 || (s->have > GN_H2_SCREEN_HEAD && (gn_load_u32(s->head + GN_H2_SCREEN_HEAD) & INT32_MAX) == id)))
-        return NGHTTP2_PROTOCOL_ERROR; /* section 6.3; RFC 7540 section 5.3.1: a stream that depends on itself */
+        /* PRIORITY needs a stream (RFC 9113 section 6.3), which must not depend on itself (RFC 7540 section 5.3.1). */
+        return NGHTTP2_PROTOCOL_ERROR;
     return NGHTTP2_NO_ERROR;
 }
 
-/* Bytes of this frame that are looked at: of PRIORITY also on which stream it depends. */
+/* Returns how many bytes of the current frame are inspected: the header, plus the stream dependency of a PRIORITY
+ * frame. */
 static size_t frame_bytes_wanted(const struct gn_h2_screen *s)
 {
     bool priority = s->have >= GN_H2_SCREEN_HEAD && s->head[3] == NGHTTP2_PRIORITY && s->head[2] == 5;

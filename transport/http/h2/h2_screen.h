@@ -1,10 +1,9 @@
-/* transport/http/h2/h2_screen.h - looks at a client's frames in front of nghttp2, for rules that it leaves out.
+/* transport/http/h2/h2_screen.h - checks a client's frames, before nghttp2 sees them, for rules that nghttp2 does
+ * not enforce.
  *
- * Life: caller's memory, gn_h2_screen_init. Threads: one owner. Purity: pure.
- *
- * nghttp2 forgets closed streams and then takes frames on them for late ones, and with the priorities of RFC 9218 it
- * does not look at PRIORITY at all. What a client has ended (END_STREAM or RST_STREAM) it must not go on with, whatever
- * the server has done meanwhile, so this needs no state of the server: only of the last 64 streams, older ones pass.
+ * nghttp2 forgets closed streams and then ignores frames on them as late arrivals. With RFC 9218 priorities, it does
+ * not validate PRIORITY frames at all. A client must never continue a stream that it has ended with END_STREAM or
+ * RST_STREAM, so this check needs no server state. Only the last 64 streams are tracked.
  */
 #ifndef GN_TRANSPORT_HTTP_H2_H2_SCREEN_H
 #define GN_TRANSPORT_HTTP_H2_H2_SCREEN_H
@@ -14,21 +13,21 @@
 
 #include "base/slice.h"
 
-#define GN_H2_SCREEN_HEAD 9U /* bytes of a frame's head, RFC 9113 section 4.1 */
+#define GN_H2_SCREEN_HEAD 9U /* Size of a frame header (RFC 9113 section 4.1). */
 
 struct gn_h2_screen {
-    size_t skip; /* bytes until the next frame */
+    size_t skip; /* Bytes to skip before the next frame header. */
     uint8_t head[GN_H2_SCREEN_HEAD + 4];
-    size_t have;     /* of them */
-    uint32_t last;   /* the highest stream that was begun */
-    uint64_t begun;  /* bit n: the stream 2 n below it was begun */
-    uint64_t closed; /* the same: ended by the client */
+    size_t have;     /* Number of bytes collected in `head`. */
+    uint32_t last;   /* The highest stream id that the client has opened. */
+    uint64_t begun;  /* Bit n is set if the client opened stream last - 2n. */
+    uint64_t closed; /* Bit n is set if the client ended stream last - 2n. */
 };
 
-/* preface: bytes in front of the first frame. */
+/* Initializes the checker. `preface` is the number of bytes before the first frame. */
 void gn_h2_screen_init(struct gn_h2_screen *s, size_t preface);
-/* Looks at the next bytes. Gives 0, or the code of a connection error (RFC 9113 section 7); then the first *good bytes
- * are in front of the frame that made it. */
+/* Checks the next bytes. Returns 0 or a connection error code (RFC 9113 section 7). *good receives the number of
+ * bytes that can be passed to nghttp2. */
 uint32_t gn_h2_screen_read(struct gn_h2_screen *s, size_t *good, struct gn_slice bytes);
 
 #endif

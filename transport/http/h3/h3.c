@@ -1,4 +1,4 @@
-/* transport/http/h3/h3.c - the callbacks of nghttp3, for a server. */
+/* transport/http/h3/h3.c - the server side of HTTP/3, built on nghttp3. */
 #include "transport/http/h3/h3.h"
 
 #include "base/check.h"
@@ -7,15 +7,17 @@
 #include "transport/http/mux/mux.h"
 
 #define STREAMS_MAX 128U
-#define CANCEL_BURST 1000U /* requests that a client may take back or spoil, at once and per second */
+/* Burst size and rate per second of the cancelled or malformed requests that a client may send. */
+#define CANCEL_BURST 1000U
 #define CANCEL_RATE 33U
-#define GOAWAY_MS 100U /* until the connection closes after GOAWAY, so that a request on its way gets its rejection */
+/* Delay between GOAWAY and closing the connection, so that requests in flight are rejected properly. */
+#define GOAWAY_MS 100U
 
 struct gn_h3 {
     struct gn_h3_core core;
     struct gn_http_streams streams;
     struct gn_ratelimit cancellations;
-    struct gn_ratelimit waste; /* of gn_mux_stream_field */
+    struct gn_ratelimit waste; /* Budget for decoding oversized header sections. See gn_mux_stream_field. */
     uint32_t streams_max;
     uint64_t streams_seen;
     uint64_t drain_ms;
@@ -32,7 +34,7 @@ static struct gn_h3 *h3_of(const struct gn_mux_stream *m)
     return GN_CONTAINER_OF(m->all, struct gn_h3, streams);
 }
 
-/* ---- what comes ---- */
+/* ---- Input ---- */
 
 static int on_begin_headers(nghttp3_conn *conn, int64_t id, void *user, void *stream_user)
 {
@@ -103,8 +105,8 @@ static int on_end_stream(nghttp3_conn *conn, int64_t id, void *user, void *strea
     return 0;
 }
 
-/* Requests that the client resets or whose answer it stops (Rapid Reset), or that we reset because they are malformed
- * (CVE-2025-8671), make place for others before they were answered. */
+/* Rate-limits streams that close before their response is sent. A client can free stream slots early by cancelling
+ * requests (Rapid Reset) or by sending malformed ones (CVE-2025-8671). */
 static int on_stream_close(nghttp3_conn *conn, int64_t id, uint64_t code, void *user, void *stream_user)
 {
     struct gn_h3 *h = h3_of_core(user);
@@ -117,11 +119,12 @@ static int on_stream_close(nghttp3_conn *conn, int64_t id, uint64_t code, void *
     if (gn_http_stream_response(m->s) < GN_RESPONSE_SENT &&
         !gn_ratelimit_take(&h->cancellations, 1, h->streams.now_ms * 1000))
         gn_h3_core_close(&h->core, NGHTTP3_H3_EXCESSIVE_LOAD);
-    gn_mux_stream_free(m, false); /* whose answer has left is finished already */
+    /* If the response was fully sent, its exchange has already been closed as complete. */
+    gn_mux_stream_free(m, false);
     return 0;
 }
 
-/* ---- what leaves ---- */
+/* ---- Output ---- */
 
 /* NOLINTNEXTLINE(readability-function-size): nghttp3 gives the parameters */
 static nghttp3_ssize on_read_data(nghttp3_conn *conn, int64_t id, nghttp3_vec *vec, size_t count, uint32_t *flags,
@@ -134,7 +137,7 @@ static nghttp3_ssize on_read_data(nghttp3_conn *conn, int64_t id, nghttp3_vec *v
     return gn_h3_core_lend(user, vec, flags, gn_buffer_slice(&m->out), &m->lent, gn_http_stream_has_ended(m->s));
 }
 
-/* QUIC has its copy. */
+/* Releases response bytes that QUIC has copied. */
 static int on_acked(nghttp3_conn *conn, int64_t id, uint64_t len, void *user, void *stream_user)
 {
     struct gn_mux_stream *m = stream_user;
@@ -146,7 +149,8 @@ static int on_acked(nghttp3_conn *conn, int64_t id, uint64_t len, void *user, vo
     return 0;
 }
 
-/* RFC 9114 section 4.1: the answer is complete before the request is; its rest is not wanted. */
+/* Finishes a fully written response. If the request is incomplete, asks the client to stop sending (RFC 9114 section
+ * 4.1). */
 static void on_written(struct gn_h3_core *c, int64_t id)
 {
     struct gn_h3 *h = h3_of_core(c);
@@ -218,7 +222,7 @@ static void reset_h3_stream(struct gn_http_stream *s, enum gn_http_reset why)
     gn_h3_core_abandon(&h3_of(m)->core, m->id, codes[why]);
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 enum gn_err gn_h3_new(struct gn_h3 **out, const struct gn_h3_config *config)
 {
@@ -272,9 +276,10 @@ void gn_h3_free(struct gn_h3 *h)
     gn_alloc_free(h->streams.config.alloc, h);
 }
 
-/* ---- the driver's calls ---- */
+/* ---- Functions for the driver ---- */
 
-/* A client may name priorities of streams that it has not opened yet, but could (RFC 9218 section 7.2). */
+/* Raises nghttp3's stream limit, because a client may prioritize streams that it could open but has not yet (RFC
+ * 9218 section 7.2). */
 static void see_stream(struct gn_h3 *h, uint64_t number)
 {
     if (number <= h->streams_seen)
@@ -287,8 +292,8 @@ void gn_h3_event(struct gn_h3 *h, const struct gn_quic_event *event, uint64_t no
 {
     gn_http_streams_enter(&h->streams, now_ms);
     gn_h3_core_event(&h->core, event);
-    if (event->stream % 4 == 0 && !h->core.over) { /* a request */
-        if (event->type == GN_QUIC_STREAM_RESET)   /* taken back (RFC 9114 section 4.1.1) */
+    if (event->stream % 4 == 0 && !h->core.over) { /* Client-initiated bidirectional streams carry requests. */
+        if (event->type == GN_QUIC_STREAM_RESET)   /* The client cancelled the request (RFC 9114 section 4.1.1). */
             gn_h3_core_abandon(&h->core, event->stream, NGHTTP3_H3_REQUEST_CANCELLED);
         else if (event->type == GN_QUIC_STREAM_OPENED)
             see_stream(h, (uint64_t)event->stream / 4 + 1);
@@ -303,7 +308,7 @@ void gn_h3_write(struct gn_h3 *h, uint64_t now_ms)
     do {
         gn_http_streams_turn(&h->streams);
         gn_h3_core_write(&h->core);
-    } while (gn_http_streams_want_turn(&h->streams)); /* there may be room now */
+    } while (gn_http_streams_want_turn(&h->streams)); /* Sending may have freed queue space for the handlers. */
     gn_http_streams_leave(&h->streams);
 }
 
@@ -315,14 +320,14 @@ void gn_h3_drain(struct gn_h3 *h, uint64_t now_ms)
     h->draining = true;
     h->drain_ms = now_ms;
     if (nghttp3_conn_shutdown(h->core.conn) != 0)
-        gn_h3_core_close(&h->core, NGHTTP3_H3_NO_ERROR); /* out of memory: the close says enough */
+        gn_h3_core_close(&h->core, NGHTTP3_H3_NO_ERROR); /* Memory ran out, so close without GOAWAY. */
 }
 
 void gn_h3_sweep(struct gn_h3 *h, uint64_t now_ms, uint64_t body_ms, uint64_t write_ms)
 {
     gn_http_streams_sweep(&h->streams, now_ms, body_ms, write_ms);
     if (h->draining)
-        gn_http_streams_drain(&h->streams); /* those that have begun since */
+        gn_http_streams_drain(&h->streams); /* Notify tunnels that opened after the drain started. */
     if (h->draining && h->streams.len == 0 && now_ms - h->drain_ms >= GOAWAY_MS)
         gn_h3_core_close(&h->core, NGHTTP3_H3_NO_ERROR);
 }

@@ -3,11 +3,11 @@
 #include "base/check.h"
 
 #define VECTORS 16U
-#define TABLE_MAX 4096U  /* QPACK's dynamic table, each way */
-#define BLOCKED_MAX 16U  /* streams that may wait for it */
-#define PIECE_MAX 65536U /* bytes of a body that are sent at once, so that streams take turns */
+#define TABLE_MAX 4096U  /* Size of the QPACK dynamic table in each direction. */
+#define BLOCKED_MAX 16U  /* Maximum streams that may be blocked on QPACK table updates. */
+#define PIECE_MAX 65536U /* Maximum body bytes per write, so that streams share the connection fairly. */
 
-/* ---- memory ---- */
+/* ---- Memory allocation ---- */
 
 static void *mem_malloc(size_t size, void *user)
 {
@@ -33,7 +33,7 @@ static void *mem_realloc(void *p, size_t size, void *user)
     return a->realloc(a->ctx, p, size);
 }
 
-/* ---- what nghttp3 asks for ---- */
+/* ---- nghttp3 callbacks ---- */
 
 static int on_stop_sending(nghttp3_conn *conn, int64_t id, uint64_t code, void *user, void *stream_user)
 {
@@ -62,7 +62,7 @@ static int on_deferred_consume(nghttp3_conn *conn, int64_t id, size_t len, void 
     return 0;
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 static enum gn_err create_nghttp3_conn(struct gn_h3_core *c, const struct gn_h3_core_config *config)
 {
@@ -102,7 +102,7 @@ enum gn_err gn_h3_core_init(struct gn_h3_core *c, const struct gn_h3_core_config
     union {
         const struct gn_alloc *in;
         void *out;
-    } alloc = {.in = config->alloc}; /* nghttp3_mem has no const; we get it back as const */
+    } alloc = {.in = config->alloc}; /* nghttp3_mem.user_data is not const, but the callbacks treat it as const. */
     *c = (struct gn_h3_core){
         .quic = config->quic,
         .on_written = config->on_written,
@@ -142,7 +142,7 @@ void gn_h3_core_fail(struct gn_h3_core *c, int rv)
 void gn_h3_core_abandon(struct gn_h3_core *c, int64_t stream, uint64_t code)
 {
     if (nghttp3_conn_shutdown_stream_read(c->conn, stream) != 0) {
-        gn_h3_core_close(c, NGHTTP3_H3_INTERNAL_ERROR); /* out of memory */
+        gn_h3_core_close(c, NGHTTP3_H3_INTERNAL_ERROR); /* nghttp3 ran out of memory. */
         return;
     }
     nghttp3_conn_shutdown_stream_write(c->conn, stream);
@@ -150,7 +150,7 @@ void gn_h3_core_abandon(struct gn_h3_core *c, int64_t stream, uint64_t code)
     c->quic.reset(c->quic.ctx, stream, code);
 }
 
-/* ---- in ---- */
+/* ---- Input ---- */
 
 static void read_stream(struct gn_h3_core *c, const struct gn_quic_event *e)
 {
@@ -159,20 +159,22 @@ static void read_stream(struct gn_h3_core *c, const struct gn_quic_event *e)
         gn_h3_core_close(c, error);
         return;
     }
-    if (e->fin && e->offset + e->data.len == 0 && e->stream % 4 == 0) { /* RFC 9114 section 4.1 */
+    if (e->fin && e->offset + e->data.len == 0 && e->stream % 4 == 0) {
+        /* A request stream ended without any data (RFC 9114 section 4.1). */
         gn_h3_core_abandon(c, e->stream, NGHTTP3_H3_REQUEST_INCOMPLETE);
         return;
     }
     nghttp3_ssize n = nghttp3_conn_read_stream(c->conn, e->stream, e->data.data, e->data.len, e->fin);
     if (n >= 0)
         c->quic.consume(c->quic.ctx, e->stream, (uint64_t)n);
-    else if (n == NGHTTP3_ERR_MALFORMED_HTTP_MESSAGING) /* of one message (RFC 9114 section 4.1.2), not of all */
+    /* A malformed message fails only its own stream (RFC 9114 section 4.1.2). */
+    else if (n == NGHTTP3_ERR_MALFORMED_HTTP_MESSAGING)
         gn_h3_core_abandon(c, e->stream, NGHTTP3_H3_MESSAGE_ERROR);
     else
         gn_h3_core_fail(c, (int)n);
 }
 
-/* Only the control and QPACK streams are one-way, and they last as long as the connection (RFC 9114 section 6.2.1). */
+/* Closes a stream in nghttp3. Closing a control or QPACK stream is a connection error (RFC 9114 section 6.2.1). */
 static void close_stream(struct gn_h3_core *c, const struct gn_quic_event *e)
 {
     int rv = nghttp3_conn_close_stream(c->conn, e->stream, e->app_error);
@@ -199,7 +201,7 @@ void gn_h3_core_event(struct gn_h3_core *c, const struct gn_quic_event *e)
         else
             nghttp3_conn_shutdown_stream_write(c->conn, e->stream);
         break;
-    case GN_QUIC_STREAM_RESET: /* of a request or an answer: see gn_h3_core_abandon */
+    case GN_QUIC_STREAM_RESET: /* The caller handles resets of request streams with gn_h3_core_abandon. */
         if (e->stream % 4 >= 2)
             close_stream(c, e);
         break;
@@ -213,13 +215,14 @@ void gn_h3_core_event(struct gn_h3_core *c, const struct gn_quic_event *e)
         gn_h3_core_fail(c, rv);
 }
 
-/* ---- out ---- */
+/* ---- Output ---- */
 
-/* nghttp3 0.8 asks resumed streams for data although they are blocked; WRITABLE resumes them again. */
+/* A stream is resumed only if it has send space, because nghttp3 0.8 requests data even from blocked streams.
+ * GN_QUIC_WRITABLE resumes the others later. */
 void gn_h3_core_resume(struct gn_h3_core *c, int64_t stream)
 {
     if (c->quic.room(c->quic.ctx, stream) > 0 && nghttp3_conn_resume_stream(c->conn, stream) != 0)
-        gn_h3_core_close(c, NGHTTP3_H3_INTERNAL_ERROR); /* out of memory */
+        gn_h3_core_close(c, NGHTTP3_H3_INTERNAL_ERROR); /* nghttp3 ran out of memory. */
 }
 
 nghttp3_ssize gn_h3_core_lend(struct gn_h3_core *c, nghttp3_vec *vec, uint32_t *flags, struct gn_slice out,
@@ -227,7 +230,7 @@ nghttp3_ssize gn_h3_core_lend(struct gn_h3_core *c, nghttp3_vec *vec, uint32_t *
 {
     size_t left = out.len - *lent;
     size_t len = left < PIECE_MAX ? left : PIECE_MAX;
-    uintptr_t at = (uintptr_t)out.data + *lent; /* nghttp3_vec has no const */
+    uintptr_t at = (uintptr_t)out.data + *lent; /* The cast drops const, which nghttp3_vec lacks. */
     if (len == left && ends) {
         *flags |= NGHTTP3_DATA_FLAG_EOF;
     } else if (len == 0) {
@@ -248,7 +251,8 @@ static bool send_pieces(struct gn_h3_core *c, int64_t id, const nghttp3_vec *vec
         total += vec[i].len;
     }
     enum gn_err err = c->quic.write(c->quic.ctx, id, pieces, count, fin);
-    if (err == GN_E_CANCELLED || err == GN_E_NOT_FOUND || err == GN_E_INVALID) { /* stopped, gone, reset */
+    if (err == GN_E_CANCELLED || err == GN_E_NOT_FOUND || err == GN_E_INVALID) {
+        /* The stream was stopped, closed or reset. */
         nghttp3_conn_shutdown_stream_write(c->conn, id);
         return true;
     }
@@ -276,18 +280,19 @@ void gn_h3_core_write(struct gn_h3_core *c)
             gn_h3_core_fail(c, (int)count);
             return;
         }
-        if (id < 0 && !c->stream_empty) /* else only that stream has nothing: the next one may */
+        if (id < 0 && !c->stream_empty) /* If only one stream was empty, continue, because another may have data. */
             return;
         if (id >= 0 && !send_pieces(c, id, vec, (size_t)count, fin != 0))
             return;
     }
 }
 
-/* ---- values ---- */
+/* ---- Conversions ---- */
 
 nghttp3_nv gn_h3_core_nv(const struct gn_http_header *field)
 {
-    uintptr_t name = (uintptr_t)field->name.data, value = (uintptr_t)field->value.data; /* no const in 0.8 */
+    /* The casts drop const, which nghttp3 0.8 lacks. */
+    uintptr_t name = (uintptr_t)field->name.data, value = (uintptr_t)field->value.data;
     return (nghttp3_nv){
         .name = (uint8_t *)name, .namelen = field->name.len, .value = (uint8_t *)value, .valuelen = field->value.len};
 }

@@ -1,9 +1,7 @@
-/* transport/http/h3/h3_core.h - what servers and clients of HTTP/3 share: nghttp3 between QUIC's events and its calls.
+/* transport/http/h3/h3_core.h - connects nghttp3 to a QUIC connection, for both HTTP/3 servers and clients.
  *
- * Life: gn_h3_core_init .. gn_h3_core_fini, caller's memory that must not move. Threads: one owner. Purity: pure.
- *
- * What nghttp3 is given to send is copied by QUIC at once, so it counts as acknowledged when it is written, and bodies
- * need to stay only for the duration of gn_h3_core_write.
+ * QUIC copies outgoing data immediately. Data is therefore acknowledged to nghttp3 as soon as it is written, and
+ * body buffers need to stay valid only during gn_h3_core_write. An initialized struct gn_h3_core must not be moved.
  */
 #ifndef GN_TRANSPORT_HTTP_H3_H3_CORE_H
 #define GN_TRANSPORT_HTTP_H3_H3_CORE_H
@@ -21,43 +19,44 @@ struct gn_h3_core {
     nghttp3_conn *conn;
     struct gn_h3_screen screen;
     void (*on_written)(struct gn_h3_core *c, int64_t stream);
-    bool over;         /* the connection was given up */
-    bool stream_empty; /* a stream had nothing to send */
+    bool over;         /* The connection has been closed. */
+    bool stream_empty; /* The stream that nghttp3 last polled had nothing to send. */
 };
 
 struct gn_h3_core_config {
     const struct gn_alloc *alloc;
     struct gn_h3_quic quic;
-    /* Their user data is the core, which lies in whatever is built on it. stop_sending, reset_stream and
-     * deferred_consume are filled in here. */
+    /* The nghttp3 callbacks, whose user data is the gn_h3_core. The core supplies stop_sending, reset_stream and
+     * deferred_consume. */
     const nghttp3_callbacks *callbacks;
     size_t head_max;
-    uint32_t streams_max;                                     /* 0: a client */
-    void (*on_written)(struct gn_h3_core *c, int64_t stream); /* the last byte of a request or an answer */
+    uint32_t streams_max; /* A server's limit of concurrent requests. 0 creates a client. */
+    /* Called after the last byte of a request or response was written. */
+    void (*on_written)(struct gn_h3_core *c, int64_t stream);
 };
 
-/* GN_E_NO_MEMORY; GN_E_REFUSED: the peer does not allow the three streams that HTTP/3 needs (RFC 9114 section 6.2).
- * Neither needs a fini. */
+/* Initializes the core. Returns GN_E_REFUSED if the peer does not allow the three unidirectional streams that HTTP/3
+ * needs (RFC 9114 section 6.2), or GN_E_NO_MEMORY. Call gn_h3_core_fini only after success. */
 GN_MUST_CHECK enum gn_err gn_h3_core_init(struct gn_h3_core *c, const struct gn_h3_core_config *config);
 void gn_h3_core_fini(struct gn_h3_core *c);
 
-/* Ends the connection with the code for nghttp3's error. */
+/* Closes the connection with the HTTP/3 error code that corresponds to the nghttp3 error `rv`. */
 void gn_h3_core_fail(struct gn_h3_core *c, int rv);
 void gn_h3_core_close(struct gn_h3_core *c, uint64_t code);
-/* Takes DATA, WRITABLE, STOPPED and CLOSED of streams, and RESET of those that must not end. */
+/* Processes a QUIC stream event. Resets of request streams are left to the caller. */
 void gn_h3_core_event(struct gn_h3_core *c, const struct gn_quic_event *e);
-/* Hands everything to QUIC that it takes now. */
+/* Writes as much pending output as QUIC accepts. */
 void gn_h3_core_write(struct gn_h3_core *c);
-/* For read_data callbacks: fills the vector with what is left to send of a body; `ends`: nothing follows. Gives what
- * the callback returns and adds to *lent. */
+/* Implements nghttp3's read_data callback and returns its result. Points `vec` at the next unsent part of `out` and
+ * adds that part's length to *lent. `ends` means that `out` holds the end of the body. */
 nghttp3_ssize gn_h3_core_lend(struct gn_h3_core *c, nghttp3_vec *vec, uint32_t *flags, struct gn_slice out,
                               size_t *lent, bool ends);
-/* There is more to send on a stream. */
+/* Tells nghttp3 that `stream` has more data to send. */
 void gn_h3_core_resume(struct gn_h3_core *c, int64_t stream);
-/* Both directions of a stream. */
+/* Aborts both directions of a stream with the error `code`. */
 void gn_h3_core_abandon(struct gn_h3_core *c, int64_t stream, uint64_t code);
 
-/* Copied by nghttp3, which does not write to them. */
+/* Converts a field for nghttp3, which copies it and never modifies it. */
 nghttp3_nv gn_h3_core_nv(const struct gn_http_header *field);
 struct gn_slice gn_h3_core_slice(const nghttp3_rcbuf *buf);
 

@@ -1,5 +1,7 @@
-/* transport/http/h3/h3_quic.c - HTTP/3 on a connection of transport/quic. Errors of calls about streams that are gone
- * mean nothing: their last event is on its way. */
+/* transport/http/h3/h3_quic.c - implements struct gn_h3_quic with transport/quic.
+ *
+ * Errors about closed streams are ignored, because the stream's final event is already pending.
+ */
 #include "transport/http/h3/h3_quic.h"
 
 static enum gn_err open_quic_stream(void *ctx, int64_t *stream, bool oneway)

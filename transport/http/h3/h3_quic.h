@@ -1,8 +1,7 @@
-/* transport/http/h3/h3_quic.h - what HTTP/3 asks of the QUIC connection below it.
+/* transport/http/h3/h3_quic.h - the QUIC operations that HTTP/3 needs.
  *
- * Life: a plain value; ctx outlives the engine that holds it. Threads: one owner. Purity: pure.
- *
- * What the connection tells goes the other way, as struct gn_quic_event.
+ * In the other direction, QUIC reports to HTTP/3 with struct gn_quic_event. `ctx` must outlive the HTTP/3
+ * connection.
  */
 #ifndef GN_TRANSPORT_HTTP_H3_H3_QUIC_H
 #define GN_TRANSPORT_HTTP_H3_H3_QUIC_H
@@ -11,7 +10,7 @@
 
 struct gn_h3_quic {
     void *ctx;
-    /* As the functions of quic.h with similar names. */
+    /* These operations behave like the similarly named functions in quic.h. */
     enum gn_err (*open)(void *ctx, int64_t *stream, bool oneway);
     enum gn_err (*write)(void *ctx, int64_t stream, const struct gn_slice *pieces, size_t len, bool fin);
     uint64_t (*room)(void *ctx, int64_t stream);
@@ -21,13 +20,13 @@ struct gn_h3_quic {
     void (*close)(void *ctx, uint64_t code);
 };
 
-/* Where a connection is, for the calls below. */
+/* Identifies one connection of a QUIC endpoint. */
 struct gn_h3_quic_conn {
     struct gn_quic *quic;
     gn_quic_conn id;
     gn_time_us (*now)(void);
 };
-/* The same on a real connection; borrows c. */
+/* Returns the operations for the connection `c`, which must outlive them. */
 struct gn_h3_quic gn_h3_quic_on(struct gn_h3_quic_conn *c);
 
 #endif

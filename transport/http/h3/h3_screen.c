@@ -8,7 +8,8 @@
 
 enum step { TYPE, LENGTH, NUMBER, SETTING, VALUE, SKIP };
 
-/* A number as RFC 9000 section 16 writes them. False: it is not complete yet. */
+/* Adds one byte to a variable-length integer (RFC 9000 section 16). Returns true and sets *out when the integer is
+ * complete. */
 static bool parse_varint(struct gn_h3_screen *s, uint64_t *out, uint8_t byte)
 {
     s->number[s->number_len++] = byte;
@@ -40,7 +41,7 @@ static enum step first_step(const struct gn_h3_screen *s)
     return s->type == FRAME_GOAWAY || s->type == FRAME_MAX_PUSH_ID ? NUMBER : SKIP;
 }
 
-/* The one number of a frame: nothing may follow it (section 7.1). */
+/* Checks a GOAWAY or MAX_PUSH_ID frame, whose payload must be exactly one integer (RFC 9114 section 7.1). */
 static uint64_t check_frame_number(struct gn_h3_screen *s, uint64_t n)
 {
     bool shrinks = s->type == FRAME_MAX_PUSH_ID && s->push_seen && n < s->push_max;
@@ -92,7 +93,8 @@ uint64_t gn_h3_screen_read(struct gn_h3_screen *s, int64_t stream, uint64_t offs
 {
     uint64_t error = 0;
     size_t at = 0;
-    if (s->stream == 0 && offset == 0 && data.len > 0 && data.data[0] == 0) { /* the stream's type */
+    if (s->stream == 0 && offset == 0 && data.len > 0 && data.data[0] == 0) {
+        /* Stream type 0 identifies the control stream. */
         s->stream = stream;
         at = 1;
     }

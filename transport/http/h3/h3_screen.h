@@ -1,7 +1,7 @@
-/* transport/http/h3/h3_screen.h - what nghttp3 lets pass on the peer's control stream and RFC 9114 does not: frames
- * longer than what is in them, settings that come twice, a MAX_PUSH_ID that shrinks.
+/* transport/http/h3/h3_screen.h - checks the peer's control stream for RFC 9114 violations that nghttp3 accepts.
  *
- * Life: caller's memory, zeroed to begin with. Threads: one owner. Purity: pure.
+ * It detects frames with trailing bytes, duplicate settings and a decreasing MAX_PUSH_ID. A zeroed struct is ready
+ * to use.
  */
 #ifndef GN_TRANSPORT_HTTP_H3_H3_SCREEN_H
 #define GN_TRANSPORT_HTTP_H3_H3_SCREEN_H
@@ -12,21 +12,21 @@
 
 #include "base/slice.h"
 
-#define GN_H3_SCREEN_SETTINGS_MAX 32U /* further ones are not compared */
+#define GN_H3_SCREEN_SETTINGS_MAX 32U /* Only this many settings are remembered for the duplicate check. */
 
 struct gn_h3_screen {
-    int64_t stream; /* the control stream, once it is known; 0: none (it is one-way, so never 0) */
+    int64_t stream; /* The control stream's id, or 0 until it is known. A unidirectional stream never has id 0. */
     uint8_t number[8];
-    size_t number_len; /* bytes of a number that are there */
+    size_t number_len; /* Number of bytes collected in `number`. */
     unsigned step;
-    uint64_t type, left; /* of the frame */
+    uint64_t type, left; /* Type and remaining payload length of the current frame. */
     uint64_t push_max;
     bool push_seen;
     uint64_t settings[GN_H3_SCREEN_SETTINGS_MAX];
     size_t settings_len;
 };
 
-/* Bytes of a one-way stream, from its beginning. Gives the error to close the connection with; 0: fine. */
+/* Checks the next bytes of a unidirectional stream. Returns 0, or the error code with which to close the connection. */
 uint64_t gn_h3_screen_read(struct gn_h3_screen *s, int64_t stream, uint64_t offset, struct gn_slice data);
 
 #endif

@@ -1,4 +1,4 @@
-/* transport/http/middleware/access.c - which requests are let in: tokens, passwords, pages of other origins. */
+/* transport/http/middleware/access.c - middleware for authentication and CORS. */
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,7 +8,8 @@
 
 #define BASIC_MAX 128U
 
-/* What stands behind "Bearer " or "Basic "; false: nothing of that kind, or several. */
+/* Extracts the credentials that follow `scheme` in the Authorization field. Returns false if the field is missing,
+ * is repeated or uses another scheme. */
 static bool read_credentials(struct gn_slice *out, const struct gn_exchange *x, const char *scheme)
 {
     struct gn_slice value;
@@ -20,7 +21,7 @@ static bool read_credentials(struct gn_slice *out, const struct gn_exchange *x, 
     return true;
 }
 
-/* Hashes have one length: not even that of the secret shows in the time. */
+/* Compares hashes in constant time, so that the timing does not reveal even the secret's length. */
 static bool is_secret(struct gn_slice presented, struct gn_slice secret)
 {
     struct gn_id a, b;
@@ -45,7 +46,8 @@ bool gn_middle_bearer(struct gn_exchange *x, const void *config)
     bool good = false;
     if (read_credentials(&presented, x, "Bearer "))
         for (const char *const *token = c->tokens; *token; token++)
-            good |= is_secret(presented, gn_slice_str(*token)); /* all of them, always */
+            /* Check every token, so that the timing does not reveal which one matched. */
+            good |= is_secret(presented, gn_slice_str(*token));
     return good || demand_login(x, "Bearer");
 }
 
@@ -75,7 +77,7 @@ bool gn_middle_auth(struct gn_exchange *x, const void *config)
     return c->allows(x, c->data) || demand_login(x, c->challenge);
 }
 
-/* ---- other origins ---- */
+/* ---- CORS ---- */
 
 static bool has_text(const char *const *texts, struct gn_slice text)
 {
@@ -95,8 +97,8 @@ static enum gn_err add_slice(struct gn_exchange *x, const char *name, struct gn_
     return gn_middle_add(x, name, text);
 }
 
-/* Caches keep answers for the next request, which may come from elsewhere: so those to pages of this server say that
- * others would get another one, or what all get. */
+/* Adds the CORS response fields. Even a same-origin response gets "Vary: Origin" or the wildcard, because a cache
+ * may reuse it for a request from another origin. */
 static enum gn_err add_response(struct gn_exchange *x, const struct gn_middle_cors *c, struct gn_slice origin, bool all,
                                 bool allowed)
 {
@@ -124,7 +126,8 @@ bool gn_middle_cors(struct gn_exchange *x, const void *config)
     const struct gn_http_header *field = gn_http_headers_find(x->request.headers, "origin");
     const struct gn_slice origin = field ? field->value : gn_slice_str("");
     bool all = has_text(c->origins, gn_slice_str("*"));
-    bool allowed = all || has_text(c->origins, origin); /* else the browser keeps the answer from the page */
+    /* For any other origin, the browser hides the response from the page. */
+    bool allowed = all || has_text(c->origins, origin);
     bool preflight = field && allowed && x->request.method == GN_HTTP_OPTIONS &&
                      gn_http_headers_find(x->request.headers, "access-control-request-method");
     enum gn_err err = add_response(x, c, origin, all, allowed);

@@ -1,4 +1,4 @@
-/* transport/http/middleware/builtin.c - ids, log, limits. */
+/* transport/http/middleware/builtin.c - middleware for request ids, logging, timeouts, body limits and rate limits. */
 #include "transport/http/middleware/builtin.h"
 
 #include <string.h>

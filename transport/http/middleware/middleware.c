@@ -1,5 +1,5 @@
-/* transport/http/middleware/middleware.c - the chain, and a carrier before the real one that does what links have asked
- * for, compression too. */
+/* transport/http/middleware/middleware.c - runs middleware chains, and wraps the server's carrier to add fields and
+ * compress responses. */
 #include "transport/http/middleware/middleware.h"
 
 #include <stdio.h>
@@ -10,7 +10,7 @@
 #include "transport/http/conditional.h"
 #include "transport/http/middleware/builtin.h"
 
-/* ---- Answers compressed on their way out, at the pace of the client ---- */
+/* ---- Response compression ---- */
 
 #define PIECE 16384U
 #define COMPRESS_MIN 1024U
@@ -18,7 +18,7 @@
 struct gn_middle_deflate {
     struct gn_encode *encode;
     struct gn_buffer out;
-    bool whole; /* its length is known: no need to flush each piece */
+    bool whole; /* The body's length is known, so pieces need not be flushed individually. */
 };
 
 static bool has_prefix(struct gn_slice s, const char *prefix)
@@ -37,13 +37,12 @@ static bool is_worth_deflating(struct gn_slice type)
     return false;
 }
 
-/* ---- Tags of compressed answers. Their bytes differ from those that a strong tag names, so they need another one (RFC
- * 9110 section 8.8.3.3); a weak one would do for caches, but no client could change with If-Match what it has read.
- * ---- */
+/* A compressed response needs its own strong entity tag because its bytes differ (RFC 9110 section 8.8.3.3). A weak
+ * tag would satisfy caches, but clients could not use it in If-Match. */
 
-#define MARK "--" /* between the handler's tag and the name of the coding */
+#define MARK "--" /* Separates the handler's entity tag from the name of the coding. */
 
-/* The length of a mark that ends this tag (without quotes); 0: it is the handler's own. */
+/* Returns the length of the coding suffix at the end of the unquoted `tag`, or 0 if it has none. */
 static size_t mark_length(struct gn_slice tag)
 {
     for (unsigned i = GN_ENCODE_ZSTD; i < GN_ENCODE_CODINGS; i++) {
@@ -55,7 +54,7 @@ static size_t mark_length(struct gn_slice tag)
     return 0;
 }
 
-/* False: it is weak, or there is no room. */
+/* Appends the coding suffix to the entity tag *value. Returns false if the tag is weak or there is no space. */
 static bool mark_tag(struct gn_middle_exchange *m, struct gn_slice *value, enum gn_encode_coding coding)
 {
     struct gn_slice tag;
@@ -82,18 +81,18 @@ static void weaken_tag(struct gn_middle_exchange *m, struct gn_slice *value)
     m->text_len += value->len;
 }
 
-/* A client that wants the rest of what it has compressed must not get bytes that are not: its If-Match stays, and
- * fails. */
+/* Returns true if the coding suffixes should be removed from this field. If-Match is left unchanged in a range
+ * request, so that a client resuming a compressed download gets 412 instead of uncompressed bytes. */
 static bool is_restored(struct gn_slice name, struct gn_http_headers asked)
 {
     return gn_http_slice_like(name, "if-none-match") ||
            (gn_http_slice_like(name, "if-match") && !gn_http_headers_find(asked, "range"));
 }
 
-/* Copies a list of tags without their marks; gives the length. */
+/* Copies a list of entity tags without their coding suffixes and returns the new length. */
 static size_t restore_tags(uint8_t *out, struct gn_slice list)
 {
-    size_t len = 0, open = 0; /* where the tag at hand begins, behind its quote; 0: outside of one */
+    size_t len = 0, open = 0; /* `open` is the offset after the current tag's opening quote, or 0 outside a tag. */
     for (size_t i = 0; i < list.len; i++) {
         bool quote = list.data[i] == '"';
         if (quote && open > 0)
@@ -105,7 +104,8 @@ static size_t restore_tags(uint8_t *out, struct gn_slice list)
     return len;
 }
 
-/* The handler sees the tags that it gave. False: out of memory. */
+/* Rewrites the request's preconditions so that the handler sees its own entity tags. Returns false if memory runs
+ * out. */
 static bool restore_conditions(struct gn_middle_exchange *m)
 {
     const struct gn_http_headers asked = m->x->request.headers;
@@ -132,7 +132,7 @@ static bool restore_conditions(struct gn_middle_exchange *m)
     return true;
 }
 
-/* 304: the client has it compressed, and knows it by that name. */
+/* Adds the coding suffix to the ETag of a 304 response if the client's cached copy has that suffix. */
 static void mark_known_tag(struct gn_middle_exchange *m, struct gn_slice *value)
 {
     for (unsigned i = GN_ENCODE_ZSTD; i < GN_ENCODE_CODINGS; i++) {
@@ -154,7 +154,7 @@ bool gn_middle_compress(struct gn_exchange *x, const void *config)
     m->coding = gn_encode_choose(x->request.headers);
     if (m->coding != GN_ENCODE_NONE)
         m->compress_min = c && c->min ? c->min : COMPRESS_MIN;
-    if (m->may_compress) /* another chain has it, too */
+    if (m->may_compress) /* An earlier chain has already run this middleware. */
         return true;
     m->may_compress = true;
     if (restore_conditions(m))
@@ -189,7 +189,7 @@ enum gn_err gn_middle_deflate_write(struct gn_middle_exchange *m, struct gn_slic
 {
     struct gn_middle_deflate *d = m->deflate;
     if (bounded && data.len > m->carrier->room(m->x))
-        return m->carrier->write(m->x, data, true); /* FULL, and on_room will come */
+        return m->carrier->write(m->x, data, true); /* This write fails with GN_E_FULL and schedules on_room. */
     enum gn_err err = gn_encode_write(d->encode, &d->out, data,
                                       last       ? GN_ENCODE_END
                                       : d->whole ? GN_ENCODE_GO_ON
@@ -197,7 +197,7 @@ enum gn_err gn_middle_deflate_write(struct gn_middle_exchange *m, struct gn_slic
     if (err)
         return err;
     if (d->whole && !last && d->out.len < PIECE)
-        return GN_OK; /* few large pieces */
+        return GN_OK; /* Buffer the output, to send fewer and larger pieces. */
     struct gn_slice out = gn_buffer_slice(&d->out);
     err = out.len > 0 ? m->carrier->write(m->x, out, false) : GN_OK;
     m->sent += err ? 0 : out.len;
@@ -216,7 +216,7 @@ void gn_middle_deflate_end(struct gn_middle_exchange *m)
     m->deflate = NULL;
 }
 
-/* ---- the carrier ---- */
+/* ---- The wrapping carrier ---- */
 
 static enum gn_err want_body(struct gn_exchange *x, bool whole, uint64_t max)
 {
@@ -229,8 +229,8 @@ static void pause_body(struct gn_exchange *x, bool paused)
     x->middle->carrier->pause(x, paused);
 }
 
-/* What a cache must know of every answer that would be another one for other clients (RFC 9110 section 12.5.5): of
- * those that stay as they are, and of 304, too. */
+/* Returns true if "Vary: Accept-Encoding" must be added (RFC 9110 section 12.5.5). Caches need it on uncompressed
+ * and 304 responses too. */
 static bool needs_vary(const struct gn_middle_exchange *m, struct gn_http_headers fields)
 {
     enum gn_http_method method = m->x->request.method;
@@ -267,7 +267,8 @@ static enum gn_err start_response(struct gn_exchange *x, unsigned status, struct
 {
     struct gn_middle_exchange *m = x->middle;
     struct gn_http_header *all =
-        gn_alloc_zeroed(m->host->alloc, headers.len + m->fields_len + 2, sizeof *all); /* two: see above */
+        /* The two extra entries are for Content-Encoding and Vary. */
+        gn_alloc_zeroed(m->host->alloc, headers.len + m->fields_len + 2, sizeof *all);
     if (!all)
         return GN_E_NO_MEMORY;
     enum gn_err err = start_response_with(m, status, headers, length, all);
@@ -290,8 +291,8 @@ static enum gn_err start_tunnel(struct gn_exchange *x, struct gn_http_headers he
     enum gn_err err = x->middle->carrier->tunnel(x, headers);
     if (!err) {
         x->middle->status = 101;
-        x->middle->deadline = GN_TIME_NEVER; /* it is meant to last */
-        gn_list_remove(&x->middle->node);    /* and needs no more sweeps */
+        x->middle->deadline = GN_TIME_NEVER; /* Tunnels are long-lived, so they have no deadline. */
+        gn_list_remove(&x->middle->node);    /* Stop checking this exchange for timeouts. */
     }
     return err;
 }
@@ -310,7 +311,7 @@ static enum gn_err send_file(struct gn_exchange *x, int fd, uint64_t at, uint64_
 {
     struct gn_middle_exchange *m = x->middle;
     if (m->deflate || !m->carrier->file)
-        return GN_E_UNSUPPORTED; /* its bytes come through write_body */
+        return GN_E_UNSUPPORTED; /* The caller falls back to write_body. */
     enum gn_err err = m->carrier->file(x, fd, at, len);
     m->sent += err ? 0 : len;
     return err;
@@ -334,7 +335,7 @@ static void abort_response(struct gn_exchange *x)
 
 static size_t response_room(const struct gn_exchange *x)
 {
-    return x->middle->carrier->room(x); /* what is compressed takes no more */
+    return x->middle->carrier->room(x); /* Assume that compression does not enlarge the data. */
 }
 
 static const struct gn_exchange_carrier middle_carrier = {
@@ -350,7 +351,7 @@ static const struct gn_exchange_carrier middle_carrier = {
     .inform = send_interim,
 };
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 static void log_exchange(const struct gn_middle_exchange *m, bool complete)
 {
@@ -418,9 +419,9 @@ bool gn_middle_run(struct gn_middle_host *host, struct gn_exchange *x, const str
 static void time_out_response(struct gn_exchange *x)
 {
     if (x->ended)
-        return; /* answered in time: the client is slow to take it */
-    /* For its handler it is over now, not when our answer has left: a client may put that off as it likes, and the
-     * handler may answer at any time. */
+        return; /* The handler responded in time, and only the client is slow. */
+    /* Close the handler now instead of after the 504 is sent. The client can delay that indefinitely, and the
+     * handler could respond in the meantime. */
     gn_exchange_take(x);
     if (x->started)
         gn_exchange_abort(x);
@@ -431,7 +432,7 @@ static void time_out_response(struct gn_exchange *x)
 gn_time_us gn_middle_sweep(struct gn_middle_host *host)
 {
     gn_time_us next = GN_TIME_NEVER;
-    struct gn_list late; /* set aside: a handler that hears of its end may end others */
+    struct gn_list late; /* Collect expired exchanges first, because an on_close may end other exchanges. */
     struct gn_list_node *node;
     gn_list_init(&late);
     GN_LIST_FOR_SAFE (at, after, &host->live) {
@@ -448,7 +449,7 @@ gn_time_us gn_middle_sweep(struct gn_middle_host *host)
     return next;
 }
 
-/* ---- for links ---- */
+/* ---- Functions for middleware ---- */
 
 struct gn_middle_exchange *gn_middle_of(const struct gn_exchange *x)
 {

@@ -1,4 +1,5 @@
-/* transport/http/middleware/uv_app.c - time, randomness and routes for chains. */
+/* transport/http/middleware/uv_app.c - dispatches requests to routes, and supplies the middleware's timer and random
+ * numbers. */
 #include "transport/http/middleware/uv_app.h"
 
 #include <string.h>
@@ -8,12 +9,12 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 
-#define SWEEP_MS 100U /* a deadline is met within this */
+#define SWEEP_MS 100U /* Interval between deadline checks. */
 
 struct gn_uv_app {
     struct gn_middle_host host;
     struct gn_uv_app_config config;
-    uv_timer_t timer; /* while there are deadlines */
+    uv_timer_t timer; /* Runs while any exchange has a deadline. */
     struct gn_route patterns[GN_UV_APP_ROUTES_MAX];
 };
 
@@ -55,7 +56,7 @@ enum gn_err gn_uv_app_new(struct gn_uv_app **out, const struct gn_uv_app_config 
         gn_alloc_free(config->alloc, a);
         return err;
     }
-    (void)uv_timer_init(config->loop, &a->timer); /* cannot fail */
+    (void)uv_timer_init(config->loop, &a->timer); /* This call cannot fail. */
     a->timer.data = a;
     *out = a;
     return GN_OK;

@@ -1,4 +1,4 @@
-/* transport/http/middleware/uv_app_serve.c - an application as a program: listen, serve, drain on a signal. */
+/* transport/http/middleware/uv_app_serve.c - runs an application as a server until a signal stops it. */
 #include <signal.h>
 #include <string.h>
 #include <uv.h>
@@ -68,7 +68,8 @@ static void on_signal(uv_signal_t *signal, int number)
         GN_LOG(s->config->log, GN_LOG_WARN, "app.cert.old_stays", GN_F_ERR("err", err));
 }
 
-/* SIGHUP only where there is a certificate: else it ends the program, as for all that a terminal leaves behind. */
+/* Installs the signal handlers. SIGHUP is caught only if there is a certificate to reload, and otherwise keeps its
+ * default action. */
 static enum gn_err watch_signals(struct serving *s)
 {
     static const int numbers[] = {SIGTERM, SIGINT, SIGHUP};
@@ -76,7 +77,7 @@ static enum gn_err watch_signals(struct serving *s)
     const size_t len = s->config->tls_cert ? 3 : 2;
     s->signals_len = len;
     for (size_t i = 0; i < len; i++) {
-        (void)uv_signal_init(s->config->loop, &s->signals[i]); /* what can fail is told by start */
+        (void)uv_signal_init(s->config->loop, &s->signals[i]); /* uv_signal_start reports any failure. */
         s->signals[i].data = s;
         if (!err && uv_signal_start(&s->signals[i], on_signal, numbers[i]) != 0)
             err = GN_E_SYSTEM;

@@ -1,4 +1,4 @@
-/* transport/http/mux/mux.c - heads with pseudo-header fields, and answers that wait. */
+/* transport/http/mux/mux.c - request heads and response queues for HTTP/2 and HTTP/3 streams. */
 #include "transport/http/mux/mux.h"
 
 #include <string.h>
@@ -45,9 +45,9 @@ void gn_mux_free_all(struct gn_http_streams *all)
     gn_http_streams_leave(all);
 }
 
-/* ---- the request's head ---- */
+/* ---- Request head ---- */
 
-/* RFC 9113 section 8.2.3: clients cut Cookie up for the sake of compression. */
+/* Joins Cookie fields, which clients split to improve compression (RFC 9113 section 8.2.3). */
 static bool add_cookie(struct gn_mux_stream *m, struct gn_slice value)
 {
     const struct gn_alloc *alloc = m->all->config.alloc;
@@ -60,7 +60,8 @@ void gn_mux_waste_init(struct gn_ratelimit *waste)
     gn_ratelimit_init(waste, WASTE_RATE, WASTE_BURST, 0);
 }
 
-/* What is too big is read to its end, because compression must see it, and dropped. */
+/* Counts a field against the header size limit. An oversized section is still decoded, to keep the compression state
+ * in sync, but is charged to `waste` and discarded. */
 static enum gn_err count_field(struct gn_mux_stream *m, struct gn_ratelimit *waste, struct gn_slice name,
                                struct gn_slice value)
 {
@@ -93,7 +94,8 @@ enum gn_err gn_mux_stream_trailer(struct gn_mux_stream *m, struct gn_ratelimit *
     return count_field(m, waste, name, value);
 }
 
-/* The libraries have refused what comes twice, and capitals. */
+/* Returns the value of a pseudo-header field. nghttp2 and nghttp3 have already rejected duplicates and uppercase
+ * names. */
 static inline struct gn_slice pseudo_of(const struct gn_mux_stream *m, const char *name)
 {
     const size_t len = strlen(name);
@@ -105,7 +107,8 @@ static inline struct gn_slice pseudo_of(const struct gn_mux_stream *m, const cha
     return gn_slice_of(NULL, 0);
 }
 
-/* :authority, or Host where there is none; they must not contradict each other. */
+/* Sets r->host from :authority, or from Host if :authority is absent. Returns false if the two differ or the host is
+ * invalid. */
 static bool read_host(const struct gn_mux_stream *m, struct gn_exchange_request *r)
 {
     struct gn_slice host, name;
@@ -133,7 +136,7 @@ static bool read_length(struct gn_exchange_request *r)
     return true;
 }
 
-/* The same rules as for HTTP/1.1. */
+/* Returns false if the request has an Expect field other than 100-continue. */
 static bool read_expect(bool *awaits_continue, const struct gn_exchange_request *r)
 {
     struct gn_slice value;
@@ -142,7 +145,8 @@ static bool read_expect(bool *awaits_continue, const struct gn_exchange_request 
     return err == GN_E_NOT_FOUND || (!err && gn_http_slice_like(value, "100-continue"));
 }
 
-/* Fills the exchange's request. Gives the status to refuse it with and why; 0: it is fine. */
+/* Fills *r from the received fields. Returns 0, or the status with which to reject the request, with the reason in
+ * *why. */
 static unsigned finish_head(struct gn_mux_stream *m, struct gn_exchange_request *r, const char **why)
 {
     struct gn_uri_target target;
@@ -164,7 +168,7 @@ static unsigned finish_head(struct gn_mux_stream *m, struct gn_exchange_request 
     r->tunnel = pseudo_of(m, ":protocol");
     r->tunnel_is_connect = r->tunnel.len > 0;
     if (r->tunnel_is_connect)
-        r->method = GN_HTTP_GET; /* what it is in HTTP/1.1: routes are the same for all versions */
+        r->method = GN_HTTP_GET; /* A WebSocket request is a GET in HTTP/1.1, and routes must work for all versions. */
     *why = "CONNECT is not supported because this server is not a forward proxy";
     if (gn_http_slice_is(r->method_text, "CONNECT") && !r->tunnel_is_connect)
         return 501;
@@ -199,9 +203,9 @@ void gn_mux_stream_begin(struct gn_mux_stream *m, const char *version, bool has_
         gn_http_stream_begin(m->s, awaits_continue);
 }
 
-/* ---- the answer ---- */
+/* ---- Response ---- */
 
-/* What the server says of itself, and how long the answer is. */
+/* Adds Date, Server, Alt-Svc and Content-Length to the response. Returns the new number of fields. */
 static size_t add_own_fields(struct gn_mux_response *out, const struct gn_http_streams_config *config,
                              struct gn_http_headers headers, unsigned status, uint64_t length)
 {
@@ -223,7 +227,7 @@ static size_t add_own_fields(struct gn_mux_response *out, const struct gn_http_s
 enum gn_err gn_mux_response_head(struct gn_mux_response *out, const struct gn_mux_stream *m, unsigned status,
                                  struct gn_http_headers headers, uint64_t length)
 {
-    if (status == 101) /* a tunnel, which extended CONNECT agrees to like this */
+    if (status == 101) /* Extended CONNECT accepts a tunnel with 200 instead of 101. */
         status = 200;
     if (status < 100 || status > 599 || headers.len > GN_MUX_FIELDS_MAX || !gn_http_headers_are_sendable(headers))
         return GN_E_INVALID;
@@ -234,7 +238,8 @@ enum gn_err gn_mux_response_head(struct gn_mux_response *out, const struct gn_mu
         out->len = add_own_fields(out, &m->all->config, headers, status, length);
     out->own = out->len;
     for (size_t i = 0; i < headers.len; i++)
-        if (!gn_http_slice_like(headers.items[i].name, "upgrade")) /* there is none here (RFC 9113 section 8.2.2) */
+        /* HTTP/2 and HTTP/3 forbid Upgrade (RFC 9113 section 8.2.2). */
+        if (!gn_http_slice_like(headers.items[i].name, "upgrade"))
             out->fields[out->len++] = headers.items[i];
     return GN_OK;
 }

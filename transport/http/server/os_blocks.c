@@ -1,4 +1,4 @@
-/* transport/http/server/os_blocks.c - slabs of 64 blocks, with a bit for each. */
+/* transport/http/server/os_blocks.c - allocates blocks from slabs of 64, tracked by bitmaps. */
 #include "transport/http/server/os_blocks.h"
 
 #include <stdalign.h>
@@ -17,10 +17,10 @@ struct slab {
     struct gn_list_node node;
     uint8_t *at;
     uint64_t free;
-    uint64_t warm; /* of the free ones: their pages are there */
+    uint64_t warm; /* Bitmap of the free blocks whose pages are still resident. */
 };
 
-/* In front of what the owner sees. */
+/* Header that precedes the memory returned to the caller. */
 struct block_head {
     alignas(max_align_t) struct slab *slab;
 };
@@ -36,7 +36,7 @@ static struct slab *map_slab(struct gn_os_blocks *b)
         gn_alloc_free(NULL, s);
         return NULL;
     }
-    (void)madvise(at, len, MADV_NOHUGEPAGE); /* else all of it would be there */
+    (void)madvise(at, len, MADV_NOHUGEPAGE); /* Huge pages would make the unused parts of the slab resident. */
     s->at = at;
     s->free = ALL_FREE;
     gn_list_push_back(&b->open, &s->node);

@@ -1,11 +1,10 @@
-/* transport/http/server/os_blocks.h - large blocks of one size, of which little is written to.
+/* transport/http/server/os_blocks.h - an allocator for large fixed-size blocks that are mostly left untouched.
  *
- * Life: caller's memory, init .. fini, when all blocks are back. Threads: one owner. Purity: asks the system for
- * memory.
+ * An HTTP/2 connection needs 28 KiB, mostly for frame buffers that are rarely filled. Each block is page-aligned, so
+ * untouched pages use no memory. Blocks share mappings because a process can have only vm.max_map_count of them
+ * (65,530 by default).
  *
- * A connection of HTTP/2 wants 28 KiB, most of it for frames that hardly ever are as long as they may be. Each block
- * has pages of its own, and those without a byte take no memory. Many blocks lie in one mapping: a process may have
- * only so many (vm.max_map_count, 65,530), and one less for each hole that a block of its own would leave.
+ * The allocator belongs to one thread. Free all blocks before calling gn_os_blocks_fini.
  */
 #ifndef GN_TRANSPORT_HTTP_SERVER_OS_BLOCKS_H
 #define GN_TRANSPORT_HTTP_SERVER_OS_BLOCKS_H
@@ -15,19 +14,19 @@
 #include "base/alloc.h"
 #include "base/list.h"
 
-#define GN_OS_BLOCKS_WARM 64U /* free blocks that keep their memory for the next who asks, at most */
+#define GN_OS_BLOCKS_WARM 64U /* Maximum number of free blocks that keep their pages for reuse. */
 
 struct gn_os_blocks {
-    struct gn_alloc alloc; /* what others borrow. NULL for more than `size` bytes */
+    struct gn_alloc alloc; /* The allocator interface. Requests for more than `size` bytes fail. */
     size_t size;
     size_t stride;
-    struct gn_list open; /* slabs with a free block */
+    struct gn_list open; /* Slabs that have a free block. */
     struct gn_list full;
     unsigned warm;
-    unsigned empty; /* slabs without a block in use: at most one */
+    unsigned empty; /* Number of completely unused slabs. At most one is kept. */
 };
 
-/* size: the largest block that is asked for. */
+/* Initializes an allocator for blocks of up to `size` bytes. */
 void gn_os_blocks_init(struct gn_os_blocks *b, size_t size);
 void gn_os_blocks_fini(struct gn_os_blocks *b);
 

@@ -1,4 +1,4 @@
-/* transport/http/server/os_port.c - asks the system for a TCP port and tries the same number with UDP. */
+/* transport/http/server/os_port.c - lets the kernel choose a TCP port and checks that the same UDP port is free. */
 #include "transport/http/server/os_port.h"
 
 #include <errno.h>
@@ -8,7 +8,7 @@
 
 #define TRIES 64U
 
-/* The socket, or -1 with errno; fills *addr with where it is. */
+/* Binds a new socket and stores the bound address in *addr. Returns the socket, or -1 with errno set. */
 static int bind_new(struct gn_addr *addr, int type)
 {
     struct sockaddr_storage sys;

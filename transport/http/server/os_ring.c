@@ -1,4 +1,5 @@
-/* transport/http/server/os_ring.c - a batch goes to the kernel, and is done when the call returns. */
+/* transport/http/server/os_ring.c - submits a batch of socket operations to io_uring and collects the results in the
+ * same call. */
 #include "transport/http/server/os_ring.h"
 
 #include <errno.h>
@@ -14,7 +15,7 @@
 struct gn_os_ring {
     struct io_uring ring;
     const struct gn_alloc *alloc;
-    bool failed; /* what the kernel did not take lies in the ring still, and must never be entered */
+    bool failed; /* The ring holds entries that the kernel did not accept, so it must never be submitted again. */
 };
 
 enum gn_err gn_os_ring_new(struct gn_os_ring **out, const struct gn_alloc *alloc)
@@ -41,7 +42,7 @@ void gn_os_ring_free(struct gn_os_ring *r)
     gn_alloc_free(r->alloc, r);
 }
 
-/* Returns how many of the first transfers have their result. */
+/* Runs the transfers through the ring. Returns how many of them, counted from the first, have a result. */
 static size_t run_in_ring(struct gn_os_ring *r, struct gn_os_ring_transfer *transfers, size_t len, bool sends)
 {
     for (size_t i = 0; i < len; i++) {
@@ -60,7 +61,8 @@ static size_t run_in_ring(struct gn_os_ring *r, struct gn_os_ring_transfer *tran
     r->failed = taken < len;
     for (size_t done = 0; done < taken;) {
         struct io_uring_cqe *end = NULL;
-        const int waited = io_uring_wait_cqe(&r->ring, &end); /* it is there: MSG_DONTWAIT */
+        /* This does not block, because all operations use MSG_DONTWAIT. */
+        const int waited = io_uring_wait_cqe(&r->ring, &end);
         if (waited == -EINTR)
             continue;
         GN_CHECK(waited == 0 && end->user_data < taken);

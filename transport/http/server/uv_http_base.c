@@ -1,4 +1,5 @@
-/* transport/http/server/uv_http_base.c - the date, turns of the loop, and what the streams of all versions call. */
+/* transport/http/server/uv_http_base.c - deferred work, the cached Date value and the stream callbacks that a
+ * server's connections share. */
 #include "transport/http/server/uv_http_base.h"
 
 #include "base/check.h"
@@ -10,7 +11,7 @@ static void on_idle(uv_idle_t *handle)
     size_t n = 0;
     GN_LIST_FOR (node, &b->turns)
         n++;
-    while (n-- > 0) { /* those that come meanwhile wait for the next turn */
+    while (n-- > 0) { /* Work that is queued during this loop waits for the next event loop iteration. */
         struct gn_list_node *node = gn_list_pop_front(&b->turns);
         if (!node)
             break;
@@ -23,7 +24,7 @@ static void on_idle(uv_idle_t *handle)
 
 void gn_uv_http_base_begin(struct gn_uv_http_base *b)
 {
-    (void)uv_idle_init(b->config.loop, &b->idle); /* these cannot fail */
+    (void)uv_idle_init(b->config.loop, &b->idle); /* These two calls cannot fail. */
     (void)uv_check_init(b->config.loop, &b->check);
     b->idle.data = b;
     b->check.data = b;
@@ -45,7 +46,7 @@ void gn_uv_http_base_closed(struct gn_uv_http_base *b)
 {
     GN_CHECK(b->handles > 0);
     b->handles--;
-    b->on_closed(b); /* which may free it */
+    b->on_closed(b); /* This callback may free `b`. */
 }
 
 void gn_uv_http_base_enqueue(struct gn_uv_http_base *b, struct gn_uv_http_turn *t)
@@ -53,7 +54,7 @@ void gn_uv_http_base_enqueue(struct gn_uv_http_base *b, struct gn_uv_http_turn *
     if (gn_list_is_linked(&t->node))
         return;
     gn_list_push_back(&b->turns, &t->node);
-    (void)uv_idle_start(&b->idle, on_idle); /* fails only without a callback */
+    (void)uv_idle_start(&b->idle, on_idle); /* This call fails only if the callback is NULL. */
 }
 
 static void on_check(uv_check_t *handle)
@@ -69,14 +70,14 @@ void gn_uv_http_base_after_poll(struct gn_uv_http_base *b, struct gn_uv_http_tur
 {
     GN_CHECK(!b->after_poll || b->after_poll == t);
     b->after_poll = t;
-    (void)uv_check_start(&b->check, on_check); /* fails only without a callback */
+    (void)uv_check_start(&b->check, on_check); /* This call fails only if the callback is NULL. */
 }
 
 const char *gn_uv_http_base_date(struct gn_uv_http_base *b)
 {
     uint64_t loop_ms = uv_now(b->config.loop);
     if (loop_ms == b->date_ms && b->date[0] != '\0')
-        return b->date; /* asked in this turn of the loop already */
+        return b->date; /* The wall clock was already read in this millisecond. */
     gn_wall_s now = gn_os_clock_wall();
     b->date_ms = loop_ms;
     if (now != b->date_s || b->date[0] == '\0') {
@@ -86,7 +87,7 @@ const char *gn_uv_http_base_date(struct gn_uv_http_base *b)
     return b->date;
 }
 
-/* ---- for the streams of all versions ---- */
+/* ---- Stream callbacks for all HTTP versions ---- */
 
 static const char *stream_date(void *ctx)
 {

@@ -1,11 +1,11 @@
-/* transport/http/server/uv_http_conn.c - the socket of a server connection, and TLS on it.
+/* transport/http/server/uv_http_conn.c - socket I/O and TLS for one server connection.
  *
- * Everything moves in move_conn: it runs when bytes have come, when a write has ended and when a handler has done
- * something, and goes on until nothing can move. What is to be sent is appended to `out`; there is one write of libuv's
- * at a time, so small pieces that come while one is under way leave together with the next.
+ * pump_conn drives the connection. It runs when bytes arrive, when a write completes and when a handler acts, and it
+ * continues until no more progress is possible. Output is appended to `out`. Only one libuv write is active at a
+ * time, so small pieces that are queued meanwhile are sent together.
  *
- * A server with batches lets libuv only say which connections are readable. They are read together, each moves with its
- * output held back, all outputs are sent together, and each moves again.
+ * With batching, libuv only reports which connections are readable. They are read with one system call and processed
+ * with their output held back. All output is then sent with one system call, and each connection is pumped again.
  */
 #include "transport/http/server/uv_http_conn.h"
 
@@ -23,22 +23,25 @@
 #include "transport/http/uv_http_socket.h"
 #include "transport/tls/tls.h"
 
-#define RESPONSES_MAX 16U           /* of pipelined requests, in one turn of the loop */
-#define OUT_STEP 65536U             /* frames are made while less than this waits for the socket */
-#define FILE_TURN ((size_t)4 << 20) /* bytes of a file that one connection sends in one turn of the loop */
+#define RESPONSES_MAX 16U           /* Maximum pipelined requests that one connection serves per loop iteration. */
+#define OUT_STEP 65536U             /* HTTP/2 frames are generated until this many bytes are waiting for the socket. */
+#define FILE_TURN ((size_t)4 << 20) /* Maximum file bytes that one connection sends per loop iteration. */
 #define FILE_PIECE 65536U
 #define EXTRA_MAX 16U
-#define BATCH_BYTES ((size_t)GN_OS_RING_MAX * 16384) /* shared by those that are read together */
+/* Size of the read buffer that the connections of a batch share. */
+#define BATCH_BYTES ((size_t)GN_OS_RING_MAX * 16384)
 
 enum phase {
-    OPENING, /* no version of HTTP yet: too few bytes, or TLS is not done */
+    /* The HTTP version is not known yet, because too few bytes have arrived or the TLS handshake is running. */
+    OPENING,
     HTTP_1,
     HTTP_2,
-    LINGERING, /* answered, our side is shut down, waiting for the client to close */
+    LINGERING, /* The server has shut down its side and waits for the client to close. */
     CLOSING,
 };
 
-/* What each read and write needs comes first and lies together: among many connections none of it is in the cache. */
+/* The fields that every read and write needs are grouped at the start, because with many connections each access is
+ * a cache miss. */
 struct conn {
     union {
         uv_stream_t stream;
@@ -49,36 +52,37 @@ struct conn {
     struct gn_uv_http_base *base;
     struct gn_h1_prefetch_hints hints;
     struct gn_uv_http_turn turn;
-    uv_os_fd_t fd; /* libuv's */
+    uv_os_fd_t fd; /* The socket, which libuv owns. */
     enum phase phase;
     bool reading;
     bool eof;
     bool pumping;
-    bool batched;            /* it is among the readable ones of the batch */
-    bool held;               /* its output waits for that of the others */
-    uint64_t progress_ms;    /* of the last byte that moved, or the start of the phase */
-    struct gn_tls *tls;      /* between the socket and the rest; NULL: nothing */
-    struct gn_h1_server *h1; /* one of these two, when the version is known */
+    bool batched;            /* The connection is in the pending read batch. */
+    bool held;               /* Output is held back to be sent with the rest of the batch. */
+    uint64_t progress_ms;    /* Time of the last progress or of the start of the current phase. */
+    struct gn_tls *tls;      /* The TLS session, or NULL for a plaintext connection. */
+    struct gn_h1_server *h1; /* Either h1 or h2 is set once the HTTP version is known. */
     struct gn_h2 *h2;
-    struct gn_buffer stash;  /* read, not yet consumed */
-    struct gn_h1_output out; /* written, not yet given to libuv */
-    struct gn_buffer flight; /* with libuv */
-    size_t flight_left;      /* at the last look, to notice a client that takes nothing */
+    struct gn_buffer stash;  /* Bytes that were read but not yet consumed. */
+    struct gn_h1_output out; /* Output that has not been passed to libuv yet. */
+    struct gn_buffer flight; /* Bytes that libuv is currently writing. */
+    /* Unsent bytes of `flight` at the last timeout check, used to detect a client that does not read. */
+    size_t flight_left;
     uv_write_t write;
     uv_shutdown_t shutdown;
     struct gn_list_node node;
     struct gn_addr local;
     struct gn_addr peer;
     bool is_unix;
-    bool extra; /* above connections_max, for requests that are urgent */
+    bool extra; /* The connection was accepted above connections_max, for urgent requests only. */
 };
 
 struct gn_uv_http_batch {
     struct gn_os_ring *ring;
-    struct gn_uv_http_turn turn; /* for one that did not fill up */
+    struct gn_uv_http_turn turn; /* Serves a partial batch after polling. */
     struct conn *conns[GN_OS_RING_MAX];
     size_t len;
-    uint8_t *bytes; /* BATCH_BYTES */
+    uint8_t *bytes; /* Read buffer of BATCH_BYTES bytes. */
 };
 
 static uint64_t now_ms(const struct conn *c)
@@ -91,7 +95,7 @@ static uint64_t to_ms(gn_time_us t)
     return (t + 999) / 1000;
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 static void forget_file(struct conn *c)
 {
@@ -100,7 +104,7 @@ static void forget_file(struct conn *c)
     c->out.file_left = 0;
 }
 
-/* Ends the exchanges. */
+/* Frees the HTTP state, which closes all open exchanges. */
 static void free_http(struct conn *c)
 {
     gn_h1_server_free(c->h1);
@@ -115,7 +119,7 @@ static void on_closed(uv_handle_t *handle)
     struct gn_uv_http_base *b = c->base;
     const struct gn_alloc *alloc = &b->pool.alloc;
     free_http(c);
-    GN_CHECK(!c->batched); /* libuv closes after its check handles have run */
+    GN_CHECK(!c->batched); /* libuv runs close callbacks after the check handle that empties the batch. */
     gn_list_remove(&c->node);
     gn_list_remove(&c->turn.node);
     b->counters.connections--;
@@ -129,7 +133,7 @@ static void on_closed(uv_handle_t *handle)
     gn_uv_http_base_closed(b);
 }
 
-/* At once; exchanges are told later, from the loop. */
+/* Closes the socket immediately. The exchanges are closed later, from the event loop. */
 static void close_conn(struct conn *c)
 {
     if (c->phase == CLOSING)
@@ -150,7 +154,7 @@ static void on_kick(void *conn)
     enqueue_conn(conn);
 }
 
-/* ---- what leaves ---- */
+/* ---- Output ---- */
 
 static void pump_conn(struct conn *c);
 
@@ -159,7 +163,8 @@ static bool is_all_sent(const struct conn *c)
     return c->out.bytes.len == 0 && c->flight.len == 0 && c->out.file_left == 0;
 }
 
-/* For the next connection that sends: an idle one holds no buffer, and this memory is in the cache. */
+/* Returns a buffer's memory to the pool, so that idle connections hold none and the next sender reuses cached
+ * memory. */
 static void empty_buffer(const struct conn *c, struct gn_buffer *b)
 {
     gn_buffer_fini(b, &c->base->pool.alloc);
@@ -179,7 +184,7 @@ static void on_write(uv_write_t *req, int status)
         pump_conn(c);
 }
 
-/* Gives libuv what lies in `flight`. */
+/* Starts a libuv write of c->flight. Returns false if that fails. */
 static bool write_flight(struct conn *c)
 {
     uv_buf_t buf = uv_buf_init((char *)c->flight.data + c->flight.at, (unsigned)c->flight.len);
@@ -193,21 +198,22 @@ static bool is_try_again(ssize_t result)
     return result == -EAGAIN || result == -EINTR || result == -ENOBUFS;
 }
 
-/* result: of a send, bytes or -errno. Returns the bytes, or less than 0: the connection is broken. */
+/* Records the `result` of a send, which is a byte count or -errno. Returns the bytes sent, or a negative value if
+ * the connection is broken. */
 static ssize_t count_sent(struct conn *c, ssize_t result)
 {
     if (result > 0)
         c->base->counters.bytes_out += (size_t)result;
-    if (result > 0 && c->phase != OPENING) /* a handshake has one clock from its beginning */
+    if (result > 0 && c->phase != OPENING) /* The handshake timeout is not extended by progress. */
         c->progress_ms = now_ms(c);
     return is_try_again(result) ? 0 : result;
 }
 
-/* Writes as much as the socket takes at once; the number, or less than 0: it is broken. Not by uv_try_write, whose
- * write(2) takes the way of files through the kernel. */
+/* Sends as much as the socket accepts now. Returns the bytes sent, or a negative value if the connection is broken.
+ * Uses send(2) because uv_try_write calls write(2), which takes a slower path through the kernel. */
 static ssize_t try_write(struct conn *c, struct gn_slice data)
 {
-    GN_CHECK(c->flight.len == 0); /* or this would overtake it */
+    GN_CHECK(c->flight.len == 0); /* Otherwise these bytes would overtake the pending write. */
     const ssize_t n = send(c->fd, data.data, data.len, MSG_NOSIGNAL);
     return count_sent(c, n < 0 ? -errno : n);
 }
@@ -220,20 +226,21 @@ static void advance_file(struct conn *c, size_t len)
         (void)close(c->out.file);
 }
 
-/* libuv tells when a write of its own is done, not when the socket takes more: so the next piece goes through it. */
+/* Sends the next piece of the file with a libuv write, because libuv reports only completed writes and not socket
+ * writability. */
 static bool send_file_piece(struct conn *c)
 {
     size_t len = c->out.file_left < FILE_PIECE ? (size_t)c->out.file_left : FILE_PIECE;
     uint8_t *room = gn_buffer_room(&c->flight, &c->base->pool.alloc, len);
     ssize_t n = room ? pread(c->out.file, room, len, (off_t)c->out.file_at) : -1;
     if (n <= 0)
-        return false; /* shorter than was promised: the client must notice */
+        return false; /* Abort so that the client notices the truncated or unreadable file. */
     gn_buffer_grow(&c->flight, (size_t)n);
     advance_file(c, (size_t)n);
     return write_flight(c);
 }
 
-/* What lies in a file, as far as the socket takes it. */
+/* Sends as much of the pending file as the socket accepts. Returns false if the connection must be closed. */
 static bool send_file(struct conn *c)
 {
     off_t at = (off_t)c->out.file_at;
@@ -247,11 +254,12 @@ static bool send_file(struct conn *c)
     c->progress_ms = now_ms(c);
     advance_file(c, (size_t)n);
     if (c->out.file_left > 0)
-        enqueue_conn(c); /* the rest with the next turn: one fast client must not hog the loop */
+        /* Send the rest in the next loop iteration, so that one fast client cannot starve the others. */
+        enqueue_conn(c);
     return true;
 }
 
-/* Moves the output to gn_tls_out. */
+/* Encrypts the pending output into gn_tls_out. Returns false on failure. */
 static bool seal_output(struct conn *c)
 {
     if (c->out.bytes.len > 0 && gn_tls_write(c->tls, gn_buffer_slice(&c->out.bytes)))
@@ -286,14 +294,14 @@ static bool has_output(const struct conn *c)
     return (c->phase == HTTP_1 || c->phase == HTTP_2) && c->flight.len == 0 && c->out.bytes.len > 0;
 }
 
-/* Sends what waits; false: the connection is broken. */
+/* Sends the pending output. Returns false if the connection is broken. */
 static bool flush_conn(struct conn *c)
 {
     struct gn_buffer *out = &c->out.bytes;
     if (c->flight.len > 0)
         return true;
     if (c->held && has_output(c)) {
-        enqueue_conn(c); /* it does not end before that has left */
+        enqueue_conn(c); /* The pending turn keeps the connection open until the held output is sent. */
         return true;
     }
     if (c->tls)
@@ -315,7 +323,7 @@ static bool flush_conn(struct conn *c)
     return write_flight(c);
 }
 
-/* ---- which version ---- */
+/* ---- Selecting the HTTP version ---- */
 
 static struct gn_http_streams_config streams_of(struct conn *c)
 {
@@ -330,7 +338,7 @@ static struct gn_http_streams_config streams_of(struct conn *c)
 
 static bool begin_http2(struct conn *c)
 {
-    const bool sanitized = GN_HTTP_POOL_HELD == 0; /* it knows no memory but the C library's */
+    const bool sanitized = GN_HTTP_POOL_HELD == 0; /* AddressSanitizer tracks only memory from the C library. */
     const struct gn_h2_config config = {.http = streams_of(c),
                                         .library = &c->base->library_pool.alloc,
                                         .home = sanitized ? NULL : &c->base->h2_arenas.alloc};
@@ -338,8 +346,8 @@ static bool begin_http2(struct conn *c)
     return gn_h2_new(&c->h2, &config) == GN_OK;
 }
 
-/* Goes on in HTTP/2 with a request that asks for it (RFC 7540 section 3.2). A body would have to be read first, so then
- * it stays HTTP/1.1. */
+/* Switches to HTTP/2 if the request asks for h2c (RFC 7540 section 3.2). A request with a body stays on HTTP/1.1,
+ * because the body would have to be read first. */
 static bool upgrade_to_http2(void *conn, const struct gn_h1_head *head)
 {
     struct conn *c = conn;
@@ -354,7 +362,7 @@ static bool upgrade_to_http2(void *conn, const struct gn_h1_head *head)
                                                 .headers = fields};
     if (gn_h1_server_switch(c->h1, "h2c") || !begin_http2(c) ||
         gn_h2_upgrade(c->h2, &request, gn_slice_of(settings.bytes, settings.len), now_ms(c)))
-        close_conn(c); /* out of memory, or settings that no client may send */
+        close_conn(c); /* Memory ran out, or the client's settings are invalid. */
     return true;
 }
 
@@ -369,7 +377,8 @@ static bool begin_http1(struct conn *c)
     return gn_h1_server_new(&c->h1, &config, c->progress_ms) == GN_OK;
 }
 
-/* With prior knowledge the preface comes first (RFC 9113 section 3.3). */
+/* Selects HTTP/2 if the connection starts with its preface (prior knowledge, RFC 9113 section 3.3), and HTTP/1.1
+ * otherwise. */
 static void detect_version(struct conn *c, struct gn_slice in)
 {
     enum gn_h2_guess guess = gn_h2_detect(in);
@@ -377,10 +386,11 @@ static void detect_version(struct conn *c, struct gn_slice in)
         close_conn(c);
 }
 
-/* ---- what comes ---- */
+/* ---- Input ---- */
 
-/* Reading stops for a paused body, or requests that wait: then the kernel's buffers fill and the client is slowed down.
- * HTTP/2 slows its streams down by itself; a client that takes no answers can make no more of them, either. */
+/* Returns true if the socket should be read. Reading stops for a paused body or too many pipelined requests, which
+ * slows the client down through TCP. HTTP/2 has its own flow control, but stops reading while a write is pending so
+ * that a client that does not read cannot send more requests. */
 static bool wants_input(const struct conn *c)
 {
     if (c->eof || c->stash.len >= GN_UV_HTTP_STASH_MAX)
@@ -390,13 +400,14 @@ static bool wants_input(const struct conn *c)
     return c->phase != HTTP_1 || c->stash.len == 0 || !gn_h1_server_is_paused(c->h1);
 }
 
-/* Without a buffer libuv reads nothing, and tells on_read of UV_ENOBUFS. */
+/* Supplies the read buffer. With batching, the buffer is empty, so libuv reads nothing and passes UV_ENOBUFS to
+ * on_read. */
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
     struct conn *c = handle->data;
     (void)suggested;
     gn_prefetch(&c->base, offsetof(struct conn, write) - offsetof(struct conn, base));
-    gn_h1_server_prefetch(&c->hints); /* it comes while the kernel works */
+    gn_h1_server_prefetch(&c->hints); /* The prefetch overlaps with the read system call. */
     *buf = uv_buf_init((char *)c->base->read_buffer, c->base->batch ? 0 : sizeof c->base->read_buffer);
 }
 
@@ -414,7 +425,8 @@ static void read_if_wanted(struct conn *c)
         close_conn(c);
 }
 
-/* Closing with unread bytes makes the kernel send a reset, which may overtake the answer (RFC 9112 section 9.6). */
+/* Shuts down the sending side and waits for the client to close. Closing with unread input would send a TCP reset,
+ * which can overtake the response (RFC 9112 section 9.6). */
 static void begin_lingering(struct conn *c)
 {
     c->phase = LINGERING;
@@ -441,19 +453,21 @@ static bool pump_http2(struct conn *c, struct gn_slice *in)
     if (c->base->draining)
         gn_h2_drain(c->h2);
     if (c->flight.len > 0)
-        return true; /* the end of the write goes on */
+        return true; /* on_write continues when the pending write completes. */
     if (gn_h2_write(c->h2, &c->out.bytes, OUT_STEP, now))
         return false;
     if (c->out.bytes.len >= OUT_STEP)
-        enqueue_conn(c); /* the rest with the next turn: one fast client must not hog the loop */
+        /* Send the rest in the next loop iteration, so that one fast client cannot starve the others. */
+        enqueue_conn(c);
     return flush_conn(c);
 }
 
-/* Consumes input as far as it goes. True if an answer was finished on the way, so that more may be possible. */
+/* Consumes as much HTTP/1.1 input as possible. Returns true if the caller should call again, because a response
+ * finished or the protocol changed. */
 static bool pump_http1(struct conn *c, struct gn_slice *in)
 {
     bool stays = gn_h1_server_read(c->h1, in, now_ms(c));
-    if (c->phase == HTTP_2) { /* just now: the rest of the input is for it */
+    if (c->phase == HTTP_2) { /* The connection was just upgraded, so the remaining input is HTTP/2. */
         gn_h1_server_free(c->h1);
         c->h1 = NULL;
         return true;
@@ -467,7 +481,9 @@ static bool pump_http1(struct conn *c, struct gn_slice *in)
     bool again = gn_h1_server_sent(c->h1, now_ms(c));
     gn_h1_server_get_hints(c->h1, &c->hints);
     if (c->flight.len == 0 && !is_all_sent(c))
-        enqueue_conn(c); /* there was room, and it goes with the next turn: one fast client must not hog the loop */
+        /* The handler wrote more. Send it in the next loop iteration, so that one fast client cannot starve the
+         * others. */
+        enqueue_conn(c);
     return again;
 }
 
@@ -487,18 +503,19 @@ static enum gn_h1_disposition disposition_of(const struct conn *c)
 {
     if (c->phase == HTTP_1)
         return gn_h1_server_disposition(c->h1, c->eof);
-    if (c->phase == HTTP_2 && !c->eof) /* half-closed connections are of no use here */
+    if (c->phase == HTTP_2 && !c->eof) /* A half-closed HTTP/2 connection is aborted. */
         return gn_h2_is_over(c->h2) && is_all_sent(c) ? GN_H1_CLOSE_AFTER_RESPONSE : GN_H1_KEEP_OPEN;
     return c->eof || c->base->draining ? GN_H1_ABORT : GN_H1_KEEP_OPEN;
 }
 
-/* After everything moved: what is left to do about the connection itself. */
+/* Decides after processing whether the connection closes, lingers or keeps reading. */
 static void settle_conn(struct conn *c)
 {
     if (c->phase >= LINGERING)
         return;
     enum gn_h1_disposition disposition =
-        gn_list_is_linked(&c->turn.node) ? GN_H1_KEEP_OPEN : disposition_of(c); /* there is more to do, soon */
+        /* Keep the connection open while it has deferred work. */
+        gn_list_is_linked(&c->turn.node) ? GN_H1_KEEP_OPEN : disposition_of(c);
     if (disposition == GN_H1_ABORT)
         close_conn(c);
     else if (disposition == GN_H1_CLOSE_AFTER_RESPONSE)
@@ -516,7 +533,7 @@ static void pump_input(struct conn *c, struct gn_slice *in)
         gn_h1_server_drain(c->h1);
     while (consume_input(c, in)) {
         if (++responses == RESPONSES_MAX) {
-            enqueue_conn(c); /* the rest with the next turn: others wait, too */
+            enqueue_conn(c); /* Continue in the next loop iteration, so that other connections are served too. */
             break;
         }
     }
@@ -541,7 +558,7 @@ static void run_conn_turn(struct gn_uv_http_turn *t)
     pump_conn(GN_CONTAINER_OF(t, struct conn, turn));
 }
 
-/* Plain bytes of the client. */
+/* Processes plaintext from the client and buffers the part that cannot be consumed yet. */
 static void process_input(struct conn *c, struct gn_slice in)
 {
     const struct gn_alloc *alloc = &c->base->pool.alloc;
@@ -556,7 +573,7 @@ static void process_input(struct conn *c, struct gn_slice in)
         settle_conn(c);
 }
 
-/* The handshake is done: the client has chosen a version (RFC 9113 section 3.2: HTTP/2 by ALPN only). */
+/* Starts HTTP after the TLS handshake. HTTP/2 is used only if ALPN selected it (RFC 9113 section 3.2). */
 static void begin_http(struct conn *c)
 {
     struct gn_tls_info info;
@@ -565,7 +582,7 @@ static void begin_http(struct conn *c)
     if (!(gn_http_slice_is(info.alpn, "h2") ? begin_http2(c) : begin_http1(c)))
         close_conn(c);
     else
-        process_input(c, gn_slice_of(NULL, 0)); /* HTTP/2: our settings go out */
+        process_input(c, gn_slice_of(NULL, 0)); /* For HTTP/2, this sends the server's SETTINGS frame. */
 }
 
 static void fail_tls(struct conn *c, const char *reason)
@@ -575,13 +592,13 @@ static void fail_tls(struct conn *c, const char *reason)
     c->base->counters.refused++;
     free_http(c);
     empty_buffer(c, &c->out.bytes);
-    begin_lingering(c); /* so that the alert arrives */
+    begin_lingering(c); /* Linger so that the client receives the TLS alert. */
 }
 
 static void end_input(struct conn *c)
 {
     c->eof = true;
-    pump_conn(c); /* requests that came before the end; then it closes */
+    pump_conn(c); /* Serve the requests that arrived before the EOF, and then close. */
 }
 
 static void read_tls(struct conn *c, struct gn_slice in)
@@ -600,11 +617,11 @@ static void read_tls(struct conn *c, struct gn_slice in)
         fail_tls(c, ev.reason);
     else if (ev.type == GN_TLS_CLOSED)
         end_input(c);
-    else if (!flush_conn(c)) /* the handshake's own */
+    else if (!flush_conn(c)) /* Send the TLS handshake's own output. */
         close_conn(c);
 }
 
-/* n: so many bytes have come, or an error of libuv's. */
+/* Handles the result of a read. `n` is the number of bytes or a libuv error. */
 static void handle_read(struct conn *c, const uint8_t *bytes, ssize_t n)
 {
     if (c->phase == CLOSING || n == 0)
@@ -628,9 +645,10 @@ static void handle_read(struct conn *c, const uint8_t *bytes, ssize_t n)
         process_input(c, in);
 }
 
-/* ---- batches ---- */
+/* ---- Batched I/O ---- */
 
-/* Gives how many of `conns` have an output now; they come first. */
+/* Reads and processes the connections. Moves those that have output to the front of `conns` and returns their
+ * number. */
 static size_t receive_batch(struct gn_uv_http_batch *batch, struct conn **conns, size_t len)
 {
     struct gn_os_ring_transfer reads[GN_OS_RING_MAX];
@@ -657,7 +675,7 @@ static size_t receive_batch(struct gn_uv_http_batch *batch, struct conn **conns,
     return writers;
 }
 
-/* What a socket does not take leaves the usual way, when its connection moves. */
+/* Sends the output of the connections with one system call. pump_conn then sends any remainder in the normal way. */
 static void send_batch(struct gn_uv_http_batch *batch, struct conn **conns, size_t len)
 {
     struct gn_os_ring_transfer writes[GN_OS_RING_MAX];
@@ -667,7 +685,8 @@ static void send_batch(struct gn_uv_http_batch *batch, struct conn **conns, size
         writes[i] = (struct gn_os_ring_transfer){.fd = c->fd, .from = out.data, .len = out.len};
     }
     gn_os_ring_send(batch->ring, writes, len);
-    for (size_t i = 0; i < len; i++) { /* before any handler runs, which may write to any of them */
+    for (size_t i = 0; i < len; i++) {
+        /* Record all results before any handler runs, because a handler may write to any connection. */
         struct conn *c = conns[i];
         const ssize_t n = count_sent(c, writes[i].result);
         if (n < 0)
@@ -691,7 +710,7 @@ static void serve_batch(struct gn_uv_http_turn *turn)
     for (size_t i = 0; i < batch->len; i++) {
         struct conn *c = batch->conns[i];
         c->batched = false;
-        if (c->reading && c->phase != CLOSING) /* else its descriptor may be another's */
+        if (c->reading && c->phase != CLOSING) /* A closed connection's descriptor may already have been reused. */
             conns[len++] = c;
     }
     batch->len = 0;
@@ -730,7 +749,8 @@ enum gn_err gn_uv_http_conn_begin_batches(struct gn_uv_http_base *b)
     if (!b->batch)
         return GN_E_NO_MEMORY;
     b->batch->turn.run = serve_batch;
-    b->batch->bytes = gn_alloc_resize(alloc, NULL, BATCH_BYTES); /* pages that no read fills stay untouched */
+    /* The buffer is not zeroed, so unused pages stay untouched. */
+    b->batch->bytes = gn_alloc_resize(alloc, NULL, BATCH_BYTES);
     const enum gn_err err = b->batch->bytes ? gn_os_ring_new(&b->batch->ring, alloc) : GN_E_NO_MEMORY;
     if (err)
         gn_uv_http_conn_end_batches(b);
@@ -748,15 +768,15 @@ void gn_uv_http_conn_end_batches(struct gn_uv_http_base *b)
     b->batch = NULL;
 }
 
-/* ---- time ---- */
+/* ---- Timeouts ---- */
 
-/* The limit of what the connection itself is waiting for; 0: nothing, it is up to the version of HTTP. */
+/* Returns the timeout for the connection's current phase, or 0 if the HTTP layer's timeouts apply. */
 static uint64_t conn_timeout_ms(const struct conn *c)
 {
     const struct gn_uv_http_server_config *config = &c->base->config;
     if (c->phase == LINGERING)
         return to_ms(config->linger_us);
-    if (c->phase == OPENING) /* the whole handshake is a head */
+    if (c->phase == OPENING) /* The header timeout covers the entire TLS handshake. */
         return to_ms(c->tls ? config->head_timeout_us : config->idle_timeout_us);
     return c->flight.len > 0 ? to_ms(config->write_timeout_us) : 0;
 }
@@ -796,7 +816,7 @@ static void sweep_conn(struct conn *c, uint64_t now)
 
 void gn_uv_http_conn_sweep_all(struct gn_uv_http_base *b, bool force)
 {
-    GN_LIST_FOR_SAFE (node, after, &b->conns) { /* closing frees later, from the loop */
+    GN_LIST_FOR_SAFE (node, after, &b->conns) { /* close_conn frees a connection later, from the event loop. */
         struct conn *c = GN_CONTAINER_OF(node, struct conn, node);
         if (force)
             close_conn(c);
@@ -811,7 +831,7 @@ void gn_uv_http_conn_drain_all(struct gn_uv_http_base *b)
         enqueue_conn(GN_CONTAINER_OF(node, struct conn, node));
 }
 
-/* ---- accept ---- */
+/* ---- Accepting connections ---- */
 
 static void on_rejected(uv_handle_t *handle)
 {
@@ -821,7 +841,7 @@ static void on_rejected(uv_handle_t *handle)
     gn_uv_http_base_closed(b);
 }
 
-/* One too many: says so if that is possible at once, and closes. */
+/* Closes a connection that cannot be admitted. A plaintext client first gets a best-effort 503 response. */
 static void reject_conn(struct conn *c, bool is_tls)
 {
     static const char text[] = "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n"
@@ -839,7 +859,7 @@ static void read_addresses(struct conn *c)
     memset(&sys, 0, sizeof sys);
     if (uv_tcp_getpeername(&c->u.tcp, (struct sockaddr *)&sys, &len) == 0)
         gn_uv_http_socket_from_sys(&c->peer, &sys);
-    len = sizeof sys; /* a listener on all addresses: which of them was meant */
+    len = sizeof sys; /* A wildcard listener needs getsockname to learn which address the client used. */
     if (uv_tcp_getsockname(&c->u.tcp, (struct sockaddr *)&sys, &len) == 0)
         gn_uv_http_socket_from_sys(&c->local, &sys);
 }
@@ -861,7 +881,7 @@ static void begin_conn(struct conn *c, enum gn_uv_http_kind kind)
         read_if_wanted(c);
 }
 
-/* Whatever strangers hold open, the next one may bring an urgent request: the oldest of the extra ones makes place. */
+/* Closes the oldest connection above the limit, so that idle clients cannot block urgent requests. */
 static void close_oldest_extra(struct gn_uv_http_base *b, bool is_unix)
 {
     GN_LIST_FOR (node, &b->conns) {
@@ -878,7 +898,7 @@ static bool is_busy(const struct conn *c)
     return (c->h1 && gn_h1_server_is_busy(c->h1)) || (c->h2 && gn_h2_streams(c->h2) > 0);
 }
 
-/* Applies the policy of gn_uv_http_server_limit_clients to a new connection. */
+/* Applies the policy of gn_uv_http_server_limit_clients. Returns true if the new connection is admitted. */
 static bool admit_client(const struct conn *incoming)
 {
     struct gn_uv_http_base *b = incoming->base;

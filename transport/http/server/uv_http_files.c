@@ -1,4 +1,4 @@
-/* transport/http/server/uv_http_files.c - files as answers. */
+/* transport/http/server/uv_http_files.c - serves static files. */
 #include "transport/http/server/uv_http_files.h"
 
 #include <fcntl.h>
@@ -17,15 +17,15 @@
 #include "transport/http/uri.h"
 
 #define PIECE 32768U
-#define COMPRESS_MIN 1024 /* shorter files are not worth it */
+#define COMPRESS_MIN 1024 /* Files smaller than this many bytes are not worth compressing. */
 #define FIELDS_MAX 8U
 #define RANGE_MAX 80U
-#define EXTENSION_MAX 16U /* longer ends are unknown */
+#define EXTENSION_MAX 16U /* No known file extension is this long. */
 
 struct type {
-    const char *extensions; /* of names, in small letters, each behind a blank */
+    const char *extensions; /* Lowercase file extensions, each preceded by a space. */
     const char *type;
-    bool text; /* worth compressing */
+    bool text; /* Files of this type are worth compressing. */
 };
 
 static const struct type types[] = {
@@ -129,27 +129,27 @@ static const struct type types[] = {
     {NULL, "application/octet-stream", false},
 };
 
-/* Of equal ones the smallest first: they were packed at leisure. */
+/* The precompressed variants. Among codings with equal weight, the one that usually compresses best comes first. */
 static const struct packed {
     enum gn_encode_coding coding;
     const char *end;
 } packed[] = {{GN_ENCODE_BR, ".br"}, {GN_ENCODE_ZSTD, ".zst"}, {GN_ENCODE_GZIP, ".gz"}};
 
-/* A file on its way through memory. */
+/* State of a file that is sent through a buffer instead of with sendfile. */
 struct file_send {
     const struct gn_alloc *alloc;
     int fd;
-    uint64_t at, left;        /* of the file */
-    bool done;                /* everything was read, and packed */
-    struct gn_encode *encode; /* NULL: it goes out as it is */
+    uint64_t at, left;        /* Next file offset and remaining bytes to read. */
+    bool done;                /* The entire file has been read and encoded. */
+    struct gn_encode *encode; /* The encoder, or NULL if the file is sent unchanged. */
     struct gn_buffer packed;
-    struct gn_slice ready; /* of one of the two */
+    struct gn_slice ready; /* Unsent output, which points into `packed` or `bytes`. */
     uint8_t bytes[PIECE];
 };
 
-/* ---- which file ---- */
+/* ---- Finding the file ---- */
 
-/* Whether a list of words, each behind a blank, has this one. */
+/* Returns true if `list`, in which each word is preceded by a space, contains `word`. */
 static bool has_word(const char *list, const char *word, size_t len)
 {
     while ((list = strchr(list, ' ')) != NULL) {
@@ -160,7 +160,7 @@ static bool has_word(const char *list, const char *word, size_t len)
     return false;
 }
 
-/* By the end of the name: cameras and old systems write it in capitals. */
+/* Returns the media type for the extension of `path`. Case is ignored because cameras and old systems use uppercase. */
 static const struct type *type_of(const char *path)
 {
     const char *dot = strrchr(path, '.'), *slash = strrchr(path, '/');
@@ -174,7 +174,7 @@ static const struct type *type_of(const char *path)
     return t;
 }
 
-/* folder + the decoded path; false: nothing can be there. */
+/* Joins the served folder and the decoded request path. Returns false if the path is invalid or not allowed. */
 static bool make_path(char *out, size_t cap, const struct gn_uv_http_files *files, struct gn_slice path)
 {
     size_t len = 0;
@@ -184,7 +184,7 @@ static bool make_path(char *out, size_t cap, const struct gn_uv_http_files *file
     if (gn_uri_decode((uint8_t *)out + n, &len, cap - (size_t)n - 20, path, false))
         return false;
     out[(size_t)n + len] = '\0';
-    /* a NUL would cut the name off; "/." begins what is hidden, and every way up */
+    /* A NUL would truncate the name. Rejecting "/." excludes both hidden files and "..". */
     if (strlen(out + n) != len || strstr(out + n, "/."))
         return false;
     if (out[(size_t)n + len - 1] == '/')
@@ -194,7 +194,8 @@ static bool make_path(char *out, size_t cap, const struct gn_uv_http_files *file
 
 static int open_file(const char *path, struct stat *st)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* a pipe must not stop the loop */
+    /* O_NONBLOCK keeps a named pipe from blocking the event loop. */
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd >= 0 && (fstat(fd, st) != 0 || !S_ISREG(st->st_mode))) {
         (void)close(fd);
         fd = -1;
@@ -202,7 +203,7 @@ static int open_file(const char *path, struct stat *st)
     return fd;
 }
 
-/* The packed form beside the file that the client likes best, if there is one that it likes; else the file itself. */
+/* Opens the precompressed variant that the client prefers, or the file itself if there is no acceptable variant. */
 static int open_best(char *path, size_t cap, struct gn_http_headers headers, struct stat *st,
                      enum gn_encode_coding *coding)
 {
@@ -230,7 +231,7 @@ static int open_best(char *path, size_t cap, struct gn_http_headers headers, str
     return best >= 0 ? best : open_file(path, st);
 }
 
-/* ---- sending through memory ---- */
+/* ---- Sending through a buffer ---- */
 
 static void on_send_closed(struct gn_exchange *x, bool complete)
 {
@@ -242,7 +243,7 @@ static void on_send_closed(struct gn_exchange *x, bool complete)
     gn_alloc_free(s->alloc, s);
 }
 
-/* The next bytes of the file. False: it is shorter than it was, or cannot be read. */
+/* Reads the next piece of the file. Returns false if the read fails or the file has shrunk. */
 static bool read_piece(struct file_send *s, uint8_t *out, size_t cap, size_t *len)
 {
     ssize_t n = pread(s->fd, out, s->left < cap ? (size_t)s->left : cap, (off_t)s->at);
@@ -285,7 +286,8 @@ static void send_file_pieces(struct gn_exchange *x)
         }
         size_t room = gn_exchange_room(x);
         size_t len = s->ready.len < room ? s->ready.len : room;
-        len = len > 0 ? len : 1; /* with no room at all, one byte asks for on_room */
+        /* If the queue is full, try to write one byte, because a rejected write schedules on_room. */
+        len = len > 0 ? len : 1;
         enum gn_err err = gn_exchange_write(x, gn_slice_of(s->ready.data, len));
         if (err == GN_E_FULL)
             return;
@@ -297,7 +299,7 @@ static void send_file_pieces(struct gn_exchange *x)
     }
 }
 
-/* Takes fd. The answer has been started. */
+/* Streams the body of a started response, compressing it if `pack` is set. Takes ownership of `fd`. */
 static void send_through_memory(const struct gn_uv_http_files *files, struct gn_exchange *x, int fd,
                                 const struct gn_range *part, enum gn_encode_coding pack)
 {
@@ -318,11 +320,11 @@ static void send_through_memory(const struct gn_uv_http_files *files, struct gn_
     send_file_pieces(x);
 }
 
-/* ---- answers ---- */
+/* ---- Responses ---- */
 
 struct response {
     unsigned status;
-    enum gn_encode_coding pack; /* on the way */
+    enum gn_encode_coding pack; /* The coding to apply while sending. */
     struct gn_http_header fields[FIELDS_MAX];
     size_t len;
 };
@@ -340,7 +342,7 @@ static void respond_plain(struct gn_exchange *x, const struct response *a)
     gn_exchange_respond(x, a->status, headers, gn_slice_str(text));
 }
 
-/* Takes fd. */
+/* Sends `part` of the file as the response. Takes ownership of `fd`. */
 static void respond_file(const struct gn_uv_http_files *files, struct gn_exchange *x, int fd,
                          const struct gn_range *part, const struct response *a)
 {
@@ -358,10 +360,10 @@ static void respond_file(const struct gn_uv_http_files *files, struct gn_exchang
     }
 }
 
-/* What names the file as it goes out, and room for the fields that say so. */
+/* A file's validators, with storage for the ETag and Last-Modified values. */
 struct validator_fields {
     struct gn_validators v;
-    char tag[66]; /* in quotes */
+    char tag[66]; /* The entity tag, including its quotes. */
     char date[GN_H1_DATE_LEN + 1];
 };
 
@@ -375,12 +377,14 @@ static void make_validators(struct validator_fields *n, const struct stat *st, e
                        pack ? "-" : "", pack ? gn_encode_name(pack) : "");
     GN_CHECK(len > 2 && (size_t)len < sizeof n->tag);
     n->v = (struct gn_validators){.tag = gn_slice_of(n->tag + 1, (size_t)len - 2),
-                                  .modified = changed < now ? changed : now, /* RFC 9110 section 8.8.2.1 */
+                                  /* Last-Modified must not be in the future (RFC 9110 section 8.8.2.1). */
+                                  .modified = changed < now ? changed : now,
                                   .dated = changed + 1 < now};
     gn_h1_write_date(n->date, n->v.modified);
 }
 
-/* A client that names the file as it lies there means that, whatever else it would take. */
+/* Chooses the coding for on-the-fly compression. A range request, or a precondition with the uncompressed file's
+ * tag, gets the uncompressed file. */
 static enum gn_encode_coding choose_coding(const struct stat *st, struct gn_http_headers headers)
 {
     struct validator_fields plain;
@@ -392,7 +396,7 @@ static enum gn_encode_coding choose_coding(const struct stat *st, struct gn_http
                : gn_encode_choose(headers);
 }
 
-/* Which part of the file goes out, and what else there is to say about it. range: room for a field's value. */
+/* Evaluates Range, and sets the status, *part and Content-Range. `range` is storage for that field's value. */
 static void choose_part(struct response *a, struct gn_range *part, char range[RANGE_MAX], const struct gn_exchange *x,
                         uint64_t size, const struct gn_validators *v)
 {
@@ -413,7 +417,7 @@ static void choose_part(struct response *a, struct gn_range *part, char range[RA
         add_file_field(a, "Content-Range", range);
 }
 
-/* Takes fd. coding: of the file that was opened. */
+/* Responds with an opened file. `coding` is the file's existing content coding. Takes ownership of `fd`. */
 static void respond_opened(const struct gn_uv_http_files *files, struct gn_exchange *x, const char *path, int fd,
                            const struct stat *st, enum gn_encode_coding coding)
 {
@@ -452,7 +456,7 @@ static bool is_folder(const char *path)
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
-/* Of a request's target, in which clients may have left letters in UTF-8 as they were typed. */
+/* Appends part of a request target, percent-encoding the non-ASCII bytes that some clients leave unencoded. */
 static void put_ascii(struct gn_writer *w, struct gn_slice text)
 {
     for (size_t i = 0; i < text.len; i++)
@@ -462,8 +466,8 @@ static void put_ascii(struct gn_writer *w, struct gn_slice text)
             gn_writer_u8(w, text.data[i]);
 }
 
-/* Links in a folder's page lead into the folder only when its own address ends with a slash. False: there is no such
- * address. */
+/* Redirects a folder's URL to the same URL with a trailing slash, so that relative links work. Returns false if no
+ * such URL can be built. */
 static bool respond_with_slash(struct gn_exchange *x)
 {
     const struct gn_exchange_request *r = &x->request;
@@ -471,10 +475,11 @@ static bool respond_with_slash(struct gn_exchange *x)
     char to[PATH_MAX];
     struct gn_writer w;
     struct response a = {.status = 301};
-    while (path.len > 0 && (path.data[0] == '/' || path.data[0] == '\\')) /* two of them would begin a host's name */
+    /* A Location that starts with two slashes would name another host. */
+    while (path.len > 0 && (path.data[0] == '/' || path.data[0] == '\\'))
         path = gn_slice_of(path.data + 1, path.len - 1);
     if (path.len == 0 || path.data[path.len - 1] == '/')
-        return false; /* the application has asked for another path than the client */
+        return false; /* The application mapped the client's path to a different one. */
     gn_writer_init(&w, (uint8_t *)to, sizeof to - 1);
     gn_writer_u8(&w, '/');
     put_ascii(&w, path);

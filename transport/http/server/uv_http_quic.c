@@ -1,4 +1,4 @@
-/* transport/http/server/uv_http_quic.c - connections of HTTP/3 on a UDP port. */
+/* transport/http/server/uv_http_quic.c - serves HTTP/3 connections on a UDP port. */
 #include "transport/http/server/uv_http_quic.h"
 
 #include <stdio.h>
@@ -13,12 +13,14 @@
 #include "transport/udp/demux.h"
 
 #define STREAMS_MAX 128U
-#define STREAM_WINDOW (UINT64_C(1024) * 1024U)          /* bytes of a body that a handler holds up, ... */
-#define STREAM_WINDOW_FIRST (UINT64_C(256) * 1024U)     /* ... but so many when it has not taken any quickly */
-#define CONN_WINDOW (STREAMS_MAX * STREAM_WINDOW_FIRST) /* bodies that wait must not stop the others */
-#define SEND_BUFFER (UINT64_C(512) * 1024U)             /* of an answer, until the client has acknowledged it */
-#define HOST_MAX 65U                                    /* with its NUL */
-#define INITIALS_PER_SECOND 1000U                       /* of one address group: many browsers may be behind it */
+#define STREAM_WINDOW (UINT64_C(1024) * 1024U) /* Maximum flow control window of a request body. */
+/* Initial window of a request body. It grows if the handler reads quickly. */
+#define STREAM_WINDOW_FIRST (UINT64_C(256) * 1024U)
+/* Large enough that paused bodies do not block other streams. */
+#define CONN_WINDOW (STREAMS_MAX * STREAM_WINDOW_FIRST)
+#define SEND_BUFFER (UINT64_C(512) * 1024U) /* Maximum unacknowledged bytes of one response. */
+#define HOST_MAX 65U                        /* Buffer size for the machine's host name, including the NUL. */
+#define INITIALS_PER_SECOND 1000U /* Initial packets accepted per address group, which may contain many browsers. */
 
 struct conn {
     struct gn_list_node node;
@@ -29,13 +31,13 @@ struct conn {
 };
 
 struct gn_uv_http_quic {
-    struct gn_list_node node; /* of the server's listeners */
+    struct gn_list_node node; /* Entry in the server's list of HTTP/3 listeners. */
     struct gn_uv_http_base *base;
     struct gn_uv_udp_pool *pool;
     struct gn_uv_udp *udp;
     struct gn_quic *quic;
     struct gn_uv_quic *driver;
-    uv_idle_t kick; /* runs while `kicked` is not empty */
+    uv_idle_t kick; /* Active while `kicked` is not empty. */
     struct gn_list conns;
     struct gn_list kicked;
     size_t conns_len;
@@ -58,7 +60,7 @@ static uint64_t now_ms(const struct gn_uv_http_quic *q)
     return uv_now(q->base->config.loop);
 }
 
-/* ---- connections ---- */
+/* ---- Connections ---- */
 
 static void on_idle(uv_idle_t *handle)
 {
@@ -70,13 +72,13 @@ static void on_idle(uv_idle_t *handle)
     gn_uv_quic_pump(q->driver);
 }
 
-/* A handler has done something outside of the session's callbacks. */
+/* Schedules a write after a handler has acted outside an HTTP/3 callback. */
 static void on_kick(void *ctx)
 {
     struct conn *c = ctx;
     if (!gn_list_is_linked(&c->kicked))
         gn_list_push_back(&c->q->kicked, &c->kicked);
-    (void)uv_idle_start(&c->q->kick, on_idle); /* fails only without a callback */
+    (void)uv_idle_start(&c->q->kick, on_idle); /* This call fails only if the callback is NULL. */
 }
 
 static bool begin_h3_conn(struct conn *c, const struct gn_quic_event *e)
@@ -88,7 +90,7 @@ static bool begin_h3_conn(struct conn *c, const struct gn_quic_event *e)
     c->at = (struct gn_h3_quic_conn){.quic = c->q->quic, .id = e->conn, .now = gn_uv_quic_now};
     struct gn_h3_config h3 = {
         .http = gn_uv_http_base_streams(b, true, false), .quic = gn_h3_quic_on(&c->at), .streams_max = STREAMS_MAX};
-    h3.http.alt_svc = NULL; /* the client has followed it */
+    h3.http.alt_svc = NULL; /* The client already uses HTTP/3, so do not advertise it. */
     h3.http.kick = on_kick;
     h3.http.conn = c;
     h3.http.peer = e->addr;
@@ -105,7 +107,7 @@ static void on_connected(struct gn_uv_http_quic *q, const struct gn_quic_event *
     if (!c || !begin_h3_conn(c, e)) {
         gn_alloc_free(b->config.alloc, c);
         b->counters.rejected++;
-        (void)gn_quic_close(q->quic, e->conn, 0x100, gn_uv_quic_now()); /* H3_NO_ERROR */
+        (void)gn_quic_close(q->quic, e->conn, 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
         return;
     }
     (void)gn_quic_set_user(q->quic, e->conn, c);
@@ -144,7 +146,7 @@ static void on_event(void *owner, const struct gn_quic_event *e)
     }
 }
 
-/* ---- the end ---- */
+/* ---- Closing ---- */
 
 static void on_udp_closed(void *data)
 {
@@ -174,8 +176,8 @@ static void close_h3_conns(struct gn_uv_http_quic *q)
     if (q->closing)
         return;
     q->closing = true;
-    gn_quic_drain(q->quic, 0x100, gn_uv_quic_now()); /* H3_NO_ERROR */
-    gn_uv_quic_pump(q->driver);                      /* all connections end in it */
+    gn_quic_drain(q->quic, 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
+    gn_uv_quic_pump(q->driver);                      /* This delivers the close event of every connection. */
     GN_CHECK(gn_list_is_empty(&q->conns));
     uv_close((uv_handle_t *)&q->kick, on_kick_closed);
 }
@@ -193,7 +195,7 @@ void gn_uv_http_quic_drain(struct gn_uv_http_quic *q)
 void gn_uv_http_quic_sweep(struct gn_uv_http_quic *q, uint64_t now, bool force)
 {
     const struct gn_uv_http_server_config *config = &q->base->config;
-    GN_LIST_FOR (node, &q->conns) { /* connections are freed by their last event */
+    GN_LIST_FOR (node, &q->conns) { /* A connection is freed only by its close event, so iterating is safe. */
         struct conn *c = GN_CONTAINER_OF(node, struct conn, node);
         gn_h3_sweep(c->h3, now, config->body_timeout_us / 1000, config->write_timeout_us / 1000);
         on_kick(c);
@@ -202,7 +204,7 @@ void gn_uv_http_quic_sweep(struct gn_uv_http_quic *q, uint64_t now, bool force)
         close_h3_conns(q);
 }
 
-/* ---- the port ---- */
+/* ---- UDP socket ---- */
 
 static void on_packet(void *owner, const struct gn_udp_packet *packet)
 {
@@ -224,14 +226,14 @@ void gn_uv_http_quic_set_tls(struct gn_uv_http_quic *q, struct gn_tls_cred *cred
     gn_quic_set_foreign(q->quic, cred);
 }
 
-/* Connection ids and their reset tokens (RFC 9000 section 10.3) come from it: after a restart clients hear at once that
- * their connections are over. Others with this certificate, whether machines, ports or threads that share one, have
- * other tokens: a packet sent there must not make them give out one that is good here (section 21.11). */
+/* Derives the seed for connection ids and stateless reset tokens (RFC 9000 section 10.3). The seed survives a
+ * restart, so clients learn immediately that their old connections are gone. It differs for each machine, port and
+ * thread that shares the certificate, so that none can be tricked into revealing another's token (section 21.11). */
 static enum gn_err derive_quic_seed(uint8_t out[32], const struct gn_uv_http_base *b, const struct gn_addr *bound)
 {
     char port[GN_ADDR_TEXT_MAX], host[HOST_MAX] = "", purpose[HOST_MAX + GN_ADDR_TEXT_MAX + 64];
     gn_addr_print(port, bound);
-    (void)gethostname(host, sizeof host - 1); /* without a name it is one of many without */
+    (void)gethostname(host, sizeof host - 1); /* If this fails, the seed is derived with an empty host name. */
     (void)snprintf(purpose, sizeof purpose, "ghostnet/1 http quic %u %s %s", b->thread, port, host);
     return gn_tls_cred_secret(b->cred, out, purpose);
 }
@@ -304,7 +306,7 @@ enum gn_err gn_uv_http_quic_open(struct gn_uv_http_base *b, struct gn_addr *boun
         gn_alloc_free(alloc, q);
         return err;
     }
-    (void)uv_idle_init(b->config.loop, &q->kick); /* cannot fail */
+    (void)uv_idle_init(b->config.loop, &q->kick); /* This call cannot fail. */
     q->kick.data = q;
     gn_list_push_back(&b->quics, &q->node);
     return GN_OK;

@@ -1,4 +1,4 @@
-/* transport/http/server/uv_http_server.c - listeners, connections and drain of the HTTP server. */
+/* transport/http/server/uv_http_server.c - the HTTP server's listeners, timeout timer and graceful shutdown. */
 #include "transport/http/server/uv_http_server.h"
 
 #include <stdio.h>
@@ -17,12 +17,12 @@
 
 #define SWEEP_MIN_MS 10U
 #define SWEEP_MAX_MS 1000U
-#define BACKLOG 4096 /* connections that come while the loop is busy; the kernel may allow fewer */
+#define BACKLOG 4096 /* Connections that can queue while the loop is busy. The kernel may allow fewer. */
 
 struct gn_uv_http_server {
     struct gn_uv_http_base base;
     struct gn_list listeners;
-    uv_timer_t sweep; /* looks at deadlines while there are connections */
+    uv_timer_t sweep; /* Checks the timeouts while there are connections. */
     bool closed;
     uint64_t drain_until_ms;
     void (*done)(void *data);
@@ -39,14 +39,16 @@ struct listener {
     struct gn_uv_http_server *server;
     struct gn_list_node node;
     enum gn_uv_http_kind kind;
-    uv_tcp_t spare_tcp; /* to get rid of a connection without memory for it; libuv accepts nothing more until then */
+    /* Accepts and drops a connection when memory runs out, because libuv stops accepting until the pending one is
+     * taken. */
+    uv_tcp_t spare_tcp;
     uv_pipe_t spare_pipe;
     bool spare_busy;
     bool spare_wanted;
     bool closed;
     uint64_t dev;
     uint64_t ino;
-    char *path; /* owned */
+    char *path; /* Path of a Unix socket, owned by the listener. */
 };
 
 static struct gn_uv_http_server *server_of(struct gn_uv_http_base *b)
@@ -81,12 +83,12 @@ static void on_sweep(uv_timer_t *handle)
     bool force = s->base.draining && now >= s->drain_until_ms;
     gn_uv_http_conn_sweep_all(&s->base, force);
     size_t quic_conns = 0;
-    GN_LIST_FOR (quic, &s->base.quics) { /* the same */
+    GN_LIST_FOR (quic, &s->base.quics) { /* Check the HTTP/3 connections too. */
         gn_uv_http_quic_sweep(gn_uv_http_quic_of(quic), now, force);
         quic_conns += gn_uv_http_quic_conns(gn_uv_http_quic_of(quic));
     }
     if (gn_list_is_empty(&s->base.conns) && quic_conns == 0 && !s->base.draining)
-        (void)uv_timer_stop(handle); /* an idle node does not wake up for nothing */
+        (void)uv_timer_stop(handle); /* Stop the timer so that an idle node does not wake up. */
 }
 
 static uint64_t sweep_interval_ms(const struct gn_uv_http_server *s)
@@ -106,7 +108,7 @@ static void on_conn_opened(struct gn_uv_http_base *b)
         (void)uv_timer_start(&s->sweep, on_sweep, ms, ms);
 }
 
-/* ---- end ---- */
+/* ---- Shutdown ---- */
 
 static bool is_unused(const struct gn_uv_http_server *s)
 {
@@ -136,7 +138,7 @@ static void on_handle_closed(struct gn_uv_http_base *b)
     if (b->handles == 0 && b->draining && s->done) {
         void (*done)(void *) = s->done;
         s->done = NULL;
-        done(s->done_data); /* may free the server */
+        done(s->done_data); /* The callback may free the server. */
     }
 }
 
@@ -144,7 +146,7 @@ static void free_listener(struct listener *l)
 {
     const struct gn_alloc *alloc = l->server->base.config.alloc;
     if (!l->closed || l->spare_busy)
-        return; /* a handle inside it is still open */
+        return; /* One of the listener's handles is still open. */
     gn_list_remove(&l->node);
     gn_alloc_free(alloc, l->path);
     gn_alloc_free(alloc, l);
@@ -165,7 +167,7 @@ void gn_uv_http_server_drain(struct gn_uv_http_server *s, gn_time_us timeout_us,
     s->base.draining = true;
     s->done = done;
     s->done_data = data;
-    if (s->base.handles == 0) { /* nothing ever listened: no loop to come from */
+    if (s->base.handles == 0) { /* The server never listened, so there is nothing to wait for. */
         s->done = NULL;
         done(data);
         return;
@@ -182,13 +184,13 @@ void gn_uv_http_server_drain(struct gn_uv_http_server *s, gn_time_us timeout_us,
     gn_uv_http_conn_drain_all(&s->base);
     GN_LIST_FOR (quic, &s->base.quics)
         gn_uv_http_quic_drain(gn_uv_http_quic_of(quic));
-    if (is_unused(s)) /* what was to listen has failed */
+    if (is_unused(s)) /* Every attempt to listen has failed. */
         close_service_handles(s);
     else if (!again && !s->closed)
         (void)uv_timer_start(&s->sweep, on_sweep, SWEEP_MIN_MS, SWEEP_MIN_MS);
 }
 
-/* ---- accept ---- */
+/* ---- Accepting connections ---- */
 
 static void drop_connection(struct listener *l);
 
@@ -205,7 +207,7 @@ static void on_spare_closed(uv_handle_t *handle)
     gn_uv_http_base_closed(&s->base);
 }
 
-/* Out of memory: accepts and closes. */
+/* Accepts and closes the pending connection without allocating memory. */
 static void drop_connection(struct listener *l)
 {
     uv_loop_t *loop = l->server->base.config.loop;
@@ -229,12 +231,12 @@ static void on_connection(uv_stream_t *stream, int status)
 {
     struct listener *l = stream->data;
     if (status < 0)
-        return; /* libuv has dropped it, for lack of descriptors for example */
+        return; /* libuv has dropped the connection, for example because descriptors ran out. */
     if (gn_uv_http_conn_accept(&l->server->base, stream, l->kind) == GN_E_NO_MEMORY)
         drop_connection(l);
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 enum gn_err gn_uv_http_server_new(struct gn_uv_http_server **out, const struct gn_uv_http_server_config *config)
 {
@@ -284,19 +286,19 @@ const struct gn_uv_http_server_counters *gn_uv_http_server_counters(const struct
     return &s->base.counters;
 }
 
-/* ---- listen ---- */
+/* ---- Listening ---- */
 
 static void start_service_handles(struct gn_uv_http_server *s)
 {
     if (s->base.handles > 0)
         return;
-    (void)uv_timer_init(s->base.config.loop, &s->sweep); /* cannot fail */
+    (void)uv_timer_init(s->base.config.loop, &s->sweep); /* This call cannot fail. */
     s->sweep.data = s;
     s->base.handles++;
     gn_uv_http_base_begin(&s->base);
 }
 
-/* Takes fd, also on error. */
+/* Starts to accept connections on `fd`. Takes ownership of `fd` and `l`, even on error. */
 static enum gn_err listen_on(struct gn_uv_http_server *s, struct listener *l, int fd)
 {
     l->server = s;

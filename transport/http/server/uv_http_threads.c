@@ -1,4 +1,4 @@
-/* transport/http/server/uv_http_threads.c - event loops in threads. */
+/* transport/http/server/uv_http_threads.c - runs one event loop and HTTP server per thread. */
 #include "transport/http/server/uv_http_threads.h"
 
 #include <sched.h>
@@ -11,12 +11,12 @@
 #include "transport/http/server/uv_http_base.h"
 
 struct worker {
-    struct gn_uv_http_thread thread; /* what handlers see */
+    struct gn_uv_http_thread thread; /* The context that handlers receive as x->server_app. */
     struct gn_uv_http_threads *all;
     uv_loop_t loop;
     uv_async_t wake;
     uv_thread_t id;
-    _Atomic(struct gn_tls_cred *) next; /* credentials that it has not taken yet */
+    _Atomic(struct gn_tls_cred *) next; /* New credentials that the thread has not installed yet. */
     bool has_loop;
     bool runs;
 };
@@ -54,9 +54,10 @@ static void on_wake(uv_async_t *handle)
         gn_tls_cred_free(cred);
     }
     const enum gn_err err = atomic_load(&w->all->batching) ? gn_uv_http_server_batch(w->thread.server) : GN_OK;
-    (void)err; /* it serves all the same */
+    (void)err; /* If batching fails, the server continues without it. */
     if (atomic_load(&w->all->stopping) && !uv_is_closing((const uv_handle_t *)&w->wake)) {
-        uv_close((uv_handle_t *)&w->wake, NULL); /* the last handle but the server's: then the loop ends */
+        /* Close the wake handle so that the loop ends once the server has drained. */
+        uv_close((uv_handle_t *)&w->wake, NULL);
         gn_uv_http_server_drain(w->thread.server, w->all->timeout_us, on_drained, w);
     }
 }
@@ -67,7 +68,7 @@ static void run_server_worker(void *data)
     (void)uv_run(&w->loop, UV_RUN_DEFAULT);
 }
 
-/* A loop with a server that listens; it runs later, in its thread. */
+/* Creates a worker's loop and listening server. The thread is started later. */
 static enum gn_err prepare_worker(struct worker *w, const struct gn_uv_http_threads_config *config,
                                   struct gn_uv_http_listen *listen, size_t listen_len)
 {
@@ -95,7 +96,7 @@ static enum gn_err prepare_worker(struct worker *w, const struct gn_uv_http_thre
         }
     }
     for (size_t i = 0; i < listen_len && !err; i++) {
-        struct gn_addr addr = listen[i].addr; /* after the first thread with the port that it was given */
+        struct gn_addr addr = listen[i].addr; /* Later threads reuse the port that the first thread bound. */
         err = listen[i].quic  ? gn_uv_http_server_listen_https(w->thread.server, &listen[i].addr, &addr)
               : listen[i].tls ? gn_uv_http_server_listen_tls(w->thread.server, &listen[i].addr, &addr)
                               : gn_uv_http_server_listen_tcp(w->thread.server, &listen[i].addr, &addr);
@@ -144,7 +145,7 @@ enum gn_err gn_uv_http_threads_set_tls(struct gn_uv_http_threads *t, const struc
     for (unsigned i = 0; i < t->count; i++) {
         struct gn_tls_cred *cred;
         enum gn_err err = gn_tls_cred_new(&cred, config);
-        if (err) /* at the first one, or for lack of memory */
+        if (err) /* Invalid settings fail for the first thread. Later failures mean that memory ran out. */
             return err;
         gn_tls_cred_free(atomic_exchange(&t->workers[i].next, cred));
         (void)uv_async_send(&t->workers[i].wake);
@@ -176,7 +177,7 @@ static void stop_worker(struct worker *w)
             uv_close((uv_handle_t *)&w->wake, NULL);
     }
     if (w->has_loop) {
-        (void)uv_run(&w->loop, UV_RUN_DEFAULT); /* of one that never ran: closes its handles */
+        (void)uv_run(&w->loop, UV_RUN_DEFAULT); /* If the thread never started, this closes the loop's handles. */
         GN_CHECK(uv_loop_close(&w->loop) == 0);
     }
     gn_tls_cred_free(atomic_exchange(&w->next, NULL));

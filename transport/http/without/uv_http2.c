@@ -1,18 +1,18 @@
-/* transport/http/without/uv_http2.c - a build without HTTP/2: every connection is one of HTTP/1.1. */
+/* transport/http/without/uv_http2.c - stubs for a build without HTTP/2, in which every TCP connection uses HTTP/1.1. */
 #include "base/check.h"
 #include "transport/http/client/session/session.h"
 #include "transport/http/h2/h2.h"
 
 enum gn_h2_guess gn_h2_detect(struct gn_slice first)
 {
-    return first.len > 0 ? GN_H2_NO : GN_H2_TOO_FEW; /* HTTP/1.1's parser refuses the preface */
+    return first.len > 0 ? GN_H2_NO : GN_H2_TOO_FEW; /* The HTTP/1.1 parser rejects an HTTP/2 preface. */
 }
 
 bool gn_h2_is_upgrade_request(struct gn_h2_settings *out, struct gn_http_headers fields)
 {
     (void)out;
     (void)fields;
-    return false; /* answered as it came */
+    return false; /* The upgrade is ignored, and the response uses HTTP/1.1. */
 }
 
 enum gn_err gn_h2_new(struct gn_h2 **out, const struct gn_h2_config *config)
@@ -29,7 +29,7 @@ enum gn_err gn_session_h2(struct gn_session **out, const struct gn_session_confi
     return GN_E_UNSUPPORTED;
 }
 
-/* ---- there is none: what is done to one never happens ---- */
+/* ---- No HTTP/2 connection can exist, so these functions never receive one ---- */
 
 void gn_h2_free(struct gn_h2 *h)
 {

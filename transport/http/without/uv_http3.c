@@ -1,10 +1,10 @@
-/* transport/http/without/uv_http3.c - a build without HTTP/3: no port listens for it, and no server's offer is
- * taken. */
+/* transport/http/without/uv_http3.c - stubs for a build without HTTP/3. The server cannot listen for QUIC, and the
+ * client ignores Alt-Svc. */
 #include "base/check.h"
 #include "transport/http/client/uv_http_state.h"
 #include "transport/http/server/uv_http_quic.h"
 
-/* ---- the server: b->quics stays empty ---- */
+/* ---- Server: b->quics is always empty ---- */
 
 enum gn_err gn_uv_http_quic_open(struct gn_uv_http_base *b, struct gn_addr *bound, const struct gn_addr *addr)
 {
@@ -44,7 +44,7 @@ size_t gn_uv_http_quic_conns(const struct gn_uv_http_quic *q)
     return 0;
 }
 
-/* ---- the client: no link is one of QUIC ---- */
+/* ---- Client: no link uses QUIC ---- */
 
 bool gn_http_quic_is_wanted(const struct gn_http_origin *o)
 {

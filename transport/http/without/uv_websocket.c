@@ -1,5 +1,5 @@
-/* transport/http/without/uv_websocket.c - a build without WebSocket: a request for one is refused, so none ever
- * exists. */
+/* transport/http/without/uv_websocket.c - stubs for a build without WebSocket support, which refuses every WebSocket
+ * request. */
 #include "base/check.h"
 #include "transport/http/middleware/middleware.h"
 #include "transport/ws/uv_ws.h"

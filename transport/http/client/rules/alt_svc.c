@@ -1,14 +1,14 @@
-/* transport/http/client/rules/alt_svc.c - what the field Alt-Svc says about HTTP/3. */
+/* transport/http/client/rules/alt_svc.c - parses HTTP/3 advertisements in the Alt-Svc field. */
 #include "transport/http/client/rules/alt_svc.h"
 
 #include <string.h>
 
 #include "transport/http/http.h"
 
-#define MAX_AGE_S 86400U /* RFC 7838 section 3.1: when nothing is said */
+#define MAX_AGE_S 86400U /* Default lifetime of an advertisement (RFC 7838 section 3.1). */
 #define MAX_AGE_MAX (UINT64_C(365) * 86400U)
 
-/* Cuts what comes before the first `mark` off, without blanks. */
+/* Removes the text up to the first `mark` from *rest and returns that text without surrounding whitespace. */
 static struct gn_slice cut_before_mark(struct gn_slice *rest, char mark)
 {
     const uint8_t *at = rest->len > 0 ? memchr(rest->data, mark, rest->len) : NULL;

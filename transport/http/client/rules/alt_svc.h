@@ -1,7 +1,4 @@
-/* transport/http/client/rules/alt_svc.h - what the field Alt-Svc says about HTTP/3 (RFC 7838 section 3).
- *
- * Life: plain calls on borrowed bytes. Threads: any. Purity: pure.
- */
+/* transport/http/client/rules/alt_svc.h - parses HTTP/3 advertisements in the Alt-Svc field (RFC 7838 section 3). */
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_ALT_SVC_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_ALT_SVC_H
 
@@ -11,12 +8,13 @@
 #include "base/slice.h"
 
 struct gn_alt_svc {
-    uint16_t port; /* UDP, on the same host; 0: no HTTP/3 any more */
+    uint16_t port; /* UDP port on the same host. 0 means that the server has withdrawn HTTP/3. */
     uint64_t max_age_s;
 };
 
-/* False: the value says nothing about HTTP/3 on the same host, or is broken; *out is unchanged. Other hosts are not
- * followed: their certificates would have to be good for this one, and it is hardly used. */
+/* Parses an Alt-Svc value. Returns false, leaving *out unchanged, if the value neither advertises HTTP/3 on the same
+ * host nor is "clear". Alternatives on other hosts are ignored, because they are rare and need extra certificate
+ * checks. */
 bool gn_alt_svc_read(struct gn_alt_svc *out, struct gn_slice value);
 
 #endif

@@ -1,4 +1,4 @@
-/* transport/http/client/rules/breaker.c - when a failing server is left alone. */
+/* transport/http/client/rules/breaker.c - a circuit breaker for a failing server. */
 #include "transport/http/client/rules/breaker.h"
 
 void gn_breaker_init(struct gn_breaker *b, uint32_t failures_max, gn_time_us first_us, gn_time_us cap_us)
@@ -25,7 +25,7 @@ void gn_breaker_good(struct gn_breaker *b)
     gn_backoff_reset(&b->rest);
 }
 
-/* At least half of the ceiling: full jitter alone could make the rest as short as nothing. */
+/* Returns a random suspension time of at least half the backoff ceiling. Full jitter could return almost zero. */
 static gn_time_us suspension_of(struct gn_breaker *b, struct gn_rng *rng)
 {
     gn_time_us half = gn_backoff_ceiling(&b->rest) / 2;
@@ -40,7 +40,8 @@ void gn_breaker_bad(struct gn_breaker *b, struct gn_rng *rng, gn_time_us now)
         b->failures++;
     if (b->failures_max == 0 || b->failures < b->failures_max)
         return;
-    if (tested || b->closed_until == 0) /* others that were under way do not make it longer */
+    /* Failures of requests that were already in flight do not extend the suspension. */
+    if (tested || b->closed_until == 0)
         b->closed_until = gn_time_add(now, suspension_of(b, rng));
 }
 

@@ -1,10 +1,7 @@
-/* transport/http/client/rules/breaker.h - a circuit breaker: a server that fails again and again is left alone for a
- * while.
+/* transport/http/client/rules/breaker.h - a circuit breaker that suspends requests to a server that keeps failing.
  *
- * Life: plain value. Threads: one owner. Purity: pure; time and randomness are arguments.
- *
- * After `failures_max` failures in a row nothing is let through for a time that doubles with each further failure; then
- * one request is, and its result decides.
+ * After `failures_max` consecutive failures, all requests are blocked for a while. Then one trial request is
+ * allowed. If it succeeds, requests resume. If it fails, the suspension time doubles.
  */
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_BREAKER_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_BREAKER_H
@@ -16,18 +13,21 @@
 
 struct gn_breaker {
     uint32_t failures_max;
-    uint32_t failures; /* in a row */
+    uint32_t failures; /* Number of consecutive failures. */
     struct gn_backoff rest;
-    gn_time_us closed_until; /* nothing is let through before; 0: all is */
-    bool testing;            /* the one request is under way */
+    gn_time_us closed_until; /* Requests are blocked until this time. 0 means that requests are allowed. */
+    bool testing;            /* The trial request is in flight. */
 };
 
-/* first_us: about how long the first rest is; the longest is cap_us. failures_max 0: never closes. */
+/* Initializes a breaker. The first suspension lasts about `first_us`, and the longest lasts `cap_us`. If
+ * `failures_max` is 0, requests are never blocked. */
 void gn_breaker_init(struct gn_breaker *b, uint32_t failures_max, gn_time_us first_us, gn_time_us cap_us);
-/* May a request be sent now? After true one of the three below must follow. */
+/* Returns true if a request may be sent now. The caller must then report its result with gn_breaker_good, _bad or
+ * _unknown. */
 bool gn_breaker_allows(struct gn_breaker *b, gn_time_us now);
 void gn_breaker_good(struct gn_breaker *b);
 void gn_breaker_bad(struct gn_breaker *b, struct gn_rng *rng, gn_time_us now);
-void gn_breaker_unknown(struct gn_breaker *b); /* given up before there was a result */
+/* Reports that a request was abandoned before it had a result. */
+void gn_breaker_unknown(struct gn_breaker *b);
 
 #endif

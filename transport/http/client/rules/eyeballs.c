@@ -1,4 +1,4 @@
-/* transport/http/client/rules/eyeballs.c - the order of addresses, and the pauses between them. */
+/* transport/http/client/rules/eyeballs.c - orders a host's addresses and paces the connection attempts. */
 #include "transport/http/client/rules/eyeballs.h"
 
 #include <string.h>
@@ -12,7 +12,7 @@ static bool add_unique_addr(struct gn_eyeballs *e, const struct gn_addr *a)
     return true;
 }
 
-/* Takes the next address of that family from the list; false: there is none left. */
+/* Adds the next unused address of `family` from `addrs`. Returns false if there is none. */
 static bool add_next_of_family(struct gn_eyeballs *e, const struct gn_addr *addrs, size_t len, size_t *at,
                                uint8_t family)
 {
@@ -30,9 +30,10 @@ void gn_eyeballs_init(struct gn_eyeballs *e, const struct gn_addr *addrs, size_t
     bool more = true;
     memset(e, 0, sizeof *e);
     for (size_t i = 0; i < len && e->len == 0; i++)
-        if (gn_addr_eq(&addrs[i], first)) /* only while the name still has it */
+        if (gn_addr_eq(&addrs[i], first)) /* Prefer `first` only if the host still has that address. */
             (void)add_unique_addr(e, first);
-    /* The next one is of the other family; without a first one the resolver's order says which begins. */
+    /* Alternate between the families. Without a preferred address, the resolver's first result decides which family
+     * starts. */
     const uint8_t leads = e->len == 1 ? first->family : len > 0 ? addrs[0].family : GN_ADDR_NONE;
     const uint8_t other = leads == GN_ADDR_V6 ? GN_ADDR_V4 : GN_ADDR_V6;
     const uint8_t turns[2] = {e->len == 1 ? other : leads, e->len == 1 ? leads : other};

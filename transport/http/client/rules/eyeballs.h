@@ -1,9 +1,9 @@
-/* transport/http/client/rules/eyeballs.h - in which order and when the addresses of a host are tried (RFC 8305).
+/* transport/http/client/rules/eyeballs.h - Happy Eyeballs: decides in which order and when a host's addresses are
+ * tried (RFC 8305).
  *
- * Life: plain value. Threads: one owner. Purity: pure; time is an argument.
- *
- * IPv6 and IPv4 take turns, beginning with the resolver's choice; an address that worked before leads. The next one is
- * tried when the last has failed, or has not answered for a while; the first that connects wins.
+ * An address that worked before is tried first. After that, IPv6 and IPv4 alternate, starting with the resolver's
+ * preference. The next address is tried when an attempt fails or GN_EYEBALLS_DELAY passes. The first connection to
+ * succeed is used.
  */
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_EYEBALLS_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_EYEBALLS_H
@@ -14,8 +14,8 @@
 #include "base/addr.h"
 #include "base/time.h"
 
-#define GN_EYEBALLS_MAX 16U          /* addresses; more are left out */
-#define GN_EYEBALLS_DELAY GN_MS(250) /* section 5 */
+#define GN_EYEBALLS_MAX 16U          /* Maximum number of addresses. Further addresses are ignored. */
+#define GN_EYEBALLS_DELAY GN_MS(250) /* Delay between attempts (RFC 8305 section 5). */
 
 struct gn_eyeballs {
     struct gn_addr addrs[GN_EYEBALLS_MAX];
@@ -25,14 +25,15 @@ struct gn_eyeballs {
     gn_time_us next_at;
 };
 
-/* first: the address that worked the last time, family NONE: none. */
+/* Orders the addresses. `first` is the address that worked last time, or has the family GN_ADDR_NONE. */
 void gn_eyeballs_init(struct gn_eyeballs *e, const struct gn_addr *addrs, size_t len, const struct gn_addr *first);
-/* The address to be tried now; NULL: none. */
+/* Returns the address to try now, or NULL if no attempt is due. */
 const struct gn_addr *gn_eyeballs_next(struct gn_eyeballs *e, gn_time_us now);
-/* One that was tried has failed. */
+/* Reports a failed attempt, which makes the next address due immediately. */
 void gn_eyeballs_fail(struct gn_eyeballs *e, gn_time_us now);
-/* When to ask for the next one; GN_TIME_NEVER: all were tried. */
+/* Returns the time of the next attempt, or GN_TIME_NEVER if all addresses were tried. */
 gn_time_us gn_eyeballs_deadline(const struct gn_eyeballs *e);
-bool gn_eyeballs_is_over(const struct gn_eyeballs *e); /* all have failed */
+/* Returns true if every address has failed. */
+bool gn_eyeballs_is_over(const struct gn_eyeballs *e);
 
 #endif

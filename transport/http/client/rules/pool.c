@@ -1,4 +1,4 @@
-/* transport/http/client/rules/pool.c - choosing among connections. */
+/* transport/http/client/rules/pool.c - chooses a pooled connection for a request. */
 #include "transport/http/client/rules/pool.h"
 
 #include <stdint.h>

@@ -1,7 +1,4 @@
-/* transport/http/client/rules/pool.h - which connection carries a request, and when there should be more of them.
- *
- * Life: plain values. Threads: any. Purity: pure; time is an argument.
- */
+/* transport/http/client/rules/pool.h - decides which connection carries a request, and how many connections to open. */
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_POOL_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_POOL_H
 
@@ -13,24 +10,26 @@
 #define GN_POOL_NONE SIZE_MAX
 #define GN_POOL_FRESH GN_SECONDS(2)
 
-/* A server may be closing a kept HTTP/1.1 connection at this very moment. What does a request risk? */
+/* Which connections a request may reuse, given that a server can close an idle HTTP/1.1 connection at any moment. */
 enum gn_pool_risk {
-    GN_POOL_RISK_ANY,    /* it may be sent again */
-    GN_POOL_RISK_LITTLE, /* it must not be sent twice: only connections that were silent for less than GN_POOL_FRESH */
-    GN_POOL_RISK_NONE,   /* it was lost that way: only new ones */
+    GN_POOL_RISK_ANY, /* The request can be retried, so any connection will do. */
+    /* The request must not be sent twice, so the connection must have been active within GN_POOL_FRESH. */
+    GN_POOL_RISK_LITTLE,
+    GN_POOL_RISK_NONE, /* The request already failed on a reused connection, so it needs a new one. */
 };
 
 struct gn_pool_link {
-    size_t busy;     /* requests under way */
-    size_t capacity; /* requests that it would take now; 0: none, also while it connects */
+    size_t busy;     /* Number of active requests. */
+    size_t capacity; /* Number of additional requests that the connection accepts now. It is 0 while connecting. */
     gn_time_us heard_at;
-    bool certain; /* says so when it did not take a request (HTTP/2), or has carried none yet */
+    bool certain; /* Using the connection is safe, because it is new or its protocol reports unprocessed requests. */
 };
 
-/* The least busy one that takes a request; of equal ones the one that was heard last, so that the others grow old and
- * are closed. GN_POOL_NONE: none. */
+/* Returns the index of the least busy usable connection, or GN_POOL_NONE. Ties go to the most recently active
+ * connection, so that the others time out. */
 size_t gn_pool_pick(const struct gn_pool_link *links, size_t len, enum gn_pool_risk risk, gn_time_us now);
-/* How many more connections to begin for so many waiting requests. per_link: requests that one carries at once. */
+/* Returns how many more connections to open for `waiting` requests. `per_link` is the number of concurrent requests
+ * per connection. */
 size_t gn_pool_more(size_t waiting, size_t connecting, size_t links, size_t links_max, size_t per_link);
 
 #endif

@@ -1,4 +1,4 @@
-/* transport/http/client/rules/proxy_rule.c - which requests go through a proxy. */
+/* transport/http/client/rules/proxy_rule.c - parses proxy settings and matches no_proxy lists. */
 #include "transport/http/client/rules/proxy_rule.h"
 
 #include <nettle/base64.h>
@@ -9,7 +9,7 @@
 #include "transport/http/http.h"
 #include "transport/http/uri.h"
 
-#define USER_MAX 180U /* "name:password", so that its base64 fits */
+#define USER_MAX 180U /* Maximum length of "name:password", chosen so that its base64 form fits into `login`. */
 
 static enum gn_err read_login(struct gn_proxy_rule *out, struct gn_slice text)
 {
@@ -45,7 +45,7 @@ enum gn_err gn_proxy_rule_parse(struct gn_proxy_rule *out, const char *text)
     if (at)
         rest = gn_slice_of(at + 1, rest.len - (size_t)(at + 1 - start));
     if (gn_uri_parse_authority(&host, &out->port, rest) || host.len >= sizeof out->host ||
-        (out->port == 0 && rest.len > host.len + 1)) /* ":0" */
+        (out->port == 0 && rest.len > host.len + 1)) /* An explicit port 0 is invalid. */
         return GN_E_INVALID;
     if (host.data[0] == '[')
         host = gn_slice_of(host.data + 1, host.len - 2);
@@ -54,7 +54,7 @@ enum gn_err gn_proxy_rule_parse(struct gn_proxy_rule *out, const char *text)
     return GN_OK;
 }
 
-/* ---- exceptions ---- */
+/* ---- no_proxy ---- */
 
 static bool read_ip(struct gn_addr *out, struct gn_slice host)
 {
@@ -74,7 +74,7 @@ static bool same_bits(const struct gn_addr *a, const struct gn_addr *b, uint64_t
     return memcmp(a->ip, b->ip, whole) == 0 && (rest == 0 || ((a->ip[whole] ^ b->ip[whole]) >> (8 - rest)) == 0);
 }
 
-/* "10.0.0.0/8", "::1". False also where either is a name. */
+/* Returns true if `host` is an IP address that matches an entry such as "10.0.0.0/8" or "::1". */
 static bool covers_ip(struct gn_slice entry, struct gn_slice host)
 {
     struct gn_addr net, addr;

@@ -1,4 +1,4 @@
-/* transport/http/client/rules/redirect.c - where an answer may send a request. */
+/* transport/http/client/rules/redirect.c - the rules for following redirects. */
 #include "transport/http/client/rules/redirect.h"
 
 #include "base/check.h"

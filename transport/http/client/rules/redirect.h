@@ -1,13 +1,11 @@
-/* transport/http/client/rules/redirect.h - what becomes of a request when the answer points elsewhere (RFC 9110 section
- * 15.4).
+/* transport/http/client/rules/redirect.h - the rules for following redirects (RFC 9110 section 15.4).
  *
- * Life: plain values. Threads: any. Purity: pure.
+ *   301, 302   POST becomes GET and loses its body. Other methods are unchanged.
+ *   303        Every method except HEAD becomes GET and loses its body.
+ *   307, 308   The method and body are unchanged.
  *
- *   301, 302   POST becomes GET, without its body; other methods stay
- *   303        everything but HEAD becomes GET, without its body
- *   307, 308   nothing changes
- * From https to http: refused. To another kind of place (a Unix socket): refused. Fields that were meant for one server
- * only do not go to another.
+ * Redirects from https to http, and to or from a Unix socket, are refused. Credentials are not sent to another
+ * origin.
  */
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_REDIRECT_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_REDIRECT_H
@@ -19,17 +17,19 @@
 #include "transport/http/http.h"
 #include "transport/http/url.h"
 
-/* Is this answer one that can be followed? *location is the value of its Location. */
+/* Returns true if the response is a redirect that can be followed, and stores its Location value in *location. */
 bool gn_redirect_is(struct gn_slice *location, unsigned status, struct gn_http_headers headers);
-/* Writes the URL to go to; *elsewhere: it is another origin, gn_redirect_keeps_field decides about the fields. INVALID:
- * it is none. REFUSED: it would be unsafe to go there; downgrade allows http behind https. LIMIT: it is too long. */
+/* Resolves `location` against `from` and writes the result to `url`. Sets *elsewhere if the origin changes.
+ * `downgrade` allows a redirect from https to http. Returns GN_E_INVALID for an invalid URL, GN_E_REFUSED for an
+ * unsafe target, or GN_E_LIMIT if the URL is too long. */
 GN_MUST_CHECK enum gn_err gn_redirect_follow(bool *elsewhere, struct gn_writer *url, const struct gn_url *from,
                                              struct gn_slice location, bool downgrade);
-/* What 301, 302 and 303 make of a method. */
+/* Returns true if a redirect with `status` changes `method` to GET. */
 bool gn_redirect_changes_method(unsigned status, struct gn_slice method);
-/* May this field of the request go to another origin? Not Authorization, Cookie, Proxy-Authorization and their like. */
+/* Returns true if a request field may be sent to another origin. Credentials such as Authorization and Cookie may
+ * not. */
 bool gn_redirect_keeps_field(struct gn_slice name);
-/* Fields about a body that is left out: Content-*. */
+/* Returns true for the Content-* fields, which are dropped together with the body. */
 bool gn_redirect_is_of_body(struct gn_slice name);
 
 #endif

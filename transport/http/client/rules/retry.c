@@ -1,4 +1,4 @@
-/* transport/http/client/rules/retry.c - which requests may be sent again. */
+/* transport/http/client/rules/retry.c - decides which requests may be retried. */
 #include "transport/http/client/rules/retry.h"
 
 #include "base/check.h"

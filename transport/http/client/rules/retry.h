@@ -1,7 +1,5 @@
-/* transport/http/client/rules/retry.h - which requests may be sent again, and when (RFC 9110 sections 9.2.2, 10.2.3).
- *
- * Life: plain calls. Threads: any. Purity: pure; the wall clock's time is an argument.
- */
+/* transport/http/client/rules/retry.h - decides which requests may be retried, and when (RFC 9110 sections 9.2.2 and
+ * 10.2.3). */
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_RETRY_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_RETRY_H
 
@@ -11,13 +9,13 @@
 #include "base/time.h"
 #include "transport/http/http.h"
 
-/* Doing it twice is as good as once: GET, HEAD, OPTIONS, TRACE, PUT, DELETE, and whatever has an Idempotency-Key. */
+/* Returns true for GET, HEAD, OPTIONS, TRACE, PUT and DELETE, and for any request with an Idempotency-Key field. */
 bool gn_retry_is_idempotent(struct gn_slice method, struct gn_http_headers headers);
-/* An answer that says "later": 429, 502, 503, 504. */
+/* Returns true for the statuses that indicate a temporary failure: 429, 502, 503 and 504. */
 bool gn_retry_is_retryable_status(unsigned status);
-/* An error that another try may mend. */
+/* Returns true if a retry might succeed after the error `err`. */
 bool gn_retry_is_transient(enum gn_err err);
-/* How long Retry-After asks to wait; 0: it does not, or is malformed. At most a year. */
+/* Returns the delay that Retry-After asks for, capped at one year. Returns 0 if the field is missing or malformed. */
 gn_time_us gn_retry_after(struct gn_http_headers headers, gn_wall_s now);
 
 #endif

@@ -1,14 +1,13 @@
-/* transport/http/client/session/session.h - a client's end of one connection: requests in, answers out, for every
- * version.
+/* transport/http/client/session/session.h - the client side of one HTTP connection, with the same interface for
+ * every version and no I/O.
  *
- * Life: gn_session_h1, _h2 .. the type's free. A stream is the caller's memory: it may end after on_end, or cancel.
- * Threads: one owner. Purity: pure; bytes and time come in, bytes go out.
+ * The driver passes received bytes to `read`, sends the bytes that `take` appends, and calls `room` after sending
+ * them. A stream is one request and its response, reported through on_head, on_data and on_end. The caller owns the
+ * stream and may free it after on_end or `cancel`.
  *
- * The driver gives what it reads to `read`, sends what `take` appends, and calls `room` when that has left. A stream is
- * one request with its answer: on_head, on_data ..., on_end. Callbacks come from read, eof, take and room only, never
- * from inside the calls about a stream; those may be made in every callback.
- *
- * A carrier without a byte stream below it (HTTP/3) fills in the upper half of the type alone.
+ * Callbacks run only from `read`, `eof`, `take` and `room`. The operations on a stream never invoke callbacks, and
+ * may be called from any callback. HTTP/3 has no underlying byte stream, so it omits `read`, `take`, `room`,
+ * `wants_read` and `probe`.
  */
 #ifndef GN_TRANSPORT_HTTP_CLIENT_SESSION_SESSION_H
 #define GN_TRANSPORT_HTTP_CLIENT_SESSION_SESSION_H
@@ -26,83 +25,90 @@
 struct gn_session;
 struct gn_session_stream;
 
-#define GN_SESSION_NO_BODY (UINT64_MAX - 1) /* as a length: no body at all */
-#define GN_SESSION_STREAMED UINT64_MAX      /* its length is not known yet */
+#define GN_SESSION_NO_BODY (UINT64_MAX - 1) /* Length value for a request without a body. */
+#define GN_SESSION_STREAMED UINT64_MAX      /* Length value for a body whose size is not known in advance. */
 
 struct gn_session_request {
     struct gn_slice method;
     struct gn_slice target;
     struct gn_slice authority;
-    struct gn_http_headers headers; /* without framing fields and Host */
-    uint64_t length;                /* of the body that comes by write, or one of the two above */
-    bool secure;                    /* the scheme is https */
-    bool tunnel; /* asks to switch to a WebSocket: an answer 101 (HTTP/1.1) or 200 opens it, bytes go both ways */
+    struct gn_http_headers headers; /* The request fields, excluding Host and the framing fields. */
+    uint64_t length;                /* Body length, GN_SESSION_NO_BODY or GN_SESSION_STREAMED. */
+    bool secure;                    /* The scheme is https. */
+    bool tunnel; /* The request asks for an upgrade, and a 101 response opens a tunnel. Only HTTP/1.1 supports this. */
 };
 
 struct gn_session_handler {
-    /* Interim answers are left out. The fields are borrowed until the next callback of this stream. */
+    /* Delivers the final response head. `headers` is valid until the stream's next callback. */
     void (*on_head)(struct gn_session_stream *s, unsigned status, struct gn_http_headers headers);
-    /* Interim answers, as they come. NULL: nobody listens. Makes no calls. */
+    /* Delivers an interim response. The callback must not call the session. May be NULL. */
     void (*on_interim)(struct gn_session_stream *s, unsigned status, struct gn_http_headers headers);
     void (*on_data)(struct gn_session_stream *s, struct gn_slice data);
     void (*on_room)(struct gn_session_stream *s);
-    void (*on_sent)(struct gn_session_stream *s); /* HTTP/2 and 3: bytes of the body have left. Makes no calls. */
-    /* Last, once. GN_OK: the answer is complete. untouched: the server has not looked at the request, so that it may be
-     * sent again whatever its method is. CLOSED, MALFORMED, LIMIT, NO_MEMORY, TIMEOUT. UNSUPPORTED: the server wants
-     * it by HTTP/1.1 (RFC 9113 section 7, RFC 9114 section 8.1). */
+    /* HTTP/2 and HTTP/3 only: request body bytes were sent. The callback must not call the session. */
+    void (*on_sent)(struct gn_session_stream *s);
+    /* Called exactly once, as the last callback. GN_OK means that the response is complete. `untouched` means that
+     * the server did not process the request, so any method can be retried. GN_E_UNSUPPORTED means that the server
+     * requires HTTP/1.1 (RFC 9113 section 7, RFC 9114 section 8.1). Other errors include GN_E_CLOSED,
+     * GN_E_MALFORMED, GN_E_LIMIT, GN_E_NO_MEMORY and GN_E_TIMEOUT. */
     void (*on_end)(struct gn_session_stream *s, enum gn_err err, bool untouched);
 };
 
 struct gn_session_stream {
     const struct gn_session_handler *handler;
-    struct gn_session *session; /* NULL: no request is under way */
-    void *inner;                /* the session's */
+    struct gn_session *session; /* The session that carries the request, or NULL if no request is active. */
+    void *inner;                /* Private to the session. */
 };
 
 struct gn_session_type {
-    /* Begins a request; copies its head. FULL: no capacity. INVALID: a field cannot be sent. NO_MEMORY. */
+    /* Starts a request and copies its head. Returns GN_E_FULL if the session has no capacity, GN_E_INVALID if a
+     * field cannot be sent, or GN_E_NO_MEMORY. */
     enum gn_err (*request)(struct gn_session *s, struct gn_session_stream *stream, const struct gn_session_request *q);
-    /* A piece of the body. FULL: more than the room, on_room will come. CLOSED: the server wants no more of it. */
+    /* Queues a piece of the request body. Returns GN_E_FULL if it does not fit, and calls on_room later. Returns
+     * GN_E_CLOSED if the server accepts no more. */
     enum gn_err (*write)(struct gn_session_stream *stream, struct gn_slice data);
     size_t (*room_of)(const struct gn_session_stream *stream);
-    /* The body is complete; of a tunnel: on_end comes when everything was sent. */
+    /* Ends the request body. For a tunnel, on_end is called after the queued bytes are sent. */
     void (*end)(struct gn_session_stream *stream);
-    /* The server is slowed down; what is on its way (read_max, or a window) still comes. */
+    /* Pauses or resumes the response. Up to one read buffer or flow control window may still be delivered. */
     void (*pause)(struct gn_session_stream *stream, bool paused);
-    void (*cancel)(struct gn_session_stream *stream); /* forgets it; no callback comes any more */
-    /* Requests that may begin now. 0 with is_over: never again. */
+    void (*cancel)(struct gn_session_stream *stream); /* Abandons the request. No further callback is called. */
+    /* Returns the number of additional requests that can start now. */
     size_t (*capacity)(const struct gn_session *s);
     bool (*is_over)(const struct gn_session *s);
-    void (*free)(struct gn_session *s); /* no callbacks; all streams must have ended */
+    void (*free)(struct gn_session *s); /* Frees the session without callbacks. All streams must have ended. */
 
-    /* The lower half: over a stream of bytes. */
+    /* Processes bytes that were received from the server. */
     void (*read)(struct gn_session *s, struct gn_slice bytes, uint64_t now_ms);
-    /* The connection is gone. clean: the peer said that this is the end (a FIN, or TLS' close_notify). Ends all streams
-     * with err, or well where that was the end of an answer. */
+    /* Reports that the connection has closed, and fails all streams with `err`. `clean` means that the peer sent a
+     * FIN or a TLS close_notify. A response that is delimited by a clean close succeeds instead. */
     void (*eof)(struct gn_session *s, enum gn_err err, bool clean);
-    enum gn_err (*take)(struct gn_session *s, struct gn_buffer *out, size_t max); /* NO_MEMORY */
-    void (*room)(struct gn_session *s); /* something has left: calls on_room where there is some */
+    /* Appends about `max` bytes of pending output to `out`. Returns GN_E_NO_MEMORY if allocation fails. */
+    enum gn_err (*take)(struct gn_session *s, struct gn_buffer *out, size_t max);
+    void (*room)(struct gn_session *s); /* Calls on_room for the streams that have queue space again. */
     bool (*wants_read)(const struct gn_session *s);
-    void (*probe)(struct gn_session *s); /* asks the peer for a sign of life, where the version can (PING) */
+    void (*probe)(struct gn_session *s); /* Sends a PING if the HTTP version has one. */
 };
 
 struct gn_session {
     const struct gn_session_type *type;
-    void (*kick)(void *ctx); /* a call about a stream made something to send, or wants to read again */
+    /* Asks the driver to service the connection, because there is new output or reading can resume. */
+    void (*kick)(void *ctx);
     void *ctx;
 };
 
 struct gn_session_config {
-    const struct gn_alloc *alloc; /* borrowed, outlives the session */
+    const struct gn_alloc *alloc; /* Borrowed. It must outlive the session. */
     void (*kick)(void *ctx);
     void *ctx;
-    size_t head_max;  /* bytes of an answer's head; 0 = 64 KiB */
-    size_t queue_max; /* bytes of a request's body that wait; 0 = 256 KiB */
-    uint32_t window;  /* HTTP/2: bytes of an answer that come before they are taken; 0 = 256 KiB */
-    uint32_t streams; /* HTTP/2: requests at once, if the server allows as many; 0 = 100 */
+    size_t head_max;  /* Maximum size of a response's header section in bytes. 0 means 64 KiB. */
+    size_t queue_max; /* Size of a request body's send queue in bytes. 0 means 256 KiB. */
+    uint32_t window;  /* HTTP/2 only: flow control window of a response in bytes. 0 means 256 KiB. */
+    /* Maximum concurrent requests for HTTP/2 and HTTP/3, if the server allows that many. 0 means 100. */
+    uint32_t streams;
 };
 
-/* NO_MEMORY. */
+/* These functions create an HTTP/1.1 or HTTP/2 session. They return GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_session_h1(struct gn_session **out, const struct gn_session_config *config);
 GN_MUST_CHECK enum gn_err gn_session_h2(struct gn_session **out, const struct gn_session_config *config);
 

@@ -1,4 +1,5 @@
-/* transport/http/client/session/session_h1.c - HTTP/1.1: one request at a time on a connection that is kept. */
+/* transport/http/client/session/session_h1.c - an HTTP/1.1 client session, which sends one request at a time on a
+ * persistent connection. */
 #include <string.h>
 
 #include "base/check.h"
@@ -16,16 +17,16 @@ struct h1_session {
     size_t queue_max;
     struct gn_h1 h1;
     struct gn_buffer out;
-    struct gn_session_stream *stream; /* NULL: idle */
-    uint64_t left;                    /* of a body with a length */
+    struct gn_session_stream *stream; /* The active request, or NULL if the session is idle. */
+    uint64_t left;                    /* Remaining bytes of a request body with a declared length. */
     bool chunked;
     bool sent_all;
-    bool low; /* the writer waits for on_room */
+    bool low; /* The writer is waiting for on_room. */
     bool tunnel;
-    bool tunnel_ended; /* to be closed when everything was sent */
+    bool tunnel_ended; /* Close the tunnel once the queued bytes are sent. */
     bool paused;
-    bool over;          /* no further request */
-    enum gn_err broken; /* the request cannot be ended: it fails from the loop */
+    bool over;          /* The connection accepts no more requests. */
+    enum gn_err broken; /* Error from ending the request body, which is reported later from the event loop. */
 };
 
 static struct h1_session *h1_session_of_stream(const struct gn_session_stream *stream)
@@ -43,7 +44,7 @@ static const struct h1_session *h1_session_of_const(const struct gn_session *s)
     return GN_CONTAINER_OF_CONST(s, struct h1_session, base);
 }
 
-/* ---- the end of a request ---- */
+/* ---- Ending a request ---- */
 
 static void end_h1_stream(struct h1_session *s, enum gn_err err, bool untouched)
 {
@@ -61,12 +62,12 @@ static void cancel_h1_stream(struct gn_session_stream *stream)
 {
     struct h1_session *s = h1_session_of_stream(stream);
     s->stream = NULL;
-    s->over = true; /* its answer is still on the way */
+    s->over = true; /* The unread response makes the connection unusable. */
     stream->session = NULL;
     s->base.kick(s->base.ctx);
 }
 
-/* ---- sending ---- */
+/* ---- Sending ---- */
 
 static enum gn_err write_head(struct h1_session *s, const struct gn_session_request *q)
 {
@@ -169,7 +170,7 @@ static void end_h1_sending(struct gn_session_stream *stream)
     if (s->sent_all)
         return;
     if (!s->chunked)
-        s->broken = GN_E_INVALID; /* shorter than promised: the server would wait for the rest */
+        s->broken = GN_E_INVALID; /* The body is shorter than declared, so the server would wait for the rest. */
     else if (gn_buffer_append(&s->out, s->alloc, "0\r\n\r\n", 5))
         s->sent_all = true;
     else
@@ -190,7 +191,7 @@ static enum gn_err take_h1_output(struct gn_session *base, struct gn_buffer *out
     size_t len = s->out.len < max ? s->out.len : max;
     if (len == 0)
         return GN_OK;
-    if (out->len == 0 && len == s->out.len) { /* the usual case: no copy */
+    if (out->len == 0 && len == s->out.len) { /* In the common case, swap the buffers instead of copying. */
         struct gn_buffer spare = *out;
         *out = s->out;
         s->out = spare;
@@ -220,7 +221,7 @@ static void handle_h1_room(struct gn_session *base)
         s->stream->handler->on_room(s->stream);
 }
 
-/* ---- receiving ---- */
+/* ---- Receiving ---- */
 
 static enum gn_err h1_error_of(const struct gn_h1_refusal *refusal)
 {
@@ -271,7 +272,7 @@ static void read_h1_response(struct gn_session *base, struct gn_slice in, uint64
             break;
         case GN_H1_END:
             if (in.len > 0)
-                s->over = true; /* bytes behind the answer, without a request */
+                s->over = true; /* Unsolicited bytes follow the response. */
             end_h1_stream(s, GN_OK, false);
             return;
         case GN_H1_REFUSED:
@@ -279,7 +280,7 @@ static void read_h1_response(struct gn_session *base, struct gn_slice in, uint64
             return;
         }
     }
-    s->over = true; /* an answer without a request */
+    s->over = true; /* Bytes arrived while no request was active. */
 }
 
 static void handle_h1_eof(struct gn_session *base, enum gn_err err, bool clean)
@@ -316,7 +317,7 @@ static bool h1_is_over(const struct gn_session *base)
 
 static void probe_h1_server(struct gn_session *base)
 {
-    (void)base; /* HTTP/1.1 has no ping */
+    (void)base; /* HTTP/1.1 has no PING. */
 }
 
 static void free_h1_session(struct gn_session *base)

@@ -1,5 +1,4 @@
-/* transport/http/client/session/session_h2.c - HTTP/2: many requests at a time on one connection (RFC 9113), on
- * nghttp2. */
+/* transport/http/client/session/session_h2.c - an HTTP/2 client session (RFC 9113), built on nghttp2. */
 #include <nghttp2/nghttp2.h>
 #include <string.h>
 
@@ -23,7 +22,7 @@ static nghttp2_session *nghttp2_session_of(const struct gn_session_mux_stream *s
     return GN_CONTAINER_OF(s->mux, struct h2_session, mux)->session;
 }
 
-/* NULL: this one has ended, or was given up. */
+/* Returns the request on stream `id`, or NULL if it has ended or was cancelled. */
 static struct gn_session_mux_stream *find_h2_request(struct h2_session *s, int32_t id)
 {
     return nghttp2_session_get_stream_user_data(s->session, id);
@@ -32,10 +31,10 @@ static struct gn_session_mux_stream *find_h2_request(struct h2_session *s, int32
 static void reset_h2_request(nghttp2_session *session, int32_t id, uint32_t code)
 {
     int rc = nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, code);
-    (void)rc; /* out of memory: the next read or write says so */
+    (void)rc; /* If memory ran out, the next read or write reports the error. */
 }
 
-/* ---- what nghttp2 tells ---- */
+/* ---- nghttp2 callbacks ---- */
 
 /* NOLINTNEXTLINE(readability-function-size): nghttp2 gives the parameters */
 static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name, size_t name_len,
@@ -45,13 +44,13 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     (void)session;
     (void)flags;
     if (!s || s->head_done)
-        return 0; /* trailers are checked by nghttp2 and dropped */
+        return 0; /* nghttp2 validates trailers, and the session discards them. */
     bool kept = gn_session_mux_field(s, gn_slice_of(name, name_len), gn_slice_of(value, value_len));
     return kept ? 0 : NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 }
 
-/* A server that ends the connection with HTTP_1_1_REQUIRED: it may have done what was asked up to `last` (RFC 9113
- * section 6.8). */
+/* Fails all requests after a GOAWAY with HTTP_1_1_REQUIRED. The server may have processed the streams up to `last`
+ * (RFC 9113 section 6.8). */
 static void end_for_http1(struct h2_session *h, int32_t last)
 {
     struct gn_list_node *node;
@@ -76,11 +75,12 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
     struct gn_session_mux_stream *s = find_h2_request(h, id);
     if (s && frame->hd.type == NGHTTP2_HEADERS && !s->head_done)
         gn_session_mux_head(s);
-    s = find_h2_request(h, id); /* the handler may have given it up */
+    s = find_h2_request(h, id); /* The handler may have cancelled the request. */
     if (!s || !(frame->hd.flags & NGHTTP2_FLAG_END_STREAM))
         return 0;
     if (!s->body_ended || s->out.len > 0)
-        reset_h2_request(session, id, NGHTTP2_CANCEL); /* section 8.1: the rest of the request is not wanted */
+        /* The server does not need the rest of the request (RFC 9113 section 8.1). */
+        reset_h2_request(session, id, NGHTTP2_CANCEL);
     gn_session_mux_end_stream(s, GN_OK, false);
     return 0;
 }
@@ -88,11 +88,10 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
 static void consume_h2_response(struct gn_session_mux_stream *s, size_t len)
 {
     int rc = nghttp2_session_consume_stream(nghttp2_session_of(s), (int32_t)s->id, len);
-    (void)rc; /* out of memory: the next read or write says so */
+    (void)rc; /* If memory ran out, the next read or write reports the error. */
 }
 
-/* The window of the connection is open always: what a paused stream holds back is its own window, and does not stop the
- * others. */
+/* Returns connection-level credit immediately, so that a paused response blocks only its own stream. */
 static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *data, size_t len, void *user)
 {
     struct gn_session_mux_stream *s = find_h2_request(user, id);
@@ -117,13 +116,14 @@ static int on_stream_close(nghttp2_session *session, int32_t id, uint32_t code, 
                       : code == NGHTTP2_HTTP_1_1_REQUIRED ? GN_E_UNSUPPORTED
                                                           : GN_E_CLOSED;
     (void)session;
-    /* Section 8.7: REFUSED_STREAM, also given by nghttp2 to what a GOAWAY has left out, means that nothing was done. */
+    /* REFUSED_STREAM means that the request was not processed (RFC 9113 section 8.7). nghttp2 also uses it for
+     * streams above a GOAWAY's last id. */
     if (s)
         gn_session_mux_end_stream(s, err, code == NGHTTP2_REFUSED_STREAM || code == NGHTTP2_HTTP_1_1_REQUIRED);
     return 0;
 }
 
-/* ---- sending ---- */
+/* ---- Sending ---- */
 
 /* NOLINTNEXTLINE(readability-function-size): nghttp2 gives the parameters */
 static ssize_t read_body(nghttp2_session *session, int32_t id, uint8_t *out, size_t cap, uint32_t *flags,
@@ -145,7 +145,7 @@ static ssize_t read_body(nghttp2_session *session, int32_t id, uint8_t *out, siz
 
 static nghttp2_nv nv_of(const struct gn_http_header *field)
 {
-    /* nghttp2 copies both, and does not write to them */
+    /* The casts drop const. nghttp2 copies the name and value without modifying them. */
     uintptr_t name = (uintptr_t)field->name.data, value = (uintptr_t)field->value.data;
     return (nghttp2_nv){
         .name = (uint8_t *)name, .namelen = field->name.len, .value = (uint8_t *)value, .valuelen = field->value.len};
@@ -167,7 +167,7 @@ static enum gn_err submit_h2_request(struct gn_session_mux_stream *s, const stru
 static void resume_h2_request(struct gn_session_mux_stream *s)
 {
     int rc = nghttp2_session_resume_data(nghttp2_session_of(s), (int32_t)s->id);
-    (void)rc; /* not deferred: it is on its way already */
+    (void)rc; /* An error only means that the stream was not deferred. */
 }
 
 static void abandon_h2_request(struct gn_session_mux_stream *s)
@@ -178,10 +178,10 @@ static void abandon_h2_request(struct gn_session_mux_stream *s)
 static void forget_h2_request(struct gn_session_mux_stream *s)
 {
     int rc = nghttp2_session_set_stream_user_data(nghttp2_session_of(s), (int32_t)s->id, NULL);
-    (void)rc; /* INVALID_ARGUMENT: nghttp2 has forgotten it already */
+    (void)rc; /* An error only means that nghttp2 has already closed the stream. */
 }
 
-/* ---- bytes ---- */
+/* ---- Input and output ---- */
 
 static void read_h2_responses(struct gn_session *base, struct gn_slice bytes, uint64_t now_ms)
 {
@@ -201,7 +201,7 @@ static enum gn_err take_h2_output(struct gn_session *base, struct gn_buffer *out
         const uint8_t *data = NULL;
         ssize_t n = nghttp2_session_mem_send(s->session, &data);
         if (n < 0)
-            return GN_E_NO_MEMORY; /* nothing else can fail here */
+            return GN_E_NO_MEMORY; /* Running out of memory is the only possible failure here. */
         if (n == 0)
             return GN_OK;
         if (!gn_buffer_append(out, s->mux.config.alloc, data, (size_t)n))
@@ -235,11 +235,11 @@ static void ping_h2_server(struct gn_session *base)
 {
     struct h2_session *s = h2_session_of(base);
     int rc = nghttp2_submit_ping(s->session, NGHTTP2_FLAG_NONE, NULL);
-    (void)rc; /* out of memory: the next read or write says so */
+    (void)rc; /* If memory ran out, the next read or write reports the error. */
     s->mux.base.kick(s->mux.base.ctx);
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 static void free_h2_session(struct gn_session *base)
 {
@@ -266,7 +266,7 @@ static bool create_h2_session(struct h2_session *s)
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(calls, on_data);
     nghttp2_session_callbacks_set_on_stream_close_callback(calls, on_stream_close);
     nghttp2_option_set_no_auto_window_update(option, 1);
-    /* With the C library's allocator, not ours: see transport/http/h2/h2.c. */
+    /* Use the C library's allocator, for the reason given at gn_h2_config.library. */
     made = nghttp2_session_client_new2(&s->session, calls, s, option) == 0 &&
            nghttp2_submit_settings(s->session, NGHTTP2_FLAG_NONE, settings, GN_ARRAY_LEN(settings)) == 0 &&
            nghttp2_session_set_local_window_size(s->session, NGHTTP2_FLAG_NONE, 0, CONNECTION_WINDOW) == 0;

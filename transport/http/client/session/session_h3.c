@@ -7,7 +7,7 @@
 struct h3_session {
     struct gn_session_mux mux;
     struct gn_h3_core core;
-    bool full; /* the server allows no more streams now */
+    bool full; /* The server's stream limit has been reached. */
 };
 
 static struct h3_session *h3_session_of(struct gn_session *s)
@@ -37,13 +37,13 @@ static enum gn_err h3_error_of(uint64_t code)
                                                  : GN_E_CLOSED;
 }
 
-/* Of a stream's reset: nothing was done (RFC 9114 section 8.1). */
+/* Returns true if a stream's reset code means that the request was not processed (RFC 9114 section 8.1). */
 static bool is_untouched(uint64_t code)
 {
     return code == NGHTTP3_H3_REQUEST_REJECTED || code == NGHTTP3_H3_VERSION_FALLBACK;
 }
 
-/* ---- what nghttp3 tells; the streams' data is NULL when they were given up ---- */
+/* ---- nghttp3 callbacks, in which `stream_user` is NULL for a cancelled request ---- */
 
 /* NOLINTNEXTLINE(readability-function-size): nghttp3 gives the parameters */
 static int on_header(nghttp3_conn *conn, int64_t id, int32_t token, nghttp3_rcbuf *name, nghttp3_rcbuf *value,
@@ -75,7 +75,7 @@ static int on_data(nghttp3_conn *conn, int64_t id, const uint8_t *data, size_t l
     struct gn_session_mux_stream *s = stream_user;
     (void)conn;
     if (s && s->paused) {
-        s->unconsumed += len; /* before the call: it may go on in it */
+        s->unconsumed += len; /* Count the bytes first, because on_data may resume the stream. */
         s->stream->handler->on_data(s->stream, gn_slice_of(data, len));
         return 0;
     }
@@ -92,7 +92,8 @@ static int on_end_stream(nghttp3_conn *conn, int64_t id, void *user, void *strea
     (void)user;
     if (!s)
         return 0;
-    if (!s->body_ended || s->out.len > 0) { /* RFC 9114 section 4.1: the rest of the request is not wanted */
+    if (!s->body_ended || s->out.len > 0) {
+        /* The server does not need the rest of the request (RFC 9114 section 4.1). */
         struct gn_h3_core *c = core_of(s);
         nghttp3_conn_shutdown_stream_write(c->conn, id);
         c->quic.reset(c->quic.ctx, id, NGHTTP3_H3_NO_ERROR);
@@ -111,7 +112,7 @@ static int on_stream_close(nghttp3_conn *conn, int64_t id, uint64_t code, void *
     return 0;
 }
 
-/* One with this id or a higher one; the list is in no order. */
+/* Returns any stream whose id is at least `id`, or NULL. The list is not sorted. */
 static struct gn_session_mux_stream *any_from(const struct gn_session_mux *m, int64_t id)
 {
     GN_LIST_FOR (node, &m->streams) {
@@ -122,21 +123,21 @@ static struct gn_session_mux_stream *any_from(const struct gn_session_mux *m, in
     return NULL;
 }
 
-/* GOAWAY: from this id on nothing is, or will be, looked at (RFC 9114 section 5.2). */
+/* Handles GOAWAY. The server will not process streams from `id` upwards (RFC 9114 section 5.2). */
 static int on_shutdown(nghttp3_conn *conn, int64_t id, void *user)
 {
     struct gn_session_mux *m = &of_core(user)->mux;
     struct gn_session_mux_stream *s;
     (void)conn;
     m->over = true;
-    while ((s = any_from(m, id)) != NULL) { /* a handler may end any of them */
+    while ((s = any_from(m, id)) != NULL) { /* A handler may end any stream, so the list cannot be iterated directly. */
         abandon_h3_request(s);
         gn_session_mux_end_stream(s, GN_E_CLOSED, true);
     }
     return 0;
 }
 
-/* ---- sending ---- */
+/* ---- Sending ---- */
 
 /* NOLINTNEXTLINE(readability-function-size): nghttp3 gives the parameters */
 static nghttp3_ssize on_read_data(nghttp3_conn *conn, int64_t id, nghttp3_vec *vec, size_t count, uint32_t *flags,
@@ -147,7 +148,7 @@ static nghttp3_ssize on_read_data(nghttp3_conn *conn, int64_t id, nghttp3_vec *v
     (void)conn;
     (void)id;
     (void)count;
-    if (!s) /* given up */
+    if (!s) /* The request was cancelled. */
         return gn_h3_core_lend(user, vec, flags, gn_slice_of(NULL, 0), &none, false);
     return gn_h3_core_lend(user, vec, flags, gn_buffer_slice(&s->out), &s->lent, s->body_ended);
 }
@@ -168,14 +169,14 @@ static int on_acked(nghttp3_conn *conn, int64_t id, uint64_t len, void *user, vo
 static void on_written(struct gn_h3_core *c, int64_t id)
 {
     (void)c;
-    (void)id; /* the answer ends a request */
+    (void)id; /* There is nothing to do, because a request ends with its response. */
 }
 
 static enum gn_err open_h3_request_stream(struct h3_session *h, int64_t *id)
 {
     enum gn_err err = h->core.quic.open(h->core.quic.ctx, id, false);
     if (err == GN_E_FULL)
-        h->full = true; /* until STREAMS_MORE */
+        h->full = true; /* GN_QUIC_STREAMS_MORE clears this flag. */
     return err == GN_E_CLOSED ? GN_E_FULL : err;
 }
 
@@ -211,7 +212,7 @@ static void consume_h3_response(struct gn_session_mux_stream *s, size_t len)
 static void forget_h3_request(struct gn_session_mux_stream *s)
 {
     int rv = nghttp3_conn_set_stream_user_data(core_of(s)->conn, s->id, NULL);
-    (void)rv; /* nghttp3 may have forgotten it already */
+    (void)rv; /* An error only means that nghttp3 has already closed the stream. */
 }
 
 static size_t h3_capacity(const struct gn_session *base)
@@ -228,7 +229,7 @@ static bool h3_is_over(const struct gn_session *base)
     return (s->mux.over || s->core.over) && s->mux.streams_len == 0;
 }
 
-/* ---- the driver's calls ---- */
+/* ---- Functions for the driver ---- */
 
 static void reset_by_server(struct h3_session *h, const struct gn_quic_event *e)
 {
@@ -264,7 +265,7 @@ void gn_session_h3_write(struct gn_session *base)
         gn_session_mux_end_all(&s->mux, GN_E_CLOSED);
 }
 
-/* ---- life ---- */
+/* ---- Creation and destruction ---- */
 
 static void free_h3_session(struct gn_session *base)
 {

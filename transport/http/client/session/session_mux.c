@@ -8,7 +8,7 @@
 #define QUEUE_MAX ((size_t)256 * 1024)
 #define WINDOW ((uint32_t)256 * 1024)
 #define STREAMS 100U
-#define FIELD_OVERHEAD 32U /* RFC 9113 section 6.5.2, RFC 9114 section 4.2.2 */
+#define FIELD_OVERHEAD 32U /* Bytes counted per field (RFC 9113 section 6.5.2, RFC 9114 section 4.2.2). */
 #define NUMBER_MAX 21U
 
 static struct gn_session_mux *session_mux_of(struct gn_session *base)
@@ -33,7 +33,7 @@ void gn_session_mux_init(struct gn_session_mux *m, const struct gn_session_confi
     gn_list_init(&m->streams);
 }
 
-/* ---- the end of a request ---- */
+/* ---- Ending a request ---- */
 
 static void free_session_request(struct gn_session_mux_stream *s)
 {
@@ -65,7 +65,7 @@ void gn_session_mux_end_all(struct gn_session_mux *m, enum gn_err err)
 
 void gn_session_mux_eof(struct gn_session *base, enum gn_err err, bool clean)
 {
-    (void)clean; /* every answer has its own end here */
+    (void)clean; /* HTTP/2 and HTTP/3 responses are never delimited by the connection's close. */
     gn_session_mux_end_all(session_mux_of(base), err);
 }
 
@@ -78,7 +78,7 @@ void gn_session_mux_cancel(struct gn_session_stream *stream)
     kick_session(m);
 }
 
-/* ---- the answer's head ---- */
+/* ---- Response head ---- */
 
 bool gn_session_mux_field(struct gn_session_mux_stream *s, struct gn_slice name, struct gn_slice value)
 {
@@ -90,7 +90,8 @@ bool gn_session_mux_field(struct gn_session_mux_stream *s, struct gn_slice name,
         return true;
     }
     if (gn_http_slice_is(name, ":status")) {
-        s->status = gn_http_number(&status, value) ? 0 : (unsigned)status; /* the libraries want three digits */
+        /* nghttp2 and nghttp3 have already checked for three digits. */
+        s->status = gn_http_number(&status, value) ? 0 : (unsigned)status;
         return true;
     }
     return gn_http_fields_add(&s->head, config->alloc, name, value);
@@ -111,7 +112,7 @@ void gn_session_mux_head(struct gn_session_mux_stream *s)
     }
 }
 
-/* ---- the request ---- */
+/* ---- Request ---- */
 
 static enum gn_err submit_session_request(struct gn_session_mux_stream *s, const struct gn_session_request *q)
 {
@@ -178,7 +179,7 @@ void gn_session_mux_sent(struct gn_session_mux_stream *s, size_t len)
         s->stream->handler->on_sent(s->stream);
 }
 
-/* More can be sent on it. */
+/* Tells the wire and the driver that the stream has more to send. */
 static void resume_session_request(struct gn_session_mux_stream *s)
 {
     s->mux->wire->resume(s);
@@ -227,7 +228,8 @@ void gn_session_mux_room(struct gn_session *base)
     struct gn_list waiting;
     struct gn_list_node *node;
     gn_list_init(&waiting);
-    while ((node = gn_list_pop_front(&m->streams)) != NULL) /* a handler may end any of them */
+    /* A handler may end any stream, so the list cannot be iterated directly. */
+    while ((node = gn_list_pop_front(&m->streams)) != NULL)
         gn_list_push_back(&waiting, node);
     while ((node = gn_list_pop_front(&waiting)) != NULL) {
         struct gn_session_mux_stream *s = GN_CONTAINER_OF(node, struct gn_session_mux_stream, node);

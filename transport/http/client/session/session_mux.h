@@ -1,10 +1,8 @@
-/* transport/http/client/session/session_mux.h - what a client's ends of HTTP/2 and HTTP/3 share: many requests at a
- * time on one connection.
+/* transport/http/client/session/session_mux.h - the request multiplexing that the HTTP/2 and HTTP/3 client sessions
+ * share.
  *
- * Life: gn_session_mux_init; nothing to free when all streams have ended. Threads: one owner. Purity: pure.
- *
- * session_h2.c and session_h3.c have it as their first member. They read frames and tell a stream what came, and send
- * what lies in its `out`. The functions about a gn_session or a gn_session_stream are members of their gn_session_type.
+ * session_h2.c and session_h3.c embed struct gn_session_mux as their first member. They report received frames to
+ * the streams and send each stream's `out` buffer. Once all streams have ended, the struct holds no memory.
  */
 #ifndef GN_TRANSPORT_HTTP_CLIENT_SESSION_SESSION_MUX_H
 #define GN_TRANSPORT_HTTP_CLIENT_SESSION_SESSION_MUX_H
@@ -14,7 +12,8 @@
 #include "transport/http/fields.h"
 
 #define GN_SESSION_MUX_FIELDS_MAX 256U
-#define GN_SESSION_MUX_REQUEST_MAX (GN_SESSION_MUX_FIELDS_MAX + 5U) /* with those that are not the caller's */
+/* Includes the four pseudo-header fields and Content-Length. */
+#define GN_SESSION_MUX_REQUEST_MAX (GN_SESSION_MUX_FIELDS_MAX + 5U)
 
 struct gn_session_mux;
 
@@ -25,25 +24,28 @@ struct gn_session_mux_stream {
     int64_t id;
     struct gn_http_fields head;
     size_t head_cost;
-    struct gn_buffer out; /* of the request's body, not yet sent */
-    size_t lent;          /* of them: the engine's, for those that it is about to send */
-    size_t unconsumed;    /* bytes that came while it was paused: the server has no new window for them yet */
+    struct gn_buffer out; /* Request body bytes that have not been sent. */
+    size_t lent;          /* Bytes at the start of `out` that nghttp3 is about to send. */
+    size_t unconsumed;    /* Bytes received while paused, for which the server has no flow control credit yet. */
     unsigned status;
     bool head_done;
     bool body_ended;
-    bool low; /* the writer waits for on_room */
+    bool low; /* The writer is waiting for on_room. */
     bool paused;
     bool too_big;
 };
 
-/* What the engine of a version does. */
+/* The operations that HTTP/2 and HTTP/3 implement differently. */
 struct gn_session_mux_wire {
-    /* Sends the head of a request, sets s->id; the body follows unless s->body_ended. FULL, NO_MEMORY. */
+    /* Sends the request head and sets s->id. A body follows unless s->body_ended is set. Returns GN_E_FULL if no
+     * stream is available, or GN_E_NO_MEMORY. */
     enum gn_err (*submit)(struct gn_session_mux_stream *s, const struct gn_http_header *fields, size_t len);
-    void (*resume)(struct gn_session_mux_stream *s);              /* there is more in `out`, or its end */
-    void (*consume)(struct gn_session_mux_stream *s, size_t len); /* the server may send as many more */
-    void (*abandon)(struct gn_session_mux_stream *s);             /* nothing more is wanted of it, nor sent */
-    void (*forget)(struct gn_session_mux_stream *s);              /* its memory goes */
+    void (*resume)(struct gn_session_mux_stream *s); /* Reports that `out` has more bytes or that the body has ended. */
+    /* Gives the server flow control credit for `len` bytes. */
+    void (*consume)(struct gn_session_mux_stream *s, size_t len);
+    void (*abandon)(struct gn_session_mux_stream *s); /* Resets the stream in both directions. */
+    /* Drops the library's pointer to `s`, which is about to be freed. */
+    void (*forget)(struct gn_session_mux_stream *s);
 };
 
 struct gn_session_mux {
@@ -52,24 +54,26 @@ struct gn_session_mux {
     const struct gn_session_mux_wire *wire;
     struct gn_list streams;
     size_t streams_len;
-    bool over; /* no further request */
+    bool over; /* The connection accepts no more requests. */
 };
 
 void gn_session_mux_init(struct gn_session_mux *m, const struct gn_session_config *config,
                          const struct gn_session_type *type, const struct gn_session_mux_wire *wire);
 
-/* ---- what came; after all but the first the stream may be gone ---- */
+/* ---- Input. Except for gn_session_mux_field, these functions may free the stream. ---- */
 
-/* A field of the answer. False: out of memory. */
+/* Adds a response field. Returns false if memory runs out. */
 bool gn_session_mux_field(struct gn_session_mux_stream *s, struct gn_slice name, struct gn_slice value);
-void gn_session_mux_head(struct gn_session_mux_stream *s); /* all fields have come */
+/* Delivers the response head after all its fields have arrived. */
+void gn_session_mux_head(struct gn_session_mux_stream *s);
 void gn_session_mux_end_stream(struct gn_session_mux_stream *s, enum gn_err err, bool untouched);
-void gn_session_mux_end_all(struct gn_session_mux *m, enum gn_err err); /* there is no further request */
+/* Fails all requests with `err` and accepts no new ones. */
+void gn_session_mux_end_all(struct gn_session_mux *m, enum gn_err err);
 
-/* The first bytes of `out` have left. */
+/* Removes the first `len` bytes from s->out after they were sent. */
 void gn_session_mux_sent(struct gn_session_mux_stream *s, size_t len);
 
-/* ---- members of gn_session_type ---- */
+/* ---- Implementations of the gn_session_type operations ---- */
 
 GN_MUST_CHECK enum gn_err gn_session_mux_request(struct gn_session *base, struct gn_session_stream *stream,
                                                  const struct gn_session_request *q);
