@@ -703,7 +703,7 @@ static enum gn_err on_cancel(struct gn_overlay *o, const struct gn_input *in)
 static enum gn_err on_self(struct gn_overlay *o, const struct gn_input *in)
 {
     struct gn_kad *k = &o->kad;
-    size_t n = in->u.self.addrs_len < GN_KAD_ADDRS_MAX ? in->u.self.addrs_len : GN_KAD_ADDRS_MAX;
+    size_t n = in->u.self.addrs_len < GN_SELF_ADDRS_MAX ? in->u.self.addrs_len : GN_SELF_ADDRS_MAX;
 
     if (!gn_id_eq(&in->u.self.contact.id, &k->table.self)) {
         return GN_E_INVALID;
@@ -869,6 +869,7 @@ enum gn_err gn_overlay_step(struct gn_overlay *o, struct gn_outbox *out, const s
     if (gn_time_add(in->now, o->skew) < k->now) { /* a clock that jumped back: time goes on from where it was */
         o->skew = k->now - in->now;
     }
+    GN_CHECK(k->out == NULL); /* Steps must not be nested. */
     k->now = gn_time_add(in->now, o->skew);
     k->wall = in->wall;
     k->out = out;

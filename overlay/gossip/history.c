@@ -115,6 +115,7 @@ struct gn_gossip_seen *gn_gossip_history_find(const struct gn_gossip_history *h,
 
 static void forget_oldest(struct gn_gossip_history *h)
 {
+    GN_CHECK(h->seen_first < h->seen_next);
     struct gn_gossip_seen *s = seen_at(h, h->seen_first);
     while (s->kept) /* it is among the oldest there, too */
         drop_oldest_kept(h);
@@ -171,6 +172,7 @@ struct gn_gossip_kept *gn_gossip_history_keep(struct gn_gossip_history *h, const
     m->uses = 1;
     m->len = (uint32_t)frame.len;
     memcpy(m->frame, frame.data, frame.len);
+    GN_CHECK(h->seen_next - h->seen_first < h->seen_cap);
     h->seen_next++;
     *seen_at(h, position) = (struct gn_gossip_seen){.id = short_id, .kept = m, .at = f->at};
     gn_list_push_back(&h->cache, &m->node);

@@ -56,6 +56,7 @@ static struct gn_gossip_frame read_kept_frame(const struct gn_gossip_kept *m)
 
 static void release_waiting_message(struct gn_gossip_order *o, struct gn_gossip_kept *m)
 {
+    GN_CHECK(o->waiting_len > 0);
     gn_list_remove(&m->waiting);
     o->waiting_len--;
     gn_gossip_history_release(o->history, m);
@@ -151,6 +152,7 @@ void gn_gossip_order_deliver(struct gn_gossip_order *o, struct gn_gossip_kept *m
     }
     if (o->waiting_len == WAITING_MAX)
         deliver_despite_gap(o, GN_CONTAINER_OF(gn_list_first(&o->waiting), struct gn_gossip_kept, waiting));
+    GN_CHECK(o->waiting_len < WAITING_MAX);
     o->last_due = gn_time_max(o->last_due, gn_time_add(o->core->now, WAIT_SECONDS * o->core->second));
     m->due = o->last_due;
     gn_gossip_history_hold(m);

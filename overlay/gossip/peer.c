@@ -156,6 +156,7 @@ void gn_gossip_peer_release(struct gn_gossip_peers *ps, struct gn_gossip_peer *p
     GN_CHECK(p->uses > 0);
     if (--p->uses > 0)
         return;
+    GN_CHECK_SLOW(p->topics == 0); /* A peer that no topic uses is not a neighbour in any topic. */
     close_stream(ps, &p->contact);
     (void)gn_map_remove(&ps->map, p->contact.id.b);
     gn_alloc_free(ps->core->env->alloc, p);

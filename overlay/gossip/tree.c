@@ -114,6 +114,7 @@ static bool defer_if_full(const struct gn_gossip_tree *t, struct branch *b, stru
 static void send_kept(struct gn_gossip_tree *t, const struct branch *b, struct gn_gossip_seen *seen)
 {
     struct gn_gossip_effect fx = {.type = GN_GOSSIP_FX_SEND, .peer = *gn_gossip_peer_contact(b->peer)};
+    GN_CHECK(seen->kept != NULL);
     gn_gossip_emit(t->core, &fx, gn_slice_of(seen->kept->frame, seen->kept->len));
     seen->knows |= bit_of(t, b);
 }
@@ -187,6 +188,7 @@ enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice dat
     f.sig = gn_slice_of(sig, sizeof sig);
     uint8_t *bytes = gn_gossip_outbox_scratch(c->out);
     size_t len = gn_gossip_frame_write(bytes, GN_GOSSIP_FRAME_MAX, &f);
+    GN_CHECK_SLOW(len == GN_GOSSIP_MESSAGE_HEAD + data.len);
     struct gn_gossip_kept *m = gn_gossip_history_keep(t->history, &f, &id, gn_slice_of(bytes, len));
     if (!m)
         return GN_E_NO_MEMORY;
@@ -352,6 +354,7 @@ static void send_ihave(struct gn_gossip_tree *t, struct branch *b, uint64_t unti
         if (s->kept && !(s->knows & bit))
             gn_store_u64(ids + 8U * len++, s->id);
     }
+    GN_CHECK(b->told < until && until <= gn_gossip_history_end(t->history));
     b->told = until;
     if (len == 0)
         return;

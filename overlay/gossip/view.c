@@ -226,6 +226,7 @@ static void activate_link(struct gn_gossip_view *v, struct link *l)
         gn_gossip_tree_begin(v->tree);
     gn_gossip_peer_measure(v->peers, p);
     drop_excess_links(v, &contact->id);
+    GN_CHECK_SLOW(l->state == LINK_UP && count_neighbours(v) <= GN_GOSSIP_ACTIVE_MAX);
     gn_gossip_view_plan(v);
 }
 
@@ -233,6 +234,7 @@ static void activate_link(struct gn_gossip_view *v, struct link *l)
 static struct link *find_link_place(struct gn_gossip_view *v, const struct gn_contact *peer, bool press)
 {
     struct link *place = NULL;
+    GN_CHECK_SLOW(!find_link(v, &peer->id)); /* A peer has at most one link in each topic. */
     for (size_t i = 0; i < GN_GOSSIP_LINKS && !place; i++)
         if (v->links[i].state == LINK_FREE)
             place = &v->links[i];

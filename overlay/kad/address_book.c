@@ -164,6 +164,7 @@ enum gn_err gn_book_take(struct gn_book *b, gn_book_handle *out, const struct gn
         return err;
     }
     struct gn_book_card *card = book_place(b, *out);
+    GN_CHECK(card->refs == 0);
     card->contact = *c;
     card->refs = 1;
     card->next = *chain;
@@ -185,7 +186,6 @@ void gn_book_drop(struct gn_book *b, gn_book_handle h)
         return;
     }
     struct gn_book_card *card = card_of(b, h);
-    GN_CHECK(card->refs > 0);
     if (--card->refs > 0) {
         return;
     }

@@ -47,6 +47,7 @@ bool gn_alarms_pop(struct gn_alarms *a, enum gn_alarm *which, const struct gn_ti
         (t && (t->due_us < a->next_us || (t->due_us == a->next_us && (uint32_t)t->seq < a->seq[a->first])))) {
         return false;
     }
+    GN_CHECK(a->due_us[a->first] == a->next_us);
     *which = (enum gn_alarm)a->first;
     a->due_us[a->first] = GN_TIME_NEVER;
     find_first(a);

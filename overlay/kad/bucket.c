@@ -124,6 +124,7 @@ void gn_bucket_set(struct gn_bucket *b, const struct gn_bucket_clock *c, unsigne
     uint32_t since_s = e->answered_s > c->base_s ? e->answered_s - c->base_s : 0;
 
     GN_CHECK(e->contact != 0 && since_s <= UINT16_MAX); /* else gn_bucket_clock_set was forgotten */
+    GN_CHECK(at < gn_bucket_held(b));
     b->links[at] = (struct gn_bucket_link){
         .contact = e->contact & ((1U << GN_BOOK_HANDLE_BITS) - 1U), /* which no handle exceeds */
         .misses = e->misses & 7U,

@@ -185,6 +185,7 @@ static unsigned pick_candidate(const struct gn_kad *k, bool nearest)
 /* The reference passes to the caller. */
 static gn_book_handle dequeue_candidate(struct gn_candidates *q, unsigned place)
 {
+    GN_CHECK(place < q->len);
     gn_book_handle h = q->queue[place];
 
     memmove(&q->queue[place], &q->queue[place + 1U], (q->len - place - 1U) * sizeof q->queue[0]);

@@ -28,8 +28,6 @@
 #include "overlay/kad/table.h"
 #include "overlay/overlay.h"
 
-#define GN_KAD_ADDRS_MAX 8U
-
 /* Kinds of timers in `timers`; overlay.c dispatches. */
 enum gn_kad_timer {
     GN_KAD_TIMER_CALL,

@@ -91,6 +91,7 @@ static void send_records_query(struct gn_kad *k, struct gn_key_transfer *h)
     struct gn_key_transfer_run *run = h->run;
     struct gn_call_for purpose = {.owner = GN_CALL_KEY_TRANSFER, .why = GN_WHY_PUBLISH};
 
+    GN_CHECK_SLOW(run->call == 0 && run->req == 0); /* A transfer has one pending request at a time. */
     run->queries++;
     if (run->queries > GN_KEY_TRANSFER_DATAGRAMS) {
         run->via = GN_VIA_STREAM;
@@ -154,6 +155,7 @@ void gn_key_transfer_stored(struct gn_kad *k, struct gn_key_transfer *h, const s
             read_own_records(k, h);
             return;
         }
+        GN_CHECK(q->marks_len < GN_MSG_MARKS_MAX);
         q->marks[q->marks_len++] = gn_msg_mark_record(q->txid, &run->at, e->seq);
         if (q->marks_len == GN_MSG_MARKS_MAX) {
             q->has_until = true;
@@ -243,6 +245,7 @@ void gn_key_transfer_replied(struct gn_kad *k, struct gn_key_transfer *h, const 
     struct gn_key_transfer_run *run = h->run;
     const struct gn_msg_place *next;
 
+    GN_CHECK(run != NULL && h->again == 0);
     run->call = 0;
     if (reply && reply->status == GN_MSG_TOO_BIG && run->via == GN_VIA_DATAGRAM) {
         run->via = GN_VIA_STREAM;

@@ -19,7 +19,7 @@ struct gn_lookup_origin {
 
 /* ---- The shortlist: which nodes come in, and which have to make room ---- */
 
-static const struct gn_contact *list_contact_at(const struct gn_kad *k, const struct gn_lookup *l, unsigned slot)
+static const struct gn_contact *contact_at(const struct gn_kad *k, const struct gn_lookup *l, unsigned slot)
 {
     return gn_book_get(k->book, l->nodes[slot].contact);
 }
@@ -40,7 +40,7 @@ static unsigned find_place(const struct gn_kad *k, const struct gn_lookup *l, co
         if (far != l->nodes[slot].far) {
             side = far < l->nodes[slot].far ? -1 : 1;
         } else {
-            side = gn_id_closer(&l->goal.target, id, &list_contact_at(k, l, slot)->id);
+            side = gn_id_closer(&l->goal.target, id, &contact_at(k, l, slot)->id);
         }
         if (side == 0) {
             *known = slot;
@@ -71,7 +71,7 @@ static void remove_at(struct gn_kad *k, struct gn_lookup *l, unsigned place)
 static bool list_is_sound(const struct gn_lookup *l)
 {
     bool seen[GN_LOOKUP_NODES_WIDE] = {false};
-    unsigned asking = 0;
+    unsigned asking = 0, writing = 0;
 
     for (unsigned i = 0; i < l->len; i++) {
         const struct gn_lookup_node *n = &l->nodes[l->order[i]];
@@ -81,13 +81,9 @@ static bool list_is_sound(const struct gn_lookup *l)
         }
         seen[l->order[i]] = true;
         asking += n->state == GN_LOOKUP_ASKED;
+        writing += n->holds == GN_LOOKUP_WRITES;
     }
-    return l->len + l->gaps <= l->cap && asking == l->asking;
-}
-
-static uint8_t group_hash(uint64_t group)
-{
-    return (uint8_t)((group * UINT64_C(0x9e3779b97f4a7c15)) >> 56U);
+    return l->len + l->gaps <= l->cap && asking == l->asking && writing == l->writing;
 }
 
 static void note_group(struct gn_lookup *l, uint8_t hash)
@@ -100,7 +96,7 @@ static unsigned count_in_group(const struct gn_kad *k, const struct gn_lookup *l
                                unsigned path, unsigned *farthest)
 {
     uint64_t group = gn_addr_group(addr);
-    uint8_t hash = group_hash(group);
+    uint8_t hash = gn_bucket_group_hash(group);
     unsigned n = 0;
 
     *farthest = l->len;
@@ -111,7 +107,7 @@ static unsigned count_in_group(const struct gn_kad *k, const struct gn_lookup *l
         const struct gn_lookup_node *node = &l->nodes[l->order[i]];
 
         if (node->group != hash || node->state == GN_LOOKUP_DEAD ||
-            gn_addr_group(&list_contact_at(k, l, l->order[i])->addr) != group) {
+            gn_addr_group(&contact_at(k, l, l->order[i])->addr) != group) {
             continue;
         }
         n++;
@@ -189,7 +185,7 @@ static void retry_at_new_address(struct gn_kad *k, struct gn_lookup *l, unsigned
     gn_book_drop(k->book, n->contact);
     n->contact = gn_book_hold(k->book, contact);
     (void)gn_msg_face(n->face, gn_book_get(k->book, contact));
-    n->group = group_hash(gn_addr_group(&gn_book_get(k->book, contact)->addr));
+    n->group = gn_bucket_group_hash(gn_addr_group(&gn_book_get(k->book, contact)->addr));
     note_group(l, n->group);
     n->state = GN_LOOKUP_NEW;
     n->moved = true;
@@ -205,7 +201,7 @@ static bool lookup_list_add(struct gn_kad *k, struct gn_lookup *l, gn_book_handl
     unsigned known;
     unsigned place = find_place(k, l, &c->id, far, &known);
     unsigned slot = 0;
-    uint8_t group = group_hash(gn_addr_group(&c->addr));
+    uint8_t group = gn_bucket_group_hash(gn_addr_group(&c->addr));
 
     if (known != GN_LOOKUP_NO_SLOT) {
         retry_at_new_address(k, l, known, contact);
@@ -315,11 +311,6 @@ static void lookup_list_grow(struct gn_kad *k, struct gn_lookup *l)
  * know beyond those then close the gap. They are asked only if needed. */
 #define SEEDS 40U
 #define SEEDS_BESIDE GN_TABLE_WIDEST /* a cluster may be all that is near */
-
-static const struct gn_contact *contact_at(const struct gn_kad *k, const struct gn_lookup *l, unsigned slot)
-{
-    return gn_book_get(k->book, l->nodes[slot].contact);
-}
 
 /* ---- Beginning ---- */
 
@@ -581,6 +572,7 @@ static enum gn_err send_lookup_query(struct gn_kad *k, struct gn_lookup *l, unsi
                                   .op = l->goal.op};
 
     bool writes = is_written_to(l, n, via);
+    GN_CHECK_SLOW(n->state == GN_LOOKUP_NEW || (n->state == GN_LOOKUP_SLOW && via == GN_VIA_STREAM));
     n->holds = writes ? GN_LOOKUP_WRITES : n->holds;
     fill_query(k, l, &q, slot, (uint64_t)gn_rng_u32(k->env->rng) << 32U);
     enum gn_err err = gn_rpc_send(k, &n->call, n->contact, via, &q, purpose);
@@ -808,6 +800,7 @@ void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, con
     struct gn_lookup_node *n = &l->nodes[slot];
     struct gn_msg_query q;
 
+    GN_CHECK_SLOW(n->call == (uint32_t)call->txid); /* The slot must still belong to this call. */
     leave_asking(l, n);
     open_places(l, n);
     if (call->stage == GN_CALL_DEAD) {
@@ -940,6 +933,7 @@ bool gn_lookup_await_late(struct gn_kad *k, const struct gn_lookup *l)
 
 void gn_lookup_end(struct gn_kad *k, struct gn_lookup *l)
 {
+    GN_CHECK_SLOW(!l->nodes || list_is_sound(l));
     prefetch_last(k, l, l->len);
     for (unsigned i = 0; i < l->len; i++) {
         struct gn_lookup_node *n = &l->nodes[l->order[i]];

@@ -79,6 +79,7 @@ void gn_lost_peers_init(struct gn_kad *k)
 void gn_lost_peers_drop(struct gn_kad *k, unsigned at)
 {
     struct gn_lost_peers_failed *f = k->missing.failed;
+    GN_CHECK(f != NULL && at < f->len);
     unsigned after = --f->len - at;
 
     gn_book_drop(k->book, f->contacts[at]);
@@ -219,6 +220,7 @@ void gn_lost_peers_add(struct gn_kad *k, const struct gn_contact *c)
     if (f->len == GN_LOST_PEERS_FAILED) {
         gn_lost_peers_drop(k, least_missed(k, f));
     }
+    GN_CHECK(f->len < GN_LOST_PEERS_FAILED);
     f->marks[f->len] = missing_peer_mark(&c->id);
     f->at_s[f->len] = clock_s(k);
     f->contacts[f->len++] = h;

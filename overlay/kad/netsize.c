@@ -66,6 +66,7 @@ void gn_netsize_add(struct gn_netsize *s, const struct gn_netsize_found *found, 
         gap = SPACE / (found->answered + 1U); /* these, and ourselves */
     }
     make_sample_room(s, region, at_min);
+    GN_CHECK(s->len < GN_NETSIZE_SAMPLES);
     gap = gap < 1U ? 1U : gap;
     gap = gap > UINT32_MAX ? UINT32_MAX : gap;
     s->samples[s->len++] =

@@ -101,12 +101,12 @@ static enum gn_err send_single_query(struct gn_kad *k, struct gn_op *op)
     struct gn_call_for purpose = {.owner = GN_CALL_PING, .why = op->why, .op = op->handle};
 
     fill_single_query(k, op, &q);
-    if (op->looks) {
+    if (op->single.is_check) {
         q.txid = (uint64_t)gn_rng_u32(k->env->rng) << 32U;
         mark_near(k, &q);
     }
     op->lookup.queries++;
-    return gn_rpc_send(k, &op->call, op->contact, GN_VIA_DATAGRAM, &q, purpose);
+    return gn_rpc_send(k, &op->single.call, op->single.contact, GN_VIA_DATAGRAM, &q, purpose);
 }
 
 static enum gn_err ping_start(struct gn_kad *k, struct gn_op *op)
@@ -120,9 +120,9 @@ static void on_slow(struct gn_kad *k, struct gn_op *op, const struct gn_call *ca
 {
     struct gn_msg_query q;
 
-    if (call->stage == GN_CALL_SLOW && !op->looks) {
+    if (call->stage == GN_CALL_SLOW && !op->single.is_check) {
         fill_single_query(k, op, &q);
-        (void)gn_rpc_resend(k, op->call, &q); /* if it cannot be sent, the first one still counts */
+        (void)gn_rpc_resend(k, op->single.call, &q); /* if it cannot be sent, the first one still counts */
     }
 }
 
@@ -134,9 +134,9 @@ static void ping_single(struct gn_kad *k, struct gn_op *op, const struct gn_call
     }
     if (reply) {
         op->lookup.answers = 1;
-        op->rtt_us = gn_time_max(gn_time_sub(k->now, call->sent_at), 1);
+        op->single.rtt_us = gn_time_max(gn_time_sub(k->now, call->sent_at), 1);
         op_done(k, op, GN_OK);
-    } else if (op->call != 0) {
+    } else if (op->single.call != 0) {
         on_slow(k, op, call);
     } else {
         op->lookup.timeouts = 1;
@@ -150,14 +150,14 @@ static const struct gn_op_kind op_ping_kind = {.start = ping_start, .single = pi
 
 static void retry_after_backoff(struct gn_kad *k, struct gn_op *op)
 {
-    gn_timer_set(&k->timers, &op->wake, gn_time_add(k->now, gn_backoff_next(&op->backoff, k->env->rng)));
+    gn_timer_set(&k->timers, &op->wake, gn_time_add(k->now, gn_backoff_next(&op->single.backoff, k->env->rng)));
 }
 
 static enum gn_err bootstrap_start(struct gn_kad *k, struct gn_op *op)
 {
     op->state = GN_OP_SINGLE;
     op->target = k->table.self;
-    gn_backoff_init(&op->backoff, RETRY_FIRST_US, RETRY_CAP_US);
+    gn_backoff_init(&op->single.backoff, RETRY_FIRST_US, RETRY_CAP_US);
     if (send_single_query(k, op) != GN_OK) {
         retry_after_backoff(k, op);
     }
@@ -203,11 +203,11 @@ static bool finish_peer_check(struct gn_kad *k, struct gn_op *op, const struct g
 static void bootstrap_single(struct gn_kad *k, struct gn_op *op, const struct gn_call *call,
                              const struct gn_msg_reply *reply)
 {
-    if (op->looks && call && (reply || op->call == 0) && finish_peer_check(k, op, reply)) {
+    if (op->single.is_check && call && (reply || op->single.call == 0) && finish_peer_check(k, op, reply)) {
         return;
     }
     if (reply) {
-        op->replies = 1;
+        op->single.answered = true;
         op_begin_lookup(k, op, GN_MSG_FIND_NODE, false);
         for (size_t i = 0; i < reply->contacts_len; i++) {
             gn_lookup_offer(k, &op->lookup, &reply->contacts[i]);
@@ -217,7 +217,7 @@ static void bootstrap_single(struct gn_kad *k, struct gn_op *op, const struct gn
         if (send_single_query(k, op) != GN_OK) {
             retry_after_backoff(k, op);
         }
-    } else if (op->call != 0) {
+    } else if (op->single.call != 0) {
         on_slow(k, op, call);
     } else {
         retry_after_backoff(k, op);
@@ -231,7 +231,7 @@ static void bootstrap_found(struct gn_kad *k, struct gn_op *op)
 
 static bool bootstrap_has_result(const struct gn_op *op)
 {
-    return op->replies > 0;
+    return op->single.answered;
 }
 
 static const struct gn_op_kind op_bootstrap_kind = {
@@ -272,11 +272,16 @@ void gn_op_settle_round(struct gn_kad *k)
 
 /* ---- The end ---- */
 
+static bool is_put_pending(const struct gn_lookup_node *n)
+{
+    return n->holds == GN_LOOKUP_TOKEN_ASKED || n->holds == GN_LOOKUP_PUT_SENT;
+}
+
 static void count_stored(struct gn_kad *k, struct gn_op *op, const struct gn_contact *by)
 {
     struct gn_op_event event = {.type = GN_OPEV_STORED, .stored_by = *by};
 
-    op->stored++;
+    op->write.stored++;
     op_emit(k, op, &event);
 }
 
@@ -284,10 +289,10 @@ static enum gn_err put_verdict(const struct gn_op *op)
 {
     bool cas = (op->flags & GN_CMDF_CAS) != 0;
 
-    if (op->conflicts > 0 && (op->stored == 0 || (cas && op->conflicts >= op->stored))) {
+    if (op->write.conflicts > 0 && (op->write.stored == 0 || (cas && op->write.conflicts >= op->write.stored))) {
         return GN_E_CONFLICT;
     }
-    if (op->stored > 0) {
+    if (op->write.stored > 0) {
         return GN_OK;
     }
     if (op->refusal != GN_OK) {
@@ -299,8 +304,8 @@ static enum gn_err put_verdict(const struct gn_op *op)
 /* Sets waits_kept: does the publisher still wait for its disk? What is acknowledged must survive a crash. */
 static bool is_keeping(const struct gn_kad *k, struct gn_op *op)
 {
-    op->waits_kept = (op->flags & GN_CMDF_KEEP) != 0 && gn_publish_is_keeping(k->publish, op->kind, &op->target);
-    return op->waits_kept;
+    op->local.awaits_keep = (op->flags & GN_CMDF_KEEP) != 0 && gn_publish_is_keeping(k->publish, op->kind, &op->target);
+    return op->local.awaits_keep;
 }
 
 /* Compare-and-set is kept only after the others took it: their version decides. */
@@ -311,88 +316,96 @@ static enum gn_err keep_after_cas(struct gn_kad *k, struct gn_op *op)
     enum gn_err err = gn_record_decode(&r, record, k->env->crypto);
 
     GN_CHECK(err == GN_OK);
-    op->cas_kept = true;
+    op->local.cas_kept = true;
     return gn_publish_keep(k->publish, k->out, record, r.expiry, k->now, k->wall);
 }
 
 /* Some have the record, and of the others only those are left that the lookup did not wait for either. */
 static bool are_others_late(const struct gn_op *op)
 {
-    return op->puts_open == 0 && (op->stored > 0 || op->own_counts) && gn_lookup_is_writing_late(&op->lookup);
+    return op->write.pending == 0 && (op->write.stored > 0 || op->local.counts_as_copy) &&
+           gn_lookup_is_writing_late(&op->lookup);
 }
 
 /* The slowest quarter is not waited for, unless the nearest ones are not to be trusted or their verdict counts. */
 static bool are_acks_enough(const struct gn_kad *k, const struct gn_op *op)
 {
-    bool may = op->ticket == 0 && op->id != 0 && !op->beside.crowded && (op->flags & GN_CMDF_CAS) == 0 &&
+    bool may = op->write.ticket == 0 && op->id != 0 && !op->sybil.crowded && (op->flags & GN_CMDF_CAS) == 0 &&
                (k->without & GN_WITHOUT_OPTIMISM) == 0;
 
-    if (!may || op->conflicts > 0 || op->kept_err != GN_OK) {
+    if (!may || op->write.conflicts > 0 || op->local.keep_err != GN_OK) {
         return false;
     }
     return are_others_late(op) ||
-           (op->holders >= (k->tuning.replicas ? k->tuning.replicas : GN_KAD_K) &&
-            op->stored * 100U >= op->holders * GN_OP_ENOUGH_PERCENT && op->stored >= op->replies_min);
+           (op->write.holders >= (k->tuning.replicas ? k->tuning.replicas : GN_KAD_K) &&
+            op->write.stored * 100U >= op->write.holders * GN_OP_ENOUGH_PERCENT && op->write.stored >= op->replies_min);
 }
 
 /* Writes that are not answered, also those of the lookup. */
 static unsigned count_open_puts(const struct gn_op *op)
 {
-    return op->puts_open + op->lookup.writing;
+    return op->write.pending + op->lookup.writing;
+}
+
+/* Returns true if the count of pending writes matches the states of the shortlist entries. */
+static bool puts_are_sound(const struct gn_op *op)
+{
+    unsigned pending = 0;
+    for (unsigned i = 0; i < op->lookup.len; i++) {
+        pending += is_put_pending(&op->lookup.nodes[op->lookup.order[i]]);
+    }
+    return pending == op->write.pending;
 }
 
 static void end_if_settled(struct gn_kad *k, struct gn_op *op)
 {
-    if (op->state != GN_OP_STORE || op->own_put_open || (count_open_puts(op) > 0 && !are_acks_enough(k, op)) ||
+    GN_CHECK_SLOW(puts_are_sound(op));
+    if (op->state != GN_OP_STORE || op->local.pending || (count_open_puts(op) > 0 && !are_acks_enough(k, op)) ||
         is_keeping(k, op)) {
         return;
     }
-    if (op->swept && op->stored * 100U < op->holders * GN_OP_ENOUGH_PERCENT) {
+    if (op->write.used_region && op->write.stored * 100U < op->write.holders * GN_OP_ENOUGH_PERCENT) {
         op_look_again(k, op);
         return;
     }
-    if (op->own_counts && op->kept_err == GN_OK) {
+    if (op->local.counts_as_copy && op->local.keep_err == GN_OK) {
         count_stored(k, op, &(struct gn_contact){.id = k->table.self, .addr = k->addr});
     }
-    op->own_counts = false;
+    op->local.counts_as_copy = false;
     if (count_open_puts(op) > 0) {
         op_tell_done(k, op, GN_OK);
         return;
     }
     enum gn_err err = put_verdict(op);
-    if (err == GN_OK && (op->flags & GN_CMDF_CAS) && (op->flags & GN_CMDF_KEEP) && !op->cas_kept) {
+    if (err == GN_OK && (op->flags & GN_CMDF_CAS) && (op->flags & GN_CMDF_KEEP) && !op->local.cas_kept) {
         err = keep_after_cas(k, op);
         if (err == GN_OK && is_keeping(k, op)) {
             return;
         }
     }
-    op_done(k, op, op->kept_err != GN_OK ? (enum gn_err)op->kept_err : err);
-}
-
-/* The publisher heard of its disk. */
-static void op_store_kept(struct gn_kad *k, struct gn_op *op)
-{
-    end_if_settled(k, op);
+    op_done(k, op, op->local.keep_err != GN_OK ? (enum gn_err)op->local.keep_err : err);
 }
 
 static void settle_holder(struct gn_op *op, struct gn_lookup_node *n)
 {
-    GN_CHECK(op->puts_open > 0);
+    GN_CHECK(op->write.pending > 0);
+    GN_CHECK_SLOW(is_put_pending(n));
     n->holds = GN_LOOKUP_SETTLED;
     n->call = 0;
-    op->puts_open--;
+    op->write.pending--;
 }
 
 static void count_missed_holder(struct gn_op *op, struct gn_lookup_node *n)
 {
-    op->missed++;
+    op->write.missed++;
     settle_holder(op, n);
 }
 
 /* More than half of those that are to hold the record did not take it, though they may another time; or none did. */
 static bool op_store_is_under_replicated(const struct gn_op *op)
 {
-    return (op->stored == 0 && op->conflicts == 0) || 2U * (op->missed + op->puts_open) > op->holders;
+    return (op->write.stored == 0 && op->write.conflicts == 0) ||
+           2U * (op->write.missed + op->write.pending) > op->write.holders;
 }
 
 /* ---- Other nodes ---- */
@@ -406,7 +419,7 @@ static void fill_put(const struct gn_op *op, unsigned slot, struct gn_msg_query 
     memcpy(q->token, op->lookup.tokens[slot], sizeof q->token);
     q->record = gn_slice_of(op->record, op->record_len);
     q->has_cas = (op->flags & GN_CMDF_CAS) != 0 && op->type == GN_CMD_PUT;
-    q->cas_seq = op->cas_seq;
+    q->cas_seq = op->write.cas_seq;
 }
 
 static void fill_token(const struct gn_op *op, struct gn_msg_query *q)
@@ -458,8 +471,8 @@ static void begin_node(struct gn_kad *k, struct gn_op *op, unsigned slot)
 {
     struct gn_lookup_node *n = &op->lookup.nodes[slot];
 
-    GN_CHECK(n->holds != GN_LOOKUP_PUT_SENT && n->holds != GN_LOOKUP_TOKEN_ASKED); /* one write to each */
-    op->puts_open++;
+    GN_CHECK(!is_put_pending(n)); /* one write to each */
+    op->write.pending++;
     gn_rpc_disown(k, n->call);
     n->call = 0;
     n->by_stream = false;
@@ -478,10 +491,10 @@ static void count_put_reply(struct gn_kad *k, struct gn_op *op, unsigned slot, c
     if (reply->status == GN_MSG_OK) {
         count_stored(k, op, gn_book_get(k->book, n->contact));
     } else if (reply->status == GN_MSG_STALE || reply->status == GN_MSG_CONFLICT) {
-        op->conflicts++;
+        op->write.conflicts++;
     } else {
         op->refusal = (uint8_t)gn_msg_status_err(reply->status);
-        op->missed = (uint8_t)(op->missed + (reply->status == GN_MSG_BUSY));
+        op->write.missed = (uint8_t)(op->write.missed + (reply->status == GN_MSG_BUSY));
     }
 }
 
@@ -511,6 +524,7 @@ static void op_store_replied(struct gn_kad *k, struct gn_op *op, unsigned slot, 
     struct gn_lookup_node *n = &op->lookup.nodes[slot];
     enum gn_err err = GN_OK;
 
+    GN_CHECK_SLOW(is_put_pending(n));
     op->lookup.answers++;
     if (!reply) {
         op->refusal = GN_E_MALFORMED;
@@ -589,7 +603,7 @@ void gn_op_kept(struct gn_kad *k, uint8_t kind, const struct gn_id *target, enum
         struct gn_op *op = op_get(k, h);
 
         if ((op->flags & GN_CMDF_KEEP) && op->kind == kind && gn_id_eq(&op->target, target)) {
-            op->kept_err = (uint8_t)err;
+            op->local.keep_err = (uint8_t)err;
         }
     }
 }
@@ -602,8 +616,8 @@ void gn_op_settle_kept(struct gn_kad *k)
     while ((h = gn_slab_next(&k->ops, &cursor)) != 0) {
         struct gn_op *op = op_get(k, h);
 
-        if (op->waits_kept) {
-            op_store_kept(k, op);
+        if (op->local.awaits_keep) {
+            end_if_settled(k, op);
         }
     }
 }
@@ -616,7 +630,7 @@ static bool are_we_among(const struct gn_kad *k, const struct gn_op *op)
     size_t len = gn_lookup_closest(l, slots, GN_KAD_K);
     uint32_t far = gn_load_u32(k->table.self.b) ^ gn_load_u32(op->target.b);
 
-    if (!k->server || op->ticket != 0 || op->type == GN_CMD_GET) {
+    if (!k->server || op->write.ticket != 0 || op->type == GN_CMD_GET) {
         return false;
     }
     return len < GN_KAD_K || far < l->goal.reach ||
@@ -650,11 +664,11 @@ static enum gn_err op_store_ask_own(struct gn_kad *k, struct gn_op *op, enum gn_
 static void begin_own(struct gn_kad *k, struct gn_op *op)
 {
     if (gn_publish_owns(k->publish, op->kind, &op->target)) {
-        op->own_counts = true;
+        op->local.counts_as_copy = true;
         return;
     }
-    op->own_compared = false;
-    op->own_put_open = op_store_ask_own(k, op, GN_STORE_GET) == GN_OK;
+    op->local.compared = false;
+    op->local.pending = op_store_ask_own(k, op, GN_STORE_GET) == GN_OK;
 }
 
 /* May our record take the place of what we hold? CAS as another node would judge it. */
@@ -667,39 +681,39 @@ static bool may_replace(struct gn_kad *k, struct gn_op *op, const struct gn_stor
 
     *same = false;
     if (!held || gn_record_decode(&theirs, answer->entries[0].record, k->env->crypto) != GN_OK) {
-        return !cas || op->cas_seq == 0;
+        return !cas || op->write.cas_seq == 0;
     }
     enum gn_err err = gn_record_decode(&ours, gn_slice_of(op->record, op->record_len), k->env->crypto);
     GN_CHECK(err == GN_OK);
     int order = gn_record_compare(&ours, &theirs, k->env->crypto);
     *same = order == 0 || (order < 0 && op->kind == GN_RECORD_IMMUTABLE);
-    return order > 0 && (!cas || theirs.seq == op->cas_seq);
+    return order > 0 && (!cas || theirs.seq == op->write.cas_seq);
 }
 
 static void op_store_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_answer *answer)
 {
     bool same = false;
 
-    if (!op->own_put_open) {
+    if (!op->local.pending) {
         return;
     }
-    if (!op->own_compared && answer->err != GN_OK && answer->err != GN_E_NOT_FOUND) {
+    if (!op->local.compared && answer->err != GN_OK && answer->err != GN_E_NOT_FOUND) {
         op->refusal = (uint8_t)answer->err; /* what it did not read may be newer than ours */
-    } else if (!op->own_compared) {
+    } else if (!op->local.compared) {
         bool wins = may_replace(k, op, answer, &same);
 
-        op->own_compared = true;
+        op->local.compared = true;
         if (wins && op_store_ask_own(k, op, GN_STORE_PUT) == GN_OK) {
             return; /* the next answer says whether it is written */
         }
         if (!wins && !same) {
-            op->conflicts++;
+            op->write.conflicts++;
         }
     } else {
         same = answer->err == GN_OK;
         op->refusal = same ? op->refusal : (uint8_t)answer->err;
     }
-    op->own_put_open = false;
+    op->local.pending = false;
     if (same) {
         count_stored(k, op, &(struct gn_contact){.id = k->table.self, .addr = k->addr});
     }
@@ -716,7 +730,7 @@ static void op_store_begin(struct gn_kad *k, struct gn_op *op)
 
     GN_CHECK(op->state == GN_OP_LOOKUP && op->record != NULL);
     op->state = GN_OP_STORE;
-    op->holders = (uint8_t)n;
+    op->write.holders = (uint8_t)n;
     if (are_we_among(k, op)) {
         begin_own(k, op);
     }
@@ -751,7 +765,7 @@ static void op_repair_begin(struct gn_kad *k, struct gn_op *op)
     uint8_t slots[GN_KAD_K];
     size_t n = gn_lookup_closest(&op->lookup, slots, GN_KAD_K);
 
-    GN_CHECK(op->told && op->record != NULL); /* the caller does not wait for it */
+    GN_CHECK(op->reported && op->record != NULL); /* the caller does not wait for it */
     op->state = GN_OP_STORE;
     for (size_t i = 0; i < n; i++) {
         const struct gn_lookup_node *node = &op->lookup.nodes[slots[i]];
@@ -857,13 +871,13 @@ static enum gn_err take_found_record(struct gn_kad *k, struct gn_op *op, struct 
             *holds = GN_LOOKUP_HOLDS_OLDER;
         }
     }
-    op->replies++;
+    op->read.replies++;
     return GN_OK;
 }
 
 static bool get_is_enough(const struct gn_op *op)
 {
-    return op->kind == GN_RECORD_IMMUTABLE ? op->replies > 0 : op->replies >= op->replies_min;
+    return op->kind == GN_RECORD_IMMUTABLE ? op->read.replies > 0 : op->read.replies >= op->replies_min;
 }
 
 static void get_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_answer *answer)
@@ -931,6 +945,7 @@ static void get_found(struct gn_kad *k, struct gn_op *op)
         return;
     }
     op_tell_done(k, op, GN_OK);
+    GN_CHECK_SLOW(op->state == GN_OP_LOOKUP);
     op->state = GN_OP_BEHIND;
     op_advance(k, op);
 }
@@ -957,19 +972,19 @@ static struct gn_op_provider *provider_place(struct gn_kad *k, struct gn_op *op,
 {
     uint64_t tag = gn_load_u64(node->b);
 
-    for (unsigned i = 0; i < op->providers_len; i++) {
-        if (op->providers[i].tag == tag) {
-            return &op->providers[i];
+    for (unsigned i = 0; i < op->read.providers_len; i++) {
+        if (op->read.providers[i].tag == tag) {
+            return &op->read.providers[i];
         }
     }
-    if (!op->providers) {
-        op->providers = gn_alloc_zeroed(k->env->alloc, GN_OP_PROVIDERS_MAX, sizeof *op->providers);
+    if (!op->read.providers) {
+        op->read.providers = gn_alloc_zeroed(k->env->alloc, GN_OP_PROVIDERS_MAX, sizeof *op->read.providers);
     }
-    if (!op->providers || op->providers_len == GN_OP_PROVIDERS_MAX) {
+    if (!op->read.providers || op->read.providers_len == GN_OP_PROVIDERS_MAX) {
         return NULL;
     }
-    op->providers[op->providers_len] = (struct gn_op_provider){.tag = tag};
-    return &op->providers[op->providers_len];
+    op->read.providers[op->read.providers_len] = (struct gn_op_provider){.tag = tag};
+    return &op->read.providers[op->read.providers_len];
 }
 
 /* False: it is no provider record for this content. One that is known or over is skipped. */
@@ -991,7 +1006,7 @@ static bool take_provider(struct gn_kad *k, struct gn_op *op, struct gn_slice by
         return err == GN_E_EXPIRED;
     }
     if (p->expiry == 0) {
-        op->providers_len++;
+        op->read.providers_len++;
     }
     p->expiry = r.expiry;
     op_emit(k, op, &event);
@@ -1042,12 +1057,12 @@ static enum gn_op_value providers_value(struct gn_kad *k, struct gn_op *op, unsi
 
 static bool providers_is_enough(const struct gn_op *op)
 {
-    return op->providers_len == GN_OP_PROVIDERS_MAX;
+    return op->read.providers_len == GN_OP_PROVIDERS_MAX;
 }
 
 static bool providers_has_result(const struct gn_op *op)
 {
-    return op->providers_len > 0;
+    return op->read.providers_len > 0;
 }
 
 static void providers_found(struct gn_kad *k, struct gn_op *op)
@@ -1105,7 +1120,7 @@ static enum gn_err op_put_prepare(struct gn_kad *k, struct gn_op *op, struct gn_
 static enum gn_err provide_prepare(struct gn_kad *k, struct gn_op *op)
 {
     bool keep = (op->flags & GN_CMDF_KEEP) != 0;
-    gn_wall_s span = !keep && op->ttl_s > 0 ? op->ttl_s : PROVIDE_FOR_S;
+    gn_wall_s span = !keep && op->write.ttl_s > 0 ? op->write.ttl_s : PROVIDE_FOR_S;
     struct gn_publish_announcement a = {.content = op->target, .end = k->wall + span, .keep = keep};
     enum gn_err err = gn_publish_provide(k->publish, k->out, &a, k->now, k->wall);
 
@@ -1163,11 +1178,6 @@ static enum gn_err put_start(struct gn_kad *k, struct gn_op *op)
     return GN_OK;
 }
 
-static void put_answered(struct gn_kad *k, struct gn_op *op, unsigned slot)
-{
-    op_store_early(k, op, slot);
-}
-
 static void put_found(struct gn_kad *k, struct gn_op *op)
 {
     op_store_begin(k, op);
@@ -1175,12 +1185,12 @@ static void put_found(struct gn_kad *k, struct gn_op *op)
 
 static bool put_has_result(const struct gn_op *op)
 {
-    return op->stored > 0 && !op->waits_kept; /* what is acknowledged is on our disk */
+    return op->write.stored > 0 && !op->local.awaits_keep; /* what is acknowledged is on our disk */
 }
 
 static const struct gn_op_kind op_put_kind = {
     .start = put_start,
-    .answered = put_answered,
+    .answered = op_store_early,
     .found = put_found,
     .local = put_local,
     .has_result = put_has_result,
@@ -1338,7 +1348,7 @@ static void op_tell_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
     struct gn_op_event event = {.type = GN_OPEV_DONE, .err = err};
     uint8_t slots[GN_KAD_K];
 
-    if (op->told) {
+    if (op->reported) {
         return;
     }
     if (op_kind_of(op)->has_lookup) {
@@ -1350,8 +1360,8 @@ static void op_tell_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
         k->counters->lookups_done++;
         k->counters->lookups_failed += err != GN_OK;
     }
-    event.stored = op->stored;
-    event.conflicts = op->conflicts;
+    event.stored = op->write.stored;
+    event.conflicts = op->write.conflicts;
     event.queries = l->queries;
     event.answers = l->answers;
     event.timeouts = l->timeouts;
@@ -1359,14 +1369,14 @@ static void op_tell_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
     event.elapsed_us = gn_time_sub(k->now, op->began);
     GN_LOG(k->env->log, GN_LOG_DEBUG, "kad.op.done", GN_F_U64("type", op->type), GN_F_ID("target", &op->target),
            GN_F_ERR("err", err), GN_F_U64("queries", l->queries), GN_F_U64("answers", l->answers),
-           GN_F_U64("stored", op->stored), GN_F_U64("us", event.elapsed_us));
-    event.rtt_us = op->rtt_us;
-    event.crowded = op->beside.crowded;
+           GN_F_U64("stored", op->write.stored), GN_F_U64("us", event.elapsed_us));
+    event.rtt_us = op->single.rtt_us;
+    event.crowded = op->sybil.crowded;
     if (op->type == GN_CMD_REPUBLISH) {
         event.round = *gn_publish_round(k->publish);
     }
     op_emit(k, op, &event);
-    op->told = true;
+    op->reported = true;
     op->id = 0;
     op->lookup.goal.explain = 0;
 }
@@ -1375,15 +1385,15 @@ static void free_op(struct gn_kad *k, struct gn_op *op)
 {
     gn_timer_cancel(&k->timers, &op->deadline);
     gn_timer_cancel(&k->timers, &op->wake);
-    gn_rpc_disown(k, op->call);
-    if (op->sweeps && gn_region_is_awaited(k, &op->target)) {
+    gn_rpc_disown(k, op->single.call);
+    if (op->write.fills_region && gn_region_is_awaited(k, &op->target)) {
         gn_region_drop(k); /* it failed, or there is a cluster */
     }
-    gn_sybil_lookup_end(k, &op->beside);
+    gn_sybil_lookup_end(k, &op->sybil);
     gn_lookup_end(k, &op->lookup);
-    gn_book_drop(k->book, op->contact);
+    gn_book_drop(k->book, op->single.contact);
     gn_alloc_free(k->env->alloc, op->record);
-    gn_alloc_free(k->env->alloc, op->providers);
+    gn_alloc_free(k->env->alloc, op->read.providers);
     (void)gn_slab_release(&k->ops, op->handle);
     gn_slab_trim(&k->ops);
 }
@@ -1391,9 +1401,10 @@ static void free_op(struct gn_kad *k, struct gn_op *op)
 /* Emits the DONE event (once), tells the publisher, frees the operation. */
 static void op_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
 {
-    uint32_t ticket = op->ticket;
-    unsigned stored = op->stored;
+    uint32_t ticket = op->write.ticket;
+    unsigned stored = op->write.stored;
 
+    GN_CHECK(op_get(k, op->handle) == op); /* An operation finishes only once. */
     op_tell_done(k, op, err);
     if (is_write(op) && ticket == 0) {
         (void)gn_growth_check(k); /* a node that joins together with many others stores at the few that it knows */
@@ -1434,7 +1445,7 @@ static enum gn_err take_op(struct gn_kad *k, struct gn_op **out, enum gn_command
     op->handle = handle;
     op->type = (uint8_t)type;
     op->began = k->now;
-    op->is_patient = timeout_us == 0;
+    op->may_extend = timeout_us == 0;
     gn_timer_init(&op->deadline, GN_KAD_TIMER_OP_DEADLINE);
     gn_timer_init(&op->wake, GN_KAD_TIMER_OP_WAKE);
     gn_timer_set(&k->timers, &op->deadline, gn_time_add(k->now, timeout_us ? timeout_us : GN_OP_TIMEOUT_US));
@@ -1463,15 +1474,15 @@ static enum gn_err take_command(struct gn_kad *k, struct gn_op *op, const struct
     op->flags = c->flags;
     op->target = c->target;
     op->kind = c->kind;
-    op->cas_seq = c->cas_seq;
-    op->ttl_s = c->ttl_s;
+    op->write.cas_seq = c->cas_seq;
+    op->write.ttl_s = c->ttl_s;
     op->replies_min = c->replies_min ? c->replies_min : 3;
     if (c->type == GN_CMD_PING || c->type == GN_CMD_BOOTSTRAP) {
         if (!gn_addr_is_usable(&c->contact.addr)) {
             return GN_E_INVALID;
         }
         op->why = c->type == GN_CMD_BOOTSTRAP ? GN_WHY_JOIN : GN_WHY_USER;
-        err = gn_book_take(k->book, &op->contact, &c->contact);
+        err = gn_book_take(k->book, &op->single.contact, &c->contact);
     } else if (c->type == GN_CMD_PUT) {
         err = op_put_prepare(k, op, c->record);
     } else if (c->type == GN_CMD_GET && c->kind != GN_RECORD_IMMUTABLE && c->kind != GN_RECORD_MUTABLE) {
@@ -1531,7 +1542,7 @@ enum gn_err gn_op_bootstrap_own(struct gn_kad *k, gn_book_handle contact)
     enum gn_err err = take_op(k, &op, GN_CMD_BOOTSTRAP, 0);
 
     if (err == GN_OK) {
-        op->contact = gn_book_hold(k->book, contact);
+        op->single.contact = gn_book_hold(k->book, contact);
         op->why = GN_WHY_JOIN;
         err = op_bootstrap_kind.start(k, op);
     }
@@ -1544,10 +1555,10 @@ enum gn_err gn_op_check_own(struct gn_kad *k, gn_book_handle contact)
     enum gn_err err = take_op(k, &op, GN_CMD_BOOTSTRAP, 0);
 
     if (err == GN_OK) {
-        op->contact = gn_book_hold(k->book, contact);
+        op->single.contact = gn_book_hold(k->book, contact);
         op->why = GN_WHY_JOIN;
         op->flags = GN_CMDF_BACKGROUND;
-        op->looks = true;
+        op->single.is_check = true;
         err = op_bootstrap_kind.start(k, op);
     }
     return err;
@@ -1561,11 +1572,11 @@ static void begin_own_lookup(struct gn_kad *k, struct gn_op *op, bool sweep)
     goal.op = op->handle;
     goal.why = op->why;
     if ((k->without & GN_WITHOUT_SWEEP) == 0 && gn_region_serve(k, &op->lookup, &goal)) {
-        op->swept = true;
+        op->write.used_region = true;
         op->state = GN_OP_LOOKUP;
         return;
     }
-    op->sweeps = sweep && gn_region_begin(k, &op->target) > 0;
+    op->write.fills_region = sweep && gn_region_begin(k, &op->target) > 0;
     op_begin_lookup(k, op, GN_MSG_FIND_NODE, true);
 }
 
@@ -1584,7 +1595,7 @@ enum gn_err gn_op_put_own(struct gn_kad *k, const struct gn_publish_put *put)
     op->flags = GN_CMDF_BACKGROUND;
     op->why = GN_WHY_PUBLISH;
     op->kind = put->kind;
-    op->is_patient = true;
+    op->may_extend = true;
     err = op_set_record(k, op, put->record);
     if (err != GN_OK) {
         free_op(k, op);
@@ -1592,7 +1603,7 @@ enum gn_err gn_op_put_own(struct gn_kad *k, const struct gn_publish_put *put)
     }
     begin_own_lookup(k, op, put->sweep);
     /* The publisher must not be called while it calls: an operation that can end at once ends at its next event. */
-    op->ticket = put->ticket;
+    op->write.ticket = put->ticket;
     gn_timer_set(&k->timers, &op->wake, k->now);
     return GN_OK;
 }
@@ -1681,7 +1692,7 @@ static void op_begin_lookup(struct gn_kad *k, struct gn_op *op, uint8_t method, 
         goal.alpha = (uint8_t)(goal.paths * ((op->flags & GN_CMDF_BACKGROUND) ? 1U : GN_LOOKUP_ALPHA_PATH));
         goal.alpha_first = gn_lookup_is_near(k, &op->target) ? 1U : 0U;
     }
-    goal.reach = op->sweeps ? k->region->reach : reach_of(k, op);
+    goal.reach = op->write.fills_region ? k->region->reach : reach_of(k, op);
     if (k->tuning.k != 0) {
         goal.wanted = k->tuning.k > k->tuning.replicas ? k->tuning.k : k->tuning.replicas;
     }
@@ -1691,7 +1702,7 @@ static void op_begin_lookup(struct gn_kad *k, struct gn_op *op, uint8_t method, 
         goal.sure = method == GN_MSG_FIND_NODE || is_large(k) ? sure : 0;
         goal.quick = goal.paths == 1 ? sure : 0;
     }
-    goal.crawls = op->sweeps;
+    goal.crawls = op->write.fills_region;
     if (method == GN_MSG_FIND_NODE && want_token && may_write_early(k, op)) {
         goal.record = gn_slice_of(op->record, op->record_len);
         goal.writes = goal.reach != 0 ? goal.reach : gn_growth_reach(k, GN_OP_EARLY_TENTHS);
@@ -1728,17 +1739,17 @@ static void learn_size(struct gn_kad *k, const struct gn_lookup *l)
 
 static void lookup_ended(struct gn_kad *k, struct gn_op *op)
 {
-    if (op->beside.begun == 0 && !op->swept) {
+    if (op->sybil.begun == 0 && !op->write.used_region) {
         learn_size(k, &op->lookup);
-        gn_sybil_lookup_judge(k, &op->beside, &op->lookup);
-        if (op->beside.crowded && op->lookup.goal.reach == 0) { /* the size was not known when it began */
+        gn_sybil_lookup_judge(k, &op->sybil, &op->lookup);
+        if (op->sybil.crowded && op->lookup.goal.reach == 0) { /* the size was not known when it began */
             op->lookup.goal.reach = reach_of(k, op);
         }
     }
-    if (op->sweeps && !op->beside.crowded) {
+    if (op->write.fills_region && !op->sybil.crowded) {
         gn_region_fill(k, &op->lookup);
     }
-    if (!gn_sybil_lookup_widen(k, &op->beside, &op->lookup) || !gn_sybil_lookup_pump(k, &op->beside, &op->lookup)) {
+    if (!gn_sybil_lookup_widen(k, &op->sybil, &op->lookup) || !gn_sybil_lookup_pump(k, &op->sybil, &op->lookup)) {
         end_lookup(k, op);
     }
 }
@@ -1760,8 +1771,8 @@ static void op_look_again(struct gn_kad *k, struct gn_op *op)
 {
     gn_region_drop(k);
     gn_lookup_end(k, &op->lookup);
-    op->swept = false;
-    op->stored = 0;
+    op->write.used_region = false;
+    op->write.stored = 0;
     op_begin_lookup(k, op, GN_MSG_FIND_NODE, true);
     gn_timer_set(&k->timers, &op->wake, k->now);
 }
@@ -1779,7 +1790,7 @@ static bool waits_for_pace(struct gn_kad *k, struct gn_op *op)
     }
     if (!allowed) {
         gn_timer_set(&k->timers, &op->wake, gn_time_add(k->now, wait));
-        if (op->is_patient) {
+        if (op->may_extend) {
             gn_timer_set(&k->timers, &op->deadline, gn_time_add(op->deadline.due_us, wait));
         }
     }
@@ -1819,11 +1830,11 @@ static void op_advance(struct gn_kad *k, struct gn_op *op)
     if (op->lookup.queries == 0 && k->pace.each && waits_for_pace(k, op)) {
         return;
     }
-    bool beside = gn_sybil_lookup_pump(k, &op->beside, &op->lookup);
+    bool beside = gn_sybil_lookup_pump(k, &op->sybil, &op->lookup);
     gn_lookup_refill(k, &op->lookup);
     gn_lookup_pump(k, &op->lookup);
     const bool late = awaits_late_holder(k, op);
-    if (op->lookup.starved || gn_sybil_lookup_is_starved(&op->beside)) {
+    if (op->lookup.starved || gn_sybil_lookup_is_starved(&op->sybil)) {
         gn_timer_set(&k->timers, &op->wake, gn_time_add(k->now, WAKE_STARVED_US));
     } else if (!beside && !late && gn_lookup_is_finished(&op->lookup)) {
         lookup_ended(k, op);
@@ -1882,12 +1893,12 @@ void gn_op_replied(struct gn_kad *k, const struct gn_call *call, const struct gn
     if (call->purpose.owner == GN_CALL_LOOKUP) {
         lookup_replied(k, op, call, reply);
     } else if (call->purpose.owner == GN_CALL_SIDE) {
-        gn_sybil_lookup_replied(k, &op->beside, call, reply);
+        gn_sybil_lookup_replied(k, &op->sybil, call, reply);
         op_advance(k, op);
     } else if (call->purpose.owner == GN_CALL_STORE) {
         op_store_replied(k, op, call->purpose.slot, reply);
     } else {
-        op->call = 0;
+        op->single.call = 0;
         take_single_reply(k, op, call, reply);
     }
 }
@@ -1908,13 +1919,13 @@ void gn_op_stalled(struct gn_kad *k, const struct gn_call *call)
             op_advance(k, op);
         }
     } else if (call->purpose.owner == GN_CALL_SIDE) {
-        gn_sybil_lookup_stalled(k, &op->beside, call);
+        gn_sybil_lookup_stalled(k, &op->sybil, call);
         op_advance(k, op);
     } else if (call->purpose.owner == GN_CALL_STORE) {
         op_store_stalled(k, op, call->purpose.slot, call);
     } else {
         if (call->stage == GN_CALL_DEAD) {
-            op->call = 0;
+            op->single.call = 0;
         }
         take_single_reply(k, op, call, NULL);
     }
@@ -1930,12 +1941,12 @@ void gn_op_deadline(struct gn_kad *k, struct gn_op *op)
         gn_time_add(op->began, gn_time_min(gn_rpc_stretch(&k->rpc, GN_OP_TIMEOUT_US), SLOW_OP_MAX_US));
     const bool may_stretch = op->id == 0 || ((op->flags & GN_CMDF_STRETCH) != 0 && !has_result);
 
-    if (op->is_patient && may_stretch && stretched > k->now) {
+    if (op->may_extend && may_stretch && stretched > k->now) {
         gn_timer_set(&k->timers, &op->deadline, stretched);
         return;
     }
     /* Where most contacts are dead a write may have reached a few holders by now; the others get it behind. */
-    if (has_result && is_write(op) && !op->told && op->ticket == 0 && (op->flags & GN_CMDF_CAS) == 0) {
+    if (has_result && is_write(op) && !op->reported && op->write.ticket == 0 && (op->flags & GN_CMDF_CAS) == 0) {
         op_tell_done(k, op, GN_OK);
         gn_timer_set(&k->timers, &op->deadline, gn_time_add(k->now, 2U * GN_OP_TIMEOUT_US));
         return;

@@ -45,50 +45,78 @@ struct gn_op_provider {
     gn_wall_s expiry;
 };
 
+/* State of an operation that queries one given contact: PING, and the first step of BOOTSTRAP. */
+struct gn_op_single {
+    gn_book_handle contact;    /* The node to query. The operation holds a reference. */
+    uint32_t call;             /* Handle of the pending call, or 0. */
+    struct gn_backoff backoff; /* Delay between BOOTSTRAP attempts. */
+    gn_time_us rtt_us;         /* Round-trip time that a PING measured. */
+    bool answered;             /* The bootstrap node has replied. */
+    bool is_check;             /* BOOTSTRAP continues with a lookup only if the reply lists unknown neighbours. */
+};
+
+/* State of GET and GET_PROVIDERS. */
+struct gn_op_read {
+    struct gn_op_provider *providers; /* Providers reported so far. Allocated for the first provider. */
+    uint8_t providers_len;
+    uint8_t replies; /* Number of distinct nodes that returned a valid record. */
+};
+
+/* State of the writes to other nodes: PUT, PROVIDE, and the read repair after a GET. */
+struct gn_op_write {
+    uint64_t cas_seq;
+    uint32_t ttl_s;  /* Lifetime of a provider record. 0 selects the maximum. */
+    uint32_t ticket; /* Identifies the write to the publisher. 0 if the publisher did not start the write. */
+    uint16_t stored, conflicts;
+    uint8_t holders;   /* Number of nodes that should store the record. */
+    uint8_t pending;   /* Number of nodes with a pending write or token request. */
+    uint8_t missed;    /* Number of nodes that timed out or were busy, so a later attempt may succeed. */
+    bool fills_region; /* The lookup finds all nodes of the key's region, for the region cache (region.h). */
+    bool used_region;  /* The holders came from the region cache, so no lookup was made. */
+};
+
+/* State of the write to this node's own store. */
+struct gn_op_local {
+    bool pending;        /* The local store has not responded yet. */
+    bool compared;       /* The stored record has been read and compared, so the next response is for the write. */
+    bool counts_as_copy; /* The publisher stores the record, which counts as one copy once it is durable. */
+    bool awaits_keep;    /* The remote writes have finished, but the publisher's copy is not durable yet. */
+    bool cas_kept;       /* The compare-and-set succeeded, and the record was passed to the publisher. */
+    uint8_t keep_err;    /* The reason why the publisher could not store the record (enum gn_err). */
+};
+
 struct gn_op {
-    struct gn_timer deadline;
-    struct gn_timer wake; /* starved lookup, slow store, bootstrap retry */
+    /* Identity and state. */
     gn_op_id id;
     uint32_t handle;
-    uint32_t flags; /* enum gn_command_flags */
-    uint8_t type;   /* enum gn_command_type */
-    uint8_t state;  /* enum gn_op_state */
-    uint8_t kind;   /* enum gn_record_kind */
-    uint8_t why;    /* enum gn_query_why */
-    uint8_t replies_min;
-    uint8_t replies;   /* distinct nodes that gave a valid record */
-    uint8_t puts_open; /* nodes that have not settled */
-    uint8_t holders;   /* nodes that are to hold the record */
-    uint8_t missed;    /* nodes that were silent or busy: they may take it another time */
-    uint8_t refusal;   /* enum gn_err: why the last one refused to store; GET: why our own disk did not look */
-    bool own_put_open; /* our own store has not answered */
-    bool own_compared; /* it said what it holds; now it is writing */
-    bool own_counts;   /* the publisher keeps it: one more that stored it, once it is durable */
-    bool waits_kept;   /* all nodes have settled, our own disk has not */
-    bool cas_kept;     /* given to the publisher after the others took it */
-    uint8_t kept_err;  /* enum gn_err: why our own disk did not keep it */
-    bool told;         /* DONE was told */
-    bool looks;        /* BOOTSTRAP: only if there is a new node */
-    bool sweeps;       /* its lookup is for the whole region (kad/region.h) */
-    bool is_patient;   /* its time begins when it may (kad/pace.h); else it was given a time to end */
-    bool swept;        /* the region named the holders: there was no lookup */
-    uint16_t stored, conflicts;
-    gn_time_us began;
-    gn_time_us rtt_us; /* PING */
+    uint8_t state;   /* A value of enum gn_op_state. */
+    bool reported;   /* The DONE event has been emitted. */
+    uint8_t refusal; /* The last error from a write or from reading the local store (enum gn_err). */
+    uint32_t req;    /* Number of the pending store request, or 0. */
+
+    /* Parameters of the command. */
     struct gn_id target;
-    uint32_t req;           /* store request that is awaited, 0 = none */
-    uint32_t call;          /* SINGLE */
-    uint32_t ticket;        /* of the publisher, 0 = none */
-    gn_book_handle contact; /* SINGLE: the node that is asked */
-    struct gn_backoff backoff;
-    uint64_t cas_seq;
-    uint32_t ttl_s;  /* PROVIDE; 0: the longest */
-    uint8_t *record; /* PUT: what to store; GET: the best so far; owned */
+    uint32_t flags; /* Bits of enum gn_command_flags. */
+    uint8_t type;   /* A value of enum gn_command_type. */
+    uint8_t kind;   /* A value of enum gn_record_kind. */
+    uint8_t why;    /* A value of enum gn_query_why. */
+    uint8_t replies_min;
+    uint8_t *record; /* The record to store (PUT), or the best record so far (GET). The operation owns it. */
     size_t record_len;
-    struct gn_op_provider *providers; /* owned; NULL before the first */
-    uint8_t providers_len;
+
+    /* Timing. */
+    gn_time_us began;
+    struct gn_timer deadline;
+    struct gn_timer wake; /* Resumes a blocked lookup, ends the wait for a slow store, or retries a bootstrap. */
+    bool may_extend;      /* The caller set no timeout, so pacing and a slow network may extend the deadline. */
+
+    /* State that only some kinds of operation use. */
+    struct gn_op_single single;
+    struct gn_op_read read;
+    struct gn_op_write write;
+    struct gn_op_local local;
     struct gn_lookup lookup;
-    struct gn_sybil_lookup beside;
+    struct gn_sybil_lookup sybil;
 };
 
 /* Starts what the command asks for, or does it at once. INVALID: the command makes no sense. EXISTS: an operation with

@@ -250,6 +250,7 @@ static void publish_keys_remove(struct gn_publish *p, struct gn_publish_key *key
     }
     (void)gn_map_remove(&p->owned->names, name);
     (void)gn_slab_release(&p->owned->keys, gn_slab_handle(key));
+    GN_CHECK_SLOW(gn_map_len(&p->owned->names) == publish_keys_len(p));
 }
 
 /* Its life: until when, and for how long one publication lasts. */
@@ -543,6 +544,7 @@ static enum gn_err publish_load_answer(struct gn_publish *p, struct gn_outbox *b
         job->state = GN_PUBLISH_JOB_FREE;
         return GN_OK;
     }
+    GN_CHECK_SLOW(key->busy);
     if (answer->err != GN_OK && answer->err != GN_E_NOT_FOUND) {
         after_start(p, job, key, answer->err, now);
         return GN_OK;
@@ -1112,6 +1114,7 @@ static enum gn_err publish_job_start(struct gn_publish *p, struct gn_outbox *box
         .kind = entry->kind, .target = entry->target, .record = record, .handoff = job->handoff};
     enum gn_err err;
 
+    GN_CHECK(job->state != GN_PUBLISH_JOB_RUNNING);
     p->next_ticket = p->next_ticket == UINT32_MAX ? 1U : p->next_ticket + 1U;
     put.sweep = job->sweep;
     put.ticket = p->next_ticket;
@@ -1161,6 +1164,7 @@ void gn_publish_finished(struct gn_publish *p, uint32_t ticket, enum gn_err err,
     if (!key) { /* a hand-off, or dropped meanwhile */
         return;
     }
+    GN_CHECK_SLOW(key->busy); /* A key stays out of the schedule while a job publishes it. */
     publish_round_settle(p, key, stored);
     if (stored > 0 && !key->under_replicated) {
         key->fails = 0;

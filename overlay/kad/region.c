@@ -63,6 +63,7 @@ void gn_region_fill(struct gn_kad *k, const struct gn_lookup *l)
     if (!r || !r->filling || !gn_id_eq(&r->center, &l->goal.target)) {
         return;
     }
+    GN_CHECK(r->len == 0); /* A region is filled only once. */
     for (size_t i = 0; i < len && r->len < GN_REGION_NODES && l->nodes[slots[i]].far < r->reach; i++) {
         r->has_token[r->len] = l->nodes[slots[i]].has_token && !l->nodes[slots[i]].by_stream;
         if (r->has_token[r->len]) {

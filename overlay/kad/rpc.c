@@ -243,6 +243,7 @@ enum gn_err gn_rpc_send(struct gn_kad *k, uint32_t *call, gn_book_handle to, enu
     struct gn_call *c = object;
     GN_CHECK(to != 0 && k->out != NULL); /* queries leave in a step */
     gn_timer_init(&c->timer, GN_KAD_TIMER_CALL);
+    GN_CHECK(purpose.why < GN_WHYS);
     c->txid = (salt != 0 ? salt : gn_rng_u32(k->env->rng)) << 32U | *call;
     c->sent_at = k->now;
     c->to = gn_book_hold(k->book, to);
@@ -309,6 +310,7 @@ void gn_rpc_advance(struct gn_kad *k, struct gn_call *call)
     gn_time_us hard = hard_timeout(k, call, lossy);
     gn_time_us next;
 
+    GN_CHECK(call->stage != GN_CALL_DEAD);
     if (call->stage == GN_CALL_WAITING) {
         k->counters->timeouts_soft++;
         call->stage = GN_CALL_SLOW;

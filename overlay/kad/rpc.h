@@ -39,7 +39,6 @@ enum gn_call_owner {
     GN_CALL_MOVED,        /* is it still there, or at `instead`? slot = silences so far */
     GN_CALL_PROBE,        /* PROBE_ME, and the PING of a dial-back: the node that answers does not enter the table */
     GN_CALL_KEY_TRANSFER, /* RECORDS (kad/key_transfer.h) */
-    GN_CALL_OWNERS,
 };
 
 struct gn_call_for {

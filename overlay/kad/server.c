@@ -85,8 +85,6 @@ struct gn_server_records {
     struct gn_msg_place last;
 };
 
-static enum gn_err scan_records(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w);
-
 /* ---- Builds replies that fit their path ---- */
 
 /* Longer replies travel on streams and are rare: they get a buffer for the moment. */
@@ -373,6 +371,7 @@ static void server_wait_free(struct gn_server *s, struct gn_server_wait *w)
     }
     gn_alloc_free(s->env->alloc, w);
     s->waits_len--;
+    GN_CHECK(s->waits_len > 0 || s->copies == 0);
 }
 
 /* ---- RECORDS: a neighbour asks for what it is to hold, too ---- */
@@ -1117,6 +1116,7 @@ static enum gn_err take_stored(struct gn_server *s, struct gn_outbox *box, struc
 static enum gn_err server_put_answer(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
                                      const struct gn_store_answer *answer, gn_wall_s wall)
 {
+    GN_CHECK_SLOW(!key_is_busy(s, w)); /* Compare-and-set requires that each key has one active write at most. */
     switch (w->state) {
     case GN_SERVER_WAIT_HELD:
         return take_held(s, box, w, answer, wall);

@@ -61,6 +61,7 @@ bool gn_sybil_lookup_widen(struct gn_kad *k, struct gn_sybil_lookup *b, const st
     if (!b->crowded || b->begun == SIDES || l->goal.reach == 0) {
         return false;
     }
+    GN_CHECK(b->lookup == NULL); /* The side lookups run one after the other. */
     b->lookup = gn_alloc_zeroed(k->env->alloc, 1, sizeof *b->lookup);
     if (!b->lookup) {
         return false;

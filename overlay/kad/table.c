@@ -16,8 +16,6 @@ struct gn_choice {
     unsigned at; /* place in the bucket; GN_BUCKET_NOWHERE: there is none */
 };
 
-static void count_table_event(struct gn_table *t, uint32_t *counter);
-
 static uint32_t silent_s(uint32_t answered_s, uint32_t now_s)
 {
     return now_s > answered_s ? now_s - answered_s : 0;
@@ -127,8 +125,6 @@ static unsigned choice_of_victim(const struct gn_table *t, unsigned index, const
     uint64_t mine_us = newcomer->rtt.srtt;
     return mine_us != 0 && mine_us * 4U < (uint64_t)slow.e.rtt.srtt * 3U ? slow.at : GN_BUCKET_NOWHERE;
 }
-
-static void count_table_event(struct gn_table *t, uint32_t *counter);
 
 /* ---- The snapshot of the routing table: entries of one size, so that each is found by number.      version u8 = 1 |
  * count u16be | count x (id 32 | epk 32 | family u8 | ip 16 | port u16be)  Peers that fell silent (kad/rejoin.h) stand
@@ -752,6 +748,7 @@ static void append_entry(struct gn_table *t, struct gn_bucket *b, const struct g
 /* Takes the entry out of the live part; its reference passes to the caller. */
 static struct gn_table_entry take_live_entry(struct gn_table *t, struct gn_bucket *b, unsigned at)
 {
+    GN_CHECK(at < b->len && t->len > 0);
     unmark_check(t, b, at);
     t->len--;
     return gn_bucket_take(b, &t->clock, at);
@@ -759,6 +756,7 @@ static struct gn_table_entry take_live_entry(struct gn_table *t, struct gn_bucke
 
 static void drop_replacement(struct gn_table *t, struct gn_bucket *b, unsigned at)
 {
+    GN_CHECK(at >= b->len);
     struct gn_table_entry old = gn_bucket_take(b, &t->clock, at);
 
     release_entry(t, &old);
@@ -901,6 +899,7 @@ bool gn_table_answered(struct gn_table *t, gn_book_handle contact, gn_time_us rt
         e.rtt = gn_bucket_get(b, &t->clock, at).rtt;
         drop_replacement(t, b, at);
     }
+    GN_CHECK_SLOW(search_bucket(t, b, &c->id, gn_bucket_held(b)) == GN_BUCKET_NOWHERE);
     hold_entry_contact(t, &e, contact);
     sample_entry_rtt(&e, rtt_us);
     return place_table_entry(t, index, &e, gn_bucket_head(&c->id, index), now_s);
@@ -922,6 +921,7 @@ void gn_table_missed(struct gn_table *t, const struct gn_id *id, gn_time_us now)
     gn_book_handle contact = gn_bucket_contact(b, at);
     unsigned misses = gn_bucket_misses(b, at);
     struct gn_suspect *suspect = misses > 0 ? gn_suspects_find(&t->suspects, contact) : NULL;
+    GN_CHECK_SLOW(misses == 0 || suspect != NULL);
     if (suspect && now_s < suspect->retry_s) {
         return;
     }
