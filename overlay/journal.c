@@ -5,14 +5,14 @@
 
 #include "base/codec.h"
 
-struct way {
+struct coder {
     struct gn_codec codec;
     struct gn_journal_room *room; /* of what is read */
 };
 
 /* ---- Inputs ---- */
 
-static void code_query(struct way *x, struct gn_input_query *q)
+static void code_query(struct coder *x, struct gn_input_query *q)
 {
     q->reply_to = gn_codec_num(&x->codec, q->reply_to);
     q->via = (enum gn_via)gn_codec_up_to(&x->codec, q->via, GN_VIA_STREAM);
@@ -26,7 +26,7 @@ static void code_query(struct way *x, struct gn_input_query *q)
     gn_codec_slice(&x->codec, &q->body);
 }
 
-static void code_reply(struct way *x, struct gn_input_reply *r)
+static void code_reply(struct coder *x, struct gn_input_reply *r)
 {
     r->txid = gn_codec_num(&x->codec, r->txid);
     gn_codec_contact(&x->codec, &r->from);
@@ -35,7 +35,7 @@ static void code_reply(struct way *x, struct gn_input_reply *r)
     gn_codec_slice(&x->codec, &r->body);
 }
 
-static void code_store_entry(struct way *x, struct gn_store_entry *e)
+static void code_store_entry(struct coder *x, struct gn_store_entry *e)
 {
     e->kind = (uint8_t)gn_codec_up_to(&x->codec, e->kind, UINT8_MAX);
     e->owned = gn_codec_flag(&x->codec, e->owned);
@@ -48,7 +48,7 @@ static void code_store_entry(struct way *x, struct gn_store_entry *e)
     gn_codec_slice(&x->codec, &e->record);
 }
 
-static void code_store_answer(struct way *x, struct gn_store_answer *a)
+static void code_store_answer(struct coder *x, struct gn_store_answer *a)
 {
     a->req = (uint32_t)gn_codec_up_to(&x->codec, a->req, UINT32_MAX);
     a->err = (enum gn_err)gn_codec_up_to(&x->codec, (uint64_t)a->err, UINT8_MAX);
@@ -73,7 +73,7 @@ static void code_store_answer(struct way *x, struct gn_store_answer *a)
     }
 }
 
-static void code_command(struct way *x, struct gn_command *c)
+static void code_command(struct coder *x, struct gn_command *c)
 {
     c->op = (gn_op_id)gn_codec_up_to(&x->codec, c->op, UINT32_MAX);
     c->type = (enum gn_command_type)gn_codec_up_to(&x->codec, c->type, GN_CMD_FORGET);
@@ -88,7 +88,7 @@ static void code_command(struct way *x, struct gn_command *c)
 }
 
 /* room: where they go when they are read; NULL when they are written. */
-static void code_addrs(struct way *x, const struct gn_addr **list, size_t len, struct gn_addr *room)
+static void code_addrs(struct coder *x, const struct gn_addr **list, size_t len, struct gn_addr *room)
 {
     for (size_t i = 0; i < len; i++) {
         struct gn_addr a = {.family = GN_ADDR_NONE};
@@ -106,7 +106,7 @@ static void code_addrs(struct way *x, const struct gn_addr **list, size_t len, s
     }
 }
 
-static void code_self(struct way *x, struct gn_input_self *s)
+static void code_self(struct coder *x, struct gn_input_self *s)
 {
     gn_codec_contact(&x->codec, &s->contact);
     s->addrs_len = (size_t)gn_codec_up_to(&x->codec, s->addrs_len, GN_JOURNAL_ADDRS_MAX);
@@ -117,7 +117,7 @@ static void code_self(struct way *x, struct gn_input_self *s)
     s->local = gn_codec_flag(&x->codec, s->local);
 }
 
-static void code_input(struct way *x, struct gn_input *in)
+static void code_input(struct coder *x, struct gn_input *in)
 {
     in->type = (enum gn_input_type)gn_codec_up_to(&x->codec, in->type, GN_IN_NET_CHANGED);
     in->now = gn_codec_num(&x->codec, in->now);
@@ -157,7 +157,7 @@ static void code_input(struct way *x, struct gn_input *in)
 
 /* ---- Items ---- */
 
-static void code_journal_head(struct way *x, struct gn_journal_head *h)
+static void code_journal_head(struct coder *x, struct gn_journal_head *h)
 {
     struct gn_overlay_config *c = &h->config;
 
@@ -175,7 +175,7 @@ static void code_journal_head(struct way *x, struct gn_journal_head *h)
     h->wall = gn_codec_num(&x->codec, h->wall);
 }
 
-static void code_journal_item(struct way *x, struct gn_journal_item *item)
+static void code_journal_item(struct coder *x, struct gn_journal_item *item)
 {
     switch (item->kind) {
     case GN_JOURNAL_HEAD:
@@ -197,7 +197,7 @@ static void code_journal_item(struct way *x, struct gn_journal_item *item)
 enum gn_err gn_journal_write(struct gn_writer *w, const struct gn_journal_item *item)
 {
     struct gn_journal_item copy = *item; /* it is not changed, but read through the same functions */
-    struct way x = {.codec.w = w};
+    struct coder x = {.codec.w = w};
     size_t begin = w->len;
 
     gn_writer_u32(w, 0);
@@ -212,7 +212,7 @@ enum gn_err gn_journal_write(struct gn_writer *w, const struct gn_journal_item *
 enum gn_err gn_journal_read(struct gn_journal_item *out, struct gn_journal_room *room, struct gn_reader *r)
 {
     struct gn_reader inside;
-    struct way x = {.codec.r = &inside, .room = room};
+    struct coder x = {.codec.r = &inside, .room = room};
     size_t len;
 
     memset(out, 0, sizeof *out);

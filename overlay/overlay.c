@@ -100,7 +100,7 @@ static size_t list_peers(const struct gn_kad *k, unsigned bucket, bool replaceme
 }
 
 /* What is left of `cap` places when n are taken or wanted. */
-static size_t places_left(size_t cap, size_t n)
+static size_t slots_left(size_t cap, size_t n)
 {
     return cap > n ? cap - n : 0;
 }
@@ -111,7 +111,7 @@ size_t gn_overlay_peers(const struct gn_overlay *o, struct gn_peer_info *out, si
 
     for (unsigned replacements = 0; replacements < 2U; replacements++) {
         for (unsigned i = 0; i < o->kad.table.buckets_len; i++) {
-            n += list_peers(&o->kad, i, replacements > 0, n < cap ? out + n : NULL, places_left(cap, n));
+            n += list_peers(&o->kad, i, replacements > 0, n < cap ? out + n : NULL, slots_left(cap, n));
         }
     }
     return n;
@@ -127,7 +127,7 @@ size_t gn_overlay_bucket(const struct gn_overlay *o, unsigned bucket, struct gn_
     GN_CHECK(bucket < o->kad.table.buckets_len);
     size_t n = list_peers(&o->kad, bucket, false, out, cap);
 
-    return n + list_peers(&o->kad, bucket, true, n < cap ? out + n : NULL, places_left(cap, n));
+    return n + list_peers(&o->kad, bucket, true, n < cap ? out + n : NULL, slots_left(cap, n));
 }
 
 size_t gn_overlay_contacts(const struct gn_overlay *o, unsigned bucket, const struct gn_contact **out, size_t cap,
@@ -236,7 +236,7 @@ static size_t view_closest(void *ctx, struct gn_contact *out, size_t cap, const 
 static bool view_is_live(void *ctx, const struct gn_id *id, const struct gn_addr *addr)
 {
     const struct gn_kad *k = &((const struct gn_overlay *)ctx)->kad;
-    struct gn_table_entry e = gn_table_recall(&k->table, id);
+    struct gn_table_entry e = gn_table_find_any(&k->table, id);
 
     return e.contact != 0 && gn_table_is_live(&k->table, e, k->now) &&
            gn_addr_eq(&gn_book_get(k->book, e.contact)->addr, addr);
@@ -254,7 +254,7 @@ static uint32_t view_reach(void *ctx)
     return gn_netsize_reach(&k->size, gn_key_transfer_tenths(k));
 }
 
-static bool view_is_restless(void *ctx)
+static bool view_is_high_churn(void *ctx)
 {
     return gn_rpc_is_high_churn(&((const struct gn_overlay *)ctx)->kad.rpc);
 }
@@ -293,7 +293,7 @@ static const struct gn_server_calls server_calls = {
     .is_live = view_is_live,
     .reach = view_reach,
     .is_foreign = view_is_foreign,
-    .is_restless = view_is_restless,
+    .is_high_churn = view_is_high_churn,
 };
 
 static const struct gn_publish_calls publish_calls = {
@@ -412,7 +412,7 @@ static bool is_silence(enum gn_err err)
  * while the query was pending, or another node may have supplied an outdated address. */
 static void note_timeout(struct gn_kad *k, const struct gn_contact *to)
 {
-    const gn_book_handle known = gn_table_recall(&k->table, &to->id).contact;
+    const gn_book_handle known = gn_table_find_any(&k->table, &to->id).contact;
 
     if (known != 0 && gn_addr_eq(&gn_book_get(k->book, known)->addr, &to->addr)) {
         gn_table_missed(&k->table, &to->id, k->now);
@@ -451,7 +451,7 @@ static void note_answered_contact(struct gn_overlay *o, const struct gn_contact 
     struct gn_kad *k = &o->kad;
     gn_book_handle h;
 
-    if (!gn_candidates_believe(k, c)) {
+    if (!gn_candidates_address_is_plausible(k, c)) {
         gn_candidates_offer(k, c, true);
     } else if (gn_book_take(k->book, &h, c) == GN_OK) {
         (void)gn_table_answered(&k->table, h, rtt_us, k->now);
@@ -542,7 +542,7 @@ static enum gn_err on_reply(struct gn_overlay *o, const struct gn_input *in)
     if (copy.purpose.op != 0) {
         gn_op_replied(k, &copy, err == GN_OK ? &reply : NULL);
     } else if (copy.purpose.owner == GN_CALL_PROBE && err == GN_OK && reply.status == GN_MSG_OK) {
-        gn_probe_promised(k, copy.purpose.slot);
+        gn_probe_accepted(k, copy.purpose.slot);
     } else if (copy.purpose.owner == GN_CALL_KEY_TRANSFER) {
         gn_key_transfer_replied(k, &o->key_transfer, err == GN_OK ? &reply : NULL);
     }
@@ -586,7 +586,7 @@ void gn_overlay_ripen_calm(struct gn_overlay *o, gn_time_us now)
 
 /* Any node can show another's record, and write its address on a packet: a goodbye counts only from where we know the
  * node and where packets are known to come from. Else we look ourselves. */
-static void on_goodbye(struct gn_overlay *o, const struct gn_contact *from, bool addr_proved)
+static void on_leaving(struct gn_overlay *o, const struct gn_contact *from, bool addr_proved)
 {
     struct gn_kad *k = &o->kad;
 
@@ -597,7 +597,7 @@ static void on_goodbye(struct gn_overlay *o, const struct gn_contact *from, bool
         gn_table_missed(&k->table, &from->id, k->now);
         gn_failed_peers_note(k, from, true);
     } else {
-        gn_candidates_meet(k, from);
+        gn_candidates_ping_now(k, from);
     }
 }
 
@@ -633,27 +633,27 @@ static enum gn_err on_query(struct gn_overlay *o, const struct gn_input *in)
 {
     const struct gn_input_query *in_query = &in->u.query;
     struct gn_kad *k = &o->kad;
-    struct gn_server_heard q;
+    struct gn_server_query_info q;
     enum gn_err err = gn_server_query(o->server, k->out, &q, in_query, k->now, k->wall);
 
     if (err != GN_OK) {
         return err;
     }
-    const struct gn_probe_visit visit = {.from = &in_query->addr,
+    const struct gn_probe_query visit = {.from = &in_query->addr,
                                          .dialled = &q.dialled,
                                          .nonce = q.method == GN_MSG_PING && q.has_nonce ? q.nonce : NULL,
                                          .is_acquainted = in_query->is_acquainted};
-    gn_probe_visited(k, o->observed, &visit);
+    gn_probe_on_query(k, o->observed, &visit);
     if (in_query->has_self && q.method != GN_MSG_PROBE_ME) {
         struct gn_contact self = sender_at(&in_query->self, &in_query->addr, &q.reached);
 
         if (q.method == GN_MSG_PING && (q.flags & GN_MSG_LEAVING) != 0) {
-            on_goodbye(o, &self, in_query->addr_proved);
+            on_leaving(o, &self, in_query->addr_proved);
             return GN_OK;
         }
         gn_failed_peers_heard(k, &self);
         if (q.method == GN_MSG_RECORDS && !view_is_live(o, &self.id, &self.addr)) {
-            gn_candidates_meet(k, &self); /* it was refused, and asks again */
+            gn_candidates_ping_now(k, &self); /* it was refused, and asks again */
         } else {
             gn_candidates_offer(k, &self, true);
         }
@@ -845,7 +845,7 @@ static enum gn_err on_stop(struct gn_overlay *o, const struct gn_input *in)
 {
     (void)in;
     gn_maintain_save(&o->kad);
-    gn_failed_peers_say_goodbye(&o->kad);
+    gn_failed_peers_send_leaving(&o->kad);
     return GN_OK;
 }
 

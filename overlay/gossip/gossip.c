@@ -10,9 +10,9 @@
 #include "overlay/gossip/view.h"
 
 /* Frames that make us look through all messages of a topic, by one peer in it; honest ones come every 15 s. */
-#define ASKS_PER_S 1U
-#define ASKS_BURST 10U
-#define ASKERS_MAX 1024U
+#define COSTLY_PER_S 1U
+#define COSTLY_BURST 10U
+#define COSTLY_PEERS_MAX 1024U
 
 struct topic {
     struct gn_id target;
@@ -23,7 +23,7 @@ struct topic {
 struct gn_gossip {
     struct gn_gossip_core core;
     struct gn_gossip_peers *peers;
-    struct gn_ratelimit_table askers;
+    struct gn_ratelimit_table costly_frames;
     struct topic *topics;
     size_t topics_len;
 };
@@ -66,7 +66,7 @@ static enum gn_err join_gossip_topic(struct gn_gossip *g, const struct gn_id *ta
         return err;
     g->topics[g->topics_len++] = t;
     emit_topic_announce(g, target, true);
-    gn_gossip_view_plan(t.view);
+    gn_gossip_view_schedule(t.view);
     return GN_OK;
 }
 
@@ -96,10 +96,10 @@ static void reject_stray_frame(struct gn_gossip *g, const struct gn_contact *fro
 
 /* Windows are compared, and a link that comes or goes leaves its mark on each message. Counted by peer, not by link: a
  * peer that leaves and asks again gains nothing. */
-static bool asks_too_often(struct gn_gossip *g, const struct gn_id *peer, const struct gn_gossip_frame *f)
+static bool exceeds_costly_limit(struct gn_gossip *g, const struct gn_id *peer, const struct gn_gossip_frame *f)
 {
     bool costly = f->type == GN_GOSSIP_NEIGHBOR || f->type == GN_GOSSIP_ACCEPT || f->type == GN_GOSSIP_WINDOW;
-    return costly && !gn_ratelimit_table_take(&g->askers, gn_load_u64(peer->b) ^ f->topic, 1, g->core.now);
+    return costly && !gn_ratelimit_table_take(&g->costly_frames, gn_load_u64(peer->b) ^ f->topic, 1, g->core.now);
 }
 
 static enum gn_err on_frame(struct gn_gossip *g, const struct gn_gossip_input *in)
@@ -112,9 +112,9 @@ static enum gn_err on_frame(struct gn_gossip *g, const struct gn_gossip_input *i
         g->core.counters.malformed++;
         return err;
     }
-    gn_gossip_peer_heard(g->peers, &in->peer, in->data.len);
+    gn_gossip_peer_on_frame(g->peers, &in->peer, in->data.len);
     if (f.type == GN_GOSSIP_PING || f.type == GN_GOSSIP_PONG) {
-        gn_gossip_peer_answer(g->peers, &in->peer, &f);
+        gn_gossip_peer_on_keepalive(g->peers, &in->peer, &f);
         return GN_OK;
     }
     const struct topic *t = find_tag(g, f.topic);
@@ -122,7 +122,7 @@ static enum gn_err on_frame(struct gn_gossip *g, const struct gn_gossip_input *i
         reject_stray_frame(g, &in->peer, &f);
         return GN_OK;
     }
-    if (asks_too_often(g, &in->peer.id, &f)) {
+    if (exceeds_costly_limit(g, &in->peer.id, &f)) {
         g->core.counters.limited++;
         return GN_E_QUOTA;
     }
@@ -157,7 +157,7 @@ static void on_down(struct gn_gossip *g, const struct gn_id *peer)
 {
     for (size_t i = 0; i < g->topics_len; i++) {
         gn_gossip_view_down(g->topics[i].view, peer);
-        gn_gossip_view_plan(g->topics[i].view);
+        gn_gossip_view_schedule(g->topics[i].view);
     }
 }
 
@@ -282,8 +282,8 @@ enum gn_err gn_gossip_new(struct gn_gossip **out, const struct gn_gossip_config 
         *out = NULL;
         return err;
     }
-    gn_ratelimit_table_init(&g->askers, env->alloc, ASKS_PER_S, ASKS_BURST, ASKERS_MAX);
-    gn_ratelimit_table_salt(&g->askers, gn_rng_u64(env->rng));
+    gn_ratelimit_table_init(&g->costly_frames, env->alloc, COSTLY_PER_S, COSTLY_BURST, COSTLY_PEERS_MAX);
+    gn_ratelimit_table_salt(&g->costly_frames, gn_rng_u64(env->rng));
     return GN_OK;
 }
 
@@ -294,7 +294,7 @@ void gn_gossip_free(struct gn_gossip *g)
     for (size_t i = 0; i < g->topics_len; i++)
         gn_gossip_view_free(g->topics[i].view);
     gn_gossip_peers_free(g->peers);
-    gn_ratelimit_table_fini(&g->askers);
+    gn_ratelimit_table_fini(&g->costly_frames);
     gn_alloc_free(g->core.env->alloc, g->topics);
     gn_alloc_free(g->core.env->alloc, g);
 }

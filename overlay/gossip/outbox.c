@@ -91,12 +91,12 @@ uint8_t *gn_gossip_outbox_ids(struct gn_gossip_outbox *box)
 
 /* Makes room for `more` things of `size` bytes after `len`. False: too many, or no memory. */
 static bool grow_outbox_array(const struct gn_alloc *alloc, void **array, size_t *cap, size_t need, size_t size,
-                              size_t most)
+                              size_t limit)
 {
     size_t wanted = *cap ? *cap : 16U;
     if (need <= *cap)
         return true;
-    if (need > most)
+    if (need > limit)
         return false;
     while (wanted < need)
         wanted *= 2U;
@@ -112,21 +112,21 @@ bool gn_gossip_outbox_bytes(struct gn_gossip_outbox *box, size_t *at, struct gn_
 {
     void *array = box->bytes;
     *at = box->bytes_len;
-    bool there = grow_outbox_array(box->alloc, &array, &box->bytes_cap, box->bytes_len + bytes.len, 1, BYTES_MAX);
+    bool ok = grow_outbox_array(box->alloc, &array, &box->bytes_cap, box->bytes_len + bytes.len, 1, BYTES_MAX);
     box->bytes = array;
-    if (there && bytes.len > 0) {
+    if (ok && bytes.len > 0) {
         memcpy(box->bytes + box->bytes_len, bytes.data, bytes.len);
         box->bytes_len += bytes.len;
     }
-    return there;
+    return ok;
 }
 
 bool gn_gossip_outbox_push(struct gn_gossip_outbox *box, const struct gn_gossip_effect *fx, size_t at)
 {
     void *array = box->entries;
-    bool there = grow_outbox_array(box->alloc, &array, &box->cap, box->len + 1U, sizeof *box->entries, EFFECTS_MAX);
+    bool ok = grow_outbox_array(box->alloc, &array, &box->cap, box->len + 1U, sizeof *box->entries, EFFECTS_MAX);
     box->entries = array;
-    if (there)
+    if (ok)
         box->entries[box->len++] = (struct entry){.fx = *fx, .at = at};
-    return there;
+    return ok;
 }

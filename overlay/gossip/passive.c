@@ -24,7 +24,7 @@ void gn_gossip_passive_remove(struct gn_gossip_passive *p, const struct gn_id *i
     }
 }
 
-static bool is_welcome(const struct gn_gossip_passive *p, const struct gn_gossip_member *m)
+static bool is_acceptable(const struct gn_gossip_passive *p, const struct gn_gossip_member *m)
 {
     unsigned alike = 0;
     if (!gn_addr_is_usable(&m->addr) || gn_id_eq(&m->id, &p->core->config.self))
@@ -72,7 +72,7 @@ static size_t choose_victim(const struct gn_gossip_passive *p, const struct gn_g
 void gn_gossip_passive_add(struct gn_gossip_passive *p, const struct gn_gossip_member *m)
 {
     gn_gossip_passive_remove(p, &m->id);
-    if (!is_welcome(p, m))
+    if (!is_acceptable(p, m))
         return;
     if (p->len == GN_GOSSIP_PASSIVE_MAX) {
         struct gn_id victim = p->members[choose_victim(p, m)].id;

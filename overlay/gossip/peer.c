@@ -8,10 +8,10 @@
 #define KEEPALIVE_MS 5000U
 #define HOLD_BACK_SECONDS 10U
 /* A peer that sends faster than its link carries has its PINGs stuck in its own queue. It gets a PONG anyway. */
-#define REASSURE_BYTES 16384U
-#define REASSURE_EVERY GN_SECONDS(2)
+#define EXTRA_PONG_BYTES 16384U
+#define EXTRA_PONG_EVERY GN_SECONDS(2)
 #define MISSED_MAX 2U
-#define HEALTH_MAX 7U
+#define SLOWNESS_MAX 7U
 #define LATE GN_MS(750) /* a timer that comes so much too late: we are slow, not the others */
 #define DIFFERS_MAX 2U
 /* New messages that one peer may send; each costs a signature to check, 40 us. */
@@ -28,16 +28,16 @@ struct gn_gossip_peer {
     struct gn_contact contact;
     uint32_t uses; /* links of topics */
     gn_time_us heard;
-    gn_time_us asked; /* PING that waits for its answer; 0: none */
-    uint8_t missed;   /* PINGs without answer, in a row */
-    uint8_t differs;  /* PINGs in a row that told of other topics than ours */
+    gn_time_us pinged; /* PING that waits for its answer; 0: none */
+    uint8_t missed;    /* PINGs without answer, in a row */
+    uint8_t differs;   /* PINGs in a row that told of other topics than ours */
     uint32_t nonce;
     uint64_t topics; /* in which it is our neighbour, their tags xored */
     gn_time_us srtt_us;
-    uint32_t first_nonce;   /* of the oldest PING without a PONG */
-    gn_time_us first_asked; /* when that PING was sent; 0 if there is none */
-    gn_time_us ponged;      /* when we last sent a PONG */
-    size_t received;        /* bytes since then */
+    uint32_t first_nonce;    /* of the oldest PING without a PONG */
+    gn_time_us first_pinged; /* when that PING was sent; 0 if there is none */
+    gn_time_us ponged;       /* when we last sent a PONG */
+    size_t received;         /* bytes since then */
     gn_time_us full_since;
     bool full; /* its stream takes no more */
     struct gn_ratelimit messages;
@@ -50,7 +50,7 @@ struct gn_gossip_peers {
     struct gn_timer timer;
     struct gn_map map; /* id -> struct gn_gossip_peer * */
     struct gn_ratelimit_table publishers;
-    unsigned health; /* 0: well; up to HEALTH_MAX: we are slow ourselves, others get more time */
+    unsigned slowness; /* 0: well; up to HEALTH_MAX: we are slow ourselves, others get more time */
 };
 
 static gn_time_us keepalive_interval(const struct gn_gossip_peers *ps)
@@ -107,13 +107,13 @@ void gn_gossip_peer_toggle_topic(struct gn_gossip_peer *p, uint64_t topic)
 
 static gn_time_us due_of(const struct gn_gossip_peers *ps, const struct gn_gossip_peer *p)
 {
-    if (p->asked == 0)
+    if (p->pinged == 0)
         return gn_time_add(p->heard, keepalive_interval(ps));
-    const gn_time_us timeout = gn_time_max(ps->core->second, 4U * p->srtt_us) * (1U + ps->health);
-    return gn_time_add(p->asked, timeout << p->missed);
+    const gn_time_us timeout = gn_time_max(ps->core->second, 4U * p->srtt_us) * (1U + ps->slowness);
+    return gn_time_add(p->pinged, timeout << p->missed);
 }
 
-static void plan_peers_timer(struct gn_gossip_peers *ps)
+static void schedule_peers_timer(struct gn_gossip_peers *ps)
 {
     gn_time_us due = GN_TIME_NEVER;
     void *value = NULL;
@@ -128,21 +128,21 @@ struct gn_gossip_peer *gn_gossip_peer_use(struct gn_gossip_peers *ps, const stru
     enum gn_err err = gn_map_add(&ps->map, &value, contact->id.b);
     if (err != GN_OK && err != GN_E_EXISTS)
         return NULL;
-    struct gn_gossip_peer **place = value;
+    struct gn_gossip_peer **slot = value;
     if (err == GN_OK) {
-        *place = gn_alloc_zeroed(ps->core->env->alloc, 1, sizeof **place);
-        if (!*place) {
+        *slot = gn_alloc_zeroed(ps->core->env->alloc, 1, sizeof **slot);
+        if (!*slot) {
             (void)gn_map_remove(&ps->map, contact->id.b);
             return NULL;
         }
-        (*place)->contact = *contact;
-        (*place)->heard = ps->core->now;
-        gn_ratelimit_init(&(*place)->messages, MESSAGES_PER_S, MESSAGES_BURST, ps->core->now);
+        (*slot)->contact = *contact;
+        (*slot)->heard = ps->core->now;
+        gn_ratelimit_init(&(*slot)->messages, MESSAGES_PER_S, MESSAGES_BURST, ps->core->now);
         if (gn_timer_next(&ps->core->timers) == GN_TIME_NEVER || !gn_timer_is_set(&ps->timer))
-            gn_timer_set(&ps->core->timers, &ps->timer, due_of(ps, *place));
+            gn_timer_set(&ps->core->timers, &ps->timer, due_of(ps, *slot));
     }
-    (*place)->uses++;
-    return *place;
+    (*slot)->uses++;
+    return *slot;
 }
 
 static void close_stream(struct gn_gossip_peers *ps, const struct gn_contact *peer)
@@ -166,10 +166,10 @@ void gn_gossip_peer_release(struct gn_gossip_peers *ps, struct gn_gossip_peer *p
 
 static void send_ping(struct gn_gossip_peers *ps, struct gn_gossip_peer *p)
 {
-    p->asked = ps->core->now;
+    p->pinged = ps->core->now;
     p->nonce = gn_rng_u32(ps->core->env->rng);
-    if (p->first_asked == 0) {
-        p->first_asked = p->asked;
+    if (p->first_pinged == 0) {
+        p->first_pinged = p->pinged;
         p->first_nonce = p->nonce;
     }
     struct gn_gossip_frame f = {.type = GN_GOSSIP_PING, .nonce = p->nonce, .topics = p->topics};
@@ -186,7 +186,7 @@ static void report_lost_peer(struct gn_gossip_peers *ps, const struct gn_gossip_
 
 void gn_gossip_peer_measure(struct gn_gossip_peers *ps, struct gn_gossip_peer *p)
 {
-    if (p->srtt_us == 0 && p->asked == 0)
+    if (p->srtt_us == 0 && p->pinged == 0)
         send_ping(ps, p);
 }
 
@@ -200,12 +200,12 @@ void gn_gossip_peers_timer(struct gn_gossip_peers *ps)
         if (ps->core->now < due)
             continue;
         late = late || gn_time_sub(ps->core->now, due) > LATE;
-        if (p->asked > 0 && p->heard > p->asked) {
-            p->asked = 0; /* other frames came: it is there */
+        if (p->pinged > 0 && p->heard > p->pinged) {
+            p->pinged = 0; /* other frames came: it is there */
             p->missed = 0;
             continue;
         }
-        if (p->asked == 0) {
+        if (p->pinged == 0) {
             send_ping(ps, p);
         } else if (late || p->missed + 1U < MISSED_MAX) {
             /* After a pause of ours the answer may wait in a queue: no peer is given up because of it. */
@@ -215,9 +215,9 @@ void gn_gossip_peers_timer(struct gn_gossip_peers *ps)
             report_lost_peer(ps, p);
         }
     }
-    if (late && ps->health < HEALTH_MAX)
-        ps->health++;
-    plan_peers_timer(ps);
+    if (late && ps->slowness < SLOWNESS_MAX)
+        ps->slowness++;
+    schedule_peers_timer(ps);
 }
 
 void gn_gossip_peers_suspect(struct gn_gossip_peers *ps)
@@ -225,7 +225,7 @@ void gn_gossip_peers_suspect(struct gn_gossip_peers *ps)
     void *value = NULL;
     for (uint32_t cursor = 0; gn_map_next(&ps->map, &cursor, NULL, &value);)
         send_ping(ps, *(struct gn_gossip_peer **)value);
-    plan_peers_timer(ps);
+    schedule_peers_timer(ps);
 }
 
 /* `p` is NULL if no topic uses the peer. */
@@ -239,7 +239,7 @@ static void send_pong(struct gn_gossip_peers *ps, struct gn_gossip_peer *p, cons
     }
 }
 
-void gn_gossip_peer_heard(struct gn_gossip_peers *ps, const struct gn_contact *from, size_t len)
+void gn_gossip_peer_on_frame(struct gn_gossip_peers *ps, const struct gn_contact *from, size_t len)
 {
     struct gn_gossip_peer *p = gn_gossip_peer_find(ps, &from->id);
     if (!p)
@@ -248,7 +248,7 @@ void gn_gossip_peer_heard(struct gn_gossip_peers *ps, const struct gn_contact *f
     if (from->addr.family != GN_ADDR_NONE)
         p->contact.addr = from->addr;
     p->received += len;
-    if (p->received >= REASSURE_BYTES && gn_time_sub(p->heard, p->ponged) >= REASSURE_EVERY)
+    if (p->received >= EXTRA_PONG_BYTES && gn_time_sub(p->heard, p->ponged) >= EXTRA_PONG_EVERY)
         send_pong(ps, p, from, 0);
 }
 
@@ -263,20 +263,21 @@ static void compare_topics(struct gn_gossip_peers *ps, struct gn_gossip_peer *p,
     ps->fn(ps->ctx, &id, GN_GOSSIP_PEER_DIFFERS);
 }
 
-void gn_gossip_peer_answer(struct gn_gossip_peers *ps, const struct gn_contact *from, const struct gn_gossip_frame *f)
+void gn_gossip_peer_on_keepalive(struct gn_gossip_peers *ps, const struct gn_contact *from,
+                                 const struct gn_gossip_frame *f)
 {
     struct gn_gossip_peer *p = gn_gossip_peer_find(ps, &from->id);
     if (f->type == GN_GOSSIP_PING) {
         send_pong(ps, p, from, f->nonce);
-    } else if (p && p->first_asked > 0 && (p->first_nonce == f->nonce || (p->asked > 0 && p->nonce == f->nonce))) {
-        gn_time_us rtt = gn_time_sub(ps->core->now, p->first_nonce == f->nonce ? p->first_asked : p->asked);
-        p->first_asked = 0;
+    } else if (p && p->first_pinged > 0 && (p->first_nonce == f->nonce || (p->pinged > 0 && p->nonce == f->nonce))) {
+        gn_time_us rtt = gn_time_sub(ps->core->now, p->first_nonce == f->nonce ? p->first_pinged : p->pinged);
+        p->first_pinged = 0;
         p->srtt_us = p->srtt_us ? (7U * p->srtt_us + rtt) / 8U : rtt;
-        if (p->missed > 0 && ps->health < HEALTH_MAX)
-            ps->health++; /* it was there all the time: we had been too quick */
-        else if (p->missed == 0 && ps->health > 0)
-            ps->health--;
-        p->asked = 0;
+        if (p->missed > 0 && ps->slowness < SLOWNESS_MAX)
+            ps->slowness++; /* it was there all the time: we had been too quick */
+        else if (p->missed == 0 && ps->slowness > 0)
+            ps->slowness--;
+        p->pinged = 0;
         p->missed = 0;
     }
     if (p)

@@ -44,9 +44,10 @@ GN_MUST_CHECK bool gn_gossip_peer_take_message(struct gn_gossip_peers *ps, struc
                                                const struct gn_id *publisher);
 
 /* A frame of `len` bytes has arrived. */
-void gn_gossip_peer_heard(struct gn_gossip_peers *ps, const struct gn_contact *from, size_t len);
+void gn_gossip_peer_on_frame(struct gn_gossip_peers *ps, const struct gn_contact *from, size_t len);
 /* A PING or PONG has come. */
-void gn_gossip_peer_answer(struct gn_gossip_peers *ps, const struct gn_contact *from, const struct gn_gossip_frame *f);
+void gn_gossip_peer_on_keepalive(struct gn_gossip_peers *ps, const struct gn_contact *from,
+                                 const struct gn_gossip_frame *f);
 /* Asks how far away it is, unless that is known or asked already. */
 void gn_gossip_peer_measure(struct gn_gossip_peers *ps, struct gn_gossip_peer *p);
 /* Asks all peers at once: is each still there? */

@@ -9,17 +9,17 @@
 #include "overlay/gossip/outbox.h"
 
 #define LABEL "ghostnet/1 g" /* of a signature: the same key signs records */
-#define UNHEARD_S 10U        /* what was announced to no peer is news for so long */
+#define UNSENT_S 10U         /* what was announced to no peer is news for so long */
 #define DUPLICATES_MAX 3U    /* in a row, and the link is pruned; */
 #define DUPLICATES_LARGE 1U  /* of large ones this many */
 #define LARGE 1200U
 #define DUPLICATES_WITHIN GN_SECONDS(60)
-#define TELL_EVERY GN_MS(200) /* announcements are collected for so long */
-#define ASK_MIN GN_MS(80)
-#define ASK_MAX GN_MS(400)
-#define ASK_AGAIN_MIN GN_MS(300)
-#define ASK_ONCE_MAX 256U /* messages that are asked for in one frame */
-#define WANTED_MAX 4096U
+#define IHAVE_EVERY GN_MS(200) /* announcements are collected for so long */
+#define GRAFT_DELAY_MIN GN_MS(80)
+#define GRAFT_DELAY_MAX GN_MS(400)
+#define GRAFT_RETRY_MIN GN_MS(300)
+#define GRAFT_IDS_MAX 256U /* messages that are asked for in one frame */
+#define MISSING_MAX 4096U
 #define SKEW_S 300U /* that another clock may be ahead */
 #define SESSIONS_AHEAD 60U
 
@@ -27,14 +27,14 @@
 struct branch {
     struct gn_gossip_peer *peer; /* NULL: no neighbour there */
     bool eager;
-    bool is_owed;            /* Messages were held back while its stream was full. */
-    uint8_t duplicates;      /* in a row */
-    gn_time_us duplicate_at; /* the last one */
-    uint64_t told;           /* messages up to this one were announced to it */
+    bool is_owed;             /* Messages were held back while its stream was full. */
+    uint8_t duplicates;       /* in a row */
+    gn_time_us duplicate_at;  /* the last one */
+    uint64_t announced_until; /* messages up to this one were announced to it */
 };
 
 /* A message that was announced and has not come yet. */
-struct wanted {
+struct missing {
     gn_time_us since; /* announced */
     gn_time_us due;
     uint16_t announced, asked; /* by link */
@@ -51,11 +51,11 @@ struct gn_gossip_tree {
     uint64_t tag;
     uint32_t session, number; /* of our own messages */
     struct branch branches[GN_GOSSIP_LINKS];
-    uint64_t unheard;     /* what is there from here on was published while we had no neighbour */
-    gn_time_us tell_at;   /* when the next announcements leave; GN_TIME_NEVER: nothing new */
-    uint64_t told;        /* what was new at the last ones */
-    struct gn_map wanted; /* u64 -> struct wanted */
-    gn_time_us wanted_at;
+    uint64_t unsent;          /* what is there from here on was published while we had no neighbour */
+    gn_time_us ihave_at;      /* when the next announcements leave; GN_TIME_NEVER: nothing new */
+    uint64_t announced_until; /* what was new at the last ones */
+    struct gn_map missing;    /* u64 -> struct wanted */
+    gn_time_us graft_at;
     gn_time_us parent_srtt_us; /* of the peer that sent the last new message */
     gn_time_us lag_us;         /* so much later than its announcement a message comes by the tree, */
     gn_time_us lag_dev_us;     /* more or less */
@@ -76,9 +76,9 @@ static struct branch *branch_at(struct gn_gossip_tree *t, unsigned link)
 }
 
 /* After every change of what is due. */
-static void plan_tree_timer(struct gn_gossip_tree *t)
+static void schedule_tree_timer(struct gn_gossip_tree *t)
 {
-    gn_time_us due = gn_time_min(t->tell_at, t->wanted_at);
+    gn_time_us due = gn_time_min(t->ihave_at, t->graft_at);
     gn_timer_set(&t->core->timers, t->timer, gn_time_min(due, gn_gossip_order_due(t->order)));
 }
 
@@ -150,8 +150,8 @@ static void push_to_tree(struct gn_gossip_tree *t, struct gn_gossip_kept *m, str
         }
         seen->knows |= (uint16_t)(1U << i);
     }
-    if (t->tell_at == GN_TIME_NEVER)
-        t->tell_at = gn_time_add(c->now, TELL_EVERY);
+    if (t->ihave_at == GN_TIME_NEVER)
+        t->ihave_at = gn_time_add(c->now, IHAVE_EVERY);
 }
 
 /* A publisher waits for its slowest neighbour, but not for one that has stalled while others can be served. */
@@ -197,16 +197,16 @@ enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice dat
     c->counters.published++;
     push_to_tree(t, m, gn_gossip_history_find(t->history, gn_load_u64(id.b)));
     gn_gossip_order_deliver(t->order, m);
-    plan_tree_timer(t);
+    schedule_tree_timer(t);
     return GN_OK;
 }
 
 void gn_gossip_tree_begin(struct gn_gossip_tree *t)
 {
     uint64_t first = gn_gossip_history_first(t->history);
-    for (uint64_t i = t->unheard > first ? t->unheard : first; i < gn_gossip_history_end(t->history); i++) {
+    for (uint64_t i = t->unsent > first ? t->unsent : first; i < gn_gossip_history_end(t->history); i++) {
         struct gn_gossip_seen *seen = gn_gossip_history_at(t->history, i);
-        if (seen->kept && seen->at + UNHEARD_S * t->core->second / GN_SECONDS(1) >= t->core->wall)
+        if (seen->kept && seen->at + UNSENT_S * t->core->second / GN_SECONDS(1) >= t->core->wall)
             push_to_tree(t, seen->kept, seen);
     }
 }
@@ -224,7 +224,7 @@ static void learn_lag(struct gn_gossip_tree *t, gn_time_us lag)
 static gn_time_us graft_delay(const struct gn_gossip_tree *t)
 {
     gn_time_us span = gn_time_max(2U * t->parent_srtt_us + GN_MS(20), t->lag_us + 4U * t->lag_dev_us);
-    return gn_time_min(gn_time_max(span, ASK_MIN), gn_time_max(ASK_MAX, t->parent_srtt_us / 2U));
+    return gn_time_min(gn_time_max(span, GRAFT_DELAY_MIN), gn_time_max(GRAFT_DELAY_MAX, t->parent_srtt_us / 2U));
 }
 
 /* A part of the tree no more, unless it is the last one. */
@@ -251,7 +251,7 @@ static void on_duplicate(struct gn_gossip_tree *t, struct branch *b, const struc
     if (!b->eager)
         return;
     if (seen->asked) { /* the tree is whole: we could have waited longer */
-        learn_lag(t, gn_time_min(t->lag_us + t->lag_us / 2U + GN_MS(50), ASK_MAX));
+        learn_lag(t, gn_time_min(t->lag_us + t->lag_us / 2U + GN_MS(50), GRAFT_DELAY_MAX));
         if (!t->branches[seen->by].eager)
             return;
     }
@@ -277,7 +277,7 @@ static enum gn_err check_message(struct gn_gossip_tree *t, struct branch *b, con
     if (!gn_gossip_peer_take_message(t->peers, b->peer, &f->publisher)) {
         uint64_t short_id = gn_load_u64(id->b);
         c->counters.limited++;
-        (void)gn_map_remove(&t->wanted, &short_id); /* the peer that was asked for it has kept its promise */
+        (void)gn_map_remove(&t->missing, &short_id); /* the peer that was asked for it has kept its promise */
         return GN_E_QUOTA;
     }
     if (!c->env->crypto->verify(c->env->crypto->ctx, f->sig.data, signed_bytes(text, id), &f->publisher)) {
@@ -314,14 +314,14 @@ enum gn_err gn_gossip_tree_on_message(struct gn_gossip_tree *t, unsigned link, c
     seen = gn_gossip_history_find(t->history, short_id);
     seen->knows = bit_of(t, b);
     seen->by = (uint8_t)link;
-    const struct wanted *wanted = gn_map_get(&t->wanted, &short_id);
-    if (wanted) {
-        seen->knows |= wanted->announced;
-        seen->asked = wanted->asked != 0;
-        c->counters.recovered += wanted->asked != 0;
-        if (!wanted->asked)
-            learn_lag(t, gn_time_sub(c->now, wanted->since));
-        (void)gn_map_remove(&t->wanted, &short_id);
+    const struct missing *missing = gn_map_get(&t->missing, &short_id);
+    if (missing) {
+        seen->knows |= missing->announced;
+        seen->asked = missing->asked != 0;
+        c->counters.recovered += missing->asked != 0;
+        if (!missing->asked)
+            learn_lag(t, gn_time_sub(c->now, missing->since));
+        (void)gn_map_remove(&t->missing, &short_id);
     } else {
         b->eager = true; /* it takes us for a part of its tree, and was the first: so we are */
     }
@@ -330,7 +330,7 @@ enum gn_err gn_gossip_tree_on_message(struct gn_gossip_tree *t, unsigned link, c
     *fresh = true;
     push_to_tree(t, m, seen);
     gn_gossip_order_deliver(t->order, m);
-    plan_tree_timer(t);
+    schedule_tree_timer(t);
     return GN_OK;
 }
 
@@ -349,13 +349,14 @@ static void send_ihave(struct gn_gossip_tree *t, struct branch *b, uint64_t unti
     uint16_t bit = bit_of(t, b);
     size_t len = 0;
     uint64_t first = gn_gossip_history_first(t->history);
-    for (uint64_t i = b->told > first ? b->told : first; i < until && len < GN_GOSSIP_IDS_MAX; i++) {
+    for (uint64_t i = b->announced_until > first ? b->announced_until : first; i < until && len < GN_GOSSIP_IDS_MAX;
+         i++) {
         struct gn_gossip_seen *s = gn_gossip_history_at(t->history, i);
         if (s->kept && !(s->knows & bit))
             gn_store_u64(ids + 8U * len++, s->id);
     }
-    GN_CHECK(b->told < until && until <= gn_gossip_history_end(t->history));
-    b->told = until;
+    GN_CHECK(b->announced_until < until && until <= gn_gossip_history_end(t->history));
+    b->announced_until = until;
     if (len == 0)
         return;
     t->core->counters.announced += len;
@@ -373,13 +374,13 @@ static void send_ihave_to_all(struct gn_gossip_tree *t)
         if (!b->peer)
             continue;
         bool first = gn_id_cmp(&t->core->config.self, &gn_gossip_peer_contact(b->peer)->id) < 0;
-        uint64_t until = first ? gn_gossip_history_end(t->history) : t->told;
-        if (b->told < until)
+        uint64_t until = first ? gn_gossip_history_end(t->history) : t->announced_until;
+        if (b->announced_until < until)
             send_ihave(t, b, until);
-        more = more || b->told < gn_gossip_history_end(t->history);
+        more = more || b->announced_until < gn_gossip_history_end(t->history);
     }
-    t->told = gn_gossip_history_end(t->history);
-    t->tell_at = more ? gn_time_add(t->core->now, TELL_EVERY) : GN_TIME_NEVER;
+    t->announced_until = gn_gossip_history_end(t->history);
+    t->ihave_at = more ? gn_time_add(t->core->now, IHAVE_EVERY) : GN_TIME_NEVER;
 }
 
 /* ---- Asking ---- */
@@ -397,20 +398,20 @@ void gn_gossip_tree_on_ihave(struct gn_gossip_tree *t, unsigned link, const stru
             seen->knows |= bit_of(t, b);
             continue;
         }
-        enum gn_err err = gn_map_add(&t->wanted, &value, &id);
+        enum gn_err err = gn_map_add(&t->missing, &value, &id);
         if (err != GN_OK && err != GN_E_EXISTS)
             break; /* as many are missing as we can follow: the next comparison of windows tells of the rest */
-        struct wanted *w = value;
+        struct missing *w = value;
         if (err == GN_OK)
-            *w = (struct wanted){.since = now, .due = due, .old = (f->flags & GN_GOSSIP_OLD) != 0};
+            *w = (struct missing){.since = now, .due = due, .old = (f->flags & GN_GOSSIP_OLD) != 0};
         w->announced |= bit_of(t, b);
     }
-    t->wanted_at = gn_time_min(t->wanted_at, due);
-    plan_tree_timer(t);
+    t->graft_at = gn_time_min(t->graft_at, due);
+    schedule_tree_timer(t);
 }
 
 /* The nearest one that announced it and was not asked yet; NULL: there is none. */
-static struct branch *pick_graft_link(struct gn_gossip_tree *t, const struct wanted *w)
+static struct branch *pick_graft_link(struct gn_gossip_tree *t, const struct missing *w)
 {
     struct branch *best = NULL;
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++) {
@@ -428,12 +429,12 @@ static size_t send_graft(struct gn_gossip_tree *t, struct branch *b, bool old)
     uint8_t *ids = gn_gossip_outbox_ids(t->core->out);
     const gn_time_us now = t->core->now, srtt = gn_gossip_peer_srtt(b->peer);
     const gn_time_us again =
-        gn_time_max(srtt > 0 ? 2U * srtt + GN_MS(100) : t->core->second - GN_SECONDS(1), ASK_AGAIN_MIN);
+        gn_time_max(srtt > 0 ? 2U * srtt + GN_MS(100) : t->core->second - GN_SECONDS(1), GRAFT_RETRY_MIN);
     const void *key = NULL;
     void *value = NULL;
     size_t len = 0;
-    for (uint32_t cursor = 0; len < ASK_ONCE_MAX && gn_map_next(&t->wanted, &cursor, &key, &value);) {
-        struct wanted *w = value;
+    for (uint32_t cursor = 0; len < GRAFT_IDS_MAX && gn_map_next(&t->missing, &cursor, &key, &value);) {
+        struct missing *w = value;
         uint64_t id;
         if (w->due > now || w->old != old || pick_graft_link(t, w) != b)
             continue;
@@ -456,7 +457,7 @@ static size_t send_graft(struct gn_gossip_tree *t, struct branch *b, bool old)
 }
 
 /* Returns the links that announced something and did not send it. */
-static uint16_t ask_for_wanted(struct gn_gossip_tree *t)
+static uint16_t request_missing(struct gn_gossip_tree *t)
 {
     gn_time_us now = t->core->now, next = GN_TIME_NEVER;
     const void *key = NULL;
@@ -468,16 +469,16 @@ static uint16_t ask_for_wanted(struct gn_gossip_tree *t)
         (void)send_graft(t, &t->branches[i], false);
         (void)send_graft(t, &t->branches[i], true);
     }
-    for (uint32_t cursor = 0; gn_map_next(&t->wanted, &cursor, &key, &value);) {
-        const struct wanted *w = value;
+    for (uint32_t cursor = 0; gn_map_next(&t->missing, &cursor, &key, &value);) {
+        const struct missing *w = value;
         if (w->due <= now && !pick_graft_link(t, w)) {
             broken |= w->asked; /* once, however many there are */
-            (void)gn_map_remove(&t->wanted, key);
+            (void)gn_map_remove(&t->missing, key);
         } else {
             next = gn_time_min(next, gn_time_max(w->due, now + 1U));
         }
     }
-    t->wanted_at = next;
+    t->graft_at = next;
     return broken;
 }
 
@@ -543,7 +544,8 @@ void gn_gossip_tree_on_window(struct gn_gossip_tree *t, unsigned link, const str
 void gn_gossip_tree_add(struct gn_gossip_tree *t, unsigned link, struct gn_gossip_peer *peer)
 {
     GN_CHECK(link < GN_GOSSIP_LINKS && t->branches[link].peer == NULL);
-    t->branches[link] = (struct branch){.peer = peer, .eager = true, .told = gn_gossip_history_end(t->history)};
+    t->branches[link] =
+        (struct branch){.peer = peer, .eager = true, .announced_until = gn_gossip_history_end(t->history)};
 }
 
 static unsigned count_branches(const struct gn_gossip_tree *t)
@@ -560,11 +562,11 @@ void gn_gossip_tree_remove(struct gn_gossip_tree *t, unsigned link)
     GN_CHECK(link < GN_GOSSIP_LINKS);
     uint16_t bit = (uint16_t)(1U << link), others = (uint16_t)~bit;
     if (t->branches[link].peer && count_branches(t) == 1U)
-        t->unheard = gn_gossip_history_end(t->history);
+        t->unsent = gn_gossip_history_end(t->history);
     t->branches[link] = (struct branch){.peer = NULL};
     gn_gossip_history_forget_links(t->history, bit);
-    for (uint32_t cursor = 0; gn_map_next(&t->wanted, &cursor, NULL, &value);) {
-        struct wanted *w = value;
+    for (uint32_t cursor = 0; gn_map_next(&t->missing, &cursor, NULL, &value);) {
+        struct missing *w = value;
         w->announced &= others;
         w->asked &= others;
     }
@@ -574,15 +576,15 @@ void gn_gossip_tree_remove(struct gn_gossip_tree *t, unsigned link)
 
 uint16_t gn_gossip_tree_timer(struct gn_gossip_tree *t)
 {
-    if (t->core->now >= t->tell_at)
+    if (t->core->now >= t->ihave_at)
         send_ihave_to_all(t);
-    return t->core->now >= t->wanted_at ? ask_for_wanted(t) : 0;
+    return t->core->now >= t->graft_at ? request_missing(t) : 0;
 }
 
-void gn_gossip_tree_pass_gaps(struct gn_gossip_tree *t)
+void gn_gossip_tree_skip_gaps(struct gn_gossip_tree *t)
 {
     gn_gossip_order_timer(t->order);
-    plan_tree_timer(t);
+    schedule_tree_timer(t);
 }
 
 /* ---- Looking in ---- */
@@ -612,8 +614,8 @@ bool gn_gossip_tree_is_sound(const struct gn_gossip_tree *t)
     void *value = NULL;
     for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++)
         up |= (uint16_t)(t->branches[i].peer ? 1U << i : 0U);
-    for (uint32_t cursor = 0; gn_map_next(&t->wanted, &cursor, NULL, &value);) {
-        const struct wanted *w = value;
+    for (uint32_t cursor = 0; gn_map_next(&t->missing, &cursor, NULL, &value);) {
+        const struct missing *w = value;
         if ((w->announced & ~up) || (w->asked & ~w->announced))
             return false;
     }
@@ -643,9 +645,9 @@ enum gn_err gn_gossip_tree_new(struct gn_gossip_tree **out, struct gn_gossip_cor
     t->target = *topic;
     t->tag = gn_load_u64(topic->b);
     t->session = choose_session(core);
-    t->tell_at = t->wanted_at = GN_TIME_NEVER;
-    gn_map_init(&t->wanted, core->env->alloc, sizeof(uint64_t), sizeof(struct wanted), WANTED_MAX);
-    gn_gossip_core_key_map(core, &t->wanted);
+    t->ihave_at = t->graft_at = GN_TIME_NEVER;
+    gn_map_init(&t->missing, core->env->alloc, sizeof(uint64_t), sizeof(struct missing), MISSING_MAX);
+    gn_gossip_core_key_map(core, &t->missing);
     enum gn_err err = gn_gossip_history_new(&t->history, core);
     if (!err)
         err = gn_gossip_order_new(&t->order, core, t->history, topic);
@@ -665,6 +667,6 @@ void gn_gossip_tree_free(struct gn_gossip_tree *t)
     gn_timer_cancel(&t->core->timers, t->timer);
     gn_gossip_order_free(t->order); /* holds messages of the history */
     gn_gossip_history_free(t->history);
-    gn_map_fini(&t->wanted);
+    gn_map_fini(&t->missing);
     gn_alloc_free(t->core->env->alloc, t);
 }

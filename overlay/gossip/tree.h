@@ -44,7 +44,7 @@ void gn_gossip_tree_on_window(struct gn_gossip_tree *t, unsigned link, const str
 /* Announces and asks for what is due. Returns the links that announced a message and did not send it, a bit each. */
 GN_MUST_CHECK uint16_t gn_gossip_tree_timer(struct gn_gossip_tree *t);
 /* Delivers what waited too long for earlier messages, and sets the timer anew. */
-void gn_gossip_tree_pass_gaps(struct gn_gossip_tree *t);
+void gn_gossip_tree_skip_gaps(struct gn_gossip_tree *t);
 
 /* Fills the sums of what we have, for a neighbour to compare with its own. */
 void gn_gossip_tree_window(const struct gn_gossip_tree *t, struct gn_gossip_window *out);

@@ -13,15 +13,15 @@
 
 #define ACTIVE_MIN 3U
 #define OUTBOUND_MIN 2U /* of the neighbours, we asked so many ourselves: others cannot surround us */
-#define WALK_REMEMBER 3U
+#define PASSIVE_WALK_LENGTH 3U
 #define BAN GN_MINUTES(10)
 #define BANNED_MAX 16U
 #define SHUFFLES_MAX 16U
 #define SCORE_MAX 100
-#define SCORE_END (-100)
+#define SCORE_BAN (-100)
 #define SCORE_GOOD 1
 #define SCORE_FORGED (-50)
-#define SCORE_PROMISE (-5) /* announced, asked for, and never sent */
+#define SCORE_UNDELIVERED (-5) /* announced, asked for, and never sent */
 #define SHUFFLE_EVERY GN_SECONDS(30)
 #define SHUFFLE_ACTIVE 3U
 #define SHUFFLE_PASSIVE 4U
@@ -29,10 +29,10 @@
 #define RESCUE_ONE_IN 50U /* at most: each member of a small topic does more, so that some search is never far off */
 #define LOST_ONE_IN 4U    /* shuffles: a lost neighbour is asked again, */
 #define LOST_FOR GN_MINUTES(10) /* for as long as messages are remembered */
-#define ASK_DOUBLED_MAX 2U
-#define ASK_SECONDS 4U          /* a handshake and an answer from the other side of the world */
-#define ASK_FRESH GN_SECONDS(1) /* an answer is likely to come still */
-#define ASK_AT_ONCE 4U          /* twice as many when there is no neighbour at all */
+#define REQUEST_BACKOFF_MAX 2U
+#define REQUEST_SECONDS 4U          /* a handshake and an answer from the other side of the world */
+#define REQUEST_FRESH GN_SECONDS(1) /* an answer is likely to come still */
+#define REQUESTS_MAX 4U             /* twice as many when there is no neighbour at all */
 #define FILL_EVERY GN_MS(500)
 #define FILL_EVERY_MAX GN_SECONDS(30)
 #define SEARCH_EVERY GN_SECONDS(1) /* doubled each time */
@@ -45,7 +45,7 @@
 #define SEARCH_ANSWER GN_SECONDS(30)
 #define TRIED_MIN 5U
 
-enum link_state { LINK_FREE, LINK_ASKED, LINK_UP };
+enum link_state { LINK_FREE, LINK_PENDING, LINK_UP };
 
 struct link {
     struct gn_gossip_peer *peer;
@@ -82,7 +82,7 @@ struct gn_gossip_view {
     unsigned searches;                         /* since we had neighbours enough */
     unsigned refused;                          /* members that had enough neighbours, in a row */
     unsigned tried, failed;                    /* members that were asked of late, and did not answer */
-    unsigned ask_doubled;                      /* back-off after ACCEPTs that arrived too late */
+    unsigned request_backoff;                  /* back-off after ACCEPTs that arrived too late */
     bool searching, rescue;
     struct gn_gossip_member lost; /* the neighbour that was lost last: perhaps the network between us is */
     gn_time_us lost_at;           /* 0: none */
@@ -98,9 +98,9 @@ static struct link *find_link(struct gn_gossip_view *v, const struct gn_id *id)
     return NULL;
 }
 
-static gn_time_us ask_timeout(const struct gn_gossip_view *v)
+static gn_time_us request_timeout(const struct gn_gossip_view *v)
 {
-    return ASK_SECONDS * v->core->second << v->ask_doubled;
+    return REQUEST_SECONDS * v->core->second << v->request_backoff;
 }
 
 static unsigned index_of(const struct gn_gossip_view *v, const struct link *l)
@@ -162,11 +162,11 @@ static void emit_link_change(struct gn_gossip_view *v, const struct gn_contact *
     gn_gossip_emit(v->core, &fx, gn_slice_of(NULL, 0));
 }
 
-static void end_link(struct gn_gossip_view *v, struct link *l, bool tell)
+static void end_link(struct gn_gossip_view *v, struct link *l, bool notify)
 {
     struct gn_gossip_peer *p = l->peer;
     GN_CHECK(l->state != LINK_FREE);
-    if (tell)
+    if (notify)
         gn_gossip_send_plain(v->core, gn_gossip_peer_contact(p), GN_GOSSIP_DISCONNECT, v->tag, GN_GOSSIP_STAYS);
     if (l->state == LINK_UP) {
         emit_link_change(v, gn_gossip_peer_contact(p), false);
@@ -175,7 +175,7 @@ static void end_link(struct gn_gossip_view *v, struct link *l, bool tell)
     gn_gossip_tree_remove(v->tree, index_of(v, l));
     *l = (struct link){.state = LINK_FREE};
     gn_gossip_peer_release(v->peers, p);
-    gn_gossip_view_plan(v);
+    gn_gossip_view_schedule(v);
 }
 
 static void remember_member(struct gn_gossip_view *v, const struct gn_gossip_member *m)
@@ -212,7 +212,7 @@ static void activate_link(struct gn_gossip_view *v, struct link *l)
 {
     struct gn_gossip_peer *p = l->peer;
     const struct gn_contact *contact = gn_gossip_peer_contact(p);
-    GN_CHECK(l->state == LINK_ASKED);
+    GN_CHECK(l->state == LINK_PENDING);
     l->state = LINK_UP;
     l->since = v->core->now;
     gn_gossip_peer_toggle_topic(p, v->tag);
@@ -227,52 +227,52 @@ static void activate_link(struct gn_gossip_view *v, struct link *l)
     gn_gossip_peer_measure(v->peers, p);
     drop_excess_links(v, &contact->id);
     GN_CHECK_SLOW(l->state == LINK_UP && count_neighbours(v) <= GN_GOSSIP_ACTIVE_MAX);
-    gn_gossip_view_plan(v);
+    gn_gossip_view_schedule(v);
 }
 
 /* A free place; one that only waits for an answer may have to give way. */
-static struct link *find_link_place(struct gn_gossip_view *v, const struct gn_contact *peer, bool press)
+static struct link *allocate_link(struct gn_gossip_view *v, const struct gn_contact *peer, bool evict_pending)
 {
-    struct link *place = NULL;
+    struct link *slot = NULL;
     GN_CHECK_SLOW(!find_link(v, &peer->id)); /* A peer has at most one link in each topic. */
-    for (size_t i = 0; i < GN_GOSSIP_LINKS && !place; i++)
+    for (size_t i = 0; i < GN_GOSSIP_LINKS && !slot; i++)
         if (v->links[i].state == LINK_FREE)
-            place = &v->links[i];
-    for (size_t i = 0; i < GN_GOSSIP_LINKS && !place && press; i++) {
-        if (v->links[i].state == LINK_ASKED) {
-            place = &v->links[i];
-            end_link(v, place, true);
+            slot = &v->links[i];
+    for (size_t i = 0; i < GN_GOSSIP_LINKS && !slot && evict_pending; i++) {
+        if (v->links[i].state == LINK_PENDING) {
+            slot = &v->links[i];
+            end_link(v, slot, true);
         }
     }
-    if (!place)
+    if (!slot)
         return NULL;
     struct gn_gossip_peer *p = gn_gossip_peer_use(v->peers, peer);
     if (!p)
         return NULL;
-    *place = (struct link){.peer = p, .state = LINK_ASKED, .since = v->core->now};
-    return place;
+    *slot = (struct link){.peer = p, .state = LINK_PENDING, .since = v->core->now};
+    return slot;
 }
 
-static void ask_member(struct gn_gossip_view *v, const struct gn_gossip_member *m, uint8_t flags)
+static void request_neighbour(struct gn_gossip_view *v, const struct gn_gossip_member *m, uint8_t flags)
 {
     struct gn_contact to = {.id = m->id, .addr = m->addr};
     if (gn_id_eq(&m->id, &v->core->config.self) || is_banned(v, &m->id) || find_link(v, &m->id))
         return;
-    struct link *l = find_link_place(v, &to, false);
+    struct link *l = allocate_link(v, &to, false);
     if (!l)
         return;
     l->outbound = true;
     struct gn_gossip_frame f = {.type = GN_GOSSIP_NEIGHBOR, .topic = v->tag, .flags = flags, .target = v->target};
     gn_gossip_tree_window(v->tree, &f.window);
     gn_gossip_send(v->core, gn_gossip_peer_contact(l->peer), &f);
-    gn_gossip_view_plan(v);
+    gn_gossip_view_schedule(v);
 }
 
-static void judge_neighbour(struct gn_gossip_view *v, struct link *l, int by)
+static void adjust_score(struct gn_gossip_view *v, struct link *l, int by)
 {
     int score = l->score + by;
     l->score = score > SCORE_MAX ? SCORE_MAX : score;
-    if (l->score > SCORE_END)
+    if (l->score > SCORE_BAN)
         return;
     struct gn_id id = gn_gossip_peer_contact(l->peer)->id;
     GN_LOG(v->core->env->log, GN_LOG_INFO, "gossip.banned", GN_F_ID("peer", &id), GN_F_ID("topic", &v->target));
@@ -320,14 +320,14 @@ static void on_neighbor(struct gn_gossip_view *v, const struct gn_contact *from,
         return;
     }
     if (!l)
-        l = find_link_place(v, from, true);
+        l = allocate_link(v, from, true);
     if (!l) {
         refuse_neighbour(v, from);
         return;
     }
-    struct gn_gossip_frame yes = {.type = GN_GOSSIP_ACCEPT, .topic = v->tag};
-    gn_gossip_tree_window(v->tree, &yes.window);
-    gn_gossip_send(v->core, from, &yes);
+    struct gn_gossip_frame accept = {.type = GN_GOSSIP_ACCEPT, .topic = v->tag};
+    gn_gossip_tree_window(v->tree, &accept.window);
+    gn_gossip_send(v->core, from, &accept);
     if (l->state != LINK_UP)
         activate_link(v, l);
     gn_gossip_tree_compare(v->tree, index_of(v, l), &f->window, true);
@@ -340,12 +340,12 @@ static void on_accept(struct gn_gossip_view *v, const struct gn_contact *from, c
     struct link *l = find_link(v, &from->id);
     if (!l) { /* the answer came too late */
         gn_gossip_send_plain(v->core, from, GN_GOSSIP_DISCONNECT, v->tag, GN_GOSSIP_STAYS);
-        v->ask_doubled += v->ask_doubled < ASK_DOUBLED_MAX;
+        v->request_backoff += v->request_backoff < REQUEST_BACKOFF_MAX;
         remember_peer(v, from);
         return;
     }
-    if (v->ask_doubled > 0 && gn_time_sub(v->core->now, l->since) < ask_timeout(v) / 4U)
-        v->ask_doubled--;
+    if (v->request_backoff > 0 && gn_time_sub(v->core->now, l->since) < request_timeout(v) / 4U)
+        v->request_backoff--;
     v->refused = 0;
     v->tried++;
     if (l->state != LINK_UP)
@@ -356,7 +356,7 @@ static void on_accept(struct gn_gossip_view *v, const struct gn_contact *from, c
 static void on_reject(struct gn_gossip_view *v, const struct gn_contact *from)
 {
     struct link *l = find_link(v, &from->id);
-    if (!l || l->state != LINK_ASKED)
+    if (!l || l->state != LINK_PENDING)
         return;
     v->refused++;
     v->tried++;
@@ -378,15 +378,15 @@ static void on_forwardjoin(struct gn_gossip_view *v, const struct gn_contact *fr
 {
     const struct gn_gossip_member *m = &f->members[0];
     struct link *next = f->steps > 0 ? pick_neighbour(v, &from->id) : NULL;
-    if (f->steps == WALK_REMEMBER)
+    if (f->steps == PASSIVE_WALK_LENGTH)
         remember_member(v, m);
     if (!next || gn_id_eq(&gn_gossip_peer_contact(next->peer)->id, &m->id)) {
-        ask_member(v, m, 0);
+        request_neighbour(v, m, 0);
         return;
     }
-    struct gn_gossip_frame on = *f;
-    on.steps--;
-    gn_gossip_send(v->core, gn_gossip_peer_contact(next->peer), &on);
+    struct gn_gossip_frame forwarded = *f;
+    forwarded.steps--;
+    gn_gossip_send(v->core, gn_gossip_peer_contact(next->peer), &forwarded);
 }
 
 static void search_soon(struct gn_gossip_view *v)
@@ -401,7 +401,7 @@ void gn_gossip_view_down(struct gn_gossip_view *v, const struct gn_id *peer)
     gn_gossip_passive_remove(v->passive, peer);
     if (!l)
         return;
-    if (l->state == LINK_ASKED) {
+    if (l->state == LINK_PENDING) {
         v->tried++;
         v->failed++;
     } else {
@@ -428,7 +428,8 @@ static void add_member(struct gn_gossip_frame *f, const struct gn_id *id, const 
         f->members[f->members_len++] = (struct gn_gossip_member){.id = *id, .addr = *addr};
 }
 
-static void add_some(struct gn_gossip_view *v, struct gn_gossip_frame *f, const struct gn_id *except, unsigned active)
+static void add_random_members(struct gn_gossip_view *v, struct gn_gossip_frame *f, const struct gn_id *except,
+                               unsigned active)
 {
     for (unsigned i = 0; i < active; i++) {
         const struct link *l = pick_neighbour(v, except);
@@ -457,7 +458,7 @@ static void send_shuffle(struct gn_gossip_view *v)
                                 .topic = v->tag,
                                 .nonce = gn_rng_u32(v->core->env->rng),
                                 .steps = GN_GOSSIP_STEPS_MAX};
-    add_some(v, &f, &gn_gossip_peer_contact(to->peer)->id, SHUFFLE_ACTIVE);
+    add_random_members(v, &f, &gn_gossip_peer_contact(to->peer)->id, SHUFFLE_ACTIVE);
     keep_shuffle(v, f.nonce, 0);
     gn_gossip_send(v->core, gn_gossip_peer_contact(to->peer), &f);
 }
@@ -465,21 +466,21 @@ static void send_shuffle(struct gn_gossip_view *v)
 static void on_shuffle(struct gn_gossip_view *v, struct link *from, const struct gn_gossip_frame *f)
 {
     const struct gn_contact *sender = gn_gossip_peer_contact(from->peer);
-    struct gn_gossip_frame on = *f;
+    struct gn_gossip_frame forwarded = *f;
     if (f->steps == GN_GOSSIP_STEPS_MAX)
-        add_member(&on, &sender->id, &sender->addr); /* it does not know its own address */
+        add_member(&forwarded, &sender->id, &sender->addr); /* it does not know its own address */
     struct link *next = f->steps > 0 ? pick_neighbour(v, &sender->id) : NULL;
     if (next) {
-        on.steps--;
+        forwarded.steps--;
         keep_shuffle(v, f->nonce, index_of(v, from) + 1U);
-        gn_gossip_send(v->core, gn_gossip_peer_contact(next->peer), &on);
+        gn_gossip_send(v->core, gn_gossip_peer_contact(next->peer), &forwarded);
         return;
     }
     struct gn_gossip_frame back = {.type = GN_GOSSIP_SHUFFLED, .topic = v->tag, .nonce = f->nonce};
-    add_some(v, &back, &sender->id, 1);
+    add_random_members(v, &back, &sender->id, 1);
     gn_gossip_send(v->core, sender, &back);
-    for (size_t i = 0; i < on.members_len; i++)
-        remember_member(v, &on.members[i]);
+    for (size_t i = 0; i < forwarded.members_len; i++)
+        remember_member(v, &forwarded.members[i]);
 }
 
 static void on_shuffled(struct gn_gossip_view *v, const struct gn_gossip_frame *f)
@@ -525,7 +526,7 @@ static gn_time_us next_search(const struct gn_gossip_view *v)
     return gn_time_add(v->core->now, gn_rng_jitter(v->core->env->rng, span, 25));
 }
 
-static uint8_t need_of(const struct gn_gossip_view *v)
+static uint8_t request_flags(const struct gn_gossip_view *v)
 {
     unsigned up = count_neighbours(v);
     if (up == 0)
@@ -547,11 +548,11 @@ void gn_gossip_view_members(struct gn_gossip_view *v, const struct gn_contact *m
         const struct gn_contact *c = &members[gn_rng_below(v->core->env->rng, len)];
         struct gn_gossip_member m = {.id = c->id, .addr = c->addr};
         v->core->counters.rescues++;
-        ask_member(v, &m, GN_GOSSIP_URGENT);
+        request_neighbour(v, &m, GN_GOSSIP_URGENT);
     }
     v->search_at = next_search(v);
     v->fill_at = v->core->now;
-    gn_gossip_view_plan(v);
+    gn_gossip_view_schedule(v);
 }
 
 /* ---- Upkeep ---- */
@@ -563,37 +564,37 @@ static void fill_active_view(struct gn_gossip_view *v)
     gn_time_us now = v->core->now;
     unsigned up = count_neighbours(v), asked = 0;
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++)
-        asked += v->links[i].state == LINK_ASKED && now < gn_time_add(v->links[i].since, ASK_FRESH);
+        asked += v->links[i].state == LINK_PENDING && now < gn_time_add(v->links[i].since, REQUEST_FRESH);
     unsigned doubled = v->refused < 6U && up >= ACTIVE_MIN ? v->refused : 0;
     v->fill_at = gn_time_add(now, gn_time_min(FILL_EVERY << doubled, FILL_EVERY_MAX));
-    unsigned wanted = up == 0 ? 2U * ASK_AT_ONCE : up < ACTIVE_MIN ? ASK_AT_ONCE : 1U;
-    uint8_t need = need_of(v);
+    unsigned wanted = up == 0 ? 2U * REQUESTS_MAX : up < ACTIVE_MIN ? REQUESTS_MAX : 1U;
+    uint8_t need = request_flags(v);
     /* A member that is taken out of the list when no link is free would be forgotten for nothing. */
     for (; asked < wanted && gn_gossip_passive_len(v->passive) > 0 && has_free_link(v); asked++) {
         struct gn_gossip_member m = *gn_gossip_passive_pick(v->passive);
         gn_gossip_passive_remove(v->passive, &m.id);
-        ask_member(v, &m, need);
+        request_neighbour(v, &m, need);
         need &= (uint8_t) ~(unsigned)GN_GOSSIP_NEW; /* one of them will tell others of us */
     }
 }
 
 /* Both halves of a partition have neighbours enough, and no longer know a node of the other half: so some of those that
  * lost a neighbour ask whether it is back. */
-static void ask_lost_neighbour(struct gn_gossip_view *v)
+static void retry_lost_neighbour(struct gn_gossip_view *v)
 {
     if (v->lost_at == 0 || gn_rng_below(v->core->env->rng, LOST_ONE_IN) > 0)
         return;
     if (gn_time_sub(v->core->now, v->lost_at) > LOST_FOR)
         v->lost_at = 0;
     else if (gn_addr_is_usable(&v->lost.addr))
-        ask_member(v, &v->lost, GN_GOSSIP_URGENT);
+        request_neighbour(v, &v->lost, GN_GOSSIP_URGENT);
 }
 
-static void expire_asked(struct gn_gossip_view *v)
+static void expire_requests(struct gn_gossip_view *v)
 {
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++) {
         struct link *l = &v->links[i];
-        if (l->state == LINK_ASKED && v->core->now >= gn_time_add(l->since, ask_timeout(v))) {
+        if (l->state == LINK_PENDING && v->core->now >= gn_time_add(l->since, request_timeout(v))) {
             v->tried++;
             v->failed++;
             end_link(v, l, false);
@@ -609,14 +610,14 @@ static void expire_asked(struct gn_gossip_view *v)
 static void on_view_timer(struct gn_gossip_view *v)
 {
     gn_time_us now = v->core->now;
-    expire_asked(v);
+    expire_requests(v);
     if (now >= v->shuffle_at) {
         v->shuffle_at = gn_time_add(now, gn_rng_jitter(v->core->env->rng, SHUFFLE_EVERY, 50));
         send_shuffle(v);
         const struct link *to = pick_neighbour(v, NULL);
         gn_gossip_tree_check(v->tree, to ? index_of(v, to) : GN_GOSSIP_LINKS);
         v->refused = 0;
-        ask_lost_neighbour(v);
+        retry_lost_neighbour(v);
         size_t known = 2U + count_neighbours(v) + gn_gossip_passive_len(v->passive);
         if (gn_rng_below(v->core->env->rng, known < RESCUE_ONE_IN ? known : RESCUE_ONE_IN) == 0) {
             v->rescue = true;
@@ -629,10 +630,10 @@ static void on_view_timer(struct gn_gossip_view *v)
         search_members(v);
     if (now >= v->fill_at)
         fill_active_view(v);
-    gn_gossip_view_plan(v);
+    gn_gossip_view_schedule(v);
 }
 
-void gn_gossip_view_plan(struct gn_gossip_view *v)
+void gn_gossip_view_schedule(struct gn_gossip_view *v)
 {
     if (v->search_at == GN_TIME_NEVER)
         v->search_at = next_search(v);
@@ -640,8 +641,8 @@ void gn_gossip_view_plan(struct gn_gossip_view *v)
     if (count_neighbours(v) + 1U < GN_GOSSIP_ACTIVE_MAX && gn_gossip_passive_len(v->passive) > 0)
         due = gn_time_min(due, v->fill_at);
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++)
-        if (v->links[i].state == LINK_ASKED)
-            due = gn_time_min(due, gn_time_add(v->links[i].since, ask_timeout(v)));
+        if (v->links[i].state == LINK_PENDING)
+            due = gn_time_min(due, gn_time_add(v->links[i].since, request_timeout(v)));
     gn_timer_set(&v->core->timers, &v->timer, due);
 }
 
@@ -653,9 +654,9 @@ static enum gn_err on_message(struct gn_gossip_view *v, struct link *l, const st
     bool fresh = false;
     enum gn_err err = gn_gossip_tree_on_message(v->tree, index_of(v, l), f, bytes, &fresh);
     if (err == GN_E_AUTH)
-        judge_neighbour(v, l, SCORE_FORGED);
+        adjust_score(v, l, SCORE_FORGED);
     else if (fresh)
-        judge_neighbour(v, l, SCORE_GOOD);
+        adjust_score(v, l, SCORE_GOOD);
     return err;
 }
 
@@ -696,7 +697,7 @@ static enum gn_err from_neighbour(struct gn_gossip_view *v, struct link *l, cons
     case GN_GOSSIP_DISCONNECT:
         return GN_E_INVALID;
     }
-    gn_gossip_view_plan(v);
+    gn_gossip_view_schedule(v);
     return GN_OK;
 }
 
@@ -720,7 +721,7 @@ enum gn_err gn_gossip_view_on_frame(struct gn_gossip_view *v, const struct gn_co
             gn_gossip_peers_refuse(v->peers, from, GN_GOSSIP_DISCONNECT, v->tag, GN_GOSSIP_STAYS);
         return GN_OK;
     }
-    gn_gossip_view_plan(v);
+    gn_gossip_view_schedule(v);
     return GN_OK;
 }
 
@@ -748,7 +749,7 @@ void gn_gossip_view_net_changed(struct gn_gossip_view *v)
     v->rescue = true;
     v->searches = 0;
     search_soon(v);
-    gn_gossip_view_plan(v);
+    gn_gossip_view_schedule(v);
 }
 
 static void on_tree_timer(struct gn_gossip_view *v)
@@ -756,8 +757,8 @@ static void on_tree_timer(struct gn_gossip_view *v)
     uint16_t broken = gn_gossip_tree_timer(v->tree);
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++)
         if ((broken & (1U << i)) && v->links[i].state == LINK_UP)
-            judge_neighbour(v, &v->links[i], SCORE_PROMISE);
-    gn_gossip_tree_pass_gaps(v->tree);
+            adjust_score(v, &v->links[i], SCORE_UNDELIVERED);
+    gn_gossip_tree_skip_gaps(v->tree);
 }
 
 void gn_gossip_view_timer(struct gn_timer *t)

@@ -36,7 +36,7 @@ void gn_gossip_view_net_changed(struct gn_gossip_view *v);
 /* A timer of kind VIEW or TREE, which belongs to some view. */
 void gn_gossip_view_timer(struct gn_timer *t);
 /* Sets the timer anew; after every change of links or times. */
-void gn_gossip_view_plan(struct gn_gossip_view *v);
+void gn_gossip_view_schedule(struct gn_gossip_view *v);
 
 void gn_gossip_view_info(const struct gn_gossip_view *v, struct gn_gossip_topic_info *out);
 /* As gn_gossip_neighbours. */

@@ -44,24 +44,24 @@ void gn_book_fini(struct gn_book *b)
     b->free = 0;
 }
 
-static struct gn_book_card *book_place(const struct gn_book *b, gn_book_handle h)
+static struct gn_book_entry *entry_at(const struct gn_book *b, gn_book_handle h)
 {
     return &b->chunks[(h - 1U) >> b->chunk_bits][(h - 1U) & ((1U << b->chunk_bits) - 1U)];
 }
 
-static struct gn_book_card *card_of(const struct gn_book *b, gn_book_handle h)
+static struct gn_book_entry *live_entry(const struct gn_book *b, gn_book_handle h)
 {
     GN_CHECK(h != 0 && h <= b->used);
-    struct gn_book_card *card = book_place(b, h);
-    GN_CHECK(card->refs > 0);
-    return card;
+    struct gn_book_entry *entry = entry_at(b, h);
+    GN_CHECK(entry->refs > 0);
+    return entry;
 }
 
 static enum gn_err add_chunk(struct gn_book *b)
 {
     if (b->chunks_len == b->chunks_cap) {
         uint32_t cap = b->chunks_cap ? b->chunks_cap * 2U : 4U;
-        struct gn_book_card **grown = gn_alloc_resize(b->alloc, b->chunks, cap * sizeof *grown);
+        struct gn_book_entry **grown = gn_alloc_resize(b->alloc, b->chunks, cap * sizeof *grown);
 
         if (!grown) {
             return GN_E_NO_MEMORY;
@@ -69,19 +69,19 @@ static enum gn_err add_chunk(struct gn_book *b)
         b->chunks = grown;
         b->chunks_cap = cap;
     }
-    struct gn_book_card *cards = gn_alloc_zeroed(b->alloc, (size_t)1 << b->chunk_bits, sizeof *cards);
-    if (!cards) {
+    struct gn_book_entry *entries = gn_alloc_zeroed(b->alloc, (size_t)1 << b->chunk_bits, sizeof *entries);
+    if (!entries) {
         return GN_E_NO_MEMORY;
     }
-    b->chunks[b->chunks_len++] = cards;
+    b->chunks[b->chunks_len++] = entries;
     return GN_OK;
 }
 
-static enum gn_err take_place(struct gn_book *b, gn_book_handle *out)
+static enum gn_err allocate_slot(struct gn_book *b, gn_book_handle *out)
 {
     if (b->free != 0) {
         *out = b->free;
-        b->free = book_place(b, *out)->next;
+        b->free = entry_at(b, *out)->next;
     } else if (b->used == b->limit) {
         return GN_E_FULL;
     } else {
@@ -129,14 +129,14 @@ static enum gn_err grow_index(struct gn_book *b)
     b->index = index;
     b->index_cap = cap;
     for (gn_book_handle h = 1; h <= b->used; h++) {
-        struct gn_book_card *card = book_place(b, h);
+        struct gn_book_entry *entry = entry_at(b, h);
 
-        if (card->refs == 0) {
+        if (entry->refs == 0) {
             continue;
         }
-        uint32_t *chain = chain_of(b, &card->contact.id);
+        uint32_t *chain = chain_of(b, &entry->contact.id);
 
-        card->next = *chain;
+        entry->next = *chain;
         *chain = h;
     }
     return GN_OK;
@@ -153,21 +153,21 @@ enum gn_err gn_book_take(struct gn_book *b, gn_book_handle *out, const struct gn
         }
     }
     uint32_t *chain = chain_of(b, &c->id);
-    for (gn_book_handle h = *chain; h != 0; h = card_of(b, h)->next) {
-        if (contact_eq(&card_of(b, h)->contact, c)) {
+    for (gn_book_handle h = *chain; h != 0; h = live_entry(b, h)->next) {
+        if (contact_eq(&live_entry(b, h)->contact, c)) {
             *out = gn_book_hold(b, h);
             return GN_OK;
         }
     }
-    enum gn_err err = take_place(b, out);
+    enum gn_err err = allocate_slot(b, out);
     if (err != GN_OK) {
         return err;
     }
-    struct gn_book_card *card = book_place(b, *out);
-    GN_CHECK(card->refs == 0);
-    card->contact = *c;
-    card->refs = 1;
-    card->next = *chain;
+    struct gn_book_entry *entry = entry_at(b, *out);
+    GN_CHECK(entry->refs == 0);
+    entry->contact = *c;
+    entry->refs = 1;
+    entry->next = *chain;
     *chain = *out;
     return GN_OK;
 }
@@ -175,7 +175,7 @@ enum gn_err gn_book_take(struct gn_book *b, gn_book_handle *out, const struct gn
 gn_book_handle gn_book_hold(struct gn_book *b, gn_book_handle h)
 {
     if (h != 0) {
-        card_of(b, h)->refs++;
+        live_entry(b, h)->refs++;
     }
     return h;
 }
@@ -185,17 +185,17 @@ void gn_book_drop(struct gn_book *b, gn_book_handle h)
     if (h == 0) {
         return;
     }
-    struct gn_book_card *card = card_of(b, h);
-    if (--card->refs > 0) {
+    struct gn_book_entry *entry = live_entry(b, h);
+    if (--entry->refs > 0) {
         return;
     }
-    uint32_t *at = chain_of(b, &card->contact.id);
+    uint32_t *at = chain_of(b, &entry->contact.id);
     while (*at != h) {
         GN_CHECK(*at != 0);
-        at = &card_of(b, *at)->next;
+        at = &live_entry(b, *at)->next;
     }
-    *at = card->next;
-    card->next = b->free;
+    *at = entry->next;
+    entry->next = b->free;
     b->free = h;
     b->len--;
 }

@@ -21,7 +21,7 @@ typedef uint32_t gn_book_handle; /* 0 = no contact */
 #define GN_BOOK_HANDLE_BITS 28U  /* the others are free for the code that keeps handles */
 
 /* What is looked at most often stands in front of the id: one line of the cache for both. */
-struct gn_book_card {
+struct gn_book_entry {
     uint32_t refs;       /* 0: the place is free */
     gn_book_handle next; /* of the same chain, or the next free place */
     struct gn_contact contact;
@@ -33,7 +33,7 @@ struct gn_book_card {
  */
 struct gn_book {
     const struct gn_alloc *alloc;
-    struct gn_book_card **chunks;
+    struct gn_book_entry **chunks;
     uint32_t *index; /* first handle of each hash chain */
     uint32_t index_cap;
     uint32_t chunk_bits; /* of a place that say where in its chunk it is */
@@ -61,9 +61,9 @@ void gn_book_drop(struct gn_book *b, gn_book_handle h);
 static inline const struct gn_contact *gn_book_get(const struct gn_book *b, gn_book_handle h)
 {
     GN_CHECK(h - 1U < b->used); /* 0 is beyond all */
-    const struct gn_book_card *card = &b->chunks[(h - 1U) >> b->chunk_bits][(h - 1U) & ((1U << b->chunk_bits) - 1U)];
-    GN_CHECK(card->refs > 0);
-    return &card->contact;
+    const struct gn_book_entry *entry = &b->chunks[(h - 1U) >> b->chunk_bits][(h - 1U) & ((1U << b->chunk_bits) - 1U)];
+    GN_CHECK(entry->refs > 0);
+    return &entry->contact;
 }
 uint32_t gn_book_len(const struct gn_book *b);
 
@@ -75,7 +75,7 @@ static inline void gn_book_prefetch(const struct gn_book *b, const gn_book_handl
         if (handles[i] - 1U < b->used) {
             gn_prefetch(
                 &b->chunks[(handles[i] - 1U) >> b->chunk_bits][(handles[i] - 1U) & ((1U << b->chunk_bits) - 1U)],
-                sizeof(struct gn_book_card));
+                sizeof(struct gn_book_entry));
         }
     }
 }

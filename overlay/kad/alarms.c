@@ -1,6 +1,8 @@
 /* overlay/kad/alarms.c - the first of a few times. */
 #include "overlay/kad/alarms.h"
 
+#include "base/check.h"
+
 static void find_first(struct gn_alarms *a)
 {
     unsigned first = 0;

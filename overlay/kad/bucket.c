@@ -53,7 +53,7 @@ void gn_bucket_expect(const struct gn_bucket *b, const struct gn_book *book, uns
     }
 }
 
-uint32_t gn_bucket_noise(const struct gn_bucket *b, unsigned at)
+uint32_t gn_bucket_jitter(const struct gn_bucket *b, unsigned at)
 {
     uint32_t x = gn_bucket_heads(b)[at] ^ groups_of(b)[at] ^ gn_bucket_times(b)[at] * UINT32_C(0x85ebca6b);
 
@@ -278,12 +278,12 @@ static uint32_t last_of(const struct gn_bucket_nearest *n)
 }
 
 /* True: it is in the list. */
-static bool consider_contact(struct gn_bucket_nearest *n, gn_book_handle contact, uint32_t far)
+static bool consider_contact(struct gn_bucket_nearest *n, gn_book_handle contact, uint32_t distance)
 {
-    uint64_t one = (uint64_t)far << 32U | contact;
+    uint64_t one = (uint64_t)distance << 32U | contact;
     size_t at = n->len;
 
-    if (far == n->except_far && n->wanted.except && gn_id_eq(id_of(n->book, contact), n->wanted.except)) {
+    if (distance == n->except_distance && n->wanted.except && gn_id_eq(id_of(n->book, contact), n->wanted.except)) {
         return false;
     }
     if (at < n->cap) {
@@ -307,7 +307,7 @@ struct range {
 
 static struct range range_of(const struct gn_bucket_nearest *n, unsigned index)
 {
-    struct range r = {.nearest = n->self_far, .shift = 32U, .target = gn_bucket_head(n->wanted.target, index)};
+    struct range r = {.nearest = n->self_distance, .shift = 32U, .target = gn_bucket_head(n->wanted.target, index)};
 
     if (index < 31U) {
         r.shift = index + 1U;
@@ -330,26 +330,26 @@ static uint32_t distance_of(const struct gn_bucket_nearest *n, const struct gn_i
 }
 
 /* A node that is at most this far from the target has a head that is at most so far from the target's. */
-static uint16_t far_between_heads(const struct range *r, uint32_t far)
+static uint16_t max_head_distance(const struct range *r, uint32_t distance)
 {
-    uint32_t behind = far > r->nearest ? far - r->nearest : 0;
+    uint32_t behind = distance > r->nearest ? distance - r->nearest : 0;
 
     behind = r->shift <= 16U ? behind >> (16U - r->shift) : UINT16_MAX; /* deep buckets are small */
     return behind < UINT16_MAX ? (uint16_t)behind : UINT16_MAX;
 }
 
 /* Those whose distance is at most `far`; when the list is full, at most that of its last one. */
-static void consider_bucket(struct gn_bucket_nearest *n, const struct gn_bucket *b, unsigned index, uint32_t far)
+static void consider_bucket(struct gn_bucket_nearest *n, const struct gn_bucket *b, unsigned index, uint32_t distance)
 {
     const uint16_t *heads = b->len > 0 ? gn_bucket_heads(b) : NULL;
     struct range r = range_of(n, index);
-    uint16_t near = far_between_heads(&r, n->len < n->cap ? far : last_of(n));
+    uint16_t near = max_head_distance(&r, n->len < n->cap ? distance : last_of(n));
 
     for (unsigned i = 0; i < b->len; i++) {
         i = near < UINT16_MAX ? gn_scan_near(heads, b->len, r.target, near, i) : i;
         if (i < b->len && is_wanted(n, b, i) &&
             consider_contact(n, b->links[i].contact, distance_by_head(&r, heads[i])) && n->len == n->cap) {
-            near = far_between_heads(&r, last_of(n));
+            near = max_head_distance(&r, last_of(n));
         }
     }
 }
@@ -376,8 +376,8 @@ void gn_bucket_nearest_init(struct gn_bucket_nearest *n, const struct gn_book *b
     n->book = book; /* not all of it is cleared: `best` is long */
     n->clock = clock;
     n->wanted = *wanted;
-    n->self_far = gn_load_u32(wanted->self->b) ^ gn_load_u32(wanted->target->b);
-    n->except_far = wanted->except ? distance_of(n, wanted->except) : 0;
+    n->self_distance = gn_load_u32(wanted->self->b) ^ gn_load_u32(wanted->target->b);
+    n->except_distance = wanted->except ? distance_of(n, wanted->except) : 0;
     n->cap = cap;
     n->len = 0;
 }

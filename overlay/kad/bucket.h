@@ -49,10 +49,10 @@ struct gn_bucket {
     uint32_t due_s;               /* when another refresh is worth it */
     uint8_t len;                  /* nodes in the bucket */
     uint8_t cap;                  /* room for nodes and replacements */
-    uint8_t len_then;             /* nodes when it was refreshed last */
+    uint8_t len_at_refresh;       /* nodes when it was refreshed last */
     unsigned replacements_len : 4;
-    unsigned rests : 2; /* refreshes in a row that found no new node */
-    bool touched : 1;   /* there was a lookup in its range */
+    unsigned backoff_steps : 2; /* refreshes in a row that found no new node */
+    bool touched : 1;           /* there was a lookup in its range */
 };
 
 _Static_assert(sizeof(struct gn_bucket) == 16, "four to a line of the cache");
@@ -128,7 +128,7 @@ void gn_bucket_prefetch(const struct gn_bucket *b); /* its columns, as gn_prefet
 /* `len` places from `from` on will be looked at: their contacts are fetched from memory. */
 void gn_bucket_expect(const struct gn_bucket *b, const struct gn_book *book, unsigned from, unsigned len);
 /* A number of its own that changes with each answer. */
-uint32_t gn_bucket_noise(const struct gn_bucket *b, unsigned at);
+uint32_t gn_bucket_jitter(const struct gn_bucket *b, unsigned at);
 void gn_bucket_set_misses(struct gn_bucket *b, unsigned at, unsigned misses);
 /* It is to be pinged soon, or not any more. Returns whether it was. */
 bool gn_bucket_set_check(struct gn_bucket *b, unsigned at, bool check);
@@ -181,8 +181,8 @@ struct gn_bucket_nearest {
     const struct gn_bucket_clock *clock;
     struct gn_bucket_wanted wanted;
     uint64_t best[GN_BUCKET_NEAREST_MAX]; /* the distance, then the handle */
-    uint32_t self_far;                    /* from us to the target */
-    uint32_t except_far;
+    uint32_t self_distance;               /* from us to the target */
+    uint32_t except_distance;
     size_t cap;
     size_t len;
 };

@@ -10,8 +10,8 @@
 #include "overlay/msg/msg.h"
 
 #define RECENT_HEARD_S 30U
-#define RECENT_S 300U /* others may name a dead node for 15 min */
-#define SILENCES 2U   /* before a node is looked for elsewhere: one packet is easily lost */
+#define RECENT_S 300U   /* others may name a dead node for 15 min */
+#define TIMEOUTS_MIN 2U /* before a node is looked for elsewhere: one packet is easily lost */
 
 void gn_candidates_init(struct gn_kad *k)
 {
@@ -50,16 +50,16 @@ bool gn_candidates_ping(struct gn_kad *k, gn_book_handle to, enum gn_query_why w
 /* Where the table has it, if that is another address and it may still be there; else 0. */
 static gn_book_handle known_elsewhere(const struct gn_kad *k, const struct gn_contact *c)
 {
-    struct gn_table_entry e = gn_table_recall(&k->table, &c->id);
+    struct gn_table_entry e = gn_table_find_any(&k->table, &c->id);
 
-    if (e.contact == 0 || e.misses >= SILENCES) {
+    if (e.contact == 0 || e.misses >= TIMEOUTS_MIN) {
         return 0;
     }
     const struct gn_contact *known = gn_book_get(k->book, e.contact);
     return gn_addr_eq(&known->addr, &c->addr) || gn_failed_peers_has(k, known) ? 0 : e.contact;
 }
 
-bool gn_candidates_believe(const struct gn_kad *k, const struct gn_contact *c)
+bool gn_candidates_address_is_plausible(const struct gn_kad *k, const struct gn_contact *c)
 {
     return known_elsewhere(k, c) == 0;
 }
@@ -77,7 +77,7 @@ static bool ping_old_address(struct gn_kad *k, gn_book_handle old, gn_book_handl
     return true;
 }
 
-static bool ping_believed(struct gn_kad *k, gn_book_handle to, unsigned silences)
+static bool ping_verified_address(struct gn_kad *k, gn_book_handle to, unsigned silences)
 {
     gn_book_handle old = known_elsewhere(k, gn_book_get(k->book, to));
 
@@ -88,8 +88,9 @@ void gn_candidates_silent(struct gn_kad *k, const struct gn_call *call)
 {
     unsigned silences = call->purpose.slot + 1U;
 
-    if (silences < SILENCES || gn_candidates_believe(k, gn_book_get(k->book, call->instead))) {
-        (void)ping_believed(k, call->instead, silences); /* if there is no room, it will say again that it is there */
+    if (silences < TIMEOUTS_MIN || gn_candidates_address_is_plausible(k, gn_book_get(k->book, call->instead))) {
+        (void)ping_verified_address(k, call->instead,
+                                    silences); /* if there is no room, it will say again that it is there */
     }
 }
 
@@ -183,18 +184,18 @@ static unsigned pick_candidate(const struct gn_kad *k, bool nearest)
 }
 
 /* The reference passes to the caller. */
-static gn_book_handle dequeue_candidate(struct gn_candidates *q, unsigned place)
+static gn_book_handle dequeue_candidate(struct gn_candidates *q, unsigned index)
 {
-    GN_CHECK(place < q->len);
-    gn_book_handle h = q->queue[place];
+    GN_CHECK(index < q->len);
+    gn_book_handle h = q->queue[index];
 
-    memmove(&q->queue[place], &q->queue[place + 1U], (q->len - place - 1U) * sizeof q->queue[0]);
+    memmove(&q->queue[index], &q->queue[index + 1U], (q->len - index - 1U) * sizeof q->queue[0]);
     q->len--;
     return h;
 }
 
 /* A bucket with k nodes serves every lookup; more make lookups shorter, and come by themselves as lookups are made. */
-static bool is_spared(const struct gn_kad *k, const struct gn_contact *c)
+static bool bucket_has_k_nodes(const struct gn_kad *k, const struct gn_contact *c)
 {
     return gn_table_bucket_len(&k->table, &c->id) >= GN_KAD_K;
 }
@@ -204,9 +205,9 @@ static bool is_spared(const struct gn_kad *k, const struct gn_contact *c)
  * one that we know has moved. */
 static bool is_refused(const struct gn_kad *k, const struct gn_contact *c)
 {
-    bool calm = k->all_private && !gn_table_is_near(&k->table, &c->id) && gn_candidates_believe(k, c);
+    bool stable = k->all_private && !gn_table_is_near(&k->table, &c->id) && gn_candidates_address_is_plausible(k, c);
 
-    return (calm || (!k->all_private && gn_rpc_is_high_churn(&k->rpc))) &&
+    return (stable || (!k->all_private && gn_rpc_is_high_churn(&k->rpc))) &&
            gn_table_bucket_len(&k->table, &c->id) >= GN_CANDIDATES_ENOUGH;
 }
 
@@ -214,7 +215,8 @@ bool gn_candidates_want(struct gn_kad *k, const struct gn_contact *c, bool heard
 {
     struct gn_candidates *q = &k->candidates;
 
-    if (is_refused(k, c) || (is_spared(k, c) && gn_ratelimit_level(&q->wide_pace, k->now) < GN_CANDIDATES_WIDE_S)) {
+    if (is_refused(k, c) ||
+        (bucket_has_k_nodes(k, c) && gn_ratelimit_level(&q->wide_pace, k->now) < GN_CANDIDATES_WIDE_S)) {
         return false;
     }
     return !gn_id_is_zero(&c->id) && !is_recent(k, c, heard) && !is_queued(k, &c->id) &&
@@ -250,13 +252,13 @@ void gn_candidates_offer(struct gn_kad *k, const struct gn_contact *c, bool hear
     }
 }
 
-void gn_candidates_meet(struct gn_kad *k, const struct gn_contact *c)
+void gn_candidates_ping_now(struct gn_kad *k, const struct gn_contact *c)
 {
     gn_book_handle h;
 
     if (!gn_id_is_zero(&c->id) && gn_ratelimit_take(&k->candidates.pace, 1, k->now) &&
         gn_book_take(k->book, &h, c) == GN_OK) {
-        (void)ping_believed(k, h, 0);
+        (void)ping_verified_address(k, h, 0);
         gn_book_drop(k->book, h);
     }
 }
@@ -267,7 +269,7 @@ static bool is_still_wanted(struct gn_kad *k, const struct gn_contact *c)
     if (!gn_table_wants(&k->table, c, k->now)) {
         return false;
     }
-    return !is_spared(k, c) ||
+    return !bucket_has_k_nodes(k, c) ||
            (!is_refused(k, c) && gn_ratelimit_take(&k->candidates.wide_pace, GN_CANDIDATES_WIDE_S, k->now));
 }
 
@@ -277,7 +279,7 @@ static void ping_nearest(struct gn_kad *k)
     gn_book_handle h = dequeue_candidate(q, pick_candidate(k, true));
     const struct gn_contact *c = gn_book_get(k->book, h);
 
-    if (is_still_wanted(k, c) && ping_believed(k, h, 0)) {
+    if (is_still_wanted(k, c) && ping_verified_address(k, h, 0)) {
         note_recent(k, c);
     }
     gn_book_drop(k->book, h);

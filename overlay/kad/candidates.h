@@ -58,12 +58,12 @@ void gn_candidates_offer(struct gn_kad *k, const struct gn_contact *c, bool hear
 /* Would it be queued? */
 bool gn_candidates_want(struct gn_kad *k, const struct gn_contact *c, bool heard);
 /* Pings a node at once that wants what only acquaintances get, if that is not too often. Copies. */
-void gn_candidates_meet(struct gn_kad *k, const struct gn_contact *c);
+void gn_candidates_ping_now(struct gn_kad *k, const struct gn_contact *c);
 /* GN_ALARM_CANDIDATES is due: the next pings. */
 void gn_candidates_alarm(struct gn_kad *k);
 /* May this address be the node's, as far as the table knows? Not while it has the node elsewhere, and it is not silent
  * there. */
-bool gn_candidates_believe(const struct gn_kad *k, const struct gn_contact *c);
+bool gn_candidates_address_is_plausible(const struct gn_kad *k, const struct gn_contact *c);
 /* A GN_CALL_MOVED was not answered: `call` is a copy, `to` and `instead` are held. */
 void gn_candidates_silent(struct gn_kad *k, const struct gn_call *call);
 /* A PING for the table's sake. False: it cannot be sent now. */

@@ -5,9 +5,9 @@
 #include "overlay/kad/scan.h"
 #include "overlay/msg/msg.h"
 
-#define ENOUGH 2U /* silences in a row */
+#define TIMEOUTS_MIN 2U /* silences in a row */
 #define TIMES_MAX 8U
-#define UNDER_WAY_S 3U /* what a node had sent before its goodbye may come after it */
+#define IN_FLIGHT_S 3U /* what a node had sent before its goodbye may come after it */
 
 /* Wraps after 18 hours: what is so old looks new once, for a while. */
 static uint16_t clock_s(const struct gn_kad *k)
@@ -25,7 +25,7 @@ static uint16_t failed_peer_mark(const struct gn_failed_peers *g, const struct g
 
 static uint16_t memory_s(unsigned times)
 {
-    uint32_t s = GN_FAILED_PEERS_FOR_S << (times > ENOUGH ? times - ENOUGH : 0U);
+    uint32_t s = GN_FAILED_PEERS_FOR_S << (times > TIMEOUTS_MIN ? times - TIMEOUTS_MIN : 0U);
 
     return (uint16_t)(s < GN_FAILED_PEERS_FOR_MAX_S ? s : GN_FAILED_PEERS_FOR_MAX_S);
 }
@@ -36,9 +36,9 @@ static bool is_failing(const struct gn_kad *k, const struct gn_contact *c)
     return gn_table_find(&k->table, &c->id).misses + 1U >= GN_TABLE_MISSES_MAX;
 }
 
-void gn_failed_peers_note(struct gn_kad *k, const struct gn_contact *c, bool sure)
+void gn_failed_peers_note(struct gn_kad *k, const struct gn_contact *c, bool leaving)
 {
-    if (!sure && is_failing(k, c)) {
+    if (!leaving && is_failing(k, c)) {
         gn_lost_peers_add(k, c);
     }
     if (!k->failed_peers) {
@@ -58,9 +58,9 @@ void gn_failed_peers_note(struct gn_kad *k, const struct gn_contact *c, bool sur
         g->next = (uint8_t)((g->next + 1U) % GN_FAILED_PEERS_LEN);
     }
     unsigned times = (known ? g->times[at] : 0U) + 1U;
-    times = sure && times < ENOUGH ? ENOUGH : times;
+    times = leaving && times < TIMEOUTS_MIN ? TIMEOUTS_MIN : times;
     g->times[at] = (uint8_t)(times < TIMES_MAX ? times : TIMES_MAX);
-    g->told[at] = sure;
+    g->left[at] = leaving;
     g->marks[at] = mark;
     g->at_s[at] = clock_s(k);
 }
@@ -73,7 +73,7 @@ bool gn_failed_peers_has(const struct gn_kad *k, const struct gn_contact *c)
         return false;
     }
     unsigned at = gn_scan_find_short(g->marks, GN_FAILED_PEERS_LEN, failed_peer_mark(g, c));
-    return at < GN_FAILED_PEERS_LEN && g->times[at] >= ENOUGH &&
+    return at < GN_FAILED_PEERS_LEN && g->times[at] >= TIMEOUTS_MIN &&
            (uint16_t)(clock_s(k) - g->at_s[at]) < memory_s(g->times[at]);
 }
 
@@ -91,14 +91,14 @@ void gn_failed_peers_heard(struct gn_kad *k, const struct gn_contact *c)
     unsigned at = g ? gn_scan_find_short(g->marks, GN_FAILED_PEERS_LEN, failed_peer_mark(g, c)) : GN_FAILED_PEERS_LEN;
 
     gn_lost_peers_heard(k, c);
-    if (at == GN_FAILED_PEERS_LEN || (g->told[at] && (uint16_t)(clock_s(k) - g->at_s[at]) < UNDER_WAY_S)) {
+    if (at == GN_FAILED_PEERS_LEN || (g->left[at] && (uint16_t)(clock_s(k) - g->at_s[at]) < IN_FLIGHT_S)) {
         return;
     }
     g->marks[at] = 0;
-    if (!g->told[at]) {
+    if (!g->left[at]) {
         gn_rpc_note_lost(&k->rpc, g->times[at]);
     }
-    if (g->times[at] >= ENOUGH) {
+    if (g->times[at] >= TIMEOUTS_MIN) {
         gn_failed_peers_fini(k);
     }
 }
@@ -111,12 +111,12 @@ void gn_failed_peers_fini(struct gn_kad *k)
 
 /* ---- Our own end ---- */
 
-void gn_failed_peers_say_goodbye(struct gn_kad *k)
+void gn_failed_peers_send_leaving(struct gn_kad *k)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};
     struct gn_call_for purpose = {.owner = GN_CALL_NO_OWNER, .why = GN_WHY_LEAVE};
-    gn_book_handle near[GN_FAILED_PEERS_GOODBYES];
-    size_t len = k->server ? gn_table_closest(&k->table, near, GN_FAILED_PEERS_GOODBYES, &filter)
+    gn_book_handle near[GN_FAILED_PEERS_LEAVING_MAX];
+    size_t len = k->server ? gn_table_closest(&k->table, near, GN_FAILED_PEERS_LEAVING_MAX, &filter)
                            : 0; /* else no node names us */
 
     for (size_t i = 0; i < len; i++) {

@@ -19,7 +19,7 @@
 #define GN_FAILED_PEERS_LEN 64U        /* a multiple of 16, for kad/scan.h */
 #define GN_FAILED_PEERS_FOR_S 60U      /* from the second silence on, each time twice as long, */
 #define GN_FAILED_PEERS_FOR_MAX_S 900U /* and at most so */
-#define GN_FAILED_PEERS_GOODBYES 32U
+#define GN_FAILED_PEERS_LEAVING_MAX 32U
 
 struct gn_kad;
 
@@ -27,13 +27,13 @@ struct gn_failed_peers {
     uint16_t marks[GN_FAILED_PEERS_LEN]; /* of id and address; 0: free */
     uint16_t at_s[GN_FAILED_PEERS_LEN];
     uint8_t times[GN_FAILED_PEERS_LEN]; /* silent in a row */
-    bool told[GN_FAILED_PEERS_LEN];     /* it has said goodbye */
+    bool left[GN_FAILED_PEERS_LEN];     /* it has said goodbye */
     uint8_t next;
     uint64_t salt;
 };
 
 /* It was silent; `sure`: it has said goodbye. */
-void gn_failed_peers_note(struct gn_kad *k, const struct gn_contact *c, bool sure);
+void gn_failed_peers_note(struct gn_kad *k, const struct gn_contact *c, bool leaving);
 /* Something came from it. */
 void gn_failed_peers_heard(struct gn_kad *k, const struct gn_contact *c);
 bool gn_failed_peers_has(const struct gn_kad *k, const struct gn_contact *c);
@@ -43,6 +43,6 @@ void gn_failed_peers_fini(struct gn_kad *k);
 
 /* We are about to end: the nearest nodes, which name us to others, hear of it (docs/reference/protocol.md, flag
  * LEAVING). */
-void gn_failed_peers_say_goodbye(struct gn_kad *k);
+void gn_failed_peers_send_leaving(struct gn_kad *k);
 
 #endif

@@ -20,8 +20,8 @@ static uint32_t count_nodes(const struct gn_kad *k)
     if (len < GN_KAD_K) {
         return (uint32_t)len + 1U;
     }
-    uint32_t far = gn_load_u32(gn_book_get(k->book, near[len - 1U])->id.b) ^ gn_load_u32(k->table.self.b);
-    uint64_t nodes = ((uint64_t)GN_KAD_K << 32U) / ((uint64_t)far + 1U);
+    uint32_t distance = gn_load_u32(gn_book_get(k->book, near[len - 1U])->id.b) ^ gn_load_u32(k->table.self.b);
+    uint64_t nodes = ((uint64_t)GN_KAD_K << 32U) / ((uint64_t)distance + 1U);
     return (uint32_t)(nodes < UINT32_MAX ? nodes : UINT32_MAX);
 }
 

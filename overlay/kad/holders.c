@@ -42,7 +42,7 @@ size_t gn_holders_of(const struct gn_kad *k, const struct gn_lookup *l, uint8_t 
     if ((k->without & GN_WITHOUT_REGION) != 0 || k->tuning.replicas != 0) {
         return n;
     }
-    while (end < len && l->nodes[all[end]].far < reach) {
+    while (end < len && l->nodes[all[end]].distance < reach) {
         end++;
     }
     /* A cluster is nearest, so of too many the farthest are taken. */

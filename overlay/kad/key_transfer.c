@@ -9,9 +9,9 @@
 #define AGAIN_US GN_SECONDS(10)
 #define RETRY_US GN_SECONDS(2)
 #define EVERY_US GN_MINUTES(5)
-#define RESTLESS_US GN_SECONDS(90) /* where nodes live for minutes */
-#define TAKES_US GN_SECONDS(30)    /* one answer, ours or theirs */
-#define SOON 3U                    /* neighbours that are asked soon */
+#define HIGH_CHURN_US GN_SECONDS(90) /* where nodes live for minutes */
+#define TIMEOUT_US GN_SECONDS(30)    /* one answer, ours or theirs */
+#define INITIAL_TRANSFERS 3U         /* neighbours that are asked soon */
 #define PICKS 3U
 #define BATCH 16U /* records are read whole */
 
@@ -76,11 +76,11 @@ static void finish_key_transfer(struct gn_kad *k, struct gn_key_transfer *h)
     GN_LOG(k->env->log, GN_LOG_DEBUG, "kad.handover.done", GN_F_U64("queries", h->run->queries),
            GN_F_U64("records", h->run->taken));
     drop_run(k, h);
-    h->asked = h->asked < SOON ? (uint8_t)(h->asked + 1U) : h->asked;
-    if (h->asked < SOON) {
+    h->asked = h->asked < INITIAL_TRANSFERS ? (uint8_t)(h->asked + 1U) : h->asked;
+    if (h->asked < INITIAL_TRANSFERS) {
         arm_key_transfer(k, AGAIN_US);
     } else {
-        arm_key_transfer(k, gn_rpc_is_high_churn(&k->rpc) ? RESTLESS_US : EVERY_US);
+        arm_key_transfer(k, gn_rpc_is_high_churn(&k->rpc) ? HIGH_CHURN_US : EVERY_US);
     }
 }
 
@@ -130,7 +130,7 @@ static void query_next_range(struct gn_kad *k, struct gn_key_transfer *h)
     run->q.marks_len = 0;
     run->q.has_until = false;
     run->at = run->q.from;
-    gn_alarms_set(&k->alarms, &k->timers, GN_ALARM_KEY_TRANSFER, gn_time_add(k->now, TAKES_US));
+    gn_alarms_set(&k->alarms, &k->timers, GN_ALARM_KEY_TRANSFER, gn_time_add(k->now, TIMEOUT_US));
     read_own_records(k, h);
 }
 
@@ -221,11 +221,11 @@ void gn_key_transfer_alarm(struct gn_kad *k, struct gn_key_transfer *h)
 
 static void store_received_records(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_msg_reply *reply)
 {
-    const struct gn_addr *giver = &gn_book_get(k->book, h->run->peer)->addr;
+    const struct gn_addr *source = &gn_book_get(k->book, h->run->peer)->addr;
 
     for (size_t i = 0; i < reply->values_len; i++) {
         /* what cannot be taken now is named again the next time */
-        if (gn_server_take(h->server, k->out, reply->values[i], giver, k->now, k->wall) == GN_OK) {
+        if (gn_server_take(h->server, k->out, reply->values[i], source, k->now, k->wall) == GN_OK) {
             h->run->taken++;
         }
     }

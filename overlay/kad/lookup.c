@@ -25,8 +25,8 @@ static const struct gn_contact *contact_at(const struct gn_kad *k, const struct 
 }
 
 /* Place in `order` where an id belongs; *known: the slot that has it already, or NO_SLOT. */
-static unsigned find_place(const struct gn_kad *k, const struct gn_lookup *l, const struct gn_id *id, uint32_t far,
-                           unsigned *known)
+static unsigned find_position(const struct gn_kad *k, const struct gn_lookup *l, const struct gn_id *id,
+                              uint32_t distance, unsigned *known)
 {
     unsigned low = 0;
     unsigned high = l->len;
@@ -37,8 +37,8 @@ static unsigned find_place(const struct gn_kad *k, const struct gn_lookup *l, co
         unsigned slot = l->order[mid];
         int side = 0;
 
-        if (far != l->nodes[slot].far) {
-            side = far < l->nodes[slot].far ? -1 : 1;
+        if (distance != l->nodes[slot].distance) {
+            side = distance < l->nodes[slot].distance ? -1 : 1;
         } else {
             side = gn_id_closer(&l->goal.target, id, &contact_at(k, l, slot)->id);
         }
@@ -55,14 +55,14 @@ static unsigned find_place(const struct gn_kad *k, const struct gn_lookup *l, co
     return low;
 }
 
-static void remove_at(struct gn_kad *k, struct gn_lookup *l, unsigned place)
+static void remove_at(struct gn_kad *k, struct gn_lookup *l, unsigned position)
 {
-    struct gn_lookup_node *n = &l->nodes[l->order[place]];
+    struct gn_lookup_node *n = &l->nodes[l->order[position]];
 
-    GN_CHECK(place < l->len && n->state == GN_LOOKUP_NEW); /* an answer may still come to any other slot */
+    GN_CHECK(position < l->len && n->state == GN_LOOKUP_NEW); /* an answer may still come to any other slot */
     gn_book_drop(k->book, n->contact);
     memset(n, 0, sizeof *n);
-    memmove(&l->order[place], &l->order[place + 1U], l->len - place - 1U);
+    memmove(&l->order[position], &l->order[position + 1U], l->len - position - 1U);
     l->len--;
     l->gaps++;
 }
@@ -71,19 +71,19 @@ static void remove_at(struct gn_kad *k, struct gn_lookup *l, unsigned place)
 static bool list_is_sound(const struct gn_lookup *l)
 {
     bool seen[GN_LOOKUP_NODES_WIDE] = {false};
-    unsigned asking = 0, writing = 0;
+    unsigned in_flight = 0, writing = 0;
 
     for (unsigned i = 0; i < l->len; i++) {
         const struct gn_lookup_node *n = &l->nodes[l->order[i]];
 
-        if (seen[l->order[i]] || n->contact == 0 || (i > 0 && l->nodes[l->order[i - 1U]].far > n->far)) {
+        if (seen[l->order[i]] || n->contact == 0 || (i > 0 && l->nodes[l->order[i - 1U]].distance > n->distance)) {
             return false;
         }
         seen[l->order[i]] = true;
-        asking += n->state == GN_LOOKUP_ASKED;
+        in_flight += n->state == GN_LOOKUP_ASKED;
         writing += n->holds == GN_LOOKUP_WRITES;
     }
-    return l->len + l->gaps <= l->cap && asking == l->asking && writing == l->writing;
+    return l->len + l->gaps <= l->cap && in_flight == l->in_flight && writing == l->writing;
 }
 
 static void note_group(struct gn_lookup *l, uint8_t hash)
@@ -137,15 +137,15 @@ static bool is_path_full(const struct gn_lookup *l, unsigned path, unsigned *far
 }
 
 /* Ids that begin alike stand side by side in the list. */
-static bool is_cell_full(const struct gn_lookup *l, unsigned place, uint32_t far)
+static bool is_cell_full(const struct gn_lookup *l, unsigned position, uint32_t distance)
 {
     uint32_t cell = l->goal.cell;
     unsigned n = 0;
 
-    for (unsigned i = place; i > 0 && l->nodes[l->order[i - 1U]].far / cell == far / cell; i--) {
+    for (unsigned i = position; i > 0 && l->nodes[l->order[i - 1U]].distance / cell == distance / cell; i--) {
         n++;
     }
-    for (unsigned i = place; i < l->len && l->nodes[l->order[i]].far / cell == far / cell; i++) {
+    for (unsigned i = position; i < l->len && l->nodes[l->order[i]].distance / cell == distance / cell; i++) {
         n++;
     }
     return n >= GN_LOOKUP_PER_CELL;
@@ -153,13 +153,13 @@ static bool is_cell_full(const struct gn_lookup *l, unsigned place, uint32_t far
 
 /* Makes room for a node that belongs at `place`. False: it is not worth it. A path takes room from none but itself:
  * what others have heard cannot be pushed out by what a malicious node names. */
-static bool make_shortlist_room(struct gn_kad *k, struct gn_lookup *l, unsigned place, const struct gn_addr *addr,
+static bool make_shortlist_room(struct gn_kad *k, struct gn_lookup *l, unsigned position, const struct gn_addr *addr,
                                 unsigned path)
 {
     unsigned victim;
 
     if (count_in_group(k, l, addr, path, &victim) >= GN_LOOKUP_PER_GROUP || is_path_full(l, path, &victim)) {
-        if (victim >= l->len || victim < place) {
+        if (victim >= l->len || victim < position) {
             return false;
         }
         remove_at(k, l, victim);
@@ -167,7 +167,7 @@ static bool make_shortlist_room(struct gn_kad *k, struct gn_lookup *l, unsigned 
     return l->len < l->cap;
 }
 
-static bool may_ask(const struct gn_kad *k, const struct gn_contact *c)
+static bool may_query(const struct gn_kad *k, const struct gn_contact *c)
 {
     return !gn_id_is_zero(&c->id) && !gn_id_eq(&c->id, &k->table.self) && gn_addr_is_usable(&c->addr) &&
            (k->table.allow_private || !gn_addr_is_private(&c->addr));
@@ -184,7 +184,7 @@ static void retry_at_new_address(struct gn_kad *k, struct gn_lookup *l, unsigned
     }
     gn_book_drop(k->book, n->contact);
     n->contact = gn_book_hold(k->book, contact);
-    (void)gn_msg_face(n->face, gn_book_get(k->book, contact));
+    (void)gn_msg_mark_key(n->mark_key, gn_book_get(k->book, contact));
     n->group = gn_bucket_group_hash(gn_addr_group(&gn_book_get(k->book, contact)->addr));
     note_group(l, n->group);
     n->state = GN_LOOKUP_NEW;
@@ -197,9 +197,9 @@ static bool lookup_list_add(struct gn_kad *k, struct gn_lookup *l, gn_book_handl
                             const struct gn_lookup_origin *o)
 {
     const struct gn_contact *c = gn_book_get(k->book, contact);
-    uint32_t far = gn_load_u32(c->id.b) ^ gn_load_u32(l->goal.target.b);
+    uint32_t distance = gn_load_u32(c->id.b) ^ gn_load_u32(l->goal.target.b);
     unsigned known;
-    unsigned place = find_place(k, l, &c->id, far, &known);
+    unsigned position = find_position(k, l, &c->id, distance, &known);
     unsigned slot = 0;
     uint8_t group = gn_bucket_group_hash(gn_addr_group(&c->addr));
 
@@ -208,7 +208,8 @@ static bool lookup_list_add(struct gn_kad *k, struct gn_lookup *l, gn_book_handl
         l->nodes[known].known_by |= (uint8_t)(1U << o->path);
         return false;
     }
-    if ((l->goal.cell != 0 && is_cell_full(l, place, far)) || !make_shortlist_room(k, l, place, &c->addr, o->path)) {
+    if ((l->goal.cell != 0 && is_cell_full(l, position, distance)) ||
+        !make_shortlist_room(k, l, position, &c->addr, o->path)) {
         return false;
     }
     while (l->gaps > 0 && l->nodes[slot].contact != 0) {
@@ -217,21 +218,21 @@ static bool lookup_list_add(struct gn_kad *k, struct gn_lookup *l, gn_book_handl
     slot = l->gaps > 0 ? slot : l->len;
     l->gaps = (uint8_t)(l->gaps - (l->gaps > 0));
     GN_CHECK(slot < l->cap && l->nodes[slot].contact == 0);
-    GN_CHECK((place == 0 || l->nodes[l->order[place - 1U]].far <= far) &&
-             (place == l->len || l->nodes[l->order[place]].far >= far)); /* nearest first */
+    GN_CHECK((position == 0 || l->nodes[l->order[position - 1U]].distance <= distance) &&
+             (position == l->len || l->nodes[l->order[position]].distance >= distance)); /* nearest first */
     l->nodes[slot] = (struct gn_lookup_node){.contact = gn_book_hold(k->book, contact),
-                                             .far = far,
+                                             .distance = distance,
                                              .group = group,
                                              .from = (uint8_t)o->from,
                                              .path = (uint8_t)o->path,
                                              .known_by = (uint8_t)(1U << o->path),
                                              .depth = (uint8_t)(o->depth < UINT8_MAX ? o->depth : UINT8_MAX)};
-    (void)gn_msg_face(l->nodes[slot].face, c);
+    (void)gn_msg_mark_key(l->nodes[slot].mark_key, c);
     note_group(l, group);
-    memmove(&l->order[place + 1U], &l->order[place], l->len - place);
-    l->order[place] = (uint8_t)slot;
+    memmove(&l->order[position + 1U], &l->order[position], l->len - position);
+    l->order[position] = (uint8_t)slot;
     l->len++;
-    return place == 0;
+    return position == 0;
 }
 
 /* The same for what another node says; where we know better we keep to that. False too: no node that may be asked. */
@@ -241,7 +242,7 @@ static bool lookup_list_add_contact(struct gn_kad *k, struct gn_lookup *l, const
     struct gn_table_entry known = gn_table_find(&k->table, &c->id);
     gn_book_handle h;
 
-    if (!may_ask(k, c)) {
+    if (!may_query(k, c)) {
         return false;
     }
     /* A node that we know ourselves is asked where it answered us, whatever others say. */
@@ -310,7 +311,7 @@ static void lookup_list_grow(struct gn_kad *k, struct gn_lookup *l)
 /* More than k: when many nodes have just died, all neighbours name the same k, half of them dead; the nodes that we
  * know beyond those then close the gap. They are asked only if needed. */
 #define SEEDS 40U
-#define SEEDS_BESIDE GN_TABLE_WIDEST /* a cluster may be all that is near */
+#define SEEDS_SIDE GN_TABLE_WIDEST /* a cluster may be all that is near */
 
 /* ---- Beginning ---- */
 
@@ -329,21 +330,21 @@ static size_t drop_failed_nodes(const struct gn_kad *k, gn_book_handle *nodes, s
     return kept > 0 ? kept : len;
 }
 
-static void note_pace(const struct gn_kad *k, struct gn_lookup *l)
+static void note_rtts(const struct gn_kad *k, struct gn_lookup *l)
 {
     for (unsigned i = 0; i < l->len; i++) {
         struct gn_lookup_node *n = &l->nodes[l->order[i]];
         struct gn_rtt_kept rtt = gn_table_find(&k->table, &contact_at(k, l, l->order[i])->id).rtt;
-        gn_time_us steps = rtt.srtt != 0 ? gn_rtt_of(rtt).srtt_us / GN_LOOKUP_PACE_US : UINT8_MAX;
+        gn_time_us steps = rtt.srtt != 0 ? gn_rtt_of(rtt).srtt_us / GN_LOOKUP_RTT_STEP_US : UINT8_MAX;
 
-        n->pace = (uint8_t)(steps < UINT8_MAX ? steps : UINT8_MAX);
+        n->rtt_steps = (uint8_t)(steps < UINT8_MAX ? steps : UINT8_MAX);
     }
 }
 
 void gn_lookup_start(struct gn_kad *k, struct gn_lookup *l, const struct gn_lookup_goal *goal)
 {
-    gn_book_handle seeds[SEEDS_BESIDE];
-    size_t cap = goal->beside ? SEEDS_BESIDE : SEEDS;
+    gn_book_handle seeds[SEEDS_SIDE];
+    size_t cap = goal->is_side ? SEEDS_SIDE : SEEDS;
     struct gn_table_filter filter = {.target = &goal->target, .which = GN_TABLE_LIKELY, .now = k->now};
     size_t n = gn_table_closest(&k->table, seeds, cap, &filter);
 
@@ -352,7 +353,7 @@ void gn_lookup_start(struct gn_kad *k, struct gn_lookup *l, const struct gn_look
     l->goal.paths = goal->paths > 1U ? goal->paths : 1U;
     GN_CHECK(l->goal.paths <= GN_LOOKUP_PATHS_MAX);
     l->began = k->now;
-    l->places = goal->alpha_first ? goal->alpha_first : goal->alpha;
+    l->concurrency = goal->alpha_first ? goal->alpha_first : goal->alpha;
     if (!lookup_list_open(k, l)) {
         return;
     }
@@ -366,7 +367,7 @@ void gn_lookup_start(struct gn_kad *k, struct gn_lookup *l, const struct gn_look
         (void)lookup_list_add(k, l, seeds[i], &o);
     }
     if (goal->quick != 0) {
-        note_pace(k, l);
+        note_rtts(k, l);
     }
     gn_table_touch(&k->table, &goal->target, k->now);
 }
@@ -425,10 +426,10 @@ bool gn_lookup_is_near(const struct gn_kad *k, const struct gn_id *target)
 
 void gn_lookup_offer(struct gn_kad *k, struct gn_lookup *l, const struct gn_contact *c)
 {
-    struct gn_lookup_origin o = {.from = GN_LOOKUP_NO_SLOT, .depth = 1, .path = l->turn};
+    struct gn_lookup_origin o = {.from = GN_LOOKUP_NO_SLOT, .depth = 1, .path = l->next_path};
 
     if (l->nodes) {
-        l->turn = (uint8_t)((l->turn + 1U) % l->goal.paths);
+        l->next_path = (uint8_t)((l->next_path + 1U) % l->goal.paths);
         (void)lookup_list_add_contact(k, l, c, &o);
     }
 }
@@ -438,11 +439,11 @@ void gn_lookup_join(struct gn_kad *k, struct gn_lookup *l, const struct gn_looku
     lookup_list_grow(k, l);
     for (unsigned i = 0; i < other->len; i++) {
         const struct gn_lookup_node *n = &other->nodes[other->order[i]];
-        struct gn_lookup_origin o = {.from = GN_LOOKUP_NO_SLOT, .depth = n->depth, .path = l->turn};
+        struct gn_lookup_origin o = {.from = GN_LOOKUP_NO_SLOT, .depth = n->depth, .path = l->next_path};
 
         if (n->state == GN_LOOKUP_ANSWERED) {
             (void)lookup_list_add(k, l, n->contact, &o);
-            l->turn = (uint8_t)((l->turn + 1U) % l->goal.paths);
+            l->next_path = (uint8_t)((l->next_path + 1U) % l->goal.paths);
         }
     }
 }
@@ -466,7 +467,7 @@ static unsigned next_on_path(const struct gn_lookup *l, unsigned path)
     for (unsigned i = 0; i < l->len; i++) {
         const struct gn_lookup_node *n = &l->nodes[l->order[i]];
 
-        if (good >= answers_needed(l) && n->far >= l->goal.reach) {
+        if (good >= answers_needed(l) && n->distance >= l->goal.reach) {
             break;
         }
         if ((n->known_by >> path & 1U) == 0) {
@@ -488,7 +489,7 @@ static unsigned quickest_new_node(const struct gn_lookup *l)
     for (unsigned i = 0; i < l->len; i++) {
         const struct gn_lookup_node *n = &l->nodes[l->order[i]];
 
-        if (n->state == GN_LOOKUP_NEW && (best == GN_LOOKUP_NO_SLOT || n->pace < l->nodes[best].pace)) {
+        if (n->state == GN_LOOKUP_NEW && (best == GN_LOOKUP_NO_SLOT || n->rtt_steps < l->nodes[best].rtt_steps)) {
             best = l->order[i];
         }
     }
@@ -502,15 +503,15 @@ static void mark_known(const struct gn_kad *k, const struct gn_lookup *l, struct
         const struct gn_lookup_node *n = &l->nodes[l->order[i]];
 
         if ((n->known_by >> path & 1U) != 0) {
-            q->marks[q->marks_len++] = n->face[1] != 0 ? gn_msg_mark_face(q->txid, n->face)
-                                                       : gn_msg_mark(q->txid, contact_at(k, l, l->order[i]));
+            q->marks[q->marks_len++] = n->mark_key[1] != 0 ? gn_msg_mark_from_key(q->txid, n->mark_key)
+                                                           : gn_msg_mark(q->txid, contact_at(k, l, l->order[i]));
         }
     }
 }
 
 static bool is_crawled(const struct gn_lookup *l, const struct gn_lookup_node *n)
 {
-    return l->goal.crawls && n->far < l->goal.reach;
+    return l->goal.crawls && n->distance < l->goal.reach;
 }
 
 /* Fewer than k of the list may be nearer. */
@@ -531,7 +532,7 @@ static bool is_written_to(const struct gn_lookup *l, const struct gn_lookup_node
         l->goal.record.len > WRITE_RECORD || l->goal.crawls) {
         return false;
     }
-    return n->far < l->goal.writes || (n->far < l->goal.writes_nearest && is_among_nearest(l, n));
+    return n->distance < l->goal.writes || (n->distance < l->goal.writes_nearest && is_among_nearest(l, n));
 }
 
 static void fill_write(const struct gn_lookup *l, struct gn_msg_query *q)
@@ -566,7 +567,7 @@ static enum gn_err send_lookup_query(struct gn_kad *k, struct gn_lookup *l, unsi
 {
     struct gn_lookup_node *n = &l->nodes[slot];
     struct gn_msg_query q;
-    struct gn_call_for purpose = {.owner = l->goal.beside ? GN_CALL_SIDE : GN_CALL_LOOKUP,
+    struct gn_call_for purpose = {.owner = l->goal.is_side ? GN_CALL_SIDE : GN_CALL_LOOKUP,
                                   .slot = (uint8_t)slot,
                                   .why = l->goal.why,
                                   .op = l->goal.op};
@@ -583,7 +584,7 @@ static enum gn_err send_lookup_query(struct gn_kad *k, struct gn_lookup *l, unsi
     l->writing = (uint8_t)(l->writing + writes);
     l->written = (uint8_t)(l->written + writes);
     n->state = GN_LOOKUP_ASKED;
-    l->asking++;
+    l->in_flight++;
     l->queries++;
     if (n->depth > l->hops_max) {
         l->hops_max = n->depth;
@@ -592,7 +593,7 @@ static enum gn_err send_lookup_query(struct gn_kad *k, struct gn_lookup *l, unsi
     return GN_OK;
 }
 
-static unsigned asking_on(const struct gn_lookup *l, unsigned path)
+static unsigned in_flight_on(const struct gn_lookup *l, unsigned path)
 {
     unsigned n = 0;
 
@@ -605,22 +606,22 @@ static unsigned asking_on(const struct gn_lookup *l, unsigned path)
 }
 
 /* The first answer names nearer nodes than all that a path knows: where it is soon here, it is waited for. */
-static unsigned places_on(const struct gn_lookup *l, unsigned path)
+static unsigned path_concurrency(const struct gn_lookup *l, unsigned path)
 {
-    return l->goal.alpha_first != 0 && (l->begun >> path & 1U) == 0 ? l->goal.alpha_first
-                                                                    : l->goal.alpha / l->goal.paths;
+    return l->goal.alpha_first != 0 && (l->started >> path & 1U) == 0 ? l->goal.alpha_first
+                                                                      : l->goal.alpha / l->goal.paths;
 }
 
 /* False: a node could not be asked now. */
-static bool pump_path(struct gn_kad *k, struct gn_lookup *l, unsigned path, unsigned asking, unsigned places)
+static bool pump_path(struct gn_kad *k, struct gn_lookup *l, unsigned path, unsigned in_flight, unsigned concurrency)
 {
-    for (; asking < GN_KAD_K; asking++) {
+    for (; in_flight < GN_KAD_K; in_flight++) {
         unsigned slot = next_on_path(l, path);
 
-        if (slot == GN_LOOKUP_NO_SLOT || (asking >= places && l->nodes[slot].far >= l->goal.sure)) {
+        if (slot == GN_LOOKUP_NO_SLOT || (in_flight >= concurrency && l->nodes[slot].distance >= l->goal.sure)) {
             return true;
         }
-        if (l->goal.quick != 0 && l->answers == 0 && l->nodes[slot].far >= l->goal.quick) {
+        if (l->goal.quick != 0 && l->answers == 0 && l->nodes[slot].distance >= l->goal.quick) {
             slot = quickest_new_node(l);
         }
         l->nodes[slot].path = (uint8_t)path;
@@ -637,15 +638,15 @@ void gn_lookup_pump(struct gn_kad *k, struct gn_lookup *l)
     GN_CHECK(l->goal.paths > 0);
     GN_CHECK_SLOW(list_is_sound(l));
     if (l->goal.paths == 1) {
-        l->starved = !pump_path(k, l, 0, l->asking, l->places);
+        l->starved = !pump_path(k, l, 0, l->in_flight, l->concurrency);
         return;
     }
     for (unsigned i = 0; i < l->goal.paths && !l->starved; i++) {
-        unsigned path = (l->turn + i) % l->goal.paths;
+        unsigned path = (l->next_path + i) % l->goal.paths;
 
-        l->starved = !pump_path(k, l, path, asking_on(l, path), places_on(l, path));
+        l->starved = !pump_path(k, l, path, in_flight_on(l, path), path_concurrency(l, path));
     }
-    l->turn = (uint8_t)((l->turn + 1U) % l->goal.paths);
+    l->next_path = (uint8_t)((l->next_path + 1U) % l->goal.paths);
 }
 
 bool gn_lookup_end_write(struct gn_lookup *l, unsigned slot)
@@ -673,19 +674,19 @@ bool gn_lookup_is_writing_late(const struct gn_lookup *l)
     return true;
 }
 
-static void leave_asking(struct gn_lookup *l, struct gn_lookup_node *n)
+static void leave_in_flight(struct gn_lookup *l, struct gn_lookup_node *n)
 {
     if (n->state == GN_LOOKUP_ASKED) {
-        GN_CHECK(l->asking > 0);
-        l->asking--;
+        GN_CHECK(l->in_flight > 0);
+        l->in_flight--;
     }
 }
 
 /* Its path has heard something, or that there is nothing to hear. */
-static void open_places(struct gn_lookup *l, const struct gn_lookup_node *n)
+static void raise_concurrency(struct gn_lookup *l, const struct gn_lookup_node *n)
 {
-    l->places = l->goal.alpha;
-    l->begun |= (uint8_t)(1U << n->path);
+    l->concurrency = l->goal.alpha;
+    l->started |= (uint8_t)(1U << n->path);
 }
 
 bool gn_lookup_by_stream(struct gn_kad *k, struct gn_lookup *l, unsigned slot)
@@ -696,7 +697,7 @@ bool gn_lookup_by_stream(struct gn_kad *k, struct gn_lookup *l, unsigned slot)
         return false;
     }
     n->by_stream = true;
-    leave_asking(l, n);
+    leave_in_flight(l, n);
     n->state = GN_LOOKUP_SLOW; /* waits for the stream, without one of the places if that cannot begin */
     return send_lookup_query(k, l, slot, GN_VIA_STREAM) == GN_OK;
 }
@@ -707,7 +708,7 @@ void gn_lookup_without_writes(struct gn_lookup *l, unsigned slot)
 {
     struct gn_lookup_node *n = &l->nodes[slot];
 
-    leave_asking(l, n);
+    leave_in_flight(l, n);
     n->state = GN_LOOKUP_NEW;
     n->call = 0;
     l->goal.writes = 0;
@@ -749,8 +750,8 @@ void gn_lookup_answered(struct gn_kad *k, struct gn_lookup *l, unsigned slot, co
     struct gn_lookup_origin o = {.from = slot, .depth = n->depth + 1U, .path = n->path};
 
     GN_CHECK(n->contact != 0);
-    leave_asking(l, n);
-    open_places(l, n);
+    leave_in_flight(l, n);
+    raise_concurrency(l, n);
     n->state = GN_LOOKUP_ANSWERED;
     n->busy = reply->status == GN_MSG_BUSY;
     n->call = 0;
@@ -801,8 +802,8 @@ void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, con
     struct gn_msg_query q;
 
     GN_CHECK_SLOW(n->call == (uint32_t)call->txid); /* The slot must still belong to this call. */
-    leave_asking(l, n);
-    open_places(l, n);
+    leave_in_flight(l, n);
+    raise_concurrency(l, n);
     if (call->stage == GN_CALL_DEAD) {
         n->state = GN_LOOKUP_DEAD;
         n->call = 0;
@@ -823,12 +824,12 @@ void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, con
     }
 }
 
-void gn_lookup_lied(struct gn_kad *k, struct gn_lookup *l, unsigned slot)
+void gn_lookup_invalid_reply(struct gn_kad *k, struct gn_lookup *l, unsigned slot)
 {
     struct gn_lookup_node *n = &l->nodes[slot];
 
-    leave_asking(l, n);
-    open_places(l, n);
+    leave_in_flight(l, n);
+    raise_concurrency(l, n);
     n->state = GN_LOOKUP_DEAD;
     n->moved = true; /* no second address for a malicious node */
     n->call = 0;
@@ -851,7 +852,7 @@ static bool is_path_finished(const struct gn_lookup *l, unsigned path)
     for (unsigned i = 0; i < l->len; i++) {
         const struct gn_lookup_node *n = &l->nodes[l->order[i]];
 
-        if (answered >= answers_needed(l) && n->far >= l->goal.reach) {
+        if (answered >= answers_needed(l) && n->distance >= l->goal.reach) {
             break;
         }
         is_nearest = is_nearest && n->state != GN_LOOKUP_ANSWERED;
@@ -924,7 +925,7 @@ bool gn_lookup_await_late(struct gn_kad *k, const struct gn_lookup *l)
 
         answered += n->state == GN_LOOKUP_ANSWERED;
         if (call) {
-            call->patient = call->patient || l->answers < GN_KAD_K / 2U;
+            call->extended = call->extended || l->answers < GN_KAD_K / 2U;
             late = true;
         }
     }
@@ -947,7 +948,7 @@ void gn_lookup_end(struct gn_kad *k, struct gn_lookup *l)
         n->call = 0;
     }
     l->len = 0;
-    l->asking = 0;
+    l->in_flight = 0;
     gn_alloc_free(k->env->alloc, l->nodes);
     l->nodes = NULL;
     l->order = NULL;

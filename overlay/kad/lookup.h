@@ -48,7 +48,7 @@ struct gn_kad;
 #define GN_LOOKUP_NEAR_US GN_MS(10)
 /* Round trips that were measured while many nodes of one machine or office began together say little of today. */
 #define GN_LOOKUP_NEAR_PRIVATE_US GN_MS(100)
-#define GN_LOOKUP_PACE_US GN_MS(8)
+#define GN_LOOKUP_RTT_STEP_US GN_MS(8)
 
 enum gn_lookup_state {
     GN_LOOKUP_NEW,
@@ -74,9 +74,9 @@ enum gn_lookup_holds {
 #define GN_LOOKUP_NO_SLOT 0xffU
 
 struct gn_lookup_node {
-    uint64_t face[2];       /* for its marks (gn_msg_face): each query names most nodes of the list */
+    uint64_t mark_key[2];   /* for its marks (gn_msg_face): each query names most nodes of the list */
     gn_book_handle contact; /* 0: the place is free */
-    uint32_t far;           /* first 32 bits of the distance */
+    uint32_t distance;      /* first 32 bits of the distance */
     uint32_t call;          /* handle, or 0 */
     uint8_t state;          /* enum gn_lookup_state */
     uint8_t holds;          /* enum gn_lookup_holds */
@@ -85,13 +85,13 @@ struct gn_lookup_node {
     uint8_t group;          /* 8 bits of a hash of the address group: most comparisons need no more */
     uint8_t path;           /* which asks it; until then, which heard of it first */
     uint8_t known_by;       /* paths that heard of it, a bit each */
-    uint8_t pace;           /* its round-trip time in steps of GN_LOOKUP_PACE_US, where goal.quick asks for that */
+    uint8_t rtt_steps;      /* its round-trip time in steps of GN_LOOKUP_PACE_US, where goal.quick asks for that */
     bool has_token : 1;
     bool resent : 1;
     bool moved : 1; /* was tried at another address before */
     bool by_stream : 1;
-    bool retold : 1; /* a second token was asked for */
-    bool busy : 1;   /* it answered without having looked */
+    bool token_renewed : 1; /* a second token was asked for */
+    bool busy : 1;          /* it answered without having looked */
 };
 
 struct gn_lookup_goal {
@@ -103,7 +103,7 @@ struct gn_lookup_goal {
     uint8_t wanted; /* so many of the closest must have answered; 0 = k */
     uint8_t why;    /* enum gn_query_why */
     bool want_token;
-    bool beside;    /* its calls belong to GN_CALL_SIDE */
+    bool is_side;   /* its calls belong to GN_CALL_SIDE */
     bool farther;   /* all of the list are asked, not only until k have answered */
     bool exact;     /* the nearest node is wanted, not some of the nearest: it is waited for until it is dead */
     bool crawls;    /* each node within reach is asked for its own neighbours: then all of them become known */
@@ -128,14 +128,14 @@ struct gn_lookup {
     uint64_t groups[4];           /* a bit for each hash of an address group that came in */
     uint8_t cap;
     uint8_t len;
-    uint8_t gaps;    /* free slots below those in use */
-    uint8_t asking;  /* nodes in state ASKED */
-    uint8_t places;  /* how many may be */
-    uint8_t turn;    /* path that asks first the next time */
-    uint8_t begun;   /* a bit for each path that has had an answer or a silence */
-    uint8_t writing; /* nodes whose query carries the record, and that have not answered */
-    uint8_t written; /* queries that carried it */
-    bool starved;    /* a query could not be sent now: call gn_lookup_pump again soon */
+    uint8_t gaps;        /* free slots below those in use */
+    uint8_t in_flight;   /* nodes in state ASKED */
+    uint8_t concurrency; /* how many may be */
+    uint8_t next_path;   /* path that asks first the next time */
+    uint8_t started;     /* a bit for each path that has had an answer or a silence */
+    uint8_t writing;     /* nodes whose query carries the record, and that have not answered */
+    uint8_t written;     /* queries that carried it */
+    bool starved;        /* a query could not be sent now: call gn_lookup_pump again soon */
     uint8_t hops_max;
     uint16_t queries, answers, timeouts;
     uint8_t (*tokens)[GN_MSG_TOKEN_BYTES]; /* write tokens by slot; owned; NULL before the first */
@@ -172,7 +172,7 @@ bool gn_lookup_by_stream(struct gn_kad *k, struct gn_lookup *l, unsigned slot);
 /* Its call became slow, late or dead. */
 void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, const struct gn_call *call);
 /* It sent something false: as dead. */
-void gn_lookup_lied(struct gn_kad *k, struct gn_lookup *l, unsigned slot);
+void gn_lookup_invalid_reply(struct gn_kad *k, struct gn_lookup *l, unsigned slot);
 /* The k closest that live have answered (on each path), and all within reach; or no node is left to ask. */
 bool gn_lookup_is_finished(const struct gn_lookup *l);
 /* No answer is being waited for. */

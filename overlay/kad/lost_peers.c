@@ -13,8 +13,8 @@
  * answer. */
 #define MISSING_LEAST_S 20U
 /* Many return together, and each looks at the same moment: some seconds apart. */
-#define LOOK_SOON_US GN_SECONDS(2)
-#define LOOK_SPREAD_US GN_SECONDS(6)
+#define CHECK_DELAY_US GN_SECONDS(2)
+#define CHECK_SPREAD_US GN_SECONDS(6)
 #define AGAIN_US GN_SECONDS(20) /* our neighbours return at the same time: then all of them have */
 
 static uint32_t clock_s(const struct gn_kad *k)
@@ -27,19 +27,19 @@ static uint32_t later_s(struct gn_kad *k, gn_time_us after)
     return gn_time_seconds(gn_time_add(k->now, gn_rng_jitter(k->env->rng, after, 20)));
 }
 
-void gn_lost_peers_plan_ping(struct gn_kad *k)
+void gn_lost_peers_schedule_ping(struct gn_kad *k)
 {
     k->missing.ping_s = later_s(k, GN_LOST_PEERS_PING_US);
 }
 
-void gn_lost_peers_plan_seed(struct gn_kad *k)
+void gn_lost_peers_schedule_seed(struct gn_kad *k)
 {
     gn_time_us usual = k->missing.failed ? GN_LOST_PEERS_SEED_LOST_US : GN_LOST_PEERS_SEED_US;
 
     k->missing.seed_s = later_s(k, gn_time_max(usual, gn_netsize_estimate(&k->size) * GN_LOST_PEERS_SEED_NODE_US));
 }
 
-static uint16_t missing_peer_mark(const struct gn_id *id)
+static uint16_t lost_peer_mark(const struct gn_id *id)
 {
     uint16_t mark = (uint16_t)(id->b[6] << 8U | id->b[7]);
 
@@ -61,7 +61,7 @@ void gn_lost_peers_arm(struct gn_kad *k)
         at = gn_time_min(at, GN_SECONDS(r->seed_s));
     }
     if (r->heard) {
-        at = gn_time_min(at, GN_SECONDS(r->look_s));
+        at = gn_time_min(at, GN_SECONDS(r->check_s));
     }
     if (at == GN_TIME_NEVER) {
         gn_alarms_set(&k->alarms, &k->timers, GN_ALARM_BOOTSTRAP, GN_TIME_NEVER);
@@ -136,7 +136,7 @@ void gn_lost_peers_add_seed(struct gn_kad *k, const struct gn_contact *c)
         r->seeds = grown;
     }
     if (r->seeds_len == 0) {
-        gn_lost_peers_plan_seed(k);
+        gn_lost_peers_schedule_seed(k);
     }
     r->seeds[r->seeds_len++] = h;
     gn_lost_peers_arm(k);
@@ -145,7 +145,7 @@ void gn_lost_peers_add_seed(struct gn_kad *k, const struct gn_contact *c)
 static unsigned find_failed(const struct gn_kad *k, const struct gn_id *id)
 {
     const struct gn_lost_peers_failed *f = k->missing.failed;
-    uint16_t mark = missing_peer_mark(id);
+    uint16_t mark = lost_peer_mark(id);
 
     if (!f || !gn_scan_has_short(f->marks, GN_LOST_PEERS_FAILED, mark)) {
         return GN_LOST_PEERS_FAILED;
@@ -159,7 +159,7 @@ static unsigned find_failed(const struct gn_kad *k, const struct gn_id *id)
 }
 
 /* A node that is in the table and answers belongs to our network. */
-bool gn_lost_peers_is_with_us(const struct gn_kad *k, const struct gn_contact *c)
+bool gn_lost_peers_is_live(const struct gn_kad *k, const struct gn_contact *c)
 {
     struct gn_table_entry e = gn_table_find(&k->table, &c->id);
 
@@ -168,7 +168,7 @@ bool gn_lost_peers_is_with_us(const struct gn_kad *k, const struct gn_contact *c
 
 /* The one whose neighbours in time are nearest to it, measured by its age: what is left is dense for yesterday and
  * sparse for last month. */
-static unsigned most_usual(const struct gn_lost_peers_failed *f, uint32_t now_s)
+static unsigned most_redundant(const struct gn_lost_peers_failed *f, uint32_t now_s)
 {
     uint64_t least = UINT64_MAX;
     unsigned best = 0;
@@ -186,14 +186,14 @@ static unsigned most_usual(const struct gn_lost_peers_failed *f, uint32_t now_s)
     return best;
 }
 
-static unsigned least_missed(const struct gn_kad *k, const struct gn_lost_peers_failed *f)
+static unsigned choose_eviction(const struct gn_kad *k, const struct gn_lost_peers_failed *f)
 {
     for (unsigned i = 0; i < f->len; i++) {
-        if (gn_lost_peers_is_with_us(k, gn_book_get(k->book, f->contacts[i]))) {
+        if (gn_lost_peers_is_live(k, gn_book_get(k->book, f->contacts[i]))) {
             return i;
         }
     }
-    return most_usual(f, clock_s(k));
+    return most_redundant(f, clock_s(k));
 }
 
 void gn_lost_peers_add(struct gn_kad *k, const struct gn_contact *c)
@@ -212,16 +212,16 @@ void gn_lost_peers_add(struct gn_kad *k, const struct gn_contact *c)
             return; /* others remember theirs */
         }
         uint32_t planned_s = r->seed_s;
-        gn_lost_peers_plan_ping(k);
-        gn_lost_peers_plan_seed(k);
+        gn_lost_peers_schedule_ping(k);
+        gn_lost_peers_schedule_seed(k);
         r->seed_s = (uint32_t)gn_time_min(r->seed_s, planned_s);
     }
     struct gn_lost_peers_failed *f = r->failed;
     if (f->len == GN_LOST_PEERS_FAILED) {
-        gn_lost_peers_drop(k, least_missed(k, f));
+        gn_lost_peers_drop(k, choose_eviction(k, f));
     }
     GN_CHECK(f->len < GN_LOST_PEERS_FAILED);
-    f->marks[f->len] = missing_peer_mark(&c->id);
+    f->marks[f->len] = lost_peer_mark(&c->id);
     f->at_s[f->len] = clock_s(k);
     f->contacts[f->len++] = h;
     gn_lost_peers_arm(k);
@@ -258,18 +258,18 @@ void gn_lost_peers_heard(struct gn_kad *k, const struct gn_contact *c)
 
     if (at < GN_LOST_PEERS_FAILED && clock_s(k) - r->failed->at_s[at] >= MISSING_LEAST_S) {
         r->heard = true;
-        r->look_s = gn_time_seconds(gn_time_add(k->now, LOOK_SOON_US + gn_rng_below(k->env->rng, LOOK_SPREAD_US)));
+        r->check_s = gn_time_seconds(gn_time_add(k->now, CHECK_DELAY_US + gn_rng_below(k->env->rng, CHECK_SPREAD_US)));
         gn_lost_peers_arm(k);
     }
 }
 
-void gn_lost_peers_looked(struct gn_kad *k, bool news)
+void gn_lost_peers_checked(struct gn_kad *k, bool found_new)
 {
     struct gn_lost_peers *r = &k->missing;
 
-    r->looked_s = clock_s(k);
-    r->rests = news ? 0 : (uint8_t)(r->rests + (r->rests < GN_LOST_PEERS_RESTS_MAX));
-    if (news && k->alarms.due_us[GN_ALARM_SELF_LOOKUP] > gn_time_add(k->now, AGAIN_US)) {
+    r->checked_s = clock_s(k);
+    r->backoff_steps = found_new ? 0 : (uint8_t)(r->backoff_steps + (r->backoff_steps < GN_LOST_PEERS_BACKOFF_MAX));
+    if (found_new && k->alarms.due_us[GN_ALARM_SELF_LOOKUP] > gn_time_add(k->now, AGAIN_US)) {
         gn_alarms_set(&k->alarms, &k->timers, GN_ALARM_SELF_LOOKUP,
                       gn_time_add(k->now, gn_rng_jitter(k->env->rng, AGAIN_US, 20)));
     }

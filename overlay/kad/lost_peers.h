@@ -24,7 +24,7 @@
 #define GN_LOST_PEERS_SEED_US GN_MINUTES(10)
 #define GN_LOST_PEERS_SEED_LOST_US GN_MINUTES(5) /* while peers are missing */
 #define GN_LOST_PEERS_SEED_NODE_US GN_MS(50)     /* more for each node that there is: all may have the same seed */
-#define GN_LOST_PEERS_RESTS_MAX 4U
+#define GN_LOST_PEERS_BACKOFF_MAX 4U
 
 struct gn_kad;
 
@@ -40,14 +40,14 @@ struct gn_lost_peers {
     struct gn_backoff backoff;           /* while we know no node */
     struct gn_lost_peers_failed *failed; /* owned; NULL: none is missing */
     gn_book_handle *seeds;               /* owned, and held */
-    uint32_t ping_s, seed_s, look_s;     /* when the next one is due */
-    uint32_t looked_s;                   /* the last look */
+    uint32_t ping_s, seed_s, check_s;    /* when the next one is due */
+    uint32_t checked_s;                  /* the last look */
     uint8_t seeds_len;
-    uint8_t turn;     /* the one that is asked next */
-    uint8_t rests;    /* looks in a row that showed nothing new */
-    uint8_t returned; /* peers that are back, but were not looked at */
-    bool heard;       /* a missing peer has spoken */
-    bool alone;       /* no node answers: the backoff rules */
+    uint8_t turn;          /* the one that is asked next */
+    uint8_t backoff_steps; /* looks in a row that showed nothing new */
+    uint8_t returned;      /* peers that are back, but were not looked at */
+    bool heard;            /* a missing peer has spoken */
+    bool alone;            /* no node answers: the backoff rules */
 };
 
 void gn_lost_peers_init(struct gn_kad *k);
@@ -64,14 +64,14 @@ void gn_lost_peers_drop(struct gn_kad *k, unsigned at);
 /* Something came from this peer. */
 void gn_lost_peers_heard(struct gn_kad *k, const struct gn_contact *c);
 /* A peer that we looked at has named new nodes near us, or none. */
-void gn_lost_peers_looked(struct gn_kad *k, bool news);
+void gn_lost_peers_checked(struct gn_kad *k, bool found_new);
 /* It is in the table and answers: it belongs to our network. */
-bool gn_lost_peers_is_with_us(const struct gn_kad *k, const struct gn_contact *c);
+bool gn_lost_peers_is_live(const struct gn_kad *k, const struct gn_contact *c);
 /* Sets the alarm for whatever is due first. Not while we are alone. */
 void gn_lost_peers_arm(struct gn_kad *k);
 /* When the next failed peer, and the next seed is due. */
-void gn_lost_peers_plan_ping(struct gn_kad *k);
-void gn_lost_peers_plan_seed(struct gn_kad *k);
+void gn_lost_peers_schedule_ping(struct gn_kad *k);
+void gn_lost_peers_schedule_seed(struct gn_kad *k);
 /* Fills out with at most cap failed peers, the last ones first; returns how many. The handles are borrowed until the
  * next change. */
 size_t gn_lost_peers_list(const struct gn_kad *k, gn_book_handle *out, size_t cap);

@@ -14,8 +14,8 @@
 #define SUSPECTED_US GN_SECONDS(5) /* an open miss is tried again sooner */
 /* How often a bucket is looked for that is due. */
 #define REFRESH_FIRST_US GN_MINUTES(2)
-#define REFRESH_LOOK_US GN_MINUTES(5)
-#define REFRESH_RESTLESS 8U /* where nodes come and go: only every so many times */
+#define REFRESH_CHECK_US GN_MINUTES(5)
+#define REFRESH_HIGH_CHURN 8U /* where nodes come and go: only every so many times */
 
 /* A node that joins together with many others finds the one it joins through as empty as itself: with fewer live
  * contacts than a bucket holds, it looks again after 0.5, 1, 2, ... s. */
@@ -35,7 +35,7 @@ static void arm_jittered(struct gn_kad *k, enum gn_alarm which, gn_time_us after
 
 static void arm_refresh(struct gn_kad *k)
 {
-    arm_jittered(k, GN_ALARM_REFRESH, REFRESH_LOOK_US);
+    arm_jittered(k, GN_ALARM_REFRESH, REFRESH_CHECK_US);
 }
 
 void gn_maintain_init(struct gn_kad *k, struct gn_maintain *m)
@@ -59,15 +59,15 @@ static void drop_restored(struct gn_kad *k, struct gn_maintain *m)
     m->restored_at = 0;
 }
 
-void gn_maintain_warm_start(struct gn_kad *k, struct gn_maintain *m, bool calm)
+void gn_maintain_warm_start(struct gn_kad *k, struct gn_maintain *m, bool stable)
 {
-    if (calm) {
+    if (stable) {
         gn_table_warm_start(&k->table, k->env->rng, k->now);
     }
     m->settled = true;
-    m->waits = UINT8_MAX - 1U; /* the next alarm looks for silent contacts */
+    m->liveness_ticks = UINT8_MAX - 1U; /* the next alarm looks for silent contacts */
     arm_alarm(k, GN_ALARM_SELF_LOOKUP, 1U + gn_rng_below(k->env->rng, GN_SECONDS((gn_time_us)k->tuning.refresh_s)));
-    arm_alarm(k, GN_ALARM_REFRESH, 1U + gn_rng_below(k->env->rng, REFRESH_LOOK_US));
+    arm_alarm(k, GN_ALARM_REFRESH, 1U + gn_rng_below(k->env->rng, REFRESH_CHECK_US));
 }
 
 void gn_maintain_fini(struct gn_kad *k, struct gn_maintain *m)
@@ -80,9 +80,9 @@ void gn_maintain_fini(struct gn_kad *k, struct gn_maintain *m)
 
 static void ping_silent_contacts(struct gn_kad *k, struct gn_maintain *m)
 {
-    uint32_t patience_s = gn_table_patience_s(&k->table);
+    uint32_t ping_interval_s = gn_table_ping_interval_s(&k->table);
     struct gn_table_silence silence = {
-        .from_s = patience_s, .until_s = patience_s * GN_MAINTAIN_SILENT_PERCENT / 100U, .now = k->now};
+        .from_s = ping_interval_s, .until_s = ping_interval_s * GN_MAINTAIN_SILENT_PERCENT / 100U, .now = k->now};
     gn_book_handle ask[GN_MAINTAIN_PINGS_MAX];
     size_t n = gn_table_suspected(&k->table, ask, SUSPECTED_PINGS, k->now);
     gn_time_us every = n > 0 ? SUSPECTED_US : GN_MAINTAIN_LIVENESS_US;
@@ -91,9 +91,9 @@ static void ping_silent_contacts(struct gn_kad *k, struct gn_maintain *m)
     for (size_t i = 0; i < n; i++) {
         (void)gn_candidates_ping(k, ask[i], GN_WHY_SUSPECT);
     }
-    if (++m->waits >=
-        patience_s / k->tuning.refresh_s) { /* a look at each entry: rarely, where they may be silent for long */
-        m->waits = 0;
+    if (++m->liveness_ticks >=
+        ping_interval_s / k->tuning.refresh_s) { /* a look at each entry: rarely, where they may be silent for long */
+        m->liveness_ticks = 0;
         n = gn_table_silent(&k->table, ask, GN_MAINTAIN_PINGS_MAX, &silence);
         for (size_t i = 0; i < n; i++) {
             (void)gn_candidates_ping(k, ask[i], GN_WHY_LIVENESS);
@@ -174,8 +174,8 @@ static void refresh_idle_bucket(struct gn_kad *k, struct gn_maintain *m)
     int index = gn_table_idle_bucket(&k->table, k->now);
     struct gn_id target;
 
-    m->looks = gn_rpc_is_high_churn(&k->rpc) ? (uint8_t)(m->looks + 1U) : 0;
-    if (index >= 0 && m->looks % REFRESH_RESTLESS == 0) {
+    m->refresh_checks = gn_rpc_is_high_churn(&k->rpc) ? (uint8_t)(m->refresh_checks + 1U) : 0;
+    if (index >= 0 && m->refresh_checks % REFRESH_HIGH_CHURN == 0) {
         gn_table_random_id(&k->table, &target, (unsigned)index, k->env->rng);
         (void)gn_op_find_own(k, &target, GN_WHY_REFRESH); /* if there is no room, later */
     }

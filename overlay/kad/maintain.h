@@ -32,16 +32,16 @@ struct gn_maintain {
     gn_book_handle *restored; /* held; allocated while there are some */
     uint16_t restored_len;
     uint16_t restored_at;
-    uint8_t settle_tries; /* lookups of our own id while few are known */
-    bool settled;         /* the regular ones have begun */
-    uint8_t looks;        /* for a bucket to refresh, while the network is restless */
-    uint8_t waits;        /* alarms since silent contacts were looked for */
+    uint8_t settle_tries;   /* lookups of our own id while few are known */
+    bool settled;           /* the regular ones have begun */
+    uint8_t refresh_checks; /* for a bucket to refresh, while the network is restless */
+    uint8_t liveness_ticks; /* alarms since silent contacts were looked for */
 };
 
 void gn_maintain_init(struct gn_kad *k, struct gn_maintain *m);
 /* As if it had been up for hours: what is due at once, or for all nodes at the same time, is not. calm: in which no
  * node has gone. */
-void gn_maintain_warm_start(struct gn_kad *k, struct gn_maintain *m, bool calm);
+void gn_maintain_warm_start(struct gn_kad *k, struct gn_maintain *m, bool stable);
 void gn_maintain_fini(struct gn_kad *k, struct gn_maintain *m);
 /* One of its alarms is due. */
 void gn_maintain_alarm(struct gn_kad *k, struct gn_maintain *m, enum gn_alarm which);

@@ -1,6 +1,8 @@
 /* overlay/kad/netsize.c - the samples, the mean of their middle half, and what is too near to be chance. */
 #include "overlay/kad/netsize.h"
 
+#include "base/check.h"
+
 #include <string.h>
 
 #define SPACE (UINT64_C(1) << 32U)
@@ -61,7 +63,7 @@ void gn_netsize_add(struct gn_netsize *s, const struct gn_netsize_found *found, 
     uint64_t gap = 0;
 
     if (found->answered >= GN_NETSIZE_RANK) {
-        gap = found->far / (GN_NETSIZE_RANK + (found->self_inside ? 1U : 0U));
+        gap = found->distance / (GN_NETSIZE_RANK + (found->self_inside ? 1U : 0U));
     } else {
         gap = SPACE / (found->answered + 1U); /* these, and ourselves */
     }
@@ -118,7 +120,7 @@ uint32_t gn_netsize_reach(const struct gn_netsize *s, unsigned tenths)
     return reach > UINT32_MAX ? UINT32_MAX : (uint32_t)reach;
 }
 
-bool gn_netsize_is_crowded(const struct gn_netsize *s, const uint32_t *far, size_t len)
+bool gn_netsize_is_crowded(const struct gn_netsize *s, const uint32_t *distance, size_t len)
 {
     /* The k-th of random ids is nearer than so many tenths of a gap once in 10^4 to 10^5 cases: Poisson, and a fifth
      * taken off for the error of the estimate. */
@@ -127,7 +129,7 @@ bool gn_netsize_is_crowded(const struct gn_netsize *s, const uint32_t *far, size
     } limits[] = {{8, 11}, {12, 26}, {16, 45}, {24, 85}, {32, 132}, {40, 182}};
 
     for (unsigned i = 0; i < sizeof limits / sizeof limits[0]; i++) {
-        if (limits[i].rank <= len && far[limits[i].rank - 1U] < gn_netsize_reach(s, limits[i].tenths)) {
+        if (limits[i].rank <= len && distance[limits[i].rank - 1U] < gn_netsize_reach(s, limits[i].tenths)) {
             return true;
         }
     }

@@ -39,7 +39,7 @@ struct gn_netsize {
 struct gn_netsize_found {
     const struct gn_id *target;
     unsigned answered;
-    uint32_t far;
+    uint32_t distance;
     bool self_inside;
 };
 
@@ -56,6 +56,6 @@ uint32_t gn_netsize_reach(const struct gn_netsize *s, unsigned tenths);
 /* Are these distances, nearest first, nearer than chance allows? For random ids true once in some ten thousand lookups.
  * After arXiv 2307.12212, with the likelihood of the k-th distance in place of a divergence of distributions. False:
  * also when the estimate is not to be trusted. */
-bool gn_netsize_is_crowded(const struct gn_netsize *s, const uint32_t *far, size_t len);
+bool gn_netsize_is_crowded(const struct gn_netsize *s, const uint32_t *distance, size_t len);
 
 #endif

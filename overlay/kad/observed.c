@@ -55,7 +55,7 @@ void gn_observed_vote(struct gn_observed *o, uint64_t voter, const struct gn_add
     }
 }
 
-bool gn_observed_is_news(const struct gn_observed *o, const struct gn_addr *addr)
+bool gn_observed_differs(const struct gn_observed *o, const struct gn_addr *addr)
 {
     return gn_addr_is_usable(addr) && o->majority.family == addr->family && !gn_addr_same_ip(&o->majority, addr) &&
            !gn_addr_is_private(&o->majority) && !gn_addr_is_private(addr); /* neighbours see us inside */

@@ -31,7 +31,7 @@ void gn_observed_init(struct gn_observed *o, gn_time_us now);
 /* A voter is a wide address group, so that one network has one voice. Addresses that cannot be ours are ignored. */
 void gn_observed_vote(struct gn_observed *o, uint64_t voter, const struct gn_addr *addr, gn_time_us now);
 /* Does the majority see us at another ip of this family? */
-bool gn_observed_is_news(const struct gn_observed *o, const struct gn_addr *addr);
+bool gn_observed_differs(const struct gn_observed *o, const struct gn_addr *addr);
 /* This voter has news: the votes so far are forgotten, but not the majority, until there is another one. False: that
  * was done lately, or the same voter had news the last time, and the others had not. */
 bool gn_observed_recount(struct gn_observed *o, uint64_t voter, gn_time_us next, gn_time_us now);

@@ -17,8 +17,8 @@
 enum gn_op_value {
     GN_OP_VALUE_NONE,
     GN_OP_VALUE_GOOD,
-    GN_OP_VALUE_FALSE, /* it lied */
-    GN_OP_VALUE_BIG,   /* to be asked again on a stream */
+    GN_OP_VALUE_INVALID, /* it lied */
+    GN_OP_VALUE_BIG,     /* to be asked again on a stream */
 };
 
 struct gn_op_kind {
@@ -38,12 +38,12 @@ struct gn_op_kind {
 static bool are_acks_enough(const struct gn_kad *k, const struct gn_op *op);
 static struct gn_op *op_get(const struct gn_kad *k, uint32_t handle);
 static void op_emit(struct gn_kad *k, const struct gn_op *op, struct gn_op_event *event);
-static void op_tell_done(struct gn_kad *k, struct gn_op *op, enum gn_err err);
+static void op_report_done(struct gn_kad *k, struct gn_op *op, enum gn_err err);
 static void op_done(struct gn_kad *k, struct gn_op *op, enum gn_err err);
 static enum gn_err op_set_record(struct gn_kad *k, struct gn_op *op, struct gn_slice record);
 static void op_begin_lookup(struct gn_kad *k, struct gn_op *op, uint8_t method, bool want_token);
-static bool op_look_farther(struct gn_kad *k, struct gn_op *op);
-static void op_look_again(struct gn_kad *k, struct gn_op *op);
+static bool op_widen_lookup(struct gn_kad *k, struct gn_op *op);
+static void op_restart_lookup(struct gn_kad *k, struct gn_op *op);
 static void op_advance(struct gn_kad *k, struct gn_op *op);
 
 /* ---- FIND: the k nodes closest to a target ---- */
@@ -72,7 +72,7 @@ static const struct gn_op_kind op_find_kind = {.start = find_start, .found = fin
 
 #define RETRY_FIRST_US GN_MS(500)
 #define RETRY_CAP_US GN_SECONDS(4)
-#define NEWS_PART 4U /* more than a quarter of those that we know near us */
+#define UNKNOWN_FRACTION 4U /* more than a quarter of those that we know near us */
 
 /* Our nearest contacts need not be named to us. */
 static void mark_near(const struct gn_kad *k, struct gn_msg_query *q)
@@ -165,7 +165,7 @@ static enum gn_err bootstrap_start(struct gn_kad *k, struct gn_op *op)
 }
 
 /* Several nodes that we should know, and do not: one or two may have joined just now. */
-static bool is_news(const struct gn_kad *k, const struct gn_msg_reply *reply)
+static bool lists_unknown_neighbours(const struct gn_kad *k, const struct gn_msg_reply *reply)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};
     gn_book_handle near[GN_KAD_K];
@@ -177,26 +177,26 @@ static bool is_news(const struct gn_kad *k, const struct gn_msg_reply *reply)
 
         found += (!last || gn_id_closer(&k->table.self, &c->id, last) < 0) && gn_table_wants(&k->table, c, k->now);
     }
-    return found * NEWS_PART > len;
+    return found * UNKNOWN_FRACTION > len;
 }
 
 /* True: no new node was named, or none answered; the operation is over. */
 static bool finish_peer_check(struct gn_kad *k, struct gn_op *op, const struct gn_msg_reply *reply)
 {
-    bool news = reply && is_news(k, reply);
+    bool found_new = reply && lists_unknown_neighbours(k, reply);
 
     if (reply) {
-        gn_lost_peers_looked(k, news);
+        gn_lost_peers_checked(k, found_new);
     }
-    for (size_t i = 0; reply && !news && i < reply->contacts_len; i++) {
+    for (size_t i = 0; reply && !found_new && i < reply->contacts_len; i++) {
         gn_candidates_offer(k, &reply->contacts[i], false);
     }
-    if (news) {
+    if (found_new) {
         gn_failed_peers_fini(k); /* our own network was down, not the nodes that we heard nothing from */
     } else {
         op_done(k, op, reply ? GN_OK : GN_E_TIMEOUT);
     }
-    return !news;
+    return !found_new;
 }
 
 /* `call` NULL: the backoff is over. */
@@ -285,7 +285,7 @@ static void count_stored(struct gn_kad *k, struct gn_op *op, const struct gn_con
     op_emit(k, op, &event);
 }
 
-static enum gn_err put_verdict(const struct gn_op *op)
+static enum gn_err put_result(const struct gn_op *op)
 {
     bool cas = (op->flags & GN_CMDF_CAS) != 0;
 
@@ -365,7 +365,7 @@ static void end_if_settled(struct gn_kad *k, struct gn_op *op)
         return;
     }
     if (op->write.used_region && op->write.stored * 100U < op->write.holders * GN_OP_ENOUGH_PERCENT) {
-        op_look_again(k, op);
+        op_restart_lookup(k, op);
         return;
     }
     if (op->local.counts_as_copy && op->local.keep_err == GN_OK) {
@@ -373,10 +373,10 @@ static void end_if_settled(struct gn_kad *k, struct gn_op *op)
     }
     op->local.counts_as_copy = false;
     if (count_open_puts(op) > 0) {
-        op_tell_done(k, op, GN_OK);
+        op_report_done(k, op, GN_OK);
         return;
     }
-    enum gn_err err = put_verdict(op);
+    enum gn_err err = put_result(op);
     if (err == GN_OK && (op->flags & GN_CMDF_CAS) && (op->flags & GN_CMDF_KEEP) && !op->local.cas_kept) {
         err = keep_after_cas(k, op);
         if (err == GN_OK && is_keeping(k, op)) {
@@ -443,7 +443,7 @@ static enum gn_err store_send(struct gn_kad *k, struct gn_op *op, unsigned slot,
 }
 
 /* A token is bound to the path it came on, so a write on a stream first asks for one there. */
-static enum gn_err ask_token(struct gn_kad *k, struct gn_op *op, unsigned slot)
+static enum gn_err request_token(struct gn_kad *k, struct gn_op *op, unsigned slot)
 {
     struct gn_msg_query q;
 
@@ -462,12 +462,12 @@ static enum gn_err send_put(struct gn_kad *k, struct gn_op *op, unsigned slot)
     enum gn_err err = store_send(k, op, slot, &q);
     if (err == GN_E_LIMIT && !n->by_stream) {
         n->by_stream = true;
-        err = ask_token(k, op, slot);
+        err = request_token(k, op, slot);
     }
     return err;
 }
 
-static void begin_node(struct gn_kad *k, struct gn_op *op, unsigned slot)
+static void start_write(struct gn_kad *k, struct gn_op *op, unsigned slot)
 {
     struct gn_lookup_node *n = &op->lookup.nodes[slot];
 
@@ -477,7 +477,7 @@ static void begin_node(struct gn_kad *k, struct gn_op *op, unsigned slot)
     n->call = 0;
     n->by_stream = false;
     n->resent = false;
-    enum gn_err err = n->has_token ? send_put(k, op, slot) : ask_token(k, op, slot);
+    enum gn_err err = n->has_token ? send_put(k, op, slot) : request_token(k, op, slot);
     if (err != GN_OK) {
         op->refusal = (uint8_t)err;
         count_missed_holder(op, n);
@@ -500,7 +500,8 @@ static void count_put_reply(struct gn_kad *k, struct gn_op *op, unsigned slot, c
 
 /* A query of the lookup that carried the record was answered; `reply` NULL: by something false. True: with no more than
  * that, from a node that knows nothing of such queries. */
-static bool take_looking_write(struct gn_kad *k, struct gn_op *op, unsigned slot, const struct gn_msg_reply *reply)
+static bool handle_lookup_write_reply(struct gn_kad *k, struct gn_op *op, unsigned slot,
+                                      const struct gn_msg_reply *reply)
 {
     struct gn_lookup_node *n = &op->lookup.nodes[slot];
 
@@ -532,12 +533,12 @@ static void op_store_replied(struct gn_kad *k, struct gn_op *op, unsigned slot, 
     } else if (n->holds == GN_LOOKUP_TOKEN_ASKED && reply->has_token) {
         gn_lookup_set_token(k, &op->lookup, slot, reply->token);
         err = n->has_token ? send_put(k, op, slot) : GN_E_NO_MEMORY;
-    } else if (reply->status == GN_MSG_BAD_TOKEN && !n->retold) {
-        n->retold = true; /* our address or client key changed since the lookup */
-        err = ask_token(k, op, slot);
+    } else if (reply->status == GN_MSG_BAD_TOKEN && !n->token_renewed) {
+        n->token_renewed = true; /* our address or client key changed since the lookup */
+        err = request_token(k, op, slot);
     } else if (reply->status == GN_MSG_TOO_BIG && !n->by_stream) {
         n->by_stream = true;
-        err = ask_token(k, op, slot);
+        err = request_token(k, op, slot);
     } else if (n->holds == GN_LOOKUP_TOKEN_ASKED) {
         op->refusal = GN_E_REFUSED; /* no token, no write */
         settle_holder(op, n);
@@ -571,7 +572,7 @@ static void op_store_stalled(struct gn_kad *k, struct gn_op *op, unsigned slot, 
 
         n->by_stream = n->by_stream || too_long;
         op->lookup.timeouts++;
-        if (!too_long || ask_token(k, op, slot) != GN_OK) {
+        if (!too_long || request_token(k, op, slot) != GN_OK) {
             count_missed_holder(op, n);
         }
         end_if_settled(k, op);
@@ -581,7 +582,7 @@ static void op_store_stalled(struct gn_kad *k, struct gn_op *op, unsigned slot, 
 /* ---- Our own store ---- */
 
 /* Sends a store request of the operation; op->req is its number. FULL, NO_MEMORY: not sent. */
-static enum gn_err op_ask_store(struct gn_kad *k, struct gn_op *op, struct gn_store_request *request)
+static enum gn_err op_request_store(struct gn_kad *k, struct gn_op *op, struct gn_store_request *request)
 {
     struct gn_effect fx = {.type = GN_FX_STORE};
 
@@ -623,22 +624,22 @@ void gn_op_settle_kept(struct gn_kad *k)
 }
 
 /* Nearer than the farthest of the closest k, or within reach. */
-static bool are_we_among(const struct gn_kad *k, const struct gn_op *op)
+static bool is_local_holder(const struct gn_kad *k, const struct gn_op *op)
 {
     const struct gn_lookup *l = &op->lookup;
     uint8_t slots[GN_KAD_K];
     size_t len = gn_lookup_closest(l, slots, GN_KAD_K);
-    uint32_t far = gn_load_u32(k->table.self.b) ^ gn_load_u32(op->target.b);
+    uint32_t distance = gn_load_u32(k->table.self.b) ^ gn_load_u32(op->target.b);
 
     if (!k->server || op->write.ticket != 0 || op->type == GN_CMD_GET) {
         return false;
     }
-    return len < GN_KAD_K || far < l->goal.reach ||
+    return len < GN_KAD_K || distance < l->goal.reach ||
            gn_id_closer(&op->target, &k->table.self, &gn_book_get(k->book, l->nodes[slots[len - 1U]].contact)->id) < 0;
 }
 
 /* Reads or writes op->record in our own store. */
-static enum gn_err op_store_ask_own(struct gn_kad *k, struct gn_op *op, enum gn_store_op what)
+static enum gn_err op_request_local(struct gn_kad *k, struct gn_op *op, enum gn_store_op what)
 {
     struct gn_store_request request = {.op = what, .limit = 1};
     struct gn_store_entry *e = &request.entry;
@@ -658,17 +659,17 @@ static enum gn_err op_store_ask_own(struct gn_kad *k, struct gn_op *op, enum gn_
         e->stored_at = k->wall;
         e->record = record;
     }
-    return op_ask_store(k, op, &request);
+    return op_request_store(k, op, &request);
 }
 
-static void begin_own(struct gn_kad *k, struct gn_op *op)
+static void start_local_write(struct gn_kad *k, struct gn_op *op)
 {
     if (gn_publish_owns(k->publish, op->kind, &op->target)) {
         op->local.counts_as_copy = true;
         return;
     }
     op->local.compared = false;
-    op->local.pending = op_store_ask_own(k, op, GN_STORE_GET) == GN_OK;
+    op->local.pending = op_request_local(k, op, GN_STORE_GET) == GN_OK;
 }
 
 /* May our record take the place of what we hold? CAS as another node would judge it. */
@@ -703,7 +704,7 @@ static void op_store_local(struct gn_kad *k, struct gn_op *op, const struct gn_s
         bool wins = may_replace(k, op, answer, &same);
 
         op->local.compared = true;
-        if (wins && op_store_ask_own(k, op, GN_STORE_PUT) == GN_OK) {
+        if (wins && op_request_local(k, op, GN_STORE_PUT) == GN_OK) {
             return; /* the next answer says whether it is written */
         }
         if (!wins && !same) {
@@ -731,12 +732,12 @@ static void op_store_begin(struct gn_kad *k, struct gn_op *op)
     GN_CHECK(op->state == GN_OP_LOOKUP && op->record != NULL);
     op->state = GN_OP_STORE;
     op->write.holders = (uint8_t)n;
-    if (are_we_among(k, op)) {
-        begin_own(k, op);
+    if (is_local_holder(k, op)) {
+        start_local_write(k, op);
     }
     for (size_t i = 0; i < n; i++) {
         if (op->lookup.nodes[slots[i]].holds == GN_LOOKUP_HOLDS_UNKNOWN) {
-            begin_node(k, op, slots[i]);
+            start_write(k, op, slots[i]);
         }
     }
     end_if_settled(k, op);
@@ -754,8 +755,8 @@ static void op_store_early(struct gn_kad *k, struct gn_op *op, unsigned slot)
     const struct gn_lookup_node *n = &op->lookup.nodes[slot];
 
     if (may_write_early(k, op) && n->has_token && n->holds == GN_LOOKUP_HOLDS_UNKNOWN &&
-        (n->far < op->lookup.goal.writes || n->far < gn_netsize_reach(&k->size, GN_OP_EARLY_TENTHS))) {
-        begin_node(k, op, slot);
+        (n->distance < op->lookup.goal.writes || n->distance < gn_netsize_reach(&k->size, GN_OP_EARLY_TENTHS))) {
+        start_write(k, op, slot);
     }
 }
 
@@ -771,7 +772,7 @@ static void op_repair_begin(struct gn_kad *k, struct gn_op *op)
         const struct gn_lookup_node *node = &op->lookup.nodes[slots[i]];
 
         if (node->holds == GN_LOOKUP_HOLDS_OLDER || node->holds == GN_LOOKUP_HOLDS_NOTHING) {
-            begin_node(k, op, slots[i]);
+            start_write(k, op, slots[i]);
         }
     }
     end_if_settled(k, op);
@@ -794,7 +795,7 @@ static void op_note_local(struct gn_op *op, const struct gn_store_answer *answer
 
 /* The lookup is over and no node gave a value. NOT_FOUND: none has it. AGAIN, or what our own disk says: a node that
  * may have it could not look. */
-static enum gn_err op_why_missing(const struct gn_op *op)
+static enum gn_err op_not_found_error(const struct gn_op *op)
 {
     const struct gn_lookup *l = &op->lookup;
 
@@ -809,7 +810,7 @@ static enum gn_err op_why_missing(const struct gn_op *op)
 
 /* ---- Copies ---- */
 
-static void tell_record(struct gn_kad *k, struct gn_op *op, struct gn_slice record)
+static void report_record(struct gn_kad *k, struct gn_op *op, struct gn_slice record)
 {
     struct gn_op_event event = {.type = GN_OPEV_RECORD, .record = record};
 
@@ -834,7 +835,7 @@ static void outdate_nodes(struct gn_lookup *l)
 }
 
 /* A valid record: better than the best? Then it is told and becomes it. */
-static bool take_better_record(struct gn_kad *k, struct gn_op *op, const struct gn_record *r, struct gn_slice bytes)
+static bool accept_if_better(struct gn_kad *k, struct gn_op *op, const struct gn_record *r, struct gn_slice bytes)
 {
     struct gn_record best;
 
@@ -850,12 +851,12 @@ static bool take_better_record(struct gn_kad *k, struct gn_op *op, const struct 
         return false; /* no memory: the one before stays the best */
     }
     outdate_nodes(&op->lookup);
-    tell_record(k, op, bytes);
+    report_record(k, op, bytes);
     return true;
 }
 
 /* OK: counted. Otherwise what gn_record_open says. */
-static enum gn_err take_found_record(struct gn_kad *k, struct gn_op *op, struct gn_slice bytes, uint8_t *holds)
+static enum gn_err accept_found_record(struct gn_kad *k, struct gn_op *op, struct gn_slice bytes, uint8_t *holds)
 {
     struct gn_record r;
 
@@ -867,7 +868,7 @@ static enum gn_err take_found_record(struct gn_kad *k, struct gn_op *op, struct 
             *holds = GN_LOOKUP_HOLDS_UNKNOWN;
             return err;
         }
-        if (!take_better_record(k, op, &r, bytes)) {
+        if (!accept_if_better(k, op, &r, bytes)) {
             *holds = GN_LOOKUP_HOLDS_OLDER;
         }
     }
@@ -885,8 +886,8 @@ static void get_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_
     uint8_t holds;
 
     if (answer && answer->err == GN_OK && answer->entries_len > 0) {
-        (void)take_found_record(k, op, answer->entries[0].record,
-                                &holds); /* a stale or broken copy of ours is no copy */
+        (void)accept_found_record(k, op, answer->entries[0].record,
+                                  &holds); /* a stale or broken copy of ours is no copy */
     }
     op_note_local(op, answer);
     op_begin_lookup(k, op, GN_MSG_GET, op->kind == GN_RECORD_MUTABLE);
@@ -900,7 +901,7 @@ static enum gn_err get_start(struct gn_kad *k, struct gn_op *op)
     request.entry.kind = op->kind;
     request.entry.target = op->target;
     op->state = GN_OP_LOCAL;
-    if (op_ask_store(k, op, &request) != GN_OK) {
+    if (op_request_store(k, op, &request) != GN_OK) {
         get_local(k, op, NULL);
         return GN_OK;
     }
@@ -920,7 +921,7 @@ static enum gn_op_value get_value(struct gn_kad *k, struct gn_op *op, unsigned s
         n->holds = reply->status == GN_MSG_NOT_FOUND ? GN_LOOKUP_HOLDS_NOTHING : GN_LOOKUP_HOLDS_UNKNOWN;
         return GN_OP_VALUE_NONE;
     }
-    enum gn_err err = take_found_record(k, op, reply->values[0], &holds);
+    enum gn_err err = accept_found_record(k, op, reply->values[0], &holds);
     n->holds = holds;
     if (err == GN_OK) {
         return GN_OP_VALUE_GOOD;
@@ -929,14 +930,14 @@ static enum gn_op_value get_value(struct gn_kad *k, struct gn_op *op, unsigned s
         return GN_OP_VALUE_NONE;
     }
     k->counters->records_bad++;
-    return GN_OP_VALUE_FALSE;
+    return GN_OP_VALUE_INVALID;
 }
 
 static void get_found(struct gn_kad *k, struct gn_op *op)
 {
     if (!op->record) {
-        if (!op_look_farther(k, op)) {
-            op_done(k, op, op_why_missing(op));
+        if (!op_widen_lookup(k, op)) {
+            op_done(k, op, op_not_found_error(op));
         }
         return;
     }
@@ -944,9 +945,9 @@ static void get_found(struct gn_kad *k, struct gn_op *op)
         op_done(k, op, GN_OK);
         return;
     }
-    op_tell_done(k, op, GN_OK);
+    op_report_done(k, op, GN_OK);
     GN_CHECK_SLOW(op->state == GN_OP_LOOKUP);
-    op->state = GN_OP_BEHIND;
+    op->state = GN_OP_REPAIR;
     op_advance(k, op);
 }
 
@@ -968,7 +969,7 @@ static const struct gn_op_kind op_get_kind = {
 /* ---- GET_PROVIDERS: every distinct provider once, as soon as it is known ---- */
 
 /* The provider's place among those told; NULL: there is none free, or no memory. */
-static struct gn_op_provider *provider_place(struct gn_kad *k, struct gn_op *op, const struct gn_id *node)
+static struct gn_op_provider *provider_entry(struct gn_kad *k, struct gn_op *op, const struct gn_id *node)
 {
     uint64_t tag = gn_load_u64(node->b);
 
@@ -988,7 +989,7 @@ static struct gn_op_provider *provider_place(struct gn_kad *k, struct gn_op *op,
 }
 
 /* False: it is no provider record for this content. One that is known or over is skipped. */
-static bool take_provider(struct gn_kad *k, struct gn_op *op, struct gn_slice bytes)
+static bool accept_provider(struct gn_kad *k, struct gn_op *op, struct gn_slice bytes)
 {
     struct gn_record r;
     struct gn_op_event event = {.type = GN_OPEV_RECORD, .record = bytes};
@@ -997,7 +998,7 @@ static bool take_provider(struct gn_kad *k, struct gn_op *op, struct gn_slice by
         !gn_id_eq(&r.target, &op->target)) {
         return false;
     }
-    struct gn_op_provider *p = provider_place(k, op, &r.owner);
+    struct gn_op_provider *p = provider_entry(k, op, &r.owner);
     if (!p || p->expiry >= r.expiry) {
         return true; /* before its signature costs anything */
     }
@@ -1016,7 +1017,7 @@ static bool take_provider(struct gn_kad *k, struct gn_op *op, struct gn_slice by
 static void providers_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_answer *answer)
 {
     for (size_t i = 0; answer && answer->err == GN_OK && i < answer->entries_len; i++) {
-        (void)take_provider(k, op, answer->entries[i].record); /* a broken copy of ours is no copy */
+        (void)accept_provider(k, op, answer->entries[i].record); /* a broken copy of ours is no copy */
     }
     op_note_local(op, answer);
     op_begin_lookup(k, op, GN_MSG_GET_PROVIDERS, false);
@@ -1031,7 +1032,7 @@ static enum gn_err providers_start(struct gn_kad *k, struct gn_op *op)
     request.entry.kind = op->kind;
     request.entry.target = op->target;
     op->state = GN_OP_LOCAL;
-    if (op_ask_store(k, op, &request) != GN_OK) {
+    if (op_request_store(k, op, &request) != GN_OK) {
         providers_local(k, op, NULL);
         return GN_OK;
     }
@@ -1047,9 +1048,9 @@ static enum gn_op_value providers_value(struct gn_kad *k, struct gn_op *op, unsi
         return GN_OP_VALUE_BIG;
     }
     for (size_t i = 0; i < reply->values_len; i++) {
-        if (!take_provider(k, op, reply->values[i])) {
+        if (!accept_provider(k, op, reply->values[i])) {
             k->counters->records_bad++;
-            return GN_OP_VALUE_FALSE;
+            return GN_OP_VALUE_INVALID;
         }
     }
     return reply->values_len > 0 ? GN_OP_VALUE_GOOD : GN_OP_VALUE_NONE;
@@ -1069,8 +1070,8 @@ static void providers_found(struct gn_kad *k, struct gn_op *op)
 {
     if (providers_has_result(op)) {
         op_done(k, op, GN_OK);
-    } else if (!op_look_farther(k, op)) {
-        op_done(k, op, op_why_missing(op));
+    } else if (!op_widen_lookup(k, op)) {
+        op_done(k, op, op_not_found_error(op));
     }
 }
 
@@ -1128,7 +1129,7 @@ static enum gn_err provide_prepare(struct gn_kad *k, struct gn_op *op)
     return err == GN_OK ? op_set_record(k, op, gn_slice_of(a.record, a.record_len)) : err;
 }
 
-static void look_for_holders(struct gn_kad *k, struct gn_op *op)
+static void find_holders(struct gn_kad *k, struct gn_op *op)
 {
     op_begin_lookup(k, op, GN_MSG_FIND_NODE, true);
     op_advance(k, op);
@@ -1151,7 +1152,7 @@ static void put_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_
     }
     err = gn_publish_keep(k->publish, k->out, record, r.expiry, k->now, k->wall);
     if (err == GN_OK) {
-        look_for_holders(k, op);
+        find_holders(k, op);
     } else {
         op_done(k, op, err);
     }
@@ -1172,9 +1173,9 @@ static enum gn_err put_start(struct gn_kad *k, struct gn_op *op)
     }
     if (may_be_held(k, op)) {
         op->state = GN_OP_LOCAL;
-        return op_store_ask_own(k, op, GN_STORE_GET);
+        return op_request_local(k, op, GN_STORE_GET);
     }
-    look_for_holders(k, op);
+    find_holders(k, op);
     return GN_OK;
 }
 
@@ -1198,7 +1199,7 @@ static const struct gn_op_kind op_put_kind = {
 };
 
 #define WAKE_STARVED_US GN_MS(20)
-#define HOLD_US GN_MS(50)
+#define PACE_WAIT_US GN_MS(50)
 #define LARGE_NODES 4096U
 #define SLOW_OP_MAX_US GN_SECONDS(28) /* The command line waits 30 s for a result. */
 
@@ -1237,7 +1238,7 @@ static void end_lookup(struct gn_kad *k, struct gn_op *op)
     kind->found(k, op);
 }
 
-static void take_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_answer *answer)
+static void handle_local_response(struct gn_kad *k, struct gn_op *op, const struct gn_store_answer *answer)
 {
     const struct gn_op_kind *kind = op_kind_of(op);
 
@@ -1245,8 +1246,8 @@ static void take_local(struct gn_kad *k, struct gn_op *op, const struct gn_store
     kind->local(k, op, answer);
 }
 
-static void take_single_reply(struct gn_kad *k, struct gn_op *op, const struct gn_call *call,
-                              const struct gn_msg_reply *reply)
+static void handle_single_reply(struct gn_kad *k, struct gn_op *op, const struct gn_call *call,
+                                const struct gn_msg_reply *reply)
 {
     const struct gn_op_kind *kind = op_kind_of(op);
 
@@ -1341,7 +1342,7 @@ static void op_report(struct gn_kad *k, gn_op_id id, enum gn_err err)
 }
 
 /* The DONE event alone; the operation goes on without an id. */
-static void op_tell_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
+static void op_report_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
 {
     const struct gn_lookup *l = &op->lookup;
     struct gn_contact closest[GN_KAD_K];
@@ -1405,7 +1406,7 @@ static void op_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
     unsigned stored = op->write.stored;
 
     GN_CHECK(op_get(k, op->handle) == op); /* An operation finishes only once. */
-    op_tell_done(k, op, err);
+    op_report_done(k, op, err);
     if (is_write(op) && ticket == 0) {
         (void)gn_growth_check(k); /* a node that joins together with many others stores at the few that it knows */
     }
@@ -1431,7 +1432,7 @@ void gn_op_fini(struct gn_kad *k)
 
 /* ---- Start ---- */
 
-static enum gn_err take_op(struct gn_kad *k, struct gn_op **out, enum gn_command_type type, gn_time_us timeout_us)
+static enum gn_err allocate_op(struct gn_kad *k, struct gn_op **out, enum gn_command_type type, gn_time_us timeout_us)
 {
     void *object;
     uint32_t handle;
@@ -1466,7 +1467,7 @@ static enum gn_err run_immediate_command(struct gn_kad *k, const struct gn_comma
 }
 
 /* What the command asks for, into the operation. PUT and PROVIDE also bring their record. */
-static enum gn_err take_command(struct gn_kad *k, struct gn_op *op, const struct gn_command *c)
+static enum gn_err copy_command(struct gn_kad *k, struct gn_op *op, const struct gn_command *c)
 {
     enum gn_err err = GN_OK;
 
@@ -1507,12 +1508,12 @@ enum gn_err gn_op_command(struct gn_kad *k, const struct gn_command *c)
     if (gn_op_len(k) >= k->lookups_max) {
         return GN_E_FULL;
     }
-    enum gn_err err = take_op(k, &op, c->type, c->timeout_us);
+    enum gn_err err = allocate_op(k, &op, c->type, c->timeout_us);
     if (err != GN_OK) {
         return err;
     }
     uint32_t handle = op->handle;
-    err = take_command(k, op, c);
+    err = copy_command(k, op, c);
     if (err == GN_OK) {
         err = op_kind_of(op)->start(k, op);
     }
@@ -1525,7 +1526,7 @@ enum gn_err gn_op_command(struct gn_kad *k, const struct gn_command *c)
 enum gn_err gn_op_find_own(struct gn_kad *k, const struct gn_id *target, enum gn_query_why why)
 {
     struct gn_op *op;
-    enum gn_err err = take_op(k, &op, GN_CMD_FIND, 0);
+    enum gn_err err = allocate_op(k, &op, GN_CMD_FIND, 0);
 
     if (err == GN_OK) {
         op->target = *target;
@@ -1539,7 +1540,7 @@ enum gn_err gn_op_find_own(struct gn_kad *k, const struct gn_id *target, enum gn
 enum gn_err gn_op_bootstrap_own(struct gn_kad *k, gn_book_handle contact)
 {
     struct gn_op *op;
-    enum gn_err err = take_op(k, &op, GN_CMD_BOOTSTRAP, 0);
+    enum gn_err err = allocate_op(k, &op, GN_CMD_BOOTSTRAP, 0);
 
     if (err == GN_OK) {
         op->single.contact = gn_book_hold(k->book, contact);
@@ -1552,7 +1553,7 @@ enum gn_err gn_op_bootstrap_own(struct gn_kad *k, gn_book_handle contact)
 enum gn_err gn_op_check_own(struct gn_kad *k, gn_book_handle contact)
 {
     struct gn_op *op;
-    enum gn_err err = take_op(k, &op, GN_CMD_BOOTSTRAP, 0);
+    enum gn_err err = allocate_op(k, &op, GN_CMD_BOOTSTRAP, 0);
 
     if (err == GN_OK) {
         op->single.contact = gn_book_hold(k->book, contact);
@@ -1587,7 +1588,7 @@ enum gn_err gn_op_put_own(struct gn_kad *k, const struct gn_publish_put *put)
     if (gn_region_is_awaited(k, &put->target)) {
         return GN_E_FULL;
     }
-    enum gn_err err = take_op(k, &op, GN_CMD_PUT, 2U * GN_OP_TIMEOUT_US);
+    enum gn_err err = allocate_op(k, &op, GN_CMD_PUT, 2U * GN_OP_TIMEOUT_US);
     if (err != GN_OK) {
         return err;
     }
@@ -1731,17 +1732,17 @@ static void learn_size(struct gn_kad *k, const struct gn_lookup *l)
         return; /* it is not the others that are missing, but our network */
     }
     if (found.answered > 0) {
-        found.far = l->nodes[slots[found.answered - 1U]].far;
-        found.self_inside = k->server && ours != 0 && ours < found.far;
+        found.distance = l->nodes[slots[found.answered - 1U]].distance;
+        found.self_inside = k->server && ours != 0 && ours < found.distance;
         gn_netsize_add(&k->size, &found, k->now);
     }
 }
 
 static void lookup_ended(struct gn_kad *k, struct gn_op *op)
 {
-    if (op->sybil.begun == 0 && !op->write.used_region) {
+    if (op->sybil.started == 0 && !op->write.used_region) {
         learn_size(k, &op->lookup);
-        gn_sybil_lookup_judge(k, &op->sybil, &op->lookup);
+        gn_sybil_lookup_detect(k, &op->sybil, &op->lookup);
         if (op->sybil.crowded && op->lookup.goal.reach == 0) { /* the size was not known when it began */
             op->lookup.goal.reach = reach_of(k, op);
         }
@@ -1756,7 +1757,7 @@ static void lookup_ended(struct gn_kad *k, struct gn_op *op)
 
 /* No node had the value: goes on with nodes farther away, once, while values may be there (kad/growth.h). False: the
  * lookup is over. */
-static bool op_look_farther(struct gn_kad *k, struct gn_op *op)
+static bool op_widen_lookup(struct gn_kad *k, struct gn_op *op)
 {
     if (op->lookup.goal.farther || !(gn_growth_is_recent(k) || gn_growth_check(k))) {
         return false;
@@ -1767,7 +1768,7 @@ static bool op_look_farther(struct gn_kad *k, struct gn_op *op)
 }
 
 /* What the region said was too old: a lookup of its own. */
-static void op_look_again(struct gn_kad *k, struct gn_op *op)
+static void op_restart_lookup(struct gn_kad *k, struct gn_op *op)
 {
     gn_region_drop(k);
     gn_lookup_end(k, &op->lookup);
@@ -1781,7 +1782,7 @@ static void op_look_again(struct gn_kad *k, struct gn_op *op)
 static bool waits_for_pace(struct gn_kad *k, struct gn_op *op)
 {
     const struct gn_lookup *l = &op->lookup;
-    gn_time_us wait = HOLD_US + gn_rng_below(k->env->rng, HOLD_US);
+    gn_time_us wait = PACE_WAIT_US + gn_rng_below(k->env->rng, PACE_WAIT_US);
     bool allowed = true;
 
     for (unsigned i = 0; i < l->len && i < GN_KAD_K && allowed; i++) {
@@ -1810,7 +1811,7 @@ static void op_advance(struct gn_kad *k, struct gn_op *op)
 {
     const struct gn_op_kind *kind = op_kind_of(op);
 
-    if (op->state == GN_OP_BEHIND) {
+    if (op->state == GN_OP_REPAIR) {
         if (gn_lookup_is_quiet(&op->lookup)) {
             op_repair_begin(k, op);
         }
@@ -1830,19 +1831,19 @@ static void op_advance(struct gn_kad *k, struct gn_op *op)
     if (op->lookup.queries == 0 && k->pace.each && waits_for_pace(k, op)) {
         return;
     }
-    bool beside = gn_sybil_lookup_pump(k, &op->sybil, &op->lookup);
+    bool is_side = gn_sybil_lookup_pump(k, &op->sybil, &op->lookup);
     gn_lookup_refill(k, &op->lookup);
     gn_lookup_pump(k, &op->lookup);
     const bool late = awaits_late_holder(k, op);
     if (op->lookup.starved || gn_sybil_lookup_is_starved(&op->sybil)) {
         gn_timer_set(&k->timers, &op->wake, gn_time_add(k->now, WAKE_STARVED_US));
-    } else if (!beside && !late && gn_lookup_is_finished(&op->lookup)) {
+    } else if (!is_side && !late && gn_lookup_is_finished(&op->lookup)) {
         lookup_ended(k, op);
     }
 }
 
 /* The lookup may be over: then what counts is whether the node in `slot` has the record, if lookups write it. */
-static void go_on_after_answer(struct gn_kad *k, struct gn_op *op, unsigned slot)
+static void continue_after_reply(struct gn_kad *k, struct gn_op *op, unsigned slot)
 {
     struct gn_lookup_node *n = &op->lookup.nodes[slot];
     bool writes = op->lookup.goal.record.len > 0;
@@ -1851,9 +1852,10 @@ static void go_on_after_answer(struct gn_kad *k, struct gn_op *op, unsigned slot
         op_advance(k, op);
         return;
     }
-    if (writes && n->holds == GN_LOOKUP_HOLDS_UNKNOWN && n->state != GN_LOOKUP_DEAD && n->far < op->lookup.goal.reach) {
+    if (writes && n->holds == GN_LOOKUP_HOLDS_UNKNOWN && n->state != GN_LOOKUP_DEAD &&
+        n->distance < op->lookup.goal.reach) {
         n->state = GN_LOOKUP_ANSWERED; /* and keeps its place in the list, whatever others still name */
-        begin_node(k, op, slot);
+        start_write(k, op, slot);
     }
     end_if_settled(k, op);
 }
@@ -1864,25 +1866,25 @@ static void lookup_replied(struct gn_kad *k, struct gn_op *op, const struct gn_c
     const struct gn_op_kind *kind = op_kind_of(op);
     struct gn_lookup *l = &op->lookup;
     unsigned slot = call->purpose.slot;
-    enum gn_op_value value = GN_OP_VALUE_FALSE;
+    enum gn_op_value value = GN_OP_VALUE_INVALID;
 
-    if (take_looking_write(k, op, slot, reply)) {
+    if (handle_lookup_write_reply(k, op, slot, reply)) {
         gn_lookup_without_writes(l, slot);
-        go_on_after_answer(k, op, slot);
+        continue_after_reply(k, op, slot);
         return;
     }
     if (reply) {
         value = kind->value ? kind->value(k, op, slot, reply) : GN_OP_VALUE_NONE;
     }
-    if (value == GN_OP_VALUE_FALSE) {
-        gn_lookup_lied(k, l, slot);
+    if (value == GN_OP_VALUE_INVALID) {
+        gn_lookup_invalid_reply(k, l, slot);
     } else if (value != GN_OP_VALUE_BIG || !gn_lookup_by_stream(k, l, slot)) {
         gn_lookup_answered(k, l, slot, call, reply, value == GN_OP_VALUE_GOOD);
         if (kind->answered && op->state == GN_OP_LOOKUP) {
             kind->answered(k, op, slot);
         }
     }
-    go_on_after_answer(k, op, slot);
+    continue_after_reply(k, op, slot);
 }
 
 void gn_op_replied(struct gn_kad *k, const struct gn_call *call, const struct gn_msg_reply *reply)
@@ -1899,7 +1901,7 @@ void gn_op_replied(struct gn_kad *k, const struct gn_call *call, const struct gn
         op_store_replied(k, op, call->purpose.slot, reply);
     } else {
         op->single.call = 0;
-        take_single_reply(k, op, call, reply);
+        handle_single_reply(k, op, call, reply);
     }
 }
 
@@ -1927,7 +1929,7 @@ void gn_op_stalled(struct gn_kad *k, const struct gn_call *call)
         if (call->stage == GN_CALL_DEAD) {
             op->single.call = 0;
         }
-        take_single_reply(k, op, call, NULL);
+        handle_single_reply(k, op, call, NULL);
     }
 }
 
@@ -1947,7 +1949,7 @@ void gn_op_deadline(struct gn_kad *k, struct gn_op *op)
     }
     /* Where most contacts are dead a write may have reached a few holders by now; the others get it behind. */
     if (has_result && is_write(op) && !op->reported && op->write.ticket == 0 && (op->flags & GN_CMDF_CAS) == 0) {
-        op_tell_done(k, op, GN_OK);
+        op_report_done(k, op, GN_OK);
         gn_timer_set(&k->timers, &op->deadline, gn_time_add(k->now, 2U * GN_OP_TIMEOUT_US));
         return;
     }
@@ -1958,9 +1960,9 @@ void gn_op_wake(struct gn_kad *k, struct gn_op *op)
 {
     if (op->state == GN_OP_LOCAL) {
         op->req = 0; /* a slow disk does not hold up the search; its answer comes too late */
-        take_local(k, op, NULL);
+        handle_local_response(k, op, NULL);
     } else if (op->state == GN_OP_SINGLE) {
-        take_single_reply(k, op, NULL, NULL);
+        handle_single_reply(k, op, NULL, NULL);
     } else {
         op_advance(k, op);
     }
@@ -1978,7 +1980,7 @@ void gn_op_stored(struct gn_kad *k, const struct gn_store_answer *answer)
             op->req = 0;
             if (op->state == GN_OP_LOCAL) {
                 gn_timer_cancel(&k->timers, &op->wake);
-                take_local(k, op, answer);
+                handle_local_response(k, op, answer);
             } else {
                 op_store_local(k, op, answer);
             }

@@ -35,7 +35,7 @@ enum gn_op_state {
     GN_OP_SINGLE, /* one query: PING, the first of BOOTSTRAP */
     GN_OP_LOOKUP,
     GN_OP_STORE,  /* PUTs are on their way */
-    GN_OP_BEHIND, /* DONE was told; last answers are awaited, then old replicas are repaired */
+    GN_OP_REPAIR, /* DONE was told; last answers are awaited, then old replicas are repaired */
     GN_OP_ROUND,  /* REPUBLISH: the publisher is at work */
 };
 

@@ -7,9 +7,9 @@
 
 #define HALF (GN_SERVER_BURST_IP / 2U)
 #define RATE (GN_SERVER_RATE_IP - 2U) /* clocks differ, and packets that were late come together */
-#define BEGUN (HALF / 2U + 25U)       /* for the second query of each operation that has begun, and for PINGs */
-#define LATER 60U                     /* so many more for one that has just come, and one fewer each second */
-#define LOOK_US GN_SECONDS(10)
+#define RESERVE (HALF / 2U + 25U)     /* for the second query of each operation that has begun, and for PINGs */
+#define WAIT_RESERVE 60U              /* so many more for one that has just come, and one fewer each second */
+#define REVIEW_US GN_SECONDS(10)
 
 void gn_pace_init(struct gn_kad *k)
 {
@@ -43,7 +43,7 @@ static bool begin_each(struct gn_kad *k)
     p->each = gn_alloc_zeroed(k->env->alloc, 1, sizeof *p->each);
     if (p->each) {
         gn_ratelimit_table_init(p->each, k->env->alloc, RATE, HALF, GN_PACE_PEERS_MAX);
-        p->look_at = gn_time_add(k->now, LOOK_US);
+        p->review_at = gn_time_add(k->now, REVIEW_US);
     }
     return p->each != NULL;
 }
@@ -55,8 +55,8 @@ void gn_pace_note(struct gn_kad *k, const struct gn_addr *to)
     if (is_unlimited(k, to)) {
         return;
     }
-    if (p->each && k->now >= p->look_at) {
-        p->look_at = gn_time_add(k->now, LOOK_US);
+    if (p->each && k->now >= p->review_at) {
+        p->review_at = gn_time_add(k->now, REVIEW_US);
         if (gn_ratelimit_table_len(p->each, k->now) == 0) {
             gn_pace_fini(k);
             gn_ratelimit_init(&p->all, RATE, HALF, k->now);
@@ -70,8 +70,8 @@ void gn_pace_note(struct gn_kad *k, const struct gn_addr *to)
 
 bool gn_pace_allows(const struct gn_kad *k, const struct gn_addr *to, gn_time_us waited)
 {
-    gn_time_us turn = gn_time_min(waited / GN_SECONDS(1), LATER);
+    gn_time_us turn = gn_time_min(waited / GN_SECONDS(1), WAIT_RESERVE);
 
     return !k->pace.each || is_unlimited(k, to) ||
-           gn_ratelimit_table_level(k->pace.each, number_of_peer(to), k->now) > BEGUN + LATER - turn;
+           gn_ratelimit_table_level(k->pace.each, number_of_peer(to), k->now) > RESERVE + WAIT_RESERVE - turn;
 }

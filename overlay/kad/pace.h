@@ -22,7 +22,7 @@ struct gn_kad;
 struct gn_pace {
     struct gn_ratelimit all;         /* half of what one node allows at once */
     struct gn_ratelimit_table *each; /* owned: the other half, by address; NULL: `all` has not run out */
-    gn_time_us look_at;              /* when it may be over */
+    gn_time_us review_at;            /* when it may be over */
 };
 
 void gn_pace_init(struct gn_kad *k);

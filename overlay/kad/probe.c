@@ -7,9 +7,9 @@
 #include "overlay/kad/observed.h"
 
 #define PICK_TRIES 8U
-#define AGAIN_US GN_MINUTES(2)  /* after a failure */
-#define ASKER_US GN_SECONDS(25) /* for so long any NAT lets our PROBE_ME in to a node that asked us */
-#define NOT_OURS UINT8_MAX      /* `slot` of a PING for another node */
+#define AGAIN_US GN_MINUTES(2)      /* after a failure */
+#define REQUESTER_US GN_SECONDS(25) /* for so long any NAT lets our PROBE_ME in to a node that asked us */
+#define NOT_OURS UINT8_MAX          /* `slot` of a PING for another node */
 
 /* NULL: no memory. */
 static struct gn_probe *allocate_probe(struct gn_kad *k)
@@ -26,8 +26,8 @@ static struct gn_probe *allocate_probe(struct gn_kad *k)
 
 void gn_probe_fini(struct gn_kad *k)
 {
-    for (unsigned i = 0; k->probe && i < GN_PROBE_ASKERS; i++) {
-        gn_book_drop(k->book, k->probe->askers[i].node);
+    for (unsigned i = 0; k->probe && i < GN_PROBE_REQUESTERS; i++) {
+        gn_book_drop(k->book, k->probe->requesters[i].node);
     }
     gn_alloc_free(k->env->alloc, k->probe);
     k->probe = NULL;
@@ -61,7 +61,7 @@ static bool is_stable(const struct gn_kad *k, const struct gn_observed *seen, ui
 }
 
 /* An address that only others see may be that of a mapping which ends when we are silent. */
-static bool is_borrowed(const struct gn_probe *p, unsigned at)
+static bool is_nat_mapping(const struct gn_probe *p, unsigned at)
 {
     return at < GN_PROBE_SEEN && !p->is_direct[at];
 }
@@ -70,14 +70,14 @@ static bool is_proof_enough(struct gn_kad *k, unsigned at, const struct gn_obser
 {
     const struct gn_proof *a = &k->probe->proofs[at];
 
-    if (is_borrowed(k->probe, at)) {
+    if (is_nat_mapping(k->probe, at)) {
         return a->groups_len == GN_PROBE_GROUPS && is_stable(k, seen, a->addr.family);
     }
     return a->groups_len == GN_PROBE_GROUPS ||
            (a->groups_len == 1 && a->tries >= GN_PROBE_FEW && !knows_others(k, a->groups[0]));
 }
 
-static void judge_proofs(struct gn_kad *k, const struct gn_observed *seen)
+static void evaluate_proofs(struct gn_kad *k, const struct gn_observed *seen)
 {
     struct gn_probe *p = k->probe;
     bool server = k->all_private;
@@ -98,7 +98,7 @@ static void judge_proofs(struct gn_kad *k, const struct gn_observed *seen)
     }
 }
 
-static void judge_network(struct gn_kad *k)
+static void classify_network(struct gn_kad *k)
 {
     const struct gn_probe *p = k->probe;
     bool was_private = k->all_private;
@@ -207,8 +207,8 @@ void gn_probe_self(struct gn_kad *k, const struct gn_input_self *self)
         want_seen(k, &p->own[i]);
     }
     want_outer(k, self->outer_len > 0 ? self->known + self->own_len : NULL, outer_len);
-    judge_network(k);
-    judge_proofs(k, NULL);
+    classify_network(k);
+    evaluate_proofs(k, NULL);
     arm_probe(k);
 }
 
@@ -247,13 +247,13 @@ void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct g
         p->is_direct[gn_probe_seen_at(observed->family)] = has_ip(p->own, p->own_len, observed);
     }
     bool was_private = k->all_private;
-    judge_network(k);
+    classify_network(k);
     if (p->alone || was_private != k->all_private) {
         p->alone = false;
         for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
             restart_proof(k, &p->proofs[i]);
         }
-        judge_proofs(k, NULL);
+        evaluate_proofs(k, NULL);
         arm_probe(k);
     }
 }
@@ -328,7 +328,7 @@ static bool ask_for_dial_backs(struct gn_kad *k, unsigned at)
     if (at >= GN_PROBE_SEEN) {
         q.reached = a->addr;
     }
-    if (!is_borrowed(k->probe, at)) {
+    if (!is_nat_mapping(k->probe, at)) {
         (void)send_probe(k, x, &q, (uint8_t)at); /* if there is no room, the next time */
         w.not_group = gn_addr_wide_group(&gn_book_get(k->book, x)->addr);
         x = pick_probe_helper(k, &w);
@@ -370,15 +370,15 @@ void gn_probe_alarm(struct gn_kad *k, const struct gn_observed *seen)
         p->alone = !ask_for_dial_backs(k, i);
         a->tries = (uint8_t)(a->tries + (a->tries < UINT8_MAX));
         a->due = gn_time_add(k->now, next_probe_delay(k, a));
-        if (is_borrowed(p, i) && a->groups_len == GN_PROBE_GROUPS && seen && !is_stable(k, seen, a->addr.family)) {
+        if (is_nat_mapping(p, i) && a->groups_len == GN_PROBE_GROUPS && seen && !is_stable(k, seen, a->addr.family)) {
             a->due = gn_time_min(a->due, gn_time_add(seen->since, GN_PROBE_STABLE_US)); /* time is all that lacks */
         }
     }
-    judge_proofs(k, seen);
+    evaluate_proofs(k, seen);
     arm_probe(k);
 }
 
-void gn_probe_promised(struct gn_kad *k, uint8_t slot)
+void gn_probe_accepted(struct gn_kad *k, uint8_t slot)
 {
     if (k->probe && slot < GN_PROBE_PROOFS) {
         k->probe->proofs[slot].promised = 1;
@@ -388,7 +388,7 @@ void gn_probe_promised(struct gn_kad *k, uint8_t slot)
 /* ---- Queries that come to us ---- */
 
 /* The address that this packet was sent to, as far as that can be known. NULL: none that is to be proved. */
-static struct gn_proof *proof_of(struct gn_probe *p, const struct gn_probe_visit *v)
+static struct gn_proof *proof_of(struct gn_probe *p, const struct gn_probe_query *v)
 {
     struct gn_proof *seen = &p->proofs[gn_probe_seen_at(v->from->family)];
 
@@ -401,11 +401,12 @@ static struct gn_proof *proof_of(struct gn_probe *p, const struct gn_probe_visit
 }
 
 /* Would a box that keeps strangers out have let it in? */
-static bool is_stranger(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_visit *v, unsigned at)
+static bool is_unsolicited(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *v,
+                           unsigned at)
 {
     bool is_known = v->is_acquainted || (k->sent && gn_recent_sends_lately(k->sent, v->from, k->now));
 
-    if (is_borrowed(k->probe, at)) { /* neighbours behind the same router come by the address that we share */
+    if (is_nat_mapping(k->probe, at)) { /* neighbours behind the same router come by the address that we share */
         return !is_known && !(seen && gn_addr_wide_group(&seen->majority) == gn_addr_wide_group(v->from));
     }
     return !is_known || (v->nonce && k->sent && !gn_recent_sends_lately_port(k->sent, v->from, k->now));
@@ -423,29 +424,29 @@ static void add_group(struct gn_proof *a, uint64_t group)
     }
 }
 
-void gn_probe_visited(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_visit *visit)
+void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *query)
 {
     struct gn_probe *p = k->probe;
 
-    if (!p || k->all_private || gn_addr_is_private(visit->from)) {
+    if (!p || k->all_private || gn_addr_is_private(query->from)) {
         return;
     }
-    struct gn_proof *a = proof_of(p, visit);
-    bool is_asked = a && visit->nonce && memcmp(visit->nonce, a->nonce, sizeof a->nonce) == 0;
-    if (!a || (a->proved && !is_asked) || (visit->nonce && !is_asked)) {
+    struct gn_proof *a = proof_of(p, query);
+    bool is_asked = a && query->nonce && memcmp(query->nonce, a->nonce, sizeof a->nonce) == 0;
+    if (!a || (a->proved && !is_asked) || (query->nonce && !is_asked)) {
         return;
     }
     unsigned at = (unsigned)(a - p->proofs);
-    if (at < GN_PROBE_SEEN && !gn_addr_is_private(visit->dialled) && has_ip(p->own, p->own_len, visit->dialled)) {
+    if (at < GN_PROBE_SEEN && !gn_addr_is_private(query->dialled) && has_ip(p->own, p->own_len, query->dialled)) {
         p->is_direct[at] = true;
     }
     if (is_asked) {
         a->answered = true;
         k->counters->probes_answered++;
     }
-    if (is_stranger(k, seen, visit, at)) {
-        add_group(a, gn_addr_wide_group(visit->from));
-        judge_proofs(k, seen);
+    if (is_unsolicited(k, seen, query, at)) {
+        add_group(a, gn_addr_wide_group(query->from));
+        evaluate_proofs(k, seen);
     }
 }
 
@@ -470,14 +471,15 @@ bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled)
 /* ---- Dial-backs for others ---- */
 
 /* A node that asked for one a moment ago is in no table: the one that asks now has never sent it anything. */
-static gn_book_handle pick_asker(struct gn_kad *k, const struct wanted *w)
+static gn_book_handle pick_requester(struct gn_kad *k, const struct wanted *w)
 {
     const struct gn_probe *p = k->probe;
 
-    for (unsigned i = 0; i < GN_PROBE_ASKERS; i++) {
-        gn_book_handle h = p->askers[i].node;
+    for (unsigned i = 0; i < GN_PROBE_REQUESTERS; i++) {
+        gn_book_handle h = p->requesters[i].node;
 
-        if (h != 0 && gn_time_sub(k->now, p->askers[i].at) < ASKER_US && contact_fits(gn_book_get(k->book, h), w) &&
+        if (h != 0 && gn_time_sub(k->now, p->requesters[i].at) < REQUESTER_US &&
+            contact_fits(gn_book_get(k->book, h), w) &&
             gn_addr_wide_group(&gn_book_get(k->book, h)->addr) != w->not_group) {
             return h;
         }
@@ -485,7 +487,7 @@ static gn_book_handle pick_asker(struct gn_kad *k, const struct wanted *w)
     return 0;
 }
 
-static void note_asker(struct gn_kad *k, const struct gn_contact *node)
+static void note_requester(struct gn_kad *k, const struct gn_contact *node)
 {
     struct gn_probe *p = k->probe;
     gn_book_handle h;
@@ -493,17 +495,17 @@ static void note_asker(struct gn_kad *k, const struct gn_contact *node)
     if (gn_book_take(k->book, &h, node) != GN_OK) {
         return;
     }
-    unsigned at = p->next_asker;
-    for (unsigned i = 0; i < GN_PROBE_ASKERS; i++) {
-        at = p->askers[i].node == h ? i : at;
+    unsigned at = p->next_requester;
+    for (unsigned i = 0; i < GN_PROBE_REQUESTERS; i++) {
+        at = p->requesters[i].node == h ? i : at;
     }
-    p->next_asker = (uint8_t)(at == p->next_asker ? (at + 1U) % GN_PROBE_ASKERS : p->next_asker);
-    gn_book_drop(k->book, p->askers[at].node);
-    p->askers[at].node = h;
-    p->askers[at].at = k->now;
+    p->next_requester = (uint8_t)(at == p->next_requester ? (at + 1U) % GN_PROBE_REQUESTERS : p->next_requester);
+    gn_book_drop(k->book, p->requesters[at].node);
+    p->requesters[at].node = h;
+    p->requesters[at].at = k->now;
 }
 
-static enum gn_err pass_probe_on(struct gn_kad *k, const struct gn_server_probe *wanted)
+static enum gn_err forward_probe(struct gn_kad *k, const struct gn_server_probe *wanted)
 {
     const struct gn_contact *subject = &wanted->subject;
     bool is_exempt = k->table.exempt_private && gn_addr_is_private(&subject->addr);
@@ -512,7 +514,7 @@ static enum gn_err pass_probe_on(struct gn_kad *k, const struct gn_server_probe 
                        .not_ip = is_exempt ? NULL : &subject->addr,
                        .not_id = &subject->id};
     struct gn_msg_query q = {.has_subject = true, .subject = *subject};
-    gn_book_handle to = pick_asker(k, &w);
+    gn_book_handle to = pick_requester(k, &w);
 
     to = to != 0 ? to : pick_probe_helper(k, &w);
     if (to == 0) {
@@ -536,9 +538,9 @@ enum gn_err gn_probe_help(struct gn_kad *k, const struct gn_server_probe *wanted
         return GN_E_NO_MEMORY;
     }
     if (wanted->hand_on) {
-        enum gn_err err = pass_probe_on(k, wanted);
+        enum gn_err err = forward_probe(k, wanted);
 
-        note_asker(k, &wanted->subject);
+        note_requester(k, &wanted->subject);
         return err;
     }
     if (!gn_ratelimit_take(&k->probe->dialling, 1, k->now)) {

@@ -37,7 +37,7 @@
 #define GN_PROBE_FAILURES 2U
 #define GN_PROBE_FEW 3U  /* after so many dial-backs asked for it is clear how few groups there are */
 #define GN_PROBE_SEEN 2U /* the address that peers see: over IPv4, over IPv6 */
-#define GN_PROBE_ASKERS 4U
+#define GN_PROBE_REQUESTERS 4U
 
 struct gn_kad;
 struct gn_observed;
@@ -66,9 +66,9 @@ struct gn_probe {
     struct {
         gn_book_handle node; /* asked us for a dial-back lately: a stranger to all who ask now */
         gn_time_us at;
-    } askers[GN_PROBE_ASKERS];
+    } requesters[GN_PROBE_REQUESTERS];
     uint8_t own_len;
-    uint8_t next_asker;
+    uint8_t next_requester;
     bool own_private;              /* there are some, and none is public */
     bool local;                    /* no way leads out of our network */
     bool among_private;            /* a peer with a private address sees us at a private one */
@@ -96,16 +96,16 @@ void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct g
 /* GN_ALARM_PROBE is due: asks for dial-backs, and judges those before. */
 void gn_probe_alarm(struct gn_kad *k, const struct gn_observed *seen);
 /* The node that we asked agrees: there will be a dial-back. `slot` is that of the call. */
-void gn_probe_promised(struct gn_kad *k, uint8_t slot);
+void gn_probe_accepted(struct gn_kad *k, uint8_t slot);
 
 /* A query that another node sent us. */
-struct gn_probe_visit {
+struct gn_probe_query {
     const struct gn_addr *from;
     const struct gn_addr *dialled; /* family NONE: not said */
     const uint8_t *nonce;          /* of a PING that has one; else NULL */
     bool is_acquainted;            /* we have sent something to this IP by other means than queries */
 };
-void gn_probe_visited(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_visit *visit);
+void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *visit);
 /* A query was sent to this address: certainly not one of ours? Another node passes it on then. */
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled);
 /* May we name ourselves to a node at this address: do others reach us in its part of the network? */

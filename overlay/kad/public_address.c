@@ -41,7 +41,7 @@ static void ask_other_groups(struct gn_kad *k, uint64_t voter, uint8_t family)
 
 void gn_public_address_heard(struct gn_kad *k, struct gn_observed *o, uint64_t voter, const struct gn_addr *addr)
 {
-    if (!k->all_private && gn_observed_is_news(o, addr) &&
+    if (!k->all_private && gn_observed_differs(o, addr) &&
         gn_observed_recount(o, voter, gn_time_add(k->now, RECOUNT_US), k->now)) {
         ask_other_groups(k, voter, addr->family);
     }

@@ -106,10 +106,10 @@ struct gn_publish {
 };
 
 static void publish_round_drop(struct gn_publish *p, struct gn_publish_key *key);
-static enum gn_err publish_ask(struct gn_publish *p, struct gn_outbox *box, enum gn_publish_purpose purpose,
-                               struct gn_store_request *request);
+static enum gn_err publish_request(struct gn_publish *p, struct gn_outbox *box, enum gn_publish_purpose purpose,
+                                   struct gn_store_request *request);
 static bool publish_job_is_free(const struct gn_publish *p, bool handoff);
-static struct gn_publish_job *publish_job_free(struct gn_publish *p, bool handoff);
+static struct gn_publish_job *publish_job_acquire(struct gn_publish *p, bool handoff);
 static enum gn_err publish_job_start(struct gn_publish *p, struct gn_outbox *box, struct gn_publish_job *job,
                                      const struct gn_store_entry *entry, struct gn_slice record);
 
@@ -329,7 +329,7 @@ static struct gn_publish_key *publish_keys_first(const struct gn_publish *p)
 /* ---- A round: everything that is owned is published again at once, and the caller hears how that went ---- */
 
 /* A key that the disk told of. True: a round runs, and it is due now. */
-static bool publish_round_take(struct gn_publish *p, struct gn_publish_key *key)
+static bool publish_round_add(struct gn_publish *p, struct gn_publish_key *key)
 {
     if (p->in_round) {
         key->in_round = true;
@@ -347,7 +347,7 @@ void gn_publish_all(struct gn_publish *p, gn_time_us now)
     p->in_round = true;
     p->round = (struct gn_publish_round){0};
     while ((key = publish_keys_next(p, &cursor)) != NULL) {
-        (void)publish_round_take(p, key);
+        (void)publish_round_add(p, key);
         if (!key->busy) { /* what a job has is being published now: that counts */
             publish_keys_set_due(p, key, now);
         }
@@ -413,7 +413,7 @@ static enum gn_err publish_load_begin(struct gn_publish *p, struct gn_outbox *bo
     if (key->name.kind == GN_RECORD_PROVIDER) {
         request.entry.sub = *p->config.self;
     }
-    err = publish_ask(p, box, GN_PUBLISH_LOAD, &request);
+    err = publish_request(p, box, GN_PUBLISH_LOAD, &request);
     if (err != GN_OK) {
         return err;
     }
@@ -482,7 +482,8 @@ static enum gn_err start_provider(struct gn_publish *p, struct gn_outbox *box, s
     err = publish_job_start(p, box, job, entry, gn_slice_of(bytes, len));
     if (err == GN_OK) {
         request.entry.record = gn_slice_of(bytes, len);
-        (void)!publish_ask(p, box, GN_PUBLISH_FORGET, &request); /* without it the old one is served until the next */
+        (void)!publish_request(p, box, GN_PUBLISH_FORGET,
+                               &request); /* without it the old one is served until the next */
     }
     return err;
 }
@@ -585,7 +586,7 @@ static enum gn_err keep_entry(struct gn_publish *p, struct gn_outbox *box, struc
         err = GN_E_FULL;
         goto undo;
     }
-    err = publish_ask(p, box, GN_PUBLISH_KEEP, &request);
+    err = publish_request(p, box, GN_PUBLISH_KEEP, &request);
     if (err != GN_OK) {
         goto undo;
     }
@@ -739,7 +740,7 @@ enum gn_err gn_publish_drop(struct gn_publish *p, struct gn_outbox *box, uint8_t
     if (kind == GN_RECORD_PROVIDER) {
         request.entry.sub = *p->config.self;
     }
-    err = publish_ask(p, box, GN_PUBLISH_FORGET, &request);
+    err = publish_request(p, box, GN_PUBLISH_FORGET, &request);
     if (err == GN_OK) {
         publish_keys_remove(p, key);
     }
@@ -818,7 +819,7 @@ void gn_publish_set_addrs(struct gn_publish *p, const struct gn_addr *addrs, siz
 #define HELD_S 3600U    /* handed on when no node stored it for so long */
 #define LIFE_LEFT_S 60U /* not worth handing on with less */
 
-static bool has_place(const struct gn_publish *p)
+static bool can_continue_scan(const struct gn_publish *p)
 {
     return p->scan->owned || publish_job_is_free(p, true);
 }
@@ -843,7 +844,7 @@ static enum gn_err scan_next_batch(struct gn_publish *p, struct gn_outbox *box, 
     enum gn_err err;
 
     request.limit = p->scan->owned ? GN_PUBLISH_BATCH : GN_PUBLISH_SWEEP_BATCH;
-    err = publish_ask(p, box, GN_PUBLISH_SCAN, &request);
+    err = publish_request(p, box, GN_PUBLISH_SCAN, &request);
     if (err != GN_OK) {
         p->scan->at = gn_time_add(now, RETRY_US);
         return err;
@@ -869,7 +870,7 @@ static enum gn_err publish_sweep_timer(struct gn_publish *p, struct gn_outbox *b
         p->sweep_at = gn_time_add(now, gn_rng_jitter(p->env->rng, GN_PUBLISH_HANDOFF_US, 10));
         scan = p->scan;
     }
-    if (!scan || scan->waiting || now < scan->at || !has_place(p)) {
+    if (!scan || scan->waiting || now < scan->at || !can_continue_scan(p)) {
         return GN_OK;
     }
     return scan_next_batch(p, box, now);
@@ -913,7 +914,7 @@ static void learn_owned(struct gn_publish *p, const struct gn_store_entry *e, gn
     }
     key->durable = true;
     publish_keys_set_life(key, e->stored_at, e->expires_at);
-    publish_keys_set_due(p, key, publish_round_take(p, key) ? now : gn_time_add(now, wait));
+    publish_keys_set_due(p, key, publish_round_add(p, key) ? now : gn_time_add(now, wait));
 }
 
 static bool is_due(const struct gn_publish *p, const struct gn_store_entry *e)
@@ -936,7 +937,7 @@ static bool is_next_to_last(const struct gn_publish *p, const struct gn_store_en
 }
 
 /* AGAIN: all jobs are busy; FULL: no operation is free; NO_MEMORY. Each time this record must be read again. */
-static enum gn_err hand_record_on(struct gn_publish *p, struct gn_outbox *box, const struct gn_store_entry *e)
+static enum gn_err hand_off_record(struct gn_publish *p, struct gn_outbox *box, const struct gn_store_entry *e)
 {
     bool same_key = e->kind == p->scan->cursor.kind && gn_id_eq(&e->target, &p->scan->cursor.target);
     unsigned siblings = same_key ? p->scan->siblings : 0;
@@ -947,7 +948,7 @@ static enum gn_err hand_record_on(struct gn_publish *p, struct gn_outbox *box, c
         p->scan->siblings = siblings;
         return GN_OK;
     }
-    job = publish_job_free(p, true);
+    job = publish_job_acquire(p, true);
     if (!job) {
         return publish_job_is_free(p, true) ? GN_E_NO_MEMORY : GN_E_AGAIN;
     }
@@ -986,7 +987,7 @@ static enum gn_err publish_sweep_answer(struct gn_publish *p, struct gn_outbox *
         if (scan->owned) {
             learn_owned(p, &answer->entries[i], now);
         } else {
-            enum gn_err err = hand_record_on(p, box, &answer->entries[i]);
+            enum gn_err err = hand_off_record(p, box, &answer->entries[i]);
 
             if (err != GN_OK) { /* the end of a job wakes the sweep, an operation's end does not */
                 scan->at = err == GN_E_AGAIN ? now : gn_time_add(now, OPS_FULL_US);
@@ -1001,7 +1002,7 @@ static enum gn_err publish_sweep_answer(struct gn_publish *p, struct gn_outbox *
         p->scan = NULL;
         return GN_OK;
     }
-    return has_place(p) ? scan_next_batch(p, box, now) : GN_OK;
+    return can_continue_scan(p) ? scan_next_batch(p, box, now) : GN_OK;
 }
 
 #define INFLIGHT_LIMIT 64U
@@ -1053,8 +1054,8 @@ enum gn_err gn_publish_start(struct gn_publish *p, struct gn_outbox *box, gn_tim
 }
 
 /* Fills in the number and sends the request. */
-static enum gn_err publish_ask(struct gn_publish *p, struct gn_outbox *box, enum gn_publish_purpose purpose,
-                               struct gn_store_request *request)
+static enum gn_err publish_request(struct gn_publish *p, struct gn_outbox *box, enum gn_publish_purpose purpose,
+                                   struct gn_store_request *request)
 {
     struct gn_effect effect = {.type = GN_FX_STORE};
     enum gn_err err;
@@ -1090,7 +1091,7 @@ static bool publish_job_is_free(const struct gn_publish *p, bool handoff)
 }
 
 /* That job. NULL: none is free, or there is no memory. */
-static struct gn_publish_job *publish_job_free(struct gn_publish *p, bool handoff)
+static struct gn_publish_job *publish_job_acquire(struct gn_publish *p, bool handoff)
 {
     if (!publish_job_is_free(p, handoff)) {
         return NULL;
@@ -1179,7 +1180,7 @@ void gn_publish_finished(struct gn_publish *p, uint32_t ticket, enum gn_err err,
 
 /* ---- The store ---- */
 
-static void take_kept(struct gn_publish *p, const struct gn_store_answer *answer)
+static void on_kept(struct gn_publish *p, const struct gn_store_answer *answer)
 {
     const struct gn_publish_name *found =
         p->owned ? (const struct gn_publish_name *)gn_map_get(&p->owned->keeps, &answer->req) : NULL;
@@ -1206,7 +1207,7 @@ static void take_kept(struct gn_publish *p, const struct gn_store_answer *answer
     }
 }
 
-static void take_expired(struct gn_publish *p, const struct gn_store_answer *answer, gn_time_us now)
+static void on_expired(struct gn_publish *p, const struct gn_store_answer *answer, gn_time_us now)
 {
     if (answer->err != GN_OK) {
         return;
@@ -1228,10 +1229,10 @@ enum gn_err gn_publish_store(struct gn_publish *p, struct gn_outbox *box, const 
     case GN_PUBLISH_LOAD:
         return publish_load_answer(p, box, answer, now);
     case GN_PUBLISH_KEEP:
-        take_kept(p, answer);
+        on_kept(p, answer);
         return GN_OK;
     case GN_PUBLISH_EXPIRE:
-        take_expired(p, answer, now);
+        on_expired(p, answer, now);
         return GN_OK;
     default:
         return GN_OK;
@@ -1266,7 +1267,7 @@ static enum gn_err expire_records(struct gn_publish *p, struct gn_outbox *box, g
         return GN_OK;
     }
     p->expire_at = gn_time_add(now, GN_PUBLISH_EXPIRE_US);
-    return publish_ask(p, box, GN_PUBLISH_EXPIRE, &request);
+    return publish_request(p, box, GN_PUBLISH_EXPIRE, &request);
 }
 
 /* The lookup of a region runs: the keys that it will serve wait for it. */
@@ -1286,7 +1287,7 @@ static enum gn_err load_due(struct gn_publish *p, struct gn_outbox *box, gn_time
         return GN_OK;
     }
     for (struct gn_publish_key *key = publish_keys_first(p); key && key->due <= now; key = publish_keys_first(p)) {
-        struct gn_publish_job *job = publish_job_free(p, false);
+        struct gn_publish_job *job = publish_job_acquire(p, false);
         enum gn_err err;
 
         if (!job && publish_job_is_free(p, false)) { /* no memory: a deadline in the past would come for ever */

@@ -64,7 +64,7 @@ void gn_region_fill(struct gn_kad *k, const struct gn_lookup *l)
         return;
     }
     GN_CHECK(r->len == 0); /* A region is filled only once. */
-    for (size_t i = 0; i < len && r->len < GN_REGION_NODES && l->nodes[slots[i]].far < r->reach; i++) {
+    for (size_t i = 0; i < len && r->len < GN_REGION_NODES && l->nodes[slots[i]].distance < r->reach; i++) {
         r->has_token[r->len] = l->nodes[slots[i]].has_token && !l->nodes[slots[i]].by_stream;
         if (r->has_token[r->len]) {
             memcpy(r->tokens[r->len], l->tokens[slots[i]], GN_MSG_TOKEN_BYTES);
@@ -72,7 +72,7 @@ void gn_region_fill(struct gn_kad *k, const struct gn_lookup *l)
         r->nodes[r->len++] = gn_book_hold(k->book, l->nodes[slots[i]].contact);
     }
     if (r->len == GN_REGION_NODES) { /* there may be more: it is complete up to the last one only */
-        r->reach = l->nodes[slots[r->len - 1U]].far;
+        r->reach = l->nodes[slots[r->len - 1U]].distance;
     }
     r->filling = false;
     r->until = gn_time_add(k->now, GN_REGION_KEEP_US);
@@ -116,7 +116,7 @@ bool gn_region_serve(struct gn_kad *k, struct gn_lookup *l, const struct gn_look
     /* A node that is as near to the target as its 16th is at most this far from the center. */
     uint64_t edge = gn_load_u32(r->center.b) ^ gn_load_u32(goal->target.b);
     if (gn_lookup_closest(l, slots, GN_KAD_K) == GN_KAD_K) {
-        edge += l->nodes[slots[GN_KAD_K - 1U]].far;
+        edge += l->nodes[slots[GN_KAD_K - 1U]].distance;
         if (edge <= r->reach) {
             hand_tokens(k, l, r);
             return true;

@@ -5,7 +5,7 @@
 #include "overlay/kad/op.h"
 
 /* Between two looks, doubled each time that nothing was new: nodes that come back after a restart bring no news. */
-#define LOOK_GAP_S 60U
+#define CHECK_GAP_S 60U
 #define MANY_RETURNED 4U /* then it is no restart */
 
 static void arm_rejoin_at(struct gn_kad *k, gn_time_us at)
@@ -62,7 +62,7 @@ static void start_peer_check(struct gn_kad *k, gn_book_handle contact)
 }
 
 /* Takes those that are back off the list. Gives one of them, of which the caller gets a reference; 0: there is none. */
-static gn_book_handle take_returned(struct gn_kad *k, unsigned *count)
+static gn_book_handle remove_returned(struct gn_kad *k, unsigned *count)
 {
     struct gn_lost_peers *r = &k->missing;
     gn_book_handle back = 0;
@@ -71,7 +71,7 @@ static gn_book_handle take_returned(struct gn_kad *k, unsigned *count)
     for (unsigned i = r->failed ? r->failed->len : 0; i > 0; i--) {
         const struct gn_contact *c = gn_book_get(k->book, r->failed->contacts[i - 1U]);
 
-        if (gn_lost_peers_is_with_us(k, c)) {
+        if (gn_lost_peers_is_live(k, c)) {
             gn_book_drop(k->book, back);
             back = gn_book_hold(k->book, gn_table_find(&k->table, &c->id).contact);
             ++*count;
@@ -85,12 +85,12 @@ static void check_returned_peer(struct gn_kad *k)
 {
     struct gn_lost_peers *r = &k->missing;
     unsigned count;
-    gn_book_handle back = take_returned(k, &count);
-    uint32_t rest_s = LOOK_GAP_S << (r->returned + count < MANY_RETURNED ? r->rests : 0U);
+    gn_book_handle back = remove_returned(k, &count);
+    uint32_t interval_s = CHECK_GAP_S << (r->returned + count < MANY_RETURNED ? r->backoff_steps : 0U);
 
     r->heard = false;
     r->returned = (uint8_t)(r->returned + count);
-    if (back != 0 && (r->looked_s == 0 || gn_time_seconds(k->now) - r->looked_s >= rest_s)) {
+    if (back != 0 && (r->checked_s == 0 || gn_time_seconds(k->now) - r->checked_s >= interval_s)) {
         r->returned = 0;
         start_peer_check(k, back);
     }
@@ -101,10 +101,10 @@ static void check_missing_seed(struct gn_kad *k)
 {
     struct gn_lost_peers *r = &k->missing;
 
-    gn_lost_peers_plan_seed(k);
+    gn_lost_peers_schedule_seed(k);
     for (unsigned i = 0; i < r->seeds_len; i++) {
         r->turn = (uint8_t)((r->turn + 1U) % r->seeds_len);
-        if (!gn_lost_peers_is_with_us(k, gn_book_get(k->book, r->seeds[r->turn]))) {
+        if (!gn_lost_peers_is_live(k, gn_book_get(k->book, r->seeds[r->turn]))) {
             start_peer_check(k, r->seeds[r->turn]);
             return;
         }
@@ -115,12 +115,12 @@ static void ping_failed(struct gn_kad *k)
 {
     struct gn_lost_peers *r = &k->missing;
 
-    gn_lost_peers_plan_ping(k);
+    gn_lost_peers_schedule_ping(k);
     while (r->failed) {
         unsigned at = (unsigned)gn_rng_below(k->env->rng, r->failed->len);
         gn_book_handle h = r->failed->contacts[at];
 
-        if (!gn_lost_peers_is_with_us(k, gn_book_get(k->book, h))) {
+        if (!gn_lost_peers_is_live(k, gn_book_get(k->book, h))) {
             (void)gn_candidates_ping(k, h, GN_WHY_SUSPECT);
             return;
         }
@@ -139,7 +139,7 @@ void gn_rejoin_alarm(struct gn_kad *k)
         return;
     }
     gn_backoff_reset(&r->backoff);
-    if (r->heard && r->look_s <= now_s) {
+    if (r->heard && r->check_s <= now_s) {
         check_returned_peer(k);
     }
     if (r->seeds_len > 0 && r->seed_s <= now_s) {

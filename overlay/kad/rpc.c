@@ -7,18 +7,18 @@
 #include "overlay/msg/msg.h"
 
 #define CHUNK_CALLS 4U
-#define RESTLESS_LEAST 32U
+#define SAMPLES_MIN 32U
 #define LOSSY_PERCENT 7U /* of the queries: of the packets that are less than 4 */
 #define RECENT_MAX 1024U /* then the counts are halved: a calm hour makes up for a night of trouble */
 #define UNHEARD_MAX 16U  /* so many failures in a row are our own network's, not those of so many peers */
 /* A write waits for the other end's disk. */
 #define SOFT_WRITE_US GN_MS(500)
-#define SOFT_LOOKING_WRITE_US GN_MS(100) /* others are asked meanwhile */
+#define SOFT_LOOKUP_WRITE_US GN_MS(100) /* others are asked meanwhile */
 #define SOFT_STREAM_US GN_MS(1500)
 /* From here on a lookup ends without it: twice the soft timeout, but not at once on a quick path. */
 #define LATE_MIN_US GN_MS(300)
 #define LATE_STREAM_US GN_MS(3000)
-#define PATIENT_US GN_SECONDS(4) /* A full uplink can add seconds to the round trip without warning. */
+#define EXTENDED_US GN_SECONDS(4) /* A full uplink can add seconds to the round trip without warning. */
 #define EXPIRED_MS 30000U
 
 void gn_rpc_init(struct gn_rpc *rpc, const struct gn_alloc *alloc)
@@ -119,12 +119,12 @@ bool gn_rpc_is_high_churn(const struct gn_rpc *rpc)
 {
     unsigned asked = (unsigned)rpc->answered + rpc->silent;
 
-    return asked >= RESTLESS_LEAST && rpc->silent * 10U > asked;
+    return asked >= SAMPLES_MIN && rpc->silent * 10U > asked;
 }
 
 bool gn_rpc_is_lossy(const struct gn_rpc *rpc)
 {
-    return rpc->answered >= RESTLESS_LEAST && rpc->lost * 100U > rpc->answered * LOSSY_PERCENT;
+    return rpc->answered >= SAMPLES_MIN && rpc->lost * 100U > rpc->answered * LOSSY_PERCENT;
 }
 
 static bool is_write(const struct gn_msg_query *q)
@@ -205,7 +205,7 @@ static enum gn_err push_query(struct gn_kad *k, const struct gn_call *call, stru
     return err;
 }
 
-static void set_pace(struct gn_kad *k, struct gn_call *call, const struct gn_msg_query *q)
+static void set_soft_timeout(struct gn_kad *k, struct gn_call *call, const struct gn_msg_query *q)
 {
     struct gn_rtt rtt = gn_rtt_of(gn_table_find(&k->table, &gn_book_get(k->book, call->to)->id).rtt);
     gn_time_us soft;
@@ -224,7 +224,7 @@ static void set_pace(struct gn_kad *k, struct gn_call *call, const struct gn_msg
         }
         soft = k->tuning.slow_us != 0 ? k->tuning.slow_us : soft;
         if (is_write(q)) {
-            soft = gn_time_max(soft, (q->flags & GN_MSG_LOOKS) != 0 ? SOFT_LOOKING_WRITE_US : SOFT_WRITE_US);
+            soft = gn_time_max(soft, (q->flags & GN_MSG_LOOKS) != 0 ? SOFT_LOOKUP_WRITE_US : SOFT_WRITE_US);
         }
     }
     call->soft_us = (uint32_t)soft;
@@ -250,7 +250,7 @@ enum gn_err gn_rpc_send(struct gn_kad *k, uint32_t *call, gn_book_handle to, enu
     c->purpose = purpose;
     c->why = purpose.why;
     c->via = (uint8_t)via;
-    set_pace(k, c, q);
+    set_soft_timeout(k, c, q);
     err = push_query(k, c, q);
     if (err != GN_OK) {
         gn_rpc_end(k, c);
@@ -300,7 +300,7 @@ static gn_time_us hard_timeout(struct gn_kad *k, const struct gn_call *call, boo
     if (!stream && k->tuning.timeout_us != 0) {
         return k->tuning.timeout_us;
     }
-    return call->patient ? gn_time_max(hard, PATIENT_US) : hard;
+    return call->extended ? gn_time_max(hard, EXTENDED_US) : hard;
 }
 
 void gn_rpc_advance(struct gn_kad *k, struct gn_call *call)

@@ -63,7 +63,7 @@ struct gn_call {
     uint8_t via;       /* enum gn_via */
     uint8_t stage;     /* enum gn_call_stage */
     uint8_t err;       /* enum gn_err: why it is dead, when the transport said so */
-    bool patient : 1;  /* A "not found" result depends on this reply, so it is awaited for longer. */
+    bool extended : 1; /* A "not found" result depends on this reply, so it is awaited for longer. */
     bool read : 1;     /* It is a datagram query that writes nothing, so the peer replies immediately. */
     bool measured : 1; /* its time says something about the path: one transmission, no disk at the other end */
     bool first : 1;    /* nothing was known about the peer's round-trip time */

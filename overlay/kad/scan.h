@@ -70,9 +70,10 @@ static inline unsigned gn_scan_find_short(const uint16_t *numbers, unsigned len,
 }
 
 /* The first place from `from` on whose distance to the target, bits exclusive-or'ed, is at most `far`; len: none. */
-static inline unsigned gn_scan_near(const uint16_t *heads, unsigned len, uint16_t target, uint16_t far, unsigned from)
+static inline unsigned gn_scan_near(const uint16_t *heads, unsigned len, uint16_t target, uint16_t distance,
+                                    unsigned from)
 {
-    const gn_scan_eight to = gn_scan_all(target), most = gn_scan_all(far);
+    const gn_scan_eight to = gn_scan_all(target), most = gn_scan_all(distance);
     gn_scan_eight a;
 
     for (; from + 8U <= len; from += 8U) {
@@ -81,7 +82,7 @@ static inline unsigned gn_scan_near(const uint16_t *heads, unsigned len, uint16_
             break;
         }
     }
-    while (from < len && (heads[from] ^ target) > far) {
+    while (from < len && (heads[from] ^ target) > distance) {
         from++;
     }
     return from;

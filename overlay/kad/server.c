@@ -32,14 +32,14 @@ struct gn_server_request {
 };
 
 enum gn_server_wait_state {
-    GN_SERVER_WAIT_FETCH,     /* GET: the record */
-    GN_SERVER_WAIT_PROVIDERS, /* GET_PROVIDERS: the records */
-    GN_SERVER_WAIT_RECORDS,   /* RECORDS: the next ones */
-    GN_SERVER_WAIT_LINE,      /* a write: another write of this key goes first; no request is out */
-    GN_SERVER_WAIT_HELD,      /* PUT: what is held */
-    GN_SERVER_WAIT_SIBLINGS,  /* ADD_PROVIDER: the providers held for this key */
-    GN_SERVER_WAIT_USAGE,     /* a write: quotas */
-    GN_SERVER_WAIT_STORED,    /* a write: durable? */
+    GN_SERVER_WAIT_FETCH,         /* GET: the record */
+    GN_SERVER_WAIT_PROVIDERS,     /* GET_PROVIDERS: the records */
+    GN_SERVER_WAIT_RECORDS,       /* RECORDS: the next ones */
+    GN_SERVER_WAIT_QUEUED,        /* a write: another write of this key goes first; no request is out */
+    GN_SERVER_WAIT_HELD,          /* PUT: what is held */
+    GN_SERVER_WAIT_KEY_PROVIDERS, /* ADD_PROVIDER: the providers held for this key */
+    GN_SERVER_WAIT_USAGE,         /* a write: quotas */
+    GN_SERVER_WAIT_STORED,        /* a write: durable? */
 };
 
 struct gn_server_wait {
@@ -91,7 +91,7 @@ struct gn_server_records {
 #define REPLY_DATAGRAM 1280U
 
 /* Where nodes come and go a lookup asks twice as many, and each of them names others: the nearest are enough. */
-#define NAMES_RESTLESS 8U
+#define CONTACTS_HIGH_CHURN 8U
 
 static void begin_dht_reply(struct gn_msg_reply *r, const struct gn_server_request *query, enum gn_msg_status status)
 {
@@ -190,8 +190,9 @@ static void add_contacts(const struct gn_server *s, const struct gn_server_reque
                                              query->has_self ? &query->self : NULL);
     GN_CHECK(r->contacts_len <= GN_MSG_CONTACTS_MAX);
     drop_useless(s, query, r);
-    if (r->contacts_len > NAMES_RESTLESS && s->view.calls->is_restless && s->view.calls->is_restless(s->view.ctx)) {
-        r->contacts_len = NAMES_RESTLESS;
+    if (r->contacts_len > CONTACTS_HIGH_CHURN && s->view.calls->is_high_churn &&
+        s->view.calls->is_high_churn(s->view.ctx)) {
+        r->contacts_len = CONTACTS_HIGH_CHURN;
     }
     while (r->contacts_len > 0 && gn_msg_reply_size(r) > query->reply_max) {
         r->contacts_len--;
@@ -318,7 +319,7 @@ static struct gn_server_wait *server_wait_new(struct gn_server *s, const struct 
 }
 
 /* Gives the entry room for a copy of `len` bytes. FULL, NO_MEMORY. */
-static enum gn_err server_wait_room(struct gn_server *s, struct gn_server_wait *w, size_t len)
+static enum gn_err server_wait_reserve(struct gn_server *s, struct gn_server_wait *w, size_t len)
 {
     GN_CHECK(w->copy == NULL && s->copies <= GN_SERVER_COPIES_MAX);
     if (len > GN_SERVER_COPIES_MAX - s->copies) {
@@ -334,8 +335,8 @@ static enum gn_err server_wait_room(struct gn_server *s, struct gn_server_wait *
 }
 
 /* Asks the store and remembers the state; fills in the request's number. */
-static enum gn_err server_wait_ask(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
-                                   enum gn_server_wait_state state, struct gn_store_request *request)
+static enum gn_err server_wait_request(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
+                                       enum gn_server_wait_state state, struct gn_store_request *request)
 {
     struct gn_effect effect = {.type = GN_FX_STORE};
 
@@ -352,7 +353,7 @@ static struct gn_server_wait *server_wait_find(struct gn_server *s, uint32_t req
     GN_LIST_FOR (n, &s->order) {
         struct gn_server_wait *w = GN_CONTAINER_OF(n, struct gn_server_wait, node);
 
-        if (w->req == req && w->state != GN_SERVER_WAIT_LINE) {
+        if (w->req == req && w->state != GN_SERVER_WAIT_QUEUED) {
             return w;
         }
     }
@@ -405,7 +406,7 @@ static enum gn_err scan_records(struct gn_server *s, struct gn_outbox *box, stru
     }
     request = gn_range_scan(&w->query.q.from, BATCH);
     w->scans++;
-    err = server_wait_ask(s, box, w, GN_SERVER_WAIT_RECORDS, &request);
+    err = server_wait_request(s, box, w, GN_SERVER_WAIT_RECORDS, &request);
     if (err != GN_OK) {
         s->counters->outbox_full++;
         server_wait_free(s, w);
@@ -450,10 +451,10 @@ static bool is_wanted(const struct gn_server *s, const struct gn_server_request 
                       gn_wall_s wall)
 {
     uint32_t reach = s->view.calls->reach(s->view.ctx);
-    uint32_t far = gn_load_u32(query->self.b) ^ gn_load_u32(e->target.b);
+    uint32_t distance = gn_load_u32(query->self.b) ^ gn_load_u32(e->target.b);
     struct gn_msg_place place = gn_range_place(e);
 
-    return !e->owned && e->expires_at > wall + LIFE_LEFT_S && (reach == 0 || far < reach) &&
+    return !e->owned && e->expires_at > wall + LIFE_LEFT_S && (reach == 0 || distance < reach) &&
            !is_marked(&query->q, &place, e->seq);
 }
 
@@ -514,7 +515,7 @@ static enum gn_err server_get_begin(struct gn_server *s, struct gn_outbox *box, 
     request.limit = providers ? GN_SERVER_LIST_MAX : 1;
     request.entry.kind = providers ? GN_RECORD_PROVIDER : query->q.kind;
     request.entry.target = query->q.target;
-    err = server_wait_ask(s, box, w, providers ? GN_SERVER_WAIT_PROVIDERS : GN_SERVER_WAIT_FETCH, &request);
+    err = server_wait_request(s, box, w, providers ? GN_SERVER_WAIT_PROVIDERS : GN_SERVER_WAIT_FETCH, &request);
     if (err != GN_OK) {
         s->counters->outbox_full++;
         server_wait_free(s, w);
@@ -670,19 +671,19 @@ static enum gn_err start_put(struct gn_server *s, struct gn_outbox *box, struct 
     struct gn_store_request request = {.op = provider ? GN_STORE_LIST : GN_STORE_GET,
                                        .limit = provider ? s->providers_max : 1};
 
-    GN_CHECK(w->state == GN_SERVER_WAIT_LINE); /* a write begins once */
+    GN_CHECK(w->state == GN_SERVER_WAIT_QUEUED); /* a write begins once */
     request.entry.kind = w->entry.kind;
     request.entry.target = w->entry.target;
-    return server_wait_ask(s, box, w, provider ? GN_SERVER_WAIT_SIBLINGS : GN_SERVER_WAIT_HELD, &request);
+    return server_wait_request(s, box, w, provider ? GN_SERVER_WAIT_KEY_PROVIDERS : GN_SERVER_WAIT_HELD, &request);
 }
 
 /* The first that waits in line for the key that `ended` has freed. */
-static struct gn_server_wait *next_in_line(const struct gn_server *s, const struct gn_server_wait *ended)
+static struct gn_server_wait *next_queued(const struct gn_server *s, const struct gn_server_wait *ended)
 {
     GN_LIST_FOR (n, &s->order) {
         struct gn_server_wait *w = GN_CONTAINER_OF(n, struct gn_server_wait, node);
 
-        if (w != ended && w->state == GN_SERVER_WAIT_LINE && same_key(w, ended)) {
+        if (w != ended && w->state == GN_SERVER_WAIT_QUEUED && same_key(w, ended)) {
             return w;
         }
     }
@@ -692,7 +693,7 @@ static struct gn_server_wait *next_in_line(const struct gn_server *s, const stru
 /* Ends w; the next in line starts. Those whose request finds no place in the outbox end without an answer. */
 static enum gn_err end_put_wait(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w)
 {
-    struct gn_server_wait *next = is_active_write(w) ? next_in_line(s, w) : NULL;
+    struct gn_server_wait *next = is_active_write(w) ? next_queued(s, w) : NULL;
     enum gn_err err = GN_OK;
 
     while (next) {
@@ -702,7 +703,7 @@ static enum gn_err end_put_wait(struct gn_server *s, struct gn_outbox *box, stru
         }
         s->counters->outbox_full++;
         server_wait_free(s, next);
-        next = next_in_line(s, w);
+        next = next_queued(s, w);
     }
     server_wait_free(s, w);
     return err;
@@ -810,7 +811,7 @@ static enum gn_err copy_record(struct gn_server *s, struct gn_server_wait *w, st
     struct gn_slice bytes = w->query.q.record;
     struct gn_record *record = &offer->record;
     size_t len = bytes.len;
-    enum gn_err err = server_wait_room(s, w, len);
+    enum gn_err err = server_wait_reserve(s, w, len);
 
     if (err != GN_OK) {
         return err;
@@ -832,7 +833,7 @@ static struct gn_server_wait *queue_put(struct gn_server *s, const struct gn_ser
     if (!w) {
         return NULL;
     }
-    w->state = GN_SERVER_WAIT_LINE;
+    w->state = GN_SERVER_WAIT_QUEUED;
     if (copy_record(s, w, offer) != GN_OK) {
         server_wait_free(s, w);
         return NULL;
@@ -897,10 +898,10 @@ static enum gn_err server_put_begin(struct gn_server *s, struct gn_outbox *box, 
 }
 
 enum gn_err gn_server_take(struct gn_server *s, struct gn_outbox *box, struct gn_slice record,
-                           const struct gn_addr *giver, gn_time_us now, gn_wall_s wall)
+                           const struct gn_addr *source, gn_time_us now, gn_wall_s wall)
 {
     struct gn_server_request query = {.q = {.record = record}}; /* reply_max 0: there is no asker to answer */
-    struct offer offer = {.from = giver, .now = now, .wall = wall};
+    struct offer offer = {.from = source, .now = now, .wall = wall};
     struct gn_server_wait *w;
     enum gn_err err = gn_record_decode(&offer.record, record, s->env->crypto);
 
@@ -922,7 +923,7 @@ enum gn_err gn_server_take(struct gn_server *s, struct gn_outbox *box, struct gn
 static enum gn_err continue_put(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
                                 enum gn_server_wait_state state, struct gn_store_request *request)
 {
-    enum gn_err err = server_wait_ask(s, box, w, state, request);
+    enum gn_err err = server_wait_request(s, box, w, state, request);
 
     if (err != GN_OK) {
         s->counters->outbox_full++;
@@ -971,7 +972,7 @@ static enum gn_err refresh_held_record(struct gn_server *s, struct gn_outbox *bo
     return store_put_entry(s, box, w, &entry, 0);
 }
 
-static enum gn_err ask_usage(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w)
+static enum gn_err request_usage(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w)
 {
     struct gn_store_request request = {.op = GN_STORE_USAGE, .group = w->entry.group};
 
@@ -988,7 +989,7 @@ static enum gn_err replace_held_record(struct gn_server *s, struct gn_outbox *bo
     if (held->owned && w->entry.kind == GN_RECORD_PROVIDER && held->expires_at > w->entry.expires_at) {
         w->entry.expires_at = held->expires_at; /* the end of our announcement, not of one signature */
     }
-    return ask_usage(s, box, w);
+    return request_usage(s, box, w);
 }
 
 /* Nothing valid is held: only a compare-and-set with "nothing" passes. */
@@ -997,7 +998,7 @@ static enum gn_err create_record(struct gn_server *s, struct gn_outbox *box, str
     if (w->query.q.has_cas && w->query.q.cas_seq != 0) {
         return server_put_end(s, box, w, GN_MSG_CONFLICT);
     }
-    return ask_usage(s, box, w);
+    return request_usage(s, box, w);
 }
 
 static enum gn_err compare_with_held(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
@@ -1023,8 +1024,8 @@ static enum gn_err compare_with_held(struct gn_server *s, struct gn_outbox *box,
     return replace_held_record(s, box, w, held);
 }
 
-static enum gn_err take_held(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
-                             const struct gn_store_answer *answer, gn_wall_s wall)
+static enum gn_err on_held_record(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
+                                  const struct gn_store_answer *answer, gn_wall_s wall)
 {
     if (answer->err != GN_OK && answer->err != GN_E_NOT_FOUND) {
         return server_put_end(s, box, w, GN_MSG_BUSY);
@@ -1035,8 +1036,8 @@ static enum gn_err take_held(struct gn_server *s, struct gn_outbox *box, struct 
     return compare_with_held(s, box, w, &answer->entries[0], wall);
 }
 
-static enum gn_err take_siblings(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
-                                 const struct gn_store_answer *answer, gn_wall_s wall)
+static enum gn_err on_key_providers(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
+                                    const struct gn_store_answer *answer, gn_wall_s wall)
 {
     size_t share = (s->providers_max + GROUP_SHARE - 1U) / GROUP_SHARE;
     size_t len = answer->err == GN_OK ? answer->entries_len : 0;
@@ -1083,8 +1084,8 @@ static bool is_over_quota(const struct gn_server *s, const struct gn_server_wait
            (more > 0 && (more > share || usage->bytes_group > share - more));
 }
 
-static enum gn_err take_usage(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
-                              const struct gn_store_answer *answer)
+static enum gn_err on_usage(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
+                            const struct gn_store_answer *answer)
 {
     size_t len = w->query.q.record.len;
     size_t more = len > w->replaced_len ? len - w->replaced_len : 0;
@@ -1100,8 +1101,8 @@ static enum gn_err take_usage(struct gn_server *s, struct gn_outbox *box, struct
     return store_put_entry(s, box, w, &w->entry, more > free_bytes ? more - free_bytes : 0);
 }
 
-static enum gn_err take_stored(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
-                               const struct gn_store_answer *answer)
+static enum gn_err on_stored(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
+                             const struct gn_store_answer *answer)
 {
     if (answer->err == GN_OK) {
         return server_put_end(s, box, w, GN_MSG_OK);
@@ -1119,17 +1120,17 @@ static enum gn_err server_put_answer(struct gn_server *s, struct gn_outbox *box,
     GN_CHECK_SLOW(!key_is_busy(s, w)); /* Compare-and-set requires that each key has one active write at most. */
     switch (w->state) {
     case GN_SERVER_WAIT_HELD:
-        return take_held(s, box, w, answer, wall);
-    case GN_SERVER_WAIT_SIBLINGS:
-        return take_siblings(s, box, w, answer, wall);
+        return on_held_record(s, box, w, answer, wall);
+    case GN_SERVER_WAIT_KEY_PROVIDERS:
+        return on_key_providers(s, box, w, answer, wall);
     case GN_SERVER_WAIT_USAGE:
-        return take_usage(s, box, w, answer);
+        return on_usage(s, box, w, answer);
     case GN_SERVER_WAIT_STORED:
-        return take_stored(s, box, w, answer);
+        return on_stored(s, box, w, answer);
     case GN_SERVER_WAIT_FETCH:
     case GN_SERVER_WAIT_PROVIDERS:
     case GN_SERVER_WAIT_RECORDS:
-    case GN_SERVER_WAIT_LINE:
+    case GN_SERVER_WAIT_QUEUED:
     default:
         return GN_E_INVALID; /* not states of a write that has asked */
     }
@@ -1269,7 +1270,7 @@ static void read_query_fields(struct gn_server_request *query, const struct gn_i
     memset(query->token, 0, sizeof(query->token));
 }
 
-enum gn_err gn_server_query(struct gn_server *s, struct gn_outbox *box, struct gn_server_heard *heard,
+enum gn_err gn_server_query(struct gn_server *s, struct gn_outbox *box, struct gn_server_query_info *heard,
                             const struct gn_input_query *in, gn_time_us now, gn_wall_s wall)
 {
     struct gn_server_request query; /* half a KiB: decoding clears the query in it */
@@ -1291,11 +1292,11 @@ enum gn_err gn_server_query(struct gn_server *s, struct gn_outbox *box, struct g
     if (s->view.calls->is_foreign && s->view.calls->is_foreign(s->view.ctx, &query.q.dialled)) {
         return GN_E_LIMIT;
     }
-    *heard = (struct gn_server_heard){.method = query.q.method,
-                                      .flags = query.q.flags,
-                                      .has_nonce = query.q.has_nonce,
-                                      .dialled = query.q.dialled,
-                                      .reached = query.q.reached};
+    *heard = (struct gn_server_query_info){.method = query.q.method,
+                                           .flags = query.q.flags,
+                                           .has_nonce = query.q.has_nonce,
+                                           .dialled = query.q.dialled,
+                                           .reached = query.q.reached};
     memcpy(heard->nonce, query.q.nonce, sizeof(heard->nonce));
     if ((query.q.flags & GN_MSG_WANT_TOKEN) != 0) {
         struct gn_token_for purpose = {.addr = &in->addr, .client_key = in->client_key, .target = &query.q.target};
@@ -1337,7 +1338,7 @@ enum gn_err gn_server_timer(struct gn_server *s, struct gn_outbox *box, gn_time_
         if (w->deadline > now) {
             break;
         }
-        if (w->state < GN_SERVER_WAIT_LINE) {
+        if (w->state < GN_SERVER_WAIT_QUEUED) {
             e = server_reply_status(s, box, &w->query, GN_MSG_BUSY);
             server_wait_free(s, w);
         } else {

@@ -73,7 +73,7 @@ struct gn_server_calls {
     /* Is this certainly no address of ours? Then a node passes on what was meant for itself. NULL: no. */
     bool (*is_foreign)(void *ctx, const struct gn_addr *dialled);
     /* Do nodes come and go (gn_rpc_is_high_churn)? NULL: no. */
-    bool (*is_restless)(void *ctx);
+    bool (*is_high_churn)(void *ctx);
 };
 
 /* The core, as the server sees it. Borrowed, all of it. */
@@ -96,7 +96,7 @@ void gn_server_free(struct gn_server *s);
 void gn_server_exempt_private(struct gn_server *s, bool exempt);
 
 /* What the core learns from a query. */
-struct gn_server_heard {
+struct gn_server_query_info {
     uint16_t method; /* enum gn_msg_method */
     uint32_t flags;  /* enum gn_msg_flags */
     bool has_nonce;
@@ -108,12 +108,13 @@ struct gn_server_heard {
  * is over a limit or banned, or it meant another node; nothing else happened. MALFORMED: counted, and answered with
  * that status when the txid could be read. Any other error (FULL or NO_MEMORY from the outbox): the query is not
  * answered. */
-GN_MUST_CHECK enum gn_err gn_server_query(struct gn_server *s, struct gn_outbox *box, struct gn_server_heard *heard,
-                                          const struct gn_input_query *in, gn_time_us now, gn_wall_s wall);
+GN_MUST_CHECK enum gn_err gn_server_query(struct gn_server *s, struct gn_outbox *box,
+                                          struct gn_server_query_info *heard, const struct gn_input_query *in,
+                                          gn_time_us now, gn_wall_s wall);
 /* Holds a record that another node has given us, as if it had been PUT: checks, quotas of the giver, store. Errors: it
  * is not acceptable, or there is no room now. */
 GN_MUST_CHECK enum gn_err gn_server_take(struct gn_server *s, struct gn_outbox *box, struct gn_slice record,
-                                         const struct gn_addr *giver, gn_time_us now, gn_wall_s wall);
+                                         const struct gn_addr *source, gn_time_us now, gn_wall_s wall);
 /* Takes the answer to a store request of ours (GN_REQ_OWNER(req) is GN_REQ_SERVER). Answers to queries that are no
  * longer waited for are dropped. Errors as above. */
 GN_MUST_CHECK enum gn_err gn_server_store(struct gn_server *s, struct gn_outbox *box,

@@ -21,7 +21,7 @@ static unsigned top_bit(uint32_t x)
 static uint32_t side_target(struct gn_kad *k, const struct gn_sybil_lookup *b, const struct gn_lookup *l,
                             struct gn_id *out)
 {
-    unsigned bit = 31U - top_bit(l->goal.reach | 2U) + b->begun;
+    unsigned bit = 31U - top_bit(l->goal.reach | 2U) + b->started;
 
     gn_rng_bytes(k->env->rng, out->b, sizeof out->b);
     for (unsigned i = 0; i < bit; i++) {
@@ -34,16 +34,16 @@ static uint32_t side_target(struct gn_kad *k, const struct gn_sybil_lookup *b, c
 static bool is_crowded(const struct gn_kad *k, const struct gn_lookup *l)
 {
     uint8_t slots[GN_LOOKUP_NODES_WIDE];
-    uint32_t far[GN_LOOKUP_NODES_WIDE];
+    uint32_t distance[GN_LOOKUP_NODES_WIDE];
     size_t len = gn_lookup_closest(l, slots, GN_LOOKUP_NODES_WIDE);
 
     for (size_t i = 0; i < len; i++) {
-        far[i] = l->nodes[slots[i]].far;
+        distance[i] = l->nodes[slots[i]].distance;
     }
-    return (k->without & GN_WITHOUT_ALARM) == 0 && gn_netsize_is_crowded(&k->size, far, len);
+    return (k->without & GN_WITHOUT_ALARM) == 0 && gn_netsize_is_crowded(&k->size, distance, len);
 }
 
-void gn_sybil_lookup_judge(struct gn_kad *k, struct gn_sybil_lookup *b, const struct gn_lookup *l)
+void gn_sybil_lookup_detect(struct gn_kad *k, struct gn_sybil_lookup *b, const struct gn_lookup *l)
 {
     if (b->crowded || !is_crowded(k, l)) {
         return;
@@ -56,9 +56,9 @@ void gn_sybil_lookup_judge(struct gn_kad *k, struct gn_sybil_lookup *b, const st
 
 bool gn_sybil_lookup_widen(struct gn_kad *k, struct gn_sybil_lookup *b, const struct gn_lookup *l)
 {
-    struct gn_lookup_goal goal = {.method = GN_MSG_FIND_NODE, .beside = true, .paths = GN_LOOKUP_PATHS};
+    struct gn_lookup_goal goal = {.method = GN_MSG_FIND_NODE, .is_side = true, .paths = GN_LOOKUP_PATHS};
 
-    if (!b->crowded || b->begun == SIDES || l->goal.reach == 0) {
+    if (!b->crowded || b->started == SIDES || l->goal.reach == 0) {
         return false;
     }
     GN_CHECK(b->lookup == NULL); /* The side lookups run one after the other. */
@@ -72,7 +72,7 @@ bool gn_sybil_lookup_widen(struct gn_kad *k, struct gn_sybil_lookup *b, const st
     goal.op = l->goal.op;
     goal.why = l->goal.why;
     gn_lookup_start(k, b->lookup, &goal);
-    b->begun++;
+    b->started++;
     return true;
 }
 
@@ -114,7 +114,7 @@ void gn_sybil_lookup_replied(struct gn_kad *k, struct gn_sybil_lookup *b, const 
     if (reply) {
         gn_lookup_answered(k, b->lookup, call->purpose.slot, call, reply, false);
     } else {
-        gn_lookup_lied(k, b->lookup, call->purpose.slot);
+        gn_lookup_invalid_reply(k, b->lookup, call->purpose.slot);
     }
 }
 

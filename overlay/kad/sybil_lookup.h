@@ -18,12 +18,12 @@
 
 struct gn_sybil_lookup {
     struct gn_lookup *lookup; /* the one that runs; owned; NULL: none */
-    uint8_t begun;
+    uint8_t started;
     bool crowded; /* more nodes are near the target than chance allows */
 };
 
 /* The lookup `l` of the target is over: sets `crowded`, and tells the log. */
-void gn_sybil_lookup_judge(struct gn_kad *k, struct gn_sybil_lookup *b, const struct gn_lookup *l);
+void gn_sybil_lookup_detect(struct gn_kad *k, struct gn_sybil_lookup *b, const struct gn_lookup *l);
 /* Begins the next lookup beside a crowded target. False: none is needed any more, or there is no memory. */
 bool gn_sybil_lookup_widen(struct gn_kad *k, struct gn_sybil_lookup *b, const struct gn_lookup *l);
 /* Goes on with it; when it is over its nodes join `l`. True: one is running. */

@@ -9,7 +9,7 @@
 
 /* An entry is asked after this part of a mean life: 2 in 100 have gone since they answered. */
 #define LIFE_PARTS 24U
-#define PATIENCE_MAX 4U /* times refresh_s */
+#define PING_INTERVAL_FACTOR_MAX 4U /* times refresh_s */
 
 struct gn_choice {
     struct gn_table_entry e;
@@ -21,24 +21,24 @@ static uint32_t silent_s(uint32_t answered_s, uint32_t now_s)
     return now_s > answered_s ? now_s - answered_s : 0;
 }
 
-uint32_t gn_table_patience_s(const struct gn_table *t)
+uint32_t gn_table_ping_interval_s(const struct gn_table *t)
 {
-    return t->patience_s > t->refresh_s ? t->patience_s : t->refresh_s;
+    return t->ping_interval_s > t->refresh_s ? t->ping_interval_s : t->refresh_s;
 }
 
 /* An entry that was silent for longer is not handed on: half as long again as it takes until it is asked. */
 static uint32_t live_s(const struct gn_table *t)
 {
-    return gn_table_patience_s(t) * 3U / 2U;
+    return gn_table_ping_interval_s(t) * 3U / 2U;
 }
 
 static void note_life(struct gn_table *t, uint32_t silent_s, bool gone)
 {
-    uint32_t most_s = (uint32_t)t->refresh_s * PATIENCE_MAX;
+    uint32_t most_s = (uint32_t)t->refresh_s * PING_INTERVAL_FACTOR_MAX;
 
     gn_lifetime_note(&t->life, silent_s, gone);
-    t->patience_s = gn_lifetime_mean_s(&t->life) / LIFE_PARTS;
-    t->patience_s = t->patience_s < most_s ? t->patience_s : most_s;
+    t->ping_interval_s = gn_lifetime_mean_s(&t->life) / LIFE_PARTS;
+    t->ping_interval_s = t->ping_interval_s < most_s ? t->ping_interval_s : most_s;
 }
 
 /* Too long to be handed on. */
@@ -296,13 +296,13 @@ void gn_table_prefetch_closest(const struct gn_table *t, const struct gn_id *tar
 
 size_t gn_table_closest(const struct gn_table *t, gn_book_handle *out, size_t cap, const struct gn_table_filter *filter)
 {
-    uint32_t now_s = gn_time_seconds(filter->now), patience = wanted_since_s(t, filter->which);
+    uint32_t now_s = gn_time_seconds(filter->now), max_silence_s = wanted_since_s(t, filter->which);
     unsigned own = gn_id_common_bits(&t->self, filter->target);
     struct gn_bucket_wanted wanted = {.self = &t->self,
                                       .target = filter->target,
                                       .except = filter->except,
                                       .any = filter->which == GN_TABLE_ANY,
-                                      .since_s = now_s > patience ? now_s - patience : 0};
+                                      .since_s = now_s > max_silence_s ? now_s - max_silence_s : 0};
     struct gn_bucket_nearest n;
 
     prefetch_closest(t, own, cap);
@@ -429,7 +429,8 @@ size_t gn_table_suspected(const struct gn_table *t, gn_book_handle *out, size_t 
 /* Spread over the time that is left: else those that answered together, as while joining, would be pinged together. */
 static uint32_t ping_after_s(const struct gn_bucket *b, unsigned at, const struct gn_table_silence *silence)
 {
-    return silence->from_s + (uint32_t)((uint64_t)gn_bucket_noise(b, at) * (silence->until_s - silence->from_s) >> 32U);
+    return silence->from_s +
+           (uint32_t)((uint64_t)gn_bucket_jitter(b, at) * (silence->until_s - silence->from_s) >> 32U);
 }
 
 size_t gn_table_silent(const struct gn_table *t, gn_book_handle *out, size_t cap,
@@ -467,9 +468,9 @@ static bool is_full(const struct gn_bucket *b, unsigned index)
 }
 
 /* How long a bucket may rest: longer each time when looking into its range has shown no new node. */
-static uint32_t rest_s(const struct gn_table *t, const struct gn_bucket *b, unsigned index)
+static uint32_t refresh_interval_s(const struct gn_table *t, const struct gn_bucket *b, unsigned index)
 {
-    return (uint32_t)t->refresh_s << (is_full(b, index) ? GN_TABLE_RESTS_MAX : b->rests);
+    return (uint32_t)t->refresh_s << (is_full(b, index) ? GN_TABLE_BACKOFF_MAX : b->backoff_steps);
 }
 
 void gn_table_warm_start(struct gn_table *t, struct gn_rng *rng, gn_time_us now)
@@ -478,10 +479,10 @@ void gn_table_warm_start(struct gn_table *t, struct gn_rng *rng, gn_time_us now)
     for (unsigned i = 0; i < t->buckets_len; i++) {
         struct gn_bucket *b = &t->buckets[i];
 
-        b->rests = GN_TABLE_RESTS_MAX;
+        b->backoff_steps = GN_TABLE_BACKOFF_MAX;
         b->touched = true;
-        b->len_then = b->len;
-        b->due_s = gn_time_seconds(now) + (uint32_t)gn_rng_below(rng, rest_s(t, b, i));
+        b->len_at_refresh = b->len;
+        b->due_s = gn_time_seconds(now) + (uint32_t)gn_rng_below(rng, refresh_interval_s(t, b, i));
     }
 }
 
@@ -493,7 +494,7 @@ void gn_table_touch(struct gn_table *t, const struct gn_id *target, gn_time_us n
         struct gn_bucket *b = &t->buckets[index];
 
         b->touched = true;
-        b->due_s = gn_time_seconds(now) + rest_s(t, b, index);
+        b->due_s = gn_time_seconds(now) + refresh_interval_s(t, b, index);
     }
 }
 
@@ -507,10 +508,11 @@ int gn_table_idle_bucket(struct gn_table *t, gn_time_us now)
 
         nearer -= b->len;
         if (now_s >= b->due_s || (!b->touched && b->len < GN_KAD_K)) {
-            bool grew = b->len > b->len_then;
+            bool grew = b->len > b->len_at_refresh;
 
-            b->rests = grew ? 0U : (b->rests + (b->rests < GN_TABLE_RESTS_MAX ? 1U : 0U)) & 3U;
-            b->len_then = b->len;
+            b->backoff_steps =
+                grew ? 0U : (b->backoff_steps + (b->backoff_steps < GN_TABLE_BACKOFF_MAX ? 1U : 0U)) & 3U;
+            b->len_at_refresh = b->len;
             return (int)i;
         }
     }
@@ -628,7 +630,7 @@ struct gn_table_entry gn_table_find(const struct gn_table *t, const struct gn_id
     return look_up_entry(t, id, false);
 }
 
-struct gn_table_entry gn_table_recall(const struct gn_table *t, const struct gn_id *id)
+struct gn_table_entry gn_table_find_any(const struct gn_table *t, const struct gn_id *id)
 {
     return look_up_entry(t, id, true);
 }
@@ -702,7 +704,7 @@ static bool is_diverse(const struct gn_table *t, const struct gn_contact *c)
 
 /* ---- Places ---- */
 
-static enum gn_err reach_bucket(struct gn_table *t, unsigned index, uint32_t now_s)
+static enum gn_err ensure_bucket(struct gn_table *t, unsigned index, uint32_t now_s)
 {
     if (index >= t->buckets_cap) {
         unsigned cap = (index + 4U) & ~3U;
@@ -874,7 +876,7 @@ bool gn_table_answered(struct gn_table *t, gn_book_handle contact, gn_time_us rt
     struct gn_table_entry e = {.answered_s = set_clock(t, now_s)};
 
     t->heard_s = now_s;
-    if (index == GN_ID_BITS || reach_bucket(t, index, now_s) != GN_OK) {
+    if (index == GN_ID_BITS || ensure_bucket(t, index, now_s) != GN_OK) {
         return false;
     }
     struct gn_bucket *b = &t->buckets[index];
@@ -964,7 +966,7 @@ bool gn_table_forget(struct gn_table *t, const struct gn_id *id)
 }
 
 /* Is there, or may there soon be, a place for it? */
-static bool has_place(const struct gn_table *t, unsigned index, const struct gn_contact *c, uint32_t now_s)
+static bool has_slot(const struct gn_table *t, unsigned index, const struct gn_contact *c, uint32_t now_s)
 {
     if (index >= t->buckets_len) {
         return true;
@@ -995,5 +997,5 @@ bool gn_table_wants(const struct gn_table *t, const struct gn_contact *c, gn_tim
     if (index == GN_ID_BITS || !gn_addr_is_usable(&c->addr) || (!t->allow_private && gn_addr_is_private(&c->addr))) {
         return false;
     }
-    return has_place(t, index, c, gn_time_seconds(now)) && is_diverse(t, c); /* which walks the whole table: last */
+    return has_slot(t, index, c, gn_time_seconds(now)) && is_diverse(t, c); /* which walks the whole table: last */
 }

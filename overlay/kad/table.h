@@ -31,7 +31,7 @@
 #define GN_TABLE_BUCKET_PER_GROUP 2U
 #define GN_TABLE_MISSES_MAX 3U
 #define GN_TABLE_REFRESH_S 600U
-#define GN_TABLE_RESTS_MAX 3U /* doublings */
+#define GN_TABLE_BACKOFF_MAX 3U /* doublings */
 
 struct gn_table_counters {
     uint32_t added, replaced, dropped, refused_diversity;
@@ -52,7 +52,7 @@ struct gn_table {
     uint32_t heard_s;            /* last answer of any node */
     uint32_t checks_left;        /* entries with `check` */
     struct gn_lifetime life;     /* of nodes in buckets */
-    uint32_t patience_s;         /* what that means for gn_table_patience_s */
+    uint32_t ping_interval_s;    /* what that means for gn_table_patience_s */
     struct gn_suspects suspects; /* entries and replacements with misses */
     bool counted;                /* `counters` have changed; the caller that takes them resets both */
     uint8_t cluster[128]; /* entries and replacements by the hash of their group: 4 bits each, 15 = at least so many */
@@ -81,7 +81,7 @@ bool gn_table_forget(struct gn_table *t, const struct gn_id *id);
 /* With contact 0: it is not in a bucket. The contact is borrowed until the next change. */
 struct gn_table_entry gn_table_find(const struct gn_table *t, const struct gn_id *id);
 /* The same, also in the replacement cache. */
-struct gn_table_entry gn_table_recall(const struct gn_table *t, const struct gn_id *id);
+struct gn_table_entry gn_table_find_any(const struct gn_table *t, const struct gn_id *id);
 /* Entries of the bucket that this id belongs to. */
 unsigned gn_table_bucket_len(const struct gn_table *t, const struct gn_id *id);
 /* Fewer than k nodes share more bits with us than this id, it may be one of our neighbours. */
@@ -119,7 +119,7 @@ void gn_table_check_all(struct gn_table *t);
 gn_book_handle gn_table_next_check(struct gn_table *t);
 /* For how long an entry may be silent before it is asked: refresh_s; up to four times that where nodes stay for days.
  */
-uint32_t gn_table_patience_s(const struct gn_table *t);
+uint32_t gn_table_ping_interval_s(const struct gn_table *t);
 /* As if its nodes had been asked for days, and none had come or gone. */
 void gn_table_warm_start(struct gn_table *t, struct gn_rng *rng, gn_time_us now);
 /* Fills at most cap entries whose open miss may be checked again; the same ones until they answer or miss again. */

@@ -162,9 +162,9 @@ size_t gn_msg_reply_size(const struct gn_msg_reply *r);
  * can choose an id that hides another. */
 uint16_t gn_msg_mark(uint64_t txid, const struct gn_contact *c);
 /* The same for a contact that is marked in many queries, from what gn_msg_face gave: only IPv4 ones have that. */
-uint16_t gn_msg_mark_face(uint64_t txid, const uint64_t face[2]);
+uint16_t gn_msg_mark_from_key(uint64_t txid, const uint64_t face[2]);
 /* False: gn_msg_mark is to be used; face[1] is 0. */
-bool gn_msg_face(uint64_t face[2], const struct gn_contact *c);
+bool gn_msg_mark_key(uint64_t face[2], const struct gn_contact *c);
 /* The same for a record: place and seq. */
 uint16_t gn_msg_mark_record(uint64_t txid, const struct gn_msg_place *place, uint64_t seq);
 /* Which place comes first? < 0, 0, > 0. */

@@ -21,9 +21,9 @@ enum {
 
 /* ---- Encoding ---- */
 
-static void put_optional_uint(struct gn_writer *w, bool there, uint64_t v)
+static void put_optional_uint(struct gn_writer *w, bool present, uint64_t v)
 {
-    if (there) {
+    if (present) {
         gn_pack_put_uint(w, v);
     }
 }
@@ -214,13 +214,13 @@ enum gn_err gn_msg_query_encode(uint8_t *out, size_t *out_len, size_t cap, const
 
 /* ---- Decoding ---- */
 
-static bool take_optional_uint(bool *there, uint64_t *out, const msgpack_object_array *a, size_t index)
+static bool parse_optional_uint(bool *present, uint64_t *out, const msgpack_object_array *a, size_t index)
 {
-    *there = !gn_pack_is_nil(a, index);
-    return !*there || gn_pack_uint(out, a, index, UINT64_MAX);
+    *present = !gn_pack_is_nil(a, index);
+    return !*present || gn_pack_uint(out, a, index, UINT64_MAX);
 }
 
-static bool take_marks(struct gn_msg_query *q, const msgpack_object_array *a, size_t index)
+static bool parse_marks(struct gn_msg_query *q, const msgpack_object_array *a, size_t index)
 {
     struct gn_slice bytes;
 
@@ -237,7 +237,7 @@ static bool take_marks(struct gn_msg_query *q, const msgpack_object_array *a, si
     return true;
 }
 
-static bool take_get(struct gn_msg_query *q, const msgpack_object_array *a)
+static bool parse_get(struct gn_msg_query *q, const msgpack_object_array *a)
 {
     uint64_t kind;
 
@@ -245,17 +245,17 @@ static bool take_get(struct gn_msg_query *q, const msgpack_object_array *a)
         return false;
     }
     q->kind = (uint8_t)kind;
-    return take_optional_uint(&q->has_known_seq, &q->known_seq, a, AT_ARGUMENTS + 1) &&
-           take_marks(q, a, AT_ARGUMENTS + 2);
+    return parse_optional_uint(&q->has_known_seq, &q->known_seq, a, AT_ARGUMENTS + 1) &&
+           parse_marks(q, a, AT_ARGUMENTS + 2);
 }
 
-static bool take_write(struct gn_msg_query *q, const msgpack_object_array *a)
+static bool parse_write(struct gn_msg_query *q, const msgpack_object_array *a)
 {
     return gn_pack_copy(q->token, sizeof(q->token), a, AT_ARGUMENTS) &&
-           gn_pack_bin(&q->record, a, AT_ARGUMENTS + 1, 1, GN_MSG_RECORD_MAX) && take_marks(q, a, AT_MARKS);
+           gn_pack_bin(&q->record, a, AT_ARGUMENTS + 1, 1, GN_MSG_RECORD_MAX) && parse_marks(q, a, AT_MARKS);
 }
 
-static bool take_probe(struct gn_msg_query *q, const msgpack_object_array *a)
+static bool parse_probe(struct gn_msg_query *q, const msgpack_object_array *a)
 {
     struct gn_slice subject;
     uint64_t hops;
@@ -270,15 +270,15 @@ static bool take_probe(struct gn_msg_query *q, const msgpack_object_array *a)
                                gn_contacts_from_wire(&q->subject, subject) == GN_OK);
 }
 
-static bool take_records(struct gn_msg_query *q, const msgpack_object_array *a)
+static bool parse_records(struct gn_msg_query *q, const msgpack_object_array *a)
 {
     q->has_until = !gn_pack_is_nil(a, AT_ARGUMENTS + 1);
-    return gn_places_take(&q->from, a, AT_ARGUMENTS) &&
-           (!q->has_until || gn_places_take(&q->until, a, AT_ARGUMENTS + 1)) && take_marks(q, a, AT_ARGUMENTS + 2);
+    return gn_places_parse(&q->from, a, AT_ARGUMENTS) &&
+           (!q->has_until || gn_places_parse(&q->until, a, AT_ARGUMENTS + 1)) && parse_marks(q, a, AT_ARGUMENTS + 2);
 }
 
 /* One address has one encoding. */
-static bool take_addr(struct gn_addr *out, const msgpack_object_array *a, size_t index)
+static bool parse_addr(struct gn_addr *out, const msgpack_object_array *a, size_t index)
 {
     uint8_t again[GN_ADDR_WIRE_MAX];
     struct gn_slice bytes;
@@ -288,7 +288,7 @@ static bool take_addr(struct gn_addr *out, const msgpack_object_array *a, size_t
             gn_addr_from_wire(out, bytes.data, bytes.len) == GN_OK && gn_addr_to_wire(again, out) == bytes.len);
 }
 
-static bool take_arguments(struct gn_msg_query *q, const msgpack_object_array *a)
+static bool parse_arguments(struct gn_msg_query *q, const msgpack_object_array *a)
 {
     switch (q->method) {
     case GN_MSG_PING:
@@ -296,17 +296,17 @@ static bool take_arguments(struct gn_msg_query *q, const msgpack_object_array *a
         return !q->has_nonce || gn_pack_copy(q->nonce, sizeof(q->nonce), a, AT_ARGUMENTS);
     case GN_MSG_FIND_NODE:
     case GN_MSG_GET_PROVIDERS:
-        return take_marks(q, a, AT_ARGUMENTS);
+        return parse_marks(q, a, AT_ARGUMENTS);
     case GN_MSG_GET:
-        return take_get(q, a);
+        return parse_get(q, a);
     case GN_MSG_PUT:
-        return take_write(q, a) && take_optional_uint(&q->has_cas, &q->cas_seq, a, AT_ARGUMENTS + 2);
+        return parse_write(q, a) && parse_optional_uint(&q->has_cas, &q->cas_seq, a, AT_ARGUMENTS + 2);
     case GN_MSG_ADD_PROVIDER:
-        return take_write(q, a);
+        return parse_write(q, a);
     case GN_MSG_PROBE_ME:
-        return take_probe(q, a);
+        return parse_probe(q, a);
     case GN_MSG_RECORDS:
-        return take_records(q, a);
+        return parse_records(q, a);
     default:
         /* none wanted, or a method of a later version: its arguments are not ours to judge */
         return true;
@@ -337,8 +337,8 @@ enum gn_err gn_msg_query_decode(struct gn_msg_query *q, bool *txid_known, struct
     }
     q->method = (uint16_t)method;
     q->flags = (uint32_t)flags;
-    if (take_arguments(q, &p.root) && (method > GN_MSG_RECORDS || (take_addr(&q->dialled, &p.root, AT_DIALLED) &&
-                                                                   take_addr(&q->reached, &p.root, AT_REACHED)))) {
+    if (parse_arguments(q, &p.root) && (method > GN_MSG_RECORDS || (parse_addr(&q->dialled, &p.root, AT_DIALLED) &&
+                                                                    parse_addr(&q->reached, &p.root, AT_REACHED)))) {
         return GN_OK;
     }
 malformed:

@@ -143,7 +143,7 @@ void gn_msg_reply_clear(struct gn_msg_reply *r)
 
 /* ---- Decoding ---- */
 
-static bool take_contacts(struct gn_msg_reply *r, const msgpack_object_array *a, size_t index, size_t each)
+static bool parse_contacts(struct gn_msg_reply *r, const msgpack_object_array *a, size_t index, size_t each)
 {
     struct gn_slice wire;
     size_t room = (GN_MSG_CONTACTS_MAX - r->contacts_len) * each;
@@ -163,7 +163,7 @@ static bool take_contacts(struct gn_msg_reply *r, const msgpack_object_array *a,
     return true;
 }
 
-static bool take_reply_value(struct gn_msg_reply *r, const msgpack_object_array *a)
+static bool parse_reply_value(struct gn_msg_reply *r, const msgpack_object_array *a)
 {
     msgpack_object_array list;
 
@@ -187,13 +187,13 @@ static bool take_reply_value(struct gn_msg_reply *r, const msgpack_object_array 
     return true;
 }
 
-static bool take_next(struct gn_msg_reply *r, const msgpack_object_array *a)
+static bool parse_next(struct gn_msg_reply *r, const msgpack_object_array *a)
 {
     r->has_next = !gn_pack_is_nil(a, AT_NEXT);
-    return !r->has_next || gn_places_take(&r->next, a, AT_NEXT);
+    return !r->has_next || gn_places_parse(&r->next, a, AT_NEXT);
 }
 
-static bool take_reply_fields(struct gn_msg_reply *r, const msgpack_object_array *a)
+static bool parse_reply_fields(struct gn_msg_reply *r, const msgpack_object_array *a)
 {
     uint8_t txid[8];
     uint64_t status;
@@ -208,8 +208,8 @@ static bool take_reply_fields(struct gn_msg_reply *r, const msgpack_object_array
     if (r->has_token && !gn_pack_copy(r->token, sizeof(r->token), a, AT_TOKEN)) {
         return false;
     }
-    return take_contacts(r, a, AT_CONTACTS_V4, GN_MSG_CONTACT_V4) &&
-           take_contacts(r, a, AT_CONTACTS_V6, GN_MSG_CONTACT_V6) && take_reply_value(r, a) && take_next(r, a);
+    return parse_contacts(r, a, AT_CONTACTS_V4, GN_MSG_CONTACT_V4) &&
+           parse_contacts(r, a, AT_CONTACTS_V6, GN_MSG_CONTACT_V6) && parse_reply_value(r, a) && parse_next(r, a);
 }
 
 enum gn_err gn_msg_reply_decode(struct gn_msg_reply *r, struct gn_slice body)
@@ -217,7 +217,7 @@ enum gn_err gn_msg_reply_decode(struct gn_msg_reply *r, struct gn_slice body)
     struct gn_pack p;
 
     gn_msg_reply_clear(r);
-    if (gn_pack_parse(&p, body) == GN_OK && take_reply_fields(r, &p.root)) {
+    if (gn_pack_parse(&p, body) == GN_OK && parse_reply_fields(r, &p.root)) {
         return GN_OK;
     }
     gn_msg_reply_clear(r);

@@ -26,7 +26,7 @@ size_t gn_places_size(const struct gn_msg_place *place)
     return gn_pack_bin_size(wire_len(place));
 }
 
-bool gn_places_take(struct gn_msg_place *out, const msgpack_object_array *a, size_t index)
+bool gn_places_parse(struct gn_msg_place *out, const msgpack_object_array *a, size_t index)
 {
     struct gn_slice wire;
 

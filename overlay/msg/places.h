@@ -12,6 +12,6 @@ void gn_places_put(struct gn_writer *w, const struct gn_msg_place *place);
 /* Bytes that gn_places_put writes. */
 size_t gn_places_size(const struct gn_msg_place *place);
 /* False: absent, or not a place in its shortest form; then *out is undefined. */
-bool gn_places_take(struct gn_msg_place *out, const msgpack_object_array *a, size_t index);
+bool gn_places_parse(struct gn_msg_place *out, const msgpack_object_array *a, size_t index);
 
 #endif

@@ -151,13 +151,13 @@ void gn_record_set_target(struct gn_record *r, const struct gn_crypto *crypto)
 
 /* ---- Decoding ---- */
 
-static bool take_immutable(struct gn_record *r, const msgpack_object_array *a)
+static bool parse_immutable(struct gn_record *r, const msgpack_object_array *a)
 {
     return a->size == IMMUTABLE_LEN && gn_pack_uint(&r->expiry, a, AT_FIELDS, UINT64_MAX) &&
            gn_pack_bin(&r->value, a, AT_FIELDS + 1, 0, GN_RECORD_VALUE_MAX);
 }
 
-static bool take_mutable(struct gn_record *r, const msgpack_object_array *a)
+static bool parse_mutable(struct gn_record *r, const msgpack_object_array *a)
 {
     uint64_t flags;
 
@@ -173,7 +173,7 @@ static bool take_mutable(struct gn_record *r, const msgpack_object_array *a)
     return mutable_is_valid(r);
 }
 
-static bool take_addrs(struct gn_record *r, const msgpack_object_array *a)
+static bool parse_addrs(struct gn_record *r, const msgpack_object_array *a)
 {
     uint8_t again[GN_ADDR_WIRE_MAX];
 
@@ -191,18 +191,18 @@ static bool take_addrs(struct gn_record *r, const msgpack_object_array *a)
     return true;
 }
 
-static bool take_provider(struct gn_record *r, const msgpack_object_array *a)
+static bool parse_provider(struct gn_record *r, const msgpack_object_array *a)
 {
     msgpack_object_array addrs;
 
     return a->size == PROVIDER_LEN && gn_pack_copy(r->target.b, sizeof(r->target.b), a, AT_FIELDS) &&
            gn_pack_copy(r->owner.b, sizeof(r->owner.b), a, AT_FIELDS + 1) &&
-           gn_pack_array(&addrs, a, AT_FIELDS + 2, GN_RECORD_ADDRS_MAX) && take_addrs(r, &addrs) &&
+           gn_pack_array(&addrs, a, AT_FIELDS + 2, GN_RECORD_ADDRS_MAX) && parse_addrs(r, &addrs) &&
            gn_pack_uint(&r->expiry, a, AT_FIELDS + 3, UINT64_MAX) &&
            gn_pack_copy(r->sig, sizeof(r->sig), a, AT_FIELDS + 4);
 }
 
-static enum gn_err take_record_fields(struct gn_record *r, const msgpack_object_array *a)
+static enum gn_err parse_record_fields(struct gn_record *r, const msgpack_object_array *a)
 {
     uint64_t kind, version;
     bool ok;
@@ -216,13 +216,13 @@ static enum gn_err take_record_fields(struct gn_record *r, const msgpack_object_
     r->kind = (uint8_t)kind;
     switch (kind) {
     case GN_RECORD_IMMUTABLE:
-        ok = take_immutable(r, a);
+        ok = parse_immutable(r, a);
         break;
     case GN_RECORD_MUTABLE:
-        ok = take_mutable(r, a);
+        ok = parse_mutable(r, a);
         break;
     case GN_RECORD_PROVIDER:
-        ok = take_provider(r, a);
+        ok = parse_provider(r, a);
         break;
     default:
         return GN_E_VERSION;
@@ -238,7 +238,7 @@ enum gn_err gn_record_decode(struct gn_record *out, struct gn_slice bytes, const
     memset(out, 0, sizeof(*out));
     err = gn_pack_parse(&p, bytes);
     if (err == GN_OK) {
-        err = take_record_fields(out, &p.root);
+        err = parse_record_fields(out, &p.root);
     }
     if (err != GN_OK) {
         memset(out, 0, sizeof(*out));

@@ -26,7 +26,7 @@ struct state {
     uint8_t record[RECORD_KEPT];
     uint8_t body[2048];
     uint64_t queries, replies;
-    struct gn_server_heard last;
+    struct gn_server_query_info last;
     bool has_token;
     uint8_t token[GN_MSG_TOKEN_BYTES];
 };

@@ -81,7 +81,7 @@ link lookup overlay/kad/lookup.c overlay/kad/op.c
 caught lookup "a lookup that never gives up" op.ends
 
 scenario="kv 60 1 120"
-mutate overlay/kad/op.c 'op_store_begin(k, op);' 'op->stored = 1; op_done(k, op, GN_OK);'
+mutate overlay/kad/op.c 'op_store_begin(k, op);' 'op->write.stored = 1; op_done(k, op, GN_OK);'
 link put overlay/kad/op.c
 caught put "a put that acknowledges before it stores" put.counted
 

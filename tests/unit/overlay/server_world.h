@@ -43,7 +43,7 @@ struct world {
     unsigned probes;
     /* the last query */
     struct gn_input_query in;
-    struct gn_server_heard heard;
+    struct gn_server_query_info heard;
     uint8_t body[GN_MSG_QUERY_MAX];
     /* the last reply */
     uint64_t reply_to;
@@ -78,7 +78,7 @@ static inline enum gn_err probe(void *ctx, struct gn_outbox *box, const struct g
     return w->probe_err;
 }
 
-static inline bool is_restless(void *ctx)
+static inline bool is_high_churn(void *ctx)
 {
     return ((const struct world *)ctx)->restless;
 }
@@ -92,7 +92,7 @@ static inline void begin_with(struct world *w, const struct gn_overlay_config *c
     w->env = (struct gn_env){.alloc = &w->alloc.alloc, .crypto = &w->peer.crypto, .rng = &w->rng, .log = &w->log};
     w->config = *config;
     w->config.self = test_id(0xee);
-    w->calls = (struct gn_server_calls){.closest = closest, .probe = probe, .is_restless = is_restless};
+    w->calls = (struct gn_server_calls){.closest = closest, .probe = probe, .is_high_churn = is_high_churn};
     w->view = (struct gn_server_view){.calls = &w->calls, .ctx = w, .self = &w->config.self};
     w->now = T0;
     w->wall = TEST_WALL;

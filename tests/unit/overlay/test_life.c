@@ -117,20 +117,20 @@ static void a_peer_may_be_silent_for_longer_where_nobody_goes(void **state)
     assert_int_equal(gn_book_take(&book, &h, &c), GN_OK);
     assert_int_equal(gn_book_take(&book, &lost, &other), GN_OK);
     for (; asked < 24U; asked++) { /* so long that 2 in 100 would have gone */
-        assert_int_equal(gn_table_patience_s(&table), GN_TABLE_REFRESH_S);
+        assert_int_equal(gn_table_ping_interval_s(&table), GN_TABLE_REFRESH_S);
         assert_true(gn_table_answered(&table, h, GN_MS(50), GN_SECONDS(600 * (asked + 1U))));
     }
     for (; asked < 200U; asked++) {
         assert_true(gn_table_answered(&table, h, GN_MS(50), GN_SECONDS(600 * (asked + 1U))));
     }
-    assert_int_equal(gn_table_patience_s(&table), 4U * GN_TABLE_REFRESH_S);
+    assert_int_equal(gn_table_ping_interval_s(&table), 4U * GN_TABLE_REFRESH_S);
     assert_true(gn_table_is_live(&table, gn_table_find(&table, &c.id), GN_SECONDS(600 * asked + 3600)));
     for (unsigned i = 0; i < 20U; i++) { /* now they go */
         assert_true(gn_table_answered(&table, lost, GN_MS(50), GN_SECONDS(600 * asked)));
         gn_table_missed(&table, &other.id, GN_SECONDS(600 * asked + 1));
         assert_true(gn_table_forget(&table, &other.id));
     }
-    assert_int_equal(gn_table_patience_s(&table), GN_TABLE_REFRESH_S);
+    assert_int_equal(gn_table_ping_interval_s(&table), GN_TABLE_REFRESH_S);
     assert_false(gn_table_is_live(&table, gn_table_find(&table, &c.id), GN_SECONDS(600 * asked + 3600)));
     gn_book_drop(&book, h);
     gn_book_drop(&book, lost);

@@ -35,7 +35,7 @@ static void add_lookup(struct gn_netsize *s, struct gn_rng *rng, unsigned nodes,
 
     gn_rng_bytes(rng, target.b, sizeof target.b);
     draw_distances(rng, far, 16, nodes);
-    found.far = far[15];
+    found.distance = far[15];
     gn_netsize_add(s, &found, now);
 }
 
@@ -83,7 +83,7 @@ static void lookup_that_finds_fewer_than_sixteen_has_found_all(void **state)
 {
     struct gn_netsize s = {0};
     struct gn_id target = {{1}};
-    struct gn_netsize_found found = {.target = &target, .answered = 7, .far = 5};
+    struct gn_netsize_found found = {.target = &target, .answered = 7, .distance = 5};
 
     (void)state;
     gn_netsize_add(&s, &found, GN_SECONDS(100));
@@ -106,7 +106,7 @@ static void four_bent_lookups_of_sixteen_change_little(void **state)
     }
     for (unsigned i = 0; i < 4; i++) { /* nodes cluster around these targets */
         struct gn_id target = {{(uint8_t)(200U + i)}};
-        struct gn_netsize_found found = {.target = &target, .answered = 16, .far = 3};
+        struct gn_netsize_found found = {.target = &target, .answered = 16, .distance = 3};
 
         gn_netsize_add(&s, &found, GN_SECONDS(100));
     }
@@ -133,7 +133,7 @@ static void our_own_place_among_the_sixteen_counts(void **state)
 {
     struct gn_netsize with = {0}, without = {0};
     struct gn_id target = {{1}};
-    struct gn_netsize_found found = {.target = &target, .answered = 16, .far = UINT32_MAX / 4U};
+    struct gn_netsize_found found = {.target = &target, .answered = 16, .distance = UINT32_MAX / 4U};
 
     (void)state;
     gn_netsize_add(&without, &found, GN_SECONDS(100));
