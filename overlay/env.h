@@ -1,7 +1,9 @@
-/* overlay/env.h - what the overlay may use while it steps: services that answer at once and change nothing outside.
+/* overlay/env.h - the services that the overlay uses during a step: memory, cryptography, random numbers and the
+ * log.
  *
- * Life: filled by the driver, borrowed by the overlay, outlives it. Threads: one overlay, one thread.
- * Purity: deliberately no clock, no socket, no file.
+ * Every service returns immediately. There is deliberately no clock, socket or file here, so that a run can be
+ * replayed. The driver (the code that calls the step function) fills in the structure and must keep it valid for as
+ * long as the overlay exists.
  */
 #ifndef GN_OVERLAY_ENV_H
 #define GN_OVERLAY_ENV_H
@@ -16,12 +18,14 @@
 #include "base/rng.h"
 #include "base/slice.h"
 
-/* libsodium in production; a simulator may give cheap ones that still refuse tampering. */
+/* Cryptographic functions. A real node uses libsodium. A simulator may supply cheaper functions that still detect
+ * tampering. */
 struct gn_crypto {
-    /* BLAKE2b-256 of the pieces in order, key may be NULL. */
+    /* Writes the BLAKE2b-256 hash of the concatenated pieces to `out`. `key` may be NULL for an unkeyed hash. */
     void (*hash)(void *ctx, struct gn_id *out, const uint8_t key[32], const struct gn_slice *pieces, size_t pieces_len);
-    /* Ed25519 (RFC 8032) with this node's own identity. */
+    /* Signs `message` with this node's Ed25519 key (RFC 8032). */
     void (*sign)(void *ctx, uint8_t sig[64], struct gn_slice message);
+    /* Returns true if `sig` is a valid signature of `message` by the node `signer`. */
     bool (*verify)(void *ctx, const uint8_t sig[64], struct gn_slice message, const struct gn_id *signer);
     void *ctx;
 };
@@ -29,7 +33,7 @@ struct gn_crypto {
 struct gn_env {
     const struct gn_alloc *alloc;
     const struct gn_crypto *crypto;
-    struct gn_rng *rng; /* this node's own stream */
+    struct gn_rng *rng; /* A random number generator that no other node shares. */
     const struct gn_log *log;
 };
 

@@ -1,9 +1,9 @@
-/* overlay/io.h - what goes into a step and what comes out: inputs, effects, the outbox.
+/* overlay/io.h - the inputs and effects of the DHT state machine, and the outbox that collects the effects.
  *
- * Life: an input is borrowed for one call. Effects live in an outbox and borrow its arena until gn_outbox_clear.
- * Threads: one overlay, one thread. Purity: pure.
+ * An input needs to be valid only during the call to gn_overlay_step. Effects, and the data that they point to,
+ * remain valid until gn_outbox_clear. The driver is the code that supplies the inputs and carries out the effects.
  *
- * A recorded list of inputs replays a node exactly: everything the overlay knows came in through one of these.
+ * The overlay learns everything through its inputs, so a recorded list of inputs replays a node exactly.
  */
 #ifndef GN_OVERLAY_IO_H
 #define GN_OVERLAY_IO_H
@@ -18,41 +18,47 @@
 #include "base/slice.h"
 #include "base/time.h"
 
-#define GN_DATAGRAM_BODY_MAX 1135U /* body bytes of a sealed query without `self`; a longer one goes by stream */
-#define GN_VALUE_INLINE_MAX 1000U  /* a value up to here travels in a datagram */
-#define GN_VALUE_MAX 65536U        /* and up to here on a QUIC stream */
+/* Maximum body of a query datagram without a sender contact. Longer queries need a stream. */
+#define GN_DATAGRAM_BODY_MAX 1135U
+#define GN_VALUE_INLINE_MAX 1000U /* Largest value in bytes that is sent in a datagram. */
+#define GN_VALUE_MAX 65536U       /* Largest value in bytes that is sent on a QUIC stream. */
 
-/* How a query travels. */
+/* The transport that carries a query. */
 enum gn_via {
-    GN_VIA_DATAGRAM, /* sealed UDP, one round trip */
-    GN_VIA_STREAM,   /* one QUIC stream per query: values over one datagram */
+    GN_VIA_DATAGRAM, /* An encrypted UDP datagram, which needs one round trip. */
+    GN_VIA_STREAM,   /* One QUIC stream per query, for values that do not fit in a datagram. */
 };
 
-/* ---- Commands: what the node's owner asks for ------------------------------------------------------------------ */
+/* ---- Commands from the application ---- */
 
-typedef uint32_t gn_op_id; /* chosen by the caller, not 0, unique among running operations */
+/* Operation id, chosen by the caller. It must be nonzero and unique among running operations. */
+typedef uint32_t gn_op_id;
 
 enum gn_command_type {
-    GN_CMD_PING,      /* is `contact` there? */
-    GN_CMD_BOOTSTRAP, /* query `contact` (its id may be zero: then any node that answers), then look up our own id */
-    GN_CMD_FIND,      /* the k nodes closest to `target` */
-    GN_CMD_GET,       /* the record `target` (kind immutable or mutable) */
-    GN_CMD_PUT,       /* store `record` on the k closest nodes */
-    GN_CMD_GET_PROVIDERS, /* which nodes have content `target` */
-    GN_CMD_PROVIDE,       /* announce that we have content `target`; signed and re-signed by the overlay */
-    GN_CMD_UNPROVIDE,     /* stop announcing it */
-    GN_CMD_REPUBLISH,     /* publish everything we own again, now; DONE when all of it was tried once */
-    GN_CMD_FORGET,        /* drop `contact.id` from the table */
+    GN_CMD_PING, /* Checks whether `contact` replies. */
+    /* Joins the network through `contact`. If the contact's id is zero, any node at that address is accepted. */
+    GN_CMD_BOOTSTRAP,
+    GN_CMD_FIND,          /* Finds the k nodes closest to `target`. */
+    GN_CMD_GET,           /* Fetches the immutable or mutable record with the key `target`. */
+    GN_CMD_PUT,           /* Stores `record` on the k closest nodes. */
+    GN_CMD_GET_PROVIDERS, /* Finds the nodes that provide the content `target`. */
+    /* Announces that this node provides the content `target`. The overlay signs and renews the record. */
+    GN_CMD_PROVIDE,
+    GN_CMD_UNPROVIDE, /* Stops announcing the content `target`. */
+    GN_CMD_REPUBLISH, /* Republishes all owned records now, and finishes when each has been attempted once. */
+    GN_CMD_FORGET,    /* Removes `contact.id` from the routing table. */
 };
 
 enum gn_command_flags {
-    GN_CMDF_EXPLAIN = 1U << 0,    /* report every hop (GN_OPEV_HOP) */
-    GN_CMDF_KEEP = 1U << 1,       /* PUT, PROVIDE: we own it: keep it on disk and republish it until it expires */
-    GN_CMDF_CAS = 1U << 2,        /* PUT of a mutable record: only if the stored seq equals `cas_seq` */
-    GN_CMDF_BACKGROUND = 1U << 3, /* background concurrency (3) instead of interactive (6) */
-    GN_CMDF_FAST = 1U << 4,       /* ten queries at once: a little sooner, for a few packets more */
-    GN_CMDF_SECURE = 1U << 5,     /* FIND, GET, GET_PROVIDERS: over disjoint paths, as PUT and PROVIDE always do */
-    GN_CMDF_STRETCH = 1U << 6,    /* The default timeout grows to at most 28 s on a slow network. A host sets this. */
+    GN_CMDF_EXPLAIN = 1U << 0, /* Report every step of the lookup as a GN_OPEV_HOP event. */
+    /* For PUT and PROVIDE: own the record, which means storing it locally and republishing it until it expires. */
+    GN_CMDF_KEEP = 1U << 1,
+    /* For a PUT of a mutable record: write only if the stored sequence number equals `cas_seq`. */
+    GN_CMDF_CAS = 1U << 2,
+    GN_CMDF_BACKGROUND = 1U << 3, /* Use 3 concurrent queries instead of the usual 6. */
+    GN_CMDF_FAST = 1U << 4,       /* Use 10 concurrent queries, which is slightly faster and sends more packets. */
+    GN_CMDF_SECURE = 1U << 5,  /* For FIND, GET and GET_PROVIDERS: use disjoint paths, as PUT and PROVIDE always do. */
+    GN_CMDF_STRETCH = 1U << 6, /* The default timeout grows to at most 28 s on a slow network. A host sets this. */
 };
 
 struct gn_command {
@@ -61,95 +67,105 @@ struct gn_command {
     uint32_t flags;
     struct gn_contact contact;
     struct gn_id target;
-    uint8_t kind;        /* enum gn_record_kind, for GET */
-    uint8_t replies_min; /* wanted before it is done: distinct answers to the GET of a mutable, acknowledgements of a
-                            PUT; 0 = 3. When there are fewer in the end it is done all the same */
+    uint8_t kind; /* For GET, the kind of record to fetch (enum gn_record_kind). */
+    /* Number of copies (GET of a mutable record) or acknowledgements (PUT) to wait for. 0 selects 3. The operation
+     * still succeeds if fewer nodes reply. */
+    uint8_t replies_min;
     uint64_t cas_seq;
-    struct gn_slice record; /* PUT: encoded and signed (overlay/msg/record.h) */
-    gn_time_us timeout_us;  /* 0 = 10 s, or longer with GN_CMDF_STRETCH and while peers rate-limit this node */
-    uint32_t ttl_s;         /* PROVIDE without KEEP: how long others are told; 0 = 24 h, which is the most */
+    struct gn_slice record; /* For PUT, the encoded and signed record (overlay/msg/record.h). */
+    /* 0 selects 10 s, which is extended with GN_CMDF_STRETCH and while the operation waits for peers' rate limits. */
+    gn_time_us timeout_us;
+    uint32_t ttl_s; /* For PROVIDE without GN_CMDF_KEEP, the lifetime of the record. 0 selects the maximum of 24 h. */
 };
 
-/* ---- Store requests: the overlay asks, the driver's storage answers -------------------------------------------- */
+/* ---- Requests from the overlay to the driver's record store ---- */
 
 enum gn_store_op {
-    GN_STORE_GET, /* one record by kind, target, sub */
-    GN_STORE_PUT, /* replace it; answered only when durable. QUOTA: `room` cannot be made */
+    GN_STORE_GET, /* Reads the record with the key (kind, target, sub). */
+    /* Writes a record, and responds once it is durable. Fails with GN_E_QUOTA if `room` bytes cannot be freed. */
+    GN_STORE_PUT,
     GN_STORE_DELETE,
-    GN_STORE_LIST,   /* all of kind and target (providers), at most `limit`, newest first */
-    GN_STORE_SCAN,   /* the next `limit` records after the cursor (kind, target, sub), in key order; kind 0 = from the
-                        start */
-    GN_STORE_EXPIRE, /* drop at most `limit` records that expired before `wall` */
-    GN_STORE_USAGE,  /* bytes and records held in all and for `group` */
-    GN_STORE_SAVE_TABLE, /* keep `data` as the routing table snapshot */
+    GN_STORE_LIST, /* Lists up to `limit` records of one kind and target, newest first. */
+    /* Lists the next `limit` records after the key (kind, target, sub), in key order. Kind 0 starts at the first
+     * record. */
+    GN_STORE_SCAN,
+    GN_STORE_EXPIRE,     /* Deletes up to `limit` records that expired before `wall`. */
+    GN_STORE_USAGE,      /* Counts the stored bytes and records, both in total and for `group`. */
+    GN_STORE_SAVE_TABLE, /* Saves `data` as the snapshot of the routing table. */
 };
 
 struct gn_store_entry {
-    uint8_t kind; /* enum gn_record_kind */
-    bool owned;   /* ours: republished by us */
+    uint8_t kind; /* A value of enum gn_record_kind. */
+    bool owned;   /* This node owns the record and republishes it. */
     struct gn_id target;
-    struct gn_id sub; /* provider's node id; zero otherwise */
+    struct gn_id sub; /* The provider's node id in a provider record, and zero otherwise. */
     uint64_t seq;
     gn_wall_s expires_at;
     gn_wall_s stored_at;
-    uint64_t group; /* gn_addr_group of the writer, for quotas */
+    uint64_t group; /* Address group of the writer (gn_addr_group), which is used for quotas. */
     struct gn_slice record;
 };
 
 struct gn_store_request {
-    uint32_t req; /* echoed in the answer */
+    uint32_t req; /* Request number, which the response must repeat. */
     enum gn_store_op op;
     uint32_t limit;
     gn_wall_s wall;
     uint64_t group;
-    struct gn_store_entry entry; /* GET, PUT, DELETE, LIST, SCAN: the key; PUT: all of it */
-    struct gn_slice data;        /* SAVE_TABLE */
-    uint64_t room; /* PUT: so many bytes must go first, of groups that hold more than the writer's would (see
-                      gn_store_make_room) */
+    struct gn_store_entry entry; /* PUT uses the whole entry. GET, DELETE, LIST and SCAN use only its key. */
+    struct gn_slice data;        /* The snapshot for GN_STORE_SAVE_TABLE. */
+    /* For PUT, the bytes to evict first from address groups that store more than the writer's group would. See
+     * gn_store_make_room. */
+    uint64_t room;
 };
 
 struct gn_store_answer {
     uint32_t req;
-    enum gn_err err; /* NOT_FOUND for a GET without result */
+    enum gn_err err; /* GN_E_NOT_FOUND if a GET finds no record. */
     const struct gn_store_entry *entries;
     size_t entries_len;
-    uint64_t bytes_total, records_total; /* USAGE; EXPIRE: records_total = how many it dropped */
-    uint64_t bytes_group, records_group; /* USAGE */
+    /* Totals for USAGE. For EXPIRE, `records_total` is the number of deleted records. */
+    uint64_t bytes_total, records_total;
+    uint64_t bytes_group, records_group; /* For USAGE, the amounts that the requested address group stores. */
 };
 
-/* ---- Inputs ---------------------------------------------------------------------------------------------------- */
+/* ---- Inputs ---- */
 
 enum gn_input_type {
-    GN_IN_TIMER,        /* nothing but the time */
-    GN_IN_QUERY,        /* a query that the transport could open and authenticate */
-    GN_IN_REPLY,        /* the answer to one of our queries */
-    GN_IN_QUERY_FAILED, /* the transport gives up on one of our queries before its timeout */
-    GN_IN_STORE,        /* answer to a store request */
+    GN_IN_TIMER,        /* Reports the current time, so that due timers run. */
+    GN_IN_QUERY,        /* A query that the transport has decrypted and authenticated. */
+    GN_IN_REPLY,        /* A reply to one of this node's queries. */
+    GN_IN_QUERY_FAILED, /* The transport gave up on one of this node's queries before its timeout. */
+    GN_IN_STORE,        /* The response to a store request. */
     GN_IN_COMMAND,
-    GN_IN_CANCEL,      /* end operation `cancel` now; it reports GN_E_CANCELLED */
-    GN_IN_SELF,        /* our own contact: epoch key or addresses changed */
-    GN_IN_TABLE,       /* a saved table snapshot, once after start */
-    GN_IN_STOP,        /* the node is about to end: the table is saved; nothing else changes */
-    GN_IN_NET_CHANGED, /* addresses, routes, or a resume from suspend: suspect every peer, ping the table */
+    GN_IN_CANCEL, /* Cancels the operation `cancel`, which finishes with GN_E_CANCELLED. */
+    GN_IN_SELF,   /* This node's epoch key or addresses have changed. */
+    GN_IN_TABLE,  /* A saved snapshot of the routing table. It is supplied once after the start. */
+    GN_IN_STOP,   /* The node is about to stop, so the overlay saves the routing table and notifies its neighbours. */
+    GN_IN_NET_CHANGED, /* Addresses or routes changed, or the machine resumed from suspend. All contacts are pinged. */
 };
 
 struct gn_input_query {
-    uint64_t reply_to; /* echoed in GN_FX_REPLY; opaque to the overlay */
+    uint64_t reply_to; /* An opaque value that the overlay copies into the GN_FX_REPLY effect. */
     enum gn_via via;
-    struct gn_addr addr; /* where it came from */
-    bool addr_proved;    /* a valid source token, or a stream: replies may exceed 3 x the query */
-    bool is_acquainted;  /* the driver has sent something else than queries to this IP lately, a QUIC packet say */
-    bool has_self;       /* the sender says it is a server: `self` was verified by signature (hour-fresh record) */
+    struct gn_addr addr; /* Source address of the query. */
+    /* A source token or a stream proved the source address, so the reply may exceed three times the size of the
+     * query. */
+    bool addr_proved;
+    bool is_acquainted; /* The driver recently sent other traffic, such as QUIC packets, to this IP address. */
+    /* The sender claims to be a DHT server, and its signed contact `self` has been verified as current. */
+    bool has_self;
     struct gn_contact self;
-    uint8_t client_key[32]; /* e_A, or the peer's id on a stream: write tokens bind to it */
-    size_t reply_max;       /* bytes that the reply body may have on this path */
+    /* The sender's ephemeral key, or its node id on a stream. Write tokens are bound to this key. */
+    uint8_t client_key[32];
+    size_t reply_max; /* Maximum length of the reply body on this path. */
     struct gn_slice body;
 };
 
 struct gn_input_reply {
     uint64_t txid;
-    struct gn_contact from;  /* proved: id, current epoch key, the address it answered from */
-    struct gn_addr observed; /* our address as it sees it */
+    struct gn_contact from;  /* The authenticated id and epoch key of the peer, and the address that it replied from. */
+    struct gn_addr observed; /* This node's address as the peer sees it. */
     enum gn_via via;
     struct gn_slice body;
 };
@@ -158,17 +174,19 @@ struct gn_input_reply {
 #define GN_SELF_OUTER_MAX 4U
 
 struct gn_input_self {
-    struct gn_contact contact;   /* our id, epoch key, preferred address (family NONE: unknown) */
-    const struct gn_addr *addrs; /* what provider records name, at most GN_SELF_ADDRS_MAX */
+    /* This node's id, epoch key and preferred address. The address family is GN_ADDR_NONE if unknown. */
+    struct gn_contact contact;
+    const struct gn_addr *addrs; /* The addresses to publish in provider records, at most GN_SELF_ADDRS_MAX. */
     size_t addrs_len;
-    /* Where we listen, whether others reach it or not: own_len addresses of interfaces, at most GN_SELF_ADDRS_MAX, then
-     * outer_len that lead to us through another machine (a mapped port, or one that the owner named), at most
-     * GN_SELF_OUTER_MAX. Others dial them for us: gn_overlay_is_proved. */
+    /* The addresses on which this node listens, whether or not they are reachable. The first `own_len` (at most
+     * GN_SELF_ADDRS_MAX) belong to interfaces. The next `outer_len` (at most GN_SELF_OUTER_MAX) are external
+     * addresses, either mapped by a router or configured. Peers test them with dial-backs; see gn_overlay_is_proved. */
     const struct gn_addr *known;
     size_t own_len, outer_len;
-    bool local; /* we listen on loopback only, or no way leads out of our network */
+    bool local; /* The node listens only on loopback, or has no route out of its local network. */
 };
 
+/* One input. `now` is monotonic time, `wall` is in seconds since 1970, and `type` selects the member of `u`. */
 struct gn_input {
     enum gn_input_type type;
     gn_time_us now;
@@ -188,9 +206,9 @@ struct gn_input {
     } u;
 };
 
-/* ---- Effects --------------------------------------------------------------------------------------------------- */
+/* ---- Effects ---- */
 
-/* One step of a lookup, for `find --explain`. */
+/* The outcome of one step of a lookup, as shown by `find --explain`. */
 enum gn_hop_status {
     GN_HOP_ASKED,
     GN_HOP_ANSWERED,
@@ -204,32 +222,32 @@ enum gn_hop_reason { GN_HOP_FROM_TABLE, GN_HOP_FROM_REPLY, GN_HOP_RETRY };
 
 struct gn_hop {
     struct gn_contact contact;
-    struct gn_id learned_from; /* zero: our table */
-    unsigned depth;            /* 1 = asked from our table, 2 = learned from one of those, ... */
-    unsigned common_bits;      /* distance to the target: shared leading bits */
+    struct gn_id learned_from; /* The node that returned this contact, or zero if it came from the routing table. */
+    unsigned depth; /* 1 for a contact from the routing table, 2 for a contact that such a node returned, and so on. */
+    unsigned common_bits; /* Number of leading bits that the node's id shares with the target. */
     enum gn_hop_status status;
     enum gn_hop_reason reason;
-    gn_time_us at_us;  /* since the lookup began */
-    gn_time_us rtt_us; /* 0 unless answered */
-    unsigned contacts; /* how many contacts it named */
-    unsigned closer;   /* how many of them were closer than the closest known */
+    gn_time_us at_us;  /* Time since the start of the lookup. */
+    gn_time_us rtt_us; /* Round-trip time, or 0 if the node has not replied. */
+    unsigned contacts; /* Number of contacts in the reply. */
+    unsigned closer;   /* Number of returned contacts that were closer than every node known before. */
     bool has_value;
 };
 
 enum gn_op_event_type {
-    GN_OPEV_HOP,    /* `hop` */
-    GN_OPEV_RECORD, /* `record`: a valid record found (a better one may follow; the last one counts) */
-    GN_OPEV_STORED, /* `stored_by` acknowledged our put */
-    GN_OPEV_DONE,   /* last event of the operation: `err`, and the totals */
+    GN_OPEV_HOP,    /* `hop` describes one step of the lookup. */
+    GN_OPEV_RECORD, /* `record` is a valid record. For GET, a later event may supersede it with a newer record. */
+    GN_OPEV_STORED, /* The node `stored_by` acknowledged the write. */
+    GN_OPEV_DONE,   /* The last event of an operation. It carries the result in `err`, and the totals. */
 };
 
-/* How far a round of publishing everything again has come. */
+/* Progress of a round, in which all owned records are republished. */
 struct gn_publish_round {
-    uint32_t published;  /* keys that at least one node took */
-    uint32_t failed;     /* keys that no node took: they are tried again in a minute or more */
-    uint32_t left;       /* keys that were not tried yet */
-    uint32_t copies_min; /* of the published key that the fewest nodes took */
-    uint64_t copies;     /* acknowledgements for all keys together */
+    uint32_t published;  /* Number of keys that at least one node stored. */
+    uint32_t failed;     /* Number of keys that no node stored. They are retried after a minute or more. */
+    uint32_t left;       /* Number of keys that have not been attempted yet. */
+    uint32_t copies_min; /* The lowest number of acknowledgements that any published key received. */
+    uint64_t copies;     /* Total number of acknowledgements for all keys. */
 };
 
 struct gn_op_event {
@@ -238,42 +256,44 @@ struct gn_op_event {
     struct gn_hop hop;
     struct gn_slice record;
     struct gn_contact stored_by;
-    /* DONE */
+    /* The remaining fields are set for GN_OPEV_DONE. */
     enum gn_err err;
-    const struct gn_contact *closest; /* at most k, nearest first, all answered */
+    const struct gn_contact *closest; /* Up to k nodes that replied, closest first. */
     size_t closest_len;
-    unsigned stored;    /* acknowledgements of a put */
-    unsigned conflicts; /* refusals because of a newer seq or a CAS mismatch */
+    unsigned stored; /* Number of nodes that acknowledged the write. */
+    /* Number of nodes that rejected the write because they have a newer record or the compare-and-set failed. */
+    unsigned conflicts;
     unsigned queries, answers, timeouts, hops_max;
-    gn_time_us rtt_us; /* PING */
+    gn_time_us rtt_us; /* Round-trip time that a PING measured. */
     gn_time_us elapsed_us;
-    bool crowded; /* far more nodes are near the target than chance allows: an attacker may want to control it */
-    struct gn_publish_round round; /* REPUBLISH */
+    bool crowded;                  /* Improbably many nodes are close to the target, which suggests a Sybil attack. */
+    struct gn_publish_round round; /* The result of a REPUBLISH command. */
 };
 
-/* What a query is for: traffic is counted by this. */
+/* The purpose of a query, by which traffic is counted. */
 enum gn_query_why {
-    GN_WHY_USER,      /* an operation with an id */
-    GN_WHY_PUBLISH,   /* our records again, and those we hold for others */
-    GN_WHY_JOIN,      /* the way in, and our own id until enough nodes are known */
-    GN_WHY_SELF,      /* our own id, every now and then */
-    GN_WHY_REFRESH,   /* a range of the table */
-    GN_WHY_LIVENESS,  /* an entry of the table that was silent */
-    GN_WHY_SUSPECT,   /* an entry that did not answer */
-    GN_WHY_CHECK,     /* entries after a change of the network, saved ones after a start */
-    GN_WHY_CANDIDATE, /* might enter the table */
-    GN_WHY_PROBE,     /* dial-backs */
-    GN_WHY_LEAVE,     /* we are about to end */
+    GN_WHY_USER,      /* An operation that the application started. */
+    GN_WHY_PUBLISH,   /* Republishing owned records, or replicating records that are stored for other nodes. */
+    GN_WHY_JOIN,      /* Bootstrapping, including lookups of this node's id until enough contacts are known. */
+    GN_WHY_SELF,      /* The periodic lookup of this node's id. */
+    GN_WHY_REFRESH,   /* Refreshing a bucket. */
+    GN_WHY_LIVENESS,  /* Pinging a contact that has been idle. */
+    GN_WHY_SUSPECT,   /* Pinging a contact that failed to reply. */
+    GN_WHY_CHECK,     /* Pinging all contacts after a network change, or saved contacts after a start. */
+    GN_WHY_CANDIDATE, /* Pinging a candidate for the routing table. */
+    GN_WHY_PROBE,     /* Requesting or performing a dial-back. */
+    GN_WHY_LEAVE,     /* Notifying neighbours that this node is stopping. */
     GN_WHYS,
 };
 
 enum gn_effect_type {
-    GN_FX_QUERY, /* send it; answer with GN_IN_REPLY or GN_IN_QUERY_FAILED (timeouts are the overlay's own) */
-    GN_FX_REPLY, /* answer a GN_IN_QUERY */
-    GN_FX_STORE, /* do it, answer with GN_IN_STORE */
-    GN_FX_OP,    /* tell the operation's caller */
+    GN_FX_QUERY, /* Send a query, and report GN_IN_REPLY or GN_IN_QUERY_FAILED. The overlay handles timeouts itself. */
+    GN_FX_REPLY, /* Send the reply to a GN_IN_QUERY. */
+    GN_FX_STORE, /* Carry out a store request, and report the result with GN_IN_STORE. */
+    GN_FX_OP,    /* Pass an event to the caller that started the operation. */
 };
 
+/* One action that the driver must carry out. `type` selects the member of `u`. */
 struct gn_effect {
     enum gn_effect_type type;
     union {
@@ -282,9 +302,11 @@ struct gn_effect {
             struct gn_contact to;
             enum gn_via via;
             enum gn_query_why why;
-            bool brief;        /* query and answer are short: no need to pad it as much as others */
-            bool introduce;    /* add our id and epoch record: we are a server */
-            bool is_dial_back; /* from a port that has sent nothing yet: a NAT that lets it in lets in strangers */
+            bool brief;     /* The query and its reply are short, so the query needs less padding. */
+            bool introduce; /* Attach this node's id and epoch record, so that the peer can contact it. */
+            /* Send from an otherwise unused port, so that the packet arrives only if the peer accepts unsolicited
+             * traffic. */
+            bool is_dial_back;
             struct gn_slice body;
         } query;
         struct {
@@ -296,18 +318,23 @@ struct gn_effect {
     } u;
 };
 
-/* Effects in order. Grows up to its limits; GN_E_FULL from a step means that nothing of that step's excess was
- * queued and the overlay counted it. */
+/* An ordered list of effects. It grows up to a fixed limit. Effects beyond the limit are dropped and counted, and
+ * the step may return GN_E_FULL. */
 struct gn_outbox;
+/* Creates an empty outbox. `alloc` must outlive it. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_outbox_new(struct gn_outbox **out, const struct gn_alloc *alloc);
+/* Frees the outbox, which may be NULL. */
 void gn_outbox_free(struct gn_outbox *box);
+/* Returns the number of effects in the outbox. */
 size_t gn_outbox_len(const struct gn_outbox *box);
-/* Borrowed until gn_outbox_clear. */
+/* Returns the effect at `index`, which must be less than the length. The pointer is valid until the outbox is
+ * cleared or another effect is added. */
 const struct gn_effect *gn_outbox_at(const struct gn_outbox *box, size_t index);
-/* Empties it, keeps (bounded) memory for the next step. */
+/* Removes all effects. A limited amount of memory is retained for the next step. */
 void gn_outbox_clear(struct gn_outbox *box);
 
-/* For the overlay's own files: adds an effect, copying every slice and array it points to into the arena. */
+/* Appends an effect and copies the data that it points to. Returns GN_E_FULL or GN_E_NO_MEMORY on failure. This
+ * function is meant for the overlay's own use. */
 GN_MUST_CHECK enum gn_err gn_outbox_push(struct gn_outbox *box, const struct gn_effect *effect);
 
 #endif

@@ -1,4 +1,4 @@
-/* overlay/journal.c - one description of each item, for both directions. */
+/* overlay/journal.c - encodes and decodes journal items. Each code_* function works in both directions. */
 #include "overlay/journal.h"
 
 #include <string.h>
@@ -7,7 +7,7 @@
 
 struct coder {
     struct gn_codec codec;
-    struct gn_journal_room *room; /* of what is read */
+    struct gn_journal_room *room; /* Storage for decoded arrays. NULL when encoding. */
 };
 
 /* ---- Inputs ---- */
@@ -87,7 +87,7 @@ static void code_command(struct coder *x, struct gn_command *c)
     c->timeout_us = gn_codec_num(&x->codec, c->timeout_us);
 }
 
-/* room: where they go when they are read; NULL when they are written. */
+/* Encodes or decodes a list of addresses. `room` receives the decoded addresses and is NULL when encoding. */
 static void code_addrs(struct coder *x, const struct gn_addr **list, size_t len, struct gn_addr *room)
 {
     for (size_t i = 0; i < len; i++) {
@@ -196,7 +196,7 @@ static void code_journal_item(struct coder *x, struct gn_journal_item *item)
 
 enum gn_err gn_journal_write(struct gn_writer *w, const struct gn_journal_item *item)
 {
-    struct gn_journal_item copy = *item; /* it is not changed, but read through the same functions */
+    struct gn_journal_item copy = *item; /* The code_* functions need a writable item even when they encode. */
     struct coder x = {.codec.w = w};
     size_t begin = w->len;
 

@@ -1,24 +1,24 @@
-/* overlay/outbox.c - the effects of a step, in order, with an arena for the bytes they point to. */
+/* overlay/outbox.c - an ordered list of effects, with an arena for the bytes that they point to. */
 #include "overlay/io.h"
 
 #include <string.h>
 
 #include "base/check.h"
 
-/* A step of a busy node makes tens of effects; a driver that collects many steps stays within this. */
+/* A step of a busy node produces tens of effects, so this limit lets a driver collect many steps. */
 #define EFFECTS_MAX 8192U
 #define ARENA_MAX ((size_t)8 << 20)
-/* What gn_outbox_clear keeps, so that the steady state allocates nothing. */
+/* gn_outbox_clear retains memory up to these sizes, so that a typical step allocates nothing. */
 #define EFFECTS_KEPT 64U
 #define ARENA_KEPT ((size_t)16 << 10)
-#define CHUNK_BYTES ((size_t)4 << 10) /* some queries; a large value gets a chunk of its own */
+#define CHUNK_BYTES ((size_t)4 << 10) /* A chunk holds several queries. A larger value gets a chunk of its own. */
 
-/* Chunks never move, so that slices into them stay valid while the arena grows. */
+/* A block of the arena. Chunks never move, so slices remain valid while the arena grows. */
 struct chunk {
     struct chunk *next;
     size_t cap;
     size_t len;
-    uint64_t bytes[]; /* aligned for everything that is copied here */
+    uint64_t bytes[]; /* The element type provides 8-byte alignment. */
 };
 
 struct gn_outbox {
@@ -27,8 +27,8 @@ struct gn_outbox {
     size_t len;
     size_t cap;
     struct chunk *first;
-    struct chunk *last; /* the one that is being filled */
-    size_t arena_cap;   /* of all chunks */
+    struct chunk *last; /* The chunk that is currently being filled. */
+    size_t arena_cap;   /* Total capacity of all chunks in bytes. */
 };
 
 enum gn_err gn_outbox_new(struct gn_outbox **out, const struct gn_alloc *alloc)
@@ -97,7 +97,7 @@ void gn_outbox_clear(struct gn_outbox *box)
     }
 }
 
-/* Gives room for `size` bytes, aligned to 8. */
+/* Allocates `size` bytes from the arena, aligned to 8 bytes. */
 static enum gn_err arena_take(struct gn_outbox *box, uint8_t **out, size_t size)
 {
     size_t rounded = (size + 7U) & ~(size_t)7U;
@@ -105,7 +105,7 @@ static enum gn_err arena_take(struct gn_outbox *box, uint8_t **out, size_t size)
 
     *out = NULL;
     while (c && c->cap - c->len < rounded && c->next) {
-        c = c->next; /* chunks kept by the last clear */
+        c = c->next; /* Use the chunks that gn_outbox_clear retained before allocating more. */
     }
     if (!c || c->cap - c->len < rounded) {
         size_t cap = rounded > CHUNK_BYTES ? rounded : CHUNK_BYTES;
@@ -173,7 +173,7 @@ static enum gn_err grow_effects(struct gn_outbox *box)
     return GN_OK;
 }
 
-/* Copies what the effect points to; the pointers then lead into the arena. */
+/* Copies the data that an effect points to into the arena, and updates the effect's pointers. */
 static enum gn_err copy_parts(struct gn_outbox *box, struct gn_effect *e)
 {
     enum gn_err err = GN_E_INVALID;

@@ -1,4 +1,5 @@
-/* overlay/overlay.c - one step: an input goes to the part that wants it, then whatever is due by the clock. */
+/* overlay/overlay.c - the step function of the DHT, which dispatches one input and then runs the timers that are
+ * due. */
 #include "overlay/overlay.h"
 
 #include "base/check.h"
@@ -18,16 +19,16 @@
 
 struct gn_overlay {
     struct gn_server *server;
-    gn_time_us skew; /* added to the driver's time: how far its clock has jumped back in all */
-    bool started;    /* the first step has run: our records on disk are being read */
+    gn_time_us skew; /* Offset that is added to the driver's time to compensate for backward jumps of its clock. */
+    bool started;    /* The scan of the store for owned records has been started. */
     struct gn_kad kad;
-    struct gn_observed *observed; /* NULL: it is not wanted */
+    struct gn_observed *observed; /* Votes on this node's public address. NULL if the address is not tracked. */
     struct gn_maintain maintain;
     struct gn_key_transfer key_transfer;
 };
 
-/* In the same block of memory, for nodes that share no book and no counters, or that do not know whether they are
- * reached: a simulation has a million that need nothing of it. */
+/* Optional state that is allocated directly after struct gn_overlay. A simulated node omits it to save memory if the
+ * node shares its address book and counters, and has a fixed mode. */
 struct gn_overlay_own {
     struct gn_book book;
     struct gn_recent_sends sent;
@@ -35,9 +36,9 @@ struct gn_overlay_own {
     struct gn_overlay_counters counters;
 };
 
-/* ---- Looking into an overlay without changing it ---- */
+/* ---- Read-only inspection ---- */
 
-#define SERVER_BYTES 320U /* of the answering side, with its limits */
+#define SERVER_BYTES 320U /* Bytes of struct gn_server to prefetch, which include its rate limits. */
 
 const struct gn_overlay_counters *gn_overlay_counters(const struct gn_overlay *o)
 {
@@ -75,7 +76,8 @@ size_t gn_overlay_peers_len(const struct gn_overlay *o)
     return o->kad.table.len;
 }
 
-/* The nodes or the replacements of a bucket. Gives how many there are. */
+/* Writes up to `cap` entries of a bucket, or of its replacement cache, to `out`. Returns the total number of such
+ * entries. */
 static size_t list_peers(const struct gn_kad *k, unsigned bucket, bool replacements, struct gn_peer_info *out,
                          size_t cap)
 {
@@ -99,7 +101,7 @@ static size_t list_peers(const struct gn_kad *k, unsigned bucket, bool replaceme
     return len;
 }
 
-/* What is left of `cap` places when n are taken or wanted. */
+/* Returns `cap - n`, or 0 if `n` is larger. */
 static size_t slots_left(size_t cap, size_t n)
 {
     return cap > n ? cap - n : 0;
@@ -212,7 +214,7 @@ const char *gn_overlay_why(enum gn_query_why why)
 
 _Static_assert(GN_OVERLAY_TABLE_BYTES == GN_TABLE_SAVE_BYTES, "the public size is that of the snapshot");
 
-/* ---- What the answering side and the publisher ask for ---- */
+/* ---- Callbacks for the server and the publisher ---- */
 
 static size_t view_closest(void *ctx, struct gn_contact *out, size_t cap, const struct gn_id *target,
                            const struct gn_id *exclude)
@@ -223,7 +225,7 @@ static size_t view_closest(void *ctx, struct gn_contact *out, size_t cap, const 
     size_t wanted = cap < GN_KAD_K ? cap : GN_KAD_K;
     size_t n = gn_table_closest(&k->table, handles, wanted, &filter);
 
-    if (n < wanted / 2U) { /* the asker may know no other node: better old ones than none */
+    if (n < wanted / 2U) { /* The requester may know no other node, so older contacts are better than too few. */
         filter.which = GN_TABLE_LIVE;
         n = gn_table_closest(&k->table, handles, wanted, &filter);
     }
@@ -302,9 +304,10 @@ static const struct gn_publish_calls publish_calls = {
     .kept = publish_kept,
 };
 
-/* ---- Life ---- */
+/* ---- Creation and destruction ---- */
 
-/* own: NULL when book and counters are shared, and others reach us. */
+/* Initialises the shared DHT state. `own` is NULL if the node shares its address book and counters, and has a fixed
+ * mode. */
 static void init_kad(struct gn_kad *k, struct gn_overlay_own *own, const struct gn_overlay_config *config,
                      const struct gn_env *env)
 {
@@ -401,7 +404,8 @@ void gn_overlay_free(struct gn_overlay *o)
 
 /* ---- Calls ---- */
 
-/* Did the peer fail, and not we, or a transport that it does not have, or its patience with us? */
+/* Returns true if the error suggests that the peer is unreachable. Local failures, unsupported transports and
+ * refusals do not count. */
 static bool is_silence(enum gn_err err)
 {
     return err != GN_E_FULL && err != GN_E_NO_MEMORY && err != GN_E_LIMIT && err != GN_E_DESCRIPTORS &&
@@ -420,7 +424,7 @@ static void note_timeout(struct gn_kad *k, const struct gn_contact *to)
     gn_failed_peers_note(k, to, false);
 }
 
-/* The call has moved to its next stage, or is over: the part that made it hears of it. */
+/* Notifies the owner of a call that the call has become slow, late or dead. A dead call is also freed. */
 static void report_call_stage(struct gn_overlay *o, struct gn_call *call)
 {
     struct gn_kad *k = &o->kad;
@@ -445,7 +449,8 @@ static void report_call_stage(struct gn_overlay *o, struct gn_call *call)
     gn_book_drop(k->book, instead);
 }
 
-/* A node has answered from this address. */
+/* Updates the routing table after a reply. If the table has the node at another address, the new address is verified
+ * first. */
 static void note_answered_contact(struct gn_overlay *o, const struct gn_contact *c, gn_time_us rtt_us)
 {
     struct gn_kad *k = &o->kad;
@@ -463,7 +468,7 @@ static void learn_from_answer(struct gn_overlay *o, const struct gn_call *call, 
 {
     struct gn_kad *k = &o->kad;
     gn_time_us took = gn_time_sub(k->now, call->sent_at);
-    /* A client that is pinged by name, or dialled back, must not get into tables by that. */
+    /* The target of an explicit PING or a dial-back may be a client, which must not enter the routing table. */
     bool may_enter = call->purpose.owner != GN_CALL_PROBE &&
                      (call->purpose.owner != GN_CALL_PING || gn_op_is_bootstrap(k, call->purpose.op));
 
@@ -582,10 +587,10 @@ void gn_overlay_ripen_calm(struct gn_overlay *o, gn_time_us now)
     gn_maintain_warm_start(&o->kad, &o->maintain, true);
 }
 
-/* ---- The other inputs ---- */
+/* ---- Other inputs ---- */
 
-/* Any node can show another's record, and write its address on a packet: a goodbye counts only from where we know the
- * node and where packets are known to come from. Else we look ourselves. */
+/* Handles a PING with the LEAVING flag. An attacker could replay a node's contact with a spoofed source address. The
+ * notice therefore counts only from the known address with a valid source token, and otherwise the node is pinged. */
 static void on_leaving(struct gn_overlay *o, const struct gn_contact *from, bool addr_proved)
 {
     struct gn_kad *k = &o->kad;
@@ -601,7 +606,8 @@ static void on_leaving(struct gn_overlay *o, const struct gn_contact *from, bool
     }
 }
 
-/* Where it can be seen to be, whatever it says; but a router may have another port for those that come. */
+/* Returns the sender's contact with the source IP address of its packet. The port may be replaced by a mapped port
+ * that the sender reports. */
 static struct gn_contact sender_at(const struct gn_contact *self, const struct gn_addr *from,
                                    const struct gn_addr *reached)
 {
@@ -623,7 +629,7 @@ bool gn_overlay_wants_sender(struct gn_overlay *o, const struct gn_contact *send
         return false;
     }
     if (q.method == GN_MSG_PING || q.method == GN_MSG_PROBE_ME || q.method == GN_MSG_RECORDS) {
-        return true; /* what they are answered depends on who asks */
+        return true; /* The handling of these methods depends on the sender's identity. */
     }
     struct gn_contact there = sender_at(sender, &sender->addr, &q.reached);
     return gn_failed_peers_awaits(k, &there) || gn_candidates_want(k, &there, true);
@@ -653,7 +659,7 @@ static enum gn_err on_query(struct gn_overlay *o, const struct gn_input *in)
         }
         gn_failed_peers_heard(k, &self);
         if (q.method == GN_MSG_RECORDS && !view_is_live(o, &self.id, &self.addr)) {
-            gn_candidates_ping_now(k, &self); /* it was refused, and asks again */
+            gn_candidates_ping_now(k, &self); /* The query was refused, so verify the sender before it retries. */
         } else {
             gn_candidates_offer(k, &self, true);
         }
@@ -681,7 +687,7 @@ static enum gn_err on_store(struct gn_overlay *o, const struct gn_input *in)
         gn_key_transfer_stored(k, &o->key_transfer, answer);
         return GN_OK;
     default:
-        return GN_OK; /* SAVE_TABLE has no owner: the answer is not waited for */
+        return GN_OK; /* The response to GN_STORE_SAVE_TABLE is ignored. */
     }
 }
 
@@ -734,11 +740,11 @@ static enum gn_err on_net_changed(struct gn_overlay *o, const struct gn_input *i
 static enum gn_err on_timer(struct gn_overlay *o, const struct gn_input *in)
 {
     (void)o;
-    (void)in; /* every step looks at the clock */
+    (void)in; /* There is nothing to do, because every step runs the due timers. */
     return GN_OK;
 }
 
-/* ---- The clock ---- */
+/* ---- Timers ---- */
 
 static void dispatch_timer(struct gn_overlay *o, struct gn_timer *t)
 {
@@ -797,7 +803,7 @@ static void dispatch_alarm(struct gn_overlay *o, enum gn_alarm which)
     GN_CHECK(false);
 }
 
-/* The outbox refused something: the owner of the deadline tries again, the step goes on. */
+/* Counts a full outbox. The step continues, and the affected module retries later. */
 static void count_full_outbox(struct gn_kad *k, enum gn_err err)
 {
     if (err == GN_E_FULL) {
@@ -866,7 +872,7 @@ enum gn_err gn_overlay_step(struct gn_overlay *o, struct gn_outbox *out, const s
     if ((size_t)in->type >= GN_ARRAY_LEN(inputs)) {
         return GN_E_INVALID;
     }
-    if (gn_time_add(in->now, o->skew) < k->now) { /* a clock that jumped back: time goes on from where it was */
+    if (gn_time_add(in->now, o->skew) < k->now) { /* The clock jumped backwards, so continue from the previous time. */
         o->skew = k->now - in->now;
     }
     GN_CHECK(k->out == NULL); /* Steps must not be nested. */
@@ -874,7 +880,8 @@ enum gn_err gn_overlay_step(struct gn_overlay *o, struct gn_outbox *out, const s
     k->wall = in->wall;
     k->out = out;
     if (!o->started) {
-        o->started = gn_publish_start(k->publish, out, k->now) == GN_OK; /* else the next step tries again */
+        /* After a failure, the next step tries again. */
+        o->started = gn_publish_start(k->publish, out, k->now) == GN_OK;
     }
     enum gn_err err = inputs[in->type](o, in);
     run_clock(o);

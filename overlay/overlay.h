@@ -1,7 +1,8 @@
-/* overlay/overlay.h - the peer-to-peer core of one node: an input goes in, effects come out.
+/* overlay/overlay.h - the DHT of one node, as a state machine that turns inputs into effects.
  *
- * Life: gn_overlay_new .. gn_overlay_free; borrows env. Threads: one at a time. Purity: pure.
- * Kademlia after Maymounkov and Mazieres (2002) with the parameters of docs/reference/protocol.md.
+ * The algorithm is Kademlia (Maymounkov and Mazieres, 2002) with the parameters of docs/reference/protocol.md. The
+ * overlay performs no I/O and must be used by one thread at a time. The inputs and effects are described in
+ * overlay/io.h.
  */
 #ifndef GN_OVERLAY_OVERLAY_H
 #define GN_OVERLAY_OVERLAY_H
@@ -13,48 +14,52 @@ struct gn_book;
 struct gn_overlay_counters;
 
 enum gn_overlay_mode {
-    GN_MODE_AUTO,   /* client until enough dial-backs prove that others reach us */
-    GN_MODE_CLIENT, /* asks, is never in a table */
-    GN_MODE_SERVER, /* answers, from the start (by configuration, or on a private network) */
+    GN_MODE_AUTO,   /* Acts as a client until dial-backs prove that the node is reachable. */
+    GN_MODE_CLIENT, /* Sends queries, but never enters the routing tables of other nodes. */
+    GN_MODE_SERVER, /* Acts as a server from the start, without a reachability test. */
 };
 
-/* What a node does without: for measuring what each is worth (docs/design, tests/bench/bench_growth.c). */
+/* Flags that turn features off, so that their benefit can be measured. */
 enum gn_overlay_without {
-    GN_WITHOUT_REGION = 1U << 0,       /* values go to the 16 closest, and are looked for there */
-    GN_WITHOUT_ALARM = 1U << 1,        /* a cluster around a target is not noticed */
-    GN_WITHOUT_OPTIMISM = 1U << 2,     /* a put writes when its lookup is over, and ends when all have answered */
-    GN_WITHOUT_SWEEP = 1U << 3,        /* every key that is published again has a lookup of its own */
-    GN_WITHOUT_KEY_TRANSFER = 1U << 4, /* neighbours are not asked for the values that we are to hold */
+    GN_WITHOUT_REGION = 1U << 0,       /* Store and look up values only on the 16 closest nodes. */
+    GN_WITHOUT_ALARM = 1U << 1,        /* Do not detect Sybil clusters around a target. */
+    GN_WITHOUT_OPTIMISM = 1U << 2,     /* Write only after the lookup has finished, and wait for all replies. */
+    GN_WITHOUT_SWEEP = 1U << 3,        /* Run a separate lookup for every republished key. */
+    GN_WITHOUT_KEY_TRANSFER = 1U << 4, /* Do not fetch missing records from neighbours. */
 };
 
-/* What others of this trade set by hand. Zero: as it is in docs/reference/protocol.md, where most adapts to the
- * network. All nodes of a network should have the same. */
+/* Overrides for the Kademlia parameters. A zero field selects the default of docs/reference/protocol.md, which
+ * usually adapts to the network. All nodes of a network should use the same values. */
 struct gn_overlay_tuning {
-    uint8_t k;           /* a lookup ends when so many of the closest have answered; 1 .. 16 */
-    uint8_t alpha;       /* queries of a lookup at once; 1 .. 16 */
-    uint8_t replicas;    /* a value is written to so many of the closest, and to no others; 1 .. 16 */
-    uint32_t slow_us;    /* the place of a query in its lookup is free after this; at most a second */
-    uint32_t timeout_us; /* a datagram query is dead after this; at most GN_TUNING_TIMEOUT_MAX */
-    uint16_t refresh_s;  /* buckets, neighbours and silent contacts are looked at so often; a minute to an hour */
+    uint8_t k;           /* A lookup finishes when this many of the closest nodes have replied (1 to 16). */
+    uint8_t alpha;       /* Number of concurrent queries in a lookup (1 to 16). */
+    uint8_t replicas;    /* A value is written to exactly this many of the closest nodes (1 to 16). */
+    uint32_t slow_us;    /* Soft timeout, after which a lookup queries another node. At most one second. */
+    uint32_t timeout_us; /* Hard timeout of a datagram query. At most GN_TUNING_TIMEOUT_MAX. */
+    uint16_t refresh_s;  /* Interval of bucket refreshes, self-lookups and pings of idle contacts (60 to 3,600). */
 };
-#define GN_TUNING_TIMEOUT_MAX GN_MS(2900) /* late answers are wanted for three seconds */
+#define GN_TUNING_TIMEOUT_MAX GN_MS(2900) /* The transport accepts late replies for only three seconds. */
 
 struct gn_overlay_config {
     struct gn_id self;
     struct gn_overlay_tuning tuning;
     enum gn_overlay_mode mode;
-    bool allow_private; /* loopback and private addresses are peers like any other, exempt from diversity limits */
-    uint64_t store_bytes_max;       /* 0 = 64 MiB */
-    uint32_t keys_per_group_max;    /* 0 = 1,000 per writer /24 or /48 */
-    uint32_t providers_per_key_max; /* 0 = 500; at most 512, an eighth per /24 or /48 */
-    uint32_t lookups_max;           /* 0 = 256 operations at once */
-    uint8_t paths;                  /* disjoint paths of writes and of secure lookups; 0 = 4, at most 8 */
-    uint8_t without;                /* enum gn_overlay_without */
-    struct gn_book *book; /* overlay/kad/address_book.h; NULL = its own. A simulation's nodes share one (borrowed) */
-    struct gn_overlay_counters *counters; /* the same */
+    /* Accept peers with loopback and private addresses. On a private network they are exempt from the diversity
+     * limits. */
+    bool allow_private;
+    uint64_t store_bytes_max;       /* Maximum size of the record store. 0 selects 64 MiB. */
+    uint32_t keys_per_group_max;    /* Maximum number of records from one /24 or /48. 0 selects 1,000. */
+    uint32_t providers_per_key_max; /* At most 512, and 0 selects 500. One /24 or /48 may use an eighth of them. */
+    uint32_t lookups_max;           /* Maximum number of concurrent operations. 0 selects 256. */
+    uint8_t paths;                  /* Disjoint paths for writes and secure lookups. At most 8, and 0 selects 4. */
+    uint8_t without;                /* Bits of enum gn_overlay_without. */
+    /* An address book that simulated nodes share, or NULL for a private one. It must outlive the overlay. */
+    struct gn_book *book;
+    /* Counters that simulated nodes share, or NULL for private counters. They must outlive the overlay. */
+    struct gn_overlay_counters *counters;
 };
 
-/* Since the start, each later a metric. */
+/* Event counts since the overlay was created. */
 struct gn_overlay_counters {
     uint64_t queries_sent, queries_received, replies_sent, replies_received, replies_late, replies_unknown;
     uint64_t timeouts_soft, timeouts_hard, retransmits;
@@ -64,87 +69,103 @@ struct gn_overlay_counters {
     uint64_t rate_limited, malformed, outbox_full;
     uint64_t republished, expired;
     uint64_t probes_sent, probes_answered;
-    uint64_t queries_for[GN_WHYS]; /* queries_sent and retransmits by purpose */
-    uint64_t density_alarms;       /* lookups whose target is crowded by more nodes than there should be */
+    uint64_t queries_for[GN_WHYS]; /* Queries and retransmissions, indexed by enum gn_query_why. */
+    uint64_t density_alarms;       /* Lookups that detected a probable Sybil cluster around their target. */
 };
 
+/* One entry of the routing table. */
 struct gn_peer_info {
     struct gn_contact contact;
-    unsigned bucket;      /* common leading bits with us */
-    bool live;            /* answered lately and no open miss: see gn_table_is_live */
-    bool replacement;     /* in the replacement cache, not in the bucket */
-    gn_time_us srtt_us;   /* 0 = unknown */
-    gn_time_us last_seen; /* monotonic, of the last answer */
+    unsigned bucket;      /* Bucket index, which is the number of leading bits shared with this node's id. */
+    bool live;            /* The peer has replied recently and has not timed out since. */
+    bool replacement;     /* The peer is in the bucket's replacement cache. */
+    gn_time_us srtt_us;   /* Smoothed round-trip time. 0 if unknown. */
+    gn_time_us last_seen; /* Monotonic time of the last reply. */
     unsigned misses;
 };
 
 struct gn_overlay;
 
+/* Creates an overlay and stores it in `out`. `config` is copied, and `env` must outlive the overlay. `now` is
+ * monotonic time, and `wall` is in seconds since 1970. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_overlay_new(struct gn_overlay **out, const struct gn_overlay_config *config,
                                          const struct gn_env *env, gn_time_us now, gn_wall_s wall);
+/* Frees the overlay, which may be NULL. Running operations end without a DONE event. */
 void gn_overlay_free(struct gn_overlay *o);
 
-/* Takes one input, appends its effects. Errors are about the input (INVALID command, MALFORMED body: counted, nothing
- * changed) or FATAL ones (NO_MEMORY: the input was not taken). The overlay stays usable after every error. */
+/* Processes one input and appends the resulting effects to `out`. Returns an error if the input is rejected, for
+ * example GN_E_INVALID for a bad command, GN_E_MALFORMED for a bad message, or GN_E_NO_MEMORY. Due timers run even
+ * then, so the caller must always process the effects. The overlay remains usable after every error. */
 GN_MUST_CHECK enum gn_err gn_overlay_step(struct gn_overlay *o, struct gn_outbox *out, const struct gn_input *in);
 
-/* Fills out (cap >= GN_OVERLAY_TABLE_BYTES) with a snapshot of the table, as GN_STORE_SAVE_TABLE would keep it: for the
- * driver's exit. Returns its length. */
-#define GN_OVERLAY_TABLE_BYTES 21251U
+#define GN_OVERLAY_TABLE_BYTES 21251U /* Maximum length of a routing table snapshot. */
+/* Writes a snapshot of the routing table to `out`, in the format of GN_STORE_SAVE_TABLE, and returns its length. `cap`
+ * must be at least GN_OVERLAY_TABLE_BYTES. */
 size_t gn_overlay_table(const struct gn_overlay *o, uint8_t *out, size_t cap);
 
 /* Returns `timeout` if the peers reply within about half a second, and up to six times as much on a slower network. */
 gn_time_us gn_overlay_stretch(const struct gn_overlay *o, gn_time_us timeout);
 
-/* When a GN_IN_TIMER must come at the latest; GN_TIME_NEVER if nothing waits. */
+/* Returns the time at which the next GN_IN_TIMER input is due, or GN_TIME_NEVER if no timer is set. */
 gn_time_us gn_overlay_deadline(const struct gn_overlay *o);
 
-/* Takes a contact for one that has just answered within rtt_us: for a simulation that begins with a grown network. It
- * is a handle of the book that the nodes share. */
+/* Adds a contact to the routing table as if it had just replied after `rtt_us`. A simulation uses this to start with
+ * an established network. `contact` is a handle in the shared address book. */
 void gn_overlay_assume(struct gn_overlay *o, uint32_t contact, gn_time_us rtt_us, gn_time_us now);
-/* The node has been up for hours: its upkeep is due at random moments, not all at once. For the same simulation. */
+/* Spreads the maintenance timers randomly, as if the node had been running for hours. This is meant for simulations. */
 void gn_overlay_ripen(struct gn_overlay *o, gn_time_us now);
-/* And no node came or went meanwhile. */
+/* Works like gn_overlay_ripen, and also assumes that no node has joined or left during that time. */
 void gn_overlay_ripen_calm(struct gn_overlay *o, gn_time_us now);
 
-/* A hint for the processor's cache, for a driver of many overlays that knows which one comes next: fetches what a step
- * needs first and, when that has come, what it points to. Changes nothing. */
+/* These functions prefetch an overlay into the CPU cache, for a driver that runs many overlays. Call
+ * gn_overlay_prefetch first. Call gn_overlay_prefetch_parts a little later to load the structures that the overlay
+ * points to. */
 void gn_overlay_prefetch(const struct gn_overlay *o);
 void gn_overlay_prefetch_parts(const struct gn_overlay *o);
-/* After these: what a query of `from` for `target` needs, or (target NULL) its reply. */
+/* Prefetches the data for a query from `from` for `target`, or for a reply if `target` is NULL. Call it after
+ * gn_overlay_prefetch_parts. */
 void gn_overlay_prefetch_for(const struct gn_overlay *o, const struct gn_id *from, const struct gn_id *target);
 
-/* ---- Looking in (never changes anything) ---- */
+/* ---- Read-only inspection ---- */
+/* Returns the overlay's counters, which each step updates. */
 const struct gn_overlay_counters *gn_overlay_counters(const struct gn_overlay *o);
-size_t gn_overlay_peers_len(const struct gn_overlay *o); /* in buckets, without replacements */
-/* Fills at most cap entries, buckets from far to near, then replacements. Returns how many there are in all. */
+/* Returns the number of contacts in the routing table, excluding the replacement caches. */
+size_t gn_overlay_peers_len(const struct gn_overlay *o);
+/* Writes up to `cap` contacts to `out`, and returns the total number. The buckets come first, from farthest to
+ * closest, followed by the replacement caches. */
 size_t gn_overlay_peers(const struct gn_overlay *o, struct gn_peer_info *out, size_t cap);
-/* The same of one bucket that there is, 0 being the farthest; and how many there are. */
+/* Writes up to `cap` contacts of one bucket and its replacement cache to `out`, and returns their total number.
+ * `bucket` must be less than gn_overlay_buckets_len. Bucket 0 is the farthest. */
 size_t gn_overlay_bucket(const struct gn_overlay *o, unsigned bucket, struct gn_peer_info *out, size_t cap);
-/* Only their contacts, of at most cap; *waiting: so many of all are in the replacement cache. Borrowed until the next
- * step. */
+/* Works like gn_overlay_bucket, but writes pointers that are valid until the next step. `waiting` receives the
+ * number of contacts in the replacement cache. */
 size_t gn_overlay_contacts(const struct gn_overlay *o, unsigned bucket, const struct gn_contact **out, size_t cap,
                            size_t *waiting);
+/* Returns the number of buckets up to the deepest bucket that has been used. */
 unsigned gn_overlay_buckets_len(const struct gn_overlay *o);
-/* The word for it in reports and metrics: "user", "liveness", ... */
+/* Returns the name of a query purpose for reports and metrics, such as "user" or "liveness". */
 const char *gn_overlay_why(enum gn_query_why why);
+/* Returns true if the node currently acts as a DHT server. */
 bool gn_overlay_is_server(const struct gn_overlay *o);
-/* The address that a majority of peers sees us at; family NONE before three agree, and always for a node that shares
- * its book and is a server from the start. */
+/* Returns the address at which a majority of peers sees this node. The family is GN_ADDR_NONE until three peers
+ * agree. It is always GN_ADDR_NONE for a simulated node with shared state and a fixed mode. */
 struct gn_addr gn_overlay_observed(const struct gn_overlay *o);
-/* Would a step with this query do anything with its sender, if that is who it says? Only then its signature needs to be
- * verified for gn_input_query.has_self. */
+/* Returns true if the overlay would use the sender's contact in this query. Otherwise the driver can skip verifying
+ * the contact's signature and leave gn_input_query.has_self false. */
 bool gn_overlay_wants_sender(struct gn_overlay *o, const struct gn_contact *sender, struct gn_slice body);
-/* Is this an outer address of GN_IN_SELF, and have dial-backs proved that strangers reach us there? */
+/* Returns true if `addr` is an external address from GN_IN_SELF and dial-backs have proved that it is reachable. */
 bool gn_overlay_is_proved(const struct gn_overlay *o, const struct gn_addr *addr);
-/* How many nodes the network has, as our last lookups tell; 0: not known yet. *samples (may be NULL): from so many
- * lookups; with 4 or more it is right within a fifth nearly always. */
+/* Returns the number of nodes in the network as estimated from recent lookups, or 0 if there is no estimate yet.
+ * `samples`, which may be NULL, receives the number of lookups used. With 4 or more, the error is nearly always
+ * below 20%. */
 uint32_t gn_overlay_network_size(const struct gn_overlay *o, unsigned *samples);
+/* Returns the number of running operations that were started by commands. */
 size_t gn_overlay_ops_len(const struct gn_overlay *o);
-/* Is any of our own announcements behind, and by how much? See overlay/kad/publish.h. */
 struct gn_publish_stats;
+/* Fills `out` with the state of republishing. The structure is defined in overlay/kad/publish.h. */
 void gn_overlay_publish_stats(const struct gn_overlay *o, struct gn_publish_stats *out);
-/* Walks all structures; true when they hold. Slow: for tests, fuzzing and simulation. */
+/* Returns true if the invariants of the routing table and timers hold. This check is slow and is meant for tests,
+ * fuzzing and simulation. */
 bool gn_overlay_is_sound(const struct gn_overlay *o);
 
 #endif

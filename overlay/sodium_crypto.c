@@ -1,4 +1,4 @@
-/* overlay/sodium_crypto.c - BLAKE2b and Ed25519 of libsodium. */
+/* overlay/sodium_crypto.c - implements struct gn_crypto with libsodium's BLAKE2b and Ed25519. */
 #include "overlay/sodium_crypto.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* overlay/gossip/core.c - effects and frames on their way into the outbox of the step that runs. */
+/* overlay/gossip/core.c - appends effects and frames to the outbox of the current step. */
 #include "overlay/gossip/core.h"
 
 #include "base/check.h"
@@ -16,7 +16,7 @@ void gn_gossip_emit(struct gn_gossip_core *c, const struct gn_gossip_effect *fx,
 {
     struct gn_gossip_effect e = *fx;
     size_t at = 0;
-    GN_CHECK(c->out != NULL); /* effects belong to a step */
+    GN_CHECK(c->out != NULL); /* Effects may be emitted only during a step. */
     if (e.type == GN_GOSSIP_FX_DELIVER)
         e.message.data.len = bytes.len;
     else

@@ -1,11 +1,11 @@
-/* overlay/gossip/frame.c - the bytes of gossip frames. */
+/* overlay/gossip/frame.c - encodes and decodes gossip frames. */
 #include "overlay/gossip/frame.h"
 
 #include <string.h>
 
 #include "base/check.h"
 
-/* ---- reading ---- */
+/* ---- Decoding ---- */
 
 static void read_member(struct gn_reader *r, struct gn_gossip_member *m)
 {
@@ -134,7 +134,7 @@ enum gn_err gn_gossip_frame_read(struct gn_gossip_frame *out, struct gn_slice by
     return r.failed || gn_reader_left(&r) > 0 ? GN_E_MALFORMED : GN_OK;
 }
 
-/* ---- writing ---- */
+/* ---- Encoding ---- */
 
 static void write_member(struct gn_writer *w, const struct gn_gossip_member *m)
 {

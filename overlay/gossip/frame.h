@@ -1,26 +1,28 @@
-/* overlay/gossip/frame.h - the frames that nodes exchange about topics, read and written.
+/* overlay/gossip/frame.h - encodes and decodes the frames that nodes exchange about topics.
  *
- * Life: plain values; a frame that was read borrows its bytes. Threads: any. Purity: pure.
- * Format: docs/reference/protocol.md, "Topics". Numbers are big endian; a topic is named by the first 8 bytes of its
- * target.
+ * A decoded frame points into the bytes that it was decoded from. The format is specified in
+ * docs/reference/protocol.md, "Topics". Numbers are big endian. A topic is identified by its tag, which is the first
+ * 8 bytes of its target.
  *
- *   PING, PONG       type u8 | nonce u32 | topics u64    the topics in which we are neighbours, their names xored
+ *   PING, PONG       type u8 | nonce u32 | topics u64    XOR of the tags of the topics in which both are neighbours
  *   all others       type u8 | topic 8 | ...
- *     NEIGHBOR         flags u8 | target 32 | window      be my neighbour
- *     ACCEPT           window                             I am
- *     REJECT                                              I have enough; ask another node
- *     DISCONNECT       flags u8                           we are not neighbours any more
- *     FORWARDJOIN      steps u8 | member                  a new member: walks `steps` further
- *     SHUFFLE          nonce u32 | steps u8 | member *    members that I know
- *     SHUFFLED         nonce u32 | member *               the answer, by the same way back
+ *     NEIGHBOR         flags u8 | target 32 | window     requests to become a neighbour
+ *     ACCEPT           window                            accepts a NEIGHBOR request
+ *     REJECT                                             rejects a NEIGHBOR request
+ *     DISCONNECT       flags u8                          removes the sender from the active view
+ *     FORWARDJOIN      steps u8 | member                 announces a new member along a random walk
+ *     SHUFFLE          nonce u32 | steps u8 | member *   offers a sample of the sender's views
+ *     SHUFFLED         nonce u32 | member *              replies to SHUFFLE along the reverse path
  *     MESSAGE          hops u8 | publisher 32 | session u32 | number u32 | at u32 | sig 64 | data
- *     IHAVE            flags u8 | id 8 *                  I have these messages
- *     GRAFT            flags u8 | id 8 *                  send me these, and from now on all at once
- *     PRUNE                                               from now on only tell me that you have them
- *     WINDOW           flags u8 | window                  a check whether we both have the same
+ *     IHAVE            flags u8 | id 8 *                 announces message ids
+ *     GRAFT            flags u8 | id 8 *                 requests messages and switches the link to eager push
+ *     PRUNE                                              switches the link to lazy push
+ *     WINDOW           flags u8 | window                 compares recent messages
  *   member           length of the address u8 | address 6 or 18 | node id 32
- *   window           minute u32 | n u8 | sum u64 * n     the ids of each minute xored, the latest first; minute
- *                                                       is since 1970; a newcomer has none
+ *   window           minute u32 | n u8 | sum u64 * n
+ *
+ * A window summarises recent messages. Each sum is the XOR of the message ids of one minute, newest first. `minute`
+ * counts from 1970. A member that has just joined sends no sums.
  */
 #ifndef GN_OVERLAY_GOSSIP_FRAME_H
 #define GN_OVERLAY_GOSSIP_FRAME_H
@@ -45,17 +47,18 @@ enum gn_gossip_frame_type {
 };
 
 enum gn_gossip_frame_flag {
-    GN_GOSSIP_URGENT = 1U << 0, /* ASK: I have too few neighbours: drop another one for me */
-    GN_GOSSIP_NEW = 1U << 1,    /* ASK: I am new here: tell others of me */
-    GN_GOSSIP_STAYS = 1U << 0,  /* DROP: I stay a member: remember me */
-    GN_GOSSIP_ANSWER = 1U << 0, /* WINDOW: tell me yours, too */
-    GN_GOSSIP_OLD = 1U << 0,    /* HAVE, GRAFT: found by comparing windows: the tree stays as it is */
+    GN_GOSSIP_URGENT = 1U << 0, /* NEIGHBOR: high priority. The receiver accepts even if it must drop a neighbour. */
+    GN_GOSSIP_NEW = 1U << 1,    /* NEIGHBOR: the sender is joining, so the receiver sends FORWARDJOIN frames. */
+    GN_GOSSIP_STAYS = 1U << 0,  /* DISCONNECT: the sender remains a member and belongs in the passive view. */
+    GN_GOSSIP_ANSWER = 1U << 0, /* WINDOW: the receiver should reply with its own window. */
+    /* IHAVE, GRAFT: the ids come from a window comparison, so the broadcast tree does not change. */
+    GN_GOSSIP_OLD = 1U << 0,
 };
 
-#define GN_GOSSIP_MESSAGE_HEAD 118U /* bytes of a MESSAGE before its data */
-#define GN_GOSSIP_HOPS_AT 9U        /* where the hops stand in a MESSAGE */
-#define GN_GOSSIP_IDS_MAX 5000U     /* in a HAVE or GRAFT */
-#define GN_GOSSIP_CONTACTS_MAX 8U   /* in a SHUFFLE or SHUFFLED */
+#define GN_GOSSIP_MESSAGE_HEAD 118U /* Bytes of a MESSAGE frame before its payload. */
+#define GN_GOSSIP_HOPS_AT 9U        /* Offset of the hop count in a MESSAGE frame. */
+#define GN_GOSSIP_IDS_MAX 5000U     /* Maximum number of message ids in an IHAVE or GRAFT frame. */
+#define GN_GOSSIP_CONTACTS_MAX 8U   /* Maximum number of members in a SHUFFLE or SHUFFLED frame. */
 #define GN_GOSSIP_STEPS_MAX 6U
 #define GN_GOSSIP_MINUTES 10U
 
@@ -74,21 +77,23 @@ struct gn_gossip_frame {
     enum gn_gossip_frame_type type;
     uint64_t topic;
     uint32_t nonce;
-    uint64_t topics; /* PING, PONG */
+    uint64_t topics; /* In PING and PONG frames, the XOR of the tags of the shared topics. */
     uint8_t flags, steps, hops;
-    struct gn_id target;                                     /* ASK */
-    struct gn_gossip_member members[GN_GOSSIP_CONTACTS_MAX]; /* WALK: the first */
+    struct gn_id target;                                     /* In a NEIGHBOR frame, the full id of the topic. */
+    struct gn_gossip_member members[GN_GOSSIP_CONTACTS_MAX]; /* A FORWARDJOIN frame uses only the first element. */
     size_t members_len;
     struct gn_gossip_window window;
     struct gn_id publisher;
     uint32_t session, number, at;
-    struct gn_slice sig;  /* 64 bytes */
-    struct gn_slice data; /* MESSAGE: the payload; HAVE, GRAFT: ids of 8 bytes each */
+    struct gn_slice sig;  /* Ed25519 signature of 64 bytes. */
+    struct gn_slice data; /* The payload of a MESSAGE frame, or the 8-byte message ids of an IHAVE or GRAFT frame. */
 };
 
-/* MALFORMED: not the one form of such a frame, or a number, address or length that it cannot have. */
+/* Decodes a frame. Returns GN_E_MALFORMED if the encoding is not canonical, or if a number, address or length is out
+ * of range. */
 GN_MUST_CHECK enum gn_err gn_gossip_frame_read(struct gn_gossip_frame *out, struct gn_slice bytes);
-/* Returns the length; 0 when it is longer than cap. What is out of range is our own mistake. */
+/* Encodes a frame and returns its length, or 0 if it exceeds `cap`. The caller must ensure that all fields are in
+ * range. */
 size_t gn_gossip_frame_write(uint8_t *out, size_t cap, const struct gn_gossip_frame *f);
 
 #endif

@@ -1,4 +1,4 @@
-/* overlay/gossip/gossip.c - life of the engine and its topics, where each input goes, and what others may see. */
+/* overlay/gossip/gossip.c - creates the gossip engine and its topics, dispatches inputs, and reports statistics. */
 #include "overlay/gossip/gossip.h"
 
 #include <string.h>
@@ -9,14 +9,15 @@
 #include "overlay/gossip/peer.h"
 #include "overlay/gossip/view.h"
 
-/* Frames that make us look through all messages of a topic, by one peer in it; honest ones come every 15 s. */
+/* Rate limit, per peer and topic, for frames that require a scan of all messages of the topic. An honest peer sends
+ * such a frame about every 15 s. */
 #define COSTLY_PER_S 1U
 #define COSTLY_BURST 10U
 #define COSTLY_PEERS_MAX 1024U
 
 struct topic {
     struct gn_id target;
-    uint64_t tag; /* its name in frames */
+    uint64_t tag; /* The first 8 bytes of `target`, which identify the topic in frames. */
     struct gn_gossip_view *view;
 };
 
@@ -85,7 +86,7 @@ static enum gn_err leave_gossip_topic(struct gn_gossip *g, const struct gn_id *t
 
 /* ---- Frames ---- */
 
-/* It means a topic that we are not in. */
+/* Responds to a frame for a topic that this node has not joined. */
 static void reject_stray_frame(struct gn_gossip *g, const struct gn_contact *from, const struct gn_gossip_frame *f)
 {
     if (f->type == GN_GOSSIP_REJECT || f->type == GN_GOSSIP_DISCONNECT)
@@ -94,8 +95,8 @@ static void reject_stray_frame(struct gn_gossip *g, const struct gn_contact *fro
     gn_gossip_peers_refuse(g->peers, from, back, f->topic, 0);
 }
 
-/* Windows are compared, and a link that comes or goes leaves its mark on each message. Counted by peer, not by link: a
- * peer that leaves and asks again gains nothing. */
+/* Applies the rate limit to frames that cause a scan of the message history. The limit is kept per peer instead of
+ * per link, so a peer cannot reset it by reconnecting. */
 static bool exceeds_costly_limit(struct gn_gossip *g, const struct gn_id *peer, const struct gn_gossip_frame *f)
 {
     bool costly = f->type == GN_GOSSIP_NEIGHBOR || f->type == GN_GOSSIP_ACCEPT || f->type == GN_GOSSIP_WINDOW;
@@ -107,7 +108,7 @@ static enum gn_err on_frame(struct gn_gossip *g, const struct gn_gossip_input *i
     struct gn_gossip_frame f;
     enum gn_err err = gn_gossip_frame_read(&f, in->data);
     if (!err && gn_id_eq(&in->peer.id, &g->core.config.self))
-        err = GN_E_MALFORMED; /* another node with our key */
+        err = GN_E_MALFORMED; /* The sender is another node that uses this node's key. */
     if (err) {
         g->core.counters.malformed++;
         return err;
@@ -141,7 +142,7 @@ static void on_timer(struct gn_gossip *g)
     }
 }
 
-/* What the peers tell: the only call that goes up. */
+/* Receives an event from peer.c and passes it to every topic. */
 static void on_peer_event(void *ctx, const struct gn_id *peer, enum gn_gossip_peer_event event)
 {
     const struct gn_gossip *g = ctx;
@@ -210,7 +211,7 @@ static enum gn_err dispatch_gossip_input(struct gn_gossip *g, const struct gn_go
 
 enum gn_err gn_gossip_step(struct gn_gossip *g, struct gn_gossip_outbox *out, const struct gn_gossip_input *in)
 {
-    GN_CHECK(g->core.out == NULL); /* a step within a step */
+    GN_CHECK(g->core.out == NULL); /* Steps must not be nested. */
     g->core.out = out;
     g->core.now = gn_time_max(g->core.now, in->now);
     g->core.wall = in->wall;
@@ -229,7 +230,7 @@ gn_time_us gn_gossip_deadline(const struct gn_gossip *g)
     return gn_timer_next(&g->core.timers);
 }
 
-/* ---- Looking in ---- */
+/* ---- Inspection ---- */
 
 const struct gn_gossip_counters *gn_gossip_counters(const struct gn_gossip *g)
 {
@@ -262,7 +263,7 @@ bool gn_gossip_is_sound(const struct gn_gossip *g)
     return gn_gossip_peers_uses(g->peers) == links && gn_heap_is_sound(&g->core.timers.heap);
 }
 
-/* ---- Life ---- */
+/* ---- Creation and destruction ---- */
 
 enum gn_err gn_gossip_new(struct gn_gossip **out, const struct gn_gossip_config *config, const struct gn_env *env,
                           gn_time_us now)

@@ -1,14 +1,13 @@
-/* overlay/gossip/gossip.h - topics: messages that reach every subscriber. An input goes in, effects come out.
+/* overlay/gossip/gossip.h - publish/subscribe topics, as a state machine that turns inputs into effects.
  *
- * Life: gn_gossip_new .. gn_gossip_free; borrows env. One engine per node, with all its topics. Threads: one at a time.
- * Purity: pure.
+ * Membership follows HyParView (Leitao, Pereira and Rodrigues, DSN 2007), and broadcast follows Plumtree (same
+ * authors, SRDS 2007). The parameters and frames are specified in docs/reference/protocol.md, "Topics". A topic is
+ * identified by its target, a hash of the network and the topic name. Members find each other in the DHT under that
+ * target.
  *
- * Membership after HyParView (Leitao, Pereira, Rodrigues, DSN 2007), broadcast after Plumtree (the same, SRDS 2007),
- * with the parameters and frames of docs/reference/protocol.md, "Topics". A topic is known by its target: a hash of
- * network and name, under which its members find each other in the DHT.
- *
- * The driver carries whole frames between nodes, in order and without loss (a QUIC stream each way per peer), looks for
- * members when asked to, and says when a peer is gone. Everything else is in here.
+ * A node has one engine for all its topics. The engine performs no I/O and must be used by one thread at a time. The
+ * caller, named the driver, carries complete frames between nodes in order and without loss (one QUIC stream per
+ * peer and direction). The driver also searches the DHT on request, and reports peers that become unreachable.
  */
 #ifndef GN_OVERLAY_GOSSIP_GOSSIP_H
 #define GN_OVERLAY_GOSSIP_GOSSIP_H
@@ -23,27 +22,30 @@
 #include "base/time.h"
 #include "overlay/env.h"
 
-#define GN_GOSSIP_MESSAGE_MAX 16384U /* bytes of a message; what is longer is shared as a file */
-#define GN_GOSSIP_FRAME_MAX 40960U   /* no frame is longer */
-#define GN_GOSSIP_ACTIVE_MAX 6U      /* neighbours per topic */
-#define GN_GOSSIP_PASSIVE_MAX 30U    /* members that are known besides, per topic */
-#define GN_GOSSIP_MEMBERS_MAX 20U    /* of a search in the DHT; more are not looked at */
+#define GN_GOSSIP_MESSAGE_MAX 16384U /* Maximum payload of a message in bytes. Share larger data as a file. */
+#define GN_GOSSIP_FRAME_MAX 40960U   /* Maximum length of a frame in bytes. */
+#define GN_GOSSIP_ACTIVE_MAX 6U      /* Maximum number of neighbours per topic (the active view). */
+#define GN_GOSSIP_PASSIVE_MAX 30U    /* Maximum number of other known members per topic (the passive view). */
+#define GN_GOSSIP_MEMBERS_MAX 20U    /* Maximum number of results that are used from one DHT search. */
 #define GN_GOSSIP_TOPICS_MAX 256U
 
 /* ---- Inputs ---- */
 
 enum gn_gossip_input_type {
-    GN_GOSSIP_IN_TIMER,       /* nothing but the time */
-    GN_GOSSIP_IN_JOIN,        /* `topic`. EXISTS, FULL */
-    GN_GOSSIP_IN_LEAVE,       /* `topic`. NOT_FOUND */
-    GN_GOSSIP_IN_PUBLISH,     /* `data` to `topic`; DELIVER tells our own subscribers, too. NOT_FOUND: not joined.
-                                 LIMIT: too long. AGAIN: the neighbours cannot take more now, try again soon */
-    GN_GOSSIP_IN_FRAME,       /* `data` came from `peer`. Errors of class PEER: the frame was not taken */
-    GN_GOSSIP_IN_DOWN,        /* `peer` cannot be reached, or its streams ended with an error */
-    GN_GOSSIP_IN_FULL,        /* `peer` takes no more for now: messages are only announced to it */
-    GN_GOSSIP_IN_ROOM,        /* and now it does again */
-    GN_GOSSIP_IN_MEMBERS,     /* answer to SEARCH: `members` of `topic`, none if none were found */
-    GN_GOSSIP_IN_NET_CHANGED, /* addresses, routes, or a resume from suspend */
+    GN_GOSSIP_IN_TIMER, /* Reports the current time, so that due timers run. */
+    /* Joins `topic`. Fails with GN_E_EXISTS if it is already joined, or GN_E_FULL at the topic limit. */
+    GN_GOSSIP_IN_JOIN,
+    GN_GOSSIP_IN_LEAVE, /* Leaves `topic`. Fails with GN_E_NOT_FOUND if it is not joined. */
+    /* Publishes `data` to `topic`, and also delivers it locally. Fails with GN_E_NOT_FOUND if the topic is not
+     * joined, GN_E_LIMIT if `data` is too long, or GN_E_AGAIN if the neighbours' streams are full. */
+    GN_GOSSIP_IN_PUBLISH,
+    /* The frame in `data` arrived from `peer`. An error of class PEER means that the frame was rejected. */
+    GN_GOSSIP_IN_FRAME,
+    GN_GOSSIP_IN_DOWN,    /* `peer` is unreachable, or its streams ended with an error. */
+    GN_GOSSIP_IN_FULL,    /* The stream to `peer` is full, so messages for that peer are held back. */
+    GN_GOSSIP_IN_ROOM,    /* The stream to `peer` accepts data again. */
+    GN_GOSSIP_IN_MEMBERS, /* `members` holds the result of a GN_GOSSIP_FX_SEARCH for `topic`. The list may be empty. */
+    GN_GOSSIP_IN_NET_CHANGED, /* Addresses or routes changed, or the machine resumed from suspend. */
 };
 
 struct gn_gossip_input {
@@ -51,7 +53,8 @@ struct gn_gossip_input {
     gn_time_us now;
     gn_wall_s wall;
     struct gn_id topic;
-    struct gn_contact peer; /* FRAME: with the address that it sent from; DOWN, FULL, ROOM: the id counts */
+    /* A FRAME input needs the id and the source address. DOWN, FULL and ROOM need only the id. */
+    struct gn_contact peer;
     struct gn_slice data;
     const struct gn_contact *members;
     size_t members_len;
@@ -60,26 +63,27 @@ struct gn_gossip_input {
 /* ---- Effects ---- */
 
 enum gn_gossip_effect_type {
-    GN_GOSSIP_FX_SEND,     /* `data` to `peer`: opens a stream if there is none */
-    GN_GOSSIP_FX_CLOSE,    /* `peer` is not needed any more: end our stream when all is sent */
-    GN_GOSSIP_FX_SEARCH,   /* look for members of `topic`, answer with MEMBERS */
-    GN_GOSSIP_FX_ANNOUNCE, /* `on`: tell the DHT that we are a member of `topic`, and again before it forgets; or stop
-                            */
-    GN_GOSSIP_FX_DELIVER,  /* `message` to the subscribers of `topic` */
-    GN_GOSSIP_FX_UP,       /* `peer` is a neighbour in `topic` from now on */
-    GN_GOSSIP_FX_DOWN,     /* and not any more */
+    GN_GOSSIP_FX_SEND,   /* Send `data` to `peer`, and open a stream first if necessary. */
+    GN_GOSSIP_FX_CLOSE,  /* Close the stream to `peer` after all queued data has been sent. */
+    GN_GOSSIP_FX_SEARCH, /* Search the DHT for members of `topic`, and report them with GN_GOSSIP_IN_MEMBERS. */
+    /* If `on` is true, announce this node in the DHT as a member of `topic` and keep renewing the announcement.
+     * Otherwise stop announcing. */
+    GN_GOSSIP_FX_ANNOUNCE,
+    GN_GOSSIP_FX_DELIVER, /* Deliver `message` to the local subscribers of `topic`. */
+    GN_GOSSIP_FX_UP,      /* `peer` has become a neighbour in `topic`. */
+    GN_GOSSIP_FX_DOWN,    /* `peer` is no longer a neighbour in `topic`. */
 };
 
-/* Messages of one publisher come in the order in which they were published. What is missing is waited for (2 s), then
- * passed over: `missed` says how many. One that comes after all is delivered as `late`. */
+/* A delivered message. The messages of one publisher are delivered in the order of publication. The engine waits 2 s
+ * for a missing message and then skips it. If a skipped message arrives afterwards, it is delivered with `late` set. */
 struct gn_gossip_message {
-    struct gn_id id; /* BLAKE2b-256 */
+    struct gn_id id; /* BLAKE2b-256 hash that identifies the message. */
     struct gn_id publisher;
-    uint32_t session; /* of the publisher: when it joined, in seconds since 1970 */
-    uint32_t number;  /* from 1 in each session */
-    gn_wall_s at;     /* when it was published, by the publisher's clock */
-    uint32_t missed;  /* messages of this publisher just before this one that did not come */
-    uint8_t hops;     /* as the nodes on the way say */
+    uint32_t session; /* Time at which the publisher joined the topic, in seconds since 1970. */
+    uint32_t number;  /* Sequence number, starting at 1 in each session. */
+    gn_wall_s at;     /* Time of publication according to the publisher's clock. */
+    uint32_t missed;  /* Number of this publisher's messages that were skipped directly before this message. */
+    uint8_t hops;     /* Hop count as reported by the forwarding nodes. It is not authenticated. */
     bool late;
     struct gn_slice data;
 };
@@ -93,72 +97,85 @@ struct gn_gossip_effect {
     struct gn_gossip_message message;
 };
 
-/* Effects in order, with the bytes that they point to. */
+/* An ordered list of effects, together with the bytes that the effects point to. */
 struct gn_gossip_outbox;
+/* Creates an empty outbox. `alloc` must outlive it. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_gossip_outbox_new(struct gn_gossip_outbox **out, const struct gn_alloc *alloc);
+/* Frees the outbox, which may be NULL. */
 void gn_gossip_outbox_free(struct gn_gossip_outbox *box);
+/* Returns the number of effects in the outbox. */
 size_t gn_gossip_outbox_len(const struct gn_gossip_outbox *box);
-/* Borrowed until the next step into this box, or gn_gossip_outbox_clear. */
+/* Returns the effect at `index`, which must be less than the length. Its data remains valid until the next step that
+ * uses this outbox, or until gn_gossip_outbox_clear. */
 struct gn_gossip_effect gn_gossip_outbox_at(const struct gn_gossip_outbox *box, size_t index);
+/* Removes all effects. A limited amount of memory is retained for the next step. */
 void gn_gossip_outbox_clear(struct gn_gossip_outbox *box);
 
 /* ---- The engine ---- */
 
 struct gn_gossip_config {
     struct gn_id self;
-    bool allow_private;    /* loopback and private addresses are peers like any other, exempt from diversity limits */
-    uint32_t topics_max;   /* 0 = GN_GOSSIP_TOPICS_MAX */
-    uint32_t cache_bytes;  /* of messages kept per topic, for those that missed them; 0 = 1 MiB */
-    uint32_t keepalive_ms; /* 0 = 5,000 */
-    uint32_t began;        /* seconds since 1970, later than at any start of this node before; 0: not known */
+    /* Accept peers with loopback and private addresses, and exempt them from the address diversity limits. */
+    bool allow_private;
+    uint32_t topics_max;   /* Maximum number of joined topics. 0 selects GN_GOSSIP_TOPICS_MAX. */
+    uint32_t cache_bytes;  /* Size of each topic's message cache in bytes. 0 selects 1 MiB. */
+    uint32_t keepalive_ms; /* Idle time after which a neighbour is pinged. 0 selects 5,000 ms. */
+    /* Start time of this node in seconds since 1970, which must be later than every earlier start. 0 if unknown. */
+    uint32_t began;
 };
 
 struct gn_gossip_counters {
     uint64_t published, received, delivered, duplicates, missed, late;
-    uint64_t invalid, expired, malformed, limited; /* messages and frames that were refused */
-    uint64_t grafts, prunes, announced, recovered; /* recovered: came because we asked */
+    uint64_t invalid, expired, malformed, limited; /* Rejected messages and frames, by reason. */
+    uint64_t grafts, prunes, announced, recovered; /* `recovered` counts messages that arrived after a GRAFT request. */
     uint64_t links_up, links_lost, links_dropped, searches, rescues, banned;
-    uint64_t effects_lost; /* no memory for them */
+    uint64_t effects_lost; /* Effects that were dropped because the outbox could not grow. */
 };
 
 struct gn_gossip;
 
+/* Creates an engine without topics. `config` is copied, and `env` must outlive the engine. Returns GN_E_NO_MEMORY
+ * on failure. */
 GN_MUST_CHECK enum gn_err gn_gossip_new(struct gn_gossip **out, const struct gn_gossip_config *config,
                                         const struct gn_env *env, gn_time_us now);
+/* Frees the engine, which may be NULL. Neighbours are not notified, so leave the topics first for a clean exit. */
 void gn_gossip_free(struct gn_gossip *g);
-/* Takes one input, appends its effects. Errors are about the input, or NO_MEMORY; the engine stays usable. */
+/* Processes one input and appends the resulting effects to `out`. Returns an error that is listed for the input
+ * type, or GN_E_NO_MEMORY. The engine remains usable after every error. */
 GN_MUST_CHECK enum gn_err gn_gossip_step(struct gn_gossip *g, struct gn_gossip_outbox *out,
                                          const struct gn_gossip_input *in);
 /* Lengthens the timeouts on a slow network. `second` is the time that replaces one second; less than a second has no
  * effect. Once a neighbour's round-trip time is measured, the engine uses that measurement as well. */
 void gn_gossip_set_patience(struct gn_gossip *g, gn_time_us second);
-/* When an IN_TIMER must come at the latest; GN_TIME_NEVER if nothing waits. */
+/* Returns the time at which the next GN_GOSSIP_IN_TIMER input is due, or GN_TIME_NEVER if no timer is set. */
 gn_time_us gn_gossip_deadline(const struct gn_gossip *g);
 
-/* ---- Looking in (never changes anything) ---- */
+/* ---- Read-only inspection ---- */
 
 struct gn_gossip_neighbour {
     struct gn_contact contact;
-    gn_time_us srtt_us; /* 0 = unknown */
-    bool eager;         /* messages go there at once; else they are announced */
-    bool outbound;      /* we asked it */
+    gn_time_us srtt_us; /* Smoothed round-trip time. 0 if unknown. */
+    bool eager;         /* True if messages are pushed to this neighbour, false if they are only announced. */
+    bool outbound;      /* True if this node sent the NEIGHBOR request. */
     int score;
 };
 
 struct gn_gossip_topic_info {
     struct gn_id topic;
     size_t active, passive;
-    size_t cached, cached_bytes; /* messages kept for others */
+    size_t cached, cached_bytes; /* Number and total size of the messages in the cache. */
     uint64_t received, published, delivered, duplicates, missed;
 };
 
-/* False: not joined. */
+/* Fills `out` with the statistics of a topic. Returns false if the topic is not joined. */
 bool gn_gossip_topic(const struct gn_gossip *g, struct gn_gossip_topic_info *out, const struct gn_id *topic);
-/* Fills at most cap neighbours in a topic. Returns how many there are; 0 also when it is not joined. */
+/* Writes up to `cap` neighbours of a topic to `out`. Returns the total number of neighbours, or 0 if the topic is
+ * not joined. */
 size_t gn_gossip_neighbours(const struct gn_gossip *g, const struct gn_id *topic, struct gn_gossip_neighbour *out,
                             size_t cap);
+/* Returns the engine's counters, which each step updates. */
 const struct gn_gossip_counters *gn_gossip_counters(const struct gn_gossip *g);
-/* Walks all structures; true when they hold. Slow: for tests, fuzzing and simulation. */
+/* Returns true if all internal invariants hold. This check is slow and is meant for tests, fuzzing and simulation. */
 bool gn_gossip_is_sound(const struct gn_gossip *g);
 
 #endif

@@ -1,4 +1,4 @@
-/* overlay/gossip/history.c - the last ten minutes of a topic: which messages were seen, and those kept for others. */
+/* overlay/gossip/history.c - remembers the message ids of a topic's last ten minutes, and caches the messages. */
 #include "overlay/gossip/history.h"
 
 #include <string.h>
@@ -8,24 +8,24 @@
 
 #define SEEN_FIRST 32U
 #define SEEN_MAX 65536U
-#define SUMS 16U /* minutes: those of GN_GOSSIP_KEPT_S, and of clocks that are ahead */
+#define SUMS 16U /* Number of per-minute sums. It covers GN_GOSSIP_KEPT_S plus the allowed clock skew. */
 #define CACHE_BYTES ((size_t)1 << 20)
-#define SETTLED_S 5U /* after the end of a minute every member has its messages, or misses them */
+#define SETTLED_S 5U /* Seconds after the end of a minute by which its messages should have reached every member. */
 
 struct minute_sum {
-    uint32_t minute; /* since 1970 */
-    uint64_t sum;    /* of the ids that were published in it, xored */
+    uint32_t minute; /* Minutes since 1970. */
+    uint64_t sum;    /* XOR of the ids of the messages that were published in this minute. */
 };
 
 struct gn_gossip_history {
     const struct gn_gossip_core *core;
     gn_wall_s joined;
-    struct gn_gossip_seen *seen; /* a ring: message n is at n % seen_cap */
+    struct gn_gossip_seen *seen; /* Ring buffer. Message n is at index n % seen_cap. */
     uint64_t seen_first, seen_next;
     size_t seen_cap;
-    struct gn_map positions; /* id u64 -> u64 */
+    struct gn_map positions; /* Maps a 64-bit message id to its position in `seen`. */
     struct minute_sum minutes[SUMS];
-    struct gn_list cache; /* the oldest first */
+    struct gn_list cache; /* Cached messages, oldest first. */
     size_t cache_len, cache_bytes;
 };
 
@@ -49,11 +49,11 @@ enum gn_err gn_gossip_history_new(struct gn_gossip_history **out, const struct g
     return GN_E_NO_MEMORY;
 }
 
-/* ---- Kept messages ---- */
+/* ---- Message cache ---- */
 
 void gn_gossip_history_hold(struct gn_gossip_kept *m)
 {
-    GN_CHECK(m->uses > 0); /* else it may be gone already */
+    GN_CHECK(m->uses > 0); /* A message without references has already been freed. */
     m->uses++;
 }
 
@@ -117,7 +117,7 @@ static void forget_oldest(struct gn_gossip_history *h)
 {
     GN_CHECK(h->seen_first < h->seen_next);
     struct gn_gossip_seen *s = seen_at(h, h->seen_first);
-    while (s->kept) /* it is among the oldest there, too */
+    while (s->kept) /* Evict cached messages, oldest first, until this message has left the cache. */
         drop_oldest_kept(h);
     (void)gn_map_remove(&h->positions, &s->id);
     h->seen_first++;
@@ -203,7 +203,7 @@ void gn_gossip_history_forget_links(struct gn_gossip_history *h, uint16_t links)
     }
 }
 
-/* ---- Do both have the same? ---- */
+/* ---- Window comparison ---- */
 
 static uint64_t sum_of(const struct gn_gossip_history *h, uint32_t minute)
 {
@@ -211,7 +211,6 @@ static uint64_t sum_of(const struct gn_gossip_history *h, uint32_t minute)
     return m->minute == minute ? m->sum : 0;
 }
 
-/* Whole minutes since we joined: what was said before is not for us. */
 void gn_gossip_history_sums(const struct gn_gossip_history *h, struct gn_gossip_window *out)
 {
     uint32_t minute = (uint32_t)(h->core->wall / 60U), joined = (uint32_t)(h->joined / 60U);

@@ -1,9 +1,6 @@
-/* overlay/gossip/history.h - the last ten minutes of a topic: which messages were seen, and those kept for others.
+/* overlay/gossip/history.h - remembers the message ids of a topic's last ten minutes, and caches the messages.
  *
- * Life: gn_gossip_history_new .. gn_gossip_history_free; borrows core. Threads, Purity: as overlay/gossip/gossip.h.
- * For overlay/gossip alone.
- *
- * Messages are numbered as they come: those that are remembered have the positions first .. end - 1.
+ * Messages get consecutive positions in their order of arrival. This header is internal to overlay/gossip.
  */
 #ifndef GN_OVERLAY_GOSSIP_HISTORY_H
 #define GN_OVERLAY_GOSSIP_HISTORY_H
@@ -11,57 +8,60 @@
 #include "base/list.h"
 #include "overlay/gossip/core.h"
 
-/* One message, as it travels. Lives until the history and everyone who holds it has let it go. */
+/* A reference-counted message in wire format. It is freed when the history and all other users have released it. */
 struct gn_gossip_kept {
-    struct gn_list_node node;    /* the history's */
-    struct gn_list_node waiting; /* order.c's: it waits for an earlier one, until: */
+    struct gn_list_node node; /* Entry in the history's cache list. */
+    /* Entry in the list of order.c, while the message waits for an earlier message until `due`. */
+    struct gn_list_node waiting;
     gn_time_us due;
     struct gn_id id;
     uint32_t uses;
     uint32_t len;
-    uint8_t frame[]; /* a MESSAGE */
+    uint8_t frame[]; /* The encoded MESSAGE frame. */
 };
 
-/* `knows`, `by` and `asked` are notes of tree.c. */
+/* The history entry of one message. The fields `knows`, `owed`, `by` and `asked` are maintained by tree.c. */
 struct gn_gossip_seen {
-    uint64_t id;                 /* the first 8 bytes */
-    struct gn_gossip_kept *kept; /* NULL: not any more */
-    uint32_t at;                 /* when it was published */
-    uint16_t knows;              /* links whose peer has it: nothing to tell them */
-    uint16_t owed;               /* links that did not get it because their stream was full */
-    uint8_t by;                  /* the link that it came by first */
-    bool asked;                  /* we had to ask for it */
+    uint64_t id;                 /* The first 8 bytes of the message id. */
+    struct gn_gossip_kept *kept; /* The cached message, or NULL after it has been evicted. */
+    uint32_t at;                 /* Time of publication in seconds since 1970. */
+    uint16_t knows;              /* Bit mask of the links whose peer already has the message. */
+    uint16_t owed;               /* Bit mask of the links that did not get the message because their stream was full. */
+    uint8_t by;                  /* Index of the link on which the message first arrived. */
+    bool asked;                  /* The message had to be requested with GRAFT. */
 };
 
 struct gn_gossip_history;
 
 GN_MUST_CHECK enum gn_err gn_gossip_history_new(struct gn_gossip_history **out, const struct gn_gossip_core *core);
-/* Messages that others hold stay until gn_gossip_history_release: call that before. */
+/* Frees the history. The caller must first release all messages that it holds. */
 void gn_gossip_history_free(struct gn_gossip_history *h);
 
-/* NULL: never seen, or forgotten. */
+/* Returns the history entry for a message id, or NULL if the message was never seen or has expired. */
 struct gn_gossip_seen *gn_gossip_history_find(const struct gn_gossip_history *h, uint64_t id);
-/* Position of the oldest message, and the one after the newest. */
+/* These two functions return the position of the oldest message and the position after the newest message. */
 uint64_t gn_gossip_history_first(const struct gn_gossip_history *h);
 uint64_t gn_gossip_history_end(const struct gn_gossip_history *h);
 struct gn_gossip_seen *gn_gossip_history_at(const struct gn_gossip_history *h, uint64_t position);
-/* Fills what is kept for others. */
+/* Reports the number and total size of the cached messages. */
 void gn_gossip_history_size(const struct gn_gossip_history *h, size_t *messages, size_t *bytes);
 
-/* A message that is not there yet: keeps it, in one piece with its frame. NULL: no memory. */
+/* Records a message that has not been seen before, and caches a copy of its frame. Returns NULL if memory runs out. */
 struct gn_gossip_kept *gn_gossip_history_keep(struct gn_gossip_history *h, const struct gn_gossip_frame *f,
                                               const struct gn_id *id, struct gn_slice frame);
 void gn_gossip_history_hold(struct gn_gossip_kept *m);
 void gn_gossip_history_release(const struct gn_gossip_history *h, struct gn_gossip_kept *m);
-/* Forgets what is too old. */
+/* Forgets messages that are older than GN_GOSSIP_KEPT_S. */
 void gn_gossip_history_expire(struct gn_gossip_history *h);
-/* Takes the links in `links` out of what every message notes. */
+/* Clears the bits in `links` from the `knows` and `owed` masks of every message. */
 void gn_gossip_history_forget_links(struct gn_gossip_history *h, uint16_t links);
 
-/* Fills the sums of whole minutes since we joined: what was said before is not for us. */
+/* Fills `out` with the per-minute sums. Only minutes that began after this node joined are included, because a
+ * member is not sent older messages. */
 void gn_gossip_history_sums(const struct gn_gossip_history *h, struct gn_gossip_window *out);
-/* Fills the ids of messages that a peer with these sums may lack, none that a link in `links` knows, newest first; room
- * for GN_GOSSIP_IDS_MAX. `all`: of the minute that runs, too. Returns how many. */
+/* Writes the ids of the cached messages that a peer with window `w` may lack to `ids`, newest first, and returns
+ * their number. `ids` must have space for GN_GOSSIP_IDS_MAX ids. Messages that a link in `links` already has are
+ * omitted. The current minute is compared only if `all` is true. */
 size_t gn_gossip_history_differences(const struct gn_gossip_history *h, uint8_t *ids, const struct gn_gossip_window *w,
                                      uint16_t links, bool all);
 

@@ -1,11 +1,11 @@
-/* overlay/gossip/order.c - messages of one publisher reach the subscribers in the order of their numbers. */
+/* overlay/gossip/order.c - delivers each publisher's messages in the order of their sequence numbers. */
 #include "overlay/gossip/order.h"
 
 #include "base/check.h"
 #include "base/map.h"
 
-#define WAIT_SECONDS 2U  /* for one that is missing */
-#define WAITING_MAX 256U /* messages of a topic that wait for an earlier one */
+#define WAIT_SECONDS 2U  /* How long to wait for a missing message before skipping it. */
+#define WAITING_MAX 256U /* Maximum number of messages per topic that wait for an earlier message. */
 #define PUBLISHERS_MAX 1024U
 
 struct publisher {
@@ -18,10 +18,10 @@ struct gn_gossip_order {
     const struct gn_gossip_history *history;
     struct gn_id topic;
     gn_wall_s joined;
-    struct gn_map publishers; /* id -> struct publisher */
-    struct gn_list waiting;   /* the one that came first first */
+    struct gn_map publishers; /* Maps a node id to struct publisher. */
+    struct gn_list waiting;   /* Messages that wait for an earlier message, in order of arrival. */
     size_t waiting_len;
-    gn_time_us last_due; /* keeps `waiting` sorted when the timeout shrinks */
+    gn_time_us last_due; /* The latest deadline so far. It keeps `waiting` sorted when the timeout shrinks. */
     uint64_t delivered, missed;
 };
 
@@ -50,7 +50,7 @@ static struct gn_gossip_frame read_kept_frame(const struct gn_gossip_kept *m)
 {
     struct gn_gossip_frame f;
     enum gn_err err = gn_gossip_frame_read(&f, gn_slice_of(m->frame, m->len));
-    GN_CHECK(err == GN_OK); /* it was read when it came */
+    GN_CHECK(err == GN_OK); /* The same bytes were decoded successfully before they were cached. */
     return f;
 }
 
@@ -62,7 +62,7 @@ static void release_waiting_message(struct gn_gossip_order *o, struct gn_gossip_
     gn_gossip_history_release(o->history, m);
 }
 
-/* What waited for the one that has just come. */
+/* Delivers the waiting messages of a publisher that are now next in sequence. */
 static void deliver_waiting_messages(struct gn_gossip_order *o, const struct gn_id *publisher, struct publisher *p)
 {
     bool again = o->waiting_len > 0;
@@ -81,7 +81,7 @@ static void deliver_waiting_messages(struct gn_gossip_order *o, const struct gn_
     }
 }
 
-/* Waits no longer. */
+/* Delivers a waiting message and skips the missing messages before it. */
 static void deliver_despite_gap(struct gn_gossip_order *o, struct gn_gossip_kept *m)
 {
     struct gn_gossip_frame f = read_kept_frame(m);
@@ -93,7 +93,7 @@ static void deliver_despite_gap(struct gn_gossip_order *o, struct gn_gossip_kept
         release_waiting_message(o, m);
         deliver_waiting_messages(o, &f.publisher, p);
     } else {
-        deliver_message(o, m, &f, 0, true); /* its publisher began anew, or is forgotten */
+        deliver_message(o, m, &f, 0, true); /* The publisher has started a new session, or its state was evicted. */
         release_waiting_message(o, m);
     }
 }
@@ -114,7 +114,7 @@ static void forget_oldest_publisher(struct gn_gossip_order *o)
         (void)gn_map_remove(&o->publishers, oldest);
 }
 
-/* The publisher's place in the order; NULL: no memory, then there is no order. */
+/* Returns the delivery state of the frame's publisher, and creates it if necessary. Returns NULL if memory runs out. */
 static struct publisher *publisher_of(struct gn_gossip_order *o, const struct gn_gossip_frame *f)
 {
     void *value = gn_map_get(&o->publishers, f->publisher.b);
@@ -125,7 +125,7 @@ static struct publisher *publisher_of(struct gn_gossip_order *o, const struct gn
         if (gn_map_add(&o->publishers, &value, f->publisher.b) != GN_OK)
             return NULL;
         p = value;
-        /* It began before we came: the first one that we hear is the first for us. */
+        /* If the session started before this node joined, the sequence starts at the first message that arrives. */
         *p = (struct publisher){.session = f->session, .next = f->session > o->joined + 1U ? 1U : f->number};
     }
     if (f->session > p->session) {
@@ -182,7 +182,7 @@ void gn_gossip_order_counts(const struct gn_gossip_order *o, struct gn_gossip_to
     out->missed = o->missed;
 }
 
-/* ---- Life ---- */
+/* ---- Creation and destruction ---- */
 
 enum gn_err gn_gossip_order_new(struct gn_gossip_order **out, struct gn_gossip_core *core,
                                 const struct gn_gossip_history *history, const struct gn_id *topic)

@@ -1,7 +1,6 @@
-/* overlay/gossip/order.h - messages of one publisher reach the subscribers in the order of their numbers.
+/* overlay/gossip/order.h - delivers each publisher's messages in the order of their sequence numbers.
  *
- * Life: gn_gossip_order_new .. gn_gossip_order_free; borrows core and history. Threads, Purity: as
- * overlay/gossip/gossip.h. For overlay/gossip alone.
+ * The core and the history must outlive this object. This header is internal to overlay/gossip.
  */
 #ifndef GN_OVERLAY_GOSSIP_ORDER_H
 #define GN_OVERLAY_GOSSIP_ORDER_H
@@ -14,13 +13,13 @@ GN_MUST_CHECK enum gn_err gn_gossip_order_new(struct gn_gossip_order **out, stru
                                               const struct gn_gossip_history *history, const struct gn_id *topic);
 void gn_gossip_order_free(struct gn_gossip_order *o);
 
-/* Delivers a message now, or when those before it are there; holds it until then. */
+/* Delivers a message, or holds it until the publisher's earlier messages have arrived. */
 void gn_gossip_order_deliver(struct gn_gossip_order *o, struct gn_gossip_kept *m);
-/* Gives up what is missing for too long. */
+/* Skips messages that have been missing for too long, and delivers the messages that follow them. */
 void gn_gossip_order_timer(struct gn_gossip_order *o);
-/* When gn_gossip_order_timer has something to do; GN_TIME_NEVER if nothing waits. */
+/* Returns the time at which gn_gossip_order_timer must be called, or GN_TIME_NEVER if no message is waiting. */
 gn_time_us gn_gossip_order_due(const struct gn_gossip_order *o);
-/* Fills `delivered` and `missed`. */
+/* Sets the fields `delivered` and `missed` of `out`. */
 void gn_gossip_order_counts(const struct gn_gossip_order *o, struct gn_gossip_topic_info *out);
 
 bool gn_gossip_order_is_sound(const struct gn_gossip_order *o);

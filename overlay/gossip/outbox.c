@@ -1,4 +1,4 @@
-/* overlay/gossip/outbox.c - effects in order, and one buffer for the bytes they point to. */
+/* overlay/gossip/outbox.c - an ordered list of effects, with one buffer for the bytes that they point to. */
 #include "overlay/gossip/outbox.h"
 
 #include <string.h>
@@ -8,13 +8,13 @@
 
 #define EFFECTS_MAX 16384U
 #define BYTES_MAX ((size_t)16 << 20)
-/* What gn_gossip_outbox_clear keeps, so that the steady state allocates nothing. */
+/* gn_gossip_outbox_clear retains buffers up to these sizes, so that a typical step allocates nothing. */
 #define EFFECTS_KEPT 256U
 #define BYTES_KEPT ((size_t)64 << 10)
 
 struct entry {
     struct gn_gossip_effect fx;
-    size_t at; /* of its bytes */
+    size_t at; /* Offset of the effect's data in the outbox's byte buffer. */
 };
 
 struct gn_gossip_outbox {
@@ -89,7 +89,8 @@ uint8_t *gn_gossip_outbox_ids(struct gn_gossip_outbox *box)
     return box->ids;
 }
 
-/* Makes room for `more` things of `size` bytes after `len`. False: too many, or no memory. */
+/* Grows an array to hold `need` elements of `size` bytes. Returns false if `need` exceeds `limit` or memory runs
+ * out. */
 static bool grow_outbox_array(const struct gn_alloc *alloc, void **array, size_t *cap, size_t need, size_t size,
                               size_t limit)
 {

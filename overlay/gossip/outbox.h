@@ -1,19 +1,16 @@
-/* overlay/gossip/outbox.h - how the engine fills the outbox that overlay/gossip/gossip.h offers for reading.
- *
- * Life, Threads, Purity: as overlay/gossip/gossip.h. For overlay/gossip alone.
- */
+/* overlay/gossip/outbox.h - the internal functions with which the gossip engine writes to its outbox. */
 #ifndef GN_OVERLAY_GOSSIP_OUTBOX_H
 #define GN_OVERLAY_GOSSIP_OUTBOX_H
 
 #include "overlay/gossip/gossip.h"
 
-/* GN_GOSSIP_FRAME_MAX bytes, for a frame that is being written. */
+/* Returns a scratch buffer of GN_GOSSIP_FRAME_MAX bytes for encoding a frame. */
 uint8_t *gn_gossip_outbox_scratch(struct gn_gossip_outbox *box);
-/* 8 * GN_GOSSIP_IDS_MAX bytes, for the ids in it. */
+/* Returns a scratch buffer for GN_GOSSIP_IDS_MAX message ids of 8 bytes each. */
 uint8_t *gn_gossip_outbox_ids(struct gn_gossip_outbox *box);
-/* Copies bytes that effects can point to: fills `at` with their place. False: no room. */
+/* Copies `bytes` into the outbox and stores their offset in `at`. Returns false if the outbox is full. */
 bool gn_gossip_outbox_bytes(struct gn_gossip_outbox *box, size_t *at, struct gn_slice bytes);
-/* Appends an effect whose bytes lie at `at`. False: no room. */
+/* Appends an effect whose data is at offset `at`. Returns false if the outbox is full. */
 bool gn_gossip_outbox_push(struct gn_gossip_outbox *box, const struct gn_gossip_effect *fx, size_t at);
 
 #endif

@@ -1,15 +1,15 @@
-/* overlay/gossip/passive.c - members of a topic that are known besides the neighbours: some from everywhere. */
+/* overlay/gossip/passive.c - the passive view of a topic, with limits that keep its addresses diverse. */
 #include "overlay/gossip/passive.h"
 
 #include <string.h>
 
 #include "base/check.h"
 
-#define GROUP_MAX 4U /* members of one address group that are remembered */
+#define GROUP_MAX 4U /* Maximum number of members from one address group (/24 or /48). */
 
 struct gn_gossip_passive {
     const struct gn_gossip_core *core;
-    struct gn_gossip_member members[GN_GOSSIP_PASSIVE_MAX]; /* the one heard of last at the end */
+    struct gn_gossip_member members[GN_GOSSIP_PASSIVE_MAX]; /* Ordered by the time of insertion, oldest first. */
     size_t len;
 };
 
@@ -36,7 +36,8 @@ static bool is_acceptable(const struct gn_gossip_passive *p, const struct gn_gos
     return !gn_addr_is_private(&m->addr) && alike < GROUP_MAX;
 }
 
-/* Private addresses are one group: any node can name as many of them as it likes. */
+/* Returns the member's address group. All private addresses form one group, because any peer can invent many of
+ * them. */
 static uint64_t cluster_of(const struct gn_gossip_member *m)
 {
     return gn_addr_is_private(&m->addr) ? 0 : gn_addr_group(&m->addr);
@@ -50,7 +51,8 @@ static unsigned count_cluster(const struct gn_gossip_passive *p, uint64_t cluste
     return n;
 }
 
-/* The member that makes place for the newcomer: one of the group that has most, its own if no other has more. */
+/* Returns the index of a random member of the largest address group, for eviction. On a tie, the newcomer's group is
+ * chosen. */
 static size_t choose_victim(const struct gn_gossip_passive *p, const struct gn_gossip_member *newcomer)
 {
     uint64_t largest = cluster_of(newcomer);

@@ -1,4 +1,4 @@
-/* overlay/gossip/peer.c - the peers that topics share: is each still there, and how far away? */
+/* overlay/gossip/peer.c - keep-alives, round-trip times and rate limits for the peers that topics share. */
 #include "overlay/gossip/peer.h"
 
 #include "base/check.h"
@@ -7,39 +7,42 @@
 
 #define KEEPALIVE_MS 5000U
 #define HOLD_BACK_SECONDS 10U
-/* A peer that sends faster than its link carries has its PINGs stuck in its own queue. It gets a PONG anyway. */
+/* A peer that sends faster than its connection allows has its PINGs stuck in its own queue. It gets an unsolicited
+ * PONG after this many bytes, so that it does not consider this node dead. */
 #define EXTRA_PONG_BYTES 16384U
 #define EXTRA_PONG_EVERY GN_SECONDS(2)
 #define MISSED_MAX 2U
 #define SLOWNESS_MAX 7U
-#define LATE GN_MS(750) /* a timer that comes so much too late: we are slow, not the others */
+#define LATE GN_MS(750) /* If a timer fires this late, the local node is overloaded and its peers are not to blame. */
 #define DIFFERS_MAX 2U
-/* New messages that one peer may send; each costs a signature to check, 40 us. */
+/* Rate limit for new messages from one peer. Verifying each signature takes about 40 us. */
 #define MESSAGES_PER_S 2000U
 #define MESSAGES_BURST 8000U
 
-/* Messages of one publisher, whichever peer brings them: half of what a peer may send, so that others get through. */
+/* Rate limit for the messages of one publisher across all peers. It is half of the limit per peer, so that other
+ * publishers still get through. */
 #define PUBLISHER_PER_S 1000U
-#define PUBLISHER_BURST 8000U /* all that is kept of a topic may come at once, after a partition */
+#define PUBLISHER_BURST 8000U /* After a partition, all cached messages of a topic may arrive in one burst. */
 #define PUBLISHERS_MAX 1024U
 #define PEERS_MAX (GN_GOSSIP_TOPICS_MAX * GN_GOSSIP_LINKS)
 
 struct gn_gossip_peer {
     struct gn_contact contact;
-    uint32_t uses; /* links of topics */
+    uint32_t uses; /* Number of topic links that refer to this peer. */
     gn_time_us heard;
-    gn_time_us pinged; /* PING that waits for its answer; 0: none */
-    uint8_t missed;    /* PINGs without answer, in a row */
-    uint8_t differs;   /* PINGs in a row that told of other topics than ours */
+    gn_time_us pinged; /* Time at which the pending PING was sent, or 0 if none is pending. */
+    uint8_t missed;    /* Number of consecutive PINGs without a reply. */
+    /* Number of consecutive keep-alives in which the peer's set of shared topics differed from the local set. */
+    uint8_t differs;
     uint32_t nonce;
-    uint64_t topics; /* in which it is our neighbour, their tags xored */
+    uint64_t topics; /* XOR of the tags of the topics in which this peer is a neighbour. */
     gn_time_us srtt_us;
-    uint32_t first_nonce;    /* of the oldest PING without a PONG */
-    gn_time_us first_pinged; /* when that PING was sent; 0 if there is none */
-    gn_time_us ponged;       /* when we last sent a PONG */
-    size_t received;         /* bytes since then */
+    uint32_t first_nonce;    /* Nonce of the oldest unanswered PING. */
+    gn_time_us first_pinged; /* Time at which the oldest unanswered PING was sent, or 0. */
+    gn_time_us ponged;       /* Time at which the last PONG was sent. */
+    size_t received;         /* Bytes received since the last PONG was sent. */
     gn_time_us full_since;
-    bool full; /* its stream takes no more */
+    bool full; /* The stream to this peer accepts no more data. */
     struct gn_ratelimit messages;
 };
 
@@ -48,9 +51,9 @@ struct gn_gossip_peers {
     gn_gossip_peer_fn fn;
     void *ctx;
     struct gn_timer timer;
-    struct gn_map map; /* id -> struct gn_gossip_peer * */
+    struct gn_map map; /* Maps a node id to a pointer to struct gn_gossip_peer. */
     struct gn_ratelimit_table publishers;
-    unsigned slowness; /* 0: well; up to HEALTH_MAX: we are slow ourselves, others get more time */
+    unsigned slowness; /* Rises from 0 to SLOWNESS_MAX when this node is slow, and lengthens the keep-alive timeouts. */
 };
 
 static gn_time_us keepalive_interval(const struct gn_gossip_peers *ps)
@@ -93,7 +96,8 @@ bool gn_gossip_peer_holds_back(const struct gn_gossip_peers *ps, const struct gn
 
 bool gn_gossip_peer_take_message(struct gn_gossip_peers *ps, struct gn_gossip_peer *p, const struct gn_id *publisher)
 {
-    /* The peer's first: with that used up it cannot use up those of others by forged messages. */
+    /* The peer's limit is checked first, so that a peer cannot exhaust a publisher's limit with unlimited forged
+     * messages. */
     return gn_ratelimit_take(&p->messages, 1, ps->core->now) &&
            gn_ratelimit_table_take(&ps->publishers, gn_load_u64(publisher->b), 1, ps->core->now);
 }
@@ -103,7 +107,7 @@ void gn_gossip_peer_toggle_topic(struct gn_gossip_peer *p, uint64_t topic)
     p->topics ^= topic;
 }
 
-/* ---- Which peers are used ---- */
+/* ---- Reference counting ---- */
 
 static gn_time_us due_of(const struct gn_gossip_peers *ps, const struct gn_gossip_peer *p)
 {
@@ -162,7 +166,7 @@ void gn_gossip_peer_release(struct gn_gossip_peers *ps, struct gn_gossip_peer *p
     gn_alloc_free(ps->core->env->alloc, p);
 }
 
-/* ---- Is it there? ---- */
+/* ---- Keep-alives ---- */
 
 static void send_ping(struct gn_gossip_peers *ps, struct gn_gossip_peer *p)
 {
@@ -178,7 +182,7 @@ static void send_ping(struct gn_gossip_peers *ps, struct gn_gossip_peer *p)
 
 static void report_lost_peer(struct gn_gossip_peers *ps, const struct gn_gossip_peer *p)
 {
-    struct gn_id id = p->contact.id; /* the last link that ends takes p with it */
+    struct gn_id id = p->contact.id; /* The id is copied because the callback may free `p`. */
     GN_LOG(ps->core->env->log, GN_LOG_DEBUG, "gossip.peer.lost", GN_F_ID("peer", &id));
     ps->core->counters.links_lost++;
     ps->fn(ps->ctx, &id, GN_GOSSIP_PEER_LOST);
@@ -201,14 +205,14 @@ void gn_gossip_peers_timer(struct gn_gossip_peers *ps)
             continue;
         late = late || gn_time_sub(ps->core->now, due) > LATE;
         if (p->pinged > 0 && p->heard > p->pinged) {
-            p->pinged = 0; /* other frames came: it is there */
+            p->pinged = 0; /* Other frames have arrived since the PING, so the peer is alive. */
             p->missed = 0;
             continue;
         }
         if (p->pinged == 0) {
             send_ping(ps, p);
         } else if (late || p->missed + 1U < MISSED_MAX) {
-            /* After a pause of ours the answer may wait in a queue: no peer is given up because of it. */
+            /* If this node was paused, the PONG may still be queued, so the timeout does not count against the peer. */
             p->missed = (uint8_t)(p->missed + !late);
             send_ping(ps, p);
         } else {
@@ -228,7 +232,7 @@ void gn_gossip_peers_suspect(struct gn_gossip_peers *ps)
     schedule_peers_timer(ps);
 }
 
-/* `p` is NULL if no topic uses the peer. */
+/* Sends a PONG. `p` is NULL if no topic uses the peer. */
 static void send_pong(struct gn_gossip_peers *ps, struct gn_gossip_peer *p, const struct gn_contact *to, uint32_t nonce)
 {
     const struct gn_gossip_frame pong = {.type = GN_GOSSIP_PONG, .nonce = nonce, .topics = p ? p->topics : 0};
@@ -252,7 +256,8 @@ void gn_gossip_peer_on_frame(struct gn_gossip_peers *ps, const struct gn_contact
         send_pong(ps, p, from, 0);
 }
 
-/* Both sides must mean the same topics. What differs twice in a row was lost with a connection: begin anew. */
+/* Checks that the peer agrees on the set of shared topics. Two mismatches in a row mean that frames were lost with a
+ * connection, so the peer's links are reset. */
 static void compare_topics(struct gn_gossip_peers *ps, struct gn_gossip_peer *p, uint64_t topics)
 {
     p->differs = topics == p->topics ? 0 : (uint8_t)(p->differs + 1U);
@@ -274,7 +279,7 @@ void gn_gossip_peer_on_keepalive(struct gn_gossip_peers *ps, const struct gn_con
         p->first_pinged = 0;
         p->srtt_us = p->srtt_us ? (7U * p->srtt_us + rtt) / 8U : rtt;
         if (p->missed > 0 && ps->slowness < SLOWNESS_MAX)
-            ps->slowness++; /* it was there all the time: we had been too quick */
+            ps->slowness++; /* The peer was alive, so the timeout was too short. */
         else if (p->missed == 0 && ps->slowness > 0)
             ps->slowness--;
         p->pinged = 0;
@@ -294,7 +299,7 @@ void gn_gossip_peers_refuse(struct gn_gossip_peers *ps, const struct gn_contact 
         close_stream(ps, to);
 }
 
-/* ---- Life ---- */
+/* ---- Creation and destruction ---- */
 
 enum gn_err gn_gossip_peers_new(struct gn_gossip_peers **out, struct gn_gossip_core *core, gn_gossip_peer_fn fn,
                                 void *ctx)

@@ -1,7 +1,6 @@
-/* overlay/gossip/peer.h - the peers that topics share: is each still there, how far away is it, what may it send?
+/* overlay/gossip/peer.h - keep-alives, round-trip times and rate limits for the peers that topics share.
  *
- * Life: gn_gossip_peers_new .. gn_gossip_peers_free; borrows core. A peer lives as long as a link of some topic uses
- * it. Threads, Purity: as overlay/gossip/gossip.h. For overlay/gossip alone.
+ * A peer exists for as long as a link of some topic refers to it. This header is internal to overlay/gossip.
  */
 #ifndef GN_OVERLAY_GOSSIP_PEER_H
 #define GN_OVERLAY_GOSSIP_PEER_H
@@ -12,52 +11,54 @@ struct gn_gossip_peer;
 struct gn_gossip_peers;
 
 enum gn_gossip_peer_event {
-    GN_GOSSIP_PEER_LOST,    /* it does not answer */
-    GN_GOSSIP_PEER_DIFFERS, /* it takes us for a neighbour in other topics than we do: a connection lost something */
+    GN_GOSSIP_PEER_LOST,    /* The peer has stopped replying. */
+    GN_GOSSIP_PEER_DIFFERS, /* The peer disagrees about the topics in which it is a neighbour, so frames were lost. */
 };
 
-/* Called from gn_gossip_peers_timer and gn_gossip_peer_answer; may release the peer. */
+/* Receives events from gn_gossip_peers_timer and gn_gossip_peer_on_keepalive. The callback may release the peer. */
 typedef void (*gn_gossip_peer_fn)(void *ctx, const struct gn_id *peer, enum gn_gossip_peer_event event);
 
 GN_MUST_CHECK enum gn_err gn_gossip_peers_new(struct gn_gossip_peers **out, struct gn_gossip_core *core,
                                               gn_gossip_peer_fn fn, void *ctx);
 void gn_gossip_peers_free(struct gn_gossip_peers *ps);
 
-/* NULL: no link uses it. */
+/* Returns the peer with this id, or NULL if no link refers to it. */
 struct gn_gossip_peer *gn_gossip_peer_find(const struct gn_gossip_peers *ps, const struct gn_id *id);
-/* One more link uses the peer. NULL: no memory. */
+/* Adds a reference to a peer, and creates the peer if necessary. Returns NULL if memory runs out. */
 struct gn_gossip_peer *gn_gossip_peer_use(struct gn_gossip_peers *ps, const struct gn_contact *contact);
-/* And one less. The last one closes the streams. */
+/* Drops a reference. Dropping the last reference closes the stream and frees the peer. */
 void gn_gossip_peer_release(struct gn_gossip_peers *ps, struct gn_gossip_peer *p);
-/* It has become a neighbour in the topic, or is not any more. */
+/* Records that the peer has entered or left the active view of a topic. */
 void gn_gossip_peer_toggle_topic(struct gn_gossip_peer *p, uint64_t topic);
 
 const struct gn_contact *gn_gossip_peer_contact(const struct gn_gossip_peer *p);
-gn_time_us gn_gossip_peer_srtt(const struct gn_gossip_peer *p); /* 0 = unknown */
-/* Its stream takes no more for now. */
+/* Returns the smoothed round-trip time, or 0 if it is unknown. */
+gn_time_us gn_gossip_peer_srtt(const struct gn_gossip_peer *p);
+/* Returns true if the stream to the peer currently accepts no more data. */
 bool gn_gossip_peer_is_full(const struct gn_gossip_peer *p);
 void gn_gossip_peer_set_full(const struct gn_gossip_peers *ps, struct gn_gossip_peer *p, bool full);
 /* Returns true if the peer's stream is full, but not for so long that publishers should stop waiting for it. */
 bool gn_gossip_peer_holds_back(const struct gn_gossip_peers *ps, const struct gn_gossip_peer *p);
-/* One more new message came from it. False: too many of its own, or of this publisher by whatever peers. */
+/* Counts a new message against the rate limits of the peer and the publisher. Returns false if either limit is
+ * exceeded. */
 GN_MUST_CHECK bool gn_gossip_peer_take_message(struct gn_gossip_peers *ps, struct gn_gossip_peer *p,
                                                const struct gn_id *publisher);
 
-/* A frame of `len` bytes has arrived. */
+/* Records that a frame of `len` bytes has arrived from a peer. */
 void gn_gossip_peer_on_frame(struct gn_gossip_peers *ps, const struct gn_contact *from, size_t len);
-/* A PING or PONG has come. */
+/* Handles a PING or PONG frame. */
 void gn_gossip_peer_on_keepalive(struct gn_gossip_peers *ps, const struct gn_contact *from,
                                  const struct gn_gossip_frame *f);
-/* Asks how far away it is, unless that is known or asked already. */
+/* Sends a PING to measure the round-trip time, unless the time is known or a PING is pending. */
 void gn_gossip_peer_measure(struct gn_gossip_peers *ps, struct gn_gossip_peer *p);
-/* Asks all peers at once: is each still there? */
+/* Pings all peers immediately to find out which of them are still reachable. */
 void gn_gossip_peers_suspect(struct gn_gossip_peers *ps);
 void gn_gossip_peers_timer(struct gn_gossip_peers *ps);
-/* A last frame for a node that is perhaps no peer: then the stream is closed behind it. */
+/* Sends a REJECT or DISCONNECT frame. If no topic uses the peer, the stream is closed afterwards. */
 void gn_gossip_peers_refuse(struct gn_gossip_peers *ps, const struct gn_contact *to, enum gn_gossip_frame_type type,
                             uint64_t topic, uint8_t flags);
 
-/* Links that use peers, all together. */
+/* Returns the sum of the reference counts of all peers. */
 size_t gn_gossip_peers_uses(const struct gn_gossip_peers *ps);
 
 #endif

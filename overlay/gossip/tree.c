@@ -1,4 +1,5 @@
-/* overlay/gossip/tree.c - broadcast: at once along a tree, announced to all others, asked for when the tree fails. */
+/* overlay/gossip/tree.c - Plumtree broadcast: eager push along a tree, IHAVE on the other links, and GRAFT for
+ * repair. */
 #include "overlay/gossip/tree.h"
 
 #include <string.h>
@@ -8,37 +9,39 @@
 #include "overlay/gossip/order.h"
 #include "overlay/gossip/outbox.h"
 
-#define LABEL "ghostnet/1 g" /* of a signature: the same key signs records */
-#define UNSENT_S 10U         /* what was announced to no peer is news for so long */
-#define DUPLICATES_MAX 3U    /* in a row, and the link is pruned; */
-#define DUPLICATES_LARGE 1U  /* of large ones this many */
+#define LABEL "ghostnet/1 g" /* Domain separator for signatures, because the same key also signs records. */
+/* Messages that were published without any neighbour are sent to the first new neighbour if they are at most this
+ * old. */
+#define UNSENT_S 10U
+#define DUPLICATES_MAX 3U   /* A link is pruned after this many consecutive duplicates. */
+#define DUPLICATES_LARGE 1U /* Duplicates after which a link is pruned if the payload exceeds LARGE bytes. */
 #define LARGE 1200U
 #define DUPLICATES_WITHIN GN_SECONDS(60)
-#define IHAVE_EVERY GN_MS(200) /* announcements are collected for so long */
+#define IHAVE_EVERY GN_MS(200) /* Message ids are batched for this long before an IHAVE is sent. */
 #define GRAFT_DELAY_MIN GN_MS(80)
 #define GRAFT_DELAY_MAX GN_MS(400)
 #define GRAFT_RETRY_MIN GN_MS(300)
-#define GRAFT_IDS_MAX 256U /* messages that are asked for in one frame */
+#define GRAFT_IDS_MAX 256U /* Maximum number of messages that one GRAFT frame requests. */
 #define MISSING_MAX 4096U
-#define SKEW_S 300U /* that another clock may be ahead */
+#define SKEW_S 300U /* A publisher's clock may be ahead by this many seconds. */
 #define SESSIONS_AHEAD 60U
 
-/* What the tree knows of a neighbour. */
+/* The broadcast state of one neighbour. */
 struct branch {
-    struct gn_gossip_peer *peer; /* NULL: no neighbour there */
+    struct gn_gossip_peer *peer; /* NULL if this link has no neighbour. */
     bool eager;
     bool is_owed;             /* Messages were held back while its stream was full. */
-    uint8_t duplicates;       /* in a row */
-    gn_time_us duplicate_at;  /* the last one */
-    uint64_t announced_until; /* messages up to this one were announced to it */
+    uint8_t duplicates;       /* Number of consecutive duplicate messages from this neighbour. */
+    gn_time_us duplicate_at;  /* Arrival time of the last duplicate. */
+    uint64_t announced_until; /* History position up to which messages have been announced to this neighbour. */
 };
 
-/* A message that was announced and has not come yet. */
+/* A message that was announced by IHAVE but has not arrived yet. */
 struct missing {
-    gn_time_us since; /* announced */
+    gn_time_us since; /* Time of the first announcement. */
     gn_time_us due;
-    uint16_t announced, asked; /* by link */
-    bool old;                  /* found by comparing windows: no reason to change the tree */
+    uint16_t announced, asked; /* Bit masks of the links that announced the message and that were sent a GRAFT. */
+    bool old;                  /* The id came from a window comparison, so requesting it does not change the tree. */
 };
 
 struct gn_gossip_tree {
@@ -49,16 +52,16 @@ struct gn_gossip_tree {
     struct gn_gossip_order *order;
     struct gn_id target;
     uint64_t tag;
-    uint32_t session, number; /* of our own messages */
+    uint32_t session, number; /* Session and last sequence number of this node's own messages. */
     struct branch branches[GN_GOSSIP_LINKS];
-    uint64_t unsent;          /* what is there from here on was published while we had no neighbour */
-    gn_time_us ihave_at;      /* when the next announcements leave; GN_TIME_NEVER: nothing new */
-    uint64_t announced_until; /* what was new at the last ones */
-    struct gn_map missing;    /* u64 -> struct wanted */
+    uint64_t unsent;          /* History position from which messages were published while there was no neighbour. */
+    gn_time_us ihave_at;      /* Time of the next IHAVE batch, or GN_TIME_NEVER if there is nothing to announce. */
+    uint64_t announced_until; /* End of the history at the time of the previous IHAVE batch. */
+    struct gn_map missing;    /* Maps a 64-bit message id to struct missing. */
     gn_time_us graft_at;
-    gn_time_us parent_srtt_us; /* of the peer that sent the last new message */
-    gn_time_us lag_us;         /* so much later than its announcement a message comes by the tree, */
-    gn_time_us lag_dev_us;     /* more or less */
+    gn_time_us parent_srtt_us; /* Round-trip time of the peer that delivered the last new message. */
+    gn_time_us lag_us;         /* Smoothed delay between a message's IHAVE and its arrival by eager push. */
+    gn_time_us lag_dev_us;     /* Mean deviation of `lag_us`. */
     uint64_t received, published, duplicates;
 };
 
@@ -75,7 +78,7 @@ static struct branch *branch_at(struct gn_gossip_tree *t, unsigned link)
     return &t->branches[link];
 }
 
-/* After every change of what is due. */
+/* Sets the timer to the earliest deadline. Must be called after any deadline changes. */
 static void schedule_tree_timer(struct gn_gossip_tree *t)
 {
     gn_time_us due = gn_time_min(t->ihave_at, t->graft_at);
@@ -131,7 +134,7 @@ void gn_gossip_tree_writable(struct gn_gossip_tree *t, unsigned link)
     }
 }
 
-/* At once to those of the tree that do not have it; the others hear of it with the next announcement. */
+/* Sends a message to the eager neighbours that lack it, and schedules an IHAVE for the lazy neighbours. */
 static void push_to_tree(struct gn_gossip_tree *t, struct gn_gossip_kept *m, struct gn_gossip_seen *seen)
 {
     struct gn_gossip_core *c = t->core;
@@ -213,7 +216,7 @@ void gn_gossip_tree_begin(struct gn_gossip_tree *t)
 
 /* ---- Receiving ---- */
 
-/* How long after its announcement a message may still come by the tree: as long as others did (RFC 6298 the like). */
+/* Updates the estimate of how long after its IHAVE a message arrives by eager push. The smoothing follows RFC 6298. */
 static void learn_lag(struct gn_gossip_tree *t, gn_time_us lag)
 {
     gn_time_us off = lag > t->lag_us ? lag - t->lag_us : t->lag_us - lag;
@@ -227,7 +230,7 @@ static gn_time_us graft_delay(const struct gn_gossip_tree *t)
     return gn_time_min(gn_time_max(span, GRAFT_DELAY_MIN), gn_time_max(GRAFT_DELAY_MAX, t->parent_srtt_us / 2U));
 }
 
-/* A part of the tree no more, unless it is the last one. */
+/* Switches a link to lazy push and sends PRUNE, unless the link is the last eager link. */
 static void prune_link(struct gn_gossip_tree *t, struct branch *b)
 {
     unsigned eager = 0;
@@ -241,8 +244,8 @@ static void prune_link(struct gn_gossip_tree *t, struct branch *b)
     gn_gossip_send_plain(t->core, gn_gossip_peer_contact(b->peer), GN_GOSSIP_PRUNE, t->tag, 0);
 }
 
-/* The tree has a circle, and this link is one too many; or it is slower than asking. What is so for one publisher may
- * be the other way round for the next, so a link goes only when it has brought nothing new several times in a row. */
+/* Handles a duplicate, which shows that the eager link is redundant or slower than a GRAFT. The best link can differ
+ * between publishers, so a link is pruned only after several consecutive duplicates. */
 static void on_duplicate(struct gn_gossip_tree *t, struct branch *b, const struct gn_gossip_seen *seen, size_t len)
 {
     struct gn_gossip_core *c = t->core;
@@ -250,7 +253,7 @@ static void on_duplicate(struct gn_gossip_tree *t, struct branch *b, const struc
     c->counters.duplicates++;
     if (!b->eager)
         return;
-    if (seen->asked) { /* the tree is whole: we could have waited longer */
+    if (seen->asked) { /* The tree did deliver the message, so the GRAFT was sent too early. */
         learn_lag(t, gn_time_min(t->lag_us + t->lag_us / 2U + GN_MS(50), GRAFT_DELAY_MAX));
         if (!t->branches[seen->by].eager)
             return;
@@ -272,12 +275,13 @@ static enum gn_err check_message(struct gn_gossip_tree *t, struct branch *b, con
         c->counters.expired++;
         return GN_E_EXPIRED;
     }
-    /* What is too much is dropped, and no peer is blamed: a publisher that tells each of its neighbours something else
-     * makes honest ones pass on more than any of them was sent. */
+    /* A message over the rate limit is dropped without penalising the peer. A publisher that sends different
+     * messages to each neighbour can make honest peers exceed the limit. */
     if (!gn_gossip_peer_take_message(t->peers, b->peer, &f->publisher)) {
         uint64_t short_id = gn_load_u64(id->b);
         c->counters.limited++;
-        (void)gn_map_remove(&t->missing, &short_id); /* the peer that was asked for it has kept its promise */
+        /* The peer did send the requested message, so it must not be penalised. */
+        (void)gn_map_remove(&t->missing, &short_id);
         return GN_E_QUOTA;
     }
     if (!c->env->crypto->verify(c->env->crypto->ctx, f->sig.data, signed_bytes(text, id), &f->publisher)) {
@@ -323,7 +327,8 @@ enum gn_err gn_gossip_tree_on_message(struct gn_gossip_tree *t, unsigned link, c
             learn_lag(t, gn_time_sub(c->now, missing->since));
         (void)gn_map_remove(&t->missing, &short_id);
     } else {
-        b->eager = true; /* it takes us for a part of its tree, and was the first: so we are */
+        /* The peer pushed the message and was the first to do so, which makes this link part of the tree. */
+        b->eager = true;
     }
     b->duplicates = 0;
     t->parent_srtt_us = gn_gossip_peer_srtt(b->peer);
@@ -341,7 +346,7 @@ void gn_gossip_tree_on_prune(struct gn_gossip_tree *t, unsigned link)
     b->duplicates = 0;
 }
 
-/* ---- Announcing ---- */
+/* ---- IHAVE ---- */
 
 static void send_ihave(struct gn_gossip_tree *t, struct branch *b, uint64_t until)
 {
@@ -364,8 +369,8 @@ static void send_ihave(struct gn_gossip_tree *t, struct branch *b, uint64_t unti
     gn_gossip_send(t->core, gn_gossip_peer_contact(b->peer), &f);
 }
 
-/* Of two neighbours that do not send to each other, the one with the lower id announces first; what it has told the
- * other one need not repeat. */
+/* Sends the pending announcements. Of two neighbours, the one with the higher id waits one batch longer, so that it
+ * need not announce messages that the other has just announced. */
 static void send_ihave_to_all(struct gn_gossip_tree *t)
 {
     bool more = false;
@@ -383,7 +388,7 @@ static void send_ihave_to_all(struct gn_gossip_tree *t)
     t->ihave_at = more ? gn_time_add(t->core->now, IHAVE_EVERY) : GN_TIME_NEVER;
 }
 
-/* ---- Asking ---- */
+/* ---- GRAFT ---- */
 
 void gn_gossip_tree_on_ihave(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_frame *f)
 {
@@ -400,7 +405,7 @@ void gn_gossip_tree_on_ihave(struct gn_gossip_tree *t, unsigned link, const stru
         }
         enum gn_err err = gn_map_add(&t->missing, &value, &id);
         if (err != GN_OK && err != GN_E_EXISTS)
-            break; /* as many are missing as we can follow: the next comparison of windows tells of the rest */
+            break; /* The table of missing messages is full. The next window comparison finds the remaining ids. */
         struct missing *w = value;
         if (err == GN_OK)
             *w = (struct missing){.since = now, .due = due, .old = (f->flags & GN_GOSSIP_OLD) != 0};
@@ -410,7 +415,7 @@ void gn_gossip_tree_on_ihave(struct gn_gossip_tree *t, unsigned link, const stru
     schedule_tree_timer(t);
 }
 
-/* The nearest one that announced it and was not asked yet; NULL: there is none. */
+/* Returns the link with the lowest round-trip time that announced the message and was not sent a GRAFT yet, or NULL. */
 static struct branch *pick_graft_link(struct gn_gossip_tree *t, const struct missing *w)
 {
     struct branch *best = NULL;
@@ -423,7 +428,8 @@ static struct branch *pick_graft_link(struct gn_gossip_tree *t, const struct mis
     return best;
 }
 
-/* Asks one neighbour for what is due and best asked there. Returns how many. */
+/* Requests the overdue messages for which this neighbour is the best source. Returns the number of messages
+ * requested. */
 static size_t send_graft(struct gn_gossip_tree *t, struct branch *b, bool old)
 {
     uint8_t *ids = gn_gossip_outbox_ids(t->core->out);
@@ -456,7 +462,8 @@ static size_t send_graft(struct gn_gossip_tree *t, struct branch *b, bool old)
     return len;
 }
 
-/* Returns the links that announced something and did not send it. */
+/* Requests all overdue messages. Returns a bit mask of the links that announced a message but did not send it on
+ * request. */
 static uint16_t request_missing(struct gn_gossip_tree *t)
 {
     gn_time_us now = t->core->now, next = GN_TIME_NEVER;
@@ -472,7 +479,7 @@ static uint16_t request_missing(struct gn_gossip_tree *t)
     for (uint32_t cursor = 0; gn_map_next(&t->missing, &cursor, &key, &value);) {
         const struct missing *w = value;
         if (w->due <= now && !pick_graft_link(t, w)) {
-            broken |= w->asked; /* once, however many there are */
+            broken |= w->asked; /* A link is reported once, however many messages it failed to send. */
             (void)gn_map_remove(&t->missing, key);
         } else {
             next = gn_time_min(next, gn_time_max(w->due, now + 1U));
@@ -492,7 +499,7 @@ void gn_gossip_tree_on_graft(struct gn_gossip_tree *t, unsigned link, const stru
     for (size_t i = 0; i < f->data.len; i += 8U) {
         struct gn_gossip_seen *seen = gn_gossip_history_find(t->history, gn_load_u64(f->data.data + i));
         if (!seen || !seen->kept || (seen->knows & bit_of(t, b)))
-            continue; /* what was sent is on its way: streams lose nothing */
+            continue; /* A message that was already sent is not repeated, because streams are reliable. */
         if (!defer_if_full(t, b, seen))
             send_kept(t, b, seen);
     }
@@ -539,7 +546,7 @@ void gn_gossip_tree_on_window(struct gn_gossip_tree *t, unsigned link, const str
     gn_gossip_tree_compare(t, link, &f->window, false);
 }
 
-/* ---- Neighbours come and go ---- */
+/* ---- Adding and removing neighbours ---- */
 
 void gn_gossip_tree_add(struct gn_gossip_tree *t, unsigned link, struct gn_gossip_peer *peer)
 {
@@ -572,7 +579,7 @@ void gn_gossip_tree_remove(struct gn_gossip_tree *t, unsigned link)
     }
 }
 
-/* ---- Upkeep ---- */
+/* ---- Timers ---- */
 
 uint16_t gn_gossip_tree_timer(struct gn_gossip_tree *t)
 {
@@ -587,7 +594,7 @@ void gn_gossip_tree_skip_gaps(struct gn_gossip_tree *t)
     schedule_tree_timer(t);
 }
 
-/* ---- Looking in ---- */
+/* ---- Inspection ---- */
 
 bool gn_gossip_tree_is_eager(const struct gn_gossip_tree *t, unsigned link)
 {
@@ -622,10 +629,11 @@ bool gn_gossip_tree_is_sound(const struct gn_gossip_tree *t)
     return gn_gossip_history_is_sound(t->history) && gn_gossip_order_is_sound(t->order);
 }
 
-/* ---- Life ---- */
+/* ---- Creation and destruction ---- */
 
-/* Session and number tell messages apart: who leaves a topic and joins again within a second needs another session. A
- * much later one is from a clock that was wrong. */
+/* Returns a session number, which is normally the current time. A node that rejoins within a second gets a higher
+ * number, so that its messages remain distinct. A previous number far in the future came from a wrong clock and is
+ * ignored. */
 static uint32_t choose_session(const struct gn_gossip_core *c)
 {
     const uint32_t now = (uint32_t)c->wall, spent = c->spent_session;
@@ -665,7 +673,8 @@ void gn_gossip_tree_free(struct gn_gossip_tree *t)
     if (t->number > 0 && choose_session(t->core) <= t->session)
         t->core->spent_session = t->session;
     gn_timer_cancel(&t->core->timers, t->timer);
-    gn_gossip_order_free(t->order); /* holds messages of the history */
+    /* The order holds references to cached messages, so it is freed before the history. */
+    gn_gossip_order_free(t->order);
     gn_gossip_history_free(t->history);
     gn_map_fini(&t->missing);
     gn_alloc_free(t->core->env->alloc, t);

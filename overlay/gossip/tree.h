@@ -1,9 +1,8 @@
-/* overlay/gossip/tree.h - broadcast in one topic: at once along a tree, announced to all others, asked for when the
- * tree fails (Plumtree).
+/* overlay/gossip/tree.h - Plumtree broadcast in one topic: eager push along a tree, IHAVE on the other links, and
+ * GRAFT for repair.
  *
- * Life: gn_gossip_tree_new .. gn_gossip_tree_free; borrows what it is given. Threads, Purity: as
- * overlay/gossip/gossip.h. For overlay/gossip alone. A link is named by its number below GN_GOSSIP_LINKS; view.c says
- * which peer is there.
+ * A link is identified by an index below GN_GOSSIP_LINKS, and view.c assigns the peers to the links. The arguments
+ * of gn_gossip_tree_new must outlive the tree. This header is internal to overlay/gossip.
  */
 #ifndef GN_OVERLAY_GOSSIP_TREE_H
 #define GN_OVERLAY_GOSSIP_TREE_H
@@ -12,27 +11,26 @@
 
 struct gn_gossip_tree;
 
-/* Sets `timer`, which the owner answers with gn_gossip_tree_timer and then gn_gossip_tree_pass_gaps. */
+/* Creates a tree. When `timer` fires, the owner must call gn_gossip_tree_timer and then gn_gossip_tree_skip_gaps. */
 GN_MUST_CHECK enum gn_err gn_gossip_tree_new(struct gn_gossip_tree **out, struct gn_gossip_core *core,
                                              struct gn_gossip_peers *peers, struct gn_timer *timer,
                                              const struct gn_id *topic);
 void gn_gossip_tree_free(struct gn_gossip_tree *t);
 
-/* A neighbour has come. It gets new messages at once until it or we find that others are quicker. */
+/* Adds a neighbour. Its link uses eager push until either side prunes it. */
 void gn_gossip_tree_add(struct gn_gossip_tree *t, unsigned link, struct gn_gossip_peer *peer);
-/* The first neighbour is there: it gets what was published before. */
+/* Sends the first neighbour the recent messages that were published while there was no neighbour. */
 void gn_gossip_tree_begin(struct gn_gossip_tree *t);
-/* Nothing that this link said or was told counts any more: another peer may come there. Also for a link that was only
- * asked. */
+/* Clears all state of a link, so that another peer can reuse the index. The link need not have become a neighbour. */
 void gn_gossip_tree_remove(struct gn_gossip_tree *t, unsigned link);
 
 /* The neighbour's stream accepts data again. Sends the cached messages that were held back. */
 void gn_gossip_tree_writable(struct gn_gossip_tree *t, unsigned link);
 
-/* As GN_GOSSIP_IN_PUBLISH. */
+/* Publishes a message. The errors are those of GN_GOSSIP_IN_PUBLISH. */
 GN_MUST_CHECK enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice data);
-/* A MESSAGE, `frame` as it came. `fresh`: nobody had sent it before. AUTH: its signature is wrong, which only the
- * neighbour that sent it can have made so. */
+/* Handles a MESSAGE frame, whose encoded form is `frame`. Sets `fresh` if the message is new. Returns GN_E_AUTH for
+ * an invalid signature, which is the neighbour's fault because every node verifies before forwarding. */
 GN_MUST_CHECK enum gn_err gn_gossip_tree_on_message(struct gn_gossip_tree *t, unsigned link,
                                                     const struct gn_gossip_frame *f, struct gn_slice frame,
                                                     bool *fresh);
@@ -41,23 +39,25 @@ void gn_gossip_tree_on_graft(struct gn_gossip_tree *t, unsigned link, const stru
 void gn_gossip_tree_on_prune(struct gn_gossip_tree *t, unsigned link);
 void gn_gossip_tree_on_window(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_frame *f);
 
-/* Announces and asks for what is due. Returns the links that announced a message and did not send it, a bit each. */
+/* Sends the IHAVE and GRAFT frames that are due. Returns a bit mask of the links that announced a message but did
+ * not send it on request. */
 GN_MUST_CHECK uint16_t gn_gossip_tree_timer(struct gn_gossip_tree *t);
-/* Delivers what waited too long for earlier messages, and sets the timer anew. */
+/* Delivers the messages that have waited too long for earlier messages, and reschedules the timer. */
 void gn_gossip_tree_skip_gaps(struct gn_gossip_tree *t);
 
-/* Fills the sums of what we have, for a neighbour to compare with its own. */
+/* Fills `out` with the per-minute sums of the seen message ids, for a neighbour to compare. */
 void gn_gossip_tree_window(const struct gn_gossip_tree *t, struct gn_gossip_window *out);
-/* Announces to a neighbour what it may not have. `all`: of the minute that runs, too. */
+/* Compares a neighbour's window with the local history, and announces the messages that the neighbour may lack. The
+ * current minute is included only if `all` is true. */
 void gn_gossip_tree_compare(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_window *w, bool all);
-/* Asks a neighbour whether it has the same messages; GN_GOSSIP_LINKS: there is none, old messages are forgotten. */
+/* Expires old messages and starts a window comparison on `link`. Pass GN_GOSSIP_LINKS if there is no neighbour. */
 void gn_gossip_tree_check(struct gn_gossip_tree *t, unsigned link);
 
-/* Messages go there at once. */
+/* Returns true if the link uses eager push. */
 bool gn_gossip_tree_is_eager(const struct gn_gossip_tree *t, unsigned link);
-/* Fills all that is about messages. */
+/* Sets the message and cache statistics in `out`. */
 void gn_gossip_tree_info(const struct gn_gossip_tree *t, struct gn_gossip_topic_info *out);
-/* The peer that the tree takes for a neighbour at this link; NULL: none. */
+/* Returns the neighbour on a link, or NULL if there is none. */
 const struct gn_gossip_peer *gn_gossip_tree_peer(const struct gn_gossip_tree *t, unsigned link);
 bool gn_gossip_tree_is_sound(const struct gn_gossip_tree *t);
 

@@ -1,8 +1,7 @@
-/* overlay/gossip/view.c - membership of one topic: who is our neighbour, how members become neighbours, which neighbour
- * has to go, walks of newcomers, shuffles, searches in the DHT.
+/* overlay/gossip/view.c - membership of one topic: the active view, joins, shuffles and searches in the DHT.
  *
- * HyParView with two changes: a place is held only when the other side has answered, and the answer to a shuffle goes
- * back the way it came, so that no connection is made for it.
+ * The protocol is HyParView with two changes. A peer enters the active view only after it has accepted. The reply to
+ * a shuffle returns along the path of the request, so that it needs no new connection.
  */
 #include "overlay/gossip/view.h"
 
@@ -12,7 +11,8 @@
 #include "overlay/gossip/tree.h"
 
 #define ACTIVE_MIN 3U
-#define OUTBOUND_MIN 2U /* of the neighbours, we asked so many ourselves: others cannot surround us */
+/* Slots of the active view that are reserved for peers that this node chose, so that attackers cannot eclipse it. */
+#define OUTBOUND_MIN 2U
 #define PASSIVE_WALK_LENGTH 3U
 #define BAN GN_MINUTES(10)
 #define BANNED_MAX 16U
@@ -21,24 +21,31 @@
 #define SCORE_BAN (-100)
 #define SCORE_GOOD 1
 #define SCORE_FORGED (-50)
-#define SCORE_UNDELIVERED (-5) /* announced, asked for, and never sent */
+#define SCORE_UNDELIVERED (-5) /* Penalty for announcing a message and not sending it on request. */
 #define SHUFFLE_EVERY GN_SECONDS(30)
 #define SHUFFLE_ACTIVE 3U
 #define SHUFFLE_PASSIVE 4U
 #define SHUFFLE_AGE GN_SECONDS(30)
-#define RESCUE_ONE_IN 50U /* at most: each member of a small topic does more, so that some search is never far off */
-#define LOST_ONE_IN 4U    /* shuffles: a lost neighbour is asked again, */
-#define LOST_FOR GN_MINUTES(10) /* for as long as messages are remembered */
+/* At least one shuffle in this many also searches the DHT, to reconnect a split topic. Members of a small topic
+ * search more often. */
+#define RESCUE_ONE_IN 50U
+#define LOST_ONE_IN 4U          /* One shuffle in this many also retries the neighbour that was lost last. */
+#define LOST_FOR GN_MINUTES(10) /* A lost neighbour is retried for as long as messages are remembered. */
 #define REQUEST_BACKOFF_MAX 2U
-#define REQUEST_SECONDS 4U          /* a handshake and an answer from the other side of the world */
-#define REQUEST_FRESH GN_SECONDS(1) /* an answer is likely to come still */
-#define REQUESTS_MAX 4U             /* twice as many when there is no neighbour at all */
+#define REQUEST_SECONDS \
+    4U /* Timeout of a NEIGHBOR request. It allows for a handshake and a reply across the world. \
+        */
+#define REQUEST_FRESH GN_SECONDS(1) /* A NEIGHBOR request of up to this age is still likely to be answered. */
+/* Concurrent NEIGHBOR requests while there are too few neighbours. The limit doubles if there are none. */
+#define REQUESTS_MAX 4U
 #define FILL_EVERY GN_MS(500)
 #define FILL_EVERY_MAX GN_SECONDS(30)
-#define SEARCH_EVERY GN_SECONDS(1) /* doubled each time */
+#define SEARCH_EVERY GN_SECONDS(1) /* Initial pause between DHT searches. It doubles after each search. */
 #define SEARCH_DOUBLED_MAX 6U
 #define SEARCH_EAGER 20U /* For this many searches, a member without neighbours pauses for 20 s at most. */
-#define SEARCH_FEW 5U    /* times slower while there is a neighbour at all */
+#define SEARCH_FEW \
+    5U /* The pause between searches is this many times longer while there is at least one neighbour. \
+        */
 /* For this long after it has lost its last neighbour, a member pauses for about 4 s between searches. */
 #define CUT_OFF_FOR GN_MINUTES(1)
 #define CUT_OFF_DOUBLED_MAX 3U
@@ -52,7 +59,7 @@ struct link {
     enum link_state state;
     bool outbound;
     int score;
-    gn_time_us since; /* asked, or up */
+    gn_time_us since; /* Time at which the link entered its current state. */
 };
 
 struct banned {
@@ -61,7 +68,7 @@ struct banned {
 };
 
 struct shuffle {
-    uint32_t nonce, back; /* link + 1 that it came by; 0: it is ours */
+    uint32_t nonce, back; /* `back` is the index of the incoming link plus 1, or 0 if this node started the shuffle. */
     gn_time_us at;
 };
 
@@ -78,17 +85,18 @@ struct gn_gossip_view {
     size_t banned_next;
     struct shuffle shuffles[SHUFFLES_MAX];
     size_t shuffles_next;
-    gn_time_us shuffle_at, search_at, fill_at; /* GN_TIME_NEVER: not wanted */
-    unsigned searches;                         /* since we had neighbours enough */
-    unsigned refused;                          /* members that had enough neighbours, in a row */
-    unsigned tried, failed;                    /* members that were asked of late, and did not answer */
-    unsigned request_backoff;                  /* back-off after ACCEPTs that arrived too late */
+    /* Times of the next shuffle, search and NEIGHBOR request. GN_TIME_NEVER means not scheduled. */
+    gn_time_us shuffle_at, search_at, fill_at;
+    unsigned searches;        /* Number of searches since the active view was last large enough. */
+    unsigned refused;         /* Number of consecutive REJECT replies. */
+    unsigned tried, failed;   /* Recent NEIGHBOR requests, and how many of them got no reply. */
+    unsigned request_backoff; /* The request timeout is doubled this many times because ACCEPTs arrived too late. */
     bool searching, rescue;
-    struct gn_gossip_member lost; /* the neighbour that was lost last: perhaps the network between us is */
-    gn_time_us lost_at;           /* 0: none */
+    struct gn_gossip_member lost; /* The neighbour that was lost last, possibly because of a network partition. */
+    gn_time_us lost_at;           /* Time at which the last neighbour was lost, or 0. */
 };
 
-/* ---- Looking ---- */
+/* ---- Finding links ---- */
 
 static struct link *find_link(struct gn_gossip_view *v, const struct gn_id *id)
 {
@@ -154,7 +162,7 @@ static bool is_banned(const struct gn_gossip_view *v, const struct gn_id *id)
     return false;
 }
 
-/* ---- Links begin and end ---- */
+/* ---- Adding and removing links ---- */
 
 static void emit_link_change(struct gn_gossip_view *v, const struct gn_contact *peer, bool up)
 {
@@ -192,7 +200,7 @@ static void remember_peer(struct gn_gossip_view *v, const struct gn_contact *pee
     remember_member(v, &m);
 }
 
-/* Too many neighbours: one has to go, but not the one that has just come. */
+/* Disconnects random neighbours other than `newcomer` until the active view is within its limit. */
 static void drop_excess_links(struct gn_gossip_view *v, const struct gn_id *newcomer)
 {
     while (count_neighbours(v) > GN_GOSSIP_ACTIVE_MAX) {
@@ -200,7 +208,7 @@ static void drop_excess_links(struct gn_gossip_view *v, const struct gn_id *newc
         struct link *l = pick_random_link(v, newcomer, inbound);
         if (!l)
             l = pick_random_link(v, newcomer, false);
-        GN_CHECK(l != NULL); /* there are more than one */
+        GN_CHECK(l != NULL); /* The view is over its limit, so it has a neighbour other than the newcomer. */
         struct gn_contact dropped = *gn_gossip_peer_contact(l->peer);
         v->core->counters.links_dropped++;
         end_link(v, l, true);
@@ -230,7 +238,8 @@ static void activate_link(struct gn_gossip_view *v, struct link *l)
     gn_gossip_view_schedule(v);
 }
 
-/* A free place; one that only waits for an answer may have to give way. */
+/* Allocates a pending link for a peer. With `evict_pending`, another pending link is dropped if no slot is free.
+ * Returns NULL on failure. */
 static struct link *allocate_link(struct gn_gossip_view *v, const struct gn_contact *peer, bool evict_pending)
 {
     struct link *slot = NULL;
@@ -290,7 +299,7 @@ static void refuse_neighbour(struct gn_gossip_view *v, const struct gn_contact *
     gn_gossip_peers_refuse(v->peers, from, GN_GOSSIP_REJECT, v->tag, 0);
 }
 
-/* A new member: others hear of it, each at the end of a walk of its own. */
+/* Announces a new member by starting a FORWARDJOIN random walk at every other neighbour. */
 static void introduce_newcomer(struct gn_gossip_view *v, const struct gn_contact *newcomer)
 {
     struct gn_gossip_frame f = {
@@ -338,7 +347,7 @@ static void on_neighbor(struct gn_gossip_view *v, const struct gn_contact *from,
 static void on_accept(struct gn_gossip_view *v, const struct gn_contact *from, const struct gn_gossip_frame *f)
 {
     struct link *l = find_link(v, &from->id);
-    if (!l) { /* the answer came too late */
+    if (!l) { /* The request has already timed out. */
         gn_gossip_send_plain(v->core, from, GN_GOSSIP_DISCONNECT, v->tag, GN_GOSSIP_STAYS);
         v->request_backoff += v->request_backoff < REQUEST_BACKOFF_MAX;
         remember_peer(v, from);
@@ -468,7 +477,8 @@ static void on_shuffle(struct gn_gossip_view *v, struct link *from, const struct
     const struct gn_contact *sender = gn_gossip_peer_contact(from->peer);
     struct gn_gossip_frame forwarded = *f;
     if (f->steps == GN_GOSSIP_STEPS_MAX)
-        add_member(&forwarded, &sender->id, &sender->addr); /* it does not know its own address */
+        /* The originator does not know its own address, so the first hop adds it. */
+        add_member(&forwarded, &sender->id, &sender->addr);
     struct link *next = f->steps > 0 ? pick_neighbour(v, &sender->id) : NULL;
     if (next) {
         forwarded.steps--;
@@ -498,19 +508,20 @@ static void on_shuffled(struct gn_gossip_view *v, const struct gn_gossip_frame *
     }
 }
 
-/* ---- The DHT ---- */
+/* ---- DHT searches ---- */
 
 static void search_members(struct gn_gossip_view *v)
 {
     struct gn_gossip_effect fx = {.type = GN_GOSSIP_FX_SEARCH, .topic = v->target};
     v->searching = true;
     v->searches++;
-    v->search_at = gn_time_add(v->core->now, SEARCH_ANSWER); /* else the driver has forgotten us */
+    /* The search is repeated if the driver does not report a result. */
+    v->search_at = gn_time_add(v->core->now, SEARCH_ANSWER);
     v->core->counters.searches++;
     gn_gossip_emit(v->core, &fx, gn_slice_of(NULL, 0));
 }
 
-/* When to search: at once after a loss, soon while alone, more and more rarely when it does not help. */
+/* Returns the time of the next DHT search. The first search is immediate, and later searches back off exponentially. */
 static gn_time_us next_search(const struct gn_gossip_view *v)
 {
     unsigned up = count_neighbours(v);
@@ -555,10 +566,10 @@ void gn_gossip_view_members(struct gn_gossip_view *v, const struct gn_contact *m
     gn_gossip_view_schedule(v);
 }
 
-/* ---- Upkeep ---- */
+/* ---- Maintenance ---- */
 
-/* Asks members that are known for a place: one at a time, or several at once when there are too few, since many of them
- * may be gone. */
+/* Sends NEIGHBOR requests to members of the passive view. With too few neighbours, several requests are sent
+ * concurrently, because many members may have left. */
 static void fill_active_view(struct gn_gossip_view *v)
 {
     gn_time_us now = v->core->now;
@@ -569,17 +580,17 @@ static void fill_active_view(struct gn_gossip_view *v)
     v->fill_at = gn_time_add(now, gn_time_min(FILL_EVERY << doubled, FILL_EVERY_MAX));
     unsigned wanted = up == 0 ? 2U * REQUESTS_MAX : up < ACTIVE_MIN ? REQUESTS_MAX : 1U;
     uint8_t need = request_flags(v);
-    /* A member that is taken out of the list when no link is free would be forgotten for nothing. */
+    /* A member is taken from the passive view only if a link is free, because it would otherwise be lost. */
     for (; asked < wanted && gn_gossip_passive_len(v->passive) > 0 && has_free_link(v); asked++) {
         struct gn_gossip_member m = *gn_gossip_passive_pick(v->passive);
         gn_gossip_passive_remove(v->passive, &m.id);
         request_neighbour(v, &m, need);
-        need &= (uint8_t) ~(unsigned)GN_GOSSIP_NEW; /* one of them will tell others of us */
+        need &= (uint8_t) ~(unsigned)GN_GOSSIP_NEW; /* Only the first request asks for FORWARDJOIN frames. */
     }
 }
 
-/* Both halves of a partition have neighbours enough, and no longer know a node of the other half: so some of those that
- * lost a neighbour ask whether it is back. */
+/* Occasionally sends a NEIGHBOR request to the neighbour that was lost last. This heals a partition, in which both
+ * halves have full active views and have forgotten each other. */
 static void retry_lost_neighbour(struct gn_gossip_view *v)
 {
     if (v->lost_at == 0 || gn_rng_below(v->core->env->rng, LOST_ONE_IN) > 0)
@@ -600,7 +611,7 @@ static void expire_requests(struct gn_gossip_view *v)
             end_link(v, l, false);
         }
     }
-    /* Hardly any member that we know is left. */
+    /* If most requests failed, the passive view is stale, so search the DHT. */
     if (v->tried >= TRIED_MIN && v->failed * 5U >= v->tried * 4U)
         search_soon(v);
     if (v->tried >= TRIED_MIN)
@@ -660,7 +671,7 @@ static enum gn_err on_message(struct gn_gossip_view *v, struct link *l, const st
     return err;
 }
 
-/* Frames that only neighbours send. */
+/* Handles the frames that are accepted only from neighbours. */
 static enum gn_err from_neighbour(struct gn_gossip_view *v, struct link *l, const struct gn_gossip_frame *f,
                                   struct gn_slice bytes)
 {
@@ -716,7 +727,8 @@ enum gn_err gn_gossip_view_on_frame(struct gn_gossip_view *v, const struct gn_co
     else {
         if (l && l->state == LINK_UP)
             return from_neighbour(v, l, f, bytes);
-        /* Not an early message of a peer that we asked: streams keep the order, so its answer comes first. */
+        /* The frame is ignored. A peer with a pending request cannot have overtaken its own ACCEPT, because streams
+         * preserve order. */
         if (!l)
             gn_gossip_peers_refuse(v->peers, from, GN_GOSSIP_DISCONNECT, v->tag, GN_GOSSIP_STAYS);
         return GN_OK;
@@ -769,7 +781,7 @@ void gn_gossip_view_timer(struct gn_timer *t)
         on_tree_timer(GN_CONTAINER_OF(t, struct gn_gossip_view, tree_timer));
 }
 
-/* ---- Looking in ---- */
+/* ---- Inspection ---- */
 
 void gn_gossip_view_info(const struct gn_gossip_view *v, struct gn_gossip_topic_info *out)
 {
@@ -821,7 +833,7 @@ bool gn_gossip_view_is_sound(const struct gn_gossip_view *v)
            gn_gossip_tree_is_sound(v->tree);
 }
 
-/* ---- Life ---- */
+/* ---- Creation and destruction ---- */
 
 enum gn_err gn_gossip_view_new(struct gn_gossip_view **out, struct gn_gossip_core *core, struct gn_gossip_peers *peers,
                                const struct gn_id *topic)

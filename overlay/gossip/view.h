@@ -1,7 +1,6 @@
-/* overlay/gossip/view.h - membership of one topic, with the tree that its neighbours form (HyParView).
+/* overlay/gossip/view.h - HyParView membership of one topic. A view also owns the topic's broadcast tree.
  *
- * Life: gn_gossip_view_new .. gn_gossip_view_free; borrows core and peers. Threads, Purity: as overlay/gossip/gossip.h.
- * For overlay/gossip alone.
+ * The core and the peers must outlive the view. This header is internal to overlay/gossip.
  */
 #ifndef GN_OVERLAY_GOSSIP_VIEW_H
 #define GN_OVERLAY_GOSSIP_VIEW_H
@@ -11,37 +10,38 @@
 struct gn_gossip_peers;
 struct gn_gossip_view;
 
-/* Nothing happens before gn_gossip_view_plan. */
+/* Creates a view, which stays idle until gn_gossip_view_schedule is called. */
 GN_MUST_CHECK enum gn_err gn_gossip_view_new(struct gn_gossip_view **out, struct gn_gossip_core *core,
                                              struct gn_gossip_peers *peers, const struct gn_id *topic);
-/* Tells all neighbours that we are no member any more. */
+/* Sends DISCONNECT on all links and removes them. */
 void gn_gossip_view_leave(struct gn_gossip_view *v);
-/* Links that are left keep their peers: call gn_gossip_view_leave before, or free the peers, too. */
+/* Frees the view without releasing the peers of its links. Call gn_gossip_view_leave first, unless the peers are
+ * also being freed. */
 void gn_gossip_view_free(struct gn_gossip_view *v);
 
-/* As GN_GOSSIP_IN_PUBLISH. */
+/* Publishes a message. The errors are those of GN_GOSSIP_IN_PUBLISH. */
 GN_MUST_CHECK enum gn_err gn_gossip_view_publish(struct gn_gossip_view *v, struct gn_slice data);
-/* A frame of this topic, `bytes` as it came. */
+/* Handles a frame for this topic. `bytes` is the encoded form of `f`. */
 GN_MUST_CHECK enum gn_err gn_gossip_view_on_frame(struct gn_gossip_view *v, const struct gn_contact *from,
                                                   const struct gn_gossip_frame *f, struct gn_slice bytes);
-/* The answer to SEARCH. */
+/* Handles the result of a DHT search for members. */
 void gn_gossip_view_members(struct gn_gossip_view *v, const struct gn_contact *members, size_t len);
-/* A peer is gone: its link ends, others are asked. */
+/* Removes an unreachable peer from both views, and schedules its replacement. */
 void gn_gossip_view_down(struct gn_gossip_view *v, const struct gn_id *peer);
-/* Ends the link of a neighbour, and tells it. */
+/* Removes a neighbour from the active view and sends it DISCONNECT. */
 void gn_gossip_view_drop(struct gn_gossip_view *v, const struct gn_id *peer);
-/* The peer's stream accepts data again. */
+/* Sends the messages that were held back while the peer's stream was full. */
 void gn_gossip_view_writable(struct gn_gossip_view *v, const struct gn_id *peer);
 void gn_gossip_view_net_changed(struct gn_gossip_view *v);
-/* A timer of kind VIEW or TREE, which belongs to some view. */
+/* Handles a timer of kind GN_GOSSIP_TIMER_VIEW or GN_GOSSIP_TIMER_TREE for the view that contains it. */
 void gn_gossip_view_timer(struct gn_timer *t);
-/* Sets the timer anew; after every change of links or times. */
+/* Sets the view's timer. Must be called after any link or deadline changes. */
 void gn_gossip_view_schedule(struct gn_gossip_view *v);
 
 void gn_gossip_view_info(const struct gn_gossip_view *v, struct gn_gossip_topic_info *out);
-/* As gn_gossip_neighbours. */
+/* Writes up to `cap` neighbours to `out`, and returns the total number of neighbours. */
 size_t gn_gossip_view_neighbours(const struct gn_gossip_view *v, struct gn_gossip_neighbour *out, size_t cap);
-/* Links that use a peer: neighbours, and members that were asked. */
+/* Returns the number of links in use, which includes pending NEIGHBOR requests. */
 size_t gn_gossip_view_links(const struct gn_gossip_view *v);
 bool gn_gossip_view_is_sound(const struct gn_gossip_view *v);
 

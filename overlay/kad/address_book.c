@@ -1,4 +1,4 @@
-/* overlay/kad/address_book.c - interning by hash chains whose links are handles. */
+/* overlay/kad/address_book.c - interns contacts in a hash table whose chains are linked by handles. */
 #include "overlay/kad/address_book.h"
 
 #include <string.h>
@@ -9,10 +9,11 @@
 
 #define CHUNK_BITS 4U
 #define CHUNK_BITS_LARGE 8U
-#define LARGE 65536U /* contacts: a node alone has fewer */
-#define SPARSE 8192U /* contacts: from here on the second of a chain is a wait for memory, so it is made rare */
+#define LARGE 65536U /* A book with a higher limit than this is shared by simulated nodes and uses larger chunks. */
+/* From this many contacts on, the index is kept sparse, because each step along a chain is a cache miss. */
+#define SPARSE 8192U
 #define INDEX_FIRST 64U
-#define EXPECTED_MAX 16U /* as many as a reply names */
+#define EXPECTED_MAX 16U /* The maximum number of contacts in a reply. */
 #define LIMIT_MAX ((UINT32_C(1) << GN_BOOK_HANDLE_BITS) - 1U)
 
 void gn_book_init(struct gn_book *b, const struct gn_alloc *alloc, const uint8_t hash_key[16], uint32_t limit)
@@ -98,9 +99,9 @@ static enum gn_err allocate_slot(struct gn_book *b, gn_book_handle *out)
     return GN_OK;
 }
 
-/* Multilinear hashing: two ids that were chosen without knowing the factors meet once in 2^32 cases, whatever they are
- * (Carter and Wegman 1979; Lemire and Kaser 2014). A tenth of the time of SipHash: each contact that is named in a
- * reply is looked for here. */
+/* Returns the hash chain of an id. The hash is multilinear with secret factors, so two chosen ids collide with
+ * probability 2^-32 (Carter and Wegman 1979; Lemire and Kaser 2014). It is ten times faster than SipHash, which
+ * matters because every contact in a reply is looked up. */
 static uint32_t *chain_of(const struct gn_book *b, const struct gn_id *id)
 {
     uint64_t sum = 0;
@@ -116,7 +117,7 @@ static bool contact_eq(const struct gn_contact *x, const struct gn_contact *y)
     return gn_id_eq(&x->id, &y->id) && memcmp(x->epk, y->epk, sizeof x->epk) == 0 && gn_addr_eq(&x->addr, &y->addr);
 }
 
-/* Twice as many chains; every contact is linked anew, by place, so that the order depends on history only. */
+/* Doubles the number of hash chains. Contacts are reinserted in handle order, so the result is deterministic. */
 static enum gn_err grow_index(struct gn_book *b)
 {
     uint32_t cap = b->index_cap ? b->index_cap * 2U : INDEX_FIRST;
@@ -149,7 +150,7 @@ enum gn_err gn_book_take(struct gn_book *b, gn_book_handle *out, const struct gn
         enum gn_err err = grow_index(b);
 
         if (err != GN_OK && b->index_cap == 0) {
-            return err; /* later: longer chains, no harm */
+            return err; /* Only the first allocation is essential. A later failure merely lengthens the chains. */
         }
     }
     uint32_t *chain = chain_of(b, &c->id);

@@ -1,4 +1,4 @@
-/* overlay/kad/alarms.c - the first of a few times. */
+/* overlay/kad/alarms.c - finds the earliest of a node's fixed timers. */
 #include "overlay/kad/alarms.h"
 
 #include "base/check.h"

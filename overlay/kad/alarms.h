@@ -1,8 +1,7 @@
-/* overlay/kad/alarms.h - the timers of which each node has exactly one: 12 bytes each, looked through, not linked.
+/* overlay/kad/alarms.h - alarms, the timers of which every node has exactly one per purpose.
  *
- * Life: embedded in struct gn_kad. Threads: one owner. Purity: pure; time is an argument.
- *
- * They keep one order with the timers of calls and operations (base/timer.h): by time, then as they were set.
+ * Alarms are kept in an array to save memory. They share one order with the timers of calls and operations
+ * (base/timer.h): by due time, and then by the order in which they were set.
  */
 #ifndef GN_OVERLAY_KAD_ALARMS_H
 #define GN_OVERLAY_KAD_ALARMS_H
@@ -26,19 +25,20 @@ enum gn_alarm {
 };
 
 struct gn_alarms {
-    gn_time_us next_us;           /* when the first is due: each step wants to know */
-    gn_time_us due_us[GN_ALARMS]; /* GN_TIME_NEVER: not set */
-    /* Numbers of the settings, counted by the timers. When they begin anew, after four billion, two alarms of the same
-     * microsecond may change places. */
+    gn_time_us next_us;           /* Cached due time of the earliest alarm, because every step reads it. */
+    gn_time_us due_us[GN_ALARMS]; /* GN_TIME_NEVER if the alarm is not set. */
+    /* Sequence numbers that break ties between equal due times. When the 32-bit counter wraps, two alarms of the
+     * same microsecond may swap their order. */
     uint32_t seq[GN_ALARMS];
-    uint8_t first; /* enum gn_alarm */
+    uint8_t first; /* The earliest alarm (enum gn_alarm). */
 };
 
 void gn_alarms_init(struct gn_alarms *a);
-/* GN_TIME_NEVER cancels. */
+/* Sets an alarm. A due time of GN_TIME_NEVER cancels it. */
 void gn_alarms_set(struct gn_alarms *a, struct gn_timers *timers, enum gn_alarm which, gn_time_us due_us);
 bool gn_alarms_is_set(const struct gn_alarms *a, enum gn_alarm which);
-/* The first one, if it is due and comes before all timers: it is not set afterwards. */
+/* Returns true if the earliest alarm is due and precedes all timers. That alarm is then cleared and stored in
+ * `which`. */
 bool gn_alarms_pop(struct gn_alarms *a, enum gn_alarm *which, const struct gn_timers *timers, gn_time_us now);
 
 #endif

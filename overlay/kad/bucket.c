@@ -1,4 +1,4 @@
-/* overlay/kad/bucket.c - places in a bucket, packed in columns, and searches through them. */
+/* overlay/kad/bucket.c - stores the entries of a k-bucket in columns, and searches them. */
 #include "overlay/kad/bucket.h"
 
 #include <string.h>
@@ -7,9 +7,9 @@
 #include "base/prefetch.h"
 #include "overlay/kad/scan.h"
 
-#define CLOCK_SLACK_S 60U /* that the clock keeps free */
+#define CLOCK_SLACK_S 60U /* The clock's base advances this many seconds before the 16-bit times would overflow. */
 
-/* Bytes of a node in each column, in the order of bucket.h. */
+/* Bytes per entry in each column: links, heads, times, round-trip times and group hashes. */
 static const uint8_t widths[] = {sizeof(struct gn_bucket_link), sizeof(uint16_t), sizeof(uint16_t),
                                  sizeof(struct gn_rtt_kept), sizeof(uint8_t)};
 #define NODE_BYTES \
@@ -25,7 +25,7 @@ static uint8_t *groups_of(const struct gn_bucket *b)
     return (uint8_t *)(rtts_of(b) + b->cap);
 }
 
-/* ---- One place ---- */
+/* ---- Single entries ---- */
 
 struct gn_table_entry gn_bucket_get(const struct gn_bucket *b, const struct gn_bucket_clock *c, unsigned at)
 {
@@ -68,14 +68,14 @@ void gn_bucket_set_misses(struct gn_bucket *b, unsigned at, unsigned misses)
 
 bool gn_bucket_set_check(struct gn_bucket *b, unsigned at, bool check)
 {
-    GN_CHECK(at < b->len); /* replacements are not upkept */
+    GN_CHECK(at < b->len); /* Entries in the replacement cache are never pinged. */
     bool was = b->links[at].check;
 
     b->links[at].check = check;
     return was;
 }
 
-/* ---- Places come and go ---- */
+/* ---- Adding and removing entries ---- */
 
 void gn_bucket_fini(struct gn_bucket *b, const struct gn_alloc *alloc)
 {
@@ -86,7 +86,8 @@ void gn_bucket_fini(struct gn_bucket *b, const struct gn_alloc *alloc)
 enum gn_err gn_bucket_reserve(struct gn_bucket *b, const struct gn_alloc *alloc, unsigned cap_max)
 {
     unsigned held = gn_bucket_held(b),
-             cap = b->cap + 4U + b->cap / 8U; /* buckets are most of a node's memory: little slack */
+             /* Buckets grow in small steps, because they are most of a node's memory. */
+        cap = b->cap + 4U + b->cap / 8U;
     size_t behind = NODE_BYTES;
 
     if (held < b->cap) {
@@ -98,7 +99,8 @@ enum gn_err gn_bucket_reserve(struct gn_bucket *b, const struct gn_alloc *alloc,
     if (!block) {
         return GN_E_NO_MEMORY;
     }
-    for (unsigned i = GN_ARRAY_LEN(widths); i-- > 0;) { /* the last column first: they move apart */
+    for (unsigned i = GN_ARRAY_LEN(widths); i-- > 0;) {
+        /* Move the last column first, so that no column overwrites the next. */
         behind -= widths[i];
         memmove(block + cap * behind, block + b->cap * behind, (size_t)held * widths[i]);
     }
@@ -107,7 +109,7 @@ enum gn_err gn_bucket_reserve(struct gn_bucket *b, const struct gn_alloc *alloc,
     return GN_OK;
 }
 
-/* Moves `count` nodes from one place to another, in each column. */
+/* Moves `count` entries from index `from` to index `to` in every column. */
 static void move_bucket_nodes(struct gn_bucket *b, unsigned to, unsigned from, unsigned count)
 {
     uint8_t *column = (uint8_t *)b->links;
@@ -123,10 +125,11 @@ void gn_bucket_set(struct gn_bucket *b, const struct gn_bucket_clock *c, unsigne
 {
     uint32_t since_s = e->answered_s > c->base_s ? e->answered_s - c->base_s : 0;
 
-    GN_CHECK(e->contact != 0 && since_s <= UINT16_MAX); /* else gn_bucket_clock_set was forgotten */
+    /* The caller must have advanced the clock with gn_bucket_clock_set. */
+    GN_CHECK(e->contact != 0 && since_s <= UINT16_MAX);
     GN_CHECK(at < gn_bucket_held(b));
     b->links[at] = (struct gn_bucket_link){
-        .contact = e->contact & ((1U << GN_BOOK_HANDLE_BITS) - 1U), /* which no handle exceeds */
+        .contact = e->contact & ((1U << GN_BOOK_HANDLE_BITS) - 1U), /* Every valid handle fits in this mask. */
         .misses = e->misses & 7U,
         .check = e->check,
     };
@@ -195,7 +198,7 @@ static const struct gn_id *id_of(const struct gn_book *book, gn_book_handle h)
     return &gn_book_get(book, h)->id;
 }
 
-/* The next place of this id from `from` on; len: none. */
+/* Returns the first index from `from` on whose entry has this id, or `len` if there is none. */
 static unsigned next_of_id(const struct gn_bucket *b, const struct gn_book *book, const struct gn_id *id, uint16_t head,
                            unsigned len, unsigned from)
 {
@@ -253,10 +256,11 @@ unsigned gn_bucket_count_group(const struct gn_bucket *b, const struct gn_book *
     return n;
 }
 
-/* ---- The nearest ---- */
+/* ---- Closest nodes ---- */
 
-/* Distances here are the first 32 bits, as far as heads tell them, and zeros behind. Within a bucket all are told to
- * the same bit; nodes of two buckets differ before that. */
+/* In this section, a distance is the first 32 bits of the XOR distance, with zeros for the bits after an entry's
+ * head. This is enough for sorting, because nodes of different buckets differ in an earlier bit, and ties are
+ * resolved with the full ids. */
 static bool is_wanted(const struct gn_bucket_nearest *n, const struct gn_bucket *b, unsigned at)
 {
     return n->wanted.any ||
@@ -271,13 +275,13 @@ static bool is_nearer(const struct gn_bucket_nearest *n, uint64_t one, uint64_t 
     return gn_id_closer(n->wanted.target, id_of(n->book, (uint32_t)one), id_of(n->book, (uint32_t)other)) < 0;
 }
 
-/* The distance of the last one in the list. */
+/* Returns the distance of the farthest node in the result. */
 static uint32_t last_of(const struct gn_bucket_nearest *n)
 {
     return (uint32_t)(n->best[n->len - 1U] >> 32U);
 }
 
-/* True: it is in the list. */
+/* Inserts a contact into the sorted result if it is close enough. Returns true if the contact was inserted. */
 static bool consider_contact(struct gn_bucket_nearest *n, gn_book_handle contact, uint32_t distance)
 {
     uint64_t one = (uint64_t)distance << 32U | contact;
@@ -298,10 +302,11 @@ static bool consider_contact(struct gn_bucket_nearest *n, gn_book_handle contact
     return true;
 }
 
-/* The nodes of one bucket, as the target sees them. */
+/* The position of one bucket's id range relative to the target. */
 struct range {
-    uint32_t nearest; /* the part of the distance that all have in common */
-    unsigned shift;   /* where that of the heads begins; 32: too late to count */
+    uint32_t nearest; /* The leading bits of the distance, which all nodes of the bucket share. */
+    /* Bit position in the distance at which the heads start. 32 means that they are beyond the first 32 bits. */
+    unsigned shift;
     uint16_t target;
 };
 
@@ -311,7 +316,8 @@ static struct range range_of(const struct gn_bucket_nearest *n, unsigned index)
 
     if (index < 31U) {
         r.shift = index + 1U;
-        r.nearest = ((r.nearest >> (31U - index)) ^ 1U) << (31U - index); /* they differ from us in this bit */
+        /* The bucket's nodes differ from the local id in bit `index`. */
+        r.nearest = ((r.nearest >> (31U - index)) ^ 1U) << (31U - index);
     }
     return r;
 }
@@ -329,16 +335,17 @@ static uint32_t distance_of(const struct gn_bucket_nearest *n, const struct gn_i
     return distance_by_head(&r, gn_bucket_head(id, index));
 }
 
-/* A node that is at most this far from the target has a head that is at most so far from the target's. */
+/* Converts a maximum distance from the target into the maximum XOR distance between heads. */
 static uint16_t max_head_distance(const struct range *r, uint32_t distance)
 {
     uint32_t behind = distance > r->nearest ? distance - r->nearest : 0;
 
-    behind = r->shift <= 16U ? behind >> (16U - r->shift) : UINT16_MAX; /* deep buckets are small */
+    /* Deep buckets hold few nodes, so they need no filter. */
+    behind = r->shift <= 16U ? behind >> (16U - r->shift) : UINT16_MAX;
     return behind < UINT16_MAX ? (uint16_t)behind : UINT16_MAX;
 }
 
-/* Those whose distance is at most `far`; when the list is full, at most that of its last one. */
+/* Considers the bucket's nodes up to `distance`. Once the result is full, its farthest node sets the limit. */
 static void consider_bucket(struct gn_bucket_nearest *n, const struct gn_bucket *b, unsigned index, uint32_t distance)
 {
     const uint16_t *heads = b->len > 0 ? gn_bucket_heads(b) : NULL;
@@ -354,8 +361,8 @@ static void consider_bucket(struct gn_bucket_nearest *n, const struct gn_bucket 
     }
 }
 
-/* The target's own bucket. Ids are random, so it can be told how near the nearest of many will be: most are not even
- * looked at. When that was wrong, all are. */
+/* Searches the bucket that contains the target. Ids are uniformly distributed, so the first pass skips nodes beyond
+ * the expected distance. If that finds too few nodes, a second pass considers all of them. */
 static void consider_own(struct gn_bucket_nearest *n, const struct gn_bucket *b, unsigned own)
 {
     uint64_t len = b->len, wanted = n->cap * 7U / 4U;
@@ -373,7 +380,7 @@ void gn_bucket_nearest_init(struct gn_bucket_nearest *n, const struct gn_book *b
                             const struct gn_bucket_clock *clock, const struct gn_bucket_wanted *wanted, size_t cap)
 {
     GN_CHECK(cap > 0 && cap <= GN_BUCKET_NEAREST_MAX);
-    n->book = book; /* not all of it is cleared: `best` is long */
+    n->book = book; /* The fields are set one by one to avoid clearing the large `best` array. */
     n->clock = clock;
     n->wanted = *wanted;
     n->self_distance = gn_load_u32(wanted->self->b) ^ gn_load_u32(wanted->target->b);
@@ -401,11 +408,12 @@ size_t gn_bucket_nearest_take(const struct gn_bucket_nearest *n, gn_book_handle 
     return n->len;
 }
 
-/* ---- Soundness ---- */
+/* ---- Invariants ---- */
 
 bool gn_bucket_is_sound(const struct gn_bucket *b, const struct gn_book *book, const struct gn_id *self, unsigned index)
 {
-    uint64_t seen[16] = {0}; /* a bit for each low end of a head: the first node there is alone so far */
+    /* Bitmap of the low 10 bits of the heads seen so far. It avoids most searches for duplicates. */
+    uint64_t seen[16] = {0};
     unsigned held = gn_bucket_held(b);
 
     for (unsigned i = 0; i < held; i++) {

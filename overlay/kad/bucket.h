@@ -1,13 +1,14 @@
-/* overlay/kad/bucket.h - a k-bucket and its replacement cache: 12 bytes for each node.
+/* overlay/kad/bucket.h - a k-bucket and its replacement cache, at 12 bytes per node.
  *
- * Life: zeroed memory is an empty bucket; gn_bucket_fini frees it. Threads: one owner. Purity: pure.
+ * A zeroed structure is an empty bucket. One memory block holds a column for each attribute. In each column, the
+ * bucket's nodes come first and the replacement cache follows. A search therefore reads only the column that it
+ * needs, eight entries at a time (scan.h).
  *
- * One block has a column for each thing that is known of a node: first come the nodes of the bucket, then its
- * replacements. So a search reads only what it goes by, eight nodes at a time (overlay/kad/scan.h). All ids of a bucket
- * begin alike; a head is the 16 bits that follow, and most comparisons need no more. The table asks by name; how the
- * columns lie is known here alone.
+ * All ids in a bucket share a prefix. The 16 bits after that prefix are called the head, and they decide most
+ * comparisons.
  *
- * Times are kept as 16 bits of whole seconds since a moment that moves on, what lies 9 hours before it as 9 hours.
+ * Times are stored as 16-bit seconds since a base that advances. Times older than about 9 hours may be rounded up to
+ * the base.
  */
 #ifndef GN_OVERLAY_KAD_BUCKET_H
 #define GN_OVERLAY_KAD_BUCKET_H
@@ -24,16 +25,16 @@
 #include "overlay/kad/rtt.h"
 
 #define GN_BUCKET_HEAD_BITS 16U
-#define GN_BUCKET_NOWHERE UINT32_MAX /* no place */
+#define GN_BUCKET_NOWHERE UINT32_MAX /* An index that means "not found". */
 
-/* A node of the routing table, as a value. */
+/* An unpacked copy of a routing table entry. */
 struct gn_table_entry {
-    gn_book_handle contact; /* 0: none */
-    uint32_t answered_s;    /* last answer */
+    gn_book_handle contact; /* 0 if there is no such entry. */
+    uint32_t answered_s;    /* Time of the node's last reply. */
     struct gn_rtt_kept rtt;
-    uint8_t group;  /* 8 bits of a hash of the address group: most comparisons need no more */
-    uint8_t misses; /* queries without answer since the last answer; more about them: overlay/kad/suspects.h */
-    bool check;     /* to be pinged soon: the network changed */
+    uint8_t group;  /* An 8-bit hash of the address group, which decides most comparisons. */
+    uint8_t misses; /* Number of timeouts since the last reply. The retry times are kept in suspects.h. */
+    bool check;     /* The node should be pinged soon, for example after a network change. */
 };
 
 struct gn_bucket_link {
@@ -45,30 +46,31 @@ struct gn_bucket_link {
 _Static_assert(sizeof(struct gn_bucket_link) == 4, "entries are most of what a node costs");
 
 struct gn_bucket {
-    struct gn_bucket_link *links; /* the first column, and the block; NULL before the first node */
-    uint32_t due_s;               /* when another refresh is worth it */
-    uint8_t len;                  /* nodes in the bucket */
-    uint8_t cap;                  /* room for nodes and replacements */
-    uint8_t len_at_refresh;       /* nodes when it was refreshed last */
+    /* The first column, which is also the start of the memory block. NULL until a node is added. */
+    struct gn_bucket_link *links;
+    uint32_t due_s;         /* Time at which the next refresh is due. */
+    uint8_t len;            /* Number of nodes, excluding the replacement cache. */
+    uint8_t cap;            /* Allocated capacity for nodes and replacements together. */
+    uint8_t len_at_refresh; /* Number of nodes at the last refresh. */
     unsigned replacements_len : 4;
-    unsigned backoff_steps : 2; /* refreshes in a row that found no new node */
-    bool touched : 1;           /* there was a lookup in its range */
+    unsigned backoff_steps : 2; /* Number of consecutive refreshes that found no new node. */
+    bool touched : 1;           /* A lookup has covered this bucket's range. */
 };
 
 _Static_assert(sizeof(struct gn_bucket) == 16, "four to a line of the cache");
 
-/* What the times of all buckets of a table count from. */
+/* The time base that all buckets of a routing table share. */
 struct gn_bucket_clock {
     uint32_t base_s;
 };
 
-/* The bits of an id that the heads of bucket `index` have. */
+/* Returns the head of an id in bucket `index`, which is the 16 bits after the bucket's prefix. */
 static inline uint16_t gn_bucket_head(const struct gn_id *id, unsigned index)
 {
     unsigned from = index + 1U, at = from / 8U;
     uint32_t bits = 0;
 
-    if (from <= GN_BUCKET_HEAD_BITS) { /* nearly always */
+    if (from <= GN_BUCKET_HEAD_BITS) { /* This is by far the most common case. */
         return (uint16_t)(gn_load_u32(id->b) >> (GN_BUCKET_HEAD_BITS - from));
     }
     for (unsigned i = 0; i < 3U; i++) {
@@ -77,7 +79,7 @@ static inline uint16_t gn_bucket_head(const struct gn_id *id, unsigned index)
     return (uint16_t)(bits >> (8U - from % 8U));
 }
 
-/* ---- Columns; the bucket must have some node. For the functions below ---- */
+/* ---- Column accessors, which require a non-empty bucket ---- */
 
 static inline uint16_t *gn_bucket_heads(const struct gn_bucket *b)
 {
@@ -89,9 +91,9 @@ static inline uint16_t *gn_bucket_times(const struct gn_bucket *b)
     return gn_bucket_heads(b) + b->cap;
 }
 
-/* ---- One place ---- */
+/* ---- Single entries ---- */
 
-/* Nodes and replacements. */
+/* Returns the number of entries, including the replacement cache. */
 static inline unsigned gn_bucket_held(const struct gn_bucket *b)
 {
     return (unsigned)b->len + b->replacements_len;
@@ -117,85 +119,87 @@ static inline uint16_t gn_bucket_head_at(const struct gn_bucket *b, unsigned at)
     return gn_bucket_heads(b)[at];
 }
 
-/* The first `bits` bits of its id behind those that all of the bucket have. */
+/* Returns the first `bits` bits of an entry's id after the bucket's common prefix. */
 static inline unsigned gn_bucket_prefix(const struct gn_bucket *b, unsigned at, unsigned bits)
 {
     return (unsigned)gn_bucket_heads(b)[at] >> (GN_BUCKET_HEAD_BITS - bits);
 }
 
 struct gn_table_entry gn_bucket_get(const struct gn_bucket *b, const struct gn_bucket_clock *c, unsigned at);
-void gn_bucket_prefetch(const struct gn_bucket *b); /* its columns, as gn_prefetch */
-/* `len` places from `from` on will be looked at: their contacts are fetched from memory. */
+void gn_bucket_prefetch(const struct gn_bucket *b); /* Prefetches the bucket's columns into the CPU cache. */
+/* Prefetches the contacts of `len` entries, starting at index `from`. */
 void gn_bucket_expect(const struct gn_bucket *b, const struct gn_book *book, unsigned from, unsigned len);
-/* A number of its own that changes with each answer. */
+/* Returns a pseudo-random number for an entry. The number changes with each reply from the node. */
 uint32_t gn_bucket_jitter(const struct gn_bucket *b, unsigned at);
 void gn_bucket_set_misses(struct gn_bucket *b, unsigned at, unsigned misses);
-/* It is to be pinged soon, or not any more. Returns whether it was. */
+/* Sets or clears the flag that requests a ping for an entry. Returns the previous value. */
 bool gn_bucket_set_check(struct gn_bucket *b, unsigned at, bool check);
 
-/* ---- Places come and go ---- */
+/* ---- Adding and removing entries ---- */
 
 void gn_bucket_fini(struct gn_bucket *b, const struct gn_alloc *alloc);
-/* Makes room for one more, up to cap_max in all. */
+/* Ensures that there is capacity for one more entry, growing to at most `cap_max` entries. */
 GN_MUST_CHECK enum gn_err gn_bucket_reserve(struct gn_bucket *b, const struct gn_alloc *alloc, unsigned cap_max);
-/* Instead of the node at this place. */
+/* Overwrites the entry at index `at`. */
 void gn_bucket_set(struct gn_bucket *b, const struct gn_bucket_clock *c, unsigned at, const struct gn_table_entry *e,
                    uint16_t head);
-/* Behind the last node, or behind the last replacement. There must be room. */
+/* Appends an entry to the bucket or to its replacement cache. The caller must have reserved capacity. */
 void gn_bucket_add(struct gn_bucket *b, const struct gn_bucket_clock *c, const struct gn_table_entry *e, uint16_t head,
                    bool replacement);
-/* Takes out the node or replacement at this place; the order of the others stays. */
+/* Removes and returns the entry at index `at`. The other entries keep their order. */
 struct gn_table_entry gn_bucket_take(struct gn_bucket *b, const struct gn_bucket_clock *c, unsigned at);
-/* Lets the clock move on before `now_s` is more than its 16 bits, with the times of all its buckets. Returns now_s as
- * an answer of now will have it: a clock that jumps back makes nothing older. */
+/* Advances the time base, and adjusts all buckets, if `now_s` would no longer fit in 16 bits. Returns the timestamp
+ * to store for the current time, which is never before the base. */
 uint32_t gn_bucket_clock_set(struct gn_bucket_clock *c, struct gn_bucket *buckets, unsigned len, uint32_t now_s);
 
 /* ---- Searches ---- */
 
-/* The place of this id among the first `len`: nodes, then replacements. GN_BUCKET_NOWHERE: it is not there. */
+/* Returns the index of an id among the first `len` entries, or GN_BUCKET_NOWHERE. */
 unsigned gn_bucket_search(const struct gn_bucket *b, const struct gn_book *book, const struct gn_id *id, unsigned index,
                           unsigned len);
-/* The first node from `from` on that has not answered after this moment; len: none. */
+/* Returns the first index from `from` on whose node has not replied after `since_s`, or b->len if there is none. */
 unsigned gn_bucket_next_silent(const struct gn_bucket *b, const struct gn_bucket_clock *c, uint32_t since_s,
                                unsigned from);
-/* 8 bits that all addresses of a group (gn_addr_group) have in common. */
+/* Returns an 8-bit hash of an address group (gn_addr_group). */
 uint8_t gn_bucket_group_hash(uint64_t group);
-/* Of the first `len`, those with an address of this group, without `except`. */
+/* Counts the nodes of an address group among the first `len` entries, ignoring the node `except`. */
 unsigned gn_bucket_count_group(const struct gn_bucket *b, const struct gn_book *book, unsigned len, uint64_t group,
                                const struct gn_id *except);
 
-/* Which nodes gn_bucket_nearest_add takes. */
+/* The filter that gn_bucket_nearest_add applies. */
 struct gn_bucket_wanted {
-    const struct gn_id *self; /* whose buckets these are */
+    const struct gn_id *self; /* Id of the node that owns the buckets. */
     const struct gn_id *target;
-    const struct gn_id *except; /* may be NULL */
-    bool any;                   /* also those that missed a query, or were silent for long */
-    uint32_t since_s;           /* the others have answered since */
+    const struct gn_id *except; /* A node to leave out, or NULL. */
+    bool any;                   /* Also accept nodes that have timed out or have been idle for long. */
+    uint32_t since_s;           /* Unless `any` is set, a node must have replied at or after this time. */
 };
 
 #define GN_BUCKET_NEAREST_MAX 128U
 
-/* The nodes nearest to a target, while buckets are looked through. */
+/* The state of a search for the nodes closest to a target. */
 struct gn_bucket_nearest {
     const struct gn_book *book;
     const struct gn_bucket_clock *clock;
     struct gn_bucket_wanted wanted;
-    uint64_t best[GN_BUCKET_NEAREST_MAX]; /* the distance, then the handle */
-    uint32_t self_distance;               /* from us to the target */
+    /* The distance in the upper 32 bits and the handle in the lower 32 bits, closest first. */
+    uint64_t best[GN_BUCKET_NEAREST_MAX];
+    uint32_t self_distance; /* Distance between the local id and the target. */
     uint32_t except_distance;
     size_t cap;
     size_t len;
 };
 
-/* Begins an empty list of at most cap nodes. Borrows all that is given. */
+/* Starts a search for up to `cap` nodes. The book, the clock and the ids in `wanted` must outlive the search. */
 void gn_bucket_nearest_init(struct gn_bucket_nearest *n, const struct gn_book *book,
                             const struct gn_bucket_clock *clock, const struct gn_bucket_wanted *wanted, size_t cap);
-/* Looks through bucket `index`. `own`: it is the target's, and the first. */
+/* Searches bucket `index`. `own` marks the bucket that contains the target, which must be searched first. */
 void gn_bucket_nearest_add(struct gn_bucket_nearest *n, const struct gn_bucket *b, unsigned index, bool own);
-/* Fills out, nearest first, and has their contacts fetched from memory. Returns how many. */
+/* Writes the result to `out`, closest first, and prefetches the contacts. Returns the number of nodes. */
 size_t gn_bucket_nearest_take(const struct gn_bucket_nearest *n, gn_book_handle *out);
 
-/* Are places, heads and ids right for bucket `index`, and no id there twice? Slow. */
+/* Returns true if all entries belong in bucket `index`, their heads are correct, and no id occurs twice. This check
+ * is slow. */
 bool gn_bucket_is_sound(const struct gn_bucket *b, const struct gn_book *book, const struct gn_id *self,
                         unsigned index);
 

@@ -1,4 +1,4 @@
-/* overlay/kad/candidates.c - the queue, its pace, and the pings. */
+/* overlay/kad/candidates.c - queues candidates for the routing table, and pings them at a limited rate. */
 #include "overlay/kad/candidates.h"
 
 #include <string.h>
@@ -10,8 +10,10 @@
 #include "overlay/msg/msg.h"
 
 #define RECENT_HEARD_S 30U
-#define RECENT_S 300U   /* others may name a dead node for 15 min */
-#define TIMEOUTS_MIN 2U /* before a node is looked for elsewhere: one packet is easily lost */
+/* Minimum time between pings of a second-hand contact. Peers may return a dead node for 15 minutes. */
+#define RECENT_S 300U
+/* Timeouts at the old address before a new address is tried. A single timeout may be packet loss. */
+#define TIMEOUTS_MIN 2U
 
 void gn_candidates_init(struct gn_kad *k)
 {
@@ -45,9 +47,10 @@ bool gn_candidates_ping(struct gn_kad *k, gn_book_handle to, enum gn_query_why w
     return gn_rpc_send(k, &call, to, GN_VIA_DATAGRAM, &q, purpose) == GN_OK;
 }
 
-/* ---- Nodes that show up elsewhere ---- */
+/* ---- Nodes that appear at a new address ---- */
 
-/* Where the table has it, if that is another address and it may still be there; else 0. */
+/* Returns the node's contact in the routing table if it has a different address that may still be valid. Otherwise
+ * returns 0. */
 static gn_book_handle known_elsewhere(const struct gn_kad *k, const struct gn_contact *c)
 {
     struct gn_table_entry e = gn_table_find_any(&k->table, &c->id);
@@ -89,25 +92,25 @@ void gn_candidates_silent(struct gn_kad *k, const struct gn_call *call)
     unsigned silences = call->purpose.slot + 1U;
 
     if (silences < TIMEOUTS_MIN || gn_candidates_address_is_plausible(k, gn_book_get(k->book, call->instead))) {
-        (void)ping_verified_address(k, call->instead,
-                                    silences); /* if there is no room, it will say again that it is there */
+        /* If the ping cannot be sent, the node's next query starts a new attempt. */
+        (void)ping_verified_address(k, call->instead, silences);
     }
 }
 
 /* ---- The queue ---- */
 
-/* Low bits: marks do not live so long that it matters. */
+/* Returns the low 16 bits of the time in seconds, which is enough for the lifetime of a mark. */
 static uint16_t clock_s(const struct gn_kad *k)
 {
     return (uint16_t)(k->now / GN_SECONDS(1));
 }
 
-/* A node at a new address is not the one that was pinged a moment ago. */
+/* Returns a fingerprint of the id and address, so that a node at a new address counts as a new candidate. */
 static uint16_t candidate_mark(const struct gn_kad *k, const struct gn_contact *c)
 {
     uint16_t mark = gn_msg_mark(k->candidates.salt, c);
 
-    return mark != 0 ? mark : 1; /* 0: the place was never used */
+    return mark != 0 ? mark : 1; /* The value 0 is reserved for unused slots. */
 }
 
 static bool is_recent(struct gn_kad *k, const struct gn_contact *c, bool heard)
@@ -126,7 +129,8 @@ static bool is_recent(struct gn_kad *k, const struct gn_contact *c, bool heard)
            (uint16_t)(clock_s(k) - q->recent->at_s[at]) < (heard ? RECENT_HEARD_S : RECENT_S);
 }
 
-/* Its old place is used again, so that a mark is there once. Without memory it may be pinged again. */
+/* Records that a candidate was pinged. An existing slot for its mark is reused. If memory runs out, the candidate
+ * may be pinged again. */
 static void note_recent(struct gn_kad *k, const struct gn_contact *c)
 {
     struct gn_candidates *q = &k->candidates;
@@ -166,7 +170,8 @@ static unsigned bits_shared_with_self(const struct gn_kad *k, gn_book_handle h)
     return gn_id_common_bits(&k->table.self, &gn_book_get(k->book, h)->id);
 }
 
-/* Place of the nearest of the queue, or of the farthest; of equals the one that came first. */
+/* Returns the index of the queued candidate that is closest to, or farthest from, the local id. The oldest wins a
+ * tie. */
 static unsigned pick_candidate(const struct gn_kad *k, bool nearest)
 {
     const struct gn_candidates *q = &k->candidates;
@@ -183,7 +188,7 @@ static unsigned pick_candidate(const struct gn_kad *k, bool nearest)
     return best;
 }
 
-/* The reference passes to the caller. */
+/* Removes a candidate from the queue, and passes its reference to the caller. */
 static gn_book_handle dequeue_candidate(struct gn_candidates *q, unsigned index)
 {
     GN_CHECK(index < q->len);
@@ -194,15 +199,16 @@ static gn_book_handle dequeue_candidate(struct gn_candidates *q, unsigned index)
     return h;
 }
 
-/* A bucket with k nodes serves every lookup; more make lookups shorter, and come by themselves as lookups are made. */
+/* Returns true if the candidate's bucket already has k nodes. Further nodes only shorten lookups, and lookups add
+ * them anyway. */
 static bool bucket_has_k_nodes(const struct gn_kad *k, const struct gn_contact *c)
 {
     return gn_table_bucket_len(&k->table, &c->id) >= GN_KAD_K;
 }
 
-/* A bucket that serves is left alone where nodes come and go, since a place that is filled today is empty tomorrow; and
- * on a private network, where one more step of a lookup costs next to nothing, unless its nodes are our neighbours or
- * one that we know has moved. */
+/* Returns true if the candidate's bucket is full enough that a ping is not worthwhile. This applies under high
+ * churn, where entries do not last. It also applies on a private network, where an extra hop is cheap, except for
+ * close neighbours and nodes that have moved. */
 static bool is_refused(const struct gn_kad *k, const struct gn_contact *c)
 {
     bool stable = k->all_private && !gn_table_is_near(&k->table, &c->id) && gn_candidates_address_is_plausible(k, c);
@@ -263,7 +269,7 @@ void gn_candidates_ping_now(struct gn_kad *k, const struct gn_contact *c)
     }
 }
 
-/* Its bucket may have filled while it waited: a join queues many at once. Up to k they are worth their ping. */
+/* Checks again whether a ping is worthwhile, because the bucket may have filled while the candidate was queued. */
 static bool is_still_wanted(struct gn_kad *k, const struct gn_contact *c)
 {
     if (!gn_table_wants(&k->table, c, k->now)) {

@@ -1,14 +1,13 @@
-/* overlay/kad/candidates.h - nodes that might enter the table: a bounded queue, pinged at a limited pace.
+/* overlay/kad/candidates.h - a bounded queue of nodes that might enter the routing table, pinged at a limited rate.
  *
- * Life: embedded in struct gn_kad. Threads: one owner. Purity: pure.
+ * Candidates are senders of queries, and contacts that a lookup learned but did not query. A candidate enters the
+ * routing table only if it replies to a ping. Nodes that the table would reject are not queued. The candidates
+ * closest to the local id are pinged first, because they determine whether this node can be found. A full queue
+ * evicts its farthest candidate.
  *
- * Candidates come from a query's `self`, from replies that named nodes which a lookup had no need to ask, and from the
- * saved table. Each is pinged once; only its answer lets it in (gn_table_answered). The queue has the same rules as the
- * table: what the table would not take is not queued. Those nearest to us come first, for on them depends whether we
- * can be found, and they are few; when the queue is full the farthest makes place.
- *
- * A node that the table has elsewhere is first asked there: a relay that passes a PING on to a node, and its answer
- * back, looks like that node at another address. Only when the old one was silent twice is the new one asked.
+ * If the table has a candidate at a different address, the old address is pinged first. An attacker that forwards a
+ * PING and its reply would otherwise look like the node at a new address. The new address is tried only after two
+ * timeouts at the old address.
  */
 #ifndef GN_OVERLAY_KAD_CANDIDATES_H
 #define GN_OVERLAY_KAD_CANDIDATES_H
@@ -22,51 +21,53 @@
 #include "overlay/kad/address_book.h"
 
 #define GN_CANDIDATES_MAX 64U
-#define GN_CANDIDATES_PER_S 4U /* pings, each a key agreement; burst 16 */
+#define GN_CANDIDATES_PER_S 4U /* The ping rate is limited because each ping costs a key agreement. */
 #define GN_CANDIDATES_BURST 16U
-#define GN_CANDIDATES_WIDE_S 5U /* for a bucket that has k nodes already: one in so many seconds; burst 32 */
+#define GN_CANDIDATES_WIDE_S 5U /* Seconds between pings for buckets that already have k nodes. */
 #define GN_CANDIDATES_WIDE_BURST 32U
-#define GN_CANDIDATES_ENOUGH 8U /* nodes of a bucket, where nodes come and go, or on a private network */
+/* Under high churn or on a private network, a bucket with this many nodes takes no more candidates. */
+#define GN_CANDIDATES_ENOUGH 8U
 #define GN_CANDIDATES_RECENT 64U
 
 struct gn_call;
 struct gn_kad;
 
-/* Pinged lately: not again at once, and for longer not by hearsay. */
+/* Recently pinged candidates, which are not pinged again for a while. */
 struct gn_candidates_recent {
-    gn_time_us until;                     /* then all of it is over */
-    uint16_t marks[GN_CANDIDATES_RECENT]; /* of id and address */
+    gn_time_us until;                     /* Time at which all entries have expired. */
+    uint16_t marks[GN_CANDIDATES_RECENT]; /* Fingerprints of the ids and addresses. */
     uint16_t at_s[GN_CANDIDATES_RECENT];
     uint8_t next;
 };
 
 struct gn_candidates {
     struct gn_ratelimit pace;
-    struct gn_ratelimit wide_pace; /* a token a second */
-    gn_book_handle *queue; /* held; in the order of their coming; room for GN_CANDIDATES_MAX, NULL while none waits */
-    struct gn_candidates_recent *recent; /* owned; NULL: none was pinged for minutes, as with most nodes */
-    uint64_t salt;                       /* of the marks: so no node can choose an id that looks like another */
+    /* Rate limit for buckets that already have k nodes. It gains one token per second. */
+    struct gn_ratelimit wide_pace;
+    /* Referenced contacts in order of arrival, at most GN_CANDIDATES_MAX. NULL while the queue is empty. */
+    gn_book_handle *queue;
+    struct gn_candidates_recent *recent; /* Allocated on demand, and freed after some minutes without a ping. */
+    uint64_t salt; /* Secret salt of the fingerprints, so that a peer cannot choose a colliding id. */
     uint8_t len;
 };
 
 void gn_candidates_init(struct gn_kad *k);
 void gn_candidates_fini(struct gn_kad *k);
-/* Queues it if the table has a use for it. heard: it has said so itself, just now; else another node has named it.
- * Copies.
- */
+/* Queues a copy of a contact if the routing table could use it. `heard` is true if the node itself has just sent a
+ * message, and false if another node returned the contact. */
 void gn_candidates_offer(struct gn_kad *k, const struct gn_contact *c, bool heard);
-/* Would it be queued? */
+/* Returns true if the contact is eligible for the queue of candidates. */
 bool gn_candidates_want(struct gn_kad *k, const struct gn_contact *c, bool heard);
-/* Pings a node at once that wants what only acquaintances get, if that is not too often. Copies. */
+/* Pings a node immediately, bypassing the queue, if the rate limit allows it. */
 void gn_candidates_ping_now(struct gn_kad *k, const struct gn_contact *c);
-/* GN_ALARM_CANDIDATES is due: the next pings. */
+/* Handles GN_ALARM_CANDIDATES by pinging the next candidates. */
 void gn_candidates_alarm(struct gn_kad *k);
-/* May this address be the node's, as far as the table knows? Not while it has the node elsewhere, and it is not silent
- * there. */
+/* Returns false if the routing table has this node at another address that may still be valid. */
 bool gn_candidates_address_is_plausible(const struct gn_kad *k, const struct gn_contact *c);
-/* A GN_CALL_MOVED was not answered: `call` is a copy, `to` and `instead` are held. */
+/* Handles the timeout of a ping to a node's old address (GN_CALL_MOVED). The caller holds references to `call->to`
+ * and `call->instead`. */
 void gn_candidates_silent(struct gn_kad *k, const struct gn_call *call);
-/* A PING for the table's sake. False: it cannot be sent now. */
+/* Sends a PING to maintain the routing table. Returns false if it cannot be sent now. */
 bool gn_candidates_ping(struct gn_kad *k, gn_book_handle to, enum gn_query_why why);
 
 #endif

@@ -1,4 +1,4 @@
-/* overlay/kad/crowding.c - groups in order: those of a wider group stand side by side. */
+/* overlay/kad/crowding.c - counts providers per address group in a sorted array, where related groups are adjacent. */
 #include "overlay/kad/crowding.h"
 
 #include <stdlib.h>
@@ -25,7 +25,7 @@ void gn_crowding_init(struct gn_crowding *c, const struct gn_store_entry *entrie
     qsort(c->groups, c->len, sizeof c->groups[0], compare_groups);
 }
 
-/* How many are below this number. */
+/* Returns the number of entries whose group is less than `end`. */
 static size_t count_below(const struct gn_crowding *c, uint64_t end)
 {
     size_t from = 0, to = c->len;

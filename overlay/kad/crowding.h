@@ -1,9 +1,7 @@
-/* overlay/kad/crowding.h - how many of a key's places for providers does each group of addresses have?
+/* overlay/kad/crowding.h - counts how many of a key's provider records come from each address group.
  *
- * Life: plain value, filled by gn_crowding_init. Threads: one owner. Purity: pure.
- *
- * With IPv6 half of the places of a /40 count for each of its groups, and a quarter of those of a /32: the owner of one
- * /48 easily has many.
+ * An IPv6 attacker can easily obtain many /48 prefixes. A /48 is therefore charged with at least half of the records
+ * of its /40, and a quarter of the records of its /32.
  */
 #ifndef GN_OVERLAY_KAD_CROWDING_H
 #define GN_OVERLAY_KAD_CROWDING_H
@@ -16,15 +14,16 @@
 #define GN_CROWDING_MAX 512U
 
 struct gn_crowding {
-    uint64_t groups[GN_CROWDING_MAX]; /* of those that have not expired, in order */
+    uint64_t groups[GN_CROWDING_MAX]; /* Sorted address groups of the records that have not expired. */
     size_t len;
 };
 
-/* entries: the providers of one key, at most GN_CROWDING_MAX. */
+/* Initialises the counts from the provider records of one key. `len` must not exceed GN_CROWDING_MAX. */
 void gn_crowding_init(struct gn_crowding *c, const struct gn_store_entry *entries, size_t len, gn_wall_s wall);
+/* Returns the number of provider records that an address group is charged with. */
 size_t gn_crowding_of(const struct gn_crowding *c, uint64_t group);
-/* The provider that gives way to another one of `group`: of the largest group the one that was not renewed for longest.
- * NULL: no group would be larger than this one then. */
+/* Returns the record to evict for a new provider from `group`, which is the oldest record of the largest group.
+ * Returns NULL if no group is larger than `group` would become. */
 const struct gn_store_entry *gn_crowding_victim(const struct gn_crowding *c, const struct gn_store_entry *entries,
                                                 size_t len, uint64_t group, gn_wall_s wall);
 

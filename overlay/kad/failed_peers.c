@@ -1,21 +1,23 @@
-/* overlay/kad/failed_peers.c - marks of nodes that are silent, and PINGs that ask for nothing. */
+/* overlay/kad/failed_peers.c - remembers peers that have just failed, and notifies neighbours when this node stops. */
 #include "overlay/kad/failed_peers.h"
 
 #include "overlay/kad/kad.h"
 #include "overlay/kad/scan.h"
 #include "overlay/msg/msg.h"
 
-#define TIMEOUTS_MIN 2U /* silences in a row */
+#define TIMEOUTS_MIN 2U /* Number of consecutive timeouts after which a peer counts as failed. */
 #define TIMES_MAX 8U
-#define IN_FLIGHT_S 3U /* what a node had sent before its goodbye may come after it */
+#define IN_FLIGHT_S \
+    3U /* Packets that a peer sent before its LEAVING notice may still arrive for this many seconds. \
+        */
 
-/* Wraps after 18 hours: what is so old looks new once, for a while. */
+/* Returns the time in seconds, which wraps after 18 hours. An entry of that age briefly looks new again. */
 static uint16_t clock_s(const struct gn_kad *k)
 {
     return (uint16_t)(k->now / GN_SECONDS(1));
 }
 
-/* At another address it may be there. */
+/* Returns a nonzero fingerprint of the id and address, because the peer may be alive at another address. */
 static uint16_t failed_peer_mark(const struct gn_failed_peers *g, const struct gn_contact *c)
 {
     uint16_t mark = gn_msg_mark(g->salt, c);
@@ -30,7 +32,7 @@ static uint16_t memory_s(unsigned times)
     return (uint16_t)(s < GN_FAILED_PEERS_FOR_MAX_S ? s : GN_FAILED_PEERS_FOR_MAX_S);
 }
 
-/* The next miss takes it out of the table, if it is there. */
+/* Returns true if the next timeout removes the peer from the routing table. */
 static bool is_failing(const struct gn_kad *k, const struct gn_contact *c)
 {
     return gn_table_find(&k->table, &c->id).misses + 1U >= GN_TABLE_MISSES_MAX;
@@ -44,7 +46,7 @@ void gn_failed_peers_note(struct gn_kad *k, const struct gn_contact *c, bool lea
     if (!k->failed_peers) {
         k->failed_peers = gn_alloc_zeroed(k->env->alloc, 1, sizeof *k->failed_peers);
         if (!k->failed_peers) {
-            return; /* it will be asked again */
+            return; /* Without an entry, lookups will simply query the peer again. */
         }
         k->failed_peers->salt = (uint64_t)gn_rng_u32(k->env->rng) << 32U;
     }
@@ -109,7 +111,7 @@ void gn_failed_peers_fini(struct gn_kad *k)
     k->failed_peers = NULL;
 }
 
-/* ---- Our own end ---- */
+/* ---- Leaving the network ---- */
 
 void gn_failed_peers_send_leaving(struct gn_kad *k)
 {
@@ -117,14 +119,14 @@ void gn_failed_peers_send_leaving(struct gn_kad *k)
     struct gn_call_for purpose = {.owner = GN_CALL_NO_OWNER, .why = GN_WHY_LEAVE};
     gn_book_handle near[GN_FAILED_PEERS_LEAVING_MAX];
     size_t len = k->server ? gn_table_closest(&k->table, near, GN_FAILED_PEERS_LEAVING_MAX, &filter)
-                           : 0; /* else no node names us */
+                           : 0; /* A client is in no routing table, so it notifies nobody. */
 
     for (size_t i = 0; i < len; i++) {
         struct gn_msg_query q = {.method = GN_MSG_PING, .flags = GN_MSG_LEAVING};
         uint32_t call;
 
         if (gn_rpc_send(k, &call, near[i], GN_VIA_DATAGRAM, &q, purpose) != GN_OK) {
-            return; /* they will notice */
+            return; /* The remaining neighbours will notice through timeouts. */
         }
     }
 }

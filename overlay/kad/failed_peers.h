@@ -1,12 +1,10 @@
-/* overlay/kad/failed_peers.h - nodes that have just failed: found silent, or they said goodbye; and our own goodbye.
+/* overlay/kad/failed_peers.h - remembers peers that have recently timed out or announced that they are leaving.
  *
- * Life: gn_failed_peers_fini frees what the first silent node made. Threads: one owner. Purity: pure.
+ * Other nodes keep returning a dead peer for minutes, and each lookup would query it and wait. A peer that has timed
+ * out twice, or has sent a LEAVING notice, is therefore skipped for a while. One timeout is not enough, because
+ * packets get lost.
  *
- * Our table soon forgets a node that is silent, but others go on naming it: until they look themselves, for minutes.
- * Each lookup would ask it again and wait. So a node that was silent twice, or has said goodbye, is remembered for a
- * while and not asked when others name it. Once is not enough: packets are lost.
- *
- * If one of them speaks all the same, perhaps we were cut off ourselves: then all are forgotten.
+ * If a failed peer is heard from again, the local connection may have been at fault, so the whole list is cleared.
  */
 #ifndef GN_OVERLAY_KAD_FAILED_PEERS_H
 #define GN_OVERLAY_KAD_FAILED_PEERS_H
@@ -16,33 +14,34 @@
 
 #include "base/contact.h"
 
-#define GN_FAILED_PEERS_LEN 64U        /* a multiple of 16, for kad/scan.h */
-#define GN_FAILED_PEERS_FOR_S 60U      /* from the second silence on, each time twice as long, */
-#define GN_FAILED_PEERS_FOR_MAX_S 900U /* and at most so */
+#define GN_FAILED_PEERS_LEN 64U /* The length must be a multiple of 16 for scan.h. */
+/* A peer is skipped for this long after its second timeout. Each further timeout doubles the time. */
+#define GN_FAILED_PEERS_FOR_S 60U
+#define GN_FAILED_PEERS_FOR_MAX_S 900U /* Upper limit of the time for which a failed peer is skipped. */
 #define GN_FAILED_PEERS_LEAVING_MAX 32U
 
 struct gn_kad;
 
 struct gn_failed_peers {
-    uint16_t marks[GN_FAILED_PEERS_LEN]; /* of id and address; 0: free */
+    uint16_t marks[GN_FAILED_PEERS_LEN]; /* Fingerprints of the ids and addresses. 0 marks a free slot. */
     uint16_t at_s[GN_FAILED_PEERS_LEN];
-    uint8_t times[GN_FAILED_PEERS_LEN]; /* silent in a row */
-    bool left[GN_FAILED_PEERS_LEN];     /* it has said goodbye */
+    uint8_t times[GN_FAILED_PEERS_LEN]; /* Number of consecutive timeouts. */
+    bool left[GN_FAILED_PEERS_LEN];     /* The peer has sent a LEAVING notice. */
     uint8_t next;
     uint64_t salt;
 };
 
-/* It was silent; `sure`: it has said goodbye. */
+/* Records a timeout of a peer, or its LEAVING notice if `leaving` is true. */
 void gn_failed_peers_note(struct gn_kad *k, const struct gn_contact *c, bool leaving);
-/* Something came from it. */
+/* Records that a message has arrived from a peer, so that it no longer counts as failed. */
 void gn_failed_peers_heard(struct gn_kad *k, const struct gn_contact *c);
+/* Returns true if lookups should currently skip this peer. */
 bool gn_failed_peers_has(const struct gn_kad *k, const struct gn_contact *c);
-/* Was it silent, and not heard of since? */
+/* Returns true if a message from this peer may need to be passed to gn_failed_peers_heard. */
 bool gn_failed_peers_awaits(const struct gn_kad *k, const struct gn_contact *c);
 void gn_failed_peers_fini(struct gn_kad *k);
 
-/* We are about to end: the nearest nodes, which name us to others, hear of it (docs/reference/protocol.md, flag
- * LEAVING). */
+/* Sends a PING with the LEAVING flag to the closest nodes, so that they stop returning this node to others. */
 void gn_failed_peers_send_leaving(struct gn_kad *k);
 
 #endif

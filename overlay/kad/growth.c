@@ -1,4 +1,4 @@
-/* overlay/kad/growth.c - counts the nodes by how near the nearest ones are. */
+/* overlay/kad/growth.c - detects rapid growth of the network from the distance of the closest contacts. */
 #include "overlay/kad/growth.h"
 
 #include "overlay/kad/kad.h"
@@ -10,7 +10,8 @@ void gn_growth_init(struct gn_kad *k)
                                    .began_min = (uint16_t)(k->now / GN_MINUTES(1))};
 }
 
-/* Up to k of them exactly, ourselves included; it need not be exact, but sooner than by lookups (kad/netsize.h). */
+/* Estimates the number of nodes, including this node, from the routing table. The result is rougher than that of
+ * netsize.h, but is available sooner. */
 static uint32_t count_nodes(const struct gn_kad *k)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};

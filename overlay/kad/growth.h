@@ -1,12 +1,11 @@
-/* overlay/kad/growth.h - has the network grown so much that values are no longer where they are looked for?
+/* overlay/kad/growth.h - detects that the network has grown so fast that values are no longer on the closest nodes.
  *
- * Life: embedded in struct gn_kad. Threads: one owner. Purity: pure.
+ * A value is stored on the nodes that were closest to its key at the time of the write. If the network then
+ * quadruples, most of the closest nodes are new, and key transfer (key_transfer.h) between them finds nothing. The
+ * node therefore republishes its own records. If the network was so small that every node stored everything, the
+ * node also replicates the records that it stores for others.
  *
- * A value lies on the nodes that were nearest to its key when it was stored. When there are four times as many nodes
- * soon afterwards, most of those that are asked for it are new, and newcomers that ask each other for what they lack
- * (kad/key_transfer.h) all lack the same. So then what we own is published again at once, and what we hold is handed on
- * if there were so few nodes before that every node held everything. Until that is done, a node that does not find a
- * value among the nearest nodes asks more of them; so does one that is new itself, and cannot know.
+ * For a while after such growth, and after its own start, a node widens a lookup that finds no value.
  */
 #ifndef GN_OVERLAY_KAD_GROWTH_H
 #define GN_OVERLAY_KAD_GROWTH_H
@@ -22,25 +21,25 @@
 struct gn_kad;
 
 struct gn_growth {
-    uint32_t nodes;     /* that there were, as far as our neighbourhood tells; 0: not counted yet */
-    uint32_t at_s;      /* then */
-    uint32_t until_s;   /* until then values may be somewhere else */
-    uint16_t began_min; /* our start */
+    uint32_t nodes;     /* Estimated number of nodes at time `at_s`, or 0 before the first estimate. */
+    uint32_t at_s;      /* Time of the estimate in `nodes`. */
+    uint32_t until_s;   /* Until this time, values may not be on the closest nodes. */
+    uint16_t began_min; /* Start time of this node, in minutes. */
 };
 
 void gn_growth_init(struct gn_kad *k);
-/* Counts, now and then and whenever it matters. True: it has grown, and the publisher knows. */
+/* Estimates the network size again. If the network has grown rapidly, notifies the publisher and returns true. */
 bool gn_growth_check(struct gn_kad *k);
-/* It has grown within the last ten minutes, or we are not here for longer. */
+/* Returns true if the network grew rapidly, or this node started, within the last ten minutes. */
 bool gn_growth_is_recent(const struct gn_kad *k);
 
-/* Nodes that join together look for themselves while there are few: lookups of our first minutes that met fewer than
- * half as many nodes as our neighbours tell of now no longer count for the size of the network. Later ones do: a
- * cluster around us must not make us forget how many nodes there are. */
+/* Discards size samples from this node's first minutes that are below half of the current estimate, because nodes
+ * that start together first see a small network. Later samples are kept, so that a Sybil cluster around this node
+ * cannot erase them. */
 void gn_growth_outgrow_size(struct gn_kad *k);
 
-/* The distance (first 32 bits) within which so many tenths of a node are expected, as far as the neighbours tell: less
- * exact than gn_netsize_reach, but known from the start. 0: there are no more than k. */
+/* Returns the distance (first 32 bits) within which `tenths` / 10 nodes are expected, or 0 if the network has at
+ * most k nodes. It is less accurate than gn_netsize_reach, but is available from the start. */
 uint32_t gn_growth_reach(const struct gn_kad *k, unsigned tenths);
 
 #endif

@@ -1,11 +1,13 @@
-/* overlay/kad/holders.c - the 16 closest, their region, and enough networks. */
+/* overlay/kad/holders.c - selects the nodes that should store a value. */
 #include "overlay/kad/holders.h"
 
 #include <string.h>
 
 #include "overlay/kad/kad.h"
 
-#define NETWORKS_MIN 6U /* /16 or /32 that the holders are in, if there are so many */
+#define NETWORKS_MIN \
+    6U /* The holders should span at least this many /16 or /32 networks, if so many are available. \
+        */
 
 static bool is_new_network(const struct gn_kad *k, const struct gn_lookup *l, const uint8_t *slots, size_t len,
                            unsigned slot)
@@ -45,7 +47,7 @@ size_t gn_holders_of(const struct gn_kad *k, const struct gn_lookup *l, uint8_t 
     while (end < len && l->nodes[all[end]].distance < reach) {
         end++;
     }
-    /* A cluster is nearest, so of too many the farthest are taken. */
+    /* If the region has too many nodes, take the farthest, because a Sybil cluster is closest to the key. */
     for (size_t i = end - n > GN_HOLDERS_MAX - n ? end - (GN_HOLDERS_MAX - n) : n; i < end; i++) {
         out[n++] = all[i];
     }

@@ -1,9 +1,7 @@
-/* overlay/kad/holders.h - which nodes are to hold a value.
+/* overlay/kad/holders.h - selects the holders of a value, which are the nodes that should store it.
  *
- * Life: none. Threads: any. Purity: pure.
- *
- * The 16 closest, and all others of the target's region: who makes 16 ids that lie closer does not own the value
- * (docs/design/dht.md, "Hostile nodes").
+ * The holders are the 16 closest nodes and all other nodes in the key's region. An attacker who creates 16 closer
+ * ids therefore does not control the value (docs/design/dht.md, "Hostile nodes").
  */
 #ifndef GN_OVERLAY_KAD_HOLDERS_H
 #define GN_OVERLAY_KAD_HOLDERS_H
@@ -13,10 +11,12 @@
 
 #include "overlay/kad/lookup.h"
 
-#define GN_HOLDERS_MAX 40U            /* the 16 closest, and all others of the region up to this */
-#define GN_HOLDERS_REGION_TENTHS 160U /* a region has 16 nodes, when all goes well */
+#define GN_HOLDERS_MAX 40U /* Maximum number of nodes to which a value is written. */
+/* A key's region is expected to contain 16 nodes. The unit is tenths of a node. */
+#define GN_HOLDERS_REGION_TENTHS 160U
 
-/* Fills the slots of those that are to hold the value, of all that answered; the 16 closest come first. */
+/* Selects the holders among the nodes that replied to a lookup. Writes their slots to `out`, starting with the 16
+ * closest, and returns their number. */
 size_t gn_holders_of(const struct gn_kad *k, const struct gn_lookup *l, uint8_t out[GN_HOLDERS_MAX]);
 
 #endif

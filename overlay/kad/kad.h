@@ -1,8 +1,14 @@
-/* overlay/kad/kad.h - what the parts of one node's Kademlia share: services, table, calls, clock of the step.
+/* overlay/kad/kad.h - the state that all parts of one node's Kademlia implementation share.
  *
- * Life: embedded in the overlay. Threads: one owner. Purity: pure.
+ * `now`, `wall` and `out` belong to the current step. `out` is NULL between steps.
  *
- * `now`, `wall` and `out` are those of the step that runs; outside a step `out` is NULL.
+ * Terms used throughout this folder:
+ * - A call is a query that awaits its reply (rpc.h).
+ * - A mark is a 16-bit fingerprint of a contact or record (overlay/msg/msg.h).
+ * - An address group is a /24 or /48, and a wide group is a /16 or /32.
+ * - A 32-bit distance is the first 32 bits of the XOR distance. The mean gap is the key space divided by the number
+ *   of nodes. A reach is a radius around a key, often given in tenths of the mean gap (netsize.h).
+ * - An owned record is published by this node. A held record is stored for another node.
  */
 #ifndef GN_OVERLAY_KAD_KAD_H
 #define GN_OVERLAY_KAD_KAD_H
@@ -28,7 +34,7 @@
 #include "overlay/kad/table.h"
 #include "overlay/overlay.h"
 
-/* Kinds of timers in `timers`; overlay.c dispatches. */
+/* The kinds of timers in gn_kad.timers, which overlay.c dispatches. */
 enum gn_kad_timer {
     GN_KAD_TIMER_CALL,
     GN_KAD_TIMER_OP_DEADLINE,
@@ -41,7 +47,7 @@ struct gn_probe;
 struct gn_publish;
 struct gn_region;
 
-/* What every step needs stands in front: with many nodes in one process most of a step is waiting for memory. */
+/* The fields that every step reads come first, because cache misses dominate the time of a large simulation. */
 struct gn_kad {
     gn_time_us now;
     gn_wall_s wall;
@@ -49,30 +55,32 @@ struct gn_kad {
     const struct gn_env *env;
     struct gn_book *book;
     struct gn_publish *publish;
-    struct gn_timers timers; /* of calls and operations */
-    bool all_private;        /* a network of private addresses, as far as we know: see kad/probe.h */
-    bool server;             /* we introduce ourselves and answer for keys */
-    uint8_t mode;            /* enum gn_overlay_mode; this and the next three: as struct gn_overlay_config has them */
+    struct gn_timers timers; /* The timers of calls and operations. */
+    bool all_private;        /* The network appears to consist only of private addresses (probe.h). */
+    bool server;             /* This node acts as a DHT server, so it sends its contact with its queries. */
+    /* A value of enum gn_overlay_mode. This field and the next three come from struct gn_overlay_config. */
+    uint8_t mode;
     uint8_t paths;
     uint8_t without;
-    struct gn_overlay_tuning tuning; /* refresh_s is never 0 */
+    struct gn_overlay_tuning tuning; /* `refresh_s` is never 0 here. */
     uint32_t lookups_max;
-    uint32_t next_req; /* of our requests to the store */
+    uint32_t next_req; /* Counter from which store requests are numbered. */
     struct gn_table table;
     struct gn_rpc rpc;
-    struct gn_slab ops; /* struct gn_op */
+    struct gn_slab ops; /* The running operations (struct gn_op). */
     struct gn_overlay_counters *counters;
-    struct gn_alarms alarms; /* timers that each node has */
+    struct gn_alarms alarms; /* The fixed timers for maintenance tasks. */
 
     struct gn_candidates candidates;
     struct gn_rtt_first first;
     struct gn_netsize size;
-    struct gn_addr addr;          /* where others find us, as far as we know; our id is in the table */
-    struct gn_book *own_book;     /* NULL: the book is shared */
-    struct gn_recent_sends *sent; /* kept while we do not know whether we are reached (GN_MODE_AUTO); else NULL */
-    struct gn_region *region;     /* owned; NULL: none is known */
-    struct gn_probe *probe;       /* owned; NULL: not needed yet */
-    struct gn_failed_peers *failed_peers; /* owned; NULL: no node was silent lately (kad/failed_peers.h) */
+    struct gn_addr addr;      /* This node's preferred address, if known. Its id is `table.self`. */
+    struct gn_book *own_book; /* NULL if the address book is shared with other nodes. */
+    /* Recent destinations, for the reachability test. NULL in a simulated node with a fixed mode. */
+    struct gn_recent_sends *sent;
+    struct gn_region *region;             /* The cached nodes of one region, or NULL. */
+    struct gn_probe *probe;               /* State of the reachability test. NULL until it is needed. */
+    struct gn_failed_peers *failed_peers; /* NULL if no peer has failed recently. */
     struct gn_lost_peers missing;
     struct gn_growth growth;
     struct gn_pace pace;

@@ -1,29 +1,31 @@
-/* overlay/kad/key_transfer.c - asks neighbours for the records that we lack. */
+/* overlay/kad/key_transfer.c - fetches missing records from neighbouring nodes. */
 #include "overlay/kad/key_transfer.h"
 
 #include "overlay/kad/kad.h"
 #include "overlay/kad/range.h"
 #include "overlay/kad/server.h"
 
-#define FIRST_US GN_SECONDS(10) /* by then the neighbours have pinged us, and know us */
+/* Delay of the first transfer. By then, the neighbours have added this node to their routing tables. */
+#define FIRST_US GN_SECONDS(10)
 #define AGAIN_US GN_SECONDS(10)
 #define RETRY_US GN_SECONDS(2)
 #define EVERY_US GN_MINUTES(5)
-#define HIGH_CHURN_US GN_SECONDS(90) /* where nodes live for minutes */
-#define TIMEOUT_US GN_SECONDS(30)    /* one answer, ours or theirs */
-#define INITIAL_TRANSFERS 3U         /* neighbours that are asked soon */
+#define HIGH_CHURN_US GN_SECONDS(90) /* Interval between transfers under high churn. */
+#define TIMEOUT_US GN_SECONDS(30)    /* Time limit for reading the local store and receiving one reply. */
+#define INITIAL_TRANSFERS 3U         /* Number of transfers that follow each other quickly after joining. */
 #define PICKS 3U
-#define BATCH 16U /* records are read whole */
+#define BATCH 16U /* Batches are small because the store returns complete records. */
 
 struct gn_key_transfer_run {
-    gn_book_handle peer; /* held */
-    uint32_t req;        /* of our own store; 0: it is not asked */
-    uint32_t call;       /* 0: none is on its way */
-    uint8_t via;         /* enum gn_via */
+    gn_book_handle peer; /* The neighbour that is being queried. The transfer holds a reference. */
+    uint32_t req;        /* Number of the pending request to the local store, or 0. */
+    uint32_t call;       /* Handle of the pending call, or 0. */
+    uint8_t via;         /* A value of enum gn_via. */
     bool again;
     uint16_t queries, taken;
-    struct gn_range range;  /* somewhat more than the neighbour will tell */
-    struct gn_msg_place at; /* what we hold is read up to here */
+    /* The key range to scan locally, which is wider than the range that the neighbour returns. */
+    struct gn_range range;
+    struct gn_msg_place at; /* The position up to which the local store has been scanned. */
     struct gn_msg_query q;
 };
 
@@ -84,7 +86,7 @@ static void finish_key_transfer(struct gn_kad *k, struct gn_key_transfer *h)
     }
 }
 
-/* ---- What do we hold? ---- */
+/* ---- Listing the local records ---- */
 
 static void send_records_query(struct gn_kad *k, struct gn_key_transfer *h)
 {
@@ -101,7 +103,7 @@ static void send_records_query(struct gn_kad *k, struct gn_key_transfer *h)
     }
 }
 
-/* Reads on; what we hold after q.from is known as far as there is room for marks: then it is sent. */
+/* Reads the next batch of local records to mark in the query. At the end of the range, sends the query instead. */
 static void read_own_records(struct gn_kad *k, struct gn_key_transfer *h)
 {
     struct gn_key_transfer_run *run = h->run;
@@ -121,12 +123,13 @@ static void read_own_records(struct gn_kad *k, struct gn_key_transfer *h)
     }
 }
 
-/* The next part of the range, from q.from on. */
+/* Starts the query for the part of the range that follows q.from. */
 static void query_next_range(struct gn_kad *k, struct gn_key_transfer *h)
 {
     struct gn_key_transfer_run *run = h->run;
 
-    run->q.txid = (uint64_t)gn_rng_u32(k->env->rng) << 32U; /* other marks each time */
+    /* A new txid changes the marks, so that a collision does not repeat. */
+    run->q.txid = (uint64_t)gn_rng_u32(k->env->rng) << 32U;
     run->q.marks_len = 0;
     run->q.has_until = false;
     run->at = run->q.from;
@@ -171,10 +174,10 @@ void gn_key_transfer_stored(struct gn_kad *k, struct gn_key_transfer *h, const s
     }
 }
 
-/* ---- A neighbour ---- */
+/* ---- Querying a neighbour ---- */
 
-/* Of some of the nearest k the one that answered last: it is likely still there. Not always the same ones: what a few
- * neighbours have lost together, those farther away still hold. 0: there is none. */
+/* Samples a few of the k closest nodes, and returns the sampled node that replied last, or 0 if there is none. The
+ * choice is random so that a group of neighbours that all lack a record do not query only each other. */
 static gn_book_handle pick_key_source(struct gn_kad *k)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};
@@ -202,11 +205,11 @@ void gn_key_transfer_alarm(struct gn_kad *k, struct gn_key_transfer *h)
     gn_book_handle peer = again ? h->again : gn_book_hold(k->book, pick_key_source(k));
 
     h->again = 0;
-    drop_run(k, h); /* it took too long */
+    drop_run(k, h); /* A transfer that is still running has timed out. */
     if (k->server && peer != 0) {
         h->run = gn_alloc_zeroed(k->env->alloc, 1, sizeof *h->run);
     }
-    if (!h->run) { /* we are alone, or no node would ask us for records */
+    if (!h->run) { /* There is no neighbour to query, this node is a client, or memory ran out. */
         gn_book_drop(k->book, peer);
         arm_key_transfer(k, k->server ? RETRY_US : EVERY_US);
         return;
@@ -224,7 +227,7 @@ static void store_received_records(struct gn_kad *k, struct gn_key_transfer *h, 
     const struct gn_addr *source = &gn_book_get(k->book, h->run->peer)->addr;
 
     for (size_t i = 0; i < reply->values_len; i++) {
-        /* what cannot be taken now is named again the next time */
+        /* A record that cannot be stored now is offered again in the next transfer. */
         if (gn_server_take(h->server, k->out, reply->values[i], source, k->now, k->wall) == GN_OK) {
             h->run->taken++;
         }
@@ -234,7 +237,8 @@ static void store_received_records(struct gn_kad *k, struct gn_key_transfer *h, 
 void gn_key_transfer_stalled(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_call *call)
 {
     if (call->stage == GN_CALL_SLOW && call->via == GN_VIA_DATAGRAM) {
-        (void)gn_rpc_resend(k, h->run->call, &h->run->q); /* if it cannot be sent, the first one still counts */
+        /* If the retransmission fails, the original query is still pending. */
+        (void)gn_rpc_resend(k, h->run->call, &h->run->q);
     } else if (call->stage == GN_CALL_DEAD) {
         gn_key_transfer_replied(k, h, NULL);
     }
@@ -253,7 +257,8 @@ void gn_key_transfer_replied(struct gn_kad *k, struct gn_key_transfer *h, const 
         return;
     }
     if (reply && reply->status == GN_MSG_REFUSED && !run->again) {
-        h->again = gn_book_hold(k->book, run->peer); /* now it pings us */
+        /* The neighbour now pings this node to verify it, so a second attempt can succeed. */
+        h->again = gn_book_hold(k->book, run->peer);
     }
     if (!reply || reply->status != GN_MSG_OK) {
         abort_key_transfer(k, h);

@@ -1,13 +1,12 @@
-/* overlay/kad/key_transfer.h - a node that is new to its neighbourhood asks for what it is to hold.
+/* overlay/kad/key_transfer.h - fetches the records that this node should store from its neighbours.
  *
- * Life: embedded in the overlay. Threads: one owner. Purity: pure.
+ * The nodes closest to a key change as nodes join and leave. A server therefore sends RECORDS queries to its 16
+ * closest neighbours, one at a time. It queries three soon after joining, because each may be new itself, and then
+ * one every few minutes. A query lists the marks of the records that are already stored, so the reply is small if
+ * nothing is missing. Received records are validated like a PUT (gn_server_take).
  *
- * Values are stored on the nodes nearest to their keys, but those change: half of all nodes are gone within minutes in
- * some networks. So a server asks some of its 16 nearest neighbours, one after the other, for the records within its
- * reach that it lacks (RECORDS, docs/reference/protocol.md): three of them soon after it has joined, since each may be
- * new itself, then one every few minutes. A query names by marks what we hold already, so when nothing is missing it
- * costs one small answer. What comes is taken like a PUT (gn_server_take). The idea is Kademlia's (section 2.5), turned
- * around: there the neighbour gives, and must guess which others do.
+ * In Kademlia (section 2.5) the existing nodes push records to a new node. Pulling instead spares them from guessing
+ * which of them should push.
  */
 #ifndef GN_OVERLAY_KAD_KEY_TRANSFER_H
 #define GN_OVERLAY_KAD_KEY_TRANSFER_H
@@ -18,33 +17,37 @@
 #include "overlay/kad/rpc.h"
 #include "overlay/msg/msg.h"
 
-#define GN_KEY_TRANSFER_TENTHS 260U   /* with 16 replicas: see gn_key_transfer_tenths */
-#define GN_KEY_TRANSFER_RECORDS 1000U /* from one neighbour at a time: the quota of one giver */
-#define GN_KEY_TRANSFER_QUERIES 1024U /* to one neighbour at a time */
-#define GN_KEY_TRANSFER_DATAGRAMS 16U /* then the rest comes on streams */
+/* Radius of the transferred keys with 16 replicas, in tenths of the mean gap between nodes. */
+#define GN_KEY_TRANSFER_TENTHS 260U
+/* Maximum number of records per transfer, which equals the default quota of one address group. */
+#define GN_KEY_TRANSFER_RECORDS 1000U
+#define GN_KEY_TRANSFER_QUERIES 1024U /* Maximum number of queries per transfer. */
+#define GN_KEY_TRANSFER_DATAGRAMS 16U /* After this many queries, a transfer switches from datagrams to streams. */
 
 struct gn_kad;
 struct gn_server;
 struct gn_key_transfer_run;
 
 struct gn_key_transfer {
-    struct gn_key_transfer_run *run; /* owned; NULL: no node is asked */
-    struct gn_server *server;        /* borrowed: takes the records */
-    gn_book_handle again;            /* held: it did not know us, and is asked once more; 0: none */
-    uint8_t asked;                   /* neighbours that have told all, as long as that matters */
+    struct gn_key_transfer_run *run; /* The running transfer, or NULL. */
+    struct gn_server *server;        /* The server that validates and stores the received records. */
+    /* A referenced neighbour that refused because it did not know this node, and is retried once. 0 if there is
+     * none. */
+    gn_book_handle again;
+    uint8_t asked; /* Number of completed transfers, counted only during the initial phase. */
 };
 
 void gn_key_transfer_init(struct gn_kad *k, struct gn_key_transfer *h, struct gn_server *server);
 void gn_key_transfer_fini(struct gn_kad *k, struct gn_key_transfer *h);
-/* How far away keys may be that a node is to hold, in tenths of a node: the nearest ones change. */
+/* Returns the radius of the keys that a node should store, in tenths of the mean gap between nodes. */
 unsigned gn_key_transfer_tenths(const struct gn_kad *k);
-/* GN_ALARM_KEY_TRANSFER is due: the next neighbour; while one is asked: that takes too long. */
+/* Handles GN_ALARM_KEY_TRANSFER by aborting any running transfer and starting the next. */
 void gn_key_transfer_alarm(struct gn_kad *k, struct gn_key_transfer *h);
-/* Our own store has told what we hold (GN_REQ_KEY_TRANSFER). */
+/* Handles the local store's response to a GN_REQ_KEY_TRANSFER request. */
 void gn_key_transfer_stored(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_store_answer *answer);
-/* One of its calls (GN_CALL_KEY_TRANSFER) moved to its next stage. */
+/* Handles a RECORDS call that has become slow, late or dead. */
 void gn_key_transfer_stalled(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_call *call);
-/* The answer to one. NULL: it was false, or there will be none. */
+/* Handles the reply to a RECORDS call. `reply` is NULL if the reply was invalid or the call failed. */
 void gn_key_transfer_replied(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_msg_reply *reply);
 
 #endif

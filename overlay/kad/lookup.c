@@ -1,4 +1,5 @@
-/* overlay/kad/lookup.c - its list of nodes, which to ask next, and when it is over. */
+/* overlay/kad/lookup.c - maintains the shortlist of a lookup, chooses the next nodes to query, and decides when to
+ * stop. */
 #include "overlay/kad/lookup.h"
 
 #include <string.h>
@@ -10,21 +11,22 @@
 #include "overlay/kad/trace.h"
 #include "overlay/msg/record.h"
 
-/* How a lookup came to hear of a node. */
+/* Describes how a lookup learned of a node. */
 struct gn_lookup_origin {
-    unsigned from; /* slot of the node that named it; GN_LOOKUP_NO_SLOT: our table */
+    unsigned from; /* Slot of the node that returned the contact, or GN_LOOKUP_NO_SLOT for the routing table. */
     unsigned depth;
     unsigned path;
 };
 
-/* ---- The shortlist: which nodes come in, and which have to make room ---- */
+/* ---- The shortlist ---- */
 
 static const struct gn_contact *contact_at(const struct gn_kad *k, const struct gn_lookup *l, unsigned slot)
 {
     return gn_book_get(k->book, l->nodes[slot].contact);
 }
 
-/* Place in `order` where an id belongs; *known: the slot that has it already, or NO_SLOT. */
+/* Returns the position in `order` at which an id belongs. `known` receives the id's slot if it is already listed, or
+ * GN_LOOKUP_NO_SLOT. */
 static unsigned find_position(const struct gn_kad *k, const struct gn_lookup *l, const struct gn_id *id,
                               uint32_t distance, unsigned *known)
 {
@@ -59,7 +61,8 @@ static void remove_at(struct gn_kad *k, struct gn_lookup *l, unsigned position)
 {
     struct gn_lookup_node *n = &l->nodes[l->order[position]];
 
-    GN_CHECK(position < l->len && n->state == GN_LOOKUP_NEW); /* an answer may still come to any other slot */
+    /* A node that was queried must keep its slot, because its reply may still arrive. */
+    GN_CHECK(position < l->len && n->state == GN_LOOKUP_NEW);
     gn_book_drop(k->book, n->contact);
     memset(n, 0, sizeof *n);
     memmove(&l->order[position], &l->order[position + 1U], l->len - position - 1U);
@@ -67,7 +70,7 @@ static void remove_at(struct gn_kad *k, struct gn_lookup *l, unsigned position)
     l->gaps++;
 }
 
-/* The list is in order, without a slot twice, and its counts are right. For GN_CHECK_SLOW. */
+/* Returns true if the shortlist is sorted, has no duplicate slots, and matches its counters. */
 static bool list_is_sound(const struct gn_lookup *l)
 {
     bool seen[GN_LOOKUP_NODES_WIDE] = {false};
@@ -91,7 +94,8 @@ static void note_group(struct gn_lookup *l, uint8_t hash)
     l->groups[hash / 64U] |= UINT64_C(1) << (hash % 64U);
 }
 
-/* Of this group: how many could still matter, and the farthest that was not asked yet (place, or len). */
+/* Counts the listed nodes in the address group of `addr` that are not dead. `farthest` receives the position of the
+ * farthest such node on `path` that was not queried yet, or l->len. */
 static unsigned count_in_group(const struct gn_kad *k, const struct gn_lookup *l, const struct gn_addr *addr,
                                unsigned path, unsigned *farthest)
 {
@@ -116,7 +120,8 @@ static unsigned count_in_group(const struct gn_kad *k, const struct gn_lookup *l
     return n;
 }
 
-/* Has this path its share of a list that several use? The farthest of it that was not asked yet: place, or len. */
+/* Returns true if a path has used its share of the shortlist. `farthest` receives the position of the path's
+ * farthest node that was not queried yet, or l->len. */
 static bool is_path_full(const struct gn_lookup *l, unsigned path, unsigned *farthest)
 {
     unsigned n = 0;
@@ -136,7 +141,8 @@ static bool is_path_full(const struct gn_lookup *l, unsigned path, unsigned *far
     return n >= l->cap / l->goal.paths;
 }
 
-/* Ids that begin alike stand side by side in the list. */
+/* Returns true if the distance range (cell) of a new node already has GN_LOOKUP_PER_CELL nodes. Such nodes are
+ * adjacent in the list. */
 static bool is_cell_full(const struct gn_lookup *l, unsigned position, uint32_t distance)
 {
     uint32_t cell = l->goal.cell;
@@ -151,8 +157,8 @@ static bool is_cell_full(const struct gn_lookup *l, unsigned position, uint32_t 
     return n >= GN_LOOKUP_PER_CELL;
 }
 
-/* Makes room for a node that belongs at `place`. False: it is not worth it. A path takes room from none but itself:
- * what others have heard cannot be pushed out by what a malicious node names. */
+/* Makes space for a node at `position`, and returns false if the node should not be added. A path evicts only its
+ * own nodes, so a malicious node cannot displace the results of other paths. */
 static bool make_shortlist_room(struct gn_kad *k, struct gn_lookup *l, unsigned position, const struct gn_addr *addr,
                                 unsigned path)
 {
@@ -173,7 +179,7 @@ static bool may_query(const struct gn_kad *k, const struct gn_contact *c)
            (k->table.allow_private || !gn_addr_is_private(&c->addr));
 }
 
-/* A node that was dead where we looked for it is said to be somewhere else: one more try. */
+/* Gives a node that timed out one more attempt if a peer reports a different address for it. */
 static void retry_at_new_address(struct gn_kad *k, struct gn_lookup *l, unsigned slot, gn_book_handle contact)
 {
     struct gn_lookup_node *n = &l->nodes[slot];
@@ -192,7 +198,8 @@ static void retry_at_new_address(struct gn_kad *k, struct gn_lookup *l, unsigned
     n->resent = false;
 }
 
-/* Takes no reference of the caller's. True: it is new, and nearer than all others. */
+/* Adds a contact to the shortlist with a reference of its own. Returns true if the contact is new and is the closest
+ * so far. */
 static bool lookup_list_add(struct gn_kad *k, struct gn_lookup *l, gn_book_handle contact,
                             const struct gn_lookup_origin *o)
 {
@@ -218,8 +225,9 @@ static bool lookup_list_add(struct gn_kad *k, struct gn_lookup *l, gn_book_handl
     slot = l->gaps > 0 ? slot : l->len;
     l->gaps = (uint8_t)(l->gaps - (l->gaps > 0));
     GN_CHECK(slot < l->cap && l->nodes[slot].contact == 0);
+    /* The list must remain sorted by distance. */
     GN_CHECK((position == 0 || l->nodes[l->order[position - 1U]].distance <= distance) &&
-             (position == l->len || l->nodes[l->order[position]].distance >= distance)); /* nearest first */
+             (position == l->len || l->nodes[l->order[position]].distance >= distance));
     l->nodes[slot] = (struct gn_lookup_node){.contact = gn_book_hold(k->book, contact),
                                              .distance = distance,
                                              .group = group,
@@ -235,7 +243,8 @@ static bool lookup_list_add(struct gn_kad *k, struct gn_lookup *l, gn_book_handl
     return position == 0;
 }
 
-/* The same for what another node says; where we know better we keep to that. False too: no node that may be asked. */
+/* Adds a contact that a peer returned, unless it is unusable or has failed recently. Returns true if the contact is
+ * new and is the closest so far. */
 static bool lookup_list_add_contact(struct gn_kad *k, struct gn_lookup *l, const struct gn_contact *c,
                                     const struct gn_lookup_origin *o)
 {
@@ -245,7 +254,7 @@ static bool lookup_list_add_contact(struct gn_kad *k, struct gn_lookup *l, const
     if (!may_query(k, c)) {
         return false;
     }
-    /* A node that we know ourselves is asked where it answered us, whatever others say. */
+    /* The verified address in the routing table takes precedence over an address that a peer reports. */
     if (known.contact != 0 && known.misses == 0) {
         return lookup_list_add(k, l, known.contact, o);
     }
@@ -262,7 +271,7 @@ static bool lookup_list_add_contact(struct gn_kad *k, struct gn_lookup *l, const
 
 /* ---- Memory ---- */
 
-/* Memory for the list. False: there is none. */
+/* Allocates the shortlist. Returns false if memory runs out. */
 static bool lookup_list_open(struct gn_kad *k, struct gn_lookup *l)
 {
     l->cap = l->goal.paths > 1 ? GN_LOOKUP_NODES_WIDE : GN_LOOKUP_NODES;
@@ -282,7 +291,7 @@ static bool grow_tokens(struct gn_kad *k, struct gn_lookup *l)
     return tokens || !l->tokens;
 }
 
-/* Room for GN_LOOKUP_NODES_WIDE; without memory it stays as small as it was. */
+/* Grows the shortlist to GN_LOOKUP_NODES_WIDE slots. If memory runs out, the list keeps its size. */
 static void lookup_list_grow(struct gn_kad *k, struct gn_lookup *l)
 {
     struct gn_lookup_node *nodes;
@@ -304,18 +313,20 @@ static void lookup_list_grow(struct gn_kad *k, struct gn_lookup *l)
 }
 
 #define RESEND_TO_CLOSEST 3U
-#define WRITES_MAX 24U    /* of one lookup: more are near only where a crowd is */
-#define WRITE_ROOM 888U   /* bytes of record and marks that fit a datagram in any case */
-#define WRITE_RECORD 800U /* a longer record is written when the lookup is over */
+/* Maximum number of lookup queries that carry the record. Only a Sybil cluster has more nodes that close. */
+#define WRITES_MAX 24U
+#define WRITE_ROOM 888U   /* Bytes of record and marks that always fit in a datagram. */
+#define WRITE_RECORD 800U /* A record longer than this is written only after the lookup has finished. */
 
-/* More than k: when many nodes have just died, all neighbours name the same k, half of them dead; the nodes that we
- * know beyond those then close the gap. They are asked only if needed. */
+/* Number of contacts from the routing table that start a lookup. It exceeds k because, after many nodes fail, all
+ * neighbours return the same partly dead k nodes. The extra contacts are queried only if needed. */
 #define SEEDS 40U
-#define SEEDS_SIDE GN_TABLE_WIDEST /* a cluster may be all that is near */
+/* A side lookup starts with more contacts, because the closest ones may all belong to a Sybil cluster. */
+#define SEEDS_SIDE GN_TABLE_WIDEST
 
-/* ---- Beginning ---- */
+/* ---- Starting a lookup ---- */
 
-/* Leaves out those that have just failed, unless there are no others. Returns how many remain. */
+/* Removes recently failed nodes from the array, unless all nodes have failed. Returns the new length. */
 static size_t drop_failed_nodes(const struct gn_kad *k, gn_book_handle *nodes, size_t len)
 {
     size_t kept = 0;
@@ -357,7 +368,7 @@ void gn_lookup_start(struct gn_kad *k, struct gn_lookup *l, const struct gn_look
     if (!lookup_list_open(k, l)) {
         return;
     }
-    if (n < GN_KAD_K) { /* few live ones: better suspected ones than none */
+    if (n < GN_KAD_K) { /* There are too few live contacts, so include those that are stale or have timed out. */
         filter.which = GN_TABLE_ANY;
         n = drop_failed_nodes(k, seeds, gn_table_closest(&k->table, seeds, cap, &filter));
     }
@@ -448,9 +459,9 @@ void gn_lookup_join(struct gn_kad *k, struct gn_lookup *l, const struct gn_looku
     }
 }
 
-/* ---- Asking ---- */
+/* ---- Sending queries ---- */
 
-/* So many must have answered. */
+/* Returns the number of closest nodes that must reply before the lookup finishes. */
 static unsigned answers_needed(const struct gn_lookup *l)
 {
     unsigned wanted = l->goal.wanted ? l->goal.wanted : GN_KAD_K;
@@ -458,8 +469,8 @@ static unsigned answers_needed(const struct gn_lookup *l)
     return l->goal.farther ? GN_LOOKUP_NODES : wanted;
 }
 
-/* Of the nodes that this path knows, the nearest that was not asked and that is within reach, or that fewer than k
- * precede which have answered or still may in good time; NO_SLOT: none. */
+/* Returns the slot of the closest unqueried node on a path, or GN_LOOKUP_NO_SLOT. A node beyond the reach is skipped
+ * if enough closer nodes have replied or are expected to reply. */
 static unsigned next_on_path(const struct gn_lookup *l, unsigned path)
 {
     unsigned good = 0;
@@ -481,7 +492,8 @@ static unsigned next_on_path(const struct gn_lookup *l, unsigned path)
     return GN_LOOKUP_NO_SLOT;
 }
 
-/* The node that is asked first names much nearer ones, whether it is the first or the fortieth by distance. */
+/* Returns the unqueried node with the lowest round-trip time. In the first round, any starting node returns much
+ * closer nodes, so latency matters more than distance. */
 static unsigned quickest_new_node(const struct gn_lookup *l)
 {
     unsigned best = GN_LOOKUP_NO_SLOT;
@@ -496,7 +508,8 @@ static unsigned quickest_new_node(const struct gn_lookup *l)
     return best;
 }
 
-/* Nodes that the asking path has heard of need not be named to it again; the padding of a query has room for that. */
+/* Adds marks for the nodes that the path already knows, so that the reply omits them. The marks fit in the query's
+ * padding. */
 static void mark_known(const struct gn_kad *k, const struct gn_lookup *l, struct gn_msg_query *q, unsigned path)
 {
     for (unsigned i = 0; i < l->len && q->marks_len < GN_MSG_MARKS_MAX; i++) {
@@ -514,7 +527,7 @@ static bool is_crawled(const struct gn_lookup *l, const struct gn_lookup_node *n
     return l->goal.crawls && n->distance < l->goal.reach;
 }
 
-/* Fewer than k of the list may be nearer. */
+/* Returns true if fewer than k listed nodes are closer than `n`, not counting dead nodes. */
 static bool is_among_nearest(const struct gn_lookup *l, const struct gn_lookup_node *n)
 {
     unsigned nearer = 0;
@@ -525,7 +538,7 @@ static bool is_among_nearest(const struct gn_lookup *l, const struct gn_lookup_n
     return nearer < GN_KAD_K;
 }
 
-/* The node is a holder in all likelihood: it gets the record with the query. */
+/* Returns true if the query to this node should carry the record, because the node is very likely to be a holder. */
 static bool is_written_to(const struct gn_lookup *l, const struct gn_lookup_node *n, enum gn_via via)
 {
     if (n->holds != GN_LOOKUP_HOLDS_UNKNOWN || via != GN_VIA_DATAGRAM || l->written >= WRITES_MAX ||
@@ -545,7 +558,7 @@ static void fill_write(const struct gn_lookup *l, struct gn_msg_query *q)
     q->marks_len = (uint8_t)(q->marks_len < room ? q->marks_len : room);
 }
 
-/* txid: its upper half, the lower one does not matter. */
+/* Builds the query for the node in `slot`. Only the upper 32 bits of `txid` are used. */
 static void fill_query(const struct gn_kad *k, const struct gn_lookup *l, struct gn_msg_query *q, unsigned slot,
                        uint64_t txid)
 {
@@ -605,14 +618,15 @@ static unsigned in_flight_on(const struct gn_lookup *l, unsigned path)
     return n;
 }
 
-/* The first answer names nearer nodes than all that a path knows: where it is soon here, it is waited for. */
+/* Returns the number of concurrent queries for a path. With low latency, a path sends fewer queries until its first
+ * reply, which supplies closer nodes. */
 static unsigned path_concurrency(const struct gn_lookup *l, unsigned path)
 {
     return l->goal.alpha_first != 0 && (l->started >> path & 1U) == 0 ? l->goal.alpha_first
                                                                       : l->goal.alpha / l->goal.paths;
 }
 
-/* False: a node could not be asked now. */
+/* Sends queries on one path up to its concurrency limit. Returns false if a query could not be sent. */
 static bool pump_path(struct gn_kad *k, struct gn_lookup *l, unsigned path, unsigned in_flight, unsigned concurrency)
 {
     for (; in_flight < GN_KAD_K; in_flight++) {
@@ -626,7 +640,7 @@ static bool pump_path(struct gn_kad *k, struct gn_lookup *l, unsigned path, unsi
         }
         l->nodes[slot].path = (uint8_t)path;
         if (send_lookup_query(k, l, slot, GN_VIA_DATAGRAM) != GN_OK) {
-            return false; /* too many calls, or no memory: the owner comes back */
+            return false; /* There are too many calls or memory ran out. The operation retries shortly. */
         }
     }
     return true;
@@ -682,7 +696,7 @@ static void leave_in_flight(struct gn_lookup *l, struct gn_lookup_node *n)
     }
 }
 
-/* Its path has heard something, or that there is nothing to hear. */
+/* Allows full concurrency on a node's path after the first reply or timeout. */
 static void raise_concurrency(struct gn_lookup *l, const struct gn_lookup_node *n)
 {
     l->concurrency = l->goal.alpha;
@@ -698,11 +712,11 @@ bool gn_lookup_by_stream(struct gn_kad *k, struct gn_lookup *l, unsigned slot)
     }
     n->by_stream = true;
     leave_in_flight(l, n);
-    n->state = GN_LOOKUP_SLOW; /* waits for the stream, without one of the places if that cannot begin */
+    n->state = GN_LOOKUP_SLOW; /* The node does not count as in flight if the stream query cannot be sent. */
     return send_lookup_query(k, l, slot, GN_VIA_STREAM) == GN_OK;
 }
 
-/* ---- What comes back ---- */
+/* ---- Replies and timeouts ---- */
 
 void gn_lookup_without_writes(struct gn_lookup *l, unsigned slot)
 {
@@ -726,14 +740,14 @@ void gn_lookup_set_token(struct gn_kad *k, struct gn_lookup *l, unsigned slot, c
     }
 }
 
-/* For the trace: it is there, but will not do what it was asked. */
+/* Returns true if the status means that the node is alive but did not carry out the query. */
 static bool is_refusal(const struct gn_msg_reply *reply)
 {
     return reply->status == GN_MSG_BUSY || reply->status == GN_MSG_REFUSED || reply->status == GN_MSG_MALFORMED ||
            reply->status >= GN_MSG_UNSUPPORTED;
 }
 
-/* The farthest `count` of the list will soon be looked at. */
+/* Prefetches the contacts of the `count` farthest nodes in the shortlist. */
 static void prefetch_last(const struct gn_kad *k, const struct gn_lookup *l, unsigned count)
 {
     for (unsigned i = l->len > count ? l->len - count : 0; i < l->len; i++) {
@@ -756,14 +770,15 @@ void gn_lookup_answered(struct gn_kad *k, struct gn_lookup *l, unsigned slot, co
     n->busy = reply->status == GN_MSG_BUSY;
     n->call = 0;
     l->answers++;
-    /* one that was asked for its neighbours gave a token for them */
+    /* A node that was queried for its own id returns a token for that id, which is valid only if the target shares
+     * its prefix. */
     bool fits =
         !is_crawled(l, n) || gn_id_common_bits(&contact_at(k, l, slot)->id, &l->goal.target) >= GN_TOKEN_TARGET_BITS;
     if (reply->has_token && fits) {
         gn_lookup_set_token(k, l, slot, reply->token);
     }
     gn_book_expect(k->book, reply->contacts, reply->contacts_len);
-    prefetch_last(k, l, (unsigned)reply->contacts_len); /* they may have to make room */
+    prefetch_last(k, l, (unsigned)reply->contacts_len); /* The new contacts may evict the farthest nodes. */
     for (size_t i = 0; i < reply->contacts_len; i++) {
         answer.closer += lookup_list_add_contact(k, l, &reply->contacts[i], &o);
     }
@@ -785,7 +800,8 @@ static bool is_among_closest(const struct gn_lookup *l, unsigned slot)
     return false;
 }
 
-/* Where many packets are lost every node is asked twice, and the closest until they are dead. */
+/* Returns true if a stalled query should be retransmitted. The closest nodes normally get one retransmission. Under
+ * high packet loss, every node gets one and the closest nodes get several. */
 static bool is_repeated(const struct gn_kad *k, const struct gn_lookup *l, unsigned slot, const struct gn_call *call)
 {
     bool lossy = gn_rpc_is_lossy(&k->rpc), first = !l->nodes[slot].resent;
@@ -820,7 +836,7 @@ void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, con
     if (is_repeated(k, l, slot, call)) {
         n->resent = true;
         fill_query(k, l, &q, slot, call->txid);
-        (void)gn_rpc_resend(k, n->call, &q); /* if it cannot be sent, the first one still counts */
+        (void)gn_rpc_resend(k, n->call, &q); /* If the retransmission fails, the original query is still pending. */
     }
 }
 
@@ -831,12 +847,12 @@ void gn_lookup_invalid_reply(struct gn_kad *k, struct gn_lookup *l, unsigned slo
     leave_in_flight(l, n);
     raise_concurrency(l, n);
     n->state = GN_LOOKUP_DEAD;
-    n->moved = true; /* no second address for a malicious node */
+    n->moved = true; /* A node that sent an invalid reply is not retried at another address. */
     n->call = 0;
     gn_trace_hop(k, l, slot, GN_HOP_LIED, NULL);
 }
 
-/* ---- The end ---- */
+/* ---- Finishing a lookup ---- */
 
 static bool is_awaited(const struct gn_lookup *l, const struct gn_lookup_node *n, bool is_nearest)
 {
@@ -847,7 +863,7 @@ static bool is_awaited(const struct gn_lookup *l, const struct gn_lookup_node *n
 static bool is_path_finished(const struct gn_lookup *l, unsigned path)
 {
     unsigned answered = 0;
-    bool is_nearest = true; /* nearer than all that have answered, on whatever path */
+    bool is_nearest = true; /* True while no closer node on any path has replied. */
 
     for (unsigned i = 0; i < l->len; i++) {
         const struct gn_lookup_node *n = &l->nodes[l->order[i]];
@@ -939,7 +955,7 @@ void gn_lookup_end(struct gn_kad *k, struct gn_lookup *l)
     for (unsigned i = 0; i < l->len; i++) {
         struct gn_lookup_node *n = &l->nodes[l->order[i]];
 
-        if (n->state == GN_LOOKUP_NEW) { /* heard of, not needed here */
+        if (n->state == GN_LOOKUP_NEW) { /* A node that was never queried may still be useful for the routing table. */
             gn_candidates_offer(k, gn_book_get(k->book, n->contact), false);
         }
         gn_rpc_disown(k, n->call);

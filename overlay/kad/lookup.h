@@ -1,20 +1,23 @@
-/* overlay/kad/lookup.h - the iterative lookup: a shortlist by distance, a few queries at a time, until the k closest
- * that live have answered.
+/* overlay/kad/lookup.h - the iterative node lookup of Kademlia (Maymounkov and Mazieres 2002, section 2.3).
  *
- * Life: embedded in an operation; gn_lookup_end drops what it holds. Threads: one owner. Purity: pure.
- * After Maymounkov and Mazieres, Kademlia (2002), section 2.3.
+ * A lookup keeps a shortlist sorted by distance. It queries alpha nodes at a time until the k closest live nodes
+ * have replied. A node in the shortlist passes through these states, and its reply is accepted until it is DEAD:
  *
- * A node waits in the shortlist (NEW), is asked (ASKED, takes one of alpha places), may turn SLOW (the place is free,
- * the end still waits for it), LATE (the end does not wait any more, but see `exact`) and DEAD; it can answer from each
- * of these but the last. No endpoint is asked twice, except: one retransmission to each of the three closest, a stream
- * after the answer "too big", and another address for a node that was dead at the first one (a malicious node may have
- * named that).
+ *   NEW     not queried yet
+ *   ASKED   queried, and counts towards alpha
+ *   SLOW    no longer counts towards alpha, but the lookup waits for it
+ *   LATE    the lookup may finish without it (but see `exact`)
+ *   DEAD    timed out, or sent an invalid reply
  *
- * Disjoint paths (S/Kademlia, Baumgart and Mies 2007): the nodes of our table are dealt out to `paths` searches. A node
- * is asked by one of them and its contacts belong to that one alone, so that a malicious node spoils its own path; each
- * has its share of the shortlist and of the places, and its own end. What they find is one list. Reach: all nodes
- * nearer than that are asked, however many they are: a region, not a number (docs/design/dht.md, "Hostile
- * nodes").
+ * A node is normally queried once. The exceptions are retransmissions, a repetition on a stream after TOO_BIG, and
+ * one attempt at a second address, because a malicious node may have supplied the first.
+ *
+ * A lookup can use disjoint paths (S/Kademlia, Baumgart and Mies 2007). The starting contacts are divided among the
+ * paths. Each node is queried by one path, and the contacts that it returns belong to that path, so a malicious node
+ * misleads only one path. Each path has its own share of the shortlist and of alpha, and must finish by itself.
+ *
+ * A lookup can also have a reach. It then queries all nodes within that distance, however many there are
+ * (docs/design/dht.md, "Hostile nodes").
  */
 #ifndef GN_OVERLAY_KAD_LOOKUP_H
 #define GN_OVERLAY_KAD_LOOKUP_H
@@ -30,9 +33,10 @@
 
 struct gn_kad;
 
-#define GN_LOOKUP_NODES 64U       /* bound of the shortlist, and of the nodes that one lookup asks */
-#define GN_LOOKUP_NODES_WIDE 248U /* the same with a region or several paths */
-#define GN_LOOKUP_PATHS 4U        /* of a lookup that must not be led astray */
+/* Capacity of the shortlist, which also limits the number of nodes that a lookup queries. */
+#define GN_LOOKUP_NODES 64U
+#define GN_LOOKUP_NODES_WIDE 248U /* Capacity of the shortlist for a region or for several paths. */
+#define GN_LOOKUP_PATHS 4U        /* Default number of disjoint paths for writes and secure lookups. */
 #define GN_LOOKUP_PATHS_MAX 8U
 #define GN_LOOKUP_PER_GROUP 2U
 #define GN_LOOKUP_PER_CELL 4U
@@ -41,12 +45,13 @@ struct gn_kad;
 #define GN_LOOKUP_ALPHA_HIGH_CHURN 4U
 #define GN_LOOKUP_ALPHA_BACKGROUND 3U
 #define GN_LOOKUP_ALPHA_FAST 10U
-#define GN_LOOKUP_ALPHA_PATH 2U /* of each of several paths; in the background one */
-/* A GET begins with three where the nearest answers within 10 ms: waiting for a second round costs less there than
- * three queries, each of them a key agreement if the peer is new. */
+#define GN_LOOKUP_ALPHA_PATH 2U /* Concurrent queries per disjoint path. Background lookups use 1. */
+/* Initial concurrency of a GET if the closest contact replies within GN_LOOKUP_NEAR_US. A second round is then
+ * cheaper than three more queries, each of which may need a key agreement. */
 #define GN_LOOKUP_ALPHA_NEAR 3U
 #define GN_LOOKUP_NEAR_US GN_MS(10)
-/* Round trips that were measured while many nodes of one machine or office began together say little of today. */
+/* The limit is higher on a private network, where round-trip times are often measured while many nodes start
+ * together. */
 #define GN_LOOKUP_NEAR_PRIVATE_US GN_MS(100)
 #define GN_LOOKUP_RTT_STEP_US GN_MS(8)
 
@@ -59,134 +64,139 @@ enum gn_lookup_state {
     GN_LOOKUP_DEAD,
 };
 
-/* What a node that answered has to do with the record that is read or written (kad/op.c). */
+/* The state of a node with respect to the record that an operation reads or writes (op.c). */
 enum gn_lookup_holds {
     GN_LOOKUP_HOLDS_UNKNOWN,
     GN_LOOKUP_HOLDS_NOTHING,
-    GN_LOOKUP_HOLDS_BEST,  /* the record that is the best so far */
-    GN_LOOKUP_HOLDS_OLDER, /* one that is not as good */
-    GN_LOOKUP_WRITES,      /* its query of the lookup carries the record */
-    GN_LOOKUP_TOKEN_ASKED, /* a (new) write token is asked for */
+    GN_LOOKUP_HOLDS_BEST,  /* The node has the best record found so far. */
+    GN_LOOKUP_HOLDS_OLDER, /* The node has an older record than the best so far. */
+    GN_LOOKUP_WRITES,      /* The pending lookup query to the node carries the record. */
+    GN_LOOKUP_TOKEN_ASKED, /* A request for a write token is pending. */
     GN_LOOKUP_PUT_SENT,
-    GN_LOOKUP_SETTLED, /* acknowledged, refused or gone */
+    GN_LOOKUP_SETTLED, /* The write was acknowledged, was refused or timed out. */
 };
 
 #define GN_LOOKUP_NO_SLOT 0xffU
 
 struct gn_lookup_node {
-    uint64_t mark_key[2];   /* for its marks (gn_msg_face): each query names most nodes of the list */
-    gn_book_handle contact; /* 0: the place is free */
-    uint32_t distance;      /* first 32 bits of the distance */
-    uint32_t call;          /* handle, or 0 */
-    uint8_t state;          /* enum gn_lookup_state */
-    uint8_t holds;          /* enum gn_lookup_holds */
-    uint8_t from;           /* slot of the node that named it; NO_SLOT: our table */
-    uint8_t depth;          /* 1 = from our table */
-    uint8_t group;          /* 8 bits of a hash of the address group: most comparisons need no more */
-    uint8_t path;           /* which asks it; until then, which heard of it first */
-    uint8_t known_by;       /* paths that heard of it, a bit each */
-    uint8_t rtt_steps;      /* its round-trip time in steps of GN_LOOKUP_PACE_US, where goal.quick asks for that */
+    uint64_t mark_key[2]; /* Precomputed input for the node's mark, because every query marks most of the shortlist. */
+    gn_book_handle contact; /* 0 marks a free slot. */
+    uint32_t distance;      /* The first 32 bits of the distance to the target. */
+    uint32_t call;          /* Handle of the pending call, or 0. */
+    uint8_t state;          /* A value of enum gn_lookup_state. */
+    uint8_t holds;          /* A value of enum gn_lookup_holds. */
+    uint8_t from;      /* Slot of the node that returned this contact, or GN_LOOKUP_NO_SLOT for the routing table. */
+    uint8_t depth;     /* Number of hops. A contact from the routing table has depth 1. */
+    uint8_t group;     /* An 8-bit hash of the address group, which decides most comparisons. */
+    uint8_t path;      /* The path that queried the node. Before the query, the path that first learned of the node. */
+    uint8_t known_by;  /* Bit mask of the paths that have learned of the node. */
+    uint8_t rtt_steps; /* Round-trip time in units of GN_LOOKUP_RTT_STEP_US. Set only if goal.quick is nonzero. */
     bool has_token : 1;
     bool resent : 1;
-    bool moved : 1; /* was tried at another address before */
+    bool moved : 1; /* The node has already been tried at another address. */
     bool by_stream : 1;
-    bool token_renewed : 1; /* a second token was asked for */
-    bool busy : 1;          /* it answered without having looked */
+    bool token_renewed : 1; /* A second write token has been requested. */
+    bool busy : 1;          /* The node replied BUSY, so it did not check its store. */
 };
 
 struct gn_lookup_goal {
     struct gn_id target;
-    uint8_t method;      /* FIND_NODE, GET, GET_PROVIDERS */
-    uint8_t kind;        /* of GET */
-    uint8_t alpha_first; /* places until the first answer or silence, of each path; 0 = alpha */
+    uint8_t method;      /* GN_MSG_FIND_NODE, GN_MSG_GET or GN_MSG_GET_PROVIDERS. */
+    uint8_t kind;        /* The kind of record that a GET requests. */
+    uint8_t alpha_first; /* Concurrent queries per path until the first reply or timeout. 0 selects `alpha`. */
     uint8_t alpha;
-    uint8_t wanted; /* so many of the closest must have answered; 0 = k */
-    uint8_t why;    /* enum gn_query_why */
+    uint8_t wanted; /* Number of closest nodes that must reply. 0 selects k. */
+    uint8_t why;    /* A value of enum gn_query_why. */
     bool want_token;
-    bool is_side;   /* its calls belong to GN_CALL_SIDE */
-    bool farther;   /* all of the list are asked, not only until k have answered */
-    bool exact;     /* the nearest node is wanted, not some of the nearest: it is waited for until it is dead */
-    bool crawls;    /* each node within reach is asked for its own neighbours: then all of them become known */
-    uint8_t paths;  /* 0 and 1: one */
-    uint32_t reach; /* first 32 bits of the distance within which every node is asked; 0: only the k closest */
-    uint32_t cell;  /* a power of two: the list takes few nodes of each range of distances as wide as that; 0: all */
-    uint32_t sure;  /* nearer than this is one of the k closest in all likelihood: asked at once, beside the alpha */
-    uint32_t quick; /* farther than this the first queries go to those that answer soonest; 0: to the nearest */
-    struct gn_slice
-        record;      /* a lookup that writes: nodes nearer than `writes` get this record with the query; borrowed */
-    uint32_t writes; /* first 32 bits of the distance; 0: none */
-    uint32_t writes_nearest; /* the same for nodes that are among the k nearest of the list */
-    gn_op_id explain;        /* 0: no hop events */
-    uint32_t op;             /* handle that the calls carry */
+    bool is_side;   /* This is a side lookup (sybil_lookup.h), whose calls have the owner GN_CALL_SIDE. */
+    bool farther;   /* Query up to GN_LOOKUP_NODES nodes instead of stopping after k replies. */
+    bool exact;     /* The very closest node is required, so the lookup waits for its hard timeout. */
+    bool crawls;    /* Query each node within `reach` for its own id, which discovers every node of the region. */
+    uint8_t paths;  /* Number of disjoint paths. 0 is treated as 1. */
+    uint32_t reach; /* Every node within this 32-bit distance is queried. 0 queries only the k closest. */
+    /* Width of a distance range that may hold GN_LOOKUP_PER_CELL nodes. A power of two, or 0 for no limit. */
+    uint32_t cell;
+    /* Nodes within this distance are very likely among the k closest, and are queried regardless of `alpha`. */
+    uint32_t sure;
+    /* While all known nodes are beyond this distance, the first queries go to the fastest nodes. 0 disables this. */
+    uint32_t quick;
+    struct gn_slice record;  /* The record to send with the queries to likely holders. It must outlive the lookup. */
+    uint32_t writes;         /* Nodes within this 32-bit distance get `record` with their query. 0 disables this. */
+    uint32_t writes_nearest; /* Like `writes`, but applies only to the k closest nodes of the shortlist. */
+    gn_op_id explain;        /* The operation id for hop events, or 0 for no events. */
+    uint32_t op;             /* Handle of the operation that owns the lookup's calls. */
 };
 
 struct gn_lookup {
     struct gn_lookup_goal goal;
     gn_time_us began;
-    uint8_t *order;               /* slots, nearest first; in the memory of `nodes` */
-    struct gn_lookup_node *nodes; /* owned; NULL: there was no memory, or it is over */
-    uint64_t groups[4];           /* a bit for each hash of an address group that came in */
+    uint8_t *order; /* Slot numbers sorted by distance, closest first. The array shares the allocation of `nodes`. */
+    struct gn_lookup_node *nodes; /* The shortlist. NULL if the allocation failed or the lookup has ended. */
+    uint64_t groups[4];           /* Bitmap of the address group hashes that have been added to the shortlist. */
     uint8_t cap;
     uint8_t len;
-    uint8_t gaps;        /* free slots below those in use */
-    uint8_t in_flight;   /* nodes in state ASKED */
-    uint8_t concurrency; /* how many may be */
-    uint8_t next_path;   /* path that asks first the next time */
-    uint8_t started;     /* a bit for each path that has had an answer or a silence */
-    uint8_t writing;     /* nodes whose query carries the record, and that have not answered */
-    uint8_t written;     /* queries that carried it */
-    bool starved;        /* a query could not be sent now: call gn_lookup_pump again soon */
+    uint8_t gaps;        /* Number of slots that were freed by eviction and not reused yet. */
+    uint8_t in_flight;   /* Number of nodes in the state GN_LOOKUP_ASKED. */
+    uint8_t concurrency; /* Current limit for `in_flight`. */
+    uint8_t next_path;   /* The path that is served first next time, in round-robin order. */
+    uint8_t started;     /* Bit mask of the paths that have had a reply or a timeout. */
+    uint8_t writing;     /* Number of pending queries that carry the record. */
+    uint8_t written;     /* Total number of queries that carried the record. */
+    bool starved;        /* A query could not be sent, so gn_lookup_pump must be called again soon. */
     uint8_t hops_max;
     uint16_t queries, answers, timeouts;
-    uint8_t (*tokens)[GN_MSG_TOKEN_BYTES]; /* write tokens by slot; owned; NULL before the first */
+    uint8_t (*tokens)[GN_MSG_TOKEN_BYTES]; /* Write tokens, indexed by slot. Allocated when the first token arrives. */
 };
 
-/* Begins with the nearest of our table; asks none yet. Without memory there is none to ask: `nodes` is NULL. */
+/* Fills the shortlist from the routing table, without sending queries. If memory runs out, `l->nodes` is NULL. */
 void gn_lookup_start(struct gn_kad *k, struct gn_lookup *l, const struct gn_lookup_goal *goal);
-/* Begins at the end: these have answered already, without contacts or tokens. False: there is no memory. */
+/* Creates a finished lookup in which the given nodes count as having replied. Returns false if memory runs out. */
 bool gn_lookup_start_known(struct gn_kad *k, struct gn_lookup *l, const struct gn_lookup_goal *goal,
                            const gn_book_handle *nodes, size_t len);
-/* The nearest of our table answers within GN_LOOKUP_NEAR_US. */
+/* Returns true if the contact closest to the target has a short round-trip time (GN_LOOKUP_NEAR_US). */
 bool gn_lookup_is_near(const struct gn_kad *k, const struct gn_id *target);
-/* When it is over, but fewer than k have answered and the list is full, a few malicious nodes may have filled it with
- * nodes that do not exist: those of our table that had to make room for them come back, once. */
+/* Restores evicted contacts from the routing table, once, if the lookup finished with a full shortlist and fewer
+ * than k replies. Malicious nodes may have filled the list with nodes that do not exist. */
 void gn_lookup_refill(struct gn_kad *k, struct gn_lookup *l);
-/* Names a node from outside (bootstrap). */
+/* Adds a contact that the lookup did not find itself, such as a contact from a bootstrap node. */
 void gn_lookup_offer(struct gn_kad *k, struct gn_lookup *l, const struct gn_contact *c);
-/* Takes over the nodes that have answered another lookup, and makes room for that. */
+/* Enlarges the shortlist and adds the nodes that replied to another lookup. */
 void gn_lookup_join(struct gn_kad *k, struct gn_lookup *l, const struct gn_lookup *other);
-/* Asks as many as there are places. */
+/* Sends as many queries as the concurrency limit allows. */
 void gn_lookup_pump(struct gn_kad *k, struct gn_lookup *l);
-/* The query to the node in `slot` carried the record, and its answer or its end has come: now it counts no longer as
- * written to. False: it did not carry it. */
+/* Records that a query that carried the record has finished. Returns false if the query to `slot` did not carry the
+ * record. */
 bool gn_lookup_end_write(struct gn_lookup *l, unsigned slot);
-/* Of the nodes whose query carried the record, all that have not answered are late. */
+/* Returns true if every pending query that carries the record is late. */
 bool gn_lookup_is_writing_late(const struct gn_lookup *l);
-/* The node in `slot` is too old to write and look at once: it is asked again, and no other is written to that way. */
+/* Handles an older node that does not support writes during a lookup. The node is queried again, and the lookup
+ * stops sending the record with its queries. */
 void gn_lookup_without_writes(struct gn_lookup *l, unsigned slot);
-/* The node in `slot` answered: takes its contacts and token. `has_value` is for the trace. */
+/* Handles a reply from the node in `slot` by adding its contacts and saving its token. `has_value` is only reported
+ * in the hop event. */
 void gn_lookup_answered(struct gn_kad *k, struct gn_lookup *l, unsigned slot, const struct gn_call *call,
                         const struct gn_msg_reply *reply, bool has_value);
-/* The same node again, on a stream. False: it cannot be asked. */
+/* Repeats the query to a node on a stream. Returns false if that was already tried or the query cannot be sent. */
 bool gn_lookup_by_stream(struct gn_kad *k, struct gn_lookup *l, unsigned slot);
-/* Its call became slow, late or dead. */
+/* Handles a call that has become slow, late or dead. */
 void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, const struct gn_call *call);
-/* It sent something false: as dead. */
+/* Handles an invalid reply by marking the node as dead. */
 void gn_lookup_invalid_reply(struct gn_kad *k, struct gn_lookup *l, unsigned slot);
-/* The k closest that live have answered (on each path), and all within reach; or no node is left to ask. */
+/* Returns true if, on every path, the k closest live nodes and all nodes within the reach have replied, or no node
+ * is left to query. */
 bool gn_lookup_is_finished(const struct gn_lookup *l);
-/* No answer is being waited for. */
+/* Returns true if no query is pending, apart from late queries. */
 bool gn_lookup_is_quiet(const struct gn_lookup *l);
-/* One of the k nearest that answered was too busy to say whether it has the value. */
+/* Returns true if one of the k closest nodes replied BUSY, so it may have the value after all. */
 bool gn_lookup_is_unsure(const struct gn_lookup *l);
 /* Returns true if a node among the k closest is late but has not timed out, so the caller must not report "not found"
  * yet. If fewer than k/2 nodes have replied, the timeouts of those late calls are also extended. */
 bool gn_lookup_await_late(struct gn_kad *k, const struct gn_lookup *l);
-/* Fills the slots of the nearest nodes that answered, at most cap, nearest first. */
+/* Writes the slots of up to `cap` nodes that replied to `slots`, closest first. Returns their number. */
 size_t gn_lookup_closest(const struct gn_lookup *l, uint8_t *slots, size_t cap);
-/* Keeps the write token of the node in `slot`; without memory it has none. */
+/* Saves the write token of the node in `slot`. If memory runs out, the node is left without a token. */
 void gn_lookup_set_token(struct gn_kad *k, struct gn_lookup *l, unsigned slot, const uint8_t token[GN_MSG_TOKEN_BYTES]);
-/* Lets go of contacts and calls; a second time is harmless. */
+/* Releases the lookup's contacts, calls and memory. It is safe to call this function twice. */
 void gn_lookup_end(struct gn_kad *k, struct gn_lookup *l);
 
 #endif

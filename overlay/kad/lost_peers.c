@@ -1,4 +1,4 @@
-/* overlay/kad/lost_peers.c - the lists, and when the next peer of them is asked. */
+/* overlay/kad/lost_peers.c - keeps the lists of lost peers and seeds, and schedules the attempts to reach them. */
 #include "overlay/kad/lost_peers.h"
 
 #include <string.h>
@@ -9,13 +9,14 @@
 #define ALONE_FIRST_US GN_SECONDS(1)
 #define ALONE_CAP_US GN_MINUTES(1)
 #define SEEDS_STEP 4U
-/* A node that returns sooner was never missing: packets are lost, and restored contacts count as missing until they
- * answer. */
+/* A peer that is heard from within this time was never lost. Either packets were dropped, or the peer is a restored
+ * contact that had not replied yet. */
 #define MISSING_LEAST_S 20U
-/* Many return together, and each looks at the same moment: some seconds apart. */
+/* Many peers return at the same moment after a partition, so the checks are spread over several seconds. */
 #define CHECK_DELAY_US GN_SECONDS(2)
 #define CHECK_SPREAD_US GN_SECONDS(6)
-#define AGAIN_US GN_SECONDS(20) /* our neighbours return at the same time: then all of them have */
+/* Delay of a second self-lookup, by which time the other neighbours have also returned. */
+#define AGAIN_US GN_SECONDS(20)
 
 static uint32_t clock_s(const struct gn_kad *k)
 {
@@ -52,7 +53,7 @@ void gn_lost_peers_arm(struct gn_kad *k)
     gn_time_us at = GN_TIME_NEVER;
 
     if (r->alone) {
-        return; /* the backoff rules */
+        return; /* While the node is isolated, rejoin.c sets the alarm with a backoff. */
     }
     if (r->failed) {
         at = gn_time_min(at, GN_SECONDS(r->ping_s));
@@ -107,7 +108,7 @@ void gn_lost_peers_fini(struct gn_kad *k)
     r->seeds = NULL;
 }
 
-/* ---- Which peers we remember ---- */
+/* ---- Adding peers ---- */
 
 void gn_lost_peers_add_seed(struct gn_kad *k, const struct gn_contact *c)
 {
@@ -158,7 +159,6 @@ static unsigned find_failed(const struct gn_kad *k, const struct gn_id *id)
     return GN_LOST_PEERS_FAILED;
 }
 
-/* A node that is in the table and answers belongs to our network. */
 bool gn_lost_peers_is_live(const struct gn_kad *k, const struct gn_contact *c)
 {
     struct gn_table_entry e = gn_table_find(&k->table, &c->id);
@@ -166,8 +166,8 @@ bool gn_lost_peers_is_live(const struct gn_kad *k, const struct gn_contact *c)
     return e.contact != 0 && gn_table_is_live(&k->table, e, k->now);
 }
 
-/* The one whose neighbours in time are nearest to it, measured by its age: what is left is dense for yesterday and
- * sparse for last month. */
+/* Returns the index of the peer whose failure time is closest to those of its list neighbours, relative to its age.
+ * Evicting that peer keeps many recent failures and a few old ones. */
 static unsigned most_redundant(const struct gn_lost_peers_failed *f, uint32_t now_s)
 {
     uint64_t least = UINT64_MAX;
@@ -209,7 +209,7 @@ void gn_lost_peers_add(struct gn_kad *k, const struct gn_contact *c)
         r->failed = gn_alloc_zeroed(k->env->alloc, 1, sizeof *r->failed);
         if (!r->failed) {
             gn_book_drop(k->book, h);
-            return; /* others remember theirs */
+            return; /* The peer is forgotten. Other nodes can still heal a partition. */
         }
         uint32_t planned_s = r->seed_s;
         gn_lost_peers_schedule_ping(k);
@@ -247,10 +247,10 @@ size_t gn_lost_peers_list(const struct gn_kad *k, gn_book_handle *out, size_t ca
     return n;
 }
 
-/* ---- Which peers come back ---- */
+/* ---- Returning peers ---- */
 
-/* A query from a missing peer says that it lives, not that we reach it: perhaps the way is open in one direction, or
- * takes too long. So it is pinged like any node that introduces itself, and it is back when it has answered. */
+/* A query from a lost peer does not prove that the peer is reachable, because the path may work in only one
+ * direction. The check is therefore delayed until the peer has had time to reply to a ping. */
 void gn_lost_peers_heard(struct gn_kad *k, const struct gn_contact *c)
 {
     struct gn_lost_peers *r = &k->missing;

@@ -1,11 +1,8 @@
-/* overlay/kad/lost_peers.h - ways back to a part of the network that we may have lost: peers that fell silent, and
- * seeds.
+/* overlay/kad/lost_peers.h - remembers lost peers and seeds, through which a node can rejoin after a partition.
  *
- * Life: embedded in struct gn_kad; gn_lost_peers_fini frees it. Threads: one owner. Purity: pure.
- *
- * When a network falls apart, each side soon forgets the other: silent contacts leave all tables. So a node remembers
- * some of the peers that it has lost, and its seeds: the contacts that it was told to join through. kad/rejoin.h asks
- * them; here are their lists, and when the next one is due (GN_ALARM_BOOTSTRAP).
+ * During a partition, each side soon removes the other from its routing tables. A node therefore remembers some of
+ * the peers that stopped replying, and its seeds, which are the bootstrap nodes that it was given. This module keeps
+ * the lists and schedules GN_ALARM_BOOTSTRAP. rejoin.h sends the queries.
  */
 #ifndef GN_OVERLAY_KAD_LOST_PEERS_H
 #define GN_OVERLAY_KAD_LOST_PEERS_H
@@ -19,61 +16,63 @@
 #include "overlay/kad/address_book.h"
 
 #define GN_LOST_PEERS_SEEDS 16U
-#define GN_LOST_PEERS_FAILED 32U            /* a multiple of 16, for kad/scan.h */
-#define GN_LOST_PEERS_PING_US GN_MINUTES(1) /* one silent peer: 188 bytes */
+#define GN_LOST_PEERS_FAILED 32U            /* The length must be a multiple of 16 for scan.h. */
+#define GN_LOST_PEERS_PING_US GN_MINUTES(1) /* Interval at which one lost peer is pinged, at a cost of 188 bytes. */
 #define GN_LOST_PEERS_SEED_US GN_MINUTES(10)
-#define GN_LOST_PEERS_SEED_LOST_US GN_MINUTES(5) /* while peers are missing */
-#define GN_LOST_PEERS_SEED_NODE_US GN_MS(50)     /* more for each node that there is: all may have the same seed */
+#define GN_LOST_PEERS_SEED_LOST_US GN_MINUTES(5) /* Interval between seed checks while any peers are lost. */
+/* Minimum interval between seed checks per node in the network, because all nodes may share one seed. */
+#define GN_LOST_PEERS_SEED_NODE_US GN_MS(50)
 #define GN_LOST_PEERS_BACKOFF_MAX 4U
 
 struct gn_kad;
 
-/* In the order of their failing, the oldest first. */
+/* The lost peers in the order of their failure, oldest first. */
 struct gn_lost_peers_failed {
-    uint16_t marks[GN_LOST_PEERS_FAILED]; /* of the id; 0: none */
+    uint16_t marks[GN_LOST_PEERS_FAILED]; /* Fingerprints of the ids. 0 marks a free slot. */
     uint32_t at_s[GN_LOST_PEERS_FAILED];
-    gn_book_handle contacts[GN_LOST_PEERS_FAILED]; /* held */
+    gn_book_handle contacts[GN_LOST_PEERS_FAILED]; /* The list holds a reference to each contact. */
     uint8_t len;
 };
 
 struct gn_lost_peers {
-    struct gn_backoff backoff;           /* while we know no node */
-    struct gn_lost_peers_failed *failed; /* owned; NULL: none is missing */
-    gn_book_handle *seeds;               /* owned, and held */
-    uint32_t ping_s, seed_s, check_s;    /* when the next one is due */
-    uint32_t checked_s;                  /* the last look */
+    struct gn_backoff backoff;           /* Delay between bootstrap attempts while the node has no live contact. */
+    struct gn_lost_peers_failed *failed; /* NULL if no peer is lost. */
+    gn_book_handle *seeds;               /* The bootstrap nodes. The array holds a reference to each contact. */
+    /* Times of the next ping of a lost peer, the next seed check, and the next check of a returned peer. */
+    uint32_t ping_s, seed_s, check_s;
+    uint32_t checked_s; /* Time of the last completed check. */
     uint8_t seeds_len;
-    uint8_t turn;          /* the one that is asked next */
-    uint8_t backoff_steps; /* looks in a row that showed nothing new */
-    uint8_t returned;      /* peers that are back, but were not looked at */
-    bool heard;            /* a missing peer has spoken */
-    bool alone;            /* no node answers: the backoff rules */
+    uint8_t turn;          /* Round-robin index of the seed or lost peer to contact. */
+    uint8_t backoff_steps; /* Number of consecutive checks that found no unknown neighbours. */
+    uint8_t returned;      /* Number of peers that have returned since the last check. */
+    bool heard;            /* A message from a lost peer has arrived. */
+    bool alone;            /* The node has no live contact, so `backoff` schedules the attempts. */
 };
 
 void gn_lost_peers_init(struct gn_kad *k);
 void gn_lost_peers_fini(struct gn_kad *k);
-/* A way in, to be used again. The oldest of 16 makes place. Copies. */
+/* Remembers a bootstrap node. If the list is full, the oldest seed is evicted. */
 void gn_lost_peers_add_seed(struct gn_kad *k, const struct gn_contact *c);
-/* A peer that used to answer does not any more. Copies. When there are too many, those stay that fell silent at times
- * far apart: one that left an hour ago does not push out one that a partition took away a day ago. */
+/* Remembers a peer that has stopped replying. A full list keeps peers whose failure times are far apart, so that
+ * recent churn does not evict the peers of a day-old partition. */
 void gn_lost_peers_add(struct gn_kad *k, const struct gn_contact *c);
-/* The same for one that may be there still, if there is room: a peer that answers is taken off the list. */
+/* Remembers a peer whose state is unknown, but only if the list has space. The peer is removed after it replies. */
 void gn_lost_peers_expect(struct gn_kad *k, const struct gn_contact *c);
-/* Number `at` of the failed ones is here again, or is forgotten. */
+/* Removes the lost peer at index `at`. */
 void gn_lost_peers_drop(struct gn_kad *k, unsigned at);
-/* Something came from this peer. */
+/* Records that a message has arrived from a peer. If the peer was lost, a check is scheduled. */
 void gn_lost_peers_heard(struct gn_kad *k, const struct gn_contact *c);
-/* A peer that we looked at has named new nodes near us, or none. */
+/* Records the result of a check. `found_new` is true if the peer returned several unknown neighbours. */
 void gn_lost_peers_checked(struct gn_kad *k, bool found_new);
-/* It is in the table and answers: it belongs to our network. */
+/* Returns true if the peer is a live entry of the routing table. */
 bool gn_lost_peers_is_live(const struct gn_kad *k, const struct gn_contact *c);
-/* Sets the alarm for whatever is due first. Not while we are alone. */
+/* Sets GN_ALARM_BOOTSTRAP to the earliest pending task. Does nothing while the node has no live contact. */
 void gn_lost_peers_arm(struct gn_kad *k);
-/* When the next failed peer, and the next seed is due. */
+/* These functions choose the time of the next ping of a lost peer and of the next seed check. */
 void gn_lost_peers_schedule_ping(struct gn_kad *k);
 void gn_lost_peers_schedule_seed(struct gn_kad *k);
-/* Fills out with at most cap failed peers, the last ones first; returns how many. The handles are borrowed until the
- * next change. */
+/* Writes up to `cap` lost peers to `out`, most recent first, and returns their number. The handles are valid until
+ * the list changes. */
 size_t gn_lost_peers_list(const struct gn_kad *k, gn_book_handle *out, size_t cap);
 
 #endif

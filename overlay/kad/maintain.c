@@ -1,4 +1,4 @@
-/* overlay/kad/maintain.c - the table's upkeep, a timer each. */
+/* overlay/kad/maintain.c - the periodic tasks that maintain the routing table. */
 #include "overlay/kad/maintain.h"
 
 #include <string.h>
@@ -11,14 +11,15 @@
 #define SWEEP_EVERY_US GN_MS(50)
 #define SWEEP_PINGS 8U
 #define SUSPECTED_PINGS 8U
-#define SUSPECTED_US GN_SECONDS(5) /* an open miss is tried again sooner */
-/* How often a bucket is looked for that is due. */
+/* Shorter interval of the liveness check while contacts that timed out are being retried. */
+#define SUSPECTED_US GN_SECONDS(5)
+/* Delay of the first check for a bucket that needs a refresh, and the interval of the later checks. */
 #define REFRESH_FIRST_US GN_MINUTES(2)
 #define REFRESH_CHECK_US GN_MINUTES(5)
-#define REFRESH_HIGH_CHURN 8U /* where nodes come and go: only every so many times */
+#define REFRESH_HIGH_CHURN 8U /* Under high churn, only one check in this many refreshes a bucket. */
 
-/* A node that joins together with many others finds the one it joins through as empty as itself: with fewer live
- * contacts than a bucket holds, it looks again after 0.5, 1, 2, ... s. */
+/* When many nodes start together, the bootstrap node knows few contacts at first. A node with fewer than
+ * SETTLED_LIVE live contacts therefore repeats its self-lookup after 0.5 s, 1 s, 2 s and so on. */
 #define SETTLE_FIRST_US GN_MS(500)
 #define SETTLE_TRIES 7U
 #define SETTLED_LIVE 16U
@@ -43,7 +44,8 @@ void gn_maintain_init(struct gn_kad *k, struct gn_maintain *m)
     memset(m, 0, sizeof *m);
     gn_lost_peers_init(k);
     arm_jittered(k, GN_ALARM_LIVENESS, GN_MAINTAIN_LIVENESS_US);
-    arm_jittered(k, GN_ALARM_REFRESH, REFRESH_FIRST_US); /* half of all nodes that ever join are gone by then or soon */
+    /* The first refresh is delayed because many nodes leave soon after joining. */
+    arm_jittered(k, GN_ALARM_REFRESH, REFRESH_FIRST_US);
     arm_jittered(k, GN_ALARM_SELF_LOOKUP, SETTLE_FIRST_US);
     arm_jittered(k, GN_ALARM_SAVE, GN_MAINTAIN_SAVE_US);
 }
@@ -65,7 +67,7 @@ void gn_maintain_warm_start(struct gn_kad *k, struct gn_maintain *m, bool stable
         gn_table_warm_start(&k->table, k->env->rng, k->now);
     }
     m->settled = true;
-    m->liveness_ticks = UINT8_MAX - 1U; /* the next alarm looks for silent contacts */
+    m->liveness_ticks = UINT8_MAX - 1U; /* Make the next liveness alarm scan for idle contacts. */
     arm_alarm(k, GN_ALARM_SELF_LOOKUP, 1U + gn_rng_below(k->env->rng, GN_SECONDS((gn_time_us)k->tuning.refresh_s)));
     arm_alarm(k, GN_ALARM_REFRESH, 1U + gn_rng_below(k->env->rng, REFRESH_CHECK_US));
 }
@@ -87,12 +89,12 @@ static void ping_silent_contacts(struct gn_kad *k, struct gn_maintain *m)
     size_t n = gn_table_suspected(&k->table, ask, SUSPECTED_PINGS, k->now);
     gn_time_us every = n > 0 ? SUSPECTED_US : GN_MAINTAIN_LIVENESS_US;
 
-    /* What cannot be sent now will be found again the next time. */
+    /* A contact whose ping cannot be sent is selected again at the next alarm. */
     for (size_t i = 0; i < n; i++) {
         (void)gn_candidates_ping(k, ask[i], GN_WHY_SUSPECT);
     }
-    if (++m->liveness_ticks >=
-        ping_interval_s / k->tuning.refresh_s) { /* a look at each entry: rarely, where they may be silent for long */
+    if (++m->liveness_ticks >= ping_interval_s / k->tuning.refresh_s) {
+        /* The scan reads every entry, so it runs less often when the ping interval is long. */
         m->liveness_ticks = 0;
         n = gn_table_silent(&k->table, ask, GN_MAINTAIN_PINGS_MAX, &silence);
         for (size_t i = 0; i < n; i++) {
@@ -103,7 +105,7 @@ static void ping_silent_contacts(struct gn_kad *k, struct gn_maintain *m)
     arm_jittered(k, GN_ALARM_LIVENESS, every);
 }
 
-/* ---- Sweep: many pings, paced ---- */
+/* ---- Pinging many contacts at a limited rate ---- */
 
 static bool ping_next_unchecked(struct gn_kad *k, struct gn_maintain *m)
 {
@@ -167,7 +169,7 @@ enum gn_err gn_maintain_restore(struct gn_kad *k, struct gn_maintain *m, struct 
     return GN_OK;
 }
 
-/* ---- The others ---- */
+/* ---- Refresh, self-lookup and snapshot ---- */
 
 static void refresh_idle_bucket(struct gn_kad *k, struct gn_maintain *m)
 {
@@ -177,7 +179,8 @@ static void refresh_idle_bucket(struct gn_kad *k, struct gn_maintain *m)
     m->refresh_checks = gn_rpc_is_high_churn(&k->rpc) ? (uint8_t)(m->refresh_checks + 1U) : 0;
     if (index >= 0 && m->refresh_checks % REFRESH_HIGH_CHURN == 0) {
         gn_table_random_id(&k->table, &target, (unsigned)index, k->env->rng);
-        (void)gn_op_find_own(k, &target, GN_WHY_REFRESH); /* if there is no room, later */
+        /* If the lookup cannot start, the bucket is refreshed later. */
+        (void)gn_op_find_own(k, &target, GN_WHY_REFRESH);
     }
     arm_refresh(k);
 }
@@ -186,7 +189,7 @@ static void look_up_self(struct gn_kad *k, struct gn_maintain *m)
 {
     gn_time_us next = GN_SECONDS((gn_time_us)k->tuning.refresh_s);
 
-    if (!m->settled && gn_op_bootstraps(k)) { /* its lookup of our own id is on the way: one is enough */
+    if (!m->settled && gn_op_bootstraps(k)) { /* A bootstrap operation is already looking up the local id. */
         arm_jittered(k, GN_ALARM_SELF_LOOKUP, SETTLE_FIRST_US);
         return;
     }
@@ -222,9 +225,9 @@ void gn_maintain_save(struct gn_kad *k)
 
     arm_jittered(k, GN_ALARM_SAVE, GN_MAINTAIN_SAVE_US);
     if (!bytes) {
-        return; /* the one before is still there */
+        return; /* The previous snapshot remains in the store. */
     }
-    /* An empty table is not worth keeping: the one before may bring us back. */
+    /* Without live contacts, keep the previous snapshot, which may help the node to rejoin. */
     if (gn_table_has_live(&k->table, 1, k->now)) {
         fx.u.store.op = GN_STORE_SAVE_TABLE;
         fx.u.store.wall = k->wall;
@@ -238,7 +241,8 @@ void gn_maintain_save(struct gn_kad *k)
 
 void gn_maintain_introduce(struct gn_kad *k)
 {
-    arm_alarm(k, GN_ALARM_SELF_LOOKUP, GN_SECONDS(1)); /* each node that is asked hears of us */
+    /* The self-lookup sends this node's contact to every node that it queries. */
+    arm_alarm(k, GN_ALARM_SELF_LOOKUP, GN_SECONDS(1));
 }
 
 void gn_maintain_net_changed(struct gn_kad *k, struct gn_maintain *m)

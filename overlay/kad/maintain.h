@@ -1,10 +1,8 @@
-/* overlay/kad/maintain.h - keeping the table alive: pings, candidates, refresh, snapshot, bootstrap again.
+/* overlay/kad/maintain.h - maintains the routing table with pings, bucket refreshes, self-lookups and snapshots.
  *
- * Life: embedded in the overlay. Threads: one owner. Purity: pure.
- *
- * What has not answered for 15 min is not handed on, so each entry is pinged at a moment of its own when it has been
- * silent for 10 to 14 min. A node that answers a lookup meanwhile is not pinged. Where nodes stay for days these times
- * are up to four times as long.
+ * A contact that has not replied for 15 minutes is no longer returned to other nodes. Each contact is therefore
+ * pinged after 10 to 14 minutes without a reply. In a network with little churn, these times are up to four times as
+ * long.
  */
 #ifndef GN_OVERLAY_KAD_MAINTAIN_H
 #define GN_OVERLAY_KAD_MAINTAIN_H
@@ -17,43 +15,46 @@
 #include "overlay/kad/alarms.h"
 
 #define GN_MAINTAIN_LIVENESS_US GN_SECONDS(15)
-#define GN_MAINTAIN_SILENT_PERCENT 140U /* of the time between two looks: by then a silent contact has been asked */
-#define GN_MAINTAIN_PINGS_MAX 32U       /* at once; a table has at most some 700 entries, so their turns come in time */
+/* An idle contact is pinged between 100% and this percentage of the ping interval. */
+#define GN_MAINTAIN_SILENT_PERCENT 140U
+/* Maximum number of pings per alarm, which is enough for a full table of about 700 contacts. */
+#define GN_MAINTAIN_PINGS_MAX 32U
 #define GN_MAINTAIN_SELF_FIRST_US GN_MINUTES(1)
-#define GN_MAINTAIN_SELF_HIGH_CHURN_US GN_MINUTES(3) /* most newcomers are gone by then */
+/* The first periodic self-lookup is later under high churn, because most new nodes leave before then. */
+#define GN_MAINTAIN_SELF_HIGH_CHURN_US GN_MINUTES(3)
 #define GN_MAINTAIN_SAVE_US GN_MINUTES(5)
-#define GN_MAINTAIN_RESTORED_MAX 128U /* contacts of a snapshot that are pinged, the best first */
+#define GN_MAINTAIN_RESTORED_MAX 128U /* Maximum number of contacts that are restored from a snapshot. */
 #define GN_MAINTAIN_RESTORED_FIRST 50U
-#define GN_MAINTAIN_RESTORED_ENOUGH 32U /* with so many live the rest of a snapshot is let go */
+#define GN_MAINTAIN_RESTORED_ENOUGH 32U /* The rest of a snapshot is discarded once this many contacts are live. */
 
 struct gn_kad;
 
 struct gn_maintain {
-    gn_book_handle *restored; /* held; allocated while there are some */
+    gn_book_handle *restored; /* Referenced contacts from a snapshot that have not been pinged yet, or NULL. */
     uint16_t restored_len;
     uint16_t restored_at;
-    uint8_t settle_tries;   /* lookups of our own id while few are known */
-    bool settled;           /* the regular ones have begun */
-    uint8_t refresh_checks; /* for a bucket to refresh, while the network is restless */
-    uint8_t liveness_ticks; /* alarms since silent contacts were looked for */
+    uint8_t settle_tries;   /* Number of self-lookups that were repeated because too few contacts were known. */
+    bool settled;           /* The initial self-lookups are over, and the periodic ones have started. */
+    uint8_t refresh_checks; /* Counts refresh alarms under high churn, so that most of them can be skipped. */
+    uint8_t liveness_ticks; /* Number of liveness alarms since the last scan for idle contacts. */
 };
 
 void gn_maintain_init(struct gn_kad *k, struct gn_maintain *m);
-/* As if it had been up for hours: what is due at once, or for all nodes at the same time, is not. calm: in which no
- * node has gone. */
+/* Spreads the timers randomly, as if the node had been running for hours. `stable` also assumes that no peer has
+ * left in that time. */
 void gn_maintain_warm_start(struct gn_kad *k, struct gn_maintain *m, bool stable);
 void gn_maintain_fini(struct gn_kad *k, struct gn_maintain *m);
-/* One of its alarms is due. */
+/* Handles an alarm for liveness checks, ping sweeps, refreshes, self-lookups, snapshots or rejoining. */
 void gn_maintain_alarm(struct gn_kad *k, struct gn_maintain *m, enum gn_alarm which);
-/* A snapshot: its contacts are pinged, the best 50 at once, the others as long as too few live. MALFORMED. */
+/* Starts pinging the contacts of a snapshot. The first 50 are always pinged, and the rest only while too few
+ * contacts are live. Returns GN_E_MALFORMED for an invalid snapshot. */
 GN_MUST_CHECK enum gn_err gn_maintain_restore(struct gn_kad *k, struct gn_maintain *m, struct gn_slice snapshot);
-/* Fills out (cap >= GN_TABLE_SAVE_BYTES) with the live contacts and, behind them, those that are missing. Returns its
- * length. */
+/* Writes a snapshot of the live contacts and the lost peers to `out`, and returns its length. `cap` must be at least
+ * GN_TABLE_SAVE_BYTES. */
 size_t gn_maintain_snapshot(const struct gn_kad *k, uint8_t *out, size_t cap);
-/* The live contacts go to the store (GN_STORE_SAVE_TABLE), so that the next start finds them. Nothing when none live.
- */
+/* Sends a snapshot of the routing table to the store for the next start. Does nothing if no contact is live. */
 void gn_maintain_save(struct gn_kad *k);
-/* We have become a server: our neighbours should learn of us soon. */
+/* Schedules a self-lookup, so that the neighbours learn that this node has become a server. */
 void gn_maintain_introduce(struct gn_kad *k);
 void gn_maintain_net_changed(struct gn_kad *k, struct gn_maintain *m);
 

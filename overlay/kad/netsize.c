@@ -1,4 +1,4 @@
-/* overlay/kad/netsize.c - the samples, the mean of their middle half, and what is too near to be chance. */
+/* overlay/kad/netsize.c - estimates the network size from lookup results, and detects improbably dense regions. */
 #include "overlay/kad/netsize.h"
 
 #include "base/check.h"
@@ -6,11 +6,12 @@
 #include <string.h>
 
 #define SPACE (UINT64_C(1) << 32U)
-/* Small gaps count for more in the middle half of a skewed distribution: 1.5 %, from four samples on. */
+/* The gap distribution is skewed, so the interquartile mean overestimates the size by 1.5%. This is corrected from
+ * four samples on. */
 #define MIDDLE_SAMPLES 4U
 #define MIDDLE_NUMERATOR 63U
 #define MIDDLE_DENOMINATOR 64U
-#define NODES_MIN (GN_NETSIZE_RANK + 1U) /* fewer are all found by each lookup */
+#define NODES_MIN (GN_NETSIZE_RANK + 1U) /* In a smaller network, every lookup finds all nodes. */
 
 static unsigned region_of(const struct gn_id *target)
 {
@@ -23,7 +24,7 @@ static void remove_sample(struct gn_netsize *s, unsigned i)
     memmove(&s->samples[i], &s->samples[i + 1U], (s->len - i) * sizeof s->samples[0]);
 }
 
-/* The one of this region, those that are too old, and the oldest when all places are taken. */
+/* Removes expired samples and any sample of the same region. If the array is still full, removes the oldest sample. */
 static void make_sample_room(struct gn_netsize *s, unsigned region, uint16_t at_min)
 {
     for (unsigned i = s->len; i-- > 0;) {
@@ -65,7 +66,7 @@ void gn_netsize_add(struct gn_netsize *s, const struct gn_netsize_found *found, 
     if (found->answered >= GN_NETSIZE_RANK) {
         gap = found->distance / (GN_NETSIZE_RANK + (found->self_inside ? 1U : 0U));
     } else {
-        gap = SPACE / (found->answered + 1U); /* these, and ourselves */
+        gap = SPACE / (found->answered + 1U); /* The network consists of the nodes that replied and this node. */
     }
     make_sample_room(s, region, at_min);
     GN_CHECK(s->len < GN_NETSIZE_SAMPLES);
@@ -122,8 +123,8 @@ uint32_t gn_netsize_reach(const struct gn_netsize *s, unsigned tenths)
 
 bool gn_netsize_is_crowded(const struct gn_netsize *s, const uint32_t *distance, size_t len)
 {
-    /* The k-th of random ids is nearer than so many tenths of a gap once in 10^4 to 10^5 cases: Poisson, and a fifth
-     * taken off for the error of the estimate. */
+    /* With random ids, the node of each rank is closer than the given tenths of the mean gap in one of 10^4 to 10^5
+     * lookups. The limits come from the Poisson distribution, less 20% for the error of the size estimate. */
     static const struct {
         unsigned rank, tenths;
     } limits[] = {{8, 11}, {12, 26}, {16, 45}, {24, 85}, {32, 132}, {40, 182}};

@@ -1,11 +1,8 @@
-/* overlay/kad/netsize.h - how many nodes are there? From how near the nearest 16 of each lookup were.
+/* overlay/kad/netsize.h - estimates the number of nodes from the distance of the 16th closest node in each lookup.
  *
- * Life: embedded in struct gn_kad. Threads: one owner. Purity: pure, integers only.
- *
- * Ids are random, so the distance of the 16th nearest node is 16 mean gaps between nodes, give or take a quarter. The
- * last 16 lookups in different regions are kept and the middle half of them averaged: four that are falsified (by nodes
- * with chosen ids around a key, nodes that hide others) change little. Distances are the first 32 bits, which is enough
- * for ten million nodes.
+ * Ids are uniformly distributed, so the 16th closest node is about 16 mean gaps from the target, give or take 25%.
+ * The estimate is the interquartile mean of the last 16 lookups in different regions, so up to four manipulated
+ * samples have little effect. Distances are truncated to 32 bits, which is enough for ten million nodes.
  */
 #ifndef GN_OVERLAY_KAD_NETSIZE_H
 #define GN_OVERLAY_KAD_NETSIZE_H
@@ -18,24 +15,25 @@
 #include "base/time.h"
 
 #define GN_NETSIZE_SAMPLES 16U
-#define GN_NETSIZE_RANK 16U         /* a lookup that found fewer has found all */
-#define GN_NETSIZE_TRUSTED 2U       /* with fewer samples nothing is decided by the estimate */
-#define GN_NETSIZE_AGE_MAX_MIN 120U /* an older sample no longer counts */
+/* The rank of the node whose distance is sampled. A lookup that finds fewer nodes has found the whole network. */
+#define GN_NETSIZE_RANK 16U
+#define GN_NETSIZE_TRUSTED 2U       /* Minimum number of samples before decisions are based on the estimate. */
+#define GN_NETSIZE_AGE_MAX_MIN 120U /* Samples expire after this many minutes. */
 
 struct gn_netsize_sample {
-    uint32_t gap;    /* mean distance from one node to the next */
-    uint16_t region; /* first bits of the target: a second lookup there replaces the first */
-    uint16_t at_min; /* low bits of the time */
+    uint32_t gap;    /* Mean distance between adjacent nodes. */
+    uint16_t region; /* The first 16 bits of the target. A new sample for the same region replaces the old sample. */
+    uint16_t at_min; /* The low 16 bits of the sample's time in minutes. */
 };
 
 struct gn_netsize {
-    struct gn_netsize_sample samples[GN_NETSIZE_SAMPLES]; /* oldest first */
+    struct gn_netsize_sample samples[GN_NETSIZE_SAMPLES]; /* Ordered from oldest to newest. */
     uint8_t len;
-    uint32_t gap; /* the estimate; 0: none */
+    uint32_t gap; /* The estimated mean gap between nodes, or 0 if there is no estimate. */
 };
 
-/* What a lookup that went to its end has found: `answered` nodes, the 16th (if there are so many) this far away, and
- * `self_inside`: we are nearer than that one ourselves. */
+/* The result of a completed lookup. `answered` nodes replied, and `distance` is that of the 16th closest.
+ * `self_inside` is true if the local node is closer to the target than that node. */
 struct gn_netsize_found {
     const struct gn_id *target;
     unsigned answered;
@@ -44,18 +42,18 @@ struct gn_netsize_found {
 };
 
 void gn_netsize_add(struct gn_netsize *s, const struct gn_netsize_found *found, gn_time_us now);
-/* Drops the samples of the minutes `from` to `until` that say fewer than `nodes`. */
+/* Discards the samples from the minutes `from` to `until` that indicate fewer than `nodes` nodes. */
 void gn_netsize_drop_small(struct gn_netsize *s, uint32_t nodes, uint16_t from, uint16_t until);
-/* The number of nodes that answer, ours included; 0: nothing is known yet. */
+/* Returns the estimated number of reachable nodes including this node, or 0 if there is no estimate. */
 uint32_t gn_netsize_estimate(const struct gn_netsize *s);
-/* There are enough samples to decide by them, and enough nodes for it to matter. */
+/* Returns true if there are enough samples, and the network is large enough, to base decisions on the estimate. */
 bool gn_netsize_is_trusted(const struct gn_netsize *s);
-/* The distance (first 32 bits) within which `nodes` are expected, in tenths of a node; 0: the estimate is not to be
+/* Returns the distance (first 32 bits) within which `tenths` / 10 nodes are expected, or 0 if the estimate is not
  * trusted. */
 uint32_t gn_netsize_reach(const struct gn_netsize *s, unsigned tenths);
-/* Are these distances, nearest first, nearer than chance allows? For random ids true once in some ten thousand lookups.
- * After arXiv 2307.12212, with the likelihood of the k-th distance in place of a divergence of distributions. False:
- * also when the estimate is not to be trusted. */
+/* Returns true if the sorted distances are improbably small for random ids. About one in 10,000 honest lookups is a
+ * false positive. Returns false if the size estimate is not trusted. The test follows arXiv 2307.12212, but uses the
+ * probability of the k-th distance instead of a divergence between distributions. */
 bool gn_netsize_is_crowded(const struct gn_netsize *s, const uint32_t *distance, size_t len);
 
 #endif

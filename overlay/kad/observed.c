@@ -1,4 +1,4 @@
-/* overlay/kad/observed.c - majority of the latest votes. */
+/* overlay/kad/observed.c - determines this node's public address by a majority of recent reports. */
 #include "overlay/kad/observed.h"
 
 #include <string.h>
@@ -9,7 +9,7 @@ void gn_observed_init(struct gn_observed *o, gn_time_us now)
     o->since = now;
 }
 
-/* At least three equal votes, and more than half of all. */
+/* Returns the address that has at least GN_OBSERVED_MIN votes and more than half of all votes, or NULL. */
 static const struct gn_addr *majority_address(const struct gn_observed *o)
 {
     for (unsigned i = 0; i < o->len; i++) {
@@ -43,14 +43,15 @@ void gn_observed_vote(struct gn_observed *o, uint64_t voter, const struct gn_add
     }
     bool same = o->votes[at].voter != 0 && gn_addr_eq(&o->votes[at].addr, addr);
     o->votes[at].voter = voter;
-    if (same) { /* nothing to count anew */
+    if (same) { /* The votes are unchanged, so the majority is unchanged. */
         return;
     }
     o->votes[at].addr = *addr;
     const struct gn_addr *winner = majority_address(o);
-    if (winner && !gn_addr_eq(winner, &o->majority)) { /* without a winner the last one stays until another wins */
+    if (winner && !gn_addr_eq(winner, &o->majority)) {
+        /* Without a new majority, the previous address remains in effect. */
         o->majority = *winner;
-        o->recounted_for = 0; /* the peer was right */
+        o->recounted_for = 0; /* The address did change, so the same peer may trigger a recount again. */
         o->since = now;
     }
 }
@@ -58,7 +59,8 @@ void gn_observed_vote(struct gn_observed *o, uint64_t voter, const struct gn_add
 bool gn_observed_differs(const struct gn_observed *o, const struct gn_addr *addr)
 {
     return gn_addr_is_usable(addr) && o->majority.family == addr->family && !gn_addr_same_ip(&o->majority, addr) &&
-           !gn_addr_is_private(&o->majority) && !gn_addr_is_private(addr); /* neighbours see us inside */
+           /* Private addresses are ignored, because peers on the LAN see the internal address. */
+           !gn_addr_is_private(&o->majority) && !gn_addr_is_private(addr);
 }
 
 bool gn_observed_recount(struct gn_observed *o, uint64_t voter, gn_time_us next, gn_time_us now)

@@ -1,7 +1,5 @@
-/* overlay/kad/observed.h - how others see our address: a vote, because each one may lie.
- *
- * Life: plain value. Threads: one owner. Purity: pure.
- */
+/* overlay/kad/observed.h - determines this node's public address by a vote among peers, because any one peer may
+ * lie. */
 #ifndef GN_OVERLAY_KAD_OBSERVED_H
 #define GN_OVERLAY_KAD_OBSERVED_H
 
@@ -18,22 +16,24 @@ struct gn_observed {
     struct {
         struct gn_addr addr;
         uint64_t voter;
-    } votes[GN_OBSERVED_VOTES]; /* the latest ones, one per voter */
+    } votes[GN_OBSERVED_VOTES]; /* The most recent votes, at most one per voter. */
     uint8_t len;
     uint8_t next;
-    struct gn_addr majority; /* family NONE: none yet */
-    gn_time_us since;        /* the majority is what it is since then */
-    gn_time_us recount_at;   /* not before */
-    uint64_t recounted_for;  /* the peer that made us count anew last */
+    struct gn_addr majority; /* The winning address. Its family is GN_ADDR_NONE until there is a majority. */
+    gn_time_us since;        /* Time at which `majority` last changed. */
+    gn_time_us recount_at;   /* Earliest time of the next recount. */
+    uint64_t recounted_for;  /* The voter that triggered the last recount. */
 };
 
 void gn_observed_init(struct gn_observed *o, gn_time_us now);
-/* A voter is a wide address group, so that one network has one voice. Addresses that cannot be ours are ignored. */
+/* Records a vote. A voter is normally a /16 or /32 network, so that one network has one vote. Unusable addresses are
+ * ignored. */
 void gn_observed_vote(struct gn_observed *o, uint64_t voter, const struct gn_addr *addr, gn_time_us now);
-/* Does the majority see us at another ip of this family? */
+/* Returns true if `addr` and the majority address are different public IP addresses of the same family. */
 bool gn_observed_differs(const struct gn_observed *o, const struct gn_addr *addr);
-/* This voter has news: the votes so far are forgotten, but not the majority, until there is another one. False: that
- * was done lately, or the same voter had news the last time, and the others had not. */
+/* Discards all votes because `voter` reports a new address. The current majority stays until a new one forms, and no
+ * further recount starts before `next`. Returns false if it is too early, or if this voter's last report was not
+ * confirmed. */
 bool gn_observed_recount(struct gn_observed *o, uint64_t voter, gn_time_us next, gn_time_us now);
 
 #endif

@@ -1,4 +1,4 @@
-/* overlay/kad/op.c - operations: what each kind does, and the life that all share. */
+/* overlay/kad/op.c - the DHT operations: first the behaviour of each kind, then the life cycle that all kinds share. */
 #include "overlay/kad/op.h"
 
 #include <string.h>
@@ -13,26 +13,27 @@
 #include "overlay/msg/msg.h"
 #include "overlay/msg/record.h"
 
-/* The answer of a node during a lookup, looked at by the operation before its contacts are taken. */
+/* An operation's assessment of the value in a lookup reply. */
 enum gn_op_value {
     GN_OP_VALUE_NONE,
     GN_OP_VALUE_GOOD,
-    GN_OP_VALUE_INVALID, /* it lied */
-    GN_OP_VALUE_BIG,     /* to be asked again on a stream */
+    GN_OP_VALUE_INVALID, /* The reply is malformed or contains an invalid record. */
+    GN_OP_VALUE_BIG,     /* The value is too large for a datagram and must be requested on a stream. */
 };
 
 struct gn_op_kind {
     enum gn_err (*start)(struct gn_kad *k, struct gn_op *op);
     enum gn_op_value (*value)(struct gn_kad *k, struct gn_op *op, unsigned slot, const struct gn_msg_reply *reply);
-    /* The node in `slot` has answered the lookup. NULL: nothing is done about it */
+    /* Called after the node in `slot` has replied to the lookup. May be NULL. */
     void (*answered)(struct gn_kad *k, struct gn_op *op, unsigned slot);
-    /* After each answer and timeout of the lookup: may it end early? NULL: never */
+    /* Returns true if the lookup may finish early. Called after each reply and timeout. May be NULL. */
     bool (*is_enough)(const struct gn_op *op);
-    void (*found)(struct gn_kad *k, struct gn_op *op); /* the lookup is over */
+    void (*found)(struct gn_kad *k, struct gn_op *op); /* Called when the lookup has finished. */
     void (*local)(struct gn_kad *k, struct gn_op *op, const struct gn_store_answer *answer);
     void (*single)(struct gn_kad *k, struct gn_op *op, const struct gn_call *call, const struct gn_msg_reply *reply);
-    bool (*has_result)(const struct gn_op *op); /* at the deadline: OK instead of TIMEOUT? */
-    bool has_lookup;                            /* its DONE names the closest */
+    /* Returns true if the operation succeeds when it reaches its deadline. */
+    bool (*has_result)(const struct gn_op *op);
+    bool has_lookup; /* The DONE event lists the closest nodes. */
 };
 
 static bool are_acks_enough(const struct gn_kad *k, const struct gn_op *op);
@@ -72,9 +73,10 @@ static const struct gn_op_kind op_find_kind = {.start = find_start, .found = fin
 
 #define RETRY_FIRST_US GN_MS(500)
 #define RETRY_CAP_US GN_SECONDS(4)
-#define UNKNOWN_FRACTION 4U /* more than a quarter of those that we know near us */
+/* A check finds a separate network if the unknown neighbours exceed 1 / UNKNOWN_FRACTION of the known neighbours. */
+#define UNKNOWN_FRACTION 4U
 
-/* Our nearest contacts need not be named to us. */
+/* Adds marks for this node's closest contacts, so that the reply omits them. */
 static void mark_near(const struct gn_kad *k, struct gn_msg_query *q)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_ANY, .now = k->now};
@@ -115,14 +117,15 @@ static enum gn_err ping_start(struct gn_kad *k, struct gn_op *op)
     return send_single_query(k, op);
 }
 
-/* Once more when the first one is slow; there will be other looks. */
+/* Retransmits a slow query once. A periodic check is not retransmitted, because it will be repeated anyway. */
 static void on_slow(struct gn_kad *k, struct gn_op *op, const struct gn_call *call)
 {
     struct gn_msg_query q;
 
     if (call->stage == GN_CALL_SLOW && !op->single.is_check) {
         fill_single_query(k, op, &q);
-        (void)gn_rpc_resend(k, op->single.call, &q); /* if it cannot be sent, the first one still counts */
+        /* If the retransmission fails, the original query is still pending. */
+        (void)gn_rpc_resend(k, op->single.call, &q);
     }
 }
 
@@ -164,7 +167,8 @@ static enum gn_err bootstrap_start(struct gn_kad *k, struct gn_op *op)
     return GN_OK;
 }
 
-/* Several nodes that we should know, and do not: one or two may have joined just now. */
+/* Returns true if the reply lists many neighbours that the routing table lacks. One or two could simply be new
+ * nodes. */
 static bool lists_unknown_neighbours(const struct gn_kad *k, const struct gn_msg_reply *reply)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};
@@ -180,7 +184,8 @@ static bool lists_unknown_neighbours(const struct gn_kad *k, const struct gn_msg
     return found * UNKNOWN_FRACTION > len;
 }
 
-/* True: no new node was named, or none answered; the operation is over. */
+/* Handles the result of a check for a partition. Returns true if the operation has finished, because there was no
+ * reply or the reply showed no unknown neighbours. */
 static bool finish_peer_check(struct gn_kad *k, struct gn_op *op, const struct gn_msg_reply *reply)
 {
     bool found_new = reply && lists_unknown_neighbours(k, reply);
@@ -192,14 +197,14 @@ static bool finish_peer_check(struct gn_kad *k, struct gn_op *op, const struct g
         gn_candidates_offer(k, &reply->contacts[i], false);
     }
     if (found_new) {
-        gn_failed_peers_fini(k); /* our own network was down, not the nodes that we heard nothing from */
+        gn_failed_peers_fini(k); /* The recent timeouts were caused by a partition, so those peers may be alive. */
     } else {
         op_done(k, op, reply ? GN_OK : GN_E_TIMEOUT);
     }
     return !found_new;
 }
 
-/* `call` NULL: the backoff is over. */
+/* Handles the reply or timeout of the first bootstrap query. `call` is NULL when the retry timer has fired. */
 static void bootstrap_single(struct gn_kad *k, struct gn_op *op, const struct gn_call *call,
                              const struct gn_msg_reply *reply)
 {
@@ -226,7 +231,7 @@ static void bootstrap_single(struct gn_kad *k, struct gn_op *op, const struct gn
 
 static void bootstrap_found(struct gn_kad *k, struct gn_op *op)
 {
-    op_done(k, op, GN_OK); /* a node answered, be it only the one we began with */
+    op_done(k, op, GN_OK); /* The bootstrap succeeds even if only the bootstrap node replied. */
 }
 
 static bool bootstrap_has_result(const struct gn_op *op)
@@ -242,8 +247,11 @@ static const struct gn_op_kind op_bootstrap_kind = {
     .has_lookup = true,
 };
 
-/* ---- REPUBLISH: waits until the publisher has tried everything that is owned.  Its end, its deadline and its
- * cancelling end only the waiting: the publisher goes on ---- */
+/* ---- REPUBLISH ----
+ *
+ * The operation waits until the publisher has attempted every owned record. A timeout or cancellation ends only the
+ * wait, and the publisher continues.
+ */
 
 static enum gn_err republish_start(struct gn_kad *k, struct gn_op *op)
 {
@@ -268,9 +276,7 @@ void gn_op_settle_round(struct gn_kad *k)
     }
 }
 
-/* ---- The second half of a PUT: one write to each of the closest nodes, and to our own store ---- */
-
-/* ---- The end ---- */
+/* ---- The write phase: one write to each holder and to the local store ---- */
 
 static bool is_put_pending(const struct gn_lookup_node *n)
 {
@@ -301,14 +307,16 @@ static enum gn_err put_result(const struct gn_op *op)
     return op->lookup.queries > 0 ? GN_E_TIMEOUT : GN_E_UNREACHABLE;
 }
 
-/* Sets waits_kept: does the publisher still wait for its disk? What is acknowledged must survive a crash. */
+/* Returns true if the publisher's local copy is not durable yet. The operation must wait, so that an acknowledged
+ * write survives a crash. */
 static bool is_keeping(const struct gn_kad *k, struct gn_op *op)
 {
     op->local.awaits_keep = (op->flags & GN_CMDF_KEEP) != 0 && gn_publish_is_keeping(k->publish, op->kind, &op->target);
     return op->local.awaits_keep;
 }
 
-/* Compare-and-set is kept only after the others took it: their version decides. */
+/* Passes the record to the publisher after a compare-and-set, whose outcome depends on the versions that other nodes
+ * store. */
 static enum gn_err keep_after_cas(struct gn_kad *k, struct gn_op *op)
 {
     struct gn_slice record = gn_slice_of(op->record, op->record_len);
@@ -320,14 +328,15 @@ static enum gn_err keep_after_cas(struct gn_kad *k, struct gn_op *op)
     return gn_publish_keep(k->publish, k->out, record, r.expiry, k->now, k->wall);
 }
 
-/* Some have the record, and of the others only those are left that the lookup did not wait for either. */
+/* Returns true if the record is stored somewhere and all remaining writes are late lookup queries. */
 static bool are_others_late(const struct gn_op *op)
 {
     return op->write.pending == 0 && (op->write.stored > 0 || op->local.counts_as_copy) &&
            gn_lookup_is_writing_late(&op->lookup);
 }
 
-/* The slowest quarter is not waited for, unless the nearest ones are not to be trusted or their verdict counts. */
+/* Returns true if the write can be reported as done without the slowest quarter of the holders. This is not allowed
+ * for a compare-and-set or near a Sybil cluster. */
 static bool are_acks_enough(const struct gn_kad *k, const struct gn_op *op)
 {
     bool may = op->write.ticket == 0 && op->id != 0 && !op->sybil.crowded && (op->flags & GN_CMDF_CAS) == 0 &&
@@ -341,7 +350,7 @@ static bool are_acks_enough(const struct gn_kad *k, const struct gn_op *op)
             op->write.stored * 100U >= op->write.holders * GN_OP_ENOUGH_PERCENT && op->write.stored >= op->replies_min);
 }
 
-/* Writes that are not answered, also those of the lookup. */
+/* Returns the number of pending writes, including lookup queries that carry the record. */
 static unsigned count_open_puts(const struct gn_op *op)
 {
     return op->write.pending + op->lookup.writing;
@@ -401,14 +410,14 @@ static void count_missed_holder(struct gn_op *op, struct gn_lookup_node *n)
     settle_holder(op, n);
 }
 
-/* More than half of those that are to hold the record did not take it, though they may another time; or none did. */
+/* Returns true if no node stored the record, or if more than half of the holders were busy or did not reply. */
 static bool op_store_is_under_replicated(const struct gn_op *op)
 {
     return (op->write.stored == 0 && op->write.conflicts == 0) ||
            2U * (op->write.missed + op->write.pending) > op->write.holders;
 }
 
-/* ---- Other nodes ---- */
+/* ---- Writes to other nodes ---- */
 
 static void fill_put(const struct gn_op *op, unsigned slot, struct gn_msg_query *q)
 {
@@ -442,7 +451,7 @@ static enum gn_err store_send(struct gn_kad *k, struct gn_op *op, unsigned slot,
     return err;
 }
 
-/* A token is bound to the path it came on, so a write on a stream first asks for one there. */
+/* Requests a write token. Tokens are bound to their transport, so a write on a stream needs a token from a stream. */
 static enum gn_err request_token(struct gn_kad *k, struct gn_op *op, unsigned slot)
 {
     struct gn_msg_query q;
@@ -471,7 +480,7 @@ static void start_write(struct gn_kad *k, struct gn_op *op, unsigned slot)
 {
     struct gn_lookup_node *n = &op->lookup.nodes[slot];
 
-    GN_CHECK(!is_put_pending(n)); /* one write to each */
+    GN_CHECK(!is_put_pending(n)); /* Each node has at most one pending write. */
     op->write.pending++;
     gn_rpc_disown(k, n->call);
     n->call = 0;
@@ -498,15 +507,15 @@ static void count_put_reply(struct gn_kad *k, struct gn_op *op, unsigned slot, c
     }
 }
 
-/* A query of the lookup that carried the record was answered; `reply` NULL: by something false. True: with no more than
- * that, from a node that knows nothing of such queries. */
+/* Handles the write status in a lookup reply, if the query carried the record. `reply` is NULL if it was invalid.
+ * Returns true if the node does not support writes during a lookup. */
 static bool handle_lookup_write_reply(struct gn_kad *k, struct gn_op *op, unsigned slot,
                                       const struct gn_msg_reply *reply)
 {
     struct gn_lookup_node *n = &op->lookup.nodes[slot];
 
     if (!gn_lookup_end_write(&op->lookup, slot) || (reply && reply->status == GN_MSG_UNPROVED)) {
-        return false; /* as after any other query: the token has come, and the write follows */
+        return false; /* Treat the reply as an ordinary lookup reply. If it has a token, a separate write follows. */
     }
     if (reply && reply->status == GN_MSG_BAD_TOKEN) {
         return true;
@@ -534,13 +543,13 @@ static void op_store_replied(struct gn_kad *k, struct gn_op *op, unsigned slot, 
         gn_lookup_set_token(k, &op->lookup, slot, reply->token);
         err = n->has_token ? send_put(k, op, slot) : GN_E_NO_MEMORY;
     } else if (reply->status == GN_MSG_BAD_TOKEN && !n->token_renewed) {
-        n->token_renewed = true; /* our address or client key changed since the lookup */
+        n->token_renewed = true; /* This node's address or client key may have changed since the token was issued. */
         err = request_token(k, op, slot);
     } else if (reply->status == GN_MSG_TOO_BIG && !n->by_stream) {
         n->by_stream = true;
         err = request_token(k, op, slot);
     } else if (n->holds == GN_LOOKUP_TOKEN_ASKED) {
-        op->refusal = GN_E_REFUSED; /* no token, no write */
+        op->refusal = GN_E_REFUSED; /* The node did not issue a write token. */
         settle_holder(op, n);
     } else {
         count_put_reply(k, op, slot, reply);
@@ -566,7 +575,8 @@ static void op_store_stalled(struct gn_kad *k, struct gn_op *op, unsigned slot, 
         } else {
             fill_put(op, slot, &q);
         }
-        (void)gn_rpc_resend(k, n->call, &q); /* a write is idempotent: the same record under the same token */
+        /* Repeating the write is safe, because the same record with the same token is idempotent. */
+        (void)gn_rpc_resend(k, n->call, &q);
     } else if (call->stage == GN_CALL_DEAD) {
         bool too_long = call->err == GN_E_LIMIT && !n->by_stream;
 
@@ -579,9 +589,10 @@ static void op_store_stalled(struct gn_kad *k, struct gn_op *op, unsigned slot, 
     }
 }
 
-/* ---- Our own store ---- */
+/* ---- The local store ---- */
 
-/* Sends a store request of the operation; op->req is its number. FULL, NO_MEMORY: not sent. */
+/* Sends a request to the local store, and saves its number in op->req. Returns GN_E_FULL or GN_E_NO_MEMORY on
+ * failure. */
 static enum gn_err op_request_store(struct gn_kad *k, struct gn_op *op, struct gn_store_request *request)
 {
     struct gn_effect fx = {.type = GN_FX_STORE};
@@ -623,7 +634,7 @@ void gn_op_settle_kept(struct gn_kad *k)
     }
 }
 
-/* Nearer than the farthest of the closest k, or within reach. */
+/* Returns true if this node is itself a holder, because it is among the k closest nodes or within the key's region. */
 static bool is_local_holder(const struct gn_kad *k, const struct gn_op *op)
 {
     const struct gn_lookup *l = &op->lookup;
@@ -638,7 +649,7 @@ static bool is_local_holder(const struct gn_kad *k, const struct gn_op *op)
            gn_id_closer(&op->target, &k->table.self, &gn_book_get(k->book, l->nodes[slots[len - 1U]].contact)->id) < 0;
 }
 
-/* Reads or writes op->record in our own store. */
+/* Sends a request to read or write the operation's record in the local store. */
 static enum gn_err op_request_local(struct gn_kad *k, struct gn_op *op, enum gn_store_op what)
 {
     struct gn_store_request request = {.op = what, .limit = 1};
@@ -672,7 +683,8 @@ static void start_local_write(struct gn_kad *k, struct gn_op *op)
     op->local.pending = op_request_local(k, op, GN_STORE_GET) == GN_OK;
 }
 
-/* May our record take the place of what we hold? CAS as another node would judge it. */
+/* Returns true if the operation's record may replace the locally stored record, by the rules that a remote node
+ * applies. Sets `same` if the store already has an equivalent record. */
 static bool may_replace(struct gn_kad *k, struct gn_op *op, const struct gn_store_answer *answer, bool *same)
 {
     bool held = answer->err == GN_OK && answer->entries_len > 0;
@@ -699,13 +711,14 @@ static void op_store_local(struct gn_kad *k, struct gn_op *op, const struct gn_s
         return;
     }
     if (!op->local.compared && answer->err != GN_OK && answer->err != GN_E_NOT_FOUND) {
-        op->refusal = (uint8_t)answer->err; /* what it did not read may be newer than ours */
+        /* The record that could not be read may be newer, so it is not overwritten. */
+        op->refusal = (uint8_t)answer->err;
     } else if (!op->local.compared) {
         bool wins = may_replace(k, op, answer, &same);
 
         op->local.compared = true;
         if (wins && op_request_local(k, op, GN_STORE_PUT) == GN_OK) {
-            return; /* the next answer says whether it is written */
+            return; /* The next store response reports the result of the write. */
         }
         if (!wins && !same) {
             op->write.conflicts++;
@@ -721,9 +734,9 @@ static void op_store_local(struct gn_kad *k, struct gn_op *op, const struct gn_s
     end_if_settled(k, op);
 }
 
-/* ---- Beginning ---- */
+/* ---- Starting the writes ---- */
 
-/* Sends to the nearest k that answered; ends the operation when all have settled. */
+/* Starts the writes to all holders that have not been written to yet. */
 static void op_store_begin(struct gn_kad *k, struct gn_op *op)
 {
     uint8_t slots[GN_HOLDERS_MAX];
@@ -743,13 +756,14 @@ static void op_store_begin(struct gn_kad *k, struct gn_op *op)
     end_if_settled(k, op);
 }
 
-/* Nothing depends on what all holders say together, nor on how many there are. */
+/* Returns true if writes may start before the lookup has finished. A compare-and-set or a fixed number of replicas
+ * rules this out. */
 static bool may_write_early(const struct gn_kad *k, const struct gn_op *op)
 {
     return (op->flags & GN_CMDF_CAS) == 0 && (k->without & GN_WITHOUT_OPTIMISM) == 0 && k->tuning.replicas == 0;
 }
 
-/* The node in `slot` answered a lookup that is not over: writes to it at once, if it is a holder in all likelihood. */
+/* Writes to a node that has just replied to the running lookup, if the node is very likely to be a holder. */
 static void op_store_early(struct gn_kad *k, struct gn_op *op, unsigned slot)
 {
     const struct gn_lookup_node *n = &op->lookup.nodes[slot];
@@ -760,13 +774,14 @@ static void op_store_early(struct gn_kad *k, struct gn_op *op, unsigned slot)
     }
 }
 
-/* Only to nodes of the nearest k that hold nothing or an older seq. */
+/* Starts the read repair, which writes the best record to those of the k closest nodes that have an older record or
+ * none. */
 static void op_repair_begin(struct gn_kad *k, struct gn_op *op)
 {
     uint8_t slots[GN_KAD_K];
     size_t n = gn_lookup_closest(&op->lookup, slots, GN_KAD_K);
 
-    GN_CHECK(op->reported && op->record != NULL); /* the caller does not wait for it */
+    GN_CHECK(op->reported && op->record != NULL); /* The caller does not wait for the read repair. */
     op->state = GN_OP_STORE;
     for (size_t i = 0; i < n; i++) {
         const struct gn_lookup_node *node = &op->lookup.nodes[slots[i]];
@@ -778,14 +793,16 @@ static void op_repair_begin(struct gn_kad *k, struct gn_op *op)
     end_if_settled(k, op);
 }
 
-/* ---- GET: an immutable record ends with the first valid copy; of a mutable one several distinct copies are compared,
- * the best is told, and replicas that hold less are repaired behind ---- */
+/* ---- GET ----
+ *
+ * A GET of an immutable record finishes with the first valid copy. A GET of a mutable record compares several
+ * copies, reports the newest, and then repairs outdated holders in the background.
+ */
 
 #define LOCAL_WAIT_US GN_MS(50)
 
-/* ---- What GET_PROVIDERS shares ---- */
-
-/* Our own store has answered a read; NULL: not in time. A disk that fails does not say that nothing is there. */
+/* Records a read error of the local store, so that it is not reported as "not found". `answer` is NULL if the store
+ * was too slow. */
 static void op_note_local(struct gn_op *op, const struct gn_store_answer *answer)
 {
     bool failed = answer && answer->err != GN_OK && answer->err != GN_E_NOT_FOUND;
@@ -793,8 +810,8 @@ static void op_note_local(struct gn_op *op, const struct gn_store_answer *answer
     op->refusal = failed ? (uint8_t)answer->err : GN_OK;
 }
 
-/* The lookup is over and no node gave a value. NOT_FOUND: none has it. AGAIN, or what our own disk says: a node that
- * may have it could not look. */
+/* Returns the error for a read that found nothing. The result is GN_E_NOT_FOUND only if the local store and the
+ * closest nodes were able to check. */
 static enum gn_err op_not_found_error(const struct gn_op *op)
 {
     const struct gn_lookup *l = &op->lookup;
@@ -803,12 +820,12 @@ static enum gn_err op_not_found_error(const struct gn_op *op)
         return (enum gn_err)op->refusal;
     }
     if (l->answers > 0) {
-        return gn_lookup_is_unsure(l) ? GN_E_AGAIN : GN_E_NOT_FOUND; /* FULL: it never began */
+        return gn_lookup_is_unsure(l) ? GN_E_AGAIN : GN_E_NOT_FOUND;
     }
     return l->queries > 0 ? GN_E_TIMEOUT : GN_E_UNREACHABLE;
 }
 
-/* ---- Copies ---- */
+/* ---- Comparing copies ---- */
 
 static void report_record(struct gn_kad *k, struct gn_op *op, struct gn_slice record)
 {
@@ -822,7 +839,7 @@ static bool is_best(const struct gn_op *op, struct gn_slice bytes)
     return op->record && gn_slice_eq(gn_slice_of(op->record, op->record_len), bytes);
 }
 
-/* All copies seen so far are older now. */
+/* Marks the nodes that had the best record as outdated, because a newer record has been found. */
 static void outdate_nodes(struct gn_lookup *l)
 {
     for (unsigned i = 0; i < l->len; i++) {
@@ -834,7 +851,7 @@ static void outdate_nodes(struct gn_lookup *l)
     }
 }
 
-/* A valid record: better than the best? Then it is told and becomes it. */
+/* Saves and reports a valid record if it is newer than the best so far. Returns true in that case. */
 static bool accept_if_better(struct gn_kad *k, struct gn_op *op, const struct gn_record *r, struct gn_slice bytes)
 {
     struct gn_record best;
@@ -848,14 +865,15 @@ static bool accept_if_better(struct gn_kad *k, struct gn_op *op, const struct gn
         }
     }
     if (op_set_record(k, op, bytes) != GN_OK) {
-        return false; /* no memory: the one before stays the best */
+        return false; /* Memory ran out, so the previous record remains the best. */
     }
     outdate_nodes(&op->lookup);
     report_record(k, op, bytes);
     return true;
 }
 
-/* OK: counted. Otherwise what gn_record_open says. */
+/* Validates and counts a copy of the record, and sets `holds` for the node that returned it. The errors are those of
+ * gn_record_open. */
 static enum gn_err accept_found_record(struct gn_kad *k, struct gn_op *op, struct gn_slice bytes, uint8_t *holds)
 {
     struct gn_record r;
@@ -887,7 +905,7 @@ static void get_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_
 
     if (answer && answer->err == GN_OK && answer->entries_len > 0) {
         (void)accept_found_record(k, op, answer->entries[0].record,
-                                  &holds); /* a stale or broken copy of ours is no copy */
+                                  &holds); /* An expired or corrupt local copy is ignored. */
     }
     op_note_local(op, answer);
     op_begin_lookup(k, op, GN_MSG_GET, op->kind == GN_RECORD_MUTABLE);
@@ -926,7 +944,7 @@ static enum gn_op_value get_value(struct gn_kad *k, struct gn_op *op, unsigned s
     if (err == GN_OK) {
         return GN_OP_VALUE_GOOD;
     }
-    if (err == GN_E_EXPIRED) { /* our clocks differ, or it did not look yet */
+    if (err == GN_E_EXPIRED) { /* An expired record is not an attack, because the clocks may differ. */
         return GN_OP_VALUE_NONE;
     }
     k->counters->records_bad++;
@@ -966,9 +984,10 @@ static const struct gn_op_kind op_get_kind = {
     .has_lookup = true,
 };
 
-/* ---- GET_PROVIDERS: every distinct provider once, as soon as it is known ---- */
+/* ---- GET_PROVIDERS: reports each provider as soon as it is found ---- */
 
-/* The provider's place among those told; NULL: there is none free, or no memory. */
+/* Returns the entry for a provider, or an unused entry if the provider is new. Returns NULL if the list is full or
+ * memory runs out. */
 static struct gn_op_provider *provider_entry(struct gn_kad *k, struct gn_op *op, const struct gn_id *node)
 {
     uint64_t tag = gn_load_u64(node->b);
@@ -988,7 +1007,8 @@ static struct gn_op_provider *provider_entry(struct gn_kad *k, struct gn_op *op,
     return &op->read.providers[op->read.providers_len];
 }
 
-/* False: it is no provider record for this content. One that is known or over is skipped. */
+/* Reports a provider record unless it is already known or has expired. Returns false if the record is invalid or is
+ * for other content. */
 static bool accept_provider(struct gn_kad *k, struct gn_op *op, struct gn_slice bytes)
 {
     struct gn_record r;
@@ -1000,7 +1020,7 @@ static bool accept_provider(struct gn_kad *k, struct gn_op *op, struct gn_slice 
     }
     struct gn_op_provider *p = provider_entry(k, op, &r.owner);
     if (!p || p->expiry >= r.expiry) {
-        return true; /* before its signature costs anything */
+        return true; /* Skip the record before the expensive signature check. */
     }
     enum gn_err err = gn_record_verify(&r, k->env->crypto, k->wall);
     if (err != GN_OK) {
@@ -1017,7 +1037,7 @@ static bool accept_provider(struct gn_kad *k, struct gn_op *op, struct gn_slice 
 static void providers_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_answer *answer)
 {
     for (size_t i = 0; answer && answer->err == GN_OK && i < answer->entries_len; i++) {
-        (void)accept_provider(k, op, answer->entries[i].record); /* a broken copy of ours is no copy */
+        (void)accept_provider(k, op, answer->entries[i].record); /* A corrupt local copy is ignored. */
     }
     op_note_local(op, answer);
     op_begin_lookup(k, op, GN_MSG_GET_PROVIDERS, false);
@@ -1085,19 +1105,21 @@ static const struct gn_op_kind op_providers_kind = {
     .has_lookup = true,
 };
 
-/* ---- PUT and PROVIDE: find the k closest, then store there ---- */
+/* ---- PUT and PROVIDE: a lookup followed by writes ---- */
 
-/* What is shared is announced until it no longer is: ten years stand for "until then". */
+/* Content is announced until it is withdrawn, which is represented as ten years. */
 #define PROVIDE_FOR_S ((gn_wall_s)10U * 365U * 86400U)
 
-/* An immutable record that is not ours may be here for others, which were promised that it stays longer. */
+/* Returns true if the local store may already hold this immutable record for another node, with a later expiry that
+ * must be preserved. */
 static bool may_be_held(const struct gn_kad *k, const struct gn_op *op)
 {
     return op->type == GN_CMD_PUT && (op->flags & GN_CMDF_KEEP) && op->kind == GN_RECORD_IMMUTABLE &&
            !gn_publish_owns(k->publish, op->kind, &op->target);
 }
 
-/* Checks the record and copies what the operation needs of it. Errors of decoding and verifying. */
+/* Validates the record of a PUT and copies it into the operation. With GN_CMDF_KEEP, it may also be passed to the
+ * publisher. */
 static enum gn_err op_put_prepare(struct gn_kad *k, struct gn_op *op, struct gn_slice record)
 {
     struct gn_record r;
@@ -1117,7 +1139,7 @@ static enum gn_err op_put_prepare(struct gn_kad *k, struct gn_op *op, struct gn_
     return err == GN_OK ? op_set_record(k, op, record) : err;
 }
 
-/* Signs a provider record. AGAIN: our addresses are not known yet. */
+/* Creates and signs a provider record. Returns GN_E_AGAIN if this node's addresses are not known yet. */
 static enum gn_err provide_prepare(struct gn_kad *k, struct gn_op *op)
 {
     bool keep = (op->flags & GN_CMDF_KEEP) != 0;
@@ -1135,7 +1157,7 @@ static void find_holders(struct gn_kad *k, struct gn_op *op)
     op_advance(k, op);
 }
 
-/* Our own store says what it holds: of two ends the later counts. */
+/* Handles the local store's response for an immutable record, and keeps the later of the two expiry times. */
 static void put_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_answer *answer)
 {
     struct gn_slice record = gn_slice_of(op->record, op->record_len);
@@ -1186,7 +1208,8 @@ static void put_found(struct gn_kad *k, struct gn_op *op)
 
 static bool put_has_result(const struct gn_op *op)
 {
-    return op->write.stored > 0 && !op->local.awaits_keep; /* what is acknowledged is on our disk */
+    /* Success is not reported before the local copy is durable. */
+    return op->write.stored > 0 && !op->local.awaits_keep;
 }
 
 static const struct gn_op_kind op_put_kind = {
@@ -1223,13 +1246,14 @@ static const struct gn_op_kind *op_kind_of(const struct gn_op *op)
         return &op_republish_kind;
     case GN_CMD_UNPROVIDE:
     case GN_CMD_FORGET:
-        break; /* done at once, never an operation */
+        break; /* These commands complete immediately and never become operations. */
     }
     GN_CHECK(false);
     return NULL;
 }
 
-/* Each of these is called in a state that only kinds with such a function come to. */
+/* The next three functions call the hooks of an operation's kind. Only kinds that define a hook reach the state that
+ * calls it. */
 static void end_lookup(struct gn_kad *k, struct gn_op *op)
 {
     const struct gn_op_kind *kind = op_kind_of(op);
@@ -1260,7 +1284,7 @@ static bool is_write(const struct gn_op *op)
     return op->type == GN_CMD_PUT || op->type == GN_CMD_PROVIDE;
 }
 
-/* op.c */
+/* ---- Finding operations ---- */
 static struct gn_op *op_get(const struct gn_kad *k, uint32_t handle)
 {
     return gn_slab_get(&k->ops, handle);
@@ -1317,7 +1341,7 @@ bool gn_op_bootstraps(const struct gn_kad *k)
 
 /* ---- Events ---- */
 
-/* An event of the operation, dropped if it has no id; sets its op field. */
+/* Emits an event for the operation's caller. Does nothing if the operation has no id. */
 static void op_emit(struct gn_kad *k, const struct gn_op *op, struct gn_op_event *event)
 {
     struct gn_effect fx = {.type = GN_FX_OP};
@@ -1332,7 +1356,7 @@ static void op_emit(struct gn_kad *k, const struct gn_op *op, struct gn_op_event
     }
 }
 
-/* DONE of a command that needed no operation. */
+/* Emits the DONE event for a command that completed immediately. */
 static void op_report(struct gn_kad *k, gn_op_id id, enum gn_err err)
 {
     struct gn_op_event event = {.type = GN_OPEV_DONE, .err = err};
@@ -1341,7 +1365,7 @@ static void op_report(struct gn_kad *k, gn_op_id id, enum gn_err err)
     op_emit(k, &no_op, &event);
 }
 
-/* The DONE event alone; the operation goes on without an id. */
+/* Emits the DONE event, at most once. The operation can continue in the background without an id. */
 static void op_report_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
 {
     const struct gn_lookup *l = &op->lookup;
@@ -1388,7 +1412,7 @@ static void free_op(struct gn_kad *k, struct gn_op *op)
     gn_timer_cancel(&k->timers, &op->wake);
     gn_rpc_disown(k, op->single.call);
     if (op->write.fills_region && gn_region_is_awaited(k, &op->target)) {
-        gn_region_drop(k); /* it failed, or there is a cluster */
+        gn_region_drop(k); /* The lookup did not fill the region cache, because it failed or found a Sybil cluster. */
     }
     gn_sybil_lookup_end(k, &op->sybil);
     gn_lookup_end(k, &op->lookup);
@@ -1399,7 +1423,7 @@ static void free_op(struct gn_kad *k, struct gn_op *op)
     gn_slab_trim(&k->ops);
 }
 
-/* Emits the DONE event (once), tells the publisher, frees the operation. */
+/* Finishes an operation: emits the DONE event if necessary, notifies the publisher, and frees the operation. */
 static void op_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
 {
     uint32_t ticket = op->write.ticket;
@@ -1408,7 +1432,8 @@ static void op_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
     GN_CHECK(op_get(k, op->handle) == op); /* An operation finishes only once. */
     op_report_done(k, op, err);
     if (is_write(op) && ticket == 0) {
-        (void)gn_growth_check(k); /* a node that joins together with many others stores at the few that it knows */
+        /* If many nodes are joining, the record may have been written to the few nodes that were known. */
+        (void)gn_growth_check(k);
     }
     if (is_write(op) && op_store_is_under_replicated(op)) {
         gn_publish_note_under_replicated(k->publish, op->kind, &op->target, k->now);
@@ -1466,7 +1491,7 @@ static enum gn_err run_immediate_command(struct gn_kad *k, const struct gn_comma
     return GN_OK;
 }
 
-/* What the command asks for, into the operation. PUT and PROVIDE also bring their record. */
+/* Validates the parameters of a command and copies them into the operation. */
 static enum gn_err copy_command(struct gn_kad *k, struct gn_op *op, const struct gn_command *c)
 {
     enum gn_err err = GN_OK;
@@ -1565,7 +1590,8 @@ enum gn_err gn_op_check_own(struct gn_kad *k, gn_book_handle contact)
     return err;
 }
 
-/* Finds the holders: the region knows them, or is looked up whole, or the key has a lookup of its own. */
+/* Finds the holders for a publisher's write. It uses the region cache if possible, and otherwise starts a lookup.
+ * With `sweep`, that lookup covers the whole region. */
 static void begin_own_lookup(struct gn_kad *k, struct gn_op *op, bool sweep)
 {
     struct gn_lookup_goal goal = {.target = op->target, .method = GN_MSG_FIND_NODE, .want_token = true};
@@ -1603,7 +1629,8 @@ enum gn_err gn_op_put_own(struct gn_kad *k, const struct gn_publish_put *put)
         return err;
     }
     begin_own_lookup(k, op, put->sweep);
-    /* The publisher must not be called while it calls: an operation that can end at once ends at its next event. */
+    /* The operation continues from a timer, because it must not call the publisher from inside the publisher's own
+     * call. */
     op->write.ticket = put->ticket;
     gn_timer_set(&k->timers, &op->wake, k->now);
     return GN_OK;
@@ -1620,7 +1647,7 @@ enum gn_err gn_op_cancel(struct gn_kad *k, gn_op_id id)
     return GN_OK;
 }
 
-/* Keeps a copy of the record in place of the one before. NO_MEMORY: the old one stays. */
+/* Replaces the operation's record with a copy of `record`. On GN_E_NO_MEMORY, the previous record remains. */
 static enum gn_err op_set_record(struct gn_kad *k, struct gn_op *op, struct gn_slice record)
 {
     uint8_t *copy = gn_alloc_zeroed(k->env->alloc, 1, record.len > 0 ? record.len : 1U);
@@ -1639,7 +1666,8 @@ static enum gn_err op_set_record(struct gn_kad *k, struct gn_op *op, struct gn_s
 
 /* ---- The lookup ---- */
 
-/* What is written, and what is asked for with care, must not depend on which node we happen to ask first. */
+/* Returns the number of disjoint paths. Writes and secure lookups use several, so that one malicious node cannot
+ * mislead them. */
 static uint8_t paths_of(const struct gn_kad *k, const struct gn_op *op)
 {
     uint8_t several = k->paths > 0 && k->paths <= GN_LOOKUP_PATHS_MAX ? k->paths : GN_LOOKUP_PATHS;
@@ -1647,7 +1675,8 @@ static uint8_t paths_of(const struct gn_kad *k, const struct gn_op *op)
     return is_write(op) || (op->flags & GN_CMDF_SECURE) ? several : 1U;
 }
 
-/* Values live in a region, so they are written to it and looked for in it; a FIND wants the nearest only. */
+/* Returns the radius within which the lookup queries every node. It is 0 for a FIND, which needs only the closest
+ * nodes. */
 static uint32_t reach_of(const struct gn_kad *k, const struct gn_op *op)
 {
     bool region = (is_write(op) || op->type == GN_CMD_GET || op->type == GN_CMD_GET_PROVIDERS) &&
@@ -1656,14 +1685,14 @@ static uint32_t reach_of(const struct gn_kad *k, const struct gn_op *op)
     return region ? gn_netsize_reach(&k->size, GN_HOLDERS_REGION_TENTHS) : 0;
 }
 
-/* A large network takes a step more; more at once make up for it. */
+/* Returns true if the network is large enough to need an extra hop, which higher concurrency compensates for. */
 static bool is_large(const struct gn_kad *k)
 {
     return gn_netsize_is_trusted(&k->size) && gn_netsize_estimate(&k->size) >= LARGE_NODES;
 }
 
-/* Where every third is dead, more at once are many queries for little: a lookup that waits for an answer learns which
- * nodes not to ask. */
+/* Returns the concurrency of a lookup. It is lower under high churn, where waiting for replies avoids many queries
+ * to dead nodes. */
 static uint8_t alpha_of(const struct gn_kad *k)
 {
     if (k->tuning.alpha != 0) {
@@ -1675,7 +1704,7 @@ static uint8_t alpha_of(const struct gn_kad *k)
     return is_large(k) ? GN_LOOKUP_ALPHA_LARGE : GN_LOOKUP_ALPHA;
 }
 
-/* Begins the lookup of op->target. */
+/* Configures and starts the lookup of op->target. */
 static void op_begin_lookup(struct gn_kad *k, struct gn_op *op, uint8_t method, bool want_token)
 {
     struct gn_lookup_goal goal = {
@@ -1714,13 +1743,13 @@ static void op_begin_lookup(struct gn_kad *k, struct gn_op *op, uint8_t method, 
         }
     }
     goal.exact = op->type == GN_CMD_FIND;
-    GN_CHECK(op->lookup.nodes == NULL); /* the one before has ended */
+    GN_CHECK(op->lookup.nodes == NULL); /* The previous lookup must have ended. */
     op->state = GN_OP_LOOKUP;
     k->counters->lookups_started++;
     gn_lookup_start(k, &op->lookup, &goal);
 }
 
-/* A lookup that went to its end says how many nodes there may be. */
+/* Adds the result of a completed lookup to the estimate of the network size. */
 static void learn_size(struct gn_kad *k, const struct gn_lookup *l)
 {
     struct gn_netsize_found found = {.target = &l->goal.target};
@@ -1729,7 +1758,7 @@ static void learn_size(struct gn_kad *k, const struct gn_lookup *l)
 
     found.answered = (unsigned)gn_lookup_closest(l, slots, GN_NETSIZE_RANK);
     if (found.answered < GN_NETSIZE_RANK && l->timeouts >= l->answers) {
-        return; /* it is not the others that are missing, but our network */
+        return; /* So many timeouts suggest a local network problem instead of a small network. */
     }
     if (found.answered > 0) {
         found.distance = l->nodes[slots[found.answered - 1U]].distance;
@@ -1743,7 +1772,8 @@ static void lookup_ended(struct gn_kad *k, struct gn_op *op)
     if (op->sybil.started == 0 && !op->write.used_region) {
         learn_size(k, &op->lookup);
         gn_sybil_lookup_detect(k, &op->sybil, &op->lookup);
-        if (op->sybil.crowded && op->lookup.goal.reach == 0) { /* the size was not known when it began */
+        if (op->sybil.crowded && op->lookup.goal.reach == 0) {
+            /* The network size was unknown when the lookup started. */
             op->lookup.goal.reach = reach_of(k, op);
         }
     }
@@ -1755,8 +1785,8 @@ static void lookup_ended(struct gn_kad *k, struct gn_op *op)
     }
 }
 
-/* No node had the value: goes on with nodes farther away, once, while values may be there (kad/growth.h). False: the
- * lookup is over. */
+/* Extends an unsuccessful read to more distant nodes, once, if the network has grown recently (growth.h). Returns
+ * false if the lookup is not extended. */
 static bool op_widen_lookup(struct gn_kad *k, struct gn_op *op)
 {
     if (op->lookup.goal.farther || !(gn_growth_is_recent(k) || gn_growth_check(k))) {
@@ -1767,7 +1797,7 @@ static bool op_widen_lookup(struct gn_kad *k, struct gn_op *op)
     return true;
 }
 
-/* What the region said was too old: a lookup of its own. */
+/* Discards the outdated region cache and starts a normal lookup for the key. */
 static void op_restart_lookup(struct gn_kad *k, struct gn_op *op)
 {
     gn_region_drop(k);
@@ -1778,7 +1808,7 @@ static void op_restart_lookup(struct gn_kad *k, struct gn_op *op)
     gn_timer_set(&k->timers, &op->wake, k->now);
 }
 
-/* The nearest nodes have been asked so much lately that they would not answer: we come back. */
+/* Returns true, and schedules a retry, if starting now would exceed the rate limits of the closest nodes. */
 static bool waits_for_pace(struct gn_kad *k, struct gn_op *op)
 {
     const struct gn_lookup *l = &op->lookup;
@@ -1806,7 +1836,7 @@ static bool awaits_late_holder(struct gn_kad *k, const struct gn_op *op)
     return reads && !op_kind_of(op)->has_result(op) && gn_lookup_await_late(k, &op->lookup);
 }
 
-/* Asks the next ones, or ends the lookup. */
+/* Sends the next queries of the lookup, or finishes the lookup. */
 static void op_advance(struct gn_kad *k, struct gn_op *op)
 {
     const struct gn_op_kind *kind = op_kind_of(op);
@@ -1842,7 +1872,8 @@ static void op_advance(struct gn_kad *k, struct gn_op *op)
     }
 }
 
-/* The lookup may be over: then what counts is whether the node in `slot` has the record, if lookups write it. */
+/* Continues the operation after a lookup reply. If the write phase has already started and the node is within the
+ * key's region, the record is also written to that node. */
 static void continue_after_reply(struct gn_kad *k, struct gn_op *op, unsigned slot)
 {
     struct gn_lookup_node *n = &op->lookup.nodes[slot];
@@ -1854,7 +1885,7 @@ static void continue_after_reply(struct gn_kad *k, struct gn_op *op, unsigned sl
     }
     if (writes && n->holds == GN_LOOKUP_HOLDS_UNKNOWN && n->state != GN_LOOKUP_DEAD &&
         n->distance < op->lookup.goal.reach) {
-        n->state = GN_LOOKUP_ANSWERED; /* and keeps its place in the list, whatever others still name */
+        n->state = GN_LOOKUP_ANSWERED; /* This state protects the node from being evicted from the shortlist. */
         start_write(k, op, slot);
     }
     end_if_settled(k, op);
@@ -1913,7 +1944,7 @@ void gn_op_stalled(struct gn_kad *k, const struct gn_call *call)
     if (call->purpose.owner == GN_CALL_LOOKUP) {
         gn_lookup_stalled(k, &op->lookup, call->purpose.slot, call);
         if (call->stage == GN_CALL_DEAD) {
-            (void)gn_lookup_end_write(&op->lookup, call->purpose.slot); /* no holder: others take its place */
+            (void)gn_lookup_end_write(&op->lookup, call->purpose.slot); /* A dead node is not counted as a holder. */
         }
         if (op->state == GN_OP_STORE) {
             end_if_settled(k, op);
@@ -1933,7 +1964,7 @@ void gn_op_stalled(struct gn_kad *k, const struct gn_call *call)
     }
 }
 
-/* ---- Time and store ---- */
+/* ---- Timers and store responses ---- */
 
 void gn_op_deadline(struct gn_kad *k, struct gn_op *op)
 {
@@ -1947,7 +1978,7 @@ void gn_op_deadline(struct gn_kad *k, struct gn_op *op)
         gn_timer_set(&k->timers, &op->deadline, stretched);
         return;
     }
-    /* Where most contacts are dead a write may have reached a few holders by now; the others get it behind. */
+    /* The write has reached some holders, so report success now and continue with the others in the background. */
     if (has_result && is_write(op) && !op->reported && op->write.ticket == 0 && (op->flags & GN_CMDF_CAS) == 0) {
         op_report_done(k, op, GN_OK);
         gn_timer_set(&k->timers, &op->deadline, gn_time_add(k->now, 2U * GN_OP_TIMEOUT_US));
@@ -1959,7 +1990,7 @@ void gn_op_deadline(struct gn_kad *k, struct gn_op *op)
 void gn_op_wake(struct gn_kad *k, struct gn_op *op)
 {
     if (op->state == GN_OP_LOCAL) {
-        op->req = 0; /* a slow disk does not hold up the search; its answer comes too late */
+        op->req = 0; /* The lookup does not wait for a slow disk, and the store's response will be ignored. */
         handle_local_response(k, op, NULL);
     } else if (op->state == GN_OP_SINGLE) {
         handle_single_reply(k, op, NULL, NULL);

@@ -1,9 +1,7 @@
-/* overlay/kad/op.h - operations: what was asked for, from its start to its one DONE event.
+/* overlay/kad/op.h - DHT operations, each of which carries out one command and ends with one DONE event.
  *
- * Life: in the slab of struct gn_kad, from start to DONE (a GET may go on behind to repair old replicas).
- * Threads: one owner. Purity: pure.
- *
- * An operation without id (0) is our own upkeep or republishing: it makes no events.
+ * An operation may continue in the background after its DONE event, for example to repair outdated copies.
+ * Operations with id 0 are internal maintenance or republishing, and emit no events.
  */
 #ifndef GN_OVERLAY_KAD_OP_H
 #define GN_OVERLAY_KAD_OP_H
@@ -21,25 +19,28 @@
 struct gn_kad;
 struct gn_publish_put;
 
-#define GN_OPS_MAX 256U /* default of running operations that have an id */
-#define GN_OPS_OWN 32U  /* places beyond, for our own */
+#define GN_OPS_MAX 256U /* Default limit of concurrent operations that the application starts. */
+#define GN_OPS_OWN 32U  /* Additional slots for internal operations. */
 #define GN_OP_TIMEOUT_US GN_SECONDS(10)
 #define GN_OP_PROVIDERS_MAX 64U
-#define GN_OP_EARLY_TENTHS 100U   /* nearer than 10 gaps is one of the 16 closest in 95 of 100 cases */
-#define GN_OP_NEAREST_TENTHS 200U /* farther nodes are not written to before the lookup is over */
-#define GN_OP_SURE_TENTHS 60U     /* the same where many of those that are named are dead */
-#define GN_OP_ENOUGH_PERCENT 75U  /* of the holders: then a put is done, and the rest is written behind */
+#define GN_OP_EARLY_TENTHS \
+    100U                          /* A node within 10 mean gaps of a key is among the 16 closest with 95% probability. \
+                                   */
+#define GN_OP_NEAREST_TENTHS 200U /* Nodes beyond 20 mean gaps are written to only after the lookup has finished. */
+#define GN_OP_SURE_TENTHS 60U     /* Under high churn, nodes within 6 mean gaps are queried regardless of alpha. */
+/* A write is reported as done when this percentage of the holders has acknowledged it. */
+#define GN_OP_ENOUGH_PERCENT 75U
 
 enum gn_op_state {
-    GN_OP_LOCAL,  /* waits for our own store */
-    GN_OP_SINGLE, /* one query: PING, the first of BOOTSTRAP */
+    GN_OP_LOCAL,  /* Waiting for the local store. */
+    GN_OP_SINGLE, /* Waiting for the reply to a PING or to the first query of a BOOTSTRAP. */
     GN_OP_LOOKUP,
-    GN_OP_STORE,  /* PUTs are on their way */
-    GN_OP_REPAIR, /* DONE was told; last answers are awaited, then old replicas are repaired */
-    GN_OP_ROUND,  /* REPUBLISH: the publisher is at work */
+    GN_OP_STORE,  /* Waiting for the holders to acknowledge the write. */
+    GN_OP_REPAIR, /* A GET has reported its result, and awaits the last replies before the read repair. */
+    GN_OP_ROUND,  /* A REPUBLISH is waiting for the publisher. */
 };
 
-/* Providers told so far: an identifying part of the node id, and the expiry told. */
+/* A provider that has been reported: the first 8 bytes of its id, and the expiry of its record. */
 struct gn_op_provider {
     uint64_t tag;
     gn_wall_s expiry;
@@ -119,44 +120,47 @@ struct gn_op {
     struct gn_sybil_lookup sybil;
 };
 
-/* Starts what the command asks for, or does it at once. INVALID: the command makes no sense. EXISTS: an operation with
- * that id runs. FULL: too many run. NO_MEMORY. Errors of the record (PUT). After an error there is no DONE event. */
+/* Starts an operation for a command, or carries out the command immediately. Returns GN_E_INVALID for bad arguments,
+ * GN_E_EXISTS if the id is in use, GN_E_FULL if too many operations are running, GN_E_NO_MEMORY, or an error about
+ * the record of a PUT. No DONE event follows an error. */
 GN_MUST_CHECK enum gn_err gn_op_command(struct gn_kad *k, const struct gn_command *c);
-/* A background FIND of our own, as good as may be. FULL, NO_MEMORY. */
+/* Starts an internal background FIND. Returns GN_E_FULL or GN_E_NO_MEMORY on failure. */
 enum gn_err gn_op_find_own(struct gn_kad *k, const struct gn_id *target, enum gn_query_why why);
-/* A BOOTSTRAP of our own, as good as may be. FULL, NO_MEMORY. */
+/* Starts an internal BOOTSTRAP. Returns GN_E_FULL or GN_E_NO_MEMORY on failure. */
 enum gn_err gn_op_bootstrap_own(struct gn_kad *k, gn_book_handle contact);
-/* Asks the contact once for our own neighbourhood. When it names several nodes there that we do not know, a BOOTSTRAP
- * of our own goes on with them; gn_lost_peers_looked hears of it. FULL, NO_MEMORY. */
+/* Checks for a partition by querying a contact for this node's neighbours. If the reply lists several unknown
+ * neighbours, a self-lookup follows. The result is passed to gn_lost_peers_checked. Returns GN_E_FULL or
+ * GN_E_NO_MEMORY on failure. */
 enum gn_err gn_op_check_own(struct gn_kad *k, gn_book_handle contact);
-/* A background PUT for the publisher, which is told the end under its ticket. FULL: no place, or the lookup of its
- * region is on its way. NO_MEMORY. */
+/* Starts a background PUT for the publisher, and later calls gn_publish_finished with its ticket. Returns GN_E_FULL
+ * if too many operations are running or the key's region is being looked up, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_op_put_own(struct gn_kad *k, const struct gn_publish_put *put);
-/* Its DONE event says CANCELLED. NOT_FOUND: no such operation. */
+/* Finishes an operation with GN_E_CANCELLED. Returns GN_E_NOT_FOUND if no operation has this id. */
 GN_MUST_CHECK enum gn_err gn_op_cancel(struct gn_kad *k, gn_op_id id);
 
-/* ---- Events, from overlay.c ---- */
-/* `reply` NULL: the answer was false. `call` has not ended yet, but is over. */
+/* ---- Events from overlay.c ---- */
+/* Handles the reply to an operation's call. `reply` is NULL if it was invalid. `call` is a copy of the finished
+ * call. */
 void gn_op_replied(struct gn_kad *k, const struct gn_call *call, const struct gn_msg_reply *reply);
-/* The call moved to its next stage. */
+/* Handles an operation's call that has become slow, late or dead. */
 void gn_op_stalled(struct gn_kad *k, const struct gn_call *call);
 void gn_op_deadline(struct gn_kad *k, struct gn_op *op);
 void gn_op_wake(struct gn_kad *k, struct gn_op *op);
 void gn_op_stored(struct gn_kad *k, const struct gn_store_answer *answer);
-/* What the publisher keeps is durable, or not; ends nothing yet. */
+/* Records whether the publisher stored a record durably. The waiting operations finish in gn_op_settle_kept. */
 void gn_op_kept(struct gn_kad *k, uint8_t kind, const struct gn_id *target, enum gn_err err);
-/* After gn_op_kept: ends the operations that waited for it. */
+/* Finishes the operations whose local copy was resolved by gn_op_kept. */
 void gn_op_settle_kept(struct gn_kad *k);
-/* The publisher's round is over: ends the operations that waited for it. */
+/* Finishes the REPUBLISH operations after the publisher's round has ended. */
 void gn_op_settle_round(struct gn_kad *k);
 
-/* Is this a BOOTSTRAP that still runs? A node that answers it may enter the table. */
+/* Returns true if the handle refers to a running BOOTSTRAP. */
 bool gn_op_is_bootstrap(const struct gn_kad *k, uint32_t handle);
-/* Does any BOOTSTRAP run, after its first answer? */
+/* Returns true if any BOOTSTRAP is in its lookup phase. */
 bool gn_op_bootstraps(const struct gn_kad *k);
-/* Operations with an id. */
+/* Returns the number of running operations that have an id. */
 size_t gn_op_len(const struct gn_kad *k);
-/* Frees all of them, without events. */
+/* Frees all operations without emitting events. */
 void gn_op_fini(struct gn_kad *k);
 
 #endif

@@ -1,4 +1,4 @@
-/* overlay/kad/pace.c - the limits of others, as we count them. */
+/* overlay/kad/pace.c - tracks how much of each peer's rate limit this node has used. */
 #include "overlay/kad/pace.h"
 
 #include "base/hash.h"
@@ -6,9 +6,12 @@
 #include "overlay/kad/server.h"
 
 #define HALF (GN_SERVER_BURST_IP / 2U)
-#define RATE (GN_SERVER_RATE_IP - 2U) /* clocks differ, and packets that were late come together */
-#define RESERVE (HALF / 2U + 25U)     /* for the second query of each operation that has begun, and for PINGs */
-#define WAIT_RESERVE 60U              /* so many more for one that has just come, and one fewer each second */
+/* Slightly below the peers' limit, because clocks differ and delayed packets arrive in bursts. */
+#define RATE (GN_SERVER_RATE_IP - 2U)
+/* Tokens that are reserved for pings and for the second query of running operations. */
+#define RESERVE (HALF / 2U + 25U)
+/* A new operation needs this many extra tokens, less one for each second that it has waited. */
+#define WAIT_RESERVE 60U
 #define REVIEW_US GN_SECONDS(10)
 
 void gn_pace_init(struct gn_kad *k)
@@ -25,7 +28,7 @@ void gn_pace_fini(struct gn_kad *k)
     }
 }
 
-/* Each node counts by itself, so two behind one address are two. */
+/* Returns a hash of the IP address and port, because two nodes behind one IP address have separate limits. */
 static uint64_t number_of_peer(const struct gn_addr *to)
 {
     return (gn_load_u64(to->ip) ^ gn_load_u64(to->ip + 8) * UINT64_C(0x9e3779b97f4a7c15)) + ((uint64_t)to->port << 48U);
@@ -60,11 +63,13 @@ void gn_pace_note(struct gn_kad *k, const struct gn_addr *to)
         if (gn_ratelimit_table_len(p->each, k->now) == 0) {
             gn_pace_fini(k);
             gn_ratelimit_init(&p->all, RATE, HALF, k->now);
-            (void)gn_ratelimit_take(&p->all, HALF, k->now); /* what was asked before may still be counted */
+            /* Start with an empty bucket, because peers may still count earlier queries. */
+            (void)gn_ratelimit_take(&p->all, HALF, k->now);
         }
     }
     if (p->each || (!gn_ratelimit_take(&p->all, 1, k->now) && begin_each(k))) {
-        (void)gn_ratelimit_table_take(p->each, number_of_peer(to), 1, k->now); /* empty: it will not answer */
+        /* The query is sent even if no token is left. */
+        (void)gn_ratelimit_table_take(p->each, number_of_peer(to), 1, k->now);
     }
 }
 

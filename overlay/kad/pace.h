@@ -1,11 +1,11 @@
-/* overlay/kad/pace.h - do we ask a node more than it answers?
+/* overlay/kad/pace.h - delays operations so that this node stays within the rate limits of its peers.
  *
- * Life: embedded in struct gn_kad. Threads: one owner. Purity: pure.
+ * A node accepts GN_SERVER_RATE_IP queries per second from one address, and bans a sender that keeps exceeding the
+ * limit. In a small network every write goes to every node, so a burst of writes would trigger that ban. This module
+ * mirrors the peers' token buckets. An operation starts only when its peers have capacity, and is not delayed after
+ * it has started.
  *
- * A node takes so many queries a second from one address (GN_SERVER_RATE_IP in kad/server.h), drops the rest, and bans
- * who goes on. In a small network each write goes to every node, so a flood of them would end there. We count as the
- * others do, and an operation begins when those that it will ask have room for it; one that has begun is not held up.
- * As long as all queries together would be too few for one node to mind, nothing is kept but their number.
+ * Per-peer buckets are allocated only when the total query rate could exceed the limit of a single peer.
  */
 #ifndef GN_OVERLAY_KAD_PACE_H
 #define GN_OVERLAY_KAD_PACE_H
@@ -20,18 +20,18 @@ struct gn_kad;
 #define GN_PACE_PEERS_MAX 1024U
 
 struct gn_pace {
-    struct gn_ratelimit all;         /* half of what one node allows at once */
-    struct gn_ratelimit_table *each; /* owned: the other half, by address; NULL: `all` has not run out */
-    gn_time_us review_at;            /* when it may be over */
+    struct gn_ratelimit all; /* One bucket for all queries, with half of the burst that a peer allows. */
+    /* Per-peer buckets with the other half of the burst. NULL until `all` is exhausted. */
+    struct gn_ratelimit_table *each;
+    gn_time_us review_at; /* Time of the next check whether the per-peer buckets are still needed. */
 };
 
 void gn_pace_init(struct gn_kad *k);
 void gn_pace_fini(struct gn_kad *k);
-/* A query goes there. */
+/* Counts a query that is sent to `to`. */
 void gn_pace_note(struct gn_kad *k, const struct gn_addr *to);
-/* May an operation begin that will ask this node, once or twice? It has waited for this long: who came first comes
- * first.
- */
+/* Returns true if an operation that will query `to` may start. `waited` is the operation's waiting time so far,
+ * which gives older operations priority. */
 bool gn_pace_allows(const struct gn_kad *k, const struct gn_addr *to, gn_time_us waited);
 
 #endif

@@ -1,15 +1,16 @@
-/* overlay/kad/peer_lifetime.c - sums that forget: both are halved from time to time. */
+/* overlay/kad/peer_lifetime.c - estimates peer lifetimes from two sums, which are halved periodically so that old
+ * samples decay. */
 #include "overlay/kad/peer_lifetime.h"
 
 #define GONE_LEAST 4U
 #define GONE_MAX 64U
-#define SEEN_MAX_S 1000000U /* eleven days of silence in all */
+#define SEEN_MAX_S 1000000U /* The sums are halved after about eleven days of total observed time. */
 
 void gn_lifetime_note(struct gn_lifetime *l, uint32_t silent_s, bool gone)
 {
     uint32_t s = silent_s < SEEN_MAX_S ? silent_s : SEEN_MAX_S;
 
-    l->seen_s += gone ? s / 2U : s; /* it left at some moment of its silence */
+    l->seen_s += gone ? s / 2U : s; /* On average, a departed peer left halfway through the interval. */
     l->gone += gone;
     if (l->gone >= GONE_MAX || l->seen_s > SEEN_MAX_S) {
         l->seen_s /= 2U;

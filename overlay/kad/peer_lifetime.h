@@ -1,10 +1,8 @@
-/* overlay/kad/peer_lifetime.h - how long the nodes that we know last, as far as our own queries have shown.
+/* overlay/kad/peer_lifetime.h - estimates how long peers stay in the network.
  *
- * Life: embedded in the routing table; zeroed memory is ready. Threads: one owner. Purity: pure.
- *
- * Each query to a node that has answered before is a sample: it was silent for some time, and now it answers, or is
- * gone. Time seen by ends seen is the mean life where nodes leave at any age alike (exponential sessions); half of them
- * last ln 2 of that.
+ * Each query to a known peer is a sample: after some idle time, the peer either replies or has left. With
+ * exponentially distributed sessions, the mean lifetime is the observed time divided by the number of departures.
+ * The median is ln 2 times the mean. A zeroed structure is ready for use.
  */
 #ifndef GN_OVERLAY_KAD_PEER_LIFETIME_H
 #define GN_OVERLAY_KAD_PEER_LIFETIME_H
@@ -13,15 +11,15 @@
 #include <stdint.h>
 
 struct gn_lifetime {
-    uint32_t seen_s; /* silence of all samples, those of the nodes that had gone by half */
+    uint32_t seen_s; /* Total observed time. The last interval of a departed peer counts half. */
     uint32_t gone;
 };
 
-/* A node that had been silent for so long was asked. */
+/* Adds a sample for a peer that was queried after `silent_s` idle seconds. `gone` is true if the peer did not reply. */
 void gn_lifetime_note(struct gn_lifetime *l, uint32_t silent_s, bool gone);
-/* The mean life, as far as can be told: it grows with the time in which nobody goes. */
+/* Returns the estimated mean lifetime in seconds. The estimate keeps growing while no peer leaves. */
 uint32_t gn_lifetime_mean_s(const struct gn_lifetime *l);
-/* Half of the nodes are gone after so many seconds. UINT32_MAX: too few have gone to tell. */
+/* Returns the estimated median lifetime in seconds, or UINT32_MAX if too few peers have left. */
 uint32_t gn_lifetime_half_s(const struct gn_lifetime *l);
 
 #endif

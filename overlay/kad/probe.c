@@ -1,4 +1,5 @@
-/* overlay/kad/probe.c - dial-backs, and what follows from them. */
+/* overlay/kad/probe.c - requests and performs dial-backs, and decides from their results whether this node is a
+ * server. */
 #include "overlay/kad/probe.h"
 
 #include <string.h>
@@ -7,11 +8,12 @@
 #include "overlay/kad/observed.h"
 
 #define PICK_TRIES 8U
-#define AGAIN_US GN_MINUTES(2)      /* after a failure */
-#define REQUESTER_US GN_SECONDS(25) /* for so long any NAT lets our PROBE_ME in to a node that asked us */
-#define NOT_OURS UINT8_MAX          /* `slot` of a PING for another node */
+#define AGAIN_US GN_MINUTES(2) /* Delay before a proved address is tested again after a failed dial-back. */
+/* For this long after a node's query, any NAT lets packets from this node reach it. */
+#define REQUESTER_US GN_SECONDS(25)
+#define NOT_OURS UINT8_MAX /* The `slot` value of a call that is made on behalf of another node. */
 
-/* NULL: no memory. */
+/* Returns the probe state, and allocates it if necessary. Returns NULL if memory runs out. */
 static struct gn_probe *allocate_probe(struct gn_kad *k)
 {
     if (!k->probe) {
@@ -38,9 +40,9 @@ void gn_probe_init(struct gn_kad *k)
     k->server = k->mode == GN_MODE_SERVER;
 }
 
-/* ---- What we are ---- */
+/* ---- Deciding between client and server ---- */
 
-/* Does the table have a live node outside of this wide group? */
+/* Returns true if one of the k closest live contacts is outside the given wide address group. */
 static bool knows_others(struct gn_kad *k, uint64_t group)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};
@@ -60,7 +62,8 @@ static bool is_stable(const struct gn_kad *k, const struct gn_observed *seen, ui
     return seen && seen->majority.family == family && gn_time_sub(k->now, seen->since) >= GN_PROBE_STABLE_US;
 }
 
-/* An address that only others see may be that of a mapping which ends when we are silent. */
+/* Returns true if the address is known only from peers' reports. It may then be a NAT mapping that expires when
+ * idle. */
 static bool is_nat_mapping(const struct gn_probe *p, unsigned at)
 {
     return at < GN_PROBE_SEEN && !p->is_direct[at];
@@ -110,7 +113,7 @@ static void classify_network(struct gn_kad *k)
     }
 }
 
-/* ---- When ---- */
+/* ---- Scheduling ---- */
 
 static void arm_probe(struct gn_kad *k)
 {
@@ -147,7 +150,7 @@ static gn_time_us next_probe_delay(struct gn_kad *k, const struct gn_proof *a)
     return gn_rng_jitter(k->env->rng, every, 10);
 }
 
-/* ---- Our own addresses ---- */
+/* ---- This node's addresses ---- */
 
 static bool has_ip(const struct gn_addr *list, size_t len, const struct gn_addr *ip)
 {
@@ -159,7 +162,8 @@ static bool has_ip(const struct gn_addr *list, size_t len, const struct gn_addr 
     return false;
 }
 
-/* An address that only others see is proved when the node has to find out by itself whether it serves. */
+/* Starts testing the address at which peers see this node in the family of `addr`. This is needed only in
+ * GN_MODE_AUTO. */
 static void want_seen(struct gn_kad *k, const struct gn_addr *addr)
 {
     struct gn_proof *a = &k->probe->proofs[gn_probe_seen_at(addr->family)];
@@ -219,7 +223,7 @@ void gn_probe_reset(struct gn_kad *k)
     if (!p) {
         return;
     }
-    p->unheard = true; /* the next answer tells, and until then nothing changes */
+    p->unheard = true; /* The network keeps its classification until the next reply arrives. */
     p->among_public = false;
     p->among_private = false;
     memset(p->is_direct, 0, sizeof p->is_direct);
@@ -258,14 +262,14 @@ void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct g
     }
 }
 
-/* ---- Asking for dial-backs ---- */
+/* ---- Requesting dial-backs ---- */
 
 struct wanted {
     uint8_t family;
-    uint64_t not_group;           /* rather of another wide group; 0: any */
-    const struct gn_addr *not_ip; /* never there; may be NULL */
-    const struct gn_id *not_id;   /* the same */
-    bool strict;                  /* rather none than one of that group */
+    uint64_t not_group;           /* Prefer a node outside this wide address group. 0 means no preference. */
+    const struct gn_addr *not_ip; /* An IP address to exclude, or NULL. */
+    const struct gn_id *not_id;   /* A node id to exclude, or NULL. */
+    bool strict;                  /* Never choose a node from `not_group`. */
 };
 
 static bool contact_fits(const struct gn_contact *c, const struct wanted *w)
@@ -274,7 +278,7 @@ static bool contact_fits(const struct gn_contact *c, const struct wanted *w)
            !(w->not_id && gn_id_eq(&c->id, w->not_id));
 }
 
-/* A random live node; 0: none. */
+/* Returns a random live contact that matches the filter, or 0 if none is found. */
 static gn_book_handle pick_probe_helper(struct gn_kad *k, const struct wanted *w)
 {
     gn_book_handle second = 0;
@@ -311,8 +315,8 @@ static enum gn_err send_probe(struct gn_kad *k, gn_book_handle to, struct gn_msg
     return err;
 }
 
-/* Two of different groups: one dials back itself, where that proves something, the other one lets a third node do it.
- * False: there is no node to ask. */
+/* Requests dial-backs from two nodes in different groups. The first dials back itself, unless the address is a NAT
+ * mapping. The second delegates to a third node. Returns false if no node is available. */
 static bool ask_for_dial_backs(struct gn_kad *k, unsigned at)
 {
     struct gn_proof *a = &k->probe->proofs[at];
@@ -329,7 +333,7 @@ static bool ask_for_dial_backs(struct gn_kad *k, unsigned at)
         q.reached = a->addr;
     }
     if (!is_nat_mapping(k->probe, at)) {
-        (void)send_probe(k, x, &q, (uint8_t)at); /* if there is no room, the next time */
+        (void)send_probe(k, x, &q, (uint8_t)at); /* If the query cannot be sent, the next round tries again. */
         w.not_group = gn_addr_wide_group(&gn_book_get(k->book, x)->addr);
         x = pick_probe_helper(k, &w);
     }
@@ -340,7 +344,7 @@ static bool ask_for_dial_backs(struct gn_kad *k, unsigned at)
     return true;
 }
 
-/* The dial-backs asked for last have come, or never will. */
+/* Evaluates the previous round of dial-backs, which have either arrived or failed by now. */
 static void conclude_dial_backs(struct gn_proof *a)
 {
     if (a->answered) {
@@ -349,7 +353,7 @@ static void conclude_dial_backs(struct gn_proof *a)
         a->failures = (uint8_t)(a->failures + (a->failures < UINT8_MAX));
     }
     if (a->failures >= GN_PROBE_FAILURES) {
-        a->groups_len = 0; /* everything is to be proved again */
+        a->groups_len = 0; /* The address must be proved again from the start. */
         a->proved = false;
     }
     a->answered = false;
@@ -371,7 +375,8 @@ void gn_probe_alarm(struct gn_kad *k, const struct gn_observed *seen)
         a->tries = (uint8_t)(a->tries + (a->tries < UINT8_MAX));
         a->due = gn_time_add(k->now, next_probe_delay(k, a));
         if (is_nat_mapping(p, i) && a->groups_len == GN_PROBE_GROUPS && seen && !is_stable(k, seen, a->addr.family)) {
-            a->due = gn_time_min(a->due, gn_time_add(seen->since, GN_PROBE_STABLE_US)); /* time is all that lacks */
+            /* The proof is complete as soon as the address has been stable for long enough. */
+            a->due = gn_time_min(a->due, gn_time_add(seen->since, GN_PROBE_STABLE_US));
         }
     }
     evaluate_proofs(k, seen);
@@ -385,9 +390,9 @@ void gn_probe_accepted(struct gn_kad *k, uint8_t slot)
     }
 }
 
-/* ---- Queries that come to us ---- */
+/* ---- Incoming queries ---- */
 
-/* The address that this packet was sent to, as far as that can be known. NULL: none that is to be proved. */
+/* Returns the proof for the address to which a query was sent, or NULL if that address is not being tested. */
 static struct gn_proof *proof_of(struct gn_probe *p, const struct gn_probe_query *v)
 {
     struct gn_proof *seen = &p->proofs[gn_probe_seen_at(v->from->family)];
@@ -400,13 +405,14 @@ static struct gn_proof *proof_of(struct gn_probe *p, const struct gn_probe_query
     return seen->addr.family != GN_ADDR_NONE ? seen : NULL;
 }
 
-/* Would a box that keeps strangers out have let it in? */
+/* Returns true if a NAT or firewall that blocks unsolicited packets would have dropped this query. */
 static bool is_unsolicited(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *v,
                            unsigned at)
 {
     bool is_known = v->is_acquainted || (k->sent && gn_recent_sends_lately(k->sent, v->from, k->now));
 
-    if (is_nat_mapping(k->probe, at)) { /* neighbours behind the same router come by the address that we share */
+    if (is_nat_mapping(k->probe, at)) {
+        /* A sender in this node's own network may be behind the same router, so it proves nothing. */
         return !is_known && !(seen && gn_addr_wide_group(&seen->majority) == gn_addr_wide_group(v->from));
     }
     return !is_known || (v->nonce && k->sent && !gn_recent_sends_lately_port(k->sent, v->from, k->now));
@@ -466,11 +472,10 @@ bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled)
     return true;
 }
 
-/* ---- What others are told ---- */
+/* ---- Dial-backs for other nodes ---- */
 
-/* ---- Dial-backs for others ---- */
-
-/* A node that asked for one a moment ago is in no table: the one that asks now has never sent it anything. */
+/* Returns a node that recently requested a dial-back, or 0. Such a node is in no routing table, so the current
+ * requester has never contacted it. */
 static gn_book_handle pick_requester(struct gn_kad *k, const struct wanted *w)
 {
     const struct gn_probe *p = k->probe;

@@ -1,5 +1,4 @@
-/* overlay/kad/probe_proofs.c - what dial-backs have proved of our addresses: for callers, and for queries that tell
- * it. */
+/* overlay/kad/probe_proofs.c - read-only access to the results of the reachability test. */
 #include "overlay/kad/kad.h"
 #include "overlay/kad/probe.h"
 

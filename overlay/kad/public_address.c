@@ -1,4 +1,4 @@
-/* overlay/kad/public_address.c - which peers are asked how we are seen. */
+/* overlay/kad/public_address.c - chooses the peers that are asked to confirm this node's public address. */
 #include "overlay/kad/public_address.h"
 
 #include "overlay/kad/candidates.h"
@@ -6,7 +6,7 @@
 #include "overlay/kad/probe.h"
 
 #define RECOUNT_US GN_MINUTES(1)
-#define ASKED (GN_OBSERVED_MIN + 1U) /* one of them may be silent */
+#define ASKED (GN_OBSERVED_MIN + 1U) /* One more peer than a majority needs is pinged, in case one does not reply. */
 
 static size_t pick_live_contacts(struct gn_kad *k, gn_book_handle out[GN_KAD_K])
 {
@@ -17,7 +17,8 @@ static size_t pick_live_contacts(struct gn_kad *k, gn_book_handle out[GN_KAD_K])
     return gn_table_closest(&k->table, out, GN_KAD_K, &filter);
 }
 
-/* Others than this one, each of another wide group. */
+/* Pings peers from distinct wide address groups other than `voter`, so that their replies report this node's
+ * address. */
 static void ask_other_groups(struct gn_kad *k, uint64_t voter, uint8_t family)
 {
     gn_book_handle live[GN_KAD_K];
@@ -58,6 +59,7 @@ void gn_public_address_check(struct gn_kad *k, const struct gn_observed *o)
         return;
     }
     if (pick_live_contacts(k, live) > 0) {
-        (void)gn_candidates_ping(k, live[0], GN_WHY_LIVENESS); /* if it cannot be sent now, the next time */
+        /* If the ping cannot be sent, the next check tries again. */
+        (void)gn_candidates_ping(k, live[0], GN_WHY_LIVENESS);
     }
 }

@@ -1,9 +1,8 @@
-/* overlay/kad/public_address.h - a router that translates our address may get another one without our notice.
+/* overlay/kad/public_address.h - detects that the public address of this node's NAT router has changed.
  *
- * Life: what it remembers is in struct gn_observed. Threads: one owner. Purity: pure.
- *
- * Each answer says how we are seen. A node that is behind a router and hears nothing for a while asks a peer; and when
- * one peer sees us elsewhere, some others are asked at once, whose votes count anew.
+ * Every reply reports the address at which the peer sees this node. A node behind a NAT pings a peer when it has
+ * received no reply for a while. If one peer reports a new address, the node pings several other peers and counts
+ * the votes again (observed.h).
  */
 #ifndef GN_OVERLAY_KAD_PUBLIC_ADDRESS_H
 #define GN_OVERLAY_KAD_PUBLIC_ADDRESS_H
@@ -17,9 +16,9 @@
 
 struct gn_kad;
 
-/* An answer came, and this is how its sender sees us. */
+/* Records that a reply from `voter` reported `addr` as this node's address. */
 void gn_public_address_heard(struct gn_kad *k, struct gn_observed *o, uint64_t voter, const struct gn_addr *addr);
-/* Every now and then, at least four times a minute. */
+/* Pings a peer if this node is behind a NAT and has had no recent reply. Must be called about every 15 seconds. */
 void gn_public_address_check(struct gn_kad *k, const struct gn_observed *o);
 
 #endif

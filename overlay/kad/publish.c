@@ -1,4 +1,4 @@
-/* overlay/kad/publish.c - keys that are due, rounds, and what is handed on. */
+/* overlay/kad/publish.c - republishes owned records, hands off held records, and expires old records. */
 #include "overlay/kad/publish.h"
 
 #include <string.h>
@@ -10,20 +10,21 @@
 #include "overlay/kad/server.h"
 #include "overlay/msg/record.h"
 
-#define GN_PUBLISH_KEEPS_MAX 1024U /* owned records on their way to the store */
-#define GN_PUBLISH_SWEEP_BATCH 16U /* records per request of a sweep: they are read whole */
+#define GN_PUBLISH_KEEPS_MAX 1024U /* Maximum number of pending writes of owned records to the local store. */
+/* Records per store request during a hand-off scan. The batch is small because the records are read completely. */
+#define GN_PUBLISH_SWEEP_BATCH 16U
 #define GN_PUBLISH_EXPIRE_BATCH 512U
-#define GN_PUBLISH_PROVIDERS_PER_KEY 16U /* handed on */
+#define GN_PUBLISH_PROVIDERS_PER_KEY 16U /* Maximum number of provider records of one key that are handed off. */
 #define GN_PUBLISH_INTERVAL_MIN_US GN_SECONDS(30)
-#define GN_PUBLISH_STORE_WAIT_US GN_SECONDS(30) /* a store that is silent for so long is asked again */
+#define GN_PUBLISH_STORE_WAIT_US GN_SECONDS(30) /* A store request without a response is repeated after this time. */
 
-/* What a store request was for, in its number: 4 bits, then a counter. */
+/* The purpose of a store request. It occupies 4 bits of the request number, above a 24-bit counter. */
 enum gn_publish_purpose {
     GN_PUBLISH_SCAN = 1,
     GN_PUBLISH_LOAD = 2,
     GN_PUBLISH_KEEP = 3,
     GN_PUBLISH_EXPIRE = 4,
-    GN_PUBLISH_FORGET = 5, /* the answer is not waited for */
+    GN_PUBLISH_FORGET = 5, /* The response to this request is ignored. */
 };
 
 #define GN_PUBLISH_PURPOSE(req) (((req) >> 24) & 0x0fU)
@@ -33,19 +34,19 @@ struct gn_publish_name {
     struct gn_id target;
 };
 
-/* One owned key. */
+/* The publication state of one owned record. */
 struct gn_publish_key {
-    struct gn_heap_node node; /* in `due` unless busy */
+    struct gn_heap_node node; /* The key is in the `due` heap unless it is busy. */
     struct gn_publish_name name;
-    bool busy;             /* a job has it */
-    bool in_round;         /* the round that runs waits for it */
-    bool under_replicated; /* busy: few took what is being published */
-    bool durable;          /* the store has it, or an earlier one */
+    bool busy;             /* A job is publishing this key. */
+    bool in_round;         /* The current round is waiting for this key. */
+    bool under_replicated; /* Too few nodes stored the record during the running job. */
+    bool durable;          /* The local store has this record or an earlier version of it. */
     unsigned fails;
     gn_time_us due;
     gn_wall_s ends_at;
-    uint64_t ttl_s;    /* of one publication */
-    uint32_t keep_req; /* the last write of it that the store has not answered; 0: none */
+    uint64_t ttl_s;    /* Lifetime of each published copy. */
+    uint32_t keep_req; /* Number of the latest pending store write for this key, or 0. */
 };
 
 enum gn_publish_job_state { GN_PUBLISH_JOB_FREE, GN_PUBLISH_JOB_LOADING, GN_PUBLISH_JOB_RUNNING };
@@ -53,55 +54,55 @@ enum gn_publish_job_state { GN_PUBLISH_JOB_FREE, GN_PUBLISH_JOB_LOADING, GN_PUBL
 struct gn_publish_job {
     enum gn_publish_job_state state;
     bool handoff;
-    bool sweep;      /* others of its region follow */
-    uint32_t key;    /* handle; 0 for hand-offs */
-    uint32_t ticket; /* RUNNING */
-    uint32_t req;    /* LOADING */
+    bool sweep;      /* More keys of the same region will be published next. */
+    uint32_t key;    /* Handle of the owned key, or 0 for a hand-off. */
+    uint32_t ticket; /* Identifies the PUT operation while the job is running. */
+    uint32_t req;    /* Number of the store request while the job is loading. */
     gn_time_us deadline;
 };
 
-/* A walk through the store. */
+/* The state of a scan through the local store. */
 struct gn_publish_scan {
-    bool owned;   /* for what is owned; else for what is held for others */
-    bool waiting; /* for the store */
+    bool owned;   /* True if the scan collects owned records, false if it hands off held records. */
+    bool waiting; /* A store request is pending. */
     uint32_t req;
-    gn_time_us at; /* waiting: until then; else: the next request not before */
+    gn_time_us at; /* The timeout of the pending request, or otherwise the earliest time of the next request. */
     struct gn_store_entry cursor;
-    unsigned siblings; /* provider records of the cursor's key handed on in this sweep */
+    unsigned siblings; /* Number of provider records of the cursor's key that this scan has handed off. */
 };
 
-/* Only a node that owns something needs this: made with the first key. */
+/* The index of owned keys, which is allocated with the first key. */
 struct gn_publish_owned {
     struct gn_slab keys;
-    struct gn_map names; /* kind, target -> handle */
-    struct gn_map keeps; /* request -> name */
+    struct gn_map names; /* Maps a kind and target to a handle in `keys`. */
+    struct gn_map keeps; /* Maps the number of a pending store write to struct gn_publish_name. */
     struct gn_heap due;
 };
 
-/* Most nodes own nothing and do nothing here most of the time: that takes little memory. */
+/* The large parts are allocated on demand, because most simulated nodes own no records. */
 struct gn_publish {
-    gn_time_us deadline; /* as found last; each step looks at it, so it stands at the front */
-    bool changed;        /* it must be found anew: each call from outside may have moved it */
+    gn_time_us deadline; /* Cached result of find_deadline. It comes first because every step reads it. */
+    bool changed;        /* The cached deadline must be recomputed. */
     bool started;
-    bool in_round; /* a round runs */
-    bool scanned;  /* this and the next two: as struct gn_publish_stats */
+    bool in_round; /* A round of republishing is in progress. */
+    bool scanned;  /* This field and the next two are described in struct gn_publish_stats. */
     uint32_t failed;
     uint32_t handed_on;
     uint32_t next_req;
     uint32_t next_ticket;
     uint32_t addrs_len;
-    struct gn_addr *addrs; /* NULL: none are known */
+    struct gn_addr *addrs; /* The addresses for provider records, or NULL if none are known. */
     const struct gn_env *env;
     struct gn_overlay_counters *counters;
     struct gn_publish_config config;
-    struct gn_publish_owned *owned; /* NULL: nothing ever was */
-    struct gn_publish_job *jobs;    /* config.inflight_max; NULL: all are free */
-    struct gn_publish_scan *scan;   /* NULL: none runs */
+    struct gn_publish_owned *owned; /* NULL until the first record is owned. */
+    struct gn_publish_job *jobs;    /* An array of config.inflight_max jobs. NULL until the first job starts. */
+    struct gn_publish_scan *scan;   /* The running scan, or NULL. */
     gn_time_us expire_at;
-    gn_time_us full_until; /* no operation was free: nothing that we own is begun before */
+    gn_time_us full_until; /* No owned record is published before this time, because all operation slots were in use. */
     gn_time_us sweep_at;
-    gn_wall_s grown_at; /* what was stored before is handed on without waiting for its hour */
-    gn_wall_s wall;     /* the latest that was seen */
+    gn_wall_s grown_at; /* Records that were stored before this time are handed off without the usual hour of delay. */
+    gn_wall_s wall;     /* The most recent wall-clock time that was passed in. */
     struct gn_publish_round round;
 };
 
@@ -113,15 +114,16 @@ static struct gn_publish_job *publish_job_acquire(struct gn_publish *p, bool han
 static enum gn_err publish_job_start(struct gn_publish *p, struct gn_outbox *box, struct gn_publish_job *job,
                                      const struct gn_store_entry *entry, struct gn_slice record);
 
-/* ---- The owned keys, in the order in which they are due ---- */
+/* ---- The schedule of owned keys ---- */
 
 #define NAME_BYTES (1U + GN_ID_BYTES)
 #define RETRY_MIN_US GN_MINUTES(1)
 #define RETRY_MAX_US GN_MINUTES(30)
 #define JITTER_PERCENT 10U
-#define SWEEP_LEAST 2U /* a lookup of a region costs as much as three of keys */
+/* A region lookup costs as much as three key lookups, so at least two more keys must share it. */
+#define SWEEP_LEAST 2U
 
-/* By time, then by key: keys of one region that are due together come together. */
+/* Orders keys by due time and then by key, so that the keys of one region are published together. */
 static bool is_due_before(const struct gn_heap_node *a, const struct gn_heap_node *b)
 {
     const struct gn_publish_key *x = (const struct gn_publish_key *)(const void *)a;
@@ -173,13 +175,13 @@ static size_t publish_keys_len(const struct gn_publish *p)
     return p->owned ? gn_slab_len(&p->owned->keys) : 0;
 }
 
-/* NULL: there is none, or none any more. */
+/* Returns the key for a handle, or NULL if the key has been removed. */
 static struct gn_publish_key *publish_keys_get(const struct gn_publish *p, uint32_t handle)
 {
     return p->owned ? (struct gn_publish_key *)gn_slab_get(&p->owned->keys, handle) : NULL;
 }
 
-/* All of them, as gn_slab_next; NULL at the end. */
+/* Iterates over all owned keys like gn_slab_next. Returns NULL at the end. */
 static struct gn_publish_key *publish_keys_next(const struct gn_publish *p, uint32_t *cursor)
 {
     return p->owned ? publish_keys_get(p, gn_slab_next(&p->owned->keys, cursor)) : NULL;
@@ -204,7 +206,8 @@ static struct gn_publish_key *publish_keys_find(const struct gn_publish *p, uint
     return handle ? publish_keys_get(p, *handle) : NULL;
 }
 
-/* The key, new or known, not yet due again. LIMIT: owned_max; NO_MEMORY. */
+/* Finds or creates an owned key. A new key is not scheduled yet. Returns GN_E_LIMIT if there are owned_max keys, or
+ * GN_E_NO_MEMORY. */
 static enum gn_err publish_keys_add(struct gn_publish *p, struct gn_publish_key **out, bool *is_new, uint8_t kind,
                                     const struct gn_id *target)
 {
@@ -234,11 +237,11 @@ static enum gn_err publish_keys_add(struct gn_publish *p, struct gn_publish_key 
     *out = (struct gn_publish_key *)object;
     (*out)->name.kind = kind;
     (*out)->name.target = *target;
-    (*out)->busy = true; /* not in the order yet; publish_keys_set_due ends that */
+    (*out)->busy = true; /* The key counts as busy until publish_keys_set_due inserts it into the heap. */
     return GN_OK;
 }
 
-/* Forgets it; a job that has it goes on alone. */
+/* Removes an owned key. A job that is publishing the key continues without it. */
 static void publish_keys_remove(struct gn_publish *p, struct gn_publish_key *key)
 {
     uint8_t name[NAME_BYTES];
@@ -253,7 +256,7 @@ static void publish_keys_remove(struct gn_publish *p, struct gn_publish_key *key
     GN_CHECK_SLOW(gn_map_len(&p->owned->names) == publish_keys_len(p));
 }
 
-/* Its life: until when, and for how long one publication lasts. */
+/* Sets the time at which republishing ends, and the lifetime of each published copy. */
 static void publish_keys_set_life(struct gn_publish_key *key, gn_wall_s stored_at, gn_wall_s ends_at)
 {
     gn_wall_s life = gn_time_sub(ends_at, stored_at);
@@ -262,7 +265,7 @@ static void publish_keys_set_life(struct gn_publish_key *key, gn_wall_s stored_a
     key->ttl_s = life < gn_record_ttl_max(key->name.kind) ? life : gn_record_ttl_max(key->name.kind);
 }
 
-/* Puts it into the order, unless a job has it. */
+/* Schedules a key for the time `due`, and clears its busy flag. */
 static void publish_keys_set_due(struct gn_publish *p, struct gn_publish_key *key, gn_time_us due)
 {
     key->due = due;
@@ -274,21 +277,21 @@ static void publish_keys_set_due(struct gn_publish *p, struct gn_publish_key *ke
     }
 }
 
-/* After 45 % of its time, or when it ends. */
+/* Schedules the next publication after GN_PUBLISH_PERCENT of the lifetime, or at the key's end if that is earlier. */
 static void publish_keys_set_next(struct gn_publish *p, struct gn_publish_key *key, gn_time_us now)
 {
     gn_time_us wait = gn_rng_jitter(p->env->rng, GN_SECONDS(key->ttl_s) * GN_PUBLISH_PERCENT / 100U, JITTER_PERCENT);
     gn_wall_s left = gn_time_sub(key->ends_at, p->wall);
 
     wait = gn_time_max(wait, GN_PUBLISH_INTERVAL_MIN_US);
-    /* left is compared in seconds: an end that never comes would overflow microseconds */
+    /* The comparison is in seconds, because an unlimited lifetime would overflow in microseconds. */
     if (left < wait / GN_SECONDS(1)) {
         wait = GN_SECONDS(left);
     }
     publish_keys_set_due(p, key, gn_time_add(now, wait));
 }
 
-/* After a failure: 1 min, doubled each time up to 30 min. */
+/* Schedules a retry after a failure. The delay starts at 1 minute and doubles up to 30 minutes. */
 static void publish_keys_set_retry(struct gn_publish *p, struct gn_publish_key *key, gn_time_us now)
 {
     gn_time_us wait = RETRY_MIN_US << (key->fails < 5U ? key->fails : 5U);
@@ -298,8 +301,8 @@ static void publish_keys_set_retry(struct gn_publish *p, struct gn_publish_key *
     publish_keys_set_due(p, key, gn_time_add(now, wait));
 }
 
-/* Of the keys of `key`'s region those that will be due within a quarter of their time are due with it. True: there are
- * enough for one lookup to serve them all. */
+/* Brings forward the other keys of `key`'s region that are in the last quarter of their interval. Returns true if
+ * there are enough of them to justify a region lookup. */
 static bool publish_keys_gather(struct gn_publish *p, const struct gn_publish_key *key, gn_time_us now)
 {
     unsigned bits = p->config.calls->region_bits ? p->config.calls->region_bits(p->config.ctx) : 0, found = 0;
@@ -326,9 +329,9 @@ static struct gn_publish_key *publish_keys_first(const struct gn_publish *p)
     return p->owned ? (struct gn_publish_key *)(void *)gn_heap_peek(&p->owned->due) : NULL;
 }
 
-/* ---- A round: everything that is owned is published again at once, and the caller hears how that went ---- */
+/* ---- Rounds, which republish all owned records and report the result ---- */
 
-/* A key that the disk told of. True: a round runs, and it is due now. */
+/* Adds a key to the current round. Returns false if no round is in progress. */
 static bool publish_round_add(struct gn_publish *p, struct gn_publish_key *key)
 {
     if (p->in_round) {
@@ -348,13 +351,13 @@ void gn_publish_all(struct gn_publish *p, gn_time_us now)
     p->round = (struct gn_publish_round){0};
     while ((key = publish_keys_next(p, &cursor)) != NULL) {
         (void)publish_round_add(p, key);
-        if (!key->busy) { /* what a job has is being published now: that counts */
+        if (!key->busy) { /* A key that is being published right now counts towards the round. */
             publish_keys_set_due(p, key, now);
         }
     }
 }
 
-/* The key is not ours any more. */
+/* Removes a key from the current round without counting a result. */
 static void publish_round_drop(struct gn_publish *p, struct gn_publish_key *key)
 {
     if (key->in_round) {
@@ -364,7 +367,7 @@ static void publish_round_drop(struct gn_publish *p, struct gn_publish_key *key)
     }
 }
 
-/* The key was tried; `stored` nodes took it. Nothing, unless the round waits for it. */
+/* Counts the result of a publication that `stored` nodes acknowledged, if the round is waiting for the key. */
 static void publish_round_settle(struct gn_publish *p, struct gn_publish_key *key, unsigned stored)
 {
     struct gn_publish_round *r = &p->round;
@@ -396,7 +399,7 @@ const struct gn_publish_round *gn_publish_round(const struct gn_publish *p)
     return &p->round;
 }
 
-/* ---- Reads an owned record from the store and gets it ready to be sent ---- */
+/* ---- Loading an owned record from the store ---- */
 
 #define ADDRS_UNKNOWN_US GN_MINUTES(10)
 #define OPS_FULL_US GN_SECONDS(1)
@@ -407,7 +410,7 @@ static enum gn_err publish_load_begin(struct gn_publish *p, struct gn_outbox *bo
     struct gn_store_request request = {.op = GN_STORE_GET, .limit = 1};
     enum gn_err err;
 
-    GN_CHECK(job->state == GN_PUBLISH_JOB_FREE && !key->busy); /* a key has one job at most */
+    GN_CHECK(job->state == GN_PUBLISH_JOB_FREE && !key->busy); /* A key has at most one job. */
     request.entry.kind = key->name.kind;
     request.entry.target = key->name.target;
     if (key->name.kind == GN_RECORD_PROVIDER) {
@@ -426,7 +429,7 @@ static enum gn_err publish_load_begin(struct gn_publish *p, struct gn_outbox *bo
     return GN_OK;
 }
 
-/* A signed provider record of ours for content. */
+/* Creates and signs this node's provider record for `content`. */
 static enum gn_err publish_load_provider(struct gn_publish *p, uint8_t *out, size_t *out_len, size_t cap,
                                          const struct gn_id *content, gn_wall_s end)
 {
@@ -439,9 +442,9 @@ static enum gn_err publish_load_provider(struct gn_publish *p, uint8_t *out, siz
     return gn_record_sign(&r, out, out_len, cap, p->env->crypto);
 }
 
-/* ---- What is sent, by kind ---- */
+/* ---- Preparing each kind of record ---- */
 
-/* Copies expire at the end, or as late as holders allow. */
+/* Publishes an immutable record, with its expiry limited to the maximum that other nodes accept. */
 static enum gn_err start_immutable(struct gn_publish *p, struct gn_outbox *box, struct gn_publish_job *job,
                                    const struct gn_store_entry *entry)
 {
@@ -467,7 +470,7 @@ static enum gn_err start_immutable(struct gn_publish *p, struct gn_outbox *box, 
     return err;
 }
 
-/* Signed anew: with today's addresses. The store gets the new one too, for those that ask us. */
+/* Signs a provider record again with the current addresses, publishes it, and updates the local copy. */
 static enum gn_err start_provider(struct gn_publish *p, struct gn_outbox *box, struct gn_publish_job *job,
                                   const struct gn_store_entry *entry)
 {
@@ -482,8 +485,8 @@ static enum gn_err start_provider(struct gn_publish *p, struct gn_outbox *box, s
     err = publish_job_start(p, box, job, entry, gn_slice_of(bytes, len));
     if (err == GN_OK) {
         request.entry.record = gn_slice_of(bytes, len);
-        (void)!publish_request(p, box, GN_PUBLISH_FORGET,
-                               &request); /* without it the old one is served until the next */
+        /* If this write fails, the previous record is served until the next publication. */
+        (void)!publish_request(p, box, GN_PUBLISH_FORGET, &request);
     }
     return err;
 }
@@ -501,7 +504,7 @@ static enum gn_err start_publication(struct gn_publish *p, struct gn_outbox *box
     }
 }
 
-/* ---- The answer ---- */
+/* ---- Handling the loaded record ---- */
 
 static void after_start(struct gn_publish *p, struct gn_publish_job *job, struct gn_publish_key *key, enum gn_err err,
                         gn_time_us now)
@@ -510,7 +513,7 @@ static void after_start(struct gn_publish *p, struct gn_publish_job *job, struct
         return;
     }
     job->state = GN_PUBLISH_JOB_FREE;
-    if (err == GN_E_FULL) { /* a time for this key alone would not do: others of its region fetch it back */
+    if (err == GN_E_FULL) { /* Pause all keys, because publish_keys_gather would undo a delay of this key alone. */
         p->full_until = gn_time_add(now, OPS_FULL_US);
         publish_keys_set_due(p, key, p->full_until);
         return;
@@ -538,10 +541,10 @@ static enum gn_err publish_load_answer(struct gn_publish *p, struct gn_outbox *b
     const struct gn_store_entry *entry = answer->entries;
 
     if (!job) {
-        return GN_OK; /* it came too late and was asked for again */
+        return GN_OK; /* The response arrived after its timeout. */
     }
     key = publish_keys_get(p, job->key);
-    if (!key) { /* dropped meanwhile */
+    if (!key) { /* The key was removed while its record was being loaded. */
         job->state = GN_PUBLISH_JOB_FREE;
         return GN_OK;
     }
@@ -552,7 +555,7 @@ static enum gn_err publish_load_answer(struct gn_publish *p, struct gn_outbox *b
     }
     if (answer->err != GN_OK || answer->entries_len == 0 || !entry->owned || entry->expires_at <= p->wall) {
         job->state = GN_PUBLISH_JOB_FREE;
-        publish_keys_remove(p, key); /* deleted or over: nothing is left to publish */
+        publish_keys_remove(p, key); /* The record was deleted or has expired. */
         return GN_OK;
     }
     publish_keys_set_life(key, entry->stored_at, entry->expires_at);
@@ -566,11 +569,11 @@ static enum gn_err publish_load_answer(struct gn_publish *p, struct gn_outbox *b
     return GN_OK;
 }
 
-/* ---- Begins and ends the owning of records ---- */
+/* ---- Adding and removing owned records ---- */
 
 #define ADDRS_SPREAD_US GN_MINUTES(1)
 
-/* Gives the record to the store as ours. After an error nothing has changed. */
+/* Writes a record to the local store as owned, and registers its key. Nothing has changed after an error. */
 static enum gn_err keep_entry(struct gn_publish *p, struct gn_outbox *box, struct gn_publish_key **out,
                               const struct gn_store_entry *entry)
 {
@@ -590,7 +593,7 @@ static enum gn_err keep_entry(struct gn_publish *p, struct gn_outbox *box, struc
     if (err != GN_OK) {
         goto undo;
     }
-    /* without memory for the name it is never reported as durable; it is kept all the same */
+    /* If memory runs out here, the record is still stored but is never reported as durable. */
     (*out)->keep_req = gn_map_set(&p->owned->keeps, &request.req, &name) == GN_OK ? request.req : 0;
     publish_keys_set_life(*out, entry->stored_at, entry->expires_at);
     return GN_OK;
@@ -601,7 +604,7 @@ undo:
     return err;
 }
 
-/* Sets when it is due next, unless a publication of it runs: its end will. */
+/* Schedules the next publication of a key. A key with a running job is scheduled when that job finishes. */
 static void plan_publication(struct gn_publish *p, struct gn_publish_key *key, bool at_once, gn_time_us now)
 {
     for (uint32_t i = 0; p->jobs && i < p->config.inflight_max; i++) {
@@ -637,7 +640,7 @@ static enum gn_err keep_record(struct gn_publish *p, struct gn_outbox *box, cons
     return err;
 }
 
-/* Its end becomes its expiry on our disk; copies for others get a nearer one. */
+/* Stores an immutable record with the end of its ownership as its expiry. Published copies get a shorter expiry. */
 static enum gn_err keep_immutable(struct gn_publish *p, struct gn_outbox *box, struct gn_record *record,
                                   size_t bytes_len, gn_time_us now)
 {
@@ -656,7 +659,8 @@ static enum gn_err keep_immutable(struct gn_publish *p, struct gn_outbox *box, s
     return err;
 }
 
-/* Of two ends the later counts (docs/reference/protocol.md section 4.4): what was promised first is kept. */
+/* Returns the later of the requested and the existing end time, so that a new PUT never shortens a record's life
+ * (docs/reference/protocol.md, section 4.4). */
 static gn_wall_s immutable_end(const struct gn_publish *p, const struct gn_record *record, gn_wall_s end)
 {
     const struct gn_publish_key *known = publish_keys_find(p, record->kind, &record->target);
@@ -792,14 +796,14 @@ void gn_publish_set_addrs(struct gn_publish *p, const struct gn_addr *addrs, siz
     if (len > 0) {
         copy = (struct gn_addr *)gn_alloc_zeroed(p->env->alloc, len, sizeof(*copy));
         if (!copy) {
-            return; /* the old ones are better than none; we are told again each hour */
+            return; /* Keep the old addresses. The driver reports the addresses again every hour. */
         }
     }
     gn_alloc_free(p->env->alloc, p->addrs);
     p->addrs = copy;
     p->addrs_len = copy ? (uint32_t)len : 0;
     if (!copy) {
-        return; /* a record without addresses is of no use: the old ones stay out until we know new ones */
+        return; /* A provider record without addresses is useless, so the published records are left as they are. */
     }
     memcpy(copy, usable, len * sizeof(*copy));
     while ((key = publish_keys_next(p, &cursor)) != NULL) {
@@ -811,20 +815,21 @@ void gn_publish_set_addrs(struct gn_publish *p, const struct gn_addr *addrs, siz
     }
 }
 
-/* ---- Walks through the store in key order: once for what is owned, hourly for what is held ---- */
+/* ---- Store scans: once for owned records, then hourly for held records ---- */
 
 #define START_SPREAD_US GN_MINUTES(5)
 #define GROWN_SPREAD_US GN_MINUTES(1)
 #define RETRY_US GN_SECONDS(10)
-#define HELD_S 3600U    /* handed on when no node stored it for so long */
-#define LIFE_LEFT_S 60U /* not worth handing on with less */
+#define HELD_S 3600U    /* A held record is handed off if no node has stored it here for this long. */
+#define LIFE_LEFT_S 60U /* A record that expires within this time is not handed off. */
 
 static bool can_continue_scan(const struct gn_publish *p)
 {
     return p->scan->owned || publish_job_is_free(p, true);
 }
 
-/* A walk for what is owned, until all of that is known; then for what is held. NO_MEMORY: it is tried again. */
+/* Starts a scan for owned records if they are not all known yet, and otherwise for held records. After
+ * GN_E_NO_MEMORY, a retry is scheduled. */
 static enum gn_err publish_sweep_begin(struct gn_publish *p, gn_time_us now)
 {
     if (!p->scan) {
@@ -855,17 +860,17 @@ static enum gn_err scan_next_batch(struct gn_publish *p, struct gn_outbox *box, 
     return GN_OK;
 }
 
-/* Asks for the next batch when it is time. */
+/* Starts a scan, or requests its next batch, if that is due. */
 static enum gn_err publish_sweep_timer(struct gn_publish *p, struct gn_outbox *box, gn_time_us now)
 {
     struct gn_publish_scan *scan = p->scan;
 
-    if (scan && scan->waiting && now >= scan->at) { /* the store is silent */
+    if (scan && scan->waiting && now >= scan->at) { /* The store did not respond in time. */
         scan->waiting = false;
     }
     if (!scan && now >= p->sweep_at) {
         if (publish_sweep_begin(p, now) != GN_OK) {
-            return GN_OK; /* it is tried again */
+            return GN_OK; /* A retry has been scheduled. */
         }
         p->sweep_at = gn_time_add(now, gn_rng_jitter(p->env->rng, GN_PUBLISH_HANDOFF_US, 10));
         scan = p->scan;
@@ -900,7 +905,7 @@ void gn_publish_grown(struct gn_publish *p, bool held, gn_time_us now)
     }
 }
 
-/* ---- Answers ---- */
+/* ---- Handling scanned records ---- */
 
 static void learn_owned(struct gn_publish *p, const struct gn_store_entry *e, gn_time_us now)
 {
@@ -922,13 +927,14 @@ static bool is_due(const struct gn_publish *p, const struct gn_store_entry *e)
     if (e->owned || e->expires_at <= p->wall + LIFE_LEFT_S) {
         return false;
     }
-    if (e->stored_at > p->wall) { /* our clock went back: far back means that the hour is over, we cannot know */
+    if (e->stored_at > p->wall) {
+        /* The clock was set back. After a large jump the record's age is unknown, so treat it as due. */
         return e->stored_at - p->wall > HELD_S;
     }
     return p->wall - e->stored_at >= HELD_S || e->stored_at <= p->grown_at;
 }
 
-/* In one region with the record before: in the order of keys there are likely more. */
+/* Returns true if the record is in the same region as the previous record, so more are likely to follow. */
 static bool is_next_to_last(const struct gn_publish *p, const struct gn_store_entry *e)
 {
     unsigned bits = p->config.calls->region_bits ? p->config.calls->region_bits(p->config.ctx) : 0;
@@ -936,7 +942,8 @@ static bool is_next_to_last(const struct gn_publish *p, const struct gn_store_en
     return bits > 0 && p->scan->cursor.kind != 0 && gn_id_common_bits(&p->scan->cursor.target, &e->target) >= bits;
 }
 
-/* AGAIN: all jobs are busy; FULL: no operation is free; NO_MEMORY. Each time this record must be read again. */
+/* Hands off a held record if it is due. Returns GN_E_AGAIN if all jobs are busy, GN_E_FULL if no operation is free,
+ * or GN_E_NO_MEMORY. After an error the record must be scanned again. */
 static enum gn_err hand_off_record(struct gn_publish *p, struct gn_outbox *box, const struct gn_store_entry *e)
 {
     bool same_key = e->kind == p->scan->cursor.kind && gn_id_eq(&e->target, &p->scan->cursor.target);
@@ -975,7 +982,7 @@ static enum gn_err publish_sweep_answer(struct gn_publish *p, struct gn_outbox *
     struct gn_publish_scan *scan = p->scan;
 
     if (!scan || !scan->waiting || scan->req != answer->req) {
-        return GN_OK; /* it was asked for again */
+        return GN_OK; /* The response belongs to a request that has timed out. */
     }
     scan->waiting = false;
     scan->at = now;
@@ -989,7 +996,8 @@ static enum gn_err publish_sweep_answer(struct gn_publish *p, struct gn_outbox *
         } else {
             enum gn_err err = hand_off_record(p, box, &answer->entries[i]);
 
-            if (err != GN_OK) { /* the end of a job wakes the sweep, an operation's end does not */
+            if (err != GN_OK) {
+                /* A finished job resumes the scan, but a finished operation does not, so that case needs a timer. */
                 scan->at = err == GN_E_AGAIN ? now : gn_time_add(now, OPS_FULL_US);
                 return GN_OK;
             }
@@ -1026,7 +1034,7 @@ enum gn_err gn_publish_new(struct gn_publish **out, const struct gn_publish_conf
     }
     p->changed = true;
     p->expire_at = gn_time_add(now, GN_PUBLISH_EXPIRE_US);
-    /* not all nodes of a fleet that was started together at the same moment */
+    /* The jitter keeps nodes that started together from scanning at the same time. */
     p->sweep_at = gn_time_add(now, gn_rng_jitter(env->rng, GN_PUBLISH_HANDOFF_US, 50));
     *out = p;
     return GN_OK;
@@ -1053,7 +1061,7 @@ enum gn_err gn_publish_start(struct gn_publish *p, struct gn_outbox *box, gn_tim
     return err == GN_OK ? publish_sweep_timer(p, box, now) : err;
 }
 
-/* Fills in the number and sends the request. */
+/* Assigns a number to a store request and appends the request to the outbox. */
 static enum gn_err publish_request(struct gn_publish *p, struct gn_outbox *box, enum gn_publish_purpose purpose,
                                    struct gn_store_request *request)
 {
@@ -1080,7 +1088,7 @@ static uint32_t count_jobs(const struct gn_publish *p, bool handoff)
     return n;
 }
 
-/* Is a job free for an owned record, or for a hand-off? Each leaves the other some. */
+/* Returns true if a job is available for an owned record or for a hand-off. Neither type may use all jobs. */
 static bool publish_job_is_free(const struct gn_publish *p, bool handoff)
 {
     uint32_t max = p->config.inflight_max;
@@ -1090,7 +1098,7 @@ static bool publish_job_is_free(const struct gn_publish *p, bool handoff)
     return used < mine && used + count_jobs(p, !handoff) < max;
 }
 
-/* That job. NULL: none is free, or there is no memory. */
+/* Returns an unused job, or NULL if none is available or memory runs out. */
 static struct gn_publish_job *publish_job_acquire(struct gn_publish *p, bool handoff)
 {
     if (!publish_job_is_free(p, handoff)) {
@@ -1107,7 +1115,7 @@ static struct gn_publish_job *publish_job_acquire(struct gn_publish *p, bool han
     return NULL;
 }
 
-/* Starts the put; on OK the job runs. */
+/* Starts the PUT operation of a job, and marks the job as running on success. */
 static enum gn_err publish_job_start(struct gn_publish *p, struct gn_outbox *box, struct gn_publish_job *job,
                                      const struct gn_store_entry *entry, struct gn_slice record)
 {
@@ -1133,7 +1141,7 @@ void gn_publish_note_under_replicated(struct gn_publish *p, uint8_t kind, const 
 
     p->changed = true;
     if (key && key->busy) {
-        key->under_replicated = true; /* its end will see to it */
+        key->under_replicated = true; /* gn_publish_finished schedules the retry. */
     } else if (key) {
         publish_keys_set_retry(p, key, now);
     }
@@ -1162,7 +1170,7 @@ void gn_publish_finished(struct gn_publish *p, uint32_t ticket, enum gn_err err,
         p->counters->republished++;
     }
     key = publish_keys_get(p, job->key);
-    if (!key) { /* a hand-off, or dropped meanwhile */
+    if (!key) { /* The job was a hand-off, or its key has been removed. */
         return;
     }
     GN_CHECK_SLOW(key->busy); /* A key stays out of the schedule while a job publishes it. */
@@ -1178,7 +1186,7 @@ void gn_publish_finished(struct gn_publish *p, uint32_t ticket, enum gn_err err,
     publish_keys_set_retry(p, key, now);
 }
 
-/* ---- The store ---- */
+/* ---- Store responses ---- */
 
 static void on_kept(struct gn_publish *p, const struct gn_store_answer *answer)
 {
@@ -1213,7 +1221,8 @@ static void on_expired(struct gn_publish *p, const struct gn_store_answer *answe
         return;
     }
     p->counters->expired += answer->records_total;
-    if (answer->records_total >= GN_PUBLISH_EXPIRE_BATCH) { /* there are more */
+    if (answer->records_total >= GN_PUBLISH_EXPIRE_BATCH) {
+        /* The batch was full, so more expired records may remain. */
         p->expire_at = now;
     }
 }
@@ -1239,7 +1248,7 @@ enum gn_err gn_publish_store(struct gn_publish *p, struct gn_outbox *box, const 
     }
 }
 
-/* ---- The time ---- */
+/* ---- Timers ---- */
 
 static void end_silent_loads(struct gn_publish *p, gn_time_us now)
 {
@@ -1270,7 +1279,7 @@ static enum gn_err expire_records(struct gn_publish *p, struct gn_outbox *box, g
     return publish_request(p, box, GN_PUBLISH_EXPIRE, &request);
 }
 
-/* The lookup of a region runs: the keys that it will serve wait for it. */
+/* Returns true while a region lookup for owned keys is running. The other keys wait for its result. */
 static bool is_sweeping(const struct gn_publish *p)
 {
     for (uint32_t i = 0; p->jobs && i < p->config.inflight_max; i++) {
@@ -1290,7 +1299,8 @@ static enum gn_err load_due(struct gn_publish *p, struct gn_outbox *box, gn_time
         struct gn_publish_job *job = publish_job_acquire(p, false);
         enum gn_err err;
 
-        if (!job && publish_job_is_free(p, false)) { /* no memory: a deadline in the past would come for ever */
+        if (!job && publish_job_is_free(p, false)) {
+            /* Memory ran out. The key is postponed so that the timer does not fire continuously. */
             publish_keys_set_due(p, key, gn_time_add(now, GN_SECONDS(10)));
             continue;
         }
@@ -1337,7 +1347,7 @@ static gn_time_us find_deadline(const struct gn_publish *p)
             t = gn_time_min(t, p->jobs[i].deadline);
         }
     }
-    /* what waits for a free job is begun when one ends, not by the clock */
+    /* Work that waits for a free job sets no deadline, because it starts when a job finishes. */
     if (first && owned + handoffs < max && owned < max - (max > 1U ? 1U : 0U) && !is_sweeping(p)) {
         t = gn_time_min(t, gn_time_max(first->due, p->full_until));
     }

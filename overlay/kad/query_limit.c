@@ -1,4 +1,4 @@
-/* overlay/kad/query_limit.c - buckets and bans of those that ask. */
+/* overlay/kad/query_limit.c - token buckets and bans for incoming queries. */
 #include "overlay/kad/query_limit.h"
 
 #include <string.h>
@@ -11,7 +11,7 @@
 void gn_query_limit_init(struct gn_query_limit *l, const struct gn_alloc *alloc, struct gn_rng *rng, bool allow_private,
                          gn_time_us now)
 {
-    uint8_t key[16]; /* strangers must not choose which addresses share a place */
+    uint8_t key[16]; /* A secret salt keeps attackers from choosing addresses that collide in the tables. */
 
     gn_rng_bytes(rng, key, sizeof(key));
     gn_ratelimit_table_init(&l->ips, alloc, GN_SERVER_RATE_IP, GN_SERVER_BURST_IP, GN_QUERY_LIMIT_IPS_MAX);
@@ -36,7 +36,8 @@ void gn_query_limit_fini(struct gn_query_limit *l)
     gn_ratelimit_table_fini(&l->ips);
 }
 
-/* Of the address, or of its /64; no /64 that packets come from begins with 32 zeros, so the two do not meet. */
+/* Returns a key for an IPv4 address or an IPv6 /64. The two cannot collide, because no routable /64 starts with 32
+ * zero bits. */
 static uint64_t number_of(const struct gn_addr *addr)
 {
     return addr->family == GN_ADDR_V6 ? gn_load_u64(addr->ip) : gn_load_u32(addr->ip);
@@ -92,7 +93,7 @@ static void drop_ended_bans(struct gn_query_limit_bans *b, gn_time_us now)
     b->sweep_at = gn_time_add(now, GN_SECONDS(10));
     while (gn_map_next(&b->until, &cursor, &key, &until)) {
         if (*(const gn_time_us *)until <= now) {
-            memcpy(&number, key, sizeof(number)); /* keys are not aligned */
+            memcpy(&number, key, sizeof(number)); /* The key is copied because map keys are not aligned. */
             (void)gn_map_remove(&b->until, &number);
         }
     }
@@ -109,7 +110,7 @@ static void count_strike(struct gn_query_limit *l, uint64_t number, gn_time_us n
     if (gn_map_len(&b->until) == GN_QUERY_LIMIT_BANS_MAX) {
         drop_ended_bans(b, now);
     }
-    /* no place or no memory: its bucket still holds it down */
+    /* If the ban cannot be recorded, the sender's token bucket still limits it. */
     (void)!gn_map_set(&b->until, &number, &until);
 }
 

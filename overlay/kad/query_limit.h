@@ -1,11 +1,10 @@
-/* overlay/kad/query_limit.h - how many queries strangers may ask: per address, per group, in all; and bans.
+/* overlay/kad/query_limit.h - limits incoming queries per address, per address group and in total, and bans abusers.
  *
- * Life: caller's memory, gn_query_limit_init .. gn_query_limit_fini; must not move. Threads: one owner. Purity: pure.
+ * An IPv6 address is counted by its /64, because one subscriber controls all of it. The rates are defined in
+ * server.h. Each query over the per-address limit is a strike, and too many strikes lead to a ban.
  *
- * An IPv4 address counts by itself, an IPv6 address by its /64, because one subscriber has all of that. The limits are
- * those of overlay/kad/server.h. A query over a limit of its own address is a strike; too many strikes are a ban. A
- * full table forgets the one that has taken least, a full list of bans takes no new one: the limits of group and node
- * remain.
+ * A full table evicts its least active sender, and a full ban list accepts no new bans. The group and total limits
+ * still apply in both cases. The structure must not be moved after initialisation.
  */
 #ifndef GN_OVERLAY_KAD_QUERY_LIMIT_H
 #define GN_OVERLAY_KAD_QUERY_LIMIT_H
@@ -25,27 +24,28 @@
 #define GN_QUERY_LIMIT_STRIKERS_MAX 1024U
 #define GN_QUERY_LIMIT_BANS_MAX 1024U
 
-/* Made for the first query that is refused. */
+/* The state for bans, which is allocated at the first strike. */
 struct gn_query_limit_bans {
-    struct gn_ratelimit_table strikes; /* a token per refused query: empty = banned */
-    struct gn_map until;               /* address number -> gn_time_us of its end */
-    gn_time_us sweep_at;               /* not before this are ended bans searched again */
+    struct gn_ratelimit_table strikes; /* Each strike takes a token, and an empty bucket causes a ban. */
+    struct gn_map until;               /* Maps an address key to the time at which its ban ends. */
+    gn_time_us sweep_at;               /* Earliest time of the next scan for expired bans. */
 };
 
 struct gn_query_limit {
     struct gn_ratelimit_table ips;
     struct gn_ratelimit_table groups;
     struct gn_ratelimit node;
-    struct gn_query_limit_bans *bans; /* NULL: no node was refused yet */
-    gn_time_us trim_at;               /* when tables that have grown may begin anew */
-    bool allow_private;               /* without limits */
+    struct gn_query_limit_bans *bans; /* NULL until the first strike. */
+    gn_time_us trim_at;               /* Time at which the tables are next shrunk. */
+    bool allow_private;               /* Private and loopback addresses are exempt from all limits. */
 };
 
-/* allow_private: loopback and private addresses have no limits. Borrows alloc. Allocates nothing yet. */
+/* Initialises the limits without allocating memory. `allow_private` exempts loopback and private addresses. `alloc`
+ * must outlive `l`. */
 void gn_query_limit_init(struct gn_query_limit *l, const struct gn_alloc *alloc, struct gn_rng *rng, bool allow_private,
                          gn_time_us now);
 void gn_query_limit_fini(struct gn_query_limit *l);
-/* Counts one query; false: drop it. */
+/* Counts one query. Returns false if the query must be dropped. */
 bool gn_query_limit_admit(struct gn_query_limit *l, const struct gn_addr *addr, gn_time_us now);
 bool gn_query_limit_is_banned(const struct gn_query_limit *l, const struct gn_addr *addr, gn_time_us now);
 bool gn_query_limit_is_exempt(const struct gn_query_limit *l, const struct gn_addr *addr);

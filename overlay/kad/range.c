@@ -1,4 +1,4 @@
-/* overlay/kad/range.c - the records of one part of the key space. */
+/* overlay/kad/range.c - scans the stored records of one range of the key space. */
 #include "overlay/kad/range.h"
 
 #include <string.h>
@@ -10,7 +10,7 @@ struct gn_range gn_range_around(const struct gn_id *center, uint32_t reach)
 {
     uint32_t free_bits = reach == 0 ? UINT32_MAX : reach, head = gn_load_u32(center->b);
 
-    for (unsigned i = 1; i < 32U; i *= 2U) { /* all bits below the highest one */
+    for (unsigned i = 1; i < 32U; i *= 2U) { /* Set all bits below the highest set bit. */
         free_bits |= free_bits >> i;
     }
     return (struct gn_range){.first = head & ~free_bits, .last = head | free_bits};

@@ -1,9 +1,7 @@
-/* overlay/kad/range.h - the records of one part of the key space, in the order in which a store reads them.
+/* overlay/kad/range.h - scans the stored records of one range of the key space.
  *
- * Life: plain values. Threads: any. Purity: pure.
- *
- * All keys that are nearer to an id than some distance share their leading bits with it, so they lie side by side: once
- * for each kind of record.
+ * All keys within some distance of an id share a prefix with that id. The store sorts by kind and then by key, so
+ * such keys form one contiguous run for each kind of record.
  */
 #ifndef GN_OVERLAY_KAD_RANGE_H
 #define GN_OVERLAY_KAD_RANGE_H
@@ -15,17 +13,17 @@
 #include "overlay/msg/msg.h"
 
 struct gn_range {
-    uint32_t first, last; /* of the first 32 bits of a target */
+    uint32_t first, last; /* Inclusive bounds for the first 32 bits of a key. */
 };
 
-/* The smallest such part with everything within `reach` (first 32 bits of a distance) of `center`; 0: all. */
+/* Returns the smallest prefix range that contains all keys within the 32-bit distance `reach` of `center`. A reach
+ * of 0 selects all keys. */
 struct gn_range gn_range_around(const struct gn_id *center, uint32_t reach);
 bool gn_range_has(const struct gn_range *r, const struct gn_id *target);
-/* Moves a place at which no record of the range can follow directly to where the next ones begin. False: there are none
- * after it. */
+/* Advances a scan position that is outside the range to the start of the next run. Returns false if no run is left. */
 bool gn_range_enter(const struct gn_range *r, struct gn_msg_place *place);
 struct gn_msg_place gn_range_place(const struct gn_store_entry *entry);
-/* The request for what comes after `place`. */
+/* Returns a store request for up to `limit` records after the position `place`. */
 struct gn_store_request gn_range_scan(const struct gn_msg_place *place, uint32_t limit);
 
 #endif

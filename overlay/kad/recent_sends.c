@@ -1,4 +1,4 @@
-/* overlay/kad/recent_sends.c - bits that are forgotten by the period. */
+/* overlay/kad/recent_sends.c - two rotating Bloom filters of recent destinations. */
 #include "overlay/kad/recent_sends.h"
 
 #include <string.h>

@@ -1,11 +1,8 @@
-/* overlay/kad/recent_sends.h - have we sent something to this address lately? Then it is no stranger to a box before
- * us.
+/* overlay/kad/recent_sends.h - remembers recent destinations, whose packets a NAT in front of this node would admit.
  *
- * Life: plain value; zeroed memory has sent nothing. Threads: one owner. Purity: pure.
- *
- * Two sets of hashes (Bloom, one bit for the IP and one for IP and port): the one of this period and the one of the
- * period before. "Yes" may be wrong, "no" is not: an address that something went to within the last period is in one of
- * them.
+ * There is one Bloom filter for the current period and one for the previous period. Each destination sets one bit
+ * for its IP address and one for its IP address and port. False positives are possible, but a destination from the
+ * last period is always found. A zeroed structure is empty.
  */
 #ifndef GN_OVERLAY_KAD_RECENT_SENDS_H
 #define GN_OVERLAY_KAD_RECENT_SENDS_H
@@ -16,18 +13,18 @@
 #include "base/addr.h"
 #include "base/time.h"
 
-#define GN_RECENT_SENDS_PERIOD_US GN_MINUTES(5) /* NATs let answers in for 30 s to 5 min */
+#define GN_RECENT_SENDS_PERIOD_US GN_MINUTES(5) /* NAT mappings last from 30 seconds to 5 minutes. */
 #define GN_RECENT_SENDS_WORDS 32U
 
 struct gn_recent_sends {
     uint64_t bits[2][GN_RECENT_SENDS_WORDS];
-    uint64_t period; /* that bits[period % 2] belongs to */
+    uint64_t period; /* Number of the current period, whose filter is bits[period % 2]. */
 };
 
 void gn_recent_sends_note(struct gn_recent_sends *s, const struct gn_addr *addr, gn_time_us now);
-/* To any port of this IP: some NATs let in all of them then. */
+/* Returns true if a packet was recently sent to any port of this IP address. */
 bool gn_recent_sends_lately(struct gn_recent_sends *s, const struct gn_addr *addr, gn_time_us now);
-/* To this very port. */
+/* Returns true if a packet was recently sent to this IP address and port. */
 bool gn_recent_sends_lately_port(struct gn_recent_sends *s, const struct gn_addr *addr, gn_time_us now);
 
 #endif

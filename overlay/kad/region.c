@@ -1,4 +1,4 @@
-/* overlay/kad/region.c - which part, which nodes live there, and whether that is enough for a key. */
+/* overlay/kad/region.c - caches the nodes of one region, and decides whether the cache covers a key. */
 #include "overlay/kad/region.h"
 
 #include <string.h>
@@ -6,8 +6,8 @@
 #include "overlay/kad/kad.h"
 #include "overlay/kad/token.h"
 
-#define PART_TENTHS 320U   /* a part has half to all of so many nodes */
-#define BEYOND_TENTHS 200U /* and so many more are asked, for the keys at its edge */
+#define PART_TENTHS 320U   /* A region contains 16 to 32 nodes on average. The unit is tenths of a node. */
+#define BEYOND_TENTHS 200U /* The lookup extends 20 nodes beyond the region, to cover the keys at its edge. */
 
 unsigned gn_region_bits(const struct gn_kad *k)
 {
@@ -20,7 +20,7 @@ unsigned gn_region_bits(const struct gn_kad *k)
     while (bits < 32U && most >> (31U - bits) == 0) {
         bits++;
     }
-    return bits + 1U; /* the highest bit of the distance is below these */
+    return bits + 1U; /* One more bit makes the region narrower than the distance `most`. */
 }
 
 void gn_region_drop(struct gn_kad *k)
@@ -71,7 +71,7 @@ void gn_region_fill(struct gn_kad *k, const struct gn_lookup *l)
         }
         r->nodes[r->len++] = gn_book_hold(k->book, l->nodes[slots[i]].contact);
     }
-    if (r->len == GN_REGION_NODES) { /* there may be more: it is complete up to the last one only */
+    if (r->len == GN_REGION_NODES) { /* The cache is full, so it is complete only up to its farthest node. */
         r->reach = l->nodes[slots[r->len - 1U]].distance;
     }
     r->filling = false;
@@ -113,7 +113,7 @@ bool gn_region_serve(struct gn_kad *k, struct gn_lookup *l, const struct gn_look
         !gn_lookup_start_known(k, l, goal, r->nodes, r->len)) {
         return false;
     }
-    /* A node that is as near to the target as its 16th is at most this far from the center. */
+    /* This bounds the distance from the centre of any of the target's 16 closest nodes. */
     uint64_t edge = gn_load_u32(r->center.b) ^ gn_load_u32(goal->target.b);
     if (gn_lookup_closest(l, slots, GN_KAD_K) == GN_KAD_K) {
         edge += l->nodes[slots[GN_KAD_K - 1U]].distance;

@@ -1,11 +1,10 @@
-/* overlay/kad/region.h - all nodes of one part of the key space, known for a few minutes: what is published again there
- * needs one lookup, not one for each key.
+/* overlay/kad/region.h - caches all nodes of one region of the key space, so that republishing needs one lookup per
+ * region.
  *
- * Life: one at a time, in struct gn_kad; gn_region_drop frees it. Threads: one owner. Purity: pure.
- *
- * The space is cut into parts of 16 to 32 nodes, by leading bits. The first key of a part looks up every node within
- * the part and 20 nodes beyond; the 16 closest of any other key of the part are among those. The idea is the sweep of
- * go-libp2p-kad-dht (2025); there a part is explored by several lookups.
+ * The key space is divided by prefix into regions of 16 to 32 nodes. The lookup for the first key finds every node
+ * in the region and 20 nodes beyond it, which include the 16 closest nodes of any other key in the region. A node
+ * caches one region at a time, for a few minutes. The idea comes from the provide sweep of go-libp2p-kad-dht (2025),
+ * which uses several lookups per region.
  */
 #ifndef GN_OVERLAY_KAD_REGION_H
 #define GN_OVERLAY_KAD_REGION_H
@@ -23,26 +22,26 @@ struct gn_kad;
 struct gn_region {
     struct gn_id center;
     uint32_t reach;
-    unsigned bits; /* that all keys of the part share */
+    unsigned bits; /* Length of the prefix that all keys of the region share. */
     gn_time_us until;
-    bool filling; /* its lookup runs */
+    bool filling; /* The lookup of the region is still running. */
     uint32_t len;
-    gn_book_handle nodes[GN_REGION_NODES]; /* held */
+    gn_book_handle nodes[GN_REGION_NODES]; /* The cache holds a reference to each contact. */
     bool has_token[GN_REGION_NODES];
     uint8_t tokens[GN_REGION_NODES][GN_MSG_TOKEN_BYTES];
 };
 
-/* How many leading bits the keys of a part share; 0: the size of the network is not known. */
+/* Returns the prefix length of a region, or 0 if the network size is unknown. */
 unsigned gn_region_bits(const struct gn_kad *k);
-/* Forgets the region before and waits for this one's lookup. Gives the reach of that; 0: there is no memory, or the
- * size of the network is not known. */
+/* Replaces the cache with an empty region around `center`. Returns the distance that its lookup must cover, or 0 if
+ * memory runs out or the network size is unknown. */
 uint32_t gn_region_begin(struct gn_kad *k, const struct gn_id *center);
-/* The lookup of the region is over. */
+/* Fills the cache from the region's finished lookup. */
 void gn_region_fill(struct gn_kad *k, const struct gn_lookup *l);
-/* Is the lookup on its way that this target will be served by? */
+/* Returns true if the lookup of the region that contains `target` is still running. */
 bool gn_region_is_awaited(const struct gn_kad *k, const struct gn_id *target);
-/* Begins a lookup that is over: all nodes of the region have answered it, with their tokens, as far as they are good
- * for this target. False: the region does not tell which nodes are the 16 closest; `l` is as it was. */
+/* Initialises `l` as a finished lookup from the cached nodes and their valid write tokens. Returns false, leaving
+ * `l` empty, if the cache may lack some of the target's 16 closest nodes. */
 bool gn_region_serve(struct gn_kad *k, struct gn_lookup *l, const struct gn_lookup_goal *goal);
 void gn_region_drop(struct gn_kad *k);
 

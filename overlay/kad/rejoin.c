@@ -1,12 +1,14 @@
-/* overlay/kad/rejoin.c - asks those that are missing, and looks at those that come back. */
+/* overlay/kad/rejoin.c - contacts lost peers and seeds, and checks whether a returning peer belongs to a separate
+ * network. */
 #include "overlay/kad/rejoin.h"
 
 #include "overlay/kad/kad.h"
 #include "overlay/kad/op.h"
 
-/* Between two looks, doubled each time that nothing was new: nodes that come back after a restart bring no news. */
+/* Minimum time between checks of returning peers. It doubles after each check that finds nothing, because peers also
+ * return after ordinary restarts. */
 #define CHECK_GAP_S 60U
-#define MANY_RETURNED 4U /* then it is no restart */
+#define MANY_RETURNED 4U /* This many returning peers suggest a healed partition, so the backoff is skipped. */
 
 static void arm_rejoin_at(struct gn_kad *k, gn_time_us at)
 {
@@ -35,33 +37,35 @@ void gn_rejoin_net_changed(struct gn_kad *k)
     gn_backoff_reset(&r->backoff);
     if (r->seeds_len > 0 || r->failed) {
         r->alone = true;
-        arm_rejoin_at(k, gn_time_add(k->now, GN_SECONDS(3))); /* by then it is clear whether any node still answers */
+        /* After 3 seconds it is clear whether any contact still replies. */
+        arm_rejoin_at(k, gn_time_add(k->now, GN_SECONDS(3)));
     }
 }
 
-/* Seeds and missing peers in turn. */
+/* Bootstraps through the next seed or lost peer, in round-robin order. */
 static void ask_next_missing(struct gn_kad *k)
 {
     struct gn_lost_peers *r = &k->missing;
     unsigned failed = r->failed ? r->failed->len : 0, all = r->seeds_len + failed;
 
     if (all == 0) {
-        r->alone = false; /* the next missing peer arms the alarm */
+        r->alone = false; /* Adding a lost peer or a seed sets the alarm again. */
         return;
     }
     r->turn = (uint8_t)((r->turn + 1U) % all);
     bool lost = r->failed && r->turn >= r->seeds_len;
     gn_book_handle h = lost ? r->failed->contacts[r->turn - r->seeds_len] : r->seeds[r->turn];
-    (void)gn_op_bootstrap_own(k, h); /* if there is no room, the next one will do */
+    (void)gn_op_bootstrap_own(k, h); /* If the operation cannot start, the next alarm tries again. */
     arm_rejoin_backoff(k);
 }
 
 static void start_peer_check(struct gn_kad *k, gn_book_handle contact)
 {
-    (void)gn_op_check_own(k, contact); /* if there is no room, there will be another time */
+    (void)gn_op_check_own(k, contact); /* If the operation cannot start, a later check replaces it. */
 }
 
-/* Takes those that are back off the list. Gives one of them, of which the caller gets a reference; 0: there is none. */
+/* Removes the peers that are live again from the list of lost peers, and counts them. Returns a reference to one of
+ * them, or 0. */
 static gn_book_handle remove_returned(struct gn_kad *k, unsigned *count)
 {
     struct gn_lost_peers *r = &k->missing;
@@ -124,7 +128,7 @@ static void ping_failed(struct gn_kad *k)
             (void)gn_candidates_ping(k, h, GN_WHY_SUSPECT);
             return;
         }
-        gn_lost_peers_drop(k, at); /* back without our doing */
+        gn_lost_peers_drop(k, at); /* The peer is already back in the routing table. */
     }
 }
 

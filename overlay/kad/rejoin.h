@@ -1,23 +1,23 @@
-/* overlay/kad/rejoin.h - asks those that are missing (kad/missing.h), so that a network that fell apart is one again.
+/* overlay/kad/rejoin.h - heals network partitions by contacting lost peers and seeds (lost_peers.h).
  *
- * Life: stateless. Threads: one owner. Purity: pure.
+ * A node pings one lost peer every minute. Every few minutes it checks a seed that is not in its routing table, and
+ * it also checks a lost peer that returns. A check is one FIND_NODE for the node's own id, with marks for the
+ * neighbours that it knows.
  *
- * One silent peer is pinged every minute, and every few minutes a seed that is not in the table is looked at. A peer
- * that comes back is looked at, too: one FIND_NODE for our own id, with marks of the nodes that we know. In the same
- * network it names hardly any new node. From another one it names only strangers: then a lookup of our own id joins us
- * to that one, and makes us known there, so that the nodes it reaches look at us in their turn. A whole side returns
- * within a minute or two, at the cost of one join for each node.
+ * A peer in the same network returns hardly any unknown neighbours. A peer from the other side of a partition
+ * returns many. The node then looks up its own id, which introduces it to the other side and triggers checks there.
+ * Two sides merge within a minute or two, at the cost of one join per node.
  */
 #ifndef GN_OVERLAY_KAD_REJOIN_H
 #define GN_OVERLAY_KAD_REJOIN_H
 
 struct gn_kad;
 
-/* Now and then: do we still know any live node? */
+/* Starts bootstrapping again if no contact is live. Must be called periodically. */
 void gn_rejoin_watch(struct gn_kad *k);
-/* The network has changed: all may be different soon. */
+/* Schedules a check whether any contact is still reachable after a network change. */
 void gn_rejoin_net_changed(struct gn_kad *k);
-/* GN_ALARM_BOOTSTRAP is due. */
+/* Handles GN_ALARM_BOOTSTRAP. */
 void gn_rejoin_alarm(struct gn_kad *k);
 
 #endif

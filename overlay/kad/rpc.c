@@ -1,4 +1,4 @@
-/* overlay/kad/rpc.c - sending, matching and timing queries. */
+/* overlay/kad/rpc.c - sends queries, matches replies to them, and handles their timeouts. */
 #include "overlay/kad/rpc.h"
 
 #include "base/check.h"
@@ -8,14 +8,16 @@
 
 #define CHUNK_CALLS 4U
 #define SAMPLES_MIN 32U
-#define LOSSY_PERCENT 7U /* of the queries: of the packets that are less than 4 */
-#define RECENT_MAX 1024U /* then the counts are halved: a calm hour makes up for a night of trouble */
-#define UNHEARD_MAX 16U  /* so many failures in a row are our own network's, not those of so many peers */
-/* A write waits for the other end's disk. */
+/* The network is lossy if this percentage of round trips fails, which is just under 4% packet loss in each
+ * direction. */
+#define LOSSY_PERCENT 7U
+#define RECENT_MAX 1024U /* The counters are halved after this many queries, so that old failures decay. */
+#define UNHEARD_MAX 16U  /* More consecutive timeouts than this indicate a local outage instead of failed peers. */
+/* Minimum soft timeout of a write, which has to wait for the peer's disk. */
 #define SOFT_WRITE_US GN_MS(500)
-#define SOFT_LOOKUP_WRITE_US GN_MS(100) /* others are asked meanwhile */
+#define SOFT_LOOKUP_WRITE_US GN_MS(100) /* A write during a lookup gets less time, so that the lookup can move on. */
 #define SOFT_STREAM_US GN_MS(1500)
-/* From here on a lookup ends without it: twice the soft timeout, but not at once on a quick path. */
+/* A call becomes late after twice its soft timeout, but not before this time. */
 #define LATE_MIN_US GN_MS(300)
 #define LATE_STREAM_US GN_MS(3000)
 #define EXTENDED_US GN_SECONDS(4) /* A full uplink can add seconds to the round trip without warning. */
@@ -132,19 +134,20 @@ static bool is_write(const struct gn_msg_query *q)
     return q->method == GN_MSG_PUT || q->method == GN_MSG_ADD_PROVIDER;
 }
 
-/* A PING for our own table's sake: it need not make others ping us. After a change of the network it shall. */
+/* Returns true for a routine PING that maintains the routing table. Such a PING omits this node's contact, so that
+ * it triggers no PING in return. */
 static bool is_brief(const struct gn_call *call)
 {
     return call->why == GN_WHY_LIVENESS || call->why == GN_WHY_SUSPECT || call->why == GN_WHY_CANDIDATE;
 }
 
-/* Says which node this is for, and where we are found if that cannot be seen. */
+/* Adds the destination address to a query, and this node's external address if the peer cannot observe it. */
 static void fill_address_fields(const struct gn_kad *k, const struct gn_call *call, struct gn_msg_query *q)
 {
     const struct gn_addr *to = &gn_book_get(k->book, call->to)->addr;
 
-    /* A node that has given out a token is where we found it, and room is scarce in a write; one that is written to
-     * while it is looked for may be elsewhere, and somebody passes our queries on. */
+    /* A write with a token omits the destination to save space, because the lookup has verified that address. A
+     * write during a lookup needs it, because the address may belong to a node that forwards queries. */
     if (!is_write(q) || (q->flags & GN_MSG_LOOKS) != 0) {
         q->dialled = *to;
     }
@@ -167,7 +170,7 @@ static enum gn_err push_query(struct gn_kad *k, const struct gn_call *call, stru
     }
     if (call->via == GN_VIA_STREAM && q->record.len > 0) {
         cap = GN_MSG_QUERY_MAX;
-        body = gn_alloc_zeroed(k->env->alloc, 1, cap); /* only for this call: large values are rare */
+        body = gn_alloc_zeroed(k->env->alloc, 1, cap); /* The buffer is temporary, because large values are rare. */
     }
     if (!body) {
         return GN_E_NO_MEMORY;
@@ -181,7 +184,7 @@ static enum gn_err push_query(struct gn_kad *k, const struct gn_call *call, stru
         fx.u.query.via = (enum gn_via)call->via;
         fx.u.query.why = (enum gn_query_why)call->why;
         fx.u.query.brief = is_brief(call);
-        /* A node that asks for a dial-back must give its contact, although it is no server yet. */
+        /* A PROBE_ME always carries this node's contact, even if the node is not a server yet. */
         fx.u.query.is_dial_back = call->why == GN_WHY_PROBE && q->method == GN_MSG_PING;
         fx.u.query.introduce =
             q->method == GN_MSG_PROBE_ME ||
@@ -233,7 +236,8 @@ static void set_soft_timeout(struct gn_kad *k, struct gn_call *call, const struc
 enum gn_err gn_rpc_send(struct gn_kad *k, uint32_t *call, gn_book_handle to, enum gn_via via, struct gn_msg_query *q,
                         struct gn_call_for purpose)
 {
-    uint64_t salt = q->txid >> 32U; /* of its marks; below it is the call, in a query that is sent again another one */
+    /* The caller may have chosen the upper half of the txid to salt its marks. The lower half is the call handle. */
+    uint64_t salt = q->txid >> 32U;
     void *object;
     enum gn_err err = gn_slab_take(&k->rpc.calls, call, &object);
 
@@ -241,7 +245,7 @@ enum gn_err gn_rpc_send(struct gn_kad *k, uint32_t *call, gn_book_handle to, enu
         return err;
     }
     struct gn_call *c = object;
-    GN_CHECK(to != 0 && k->out != NULL); /* queries leave in a step */
+    GN_CHECK(to != 0 && k->out != NULL); /* Queries may be sent only during a step. */
     gn_timer_init(&c->timer, GN_KAD_TIMER_CALL);
     GN_CHECK(purpose.why < GN_WHYS);
     c->txid = (salt != 0 ? salt : gn_rng_u32(k->env->rng)) << 32U | *call;
@@ -269,7 +273,7 @@ enum gn_err gn_rpc_resend(struct gn_kad *k, uint32_t call, struct gn_msg_query *
     if (!c) {
         return GN_E_NOT_FOUND;
     }
-    c->measured = false; /* which of the two was answered? (Karn) */
+    c->measured = false; /* A reply could now belong to either transmission (Karn's algorithm). */
     c->again_us = (uint32_t)gn_time_sub(k->now, c->sent_at);
     k->counters->retransmits++;
     return push_query(k, c, q);
@@ -350,10 +354,10 @@ struct gn_call *gn_rpc_match(const struct gn_kad *k, uint64_t txid, const struct
 
 void gn_rpc_end(struct gn_kad *k, struct gn_call *call)
 {
-    GN_CHECK(call->to != 0); /* else it has ended before */
+    GN_CHECK(call->to != 0); /* A call must not be ended twice. */
     gn_timer_cancel(&k->timers, &call->timer);
     gn_book_drop(k->book, call->to);
     gn_book_drop(k->book, call->instead);
     (void)gn_slab_release(&k->rpc.calls, gn_slab_handle(call));
-    gn_slab_trim(&k->rpc.calls); /* most nodes have nothing to ask most of the time */
+    gn_slab_trim(&k->rpc.calls); /* Release unused memory, because most nodes have no pending calls most of the time. */
 }

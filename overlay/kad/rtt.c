@@ -1,4 +1,4 @@
-/* overlay/kad/rtt.c - round-trip time estimators in integers. */
+/* overlay/kad/rtt.c - estimates round-trip times with integer arithmetic. */
 #include "overlay/kad/rtt.h"
 
 #include <string.h>
@@ -42,7 +42,8 @@ gn_time_us gn_rtt_stretch(const struct gn_rtt *r, gn_time_us timeout)
     return rto <= GN_SECONDS(1) ? timeout : timeout / GN_MS(1) * gn_time_min(rto, GN_RTT_STRETCH_MAX_US) / GN_MS(1);
 }
 
-/* Units of 16 us: up to 15 as they are; above, 4 bits of exponent + 1 and the 4 bits after the leading one. */
+/* Encodes a number as an 8-bit float. Values below 16 are stored exactly. Larger values use 4 bits of exponent and 4
+ * bits of mantissa. */
 static uint8_t short_of(uint32_t units)
 {
     unsigned exponent = 0;
@@ -81,7 +82,8 @@ void gn_rtt_first_init(struct gn_rtt_first *f)
     f->p95_us = (uint32_t)GN_RTT_FIRST_START_US;
 }
 
-/* The 95th percentile of at most 32 numbers: the second largest from 20 samples on, else the largest. */
+/* Returns the 95th percentile of the samples: the second largest if there are at least 20, and otherwise the
+ * largest. */
 static uint16_t percentile_95(const struct gn_rtt_first *f)
 {
     uint16_t top = 0;

@@ -1,9 +1,4 @@
-/* overlay/kad/scan.h - searches through numbers that stand side by side, eight at a time.
- *
- * Life: plain calls. Threads: any. Purity: pure.
- *
- * Tables keep these numbers side by side: a bucket of 128 is looked through in 256 bytes, and most ids need no more.
- */
+/* overlay/kad/scan.h - searches arrays of 16-bit numbers with vector instructions, eight elements at a time. */
 #ifndef GN_OVERLAY_KAD_SCAN_H
 #define GN_OVERLAY_KAD_SCAN_H
 
@@ -26,7 +21,7 @@ static inline gn_scan_eight gn_scan_all(uint16_t number)
     return (gn_scan_eight){number, number, number, number, number, number, number, number};
 }
 
-/* The first place from `from` on that has this head; len: none. */
+/* Returns the first index from `from` on that holds `head`, or `len` if there is none. */
 static inline unsigned gn_scan_find(const uint16_t *heads, unsigned len, uint16_t head, unsigned from)
 {
     const gn_scan_eight wanted = gn_scan_all(head);
@@ -44,7 +39,7 @@ static inline unsigned gn_scan_find(const uint16_t *heads, unsigned len, uint16_
     return from;
 }
 
-/* Is this number there? len: a multiple of 16. */
+/* Returns true if the array contains `number`. `len` must be a multiple of 16. */
 static inline bool gn_scan_has_short(const uint16_t *numbers, unsigned len, uint16_t number)
 {
     const gn_scan_eight wanted = gn_scan_all(number);
@@ -58,7 +53,7 @@ static inline bool gn_scan_has_short(const uint16_t *numbers, unsigned len, uint
     return gn_scan_any(found);
 }
 
-/* The first place that has it; len: none. */
+/* Returns the first index that holds `number`, or `len` if there is none. `len` must be a multiple of 16. */
 static inline unsigned gn_scan_find_short(const uint16_t *numbers, unsigned len, uint16_t number)
 {
     unsigned at = gn_scan_has_short(numbers, len, number) ? 0 : len;
@@ -69,7 +64,7 @@ static inline unsigned gn_scan_find_short(const uint16_t *numbers, unsigned len,
     return at;
 }
 
-/* The first place from `from` on whose distance to the target, bits exclusive-or'ed, is at most `far`; len: none. */
+/* Returns the first index from `from` on whose XOR with `target` is at most `distance`, or `len` if there is none. */
 static inline unsigned gn_scan_near(const uint16_t *heads, unsigned len, uint16_t target, uint16_t distance,
                                     unsigned from)
 {
@@ -88,7 +83,7 @@ static inline unsigned gn_scan_near(const uint16_t *heads, unsigned len, uint16_
     return from;
 }
 
-/* The first place from `from` on with a number of at most `most`; len: none. */
+/* Returns the first index from `from` on whose value is at most `most`, or `len` if there is none. */
 static inline unsigned gn_scan_most(const uint16_t *numbers, unsigned len, uint16_t most, unsigned from)
 {
     return gn_scan_near(numbers, len, 0, most, from);

@@ -1,4 +1,4 @@
-/* overlay/kad/server.c - queries of others, from the first check to the reply. */
+/* overlay/kad/server.c - validates the queries of other nodes and replies to them. */
 #include "overlay/kad/server.h"
 
 #include <string.h>
@@ -14,83 +14,87 @@
 #include "overlay/kad/token.h"
 #include "overlay/msg/record.h"
 
-#define GN_SERVER_LIST_MAX GN_CROWDING_MAX /* providers that one GET_PROVIDERS chooses from */
-#define GN_SERVER_REFRESH_S 600U           /* the time of storing on disk is renewed at most so often */
-#define GN_SERVER_CONTACTS_RESERVED 6U     /* provider records leave room for so many contacts */
+#define GN_SERVER_LIST_MAX \
+    GN_CROWDING_MAX                    /* Maximum number of provider records that one GET_PROVIDERS chooses from. \
+                                        */
+#define GN_SERVER_REFRESH_S 600U       /* A repeated PUT updates a record's storage time on disk at most this often. */
+#define GN_SERVER_CONTACTS_RESERVED 6U /* A reply with provider records reserves space for this many contacts. */
 
-/* Everything that the reply to one query needs. */
+/* A decoded query, with the information that is needed to reply to it. */
 struct gn_server_request {
     uint64_t reply_to;
     size_t reply_max;
     bool has_self;
-    struct gn_id self; /* the asker: not named to itself */
-    bool is_loopback;  /* where it asks from */
-    bool is_private;   /* the same; also true of loopback */
+    struct gn_id self; /* The requester's id, which is omitted from the returned contacts. */
+    bool is_loopback;  /* The query came from a loopback address. */
+    bool is_private;   /* The query came from a private or loopback address. */
     bool has_token;
     uint8_t token[GN_TOKEN_BYTES];
     struct gn_msg_query q;
 };
 
 enum gn_server_wait_state {
-    GN_SERVER_WAIT_FETCH,         /* GET: the record */
-    GN_SERVER_WAIT_PROVIDERS,     /* GET_PROVIDERS: the records */
-    GN_SERVER_WAIT_RECORDS,       /* RECORDS: the next ones */
-    GN_SERVER_WAIT_QUEUED,        /* a write: another write of this key goes first; no request is out */
-    GN_SERVER_WAIT_HELD,          /* PUT: what is held */
-    GN_SERVER_WAIT_KEY_PROVIDERS, /* ADD_PROVIDER: the providers held for this key */
-    GN_SERVER_WAIT_USAGE,         /* a write: quotas */
-    GN_SERVER_WAIT_STORED,        /* a write: durable? */
+    GN_SERVER_WAIT_FETCH,         /* A GET is reading its record. */
+    GN_SERVER_WAIT_PROVIDERS,     /* A GET_PROVIDERS is reading the provider records. */
+    GN_SERVER_WAIT_RECORDS,       /* A RECORDS query is reading the next batch. */
+    GN_SERVER_WAIT_QUEUED,        /* A write is waiting for an earlier write of the same key. */
+    GN_SERVER_WAIT_HELD,          /* A PUT is reading the record that is currently stored. */
+    GN_SERVER_WAIT_KEY_PROVIDERS, /* An ADD_PROVIDER is reading the key's existing provider records. */
+    GN_SERVER_WAIT_USAGE,         /* A write is reading the storage usage for the quota check. */
+    GN_SERVER_WAIT_STORED,        /* A write is waiting until its record is durable. */
 };
 
 struct gn_server_wait {
-    struct gn_list_node node; /* in order of arrival, which is the order of deadlines */
+    struct gn_list_node node; /* Entry in gn_server.order, which is sorted by arrival and therefore by deadline. */
     enum gn_server_wait_state state;
     uint32_t req;
     gn_time_us deadline;
-    struct gn_server_request query; /* q.record points to copy */
+    struct gn_server_request query; /* For a write, query.q.record points into `copy`. */
     uint8_t *copy;
     size_t copy_len;
-    struct gn_store_entry entry; /* what a write will store; without its record */
-    bool replaces;               /* something is held under this key */
+    /* The store entry that a write will create. Its `record` is set just before the write. */
+    struct gn_store_entry entry;
+    bool replaces; /* The write replaces an existing record. */
     size_t replaced_len;
-    bool exempt;    /* the writer has no quota of its own */
-    bool displaces; /* a provider of a larger group gives way: this one */
+    bool exempt;    /* The writer is exempt from the quotas per address group. */
+    bool displaces; /* The write evicts the provider `displaced`, which belongs to a larger address group. */
     struct gn_id displaced;
-    uint8_t scans; /* RECORDS: requests so far */
+    uint8_t scans; /* Number of store requests that a RECORDS query has made. */
 };
 
 struct gn_server {
-    struct gn_list order; /* of those that wait; most of the time none does */
+    struct gn_list order; /* The queries that are waiting for the store, oldest first. */
     const struct gn_env *env;
     struct gn_overlay_counters *counters;
     struct gn_server_view view;
     struct gn_query_limit limit;
-    bool allow_private; /* then we may know contacts that lead nowhere from outside */
+    bool allow_private; /* The routing table may contain private addresses, which must not be sent to public peers. */
     uint64_t bytes_max;
     uint32_t keys_max;
     uint32_t providers_max;
     struct gn_token token;
     struct gn_ratelimit probes;
-    size_t copies; /* bytes of all copies */
+    size_t copies; /* Total bytes of the record copies that waiting writes hold. */
     uint32_t waits_len;
     uint32_t next_req;
 };
 
-/* What a neighbour is to hold, too. */
+/* The records that were selected for the reply to a RECORDS query. */
 struct gn_server_records {
     struct gn_slice records[GN_MSG_VALUES_MAX];
     struct gn_msg_place places[GN_MSG_VALUES_MAX];
     size_t len;
-    bool more; /* there may be more after `last` */
+    bool more; /* More records may follow the position `last`. */
     struct gn_msg_place last;
 };
 
-/* ---- Builds replies that fit their path ---- */
+/* ---- Building replies within the size limit ---- */
 
-/* Longer replies travel on streams and are rare: they get a buffer for the moment. */
+/* Size of the stack buffer for replies. Longer replies are rare and use a temporary allocation. */
 #define REPLY_DATAGRAM 1280U
 
-/* Where nodes come and go a lookup asks twice as many, and each of them names others: the nearest are enough. */
+/* Maximum number of contacts in a reply under high churn, when lookups query more nodes and each reply can be
+ * shorter. */
 #define CONTACTS_HIGH_CHURN 8U
 
 static void begin_dht_reply(struct gn_msg_reply *r, const struct gn_server_request *query, enum gn_msg_status status)
@@ -128,7 +132,7 @@ static enum gn_err encode_reply(struct gn_server *s, struct gn_outbox *box, cons
     enum gn_err err;
 
     if (cap > query->reply_max) {
-        return GN_OK; /* not even the status fits: the path carries no answer */
+        return GN_OK; /* Not even the status fits within the size limit, so no reply is sent. */
     }
     if (cap > sizeof(small)) {
         out = (uint8_t *)gn_alloc_zeroed(s->env->alloc, 1, cap);
@@ -151,18 +155,19 @@ static bool reply_is_marked(const struct gn_msg_query *q, const struct gn_contac
     uint16_t mark = gn_msg_mark(q->txid, c);
 
     return gn_scan_has_short(q->marks, GN_MSG_MARKS_MAX, mark) &&
-           (mark != 0 || gn_scan_find_short(q->marks, GN_MSG_MARKS_MAX, 0) < q->marks_len); /* unused ones are 0 */
+           /* Unused marks are 0, so a match of 0 needs a check of its index. */
+           (mark != 0 || gn_scan_find_short(q->marks, GN_MSG_MARKS_MAX, 0) < q->marks_len);
 }
 
-/* Addresses of this machine are of no use to another one, and those of our network are of no use outside of it: there
- * they may belong to another node. */
+/* Returns true if the requester can use the contact's address. Loopback and private addresses would refer to other
+ * machines in the requester's network. */
 static bool is_within_reach(const struct gn_server_request *query, const struct gn_contact *c)
 {
     return (query->is_private || !gn_addr_is_private(&c->addr)) &&
            (query->is_loopback || !gn_addr_is_loopback(&c->addr));
 }
 
-/* Takes out the nodes that the asker knows, or could not reach. The order stays. */
+/* Removes the contacts that the requester already knows or cannot reach. The order is preserved. */
 static void drop_useless(const struct gn_server *s, const struct gn_server_request *query, struct gn_msg_reply *r)
 {
     bool is_public_address = s->allow_private && !query->is_loopback;
@@ -180,7 +185,7 @@ static void drop_useless(const struct gn_server *s, const struct gn_server_reque
     r->contacts_len = kept;
 }
 
-/* The nearest contacts that still fit, nearest first. */
+/* Adds as many of the closest contacts as fit in the reply, closest first. */
 static void add_contacts(const struct gn_server *s, const struct gn_server_request *query, struct gn_msg_reply *r)
 {
     if ((query->q.flags & GN_MSG_NO_CONTACTS) != 0) {
@@ -199,7 +204,7 @@ static void add_contacts(const struct gn_server *s, const struct gn_server_reque
     }
 }
 
-/* A reply without value and contacts. */
+/* Sends a reply with neither records nor contacts. */
 static enum gn_err server_reply_status(struct gn_server *s, struct gn_outbox *box,
                                        const struct gn_server_request *query, enum gn_msg_status status)
 {
@@ -209,7 +214,7 @@ static enum gn_err server_reply_status(struct gn_server *s, struct gn_outbox *bo
     return encode_reply(s, box, query, &r);
 }
 
-/* A reply with as many contacts as fit, unless they are not wanted. */
+/* Sends a reply with as many contacts as fit, unless the query has the flag GN_MSG_NO_CONTACTS. */
 static enum gn_err server_reply_contacts(struct gn_server *s, struct gn_outbox *box,
                                          const struct gn_server_request *query, enum gn_msg_status status)
 {
@@ -220,7 +225,8 @@ static enum gn_err server_reply_contacts(struct gn_server *s, struct gn_outbox *
     return encode_reply(s, box, query, &r);
 }
 
-/* A reply with the record if it fits, then contacts in what is left; else status `too_big`, with contacts. */
+/* Sends a reply with a record, and fills the remaining space with contacts. If the record does not fit, it is
+ * omitted and the status is `too_big`. */
 static enum gn_err server_reply_record(struct gn_server *s, struct gn_outbox *box,
                                        const struct gn_server_request *query, enum gn_msg_status status,
                                        enum gn_msg_status too_big, struct gn_slice record)
@@ -238,7 +244,7 @@ static enum gn_err server_reply_record(struct gn_server *s, struct gn_outbox *bo
     return encode_reply(s, box, query, &r);
 }
 
-/* A reply with the first of these records that fit, leaving room for some contacts. */
+/* Sends a reply with as many of the provider records as fit, and reserves space for some contacts. */
 static enum gn_err server_reply_list(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
                                      const struct gn_slice *records, size_t records_len)
 {
@@ -249,7 +255,7 @@ static enum gn_err server_reply_list(struct gn_server *s, struct gn_outbox *box,
     begin_dht_reply(&r, query, GN_MSG_OK);
     r.values_is_list = true;
     for (size_t i = 0; i < records_len && r.values_len < GN_MSG_VALUES_MAX; i++) {
-        /* at least one record goes out, rather than contacts alone */
+        /* The first record may use the space that is reserved for contacts. */
         size_t room = r.values_len == 0 || query->reply_max < reserve ? query->reply_max : query->reply_max - reserve;
 
         r.values[r.values_len] = records[i];
@@ -266,7 +272,7 @@ static enum gn_err server_reply_list(struct gn_server *s, struct gn_outbox *box,
     return encode_reply(s, box, query, &r);
 }
 
-/* A reply with the first of these records, as many as fit, and the place where the asker goes on. */
+/* Sends the reply to a RECORDS query, with as many records as fit and the position at which to continue. */
 static enum gn_err server_reply_records(struct gn_server *s, struct gn_outbox *box,
                                         const struct gn_server_request *query, const struct gn_server_records *found)
 {
@@ -297,9 +303,9 @@ static enum gn_err server_reply_records(struct gn_server *s, struct gn_outbox *b
     return encode_reply(s, box, query, &r);
 }
 
-/* ---- The table of queries that wait for the store ---- */
+/* ---- Queries that wait for the store ---- */
 
-/* A new entry at the end of the line, with its deadline; NULL when the table is full or memory is missing. */
+/* Appends a query to the waiting list. Returns NULL if the list is full or memory runs out. */
 static struct gn_server_wait *server_wait_new(struct gn_server *s, const struct gn_server_request *query,
                                               gn_time_us now)
 {
@@ -318,7 +324,8 @@ static struct gn_server_wait *server_wait_new(struct gn_server *s, const struct 
     return w;
 }
 
-/* Gives the entry room for a copy of `len` bytes. FULL, NO_MEMORY. */
+/* Allocates `len` bytes for a copy of the record. Returns GN_E_FULL if all copies would exceed GN_SERVER_COPIES_MAX,
+ * or GN_E_NO_MEMORY. */
 static enum gn_err server_wait_reserve(struct gn_server *s, struct gn_server_wait *w, size_t len)
 {
     GN_CHECK(w->copy == NULL && s->copies <= GN_SERVER_COPIES_MAX);
@@ -334,7 +341,7 @@ static enum gn_err server_wait_reserve(struct gn_server *s, struct gn_server_wai
     return GN_OK;
 }
 
-/* Asks the store and remembers the state; fills in the request's number. */
+/* Numbers and sends a store request for a waiting query, and sets the query's state. */
 static enum gn_err server_wait_request(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
                                        enum gn_server_wait_state state, struct gn_store_request *request)
 {
@@ -360,7 +367,7 @@ static struct gn_server_wait *server_wait_find(struct gn_server *s, uint32_t req
     return NULL;
 }
 
-/* Ends the entry without a reply. */
+/* Removes and frees a waiting query without replying. */
 static void server_wait_free(struct gn_server *s, struct gn_server_wait *w)
 {
     GN_CHECK(s->waits_len > 0 && s->copies >= w->copy_len);
@@ -375,10 +382,10 @@ static void server_wait_free(struct gn_server *s, struct gn_server_wait *w)
     GN_CHECK(s->waits_len > 0 || s->copies == 0);
 }
 
-/* ---- RECORDS: a neighbour asks for what it is to hold, too ---- */
+/* ---- RECORDS: key transfer to a neighbour ---- */
 
-#define BATCH 16U    /* they are read whole */
-#define SCANS_MAX 8U /* for one query; then the asker goes on from there */
+#define BATCH 16U    /* Batches are small because the store returns complete records. */
+#define SCANS_MAX 8U /* Maximum number of store requests per query. The requester continues with another query. */
 #define LIFE_LEFT_S 60U
 
 static struct gn_range range_of(const struct gn_server *s, const struct gn_server_request *query)
@@ -394,7 +401,7 @@ static enum gn_err reply_end(struct gn_server *s, struct gn_outbox *box, struct 
     return err;
 }
 
-/* Reads on from q.from. */
+/* Requests the next batch of records after q.from, or replies if the range is exhausted. */
 static enum gn_err scan_records(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w)
 {
     struct gn_range range = range_of(s, &w->query);
@@ -421,12 +428,12 @@ static enum gn_err server_records_begin(struct gn_server *s, struct gn_outbox *b
     struct gn_server_request known = *query;
     struct gn_server_wait *w;
 
-    if (!query->has_self && in->via == GN_VIA_STREAM) { /* the connection has proved its id */
+    if (!query->has_self && in->via == GN_VIA_STREAM) {
+        /* On a stream, the connection has authenticated the requester's id. */
         known.has_self = true;
         memcpy(known.self.b, in->client_key, sizeof known.self.b);
     }
-    /* An asker that is not in our table, or is there at another address, is told nothing: records are for those that
-     * hold them, or know their keys. */
+    /* Only a live contact at its known address may list records, so that unknown nodes cannot enumerate the store. */
     if (!known.has_self || !s->view.calls->is_live || !s->view.calls->is_live(s->view.ctx, &known.self, &in->addr)) {
         return server_reply_status(s, box, query, GN_MSG_REFUSED);
     }
@@ -446,7 +453,8 @@ static bool is_marked(const struct gn_msg_query *q, const struct gn_msg_place *p
     return false;
 }
 
-/* Our own are for us to publish; others within the reach of the asker are for it to hold. */
+/* Returns true if the requester should store the record and lacks it. Owned records are excluded, because the
+ * publisher distributes them. */
 static bool is_wanted(const struct gn_server *s, const struct gn_server_request *query, const struct gn_store_entry *e,
                       gn_wall_s wall)
 {
@@ -458,7 +466,7 @@ static bool is_wanted(const struct gn_server *s, const struct gn_server_request 
            !is_marked(&query->q, &place, e->seq);
 }
 
-/* Takes the store's answer; goes on with w or ends it. */
+/* Handles a batch from the store for a RECORDS query. Either requests the next batch, or replies and frees `w`. */
 static enum gn_err server_records_answer(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
                                          const struct gn_store_answer *answer, gn_wall_s wall)
 {
@@ -480,7 +488,8 @@ static enum gn_err server_records_answer(struct gn_server *s, struct gn_outbox *
             found.more = false;
             break;
         }
-        if (!gn_range_has(&range, &e->target)) { /* on to the next kind */
+        if (!gn_range_has(&range, &e->target)) {
+            /* The range has ended for this kind of record, so continue with the next kind. */
             found.more = true;
             break;
         }
@@ -523,7 +532,8 @@ static enum gn_err server_get_begin(struct gn_server *s, struct gn_outbox *box, 
     return err;
 }
 
-/* Our own immutable record has its end as expiry, maybe far away: others hold it no longer than they may. */
+/* Replies with an owned immutable record. Its local expiry may be far in the future, so the copy gets the maximum
+ * that other nodes accept. */
 static enum gn_err reply_owned(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
                                const struct gn_store_entry *e, gn_wall_s wall)
 {
@@ -568,7 +578,8 @@ static enum gn_err reply_fetched(struct gn_server *s, struct gn_outbox *box, con
     return server_reply_record(s, box, query, GN_MSG_OK, GN_MSG_TOO_BIG, e->record);
 }
 
-/* A provider record of our own stays in the store when it is over, until it is signed anew. */
+/* Returns true if a provider record has not expired. An owned record's signed expiry can be earlier than that of its
+ * store entry. */
 static bool is_servable(const struct gn_server *s, const struct gn_store_entry *e, gn_wall_s wall)
 {
     struct gn_record record;
@@ -579,7 +590,8 @@ static bool is_servable(const struct gn_server *s, const struct gn_store_entry *
     return !e->owned || (gn_record_decode(&record, e->record, s->env->crypto) == GN_OK && record.expiry > wall);
 }
 
-/* Moves to place `at` of the list of indices the newest of the rest, or any of them. */
+/* Selects the provider for index `at` of the list: the newest remaining one at even indexes, and a random one at odd
+ * indexes. */
 static void choose_provider(struct gn_server *s, uint16_t *list, size_t len, size_t at,
                             const struct gn_store_entry *entries)
 {
@@ -598,7 +610,8 @@ static void choose_provider(struct gn_server *s, uint16_t *list, size_t len, siz
     list[best] = swap;
 }
 
-/* Newest and random ones by turns: fresh providers are likely alive, random ones spread the load. */
+/* Replies with a mix of new and random providers. New providers are likely to be online, and random providers spread
+ * the load. */
 static enum gn_err reply_providers(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
                                    const struct gn_store_answer *answer, gn_wall_s wall)
 {
@@ -626,7 +639,7 @@ static enum gn_err reply_providers(struct gn_server *s, struct gn_outbox *box, c
     return server_reply_list(s, box, query, records, chosen);
 }
 
-/* Takes the store's answer; ends w. */
+/* Replies to a GET or GET_PROVIDERS from the store's response, and frees `w`. */
 static enum gn_err server_get_answer(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
                                      const struct gn_store_answer *answer, gn_wall_s wall)
 {
@@ -637,11 +650,12 @@ static enum gn_err server_get_answer(struct gn_server *s, struct gn_outbox *box,
     return err;
 }
 
-/* ---- PUT and ADD_PROVIDER: check, compare with what is held, quotas, store, acknowledge ---- */
+/* ---- PUT and ADD_PROVIDER ---- */
 
-#define GROUP_SHARE 8U /* a group of addresses has an eighth of the store, and of the places for a key's providers */
+/* One address group may use an eighth of the store, and an eighth of a key's provider records. */
+#define GROUP_SHARE 8U
 
-/* ---- One write after the other ---- */
+/* ---- Serialising the writes of one key ---- */
 
 static bool same_key(const struct gn_server_wait *a, const struct gn_server_wait *b)
 {
@@ -671,13 +685,13 @@ static enum gn_err start_put(struct gn_server *s, struct gn_outbox *box, struct 
     struct gn_store_request request = {.op = provider ? GN_STORE_LIST : GN_STORE_GET,
                                        .limit = provider ? s->providers_max : 1};
 
-    GN_CHECK(w->state == GN_SERVER_WAIT_QUEUED); /* a write begins once */
+    GN_CHECK(w->state == GN_SERVER_WAIT_QUEUED); /* A write starts only once. */
     request.entry.kind = w->entry.kind;
     request.entry.target = w->entry.target;
     return server_wait_request(s, box, w, provider ? GN_SERVER_WAIT_KEY_PROVIDERS : GN_SERVER_WAIT_HELD, &request);
 }
 
-/* The first that waits in line for the key that `ended` has freed. */
+/* Returns the oldest write that is queued behind `ended` for the same key, or NULL. */
 static struct gn_server_wait *next_queued(const struct gn_server *s, const struct gn_server_wait *ended)
 {
     GN_LIST_FOR (n, &s->order) {
@@ -690,7 +704,8 @@ static struct gn_server_wait *next_queued(const struct gn_server *s, const struc
     return NULL;
 }
 
-/* Ends w; the next in line starts. Those whose request finds no place in the outbox end without an answer. */
+/* Frees a write and starts the next queued write for its key. If the outbox is full, queued writes are dropped
+ * without a reply. */
 static enum gn_err end_put_wait(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w)
 {
     struct gn_server_wait *next = is_active_write(w) ? next_queued(s, w) : NULL;
@@ -721,7 +736,7 @@ static enum gn_err end_put_with(struct gn_server *s, struct gn_outbox *box, stru
     } else {
         s->counters->stores_refused++;
     }
-    if ((w->query.q.flags & GN_MSG_LOOKS) == 0) { /* the writer has just looked for the closest nodes */
+    if ((w->query.q.flags & GN_MSG_LOOKS) == 0) { /* The writer has finished its lookup and needs no contacts. */
         w->query.q.flags |= GN_MSG_NO_CONTACTS;
     }
     err = record.len > 0 ? server_reply_record(s, box, &w->query, status, status, record)
@@ -730,16 +745,16 @@ static enum gn_err end_put_with(struct gn_server *s, struct gn_outbox *box, stru
     return err != GN_OK ? err : err_next;
 }
 
-/* Ends w with this status; the next one in line for the same key goes on. */
+/* Replies to a write with `status`, frees the write, and starts the next queued write for its key. */
 static enum gn_err server_put_end(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
                                   enum gn_msg_status status)
 {
     return end_put_with(s, box, w, status, gn_slice_of(NULL, 0));
 }
 
-/* ---- The query ---- */
+/* ---- Validating a write ---- */
 
-/* A write that is not begun; one that looks goes on with our contacts. */
+/* Rejects a write. A write that is part of a lookup still gets contacts. */
 static enum gn_err refuse_write(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
                                 enum gn_msg_status status)
 {
@@ -762,8 +777,9 @@ static enum gn_err refuse_record(struct gn_server *s, struct gn_outbox *box, con
     }
 }
 
-/* May it write? A source token proves as much as a write token: that the writer could lately receive where it writes
- * from. Where addresses have no quota of their own there is nothing to prove. */
+/* Sets `may` if the writer has proved its address, and otherwise sends an error reply. A write token is the usual
+ * proof. A write during a lookup may instead use a source token, and needs no proof from an address that is exempt
+ * from quotas. */
 static enum gn_err check_writer(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
                                 const struct gn_input_query *in, gn_time_us now, bool *may)
 {
@@ -797,7 +813,7 @@ static enum gn_err check_record(struct gn_record *record, const struct gn_server
     return gn_record_verify(record, s->env->crypto, wall);
 }
 
-/* A write that may be taken: a PUT, or what a neighbour has given us. */
+/* A record that is offered for storage by a write or by key transfer. */
 struct offer {
     struct gn_record record;
     const struct gn_addr *from;
@@ -805,7 +821,8 @@ struct offer {
     gn_wall_s wall;
 };
 
-/* Copies the record; a life longer than allowed is cut. A smaller number never takes more bytes. */
+/* Copies the record, and shortens an excessive expiry of an immutable record. The result always fits, because a
+ * smaller number never has a longer encoding. */
 static enum gn_err copy_record(struct gn_server *s, struct gn_server_wait *w, struct offer *offer)
 {
     struct gn_slice bytes = w->query.q.record;
@@ -825,7 +842,7 @@ static enum gn_err copy_record(struct gn_server *s, struct gn_server_wait *w, st
     return err;
 }
 
-/* NULL: there is no room. */
+/* Queues a write with a copy of its record. Returns NULL if a limit is reached or memory runs out. */
 static struct gn_server_wait *queue_put(struct gn_server *s, const struct gn_server_request *query, struct offer *offer)
 {
     struct gn_server_wait *w = server_wait_new(s, query, offer->now);
@@ -841,7 +858,8 @@ static struct gn_server_wait *queue_put(struct gn_server *s, const struct gn_ser
     return w;
 }
 
-/* Fills in what will be stored and starts, or stands in line. On an error w has ended. */
+/* Prepares the store entry, and starts the write unless another write of its key is active. On an error, `w` has
+ * been freed. */
 static enum gn_err admit_put(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
                              const struct offer *offer)
 {
@@ -885,7 +903,7 @@ static enum gn_err server_put_begin(struct gn_server *s, struct gn_outbox *box, 
     if (!may) {
         return err;
     }
-    /* before a signature is checked: no work for what cannot be taken */
+    /* Check the capacity first, to avoid verifying the signature of a record that cannot be accepted. */
     if (is_full(s, query->q.record.len)) {
         return refuse_write(s, box, query, GN_MSG_BUSY);
     }
@@ -900,7 +918,7 @@ static enum gn_err server_put_begin(struct gn_server *s, struct gn_outbox *box, 
 enum gn_err gn_server_take(struct gn_server *s, struct gn_outbox *box, struct gn_slice record,
                            const struct gn_addr *source, gn_time_us now, gn_wall_s wall)
 {
-    struct gn_server_request query = {.q = {.record = record}}; /* reply_max 0: there is no asker to answer */
+    struct gn_server_request query = {.q = {.record = record}}; /* `reply_max` is 0, which suppresses the reply. */
     struct offer offer = {.from = source, .now = now, .wall = wall};
     struct gn_server_wait *w;
     enum gn_err err = gn_record_decode(&offer.record, record, s->env->crypto);
@@ -917,9 +935,9 @@ enum gn_err gn_server_take(struct gn_server *s, struct gn_outbox *box, struct gn
     return w ? admit_put(s, box, w, &offer) : GN_E_FULL;
 }
 
-/* ---- The store's answers ---- */
+/* ---- Store responses for a write ---- */
 
-/* The next request of w; without a place in the outbox it ends, and its asker will ask again. */
+/* Sends the next store request of a write. If the outbox is full, the write is dropped and the writer will retry. */
 static enum gn_err continue_put(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
                                 enum gn_server_wait_state state, struct gn_store_request *request)
 {
@@ -932,7 +950,8 @@ static enum gn_err continue_put(struct gn_server *s, struct gn_outbox *box, stru
     return err;
 }
 
-/* The provider that gives way. The answer is not waited for: if it fails there is one too many for a while. */
+/* Deletes the evicted provider record without waiting for the result. After a failure, the key has one extra
+ * provider until a record expires. */
 static void displace_provider(struct gn_server *s, struct gn_outbox *box, const struct gn_server_wait *w)
 {
     struct gn_effect effect = {.type = GN_FX_STORE, .u.store = {.op = GN_STORE_DELETE}};
@@ -947,7 +966,7 @@ static void displace_provider(struct gn_server *s, struct gn_outbox *box, const 
     }
 }
 
-/* room: by how many bytes the store would be over its limit. */
+/* Writes the entry to the store. `room` is the number of bytes that the store must evict first. */
 static enum gn_err store_put_entry(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
                                    const struct gn_store_entry *entry, uint64_t room)
 {
@@ -959,7 +978,8 @@ static enum gn_err store_put_entry(struct gn_server *s, struct gn_outbox *box, s
     return continue_put(s, box, w, GN_SERVER_WAIT_STORED, &request);
 }
 
-/* Another node stores what we hold already: it need not be handed on for an hour, which its time of storing says. */
+/* Handles a write of a record that is already stored. Updating the storage time postpones this node's own hand-off
+ * of the record by an hour. */
 static enum gn_err refresh_held_record(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
                                        const struct gn_store_entry *held, gn_wall_s wall)
 {
@@ -985,14 +1005,17 @@ static enum gn_err replace_held_record(struct gn_server *s, struct gn_outbox *bo
     w->replaces = true;
     w->replaced_len = held->record.len;
     w->entry.owned = held->owned;
-    w->entry.group = held->group; /* the node that handed it on does not pay for it */
+    /* The record stays charged to its original address group, because the writer may only be replicating it. */
+    w->entry.group = held->group;
     if (held->owned && w->entry.kind == GN_RECORD_PROVIDER && held->expires_at > w->entry.expires_at) {
-        w->entry.expires_at = held->expires_at; /* the end of our announcement, not of one signature */
+        /* Keep the end of this node's announcement instead of the expiry of one signed copy. */
+        w->entry.expires_at = held->expires_at;
     }
     return request_usage(s, box, w);
 }
 
-/* Nothing valid is held: only a compare-and-set with "nothing" passes. */
+/* Continues a write for which no valid record is stored. A compare-and-set succeeds only if it expects sequence
+ * number 0. */
 static enum gn_err create_record(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w)
 {
     if (w->query.q.has_cas && w->query.q.cas_seq != 0) {
@@ -1009,11 +1032,11 @@ static enum gn_err compare_with_held(struct gn_server *s, struct gn_outbox *box,
 
     if (gn_record_decode(&mine, held->record, s->env->crypto) != GN_OK ||
         gn_record_decode(&theirs, w->query.q.record, s->env->crypto) != GN_OK) {
-        return create_record(s, box, w); /* what is held is unreadable: the new one takes its place */
+        return create_record(s, box, w); /* The stored record is corrupt, so the new record replaces it. */
     }
     order = gn_record_compare(&theirs, &mine, s->env->crypto);
     if (order == 0 || (order < 0 && mine.kind == GN_RECORD_IMMUTABLE)) {
-        return refresh_held_record(s, box, w, held, wall); /* a repeated PUT changes nothing and succeeds again */
+        return refresh_held_record(s, box, w, held, wall); /* A repeated PUT is idempotent and succeeds. */
     }
     if (w->query.q.has_cas && mine.kind == GN_RECORD_MUTABLE && mine.seq != w->query.q.cas_seq) {
         return end_put_with(s, box, w, GN_MSG_CONFLICT, held->record);
@@ -1057,8 +1080,8 @@ static enum gn_err on_key_providers(struct gn_server *s, struct gn_outbox *box, 
     if (!w->exempt && gn_crowding_of(&crowding, w->entry.group) >= share) {
         return server_put_end(s, box, w, GN_MSG_QUOTA);
     }
-    /* Those that are known stay, and may renew: a flood of new ones does not wash them away. Nor do some networks keep
-     * all others out: the largest gives way to a smaller one. */
+    /* A full list accepts a new provider only by evicting one from a larger address group. A flood therefore cannot
+     * displace the existing providers, and a few networks cannot lock out all others. */
     if (crowding.len >= s->providers_max) {
         const struct gn_store_entry *victim = gn_crowding_victim(&crowding, answer->entries, len, w->entry.group, wall);
 
@@ -1071,7 +1094,8 @@ static enum gn_err on_key_providers(struct gn_server *s, struct gn_outbox *box, 
     return create_record(s, box, w);
 }
 
-/* Does the writer's group hold its share already? `more`: by how many bytes the store would grow. */
+/* Returns true if the write would exceed the quota of the writer's address group. `more` is the number of bytes that
+ * it adds. */
 static bool is_over_quota(const struct gn_server *s, const struct gn_server_wait *w,
                           const struct gn_store_answer *usage, size_t more)
 {
@@ -1113,7 +1137,7 @@ static enum gn_err on_stored(struct gn_server *s, struct gn_outbox *box, struct 
     return server_put_end(s, box, w, GN_MSG_BUSY);
 }
 
-/* Takes the store's answer; goes on with w or ends it. */
+/* Advances a write with the store's response. `w` is freed if the write finishes. */
 static enum gn_err server_put_answer(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
                                      const struct gn_store_answer *answer, gn_wall_s wall)
 {
@@ -1132,14 +1156,15 @@ static enum gn_err server_put_answer(struct gn_server *s, struct gn_outbox *box,
     case GN_SERVER_WAIT_RECORDS:
     case GN_SERVER_WAIT_QUEUED:
     default:
-        return GN_E_INVALID; /* not states of a write that has asked */
+        return GN_E_INVALID; /* These states do not belong to an active write. */
     }
 }
 
 #define BYTES_DEFAULT (UINT64_C(64) << 20)
 #define KEYS_DEFAULT 1000U
 #define PROVIDERS_DEFAULT 500U
-#define PROBE_RATE 10U /* dial-backs per second for strangers: each costs others a padded query */
+/* Dial-backs per second for other nodes. The rate is limited because each one sends a padded query. */
+#define PROBE_RATE 10U
 #define PROBE_BURST 50U
 
 enum gn_err gn_server_new(struct gn_server **out, const struct gn_overlay_config *config, const struct gn_env *env,
@@ -1158,7 +1183,8 @@ enum gn_err gn_server_new(struct gn_server **out, const struct gn_overlay_config
     s->bytes_max = config->store_bytes_max ? config->store_bytes_max : BYTES_DEFAULT;
     s->keys_max = config->keys_per_group_max ? config->keys_per_group_max : KEYS_DEFAULT;
     s->providers_max = config->providers_per_key_max ? config->providers_per_key_max : PROVIDERS_DEFAULT;
-    if (s->providers_max > GN_SERVER_LIST_MAX) { /* all of one key are read to count them */
+    if (s->providers_max > GN_SERVER_LIST_MAX) {
+        /* All providers of a key must fit in one store response to be counted. */
         s->providers_max = GN_SERVER_LIST_MAX;
     }
     gn_token_init(&s->token, env->rng, now);
@@ -1188,7 +1214,8 @@ void gn_server_free(struct gn_server *s)
 
 /* ---- Queries ---- */
 
-/* The node to dial: the asker at the address it came from, or the one that another node hands on. */
+/* Determines the node to dial back, which is the requester or the subject of a forwarded request. Returns false if
+ * that node is not acceptable. */
 static bool probe_subject(const struct gn_server *s, struct gn_contact *subject, const struct gn_server_request *query,
                           const struct gn_input_query *in)
 {
@@ -1202,7 +1229,7 @@ static bool probe_subject(const struct gn_server *s, struct gn_contact *subject,
     }
     return !gn_id_is_zero(&subject->id) && !gn_id_eq(&subject->id, s->view.self) && gn_addr_is_usable(&subject->addr) &&
            (s->limit.allow_private || !gn_addr_is_private(&subject->addr)) &&
-           !(query->q.has_subject && query->q.hops > 0); /* handed on once, not twice */
+           !(query->q.has_subject && query->q.hops > 0); /* A request may be forwarded only once. */
 }
 
 static enum gn_err answer_probe(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
@@ -1257,7 +1284,7 @@ static enum gn_err dispatch_query(struct gn_server *s, struct gn_outbox *box, co
     }
 }
 
-/* All but the query itself. */
+/* Initialises all fields of `query` except the decoded message. */
 static void read_query_fields(struct gn_server_request *query, const struct gn_input_query *in)
 {
     query->reply_to = in->reply_to;
@@ -1273,7 +1300,8 @@ static void read_query_fields(struct gn_server_request *query, const struct gn_i
 enum gn_err gn_server_query(struct gn_server *s, struct gn_outbox *box, struct gn_server_query_info *heard,
                             const struct gn_input_query *in, gn_time_us now, gn_wall_s wall)
 {
-    struct gn_server_request query; /* half a KiB: decoding clears the query in it */
+    /* The structure is large, so it is not cleared here. Decoding clears the message in it. */
+    struct gn_server_request query;
     bool txid_known;
 
     if (!gn_query_limit_admit(&s->limit, &in->addr, now)) {
@@ -1307,7 +1335,7 @@ enum gn_err gn_server_query(struct gn_server *s, struct gn_outbox *box, struct g
     return dispatch_query(s, box, &query, in, now, wall);
 }
 
-/* ---- The store, the time ---- */
+/* ---- Store responses and timers ---- */
 
 enum gn_err gn_server_store(struct gn_server *s, struct gn_outbox *box, const struct gn_store_answer *answer,
                             gn_time_us now, gn_wall_s wall)
@@ -1316,7 +1344,7 @@ enum gn_err gn_server_store(struct gn_server *s, struct gn_outbox *box, const st
 
     (void)now;
     if (!w) {
-        return GN_OK; /* answered BUSY meanwhile */
+        return GN_OK; /* The query has timed out and was answered with BUSY. */
     }
     if (w->state == GN_SERVER_WAIT_FETCH || w->state == GN_SERVER_WAIT_PROVIDERS) {
         return server_get_answer(s, box, w, answer, wall);
@@ -1363,7 +1391,7 @@ size_t gn_server_waiting(const struct gn_server *s)
 
 void gn_server_prefetch(const struct gn_server *s)
 {
-    gn_prefetch(s->limit.ips.places, 1); /* mostly there is one */
+    gn_prefetch(s->limit.ips.places, 1); /* The tables usually have only one entry. */
     gn_prefetch(s->limit.groups.places, 1);
 }
 

@@ -1,4 +1,4 @@
-/* overlay/kad/suspects.c - a short list without order. */
+/* overlay/kad/suspects.c - an unordered array of the routing table entries that have timed out. */
 #include "overlay/kad/suspects.h"
 
 #include "base/check.h"

@@ -1,8 +1,7 @@
-/* overlay/kad/suspects.h - when nodes of the routing table that did not answer are to be asked again.
+/* overlay/kad/suspects.h - the retry times of suspects, which are routing table entries that have timed out.
  *
- * Life: zeroed memory is an empty list; gone from memory when the last one is. Threads: one owner. Purity: pure.
- *
- * Few nodes are suspected at any time: what is known of those alone is not kept in each entry.
+ * Few entries are suspects at any time, so a separate list is smaller than extra fields in every entry. A zeroed
+ * structure is an empty list, and the list's memory is freed when it becomes empty.
  */
 #ifndef GN_OVERLAY_KAD_SUSPECTS_H
 #define GN_OVERLAY_KAD_SUSPECTS_H
@@ -13,9 +12,9 @@
 #include "overlay/kad/address_book.h"
 
 struct gn_suspect {
-    gn_book_handle contact; /* borrowed from the entry */
-    uint32_t retry_s;       /* not to be asked again before */
-    uint32_t missed_s;      /* the first miss */
+    gn_book_handle contact; /* The routing table entry holds the reference to this contact. */
+    uint32_t retry_s;       /* Earliest time of the next ping. */
+    uint32_t missed_s;      /* Time of the first timeout. */
 };
 
 struct gn_suspects {
@@ -24,9 +23,10 @@ struct gn_suspects {
     uint16_t cap;
 };
 
-/* NULL: it is not suspected. */
+/* Returns the list entry of a contact, or NULL if the contact is not a suspect. */
 struct gn_suspect *gn_suspects_find(const struct gn_suspects *d, gn_book_handle contact);
-/* For one that is not suspected yet. NULL: no memory. Borrowed until the next change. */
+/* Adds a contact that is not a suspect yet. Returns a pointer that is valid until the list changes, or NULL if
+ * memory runs out. */
 struct gn_suspect *gn_suspects_add(struct gn_suspects *d, const struct gn_alloc *alloc, gn_book_handle contact);
 void gn_suspects_remove(struct gn_suspects *d, const struct gn_alloc *alloc, gn_book_handle contact);
 

@@ -1,4 +1,4 @@
-/* overlay/kad/sybil_lookup.c - what is nearer than chance allows, and the ids that are looked for instead. */
+/* overlay/kad/sybil_lookup.c - detects a Sybil cluster around a target, and runs the side lookups that bypass it. */
 #include "overlay/kad/sybil_lookup.h"
 
 #include "base/check.h"
@@ -16,8 +16,8 @@ static unsigned top_bit(uint32_t x)
     return bit;
 }
 
-/* Side 0: the ids whose distance begins with the highest bit of the reach; side 1: with the bit below. Returns how many
- * there are, of 2^32. */
+/* Chooses a random target for the next side lookup. It first differs from the main target in the highest bit of the
+ * reach, or in the following bit for the second lookup. Returns the width of that range as a 32-bit distance. */
 static uint32_t side_target(struct gn_kad *k, const struct gn_sybil_lookup *b, const struct gn_lookup *l,
                             struct gn_id *out)
 {

@@ -1,12 +1,12 @@
-/* overlay/kad/sybil_lookup.h - lookups beside a target that a cluster of nodes crowds.
+/* overlay/kad/sybil_lookup.h - side lookups, which find the honest nodes near a target that a Sybil cluster
+ * surrounds.
  *
- * Life: embedded in an operation; gn_sybil_lookup_end frees what it holds. Threads: one owner. Purity: pure.
+ * An attacker can hide a value by creating more than k ids that are closer to its key than any honest node. Every
+ * query for the key then returns only the attacker's nodes. A lookup that finds improbably many close nodes
+ * therefore looks up two more ids, in parts of the key's region away from the cluster. It then queries the nodes
+ * that those lookups found.
  *
- * An attacker that wants to hide or to own a value needs the nodes nearest to it, so it makes ids there, more than k,
- * nearer than any honest one. A node that is asked for the target then names that cluster and no other node, and the
- * honest ones of the region are not even heard of. So a lookup that finds more nodes than chance allows looks for two
- * ids beside the target, in the halves of its region that the cluster is not in, and asks the nodes of the region that
- * it learns of (arXiv 2307.12212; that looking for the target alone does not help: arXiv 2505.01139).
+ * The defence follows arXiv 2307.12212. arXiv 2505.01139 shows that looking up only the target is not enough.
  */
 #ifndef GN_OVERLAY_KAD_SYBIL_LOOKUP_H
 #define GN_OVERLAY_KAD_SYBIL_LOOKUP_H
@@ -17,20 +17,22 @@
 #include "overlay/kad/lookup.h"
 
 struct gn_sybil_lookup {
-    struct gn_lookup *lookup; /* the one that runs; owned; NULL: none */
+    struct gn_lookup *lookup; /* The running side lookup, or NULL. */
     uint8_t started;
-    bool crowded; /* more nodes are near the target than chance allows */
+    bool crowded; /* Improbably many nodes are close to the target. */
 };
 
-/* The lookup `l` of the target is over: sets `crowded`, and tells the log. */
+/* Tests the result of the main lookup `l` for a Sybil cluster. If it finds one, sets `crowded` and logs a warning. */
 void gn_sybil_lookup_detect(struct gn_kad *k, struct gn_sybil_lookup *b, const struct gn_lookup *l);
-/* Begins the next lookup beside a crowded target. False: none is needed any more, or there is no memory. */
+/* Starts the next side lookup for a crowded target. Returns false if no more are needed or memory runs out. */
 bool gn_sybil_lookup_widen(struct gn_kad *k, struct gn_sybil_lookup *b, const struct gn_lookup *l);
-/* Goes on with it; when it is over its nodes join `l`. True: one is running. */
+/* Advances the side lookup, and merges its nodes into `l` when it finishes. Returns true while a side lookup is
+ * running. */
 bool gn_sybil_lookup_pump(struct gn_kad *k, struct gn_sybil_lookup *b, struct gn_lookup *l);
-/* A query of it could not be sent now: pump again soon. */
+/* Returns true if the side lookup could not send a query, so gn_sybil_lookup_pump must be called again soon. */
 bool gn_sybil_lookup_is_starved(const struct gn_sybil_lookup *b);
-/* `reply` NULL: the answer was false. Pump afterwards, as after gn_sybil_lookup_stalled. */
+/* These functions handle a reply or a timeout of the side lookup. `reply` is NULL if it was invalid. Call
+ * gn_sybil_lookup_pump afterwards. */
 void gn_sybil_lookup_replied(struct gn_kad *k, struct gn_sybil_lookup *b, const struct gn_call *call,
                              const struct gn_msg_reply *reply);
 void gn_sybil_lookup_stalled(struct gn_kad *k, struct gn_sybil_lookup *b, const struct gn_call *call);

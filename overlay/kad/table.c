@@ -1,4 +1,4 @@
-/* overlay/kad/table.c - which nodes enter, stay and go; upkeep, walks, and the saved table. */
+/* overlay/kad/table.c - the routing table: insertion, eviction, searches, maintenance and snapshots. */
 #include "overlay/kad/table.h"
 
 #include <stdbool.h>
@@ -7,13 +7,13 @@
 
 #include "base/check.h"
 
-/* An entry is asked after this part of a mean life: 2 in 100 have gone since they answered. */
+/* An idle entry is pinged after 1/24 of the mean peer lifetime, so about 2% of the entries are dead on average. */
 #define LIFE_PARTS 24U
-#define PING_INTERVAL_FACTOR_MAX 4U /* times refresh_s */
+#define PING_INTERVAL_FACTOR_MAX 4U /* The ping interval is at most this multiple of refresh_s. */
 
 struct gn_choice {
     struct gn_table_entry e;
-    unsigned at; /* place in the bucket; GN_BUCKET_NOWHERE: there is none */
+    unsigned at; /* Index in the bucket, or GN_BUCKET_NOWHERE if nothing has been chosen. */
 };
 
 static uint32_t silent_s(uint32_t answered_s, uint32_t now_s)
@@ -26,7 +26,7 @@ uint32_t gn_table_ping_interval_s(const struct gn_table *t)
     return t->ping_interval_s > t->refresh_s ? t->ping_interval_s : t->refresh_s;
 }
 
-/* An entry that was silent for longer is not handed on: half as long again as it takes until it is asked. */
+/* Returns the idle time after which an entry is stale, which is 1.5 times the ping interval. */
 static uint32_t live_s(const struct gn_table *t)
 {
     return gn_table_ping_interval_s(t) * 3U / 2U;
@@ -41,7 +41,7 @@ static void note_life(struct gn_table *t, uint32_t silent_s, bool gone)
     t->ping_interval_s = t->ping_interval_s < most_s ? t->ping_interval_s : most_s;
 }
 
-/* Too long to be handed on. */
+/* Returns true if an entry has been idle for too long to be returned to other nodes. */
 static bool is_stale(const struct gn_table *t, uint32_t answered_s, uint32_t now_s)
 {
     return silent_s(answered_s, now_s) > live_s(t);
@@ -52,9 +52,9 @@ static bool is_live_at(const struct gn_table *t, const struct gn_bucket *b, unsi
     return gn_bucket_misses(b, at) == 0 && !is_stale(t, gn_bucket_answered_s(b, &t->clock, at), now_s);
 }
 
-/* ---- Which goes first: the dead, then the slow of those that are not alone under their prefix ---- */
+/* ---- Choosing the entry to evict ---- */
 
-/* Slower, longer silent or suspected: should `a` go before `b`? */
+/* Returns true if `a` should be evicted before `b`. Timeouts count first, then round-trip time, then idle time. */
 static bool choice_is_worse(const struct gn_table_entry *a, const struct gn_table_entry *b)
 {
     if (a->misses != b->misses) {
@@ -76,7 +76,7 @@ static void choice_consider(struct gn_choice *p, const struct gn_table *t, const
     }
 }
 
-/* The worst or the best of the replacement cache. */
+/* Returns the worst or the best entry of a bucket's replacement cache. */
 static struct gn_choice choice_of_replacements(const struct gn_table *t, const struct gn_bucket *b, bool worst)
 {
     struct gn_choice found = {.at = GN_BUCKET_NOWHERE};
@@ -87,13 +87,14 @@ static struct gn_choice choice_of_replacements(const struct gn_table *t, const s
     return found;
 }
 
-/* So many bits behind the bucket's own prefix make one prefix for each place. */
+/* Returns the number of id bits that divide a bucket's range into one sub-range per slot. */
 static unsigned prefix_bits(unsigned index)
 {
-    return (unsigned)__builtin_ctz(gn_table_bucket_cap(index)); /* a power of two */
+    return (unsigned)__builtin_ctz(gn_table_bucket_cap(index)); /* Bucket capacities are powers of two. */
 }
 
-/* The place in the full bucket `index` that the newcomer takes; GN_BUCKET_NOWHERE: none. head: gn_bucket_head */
+/* Returns the index of the entry that a newcomer replaces in a full bucket, or GN_BUCKET_NOWHERE. Dead entries are
+ * evicted first, then slow entries that share a sub-range. `head` is the newcomer's gn_bucket_head. */
 static unsigned choice_of_victim(const struct gn_table *t, unsigned index, const struct gn_table_entry *newcomer,
                                  uint16_t head, uint32_t now_s)
 {
@@ -119,17 +120,23 @@ static unsigned choice_of_victim(const struct gn_table *t, unsigned index, const
         }
     }
     if (cluster[mine] == 0) {
-        return slow.at; /* some prefix has two nodes while this one has none */
+        return slow.at; /* The newcomer's sub-range is empty, so another sub-range has a node to spare. */
     }
-    /* A quarter faster: smaller gains are noise, and old nodes tend to stay (Kademlia, section 4.1). */
+    /* The newcomer must be 25% faster, because smaller gains are noise and old nodes tend to stay (Kademlia, section
+     * 4.1). */
     uint64_t mine_us = newcomer->rtt.srtt;
     return mine_us != 0 && mine_us * 4U < (uint64_t)slow.e.rtt.srtt * 3U ? slow.at : GN_BUCKET_NOWHERE;
 }
 
-/* ---- The snapshot of the routing table: entries of one size, so that each is found by number.      version u8 = 1 |
- * count u16be | count x (id 32 | epk 32 | family u8 | ip 16 | port u16be)  Peers that fell silent (kad/rejoin.h) stand
- * at the end, with 128 added to the family: a version that does not know that takes them for contacts without an
- * address, and passes them over ---- */
+/* ---- Snapshots ----
+ *
+ * A snapshot has entries of a fixed size, so that each can be read by its index:
+ *
+ *   version u8 = 1 | count u16be | count x (id 32 | epk 32 | family u8 | ip 16 | port u16be)
+ *
+ * Lost peers (lost_peers.h) come last and have 128 added to their family. Older versions treat them as contacts
+ * without an address and skip them.
+ */
 
 #define VERSION 1U
 #define HEADER_BYTES 3U
@@ -213,14 +220,15 @@ bool gn_table_saved(struct gn_contact *out, struct gn_slice snapshot, size_t ind
     gn_reader_copy(&r, out->addr.ip, sizeof out->addr.ip);
     out->addr.port = gn_reader_u16(&r);
     if (out->addr.family == GN_ADDR_V4) {
-        memset(out->addr.ip + 4, 0, sizeof out->addr.ip - 4U); /* equal addresses must be equal bytes */
+        /* Clear the unused bytes, so that equal addresses compare equal. */
+        memset(out->addr.ip + 4, 0, sizeof out->addr.ip - 4U);
     } else if (out->addr.family != GN_ADDR_V6) {
         memset(&out->addr, 0, sizeof out->addr);
     }
     return !r.failed;
 }
 
-/* ---- Reading the routing table: the nearest nodes, how many live, soundness ---- */
+/* ---- Counting live entries ---- */
 
 unsigned gn_table_bucket_cap(unsigned index)
 {
@@ -232,7 +240,7 @@ bool gn_table_is_live(const struct gn_table *t, struct gn_table_entry e, gn_time
     return e.misses == 0 && !is_stale(t, e.answered_s, gn_time_seconds(now));
 }
 
-/* How many of a bucket are live; stops at `wanted`. */
+/* Counts the live entries of a bucket, and stops at `wanted`. */
 static size_t live_of(const struct gn_table *t, const struct gn_bucket *b, size_t wanted, uint32_t now_s)
 {
     size_t n = 0;
@@ -263,9 +271,9 @@ bool gn_table_has_live(const struct gn_table *t, size_t wanted, gn_time_us now)
     return count_live(t, wanted, now) >= wanted;
 }
 
-/* ---- The nearest ---- */
+/* ---- Closest nodes ---- */
 
-/* For how long a node that is wanted may have been silent. */
+/* Returns the maximum idle time of an entry that passes the filter `which`. */
 static uint32_t wanted_since_s(const struct gn_table *t, enum gn_table_which which)
 {
     uint32_t most_s = live_s(t);
@@ -274,7 +282,8 @@ static uint32_t wanted_since_s(const struct gn_table *t, enum gn_table_which whi
     return half_s < most_s ? half_s : most_s;
 }
 
-/* In the order of gn_table_closest, until the buckets hold more than `cap`: the asker may be among them. */
+/* Prefetches the buckets that gn_table_closest will read. They must hold more than `cap` nodes, because one node may
+ * be excluded. */
 static void prefetch_closest(const struct gn_table *t, unsigned own, size_t cap)
 {
     size_t len = 0;
@@ -307,8 +316,8 @@ size_t gn_table_closest(const struct gn_table *t, gn_book_handle *out, size_t ca
 
     prefetch_closest(t, own, cap);
     gn_bucket_nearest_init(&n, t->book, &t->clock, &wanted, cap);
-    /* The target's own bucket shares more bits with it than any other; all deeper ones share exactly `own` bits; each
-     * shallower one is farther than everything before it. */
+    /* The buckets are searched in order of distance: the target's own bucket, then all deeper buckets together, then
+     * each shallower bucket. */
     if (own < t->buckets_len) {
         gn_bucket_nearest_add(&n, &t->buckets[own], own, true);
     }
@@ -321,7 +330,7 @@ size_t gn_table_closest(const struct gn_table *t, gn_book_handle *out, size_t ca
     return gn_bucket_nearest_take(&n, out);
 }
 
-/* ---- Soundness ---- */
+/* ---- Invariants ---- */
 
 static bool cluster_is_sound(const struct gn_table *t, const uint32_t *count)
 {
@@ -336,7 +345,7 @@ static bool cluster_is_sound(const struct gn_table *t, const uint32_t *count)
 }
 
 struct sums {
-    uint32_t cluster[256]; /* by the hash of the group */
+    uint32_t cluster[256]; /* Number of entries for each address group hash. */
     uint32_t suspected;
     uint32_t checks;
     uint32_t len;
@@ -377,9 +386,7 @@ bool gn_table_is_sound(const struct gn_table *t)
            cluster_is_sound(t, sums.cluster);
 }
 
-/* ---- Which entries need a ping, which buckets a lookup ---- */
-
-/* ---- Entries ---- */
+/* ---- Selecting entries to ping ---- */
 
 void gn_table_check_all(struct gn_table *t)
 {
@@ -394,7 +401,7 @@ void gn_table_check_all(struct gn_table *t)
 
 gn_book_handle gn_table_next_check(struct gn_table *t)
 {
-    for (unsigned i = t->buckets_len; t->checks_left > 0 && i > 0; i--) { /* the nearest to us first */
+    for (unsigned i = t->buckets_len; t->checks_left > 0 && i > 0; i--) { /* The closest buckets come first. */
         struct gn_bucket *b = &t->buckets[i - 1U];
 
         for (unsigned j = 0; j < b->len; j++) {
@@ -426,7 +433,8 @@ size_t gn_table_suspected(const struct gn_table *t, gn_book_handle *out, size_t 
     return n;
 }
 
-/* Spread over the time that is left: else those that answered together, as while joining, would be pinged together. */
+/* Returns the idle time after which an entry is pinged. The jitter keeps entries that were added together from being
+ * pinged together. */
 static uint32_t ping_after_s(const struct gn_bucket *b, unsigned at, const struct gn_table_silence *silence)
 {
     return silence->from_s +
@@ -445,8 +453,8 @@ size_t gn_table_silent(const struct gn_table *t, gn_book_handle *out, size_t cap
     for (unsigned i = 0; i < t->buckets_len; i++) {
         gn_bucket_prefetch(&t->buckets[i]);
     }
-    uint32_t since_s = now_s - silence->from_s;     /* a node that answered later may be silent */
-    for (unsigned i = t->buckets_len; i > 0; i--) { /* the nearest to us first */
+    uint32_t since_s = now_s - silence->from_s;     /* Entries that replied after this time are not due yet. */
+    for (unsigned i = t->buckets_len; i > 0; i--) { /* The closest buckets come first. */
         const struct gn_bucket *b = &t->buckets[i - 1U];
 
         for (unsigned j = gn_bucket_next_silent(b, &t->clock, since_s, 0); j < b->len && n < cap;
@@ -460,14 +468,14 @@ size_t gn_table_silent(const struct gn_table *t, gn_book_handle *out, size_t cap
     return n;
 }
 
-/* ---- Buckets ---- */
+/* ---- Refreshing buckets ---- */
 
 static bool is_full(const struct gn_bucket *b, unsigned index)
 {
     return b->len == gn_table_bucket_cap(index);
 }
 
-/* How long a bucket may rest: longer each time when looking into its range has shown no new node. */
+/* Returns the time between refreshes of a bucket, which doubles after each refresh that finds no new node. */
 static uint32_t refresh_interval_s(const struct gn_table *t, const struct gn_bucket *b, unsigned index)
 {
     return (uint32_t)t->refresh_s << (is_full(b, index) ? GN_TABLE_BACKOFF_MAX : b->backoff_steps);
@@ -534,7 +542,7 @@ void gn_table_random_id(const struct gn_table *t, struct gn_id *out, unsigned in
 #define RETRY_SECOND_S 8U
 #define RETRY_OFFLINE_S 60U
 
-/* What an answer of now has as its time. */
+/* Advances the buckets' time base if necessary, and returns the timestamp to store for a reply. */
 static uint32_t set_clock(struct gn_table *t, uint32_t now_s)
 {
     return gn_bucket_clock_set(&t->clock, t->buckets, t->buckets_len, now_s);
@@ -588,7 +596,7 @@ void gn_table_fini(struct gn_table *t)
     memset(t->cluster, 0, sizeof t->cluster);
 }
 
-/* ---- Finding ---- */
+/* ---- Finding entries ---- */
 
 static const struct gn_contact *contact_at(const struct gn_table *t, const struct gn_bucket *b, unsigned at)
 {
@@ -600,7 +608,7 @@ static unsigned search_bucket(const struct gn_table *t, const struct gn_bucket *
     return gn_bucket_search(b, t->book, id, (unsigned)(b - t->buckets), len);
 }
 
-/* NULL: our own id, or a bucket that does not exist yet. */
+/* Returns the bucket for an id, or NULL if the id is the local id or the bucket does not exist yet. */
 static struct gn_bucket *bucket_of(const struct gn_table *t, const struct gn_id *id)
 {
     unsigned index = gn_id_common_bits(&t->self, id);
@@ -652,14 +660,15 @@ bool gn_table_is_near(const struct gn_table *t, const struct gn_id *id)
     return nearer < GN_KAD_K;
 }
 
-/* ---- Diversity ---- */
+/* ---- Address diversity ---- */
 
 static bool is_exempt(const struct gn_table *t, const struct gn_addr *a)
 {
     return t->exempt_private && gn_addr_is_private(a);
 }
 
-/* How many have this hash, at most: as long as these are few, there is no need to look at all of them. */
+/* Returns the number of entries whose address group has this hash, saturating at 15. A low count avoids a scan of
+ * the table. */
 static unsigned cluster_of(const struct gn_table *t, uint8_t hash)
 {
     return t->cluster[hash / 2U] >> (hash % 2U * 4U) & 15U;
@@ -674,7 +683,7 @@ static void join_cluster(struct gn_table *t, uint8_t hash)
 
 static void leave_cluster(struct gn_table *t, uint8_t hash)
 {
-    if (cluster_of(t, hash) < 15U) { /* it is not known how many more than 15 there were */
+    if (cluster_of(t, hash) < 15U) { /* A saturated counter is never decremented, because its true value is unknown. */
         GN_CHECK(cluster_of(t, hash) > 0);
         t->cluster[hash / 2U] = (uint8_t)(t->cluster[hash / 2U] - (1U << (hash % 2U * 4U)));
     }
@@ -702,7 +711,7 @@ static bool is_diverse(const struct gn_table *t, const struct gn_contact *c)
     return in_table < GN_TABLE_PER_GROUP;
 }
 
-/* ---- Places ---- */
+/* ---- Adding and removing entries ---- */
 
 static enum gn_err ensure_bucket(struct gn_table *t, unsigned index, uint32_t now_s)
 {
@@ -722,7 +731,7 @@ static enum gn_err ensure_bucket(struct gn_table *t, unsigned index, uint32_t no
     return GN_OK;
 }
 
-/* The entry's reference ends. */
+/* Releases a removed entry's contact, suspect record and address group count. */
 static void release_entry(struct gn_table *t, const struct gn_table_entry *e)
 {
     leave_cluster(t, e->group);
@@ -747,7 +756,7 @@ static void append_entry(struct gn_table *t, struct gn_bucket *b, const struct g
     t->len++;
 }
 
-/* Takes the entry out of the live part; its reference passes to the caller. */
+/* Removes an entry from a bucket, and passes its reference to the caller. */
 static struct gn_table_entry take_live_entry(struct gn_table *t, struct gn_bucket *b, unsigned at)
 {
     GN_CHECK(at < b->len && t->len > 0);
@@ -764,7 +773,8 @@ static void drop_replacement(struct gn_table *t, struct gn_bucket *b, unsigned a
     release_entry(t, &old);
 }
 
-/* Into the replacement cache, in the place of the worst if it is full. Takes the entry's reference. */
+/* Adds an entry to the replacement cache, and takes over its reference. A full cache discards its worst entry, which
+ * may be the new one. */
 static void put_replacement(struct gn_table *t, struct gn_bucket *b, const struct gn_table_entry *e, uint16_t head)
 {
     if (b->replacements_len < GN_TABLE_REPLACEMENTS) {
@@ -786,7 +796,7 @@ static void put_replacement(struct gn_table *t, struct gn_bucket *b, const struc
     }
 }
 
-/* The best of the replacement cache moves up into a free place. */
+/* Moves the best entry of the replacement cache into a free slot of the bucket. */
 static void promote_replacement(struct gn_table *t, struct gn_bucket *b)
 {
     struct gn_choice best = choice_of_replacements(t, b, false);
@@ -796,13 +806,13 @@ static void promote_replacement(struct gn_table *t, struct gn_bucket *b)
     }
     uint16_t head = gn_bucket_head_at(b, best.at);
     struct gn_table_entry e = gn_bucket_take(b, &t->clock, best.at);
-    e.check = true; /* it may have gone since */
+    e.check = true; /* The node may have left while it was in the cache. */
     append_entry(t, b, &e, head);
     t->checks_left++;
     count_table_event(t, &t->counters.added);
 }
 
-/* A replacement takes its place. */
+/* Removes an entry from a bucket, and fills the slot from the replacement cache. */
 static void drop_entry(struct gn_table *t, struct gn_bucket *b, unsigned at)
 {
     struct gn_table_entry old = take_live_entry(t, b, at);
@@ -813,7 +823,8 @@ static void drop_entry(struct gn_table *t, struct gn_bucket *b, unsigned at)
     GN_CHECK_SLOW(gn_bucket_is_sound(b, t->book, &t->self, (unsigned)(b - t->buckets)));
 }
 
-/* Takes the entry's reference. True: it is in the bucket. */
+/* Inserts a new entry and takes over its reference. Returns true if it entered the bucket instead of the replacement
+ * cache. */
 static bool place_table_entry(struct gn_table *t, unsigned index, const struct gn_table_entry *e, uint16_t head,
                               uint32_t now_s)
 {
@@ -846,9 +857,9 @@ static bool place_table_entry(struct gn_table *t, unsigned index, const struct g
     return true;
 }
 
-/* ---- What happened to a node ---- */
+/* ---- Replies and timeouts ---- */
 
-/* The entry gets a reference. */
+/* Sets an entry's contact, takes a reference to it, and counts its address group. */
 static void hold_entry_contact(struct gn_table *t, struct gn_table_entry *e, gn_book_handle contact)
 {
     e->contact = gn_book_hold(t->book, contact);
@@ -886,7 +897,7 @@ bool gn_table_answered(struct gn_table *t, gn_book_handle contact, gn_time_us rt
     bool stayed = known && gn_addr_group(&contact_at(t, b, at)->addr) == gn_addr_group(&c->addr);
     if (!stayed && !is_diverse(t, c)) {
         count_table_event(t, &t->counters.refused_diversity);
-        if (known) { /* it moved into a crowded group */
+        if (known) { /* The node has moved into an address group that is at its limit. */
             drop_entry(t, b, at);
         }
         return false;
@@ -930,7 +941,7 @@ void gn_table_missed(struct gn_table *t, const struct gn_id *id, gn_time_us now)
     if (!suspect) {
         suspect = gn_suspects_add(&t->suspects, t->alloc, contact);
         if (!suspect) {
-            return; /* the next miss will be the first */
+            return; /* Memory ran out, so this timeout is not counted. */
         }
         note_life(t, silent_s(gn_bucket_answered_s(b, &t->clock, at), now_s), true);
         suspect->missed_s = now_s;
@@ -942,7 +953,8 @@ void gn_table_missed(struct gn_table *t, const struct gn_id *id, gn_time_us now)
     if (misses < GN_TABLE_MISSES_MAX) {
         return;
     }
-    if (t->heard_s <= suspect->missed_s) { /* no node answered since: our own network is down */
+    if (t->heard_s <= suspect->missed_s) {
+        /* No peer at all has replied since the first timeout, so the local network is probably down. */
         suspect->retry_s = now_s + RETRY_OFFLINE_S;
         return;
     }
@@ -965,7 +977,7 @@ bool gn_table_forget(struct gn_table *t, const struct gn_id *id)
     return true;
 }
 
-/* Is there, or may there soon be, a place for it? */
+/* Returns true if the bucket has a free slot for the contact, or may have one soon. */
 static bool has_slot(const struct gn_table *t, unsigned index, const struct gn_contact *c, uint32_t now_s)
 {
     if (index >= t->buckets_len) {
@@ -973,13 +985,13 @@ static bool has_slot(const struct gn_table *t, unsigned index, const struct gn_c
     }
     const struct gn_bucket *b = &t->buckets[index];
     unsigned at = search_bucket(t, b, &c->id, gn_bucket_held(b));
-    if (at != GN_BUCKET_NOWHERE) { /* unless it moved, or came back */
+    if (at != GN_BUCKET_NOWHERE) { /* A known node needs a ping only if it has timed out or moved. */
         return at < b->len && (gn_bucket_misses(b, at) > 0 || !gn_addr_eq(&contact_at(t, b, at)->addr, &c->addr));
     }
     if (b->len < gn_table_bucket_cap(index)) {
         return true;
     }
-    if (b->replacements_len > 0) { /* it fills by those that answer a lookup: that costs nothing */
+    if (b->replacements_len > 0) { /* The replacement cache will fill any vacancy without an extra ping. */
         return false;
     }
     for (unsigned i = 0; i < b->len; i++) {
@@ -997,5 +1009,6 @@ bool gn_table_wants(const struct gn_table *t, const struct gn_contact *c, gn_tim
     if (index == GN_ID_BITS || !gn_addr_is_usable(&c->addr) || (!t->allow_private && gn_addr_is_private(&c->addr))) {
         return false;
     }
-    return has_slot(t, index, c, gn_time_seconds(now)) && is_diverse(t, c); /* which walks the whole table: last */
+    /* The diversity check comes last, because it may scan the whole table. */
+    return has_slot(t, index, c, gn_time_seconds(now)) && is_diverse(t, c);
 }

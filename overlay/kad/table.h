@@ -1,12 +1,13 @@
-/* overlay/kad/table.h - the routing table: 256 k-buckets, wide at the top, of nodes that answered us.
+/* overlay/kad/table.h - the routing table of Kademlia (Maymounkov and Mazieres 2002, section 2.2).
  *
- * Life: caller's memory, gn_table_fini frees it; borrows the book. Threads: one owner. Purity: pure.
- * After Maymounkov and Mazieres, Kademlia (2002), section 2.2; bucket i holds nodes that share i leading bits with us.
+ * Bucket i holds the nodes that share exactly i leading bits with the local id. The first buckets are larger than k,
+ * which saves hops. A node enters the table only after it has replied to a query.
  *
- * Only a node that answered one of our own queries enters. Which node stays in a full bucket: dead ones go first, then
- * every prefix below the bucket keeps a node, then the lower round-trip time wins; the loser waits in the replacement
- * cache. Per address group (/24, /48) at most 2 nodes in a bucket and 3 in the table; on a network of private addresses
- * those are exempt.
+ * A full bucket evicts dead nodes first. Otherwise it keeps a node in every sub-range of its ids, and then prefers
+ * low round-trip times. The node that loses moves to the bucket's replacement cache.
+ *
+ * One address group (/24 or /48) may have 2 nodes in a bucket and 3 in the table. Private addresses are exempt on a
+ * private network.
  */
 #ifndef GN_OVERLAY_KAD_TABLE_H
 #define GN_OVERLAY_KAD_TABLE_H
@@ -25,13 +26,13 @@
 #include "overlay/kad/suspects.h"
 
 #define GN_KAD_K 16U
-#define GN_TABLE_REPLACEMENTS 8U /* replacement cache of a bucket */
+#define GN_TABLE_REPLACEMENTS 8U /* Capacity of each bucket's replacement cache. */
 #define GN_TABLE_WIDEST 128U
 #define GN_TABLE_PER_GROUP 3U
 #define GN_TABLE_BUCKET_PER_GROUP 2U
 #define GN_TABLE_MISSES_MAX 3U
 #define GN_TABLE_REFRESH_S 600U
-#define GN_TABLE_BACKOFF_MAX 3U /* doublings */
+#define GN_TABLE_BACKOFF_MAX 3U /* The refresh interval of a bucket doubles at most this many times. */
 
 struct gn_table_counters {
     uint32_t added, replaced, dropped, refused_diversity;
@@ -41,132 +42,137 @@ struct gn_table {
     const struct gn_alloc *alloc;
     struct gn_book *book;
     struct gn_id self;
-    bool allow_private;        /* private addresses are peers like any other */
-    uint16_t refresh_s;        /* the range of a bucket is looked into so often, at first */
-    bool exempt_private;       /* and no group of them is too large: the network is one of private addresses */
-    struct gn_bucket *buckets; /* as far as the deepest one in use */
+    bool allow_private; /* Peers with private addresses are accepted. */
+    uint16_t refresh_s; /* Initial interval between refreshes of a bucket. */
+    /* Private addresses are exempt from the diversity limits, because the whole network is private. */
+    bool exempt_private;
+    struct gn_bucket *buckets; /* The array extends only to the deepest bucket in use. */
     unsigned buckets_len;
     unsigned buckets_cap;
-    uint32_t len; /* entries in buckets */
+    uint32_t len; /* Number of entries, excluding the replacement caches. */
     struct gn_bucket_clock clock;
-    uint32_t heard_s;            /* last answer of any node */
-    uint32_t checks_left;        /* entries with `check` */
-    struct gn_lifetime life;     /* of nodes in buckets */
-    uint32_t ping_interval_s;    /* what that means for gn_table_patience_s */
-    struct gn_suspects suspects; /* entries and replacements with misses */
-    bool counted;                /* `counters` have changed; the caller that takes them resets both */
-    uint8_t cluster[128]; /* entries and replacements by the hash of their group: 4 bits each, 15 = at least so many */
+    uint32_t heard_s;        /* Time of the last reply from any peer. */
+    uint32_t checks_left;    /* Number of entries whose `check` flag is set. */
+    struct gn_lifetime life; /* Estimates the lifetime of the peers in the buckets. */
+    /* The ping interval that follows from `life`, before the minimum of refresh_s is applied. */
+    uint32_t ping_interval_s;
+    struct gn_suspects suspects; /* The entries and replacements that have timed out since their last reply. */
+    bool counted;                /* `counters` has changed. The code that collects the counters resets both fields. */
+    /* A 4-bit count of the entries and replacements for each address group hash. It saturates at 15. */
+    uint8_t cluster[128];
     struct gn_table_counters counters;
 };
 
-/* Borrows alloc and book until gn_table_fini. allow_private sets exempt_private, too; a caller that knows better
- * changes it.
- */
+/* Initialises an empty table. `alloc` and `book` must outlive it. `allow_private` is also the initial value of
+ * `exempt_private`. */
 void gn_table_init(struct gn_table *t, const struct gn_alloc *alloc, struct gn_book *book, const struct gn_id *self,
                    bool allow_private);
-/* Drops all contacts. */
+/* Releases all contacts and frees the table's memory. */
 void gn_table_fini(struct gn_table *t);
 
-/* Size of bucket `index`: 128, 64, 32, 16, 16, ... */
+/* Returns the capacity of a bucket: 128, 64 and 32 for the first three, and 16 for the rest. */
 unsigned gn_table_bucket_cap(unsigned index);
 
-/* `contact` (a live handle) answered a query of ours. rtt_us: 0 = not measurable. Enters it, or refreshes it and its
- * epoch key and address. True: it is in a bucket now. False: in the replacement cache, refused, or no memory. */
+/* Inserts or updates a node that has replied to a query. `rtt_us` is 0 if there is no measurement. Returns true if
+ * the node is now in a bucket, and false if it is in the replacement cache or was not added. */
 bool gn_table_answered(struct gn_table *t, gn_book_handle contact, gn_time_us rtt_us, gn_time_us now);
-/* A query to this id was not answered. Misses count only apart from each other (2 s, then 8 s); the third drops the
- * entry, unless no node at all has answered since: then our own network is down. */
+/* Records a timeout of a node. The second timeout counts only 2 s after the first, and the third only 8 s after the
+ * second. The third removes the entry, unless no peer at all has replied since the first. */
 void gn_table_missed(struct gn_table *t, const struct gn_id *id, gn_time_us now);
-/* Drops the node. False: it was not there. */
+/* Removes a node. Returns false if the node was not in the table. */
 bool gn_table_forget(struct gn_table *t, const struct gn_id *id);
-/* With contact 0: it is not in a bucket. The contact is borrowed until the next change. */
+/* Returns a node's entry, whose `contact` is 0 if the node is not in a bucket. The handle is valid until the table
+ * changes. */
 struct gn_table_entry gn_table_find(const struct gn_table *t, const struct gn_id *id);
-/* The same, also in the replacement cache. */
+/* Works like gn_table_find, but also searches the replacement cache. */
 struct gn_table_entry gn_table_find_any(const struct gn_table *t, const struct gn_id *id);
-/* Entries of the bucket that this id belongs to. */
+/* Returns the number of entries in the bucket for this id. */
 unsigned gn_table_bucket_len(const struct gn_table *t, const struct gn_id *id);
-/* Fewer than k nodes share more bits with us than this id, it may be one of our neighbours. */
+/* Returns true if fewer than k entries are in deeper buckets than this id, so it may be one of the k closest nodes. */
 bool gn_table_is_near(const struct gn_table *t, const struct gn_id *id);
-/* Would a node of this id and address, if it answered, find a place? For candidates: is a ping worth it? */
+/* Returns true if the table could use this contact, so that pinging it is worthwhile. */
 bool gn_table_wants(const struct gn_table *t, const struct gn_contact *c, gn_time_us now);
-/* Answered within 1.5 times gn_table_patience_s and no open miss: may be handed on to others. */
+/* Returns true if an entry may be returned to other nodes. It must have replied within 1.5 ping intervals and not
+ * have timed out since. */
 bool gn_table_is_live(const struct gn_table *t, struct gn_table_entry e, gn_time_us now);
 size_t gn_table_live_len(const struct gn_table *t, gn_time_us now);
-/* At least `wanted` are live. Stops counting there. */
+/* Returns true if at least `wanted` entries are live. */
 bool gn_table_has_live(const struct gn_table *t, size_t wanted, gn_time_us now);
 
 enum gn_table_which {
-    GN_TABLE_LIKELY, /* live, and not silent for longer than half of all nodes last here */
+    GN_TABLE_LIKELY, /* Live entries that have been idle for less than the median peer lifetime. */
     GN_TABLE_LIVE,
     GN_TABLE_ANY,
 };
 
 struct gn_table_filter {
     const struct gn_id *target;
-    const struct gn_id *except; /* left out; may be NULL */
+    const struct gn_id *except; /* A node to leave out, or NULL. */
     enum gn_table_which which;
     gn_time_us now;
 };
 
-/* Fills out with the handles of at most cap (1..128) nodes nearest to the target, nearest first. The handles are
- * borrowed until the next change of the table. */
+/* Writes the handles of up to `cap` (1 to 128) nodes to `out`, closest to the target first, and returns their
+ * number. The handles are valid until the table changes. */
 size_t gn_table_closest(const struct gn_table *t, gn_book_handle *out, size_t cap,
                         const struct gn_table_filter *filter);
 
-/* ---- Upkeep (kad/maintain.c) ---- */
-/* Every entry wants a ping: the network changed. */
+/* ---- Maintenance (maintain.c) ---- */
+/* Flags every entry for a ping, after a network change. */
 void gn_table_check_all(struct gn_table *t);
-/* The next entry that is to be checked, which then no longer is; 0: none. */
+/* Returns the next entry that is flagged for a ping, and clears its flag. Returns 0 if there is none. */
 gn_book_handle gn_table_next_check(struct gn_table *t);
-/* For how long an entry may be silent before it is asked: refresh_s; up to four times that where nodes stay for days.
- */
+/* Returns the idle time after which an entry is pinged. It is refresh_s, or up to four times as long if peers rarely
+ * leave. */
 uint32_t gn_table_ping_interval_s(const struct gn_table *t);
-/* As if its nodes had been asked for days, and none had come or gone. */
+/* Sets the lifetime estimate and the refresh times as if the network had been stable for days. */
 void gn_table_warm_start(struct gn_table *t, struct gn_rng *rng, gn_time_us now);
-/* Fills at most cap entries whose open miss may be checked again; the same ones until they answer or miss again. */
+/* Writes up to `cap` entries that have timed out and are due for a retry to `out`, and returns their number. An
+ * entry is returned again until it replies or times out. */
 size_t gn_table_suspected(const struct gn_table *t, gn_book_handle *out, size_t cap, gn_time_us now);
 
-/* For how long a node has to be silent to need a ping. */
+/* The range of idle times after which entries are pinged. */
 struct gn_table_silence {
-    uint32_t from_s; /* each entry has a moment of its own between these two */
+    uint32_t from_s; /* Each entry has its own threshold between `from_s` and `until_s`. */
     uint32_t until_s;
     gn_time_us now;
 };
 
-/* Fills at most cap entries without a miss whose moment has come, the nearest to us first; the same ones until they
- * answer or miss. */
+/* Writes up to `cap` idle entries that are due for a ping to `out`, closest first, and returns their number. An
+ * entry is returned again until it replies or times out. */
 size_t gn_table_silent(const struct gn_table *t, gn_book_handle *out, size_t cap,
                        const struct gn_table_silence *silence);
-/* A lookup for target was made. */
+/* Records a lookup of `target`, which postpones the refresh of its bucket. */
 void gn_table_touch(struct gn_table *t, const struct gn_id *target, gn_time_us now);
-/* Index of a bucket whose range should be looked into: never yet, and it has less than k nodes; or not for ten minutes,
- * which become 20, 40, 80 as long as that shows no new node or the bucket is full. Not one of the last buckets that
- * have k nodes together: a lookup of our own id sees all of those. -1: none. */
+/* Returns the index of a bucket that needs a refresh, or -1. A bucket needs one if its interval has passed, or if it
+ * has fewer than k nodes and was never looked up. The interval grows from 10 to 80 minutes while refreshes find no
+ * new node. The buckets of the k closest nodes are skipped, because the self-lookup covers them. */
 int gn_table_idle_bucket(struct gn_table *t, gn_time_us now);
-/* A random id in the range of bucket `index`. */
+/* Generates a random id in the range of bucket `index`. */
 void gn_table_random_id(const struct gn_table *t, struct gn_id *out, unsigned index, struct gn_rng *rng);
 
-/* Walks everything; true when places, sizes, limits and counts hold. For GN_CHECK_SLOW and tests. */
+/* Returns true if the table's invariants hold. This check is slow and is meant for tests and GN_CHECK_SLOW. */
 bool gn_table_is_sound(const struct gn_table *t);
 
 /* ---- Snapshot ---- */
 #define GN_TABLE_SAVE_MAX 256U
 #define GN_TABLE_SAVE_BYTES (3U + GN_TABLE_SAVE_MAX * 83U)
-/* Fills out (cap >= GN_TABLE_SAVE_BYTES) with the live nodes, best first: a node of every bucket before the second of
- * any, and in a bucket the one that has been there longest: it is the likeliest to be there tomorrow (Kademlia, section
- * 4.1). Returns the length. */
+/* Writes a snapshot of the live entries to `out`, and returns its length. `cap` must be at least
+ * GN_TABLE_SAVE_BYTES. The buckets are interleaved, each with its oldest entry first, because old nodes are the most
+ * likely to stay (Kademlia, section 4.1). */
 size_t gn_table_save(const struct gn_table *t, uint8_t *out, size_t cap, gn_time_us now);
-/* Adds a peer that does not answer any more to the snapshot in `out`. When it is full, those take the last places, by
- * their rank: 0, 1, ... Returns the new length. */
+/* Appends a lost peer to the snapshot in `out`, and returns the new length. In a full snapshot, the peer overwrites
+ * the entry that is `rank` positions from the end. */
 size_t gn_table_save_missing(uint8_t *out, const struct gn_contact *c, size_t rank);
-/* The contact of this number, if it is such a peer; gn_table_saved gives it without an address. */
+/* Reads entry `index` of a snapshot if it is a lost peer. gn_table_saved returns such an entry without its address. */
 bool gn_table_saved_missing(struct gn_contact *out, struct gn_slice snapshot, size_t index);
-/* Reads contact number `index` of a snapshot. False: there is none, or the bytes are not a snapshot of version 1.
- * Addresses that must not be sent to are skipped by the caller. */
+/* Reads entry `index` of a snapshot. Returns false if there is no such entry or the snapshot is invalid. The caller
+ * must check that the address is usable. */
 bool gn_table_saved(struct gn_contact *out, struct gn_slice snapshot, size_t index);
 
-/* The bucket of this id will be looked into: as gn_prefetch. */
+/* Prefetches the bucket for this id into the CPU cache. */
 void gn_table_prefetch(const struct gn_table *t, const struct gn_id *id);
-/* The same for the buckets that hold the k nearest to a target. */
+/* Prefetches the buckets that hold the k nodes closest to `target`. */
 void gn_table_prefetch_closest(const struct gn_table *t, const struct gn_id *target);
 
 #endif

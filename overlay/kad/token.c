@@ -1,4 +1,4 @@
-/* overlay/kad/token.c - write tokens from two keys. */
+/* overlay/kad/token.c - creates and checks write tokens with two rotating keys. */
 #include "overlay/kad/token.h"
 
 #include <string.h>
@@ -31,7 +31,7 @@ static void rotate_token_keys(struct gn_token *t, struct gn_rng *rng, gn_time_us
     }
     if (bucket == t->bucket + 1) {
         memcpy(t->previous, t->current, sizeof(t->previous));
-    } else { /* both are too old */
+    } else { /* More than one period has passed, so both keys have expired. */
         gn_rng_bytes(rng, t->previous, sizeof(t->previous));
     }
     gn_rng_bytes(rng, t->current, sizeof(t->current));
@@ -68,7 +68,7 @@ bool gn_token_check(struct gn_token *t, const uint8_t token[GN_TOKEN_BYTES], con
     rotate_token_keys(t, rng, now);
     compute_token(expected, t->current, t->bucket, binding);
     good = gn_hash_equal(expected, token, sizeof(expected)) != 0;
-    /* bucket 0 has no predecessor; its `previous` key was never used */
+    /* The first period has no predecessor, so its `previous` key was never used. */
     if (!good && t->bucket > 0) {
         compute_token(expected, t->previous, t->bucket - 1, binding);
         good = gn_hash_equal(expected, token, sizeof(expected)) != 0;

@@ -1,11 +1,13 @@
-/* overlay/kad/token.h - write tokens: proof that a writer could lately receive at the address it writes from.
+/* overlay/kad/token.h - write tokens, which prove that a writer has recently received a packet at its source
+ * address.
  *
- * Life: caller's memory, gn_token_wipe at the end. Threads: one owner. Purity: pure.
+ *   token = BLAKE2b-128(family | ip 16 | client key 32 | first byte of the target & 0xf0 | bucket u64be)
  *
- * token = BLAKE2b-128(family | ip 16 | client key 32 | first byte of the target & 0xf0 | bucket u64be) under a random
- * key; bucket = now / 5 min, every bucket has a key of its own. A token is good in its bucket and the next: 5 to 10
- * minutes. No state per client. One sixteenth of the key space is enough of a bond: it lets a writer bring all its keys
- * of a region (kad/region.h) with one token, and a writer that holds one could have asked for the others.
+ * The bucket is the number of the current 5-minute period, and each period has its own random hash key. A token is
+ * valid in its period and the next, so for 5 to 10 minutes. The server keeps no state per client.
+ *
+ * A token covers one sixteenth of the key space, so that a writer can store all keys of a region (region.h) with one
+ * token. A narrower scope would add no protection, because the writer could request the other tokens as well.
  */
 #ifndef GN_OVERLAY_KAD_TOKEN_H
 #define GN_OVERLAY_KAD_TOKEN_H
@@ -23,25 +25,25 @@
 #define GN_TOKEN_BUCKET_US GN_MINUTES(5)
 
 struct gn_token {
-    uint64_t bucket; /* of the current key */
+    uint64_t bucket; /* Number of the period to which `current` belongs. */
     uint8_t current[32];
     uint8_t previous[32];
 };
 
-/* What a token is bound to. The port is not part of it: a NAT may change it between two queries. */
+/* The values to which a token is bound. The port is excluded, because a NAT may change it between two queries. */
 struct gn_token_for {
     const struct gn_addr *addr;
-    const uint8_t *client_key; /* 32 bytes */
+    const uint8_t *client_key; /* Points to 32 bytes. */
     const struct gn_id *target;
 };
 
-/* Fresh keys; tokens made before are void. */
+/* Generates new keys, which invalidates all earlier tokens. */
 void gn_token_init(struct gn_token *t, struct gn_rng *rng, gn_time_us now);
 void gn_token_wipe(struct gn_token *t);
-/* A `now` before an earlier one counts as that. */
+/* Creates a token. If `now` has gone backwards, the latest period is used. */
 void gn_token_make(struct gn_token *t, uint8_t out[GN_TOKEN_BYTES], const struct gn_token_for *binding,
                    struct gn_rng *rng, gn_time_us now);
-/* Constant time in the token. */
+/* Returns true if the token is valid. The comparison takes constant time. */
 bool gn_token_check(struct gn_token *t, const uint8_t token[GN_TOKEN_BYTES], const struct gn_token_for *binding,
                     struct gn_rng *rng, gn_time_us now);
 

@@ -1,4 +1,4 @@
-/* overlay/kad/trace.c - hop events. */
+/* overlay/kad/trace.c - emits the hop events of a lookup. */
 #include "overlay/kad/trace.h"
 
 #include "overlay/kad/kad.h"
@@ -35,6 +35,7 @@ void gn_trace_hop(struct gn_kad *k, const struct gn_lookup *l, unsigned slot, en
         hop->has_value = answer->has_value;
     }
     if (gn_outbox_push(k->out, &fx) != GN_OK) {
-        k->counters->outbox_full++; /* a trace with a gap is better than a lookup that fails */
+        /* The event is dropped, because an incomplete trace is better than a failed lookup. */
+        k->counters->outbox_full++;
     }
 }

@@ -1,7 +1,4 @@
-/* overlay/kad/trace.h - a lookup's hops as events, for a caller that asked to have it explained.
- *
- * Life: plain calls. Threads: one owner. Purity: pure.
- */
+/* overlay/kad/trace.h - reports the steps of a lookup as events, for commands with the flag GN_CMDF_EXPLAIN. */
 #ifndef GN_OVERLAY_KAD_TRACE_H
 #define GN_OVERLAY_KAD_TRACE_H
 
@@ -15,11 +12,11 @@ struct gn_lookup;
 struct gn_trace_answer {
     gn_time_us rtt_us;
     unsigned contacts;
-    unsigned closer; /* of them nearer than any node known before */
+    unsigned closer; /* Number of returned contacts that were closer than every node known before. */
     bool has_value;
 };
 
-/* Emits GN_OPEV_HOP for the node in `slot` when the lookup is explained. answer may be NULL. */
+/* Emits GN_OPEV_HOP for the node in `slot` if the lookup is being traced. `answer` may be NULL. */
 void gn_trace_hop(struct gn_kad *k, const struct gn_lookup *l, unsigned slot, enum gn_hop_status status,
                   const struct gn_trace_answer *answer);
 

@@ -1,4 +1,4 @@
-/* overlay/msg/contacts.c - one contact, to bytes and back. */
+/* overlay/msg/contacts.c - encodes and decodes one contact. */
 #include "overlay/msg/contacts.h"
 
 #include <string.h>
@@ -23,7 +23,7 @@ enum gn_err gn_contacts_from_wire(struct gn_contact *out, struct gn_slice wire)
     if (wire.len <= 64 || gn_addr_from_wire(&addr, wire.data + 64, wire.len - 64) != GN_OK) {
         return GN_E_MALFORMED;
     }
-    /* one contact has one encoding */
+    /* Reject non-canonical addresses, so that each contact has exactly one encoding. */
     if (gn_addr_to_wire(again, &addr) != wire.len - 64) {
         return GN_E_MALFORMED;
     }

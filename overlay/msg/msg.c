@@ -1,4 +1,4 @@
-/* overlay/msg/msg.c - names of methods and statuses. */
+/* overlay/msg/msg.c - names of methods and statuses, and the marks (short fingerprints) of contacts and records. */
 #include "overlay/msg/msg.h"
 
 #include <string.h>
@@ -53,7 +53,7 @@ enum gn_err gn_msg_status_err(unsigned status)
 
 static uint64_t mix_bits(uint64_t x)
 {
-    x = (x ^ x >> 33U) * UINT64_C(0xff51afd7ed558ccd); /* the finalizer of MurmurHash3 */
+    x = (x ^ x >> 33U) * UINT64_C(0xff51afd7ed558ccd); /* This is the 64-bit finalizer of MurmurHash3. */
     x = (x ^ x >> 33U) * UINT64_C(0xc4ceb9fe1a85ec53);
     return x ^ x >> 33U;
 }

@@ -1,4 +1,4 @@
-/* overlay/msg/msg_query.c - queries, to bytes and back. */
+/* overlay/msg/msg_query.c - encodes and decodes queries. */
 #include <string.h>
 
 #include "overlay/msg/contacts.h"
@@ -6,7 +6,8 @@
 #include "overlay/msg/pack.h"
 #include "overlay/msg/places.h"
 
-#define ARGUMENTS_MAX 3U /* of any method; what all methods may have stands behind as many places */
+/* Maximum number of arguments of a method. The fields that all methods share follow this many elements. */
+#define ARGUMENTS_MAX 3U
 
 enum {
     AT_TXID,
@@ -16,7 +17,7 @@ enum {
     AT_ARGUMENTS,
     AT_DIALLED = AT_ARGUMENTS + ARGUMENTS_MAX,
     AT_REACHED,
-    AT_MARKS, /* of writes */
+    AT_MARKS, /* Used only by PUT and ADD_PROVIDER. */
 };
 
 /* ---- Encoding ---- */
@@ -45,7 +46,7 @@ static bool is_write(const struct gn_msg_query *q)
     return q->method == GN_MSG_PUT || q->method == GN_MSG_ADD_PROVIDER;
 }
 
-/* How many elements there are behind the places of arguments. */
+/* Returns the number of elements that follow the method's arguments. */
 static size_t tail_len(const struct gn_msg_query *q)
 {
     if (is_write(q) && q->marks_len > 0) {
@@ -66,7 +67,7 @@ static void put_addr(struct gn_writer *w, const struct gn_addr *addr)
     }
 }
 
-/* Behind so many arguments. */
+/* Pads the arguments with nil, and writes the fields that follow them. `arguments` is the number already written. */
 static void put_tail(struct gn_writer *w, const struct gn_msg_query *q, size_t arguments)
 {
     size_t len = tail_len(q);
@@ -277,7 +278,7 @@ static bool parse_records(struct gn_msg_query *q, const msgpack_object_array *a)
            (!q->has_until || gn_places_parse(&q->until, a, AT_ARGUMENTS + 1)) && parse_marks(q, a, AT_ARGUMENTS + 2);
 }
 
-/* One address has one encoding. */
+/* Parses an optional address, and rejects a non-canonical encoding. */
 static bool parse_addr(struct gn_addr *out, const msgpack_object_array *a, size_t index)
 {
     uint8_t again[GN_ADDR_WIRE_MAX];
@@ -308,7 +309,7 @@ static bool parse_arguments(struct gn_msg_query *q, const msgpack_object_array *
     case GN_MSG_RECORDS:
         return parse_records(q, a);
     default:
-        /* none wanted, or a method of a later version: its arguments are not ours to judge */
+        /* The arguments of an unknown or reserved method are ignored. */
         return true;
     }
 }

@@ -1,4 +1,4 @@
-/* overlay/msg/msg_reply.c - replies, to bytes and back. */
+/* overlay/msg/msg_reply.c - encodes and decodes replies. */
 #include <string.h>
 
 #include "overlay/msg/contacts.h"
@@ -74,7 +74,7 @@ enum gn_err gn_msg_reply_encode(uint8_t *out, size_t *out_len, size_t cap, const
     if (!is_valid(r)) {
         return GN_E_INVALID;
     }
-    /* nil at the end is left out */
+    /* Trailing nil elements are omitted. */
     if (r->has_next) {
         elements = AT_NEXT + 1;
     } else if (has_value(r)) {

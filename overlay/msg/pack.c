@@ -1,4 +1,4 @@
-/* overlay/msg/pack.c - one walk checks the structure and fills the caller's cells; msgpack-c writes. */
+/* overlay/msg/pack.c - a validating single-pass MessagePack parser, and wrappers for writing with msgpack-c. */
 #include "overlay/msg/pack.h"
 
 #include <string.h>
@@ -8,7 +8,7 @@
 struct scan {
     struct gn_reader r;
     msgpack_object *cells;
-    uint32_t used; /* cells, each promised to a value inside an array */
+    uint32_t used; /* Number of cells that are reserved for array elements. */
     size_t depth;
     struct {
         msgpack_object *next;
@@ -18,7 +18,7 @@ struct scan {
 
 static bool scan_array(struct scan *s, msgpack_object *out, uint32_t len)
 {
-    /* every element takes at least one byte, so the rest of the bytes bounds the length too */
+    /* Every element takes at least one byte, so the remaining input also limits the array length. */
     if (s->depth == GN_PACK_DEPTH_MAX || len > GN_PACK_CELLS_MAX - s->used || len > gn_reader_left(&s->r)) {
         return false;
     }
@@ -31,7 +31,7 @@ static bool scan_array(struct scan *s, msgpack_object *out, uint32_t len)
     return true;
 }
 
-/* An integer with a header of its own must need this form. */
+/* Parses a multi-byte integer, and rejects it if a shorter encoding exists. */
 static bool scan_uint(struct scan *s, msgpack_object *out, uint8_t tag)
 {
     out->type = MSGPACK_OBJECT_POSITIVE_INTEGER;

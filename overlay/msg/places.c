@@ -1,4 +1,4 @@
-/* overlay/msg/places.c - places in the order of records, to bytes and back. */
+/* overlay/msg/places.c - encodes and decodes positions in the order of stored records. */
 #include "overlay/msg/places.h"
 
 #include <string.h>

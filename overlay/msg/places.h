@@ -1,6 +1,7 @@
-/* overlay/msg/places.h - places in the order of records as they lie in messages: kind 1, target 32, [sub 32].
+/* overlay/msg/places.h - the wire format of a record position: kind (1 byte), target (32) and an optional provider
+ * id (32).
  *
- * Life: plain calls. Threads: any. Purity: pure. Used by the codecs of this folder only.
+ * This header is internal to overlay/msg.
  */
 #ifndef GN_OVERLAY_MSG_PLACES_H
 #define GN_OVERLAY_MSG_PLACES_H
@@ -9,9 +10,10 @@
 #include "overlay/msg/pack.h"
 
 void gn_places_put(struct gn_writer *w, const struct gn_msg_place *place);
-/* Bytes that gn_places_put writes. */
+/* Returns the number of bytes that gn_places_put writes. */
 size_t gn_places_size(const struct gn_msg_place *place);
-/* False: absent, or not a place in its shortest form; then *out is undefined. */
+/* Parses a record position. Returns false, with `out` undefined, if the element is absent or not in its shortest
+ * form. */
 bool gn_places_parse(struct gn_msg_place *out, const msgpack_object_array *a, size_t index);
 
 #endif

@@ -1,4 +1,4 @@
-/* overlay/msg/record.c - records, to bytes and back. */
+/* overlay/msg/record.c - encodes, signs, decodes and compares records. */
 #include "overlay/msg/record.h"
 
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "overlay/msg/pack.h"
 
 #define VERSION 1U
-#define SIG_ELEMENT 66U /* header and 64 bytes, always the last element */
+#define SIG_ELEMENT 66U /* Encoded size of the signature (2 + 64 bytes), which is always the last element. */
 
 enum { AT_KIND, AT_VERSION, AT_FIELDS };
 enum { IMMUTABLE_LEN = AT_FIELDS + 2, MUTABLE_LEN = AT_FIELDS + 7, PROVIDER_LEN = AT_FIELDS + 5 };
@@ -112,7 +112,8 @@ enum gn_err gn_record_encode(uint8_t *out, size_t *out_len, size_t cap, const st
 #define LABEL_LEN 12U
 #define MESSAGE_LEN (LABEL_LEN + 32U)
 
-/* Ed25519 signs this: short whatever the record's length, so there is no need to join two pieces of 64 KiB. */
+/* Builds the message to sign, which is a label and a hash. Signing a hash avoids copying up to 64 KiB to prepend the
+ * label. */
 static void make_message(uint8_t out[MESSAGE_LEN], uint8_t kind, struct gn_slice signed_bytes,
                          const struct gn_crypto *crypto)
 {
@@ -181,7 +182,7 @@ static bool parse_addrs(struct gn_record *r, const msgpack_object_array *a)
         struct gn_slice wire;
         struct gn_addr *addr = &r->addrs[i];
 
-        /* an address has one encoding, and one that cannot be sent to has none */
+        /* Reject addresses that are unusable or not in canonical form. */
         if (!gn_pack_bin(&wire, a, i, 1, GN_ADDR_WIRE_MAX) || gn_addr_from_wire(addr, wire.data, wire.len) != GN_OK ||
             !gn_addr_is_usable(addr) || gn_addr_to_wire(again, addr) != wire.len) {
             return false;
@@ -251,7 +252,7 @@ enum gn_err gn_record_decode(struct gn_record *out, struct gn_slice bytes, const
     return GN_OK;
 }
 
-/* ---- Judging ---- */
+/* ---- Validation and comparison ---- */
 
 gn_wall_s gn_record_ttl_max(uint8_t kind)
 {

@@ -1,8 +1,7 @@
-/* overlay/msg/record.h - the three kinds of records that the network keeps: their one encoding, signatures, order.
+/* overlay/msg/record.h - the three kinds of DHT records: their encoding, signatures and order.
  *
- * Life: plain values; a decoded record borrows value and salt from its bytes. Threads: any.
- * Purity: pure; wall-clock time is an argument. Format: docs/reference/protocol.md, "Records". MessagePack, one
- * encoding only:
+ * These functions keep no state and may be called from any thread. A decoded record points into the bytes that it
+ * was decoded from. The format is canonical MessagePack, and is specified in docs/reference/protocol.md, "Records":
  *
  *   immutable [1, version 1, expiry uint, value bin]                                    target = BLAKE2b-256(value)
  *   mutable   [2, version 1, owner bin32, salt bin, seq uint, expiry uint, flags uint, value bin, sig bin64]
@@ -10,10 +9,12 @@
  *   provider  [3, version 1, content bin32, node bin32, [address bin6 or bin18...], expiry uint, sig bin64]
  *                                                                                                  target = content
  *
- * sig = Ed25519(label | BLAKE2b-256(all bytes of the record before the sig element)); label is "ghostnet/1 m" or
- * "ghostnet/1 p", 12 bytes. The network id is not signed: records are kept apart by the transport, which does not let a
- * stranger in, and an owner may carry a record from one network to another. expiry is in seconds since 1970. That of an
- * immutable record is a request, set by the node that stores it and cut by the holder.
+ * The signature is Ed25519(label | BLAKE2b-256(all bytes before the sig element)). The 12-byte label is "ghostnet/1
+ * m" for mutable records and "ghostnet/1 p" for provider records. The network id is not signed, because the
+ * transport already separates networks and an owner may move a record to another network.
+ *
+ * The expiry is in seconds since 1970. The expiry of an immutable record is not signed, and the storing node may
+ * shorten it.
  */
 #ifndef GN_OVERLAY_MSG_RECORD_H
 #define GN_OVERLAY_MSG_RECORD_H
@@ -36,61 +37,70 @@ enum gn_record_kind {
 };
 
 enum gn_record_flags {
-    GN_RECORD_TOMBSTONE = 1U << 0, /* deleted: the value is empty */
+    GN_RECORD_TOMBSTONE = 1U << 0, /* The record marks a deletion, and its value is empty. */
 };
 
 #define GN_RECORD_VALUE_MAX 65536U
 #define GN_RECORD_SALT_MAX 64U
 #define GN_RECORD_ADDRS_MAX 8U
-#define GN_RECORD_BYTES_MAX 66048U /* no encoding is longer */
+#define GN_RECORD_BYTES_MAX 66048U /* Maximum length of an encoded record. */
 #define GN_RECORD_TTL_DEFAULT UINT64_C(7200)
-#define GN_RECORD_TTL_MAX UINT64_C(172800)     /* 48 h */
-#define GN_RECORD_TTL_PROVIDER UINT64_C(86400) /* 24 h */
-#define GN_RECORD_SKEW UINT64_C(300)           /* how much another clock may be ahead of ours */
+#define GN_RECORD_TTL_MAX UINT64_C(172800)     /* Maximum lifetime of a record in seconds (48 hours). */
+#define GN_RECORD_TTL_PROVIDER UINT64_C(86400) /* Maximum lifetime of a provider record in seconds (24 hours). */
+#define GN_RECORD_SKEW UINT64_C(300)           /* Another node's clock may be ahead by this many seconds. */
 
 struct gn_record {
-    uint8_t kind; /* enum gn_record_kind */
+    uint8_t kind; /* A value of enum gn_record_kind. */
     gn_wall_s expiry;
-    struct gn_id target;   /* computed (immutable, mutable) or the content (provider) */
-    struct gn_id owner;    /* mutable: the signer; provider: the node that has the content; else zero */
-    struct gn_slice salt;  /* mutable */
-    uint64_t seq;          /* mutable */
-    uint8_t flags;         /* mutable: enum gn_record_flags */
-    struct gn_slice value; /* immutable, mutable */
-    struct gn_addr addrs[GN_RECORD_ADDRS_MAX]; /* provider */
+    /* The DHT key. It is the content id in a provider record, and is computed for the other kinds. */
+    struct gn_id target;
+    struct gn_id owner;    /* The signer of a mutable or provider record. Zero in an immutable record. */
+    struct gn_slice salt;  /* Distinguishes the mutable records of one owner. */
+    uint64_t seq;          /* Sequence number of a mutable record. */
+    uint8_t flags;         /* Bits of enum gn_record_flags, used only in mutable records. */
+    struct gn_slice value; /* The payload of an immutable or mutable record. */
+    struct gn_addr addrs[GN_RECORD_ADDRS_MAX]; /* The addresses of a provider. */
     size_t addrs_len;
-    uint8_t sig[64];              /* mutable, provider */
-    struct gn_slice signed_bytes; /* after decoding: the bytes before the sig element */
+    uint8_t sig[64];              /* The signature of a mutable or provider record. */
+    struct gn_slice signed_bytes; /* The bytes that the signature covers. Set by gn_record_decode. */
 };
 
-/* Fills *out and its target; judges the form only. MALFORMED: not the one encoding of a record. VERSION: a version or
- * kind that we do not know. *out is zero after an error. */
+/* Decodes a record and computes its target, without checking the signature or expiry. Returns GN_E_MALFORMED if the
+ * encoding is invalid or not canonical, or GN_E_VERSION for an unknown version or kind. `out` is zeroed after an
+ * error. */
 GN_MUST_CHECK enum gn_err gn_record_decode(struct gn_record *out, struct gn_slice bytes,
                                            const struct gn_crypto *crypto);
-/* Encodes, with r->sig as it is. LIMIT: longer than cap. INVALID: a field is out of range (value, salt, address count,
- * a tombstone with a value, an unknown flag or kind). r->target is not looked at, except as a provider's content. */
+/* Encodes a record with its existing signature, and stores the length in `out_len`. `r->target` is used only for
+ * provider records. Returns GN_E_LIMIT if the result exceeds `cap`. Returns GN_E_INVALID if the value, salt or
+ * address list is too long, a tombstone has a value, or a flag or the kind is unknown. */
 GN_MUST_CHECK enum gn_err gn_record_encode(uint8_t *out, size_t *out_len, size_t cap, const struct gn_record *r);
-/* Signs with this node's identity, which must be r->owner (else verify says AUTH), and encodes; sets r->sig. Errors as
- * encode. An immutable record is only encoded. */
+/* Signs a record, sets `r->sig` and encodes the record. `r->owner` must be the identity of `crypto`, or verification
+ * will fail. An immutable record is only encoded. The errors are those of gn_record_encode. */
 GN_MUST_CHECK enum gn_err gn_record_sign(struct gn_record *r, uint8_t *out, size_t *out_len, size_t cap,
                                          const struct gn_crypto *crypto);
-/* Sets r->target from the other fields; a provider's stays. */
+/* Computes `r->target` from the other fields. The target of a provider record is left unchanged. */
 void gn_record_set_target(struct gn_record *r, const struct gn_crypto *crypto);
 
-/* Is the decoded record one to accept now? AUTH: the signature is wrong. EXPIRED. LIMIT: it expires later than is
- * allowed (48 h, providers 24 h, and 5 min for the clocks); never for an immutable record, see gn_record_expiry. */
+/* Checks whether a decoded record is acceptable at time `wall`. Returns GN_E_EXPIRED if it has expired, or GN_E_AUTH
+ * if its signature is invalid. Returns GN_E_LIMIT if a signed record's remaining lifetime exceeds gn_record_ttl_max
+ * plus GN_RECORD_SKEW. */
 GN_MUST_CHECK enum gn_err gn_record_verify(const struct gn_record *r, const struct gn_crypto *crypto, gn_wall_s wall);
-/* Decode, `kind` and `target` as wanted (else MALFORMED), verify: all in one. kind 0, target NULL: any. */
+/* Decodes and verifies a record. Returns GN_E_MALFORMED if it does not match `kind` and `target`; pass 0 or NULL to
+ * accept any. The other errors are those of gn_record_decode and gn_record_verify. */
 GN_MUST_CHECK enum gn_err gn_record_open(struct gn_record *out, struct gn_slice bytes, uint8_t kind,
                                          const struct gn_id *target, const struct gn_crypto *crypto, gn_wall_s wall);
-/* Until when a holder keeps it: its own expiry, at most the longest time allowed from now. */
+/* Returns the time until which a node stores the record. This is the record's expiry, limited to the maximum
+ * lifetime from `wall`. */
 gn_wall_s gn_record_expiry(const struct gn_record *r, gn_wall_s wall);
-/* The longest time that this kind may live without being stored again, in seconds. */
+/* Returns the maximum lifetime in seconds for a kind of record. */
 gn_wall_s gn_record_ttl_max(uint8_t kind);
 
-/* < 0, 0, > 0: a is older than, the same as, newer than b; both decoded, of one kind, target and owner. Every node
- * comes to the same result: mutable by seq, then BLAKE2b-256(flags u8 | value), then expiry; immutable by expiry;
- * provider by expiry, then by signature bytes. */
+/* Returns a negative value, 0 or a positive value if `a` is older than, equal to or newer than `b`. Both must be
+ * decoded records with the same kind, target and owner.
+ *
+ * Every node computes the same order. Mutable records are compared by seq, then BLAKE2b-256(flags u8 | value), then
+ * expiry. Immutable records are compared by expiry. Provider records are compared by expiry, then signature.
+ */
 int gn_record_compare(const struct gn_record *a, const struct gn_record *b, const struct gn_crypto *crypto);
 
 #endif
