@@ -58,26 +58,26 @@ static uint64_t mix_bits(uint64_t x)
     return x ^ x >> 33U;
 }
 
-bool gn_msg_mark_key(uint64_t face[2], const struct gn_contact *c)
+bool gn_msg_mark_key(uint64_t key[2], const struct gn_contact *c)
 {
-    face[0] = gn_load_u64(c->id.b + 24);
-    face[1] = c->addr.family == GN_ADDR_V4 ? gn_load_u64(c->addr.ip) ^ c->addr.port : 0;
-    return face[1] != 0;
+    key[0] = gn_load_u64(c->id.b + 24);
+    key[1] = c->addr.family == GN_ADDR_V4 ? gn_load_u64(c->addr.ip) ^ c->addr.port : 0;
+    return key[1] != 0;
 }
 
-uint16_t gn_msg_mark_from_key(uint64_t txid, const uint64_t face[2])
+uint16_t gn_msg_mark_from_key(uint64_t txid, const uint64_t key[2])
 {
-    return (uint16_t)(mix_bits(mix_bits(txid >> 32U ^ face[0]) ^ face[1]) >> 48U);
+    return (uint16_t)(mix_bits(mix_bits(txid >> 32U ^ key[0]) ^ key[1]) >> 48U);
 }
 
 uint16_t gn_msg_mark(uint64_t txid, const struct gn_contact *c)
 {
-    uint64_t face[2];
+    uint64_t key[2];
 
-    if (gn_msg_mark_key(face, c)) {
-        return gn_msg_mark_from_key(txid, face);
+    if (gn_msg_mark_key(key, c)) {
+        return gn_msg_mark_from_key(txid, key);
     }
-    uint64_t x = mix_bits(txid >> 32U ^ face[0]) ^ gn_load_u64(c->addr.ip) ^ c->addr.port;
+    uint64_t x = mix_bits(txid >> 32U ^ key[0]) ^ gn_load_u64(c->addr.ip) ^ c->addr.port;
     x = c->addr.family == GN_ADDR_V6 ? mix_bits(x) ^ gn_load_u64(c->addr.ip + 8) : x;
     return (uint16_t)(mix_bits(x) >> 48U);
 }

@@ -173,10 +173,10 @@ size_t gn_msg_reply_size(const struct gn_msg_reply *r);
  * repeat in the next query, and an attacker cannot choose an id that hides another contact. */
 uint16_t gn_msg_mark(uint64_t txid, const struct gn_contact *c);
 /* Returns the same result as gn_msg_mark, from a key that gn_msg_mark_key has precomputed. */
-uint16_t gn_msg_mark_from_key(uint64_t txid, const uint64_t face[2]);
+uint16_t gn_msg_mark_from_key(uint64_t txid, const uint64_t key[2]);
 /* Precomputes the input of gn_msg_mark_from_key for an IPv4 contact. For other contacts, sets key[1] to 0 and
  * returns false. */
-bool gn_msg_mark_key(uint64_t face[2], const struct gn_contact *c);
+bool gn_msg_mark_key(uint64_t key[2], const struct gn_contact *c);
 /* Returns the 16-bit fingerprint of a record's key and sequence number, salted with the txid. */
 uint16_t gn_msg_mark_record(uint64_t txid, const struct gn_msg_place *place, uint64_t seq);
 /* Compares two record positions, and returns a result like that of memcmp. */
