@@ -17,10 +17,10 @@ struct gn_announce {
     struct gn_spaces_store *store;
     struct gn_list spaces, watches, puts;
     size_t watches_len;
-    struct gn_alarm *push;  /* what was too much for one turn */
-    uint64_t own_changes;   /* in the node's own space since it started */
-    struct gn_map own_ends; /* its keys that were written since then, and when each expires */
-    struct gn_alarm *own;   /* when the first of them does */
+    struct gn_alarm *push;      /* what was too much for one turn */
+    uint64_t own_changes;       /* in the node's own space since it started */
+    struct gn_map own_expiries; /* its keys that were written since then, and when each expires */
+    struct gn_alarm *own;       /* when the first of them does */
 };
 
 struct gn_announce_space {
@@ -34,10 +34,10 @@ struct gn_announce_space {
     bool wrote;                                  /* there is something to publish there */
     uint64_t published;                          /* the last change that was */
     bool is_public;
-    unsigned puts;         /* that run */
-    uint64_t placed;       /* the last change that was put */
-    gn_wall_s place_began; /* of this round over all entries */
-    bool placed_unsaved;
+    unsigned puts;             /* that run */
+    uint64_t dht_cursor;       /* the last change that was put */
+    gn_wall_s dht_round_began; /* of this round over all entries */
+    bool dht_cursor_unsaved;
 };
 
 /* ---- its gossip topic: members find each other there, and hear of a write while it is news ---- */
@@ -69,7 +69,7 @@ static void note_publisher(struct gn_announce_space *sp, const struct gn_id *pub
         gn_members_set_writer(sp->members, publisher, &e.writer);
 }
 
-static void take_entries(struct gn_announce_space *sp, const struct gn_id *publisher, struct gn_slice plain)
+static void store_gossiped_entries(struct gn_announce_space *sp, const struct gn_id *publisher, struct gn_slice plain)
 {
     struct gn_reader r;
     bool missing = plain.len == 0;
@@ -101,7 +101,7 @@ static void on_topic_message(void *data, const struct gn_gossip_message *message
     derive_key(&key, sp, "ghostnet/1 v");
     if (crypto_aead_xchacha20poly1305_ietf_decrypt(plain, &len, NULL, sealed.data + NONCE, sealed.len - NONCE, NULL, 0,
                                                    sealed.data, key.b) == 0)
-        take_entries(sp, &message->publisher, gn_slice_of(plain, (size_t)len));
+        store_gossiped_entries(sp, &message->publisher, gn_slice_of(plain, (size_t)len));
     sodium_memzero(&key, sizeof key);
 }
 
@@ -140,7 +140,7 @@ static enum gn_err publish_message(struct gn_announce_space *sp, struct gn_slice
     return gn_topics_publish(sp->announce->env->topics, &sp->topic, gn_slice_of(sealed, NONCE + (size_t)len));
 }
 
-struct publishing {
+struct gossip_batch {
     struct gn_announce_space *sp;
     struct gn_writer out;
     bool full, large;
@@ -148,7 +148,7 @@ struct publishing {
 
 static bool collect_written(void *data, const struct gn_space_entry *row)
 {
-    struct publishing *c = data;
+    struct gossip_batch *c = data;
     struct gn_kv_entry e;
     const bool own =
         gn_kv_entry_decode(&e, row->bytes) == GN_OK && gn_id_eq(&e.writer, gn_replica_writer(c->sp->replica)) &&
@@ -185,7 +185,7 @@ static void pad_message(struct gn_writer *out)
 static bool publish_written(struct gn_announce_space *sp)
 {
     uint8_t plain[PLAIN_MAX];
-    struct publishing c = {.sp = sp, .full = true};
+    struct gossip_batch c = {.sp = sp, .full = true};
     enum gn_err err = GN_OK;
     for (unsigned i = 0; i < PUBLISH_TURN && c.full && !err; i++) {
         c.full = false;
@@ -208,9 +208,9 @@ static void announce_changes_to_members(struct gn_announce_space *sp)
     if (!sp->wrote || sp->leaving)
         return;
     sp->wrote = false;
-    const bool heard =
+    const bool has_neighbours =
         sp->subscription && gn_gossip_neighbours(gn_topics_gossip(a->env->topics), &sp->topic, NULL, 0) > 0;
-    if (!heard || !publish_written(sp))
+    if (!has_neighbours || !publish_written(sp))
         gn_members_changed(sp->members, NULL); /* then each is met */
     sp->published = gn_spaces_store_last_change(a->store);
 }
@@ -249,8 +249,9 @@ void gn_announce_wrote(struct gn_announce_space *sp)
  * way. */
 
 #define PUTS_MAX 8U /* at once */
-#define ENDS_MAX 8U /* and as many more for what is erased: a round over all entries must not keep them waiting */
-#define PLACE_AGAIN_S UINT64_C(86400)
+#define TOMBSTONE_PUTS_MAX \
+    8U /* and as many more for what is erased: a round over all entries must not keep them waiting */
+#define REPUBLISH_S UINT64_C(86400)
 #define NOTE_PUBLIC "public"
 
 struct put {
@@ -290,7 +291,7 @@ static enum gn_err begin_record_put(struct put *p)
     return gn_host_command(p->space->announce->env->host, &p->op, &p->command, on_put_event, p);
 }
 
-static void begin_puts_again(struct gn_announce *a)
+static void retry_record_puts(struct gn_announce *a)
 {
     GN_LIST_FOR_SAFE (n, after, &a->puts) {
         struct put *p = GN_CONTAINER_OF(n, struct put, node);
@@ -319,7 +320,7 @@ static bool stop_next_put(struct gn_announce *a)
 }
 
 /* One entry, or the end of one; a key that is too long for a salt stays inside. */
-static enum gn_err place_entry(struct gn_announce_space *sp, const struct gn_kv_entry *e, uint64_t seq, bool live)
+static enum gn_err put_entry_record(struct gn_announce_space *sp, const struct gn_kv_entry *e, uint64_t seq, bool live)
 {
     const struct gn_spaces_env *env = sp->announce->env;
     const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
@@ -362,71 +363,71 @@ enum gn_err gn_announce_end_entry(struct gn_announce_space *sp, const struct gn_
 {
     if (!sp->is_public || !gn_replica_ticket(sp->replica)->is_owner || !gn_kv_entry_is_live(e, gn_os_clock_wall()))
         return GN_OK;
-    if (sp->puts >= PUTS_MAX + ENDS_MAX)
+    if (sp->puts >= PUTS_MAX + TOMBSTONE_PUTS_MAX)
         return GN_E_AGAIN;
     gn_replica_see(sp->replica, e->version + 1U); /* what is written there next is newer than the end, too */
-    return place_entry(sp, e, e->version + 1U, false);
+    return put_entry_record(sp, e, e->version + 1U, false);
 }
 
-static bool place_change(void *data, const struct gn_space_entry *row)
+static bool put_change_record(void *data, const struct gn_space_entry *row)
 {
     struct gn_announce_space *sp = data;
     struct gn_kv_entry e;
     if (gn_kv_entry_decode(&e, row->bytes) == GN_OK &&
-        place_entry(sp, &e, e.version, gn_kv_entry_is_live(&e, gn_os_clock_wall())))
+        put_entry_record(sp, &e, e.version, gn_kv_entry_is_live(&e, gn_os_clock_wall())))
         return false; /* later */
-    sp->placed = row->change;
-    sp->placed_unsaved = true;
+    sp->dht_cursor = row->change;
+    sp->dht_cursor_unsaved = true;
     return sp->puts < PUTS_MAX;
 }
 
-static void place_space(struct gn_announce_space *sp)
+static void put_space_records(struct gn_announce_space *sp)
 {
     const gn_wall_s wall = gn_os_clock_wall();
     if (!sp->is_public || !gn_replica_ticket(sp->replica)->is_owner || sp->leaving || sp->puts >= PUTS_MAX)
         return;
-    if (wall - sp->place_began >= PLACE_AGAIN_S) {
-        sp->place_began = wall;
-        sp->placed = 0;
+    if (wall - sp->dht_round_began >= REPUBLISH_S) {
+        sp->dht_round_began = wall;
+        sp->dht_cursor = 0;
     }
-    enum gn_err err = gn_replica_changes(sp->replica, sp->placed, place_change, sp);
+    enum gn_err err = gn_replica_changes(sp->replica, sp->dht_cursor, put_change_record, sp);
     if (err)
         GN_LOG(sp->announce->env->log, GN_LOG_ERROR, "spaces.place.failed", GN_F_ERR("err", err));
 }
 
 /* Places what has changed in public spaces of ours, and what could not be begun before. */
-static void place_changes(struct gn_announce *a)
+static void put_public_records(struct gn_announce *a)
 {
-    begin_puts_again(a);
+    retry_record_puts(a);
     GN_LIST_FOR (n, &a->spaces)
-        place_space(GN_CONTAINER_OF(n, struct gn_announce_space, node));
+        put_space_records(GN_CONTAINER_OF(n, struct gn_announce_space, node));
 }
 
 /* How far it came, for the next start; into the open batch, which is undone on an error. */
-static enum gn_err save_placed(struct gn_announce_space *sp)
+static enum gn_err save_dht_cursor(struct gn_announce_space *sp)
 {
     uint8_t bytes[16];
-    gn_store_u64(bytes, sp->placed);
-    gn_store_u64(bytes + 8, sp->place_began);
-    sp->placed_unsaved = false;
+    gn_store_u64(bytes, sp->dht_cursor);
+    gn_store_u64(bytes + 8, sp->dht_round_began);
+    sp->dht_cursor_unsaved = false;
     return gn_replica_set_note(sp->replica, NOTE_PUBLIC, gn_slice_of(bytes, sizeof bytes));
 }
 
-static void load_placed(struct gn_announce_space *sp)
+static void load_dht_cursor(struct gn_announce_space *sp)
 {
     struct gn_slice note;
     if (gn_replica_note(sp->replica, &note, NOTE_PUBLIC) != GN_OK || note.len != 16U)
         return;
     sp->is_public = true;
-    sp->placed = gn_load_u64(note.data);
-    sp->place_began = gn_load_u64(note.data + 8);
+    sp->dht_cursor = gn_load_u64(note.data);
+    sp->dht_round_began = gn_load_u64(note.data + 8);
 }
 
 enum gn_err gn_announce_make_public(struct gn_announce_space *sp)
 {
     sp->is_public = true;
-    sp->place_began = gn_os_clock_wall();
-    return save_placed(sp);
+    sp->dht_round_began = gn_os_clock_wall();
+    return save_dht_cursor(sp);
 }
 
 bool gn_announce_is_public(const struct gn_announce_space *sp)
@@ -437,9 +438,9 @@ bool gn_announce_is_public(const struct gn_announce_space *sp)
 /* ---- watches: from a cursor on, in the order in which changes came to be here ---- */
 
 #define WATCHES_MAX 256U
-#define WATCH_TURN 200U    /* changes that one watcher gets before others have their turn */
-#define OWN_ENDS_MAX 4096U /* keys of the own space whose end is told */
-#define OWN_LOOK_S 600U    /* the clock may be set meanwhile */
+#define WATCH_TURN 200U        /* changes that one watcher gets before others have their turn */
+#define OWN_EXPIRIES_MAX 4096U /* keys of the own space whose end is told */
+#define OWN_RECHECK_S 600U     /* the clock may be set meanwhile */
 
 struct watch {
     struct gn_list_node node;
@@ -448,7 +449,7 @@ struct watch {
     struct gn_api_call *call;
     uint64_t cursor;  /* the last change that the watcher has received */
     uint64_t horizon; /* of the replica when the watch began */
-    size_t told;      /* in this turn */
+    size_t reported;  /* in this turn */
     size_t prefix_len;
     uint8_t prefix[GN_KV_ENTRY_KEY_MAX];
     bool over; /* freed when it is not in use */
@@ -495,7 +496,7 @@ static void on_watch_cancel(struct gn_api_call *call)
     end_watch(call->work, GN_E_CANCELLED);
 }
 
-static void on_watch_room(struct gn_api_call *call)
+static void on_watch_writable(struct gn_api_call *call)
 {
     const struct watch *w = call->work;
     gn_alarm_within(w->announce->push, 1);
@@ -531,7 +532,7 @@ static bool report_change_to_watch(void *data, const struct gn_space_entry *row)
     if (w->over || w->call->full)
         return false;
     w->cursor = row->change;
-    return ++w->told < WATCH_TURN;
+    return ++w->reported < WATCH_TURN;
 }
 
 static void report_changes_to_watches(struct gn_announce *a)
@@ -540,7 +541,7 @@ static void report_changes_to_watches(struct gn_announce *a)
         struct watch *w = GN_CONTAINER_OF(n, struct watch, node);
         if (!w->space || w->call->full)
             continue;
-        w->told = 0;
+        w->reported = 0;
         w->busy = true;
         uint64_t horizon = 0;
         enum gn_err err = gn_replica_horizon(w->space->replica, &horizon);
@@ -553,7 +554,7 @@ static void report_changes_to_watches(struct gn_announce *a)
             watch_free(w);
         else if (err)
             end_watch(w, err);
-        else if (w->told == WATCH_TURN)
+        else if (w->reported == WATCH_TURN)
             gn_alarm_within(a->push, 1);
     }
 }
@@ -598,7 +599,7 @@ void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, stru
     *w = (struct watch){.announce = a, .space = sp, .call = call, .horizon = horizon, .prefix_len = req->prefix.len};
     if (sp) {
         w->cursor = req->resume ? req->after : gn_spaces_store_last_change(a->store);
-        call->on_room = on_watch_room;
+        call->on_room = on_watch_writable;
     }
     if (req->prefix.len > 0)
         memcpy(w->prefix, req->prefix.data, req->prefix.len);
@@ -613,7 +614,7 @@ void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, stru
 /* ---- the node's own space ---- */
 
 /* Its keys are records of the DHT: nothing reports when one expires, so it is written down here. */
-struct own_end {
+struct own_expiry {
     gn_wall_s expires;
     uint64_t version;
 };
@@ -622,11 +623,11 @@ struct own_key {
     uint8_t len, bytes[GN_RECORD_SALT_MAX];
 };
 
-static void wait_for_own(struct gn_announce *a, gn_wall_s expires)
+static void arm_own_alarm(struct gn_announce *a, gn_wall_s expires)
 {
     const gn_wall_s wall = gn_host_wall(a->env->host);
     const uint64_t left_s = expires > wall ? expires - wall : 0;
-    gn_alarm_within(a->own, (left_s < OWN_LOOK_S ? left_s : OWN_LOOK_S) * 1000U + 1U);
+    gn_alarm_within(a->own, (left_s < OWN_RECHECK_S ? left_s : OWN_RECHECK_S) * 1000U + 1U);
 }
 
 static void on_own_alarm(void *owner)
@@ -636,8 +637,8 @@ static void on_own_alarm(void *owner)
     const void *name = NULL;
     void *value = NULL;
     gn_wall_s next = UINT64_MAX;
-    for (uint32_t cursor = 0; gn_map_next(&a->own_ends, &cursor, &name, &value);) {
-        const struct own_end end = *(const struct own_end *)value;
+    for (uint32_t cursor = 0; gn_map_next(&a->own_expiries, &cursor, &name, &value);) {
+        const struct own_expiry end = *(const struct own_expiry *)value;
         const struct own_key key = *(const struct own_key *)name;
         if (end.expires <= wall)
             gn_announce_own(a, &(struct gn_api_kv_change){.key = gn_slice_of(key.bytes, key.len),
@@ -649,32 +650,33 @@ static void on_own_alarm(void *owner)
             next = end.expires;
     }
     if (next != UINT64_MAX)
-        wait_for_own(a, next);
+        arm_own_alarm(a, next);
 }
 
-static void note_own_end(struct gn_announce *a, const struct gn_api_kv_change *change)
+static void track_own_expiry(struct gn_announce *a, const struct gn_api_kv_change *change)
 {
-    const struct own_end end = {.expires = change->expires, .version = change->version};
+    const struct own_expiry end = {.expires = change->expires, .version = change->version};
     struct own_key key = {.len = (uint8_t)change->key.len};
     if (change->key.len > sizeof key.bytes)
         return;
     memcpy(key.bytes, change->key.data, change->key.len);
     if (change->deleted || change->expires == 0)
-        (void)gn_map_remove(&a->own_ends, &key);
-    else if (gn_map_set(&a->own_ends, &key, &end) == GN_OK) /* with more keys than that the end of some is not told */
-        wait_for_own(a, end.expires);
+        (void)gn_map_remove(&a->own_expiries, &key);
+    else if (gn_map_set(&a->own_expiries, &key, &end) ==
+             GN_OK) /* with more keys than that the end of some is not told */
+        arm_own_alarm(a, end.expires);
 }
 
 void gn_announce_own(struct gn_announce *a, const struct gn_api_kv_change *change)
 {
-    struct gn_api_kv_change told = *change;
-    note_own_end(a, change);
-    told.at_ms = gn_os_clock_wall_ms();
-    told.cursor = ++a->own_changes;
+    struct gn_api_kv_change reported = *change;
+    track_own_expiry(a, change);
+    reported.at_ms = gn_os_clock_wall_ms();
+    reported.cursor = ++a->own_changes;
     GN_LIST_FOR_SAFE (n, after, &a->watches) {
         struct watch *w = GN_CONTAINER_OF(n, struct watch, node);
         if (!w->space && wants_key(w, change->key))
-            gn_api_part(w->call, &told);
+            gn_api_part(w->call, &reported);
     }
 }
 
@@ -685,7 +687,7 @@ void gn_announce_committed(struct gn_announce *a)
     GN_CHECK(!gn_spaces_store_in_batch(a->store));
     GN_LIST_FOR (n, &a->spaces)
         announce_changes_to_members(GN_CONTAINER_OF(n, struct gn_announce_space, node));
-    place_changes(a);
+    put_public_records(a);
     report_changes_to_watches(a);
 }
 
@@ -701,11 +703,11 @@ void gn_announce_tick(struct gn_announce *a)
 {
     GN_LIST_FOR (n, &a->spaces) {
         struct gn_announce_space *sp = GN_CONTAINER_OF(n, struct gn_announce_space, node);
-        if (sp->placed_unsaved && !sp->leaving)
-            (void)!save_placed(sp);
+        if (sp->dht_cursor_unsaved && !sp->leaving)
+            (void)!save_dht_cursor(sp);
     }
     if (!gn_spaces_store_in_batch(a->store))
-        place_changes(a);
+        put_public_records(a);
 }
 
 struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_replica *replica, struct gn_members *members)
@@ -717,7 +719,7 @@ struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_repli
     sp->replica = replica;
     sp->members = members;
     gn_list_push_back(&a->spaces, &sp->node);
-    load_placed(sp);
+    load_dht_cursor(sp);
     join_topic(sp);
     return sp;
 }
@@ -752,7 +754,7 @@ struct gn_announce *gn_announce_new(const struct gn_spaces_env *env, struct gn_s
     gn_list_init(&a->spaces);
     gn_list_init(&a->watches);
     gn_list_init(&a->puts);
-    gn_map_init(&a->own_ends, env->alloc, sizeof(struct own_key), sizeof(struct own_end), OWN_ENDS_MAX);
+    gn_map_init(&a->own_expiries, env->alloc, sizeof(struct own_key), sizeof(struct own_expiry), OWN_EXPIRIES_MAX);
     a->push = gn_alarms_add(env->alarms, on_announce_push, a);
     a->own = gn_alarms_add(env->alarms, on_own_alarm, a);
     return a;
@@ -773,6 +775,6 @@ void gn_announce_free(struct gn_announce *a)
     if (!a)
         return;
     GN_CHECK(gn_list_is_empty(&a->spaces) && gn_list_is_empty(&a->watches) && gn_list_is_empty(&a->puts));
-    gn_map_fini(&a->own_ends);
+    gn_map_fini(&a->own_expiries);
     gn_alloc_free(a->env->alloc, a);
 }

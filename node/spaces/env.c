@@ -6,7 +6,7 @@
 struct gn_alarm {
     struct gn_alarms *all;
     uv_timer_t timer;
-    void (*ring)(void *owner);
+    void (*fire)(void *owner);
     void *owner;
 };
 
@@ -32,11 +32,11 @@ struct gn_alarms *gn_alarms_new(const struct gn_alloc *alloc, uv_loop_t *loop)
     return all;
 }
 
-struct gn_alarm *gn_alarms_add(struct gn_alarms *all, void (*ring)(void *owner), void *owner)
+struct gn_alarm *gn_alarms_add(struct gn_alarms *all, void (*fire)(void *owner), void *owner)
 {
     GN_CHECK(all->len < GN_ALARMS_MAX && !all->closing);
     struct gn_alarm *a = &all->items[all->len++];
-    *a = (struct gn_alarm){.all = all, .ring = ring, .owner = owner};
+    *a = (struct gn_alarm){.all = all, .fire = fire, .owner = owner};
     GN_CHECK(uv_timer_init(all->loop, &a->timer) == 0);
     a->timer.data = a;
     return a;
@@ -45,13 +45,13 @@ struct gn_alarm *gn_alarms_add(struct gn_alarms *all, void (*ring)(void *owner),
 static void on_alarm_timer(uv_timer_t *timer)
 {
     struct gn_alarm *a = timer->data;
-    a->ring(a->owner);
+    a->fire(a->owner);
 }
 
 void gn_alarm_within(struct gn_alarm *a, uint64_t ms)
 {
-    const bool rings_earlier = uv_is_active((const uv_handle_t *)&a->timer) && uv_timer_get_due_in(&a->timer) <= ms;
-    if (!a->all->closing && !rings_earlier)
+    const bool fires_earlier = uv_is_active((const uv_handle_t *)&a->timer) && uv_timer_get_due_in(&a->timer) <= ms;
+    if (!a->all->closing && !fires_earlier)
         (void)uv_timer_start(&a->timer, on_alarm_timer, ms, 0);
 }
 

@@ -40,7 +40,7 @@ struct gn_spaces_env {
 /* NULL: no memory. */
 struct gn_alarms *gn_alarms_new(const struct gn_alloc *alloc, uv_loop_t *loop);
 /* There must be room for it. */
-struct gn_alarm *gn_alarms_add(struct gn_alarms *all, void (*ring)(void *owner), void *owner);
+struct gn_alarm *gn_alarms_add(struct gn_alarms *all, void (*fire)(void *owner), void *owner);
 
 /* Rings once, after so long or earlier, if that was wanted before. Not when all are closing. */
 void gn_alarm_within(struct gn_alarm *a, uint64_t ms);

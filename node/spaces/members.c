@@ -7,10 +7,10 @@
 #include "base/os_clock.h"
 #include "overlay/spaces/version.h"
 
-#define MEET_AGAIN GN_SECONDS(60) /* when nothing is known to differ */
-#define AWAY GN_SECONDS(90)       /* more than that, and one meeting */
-#define PAUSE GN_MS(200)          /* between two meetings with one member */
-#define RELAY GN_MS(700)          /* what came from another is probably known to all: look later */
+#define SYNC_INTERVAL GN_SECONDS(60) /* when nothing is known to differ */
+#define OFFLINE_AFTER GN_SECONDS(90) /* more than that, and one meeting */
+#define PAUSE GN_MS(200)             /* between two meetings with one member */
+#define FORWARD_DELAY GN_MS(700)     /* what came from another is probably known to all: look later */
 #define BACKOFF_MAX GN_MINUTES(5)
 /* During the first hour of an outage, a member is dialled often enough to find it at a new address within 30 s. */
 #define RECENT_OUTAGE GN_MINUTES(60)
@@ -19,7 +19,7 @@
 #define PING_MIN GN_SECONDS(1)
 #define PING_MAX GN_SECONDS(15) /* so that members sync within 30 s after a partition has healed */
 #define NO_PUSH GN_MINUTES(10)
-#define PING_PART 32U                /* of the time that it has been away */
+#define PING_DIVISOR 32U             /* of the time that it has been away */
 #define CLOCK_MS_MAX (INT64_MAX / 4) /* a member can say anything */
 
 struct gn_members {
@@ -78,7 +78,7 @@ static bool is_worse(const struct gn_member *a, const struct gn_member *b)
 
 /* Returns a slot for a new member. If the table is full, a candidate is evicted, or else the member that has failed
  * most often. NULL: none may be evicted. */
-static struct gn_member *find_member_place(struct gn_members *ms, bool for_candidate)
+static struct gn_member *find_member_slot(struct gn_members *ms, bool for_candidate)
 {
     struct gn_member *worst = NULL;
     if (ms->len < GN_MEMBERS_MAX)
@@ -101,7 +101,7 @@ static void add_member(struct gn_members *ms, const struct gn_contact *contact, 
     if (gn_id_eq(&contact->id, gn_host_id(ms->env->host)) || !gn_addr_is_usable(&contact->addr))
         return;
     if (!m) {
-        m = find_member_place(ms, candidate);
+        m = find_member_slot(ms, candidate);
         if (!m)
             return;
         *m = (struct gn_member){
@@ -212,7 +212,8 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
         if (by && gn_id_eq(&m->id, by))
             continue;
         if (by && !m->behind)
-            m->after = gn_time_max(m->after, now + gn_rng_jitter(ms->env->rng, gn_time_max(RELAY, 2U * m->rtt), 50));
+            m->after =
+                gn_time_max(m->after, now + gn_rng_jitter(ms->env->rng, gn_time_max(FORWARD_DELAY, 2U * m->rtt), 50));
         m->behind = true;
     }
     if (!by)
@@ -287,13 +288,13 @@ bool gn_members_were_offline(const struct gn_members *ms)
     gn_time_us last = 0;
     for (size_t i = 0; i < ms->len; i++)
         last = gn_time_max(last, ms->items[i].synced_at);
-    return last == 0 || gn_os_clock_now() - last > AWAY;
+    return last == 0 || gn_os_clock_now() - last > OFFLINE_AFTER;
 }
 
 bool gn_members_is_due(const struct gn_member *m)
 {
     const gn_time_us now = gn_os_clock_now();
-    return now >= m->after && (m->behind || now - m->synced_at >= MEET_AGAIN);
+    return now >= m->after && (m->behind || now - m->synced_at >= SYNC_INTERVAL);
 }
 
 void gn_members_begin(struct gn_members *ms, const struct gn_id *id)
@@ -395,7 +396,7 @@ void gn_members_pinged(struct gn_members *ms, const struct gn_id *id)
     struct gn_member *m = find_member(ms, id);
     GN_CHECK(m != NULL);
     const gn_time_us lost_for = m->failures > 0 ? now - m->lost_at : 0;
-    const gn_time_us every = gn_time_min(gn_time_max(lost_for / PING_PART, PING_MIN), PING_MAX);
+    const gn_time_us every = gn_time_min(gn_time_max(lost_for / PING_DIVISOR, PING_MIN), PING_MAX);
     m->ping_at = now + gn_rng_jitter(ms->env->rng, every, 25);
 }
 

@@ -192,8 +192,8 @@ void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct 
 /* A member has a write after it has acknowledged a push that contained the write (push.h), or after a session that
  * began later and in which the member refused nothing. */
 
-#define WITHIN_S 10U
-#define WITHIN_S_MAX 3600U
+#define WAIT_DEFAULT_S 10U
+#define WAIT_MAX_S 3600U
 
 struct write {
     struct gn_spaces_waiter waiter; /* for the commit, then among those that wait for members */
@@ -241,8 +241,8 @@ static void on_write_cancel(struct gn_api_call *call)
 static void await_members(struct write *w)
 {
     struct gn_spaces *s = w->space->spaces;
-    const uint64_t within_s = w->within_s ? w->within_s : WITHIN_S;
-    w->until = gn_os_clock_now() + GN_SECONDS(within_s < WITHIN_S_MAX ? within_s : WITHIN_S_MAX);
+    const uint64_t within_s = w->within_s ? w->within_s : WAIT_DEFAULT_S;
+    w->until = gn_os_clock_now() + GN_SECONDS(within_s < WAIT_MAX_S ? within_s : WAIT_MAX_S);
     w->space->has_undelivered = true;
     gn_list_push_back(&s->awaiting, &w->waiter.node);
     s->awaiting_len++;
@@ -281,7 +281,7 @@ static void check_awaiting(struct gn_spaces *s, const struct space *leaving)
 }
 
 /* What came of writes that have waited for their commit. An answer may bring the next question. */
-static void answer_writes(struct gn_spaces *s)
+static void finish_committed_writes(struct gn_spaces *s)
 {
     for (struct gn_spaces_waiter *waiter; (waiter = gn_spaces_store_decided(s->store));) {
         struct write *w = GN_CONTAINER_OF(waiter, struct write, waiter);
@@ -425,8 +425,8 @@ size_t gn_spaces_salt(uint8_t salt[GN_RECORD_SALT_MAX], struct gn_slice key, boo
 
 /* ---- why a space has reached none of its other members, in words for people ---- */
 
-#define PATIENCE GN_SECONDS(4) /* an answer takes less, and QUIC dials for ten */
-#define LATELY GN_MINUTES(6)   /* longer than the pause between two tries */
+#define RESPONSE_WAIT GN_SECONDS(4)  /* an answer takes less, and QUIC dials for ten */
+#define RECENT_REFUSAL GN_MINUTES(6) /* longer than the pause between two tries */
 
 static const char *why_no_member_found(const struct gn_spaces *s)
 {
@@ -447,12 +447,12 @@ static const char *why_unreached(struct space *sp)
         if (m->candidate)
             continue;
         len++;
-        const bool answers = m->refused_at && now - m->refused_at < LATELY;
+        const bool answers = m->refused_at && now - m->refused_at < RECENT_REFUSAL;
         refused += answers;
-        silent += !answers && (m->failures > 0 || (m->begun_at && now - m->begun_at > PATIENCE));
+        silent += !answers && (m->failures > 0 || (m->begun_at && now - m->begun_at > RESPONSE_WAIT));
     }
     if (len == 0)
-        return !gn_replica_ticket(sp->replica)->is_owner && now - sp->opened_at > PATIENCE
+        return !gn_replica_ticket(sp->replica)->is_owner && now - sp->opened_at > RESPONSE_WAIT
                    ? why_no_member_found(sp->spaces)
                    : "";
     if (refused > 0)
@@ -468,7 +468,7 @@ static const char *why_unreached(struct space *sp)
 }
 
 /* Returns the problem that the user should know about, or "". The text is borrowed until the next call. */
-static const char *trouble_of(struct space *sp)
+static const char *describe_problem(struct space *sp)
 {
     static const char *const incomplete[GN_KV_REFUSALS] = {
         [GN_KV_REFUSED_WRITER] = "a member sent entries of an unknown writer, and this node refused them",
@@ -478,10 +478,10 @@ static const char *trouble_of(struct space *sp)
         [GN_KV_REFUSED_SPACE] = (GN_API_SPACE_INCOMPLETE ": the disk is full, or the limit 'spaces-max' is reached"),
     };
     const enum gn_kv_refusal why = gn_members_why_incomplete(sp->members);
-    const char *trouble = gn_sync_error(sp->sync);
-    if (why == GN_KV_REFUSED_SPACE || (why != GN_KV_REFUSALS && !*trouble))
+    const char *sync_error = gn_sync_error(sp->sync);
+    if (why == GN_KV_REFUSED_SPACE || (why != GN_KV_REFUSALS && !*sync_error))
         return incomplete[why];
-    return *trouble ? trouble : why_unreached(sp);
+    return *sync_error ? sync_error : why_unreached(sp);
 }
 
 /* ---- the list ---- */
@@ -503,7 +503,7 @@ static struct gn_api_space describe_space(struct space *sp)
                                .is_public = gn_announce_is_public(sp->announce),
                                .is_sealed = ticket->seal != GN_KV_SEAL_NONE,
                                .equal_ago_us = GN_TIME_NEVER,
-                               .trouble = trouble_of(sp)};
+                               .trouble = describe_problem(sp)};
     out.entries = gn_replica_count(sp->replica, &out.mark);
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
@@ -654,13 +654,13 @@ void gn_spaces_make(struct gn_spaces *s, struct gn_api_call *call, const struct 
 }
 
 /* Do the secrets belong to the space? */
-static bool is_ticket_sound(const struct gn_kv_ticket *t)
+static bool is_ticket_valid(const struct gn_kv_ticket *t)
 {
     struct gn_sodium_identity key;
-    bool sound = t->seal != GN_KV_SEAL_CLOSED || (!t->is_owner && !t->can_write);
+    bool valid = t->seal != GN_KV_SEAL_CLOSED || (!t->is_owner && !t->can_write);
     if (t->is_owner) {
         gn_sodium_crypto_identity(&key, t->owner_seed);
-        sound = sound && gn_id_eq(&key.id, &t->space);
+        valid = valid && gn_id_eq(&key.id, &t->space);
     }
     if (t->can_write) {
         struct gn_kv_writers writers;
@@ -668,11 +668,11 @@ static bool is_ticket_sound(const struct gn_kv_ticket *t)
         gn_sodium_crypto_identity(&key, t->writer_seed);
         gn_sodium_crypto_init(&crypto, &key);
         gn_kv_writers_init(&writers, gn_alloc_default(), &t->space);
-        sound = sound && gn_id_eq(&key.id, &t->grant.writer) && !gn_kv_writers_take(&writers, &t->grant, &crypto);
+        valid = valid && gn_id_eq(&key.id, &t->grant.writer) && !gn_kv_writers_take(&writers, &t->grant, &crypto);
         gn_kv_writers_fini(&writers);
     }
     gn_sodium_crypto_wipe(&key);
-    return sound;
+    return valid;
 }
 
 /* The space that the ticket is for, with what it allows; NULL: the call was failed. */
@@ -698,7 +698,7 @@ static struct space *enter_space(struct gn_spaces *s, struct gn_api_call *call, 
 void gn_spaces_join(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_join *req)
 {
     struct gn_kv_ticket ticket;
-    if (gn_kv_ticket_parse(&ticket, req->ticket, strlen(req->ticket)) || !is_ticket_sound(&ticket)) {
+    if (gn_kv_ticket_parse(&ticket, req->ticket, strlen(req->ticket)) || !is_ticket_valid(&ticket)) {
         gn_api_fail(call, GN_E_INVALID, "this is no ticket of 'kv space export', or a part of it is missing");
         return;
     }
@@ -848,7 +848,7 @@ void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct
     }
     sp->leave_call = call;
     gn_announce_leave(sp->announce);
-    answer_writes(s); /* no call may wait for a write here when the space is gone */
+    finish_committed_writes(s); /* no call may wait for a write here when the space is gone */
     check_awaiting(s, sp);
     gn_revocations_close(sp->revocations);
     gn_pushes_close(sp->pushes);
@@ -961,7 +961,7 @@ static void on_spaces_committed(void *owner)
 {
     struct gn_spaces *s = owner;
     gn_announce_committed(s->announce); /* before an answer opens the next batch */
-    answer_writes(s);
+    finish_committed_writes(s);
 }
 
 void gn_spaces_network_changed(struct gn_spaces *s)
@@ -1053,7 +1053,7 @@ void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data
         gn_sync_close(s->sync);
     if (s->store) {
         (void)gn_spaces_store_commit(s->store);
-        answer_writes(s);
+        finish_committed_writes(s);
     }
     check_awaiting(s, NULL);
     GN_LIST_FOR (n, &s->spaces) {

@@ -13,9 +13,9 @@
 #include "storage/store/commit_pace.h"
 
 #define REPLICATED_MS 250U /* what other members sent may wait so long: it was not acknowledged */
-#define CHECK_TURN 2000U   /* entries looked at again in one turn; */
-#define MENDED 16U         /* one that has to be signed and written takes as long as so many */
-#define CHECK_PATIENCE GN_SECONDS(10)
+#define CHECK_BUDGET 2000U /* entries looked at again in one turn; */
+#define REPAIR_COST 16U    /* one that has to be signed and written takes as long as so many */
+#define CHECK_DELAY_MAX GN_SECONDS(10)
 #define EXPIRY_CHECK GN_SECONDS(60)
 #define EXPIRY_MAX 1000U /* entries removed at a time */
 
@@ -39,7 +39,7 @@ struct gn_replica {
     struct gn_id heir_of;
     bool heirs_unsaved; /* the grant of an heir may not be on the disk yet */
     bool checking;      /* entries are looked at again, from check_from on */
-    bool mended;        /* there was something to do */
+    bool repaired;      /* there was something to do */
     bool news;
     gn_time_us check_began;
     uint8_t check_from[GN_KV_PLACE];
@@ -57,14 +57,14 @@ struct gn_spaces_store {
     struct gn_alarm *commit; /* ends the open batch */
     struct gn_list waiting;  /* for the open batch */
     struct gn_list decided;
-    size_t batch_len;   /* writes in the open batch */
-    bool batch_is_less; /* which may use the reserve of a full store */
+    size_t batch_len;        /* writes in the open batch */
+    bool batch_uses_reserve; /* which may use the reserve of a full store */
     bool watched;
     uint64_t lost;
     gn_time_us commit_after; /* the next one */
     gn_time_us next_expiry;
-    struct gn_space_due lapsed; /* the last key that was told to have expired; zero: not known yet */
-    gn_time_us lapse_after;
+    struct gn_space_due expiry_cursor; /* the last key that was told to have expired; zero: not known yet */
+    gn_time_us expiry_retry_at;
     uint8_t name[GN_KV_ENTRY_KEY_MAX];   /* being written */
     uint8_t text[GN_KV_ENTRY_VALUE_MAX]; /* a value on its way into a seal, or out of it */
     uint8_t entry[GN_KV_ENTRY_MAX];      /* being signed */
@@ -81,10 +81,10 @@ static void on_commit_alarm(void *owner)
     s->committed(s->owner);
 }
 
-static void arm_commit(struct gn_spaces_store *s, bool somebody_waits)
+static void arm_commit(struct gn_spaces_store *s, bool has_waiters)
 {
     gn_alarm_within(s->commit,
-                    somebody_waits ? gn_time_sub(s->commit_after, gn_os_clock_now()) / GN_MS(1) : REPLICATED_MS);
+                    has_waiters ? gn_time_sub(s->commit_after, gn_os_clock_now()) / GN_MS(1) : REPLICATED_MS);
 }
 
 /* All that wait for the open batch have their result from now on. */
@@ -123,16 +123,16 @@ static void fail_batch(struct gn_spaces_store *s, enum gn_err err)
     arm_commit(s, true);
 }
 
-static enum gn_err join_batch(struct gn_spaces_store *s, bool less)
+static enum gn_err join_batch(struct gn_spaces_store *s, bool use_reserve)
 {
     GN_CHECK(s->batch_len <= GN_SPACE_BATCH);
-    if (s->batch_len >= GN_SPACE_BATCH || s->batch_is_less != less)
+    if (s->batch_len >= GN_SPACE_BATCH || s->batch_uses_reserve != use_reserve)
         (void)gn_spaces_store_commit(s);
     if (!gn_lmdb_space_in_batch(s->db)) {
-        enum gn_err err = gn_lmdb_space_begin(s->db, less);
+        enum gn_err err = gn_lmdb_space_begin(s->db, use_reserve);
         if (err)
             return err;
-        s->batch_is_less = less;
+        s->batch_uses_reserve = use_reserve;
     }
     s->batch_len++;
     arm_commit(s, s->watched); /* a watcher hears of what is on the disk */
@@ -146,7 +146,7 @@ static enum gn_err open_batch(struct gn_spaces_store *s)
 }
 
 /* The same for a write that makes room, or lets it be made: it may use the reserve of a full store. */
-static enum gn_err open_batch_less(struct gn_spaces_store *s)
+static enum gn_err open_reserve_batch(struct gn_spaces_store *s)
 {
     return join_batch(s, gn_lmdb_space_is_tight(s->db)); /* else it shares a batch with the others */
 }
@@ -278,7 +278,7 @@ static bool is_inside(const uint8_t place[GN_KV_PLACE], const struct gn_sync_ran
 }
 
 /* Entries whose writers have no right to them any more are on their way out: no member wants them. */
-static bool is_handed_on(const struct gn_replica *r, struct gn_slice bytes)
+static bool may_send_entry(const struct gn_replica *r, struct gn_slice bytes)
 {
     struct gn_kv_entry e;
     return gn_kv_entry_decode(&e, bytes) || gn_kv_writers_may_keep(&r->writers, &e.writer, e.version);
@@ -297,7 +297,7 @@ static enum gn_err read_replica_next(void *ctx, struct gn_slice *entry, uint8_t 
         if (!is_inside(e.place, range))
             return GN_E_NOT_FOUND;
         memcpy(place, e.place, GN_KV_PLACE);
-        if (is_handed_on(r, e.bytes)) {
+        if (may_send_entry(r, e.bytes)) {
             *entry = e.bytes;
             return GN_OK;
         }
@@ -390,7 +390,7 @@ enum gn_err gn_replica_read(struct gn_replica *r, struct gn_kv_entry *out, const
 /* ---- writing ---- */
 
 /* Into the open batch. */
-static enum gn_err keep_entry(struct gn_replica *r, const struct gn_kv_entry *e, const struct gn_kv_rank *rank)
+static enum gn_err put_entry(struct gn_replica *r, const struct gn_kv_entry *e, const struct gn_kv_rank *rank)
 {
     struct gn_spaces_store *s = r->store;
     uint8_t name[GN_KV_ENTRY_KEY_MAX];
@@ -420,7 +420,7 @@ static enum gn_err sign_entry(struct gn_replica *r, struct gn_kv_entry *e, const
     if (err)
         return err;
     gn_kv_entry_hash(&rank.hash, e, &r->crypto);
-    return keep_entry(r, e, &rank);
+    return put_entry(r, e, &rank);
 }
 
 enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_change *change)
@@ -442,8 +442,8 @@ void gn_replica_see(struct gn_replica *r, uint64_t version)
 }
 
 /* With or without a look at the signature. Fills e and rank. */
-static enum gn_err judge_entry(struct gn_replica *r, struct gn_kv_entry *e, struct gn_kv_rank *rank,
-                               struct gn_slice bytes, bool proved)
+static enum gn_err validate_entry(struct gn_replica *r, struct gn_kv_entry *e, struct gn_kv_rank *rank,
+                                  struct gn_slice bytes, bool proved)
 {
     struct gn_kv_entry old;
     struct gn_kv_rank stored;
@@ -461,15 +461,15 @@ enum gn_err gn_replica_take(struct gn_replica *r, struct gn_slice entry, bool pr
 {
     struct gn_kv_entry e;
     struct gn_kv_rank rank;
-    enum gn_err err = judge_entry(r, &e, &rank, entry, proved);
-    return err ? err : keep_entry(r, &e, &rank);
+    enum gn_err err = validate_entry(r, &e, &rank, entry, proved);
+    return err ? err : put_entry(r, &e, &rank);
 }
 
 enum gn_err gn_replica_weigh(struct gn_replica *r, struct gn_slice entry)
 {
     struct gn_kv_entry e;
     struct gn_kv_rank rank;
-    return judge_entry(r, &e, &rank, entry, true);
+    return validate_entry(r, &e, &rank, entry, true);
 }
 
 /* ---- what is known about a space ---- */
@@ -495,7 +495,7 @@ enum gn_err gn_replica_set_note(struct gn_replica *r, const char *name, struct g
 
 enum gn_err gn_replica_set_urgent_note(struct gn_replica *r, const char *name, struct gn_slice value)
 {
-    enum gn_err err = open_batch_less(r->store);
+    enum gn_err err = open_reserve_batch(r->store);
     return err ? err : write_note(r, name, value);
 }
 
@@ -542,7 +542,7 @@ enum gn_err gn_replica_save_new(struct gn_replica *r)
 
 enum gn_err gn_replica_commit_rights(struct gn_replica *r)
 {
-    enum gn_err err = open_batch_less(r->store);
+    enum gn_err err = open_reserve_batch(r->store);
     if (!err)
         err = save_rights(r);
     return err ? err : gn_spaces_store_commit(r->store);
@@ -592,7 +592,7 @@ static bool is_revoked(const struct gn_replica *r, const struct gn_id *writer)
 
 /* What two tickets allow together. One without a seal may have lost it on its way, with what stood behind it; the right
  * of an old one may have been taken back since. */
-static void join_rights(struct gn_replica *r, const struct gn_kv_ticket *t)
+static void merge_rights(struct gn_replica *r, const struct gn_kv_ticket *t)
 {
     struct gn_kv_ticket *ours = &r->ticket;
     if (t->seal > ours->seal) {
@@ -614,7 +614,7 @@ enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *
 {
     struct gn_kv_ticket before = r->ticket;
     GN_CHECK(gn_id_eq(&t->space, &r->ticket.space));
-    join_rights(r, t);
+    merge_rights(r, t);
     if (r->ticket.seal != before.seal || r->ticket.is_owner != before.is_owner)
         gn_replica_check_again(r); /* The names can be decrypted now, or entries must be signed by an heir. */
     if (t->can_write)
@@ -630,7 +630,7 @@ enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *
 }
 
 /* Members hear of it when they are met. */
-static void note_news_for_members(struct gn_replica *r)
+static void request_sync(struct gn_replica *r)
 {
     r->news = true;
     gn_alarm_within(r->store->env->tick, GN_ALARM_SOON_MS);
@@ -653,13 +653,13 @@ enum gn_err gn_replica_take_grant(struct gn_replica *r, const struct gn_kv_grant
     const bool revokes = grant->until < until || (old && gn_kv_grant_is_frozen(grant));
     if (revokes)
         gn_replica_check_again(r);
-    note_news_for_members(r);
-    err = revokes ? open_batch_less(r->store) : open_batch(r->store);
+    request_sync(r);
+    err = revokes ? open_reserve_batch(r->store) : open_batch(r->store);
     return err ? err : save_rights(r);
 }
 
 /* Signs and takes it. */
-static enum gn_err give_grant(struct gn_replica *r, struct gn_kv_grant *grant)
+static enum gn_err issue_grant(struct gn_replica *r, struct gn_kv_grant *grant)
 {
     GN_CHECK(r->ticket.is_owner);
     enum gn_err err = gn_kv_grant_sign(grant, &r->ticket.space, &r->crypto);
@@ -668,7 +668,7 @@ static enum gn_err give_grant(struct gn_replica *r, struct gn_kv_grant *grant)
 
 enum gn_err gn_replica_grant(struct gn_replica *r, struct gn_kv_grant *grant)
 {
-    enum gn_err err = give_grant(r, grant);
+    enum gn_err err = issue_grant(r, grant);
     return err ? err : gn_spaces_store_commit(r->store);
 }
 
@@ -723,7 +723,7 @@ static enum gn_err prepare_heir(struct gn_replica *r, const struct gn_id *writer
         if (err)
             return err;
         r->heirs_unsaved = true;
-        note_news_for_members(r);
+        request_sync(r);
     }
     if (!r->heirs_unsaved)
         return GN_OK;
@@ -750,7 +750,7 @@ enum gn_err gn_replica_weigh_adoption(struct gn_replica *r, struct gn_slice entr
 {
     struct gn_kv_entry e;
     struct gn_kv_rank rank;
-    enum gn_err err = judge_entry(r, &e, &rank, entry, true);
+    enum gn_err err = validate_entry(r, &e, &rank, entry, true);
     return err == GN_E_PERMISSION && inherits_from(r, &e.writer) ? GN_OK : err;
 }
 
@@ -774,7 +774,7 @@ static enum gn_err change_grant(struct gn_replica *r, const struct gn_id *writer
     struct gn_kv_grant g = *old;
     g.seq = (g.seq + 1U) | seq_bits;
     g.until = until < g.until ? until : g.until;
-    return give_grant(r, &g);
+    return issue_grant(r, &g);
 }
 
 enum gn_err gn_replica_freeze(struct gn_replica *r, const struct gn_id *writer)
@@ -820,7 +820,7 @@ void gn_replica_check_again(struct gn_replica *r)
 {
     r->checking = true;
     r->check_began = gn_os_clock_now();
-    r->mended = false;
+    r->repaired = false;
     r->check_lost = r->store->lost;
     memset(r->check_from, 0, sizeof r->check_from);
 }
@@ -835,7 +835,7 @@ bool gn_replica_can_wait(const struct gn_replica *r)
     for (size_t i = 0; i < r->writers.len && r->ticket.is_owner; i++)
         if (gn_kv_grant_is_frozen(&r->writers.items[i]))
             return false; /* A revocation is waiting for this check. */
-    return gn_os_clock_now() - r->check_began <= CHECK_PATIENCE;
+    return gn_os_clock_now() - r->check_began <= CHECK_DELAY_MAX;
 }
 
 /* Puts an entry into the index anew, under the name that it has since we got the key. `e` borrows the store. */
@@ -846,41 +846,41 @@ static enum gn_err rename_entry(struct gn_replica *r, struct gn_kv_entry *e)
     memcpy(s->entry, e->bytes.data, e->bytes.len); /* the store is about to change */
     enum gn_err err = gn_kv_entry_decode(e, gn_slice_of(s->entry, e->bytes.len));
     gn_kv_entry_hash(&rank.hash, e, &r->crypto);
-    return err ? err : keep_entry(r, e, &rank);
+    return err ? err : put_entry(r, e, &rank);
 }
 
 static enum gn_err remove_entry(struct gn_replica *r, const uint8_t place[GN_KV_PLACE], const struct gn_id *writer)
 {
-    enum gn_err err = open_batch_less(r->store);
+    enum gn_err err = open_reserve_batch(r->store);
     return err ? err : gn_lmdb_space_retract(r->store->db, r->number, place, writer, gn_os_clock_wall() + GN_KV_MARK_S);
 }
 
-enum fault { SOUND, REVOKED, LEFT, RENAMED, AHEAD };
+enum fault { INTACT, REVOKED, INHERITED, RENAMED, AHEAD };
 
 static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry *row, const struct gn_kv_entry *e)
 {
     uint8_t name[GN_KV_ENTRY_KEY_MAX];
     if (inherits_from(r, &e->writer))
-        return LEFT;
+        return INHERITED;
     if (!gn_kv_writers_may_keep(&r->writers, &e->writer, e->version))
         return REVOKED;
     const bool is_ours = gn_id_eq(&e->writer, &r->writer.id) && !gn_kv_writers_is_frozen(&r->writers, &e->writer);
     if (!gn_slice_eq(unseal_name(r, name, e->key, row->place), row->key))
         return RENAMED;
-    return is_ours && gn_kv_version_is_ahead(e->version, gn_os_clock_wall_ms()) ? AHEAD : SOUND;
+    return is_ours && gn_kv_version_is_ahead(e->version, gn_os_clock_wall_ms()) ? AHEAD : INTACT;
 }
 
 /* `e` borrows the store. */
-static enum gn_err mend_entry(struct gn_replica *r, enum fault fault, struct gn_kv_entry *e,
-                              const uint8_t place[GN_KV_PLACE])
+static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct gn_kv_entry *e,
+                                const uint8_t place[GN_KV_PLACE])
 {
-    r->mended |= fault != SOUND;
+    r->repaired |= fault != INTACT;
     switch (fault) {
-    case SOUND:
+    case INTACT:
         return GN_OK;
     case REVOKED:
         return remove_entry(r, place, &e->writer);
-    case LEFT:
+    case INHERITED:
         return inherit_entry(r, e);
     case RENAMED:
         return rename_entry(r, e);
@@ -895,16 +895,16 @@ static enum gn_err mend_entry(struct gn_replica *r, enum fault fault, struct gn_
 static void end_check(struct gn_replica *r)
 {
     struct gn_spaces_store *s = r->store;
-    if (r->mended)
+    if (r->repaired)
         (void)gn_spaces_store_commit(s);
-    if (r->mended && s->lost != r->check_lost) {
+    if (r->repaired && s->lost != r->check_lost) {
         gn_replica_check_again(r);
         return;
     }
-    if (r->mended)
-        note_news_for_members(r); /* a member may have what a removed entry had replaced */
+    if (r->repaired)
+        request_sync(r); /* a member may have what a removed entry had replaced */
     r->checking = false;
-    enum gn_err err = open_batch_less(s);
+    enum gn_err err = open_reserve_batch(s);
     if (!err)
         err = gn_lmdb_space_set_info(s->db, r->number, NOTE_CHECKING, gn_slice_of(NULL, 0));
     if (err)
@@ -914,7 +914,7 @@ static void end_check(struct gn_replica *r)
 enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry *removed, bool may_remove)
 {
     GN_CHECK(r->checking);
-    for (unsigned i = 0; i < CHECK_TURN;) {
+    for (unsigned i = 0; i < CHECK_BUDGET;) {
         struct gn_space_entry row;
         struct gn_kv_entry e;
         uint8_t place[GN_KV_PLACE];
@@ -926,14 +926,14 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
             return GN_REPLICA_CHECKED;
         }
         memcpy(place, row.place, sizeof place);
-        const enum fault fault = gn_kv_entry_decode(&e, row.bytes) ? SOUND : entry_fault(r, &row, &e);
+        const enum fault fault = gn_kv_entry_decode(&e, row.bytes) ? INTACT : entry_fault(r, &row, &e);
         if (fault == REVOKED && !may_remove) {
             *removed = e;
             return GN_REPLICA_REMOVES;
         }
         may_remove &= fault != REVOKED; /* for this one */
-        err = mend_entry(r, fault, &e, place);
-        i += fault == SOUND ? 1U : MENDED;
+        err = repair_entry(r, fault, &e, place);
+        i += fault == INTACT ? 1U : REPAIR_COST;
         if (err == GN_E_AGAIN)
             return GN_REPLICA_CHECKS;
         if (err) {
@@ -956,10 +956,11 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
  * number among the changes of this replica. So a watcher that was offline, and goes on behind its cursor, hears of it,
  * too. */
 
-#define LAPSE_TURN 500U /* keys in one turn */
-#define LAPSE_RETRY GN_SECONDS(60)
-#define NOTE_LAPSED "lapsed" /* about the whole store, as if of a space 0: the place of the last one that lapsed */
-#define LAPSED_BYTES (8U + 4U + GN_SPACE_PLACE)
+#define RENUMBER_MAX 500U /* keys in one turn */
+#define RENUMBER_RETRY GN_SECONDS(60)
+#define NOTE_EXPIRY_CURSOR \
+    "lapsed" /* about the whole store, as if of a space 0: the place of the last one that lapsed */
+#define EXPIRY_CURSOR_BYTES (8U + 4U + GN_SPACE_PLACE)
 
 /* Behind all that have expired by then. */
 static struct gn_space_due due_end(gn_wall_s wall)
@@ -969,33 +970,33 @@ static struct gn_space_due due_end(gn_wall_s wall)
     return due;
 }
 
-static enum gn_err load_lapsed(struct gn_spaces_store *s, gn_wall_s wall)
+static enum gn_err load_expiry_cursor(struct gn_spaces_store *s, gn_wall_s wall)
 {
     struct gn_slice info;
     struct gn_reader r;
-    enum gn_err err = gn_lmdb_space_info(s->db, &info, 0, NOTE_LAPSED);
-    s->lapsed = due_end(wall);
+    enum gn_err err = gn_lmdb_space_info(s->db, &info, 0, NOTE_EXPIRY_CURSOR);
+    s->expiry_cursor = due_end(wall);
     if (err)
         return err;
     gn_reader_init(&r, info);
-    s->lapsed.ends = gn_reader_u64(&r);
-    s->lapsed.space = gn_reader_u32(&r);
-    gn_reader_copy(&r, s->lapsed.place, GN_SPACE_PLACE);
+    s->expiry_cursor.ends = gn_reader_u64(&r);
+    s->expiry_cursor.space = gn_reader_u32(&r);
+    gn_reader_copy(&r, s->expiry_cursor.place, GN_SPACE_PLACE);
     return r.failed ? GN_E_CORRUPT : GN_OK;
 }
 
-static enum gn_err save_lapsed(struct gn_spaces_store *s, const struct gn_space_due *due)
+static enum gn_err save_expiry_cursor(struct gn_spaces_store *s, const struct gn_space_due *due)
 {
-    uint8_t bytes[LAPSED_BYTES];
+    uint8_t bytes[EXPIRY_CURSOR_BYTES];
     gn_store_u64(bytes, due->ends);
     gn_store_u32(bytes + 8, due->space);
     memcpy(bytes + 12, due->place, GN_SPACE_PLACE);
-    return gn_lmdb_space_set_info(s->db, 0, NOTE_LAPSED, gn_slice_of(bytes, sizeof bytes));
+    return gn_lmdb_space_set_info(s->db, 0, NOTE_EXPIRY_CURSOR, gn_slice_of(bytes, sizeof bytes));
 }
 
 /* The next key behind *due that has expired; *due moves to it. NOT_FOUND: there is none. */
-static enum gn_err next_lapsed(struct gn_spaces_store *s, struct gn_space_entry *row, struct gn_space_due *due,
-                               gn_wall_s wall)
+static enum gn_err next_expired_key(struct gn_spaces_store *s, struct gn_space_entry *row, struct gn_space_due *due,
+                                    gn_wall_s wall)
 {
     struct gn_space_due at = *due;
     struct gn_kv_entry e;
@@ -1021,52 +1022,52 @@ static enum gn_err renumber_entry(struct gn_spaces_store *s, struct gn_space_ent
 }
 
 /* In a batch of its own: in a full store it may fail, and no write with it. */
-static enum gn_err renumber_lapsed(struct gn_spaces_store *s, gn_wall_s wall)
+static enum gn_err renumber_expired_keys(struct gn_spaces_store *s, gn_wall_s wall)
 {
-    struct gn_space_due due = s->lapsed;
+    struct gn_space_due due = s->expiry_cursor;
     struct gn_space_entry row;
     (void)gn_spaces_store_commit(s);
     enum gn_err err = gn_lmdb_space_begin(s->db, true);
-    for (unsigned i = 0; i < LAPSE_TURN && !err; i++) {
-        err = next_lapsed(s, &row, &due, wall);
+    for (unsigned i = 0; i < RENUMBER_MAX && !err; i++) {
+        err = next_expired_key(s, &row, &due, wall);
         if (!err)
             err = renumber_entry(s, &row, due.space);
     }
     if (!err) /* there may be more */
         gn_alarm_within(s->env->tick, GN_ALARM_SOON_MS);
     if (!err || err == GN_E_NOT_FOUND)
-        err = save_lapsed(s, &due);
+        err = save_expiry_cursor(s, &due);
     if (!err)
         err = gn_lmdb_space_commit(s->db);
     gn_lmdb_space_rollback(s->db); /* nothing is left to undo after a commit */
     if (!err)
-        s->lapsed = due;
+        s->expiry_cursor = due;
     return err;
 }
 
-static void lapse_keys(struct gn_spaces_store *s)
+static void report_expired_keys(struct gn_spaces_store *s)
 {
     const gn_wall_s wall = gn_os_clock_wall();
     const struct gn_space_due end = due_end(wall);
-    enum gn_err known = s->lapsed.ends ? GN_OK : load_lapsed(s, wall);
-    if (gn_os_clock_now() < s->lapse_after)
+    enum gn_err known = s->expiry_cursor.ends ? GN_OK : load_expiry_cursor(s, wall);
+    if (gn_os_clock_now() < s->expiry_retry_at)
         return;
-    if (s->lapsed.ends > end.ends) /* the clock was set back */
-        s->lapsed = end;
-    struct gn_space_due due = s->lapsed;
+    if (s->expiry_cursor.ends > end.ends) /* the clock was set back */
+        s->expiry_cursor = end;
+    struct gn_space_due due = s->expiry_cursor;
     struct gn_space_entry row;
-    enum gn_err err = known ? GN_OK : next_lapsed(s, &row, &due, wall);
+    enum gn_err err = known ? GN_OK : next_expired_key(s, &row, &due, wall);
     if (err == GN_E_NOT_FOUND) {
-        s->lapsed = end;
+        s->expiry_cursor = end;
         return;
     }
     if (!err)
-        err = renumber_lapsed(s, wall);
+        err = renumber_expired_keys(s, wall);
     if (!err) {
         gn_alarm_within(s->commit, 0); /* to tell watches */
         return;
     }
-    s->lapse_after = gn_os_clock_now() + LAPSE_RETRY;
+    s->expiry_retry_at = gn_os_clock_now() + RENUMBER_RETRY;
     GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.lapse.failed", GN_F_ERR("err", err));
 }
 
@@ -1094,7 +1095,7 @@ static void remove_expired(struct gn_spaces_store *s)
 void gn_spaces_store_tick(struct gn_spaces_store *s)
 {
     remove_expired(s);
-    lapse_keys(s);
+    report_expired_keys(s);
 }
 
 /* ---- replicas come and go ---- */
@@ -1158,7 +1159,7 @@ void gn_replica_free(struct gn_replica *r)
 
 enum gn_err gn_replica_leave(struct gn_replica *r)
 {
-    enum gn_err err = open_batch_less(r->store);
+    enum gn_err err = open_reserve_batch(r->store);
     if (err)
         return err;
     err = gn_lmdb_space_set_info(r->store->db, r->number, NOTE_TICKET, gn_slice_of(NULL, 0));

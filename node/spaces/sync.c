@@ -11,29 +11,29 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 
-#define MEETINGS_MAX 16U /* at once, both directions, all spaces: 200 kB each */
-#define KNOCKS_MAX 64U   /* streams of others that have not said for which space they are */
+#define EXCHANGES_MAX 16U    /* at once, both directions, all spaces: 200 kB each */
+#define UNIDENTIFIED_MAX 64U /* streams of others that have not said for which space they are */
 #define OUT_BYTES (2U * GN_KV_FRAME_MAX)
-#define SIGN_OF_LIFE GN_SECONDS(2)
-#define SILENT GN_SECONDS(3)      /* longer than a sign of life takes */
-#define TURN_BYTES (128U * 1024U) /* written at most before others have their turn */
-#define QUICK GN_SECONDS(5)       /* any meeting may take so long, */
-#define QUICK_PER_S 100U          /* a longer one must bring so much */
-#define PINGS_MAX 8U              /* at once */
-#define PONG GN_MS(900)           /* plus two round trips */
+#define KEEPALIVE_INTERVAL GN_SECONDS(2)
+#define SILENCE_MIN GN_SECONDS(3)    /* longer than a sign of life takes */
+#define TURN_BYTES (128U * 1024U)    /* written at most before others have their turn */
+#define CATCH_UP_GRACE GN_SECONDS(5) /* any meeting may take so long, */
+#define CATCH_UP_RATE_MIN 100U       /* a longer one must bring so much */
+#define PINGS_MAX 8U                 /* at once */
+#define PING_TIMEOUT GN_MS(900)      /* plus two round trips */
 #define DIAL_MAX GN_SECONDS(45)
 
 struct gn_sync {
     const struct gn_spaces_env *env;
     struct gn_spaces_store *store;
-    struct gn_list spaces, meetings;
-    size_t meetings_len;   /* with a space; */
-    size_t knocks_len;     /* and without */
-    struct gn_alarm *push; /* what was too much for one turn */
+    struct gn_list spaces, exchanges;
+    size_t exchanges_len;    /* with a space; */
+    size_t unidentified_len; /* and without */
+    struct gn_alarm *push;   /* what was too much for one turn */
     struct gn_list pings;
     size_t pings_len;
-    struct gn_list proofs; /* that wait for a worker */
-    unsigned proofs_running;
+    struct gn_list verify_queue; /* that wait for a worker */
+    unsigned verify_running;
 };
 
 struct gn_sync_space {
@@ -44,18 +44,18 @@ struct gn_sync_space {
     struct gn_revocations *revocations;
     unsigned held; /* meetings that use it */
     bool leaving;
-    char trouble[160];
+    char problem[160];
 };
 
 /* With another member, from its first packet until its stream is closed and no thread checks its entries. */
-struct meeting {
+struct exchange {
     struct gn_list_node node;
     struct gn_sync *sync;
     struct gn_sync_space *space;   /* NULL: not known yet which member knocks */
     struct gn_link_stream *stream; /* NULL: over */
     struct gn_kv_session *session;
     struct gn_contact peer;
-    unsigned proving; /* batches of entries that threads check */
+    unsigned verifying; /* batches of entries that threads check */
     bool begins, fin_sent;
     bool is_push;     /* it only receives a push (push.h), and does not make the replicas equal */
     bool superseded;  /* ended because another one with the same member goes on */
@@ -66,21 +66,21 @@ struct meeting {
     uint64_t taken;   /* entries that were news */
     uint64_t adopted; /* entries of frozen writers among them */
     gn_time_us began_at;
-    struct proofs *proofs; /* entries of the data that is being read */
-    gn_time_us met_at;     /* when it was clear that the other is a member; 0: it is not */
-    gn_time_us heard_at, said_at;
+    struct verify_batch *batch;  /* entries of the data that is being read */
+    gn_time_us authenticated_at; /* when it was clear that the other is a member; 0: it is not */
+    gn_time_us heard_at, sent_at;
     struct gn_contact members[GN_MEMBERS_MAX]; /* that we name to the other */
     size_t hello_len, out_len;
     uint8_t hello[GN_KV_HELLO];
     uint8_t *out; /* what the stream did not take yet; made with the session: a stranger costs next to nothing */
 };
 
-static void log_space_trouble(struct gn_sync_space *sp, const char *event, const char *text)
+static void set_space_problem(struct gn_sync_space *sp, const char *event, const char *text)
 {
-    if (strcmp(sp->trouble, text) != 0) /* once, not with every meeting */
+    if (strcmp(sp->problem, text) != 0) /* once, not with every meeting */
         GN_LOG(sp->sync->env->log, GN_LOG_WARN, event, GN_F_ID("space", &gn_replica_ticket(sp->replica)->space),
                GN_F_STR("what", text));
-    (void)snprintf(sp->trouble, sizeof sp->trouble, "%s", text);
+    (void)snprintf(sp->problem, sizeof sp->problem, "%s", text);
 }
 
 /* ---- signatures of many entries, checked on worker threads ---- */
@@ -88,14 +88,14 @@ static void log_space_trouble(struct gn_sync_space *sp, const char *event, const
 /* A signature costs several times as much as all else about an entry. Checked on the loop's thread, the first meeting
  * in a large space would keep the node from everything else for a minute. */
 
-#define PROOFS_MAX 256U       /* some milliseconds for a worker, and for the loop to write them */
-#define PROOFS_RUNNING_MAX 4U /* of the workers' queue, which files need, too */
-#define PROOFS_FEW 4U         /* not worth the way to another thread */
+#define VERIFY_BATCH_MAX 256U /* some milliseconds for a worker, and for the loop to write them */
+#define VERIFY_RUNNING_MAX 4U /* of the workers' queue, which files need, too */
+#define VERIFY_INLINE_MAX 4U  /* not worth the way to another thread */
 
-struct proofs {
+struct verify_batch {
     struct gn_list_node node;
     uv_work_t work;
-    struct meeting *meeting;
+    struct exchange *exchange;
     struct gn_id space;
     const struct gn_crypto *crypto;
     uint64_t credit; /* bytes of the stream that are consumed with them */
@@ -103,27 +103,27 @@ struct proofs {
     struct {
         struct gn_slice entry;
         bool good;
-    } items[PROOFS_MAX];
+    } items[VERIFY_BATCH_MAX];
     uint8_t bytes[GN_KV_ENTRY_MAX];
 };
 
-static void on_proved(struct proofs *p);
+static void on_batch_verified(struct verify_batch *p);
 
-static struct proofs *proofs_new(struct meeting *m)
+static struct verify_batch *verify_batch_new(struct exchange *m)
 {
-    struct proofs *p = gn_alloc_zeroed(m->sync->env->alloc, 1, sizeof *p);
+    struct verify_batch *p = gn_alloc_zeroed(m->sync->env->alloc, 1, sizeof *p);
     if (!p)
         return NULL;
-    p->meeting = m;
+    p->exchange = m;
     p->space = gn_replica_ticket(m->space->replica)->space;
     p->crypto = gn_replica_crypto(m->space->replica);
     return p;
 }
 
 /* Copies the entry. False: there is no room for it. */
-static bool proofs_add(struct proofs *p, struct gn_slice entry)
+static bool verify_batch_add(struct verify_batch *p, struct gn_slice entry)
 {
-    if (p->len == PROOFS_MAX || entry.len > sizeof p->bytes - p->bytes_len)
+    if (p->len == VERIFY_BATCH_MAX || entry.len > sizeof p->bytes - p->bytes_len)
         return false;
     memcpy(p->bytes + p->bytes_len, entry.data, entry.len);
     p->items[p->len++].entry = gn_slice_of(p->bytes + p->bytes_len, entry.len);
@@ -132,7 +132,7 @@ static bool proofs_add(struct proofs *p, struct gn_slice entry)
 }
 
 /* On a worker thread, too: touches nothing but `p` and what never changes. */
-static void check_proofs(struct proofs *p)
+static void verify_signatures(struct verify_batch *p)
 {
     for (size_t i = 0; i < p->len; i++) {
         struct gn_kv_entry e;
@@ -141,65 +141,65 @@ static void check_proofs(struct proofs *p)
     }
 }
 
-static void on_proofs_work(uv_work_t *work)
+static void on_verify_work(uv_work_t *work)
 {
-    check_proofs(work->data);
+    verify_signatures(work->data);
 }
 
-static void start_proofs(struct gn_sync *s);
+static void start_verify_workers(struct gn_sync *s);
 
-static void on_proofs_worked(uv_work_t *work, int status)
+static void on_verify_done(uv_work_t *work, int status)
 {
-    struct proofs *p = work->data;
-    struct gn_sync *s = p->meeting->sync;
+    struct verify_batch *p = work->data;
+    struct gn_sync *s = p->exchange->sync;
     (void)status; /* it is not cancelled */
-    GN_CHECK(s->proofs_running > 0);
-    s->proofs_running--;
-    start_proofs(s);
-    on_proved(p);
+    GN_CHECK(s->verify_running > 0);
+    s->verify_running--;
+    start_verify_workers(s);
+    on_batch_verified(p);
     gn_alarms_release(s->env->alarms);
 }
 
-static void start_proofs(struct gn_sync *s)
+static void start_verify_workers(struct gn_sync *s)
 {
-    for (struct gn_list_node *n; s->proofs_running < PROOFS_RUNNING_MAX && (n = gn_list_pop_front(&s->proofs));) {
-        struct proofs *p = GN_CONTAINER_OF(n, struct proofs, node);
+    for (struct gn_list_node *n; s->verify_running < VERIFY_RUNNING_MAX && (n = gn_list_pop_front(&s->verify_queue));) {
+        struct verify_batch *p = GN_CONTAINER_OF(n, struct verify_batch, node);
         p->work.data = p;
-        s->proofs_running++;
+        s->verify_running++;
         gn_alarms_hold(s->env->alarms);
-        GN_CHECK(uv_queue_work(s->env->loop, &p->work, on_proofs_work, on_proofs_worked) == 0);
+        GN_CHECK(uv_queue_work(s->env->loop, &p->work, on_verify_work, on_verify_done) == 0);
     }
 }
 
 /* The stream's data is consumed with them, so that the other never sends more than we can check soon. */
-static void run_proofs(struct meeting *m, uint64_t credit)
+static void submit_verify_batch(struct exchange *m, uint64_t credit)
 {
-    struct proofs *p = m->proofs;
-    m->proofs = NULL;
+    struct verify_batch *p = m->batch;
+    m->batch = NULL;
     p->credit += credit;
-    m->proving++;
-    if (credit > 0 && p->len <= PROOFS_FEW) {
-        check_proofs(p);
-        on_proved(p);
+    m->verifying++;
+    if (credit > 0 && p->len <= VERIFY_INLINE_MAX) {
+        verify_signatures(p);
+        on_batch_verified(p);
         return;
     }
-    gn_list_push_back(&m->sync->proofs, &p->node);
-    start_proofs(m->sync);
+    gn_list_push_back(&m->sync->verify_queue, &p->node);
+    start_verify_workers(m->sync);
 }
 
 /* The last ones that no worker has begun go on with more: while the workers are busy, packets with a few entries each
  * must not have a batch each. */
-static void take_back_proofs(struct meeting *m)
+static void reopen_verify_batch(struct exchange *m)
 {
-    struct gn_list *list = &m->sync->proofs;
+    struct gn_list *list = &m->sync->verify_queue;
     struct gn_list_node *n = gn_list_last(list);
-    while (n && GN_CONTAINER_OF(n, struct proofs, node)->meeting != m)
+    while (n && GN_CONTAINER_OF(n, struct verify_batch, node)->exchange != m)
         n = gn_list_prev(list, n);
     if (!n)
         return;
     gn_list_remove(n);
-    m->proofs = GN_CONTAINER_OF(n, struct proofs, node);
-    m->proving--;
+    m->batch = GN_CONTAINER_OF(n, struct verify_batch, node);
+    m->verifying--;
 }
 
 /* ---- which of several meetings go on ---- */
@@ -211,42 +211,42 @@ static void take_back_proofs(struct meeting *m)
  * section 8.4. */
 
 /* False: it is over, though its stream may still have to say so. */
-static bool meeting_goes_on(const struct meeting *m)
+static bool is_exchange_active(const struct exchange *m)
 {
     return m->stream && !gn_link_is_over(m->stream);
 }
 
-static bool is_meeting_with(const struct meeting *m, const struct gn_sync_space *sp, const struct gn_id *id)
+static bool is_exchange_with(const struct exchange *m, const struct gn_sync_space *sp, const struct gn_id *id)
 {
-    return meeting_goes_on(m) && !m->is_push && m->space == sp && gn_id_eq(&m->peer.id, id);
+    return is_exchange_active(m) && !m->is_push && m->space == sp && gn_id_eq(&m->peer.id, id);
 }
 
 /* No matter which side began it. */
-static bool is_meeting(const struct gn_sync_space *sp, const struct gn_id *id)
+static bool has_exchange_with(const struct gn_sync_space *sp, const struct gn_id *id)
 {
-    GN_LIST_FOR (n, &sp->sync->meetings)
-        if (is_meeting_with(GN_CONTAINER_OF(n, struct meeting, node), sp, id))
+    GN_LIST_FOR (n, &sp->sync->exchanges)
+        if (is_exchange_with(GN_CONTAINER_OF(n, struct exchange, node), sp, id))
             return true;
     return false;
 }
 
 /* Returns `least`, or this many probe timeouts if the connection is so slow that they take longer. */
-static gn_time_us meeting_timeout(const struct meeting *m, gn_time_us least, unsigned ptos)
+static gn_time_us exchange_timeout(const struct exchange *m, gn_time_us least, unsigned ptos)
 {
     return m->stream ? gn_time_max(least, ptos * gn_link_pto(m->stream)) : least;
 }
 
 /* Nothing comes: it waits for its connection, or the other is gone. */
-static bool is_meeting_silent(const struct meeting *m)
+static bool is_exchange_silent(const struct exchange *m)
 {
-    return gn_os_clock_now() - m->heard_at > meeting_timeout(m, SILENT, 2);
+    return gn_os_clock_now() - m->heard_at > exchange_timeout(m, SILENCE_MIN, 2);
 }
 
 bool gn_sync_is_hearing(const struct gn_sync_space *sp)
 {
-    GN_LIST_FOR (n, &sp->sync->meetings) {
-        const struct meeting *m = GN_CONTAINER_OF(n, struct meeting, node);
-        if (m->space == sp && meeting_goes_on(m) && !is_meeting_silent(m))
+    GN_LIST_FOR (n, &sp->sync->exchanges) {
+        const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (m->space == sp && is_exchange_active(m) && !is_exchange_silent(m))
             return true;
     }
     return false;
@@ -254,9 +254,9 @@ bool gn_sync_is_hearing(const struct gn_sync_space *sp)
 
 static bool is_silent_with(const struct gn_sync_space *sp, const struct gn_id *id)
 {
-    GN_LIST_FOR (n, &sp->sync->meetings) {
-        const struct meeting *m = GN_CONTAINER_OF(n, struct meeting, node);
-        if (is_meeting_with(m, sp, id) && is_meeting_silent(m))
+    GN_LIST_FOR (n, &sp->sync->exchanges) {
+        const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (is_exchange_with(m, sp, id) && is_exchange_silent(m))
             return true;
     }
     return false;
@@ -264,16 +264,16 @@ static bool is_silent_with(const struct gn_sync_space *sp, const struct gn_id *i
 
 /* A member that was offline is met by all at once, and each would bring everything. It hears one of them to the end;
  * the others, not `but`, are asked to come again, and find it equal. */
-static bool is_catching_up(const struct gn_sync_space *sp, const struct gn_id *but)
+static bool is_catching_up(const struct gn_sync_space *sp, const struct gn_id *except)
 {
     const gn_time_us now = gn_os_clock_now();
     if (!gn_members_were_offline(sp->members))
         return false;
-    GN_LIST_FOR (n, &sp->sync->meetings) {
-        const struct meeting *m = GN_CONTAINER_OF(n, struct meeting, node);
-        if (m->space == sp && meeting_goes_on(m) && m->met_at && !gn_id_eq(&m->peer.id, but) &&
-            (now - m->met_at < meeting_timeout(m, QUICK, 4) ||
-             m->taken > (now - m->met_at) / GN_SECONDS(1) * QUICK_PER_S))
+    GN_LIST_FOR (n, &sp->sync->exchanges) {
+        const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (m->space == sp && is_exchange_active(m) && m->authenticated_at && !gn_id_eq(&m->peer.id, except) &&
+            (now - m->authenticated_at < exchange_timeout(m, CATCH_UP_GRACE, 4) ||
+             m->taken > (now - m->authenticated_at) / GN_SECONDS(1) * CATCH_UP_RATE_MIN))
             return true;
     }
     return false;
@@ -282,29 +282,29 @@ static bool is_catching_up(const struct gn_sync_space *sp, const struct gn_id *b
 /* Does the one go on that we began with this member, since it has just answered it? */
 static bool is_answered(const struct gn_sync_space *sp, const struct gn_id *id)
 {
-    GN_LIST_FOR (n, &sp->sync->meetings) {
-        const struct meeting *m = GN_CONTAINER_OF(n, struct meeting, node);
-        if (is_meeting_with(m, sp, id) && m->begins && m->met_at &&
-            gn_os_clock_now() - m->met_at < meeting_timeout(m, QUICK, 4))
+    GN_LIST_FOR (n, &sp->sync->exchanges) {
+        const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (is_exchange_with(m, sp, id) && m->begins && m->authenticated_at &&
+            gn_os_clock_now() - m->authenticated_at < exchange_timeout(m, CATCH_UP_GRACE, 4))
             return gn_id_cmp(gn_host_id(sp->sync->env->host), id) > 0;
     }
     return false;
 }
 
 /* Is `o` needless beside `m`, which the same member began just now, or which is over and has made us equal? */
-static bool is_meeting_needless(const struct meeting *o, const struct meeting *m)
+static bool is_exchange_needless(const struct exchange *o, const struct exchange *m)
 {
     if (!o->begins)
-        return meeting_goes_on(m); /* it began anew: for it the one before is over */
-    return !meeting_goes_on(m) || !gn_link_stands(o->stream) ||
+        return is_exchange_active(m); /* it began anew: for it the one before is over */
+    return !is_exchange_active(m) || !gn_link_stands(o->stream) ||
            gn_id_cmp(gn_host_id(m->sync->env->host), &m->peer.id) > 0;
 }
 
-static void end_needless_meetings(const struct meeting *m)
+static void end_needless_exchanges(const struct exchange *m)
 {
-    GN_LIST_FOR (n, &m->sync->meetings) {
-        struct meeting *o = GN_CONTAINER_OF(n, struct meeting, node);
-        if (o == m || !is_meeting_with(o, m->space, &m->peer.id) || !is_meeting_needless(o, m))
+    GN_LIST_FOR (n, &m->sync->exchanges) {
+        struct exchange *o = GN_CONTAINER_OF(n, struct exchange, node);
+        if (o == m || !is_exchange_with(o, m->space, &m->peer.id) || !is_exchange_needless(o, m))
             continue;
         o->superseded = true;
         gn_link_abort(o->stream, GN_LINK_DONE);
@@ -314,26 +314,26 @@ static void end_needless_meetings(const struct meeting *m)
 /* ---- the end of one ---- */
 
 /* Its stream is closed, and no thread checks entries of it. */
-static void free_ended_meeting(struct meeting *m)
+static void free_ended_exchange(struct exchange *m)
 {
     struct gn_sync *s = m->sync;
-    if (m->proving > 0 || m->stream)
+    if (m->verifying > 0 || m->stream)
         return;
     gn_list_remove(&m->node);
     if (m->space) {
-        GN_CHECK(s->meetings_len > 0 && m->space->held > 0);
-        s->meetings_len--;
+        GN_CHECK(s->exchanges_len > 0 && m->space->held > 0);
+        s->exchanges_len--;
         m->space->held--;
     } else {
-        GN_CHECK(s->knocks_len > 0);
-        s->knocks_len--;
+        GN_CHECK(s->unidentified_len > 0);
+        s->unidentified_len--;
     }
     gn_kv_session_free(m->session);
     gn_alloc_free(s->env->alloc, m->out);
     gn_alloc_free(s->env->alloc, m);
 }
 
-static void abort_meeting(struct meeting *m, enum gn_err err)
+static void abort_exchange(struct exchange *m, enum gn_err err)
 {
     GN_LOG(m->sync->env->log, GN_LOG_DEBUG, "spaces.sync.gave_up", GN_F_ID("peer", &m->peer.id), GN_F_ERR("err", err));
     gn_link_abort(m->stream, gn_err_class(err) == GN_ERR_CLASS_PEER ? GN_LINK_BAD_REQUEST
@@ -341,7 +341,7 @@ static void abort_meeting(struct meeting *m, enum gn_err err)
                                                                     : GN_LINK_INTERNAL);
 }
 
-static enum gn_kv_refusal why_refused_here(const struct meeting *m)
+static enum gn_kv_refusal why_refused_here(const struct exchange *m)
 {
     const struct gn_kv_result *result = gn_kv_session_result(m->session);
     for (unsigned i = GN_KV_REFUSALS; i-- > 0;)
@@ -350,7 +350,7 @@ static enum gn_kv_refusal why_refused_here(const struct meeting *m)
     return GN_KV_REFUSALS;
 }
 
-static void note_completed(struct meeting *m)
+static void note_completed(struct exchange *m)
 {
     const struct gn_member_sync sync = {.began_at = m->began_at,
                                         .initiated = m->begins,
@@ -365,13 +365,13 @@ static void note_completed(struct meeting *m)
 }
 
 /* What members and their table hear of it. */
-static void note_end(struct meeting *m, enum gn_err err, bool equal)
+static void note_end(struct exchange *m, enum gn_err err, bool equal)
 {
     struct gn_members *members = m->space->members;
-    const bool goes_on_elsewhere = is_meeting(m->space, &m->peer.id);
+    const bool has_other_exchange = has_exchange_with(m->space, &m->peer.id);
     /* What ended because another one goes on is no failure, no matter which side ended it. */
-    const bool failed = m->begins && !m->superseded && !goes_on_elsewhere;
-    gn_members_set_meeting(members, &m->peer.id, goes_on_elsewhere);
+    const bool failed = m->begins && !m->superseded && !has_other_exchange;
+    gn_members_set_meeting(members, &m->peer.id, has_other_exchange);
     if (equal)
         note_completed(m);
     else if (failed)
@@ -381,23 +381,23 @@ static void note_end(struct meeting *m, enum gn_err err, bool equal)
            GN_F_U64("given", m->session ? gn_kv_session_given(m->session) : 0));
 }
 
-static void on_meeting_closed(void *user, enum gn_err err)
+static void on_exchange_closed(void *user, enum gn_err err)
 {
-    struct meeting *m = user;
+    struct exchange *m = user;
     m->stream = NULL;
     const bool equal = m->session && gn_kv_session_is_over(m->session);
     if (equal && !err && !m->begins && !m->is_push)
-        end_needless_meetings(m);
+        end_needless_exchanges(m);
     if (m->space && !m->is_push)
         note_end(m, err, equal);
-    free_ended_meeting(m);
+    free_ended_exchange(m);
 }
 
 /* Ends it without waiting for the loop: its place, or its space, is wanted now. */
-static void end_meeting(struct meeting *m, enum gn_link_code code)
+static void end_exchange(struct exchange *m, enum gn_link_code code)
 {
     gn_link_drop(m->stream, code);
-    on_meeting_closed(m, GN_E_CANCELLED);
+    on_exchange_closed(m, GN_E_CANCELLED);
 }
 
 /* ---- what comes ---- */
@@ -421,11 +421,11 @@ static struct gn_kv_session_config config_of(struct gn_sync_space *sp, const str
     return c;
 }
 
-static enum gn_err open_session(struct meeting *m, struct gn_sync_space *sp, struct gn_kv_session_config *config)
+static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, struct gn_kv_session_config *config)
 {
     struct gn_sync *s = m->sync;
     GN_CHECK(!m->space && !sp->leaving);
-    if (s->meetings_len >= MEETINGS_MAX)
+    if (s->exchanges_len >= EXCHANGES_MAX)
         return GN_E_FULL;
     config->members = m->members;
     config->members_len = gn_members_reached(sp->members, m->members, &m->peer.id);
@@ -433,8 +433,8 @@ static enum gn_err open_session(struct meeting *m, struct gn_sync_space *sp, str
     enum gn_err err = m->out ? gn_kv_session_new(&m->session, config) : GN_E_NO_MEMORY;
     if (err)
         return err;
-    s->knocks_len--;
-    s->meetings_len++;
+    s->unidentified_len--;
+    s->exchanges_len++;
     m->space = sp;
     m->change = gn_spaces_store_last_durable(s->store);
     m->lost = gn_spaces_store_lost(s->store);
@@ -443,7 +443,7 @@ static enum gn_err open_session(struct meeting *m, struct gn_sync_space *sp, str
 }
 
 /* Finds the space that the first frame belongs to. OK without a session: this one is not needed. */
-static enum gn_err answer_knock(struct meeting *m)
+static enum gn_err identify_space(struct exchange *m)
 {
     GN_LIST_FOR (n, &m->sync->spaces) {
         struct gn_sync_space *sp = GN_CONTAINER_OF(n, struct gn_sync_space, node);
@@ -459,13 +459,13 @@ static enum gn_err answer_knock(struct meeting *m)
         }
         enum gn_err err = is_catching_up(sp, &m->peer.id) ? GN_E_FULL : open_session(m, sp, &config);
         if (!err)
-            end_needless_meetings(m);
+            end_needless_exchanges(m);
         return err;
     }
     return GN_E_AUTH;
 }
 
-static void note_result(struct meeting *m, const struct gn_kv_result *result)
+static void note_result(struct exchange *m, const struct gn_kv_result *result)
 {
     static const char *const why[GN_KV_REFUSALS] = {
         "a member refused entries of this node: it does not know the right to write",
@@ -481,18 +481,18 @@ static void note_result(struct meeting *m, const struct gn_kv_result *result)
         /* Only the owner accepts the entries of a frozen writer, so it is normal that other members refuse them. */
         if (result->refused[i] == 0 || (i == GN_KV_REFUSED_REVOKED && !is_revoked))
             continue;
-        log_space_trouble(m->space, "spaces.refused", why[i]);
+        set_space_problem(m->space, "spaces.refused", why[i]);
         m->refused = true;
     }
     if (gn_members_clock_off(m->space->members) != 0)
         return;
     if (!m->refused)
-        m->space->trouble[0] = '\0'; /* it is over */
+        m->space->problem[0] = '\0'; /* it is over */
     else if (result->refused[GN_KV_REFUSED_AHEAD] > 0)
         gn_replica_check_again(m->space->replica); /* written before this clock was set right: dates them anew */
 }
 
-static void note_verdict(struct meeting *m, enum gn_err verdict)
+static void record_entry_result(struct exchange *m, enum gn_err verdict)
 {
     gn_kv_session_judged(m->session, verdict);
     if (!verdict && m->taken++ == 0)
@@ -500,14 +500,14 @@ static void note_verdict(struct meeting *m, enum gn_err verdict)
 }
 
 /* Is this an entry of a frozen writer that the owner still collects from this member? */
-static bool is_collected(const struct meeting *m, struct gn_slice entry)
+static bool is_collected(const struct exchange *m, struct gn_slice entry)
 {
     struct gn_kv_entry e;
     return gn_kv_entry_decode(&e, entry) == GN_OK &&
            gn_revocations_collects(m->space->revocations, &e.writer, &m->peer.id);
 }
 
-static enum gn_err store_entry(struct meeting *m, struct gn_slice entry)
+static enum gn_err store_entry(struct exchange *m, struct gn_slice entry)
 {
     if (!is_collected(m, entry))
         return gn_replica_take(m->space->replica, entry, true);
@@ -516,65 +516,65 @@ static enum gn_err store_entry(struct meeting *m, struct gn_slice entry)
     return err;
 }
 
-static void write_meeting(struct meeting *m);
-static void send_sign_of_life(struct meeting *m);
+static void write_exchange(struct exchange *m);
+static void send_keepalive(struct exchange *m);
 
 /* Signatures have been checked, mostly on another thread: much may have happened meanwhile. Frees `p`. */
-static void on_proved(struct proofs *p)
+static void on_batch_verified(struct verify_batch *p)
 {
-    struct meeting *m = p->meeting;
-    GN_CHECK(m->proving > 0 && m->space);
-    m->proving--;
+    struct exchange *m = p->exchange;
+    GN_CHECK(m->verifying > 0 && m->space);
+    m->verifying--;
     const bool may = !gn_alarms_are_closing(m->sync->env->alarms) && !m->space->leaving;
     for (size_t i = 0; i < p->len; i++)
-        note_verdict(m, !p->items[i].good ? GN_E_AUTH : may ? store_entry(m, p->items[i].entry) : GN_E_CLOSED);
+        record_entry_result(m, !p->items[i].good ? GN_E_AUTH : may ? store_entry(m, p->items[i].entry) : GN_E_CLOSED);
     if (m->stream)
         gn_link_consume(m->stream, p->credit);
     gn_alloc_free(m->sync->env->alloc, p);
     m->heard_at = gn_os_clock_now();
-    write_meeting(m);
-    send_sign_of_life(m);
-    free_ended_meeting(m);
+    write_exchange(m);
+    send_keepalive(m);
+    free_ended_exchange(m);
 }
 
-static void prove_entry(struct meeting *m, struct gn_slice entry)
+static void receive_entry(struct exchange *m, struct gn_slice entry)
 {
     enum gn_err err = (is_collected(m, entry) ? gn_replica_weigh_adoption : gn_replica_weigh)(m->space->replica, entry);
     if (err) {
-        note_verdict(m, err);
+        record_entry_result(m, err);
         return;
     }
-    if (!m->proofs)
-        take_back_proofs(m);
-    if (m->proofs && proofs_add(m->proofs, entry))
+    if (!m->batch)
+        reopen_verify_batch(m);
+    if (m->batch && verify_batch_add(m->batch, entry))
         return;
-    if (m->proofs)
-        run_proofs(m, 0);
-    m->proofs = proofs_new(m);
-    if (!m->proofs || !proofs_add(m->proofs, entry))
-        note_verdict(m, GN_E_NO_MEMORY);
+    if (m->batch)
+        submit_verify_batch(m, 0);
+    m->batch = verify_batch_new(m);
+    if (!m->batch || !verify_batch_add(m->batch, entry))
+        record_entry_result(m, GN_E_NO_MEMORY);
 }
 
-static void note_clock(struct meeting *m, const struct gn_kv_event *event)
+static void note_clock(struct exchange *m, const struct gn_kv_event *event)
 {
     struct gn_sync_space *sp = m->space;
     if (gn_members_note_clock(sp->members, &m->peer.id, event))
-        log_space_trouble(sp, "spaces.clock",
+        set_space_problem(sp, "spaces.clock",
                           gn_members_clock_off(sp->members) < 0
                               ? "this node's clock is ahead of the other members': it cannot write until it is right"
                               : "this node's clock is behind the other members': it refuses what they write");
 }
 
-static void note_hello(struct meeting *m, const struct gn_kv_event *event)
+static void note_hello(struct exchange *m, const struct gn_kv_event *event)
 {
     gn_members_add(m->space->members, &m->peer);
     gn_members_set_meeting(m->space->members, &m->peer.id, true);
     note_clock(m, event);
     m->superseded |= is_catching_up(m->space, &m->peer.id);
-    m->met_at = gn_os_clock_now();
+    m->authenticated_at = gn_os_clock_now();
 }
 
-static void on_session_event(struct meeting *m, const struct gn_kv_event *event)
+static void on_session_event(struct exchange *m, const struct gn_kv_event *event)
 {
     enum gn_err err;
     switch (event->type) {
@@ -599,7 +599,7 @@ static void on_session_event(struct meeting *m, const struct gn_kv_event *event)
             gn_members_add(m->space->members, &event->member);
         return;
     case GN_KV_EVENT_ENTRY:
-        prove_entry(m, event->entry);
+        receive_entry(m, event->entry);
         return;
     case GN_KV_EVENT_RESULT:
         note_result(m, &event->result);
@@ -607,7 +607,7 @@ static void on_session_event(struct meeting *m, const struct gn_kv_event *event)
     }
 }
 
-static enum gn_err feed_session(struct meeting *m, struct gn_slice in)
+static enum gn_err feed_session(struct exchange *m, struct gn_slice in)
 {
     struct gn_kv_event event;
     enum gn_err err = GN_OK;
@@ -620,7 +620,7 @@ static enum gn_err feed_session(struct meeting *m, struct gn_slice in)
 }
 
 /* Collects the first frame, by which the space is found, before there is a session. */
-static enum gn_err read_meeting(struct meeting *m, struct gn_slice data)
+static enum gn_err read_exchange(struct exchange *m, struct gn_slice data)
 {
     if (!m->session) {
         const size_t more = GN_KV_HELLO - m->hello_len < data.len ? GN_KV_HELLO - m->hello_len : data.len;
@@ -629,7 +629,7 @@ static enum gn_err read_meeting(struct meeting *m, struct gn_slice data)
         m->hello_len += more;
         if (m->hello_len < GN_KV_HELLO)
             return GN_OK;
-        enum gn_err err = answer_knock(m);
+        enum gn_err err = identify_space(m);
         if (!err && m->session)
             err = feed_session(m, gn_slice_of(m->hello, GN_KV_HELLO));
         if (err || !m->session)
@@ -643,7 +643,7 @@ static enum gn_err read_meeting(struct meeting *m, struct gn_slice data)
 
 /* What we are about to acknowledge must be on the disk: also what had come another way, by gossip, and was therefore
  * not sent in this conversation. It is not known how much of that was lost; one entry is enough to say so. */
-static void commit_before_ack(struct meeting *m)
+static void commit_before_ack(struct exchange *m)
 {
     (void)gn_spaces_store_commit(m->sync->store);
     const uint64_t lost = gn_spaces_store_lost(m->sync->store);
@@ -652,14 +652,14 @@ static void commit_before_ack(struct meeting *m)
     m->lost = lost;
 }
 
-static void write_meeting(struct meeting *m)
+static void write_exchange(struct exchange *m)
 {
     size_t written = 0;
     enum gn_err err = GN_OK;
     m->more = false;
     if (m->session && gn_kv_session_is_ending(m->session))
         commit_before_ack(m);
-    if (!meeting_goes_on(m) || !m->session)
+    if (!is_exchange_active(m) || !m->session)
         return;
     if (m->superseded) {
         gn_link_abort(m->stream, GN_LINK_DONE);
@@ -675,10 +675,10 @@ static void write_meeting(struct meeting *m)
             return; /* on_writable goes on */
         written += m->out_len;
         m->out_len = 0;
-        m->said_at = gn_os_clock_now();
+        m->sent_at = gn_os_clock_now();
     }
     if (err) {
-        abort_meeting(m, err);
+        abort_exchange(m, err);
         return;
     }
     if (written >= TURN_BYTES) {
@@ -689,82 +689,82 @@ static void write_meeting(struct meeting *m)
         m->fin_sent = true;
         err = gn_link_write(m->stream, gn_slice_of(NULL, 0), true);
         if (err)
-            abort_meeting(m, err);
+            abort_exchange(m, err);
     }
 }
 
 /* A member that has sent much hears nothing while we write it to the disk: an empty frame tells that we are at it. */
-static void send_sign_of_life(struct meeting *m)
+static void send_keepalive(struct exchange *m)
 {
     static const uint8_t no_entries[] = GN_KV_SIGN_OF_LIFE;
     const gn_time_us now = gn_os_clock_now();
-    if (!meeting_goes_on(m) || !m->session || m->is_push || m->fin_sent || m->out_len > 0 ||
-        now - m->said_at < SIGN_OF_LIFE)
+    if (!is_exchange_active(m) || !m->session || m->is_push || m->fin_sent || m->out_len > 0 ||
+        now - m->sent_at < KEEPALIVE_INTERVAL)
         return;
-    m->said_at = now;
+    m->sent_at = now;
     (void)!gn_link_write(m->stream, gn_slice_of(no_entries, sizeof no_entries), false);
 }
 
 static void on_sync_push(void *owner)
 {
     struct gn_sync *s = owner;
-    GN_LIST_FOR (n, &s->meetings) {
-        struct meeting *m = GN_CONTAINER_OF(n, struct meeting, node);
+    GN_LIST_FOR (n, &s->exchanges) {
+        struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
         if (m->more)
-            write_meeting(m);
+            write_exchange(m);
     }
 }
 
-static void on_meeting_writable(void *user)
+static void on_exchange_writable(void *user)
 {
-    struct meeting *m = user;
+    struct exchange *m = user;
     m->heard_at = gn_os_clock_now(); /* the other takes what we send */
-    write_meeting(m);
+    write_exchange(m);
 }
 
-static void on_meeting_data(void *user, struct gn_slice data, bool fin)
+static void on_exchange_data(void *user, struct gn_slice data, bool fin)
 {
-    struct meeting *m = user;
+    struct exchange *m = user;
     (void)fin; /* the frames say when it is over */
-    enum gn_err err = read_meeting(m, data);
+    enum gn_err err = read_exchange(m, data);
     if (m->session) /* until it says which member it is, nothing that it sends gives it more time */
         m->heard_at = gn_os_clock_now();
-    if (m->met_at)
+    if (m->authenticated_at)
         gn_members_heard(m->space->members, &m->peer.id, gn_link_rtt(m->stream));
-    if (m->proofs)
-        run_proofs(m, data.len);
+    if (m->batch)
+        submit_verify_batch(m, data.len);
     else
         gn_link_consume(m->stream, data.len);
     if (err)
-        abort_meeting(m, err);
+        abort_exchange(m, err);
     else
-        write_meeting(m);
-    send_sign_of_life(m);
+        write_exchange(m);
+    send_keepalive(m);
 }
 
 /* ---- the beginning of one ---- */
 
 static const struct gn_link_stream_ops stream_ops = {
-    .data = on_meeting_data, .writable = on_meeting_writable, .closed = on_meeting_closed};
+    .data = on_exchange_data, .writable = on_exchange_writable, .closed = on_exchange_closed};
 
-static struct meeting *meeting_new(struct gn_sync *s, const struct gn_contact *peer)
+static struct exchange *exchange_new(struct gn_sync *s, const struct gn_contact *peer)
 {
-    struct meeting *m = gn_alarms_are_closing(s->env->alarms) ? NULL : gn_alloc_zeroed(s->env->alloc, 1, sizeof *m);
+    struct exchange *m = gn_alarms_are_closing(s->env->alarms) ? NULL : gn_alloc_zeroed(s->env->alloc, 1, sizeof *m);
     if (!m)
         return NULL;
     m->sync = s;
     m->peer = *peer;
-    m->began_at = m->heard_at = m->said_at = gn_os_clock_now();
-    gn_list_push_back(&s->meetings, &m->node);
-    s->knocks_len++;
+    m->began_at = m->heard_at = m->sent_at = gn_os_clock_now();
+    gn_list_push_back(&s->exchanges, &m->node);
+    s->unidentified_len++;
     return m;
 }
 
-static enum gn_err begin_meeting(struct gn_sync_space *sp, const struct gn_contact *with)
+static enum gn_err begin_exchange(struct gn_sync_space *sp, const struct gn_contact *with)
 {
     struct gn_sync *s = sp->sync;
     struct gn_kv_session_config config = config_of(sp, &with->id, true);
-    struct meeting *m = meeting_new(s, with);
+    struct exchange *m = exchange_new(s, with);
     if (!m)
         return GN_E_FULL;
     m->begins = true;
@@ -772,30 +772,30 @@ static enum gn_err begin_meeting(struct gn_sync_space *sp, const struct gn_conta
     if (!err)
         err = gn_links_open(gn_host_links(s->env->host), &m->stream, &m->peer, GN_LINK_SPACE, &stream_ops, m);
     if (!err)
-        write_meeting(m);
-    free_ended_meeting(m);
+        write_exchange(m);
+    free_ended_exchange(m);
     return err;
 }
 
 /* A member names itself in its first packet: of many that have not, the first to come goes. */
-static void end_oldest_knock(struct gn_sync *s)
+static void evict_unidentified(struct gn_sync *s)
 {
-    GN_LIST_FOR (n, &s->meetings) {
-        struct meeting *m = GN_CONTAINER_OF(n, struct meeting, node);
+    GN_LIST_FOR (n, &s->exchanges) {
+        struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
         if (m->space || !m->stream)
             continue;
-        end_meeting(m, GN_LINK_BUSY);
+        end_exchange(m, GN_LINK_BUSY);
         return;
     }
 }
 
-static void *accept_meeting(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
-                            const struct gn_link_stream_ops **out)
+static void *accept_exchange(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
+                             const struct gn_link_stream_ops **out)
 {
     struct gn_sync *s = owner;
-    if (s->knocks_len >= KNOCKS_MAX)
-        end_oldest_knock(s);
-    struct meeting *m = s->knocks_len < KNOCKS_MAX ? meeting_new(s, peer) : NULL;
+    if (s->unidentified_len >= UNIDENTIFIED_MAX)
+        evict_unidentified(s);
+    struct exchange *m = s->unidentified_len < UNIDENTIFIED_MAX ? exchange_new(s, peer) : NULL;
     if (!m)
         return NULL;
     m->stream = stream;
@@ -804,15 +804,15 @@ static void *accept_meeting(void *owner, struct gn_link_stream *stream, const st
 }
 
 /* Ends those that were silent for too long; `all`: every one, `of` a space or any. */
-static void end_meetings(struct gn_sync *s, const struct gn_sync_space *of, bool all)
+static void end_exchanges(struct gn_sync *s, const struct gn_sync_space *of, bool all)
 {
     const gn_time_us now = gn_os_clock_now();
-    GN_LIST_FOR_SAFE (n, after, &s->meetings) {
-        struct meeting *m = GN_CONTAINER_OF(n, struct meeting, node);
+    GN_LIST_FOR_SAFE (n, after, &s->exchanges) {
+        struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
         const bool dials = m->begins && m->stream && !gn_link_stands(m->stream); /* The links end a failed dial. */
-        const bool silent = now - m->heard_at > (dials ? DIAL_MAX : meeting_timeout(m, GN_KV_SESSION_IDLE, 4));
+        const bool silent = now - m->heard_at > (dials ? DIAL_MAX : exchange_timeout(m, GN_KV_SESSION_IDLE, 4));
         if ((all || silent) && (!of || m->space == of) && m->stream)
-            end_meeting(m, all ? GN_LINK_SHUTDOWN : GN_LINK_INTERNAL);
+            end_exchange(m, all ? GN_LINK_SHUTDOWN : GN_LINK_INTERNAL);
     }
 }
 
@@ -833,9 +833,9 @@ struct ping {
 static void note_pong(struct gn_sync *s, const struct ping *p, bool answered)
 {
     /* A handshake or a packet that has waited for less than three round trips is merely slow. */
-    const gn_time_us patience = gn_time_max(GN_SECONDS(1), 3U * (gn_os_clock_now() - p->at));
+    const gn_time_us slow_limit = gn_time_max(GN_SECONDS(1), 3U * (gn_os_clock_now() - p->at));
     const bool was_cut =
-        answered && gn_links_hurry(gn_host_links(s->env->host), &p->member, gn_time_sub(p->at, patience));
+        answered && gn_links_hurry(gn_host_links(s->env->host), &p->member, gn_time_sub(p->at, slow_limit));
     GN_LIST_FOR (n, &s->spaces)
         gn_members_ponged(GN_CONTAINER_OF(n, struct gn_sync_space, node)->members, &p->member, answered, was_cut);
 }
@@ -862,7 +862,8 @@ static void ping_member(struct gn_sync *s, const struct gn_member *m)
     *p = (struct ping){
         .sync = s, .alloc = s->env->alloc, .member = {.id = m->id, .addr = m->addr}, .at = gn_os_clock_now()};
     (void)gn_host_table_addr(s->env->host, &p->member.addr, &m->id);
-    const struct gn_command command = {.type = GN_CMD_PING, .contact = p->member, .timeout_us = PONG + 2U * m->rtt};
+    const struct gn_command command = {
+        .type = GN_CMD_PING, .contact = p->member, .timeout_us = PING_TIMEOUT + 2U * m->rtt};
     if (gn_host_command(s->env->host, &op, &command, on_ping_event, p)) {
         gn_alloc_free(s->env->alloc, p);
         return;
@@ -884,17 +885,18 @@ static void ping_lost(struct gn_sync_space *sp)
 
 /* ---- which members to meet ---- */
 
-static void meet_due_members(struct gn_sync_space *sp)
+static void sync_due_members(struct gn_sync_space *sp)
 {
     const struct gn_sync *s = sp->sync;
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
         /* Half of the slots are reserved for incoming sessions. Unreachable members must not occupy all the others. */
-        const size_t slots = m->failures > 0 ? MEETINGS_MAX * 3U / 8U : MEETINGS_MAX / 2U;
-        if (!gn_members_is_due(m) || is_meeting(sp, &m->id) || s->meetings_len >= slots || is_catching_up(sp, &m->id))
+        const size_t slots = m->failures > 0 ? EXCHANGES_MAX * 3U / 8U : EXCHANGES_MAX / 2U;
+        if (!gn_members_is_due(m) || has_exchange_with(sp, &m->id) || s->exchanges_len >= slots ||
+            is_catching_up(sp, &m->id))
             continue;
         gn_members_begin(sp->members, &m->id);
-        enum gn_err err = begin_meeting(sp, &(struct gn_contact){.id = m->id, .addr = m->addr});
+        enum gn_err err = begin_exchange(sp, &(struct gn_contact){.id = m->id, .addr = m->addr});
         if (err)
             gn_members_failed(sp->members, &m->id, err);
     }
@@ -902,11 +904,11 @@ static void meet_due_members(struct gn_sync_space *sp)
 
 void gn_sync_tick(struct gn_sync *s)
 {
-    end_meetings(s, NULL, false);
+    end_exchanges(s, NULL, false);
     GN_LIST_FOR (n, &s->spaces) {
         struct gn_sync_space *sp = GN_CONTAINER_OF(n, struct gn_sync_space, node);
         if (!sp->leaving)
-            meet_due_members(sp);
+            sync_due_members(sp);
     }
     GN_LIST_FOR (n, &s->spaces) {
         struct gn_sync_space *sp = GN_CONTAINER_OF(n, struct gn_sync_space, node);
@@ -934,7 +936,7 @@ struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica,
 void gn_sync_leave(struct gn_sync_space *sp)
 {
     sp->leaving = true;
-    end_meetings(sp->sync, sp, true);
+    end_exchanges(sp->sync, sp, true);
 }
 
 bool gn_sync_is_busy(const struct gn_sync_space *sp)
@@ -951,7 +953,7 @@ void gn_sync_remove(struct gn_sync_space *sp)
 
 const char *gn_sync_error(const struct gn_sync_space *sp)
 {
-    return sp->trouble;
+    return sp->problem;
 }
 
 struct gn_sync *gn_sync_new(const struct gn_spaces_env *env, struct gn_spaces_store *store)
@@ -962,11 +964,11 @@ struct gn_sync *gn_sync_new(const struct gn_spaces_env *env, struct gn_spaces_st
     s->env = env;
     s->store = store;
     gn_list_init(&s->spaces);
-    gn_list_init(&s->meetings);
+    gn_list_init(&s->exchanges);
     gn_list_init(&s->pings);
-    gn_list_init(&s->proofs);
+    gn_list_init(&s->verify_queue);
     s->push = gn_alarms_add(env->alarms, on_sync_push, s);
-    gn_links_serve(gn_host_links(env->host), GN_LINK_SPACE, accept_meeting, s);
+    gn_links_serve(gn_host_links(env->host), GN_LINK_SPACE, accept_exchange, s);
     return s;
 }
 
@@ -974,9 +976,9 @@ void gn_sync_close(struct gn_sync *s)
 {
     GN_CHECK(gn_alarms_are_closing(s->env->alarms));
     gn_links_serve(gn_host_links(s->env->host), GN_LINK_SPACE, NULL, s);
-    end_meetings(s, NULL, true);
-    for (struct gn_list_node *n; (n = gn_list_pop_front(&s->proofs));) /* no worker has begun them */
-        on_proved(GN_CONTAINER_OF(n, struct proofs, node));
+    end_exchanges(s, NULL, true);
+    for (struct gn_list_node *n; (n = gn_list_pop_front(&s->verify_queue));) /* no worker has begun them */
+        on_batch_verified(GN_CONTAINER_OF(n, struct verify_batch, node));
     for (struct gn_list_node *n; (n = gn_list_pop_front(&s->pings));)
         GN_CONTAINER_OF(n, struct ping, node)->sync = NULL;
 }
@@ -985,6 +987,6 @@ void gn_sync_free(struct gn_sync *s)
 {
     if (!s)
         return;
-    GN_CHECK(gn_list_is_empty(&s->meetings) && gn_list_is_empty(&s->spaces));
+    GN_CHECK(gn_list_is_empty(&s->exchanges) && gn_list_is_empty(&s->spaces));
     gn_alloc_free(s->env->alloc, s);
 }

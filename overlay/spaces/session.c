@@ -16,7 +16,7 @@ enum gn_kv_frame {
     GN_KV_RANGES_FRAME,
     GN_KV_ANSWERED_FRAME,
     GN_KV_ENTRIES_FRAME,
-    GN_KV_REQUEST_FRAME,
+    GN_KV_ASKED_FRAME,
     GN_KV_GIVEN_FRAME,
     GN_KV_RESULT_FRAME,
     GN_KV_MEMBERS_FRAME,
@@ -29,19 +29,19 @@ struct gn_kv_session {
     struct gn_ranges ranges;
     /* said, and heard */
     bool hello_sent, writers_sent, clock_sent, members_sent, asked, given_sent, result_sent;
-    bool hello_came, clock_came, given_came, result_came;
+    bool hello_received, clock_received, given_received, result_received;
     bool cut;
     bool is_push;
-    uint64_t their_writers, their_wall_ms;
-    uint8_t their_nonce[GN_KV_NONCE];
-    uint32_t open;    /* RANGES frames of ours, when we began, that are not answered */
-    uint32_t records; /* that the other sent */
+    uint64_t peer_writers_mark, peer_wall_ms;
+    uint8_t peer_nonce[GN_KV_NONCE];
+    uint32_t unanswered; /* RANGES frames of ours, when we began, that are not answered */
+    uint32_t records;    /* that the other sent */
     uint64_t given;
     struct gn_kv_result result;
-    uint32_t unjudged;              /* entries that were given out */
-    struct gn_kv_tasks questions;   /* to be written as RANGES */
-    struct gn_kv_tasks gives;       /* to be written as ENTRIES */
-    uint8_t give_from[GN_KV_PLACE]; /* how far the first of them is done */
+    uint32_t pending_entries;          /* entries that were given out */
+    struct gn_kv_tasks range_tasks;    /* to be written as RANGES */
+    struct gn_kv_tasks entry_tasks;    /* to be written as ENTRIES */
+    uint8_t entry_cursor[GN_KV_PLACE]; /* how far the first of them is done */
     /* the frame that comes */
     size_t in_len, in_want; /* 0: the header is not complete */
     struct gn_reader items; /* entries, grants or members of `in` that were not given out */
@@ -53,8 +53,8 @@ struct gn_kv_session {
 #define GN_KV_SIGNED_TIME (12U + 3U * GN_ID_BYTES + GN_KV_NONCE + 8U)
 
 static void kv_session_proof(struct gn_id *out, const struct gn_kv_session_config *c, bool by_initiator);
-static int64_t kv_session_clock(const struct gn_kv_session *s);
-static void kv_session_oath(uint8_t out[GN_KV_SIGNED_TIME], const struct gn_kv_session *s, bool ours);
+static int64_t clock_offset_ms(const struct gn_kv_session *s);
+static void encode_signed_time(uint8_t out[GN_KV_SIGNED_TIME], const struct gn_kv_session *s, bool ours);
 
 /* ---- A conversation between two replicas: what is said ---- */
 
@@ -85,7 +85,7 @@ static void write_empty(struct gn_writer *w, enum gn_kv_frame type)
     end_kv_frame(w, begin_kv_frame(w, type));
 }
 
-static void write_greeting(struct gn_writer *w, const struct gn_kv_session_config *config, enum gn_kv_frame type)
+static void write_first_frame(struct gn_writer *w, const struct gn_kv_session_config *config, enum gn_kv_frame type)
 {
     struct gn_id proof;
     const size_t at = begin_kv_frame(w, type);
@@ -100,14 +100,14 @@ static void write_greeting(struct gn_writer *w, const struct gn_kv_session_confi
 
 static void write_hello(struct gn_kv_session *s, struct gn_writer *w)
 {
-    write_greeting(w, &s->config, GN_KV_HELLO_FRAME);
+    write_first_frame(w, &s->config, GN_KV_HELLO_FRAME);
     s->hello_sent = true;
 }
 
 static void write_writers(struct gn_kv_session *s, struct gn_writer *w)
 {
     s->writers_sent = true;
-    if (s->config.writers->len == 0 || s->their_writers == gn_kv_writers_mark(s->config.writers))
+    if (s->config.writers->len == 0 || s->peer_writers_mark == gn_kv_writers_mark(s->config.writers))
         return;
     const size_t at = begin_kv_frame(w, GN_KV_WRITERS_FRAME);
     w->len += gn_kv_writers_encode(s->config.writers, w->data + w->len, w->cap - w->len);
@@ -116,14 +116,14 @@ static void write_writers(struct gn_kv_session *s, struct gn_writer *w)
 
 static void write_clock(struct gn_kv_session *s, struct gn_writer *w)
 {
-    uint8_t sig[64], oath[GN_KV_SIGNED_TIME];
+    uint8_t sig[64], signed_time[GN_KV_SIGNED_TIME];
     const struct gn_kv_session_config *c = &s->config;
     s->clock_sent = true;
-    if (!c->writer || (!c->proves_writer && gn_kv_clock_agrees(kv_session_clock(s))))
+    if (!c->writer || (!c->proves_writer && gn_kv_clock_agrees(clock_offset_ms(s))))
         return;
     const size_t at = begin_kv_frame(w, GN_KV_CLOCK_FRAME);
-    kv_session_oath(oath, s, true);
-    c->crypto->sign(c->crypto->ctx, sig, gn_slice_of(oath, sizeof oath));
+    encode_signed_time(signed_time, s, true);
+    c->crypto->sign(c->crypto->ctx, sig, gn_slice_of(signed_time, sizeof signed_time));
     gn_writer_bytes(w, c->writer->b, GN_ID_BYTES);
     gn_writer_bytes(w, sig, sizeof sig);
     end_kv_frame(w, at);
@@ -149,9 +149,9 @@ static void write_members(struct gn_kv_session *s, struct gn_writer *w)
 /* Records until the frame is full, the queue is empty, or the other's frame is answered. */
 static enum gn_err write_ranges(struct gn_kv_session *s, struct gn_writer *w)
 {
-    const struct gn_ranges_task *task = gn_kv_tasks_first(&s->questions);
+    const struct gn_ranges_task *task = gn_kv_tasks_first(&s->range_tasks);
     if (task->act == GN_KV_ANSWERED_TASK) {
-        gn_kv_tasks_pop(&s->questions);
+        gn_kv_tasks_pop(&s->range_tasks);
         write_empty(w, GN_KV_ANSWERED_FRAME);
         return GN_OK;
     }
@@ -160,27 +160,27 @@ static enum gn_err write_ranges(struct gn_kv_session *s, struct gn_writer *w)
         enum gn_err err = gn_ranges_write(&s->ranges, w, task);
         if (err)
             return err;
-        gn_kv_tasks_pop(&s->questions);
-        task = gn_kv_tasks_first(&s->questions);
+        gn_kv_tasks_pop(&s->range_tasks);
+        task = gn_kv_tasks_first(&s->range_tasks);
     }
     end_kv_frame(w, at);
-    s->open += s->config.begins ? 1U : 0U;
+    s->unanswered += s->config.begins ? 1U : 0U;
     return GN_OK;
 }
 
-static void next_give(struct gn_kv_session *s)
+static void finish_entry_task(struct gn_kv_session *s)
 {
-    gn_kv_tasks_pop(&s->gives);
-    memset(s->give_from, 0, sizeof s->give_from);
+    gn_kv_tasks_pop(&s->entry_tasks);
+    memset(s->entry_cursor, 0, sizeof s->entry_cursor);
 }
 
 /* The next entry that the other lacks. NOT_FOUND: there is none. */
 static enum gn_err next_entry(struct gn_kv_session *s, struct gn_slice *entry, uint8_t place[GN_KV_PLACE])
 {
     const struct gn_kv_source *source = s->config.source;
-    for (const struct gn_ranges_task *task; (task = gn_kv_tasks_first(&s->gives)); next_give(s)) {
+    for (const struct gn_ranges_task *task; (task = gn_kv_tasks_first(&s->entry_tasks)); finish_entry_task(s)) {
         const uint8_t *from =
-            memcmp(s->give_from, task->range.place, GN_KV_PLACE) < 0 ? task->range.place : s->give_from;
+            memcmp(s->entry_cursor, task->range.place, GN_KV_PLACE) < 0 ? task->range.place : s->entry_cursor;
         enum gn_err err = source->next(source->ctx, entry, place, &task->range, from);
         if (err != GN_E_NOT_FOUND)
             return err;
@@ -202,9 +202,9 @@ static enum gn_err write_entries(struct gn_kv_session *s, struct gn_writer *w)
         gn_writer_bytes(w, len, sizeof len);
         gn_writer_bytes(w, entry.data, entry.len);
         s->given++;
-        memcpy(s->give_from, place, sizeof place);
-        if (!gn_sync_next_place(s->give_from))
-            next_give(s);
+        memcpy(s->entry_cursor, place, sizeof place);
+        if (!gn_sync_next_place(s->entry_cursor))
+            finish_entry_task(s);
     }
     if (w->len - at == GN_KV_HEADER)
         w->len = at; /* what was to be given has gone meanwhile */
@@ -230,9 +230,9 @@ static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err
         if (!gn_kv_session_is_ending(s))
             return false;
         write_result(s, w);
-    } else if (!s->hello_sent && (s->config.begins || s->hello_came)) {
+    } else if (!s->hello_sent && (s->config.begins || s->hello_received)) {
         write_hello(s, w);
-    } else if (!s->hello_came) {
+    } else if (!s->hello_received) {
         return false; /* a stranger is told nothing */
     } else if (!s->writers_sent) {
         write_writers(s, w);
@@ -240,12 +240,12 @@ static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err
         write_clock(s, w);
     } else if (!s->members_sent) {
         write_members(s, w);
-    } else if (s->questions.len > 0) {
+    } else if (s->range_tasks.len > 0) {
         *err = write_ranges(s, w);
-    } else if (s->config.begins && !s->asked && s->open == 0) {
+    } else if (s->config.begins && !s->asked && s->unanswered == 0) {
         s->asked = true; /* answers come in order: all have come, and led to no question */
-        write_empty(w, GN_KV_REQUEST_FRAME);
-    } else if (s->gives.len > 0) {
+        write_empty(w, GN_KV_ASKED_FRAME);
+    } else if (s->entry_tasks.len > 0) {
         *err = write_entries(s, w);
     } else if (s->asked && !s->given_sent) {
         s->given_sent = true;
@@ -280,7 +280,7 @@ static uint32_t load_u24(const uint8_t *p)
 void gn_kv_push_begin(struct gn_writer *out, const struct gn_kv_session_config *config)
 {
     GN_CHECK(config->begins);
-    write_greeting(out, config, GN_KV_PUSH_FRAME);
+    write_first_frame(out, config, GN_KV_PUSH_FRAME);
 }
 
 void gn_kv_push_entry(struct gn_writer *out, struct gn_slice entry)
@@ -325,9 +325,9 @@ static void kv_session_proof(struct gn_id *out, const struct gn_kv_session_confi
 }
 
 /* How far the other's clock is ahead of ours. */
-static int64_t kv_session_clock(const struct gn_kv_session *s)
+static int64_t clock_offset_ms(const struct gn_kv_session *s)
 {
-    return s->their_wall_ms > INT64_MAX ? INT64_MAX : (int64_t)s->their_wall_ms - (int64_t)s->config.wall_ms;
+    return s->peer_wall_ms > INT64_MAX ? INT64_MAX : (int64_t)s->peer_wall_ms - (int64_t)s->config.wall_ms;
 }
 
 bool gn_kv_clock_agrees(int64_t clock_ms)
@@ -336,7 +336,7 @@ bool gn_kv_clock_agrees(int64_t clock_ms)
 }
 
 /* The nonce of the side that is told makes it good for this conversation alone. */
-static void kv_session_oath(uint8_t out[GN_KV_SIGNED_TIME], const struct gn_kv_session *s, bool ours)
+static void encode_signed_time(uint8_t out[GN_KV_SIGNED_TIME], const struct gn_kv_session *s, bool ours)
 {
     const struct gn_kv_session_config *c = &s->config;
     struct gn_writer w;
@@ -345,12 +345,12 @@ static void kv_session_oath(uint8_t out[GN_KV_SIGNED_TIME], const struct gn_kv_s
     gn_writer_bytes(&w, c->writers->space.b, GN_ID_BYTES);
     gn_writer_bytes(&w, ours ? c->self.b : c->peer.b, GN_ID_BYTES);
     gn_writer_bytes(&w, ours ? c->peer.b : c->self.b, GN_ID_BYTES);
-    gn_writer_bytes(&w, ours ? s->their_nonce : c->nonce, GN_KV_NONCE);
-    gn_writer_u64(&w, ours ? c->wall_ms : s->their_wall_ms);
+    gn_writer_bytes(&w, ours ? s->peer_nonce : c->nonce, GN_KV_NONCE);
+    gn_writer_u64(&w, ours ? c->wall_ms : s->peer_wall_ms);
 }
 
 /* Compared without telling by the time it takes how much was right. */
-static bool is_proof(const uint8_t *given, const struct gn_kv_session_config *c)
+static bool is_proof_valid(const uint8_t *given, const struct gn_kv_session_config *c)
 {
     struct gn_id want;
     uint8_t differs = 0;
@@ -363,7 +363,7 @@ static bool is_proof(const uint8_t *given, const struct gn_kv_session_config *c)
 bool gn_kv_session_knows(const uint8_t hello[GN_KV_HELLO], const struct gn_kv_session_config *config)
 {
     return (hello[0] == GN_KV_HELLO_FRAME || gn_kv_session_is_push(hello)) &&
-           load_u24(hello + 1) == GN_KV_HELLO - GN_KV_HEADER && is_proof(hello + GN_KV_HEADER + 1U, config);
+           load_u24(hello + 1) == GN_KV_HELLO - GN_KV_HEADER && is_proof_valid(hello + GN_KV_HEADER + 1U, config);
 }
 
 enum gn_err gn_kv_session_new(struct gn_kv_session **out, const struct gn_kv_session_config *config)
@@ -383,20 +383,20 @@ void gn_kv_session_free(struct gn_kv_session *s)
     if (!s)
         return;
     const struct gn_alloc *alloc = s->config.alloc;
-    gn_kv_tasks_fini(&s->questions, alloc);
-    gn_kv_tasks_fini(&s->gives, alloc);
+    gn_kv_tasks_fini(&s->range_tasks, alloc);
+    gn_kv_tasks_fini(&s->entry_tasks, alloc);
     memset(s->config.read_key, 0, sizeof s->config.read_key);
     gn_alloc_free(alloc, s);
 }
 
 bool gn_kv_session_is_ending(const struct gn_kv_session *s)
 {
-    return s->given_came && s->unjudged == 0 && !s->result_sent;
+    return s->given_received && s->pending_entries == 0 && !s->result_sent;
 }
 
 bool gn_kv_session_is_over(const struct gn_kv_session *s)
 {
-    return s->result_sent && (s->result_came || s->is_push);
+    return s->result_sent && (s->result_received || s->is_push);
 }
 
 bool gn_kv_session_was_cut(const struct gn_kv_session *s)
@@ -416,56 +416,56 @@ uint64_t gn_kv_session_given(const struct gn_kv_session *s)
 
 /* ---- frames ---- */
 
-static enum gn_err take_hello(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_reader *body)
+static enum gn_err handle_hello(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_reader *body)
 {
     uint8_t proof[GN_ID_BYTES];
     if (gn_reader_u8(body) != GN_KV_SESSION_VERSION)
         return GN_E_VERSION;
     gn_reader_copy(body, proof, sizeof proof);
-    gn_reader_copy(body, s->their_nonce, sizeof s->their_nonce);
-    s->their_wall_ms = gn_reader_u64(body);
-    s->their_writers = gn_reader_u64(body);
-    if (body->failed || gn_reader_left(body) > 0 || s->hello_came)
+    gn_reader_copy(body, s->peer_nonce, sizeof s->peer_nonce);
+    s->peer_wall_ms = gn_reader_u64(body);
+    s->peer_writers_mark = gn_reader_u64(body);
+    if (body->failed || gn_reader_left(body) > 0 || s->hello_received)
         return GN_E_MALFORMED;
-    if (!is_proof(proof, &s->config))
+    if (!is_proof_valid(proof, &s->config))
         return GN_E_AUTH;
     for (size_t i = 0; i < GN_KV_NONCE; i++) /* the same on both sides, chosen by neither alone */
-        s->ranges.key[i] = s->their_nonce[i] ^ s->config.nonce[i];
-    s->hello_came = true;
+        s->ranges.key[i] = s->peer_nonce[i] ^ s->config.nonce[i];
+    s->hello_received = true;
     if (s->config.begins) {
         const struct gn_ranges_task first = gn_ranges_begin();
-        if (!gn_kv_tasks_push(&s->questions, s->config.alloc, &first, GN_KV_TASKS_MAX))
+        if (!gn_kv_tasks_push(&s->range_tasks, s->config.alloc, &first, GN_KV_TASKS_MAX))
             return GN_E_NO_MEMORY;
     }
     event->type = GN_KV_EVENT_HELLO;
-    event->clock_ms = kv_session_clock(s);
+    event->clock_ms = clock_offset_ms(s);
     return GN_OK;
 }
 
-static enum gn_err take_clock(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_reader *body)
+static enum gn_err handle_clock(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_reader *body)
 {
-    uint8_t sig[64], oath[GN_KV_SIGNED_TIME];
+    uint8_t sig[64], signed_time[GN_KV_SIGNED_TIME];
     const struct gn_crypto *crypto = s->config.crypto;
     gn_reader_copy(body, event->writer.b, GN_ID_BYTES);
     gn_reader_copy(body, sig, sizeof sig);
-    if (body->failed || gn_reader_left(body) > 0 || s->clock_came)
+    if (body->failed || gn_reader_left(body) > 0 || s->clock_received)
         return GN_E_MALFORMED;
-    s->clock_came = true;
-    kv_session_oath(oath, s, false);
-    if (!crypto->verify(crypto->ctx, sig, gn_slice_of(oath, sizeof oath), &event->writer))
+    s->clock_received = true;
+    encode_signed_time(signed_time, s, false);
+    if (!crypto->verify(crypto->ctx, sig, gn_slice_of(signed_time, sizeof signed_time), &event->writer))
         return GN_E_AUTH;
     event->type = GN_KV_EVENT_CLOCK;
-    event->clock_ms = kv_session_clock(s);
+    event->clock_ms = clock_offset_ms(s);
     return GN_OK;
 }
 
 static void queue_task(struct gn_kv_session *s, const struct gn_ranges_task *task)
 {
-    struct gn_kv_tasks *queue = task->act == GN_RANGES_GIVE ? &s->gives : &s->questions;
+    struct gn_kv_tasks *queue = task->act == GN_RANGES_GIVE ? &s->entry_tasks : &s->range_tasks;
     s->cut |= !gn_kv_tasks_push(queue, s->config.alloc, task, GN_KV_TASKS_MAX);
 }
 
-static enum gn_err take_ranges(struct gn_kv_session *s, struct gn_reader *body)
+static enum gn_err handle_ranges(struct gn_kv_session *s, struct gn_reader *body)
 {
     static const struct gn_ranges_task answered = {.act = GN_KV_ANSWERED_TASK};
     struct gn_ranges_tasks tasks;
@@ -479,88 +479,88 @@ static enum gn_err take_ranges(struct gn_kv_session *s, struct gn_reader *body)
             queue_task(s, &tasks.items[i]);
     }
     /* The queue is in order: when this one comes to its front all answers have been written. */
-    if (!s->config.begins && !gn_kv_tasks_push(&s->questions, s->config.alloc, &answered, 2U * GN_KV_TASKS_MAX))
+    if (!s->config.begins && !gn_kv_tasks_push(&s->range_tasks, s->config.alloc, &answered, 2U * GN_KV_TASKS_MAX))
         return GN_E_NO_MEMORY;
     return GN_OK;
 }
 
-static enum gn_err take_result(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_reader *body)
+static enum gn_err handle_result(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_reader *body)
 {
     event->result.taken = gn_reader_u32(body);
     for (size_t i = 0; i < GN_KV_REFUSALS; i++)
         event->result.refused[i] = gn_reader_u32(body);
-    if (body->failed || gn_reader_left(body) > 0 || !s->given_came || s->result_came)
+    if (body->failed || gn_reader_left(body) > 0 || !s->given_received || s->result_received)
         return GN_E_MALFORMED;
-    s->result_came = true;
+    s->result_received = true;
     event->type = GN_KV_EVENT_RESULT;
     return GN_OK;
 }
 
 /* A frame without a body that may come once. */
-static enum gn_err take_empty_frame(bool *came, bool allowed, const struct gn_reader *body)
+static enum gn_err handle_empty_frame(bool *received, bool allowed, const struct gn_reader *body)
 {
-    if (*came || !allowed || gn_reader_left(body) > 0)
+    if (*received || !allowed || gn_reader_left(body) > 0)
         return GN_E_MALFORMED;
-    *came = true;
+    *received = true;
     return GN_OK;
 }
 
-static enum gn_err take_answered(struct gn_kv_session *s, const struct gn_reader *body)
+static enum gn_err handle_answered(struct gn_kv_session *s, const struct gn_reader *body)
 {
-    if (s->open == 0 || gn_reader_left(body) > 0)
+    if (s->unanswered == 0 || gn_reader_left(body) > 0)
         return GN_E_MALFORMED;
-    s->open--;
+    s->unanswered--;
     return GN_OK;
 }
 
 /* A complete frame. Entries and grants stay in s->in and are given out one by one. */
-static enum gn_err take_frame(struct gn_kv_session *s, struct gn_kv_event *event)
+static enum gn_err handle_frame(struct gn_kv_session *s, struct gn_kv_event *event)
 {
     struct gn_reader body;
     const uint8_t type = s->in[0];
     gn_reader_init(&body, gn_slice_of(s->in + GN_KV_HEADER, s->in_want - GN_KV_HEADER));
-    if (type == GN_KV_PUSH_FRAME && !s->hello_came && !s->config.begins) {
+    if (type == GN_KV_PUSH_FRAME && !s->hello_received && !s->config.begins) {
         s->is_push = true;
-        return take_hello(s, event, &body);
+        return handle_hello(s, event, &body);
     }
     if (s->is_push && type != GN_KV_ENTRIES_FRAME && type != GN_KV_GIVEN_FRAME)
         return GN_E_MALFORMED;
-    if (!s->hello_came && type != GN_KV_HELLO_FRAME)
+    if (!s->hello_received && type != GN_KV_HELLO_FRAME)
         return GN_E_MALFORMED;
     switch (type) {
     case GN_KV_HELLO_FRAME:
-        return take_hello(s, event, &body);
+        return handle_hello(s, event, &body);
     case GN_KV_CLOCK_FRAME:
-        return take_clock(s, event, &body);
+        return handle_clock(s, event, &body);
     case GN_KV_RANGES_FRAME:
-        return take_ranges(s, &body);
+        return handle_ranges(s, &body);
     case GN_KV_ANSWERED_FRAME:
-        return take_answered(s, &body);
+        return handle_answered(s, &body);
     case GN_KV_WRITERS_FRAME:
     case GN_KV_MEMBERS_FRAME:
     case GN_KV_ENTRIES_FRAME:
         s->items = body;
         s->items_type = type;
         return GN_OK;
-    case GN_KV_REQUEST_FRAME:
-        return take_empty_frame(&s->asked, !s->config.begins, &body);
+    case GN_KV_ASKED_FRAME:
+        return handle_empty_frame(&s->asked, !s->config.begins, &body);
     case GN_KV_GIVEN_FRAME:
-        return take_empty_frame(&s->given_came, true, &body);
+        return handle_empty_frame(&s->given_received, true, &body);
     case GN_KV_RESULT_FRAME:
-        return take_result(s, event, &body);
+        return handle_result(s, event, &body);
     default:
         return GN_E_MALFORMED;
     }
 }
 
-static enum gn_err take_member(struct gn_kv_session *s, struct gn_contact *member)
+static enum gn_err read_member(struct gn_kv_session *s, struct gn_contact *member)
 {
     gn_reader_copy(&s->items, member->id.b, GN_ID_BYTES);
     const struct gn_slice addr = gn_reader_take(&s->items, gn_reader_u8(&s->items));
     return s->items.failed || gn_addr_from_wire(&member->addr, addr.data, addr.len) ? GN_E_MALFORMED : GN_OK;
 }
 
-static enum gn_err take_item(struct gn_kv_session *s, struct gn_kv_event *event)
+static enum gn_err read_item(struct gn_kv_session *s, struct gn_kv_event *event)
 {
     if (s->items_type == GN_KV_WRITERS_FRAME) {
         event->type = GN_KV_EVENT_GRANT;
@@ -568,14 +568,14 @@ static enum gn_err take_item(struct gn_kv_session *s, struct gn_kv_event *event)
     }
     if (s->items_type == GN_KV_MEMBERS_FRAME) {
         event->type = GN_KV_EVENT_MEMBER;
-        return take_member(s, &event->member);
+        return read_member(s, &event->member);
     }
     const struct gn_slice len = gn_reader_take(&s->items, 3);
     event->entry = gn_reader_take(&s->items, len.len ? load_u24(len.data) : 0);
     event->type = GN_KV_EVENT_ENTRY;
     if (s->items.failed || event->entry.len == 0)
         return GN_E_MALFORMED;
-    s->unjudged++;
+    s->pending_entries++;
     return GN_OK;
 }
 
@@ -605,11 +605,11 @@ enum gn_err gn_kv_session_read(struct gn_kv_session *s, struct gn_kv_event *even
     for (;;) {
         bool complete = false;
         if (gn_reader_left(&s->items) > 0)
-            return take_item(s, event);
+            return read_item(s, event);
         enum gn_err err = collect_frame(s, in, &complete);
         if (err || !complete)
             return err;
-        err = take_frame(s, event);
+        err = handle_frame(s, event);
         s->in_len = 0;
         s->in_want = 0;
         if (err || event->type != GN_KV_EVENT_NONE)
@@ -619,8 +619,8 @@ enum gn_err gn_kv_session_read(struct gn_kv_session *s, struct gn_kv_event *even
 
 void gn_kv_session_judged(struct gn_kv_session *s, enum gn_err verdict)
 {
-    GN_CHECK(s->unjudged > 0);
-    s->unjudged--;
+    GN_CHECK(s->pending_entries > 0);
+    s->pending_entries--;
     switch ((int)verdict) {
     case GN_OK:
     case GN_E_STALE:

@@ -25,7 +25,7 @@ void gn_kv_writers_fini(struct gn_kv_writers *w)
 
 /* ---- grants ---- */
 
-static bool name_is_good(const char *name, size_t len)
+static bool is_grant_name_valid(const char *name, size_t len)
 {
     for (size_t i = 0; i < len; i++)
         if ((uint8_t)name[i] < 0x20U || name[i] == 0x7f)
@@ -60,7 +60,7 @@ static void message_of(uint8_t out[12U + 2U * GN_ID_BYTES], const struct gn_kv_g
 enum gn_err gn_kv_grant_sign(struct gn_kv_grant *g, const struct gn_id *space, const struct gn_crypto *owner)
 {
     uint8_t message[12U + 2U * GN_ID_BYTES];
-    if (!name_is_good(g->name, g->name_len))
+    if (!is_grant_name_valid(g->name, g->name_len))
         return GN_E_INVALID;
     message_of(message, g, space, owner);
     owner->sign(owner->ctx, g->sig, gn_slice_of(message, sizeof message));
@@ -90,7 +90,7 @@ enum gn_err gn_kv_grant_decode(struct gn_kv_grant *out, struct gn_reader *in)
         return GN_E_MALFORMED;
     gn_reader_copy(in, out->name, out->name_len);
     gn_reader_copy(in, out->sig, SIG);
-    return !in->failed && name_is_good(out->name, out->name_len) ? GN_OK : GN_E_MALFORMED;
+    return !in->failed && is_grant_name_valid(out->name, out->name_len) ? GN_OK : GN_E_MALFORMED;
 }
 
 /* ---- the list ---- */

@@ -130,7 +130,7 @@ static void add_task(struct gn_ranges_tasks *tasks, enum gn_ranges_act act, stru
     tasks->items[tasks->len++] = (struct gn_ranges_task){.act = (uint8_t)act, .range = range};
 }
 
-static enum gn_err take_split(const struct gn_ranges *r, struct gn_ranges_tasks *tasks, struct gn_reader *in)
+static enum gn_err handle_split(const struct gn_ranges *r, struct gn_ranges_tasks *tasks, struct gn_reader *in)
 {
     struct gn_sync_range range;
     struct gn_set_sum sums[16];
@@ -216,7 +216,7 @@ static void compare_lists(struct comparison *c, const struct gn_sync_item *own, 
     }
 }
 
-static enum gn_err take_list(const struct gn_ranges *r, struct gn_ranges_tasks *tasks, struct gn_reader *in)
+static enum gn_err handle_list(const struct gn_ranges *r, struct gn_ranges_tasks *tasks, struct gn_reader *in)
 {
     struct listed theirs[GN_RANGES_LIST_MAX];
     struct gn_sync_item own[OWN_MAX + 1U];
@@ -246,9 +246,9 @@ enum gn_err gn_ranges_step(const struct gn_ranges *r, struct gn_ranges_tasks *ta
     tasks->len = 0;
     switch (gn_reader_u8(in)) {
     case SPLIT:
-        return take_split(r, tasks, in);
+        return handle_split(r, tasks, in);
     case LIST:
-        return take_list(r, tasks, in);
+        return handle_list(r, tasks, in);
     case WANT:
         if (read_range(&range, in, GN_SYNC_DIGITS))
             return GN_E_MALFORMED;

@@ -33,7 +33,7 @@ enum gn_space_table {
 
 struct gn_space_store {
     struct gn_lmdb_env env;
-    uint64_t change, change_before;                                       /* the last number given; as committed */
+    uint64_t change, committed_change;                                    /* the last number given; as committed */
     uint8_t row[GN_SPACE_HEADER + GN_SPACE_KEY_MAX + GN_SPACE_BYTES_MAX]; /* being put together */
 };
 
@@ -153,7 +153,7 @@ static unsigned digit_at(const uint8_t *place, unsigned i)
     return i % 2U ? place[i / 2U] & 15U : place[i / 2U] >> 4U;
 }
 
-static bool begins_alike(const uint8_t *a, const uint8_t *b, unsigned digits)
+static bool has_same_digits(const uint8_t *a, const uint8_t *b, unsigned digits)
 {
     return memcmp(a, b, digits / 2U) == 0 && (digits % 2U == 0 || digit_at(a, digits - 1U) == digit_at(b, digits - 1U));
 }
@@ -173,7 +173,7 @@ enum gn_err gn_lmdb_space_range(struct gn_space_store *s, uint32_t space, const 
         return gn_lmdb_env_error(&s->env, rc, "reading");
     rc = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
     while (rc == 0 && key.mv_size == from.len && memcmp(key.mv_data, from.bytes, 4) == 0 &&
-           begins_alike((const uint8_t *)key.mv_data + 4, place, depth)) {
+           has_same_digits((const uint8_t *)key.mv_data + 4, place, depth)) {
         struct gn_space_entry e;
         err = space_decode(s, &e, key, value);
         if (err || !visit(data, &e))
@@ -184,14 +184,14 @@ enum gn_err gn_lmdb_space_range(struct gn_space_store *s, uint32_t space, const 
     return err || rc == 0 || rc == MDB_NOTFOUND ? err : gn_lmdb_env_error(&s->env, rc, "reading");
 }
 
-struct adding {
+struct digit_sums {
     struct gn_set_sum *sums;
     unsigned depth;
 };
 
 static bool add_to_digit_sum(void *data, const struct gn_space_entry *e)
 {
-    const struct adding *a = data;
+    const struct digit_sums *a = data;
     gn_set_sum_add(&a->sums[digit_at(e->place, a->depth)], &e->hash);
     return true;
 }
@@ -203,7 +203,7 @@ enum gn_err gn_lmdb_space_sums(struct gn_space_store *s, struct gn_set_sum out[1
     memset(out, 0, 16U * sizeof *out);
     if (depth >= GN_SPACE_SUMMED) /* below the stored sums few entries are left: they are added up */
         return gn_lmdb_space_range(s, space, place, depth, add_to_digit_sum,
-                                   &(struct adding){.sums = out, .depth = depth});
+                                   &(struct digit_sums){.sums = out, .depth = depth});
     enum gn_err err = space_read(s, &txn);
     for (unsigned i = 0; i < 16 && !err; i++) {
         uint8_t part[GN_SPACE_PLACE];
@@ -222,7 +222,7 @@ struct walk {
     MDB_txn *txn;
     enum gn_space_table table;
     struct gn_space_key from; /* the first row that is wanted, or would be */
-    size_t same;              /* rows end where these first bytes of `from` change */
+    size_t prefix_len;        /* rows end where these first bytes of `from` change */
     gn_space_visit_fn visit;
     void *data;
 };
@@ -256,7 +256,7 @@ static enum gn_err walk_index(const struct walk *w)
     rc = mdb_cursor_get(cursor, &key, &place, MDB_SET_RANGE);
     for (bool more = true; rc == 0 && !err && more; rc = more ? mdb_cursor_get(cursor, &key, &place, MDB_NEXT) : 0) {
         struct gn_space_entry e;
-        if (key.mv_size < w->same || memcmp(key.mv_data, w->from.bytes, w->same) != 0)
+        if (key.mv_size < w->prefix_len || memcmp(key.mv_data, w->from.bytes, w->prefix_len) != 0)
             break;
         err = follow_index_row(w, &e, key, place);
         more = err == GN_E_NOT_FOUND || (!err && w->visit(w->data, &e));
@@ -269,7 +269,7 @@ static enum gn_err walk_index(const struct walk *w)
 enum gn_err gn_lmdb_space_list(struct gn_space_store *s, uint32_t space, struct gn_slice prefix, struct gn_slice after,
                                gn_space_visit_fn visit, void *data)
 {
-    struct walk w = {.s = s, .table = GN_SPACE_KEYS, .same = 4U + prefix.len, .visit = visit, .data = data};
+    struct walk w = {.s = s, .table = GN_SPACE_KEYS, .prefix_len = 4U + prefix.len, .visit = visit, .data = data};
     if (prefix.len > GN_SPACE_KEY_MAX)
         return GN_OK; /* no key is that long */
     enum gn_err err = space_read(s, &w.txn);
@@ -290,7 +290,7 @@ enum gn_err gn_lmdb_space_list(struct gn_space_store *s, uint32_t space, struct 
 enum gn_err gn_lmdb_space_changes(struct gn_space_store *s, uint32_t space, uint64_t after, gn_space_visit_fn visit,
                                   void *data)
 {
-    struct walk w = {.s = s, .table = GN_SPACE_CHANGES, .same = 4, .visit = visit, .data = data};
+    struct walk w = {.s = s, .table = GN_SPACE_CHANGES, .prefix_len = 4, .visit = visit, .data = data};
     uint8_t first[8];
     if (after == UINT64_MAX)
         return GN_OK;
@@ -349,12 +349,12 @@ enum gn_err gn_lmdb_space_ending(struct gn_space_store *s, struct gn_space_entry
 {
     MDB_txn *txn = NULL;
     MDB_cursor *cursor = NULL;
-    uint8_t behind[GN_SPACE_DUE + 1U] = {0}; /* one byte more: the first that can lie behind it */
+    uint8_t successor[GN_SPACE_DUE + 1U] = {0}; /* one byte more: the first that can lie behind it */
     enum gn_err err = space_read(s, &txn);
     if (err)
         return err;
-    space_due_write(behind, at);
-    MDB_val key = gn_lmdb_env_val(behind, sizeof behind), value;
+    space_due_write(successor, at);
+    MDB_val key = gn_lmdb_env_val(successor, sizeof successor), value;
     int rc = mdb_cursor_open(txn, s->env.tables[GN_SPACE_EXPIRY], &cursor);
     if (rc == 0) {
         rc = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
@@ -380,7 +380,7 @@ uint64_t gn_lmdb_space_last_change(const struct gn_space_store *s)
 
 uint64_t gn_lmdb_space_last_durable(const struct gn_space_store *s)
 {
-    return s->env.write ? s->change_before : s->change;
+    return s->env.write ? s->committed_change : s->change;
 }
 
 /* ---- info ---- */
@@ -501,7 +501,7 @@ bool gn_lmdb_space_is_tight(const struct gn_space_store *s)
 enum gn_err gn_lmdb_space_begin(struct gn_space_store *s, bool removing)
 {
     s->env.why[0] = '\0';
-    s->change_before = s->change;
+    s->committed_change = s->change;
     return gn_lmdb_env_begin(&s->env, removing && gn_lmdb_env_is_tight(&s->env));
 }
 
@@ -509,7 +509,7 @@ enum gn_err gn_lmdb_space_commit(struct gn_space_store *s)
 {
     uint8_t change[8];
     gn_store_u64(change, s->change);
-    int rc = s->change == s->change_before
+    int rc = s->change == s->committed_change
                  ? 0
                  : put_row(s, GN_SPACE_SYSTEM, gn_lmdb_env_val("change", 6), gn_lmdb_env_val(change, sizeof change));
     enum gn_err err = gn_lmdb_env_error(&s->env, rc, "writing");
@@ -517,14 +517,14 @@ enum gn_err gn_lmdb_space_commit(struct gn_space_store *s)
         err = gn_lmdb_env_commit(&s->env);
     if (err)
         gn_lmdb_space_rollback(s);
-    s->change_before = s->change;
+    s->committed_change = s->change;
     return err;
 }
 
 void gn_lmdb_space_rollback(struct gn_space_store *s)
 {
     gn_lmdb_env_abort(&s->env);
-    s->change = s->change_before;
+    s->change = s->committed_change;
 }
 
 bool gn_lmdb_space_in_batch(const struct gn_space_store *s)
