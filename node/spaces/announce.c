@@ -581,12 +581,13 @@ void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, stru
 {
     if (!sp && req->resume) {
         gn_api_fail(call, GN_E_UNSUPPORTED,
-                    "the own space has no history: only replicated ones are watched from a cursor on");
+                    "this node's own space has no history. Only a replicated space can be watched from a cursor");
         return;
     }
     if (a->watches_len == WATCHES_MAX || req->prefix.len > GN_KV_ENTRY_KEY_MAX) {
         gn_api_fail(call, GN_E_LIMIT,
-                    req->prefix.len > GN_KV_ENTRY_KEY_MAX ? "no key is that long" : "too many watches");
+                    req->prefix.len > GN_KV_ENTRY_KEY_MAX ? "the prefix is too long: expected at most 255 bytes"
+                                                          : "too many watches: the limit is 256");
         return;
     }
     uint64_t horizon = 0;

@@ -9,10 +9,12 @@
 
 #define TAG crypto_aead_xchacha20poly1305_ietf_ABYTES
 
-_Static_assert(GN_CIPHER_NONCE == crypto_stream_xchacha20_NONCEBYTES, "of names");
-_Static_assert(GN_CIPHER_NONCE == crypto_aead_xchacha20poly1305_ietf_NPUBBYTES, "of values");
-_Static_assert(GN_CIPHER_NONCE + GN_CIPHER_NAME_MAX + 1U <= GN_KV_ENTRY_KEY_MAX, "a hidden name is a key");
-_Static_assert(GN_CIPHER_NONCE + GN_CIPHER_VALUE_MAX + 1U + TAG <= GN_KV_ENTRY_VALUE_MAX, "a hidden value is a value");
+_Static_assert(GN_CIPHER_NONCE == crypto_stream_xchacha20_NONCEBYTES, "nonce size for names");
+_Static_assert(GN_CIPHER_NONCE == crypto_aead_xchacha20poly1305_ietf_NPUBBYTES, "nonce size for values");
+_Static_assert(GN_CIPHER_NONCE + GN_CIPHER_NAME_MAX + 1U <= GN_KV_ENTRY_KEY_MAX,
+               "an encrypted name fits into an entry");
+_Static_assert(GN_CIPHER_NONCE + GN_CIPHER_VALUE_MAX + 1U + TAG <= GN_KV_ENTRY_VALUE_MAX,
+               "an encrypted value fits into an entry");
 
 static void derive_seal_key(uint8_t out[32], const char *label, const struct gn_id *space, const uint8_t key[32])
 {

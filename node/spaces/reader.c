@@ -21,14 +21,14 @@ static enum gn_err open_ticket(struct gn_space_reader **out, const char **why, c
     struct gn_space_reader *r = NULL;
     if (ticket->seal == GN_KV_SEAL_NONE)
         return GN_OK;
-    *why = "this ticket lets one keep the space, not read it";
+    *why = "this is a storage-only ticket, which cannot read the space";
     if (ticket->seal == GN_KV_SEAL_CLOSED)
         return GN_E_INVALID;
     r = calloc(1, sizeof *r);
     if (!r)
         return GN_E_NO_MEMORY;
     gn_cipher_init(&r->cipher, &ticket->space, ticket->seal_key);
-    *why = "in a sealed space a key has 1 to 223 bytes";
+    *why = "invalid key length: a sealed space expects 1 to 223 bytes";
     if (gn_cipher_hide_name(&r->cipher, r->bytes, &r->name, key)) {
         gn_space_reader_free(r);
         return GN_E_INVALID;
@@ -43,7 +43,7 @@ enum gn_err gn_space_reader_new(struct gn_space_reader **out, const char **why, 
 {
     struct gn_kv_ticket ticket;
     *out = NULL;
-    *why = "this is no ticket of that space";
+    *why = "the ticket is invalid or belongs to a different space";
     enum gn_err err = gn_kv_ticket_parse(&ticket, (const char *)text.data, text.len);
     if (err || !gn_id_eq(&ticket.space, space))
         err = GN_E_INVALID;

@@ -95,7 +95,7 @@ static struct space *need_space(const struct gn_spaces *s, struct gn_api_call *c
         gn_api_fail(call, GN_E_CLOSED, NULL);
     else if (!sp)
         gn_api_fail(call, GN_E_NOT_FOUND,
-                    "this node is no member of that space: join it with a ticket of 'kv space export'");
+                    "this node is not a member of that space. Join it with a ticket from 'kv space export'");
     return sp;
 }
 
@@ -106,7 +106,7 @@ static struct space *need_open_space(const struct gn_spaces *s, struct gn_api_ca
     if (!sp || gn_replica_ticket(sp->replica)->seal != GN_KV_SEAL_CLOSED)
         return sp;
     gn_api_fail(call, GN_E_REFUSED,
-                "this node keeps the space without the key to read it: join again with a ticket to read");
+                "this node has a storage-only replica and cannot decrypt the space. Join again with a read ticket");
     return NULL;
 }
 
@@ -132,9 +132,9 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
     else if (err && err != GN_E_AUTH)
         fail_call(s, call, err);
     else if (!gn_kv_entry_is_live(&e, gn_os_clock_wall()))
-        gn_api_fail(call, GN_E_NOT_FOUND, "it was deleted, or has expired");
+        gn_api_fail(call, GN_E_NOT_FOUND, "the key was deleted, or has expired");
     else if (err)
-        gn_api_fail(call, GN_E_CORRUPT, "its writer sealed it with another key than this space's");
+        gn_api_fail(call, GN_E_CORRUPT, "cannot decrypt the value: its writer did not use this space's encryption key");
     else
         gn_api_done(call, &(struct gn_api_kv_value){.value = e.value, .version = e.version, .expires = e.expires});
 }
@@ -223,8 +223,9 @@ static void end_write(struct write *w, enum gn_err err)
     s->awaiting_len--;
     call->cancel = NULL;
     w->result.replicas = count_holders(w);
-    (void)snprintf(why, sizeof why, "%u of %llu replicas have it%s", (unsigned)w->result.replicas,
-                   (unsigned long long)w->wanted, err == GN_E_TIMEOUT ? "; the others get it when they are met" : "");
+    (void)snprintf(why, sizeof why, "%u of %llu replicas have stored the write%s", (unsigned)w->result.replicas,
+                   (unsigned long long)w->wanted,
+                   err == GN_E_TIMEOUT ? ". The other members will receive it when they next sync" : "");
     if (err)
         gn_api_fail(call, err, why);
     else
@@ -299,7 +300,8 @@ static void finish_committed_writes(struct gn_spaces *s)
         else if (w->call->gone) /* before there was anything to cancel */
             gn_api_fail(w->call, GN_E_CANCELLED, NULL);
         else
-            gn_api_fail(w->call, GN_E_FULL, "it is written here; too many others wait for members");
+            gn_api_fail(w->call, GN_E_FULL,
+                        "the value is stored on this node, but too many other writes are already waiting for replicas");
         gn_alloc_free(s->env.alloc, w);
     }
     GN_LIST_FOR (n, &s->spaces) {
@@ -318,20 +320,23 @@ static const char *why_not_write(const struct space *sp, enum gn_err *err)
     const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
     *err = GN_E_REFUSED;
     if (!ticket->can_write && !ticket->is_owner)
-        return "this node was let in to read only: ask for a ticket made with 'kv space export --write'";
+        return "this node has read-only access to the space. Ask the owner for a ticket from 'kv space export --write'";
     if (gn_kv_writers_check(gn_replica_writers(sp->replica), gn_replica_writer(sp->replica),
                             gn_kv_version_at(gn_os_clock_wall_ms())) == GN_E_PERMISSION)
-        return "this node's right to write was revoked by the owner of the space";
+        return "this node's write permission was revoked by the owner of the space";
     if (gn_members_clock_off(sp->members) < 0)
-        return "this node's clock is ahead of the other members', who would refuse the entry: set it right";
+        return "this node's clock is ahead of the other members' clocks, so they would refuse the entry. Correct the "
+               "clock";
     return NULL;
 }
 
 static const char *why_too_large(const struct space *sp)
 {
     return gn_replica_ticket(sp->replica)->seal
-               ? "in a sealed space a key has at most 223 bytes, a value 65471: share what is larger as a file"
-               : "a key has at most 255 bytes, a value 65536: share what is larger as a file, and put its link here";
+               ? "the key or value is too large: a sealed space allows keys of up to 223 bytes and values of up to "
+                 "65471 bytes. Share larger data as a file"
+               : "the key or value is too large: a space allows keys of up to 255 bytes and values of up to 65536 "
+                 "bytes. Share larger data as a file, and store its link";
 }
 
 /* The API's words for a condition are those of overlay/spaces. */
@@ -349,9 +354,10 @@ static struct gn_kv_change kv_change_of(const struct gn_api_kv_write *req, bool 
 static bool write_or_fail(struct space *sp, struct gn_api_call *call, struct gn_kv_entry *e,
                           const struct gn_kv_change *change)
 {
-    static const char *const why[] = {[GN_KV_IF_VERSION] = "the version is another one by now",
+    static const char *const why[] = {[GN_KV_IF_VERSION] =
+                                          "version mismatch: the key does not have the expected version",
                                       [GN_KV_IF_EXISTS] = "there is no such key",
-                                      [GN_KV_IF_ABSENT] = "the key exists already"};
+                                      [GN_KV_IF_ABSENT] = "the key already exists"};
     enum gn_err err = gn_replica_write(sp->replica, e, change);
     if (err == GN_E_NOT_FOUND)
         gn_api_fail(call, err, "there is no such key");
@@ -371,13 +377,13 @@ void gn_spaces_write(struct gn_spaces *s, struct gn_api_call *call, const struct
     if (!sp)
         return;
     if (s->writes_len == WRITES_MAX) {
-        gn_api_fail(call, GN_E_FULL, "too many writes at once: try again");
+        gn_api_fail(call, GN_E_FULL, "too many writes are in progress. Try again");
         return;
     }
     const char *why = why_not_write(sp, &err);
     if (!why && req->wait > GN_MEMBERS_MAX + 1U) {
         err = GN_E_INVALID;
-        why = "a member knows at most 32 others: wait for fewer";
+        why = "cannot wait for more than 33 replicas, because a node tracks at most 32 other members";
     }
     if (!why && gn_replica_seal(sp->replica, &e, req->key)) {
         err = GN_E_LIMIT;
@@ -431,8 +437,8 @@ size_t gn_spaces_salt(uint8_t salt[GN_RECORD_SALT_MAX], struct gn_slice key, boo
 static const char *why_no_member_found(const struct gn_spaces *s)
 {
     return gn_overlay_peers_len(gn_host_overlay(s->env.host)) == 0
-               ? "no other member was found: this node has reached no network yet, see 'ghostnet doctor'"
-               : "no other member was found in the network: ask one to run his node, or for a new ticket";
+               ? "no other member was found, because this node has no peers yet. Run 'ghostnet doctor'"
+               : "no other member was found in the network. Ask a member to start their node, or to send a new ticket";
 }
 
 /* "" while some other member is reached, or it is too early to say. Borrowed until the next call. */
@@ -457,11 +463,10 @@ static const char *why_unreached(struct space *sp)
                    : "";
     if (refused > 0)
         (void)snprintf(sp->unreached, sizeof sp->unreached,
-                       "%zu of %zu members answered, and refused: they have left this space, or are busy", refused,
-                       len);
+                       "%zu of %zu members refused to sync. They have left this space, or are busy", refused, len);
     else if (silent == len)
         (void)snprintf(sp->unreached, sizeof sp->unreached,
-                       "none of %zu known members answers: do their nodes run, and can they be reached?", silent);
+                       "none of %zu known members responds. Check that their nodes are running and reachable", silent);
     else
         return "";
     return sp->unreached;
@@ -610,7 +615,7 @@ static struct space *install_space(struct gn_spaces *s, struct gn_api_call *call
     }
     err = gn_replica_new(&replica, s->store, ticket);
     if (err == GN_E_LIMIT) {
-        gn_api_fail(call, err, "a node can be in 64 spaces: leave one");
+        gn_api_fail(call, err, "this node is already in 64 spaces, which is the limit. Leave a space first");
         return NULL;
     }
     if (!err)
@@ -684,9 +689,9 @@ static struct space *enter_space(struct gn_spaces *s, struct gn_api_call *call, 
     /* This node may have written into a sealed space as if it were none: it must not be taken for sealed. */
     const struct gn_kv_ticket *ours = gn_replica_ticket(sp->replica);
     if (t->seal && !ours->seal && (ours->can_write || ours->is_owner)) {
-        gn_api_fail(
-            call, GN_E_INVALID,
-            "the ticket is for a sealed space, and this node writes into it unsealed: leave it, and join again");
+        gn_api_fail(call, GN_E_INVALID,
+                    "the ticket is for a sealed space, but this node joined the space as an unsealed writer. Leave the "
+                    "space and join again");
         return NULL;
     }
     enum gn_err err = gn_replica_improve(sp->replica, t);
@@ -699,7 +704,7 @@ void gn_spaces_join(struct gn_spaces *s, struct gn_api_call *call, const struct 
 {
     struct gn_kv_ticket ticket;
     if (gn_kv_ticket_parse(&ticket, req->ticket, strlen(req->ticket)) || !is_ticket_valid(&ticket)) {
-        gn_api_fail(call, GN_E_INVALID, "this is no ticket of 'kv space export', or a part of it is missing");
+        gn_api_fail(call, GN_E_INVALID, "invalid or incomplete ticket: expected the full output of 'kv space export'");
         return;
     }
     struct space *sp = enter_space(s, call, &ticket);
@@ -735,12 +740,12 @@ static enum gn_err add_writer(struct gn_replica *replica, struct gn_kv_ticket *t
 static const char *why_not_export(const struct gn_kv_ticket *ours, enum gn_api_space_right right)
 {
     if (right == GN_API_SPACE_KEEP)
-        return ours->seal ? NULL : "only a sealed space can be kept without being read: see 'kv space new --sealed'";
+        return ours->seal ? NULL : "only a sealed space can have storage-only replicas. See 'kv space new --sealed'";
     if (ours->seal == GN_KV_SEAL_CLOSED)
-        return "this node cannot read the space itself; it can give a ticket to keep it";
+        return "this node cannot read the space, so it can export only a storage-only ticket (--keep)";
     return right == GN_API_SPACE_READ || ours->is_owner
                ? NULL
-               : "only the owner lets others write; this node can give a ticket to read";
+               : "only the owner of the space can grant write access. This node can export a read ticket";
 }
 
 void gn_spaces_export(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_export *req)
@@ -766,8 +771,8 @@ void gn_spaces_export(struct gn_spaces *s, struct gn_api_call *call, const struc
         err = add_writer(sp->replica, &ticket, req->name);
     if (err == GN_E_FULL || err == GN_E_LIMIT) {
         gn_api_fail(call, err,
-                    err == GN_E_FULL ? "a space has at most 256 writers, revoked ones counted"
-                                     : "a writer's name has at most 32 bytes");
+                    err == GN_E_FULL ? "the space has reached its limit of 256 writers, which includes revoked writers"
+                                     : "the writer's name is too long: expected at most 32 bytes");
     } else if (err) {
         fail_call(s, call, err);
     }
@@ -820,7 +825,7 @@ void gn_spaces_revoke_with(struct gn_spaces *s, struct gn_api_call *call,
     const bool known = gn_kv_writers_find(gn_replica_writers(sp->replica), &req->writer) != NULL;
     if (!gn_replica_ticket(sp->replica)->is_owner || !known) {
         gn_api_fail(call, known ? GN_E_REFUSED : GN_E_NOT_FOUND,
-                    known ? "only the owner of the space revokes writers" : "the space has no such writer");
+                    known ? "only the owner of the space can revoke writers" : "the space has no such writer");
         return;
     }
     if (!req->erase) {
@@ -1062,6 +1067,6 @@ void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data
         gn_revocations_close(sp->revocations);
         gn_pushes_close(sp->pushes);
         if (call)
-            gn_api_fail(call, GN_E_CLOSED, "the node ends: the rest is removed when it runs again");
+            gn_api_fail(call, GN_E_CLOSED, "the node is stopping. It will finish removing the space at its next start");
     }
 }

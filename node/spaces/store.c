@@ -1247,8 +1247,7 @@ enum gn_err gn_spaces_store_open(struct gn_spaces_store *s, char why[GN_LMDB_STO
     while (!err && (err = gn_lmdb_space_number(s->db, &number, number)) == GN_OK) {
         err = load_replica(s, number);
         if (err)
-            (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "%.200s: what is known about a space is damaged",
-                           s->options.path);
+            (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "%.200s: the metadata of a space is damaged", s->options.path);
     }
     if (err == GN_E_NOT_FOUND)
         skip_changes(s);

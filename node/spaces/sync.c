@@ -468,11 +468,11 @@ static enum gn_err identify_space(struct exchange *m)
 static void note_result(struct exchange *m, const struct gn_kv_result *result)
 {
     static const char *const why[GN_KV_REFUSALS] = {
-        "a member refused entries of this node: it does not know the right to write",
-        "a member refused entries of this node: the right to write was revoked",
-        "a member refused entries of this node: they are dated ahead, a clock is wrong",
-        "a member refused entries of this node: wrong signature",
-        "a member could not keep entries: its disk is full, or its store",
+        "a member refused entries from this node, because it does not know their writer",
+        "a member refused entries from this node, because the write permission was revoked",
+        "a member refused entries from this node, because they are dated in the future. Check the clocks",
+        "a member refused entries from this node, because their signatures are invalid",
+        "a member could not store entries, because its disk is full or it has reached 'spaces-max'",
     };
     const struct gn_replica *replica = m->space->replica;
     const bool is_revoked = gn_kv_writers_is_frozen(gn_replica_writers(replica), gn_replica_writer(replica));
@@ -559,10 +559,12 @@ static void note_clock(struct exchange *m, const struct gn_kv_event *event)
 {
     struct gn_sync_space *sp = m->space;
     if (gn_members_note_clock(sp->members, &m->peer.id, event))
-        set_space_problem(sp, "spaces.clock",
-                          gn_members_clock_off(sp->members) < 0
-                              ? "this node's clock is ahead of the other members': it cannot write until it is right"
-                              : "this node's clock is behind the other members': it refuses what they write");
+        set_space_problem(
+            sp, "spaces.clock",
+            gn_members_clock_off(sp->members) < 0
+                ? "this node's clock is ahead of the other members' clocks. The node cannot write until its clock is "
+                  "corrected"
+                : "this node's clock is behind the other members' clocks, so the node refuses their new entries");
 }
 
 static void note_hello(struct exchange *m, const struct gn_kv_event *event)

@@ -7,7 +7,7 @@
 #define SIG 64U
 #define MESSAGE (12U + 2U * GN_ID_BYTES)
 
-_Static_assert(GN_KV_ENTRY_FIXED == 2U + 32U + 8U + 8U + 1U + 4U + SIG, "as the header says");
+_Static_assert(GN_KV_ENTRY_FIXED == 2U + 32U + 8U + 8U + 1U + 4U + SIG, "GN_KV_ENTRY_FIXED matches the entry format");
 
 enum gn_err gn_kv_entry_decode(struct gn_kv_entry *out, struct gn_slice bytes)
 {

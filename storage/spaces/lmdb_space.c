@@ -143,7 +143,7 @@ static enum gn_err space_sum_get(struct gn_space_store *s, MDB_txn *txn, struct 
     if (rc)
         return gn_lmdb_env_error(&s->env, rc, "reading");
     if (gn_lmdb_format_unwrap(&data, slice_of(k), slice_of(value)) || data.len != GN_SET_SUM_BYTES)
-        return space_damaged(s, "a sum");
+        return space_damaged(s, "the sum of a range");
     gn_set_sum_read(out, data.data);
     return GN_OK;
 }
