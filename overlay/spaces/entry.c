@@ -1,6 +1,8 @@
 /* overlay/spaces/entry.c - entries of a replicated space. */
 #include "overlay/spaces/entry.h"
 
+#include "base/check.h"
+
 #include <string.h>
 
 #define FORMAT 1U
@@ -67,6 +69,7 @@ enum gn_err gn_kv_entry_sign(struct gn_kv_entry *e, uint8_t *out, size_t cap, co
     message_of(message, space, gn_slice_of(out, w.len), writer);
     writer->sign(writer->ctx, sig, gn_slice_of(message, sizeof message));
     gn_writer_bytes(&w, sig, SIG);
+    GN_CHECK(w.len == GN_KV_ENTRY_FIXED + e->key.len + e->value.len);
     e->bytes = gn_slice_of(out, w.len);
     return GN_OK;
 }

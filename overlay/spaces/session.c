@@ -100,6 +100,7 @@ static void write_first_frame(struct gn_writer *w, const struct gn_kv_session_co
 
 static void write_hello(struct gn_kv_session *s, struct gn_writer *w)
 {
+    GN_CHECK(!s->hello_sent && (s->config.begins || s->hello_received));
     write_first_frame(w, &s->config, GN_KV_HELLO_FRAME);
     s->hello_sent = true;
 }
@@ -150,7 +151,9 @@ static void write_members(struct gn_kv_session *s, struct gn_writer *w)
 static enum gn_err write_ranges(struct gn_kv_session *s, struct gn_writer *w)
 {
     const struct gn_ranges_task *task = gn_kv_tasks_first(&s->range_tasks);
+    GN_CHECK(s->hello_sent && s->hello_received && !s->is_push);
     if (task->act == GN_KV_ANSWERED_TASK) {
+        GN_CHECK(!s->config.begins);
         gn_kv_tasks_pop(&s->range_tasks);
         write_empty(w, GN_KV_ANSWERED_FRAME);
         return GN_OK;
@@ -163,6 +166,7 @@ static enum gn_err write_ranges(struct gn_kv_session *s, struct gn_writer *w)
         gn_kv_tasks_pop(&s->range_tasks);
         task = gn_kv_tasks_first(&s->range_tasks);
     }
+    GN_CHECK(w->len - at > GN_KV_HEADER && w->len - at <= GN_KV_FRAME);
     end_kv_frame(w, at);
     s->unanswered += s->config.begins ? 1U : 0U;
     return GN_OK;
@@ -194,6 +198,7 @@ static enum gn_err write_entries(struct gn_kv_session *s, struct gn_writer *w)
     uint8_t place[GN_KV_PLACE], len[3];
     const size_t at = begin_kv_frame(w, GN_KV_ENTRIES_FRAME);
     enum gn_err err;
+    GN_CHECK(s->hello_received && s->writers_sent);
     while (!(err = next_entry(s, &entry, place))) {
         const bool is_first = w->len - at == GN_KV_HEADER;
         if (!is_first && w->len - at + 3U + entry.len > GN_KV_FRAME)
@@ -216,6 +221,7 @@ static enum gn_err write_entries(struct gn_kv_session *s, struct gn_writer *w)
 static void write_result(struct gn_kv_session *s, struct gn_writer *w)
 {
     const size_t at = begin_kv_frame(w, GN_KV_RESULT_FRAME);
+    GN_CHECK(s->given_received && s->pending_entries == 0 && !s->result_sent);
     gn_writer_u32(w, s->result.taken);
     for (size_t i = 0; i < GN_KV_REFUSALS; i++)
         gn_writer_u32(w, s->result.refused[i]);
@@ -582,8 +588,10 @@ static enum gn_err read_item(struct gn_kv_session *s, struct gn_kv_event *event)
 /* Moves bytes into s->in until the frame is complete. */
 static enum gn_err collect_frame(struct gn_kv_session *s, struct gn_slice *in, bool *complete)
 {
+    GN_CHECK(gn_reader_left(&s->items) == 0);
     for (;;) {
         const size_t want = s->in_want ? s->in_want : GN_KV_HEADER;
+        GN_CHECK(s->in_len <= want);
         const size_t more = want - s->in_len < in->len ? want - s->in_len : in->len;
         if (more > 0) { /* the end of a stream may come without data */
             memcpy(s->in + s->in_len, in->data, more);

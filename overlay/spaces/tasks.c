@@ -12,6 +12,7 @@ static bool grow_task_ring(struct gn_kv_tasks *q, const struct gn_alloc *alloc)
     if (!ring)
         return false;
     const uint32_t tail = q->cap - q->first; /* the ring is full: what lies behind `first`, then what lies before it */
+    GN_CHECK(q->len == q->cap);
     if (q->len > 0) {
         memcpy(ring, q->ring + q->first, tail * sizeof *ring);
         memcpy(ring + tail, q->ring, q->first * sizeof *ring);
@@ -28,6 +29,7 @@ bool gn_kv_tasks_push(struct gn_kv_tasks *q, const struct gn_alloc *alloc, const
 {
     if (q->len >= limit || (q->len == q->cap && !grow_task_ring(q, alloc)))
         return false;
+    GN_CHECK(q->len < q->cap && q->first < q->cap);
     q->ring[(q->first + q->len++) % q->cap] = *task;
     return true;
 }

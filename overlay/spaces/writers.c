@@ -150,6 +150,9 @@ enum gn_err gn_kv_writers_take(struct gn_kv_writers *w, const struct gn_kv_grant
         w->len++;
     }
     w->items[i] = *g;
+    GN_CHECK(w->len <= w->cap && w->len <= GN_KV_WRITERS_MAX);
+    GN_CHECK(i == 0 || gn_id_cmp(&w->items[i - 1U].writer, &g->writer) < 0);
+    GN_CHECK(i + 1U == w->len || gn_id_cmp(&g->writer, &w->items[i + 1U].writer) < 0);
     return GN_OK;
 }
 

@@ -86,6 +86,7 @@ static enum gn_err write_split(const struct gn_ranges *r, struct gn_writer *out,
 static void write_list(const struct gn_ranges *r, struct gn_writer *out, const struct gn_sync_range *range,
                        const struct gn_sync_item *items, size_t len)
 {
+    GN_CHECK(len <= GN_RANGES_LIST_MAX);
     write_range(out, LIST, range);
     gn_writer_u8(out, (uint8_t)len);
     for (size_t i = 0; i < len; i++) {
@@ -210,6 +211,7 @@ static void compare_lists(struct comparison *c, const struct gn_sync_item *own, 
             i_end++;
         while (j_end < theirs_len && theirs[j_end].tag == tag)
             j_end++;
+        GN_CHECK(i_end > i || j_end > j);
         compare_tag(c, tag, own + i, i_end - i, theirs + j, j_end - j);
         i = i_end;
         j = j_end;

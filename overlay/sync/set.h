@@ -13,6 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/id.h"
 #include "base/set_sum.h"
@@ -44,6 +45,7 @@ struct gn_sync_set {
 /* The range one digit longer. */
 static inline struct gn_sync_range gn_sync_child(struct gn_sync_range range, unsigned digit)
 {
+    GN_CHECK(range.depth < GN_SYNC_DIGITS && digit < 16U);
     range.place[range.depth / 2U] |= (uint8_t)(range.depth % 2U ? digit : digit << 4U);
     range.depth++;
     return range;
