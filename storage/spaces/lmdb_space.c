@@ -43,9 +43,6 @@ struct gn_space_key {
     size_t len;
 };
 
-struct walk;
-static enum gn_err walk_index(const struct walk *w);
-
 /* ---- The reading half of the spaces' store ---- */
 
 static struct gn_space_key space_key_of(uint32_t space, const void *data, size_t len)
