@@ -1,4 +1,5 @@
-/* node/spaces/announce.c - topics, records of the DHT, and watches: each follows the changes by their number. */
+/* node/spaces/announce.c - sends changes to gossip topics, the DHT and watches. Each of the three tracks its
+ * progress by change number. */
 #include "node/spaces/announce.h"
 
 #include <sodium.h>
@@ -17,10 +18,11 @@ struct gn_announce {
     struct gn_spaces_store *store;
     struct gn_list spaces, watches, puts;
     size_t watches_len;
-    struct gn_alarm *push;      /* what was too much for one turn */
-    uint64_t own_changes;       /* in the node's own space since it started */
-    struct gn_map own_expiries; /* its keys that were written since then, and when each expires */
-    struct gn_alarm *own;       /* when the first of them does */
+    struct gn_alarm *push; /* Timer that resumes work that did not fit into one loop iteration. */
+    uint64_t own_changes;  /* Number of changes in the node's own space since the node started. */
+    /* Expiry time of each key that was written to the node's own space since the node started. */
+    struct gn_map own_expiries;
+    struct gn_alarm *own; /* Timer for the earliest time in `own_expiries`. */
 };
 
 struct gn_announce_space {
@@ -29,29 +31,29 @@ struct gn_announce_space {
     struct gn_replica *replica;
     struct gn_members *members;
     bool leaving;
-    struct gn_id topic;                          /* where members hear of each other */
-    struct gn_topics_subscription *subscription; /* NULL: none */
-    bool wrote;                                  /* there is something to publish there */
-    uint64_t published;                          /* the last change that was */
+    struct gn_id topic;                          /* Id of the gossip topic in which the members find each other. */
+    struct gn_topics_subscription *subscription; /* NULL if the node is not subscribed to the topic. */
+    bool wrote;                                  /* True if a local write has not been published in the topic yet. */
+    uint64_t published;                          /* The last change number that was published in the topic. */
     bool is_public;
-    unsigned puts;             /* that run */
-    uint64_t dht_cursor;       /* the last change that was put */
-    gn_wall_s dht_round_began; /* of this round over all entries */
+    unsigned puts;             /* Number of DHT puts in progress. */
+    uint64_t dht_cursor;       /* The last change number that was put into the DHT. */
+    gn_wall_s dht_round_began; /* When the current pass that republishes all entries began. */
     bool dht_cursor_unsaved;
 };
 
-/* ---- its gossip topic: members find each other there, and hear of a write while it is news ---- */
+/* ---- The gossip topic, in which members find each other and publish new writes ---- */
 
-/* The topic's target comes from the read key, so strangers do not know where to look; what is published is sealed with
- * a key that comes from it, too, for strangers that find the target in the DHT. A message holds entries as the ENTRIES
- * frame of docs/reference/protocol.md section 8 does; an empty one says that something larger was written. What is
- * missed is found by the next meeting. */
+/* The topic id is derived from the read key, so non-members cannot compute it. They can still discover the id in the
+ * DHT, so messages are encrypted with another key derived from the read key. A message holds entries in the format
+ * of an ENTRIES frame (docs/reference/protocol.md, section 8). An empty message announces a write that is too large
+ * for gossip. The next sync delivers any write that a member has missed. */
 
 #define NONCE crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
 #define TAG crypto_aead_xchacha20poly1305_ietf_ABYTES
 #define PLAIN_MAX (GN_GOSSIP_MESSAGE_MAX - NONCE - TAG)
 #define PAD_TO 256U
-#define PUBLISH_TURN 16U /* messages published in one turn */
+#define PUBLISH_TURN 16U /* Maximum number of messages published for a space in one loop iteration. */
 
 static void derive_key(struct gn_id *out, const struct gn_announce_space *sp, const char *label)
 {
@@ -60,7 +62,8 @@ static void derive_key(struct gn_id *out, const struct gn_announce_space *sp, co
     gn_hash_pieces(out->b, sizeof out->b, ticket->read_key, sizeof ticket->read_key, pieces, GN_ARRAY_LEN(pieces));
 }
 
-/* A member publishes only its own writes. Older members reveal their writer key in no other way. */
+/* Learns a member's writer key from an entry that it has published, since a member publishes only its own writes.
+ * Older releases reveal their writer key in no other way. */
 static void note_publisher(struct gn_announce_space *sp, const struct gn_id *publisher, struct gn_slice entry)
 {
     const struct gn_member *m = gn_members_find(sp->members, publisher);
@@ -114,7 +117,8 @@ static void on_topic_neighbour(void *data, const struct gn_contact *peer, bool u
     gn_members_want(sp->members, &peer->id, true);
 }
 
-/* Made of what is said, too: a machine that was put back to an earlier state draws the same random bytes again. */
+/* Derives the nonce from random bytes and the plaintext, because a machine that was restored from a snapshot can
+ * repeat its random bytes. */
 static void make_nonce(uint8_t out[NONCE], const struct gn_announce_space *sp, struct gn_slice plain)
 {
     struct gn_id key;
@@ -150,9 +154,10 @@ static bool collect_written(void *data, const struct gn_space_entry *row)
 {
     struct gossip_batch *c = data;
     struct gn_kv_entry e;
-    const bool own =
-        gn_kv_entry_decode(&e, row->bytes) == GN_OK && gn_id_eq(&e.writer, gn_replica_writer(c->sp->replica)) &&
-        ((e.flags & GN_KV_TOMBSTONE) || gn_kv_entry_is_live(&e, gn_os_clock_wall())); /* not when it ends */
+    const bool own = gn_kv_entry_decode(&e, row->bytes) == GN_OK &&
+                     gn_id_eq(&e.writer, gn_replica_writer(c->sp->replica)) &&
+                     /* An expired key gets a new change number, but is not published again. */
+                     ((e.flags & GN_KV_TOMBSTONE) || gn_kv_entry_is_live(&e, gn_os_clock_wall()));
     const size_t len = row->bytes.len;
     if (own && len + 3U > PLAIN_MAX) {
         c->large = true;
@@ -168,8 +173,8 @@ static bool collect_written(void *data, const struct gn_space_entry *row)
     return true;
 }
 
-/* Anyone can join the topic and see the length of a message. The padding has the form of an entry of the unknown format
- * 0, which every release skips. */
+/* Pads a message, because anyone can join the topic and see the length of a message. The padding is encoded as an
+ * entry of the unknown format 0, which every release skips. */
 static void pad_message(struct gn_writer *out)
 {
     const size_t padded = (out->len + 3U + PAD_TO - 1U) / PAD_TO * PAD_TO;
@@ -181,7 +186,7 @@ static void pad_message(struct gn_writer *out)
     gn_writer_zeros(out, len);
 }
 
-/* False: not everything could be told. */
+/* Publishes the new local writes in the topic. Returns false if some of them could not be published. */
 static bool publish_written(struct gn_announce_space *sp)
 {
     uint8_t plain[PLAIN_MAX];
@@ -201,7 +206,7 @@ static bool publish_written(struct gn_announce_space *sp)
     return !err && !c.full;
 }
 
-/* Tells members of what was written here since the last time; those that cannot hear it will be met. */
+/* Sends the new local writes to the members by gossip, or schedules a sync if gossip cannot deliver them. */
 static void announce_changes_to_members(struct gn_announce_space *sp)
 {
     const struct gn_announce *a = sp->announce;
@@ -211,7 +216,7 @@ static void announce_changes_to_members(struct gn_announce_space *sp)
     const bool has_neighbours =
         sp->subscription && gn_gossip_neighbours(gn_topics_gossip(a->env->topics), &sp->topic, NULL, 0) > 0;
     if (!has_neighbours || !publish_written(sp))
-        gn_members_changed(sp->members, NULL); /* then each is met */
+        gn_members_changed(sp->members, NULL); /* Fall back to a sync with each member. */
     sp->published = gn_spaces_store_last_change(a->store);
 }
 
@@ -224,7 +229,7 @@ static void join_topic(struct gn_announce_space *sp)
         return;
     derive_key(&sp->topic, sp, "ghostnet/1 t");
     enum gn_err err = gn_topics_subscribe(env->topics, &sp->subscription, &sp->topic, gn_slice_str(""), &listener, sp);
-    if (err) /* members that are known are met all the same */
+    if (err) /* Known members are still synced without the topic. */
         GN_LOG(env->log, GN_LOG_WARN, "spaces.topic.failed", GN_F_ERR("err", err));
 }
 
@@ -241,26 +246,26 @@ void gn_announce_wrote(struct gn_announce_space *sp)
     sp->wrote = true;
 }
 
-/* ---- entries of a public space as records of the DHT, for nodes that are no members ---- */
+/* ---- Publishing a public space in the DHT, for non-members ---- */
 
-/* The owner's node does it, because only the space's own key signs what strangers trust. It follows the changes by
- * their number, a few at a time; once a day it begins anew, since a record lives for 48 hours at most. A record's owner
- * is the space, its salt that of gn_cipher_salt, as in a node's own space: a node that has the id reads it the same
- * way. */
+/* Only the owner's node publishes, because non-members trust only the signature of the space's own key. The node
+ * publishes a few changes at a time, in order. It republishes all entries once a day, because a record lives for at
+ * most 48 hours. A record's owner is the space id and its salt comes from gn_cipher_salt, so it is read in the same
+ * way as a key in a node's own space. */
 
-#define PUTS_MAX 8U /* at once */
+#define PUTS_MAX 8U /* Maximum number of concurrent DHT puts for one space. */
 #define TOMBSTONE_PUTS_MAX \
-    8U /* and as many more for what is erased: a round over all entries must not keep them waiting */
+    8U /* Additional puts that are reserved for erased entries, so that republishing cannot delay their tombstones. */
 #define REPUBLISH_S UINT64_C(86400)
 #define NOTE_PUBLIC "public"
 
 struct put {
     struct gn_list_node node;
     struct gn_announce_space *space;
-    gn_op_id op; /* 0: the node had too many operations to begin it */
+    gn_op_id op; /* The running operation, or 0 if the overlay was too busy and the put must be retried. */
     bool stopped;
     struct gn_command command;
-    uint8_t bytes[GN_RECORD_BYTES_MAX]; /* its record */
+    uint8_t bytes[GN_RECORD_BYTES_MAX]; /* The signed record. */
 };
 
 static void put_free(struct put *p)
@@ -281,7 +286,9 @@ static void on_put_event(void *data, const struct gn_op_event *event)
         return;
     p->op = 0;
     if (event->err == GN_E_FULL && !gn_alarms_are_closing(a->env->alarms))
-        return; /* what no node took is kept by the overlay, and tried again; this it has never heard of */
+        /* The overlay was too busy to start the put, so keep it for retry_record_puts. The overlay itself retries
+         * other failures. */
+        return;
     gn_alarm_within(a->push, 1);
     put_free(p);
 }
@@ -302,7 +309,8 @@ static void retry_record_puts(struct gn_announce *a)
     }
 }
 
-/* False: all are. To cancel one may end others. */
+/* Cancels one put, or returns false if all puts have been cancelled. Cancelling a put can free other puts, so the
+ * caller must restart the iteration each time. */
 static bool stop_next_put(struct gn_announce *a)
 {
     GN_LIST_FOR (n, &a->puts) {
@@ -319,7 +327,8 @@ static bool stop_next_put(struct gn_announce *a)
     return false;
 }
 
-/* One entry, or the end of one; a key that is too long for a salt stays inside. */
+/* Starts a DHT put for an entry, or for its tombstone if `live` is false. A key that is too long for a salt is not
+ * published. */
 static enum gn_err put_entry_record(struct gn_announce_space *sp, const struct gn_kv_entry *e, uint64_t seq, bool live)
 {
     const struct gn_spaces_env *env = sp->announce->env;
@@ -365,7 +374,7 @@ enum gn_err gn_announce_end_entry(struct gn_announce_space *sp, const struct gn_
         return GN_OK;
     if (sp->puts >= PUTS_MAX + TOMBSTONE_PUTS_MAX)
         return GN_E_AGAIN;
-    gn_replica_see(sp->replica, e->version + 1U); /* what is written there next is newer than the end, too */
+    gn_replica_see(sp->replica, e->version + 1U); /* The next write to this key must be newer than the tombstone. */
     return put_entry_record(sp, e, e->version + 1U, false);
 }
 
@@ -375,7 +384,7 @@ static bool put_change_record(void *data, const struct gn_space_entry *row)
     struct gn_kv_entry e;
     if (gn_kv_entry_decode(&e, row->bytes) == GN_OK &&
         put_entry_record(sp, &e, e.version, gn_kv_entry_is_live(&e, gn_os_clock_wall())))
-        return false; /* later */
+        return false; /* The put could not be started. It is retried later. */
     sp->dht_cursor = row->change;
     sp->dht_cursor_unsaved = true;
     return sp->puts < PUTS_MAX;
@@ -395,7 +404,8 @@ static void put_space_records(struct gn_announce_space *sp)
         GN_LOG(sp->announce->env->log, GN_LOG_ERROR, "spaces.place.failed", GN_F_ERR("err", err));
 }
 
-/* Places what has changed in public spaces of ours, and what could not be begun before. */
+/* Retries the DHT puts that could not be started, and publishes new changes of the public spaces that this node
+ * owns. */
 static void put_public_records(struct gn_announce *a)
 {
     retry_record_puts(a);
@@ -403,7 +413,8 @@ static void put_public_records(struct gn_announce *a)
         put_space_records(GN_CONTAINER_OF(n, struct gn_announce_space, node));
 }
 
-/* How far it came, for the next start; into the open batch, which is undone on an error. */
+/* Writes the progress of DHT publishing to the open batch, so that publishing resumes after a restart. An error
+ * rolls the batch back. */
 static enum gn_err save_dht_cursor(struct gn_announce_space *sp)
 {
     uint8_t bytes[16];
@@ -435,24 +446,25 @@ bool gn_announce_is_public(const struct gn_announce_space *sp)
     return sp->is_public;
 }
 
-/* ---- watches: from a cursor on, in the order in which changes came to be here ---- */
+/* ---- Watches, which receive the changes after a cursor in local order ---- */
 
 #define WATCHES_MAX 256U
-#define WATCH_TURN 200U        /* changes that one watcher gets before others have their turn */
-#define OWN_EXPIRIES_MAX 4096U /* keys of the own space whose end is told */
-#define OWN_RECHECK_S 600U     /* the clock may be set meanwhile */
+#define WATCH_TURN 200U        /* Maximum number of changes sent to one watch in one loop iteration. */
+#define OWN_EXPIRIES_MAX 4096U /* Maximum number of keys in the node's own space whose expiry is tracked. */
+#define OWN_RECHECK_S 600U /* Maximum wait before expiry times are checked again, because the wall clock may be set. \
+                            */
 
 struct watch {
     struct gn_list_node node;
     struct gn_announce *announce;
-    struct gn_announce_space *space; /* NULL: the node's own */
+    struct gn_announce_space *space; /* NULL for a watch on the node's own space. */
     struct gn_api_call *call;
-    uint64_t cursor;  /* the last change that the watcher has received */
-    uint64_t horizon; /* of the replica when the watch began */
-    size_t reported;  /* in this turn */
+    uint64_t cursor;  /* The last change number that the watcher has received. */
+    uint64_t horizon; /* The replica's horizon (gn_replica_horizon) when the watch began. */
+    size_t reported;  /* Number of changes sent in this loop iteration. */
     size_t prefix_len;
     uint8_t prefix[GN_KV_ENTRY_KEY_MAX];
-    bool over; /* freed when it is not in use */
+    bool over; /* True if the watch has ended. It is freed as soon as `busy` is false. */
     bool busy;
 };
 
@@ -502,7 +514,7 @@ static void on_watch_writable(struct gn_api_call *call)
     gn_alarm_within(w->announce->push, 1);
 }
 
-/* Names that are no text are kept and handed on, and not shown. */
+/* Returns true if `key` matches the watch's prefix. Keys that are not valid text are replicated, but never reported. */
 static bool wants_key(const struct watch *w, struct gn_slice key)
 {
     return key.len >= w->prefix_len && gn_utf8_is_text(key.data, key.len) &&
@@ -518,7 +530,7 @@ static bool report_change_to_watch(void *data, const struct gn_space_entry *row)
         w->cursor = row->change;
         return true;
     }
-    if (err) /* A value that cannot be decrypted hides the key from lists, too. */
+    if (err) /* Report a value that cannot be decrypted as a deletion, because listings omit such a key, too. */
         e = (struct gn_kv_entry){.flags = GN_KV_TOMBSTONE, .writer = e.writer, .version = e.version};
     const struct gn_api_kv_change change = {.key = row->key,
                                             .value = e.value,
@@ -559,7 +571,7 @@ static void report_changes_to_watches(struct gn_announce *a)
     }
 }
 
-/* `of` a space, or any. */
+/* Ends the watches on the space `of`, or all watches if `of` is NULL. */
 static void end_watches(struct gn_announce *a, const struct gn_announce_space *of)
 {
     GN_LIST_FOR_SAFE (n, after, &a->watches) {
@@ -612,9 +624,10 @@ void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, stru
     gn_alarm_within(a->push, 1);
 }
 
-/* ---- the node's own space ---- */
+/* ---- The node's own space ---- */
 
-/* Its keys are records of the DHT: nothing reports when one expires, so it is written down here. */
+/* The expiry time of a key in the node's own space. These keys are DHT records, whose expiry no other module
+ * reports. */
 struct own_expiry {
     gn_wall_s expires;
     uint64_t version;
@@ -664,7 +677,7 @@ static void track_own_expiry(struct gn_announce *a, const struct gn_api_kv_chang
     if (change->deleted || change->expires == 0)
         (void)gn_map_remove(&a->own_expiries, &key);
     else if (gn_map_set(&a->own_expiries, &key, &end) ==
-             GN_OK) /* with more keys than that the end of some is not told */
+             GN_OK) /* If the map is full, the expiry of this key is not reported. */
         arm_own_alarm(a, end.expires);
 }
 
@@ -681,7 +694,7 @@ void gn_announce_own(struct gn_announce *a, const struct gn_api_kv_change *chang
     }
 }
 
-/* ---- all of them ---- */
+/* ---- Functions that cover all spaces ---- */
 
 void gn_announce_committed(struct gn_announce *a)
 {
@@ -692,11 +705,11 @@ void gn_announce_committed(struct gn_announce *a)
     report_changes_to_watches(a);
 }
 
-/* For watches that have not got all changes yet. */
+/* Resumes the watches and DHT puts that still have changes to process. */
 static void on_announce_push(void *owner)
 {
     struct gn_announce *a = owner;
-    if (!gn_spaces_store_in_batch(a->store)) /* else its commit makes up for it */
+    if (!gn_spaces_store_in_batch(a->store)) /* If a batch is open, its commit will call gn_announce_committed. */
         gn_announce_committed(a);
 }
 

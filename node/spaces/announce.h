@@ -1,8 +1,8 @@
-/* node/spaces/announce.h - tells others of what has changed in the spaces: members by gossip, strangers by the DHT, and
- * watches at this node.
+/* node/spaces/announce.h - distributes the changes of a space to members by gossip, to non-members through the DHT,
+ * and to local watches.
  *
- * Life: gn_announce_new .. gn_announce_close, gn_announce_free when the alarms are closed. Borrows env and store.
- * Threads: the loop's. Purity: none.
+ * All functions must be called on the event loop's thread. To shut down, call gn_announce_close, and call
+ * gn_announce_free after the alarms have been closed.
  */
 #ifndef GN_NODE_SPACES_ANNOUNCE_H
 #define GN_NODE_SPACES_ANNOUNCE_H
@@ -16,39 +16,40 @@
 #include "rpc/api/spaces.h"
 
 struct gn_announce;
-struct gn_announce_space; /* what it knows of one space */
+struct gn_announce_space; /* The announcer's state for one space. */
 
-/* NULL: no memory. */
+/* Creates the announcer, which borrows `env` and `store`. Returns NULL if there is no memory. */
 struct gn_announce *gn_announce_new(const struct gn_spaces_env *env, struct gn_spaces_store *store);
-/* Ends watches and puts, leaves the topics. */
+/* Ends all watches, cancels all DHT puts and leaves all topics. */
 void gn_announce_close(struct gn_announce *a);
-void gn_announce_free(struct gn_announce *a); /* NULL is fine */
-/* Something has changed on the disk, and no batch is open. */
+void gn_announce_free(struct gn_announce *a); /* `a` may be NULL. */
+/* Announces the changes that have been committed to disk. No batch may be open. */
 void gn_announce_committed(struct gn_announce *a);
-/* Puts into the DHT what is due again. */
+/* Saves the progress of DHT publishing, and starts the DHT puts that are due. */
 void gn_announce_tick(struct gn_announce *a);
 
-/* Joins its topic. Borrows both. NULL: no memory. */
+/* Adds a space and joins its gossip topic. Borrows `replica` and `members`. Returns NULL if there is no memory. */
 struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_replica *replica,
                                           struct gn_members *members);
-/* Ends its watches and leaves its topic: this node leaves the space. */
+/* Ends the space's watches and leaves its topic. Call this when the node leaves the space. */
 void gn_announce_leave(struct gn_announce_space *sp);
-/* Does a put still use it? */
+/* Returns true if a DHT put for the space is still in progress. */
 bool gn_announce_is_busy(const struct gn_announce_space *sp);
-void gn_announce_remove(struct gn_announce_space *sp); /* when it is not busy */
+void gn_announce_remove(struct gn_announce_space *sp); /* Frees `sp`, for which gn_announce_is_busy must be false. */
 
-/* This node's user wrote: members hear of it when it is on the disk. */
+/* Records a local write, which is sent to the members after it has been committed. */
 void gn_announce_wrote(struct gn_announce_space *sp);
-/* Its entries lie in the DHT, too, from now on, put there by its owner's node. Into the open batch. */
+/* Marks the space as public in the open batch. From then on, the owner's node also publishes the entries in the DHT. */
 GN_MUST_CHECK enum gn_err gn_announce_make_public(struct gn_announce_space *sp);
 bool gn_announce_is_public(const struct gn_announce_space *sp);
-/* An entry that is about to be removed ends there, too, if this node placed it. AGAIN: too many end just now. */
+/* Publishes a DHT tombstone for an entry that is about to be removed, if this node owns the space and the space is
+ * public. Returns GN_E_AGAIN if too many puts are in progress. */
 GN_MUST_CHECK enum gn_err gn_announce_end_entry(struct gn_announce_space *sp, const struct gn_kv_entry *e);
 
-/* Takes the call. sp NULL: the node's own space. */
+/* Starts a watch and takes ownership of `call`. If `sp` is NULL, the watch is on the node's own space. */
 void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, struct gn_api_call *call,
                        const struct gn_api_kv_watch *req);
-/* As gn_spaces_tell_own. */
+/* Reports a change in the node's own space to its watches. See gn_spaces_tell_own. */
 void gn_announce_own(struct gn_announce *a, const struct gn_api_kv_change *change);
 
 #endif

@@ -1,4 +1,4 @@
-/* node/spaces/cipher.c - BLAKE2b, XChaCha20 and XChaCha20-Poly1305 of libsodium over names and values. */
+/* node/spaces/cipher.c - encrypts names with XChaCha20 and values with XChaCha20-Poly1305, using libsodium. */
 #include "node/spaces/cipher.h"
 
 #include <sodium.h>
@@ -35,7 +35,8 @@ void gn_cipher_wipe(struct gn_cipher *c)
     sodium_memzero(c, sizeof *c);
 }
 
-/* Copies `data` and fills it up; there is room for a block more. Returns the new length. */
+/* Copies `data` to `out` and pads it to a multiple of GN_CIPHER_BLOCK. Returns the padded length, which must fit
+ * into `cap`. */
 static size_t pad_text(uint8_t *out, size_t cap, struct gn_slice data)
 {
     size_t len = 0;
@@ -45,7 +46,7 @@ static size_t pad_text(uint8_t *out, size_t cap, struct gn_slice data)
     return len;
 }
 
-/* ---- names ---- */
+/* ---- Encrypting names ---- */
 
 static void iv_of(uint8_t out[GN_CIPHER_NONCE], const struct gn_cipher *c, struct gn_slice name)
 {
@@ -76,7 +77,7 @@ enum gn_err gn_cipher_show_name(const struct gn_cipher *c, uint8_t out[GN_KV_ENT
                                       c->name_key);
     if (sodium_unpad(&len, out, hidden.len - GN_CIPHER_NONCE, GN_CIPHER_BLOCK) || len == 0)
         return GN_E_AUTH;
-    /* One name has one hidden form: sodium_unpad also takes what no sodium_pad has made. */
+    /* Require exactly the length that sodium_pad produces, so that each name has only one valid ciphertext. */
     if (hidden.len - GN_CIPHER_NONCE != (len / GN_CIPHER_BLOCK + 1U) * GN_CIPHER_BLOCK)
         return GN_E_AUTH;
     iv_of(iv, c, gn_slice_of(out, len));
@@ -84,12 +85,13 @@ enum gn_err gn_cipher_show_name(const struct gn_cipher *c, uint8_t out[GN_KV_ENT
     return gn_hash_equal(iv, hidden.data, sizeof iv) ? GN_OK : GN_E_AUTH;
 }
 
-/* ---- values ---- */
+/* ---- Encrypting values ---- */
 
 static void nonce_of(uint8_t out[GN_CIPHER_NONCE], const struct gn_cipher *c, struct gn_slice hidden_name,
                      struct gn_slice value, const uint8_t random[GN_CIPHER_NONCE])
 {
-    const uint8_t name_len = (uint8_t)hidden_name.len; /* tells where the value begins */
+    /* The length makes the boundary between name and value unambiguous. */
+    const uint8_t name_len = (uint8_t)hidden_name.len;
     const struct gn_slice pieces[] = {gn_slice_of(random, GN_CIPHER_NONCE), gn_slice_of(&name_len, 1), hidden_name,
                                       value};
     gn_hash_pieces(out, GN_CIPHER_NONCE, c->nonce_key, sizeof c->nonce_key, pieces, GN_ARRAY_LEN(pieces));
@@ -126,7 +128,7 @@ enum gn_err gn_cipher_show_value(const struct gn_cipher *c, uint8_t out[GN_KV_EN
     return GN_OK;
 }
 
-/* ---- outside ---- */
+/* ---- Salts of DHT records ---- */
 
 size_t gn_cipher_salt(uint8_t salt[GN_RECORD_SALT_MAX], struct gn_slice key, bool sealed)
 {

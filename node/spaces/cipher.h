@@ -1,10 +1,11 @@
-/* node/spaces/cipher.h - a sealed space's keys and values, as members read them and as all others see them.
+/* node/spaces/cipher.h - encrypts and decrypts the key names and values of a sealed space.
  *
- * Life: gn_cipher_init, wipe when done; no memory of its own. Threads: any, it is only read.
- * Purity: pure (libsodium, no randomness). Format: docs/reference/protocol.md, "Sealed spaces".
+ * A name always encrypts to the same bytes, so a replica can find, compare and replace entries without the
+ * encryption key. Names use a synthetic IV, as in Rogaway and Shrimpton, "Deterministic Authenticated-Encryption",
+ * 2006. A value encrypts to different bytes each time. The format is specified in docs/reference/protocol.md,
+ * "Sealed spaces".
  *
- * The same name always gives the same bytes, so replicas find, compare and replace entries without the key: a synthetic
- * IV, after Rogaway and Shrimpton, "Deterministic Authenticated-Encryption", 2006. A value never gives the same twice.
+ * An initialized cipher is read-only, so any thread may use it. Call gn_cipher_wipe after use.
  */
 #ifndef GN_NODE_SPACES_CIPHER_H
 #define GN_NODE_SPACES_CIPHER_H
@@ -21,27 +22,30 @@
 #include "overlay/spaces/session.h"
 
 #define GN_CIPHER_NONCE 24U
-#define GN_CIPHER_BLOCK 32U     /* names and values are filled up to a multiple of it */
-#define GN_CIPHER_NAME_MAX 223U /* bytes of a name */
+#define GN_CIPHER_BLOCK 32U     /* Names and values are padded to a multiple of this many bytes. */
+#define GN_CIPHER_NAME_MAX 223U /* Maximum length of a plaintext name in bytes. */
 #define GN_CIPHER_VALUE_MAX 65471U
 
 struct gn_cipher {
     uint8_t iv_key[32], name_key[32], value_key[32], nonce_key[32];
 };
 
-/* key: the `seal` of the space's tickets. */
+/* Derives the cipher's keys from `key`, which is the `seal` parameter of the space's tickets. */
 void gn_cipher_init(struct gn_cipher *c, const struct gn_id *space, const uint8_t key[32]);
 void gn_cipher_wipe(struct gn_cipher *c);
 
-/* Fills `out`, and *hidden, which borrows it. INVALID: an empty name. LIMIT: a longer one. */
+/* Encrypts `name` into `out`, and points `*hidden` at the result. Returns GN_E_INVALID if the name is empty, or
+ * GN_E_LIMIT if it is longer than GN_CIPHER_NAME_MAX. */
 GN_MUST_CHECK enum gn_err gn_cipher_hide_name(const struct gn_cipher *c, uint8_t out[GN_KV_ENTRY_KEY_MAX],
                                               struct gn_slice *hidden, struct gn_slice name);
-/* The opposite. AUTH: it was not made with this key. */
+/* Decrypts `hidden` into `out`, and points `*name` at the result. Returns GN_E_AUTH if the name was not encrypted
+ * with this cipher's key. */
 GN_MUST_CHECK enum gn_err gn_cipher_show_name(const struct gn_cipher *c, uint8_t out[GN_KV_ENTRY_KEY_MAX],
                                               struct gn_slice *name, struct gn_slice hidden);
-/* `hidden_name` is the key that the value belongs to; it is of no use at another one. The nonce is made of `random`,
- * name and value: a machine that was put back to an earlier state, and draws the same again, seals another value with
- * another nonce. LIMIT. */
+/* Encrypts `value` into `out`, and points `*hidden` at the result. The ciphertext is bound to `hidden_name`, so it
+ * cannot be decrypted under another name. The nonce is derived from `random`, the name and the value. A machine that
+ * was restored from a snapshot and repeats its random bytes therefore never reuses a nonce for a different value.
+ * Returns GN_E_LIMIT if the value is longer than GN_CIPHER_VALUE_MAX. */
 GN_MUST_CHECK enum gn_err gn_cipher_hide_value(const struct gn_cipher *c, uint8_t out[GN_KV_ENTRY_VALUE_MAX],
                                                struct gn_slice *hidden, struct gn_slice hidden_name,
                                                struct gn_slice value, const uint8_t random[GN_CIPHER_NONCE]);
@@ -49,8 +53,9 @@ GN_MUST_CHECK enum gn_err gn_cipher_show_value(const struct gn_cipher *c, uint8_
                                                struct gn_slice *value, struct gn_slice hidden_name,
                                                struct gn_slice hidden);
 
-/* The salt of the records with which an entry of a public space lies in the DHT: the byte `k` and its key; in a sealed
- * one `s` and the beginning of the hidden name, which stands for all of it. 0: the key is too long for one. */
+/* Builds the salt of the DHT record for a key of a public space. The salt is the byte `k` followed by the key. For a
+ * sealed space, it is the byte `s` followed by the IV of the encrypted name. Returns the length of the salt, or 0 if
+ * the key does not fit. */
 size_t gn_cipher_salt(uint8_t salt[GN_RECORD_SALT_MAX], struct gn_slice key, bool sealed);
 
 #endif

@@ -1,4 +1,4 @@
-/* node/spaces/env.c - timers of libuv that are closed together. */
+/* node/spaces/env.c - a group of libuv timers that are closed together. */
 #include "node/spaces/env.h"
 
 #include "base/check.h"
@@ -15,7 +15,7 @@ struct gn_alarms {
     uv_loop_t *loop;
     struct gn_alarm items[GN_ALARMS_MAX];
     unsigned len;
-    unsigned open; /* handles that are still closing */
+    unsigned open; /* Number of timer handles that are still closing. */
     unsigned held;
     bool closing;
     void (*closed)(void *data);
@@ -60,7 +60,7 @@ void gn_alarm_stop(struct gn_alarm *a)
     (void)uv_timer_stop(&a->timer);
 }
 
-/* ---- the end ---- */
+/* ---- Shutdown ---- */
 
 static void on_alarm_closed(uv_handle_t *handle)
 {

@@ -1,10 +1,8 @@
-/* node/spaces/env.h - what the modules of the spaces have in common: services of the node, timers, and their end.
+/* node/spaces/env.h - the node services and timers that the modules in node/spaces share.
  *
- * Life: gn_alarms_new .. gn_alarms_close (asynchronous); an alarm lives as long as all of them. Borrows the loop.
- * Threads: the loop's. Purity: none.
- *
- * A module that wants something to be done later, or by a module above, lets an alarm ring. It comes from the loop,
- * when no module is in the middle of anything.
+ * An alarm is a one-shot timer. A module sets an alarm to defer work, or to notify a higher module. Alarms fire from
+ * the event loop, so a callback never interrupts another module. All alarms of a group live until gn_alarms_close
+ * has completed. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_SPACES_ENV_H
 #define GN_NODE_SPACES_ENV_H
@@ -20,37 +18,39 @@
 #include "node/topics/topics.h"
 
 #define GN_ALARMS_MAX 8U
-#define GN_ALARM_SOON_MS 20U /* what comes meanwhile is done with it */
+#define GN_ALARM_SOON_MS 20U /* A short delay, so that events that occur close together are handled at once. */
 
 struct gn_alarm;
 struct gn_alarms;
 
-/* All is borrowed, and outlives the modules. */
+/* Services for the modules of node/spaces. Every pointer is borrowed and must outlive those modules. */
 struct gn_spaces_env {
     uv_loop_t *loop;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_host *host;     /* with links */
-    struct gn_topics *topics; /* NULL: none */
+    struct gn_host *host;     /* The host, which must have its links enabled. */
+    struct gn_topics *topics; /* The gossip service, or NULL if there is none. */
     struct gn_rng *rng;
     struct gn_alarms *alarms;
-    struct gn_alarm *tick; /* rings every second, and when a module has something to do */
+    struct gn_alarm *tick; /* Runs the periodic work. It fires every second, or earlier if a module requests it. */
 };
 
-/* NULL: no memory. */
+/* Creates an empty group of alarms that borrows `loop`. Returns NULL if there is no memory. */
 struct gn_alarms *gn_alarms_new(const struct gn_alloc *alloc, uv_loop_t *loop);
-/* There must be room for it. */
+/* Adds an alarm that calls `fire` with `owner`. The group must have fewer than GN_ALARMS_MAX alarms. */
 struct gn_alarm *gn_alarms_add(struct gn_alarms *all, void (*fire)(void *owner), void *owner);
 
-/* Rings once, after so long or earlier, if that was wanted before. Not when all are closing. */
+/* Makes the alarm fire once within `ms` milliseconds. An earlier deadline is kept. Does nothing if the group is
+ * closing. */
 void gn_alarm_within(struct gn_alarm *a, uint64_t ms);
 void gn_alarm_stop(struct gn_alarm *a);
 
-/* Something is under way that must have come back before the modules end: on another thread, or in the network. */
+/* Delays the completion of gn_alarms_close until the matching gn_alarms_release. Use this for work that is in
+ * progress on another thread or in the network. */
 void gn_alarms_hold(struct gn_alarms *all);
 void gn_alarms_release(struct gn_alarms *all);
 
-/* No alarm rings from now on. `closed` comes from the loop when nothing is held any more. */
+/* Stops all alarms. When every hold has been released, frees the group and calls `closed` from the event loop. */
 void gn_alarms_close(struct gn_alarms *all, void (*closed)(void *data), void *data);
 bool gn_alarms_are_closing(const struct gn_alarms *all);
 

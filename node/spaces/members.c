@@ -7,20 +7,23 @@
 #include "base/os_clock.h"
 #include "overlay/spaces/version.h"
 
-#define SYNC_INTERVAL GN_SECONDS(60) /* when nothing is known to differ */
-#define OFFLINE_AFTER GN_SECONDS(90) /* more than that, and one meeting */
-#define PAUSE GN_MS(200)             /* between two meetings with one member */
-#define FORWARD_DELAY GN_MS(700)     /* what came from another is probably known to all: look later */
+#define SYNC_INTERVAL GN_SECONDS(60) /* Interval between syncs with a member that appears to be up to date. */
+/* Without a sync for this long, the node assumes that it was offline. This exceeds SYNC_INTERVAL. */
+#define OFFLINE_AFTER GN_SECONDS(90)
+#define PAUSE GN_MS(200) /* Minimum pause between two syncs with the same member. */
+/* Delay before a change from another member is forwarded, because the other members probably receive it directly. */
+#define FORWARD_DELAY GN_MS(700)
 #define BACKOFF_MAX GN_MINUTES(5)
 /* During the first hour of an outage, a member is dialled often enough to find it at a new address within 30 s. */
 #define RECENT_OUTAGE GN_MINUTES(60)
 #define RECENT_BACKOFF_MAX GN_SECONDS(12)
 #define FAILURES_MAX 16U
 #define PING_MIN GN_SECONDS(1)
-#define PING_MAX GN_SECONDS(15) /* so that members sync within 30 s after a partition has healed */
+/* Longest interval between pings, so that members sync within 30 s after a partition has healed. */
+#define PING_MAX GN_SECONDS(15)
 #define NO_PUSH GN_MINUTES(10)
-#define PING_DIVISOR 32U             /* of the time that it has been away */
-#define CLOCK_MS_MAX (INT64_MAX / 4) /* a member can say anything */
+#define PING_DIVISOR 32U             /* The ping interval is the length of the outage divided by this number. */
+#define CLOCK_MS_MAX (INT64_MAX / 4) /* Reported clock offsets are clamped to this value to prevent overflow. */
 
 struct gn_members {
     const struct gn_spaces_env *env;
@@ -44,7 +47,7 @@ void gn_members_free(struct gn_members *ms)
         gn_alloc_free(ms->env->alloc, ms);
 }
 
-/* ---- the list of members ---- */
+/* ---- The list of members ---- */
 
 size_t gn_members_len(const struct gn_members *ms)
 {
@@ -76,8 +79,8 @@ static bool is_worse(const struct gn_member *a, const struct gn_member *b)
     return a->candidate != b->candidate ? a->candidate : a->failures > b->failures;
 }
 
-/* Returns a slot for a new member. If the table is full, a candidate is evicted, or else the member that has failed
- * most often. NULL: none may be evicted. */
+/* Returns a slot for a new member. If the table is full, evicts a candidate, or otherwise the member that has failed
+ * most often. Returns NULL if no member may be evicted. */
 static struct gn_member *find_member_slot(struct gn_members *ms, bool for_candidate)
 {
     struct gn_member *worst = NULL;
@@ -202,7 +205,7 @@ void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes)
     ms->writers_unsaved = false;
 }
 
-/* ---- when to meet them ---- */
+/* ---- Scheduling syncs ---- */
 
 void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
 {
@@ -350,7 +353,7 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
     m->refused_at = err == GN_E_REFUSED ? now : m->refused_at;
     if (m->failures == 0) {
         m->lost_at = now;
-        m->push_after = 0; /* It may return with a newer release. */
+        m->push_after = 0; /* Allow pushes again, because the member may return with a newer release. */
     }
     m->failures += m->failures < FAILURES_MAX;
     const bool is_recent = err != GN_E_REFUSED && !m->candidate && now - m->lost_at < RECENT_OUTAGE;
@@ -380,10 +383,10 @@ void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t
     if (!m || change <= m->has)
         return;
     m->has = change;
-    gn_alarm_within(ms->env->tick, 0); /* a write may wait for it */
+    gn_alarm_within(ms->env->tick, 0); /* A write may be waiting for this acknowledgement. */
 }
 
-/* ---- those that were lost ---- */
+/* ---- Unreachable members ---- */
 
 bool gn_members_is_lost(const struct gn_member *m, bool silent)
 {
@@ -400,27 +403,29 @@ void gn_members_pinged(struct gn_members *ms, const struct gn_id *id)
     m->ping_at = now + gn_rng_jitter(ms->env->rng, every, 25);
 }
 
-/* A member that answers and refuses to be met is left to the back-off: an answer counts after silence alone. */
+/* A ping response triggers a sync only if the member was silent before. A member that responds to pings but refuses
+ * to sync stays in back-off. */
 void gn_members_ponged(struct gn_members *ms, const struct gn_contact *member, bool answered, bool was_cut)
 {
     struct gn_member *m = find_member(ms, &member->id);
     if (!m)
         return;
     if (answered && (was_cut || m->silent)) {
-        add_member(ms, member, m->candidate); /* this address works */
+        add_member(ms, member, m->candidate); /* Remember the address that responded. */
         gn_members_want(ms, &member->id, true);
     }
     m->silent = !answered;
 }
 
-/* ---- their clocks ---- */
+/* ---- Clock comparison ---- */
 
 int64_t gn_members_clock_ms(void)
 {
     return (int64_t)gn_os_clock_wall_ms() - (int64_t)(gn_os_clock_boot() / GN_MS(1));
 }
 
-/* How far its clock is ahead of ours, as ours is now: one that has been set is believed at once. */
+/* Returns how many milliseconds the member's clock is ahead of the local clock. A correction of the local clock
+ * takes effect immediately. */
 static int64_t ahead_ms(const struct gn_member *m)
 {
     return m->clock_ms - gn_members_clock_ms();
@@ -431,7 +436,7 @@ bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const 
     struct gn_member *m = find_member(ms, id);
     const int64_t before = gn_members_clock_off(ms);
     if (!m || (event->type != GN_KV_EVENT_CLOCK && !gn_kv_clock_agrees(event->clock_ms)))
-        return false; /* a writer will vouch for it */
+        return false; /* A clock that disagrees counts only when a writer has signed it in a CLOCK frame. */
     m->clock_known = true;
     const int64_t ms_ahead = event->clock_ms < CLOCK_MS_MAX ? event->clock_ms : CLOCK_MS_MAX;
     m->clock_ms = (ms_ahead > -CLOCK_MS_MAX ? ms_ahead : -CLOCK_MS_MAX) + gn_members_clock_ms();
@@ -439,8 +444,9 @@ bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const 
     return before == 0 && gn_members_clock_off(ms) != 0;
 }
 
-/* A member that is not there refuses nothing, and a false clock of one that may only read could forbid us to write. If
- * it agreed when it was there, that still counts. */
+/* Returns true if the member has a vote on whether the local clock is wrong. A clock that agrees always counts. A
+ * clock that disagrees counts only for a reachable writer, so that a read-only or offline member cannot block local
+ * writes. */
 static bool counts_for_clock(const struct gn_members *ms, const struct gn_member *m)
 {
     return m->clock_known && (gn_kv_clock_agrees(ahead_ms(m)) ||
@@ -460,7 +466,7 @@ int64_t gn_members_clock_off(const struct gn_members *ms)
         known++;
         if (gn_kv_clock_agrees(off_ms))
             continue;
-        if (off_ms < 0) { /* ours is ahead of it */
+        if (off_ms < 0) { /* The local clock is ahead of the member's clock. */
             ahead++;
             one_ahead = off_ms;
         } else {

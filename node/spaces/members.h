@@ -1,9 +1,10 @@
-/* node/spaces/members.h - the other members of a space: where they are, what they have, when to meet them.
+/* node/spaces/members.h - the table of a space's other members, with their addresses and their sync schedule.
  *
- * Life: gn_members_new .. gn_members_free. Threads: the loop's. Purity: reads the clocks.
+ * A local change marks the other members as `behind`, and each of them is synced soon. A member that receives the
+ * change then marks its own peers in the same way. Members that appear to be up to date are also synced
+ * periodically, because a session between equal replicas costs only 400 bytes.
  *
- * A change makes the other members `behind`; each of them is met soon, and what it learns makes others behind at its
- * place. Those that seem equal are met now and then all the same: a meeting without differences takes 400 bytes.
+ * All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_SPACES_MEMBERS_H
 #define GN_NODE_SPACES_MEMBERS_H
@@ -19,129 +20,145 @@
 #include "overlay/spaces/ticket.h"
 #include "overlay/spaces/writers.h"
 
-#define GN_MEMBERS_MAX 32U /* per space; the one that was silent for longest makes place */
+/* Capacity of the table. When it is full, a candidate or the member with the most failures is evicted. */
+#define GN_MEMBERS_MAX 32U
 #define GN_MEMBERS_TEXT_MAX (GN_MEMBERS_MAX * GN_CONTACT_TEXT_MAX)
 
 struct gn_members;
 
 #define GN_MEMBERS_WRITERS_MAX (GN_MEMBERS_MAX * 2U * GN_ID_BYTES)
 
-/* The outcome of a completed session. Entries of revoked writers do not count as refused. */
+/* The outcome of a completed sync session. Entries of revoked writers do not count as refused. */
 struct gn_member_sync {
     gn_time_us began_at;
-    bool initiated;                  /* this node opened the stream */
-    bool cut;                        /* a limit was reached, so another session is needed */
-    bool refused_there;              /* the member refused entries of this node */
-    enum gn_kv_refusal refused_here; /* why this node refused entries; GN_KV_REFUSALS: it refused none */
-    uint64_t adopted;                /* entries of frozen writers that this node accepted */
+    bool initiated;                  /* True if this node opened the stream. */
+    bool cut;                        /* True if the session reached a limit, so that another session is needed. */
+    bool refused_there;              /* True if the member refused entries from this node. */
+    enum gn_kv_refusal refused_here; /* Why this node refused entries, or GN_KV_REFUSALS if it refused none. */
+    uint64_t adopted;                /* Number of entries of frozen writers that this node accepted. */
 };
 
-/* What is known of one; only members.c changes it. */
+/* The state of one member. Only members.c modifies it. */
 struct gn_member {
     struct gn_id id;
-    struct gn_addr addr;        /* the last known one, which is only a hint for gn_links_open */
-    bool behind;                /* something changed here since we last were equal */
-    bool meeting;               /* it keeps its place so long */
-    gn_time_us after;           /* not before: pause, or back-off */
-    unsigned failures;          /* in a row */
-    gn_time_us refused_at;      /* it answered, and would not; 0: never */
-    gn_time_us begun_at;        /* when we last began a meeting; 0: never */
-    gn_time_us lost_at;         /* the first of them */
-    gn_time_us ping_at;         /* whether it is back */
-    bool silent;                /* it did not answer that the last time */
-    bool candidate;             /* it was seen in the topic, which anyone can join, and has not proved its membership */
-    gn_time_us heard_at;        /* when it last sent data in a session; 0: never */
-    gn_time_us synced_at;       /* when the last session was completed; 0: never */
-    gn_time_us equal_at;        /* the same for the last session in which no entry was refused */
-    struct gn_member_sync last; /* the last completed session */
-    struct gn_id writer;        /* the key that it writes with; zero: unknown, or it only reads */
-    uint64_t has;               /* our own writes up to this change are on its disk, or newer ones */
-    gn_time_us rtt;             /* in the last session; 0: unknown */
-    unsigned pushes;            /* in flight */
-    gn_time_us push_after;      /* no push is tried before this time */
+    struct gn_addr addr;   /* Last known address, which is only a hint for gn_links_open. */
+    bool behind;           /* True if the replicas may have diverged since the last sync, so a sync is due. */
+    bool meeting;          /* True while a sync session is running. The member cannot be evicted during that time. */
+    gn_time_us after;      /* Earliest time for the next sync, set by the pause or the back-off. */
+    unsigned failures;     /* Number of consecutive failed syncs. */
+    gn_time_us refused_at; /* When the member last refused a session, or 0 if it never has. */
+    gn_time_us begun_at;   /* When this node last started a session with the member, or 0 if it never has. */
+    gn_time_us lost_at;    /* When the current series of failed syncs began. */
+    gn_time_us ping_at;    /* Earliest time for the next ping that checks whether the member is back. */
+    bool silent;           /* True if the member did not respond to the last ping. */
+    /* True if the peer was seen in the topic, which anyone can join, and has not proved its membership. */
+    bool candidate;
+    gn_time_us heard_at;        /* When the member last sent data in a session, or 0 if it never has. */
+    gn_time_us synced_at;       /* When the last session was completed, or 0 if none was. */
+    gn_time_us equal_at;        /* When a session last left both replicas equal, or 0 if none has. */
+    struct gn_member_sync last; /* Outcome of the last completed session. */
+    struct gn_id writer; /* The member's writer key. It is zero if the key is unknown or the member is read-only. */
+    /* The member has stored all of this node's writes up to this change number, or newer versions of them. */
+    uint64_t has;
+    gn_time_us rtt;        /* Round-trip time in the last session, or 0 if it is unknown. */
+    unsigned pushes;       /* Number of pushes in flight to the member. */
+    gn_time_us push_after; /* No push is sent to the member before this time. */
     bool clock_known;
-    int64_t clock_ms;      /* as gn_members_clock_ms */
-    struct gn_id clock_by; /* the writer that says so; when it agrees with ours none need */
+    int64_t clock_ms; /* The member's wall clock minus this machine's uptime, comparable with gn_members_clock_ms. */
+    /* The writer that signed the member's time. No signature is needed if the two clocks agree. */
+    struct gn_id clock_by;
 };
 
-/* Borrows env, and the writers of the space. NULL: no memory. */
+/* Creates an empty table that borrows `env` and `writers`. Returns NULL if there is no memory. */
 struct gn_members *gn_members_new(const struct gn_spaces_env *env, const struct gn_kv_writers *writers);
-void gn_members_free(struct gn_members *ms); /* NULL is fine */
+void gn_members_free(struct gn_members *ms); /* `ms` may be NULL. */
 
-/* ---- the list of members ---- */
+/* ---- The list of members ---- */
 
 size_t gn_members_len(const struct gn_members *ms);
-/* Borrowed until the next one is added. i: below gn_members_len. */
+/* Returns the member at index `i`, which must be less than gn_members_len. The pointer is valid until a member is
+ * added. */
 const struct gn_member *gn_members_at(const struct gn_members *ms, size_t i);
-const struct gn_member *gn_members_find(const struct gn_members *ms, const struct gn_id *id); /* NULL: unknown */
-/* A new member is behind; for a known one the address is updated. */
+/* Returns the member with this id, or NULL if it is not in the table. */
+const struct gn_member *gn_members_find(const struct gn_members *ms, const struct gn_id *id);
+/* Adds a member and schedules a sync with it. If the member is already known, updates its address. */
 void gn_members_add(struct gn_members *ms, const struct gn_contact *contact);
-/* The same for a neighbour in the topic. A candidate is not saved, not counted, and never displaces a member. */
+/* Adds a topic neighbour as a candidate, whose membership is still unproven. A candidate is not saved, is not
+ * counted as a member, and never evicts a member. */
 void gn_members_add_candidate(struct gn_members *ms, const struct gn_contact *contact);
 /* Records the key that a member writes with. Keys without a grant are ignored. */
 void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const struct gn_id *writer);
-/* Fills `out` with those that were reached lately, `but` one. Returns how many. */
+/* Fills `out` with the members whose last sync succeeded, except the member `but`. Returns their number. */
 size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_MEMBERS_MAX], const struct gn_id *but);
 
-/* Fills `text` for the next start if there is news for it; returns its length, or 0. */
+/* Writes the members' ids and addresses to `text` if they have changed since the last call. Returns the length of
+ * the text, or 0 if nothing has changed. */
 size_t gn_members_save(struct gn_members *ms, char text[GN_MEMBERS_TEXT_MAX]);
 void gn_members_load(struct gn_members *ms, struct gn_slice text);
-/* The same for the members' writer keys, as pairs of a node id and a key. Load the members first. */
+/* These two functions save and load the members' writer keys, as pairs of a node id and a key. Saving returns 0 if
+ * nothing has changed. Call gn_members_load before loading the keys. */
 size_t gn_members_save_writers(struct gn_members *ms, uint8_t out[GN_MEMBERS_WRITERS_MAX]);
 void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes);
 
-/* ---- when to meet them ---- */
+/* ---- Scheduling syncs ---- */
 
-/* Something changed here; `by` (may be NULL) knows it already. */
+/* Schedules a sync with all members after the replica has changed. `by` is the member that sent the change and is
+ * skipped. It is NULL for a local change. */
 void gn_members_changed(struct gn_members *ms, const struct gn_id *by);
-/* There is something that this member has and we lack. at_once: it is there now, whatever happened before. */
+/* Schedules a sync with a member that may have entries that this node lacks. If `at_once` is true, the member's
+ * back-off is cancelled. */
 void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once);
-/* A write waits until the member has our changes up to this one, and they cannot be pushed. */
+/* Schedules an immediate sync if the member lacks `change`, unless the member is in back-off. This is used when a
+ * write is waiting for replicas and cannot be pushed. */
 void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t change);
 void gn_members_pushing(struct gn_members *ms, const struct gn_id *id);
-/* A push of the changes up to this one has ended. After an error the changes are delivered in a session. REFUSED: the
- * member may be too old to understand a push. */
+/* Records the result of a push of the changes up to `change`. After an error, the changes are delivered in a
+ * session. GN_E_REFUSED suspends pushes for a while, because the member's release may not support them. */
 void gn_members_pushed(struct gn_members *ms, const struct gn_id *id, uint64_t change, enum gn_err err);
-/* How many have it. */
+/* Returns the number of members that have stored this node's writes up to `change`. */
 size_t gn_members_have(const struct gn_members *ms, uint64_t change);
-/* No member has found us equal for so long that there may be much to catch up with. */
+/* Returns true if no sync has completed recently, so that the replica may have a lot to catch up on. */
 bool gn_members_were_offline(const struct gn_members *ms);
 
 bool gn_members_is_due(const struct gn_member *m);
-/* We begin a meeting: what changes from now on counts again. */
+/* Records that this node is starting a sync with the member. A change after this call schedules another sync. */
 void gn_members_begin(struct gn_members *ms, const struct gn_id *id);
-/* Whether one runs, no matter which side began it. */
+/* Records whether a sync with the member is running, regardless of which side started it. */
 void gn_members_set_meeting(struct gn_members *ms, const struct gn_id *id, bool meeting);
-/* The member has sent data in a session, on a connection with this round-trip time. */
+/* Records that the member has sent data in a session, on a connection with the round-trip time `rtt`. */
 void gn_members_heard(struct gn_members *ms, const struct gn_id *id, gn_time_us rtt);
-/* This node's network has changed: ends the back-off and syncs with all members. */
+/* Cancels every back-off and schedules a sync with all members. Call this after the node's network has changed. */
 void gn_members_retry(struct gn_members *ms);
-/* A session was completed. */
+/* Records the outcome of a completed session with the member. */
 void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const struct gn_member_sync *sync);
-/* A session that this node began has failed. The member is tried again with back-off. */
+/* Records that a session started by this node has failed, and schedules a retry with back-off. */
 void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_err err);
 /* Returns why this replica lacks entries that a member has offered, or GN_KV_REFUSALS if it lacks none. */
 enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms);
-/* All our changes up to this one are on a member's disk. */
+/* Records that the member has stored all of this node's writes up to `change`. */
 void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t change);
 
-/* ---- those that were lost ---- */
+/* ---- Unreachable members ---- */
 
-/* Is it time to ask whether it is back? `silent`: nothing comes from it in a meeting that runs. */
+/* Returns true if the member is unreachable and a ping is due. `silent` says that a running session with the member
+ * has stalled. */
 bool gn_members_is_lost(const struct gn_member *m, bool silent);
-/* It is being asked: the longer it is away, the later again. */
+/* Records that a ping is being sent. The interval to the next ping grows with the length of the outage. */
 void gn_members_pinged(struct gn_members *ms, const struct gn_id *id);
-/* Whether a ping to this address was answered. `was_cut`: connections to it could not stand before. */
+/* Records whether the member responded to a ping at this address. `was_cut` says that a connection to the member had
+ * stalled before the ping. */
 void gn_members_ponged(struct gn_members *ms, const struct gn_contact *member, bool answered, bool was_cut);
 
-/* ---- their clocks ---- */
+/* ---- Clock comparison ---- */
 
-/* This machine's clock less the time since its start, which cannot be set. */
+/* Returns the wall-clock time minus the machine's uptime, in milliseconds. The result changes only when the wall
+ * clock is adjusted. */
 int64_t gn_members_clock_ms(void);
-/* From its HELLO or CLOCK. True: our clock is wrong, as is known since now. */
+/* Records the member's clock from a HELLO or CLOCK event. Returns true if this event is the first to show that the
+ * local clock is wrong. */
 bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const struct gn_kv_event *event);
-/* How far most members' clocks are from ours, when that is too far; else 0. A member that may not write forbids
- * nothing. */
+/* Returns how many milliseconds a majority of the members is ahead of the local clock (negative if behind), or 0 if
+ * no majority is outside the tolerance. A read-only member with a different clock is ignored. */
 int64_t gn_members_clock_off(const struct gn_members *ms);
 
 #endif

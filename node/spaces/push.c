@@ -5,9 +5,9 @@
 
 #include "base/os_clock.h"
 
-#define PUSH_BYTES (GN_KV_FRAME_MAX + 4096U) /* The largest entry fits. */
-#define ROWS_MAX 20000U                      /* changes that are examined for one push */
-#define MEMBER_PUSHES_MAX 4U                 /* in flight to one member; further writes are delivered in a session */
+#define PUSH_BYTES (GN_KV_FRAME_MAX + 4096U) /* Size limit of a push, chosen so that the largest entry fits. */
+#define ROWS_MAX 20000U                      /* Maximum number of changes that are examined for one push. */
+#define MEMBER_PUSHES_MAX 4U /* Limit on pushes in flight to one member. Further writes are delivered in a session. */
 #define TIMEOUT_MIN GN_SECONDS(2)
 #define TIMEOUT_PTOS 4U
 
@@ -76,7 +76,8 @@ struct collection {
     struct gn_writer out;
 };
 
-/* Another writer's entry is included if it may have replaced a write that a caller is waiting for. */
+/* Adds this node's entries to the push. Another writer's entry is included if it may have replaced a write that a
+ * caller is waiting for. */
 static bool collect_entry(void *data, const struct gn_space_entry *row)
 {
     struct collection *c = data;
@@ -86,7 +87,7 @@ static bool collect_entry(void *data, const struct gn_space_entry *row)
     return ++c->rows < ROWS_MAX && !c->out.overflow;
 }
 
-/* LIMIT: the member lacks too much. */
+/* Encodes a push with the writes that the member lacks. Returns GN_E_LIMIT if they do not fit into one push. */
 static enum gn_err encode_push(struct gn_pushes *all, uint8_t *out, size_t *len, const struct gn_member *m,
                                uint64_t first)
 {

@@ -1,9 +1,8 @@
 /* node/spaces/push.h - sends new writes to members and receives their acknowledgements in one round trip.
  *
- * Life: gn_pushes_new .. gn_pushes_close .. gn_pushes_free. Threads: the loop's. Purity: none.
- *
- * A push is only a shortcut. A member gets the writes in a session (sync.h) instead if it has not been synced since
- * this node started, if it lacks too many writes, or if the push fails. sync.c receives pushes.
+ * A push is only a shortcut. A member receives the writes in a sync session (sync.h) instead if it has not been
+ * synced since this node started, if it lacks too many writes, or if the push fails. The receiving side is in
+ * sync.c. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_SPACES_PUSH_H
 #define GN_NODE_SPACES_PUSH_H
@@ -17,12 +16,12 @@
 /* The pushes of one space that are in flight. */
 struct gn_pushes;
 
-/* Borrows all arguments. Returns NULL if there is no memory. */
+/* Creates an empty set of pushes that borrows all arguments. Returns NULL if there is no memory. */
 struct gn_pushes *gn_pushes_new(const struct gn_spaces_env *env, struct gn_replica *replica,
                                 struct gn_members *members);
 /* Aborts the pushes in flight. */
 void gn_pushes_close(struct gn_pushes *all);
-void gn_pushes_free(struct gn_pushes *all); /* NULL is fine */
+void gn_pushes_free(struct gn_pushes *all); /* `all` may be NULL. */
 
 /* Delivers this node's writes up to the change `last` to all members. `first` is the oldest change that a caller is
  * waiting for. */

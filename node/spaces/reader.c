@@ -1,4 +1,4 @@
-/* node/spaces/reader.c - one key of a sealed space, with a ticket and without a replica. */
+/* node/spaces/reader.c - decrypts one key of a sealed space with a ticket, without a replica. */
 #include "node/spaces/reader.h"
 
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 
 struct gn_space_reader {
     struct gn_cipher cipher;
-    struct gn_slice name; /* hidden */
+    struct gn_slice name; /* The encrypted name, which points into `bytes`. */
     size_t salt_len;
     uint8_t salt[GN_RECORD_SALT_MAX];
     uint8_t bytes[GN_KV_ENTRY_KEY_MAX];

@@ -1,7 +1,4 @@
-/* node/spaces/reader.h - what a ticket opens for a node that is no member: keys of a sealed space, out of the DHT.
- *
- * Life: gn_space_reader_new .. _free. Threads: one owner. Purity: pure.
- */
+/* node/spaces/reader.h - lets a non-member with a ticket read one key of a public sealed space from the DHT. */
 #ifndef GN_NODE_SPACES_READER_H
 #define GN_NODE_SPACES_READER_H
 
@@ -12,15 +9,17 @@
 
 struct gn_space_reader;
 
-/* For one key of a space. *out NULL: the ticket is for a space that is not sealed. INVALID, with *why: it is no ticket
- * of this space, or none that lets one read, or the key is too long. NO_MEMORY. */
+/* Creates a reader for `key`. Returns GN_OK with `*out` set to NULL if the space is not sealed. Returns GN_E_INVALID
+ * and sets `*why` if the ticket is not for `space`, if it is storage-only, or if the key is empty or too long. May
+ * also return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_space_reader_new(struct gn_space_reader **out, const char **why, struct gn_slice ticket,
                                               const struct gn_id *space, struct gn_slice key);
-void gn_space_reader_free(struct gn_space_reader *r); /* NULL is fine; forgets the keys */
+void gn_space_reader_free(struct gn_space_reader *r); /* Wipes the encryption keys and frees `r`, which may be NULL. */
 
-/* The salt of the record to look for. Borrowed. */
+/* Returns the salt of the DHT record to look up. The slice points into `r`. */
 struct gn_slice gn_space_reader_salt(const struct gn_space_reader *r);
-/* Reads the record's value; what it fills is borrowed. AUTH: the ticket's key does not open it. */
+/* Decrypts `sealed`, the value of the DHT record. `*value` points into `r`. Returns GN_E_AUTH if the ticket's key
+ * cannot decrypt the value. */
 GN_MUST_CHECK enum gn_err gn_space_reader_open(struct gn_space_reader *r, struct gn_slice *value,
                                                struct gn_slice sealed);
 

@@ -17,9 +17,9 @@
 #define NOTE_MAX (2U + 8U + GN_MEMBERS_MAX * GN_ID_BYTES)
 
 enum step {
-    SYNCING,    /* the grant is not frozen yet */
-    COLLECTING, /* from all pending members, including the writer's own node */
-    WAITING,    /* for members that were unreachable */
+    SYNCING,    /* Step 1: syncing with the members before the grant is frozen. */
+    COLLECTING, /* Step 3: collecting entries from all pending members, including the writer's own node. */
+    WAITING,    /* Waiting for the members that were unreachable during step 3. */
 };
 
 struct revocation {
@@ -27,18 +27,18 @@ struct revocation {
     struct gn_revocations *all;
     struct gn_id writer;
     enum step step;
-    struct gn_api_call *call; /* NULL: no caller is waiting */
+    struct gn_api_call *call; /* The API call that is waiting for the result, or NULL. */
     bool force;
     bool unsaved;
-    bool surveyed;            /* step 1 has run since the node started */
-    bool writer_unidentified; /* at the end of step 1, no member was known to have the writer's key */
-    uint64_t lost;            /* gn_spaces_store_lost when the call began */
-    gn_time_us started_at;    /* of the call */
-    gn_time_us step_at;       /* when the step began */
-    gn_time_us progress_at;   /* when an awaited member last sent data */
-    gn_time_us signed_at;     /* when the heir had signed the stored entries; 0: not yet */
-    gn_time_us rtt;           /* the longest of the awaited members */
-    gn_wall_s deadline;       /* for the pending members */
+    bool surveyed;            /* True if the initial sync (step 1) has run since the node started. */
+    bool writer_unidentified; /* True if no member was known to have the writer's key after the initial sync. */
+    uint64_t lost;            /* Value of gn_spaces_store_lost when the call began. */
+    gn_time_us started_at;    /* When the revocation was started or resumed. */
+    gn_time_us step_at;       /* When the current step began. */
+    gn_time_us progress_at;   /* When a member that the step is waiting for last sent data. */
+    gn_time_us signed_at;     /* When the stored entries had all been signed with the heir key, or 0 until then. */
+    gn_time_us rtt;           /* The longest round-trip time among the members that the step is waiting for. */
+    gn_wall_s deadline;       /* When the revocation stops waiting for pending members. */
     struct gn_id pending[GN_MEMBERS_MAX];
     size_t pending_len;
 };
@@ -49,10 +49,11 @@ struct gn_revocations {
     struct gn_replica *replica;
     struct gn_members *members;
     struct gn_list list;
-    gn_time_us loaded_at; /* 0: the space was created or joined since the node started */
+    /* When the space was loaded from disk, or 0 if it was created or joined after the node started. */
+    gn_time_us loaded_at;
 };
 
-/* ---- the list ---- */
+/* ---- The list of revocations ---- */
 
 static struct revocation *find_revocation(const struct gn_revocations *all, const struct gn_id *writer)
 {
@@ -94,9 +95,9 @@ static const struct gn_kv_grant *grant_of(const struct revocation *r)
     return gn_kv_writers_find(gn_replica_writers(r->all->replica), &r->writer);
 }
 
-/* ---- pending members ---- */
+/* ---- Members from which entries must still be collected ---- */
 
-/* Returns pending_len if the member is not pending. */
+/* Returns the member's index in r->pending, or r->pending_len if the member is not pending. */
 static size_t pending_index(const struct revocation *r, const struct gn_id *member)
 {
     size_t i = 0;
@@ -133,7 +134,7 @@ static void list_pending(struct revocation *r)
     }
 }
 
-/* Returns true if the writer's node was still pending. */
+/* Removes the revoked writer's own node from the pending members. Returns true if that node was still pending. */
 static bool exclude_writers_node(struct revocation *r)
 {
     const size_t before = r->pending_len;
@@ -143,7 +144,7 @@ static bool exclude_writers_node(struct revocation *r)
     return r->pending_len < before;
 }
 
-/* ---- the note on the disk: format u8 | collecting u8 | deadline u64 | ids of the pending members ---- */
+/* ---- The saved state of a revocation: format u8 | collecting u8 | deadline u64 | ids of pending members ---- */
 
 static void note_name(char out[NOTE_NAME_MAX], const struct gn_id *writer)
 {
@@ -152,7 +153,7 @@ static void note_name(char out[NOTE_NAME_MAX], const struct gn_id *writer)
     (void)snprintf(out, NOTE_NAME_MAX, "r:%.14s", id);
 }
 
-/* Writes the note into the open batch. */
+/* Writes the state of the revocation to the open batch. */
 static enum gn_err write_note(const struct revocation *r)
 {
     char name[NOTE_NAME_MAX];
@@ -177,7 +178,8 @@ static enum gn_err save_revocation(struct revocation *r)
     return err;
 }
 
-/* A frozen grant without a note belongs to the revocation of another owner. */
+/* Resumes the revocation of `writer` from its saved state. If there is no saved state, another owner froze the grant
+ * and is responsible for it. */
 static enum gn_err load_revocation(struct gn_revocations *all, const struct gn_id *writer)
 {
     char name[NOTE_NAME_MAX];
@@ -198,8 +200,8 @@ static enum gn_err load_revocation(struct gn_revocations *all, const struct gn_i
     return GN_OK;
 }
 
-/* An earlier release revoked this writer and has not ended its grant. The writer may have been able to backdate entries
- * since then, so no member is pending. */
+/* Resumes a revocation that an earlier release started without ending the grant. The writer may have been able to
+ * backdate entries since then, so no more entries are collected from members. */
 static enum gn_err resume_old_revocation(struct gn_revocations *all, const struct gn_id *writer)
 {
     struct revocation *r = add_revocation(all, writer, WAITING);
@@ -225,7 +227,7 @@ enum gn_err gn_revocations_load(struct gn_revocations *all)
     return err;
 }
 
-/* ---- the call ---- */
+/* ---- The waiting API call ---- */
 
 static struct gn_api_call *take_call(struct revocation *r)
 {
@@ -236,7 +238,8 @@ static struct gn_api_call *take_call(struct revocation *r)
     return call;
 }
 
-/* `why` may be NULL. A revocation that has not frozen the grant yet is freed. */
+/* Fails the waiting call with the message `why`, which may be NULL. Frees the revocation if it has not frozen the
+ * grant yet. */
 static void fail_revocation(struct revocation *r, enum gn_err err, const char *why)
 {
     struct gn_api_call *call = take_call(r);
@@ -264,12 +267,12 @@ static bool is_step_expired(const struct revocation *r)
     return now - r->progress_at > QUIET + 3U * r->rtt || now - r->step_at > STEP_MAX;
 }
 
-/* ---- steps 1 and 2: sync, then freeze ---- */
+/* ---- Steps 1 and 2: sync with the members, then freeze the grant ---- */
 
 struct survey {
     size_t known, synced;
     bool knows_writers_node;
-    bool writer_is_sending; /* the writer's node was reached, but no session with it was completed */
+    bool writer_is_sending; /* True if the writer's node was reached, but no session with it has completed. */
 };
 
 static struct survey survey_members(struct revocation *r)
@@ -291,7 +294,7 @@ static struct survey survey_members(struct revocation *r)
     return s;
 }
 
-/* Returns NULL if the revocation may go ahead. */
+/* Returns the message with which the revocation is refused, or NULL if it may proceed. */
 static const char *why_refuse(const struct revocation *r, const struct survey *s)
 {
     if (gn_members_why_incomplete(r->all->members) == GN_KV_REFUSED_SPACE)
@@ -344,7 +347,7 @@ static void tick_syncing(struct revocation *r)
         freeze_writer(r);
 }
 
-/* ---- steps 3 and 4: collect, then end the grant ---- */
+/* ---- Steps 3 and 4: collect the writer's entries, then end the grant ---- */
 
 bool gn_revocations_collects(const struct gn_revocations *all, const struct gn_id *writer, const struct gn_id *member)
 {
@@ -353,8 +356,9 @@ bool gn_revocations_collects(const struct gn_revocations *all, const struct gn_i
            (r->step == COLLECTING || !is_writers_node(r, member));
 }
 
-/* A member is done after a session in which it knew of the freeze before it compared entries, had nothing left to
- * deliver, and stored the heir's copies. Only a session that this node began guarantees the first condition. */
+/* A member stops being pending after a session in which it knew of the freeze before it compared entries, had
+ * nothing left to deliver, and stored the re-signed entries. Only a session that this node started guarantees the
+ * first condition. */
 void gn_revocations_synced(struct gn_revocations *all, const struct gn_id *member, const struct gn_member_sync *sync)
 {
     GN_LIST_FOR (n, &all->list) {
@@ -375,7 +379,8 @@ static bool is_collecting(struct revocation *r)
     bool waits = false;
     for (size_t i = 0; i < r->pending_len; i++) {
         const struct gn_member *m = gn_members_find(r->all->members, &r->pending[i]);
-        /* Step 1 has already waited for unreachable members, unless it was skipped or the node has restarted. */
+        /* The initial sync has already waited for unreachable members, unless it was skipped or the node has
+         * restarted. */
         if (!m || (r->surveyed && m->heard_at < r->started_at))
             continue;
         await_member(r, m);
@@ -408,14 +413,15 @@ static void tick_waiting(struct revocation *r)
 {
     (void)exclude_writers_node(r);
     if (r->pending_len == 0 || gn_host_wall_past(r->all->env->host) > r->deadline)
-        (void)!gn_replica_end_grant(r->all->replica, &r->writer); /* After an error a restart ends it again. */
+        /* If this fails, the grant is ended again after a restart. */
+        (void)!gn_replica_end_grant(r->all->replica, &r->writer);
     else if (r->unsaved)
         (void)!save_revocation(r);
 }
 
 static void tick_revocation(struct revocation *r)
 {
-    if (grant_of(r)->until == 0) { /* Step 4 is done, or the writer was erased. */
+    if (grant_of(r)->until == 0) { /* The grant has been ended or the writer was erased, so nothing is left to do. */
         struct gn_api_call *call = take_call(r);
         remove_revocation(r);
         if (call)
@@ -473,7 +479,7 @@ void gn_revocations_start(struct gn_revocations *all, struct gn_api_call *call, 
         gn_members_want(all->members, &gn_members_at(all->members, i)->id, true);
 }
 
-/* ---- life ---- */
+/* ---- Startup and shutdown ---- */
 
 struct gn_revocations *gn_revocations_new(const struct gn_spaces_env *env, struct gn_spaces_store *store,
                                           struct gn_replica *replica, struct gn_members *members)

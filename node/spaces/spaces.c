@@ -1,7 +1,8 @@
-/* node/spaces/spaces.c - what this node's user does with its spaces.
+/* node/spaces/spaces.c - implements the API calls on spaces.
  *
- * A call goes down: to store.h for what lies here, members.h for the other nodes that have it, and sync.h and
- * announce.h, which keep them equal. What these have to tell comes as an alarm, from the loop.
+ * This file coordinates the lower modules. store.h holds the replicas, members.h tracks the other members, and
+ * sync.h and announce.h exchange changes with those members. The lower modules notify this file only through alarms,
+ * which fire from the event loop.
  */
 #include "node/spaces/spaces.h"
 
@@ -24,10 +25,10 @@
 #include "overlay/sodium_crypto.h"
 
 #define TICK_MS 1000U
-#define WRITES_MAX 1024U   /* that wait for one commit */
-#define AWAITING_MAX 1024U /* that wait for members */
-#define REMOVED_MAX 125U   /* entries in one turn */
-#define CLOCK_SET_MS 10000 /* a clock is not that much off by itself between two looks */
+#define WRITES_MAX 1024U   /* Maximum number of writes that wait for a commit. */
+#define AWAITING_MAX 1024U /* Maximum number of writes that wait for other replicas. */
+#define REMOVED_MAX 125U   /* Maximum number of revoked entries that are removed in one tick. */
+#define CLOCK_SET_MS 10000 /* A wall-clock jump of this size between two ticks means that the clock was set. */
 
 struct space {
     struct gn_list_node node;
@@ -38,30 +39,30 @@ struct space {
     struct gn_pushes *pushes;
     struct gn_sync_space *sync;
     struct gn_announce_space *announce;
-    bool has_undelivered;           /* a write has begun to wait for members */
-    gn_time_us opened_at;           /* made, joined, or read from the disk */
-    struct gn_api_call *leave_call; /* it is being removed, a piece at a time */
+    bool has_undelivered;           /* True if a write has started waiting for replicas and has not been pushed yet. */
+    gn_time_us opened_at;           /* When the space was created, joined or loaded from disk. */
+    struct gn_api_call *leave_call; /* The pending leave request while the space is being deleted, otherwise NULL. */
     char unreached[160];
 };
 
 struct gn_spaces {
     struct gn_spaces_env env;
     struct gn_rng rng;
-    char *path; /* of the store */
+    char *path; /* Folder of the store. */
     struct gn_spaces_store *store;
     struct gn_sync *sync;
     struct gn_announce *announce;
     struct gn_list spaces;
     size_t writes_len;
-    struct gn_list awaiting; /* writes that are on our disk */
+    struct gn_list awaiting; /* Committed writes that are waiting for other replicas. */
     size_t awaiting_len;
-    int64_t clock_ms; /* at the last tick */
-    uint64_t lost;    /* gn_spaces_store_lost at the last tick */
+    int64_t clock_ms; /* Value of gn_members_clock_ms at the last tick. */
+    uint64_t lost;    /* Value of gn_spaces_store_lost at the last tick. */
     void (*closed)(void *data);
     void *closed_data;
 };
 
-/* ---- finding ---- */
+/* ---- Finding a space ---- */
 
 static struct space *find_space(const struct gn_spaces *s, const struct gn_id *id)
 {
@@ -86,10 +87,10 @@ bool gn_spaces_parts(struct gn_spaces *s, const struct gn_id *space, struct gn_s
     return sp != NULL;
 }
 
-/* Finds the space of a request; NULL: there is none, and the call was failed. */
+/* Returns the space with this id. If there is none, fails the call and returns NULL. */
 static struct space *need_space(const struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *id)
 {
-    const bool closing = gn_alarms_are_closing(s->env.alarms); /* nothing would answer it */
+    const bool closing = gn_alarms_are_closing(s->env.alarms); /* A call accepted during shutdown would never finish. */
     struct space *sp = closing ? NULL : find_space(s, id);
     if (closing)
         gn_api_fail(call, GN_E_CLOSED, NULL);
@@ -99,7 +100,7 @@ static struct space *need_space(const struct gn_spaces *s, struct gn_api_call *c
     return sp;
 }
 
-/* The same for names or values, which may be closed to us. */
+/* Works like need_space, but also fails the call if this node cannot decrypt the space. */
 static struct space *need_open_space(const struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *id)
 {
     struct space *sp = need_space(s, call, id);
@@ -110,14 +111,14 @@ static struct space *need_open_space(const struct gn_spaces *s, struct gn_api_ca
     return NULL;
 }
 
-/* Fails a call with an error of the store. */
+/* Fails a call with `err` and the store's error message. */
 static void fail_call(const struct gn_spaces *s, struct gn_api_call *call, enum gn_err err)
 {
     const char *why = gn_spaces_store_error(s->store);
     gn_api_fail(call, err, *why ? why : NULL);
 }
 
-/* ---- reading ---- */
+/* ---- Reading ---- */
 
 void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req)
 {
@@ -157,10 +158,10 @@ static bool list_entry(void *data, const struct gn_space_entry *row)
         l->err = err;
         return false;
     }
-    /* Names that are no text are kept and handed on, and not shown. */
+    /* Keys that are not valid text are stored and replicated, but are not listed. */
     if (err || !gn_kv_entry_is_live(&e, l->wall) || !gn_utf8_is_text(row->key.data, row->key.len))
         return true;
-    if (l->len <= l->req->limit) /* one more than wanted says that there are more */
+    if (l->len <= l->req->limit) /* Collect one extra item to find out whether there is another page. */
         l->items[l->len++] =
             (struct gn_api_kv_entry){.key = row->key, .version = e.version, .size = e.value.len, .expires = e.expires};
     return l->len <= l->req->limit;
@@ -180,14 +181,14 @@ void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct 
     if (!err)
         err = l.err;
     const size_t len = l.len < req->limit ? l.len : req->limit;
-    if (err) /* keys lie in the store until its next call */
+    if (err) /* The keys in `l.items` point into the store, and are valid until its next call. */
         fail_call(s, call, err);
     else
         gn_api_done(call, &(struct gn_api_kv_entries){.items = l.items, .len = len, .more = l.len > len});
     free(l.items);
 }
 
-/* ---- writes, until as many replicas have them as their user wants ---- */
+/* ---- Waiting until enough replicas have stored a write ---- */
 
 /* A member has a write after it has acknowledged a push that contained the write (push.h), or after a session that
  * began later and in which the member refused nothing. */
@@ -196,23 +197,23 @@ void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct 
 #define WAIT_MAX_S 3600U
 
 struct write {
-    struct gn_spaces_waiter waiter; /* for the commit, then among those that wait for members */
+    struct gn_spaces_waiter waiter; /* Links the write into the store's list of waiters, and later into `awaiting`. */
     struct space *space;
     struct gn_api_call *call;
     struct gn_api_kv_value result;
-    uint64_t change;   /* its number */
-    uint64_t wanted;   /* replicas that are to have it; 0, 1: ours is enough */
-    uint64_t within_s; /* 0: the default */
+    uint64_t change;   /* Change number of the write. */
+    uint64_t wanted;   /* Number of replicas that must store the write. With 0 or 1, the local replica is enough. */
+    uint64_t within_s; /* Timeout in seconds for reaching that many replicas, or 0 for the default. */
     gn_time_us until;
 };
 
-/* Replicas that have it, ours counted. */
+/* Returns the number of replicas that have stored the write, including the local replica. */
 static uint32_t count_holders(const struct write *w)
 {
     return 1U + (uint32_t)gn_members_have(w->space->members, w->change);
 }
 
-/* Ends the wait for members and frees it. */
+/* Finishes the call of a write that was waiting for replicas, and frees the write. */
 static void end_write(struct write *w, enum gn_err err)
 {
     struct gn_spaces *s = w->space->spaces;
@@ -238,7 +239,7 @@ static void on_write_cancel(struct gn_api_call *call)
     end_write(call->work, GN_E_CANCELLED);
 }
 
-/* It is on our disk: goes on waiting for members. */
+/* Makes a committed write wait for other replicas. */
 static void await_members(struct write *w)
 {
     struct gn_spaces *s = w->space->spaces;
@@ -266,7 +267,8 @@ static void deliver_awaiting(struct space *sp)
         gn_pushes_deliver(sp->pushes, first, last);
 }
 
-/* Ends the waits that are over; those for `leaving`, too. */
+/* Finishes the waiting writes that have enough replicas or have timed out. Also fails the writes to the space
+ * `leaving`, which may be NULL. */
 static void check_awaiting(struct gn_spaces *s, const struct space *leaving)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -281,7 +283,8 @@ static void check_awaiting(struct gn_spaces *s, const struct space *leaving)
     }
 }
 
-/* What came of writes that have waited for their commit. An answer may bring the next question. */
+/* Finishes the writes whose batch has ended, or makes them wait for replicas. A call's callback may start another
+ * write. */
 static void finish_committed_writes(struct gn_spaces *s)
 {
     for (struct gn_spaces_waiter *waiter; (waiter = gn_spaces_store_decided(s->store));) {
@@ -297,7 +300,7 @@ static void finish_committed_writes(struct gn_spaces *s)
             fail_call(s, w->call, waiter->err);
         else if (!waits)
             gn_api_done(w->call, &w->result);
-        else if (w->call->gone) /* before there was anything to cancel */
+        else if (w->call->gone) /* The client disconnected before a cancel handler was installed. */
             gn_api_fail(w->call, GN_E_CANCELLED, NULL);
         else
             gn_api_fail(w->call, GN_E_FULL,
@@ -312,9 +315,9 @@ static void finish_committed_writes(struct gn_spaces *s)
     }
 }
 
-/* ---- writing ---- */
+/* ---- Writing ---- */
 
-/* Why this node's user must not write now; NULL: he may. */
+/* Returns the reason why this node cannot write to the space now, or NULL if it can. */
 static const char *why_not_write(const struct space *sp, enum gn_err *err)
 {
     const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
@@ -339,7 +342,7 @@ static const char *why_too_large(const struct space *sp)
                  "bytes. Share larger data as a file, and store its link";
 }
 
-/* The API's words for a condition are those of overlay/spaces. */
+/* Converts an API write request to the form that overlay/spaces uses. */
 static struct gn_kv_change kv_change_of(const struct gn_api_kv_write *req, bool del)
 {
     static const enum gn_kv_if conds[] = {[GN_API_KV_ALWAYS] = GN_KV_ALWAYS,
@@ -350,7 +353,7 @@ static struct gn_kv_change kv_change_of(const struct gn_api_kv_write *req, bool 
         .del = del, .cond = conds[req->cond], .version = req->version, .ttl_s = del ? 0 : req->ttl_s};
 }
 
-/* Into the open batch. False: the call was failed. */
+/* Writes the entry to the open batch. On an error, fails the call and returns false. */
 static bool write_or_fail(struct space *sp, struct gn_api_call *call, struct gn_kv_entry *e,
                           const struct gn_kv_change *change)
 {
@@ -409,7 +412,7 @@ void gn_spaces_write(struct gn_spaces *s, struct gn_api_call *call, const struct
     gn_spaces_store_wait(s->store, &w->waiter);
 }
 
-/* ---- watching ---- */
+/* ---- Watching ---- */
 
 void gn_spaces_watch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req)
 {
@@ -429,10 +432,12 @@ size_t gn_spaces_salt(uint8_t salt[GN_RECORD_SALT_MAX], struct gn_slice key, boo
     return gn_cipher_salt(salt, key, sealed);
 }
 
-/* ---- why a space has reached none of its other members, in words for people ---- */
+/* ---- Explaining to the user why no other member has been reached ---- */
 
-#define RESPONSE_WAIT GN_SECONDS(4)  /* an answer takes less, and QUIC dials for ten */
-#define RECENT_REFUSAL GN_MINUTES(6) /* longer than the pause between two tries */
+/* A reachable member responds within this time. Waiting for the QUIC timeout would take 10 s. */
+#define RESPONSE_WAIT GN_SECONDS(4)
+/* How long a refusal is reported. This is longer than the maximum back-off between two attempts. */
+#define RECENT_REFUSAL GN_MINUTES(6)
 
 static const char *why_no_member_found(const struct gn_spaces *s)
 {
@@ -441,7 +446,8 @@ static const char *why_no_member_found(const struct gn_spaces *s)
                : "no other member was found in the network. Ask a member to start their node, or to send a new ticket";
 }
 
-/* "" while some other member is reached, or it is too early to say. Borrowed until the next call. */
+/* Returns why no member has been reached, or "" if one has been reached or it is too early to know. The text is
+ * valid until the next call. */
 static const char *why_unreached(struct space *sp)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -489,7 +495,7 @@ static const char *describe_problem(struct space *sp)
     return *sync_error ? sync_error : why_unreached(sp);
 }
 
-/* ---- the list ---- */
+/* ---- Listing spaces ---- */
 
 static const char *role_of(const struct gn_kv_ticket *ticket)
 {
@@ -534,9 +540,9 @@ void gn_spaces_all(struct gn_spaces *s, struct gn_api_call *call)
     gn_api_done(call, &(struct gn_api_spaces){.items = items, .len = len});
 }
 
-/* ---- making, joining ---- */
+/* ---- Creating and joining spaces ---- */
 
-/* From memory, with the replica. */
+/* Frees a space and its replica. The data on disk is not changed. */
 static void free_space(struct space *sp)
 {
     struct gn_spaces *s = sp->spaces;
@@ -552,7 +558,7 @@ static void free_space(struct space *sp)
     gn_alloc_free(s->env.alloc, sp);
 }
 
-/* Takes the replica, also on an error. */
+/* Creates the modules for a replica. Takes ownership of `replica`, even on an error. */
 static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_replica *replica)
 {
     struct gn_slice members;
@@ -601,7 +607,7 @@ static enum gn_err load_spaces(struct gn_spaces *s, char why[GN_LMDB_STORE_WHY_M
     return err;
 }
 
-/* A new space in memory and on the disk; NULL: the call was failed. */
+/* Creates a space from `ticket` and commits it to disk. On an error, fails the call and returns NULL. */
 static struct space *install_space(struct gn_spaces *s, struct gn_api_call *call, const struct gn_kv_ticket *ticket,
                                    bool is_public)
 {
@@ -658,7 +664,7 @@ void gn_spaces_make(struct gn_spaces *s, struct gn_api_call *call, const struct 
     }
 }
 
-/* Do the secrets belong to the space? */
+/* Returns true if the secret keys and the grant in the ticket belong to the ticket's space. */
 static bool is_ticket_valid(const struct gn_kv_ticket *t)
 {
     struct gn_sodium_identity key;
@@ -680,13 +686,15 @@ static bool is_ticket_valid(const struct gn_kv_ticket *t)
     return valid;
 }
 
-/* The space that the ticket is for, with what it allows; NULL: the call was failed. */
+/* Joins the ticket's space, or adds the ticket's permissions if this node is already a member. On an error, fails
+ * the call and returns NULL. */
 static struct space *enter_space(struct gn_spaces *s, struct gn_api_call *call, const struct gn_kv_ticket *t)
 {
     struct space *sp = find_space(s, &t->space);
     if (!sp)
         return install_space(s, call, t, false);
-    /* This node may have written into a sealed space as if it were none: it must not be taken for sealed. */
+    /* This node may already have written unencrypted entries, so its replica cannot be converted to a sealed
+     * replica. */
     const struct gn_kv_ticket *ours = gn_replica_ticket(sp->replica);
     if (t->seal && !ours->seal && (ours->can_write || ours->is_owner)) {
         gn_api_fail(call, GN_E_INVALID,
@@ -717,7 +725,7 @@ void gn_spaces_join(struct gn_spaces *s, struct gn_api_call *call, const struct 
     }
 }
 
-/* ---- letting others in and out ---- */
+/* ---- Exporting tickets and revoking writers ---- */
 
 static enum gn_err add_writer(struct gn_replica *replica, struct gn_kv_ticket *ticket, const char *name)
 {
@@ -803,7 +811,8 @@ void gn_spaces_writers(struct gn_spaces *s, struct gn_api_call *call, const stru
     size_t len = 0;
     for (size_t i = 0; i < writers->len; i++) {
         const struct gn_kv_grant *g = &writers->items[i];
-        if (g->until != GN_KV_UNTIL_HEIR) /* the member whose place it took is there, too */
+        /* Skip heir keys, because the revoked writer that an heir replaces is already listed. */
+        if (g->until != GN_KV_UNTIL_HEIR)
             items[len++] = (struct gn_api_writer){
                 .id = g->writer, .name = gn_slice_of(g->name, g->name_len), .revoked = g->until != GN_KV_VERSION_MAX};
     }
@@ -839,7 +848,7 @@ void gn_spaces_revoke_with(struct gn_spaces *s, struct gn_api_call *call,
         gn_api_done(call, &(struct gn_api_space_revoked){0});
 }
 
-/* ---- leaving ---- */
+/* ---- Leaving a space ---- */
 
 void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space)
 {
@@ -853,7 +862,7 @@ void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct
     }
     sp->leave_call = call;
     gn_announce_leave(sp->announce);
-    finish_committed_writes(s); /* no call may wait for a write here when the space is gone */
+    finish_committed_writes(s); /* Finish all writes now, because they point to the space that is about to be freed. */
     check_awaiting(s, sp);
     gn_revocations_close(sp->revocations);
     gn_pushes_close(sp->pushes);
@@ -861,7 +870,7 @@ void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct
     gn_alarm_within(s->env.tick, GN_ALARM_SOON_MS);
 }
 
-/* Goes on removing a space that is being left. */
+/* Deletes the next part of a space that the node is leaving, and finishes the call after the last part. */
 static void remove_space(struct space *sp)
 {
     struct gn_spaces *s = sp->spaces;
@@ -881,9 +890,10 @@ static void remove_space(struct space *sp)
         gn_api_done(call, NULL);
 }
 
-/* ---- now and then ---- */
+/* ---- Periodic work ---- */
 
-/* When this machine's clock was set, entries that were refused for their date are fetched now, own ones dated anew. */
+/* Returns true if the wall clock was set since the last tick. The caller then fetches the entries that were refused
+ * for their date, and gives new versions to local entries that are dated in the future. */
 static bool was_clock_set(struct gn_spaces *s)
 {
     const int64_t before = s->clock_ms;
@@ -892,7 +902,8 @@ static bool was_clock_set(struct gn_spaces *s)
     return before != 0 && (by >= CLOCK_SET_MS || by <= -CLOCK_SET_MS);
 }
 
-/* Looks at entries again, some in each turn. What goes from a public space ends in the DHT first. */
+/* Continues the check of all entries. Before an entry is removed from a public space, a tombstone for it is sent to
+ * the DHT. */
 static void check_space(struct space *sp)
 {
     struct gn_kv_entry removed;
@@ -965,7 +976,8 @@ static void on_tick_alarm(void *owner)
 static void on_spaces_committed(void *owner)
 {
     struct gn_spaces *s = owner;
-    gn_announce_committed(s->announce); /* before an answer opens the next batch */
+    /* Announce first, because the callback of a finished write may open the next batch. */
+    gn_announce_committed(s->announce);
     finish_committed_writes(s);
 }
 
@@ -983,9 +995,9 @@ void gn_spaces_trim(struct gn_spaces *s)
         gn_spaces_store_trim(s->store);
 }
 
-/* ---- life ---- */
+/* ---- Startup and shutdown ---- */
 
-/* Also one that is half made. */
+/* Frees the service, which may be only partly initialized. */
 static void free_spaces(struct gn_spaces *s)
 {
     GN_LIST_FOR_SAFE (n, after, &s->spaces)
@@ -1030,7 +1042,7 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
     s->announce = gn_announce_new(&s->env, s->store);
     if (!s->store || !s->sync || !s->announce)
         return GN_E_NO_MEMORY;
-    /* A node without spaces has no folder for them, and pays nothing. */
+    /* The store is opened only if its folder exists, so a node without spaces uses no resources for it. */
     return access(path, F_OK) == 0 ? load_spaces(s, why) : GN_OK;
 }
 

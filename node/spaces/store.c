@@ -1,4 +1,4 @@
-/* node/spaces/store.c - replicas in LMDB: batches, seals, signatures, rights, and entries that end. */
+/* node/spaces/store.c - batching, encryption, signing, permissions and expiry for the replicas on disk. */
 #include "node/spaces/store.h"
 
 #include <stdio.h>
@@ -12,38 +12,38 @@
 #include "overlay/spaces/validate.h"
 #include "storage/store/commit_pace.h"
 
-#define REPLICATED_MS 250U /* what other members sent may wait so long: it was not acknowledged */
-#define CHECK_BUDGET 2000U /* entries looked at again in one turn; */
-#define REPAIR_COST 16U    /* one that has to be signed and written takes as long as so many */
+#define REPLICATED_MS 250U /* Maximum delay before a commit that no caller is waiting for. */
+#define CHECK_BUDGET 2000U /* Number of intact entries that one call of gn_replica_check examines. */
+#define REPAIR_COST 16U    /* An entry that must be repaired uses this much of CHECK_BUDGET. */
 #define CHECK_DELAY_MAX GN_SECONDS(10)
 #define EXPIRY_CHECK GN_SECONDS(60)
-#define EXPIRY_MAX 1000U /* entries removed at a time */
+#define EXPIRY_MAX 1000U /* Maximum number of expired entries that are removed in one batch. */
 
-/* Names of what is known about a space. */
-#define NOTE_TICKET "ticket" /* empty: the space is being left */
+/* Names of the metadata values that are stored for each space. */
+#define NOTE_TICKET "ticket" /* This node's ticket. An empty value means that the node is leaving the space. */
 #define NOTE_WRITERS "writers"
-#define NOTE_CHECKING "checking" /* empty: no */
+#define NOTE_CHECKING "checking" /* A non-empty value means that a check of all entries is unfinished. */
 
 struct gn_replica {
     struct gn_list_node node;
     struct gn_spaces_store *store;
-    uint32_t number; /* in the store */
+    uint32_t number; /* The number that identifies this space in the LMDB store. */
     struct gn_kv_ticket ticket;
-    struct gn_cipher cipher; /* while ticket.seal is OPEN */
+    struct gn_cipher cipher; /* Valid only if ticket.seal is GN_KV_SEAL_OPEN. */
     struct gn_kv_writers writers;
-    struct gn_sodium_identity writer; /* signs entries; zero when we only read */
+    struct gn_sodium_identity writer; /* Key pair that signs local writes. It is zero if this node is read-only. */
     struct gn_crypto crypto;
     struct gn_kv_source source;
-    uint64_t seen;                  /* the highest version */
-    struct gn_sodium_identity heir; /* the heir of `heir_of`, the last writer that was looked up */
+    uint64_t seen;                  /* The highest entry version seen so far. */
+    struct gn_sodium_identity heir; /* Cached heir key of the writer `heir_of`. */
     struct gn_id heir_of;
-    bool heirs_unsaved; /* the grant of an heir may not be on the disk yet */
-    bool checking;      /* entries are looked at again, from check_from on */
-    bool repaired;      /* there was something to do */
+    bool heirs_unsaved; /* True if the grant of an heir key may not be on disk yet. */
+    bool checking;      /* True while a check of all entries is in progress. It resumes at `check_from`. */
+    bool repaired;      /* True if the current check has changed or removed an entry. */
     bool news;
     gn_time_us check_began;
     uint8_t check_from[GN_KV_PLACE];
-    uint64_t check_lost; /* store->lost when it began */
+    uint64_t check_lost; /* Value of store->lost when the current check began. */
 };
 
 struct gn_spaces_store {
@@ -51,26 +51,27 @@ struct gn_spaces_store {
     struct gn_lmdb_store_options options;
     void (*committed)(void *owner);
     void *owner;
-    struct gn_space_store *db; /* NULL: not open */
+    struct gn_space_store *db; /* NULL until the store is opened. */
     struct gn_list replicas;
     size_t replicas_len;
-    struct gn_alarm *commit; /* ends the open batch */
-    struct gn_list waiting;  /* for the open batch */
+    struct gn_alarm *commit; /* Timer that commits the open batch. */
+    struct gn_list waiting;  /* Waiters for the open batch. They move to `decided` when the batch finishes. */
     struct gn_list decided;
-    size_t batch_len;        /* writes in the open batch */
-    bool batch_uses_reserve; /* which may use the reserve of a full store */
+    size_t batch_len;        /* Number of writes in the open batch. */
+    bool batch_uses_reserve; /* True if the open batch may use the reserve of a full store. */
     bool watched;
     uint64_t lost;
-    gn_time_us commit_after; /* the next one */
+    gn_time_us commit_after; /* Earliest time for the next paced commit. */
     gn_time_us next_expiry;
-    struct gn_space_due expiry_cursor; /* the last key that was told to have expired; zero: not known yet */
+    /* Position of the last key whose expiry was reported to watches. It is zero until it has been loaded. */
+    struct gn_space_due expiry_cursor;
     gn_time_us expiry_retry_at;
-    uint8_t name[GN_KV_ENTRY_KEY_MAX];   /* being written */
-    uint8_t text[GN_KV_ENTRY_VALUE_MAX]; /* a value on its way into a seal, or out of it */
-    uint8_t entry[GN_KV_ENTRY_MAX];      /* being signed */
+    uint8_t name[GN_KV_ENTRY_KEY_MAX];   /* Scratch buffer for the name that is being written. */
+    uint8_t text[GN_KV_ENTRY_VALUE_MAX]; /* Scratch buffer for encrypting or decrypting a value. */
+    uint8_t entry[GN_KV_ENTRY_MAX];      /* Scratch buffer for the entry that is being signed or copied. */
 };
 
-/* ---- batches ---- */
+/* ---- Batches ---- */
 
 static void on_commit_alarm(void *owner)
 {
@@ -87,7 +88,7 @@ static void arm_commit(struct gn_spaces_store *s, bool has_waiters)
                     has_waiters ? gn_time_sub(s->commit_after, gn_os_clock_now()) / GN_MS(1) : REPLICATED_MS);
 }
 
-/* All that wait for the open batch have their result from now on. */
+/* Gives the result `err` to all waiters of the open batch, and moves them to the `decided` list. */
 static void decide_batch(struct gn_spaces_store *s, enum gn_err err)
 {
     for (struct gn_list_node *n; (n = gn_list_pop_front(&s->waiting));) {
@@ -110,12 +111,12 @@ enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s)
     enum gn_err err = gn_lmdb_space_commit(s->db);
     decide_batch(s, err);
     s->commit_after = gn_commit_pace_next(began, gn_os_clock_now());
-    arm_commit(s, true); /* to tell those that wait */
+    arm_commit(s, true); /* The alarm's callback notifies the waiters. */
     GN_CHECK(gn_list_is_empty(&s->waiting) && !gn_lmdb_space_in_batch(s->db));
     return err;
 }
 
-/* A write of the open batch failed: undoes the batch. */
+/* Rolls back the open batch after one of its writes has failed. */
 static void fail_batch(struct gn_spaces_store *s, enum gn_err err)
 {
     decide_batch(s, err);
@@ -135,20 +136,22 @@ static enum gn_err join_batch(struct gn_spaces_store *s, bool use_reserve)
         s->batch_uses_reserve = use_reserve;
     }
     s->batch_len++;
-    arm_commit(s, s->watched); /* a watcher hears of what is on the disk */
+    arm_commit(s, s->watched); /* Commit promptly if there is a watch, because watches see only committed changes. */
     return GN_OK;
 }
 
-/* Makes room for one more write in the open batch, opening one if there is none. */
+/* Prepares the open batch for one more write, and starts a new batch if necessary. */
 static enum gn_err open_batch(struct gn_spaces_store *s)
 {
     return join_batch(s, false);
 }
 
-/* The same for a write that makes room, or lets it be made: it may use the reserve of a full store. */
+/* Works like open_batch, for a write that frees space or allows space to be freed. Such a write may use the reserve
+ * of a full store. */
 static enum gn_err open_reserve_batch(struct gn_spaces_store *s)
 {
-    return join_batch(s, gn_lmdb_space_is_tight(s->db)); /* else it shares a batch with the others */
+    /* Unless the store is nearly full, the write shares a batch with ordinary writes. */
+    return join_batch(s, gn_lmdb_space_is_tight(s->db));
 }
 
 bool gn_spaces_store_in_batch(const struct gn_spaces_store *s)
@@ -189,9 +192,10 @@ struct gn_spaces_waiter *gn_spaces_store_decided(struct gn_spaces_store *s)
     return n ? GN_CONTAINER_OF(n, struct gn_spaces_waiter, node) : NULL;
 }
 
-/* ---- seals: for a space that is not sealed they give back what they get ---- */
+/* ---- Encryption. For an unsealed space, these functions pass their input through. ---- */
 
-/* The key of the entries that are called `name`. INVALID, LIMIT. */
+/* Converts `name` to the key that is stored in the entry. Returns GN_E_LIMIT if the name is too long, or
+ * GN_E_INVALID if a sealed name is empty. */
 static enum gn_err seal_name(const struct gn_replica *r, uint8_t out[GN_KV_ENTRY_KEY_MAX], struct gn_slice *key,
                              struct gn_slice name)
 {
@@ -201,7 +205,8 @@ static enum gn_err seal_name(const struct gn_replica *r, uint8_t out[GN_KV_ENTRY
     return name.len > GN_KV_ENTRY_KEY_MAX ? GN_E_LIMIT : GN_OK;
 }
 
-/* What an entry is called in our index. One that no member could have sealed has a name that begins with NUL. */
+/* Returns the name under which an entry is indexed. An entry whose key cannot be decrypted gets a placeholder name
+ * that starts with a NUL byte. */
 static struct gn_slice unseal_name(const struct gn_replica *r, uint8_t out[GN_KV_ENTRY_KEY_MAX], struct gn_slice key,
                                    const uint8_t place[GN_KV_PLACE])
 {
@@ -237,7 +242,7 @@ enum gn_err gn_replica_seal(struct gn_replica *r, struct gn_kv_entry *e, struct 
     return err ? err : seal_value(r, e);
 }
 
-/* ---- a replica as reconciliation sees it ---- */
+/* ---- Callbacks through which a sync session reads the replica ---- */
 
 static enum gn_err read_replica_sums(void *ctx, struct gn_set_sum out[16], const struct gn_sync_range *range)
 {
@@ -277,7 +282,8 @@ static bool is_inside(const uint8_t place[GN_KV_PLACE], const struct gn_sync_ran
            (range->depth % 2U == 0 || ((place[whole] ^ range->place[whole]) & 0xf0U) == 0);
 }
 
-/* Entries whose writers have no right to them any more are on their way out: no member wants them. */
+/* Returns false for an entry that its writer's grant no longer covers. The entry is about to be removed, and no
+ * member would accept it. */
 static bool may_send_entry(const struct gn_replica *r, struct gn_slice bytes)
 {
     struct gn_kv_entry e;
@@ -319,9 +325,10 @@ uint64_t gn_replica_count(const struct gn_replica *r, uint64_t *mark)
     return all.count;
 }
 
-/* ---- reading ---- */
+/* ---- Reading ---- */
 
-/* What is there for the key of an entry; rank may be NULL. NOT_FOUND. Borrowed until the next call of the store. */
+/* Reads the stored entry for `key`, and its rank unless `rank` is NULL. The entry is valid until the next call on
+ * the store. Returns GN_E_NOT_FOUND if there is none. */
 static enum gn_err find_entry(struct gn_replica *r, struct gn_kv_entry *out, struct gn_kv_rank *rank,
                               struct gn_slice key)
 {
@@ -387,9 +394,9 @@ enum gn_err gn_replica_read(struct gn_replica *r, struct gn_kv_entry *out, const
     return gn_kv_entry_decode(out, row->bytes) ? GN_E_CORRUPT : unseal_value(r, out);
 }
 
-/* ---- writing ---- */
+/* ---- Writing ---- */
 
-/* Into the open batch. */
+/* Writes a signed entry to the open batch. */
 static enum gn_err put_entry(struct gn_replica *r, const struct gn_kv_entry *e, const struct gn_kv_rank *rank)
 {
     struct gn_spaces_store *s = r->store;
@@ -410,13 +417,15 @@ static enum gn_err put_entry(struct gn_replica *r, const struct gn_kv_entry *e, 
     return err;
 }
 
-/* Signs an entry as e->writer, whose `crypto` it is, and keeps it; from then on `e` borrows what was signed. */
+/* Signs `e` with `crypto`, which must hold the key of e->writer, and writes it to the open batch. Afterwards `e`
+ * points into the store's scratch buffer. */
 static enum gn_err sign_entry(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_crypto *crypto)
 {
     struct gn_kv_rank rank = {.version = e->version};
     enum gn_err err = gn_kv_entry_sign(e, r->store->entry, sizeof r->store->entry, &r->ticket.space, crypto);
     if (!err)
-        err = gn_kv_entry_decode(e, e->bytes); /* its key may have lain in the store, which moves when it is written */
+        /* Decode the signed copy, because the old e->key may point into the database, which the write can move. */
+        err = gn_kv_entry_decode(e, e->bytes);
     if (err)
         return err;
     gn_kv_entry_hash(&rank.hash, e, &r->crypto);
@@ -441,7 +450,8 @@ void gn_replica_see(struct gn_replica *r, uint64_t version)
         r->seen = version;
 }
 
-/* With or without a look at the signature. Fills e and rank. */
+/* Decodes `bytes` into `e`, fills `rank`, and validates the entry against the stored one. Skips the signature check
+ * if `proved` is true. */
 static enum gn_err validate_entry(struct gn_replica *r, struct gn_kv_entry *e, struct gn_kv_rank *rank,
                                   struct gn_slice bytes, bool proved)
 {
@@ -452,7 +462,7 @@ static enum gn_err validate_entry(struct gn_replica *r, struct gn_kv_entry *e, s
         return err;
     err = find_entry(r, &old, &stored, e->key);
     if (err && err != GN_E_NOT_FOUND)
-        return err == GN_E_CORRUPT ? GN_E_IO : err; /* ours, not theirs */
+        return err == GN_E_CORRUPT ? GN_E_IO : err; /* The local store is damaged, so do not blame the peer's entry. */
     return (proved ? gn_kv_judge_unsigned : gn_kv_judge)(rank, e, err ? NULL : &stored, &r->writers, &r->crypto,
                                                          gn_os_clock_wall_ms());
 }
@@ -472,7 +482,7 @@ enum gn_err gn_replica_weigh(struct gn_replica *r, struct gn_slice entry)
     return validate_entry(r, &e, &rank, entry, true);
 }
 
-/* ---- what is known about a space ---- */
+/* ---- Metadata of a space ---- */
 
 enum gn_err gn_replica_note(const struct gn_replica *r, struct gn_slice *out, const char *name)
 {
@@ -499,7 +509,7 @@ enum gn_err gn_replica_set_urgent_note(struct gn_replica *r, const char *name, s
     return err ? err : write_note(r, name, value);
 }
 
-/* Writes ticket, writers and whether entries are looked at into the open batch, which is undone on an error. */
+/* Writes the ticket, the grants and the `checking` flag to the open batch. Rolls the batch back on an error. */
 static enum gn_err save_rights(struct gn_replica *r)
 {
     struct gn_spaces_store *s = r->store;
@@ -548,7 +558,7 @@ enum gn_err gn_replica_commit_rights(struct gn_replica *r)
     return err ? err : gn_spaces_store_commit(r->store);
 }
 
-/* ---- rights ---- */
+/* ---- Permissions ---- */
 
 const struct gn_kv_ticket *gn_replica_ticket(const struct gn_replica *r)
 {
@@ -575,7 +585,7 @@ const struct gn_kv_source *gn_replica_source(const struct gn_replica *r)
     return &r->source;
 }
 
-/* Writes and reads with the keys of r->ticket from now on. */
+/* Derives the signing and encryption keys from r->ticket. */
 static void use_ticket(struct gn_replica *r)
 {
     const struct gn_kv_ticket *t = &r->ticket;
@@ -590,8 +600,8 @@ static bool is_revoked(const struct gn_replica *r, const struct gn_id *writer)
     return gn_kv_writers_check(&r->writers, writer, gn_kv_version_at(gn_os_clock_wall_ms())) == GN_E_PERMISSION;
 }
 
-/* What two tickets allow together. One without a seal may have lost it on its way, with what stood behind it; the right
- * of an old one may have been taken back since. */
+/* Merges the permissions of `t` into the replica's ticket. An encryption key is never dropped, because `t` may lack
+ * it only through truncation. A valid writer key is never replaced by a revoked key from an old ticket. */
 static void merge_rights(struct gn_replica *r, const struct gn_kv_ticket *t)
 {
     struct gn_kv_ticket *ours = &r->ticket;
@@ -616,7 +626,8 @@ enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *
     GN_CHECK(gn_id_eq(&t->space, &r->ticket.space));
     merge_rights(r, t);
     if (r->ticket.seal != before.seal || r->ticket.is_owner != before.is_owner)
-        gn_replica_check_again(r); /* The names can be decrypted now, or entries must be signed by an heir. */
+        /* The names can be decrypted now, or this node must now sign the entries of revoked writers again. */
+        gn_replica_check_again(r);
     if (t->can_write)
         (void)!gn_kv_writers_take(&r->writers, &t->grant, &r->crypto);
     enum gn_err err = gn_replica_save(r);
@@ -629,7 +640,7 @@ enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *
     return err;
 }
 
-/* Members hear of it when they are met. */
+/* Requests a sync with all members, for a change that gossip does not carry. */
 static void request_sync(struct gn_replica *r)
 {
     r->news = true;
@@ -646,7 +657,7 @@ bool gn_replica_take_news(struct gn_replica *r)
 enum gn_err gn_replica_take_grant(struct gn_replica *r, const struct gn_kv_grant *grant)
 {
     const struct gn_kv_grant *old = gn_kv_writers_find(&r->writers, &grant->writer);
-    const uint64_t until = old ? old->until : 0; /* nothing is here of a writer that was not known */
+    const uint64_t until = old ? old->until : 0; /* A writer that was unknown has no entries in this replica. */
     enum gn_err err = gn_kv_writers_take(&r->writers, grant, &r->crypto);
     if (err)
         return err;
@@ -658,7 +669,7 @@ enum gn_err gn_replica_take_grant(struct gn_replica *r, const struct gn_kv_grant
     return err ? err : save_rights(r);
 }
 
-/* Signs and takes it. */
+/* Signs a grant as the owner and adds it to the open batch. */
 static enum gn_err issue_grant(struct gn_replica *r, struct gn_kv_grant *grant)
 {
     GN_CHECK(r->ticket.is_owner);
@@ -672,17 +683,17 @@ enum gn_err gn_replica_grant(struct gn_replica *r, struct gn_kv_grant *grant)
     return err ? err : gn_spaces_store_commit(r->store);
 }
 
-/* ---- what revoked writers leave behind ---- */
+/* ---- Entries of revoked writers ---- */
 
 /* A writer chooses the versions of its entries, so a revoked writer could backdate new ones. An owner therefore signs
  * the existing entries again as the writer's heir, whose key only an owner can derive. revoke.h describes when. */
 
-/* Every owner makes the same. Borrowed until the next call. */
+/* Returns the heir key of `writer`. Every owner derives the same key. The result is valid until the next call. */
 static struct gn_sodium_identity *heir_of(struct gn_replica *r, const struct gn_id *writer)
 {
     const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 x"), gn_slice_of(writer->b, GN_ID_BYTES)};
     uint8_t seed[32];
-    if (gn_id_eq(&r->heir_of, writer)) /* many entries of one writer come one after the other */
+    if (gn_id_eq(&r->heir_of, writer)) /* The key is cached, because consecutive entries often have the same writer. */
         return &r->heir;
     gn_hash_pieces(seed, sizeof seed, r->ticket.owner_seed, sizeof r->ticket.owner_seed, pieces, GN_ARRAY_LEN(pieces));
     gn_sodium_crypto_identity(&r->heir, seed);
@@ -696,8 +707,9 @@ static const struct gn_kv_grant *grant_of_heir(struct gn_replica *r, const struc
     return gn_kv_writers_find(&r->writers, &heir_of(r, writer)->id);
 }
 
-/* Must this node sign the writer's entries again? A second owner that was offline may learn of a revocation only after
- * it has been completed. Its entries are as trustworthy as those of the first owner, so it still passes them on. */
+/* Returns true if this node must sign the revoked writer's entries again. A second owner that was offline may learn
+ * of a revocation only after it has been completed. That owner's entries are as trustworthy as those of the first
+ * owner, so it still signs them. */
 static bool inherits_from(struct gn_replica *r, const struct gn_id *writer)
 {
     const struct gn_kv_grant *g = r->ticket.is_owner ? gn_kv_writers_find(&r->writers, writer) : NULL;
@@ -707,9 +719,9 @@ static bool inherits_from(struct gn_replica *r, const struct gn_id *writer)
     return heir ? heir->until == GN_KV_UNTIL_HEIR : gn_kv_grant_is_frozen(g);
 }
 
-/* Creates the grant of the writer's heir if it is missing. The grant must be on the disk before any entry of the heir,
- * or the entry would have an unknown writer after a restart. AGAIN: a batch was committed, so everything that was
- * borrowed from the store is invalid. */
+/* Creates the grant of the writer's heir if it is missing. The grant must be on disk before any entry of the heir,
+ * or the entry would have an unknown writer after a restart. Returns GN_E_AGAIN if a batch was committed, which
+ * invalidates everything that was read from the store. */
 static enum gn_err prepare_heir(struct gn_replica *r, const struct gn_id *writer)
 {
     if (!grant_of_heir(r, writer) && r->writers.len < GN_KV_WRITERS_MAX) {
@@ -732,7 +744,8 @@ static enum gn_err prepare_heir(struct gn_replica *r, const struct gn_id *writer
     return err ? err : GN_E_AGAIN;
 }
 
-/* Signs the entry as the writer's heir, or as the owner if the list of writers is full. AGAIN: as prepare_heir. */
+/* Signs the entry as the writer's heir, or as the owner if the list of writers is full. Returns GN_E_AGAIN if a
+ * batch was committed first, in which case the caller must read the entry again and retry. */
 static enum gn_err inherit_entry(struct gn_replica *r, struct gn_kv_entry *e)
 {
     struct gn_crypto crypto = r->crypto;
@@ -779,7 +792,8 @@ static enum gn_err change_grant(struct gn_replica *r, const struct gn_id *writer
 
 enum gn_err gn_replica_freeze(struct gn_replica *r, const struct gn_id *writer)
 {
-    /* Older members remove the writer's entries above `until`, and the writer's clock may be ahead of ours. */
+    /* Members with an older release remove the writer's entries above `until`, and the writer's clock may be ahead
+     * of the local clock. */
     const uint64_t until = gn_kv_version_next(&r->seen, gn_os_clock_wall_ms());
     enum gn_err err = change_grant(r, writer, GN_KV_SEQ_FROZEN, until);
     return err ? err : gn_spaces_store_commit(r->store);
@@ -810,11 +824,12 @@ void gn_replica_erase_orphans(struct gn_replica *r)
     for (size_t i = 0; i < r->writers.len && r->ticket.is_owner; i++) {
         const struct gn_kv_grant g = r->writers.items[i];
         if (g.seq & GN_KV_SEQ_ERASED)
-            (void)!erase_heir(r, &g.writer); /* The store logs an error, and the grant is saved with the next one. */
+            /* The store logs any error, and the next save of the grants includes this grant. */
+            (void)!erase_heir(r, &g.writer);
     }
 }
 
-/* ---- looking at all entries again ---- */
+/* ---- Rechecking all entries ---- */
 
 void gn_replica_check_again(struct gn_replica *r)
 {
@@ -838,12 +853,12 @@ bool gn_replica_can_wait(const struct gn_replica *r)
     return gn_os_clock_now() - r->check_began <= CHECK_DELAY_MAX;
 }
 
-/* Puts an entry into the index anew, under the name that it has since we got the key. `e` borrows the store. */
+/* Stores an entry again, so that it is indexed under its decrypted name. On entry, `e` points into the database. */
 static enum gn_err rename_entry(struct gn_replica *r, struct gn_kv_entry *e)
 {
     struct gn_spaces_store *s = r->store;
     struct gn_kv_rank rank = {.version = e->version, .writer = e->writer};
-    memcpy(s->entry, e->bytes.data, e->bytes.len); /* the store is about to change */
+    memcpy(s->entry, e->bytes.data, e->bytes.len); /* Copy the entry, because the write can move it in the database. */
     enum gn_err err = gn_kv_entry_decode(e, gn_slice_of(s->entry, e->bytes.len));
     gn_kv_entry_hash(&rank.hash, e, &r->crypto);
     return err ? err : put_entry(r, e, &rank);
@@ -870,7 +885,7 @@ static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry 
     return is_ours && gn_kv_version_is_ahead(e->version, gn_os_clock_wall_ms()) ? AHEAD : INTACT;
 }
 
-/* `e` borrows the store. */
+/* Applies the repair that `fault` calls for. `e` points into the database. */
 static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct gn_kv_entry *e,
                                 const uint8_t place[GN_KV_PLACE])
 {
@@ -891,7 +906,8 @@ static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct g
     return GN_OK;
 }
 
-/* All have been looked at. The mark that makes the next start begin again goes when what was mended is on the disk. */
+/* Finishes a check. The note that would restart the check at the next start is cleared only after all repairs are on
+ * disk. */
 static void end_check(struct gn_replica *r)
 {
     struct gn_spaces_store *s = r->store;
@@ -902,7 +918,7 @@ static void end_check(struct gn_replica *r)
         return;
     }
     if (r->repaired)
-        request_sync(r); /* a member may have what a removed entry had replaced */
+        request_sync(r); /* A member may still have an older entry that a removed entry had replaced. */
     r->checking = false;
     enum gn_err err = open_reserve_batch(s);
     if (!err)
@@ -920,7 +936,7 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
         uint8_t place[GN_KV_PLACE];
         enum gn_err err = gn_lmdb_space_next(r->store->db, &row, r->number, r->check_from);
         if (err) {
-            r->checking = false; /* a damaged store: the next start tries it again */
+            r->checking = false; /* If the store is damaged, the check is retried at the next start. */
             if (err == GN_E_NOT_FOUND)
                 end_check(r);
             return GN_REPLICA_CHECKED;
@@ -931,14 +947,14 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
             *removed = e;
             return GN_REPLICA_REMOVES;
         }
-        may_remove &= fault != REVOKED; /* for this one */
+        may_remove &= fault != REVOKED; /* The caller's permission covers only one removal. */
         err = repair_entry(r, fault, &e, place);
         i += fault == INTACT ? 1U : REPAIR_COST;
         if (err == GN_E_AGAIN)
             return GN_REPLICA_CHECKS;
         if (err) {
             fail_batch(r->store, err);
-            gn_replica_check_again(r); /* what was mended before it is undone, too */
+            gn_replica_check_again(r); /* The rollback also undid earlier repairs, so start over. */
             return GN_REPLICA_CHECKED;
         }
         memcpy(r->check_from, place, sizeof place);
@@ -950,19 +966,20 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
     return GN_REPLICA_CHECKS;
 }
 
-/* ---- keys that expire ---- */
+/* ---- Expiring keys ---- */
 
-/* To a watch of the space that is a change, though no node has written it. The entry stays as it is, and gets a new
- * number among the changes of this replica. So a watcher that was offline, and goes on behind its cursor, hears of it,
- * too. */
+/* A watch must report an expired key as a change, although no node has written the key. The unchanged entry
+ * therefore gets a new change number in this replica. A watcher that resumes from an older cursor then sees the
+ * expiry, too. */
 
-#define RENUMBER_MAX 500U /* keys in one turn */
+#define RENUMBER_MAX 500U /* Maximum number of expired keys that are renumbered in one batch. */
 #define RENUMBER_RETRY GN_SECONDS(60)
 #define NOTE_EXPIRY_CURSOR \
-    "lapsed" /* about the whole store, as if of a space 0: the place of the last one that lapsed */
+    "lapsed" /* Metadata value that holds `expiry_cursor`. It applies to the entire store, and is saved under space \
+                number 0. */
 #define EXPIRY_CURSOR_BYTES (8U + 4U + GN_SPACE_PLACE)
 
-/* Behind all that have expired by then. */
+/* Returns the position in the expiry index that follows all keys that have expired by the time `wall`. */
 static struct gn_space_due due_end(gn_wall_s wall)
 {
     struct gn_space_due due = {.ends = wall + GN_KV_MARK_S, .space = UINT32_MAX};
@@ -994,7 +1011,7 @@ static enum gn_err save_expiry_cursor(struct gn_spaces_store *s, const struct gn
     return gn_lmdb_space_set_info(s->db, 0, NOTE_EXPIRY_CURSOR, gn_slice_of(bytes, sizeof bytes));
 }
 
-/* The next key behind *due that has expired; *due moves to it. NOT_FOUND: there is none. */
+/* Finds the next expired key after `*due`, and moves `*due` to it. Returns GN_E_NOT_FOUND if there is none. */
 static enum gn_err next_expired_key(struct gn_spaces_store *s, struct gn_space_entry *row, struct gn_space_due *due,
                                     gn_wall_s wall)
 {
@@ -1011,7 +1028,7 @@ static enum gn_err next_expired_key(struct gn_spaces_store *s, struct gn_space_e
     return err;
 }
 
-/* `row` lies in the store, which is about to change. */
+/* Stores `row` again with a new change number. The row is copied first, because it points into the database. */
 static enum gn_err renumber_entry(struct gn_spaces_store *s, struct gn_space_entry *row, uint32_t space)
 {
     memcpy(s->name, row->key.data, row->key.len);
@@ -1021,7 +1038,8 @@ static enum gn_err renumber_entry(struct gn_spaces_store *s, struct gn_space_ent
     return gn_lmdb_space_put(s->db, space, row);
 }
 
-/* In a batch of its own: in a full store it may fail, and no write with it. */
+/* Gives new change numbers to expired keys. This uses a separate batch, so that a failure in a full store does not
+ * roll back other writes. */
 static enum gn_err renumber_expired_keys(struct gn_spaces_store *s, gn_wall_s wall)
 {
     struct gn_space_due due = s->expiry_cursor;
@@ -1033,13 +1051,13 @@ static enum gn_err renumber_expired_keys(struct gn_spaces_store *s, gn_wall_s wa
         if (!err)
             err = renumber_entry(s, &row, due.space);
     }
-    if (!err) /* there may be more */
+    if (!err) /* The limit was reached, so more keys may be waiting. */
         gn_alarm_within(s->env->tick, GN_ALARM_SOON_MS);
     if (!err || err == GN_E_NOT_FOUND)
         err = save_expiry_cursor(s, &due);
     if (!err)
         err = gn_lmdb_space_commit(s->db);
-    gn_lmdb_space_rollback(s->db); /* nothing is left to undo after a commit */
+    gn_lmdb_space_rollback(s->db); /* The rollback does nothing after a successful commit. */
     if (!err)
         s->expiry_cursor = due;
     return err;
@@ -1052,7 +1070,7 @@ static void report_expired_keys(struct gn_spaces_store *s)
     enum gn_err known = s->expiry_cursor.ends ? GN_OK : load_expiry_cursor(s, wall);
     if (gn_os_clock_now() < s->expiry_retry_at)
         return;
-    if (s->expiry_cursor.ends > end.ends) /* the clock was set back */
+    if (s->expiry_cursor.ends > end.ends) /* The wall clock was set back. */
         s->expiry_cursor = end;
     struct gn_space_due due = s->expiry_cursor;
     struct gn_space_entry row;
@@ -1064,14 +1082,14 @@ static void report_expired_keys(struct gn_spaces_store *s)
     if (!err)
         err = renumber_expired_keys(s, wall);
     if (!err) {
-        gn_alarm_within(s->commit, 0); /* to tell watches */
+        gn_alarm_within(s->commit, 0); /* The alarm's callback notifies the watches. */
         return;
     }
     s->expiry_retry_at = gn_os_clock_now() + RENUMBER_RETRY;
     GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.lapse.failed", GN_F_ERR("err", err));
 }
 
-/* Those whose marks have ended, too. */
+/* Removes the tombstones and expired entries whose retention time (GN_KV_MARK_S) has passed. */
 static void remove_expired(struct gn_spaces_store *s)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -1085,7 +1103,7 @@ static void remove_expired(struct gn_spaces_store *s)
         err = gn_lmdb_space_expire(s->db, &removed, gn_host_wall_past(s->env->host), EXPIRY_MAX);
     if (!err && removed > 0)
         err = gn_lmdb_space_commit(s->db);
-    gn_lmdb_space_rollback(s->db); /* nothing is left to undo after a commit */
+    gn_lmdb_space_rollback(s->db); /* The rollback does nothing after a successful commit. */
     if (err)
         GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.expire.failed", GN_F_ERR("err", err));
     if (removed == EXPIRY_MAX)
@@ -1098,7 +1116,7 @@ void gn_spaces_store_tick(struct gn_spaces_store *s)
     report_expired_keys(s);
 }
 
-/* ---- replicas come and go ---- */
+/* ---- Creating, loading and removing replicas ---- */
 
 static enum gn_err add_replica(struct gn_spaces_store *s, struct gn_replica **out, uint32_t number,
                                const struct gn_kv_ticket *ticket)
@@ -1186,7 +1204,7 @@ enum gn_err gn_replica_drop(struct gn_replica *r, bool *done)
     return drop_entries_of_space(r->store, done, r->number);
 }
 
-/* The node ended while it left this space. */
+/* Finishes deleting a space that the node was leaving when it stopped. */
 static enum gn_err finish_leaving(struct gn_spaces_store *s, uint32_t number)
 {
     enum gn_err err = GN_OK;
@@ -1213,12 +1231,14 @@ static enum gn_err load_replica(struct gn_spaces_store *s, uint32_t number)
     if (!err)
         err = gn_lmdb_space_info(s->db, &info, number, NOTE_WRITERS);
     if (err)
-        return err == GN_E_NOT_FOUND ? GN_E_CORRUPT : err; /* they are written together */
+        /* The ticket and the grants are saved together, so neither can be missing. */
+        return err == GN_E_NOT_FOUND ? GN_E_CORRUPT : err;
     gn_reader_init(&in, info);
     while (gn_reader_left(&in) > 0 && gn_kv_grant_decode(&grant, &in) == GN_OK)
-        (void)!gn_kv_writers_take(&r->writers, &grant, &r->crypto); /* verified again: the disk may lie */
+        /* The signature is verified again, because the data on disk may have been altered. */
+        (void)!gn_kv_writers_take(&r->writers, &grant, &r->crypto);
     if (gn_lmdb_space_info(s->db, &info, number, NOTE_CHECKING) == GN_OK && info.len > 0)
-        gn_replica_check_again(r); /* the node ended before it was through */
+        gn_replica_check_again(r); /* The node stopped before the check had finished. */
     return GN_OK;
 }
 

@@ -1,7 +1,8 @@
-/* node/spaces/sync.c - meetings with other members.
+/* node/spaces/sync.c - schedules sync sessions and connects them to streams, timers and worker threads.
  *
- * There is one with each member at a time, and few at a time that bring the same. The bytes are those of
- * overlay/spaces/session.h; here are the stream, the clock and the threads.
+ * An exchange is one stream together with the session (overlay/spaces/session.h) that runs on it. Each space has at
+ * most one exchange with each member, apart from pushes. A replica that is catching up syncs with one member at a
+ * time, so that it does not download the same entries several times.
  */
 #include "node/spaces/sync.h"
 
@@ -11,28 +12,30 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 
-#define EXCHANGES_MAX 16U    /* at once, both directions, all spaces: 200 kB each */
-#define UNIDENTIFIED_MAX 64U /* streams of others that have not said for which space they are */
+#define EXCHANGES_MAX 16U    /* Limit on concurrent sessions, over all spaces and both directions. Each needs 200 kB. */
+#define UNIDENTIFIED_MAX 64U /* Limit on incoming streams that have not identified their space yet. */
 #define OUT_BYTES (2U * GN_KV_FRAME_MAX)
 #define KEEPALIVE_INTERVAL GN_SECONDS(2)
-#define SILENCE_MIN GN_SECONDS(3)    /* longer than a sign of life takes */
-#define TURN_BYTES (128U * 1024U)    /* written at most before others have their turn */
-#define CATCH_UP_GRACE GN_SECONDS(5) /* any meeting may take so long, */
-#define CATCH_UP_RATE_MIN 100U       /* a longer one must bring so much */
-#define PINGS_MAX 8U                 /* at once */
-#define PING_TIMEOUT GN_MS(900)      /* plus two round trips */
+/* An exchange that receives nothing for this long has stalled. This exceeds KEEPALIVE_INTERVAL. */
+#define SILENCE_MIN GN_SECONDS(3)
+#define TURN_BYTES (128U * 1024U)    /* An exchange yields to the event loop after writing this many bytes. */
+#define CATCH_UP_GRACE GN_SECONDS(5) /* During a catch-up, any exchange may block the others for this long. */
+/* After CATCH_UP_GRACE, an exchange blocks the others only if it delivers this many new entries per second. */
+#define CATCH_UP_RATE_MIN 100U
+#define PINGS_MAX 8U            /* Maximum number of pings in flight. */
+#define PING_TIMEOUT GN_MS(900) /* Base timeout of a ping, to which two round trips are added. */
 #define DIAL_MAX GN_SECONDS(45)
 
 struct gn_sync {
     const struct gn_spaces_env *env;
     struct gn_spaces_store *store;
     struct gn_list spaces, exchanges;
-    size_t exchanges_len;    /* with a space; */
-    size_t unidentified_len; /* and without */
-    struct gn_alarm *push;   /* what was too much for one turn */
+    size_t exchanges_len;    /* Number of exchanges whose space is known. */
+    size_t unidentified_len; /* Number of exchanges whose space is not known yet. */
+    struct gn_alarm *push;   /* Timer that resumes the exchanges that yielded after TURN_BYTES. */
     struct gn_list pings;
     size_t pings_len;
-    struct gn_list verify_queue; /* that wait for a worker */
+    struct gn_list verify_queue; /* Batches of entries that are waiting for a worker thread. */
     unsigned verify_running;
 };
 
@@ -42,55 +45,58 @@ struct gn_sync_space {
     struct gn_replica *replica;
     struct gn_members *members;
     struct gn_revocations *revocations;
-    unsigned held; /* meetings that use it */
+    unsigned held; /* Number of exchanges that refer to this space. */
     bool leaving;
     char problem[160];
 };
 
-/* With another member, from its first packet until its stream is closed and no thread checks its entries. */
+/* One stream to another member, with its sync session. The exchange lives until the stream is closed and all of its
+ * entries have been verified. */
 struct exchange {
     struct gn_list_node node;
     struct gn_sync *sync;
-    struct gn_sync_space *space;   /* NULL: not known yet which member knocks */
-    struct gn_link_stream *stream; /* NULL: over */
+    struct gn_sync_space *space;   /* NULL until the peer's first frame has identified the space. */
+    struct gn_link_stream *stream; /* NULL after the stream has closed. */
     struct gn_kv_session *session;
     struct gn_contact peer;
-    unsigned verifying; /* batches of entries that threads check */
+    unsigned verifying; /* Number of this exchange's batches that are queued or being verified. */
     bool begins, fin_sent;
-    bool is_push;     /* it only receives a push (push.h), and does not make the replicas equal */
-    bool superseded;  /* ended because another one with the same member goes on */
-    bool more;        /* there is more to write in the next turn */
-    bool refused;     /* the other did not take all that it was sent */
-    uint64_t change;  /* the last one on our disk when it began */
-    uint64_t lost;    /* batches that the store had lost then */
-    uint64_t taken;   /* entries that were news */
-    uint64_t adopted; /* entries of frozen writers among them */
+    bool is_push;     /* True if the exchange only receives a push (push.h), and does not compare the replicas. */
+    bool superseded;  /* True if the exchange is being closed in favour of another exchange. */
+    bool more;        /* True if the exchange has yielded and has more data to write. */
+    bool refused;     /* True if the peer refused some of the entries that were sent. */
+    uint64_t change;  /* The last committed change number when the session started. */
+    uint64_t lost;    /* Value of gn_spaces_store_lost when the session started. */
+    uint64_t taken;   /* Number of received entries that were new and were stored. */
+    uint64_t adopted; /* How many of the stored entries came from frozen writers. */
     gn_time_us began_at;
-    struct verify_batch *batch;  /* entries of the data that is being read */
-    gn_time_us authenticated_at; /* when it was clear that the other is a member; 0: it is not */
+    struct verify_batch *batch;  /* The batch to which received entries are being added, or NULL. */
+    gn_time_us authenticated_at; /* When the peer proved its membership, or 0 if it has not done so. */
     gn_time_us heard_at, sent_at;
-    struct gn_contact members[GN_MEMBERS_MAX]; /* that we name to the other */
+    struct gn_contact members[GN_MEMBERS_MAX]; /* The members that this node lists in its MEMBERS frame. */
     size_t hello_len, out_len;
     uint8_t hello[GN_KV_HELLO];
-    uint8_t *out; /* what the stream did not take yet; made with the session: a stranger costs next to nothing */
+    /* Output that the stream has not accepted yet. The buffer is allocated with the session, so a stream from a
+     * non-member uses little memory. */
+    uint8_t *out;
 };
 
 static void set_space_problem(struct gn_sync_space *sp, const char *event, const char *text)
 {
-    if (strcmp(sp->problem, text) != 0) /* once, not with every meeting */
+    if (strcmp(sp->problem, text) != 0) /* Log a problem once, instead of in every session. */
         GN_LOG(sp->sync->env->log, GN_LOG_WARN, event, GN_F_ID("space", &gn_replica_ticket(sp->replica)->space),
                GN_F_STR("what", text));
     (void)snprintf(sp->problem, sizeof sp->problem, "%s", text);
 }
 
-/* ---- signatures of many entries, checked on worker threads ---- */
+/* ---- Verifying signatures on worker threads ---- */
 
-/* A signature costs several times as much as all else about an entry. Checked on the loop's thread, the first meeting
- * in a large space would keep the node from everything else for a minute. */
+/* Verifying a signature costs several times as much as all other work on an entry. On the event loop's thread, the
+ * first sync of a large space would block the node for a minute. */
 
-#define VERIFY_BATCH_MAX 256U /* some milliseconds for a worker, and for the loop to write them */
-#define VERIFY_RUNNING_MAX 4U /* of the workers' queue, which files need, too */
-#define VERIFY_INLINE_MAX 4U  /* not worth the way to another thread */
+#define VERIFY_BATCH_MAX 256U /* Entries per batch. Verifying or storing this many takes a few milliseconds. */
+#define VERIFY_RUNNING_MAX 4U /* Limit on batches in the thread pool, which file transfers also need. */
+#define VERIFY_INLINE_MAX 4U  /* A batch with at most this many entries is verified on the event loop's thread. */
 
 struct verify_batch {
     struct gn_list_node node;
@@ -98,7 +104,7 @@ struct verify_batch {
     struct exchange *exchange;
     struct gn_id space;
     const struct gn_crypto *crypto;
-    uint64_t credit; /* bytes of the stream that are consumed with them */
+    uint64_t credit; /* Flow-control credit in bytes, which is returned to the stream when the batch is done. */
     size_t len, bytes_len;
     struct {
         struct gn_slice entry;
@@ -120,7 +126,7 @@ static struct verify_batch *verify_batch_new(struct exchange *m)
     return p;
 }
 
-/* Copies the entry. False: there is no room for it. */
+/* Copies an entry into the batch. Returns false if the entry does not fit. */
 static bool verify_batch_add(struct verify_batch *p, struct gn_slice entry)
 {
     if (p->len == VERIFY_BATCH_MAX || entry.len > sizeof p->bytes - p->bytes_len)
@@ -131,7 +137,7 @@ static bool verify_batch_add(struct verify_batch *p, struct gn_slice entry)
     return true;
 }
 
-/* On a worker thread, too: touches nothing but `p` and what never changes. */
+/* Verifies the signatures in a batch. This may run on a worker thread, so it uses only `p` and immutable data. */
 static void verify_signatures(struct verify_batch *p)
 {
     for (size_t i = 0; i < p->len; i++) {
@@ -152,7 +158,7 @@ static void on_verify_done(uv_work_t *work, int status)
 {
     struct verify_batch *p = work->data;
     struct gn_sync *s = p->exchange->sync;
-    (void)status; /* it is not cancelled */
+    (void)status; /* The work is never cancelled. */
     GN_CHECK(s->verify_running > 0);
     s->verify_running--;
     start_verify_workers(s);
@@ -171,7 +177,8 @@ static void start_verify_workers(struct gn_sync *s)
     }
 }
 
-/* The stream's data is consumed with them, so that the other never sends more than we can check soon. */
+/* Submits the current batch for verification. `credit` bytes of the stream are consumed only when the batch is done,
+ * so flow control stops the peer from sending faster than this node can verify. */
 static void submit_verify_batch(struct exchange *m, uint64_t credit)
 {
     struct verify_batch *p = m->batch;
@@ -187,8 +194,8 @@ static void submit_verify_batch(struct exchange *m, uint64_t credit)
     start_verify_workers(m->sync);
 }
 
-/* The last ones that no worker has begun go on with more: while the workers are busy, packets with a few entries each
- * must not have a batch each. */
+/* Takes this exchange's last batch out of the queue, so that more entries can be added to it. Without this, every
+ * small packet would allocate its own batch while the workers are busy. */
 static void reopen_verify_batch(struct exchange *m)
 {
     struct gn_list *list = &m->sync->verify_queue;
@@ -202,15 +209,14 @@ static void reopen_verify_batch(struct exchange *m)
     m->verifying--;
 }
 
-/* ---- which of several meetings go on ---- */
+/* ---- Resolving duplicate exchanges ---- */
 
-/* Both members may begin at once, and then everything would travel twice. Neither knows whether its own is heard at
- * all, so one that hears the other takes back what it began itself: always while it still waits for its connection,
- * else if its id is the larger one. But packets are late or lost: when its own was answered before it hears the
- * other's, both know it, entries may be on their way, and the other's is refused. docs/reference/protocol.md,
- * section 8.4. */
+/* If two members start a sync simultaneously, every entry would be sent twice. Neither member knows whether its own
+ * stream has arrived. A member that receives the other's stream therefore withdraws its own if its own is still
+ * connecting, or if it has the larger id. If its own exchange has already been answered, entries may be in flight,
+ * so it refuses the incoming stream instead. See docs/reference/protocol.md, section 8.4. */
 
-/* False: it is over, though its stream may still have to say so. */
+/* Returns false if the stream has ended, even if its `closed` callback has not run yet. */
 static bool is_exchange_active(const struct exchange *m)
 {
     return m->stream && !gn_link_is_over(m->stream);
@@ -221,7 +227,7 @@ static bool is_exchange_with(const struct exchange *m, const struct gn_sync_spac
     return is_exchange_active(m) && !m->is_push && m->space == sp && gn_id_eq(&m->peer.id, id);
 }
 
-/* No matter which side began it. */
+/* Returns true if a sync with the member is active, regardless of which side started it. */
 static bool has_exchange_with(const struct gn_sync_space *sp, const struct gn_id *id)
 {
     GN_LIST_FOR (n, &sp->sync->exchanges)
@@ -236,7 +242,8 @@ static gn_time_us exchange_timeout(const struct exchange *m, gn_time_us least, u
     return m->stream ? gn_time_max(least, ptos * gn_link_pto(m->stream)) : least;
 }
 
-/* Nothing comes: it waits for its connection, or the other is gone. */
+/* Returns true if nothing has arrived for a while, because the stream is still connecting or the peer is
+ * unreachable. */
 static bool is_exchange_silent(const struct exchange *m)
 {
     return gn_os_clock_now() - m->heard_at > exchange_timeout(m, SILENCE_MIN, 2);
@@ -262,8 +269,9 @@ static bool is_silent_with(const struct gn_sync_space *sp, const struct gn_id *i
     return false;
 }
 
-/* A member that was offline is met by all at once, and each would bring everything. It hears one of them to the end;
- * the others, not `but`, are asked to come again, and find it equal. */
+/* Returns true if the replica is catching up from a member other than `except`. After a node was offline, all
+ * members sync with it at once, and each would send the same entries. The node therefore completes one exchange and
+ * makes the other members retry later. */
 static bool is_catching_up(const struct gn_sync_space *sp, const struct gn_id *except)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -279,7 +287,8 @@ static bool is_catching_up(const struct gn_sync_space *sp, const struct gn_id *e
     return false;
 }
 
-/* Does the one go on that we began with this member, since it has just answered it? */
+/* Returns true if an incoming exchange should be refused, because this node has the larger id and the member has
+ * just answered this node's own exchange. */
 static bool is_answered(const struct gn_sync_space *sp, const struct gn_id *id)
 {
     GN_LIST_FOR (n, &sp->sync->exchanges) {
@@ -291,11 +300,12 @@ static bool is_answered(const struct gn_sync_space *sp, const struct gn_id *id)
     return false;
 }
 
-/* Is `o` needless beside `m`, which the same member began just now, or which is over and has made us equal? */
+/* Returns true if `m` makes the exchange `o` with the same member redundant. The member started `m`, which either
+ * has just begun or has completed successfully. */
 static bool is_exchange_needless(const struct exchange *o, const struct exchange *m)
 {
     if (!o->begins)
-        return is_exchange_active(m); /* it began anew: for it the one before is over */
+        return is_exchange_active(m); /* The member has started a new exchange, so it has abandoned the previous one. */
     return !is_exchange_active(m) || !gn_link_stands(o->stream) ||
            gn_id_cmp(gn_host_id(m->sync->env->host), &m->peer.id) > 0;
 }
@@ -311,9 +321,9 @@ static void end_needless_exchanges(const struct exchange *m)
     }
 }
 
-/* ---- the end of one ---- */
+/* ---- Ending an exchange ---- */
 
-/* Its stream is closed, and no thread checks entries of it. */
+/* Frees the exchange if its stream is closed and none of its batches is being verified. */
 static void free_ended_exchange(struct exchange *m)
 {
     struct gn_sync *s = m->sync;
@@ -364,12 +374,12 @@ static void note_completed(struct exchange *m)
     gn_revocations_synced(m->space->revocations, &m->peer.id, &sync);
 }
 
-/* What members and their table hear of it. */
+/* Records the outcome of an exchange in the member table. */
 static void note_end(struct exchange *m, enum gn_err err, bool equal)
 {
     struct gn_members *members = m->space->members;
     const bool has_other_exchange = has_exchange_with(m->space, &m->peer.id);
-    /* What ended because another one goes on is no failure, no matter which side ended it. */
+    /* An exchange that either side closed in favour of another exchange does not count as a failure. */
     const bool failed = m->begins && !m->superseded && !has_other_exchange;
     gn_members_set_meeting(members, &m->peer.id, has_other_exchange);
     if (equal)
@@ -393,14 +403,14 @@ static void on_exchange_closed(void *user, enum gn_err err)
     free_ended_exchange(m);
 }
 
-/* Ends it without waiting for the loop: its place, or its space, is wanted now. */
+/* Closes an exchange immediately instead of from the event loop, because its slot or its space must be released now. */
 static void end_exchange(struct exchange *m, enum gn_link_code code)
 {
     gn_link_drop(m->stream, code);
     on_exchange_closed(m, GN_E_CANCELLED);
 }
 
-/* ---- what comes ---- */
+/* ---- Receiving ---- */
 
 static struct gn_kv_session_config config_of(struct gn_sync_space *sp, const struct gn_id *peer, bool begins)
 {
@@ -442,7 +452,8 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     return GN_OK;
 }
 
-/* Finds the space that the first frame belongs to. OK without a session: this one is not needed. */
+/* Finds the space that the first frame proves membership of, and opens a session for it. Returns GN_OK without a
+ * session if the exchange is a duplicate. */
 static enum gn_err identify_space(struct exchange *m)
 {
     GN_LIST_FOR (n, &m->sync->spaces) {
@@ -487,9 +498,10 @@ static void note_result(struct exchange *m, const struct gn_kv_result *result)
     if (gn_members_clock_off(m->space->members) != 0)
         return;
     if (!m->refused)
-        m->space->problem[0] = '\0'; /* it is over */
+        m->space->problem[0] = '\0'; /* Clear the message, because the problem is resolved. */
     else if (result->refused[GN_KV_REFUSED_AHEAD] > 0)
-        gn_replica_check_again(m->space->replica); /* written before this clock was set right: dates them anew */
+        /* Give new versions to entries that were written before the local clock was corrected. */
+        gn_replica_check_again(m->space->replica);
 }
 
 static void record_entry_result(struct exchange *m, enum gn_err verdict)
@@ -499,7 +511,7 @@ static void record_entry_result(struct exchange *m, enum gn_err verdict)
         gn_members_changed(m->space->members, &m->peer.id);
 }
 
-/* Is this an entry of a frozen writer that the owner still collects from this member? */
+/* Returns true if the entry belongs to a frozen writer whose entries this node still collects from this member. */
 static bool is_collected(const struct exchange *m, struct gn_slice entry)
 {
     struct gn_kv_entry e;
@@ -519,7 +531,8 @@ static enum gn_err store_entry(struct exchange *m, struct gn_slice entry)
 static void write_exchange(struct exchange *m);
 static void send_keepalive(struct exchange *m);
 
-/* Signatures have been checked, mostly on another thread: much may have happened meanwhile. Frees `p`. */
+/* Stores the valid entries of a verified batch and frees `p`. The stream or the space may have been closed while a
+ * worker thread had the batch. */
 static void on_batch_verified(struct verify_batch *p)
 {
     struct exchange *m = p->exchange;
@@ -597,7 +610,8 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
                    GN_F_ERR("err", err));
         return;
     case GN_KV_EVENT_MEMBER:
-        if (!gn_members_find(m->space->members, &event->member.id)) /* hearsay does not change what we know */
+        /* An unverified report must not overwrite the address of a known member. */
+        if (!gn_members_find(m->space->members, &event->member.id))
             gn_members_add(m->space->members, &event->member);
         return;
     case GN_KV_EVENT_ENTRY:
@@ -621,7 +635,8 @@ static enum gn_err feed_session(struct exchange *m, struct gn_slice in)
     return err;
 }
 
-/* Collects the first frame, by which the space is found, before there is a session. */
+/* Passes received data to the session. If there is no session yet, first collects the initial frame, which
+ * identifies the space. */
 static enum gn_err read_exchange(struct exchange *m, struct gn_slice data)
 {
     if (!m->session) {
@@ -641,10 +656,11 @@ static enum gn_err read_exchange(struct exchange *m, struct gn_slice data)
     return feed_session(m, data);
 }
 
-/* ---- what goes ---- */
+/* ---- Sending ---- */
 
-/* What we are about to acknowledge must be on the disk: also what had come another way, by gossip, and was therefore
- * not sent in this conversation. It is not known how much of that was lost; one entry is enough to say so. */
+/* Commits before RESULT is sent, because the peer treats RESULT as an acknowledgement. This includes entries that
+ * arrived by gossip and were therefore not sent in this session. If a batch has failed, the number of lost entries
+ * is unknown, so at least one is reported as lost. */
 static void commit_before_ack(struct exchange *m)
 {
     (void)gn_spaces_store_commit(m->sync->store);
@@ -674,7 +690,7 @@ static void write_exchange(struct exchange *m)
             break;
         err = gn_link_write(m->stream, gn_slice_of(m->out, m->out_len), false);
         if (err == GN_E_FULL)
-            return; /* on_writable goes on */
+            return; /* on_exchange_writable resumes the write. */
         written += m->out_len;
         m->out_len = 0;
         m->sent_at = gn_os_clock_now();
@@ -685,7 +701,8 @@ static void write_exchange(struct exchange *m)
     }
     if (written >= TURN_BYTES) {
         m->more = true;
-        gn_alarm_within(m->sync->push, 1); /* one of 0 would come again in the same turn, until libuv 1.46 */
+        /* Older libuv versions would run a 0 ms timer again in the same loop iteration. */
+        gn_alarm_within(m->sync->push, 1);
     }
     if (!m->fin_sent && gn_kv_session_is_over(m->session)) {
         m->fin_sent = true;
@@ -695,7 +712,8 @@ static void write_exchange(struct exchange *m)
     }
 }
 
-/* A member that has sent much hears nothing while we write it to the disk: an empty frame tells that we are at it. */
+/* Sends an empty frame periodically. A member that has sent many entries would otherwise receive nothing while this
+ * node stores them, and would time out. */
 static void send_keepalive(struct exchange *m)
 {
     static const uint8_t no_entries[] = GN_KV_SIGN_OF_LIFE;
@@ -720,16 +738,16 @@ static void on_sync_push(void *owner)
 static void on_exchange_writable(void *user)
 {
     struct exchange *m = user;
-    m->heard_at = gn_os_clock_now(); /* the other takes what we send */
+    m->heard_at = gn_os_clock_now(); /* The peer is acknowledging data, so it is still alive. */
     write_exchange(m);
 }
 
 static void on_exchange_data(void *user, struct gn_slice data, bool fin)
 {
     struct exchange *m = user;
-    (void)fin; /* the frames say when it is over */
+    (void)fin; /* The frames themselves mark the end of the session. */
     enum gn_err err = read_exchange(m, data);
-    if (m->session) /* until it says which member it is, nothing that it sends gives it more time */
+    if (m->session) /* Data from a peer that has not proved its membership does not extend the timeout. */
         m->heard_at = gn_os_clock_now();
     if (m->authenticated_at)
         gn_members_heard(m->space->members, &m->peer.id, gn_link_rtt(m->stream));
@@ -744,7 +762,7 @@ static void on_exchange_data(void *user, struct gn_slice data, bool fin)
     send_keepalive(m);
 }
 
-/* ---- the beginning of one ---- */
+/* ---- Starting an exchange ---- */
 
 static const struct gn_link_stream_ops stream_ops = {
     .data = on_exchange_data, .writable = on_exchange_writable, .closed = on_exchange_closed};
@@ -779,7 +797,8 @@ static enum gn_err begin_exchange(struct gn_sync_space *sp, const struct gn_cont
     return err;
 }
 
-/* A member names itself in its first packet: of many that have not, the first to come goes. */
+/* Closes the oldest stream that has not identified its space. A real member identifies the space in its first
+ * packet. */
 static void evict_unidentified(struct gn_sync *s)
 {
     GN_LIST_FOR (n, &s->exchanges) {
@@ -805,28 +824,30 @@ static void *accept_exchange(void *owner, struct gn_link_stream *stream, const s
     return m;
 }
 
-/* Ends those that were silent for too long; `all`: every one, `of` a space or any. */
+/* Closes the exchanges that have timed out, or all exchanges if `all` is true. If `of` is not NULL, only that space
+ * is affected. */
 static void end_exchanges(struct gn_sync *s, const struct gn_sync_space *of, bool all)
 {
     const gn_time_us now = gn_os_clock_now();
     GN_LIST_FOR_SAFE (n, after, &s->exchanges) {
         struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
-        const bool dials = m->begins && m->stream && !gn_link_stands(m->stream); /* The links end a failed dial. */
+        /* The link layer closes the stream itself if dialling fails. */
+        const bool dials = m->begins && m->stream && !gn_link_stands(m->stream);
         const bool silent = now - m->heard_at > (dials ? DIAL_MAX : exchange_timeout(m, GN_KV_SESSION_IDLE, 4));
         if ((all || silent) && (!of || m->space == of) && m->stream)
             end_exchange(m, all ? GN_LINK_SHUTDOWN : GN_LINK_INTERNAL);
     }
 }
 
-/* ---- members that were lost: are they back? ---- */
+/* ---- Pinging unreachable members ---- */
 
-/* To dial a member that is offline takes ten seconds and one of a few places for meetings, so that is tried more and
- * more rarely. Meanwhile a datagram asks, the more rarely the longer it is offline: after a partition both sides meet
- * soon. */
+/* Dialling an offline member occupies one of the few session slots for ten seconds, so dials back off. Between
+ * dials, a cheap ping datagram checks whether the member is back. This lets members sync soon after a partition has
+ * healed. */
 
 struct ping {
     struct gn_list_node node;
-    struct gn_sync *sync; /* NULL: closed meanwhile */
+    struct gn_sync *sync; /* NULL if the service was closed while the ping was in flight. */
     const struct gn_alloc *alloc;
     struct gn_contact member;
     gn_time_us at;
@@ -885,14 +906,15 @@ static void ping_lost(struct gn_sync_space *sp)
     }
 }
 
-/* ---- which members to meet ---- */
+/* ---- Starting the syncs that are due ---- */
 
 static void sync_due_members(struct gn_sync_space *sp)
 {
     const struct gn_sync *s = sp->sync;
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        /* Half of the slots are reserved for incoming sessions. Unreachable members must not occupy all the others. */
+        /* Half of the slots are reserved for incoming sessions. Unreachable members must not occupy all remaining
+         * slots. */
         const size_t slots = m->failures > 0 ? EXCHANGES_MAX * 3U / 8U : EXCHANGES_MAX / 2U;
         if (!gn_members_is_due(m) || has_exchange_with(sp, &m->id) || s->exchanges_len >= slots ||
             is_catching_up(sp, &m->id))
@@ -919,7 +941,7 @@ void gn_sync_tick(struct gn_sync *s)
     }
 }
 
-/* ---- life ---- */
+/* ---- Startup and shutdown ---- */
 
 struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica, struct gn_members *members,
                                   struct gn_revocations *revocations)
@@ -979,7 +1001,8 @@ void gn_sync_close(struct gn_sync *s)
     GN_CHECK(gn_alarms_are_closing(s->env->alarms));
     gn_links_serve(gn_host_links(s->env->host), GN_LINK_SPACE, NULL, s);
     end_exchanges(s, NULL, true);
-    for (struct gn_list_node *n; (n = gn_list_pop_front(&s->verify_queue));) /* no worker has begun them */
+    /* Finish the batches that no worker has started. */
+    for (struct gn_list_node *n; (n = gn_list_pop_front(&s->verify_queue));)
         on_batch_verified(GN_CONTAINER_OF(n, struct verify_batch, node));
     for (struct gn_list_node *n; (n = gn_list_pop_front(&s->pings));)
         GN_CONTAINER_OF(n, struct ping, node)->sync = NULL;

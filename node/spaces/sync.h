@@ -1,8 +1,7 @@
-/* node/spaces/sync.h - keeps replicas equal with those of other members: which to meet, and the conversation, on a QUIC
- * stream of its own.
+/* node/spaces/sync.h - runs sync sessions with other members, each on its own QUIC stream.
  *
- * Life: gn_sync_new .. gn_sync_close, gn_sync_free when the alarms are closed. Borrows env and store.
- * Threads: the loop's; signatures of many entries are checked on workers. Purity: none.
+ * All functions must be called on the event loop's thread. Signatures are verified in batches on worker threads. To
+ * shut down, call gn_sync_close, and call gn_sync_free after the alarms have been closed.
  */
 #ifndef GN_NODE_SPACES_SYNC_H
 #define GN_NODE_SPACES_SYNC_H
@@ -15,28 +14,28 @@
 #include "node/spaces/store.h"
 
 struct gn_sync;
-struct gn_sync_space; /* what it knows of one space */
+struct gn_sync_space; /* The sync state of one space. */
 
-/* Answers members from now on. NULL: no memory. */
+/* Creates the service and starts accepting sessions. Borrows `env` and `store`. Returns NULL if there is no memory. */
 struct gn_sync *gn_sync_new(const struct gn_spaces_env *env, struct gn_spaces_store *store);
-/* Ends all conversations, and begins none any more. */
+/* Ends all sessions and stops accepting new sessions. */
 void gn_sync_close(struct gn_sync *s);
-void gn_sync_free(struct gn_sync *s); /* NULL is fine */
-/* Meets members that are due, ends conversations that are silent, asks lost members whether they are back. */
+void gn_sync_free(struct gn_sync *s); /* `s` may be NULL. */
+/* Closes idle sessions, starts the sessions that are due, and pings unreachable members. */
 void gn_sync_tick(struct gn_sync *s);
 
-/* Borrows all three. NULL: no memory. */
+/* Adds a space. Borrows `replica`, `members` and `revocations`. Returns NULL if there is no memory. */
 struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica, struct gn_members *members,
                                   struct gn_revocations *revocations);
-/* Ends its conversations: this node leaves the space. */
+/* Ends the sessions of the space. Call this when the node leaves the space. */
 void gn_sync_leave(struct gn_sync_space *sp);
-/* Does a conversation still use replica and members? */
+/* Returns true if a session still uses the space's replica and member table. */
 bool gn_sync_is_busy(const struct gn_sync_space *sp);
-void gn_sync_remove(struct gn_sync_space *sp); /* when it is not busy */
+void gn_sync_remove(struct gn_sync_space *sp); /* Frees `sp`, for which gn_sync_is_busy must be false. */
 
-/* Some member is being met, and may bring something. */
+/* Returns true if a session of the space is running and has not stalled, so that entries may still arrive. */
 bool gn_sync_is_hearing(const struct gn_sync_space *sp);
-/* The last thing about it that a person should know; "". */
+/* Returns a message for the user about the space's latest sync problem, or "" if there is no problem. */
 const char *gn_sync_error(const struct gn_sync_space *sp);
 
 #endif

@@ -1,4 +1,4 @@
-/* overlay/spaces/entry.c - entries of a replicated space. */
+/* overlay/spaces/entry.c - encodes, signs and compares the entries of a replicated space. */
 #include "overlay/spaces/entry.h"
 
 #include "base/check.h"
@@ -26,7 +26,8 @@ enum gn_err gn_kv_entry_decode(struct gn_kv_entry *out, struct gn_slice bytes)
     const uint32_t value_len = gn_reader_u32(&r);
     out->value = gn_reader_take(&r, value_len);
     out->bytes = bytes;
-    const bool deleted = (out->flags & GN_KV_TOMBSTONE) != 0; /* and when: a mark must end */
+    /* A tombstone needs a deletion time, or it could never be discarded. */
+    const bool deleted = (out->flags & GN_KV_TOMBSTONE) != 0;
     if (r.failed || gn_reader_left(&r) != SIG || out->flags > GN_KV_TOMBSTONE || out->key.len == 0 ||
         value_len > GN_KV_ENTRY_VALUE_MAX || (deleted && (value_len > 0 || out->expires == 0)) || out->version == 0 ||
         out->version > GN_KV_VERSION_MAX)
@@ -34,7 +35,7 @@ enum gn_err gn_kv_entry_decode(struct gn_kv_entry *out, struct gn_slice bytes)
     return GN_OK;
 }
 
-/* What is signed about `bytes`, an entry without its signature. */
+/* Builds the message that the writer signs. `bytes` is the encoded entry without its signature. */
 static void message_of(uint8_t out[MESSAGE], const struct gn_id *space, struct gn_slice bytes,
                        const struct gn_crypto *crypto)
 {

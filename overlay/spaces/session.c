@@ -1,4 +1,4 @@
-/* overlay/spaces/session.c - a conversation between two replicas: what is read and written. */
+/* overlay/spaces/session.c - encodes and decodes the frames of a sync session, and tracks the session's state. */
 #include "overlay/spaces/session.h"
 
 #include <string.h>
@@ -7,8 +7,8 @@
 #include "overlay/spaces/tasks.h"
 
 #define GN_KV_SESSION_VERSION 1U
-#define GN_KV_HEADER 4U         /* type u8, length u24 */
-#define GN_KV_ANSWERED_TASK 200 /* beside enum gn_ranges_act: a frame has been answered up to here */
+#define GN_KV_HEADER 4U         /* Size of a frame header: type u8, length u24. */
+#define GN_KV_ANSWERED_TASK 200 /* A task type in addition to enum gn_ranges_act. The task sends an ANSWERED frame. */
 
 enum gn_kv_frame {
     GN_KV_HELLO_FRAME = 1,
@@ -27,36 +27,37 @@ enum gn_kv_frame {
 struct gn_kv_session {
     struct gn_kv_session_config config;
     struct gn_ranges ranges;
-    /* said, and heard */
+    /* These flags record which frames have been sent and received. */
     bool hello_sent, writers_sent, clock_sent, members_sent, asked, given_sent, result_sent;
     bool hello_received, clock_received, given_received, result_received;
     bool cut;
     bool is_push;
     uint64_t peer_writers_mark, peer_wall_ms;
     uint8_t peer_nonce[GN_KV_NONCE];
-    uint32_t unanswered; /* RANGES frames of ours, when we began, that are not answered */
-    uint32_t records;    /* that the other sent */
+    uint32_t unanswered; /* Number of RANGES frames that the initiator has sent and the peer has not answered yet. */
+    uint32_t records;    /* Number of reconciliation records received. */
     uint64_t given;
     struct gn_kv_result result;
-    uint32_t pending_entries;          /* entries that were given out */
-    struct gn_kv_tasks range_tasks;    /* to be written as RANGES */
-    struct gn_kv_tasks entry_tasks;    /* to be written as ENTRIES */
-    uint8_t entry_cursor[GN_KV_PLACE]; /* how far the first of them is done */
-    /* the frame that comes */
-    size_t in_len, in_want; /* 0: the header is not complete */
-    struct gn_reader items; /* entries, grants or members of `in` that were not given out */
+    uint32_t pending_entries;          /* Received entries for which gn_kv_session_judged has not been called yet. */
+    struct gn_kv_tasks range_tasks;    /* Tasks that will be sent as RANGES frames. */
+    struct gn_kv_tasks entry_tasks;    /* Ranges whose entries will be sent as ENTRIES frames. */
+    uint8_t entry_cursor[GN_KV_PLACE]; /* Place at which sending resumes within the first of `entry_tasks`. */
+    /* The remaining fields hold the frame that is being received. */
+    /* Bytes received, and the size of the frame. `in_want` is 0 until the header is complete. */
+    size_t in_len, in_want;
+    struct gn_reader items; /* Entries, grants or members in `in` that have not been returned as events yet. */
     uint8_t items_type;
     uint8_t in[GN_KV_FRAME_MAX];
 };
 
-/* What is signed about a clock: ours, or the other's. */
+/* Size of the message that a CLOCK frame signs. */
 #define GN_KV_SIGNED_TIME (12U + 3U * GN_ID_BYTES + GN_KV_NONCE + 8U)
 
 static void kv_session_proof(struct gn_id *out, const struct gn_kv_session_config *c, bool by_initiator);
 static int64_t clock_offset_ms(const struct gn_kv_session *s);
 static void encode_signed_time(uint8_t out[GN_KV_SIGNED_TIME], const struct gn_kv_session *s, bool ours);
 
-/* ---- A conversation between two replicas: what is said ---- */
+/* ---- Writing frames ---- */
 
 static void store_u24(uint8_t *p, size_t v)
 {
@@ -65,7 +66,7 @@ static void store_u24(uint8_t *p, size_t v)
     p[2] = (uint8_t)v;
 }
 
-/* A frame begins with room for its header; its end fills it in. */
+/* Writes a frame header whose length end_kv_frame fills in later. Returns the offset of the header. */
 static size_t begin_kv_frame(struct gn_writer *w, enum gn_kv_frame type)
 {
     const size_t at = w->len;
@@ -147,7 +148,8 @@ static void write_members(struct gn_kv_session *s, struct gn_writer *w)
     end_kv_frame(w, at);
 }
 
-/* Records until the frame is full, the queue is empty, or the other's frame is answered. */
+/* Writes either an ANSWERED frame, or a RANGES frame with the queued tasks that fit and precede the next ANSWERED
+ * task. */
 static enum gn_err write_ranges(struct gn_kv_session *s, struct gn_writer *w)
 {
     const struct gn_ranges_task *task = gn_kv_tasks_first(&s->range_tasks);
@@ -178,7 +180,7 @@ static void finish_entry_task(struct gn_kv_session *s)
     memset(s->entry_cursor, 0, sizeof s->entry_cursor);
 }
 
-/* The next entry that the other lacks. NOT_FOUND: there is none. */
+/* Finds the next entry that the peer lacks. Returns GN_E_NOT_FOUND if no entry is left to send. */
 static enum gn_err next_entry(struct gn_kv_session *s, struct gn_slice *entry, uint8_t place[GN_KV_PLACE])
 {
     const struct gn_kv_source *source = s->config.source;
@@ -212,7 +214,7 @@ static enum gn_err write_entries(struct gn_kv_session *s, struct gn_writer *w)
             finish_entry_task(s);
     }
     if (w->len - at == GN_KV_HEADER)
-        w->len = at; /* what was to be given has gone meanwhile */
+        w->len = at; /* Drop the empty frame. The entries were removed after their task was queued. */
     else
         end_kv_frame(w, at);
     return err == GN_E_NOT_FOUND ? GN_OK : err;
@@ -229,7 +231,7 @@ static void write_result(struct gn_kv_session *s, struct gn_writer *w)
     s->result_sent = true;
 }
 
-/* What is next: at most one frame. False: nothing can be said until the other says more. */
+/* Takes the next step of the protocol, which writes at most one frame. Returns false if nothing can be sent yet. */
 static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err *err)
 {
     if (s->is_push) {
@@ -239,7 +241,7 @@ static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err
     } else if (!s->hello_sent && (s->config.begins || s->hello_received)) {
         write_hello(s, w);
     } else if (!s->hello_received) {
-        return false; /* a stranger is told nothing */
+        return false; /* Send nothing more until the peer has proved its membership. */
     } else if (!s->writers_sent) {
         write_writers(s, w);
     } else if (!s->clock_sent) {
@@ -249,7 +251,7 @@ static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err
     } else if (s->range_tasks.len > 0) {
         *err = write_ranges(s, w);
     } else if (s->config.begins && !s->asked && s->unanswered == 0) {
-        s->asked = true; /* answers come in order: all have come, and led to no question */
+        s->asked = true; /* Replies arrive in order, so all have arrived and none needs a further request. */
         write_empty(w, GN_KV_ASKED_FRAME);
     } else if (s->entry_tasks.len > 0) {
         *err = write_entries(s, w);
@@ -281,7 +283,7 @@ static uint32_t load_u24(const uint8_t *p)
     return (uint32_t)p[0] << 16U | (uint32_t)p[1] << 8U | p[2];
 }
 
-/* ---- the sender of a push ---- */
+/* ---- Sending a push ---- */
 
 void gn_kv_push_begin(struct gn_writer *out, const struct gn_kv_session_config *config)
 {
@@ -317,7 +319,7 @@ bool gn_kv_session_is_push(const uint8_t hello[GN_KV_HELLO])
     return hello[0] == GN_KV_PUSH_FRAME;
 }
 
-/* ---- which members are there ---- */
+/* ---- Membership proofs and clocks ---- */
 
 static void kv_session_proof(struct gn_id *out, const struct gn_kv_session_config *c, bool by_initiator)
 {
@@ -330,7 +332,7 @@ static void kv_session_proof(struct gn_id *out, const struct gn_kv_session_confi
     c->crypto->hash(c->crypto->ctx, out, c->read_key, pieces, GN_ARRAY_LEN(pieces));
 }
 
-/* How far the other's clock is ahead of ours. */
+/* Returns how many milliseconds the peer's clock is ahead of the local clock. */
 static int64_t clock_offset_ms(const struct gn_kv_session *s)
 {
     return s->peer_wall_ms > INT64_MAX ? INT64_MAX : (int64_t)s->peer_wall_ms - (int64_t)s->config.wall_ms;
@@ -341,7 +343,8 @@ bool gn_kv_clock_agrees(int64_t clock_ms)
     return clock_ms >= -(int64_t)GN_KV_DRIFT_MS && clock_ms <= (int64_t)GN_KV_DRIFT_MS;
 }
 
-/* The nonce of the side that is told makes it good for this conversation alone. */
+/* Builds the message that a CLOCK frame signs, for the local time if `ours` is true and for the peer's time
+ * otherwise. The message includes the receiver's nonce, so the signature cannot be replayed in another session. */
 static void encode_signed_time(uint8_t out[GN_KV_SIGNED_TIME], const struct gn_kv_session *s, bool ours)
 {
     const struct gn_kv_session_config *c = &s->config;
@@ -355,7 +358,7 @@ static void encode_signed_time(uint8_t out[GN_KV_SIGNED_TIME], const struct gn_k
     gn_writer_u64(&w, ours ? c->wall_ms : s->peer_wall_ms);
 }
 
-/* Compared without telling by the time it takes how much was right. */
+/* Checks the peer's membership proof in constant time. */
 static bool is_proof_valid(const uint8_t *given, const struct gn_kv_session_config *c)
 {
     struct gn_id want;
@@ -420,7 +423,7 @@ uint64_t gn_kv_session_given(const struct gn_kv_session *s)
     return s->given;
 }
 
-/* ---- frames ---- */
+/* ---- Reading frames ---- */
 
 static enum gn_err handle_hello(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_reader *body)
 {
@@ -435,7 +438,7 @@ static enum gn_err handle_hello(struct gn_kv_session *s, struct gn_kv_event *eve
         return GN_E_MALFORMED;
     if (!is_proof_valid(proof, &s->config))
         return GN_E_AUTH;
-    for (size_t i = 0; i < GN_KV_NONCE; i++) /* the same on both sides, chosen by neither alone */
+    for (size_t i = 0; i < GN_KV_NONCE; i++) /* Both sides derive the same key, and each nonce contributes to it. */
         s->ranges.key[i] = s->peer_nonce[i] ^ s->config.nonce[i];
     s->hello_received = true;
     if (s->config.begins) {
@@ -484,7 +487,7 @@ static enum gn_err handle_ranges(struct gn_kv_session *s, struct gn_reader *body
         for (size_t i = 0; i < tasks.len; i++)
             queue_task(s, &tasks.items[i]);
     }
-    /* The queue is in order: when this one comes to its front all answers have been written. */
+    /* The queue is FIFO, so the ANSWERED frame is sent after all replies to this RANGES frame. */
     if (!s->config.begins && !gn_kv_tasks_push(&s->range_tasks, s->config.alloc, &answered, 2U * GN_KV_TASKS_MAX))
         return GN_E_NO_MEMORY;
     return GN_OK;
@@ -502,7 +505,7 @@ static enum gn_err handle_result(struct gn_kv_session *s, struct gn_kv_event *ev
     return GN_OK;
 }
 
-/* A frame without a body that may come once. */
+/* Handles a frame that must have no body and may be received only once. */
 static enum gn_err handle_empty_frame(bool *received, bool allowed, const struct gn_reader *body)
 {
     if (*received || !allowed || gn_reader_left(body) > 0)
@@ -519,7 +522,8 @@ static enum gn_err handle_answered(struct gn_kv_session *s, const struct gn_read
     return GN_OK;
 }
 
-/* A complete frame. Entries and grants stay in s->in and are given out one by one. */
+/* Handles the complete frame in s->in. Entries, grants and members stay in the buffer, and read_item returns them
+ * one at a time. */
 static enum gn_err handle_frame(struct gn_kv_session *s, struct gn_kv_event *event)
 {
     struct gn_reader body;
@@ -585,7 +589,7 @@ static enum gn_err read_item(struct gn_kv_session *s, struct gn_kv_event *event)
     return GN_OK;
 }
 
-/* Moves bytes into s->in until the frame is complete. */
+/* Copies input into s->in until the frame is complete or the input is used up. */
 static enum gn_err collect_frame(struct gn_kv_session *s, struct gn_slice *in, bool *complete)
 {
     GN_CHECK(gn_reader_left(&s->items) == 0);
@@ -593,7 +597,7 @@ static enum gn_err collect_frame(struct gn_kv_session *s, struct gn_slice *in, b
         const size_t want = s->in_want ? s->in_want : GN_KV_HEADER;
         GN_CHECK(s->in_len <= want);
         const size_t more = want - s->in_len < in->len ? want - s->in_len : in->len;
-        if (more > 0) { /* the end of a stream may come without data */
+        if (more > 0) { /* in->data can be NULL at the end of a stream. */
             memcpy(s->in + s->in_len, in->data, more);
             *in = gn_slice_of(in->data + more, in->len - more);
         }

@@ -1,26 +1,27 @@
-/* overlay/spaces/session.h - makes the replicas of two members equal: one conversation on a stream, bytes in and out.
+/* overlay/spaces/session.h - the sync protocol that makes the replicas of two members equal.
  *
- * Life: gn_kv_session_new .. _free; borrows what its config points to. Threads: one owner. Purity: pure.
+ * A session consumes and produces the bytes of one stream, and does no I/O itself. The side that opened the stream
+ * is the initiator. A session borrows everything that its config points to.
  *
- * Frames are `type u8 | length u24 | body`; docs/reference/protocol.md, "Spaces":
+ * Each frame is `type u8 | length u24 | body`. See docs/reference/protocol.md, "Spaces".
  *
- *   HELLO    1  version 1 u8 | proof 32 | nonce 16 | milliseconds since 1970 u64 | mark of the writers u64
- *   PUSH    11  like HELLO, and begins a push: ENTRIES and GIVEN follow immediately, and the only reply is RESULT
- *   WRITERS  2  grants one after the other (writers.h): before anything else, when the marks differ
- *   CLOCK   10  writer 32 | sig 64: proves which writer the sender is, and signs the clock of its HELLO
- *   MEMBERS  9  n times: id 32 | length u8 | address: other members that one may meet
- *   RANGES   3  records of overlay/sync/ranges.h
- *   ANSWERED 4  to a RANGES frame of the side that began: it has been answered completely
- *   ENTRIES  5  n times: length u24 | entry (entry.h)
- *   ASKED    6  the side that began has no more questions
- *   GIVEN    7  every entry that you lacked has been sent
- *   RESULT   8  entries taken u32, refused u32 and, why, one for each of enum gn_kv_refusal u32; then the stream ends
+ *   HELLO    1  version 1 u8 | proof 32 | nonce 16 | milliseconds since 1970 u64 | fingerprint of the grants u64
+ *   PUSH    11  same body as HELLO; ENTRIES and GIVEN follow immediately, and the only reply is RESULT
+ *   WRITERS  2  concatenated grants (writers.h); sent first, if the fingerprints in the two HELLOs differ
+ *   CLOCK   10  writer 32 | sig 64; proves which writer the sender is, and signs the time in its HELLO
+ *   MEMBERS  9  repeated: id 32 | length u8 | address; lists other members that the receiver can sync with
+ *   RANGES   3  reconciliation records (overlay/sync/ranges.h)
+ *   ANSWERED 4  one RANGES frame from the initiator has been answered completely
+ *   ENTRIES  5  repeated: length u24 | entry (entry.h)
+ *   ASKED    6  the initiator will send no more RANGES frames
+ *   GIVEN    7  the sender has sent every entry that the receiver lacked
+ *   RESULT   8  accepted entries u32 | refused entries u32 for each enum gn_kv_refusal; the last frame
  *
- * proof = BLAKE2b-256("ghostnet/1 s" | role u8 | space | the side that began | the other, key = read key): only members
- * know the read key, and the ids are those of the QUIC connection.
+ * proof = BLAKE2b-256("ghostnet/1 s" | role u8 | space | initiator id | responder id), keyed with the read key. Only
+ * members know the read key. The two ids are those of the QUIC connection.
  *
- * Reading never waits for writing: what a frame leads to is kept as small tasks. When there are too many of them some
- * are dropped, and gn_kv_session_was_cut says that another session is needed.
+ * Reading never waits for writing, because the replies to a frame are queued as small tasks. If a queue is full,
+ * further tasks are dropped, and gn_kv_session_was_cut reports that another session is needed.
  */
 #ifndef GN_OVERLAY_SPACES_SESSION_H
 #define GN_OVERLAY_SPACES_SESSION_H
@@ -40,24 +41,25 @@
 #include "overlay/sync/ranges.h"
 
 #define GN_KV_NONCE 16U
-#define GN_KV_HELLO 69U      /* bytes of the frame, with its header */
-#define GN_KV_PUSH_REPLY 28U /* bytes */
-#define GN_KV_FRAME 60000U   /* a longer frame holds one entry only */
+#define GN_KV_HELLO 69U      /* Size of a HELLO frame in bytes, including its header. */
+#define GN_KV_PUSH_REPLY 28U /* Size in bytes of the RESULT frame that answers a push. */
+#define GN_KV_FRAME 60000U   /* Normal size limit of a frame. Only a frame with a single entry can be longer. */
 #define GN_KV_FRAME_MAX (GN_KV_ENTRY_MAX + 8U)
 #define GN_KV_MEMBERS_MAX 32U
-#define GN_KV_TASKS_MAX 131072U    /* of each kind: ranges to tell about, ranges to send */
-#define GN_KV_RECORDS_MAX 4000000U /* that a peer may send in one session */
+/* Capacity of each task queue: ranges to describe to the peer, and ranges whose entries must be sent. */
+#define GN_KV_TASKS_MAX 131072U
+#define GN_KV_RECORDS_MAX 4000000U /* Maximum number of reconciliation records that a peer may send in one session. */
 #define GN_KV_SIGN_OF_LIFE \
     { \
         5, 0, 0, 0 \
-    }                                     /* ENTRIES without entries: may stand between any two frames */
-#define GN_KV_SESSION_IDLE GN_SECONDS(10) /* the driver ends a session that is silent for longer */
+    }                                     /* Keepalive: an empty ENTRIES frame, allowed between any two frames. */
+#define GN_KV_SESSION_IDLE GN_SECONDS(10) /* The caller closes a session that has received nothing for this long. */
 
-/* How the session reads the replica. */
+/* Callbacks through which a session reads the local replica. */
 struct gn_kv_source {
     struct gn_sync_set set;
-    /* The first entry of `range` at or behind the place `from`: its bytes (borrowed until the next call) and its place.
-     * NOT_FOUND. */
+    /* Finds the first entry in `range` whose place is `from` or later, and returns its bytes and its place. The
+     * bytes are valid until the next call. Returns GN_E_NOT_FOUND if there is no such entry. */
     enum gn_err (*next)(void *ctx, struct gn_slice *entry, uint8_t place[GN_KV_PLACE],
                         const struct gn_sync_range *range, const uint8_t from[GN_KV_PLACE]);
     void *ctx;
@@ -70,38 +72,43 @@ struct gn_kv_session_config {
     const struct gn_kv_writers *writers;
     uint8_t read_key[32];
     struct gn_id self, peer;
-    const struct gn_id *writer; /* that crypto signs for; borrowed. NULL: we only read */
-    bool proves_writer;         /* CLOCK is sent even if the clocks agree */
-    bool begins;                /* we opened the stream */
-    uint8_t nonce[GN_KV_NONCE]; /* random */
+    const struct gn_id *writer; /* Public key that `crypto` signs with (borrowed), or NULL if this node is read-only. */
+    bool proves_writer;         /* If true, a CLOCK frame is sent even when the two clocks agree. */
+    bool begins;                /* True if this node opened the stream. */
+    uint8_t nonce[GN_KV_NONCE]; /* Random bytes, chosen for each session. */
     uint64_t wall_ms;
-    const struct gn_contact *members; /* to be named to the other; borrowed until the first write after its HELLO */
-    size_t members_len;               /* more than GN_KV_MEMBERS_MAX are left out */
+    /* Members to list in the MEMBERS frame. The array is borrowed until the first gn_kv_session_write after the
+     * peer's HELLO has arrived. */
+    const struct gn_contact *members;
+    size_t members_len; /* Only the first GN_KV_MEMBERS_MAX members are sent. */
 };
 
-/* Why entries were not taken. */
+/* Reasons for which a replica refuses an entry. */
 enum gn_kv_refusal {
-    GN_KV_REFUSED_WRITER,    /* not a writer of this space */
-    GN_KV_REFUSED_REVOKED,   /* not any more */
-    GN_KV_REFUSED_AHEAD,     /* dated ahead: the writer's clock is wrong */
-    GN_KV_REFUSED_SIGNATURE, /* or form */
-    GN_KV_REFUSED_SPACE,     /* the disk or the store is full */
+    GN_KV_REFUSED_WRITER,    /* The entry's writer has no grant in this space. */
+    GN_KV_REFUSED_REVOKED,   /* The entry's writer has been revoked. */
+    GN_KV_REFUSED_AHEAD,     /* The entry is dated in the future, so one of the clocks is wrong. */
+    GN_KV_REFUSED_SIGNATURE, /* The entry's signature or encoding is invalid. */
+    GN_KV_REFUSED_SPACE,     /* The disk or the store is full. */
     GN_KV_REFUSALS
 };
 
 struct gn_kv_result {
-    uint32_t taken; /* also those that were known */
+    uint32_t taken; /* Number of accepted entries, including entries that the replica already had. */
     uint32_t refused[GN_KV_REFUSALS];
 };
 
 enum gn_kv_event_type {
-    GN_KV_EVENT_NONE,   /* everything was read */
-    GN_KV_EVENT_HELLO,  /* the other is a member; `clock_ms` is how far its clock is ahead of ours */
-    GN_KV_EVENT_GRANT,  /* `grant`: perhaps news */
-    GN_KV_EVENT_CLOCK,  /* `clock_ms` again: `writer` has signed it, which need not be one of this space */
-    GN_KV_EVENT_MEMBER, /* `member`: the other knows it; nothing is proved */
-    GN_KV_EVENT_ENTRY,  /* `entry`: judge and keep it, then call gn_kv_session_judged */
-    GN_KV_EVENT_RESULT, /* what became of our entries: `result` */
+    GN_KV_EVENT_NONE, /* All input has been consumed. */
+    /* The peer has proved its membership. `clock_ms` is how far the peer's clock is ahead of the local clock. */
+    GN_KV_EVENT_HELLO,
+    GN_KV_EVENT_GRANT, /* The peer sent `grant`, which may be known already. */
+    /* `writer` has signed the peer's time, and `clock_ms` is the clock offset. The caller must check that `writer`
+     * has a grant in this space. */
+    GN_KV_EVENT_CLOCK,
+    GN_KV_EVENT_MEMBER, /* The peer reports `member` as a member. The claim is unverified. */
+    GN_KV_EVENT_ENTRY,  /* The peer sent `entry`. Validate and store it, then call gn_kv_session_judged. */
+    GN_KV_EVENT_RESULT, /* `result` says how many of the sent entries the peer accepted and refused. */
 };
 struct gn_kv_event {
     enum gn_kv_event_type type;
@@ -109,47 +116,55 @@ struct gn_kv_event {
     struct gn_id writer;
     struct gn_kv_grant grant;
     struct gn_contact member;
-    struct gn_slice entry; /* borrowed until the next call */
+    struct gn_slice entry; /* Encoded entry, valid until the next call on the session. */
     struct gn_kv_result result;
 };
 
 struct gn_kv_session;
 
-/* Does this first frame of a stream come from a member of the space? */
+/* Returns true if the first frame of a stream proves that its sender is a member of the space in `config`. */
 bool gn_kv_session_knows(const uint8_t hello[GN_KV_HELLO], const struct gn_kv_session_config *config);
-/* Does the first frame begin a push? Such a session is created like any other that we did not begin. */
+/* Returns true if the first frame of a stream starts a push. A push is received with an ordinary responder session. */
 bool gn_kv_session_is_push(const uint8_t hello[GN_KV_HELLO]);
-/* The sender of a push needs no session. It writes the first frame, any number of entries, and the end, with a config
- * in which `begins` is set. The receiver must already have proved its membership. */
+/* These three functions encode a push, for which the sender needs no session. Call gn_kv_push_begin with a config in
+ * which `begins` is set, then gn_kv_push_entry for each entry, then gn_kv_push_end. The receiver must already have
+ * proved its membership. */
 void gn_kv_push_begin(struct gn_writer *out, const struct gn_kv_session_config *config);
 void gn_kv_push_entry(struct gn_writer *out, struct gn_slice entry);
 void gn_kv_push_end(struct gn_writer *out);
 /* Returns true if the reply is a RESULT frame that reports no refused entry. */
 bool gn_kv_push_succeeded(const uint8_t reply[GN_KV_PUSH_REPLY]);
-/* Do two clocks agree well enough for one to take what the other dates? */
+/* Returns true if a clock offset is small enough for two members to accept each other's entries. */
 bool gn_kv_clock_agrees(int64_t clock_ms);
 GN_MUST_CHECK enum gn_err gn_kv_session_new(struct gn_kv_session **out, const struct gn_kv_session_config *config);
-void gn_kv_session_free(struct gn_kv_session *s); /* NULL is fine */
+void gn_kv_session_free(struct gn_kv_session *s); /* `s` may be NULL. */
 
-/* Takes bytes off the front of *in until something happened. MALFORMED, VERSION; AUTH: no member; LIMIT: too many
- * records; NO_MEMORY; errors of the source. After an error the session is of no use. */
+/* Consumes bytes from the front of `*in` until an event occurs or the input is used up. Returns GN_E_MALFORMED or
+ * GN_E_VERSION for an invalid frame, GN_E_AUTH if the peer's proof or signature is wrong, GN_E_LIMIT if the peer
+ * sent too many records, GN_E_NO_MEMORY, or an error from the source. The session must not be used after an error. */
 GN_MUST_CHECK enum gn_err gn_kv_session_read(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_slice *in);
-/* What became of an entry, in any order and at any time; the session does not end before it knows of all. OK, STALE and
- * EXPIRED (taken), NOT_FOUND, PERMISSION, LIMIT, AUTH, MALFORMED; any other is trouble of the store. */
+/* Reports the outcome for one received entry. Outcomes may be reported later and in any order, and the session does
+ * not finish until it has all of them.
+ *
+ * GN_OK, GN_E_STALE and GN_E_EXPIRED count as accepted. The other errors of gn_kv_judge and gn_kv_entry_decode count
+ * as the matching enum gn_kv_refusal. Any other error counts as a full store.
+ */
 void gn_kv_session_judged(struct gn_kv_session *s, enum gn_err verdict);
-/* So many entries that were judged OK did not get onto the disk: the other hears that there was no room. */
+/* Reports that this many accepted entries could not be written to disk. The peer is told that the store was full. */
 void gn_kv_session_lost(struct gn_kv_session *s, uint32_t entries);
-/* Fills `out` with whole frames; cap: at least GN_KV_FRAME_MAX. *len 0: nothing to say now. Errors of the source. */
+/* Writes complete frames to `out`, whose capacity `cap` must be at least GN_KV_FRAME_MAX. Sets `*len` to 0 if there
+ * is nothing to send yet. Returns any error from the source. */
 GN_MUST_CHECK enum gn_err gn_kv_session_write(struct gn_kv_session *s, uint8_t *out, size_t *len, size_t cap);
 
-/* Only the results are left to be exchanged: what was taken must be kept before ours is written. */
+/* Returns true if all entries have been received and RESULT has not been sent yet. The caller must commit the
+ * accepted entries before it calls gn_kv_session_write again. */
 bool gn_kv_session_is_ending(const struct gn_kv_session *s);
-/* Both sides have said everything. */
+/* Returns true if both sides have sent their last frame. */
 bool gn_kv_session_is_over(const struct gn_kv_session *s);
 bool gn_kv_session_was_cut(const struct gn_kv_session *s);
-/* The verdicts on the entries that were received so far. */
+/* Returns how many of the entries received so far were accepted and refused. */
 const struct gn_kv_result *gn_kv_session_result(const struct gn_kv_session *s);
-/* Entries sent so far. */
+/* Returns the number of entries sent so far. */
 uint64_t gn_kv_session_given(const struct gn_kv_session *s);
 
 #endif

@@ -1,4 +1,4 @@
-/* overlay/spaces/tasks.c - a ring that grows. */
+/* overlay/spaces/tasks.c - the task queue, implemented as a ring buffer that grows on demand. */
 #include "overlay/spaces/tasks.h"
 
 #include <string.h>
@@ -11,7 +11,9 @@ static bool grow_task_ring(struct gn_kv_tasks *q, const struct gn_alloc *alloc)
     struct gn_ranges_task *ring = gn_alloc_zeroed(alloc, cap, sizeof *ring);
     if (!ring)
         return false;
-    const uint32_t tail = q->cap - q->first; /* the ring is full: what lies behind `first`, then what lies before it */
+    /* The ring is full, so copy the tasks from `first` to the end of the array, and then the tasks that wrapped
+     * around. */
+    const uint32_t tail = q->cap - q->first;
     GN_CHECK(q->len == q->cap);
     if (q->len > 0) {
         memcpy(ring, q->ring + q->first, tail * sizeof *ring);

@@ -1,4 +1,4 @@
-/* overlay/spaces/ticket.c - invitations to a space, read and written. */
+/* overlay/spaces/ticket.c - parses and prints the tickets of a space. */
 #include "overlay/spaces/ticket.h"
 
 #include <string.h>
@@ -12,12 +12,12 @@
 
 static void wipe_bytes(void *data, size_t len)
 {
-    volatile uint8_t *p = data; /* not to be left out by the compiler */
+    volatile uint8_t *p = data; /* volatile stops the compiler from removing the stores. */
     for (size_t i = 0; i < len; i++)
         p[i] = 0;
 }
 
-/* ---- reading ---- */
+/* ---- Parsing ---- */
 
 static enum gn_err read_secret(uint8_t out[32], struct gn_slice value)
 {
@@ -58,10 +58,10 @@ static enum gn_err read_parameter(struct gn_kv_ticket *out, bool *has_read, stru
     if (gn_slice_eq(name, gn_slice_str("peer")) && out->peers_len < GN_KV_TICKET_PEERS_MAX &&
         gn_contact_parse(&out->peers[out->peers_len], (const char *)value.data, value.len) == GN_OK)
         out->peers_len++;
-    return GN_OK; /* others may come with a later version */
+    return GN_OK; /* Unknown parameters are ignored, because a later release may add some. */
 }
 
-/* Cuts `s` at the first `c` or `d`; gives what was before it. */
+/* Returns the text before the first `c` or `d` in `*s`, and advances `*s` past that separator. */
 static struct gn_slice cut_field(struct gn_slice *s, uint8_t c, uint8_t d)
 {
     size_t len = 0;
@@ -84,7 +84,8 @@ enum gn_err gn_kv_ticket_parse(struct gn_kv_ticket *out, const char *text, size_
     if (!err)
         err = gn_id_parse(&out->space, (const char *)id.data, id.len);
     while (!err && rest.len > 0) {
-        struct gn_slice value = cut_field(&rest, ',', '&'); /* '&' in older ones: a shell cuts there */
+        /* Older tickets separate parameters with '&', which needs quoting in a shell. */
+        struct gn_slice value = cut_field(&rest, ',', '&');
         const struct gn_slice name = cut_field(&value, '=', '=');
         err = read_parameter(out, &has_read, name, value);
     }
@@ -95,7 +96,7 @@ enum gn_err gn_kv_ticket_parse(struct gn_kv_ticket *out, const char *text, size_
     return err == GN_E_LIMIT ? err : GN_E_INVALID;
 }
 
-/* ---- writing ---- */
+/* ---- Printing ---- */
 
 static void add_text(struct gn_writer *w, const char *text)
 {

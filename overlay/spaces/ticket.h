@@ -1,13 +1,15 @@
-/* overlay/spaces/ticket.h - an invitation to a space:
- * ghostspace:<id>?read=...,seal=...,write=...,owner=...,peer=ID@HOST:PORT
+/* overlay/spaces/ticket.h - parses and prints tickets, which are invitations to a space.
  *
- * Life: plain values; gn_kv_ticket_wipe when done. Threads: any. Purity: pure. Format: docs/reference/protocol.md,
- * "Spaces".
+ *   ghostspace:<id>?read=...,seal=...,write=...,owner=...,peer=ID@HOST:PORT
  *
- * `read` is a secret that members know: it lets one find the others and hold a replica. `seal` is there for a sealed
- * space: the key of names and values, or nothing for a member that is to keep them without reading. `write` holds the
- * secret key of one writer and the owner's grant for it; `owner` the secret key of the space itself. Whoever has the
- * text has what is in it.
+ * - `read` is the secret that all members share. A node needs it to find the members and to hold a replica.
+ * - `seal` is present only for a sealed space, and is the key that encrypts names and values. In a storage-only
+ *   ticket it is empty.
+ * - `write` holds the secret key of one writer and the owner's grant for that writer.
+ * - `owner` is the secret key of the space itself.
+ *
+ * Anyone who has the text of a ticket has its permissions, so call gn_kv_ticket_wipe after use. The format is
+ * specified in docs/reference/protocol.md, "Spaces".
  */
 #ifndef GN_OVERLAY_SPACES_TICKET_H
 #define GN_OVERLAY_SPACES_TICKET_H
@@ -21,13 +23,13 @@
 #include "base/id.h"
 #include "overlay/spaces/writers.h"
 
-#define GN_KV_TICKET_MAX 2048U /* characters, without the NUL */
+#define GN_KV_TICKET_MAX 2048U /* Maximum length of a ticket in characters, excluding the NUL. */
 #define GN_KV_TICKET_PEERS_MAX 4U
 
 enum gn_kv_seal {
-    GN_KV_SEAL_NONE,   /* names and values are in the entries as they are */
-    GN_KV_SEAL_CLOSED, /* they are sealed, and the key is not ours: we keep them for others */
-    GN_KV_SEAL_OPEN,   /* they are sealed with `seal_key` */
+    GN_KV_SEAL_NONE,   /* Names and values are not encrypted. */
+    GN_KV_SEAL_CLOSED, /* Names and values are encrypted, and the ticket lacks the key (storage only). */
+    GN_KV_SEAL_OPEN,   /* Names and values are encrypted with `seal_key`. */
 };
 
 struct gn_kv_ticket {
@@ -37,16 +39,17 @@ struct gn_kv_ticket {
     uint8_t seal_key[32];
     bool can_write;
     uint8_t writer_seed[32];
-    struct gn_kv_grant grant; /* of this writer */
+    struct gn_kv_grant grant; /* The owner's grant for the key that `writer_seed` generates. */
     bool is_owner;
     uint8_t owner_seed[32];
     struct gn_contact peers[GN_KV_TICKET_PEERS_MAX];
     size_t peers_len;
 };
 
-/* INVALID: no ticket, or cut. LIMIT: too long. Signatures are not checked. Peers that cannot be read are skipped. */
+/* Parses a ticket without verifying signatures, and skips peer addresses that cannot be parsed. Returns GN_E_INVALID
+ * if the text is not a complete ticket, or GN_E_LIMIT if the text is too long. */
 GN_MUST_CHECK enum gn_err gn_kv_ticket_parse(struct gn_kv_ticket *out, const char *text, size_t len);
-/* Fills out, NUL-terminated. */
+/* Writes the ticket to `out` as NUL-terminated text. */
 void gn_kv_ticket_print(char out[GN_KV_TICKET_MAX + 1U], const struct gn_kv_ticket *t);
 void gn_kv_ticket_wipe(struct gn_kv_ticket *t);
 

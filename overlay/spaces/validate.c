@@ -1,4 +1,4 @@
-/* overlay/spaces/validate.c - keeping an entry or not. */
+/* overlay/spaces/validate.c - decides whether a replica accepts an entry. */
 #include "overlay/spaces/validate.h"
 
 static bool is_stored_valid(const struct gn_kv_rank *stored, const struct gn_kv_writers *writers, uint64_t wall_ms)
@@ -24,7 +24,7 @@ enum gn_err gn_kv_judge_unsigned(struct gn_kv_rank *rank, const struct gn_kv_ent
     if (err || !has_stored)
         return err;
     if (e->version == stored->version && gn_kv_writers_is_frozen(writers, &stored->writer))
-        return GN_OK; /* The heir's copy replaces the original. */
+        return GN_OK; /* The copy that the owner signed again replaces the revoked writer's original. */
     return gn_kv_rank_cmp(rank, stored) <= 0 ? GN_E_STALE : GN_OK;
 }
 

@@ -1,7 +1,4 @@
-/* overlay/spaces/validate.h - the one rule for whether a replica keeps an entry; every replica comes to the same.
- *
- * Life: plain calls. Threads: any. Purity: pure; wall-clock time is an argument.
- */
+/* overlay/spaces/validate.h - decides whether a replica accepts an entry. All replicas apply this same rule. */
 #ifndef GN_OVERLAY_SPACES_VALIDATE_H
 #define GN_OVERLAY_SPACES_VALIDATE_H
 
@@ -12,14 +9,23 @@
 #include "overlay/spaces/entry.h"
 #include "overlay/spaces/writers.h"
 
-/* OK: keep it instead of `stored`, the rank of what is there for its key (NULL: nothing; one that is dated ahead counts
- * as nothing, and one whose writer has no right to it any more). Fills *rank in any case.
- * EXPIRED: even its mark has ended; LIMIT: dated more than GN_KV_DRIFT_MS ahead; NOT_FOUND: the writer was never named;
- * PERMISSION: revoked; STALE: what is there is the same or newer; AUTH: the signature is wrong. */
+/* Returns GN_OK if `e` should replace the stored entry for its key. `stored` is the rank of the stored entry, or
+ * NULL if there is none. A stored entry is ignored if it is dated in the future or if its writer's grant no longer
+ * covers it. Always fills `*rank` with the rank of `e`.
+ *
+ * Errors:
+ *   GN_E_EXPIRED     The entry was deleted or expired more than GN_KV_MARK_S ago.
+ *   GN_E_LIMIT       The entry is dated more than GN_KV_DRIFT_MS in the future.
+ *   GN_E_NOT_FOUND   The writer has no grant.
+ *   GN_E_PERMISSION  The writer has been revoked.
+ *   GN_E_STALE       The stored entry is identical or newer.
+ *   GN_E_AUTH        The signature is invalid.
+ */
 GN_MUST_CHECK enum gn_err gn_kv_judge(struct gn_kv_rank *rank, const struct gn_kv_entry *e,
                                       const struct gn_kv_rank *stored, const struct gn_kv_writers *writers,
                                       const struct gn_crypto *crypto, uint64_t wall_ms);
-/* The same but for the signature, whose check takes longer than all else and may be done elsewhere: never AUTH. */
+/* Works like gn_kv_judge, but skips the signature, so that the caller can run that expensive check on another
+ * thread. Never returns GN_E_AUTH. */
 GN_MUST_CHECK enum gn_err gn_kv_judge_unsigned(struct gn_kv_rank *rank, const struct gn_kv_entry *e,
                                                const struct gn_kv_rank *stored, const struct gn_kv_writers *writers,
                                                const struct gn_crypto *crypto, uint64_t wall_ms);

@@ -1,8 +1,8 @@
-/* overlay/spaces/version.h - versions of entries: a hybrid logical clock in 53 bits.
+/* overlay/spaces/version.h - entry versions, which are 53-bit timestamps from a hybrid logical clock.
  *
- * Life: plain values. Threads: any. Purity: pure; wall-clock time is an argument.
- * After Kulkarni and others, "Logical Physical Clocks", 2014: milliseconds since 1970 in the upper 42 bits, a counter
- * in the lower 11. Such a number lasts until 2109, sorts by time, and is exact in JSON and JavaScript.
+ * The upper 42 bits are milliseconds since 1970, and the lower 11 bits are a counter. Such a version sorts by time,
+ * lasts until the year 2109, and is represented exactly in JSON and JavaScript. See Kulkarni et al., "Logical
+ * Physical Clocks", 2014.
  */
 #ifndef GN_OVERLAY_SPACES_VERSION_H
 #define GN_OVERLAY_SPACES_VERSION_H
@@ -12,7 +12,8 @@
 
 #define GN_KV_VERSION_MAX ((UINT64_C(1) << 53U) - 1U)
 #define GN_KV_VERSION_SHIFT 11U
-#define GN_KV_DRIFT_MS UINT64_C(300000) /* how far ahead of ours another clock may be */
+/* Maximum time by which another member's clock may be ahead of the local clock. */
+#define GN_KV_DRIFT_MS UINT64_C(300000)
 
 static inline uint64_t gn_kv_version_at(uint64_t ms)
 {
@@ -24,14 +25,16 @@ static inline uint64_t gn_kv_version_ms(uint64_t version)
     return version >> GN_KV_VERSION_SHIFT;
 }
 
-/* Is it dated further ahead than clocks may differ? Such an entry does not count, wherever it lies. */
+/* Returns true if `version` is more than GN_KV_DRIFT_MS in the future. An entry with such a version is treated as
+ * invalid even if it is already stored. */
 static inline bool gn_kv_version_is_ahead(uint64_t version, uint64_t wall_ms)
 {
     return gn_kv_version_ms(version) > wall_ms + GN_KV_DRIFT_MS;
 }
 
-/* The version of a write now: by the clock, but above *seen, the highest that was seen, which it becomes. What a wrong
- * clock dated ahead is forgotten as soon as the clock is right. */
+/* Returns the version for a new write and stores it in `*seen`, the highest version seen so far. The result is the
+ * current time or `*seen` + 1, whichever is higher. If `*seen` is too far in the future it is ignored, so that
+ * versions recover as soon as a wrong clock is corrected. */
 static inline uint64_t gn_kv_version_next(uint64_t *seen, uint64_t wall_ms)
 {
     const uint64_t now = gn_kv_version_at(wall_ms);

@@ -1,7 +1,7 @@
-/* overlay/spaces/write.c - compare-and-set, and the version of a write. */
+/* overlay/spaces/write.c - compare-and-set conditions and version numbers for local writes. */
 #include "overlay/spaces/write.h"
 
-/* version 0: there is no such key, or not any more. */
+/* `version` is the key's current version, or 0 if the key is missing, deleted or expired. */
 static bool is_condition_met(const struct gn_kv_change *change, uint64_t version)
 {
     switch (change->cond) {

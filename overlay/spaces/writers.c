@@ -1,4 +1,4 @@
-/* overlay/spaces/writers.c - grants, newest per writer. */
+/* overlay/spaces/writers.c - encodes and signs grants, and keeps the newest grant for each writer. */
 #include "overlay/spaces/writers.h"
 
 #include <stdbool.h>
@@ -23,7 +23,7 @@ void gn_kv_writers_fini(struct gn_kv_writers *w)
     w->len = w->cap = 0;
 }
 
-/* ---- grants ---- */
+/* ---- Encoding and signing grants ---- */
 
 static bool is_grant_name_valid(const char *name, size_t len)
 {
@@ -93,9 +93,9 @@ enum gn_err gn_kv_grant_decode(struct gn_kv_grant *out, struct gn_reader *in)
     return !in->failed && is_grant_name_valid(out->name, out->name_len) ? GN_OK : GN_E_MALFORMED;
 }
 
-/* ---- the list ---- */
+/* ---- The list of grants ---- */
 
-/* Where a writer stands, or should. */
+/* Returns the index of the writer's grant, or the index at which that grant would be inserted. */
 static size_t index_of(const struct gn_kv_writers *w, const struct gn_id *writer, bool *found)
 {
     size_t low = 0, high = w->len;
@@ -114,7 +114,8 @@ static bool is_newer(const struct gn_kv_grant *a, const struct gn_kv_grant *b)
 {
     if (a->seq != b->seq)
         return a->seq > b->seq;
-    return memcmp(a->sig, b->sig, SIG) > 0; /* an owner who signed two with one seq: all keep the same */
+    /* If two grants have the same `seq`, the signature breaks the tie, so that all replicas keep the same grant. */
+    return memcmp(a->sig, b->sig, SIG) > 0;
 }
 
 static enum gn_err grow_grants(struct gn_kv_writers *w)

@@ -1,4 +1,4 @@
-/* overlay/sync/ranges.c - range-based set reconciliation: one record in, its answers out. */
+/* overlay/sync/ranges.c - encodes reconciliation records and turns received records into tasks. */
 #include "overlay/sync/ranges.h"
 
 #include <stdbool.h>
@@ -10,16 +10,16 @@
 enum record { SPLIT = 1, LIST = 2, WANT = 3 };
 
 #define TAG_DIGITS 8U
-#define OWN_MAX 256U /* own items that are compared with a list */
+#define OWN_MAX 256U /* Maximum number of local items that are compared with a LIST record. */
 
-/* ---- digits ---- */
+/* ---- Digits of a place ---- */
 
 static unsigned digit_at(const uint8_t place[GN_SYNC_PLACE], unsigned i)
 {
     return i % 2U ? place[i / 2U] & 15U : place[i / 2U] >> 4U;
 }
 
-/* The eight digits behind `depth`; those behind the end are 0. */
+/* Returns the tag of `place`, which is the eight digits that follow the first `depth` digits, padded with zeros. */
 static uint32_t tag_of(const uint8_t place[GN_SYNC_PLACE], unsigned depth)
 {
     uint32_t tag = 0;
@@ -35,7 +35,7 @@ static struct gn_sync_range subrange_of_tag(struct gn_sync_range range, uint32_t
     return range;
 }
 
-/* ---- records ---- */
+/* ---- Encoding records ---- */
 
 static void write_range(struct gn_writer *w, enum record type, const struct gn_sync_range *range)
 {
@@ -55,7 +55,7 @@ static enum gn_err read_range(struct gn_sync_range *range, struct gn_reader *in,
     return padded && !in->failed ? GN_OK : GN_E_MALFORMED;
 }
 
-/* Never 0 unless the range is empty. */
+/* Returns the keyed hash of a range's sum. The result is 0 only for an empty range. */
 static uint64_t range_mark(const struct gn_ranges *r, const struct gn_set_sum *sum)
 {
     uint8_t bytes[GN_SET_SUM_BYTES];
@@ -112,18 +112,20 @@ enum gn_err gn_ranges_write(const struct gn_ranges *r, struct gn_writer *out, co
         write_range(out, WANT, &task->range);
         return GN_OK;
     }
-    if (task->range.depth > 0) { /* of everything the sums are cheaper than a list, when nothing differs */
+    if (task->range.depth > 0) {
+        /* The entire set is always sent as a SPLIT, which is cheaper than a LIST if the two sets are equal. */
         enum gn_err err = r->set->items(r->set->ctx, items, &len, GN_RANGES_LIST_MAX + 1U, &task->range);
         if (err)
             return err;
     }
     if (task->range.depth == 0 || len > GN_RANGES_LIST_MAX)
-        return write_split(r, out, &task->range); /* a place holds one item, so there is something to split */
+        /* The range can be split, because a range of maximum depth holds at most one item. */
+        return write_split(r, out, &task->range);
     write_list(r, out, &task->range, items, len);
     return GN_OK;
 }
 
-/* ---- a split ---- */
+/* ---- Handling a SPLIT record ---- */
 
 static void add_task(struct gn_ranges_tasks *tasks, enum gn_ranges_act act, struct gn_sync_range range)
 {
@@ -148,7 +150,7 @@ static enum gn_err handle_split(const struct gn_ranges *r, struct gn_ranges_task
     return err;
 }
 
-/* ---- a list ---- */
+/* ---- Handling a LIST record ---- */
 
 struct listed {
     uint32_t tag;
@@ -180,8 +182,8 @@ struct comparison {
     struct gn_ranges_tasks *tasks;
 };
 
-/* All items of one tag: nearly always one of each side at most. The side that has the newer one sends it; where that
- * cannot be told, both do. */
+/* Compares the local and remote items that share one tag. Each side almost always has at most one such item, and the
+ * side with the newer item sends it. If neither side is clearly newer, both sides send their items. */
 static void compare_tag(struct comparison *c, uint32_t tag, const struct gn_sync_item *own, size_t own_len,
                         const struct listed *theirs, size_t theirs_len)
 {
@@ -234,13 +236,14 @@ static enum gn_err handle_list(const struct gn_ranges *r, struct gn_ranges_tasks
     if (err)
         return err;
     if (own_len > OWN_MAX)
-        add_task(tasks, GN_RANGES_ANSWER, c.range); /* with a split */
+        /* There are too many local items to compare, so reply with a SPLIT. */
+        add_task(tasks, GN_RANGES_ANSWER, c.range);
     else
         compare_lists(&c, own, own_len, theirs, theirs_len);
     return GN_OK;
 }
 
-/* ---- any record ---- */
+/* ---- Dispatching a record ---- */
 
 enum gn_err gn_ranges_step(const struct gn_ranges *r, struct gn_ranges_tasks *tasks, struct gn_reader *in)
 {

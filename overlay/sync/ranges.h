@@ -1,18 +1,19 @@
-/* overlay/sync/ranges.h - finds what differs between two large sets by comparing the sums of ever smaller ranges.
+/* overlay/sync/ranges.h - finds the differences between two large sets by comparing sums over ever smaller ranges.
  *
- * Life: plain values; no state is kept between records. Threads: one owner. Purity: pure.
- * After Meyer, "Range-Based Set Reconciliation", SRDS 2023, with 16 parts. Format: docs/reference/protocol.md,
- * "Spaces".
+ * The algorithm follows Meyer, "Range-Based Set Reconciliation", SRDS 2023, and splits a range into 16 subranges.
+ * The format is specified in docs/reference/protocol.md, "Spaces".
  *
- * Both sides answer the other's records until none is left. Each record is judged alone, against the set as it is now,
- * so that the set may change meanwhile and answers may be left out: the next reconciliation finds what this one missed.
+ * Each side answers the other side's records until no record is left. No state is kept between records, and each
+ * record is compared with the current contents of the set. The set may therefore change during a reconciliation, and
+ * replies may be dropped. The next reconciliation finds any difference that was missed.
  *
- *   SPLIT 1 | range | 16 marks u64          what the sums of my 16 parts are; 0: nothing is there
- *   LIST  2 | range | n u8 | n items        all that I have there: digits u32 | version 7 | mark u16
- *   WANT  3 | range                         send me all that you have there
+ *   SPLIT 1 | range | 16 marks u64     a mark for the sum of each subrange, or 0 if the subrange is empty
+ *   LIST  2 | range | n u8 | n items   all of the sender's items in the range: digits u32 | version 7 | mark u16
+ *   WANT  3 | range                    requests all of the receiver's items in the range
  *
- * range = depth u8 and its digits, two in a byte. The digits of an item are the eight behind the range's. Marks are
- * keyed hashes, so that a collision in one reconciliation is none in the next.
+ * A range is encoded as `depth u8` followed by its hex digits, two per byte. The digits of an item are the eight
+ * digits of its place that follow the range's digits. A mark is a short keyed hash. The key changes with each
+ * reconciliation, so a hash collision does not repeat.
  */
 #ifndef GN_OVERLAY_SYNC_RANGES_H
 #define GN_OVERLAY_SYNC_RANGES_H
@@ -24,19 +25,19 @@
 #include "base/slice.h"
 #include "overlay/sync/set.h"
 
-#define GN_RANGES_LIST_MAX 32U    /* a range with more items is split */
-#define GN_RANGES_TASKS_MAX 384U  /* that one record leads to */
-#define GN_RANGES_RECORD_MAX 440U /* bytes */
+#define GN_RANGES_LIST_MAX 32U    /* Maximum number of items in a LIST record. A larger range is split. */
+#define GN_RANGES_TASKS_MAX 384U  /* Maximum number of tasks that one record can produce. */
+#define GN_RANGES_RECORD_MAX 440U /* Maximum size of a record in bytes. */
 
-/* What is to be done about a range. A task is small and its record is written when there is room for it: a side that
- * cannot send goes on reading, so that two busy sides never wait for each other. */
+/* The action to take for a range. Actions are queued as small tasks, and the records are encoded only when they can
+ * be sent. A side that cannot send can therefore keep reading, which prevents a deadlock between two busy peers. */
 enum gn_ranges_act {
-    GN_RANGES_ANSWER, /* the other has something else there: tell it what we have (gn_ranges_write) */
-    GN_RANGES_WANT,   /* the other has something newer there: ask for it (gn_ranges_write) */
-    GN_RANGES_GIVE,   /* the other lacks what we have there: send the items themselves */
+    GN_RANGES_ANSWER, /* The range differs. Describe the local items to the peer with gn_ranges_write. */
+    GN_RANGES_WANT,   /* The peer has newer items in the range. Request them with gn_ranges_write. */
+    GN_RANGES_GIVE,   /* The peer lacks the local items in the range. Send those items. */
 };
 struct gn_ranges_task {
-    uint8_t act; /* enum gn_ranges_act */
+    uint8_t act; /* A value of enum gn_ranges_act. */
     struct gn_sync_range range;
 };
 struct gn_ranges_tasks {
@@ -46,15 +47,17 @@ struct gn_ranges_tasks {
 
 struct gn_ranges {
     const struct gn_sync_set *set;
-    uint8_t key[16]; /* new for each reconciliation, the same on both sides */
+    uint8_t key[16]; /* Hash key for the marks. Both sides share it, and each reconciliation uses a new key. */
 };
 
-/* The first task of the side that begins: an answer about everything. */
+/* Returns the initiator's first task, which describes the entire set. */
 struct gn_ranges_task gn_ranges_begin(void);
-/* Writes the record of a task that is no GIVE; GN_RANGES_RECORD_MAX bytes must be free. Errors of the set. */
+/* Encodes the record for `task`, which must not be a GN_RANGES_GIVE task. `out` must have GN_RANGES_RECORD_MAX free
+ * bytes. Returns any error from the set's callbacks. */
 GN_MUST_CHECK enum gn_err gn_ranges_write(const struct gn_ranges *r, struct gn_writer *out,
                                           const struct gn_ranges_task *task);
-/* Reads one record and fills `tasks`. MALFORMED; errors of the set. */
+/* Reads one record from `in` and fills `tasks` with the actions that the record requires. Returns GN_E_MALFORMED if
+ * the record is invalid, or any error from the set's callbacks. */
 GN_MUST_CHECK enum gn_err gn_ranges_step(const struct gn_ranges *r, struct gn_ranges_tasks *tasks,
                                          struct gn_reader *in);
 

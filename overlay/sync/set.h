@@ -1,10 +1,10 @@
-/* overlay/sync/set.h - a set as reconciliation sees it: items at places, and the sums of ranges of places.
+/* overlay/sync/set.h - the interface through which reconciliation reads a set.
  *
- * Life: struct gn_sync_set is filled by the owner of the set, and borrowed. Threads: one owner. Purity: reading answers
- * at once and changes nothing.
+ * Each item has a place, which is a hash of the item's name and consists of 32 hexadecimal digits. A place holds at
+ * most one item. A range consists of all places that start with a given prefix of digits.
  *
- * A place is 32 hexadecimal digits, spread evenly (a hash of the item's name), and holds one item at most. A range is
- * all places that begin with the same digits.
+ * The owner of the set provides the callbacks in struct gn_sync_set. They are synchronous and must not change the
+ * set.
  */
 #ifndef GN_OVERLAY_SYNC_SET_H
 #define GN_OVERLAY_SYNC_SET_H
@@ -23,26 +23,27 @@
 #define GN_SYNC_VERSION_MAX ((UINT64_C(1) << 56U) - 1U)
 
 struct gn_sync_range {
-    uint8_t place[GN_SYNC_PLACE]; /* digits behind `depth` are 0 */
-    uint8_t depth;                /* digits, 0 (everything) to GN_SYNC_DIGITS (one place) */
+    uint8_t place[GN_SYNC_PLACE]; /* Prefix of the range. All digits after the first `depth` are 0. */
+    uint8_t depth; /* Length of the prefix in digits, from 0 (the entire set) to GN_SYNC_DIGITS (a single place). */
 };
 
 struct gn_sync_item {
     uint8_t place[GN_SYNC_PLACE];
-    uint64_t version; /* the newer one of two items at a place wins; at most GN_SYNC_VERSION_MAX */
+    /* If two items have the same place, the higher version wins. The maximum is GN_SYNC_VERSION_MAX. */
+    uint64_t version;
     struct gn_id hash;
 };
 
 struct gn_sync_set {
-    /* The sums of the 16 ranges that are one digit longer; range->depth < GN_SYNC_DIGITS. */
+    /* Fills `out` with the sums of the 16 subranges of `range`, whose depth must be less than GN_SYNC_DIGITS. */
     enum gn_err (*sums)(void *ctx, struct gn_set_sum out[16], const struct gn_sync_range *range);
-    /* The first items of a range in order, `cap` at most. */
+    /* Fills `out` with up to `cap` items from the start of `range`, sorted by place. */
     enum gn_err (*items)(void *ctx, struct gn_sync_item *out, size_t *len, size_t cap,
                          const struct gn_sync_range *range);
     void *ctx;
 };
 
-/* The range one digit longer. */
+/* Returns the subrange whose prefix is the prefix of `range` followed by `digit`. */
 static inline struct gn_sync_range gn_sync_child(struct gn_sync_range range, unsigned digit)
 {
     GN_CHECK(range.depth < GN_SYNC_DIGITS && digit < 16U);
@@ -51,7 +52,7 @@ static inline struct gn_sync_range gn_sync_child(struct gn_sync_range range, uns
     return range;
 }
 
-/* Makes `place` the one behind it. False: it was the last. */
+/* Increments `place`. Returns false if `place` was the highest place and has wrapped around. */
 static inline bool gn_sync_next_place(uint8_t place[GN_SYNC_PLACE])
 {
     for (size_t i = GN_SYNC_PLACE; i-- > 0;)

@@ -1,5 +1,4 @@
-/* storage/spaces/lmdb_space.c - replicas of spaces on disk: batches, and writing entries with their indexes and sums.
- */
+/* storage/spaces/lmdb_space.c - the LMDB tables that hold the entries, indexes and range sums of all spaces. */
 #include "storage/spaces/lmdb_space.h"
 
 #include <stdio.h>
@@ -10,40 +9,45 @@
 #include "storage/store/lmdb_format.h"
 
 enum gn_space_table {
-    GN_SPACE_SYSTEM,  /* "format"; "change" -> the last number given; "gaps"; "horizon", space u32 */
-    GN_SPACE_INFO,    /* space u32, name -> checksum, value */
-    GN_SPACE_ENTRIES, /* space u32, place 16 -> checksum, header, key, entry */
-    GN_SPACE_KEYS,    /* space u32, key -> place 16 */
-    GN_SPACE_CHANGES, /* space u32, change u64 -> place 16 */
-    GN_SPACE_EXPIRY,  /* ends u64, space u32, place 16 -> nothing */
-    GN_SPACE_SUMS,    /* space u32, depth u8, digits u16 -> checksum, sum */
+    /* Store-wide rows: "format", "change" (the last change number), "gaps", and "horizon" for each space. */
+    GN_SPACE_SYSTEM,
+    GN_SPACE_INFO,    /* Metadata: space u32, name -> checksum, value */
+    GN_SPACE_ENTRIES, /* Entries: space u32, place 16 -> checksum, header, key, entry */
+    GN_SPACE_KEYS,    /* Name index: space u32, key -> place 16 */
+    GN_SPACE_CHANGES, /* Change index: space u32, change u64 -> place 16 */
+    GN_SPACE_EXPIRY,  /* Expiry index: ends u64, space u32, place 16 -> empty value */
+    GN_SPACE_SUMS,    /* Range sums: space u32, depth u8, digits u16 -> checksum, sum */
     GN_SPACE_TABLES
 };
 
-#define GN_SPACE_HEADER 58U /* of an entry: change u64 | version u64 | ends u64 | hash 32 | key length u8 */
-#define GN_SPACE_SUMMED 4U  /* digits of the smallest ranges with stored sums */
-#define GN_SPACE_DUE 28U    /* bytes of a key of GN_SPACE_EXPIRY */
+/* Bytes reserved for a row header: change u64 | version u64 | ends u64 | hash 32 | key length u8 */
+#define GN_SPACE_HEADER 58U
+#define GN_SPACE_SUMMED 4U /* Sums are stored for prefixes of up to this many hex digits. */
+#define GN_SPACE_DUE 28U   /* Size in bytes of a key in the GN_SPACE_EXPIRY table. */
 
 /* The removal records of a space are stored as the entries of a second space whose number has this bit. They therefore
  * have change numbers and expire like entries, and earlier releases ignore them. */
 #define REMOVALS 0x80000000U
 #define GAPS_MAX 256U
-#define GAP_BYTES 16U /* the last number before the gap u64 | the last number in it u64 */
+/* Size of a gap record: the last change number before the gap (u64) and the last number in the gap (u64). */
+#define GAP_BYTES 16U
 #define HORIZON_KEY 11U
 
 struct gn_space_store {
     struct gn_lmdb_env env;
-    uint64_t change, committed_change;                                    /* the last number given; as committed */
-    uint8_t row[GN_SPACE_HEADER + GN_SPACE_KEY_MAX + GN_SPACE_BYTES_MAX]; /* being put together */
+    uint64_t change, committed_change; /* The last change number that was assigned, and its value at the last commit. */
+    /* Scratch buffer in which write_row builds a row. */
+    uint8_t row[GN_SPACE_HEADER + GN_SPACE_KEY_MAX + GN_SPACE_BYTES_MAX];
 };
 
-/* space u32 and what lies behind it; room for one byte more than a key has. */
+/* An LMDB key that starts with the space number (u32). The spare byte lets a search start just after a key of
+ * maximum length. */
 struct gn_space_key {
     uint8_t bytes[4U + GN_SPACE_KEY_MAX + 1U];
     size_t len;
 };
 
-/* ---- The reading half of the spaces' store ---- */
+/* ---- Keys and rows ---- */
 
 static struct gn_space_key space_key_of(uint32_t space, const void *data, size_t len)
 {
@@ -59,7 +63,7 @@ static MDB_val space_key_val(const struct gn_space_key *k)
     return gn_lmdb_env_val(k->bytes, k->len);
 }
 
-/* The key of the sum of the range that begins with `depth` digits of place. */
+/* Returns the LMDB key of the sum for the range whose prefix is the first `depth` hex digits of `place`. */
 static struct gn_space_key space_sum_key(uint32_t space, const uint8_t place[GN_SPACE_PLACE], unsigned depth)
 {
     const unsigned digits = (unsigned)gn_load_u16(place) & (0xffffU << (16U - 4U * depth));
@@ -67,14 +71,14 @@ static struct gn_space_key space_sum_key(uint32_t space, const uint8_t place[GN_
     return space_key_of(space, rest, sizeof rest);
 }
 
-/* Says that `what` is damaged; returns CORRUPT. */
+/* Records the error message that `what` is damaged, and returns GN_E_CORRUPT. */
 static enum gn_err space_damaged(struct gn_space_store *s, const char *what)
 {
     (void)snprintf(s->env.why, sizeof s->env.why, "%.160s: %s is damaged", s->env.path, what);
     return GN_E_CORRUPT;
 }
 
-/* Every read begins here: what the one before it lent ends. */
+/* Returns the transaction to read from. Data from the previous read becomes invalid. */
 static enum gn_err space_read(struct gn_space_store *s, MDB_txn **txn)
 {
     gn_lmdb_env_release(&s->env);
@@ -86,7 +90,7 @@ static struct gn_slice slice_of(MDB_val v)
     return gn_slice_of(v.mv_data, v.mv_size);
 }
 
-/* Out of a row of GN_SPACE_ENTRIES; borrows it. */
+/* Decodes a row of the GN_SPACE_ENTRIES table. The slices in `*out` point into the row. */
 static enum gn_err space_decode(struct gn_space_store *s, struct gn_space_entry *out, MDB_val key, MDB_val value)
 {
     struct gn_slice data;
@@ -105,7 +109,7 @@ static enum gn_err space_decode(struct gn_space_store *s, struct gn_space_entry 
     return r.failed ? space_damaged(s, "an entry") : GN_OK;
 }
 
-/* ---- by place ---- */
+/* ---- Reading by place ---- */
 
 enum gn_err gn_lmdb_space_next(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,
                                const uint8_t from[GN_SPACE_PLACE])
@@ -127,7 +131,7 @@ enum gn_err gn_lmdb_space_next(struct gn_space_store *s, struct gn_space_entry *
     return rc ? gn_lmdb_env_error(&s->env, rc, "reading") : space_decode(s, out, key, value);
 }
 
-/* A stored sum; zero when there is none. */
+/* Reads the stored sum of a range. A missing row is read as a zero sum. */
 static enum gn_err space_sum_get(struct gn_space_store *s, MDB_txn *txn, struct gn_set_sum *out,
                                  const struct gn_space_key *key)
 {
@@ -198,7 +202,8 @@ enum gn_err gn_lmdb_space_sums(struct gn_space_store *s, struct gn_set_sum out[1
 {
     MDB_txn *txn = NULL;
     memset(out, 0, 16U * sizeof *out);
-    if (depth >= GN_SPACE_SUMMED) /* below the stored sums few entries are left: they are added up */
+    /* No sums are stored at this depth. The range has few entries, so add them up directly. */
+    if (depth >= GN_SPACE_SUMMED)
         return gn_lmdb_space_range(s, space, place, depth, add_to_digit_sum,
                                    &(struct digit_sums){.sums = out, .depth = depth});
     enum gn_err err = space_read(s, &txn);
@@ -212,20 +217,20 @@ enum gn_err gn_lmdb_space_sums(struct gn_space_store *s, struct gn_set_sum out[1
     return err;
 }
 
-/* ---- by key, by change ---- */
+/* ---- Reading by key or by change number ---- */
 
 struct walk {
     struct gn_space_store *s;
     MDB_txn *txn;
     enum gn_space_table table;
-    struct gn_space_key from; /* the first row that is wanted, or would be */
-    size_t prefix_len;        /* rows end where these first bytes of `from` change */
+    struct gn_space_key from; /* The walk starts at the first row whose key is not less than this key. */
+    size_t prefix_len; /* The walk ends at the first key that does not share this many leading bytes with `from`. */
     gn_space_visit_fn visit;
     void *data;
 };
 
-/* The entry that a row of an index leads to. NOT_FOUND: a name that leads nowhere, or to an entry of another name. Such
- * rows were left by versions that did not expect an entry to change its name. */
+/* Reads the entry that an index row points to. Returns GN_E_NOT_FOUND if a row of the name index points to no entry,
+ * or to an entry with a different name. Earlier releases left such rows behind when an entry was renamed. */
 static enum gn_err follow_index_row(const struct walk *w, struct gn_space_entry *e, MDB_val key, MDB_val place)
 {
     const struct gn_space_key at =
@@ -240,7 +245,7 @@ static enum gn_err follow_index_row(const struct walk *w, struct gn_space_entry 
     return !err && by_name && !gn_slice_eq(e->key, name) ? GN_E_NOT_FOUND : err;
 }
 
-/* Goes through an index and gives the entries that it names. */
+/* Iterates over an index and calls the visitor for each entry that the index points to. */
 static enum gn_err walk_index(const struct walk *w)
 {
     struct gn_space_store *s = w->s;
@@ -268,18 +273,18 @@ enum gn_err gn_lmdb_space_list(struct gn_space_store *s, uint32_t space, struct 
 {
     struct walk w = {.s = s, .table = GN_SPACE_KEYS, .prefix_len = 4U + prefix.len, .visit = visit, .data = data};
     if (prefix.len > GN_SPACE_KEY_MAX)
-        return GN_OK; /* no key is that long */
+        return GN_OK; /* No stored key can match such a long prefix. */
     enum gn_err err = space_read(s, &w.txn);
     if (err)
         return err;
     const size_t both = prefix.len < after.len ? prefix.len : after.len;
     const int order = both ? memcmp(after.data, prefix.data, both) : 0;
     if (order > 0)
-        return GN_OK; /* behind all that begin with the prefix */
+        return GN_OK; /* `after` sorts after every key that has the prefix. */
     w.from = space_key_of(space, prefix.data, prefix.len);
     if (order == 0 && after.len > 0 && after.len >= prefix.len) {
         w.from = space_key_of(space, after.data, after.len < GN_SPACE_KEY_MAX ? after.len : GN_SPACE_KEY_MAX);
-        w.from.bytes[w.from.len++] = 0; /* the first that can lie behind it */
+        w.from.bytes[w.from.len++] = 0; /* Appending a zero byte gives the smallest key greater than `after`. */
     }
     return walk_index(&w);
 }
@@ -300,7 +305,7 @@ enum gn_err gn_lmdb_space_changes(struct gn_space_store *s, uint32_t space, uint
 struct merge {
     gn_space_visit_fn visit;
     void *data;
-    uint64_t after, before; /* only the changes between these two are visited */
+    uint64_t after, before; /* Only the change numbers between `after` and `before` are visited. */
     bool stopped;
 };
 
@@ -325,7 +330,8 @@ enum gn_err gn_lmdb_space_events(struct gn_space_store *s, uint32_t space, uint6
 {
     struct merge m = {.visit = visit, .data = data, .after = after};
     enum gn_err err = GN_OK;
-    /* Each round visits one of the two sequences up to the next change of the other. */
+    /* Merge entries and removal records. Each round visits one of the two sequences up to the next change number of
+     * the other sequence. */
     for (uint32_t from = space; !err && !m.stopped && m.before != UINT64_MAX; from ^= REMOVALS) {
         m.before = UINT64_MAX;
         err = gn_lmdb_space_changes(s, from ^ REMOVALS, m.after, note_first_change, &m.before);
@@ -346,7 +352,8 @@ enum gn_err gn_lmdb_space_ending(struct gn_space_store *s, struct gn_space_entry
 {
     MDB_txn *txn = NULL;
     MDB_cursor *cursor = NULL;
-    uint8_t successor[GN_SPACE_DUE + 1U] = {0}; /* one byte more: the first that can lie behind it */
+    /* The extra zero byte makes this the smallest key greater than `*at`. */
+    uint8_t successor[GN_SPACE_DUE + 1U] = {0};
     enum gn_err err = space_read(s, &txn);
     if (err)
         return err;
@@ -380,7 +387,7 @@ uint64_t gn_lmdb_space_last_durable(const struct gn_space_store *s)
     return s->env.write ? s->committed_change : s->change;
 }
 
-/* ---- info ---- */
+/* ---- Reading metadata ---- */
 
 enum gn_err gn_lmdb_space_info(struct gn_space_store *s, struct gn_slice *out, uint32_t space, const char *name)
 {
@@ -426,7 +433,7 @@ static const char *const table_names[GN_SPACE_TABLES] = {"system",  "info",   "e
 static const struct gn_lmdb_schema schema = {
     .format = "ghostnet spaces", .version = 1, .tables = table_names, .tables_len = GN_SPACE_TABLES};
 
-/* ---- life ---- */
+/* ---- Opening and closing ---- */
 
 static enum gn_err read_change(struct gn_space_store *s)
 {
@@ -483,7 +490,7 @@ void gn_lmdb_space_trim(struct gn_space_store *s)
     gn_lmdb_env_trim(&s->env);
 }
 
-/* ---- batches ---- */
+/* ---- Batches ---- */
 
 static int put_row(struct gn_space_store *s, enum gn_space_table table, MDB_val key, MDB_val value)
 {
@@ -529,9 +536,10 @@ bool gn_lmdb_space_in_batch(const struct gn_space_store *s)
     return s->env.write != NULL;
 }
 
-/* ---- an entry and all that follows from it ---- */
+/* ---- Writing an entry with its indexes and sums ---- */
 
-/* Replaces `old` by `now` in the sums of the ranges that hold the place; either may be NULL. */
+/* Replaces the hash `old` with the hash `now` in the sum of every range that contains `place`. Either hash may be
+ * NULL. */
 static enum gn_err change_sums(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE],
                                const struct gn_id *old, const struct gn_id *now)
 {
@@ -571,9 +579,9 @@ static void due_key(uint8_t out[GN_SPACE_DUE], uint32_t space, const struct gn_s
     space_due_write(out, &due);
 }
 
-/* A name leads to one place. Two entries may have had the same name, though, or the index another one than the entry:
- * a space that is opened with its key renames its entries one by one, and what others write is not ours to trust. So
- * each entry takes out only the row that leads to itself, and a row that is not there is no damage. */
+/* Removes the name index row of `old`, but only if that row points to `old`. Two entries can have the same name,
+ * because a sealed space renames its entries one by one when it gets its key, and because other writers are not
+ * trusted. A missing row is therefore not treated as corruption. */
 static int unindex_name(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *old)
 {
     const struct gn_space_key name = space_key_of(space, old->key.data, old->key.len);
@@ -584,13 +592,15 @@ static int unindex_name(struct gn_space_store *s, uint32_t space, const struct g
     return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
-/* Takes what the indexes say of an entry out of them; its name stays when another entry of the same name follows. */
+/* Removes an entry from the indexes. Pass false for `with_name` if an entry with the same name is about to replace
+ * it. */
 static int unindex_entry(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *old, bool with_name)
 {
     const struct gn_space_key change = change_key(space, old->change);
     uint8_t due[GN_SPACE_DUE];
     MDB_val k = space_key_val(&change);
-    int rc = with_name ? unindex_name(s, space, old) : 0; /* first: the name lies in the row that is going */
+    /* Do this first, because old->key points into the database and a write can move it. */
+    int rc = with_name ? unindex_name(s, space, old) : 0;
     if (rc == 0)
         rc = mdb_del(s->env.write, s->env.tables[GN_SPACE_CHANGES], &k, NULL);
     if (rc == 0 && old->ends != UINT64_MAX) {
@@ -601,7 +611,8 @@ static int unindex_entry(struct gn_space_store *s, uint32_t space, const struct 
     return rc;
 }
 
-/* Writes nothing when the name leads there already, as it does with every new version of an entry. */
+/* Adds the entry to the name index. Writes nothing if the name already points to the entry's place, which is the
+ * case for every update of a key. */
 static int index_name(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e)
 {
     const struct gn_space_key name = space_key_of(space, e->key.data, e->key.len);
@@ -648,7 +659,7 @@ static int write_row(struct gn_space_store *s, uint32_t space, const struct gn_s
     return rc;
 }
 
-/* What is at a place, inside the batch. `found` false: nothing. */
+/* Reads the entry with the LMDB key `at` in the open batch. Sets `*found` to false if there is none. */
 static enum gn_err find_entry_in_batch(struct gn_space_store *s, struct gn_space_entry *old, bool *found,
                                        const struct gn_space_key *at)
 {
@@ -698,9 +709,9 @@ enum gn_err gn_lmdb_space_remove(struct gn_space_store *s, uint32_t space, const
     return err ? err : change_sums(s, space, at.bytes + 4, &old_hash, NULL);
 }
 
-/* ---- change numbers from which a reader cannot resume ---- */
+/* ---- Change numbers from which a watch cannot resume ---- */
 
-/* A missing row is read as an empty one. */
+/* Reads a row of the system table. A missing row is read as an empty value. */
 static enum gn_err read_system_row(struct gn_space_store *s, struct gn_slice *out, MDB_val key)
 {
     MDB_txn *txn = NULL;
@@ -757,7 +768,8 @@ enum gn_err gn_lmdb_space_skip(struct gn_space_store *s, uint64_t last)
         return err;
     uint64_t before = s->change;
     size_t len = old.len - old.len % GAP_BYTES;
-    if (len > 0 && gn_load_u64(old.data + len - 8U) == s->change) { /* The last gap is extended. */
+    if (len > 0 && gn_load_u64(old.data + len - 8U) == s->change) {
+        /* Extend the last gap, because no change has followed it. */
         len -= GAP_BYTES;
         before = gn_load_u64(old.data + len);
     }
@@ -841,7 +853,7 @@ enum gn_err gn_lmdb_space_expire(struct gn_space_store *s, size_t *removed, gn_w
     return GN_OK;
 }
 
-/* ---- info ---- */
+/* ---- Writing metadata and deleting a space ---- */
 
 enum gn_err gn_lmdb_space_set_info(struct gn_space_store *s, uint32_t space, const char *name, struct gn_slice data)
 {

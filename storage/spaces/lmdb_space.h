@@ -1,14 +1,14 @@
-/* storage/spaces/lmdb_space.h - the replicas of key-value spaces on disk, with the sums that reconciliation compares.
+/* storage/spaces/lmdb_space.h - stores the replicas of key-value spaces in LMDB.
  *
- * Life: gn_lmdb_space_open .. _close. Threads: one owner. Purity: touches the disk.
+ * The replicas have their own LMDB folder, so that their writes never wait for a batch of the node's record store.
+ * Each space is identified by a number. An entry is stored at its place, which is a hash of its key, and is also
+ * indexed by key and by change number. The store maintains a sum of entry hashes for every place prefix of one to
+ * four hex digits, so that comparing two replicas reads few entries.
  *
- * An LMDB folder of its own beside the node's store: writing here never waits for a batch there. A space has a number.
- * An entry lies at a place (a hash of its key), is found by its key in order, by its number of change, and by its
- * place; sums are kept for all ranges of one to four digits, so that comparing two replicas reads little of them.
- *
- * Writes stand between begin and commit; when commit gives OK they are on the disk. After any error of a write the
- * batch must be rolled back. Any call may return IO, CORRUPT, NO_MEMORY; writes NO_SPACE: gn_lmdb_space_error says
- * more.
+ * Writes must be made between gn_lmdb_space_begin and gn_lmdb_space_commit, and are on disk when the commit returns
+ * GN_OK. If a write fails, the batch must be rolled back. Any function may return GN_E_IO, GN_E_CORRUPT or
+ * GN_E_NO_MEMORY, and writes may return GN_E_NO_SPACE. gn_lmdb_space_error gives the details. Only one thread may
+ * use a store.
  */
 #ifndef GN_STORAGE_SPACES_LMDB_SPACE_H
 #define GN_STORAGE_SPACES_LMDB_SPACE_H
@@ -27,8 +27,8 @@
 
 #define GN_SPACE_PLACE 16U
 #define GN_SPACE_KEY_MAX 255U
-#define GN_SPACE_BYTES_MAX 66048U /* of an entry */
-#define GN_SPACE_BATCH 1024U      /* writes between begin and commit */
+#define GN_SPACE_BYTES_MAX 66048U /* Maximum size of an encoded entry. */
+#define GN_SPACE_BATCH 1024U      /* Maximum number of writes in one batch. */
 #define GN_SPACE_INFO_MAX 65536U
 
 struct gn_space_entry {
@@ -36,97 +36,107 @@ struct gn_space_entry {
     struct gn_slice key;
     struct gn_id hash;
     uint64_t version;
-    gn_wall_s ends;        /* UINT64_MAX: never */
-    struct gn_slice bytes; /* the entry itself */
-    uint64_t change;       /* given by put: higher than all before it, in all spaces */
-    bool removed;          /* it is a removal record, and `bytes` is the id of the removed entry's writer */
+    gn_wall_s ends;        /* When the store discards the entry, or UINT64_MAX for never. */
+    struct gn_slice bytes; /* The encoded, signed entry. */
+    uint64_t change;       /* Change number, assigned by gn_lmdb_space_put from a counter that all spaces share. */
+    bool removed;          /* True for a removal record, in which `bytes` is the id of the removed entry's writer. */
 };
 
 struct gn_space_store;
 
-/* As gn_lmdb_store_open. */
+/* Opens the store. The options and errors are the same as for gn_lmdb_store_open. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_open(struct gn_space_store **out, char why[GN_LMDB_STORE_WHY_MAX],
                                              const struct gn_alloc *alloc, const struct gn_lmdb_store_options *options);
 void gn_lmdb_space_close(struct gn_space_store *s);
-const char *gn_lmdb_space_error(const struct gn_space_store *s); /* never NULL */
-void gn_lmdb_space_trim(struct gn_space_store *s);               /* as gn_store_trim */
+/* Returns the details of the last error. Never returns NULL. */
+const char *gn_lmdb_space_error(const struct gn_space_store *s);
+void gn_lmdb_space_trim(struct gn_space_store *s); /* Releases cached memory, as gn_store_trim does. */
 
-/* `removing`: the batch only removes entries, and may use a reserve when the store is full. */
+/* Starts a batch. Set `removing` if the batch frees space, so that it may use the reserve of a full store. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_begin(struct gn_space_store *s, bool removing);
-/* Is the store nearly full, so that such a batch would use the reserve? */
+/* Returns true if the store is so full that a batch with `removing` set would use the reserve. */
 bool gn_lmdb_space_is_tight(const struct gn_space_store *s);
 GN_MUST_CHECK enum gn_err gn_lmdb_space_commit(struct gn_space_store *s);
 void gn_lmdb_space_rollback(struct gn_space_store *s);
 bool gn_lmdb_space_in_batch(const struct gn_space_store *s);
 
-/* ---- entries; what is read is borrowed until the next call ---- */
+/* ---- Entries. Data that is read stays valid until the next call on the store. ---- */
 
-/* Replaces what was at the place. Fills e->change. */
+/* Stores `e`, replacing any entry at the same place, and sets e->change. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_put(struct gn_space_store *s, uint32_t space, struct gn_space_entry *e);
-/* NOT_FOUND. */
+/* Removes the entry at `place`. Returns GN_E_NOT_FOUND if there is none. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_remove(struct gn_space_store *s, uint32_t space,
                                                const uint8_t place[GN_SPACE_PLACE]);
-/* The first entry at or behind a place. NOT_FOUND: there is none in this space. */
+/* Reads the first entry of the space whose place is `from` or later. Returns GN_E_NOT_FOUND if there is none. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_next(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,
                                              const uint8_t from[GN_SPACE_PLACE]);
-/* Returns false to stop. Must not call the store. */
+/* A visitor returns false to stop the iteration. It must not call the store. */
 typedef bool (*gn_space_visit_fn)(void *data, const struct gn_space_entry *e);
-/* The entries whose places begin with `depth` digits of `place` (the others are 0), in order. */
+/* Visits, in order, the entries whose places start with the first `depth` hex digits of `place`. The remaining
+ * digits of `place` must be 0. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_range(struct gn_space_store *s, uint32_t space,
                                               const uint8_t place[GN_SPACE_PLACE], unsigned depth,
                                               gn_space_visit_fn visit, void *data);
-/* The sums of the 16 parts of the range that begins with `depth` digits of `place`. */
+/* Fills `out` with the sums of the 16 subranges of the range whose prefix is the first `depth` hex digits of
+ * `place`. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_sums(struct gn_space_store *s, struct gn_set_sum out[16], uint32_t space,
                                              const uint8_t place[GN_SPACE_PLACE], unsigned depth);
 
-/* Entries whose keys begin with `prefix` and lie behind `after` (empty: from the first), in order. */
+/* Visits, in key order, the entries whose keys start with `prefix` and sort after `after`. If `after` is empty,
+ * starts with the first match. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_list(struct gn_space_store *s, uint32_t space, struct gn_slice prefix,
                                              struct gn_slice after, gn_space_visit_fn visit, void *data);
-/* Entries by number of change, those above `after`. What was written twice comes once, as it is now. */
+/* Visits, in order, the entries whose change numbers are above `after`. A key that was written several times is
+ * visited once, with its current entry. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_changes(struct gn_space_store *s, uint32_t space, uint64_t after,
                                                 gn_space_visit_fn visit, void *data);
-/* The same, merged with the removal records of gn_lmdb_space_retract. */
+/* Works like gn_lmdb_space_changes, but also visits the removal records of gn_lmdb_space_retract. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_events(struct gn_space_store *s, uint32_t space, uint64_t after,
                                                gn_space_visit_fn visit, void *data);
-/* Removes an entry and leaves a removal record with a new change number until `ends`. The record is not replicated.
- * If the store is nearly full, the space's horizon is advanced instead. NOT_FOUND. */
+/* Removes an entry, and keeps a removal record with a new change number until the time `ends`. The record is not
+ * replicated. If the store is nearly full, advances the space's horizon instead of keeping a record. Returns
+ * GN_E_NOT_FOUND if there is no entry at `place`. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_retract(struct gn_space_store *s, uint32_t space,
                                                 const uint8_t place[GN_SPACE_PLACE], const struct gn_id *writer,
                                                 gn_wall_s ends);
-/* The horizon is the number of the last deletion that the store has forgotten. A reader whose cursor is lower may have
- * missed a deletion. It is 0 if there is none. */
+/* Reads the space's horizon, which is the change number of the last deletion that the store has forgotten, or 0 if
+ * there is none. A reader with a lower cursor may have missed a deletion. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_horizon(struct gn_space_store *s, uint64_t *out, uint32_t space);
-/* Moves the horizon past all change numbers so far. Inside a batch. */
+/* Moves the space's horizon past all change numbers assigned so far. A batch must be open. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_forget(struct gn_space_store *s, uint32_t space);
-/* Leaves the change numbers up to `last` unused, and records the gap. Inside a batch. The newest 256 gaps are kept. */
+/* Skips the change numbers up to `last` and records them as a gap. A batch must be open. The store remembers the
+ * newest 256 gaps. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_skip(struct gn_space_store *s, uint64_t last);
-/* STALE: this store has not assigned the change number, because it is beyond the last one or in a gap. */
+/* Returns GN_E_STALE if this store never assigned the number `change`, because it is too high or falls into a gap. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_check_change(struct gn_space_store *s, uint64_t change);
-/* Where one is in the order in which entries end: first by time, over all spaces. */
+/* A position in the expiry index, which sorts the entries of all spaces by the time at which they are discarded. */
 struct gn_space_due {
     gn_wall_s ends;
     uint32_t space;
     uint8_t place[GN_SPACE_PLACE];
 };
-/* The first entry behind *at that ends by itself; *at moves to it. NOT_FOUND. */
+/* Reads the entry that follows `*at` in the expiry index, and moves `*at` to that entry. Returns GN_E_NOT_FOUND at
+ * the end of the index. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_ending(struct gn_space_store *s, struct gn_space_entry *out,
                                                struct gn_space_due *at);
-/* The number of the last change of all; of the last one that is on the disk. */
+/* These two functions return the last change number that was assigned, and the last change number that is on disk. */
 uint64_t gn_lmdb_space_last_change(const struct gn_space_store *s);
 uint64_t gn_lmdb_space_last_durable(const struct gn_space_store *s);
-/* Removes at most `limit` entries of all spaces whose time is over, the oldest first. Inside a batch. */
+/* Removes up to `limit` entries whose `ends` time has passed, oldest first, from all spaces. A batch must be open. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_expire(struct gn_space_store *s, size_t *removed, gn_wall_s now, size_t limit);
 
-/* ---- what is known about a space: named values ---- */
+/* ---- Metadata of a space, stored as named values ---- */
 
-/* name: at most 16 bytes. `out` is borrowed until the next call. NOT_FOUND. */
+/* Reads the metadata value called `name`, which can be up to 16 bytes long. `*out` is valid until the next call on
+ * the store. Returns GN_E_NOT_FOUND if the value does not exist. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_info(struct gn_space_store *s, struct gn_slice *out, uint32_t space,
                                              const char *name);
 GN_MUST_CHECK enum gn_err gn_lmdb_space_set_info(struct gn_space_store *s, uint32_t space, const char *name,
                                                  struct gn_slice value);
-/* The lowest number above `after` that has any info. NOT_FOUND. */
+/* Finds the lowest space number above `after` that has metadata. Returns GN_E_NOT_FOUND if there is none. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_number(struct gn_space_store *s, uint32_t *out, uint32_t after);
-/* Removes at most GN_SPACE_BATCH entries of a space; when none is left, what is known about it, and *done. */
+/* Removes up to GN_SPACE_BATCH entries of a space. When no entry is left, also removes the space's metadata and sets
+ * `*done`. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t space);
 
 #endif
