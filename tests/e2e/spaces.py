@@ -112,7 +112,7 @@ def a_put_waits_until_members_have_it():
             check(get(b, space, f"k{i}") == str(i) and get(c, space, f"k{i}") == str(i), "it was not there when it was said")
         c.kill()
         late = a.cli("kv", "put", "late", "x", "--space", space, "--wait", "3", "--timeout", "2s")
-        check(late.returncode == 5 and b"2 of 3 replicas have it" in late.stderr, f"{late}")
+        check(late.returncode == 5 and b"2 of 3 replicas have stored the write" in late.stderr, f"{late}")
         check(get(b, space, "late") == "x", "what too few have is gone")
         check(a.cli("kv", "put", "soon", "y", "--space", space, "--wait", "2").returncode == 0, "two are enough")
         c.id = None
@@ -131,7 +131,7 @@ def a_member_with_a_full_disk_does_not_count():
         wait_equal([a, b], space)
         resource.prlimit(b.process.pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
         late = a.cli("kv", "put", "k", "1", "--space", space, "--wait", "2", "--timeout", "2s")
-        check(late.returncode == 5 and b"1 of 2 replicas have it" in late.stderr, f"{late}")
+        check(late.returncode == 5 and b"1 of 2 replicas have stored the write" in late.stderr, f"{late}")
         resource.prlimit(b.process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
         again = a.cli("kv", "put", "l", "2", "--space", space, "--wait", "2", "--timeout", "60s")
         check(again.returncode == 0 and get(b, space, "k") == "1" and get(b, space, "l") == "2", f"{again}")
@@ -156,7 +156,7 @@ def rights_are_what_the_owner_says():
         join(owner, space, reader, "read")
         put(writer, space, "a", "1")
         wait_for("the key", lambda: get(reader, space, "a") == "1")
-        check("read only" in put(reader, space, "b", "2", 403)["detail"], "no reason given")
+        check("read-only access" in put(reader, space, "b", "2", 403)["detail"], "no reason given")
         status, _, answer = writer.ask("POST", f"/v1/spaces/{space}/tickets", b'{"right":"write"}',
                                        {"Content-Type": "application/json"})
         check(status == 403 and b"only the owner" in answer, f"a writer lets others write: {status}")
@@ -167,7 +167,7 @@ def rights_are_what_the_owner_says():
         wait_for("what it wrote to go", lambda: get(reader, space, "a") is None and get(owner, space, "a") is None)
         status, _, answer = owner.ask("POST", "/v1/spaces", b'{"ticket":"ghostspace:abc"}',
                                       {"Content-Type": "application/json"})
-        check(status == 400 and b"no ticket" in answer, f"{status} {answer!r}")
+        check(status == 400 and b"invalid or incomplete ticket" in answer, f"{status} {answer!r}")
         check(reader.ask("DELETE", f"/v1/spaces/{space}")[0] == 204, "cannot leave")
         check(not reader.json("GET", "/v1/spaces")["spaces"], "still a member")
 
@@ -200,8 +200,8 @@ def who_joins_and_reaches_nobody_is_told_why():
         left.ask("DELETE", f"/v1/spaces/{space}")
         crashed.kill()
         nobody = nobody.split(",peer=")[0]
-        cases = [(joining[0], silent, "none of 1 known members answers"), (joining[1], refused, "1 of 1 members answered, and refused"),
-                 (joining[2], nobody, "no other member was found in the network"), (alone, nobody, "has reached no network yet")]
+        cases = [(joining[0], silent, "none of 1 known members responds"), (joining[1], refused, "1 of 1 members refused to sync"),
+                 (joining[2], nobody, "no other member was found in the network"), (alone, nobody, "has no peers yet")]
         began = time.monotonic()
         runs = [subprocess.Popen([PROGRAM, "--data-dir", node.dir, "kv", "space", "join", ticket], stdin=subprocess.DEVNULL,
                                  stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) for node, ticket, _ in cases]
@@ -256,7 +256,7 @@ def a_sealed_space_is_read_by_its_members_alone():
         check(state(keeper)["role"] == "keeper" and state(keeper)["sealed"], f"{state(keeper)}")
         for path in f"/v1/kv/{space}/{quote(name, '')}", f"/v1/kv/{space}":
             status, _, answer = keeper.ask("GET", path)
-            check(status == 403 and b"without the key" in answer, f"{status} {answer!r}")
+            check(status == 403 and b"cannot decrypt the space" in answer, f"{status} {answer!r}")
         status, _, answer = keeper.ask("POST", f"/v1/spaces/{space}/tickets", b'{"right":"read"}', {"Content-Type": "application/json"})
         check(status == 403, f"a keeper gives away what it has not: {status}")
 
@@ -265,7 +265,7 @@ def a_sealed_space_is_read_by_its_members_alone():
         read = lambda *where: stranger.cli("kv", "get", name, "--space", *where)
         wait_for("the key in the DHT", lambda: read(ticket).stdout == value.encode(), 30)
         check(read(space).returncode == 3, "it can be found without a ticket")
-        check(read(keep).returncode == 2 and b"not read it" in read(keep).stderr, f"{read(keep)}")
+        check(read(keep).returncode == 2 and b"cannot read the space" in read(keep).stderr, f"{read(keep)}")
 
         owner.kill()
         writer.kill()

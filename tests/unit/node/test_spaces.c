@@ -210,7 +210,7 @@ static void forged_entries_among_good_ones_are_refused(void **state)
         spaces_look(&sw, i, &a, &space);
         assert_int_equal(a.space.entries, i == 0 ? KEYS : KEYS - KEYS / FORGED_EVERY);
         if (i == 0)
-            assert_non_null(strstr(a.space.trouble, "wrong signature"));
+            assert_non_null(strstr(a.space.trouble, "signatures are invalid"));
     }
 }
 
