@@ -18,7 +18,7 @@ void gn_proxy_pick_init(struct gn_proxy_pick *p, size_t len)
 bool gn_proxy_pick_works(const struct gn_proxy_pick *p, size_t i, gn_time_us now)
 {
     const struct gn_proxy_server *s = &p->servers[i];
-    return s->failed_checks < FAILED_CHECKS_MAX && now >= s->breaker.closed_until && !s->breaker.testing;
+    return s->failed_checks < FAILED_CHECKS_MAX && now >= s->breaker.blocked_until && !s->breaker.testing;
 }
 
 static size_t least_busy(const struct gn_proxy_pick *p, uint64_t tried, gn_time_us now, bool any)

@@ -131,7 +131,7 @@ static void a_failing_server_is_left_alone_and_then_tested_once(void **state)
     }
     gn_time_us last = 0;
     for (unsigned i = 0; i < 6; i++) {
-        gn_time_us until = b.closed_until, ceiling = GN_SECONDS(i < 3 ? 1U << i : 8);
+        gn_time_us until = b.blocked_until, ceiling = GN_SECONDS(i < 3 ? 1U << i : 8);
         assert_in_range(until - now, ceiling / 2, ceiling + 1);
         assert_false(gn_breaker_allows(&b, until - 1));
         now = until;
@@ -142,10 +142,10 @@ static void a_failing_server_is_left_alone_and_then_tested_once(void **state)
             assert_true(gn_breaker_allows(&b, now));
         }
         gn_breaker_bad(&b, &rng, now);
-        assert_true(b.closed_until > last);
-        last = b.closed_until;
+        assert_true(b.blocked_until > last);
+        last = b.blocked_until;
     }
-    now = b.closed_until;
+    now = b.blocked_until;
     assert_true(gn_breaker_allows(&b, now));
     gn_breaker_good(&b);
     assert_true(gn_breaker_allows(&b, now) && gn_breaker_allows(&b, now));

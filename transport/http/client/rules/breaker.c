@@ -9,9 +9,9 @@ void gn_breaker_init(struct gn_breaker *b, uint32_t failures_max, gn_time_us fir
 
 bool gn_breaker_allows(struct gn_breaker *b, gn_time_us now)
 {
-    if (b->closed_until == 0)
+    if (b->blocked_until == 0)
         return true;
-    if (now < b->closed_until || b->testing)
+    if (now < b->blocked_until || b->testing)
         return false;
     b->testing = true;
     return true;
@@ -20,7 +20,7 @@ bool gn_breaker_allows(struct gn_breaker *b, gn_time_us now)
 void gn_breaker_good(struct gn_breaker *b)
 {
     b->failures = 0;
-    b->closed_until = 0;
+    b->blocked_until = 0;
     b->testing = false;
     gn_backoff_reset(&b->rest);
 }
@@ -41,8 +41,8 @@ void gn_breaker_bad(struct gn_breaker *b, struct gn_rng *rng, gn_time_us now)
     if (b->failures_max == 0 || b->failures < b->failures_max)
         return;
     /* Failures of requests that were already in flight do not extend the suspension. */
-    if (tested || b->closed_until == 0)
-        b->closed_until = gn_time_add(now, suspension_of(b, rng));
+    if (tested || b->blocked_until == 0)
+        b->blocked_until = gn_time_add(now, suspension_of(b, rng));
 }
 
 void gn_breaker_unknown(struct gn_breaker *b)

@@ -15,8 +15,8 @@ struct gn_breaker {
     uint32_t failures_max;
     uint32_t failures; /* Number of consecutive failures. */
     struct gn_backoff rest;
-    gn_time_us closed_until; /* Requests are blocked until this time. 0 means that requests are allowed. */
-    bool testing;            /* The trial request is in flight. */
+    gn_time_us blocked_until; /* Requests are blocked until this time. 0 means that requests are allowed. */
+    bool testing;             /* The trial request is in flight. */
 };
 
 /* Initializes a breaker. The first suspension lasts about `first_us`, and the longest lasts `cap_us`. If
