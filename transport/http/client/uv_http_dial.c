@@ -102,7 +102,7 @@ static void report_dial_failure(struct gn_http_link *l)
     l->on_dial(l, GN_HTTP_DIAL_FAILED, why);
 }
 
-/* Connects to the addresses whose turn has come, and sets the timer for the next address. */
+/* Connects to the addresses that are due, and sets the timer for the next address. */
 static void dial_due_addrs(struct gn_http_link *l)
 {
     struct gn_http_client *c = l->client;

@@ -38,7 +38,7 @@ struct gn_h1_server_config {
     bool (*upgrade)(void *conn, const struct gn_h1_head *head);
 };
 
-/* What the driver must do with the connection. */
+/* The action that the driver must take on the connection. */
 enum gn_h1_disposition {
     GN_H1_KEEP_OPEN,
     GN_H1_CLOSE_AFTER_RESPONSE, /* Accept no further request. */
