@@ -132,7 +132,7 @@ def lines_go_to_a_websocket_and_back():
         check(code == 0 and "closed: 1000" in err, f"{code} {err}")
         check('"Ada"' in out and '"hi"' in out, out)
         code, out, err = run("ws-client", url.replace("http:", "ws:"))
-        check(code == 1 and "does not want a WebSocket" in err, err)
+        check(code == 1 and "refused the WebSocket upgrade" in err, err)
 
 
 def a_peer_inside_of_a_program_trades_with_a_node():

@@ -85,8 +85,8 @@ static void a_proxy_that_refuses_is_told_apart_from_a_server(void **state)
     } rows[] = {
         {"HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\n\r\n", GN_E_PERMISSION, "tunnel: 407"},
         {"HTTP/1.1 502 Bad Gateway\r\nContent-Length: 0\r\n\r\n", GN_E_UNREACHABLE, "tunnel: 502"},
-        {"SSH-2.0-OpenSSH\r\n\r\n", GN_E_MALFORMED, "no HTTP"},
-        {"HTTP/1.1 200 OK\r\n\r\nand more", GN_E_MALFORMED, "more than"},
+        {"SSH-2.0-OpenSSH\r\n\r\n", GN_E_MALFORMED, "not valid HTTP"},
+        {"HTTP/1.1 200 OK\r\n\r\nand more", GN_E_MALFORMED, "unexpected data"},
     };
     (void)state;
     for (size_t i = 0; i < GN_ARRAY_LEN(rows); i++) {
