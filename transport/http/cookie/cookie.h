@@ -11,9 +11,9 @@
 #include "base/slice.h"
 #include "base/time.h"
 
-#define GN_COOKIE_MAX 4096U           /* Maximum combined size of a cookie's name and value in bytes. */
-#define GN_COOKIE_ATTRIBUTE_MAX 1024U /* Maximum size of an attribute value in bytes. Longer attributes are ignored. \
-                                       */
+#define GN_COOKIE_MAX 4096U /* Maximum combined size of a cookie's name and value in bytes. */
+/* Maximum size of an attribute value in bytes. Longer attributes are ignored. */
+#define GN_COOKIE_ATTRIBUTE_MAX 1024U
 #define GN_COOKIE_AGE_MAX (UINT64_C(400) * 86400)
 
 enum gn_cookie_same_site {

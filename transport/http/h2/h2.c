@@ -14,9 +14,9 @@
 #define CONNECTION_WINDOW (1 << 20)
 #define CONTINUATIONS_MAX 8U /* Maximum CONTINUATION frames per header section. */
 #define FRAME_HEAD 9U
-#define OUT_FIRST 1024U    /* Initial size of the output buffer, which avoids regrowing it for small responses. */
-#define RESETS_BURST 1000U /* Burst size and rate per second of the stream resets that a client may send or provoke. \
-                            */
+#define OUT_FIRST 1024U /* Initial size of the output buffer, which avoids regrowing it for small responses. */
+/* Burst size and rate per second of the stream resets that a client may send or provoke. */
+#define RESETS_BURST 1000U
 #define RESETS_RATE 33U
 #define SETTINGS_NO_RFC7540_PRIORITIES 9 /* Setting identifier from RFC 9218 section 2.1. */
 

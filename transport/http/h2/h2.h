@@ -29,9 +29,8 @@ struct gn_h2;
 #define GN_H2_PREFACE "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" /* The client connection preface (RFC 9113 section 3.4). */
 #define GN_H2_PREFACE_LEN 24U
 
-#define GN_H2_ARENA \
-    28656U /* Size of a connection's memory block. With an allocator's header, it fills seven pages. \
-            */
+/* Size of a connection's memory block. With an allocator's header, it fills seven pages. */
+#define GN_H2_ARENA 28656U
 
 struct gn_h2_config {
     struct gn_http_streams_config http;

@@ -75,9 +75,9 @@ struct gn_uv_http_server_counters {
 /* Creates a server without listeners. Copies `config`. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_uv_http_server_new(struct gn_uv_http_server **out,
                                                 const struct gn_uv_http_server_config *config);
-/* Listens on a Unix socket with mode 0600, replacing a stale socket file. Returns GN_E_IN_USE if another process
- * listens there, and GN_E_INVALID if `path` is empty, too long or an existing file of another type. Other errors
- * include GN_E_PERMISSION and GN_E_NOT_FOUND. */
+/* Listens on a Unix socket (see gn_uv_http_socket_unix) with mode 0600, replacing a stale socket file. Returns
+ * GN_E_IN_USE if another process listens there, and GN_E_INVALID if `path` is empty, too long or an existing file of
+ * another type. Other errors include GN_E_PERMISSION and GN_E_NOT_FOUND. */
 GN_MUST_CHECK enum gn_err gn_uv_http_server_listen_unix(struct gn_uv_http_server *s, const char *path);
 /* Listens on a TCP address and stores the bound address in *bound. Port 0 selects a free port. Returns GN_E_IN_USE
  * if the port is taken, GN_E_PERMISSION if it is privileged, GN_E_INVALID if the address is not local, or another
