@@ -58,7 +58,7 @@ enum gn_command_flags {
     GN_CMDF_BACKGROUND = 1U << 3, /* Use 3 concurrent queries instead of the usual 6. */
     GN_CMDF_FAST = 1U << 4,       /* Use 10 concurrent queries, which is slightly faster and sends more packets. */
     GN_CMDF_SECURE = 1U << 5,  /* For FIND, GET and GET_PROVIDERS: use disjoint paths, as PUT and PROVIDE always do. */
-    GN_CMDF_STRETCH = 1U << 6, /* The default timeout grows to at most 28 s on a slow network. A host sets this. */
+    GN_CMDF_STRETCH = 1U << 6, /* The default timeout grows to at most 28 s on a slow network. */
 };
 
 struct gn_command {
@@ -222,7 +222,7 @@ enum gn_hop_reason { GN_HOP_FROM_TABLE, GN_HOP_FROM_REPLY, GN_HOP_RETRY };
 
 struct gn_hop {
     struct gn_contact contact;
-    struct gn_id learned_from; /* The node that returned this contact, or zero if it came from the routing table. */
+    struct gn_id learned_from; /* The node that returned this contact, or zero for a contact from the routing table. */
     unsigned depth; /* 1 for a contact from the routing table, 2 for a contact that such a node returned, and so on. */
     unsigned common_bits; /* Number of leading bits that the node's id shares with the target. */
     enum gn_hop_status status;

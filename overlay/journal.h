@@ -1,9 +1,9 @@
 /* overlay/journal.h - a recording of all inputs of one node's overlay, from which the node can be replayed.
  *
  * A journal starts with GN_JOURNAL_MAGIC. Each item that follows has a length (u32), a kind (u8) and its fields. The
- * first item is the head, then come the inputs (overlay/io.h) in order, and the last item holds the final routing
- * table. Items that record NAT traversal (transport/traversal/io.h) are interleaved with the inputs. Numbers are 8
- * bytes long and big endian.
+ * first item is the head, the inputs (overlay/io.h) follow in order, and the last item holds the final routing table.
+ * Items that record NAT traversal (transport/traversal/io.h) are interleaved with the inputs. Numbers are 8 bytes long
+ * and big endian.
  *
  * Only the build that wrote a journal can replay it, because another build may consume random numbers differently. A
  * journal must be kept secret, because it contains the random seed and shows which peers the node contacted.

@@ -131,7 +131,7 @@ void gn_overlay_prefetch_for(const struct gn_overlay *o, const struct gn_id *fro
 const struct gn_overlay_counters *gn_overlay_counters(const struct gn_overlay *o);
 /* Returns the number of contacts in the routing table, excluding the replacement caches. */
 size_t gn_overlay_peers_len(const struct gn_overlay *o);
-/* Writes up to `cap` contacts to `out`, and returns the total number. The buckets come first, from farthest to
+/* Writes up to `cap` contacts to `out`, and returns the total number. The buckets are listed from farthest to
  * closest, followed by the replacement caches. */
 size_t gn_overlay_peers(const struct gn_overlay *o, struct gn_peer_info *out, size_t cap);
 /* Writes up to `cap` contacts of one bucket and its replacement cache to `out`, and returns their total number.

@@ -51,7 +51,7 @@ enum gn_gossip_frame_flag {
     GN_GOSSIP_NEW = 1U << 1,    /* NEIGHBOR: the sender is joining, so the receiver sends FORWARDJOIN frames. */
     GN_GOSSIP_STAYS = 1U << 0,  /* DISCONNECT: the sender remains a member and belongs in the passive view. */
     GN_GOSSIP_ANSWER = 1U << 0, /* WINDOW: the receiver should reply with its own window. */
-    /* IHAVE, GRAFT: the ids come from a window comparison, so the broadcast tree does not change. */
+    /* IHAVE, GRAFT: the ids result from a window comparison, so the broadcast tree does not change. */
     GN_GOSSIP_OLD = 1U << 0,
 };
 

@@ -41,7 +41,7 @@ struct missing {
     gn_time_us since; /* Time of the first announcement. */
     gn_time_us due;
     uint16_t announced, asked; /* Bit masks of the links that announced the message and that were sent a GRAFT. */
-    bool old;                  /* The id came from a window comparison, so requesting it does not change the tree. */
+    bool old;                  /* A window comparison found the id, so requesting it does not change the tree. */
 };
 
 struct gn_gossip_tree {
@@ -632,7 +632,7 @@ bool gn_gossip_tree_is_sound(const struct gn_gossip_tree *t)
 /* ---- Creation and destruction ---- */
 
 /* Returns a session number, which is normally the current time. A node that rejoins within a second gets a higher
- * number, so that its messages remain distinct. A previous number far in the future came from a wrong clock and is
+ * number, so that its messages remain distinct. A previous number far in the future indicates a wrong clock and is
  * ignored. */
 static uint32_t choose_session(const struct gn_gossip_core *c)
 {

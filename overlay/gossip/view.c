@@ -32,9 +32,8 @@
 #define LOST_ONE_IN 4U          /* One shuffle in this many also retries the neighbour that was lost last. */
 #define LOST_FOR GN_MINUTES(10) /* A lost neighbour is retried for as long as messages are remembered. */
 #define REQUEST_BACKOFF_MAX 2U
-#define REQUEST_SECONDS \
-    4U /* Timeout of a NEIGHBOR request. It allows for a handshake and a reply across the world. \
-        */
+/* Timeout of a NEIGHBOR request. It allows for a handshake and a reply across the world. */
+#define REQUEST_SECONDS 4U
 #define REQUEST_FRESH GN_SECONDS(1) /* A NEIGHBOR request of up to this age is still likely to be answered. */
 /* Concurrent NEIGHBOR requests while there are too few neighbours. The limit doubles if there are none. */
 #define REQUESTS_MAX 4U
@@ -43,9 +42,8 @@
 #define SEARCH_EVERY GN_SECONDS(1) /* Initial pause between DHT searches. It doubles after each search. */
 #define SEARCH_DOUBLED_MAX 6U
 #define SEARCH_EAGER 20U /* For this many searches, a member without neighbours pauses for 20 s at most. */
-#define SEARCH_FEW \
-    5U /* The pause between searches is this many times longer while there is at least one neighbour. \
-        */
+/* The pause between searches is this many times longer while there is at least one neighbour. */
+#define SEARCH_FEW 5U
 /* For this long after it has lost its last neighbour, a member pauses for about 4 s between searches. */
 #define CUT_OFF_FOR GN_MINUTES(1)
 #define CUT_OFF_DOUBLED_MAX 3U

@@ -1,8 +1,8 @@
 /* overlay/kad/bucket.h - a k-bucket and its replacement cache, at 12 bytes per node.
  *
  * A zeroed structure is an empty bucket. One memory block holds a column for each attribute. In each column, the
- * bucket's nodes come first and the replacement cache follows. A search therefore reads only the column that it
- * needs, eight entries at a time (scan.h).
+ * bucket's nodes precede the replacement cache. A search therefore reads only the column that it needs, eight entries
+ * at a time (scan.h).
  *
  * All ids in a bucket share a prefix. The 16 bits after that prefix are called the head, and they decide most
  * comparisons.
@@ -43,7 +43,7 @@ struct gn_bucket_link {
     bool check : 1;
 };
 
-_Static_assert(sizeof(struct gn_bucket_link) == 4, "entries are most of what a node costs");
+_Static_assert(sizeof(struct gn_bucket_link) == 4, "routing table entries dominate a node's memory");
 
 struct gn_bucket {
     /* The first column, which is also the start of the memory block. NULL until a node is added. */

@@ -1,4 +1,4 @@
-/* overlay/kad/crowding.h - counts how many of a key's provider records come from each address group.
+/* overlay/kad/crowding.h - counts how many of a key's provider records belong to each address group.
  *
  * An IPv6 attacker can easily obtain many /48 prefixes. A /48 is therefore charged with at least half of the records
  * of its /40, and a quarter of the records of its /32.

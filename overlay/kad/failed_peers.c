@@ -7,9 +7,8 @@
 
 #define TIMEOUTS_MIN 2U /* Number of consecutive timeouts after which a peer counts as failed. */
 #define TIMES_MAX 8U
-#define IN_FLIGHT_S \
-    3U /* Packets that a peer sent before its LEAVING notice may still arrive for this many seconds. \
-        */
+/* Packets that a peer sent before its LEAVING notice may still arrive for this many seconds. */
+#define IN_FLIGHT_S 3U
 
 /* Returns the time in seconds, which wraps after 18 hours. An entry of that age briefly looks new again. */
 static uint16_t clock_s(const struct gn_kad *k)
@@ -119,7 +118,7 @@ void gn_failed_peers_send_leaving(struct gn_kad *k)
     struct gn_call_for purpose = {.owner = GN_CALL_NO_OWNER, .why = GN_WHY_LEAVE};
     gn_book_handle near[GN_FAILED_PEERS_LEAVING_MAX];
     size_t len = k->server ? gn_table_closest(&k->table, near, GN_FAILED_PEERS_LEAVING_MAX, &filter)
-                           : 0; /* A client is in no routing table, so it notifies nobody. */
+                           : 0; /* A client is in no routing table, so it sends no notice. */
 
     for (size_t i = 0; i < len; i++) {
         struct gn_msg_query q = {.method = GN_MSG_PING, .flags = GN_MSG_LEAVING};

@@ -4,7 +4,7 @@
  * out twice, or has sent a LEAVING notice, is therefore skipped for a while. One timeout is not enough, because
  * packets get lost.
  *
- * If a failed peer is heard from again, the local connection may have been at fault, so the whole list is cleared.
+ * If a message arrives from a failed peer, the local connection may have been at fault, so the whole list is cleared.
  */
 #ifndef GN_OVERLAY_KAD_FAILED_PEERS_H
 #define GN_OVERLAY_KAD_FAILED_PEERS_H

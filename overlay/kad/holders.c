@@ -5,9 +5,8 @@
 
 #include "overlay/kad/kad.h"
 
-#define NETWORKS_MIN \
-    6U /* The holders should span at least this many /16 or /32 networks, if so many are available. \
-        */
+/* The holders should span at least this many /16 or /32 networks, if enough are available. */
+#define NETWORKS_MIN 6U
 
 static bool is_new_network(const struct gn_kad *k, const struct gn_lookup *l, const uint8_t *slots, size_t len,
                            unsigned slot)

@@ -47,7 +47,7 @@ struct gn_probe;
 struct gn_publish;
 struct gn_region;
 
-/* The fields that every step reads come first, because cache misses dominate the time of a large simulation. */
+/* The fields that every step reads are placed first, because cache misses dominate the time of a large simulation. */
 struct gn_kad {
     gn_time_us now;
     gn_wall_s wall;
@@ -58,7 +58,7 @@ struct gn_kad {
     struct gn_timers timers; /* The timers of calls and operations. */
     bool all_private;        /* The network appears to consist only of private addresses (probe.h). */
     bool server;             /* This node acts as a DHT server, so it sends its contact with its queries. */
-    /* A value of enum gn_overlay_mode. This field and the next three come from struct gn_overlay_config. */
+    /* A value of enum gn_overlay_mode. This field and the next three are copied from struct gn_overlay_config. */
     uint8_t mode;
     uint8_t paths;
     uint8_t without;

@@ -9,7 +9,7 @@
 #define ALONE_FIRST_US GN_SECONDS(1)
 #define ALONE_CAP_US GN_MINUTES(1)
 #define SEEDS_STEP 4U
-/* A peer that is heard from within this time was never lost. Either packets were dropped, or the peer is a restored
+/* A peer that sends a message within this time was never lost. Either packets were dropped, or the peer is a restored
  * contact that had not replied yet. */
 #define MISSING_LEAST_S 20U
 /* Many peers return at the same moment after a partition, so the checks are spread over several seconds. */

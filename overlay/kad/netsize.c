@@ -124,7 +124,7 @@ uint32_t gn_netsize_reach(const struct gn_netsize *s, unsigned tenths)
 bool gn_netsize_is_crowded(const struct gn_netsize *s, const uint32_t *distance, size_t len)
 {
     /* With random ids, the node of each rank is closer than the given tenths of the mean gap in one of 10^4 to 10^5
-     * lookups. The limits come from the Poisson distribution, less 20% for the error of the size estimate. */
+     * lookups. The limits are quantiles of the Poisson distribution, less 20% for the error of the size estimate. */
     static const struct {
         unsigned rank, tenths;
     } limits[] = {{8, 11}, {12, 26}, {16, 45}, {24, 85}, {32, 132}, {40, 182}};

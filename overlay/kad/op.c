@@ -1758,7 +1758,7 @@ static void learn_size(struct gn_kad *k, const struct gn_lookup *l)
 
     found.answered = (unsigned)gn_lookup_closest(l, slots, GN_NETSIZE_RANK);
     if (found.answered < GN_NETSIZE_RANK && l->timeouts >= l->answers) {
-        return; /* So many timeouts suggest a local network problem instead of a small network. */
+        return; /* This many timeouts suggest a local network problem instead of a small network. */
     }
     if (found.answered > 0) {
         found.distance = l->nodes[slots[found.answered - 1U]].distance;

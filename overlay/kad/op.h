@@ -23,9 +23,8 @@ struct gn_publish_put;
 #define GN_OPS_OWN 32U  /* Additional slots for internal operations. */
 #define GN_OP_TIMEOUT_US GN_SECONDS(10)
 #define GN_OP_PROVIDERS_MAX 64U
-#define GN_OP_EARLY_TENTHS \
-    100U                          /* A node within 10 mean gaps of a key is among the 16 closest with 95% probability. \
-                                   */
+/* A node within 10 mean gaps of a key is among the 16 closest with 95% probability. */
+#define GN_OP_EARLY_TENTHS 100U
 #define GN_OP_NEAREST_TENTHS 200U /* Nodes beyond 20 mean gaps are written to only after the lookup has finished. */
 #define GN_OP_SURE_TENTHS 60U     /* Under high churn, nodes within 6 mean gaps are queried regardless of alpha. */
 /* A write is reported as done when this percentage of the holders has acknowledged it. */
@@ -73,7 +72,7 @@ struct gn_op_write {
     uint8_t pending;   /* Number of nodes with a pending write or token request. */
     uint8_t missed;    /* Number of nodes that timed out or were busy, so a later attempt may succeed. */
     bool fills_region; /* The lookup finds all nodes of the key's region, for the region cache (region.h). */
-    bool used_region;  /* The holders came from the region cache, so no lookup was made. */
+    bool used_region;  /* The region cache supplied the holders, so no lookup was made. */
 };
 
 /* State of the write to this node's own store. */

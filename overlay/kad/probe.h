@@ -8,9 +8,9 @@
  * a PING with that nonce to the address. The PING counts only if a restrictive NAT or firewall would have dropped
  * it:
  *
- * - For an interface address, or a mapped or configured address, the PING must come from an IP address and port that
- *   this node has not contacted. Dial-backs are sent from a dedicated port for this reason.
- * - For an address that only peers report, the PING must come from an IP address that this node has not contacted,
+ * - For an interface address, or a mapped or configured address, the PING must originate from an IP address and port
+ * that this node has not contacted. Dial-backs are sent from a dedicated port for this reason.
+ * - For an address that only peers report, the PING must originate from an IP address that this node has not contacted,
  *   because some NATs admit all ports of a known host. The address must also have been stable for 20 minutes.
  *
  * Two dial-backs from different wide address groups make the node a server. One is enough if no node of another
@@ -99,7 +99,7 @@ void gn_probe_reset(struct gn_kad *k);
 void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct gn_addr *observed);
 /* Handles GN_ALARM_PROBE by evaluating the previous dial-backs and requesting new ones. */
 void gn_probe_alarm(struct gn_kad *k, const struct gn_observed *seen);
-/* Records that a peer has agreed to dial back. `slot` comes from the PROBE_ME call. */
+/* Records that a peer has agreed to dial back. `slot` is the slot of the PROBE_ME call. */
 void gn_probe_accepted(struct gn_kad *k, uint8_t slot);
 
 /* The properties of an incoming query that matter for the reachability test. */

@@ -81,7 +81,7 @@ struct gn_publish_owned {
 
 /* The large parts are allocated on demand, because most simulated nodes own no records. */
 struct gn_publish {
-    gn_time_us deadline; /* Cached result of find_deadline. It comes first because every step reads it. */
+    gn_time_us deadline; /* Cached result of find_deadline. It is placed first because every step reads it. */
     bool changed;        /* The cached deadline must be recomputed. */
     bool started;
     bool in_round; /* A round of republishing is in progress. */

@@ -151,7 +151,7 @@ void gn_publish_finished(struct gn_publish *p, uint32_t ticket, enum gn_err err,
 /* Handles the response to a store request whose owner is GN_REQ_PUBLISH. */
 GN_MUST_CHECK enum gn_err gn_publish_store(struct gn_publish *p, struct gn_outbox *box,
                                            const struct gn_store_answer *answer, gn_time_us now, gn_wall_s wall);
-/* Runs the tasks that are due. Errors come from the outbox, and the affected tasks are retried later. */
+/* Runs the tasks that are due. Returns an error if the outbox is full, and the affected tasks are retried later. */
 GN_MUST_CHECK enum gn_err gn_publish_timer(struct gn_publish *p, struct gn_outbox *box, gn_time_us now, gn_wall_s wall);
 gn_time_us gn_publish_deadline(struct gn_publish *p);
 void gn_publish_stats(const struct gn_publish *p, struct gn_publish_stats *out, gn_time_us now);

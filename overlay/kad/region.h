@@ -3,7 +3,7 @@
  *
  * The key space is divided by prefix into regions of 16 to 32 nodes. The lookup for the first key finds every node
  * in the region and 20 nodes beyond it, which include the 16 closest nodes of any other key in the region. A node
- * caches one region at a time, for a few minutes. The idea comes from the provide sweep of go-libp2p-kad-dht (2025),
+ * caches one region at a time, for a few minutes. The design is based on the provide sweep of go-libp2p-kad-dht (2025),
  * which uses several lookups per region.
  */
 #ifndef GN_OVERLAY_KAD_REGION_H

@@ -14,9 +14,8 @@
 #include "overlay/kad/token.h"
 #include "overlay/msg/record.h"
 
-#define GN_SERVER_LIST_MAX \
-    GN_CROWDING_MAX                    /* Maximum number of provider records that one GET_PROVIDERS chooses from. \
-                                        */
+/* Maximum number of provider records that one GET_PROVIDERS chooses from. */
+#define GN_SERVER_LIST_MAX GN_CROWDING_MAX
 #define GN_SERVER_REFRESH_S 600U       /* A repeated PUT updates a record's storage time on disk at most this often. */
 #define GN_SERVER_CONTACTS_RESERVED 6U /* A reply with provider records reserves space for this many contacts. */
 
@@ -26,8 +25,8 @@ struct gn_server_request {
     size_t reply_max;
     bool has_self;
     struct gn_id self; /* The requester's id, which is omitted from the returned contacts. */
-    bool is_loopback;  /* The query came from a loopback address. */
-    bool is_private;   /* The query came from a private or loopback address. */
+    bool is_loopback;  /* The source address is a loopback address. */
+    bool is_private;   /* The source address is private or loopback. */
     bool has_token;
     uint8_t token[GN_TOKEN_BYTES];
     struct gn_msg_query q;

@@ -105,8 +105,8 @@ struct gn_server_query_info {
 
 /* Handles one query by replying or by sending a store request. `heard` is valid if the result is GN_OK. Returns
  * GN_E_LIMIT without a reply if the sender is rate limited or banned, or if the query was meant for another node.
- * Returns GN_E_MALFORMED for an invalid query, which gets an error reply if its txid is readable. Other errors come
- * from the outbox. */
+ * Returns GN_E_MALFORMED for an invalid query, which gets an error reply if its txid is readable. Other errors mean
+ * that the outbox is full or memory ran out. */
 GN_MUST_CHECK enum gn_err gn_server_query(struct gn_server *s, struct gn_outbox *box,
                                           struct gn_server_query_info *heard, const struct gn_input_query *in,
                                           gn_time_us now, gn_wall_s wall);
@@ -115,7 +115,7 @@ GN_MUST_CHECK enum gn_err gn_server_query(struct gn_server *s, struct gn_outbox 
 GN_MUST_CHECK enum gn_err gn_server_take(struct gn_server *s, struct gn_outbox *box, struct gn_slice record,
                                          const struct gn_addr *source, gn_time_us now, gn_wall_s wall);
 /* Handles the response to a store request whose owner is GN_REQ_SERVER. A response for a query that has timed out is
- * ignored. Errors come from the outbox. */
+ * ignored. Returns an error if the outbox is full or memory runs out. */
 GN_MUST_CHECK enum gn_err gn_server_store(struct gn_server *s, struct gn_outbox *box,
                                           const struct gn_store_answer *answer, gn_time_us now, gn_wall_s wall);
 /* Replies BUSY to the queries that have waited too long for the store. */

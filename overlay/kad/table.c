@@ -134,7 +134,7 @@ static unsigned choice_of_victim(const struct gn_table *t, unsigned index, const
  *
  *   version u8 = 1 | count u16be | count x (id 32 | epk 32 | family u8 | ip 16 | port u16be)
  *
- * Lost peers (lost_peers.h) come last and have 128 added to their family. Older versions treat them as contacts
+ * Lost peers (lost_peers.h) are stored last and have 128 added to their family. Older versions treat them as contacts
  * without an address and skip them.
  */
 
@@ -401,7 +401,7 @@ void gn_table_check_all(struct gn_table *t)
 
 gn_book_handle gn_table_next_check(struct gn_table *t)
 {
-    for (unsigned i = t->buckets_len; t->checks_left > 0 && i > 0; i--) { /* The closest buckets come first. */
+    for (unsigned i = t->buckets_len; t->checks_left > 0 && i > 0; i--) { /* Visit the closest buckets first. */
         struct gn_bucket *b = &t->buckets[i - 1U];
 
         for (unsigned j = 0; j < b->len; j++) {
@@ -454,7 +454,7 @@ size_t gn_table_silent(const struct gn_table *t, gn_book_handle *out, size_t cap
         gn_bucket_prefetch(&t->buckets[i]);
     }
     uint32_t since_s = now_s - silence->from_s;     /* Entries that replied after this time are not due yet. */
-    for (unsigned i = t->buckets_len; i > 0; i--) { /* The closest buckets come first. */
+    for (unsigned i = t->buckets_len; i > 0; i--) { /* Visit the closest buckets first. */
         const struct gn_bucket *b = &t->buckets[i - 1U];
 
         for (unsigned j = gn_bucket_next_silent(b, &t->clock, since_s, 0); j < b->len && n < cap;
@@ -1009,6 +1009,6 @@ bool gn_table_wants(const struct gn_table *t, const struct gn_contact *c, gn_tim
     if (index == GN_ID_BITS || !gn_addr_is_usable(&c->addr) || (!t->allow_private && gn_addr_is_private(&c->addr))) {
         return false;
     }
-    /* The diversity check comes last, because it may scan the whole table. */
+    /* The diversity check runs last, because it may scan the whole table. */
     return has_slot(t, index, c, gn_time_seconds(now)) && is_diverse(t, c);
 }

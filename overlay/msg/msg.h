@@ -85,7 +85,7 @@ enum gn_msg_status {
     GN_MSG_MALFORMED = 8,
     GN_MSG_BUSY = 9, /* The node cannot handle the query now, but a later attempt may succeed. */
     GN_MSG_UNSUPPORTED = 10,
-    /* A write during a lookup came from an unverified address. It must be repeated with the returned token. */
+    /* A write during a lookup was sent from an unverified address. It must be repeated with the returned token. */
     GN_MSG_UNPROVED = 11,
 };
 
