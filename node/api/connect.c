@@ -337,3 +337,5 @@ void gn_api_reach(void *node, struct gn_api_call *call, const struct gn_api_reac
     else if (!later)
         begin_connecting(c);
 }
+
+const struct gn_api_ops gn_api_connect_ops = {.reach = gn_api_reach};

@@ -93,7 +93,7 @@ static void on_find(struct gn_api_op *op, const struct gn_op_event *ev)
     gn_api_op_done(op, &found);
 }
 
-void gn_api_dht_find(void *node, struct gn_api_call *call, const struct gn_api_find *req)
+static void dht_find(void *node, struct gn_api_call *call, const struct gn_api_find *req)
 {
     struct gn_api_op *op = gn_api_op_new(node, call);
     if (!op)
@@ -150,7 +150,7 @@ static void on_round(struct gn_api_op *op, const struct gn_op_event *ev)
     gn_api_op_done(op, &result);
 }
 
-void gn_api_dht_republish(void *node, struct gn_api_call *call, const struct gn_api_republish *req)
+static void dht_republish(void *node, struct gn_api_call *call, const struct gn_api_republish *req)
 {
     if (req->timeout_s > REPUBLISH_WITHIN_S_MAX) {
         gn_api_fail(call, GN_E_INVALID, "timeout is at most 3600 seconds");
@@ -163,3 +163,5 @@ void gn_api_dht_republish(void *node, struct gn_api_call *call, const struct gn_
                                  .timeout_us = GN_SECONDS(req->timeout_s ? req->timeout_s : REPUBLISH_WITHIN_S)};
     gn_api_op_run(op, &command, on_round);
 }
+
+const struct gn_api_ops gn_api_dht_ops = {.dht_find = dht_find, .dht_republish = dht_republish};

@@ -34,7 +34,7 @@ enum gn_err gn_api_open_events(struct gn_node *n)
     return gn_events_new(&n->events, &config);
 }
 
-void gn_api_events(void *node, struct gn_api_call *call)
+static void subscribe_events(void *node, struct gn_api_call *call)
 {
     const struct gn_node *n = node;
     if (n->events && !n->draining)
@@ -48,3 +48,5 @@ void gn_api_history(void *node, struct gn_api_call *call)
     const struct gn_node *n = node;
     gn_events_history(n->events, call);
 }
+
+const struct gn_api_ops gn_api_events_ops = {.events = subscribe_events, .history = gn_api_history};

@@ -99,3 +99,5 @@ void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_
     gn_limits_override(n->limits, (enum gn_query_limit)which, value);
     gn_api_limits(node, call);
 }
+
+const struct gn_api_ops gn_api_limits_ops = {.limits = gn_api_limits, .limit_set = gn_api_limit_set};

@@ -326,7 +326,7 @@ static void emit_reach(struct gn_node *n, gn_api_metric_fn emit, void *data)
     emit_gauge(emit, data, "ghostnet_relays", "Relays through which this node is reached.", (double)reach.relays_len);
 }
 
-void gn_api_metrics(void *node, gn_api_metric_fn emit, void *data)
+static void emit_metrics(void *node, gn_api_metric_fn emit, void *data)
 {
     struct gn_node *n = node;
     struct gn_overlay *overlay = gn_host_overlay(n->host);
@@ -366,3 +366,5 @@ void gn_api_metrics(void *node, gn_api_metric_fn emit, void *data)
         emit_gauge(emit, data, "ghostnet_files", "Files shared or fetched.", (double)stats.file_count);
     }
 }
+
+const struct gn_api_ops gn_api_metrics_ops = {.metrics = emit_metrics};

@@ -67,7 +67,7 @@ static void print_relays(char *out, size_t cap, const struct gn_traversal_status
 }
 
 /* No peer has proved that packets of strangers arrive. */
-static const char *judge_unproved(struct gn_node *n, struct gn_machine_report *r, const struct gn_addr *observed,
+static const char *check_unproved(struct gn_node *n, struct gn_machine_report *r, const struct gn_addr *observed,
                                   const char *advice)
 {
     static const char *const name = "reachability";
@@ -88,7 +88,7 @@ static const char *judge_unproved(struct gn_node *n, struct gn_machine_report *r
 }
 
 /* What is known, and where from: that we answer for keys by our own settings proves nothing about others' packets. */
-const char *gn_api_judge_reachability(struct gn_node *n, struct gn_machine_report *r)
+const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_report *r)
 {
     static const char *const name = "reachability";
     struct gn_overlay *o = gn_host_overlay(n->host);
@@ -117,13 +117,13 @@ const char *gn_api_judge_reachability(struct gn_node *n, struct gn_machine_repor
         gn_machine_say(r, name, "warn", "wait until three peers are known", "no three peers agree on our address yet");
         return "unknown";
     }
-    return judge_unproved(n, r, &observed, advise_on_nat(&nat));
+    return check_unproved(n, r, &observed, advise_on_nat(&nat));
 }
 
 const char *gn_api_reachability(struct gn_node *n)
 {
     struct gn_machine_report ignored = {.len = 0};
-    return gn_api_judge_reachability(n, &ignored);
+    return gn_api_check_reachability(n, &ignored);
 }
 
 /* ---- What was found -------------------------------------------------------------------------------------------- */
@@ -148,7 +148,7 @@ static struct gn_api_portmap portmap_of(const struct gn_traversal_nat_report *na
                                    .reached = nat->mapping_reached};
 }
 
-static void check_nat(const struct gn_api_ways *w, struct gn_machine_report *r)
+static void check_nat(const struct gn_api_nat_storage *w, struct gn_machine_report *r)
 {
     const struct gn_traversal_nat_report *nat = &w->nat;
     char text[GN_ADDR_TEXT_MAX];
@@ -195,7 +195,8 @@ static const char *mapping_of(const struct gn_node *n, const struct gn_addr *obs
     return "port-changed";
 }
 
-void gn_api_describe_ways(struct gn_node *n, struct gn_api_nat *out, struct gn_api_ways *w, struct gn_machine_report *r)
+void gn_api_describe_nat(struct gn_node *n, struct gn_api_nat *out, struct gn_api_nat_storage *w,
+                         struct gn_machine_report *r)
 {
     gn_traversal_status(n->reach, &w->reach);
     read_nat(n, &w->nat);

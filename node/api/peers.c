@@ -165,7 +165,7 @@ bool gn_api_find_peer(struct gn_node *n, struct gn_contact *out, const struct gn
     return found;
 }
 
-void gn_api_peer_forget(void *node, struct gn_api_call *call, const struct gn_id *id)
+static void peer_forget(void *node, struct gn_api_call *call, const struct gn_id *id)
 {
     struct gn_node *n = node;
     struct gn_contact contact;
@@ -274,7 +274,7 @@ static void on_ping_found(struct gn_api_op *op, const struct gn_op_event *ev)
                                    : "no peer is known to ask: see 'ghostnet doctor'");
 }
 
-void gn_api_peer_ping(void *node, struct gn_api_call *call, const struct gn_id *id)
+static void peer_ping(void *node, struct gn_api_call *call, const struct gn_id *id)
 {
     struct gn_node *n = node;
     struct gn_api_op *op = gn_api_op_new(n, call);
@@ -292,3 +292,10 @@ void gn_api_peer_ping(void *node, struct gn_api_call *call, const struct gn_id *
     struct gn_command command = {.type = GN_CMD_FIND, .target = *id};
     gn_api_op_run(op, &command, on_ping_found);
 }
+
+const struct gn_api_ops gn_api_peers_ops = {
+    .peers = gn_api_peers,
+    .peer_connect = gn_api_peer_connect,
+    .peer_forget = peer_forget,
+    .peer_ping = peer_ping,
+};

@@ -12,7 +12,7 @@ enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX],
     struct gn_rpc_server_config config = {.alloc = gn_alloc_default(),
                                           .log = &n->log,
                                           .loop = &n->loop,
-                                          .ops = &gn_node_api_ops,
+                                          .services = gn_api_services,
                                           .node = n,
                                           .token = n->dir.token,
                                           .version = GN_VERSION};

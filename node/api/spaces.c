@@ -26,7 +26,7 @@ void gn_api_space_export(void *node, struct gn_api_call *call, const struct gn_a
     gn_spaces_export(spaces_of(node), call, req);
 }
 
-void gn_api_space_writers(void *node, struct gn_api_call *call, const struct gn_id *space)
+static void space_writers(void *node, struct gn_api_call *call, const struct gn_id *space)
 {
     gn_spaces_writers(spaces_of(node), call, space);
 }
@@ -36,7 +36,7 @@ void gn_api_space_revoke(void *node, struct gn_api_call *call, const struct gn_a
     gn_spaces_revoke_with(spaces_of(node), call, (const struct gn_api_space_revocation *)req);
 }
 
-void gn_api_space_leave(void *node, struct gn_api_call *call, const struct gn_id *space)
+static void space_leave(void *node, struct gn_api_call *call, const struct gn_id *space)
 {
     gn_spaces_leave(spaces_of(node), call, space);
 }
@@ -45,3 +45,14 @@ void gn_api_kv_watch(void *node, struct gn_api_call *call, const struct gn_api_k
 {
     gn_spaces_watch(spaces_of(node), call, req);
 }
+
+const struct gn_api_ops gn_api_spaces_ops = {
+    .spaces = gn_api_spaces,
+    .space_new = gn_api_space_new,
+    .space_join = gn_api_space_join,
+    .space_export = gn_api_space_export,
+    .space_writers = space_writers,
+    .space_revoke = gn_api_space_revoke,
+    .space_leave = space_leave,
+    .kv_watch = gn_api_kv_watch,
+};

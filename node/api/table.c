@@ -1,61 +1,33 @@
-/* node/api/table.c - the table of what this node answers. */
+/* node/api/table.c - lists the services of the control API. Each table is defined in the file of the same name. */
 #include "node/api/api.h"
 
-const struct gn_api_ops gn_node_api_ops = {
-    .node_info = gn_api_node_info,
-    .config = gn_api_config,
-    .reload = gn_api_reload,
-    .backup = gn_api_backup,
-    .nat = gn_api_nat,
-    .events = gn_api_events,
-    .history = gn_api_history,
-    .peers = gn_api_peers,
-    .peer_connect = gn_api_peer_connect,
-    .peer_forget = gn_api_peer_forget,
-    .peer_ping = gn_api_peer_ping,
-    .reach = gn_api_reach,
-    .dht_find = gn_api_dht_find,
-    .dht_republish = gn_api_dht_republish,
-    .record_put = gn_api_record_put,
-    .record_get = gn_api_record_get,
-    .kv_get = gn_api_kv_get,
-    .kv_put = gn_api_kv_put,
-    .kv_del = gn_api_kv_del,
-    .kv_list = gn_api_kv_list,
-    .spaces = gn_api_spaces,
-    .space_new = gn_api_space_new,
-    .space_join = gn_api_space_join,
-    .space_export = gn_api_space_export,
-    .space_writers = gn_api_space_writers,
-    .space_revoke = gn_api_space_revoke,
-    .space_leave = gn_api_space_leave,
-    .kv_watch = gn_api_kv_watch,
-    .share = gn_api_share,
-    .upload_open = gn_api_upload_open,
-    .upload_write = gn_api_upload_write,
-    .upload_commit = gn_api_upload_commit,
-    .upload_abort = gn_api_upload_abort,
-    .files = gn_api_files,
-    .unshare = gn_api_unshare,
-    .file_pin = gn_api_file_pin,
-    .files_clean = gn_api_files_clean,
-    .files_check = gn_api_files_check,
-    .file_set_public = gn_api_file_set_public,
-    .path_stat = gn_api_path_stat,
-    .file_open = gn_api_file_open,
-    .file_read = gn_api_file_read,
-    .file_close = gn_api_file_close,
-    .fetch = gn_api_fetch,
-    .transfers = gn_api_transfers,
-    .transfer_watch = gn_api_transfer_watch,
-    .transfer_cancel = gn_api_transfer_cancel,
-    .topics = gn_api_topics,
-    .topic_publish = gn_api_topic_publish,
-    .topic_subscribe = gn_api_topic_subscribe,
-    .topic_say = gn_api_topic_say,
-    .limits = gn_api_limits,
-    .limit_set = gn_api_limit_set,
-    .stop = gn_api_stop,
-    .ready = gn_api_ready,
-    .metrics = gn_api_metrics,
+extern const struct gn_api_ops gn_api_node_ops;
+extern const struct gn_api_ops gn_api_doctor_ops;
+extern const struct gn_api_ops gn_api_limits_ops;
+extern const struct gn_api_ops gn_api_metrics_ops;
+extern const struct gn_api_ops gn_api_events_ops;
+extern const struct gn_api_ops gn_api_peers_ops;
+extern const struct gn_api_ops gn_api_connect_ops;
+extern const struct gn_api_ops gn_api_dht_ops;
+extern const struct gn_api_ops gn_api_records_ops;
+extern const struct gn_api_ops gn_api_kv_ops;
+extern const struct gn_api_ops gn_api_spaces_ops;
+extern const struct gn_api_ops gn_api_topics_ops;
+extern const struct gn_api_ops gn_api_files_ops;
+
+const struct gn_api_service gn_api_services[] = {
+    {.ops = &gn_api_node_ops},
+    {.ops = &gn_api_doctor_ops},
+    {.ops = &gn_api_limits_ops},
+    {.ops = &gn_api_metrics_ops},
+    {.ops = &gn_api_events_ops},
+    {.ops = &gn_api_peers_ops},
+    {.ops = &gn_api_connect_ops},
+    {.ops = &gn_api_dht_ops},
+    {.ops = &gn_api_records_ops},
+    {.ops = &gn_api_kv_ops},
+    {.ops = &gn_api_spaces_ops},
+    {.ops = &gn_api_topics_ops},
+    {.ops = &gn_api_files_ops, .self = gn_api_files_of},
+    {.ops = NULL},
 };

@@ -135,7 +135,7 @@ void gn_api_topic_subscribe(void *node, struct gn_api_call *call, const struct g
     report_neighbours(l);
 }
 
-enum gn_err gn_api_topic_say(void *node, struct gn_api_call *subscription, struct gn_slice data)
+static enum gn_err topic_say(void *node, struct gn_api_call *subscription, struct gn_slice data)
 {
     struct gn_node *n = node;
     const struct listening *l = subscription->work;
@@ -180,3 +180,10 @@ void gn_api_topics(void *node, struct gn_api_call *call)
     gn_api_done(call, &(struct gn_api_topics){.items = items, .len = named});
     free(items);
 }
+
+const struct gn_api_ops gn_api_topics_ops = {
+    .topics = gn_api_topics,
+    .topic_publish = gn_api_topic_publish,
+    .topic_subscribe = gn_api_topic_subscribe,
+    .topic_say = topic_say,
+};

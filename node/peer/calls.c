@@ -174,7 +174,7 @@ static void on_begun(struct gn_api_call *call, enum gn_err err, const char *deta
     }
     f->id = ((const struct gn_api_transfer *)result)->id;
     f->moved = gn_os_clock_now();
-    gn_api_transfer_watch(q->peer->node, &q->call, f->id);
+    gn_files_api_transfer_watch(q->peer->node->files, &q->call, f->id);
 }
 
 static void begin_fetch(struct gn_peer_question *q)
@@ -214,7 +214,7 @@ static void stop_fetch(struct gn_peer_question *q)
     if (!call)
         return;
     call->finish = on_stopped;
-    gn_api_transfer_cancel(q->peer->node, call, ((const struct fetching *)q->answer)->id);
+    gn_files_api_transfer_cancel(q->peer->node->files, call, ((const struct fetching *)q->answer)->id);
 }
 
 static enum gn_err check_fetch_end(struct gn_peer_question *q, const void *result)

@@ -3,10 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "rpc/routes/asset.h"
+#include "rpc/routes/common.h"
 #include "rpc/server/auth.h"
-#include "rpc/server/route.h"
 #include "transport/http/conditional.h"
 #include "transport/http/encode.h"
 
@@ -50,17 +49,21 @@ static void respond_named(struct gn_rpc_task *t, struct gn_slice name)
             respond_asset(t, a);
             return;
         }
-    gn_rpc_task_fail(t, GN_E_NOT_FOUND, gn_rpc_assets[0].name ? "no such file" : "built without the dashboard");
+    gn_rpc_task_fail(t, GN_E_NOT_FOUND,
+                     gn_rpc_assets[0].name ? "the dashboard has no such file"
+                                           : "this program was built without the dashboard");
 }
 
-void gn_rpc_route_dashboard(struct gn_rpc_task *t, struct gn_slice body)
+static void begin_asset(struct gn_rpc_task *t, void *request)
 {
-    (void)body;
-    respond_named(t, gn_slice_str("index.html"));
+    (void)request;
+    respond_named(t, t->match.params_len > 0 ? t->match.params[0] : gn_slice_str("index.html"));
 }
 
-void gn_rpc_route_dashboard_file(struct gn_rpc_task *t, struct gn_slice body)
-{
-    (void)body;
-    respond_named(t, t->match.params[0]);
-}
+const struct gn_rpc_route gn_rpc_dashboard_routes[] = {
+    {GN_HTTP_GET, "/", "Get the dashboard page", .right = GN_RPC_RIGHT_NONE, .media = "text/html",
+     .begin = begin_asset},
+    {GN_HTTP_GET, "/ui/{file}", "Get a script, style sheet or image of the dashboard", .right = GN_RPC_RIGHT_NONE,
+     .media = "*/*", .begin = begin_asset},
+    {.pattern = NULL},
+};

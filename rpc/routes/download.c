@@ -7,21 +7,20 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "rpc/json/json.h"
-#include "rpc/server/route.h"
+#include "rpc/routes/common.h"
 #include "transport/http/conditional.h"
 #include "transport/http/uri.h"
 
 #define PIECE_MIN ((size_t)64 * 1024)
 #define NAME_MAX_BYTES 255U
 
-static void on_over(struct gn_rpc_task *t)
+static void close_file(struct gn_rpc_task *t)
 {
-    if (!t->stream.open)
-        return;
+    void *self;
+    const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, GN_RPC_OP(file_close));
+    if (t->stream.open && ops)
+        ops->file_close(self, t->stream.handle);
     t->stream.open = false;
-    gn_rpc_task_ops(t)->file_close(gn_rpc_task_node(t), t->stream.handle);
 }
 
 static void pump_download(struct gn_rpc_task *t);
@@ -32,7 +31,7 @@ static void on_piece(struct gn_rpc_task *t, const void *result)
     if (!t->x || t->answered)
         return;
     if (piece->len == 0 || piece->len > t->stream.left) {
-        gn_rpc_task_fail(t, GN_E_IO, "the file ended early");
+        gn_rpc_task_fail(t, GN_E_IO, "the file is shorter than its recorded size");
         return;
     }
     enum gn_err err = gn_exchange_write(t->x, *piece);
@@ -49,7 +48,6 @@ static void on_piece(struct gn_rpc_task *t, const void *result)
 /* Asks for pieces until one takes its time, the queue is full, or all is sent. */
 static void pump_download(struct gn_rpc_task *t)
 {
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
     t->stream.working = true;
     while (t->x && !t->answered && !t->pending && t->stream.left > 0) {
         size_t room = gn_exchange_room(t->x);
@@ -61,7 +59,7 @@ static void pump_download(struct gn_rpc_task *t)
             .offset = t->stream.at,
             .len = t->stream.left < len ? (size_t)t->stream.left : len,
         };
-        ops->file_read(gn_rpc_task_node(t), gn_rpc_task_call(t, on_piece, NULL), &req);
+        GN_RPC_CALL(t, file_read, &req, on_piece, NULL);
     }
     t->stream.working = false;
     if (t->x && !t->answered && !t->pending && t->stream.left == 0) {
@@ -154,7 +152,7 @@ static void on_opened(struct gn_rpc_task *t, const void *result)
     const struct gn_validators v = {.tag = tag};
     enum gn_condition condition = gn_conditional_check(r->method, r->headers, &v);
     if (condition == GN_CONDITION_FAILED) {
-        gn_rpc_task_fail(t, GN_E_CONFLICT, "this is not the content that If-Match names");
+        gn_rpc_task_fail(t, GN_E_CONFLICT, "the file's ETag does not match the If-Match header");
         return;
     }
     if (condition == GN_CONDITION_UNCHANGED) {
@@ -181,16 +179,20 @@ static void on_opened(struct gn_rpc_task *t, const void *result)
     start_download(t, &f, wanted == GN_RANGE_OK ? 206 : 200);
 }
 
-void gn_rpc_route_download(struct gn_rpc_task *t, struct gn_slice body)
+static void begin_download(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_id root;
-    (void)body;
-    if (!gn_rpc_task_has(t, ops->file_open && ops->file_read && ops->file_close) ||
-        !gn_rpc_task_id(t, &root, 0, "the root"))
-        return;
     t->lines = false;
-    t->on_over = on_over;
+    t->on_free = close_file;
     t->x->handler = &download_handler;
-    ops->file_open(gn_rpc_task_node(t), gn_rpc_task_call(t, on_opened, NULL), &root);
+    GN_RPC_CALL(t, file_open, request, on_opened, NULL);
 }
+
+static GN_JSON_TABLE(download_json, struct gn_id, NULL, GN_FIELD_SELF("root", GN_IN_PATH),
+                     GN_FIELD_COMPUTED("pass", GN_TYPE_STRING, GN_IN_QUERY), GN_RPC_HEADER("Range"),
+                     GN_RPC_HEADER("If-Range"), GN_RPC_HEADER("If-None-Match"));
+
+const struct gn_rpc_route gn_rpc_download_routes[] = {
+    {GN_HTTP_GET, "/v1/files/{root}", "Download the content of a file", .op = GN_RPC_OP(file_open),
+     .request = download_json, .media = GN_RPC_BYTES, .begin = begin_download},
+    {.pattern = NULL},
+};

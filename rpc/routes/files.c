@@ -1,31 +1,48 @@
 /* rpc/routes/files.c - shared and fetched files: share a path, upload, list, stop sharing. */
 #include <string.h>
 
-#include "base/check.h"
 #include "base/utf8.h"
-#include "rpc/json/json.h"
-#include "rpc/server/route.h"
+#include "rpc/routes/common.h"
 #include "rpc/server/state.h"
 
-/* ---- A file shared by sending its bytes, at the pace of the node's disk.  One piece is with the node at a time;
- * meanwhile the request is paused, and the client slowed down ---- */
-
 #define NAME_MAX_BYTES 255U
+
+GN_JSON_TABLE(gn_rpc_file_json, struct gn_api_file, "File", GN_FIELD(root), GN_FIELD(name),
+              GN_FIELD(path, GN_NULLABLE, .write = gn_rpc_path_write), GN_FIELD(kind, .choices = "file|folder"),
+              GN_FIELD(state), GN_FIELD(link, GN_NULLABLE), GN_FIELD(size), GN_FIELD(have), GN_FIELD(served),
+              GN_FIELD(kept), GN_FIELD(pinned), GN_FIELD_AS("public", is_public));
+
+static GN_JSON_TABLE(files_json, struct gn_api_files, NULL, GN_FIELD_LIST("files", items, len, gn_rpc_file_json));
+
+static GN_JSON_TABLE(root_json, struct gn_id, NULL, GN_FIELD_SELF("root", GN_IN_PATH));
+
+/* An upload uses the same route as a shared path, so this table also documents the upload's name and body. */
+static GN_JSON_TABLE(share_json, struct gn_rpc_path, NULL, GN_FIELD(path), GN_FIELD(escaped, GN_OPTIONAL),
+                     GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_IN_QUERY),
+                     GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_IN_BYTES));
+
+static GN_JSON_TABLE(upload_json, struct gn_slice, NULL, GN_FIELD_SELF("name", GN_IN_QUERY, .max = NAME_MAX_BYTES));
+
+static GN_JSON_TABLE(progress_json, struct gn_api_progress, NULL, GN_FIELD(stage), GN_FIELD(name, GN_NULLABLE),
+                     GN_FIELD(done), GN_FIELD(total), GN_FIELD(files));
+
+/* An upload passes one piece at a time to the node. The request is paused until that piece has been written, so the
+ * client cannot send faster than the disk writes. */
 
 static void free_upload_piece(struct gn_rpc_task *t)
 {
     gn_alloc_free(t->server->config.alloc, t->stream.piece);
     t->stream.piece = NULL;
-    t->stream.piece_len = 0;
 }
 
-static void on_over(struct gn_rpc_task *t)
+static void abort_upload(struct gn_rpc_task *t)
 {
+    void *self;
+    const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, GN_RPC_OP(upload_abort));
     free_upload_piece(t);
-    if (!t->stream.open)
-        return;
+    if (t->stream.open && ops)
+        ops->upload_abort(self, t->stream.handle);
     t->stream.open = false;
-    gn_rpc_task_ops(t)->upload_abort(gn_rpc_task_node(t), t->stream.handle);
 }
 
 static void resume_upload(struct gn_rpc_task *t)
@@ -40,16 +57,11 @@ static void on_fail(struct gn_rpc_task *t, enum gn_err err, const char *detail)
     gn_rpc_task_fail(t, err, detail);
 }
 
-static void on_committed(struct gn_rpc_task *t, const void *result)
-{
-    gn_rpc_task_json(t, 201, gn_rpc_route_file_json(result), NULL, 0);
-}
-
 static void commit_upload(struct gn_rpc_task *t)
 {
     const struct gn_api_handle req = {.handle = t->stream.handle};
     t->stream.open = false; /* the commit takes the handle, also on error */
-    gn_rpc_task_ops(t)->upload_commit(gn_rpc_task_node(t), gn_rpc_task_call(t, on_committed, NULL), &req);
+    GN_RPC_CALL(t, upload_commit, &req, gn_rpc_respond, NULL);
 }
 
 static void on_written(struct gn_rpc_task *t, const void *result)
@@ -79,16 +91,14 @@ static void on_data(struct gn_exchange *x, struct gn_slice data)
         return;
     }
     memcpy(t->stream.piece, data.data, data.len);
-    t->stream.piece_len = data.len;
     gn_exchange_pause(x, true);
     const struct gn_api_chunk req = {.handle = t->stream.handle, .data = {t->stream.piece, data.len}};
-    gn_rpc_task_ops(t)->upload_write(gn_rpc_task_node(t), gn_rpc_task_call(t, on_written, NULL), &req);
+    GN_RPC_CALL(t, upload_write, &req, on_written, NULL);
 }
 
 static void on_end(struct gn_exchange *x)
 {
     struct gn_rpc_task *t = x->app;
-    t->stream.eof = true;
     if (!t->stream.failed && !t->answered)
         commit_upload(t);
 }
@@ -101,29 +111,20 @@ static void on_close(struct gn_exchange *x, bool complete)
 
 static const struct gn_exchange_handler upload_handler = {.on_data = on_data, .on_end = on_end, .on_close = on_close};
 
-/* A name to show, never a path. */
-static bool read_name(struct gn_rpc_task *t, char name[NAME_MAX_BYTES + 1])
+static void begin_upload(struct gn_rpc_task *t, void *request)
 {
-    size_t len;
-    if (!gn_rpc_task_text(t, (uint8_t *)name, &len, NAME_MAX_BYTES, "name"))
-        return false;
-    name[len] = '\0';
-    bool plain = len > 0 && !memchr(name, 0, len) && !memchr(name, '/', len) && strcmp(name, ".") != 0 &&
-                 strcmp(name, "..") != 0 && gn_utf8_is_valid((const uint8_t *)name, len);
-    if (!plain)
-        gn_rpc_task_fail(t, GN_E_INVALID, "query parameter \"name\" must be a file name without slashes");
-    return plain;
-}
-
-void gn_rpc_route_upload(struct gn_rpc_task *t)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
+    const struct gn_slice *text = request;
     char name[NAME_MAX_BYTES + 1];
-    if (!gn_rpc_task_has(t, ops->upload_open && ops->upload_write && ops->upload_commit && ops->upload_abort) ||
-        !read_name(t, name))
+    memcpy(name, text->data, text->len);
+    name[text->len] = '\0';
+    if (text->len == 0 || !gn_utf8_is_text(text->data, text->len) || strchr(name, '/') || strcmp(name, ".") == 0 ||
+        strcmp(name, "..") == 0) {
+        gn_rpc_task_fail(t, GN_E_INVALID,
+                         "invalid query parameter \"name\": expected a UTF-8 file name without slashes");
         return;
+    }
     t->lines = false;
-    t->on_over = on_over;
+    t->on_free = abort_upload;
     t->on_fail = on_fail;
     t->x->handler = &upload_handler;
     gn_exchange_pause(t->x, true);
@@ -132,122 +133,36 @@ void gn_rpc_route_upload(struct gn_rpc_task *t)
         return;
     }
     const struct gn_api_share req = {.path = name};
-    ops->upload_open(gn_rpc_task_node(t), gn_rpc_task_call(t, on_opened, NULL), &req);
+    GN_RPC_CALL(t, upload_open, &req, on_opened, NULL);
 }
 
-json_t *gn_rpc_route_file_json(const struct gn_api_file *f)
+static void begin_share(struct gn_rpc_task *t, void *request)
 {
-    struct gn_json j;
-    gn_json_begin(&j);
-    gn_json_set(&j, "root", gn_json_id(&f->root));
-    gn_json_set(&j, "name", gn_json_text(f->name));
-    gn_json_set(&j, "path", gn_rpc_route_path_json(f->path));
-    gn_json_set(&j, "kind", gn_json_text(f->kind));
-    gn_json_set(&j, "state", gn_json_text(f->state));
-    gn_json_set(&j, "link", gn_json_text(f->link));
-    gn_json_set(&j, "size", gn_json_u64(f->size));
-    gn_json_set(&j, "have", gn_json_u64(f->have));
-    gn_json_set(&j, "served", gn_json_u64(f->served));
-    gn_json_set(&j, "kept", json_boolean(f->kept));
-    gn_json_set(&j, "pinned", json_boolean(f->pinned));
-    gn_json_set(&j, "public", json_boolean(f->is_public));
-    return gn_json_end(&j);
+    char buffer[GN_RPC_PATH_MAX];
+    struct gn_api_share req;
+    if (gn_rpc_path_decode(t, &req.path, buffer, request))
+        gn_rpc_request_run(t, &req, t->lines);
 }
 
-static void on_progress(struct gn_rpc_task *t, const void *part)
+/* Chooses between sharing a local path and receiving an upload, according to the Content-Type. */
+static void on_post_head(struct gn_rpc_task *t)
 {
-    const struct gn_api_progress *p = part;
-    struct gn_json j;
-    gn_json_begin(&j);
-    gn_json_set(&j, "stage", gn_json_text(p->stage));
-    gn_json_set(&j, "name", gn_json_text(p->name));
-    gn_json_set(&j, "done", gn_json_u64(p->done));
-    gn_json_set(&j, "total", gn_json_u64(p->total));
-    gn_json_set(&j, "files", gn_json_u64(p->files));
-    gn_rpc_task_line(t, "progress", gn_json_end(&j), true);
-}
-
-static void on_shared(struct gn_rpc_task *t, const void *result)
-{
-    gn_rpc_task_result(t, 201, gn_rpc_route_file_json(result));
-}
-
-static void share_path(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_share req = {.path = NULL};
-    bool escaped = false;
-    const struct gn_json_member members[] = {
-        {.name = "path", .kind = GN_JSON_STRING, .required = true, .string = &req.path},
-        {.name = "escaped", .kind = GN_JSON_BOOL, .boolean = &escaped},
-    };
-    char detail[GN_JSON_DETAIL_MAX], path[GN_RPC_PATH_MAX];
-    json_t *doc;
-    if (!gn_rpc_task_has(t, ops->share != NULL))
-        return;
-    if (!t->x->request.from_unix) { /* a token is not a right to read any file of this machine */
-        gn_rpc_task_fail(t, GN_E_PERMISSION, "a path can be shared through the Unix socket only: send the bytes");
-        return;
-    }
-    enum gn_err err = gn_json_read(&doc, detail, body, members, GN_ARRAY_LEN(members));
-    if (err) {
-        gn_rpc_task_fail(t, err, detail);
-        return;
-    }
-    if (gn_rpc_route_path_read(path, &req.path, escaped))
-        gn_rpc_task_fail(t, GN_E_INVALID, "member \"path\" is too long, or not escaped as %XX");
-    else if (req.path[0] == '/')
-        ops->share(gn_rpc_task_node(t), gn_rpc_task_call(t, on_shared, t->lines ? on_progress : NULL), &req);
-    else
-        gn_rpc_task_fail(t, GN_E_INVALID, "member \"path\" must be absolute");
-    json_decref(doc);
-}
-
-/* The only route with two kinds of body: a path to share, or the bytes themselves. */
-void gn_rpc_route_files_post(struct gn_rpc_task *t, struct gn_slice body)
-{
-    if (body.data)
-        share_path(t, body);
-    else if (gn_rpc_task_type_is(t, "application/json"))
+    if (gn_rpc_task_type_is(t, "application/json"))
         gn_rpc_task_collect(t, GN_RPC_JSON_MAX);
-    else if (gn_rpc_task_type_is(t, "application/octet-stream"))
-        gn_rpc_route_upload(t);
-    else
-        gn_rpc_task_fail_as(t, 415, GN_E_INVALID,
-                            "Content-Type must be application/json (a path) or application/octet-stream (the bytes)");
+    else if (!gn_rpc_task_type_is(t, GN_RPC_BYTES))
+        gn_rpc_task_fail_as(
+            t, 415, GN_E_INVALID,
+            "Content-Type must be application/json to share a path, or application/octet-stream to upload");
+    else if (gn_rpc_task_require(t, GN_RPC_OP(upload_open)))
+        gn_rpc_request_parse(t, upload_json, gn_slice_of(NULL, 0), begin_upload);
 }
 
-static void on_files(struct gn_rpc_task *t, const void *result)
-{
-    const struct gn_api_files *files = result;
-    struct gn_json j;
-    json_t *array = json_array();
-    gn_json_begin(&j);
-    for (size_t i = 0; i < files->len; i++)
-        j.bad |= !gn_json_append(array, gn_rpc_route_file_json(&files->items[i]));
-    gn_json_set(&j, "files", array);
-    gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
-}
-
-void gn_rpc_route_files(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    (void)body;
-    if (gn_rpc_task_has(t, ops->files != NULL))
-        ops->files(gn_rpc_task_node(t), gn_rpc_task_call(t, on_files, NULL));
-}
-
-static void on_unshared(struct gn_rpc_task *t, const void *result)
-{
-    (void)result;
-    gn_rpc_task_empty(t, 204);
-}
-
-void gn_rpc_route_unshare(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_id root;
-    (void)body;
-    if (gn_rpc_task_has(t, ops->unshare != NULL) && gn_rpc_task_id(t, &root, 0, "the root"))
-        ops->unshare(gn_rpc_task_node(t), gn_rpc_task_call(t, on_unshared, NULL), &root);
-}
+const struct gn_rpc_route gn_rpc_files_routes[] = {
+    {GN_HTTP_POST, "/v1/files", "Share an uploaded file or, on the Unix socket, a local file or folder",
+     .op = GN_RPC_OP(share), .request = share_json, .response = gn_rpc_file_json, .status = 201,
+     .part_name = "progress", .part = progress_json, .on_head = on_post_head, .begin = begin_share},
+    {GN_HTTP_GET, "/v1/files", "List the shared and downloaded files", GN_RPC_PLAIN(files, gn_json_none, files_json)},
+    {GN_HTTP_DELETE, "/v1/files/{root}", "Stop sharing a file, and delete the file if it is stored in the data folder",
+     GN_RPC_PLAIN(unshare, root_json, gn_json_none), .status = 204},
+    {.pattern = NULL},
+};

@@ -1,160 +1,137 @@
-/* rpc/routes/kv.c - key-value spaces: values with versions, compare-and-set, lists. */
+/* rpc/routes/kv.c - routes that read, write, delete and list the keys of a key-value space. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/utf8.h"
-#include "rpc/json/json.h"
+#include "rpc/routes/common.h"
 #include "rpc/server/precondition.h"
-#include "rpc/server/route.h"
 #include "transport/http/conditional.h"
 
 #define LIST_MAX 1000U
 
-static bool read_space(struct gn_rpc_task *t, struct gn_id *space)
+static const char *check_key(const void *member)
 {
-    memset(space, 0, sizeof *space);
-    if (gn_http_slice_is(t->match.params[0], "own"))
-        return true;
-    return gn_rpc_task_id(t, space, 0, "the space (unless it is \"own\")");
+    const struct gn_slice *key = member;
+    const bool valid = key->len <= GN_API_KV_KEY_MAX && gn_utf8_is_text(key->data, key->len);
+    return valid ? NULL : "invalid key: expected UTF-8 text of at most 1024 bytes, without NUL";
 }
 
-static bool read_key(struct gn_rpc_task *t, struct gn_slice *key)
+static const char *check_limit(const void *member)
 {
-    *key = t->match.params[1];
-    if (key->len <= GN_API_KV_KEY_MAX && gn_utf8_is_text(key->data, key->len))
-        return true;
-    gn_rpc_task_fail(t, GN_E_INVALID, "a key is UTF-8 text without NUL, at most 1024 bytes");
-    return false;
+    const size_t *limit = member;
+    return *limit >= 1 && *limit <= LIST_MAX ? NULL : "invalid query parameter \"limit\": expected 1 to 1000";
 }
 
-/* ETag and X-Ghost-Expires of a value. */
-struct labels {
-    char etag[24];
-    char expires[24];
-    struct gn_http_header headers[2];
+#define SPACE_FIELD GN_FIELD(space, GN_IN_PATH, .zero_word = "own")
+#define KEY_FIELDS SPACE_FIELD, GN_FIELD(key, GN_IN_PATH, .check = check_key)
+#define WRITE_FIELDS \
+    KEY_FIELDS, GN_FIELD_AS("ttl", ttl_s, GN_IN_QUERY), GN_FIELD(wait, GN_IN_QUERY), \
+        GN_FIELD_AS("timeout", timeout_s, GN_IN_QUERY), GN_RPC_HEADER("If-Match")
+
+/* The parameters "prefix" and "after" apply only to a watch, and rpc/routes/watch.c reads them. */
+static GN_JSON_TABLE(get_json, struct gn_api_kv_key, NULL, KEY_FIELDS, GN_RPC_HEADER("If-None-Match"),
+                     GN_FIELD_AS("X-Ghost-Ticket", ticket, GN_IN_HEADER),
+                     GN_FIELD_COMPUTED("prefix", GN_TYPE_STRING, GN_IN_QUERY),
+                     GN_FIELD_COMPUTED("after", GN_TYPE_UINT, GN_IN_QUERY));
+
+static GN_JSON_TABLE(put_json, struct gn_api_kv_write, NULL, WRITE_FIELDS, GN_RPC_HEADER("If-None-Match"),
+                     GN_FIELD(value, GN_IN_BYTES));
+
+static GN_JSON_TABLE(delete_json, struct gn_api_kv_write, NULL, WRITE_FIELDS);
+
+static GN_JSON_TABLE(written_json, struct gn_api_kv_value, "KvWritten", GN_FIELD(version), GN_FIELD(expires),
+                     GN_FIELD(replicas));
+
+static GN_JSON_TABLE(list_json, struct gn_api_kv_list, NULL, SPACE_FIELD,
+                     GN_FIELD(prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD(after, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD(limit, GN_IN_QUERY, .default_number = LIST_MAX, .check = check_limit));
+
+static GN_JSON_TABLE(entry_json, struct gn_api_kv_entry, NULL, GN_FIELD(key), GN_FIELD(version), GN_FIELD(size),
+                     GN_FIELD(expires));
+
+struct listing {
+    struct gn_slice space;
+    struct gn_api_kv_entries entries;
 };
 
-static void make_labels(struct labels *l, const struct gn_api_kv_value *v)
+static GN_JSON_TABLE(listing_json, struct listing, NULL, GN_FIELD(space),
+                     GN_FIELD_LIST("entries", entries.items, entries.len, entry_json),
+                     GN_FIELD_AS("more", entries.more));
+
+static void on_listed(struct gn_rpc_task *t, const void *result)
 {
-    (void)snprintf(l->etag, sizeof l->etag, "\"%" PRIu64 "\"", v->version);
-    (void)snprintf(l->expires, sizeof l->expires, "%" PRIu64, v->expires);
-    l->headers[0] = gn_http_header_of("ETag", l->etag);
-    l->headers[1] = gn_http_header_of("X-Ghost-Expires", l->expires);
+    const struct gn_api_kv_entries *entries = result;
+    gn_rpc_respond(t, &(struct listing){.space = t->match.params[0], .entries = *entries});
+}
+
+/* The ETag and X-Ghost-Expires response headers of a value, with storage for their text. */
+struct value_headers {
+    char etag[24];
+    char expires[24];
+    struct gn_http_header items[2];
+};
+
+static void format_headers(struct value_headers *h, const struct gn_api_kv_value *v)
+{
+    (void)snprintf(h->etag, sizeof h->etag, "\"%" PRIu64 "\"", v->version);
+    (void)snprintf(h->expires, sizeof h->expires, "%" PRIu64, v->expires);
+    h->items[0] = gn_http_header_of("ETag", h->etag);
+    h->items[1] = gn_http_header_of("X-Ghost-Expires", h->expires);
 }
 
 static void on_value(struct gn_rpc_task *t, const void *result)
 {
     const struct gn_api_kv_value *v = result;
-    struct labels l;
-    make_labels(&l, v);
-    struct gn_slice tag = gn_slice_of(l.etag + 1, strlen(l.etag) - 2);
+    struct value_headers h;
+    if (!t->x)
+        return;
+    format_headers(&h, v);
+    struct gn_slice tag = gn_slice_of(h.etag + 1, strlen(h.etag) - 2);
     bool unchanged = gn_conditional_names_tag(t->x->request.headers, "if-none-match", tag, true);
-    gn_rpc_task_bytes(t, unchanged ? 304 : 200, unchanged ? gn_slice_of(NULL, 0) : v->value, l.headers, 2);
+    gn_rpc_task_bytes(t, unchanged ? 304 : 200, unchanged ? gn_slice_of(NULL, 0) : v->value, h.items, 2);
 }
 
-void gn_rpc_route_kv_get(struct gn_rpc_task *t, struct gn_slice body)
+static void begin_get(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_kv_key req = {.ticket = {NULL, 0}};
-    const struct gn_http_header *ticket = gn_rpc_task_header(t, "x-ghost-ticket");
-    (void)body;
-    if (ticket)
-        req.ticket = ticket->value;
-    /* A key may be called "watch", too: a client that wants changes asks for a stream. */
-    if (gn_http_slice_is(t->match.params[1], "watch") && (t->lines || t->x->request.tunnel.len > 0)) {
-        gn_rpc_route_kv_watch(t);
-        return;
-    }
-    if (gn_rpc_task_has(t, ops->kv_get != NULL) && read_space(t, &req.space) && read_key(t, &req.key))
-        ops->kv_get(gn_rpc_task_node(t), gn_rpc_task_call(t, on_value, NULL), &req);
+    const struct gn_api_kv_key *req = request;
+    /* "watch" is also a valid key, so the request is a watch only if the client requests a stream. */
+    if (gn_http_slice_is(req->key, "watch") && (t->lines || t->x->request.tunnel.len > 0))
+        gn_rpc_watch_begin(t);
+    else
+        GN_RPC_CALL(t, kv_get, req, on_value, NULL);
 }
 
 static void on_written(struct gn_rpc_task *t, const void *result)
 {
-    const struct gn_api_kv_value *v = result;
-    struct labels l;
-    struct gn_json j;
-    make_labels(&l, v);
-    gn_json_begin(&j);
-    gn_json_set(&j, "version", gn_json_u64(v->version));
-    gn_json_set(&j, "expires", gn_json_u64(v->expires));
-    gn_json_set(&j, "replicas", gn_json_u64(v->replicas));
-    gn_rpc_task_json(t, 200, gn_json_end(&j), l.headers, 2);
+    struct value_headers h;
+    format_headers(&h, result);
+    gn_rpc_task_json(t, 200, gn_json_write(written_json, result), h.items, 2);
 }
 
-static bool read_write(struct gn_rpc_task *t, struct gn_api_kv_write *req)
+static void begin_write(struct gn_rpc_task *t, void *request)
 {
-    if (!read_space(t, &req->space) || !read_key(t, &req->key) || !gn_rpc_task_number(t, &req->ttl_s, "ttl") ||
-        !gn_rpc_task_number(t, &req->wait, "wait") || !gn_rpc_task_number(t, &req->timeout_s, "timeout"))
-        return false;
-    if (gn_precondition_read(&req->cond, &req->version, t->x->request.headers)) {
-        gn_rpc_task_fail(t, GN_E_INVALID, "If-Match must be one \"VERSION\" or *, If-None-Match only *");
-        return false;
-    }
-    return true;
+    struct gn_api_kv_write *req = request;
+    if (gn_precondition_read(&req->cond, &req->version, t->x->request.headers))
+        gn_rpc_task_fail(
+            t, GN_E_INVALID,
+            "invalid precondition: expected one of If-Match: \"VERSION\", If-Match: * or If-None-Match: *");
+    else
+        gn_rpc_request_run(t, req, false);
 }
 
-void gn_rpc_route_kv_put(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_kv_write req = {.value = body};
-    if (gn_rpc_task_has(t, ops->kv_put != NULL) && read_write(t, &req))
-        ops->kv_put(gn_rpc_task_node(t), gn_rpc_task_call(t, on_written, NULL), &req);
-}
-
-void gn_rpc_route_kv_del(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_kv_write req = {.value = {NULL, 0}};
-    (void)body;
-    if (gn_rpc_task_has(t, ops->kv_del != NULL) && read_write(t, &req))
-        ops->kv_del(gn_rpc_task_node(t), gn_rpc_task_call(t, on_written, NULL), &req);
-}
-
-static json_t *entry_json(const struct gn_api_kv_entry *e)
-{
-    struct gn_json j;
-    gn_json_begin(&j);
-    gn_json_set(&j, "key", gn_json_bytes(e->key));
-    gn_json_set(&j, "version", gn_json_u64(e->version));
-    gn_json_set(&j, "size", gn_json_u64(e->size));
-    gn_json_set(&j, "expires", gn_json_u64(e->expires));
-    return gn_json_end(&j);
-}
-
-static void on_entries(struct gn_rpc_task *t, const void *result)
-{
-    const struct gn_api_kv_entries *entries = result;
-    struct gn_json j;
-    json_t *array = json_array();
-    gn_json_begin(&j);
-    for (size_t i = 0; i < entries->len; i++)
-        j.bad |= !gn_json_append(array, entry_json(&entries->items[i]));
-    gn_json_set(&j, "space", gn_json_bytes(t->match.params[0]));
-    gn_json_set(&j, "entries", array);
-    gn_json_set(&j, "more", json_boolean(entries->more));
-    gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
-}
-
-void gn_rpc_route_kv_list(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_kv_list req = {.limit = LIST_MAX};
-    uint8_t prefix[GN_API_KV_KEY_MAX];
-    uint8_t after[GN_API_KV_KEY_MAX];
-    uint64_t limit = LIST_MAX;
-    (void)body;
-    if (!gn_rpc_task_has(t, ops->kv_list != NULL) || !read_space(t, &req.space) ||
-        !gn_rpc_task_text(t, prefix, &req.prefix.len, sizeof prefix, "prefix") ||
-        !gn_rpc_task_text(t, after, &req.after.len, sizeof after, "after") || !gn_rpc_task_number(t, &limit, "limit"))
-        return;
-    req.prefix.data = prefix;
-    req.after.data = after;
-    if (limit == 0 || limit > LIST_MAX) {
-        gn_rpc_task_fail(t, GN_E_INVALID, "query parameter \"limit\" must be 1 to 1000");
-        return;
-    }
-    req.limit = (size_t)limit;
-    ops->kv_list(gn_rpc_task_node(t), gn_rpc_task_call(t, on_entries, NULL), &req);
-}
+const struct gn_rpc_route gn_rpc_kv_routes[] = {
+    {GN_HTTP_GET, "/v1/kv/{space}", "List the keys of a space in sorted order", .op = GN_RPC_OP(kv_list),
+     .request = list_json, .response = listing_json, .on_result = on_listed},
+    {GN_HTTP_GET, "/v1/kv/{space}/{key}",
+     "Get the value of a key. With the key \"watch\", stream the changes of the space over a WebSocket or as JSON "
+     "lines",
+     .op = GN_RPC_OP(kv_get), .request = get_json, .media = GN_RPC_BYTES, .feed = gn_rpc_kv_event_json,
+     .begin = begin_get},
+    {GN_HTTP_PUT, "/v1/kv/{space}/{key}", "Set the value of a key", GN_RPC_PLAIN(kv_put, put_json, written_json),
+     .begin = begin_write, .on_result = on_written},
+    {GN_HTTP_DELETE, "/v1/kv/{space}/{key}", "Delete a key", GN_RPC_PLAIN(kv_del, delete_json, written_json),
+     .begin = begin_write, .on_result = on_written},
+    {.pattern = NULL},
+};

@@ -1,59 +1,18 @@
-/* rpc/routes/limits.c - the limits of the node, and how to change one while it runs. */
-#include "rpc/json/json.h"
-#include "rpc/server/route.h"
+/* rpc/routes/limits.c - routes that list and change the node's resource limits. */
+#include "rpc/routes/common.h"
 
-static json_t *limit_json(const struct gn_api_limit *l)
-{
-    struct gn_json j;
-    gn_json_begin(&j);
-    gn_json_set(&j, "name", gn_json_text(l->name));
-    gn_json_set(&j, "value", gn_json_u64(l->value));
-    gn_json_set(&j, "unit", gn_json_text(l->unit));
-    gn_json_set(&j, "used", l->used == UINT64_MAX ? json_null() : gn_json_u64(l->used));
-    gn_json_set(&j, "binds", json_boolean(l->binds));
-    gn_json_set(&j, "scheduled", json_boolean(l->scheduled));
-    gn_json_set(&j, "help", gn_json_text(l->help));
-    return gn_json_end(&j);
-}
+static GN_JSON_TABLE(limit_json, struct gn_api_limit, NULL, GN_FIELD(name), GN_FIELD(value), GN_FIELD(unit),
+                     GN_FIELD(used, GN_NULL_IF_MAX), GN_FIELD(binds), GN_FIELD(scheduled), GN_FIELD(help));
 
-static void on_limits(struct gn_rpc_task *t, const void *result)
-{
-    const struct gn_api_limits *limits = result;
-    struct gn_json j;
-    json_t *array = json_array();
-    gn_json_begin(&j);
-    for (size_t i = 0; i < limits->len; i++)
-        j.bad |= !gn_json_append(array, limit_json(&limits->items[i]));
-    gn_json_set(&j, "limits", array);
-    gn_json_set(&j, "idle_month", limits->idle_month > 0 ? gn_json_u64(limits->idle_month) : json_null());
-    gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
-}
+static GN_JSON_TABLE(limits_json, struct gn_api_limits, "Limits", GN_FIELD_LIST("limits", items, len, limit_json),
+                     GN_FIELD(idle_month, GN_NULL_IF_ZERO));
 
-void gn_rpc_route_limits(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    (void)body;
-    if (gn_rpc_task_has(t, ops->limits != NULL))
-        ops->limits(gn_rpc_task_node(t), gn_rpc_task_call(t, on_limits, NULL));
-}
+static GN_JSON_TABLE(limit_set_json, struct gn_api_limit_set, NULL, GN_FIELD(name), GN_FIELD(value));
 
-void gn_rpc_route_limit_set(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_limit_set req = {.name = NULL};
-    const struct gn_json_member members[] = {
-        {.name = "name", .kind = GN_JSON_STRING, .required = true, .string = &req.name},
-        {.name = "value", .kind = GN_JSON_STRING, .required = true, .string = &req.value},
-    };
-    char detail[GN_JSON_DETAIL_MAX];
-    json_t *doc;
-    if (!gn_rpc_task_has(t, ops->limit_set != NULL))
-        return;
-    enum gn_err err = gn_json_read(&doc, detail, body, members, GN_ARRAY_LEN(members));
-    if (err) {
-        gn_rpc_task_fail(t, err, detail);
-        return;
-    }
-    ops->limit_set(gn_rpc_task_node(t), gn_rpc_task_call(t, on_limits, NULL), &req);
-    json_decref(doc);
-}
+const struct gn_rpc_route gn_rpc_limits_routes[] = {
+    {GN_HTTP_GET, "/v1/limits", "List the resource limits, their usage and the node's idle traffic",
+     GN_RPC_PLAIN(limits, gn_json_none, limits_json)},
+    {GN_HTTP_POST, "/v1/limits", "Change a resource limit until the node stops",
+     GN_RPC_PLAIN(limit_set, limit_set_json, limits_json)},
+    {.pattern = NULL},
+};

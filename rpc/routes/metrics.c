@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/buffer.h"
-#include "rpc/server/route.h"
+#include "rpc/routes/common.h"
 #include "rpc/server/state.h"
 #include "transport/http/server/uv_http_server.h"
 
@@ -100,11 +100,15 @@ static void emit_own(struct page *p, const struct gn_rpc_server *s)
         enum gn_api_metric_type type;
         uint64_t value;
     } own[] = {
-        {"ghostnet_api_requests_total", "Requests at the control API.", GN_API_COUNTER, c->requests},
-        {"ghostnet_api_denied_total", "Requests without authority.", GN_API_COUNTER, s->denied},
-        {"ghostnet_api_malformed_total", "Requests that were no valid HTTP or too big.", GN_API_COUNTER, c->refused},
-        {"ghostnet_api_timeouts_total", "Connections that were too slow or idle.", GN_API_COUNTER, c->timeouts},
-        {"ghostnet_api_gone_total", "Clients that left before their answer.", GN_API_COUNTER, c->gone},
+        {"ghostnet_api_requests_total", "Requests that the control API has received.", GN_API_COUNTER, c->requests},
+        {"ghostnet_api_denied_total", "Requests that were denied because of their token, Host or Origin.",
+         GN_API_COUNTER, s->denied},
+        {"ghostnet_api_malformed_total", "Requests that were not valid HTTP or were too large.", GN_API_COUNTER,
+         c->refused},
+        {"ghostnet_api_timeouts_total", "API connections that were closed because they were slow or idle.",
+         GN_API_COUNTER, c->timeouts},
+        {"ghostnet_api_gone_total", "Clients that disconnected before their response was complete.", GN_API_COUNTER,
+         c->gone},
         {"ghostnet_api_connections", "Open connections of the control API.", GN_API_GAUGE, c->connections},
         {"ghostnet_api_received_bytes_total", "Bytes received by the control API.", GN_API_COUNTER, c->bytes_in},
         {"ghostnet_api_sent_bytes_total", "Bytes sent by the control API.", GN_API_COUNTER, c->bytes_out},
@@ -126,13 +130,14 @@ static void respond_text(struct gn_rpc_task *t, unsigned status, const char *typ
     gn_exchange_respond(t->x, status, (struct gn_http_headers){fields, GN_ARRAY_LEN(fields)}, text);
 }
 
-void gn_rpc_route_metrics(struct gn_rpc_task *t, struct gn_slice body)
+static void begin_metrics(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
+    void *self;
+    const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, GN_RPC_OP(metrics));
     struct page p = {.alloc = t->server->config.alloc};
-    (void)body;
-    if (ops->metrics)
-        ops->metrics(gn_rpc_task_node(t), emit_metric, &p);
+    (void)request;
+    if (ops)
+        ops->metrics(self, emit_metric, &p);
     emit_own(&p, t->server);
     if (p.bad)
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
@@ -141,16 +146,27 @@ void gn_rpc_route_metrics(struct gn_rpc_task *t, struct gn_slice body)
     gn_buffer_fini(&p.text, p.alloc);
 }
 
-void gn_rpc_route_healthz(struct gn_rpc_task *t, struct gn_slice body)
+static void begin_healthz(struct gn_rpc_task *t, void *request)
 {
-    (void)body;
+    (void)request;
     respond_text(t, 200, "text/plain; charset=utf-8", gn_slice_str("ok\n"));
 }
 
-void gn_rpc_route_readyz(struct gn_rpc_task *t, struct gn_slice body)
+static void begin_readyz(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    (void)body;
-    bool ready = !ops->ready || ops->ready(gn_rpc_task_node(t));
+    void *self;
+    const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, GN_RPC_OP(ready));
+    (void)request;
+    bool ready = !ops || ops->ready(self);
     respond_text(t, ready ? 200 : 503, "text/plain; charset=utf-8", gn_slice_str(ready ? "ok\n" : "not ready\n"));
 }
+
+const struct gn_rpc_route gn_rpc_metrics_routes[] = {
+    {GN_HTTP_GET, "/metrics", "Get the metrics in the Prometheus text format", .media = "text/plain",
+     .begin = begin_metrics},
+    {GN_HTTP_GET, "/healthz", "Check that the node is running", .right = GN_RPC_RIGHT_NONE, .media = "text/plain",
+     .begin = begin_healthz},
+    {GN_HTTP_GET, "/readyz", "Check that the node has joined the network. The status is 503 until then",
+     .right = GN_RPC_RIGHT_NONE, .media = "text/plain", .begin = begin_readyz},
+    {.pattern = NULL},
+};

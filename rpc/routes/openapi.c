@@ -1,181 +1,166 @@
-/* rpc/routes/openapi.c - /openapi.json (OpenAPI 3.1), made from the table of routes. */
+/* rpc/routes/openapi.c - generates /openapi.json (OpenAPI 3.1) from the routes and their field tables.
+ *
+ * The parameter `named` is the object components/schemas, which collects every table that has a name.
+ */
 #include <stdio.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "rpc/json/json.h"
 #include "rpc/json/problem.h"
 #include "rpc/json/schema.h"
-#include "rpc/server/route.h"
+#include "rpc/routes/common.h"
 #include "rpc/server/state.h"
 
-static const char *const types[][2] = {
-    {"Problem", "{type:str title?:str status:int detail?:str code:str}"},
-    {"Node",
-     "{id:id version:str network:str mode:(server|client) data_dir:str api_url:str? pid:int uptime_ms:int ready:bool"
-     " listen:[addr] external:[addr] peers:int network_size:int connections:int records:int record_bytes:int"
-     " files:int bytes_in:int bytes_out:int clock:{state:(right|wrong|unknown) ahead_s:num peers:int}"
-     " reachability:Reachability relays:[Contact] tunnel:str?}"},
-    {"Reachability", "(public|relayed|private|unproved|behind-nat|unknown)"},
-    {"Contact", "{id:id address:addr}"},
-    {"Nat", "{reachability:Reachability mapping:str external:[addr] relays:[Contact] tunnel:str?"
-            " nat:(unknown|none|endpoint-independent|endpoint-dependent) carrier_nat:bool"
-            " portmap:{state:(asking|mapped|carrier-nat|refused|no-service|not-needed|off) by:str? external:addr?"
-            " reached:bool} neighbours:[Contact]"
-            " relaying:{on:bool reservations:int circuits:int bytes:int exits:int}"
-            " checks:[{name:str status:(ok|warn|fail|unknown) text:str advice:str?}]}"},
-    {"Limits", "{limits:[{name:str value:int unit:str used:int? binds:bool scheduled:bool help:str}] idle_month:int?}"},
-    {"Space",
-     "{id:id role:(owner|writer|reader|keeper) public:bool sealed:bool entries:int mark:str members:int reached:int"
-     " equal_ago_ms:num? trouble:str?}"},
-    {"KvChanged", "{seq:int type:str at_ms:int data:{cursor:int key:str deleted:bool version:int expires:int writer:id"
-                  " size:int value:str?}}"},
-    {"Peer", "{id:id address:addr state:str rtt_ms:num? seen_ago_ms:num? known_ms:num? common_bits:int connected:bool"
-             " bootstrap:bool in_table:bool path:(direct|relayed) path_ms:num? relay:Contact?}"},
-    {"Reached", "{id:id address:addr path:(direct|relayed) relay:Contact? rtt_ms:num? took_ms:num why:str? advice:str?"
-                " steps?:[ReachStep]}"},
-    {"ReachStep", "{at_ms:num what:str text:str why:str? address:addr? relay:id?}"},
-    {"Hop", "{seq?:int round:int at_ms:num id:id address:addr common_bits:int rtt_ms:num? outcome:str reason:str"
-            " learned:int}"},
-    {"Found", "{target:id nearest:[{id:id address:addr common_bits:int rtt_ms:num?}] providers:[{id:id address:addr}]"
-              " value_found:bool depth:int asked:int answered:int timeouts:int took_ms:num hops?:[Hop]}"},
-    {"KvWritten", "{version:int expires:int replicas:int}"},
-    {"File", "{root:id name:str path:str? kind:(file|folder) state:str link:str? size:int have:int served:int"
-             " kept:bool pinned:bool public:bool}"},
-    {"Checked", "{files:int bytes:int damaged_files:int repairing:int transfers:[int] damaged:[{root:id path:str?}]}"},
-    {"Kept", "{root:id name:str size:int}"},
-    {"Transfer", "{id:int root:id name:str? path:str? state:(searching|fetching|verifying|done|failed|cancelled) "
-                 "detail:str? size:int"
-                 " have:int rate:int providers:int dropped:int error:Problem?}"},
-    {"Sample", "{at:int bytes_in:int bytes_out:int lookups:int lookup_ms:num? rtt_ms:num? peers:int}"},
-    {"Topic", "{name:str id:id subscribers:int neighbours:[{id:id address:addr rtt_ms:num? eager:bool}] known:int "
-              "published:int delivered:int received:int duplicates:int missed:int}"},
-    {"Event", "{seq:int type:str at_ms:int data:any}"},
-};
+#define NDJSON "application/x-ndjson"
 
-/* {"MEDIA": {"schema": ...}} of "bytes", "text", "html", "file" (of any type), a type, or "bytes or TYPE". */
-static json_t *content_of(const char *what)
+static json_t *media_of(json_t *named, const struct gn_json_table *table)
 {
-    static const char both[] = "bytes or ";
-    struct gn_json j;
-    gn_json_begin(&j);
-    if (strncmp(what, both, sizeof both - 1) == 0) {
-        gn_json_set(&j, "application/octet-stream", json_object());
-        what += sizeof both - 1;
-    }
-    if (strcmp(what, "bytes") == 0)
-        gn_json_set(&j, "application/octet-stream", json_object());
-    else if (strcmp(what, "text") == 0)
-        gn_json_set(&j, "text/plain", json_pack("{s:{s:s}}", "schema", "type", "string"));
-    else if (strcmp(what, "file") == 0)
-        gn_json_set(&j, "*/*", json_object());
-    else if (strcmp(what, "html") == 0)
-        gn_json_set(&j, "text/html", json_pack("{s:{s:s}}", "schema", "type", "string"));
-    else
-        gn_json_set(&j, "application/json", json_pack("{s:o}", "schema", gn_schema_of(what)));
-    return gn_json_end(&j);
+    return json_pack("{s:o}", "schema", gn_schema_of_table(named, table));
 }
 
-static json_t *parameter_json(const char *in, const char *name, bool required, json_t *type)
+static json_t *parameter_json(const char *in, const char *name, size_t name_len, json_t *schema)
 {
-    return json_pack("{s:s, s:s, s:b, s:o}", "in", in, "name", name, "required", (int)required, "schema", type);
+    return json_pack("{s:s, s:s%, s:b, s:o}", "in", in, "name", name, name_len, "required", strcmp(in, "path") == 0,
+                     "schema", schema);
 }
 
-/* Those of the path's {names}, of the query and of the request's fields. */
-static json_t *parameters_of(const struct gn_rpc_route *r)
+static void set_parameters(struct gn_json *operation, json_t *named, const struct gn_rpc_route *r)
 {
-    json_t *list = json_array(), *type = NULL;
-    char name[GN_SCHEMA_NAME_MAX];
-    bool required = false, fine = true;
-    for (const char *at = strchr(r->pattern, '{'); at; at = strchr(at + 1, '{')) {
-        (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(at + 1, "}"), at + 1);
-        fine = gn_json_append(list, parameter_json("path", name, true, json_pack("{s:s}", "type", "string"))) && fine;
+    json_t *list = json_array();
+    for (const char *at = strchr(r->pattern, '{'); at; at = strchr(at + 1, '{'))
+        operation->bad |= !gn_json_append(
+            list, parameter_json("path", at + 1, strcspn(at + 1, "}"), json_pack("{s:s}", "type", "string")));
+    for (size_t i = 0; r->request && i < r->request()->len; i++) {
+        const struct gn_json_field *f = &r->request()->fields[i];
+        const char *in = f->place == GN_PLACE_QUERY ? "query" : f->place == GN_PLACE_HEADER ? "header" : NULL;
+        if (in)
+            operation->bad |=
+                !gn_json_append(list, parameter_json(in, f->name, strlen(f->name), gn_schema_of_field(named, f)));
     }
-    for (const char *at = r->query ? r->query : ""; gn_schema_member(&type, name, &required, &at);) {
-        bool field = name[0] == '@';
-        fine = gn_json_append(list, parameter_json(field ? "header" : "query", name + field, required, type)) && fine;
-    }
-    if (fine)
-        return list;
-    json_decref(list);
-    return NULL;
+    gn_json_set(operation, "parameters", list);
 }
 
-static json_t *responses_of(const struct gn_rpc_route *r)
+static void set_request_body(struct gn_json *operation, json_t *named, const struct gn_rpc_route *r)
 {
-    struct gn_json all, good;
-    char status[8];
-    (void)snprintf(status, sizeof status, "%u", r->status);
-    gn_json_begin(&good);
-    gn_json_set(&good, "description", json_string(gn_http_reason(r->status)));
-    json_t *content = r->answer ? content_of(r->answer) : json_object();
-    if (r->line && r->status != 101)
-        good.bad |= json_object_set_new(content, "application/x-ndjson",
-                                        json_pack("{s:o}", "schema", gn_schema_of(r->line))) != 0;
-    gn_json_set(&good, "content", content);
+    const bool bytes = gn_rpc_request_has(r->request, GN_PLACE_BYTES),
+               json = gn_rpc_request_has(r->request, GN_PLACE_JSON);
+    struct gn_json content;
+    if (!bytes && !json)
+        return;
+    gn_json_begin(&content);
+    if (bytes)
+        gn_json_set(&content, GN_RPC_BYTES, json_object());
+    if (json)
+        gn_json_set(&content, "application/json", media_of(named, r->request()));
+    gn_json_set(operation, "requestBody", json_pack("{s:b, s:o}", "required", 1, "content", gn_json_end(&content)));
+}
+
+/* Describes a line of a streamed response, which holds a progress report, the result or an error. */
+static json_t *line_media_of(json_t *named, const struct gn_rpc_route *r)
+{
+    const struct gn_json_field fields[] = {
+        GN_FIELD_COMPUTED(r->part_name, GN_TYPE_OBJECT, GN_OPTIONAL, .table = r->part),
+        GN_FIELD_COMPUTED("result", GN_TYPE_OBJECT, GN_OPTIONAL, .table = r->response),
+        GN_FIELD_COMPUTED("error", GN_TYPE_OBJECT, GN_OPTIONAL, .table = gn_rpc_problem_json),
+    };
+    return media_of(named, &(struct gn_json_table){.fields = fields, .len = GN_ARRAY_LEN(fields)});
+}
+
+static json_t *success_content(json_t *named, const struct gn_rpc_route *r)
+{
+    struct gn_json content;
+    gn_json_begin(&content);
+    if (r->response && r->response()->len > 0)
+        gn_json_set(&content, "application/json", media_of(named, r->response()));
+    else if (r->media && strncmp(r->media, "text/", 5) == 0)
+        gn_json_set(&content, r->media, json_pack("{s:{s:s}}", "schema", "type", "string"));
+    else if (r->media)
+        gn_json_set(&content, r->media,
+                    strcmp(r->media, "application/json") == 0 ? json_pack("{s:{}}", "schema") : json_object());
+    if (r->part)
+        gn_json_set(&content, NDJSON, line_media_of(named, r));
+    else if (r->feed && r->status != 101)
+        gn_json_set(&content, NDJSON, media_of(named, r->feed()));
+    return gn_json_end(&content);
+}
+
+static json_t *response_json(const char *description, json_t *content)
+{
+    return json_pack("{s:s, s:o}", "description", description, "content", content);
+}
+
+static json_t *responses_of(json_t *named, const struct gn_rpc_route *r)
+{
+    const unsigned status = r->status ? r->status : 200;
+    struct gn_json all;
+    char name[12];
+    (void)snprintf(name, sizeof name, "%u", status);
     gn_json_begin(&all);
-    gn_json_set(&all, status, gn_json_end(&good));
-    if (r->status == 101)
+    gn_json_set(&all, name, response_json(gn_http_reason(status), success_content(named, r)));
+    if (status == 101)
         gn_json_set(&all, "200",
-                    json_pack("{s:s, s:{s:{s:o}}}", "description", "Without Upgrade: lines", "content",
-                              "application/x-ndjson", "schema", gn_schema_of(r->line)));
+                    response_json("A stream of JSON lines, if the request has no Upgrade header",
+                                  json_pack("{s:o}", NDJSON, media_of(named, r->feed()))));
     gn_json_set(&all, "default",
-                json_pack("{s:s, s:{s:{s:o}}}", "description", "What went wrong", "content", GN_PROBLEM_TYPE, "schema",
-                          gn_schema_of("Problem")));
+                response_json("An error, as an RFC 9457 problem document",
+                              json_pack("{s:o}", GN_PROBLEM_TYPE, media_of(named, gn_rpc_problem_json()))));
     return gn_json_end(&all);
 }
 
-static json_t *operation_of(const struct gn_rpc_route *r)
+static json_t *operation_of(json_t *named, const struct gn_rpc_route *r)
 {
     struct gn_json j;
     gn_json_begin(&j);
     gn_json_set(&j, "summary", json_string(r->summary));
-    gn_json_set(&j, "parameters", parameters_of(r));
-    if (r->request)
-        gn_json_set(&j, "requestBody", json_pack("{s:b, s:o}", "required", 1, "content", content_of(r->request)));
-    gn_json_set(&j, "responses", responses_of(r));
+    set_parameters(&j, named, r);
+    set_request_body(&j, named, r);
+    gn_json_set(&j, "responses", responses_of(named, r));
     if (r->right == GN_RPC_RIGHT_NONE)
         gn_json_set(&j, "security", json_array());
     return gn_json_end(&j);
 }
 
-static json_t *paths_json(const struct gn_rpc_server *s)
+static json_t *paths_json(json_t *named, const struct gn_rpc_server *s)
 {
-    json_t *all = json_object();
-    bool fine = true;
+    struct gn_json paths;
+    gn_json_begin(&paths);
     for (size_t i = 0; i < s->routes_len; i++) {
-        const struct gn_rpc_route *r = &s->routes[i];
-        char method[8];
+        const struct gn_rpc_route *r = s->routes[i];
+        char method[8] = "";
         const char *name = gn_http_method_name(r->method);
-        size_t len = strlen(name);
-        for (size_t c = 0; c <= len && c < sizeof method; c++)
-            method[c] = (char)(name[c] >= 'A' && name[c] <= 'Z' ? name[c] + ('a' - 'A') : name[c]);
-        if (!json_object_get(all, r->pattern))
-            fine = json_object_set_new(all, r->pattern, json_object()) == 0 && fine;
-        fine = json_object_set_new(json_object_get(all, r->pattern), method, operation_of(r)) == 0 && fine;
+        for (size_t c = 0; name[c] && c + 1U < sizeof method; c++)
+            method[c] = (char)(name[c] - 'A' + 'a');
+        if (!json_object_get(paths.object, r->pattern))
+            gn_json_set(&paths, r->pattern, json_object());
+        paths.bad |=
+            json_object_set_new(json_object_get(paths.object, r->pattern), method, operation_of(named, r)) != 0;
     }
-    if (fine)
-        return all;
-    json_decref(all);
-    return NULL;
+    return gn_json_end(&paths);
 }
 
-void gn_rpc_route_openapi(struct gn_rpc_task *t, struct gn_slice body)
+static void begin_openapi(struct gn_rpc_task *t, void *request)
 {
-    struct gn_json j, schemas;
-    (void)body;
-    gn_json_begin(&schemas);
-    for (size_t i = 0; i < GN_ARRAY_LEN(types); i++)
-        gn_json_set(&schemas, types[i][0], gn_schema_of(types[i][1]));
+    struct gn_json j;
+    json_t *named = json_object();
+    (void)request;
     gn_json_begin(&j);
     gn_json_set(&j, "openapi", json_string("3.1.0"));
     gn_json_set(&j, "info",
                 json_pack("{s:s, s:s, s:s}", "title", "ghostnet control API", "version", "1", "description",
-                          "See docs/reference/api.md for what the words mean."));
-    gn_json_set(&j, "paths", paths_json(t->server));
+                          "docs/reference/api.md explains the meaning of each field."));
+    gn_json_set(&j, "paths", paths_json(named, t->server));
     gn_json_set(&j, "security", json_pack("[{s:[]}]", "token"));
     gn_json_set(&j, "components",
-                json_pack("{s:o, s:{s:{s:s, s:s}}}", "schemas", gn_json_end(&schemas), "securitySchemes", "token",
-                          "type", "http", "scheme", "bearer"));
+                json_pack("{s:o, s:{s:{s:s, s:s}}}", "schemas", named, "securitySchemes", "token", "type", "http",
+                          "scheme", "bearer"));
     gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
 }
+
+GN_JSON_TABLE(gn_rpc_problem_json, char, "Problem", GN_FIELD_COMPUTED("type", GN_TYPE_STRING),
+              GN_FIELD_COMPUTED("title", GN_TYPE_STRING, GN_OPTIONAL), GN_FIELD_COMPUTED("status", GN_TYPE_UINT),
+              GN_FIELD_COMPUTED("detail", GN_TYPE_STRING, GN_OPTIONAL), GN_FIELD_COMPUTED("code", GN_TYPE_STRING));
+
+const struct gn_rpc_route gn_rpc_openapi_routes[] = {
+    {GN_HTTP_GET, "/openapi.json", "Get this OpenAPI description", .right = GN_RPC_RIGHT_NONE,
+     .media = "application/json", .begin = begin_openapi},
+    {.pattern = NULL},
+};

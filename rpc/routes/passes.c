@@ -1,62 +1,59 @@
-/* rpc/routes/passes.c - passes for browsers. */
+/* rpc/routes/passes.c - the route that issues passes, which browsers send instead of the API token. */
 #include <string.h>
 
 #include "base/os_clock.h"
-#include "rpc/json/json.h"
-#include "rpc/server/route.h"
+#include "rpc/routes/common.h"
 #include "rpc/server/session.h"
 #include "rpc/server/state.h"
 
-static const char *kind_of(enum gn_session_kind *kind, const char *what, const char *path)
+struct pass_request {
+    enum { FOR_LOGIN, FOR_SESSION, FOR_PATH } purpose;
+    const char *path;
+};
+
+struct pass {
+    const char *pass;
+    gn_wall_s expires;
+};
+
+static GN_JSON_TABLE(request_json, struct pass_request, NULL,
+                     GN_FIELD_AS("for", purpose, .choices = "login|session|path"), GN_FIELD(path, GN_OPTIONAL));
+
+static GN_JSON_TABLE(pass_json, struct pass, NULL, GN_FIELD(pass), GN_FIELD(expires));
+
+static void issue_pass(struct gn_rpc_task *t, enum gn_session_kind kind, const char *path)
 {
-    bool file = path && strncmp(path, "/v1/files/", 10) == 0;
-    if (strcmp(what, "login") == 0 && !path)
-        *kind = GN_SESSION_LOGIN;
-    else if (strcmp(what, "session") == 0 && !path)
-        *kind = GN_SESSION_SESSION;
-    else if (strcmp(what, "path") == 0 && file)
-        *kind = GN_SESSION_PATH;
+    char pass[GN_SESSION_MAX];
+    const struct gn_auth_secret *secret = &t->server->secret;
+    const gn_wall_s now = gn_os_clock_wall(), last = gn_auth_last(&t->x->request, secret, now);
+    const gn_wall_s expires = now + gn_session_ttl(kind) < last ? now + gn_session_ttl(kind) : last;
+    if (path)
+        gn_session_make(pass, &secret->pass_key, kind, gn_slice_str(path), expires);
     else
-        return "member \"for\" must be \"login\", \"session\" or \"path\" (then with \"path\", which begins with "
-               "/v1/files/)";
-    return NULL;
+        gn_session_make_first(pass, &secret->pass_key, kind, expires, last);
+    gn_rpc_respond(t, &(struct pass){.pass = pass, .expires = expires});
 }
 
-void gn_rpc_route_passes(struct gn_rpc_task *t, struct gn_slice body)
+static void begin_pass(struct gn_rpc_task *t, void *request)
 {
-    const char *what = NULL, *path = NULL;
-    const struct gn_json_member members[] = {
-        {.name = "for", .kind = GN_JSON_STRING, .required = true, .string = &what},
-        {.name = "path", .kind = GN_JSON_STRING, .string = &path},
-    };
-    char detail[GN_JSON_DETAIL_MAX], pass[GN_SESSION_MAX];
-    enum gn_session_kind kind = GN_SESSION_SESSION;
-    struct gn_json j;
-    json_t *doc;
-    enum gn_err err = gn_json_read(&doc, detail, body, members, GN_ARRAY_LEN(members));
-    if (err) {
-        gn_rpc_task_fail(t, err, detail);
-        return;
-    }
-    const char *wrong = kind_of(&kind, what, path);
+    static const enum gn_session_kind kinds[] = {
+        [FOR_LOGIN] = GN_SESSION_LOGIN, [FOR_SESSION] = GN_SESSION_SESSION, [FOR_PATH] = GN_SESSION_PATH};
+    const struct pass_request *req = request;
     if (!t->server->config.token)
-        gn_rpc_task_fail(t, GN_E_UNSUPPORTED, "this node has no token: it can be reached through its Unix socket only");
-    else if (wrong)
-        gn_rpc_task_fail(t, GN_E_INVALID, wrong);
-    else if (t->login_only && kind != GN_SESSION_SESSION)
-        gn_rpc_task_fail(t, GN_E_PERMISSION, "a login link is good for a session only");
-    else {
-        const struct gn_auth_secret *secret = &t->server->secret;
-        const gn_wall_s now = gn_os_clock_wall(), last = gn_auth_last(&t->x->request, secret, now);
-        const gn_wall_s expires = now + gn_session_ttl(kind) < last ? now + gn_session_ttl(kind) : last;
-        if (path)
-            gn_session_make(pass, &secret->pass_key, kind, gn_slice_str(path), expires);
-        else
-            gn_session_make_first(pass, &secret->pass_key, kind, expires, last);
-        gn_json_begin(&j);
-        gn_json_set(&j, "pass", json_string(pass));
-        gn_json_set(&j, "expires", gn_json_u64(expires));
-        gn_rpc_task_json(t, 201, gn_json_end(&j), NULL, 0);
-    }
-    json_decref(doc);
+        gn_rpc_task_fail(t, GN_E_UNSUPPORTED,
+                         "cannot issue a pass, because this node has no API token and listens only on its Unix socket");
+    else if (req->purpose != FOR_PATH && req->path)
+        gn_rpc_task_fail(t, GN_E_INVALID, "the field \"path\" is allowed only if the field \"for\" is \"path\"");
+    else if (req->purpose == FOR_PATH && (!req->path || strncmp(req->path, "/v1/files/", 10) != 0))
+        gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"path\": expected a path that starts with /v1/files/");
+    else if (t->login_only && req->purpose != FOR_SESSION)
+        gn_rpc_task_fail(t, GN_E_PERMISSION, "a login pass can be used only to request a session pass");
+    else
+        issue_pass(t, kinds[req->purpose], req->path);
 }
+
+const struct gn_rpc_route gn_rpc_passes_routes[] = {
+    {GN_HTTP_POST, "/v1/passes", "Issue a short-lived browser credential for a login link, a session or one download",
+     .right = GN_RPC_RIGHT_LOGIN, .request = request_json, .response = pass_json, .status = 201, .begin = begin_pass},
+    {.pattern = NULL},
+};

@@ -1,13 +1,14 @@
-/* rpc/routes/path.c - paths of this machine in JSON, which knows only text while names have any bytes. */
+/* rpc/routes/path.c - carries local file paths, which may contain any bytes, in JSON strings. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/name.h"
 #include "base/utf8.h"
-#include "rpc/json/json.h"
-#include "rpc/server/route.h"
+#include "rpc/routes/common.h"
 
-/* Nothing that a terminal obeys, either. */
+GN_JSON_TABLE(gn_rpc_path_json, struct gn_rpc_path, NULL, GN_FIELD(path), GN_FIELD(escaped, GN_OPTIONAL));
+
+/* Returns true if `path` is UTF-8 without ASCII control characters, which a terminal would interpret. */
 static bool is_printable(const char *path)
 {
     for (const char *c = path; *c; c++) {
@@ -17,8 +18,9 @@ static bool is_printable(const char *path)
     return gn_utf8_is_valid((const uint8_t *)path, strlen(path));
 }
 
-json_t *gn_rpc_route_path_json(const char *path)
+json_t *gn_rpc_path_write(const void *member)
 {
+    const char *path = *(const char *const *)member;
     if (!path || is_printable(path))
         return gn_json_text(path);
     const size_t cap = strlen(path) * 3U + 1U;
@@ -28,15 +30,24 @@ json_t *gn_rpc_route_path_json(const char *path)
     return value;
 }
 
-enum gn_err gn_rpc_route_path_read(char out[GN_RPC_PATH_MAX], const char **path, bool escaped)
+bool gn_rpc_path_decode(struct gn_rpc_task *t, const char **out, char buffer[GN_RPC_PATH_MAX],
+                        const struct gn_rpc_path *path)
 {
     size_t len = 0;
-    if (!*path || !escaped)
-        return GN_OK;
-    enum gn_err err = gn_name_unescape((uint8_t *)out, &len, GN_RPC_PATH_MAX - 1U, gn_slice_str(*path));
-    if (err || memchr(out, '\0', len))
-        return err ? err : GN_E_INVALID;
-    out[len] = '\0';
-    *path = out;
-    return GN_OK;
+    if (!t->x->request.from_unix) {
+        gn_rpc_task_fail(t, GN_E_PERMISSION,
+                         "a local path is accepted only on the Unix socket. Over TCP, upload or download the content");
+        return false;
+    }
+    if (path->escaped && (gn_name_unescape((uint8_t *)buffer, &len, GN_RPC_PATH_MAX - 1U, gn_slice_str(path->path)) ||
+                          memchr(buffer, '\0', len))) {
+        gn_rpc_task_fail(t, GN_E_INVALID,
+                         "invalid field \"path\": expected at most 4096 bytes, with valid %XX escapes other than %00");
+        return false;
+    }
+    buffer[len] = '\0';
+    *out = path->escaped ? buffer : path->path;
+    if (**out != '/')
+        gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"path\": expected an absolute path");
+    return **out == '/';
 }

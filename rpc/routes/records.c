@@ -3,64 +3,52 @@
 #include <stdio.h>
 
 #include "base/hex.h"
-#include "rpc/json/json.h"
+#include "rpc/routes/common.h"
 #include "rpc/server/precondition.h"
-#include "rpc/server/route.h"
 
 #define SALT_MAX 64U
+
+static GN_JSON_TABLE(put_json, struct gn_api_record_put, NULL, GN_FIELD_AS("ttl", ttl_s, GN_IN_QUERY),
+                     GN_FIELD(salt, GN_IN_QUERY, .max = SALT_MAX), GN_FIELD(wait, GN_IN_QUERY),
+                     GN_RPC_HEADER("If-Match"), GN_RPC_HEADER("If-None-Match"), GN_FIELD(value, GN_IN_BYTES));
+
+static GN_JSON_TABLE(stored_json, struct gn_api_stored, NULL, GN_FIELD(key), GN_FIELD(seq), GN_FIELD(expires),
+                     GN_FIELD(replicas));
+
+static GN_JSON_TABLE(key_json, struct gn_id, NULL, GN_FIELD_SELF("key", GN_IN_PATH));
+
+static GN_JSON_TABLE(republish_json, struct gn_api_republish, NULL, GN_FIELD_AS("timeout", timeout_s, GN_IN_QUERY));
+
+static GN_JSON_TABLE(republished_json, struct gn_api_republished, NULL, GN_FIELD(published), GN_FIELD(failed),
+                     GN_FIELD(copies), GN_FIELD(copies_min), GN_FIELD_AS("took_ms", took_us, GN_AS_MS));
 
 static void on_stored(struct gn_rpc_task *t, const void *result)
 {
     const struct gn_api_stored *s = result;
     char location[80];
     char key[GN_ID_TEXT_LEN + 1];
-    struct gn_json j;
     gn_id_print(key, &s->key);
     (void)snprintf(location, sizeof location, "/v1/records/%s", key);
     const struct gn_http_header header = gn_http_header_of("Location", location);
-    gn_json_begin(&j);
-    gn_json_set(&j, "key", gn_json_id(&s->key));
-    gn_json_set(&j, "seq", gn_json_u64(s->seq));
-    gn_json_set(&j, "expires", gn_json_u64(s->expires));
-    gn_json_set(&j, "replicas", gn_json_u64(s->replicas));
-    gn_rpc_task_json(t, 201, gn_json_end(&j), &header, 1);
+    gn_rpc_task_json(t, 201, gn_json_write(stored_json, s), &header, 1);
 }
 
-/* Compare-and-set is for mutable records: the others never change. */
-static bool read_condition(struct gn_rpc_task *t, struct gn_api_record_put *req)
+static void begin_put(struct gn_rpc_task *t, void *request)
 {
+    struct gn_api_record_put *req = request;
     enum gn_api_kv_if cond;
-    const char *wrong = NULL;
-    enum gn_err err = gn_precondition_read(&cond, &req->seq, t->x->request.headers);
-    if (err)
-        wrong = "If-Match must be one \"SEQ\", If-None-Match only *";
-    else if (cond == GN_API_KV_IF_EXISTS)
-        wrong = "If-Match: * has no meaning for a record: give its \"SEQ\"";
-    else if (cond != GN_API_KV_ALWAYS && !req->is_mutable)
-        wrong = "a condition needs a mutable record: give it a salt";
-    if (wrong) {
-        gn_rpc_task_fail(t, GN_E_INVALID, wrong);
-        return false;
-    }
-    req->has_seq = cond != GN_API_KV_ALWAYS; /* absent: seq 0 */
-    return true;
-}
-
-void gn_rpc_route_record_put(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_record_put req = {.value = body};
-    uint8_t salt[SALT_MAX];
-    size_t salt_len = 0;
-    if (!gn_rpc_task_has(t, ops->record_put != NULL))
-        return;
-    if (!gn_rpc_task_number(t, &req.ttl_s, "ttl") || !gn_rpc_task_number(t, &req.wait, "wait") ||
-        !gn_rpc_task_text(t, salt, &salt_len, sizeof salt, "salt"))
-        return;
-    req.is_mutable = salt_len > 0;
-    req.salt = gn_slice_of(salt, salt_len);
-    if (read_condition(t, &req))
-        ops->record_put(gn_rpc_task_node(t), gn_rpc_task_call(t, on_stored, NULL), &req);
+    const enum gn_err err = gn_precondition_read(&cond, &req->seq, t->x->request.headers);
+    req->is_mutable = req->salt.len > 0;
+    req->has_seq = cond != GN_API_KV_ALWAYS; /* If-None-Match: * expects the sequence number 0. */
+    if (err || cond == GN_API_KV_IF_EXISTS)
+        gn_rpc_task_fail(t, GN_E_INVALID,
+                         "invalid precondition: expected either If-Match: \"SEQ\" or If-None-Match: *");
+    else if (req->has_seq && !req->is_mutable)
+        gn_rpc_task_fail(
+            t, GN_E_INVALID,
+            "a precondition applies only to a mutable record, which requires the query parameter \"salt\"");
+    else
+        gn_rpc_request_run(t, req, false);
 }
 
 static void on_record(struct gn_rpc_task *t, const void *result)
@@ -96,35 +84,13 @@ static void on_record(struct gn_rpc_task *t, const void *result)
     gn_rpc_task_bytes(t, 200, r->value, headers, n);
 }
 
-void gn_rpc_route_record_get(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_id key;
-    (void)body;
-    if (gn_rpc_task_has(t, ops->record_get != NULL) && gn_rpc_task_id(t, &key, 0, "the key"))
-        ops->record_get(gn_rpc_task_node(t), gn_rpc_task_call(t, on_record, NULL), &key);
-}
-
-/* ---- Publishing again ---- */
-
-static void on_republished(struct gn_rpc_task *t, const void *result)
-{
-    const struct gn_api_republished *r = result;
-    struct gn_json j;
-    gn_json_begin(&j);
-    gn_json_set(&j, "published", gn_json_u64(r->published));
-    gn_json_set(&j, "failed", gn_json_u64(r->failed));
-    gn_json_set(&j, "copies", gn_json_u64(r->copies));
-    gn_json_set(&j, "copies_min", gn_json_u64(r->copies_min));
-    gn_json_set(&j, "took_ms", gn_json_ms(r->took_us));
-    gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
-}
-
-void gn_rpc_route_republish(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_republish req = {.timeout_s = 0};
-    (void)body;
-    if (gn_rpc_task_has(t, ops->dht_republish != NULL) && gn_rpc_task_number(t, &req.timeout_s, "timeout"))
-        ops->dht_republish(gn_rpc_task_node(t), gn_rpc_task_call(t, on_republished, NULL), &req);
-}
+const struct gn_rpc_route gn_rpc_records_routes[] = {
+    {GN_HTTP_POST, "/v1/dht/republish", "Republish all records of this node now",
+     GN_RPC_PLAIN(dht_republish, republish_json, republished_json)},
+    {GN_HTTP_POST, "/v1/records",
+     "Store a value under its hash or, with a salt, as a mutable record that this node signs",
+     GN_RPC_PLAIN(record_put, put_json, stored_json), .status = 201, .begin = begin_put, .on_result = on_stored},
+    {GN_HTTP_GET, "/v1/records/{key}", "Get the value of a record", .op = GN_RPC_OP(record_get), .request = key_json,
+     .media = GN_RPC_BYTES, .on_result = on_record},
+    {.pattern = NULL},
+};

@@ -1,194 +1,90 @@
-/* rpc/routes/spaces.c - replicated key-value spaces: making, joining, tickets, writers. */
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-
-#include "base/check.h"
+/* rpc/routes/spaces.c - routes that create, join and leave replicated spaces, and manage their tickets and writers. */
 #include "rpc/api/spaces.h"
-#include "rpc/json/json.h"
-#include "rpc/server/route.h"
 
-/* ---- the list ---- */
+#include <inttypes.h>
 
-static json_t *space_json(const struct gn_api_space *s)
+#include "rpc/routes/common.h"
+
+static json_t *write_mark(const void *object)
 {
-    struct gn_json j;
-    char mark[17];
-    (void)snprintf(mark, sizeof mark, "%016" PRIx64, s->mark);
-    gn_json_begin(&j);
-    gn_json_set(&j, "id", gn_json_id(&s->id));
-    gn_json_set(&j, "role", gn_json_text(s->role));
-    gn_json_set(&j, "public", json_boolean(s->is_public));
-    gn_json_set(&j, "sealed", json_boolean(s->is_sealed));
-    gn_json_set(&j, "entries", gn_json_u64(s->entries));
-    gn_json_set(&j, "mark", gn_json_text(mark));
-    gn_json_set(&j, "members", gn_json_u64(s->members));
-    gn_json_set(&j, "reached", gn_json_u64(s->reached));
-    gn_json_set(&j, "equal_ago_ms", gn_json_ms(s->equal_ago_us));
-    gn_json_set(&j, "trouble", *s->trouble ? gn_json_text(s->trouble) : json_null());
-    return gn_json_end(&j);
+    const struct gn_api_space *space = object;
+    return json_sprintf("%016" PRIx64, space->mark);
 }
 
-static void on_spaces(struct gn_rpc_task *t, const void *result)
-{
-    const struct gn_api_spaces *spaces = result;
-    struct gn_json j;
-    json_t *array = json_array();
-    gn_json_begin(&j);
-    for (size_t i = 0; i < spaces->len; i++)
-        j.bad |= !gn_json_append(array, space_json(&spaces->items[i]));
-    gn_json_set(&j, "spaces", array);
-    gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
-}
+static GN_JSON_TABLE(space_json, struct gn_api_space, "Space", GN_FIELD(id),
+                     GN_FIELD(role, .choices = "owner|writer|reader|keeper"), GN_FIELD_AS("public", is_public),
+                     GN_FIELD_AS("sealed", is_sealed), GN_FIELD(entries),
+                     GN_FIELD_COMPUTED("mark", GN_TYPE_STRING, .write = write_mark), GN_FIELD(members),
+                     GN_FIELD(reached), GN_FIELD_AS("equal_ago_ms", equal_ago_us, GN_AS_MS, GN_NULLABLE),
+                     GN_FIELD(trouble, GN_NULL_IF_ZERO));
 
-void gn_rpc_route_spaces(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    (void)body;
-    if (gn_rpc_task_has(t, ops->spaces != NULL))
-        ops->spaces(gn_rpc_task_node(t), gn_rpc_task_call(t, on_spaces, NULL));
-}
+static GN_JSON_TABLE(spaces_json, struct gn_api_spaces, NULL, GN_FIELD_LIST("spaces", items, len, space_json));
 
-static void on_space(struct gn_rpc_task *t, const void *result)
-{
-    gn_rpc_task_json(t, 201, space_json(result), NULL, 0);
-}
+static GN_JSON_TABLE(space_id_json, struct gn_id, NULL, GN_FIELD_SELF("space", GN_IN_PATH));
 
-void gn_rpc_route_space_add(struct gn_rpc_task *t, struct gn_slice body)
+struct add_request {
+    struct gn_api_space_join join;
+    struct gn_api_space_new create;
+};
+
+static GN_JSON_TABLE(add_json, struct add_request, NULL, GN_FIELD_AS("ticket", join.ticket, GN_OPTIONAL),
+                     GN_FIELD_AS("public", create.is_public, GN_OPTIONAL),
+                     GN_FIELD_AS("sealed", create.is_sealed, GN_OPTIONAL));
+
+static void begin_add(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_space_join req = {.ticket = NULL};
-    struct gn_api_space_new made = {.is_public = false};
-    const struct gn_json_member members[] = {{.name = "ticket", .kind = GN_JSON_STRING, .string = &req.ticket},
-                                             {.name = "public", .kind = GN_JSON_BOOL, .boolean = &made.is_public},
-                                             {.name = "sealed", .kind = GN_JSON_BOOL, .boolean = &made.is_sealed}};
-    char detail[GN_JSON_DETAIL_MAX];
-    json_t *doc;
-    if (!gn_rpc_task_has(t, ops->space_new != NULL && ops->space_join != NULL))
-        return;
-    enum gn_err err = gn_json_read(&doc, detail, body, members, GN_ARRAY_LEN(members));
-    if (err) {
-        gn_rpc_task_fail(t, err, detail);
-        return;
-    }
-    if (req.ticket)
-        ops->space_join(gn_rpc_task_node(t), gn_rpc_task_call(t, on_space, NULL), &req);
+    const struct add_request *req = request;
+    if (req->join.ticket)
+        GN_RPC_CALL(t, space_join, &req->join, gn_rpc_respond, NULL);
     else
-        ops->space_new(gn_rpc_task_node(t), gn_rpc_task_call(t, on_space, NULL), &made);
-    json_decref(doc);
+        GN_RPC_CALL(t, space_new, &req->create, gn_rpc_respond, NULL);
 }
 
-static void on_done(struct gn_rpc_task *t, const void *result)
-{
-    (void)result;
-    gn_rpc_task_empty(t, 204);
-}
+static GN_JSON_TABLE(export_json, struct gn_api_space_export, NULL, GN_FIELD(space, GN_IN_PATH),
+                     GN_FIELD(right, GN_OPTIONAL, .choices = "read|write|owner|keep"),
+                     GN_FIELD(name, GN_OPTIONAL, .default_text = ""));
 
-void gn_rpc_route_space_leave(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_id id;
-    (void)body;
-    if (gn_rpc_task_has(t, ops->space_leave != NULL) && gn_rpc_task_id(t, &id, 0, "the space"))
-        ops->space_leave(gn_rpc_task_node(t), gn_rpc_task_call(t, on_done, NULL), &id);
-}
+static GN_JSON_TABLE(ticket_json, struct gn_api_ticket, NULL, GN_FIELD_AS("ticket", text),
+                     GN_FIELD(writer, GN_NULL_IF_ZERO));
 
-/* ---- tickets and writers ---- */
+static GN_JSON_TABLE(writer_json, struct gn_api_writer, NULL, GN_FIELD(id), GN_FIELD(name), GN_FIELD(revoked));
+static GN_JSON_TABLE(writers_json, struct gn_api_writers, NULL, GN_FIELD_LIST("writers", items, len, writer_json));
 
-static void on_ticket(struct gn_rpc_task *t, const void *result)
-{
-    const struct gn_api_ticket *ticket = result;
-    struct gn_json j;
-    gn_json_begin(&j);
-    gn_json_set(&j, "ticket", gn_json_text(ticket->text));
-    gn_json_set(&j, "writer", gn_id_is_zero(&ticket->writer) ? json_null() : gn_json_id(&ticket->writer));
-    gn_rpc_task_json(t, 201, gn_json_end(&j), NULL, 0);
-}
+struct revoke_request {
+    struct gn_api_space_revocation revocation;
+    bool report;
+};
 
-static bool read_right(enum gn_api_space_right *out, const char *text)
-{
-    static const char *const names[] = {"read", "write", "owner", "keep"};
-    for (size_t i = 0; i < GN_ARRAY_LEN(names); i++)
-        if (strcmp(text, names[i]) == 0) {
-            *out = (enum gn_api_space_right)i;
-            return true;
-        }
-    return false;
-}
+static GN_JSON_TABLE(revoke_json, struct revoke_request, NULL, GN_FIELD_AS("space", revocation.base.space, GN_IN_PATH),
+                     GN_FIELD_AS("writer", revocation.base.writer, GN_IN_PATH),
+                     GN_FIELD_AS("erase", revocation.base.erase, GN_IN_QUERY),
+                     GN_FIELD_AS("force", revocation.force, GN_IN_QUERY), GN_FIELD(report, GN_IN_QUERY));
 
-void gn_rpc_route_space_export(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_space_export req = {.name = ""};
-    const char *right = "read";
-    const struct gn_json_member members[] = {{.name = "right", .kind = GN_JSON_STRING, .string = &right},
-                                             {.name = "name", .kind = GN_JSON_STRING, .string = &req.name}};
-    char detail[GN_JSON_DETAIL_MAX];
-    json_t *doc;
-    if (!gn_rpc_task_has(t, ops->space_export != NULL) || !gn_rpc_task_id(t, &req.space, 0, "the space"))
-        return;
-    enum gn_err err = gn_json_read(&doc, detail, body, members, GN_ARRAY_LEN(members));
-    if (err)
-        gn_rpc_task_fail(t, err, detail);
-    else if (!read_right(&req.right, right))
-        gn_rpc_task_fail(t, GN_E_INVALID, "\"right\" must be read, write, owner or keep");
-    else
-        ops->space_export(gn_rpc_task_node(t), gn_rpc_task_call(t, on_ticket, NULL), &req);
-    json_decref(doc);
-}
-
-static json_t *writer_json(const struct gn_api_writer *w)
-{
-    struct gn_json j;
-    gn_json_begin(&j);
-    gn_json_set(&j, "id", gn_json_id(&w->id));
-    gn_json_set(&j, "name", gn_json_bytes(w->name));
-    gn_json_set(&j, "revoked", json_boolean(w->revoked));
-    return gn_json_end(&j);
-}
-
-static void on_writers(struct gn_rpc_task *t, const void *result)
-{
-    const struct gn_api_writers *writers = result;
-    struct gn_json j;
-    json_t *array = json_array();
-    gn_json_begin(&j);
-    for (size_t i = 0; i < writers->len; i++)
-        j.bad |= !gn_json_append(array, writer_json(&writers->items[i]));
-    gn_json_set(&j, "writers", array);
-    gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
-}
-
-void gn_rpc_route_space_writers(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_id id;
-    (void)body;
-    if (gn_rpc_task_has(t, ops->space_writers != NULL) && gn_rpc_task_id(t, &id, 0, "the space"))
-        ops->space_writers(gn_rpc_task_node(t), gn_rpc_task_call(t, on_writers, NULL), &id);
-}
+static GN_JSON_TABLE(revoked_json, struct gn_api_space_revoked, NULL, GN_FIELD(pending), GN_FIELD(writer_unreached));
 
 static void on_revoked(struct gn_rpc_task *t, const void *result)
 {
-    const struct gn_api_space_revoked *revoked = result;
-    struct gn_json j;
-    gn_json_begin(&j);
-    gn_json_set(&j, "pending", gn_json_u64(revoked->pending));
-    gn_json_set(&j, "writer_unreached", json_boolean(revoked->writer_unreached));
-    gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
+    gn_rpc_task_json(t, 200, gn_json_write(revoked_json, result), NULL, 0);
 }
 
-void gn_rpc_route_space_revoke(struct gn_rpc_task *t, struct gn_slice body)
+static void begin_revoke(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_space_revocation req;
-    uint64_t erase = 0, force = 0, report = 0;
-    (void)body;
-    if (!gn_rpc_task_has(t, ops->space_revoke != NULL) || !gn_rpc_task_id(t, &req.base.space, 0, "the space") ||
-        !gn_rpc_task_id(t, &req.base.writer, 1, "the writer") || !gn_rpc_task_number(t, &erase, "erase") ||
-        !gn_rpc_task_number(t, &force, "force") || !gn_rpc_task_number(t, &report, "report"))
-        return;
-    req.base.erase = erase != 0;
-    req.force = force != 0;
-    ops->space_revoke(gn_rpc_task_node(t), gn_rpc_task_call(t, report ? on_revoked : on_done, NULL), &req.base);
+    const struct revoke_request *req = request;
+    GN_RPC_CALL(t, space_revoke, &req->revocation.base, req->report ? on_revoked : gn_rpc_respond, NULL);
 }
+
+const struct gn_rpc_route gn_rpc_spaces_routes[] = {
+    {GN_HTTP_GET, "/v1/spaces", "List the spaces that this node replicates",
+     GN_RPC_PLAIN(spaces, gn_json_none, spaces_json)},
+    {GN_HTTP_POST, "/v1/spaces", "Create a replicated space, or join a space with a ticket", .op = GN_RPC_OP(space_new),
+     .request = add_json, .response = space_json, .status = 201, .begin = begin_add},
+    {GN_HTTP_DELETE, "/v1/spaces/{space}", "Leave a space and delete the local replica",
+     GN_RPC_PLAIN(space_leave, space_id_json, gn_json_none), .status = 204},
+    {GN_HTTP_POST, "/v1/spaces/{space}/tickets", "Create a ticket that lets another node join a space",
+     GN_RPC_PLAIN(space_export, export_json, ticket_json), .status = 201},
+    {GN_HTTP_GET, "/v1/spaces/{space}/writers", "List the writers of a space",
+     GN_RPC_PLAIN(space_writers, space_id_json, writers_json)},
+    {GN_HTTP_DELETE, "/v1/spaces/{space}/writers/{writer}", "Revoke a writer's permission",
+     .op = GN_RPC_OP(space_revoke), .request = revoke_json, .status = 204, .begin = begin_revoke},
+    {.pattern = NULL},
+};

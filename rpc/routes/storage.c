@@ -1,192 +1,70 @@
-/* rpc/routes/storage.c - what the node keeps on its disk: pins, making room, and whether the bytes are still right. */
+/* rpc/routes/storage.c - routes that pin, publish, evict and verify stored files. */
 #include <inttypes.h>
-#include <stdio.h>
 
-#include "rpc/json/json.h"
-#include "rpc/server/route.h"
+#include "rpc/routes/common.h"
 
-static json_t *file_list_json(const struct gn_api_files *files)
+static GN_JSON_TABLE(pin_json, struct gn_api_pin, NULL, GN_FIELD(root, GN_IN_PATH),
+                     GN_FIELD(pinned, GN_OPTIONAL, .default_number = true));
+
+static GN_JSON_TABLE(set_public_json, struct gn_api_set_public, NULL, GN_FIELD(root, GN_IN_PATH),
+                     GN_FIELD_AS("public", is_public, GN_OPTIONAL, .default_number = true));
+
+static GN_JSON_TABLE(clean_json, struct gn_api_clean, NULL, GN_FIELD(keep, GN_OPTIONAL), GN_FIELD(dry_run, GN_OPTIONAL),
+                     GN_FIELD(force, GN_OPTIONAL));
+
+static GN_JSON_TABLE(cached_file_json, struct gn_api_file, "Kept", GN_FIELD(root), GN_FIELD(name), GN_FIELD(size));
+
+static GN_JSON_TABLE(cleaned_json, struct gn_api_cleaned, NULL,
+                     GN_FIELD_LIST("removed", removed.items, removed.len, cached_file_json),
+                     GN_FIELD_LIST("only_here", only_here.items, only_here.len, cached_file_json), GN_FIELD(enough));
+
+static GN_JSON_TABLE(check_json, struct gn_api_check_files, NULL, GN_FIELD(repair, GN_OPTIONAL));
+
+static GN_JSON_TABLE(progress_json, struct gn_api_progress, NULL, GN_FIELD(name), GN_FIELD(done), GN_FIELD(total),
+                     GN_FIELD(files));
+
+static GN_JSON_TABLE(damaged_json, struct gn_api_damaged, NULL, GN_FIELD(root),
+                     GN_FIELD(path, GN_NULLABLE, .write = gn_rpc_path_write));
+
+static GN_JSON_TABLE(checked_json, struct gn_api_checked, "Checked", GN_FIELD(files), GN_FIELD(bytes),
+                     GN_FIELD(damaged_files), GN_FIELD(repairing), GN_FIELD_VALUES("transfers", transfers, repairing),
+                     GN_FIELD_LIST("damaged", damaged, damaged_len, damaged_json));
+
+static json_t *write_identity(const void *object)
 {
-    json_t *array = json_array();
-    for (size_t i = 0; i < files->len; i++) {
-        struct gn_json j;
-        gn_json_begin(&j);
-        gn_json_set(&j, "root", gn_json_id(&files->items[i].root));
-        gn_json_set(&j, "name", gn_json_text(files->items[i].name));
-        gn_json_set(&j, "size", gn_json_u64(files->items[i].size));
-        if (!gn_json_append(array, gn_json_end(&j))) {
-            json_decref(array);
-            return NULL;
-        }
-    }
-    return array;
+    const struct gn_api_path_stat *st = object;
+    return st->err ? json_null() : json_sprintf("%" PRIu64 ":%" PRIu64, st->device, st->inode);
 }
 
-static void on_cleaned(struct gn_rpc_task *t, const void *result)
+static json_t *write_denied(const void *object)
 {
-    const struct gn_api_cleaned *c = result;
-    struct gn_json j;
-    gn_json_begin(&j);
-    gn_json_set(&j, "removed", file_list_json(&c->removed));
-    gn_json_set(&j, "only_here", file_list_json(&c->only_here));
-    gn_json_set(&j, "enough", json_boolean(c->enough));
-    gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
+    const struct gn_api_path_stat *st = object;
+    return json_boolean(st->err == GN_E_PERMISSION);
 }
 
-void gn_rpc_route_clean(struct gn_rpc_task *t, struct gn_slice body)
+static GN_JSON_TABLE(stat_json, struct gn_api_path_stat, NULL,
+                     GN_FIELD_COMPUTED("identity", GN_TYPE_STRING, GN_NULLABLE, .write = write_identity),
+                     GN_FIELD_COMPUTED("denied", GN_TYPE_BOOL, .write = write_denied));
+
+static void begin_stat(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_clean req = {.keep = NULL};
-    const struct gn_json_member members[] = {
-        {.name = "keep", .kind = GN_JSON_STRING, .string = &req.keep},
-        {.name = "dry_run", .kind = GN_JSON_BOOL, .boolean = &req.dry_run},
-        {.name = "force", .kind = GN_JSON_BOOL, .boolean = &req.force},
-    };
-    char detail[GN_JSON_DETAIL_MAX];
-    json_t *doc;
-    if (!gn_rpc_task_has(t, ops->files_clean != NULL))
-        return;
-    enum gn_err err = gn_json_read(&doc, detail, body, members, GN_ARRAY_LEN(members));
-    if (err) {
-        gn_rpc_task_fail(t, err, detail);
-        return;
-    }
-    ops->files_clean(gn_rpc_task_node(t), gn_rpc_task_call(t, on_cleaned, NULL), &req);
-    json_decref(doc);
+    char buffer[GN_RPC_PATH_MAX];
+    const char *path;
+    if (gn_rpc_path_decode(t, &path, buffer, request))
+        GN_RPC_CALL(t, path_stat, path, gn_rpc_respond, NULL);
 }
 
-static void on_check_progress(struct gn_rpc_task *t, const void *part)
-{
-    const struct gn_api_progress *p = part;
-    struct gn_json j;
-    gn_json_begin(&j);
-    gn_json_set(&j, "name", gn_json_text(p->name));
-    gn_json_set(&j, "done", gn_json_u64(p->done));
-    gn_json_set(&j, "total", gn_json_u64(p->total));
-    gn_json_set(&j, "files", gn_json_u64(p->files));
-    gn_rpc_task_line(t, "progress", gn_json_end(&j), true);
-}
-
-static void on_checked(struct gn_rpc_task *t, const void *result)
-{
-    const struct gn_api_checked *c = result;
-    struct gn_json j;
-    json_t *array = json_array(), *transfers = json_array();
-    gn_json_begin(&j);
-    gn_json_set(&j, "files", gn_json_u64(c->files));
-    gn_json_set(&j, "bytes", gn_json_u64(c->bytes));
-    gn_json_set(&j, "damaged_files", gn_json_u64(c->damaged_files));
-    gn_json_set(&j, "repairing", gn_json_u64(c->repairing));
-    for (size_t i = 0; c->transfers && i < c->repairing; i++)
-        j.bad |= !gn_json_append(transfers, gn_json_u64(c->transfers[i]));
-    gn_json_set(&j, "transfers", transfers);
-    for (size_t i = 0; i < c->damaged_len; i++) {
-        struct gn_json item;
-        gn_json_begin(&item);
-        gn_json_set(&item, "root", gn_json_id(&c->damaged[i].root));
-        gn_json_set(&item, "path", gn_rpc_route_path_json(c->damaged[i].path));
-        j.bad |= !gn_json_append(array, gn_json_end(&item));
-    }
-    gn_json_set(&j, "damaged", array);
-    gn_rpc_task_result(t, 200, gn_json_end(&j));
-}
-
-void gn_rpc_route_check_files(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_check_files req = {.repair = false};
-    const struct gn_json_member members[] = {{.name = "repair", .kind = GN_JSON_BOOL, .boolean = &req.repair}};
-    char detail[GN_JSON_DETAIL_MAX];
-    json_t *doc;
-    if (!gn_rpc_task_has(t, ops->files_check != NULL))
-        return;
-    enum gn_err err = gn_json_read(&doc, detail, body, members, GN_ARRAY_LEN(members));
-    if (err) {
-        gn_rpc_task_fail(t, err, detail);
-        return;
-    }
-    ops->files_check(gn_rpc_task_node(t), gn_rpc_task_call(t, on_checked, t->lines ? on_check_progress : NULL), &req);
-    json_decref(doc);
-}
-
-static void on_path_stat(struct gn_rpc_task *t, const void *result)
-{
-    const struct gn_api_path_stat *st = result;
-    char identity[48];
-    struct gn_json j;
-    (void)snprintf(identity, sizeof identity, "%" PRIu64 ":%" PRIu64, st->device, st->inode);
-    gn_json_begin(&j);
-    gn_json_set(&j, "identity", gn_json_text(st->err ? NULL : identity));
-    gn_json_set(&j, "denied", json_boolean(st->err == GN_E_PERMISSION));
-    gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
-}
-
-void gn_rpc_route_path_stat(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    const char *path = NULL;
-    bool escaped = false;
-    const struct gn_json_member members[] = {
-        {.name = "path", .kind = GN_JSON_STRING, .required = true, .string = &path},
-        {.name = "escaped", .kind = GN_JSON_BOOL, .boolean = &escaped},
-    };
-    char detail[GN_JSON_DETAIL_MAX], unescaped[GN_RPC_PATH_MAX];
-    json_t *doc;
-    if (!gn_rpc_task_has(t, ops->path_stat != NULL))
-        return;
-    if (!t->x->request.from_unix) {
-        gn_rpc_task_fail(t, GN_E_PERMISSION, "a path is accepted only through the Unix socket");
-        return;
-    }
-    enum gn_err err = gn_json_read(&doc, detail, body, members, GN_ARRAY_LEN(members));
-    if (err) {
-        gn_rpc_task_fail(t, err, detail);
-        return;
-    }
-    if (gn_rpc_route_path_read(unescaped, &path, escaped) || path[0] != '/')
-        gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"path\": expected an absolute path of at most 4095 bytes");
-    else
-        ops->path_stat(gn_rpc_task_node(t), gn_rpc_task_call(t, on_path_stat, NULL), path);
-    json_decref(doc);
-}
-
-static void on_file_changed(struct gn_rpc_task *t, const void *result)
-{
-    gn_rpc_task_json(t, 200, gn_rpc_route_file_json(result), NULL, 0);
-}
-
-void gn_rpc_route_pin(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_pin req = {.pinned = true};
-    const struct gn_json_member members[] = {{.name = "pinned", .kind = GN_JSON_BOOL, .boolean = &req.pinned}};
-    char detail[GN_JSON_DETAIL_MAX];
-    json_t *doc;
-    if (!gn_rpc_task_has(t, ops->file_pin != NULL) || !gn_rpc_task_id(t, &req.root, 0, "the root"))
-        return;
-    enum gn_err err = gn_json_read(&doc, detail, body, members, GN_ARRAY_LEN(members));
-    if (err) {
-        gn_rpc_task_fail(t, err, detail);
-        return;
-    }
-    ops->file_pin(gn_rpc_task_node(t), gn_rpc_task_call(t, on_file_changed, NULL), &req);
-    json_decref(doc);
-}
-
-void gn_rpc_route_set_public(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_set_public req = {.is_public = true};
-    const struct gn_json_member members[] = {{.name = "public", .kind = GN_JSON_BOOL, .boolean = &req.is_public}};
-    char detail[GN_JSON_DETAIL_MAX];
-    json_t *doc;
-    if (!gn_rpc_task_has(t, ops->file_set_public != NULL) || !gn_rpc_task_id(t, &req.root, 0, "the root"))
-        return;
-    enum gn_err err = gn_json_read(&doc, detail, body, members, GN_ARRAY_LEN(members));
-    if (err) {
-        gn_rpc_task_fail(t, err, detail);
-        return;
-    }
-    ops->file_set_public(gn_rpc_task_node(t), gn_rpc_task_call(t, on_file_changed, NULL), &req);
-    json_decref(doc);
-}
+const struct gn_rpc_route gn_rpc_storage_routes[] = {
+    {GN_HTTP_POST, "/v1/files/{root}/pin", "Pin a file so that it is never evicted, or unpin the file",
+     GN_RPC_PLAIN(file_pin, pin_json, gn_rpc_file_json)},
+    {GN_HTTP_POST, "/v1/files/{root}/public",
+     "Start or stop announcing a file's content id, which lets any node fetch the file",
+     GN_RPC_PLAIN(file_set_public, set_public_json, gn_rpc_file_json)},
+    {GN_HTTP_POST, "/v1/storage/clean", "Delete the least recently used downloads that other nodes still provide",
+     GN_RPC_PLAIN(files_clean, clean_json, cleaned_json)},
+    {GN_HTTP_POST, "/v1/storage/check", "Verify all files against their content ids",
+     GN_RPC_PLAIN(files_check, check_json, checked_json), .part_name = "progress", .part = progress_json},
+    {GN_HTTP_POST, "/v1/storage/stat", "Identify the file that the node finds at a path (Unix socket only)",
+     .op = GN_RPC_OP(path_stat), .request = gn_rpc_path_json, .response = stat_json, .begin = begin_stat},
+    {.pattern = NULL},
+};

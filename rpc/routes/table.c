@@ -1,146 +1,29 @@
-/* rpc/routes/table.c - the table of all routes. */
-#include "base/check.h"
+/* rpc/routes/table.c - lists the routes of all subjects. Each array is defined in the file of the same name. */
 #include "rpc/server/route.h"
 
-#define KV_IF " @If-Match?:str @If-None-Match?:str"
+extern const struct gn_rpc_route gn_rpc_node_routes[];
+extern const struct gn_rpc_route gn_rpc_limits_routes[];
+extern const struct gn_rpc_route gn_rpc_events_routes[];
+extern const struct gn_rpc_route gn_rpc_passes_routes[];
+extern const struct gn_rpc_route gn_rpc_peers_routes[];
+extern const struct gn_rpc_route gn_rpc_find_routes[];
+extern const struct gn_rpc_route gn_rpc_records_routes[];
+extern const struct gn_rpc_route gn_rpc_kv_routes[];
+extern const struct gn_rpc_route gn_rpc_spaces_routes[];
+extern const struct gn_rpc_route gn_rpc_files_routes[];
+extern const struct gn_rpc_route gn_rpc_download_routes[];
+extern const struct gn_rpc_route gn_rpc_storage_routes[];
+extern const struct gn_rpc_route gn_rpc_transfers_routes[];
+extern const struct gn_rpc_route gn_rpc_topics_routes[];
+extern const struct gn_rpc_route gn_rpc_metrics_routes[];
+extern const struct gn_rpc_route gn_rpc_dashboard_routes[];
+extern const struct gn_rpc_route gn_rpc_openapi_routes[];
 
-const struct gn_rpc_route gn_rpc_routes[] = {
-    /* ---- the node ---- */
-    {GN_HTTP_GET, "/v1/node", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_node,
-     "What the node is: identity, addresses, uptime, totals", NULL, NULL, 200, "Node", NULL},
-    {GN_HTTP_POST, "/v1/node/stop", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_stop,
-     "Let the node finish what it does, and end", NULL, NULL, 202, "{stopping:bool}", NULL},
-    {GN_HTTP_POST, "/v1/config/reload", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_reload,
-     "Read the settings again, and apply what can change while the node runs", NULL, NULL, 200,
-     "{changes:[{section:str name:str applied:bool}]}", NULL},
-    {GN_HTTP_POST, "/v1/backup", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_backup,
-     "Copy the databases into the data folder, for `ghostnet backup`", NULL, NULL, 201, "{folder:str}", NULL},
-    {GN_HTTP_GET, "/v1/config", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_config,
-     "The settings in force and where each comes from", NULL, NULL, 200,
-     "{settings:[{section:str name:str value:str source:str}]}", NULL},
-    {GN_HTTP_GET, "/v1/nat", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_nat,
-     "How others can reach this node, and what the doctor found", NULL, NULL, 200, "Nat", NULL},
-    {GN_HTTP_GET, "/v1/limits", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_limits,
-     "What the node may use, what it has used, and what idling costs", NULL, NULL, 200, "Limits", NULL},
-    {GN_HTTP_POST, "/v1/limits", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_limit_set,
-     "Change a limit until the node ends", NULL, "{name:str value:str}", 200, "Limits", NULL},
-    {GN_HTTP_GET, "/v1/events", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_events,
-     "What happens, as it happens: a WebSocket, or lines", NULL, NULL, 101, NULL, "Event"},
-    {GN_HTTP_GET, "/v1/history", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_history, "The last hour in numbers",
-     NULL, NULL, 200, "{interval_ms:int samples:[Sample]}", NULL},
-    {GN_HTTP_POST, "/v1/passes", GN_RPC_BODY_JSON, GN_RPC_RIGHT_LOGIN, gn_rpc_route_passes,
-     "A pass for a browser: a login link, a session, or the download of one path", NULL,
-     "{for:(login|session|path) path?:str}", 201, "{pass:str expires:int}", NULL},
-
-    /* ---- peers ---- */
-    {GN_HTTP_GET, "/v1/peers", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_peers, "Who is known and connected",
-     NULL, NULL, 200, "{peers:[Peer]}", NULL},
-    {GN_HTTP_POST, "/v1/peers", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_peer_connect,
-     "Get to know a peer by its address", "timeout?:int", "{address:str}", 201, "Peer", NULL},
-    {GN_HTTP_DELETE, "/v1/peers/{id}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_peer_forget, "Forget a peer",
-     NULL, NULL, 204, NULL, NULL},
-    {GN_HTTP_POST, "/v1/peers/{id}/ping", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_peer_ping,
-     "Ask a peer whether it is there", NULL, NULL, 200, "{id:id address:addr rtt_ms:num}", NULL},
-    {GN_HTTP_POST, "/v1/connect", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_reach,
-     "Reach a peer, directly or through a relay, and tell how it went", "timeout?:int", "{peer:str explain?:bool}", 200,
-     "Reached", "{step?:ReachStep result?:Reached error?:Problem}"},
-
-    /* ---- lookups and records ---- */
-    {GN_HTTP_POST, "/v1/dht/find", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_find,
-     "Look for the nodes closest to a target", NULL,
-     "{target:id explain?:bool secure?:bool want?:(nodes|value|providers|public-providers)}", 200, "Found",
-     "{hop?:Hop result?:Found error?:Problem}"},
-    {GN_HTTP_POST, "/v1/dht/republish", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_republish,
-     "Publish everything this node owns again, now", "timeout?:int", NULL, 200,
-     "{published:int failed:int copies:int copies_min:int took_ms:num}", NULL},
-    {GN_HTTP_POST, "/v1/records", GN_RPC_BODY_BYTES, GN_RPC_RIGHT_TOKEN, gn_rpc_route_record_put,
-     "Store a value under its own hash or, with a salt, signed by this node", "ttl?:int salt?:str wait?:int" KV_IF,
-     "bytes", 201, "{key:id seq:int expires:int replicas:int}", NULL},
-    {GN_HTTP_GET, "/v1/records/{key}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_record_get, "Get a value",
-     NULL, NULL, 200, "bytes", NULL},
-
-    /* ---- key-value spaces ---- */
-    {GN_HTTP_GET, "/v1/kv/{space}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_kv_list,
-     "The keys of a space, sorted", "prefix?:str after?:str limit?:int", NULL, 200,
-     "{space:str entries:[{key:str version:int size:int expires:int}] more:bool}", NULL},
-    {GN_HTTP_GET, "/v1/kv/{space}/{key}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_kv_get,
-     "Get the value of a key; \"watch\" as a WebSocket, or in lines: changes of a replicated space",
-     "@If-None-Match?:str @X-Ghost-Ticket?:str prefix?:str after?:int", NULL, 200, "bytes", "KvChanged"},
-    {GN_HTTP_PUT, "/v1/kv/{space}/{key}", GN_RPC_BODY_BYTES, GN_RPC_RIGHT_TOKEN, gn_rpc_route_kv_put,
-     "Set the value of a key", "ttl?:int wait?:int timeout?:int" KV_IF, "bytes", 200, "KvWritten", NULL},
-    {GN_HTTP_DELETE, "/v1/kv/{space}/{key}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_kv_del, "Delete a key",
-     "@If-Match?:str", NULL, 200, "KvWritten", NULL},
-    {GN_HTTP_GET, "/v1/spaces", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_spaces,
-     "The replicated spaces of this node", NULL, NULL, 200, "{spaces:[Space]}", NULL},
-    {GN_HTTP_POST, "/v1/spaces", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_space_add,
-     "Make a replicated space, or join one with a ticket", NULL, "{ticket?:str public?:bool sealed?:bool}", 201,
-     "Space", NULL},
-    {GN_HTTP_DELETE, "/v1/spaces/{space}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_space_leave,
-     "Leave a space: its replica here is removed", NULL, NULL, 204, NULL, NULL},
-    {GN_HTTP_POST, "/v1/spaces/{space}/tickets", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_space_export,
-     "A ticket that lets another node join", NULL, "{right?:(read|write|owner|keep) name?:str}", 201,
-     "{ticket:str writer:id?}", NULL},
-    {GN_HTTP_GET, "/v1/spaces/{space}/writers", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_space_writers,
-     "Who may write", NULL, NULL, 200, "{writers:[{id:id name:str revoked:bool}]}", NULL},
-    {GN_HTTP_DELETE, "/v1/spaces/{space}/writers/{writer}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN,
-     gn_rpc_route_space_revoke, "End a writer's right", "erase?:int force?:int report?:int", NULL, 204, NULL, NULL},
-
-    /* ---- files ---- */
-    {GN_HTTP_POST, "/v1/files", GN_RPC_BODY_OWN, GN_RPC_RIGHT_TOKEN, gn_rpc_route_files_post,
-     "Share a file: its bytes or, on the Unix socket, a path", "name?:str", "bytes or {path:str escaped?:bool}", 201,
-     "File", "{progress?:{stage:str name:str? done:int total:int files:int} result?:File error?:Problem}"},
-    {GN_HTTP_GET, "/v1/files", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_files, "What is shared and fetched",
-     NULL, NULL, 200, "{files:[File]}", NULL},
-    {GN_HTTP_GET, "/v1/files/{root}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_download,
-     "The bytes of a file", "pass?:str @Range?:str @If-Range?:str @If-None-Match?:str", NULL, 200, "bytes", NULL},
-    {GN_HTTP_DELETE, "/v1/files/{root}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_unshare,
-     "Stop sharing a file; one without a path of its own is deleted", NULL, NULL, 204, NULL, NULL},
-    {GN_HTTP_POST, "/v1/files/{root}/pin", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_pin,
-     "Let a file stay when room is made, or let it go", NULL, "{pinned?:bool}", 200, "File", NULL},
-    {GN_HTTP_POST, "/v1/files/{root}/public", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_set_public,
-     "Announce the content id itself, so that any node can fetch the file, or stop that", NULL, "{public?:bool}", 200,
-     "File", NULL},
-    {GN_HTTP_POST, "/v1/storage/clean", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_clean,
-     "Remove fetched files that others have, the longest unused first", NULL, "{keep?:str dry_run?:bool force?:bool}",
-     200, "{removed:[Kept] only_here:[Kept] enough:bool}", NULL},
-    {GN_HTTP_POST, "/v1/storage/check", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_check_files,
-     "Read all files again and compare them with what was shared", NULL, "{repair?:bool}", 200, "Checked",
-     "{progress?:{name:str done:int total:int files:int} result?:Checked error?:Problem}"},
-    {GN_HTTP_POST, "/v1/storage/stat", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_path_stat,
-     "Identify the file that the node finds at a path (Unix socket only)", NULL, "{path:str escaped?:bool}", 200,
-     "{identity:str? denied:bool}", NULL},
-    {GN_HTTP_POST, "/v1/transfers", GN_RPC_BODY_JSON, GN_RPC_RIGHT_TOKEN, gn_rpc_route_fetch,
-     "Fetch a file by its link", NULL, "{link:str path?:str escaped?:bool overwrite?:bool}", 202, "Transfer",
-     "{progress?:Transfer result?:Transfer error?:Problem}"},
-    {GN_HTTP_GET, "/v1/transfers", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_transfers,
-     "Fetches that run, and the latest that have ended", NULL, NULL, 200, "{transfers:[Transfer]}", NULL},
-    {GN_HTTP_GET, "/v1/transfers/{id}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_transfer, "One fetch", NULL,
-     NULL, 200, "Transfer", "{progress?:Transfer result?:Transfer error?:Problem}"},
-    {GN_HTTP_DELETE, "/v1/transfers/{id}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_transfer_cancel,
-     "Cancel a fetch", NULL, NULL, 200, "Transfer", NULL},
-
-    /* ---- topics ---- */
-    {GN_HTTP_GET, "/v1/topics", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_topics,
-     "The gossip topics that this node is in, with neighbours and counters", NULL, NULL, 200, "{topics:[Topic]}", NULL},
-    {GN_HTTP_POST, "/v1/topics/{topic}", GN_RPC_BODY_BYTES, GN_RPC_RIGHT_TOKEN, gn_rpc_route_topic_publish,
-     "Publish a message to all who are subscribed", NULL, "bytes", 200, "{neighbours:int}", NULL},
-    {GN_HTTP_GET, "/v1/topics/{topic}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_topic_subscribe,
-     "Subscribe: messages as they come; a WebSocket, which also publishes what it is sent, or lines", NULL, NULL, 101,
-     NULL, "Event"},
-
-    /* ---- for machines ---- */
-    {GN_HTTP_GET, "/metrics", GN_RPC_BODY_NONE, GN_RPC_RIGHT_TOKEN, gn_rpc_route_metrics, "Metrics for Prometheus",
-     NULL, NULL, 200, "text", NULL},
-    {GN_HTTP_GET, "/healthz", GN_RPC_BODY_NONE, GN_RPC_RIGHT_NONE, gn_rpc_route_healthz, "Is the node alive?", NULL,
-     NULL, 200, "text", NULL},
-    {GN_HTTP_GET, "/readyz", GN_RPC_BODY_NONE, GN_RPC_RIGHT_NONE, gn_rpc_route_readyz,
-     "Has it joined the network? 503 until then", NULL, NULL, 200, "text", NULL},
-    {GN_HTTP_GET, "/", GN_RPC_BODY_NONE, GN_RPC_RIGHT_NONE, gn_rpc_route_dashboard, "The dashboard", NULL, NULL, 200,
-     "html", NULL},
-    {GN_HTTP_GET, "/ui/{file}", GN_RPC_BODY_NONE, GN_RPC_RIGHT_NONE, gn_rpc_route_dashboard_file,
-     "The dashboard's scripts and styles", NULL, NULL, 200, "file", NULL},
-    {GN_HTTP_GET, "/openapi.json", GN_RPC_BODY_NONE, GN_RPC_RIGHT_NONE, gn_rpc_route_openapi, "This description", NULL,
-     NULL, 200, "any", NULL},
+const struct gn_rpc_route *const gn_rpc_routes[] = {
+    gn_rpc_node_routes,      gn_rpc_limits_routes,   gn_rpc_events_routes,
+    gn_rpc_passes_routes,    gn_rpc_peers_routes,    gn_rpc_find_routes,
+    gn_rpc_records_routes,   gn_rpc_kv_routes,       gn_rpc_spaces_routes,
+    gn_rpc_files_routes,     gn_rpc_download_routes, gn_rpc_storage_routes,
+    gn_rpc_transfers_routes, gn_rpc_topics_routes,   gn_rpc_metrics_routes,
+    gn_rpc_dashboard_routes, gn_rpc_openapi_routes,  NULL,
 };
-const size_t gn_rpc_routes_len = GN_ARRAY_LEN(gn_rpc_routes);
-_Static_assert(GN_ARRAY_LEN(gn_rpc_routes) <= GN_RPC_ROUTES_MAX, "the server keeps a pattern for each");

@@ -1,43 +1,38 @@
-/* rpc/routes/transfers.c - fetching by link: start, watch, list, cancel. */
+/* rpc/routes/transfers.c - routes that start, watch, list and cancel downloads. */
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "rpc/json/json.h"
 #include "rpc/json/problem.h"
-#include "rpc/server/route.h"
+#include "rpc/routes/common.h"
 
-static json_t *problem_json(const struct gn_api_transfer *t)
+static json_t *write_detail(const void *object)
 {
+    const struct gn_api_transfer *transfer = object;
+    return gn_json_text(transfer->err ? NULL : transfer->detail);
+}
+
+static json_t *write_error(const void *object)
+{
+    const struct gn_api_transfer *transfer = object;
     char text[GN_PROBLEM_MAX];
-    if (t->err == GN_OK)
+    if (transfer->err == GN_OK)
         return json_null();
-    (void)gn_problem_write(text, t->err, 0, t->detail);
+    (void)gn_problem_write(text, transfer->err, 0, transfer->detail);
     return json_loads(text, 0, NULL);
 }
 
-json_t *gn_rpc_route_transfer_json(const struct gn_api_transfer *t)
-{
-    struct gn_json j;
-    gn_json_begin(&j);
-    gn_json_set(&j, "id", gn_json_u64(t->id));
-    gn_json_set(&j, "root", gn_json_id(&t->root));
-    gn_json_set(&j, "name", gn_json_text(t->name));
-    gn_json_set(&j, "path", gn_rpc_route_path_json(t->path));
-    gn_json_set(&j, "state", gn_json_text(t->state));
-    gn_json_set(&j, "detail", t->err ? json_null() : gn_json_text(t->detail));
-    gn_json_set(&j, "size", gn_json_u64(t->size));
-    gn_json_set(&j, "have", gn_json_u64(t->have));
-    gn_json_set(&j, "rate", gn_json_u64(t->rate));
-    gn_json_set(&j, "providers", gn_json_u64(t->providers));
-    gn_json_set(&j, "dropped", gn_json_u64(t->dropped));
-    gn_json_set(&j, "error", problem_json(t));
-    return gn_json_end(&j);
-}
+GN_JSON_TABLE(gn_rpc_transfer_json, struct gn_api_transfer, "Transfer", GN_FIELD(id), GN_FIELD(root),
+              GN_FIELD(name, GN_NULLABLE), GN_FIELD(path, GN_NULLABLE, .write = gn_rpc_path_write),
+              GN_FIELD(state, .choices = "searching|fetching|verifying|done|failed|cancelled"),
+              GN_FIELD_COMPUTED("detail", GN_TYPE_STRING, GN_NULLABLE, .write = write_detail), GN_FIELD(size),
+              GN_FIELD(have), GN_FIELD(rate), GN_FIELD(providers), GN_FIELD(dropped),
+              GN_FIELD_COMPUTED("error", GN_TYPE_OBJECT, GN_NULLABLE, .table = gn_rpc_problem_json,
+                                .write = write_error));
 
-static void on_progress(struct gn_rpc_task *t, const void *part)
-{
-    gn_rpc_task_line(t, "progress", gn_rpc_route_transfer_json(part), true);
-}
+static GN_JSON_TABLE(transfers_json, struct gn_api_transfers, NULL,
+                     GN_FIELD_LIST("transfers", items, len, gn_rpc_transfer_json));
+
+static GN_JSON_TABLE(transfer_id_json, uint64_t, NULL, GN_FIELD_SELF("id", GN_IN_PATH));
 
 static void on_ended(struct gn_rpc_task *t, const void *result)
 {
@@ -45,129 +40,76 @@ static void on_ended(struct gn_rpc_task *t, const void *result)
     if (transfer->err)
         gn_rpc_task_fail(t, transfer->err, transfer->detail);
     else
-        gn_rpc_task_result(t, 200, gn_rpc_route_transfer_json(transfer));
+        gn_rpc_respond(t, transfer);
 }
 
-static void watch_transfer(struct gn_rpc_task *t, uint64_t id)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    if (gn_rpc_task_has(t, ops->transfer_watch != NULL))
-        ops->transfer_watch(gn_rpc_task_node(t), gn_rpc_task_call(t, on_ended, on_progress), id);
-}
-
-static void on_begun(struct gn_rpc_task *t, const void *result)
+static void on_started(struct gn_rpc_task *t, const void *result)
 {
     const struct gn_api_transfer *transfer = result;
     char location[48];
     if (t->lines) {
-        uint64_t id = transfer->id;
-        gn_rpc_task_line(t, "progress", gn_rpc_route_transfer_json(transfer), false);
-        if (t->x && !t->answered) /* leaving does not cancel the transfer */
-            watch_transfer(t, id);
+        gn_rpc_task_line(t, "progress", gn_json_write(gn_rpc_transfer_json, transfer), false);
+        if (t->x && !t->answered) /* The transfer continues if the client disconnects. */
+            GN_RPC_CALL(t, transfer_watch, &transfer->id, on_ended, gn_rpc_respond_part);
         return;
     }
     (void)snprintf(location, sizeof location, "/v1/transfers/%" PRIu64, transfer->id);
     const struct gn_http_header header = gn_http_header_of("Location", location);
-    gn_rpc_task_json(t, 202, gn_rpc_route_transfer_json(transfer), &header, 1);
+    gn_rpc_task_json(t, 202, gn_json_write(gn_rpc_transfer_json, transfer), &header, 1);
 }
 
-void gn_rpc_route_fetch(struct gn_rpc_task *t, struct gn_slice body)
+struct fetch_request {
+    struct gn_api_fetch fetch;
+    struct gn_rpc_path target;
+};
+
+static GN_JSON_TABLE(fetch_json, struct fetch_request, NULL, GN_FIELD_AS("link", fetch.link),
+                     GN_FIELD_AS("path", target.path, GN_OPTIONAL), GN_FIELD_AS("escaped", target.escaped, GN_OPTIONAL),
+                     GN_FIELD_AS("overwrite", fetch.overwrite, GN_OPTIONAL));
+
+static void begin_fetch(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_fetch req = {.link = NULL};
-    bool escaped = false;
-    const struct gn_json_member members[] = {
-        {.name = "link", .kind = GN_JSON_STRING, .required = true, .string = &req.link},
-        {.name = "path", .kind = GN_JSON_STRING, .string = &req.path},
-        {.name = "overwrite", .kind = GN_JSON_BOOL, .boolean = &req.overwrite},
-        {.name = "escaped", .kind = GN_JSON_BOOL, .boolean = &escaped},
-    };
-    char detail[GN_JSON_DETAIL_MAX], path[GN_RPC_PATH_MAX];
-    json_t *doc;
-    if (!gn_rpc_task_has(t, ops->fetch != NULL))
-        return;
-    enum gn_err err = gn_json_read(&doc, detail, body, members, GN_ARRAY_LEN(members));
-    if (err) {
-        gn_rpc_task_fail(t, err, detail);
-        return;
-    }
-    if (gn_rpc_route_path_read(path, &req.path, escaped))
-        gn_rpc_task_fail(t, GN_E_INVALID, "member \"path\" is too long, or not escaped as %XX");
-    else if (req.path && !t->x->request.from_unix)
-        gn_rpc_task_fail(t, GN_E_PERMISSION, "a path can be given through the Unix socket only");
-    else if (req.path && req.path[0] != '/')
-        gn_rpc_task_fail(t, GN_E_INVALID, "member \"path\" must be absolute");
-    else
-        ops->fetch(gn_rpc_task_node(t), gn_rpc_task_call(t, on_begun, NULL), &req);
-    json_decref(doc);
+    const struct fetch_request *req = request;
+    struct gn_api_fetch fetch = req->fetch;
+    char buffer[GN_RPC_PATH_MAX];
+    if (!req->target.path || gn_rpc_path_decode(t, &fetch.path, buffer, &req->target))
+        GN_RPC_CALL(t, fetch, &fetch, on_started, NULL);
 }
 
-static void on_transfers(struct gn_rpc_task *t, const void *result)
-{
-    const struct gn_api_transfers *transfers = result;
-    struct gn_json j;
-    json_t *array = json_array();
-    gn_json_begin(&j);
-    for (size_t i = 0; i < transfers->len; i++)
-        j.bad |= !gn_json_append(array, gn_rpc_route_transfer_json(&transfers->items[i]));
-    gn_json_set(&j, "transfers", array);
-    gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
-}
-
-void gn_rpc_route_transfers(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    (void)body;
-    if (gn_rpc_task_has(t, ops->transfers != NULL))
-        ops->transfers(gn_rpc_task_node(t), gn_rpc_task_call(t, on_transfers, NULL));
-}
-
-static bool read_id(struct gn_rpc_task *t, uint64_t *id)
-{
-    if (gn_http_number(id, t->match.params[0]) == GN_OK)
-        return true;
-    gn_rpc_task_fail(t, GN_E_INVALID, "a transfer's id is a number");
-    return false;
-}
-
-static void on_look_up(struct gn_rpc_task *t, const void *result)
+/* Responds with the listed transfer whose id is in the request path. */
+static void on_listed(struct gn_rpc_task *t, const void *result)
 {
     const struct gn_api_transfers *transfers = result;
     uint64_t id = 0;
-    if (!t->x || !read_id(t, &id))
-        return;
-    for (size_t i = 0; i < transfers->len; i++) {
-        if (transfers->items[i].id == id) {
-            gn_rpc_task_json(t, 200, gn_rpc_route_transfer_json(&transfers->items[i]), NULL, 0);
-            return;
+    if (gn_http_number(&id, t->match.params[0]) == GN_OK) {
+        for (size_t i = 0; i < transfers->len; i++) {
+            if (transfers->items[i].id == id) {
+                gn_rpc_respond(t, &transfers->items[i]);
+                return;
+            }
         }
     }
     gn_rpc_task_fail(t, GN_E_NOT_FOUND, "no such transfer");
 }
 
-void gn_rpc_route_transfer(struct gn_rpc_task *t, struct gn_slice body)
+static void begin_get(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    uint64_t id;
-    (void)body;
-    if (!read_id(t, &id))
-        return;
     if (t->lines)
-        watch_transfer(t, id);
-    else if (gn_rpc_task_has(t, ops->transfers != NULL))
-        ops->transfers(gn_rpc_task_node(t), gn_rpc_task_call(t, on_look_up, NULL));
+        GN_RPC_CALL(t, transfer_watch, request, on_ended, gn_rpc_respond_part);
+    else
+        GN_RPC_CALL(t, transfers, NULL, on_listed, NULL);
 }
 
-static void on_cancelled(struct gn_rpc_task *t, const void *result)
-{
-    gn_rpc_task_json(t, 200, gn_rpc_route_transfer_json(result), NULL, 0);
-}
-
-void gn_rpc_route_transfer_cancel(struct gn_rpc_task *t, struct gn_slice body)
-{
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    uint64_t id;
-    (void)body;
-    if (gn_rpc_task_has(t, ops->transfer_cancel != NULL) && read_id(t, &id))
-        ops->transfer_cancel(gn_rpc_task_node(t), gn_rpc_task_call(t, on_cancelled, NULL), id);
-}
+const struct gn_rpc_route gn_rpc_transfers_routes[] = {
+    {GN_HTTP_POST, "/v1/transfers", "Start to download a file or folder by its link", .op = GN_RPC_OP(fetch),
+     .request = fetch_json, .response = gn_rpc_transfer_json, .status = 202, .part_name = "progress",
+     .part = gn_rpc_transfer_json, .begin = begin_fetch},
+    {GN_HTTP_GET, "/v1/transfers", "List the running and recently finished downloads",
+     GN_RPC_PLAIN(transfers, gn_json_none, transfers_json)},
+    {GN_HTTP_GET, "/v1/transfers/{id}", "Get or watch a download",
+     GN_RPC_PLAIN(transfer_watch, transfer_id_json, gn_rpc_transfer_json), .part_name = "progress",
+     .part = gn_rpc_transfer_json, .begin = begin_get},
+    {GN_HTTP_DELETE, "/v1/transfers/{id}", "Cancel a download",
+     GN_RPC_PLAIN(transfer_cancel, transfer_id_json, gn_rpc_transfer_json)},
+    {.pattern = NULL},
+};

@@ -2,38 +2,33 @@
 #include "base/os_clock.h"
 #include "base/utf8.h"
 #include "rpc/api/spaces.h"
-#include "rpc/json/json.h"
 #include "rpc/json/problem.h"
-#include "rpc/server/route.h"
+#include "rpc/routes/common.h"
 
 #define VALUE_SHOWN 4096U /* bytes; a longer value is asked for by its key */
 
-static json_t *value_json(const struct gn_api_kv_change *c)
+static json_t *write_value(const void *object)
 {
+    const struct gn_api_kv_change *c = object;
     const bool shown = !c->deleted && c->value.len <= VALUE_SHOWN && gn_utf8_is_text(c->value.data, c->value.len);
     return shown ? gn_json_bytes(c->value) : json_null();
 }
 
+static GN_JSON_TABLE(watch_json, struct gn_api_kv_watch, NULL, GN_FIELD(space, GN_IN_PATH, .zero_word = "own"),
+                     GN_FIELD(prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD(after, GN_IN_QUERY, .default_number = UINT64_MAX));
+
+static GN_JSON_TABLE(change_json, struct gn_api_kv_change, NULL, GN_FIELD(cursor), GN_FIELD(key), GN_FIELD(deleted),
+                     GN_FIELD(version), GN_FIELD(expires), GN_FIELD(writer), GN_FIELD_AS("size", value.len),
+                     GN_FIELD_COMPUTED("value", GN_TYPE_STRING, GN_NULLABLE, .write = write_value));
+
+GN_JSON_TABLE(gn_rpc_kv_event_json, char, "KvChanged", GN_RPC_FEED_FIELDS,
+              GN_FIELD_COMPUTED("data", GN_TYPE_OBJECT, .table = change_json));
+
 static void on_change(struct gn_rpc_task *t, const void *part)
 {
     const struct gn_api_kv_change *c = part;
-    struct gn_json j;
-    gn_json_begin(&j);
-    gn_json_set(&j, "cursor", gn_json_u64(c->cursor));
-    gn_json_set(&j, "key", gn_json_bytes(c->key));
-    gn_json_set(&j, "deleted", json_boolean(c->deleted));
-    gn_json_set(&j, "version", gn_json_u64(c->version));
-    gn_json_set(&j, "expires", gn_json_u64(c->expires));
-    gn_json_set(&j, "writer", gn_json_id(&c->writer));
-    gn_json_set(&j, "size", gn_json_u64(c->value.len));
-    gn_json_set(&j, "value", value_json(c));
-    gn_rpc_feed_send(t, "kv.changed", c->at_ms, gn_json_end(&j));
-}
-
-static void on_over(struct gn_rpc_task *t, const void *result)
-{
-    (void)result;
-    gn_rpc_feed_end(t);
+    gn_rpc_feed_send(t, "kv.changed", c->at_ms, gn_json_write(change_json, c));
 }
 
 static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail)
@@ -54,20 +49,17 @@ static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail
     gn_rpc_feed_end(t);
 }
 
-void gn_rpc_route_kv_watch(struct gn_rpc_task *t)
+static void start_watch(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_ops *ops = gn_rpc_task_ops(t);
-    struct gn_api_kv_watch req = {.after = UINT64_MAX};
-    uint8_t prefix[GN_API_KV_KEY_MAX];
-    const bool own = gn_http_slice_is(t->match.params[0], "own");
-    if (!gn_rpc_task_has(t, ops->kv_watch != NULL) || (!own && !gn_rpc_task_id(t, &req.space, 0, "the space")) ||
-        !gn_rpc_task_text(t, prefix, &req.prefix.len, sizeof prefix, "prefix") ||
-        !gn_rpc_task_number(t, &req.after, "after"))
-        return;
-    req.prefix.data = prefix;
-    req.resume = req.after != UINT64_MAX;
+    struct gn_api_kv_watch *req = request;
+    req->resume = req->after != UINT64_MAX;
     t->on_fail = on_failed;
-    ops->kv_watch(gn_rpc_task_node(t), gn_rpc_task_call(t, on_over, on_change), &req);
+    GN_RPC_CALL(t, kv_watch, req, gn_rpc_feed_on_result, on_change);
     if (t->pending)
         (void)gn_rpc_feed_open(t, NULL);
+}
+
+void gn_rpc_watch_begin(struct gn_rpc_task *t)
+{
+    gn_rpc_request_parse(t, watch_json, gn_slice_of(NULL, 0), start_watch);
 }

@@ -123,7 +123,9 @@ static bool open_ws(struct gn_rpc_task *t)
                                            .terms = {.protocols = protocols}};
     enum gn_err err = gn_uv_ws_accept(&t->feed.ws, t->x, &config, &handler, t);
     if (err == GN_E_UNSUPPORTED || err == GN_E_VERSION)
-        gn_rpc_task_fail_as(t, 426, err, "this is a WebSocket, version 13, or lines with Accept: application/x-ndjson");
+        gn_rpc_task_fail_as(
+            t, 426, err,
+            "this route requires a WebSocket upgrade (version 13) or the header Accept: application/x-ndjson");
     else if (err)
         gn_rpc_task_fail(t, err, NULL);
     return err == GN_OK;
@@ -181,4 +183,10 @@ void gn_rpc_feed_end(struct gn_rpc_task *t)
     }
     t->feed.open = false;
     gn_exchange_end(t->x);
+}
+
+void gn_rpc_feed_on_result(struct gn_rpc_task *t, const void *result)
+{
+    (void)result;
+    gn_rpc_feed_end(t);
 }

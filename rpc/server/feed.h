@@ -39,5 +39,7 @@ bool gn_rpc_feed_open(struct gn_rpc_task *t, void (*on_message)(struct gn_rpc_ta
 void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data);
 /* Says goodbye: the node ends, or there will be nothing more to tell. */
 void gn_rpc_feed_end(struct gn_rpc_task *t);
+/* The result callback for an operation that fills a feed. Ends the feed. */
+void gn_rpc_feed_on_result(struct gn_rpc_task *t, const void *result);
 
 #endif

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "rpc/server/auth.h"
+#include "rpc/server/request.h"
 #include "rpc/server/route.h"
 #include "rpc/server/state.h"
 #include "rpc/server/task.h"
@@ -19,7 +20,7 @@
 /* ---- bodies ---- */
 
 /* A web form can send other types to any site without asking; these two it cannot. */
-static void take_json(struct gn_rpc_task *t)
+static void collect_json(struct gn_rpc_task *t)
 {
     if (gn_rpc_task_type_is(t, "application/json"))
         gn_rpc_task_collect(t, GN_RPC_JSON_MAX);
@@ -27,7 +28,7 @@ static void take_json(struct gn_rpc_task *t)
         gn_rpc_task_fail_as(t, 415, GN_E_INVALID, "Content-Type must be application/json");
 }
 
-static void take_bytes(struct gn_rpc_task *t)
+static void collect_bytes(struct gn_rpc_task *t)
 {
     if (!gn_rpc_task_header(t, "content-type") || gn_rpc_task_type_is(t, "application/octet-stream"))
         gn_rpc_task_collect(t, t->server->config.body_max);
@@ -39,7 +40,7 @@ static void on_body(struct gn_exchange *x, struct gn_slice body)
 {
     struct gn_rpc_task *t = x->app;
     if (!t->answered)
-        t->route->begin(t, body.data ? body : gn_slice_of("", 0));
+        gn_rpc_request_serve(t, body.data ? body : gn_slice_of("", 0));
 }
 
 static void on_close(struct gn_exchange *x, bool complete)
@@ -64,31 +65,40 @@ static bool check_guard(struct gn_rpc_task *t)
         return true;
     t->server->denied++;
     if (verdict == GN_AUTH_WRONG_HOST)
-        gn_rpc_task_fail_as(t, 421, GN_E_REFUSED, "the Host field does not name this listener");
+        gn_rpc_task_fail_as(t, 421, GN_E_REFUSED, "the Host header does not match the address of this listener");
     else if (verdict == GN_AUTH_WRONG_ORIGIN)
-        gn_rpc_task_fail_as(t, 403, GN_E_REFUSED, "requests of web pages of other sites are refused");
+        gn_rpc_task_fail_as(t, 403, GN_E_REFUSED, "cross-origin requests are refused");
     else
-        gn_rpc_task_fail_as(t, 401, GN_E_AUTH, "a bearer token is needed: the line in api.token");
+        gn_rpc_task_fail_as(t, 401, GN_E_AUTH,
+                            "a valid bearer token is required. The token is in the file api.token in the data folder");
     return false;
+}
+
+static bool has_prefix(struct gn_slice path, const char *prefix)
+{
+    return path.len >= strlen(prefix) && memcmp(path.data, prefix, strlen(prefix)) == 0;
 }
 
 static void no_route(struct gn_rpc_task *t)
 {
     switch (t->match.status) {
     case 405:
-        gn_rpc_task_fail_as(t, 405, GN_E_UNSUPPORTED, "this resource does not take that method");
+        gn_rpc_task_fail_as(t, 405, GN_E_UNSUPPORTED, "this resource does not support the request method");
         return;
     case 501:
-        gn_rpc_task_fail_as(t, 501, GN_E_UNSUPPORTED, "unknown method");
+        gn_rpc_task_fail_as(t, 501, GN_E_UNSUPPORTED, "unknown request method");
         return;
     case 400:
-        gn_rpc_task_fail(t, GN_E_INVALID, "broken percent-escape in the path");
+        gn_rpc_task_fail(t, GN_E_INVALID, "invalid percent-encoding in the request path");
         return;
     case 414:
-        gn_rpc_task_fail_as(t, 414, GN_E_LIMIT, "the path is too long");
+        gn_rpc_task_fail_as(t, 414, GN_E_LIMIT, "the request path is too long");
         return;
     default:
-        gn_rpc_task_fail(t, GN_E_NOT_FOUND, "no such resource");
+        gn_rpc_task_fail(t, GN_E_NOT_FOUND,
+                         has_prefix(t->x->request.path, "/v1/kv/") || has_prefix(t->x->request.path, "/v1/topics/")
+                             ? "no such resource. A slash in a key or topic name must be encoded as %2F"
+                             : "no such resource");
         return;
     }
 }
@@ -104,7 +114,7 @@ static void dispatch_task(struct gn_rpc_task *t)
     const struct gn_exchange_request *req = &t->x->request;
     gn_router_find(&t->match, t->server->patterns, t->server->routes_len, req->method, req->path);
     if (t->match.status == 200)
-        t->route = &t->server->routes[t->match.route->id];
+        t->route = t->server->routes[t->match.route->id];
     if (!check_guard(t)) /* before anything is said about what exists */
         return;
     if (!t->route) {
@@ -112,18 +122,14 @@ static void dispatch_task(struct gn_rpc_task *t)
         return;
     }
     t->lines = wants_lines(t);
-    switch (t->route->body) {
-    case GN_RPC_BODY_NONE:
-    case GN_RPC_BODY_OWN:
-        t->route->begin(t, gn_slice_of(NULL, 0));
-        return;
-    case GN_RPC_BODY_JSON:
-        take_json(t);
-        return;
-    case GN_RPC_BODY_BYTES:
-        take_bytes(t);
-        return;
-    }
+    if (t->route->on_head)
+        t->route->on_head(t);
+    else if (gn_rpc_request_has(t->route->request, GN_PLACE_JSON))
+        collect_json(t);
+    else if (gn_rpc_request_has(t->route->request, GN_PLACE_BYTES))
+        collect_bytes(t);
+    else
+        gn_rpc_request_serve(t, gn_slice_of(NULL, 0));
 }
 
 static const struct gn_exchange_handler *no_memory_handler(void);
@@ -193,9 +199,35 @@ static enum gn_err new_http(struct gn_rpc_server *s)
     return gn_uv_http_server_new(&s->http, &http);
 }
 
+static enum gn_err index_routes(struct gn_rpc_server *s)
+{
+    size_t len = 0;
+    for (const struct gn_rpc_route *const *subject = gn_rpc_routes; *subject; subject++)
+        for (const struct gn_rpc_route *r = *subject; r->pattern; r++)
+            len++;
+    s->routes = gn_alloc_zeroed(s->config.alloc, len, sizeof *s->routes);
+    s->patterns = gn_alloc_zeroed(s->config.alloc, len, sizeof *s->patterns);
+    if (!s->routes || !s->patterns)
+        return GN_E_NO_MEMORY;
+    for (const struct gn_rpc_route *const *subject = gn_rpc_routes; *subject; subject++) {
+        for (const struct gn_rpc_route *r = *subject; r->pattern; r++) {
+            s->patterns[s->routes_len] = (struct gn_route){r->method, r->pattern, (unsigned)s->routes_len};
+            s->routes[s->routes_len++] = r;
+        }
+    }
+    return GN_OK;
+}
+
+static void free_memory(struct gn_rpc_server *s)
+{
+    gn_alloc_free(s->config.alloc, s->routes);
+    gn_alloc_free(s->config.alloc, s->patterns);
+    gn_alloc_free(s->config.alloc, s);
+}
+
 enum gn_err gn_rpc_server_new(struct gn_rpc_server **out, const struct gn_rpc_server_config *config)
 {
-    GN_CHECK(config->alloc && config->loop && config->ops);
+    GN_CHECK(config->alloc && config->loop && config->services);
     *out = NULL;
     if (config->token && !token_is_good(config->token))
         return GN_E_INVALID;
@@ -207,17 +239,15 @@ enum gn_err gn_rpc_server_new(struct gn_rpc_server **out, const struct gn_rpc_se
         s->config.body_max = VALUE_BODY_MAX;
     if (config->token) /* only hashes of it are kept */
         gn_auth_secret(&s->secret, gn_slice_str(config->token));
-    s->routes = gn_rpc_routes;
-    s->routes_len = gn_rpc_routes_len;
-    for (unsigned i = 0; i < s->routes_len; i++)
-        s->patterns[i] = (struct gn_route){s->routes[i].method, s->routes[i].pattern, i};
     s->config.token = config->token ? "" : NULL;
     (void)snprintf(s->name, sizeof s->name, "ghostnet/%s", config->version ? config->version : "0");
     s->config.version = NULL;
     gn_list_init(&s->tasks);
-    enum gn_err err = new_http(s);
+    enum gn_err err = index_routes(s);
+    if (!err)
+        err = new_http(s);
     if (err) {
-        gn_alloc_free(config->alloc, s);
+        free_memory(s);
         return err;
     }
     *out = s;
@@ -262,5 +292,5 @@ void gn_rpc_server_free(struct gn_rpc_server *s)
     GN_CHECK(gn_list_is_empty(&s->tasks)); /* the node has finished every call */
     gn_uv_http_server_free(s->http);
     gn_tls_cred_free(s->cred);
-    gn_alloc_free(s->config.alloc, s);
+    free_memory(s);
 }

@@ -30,16 +30,16 @@ struct uv_loop_s;
 #define GN_RPC_TOKEN_MAX 128U
 
 struct gn_rpc_server_config {
-    const struct gn_alloc *alloc; /* borrowed, outlives the server */
-    const struct gn_log *log;     /* borrowed; NULL: silent */
-    struct uv_loop_s *loop;       /* borrowed */
-    const struct gn_api_ops *ops; /* borrowed */
-    void *node;                   /* given to the ops */
-    const char *token;            /* copied; GN_RPC_TOKEN_MIN..MAX visible characters; NULL: TCP is refused */
-    const char *version;          /* "0.1.0", copied; goes into the Server field */
-    size_t connections_max;       /* 0 = 256 */
-    size_t body_max;              /* largest JSON or value body; 0 = 1 MiB (files are streamed, not limited) */
-    gn_time_us idle_timeout_us;   /* of a kept-alive connection; 0 = 60 s */
+    const struct gn_alloc *alloc;          /* borrowed, outlives the server */
+    const struct gn_log *log;              /* borrowed; NULL: silent */
+    struct uv_loop_s *loop;                /* borrowed */
+    const struct gn_api_service *services; /* Borrowed. An entry without `ops` ends the array. */
+    void *node;                            /* given to the ops */
+    const char *token;                     /* copied; GN_RPC_TOKEN_MIN..MAX visible characters; NULL: TCP is refused */
+    const char *version;                   /* "0.1.0", copied; goes into the Server field */
+    size_t connections_max;                /* 0 = 256 */
+    size_t body_max;                       /* largest JSON or value body; 0 = 1 MiB (files are streamed, not limited) */
+    gn_time_us idle_timeout_us;            /* of a kept-alive connection; 0 = 60 s */
 };
 
 /* Fills *out. Copies the token. INVALID: a bad token. NO_MEMORY. */

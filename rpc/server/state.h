@@ -18,10 +18,10 @@ struct gn_rpc_server {
     struct gn_tls_cred *cred; /* NULL: no TLS */
     struct gn_list tasks;
     struct gn_auth_secret secret;
-    const struct gn_rpc_route *routes;
+    const struct gn_rpc_route **routes;
+    struct gn_route *patterns; /* The method and pattern of each route, in the format that the router needs. */
     size_t routes_len;
-    struct gn_route patterns[GN_RPC_ROUTES_MAX]; /* theirs, for the router */
-    char name[64];                               /* "ghostnet/0.1.0" */
+    char name[64]; /* "ghostnet/0.1.0" */
     uint64_t requests;
     uint64_t denied; /* by the guard */
 };

@@ -12,26 +12,16 @@
 #define LINE_ROOM ((size_t)128 * 1024) /* a droppable line leaves at least this for the lines that must go */
 #define HEADERS_MAX 6U
 
-const struct gn_api_ops *gn_rpc_task_ops(const struct gn_rpc_task *t)
-{
-    return t->server->config.ops;
-}
-
-void *gn_rpc_task_node(const struct gn_rpc_task *t)
-{
-    return t->server->config.node;
-}
-
 /* ---- life ---- */
 
 void gn_rpc_task_release(struct gn_rpc_task *t)
 {
     if (t->x || t->pending)
         return;
-    if (t->on_over)
-        t->on_over(t);
+    if (t->on_free)
+        t->on_free(t);
     if (t->pending)
-        return; /* on_over had to ask the node once more */
+        return; /* on_free had to ask the node once more */
     gn_list_remove(&t->node);
     json_decref(t->parts);
     gn_alloc_free(t->server->config.alloc, t);
@@ -67,27 +57,63 @@ static void on_finish(struct gn_api_call *call, enum gn_err err, const char *det
     gn_rpc_task_release(t);
 }
 
-static void on_part(struct gn_api_call *call, const void *part)
+static void forward_part(struct gn_api_call *call, const void *part)
 {
     struct gn_rpc_task *t = call->asker;
     if (t->on_part && t->x)
         t->on_part(t, part);
 }
 
-struct gn_api_call *gn_rpc_task_call(struct gn_rpc_task *t, gn_rpc_result_fn on_result, gn_rpc_part_fn part)
+static const struct gn_api_service *find_service(const struct gn_rpc_task *t, size_t op)
 {
+    GN_CHECK(op > 0 && op <= sizeof(struct gn_api_ops));
+    for (const struct gn_api_service *s = t->server->config.services; s->ops; s++) {
+        void (*function)(void);
+        memcpy(&function, (const char *)s->ops + (op - 1U), sizeof function);
+        if (function)
+            return s;
+    }
+    return NULL;
+}
+
+const struct gn_api_ops *gn_rpc_task_service(const struct gn_rpc_task *t, void **self, size_t op)
+{
+    const struct gn_api_service *s = find_service(t, op);
+    *self = s && s->self ? s->self(t->server->config.node) : t->server->config.node;
+    return s && (*self || !s->self) ? s->ops : NULL;
+}
+
+bool gn_rpc_task_require(struct gn_rpc_task *t, size_t op)
+{
+    const bool implemented = find_service(t, op) != NULL;
+    if (!implemented)
+        gn_rpc_task_fail(t, GN_E_UNSUPPORTED, "this node does not implement the requested operation");
+    return implemented;
+}
+
+/* Each operation gets its own case, so that every function is called through a pointer of its own type. */
+/* clang-format off */
+#define CALL_PLAIN(name, result) case GN_RPC_OP(name): ops->name(self, &t->call); return;
+#define CALL_REQUEST(name, type, result) case GN_RPC_OP(name): ops->name(self, &t->call, request); return;
+#define CALL_NUMBER(name, result) case GN_RPC_OP(name): ops->name(self, &t->call, *(const uint64_t *)request); return;
+/* clang-format on */
+
+void gn_rpc_task_call(struct gn_rpc_task *t, size_t op, const void *request, gn_rpc_result_fn on_result,
+                      gn_rpc_part_fn on_part)
+{
+    void *self;
+    const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, op);
     GN_CHECK(!t->pending);
     t->pending = true;
     t->on_result = on_result;
-    t->on_part = part;
+    t->on_part = on_part;
     t->call =
-        (struct gn_api_call){.finish = on_finish, .part = part ? on_part : NULL, .asker = t, .gone = t->x == NULL};
-    return &t->call;
-}
-
-void gn_rpc_task_unsupported(struct gn_rpc_task *t)
-{
-    gn_rpc_task_fail(t, GN_E_UNSUPPORTED, "this node cannot do that");
+        (struct gn_api_call){.finish = on_finish, .part = on_part ? forward_part : NULL, .asker = t, .gone = !t->x};
+    switch (ops ? op : 0) {
+        GN_API_OPERATIONS(CALL_PLAIN, CALL_REQUEST, CALL_NUMBER, GN_API_SKIP_)
+    default:
+        gn_api_fail(&t->call, find_service(t, op) ? GN_E_CLOSED : GN_E_UNSUPPORTED, NULL);
+    }
 }
 
 /* ---- answering ---- */
@@ -255,60 +281,4 @@ void gn_rpc_task_collect(struct gn_rpc_task *t, uint64_t max)
 {
     if (gn_exchange_collect(t->x, max))
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
-}
-
-bool gn_rpc_task_id(struct gn_rpc_task *t, struct gn_id *out, size_t i, const char *what)
-{
-    char detail[96];
-    GN_CHECK(i < t->match.params_len);
-    if (gn_id_parse(out, (const char *)t->match.params[i].data, t->match.params[i].len) == GN_OK)
-        return true;
-    (void)snprintf(detail, sizeof detail, "%s must be 52 characters of base32", what);
-    gn_rpc_task_fail(t, GN_E_INVALID, detail);
-    return false;
-}
-
-/* False: an error was answered. *present tells an empty parameter from none. */
-static bool read_query_parameter(struct gn_rpc_task *t, struct gn_writer *out, bool *present, const char *name)
-{
-    char detail[96];
-    enum gn_err err = gn_router_query(out->data, &out->len, out->cap, t->x->request.query, name);
-    *present = err == GN_OK;
-    if (!err || err == GN_E_NOT_FOUND)
-        return true;
-    const char *why = err == GN_E_LIMIT ? "too long" : "malformed or doubled";
-    (void)snprintf(detail, sizeof detail, "query parameter \"%s\" is %s", name, why);
-    gn_rpc_task_fail(t, GN_E_INVALID, detail);
-    return false;
-}
-
-bool gn_rpc_task_text(struct gn_rpc_task *t, uint8_t *out, size_t *len, size_t cap, const char *name)
-{
-    struct gn_writer w;
-    bool present;
-    gn_writer_init(&w, out, cap);
-    bool fine = read_query_parameter(t, &w, &present, name);
-    *len = fine ? w.len : 0;
-    return fine;
-}
-
-bool gn_rpc_task_number(struct gn_rpc_task *t, uint64_t *out, const char *name)
-{
-    uint8_t text[24];
-    struct gn_writer w;
-    bool present;
-    uint64_t n = 0;
-    char detail[96];
-    gn_writer_init(&w, text, sizeof text);
-    if (!read_query_parameter(t, &w, &present, name))
-        return false;
-    if (!present)
-        return true;
-    if (gn_http_number(&n, gn_slice_of(text, w.len))) {
-        (void)snprintf(detail, sizeof detail, "query parameter \"%s\" must be a number", name);
-        gn_rpc_task_fail(t, GN_E_INVALID, detail);
-        return false;
-    }
-    *out = n;
-    return true;
 }

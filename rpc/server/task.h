@@ -29,13 +29,11 @@ typedef void (*gn_rpc_part_fn)(struct gn_rpc_task *t, const void *part);
 struct gn_rpc_stream {
     bool open;    /* handle is to be given back */
     bool failed;  /* upload: the answer was an error; drop the rest */
-    bool eof;     /* upload: everything has come */
     bool working; /* a loop is on the stack: results that come at once continue it */
     uint64_t handle;
     uint64_t at;
     uint64_t left;
     uint8_t *piece; /* upload: what is being written */
-    size_t piece_len;
 };
 
 struct gn_rpc_task {
@@ -52,7 +50,7 @@ struct gn_rpc_task {
     gn_rpc_result_fn on_result;
     gn_rpc_part_fn on_part;
     void (*on_fail)(struct gn_rpc_task *t, enum gn_err err, const char *detail); /* NULL: gn_rpc_task_fail */
-    void (*on_over)(struct gn_rpc_task *t); /* before the task is freed; no call is pending then */
+    void (*on_free)(struct gn_rpc_task *t); /* before the task is freed; no call is pending then */
     json_t *parts;                          /* collected for an answer that is not streamed */
     struct gn_rpc_stream stream;
     struct gn_rpc_feed feed;
@@ -66,18 +64,22 @@ void gn_rpc_task_closed(struct gn_rpc_task *t);
 
 /* ---- asking the node: `gn_rpc_task_call(t, on_result); ops->x(node, &t->call, ...)` ---- */
 
-/* Arms t->call. on_part may be NULL. The next line calls the op. */
-struct gn_api_call *gn_rpc_task_call(struct gn_rpc_task *t, gn_rpc_result_fn on_result, gn_rpc_part_fn on_part);
-const struct gn_api_ops *gn_rpc_task_ops(const struct gn_rpc_task *t);
-void *gn_rpc_task_node(const struct gn_rpc_task *t);
-void gn_rpc_task_unsupported(struct gn_rpc_task *t);
-/* Answers UNSUPPORTED when the op is missing: `if (!gn_rpc_task_has(t, ops->share != NULL)) return;` */
-static inline bool gn_rpc_task_has(struct gn_rpc_task *t, bool implemented)
-{
-    if (!implemented)
-        gn_rpc_task_unsupported(t);
-    return implemented;
-}
+/* Identifies an operation of rpc/api/ops.h by a number that is never 0. */
+#define GN_RPC_OP(name) (offsetof(struct gn_api_ops, name) + 1U)
+
+/* Calls the operation `name`, and checks the type of `request` at compile time. `on_part` may be NULL. If the operation
+ * fails, the task's `on_fail` is called instead of `on_result`. A task can have only one pending call. */
+#define GN_RPC_CALL(t, name, request, on_result, on_part) \
+    gn_rpc_task_call(t, GN_RPC_OP(name), (const gn_api_##name##_request *){request}, on_result, on_part)
+void gn_rpc_task_call(struct gn_rpc_task *t, size_t op, const void *request, gn_rpc_result_fn on_result,
+                      gn_rpc_part_fn on_part);
+
+/* Returns true if a service implements `op`. Otherwise responds with 501 and returns false. */
+bool gn_rpc_task_require(struct gn_rpc_task *t, size_t op);
+
+/* Returns the operations of the service that implements `op`, and sets `self` to their first argument. Returns NULL if
+ * no service implements `op` or the service has closed. Routes use this function for synchronous operations. */
+const struct gn_api_ops *gn_rpc_task_service(const struct gn_rpc_task *t, void **self, size_t op);
 
 /* ---- answering; all do nothing when the client is gone ---- */
 
@@ -105,11 +107,5 @@ bool gn_rpc_task_type_is(const struct gn_rpc_task *t, const char *want);
 /* The route's begin function gets the body, once it is there. */
 void gn_rpc_task_collect(struct gn_rpc_task *t, uint64_t max);
 const struct gn_http_header *gn_rpc_task_header(const struct gn_rpc_task *t, const char *name);
-/* Parameter number i of the path as an id. Answers 400 and gives false when it is none. */
-bool gn_rpc_task_id(struct gn_rpc_task *t, struct gn_id *out, size_t i, const char *what);
-/* A decimal query parameter, *out untouched when absent. Answers 400 and gives false when it is no number. */
-bool gn_rpc_task_number(struct gn_rpc_task *t, uint64_t *out, const char *name);
-/* A text query parameter of at most cap bytes; *len 0 when absent. Answers 400 and gives false. */
-bool gn_rpc_task_text(struct gn_rpc_task *t, uint8_t *out, size_t *len, size_t cap, const char *name);
 
 #endif

@@ -64,8 +64,11 @@ static void begin(struct rig *r, uint64_t file_size)
     assert_int_equal(uv_loop_init(&r->loop), 0);
     assert_int_equal(uv_async_init(&r->loop, &r->stop, on_stop), 0);
     r->stop.data = r;
-    const struct gn_rpc_server_config config = {
-        .alloc = gn_alloc_default(), .loop = &r->loop, .ops = &gn_fake_api_ops, .node = &r->node, .token = TOKEN};
+    const struct gn_rpc_server_config config = {.alloc = gn_alloc_default(),
+                                                .loop = &r->loop,
+                                                .services = gn_fake_api_services,
+                                                .node = &r->node,
+                                                .token = TOKEN};
     assert_int_equal(gn_rpc_server_new(&r->server, &config), GN_OK);
     assert_int_equal(gn_rpc_server_listen_unix(r->server, r->path), GN_OK);
     assert_int_equal(gn_rpc_server_listen_tcp(r->server, &r->tcp, &any), GN_OK);

@@ -146,13 +146,11 @@ def tables(known: Known) -> list[str]:
 
 def routes(page: str) -> list[str]:
     """api.md has the routes of the table that the server dispatches by, and each name that they take or answer."""
-    table, schemas = text("rpc/routes/table.c"), text("rpc/routes/openapi.c")
-    real = {f"{method} {path}" for method, path in re.findall(r'\{GN_HTTP_(\w+), "(/[^"]*)"', table)}
+    table = "".join(path.read_text(encoding="utf-8") for path in sorted((ROOT / "rpc/routes").glob("*.[ch]")))
+    real = {f"{method} {path}" for method, path in re.findall(r'\{GN_HTTP_(\w+),\s+"(/[^"]*)"', table)}
     listed = {re.sub(r"\?.*", "", route) for row in re.findall(r"^\| ([A-Z]+ /[^|]*) \|", page, re.M) for route in row.split(", ")}
     problems = differences("api.md", "route", listed - {"GET /v1/kv/{space}/watch"}, real)
-    types = schemas[schemas.index("types[][2]"):schemas.index("};")]
-    members = {name for code in (types, table) for line in re.findall(r'"([^"\n]*)"', code) if re.search(r"[{\w?]:[\w({\[]", line)
-               for name in re.findall(r"@?([\w-]+)\??:(?=[\w({\[])", line)}
+    members = set(re.findall(r'(?:GN_FIELD\(|(?:GN_FIELD_\w+|GN_RPC_HEADER)\(\s*")([\w-]+)', table))
     words = set(re.findall(r"[\w-]+", page))
     return problems + [f"api.md: {name} is missing" for name in sorted(members - words)]
 

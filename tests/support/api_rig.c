@@ -13,13 +13,14 @@ void gn_api_rig_begin(struct gn_api_rig *r, const struct gn_api_ops *ops)
     const struct gn_addr any = {.ip = {127, 0, 0, 1}, .family = GN_ADDR_V4};
     memset(r, 0, sizeof *r);
     gn_fake_api_init(&r->node);
+    r->services[0].ops = ops;
     assert_int_equal(uv_loop_init(&r->loop), 0);
     (void)snprintf(r->folder, sizeof r->folder, "/tmp/gn-rpc-XXXXXX");
     assert_non_null(mkdtemp(r->folder));
     (void)snprintf(r->path, sizeof r->path, "%s/api.sock", r->folder);
     const struct gn_rpc_server_config config = {.alloc = gn_alloc_default(),
                                                 .loop = &r->loop,
-                                                .ops = ops,
+                                                .services = r->services,
                                                 .node = &r->node,
                                                 .token = GN_API_RIG_TOKEN,
                                                 .version = "0.1.0"};

@@ -27,6 +27,7 @@
 struct gn_api_rig {
     uv_loop_t loop;
     struct gn_rpc_server *server;
+    struct gn_api_service services[2];
     struct gn_fake_api node;
     char folder[64];
     char path[96];

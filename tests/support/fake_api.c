@@ -588,3 +588,5 @@ const struct gn_api_ops gn_fake_api_ops = {
     .ready = op_ready,
     .metrics = op_metrics,
 };
+
+const struct gn_api_service gn_fake_api_services[] = {{.ops = &gn_fake_api_ops}, {.ops = NULL}};

@@ -51,6 +51,7 @@ struct gn_fake_api {
 };
 
 extern const struct gn_api_ops gn_fake_api_ops;
+extern const struct gn_api_service gn_fake_api_services[];
 extern const struct gn_id gn_fake_api_root; /* the one file there is */
 
 void gn_fake_api_init(struct gn_fake_api *f);

@@ -63,7 +63,7 @@ static void start(struct rig *r)
     assert_int_equal(uv_async_init(&r->loop, &r->stop, on_stop), 0);
     r->stop.data = r;
     const struct gn_rpc_server_config config = {
-        .alloc = gn_alloc_default(), .loop = &r->loop, .ops = &gn_fake_api_ops, .node = &r->node};
+        .alloc = gn_alloc_default(), .loop = &r->loop, .services = gn_fake_api_services, .node = &r->node};
     assert_int_equal(gn_rpc_server_new(&r->server, &config), GN_OK);
     assert_int_equal(gn_rpc_server_listen_unix(r->server, r->path), GN_OK);
     r->running = true;

@@ -81,13 +81,13 @@ static void request_objects_are_strict(void **state)
         {"", "not valid JSON"},
         {"{", "not valid JSON"},
         {"[1]", "must be a JSON object"},
-        {"{}", "member \\\"target\\\" is missing"},
-        {"{\"target\":7}", "member \\\"target\\\" must be a string"},
-        {"{\"target\":\"x\",\"explain\":1}", "member \\\"explain\\\" must be a boolean"},
-        {"{\"target\":\"x\",\"tarqet\":1}", "unknown member \\\"tarqet\\\""},
+        {"{}", "field \\\"target\\\" is missing"},
+        {"{\"target\":7}", "field \\\"target\\\": expected a string"},
+        {"{\"target\":\"" PEER "\",\"explain\":1}", "field \\\"explain\\\": expected true or false"},
+        {"{\"target\":\"x\",\"tarqet\":1}", "unknown field \\\"tarqet\\\""},
         {"{\"target\":\"x\",\"target\":\"y\"}", "not valid JSON"},
-        {"{\"target\":\"x\"}", "52 characters"},
-        {"{\"target\":\"" PEER "\",\"want\":\"gold\"}", "member \\\"want\\\" must be"},
+        {"{\"target\":\"x\"}", "52 base32 characters"},
+        {"{\"target\":\"" PEER "\",\"want\":\"gold\"}", "field \\\"want\\\": expected one of nodes|"},
         {"{\"target\":\"a\\u0000b\"}", "not valid JSON"},
         {"{\"target\":\"\xff\"}", "not valid JSON"},
     };
@@ -117,10 +117,11 @@ static void values_are_bytes_in_and_out(void **state)
     gn_api_rig_must_hold(&r, "X-Ghost-Expires: 99\r\n");
     gn_api_rig_must_hold(&r, "ETag: \"" KEY "\"\r\n");
     gn_api_rig_ask(&r, "GET /v1/records/" ROOT " HTTP/1.1", "", "\"detail\":\"no such record\",\"code\":\"NOT_FOUND\"");
-    gn_api_rig_ask(&r, "GET /v1/records/tooshort HTTP/1.1", "", "the key must be 52 characters");
-    gn_api_rig_ask(&r, "POST /v1/records?ttl=soon HTTP/1.1" BYTES, "x", "query parameter \\\"ttl\\\" must be a number");
+    gn_api_rig_ask(&r, "GET /v1/records/tooshort HTTP/1.1", "", "parameter \\\"key\\\": expected an id of 52");
+    gn_api_rig_ask(&r, "POST /v1/records?ttl=soon HTTP/1.1" BYTES, "x",
+                   "query parameter \\\"ttl\\\": expected a non-negative integer");
     gn_api_rig_ask(&r, "POST /v1/records?ttl=1&ttl=2 HTTP/1.1" BYTES, "x", "HTTP/1.1 400 ");
-    gn_api_rig_ask(&r, "POST /v1/records HTTP/1.1" BYTES "\r\nIf-Match: \"1\"", "x", "needs a mutable record");
+    gn_api_rig_ask(&r, "POST /v1/records HTTP/1.1" BYTES "\r\nIf-Match: \"1\"", "x", "only to a mutable record");
     gn_api_rig_ask(&r, "POST /v1/records?salt=a%20b HTTP/1.1" BYTES "\r\nIf-None-Match: *", "x", "\"seq\":1");
     gn_api_rig_ask(&r, "POST /v1/records HTTP/1.1\r\nContent-Type: application/json", "x", "HTTP/1.1 415 ");
     gn_api_rig_finish(&r);
@@ -153,8 +154,8 @@ static void keys_have_versions_and_compare_and_set(void **state)
     gn_api_rig_ask(&r, "GET /v1/kv/own?limit=0 HTTP/1.1", "", "HTTP/1.1 400 ");
     gn_api_rig_ask(&r, "GET /v1/kv/" PEER "?limit=1000 HTTP/1.1", "", "HTTP/1.1 200 ");
     gn_api_rig_ask(&r, "GET /v1/kv/nonsense HTTP/1.1", "", "HTTP/1.1 400 ");
-    gn_api_rig_ask(&r, "GET /v1/kv/own/%ff HTTP/1.1", "", "a key is UTF-8 text");
-    gn_api_rig_ask(&r, "GET /v1/kv/own/%00 HTTP/1.1", "", "a key is UTF-8 text");
+    gn_api_rig_ask(&r, "GET /v1/kv/own/%ff HTTP/1.1", "", "invalid key: expected UTF-8 text");
+    gn_api_rig_ask(&r, "GET /v1/kv/own/%00 HTTP/1.1", "", "invalid key: expected UTF-8 text");
     gn_api_rig_ask(&r, "DELETE /v1/kv/own/a%2Fb HTTP/1.1", "", "\"version\":14");
     gn_api_rig_ask(&r, "GET /v1/kv/own/a%2Fb HTTP/1.1", "", "HTTP/1.1 404 ");
     gn_api_rig_finish(&r);
@@ -170,7 +171,7 @@ static void sharing_and_fetching_report_progress_as_lines(void **state)
     gn_api_rig_must_hold(&r, "{\"progress\":{\"stage\":\"hash\",\"name\":\"x\",\"done\":0,\"total\":3,\"files\":0}}\n");
     assert_string_equal(r.node.last_path, "/x/y");
     gn_api_rig_ask(&r, "POST /v1/files HTTP/1.1" JSON, "{\"path\":\"/x/y\"}", "HTTP/1.1 201 Created");
-    gn_api_rig_ask(&r, "POST /v1/files HTTP/1.1" JSON, "{\"path\":\"x/y\"}", "must be absolute");
+    gn_api_rig_ask(&r, "POST /v1/files HTTP/1.1" JSON, "{\"path\":\"x/y\"}", "expected an absolute path");
     gn_api_rig_ask(&r, "POST /v1/transfers HTTP/1.1" JSON, "{\"link\":\"ghost:x\"}", "Location: /v1/transfers/3\r\n");
     gn_api_rig_must_hold(&r, "HTTP/1.1 202 Accepted");
     gn_api_rig_ask(&r, "POST /v1/transfers HTTP/1.1" JSON LINES, "{\"link\":\"ghost:x\",\"path\":\"/o\"}",

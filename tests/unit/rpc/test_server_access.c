@@ -44,6 +44,23 @@ static void ops_that_are_missing_answer_501(void **state)
     gn_api_rig_finish(&r);
 }
 
+static void *closed_service(void *node)
+{
+    (void)node;
+    return NULL;
+}
+
+static void a_service_that_has_closed_responds_with_503(void **state)
+{
+    struct gn_api_rig r;
+    (void)state;
+    gn_api_rig_begin(&r, &gn_fake_api_ops);
+    r.services[0].self = closed_service;
+    gn_api_rig_ask(&r, "GET /v1/files HTTP/1.1", "", "HTTP/1.1 503 ");
+    gn_api_rig_ask(&r, "GET /v1/files/" ROOT " HTTP/1.1", "", "HTTP/1.1 503 ");
+    gn_api_rig_finish(&r);
+}
+
 static void unknown_paths_and_methods_say_what_is_allowed(void **state)
 {
     struct gn_api_rig r;
@@ -52,6 +69,7 @@ static void unknown_paths_and_methods_say_what_is_allowed(void **state)
     gn_api_rig_ask(&r, "GET /v2/node HTTP/1.1", "", "HTTP/1.1 404 ");
     gn_api_rig_ask(&r, "GET /v1/node/ HTTP/1.1", "", "HTTP/1.1 404 ");
     gn_api_rig_ask(&r, "GET /v1/kv/own/ HTTP/1.1", "", "HTTP/1.1 404 ");
+    gn_api_rig_ask(&r, "GET /v1/kv/own/a/b HTTP/1.1", "", "must be encoded as %2F");
     gn_api_rig_ask(&r, "DELETE /v1/node HTTP/1.1", "", "Allow: GET, HEAD\r\n");
     gn_api_rig_must_hold(&r, "HTTP/1.1 405 ");
     gn_api_rig_ask(&r, "PATCH /v1/kv/own/a HTTP/1.1", "", "Allow: GET, HEAD, PUT, DELETE\r\n");
@@ -143,7 +161,7 @@ static void bad_tokens_and_tcp_without_token_are_refused(void **state)
     uv_loop_t loop;
     (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
-    struct gn_rpc_server_config config = {.alloc = gn_alloc_default(), .loop = &loop, .ops = &gn_fake_api_ops};
+    struct gn_rpc_server_config config = {.alloc = gn_alloc_default(), .loop = &loop, .services = gn_fake_api_services};
     for (size_t i = 0; i < GN_ARRAY_LEN(bad); i++) {
         config.token = bad[i];
         assert_int_equal(gn_rpc_server_new(&server, &config), GN_E_INVALID);
@@ -246,6 +264,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(ops_that_are_missing_answer_501),
+        cmocka_unit_test(a_service_that_has_closed_responds_with_503),
         cmocka_unit_test(unknown_paths_and_methods_say_what_is_allowed),
         cmocka_unit_test(tcp_wants_the_token_and_refuses_web_pages),
         cmocka_unit_test(the_unix_socket_needs_no_token_but_a_fitting_host),

@@ -1,0 +1,218 @@
+/* node/api/kv.c - reads, writes and lists keys. A node's own keys are mutable records, and requests for a replicated
+ * space are passed to node/spaces/. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/api/api.h"
+#include "node/api/op.h"
+#include "node/api/signed_write.h"
+#include "node/spaces/reader.h"
+#include "overlay/msg/record.h"
+
+static bool is_own(struct gn_node *n, const struct gn_id *space)
+{
+    return gn_id_is_zero(space) || gn_id_eq(space, gn_host_id(n->host));
+}
+
+/* "k" + key. False: the key is too long, and the call was failed. */
+static bool salt_of(struct gn_api_call *call, uint8_t salt[GN_RECORD_SALT_MAX], size_t *len, struct gn_slice key)
+{
+    if (key.len > GN_KV_KEY_MAX) {
+        gn_api_fail(call, GN_E_LIMIT, "a key has at most 63 bytes");
+        return false;
+    }
+    salt[0] = 'k';
+    memcpy(salt + 1, key.data, key.len);
+    *len = key.len + 1;
+    return true;
+}
+
+static void kv_get(void *node, struct gn_api_call *call, const struct gn_api_kv_key *req)
+{
+    struct gn_node *n = node;
+    struct gn_space_reader *reader = NULL;
+    const char *why = NULL;
+    uint8_t salt[GN_RECORD_SALT_MAX];
+    struct gn_record r = {.kind = GN_RECORD_MUTABLE};
+    if (gn_spaces_has(n->spaces, &req->space)) {
+        gn_spaces_get(n->spaces, call, req);
+        return;
+    }
+    r.owner = is_own(n, &req->space) ? *gn_host_id(n->host) : req->space;
+    enum gn_err err = req->ticket.len ? gn_space_reader_new(&reader, &why, req->ticket, &req->space, req->key) : GN_OK;
+    if (err) {
+        gn_api_fail(call, err, err == GN_E_INVALID ? why : NULL);
+        return;
+    }
+    if (reader) {
+        r.salt = gn_space_reader_salt(reader);
+        gn_api_record_get_value(n, call, &r, reader);
+        return;
+    }
+    if (!salt_of(call, salt, &r.salt.len, req->key))
+        return;
+    r.salt.data = salt;
+    struct gn_record own;
+    if (is_own(n, &req->space) && gn_signed_write_own(n, &own, r.salt) == GN_OK && own.expiry > gn_host_wall(n->host)) {
+        struct gn_api_kv_value value = {.value = own.value, .version = own.seq, .expires = own.expiry};
+        if (own.flags & GN_RECORD_TOMBSTONE)
+            gn_api_fail(call, GN_E_NOT_FOUND, "it was deleted");
+        else
+            gn_api_done(call, &value);
+        return;
+    }
+    gn_api_record_get_value(n, call, &r, NULL);
+}
+
+static void on_kv_written(struct gn_api_op *op, const struct gn_signed_write_result *result)
+{
+    const struct gn_signed_write_write *w = gn_signed_write_written(op);
+    gn_spaces_tell_own(op->node->spaces, &(struct gn_api_kv_change){.key = gn_slice_of(w->salt + 1, w->salt_len - 1),
+                                                                    .value = w->value,
+                                                                    .deleted = w->tombstone,
+                                                                    .version = result->seq,
+                                                                    .expires = result->expires,
+                                                                    .writer = *gn_host_id(op->node->host)});
+    struct gn_api_kv_value value = {.version = result->seq, .expires = result->expires, .replicas = result->replicas};
+    if (gn_signed_write_waited(op, w->wait, result->replicas))
+        gn_api_op_done(op, &value);
+}
+
+static void kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone)
+{
+    struct gn_signed_write_write write = {.tombstone = tombstone,
+                                          .ttl_s = tombstone ? GN_RECORD_TTL_MAX : req->ttl_s,
+                                          .cond = req->cond,
+                                          .version = req->version,
+                                          .wait = req->wait};
+    if (gn_spaces_has(n->spaces, &req->space)) {
+        gn_spaces_write(n->spaces, call, req, tombstone);
+        return;
+    }
+    if (!is_own(n, &req->space)) {
+        gn_api_fail(call, GN_E_REFUSED, "this node may not write there: join the space with a ticket of its owner");
+        return;
+    }
+    if (!salt_of(call, write.salt, &write.salt_len, req->key))
+        return;
+    if (!tombstone)
+        write.value = req->value;
+    gn_signed_write_write(n, call, &write, on_kv_written);
+}
+
+static void kv_put(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+{
+    kv_write(node, call, req, false);
+}
+
+static void kv_del(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+{
+    kv_write(node, call, req, true);
+}
+
+/* ---- Listing it ------------------------------------------------------------------------------------------------ */
+
+struct listed {
+    uint8_t key[GN_KV_KEY_MAX];
+    size_t key_len;
+    uint64_t version, size;
+    gn_wall_s expires;
+};
+
+struct listing {
+    struct gn_node *node;
+    const struct gn_api_kv_list *req;
+    struct listed *items;
+    size_t len, cap;
+    bool no_memory;
+};
+
+static int compare_keys(const uint8_t *a, size_t a_len, const uint8_t *b, size_t b_len)
+{
+    size_t n = a_len < b_len ? a_len : b_len;
+    int c = n ? memcmp(a, b, n) : 0;
+    return c ? c : (a_len > b_len) - (a_len < b_len);
+}
+
+static int compare_listed(const void *a, const void *b)
+{
+    const struct listed *x = a, *y = b;
+    return compare_keys(x->key, x->key_len, y->key, y->key_len);
+}
+
+static bool list_one(void *data, const struct gn_store_record *stored)
+{
+    struct listing *l = data;
+    struct gn_record r;
+    if (stored->key.kind != GN_STORE_MUTABLE || !(stored->flags & GN_STORE_OWNED) ||
+        gn_record_decode(&r, stored->data, &l->node->crypto) || (r.flags & GN_RECORD_TOMBSTONE) || r.salt.len < 2 ||
+        r.salt.data[0] != 'k' || !gn_id_eq(&r.owner, gn_host_id(l->node->host)) ||
+        r.expiry <= gn_host_wall(l->node->host))
+        return true;
+    struct gn_slice key = gn_slice_of(r.salt.data + 1, r.salt.len - 1);
+    if (key.len < l->req->prefix.len ||
+        (l->req->prefix.len && memcmp(key.data, l->req->prefix.data, l->req->prefix.len) != 0))
+        return true;
+    if (l->req->after.len && compare_keys(key.data, key.len, l->req->after.data, l->req->after.len) <= 0)
+        return true;
+    if (l->len == l->cap) {
+        size_t cap = l->cap ? l->cap * 2 : 64;
+        struct listed *items = realloc(l->items, cap * sizeof *items);
+        if (!items)
+            return l->no_memory = true, false;
+        l->items = items;
+        l->cap = cap;
+    }
+    struct listed *item = &l->items[l->len++];
+    memcpy(item->key, key.data, key.len);
+    item->key_len = key.len;
+    item->version = r.seq;
+    item->size = r.value.len;
+    item->expires = r.expiry;
+    return true;
+}
+
+void gn_api_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
+{
+    struct listing l = {.node = node, .req = req};
+    struct gn_store_scan scan;
+    enum gn_err err = GN_OK;
+    if (gn_spaces_has(l.node->spaces, &req->space)) {
+        gn_spaces_list(l.node->spaces, call, req);
+        return;
+    }
+    if (!is_own(l.node, &req->space)) {
+        gn_api_fail(call, GN_E_UNSUPPORTED, "only the own space and those that were joined can be listed");
+        return;
+    }
+    gn_store_scan_start(&scan);
+    while (!err && !scan.done && !l.no_memory)
+        err = gn_store_scan(l.node->store, &scan, 256, list_one, &l);
+    if (l.no_memory)
+        err = GN_E_NO_MEMORY;
+    size_t len = l.len < req->limit ? l.len : req->limit;
+    struct gn_api_kv_entry *entries = calloc(len ? len : 1, sizeof *entries);
+    if (!err && !entries)
+        err = GN_E_NO_MEMORY;
+    if (err) {
+        gn_api_fail(call, err, gn_store_error_text(l.node->store));
+    } else {
+        if (l.len > 0)
+            qsort(l.items, l.len, sizeof *l.items, compare_listed);
+        for (size_t i = 0; i < len; i++)
+            entries[i] = (struct gn_api_kv_entry){.key = gn_slice_of(l.items[i].key, l.items[i].key_len),
+                                                  .version = l.items[i].version,
+                                                  .size = l.items[i].size,
+                                                  .expires = l.items[i].expires};
+        gn_api_done(call, &(struct gn_api_kv_entries){.items = entries, .len = len, .more = len < l.len});
+    }
+    free(entries);
+    free(l.items);
+}
+
+const struct gn_api_ops gn_api_kv_ops = {
+    .kv_get = kv_get,
+    .kv_put = kv_put,
+    .kv_del = kv_del,
+    .kv_list = gn_api_kv_list,
+};

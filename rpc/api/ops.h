@@ -1,0 +1,136 @@
+/* rpc/api/ops.h - the list of operations that the control API calls, and the services that implement them.
+ *
+ * rpc/api/call.h describes how an operation reports progress and finishes. All operations are called on the thread of
+ * the node's event loop.
+ */
+#ifndef GN_RPC_API_OPS_H
+#define GN_RPC_API_OPS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/id.h"
+#include "base/slice.h"
+#include "rpc/api/call.h"
+#include "rpc/api/metrics.h"
+
+/* Every operation has one row, in one of four forms. A result type of void means that the result is NULL.
+ *
+ *   PLAIN(name, result)               void name(void *self, struct gn_api_call *call)
+ *   REQUEST(name, request, result)    void name(void *self, struct gn_api_call *call, const request *req)
+ *   NUMBER(name, result)              void name(void *self, struct gn_api_call *call, uint64_t number)
+ *   DIRECT(name, type, parameters)    type name parameters, which is synchronous and has no call
+ *
+ * The rows define the layout of struct gn_api_ops, so append new rows at the end.
+ */
+/* clang-format off */
+#define GN_API_OPERATIONS(PLAIN, REQUEST, NUMBER, DIRECT) \
+    PLAIN(node_info, struct gn_api_node) \
+    PLAIN(config, struct gn_api_settings) \
+    PLAIN(nat, struct gn_api_nat) \
+    PLAIN(limits, struct gn_api_limits) \
+    REQUEST(limit_set, struct gn_api_limit_set, struct gn_api_limits) \
+    /* Reports a struct gn_api_event for each event, and finishes when the node stops. */ \
+    PLAIN(events, void) \
+    PLAIN(history, struct gn_api_history) \
+    PLAIN(peers, struct gn_api_peers) \
+    REQUEST(peer_connect, struct gn_api_connect, struct gn_api_peer) \
+    REQUEST(peer_forget, struct gn_id, void) \
+    REQUEST(peer_ping, struct gn_id, struct gn_api_pong) \
+    /* Reports a struct gn_api_reach_step for each step of the connection attempt. */ \
+    REQUEST(reach, struct gn_api_reach, struct gn_api_reached) \
+    /* Reports a struct gn_api_hop for each peer that the lookup queries. */ \
+    REQUEST(dht_find, struct gn_api_find, struct gn_api_found) \
+    REQUEST(dht_republish, struct gn_api_republish, struct gn_api_republished) \
+    REQUEST(record_put, struct gn_api_record_put, struct gn_api_stored) \
+    REQUEST(record_get, struct gn_id, struct gn_api_record) \
+    REQUEST(kv_get, struct gn_api_kv_key, struct gn_api_kv_value) \
+    REQUEST(kv_put, struct gn_api_kv_write, struct gn_api_kv_value) \
+    REQUEST(kv_del, struct gn_api_kv_write, struct gn_api_kv_value) \
+    REQUEST(kv_list, struct gn_api_kv_list, struct gn_api_kv_entries) \
+    PLAIN(spaces, struct gn_api_spaces) \
+    REQUEST(space_new, struct gn_api_space_new, struct gn_api_space) \
+    REQUEST(space_join, struct gn_api_space_join, struct gn_api_space) \
+    REQUEST(space_export, struct gn_api_space_export, struct gn_api_ticket) \
+    REQUEST(space_writers, struct gn_id, struct gn_api_writers) \
+    REQUEST(space_revoke, struct gn_api_space_revoke, struct gn_api_space_revoked) \
+    REQUEST(space_leave, struct gn_id, void) \
+    /* Reports a struct gn_api_kv_change for each change, and finishes when the node leaves the space. */ \
+    REQUEST(kv_watch, struct gn_api_kv_watch, void) \
+    /* Reports its progress as struct gn_api_progress. */ \
+    REQUEST(share, struct gn_api_share, struct gn_api_file) \
+    REQUEST(upload_open, struct gn_api_share, struct gn_api_handle) \
+    REQUEST(upload_write, struct gn_api_chunk, void) \
+    /* Closes the upload handle, even if the commit fails. */ \
+    REQUEST(upload_commit, struct gn_api_handle, struct gn_api_file) \
+    /* Discards an upload. Must not be called while a write is pending. */ \
+    DIRECT(upload_abort, void, (void *self, uint64_t handle)) \
+    PLAIN(files, struct gn_api_files) \
+    REQUEST(unshare, struct gn_id, void) \
+    REQUEST(file_pin, struct gn_api_pin, struct gn_api_file) \
+    REQUEST(files_clean, struct gn_api_clean, struct gn_api_cleaned) \
+    /* Reports its progress as struct gn_api_progress. */ \
+    REQUEST(files_check, struct gn_api_check_files, struct gn_api_checked) \
+    REQUEST(file_open, struct gn_id, struct gn_api_open_file) \
+    /* Returns at least one byte, but may return fewer bytes than requested. */ \
+    REQUEST(file_read, struct gn_api_read, struct gn_slice) \
+    /* Closes a file handle. Must not be called while a read is pending. */ \
+    DIRECT(file_close, void, (void *self, uint64_t handle)) \
+    /* Finishes as soon as the transfer has started. */ \
+    REQUEST(fetch, struct gn_api_fetch, struct gn_api_transfer) \
+    PLAIN(transfers, struct gn_api_transfers) \
+    /* Reports a struct gn_api_transfer immediately and then up to 10 times a second, until the transfer ends. */ \
+    NUMBER(transfer_watch, struct gn_api_transfer) \
+    NUMBER(transfer_cancel, struct gn_api_transfer) \
+    PLAIN(topics, struct gn_api_topics) \
+    REQUEST(topic_publish, struct gn_api_publish, struct gn_api_published) \
+    /* Subscribes to the named topic, and reports struct gn_api_topic_event until the call is cancelled. */ \
+    REQUEST(topic_subscribe, struct gn_slice, void) \
+    /* Publishes to the topic of a subscription. Can return GN_E_LIMIT, GN_E_AGAIN or GN_E_CLOSED. */ \
+    DIRECT(topic_say, enum gn_err, (void *self, struct gn_api_call *subscription, struct gn_slice data)) \
+    /* Fails with GN_E_INVALID if the configuration file has errors. The detail describes the first error. */ \
+    PLAIN(reload, struct gn_api_changes) \
+    /* The result is the path of the folder that holds the database copies. */ \
+    PLAIN(backup, char) \
+    /* Finishes the call and then starts to shut the node down. */ \
+    PLAIN(stop, void) \
+    /* Returns true if the node has joined the network and is not shutting down. */ \
+    DIRECT(ready, bool, (void *self)) \
+    /* Calls `emit` once for each metric sample. */ \
+    DIRECT(metrics, void, (void *self, gn_api_metric_fn emit, void *data)) \
+    REQUEST(file_set_public, struct gn_api_set_public, struct gn_api_file) \
+    /* The request is an absolute path. */ \
+    REQUEST(path_stat, char, struct gn_api_path_stat)
+
+/* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
+#define GN_API_TYPES_(name, request, result) \
+    typedef request gn_api_##name##_request; \
+    typedef result gn_api_##name##_result;
+#define GN_API_PLAIN_TYPES_(name, result) GN_API_TYPES_(name, void, result)
+#define GN_API_NUMBER_TYPES_(name, result) GN_API_TYPES_(name, uint64_t, result)
+#define GN_API_SKIP_(...)
+GN_API_OPERATIONS(GN_API_PLAIN_TYPES_, GN_API_TYPES_, GN_API_NUMBER_TYPES_, GN_API_SKIP_)
+
+typedef void (*gn_api_plain_fn)(void *self, struct gn_api_call *call);
+typedef void (*gn_api_id_fn)(void *self, struct gn_api_call *call, const struct gn_id *id);
+typedef void (*gn_api_number_fn)(void *self, struct gn_api_call *call, uint64_t number);
+
+#define GN_API_PLAIN_(name, result) gn_api_plain_fn name;
+#define GN_API_REQUEST_(name, request, result) void (*name)(void *self, struct gn_api_call *call, const request *req);
+#define GN_API_NUMBER_(name, result) gn_api_number_fn name;
+#define GN_API_DIRECT_(name, type, parameters) type (*name) parameters;
+
+/* One function pointer for each operation. A service sets the operations that it implements and leaves the rest NULL. */
+struct gn_api_ops {
+    GN_API_OPERATIONS(GN_API_PLAIN_, GN_API_REQUEST_, GN_API_NUMBER_, GN_API_DIRECT_)
+};
+/* clang-format on */
+
+struct gn_api_service {
+    const struct gn_api_ops *ops;
+    /* Returns the `self` argument for the service's operations, or NULL if the service has closed. If this pointer is
+     * NULL, the operations receive the node itself. */
+    void *(*self)(void *node);
+};
+
+#endif

@@ -1,0 +1,55 @@
+/* rpc/routes/common.h - field tables and helpers that several route files share. */
+#ifndef GN_RPC_ROUTES_COMMON_H
+#define GN_RPC_ROUTES_COMMON_H
+
+#include "rpc/api/api.h"
+#include "rpc/json/json.h"
+#include "rpc/server/request.h"
+
+GN_JSON_DECLARE(gn_rpc_contact_json, struct gn_contact);
+GN_JSON_DECLARE(gn_rpc_peer_json, struct gn_api_peer);
+GN_JSON_DECLARE(gn_rpc_hop_json, struct gn_api_hop);
+GN_JSON_DECLARE(gn_rpc_file_json, struct gn_api_file);
+GN_JSON_DECLARE(gn_rpc_transfer_json, struct gn_api_transfer);
+
+/* These tables only describe, for OpenAPI, JSON that rpc/json/problem.c and rpc/server/feed.c write. */
+GN_JSON_DECLARE(gn_rpc_problem_json, char);
+GN_JSON_DECLARE(gn_rpc_event_json, char);
+GN_JSON_DECLARE(gn_rpc_kv_event_json, char);
+
+/* Adds the id and the address of a struct gn_contact member to the enclosing object. */
+#define GN_RPC_CONTACT_FIELDS(member) GN_FIELD_AS("id", member.id), GN_FIELD_AS("address", member.addr)
+
+#define GN_RPC_REACHABILITY .choices = "public|relayed|private|unproved|behind-nat|unknown", .schema = "Reachability"
+
+/* Documents a request header that the route's own code reads. */
+#define GN_RPC_HEADER(name) GN_FIELD_COMPUTED(name, GN_TYPE_STRING, GN_IN_HEADER)
+
+/* The fields that every feed message has in addition to "data". */
+#define GN_RPC_FEED_FIELDS \
+    GN_FIELD_COMPUTED("seq", GN_TYPE_UINT), GN_FIELD_COMPUTED("type", GN_TYPE_STRING), \
+        GN_FIELD_COMPUTED("at_ms", GN_TYPE_UINT)
+
+/* Streams the changes of a space. GET /v1/kv/{space}/{key} calls this function for the key "watch". */
+void gn_rpc_watch_begin(struct gn_rpc_task *t);
+
+/* A local file path in a request. */
+struct gn_rpc_path {
+    const char *path;
+    bool escaped; /* Each %XX in `path` stands for one byte. */
+};
+GN_JSON_DECLARE(gn_rpc_path_json, struct gn_rpc_path);
+
+#define GN_RPC_PATH_MAX 4097U
+
+/* Sets `out` to the decoded path, which may be stored in `buffer`. Responds with an error and returns false if the path
+ * is invalid or relative, or if the request did not arrive on the Unix socket. The API token does not grant access to
+ * the machine's files. */
+bool gn_rpc_path_decode(struct gn_rpc_task *t, const char **out, char buffer[GN_RPC_PATH_MAX],
+                        const struct gn_rpc_path *path);
+
+/* Converts a `const char *` member that holds a local path to JSON. If the path has control characters or is not UTF-8,
+ * those bytes and every '%' are written as %XX. */
+json_t *gn_rpc_path_write(const void *member);
+
+#endif

@@ -1,0 +1,29 @@
+/* rpc/server/request.h - the generic route handler, which parses a request, calls the operation and sends the result.
+ */
+#ifndef GN_RPC_SERVER_REQUEST_H
+#define GN_RPC_SERVER_REQUEST_H
+
+#include "rpc/server/route.h"
+
+/* Returns true if `table` has a field in the given part of the request. `table` may be NULL. */
+bool gn_rpc_request_has(gn_json_table_fn table, enum gn_json_place place);
+
+/* Serves the task's route after the request body has arrived. */
+void gn_rpc_request_serve(struct gn_rpc_task *t, struct gn_slice body);
+
+/* Parses the request into the struct that `table` describes, and passes the struct to `use`. If the request is invalid,
+ * responds with 400 and does not call `use`. */
+void gn_rpc_request_parse(struct gn_rpc_task *t, gn_json_table_fn table, struct gn_slice body,
+                          void (*use)(struct gn_rpc_task *t, void *request));
+
+/* Calls the route's operation with `request` and responds with the result. If `with_parts` is true, the operation's
+ * progress reports are streamed, or collected in the response. */
+void gn_rpc_request_run(struct gn_rpc_task *t, const void *request, bool with_parts);
+
+/* Sends `result` with the route's response table and status. */
+void gn_rpc_respond(struct gn_rpc_task *t, const void *result);
+
+/* Streams or collects one progress report with the route's part table. */
+void gn_rpc_respond_part(struct gn_rpc_task *t, const void *part);
+
+#endif
