@@ -222,3 +222,145 @@ uint64_t gn_addrs_digest(const struct gn_addrs_entry *list, size_t len)
     }
     return sum;
 }
+
+/* ---- What a list of addresses is made of ---- */
+
+struct list {
+    struct gn_addr addrs[GN_ADDRS_MAX];
+    size_t len;
+};
+
+static void add_addr(struct list *l, const struct gn_addr *addr)
+{
+    if (!gn_addr_is_usable(addr) || l->len == GN_ADDRS_MAX)
+        return;
+    for (size_t i = 0; i < l->len; i++)
+        if (gn_addr_eq(&l->addrs[i], addr))
+            return;
+    l->addrs[l->len++] = *addr;
+}
+
+static bool is_unspecified(const struct gn_addr *a)
+{
+    static const uint8_t zero[16];
+    return memcmp(a->ip, zero, sizeof zero) == 0;
+}
+
+/* What interfaces have, with our port. */
+static void find_interface_addrs(struct list *l, const struct gn_addr *bound, const struct gn_addrs_entry *entries,
+                                 size_t len)
+{
+    if (!is_unspecified(bound)) {
+        add_addr(l, bound);
+        return;
+    }
+    struct gn_addr found[GN_ADDRS_MAX];
+    size_t n = gn_addrs_choose(found, GN_ADDRS_MAX / 2U, entries, len, bound->family);
+    for (size_t i = 0; i < n; i++) {
+        found[i].port = bound->port;
+        add_addr(l, &found[i]);
+    }
+}
+
+/* Adds the proved, observed and interface addresses of a family, unless the owner has announced an address for it. */
+static void add_candidates(const struct gn_addrs_self *s, const struct gn_overlay *overlay, struct list *l,
+                           const struct list *own, uint8_t family)
+{
+    for (size_t i = 0; i < s->announced_len; i++)
+        if (s->outer[i].family == family)
+            return;
+    for (size_t i = s->announced_len; i < s->outer_len; i++)
+        if (s->outer[i].family == family && gn_overlay_is_proved(overlay, &s->outer[i]))
+            add_addr(l, &s->outer[i]);
+    if (s->observed.family == family)
+        add_addr(l, &s->observed);
+    for (size_t i = 0; i < own->len; i++)
+        add_addr(l, &own->addrs[i]);
+}
+
+static bool is_listed(const struct gn_addr *addr, const struct gn_addr *addrs, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        if (gn_addr_eq(addr, &addrs[i]))
+            return true;
+    return false;
+}
+
+/* Announced addresses are first. Loopback is handed out only if there is nothing else, or if a socket is bound to it.
+ */
+static void set_advertised(struct gn_addrs_self *s, const struct list *candidates, const struct gn_addr *bound,
+                           size_t bound_len)
+{
+    struct gn_addr ordered[GN_SELF_ADDRS_MAX];
+    const size_t len =
+        gn_addrs_order(ordered, GN_SELF_ADDRS_MAX - s->announced_len, candidates->addrs, candidates->len);
+    s->advertised_len = gn_addrs_order(s->advertised, GN_SELF_ADDRS_MAX, s->outer, s->announced_len);
+    for (size_t i = 0; i < len; i++)
+        if (!gn_addr_is_loopback(&ordered[i]) || s->advertised_len == 0 || gn_addr_is_loopback(&s->advertised[0]) ||
+            is_listed(&ordered[i], bound, bound_len))
+            s->advertised[s->advertised_len++] = ordered[i];
+}
+
+void gn_addrs_refresh(struct gn_addrs_self *s, const struct gn_overlay *overlay, const struct gn_addr *bound,
+                      size_t len)
+{
+    struct gn_addrs_entry entries[GN_ADDRS_MAX];
+    size_t entries_len = gn_addrs_read(entries);
+    struct list own = {.len = 0}, candidates = {.len = 0};
+    bool on_loopback = len > 0;
+    for (size_t i = 0; i < len; i++) {
+        struct list found = {.len = 0};
+        find_interface_addrs(&found, &bound[i], entries, entries_len);
+        add_candidates(s, overlay, &candidates, &found, bound[i].family);
+        for (size_t j = 0; j < found.len; j++)
+            add_addr(&own, &found.addrs[j]);
+        on_loopback = on_loopback && gn_addr_is_loopback(&bound[i]);
+    }
+    set_advertised(s, &candidates, bound, len);
+    s->own_len = gn_addrs_order(s->own, GN_SELF_ADDRS_MAX, own.addrs, own.len);
+    s->is_local = on_loopback || (entries_len > 0 && !gn_addrs_has_way_out(entries, entries_len));
+}
+
+bool gn_addrs_poll(struct gn_addrs_self *s, const struct gn_overlay *overlay)
+{
+    struct gn_addr observed = gn_overlay_observed(overlay);
+    uint8_t proved = 0;
+    for (size_t i = 0; i < s->outer_len; i++)
+        proved = (uint8_t)(proved | (gn_overlay_is_proved(overlay, &s->outer[i]) ? 1U << i : 0U));
+    if (gn_addr_eq(&observed, &s->observed) && proved == s->proved)
+        return false;
+    s->observed = observed;
+    s->proved = proved;
+    return true;
+}
+
+static size_t outer_index(const struct gn_addrs_self *s, const struct gn_addr *addr)
+{
+    size_t i = 0;
+    while (i < s->outer_len && !gn_addr_eq(&s->outer[i], addr))
+        i++;
+    return i;
+}
+
+enum gn_err gn_addrs_offer(struct gn_addrs_self *s, const struct gn_addr *addr)
+{
+    if (!gn_addr_is_usable(addr) || gn_addr_is_private(addr) || s->is_local)
+        return GN_E_INVALID;
+    if (outer_index(s, addr) < s->outer_len)
+        return GN_E_EXISTS;
+    if (s->outer_len == GN_SELF_OUTER_MAX)
+        return GN_E_FULL;
+    s->outer[s->outer_len++] = *addr;
+    return GN_OK;
+}
+
+bool gn_addrs_withdraw(struct gn_addrs_self *s, const struct gn_addr *addr)
+{
+    const size_t at = outer_index(s, addr);
+    if (at < s->announced_len || at == s->outer_len)
+        return false;
+    memmove(&s->outer[at], &s->outer[at + 1], (s->outer_len - at - 1) * sizeof s->outer[0]);
+    s->outer_len--;
+    s->proved = 0;
+    return true;
+}

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "base/addr.h"
+#include "overlay/overlay.h"
 
 #define GN_ADDRS_MAX 64U
 
@@ -40,5 +41,27 @@ bool gn_addrs_has_way_out(const struct gn_addrs_entry *list, size_t len);
 /* Equal as long as no node would dial another address: an address that is only confirmed for longer changes nothing,
  * nor does the bridge of a container that begins. */
 uint64_t gn_addrs_digest(const struct gn_addrs_entry *list, size_t len);
+
+/* The addresses of one host. */
+struct gn_addrs_self {
+    struct gn_addr advertised[GN_SELF_ADDRS_MAX]; /* The addresses that are given to peers, best first. */
+    struct gn_addr own[GN_SELF_ADDRS_MAX];        /* The addresses of the machine's interfaces, with the host's port. */
+    /* External addresses. The first `announced_len` come from the settings, and the rest from gn_addrs_offer. */
+    struct gn_addr outer[GN_SELF_OUTER_MAX];
+    size_t advertised_len, own_len, outer_len, announced_len;
+    struct gn_addr observed; /* The address at which most peers see the host. */
+    uint8_t proved;          /* Bit i is set if a dial-back has reached outer[i]. */
+    bool is_local;           /* True if the host listens only on loopback, or the machine has no default route. */
+};
+
+/* Reads the interfaces and recomputes `advertised`, `own` and `is_local` for sockets at the addresses in `bound`. */
+void gn_addrs_refresh(struct gn_addrs_self *s, const struct gn_overlay *overlay, const struct gn_addr *bound,
+                      size_t len);
+/* Updates `observed` and `proved` from the overlay. Returns true if either field changed. */
+bool gn_addrs_poll(struct gn_addrs_self *s, const struct gn_overlay *overlay);
+/* Adds an external address. Returns GN_E_EXISTS if the address is listed already, or an error of gn_host_offer_addr. */
+GN_MUST_CHECK enum gn_err gn_addrs_offer(struct gn_addrs_self *s, const struct gn_addr *addr);
+/* Removes an address that gn_addrs_offer added. Returns false if there is no such address. */
+bool gn_addrs_withdraw(struct gn_addrs_self *s, const struct gn_addr *addr);
 
 #endif

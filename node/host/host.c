@@ -15,6 +15,7 @@
 #include "base/rng.h"
 #include "node/host/addrs.h"
 #include "node/host/journal.h"
+#include "node/host/replies.h"
 #include "node/host/store.h"
 #include "overlay/kad/recent_sends.h"
 #include "overlay/msg/msg.h"
@@ -25,19 +26,7 @@
 #include "transport/nat/stun/stun.h"
 #include "transport/nat/stun/stun_server.h"
 
-/* Queries that we owe an answer. A ring: the overlay answers within a step or a commit, so the oldest are the ones that
- * it decided not to answer. */
-#define GN_HOST_REPLIES_MIN 8U
-#define GN_HOST_REPLIES_MAX 1024U
-#define GN_HOST_REPLY_AGE GN_SECONDS(10)
 #define BUCKET_CONTACTS_MAX 256U /* more than a bucket and its replacement cache hold */
-
-struct gn_host_reply {
-    uint64_t token; /* 0: free */
-    gn_time_us since;
-    struct gn_link_query *stream; /* the query came by stream: answer there */
-    struct gn_seal_reply_key key; /* else: by sealed datagram */
-};
 
 struct gn_host_command_entry {
     struct gn_command command;
@@ -81,24 +70,13 @@ struct gn_host {
     void (*closed)(void *data);
     void *closed_data;
 
-    struct gn_host_reply *replies;
-    uint32_t replies_cap, replies_next;
-    uint64_t reply_token;
-
+    struct gn_replies replies;
     struct gn_map ops; /* gn_op_id -> struct gn_host_op */
     gn_op_id next_op;
     const struct gn_host_watcher *watcher; /* may be NULL */
     struct gn_host_command_entry *commands, **commands_end;
 
-    struct gn_addr self_addrs[GN_HOST_ADDRS_MAX]; /* what others are told */
-    size_t self_addrs_len;
-    struct gn_addr own[GN_HOST_ADDRS_MAX]; /* what interfaces have */
-    size_t own_len;
-    struct gn_addr outer[GN_HOST_OUTER_MAX]; /* the first announced_len are the owner's */
-    size_t outer_len, announced_len;
-    uint8_t proved;             /* a bit for each of them */
-    bool is_local;              /* nothing that we send leaves this machine, or its LAN */
-    struct gn_addr observed;    /* what gn_overlay_observed last said */
+    struct gn_addrs_self addrs;
     struct gn_uv_udp *stranger; /* for dial-backs; NULL: none was made yet */
     struct gn_recent_sends met; /* addresses that something else than queries went to */
     struct gn_addr met_last;
@@ -114,15 +92,11 @@ struct gn_host_op {
     bool hops; /* fn wants them */
 };
 
-static void on_reopen(uv_timer_t *timer);
-static const struct gn_link_queries_ops ops;
 static void host_share_self(struct gn_host *h);
-static gn_time_us host_now(void);
 static enum gn_err host_step(struct gn_host *h, struct gn_input *in);
 static enum gn_err host_input(struct gn_host *h, struct gn_input *in);
 static void host_receive(struct gn_host *h, struct gn_uv_udp *by, const struct gn_udp_packet *packet);
 static void host_run(struct gn_host *h);
-static void set_timer(struct gn_host *h);
 
 /* ---- The addresses that we listen on: opened anew when the network changes, and tried again for as long as one of
  * them is missing ---- */
@@ -155,7 +129,7 @@ uint64_t gn_host_network_changes(const struct gn_host *h)
 static void announce_network_change(struct gn_host *h)
 {
     h->network_changes++;
-    gn_seal_network_changed(h->seal, host_now());
+    gn_seal_network_changed(h->seal, gn_os_clock_now());
     host_share_self(h);
     struct gn_input in = {.type = GN_IN_NET_CHANGED};
     host_input(h, &in);
@@ -333,82 +307,12 @@ static void host_cancel_ops(struct gn_host *h)
     }
 }
 
-/* ---- The ring of queries that wait for our answer ---- */
-
-static struct gn_host_reply *slot_of(struct gn_host *h, uint64_t token)
-{
-    for (uint32_t i = 0; i < h->replies_cap; i++)
-        if (h->replies[i].token == token)
-            return &h->replies[i];
-    return NULL;
-}
-
-/* Doubles the ring when the slot that would be overwritten is still young. */
-static struct gn_host_reply *slot_new(struct gn_host *h, gn_time_us now)
-{
-    for (uint32_t i = 0; i < h->replies_cap; i++) {
-        struct gn_host_reply *r = &h->replies[(h->replies_next + i) % h->replies_cap];
-        if (r->token == 0) {
-            h->replies_next = (h->replies_next + i + 1) % h->replies_cap;
-            return r;
-        }
-    }
-    struct gn_host_reply *oldest = h->replies_cap ? &h->replies[h->replies_next] : NULL;
-    bool young = !oldest || gn_time_sub(now, oldest->since) < GN_HOST_REPLY_AGE;
-    if (young && h->replies_cap < GN_HOST_REPLIES_MAX) {
-        uint32_t cap = h->replies_cap ? h->replies_cap * 2 : GN_HOST_REPLIES_MIN;
-        struct gn_host_reply *grown = gn_alloc_resize(h->config.alloc, h->replies, cap * sizeof *grown);
-        if (grown) {
-            memset(grown + h->replies_cap, 0, (cap - h->replies_cap) * sizeof *grown);
-            h->replies_next = h->replies_cap + 1;
-            h->replies = grown;
-            h->replies_cap = cap;
-            return &grown[h->replies_next - 1];
-        }
-    }
-    if (oldest)
-        h->replies_next = (h->replies_next + 1) % h->replies_cap;
-    return oldest;
-}
-
-/* The ring. Token 0: no memory. */
-static uint64_t host_reply_keep(struct gn_host *h, const struct gn_seal_reply_key *key, struct gn_link_query *stream)
-{
-    gn_time_us now = host_now();
-    struct gn_host_reply *r = slot_new(h, now);
-    if (!r)
-        return 0;
-    *r = (struct gn_host_reply){.token = ++h->reply_token, .since = now, .stream = stream};
-    if (key)
-        r->key = *key;
-    return r->token;
-}
-
-/* Takes it out. False: forgotten. */
-static bool host_reply_take(struct gn_host *h, struct gn_host_reply *out, uint64_t token)
-{
-    struct gn_host_reply *r = token ? slot_of(h, token) : NULL;
-    if (!r)
-        return false;
-    *out = *r;
-    memset(r, 0, sizeof *r);
-    return true;
-}
-
-/* The stream is gone: there is no peer to answer. */
-static void host_reply_forget(struct gn_host *h, const struct gn_link_query *stream)
-{
-    for (uint32_t i = 0; i < h->replies_cap; i++)
-        if (h->replies[i].stream == stream)
-            memset(&h->replies[i], 0, sizeof h->replies[i]);
-}
-
 /* ---- Overlay queries that came by stream, and answers to ours: inputs of the overlay ---- */
 
 static enum gn_err on_asked(void *owner, struct gn_link_query *q, const struct gn_contact *peer, struct gn_slice body)
 {
     struct gn_host *h = owner;
-    uint64_t token = host_reply_keep(h, NULL, q);
+    uint64_t token = gn_replies_add(&h->replies, NULL, q);
     if (token == 0)
         return GN_E_NO_MEMORY;
     struct gn_input in = {.type = GN_IN_QUERY};
@@ -426,7 +330,8 @@ static enum gn_err on_asked(void *owner, struct gn_link_query *q, const struct g
 
 static void on_forget(void *owner, struct gn_link_query *q)
 {
-    host_reply_forget(owner, q);
+    struct gn_host *h = owner;
+    gn_replies_forget_stream(&h->replies, q);
 }
 
 static void on_answered(void *owner, uint64_t txid, const struct gn_contact *peer, struct gn_slice body)
@@ -469,170 +374,51 @@ static void host_query_send(struct gn_host *h, uint64_t txid, const struct gn_co
 
 size_t gn_host_addrs(const struct gn_host *h, struct gn_addr out[GN_HOST_ADDRS_MAX])
 {
-    memcpy(out, h->self_addrs, h->self_addrs_len * sizeof *out);
-    return h->self_addrs_len;
+    memcpy(out, h->addrs.advertised, h->addrs.advertised_len * sizeof *out);
+    return h->addrs.advertised_len;
 }
 
 bool gn_host_is_own_ip(const struct gn_host *h, const struct gn_addr *addr)
 {
-    for (size_t i = 0; i < h->own_len; i++)
-        if (gn_addr_same_ip(&h->own[i], addr))
+    for (size_t i = 0; i < h->addrs.own_len; i++)
+        if (gn_addr_same_ip(&h->addrs.own[i], addr))
             return true;
     return false;
-}
-
-/* ---- What a list of addresses is made of ---- */
-
-struct list {
-    struct gn_addr addrs[GN_ADDRS_MAX];
-    size_t len;
-};
-
-static void add_addr(struct list *l, const struct gn_addr *addr)
-{
-    if (!gn_addr_is_usable(addr) || l->len == GN_ADDRS_MAX)
-        return;
-    for (size_t i = 0; i < l->len; i++)
-        if (gn_addr_eq(&l->addrs[i], addr))
-            return;
-    l->addrs[l->len++] = *addr;
-}
-
-static bool is_unspecified(const struct gn_addr *a)
-{
-    static const uint8_t zero[16];
-    return memcmp(a->ip, zero, sizeof zero) == 0;
-}
-
-/* What interfaces have, with our port. */
-static void find_interface_addrs(struct list *l, const struct gn_addr *bound, const struct gn_addrs_entry *entries,
-                                 size_t len)
-{
-    if (!is_unspecified(bound)) {
-        add_addr(l, bound);
-        return;
-    }
-    struct gn_addr found[GN_ADDRS_MAX];
-    size_t n = gn_addrs_choose(found, GN_ADDRS_MAX / 2U, entries, len, bound->family);
-    for (size_t i = 0; i < n; i++) {
-        found[i].port = bound->port;
-        add_addr(l, &found[i]);
-    }
-}
-
-/* Adds the proved, observed and interface addresses of a family, unless the owner has announced an address for it. */
-static void choose_addrs_to_tell(const struct gn_host *h, struct list *l, const struct list *own, uint8_t family)
-{
-    for (size_t i = 0; i < h->announced_len; i++)
-        if (h->outer[i].family == family)
-            return;
-    for (size_t i = h->announced_len; i < h->outer_len; i++)
-        if (h->outer[i].family == family && gn_overlay_is_proved(h->overlay, &h->outer[i]))
-            add_addr(l, &h->outer[i]);
-    if (h->observed.family == family)
-        add_addr(l, &h->observed);
-    for (size_t i = 0; i < own->len; i++)
-        add_addr(l, &own->addrs[i]);
-}
-
-static bool is_listed(const struct gn_addr *addr, const struct gn_addr *addrs, size_t len)
-{
-    for (size_t i = 0; i < len; i++)
-        if (gn_addr_eq(addr, &addrs[i]))
-            return true;
-    return false;
-}
-
-/* Announced addresses are first. Loopback is handed out only if there is nothing else, or if a socket is bound to it.
- */
-static void set_self_addrs(struct gn_host *h, const struct list *candidates, const struct gn_addr *bound,
-                           size_t bound_len)
-{
-    struct gn_addr ordered[GN_HOST_ADDRS_MAX];
-    const size_t len =
-        gn_addrs_order(ordered, GN_HOST_ADDRS_MAX - h->announced_len, candidates->addrs, candidates->len);
-    h->self_addrs_len = gn_addrs_order(h->self_addrs, GN_HOST_ADDRS_MAX, h->outer, h->announced_len);
-    for (size_t i = 0; i < len; i++)
-        if (!gn_addr_is_loopback(&ordered[i]) || h->self_addrs_len == 0 || gn_addr_is_loopback(&h->self_addrs[0]) ||
-            is_listed(&ordered[i], bound, bound_len))
-            h->self_addrs[h->self_addrs_len++] = ordered[i];
-}
-
-static void find_addrs(struct gn_host *h)
-{
-    struct gn_addrs_entry entries[GN_ADDRS_MAX];
-    size_t entries_len = gn_addrs_read(entries);
-    struct list own = {.len = 0}, candidates = {.len = 0};
-    struct gn_addr bound[2];
-    size_t len = gn_host_listen(h, bound);
-    bool on_loopback = len > 0;
-    for (size_t i = 0; i < len; i++) {
-        struct list found = {.len = 0};
-        find_interface_addrs(&found, &bound[i], entries, entries_len);
-        choose_addrs_to_tell(h, &candidates, &found, bound[i].family);
-        for (size_t j = 0; j < found.len; j++)
-            add_addr(&own, &found.addrs[j]);
-        on_loopback = on_loopback && gn_addr_is_loopback(&bound[i]);
-    }
-    set_self_addrs(h, &candidates, bound, len);
-    h->own_len = gn_addrs_order(h->own, GN_HOST_ADDRS_MAX, own.addrs, own.len);
-    h->is_local = on_loopback || (entries_len > 0 && !gn_addrs_has_way_out(entries, entries_len));
 }
 
 /* Finds our addresses anew and tells the overlay. */
 static void host_share_self(struct gn_host *h)
 {
-    struct gn_addr known[GN_HOST_ADDRS_MAX + GN_HOST_OUTER_MAX];
-    find_addrs(h);
-    memcpy(known, h->own, h->own_len * sizeof known[0]);
-    memcpy(known + h->own_len, h->outer, h->outer_len * sizeof known[0]);
+    struct gn_addr known[GN_HOST_ADDRS_MAX + GN_HOST_OUTER_MAX], bound[2];
+    gn_addrs_refresh(&h->addrs, h->overlay, bound, gn_host_listen(h, bound));
+    memcpy(known, h->addrs.own, h->addrs.own_len * sizeof known[0]);
+    memcpy(known + h->addrs.own_len, h->addrs.outer, h->addrs.outer_len * sizeof known[0]);
     struct gn_input in = {.type = GN_IN_SELF};
-    in.u.self = (struct gn_input_self){.addrs = h->self_addrs,
-                                       .addrs_len = h->self_addrs_len,
+    in.u.self = (struct gn_input_self){.addrs = h->addrs.advertised,
+                                       .addrs_len = h->addrs.advertised_len,
                                        .known = known,
-                                       .own_len = h->own_len,
-                                       .outer_len = h->outer_len,
-                                       .local = h->is_local};
+                                       .own_len = h->addrs.own_len,
+                                       .outer_len = h->addrs.outer_len,
+                                       .local = h->addrs.is_local};
     in.u.self.contact.id = *gn_seal_id(h->seal);
     gn_seal_epoch_key(h->seal, in.u.self.contact.epk);
-    if (h->self_addrs_len > 0)
-        in.u.self.contact.addr = h->self_addrs[0];
+    if (h->addrs.advertised_len > 0)
+        in.u.self.contact.addr = h->addrs.advertised[0];
     host_input(h, &in);
 }
 
 /* The same, if peers see us elsewhere now, or an address has been proved. */
 static void host_check_self(struct gn_host *h)
 {
-    struct gn_addr observed = gn_overlay_observed(h->overlay);
-    uint8_t proved = 0;
-    for (size_t i = 0; i < h->outer_len; i++)
-        proved = (uint8_t)(proved | (gn_overlay_is_proved(h->overlay, &h->outer[i]) ? 1U << i : 0U));
-    if (gn_addr_eq(&observed, &h->observed) && proved == h->proved)
-        return;
-    h->observed = observed;
-    h->proved = proved;
-    host_share_self(h);
-}
-
-/* ---- Addresses that no interface has ---- */
-
-static size_t outer_index(const struct gn_host *h, const struct gn_addr *addr)
-{
-    size_t i = 0;
-    while (i < h->outer_len && !gn_addr_eq(&h->outer[i], addr))
-        i++;
-    return i;
+    if (gn_addrs_poll(&h->addrs, h->overlay))
+        host_share_self(h);
 }
 
 enum gn_err gn_host_offer_addr(struct gn_host *h, const struct gn_addr *addr)
 {
-    if (!gn_addr_is_usable(addr) || gn_addr_is_private(addr) || h->is_local)
-        return GN_E_INVALID;
-    if (outer_index(h, addr) < h->outer_len)
-        return GN_OK;
-    if (h->outer_len == GN_HOST_OUTER_MAX)
-        return GN_E_FULL;
-    h->outer[h->outer_len++] = *addr;
+    const enum gn_err err = gn_addrs_offer(&h->addrs, addr);
+    if (err)
+        return err == GN_E_EXISTS ? GN_OK : err;
     host_share_self(h);
     host_run_soon(h);
     return GN_OK;
@@ -640,12 +426,8 @@ enum gn_err gn_host_offer_addr(struct gn_host *h, const struct gn_addr *addr)
 
 void gn_host_withdraw_addr(struct gn_host *h, const struct gn_addr *addr)
 {
-    size_t at = outer_index(h, addr);
-    if (at < h->announced_len || at == h->outer_len || h->closing)
+    if (h->closing || !gn_addrs_withdraw(&h->addrs, addr))
         return;
-    memmove(&h->outer[at], &h->outer[at + 1], (h->outer_len - at - 1) * sizeof h->outer[0]);
-    h->outer_len--;
-    h->proved = 0;
     host_share_self(h);
     host_run_soon(h);
 }
@@ -670,13 +452,13 @@ static gn_wall_s host_clock(struct gn_host *h, gn_time_us now)
 
 void gn_host_time(struct gn_host *h, struct gn_seal_time *out)
 {
-    gn_time_us now = host_now();
+    gn_time_us now = gn_os_clock_now();
     gn_seal_time(h->seal, out, now, host_clock(h, now));
 }
 
 gn_wall_s gn_host_wall(struct gn_host *h)
 {
-    gn_time_us now = host_now();
+    gn_time_us now = gn_os_clock_now();
     gn_wall_s wall = gn_seal_wall(h->seal, now, host_clock(h, now));
     int64_t lead = (int64_t)wall - (int64_t)(gn_os_clock_boot() / GN_SECONDS(1));
     if (!h->lead_known || lead > h->lead_s)
@@ -690,7 +472,7 @@ gn_wall_s gn_host_wall_past(struct gn_host *h)
     struct gn_seal_time time;
     gn_wall_s own = gn_os_clock_wall(), wall = gn_host_wall(h);
     gn_host_time(h, &time);
-    if (time.heard == 0 && gn_time_sub(host_now(), h->began) < UNSURE)
+    if (time.heard == 0 && gn_time_sub(gn_os_clock_now(), h->began) < UNSURE)
         return 0;
     if (time.state == GN_SEAL_TIME_UNKNOWN && time.ahead_s > 0) /* unknown which is right: the slower one */
         own = (uint64_t)time.ahead_s < own ? own - (uint64_t)time.ahead_s : 0;
@@ -715,7 +497,7 @@ static void publish_again(struct gn_host *h)
 static void host_run_seal(struct gn_host *h)
 {
     uint8_t before[32], after[32];
-    gn_time_us now = host_now();
+    gn_time_us now = gn_os_clock_now();
     gn_seal_epoch_key(h->seal, before);
     gn_seal_timer(h->seal, now, host_clock(h, now));
     gn_seal_epoch_key(h->seal, after);
@@ -771,7 +553,7 @@ void gn_host_note_sent(struct gn_host *h, const struct gn_addr *addr)
     if (gn_addr_same_ip(addr, &h->met_last)) /* a train of packets */
         return;
     h->met_last = *addr;
-    gn_recent_sends_note(&h->met, addr, host_now());
+    gn_recent_sends_note(&h->met, addr, gn_os_clock_now());
 }
 
 /* ---- What node/traversal needs of the host: probes, packets that came through a relay, the port ---- */
@@ -787,7 +569,7 @@ static void send_probe(struct gn_host *h, struct gn_uv_udp *udp, uint64_t cookie
 {
     uint8_t body[64], packet[GN_SEAL_DATAGRAM_MAX];
     size_t body_len = 0, len = 0;
-    const gn_time_us now = host_now();
+    const gn_time_us now = gn_os_clock_now();
     const struct gn_msg_query ping = {.txid = cookie, .method = GN_MSG_PING};
 
     if (h->closing || gn_msg_query_encode(body, &body_len, sizeof body, &ping))
@@ -829,7 +611,7 @@ void gn_host_set_stun_client(struct gn_host *h, void (*receive)(void *owner, con
 
 void gn_host_set_nat_mapping(struct gn_host *h, enum gn_nat_mapping mapping, const struct gn_addr *seen)
 {
-    gn_nat_type_set(&h->nat_type, mapping, seen, host_now());
+    gn_nat_type_set(&h->nat_type, mapping, seen, gn_os_clock_now());
 }
 
 const struct gn_nat_type *gn_host_nat_type(const struct gn_host *h)
@@ -839,7 +621,7 @@ const struct gn_nat_type *gn_host_nat_type(const struct gn_host *h)
 
 bool gn_host_is_local(const struct gn_host *h)
 {
-    return h->is_local;
+    return h->addrs.is_local;
 }
 
 struct gn_uv_udp *gn_host_udp(const struct gn_host *h)
@@ -855,17 +637,12 @@ static bool host_relay_train(void *host, struct gn_udp_train *train, uint8_t *bu
     return h->paths && h->paths->relay(h->paths->data, train, buf);
 }
 
-static gn_time_us host_now(void)
-{
-    return gn_os_clock_now();
-}
-
 /* ---- Inputs ---------------------------------------------------------------------------------------------------- */
 
 /* The overlay hears it, now, and so does the journal. Gives the error of the step. */
 static enum gn_err host_step(struct gn_host *h, struct gn_input *in)
 {
-    in->now = host_now();
+    in->now = gn_os_clock_now();
     in->wall = gn_host_wall(h);
     gn_host_journal_input(h->config.journal, in);
     return gn_overlay_step(h->overlay, h->outbox, in);
@@ -882,7 +659,7 @@ static enum gn_err host_input(struct gn_host *h, struct gn_input *in)
 
 static void input_query(struct gn_host *h, const struct gn_seal_event *ev)
 {
-    uint64_t token = host_reply_keep(h, &ev->reply_key, NULL);
+    uint64_t token = gn_replies_add(&h->replies, &ev->reply_key, NULL);
     if (token == 0)
         return; /* no memory: the asker will try again */
     struct gn_input in = {.type = GN_IN_QUERY};
@@ -890,21 +667,21 @@ static void input_query(struct gn_host *h, const struct gn_seal_event *ev)
                                          .via = GN_VIA_DATAGRAM,
                                          .addr = ev->addr,
                                          .addr_proved = ev->addr_proved,
-                                         .is_acquainted = gn_recent_sends_lately(&h->met, &ev->addr, host_now()),
+                                         .is_acquainted = gn_recent_sends_lately(&h->met, &ev->addr, gn_os_clock_now()),
                                          .has_self = ev->has_self,
                                          .self = ev->self,
                                          .reply_max = ev->reply_body_max,
                                          .body = ev->body};
     memcpy(in.u.query.client_key, ev->client_key, sizeof in.u.query.client_key);
-    struct gn_host_reply none;
+    struct gn_reply_route none;
     if (host_input(h, &in) == GN_E_LIMIT) /* no answer will come; others wait for theirs */
-        (void)host_reply_take(h, &none, token);
+        (void)gn_replies_take(&h->replies, &none, token);
 }
 
 static void receive_sealed(struct gn_host *h, struct gn_uv_udp *by, const struct gn_udp_packet *packet)
 {
     struct gn_seal_event ev;
-    gn_time_us now = host_now();
+    gn_time_us now = gn_os_clock_now();
     gn_seal_receive(h->seal, &ev, &packet->remote, gn_slice_of(packet->data, packet->len), now, host_clock(h, now));
     switch (ev.type) {
     case GN_SEAL_NOTHING:
@@ -933,7 +710,7 @@ static void receive_sealed(struct gn_host *h, struct gn_uv_udp *by, const struct
 static void answer_stun(struct gn_host *h, const struct gn_udp_packet *packet)
 {
     uint8_t answer[GN_STUN_ANSWER_MAX];
-    size_t len = gn_stun_server_answer(&h->stun, answer, packet->data, packet->len, &packet->remote, host_now());
+    size_t len = gn_stun_server_answer(&h->stun, answer, packet->data, packet->len, &packet->remote, gn_os_clock_now());
     if (len > 0)
         (void)gn_uv_udp_send_one(h->udp, &packet->remote, NULL, answer, len);
 }
@@ -994,7 +771,7 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
         host_query_send(h, txid, &fx->u.query.to, fx->u.query.body);
         return;
     }
-    gn_time_us now = host_now();
+    gn_time_us now = gn_os_clock_now();
     /* Joining can take two round trips, and their length is not known yet. */
     const gn_time_us reply_wait = gn_overlay_stretch(h->overlay, GN_SECONDS(fx->u.query.why == GN_WHY_JOIN ? 10 : 4));
     struct gn_seal_request request = {.cookie = txid,
@@ -1016,16 +793,16 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
 
 static void send_reply(struct gn_host *h, uint64_t token, struct gn_slice body)
 {
-    struct gn_host_reply reply;
+    struct gn_reply_route reply;
     uint8_t packet[GN_SEAL_DATAGRAM_MAX];
     size_t len = 0;
-    if (!host_reply_take(h, &reply, token))
+    if (!gn_replies_take(&h->replies, &reply, token))
         return; /* too late: the slot went to a newer query, or its stream ended */
     if (reply.stream) {
         gn_link_query_answer(reply.stream, body);
         return;
     }
-    if (gn_seal_reply(h->seal, packet, &len, &reply.key, body, host_now()) == GN_OK)
+    if (gn_seal_reply(h->seal, packet, &len, &reply.key, body, gn_os_clock_now()) == GN_OK)
         (void)gn_uv_udp_send_one(h->udp, &reply.key.addr, NULL, packet, len);
 }
 
@@ -1082,7 +859,7 @@ static void host_run(struct gn_host *h)
             host_run_commands(h);
         if (gn_outbox_len(h->outbox) > 0)
             run_effects(h);
-        else if (!h->commands && (host_now() < gn_host_store_due(h->store) || !gn_host_store_commit(h->store)))
+        else if (!h->commands && (gn_os_clock_now() < gn_host_store_due(h->store) || !gn_host_store_commit(h->store)))
             break;
     }
     h->stepping = false;
@@ -1098,7 +875,7 @@ static void on_timer(uv_timer_t *timer)
     struct gn_host *h = timer->data;
     h->timer_due = GN_TIME_NEVER;
     h->met_last.family = GN_ADDR_NONE; /* peers that are still written to are noted again */
-    if (gn_seal_deadline(h->seal) <= host_now())
+    if (gn_seal_deadline(h->seal) <= gn_os_clock_now())
         host_run_seal(h);
     struct gn_input in = {.type = GN_IN_TIMER};
     host_input(h, &in);
@@ -1116,7 +893,7 @@ static void set_timer(struct gn_host *h)
         (void)uv_timer_stop(&h->timer);
         return;
     }
-    gn_time_us wait = gn_time_sub(due, host_now());
+    gn_time_us wait = gn_time_sub(due, gn_os_clock_now());
     uv_update_time(h->config.loop);
     (void)uv_timer_start(&h->timer, on_timer, (wait + 999) / 1000, 0);
 }
@@ -1219,7 +996,7 @@ static enum gn_err make_seal(struct gn_host *h)
     memcpy(config.identity_seed, h->config.identity_seed, sizeof config.identity_seed);
     memcpy(config.net_id, h->config.net_id, sizeof config.net_id);
     gn_rng_bytes(&h->rng, config.rng_seed, sizeof config.rng_seed);
-    enum gn_err err = gn_seal_new(&h->seal, &config, host_now(), gn_os_clock_wall());
+    enum gn_err err = gn_seal_new(&h->seal, &config, gn_os_clock_now(), gn_os_clock_wall());
     sodium_memzero(&config, sizeof config);
     if (!err)
         gn_seal_set_wants(h->seal, on_wants_self, h);
@@ -1289,7 +1066,8 @@ static enum gn_err make_overlay(struct gn_host *h)
         (struct gn_env){.alloc = h->config.alloc, .crypto = &h->crypto, .rng = &h->overlay_rng, .log = h->config.log};
     h->config.overlay.self = *gn_seal_id(h->seal);
     struct gn_journal_item item = {.kind = GN_JOURNAL_HEAD};
-    item.u.head = (struct gn_journal_head){.config = h->config.overlay, .now = host_now(), .wall = gn_host_wall(h)};
+    item.u.head =
+        (struct gn_journal_head){.config = h->config.overlay, .now = gn_os_clock_now(), .wall = gn_host_wall(h)};
     gn_rng_bytes(&h->rng, item.u.head.seed, sizeof item.u.head.seed);
     gn_rng_init(&h->overlay_rng, item.u.head.seed);
     gn_host_journal_item(h->config.journal, &item);
@@ -1344,10 +1122,7 @@ static void free_host_parts(struct gn_host *h)
     }
     gn_map_fini(&h->ops);
     gn_stun_server_fini(&h->stun);
-    if (h->replies) {
-        sodium_memzero(h->replies, h->replies_cap * sizeof *h->replies);
-        gn_alloc_free(h->config.alloc, h->replies);
-    }
+    gn_replies_fini(&h->replies);
     const struct gn_alloc *alloc = h->config.alloc;
     gn_host_store_free(h->store);
     sodium_memzero(h, sizeof *h);
@@ -1420,11 +1195,12 @@ enum gn_err gn_host_new(struct gn_host **out, struct gn_addr *failed, const stru
     if (!h)
         return GN_E_NO_MEMORY;
     h->config = *config;
-    h->began = host_now();
+    h->began = gn_os_clock_now();
     for (size_t i = 0; i < config->announce_len && i < 2; i++)
-        h->outer[h->outer_len++] = config->announce[i];
-    h->announced_len = h->outer_len;
+        h->addrs.outer[h->addrs.outer_len++] = config->announce[i];
+    h->addrs.announced_len = h->addrs.outer_len;
     h->config.announce = NULL; /* only borrowed */
+    h->replies.alloc = config->alloc;
     h->commands_end = &h->commands;
     h->timer_due = GN_TIME_NEVER;
     gn_map_init(&h->ops, config->alloc, sizeof(gn_op_id), sizeof(struct gn_host_op), 4096);

@@ -6,11 +6,11 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/list.h"
-#include "base/map.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "base/ratelimit.h"
 #include "base/rng.h"
+#include "node/topics/streams.h"
 #include "overlay/msg/record.h"
 
 #define GN_TOPICS_ANNOUNCE_FOR_S 3600U /* short: a member that has left is soon not found any more */
@@ -86,8 +86,7 @@ struct gn_topics {
     struct gn_list topics, posts, ops;
     size_t posts_len;
     struct gn_ratelimit published; /* in all topics together */
-    struct gn_map streams;         /* id -> struct gn_topics_stream * that we send on */
-    struct gn_list streams_all, unsent;
+    struct gn_topic_streams streams;
     struct gn_addr own_addrs[16]; /* that were ours since the start; the oldest give way */
     size_t own_addrs_next;
     gn_time_us twin_at; /* when another node of our identity was last heard; 0: never */
@@ -95,8 +94,6 @@ struct gn_topics {
     bool closing;
 };
 
-struct gn_topics_stream;
-static bool reopen_stream(struct gn_topics_stream *s);
 static void topics_note_addrs(struct gn_topics *t);
 static void topics_look_for_twin(struct gn_topics *t, const struct gn_topics_topic *topic, const struct gn_record *own);
 static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in);
@@ -113,7 +110,6 @@ static gn_time_us stretch_timeout(const struct gn_topics *t, gn_time_us timeout)
 
 #define PATIENCE GN_SECONDS(5) /* for a search, or for an answer */
 
-/* alone.c */
 static void topics_note_found(struct gn_topics_topic *topic, const struct gn_contact *found, size_t len)
 {
     struct gn_topics_found now[GN_GOSSIP_MEMBERS_MAX];
@@ -130,8 +126,9 @@ static void topics_note_found(struct gn_topics_topic *topic, const struct gn_con
 }
 
 /* A peer has said something on a stream, or its stream was lost without a word. */
-static void topics_note_answer(struct gn_topics *t, const struct gn_id *peer, bool answers)
+static void topics_note_answer(void *owner, const struct gn_id *peer, bool answers)
 {
+    struct gn_topics *t = owner;
     GN_LIST_FOR (n, &t->topics) {
         struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
         for (size_t i = 0; i < topic->found_len; i++) {
@@ -161,377 +158,6 @@ static enum gn_topics_alone topics_why_alone(const struct gn_topics *t, const st
     if (topic->found_len > 0)
         return silent == topic->found_len ? GN_TOPICS_SILENT : GN_TOPICS_NOT_ALONE;
     return topic->searched ? GN_TOPICS_NOBODY : GN_TOPICS_NOT_ALONE;
-}
-
-/* ---- Frames on QUIC streams: one that we send on and one that we read from, for each peer.  A frame is its length
- * (u16, big endian) and its bytes: docs/reference/protocol.md, "Topics" ---- */
-
-#define HEAD 2U
-#define FULL_AT (256U * 1024U)    /* bytes that wait: the engine only announces messages from here on */
-#define QUEUE_MAX (2048U * 1024U) /* more: the peer is as good as gone */
-#define ENDED_MAX (512U * 1024U)  /* and so with less when it never ends the last stream, as strangers may */
-#define PIECE 16384U              /* that is offered to QUIC at once */
-#define KEPT_MAX 4096U            /* of an empty buffer */
-
-/* One direction. Those that we send on are in t->streams, one for each peer, until both sides have ended them: a peer
- * that never does, or allows us no streams, cannot make us open more. */
-struct gn_topics_stream {
-    struct gn_list_node node;
-    struct gn_list_node unsent; /* has bytes that were not offered to QUIC yet */
-    struct gn_topics *topics;
-    struct gn_link_stream *link;
-    struct gn_contact peer;
-    bool open;     /* inbound: the peer has said something on it, and not ended it */
-    bool replaced; /* the peer has begun anew on another connection: whatever becomes of this one is no news */
-    bool ending;   /* the engine needs it no more */
-    bool ended;    /* we have ended it: what waits goes on the next one */
-    bool full;
-    uint8_t *bytes; /* outbound: what waits, from `at` on; inbound: a frame that has begun */
-    size_t len, cap, at;
-};
-
-static bool reserve_stream_bytes(struct gn_topics_stream *s, size_t more)
-{
-    if (s->at > 0 && s->len + more > s->cap) {
-        memmove(s->bytes, s->bytes + s->at, s->len - s->at);
-        s->len -= s->at;
-        s->at = 0;
-    }
-    if (s->len + more <= s->cap)
-        return true;
-    size_t cap = s->cap ? s->cap : 1024U;
-    while (cap < s->len + more)
-        cap *= 2U;
-    uint8_t *bytes = gn_alloc_resize(s->topics->config.alloc, s->bytes, cap);
-    if (!bytes)
-        return false;
-    s->bytes = bytes;
-    s->cap = cap;
-    return true;
-}
-
-static void forget_bytes(struct gn_topics_stream *s)
-{
-    gn_alloc_free(s->topics->config.alloc, s->bytes);
-    s->bytes = NULL;
-    s->len = s->cap = s->at = 0;
-}
-
-static struct gn_topics_stream *stream_of(const struct gn_topics *t, const struct gn_id *peer)
-{
-    struct gn_topics_stream **s = gn_map_get(&t->streams, peer);
-    return s ? *s : NULL;
-}
-
-/* Tells the engine: it does not hear of streams, only of peers. */
-static void input_peer_event(struct gn_topics *t, enum gn_gossip_input_type type, const struct gn_contact *peer)
-{
-    struct gn_gossip_input in = {.type = type, .peer = *peer};
-    if (!t->closing)
-        (void)topics_step(t, &in);
-}
-
-static bool reopen_stream(struct gn_topics_stream *s);
-
-static void on_closed(void *user, enum gn_err err)
-{
-    struct gn_topics_stream *s = user;
-    struct gn_topics *t = s->topics;
-    struct gn_contact peer = s->peer;
-    bool current = stream_of(t, &peer.id) == s, wanted = current && !s->ending;
-    if (err == GN_OK && !s->replaced && s->ended && s->at < s->len && reopen_stream(s))
-        return;
-    if (current)
-        (void)gn_map_remove(&t->streams, &peer.id);
-    gn_list_remove(&s->node);
-    gn_list_remove(&s->unsent);
-    forget_bytes(s);
-    bool lost = !s->replaced && err != GN_OK && err != GN_E_CANCELLED;
-    gn_alloc_free(t->config.alloc, s);
-    if (lost) /* a peer that refuses is there */
-        topics_note_answer(t, &peer.id, err == GN_E_REFUSED);
-    if (wanted || lost)
-        input_peer_event(t, GN_GOSSIP_IN_DOWN, &peer);
-}
-
-/* ---- Sending ---- */
-
-static void end_when_sent(struct gn_topics_stream *s)
-{
-    if (!s->ending || s->ended || s->at < s->len)
-        return;
-    /* FULL: we are called again. After other errors its end comes all the same. */
-    s->ended = gn_link_write(s->link, gn_slice_of(NULL, 0), true) != GN_E_FULL;
-}
-
-static void on_writable(void *user)
-{
-    struct gn_topics_stream *s = user;
-    if (s->ended)
-        return;
-    while (s->at < s->len) {
-        size_t n = s->len - s->at < PIECE ? s->len - s->at : PIECE;
-        if (gn_link_write(s->link, gn_slice_of(s->bytes + s->at, n), false))
-            return; /* FULL: we are called again */
-        s->at += n;
-    }
-    s->at = s->len = 0;
-    if (s->cap > KEPT_MAX)
-        forget_bytes(s);
-    end_when_sent(s);
-    if (s->full) {
-        s->full = false;
-        input_peer_event(s->topics, GN_GOSSIP_IN_ROOM, &s->peer);
-    }
-}
-
-/* The side that opened a stream reads nothing from it but its end. */
-static void on_answer(void *user, struct gn_slice data, bool fin)
-{
-    struct gn_topics_stream *s = user;
-    (void)fin;
-    if (data.len > 0)
-        gn_link_abort(s->link, GN_LINK_BAD_REQUEST);
-}
-
-static const struct gn_link_stream_ops outbound_ops = {.data = on_answer, .writable = on_writable, .closed = on_closed};
-
-static struct gn_topics_stream *stream_new(struct gn_topics *t, const struct gn_contact *peer)
-{
-    struct gn_topics_stream *s = gn_alloc_zeroed(t->config.alloc, 1, sizeof *s);
-    if (!s)
-        return NULL;
-    s->topics = t;
-    s->peer = *peer;
-    gn_list_push_back(&t->streams_all, &s->node);
-    return s;
-}
-
-static void stream_free(struct gn_topics_stream *s)
-{
-    gn_list_remove(&s->node);
-    gn_alloc_free(s->topics->config.alloc, s);
-}
-
-static enum gn_err open_link(struct gn_topics_stream *s)
-{
-    return gn_links_open(gn_host_links(s->topics->config.host), &s->link, &s->peer, GN_LINK_GOSSIP, &outbound_ops, s);
-}
-
-/* The next stream for what came after the end of the last one. */
-static bool reopen_stream(struct gn_topics_stream *s)
-{
-    if (s->topics->closing || open_link(s) != GN_OK)
-        return false;
-    s->ended = false;
-    on_writable(s);
-    return true;
-}
-
-/* NULL: it cannot be. */
-static struct gn_topics_stream *open_stream(struct gn_topics *t, const struct gn_contact *to)
-{
-    struct gn_topics_stream *s = stream_new(t, to);
-    if (!s)
-        return NULL;
-    enum gn_err err = gn_map_set(&t->streams, &to->id, &s);
-    if (!err) {
-        err = open_link(s);
-        if (err)
-            (void)gn_map_remove(&t->streams, &to->id);
-    }
-    if (!err)
-        return s;
-    GN_LOG(t->config.log, GN_LOG_DEBUG, "topics.open", GN_F_ID("peer", &to->id), GN_F_ERR("err", err));
-    stream_free(s);
-    return NULL;
-}
-
-static enum gn_err enqueue_frame(struct gn_topics_stream *s, struct gn_slice frame)
-{
-    uint8_t head[HEAD];
-    if (s->len - s->at + HEAD + frame.len > (s->ended ? ENDED_MAX : QUEUE_MAX))
-        return GN_E_FULL;
-    if (!reserve_stream_bytes(s, HEAD + frame.len))
-        return GN_E_NO_MEMORY;
-    gn_store_u16(head, (uint16_t)frame.len);
-    memcpy(s->bytes + s->len, head, HEAD);
-    memcpy(s->bytes + s->len + HEAD, frame.data, frame.len);
-    s->len += HEAD + frame.len;
-    if (!gn_list_is_linked(&s->unsent))
-        gn_list_push_back(&s->topics->unsent, &s->unsent);
-    return GN_OK;
-}
-
-static void topics_send(struct gn_topics *t, const struct gn_contact *to, struct gn_slice frame)
-{
-    struct gn_topics_stream *s = stream_of(t, &to->id);
-    GN_CHECK(frame.len <= UINT16_MAX);
-    if (!s)
-        s = open_stream(t, to);
-    if (s)
-        s->ending = false;
-    if (!s) {
-        input_peer_event(t, GN_GOSSIP_IN_DOWN, to);
-    } else if (enqueue_frame(s, frame) != GN_OK) {
-        gn_link_abort(s->link, GN_LINK_BUSY); /* its end tells the engine */
-    } else if (!s->full && s->len - s->at > FULL_AT) {
-        s->full = true;
-        input_peer_event(t, GN_GOSSIP_IN_FULL, to);
-    }
-}
-
-/* Offers to QUIC what was sent since the last time. */
-static void topics_flush(struct gn_topics *t)
-{
-    for (struct gn_list_node *n; (n = gn_list_pop_front(&t->unsent));)
-        on_writable(GN_CONTAINER_OF(n, struct gn_topics_stream, unsent));
-}
-
-static void topics_end_stream(struct gn_topics *t, const struct gn_id *peer)
-{
-    struct gn_topics_stream *s = stream_of(t, peer);
-    if (!s)
-        return;
-    s->ending = true;
-    end_when_sent(s);
-}
-
-/* ---- Receiving ---- */
-
-/* Gives the whole frames at the front of *data to the engine. False: the peer broke the rules. */
-static bool input_frames(struct gn_topics_stream *s, struct gn_slice *data)
-{
-    while (data->len >= HEAD) {
-        size_t len = gn_load_u16(data->data);
-        if (len == 0 || len > GN_GOSSIP_FRAME_MAX)
-            return false;
-        if (data->len < HEAD + len)
-            return true;
-        struct gn_gossip_input in = {
-            .type = GN_GOSSIP_IN_FRAME, .peer = s->peer, .data = gn_slice_of(data->data + HEAD, len)};
-        if (topics_step(s->topics, &in) == GN_E_MALFORMED)
-            return false;
-        *data = gn_slice_of(data->data + HEAD + len, data->len - HEAD - len);
-    }
-    return true;
-}
-
-static void refuse_stream(struct gn_topics_stream *s)
-{
-    struct gn_topics *t = s->topics;
-    struct gn_contact peer = s->peer;
-    GN_LOG(t->config.log, GN_LOG_INFO, "topics.malformed", GN_F_ID("peer", &peer.id));
-    gn_link_abort(s->link, GN_LINK_BAD_REQUEST);
-    input_peer_event(t, GN_GOSSIP_IN_DOWN, &peer);
-}
-
-/* What waited for the node of before is dropped. The end is said all the same: that node may live, and only its
- * connection be lost. */
-static void retire_stream(struct gn_topics_stream *s)
-{
-    s->replaced = s->ending = true;
-    s->full = false;
-    gn_list_remove(&s->unsent);
-    forget_bytes(s);
-    end_when_sent(s);
-}
-
-/* A peer sends on one stream at a time. When it begins another on a new connection before the end of the last one, it
- * has crashed, or lost that connection: it does not know any more what we were to each other. */
-static void retire_older_streams(const struct gn_topics_stream *latest)
-{
-    struct gn_topics *t = latest->topics;
-    struct gn_contact peer = latest->peer;
-    bool anew = false;
-    GN_LIST_FOR_SAFE (n, after, &t->streams_all) {
-        struct gn_topics_stream *s = GN_CONTAINER_OF(n, struct gn_topics_stream, node);
-        if (!s->open || s->replaced || !gn_id_eq(&s->peer.id, &peer.id) || gn_link_is_beside(s->link, latest->link))
-            continue;
-        s->replaced = anew = true;
-        gn_link_abort(s->link, GN_LINK_DONE);
-    }
-    struct gn_topics_stream *ours = stream_of(t, &peer.id);
-    if (ours && (anew || ours->ended) && !gn_link_is_beside(ours->link, latest->link)) {
-        (void)gn_map_remove(&t->streams, &peer.id);
-        retire_stream(ours);
-    }
-    if (anew)
-        input_peer_event(t, GN_GOSSIP_IN_DOWN, &peer);
-}
-
-static void on_frames(void *user, struct gn_slice data, bool fin)
-{
-    struct gn_topics_stream *s = user;
-    gn_link_consume(s->link, data.len);
-    if (!s->open && data.len > 0) {
-        retire_older_streams(s);
-        s->open = true;
-        topics_note_answer(s->topics, &s->peer.id, true);
-    }
-    bool whole = s->len == 0; /* nearly always: nothing is copied */
-    if (!whole && reserve_stream_bytes(s, data.len)) {
-        memcpy(s->bytes + s->len, data.data, data.len);
-        s->len += data.len;
-        data = gn_slice_of(s->bytes, s->len);
-    } else if (!whole) {
-        refuse_stream(s); /* no memory: what follows would make no sense */
-        return;
-    }
-    if (!input_frames(s, &data)) {
-        refuse_stream(s);
-        return;
-    }
-    if (whole && data.len > 0 && !reserve_stream_bytes(s, data.len)) {
-        refuse_stream(s);
-        return;
-    }
-    if (data.len > 0)
-        memmove(s->bytes, data.data, data.len);
-    s->len = data.len;
-    if (s->len == 0 && s->cap > KEPT_MAX)
-        forget_bytes(s);
-    if (fin) {
-        s->open = false;
-        (void)!gn_link_write(s->link, gn_slice_of(NULL, 0), true); /* so that it ends on both sides */
-    }
-}
-
-static const struct gn_link_stream_ops inbound_ops = {.data = on_frames, .closed = on_closed};
-
-static void *on_accept(void *owner, struct gn_link_stream *link, const struct gn_contact *peer,
-                       const struct gn_link_stream_ops **ops)
-{
-    struct gn_topics *t = owner;
-    struct gn_topics_stream *s = t->closing ? NULL : stream_new(t, peer);
-    if (s)
-        s->link = link;
-    *ops = &inbound_ops;
-    return s;
-}
-
-/* ---- Life ---- */
-
-/* carrier.c */
-static void topics_carrier_open(struct gn_topics *t)
-{
-    gn_list_init(&t->streams_all);
-    gn_list_init(&t->unsent);
-    gn_map_init(&t->streams, t->config.alloc, GN_ID_BYTES, sizeof(struct gn_topics_stream *), 0);
-    gn_links_serve(gn_host_links(t->config.host), GN_LINK_GOSSIP, on_accept, t);
-}
-
-static void topics_carrier_close(struct gn_topics *t)
-{
-    gn_links_serve(gn_host_links(t->config.host), GN_LINK_GOSSIP, NULL, NULL);
-    gn_links_pump(gn_host_links(t->config.host)); /* goodbyes leave before the streams end */
-    for (struct gn_list_node *n; (n = gn_list_first(&t->streams_all));) {
-        struct gn_topics_stream *s = GN_CONTAINER_OF(n, struct gn_topics_stream, node);
-        gn_link_drop(s->link, GN_LINK_SHUTDOWN);
-        forget_bytes(s);
-        stream_free(s);
-    }
-    gn_map_fini(&t->streams);
 }
 
 /* ---- Members of a topic find each other through provider records of the DHT ---- */
@@ -671,7 +297,6 @@ static void on_found(void *data, const struct gn_op_event *ev)
     topics_end_op(op);
 }
 
-/* members.c */
 static void topics_search(struct gn_topics *t, const struct gn_id *target)
 {
     struct gn_command command = {.type = GN_CMD_GET_PROVIDERS, .target = *target};
@@ -766,7 +391,6 @@ void gn_topics_post_cancel(struct gn_topics_post *p)
     gn_alloc_free(t->config.alloc, p);
 }
 
-/* post.c */
 static void topics_run_posts(struct gn_topics *t)
 {
     gn_time_us now = gn_os_clock_now();
@@ -801,7 +425,6 @@ static bool is_known_own_addr(const struct gn_topics *t, const struct gn_addr *a
     return found;
 }
 
-/* twin.c */
 static void topics_note_addrs(struct gn_topics *t)
 {
     struct gn_addr ours[GN_HOST_ADDRS_MAX];
@@ -855,10 +478,10 @@ static void run_gossip_effect(struct gn_topics *t, const struct gn_gossip_effect
     struct gn_topics_topic *topic = NULL;
     switch (fx->type) {
     case GN_GOSSIP_FX_SEND:
-        topics_send(t, &fx->peer, fx->data);
+        gn_topic_streams_send(&t->streams, &fx->peer, fx->data);
         return;
     case GN_GOSSIP_FX_CLOSE:
-        topics_end_stream(t, &fx->peer.id);
+        gn_topic_streams_finish(&t->streams, &fx->peer.id);
         return;
     case GN_GOSSIP_FX_SEARCH:
         topics_search(t, &fx->topic);
@@ -941,7 +564,7 @@ static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
         struct gn_gossip_effect fx = gn_gossip_outbox_at(outbox, t->acted++);
         run_gossip_effect(t, &fx);
     }
-    topics_flush(t);
+    gn_topic_streams_flush(&t->streams);
     t->acting = false;
     run_gossip_effects(t);
     topics_arm(t);
@@ -1138,6 +761,11 @@ void gn_topics_network_changed(struct gn_topics *t)
 
 /* ---- Life ------------------------------------------------------------------------------------------------------ */
 
+static enum gn_err on_stream_input(void *owner, struct gn_gossip_input *in)
+{
+    return topics_step(owner, in);
+}
+
 enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config *config)
 {
     struct gn_topics *t = gn_alloc_zeroed(config->alloc, 1, sizeof *t);
@@ -1167,7 +795,13 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
     }
     (void)uv_timer_init(config->loop, t->timer); /* cannot fail */
     t->timer->data = t;
-    topics_carrier_open(t);
+    const struct gn_topic_streams_config streams = {.alloc = config->alloc,
+                                                    .log = config->log,
+                                                    .links = gn_host_links(config->host),
+                                                    .step = on_stream_input,
+                                                    .on_contact = topics_note_answer,
+                                                    .owner = t};
+    gn_topic_streams_init(&t->streams, &streams);
     *out = t;
     return GN_OK;
 }
@@ -1192,7 +826,7 @@ void gn_topics_close(struct gn_topics *t)
         topic_leave(t, GN_CONTAINER_OF(gn_list_first(&t->topics), struct gn_topics_topic, node));
     t->closing = true;
     topics_forget_ops(t);
-    topics_carrier_close(t);
+    gn_topic_streams_close(&t->streams);
     uv_close((uv_handle_t *)t->timer, on_timer_closed);
     gn_gossip_outbox_free(t->outboxes[0]);
     gn_gossip_outbox_free(t->outboxes[1]);
