@@ -17,7 +17,7 @@
 #include "node/system/os_notify.h"
 
 #define RESTORING "restore.part" /* in the data folder: what is not in place yet */
-#define TELL_EVERY (UINT64_C(64) << 20)
+#define WATCHDOG_EVERY_BYTES (UINT64_C(64) << 20)
 
 static enum gn_err fail_backup(char why[GN_BACKUP_WHY_MAX], enum gn_err err, const char *what, const char *path,
                                const char *advice)
@@ -54,9 +54,9 @@ static enum gn_err write_whole(int fd, const uint8_t *data, size_t len)
 /* The node stands still while it copies, a minute or more from a slow disk: its service manager must not end it. */
 static void note_copied(uint64_t *copied, ssize_t n)
 {
-    const uint64_t before = *copied / TELL_EVERY;
+    const uint64_t before = *copied / WATCHDOG_EVERY_BYTES;
     *copied += n > 0 ? (uint64_t)n : 0;
-    if (*copied / TELL_EVERY > before)
+    if (*copied / WATCHDOG_EVERY_BYTES > before)
         (void)!gn_os_notify("WATCHDOG=1"); /* there may be none */
 }
 
@@ -164,7 +164,7 @@ static enum gn_err seal_content(struct gn_sealed *out, int fd, uint64_t size)
 }
 
 static enum gn_err seal_entry(struct gn_sealed *out, char path[PATH_MAX], const char *folder, enum gn_entry entry,
-                              bool must)
+                              bool required)
 {
     uint8_t head[GN_ENTRY_HEAD];
     struct stat st;
@@ -172,7 +172,7 @@ static enum gn_err seal_entry(struct gn_sealed *out, char path[PATH_MAX], const 
                                                : gn_datadir_join(path, folder, gn_entry_path(entry));
     const int fd = err ? -1 : open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
-        return err ? err : errno == ENOENT && !must ? GN_OK : gn_err_from_errno(errno);
+        return err ? err : errno == ENOENT && !required ? GN_OK : gn_err_from_errno(errno);
     err = fstat(fd, &st) == 0 ? GN_OK : gn_err_from_errno(errno);
     if (!err) {
         gn_entry_write_head(head, entry, (uint64_t)st.st_size);
@@ -191,8 +191,8 @@ static enum gn_err seal_all(struct gn_sealed *out, char path[PATH_MAX], const ch
     for (unsigned i = GN_ENTRY_IDENTITY; !err && i < GN_ENTRY_COUNT; i++) {
         const bool database = i == GN_ENTRY_STORE || i == GN_ENTRY_SPACES;
         /* A node that has run has a store: without one its copies were removed meanwhile. */
-        const bool must = i == GN_ENTRY_IDENTITY || (i == GN_ENTRY_STORE && strcmp(databases, folder) != 0);
-        err = seal_entry(out, path, database ? databases : folder, (enum gn_entry)i, must);
+        const bool required = i == GN_ENTRY_IDENTITY || (i == GN_ENTRY_STORE && strcmp(databases, folder) != 0);
+        err = seal_entry(out, path, database ? databases : folder, (enum gn_entry)i, required);
     }
     gn_entry_write_head(end, GN_ENTRY_END, 0);
     if (!err)
@@ -376,13 +376,13 @@ static enum gn_err fill_target(struct restoring *r, char why[GN_BACKUP_WHY_MAX],
     gn_sealed_close(sealed);
     if (r->fd >= 0)
         (void)close(r->fd);
-    const bool whole = !err;
-    if (whole)
+    const bool unpacked = !err;
+    if (unpacked)
         err = move_into_place(r, folder);
     if (err)
         (void)fail_backup(why, err, *advice_for(err) ? "cannot restore" : "cannot write",
                           *advice_for(err) ? r->file : r->path, advice_for(err));
-    if (!err || !whole) /* else it says that what is in place already may be replaced */
+    if (!err || !unpacked) /* else it says that what is in place already may be replaced */
         remove_tree(folder, RESTORING);
     return err;
 }

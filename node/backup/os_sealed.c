@@ -15,7 +15,7 @@
 #define SALT_AT (MEMORY_AT + 8U)
 #define STREAM_AT (SALT_AT + crypto_pwhash_SALTBYTES)
 #define HEAD_LEN (STREAM_AT + crypto_secretstream_xchacha20poly1305_HEADERBYTES)
-#define MORE crypto_secretstream_xchacha20poly1305_ABYTES
+#define CHUNK_OVERHEAD crypto_secretstream_xchacha20poly1305_ABYTES
 
 /* A file that asks for more was made to hurt. */
 #define PASSES_MAX 16U
@@ -28,7 +28,7 @@ struct gn_sealed {
     bool first;
     size_t len; /* of `plain` that waits to be written */
     uint8_t plain[GN_SEALED_PIECE];
-    uint8_t sealed[GN_SEALED_PIECE + MORE];
+    uint8_t sealed[GN_SEALED_PIECE + CHUNK_OVERHEAD];
 };
 
 static enum gn_err write_all(int fd, const uint8_t *data, size_t len)
@@ -111,7 +111,7 @@ static enum gn_err push_piece(struct gn_sealed *s, unsigned char tag)
 {
     (void)crypto_secretstream_xchacha20poly1305_push(&s->stream, s->sealed, NULL, s->plain, s->len, s->head,
                                                      s->first ? HEAD_LEN : 0, tag);
-    const size_t len = s->len + MORE;
+    const size_t len = s->len + CHUNK_OVERHEAD;
     s->first = false;
     s->len = 0;
     return write_all(s->fd, s->sealed, len);
@@ -182,7 +182,7 @@ enum gn_err gn_sealed_read(struct gn_sealed *s, struct gn_slice *piece, bool *la
     enum gn_err err = read_all(s->fd, s->sealed, &len, sizeof s->sealed);
     if (err)
         return err;
-    if (len < MORE)
+    if (len < CHUNK_OVERHEAD)
         return GN_E_CLOSED;
     if (crypto_secretstream_xchacha20poly1305_pull(&s->stream, s->plain, &plain_len, &tag, s->sealed, len, s->head,
                                                    s->first ? HEAD_LEN : 0) != 0)

@@ -109,13 +109,13 @@ static bool can_apply(const struct gn_node *n, const struct gn_config *next, enu
 /* The file that the node was started with; or one that has come into its folder since. */
 static enum gn_err read_settings(const struct gn_node *n, struct gn_config *out, char why[GN_RELOAD_WHY_MAX])
 {
-    char path[PATH_MAX], mistake[GN_WHY_MAX] = "", *report = NULL;
+    char path[PATH_MAX], detail[GN_WHY_MAX] = "", *report = NULL;
     size_t report_len = 0;
     enum gn_err err = gn_config_init(out);
     for (size_t k = 0; !err && k < GN_CONF_KEYS; k++)
         for (size_t i = 0; n->config->values[k].source == GN_CONF_FROM_FLAG && !err && i < n->config->values[k].len;
              i++)
-            err = gn_config_set(out, mistake, (enum gn_config_key)k, n->config->values[k].texts[i], GN_CONF_FROM_FLAG);
+            err = gn_config_set(out, detail, (enum gn_config_key)k, n->config->values[k].texts[i], GN_CONF_FROM_FLAG);
     if (!err)
         err = gn_datadir_join(path, n->dir.path, "config.ini");
     const char *file = n->config->file ? n->config->file : path;
@@ -134,9 +134,9 @@ static enum gn_err read_settings(const struct gn_node *n, struct gn_config *out,
         (void)snprintf(why, GN_RELOAD_WHY_MAX, "cannot read %.300s: %s", file, gn_err_text(err));
     free(report);
     if (!err)
-        err = gn_settings_check_start(mistake, out);
-    if (err && mistake[0])
-        (void)snprintf(why, GN_RELOAD_WHY_MAX, "%s", mistake);
+        err = gn_settings_check_start(detail, out);
+    if (err && detail[0])
+        (void)snprintf(why, GN_RELOAD_WHY_MAX, "%s", detail);
     return err;
 }
 

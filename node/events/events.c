@@ -16,11 +16,11 @@
 #define GN_EVENTS_TIMES 13U    /* steps of the histogram of lookups */
 
 struct gn_events_peer {
-    struct gn_api_peer told;
-    uint32_t look; /* the last one that saw it */
+    struct gn_api_peer published;
+    uint32_t poll; /* the last one that saw it */
 };
 
-struct gn_events_met {
+struct gn_events_first_seen {
     gn_time_us since;
     uint64_t sample; /* the last one that saw it */
 };
@@ -31,16 +31,16 @@ struct gn_events_transfer {
     const char *state; /* a constant */
     uint64_t detail;   /* a hash of what it waits for */
     uint32_t providers;
-    uint32_t look;
+    uint32_t poll;
 };
 
 struct gn_events {
     struct gn_events_config config;
     struct gn_list listeners;
-    uv_timer_t tick;    /* while there is a listener */
-    uv_timer_t sampler; /* always */
-    uv_async_t lines;   /* there are new log lines */
-    unsigned parts;     /* handles that are open */
+    uv_timer_t tick;       /* while there is a listener */
+    uv_timer_t sampler;    /* always */
+    uv_async_t lines;      /* there are new log lines */
+    unsigned open_handles; /* handles that are open */
     struct gn_host_watcher watcher;
 
     struct gn_api_sample samples[GN_EVENTS_SAMPLES]; /* a ring */
@@ -50,10 +50,10 @@ struct gn_events {
     gn_time_us lookup_us;                            /* their durations together */
     uint32_t interval_lookups;                       /* since the last sample */
     gn_time_us interval_us;                          /* their durations together */
-    struct gn_map met;                               /* gn_id -> struct gn_events_met: the peers in the routing table */
+    struct gn_map first_seen;                        /* gn_id -> struct gn_events_met: the peers in the routing table */
 
     /* As told last: */
-    uint32_t look;           /* number of the latest look */
+    uint32_t poll;           /* number of the latest look */
     struct gn_map peers;     /* gn_id -> struct gn_events_peer */
     struct gn_map transfers; /* uint64_t -> struct gn_events_transfer */
     struct gn_api_brief brief;
@@ -85,11 +85,11 @@ static void compare_peer(struct gn_events *e, const struct gn_api_peer *peer, bo
         return; /* no memory: it is told with a later look */
     if (!err)
         notify_of_peer(e, GN_API_PEER_ADDED, peer, silent);
-    else if (strcmp(known->told.state, peer->state) != 0 || known->told.connected != peer->connected ||
-             strcmp(known->told.path, peer->path) != 0)
+    else if (strcmp(known->published.state, peer->state) != 0 || known->published.connected != peer->connected ||
+             strcmp(known->published.path, peer->path) != 0)
         notify_of_peer(e, GN_API_PEER_CHANGED, peer, silent);
-    known->told = *peer;
-    known->look = e->look;
+    known->published = *peer;
+    known->poll = e->poll;
 }
 
 static void compare_peers(struct gn_events *e, bool silent)
@@ -105,16 +105,16 @@ static void compare_peers(struct gn_events *e, bool silent)
     const void *key = NULL;
     for (uint32_t cursor = 0; gn_map_next(&e->peers, &cursor, &key, &value);) {
         const struct gn_events_peer removed = *(const struct gn_events_peer *)value;
-        if (removed.look == e->look)
+        if (removed.poll == e->poll)
             continue;
-        (void)gn_map_remove(&e->peers, &removed.told.contact.id);
-        notify_of_peer(e, GN_API_PEER_REMOVED, &removed.told, silent);
+        (void)gn_map_remove(&e->peers, &removed.published.contact.id);
+        notify_of_peer(e, GN_API_PEER_REMOVED, &removed.published, silent);
     }
 }
 
 /* ---- Transfers ------------------------------------------------------------------------------------------------- */
 
-struct looking {
+struct poll_context {
     struct gn_events *events;
     bool silent;
 };
@@ -134,14 +134,14 @@ static void compare_transfer(struct gn_events *e, const struct gn_api_transfer *
                                          .state = t->state,
                                          .detail = detail,
                                          .providers = t->providers,
-                                         .look = e->look};
+                                         .poll = e->poll};
     if (!same && !silent)
         notify_listeners(e, &(struct gn_api_event){.type = GN_API_TRANSFER, .u.transfer = *t});
 }
 
 static void on_transfers(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
-    const struct looking *l = call->asker;
+    const struct poll_context *l = call->asker;
     const struct gn_api_transfers *transfers = result;
     (void)detail;
     for (size_t i = 0; !err && i < transfers->len; i++)
@@ -150,7 +150,7 @@ static void on_transfers(struct gn_api_call *call, enum gn_err err, const char *
 
 static void compare_transfers(struct gn_events *e, bool silent)
 {
-    struct looking l = {.events = e, .silent = silent};
+    struct poll_context l = {.events = e, .silent = silent};
     struct gn_api_call call = {.finish = on_transfers, .asker = &l};
     e->config.transfers(e->config.owner, &call); /* answers at once */
     const void *key = NULL;
@@ -159,7 +159,7 @@ static void compare_transfers(struct gn_events *e, bool silent)
         const struct gn_events_transfer *t = value;
         uint64_t id = 0;
         memcpy(&id, key, sizeof id);
-        if (t->look != e->look)
+        if (t->poll != e->poll)
             (void)gn_map_remove(&e->transfers, &id); /* an old one, forgotten by the files service */
     }
 }
@@ -226,7 +226,7 @@ static void compare_network(struct gn_events *e, bool silent)
 /* Looks at what there is. silent: only remembers it, for the first listener. */
 static void compare_state(struct gn_events *e, bool silent)
 {
-    e->look++;
+    e->poll++;
     compare_peers(e, silent);
     compare_transfers(e, silent);
     compare_node(e, silent);
@@ -248,20 +248,20 @@ static int compare_times(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static struct gn_events_met *note_met_peer(struct gn_events *e, const struct gn_id *peer, gn_time_us now)
+static struct gn_events_first_seen *note_peer(struct gn_events *e, const struct gn_id *peer, gn_time_us now)
 {
     void *value = NULL;
-    if (gn_map_add(&e->met, &value, peer) == GN_OK)
-        ((struct gn_events_met *)value)->since = now;
+    if (gn_map_add(&e->first_seen, &value, peer) == GN_OK)
+        ((struct gn_events_first_seen *)value)->since = now;
     if (value)
-        ((struct gn_events_met *)value)->sample = e->samples_len;
+        ((struct gn_events_first_seen *)value)->sample = e->samples_len;
     return value;
 }
 
 gn_time_us gn_events_known_for(struct gn_events *e, const struct gn_id *peer, gn_time_us now)
 {
-    const struct gn_events_met *met = e ? note_met_peer(e, peer, now) : NULL;
-    return met ? gn_time_sub(now, met->since) : 0;
+    const struct gn_events_first_seen *first_seen = e ? note_peer(e, peer, now) : NULL;
+    return first_seen ? gn_time_sub(now, first_seen->since) : 0;
 }
 
 /* Remembers since when each peer is there, and forgets those that went. */
@@ -271,10 +271,10 @@ static void note_peers(struct gn_events *e, const struct gn_peer_info *peers, si
     const void *key = NULL;
     void *value = NULL;
     for (size_t i = 0; i < len; i++)
-        (void)note_met_peer(e, &peers[i].contact.id, now);
-    for (uint32_t cursor = 0; gn_map_next(&e->met, &cursor, &key, &value);)
-        if (((const struct gn_events_met *)value)->sample != e->samples_len)
-            (void)gn_map_remove(&e->met, key);
+        (void)note_peer(e, &peers[i].contact.id, now);
+    for (uint32_t cursor = 0; gn_map_next(&e->first_seen, &cursor, &key, &value);)
+        if (((const struct gn_events_first_seen *)value)->sample != e->samples_len)
+            (void)gn_map_remove(&e->first_seen, key);
 }
 
 /* 0: no peer has one. */
@@ -559,7 +559,7 @@ static void end_listener(struct listener *l, enum gn_err err)
         gn_api_done(call, NULL);
 }
 
-static void on_gone(struct gn_api_call *call)
+static void on_cancel(struct gn_api_call *call)
 {
     end_listener(call->work, GN_E_CANCELLED);
 }
@@ -573,7 +573,7 @@ void gn_events_subscribe(struct gn_events *e, struct gn_api_call *call)
     }
     l->call = call;
     call->work = l;
-    call->cancel = on_gone;
+    call->cancel = on_cancel;
     if (!has_listeners(e)) {
         forget_state(e);
         compare_state(e, true);
@@ -612,10 +612,10 @@ enum gn_err gn_events_new(struct gn_events **out, const struct gn_events_config 
         return GN_E_SYSTEM;
     }
     e->config = *config;
-    e->parts = 3;
+    e->open_handles = 3;
     gn_list_init(&e->listeners);
     gn_map_init(&e->peers, gn_alloc_default(), sizeof(struct gn_id), sizeof(struct gn_events_peer), 0);
-    gn_map_init(&e->met, gn_alloc_default(), sizeof(struct gn_id), sizeof(struct gn_events_met), 0);
+    gn_map_init(&e->first_seen, gn_alloc_default(), sizeof(struct gn_id), sizeof(struct gn_events_first_seen), 0);
     gn_map_init(&e->transfers, gn_alloc_default(), sizeof(uint64_t), sizeof(struct gn_events_transfer), 0);
     (void)uv_timer_init(config->loop, &e->tick);
     (void)uv_timer_init(config->loop, &e->sampler);
@@ -632,7 +632,7 @@ enum gn_err gn_events_new(struct gn_events **out, const struct gn_events_config 
 static void on_closed(uv_handle_t *handle)
 {
     struct gn_events *e = handle->data;
-    if (--e->parts == 0)
+    if (--e->open_handles == 0)
         free(e);
 }
 
@@ -645,7 +645,7 @@ void gn_events_close(struct gn_events *e)
     GN_LIST_FOR_SAFE (at, after, &e->listeners)
         end_listener(GN_CONTAINER_OF(at, struct listener, node), GN_OK);
     forget_state(e);
-    gn_map_fini(&e->met);
+    gn_map_fini(&e->first_seen);
     uv_close((uv_handle_t *)&e->lines, on_closed);
     uv_close((uv_handle_t *)&e->tick, on_closed);
     uv_close((uv_handle_t *)&e->sampler, on_closed);

@@ -41,9 +41,9 @@ void gn_log_tail_add(struct gn_log_tail *t, enum gn_log_level level, const char 
     if (!copy)
         return;
     lock_log_tail(t);
-    char **place = &t->lines[t->next++ % GN_LOG_TAIL_LINES];
-    free(*place);
-    *place = copy;
+    char **slot = &t->lines[t->next++ % GN_LOG_TAIL_LINES];
+    free(*slot);
+    *slot = copy;
     if (t->wake)
         t->wake(t->wake_data);
     unlock_log_tail(t);

@@ -8,7 +8,7 @@
 /* The first row whose beginning fits. */
 static const struct {
     const char *event, *advice;
-} advices[] = {
+} advice_table[] = {
     {"store.write.failed", "free some space, check the disk: values are not kept until it works"},
     {"spaces.store.failed", "free some space or raise spaces-max: writes into spaces fail until it works"},
     {"spaces.refused", "see 'ghostnet kv space list'"},
@@ -44,26 +44,26 @@ static const struct {
 
 static const char *advice_of(const char *event)
 {
-    for (size_t i = 0; i < GN_ARRAY_LEN(advices); i++)
-        if (strncmp(event, advices[i].event, strlen(advices[i].event)) == 0)
-            return advices[i].advice;
+    for (size_t i = 0; i < GN_ARRAY_LEN(advice_table); i++)
+        if (strncmp(event, advice_table[i].event, strlen(advice_table[i].event)) == 0)
+            return advice_table[i].advice;
     return "see the log";
 }
 
 /* Peers are dropped every day, so the log does not warn; a user that asks what is wrong wants to know. */
-static bool is_trouble(enum gn_log_level level, const char *event)
+static bool is_relevant(enum gn_log_level level, const char *event)
 {
     return level == GN_LOG_ERROR || level == GN_LOG_WARN ||
            (level == GN_LOG_INFO &&
             (strcmp(event, "files.provider.dropped") == 0 || strcmp(event, "gossip.banned") == 0));
 }
 
-static void lock_troubles(struct gn_recent_errors *t)
+static void lock_errors(struct gn_recent_errors *t)
 {
     GN_CHECK(pthread_mutex_lock(&t->mutex) == 0);
 }
 
-static void unlock_troubles(struct gn_recent_errors *t)
+static void unlock_errors(struct gn_recent_errors *t)
 {
     GN_CHECK(pthread_mutex_unlock(&t->mutex) == 0);
 }
@@ -80,27 +80,27 @@ void gn_recent_errors_fini(struct gn_recent_errors *t)
 }
 
 /* Does a give way before b? */
-static bool gives_way_to(const struct gn_recent_error *a, const struct gn_recent_error *b)
+static bool is_evicted_before(const struct gn_recent_error *a, const struct gn_recent_error *b)
 {
     return a->level != b->level ? a->level > b->level : a->at < b->at;
 }
 
-static struct gn_recent_error *place_of_event(struct gn_recent_errors *t, const char *event, enum gn_log_level level)
+static struct gn_recent_error *slot_for_event(struct gn_recent_errors *t, const char *event, enum gn_log_level level)
 {
-    struct gn_recent_error *least = &t->items[0];
+    struct gn_recent_error *victim = &t->items[0];
     for (size_t i = 0; i < t->len; i++) {
         if (strcmp(t->items[i].event, event) == 0)
             return &t->items[i];
-        if (gives_way_to(&t->items[i], least))
-            least = &t->items[i];
+        if (is_evicted_before(&t->items[i], victim))
+            victim = &t->items[i];
     }
     if (t->len < GN_RECENT_ERRORS_MAX)
-        least = &t->items[t->len++];
-    *least = (struct gn_recent_error){.event = event, .level = level, .advice = advice_of(event)};
-    return least;
+        victim = &t->items[t->len++];
+    *victim = (struct gn_recent_error){.event = event, .level = level, .advice = advice_of(event)};
+    return victim;
 }
 
-static void forget_old_troubles(struct gn_recent_errors *t, gn_time_us now)
+static void expire_errors(struct gn_recent_errors *t, gn_time_us now)
 {
     for (size_t i = t->len; i-- > 0;)
         if (gn_time_sub(now, t->items[i].at) > GN_RECENT_ERRORS_FOR)
@@ -125,23 +125,23 @@ static void put_event_fields(char out[GN_RECENT_ERRORS_TEXT_MAX], const char *ev
 void gn_recent_errors_note(struct gn_recent_errors *t, enum gn_log_level level, const char *event,
                            const struct gn_field *fields, size_t fields_len, gn_time_us now)
 {
-    if (!is_trouble(level, event))
+    if (!is_relevant(level, event))
         return;
-    lock_troubles(t);
-    forget_old_troubles(t, now);
-    struct gn_recent_error *place = place_of_event(t, event, level);
-    place->level = level;
-    place->times++;
-    place->at = now;
-    put_event_fields(place->text, event, fields, fields_len);
-    unlock_troubles(t);
+    lock_errors(t);
+    expire_errors(t, now);
+    struct gn_recent_error *slot = slot_for_event(t, event, level);
+    slot->level = level;
+    slot->times++;
+    slot->at = now;
+    put_event_fields(slot->text, event, fields, fields_len);
+    unlock_errors(t);
 }
 
 size_t gn_recent_errors_list(struct gn_recent_errors *t, struct gn_recent_error out[GN_RECENT_ERRORS_MAX],
                              gn_time_us now)
 {
-    lock_troubles(t);
-    forget_old_troubles(t, now);
+    lock_errors(t);
+    expire_errors(t, now);
     size_t len = 0;
     for (size_t i = 0; i < t->len; i++) {
         size_t at = len++;
@@ -149,6 +149,6 @@ size_t gn_recent_errors_list(struct gn_recent_errors *t, struct gn_recent_error 
             out[at] = out[at - 1];
         out[at] = t->items[i];
     }
-    unlock_troubles(t);
+    unlock_errors(t);
     return len;
 }

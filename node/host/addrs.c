@@ -14,7 +14,7 @@
 
 #define LINE_MAX_BYTES 512U
 #define ROUTE_REJECT 0x200U
-#define IPV6_WEAK 0x21U /* IFA_F_TEMPORARY, IFA_F_DEPRECATED */
+#define IPV6_TEMPORARY 0x21U /* IFA_F_TEMPORARY, IFA_F_DEPRECATED */
 
 /* ---- Asking the system ---- */
 
@@ -45,7 +45,7 @@ static size_t split_columns(char *columns[], size_t cap, char *line)
     return n;
 }
 
-static void take_route4(struct routes *r, char *line)
+static void parse_route4(struct routes *r, char *line)
 {
     enum { NAME, TARGET, FLAGS = 3, METRIC = 6, MASK, LEN };
     char *c[LEN];
@@ -54,7 +54,7 @@ static void take_route4(struct routes *r, char *line)
         keep_lowest_metric(r->v4, &r->v4_metric, c[NAME], strtoul(c[METRIC], NULL, 10));
 }
 
-static void take_route6(struct routes *r, char *line)
+static void parse_route6(struct routes *r, char *line)
 {
     enum { TARGET, BITS, METRIC = 5, FLAGS = 8, NAME, LEN };
     char *c[LEN];
@@ -64,17 +64,17 @@ static void take_route6(struct routes *r, char *line)
 }
 
 /* A process that may not read the file knows no default route: all addresses of the machine are told then. */
-static void read_lines(const char *path, struct routes *r, void (*take)(struct routes *r, char *line))
+static void read_lines(const char *path, struct routes *r, void (*parse)(struct routes *r, char *line))
 {
     char line[LINE_MAX_BYTES];
     FILE *f = fopen(path, "re");
     while (f && fgets(line, sizeof line, f))
-        take(r, line);
+        parse(r, line);
     if (f)
         (void)fclose(f);
 }
 
-static bool is_inner(const char *name)
+static bool is_virtual(const char *name)
 {
     static const char *const prefixes[] = {"docker", "virbr",  "veth", "br-",   "cni",     "lxc",
                                            "lxdbr",  "podman", "vnet", "vmnet", "vboxnet", "kube-"};
@@ -86,7 +86,7 @@ static bool is_inner(const char *name)
     return access(path, F_OK) == 0;
 }
 
-static bool is_weak(const struct gn_addr *a)
+static bool is_temporary(const struct gn_addr *a)
 {
     enum { ADDR, FLAGS = 4, LEN };
     char line[LINE_MAX_BYTES], wanted[33], *c[LEN];
@@ -96,7 +96,7 @@ static bool is_weak(const struct gn_addr *a)
         (void)snprintf(wanted + 2 * i, 3, "%02x", a->ip[i]);
     while (f && fgets(line, sizeof line, f))
         if (split_columns(c, LEN, line) == LEN && strcmp(c[ADDR], wanted) == 0)
-            weak = (strtoul(c[FLAGS], NULL, 16) & IPV6_WEAK) != 0;
+            weak = (strtoul(c[FLAGS], NULL, 16) & IPV6_TEMPORARY) != 0;
     if (f)
         (void)fclose(f);
     return weak;
@@ -123,8 +123,8 @@ size_t gn_addrs_read(struct gn_addrs_entry out[GN_ADDRS_MAX])
     size_t n = 0;
     if (uv_interface_addresses(&list, &len) != 0)
         return 0;
-    read_lines("/proc/net/route", &r, take_route4);
-    read_lines("/proc/net/ipv6_route", &r, take_route6);
+    read_lines("/proc/net/route", &r, parse_route4);
+    read_lines("/proc/net/ipv6_route", &r, parse_route6);
     for (int i = 0; i < len && n < GN_ADDRS_MAX; i++) {
         struct gn_addr a = addr_of(&list[i]);
         if (a.family == GN_ADDR_NONE)
@@ -132,8 +132,8 @@ size_t gn_addrs_read(struct gn_addrs_entry out[GN_ADDRS_MAX])
         bool is_routed = strcmp(list[i].name, a.family == GN_ADDR_V4 ? r.v4 : r.v6) == 0;
         out[n++] = (struct gn_addrs_entry){.addr = a,
                                            .is_routed = is_routed,
-                                           .is_weak = is_weak(&a),
-                                           .is_inner = !is_routed && is_inner(list[i].name)};
+                                           .is_temporary = is_temporary(&a),
+                                           .is_virtual = !is_routed && is_virtual(list[i].name)};
     }
     uv_free_interface_addresses(list, len);
     return n;
@@ -141,7 +141,7 @@ size_t gn_addrs_read(struct gn_addrs_entry out[GN_ADDRS_MAX])
 
 /* ---- Judging ---- */
 
-bool gn_addrs_has_way_out(const struct gn_addrs_entry *list, size_t len)
+bool gn_addrs_has_default_route(const struct gn_addrs_entry *list, size_t len)
 {
     for (size_t i = 0; i < len; i++)
         if (list[i].is_routed)
@@ -156,10 +156,10 @@ static unsigned rank_of(const struct gn_addrs_entry *e)
     if (gn_addr_is_loopback(&e->addr))
         return LOOPBACK;
     if (!gn_addr_is_private(&e->addr))
-        return BEST + (e->is_weak ? 2U : 0U) + (e->is_routed ? 0U : 1U);
+        return BEST + (e->is_temporary ? 2U : 0U) + (e->is_routed ? 0U : 1U);
     if (e->is_routed)
         return LAN;
-    return e->is_inner ? NEVER : OTHER_LAN;
+    return e->is_virtual ? NEVER : OTHER_LAN;
 }
 
 size_t gn_addrs_choose(struct gn_addr *out, size_t cap, const struct gn_addrs_entry *list, size_t len, uint8_t family)
@@ -213,7 +213,7 @@ uint64_t gn_addrs_digest(const struct gn_addrs_entry *list, size_t len)
 {
     uint64_t sum = 0;
     for (size_t i = 0; i < len; i++) {
-        if (list[i].is_inner || gn_addr_is_loopback(&list[i].addr))
+        if (list[i].is_virtual || gn_addr_is_loopback(&list[i].addr))
             continue;
         uint64_t x = UINT64_C(0xcbf29ce484222325) ^ (list[i].is_routed ? 1U : 0U);
         for (size_t j = 0; j < sizeof list[i].addr.ip; j++)
@@ -318,7 +318,7 @@ void gn_addrs_refresh(struct gn_addrs_self *s, const struct gn_overlay *overlay,
     }
     set_advertised(s, &candidates, bound, len);
     s->own_len = gn_addrs_order(s->own, GN_SELF_ADDRS_MAX, own.addrs, own.len);
-    s->is_local = on_loopback || (entries_len > 0 && !gn_addrs_has_way_out(entries, entries_len));
+    s->is_local = on_loopback || (entries_len > 0 && !gn_addrs_has_default_route(entries, entries_len));
 }
 
 bool gn_addrs_poll(struct gn_addrs_self *s, const struct gn_overlay *overlay)

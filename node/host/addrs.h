@@ -17,9 +17,9 @@
 /* An address of an interface; port 0. */
 struct gn_addrs_entry {
     struct gn_addr addr;
-    bool is_routed; /* the default route of its family goes over this interface */
-    bool is_weak;   /* IPv6, temporary or deprecated: it ends soon */
-    bool is_inner;  /* a bridge to containers or virtual machines, or the end of one: no other node is there */
+    bool is_routed;    /* the default route of its family goes over this interface */
+    bool is_temporary; /* IPv6, temporary or deprecated: it ends soon */
+    bool is_virtual;   /* a bridge to containers or virtual machines, or the end of one: no other node is there */
 };
 
 /* Fills at most GN_ADDRS_MAX. Link-local addresses of IPv6 are left out: they need a zone. */
@@ -36,7 +36,7 @@ size_t gn_addrs_choose(struct gn_addr *out, size_t cap, const struct gn_addrs_en
 size_t gn_addrs_order(struct gn_addr *out, size_t cap, const struct gn_addr *addrs, size_t len);
 
 /* Does a way lead out of the networks that these belong to? */
-bool gn_addrs_has_way_out(const struct gn_addrs_entry *list, size_t len);
+bool gn_addrs_has_default_route(const struct gn_addrs_entry *list, size_t len);
 
 /* Equal as long as no node would dial another address: an address that is only confirmed for longer changes nothing,
  * nor does the bridge of a container that begins. */

@@ -41,8 +41,8 @@ struct gn_bootstrap {
     size_t peers_len;
     uv_timer_t timer;
     struct gn_rng rng;
-    unsigned held; /* by the timer and by attempts in progress; freed at 0 */
-    bool first_over, joined, stopped, closing;
+    unsigned refs; /* by the timer and by attempts in progress; freed at 0 */
+    bool first_round_done, joined, stopped, closing;
     gn_time_us first_until;   /* the start does not wait longer, even for a name that is still being resolved */
     size_t saved;             /* the size of the table when it was last saved */
     uint64_t network_changes; /* the host's count at the last tick */
@@ -50,7 +50,7 @@ struct gn_bootstrap {
 
 static void release_bootstrap(struct gn_bootstrap *b)
 {
-    if (--b->held > 0)
+    if (--b->refs > 0)
         return;
     gn_rng_wipe(&b->rng);
     free(b);
@@ -171,7 +171,7 @@ enum gn_err gn_bootstrap_peer(struct gn_bootstrap *b, const char *typed, gn_time
     struct joining *j = calloc(1, sizeof *j);
     if (!j)
         return GN_E_NO_MEMORY;
-    b->held++;
+    b->refs++;
     j->bootstrap = b;
     j->fn = fn;
     j->data = data;
@@ -198,7 +198,7 @@ enum gn_err gn_bootstrap_peer(struct gn_bootstrap *b, const char *typed, gn_time
     if (!err)
         err = gn_resolve_begin(&resolve, b->config.loop, gn_alloc_default(), host_port, on_resolved, j);
     if (err) {
-        b->held--;
+        b->refs--;
         free(j);
     }
     return err;
@@ -223,9 +223,9 @@ static void save_table(struct gn_bootstrap *b, size_t peers)
 /* Reports the node as started, whether or not a peer has replied. */
 static void end_first_wait(struct gn_bootstrap *b)
 {
-    if (b->first_over)
+    if (b->first_round_done)
         return;
-    b->first_over = true;
+    b->first_round_done = true;
     b->joined = b->joined || gn_overlay_peers_len(gn_host_overlay(b->config.host)) > 0;
     if (b->peers_len > 0 && !b->joined)
         GN_LOG(b->config.log, GN_LOG_WARN, "bootstrap.nobody", GN_F_U64("configured", b->peers_len),
@@ -255,8 +255,8 @@ static void note_failure(struct configured *c, enum gn_err err)
 static void note_success(struct configured *c, const struct gn_contact *peer, gn_time_us rtt)
 {
     struct gn_bootstrap *b = c->bootstrap;
-    const bool is_news = c->err || !gn_addr_eq(&c->contact.addr, &peer->addr);
-    GN_LOG(b->config.log, is_news ? GN_LOG_INFO : GN_LOG_DEBUG, "bootstrap.answered", GN_F_ID("id", &peer->id),
+    const bool changed = c->err || !gn_addr_eq(&c->contact.addr, &peer->addr);
+    GN_LOG(b->config.log, changed ? GN_LOG_INFO : GN_LOG_DEBUG, "bootstrap.answered", GN_F_ID("id", &peer->id),
            GN_F_ADDR("addr", &peer->addr), GN_F_U64("rtt_us", rtt));
     c->contact = *peer;
     c->err = GN_OK;
@@ -284,7 +284,7 @@ static void join_configured(struct configured *c)
 {
     struct gn_bootstrap *b = c->bootstrap;
     c->joining = true;
-    const enum gn_err err = gn_bootstrap_peer(b, c->text, b->first_over ? ROUND : FIRST_ROUND, on_peer, c);
+    const enum gn_err err = gn_bootstrap_peer(b, c->text, b->first_round_done ? ROUND : FIRST_ROUND, on_peer, c);
     if (err)
         on_peer(c, err, NULL, 0);
 }
@@ -393,7 +393,7 @@ static void on_timer(uv_timer_t *timer)
         return;
     if (now >= b->first_until)
         end_first_wait(b);
-    if (!b->first_over)
+    if (!b->first_round_done)
         return;
     b->joined = b->joined || peers > 0;
     save_table(b, peers);
@@ -412,7 +412,7 @@ enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstra
         return err;
     }
     b->config = *config;
-    b->held = 1;
+    b->refs = 1;
     b->first_until = gn_time_add(gn_os_clock_now(), FIRST_ROUND + GN_MS(500));
     (void)uv_timer_init(config->loop, &b->timer);
     b->timer.data = b;
@@ -454,7 +454,7 @@ void gn_bootstrap_stop(struct gn_bootstrap *b)
 
 bool gn_bootstrap_done(const struct gn_bootstrap *b)
 {
-    return b->joined || (b->first_over && gn_config_len(b->config.settings, GN_CONF_BOOTSTRAP) == 0);
+    return b->joined || (b->first_round_done && gn_config_len(b->config.settings, GN_CONF_BOOTSTRAP) == 0);
 }
 
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr)

@@ -45,8 +45,8 @@ struct gn_host {
     struct gn_overlay *overlay;
     struct gn_outbox *outbox;
     struct gn_uv_udp *udp;
-    struct gn_addr wanted[2]; /* where we listen, with real ports, whether or not the socket is open now */
-    size_t wanted_len;
+    struct gn_addr listen_addrs[2]; /* where we listen, with real ports, whether or not the socket is open now */
+    size_t listen_addrs_len;
     uv_timer_t reopen; /* runs while one of them is missing */
     struct gn_backoff reopen_wait;
     uint64_t network_changes;
@@ -77,9 +77,9 @@ struct gn_host {
     struct gn_host_command_entry *commands, **commands_end;
 
     struct gn_addrs_self addrs;
-    struct gn_uv_udp *stranger; /* for dial-backs; NULL: none was made yet */
-    struct gn_recent_sends met; /* addresses that something else than queries went to */
-    struct gn_addr met_last;
+    struct gn_uv_udp *second_port;    /* for dial-backs; NULL: none was made yet */
+    struct gn_recent_sends contacted; /* addresses that something else than queries went to */
+    struct gn_addr contacted_last;
     struct gn_demux_counters demux;
     const struct gn_host_paths *paths; /* NULL: nothing looks after them */
     struct gn_host_store *store;
@@ -92,7 +92,7 @@ struct gn_host_op {
     bool hops; /* fn wants them */
 };
 
-static void host_share_self(struct gn_host *h);
+static void update_self(struct gn_host *h);
 static enum gn_err host_step(struct gn_host *h, struct gn_input *in);
 static enum gn_err host_input(struct gn_host *h, struct gn_input *in);
 static void host_receive(struct gn_host *h, struct gn_uv_udp *by, const struct gn_udp_packet *packet);
@@ -115,9 +115,9 @@ size_t gn_host_listen(const struct gn_host *h, struct gn_addr out[2])
 }
 
 /* What is open now is what we want to listen on from now on. */
-static void host_listen_keep(struct gn_host *h)
+static void remember_listen_addrs(struct gn_host *h)
 {
-    h->wanted_len = gn_host_listen(h, h->wanted);
+    h->listen_addrs_len = gn_host_listen(h, h->listen_addrs);
     gn_backoff_init(&h->reopen_wait, FIRST_WAIT, LONGEST_WAIT);
 }
 
@@ -130,7 +130,7 @@ static void announce_network_change(struct gn_host *h)
 {
     h->network_changes++;
     gn_seal_network_changed(h->seal, gn_os_clock_now());
-    host_share_self(h);
+    update_self(h);
     struct gn_input in = {.type = GN_IN_NET_CHANGED};
     host_input(h, &in);
     host_run(h);
@@ -149,10 +149,10 @@ static void on_reopen(uv_timer_t *timer)
     struct gn_host *h = timer->data;
     struct gn_addr bound;
     size_t missing = 0, opened = 0;
-    for (size_t i = 0; i < h->wanted_len; i++) {
-        if (gn_uv_udp_bound(h->udp, &bound, h->wanted[i].family) == GN_OK)
+    for (size_t i = 0; i < h->listen_addrs_len; i++) {
+        if (gn_uv_udp_bound(h->udp, &bound, h->listen_addrs[i].family) == GN_OK)
             continue;
-        if (gn_uv_udp_open(h->udp, &h->wanted[i]) == GN_OK)
+        if (gn_uv_udp_open(h->udp, &h->listen_addrs[i]) == GN_OK)
             opened++;
         else
             missing++;
@@ -167,8 +167,8 @@ void gn_host_network_changed(struct gn_host *h)
 {
     size_t missing = 0;
     gn_nat_type_reset(&h->nat_type);
-    for (size_t i = 0; i < h->wanted_len; i++)
-        missing += gn_uv_udp_open(h->udp, &h->wanted[i]) != GN_OK; /* which says why */
+    for (size_t i = 0; i < h->listen_addrs_len; i++)
+        missing += gn_uv_udp_open(h->udp, &h->listen_addrs[i]) != GN_OK; /* which says why */
     gn_backoff_reset(&h->reopen_wait);
     if (missing > 0)
         schedule_reopen(h);
@@ -200,18 +200,18 @@ static void host_free_command(struct gn_host *h, struct gn_host_command_entry *e
 }
 
 /* The caller hears the event; after DONE the operation is forgotten. */
-static void host_tell_op(struct gn_host *h, const struct gn_op_event *event)
+static void notify_op(struct gn_host *h, const struct gn_op_event *event)
 {
     struct gn_host_op *op = gn_map_get(&h->ops, &event->op);
     if (!op)
         return;
-    struct gn_host_op told = *op;
+    struct gn_host_op copy = *op;
     if (event->type == GN_OPEV_DONE)
         (void)gn_map_remove(&h->ops, &event->op);
     if (h->watcher)
-        h->watcher->on_event(h->watcher->data, told.type, event);
-    if (told.fn && (told.hops || event->type != GN_OPEV_HOP))
-        told.fn(told.data, event);
+        h->watcher->on_event(h->watcher->data, copy.type, event);
+    if (copy.fn && (copy.hops || event->type != GN_OPEV_HOP))
+        copy.fn(copy.data, event);
 }
 
 void gn_host_watch(struct gn_host *h, const struct gn_host_watcher *watcher)
@@ -233,7 +233,7 @@ static void host_run_commands(struct gn_host *h)
         gn_op_id op = e->command.op;
         enum gn_err err = host_step(h, &in);
         if (err)
-            host_tell_op(h, &(struct gn_op_event){.op = op, .type = GN_OPEV_DONE, .err = err});
+            notify_op(h, &(struct gn_op_event){.op = op, .type = GN_OPEV_DONE, .err = err});
         host_free_command(h, e);
         e = next;
     }
@@ -271,9 +271,9 @@ enum gn_err gn_host_command(struct gn_host *h, gn_op_id *op, const struct gn_com
         h->next_op = 1;
     e->command.op = h->next_op;
     e->command.flags |= GN_CMDF_STRETCH;
-    const struct gn_host_op asker = {
+    const struct gn_host_op caller = {
         .fn = fn, .data = data, .type = command->type, .hops = (command->flags & GN_CMDF_EXPLAIN) != 0};
-    enum gn_err err = gn_map_set(&h->ops, &e->command.op, &asker);
+    enum gn_err err = gn_map_set(&h->ops, &e->command.op, &caller);
     if (err) {
         host_free_command(h, e);
         return err;
@@ -303,13 +303,14 @@ static void host_cancel_ops(struct gn_host *h)
     for (uint32_t cursor = 0; gn_map_next(&h->ops, &cursor, &key, &value);) {
         gn_op_id op = 0;
         memcpy(&op, key, sizeof op);
-        host_tell_op(h, &(struct gn_op_event){.op = op, .type = GN_OPEV_DONE, .err = GN_E_CANCELLED});
+        notify_op(h, &(struct gn_op_event){.op = op, .type = GN_OPEV_DONE, .err = GN_E_CANCELLED});
     }
 }
 
 /* ---- Overlay queries that came by stream, and answers to ours: inputs of the overlay ---- */
 
-static enum gn_err on_asked(void *owner, struct gn_link_query *q, const struct gn_contact *peer, struct gn_slice body)
+static enum gn_err on_stream_query(void *owner, struct gn_link_query *q, const struct gn_contact *peer,
+                                   struct gn_slice body)
 {
     struct gn_host *h = owner;
     uint64_t token = gn_replies_add(&h->replies, NULL, q);
@@ -334,7 +335,7 @@ static void on_forget(void *owner, struct gn_link_query *q)
     gn_replies_forget_stream(&h->replies, q);
 }
 
-static void on_answered(void *owner, uint64_t txid, const struct gn_contact *peer, struct gn_slice body)
+static void on_stream_reply(void *owner, uint64_t txid, const struct gn_contact *peer, struct gn_slice body)
 {
     struct gn_host *h = owner;
     struct gn_input in = {.type = GN_IN_REPLY};
@@ -354,7 +355,7 @@ static void on_failed(void *owner, uint64_t txid, enum gn_err err)
 }
 
 static const struct gn_link_queries_ops ops = {
-    .asked = on_asked, .forget = on_forget, .answered = on_answered, .failed = on_failed};
+    .asked = on_stream_query, .forget = on_forget, .answered = on_stream_reply, .failed = on_failed};
 
 /* Overlay queries on QUIC streams. */
 static void host_query_start(struct gn_host *h)
@@ -387,7 +388,7 @@ bool gn_host_is_own_ip(const struct gn_host *h, const struct gn_addr *addr)
 }
 
 /* Finds our addresses anew and tells the overlay. */
-static void host_share_self(struct gn_host *h)
+static void update_self(struct gn_host *h)
 {
     struct gn_addr known[GN_HOST_ADDRS_MAX + GN_HOST_OUTER_MAX], bound[2];
     gn_addrs_refresh(&h->addrs, h->overlay, bound, gn_host_listen(h, bound));
@@ -408,10 +409,10 @@ static void host_share_self(struct gn_host *h)
 }
 
 /* The same, if peers see us elsewhere now, or an address has been proved. */
-static void host_check_self(struct gn_host *h)
+static void poll_self(struct gn_host *h)
 {
     if (gn_addrs_poll(&h->addrs, h->overlay))
-        host_share_self(h);
+        update_self(h);
 }
 
 enum gn_err gn_host_offer_addr(struct gn_host *h, const struct gn_addr *addr)
@@ -419,7 +420,7 @@ enum gn_err gn_host_offer_addr(struct gn_host *h, const struct gn_addr *addr)
     const enum gn_err err = gn_addrs_offer(&h->addrs, addr);
     if (err)
         return err == GN_E_EXISTS ? GN_OK : err;
-    host_share_self(h);
+    update_self(h);
     host_run_soon(h);
     return GN_OK;
 }
@@ -428,7 +429,7 @@ void gn_host_withdraw_addr(struct gn_host *h, const struct gn_addr *addr)
 {
     if (h->closing || !gn_addrs_withdraw(&h->addrs, addr))
         return;
-    host_share_self(h);
+    update_self(h);
     host_run_soon(h);
 }
 
@@ -439,9 +440,9 @@ bool gn_host_is_proved(const struct gn_host *h, const struct gn_addr *addr)
 
 /* ---- This machine's clock, that of the network, and what becomes of things when the two part ---- */
 
-#define UNSURE GN_MINUTES(10) /* after a start: a clock that was wrong is usually set by then */
-#define BACK_S 60             /* further back than that, and what seemed over may not be */
-#define AGAIN_WITHIN GN_MINUTES(10)
+#define CLOCK_SETTLE_TIME GN_MINUTES(10) /* after a start: a clock that was wrong is usually set by then */
+#define CLOCK_STEP_BACK_S 60             /* further back than that, and what seemed over may not be */
+#define REPUBLISH_TIMEOUT GN_MINUTES(10)
 
 /* This machine's clock now, whatever peers say. */
 static gn_wall_s host_clock(struct gn_host *h, gn_time_us now)
@@ -472,7 +473,7 @@ gn_wall_s gn_host_wall_past(struct gn_host *h)
     struct gn_seal_time time;
     gn_wall_s own = gn_os_clock_wall(), wall = gn_host_wall(h);
     gn_host_time(h, &time);
-    if (time.heard == 0 && gn_time_sub(gn_os_clock_now(), h->began) < UNSURE)
+    if (time.heard == 0 && gn_time_sub(gn_os_clock_now(), h->began) < CLOCK_SETTLE_TIME)
         return 0;
     if (time.state == GN_SEAL_TIME_UNKNOWN && time.ahead_s > 0) /* unknown which is right: the slower one */
         own = (uint64_t)time.ahead_s < own ? own - (uint64_t)time.ahead_s : 0;
@@ -480,15 +481,15 @@ gn_wall_s gn_host_wall_past(struct gn_host *h)
 }
 
 /* While the time was too late the overlay took our own records for expired, and publishes them no more. */
-static void publish_again(struct gn_host *h)
+static void republish_after_clock_step(struct gn_host *h)
 {
     gn_op_id op = 0;
     int64_t latest = h->lead_s;
     h->lead_known = false;
     (void)gn_host_wall(h);
-    if (latest - h->lead_s <= BACK_S)
+    if (latest - h->lead_s <= CLOCK_STEP_BACK_S)
         return;
-    struct gn_command again = {.type = GN_CMD_REPUBLISH, .timeout_us = AGAIN_WITHIN};
+    struct gn_command again = {.type = GN_CMD_REPUBLISH, .timeout_us = REPUBLISH_TIMEOUT};
     enum gn_err err = gn_host_command(h, &op, &again, NULL, NULL);
     GN_LOG(h->config.log, GN_LOG_INFO, "clock.republish", GN_F_I64("back_s", latest - h->lead_s), GN_F_ERR("err", err));
 }
@@ -502,8 +503,8 @@ static void host_run_seal(struct gn_host *h)
     gn_seal_timer(h->seal, now, host_clock(h, now));
     gn_seal_epoch_key(h->seal, after);
     if (memcmp(before, after, sizeof before) != 0)
-        host_share_self(h);
-    publish_again(h);
+        update_self(h);
+    republish_after_clock_step(h);
 }
 
 void gn_host_clock_changed(struct gn_host *h)
@@ -516,49 +517,49 @@ void gn_host_clock_changed(struct gn_host *h)
  * lets in a peer that was sent something: most of them only from that very address and port. So a dial-back that shall
  * prove anything comes from a second port, and nothing else does. It is opened for the first one ---- */
 
-static void stranger_on_packet(void *owner, const struct gn_udp_packet *packet)
+static void on_second_port_packet(void *owner, const struct gn_udp_packet *packet)
 {
     struct gn_host *h = owner;
-    host_receive(h, h->stranger, packet);
+    host_receive(h, h->second_port, packet);
 }
 
-static void stranger_open_port(struct gn_host *h)
+static void open_second_port(struct gn_host *h)
 {
     struct gn_uv_udp_config config = {.pool = h->config.pool,
                                       .alloc = h->config.alloc,
                                       .log = h->config.log,
-                                      .receive = stranger_on_packet,
+                                      .receive = on_second_port_packet,
                                       .owner = h};
-    if (gn_uv_udp_new(&h->stranger, &config) != GN_OK)
+    if (gn_uv_udp_new(&h->second_port, &config) != GN_OK)
         return;
-    for (size_t i = 0; i < h->wanted_len; i++) {
-        struct gn_addr any = h->wanted[i];
+    for (size_t i = 0; i < h->listen_addrs_len; i++) {
+        struct gn_addr any = h->listen_addrs[i];
         any.port = 0;
-        if (gn_uv_udp_open(h->stranger, &any) != GN_OK)
+        if (gn_uv_udp_open(h->second_port, &any) != GN_OK)
             continue; /* it says why; our own port must do then */
     }
 }
 
 /* The port for dial-backs to this family; our own one when there is none. */
-static struct gn_uv_udp *host_stranger(struct gn_host *h, uint8_t family)
+static struct gn_uv_udp *dial_back_socket(struct gn_host *h, uint8_t family)
 {
     struct gn_addr bound;
-    if (!h->stranger)
-        stranger_open_port(h);
-    return h->stranger && gn_uv_udp_bound(h->stranger, &bound, family) == GN_OK ? h->stranger : h->udp;
+    if (!h->second_port)
+        open_second_port(h);
+    return h->second_port && gn_uv_udp_bound(h->second_port, &bound, family) == GN_OK ? h->second_port : h->udp;
 }
 
 void gn_host_note_sent(struct gn_host *h, const struct gn_addr *addr)
 {
-    if (gn_addr_same_ip(addr, &h->met_last)) /* a train of packets */
+    if (gn_addr_same_ip(addr, &h->contacted_last)) /* a train of packets */
         return;
-    h->met_last = *addr;
-    gn_recent_sends_note(&h->met, addr, gn_os_clock_now());
+    h->contacted_last = *addr;
+    gn_recent_sends_note(&h->contacted, addr, gn_os_clock_now());
 }
 
 /* ---- What node/traversal needs of the host: probes, packets that came through a relay, the port ---- */
 
-#define PROBE_WAITS GN_SECONDS(8)
+#define PROBE_TIMEOUT GN_SECONDS(8)
 
 void gn_host_set_paths(struct gn_host *h, const struct gn_host_paths *paths)
 {
@@ -578,7 +579,7 @@ static void send_probe(struct gn_host *h, struct gn_uv_udp *udp, uint64_t cookie
                                             .to = to,
                                             .body = gn_slice_of(body, body_len),
                                             .brief = true,
-                                            .expires_at = gn_time_add(now, PROBE_WAITS)};
+                                            .expires_at = gn_time_add(now, PROBE_TIMEOUT)};
     if (gn_seal_query(h->seal, packet, &len, &request, now))
         return;
     gn_host_note_sent(h, &to->addr);
@@ -593,7 +594,7 @@ void gn_host_probe(struct gn_host *h, uint64_t cookie, const struct gn_contact *
 void gn_host_probe_aside(struct gn_host *h, uint64_t cookie, const struct gn_contact *to)
 {
     if (!h->closing)
-        send_probe(h, host_stranger(h, to->addr.family), cookie, to);
+        send_probe(h, dial_back_socket(h, to->addr.family), cookie, to);
 }
 
 void gn_host_deliver(struct gn_host *h, const struct gn_udp_packet *packet)
@@ -630,7 +631,7 @@ struct gn_uv_udp *gn_host_udp(const struct gn_host *h)
 }
 
 /* A train of QUIC to a relayed address; `host` is the host. */
-static bool host_relay_train(void *host, struct gn_udp_train *train, uint8_t *buf)
+static bool relay_batch(void *host, struct gn_udp_train *train, uint8_t *buf)
 {
     const struct gn_host *h = host;
 
@@ -663,15 +664,16 @@ static void input_query(struct gn_host *h, const struct gn_seal_event *ev)
     if (token == 0)
         return; /* no memory: the asker will try again */
     struct gn_input in = {.type = GN_IN_QUERY};
-    in.u.query = (struct gn_input_query){.reply_to = token,
-                                         .via = GN_VIA_DATAGRAM,
-                                         .addr = ev->addr,
-                                         .addr_proved = ev->addr_proved,
-                                         .is_acquainted = gn_recent_sends_lately(&h->met, &ev->addr, gn_os_clock_now()),
-                                         .has_self = ev->has_self,
-                                         .self = ev->self,
-                                         .reply_max = ev->reply_body_max,
-                                         .body = ev->body};
+    in.u.query =
+        (struct gn_input_query){.reply_to = token,
+                                .via = GN_VIA_DATAGRAM,
+                                .addr = ev->addr,
+                                .addr_proved = ev->addr_proved,
+                                .is_acquainted = gn_recent_sends_lately(&h->contacted, &ev->addr, gn_os_clock_now()),
+                                .has_self = ev->has_self,
+                                .self = ev->self,
+                                .reply_max = ev->reply_body_max,
+                                .body = ev->body};
     memcpy(in.u.query.client_key, ev->client_key, sizeof in.u.query.client_key);
     struct gn_reply_route none;
     if (host_input(h, &in) == GN_E_LIMIT) /* no answer will come; others wait for theirs */
@@ -783,8 +785,8 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
     enum gn_err err = gn_seal_query(h->seal, packet, &len, &request, now);
     const struct gn_addr *to = &fx->u.query.to.addr;
     if (!err)
-        err =
-            gn_uv_udp_send_one(fx->u.query.is_dial_back ? host_stranger(h, to->family) : h->udp, to, NULL, packet, len);
+        err = gn_uv_udp_send_one(fx->u.query.is_dial_back ? dial_back_socket(h, to->family) : h->udp, to, NULL, packet,
+                                 len);
     if (err) {
         struct gn_input in = {.type = GN_IN_QUERY_FAILED, .u.failed = {.txid = txid, .err = err}};
         host_input(h, &in);
@@ -830,7 +832,7 @@ static void run_effect(struct gn_host *h, const struct gn_effect *fx)
         gn_host_store_request(h->store, &fx->u.store);
         return;
     case GN_FX_OP:
-        host_tell_op(h, &fx->u.op);
+        notify_op(h, &fx->u.op);
         return;
     }
 }
@@ -864,7 +866,7 @@ static void host_run(struct gn_host *h)
     }
     h->stepping = false;
     h->hour = gn_seal_hour(h->seal);
-    host_check_self(h);
+    poll_self(h);
     set_timer(h);
 }
 
@@ -874,7 +876,7 @@ static void on_timer(uv_timer_t *timer)
 {
     struct gn_host *h = timer->data;
     h->timer_due = GN_TIME_NEVER;
-    h->met_last.family = GN_ADDR_NONE; /* peers that are still written to are noted again */
+    h->contacted_last.family = GN_ADDR_NONE; /* peers that are still written to are noted again */
     if (gn_seal_deadline(h->seal) <= gn_os_clock_now())
         host_run_seal(h);
     struct gn_input in = {.type = GN_IN_TIMER};
@@ -976,7 +978,7 @@ static enum gn_err open_port(struct gn_host *h, struct gn_addr *failed)
     }
     h->config.listen = NULL; /* only borrowed */
     if (!err)
-        host_listen_keep(h);
+        remember_listen_addrs(h);
     return err;
 }
 
@@ -1085,8 +1087,7 @@ static enum gn_err make_links(struct gn_host *h)
 {
     if (!h->config.links)
         return GN_OK;
-    struct gn_uv_links_config config = {
-        .loop = h->config.loop, .udp = h->udp, .relay = host_relay_train, .relay_owner = h};
+    struct gn_uv_links_config config = {.loop = h->config.loop, .udp = h->udp, .relay = relay_batch, .relay_owner = h};
     config.quic.alloc = h->config.alloc;
     config.quic.log = h->config.log;
     config.quic.conns_max = h->config.connections_max;
@@ -1176,12 +1177,12 @@ void gn_host_close(struct gn_host *h, void (*closed)(void *data), void *data)
     end_journal(h);
     h->closed = closed;
     h->closed_data = data;
-    h->closing_parts = h->stranger ? 5 : 4;
+    h->closing_parts = h->second_port ? 5 : 4;
     uv_close((uv_handle_t *)&h->timer, on_handle_closed);
     uv_close((uv_handle_t *)&h->reopen, on_handle_closed);
     uv_close((uv_handle_t *)&h->idle, on_handle_closed);
-    if (h->stranger)
-        gn_uv_udp_close(h->stranger, on_part_closed, h);
+    if (h->second_port)
+        gn_uv_udp_close(h->second_port, on_part_closed, h);
     if (h->links)
         gn_uv_links_close(h->uv_links, on_links_closed, h);
     else
@@ -1233,7 +1234,7 @@ enum gn_err gn_host_new(struct gn_host **out, struct gn_addr *failed, const stru
             gn_uv_udp_close(h->udp, on_part_closed, h);
         return err;
     }
-    host_share_self(h);
+    update_self(h);
     restore_table(h);
     host_run(h);
     *out = h;

@@ -6,15 +6,15 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define ROOM_FIRST ((size_t)64 << 10)
-#define ROOM_MAX ((size_t)64 << 20) /* 512 of the longest records are half of it */
+#define BUFFER_INITIAL ((size_t)64 << 10)
+#define BUFFER_MAX ((size_t)64 << 20) /* 512 of the longest records are half of it */
 
 struct gn_host_journal {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     FILE *file; /* NULL: it could not be written */
-    uint8_t *room;
-    size_t room_len;
+    uint8_t *buffer;
+    size_t buffer_len;
 };
 
 static void fail_journal(struct gn_host_journal *j, enum gn_err err)
@@ -36,15 +36,15 @@ enum gn_err gn_host_journal_open(struct gn_host_journal **out, const char *path,
         err = gn_err_from_errno(errno);
     }
     if (j) {
-        *j = (struct gn_host_journal){.alloc = alloc, .log = log, .room_len = ROOM_FIRST};
+        *j = (struct gn_host_journal){.alloc = alloc, .log = log, .buffer_len = BUFFER_INITIAL};
     }
     if (fd >= 0) {
-        j->room = gn_alloc_zeroed(alloc, 1, j->room_len);
+        j->buffer = gn_alloc_zeroed(alloc, 1, j->buffer_len);
         j->file = fdopen(fd, "w");
         if (!j->file) {
             (void)close(fd);
         }
-        err = j->room && j->file ? GN_OK : GN_E_NO_MEMORY;
+        err = j->buffer && j->file ? GN_OK : GN_E_NO_MEMORY;
     }
     if (err != GN_OK) {
         gn_host_journal_close(j);
@@ -56,15 +56,15 @@ enum gn_err gn_host_journal_open(struct gn_host_journal **out, const char *path,
     return GN_OK;
 }
 
-static bool grow_journal_room(struct gn_host_journal *j)
+static bool grow_buffer(struct gn_host_journal *j)
 {
-    uint8_t *room = j->room_len < ROOM_MAX ? gn_alloc_resize(j->alloc, j->room, 2U * j->room_len) : NULL;
+    uint8_t *buffer = j->buffer_len < BUFFER_MAX ? gn_alloc_resize(j->alloc, j->buffer, 2U * j->buffer_len) : NULL;
 
-    if (room) {
-        j->room = room;
-        j->room_len *= 2U;
+    if (buffer) {
+        j->buffer = buffer;
+        j->buffer_len *= 2U;
     }
-    return room != NULL;
+    return buffer != NULL;
 }
 
 void gn_host_journal_item(struct gn_host_journal *j, const struct gn_journal_item *item)
@@ -75,14 +75,14 @@ void gn_host_journal_item(struct gn_host_journal *j, const struct gn_journal_ite
     if (!j || !j->file) {
         return;
     }
-    for (bool room = true; w.overflow && room && err == GN_OK; room = !w.overflow || grow_journal_room(j)) {
-        gn_writer_init(&w, j->room, j->room_len);
+    for (bool retry = true; w.overflow && retry && err == GN_OK; retry = !w.overflow || grow_buffer(j)) {
+        gn_writer_init(&w, j->buffer, j->buffer_len);
         err = gn_journal_write(&w, item);
     }
     if (err == GN_OK && w.overflow) {
         err = GN_E_NO_MEMORY;
     }
-    if (err == GN_OK && (fwrite(j->room, 1, w.len, j->file) != w.len || ferror(j->file))) {
+    if (err == GN_OK && (fwrite(j->buffer, 1, w.len, j->file) != w.len || ferror(j->file))) {
         err = gn_err_from_errno(errno);
     }
     if (err != GN_OK) {
@@ -108,6 +108,6 @@ void gn_host_journal_close(struct gn_host_journal *j)
     if (j->file && fclose(j->file) != 0) {
         GN_LOG(j->log, GN_LOG_ERROR, "journal.write.failed", GN_F_ERR("err", gn_err_from_errno(errno)));
     }
-    gn_alloc_free(j->alloc, j->room);
+    gn_alloc_free(j->alloc, j->buffer);
     gn_alloc_free(j->alloc, j);
 }

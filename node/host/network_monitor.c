@@ -36,7 +36,7 @@ struct gn_network_monitor {
     struct gn_addr seen;   /* where peers saw us last */
     gn_time_us suspended;  /* boot time ahead of monotonic time */
     int64_t wall_ahead_s;  /* wall time ahead of boot time */
-    unsigned parts;
+    unsigned open_handles;
 };
 
 static uint64_t digest_addrs(void)
@@ -131,7 +131,7 @@ static int64_t wall_ahead(void)
 }
 
 /* A router that has got another public address does not tell; peers do, when they answer. */
-static bool is_seen_elsewhere(struct gn_network_monitor *w)
+static bool observed_ip_changed(struct gn_network_monitor *w)
 {
     struct gn_addr seen = gn_overlay_observed(gn_host_overlay(w->config.host));
     if (seen.family == GN_ADDR_NONE)
@@ -160,7 +160,7 @@ static void on_tick(uv_poll_t *poll, int status, int events)
         GN_LOG(w->config.log, GN_LOG_WARN, "clock.jumped", GN_F_I64("seconds", jump));
         gn_host_clock_changed(w->config.host);
     }
-    bool moved = is_seen_elsewhere(w);
+    bool moved = observed_ip_changed(w);
     if (slept < SUSPEND_MIN && !moved)
         return;
     if (slept < SUSPEND_MIN)
@@ -214,7 +214,7 @@ enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, const struct
     (void)update_routes(w);
     w->suspended = gn_time_sub(gn_os_clock_boot(), gn_os_clock_now());
     w->wall_ahead_s = wall_ahead();
-    w->parts = 2;
+    w->open_handles = 2;
     (void)uv_timer_init(config->loop, &w->settle);
     (void)uv_poll_init(config->loop, &w->tick, w->tick_fd);
     w->settle.data = w;
@@ -228,7 +228,7 @@ enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, const struct
     }
     (void)uv_poll_init(config->loop, &w->poll, w->fd);
     w->poll.data = w;
-    w->parts = 3;
+    w->open_handles = 3;
     (void)uv_poll_start(&w->poll, UV_READABLE, on_netlink);
     return GN_OK;
 }
@@ -236,7 +236,7 @@ enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, const struct
 static void on_closed(uv_handle_t *handle)
 {
     struct gn_network_monitor *w = handle->data;
-    if (--w->parts > 0)
+    if (--w->open_handles > 0)
         return;
     if (w->fd >= 0)
         (void)close(w->fd);

@@ -23,16 +23,17 @@ struct gn_limits {
     struct gn_schedule_slot slots[GN_LIMITS_SLOTS_MAX];
     uv_timer_t timer; /* runs while there is a limit on traffic */
     struct gn_usage usage;
-    uint64_t wire, loose[GN_BUDGET_WAYS]; /* as counted last: all with headers; payload that is no connection's */
-    uint64_t saved_wire;                  /* `wire` at the last save */
-    struct gn_usage_work work;            /* at `idled_at` */
+    uint64_t wire,
+        datagram_bytes[GN_BUDGET_WAYS]; /* as counted last: all with headers; payload that is no connection's */
+    uint64_t saved_wire;                /* `wire` at the last save */
+    struct gn_usage_work work;          /* at `idled_at` */
     struct gn_relay_month *relay_month;
     gn_time_us counted_at, idled_at, saved_at;
     uint64_t idle_wire;
     struct gn_budget_counters budget; /* the same */
     uint64_t memory_refused;
     uint64_t connections_max; /* what the endpoint has room for */
-    gn_time_us bound_at[GN_LIMIT_KINDS], told_at[GN_LIMIT_KINDS];
+    gn_time_us bound_at[GN_LIMIT_KINDS], logged_at[GN_LIMIT_KINDS];
     bool scheduled[GN_BUDGET_WAYS];
     bool overridden[GN_BUDGET_WAYS]; /* The user has set this rate, so the schedule does not apply. */
 };
@@ -57,7 +58,7 @@ const char *gn_limits_name(enum gn_query_limit which)
 
 /* ---- what holds now ---- */
 
-static const struct gn_schedule_slot *find_slot(const struct gn_limits *l, unsigned way)
+static const struct gn_schedule_slot *find_slot(const struct gn_limits *l, unsigned direction)
 {
     struct tm tm;
     const time_t now = time(NULL);
@@ -65,7 +66,7 @@ static const struct gn_schedule_slot *find_slot(const struct gn_limits *l, unsig
         return NULL;
     const unsigned weekday = (unsigned)(tm.tm_wday + 6) % 7U, minute = (unsigned)(tm.tm_hour * 60 + tm.tm_min);
     for (size_t i = 0; i < l->config.slots_len; i++)
-        if (l->slots[i].given[way] && gn_schedule_holds(&l->slots[i], weekday, minute))
+        if (l->slots[i].given[direction] && gn_schedule_holds(&l->slots[i], weekday, minute))
             return &l->slots[i];
     return NULL;
 }
@@ -77,11 +78,11 @@ static void apply_limits(struct gn_limits *l)
                                    .peer = {v[GN_LIMIT_PEER_UP], v[GN_LIMIT_PEER_DOWN]},
                                    .peers_per_second = v[GN_LIMIT_NEW_PEERS],
                                    .connections = v[GN_LIMIT_CONNECTIONS]};
-    for (unsigned way = 0; way < GN_BUDGET_WAYS; way++) {
-        const struct gn_schedule_slot *slot = l->overridden[way] ? NULL : find_slot(l, way);
-        l->scheduled[way] = slot != NULL;
+    for (unsigned direction = 0; direction < GN_BUDGET_WAYS; direction++) {
+        const struct gn_schedule_slot *slot = l->overridden[direction] ? NULL : find_slot(l, direction);
+        l->scheduled[direction] = slot != NULL;
         if (slot)
-            now.all[way] = slot->rate[way];
+            now.all[direction] = slot->rate[direction];
     }
     if (memcmp(&now, gn_budget_limits(l->config.budget), sizeof now) != 0)
         gn_budget_set(l->config.budget, &now, gn_os_clock_now());
@@ -113,28 +114,28 @@ void gn_limits_bind(struct gn_limits *l, enum gn_query_limit which)
 {
     const gn_time_us now = gn_os_clock_now();
     l->bound_at[which] = now;
-    if (l->told_at[which] > 0 && now - l->told_at[which] < LOG_EVERY)
+    if (l->logged_at[which] > 0 && now - l->logged_at[which] < LOG_EVERY)
         return;
-    l->told_at[which] = now;
+    l->logged_at[which] = now;
     GN_LOG(l->config.log, GN_LOG_INFO, "limit.binds", GN_F_STR("limit", names[which]),
            GN_F_U64("value", l->config.values[which]));
 }
 
-static void look_who_waits(struct gn_limits *l)
+static void detect_binding_limits(struct gn_limits *l)
 {
     static const enum gn_query_limit own[] = {GN_LIMIT_PEER_UP, GN_LIMIT_PEER_DOWN},
                                      all[] = {GN_LIMIT_UP, GN_LIMIT_DOWN};
     const struct gn_budget_limits *limits = gn_budget_limits(l->config.budget);
     struct gn_budget_counters now;
     gn_budget_counters(l->config.budget, &now);
-    for (unsigned way = 0; way < GN_BUDGET_WAYS; way++) {
-        if (now.held_us[way] == l->budget.held_us[way])
+    for (unsigned direction = 0; direction < GN_BUDGET_WAYS; direction++) {
+        if (now.held_us[direction] == l->budget.held_us[direction])
             continue;
-        const uint64_t peer = limits->peer[way], every = limits->all[way];
+        const uint64_t peer = limits->peer[direction], every = limits->all[direction];
         if (every > 0)
-            gn_limits_bind(l, all[way]);
+            gn_limits_bind(l, all[direction]);
         if (peer > 0 && (every == 0 || peer < every))
-            gn_limits_bind(l, own[way]);
+            gn_limits_bind(l, own[direction]);
     }
     if (now.peers_refused != l->budget.peers_refused)
         gn_limits_bind(l, GN_LIMIT_NEW_PEERS);
@@ -151,16 +152,19 @@ static void look_who_waits(struct gn_limits *l)
 
 /* Datagrams that belong to no connection go when they must: the others pay for them, but for half of their rate, so
  * that nobody can take it all by sending us something. */
-static void charge_loose(struct gn_limits *l, const struct gn_host_counters *c, gn_time_us now)
+static void charge_datagrams(struct gn_limits *l, const struct gn_host_counters *c, gn_time_us now)
 {
-    const uint64_t loose[GN_BUDGET_WAYS] = {c->udp.bytes_out - c->quic.bytes_out, c->udp.bytes_in - c->quic.bytes_in};
+    const uint64_t datagram_bytes[GN_BUDGET_WAYS] = {c->udp.bytes_out - c->quic.bytes_out,
+                                                     c->udp.bytes_in - c->quic.bytes_in};
     const struct gn_budget_limits *limits = gn_budget_limits(l->config.budget);
-    for (unsigned way = 0; way < GN_BUDGET_WAYS; way++) {
-        const uint64_t most = limits->all[way] * (now - l->counted_at) / GN_SECONDS(2);
-        const uint64_t more = loose[way] > l->loose[way] ? loose[way] - l->loose[way] : 0;
+    for (unsigned direction = 0; direction < GN_BUDGET_WAYS; direction++) {
+        const uint64_t most = limits->all[direction] * (now - l->counted_at) / GN_SECONDS(2);
+        const uint64_t more = datagram_bytes[direction] > l->datagram_bytes[direction]
+                                  ? datagram_bytes[direction] - l->datagram_bytes[direction]
+                                  : 0;
         if (more > 0 && l->counted_at > 0)
-            gn_budget_spend(l->config.budget, (enum gn_budget_way)way, NULL, more < most ? more : most, now);
-        l->loose[way] = loose[way];
+            gn_budget_spend(l->config.budget, (enum gn_budget_way)direction, NULL, more < most ? more : most, now);
+        l->datagram_bytes[direction] = datagram_bytes[direction];
     }
 }
 
@@ -180,13 +184,13 @@ static void count_wire(struct gn_limits *l)
     struct gn_host_counters c;
     gn_host_counters(l->config.host, &c);
     const uint64_t wire = c.udp.bytes_in + c.udp.bytes_out + (uint64_t)HEADERS * (c.udp.packets_in + c.udp.packets_out);
-    charge_loose(l, &c, now);
+    charge_datagrams(l, &c, now);
     gn_usage_add(&l->usage, wire - l->wire, wall);
     l->wire = wire;
     l->counted_at = now;
     apply_limits(l);
     apply_month(l, wall);
-    look_who_waits(l);
+    detect_binding_limits(l);
     if (gn_usage_save_is_due(l->wire - l->saved_wire, now - l->saved_at, l->config.values[GN_LIMIT_MONTH]))
         save_usage(l, now);
 }
@@ -259,7 +263,7 @@ void gn_limits_set(struct gn_limits *l, enum gn_query_limit which, uint64_t valu
     if (which == GN_LIMIT_MEMORY)
         gn_memory_set(l->config.memory, value);
     l->config.values[which] = value;
-    l->bound_at[which] = l->told_at[which] = 0;
+    l->bound_at[which] = l->logged_at[which] = 0;
     apply_all(l);
     GN_LOG(l->config.log, GN_LOG_INFO, "limit.set", GN_F_STR("limit", names[which]), GN_F_U64("value", value));
 }
@@ -295,15 +299,15 @@ void gn_limits_set_schedule(struct gn_limits *l, const struct gn_schedule_slot *
 void gn_limits_state(struct gn_limits *l, struct gn_limit_state out[GN_LIMIT_KINDS])
 {
     const struct gn_budget_limits *limits = gn_budget_limits(l->config.budget);
-    look_who_waits(l);
+    detect_binding_limits(l);
     const gn_time_us now = gn_os_clock_now();
     for (unsigned i = 0; i < GN_LIMIT_KINDS; i++)
         out[i] = (struct gn_limit_state){.name = names[i],
                                          .value = l->config.values[i],
                                          .binds = l->bound_at[i] > 0 && now - l->bound_at[i] < BOUND_FOR};
-    for (unsigned way = 0; way < GN_BUDGET_WAYS; way++) {
-        out[GN_LIMIT_UP + way].value = limits->all[way];
-        out[GN_LIMIT_UP + way].scheduled = l->scheduled[way];
+    for (unsigned direction = 0; direction < GN_BUDGET_WAYS; direction++) {
+        out[GN_LIMIT_UP + direction].value = limits->all[direction];
+        out[GN_LIMIT_UP + direction].scheduled = l->scheduled[direction];
     }
     out[GN_LIMIT_MEMORY].used = l->config.memory ? gn_memory_used(l->config.memory) : 0;
     out[GN_LIMIT_MONTH].used = gn_usage_month(&l->usage, gn_os_clock_wall());
@@ -324,7 +328,7 @@ static enum gn_query_limit find_stalling_limit(struct gn_limits *l, bool unconne
     const gn_time_us soon = now + GN_SECONDS(2);
     if (!unconnected && (all > 0 || peer > 0) && gn_budget_binds(l->config.budget, GN_BUDGET_DOWN, soon))
         return peer > 0 && (all == 0 || peer < all) ? GN_LIMIT_PEER_DOWN : GN_LIMIT_DOWN;
-    look_who_waits(l);
+    detect_binding_limits(l);
     if (l->bound_at[GN_LIMIT_MEMORY] > 0 && now - l->bound_at[GN_LIMIT_MEMORY] < BOUND_FOR)
         return GN_LIMIT_MEMORY;
     return GN_LIMIT_KINDS;

@@ -12,11 +12,11 @@
 #define SAVE_EVERY GN_MINUTES(10)
 #define SAVE_BUSY_EVERY GN_SECONDS(10)
 #define BUSY_BYTES (UINT64_C(1) << 20)
-#define SAVE_BYTES_MIN 16384U /* Idle traffic alone must not cause a write every second. */
-#define BELIEVED_AFTER_S 600U /* a machine without a clock of its own hears the time within minutes */
+#define SAVE_BYTES_MIN 16384U   /* Idle traffic alone must not cause a write every second. */
+#define TRUST_JUMP_AFTER_S 600U /* a machine without a clock of its own hears the time within minutes */
 
 /* A clock that is a month away from what was counted may be wrong: it is believed when it stays there. */
-static bool is_believed(struct gn_usage *u, gn_wall_s now)
+static bool is_clock_trusted(struct gn_usage *u, gn_wall_s now)
 {
     const uint64_t day = now / DAY_S, apart = day > u->day ? day - u->day : u->day - day;
     if (apart < GN_USAGE_DAYS || u->day == 0) {
@@ -25,11 +25,11 @@ static bool is_believed(struct gn_usage *u, gn_wall_s now)
     }
     if (now < u->jumped_at || now - u->jumped_at > DAY_S)
         u->jumped_at = now;
-    return now - u->jumped_at >= BELIEVED_AFTER_S;
+    return now - u->jumped_at >= TRUST_JUMP_AFTER_S;
 }
 
 /* The latest day was that of a wrong clock: all days keep their age. */
-static void turn_back(struct gn_usage *u, uint64_t day)
+static void rebase_days(struct gn_usage *u, uint64_t day)
 {
     uint64_t bytes[GN_USAGE_DAYS];
     for (uint64_t i = 0; i < GN_USAGE_DAYS; i++)
@@ -40,24 +40,24 @@ static void turn_back(struct gn_usage *u, uint64_t day)
 
 /* Forgets the days that are no longer among the last 30. A clock that went back a little counts on at the latest day.
  */
-static void turn_to(struct gn_usage *u, gn_wall_s now)
+static void advance_to(struct gn_usage *u, gn_wall_s now)
 {
     const uint64_t day = now / DAY_S;
-    if (!is_believed(u, now))
+    if (!is_clock_trusted(u, now))
         return;
     if (day + GN_USAGE_DAYS <= u->day)
-        turn_back(u, day);
+        rebase_days(u, day);
     if (day <= u->day)
         return;
-    const uint64_t gone = day - u->day < GN_USAGE_DAYS ? day - u->day : GN_USAGE_DAYS;
-    for (uint64_t i = 0; i < gone; i++)
+    const uint64_t expired = day - u->day < GN_USAGE_DAYS ? day - u->day : GN_USAGE_DAYS;
+    for (uint64_t i = 0; i < expired; i++)
         u->bytes[(day - i) % GN_USAGE_DAYS] = 0;
     u->day = day;
 }
 
 void gn_usage_add(struct gn_usage *u, uint64_t bytes, gn_wall_s now)
 {
-    turn_to(u, now);
+    advance_to(u, now);
     uint64_t *today = &u->bytes[u->day % GN_USAGE_DAYS];
     *today = *today > UINT64_MAX - bytes ? UINT64_MAX : *today + bytes;
 }
@@ -65,7 +65,7 @@ void gn_usage_add(struct gn_usage *u, uint64_t bytes, gn_wall_s now)
 uint64_t gn_usage_month(struct gn_usage *u, gn_wall_s now)
 {
     uint64_t sum = 0;
-    turn_to(u, now);
+    advance_to(u, now);
     for (size_t i = 0; i < GN_USAGE_DAYS; i++)
         sum = sum > UINT64_MAX - u->bytes[i] ? UINT64_MAX : sum + u->bytes[i];
     return sum;

@@ -14,7 +14,7 @@ _Static_assert(GN_PEER_ADDRESS_MAX >= GN_CONTACT_TEXT_MAX, "an address fits");
 
 /* ---- The network ----------------------------------------------------------------------------------------------- */
 
-static void begin_join(struct gn_peer_question *q)
+static void begin_join(struct gn_peer_request *q)
 {
     const struct gn_api_connect request = {.address = q->request, .timeout_s = q->peer->join_timeout_s};
     gn_api_peer_connect(q->peer->node, &q->call, &request);
@@ -22,12 +22,12 @@ static void begin_join(struct gn_peer_question *q)
 
 enum gn_err gn_peer_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *address)
 {
-    struct gn_peer_question q = {.begin = begin_join, .request = address};
+    struct gn_peer_request q = {.begin = begin_join, .request = address};
     const enum gn_err err = gn_peer_query(peer, &q);
-    return gn_peer_tell(why, err, "cannot join through", address, q.detail);
+    return gn_peer_explain(why, err, "cannot join through", address, q.detail);
 }
 
-static void answer_address(struct gn_peer_question *q)
+static void copy_address(struct gn_peer_request *q)
 {
     const struct gn_host *host = q->peer->node->host;
     struct gn_addr addrs[GN_HOST_ADDRS_MAX];
@@ -35,27 +35,27 @@ static void answer_address(struct gn_peer_question *q)
     if (gn_host_addrs(host, addrs) == 0)
         (void)gn_host_listen(host, addrs);
     gn_contact_print(text, &(struct gn_contact){.id = *gn_host_id(host), .addr = addrs[0]});
-    (void)snprintf(q->answer, GN_PEER_ADDRESS_MAX, "%s", text);
+    (void)snprintf(q->output, GN_PEER_ADDRESS_MAX, "%s", text);
     gn_api_done(&q->call, NULL);
 }
 
 enum gn_err gn_peer_address(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char address[GN_PEER_ADDRESS_MAX])
 {
-    struct gn_peer_question q = {.begin = answer_address, .answer = address};
+    struct gn_peer_request q = {.begin = copy_address, .output = address};
     const enum gn_err err = gn_peer_query(peer, &q);
-    return gn_peer_tell(why, err, "cannot tell the address", "", q.detail);
+    return gn_peer_explain(why, err, "cannot tell the address", "", q.detail);
 }
 
 /* ---- Values ---------------------------------------------------------------------------------------------------- */
 
-static void begin_put(struct gn_peer_question *q)
+static void begin_put(struct gn_peer_request *q)
 {
     gn_api_record_put(q->peer->node, &q->call, q->request);
 }
 
-static enum gn_err copy_stored_key(struct gn_peer_question *q, const void *result)
+static enum gn_err copy_stored_key(struct gn_peer_request *q, const void *result)
 {
-    gn_id_print(q->answer, &((const struct gn_api_stored *)result)->key);
+    gn_id_print(q->output, &((const struct gn_api_stored *)result)->key);
     return GN_OK;
 }
 
@@ -63,9 +63,9 @@ enum gn_err gn_peer_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char ke
                         size_t len)
 {
     const struct gn_api_record_put request = {.value = gn_slice_of(value, len)};
-    struct gn_peer_question q = {.begin = begin_put, .take = copy_stored_key, .request = &request, .answer = key};
+    struct gn_peer_request q = {.begin = begin_put, .on_result = copy_stored_key, .request = &request, .output = key};
     const enum gn_err err = gn_peer_query(peer, &q);
-    return gn_peer_tell(why, err, "cannot put the value", "", q.detail);
+    return gn_peer_explain(why, err, "cannot put the value", "", q.detail);
 }
 
 struct value {
@@ -73,15 +73,15 @@ struct value {
     size_t len;
 };
 
-static void begin_get(struct gn_peer_question *q)
+static void begin_get(struct gn_peer_request *q)
 {
     gn_api_record_get(q->peer->node, &q->call, q->request);
 }
 
-static enum gn_err copy_value(struct gn_peer_question *q, const void *result)
+static enum gn_err copy_value(struct gn_peer_request *q, const void *result)
 {
     const struct gn_slice from = ((const struct gn_api_record *)result)->value;
-    struct value *to = q->answer;
+    struct value *to = q->output;
     to->bytes = malloc(from.len + 1U);
     if (!to->bytes) {
         (void)snprintf(q->detail, sizeof q->detail, "%s", gn_err_text(GN_E_NO_MEMORY));
@@ -98,7 +98,7 @@ enum gn_err gn_peer_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **
 {
     struct gn_id id;
     struct value found = {0};
-    struct gn_peer_question q = {.begin = begin_get, .take = copy_value, .request = &id, .answer = &found};
+    struct gn_peer_request q = {.begin = begin_get, .on_result = copy_value, .request = &id, .output = &found};
     enum gn_err err = gn_id_parse(&id, key, strlen(key));
     if (err)
         (void)snprintf(q.detail, sizeof q.detail, "this is no key: it has 52 letters and digits");
@@ -106,13 +106,13 @@ enum gn_err gn_peer_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **
         err = gn_peer_query(peer, &q);
     *value = found.bytes;
     *len = found.len;
-    return gn_peer_tell(why, err, "cannot get", key, q.detail);
+    return gn_peer_explain(why, err, "cannot get", key, q.detail);
 }
 
 /* ---- Files ----------------------------------------------------------------------------------------------------- */
 
 /* The node wants absolute paths. */
-static enum gn_err make_absolute(char out[PATH_MAX], struct gn_peer_question *q, const char *path)
+static enum gn_err make_absolute(char out[PATH_MAX], struct gn_peer_request *q, const char *path)
 {
     char folder[PATH_MAX] = "";
     int len = -1;
@@ -124,15 +124,15 @@ static enum gn_err make_absolute(char out[PATH_MAX], struct gn_peer_question *q,
     return GN_E_INVALID;
 }
 
-static void begin_share(struct gn_peer_question *q)
+static void begin_share(struct gn_peer_request *q)
 {
     gn_api_share(q->peer->node, &q->call, q->request);
 }
 
-static enum gn_err copy_link(struct gn_peer_question *q, const void *result)
+static enum gn_err copy_link(struct gn_peer_request *q, const void *result)
 {
     const struct gn_api_file *file = result;
-    char **link = q->answer;
+    char **link = q->output;
     *link = file->link ? strdup(file->link) : NULL;
     if (*link)
         return GN_OK;
@@ -145,57 +145,57 @@ enum gn_err gn_peer_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char 
 {
     char full[PATH_MAX];
     const struct gn_api_share request = {.path = full};
-    struct gn_peer_question q = {.begin = begin_share, .take = copy_link, .request = &request, .answer = link};
+    struct gn_peer_request q = {.begin = begin_share, .on_result = copy_link, .request = &request, .output = link};
     *link = NULL;
     enum gn_err err = make_absolute(full, &q, path);
     if (!err)
         err = gn_peer_query(peer, &q);
-    return gn_peer_tell(why, err, "cannot share", path, q.detail);
+    return gn_peer_explain(why, err, "cannot share", path, q.detail);
 }
 
 /* A transfer is begun by a call of its own; the one that is waited for watches it until it ends. */
-struct fetching {
+struct fetch_state {
     struct gn_api_fetch request;
     struct gn_api_call begin;
-    struct gn_peer_question *question;
+    struct gn_peer_request *parent;
     uint64_t id, have;
-    gn_time_us moved; /* when something came last */
-    bool late;
-    char waits[GN_API_DETAIL_MAX]; /* for what */
+    gn_time_us progress_at; /* when something came last */
+    bool timed_out;
+    char stall_reason[GN_API_DETAIL_MAX]; /* for what */
 };
 
 static void on_begun(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
-    struct fetching *f = call->asker;
-    struct gn_peer_question *q = f->question;
+    struct fetch_state *f = call->asker;
+    struct gn_peer_request *q = f->parent;
     if (err) {
         gn_api_fail(&q->call, err, detail);
         return;
     }
     f->id = ((const struct gn_api_transfer *)result)->id;
-    f->moved = gn_os_clock_now();
+    f->progress_at = gn_os_clock_now();
     gn_files_api_transfer_watch(q->peer->node->files, &q->call, f->id);
 }
 
-static void begin_fetch(struct gn_peer_question *q)
+static void begin_fetch(struct gn_peer_request *q)
 {
-    struct fetching *f = q->answer;
+    struct fetch_state *f = q->output;
     f->begin = (struct gn_api_call){.finish = on_begun, .asker = f};
     gn_api_fetch(q->peer->node, &f->begin, &f->request);
 }
 
-static void note_fetch_progress(struct gn_peer_question *q, const void *part)
+static void note_fetch_progress(struct gn_peer_request *q, const void *part)
 {
     const struct gn_api_transfer *t = part;
-    struct fetching *f = q->answer;
+    struct fetch_state *f = q->output;
     const gn_time_us now = gn_os_clock_now();
-    (void)snprintf(f->waits, sizeof f->waits, "%s", t->detail ? t->detail : "nobody sends it");
+    (void)snprintf(f->stall_reason, sizeof f->stall_reason, "%s", t->detail ? t->detail : "nobody sends it");
     if (t->have != f->have)
-        f->moved = now;
+        f->progress_at = now;
     f->have = t->have;
-    if (f->late || gn_time_sub(now, f->moved) < q->peer->fetch_timeout)
+    if (f->timed_out || gn_time_sub(now, f->progress_at) < q->peer->fetch_timeout)
         return;
-    f->late = true;
+    f->timed_out = true;
     gn_peer_stop_soon(q);
 }
 
@@ -208,42 +208,48 @@ static void on_stopped(struct gn_api_call *call, enum gn_err err, const char *de
 }
 
 /* It ends the question, too, so the call must not be a part of it. */
-static void stop_fetch(struct gn_peer_question *q)
+static void stop_fetch(struct gn_peer_request *q)
 {
     struct gn_api_call *call = calloc(1, sizeof *call);
     if (!call)
         return;
     call->finish = on_stopped;
-    gn_files_api_transfer_cancel(q->peer->node->files, call, ((const struct fetching *)q->answer)->id);
+    gn_files_api_transfer_cancel(q->peer->node->files, call, ((const struct fetch_state *)q->output)->id);
 }
 
-static enum gn_err check_fetch_end(struct gn_peer_question *q, const void *result)
+static enum gn_err check_fetch_end(struct gn_peer_request *q, const void *result)
 {
     const struct gn_api_transfer *t = result;
-    const struct fetching *f = q->answer;
+    const struct fetch_state *f = q->output;
     if (strcmp(t->state, "done") == 0)
         return GN_OK;
-    const enum gn_err err = f->late ? GN_E_TIMEOUT : t->err ? t->err : GN_E_CANCELLED;
-    (void)snprintf(q->detail, sizeof q->detail, "%s", f->late ? f->waits : t->detail ? t->detail : gn_err_text(err));
+    const enum gn_err err = f->timed_out ? GN_E_TIMEOUT : t->err ? t->err : GN_E_CANCELLED;
+    (void)snprintf(q->detail, sizeof q->detail, "%s",
+                   f->timed_out ? f->stall_reason
+                   : t->detail  ? t->detail
+                                : gn_err_text(err));
     return err;
 }
 
 enum gn_err gn_peer_fetch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *link, const char *path)
 {
     char full[PATH_MAX];
-    struct fetching f = {.request = {.link = link, .path = full}};
-    struct gn_peer_question q = {
-        .begin = begin_fetch, .take = check_fetch_end, .part = note_fetch_progress, .stop = stop_fetch, .answer = &f};
-    f.question = &q;
+    struct fetch_state f = {.request = {.link = link, .path = full}};
+    struct gn_peer_request q = {.begin = begin_fetch,
+                                .on_result = check_fetch_end,
+                                .part = note_fetch_progress,
+                                .stop = stop_fetch,
+                                .output = &f};
+    f.parent = &q;
     enum gn_err err = make_absolute(full, &q, path);
     if (!err)
         err = gn_peer_query(peer, &q);
-    return gn_peer_tell(why, err, "cannot fetch", link, q.detail);
+    return gn_peer_explain(why, err, "cannot fetch", link, q.detail);
 }
 
 /* ---- Topics ---------------------------------------------------------------------------------------------------- */
 
-static void begin_publish(struct gn_peer_question *q)
+static void begin_publish(struct gn_peer_request *q)
 {
     gn_api_topic_publish(q->peer->node, &q->call, q->request);
 }
@@ -252,9 +258,9 @@ enum gn_err gn_peer_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], con
                             size_t len)
 {
     const struct gn_api_publish request = {.topic = gn_slice_str(topic), .data = gn_slice_of(data, len)};
-    struct gn_peer_question q = {.begin = begin_publish, .request = &request};
+    struct gn_peer_request q = {.begin = begin_publish, .request = &request};
     enum gn_err err = gn_peer_check_topic(&q, topic);
     if (!err)
         err = gn_peer_query(peer, &q);
-    return gn_peer_tell(why, err, "cannot publish in", topic, q.detail);
+    return gn_peer_explain(why, err, "cannot publish in", topic, q.detail);
 }

@@ -24,7 +24,7 @@ struct gn_peer_subscription {
 struct message {
     struct gn_list_node node;
     struct gn_peer_subscription *to;
-    struct gn_peer_message told;
+    struct gn_peer_message content;
     char publisher[GN_ID_TEXT_LEN + 1U];
     char topic[GN_API_TOPIC_MAX + 1U];
     uint8_t data[];
@@ -52,18 +52,18 @@ static void on_event(struct gn_api_call *call, const void *part)
     struct gn_peer *p = s->peer;
     struct message *m = from ? malloc(sizeof *m + from->data.len) : NULL;
     if (m) {
-        *m = (struct message){.to = s, .told = {.len = from->data.len, .missed = from->missed}};
+        *m = (struct message){.to = s, .content = {.len = from->data.len, .missed = from->missed}};
         gn_id_print(m->publisher, &from->publisher);
         memcpy(m->topic, s->topic, sizeof m->topic);
         if (from->data.len > 0)
             memcpy(m->data, from->data.data, from->data.len);
-        m->told.topic = m->topic;
-        m->told.publisher = m->publisher;
-        m->told.data = m->data;
+        m->content.topic = m->topic;
+        m->content.publisher = m->publisher;
+        m->content.data = m->data;
     }
     GN_CHECK(pthread_mutex_lock(&p->mutex) == 0);
     if (m && p->messages_len < MESSAGES_MAX) {
-        m->told.missed += s->dropped;
+        m->content.missed += s->dropped;
         s->dropped = 0;
         gn_list_push_back(&p->messages, &m->node);
         p->messages_len++;
@@ -76,7 +76,7 @@ static void on_event(struct gn_api_call *call, const void *part)
     free(m);
 }
 
-void *gn_peer_tell_messages(void *peer)
+void *gn_peer_deliver_messages(void *peer)
 {
     struct gn_peer *p = peer;
     GN_CHECK(pthread_mutex_lock(&p->mutex) == 0);
@@ -90,12 +90,12 @@ void *gn_peer_tell_messages(void *peer)
         void *data = m->to->data;
         gn_list_remove(&m->node);
         p->messages_len--;
-        p->telling = m->to;
+        p->delivering = m->to;
         GN_CHECK(pthread_mutex_unlock(&p->mutex) == 0);
-        fn(data, &m->told);
+        fn(data, &m->content);
         free(m);
         GN_CHECK(pthread_mutex_lock(&p->mutex) == 0);
-        p->telling = NULL;
+        p->delivering = NULL;
         GN_CHECK(pthread_cond_broadcast(&p->changed) == 0);
     }
     GN_CHECK(pthread_mutex_unlock(&p->mutex) == 0);
@@ -128,9 +128,9 @@ static void on_end(struct gn_api_call *call, enum gn_err err, const char *detail
     (void)snprintf(s->detail, sizeof s->detail, "%s", detail ? detail : gn_err_text(err));
 }
 
-static void begin_subscribe(struct gn_peer_question *q)
+static void begin_subscribe(struct gn_peer_request *q)
 {
-    struct gn_peer_subscription *s = q->answer;
+    struct gn_peer_subscription *s = q->output;
     const struct gn_slice topic = gn_slice_str(s->topic);
     if (find_subscription(q->peer, s->topic)) {
         gn_api_fail(&q->call, GN_E_EXISTS, "this peer hears it already");
@@ -163,7 +163,7 @@ static void end_subscription(struct gn_peer_subscription *s)
     GN_CHECK(pthread_mutex_unlock(&p->mutex) == 0);
 }
 
-static void begin_unsubscribe(struct gn_peer_question *q)
+static void begin_unsubscribe(struct gn_peer_request *q)
 {
     struct gn_peer_subscription *s = find_subscription(q->peer, q->request);
     if (!s) {
@@ -171,7 +171,7 @@ static void begin_unsubscribe(struct gn_peer_question *q)
         return;
     }
     end_subscription(s);
-    q->untold = s;
+    q->ended_subscription = s;
     gn_api_done(&q->call, NULL);
 }
 
@@ -190,7 +190,7 @@ enum gn_err gn_peer_subscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], c
                               void *data)
 {
     struct gn_peer_subscription *s = calloc(1, sizeof *s);
-    struct gn_peer_question q = {.begin = begin_subscribe, .answer = s};
+    struct gn_peer_request q = {.begin = begin_subscribe, .output = s};
     enum gn_err err = s ? gn_peer_check_topic(&q, topic) : GN_E_NO_MEMORY;
     if (!err) {
         (void)snprintf(s->topic, sizeof s->topic, "%s", topic);
@@ -201,13 +201,13 @@ enum gn_err gn_peer_subscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], c
     }
     if (err)
         free(s);
-    return gn_peer_tell(why, err, "cannot subscribe to", topic, s ? q.detail : gn_err_text(err));
+    return gn_peer_explain(why, err, "cannot subscribe to", topic, s ? q.detail : gn_err_text(err));
 }
 
 enum gn_err gn_peer_unsubscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic)
 {
-    struct gn_peer_question q = {.begin = begin_unsubscribe, .request = topic};
+    struct gn_peer_request q = {.begin = begin_unsubscribe, .request = topic};
     const enum gn_err err = gn_peer_query(peer, &q);
-    free(q.untold);
-    return gn_peer_tell(why, err, "cannot unsubscribe from", topic, q.detail);
+    free(q.ended_subscription);
+    return gn_peer_explain(why, err, "cannot unsubscribe from", topic, q.detail);
 }

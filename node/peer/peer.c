@@ -23,33 +23,33 @@ static enum gn_err read_config(struct gn_peer_config *out, char why[GN_PEER_WHY_
     const size_t least = offsetof(struct gn_peer_config, log_data) + sizeof from->log_data, most = 4096;
     memset(out, 0, sizeof *out);
     if (from->size < least || from->size > most)
-        return gn_peer_tell(why, GN_E_INVALID, "cannot open a peer", "", "begin with gn_peer_config_init");
+        return gn_peer_explain(why, GN_E_INVALID, "cannot open a peer", "", "begin with gn_peer_config_init");
     for (size_t i = sizeof *out; i < from->size; i++)
         if (((const unsigned char *)from)[i] != 0)
-            return gn_peer_tell(why, GN_E_UNSUPPORTED, "cannot open a peer", "",
-                                "the program uses a field of its configuration that this libghostnet does not know");
+            return gn_peer_explain(why, GN_E_UNSUPPORTED, "cannot open a peer", "",
+                                   "the program uses a field of its configuration that this libghostnet does not know");
     memcpy(out, from, from->size < sizeof *out ? from->size : sizeof *out);
     if (!out->data_dir || !*out->data_dir)
-        return gn_peer_tell(why, GN_E_INVALID, "cannot open a peer", "", "it needs a data folder: set data_dir");
+        return gn_peer_explain(why, GN_E_INVALID, "cannot open a peer", "", "it needs a data folder: set data_dir");
     return GN_OK;
 }
 
 static enum gn_err set_option(struct gn_config *config, char why[GN_PEER_WHY_MAX], const char *option)
 {
-    static const enum gn_config_key of_daemon[] = {GN_CONF_API, GN_CONF_API_TLS, GN_CONF_LOG_FORMAT};
+    static const enum gn_config_key daemon_only[] = {GN_CONF_API, GN_CONF_API_TLS, GN_CONF_LOG_FORMAT};
     enum gn_config_key key = GN_CONF_KEYS;
     char name[OPTION_MAX] = "", detail[GN_CONF_WHY_MAX];
     const char *value = strchr(option, '=');
     if (value && (size_t)(value - option) < sizeof name)
         memcpy(name, option, (size_t)(value - option));
     if (!*name || !gn_config_by_flag(name, &key))
-        return gn_peer_tell(why, GN_E_INVALID, "option", option,
-                            "there is none of this name: use NAME=VALUE, as 'ghostnet run --help' shows them");
-    for (size_t i = 0; i < GN_ARRAY_LEN(of_daemon); i++)
-        if (key == of_daemon[i])
-            return gn_peer_tell(why, GN_E_INVALID, "option", option, "only 'ghostnet run' has it");
+        return gn_peer_explain(why, GN_E_INVALID, "option", option,
+                               "there is none of this name: use NAME=VALUE, as 'ghostnet run --help' shows them");
+    for (size_t i = 0; i < GN_ARRAY_LEN(daemon_only); i++)
+        if (key == daemon_only[i])
+            return gn_peer_explain(why, GN_E_INVALID, "option", option, "only 'ghostnet run' has it");
     const enum gn_err err = gn_config_set(config, detail, key, value + 1, GN_CONF_FROM_FLAG);
-    return gn_peer_tell(why, err, "option", option, *detail ? detail : gn_err_text(err));
+    return gn_peer_explain(why, err, "option", option, *detail ? detail : gn_err_text(err));
 }
 
 /* Any port; and like a default, a machine without IPv6 does not mind. */
@@ -154,12 +154,12 @@ static void free_peer(struct gn_peer *p)
 static bool start_threads(struct gn_peer *p)
 {
     GN_CHECK(pthread_mutex_lock(&p->mutex) == 0);
-    const bool told = pthread_create(&p->teller, NULL, gn_peer_tell_messages, p) == 0;
-    const bool both = told && pthread_create(&p->loop_thread, NULL, run_node, p) == 0;
+    const bool first = pthread_create(&p->callback_thread, NULL, gn_peer_deliver_messages, p) == 0;
+    const bool both = first && pthread_create(&p->loop_thread, NULL, run_node, p) == 0;
     p->closing = !both;
     GN_CHECK(pthread_mutex_unlock(&p->mutex) == 0);
-    if (told && !both)
-        (void)pthread_join(p->teller, NULL);
+    if (first && !both)
+        (void)pthread_join(p->callback_thread, NULL);
     return both;
 }
 
@@ -185,7 +185,7 @@ static enum gn_err open_node(struct gn_peer *p, char why[GN_PEER_WHY_MAX], const
         return GN_OK;
     uv_close((uv_handle_t *)&p->wake, NULL);
     gn_node_free(p->node);
-    return gn_peer_tell(why, GN_E_SYSTEM, "cannot open a peer", "", "no more threads can be started");
+    return gn_peer_explain(why, GN_E_SYSTEM, "cannot open a peer", "", "no more threads can be started");
 }
 
 /* Threads begin with the signal mask of the thread that starts them. Signals are for the program's own, and a broken
@@ -214,10 +214,10 @@ enum gn_err gn_peer_new(struct gn_peer **peer, char why[GN_PEER_WHY_MAX], const 
     struct gn_peer *p = calloc(1, sizeof *p);
     if (!p || gn_config_init(&p->config)) {
         free(p);
-        return gn_peer_tell(why, GN_E_NO_MEMORY, "cannot open a peer", "", gn_err_text(GN_E_NO_MEMORY));
+        return gn_peer_explain(why, GN_E_NO_MEMORY, "cannot open a peer", "", gn_err_text(GN_E_NO_MEMORY));
     }
     GN_CHECK(pthread_mutex_init(&p->mutex, NULL) == 0 && pthread_cond_init(&p->changed, NULL) == 0);
-    struct gn_list *const lists[] = {&p->running, &p->subscriptions, &p->asked, &p->messages};
+    struct gn_list *const lists[] = {&p->running, &p->subscriptions, &p->queued, &p->messages};
     for (size_t i = 0; i < GN_ARRAY_LEN(lists); i++)
         gn_list_init(lists[i]);
     err = read_options(p, reason, &from);
@@ -236,13 +236,13 @@ enum gn_err gn_peer_close(struct gn_peer *peer)
 {
     if (!peer)
         return GN_OK;
-    if (pthread_equal(pthread_self(), peer->teller) || pthread_equal(pthread_self(), peer->loop_thread))
+    if (pthread_equal(pthread_self(), peer->callback_thread) || pthread_equal(pthread_self(), peer->loop_thread))
         return GN_E_REFUSED;
     begin_closing(peer);
     (void)pthread_join(peer->loop_thread, NULL);
-    (void)pthread_join(peer->teller, NULL);
+    (void)pthread_join(peer->callback_thread, NULL);
     GN_CHECK(pthread_mutex_lock(&peer->mutex) == 0);
-    while (peer->asking > 0)
+    while (peer->waiting_threads > 0)
         GN_CHECK(pthread_cond_wait(&peer->changed, &peer->mutex) == 0);
     GN_CHECK(pthread_mutex_unlock(&peer->mutex) == 0);
     free_peer(peer);

@@ -18,13 +18,13 @@ static void unlock_peer(struct gn_peer *p)
 
 static void on_finish(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
-    struct gn_peer_question *q = call->asker;
+    struct gn_peer_request *q = call->asker;
     struct gn_peer *p = q->peer;
     q->err = err;
     if (err)
         (void)snprintf(q->detail, sizeof q->detail, "%s", detail ? detail : gn_err_text(err));
-    else if (q->take)
-        q->err = q->take(q, result);
+    else if (q->on_result)
+        q->err = q->on_result(q, result);
     gn_list_remove(&q->node);
     lock_peer(p);
     q->done = true; /* it is gone as soon as the lock is */
@@ -34,19 +34,20 @@ static void on_finish(struct gn_api_call *call, enum gn_err err, const char *det
 
 static void on_part(struct gn_api_call *call, const void *part)
 {
-    struct gn_peer_question *q = call->asker;
+    struct gn_peer_request *q = call->asker;
     if (q->part)
         q->part(q, part);
 }
 
 /* A callback does not wait for itself. */
-static bool is_over(const struct gn_peer *p, const struct gn_peer_question *q)
+static bool is_finished(const struct gn_peer *p, const struct gn_peer_request *q)
 {
-    const bool told = !q->untold || p->telling != q->untold || pthread_equal(pthread_self(), p->teller);
-    return q->done && told;
+    const bool delivered = !q->ended_subscription || p->delivering != q->ended_subscription ||
+                           pthread_equal(pthread_self(), p->callback_thread);
+    return q->done && delivered;
 }
 
-enum gn_err gn_peer_query(struct gn_peer *p, struct gn_peer_question *q)
+enum gn_err gn_peer_query(struct gn_peer *p, struct gn_peer_request *q)
 {
     q->peer = p;
     q->call = (struct gn_api_call){.finish = on_finish, .part = on_part, .asker = q};
@@ -59,39 +60,39 @@ enum gn_err gn_peer_query(struct gn_peer *p, struct gn_peer_question *q)
                        own ? "the log function must not call the peer" : "the peer is being closed");
         return q->err;
     }
-    p->asking++;
-    gn_list_push_back(&p->asked, &q->node);
+    p->waiting_threads++;
+    gn_list_push_back(&p->queued, &q->node);
     (void)uv_async_send(&p->wake);
-    while (!is_over(p, q))
+    while (!is_finished(p, q))
         GN_CHECK(pthread_cond_wait(&p->changed, &p->mutex) == 0);
-    p->asking--;
+    p->waiting_threads--;
     GN_CHECK(pthread_cond_broadcast(&p->changed) == 0);
     unlock_peer(p);
     return q->err;
 }
 
-static struct gn_peer_question *take_next_question(struct gn_peer *p)
+static struct gn_peer_request *pop_request(struct gn_peer *p)
 {
     lock_peer(p);
-    struct gn_list_node *n = gn_list_first(&p->asked);
+    struct gn_list_node *n = gn_list_first(&p->queued);
     if (n)
         gn_list_remove(n);
     unlock_peer(p);
-    return n ? GN_CONTAINER_OF(n, struct gn_peer_question, node) : NULL;
+    return n ? GN_CONTAINER_OF(n, struct gn_peer_request, node) : NULL;
 }
 
 /* The first that is not cancelled, or is to stop: what is done with it may finish any. */
-static struct gn_peer_question *find_running(const struct gn_peer *p, bool to_stop)
+static struct gn_peer_request *find_running(const struct gn_peer *p, bool to_stop)
 {
     GN_LIST_FOR (n, &p->running) {
-        struct gn_peer_question *q = GN_CONTAINER_OF(n, struct gn_peer_question, node);
+        struct gn_peer_request *q = GN_CONTAINER_OF(n, struct gn_peer_request, node);
         if (to_stop ? q->to_stop : !q->call.gone)
             return q;
     }
     return NULL;
 }
 
-void gn_peer_stop_soon(struct gn_peer_question *q)
+void gn_peer_stop_soon(struct gn_peer_request *q)
 {
     q->to_stop = true;
     (void)uv_async_send(&q->peer->wake); /* open: when the loop ends, parts come no more */
@@ -99,11 +100,11 @@ void gn_peer_stop_soon(struct gn_peer_question *q)
 
 void gn_peer_begin_queries(struct gn_peer *p)
 {
-    for (struct gn_peer_question *q; (q = take_next_question(p));) {
+    for (struct gn_peer_request *q; (q = pop_request(p));) {
         gn_list_push_back(&p->running, &q->node);
         q->begin(q);
     }
-    for (struct gn_peer_question *q; (q = find_running(p, true));) {
+    for (struct gn_peer_request *q; (q = find_running(p, true));) {
         q->to_stop = false;
         q->stop(q);
     }
@@ -111,7 +112,7 @@ void gn_peer_begin_queries(struct gn_peer *p)
 
 void gn_peer_cancel_running(struct gn_peer *p)
 {
-    for (struct gn_peer_question *q; (q = find_running(p, false));) {
+    for (struct gn_peer_request *q; (q = find_running(p, false));) {
         q->call.gone = true;
         if (q->call.cancel)
             q->call.cancel(&q->call);
@@ -120,13 +121,13 @@ void gn_peer_cancel_running(struct gn_peer *p)
 
 void gn_peer_fail_running(struct gn_peer *p)
 {
-    for (struct gn_peer_question *q; (q = take_next_question(p));)
+    for (struct gn_peer_request *q; (q = pop_request(p));)
         gn_list_push_back(&p->running, &q->node);
     for (struct gn_list_node *n; (n = gn_list_first(&p->running));)
-        gn_api_fail(&GN_CONTAINER_OF(n, struct gn_peer_question, node)->call, GN_E_CANCELLED, NULL);
+        gn_api_fail(&GN_CONTAINER_OF(n, struct gn_peer_request, node)->call, GN_E_CANCELLED, NULL);
 }
 
-enum gn_err gn_peer_check_topic(struct gn_peer_question *q, const char *topic)
+enum gn_err gn_peer_check_topic(struct gn_peer_request *q, const char *topic)
 {
     const size_t len = strlen(topic);
     if (len > 0 && len <= GN_API_TOPIC_MAX && gn_utf8_is_valid((const uint8_t *)topic, len))
@@ -135,8 +136,8 @@ enum gn_err gn_peer_check_topic(struct gn_peer_question *q, const char *topic)
     return GN_E_INVALID;
 }
 
-enum gn_err gn_peer_tell(char why[GN_PEER_WHY_MAX], enum gn_err err, const char *what, const char *subject,
-                         const char *detail)
+enum gn_err gn_peer_explain(char why[GN_PEER_WHY_MAX], enum gn_err err, const char *what, const char *subject,
+                            const char *detail)
 {
     /* The commands of `ghostnet` ask the control API, which a peer has not. */
     const char *command = strstr(detail, ": see 'ghostnet ");

@@ -80,7 +80,7 @@ void gn_machine_check_disk(struct gn_machine_report *r, const char *data_dir)
                    "%s free for %.120s", text, data_dir);
 }
 
-static void check_told_clock(struct gn_machine_report *r, const struct gn_seal_time *time)
+static void compare_clock_with_peers(struct gn_machine_report *r, const struct gn_seal_time *time)
 {
     char by[GN_UNITS_TEXT_MAX];
     const char *side = time->ahead_s < 0 ? "behind" : "ahead of";
@@ -105,7 +105,7 @@ static void check_told_clock(struct gn_machine_report *r, const struct gn_seal_t
 void gn_machine_check_clock(struct gn_machine_report *r, const struct gn_seal_time *time)
 {
     if (time && time->heard > 0 && (time->state != GN_SEAL_TIME_RIGHT || time->peers == time->heard))
-        check_told_clock(r, time);
+        compare_clock_with_peers(r, time);
     else if (time && time->state == GN_SEAL_TIME_RIGHT)
         gn_machine_say(r, "clock", "ok", NULL, "%u of %u peers have the same time", time->peers, time->heard);
     else if (gn_os_clock_wall() < GN_SEAL_TIME_SINCE) /* records and epochs depend on it */

@@ -72,7 +72,7 @@ static enum gn_err check_folder_is_ours(const char *path)
 }
 
 /* A user that may write to a folder may put other secrets in the place of ours. */
-static void shut_out_others(struct gn_datadir *d)
+static void restrict_permissions(struct gn_datadir *d)
 {
     struct stat st;
     if (stat(d->path, &st) == 0 && (st.st_mode & 022) != 0)
@@ -256,7 +256,7 @@ enum gn_err gn_datadir_open(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], 
     if (err)
         return fail_datadir(why, err, "the folder holds other files and nothing of ghostnet:", d->path,
                             "choose an empty one with --data-dir");
-    shut_out_others(d);
+    restrict_permissions(d);
     err = take_lock(d, why);
     if (!err)
         err = check_not_moved(d, why);

@@ -6,12 +6,12 @@
 #include "base/check.h"
 #include "base/slice.h"
 
-#define HEAD 2U
-#define FULL_AT (256U * 1024U)    /* bytes that wait: the engine only announces messages from here on */
-#define QUEUE_MAX (2048U * 1024U) /* more: the peer is as good as gone */
-#define ENDED_MAX (512U * 1024U)  /* and so with less when it never ends the last stream, as strangers may */
-#define PIECE 16384U              /* that is offered to QUIC at once */
-#define KEPT_MAX 4096U            /* of an empty buffer */
+#define LENGTH_BYTES 2U
+#define FULL_AT (256U * 1024U)         /* bytes that wait: the engine only announces messages from here on */
+#define QUEUE_MAX (2048U * 1024U)      /* more: the peer is as good as gone */
+#define ENDED_QUEUE_MAX (512U * 1024U) /* and so with less when it never ends the last stream, as strangers may */
+#define WRITE_MAX 16384U               /* that is offered to QUIC at once */
+#define IDLE_BUFFER_MAX 4096U          /* of an empty buffer */
 
 /* One direction. Those that we send on are in t->streams, one for each peer, until both sides have ended them: a peer
  * that never does, or allows us no streams, cannot make us open more. */
@@ -50,7 +50,7 @@ static bool reserve_stream_bytes(struct stream *s, size_t more)
     return true;
 }
 
-static void forget_bytes(struct stream *s)
+static void free_buffer(struct stream *s)
 {
     gn_alloc_free(s->set->config.alloc, s->bytes);
     s->bytes = NULL;
@@ -86,7 +86,7 @@ static void on_closed(void *user, enum gn_err err)
         (void)gn_map_remove(&set->outbound, &peer.id);
     gn_list_remove(&s->node);
     gn_list_remove(&s->unsent);
-    forget_bytes(s);
+    free_buffer(s);
     bool lost = !s->replaced && err != GN_OK && err != GN_E_CANCELLED;
     gn_alloc_free(set->config.alloc, s);
     if (lost) /* a peer that refuses is there */
@@ -111,14 +111,14 @@ static void on_writable(void *user)
     if (s->ended)
         return;
     while (s->at < s->len) {
-        size_t n = s->len - s->at < PIECE ? s->len - s->at : PIECE;
+        size_t n = s->len - s->at < WRITE_MAX ? s->len - s->at : WRITE_MAX;
         if (gn_link_write(s->link, gn_slice_of(s->bytes + s->at, n), false))
             return; /* FULL: we are called again */
         s->at += n;
     }
     s->at = s->len = 0;
-    if (s->cap > KEPT_MAX)
-        forget_bytes(s);
+    if (s->cap > IDLE_BUFFER_MAX)
+        free_buffer(s);
     end_when_sent(s);
     if (s->full) {
         s->full = false;
@@ -127,7 +127,7 @@ static void on_writable(void *user)
 }
 
 /* The side that opened a stream reads nothing from it but its end. */
-static void on_answer(void *user, struct gn_slice data, bool fin)
+static void on_outbound_data(void *user, struct gn_slice data, bool fin)
 {
     struct stream *s = user;
     (void)fin;
@@ -135,7 +135,8 @@ static void on_answer(void *user, struct gn_slice data, bool fin)
         gn_link_abort(s->link, GN_LINK_BAD_REQUEST);
 }
 
-static const struct gn_link_stream_ops outbound_ops = {.data = on_answer, .writable = on_writable, .closed = on_closed};
+static const struct gn_link_stream_ops outbound_ops = {
+    .data = on_outbound_data, .writable = on_writable, .closed = on_closed};
 
 static struct stream *stream_new(struct gn_topic_streams *set, const struct gn_contact *peer)
 {
@@ -190,15 +191,15 @@ static struct stream *open_stream(struct gn_topic_streams *set, const struct gn_
 
 static enum gn_err enqueue_frame(struct stream *s, struct gn_slice frame)
 {
-    uint8_t head[HEAD];
-    if (s->len - s->at + HEAD + frame.len > (s->ended ? ENDED_MAX : QUEUE_MAX))
+    uint8_t head[LENGTH_BYTES];
+    if (s->len - s->at + LENGTH_BYTES + frame.len > (s->ended ? ENDED_QUEUE_MAX : QUEUE_MAX))
         return GN_E_FULL;
-    if (!reserve_stream_bytes(s, HEAD + frame.len))
+    if (!reserve_stream_bytes(s, LENGTH_BYTES + frame.len))
         return GN_E_NO_MEMORY;
     gn_store_u16(head, (uint16_t)frame.len);
-    memcpy(s->bytes + s->len, head, HEAD);
-    memcpy(s->bytes + s->len + HEAD, frame.data, frame.len);
-    s->len += HEAD + frame.len;
+    memcpy(s->bytes + s->len, head, LENGTH_BYTES);
+    memcpy(s->bytes + s->len + LENGTH_BYTES, frame.data, frame.len);
+    s->len += LENGTH_BYTES + frame.len;
     if (!gn_list_is_linked(&s->unsent))
         gn_list_push_back(&s->set->unsent, &s->unsent);
     return GN_OK;
@@ -242,17 +243,17 @@ void gn_topic_streams_finish(struct gn_topic_streams *set, const struct gn_id *p
 /* Gives the whole frames at the front of *data to the engine. False: the peer broke the rules. */
 static bool input_frames(struct stream *s, struct gn_slice *data)
 {
-    while (data->len >= HEAD) {
+    while (data->len >= LENGTH_BYTES) {
         size_t len = gn_load_u16(data->data);
         if (len == 0 || len > GN_GOSSIP_FRAME_MAX)
             return false;
-        if (data->len < HEAD + len)
+        if (data->len < LENGTH_BYTES + len)
             return true;
         struct gn_gossip_input in = {
-            .type = GN_GOSSIP_IN_FRAME, .peer = s->peer, .data = gn_slice_of(data->data + HEAD, len)};
+            .type = GN_GOSSIP_IN_FRAME, .peer = s->peer, .data = gn_slice_of(data->data + LENGTH_BYTES, len)};
         if (s->set->config.step(s->set->config.owner, &in) == GN_E_MALFORMED)
             return false;
-        *data = gn_slice_of(data->data + HEAD + len, data->len - HEAD - len);
+        *data = gn_slice_of(data->data + LENGTH_BYTES + len, data->len - LENGTH_BYTES - len);
     }
     return true;
 }
@@ -273,7 +274,7 @@ static void retire_stream(struct stream *s)
     s->replaced = s->ending = true;
     s->full = false;
     gn_list_remove(&s->unsent);
-    forget_bytes(s);
+    free_buffer(s);
     end_when_sent(s);
 }
 
@@ -283,20 +284,20 @@ static void retire_older_streams(const struct stream *latest)
 {
     struct gn_topic_streams *set = latest->set;
     struct gn_contact peer = latest->peer;
-    bool anew = false;
+    bool restarted = false;
     GN_LIST_FOR_SAFE (n, after, &set->all) {
         struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
         if (!s->open || s->replaced || !gn_id_eq(&s->peer.id, &peer.id) || gn_link_is_beside(s->link, latest->link))
             continue;
-        s->replaced = anew = true;
+        s->replaced = restarted = true;
         gn_link_abort(s->link, GN_LINK_DONE);
     }
     struct stream *ours = stream_of(set, &peer.id);
-    if (ours && (anew || ours->ended) && !gn_link_is_beside(ours->link, latest->link)) {
+    if (ours && (restarted || ours->ended) && !gn_link_is_beside(ours->link, latest->link)) {
         (void)gn_map_remove(&set->outbound, &peer.id);
         retire_stream(ours);
     }
-    if (anew)
+    if (restarted)
         input_peer_event(set, GN_GOSSIP_IN_DOWN, &peer);
 }
 
@@ -309,12 +310,12 @@ static void on_frames(void *user, struct gn_slice data, bool fin)
         s->open = true;
         s->set->config.on_contact(s->set->config.owner, &s->peer.id, true);
     }
-    bool whole = s->len == 0; /* nearly always: nothing is copied */
-    if (!whole && reserve_stream_bytes(s, data.len)) {
+    bool in_place = s->len == 0; /* nearly always: nothing is copied */
+    if (!in_place && reserve_stream_bytes(s, data.len)) {
         memcpy(s->bytes + s->len, data.data, data.len);
         s->len += data.len;
         data = gn_slice_of(s->bytes, s->len);
-    } else if (!whole) {
+    } else if (!in_place) {
         refuse_stream(s); /* no memory: what follows would make no sense */
         return;
     }
@@ -322,15 +323,15 @@ static void on_frames(void *user, struct gn_slice data, bool fin)
         refuse_stream(s);
         return;
     }
-    if (whole && data.len > 0 && !reserve_stream_bytes(s, data.len)) {
+    if (in_place && data.len > 0 && !reserve_stream_bytes(s, data.len)) {
         refuse_stream(s);
         return;
     }
     if (data.len > 0)
         memmove(s->bytes, data.data, data.len);
     s->len = data.len;
-    if (s->len == 0 && s->cap > KEPT_MAX)
-        forget_bytes(s);
+    if (s->len == 0 && s->cap > IDLE_BUFFER_MAX)
+        free_buffer(s);
     if (fin) {
         s->open = false;
         (void)!gn_link_write(s->link, gn_slice_of(NULL, 0), true); /* so that it ends on both sides */
@@ -367,7 +368,7 @@ void gn_topic_streams_close(struct gn_topic_streams *set)
     for (struct gn_list_node *n; (n = gn_list_first(&set->all));) {
         struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
         gn_link_drop(s->link, GN_LINK_SHUTDOWN);
-        forget_bytes(s);
+        free_buffer(s);
         stream_free(s);
     }
     gn_map_fini(&set->outbound);

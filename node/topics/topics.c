@@ -22,8 +22,8 @@
 /* A member that the last search has found. */
 struct gn_topics_found {
     struct gn_id id;
-    gn_time_us at;        /* since when it is found */
-    bool answers, silent; /* the last time that it was spoken to; neither: not yet known */
+    gn_time_us at;          /* since when it is found */
+    bool responded, silent; /* the last time that it was spoken to; neither: not yet known */
 };
 
 struct gn_topics_topic {
@@ -40,7 +40,7 @@ struct gn_topics_topic {
     size_t found_len;
     bool searched;
     enum gn_topics_alone alone; /* as subscribers were told */
-    gn_time_us look_at; /* whether it is alone; GN_TIME_NEVER: it has neighbours, or no subscriber wants to know */
+    gn_time_us check_at; /* whether it is alone; GN_TIME_NEVER: it has neighbours, or no subscriber wants to know */
     char name[GN_TOPICS_NAME_MAX + 1U];
 };
 
@@ -79,8 +79,8 @@ struct gn_topics {
     struct gn_gossip *gossip;
     struct gn_gossip_outbox *outboxes[2];
     unsigned filling; /* the outbox that steps write to */
-    size_t acted;     /* effects in it that were carried out */
-    bool acting, telling;
+    size_t executed;  /* effects in it that were carried out */
+    bool executing, notifying;
     struct gn_env env;
     struct gn_rng rng;
     struct gn_list topics, posts, ops;
@@ -89,13 +89,13 @@ struct gn_topics {
     struct gn_topic_streams streams;
     struct gn_addr own_addrs[16]; /* that were ours since the start; the oldest give way */
     size_t own_addrs_next;
-    gn_time_us twin_at; /* when another node of our identity was last heard; 0: never */
-    uv_timer_t *timer;  /* frees itself after the service is gone */
+    gn_time_us duplicate_at; /* when another node of our identity was last heard; 0: never */
+    uv_timer_t *timer;       /* frees itself after the service is gone */
     bool closing;
 };
 
 static void topics_note_addrs(struct gn_topics *t);
-static void topics_look_for_twin(struct gn_topics *t, const struct gn_topics_topic *topic, const struct gn_record *own);
+static void check_for_duplicate(struct gn_topics *t, const struct gn_topics_topic *topic, const struct gn_record *own);
 static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in);
 static void topics_arm(struct gn_topics *t);
 static struct gn_topics_topic *topics_find(const struct gn_topics *t, const struct gn_id *target);
@@ -108,7 +108,7 @@ static gn_time_us stretch_timeout(const struct gn_topics *t, gn_time_us timeout)
 
 /* ---- Why a topic has no neighbour: no member was found, none answers, or they refuse us ---- */
 
-#define PATIENCE GN_SECONDS(5) /* for a search, or for an answer */
+#define RESPONSE_TIMEOUT GN_SECONDS(5) /* for a search, or for an answer */
 
 static void topics_note_found(struct gn_topics_topic *topic, const struct gn_contact *found, size_t len)
 {
@@ -126,7 +126,7 @@ static void topics_note_found(struct gn_topics_topic *topic, const struct gn_con
 }
 
 /* A peer has said something on a stream, or its stream was lost without a word. */
-static void topics_note_answer(void *owner, const struct gn_id *peer, bool answers)
+static void note_contact(void *owner, const struct gn_id *peer, bool responded)
 {
     struct gn_topics *t = owner;
     GN_LIST_FOR (n, &t->topics) {
@@ -135,8 +135,8 @@ static void topics_note_answer(void *owner, const struct gn_id *peer, bool answe
             struct gn_topics_found *f = &topic->found[i];
             if (!gn_id_eq(&f->id, peer))
                 continue;
-            f->answers = answers;
-            f->silent = !answers;
+            f->responded = responded;
+            f->silent = !responded;
         }
     }
 }
@@ -151,9 +151,9 @@ static enum gn_topics_alone topics_why_alone(const struct gn_topics *t, const st
         return GN_TOPICS_OFFLINE;
     for (size_t i = 0; i < topic->found_len; i++) {
         const struct gn_topics_found *f = &topic->found[i];
-        if (f->answers && now - f->at > stretch_timeout(t, PATIENCE))
+        if (f->responded && now - f->at > stretch_timeout(t, RESPONSE_TIMEOUT))
             return GN_TOPICS_REFUSED;
-        silent += f->silent || (!f->answers && now - f->at > stretch_timeout(t, PATIENCE));
+        silent += f->silent || (!f->responded && now - f->at > stretch_timeout(t, RESPONSE_TIMEOUT));
     }
     if (topic->found_len > 0)
         return silent == topic->found_len ? GN_TOPICS_SILENT : GN_TOPICS_NOT_ALONE;
@@ -252,7 +252,7 @@ static const struct gn_addr *best_addr(const struct gn_topics *t, const struct g
 }
 
 /* Of all that are found, each has the same chance to be kept. */
-static void take_member(struct gn_topics_op *op, struct gn_slice record)
+static void sample_member(struct gn_topics_op *op, struct gn_slice record)
 {
     struct gn_topics *t = op->topics;
     struct gn_record r;
@@ -261,7 +261,7 @@ static void take_member(struct gn_topics_op *op, struct gn_slice record)
     if (gn_id_eq(&r.owner, gn_host_id(t->config.host))) {
         const struct gn_topics_topic *topic = topics_find(t, &op->target);
         if (topic)
-            topics_look_for_twin(t, topic, &r);
+            check_for_duplicate(t, topic, &r);
         return;
     }
     const struct gn_addr *addr = best_addr(t, &r);
@@ -274,9 +274,9 @@ static void take_member(struct gn_topics_op *op, struct gn_slice record)
         }
     }
     op->found_all++;
-    size_t place = op->found_len < GN_GOSSIP_MEMBERS_MAX ? op->found_len++ : gn_rng_below(&t->rng, op->found_all);
-    if (place < GN_GOSSIP_MEMBERS_MAX)
-        op->found[place] = (struct gn_contact){.id = r.owner, .addr = *addr};
+    size_t slot = op->found_len < GN_GOSSIP_MEMBERS_MAX ? op->found_len++ : gn_rng_below(&t->rng, op->found_all);
+    if (slot < GN_GOSSIP_MEMBERS_MAX)
+        op->found[slot] = (struct gn_contact){.id = r.owner, .addr = *addr};
 }
 
 static void on_found(void *data, const struct gn_op_event *ev)
@@ -284,7 +284,7 @@ static void on_found(void *data, const struct gn_op_event *ev)
     struct gn_topics_op *op = data;
     struct gn_topics *t = op->topics;
     if (t && ev->type == GN_OPEV_RECORD)
-        take_member(op, ev->record);
+        sample_member(op, ev->record);
     if (ev->type != GN_OPEV_DONE)
         return;
     struct gn_gossip_input in = {
@@ -308,9 +308,9 @@ static void topics_search(struct gn_topics *t, const struct gn_id *target)
 
 /* ---- Messages without a subscription: wait for a neighbour, publish, tell ---- */
 
-#define WAIT GN_SECONDS(4)      /* after joining, for the first neighbour */
-#define WAIT_MAX GN_SECONDS(18) /* for that on a slow network, and for capacity; `publish` waits 20 s */
-#define AGAIN GN_MS(20)         /* the neighbours are behind */
+#define NEIGHBOUR_WAIT GN_SECONDS(4) /* after joining, for the first neighbour */
+#define POST_TIMEOUT GN_SECONDS(18)  /* for that on a slow network, and for capacity; `publish` waits 20 s */
+#define PUBLISH_RETRY GN_MS(20)      /* the neighbours are behind */
 #define POSTS_MAX 1024U
 
 static void end_post(struct gn_topics_post *p, enum gn_err err, size_t neighbours)
@@ -331,14 +331,14 @@ static bool publish_if_due(struct gn_topics_post *p)
     size_t neighbours = gn_gossip_neighbours(t->gossip, &p->target, NULL, 0);
     /* A node that was in the topic before has had its time to find neighbours: perhaps there are none. */
     const gn_time_us alone_until =
-        gn_time_add(p->subscription->topic->joined_at, gn_time_min(stretch_timeout(t, WAIT), WAIT_MAX));
+        gn_time_add(p->subscription->topic->joined_at, gn_time_min(stretch_timeout(t, NEIGHBOUR_WAIT), POST_TIMEOUT));
     if (neighbours == 0 && now < alone_until) {
         p->due = alone_until;
         return false;
     }
     enum gn_err err = gn_topics_publish(t, &p->target, gn_slice_of(p->bytes, p->len));
     if (err == GN_E_AGAIN && now < p->until) {
-        p->due = gn_time_add(now, AGAIN);
+        p->due = gn_time_add(now, PUBLISH_RETRY);
         return false;
     }
     end_post(p, err, neighbours);
@@ -366,7 +366,7 @@ enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_post **post, st
         return GN_E_NO_MEMORY;
     *p = (struct gn_topics_post){.topics = t, .fn = fn, .user = user, .len = data.len};
     p->due = gn_os_clock_now();
-    p->until = gn_time_add(p->due, WAIT_MAX);
+    p->until = gn_time_add(p->due, POST_TIMEOUT);
     if (data.len > 0)
         memcpy(p->bytes, data.data, data.len);
     gn_topics_target(t, &p->target, name);
@@ -413,9 +413,9 @@ static void topics_end_posts(struct gn_topics *t)
  * finds an announcement of its own that it has not made asks at its address. Only a node with the key can answer. An
  * address that was ours is left out, since it may still lead back to us ---- */
 
-#define EVERY GN_MINUTES(10) /* it is told */
-#define WITHIN GN_SECONDS(3)
-#define AGAIN_TWIN GN_SECONDS(3) /* clocks count in seconds, and differ */
+#define DUPLICATE_WARN_INTERVAL GN_MINUTES(10) /* it is told */
+#define DUPLICATE_PING_TIMEOUT GN_SECONDS(3)
+#define DUPLICATE_ANNOUNCE_DELAY GN_SECONDS(3) /* clocks count in seconds, and differ */
 
 static bool is_known_own_addr(const struct gn_topics *t, const struct gn_addr *addr)
 {
@@ -434,7 +434,7 @@ static void topics_note_addrs(struct gn_topics *t)
             t->own_addrs[t->own_addrs_next++ % GN_ARRAY_LEN(t->own_addrs)] = ours[i];
 }
 
-static void twin_on_answer(void *data, const struct gn_op_event *event)
+static void on_duplicate_ping(void *data, const struct gn_op_event *event)
 {
     struct gn_topics_op *op = data;
     if (event->type != GN_OPEV_DONE)
@@ -445,31 +445,32 @@ static void twin_on_answer(void *data, const struct gn_op_event *event)
     topics_end_op(op);
     if (!t || event->err || is_known_own_addr(t, &addr))
         return;
-    t->twin_at = gn_os_clock_now();
+    t->duplicate_at = gn_os_clock_now();
     GN_LOG(t->config.log, GN_LOG_WARN, "identity.twice", GN_F_ADDR("addr", &addr),
            GN_F_STR("what", "another node has this one's identity"));
     if (topic) /* so that it finds us, too, and sees that this was not itself before its start */
-        topic->announce_at = gn_time_add(t->twin_at, AGAIN_TWIN);
+        topic->announce_at = gn_time_add(t->duplicate_at, DUPLICATE_ANNOUNCE_DELAY);
     topics_arm(t);
 }
 
 /* An announcement in a topic that this node's identity has signed. */
-static void topics_look_for_twin(struct gn_topics *t, const struct gn_topics_topic *topic, const struct gn_record *own)
+static void check_for_duplicate(struct gn_topics *t, const struct gn_topics_topic *topic, const struct gn_record *own)
 {
     const gn_time_us now = gn_os_clock_now();
     topics_note_addrs(t);
-    if ((t->twin_at && now - t->twin_at < EVERY) || own->addrs_len == 0 || is_known_own_addr(t, &own->addrs[0]) ||
-        own->expiry <= topic->joined_wall + GN_TOPICS_ANNOUNCE_FOR_S)
+    if ((t->duplicate_at && now - t->duplicate_at < DUPLICATE_WARN_INTERVAL) || own->addrs_len == 0 ||
+        is_known_own_addr(t, &own->addrs[0]) || own->expiry <= topic->joined_wall + GN_TOPICS_ANNOUNCE_FOR_S)
         return;
     const struct gn_command ping = {.type = GN_CMD_PING,
                                     .contact = {.id = own->owner, .addr = own->addrs[0]},
                                     .target = topic->target,
-                                    .timeout_us = stretch_timeout(t, WITHIN)};
-    (void)!topics_begin_op(t, &ping, twin_on_answer);
+                                    .timeout_us = stretch_timeout(t, DUPLICATE_PING_TIMEOUT)};
+    (void)!topics_begin_op(t, &ping, on_duplicate_ping);
 }
 
-#define KEEP GN_SECONDS(60) /* a topic without subscribers: it answers questions after a message for so long */
-#define LOOK GN_SECONDS(6)  /* without a neighbour: then its subscribers are told why, and when that changes */
+#define LINGER GN_SECONDS(60) /* a topic without subscribers: it answers questions after a message for so long */
+#define ISOLATION_CHECK_INTERVAL \
+    GN_SECONDS(6) /* without a neighbour: then its subscribers are told why, and when that changes */
 
 /* ---- Steps ----------------------------------------------------------------------------------------------------- */
 
@@ -518,7 +519,7 @@ static void notify_subscribers(struct gn_topics *t, const struct gn_gossip_effec
     if (fx->type == GN_GOSSIP_FX_UP)
         topic->alone = GN_TOPICS_NOT_ALONE;
     if (fx->type == GN_GOSSIP_FX_DOWN)
-        topic->look_at = gn_time_add(gn_os_clock_now(), LOOK);
+        topic->check_at = gn_time_add(gn_os_clock_now(), ISOLATION_CHECK_INTERVAL);
     GN_LIST_FOR (n, &topic->subscriptions) {
         const struct gn_topics_subscription *s = GN_CONTAINER_OF(n, struct gn_topics_subscription, node);
         if (s->topic && fx->type == GN_GOSSIP_FX_DELIVER && s->listener->message)
@@ -530,15 +531,15 @@ static void notify_subscribers(struct gn_topics *t, const struct gn_gossip_effec
 }
 
 /* What a step wants done is done at once; a callback may ask for more steps, whose news come after. */
-static void run_gossip_effects(struct gn_topics *t)
+static void deliver_notifications(struct gn_topics *t)
 {
-    if (t->telling)
+    if (t->notifying)
         return;
-    t->telling = true;
+    t->notifying = true;
     while (gn_gossip_outbox_len(t->outboxes[t->filling]) > 0) {
         struct gn_gossip_outbox *outbox = t->outboxes[t->filling];
         t->filling ^= 1U;
-        t->acted = 0;
+        t->executed = 0;
         for (size_t i = 0; i < gn_gossip_outbox_len(outbox); i++) {
             struct gn_gossip_effect fx = gn_gossip_outbox_at(outbox, i);
             if (fx.type == GN_GOSSIP_FX_DELIVER || fx.type == GN_GOSSIP_FX_UP || fx.type == GN_GOSSIP_FX_DOWN)
@@ -546,7 +547,7 @@ static void run_gossip_effects(struct gn_topics *t)
         }
         gn_gossip_outbox_clear(outbox);
     }
-    t->telling = false;
+    t->notifying = false;
 }
 
 /* One step, with all that comes of it. */
@@ -557,16 +558,16 @@ static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
     gn_gossip_set_patience(t->gossip, stretch_timeout(t, GN_SECONDS(1)));
     struct gn_gossip_outbox *outbox = t->outboxes[t->filling];
     enum gn_err err = gn_gossip_step(t->gossip, outbox, in);
-    if (t->acting) /* the loop below goes on with it */
+    if (t->executing) /* the loop below goes on with it */
         return err;
-    t->acting = true;
-    while (t->acted < gn_gossip_outbox_len(outbox)) {
-        struct gn_gossip_effect fx = gn_gossip_outbox_at(outbox, t->acted++);
+    t->executing = true;
+    while (t->executed < gn_gossip_outbox_len(outbox)) {
+        struct gn_gossip_effect fx = gn_gossip_outbox_at(outbox, t->executed++);
         run_gossip_effect(t, &fx);
     }
     gn_topic_streams_flush(&t->streams);
-    t->acting = false;
-    run_gossip_effects(t);
+    t->executing = false;
+    deliver_notifications(t);
     topics_arm(t);
     return err;
 }
@@ -584,27 +585,27 @@ static void topic_leave(struct gn_topics *t, struct gn_topics_topic *topic)
 }
 
 /* Subscribers may come and go here, too, and publish. */
-static void look_for_neighbours(struct gn_topics *t, struct gn_topics_topic *topic)
+static void check_isolation(struct gn_topics *t, struct gn_topics_topic *topic)
 {
     const enum gn_topics_alone why = topics_why_alone(t, topic);
     const bool alone = gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0) == 0;
-    const bool news = why != GN_TOPICS_NOT_ALONE && why != topic->alone;
+    const bool changed = why != GN_TOPICS_NOT_ALONE && why != topic->alone;
     bool wanted = false;
-    if (news)
+    if (changed)
         topic->alone = why;
-    t->telling = true;
+    t->notifying = true;
     GN_LIST_FOR (n, &topic->subscriptions) {
         const struct gn_topics_subscription *s = GN_CONTAINER_OF(n, struct gn_topics_subscription, node);
         if (!s->topic || !s->listener->alone)
             continue;
         wanted = true;
-        if (news)
+        if (changed)
             s->listener->alone(s->data, why);
     }
-    t->telling = false;
-    topic->look_at = alone && wanted ? gn_time_add(gn_os_clock_now(), LOOK) : GN_TIME_NEVER;
+    t->notifying = false;
+    topic->check_at = alone && wanted ? gn_time_add(gn_os_clock_now(), ISOLATION_CHECK_INTERVAL) : GN_TIME_NEVER;
     free_ended(t, topic);
-    run_gossip_effects(t);
+    deliver_notifications(t);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -621,8 +622,8 @@ static void on_timer(uv_timer_t *timer)
             topics_search(t, &topic->target); /* what is announced now takes the place of a twin's */
             topics_announce(t, topic);
         }
-        if (topic->look_at <= now)
-            look_for_neighbours(t, topic);
+        if (topic->check_at <= now)
+            check_isolation(t, topic);
         if (topic->subscribers == 0 && topic->keep_until <= now)
             topic_leave(t, topic);
     }
@@ -634,7 +635,7 @@ static void topics_arm(struct gn_topics *t)
     gn_time_us due = gn_gossip_deadline(t->gossip), now = gn_os_clock_now();
     GN_LIST_FOR (n, &t->topics) {
         const struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
-        due = gn_time_min(due, gn_time_min(topic->announce_at, topic->look_at));
+        due = gn_time_min(due, gn_time_min(topic->announce_at, topic->check_at));
         if (topic->subscribers == 0)
             due = gn_time_min(due, topic->keep_until);
     }
@@ -683,9 +684,9 @@ static enum gn_err ensure_topic(struct gn_topics *t, struct gn_topics_topic **ou
     if (!topic)
         return GN_E_NO_MEMORY;
     topic->target = *target;
-    topic->announce_at = topic->look_at = GN_TIME_NEVER;
+    topic->announce_at = topic->check_at = GN_TIME_NEVER;
     topic->joined_at = gn_os_clock_now();
-    topic->keep_until = gn_time_add(topic->joined_at, KEEP);
+    topic->keep_until = gn_time_add(topic->joined_at, LINGER);
     if (name.len > 0)
         memcpy(topic->name, name.data, name.len);
     gn_list_init(&topic->subscriptions);
@@ -718,7 +719,7 @@ enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscripti
     *out = s;
     if (listener->alone) {
         topic->alone = GN_TOPICS_NOT_ALONE; /* a subscriber that comes later is told, too */
-        topic->look_at = gn_time_add(gn_os_clock_now(), LOOK);
+        topic->check_at = gn_time_add(gn_os_clock_now(), ISOLATION_CHECK_INTERVAL);
         topics_arm(t);
     }
     return GN_OK;
@@ -729,9 +730,9 @@ void gn_topics_unsubscribe(struct gn_topics_subscription *s)
     struct gn_topics_topic *topic = s->topic;
     struct gn_topics *t = s->topics;
     topic->subscribers--;
-    topic->keep_until = gn_time_add(gn_os_clock_now(), KEEP);
+    topic->keep_until = gn_time_add(gn_os_clock_now(), LINGER);
     s->topic = NULL;
-    if (!t->telling)
+    if (!t->notifying)
         free_ended(t, topic);
     topics_arm(t);
 }
@@ -799,7 +800,7 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
                                                     .log = config->log,
                                                     .links = gn_host_links(config->host),
                                                     .step = on_stream_input,
-                                                    .on_contact = topics_note_answer,
+                                                    .on_contact = note_contact,
                                                     .owner = t};
     gn_topic_streams_init(&t->streams, &streams);
     *out = t;

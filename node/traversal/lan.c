@@ -23,7 +23,7 @@ enum { V4, V6, FAMILIES };
 static const uint8_t family_of[FAMILIES] = {GN_ADDR_V4, GN_ADDR_V6};
 
 struct link {
-    struct gn_traversal_local *local;
+    struct gn_traversal_lan *lan;
     struct gn_multicast_link where;
     struct gn_mdns engine;
     uint8_t datagram[DATAGRAM_MAX];
@@ -40,8 +40,8 @@ struct neighbour {
     bool answered;
 };
 
-struct gn_traversal_local {
-    struct gn_traversal_local_config config;
+struct gn_traversal_lan {
+    struct gn_traversal_lan_config config;
     struct gn_rng rng;
     struct link *links[GN_MULTICAST_LINKS_MAX];
     size_t links_len;
@@ -50,12 +50,12 @@ struct gn_traversal_local {
     struct gn_ratelimit dials;
     uv_timer_t retry;
     bool closing;
-    unsigned held; /* by its timer, links and queries: freed at 0 */
+    unsigned refs; /* by its timer, links and queries: freed at 0 */
 };
 
-static void release_local(struct gn_traversal_local *l)
+static void release_lan(struct gn_traversal_lan *l)
 {
-    if (--l->held > 0)
+    if (--l->refs > 0)
         return;
     gn_rng_wipe(&l->rng);
     gn_alloc_free(l->config.alloc, l);
@@ -64,11 +64,11 @@ static void release_local(struct gn_traversal_local *l)
 /* ---- Neighbours ---- */
 
 struct dial {
-    struct gn_traversal_local *local;
+    struct gn_traversal_lan *lan;
     struct gn_contact to;
 };
 
-static struct neighbour *find_neighbour(struct gn_traversal_local *l, const struct gn_id *id)
+static struct neighbour *find_neighbour(struct gn_traversal_lan *l, const struct gn_id *id)
 {
     for (size_t i = 0; i < l->neighbours_len; i++)
         if (gn_id_eq(&l->neighbours[i].contact.id, id))
@@ -79,7 +79,7 @@ static struct neighbour *find_neighbour(struct gn_traversal_local *l, const stru
 static void on_dialled(void *data, const struct gn_op_event *ev)
 {
     struct dial *d = data;
-    struct gn_traversal_local *l = d->local;
+    struct gn_traversal_lan *l = d->lan;
     if (ev->type != GN_OPEV_DONE)
         return;
     struct neighbour *n = l->closing ? NULL : find_neighbour(l, &d->to.id);
@@ -90,11 +90,11 @@ static void on_dialled(void *data, const struct gn_op_event *ev)
         n->tries = ev->err ? n->tries + 1 : 0;
     }
     gn_alloc_free(l->config.alloc, d);
-    release_local(l);
+    release_lan(l);
 }
 
 /* A node that is alone joins through it; others only take it into their table. */
-static void dial_neighbour(struct gn_traversal_local *l, const struct gn_contact *to)
+static void dial_neighbour(struct gn_traversal_lan *l, const struct gn_contact *to)
 {
     const bool alone = gn_overlay_peers_len(gn_host_overlay(l->config.host)) == 0;
     gn_op_id op = 0;
@@ -102,18 +102,18 @@ static void dial_neighbour(struct gn_traversal_local *l, const struct gn_contact
         gn_ratelimit_take(&l->dials, 1, gn_os_clock_now()) ? gn_alloc_zeroed(l->config.alloc, 1, sizeof *d) : NULL;
     if (!d) /* it is tried again */
         return;
-    *d = (struct dial){.local = l, .to = *to};
+    *d = (struct dial){.lan = l, .to = *to};
     const struct gn_command command = {.type = alone ? GN_CMD_BOOTSTRAP : GN_CMD_PING, .contact = *to};
     if (gn_host_command(l->config.host, &op, &command, on_dialled, d)) {
         gn_alloc_free(l->config.alloc, d);
         return;
     }
-    l->held++;
+    l->refs++;
 }
 
 static void on_retry(uv_timer_t *timer)
 {
-    struct gn_traversal_local *l = timer->data;
+    struct gn_traversal_lan *l = timer->data;
     const bool alone = gn_overlay_peers_len(gn_host_overlay(l->config.host)) == 0;
     for (size_t i = 0; i < l->neighbours_len; i++) {
         const struct neighbour *n = &l->neighbours[i];
@@ -125,7 +125,7 @@ static void on_retry(uv_timer_t *timer)
 static bool can_dial(const struct link *link, const struct gn_addr *addr)
 {
     struct gn_addr bound[2], zoned = *addr;
-    const size_t len = gn_host_listen(link->local->config.host, bound);
+    const size_t len = gn_host_listen(link->lan->config.host, bound);
     gn_addr_zone_pack(&zoned, link->where.index);
     for (size_t i = 0; i < len; i++)
         if (bound[i].family == addr->family)
@@ -135,29 +135,29 @@ static bool can_dial(const struct link *link, const struct gn_addr *addr)
 
 static void add_neighbour(struct link *link, const struct gn_mdns_neighbour *who)
 {
-    struct gn_traversal_local *l = link->local;
-    struct gn_txt_record card;
+    struct gn_traversal_lan *l = link->lan;
+    struct gn_txt_record record;
     size_t at = 0;
-    if (gn_txt_record_read(&card, who, l->config.net_id, l->config.own_network) ||
-        gn_id_eq(&card.id, gn_host_id(l->config.host)))
+    if (gn_txt_record_read(&record, who, l->config.net_id, l->config.own_network) ||
+        gn_id_eq(&record.id, gn_host_id(l->config.host)))
         return;
-    while (at < card.addrs_len && !can_dial(link, &card.addrs[at]))
+    while (at < record.addrs_len && !can_dial(link, &record.addrs[at]))
         at++;
-    if (at == card.addrs_len)
+    if (at == record.addrs_len)
         return;
-    gn_addr_zone_pack(&card.addrs[at], link->where.index);
-    struct neighbour *n = find_neighbour(l, &card.id);
-    if (n && n->answered && gn_addr_eq(&n->contact.addr, &card.addrs[at]))
+    gn_addr_zone_pack(&record.addrs[at], link->where.index);
+    struct neighbour *n = find_neighbour(l, &record.id);
+    if (n && n->answered && gn_addr_eq(&n->contact.addr, &record.addrs[at]))
         return; /* on another link, too */
     if (!n && l->neighbours_len == GN_TRAVERSAL_NEIGHBOURS_MAX)
         return; /* enough to join through */
     if (!n)
         n = &l->neighbours[l->neighbours_len++];
-    *n = (struct neighbour){.contact = {.id = card.id, .addr = card.addrs[at]}, .link = link};
+    *n = (struct neighbour){.contact = {.id = record.id, .addr = record.addrs[at]}, .link = link};
     dial_neighbour(l, &n->contact);
 }
 
-static void remove_neighbours(struct gn_traversal_local *l, const struct link *link, const struct gn_id *id)
+static void remove_neighbours(struct gn_traversal_lan *l, const struct link *link, const struct gn_id *id)
 {
     for (size_t i = l->neighbours_len; i-- > 0;) {
         const struct neighbour *n = &l->neighbours[i];
@@ -168,16 +168,15 @@ static void remove_neighbours(struct gn_traversal_local *l, const struct link *l
 
 static void lose_neighbour(struct link *link, const struct gn_mdns_neighbour *who)
 {
-    struct gn_traversal_local *l = link->local;
-    struct gn_txt_record card;
-    if (gn_txt_record_read(&card, who, l->config.net_id, l->config.own_network))
+    struct gn_traversal_lan *l = link->lan;
+    struct gn_txt_record record;
+    if (gn_txt_record_read(&record, who, l->config.net_id, l->config.own_network))
         return;
-    GN_LOG(l->config.log, GN_LOG_DEBUG, "local.lost", GN_F_ID("id", &card.id));
-    remove_neighbours(l, link, &card.id);
+    GN_LOG(l->config.log, GN_LOG_DEBUG, "local.lost", GN_F_ID("id", &record.id));
+    remove_neighbours(l, link, &record.id);
 }
 
-size_t gn_traversal_local_neighbours(const struct gn_traversal_local *l,
-                                     struct gn_contact out[GN_TRAVERSAL_NEIGHBOURS_MAX])
+size_t gn_traversal_lan_neighbours(const struct gn_traversal_lan *l, struct gn_contact out[GN_TRAVERSAL_NEIGHBOURS_MAX])
 {
     size_t len = 0;
     for (size_t i = 0; i < l->neighbours_len; i++)
@@ -192,7 +191,7 @@ static void send_all(const struct link *link, const uint8_t *data, size_t len)
 {
     for (unsigned f = 0; f < FAMILIES; f++)
         if (link->fds[f] >= 0 && !gn_multicast_send(link->fds[f], &link->where, family_of[f], data, len))
-            GN_LOG(link->local->config.log, GN_LOG_DEBUG, "local.unsent", GN_F_STR("interface", link->where.name),
+            GN_LOG(link->lan->config.log, GN_LOG_DEBUG, "local.unsent", GN_F_STR("interface", link->where.name),
                    GN_F_STR("why", strerror(errno)));
 }
 
@@ -239,21 +238,21 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 static void on_link_closed(uv_handle_t *handle)
 {
     struct link *link = handle->data;
-    struct gn_traversal_local *l = link->local;
+    struct gn_traversal_lan *l = link->lan;
     if (--link->handles > 0)
         return;
     for (unsigned f = 0; f < FAMILIES; f++)
         if (link->fds[f] >= 0)
             (void)close(link->fds[f]);
     gn_alloc_free(l->config.alloc, link);
-    release_local(l);
+    release_lan(l);
 }
 
 static void close_link(struct link *link)
 {
     uint8_t packet[GN_MDNS_PACKET_MAX];
     send_all(link, packet, gn_mdns_goodbye(&link->engine, packet));
-    remove_neighbours(link->local, link, NULL);
+    remove_neighbours(link->lan, link, NULL);
     for (unsigned f = 0; f < FAMILIES; f++)
         if (link->fds[f] >= 0)
             uv_close((uv_handle_t *)&link->polls[f], on_link_closed);
@@ -261,52 +260,53 @@ static void close_link(struct link *link)
 }
 
 /* What others may dial on this link: the addresses that we listen on. */
-static void choose_addrs(struct gn_txt_record *card, const struct gn_multicast_link *where, const struct gn_host *host)
+static void choose_addrs(struct gn_txt_record *record, const struct gn_multicast_link *where,
+                         const struct gn_host *host)
 {
     static const uint8_t any[16] = {0};
     struct gn_addr bound[2];
     const size_t len = gn_host_listen(host, bound);
-    card->addrs_len = 0;
+    record->addrs_len = 0;
     for (size_t i = 0; i < len; i++)
-        for (size_t j = 0; j < where->addrs_len && card->addrs_len < GN_MDNS_ADDRS_MAX; j++) {
+        for (size_t j = 0; j < where->addrs_len && record->addrs_len < GN_MDNS_ADDRS_MAX; j++) {
             struct gn_addr a = where->addrs[j].addr;
             if (a.family != bound[i].family ||
                 (memcmp(bound[i].ip, any, sizeof any) != 0 && !gn_addr_same_ip(&bound[i], &a)))
                 continue;
             a.port = bound[i].port;
-            card->addrs[card->addrs_len++] = a;
+            record->addrs[record->addrs_len++] = a;
         }
 }
 
 /* One port is told: an address with another one cannot be. */
-static void keep_one_port(struct gn_txt_record *card)
+static void keep_one_port(struct gn_txt_record *record)
 {
     size_t len = 0;
-    for (size_t i = 0; i < card->addrs_len; i++)
-        if (card->addrs[i].port == card->addrs[0].port)
-            card->addrs[len++] = card->addrs[i];
-    card->addrs_len = len;
+    for (size_t i = 0; i < record->addrs_len; i++)
+        if (record->addrs[i].port == record->addrs[0].port)
+            record->addrs[len++] = record->addrs[i];
+    record->addrs_len = len;
 }
 
 static bool set_up_engine(struct link *link)
 {
-    struct gn_traversal_local *l = link->local;
-    struct gn_txt_record card = {.id = *gn_host_id(l->config.host)};
+    struct gn_traversal_lan *l = link->lan;
+    struct gn_txt_record record = {.id = *gn_host_id(l->config.host)};
     struct gn_txt_record_text text;
-    choose_addrs(&card, &link->where, l->config.host);
-    if (card.addrs_len == 0)
+    choose_addrs(&record, &link->where, l->config.host);
+    if (record.addrs_len == 0)
         return false;
     if (!l->config.own_network)
-        keep_one_port(&card);
-    gn_txt_record_write(&text, &card, l->config.net_id, l->config.own_network, &l->rng);
+        keep_one_port(&record);
+    gn_txt_record_write(&text, &record, l->config.net_id, l->config.own_network, &l->rng);
     const struct gn_mdns_config config = {.service = text.service,
                                           .instance = text.instance,
                                           .txt = gn_slice_of(text.txt, text.txt_len),
-                                          .port = l->config.own_network ? 0 : card.addrs[0].port,
+                                          .port = l->config.own_network ? 0 : record.addrs[0].port,
                                           .listed = !l->config.own_network};
     if (gn_mdns_init(&link->engine, &config, &l->rng))
         return false;
-    gn_mdns_begin(&link->engine, card.addrs, card.addrs_len, gn_os_clock_now());
+    gn_mdns_begin(&link->engine, record.addrs, record.addrs_len, gn_os_clock_now());
     return true;
 }
 
@@ -320,19 +320,19 @@ static bool open_sockets(struct link *link)
             wanted = wanted || link->engine.addrs[i].family == family_of[f];
         link->fds[f] = wanted ? gn_multicast_open(&link->where, family_of[f]) : -1;
         if (wanted && link->fds[f] < 0)
-            GN_LOG(link->local->config.log, GN_LOG_WARN, "local.unavailable", GN_F_STR("interface", link->where.name),
+            GN_LOG(link->lan->config.log, GN_LOG_WARN, "local.unavailable", GN_F_STR("interface", link->where.name),
                    GN_F_STR("why", strerror(errno)));
         open = open || link->fds[f] >= 0;
     }
     return open;
 }
 
-static void open_link(struct gn_traversal_local *l, const struct gn_multicast_link *where)
+static void open_link(struct gn_traversal_lan *l, const struct gn_multicast_link *where)
 {
     struct link *link = gn_alloc_zeroed(l->config.alloc, 1, sizeof *link);
     if (!link)
         return;
-    link->local = l;
+    link->lan = l;
     link->where = *where;
     if (!set_up_engine(link) || !open_sockets(link)) {
         gn_alloc_free(l->config.alloc, link);
@@ -350,7 +350,7 @@ static void open_link(struct gn_traversal_local *l, const struct gn_multicast_li
         (void)uv_poll_start(&link->polls[f], UV_READABLE, on_readable);
     }
     l->links[l->links_len++] = link;
-    l->held++;
+    l->refs++;
     step_mdns_link(link);
 }
 
@@ -364,7 +364,7 @@ static bool is_same_link(const struct gn_multicast_link *a, const struct gn_mult
     return same;
 }
 
-void gn_traversal_local_network_changed(struct gn_traversal_local *l)
+void gn_traversal_lan_network_changed(struct gn_traversal_lan *l)
 {
     struct gn_multicast_link now[GN_MULTICAST_LINKS_MAX];
     const size_t len = gn_multicast_links(now);
@@ -385,9 +385,9 @@ void gn_traversal_local_network_changed(struct gn_traversal_local *l)
             open_link(l, &now[j]);
 }
 
-enum gn_err gn_traversal_local_new(struct gn_traversal_local **out, const struct gn_traversal_local_config *config)
+enum gn_err gn_traversal_lan_new(struct gn_traversal_lan **out, const struct gn_traversal_lan_config *config)
 {
-    struct gn_traversal_local *l = gn_alloc_zeroed(config->alloc, 1, sizeof *l);
+    struct gn_traversal_lan *l = gn_alloc_zeroed(config->alloc, 1, sizeof *l);
     *out = NULL;
     if (!l)
         return GN_E_NO_MEMORY;
@@ -400,19 +400,19 @@ enum gn_err gn_traversal_local_new(struct gn_traversal_local **out, const struct
     gn_ratelimit_init(&l->dials, DIALS_PER_S, DIALS_BURST, gn_os_clock_now());
     (void)uv_timer_init(config->loop, &l->retry);
     l->retry.data = l;
-    l->held = 1;
+    l->refs = 1;
     (void)uv_timer_start(&l->retry, on_retry, RETRY_MS, RETRY_MS);
-    gn_traversal_local_network_changed(l);
+    gn_traversal_lan_network_changed(l);
     *out = l;
     return GN_OK;
 }
 
 static void on_closed(uv_handle_t *handle)
 {
-    release_local(handle->data);
+    release_lan(handle->data);
 }
 
-void gn_traversal_local_close(struct gn_traversal_local *l)
+void gn_traversal_lan_close(struct gn_traversal_lan *l)
 {
     if (!l)
         return;

@@ -18,9 +18,9 @@
 
 #define GN_TRAVERSAL_NEIGHBOURS_MAX 32U
 
-struct gn_traversal_local;
+struct gn_traversal_lan;
 
-struct gn_traversal_local_config {
+struct gn_traversal_lan_config {
     uv_loop_t *loop;
     struct gn_host *host; /* borrowed until closed */
     const struct gn_alloc *alloc;
@@ -30,14 +30,14 @@ struct gn_traversal_local_config {
 };
 
 /* Without any interface to listen on it waits for one. */
-GN_MUST_CHECK enum gn_err gn_traversal_local_new(struct gn_traversal_local **out,
-                                                 const struct gn_traversal_local_config *config);
+GN_MUST_CHECK enum gn_err gn_traversal_lan_new(struct gn_traversal_lan **out,
+                                               const struct gn_traversal_lan_config *config);
 /* Other addresses or interfaces. */
-void gn_traversal_local_network_changed(struct gn_traversal_local *l);
+void gn_traversal_lan_network_changed(struct gn_traversal_lan *l);
 /* The nodes in the LAN that have answered. Returns how many. */
-size_t gn_traversal_local_neighbours(const struct gn_traversal_local *l,
-                                     struct gn_contact out[GN_TRAVERSAL_NEIGHBOURS_MAX]);
+size_t gn_traversal_lan_neighbours(const struct gn_traversal_lan *l,
+                                   struct gn_contact out[GN_TRAVERSAL_NEIGHBOURS_MAX]);
 /* Says goodbye. NULL is fine. */
-void gn_traversal_local_close(struct gn_traversal_local *l);
+void gn_traversal_lan_close(struct gn_traversal_lan *l);
 
 #endif

@@ -25,7 +25,7 @@ static void offer_mapped_addr(struct gn_traversal_mapping *m)
         GN_LOG(m->config.log, GN_LOG_INFO, "portmap.useless", GN_F_ADDR("addr", &now), GN_F_ERR("err", err));
 }
 
-static void on_news(void *owner, const struct gn_portmap_news *news)
+static void on_portmap_change(void *owner, const struct gn_portmap_news *news)
 {
     struct gn_traversal_mapping *m = owner;
     const struct gn_log *log = m->config.log;
@@ -64,7 +64,7 @@ static enum gn_err open_portmap(struct gn_traversal_mapping *m)
     m->portmap = NULL;
     for (size_t i = 0; i < len && !err; i++) {
         const struct gn_uv_portmap_config portmap = {
-            .loop = m->config.loop, .rng = &rng, .listen = listen[i], .told = on_news, .owner = m};
+            .loop = m->config.loop, .rng = &rng, .listen = listen[i], .told = on_portmap_change, .owner = m};
         if (listen[i].family == GN_ADDR_V4)
             err = gn_uv_portmap_new(&m->portmap, &portmap);
     }

@@ -4,11 +4,11 @@
 
 #include "node/traversal/stun.h"
 
-#define LOOK_MS 2000U
+#define POLL_MS 2000U
 
 struct gn_traversal_nat {
     struct gn_traversal_nat_config config;
-    struct gn_traversal_local *local;     /* NULL: not wanted */
+    struct gn_traversal_lan *lan;         /* NULL: not wanted */
     struct gn_traversal_mapping *mapping; /* the same */
     struct gn_traversal_stun *stun;       /* the same */
     struct gn_addr seen;                  /* where most peers see us; family NONE: not known */
@@ -56,8 +56,8 @@ void gn_traversal_nat_report(const struct gn_traversal_nat *n, struct gn_travers
     if (n->mapping)
         out->mapping_reached = gn_traversal_mapping_status(n->mapping, &out->mapping);
     out->carrier_nat = is_behind_carrier(n, &out->mapping);
-    if (n->local)
-        out->neighbours_len = gn_traversal_local_neighbours(n->local, out->neighbours);
+    if (n->lan)
+        out->neighbours_len = gn_traversal_lan_neighbours(n->lan, out->neighbours);
 }
 
 static void log_nat_kind(struct gn_traversal_nat *n)
@@ -93,13 +93,13 @@ enum gn_err gn_traversal_nat_new(struct gn_traversal_nat **out, const struct gn_
     n->config = *config;
     (void)uv_timer_init(config->loop, &n->timer);
     n->timer.data = n;
-    (void)uv_timer_start(&n->timer, on_timer, LOOK_MS, LOOK_MS);
-    struct gn_traversal_local_config local = {.loop = config->loop,
-                                              .host = config->host,
-                                              .alloc = config->alloc,
-                                              .log = config->log,
-                                              .own_network = config->own_network};
-    memcpy(local.net_id, config->net_id, sizeof local.net_id);
+    (void)uv_timer_start(&n->timer, on_timer, POLL_MS, POLL_MS);
+    struct gn_traversal_lan_config lan = {.loop = config->loop,
+                                          .host = config->host,
+                                          .alloc = config->alloc,
+                                          .log = config->log,
+                                          .own_network = config->own_network};
+    memcpy(lan.net_id, config->net_id, sizeof lan.net_id);
     const struct gn_traversal_mapping_config mapping = {
         .loop = config->loop, .host = config->host, .alloc = config->alloc, .log = config->log};
     const struct gn_traversal_stun_config stun = {.loop = config->loop,
@@ -109,7 +109,7 @@ enum gn_err gn_traversal_nat_new(struct gn_traversal_nat **out, const struct gn_
                                                   .servers = config->stun,
                                                   .servers_len = config->stun_len};
     if (config->mdns)
-        err = gn_traversal_local_new(&n->local, &local);
+        err = gn_traversal_lan_new(&n->lan, &lan);
     if (!err && config->portmap)
         err = gn_traversal_mapping_new(&n->mapping, &mapping);
     if (!err && config->stun_len > 0)
@@ -124,8 +124,8 @@ enum gn_err gn_traversal_nat_new(struct gn_traversal_nat **out, const struct gn_
 
 void gn_traversal_nat_interfaces_changed(struct gn_traversal_nat *n)
 {
-    if (n->local)
-        gn_traversal_local_network_changed(n->local);
+    if (n->lan)
+        gn_traversal_lan_network_changed(n->lan);
 }
 
 void gn_traversal_nat_network_changed(struct gn_traversal_nat *n)
@@ -147,7 +147,7 @@ void gn_traversal_nat_close(struct gn_traversal_nat *n)
 {
     if (!n)
         return;
-    gn_traversal_local_close(n->local);
+    gn_traversal_lan_close(n->lan);
     gn_traversal_mapping_close(n->mapping);
     gn_traversal_stun_close(n->stun);
     uv_close((uv_handle_t *)&n->timer, on_closed);

@@ -21,7 +21,7 @@ static void on_hit(struct port *port, const struct gn_udp_packet *packet)
 {
     struct gn_traversal_ports *p = port->ports;
 
-    if (p->kept == GN_TRAVERSAL_PORTS_KEPT)
+    if (p->connected == GN_TRAVERSAL_PORTS_KEPT)
         return;
     port->remote = packet->remote;
     if (!p->config.probe(p->config.owner, packet)) {
@@ -29,8 +29,8 @@ static void on_hit(struct port *port, const struct gn_udp_packet *packet)
         return;
     }
     port->used_at = gn_links_now(p->config.links);
-    p->held--;
-    p->kept++;
+    p->probing--;
+    p->connected++;
 }
 
 static void on_packet(void *owner, const struct gn_udp_packet *packet)
@@ -55,9 +55,9 @@ static void free_port(void *data)
 static void close_port(struct port *port)
 {
     if (port->remote.family == GN_ADDR_NONE)
-        port->ports->held--;
+        port->ports->probing--;
     else
-        port->ports->kept--;
+        port->ports->connected--;
     gn_list_remove(&port->node);
     gn_uv_udp_close(port->udp, free_port, port);
 }
@@ -78,7 +78,7 @@ static bool open_port(struct gn_traversal_ports *p, uint8_t family)
         return false;
     }
     gn_list_push_back(&p->ports, &port->node);
-    p->held++;
+    p->probing++;
     if (gn_uv_udp_open(port->udp, &any) == GN_OK)
         return true;
     close_port(port);
@@ -94,14 +94,14 @@ void gn_traversal_ports_init(struct gn_traversal_ports *p, const struct gn_trave
 
 bool gn_traversal_ports_send_all(struct gn_traversal_ports *p, const struct gn_punch_packet *packet)
 {
-    while (p->held < GN_PUNCH_PORTS && open_port(p, packet->to.family))
+    while (p->probing < GN_PUNCH_PORTS && open_port(p, packet->to.family))
         ;
     GN_LIST_FOR (n, &p->ports) {
         const struct port *port = GN_CONTAINER_OF(n, struct port, node);
         if (port->remote.family == GN_ADDR_NONE)
             gn_uv_udp_send_now(port->udp, &packet->to, 0, packet->bytes, sizeof packet->bytes);
     }
-    return p->held > 0;
+    return p->probing > 0;
 }
 
 void gn_traversal_ports_end(struct gn_traversal_ports *p)
@@ -115,7 +115,7 @@ void gn_traversal_ports_end(struct gn_traversal_ports *p)
 
 bool gn_traversal_ports_send(struct gn_traversal_ports *p, const struct gn_udp_packet *packet)
 {
-    if (p->held + p->kept == 0)
+    if (p->probing + p->connected == 0)
         return false;
     GN_LIST_FOR (n, &p->ports) {
         const struct port *port = GN_CONTAINER_OF(n, struct port, node);

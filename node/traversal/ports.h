@@ -34,8 +34,8 @@ struct gn_traversal_ports_config {
 struct gn_traversal_ports {
     struct gn_traversal_ports_config config;
     struct gn_list ports;
-    size_t held; /* that no peer has hit yet */
-    size_t kept;
+    size_t probing; /* that no peer has hit yet */
+    size_t connected;
 };
 
 void gn_traversal_ports_init(struct gn_traversal_ports *p, const struct gn_traversal_ports_config *config);

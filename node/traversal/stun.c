@@ -8,9 +8,9 @@
 #include "node/traversal/resolve.h"
 #include "transport/nat/stun/stun_client.h"
 
-#define AGAIN GN_MINUTES(10)
+#define ROUND_INTERVAL GN_MINUTES(10)
 #define SECOND_ANSWER_WITHIN GN_SECONDS(5)
-#define SOON GN_MS(200) /* after a change the network may not be ready yet */
+#define SETTLE_TIME GN_MS(200) /* after a change the network may not be ready yet */
 
 struct server {
     struct gn_traversal_stun *stun;
@@ -23,9 +23,10 @@ struct gn_traversal_stun {
     struct server servers[GN_TRAVERSAL_STUN_SERVERS_MAX];
     struct gn_rng rng;
     struct gn_stun_client client;
-    struct gn_addr by, seen; /* the first server to answer in this round, and how it sees us; family NONE: none */
-    gn_time_us round_at;     /* when the next one begins */
-    gn_time_us warn_at;      /* when to report that only one server has answered; 0: no report is pending */
+    struct gn_addr first_server,
+        seen;            /* the first server to answer in this round, and how it sees us; family NONE: none */
+    gn_time_us round_at; /* when the next one begins */
+    gn_time_us warn_at;  /* when to report that only one server has answered; 0: no report is pending */
     bool warned;
     uv_timer_t timer;
 };
@@ -78,15 +79,15 @@ static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addr
 
 static void begin_round(struct gn_traversal_stun *s, gn_time_us now)
 {
-    s->by.family = GN_ADDR_NONE;
-    s->round_at = gn_time_add(now, AGAIN);
+    s->first_server.family = GN_ADDR_NONE;
+    s->round_at = gn_time_add(now, ROUND_INTERVAL);
     for (size_t i = 0; i < s->config.servers_len; i++) {
         struct server *server = &s->servers[i];
         const enum gn_err err = server->resolve ? GN_OK
                                                 : gn_resolve_begin(&server->resolve, s->config.loop, s->config.alloc,
                                                                    server->name, on_resolved, server);
         if (err)
-            log_stun_failure(s, server->name, &s->by, err);
+            log_stun_failure(s, server->name, &s->first_server, err);
     }
 }
 
@@ -138,8 +139,8 @@ static void on_answer(void *owner, const struct gn_udp_packet *packet)
         return;
     if (ev.error) {
         log_stun_failure(s, NULL, &ev.server, GN_E_REFUSED);
-    } else if (s->by.family == GN_ADDR_NONE) {
-        s->by = ev.server;
+    } else if (s->first_server.family == GN_ADDR_NONE) {
+        s->first_server = ev.server;
         s->seen = ev.mapped;
         s->warn_at = gn_time_add(gn_os_clock_now(), SECOND_ANSWER_WITHIN);
         arm_stun_timer(s);
@@ -147,7 +148,7 @@ static void on_answer(void *owner, const struct gn_udp_packet *packet)
             compare_mappings(s, &ev.mapped); /* one answer is enough to show that there is no NAT */
         if (ev.other.family != GN_ADDR_NONE && !gn_addr_same_ip(&ev.other, &ev.server))
             query_stun_server(s, &ev.other);
-    } else if (!gn_addr_same_ip(&s->by, &ev.server) && s->seen.family == ev.mapped.family) {
+    } else if (!gn_addr_same_ip(&s->first_server, &ev.server) && s->seen.family == ev.mapped.family) {
         compare_mappings(s, &ev.mapped);
     }
 }
@@ -184,7 +185,7 @@ enum gn_err gn_traversal_stun_new(struct gn_traversal_stun **out, const struct g
 
 void gn_traversal_stun_network_changed(struct gn_traversal_stun *s)
 {
-    s->round_at = gn_time_add(gn_os_clock_now(), SOON);
+    s->round_at = gn_time_add(gn_os_clock_now(), SETTLE_TIME);
     arm_stun_timer(s);
 }
 

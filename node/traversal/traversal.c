@@ -23,7 +23,7 @@ struct gn_traversal {
     struct gn_traversal_config config;
     struct gn_links *links;
     struct gn_traversal_engine *engine;
-    struct gn_traversal_exits *exits; /* NULL: no node is let out here */
+    struct gn_tunnel_server *exits; /* NULL: no node is let out here */
     struct gn_traversal_tunnel *tunnel;
     struct gn_traversal_ports ports;
     struct gn_dual_stack dual_stack;
@@ -32,14 +32,14 @@ struct gn_traversal {
     gn_time_us ticked_at;
     uint64_t seq; /* of the record that was published last */
     bool closing;
-    unsigned held; /* by its timer, exits, tunnel, lookups and owner: freed at 0 */
+    unsigned refs; /* by its timer, exits, tunnel, lookups and owner: freed at 0 */
 };
 
 /* ---- Time ---- */
 
 static void on_timer(uv_timer_t *timer);
 
-static void arm_reach_timer(struct gn_traversal *r, gn_time_us at)
+static void arm_timer(struct gn_traversal *r, gn_time_us at)
 {
     const gn_time_us now = gn_links_now(r->links), wait = at > now ? at - now : 0;
 
@@ -66,17 +66,17 @@ static void on_timer(uv_timer_t *timer)
 
     /* libuv before 1.45 runs a timer that restarts with a timeout of 0 again without polling, which starves the loop.
      */
-    arm_reach_timer(r, gn_time_max(due, gn_time_add(gn_links_now(r->links), GN_MS(1))));
+    arm_timer(r, gn_time_max(due, gn_time_add(gn_links_now(r->links), GN_MS(1))));
 }
 
-static void wake_reach(void *ctx)
+static void wake_engine(void *ctx)
 {
-    arm_reach_timer(ctx, 0);
+    arm_timer(ctx, 0);
 }
 
 /* ---- The DHT ---- */
 
-static void release_reach(void *data);
+static void release_traversal(void *data);
 
 struct lookup {
     struct gn_traversal *reach;
@@ -96,7 +96,7 @@ static void on_record(void *data, const struct gn_op_event *ev)
     if (!r->closing)
         gn_traversal_engine_record_over(r->engine, &l->peer);
     gn_alloc_free(r->config.alloc, l);
-    release_reach(r);
+    release_traversal(r);
 }
 
 static bool start_lookup(struct gn_traversal *r, const struct gn_id *peer, const struct gn_command *command,
@@ -112,11 +112,11 @@ static bool start_lookup(struct gn_traversal *r, const struct gn_id *peer, const
         gn_alloc_free(r->config.alloc, l);
         return false;
     }
-    r->held++;
+    r->refs++;
     return true;
 }
 
-static bool look_up_ways(void *ctx, const struct gn_id *peer)
+static bool look_up_candidates(void *ctx, const struct gn_id *peer)
 {
     struct gn_traversal *r = ctx;
     struct gn_record record = {.kind = GN_RECORD_MUTABLE,
@@ -140,7 +140,7 @@ static void on_node_found(void *data, const struct gn_op_event *ev)
     if (ev->type != GN_OPEV_DONE)
         return;
     gn_alloc_free(r->config.alloc, l);
-    release_reach(r);
+    release_traversal(r);
 }
 
 static void find_node(void *ctx, const struct gn_id *peer)
@@ -159,12 +159,12 @@ static void on_published(void *data, const struct gn_op_event *ev)
     if (!r->closing) {
         gn_traversal_engine_published(r->engine, ev->err);
         GN_LOG(r->config.log, GN_LOG_DEBUG, "reach.published", GN_F_ERR("err", ev->err), GN_F_U64("nodes", ev->stored));
-        arm_reach_timer(r, gn_links_now(r->links));
+        arm_timer(r, gn_links_now(r->links));
     }
-    release_reach(r);
+    release_traversal(r);
 }
 
-static bool publish_ways(void *ctx, struct gn_slice ways)
+static bool publish_candidates(void *ctx, struct gn_slice candidates)
 {
     struct gn_traversal *r = ctx;
     uint8_t bytes[RECORD_BYTES];
@@ -178,7 +178,7 @@ static bool publish_ways(void *ctx, struct gn_slice ways)
                                .salt = gn_slice_of(GN_NAT_CANDIDATES_SALT, sizeof GN_NAT_CANDIDATES_SALT - 1),
                                .seq = r->seq,
                                .expiry = wall + GN_RECORD_TTL_DEFAULT,
-                               .value = ways};
+                               .value = candidates};
 
     if (gn_record_sign(&record, bytes, &len, sizeof bytes, r->config.crypto))
         return false;
@@ -188,7 +188,7 @@ static bool publish_ways(void *ctx, struct gn_slice ways)
 
     if (gn_host_command(r->config.host, &op, &command, on_published, r))
         return false;
-    r->held++;
+    r->refs++;
     return true;
 }
 
@@ -311,8 +311,8 @@ static void close_many_ports(void *ctx)
 #define CALLS \
     .probe = probe_contact, .probe_aside = probe_aside, .send = send_datagram, .forward = forward_relayed, \
     .deliver = deliver_to_host, .relays = list_relay_candidates, .addrs = list_own_addrs, .observed = observed_addr, \
-    .is_dialled = is_dialled, .needs_relay = needs_relay, .look_up = look_up_ways, .find_node = find_node, \
-    .publish = publish_ways, .wake = wake_reach
+    .is_dialled = is_dialled, .needs_relay = needs_relay, .look_up = look_up_candidates, .find_node = find_node, \
+    .publish = publish_candidates, .wake = wake_engine
 
 static const struct gn_traversal_calls calls = {CALLS};
 static const struct gn_traversal_calls calls_with_search = {CALLS, .hold = send_from_many_ports,
@@ -336,7 +336,7 @@ static bool on_probe_answered(void *data, uint64_t cookie, const struct gn_conta
            (gn_traversal_engine_answered(r->engine, cookie, from) || gn_traversal_tunnel_answered(r->tunnel, cookie));
 }
 
-static bool on_train(void *data, struct gn_udp_train *train, uint8_t *buf)
+static bool on_relayed_batch(void *data, struct gn_udp_train *train, uint8_t *buf)
 {
     struct gn_traversal *r = data;
 
@@ -352,7 +352,7 @@ static size_t list_verified_addrs(void *owner, struct gn_addr out[GN_LINKS_VERIF
 }
 
 /* What does not leave by the host's own port. */
-static bool on_leaves(void *owner, const struct gn_udp_packet *packet)
+static bool divert_packet(void *owner, const struct gn_udp_packet *packet)
 {
     struct gn_traversal *r = owner;
 
@@ -371,7 +371,7 @@ static bool on_hit(void *owner, const struct gn_udp_packet *packet)
 void gn_traversal_status(const struct gn_traversal *r, struct gn_traversal_status *out)
 {
     gn_traversal_engine_status(r->engine, out);
-    out->exits = gn_traversal_exits_len(r->exits);
+    out->exits = gn_tunnel_server_len(r->exits);
     out->tunnel = r->tunnel ? gn_traversal_tunnel_url(r->tunnel) : NULL;
 }
 
@@ -431,24 +431,24 @@ static enum gn_err open_engine(struct gn_traversal *r)
     return err ? err : gn_traversal_engine_new(&r->engine, &config);
 }
 
-static enum gn_err open_exits(struct gn_traversal *r)
+static enum gn_err open_tunnel_server(struct gn_traversal *r)
 {
     const struct gn_traversal_config *c = &r->config;
-    const struct gn_traversal_exits_config config = {.loop = c->loop,
-                                                     .alloc = c->alloc,
-                                                     .log = c->log,
-                                                     .host = c->host,
-                                                     .pool = c->pool,
-                                                     .relay = gn_traversal_engine_book(r->engine),
-                                                     .rate = c->own_network ? 0 : TUNNEL_RATE,
-                                                     .burst = TUNNEL_BURST,
-                                                     .listen = c->exits,
-                                                     .cert = c->cert,
-                                                     .key = c->key,
-                                                     .own = c->own_cert,
-                                                     .tunnel = c->tunnel};
+    const struct gn_tunnel_server_config config = {.loop = c->loop,
+                                                   .alloc = c->alloc,
+                                                   .log = c->log,
+                                                   .host = c->host,
+                                                   .pool = c->pool,
+                                                   .relay = gn_traversal_engine_book(r->engine),
+                                                   .rate = c->own_network ? 0 : TUNNEL_RATE,
+                                                   .burst = TUNNEL_BURST,
+                                                   .listen = c->exits,
+                                                   .cert = c->cert,
+                                                   .key = c->key,
+                                                   .own = c->own_cert,
+                                                   .tunnel = c->tunnel};
 
-    return c->exits.family == GN_ADDR_NONE ? GN_OK : gn_traversal_exits_new(&r->exits, &config);
+    return c->exits.family == GN_ADDR_NONE ? GN_OK : gn_tunnel_server_new(&r->exits, &config);
 }
 
 static enum gn_err open_tunnel(struct gn_traversal *r)
@@ -470,42 +470,42 @@ static enum gn_err open_tunnel(struct gn_traversal *r)
     return gn_traversal_tunnel_new(&r->tunnel, &config);
 }
 
-static void release_reach(void *data)
+static void release_traversal(void *data)
 {
     struct gn_traversal *r = data;
 
-    if (--r->held > 0)
+    if (--r->refs > 0)
         return;
     gn_traversal_engine_free(r->engine);
     gn_alloc_free(r->config.alloc, r);
 }
 
 /* What has handles of its own, and frees itself. */
-static void close_ways(struct gn_traversal *r)
+static void close_tunnels(struct gn_traversal *r)
 {
     if (r->tunnel) {
-        r->held++;
-        gn_traversal_tunnel_close(r->tunnel, release_reach, r);
+        r->refs++;
+        gn_traversal_tunnel_close(r->tunnel, release_traversal, r);
     }
     if (r->exits) {
-        r->held++;
-        gn_traversal_exits_close(r->exits, release_reach, r);
+        r->refs++;
+        gn_tunnel_server_close(r->exits, release_traversal, r);
     }
     r->tunnel = NULL;
     r->exits = NULL;
 }
 
-static void begin_reach(struct gn_traversal *r)
+static void start_traversal(struct gn_traversal *r)
 {
     (void)uv_timer_init(r->config.loop, &r->timer); /* cannot fail */
     r->timer.data = r;
-    r->held++;
-    r->paths =
-        (struct gn_host_paths){.receive = on_packet, .answered = on_probe_answered, .relay = on_train, .data = r};
+    r->refs++;
+    r->paths = (struct gn_host_paths){
+        .receive = on_packet, .answered = on_probe_answered, .relay = on_relayed_batch, .data = r};
     gn_host_set_paths(r->config.host, &r->paths);
     gn_links_set_directory(r->links, list_verified_addrs, r);
-    gn_uv_udp_set_outlet(gn_host_udp(r->config.host), on_leaves, r);
-    arm_reach_timer(r, 0);
+    gn_uv_udp_set_outlet(gn_host_udp(r->config.host), divert_packet, r);
+    arm_timer(r, 0);
 }
 
 enum gn_err gn_traversal_new(struct gn_traversal **out, const struct gn_traversal_config *config)
@@ -517,7 +517,7 @@ enum gn_err gn_traversal_new(struct gn_traversal **out, const struct gn_traversa
         return GN_E_NO_MEMORY;
     r->config = *config;
     r->links = gn_host_links(config->host);
-    r->held = 1;
+    r->refs = 1;
     const struct gn_traversal_ports_config ports = {.alloc = config->alloc,
                                                     .log = config->log,
                                                     .pool = config->pool,
@@ -531,22 +531,22 @@ enum gn_err gn_traversal_new(struct gn_traversal **out, const struct gn_traversa
     if (!err)
         err = open_tunnel(r);
     if (!err)
-        err = open_exits(r);
+        err = open_tunnel_server(r);
     if (err) {
         if (r->engine)
             gn_traversal_engine_stop(r->engine);
-        close_ways(r);
-        release_reach(r);
+        close_tunnels(r);
+        release_traversal(r);
         return err;
     }
-    begin_reach(r);
+    start_traversal(r);
     *out = r;
     return GN_OK;
 }
 
 static void on_timer_closed(uv_handle_t *handle)
 {
-    release_reach(handle->data);
+    release_traversal(handle->data);
 }
 
 void gn_traversal_close(struct gn_traversal *r)
@@ -558,12 +558,12 @@ void gn_traversal_close(struct gn_traversal *r)
     gn_links_set_directory(r->links, NULL, NULL);
     gn_uv_udp_set_outlet(gn_host_udp(r->config.host), NULL, NULL);
     gn_traversal_ports_close(&r->ports);
-    close_ways(r);
+    close_tunnels(r);
     uv_close((uv_handle_t *)&r->timer, on_timer_closed);
 }
 
 void gn_traversal_free(struct gn_traversal *r)
 {
     if (r)
-        release_reach(r);
+        release_traversal(r);
 }

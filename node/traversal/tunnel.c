@@ -15,13 +15,13 @@
 
 #define PORT 443U
 #define TRIES_AT_ONCE 4U
-#define SENT_MIN 3U               /* unanswered packets before UDP counts as blocked */
-#define NEVER_HEARD GN_SECONDS(2) /* the silence that is required if nothing has ever arrived */
-#define HEARD GN_SECONDS(12)      /* the silence that is required if packets arrived earlier */
+#define SENT_MIN 3U                          /* unanswered packets before UDP counts as blocked */
+#define BLOCKED_AFTER_START GN_SECONDS(2)    /* the silence that is required if nothing has ever arrived */
+#define BLOCKED_AFTER_TRAFFIC GN_SECONDS(12) /* the silence that is required if packets arrived earlier */
 #define PROBE_FIRST GN_SECONDS(3) /* between direct probes; it doubles up to PROBE_LAST while a tunnel is open */
 #define PROBE_LAST GN_SECONDS(60)
 #define OPEN_WITHIN GN_SECONDS(5)
-#define ROUND_AGAIN GN_SECONDS(10)
+#define ROUND_INTERVAL GN_SECONDS(10)
 #define REFUSED_FOR GN_SECONDS(60) /* an exit that has refused this node is skipped for this long */
 #define HEARTBEAT GN_SECONDS(6)    /* a connection that a change of the network has broken ends after two of these */
 #define QUEUE_MAX ((size_t)256 * 1024)
@@ -54,7 +54,7 @@ struct gn_traversal_tunnel {
     struct attempt attempts[TRIES_AT_ONCE];
     struct gn_uv_ws *ws;            /* NULL: no node lets us out */
     struct gn_traversal_turn *turn; /* NULL: no server is known */
-    unsigned held;                  /* by the server's client, the HTTP client and the owner */
+    unsigned refs;                  /* by the server's client, the HTTP client and the owner */
     char url[GN_TRAVERSAL_TUNNEL_HOST_TEXT + 16];
     struct silence anyone, internet;
     uint64_t lan_groups[2]; /* this machine's IPv4 and IPv6 address groups, once a neighbour in them has been heard */
@@ -64,7 +64,7 @@ struct gn_traversal_tunnel {
     size_t next_host;            /* of the round */
     gn_time_us round_at, udp_at; /* of the next round, and the next try of UDP */
     uint64_t cookie;             /* of the latest such probe */
-    bool past;                   /* what is sent now goes past the tunnel */
+    bool bypass;                 /* what is sent now goes past the tunnel */
     void (*closed)(void *data);
     void *closed_data;
 };
@@ -107,7 +107,7 @@ bool gn_traversal_tunnel_send(struct gn_traversal_tunnel *t, const struct gn_udp
     if (is_neighbour(t, &packet->remote))
         return send_to_neighbour(t, packet);
     t->internet.sent++;
-    if (t->past)
+    if (t->bypass)
         return false;
     if (!t->ws)
         return t->turn && gn_traversal_turn_send(t->turn, packet);
@@ -137,7 +137,7 @@ static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
 
 /* ---- The connection ---- */
 
-static void search_exit_again(struct gn_traversal_tunnel *t)
+static void restart_search(struct gn_traversal_tunnel *t)
 {
     t->now = gn_os_clock_boot();
     t->anyone = t->internet = (struct silence){.since = t->now};
@@ -146,7 +146,8 @@ static void search_exit_again(struct gn_traversal_tunnel *t)
 
 static bool is_unanswered(const struct silence *s, gn_time_us now)
 {
-    return s->sent >= SENT_MIN && gn_time_sub(now, s->since) > (s->ever_heard ? HEARD : NEVER_HEARD);
+    return s->sent >= SENT_MIN &&
+           gn_time_sub(now, s->since) > (s->ever_heard ? BLOCKED_AFTER_TRAFFIC : BLOCKED_AFTER_START);
 }
 
 static bool is_blocked(const struct gn_traversal_tunnel *t, gn_time_us now)
@@ -167,7 +168,7 @@ static void on_turn(void *owner)
     if (t->closed)
         return;
     if (!gn_traversal_turn_url(t->turn)) {
-        search_exit_again(t);
+        restart_search(t);
     } else if (t->ws) {
         gn_traversal_turn_end(t->turn); /* a node was quicker */
         return;
@@ -191,7 +192,7 @@ static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reas
         memcpy(t->refused_url, t->url, sizeof t->url);
         t->refused_until = gn_time_add(gn_os_clock_boot(), REFUSED_FOR);
     }
-    search_exit_again(t);
+    restart_search(t);
     t->config.changed(t->config.owner);
 }
 
@@ -273,7 +274,7 @@ static bool make_client(struct gn_traversal_tunnel *t)
     return !err;
 }
 
-static void try_exit_host(struct gn_traversal_tunnel *t, struct attempt *a, const char *host)
+static void connect_to_server(struct gn_traversal_tunnel *t, struct attempt *a, const char *host)
 {
     static const char *const protocols[] = {GN_TRAVERSAL_TUNNEL_PROTOCOL, NULL};
 
@@ -335,7 +336,7 @@ static bool next_host(struct gn_traversal_tunnel *t, char out[GN_TRAVERSAL_TUNNE
 }
 
 /* One more each second, a few at once. */
-static void look_for_exit(struct gn_traversal_tunnel *t, gn_time_us now)
+static void try_tunnel_servers(struct gn_traversal_tunnel *t, gn_time_us now)
 {
     char host[GN_TRAVERSAL_TUNNEL_HOST_TEXT];
 
@@ -345,11 +346,11 @@ static void look_for_exit(struct gn_traversal_tunnel *t, gn_time_us now)
         if (t->attempts[i].client)
             continue;
         if (next_host(t, host)) {
-            try_exit_host(t, &t->attempts[i], host);
+            connect_to_server(t, &t->attempts[i], host);
         } else {
             t->next_host = 0;
             choose_next_route(t);
-            t->round_at = gn_time_add(now, ROUND_AGAIN);
+            t->round_at = gn_time_add(now, ROUND_INTERVAL);
             return;
         }
     }
@@ -373,7 +374,7 @@ static bool choose_probe_target(const struct gn_traversal_tunnel *t, struct gn_c
 }
 
 /* Sends a probe by plain UDP, also while a tunnel is open. */
-static void probe_past_tunnel(struct gn_traversal_tunnel *t, gn_time_us now)
+static void probe_directly(struct gn_traversal_tunnel *t, gn_time_us now)
 {
     struct gn_contact peer;
 
@@ -382,10 +383,10 @@ static void probe_past_tunnel(struct gn_traversal_tunnel *t, gn_time_us now)
     if (!choose_probe_target(t, &peer))
         return;
     gn_uv_udp_flush(t->udp);
-    t->past = true;
+    t->bypass = true;
     gn_host_probe(t->config.host, ++t->cookie, &peer);
     gn_uv_udp_flush(t->udp);
-    t->past = false;
+    t->bypass = false;
 }
 
 bool gn_traversal_tunnel_answered(struct gn_traversal_tunnel *t, uint64_t cookie)
@@ -411,14 +412,14 @@ void gn_traversal_tunnel_tick(struct gn_traversal_tunnel *t)
         return;
     if (gn_traversal_tunnel_url(t)) {
         if (now >= t->udp_at)
-            probe_past_tunnel(t, now);
+            probe_directly(t, now);
     } else if (is_blocked(t, now)) {
         if (t->turn)
             gn_traversal_turn_begin(t->turn);
-        look_for_exit(t, now);
+        try_tunnel_servers(t, now);
     } else if (t->internet.sent >= SENT_MIN && gn_time_sub(now, t->internet.since) > PROBE_FIRST && now >= t->udp_at) {
         t->probe_interval = PROBE_FIRST; /* the unanswered packets may have gone to peers that have left */
-        probe_past_tunnel(t, now);
+        probe_directly(t, now);
     }
 }
 
@@ -460,9 +461,9 @@ enum gn_err gn_traversal_tunnel_new(struct gn_traversal_tunnel **out, const stru
         t->peers_len++;
     }
     t->udp = gn_host_udp(config->host);
-    search_exit_again(t);
+    restart_search(t);
     choose_next_route(t);
-    t->held = 1;
+    t->refs = 1;
     enum gn_err err = gn_os_random_fill(&t->cookie, sizeof t->cookie);
 
     if (!err)
@@ -480,7 +481,7 @@ static void release_tunnel(void *data)
 {
     struct gn_traversal_tunnel *t = data;
 
-    if (--t->held > 0)
+    if (--t->refs > 0)
         return;
     void (*closed)(void *) = t->closed;
     void *closed_data = t->closed_data;
@@ -497,13 +498,13 @@ void gn_traversal_tunnel_close(struct gn_traversal_tunnel *t, void (*closed)(voi
     t->closed_data = data;
     gn_uv_udp_set_observer(t->udp, NULL, NULL);
     if (t->turn) {
-        t->held++;
+        t->refs++;
         gn_traversal_turn_close(t->turn, release_tunnel, t);
     }
     for (size_t i = 0; i < ROUTES; i++) {
         if (!t->http[i])
             continue;
-        t->held++;
+        t->refs++;
         gn_http_client_close(t->http[i], release_tunnel, t);
     }
     release_tunnel(t);

@@ -16,30 +16,30 @@
 #define PROOF_TIMEOUT_MS 10000U
 #define IDLE_TIMEOUT GN_SECONDS(10) /* for a TCP connection without a request */
 
-struct guest {
+struct client {
     struct gn_list_node node; /* in exits->guests until the guest is dismissed */
-    struct gn_traversal_exits *exits;
+    struct gn_tunnel_server *parent;
     struct gn_uv_ws *ws;
     struct gn_uv_udp *udp; /* NULL until the guest has proved its membership, and after it is dismissed */
-    struct gn_tunnel gate;
+    struct gn_tunnel filter;
     struct gn_ratelimit bytes;
     uint64_t group;
     uint64_t opened_ms;
     bool dismissed;
 };
 
-struct gn_traversal_exits {
-    struct gn_traversal_exits_config config;
+struct gn_tunnel_server {
+    struct gn_tunnel_server_config config;
     struct gn_uv_http_server *server;
-    struct gn_list guests;
+    struct gn_list clients;
     uv_timer_t proof_timer;
     void (*closed)(void *data);
     void *closed_data;
 };
 
-static bool may_carry(struct guest *g, size_t len, gn_time_us now)
+static bool may_carry(struct client *g, size_t len, gn_time_us now)
 {
-    const struct gn_traversal_exits_config *c = &g->exits->config;
+    const struct gn_tunnel_server_config *c = &g->parent->config;
 
     return (c->rate == 0 || gn_ratelimit_take(&g->bytes, len, now)) && gn_relay_spend(c->relay, len, now);
 }
@@ -47,12 +47,12 @@ static bool may_carry(struct guest *g, size_t len, gn_time_us now)
 /* From the world to the guest. */
 static void on_packet(void *owner, const struct gn_udp_packet *packet)
 {
-    struct guest *g = owner;
+    struct client *g = owner;
     uint8_t message[GN_TUNNEL_MESSAGE_MAX];
     const struct gn_slice datagram = gn_slice_of(packet->data, packet->len);
     const gn_time_us now = gn_os_clock_boot();
 
-    if (!g->ws || !gn_tunnel_in(&g->gate, &packet->remote, datagram, now) || !may_carry(g, packet->len, now))
+    if (!g->ws || !gn_tunnel_in(&g->filter, &packet->remote, datagram, now) || !may_carry(g, packet->len, now))
         return;
     const size_t header = gn_tunnel_header(message, &packet->remote);
 
@@ -62,9 +62,9 @@ static void on_packet(void *owner, const struct gn_udp_packet *packet)
 }
 
 /* One port for IPv4 and one for IPv6, whichever this machine has. */
-static enum gn_err open_port(struct guest *g)
+static enum gn_err open_port(struct client *g)
 {
-    const struct gn_traversal_exits_config *c = &g->exits->config;
+    const struct gn_tunnel_server_config *c = &g->parent->config;
     const struct gn_uv_udp_config config = {
         .pool = c->pool, .alloc = c->alloc, .log = c->log, .receive = on_packet, .owner = g};
     const struct gn_addr any[2] = {{.family = GN_ADDR_V4}, {.family = GN_ADDR_V6}};
@@ -83,7 +83,7 @@ static enum gn_err open_port(struct guest *g)
 }
 
 /* Releases the guest's slot and port. The WebSocket may stay open until the client has answered the close frame. */
-static void release_slot(struct guest *g)
+static void release_slot(struct client *g)
 {
     if (g->dismissed)
         return;
@@ -93,102 +93,103 @@ static void release_slot(struct guest *g)
     g->udp = NULL;
 }
 
-static void dismiss_guest(struct guest *g, unsigned code, const char *reason)
+static void dismiss_client(struct client *g, unsigned code, const char *reason)
 {
     release_slot(g);
     gn_uv_ws_close(g->ws, code, reason);
 }
 
-static void free_guest(struct guest *g)
+static void free_client(struct client *g)
 {
     release_slot(g);
-    gn_tunnel_fini(&g->gate);
-    gn_alloc_free(g->exits->config.alloc, g);
+    gn_tunnel_fini(&g->filter);
+    gn_alloc_free(g->parent->config.alloc, g);
 }
 
 /* From the guest into the world. */
 static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
 {
-    struct guest *g = gn_uv_ws_app(ws);
+    struct client *g = gn_uv_ws_app(ws);
     struct gn_slice datagram;
     struct gn_addr to;
     const gn_time_us now = gn_os_clock_boot();
 
-    if (g->dismissed || g->exits->closed)
+    if (g->dismissed || g->parent->closed)
         return;
     if (message->text || gn_tunnel_read(&to, &datagram, message->data)) {
-        dismiss_guest(g, GN_WS_CODE_POLICY, "one datagram in each message");
+        dismiss_client(g, GN_WS_CODE_POLICY, "one datagram in each message");
         return;
     }
-    if (!g->udp && gn_tunnel_proves_membership(&g->gate, datagram, gn_host_wall(g->exits->config.host)) && open_port(g))
-        dismiss_guest(g, GN_WS_CODE_GOING_AWAY, "cannot open a UDP port");
-    if (g->udp && gn_tunnel_out(&g->gate, &to, datagram, now) && may_carry(g, datagram.len, now))
+    if (!g->udp && gn_tunnel_proves_membership(&g->filter, datagram, gn_host_wall(g->parent->config.host)) &&
+        open_port(g))
+        dismiss_client(g, GN_WS_CODE_GOING_AWAY, "cannot open a UDP port");
+    if (g->udp && gn_tunnel_out(&g->filter, &to, datagram, now) && may_carry(g, datagram.len, now))
         (void)gn_uv_udp_send_one(g->udp, &to, NULL, datagram.data, datagram.len);
 }
 
 static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reason)
 {
-    struct guest *g = gn_uv_ws_app(ws);
-    const struct gn_traversal_exits *e = g->exits;
+    struct client *g = gn_uv_ws_app(ws);
+    const struct gn_tunnel_server *e = g->parent;
 
     (void)reason;
-    free_guest(g);
+    free_client(g);
     GN_LOG(e->config.log, GN_LOG_DEBUG, "reach.exit.closed", GN_F_U64("code", code),
-           GN_F_U64("left", gn_traversal_exits_len(e)));
+           GN_F_U64("left", gn_tunnel_server_len(e)));
 }
 
 /* Returns the oldest guest that has not proved its membership, or NULL. `group` restricts the search unless NULL. */
-static struct guest *oldest_unproved(const struct gn_traversal_exits *e, const uint64_t *group)
+static struct client *oldest_unproved(const struct gn_tunnel_server *e, const uint64_t *group)
 {
-    GN_LIST_FOR (n, &e->guests) {
-        struct guest *g = GN_CONTAINER_OF(n, struct guest, node);
+    GN_LIST_FOR (n, &e->clients) {
+        struct client *g = GN_CONTAINER_OF(n, struct client, node);
         if (!g->udp && (!group || g->group == *group))
             return g;
     }
     return NULL;
 }
 
-static void dismiss_overdue_guests(uv_timer_t *timer)
+static void dismiss_overdue_clients(uv_timer_t *timer)
 {
-    struct gn_traversal_exits *e = timer->data;
+    struct gn_tunnel_server *e = timer->data;
 
-    for (struct guest *g = oldest_unproved(e, NULL); g; g = oldest_unproved(e, NULL)) {
+    for (struct client *g = oldest_unproved(e, NULL); g; g = oldest_unproved(e, NULL)) {
         const uint64_t age_ms = uv_now(e->config.loop) - g->opened_ms;
         if (age_ms < PROOF_TIMEOUT_MS) {
-            (void)uv_timer_start(timer, dismiss_overdue_guests, PROOF_TIMEOUT_MS - age_ms, 0);
+            (void)uv_timer_start(timer, dismiss_overdue_clients, PROOF_TIMEOUT_MS - age_ms, 0);
             return;
         }
-        dismiss_guest(g, GN_WS_CODE_POLICY, "not a member of this network");
+        dismiss_client(g, GN_WS_CODE_POLICY, "not a member of this network");
     }
 }
 
 /* Returns false if members occupy all slots that a client of this address group may use. */
-static bool make_room(struct gn_traversal_exits *e, uint64_t group)
+static bool make_room(struct gn_tunnel_server *e, uint64_t group)
 {
     size_t all = 0, in_group = 0;
 
-    GN_LIST_FOR (n, &e->guests) {
+    GN_LIST_FOR (n, &e->clients) {
         all++;
-        in_group += GN_CONTAINER_OF(n, struct guest, node)->group == group;
+        in_group += GN_CONTAINER_OF(n, struct client, node)->group == group;
     }
-    if (all < GN_TRAVERSAL_EXITS_MAX && in_group < GN_TRAVERSAL_EXITS_PER_GROUP)
+    if (all < GN_TUNNEL_SERVER_MAX && in_group < GN_TUNNEL_SERVER_PER_GROUP)
         return true;
-    struct guest *unproved = oldest_unproved(e, in_group < GN_TRAVERSAL_EXITS_PER_GROUP ? NULL : &group);
+    struct client *unproved = oldest_unproved(e, in_group < GN_TUNNEL_SERVER_PER_GROUP ? NULL : &group);
 
     if (unproved)
-        dismiss_guest(unproved, GN_WS_CODE_GOING_AWAY, "too many tunnels");
+        dismiss_client(unproved, GN_WS_CODE_GOING_AWAY, "too many tunnels");
     return unproved != NULL;
 }
 
-static struct guest *add_guest(struct gn_traversal_exits *e, uint64_t group)
+static struct client *add_client(struct gn_tunnel_server *e, uint64_t group)
 {
     struct gn_tunnel_config tunnel = e->config.tunnel;
-    struct guest *g = gn_alloc_zeroed(e->config.alloc, 1, sizeof *g);
+    struct client *g = gn_alloc_zeroed(e->config.alloc, 1, sizeof *g);
     const gn_time_us now = gn_os_clock_boot();
 
     if (!g)
         return NULL;
-    g->exits = e;
+    g->parent = e;
     g->group = group;
     g->opened_ms = uv_now(e->config.loop);
     tunnel.alloc = e->config.alloc;
@@ -197,11 +198,11 @@ static struct guest *add_guest(struct gn_traversal_exits *e, uint64_t group)
         gn_alloc_free(e->config.alloc, g);
         return NULL;
     }
-    gn_tunnel_init(&g->gate, &tunnel, now);
+    gn_tunnel_init(&g->filter, &tunnel, now);
     gn_ratelimit_init(&g->bytes, e->config.rate, e->config.burst, now);
-    gn_list_push_back(&e->guests, &g->node);
+    gn_list_push_back(&e->clients, &g->node);
     if (!uv_is_active((uv_handle_t *)&e->proof_timer))
-        (void)uv_timer_start(&e->proof_timer, dismiss_overdue_guests, PROOF_TIMEOUT_MS, 0);
+        (void)uv_timer_start(&e->proof_timer, dismiss_overdue_clients, PROOF_TIMEOUT_MS, 0);
     return g;
 }
 
@@ -210,7 +211,7 @@ static void on_request(struct gn_exchange *x)
     static const struct gn_exchange_handler refuse = {.on_close = NULL};
     static const struct gn_uv_ws_handler handler = {.on_message = on_message, .on_close = on_ws_close};
     static const char *const protocols[] = {GN_TRAVERSAL_TUNNEL_PROTOCOL, NULL};
-    struct gn_traversal_exits *e = x->server_app;
+    struct gn_tunnel_server *e = x->server_app;
     const uint64_t group = gn_addr_group(&x->request.peer);
     const struct gn_uv_ws_config config = {.alloc = e->config.alloc,
                                            .loop = e->config.loop,
@@ -219,7 +220,7 @@ static void on_request(struct gn_exchange *x)
                                            .out_max = QUEUE_MAX};
 
     x->handler = &refuse;
-    struct guest *g = !e->closed && make_room(e, group) ? add_guest(e, group) : NULL;
+    struct client *g = !e->closed && make_room(e, group) ? add_client(e, group) : NULL;
 
     if (!g) {
         gn_exchange_refuse(x, 503, "too many tunnels, in all or from your network: try another node");
@@ -231,14 +232,14 @@ static void on_request(struct gn_exchange *x)
         GN_LOG(e->config.log, GN_LOG_DEBUG, "reach.exit", GN_F_ADDR("peer", &x->request.peer));
         return;
     }
-    free_guest(g);
+    free_client(g);
     gn_uv_ws_refuse(x, err);
 }
 
-static enum gn_err set_cert(struct gn_traversal_exits *e)
+static enum gn_err set_cert(struct gn_tunnel_server *e)
 {
     static const char *const names[] = {"localhost"};
-    const struct gn_traversal_exits_config *c = &e->config;
+    const struct gn_tunnel_server_config *c = &e->config;
     struct gn_tls_cert cert;
     struct gn_tls_cred *cred = NULL;
     enum gn_err err = c->own ? gn_os_cert_keep(&cert, c->alloc, c->cert, c->key, names, 1)
@@ -256,20 +257,20 @@ static enum gn_err set_cert(struct gn_traversal_exits *e)
     return GN_OK;
 }
 
-enum gn_err gn_traversal_exits_new(struct gn_traversal_exits **out, const struct gn_traversal_exits_config *config)
+enum gn_err gn_tunnel_server_new(struct gn_tunnel_server **out, const struct gn_tunnel_server_config *config)
 {
-    struct gn_traversal_exits *e = gn_alloc_zeroed(config->alloc, 1, sizeof *e);
+    struct gn_tunnel_server *e = gn_alloc_zeroed(config->alloc, 1, sizeof *e);
     struct gn_addr bound;
 
     *out = NULL;
     if (!e)
         return GN_E_NO_MEMORY;
     e->config = *config;
-    gn_list_init(&e->guests);
+    gn_list_init(&e->clients);
     const struct gn_uv_http_server_config server = {.alloc = config->alloc,
                                                     .log = config->log,
                                                     .loop = config->loop,
-                                                    .connections_max = (size_t)2 * GN_TRAVERSAL_EXITS_MAX,
+                                                    .connections_max = (size_t)2 * GN_TUNNEL_SERVER_MAX,
                                                     .idle_timeout_us = IDLE_TIMEOUT,
                                                     .on_request = on_request,
                                                     .app = e};
@@ -283,7 +284,7 @@ enum gn_err gn_traversal_exits_new(struct gn_traversal_exits **out, const struct
         gn_alloc_free(config->alloc, e);
         return err;
     }
-    gn_uv_http_server_limit_clients(e->server, GN_TRAVERSAL_EXITS_CONNECTIONS_PER_CLIENT);
+    gn_uv_http_server_limit_clients(e->server, GN_TUNNEL_SERVER_CONNECTIONS_PER_CLIENT);
     (void)uv_timer_init(config->loop, &e->proof_timer);
     e->proof_timer.data = e;
     GN_LOG(config->log, GN_LOG_INFO, "reach.exits", GN_F_ADDR("addr", &bound));
@@ -291,20 +292,20 @@ enum gn_err gn_traversal_exits_new(struct gn_traversal_exits **out, const struct
     return GN_OK;
 }
 
-size_t gn_traversal_exits_len(const struct gn_traversal_exits *e)
+size_t gn_tunnel_server_len(const struct gn_tunnel_server *e)
 {
     size_t len = 0;
 
     if (!e)
         return 0;
-    GN_LIST_FOR (n, &e->guests)
-        len += GN_CONTAINER_OF(n, struct guest, node)->udp != NULL;
+    GN_LIST_FOR (n, &e->clients)
+        len += GN_CONTAINER_OF(n, struct client, node)->udp != NULL;
     return len;
 }
 
 static void on_timer_closed(uv_handle_t *handle)
 {
-    struct gn_traversal_exits *e = handle->data;
+    struct gn_tunnel_server *e = handle->data;
     void (*closed)(void *) = e->closed;
     void *closed_data = e->closed_data;
 
@@ -315,18 +316,18 @@ static void on_timer_closed(uv_handle_t *handle)
 
 static void on_drained(void *data)
 {
-    struct gn_traversal_exits *e = data;
+    struct gn_tunnel_server *e = data;
 
     uv_close((uv_handle_t *)&e->proof_timer, on_timer_closed);
 }
 
-void gn_traversal_exits_close(struct gn_traversal_exits *e, void (*closed)(void *data), void *data)
+void gn_tunnel_server_close(struct gn_tunnel_server *e, void (*closed)(void *data), void *data)
 {
     e->closed = closed;
     e->closed_data = data;
     (void)uv_timer_stop(&e->proof_timer);
-    GN_LIST_FOR (n, &e->guests) { /* the pool may end before the last goodbye is said */
-        struct guest *g = GN_CONTAINER_OF(n, struct guest, node);
+    GN_LIST_FOR (n, &e->clients) { /* the pool may end before the last goodbye is said */
+        struct client *g = GN_CONTAINER_OF(n, struct client, node);
         gn_uv_udp_close(g->udp, NULL, NULL);
         g->udp = NULL;
     }

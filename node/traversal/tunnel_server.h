@@ -21,14 +21,14 @@
 #include "transport/nat/relay/tunnel.h"
 #include "transport/udp/uv_udp.h"
 
-#define GN_TRAVERSAL_EXITS_MAX 256U
-#define GN_TRAVERSAL_EXITS_PER_GROUP 16U              /* of one group of addresses */
-#define GN_TRAVERSAL_EXITS_CONNECTIONS_PER_CLIENT 32U /* TCP connections, including those that are not tunnels yet */
+#define GN_TUNNEL_SERVER_MAX 256U
+#define GN_TUNNEL_SERVER_PER_GROUP 16U              /* of one group of addresses */
+#define GN_TUNNEL_SERVER_CONNECTIONS_PER_CLIENT 32U /* TCP connections, including those that are not tunnels yet */
 #define GN_TRAVERSAL_TUNNEL_PROTOCOL "ghostnet-datagrams"
 
-struct gn_traversal_exits;
+struct gn_tunnel_server;
 
-struct gn_traversal_exits_config {
+struct gn_tunnel_server_config {
     uv_loop_t *loop;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
@@ -43,9 +43,9 @@ struct gn_traversal_exits_config {
 };
 
 /* Errors as those of listening and of certificates. */
-GN_MUST_CHECK enum gn_err gn_traversal_exits_new(struct gn_traversal_exits **out,
-                                                 const struct gn_traversal_exits_config *config);
-size_t gn_traversal_exits_len(const struct gn_traversal_exits *e);
-void gn_traversal_exits_close(struct gn_traversal_exits *e, void (*closed)(void *data), void *data);
+GN_MUST_CHECK enum gn_err gn_tunnel_server_new(struct gn_tunnel_server **out,
+                                               const struct gn_tunnel_server_config *config);
+size_t gn_tunnel_server_len(const struct gn_tunnel_server *e);
+void gn_tunnel_server_close(struct gn_tunnel_server *e, void (*closed)(void *data), void *data);
 
 #endif

@@ -12,13 +12,13 @@
 #include "transport/nat/relay/tunnel.h"
 #include "transport/nat/stun/turn.h"
 
-#define URL_HEAD 5U /* turn: */
+#define SCHEME_LEN 5U /* turn: */
 #define NEXT_ADDR_AFTER GN_SECONDS(8)
-#define AGAIN GN_SECONDS(20)
+#define RETRY_AFTER GN_SECONDS(20)
 #define VERIFY_AFTER GN_SECONDS(5) /* of sending without any packet from the server */
 #define REDIRECTS_MAX 3U
-#define UNUSED GN_MINUTES(2) /* then a peer's channel is given up: there are only so many */
-#define WAITING 64U          /* datagrams for peers whose channel is being made */
+#define CHANNEL_IDLE_TIMEOUT GN_MINUTES(2) /* then a peer's channel is given up: there are only so many */
+#define QUEUE_LEN 64U                      /* datagrams for peers whose channel is being made */
 
 struct use {
     struct gn_addr peer;
@@ -33,14 +33,14 @@ struct waiting {
 
 struct gn_traversal_turn {
     struct gn_traversal_turn_config config;
-    char url[GN_RESOLVE_TEXT_MAX + URL_HEAD]; /* turn:HOST:PORT */
+    char url[GN_RESOLVE_TEXT_MAX + SCHEME_LEN]; /* turn:HOST:PORT */
     struct gn_turn_text user, password;
     struct gn_rng rng;
     struct gn_addr server; /* while there is a socket */
     struct gn_uv_udp *udp; /* NULL: nothing is wanted, or the name is being looked up */
     struct gn_turn turn;   /* while there is a socket */
     bool ready;
-    gn_time_us again_at;
+    gn_time_us retry_at;
     gn_time_us verify_at;    /* 0: a packet has arrived since the latest one was sent */
     unsigned redirects;      /* since the name was resolved */
     gn_time_us next_addr_at; /* when an allocation that is still pending moves on to the next address */
@@ -48,11 +48,11 @@ struct gn_traversal_turn {
     size_t failures;         /* selects the address to try */
     struct use uses[GN_TURN_PEERS_MAX];
     size_t uses_len;
-    struct waiting waiting[WAITING];
+    struct waiting waiting[QUEUE_LEN];
     unsigned next; /* place of the next one */
     uv_timer_t timer;
     struct gn_resolve *resolve; /* the name is being looked up; NULL: it is not */
-    unsigned held;              /* by its timer and sockets */
+    unsigned refs;              /* by its timer and sockets */
     void (*closed)(void *data);
     void *closed_data;
 };
@@ -61,7 +61,7 @@ static void release_turn(void *data)
 {
     struct gn_traversal_turn *t = data;
 
-    if (--t->held > 0 || !t->closed) /* the timer holds it until then */
+    if (--t->refs > 0 || !t->closed) /* the timer holds it until then */
         return;
     void (*closed)(void *) = t->closed;
     void *closed_data = t->closed_data;
@@ -95,7 +95,7 @@ static void fail_turn(struct gn_traversal_turn *t, enum gn_err err, unsigned cod
     /* The next address of the name is tried immediately. The pause follows when all of them have failed. */
     t->failures++;
     if (t->addrs_len == 0 || t->failures % t->addrs_len == 0)
-        t->again_at = gn_time_add(gn_os_clock_boot(), AGAIN);
+        t->retry_at = gn_time_add(gn_os_clock_boot(), RETRY_AFTER);
     GN_LOG(t->config.log, GN_LOG_WARN, "reach.turn.failed", GN_F_STR("server", t->url), GN_F_ERR("err", err),
            GN_F_U64("code", code),
            GN_F_STR("hint", code == 401 ? "see the login in [nat] turn-login" : "see [nat] turn in the settings"));
@@ -103,7 +103,7 @@ static void fail_turn(struct gn_traversal_turn *t, enum gn_err err, unsigned cod
 
 static void send_waiting_packets(struct gn_traversal_turn *t, const struct gn_addr *peer)
 {
-    for (size_t i = 0; i < WAITING; i++) {
+    for (size_t i = 0; i < QUEUE_LEN; i++) {
         struct waiting *w = &t->waiting[i];
         if (!gn_addr_same_ip(&w->to, peer))
             continue;
@@ -141,7 +141,7 @@ static void on_allocation_failed(struct gn_traversal_turn *t, const struct gn_tu
     }
     fail_turn(t, ev->code ? GN_E_PERMISSION : GN_E_TIMEOUT, ev->code);
     if (t->ready) /* the server has worked, so a new allocation is worth trying immediately */
-        t->again_at = 0;
+        t->retry_at = 0;
     drop_socket(t);
 }
 
@@ -181,7 +181,7 @@ static bool handle_turn_event(struct gn_traversal_turn *t, const struct gn_turn_
 static void unbind_unused_peers(struct gn_traversal_turn *t, gn_time_us now)
 {
     for (size_t i = t->uses_len; i-- > 0;) {
-        if (gn_time_sub(now, t->uses[i].at) < UNUSED)
+        if (gn_time_sub(now, t->uses[i].at) < CHANNEL_IDLE_TIMEOUT)
             continue;
         gn_turn_unbind(&t->turn, &t->uses[i].peer);
         t->uses[i] = t->uses[--t->uses_len];
@@ -244,7 +244,7 @@ static enum gn_err open_socket(struct gn_traversal_turn *t)
         err = gn_uv_udp_new(&t->udp, &config);
     if (err)
         return err;
-    t->held++;
+    t->refs++;
     err = gn_uv_udp_open(t->udp, &any);
     if (err)
         drop_socket(t);
@@ -277,10 +277,10 @@ void gn_traversal_turn_begin(struct gn_traversal_turn *t)
         fail_turn(t, GN_E_TIMEOUT, 0);
         drop_socket(t);
     }
-    if (t->udp || t->resolve || t->closed || gn_os_clock_boot() < t->again_at)
+    if (t->udp || t->resolve || t->closed || gn_os_clock_boot() < t->retry_at)
         return;
     const enum gn_err err =
-        gn_resolve_begin(&t->resolve, t->config.loop, t->config.alloc, t->url + URL_HEAD, on_resolved, t);
+        gn_resolve_begin(&t->resolve, t->config.loop, t->config.alloc, t->url + SCHEME_LEN, on_resolved, t);
 
     if (err)
         fail_turn(t, err, 0);
@@ -290,7 +290,7 @@ void gn_traversal_turn_begin(struct gn_traversal_turn *t)
 
 static void wait_for_channel(struct gn_traversal_turn *t, const struct gn_udp_packet *packet)
 {
-    struct waiting *w = &t->waiting[t->next++ % WAITING];
+    struct waiting *w = &t->waiting[t->next++ % QUEUE_LEN];
 
     w->to = packet->remote;
     w->len = packet->len;
@@ -394,7 +394,7 @@ enum gn_err gn_traversal_turn_new(struct gn_traversal_turn **out, const struct g
     }
     (void)uv_timer_init(config->loop, &t->timer); /* cannot fail */
     t->timer.data = t;
-    t->held = 1;
+    t->refs = 1;
     *out = t;
     return GN_OK;
 }

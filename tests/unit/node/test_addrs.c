@@ -6,10 +6,10 @@
 
 #include "node/host/addrs.h"
 
-static struct gn_addrs_entry entry(const char *ip, bool is_routed, bool is_weak, bool is_inner)
+static struct gn_addrs_entry entry(const char *ip, bool is_routed, bool is_temporary, bool is_virtual)
 {
     char text[GN_ADDR_TEXT_MAX];
-    struct gn_addrs_entry e = {.is_routed = is_routed, .is_weak = is_weak, .is_inner = is_inner};
+    struct gn_addrs_entry e = {.is_routed = is_routed, .is_temporary = is_temporary, .is_virtual = is_virtual};
     (void)snprintf(text, sizeof text, strchr(ip, ':') ? "[%s]:1" : "%s:1", ip);
     assert_int_equal(gn_addr_parse(&e.addr, text, strlen(text)), GN_OK);
     e.addr.port = 0;
@@ -61,7 +61,7 @@ static void without_a_way_out_the_lan_is_told_and_loopback_when_there_is_nothing
     const struct gn_addrs_entry list[] = {entry("127.0.0.1", false, false, false),
                                           entry("10.0.0.2", false, false, false),
                                           entry("172.17.0.1", false, false, true)};
-    assert_false(gn_addrs_has_way_out(list, 3));
+    assert_false(gn_addrs_has_default_route(list, 3));
     assert_string_equal(choose(list, 3, GN_ADDR_V4), "10.0.0.2:0");
     assert_string_equal(choose(list, 1, GN_ADDR_V4), "127.0.0.1:0");
 }
@@ -100,7 +100,7 @@ static void only_what_others_would_dial_counts_as_a_change(void **state)
                                     entry("172.17.0.1", false, false, true)};
     uint64_t before = gn_addrs_digest(list, 3);
     assert_true(gn_addrs_digest(list, 2) == before); /* a container ends */
-    list[1].is_weak = true;                          /* it lasts shorter, or longer */
+    list[1].is_temporary = true;                     /* it lasts shorter, or longer */
     assert_true(gn_addrs_digest(list, 3) == before);
     struct gn_addrs_entry swapped[] = {list[1], list[0]};
     assert_true(gn_addrs_digest(swapped, 2) == before);
