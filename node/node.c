@@ -45,7 +45,7 @@ static enum gn_err read_net_id(struct gn_node *n, char why[GN_WHY_MAX])
         return err;
     if (*file && stat(file, &st) == 0 && (st.st_mode & 077) != 0)
         GN_LOG(&n->log, GN_LOG_WARN, "network.key.open", GN_F_STR("file", file),
-               GN_F_STR("hint", "others on this machine can read it: chmod 600"));
+               GN_F_STR("hint", "other users can read the network key file. Restrict it with chmod 600"));
     gn_seal_net_id(n->net_id, gn_slice_str(name), gn_slice_of(secret, len));
     if (secret)
         sodium_memzero(secret, len);
@@ -56,12 +56,12 @@ static enum gn_err read_net_id(struct gn_node *n, char why[GN_WHY_MAX])
 static void describe_store_error(char why[GN_WHY_MAX], enum gn_err err, const char *path, const char *detail)
 {
     char move[96];
-    (void)snprintf(move, sizeof move, "move %.16s/ away to begin with an empty one, or restore a backup",
+    (void)snprintf(move, sizeof move, "move %.16s/ away to start with an empty database, or restore a backup",
                    strrchr(path, '/') ? strrchr(path, '/') + 1 : path);
     const char *advice = err == GN_E_CORRUPT    ? move
-                         : err == GN_E_NO_SPACE ? "free some space"
-                         : err == GN_E_VERSION  ? "start that version, or restore a backup of before"
-                                                : "check the data folder";
+                         : err == GN_E_NO_SPACE ? "free some disk space"
+                         : err == GN_E_VERSION  ? "run the newer version, or restore a backup from before the upgrade"
+                                                : "check the permissions and the disk of the data folder";
     if (strstr(detail, path))
         (void)snprintf(why, GN_WHY_MAX, "%.400s: %s", detail, advice);
     else
@@ -73,7 +73,7 @@ static enum gn_err open_store(struct gn_node *n, char why[GN_WHY_MAX])
     char path[PATH_MAX], detail[GN_LMDB_STORE_WHY_MAX];
     enum gn_err err = gn_datadir_join(path, n->dir.path, "store");
     if (err)
-        return gn_why_fail(why, err, "data folder", n->dir.path, "use a shorter path");
+        return gn_why_fail(why, err, "cannot use the data folder", n->dir.path, "use a shorter path");
     struct gn_lmdb_store_options options = {.path = path, .limit_bytes = gn_config_number(n->config, GN_CONF_DB_MAX)};
     err = gn_lmdb_store_open(&n->store, detail, gn_alloc_default(), &options);
     if (err)
@@ -120,7 +120,7 @@ static enum gn_err read_addrs(const struct gn_config *c, char why[GN_WHY_MAX], s
             err = GN_E_LIMIT;
         if (err)
             return gn_why_fail(why, err, key == GN_CONF_LISTEN ? "--listen" : "--announce", text,
-                               "give at most one address per family");
+                               "expected at most one IPv4 and one IPv6 address");
         out[(*len)++] = a;
     }
     return GN_OK;
@@ -131,7 +131,8 @@ static enum gn_err open_journal(struct gn_node *n, char why[GN_WHY_MAX])
     const char *path = gn_config_text(n->config, GN_CONF_RECORD);
     enum gn_err err = path && *path ? gn_host_journal_open(&n->journal, path, gn_alloc_default(), &n->log) : GN_OK;
 
-    return err ? gn_why_fail(why, err, "cannot record into", path, "name a new file in a folder that can be written")
+    return err ? gn_why_fail(why, err, "cannot record to", path,
+                             "choose a file that does not exist yet, in a writable folder")
                : GN_OK;
 }
 
@@ -168,7 +169,8 @@ static enum gn_err open_host(struct gn_node *n, char why[GN_WHY_MAX])
     config.journal = n->journal;
     err = gn_uv_udp_pool_new(&n->pool, &n->loop, gn_alloc_default());
     if (err)
-        return gn_why_fail(why, err, "cannot set up", "UDP", "see the error");
+        return gn_why_fail(why, err, "cannot set up", "UDP",
+                           "check the free memory and the limit on open files (ulimit -n)");
     config.pool = n->pool;
     err = gn_budget_new(&n->budget, gn_alloc_default());
     if (err)
@@ -189,10 +191,11 @@ static enum gn_err open_host(struct gn_node *n, char why[GN_WHY_MAX])
         if (failed.family != GN_ADDR_NONE)
             gn_addr_print(text, &failed);
         return gn_why_fail(why, err, "cannot listen on", text,
-                           err == GN_E_IN_USE
-                               ? "another program has the port: choose one with --listen HOST:PORT (port 0 picks one)"
-                           : err == GN_E_UNREACHABLE ? "this machine has no such address: choose another with --listen"
-                                                     : "choose another address with --listen");
+                           err == GN_E_IN_USE ? "another program is using the port. Choose a different one with "
+                                                "--listen HOST:PORT (port 0 picks a free port)"
+                           : err == GN_E_UNREACHABLE
+                               ? "this machine has no such address. Choose a different one with --listen"
+                               : "choose another address with --listen");
     }
     return GN_OK;
 }
@@ -269,15 +272,17 @@ static enum gn_err start_traversal(struct gn_node *n, struct gn_traversal_config
     config->turn = *turn ? turn : NULL;
     enum gn_err err = *turn && *login ? read_login(config, &text, &len, login) : GN_OK;
     if (err) {
-        (void)gn_why_fail(why, err, "cannot read the login of the TURN server", login, "it is one line, USER:PASSWORD");
+        (void)gn_why_fail(why, err, "cannot read the TURN login from", login,
+                          "expected a file with one line, USER:PASSWORD");
     } else {
         err = gn_traversal_new(&n->reach, config);
         if (err && config->exits.family != GN_ADDR_NONE)
-            (void)gn_why_fail(why, err, "cannot listen on", gn_config_text(n->config, GN_CONF_RELAY_LISTEN),
-                              "choose another address with --relay-listen, and see --api-cert and --api-key");
+            (void)gn_why_fail(
+                why, err, "cannot listen on", gn_config_text(n->config, GN_CONF_RELAY_LISTEN),
+                "choose another address with --relay-listen, or check the files given by --api-cert and --api-key");
         else if (err == GN_E_INVALID || err == GN_E_LIMIT)
-            (void)gn_why_fail(why, err, "no TURN server", turn,
-                              "--turn takes HOST:PORT, and a login at most 128 bytes a part");
+            (void)gn_why_fail(why, err, "cannot use the TURN server", turn,
+                              "expected HOST:PORT for --turn, and a user name and password of at most 128 bytes each");
         else if (err)
             (void)gn_why_fail(why, err, "cannot set up", "relays", "free some memory");
     }
@@ -354,7 +359,8 @@ static enum gn_err open_files(struct gn_node *n, char why[GN_WHY_MAX])
                                      .log = &n->log};
     if (!err)
         err = gn_files_new(&n->files, &config);
-    return err ? gn_why_fail(why, err, "cannot open", path, "check the data folder") : GN_OK;
+    return err ? gn_why_fail(why, err, "cannot open", path, "check the permissions and the disk of the data folder")
+               : GN_OK;
 }
 
 static enum gn_err open_topics(struct gn_node *n, char why[GN_WHY_MAX])
@@ -408,9 +414,9 @@ static enum gn_err open_nat(struct gn_node *n, char why[GN_WHY_MAX])
     memcpy(config.net_id, n->net_id, sizeof config.net_id);
     const enum gn_err err = gn_traversal_nat_new(&n->nat, &config);
     if (err == GN_E_INVALID || err == GN_E_LIMIT)
-        return gn_why_fail(why, err, "no list of STUN servers", gn_config_text(c, GN_CONF_STUN),
-                           "--stun takes HOST:PORT, four times at most");
-    return err ? gn_why_fail(why, err, "cannot look at", "the NAT", "free some memory") : GN_OK;
+        return gn_why_fail(why, err, "cannot use the STUN server", gn_config_text(c, GN_CONF_STUN),
+                           "expected HOST:PORT for --stun, and at most four servers");
+    return err ? gn_why_fail(why, err, "cannot start", "NAT discovery", "free some memory") : GN_OK;
 }
 
 /* ---- Upkeep ---- */
@@ -442,7 +448,7 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
         err = gn_why_fail(why, GN_E_NO_MEMORY, "cannot set up", "limits", "free some memory");
     n->alloc = n->memory ? gn_memory_alloc(n->memory) : gn_alloc_default();
     if (!err && gn_datadir_note_settings(&n->dir, n->config->file))
-        err = gn_why_fail(why, GN_E_IO, "cannot write into", data_dir, "check space and permissions");
+        err = gn_why_fail(why, GN_E_IO, "cannot write to", data_dir, "check the free disk space and the permissions");
     if (!err)
         gn_backup_remove_copies(n->dir.path); /* of a backup that was cut off */
     if (!err)

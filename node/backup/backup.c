@@ -217,8 +217,8 @@ enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const char *file, const 
     (void)snprintf(path, sizeof path, "%s", file);
     const int fd = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
-        return fail_backup(why, gn_err_from_errno(errno), "cannot make", file,
-                           errno == EEXIST ? "a backup is never replaced, give another name" : "");
+        return fail_backup(why, gn_err_from_errno(errno), "cannot create", file,
+                           errno == EEXIST ? "an existing backup is never overwritten. Choose another file name" : "");
     enum gn_err err = gn_sealed_create(&sealed, fd, passphrase);
     if (!err)
         err = seal_all(sealed, path, folder, databases);
@@ -234,7 +234,8 @@ enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const char *file, const 
         return fail_backup(why, err, "cannot back up", path, "");
     }
     if (has_lost_settings(path, folder))
-        (void)snprintf(why, GN_BACKUP_WHY_MAX, "the settings are not in it: %.300s is gone", path);
+        (void)snprintf(why, GN_BACKUP_WHY_MAX,
+                       "the backup does not include the settings, because %.300s no longer exists", path);
     return GN_OK;
 }
 
@@ -333,13 +334,13 @@ static enum gn_err lock_target(struct gn_datadir *lock, char why[GN_BACKUP_WHY_M
     static const enum gn_entry taken[] = {GN_ENTRY_IDENTITY, GN_ENTRY_STORE, GN_ENTRY_SPACES};
     enum gn_err err = gn_datadir_lock(lock, why, folder);
     if (err == GN_E_LOCKED)
-        return fail_backup(why, err, "a node runs on", folder, "stop it, or choose another --data-dir");
+        return fail_backup(why, err, "a node is running on", folder, "stop the node, or choose another --data-dir");
     if (err)
         return err;
     for (size_t i = 0; i < sizeof taken / sizeof *taken; i++)
         if (gn_datadir_join(path, folder, gn_entry_path(taken[i])) == GN_OK && access(path, F_OK) == 0 &&
             (taken[i] == GN_ENTRY_IDENTITY || access(restoring, F_OK) != 0)) {
-            err = fail_backup(why, GN_E_EXISTS, "a node's file", path,
+            err = fail_backup(why, GN_E_EXISTS, "refusing to overwrite", path,
                               "choose another --data-dir, or move this folder away");
             gn_datadir_close(lock);
             return err;
@@ -351,15 +352,15 @@ static const char *advice_for(enum gn_err err)
 {
     switch ((int)err) {
     case GN_E_AUTH:
-        return "another passphrase, or the file was changed";
+        return "the passphrase is wrong, or the file is damaged";
     case GN_E_VERSION:
-        return "a newer version of ghostnet made it: restore it with that one";
+        return "a newer version of ghostnet created this backup. Restore it with that version";
     case GN_E_MALFORMED:
-        return "this is no backup of ghostnet";
+        return "the file is not a ghostnet backup";
     case GN_E_CLOSED:
-        return "its end is missing: was it copied whole?";
+        return "the backup is truncated. Check that it was copied completely";
     case GN_E_NO_MEMORY:
-        return "to open it takes 256 MiB";
+        return "decrypting a backup needs 256 MiB of free memory";
     default:
         return "";
     }
@@ -394,7 +395,7 @@ enum gn_err gn_backup_restore(char why[GN_BACKUP_WHY_MAX], const char *folder, c
     struct gn_datadir lock;
     enum gn_err err = gn_datadir_join(r.top, folder, RESTORING);
     if (err)
-        return fail_backup(why, err, "data folder", folder, "use a shorter path");
+        return fail_backup(why, err, "cannot use the data folder", folder, "use a shorter path");
     const int fd = open(file, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return fail_backup(why, gn_err_from_errno(errno), "cannot read", file, "");

@@ -75,7 +75,7 @@ static enum gn_err open_log(struct gn_daemon *d, char why[GN_WHY_MAX], const str
     if (!err)
         return GN_OK;
     gn_os_log_fini(&d->log_sink);
-    return gn_why_fail(why, err, "cannot write the log into", path, "check the setting file in [log]");
+    return gn_why_fail(why, err, "cannot write the log to", path, "check the setting 'file' in section [log]");
 }
 
 static void warn_about_folder(struct gn_node *n)
@@ -83,10 +83,10 @@ static void warn_about_folder(struct gn_node *n)
     const char *remote = gn_datadir_remote(n->dir.path);
     if (remote)
         GN_LOG(&n->log, GN_LOG_WARN, "folder.remote", GN_F_STR("folder", n->dir.path), GN_F_STR("on", remote),
-               GN_F_STR("advice", "the store wants a disk of this machine"));
+               GN_F_STR("advice", "the databases are not safe on a network file system. Use a local disk"));
     if (n->dir.open_to_others)
         GN_LOG(&n->log, GN_LOG_WARN, "folder.open", GN_F_STR("folder", n->dir.path),
-               GN_F_STR("advice", "others may write to it: chmod go-w it"));
+               GN_F_STR("advice", "other users can write to the data folder. Restrict it with chmod go-w"));
 }
 
 /* ---- Service manager ---- */
@@ -232,12 +232,13 @@ static enum gn_err open_api(struct gn_daemon *d, char why[GN_WHY_MAX])
     if (!err)
         err = gn_rpc_server_listen_tcp(d->api, &bound, &addr);
     if (err)
-        return gn_why_fail(why, err, "cannot listen on", text, "choose another address with --api (port 0 picks one)");
+        return gn_why_fail(why, err, "cannot listen on", text,
+                           "choose another address with --api (port 0 picks a free port)");
     gn_addr_print(bound_text, &bound);
     (void)snprintf(n->api_url, sizeof n->api_url, "http://%s", bound_text);
     if (!gn_addr_is_loopback(&bound))
         GN_LOG(&n->log, GN_LOG_WARN, "api.clear_text", GN_F_STR("api", bound_text),
-               GN_F_STR("hint", "who sees the traffic sees the token: use --api-tls"));
+               GN_F_STR("hint", "anyone who can see the traffic can read the API token. Use --api-tls"));
     return gn_https_open(&d->https, why, n, d->api);
 }
 

@@ -68,8 +68,8 @@ enum gn_err gn_https_open(struct gn_https *h, char why[GN_WHY_MAX], struct gn_no
     enum gn_err err = load_node_cert(h);
     if (err) {
         (void)snprintf(why, GN_WHY_MAX,
-                       "cannot use the certificate of the API: %s: --api-cert and --api-key are PEM files that belong "
-                       "together; without both, api.crt and api.key in the data folder",
+                       "cannot load the API certificate: %s. --api-cert and --api-key must name a matching pair of PEM "
+                       "files. If neither is set, api.crt and api.key in the data folder are used",
                        gn_err_text(err));
         return err;
     }
@@ -77,7 +77,7 @@ enum gn_err gn_https_open(struct gn_https *h, char why[GN_WHY_MAX], struct gn_no
     if (!err)
         err = gn_rpc_server_listen_tls(h->server, &bound, &addr);
     if (err) {
-        (void)snprintf(why, GN_WHY_MAX, "cannot listen on %s (TCP and UDP): %s: choose another address with --api-tls",
+        (void)snprintf(why, GN_WHY_MAX, "cannot listen on %s (TCP and UDP): %s. Choose another address with --api-tls",
                        text, gn_err_text(err));
         return err;
     }

@@ -228,8 +228,10 @@ static void end_first_wait(struct gn_bootstrap *b)
     b->first_round_done = true;
     b->joined = b->joined || gn_overlay_peers_len(gn_host_overlay(b->config.host)) > 0;
     if (b->peers_len > 0 && !b->joined)
-        GN_LOG(b->config.log, GN_LOG_WARN, "bootstrap.nobody", GN_F_U64("configured", b->peers_len),
-               GN_F_STR("advice", "started alone, going on to try: see 'ghostnet doctor'"));
+        GN_LOG(
+            b->config.log, GN_LOG_WARN, "bootstrap.nobody", GN_F_U64("configured", b->peers_len),
+            GN_F_STR("advice",
+                     "no bootstrap node has responded. The node has started and keeps trying. See 'ghostnet doctor'"));
     b->config.on_ready(b->config.owner);
 }
 

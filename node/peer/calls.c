@@ -9,8 +9,8 @@
 #include "node/api/api.h"
 #include "node/peer/state.h"
 
-_Static_assert(GN_PEER_KEY_MAX == GN_ID_TEXT_LEN + 1U, "a key is an id");
-_Static_assert(GN_PEER_ADDRESS_MAX >= GN_CONTACT_TEXT_MAX, "an address fits");
+_Static_assert(GN_PEER_KEY_MAX == GN_ID_TEXT_LEN + 1U, "a key buffer must hold the text of an id");
+_Static_assert(GN_PEER_ADDRESS_MAX >= GN_CONTACT_TEXT_MAX, "an address buffer must hold the text of a contact");
 
 /* ---- The network ----------------------------------------------------------------------------------------------- */
 
@@ -43,7 +43,7 @@ enum gn_err gn_peer_address(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], cha
 {
     struct gn_peer_request q = {.begin = copy_address, .output = address};
     const enum gn_err err = gn_peer_query(peer, &q);
-    return gn_peer_explain(why, err, "cannot tell the address", "", q.detail);
+    return gn_peer_explain(why, err, "cannot get this peer's address", "", q.detail);
 }
 
 /* ---- Values ---------------------------------------------------------------------------------------------------- */
@@ -101,7 +101,7 @@ enum gn_err gn_peer_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **
     struct gn_peer_request q = {.begin = begin_get, .on_result = copy_value, .request = &id, .output = &found};
     enum gn_err err = gn_id_parse(&id, key, strlen(key));
     if (err)
-        (void)snprintf(q.detail, sizeof q.detail, "this is no key: it has 52 letters and digits");
+        (void)snprintf(q.detail, sizeof q.detail, "invalid key: expected 52 letters and digits");
     else
         err = gn_peer_query(peer, &q);
     *value = found.bytes;
@@ -120,7 +120,8 @@ static enum gn_err make_absolute(char out[PATH_MAX], struct gn_peer_request *q, 
         len = snprintf(out, PATH_MAX, "%s%s%s", folder, *folder ? "/" : "", path);
     if (*path && len > 0 && len < PATH_MAX)
         return GN_OK;
-    (void)snprintf(q->detail, sizeof q->detail, "this is no path of a file or folder");
+    (void)snprintf(q->detail, sizeof q->detail,
+                   "invalid path: it is empty or too long, or the current directory is inaccessible");
     return GN_E_INVALID;
 }
 
@@ -189,7 +190,8 @@ static void note_fetch_progress(struct gn_peer_request *q, const void *part)
     const struct gn_api_transfer *t = part;
     struct fetch_state *f = q->output;
     const gn_time_us now = gn_os_clock_now();
-    (void)snprintf(f->stall_reason, sizeof f->stall_reason, "%s", t->detail ? t->detail : "nobody sends it");
+    (void)snprintf(f->stall_reason, sizeof f->stall_reason, "%s",
+                   t->detail ? t->detail : "no provider is sending data");
     if (t->have != f->have)
         f->progress_at = now;
     f->have = t->have;
@@ -262,5 +264,5 @@ enum gn_err gn_peer_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], con
     enum gn_err err = gn_peer_check_topic(&q, topic);
     if (!err)
         err = gn_peer_query(peer, &q);
-    return gn_peer_explain(why, err, "cannot publish in", topic, q.detail);
+    return gn_peer_explain(why, err, "cannot publish to", topic, q.detail);
 }

@@ -133,7 +133,7 @@ static void begin_subscribe(struct gn_peer_request *q)
     struct gn_peer_subscription *s = q->output;
     const struct gn_slice topic = gn_slice_str(s->topic);
     if (find_subscription(q->peer, s->topic)) {
-        gn_api_fail(&q->call, GN_E_EXISTS, "this peer hears it already");
+        gn_api_fail(&q->call, GN_E_EXISTS, "this peer is already subscribed to the topic");
         return;
     }
     s->call = (struct gn_api_call){.finish = on_end, .part = on_event, .asker = s};
@@ -167,7 +167,7 @@ static void begin_unsubscribe(struct gn_peer_request *q)
 {
     struct gn_peer_subscription *s = find_subscription(q->peer, q->request);
     if (!s) {
-        gn_api_fail(&q->call, GN_E_NOT_FOUND, "this peer does not hear it");
+        gn_api_fail(&q->call, GN_E_NOT_FOUND, "this peer is not subscribed to the topic");
         return;
     }
     end_subscription(s);

@@ -13,7 +13,7 @@
 #define FETCH_TIMEOUT_S 60U
 #define OPTION_MAX 64U
 
-_Static_assert(GN_PEER_WHY_MAX == GN_WHY_MAX, "what the node says fits");
+_Static_assert(GN_PEER_WHY_MAX == GN_WHY_MAX, "the node's error messages must fit the caller's buffer");
 
 /* ---- Options --------------------------------------------------------------------------------------------------- */
 
@@ -23,14 +23,17 @@ static enum gn_err read_config(struct gn_peer_config *out, char why[GN_PEER_WHY_
     const size_t least = offsetof(struct gn_peer_config, log_data) + sizeof from->log_data, most = 4096;
     memset(out, 0, sizeof *out);
     if (from->size < least || from->size > most)
-        return gn_peer_explain(why, GN_E_INVALID, "cannot open a peer", "", "begin with gn_peer_config_init");
+        return gn_peer_explain(why, GN_E_INVALID, "cannot open a peer", "",
+                               "the configuration was not initialized. Call gn_peer_config_init first");
     for (size_t i = sizeof *out; i < from->size; i++)
         if (((const unsigned char *)from)[i] != 0)
-            return gn_peer_explain(why, GN_E_UNSUPPORTED, "cannot open a peer", "",
-                                   "the program uses a field of its configuration that this libghostnet does not know");
+            return gn_peer_explain(
+                why, GN_E_UNSUPPORTED, "cannot open a peer", "",
+                "the program sets a configuration field that this version of libghostnet does not support");
     memcpy(out, from, from->size < sizeof *out ? from->size : sizeof *out);
     if (!out->data_dir || !*out->data_dir)
-        return gn_peer_explain(why, GN_E_INVALID, "cannot open a peer", "", "it needs a data folder: set data_dir");
+        return gn_peer_explain(why, GN_E_INVALID, "cannot open a peer", "",
+                               "no data folder is configured. Set data_dir");
     return GN_OK;
 }
 
@@ -44,10 +47,11 @@ static enum gn_err set_option(struct gn_config *config, char why[GN_PEER_WHY_MAX
         memcpy(name, option, (size_t)(value - option));
     if (!*name || !gn_config_by_flag(name, &key))
         return gn_peer_explain(why, GN_E_INVALID, "option", option,
-                               "there is none of this name: use NAME=VALUE, as 'ghostnet run --help' shows them");
+                               "unknown option. Expected NAME=VALUE, with a name from 'ghostnet run --help'");
     for (size_t i = 0; i < GN_ARRAY_LEN(daemon_only); i++)
         if (key == daemon_only[i])
-            return gn_peer_explain(why, GN_E_INVALID, "option", option, "only 'ghostnet run' has it");
+            return gn_peer_explain(why, GN_E_INVALID, "option", option,
+                                   "this option applies only to 'ghostnet run', not to an embedded peer");
     const enum gn_err err = gn_config_set(config, detail, key, value + 1, GN_CONF_FROM_FLAG);
     return gn_peer_explain(why, err, "option", option, *detail ? detail : gn_err_text(err));
 }
@@ -185,7 +189,7 @@ static enum gn_err open_node(struct gn_peer *p, char why[GN_PEER_WHY_MAX], const
         return GN_OK;
     uv_close((uv_handle_t *)&p->wake, NULL);
     gn_node_free(p->node);
-    return gn_peer_explain(why, GN_E_SYSTEM, "cannot open a peer", "", "no more threads can be started");
+    return gn_peer_explain(why, GN_E_SYSTEM, "cannot open a peer", "", "the system refused to start another thread");
 }
 
 /* Threads begin with the signal mask of the thread that starts them. Signals are for the program's own, and a broken

@@ -57,7 +57,7 @@ enum gn_err gn_peer_query(struct gn_peer *p, struct gn_peer_request *q)
         unlock_peer(p);
         q->err = own ? GN_E_REFUSED : GN_E_CLOSED;
         (void)snprintf(q->detail, sizeof q->detail, "%s",
-                       own ? "the log function must not call the peer" : "the peer is being closed");
+                       own ? "the log callback must not call gn_peer functions" : "the peer is being closed");
         return q->err;
     }
     p->waiting_threads++;
@@ -132,7 +132,8 @@ enum gn_err gn_peer_check_topic(struct gn_peer_request *q, const char *topic)
     const size_t len = strlen(topic);
     if (len > 0 && len <= GN_API_TOPIC_MAX && gn_utf8_is_valid((const uint8_t *)topic, len))
         return GN_OK;
-    (void)snprintf(q->detail, sizeof q->detail, "a topic has 1 to %u bytes of UTF-8", GN_API_TOPIC_MAX);
+    (void)snprintf(q->detail, sizeof q->detail, "invalid topic name: expected 1 to %u bytes of UTF-8",
+                   GN_API_TOPIC_MAX);
     return GN_E_INVALID;
 }
 

@@ -43,7 +43,7 @@ void gn_machine_check_descriptors(struct gn_machine_report *r)
         return;
     bool few = limit.rlim_cur < DESCRIPTORS_FEW;
     gn_machine_say(r, "descriptors", few ? "warn" : "ok",
-                   few ? "raise it: ulimit -n 4096, or LimitNOFILE= in the unit" : NULL,
+                   few ? "raise the limit with 'ulimit -n 4096', or with LimitNOFILE= in the systemd unit" : NULL,
                    "limit of %llu file descriptors", (unsigned long long)limit.rlim_cur);
 }
 
@@ -70,13 +70,13 @@ void gn_machine_check_disk(struct gn_machine_report *r, const char *data_dir)
     if (!stat_disk(&disk, data_dir))
         return;
     if (disk.f_blocks == 0) { /* as under many FUSE programs */
-        gn_machine_say(r, "disk", "ok", NULL, "the file system does not tell what is free for %.120s", data_dir);
+        gn_machine_say(r, "disk", "ok", NULL, "the file system of %.120s does not report its free space", data_dir);
         return;
     }
     uint64_t left = (uint64_t)disk.f_bavail * disk.f_frsize;
     bool low = left < DISK_LOW;
     gn_units_show_size(text, left);
-    gn_machine_say(r, "disk", low ? "fail" : "ok", low ? "free some space: writes will fail soon" : NULL,
+    gn_machine_say(r, "disk", low ? "fail" : "ok", low ? "free some disk space, or writes will soon fail" : NULL,
                    "%s free for %.120s", text, data_dir);
 }
 
@@ -87,15 +87,18 @@ static void compare_clock_with_peers(struct gn_machine_report *r, const struct g
     const char *s = time->peers == 1 ? "" : "s";
     gn_units_show_duration(by, GN_SECONDS(time->ahead_s < 0 ? -time->ahead_s : time->ahead_s));
     if (time->state == GN_SEAL_TIME_WRONG)
-        gn_machine_say(r, "clock", "fail", "set it (timedatectl set-ntp true); until then the node goes by theirs",
-                       "this machine's clock is %s %s that of %u peer%s", by, side, time->peers, s);
+        gn_machine_say(
+            r, "clock", "fail",
+            "set the clock (timedatectl set-ntp true). Until then, the node uses the time that its peers report",
+            "this machine's clock is %s %s that of %u peer%s", by, side, time->peers, s);
     else if (time->peers < time->heard)
-        gn_machine_say(r, "clock", "warn", "compare it with another clock",
+        gn_machine_say(r, "clock", "warn", "compare this machine's clock with a reliable time source",
                        "peers do not agree on the time: %u of %u %s", time->peers, time->heard,
-                       time->ahead_s == 0 ? "have ours" : "have another than we");
+                       time->ahead_s == 0 ? "match this machine's clock"
+                                          : "report a time that differs from this machine's clock");
     else if (time->ahead_s != 0)
         gn_machine_say(r, "clock", "warn", "find out which clock is wrong, and set it (timedatectl set-ntp true)",
-                       "this machine's clock is %s %s that of the only %u peer%s that told the time", by, side,
+                       "this machine's clock is %s %s that of the only %u peer%s that reported a time", by, side,
                        time->peers, s);
     else
         gn_machine_say(r, "clock", "ok", NULL, "%u peer%s %s the same time", time->peers, s,
@@ -111,7 +114,7 @@ void gn_machine_check_clock(struct gn_machine_report *r, const struct gn_seal_ti
     else if (gn_os_clock_wall() < GN_SEAL_TIME_SINCE) /* records and epochs depend on it */
         gn_machine_say(r, "clock", "fail", "set the clock (timedatectl set-ntp true)", "the clock is wrong");
     else
-        gn_machine_say(r, "clock", "ok", NULL, "plausible; no peer has told the time yet");
+        gn_machine_say(r, "clock", "ok", NULL, "the clock looks plausible, but no peer has reported its time yet");
 }
 
 static uint64_t read_sysctl(const char *path)
@@ -135,7 +138,7 @@ void gn_machine_check_buffers(struct gn_machine_report *r)
     gn_units_show_size(out_text, out);
     gn_machine_say(r, "buffers", small ? "warn" : "ok",
                    small ? "raise net.core.rmem_max and net.core.wmem_max to 1 MiB or more" : NULL,
-                   "UDP sockets may buffer %s in, %s out", in_text, out_text);
+                   "UDP socket buffers are limited to %s for receiving and %s for sending", in_text, out_text);
 }
 
 static bool others_may_read(const char *data_dir, const char *name)
@@ -149,15 +152,16 @@ void gn_machine_check_folder(struct gn_machine_report *r, const char *data_dir)
 {
     struct stat st;
     if (stat(data_dir, &st) != 0 && errno == ENOENT)
-        gn_machine_say(r, "folder", "ok", NULL, "%.120s will be made by the first start", data_dir);
+        gn_machine_say(r, "folder", "ok", NULL, "%.120s will be created when the node first starts", data_dir);
     else if (access(data_dir, R_OK | W_OK | X_OK) != 0)
-        gn_machine_say(r, "folder", "fail", "check its owner and mode, or choose another with --data-dir", "%.100s: %s",
-                       data_dir, strerror(errno));
+        gn_machine_say(r, "folder", "fail",
+                       "check the folder's owner and permissions, or choose another folder with --data-dir",
+                       "%.100s: %s", data_dir, strerror(errno));
     else if (others_may_read(data_dir, "identity.key") || others_may_read(data_dir, "api.token"))
-        gn_machine_say(r, "folder", "fail", "chmod 600 identity.key api.token", "others may read the secrets in %.100s",
-                       data_dir);
+        gn_machine_say(r, "folder", "fail", "chmod 600 identity.key api.token",
+                       "other users can read the secrets in %.100s", data_dir);
     else
-        gn_machine_say(r, "folder", "ok", NULL, "%.120s is ours", data_dir);
+        gn_machine_say(r, "folder", "ok", NULL, "%.120s is writable and its secrets are private", data_dir);
 }
 
 static int bind_error(const struct gn_addr *addr)
@@ -190,8 +194,8 @@ void gn_machine_check_ports(struct gn_machine_report *r, const struct gn_config 
         if (why == 0)
             gn_machine_say(r, name, "ok", NULL, "%s is free", text);
         else if (why == EADDRINUSE)
-            gn_machine_say(r, name, "fail", "choose another port with --listen (port 0 picks one)",
-                           "another program has UDP %s", text);
+            gn_machine_say(r, name, "fail", "choose another port with --listen (port 0 picks a free port)",
+                           "another program is using UDP address %s", text);
         else
             gn_machine_say(r, name, addr.family == GN_ADDR_V6 ? "warn" : "fail", "choose another address with --listen",
                            "cannot use %s: %s", text, strerror(why));

@@ -81,13 +81,14 @@ static void restrict_permissions(struct gn_datadir *d)
 
 static enum gn_err explain_lock_holder(const struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
 {
-    char text[32], pid[48] = "it does not tell its pid: on another machine?";
+    char text[32], pid[48] = "pid unknown, possibly on another machine";
     ssize_t len = pread(d->lock_fd, text, sizeof text - 1U, 0);
     text[len > 0 ? len : 0] = '\0';
     if (strtol(text, NULL, 10) > 0)
         (void)snprintf(pid, sizeof pid, "pid %ld", strtol(text, NULL, 10));
     (void)snprintf(why, GN_DATADIR_WHY_MAX,
-                   "a node is running on %.300s already (%s): use --data-dir for a second one, or 'ghostnet stop'",
+                   "a node is running on %.300s already (%s). Stop it with 'ghostnet stop', or use a different "
+                   "--data-dir for a second node",
                    d->path, pid);
     return GN_E_LOCKED;
 }
@@ -105,7 +106,7 @@ static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
     char path[PATH_MAX], pid[32];
     enum gn_err err = gn_datadir_join(path, d->path, "lock");
     if (err)
-        return fail_datadir(why, err, "data folder", d->path, "use a shorter path");
+        return fail_datadir(why, err, "cannot use the data folder", d->path, "use a shorter path");
     d->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (d->lock_fd < 0)
         return fail_datadir(why, gn_err_from_errno(errno), "cannot open", path, "check the owner of the data folder");
@@ -115,17 +116,16 @@ static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
     if (fcntl(d->lock_fd, F_OFD_SETLK, &lock) != 0) {
         if (errno == EAGAIN || errno == EACCES)
             return explain_lock_holder(d, why);
-        return fail_datadir(
-            why, errno == EIO ? GN_E_IO : GN_E_UNSUPPORTED, "cannot lock", path,
-            "its file system has no locks, or their server is away: choose a folder on a disk of this machine "
-            "with --data-dir");
+        return fail_datadir(why, errno == EIO ? GN_E_IO : GN_E_UNSUPPORTED, "cannot lock", path,
+                            "the file system does not support locks, or its lock server is down. Choose a folder on a "
+                            "local disk with --data-dir");
     }
     struct stat st = {.st_size = 0};
     (void)fstat(d->lock_fd, &st);
     d->epoch = next_epoch(&st);
     int n = snprintf(pid, sizeof pid, "%ld\n", (long)getpid());
     if (ftruncate(d->lock_fd, 0) != 0 || pwrite(d->lock_fd, pid, (size_t)n, 0) != n)
-        return fail_datadir(why, gn_err_from_errno(errno), "cannot write", path, "is the disk full?");
+        return fail_datadir(why, gn_err_from_errno(errno), "cannot write", path, "check whether the disk is full");
     const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = (time_t)d->epoch}};
     (void)futimens(d->lock_fd, times);
     return GN_OK;
@@ -170,8 +170,8 @@ static enum gn_err check_not_moved(const struct gn_datadir *d, char why[GN_DATAD
     if (gn_datadir_join(path, d->path, "moved") != GN_OK || access(path, F_OK) != 0)
         return GN_OK;
     (void)snprintf(why, GN_DATADIR_WHY_MAX,
-                   "the node of %.300s has moved to another machine, and two with one key harm each other: if it will "
-                   "never run there, remove the file 'moved' in this folder",
+                   "the node in %.300s has moved to another machine, and two nodes must not share one identity. If the "
+                   "node will never run on that machine, remove the file 'moved' from this folder",
                    d->path);
     return GN_E_REFUSED;
 }
@@ -194,7 +194,7 @@ static enum gn_err load_or_make_secret(const struct gn_datadir *d, char why[GN_D
     struct stat st;
     enum gn_err err = gn_datadir_join(path, d->path, name);
     if (err)
-        return fail_datadir(why, err, "data folder", d->path, "use a shorter path");
+        return fail_datadir(why, err, "cannot use the data folder", d->path, "use a shorter path");
     err = gn_os_file_read(gn_alloc_default(), &data, &len, path, 4096);
     if (err == GN_E_NOT_FOUND) {
         err = gn_os_random_fill(out, 32);
@@ -203,18 +203,21 @@ static enum gn_err load_or_make_secret(const struct gn_datadir *d, char why[GN_D
         if (!err)
             err = gn_os_file_write(path, text, SECRET_HEX + 1, 0600);
         sodium_memzero(text, sizeof text);
-        return err ? fail_datadir(why, err, "cannot write", path, "check space and permissions") : GN_OK;
+        return err ? fail_datadir(why, err, "cannot write", path, "check the free disk space and the permissions")
+                   : GN_OK;
     }
     if (err)
-        return fail_datadir(why, err == GN_E_LIMIT ? GN_E_CORRUPT : err, "cannot read", path, "check the data folder");
+        return fail_datadir(why, err == GN_E_LIMIT ? GN_E_CORRUPT : err, "cannot read", path,
+                            "check the permissions and the disk of the data folder");
     while (len > 0 && (data[len - 1] == '\n' || data[len - 1] == '\r'))
         len--;
     size_t got = 0;
     if (len != SECRET_HEX || gn_hex_decode(out, 32, &got, (const char *)data, len) || got != 32)
-        err = fail_datadir(why, GN_E_CORRUPT, "not a ghostnet file:", path,
-                           "restore it from a backup, or remove it to get a new one");
+        err = fail_datadir(
+            why, GN_E_CORRUPT, "cannot parse", path,
+            "expected 64 hexadecimal digits. Restore the file from a backup, or remove it to generate a new secret");
     else if (stat(path, &st) == 0 && (st.st_mode & 077) != 0)
-        err = fail_datadir(why, GN_E_PERMISSION, "others may read", path, "chmod 600 it");
+        err = fail_datadir(why, GN_E_PERMISSION, "other users can read", path, "restrict the file with chmod 600");
     sodium_memzero(data, len);
     gn_alloc_free(gn_alloc_default(), data);
     return err;
@@ -227,7 +230,7 @@ static enum gn_err make_folder(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX
     why[0] = '\0';
     enum gn_err err = gn_os_file_mkdirs(path, 0700);
     if (err)
-        return fail_datadir(why, err, "cannot make the data folder", path, "choose another with --data-dir");
+        return fail_datadir(why, err, "cannot create the data folder", path, "choose another folder with --data-dir");
     if (!realpath(path, d->path))
         return fail_datadir(why, gn_err_from_errno(errno), "cannot open the data folder", path, "");
     return GN_OK;
@@ -252,10 +255,10 @@ enum gn_err gn_datadir_open(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], 
     err = check_folder_is_ours(d->path);
     if (err == GN_E_PERMISSION)
         return fail_datadir(why, err, "cannot read the data folder", d->path,
-                            "it is another user's: choose one with --data-dir");
+                            "the folder belongs to another user. Choose a different folder with --data-dir");
     if (err)
-        return fail_datadir(why, err, "the folder holds other files and nothing of ghostnet:", d->path,
-                            "choose an empty one with --data-dir");
+        return fail_datadir(why, err, "cannot use the folder", d->path,
+                            "it contains other files and no ghostnet data. Choose an empty folder with --data-dir");
     restrict_permissions(d);
     err = take_lock(d, why);
     if (!err)

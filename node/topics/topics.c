@@ -447,7 +447,7 @@ static void on_duplicate_ping(void *data, const struct gn_op_event *event)
         return;
     t->duplicate_at = gn_os_clock_now();
     GN_LOG(t->config.log, GN_LOG_WARN, "identity.twice", GN_F_ADDR("addr", &addr),
-           GN_F_STR("what", "another node has this one's identity"));
+           GN_F_STR("what", "another node is using this node's identity"));
     if (topic) /* so that it finds us, too, and sees that this was not itself before its start */
         topic->announce_at = gn_time_add(t->duplicate_at, DUPLICATE_ANNOUNCE_DELAY);
     topics_arm(t);

@@ -37,15 +37,15 @@ static void on_portmap_change(void *owner, const struct gn_portmap_news *news)
         break;
     case GN_PORTMAP_CARRIER_NAT:
         GN_LOG(log, GN_LOG_INFO, "portmap.carrier_nat", GN_F_ADDR("addr", &news->external), GN_F_STR("by", by),
-               GN_F_STR("hint", "the router has no public address: ask the provider for one, or use IPv6"));
+               GN_F_STR("hint", "the router has no public address. Ask your internet provider for one, or use IPv6"));
         break;
     case GN_PORTMAP_REFUSED:
         GN_LOG(log, GN_LOG_INFO, "portmap.refused",
-               GN_F_STR("hint", "allow port mappings in the router, or forward the port by hand"));
+               GN_F_STR("hint", "allow port mappings in the router, or forward the port manually"));
         break;
     case GN_PORTMAP_NO_SERVICE:
         GN_LOG(log, GN_LOG_INFO, "portmap.no_service",
-               GN_F_STR("hint", "switch UPnP or PCP on in the router, or forward the port by hand"));
+               GN_F_STR("hint", "enable UPnP or PCP in the router, or forward the port manually"));
         break;
     case GN_PORTMAP_ASKING:
     case GN_PORTMAP_NOT_NEEDED:

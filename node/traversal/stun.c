@@ -55,7 +55,7 @@ static void log_stun_failure(const struct gn_traversal_stun *s, const char *name
 
     gn_addr_print(text, addr);
     GN_LOG(s->config.log, GN_LOG_WARN, "nat.stun.failed", GN_F_STR("server", name ? name : text), GN_F_ERR("err", err),
-           GN_F_STR("hint", "see [nat] stun in the settings"));
+           GN_F_STR("hint", "check the setting 'stun' in section [nat]"));
 }
 
 /* ---- A round ---- */

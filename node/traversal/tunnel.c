@@ -213,7 +213,7 @@ static void on_open(struct gn_uv_ws *ws)
     t->failure_logged = false;
     memcpy(t->url, a->url, sizeof t->url);
     GN_LOG(t->config.log, GN_LOG_INFO, "reach.tunnel", GN_F_STR("url", t->url),
-           GN_F_STR("why", "this network lets no UDP out"));
+           GN_F_STR("why", "this network blocks outgoing UDP"));
     for (size_t i = 0; i < TRIES_AT_ONCE; i++)
         if (t->attempts[i].client)
             gn_uv_ws_client_cancel(t->attempts[i].client);

@@ -117,7 +117,7 @@ static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
     if (g->dismissed || g->parent->closed)
         return;
     if (message->text || gn_tunnel_read(&to, &datagram, message->data)) {
-        dismiss_client(g, GN_WS_CODE_POLICY, "one datagram in each message");
+        dismiss_client(g, GN_WS_CODE_POLICY, "expected one datagram in each binary message");
         return;
     }
     if (!g->udp && gn_tunnel_proves_membership(&g->filter, datagram, gn_host_wall(g->parent->config.host)) &&
@@ -223,7 +223,7 @@ static void on_request(struct gn_exchange *x)
     struct client *g = !e->closed && make_room(e, group) ? add_client(e, group) : NULL;
 
     if (!g) {
-        gn_exchange_refuse(x, 503, "too many tunnels, in all or from your network: try another node");
+        gn_exchange_refuse(x, 503, "this node has too many tunnels, in total or from your network. Try another node");
         return;
     }
     const enum gn_err err = gn_uv_ws_accept(&g->ws, x, &config, &handler, g);

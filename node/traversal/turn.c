@@ -98,7 +98,8 @@ static void fail_turn(struct gn_traversal_turn *t, enum gn_err err, unsigned cod
         t->retry_at = gn_time_add(gn_os_clock_boot(), RETRY_AFTER);
     GN_LOG(t->config.log, GN_LOG_WARN, "reach.turn.failed", GN_F_STR("server", t->url), GN_F_ERR("err", err),
            GN_F_U64("code", code),
-           GN_F_STR("hint", code == 401 ? "see the login in [nat] turn-login" : "see [nat] turn in the settings"));
+           GN_F_STR("hint", code == 401 ? "check the user name and password in the 'turn-login' file"
+                                        : "check the setting 'turn' in section [nat]"));
 }
 
 static void send_waiting_packets(struct gn_traversal_turn *t, const struct gn_addr *peer)

@@ -754,7 +754,7 @@ def a_used_port_is_named():
         refused_start("--data-dir", folder, "--listen", "127.0.0.1:0", "--api", api, text=rf"{re.escape(api)}.*in use.*--api")
         refused_start("--data-dir", folder, "--listen", "192.0.2.1:0", text="192.0.2.1.*--listen")
         twice = run("run", "--data-dir", folder, "--listen", "127.0.0.1:0", "--listen", "127.0.0.2:0")
-        check(twice.returncode == 2 and b"one address per family" in twice.stderr, f"{twice}")
+        check(twice.returncode == 2 and b"one IPv4 and one IPv6 address" in twice.stderr, f"{twice}")
         doctor = json.loads(run("doctor", "--json", "--data-dir", folder).stdout)
         check(doctor["checks"], "a doctor without a node")
 
@@ -803,7 +803,7 @@ def a_folder_that_is_not_ours_is_left_alone():
         path = os.path.join(folder, "identity.key")
         open(path, "w").write("0" * 63 + "1\n")
         os.chmod(path, 0o644)
-        refused_start("--data-dir", folder, *listen, code=6, text="others may read.*chmod 600")
+        refused_start("--data-dir", folder, *listen, code=6, text="other users can read.*chmod 600")
     with fresh_folder("blocked") as folder:
         open(os.path.join(folder, "file"), "w").close()
         refused_start("--data-dir", os.path.join(folder, "file"), *listen, text="data folder")

@@ -55,7 +55,7 @@ def a_log_file_that_was_renamed_is_made_anew():
         node.stop()
         with open(config, "w", encoding="utf-8") as f:
             f.write("[log]\nfile = no/folder.log\n")
-        check("cannot write the log into" in must(node, "run", "--config", config, code=1), "it starts without its log")
+        check("cannot write the log to" in must(node, "run", "--config", config, code=1), "it starts without its log")
 
 
 def logs_end_or_follow():
@@ -133,12 +133,12 @@ def a_backup_of_a_running_node_is_the_same_node_elsewhere():
         file, secret = os.path.join(swarm.dir, "node.backup"), passphrase(swarm)
         must(second, "backup", file, "--passphrase-file", secret)
         check(not os.path.exists(os.path.join(second.dir, "backup")), "the copies are left behind")
-        check("never replaced" in must(second, "backup", file, "--passphrase-file", secret, code=1), "it replaces a file")
-        check("a node runs" in must(second, "restore", file, "--passphrase-file", secret, code=1), "a running node is replaced")
+        check("never overwritten" in must(second, "backup", file, "--passphrase-file", secret, code=1), "it replaces a file")
+        check("a node is running" in must(second, "restore", file, "--passphrase-file", secret, code=1), "a running node is replaced")
         identity = second.id
         second.kill()
         other = Node(swarm, "other", ["--bootstrap", first.address])
-        check("another passphrase" in must(other, "restore", file, "--passphrase-file", passphrase(swarm, "wrong horse battery"), code=6),
+        check("passphrase is wrong" in must(other, "restore", file, "--passphrase-file", passphrase(swarm, "wrong horse battery"), code=6),
               "any passphrase will do")
         restore_slowly(other, file, passphrase(swarm))
         other.start().wait_ready()

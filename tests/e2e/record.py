@@ -37,7 +37,7 @@ def a_file_that_is_there_is_not_written_over():
         path = os.path.join(swarm.dir, "precious")
         open(path, "w").close()
         done = run("--data-dir", swarm.dir + "/x", "run", "--listen", "127.0.0.1:0", "--record", path)
-        check(done.returncode != 0 and b"cannot record into" in done.stderr and not open(path).read(), f"{done}")
+        check(done.returncode != 0 and b"cannot record to" in done.stderr and not open(path).read(), f"{done}")
 
 
 if __name__ == "__main__":

@@ -138,7 +138,7 @@ static void a_callback_may_ask_the_peer_and_unsubscribe(void **state)
     struct heard h = {.peer = r.one};
     assert_int_equal(gn_peer_subscribe(r.one, r.why, "tea", on_message, &h), GN_OK);
     assert_int_equal(gn_peer_subscribe(r.one, r.why, "tea", on_message, &h), GN_E_EXISTS);
-    assert_string_equal(r.why, "cannot subscribe to tea: this peer hears it already");
+    assert_string_equal(r.why, "cannot subscribe to tea: this peer is already subscribed to the topic");
     assert_int_equal(gn_peer_publish(r.two, r.why, "tea", "hi", 2), GN_OK);
     while (!h.left)
         (void)usleep(1000);
@@ -210,8 +210,8 @@ static void wrong_configurations_are_refused(void **state)
 {
     static const char *const options[][2] = {
         {"mode=client", NULL}, {"mode=x", NULL}, {"colour=red", NULL}, {"mode", NULL}, {"api=127.0.0.1:0", NULL}};
-    static const char *const says[] = {"", "auto|client|server", "none of this name", "none of this name",
-                                       "only 'ghostnet run'"};
+    static const char *const says[] = {"", "auto|client|server", "unknown option", "unknown option",
+                                       "only to 'ghostnet run'"};
     struct {
         struct gn_peer_config known;
         void *newer;

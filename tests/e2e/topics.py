@@ -160,7 +160,7 @@ def two_nodes_with_one_identity_are_told():
         copy.stop()
         shutil.rmtree(copy.dir)
         shutil.copytree(original.dir, copy.dir)
-        warned = lambda node: b"another node has this one's identity" in node.cli("doctor").stdout
+        warned = lambda node: b"another node is using this node's identity" in node.cli("doctor").stdout
         original.start().wait_ready()
         first = Listener(original, "news")
         wait_for("its announcement", lambda: seed.json("GET", "/v1/node")["records"] == 1)

@@ -133,7 +133,7 @@ static void another_passphrase_restores_nothing(void **state)
     const struct fixture *f = *state;
     char why[GN_BACKUP_WHY_MAX];
     assert_int_equal(gn_backup_restore(why, f->to, f->file, gn_slice_str("correct h0rse")), GN_E_AUTH);
-    assert_non_null(strstr(why, "another passphrase"));
+    assert_non_null(strstr(why, "passphrase is wrong"));
     assert_false(exists(f->to, "identity.key"));
     assert_false(exists(f->to, "store"));
 }
