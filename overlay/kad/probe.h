@@ -111,7 +111,7 @@ struct gn_probe_query {
     bool is_acquainted;   /* This node has recently sent traffic other than queries to the sender's IP address. */
 };
 /* Counts an incoming query as proof of reachability if it is a dial-back or is unsolicited. */
-void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *visit);
+void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *query);
 /* Returns true if `dialled` is certainly not an address of this node, which means that another node forwarded the
  * query. */
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled);
