@@ -1,4 +1,4 @@
-/* node/node.c - a node's life: opened in order, ready, drained, closed in reverse. */
+/* node/node.c - opens a node's services in dependency order and closes them in reverse order. */
 #include "node/node.h"
 
 #include <errno.h>
@@ -29,9 +29,9 @@
 #define UPKEEP_MS 30000U
 #define LOGIN_FILE_MAX 4096U
 
-/* ---- Settings into parts --------------------------------------------------------------------------------------- */
+/* ---- Creating the services from the settings ---- */
 
-/* Which network this is: its name and secret. */
+/* Derives the network id from the network name and the optional key file. */
 static enum gn_err read_net_id(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const struct gn_config *c = n->config;
@@ -97,7 +97,8 @@ static enum gn_overlay_mode overlay_mode_of(const struct gn_config *c)
     return strcmp(text, "server") == 0 ? GN_MODE_SERVER : GN_MODE_AUTO;
 }
 
-/* Connections take no descriptors of their own, but their files do: a small limit means few of them. */
+/* Returns the configured connection limit, reduced if the open-file limit is low. Connections share one socket, but
+ * each connection can keep files open. */
 static uint32_t connections_max(const struct gn_config *c)
 {
     uint64_t wanted = gn_config_number(c, GN_CONF_CONNECTIONS_MAX);
@@ -107,7 +108,7 @@ static uint32_t connections_max(const struct gn_config *c)
     return (uint32_t)(wanted < 4 ? 4 : wanted);
 }
 
-/* One address per family; the default pair goes on without IPv6 where the machine has none. */
+/* Parses the addresses of the setting `key`. At most one IPv4 and one IPv6 address are allowed. */
 static enum gn_err read_addrs(const struct gn_config *c, char why[GN_WHY_MAX], struct gn_addr out[2], size_t *len,
                               enum gn_config_key key)
 {
@@ -231,7 +232,8 @@ static enum gn_traversal_relay relay_mode(const struct gn_config *c)
     return strcmp(text, "off") == 0 ? GN_TRAVERSAL_RELAY_OFF : GN_TRAVERSAL_RELAY_AUTO;
 }
 
-/* The port for nodes without UDP shows the certificate of the API, or one of its own. */
+/* Configures the TLS listener for peers whose UDP is blocked. The listener uses the API's certificate if one is
+ * configured, and a self-signed certificate otherwise. */
 static enum gn_err read_tunnel_listener(struct gn_node *n, struct gn_traversal_config *out, char cert[PATH_MAX],
                                         char key[PATH_MAX])
 {
@@ -247,7 +249,7 @@ static enum gn_err read_tunnel_listener(struct gn_node *n, struct gn_traversal_c
     return err ? err : gn_addr_parse(&out->exits, text, strlen(text));
 }
 
-/* "USER:PASSWORD" of the TURN server; *text is the caller's to wipe and free, also after an error. */
+/* Reads "USER:PASSWORD" for the TURN server from `file`. The caller must wipe and free *text, even after an error. */
 static enum gn_err read_login(struct gn_traversal_config *out, uint8_t **text, size_t *len, const char *file)
 {
     enum gn_err err = gn_os_file_read_text(gn_alloc_default(), text, len, file, LOGIN_FILE_MAX);
@@ -399,7 +401,8 @@ static enum gn_err open_nat(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const char *stun[GN_CONF_VALUES_MAX];
     const struct gn_config *c = n->config;
-    const bool hidden = gn_config_bool(c, GN_CONF_NETWORK_HIDDEN); /* a hidden node never speaks to a stranger first */
+    /* A node of a hidden network must not announce itself on the LAN. */
+    const bool hidden = gn_config_bool(c, GN_CONF_NETWORK_HIDDEN);
     struct gn_traversal_nat_config config = {.loop = &n->loop,
                                              .host = n->host,
                                              .alloc = n->alloc,
@@ -421,8 +424,8 @@ static enum gn_err open_nat(struct gn_node *n, char why[GN_WHY_MAX])
 
 /* ---- Upkeep ---- */
 
-/* Pages of the store that were read, and those of buffers that a burst has filled, stay in memory until that is needed:
- * an idle node gives them back. */
+/* Periodically updates the traffic statistics, and releases cached database pages and unused packet buffers so that
+ * an idle node stays small. */
 static void on_upkeep(uv_timer_t *timer)
 {
     struct gn_node *n = timer->data;
@@ -438,7 +441,7 @@ static void on_upkeep(uv_timer_t *timer)
         n->hooks.upkeep(n->hooks.owner);
 }
 
-/* ---- Life ------------------------------------------------------------------------------------------------------ */
+/* ---- Startup ---- */
 
 static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const char *data_dir)
 {
@@ -450,7 +453,7 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
     if (!err && gn_datadir_note_settings(&n->dir, n->config->file))
         err = gn_why_fail(why, GN_E_IO, "cannot write to", data_dir, "check the free disk space and the permissions");
     if (!err)
-        gn_backup_remove_copies(n->dir.path); /* of a backup that was cut off */
+        gn_backup_remove_copies(n->dir.path); /* An interrupted backup may have left database copies behind. */
     if (!err)
         err = open_store(n, why);
     if (!err)
@@ -567,7 +570,7 @@ void gn_node_run(struct gn_node *n)
     GN_LOG(&n->log, GN_LOG_INFO, "node.ended", GN_F_U64("uptime_us", gn_os_clock_now() - n->started));
 }
 
-/* ---- The end --------------------------------------------------------------------------------------------------- */
+/* ---- Shutdown ---- */
 
 static void on_host_closed(void *data)
 {

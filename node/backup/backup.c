@@ -1,4 +1,4 @@
-/* node/backup/backup.c - files into a backup, and out of one. */
+/* node/backup/backup.c - writes a node's files to a backup and restores them. */
 #include "node/backup/backup.h"
 
 #include <errno.h>
@@ -16,7 +16,7 @@
 #include "node/system/os_datadir.h"
 #include "node/system/os_notify.h"
 
-#define RESTORING "restore.part" /* in the data folder: what is not in place yet */
+#define RESTORING "restore.part" /* The subfolder of the data folder into which a backup is unpacked first. */
 #define WATCHDOG_EVERY_BYTES (UINT64_C(64) << 20)
 
 static enum gn_err fail_backup(char why[GN_BACKUP_WHY_MAX], enum gn_err err, const char *what, const char *path,
@@ -27,7 +27,8 @@ static enum gn_err fail_backup(char why[GN_BACKUP_WHY_MAX], enum gn_err err, con
     return err;
 }
 
-/* So that a new name is on the disk. A folder may take files and show none: then it cannot be opened for that. */
+/* Syncs the folder that contains `path`, so that a new directory entry survives a crash. A folder that is writable
+ * but not readable cannot be synced, which is not treated as an error. */
 static enum gn_err sync_folder_of(const char *path)
 {
     char folder[PATH_MAX];
@@ -49,15 +50,16 @@ static enum gn_err write_whole(int fd, const uint8_t *data, size_t len)
     return GN_OK;
 }
 
-/* ---- Copies of a running node's databases ------------------------------------------------------------------------ */
+/* ---- Copying the databases of a running node ---- */
 
-/* The node stands still while it copies, a minute or more from a slow disk: its service manager must not end it. */
+/* Counts copied bytes and periodically resets the service manager's watchdog. The copy blocks the event loop, which
+ * can last for minutes on a slow disk. */
 static void note_copied(uint64_t *copied, ssize_t n)
 {
     const uint64_t before = *copied / WATCHDOG_EVERY_BYTES;
     *copied += n > 0 ? (uint64_t)n : 0;
     if (*copied / WATCHDOG_EVERY_BYTES > before)
-        (void)!gn_os_notify("WATCHDOG=1"); /* there may be none */
+        (void)!gn_os_notify("WATCHDOG=1"); /* This fails harmlessly if there is no service manager. */
 }
 
 static enum gn_err copy_bytes(int to, int from)
@@ -74,7 +76,7 @@ static enum gn_err copy_bytes(int to, int from)
     }
     if (errno != EXDEV && errno != EINVAL && errno != ENOSYS && errno != EOPNOTSUPP)
         return gn_err_from_errno(errno);
-    uint8_t *buffer = malloc(piece); /* an old kernel, or a file system of another kind */
+    uint8_t *buffer = malloc(piece); /* copy_file_range is not supported here, so fall back to read and write. */
     enum gn_err err = buffer ? GN_OK : GN_E_NO_MEMORY;
     for (ssize_t n = 1; !err && n != 0;) {
         n = read(from, buffer, piece);
@@ -100,7 +102,8 @@ static enum gn_err copy_database(const char *folder, enum gn_entry entry)
         return err;
     const int in = open(from, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (in < 0)
-        return errno == ENOENT ? GN_OK : gn_err_from_errno(errno); /* spaces/ comes with the first space */
+        /* A node that has never had a space has no spaces database. */
+        return errno == ENOENT ? GN_OK : gn_err_from_errno(errno);
     *strrchr(to, '/') = '\0';
     err = gn_os_file_mkdirs(to, 0700);
     to[strlen(to)] = '/';
@@ -124,7 +127,7 @@ enum gn_err gn_backup_copy_databases(const char *folder)
     return err;
 }
 
-/* The files and folders that a backup knows, below `folder`/`name`, and that one. */
+/* Removes the known backup files from the subfolder `name`, and then the subfolder if it is empty. */
 static void remove_tree(const char *folder, const char *name)
 {
     char top[PATH_MAX], path[PATH_MAX];
@@ -146,7 +149,8 @@ void gn_backup_remove_copies(const char *folder)
 
 /* ---- Saving ------------------------------------------------------------------------------------------------------ */
 
-/* Exactly as long as its head says. */
+/* Encrypts exactly `size` bytes from `fd`, as declared in the entry's header. Returns GN_E_CHANGED if the file is
+ * shorter. */
 static enum gn_err seal_content(struct gn_sealed *out, int fd, uint64_t size)
 {
     uint8_t buffer[GN_SEALED_PIECE];
@@ -190,7 +194,7 @@ static enum gn_err seal_all(struct gn_sealed *out, char path[PATH_MAX], const ch
     enum gn_err err = GN_OK;
     for (unsigned i = GN_ENTRY_IDENTITY; !err && i < GN_ENTRY_COUNT; i++) {
         const bool database = i == GN_ENTRY_STORE || i == GN_ENTRY_SPACES;
-        /* A node that has run has a store: without one its copies were removed meanwhile. */
+        /* A running node always copies its store. If that copy is missing, it was deleted during the backup. */
         const bool required = i == GN_ENTRY_IDENTITY || (i == GN_ENTRY_STORE && strcmp(databases, folder) != 0);
         err = seal_entry(out, path, database ? databases : folder, (enum gn_entry)i, required);
     }
@@ -200,7 +204,7 @@ static enum gn_err seal_all(struct gn_sealed *out, char path[PATH_MAX], const ch
     return err ? err : gn_sealed_finish(out);
 }
 
-/* It was started with a file of settings that is gone. */
+/* Returns true if the node was started with a configuration file that no longer exists. */
 static bool has_lost_settings(char path[PATH_MAX], const char *folder)
 {
     char own[PATH_MAX];
@@ -228,7 +232,7 @@ enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const char *file, const 
     if (close(fd) != 0 && !err)
         err = gn_err_from_errno(errno);
     if (!err)
-        err = sync_folder_of(file); /* the node may be given up here as soon as there is a backup */
+        err = sync_folder_of(file); /* The backup must be durable, because the user may delete the node next. */
     if (err) {
         (void)unlink(file);
         return fail_backup(why, err, "cannot back up", path, "");
@@ -242,9 +246,9 @@ enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const char *file, const 
 /* ---- Restoring --------------------------------------------------------------------------------------------------- */
 
 struct restoring {
-    const char *file; /* the backup */
+    const char *file; /* The path of the backup file. */
     struct gn_entries_reader reader;
-    char top[PATH_MAX]; /* where the files lie until all of them are here */
+    char top[PATH_MAX]; /* The temporary folder that holds the files until all of them are unpacked. */
     char path[PATH_MAX];
     int fd;
 };
@@ -299,8 +303,8 @@ static enum gn_err unpack(struct restoring *r, struct gn_sealed *in)
     return err;
 }
 
-/* The identity comes last, also on the disk: until then the folder is no node's. Settings that are there already stay.
- */
+/* Moves the unpacked files into the data folder. The identity is moved and synced last, so an interrupted restore
+ * never leaves a usable but incomplete node. An existing config.ini is kept. */
 static enum gn_err move_into_place(struct restoring *r, const char *folder)
 {
     static const enum gn_entry order[] = {GN_ENTRY_CONFIG, GN_ENTRY_STORE, GN_ENTRY_SPACES, GN_ENTRY_IDENTITY};
@@ -326,7 +330,8 @@ static enum gn_err move_into_place(struct restoring *r, const char *folder)
     return err;
 }
 
-/* No node may start there until the end. An earlier try may have left databases, but then its own folder, too. */
+/* Locks the data folder and checks that it does not hold a node. Existing databases are accepted only if the folder
+ * `restoring` shows that an interrupted restore left them. */
 static enum gn_err lock_target(struct gn_datadir *lock, char why[GN_BACKUP_WHY_MAX], const char *folder,
                                const char *restoring)
 {
@@ -383,7 +388,7 @@ static enum gn_err fill_target(struct restoring *r, char why[GN_BACKUP_WHY_MAX],
     if (err)
         (void)fail_backup(why, err, *advice_for(err) ? "cannot restore" : "cannot write",
                           *advice_for(err) ? r->file : r->path, advice_for(err));
-    if (!err || !unpacked) /* else it says that what is in place already may be replaced */
+    if (!err || !unpacked) /* After a failed move, the temporary folder stays as a marker that allows a retry. */
         remove_tree(folder, RESTORING);
     return err;
 }

@@ -1,8 +1,8 @@
-/* node/backup/backup.h - a node's identity, settings, records and spaces in one sealed file, and back into a folder.
+/* node/backup/backup.h - saves a node's identity, settings, records and spaces in one encrypted file, and restores
+ * them.
  *
- * Life: plain calls. Threads: any, one per folder. Purity: touches files; sealing takes a second and 256 MiB.
- *
- * Left out are files of the user, shared or fetched, and the token of the control API.
+ * A backup does not include shared or fetched files, or the API token. Saving and restoring block, and the key
+ * derivation needs about one second and 256 MiB. Only one thread may work on a data folder at a time.
  */
 #ifndef GN_NODE_BACKUP_BACKUP_H
 #define GN_NODE_BACKUP_BACKUP_H
@@ -11,19 +11,21 @@
 #include "base/slice.h"
 
 #define GN_BACKUP_WHY_MAX 640U
-#define GN_BACKUP_COPIES "backup" /* in the data folder: what a running node has copied */
+/* The subfolder of the data folder that receives the database copies of a running node. */
+#define GN_BACKUP_COPIES "backup"
 
-/* Copies the databases of an open data folder into `folder`/backup. No thread may write to them meanwhile: the node
- * calls it from its loop. On an error what was copied is removed. */
+/* Copies the databases in the data folder `folder` to its subfolder GN_BACKUP_COPIES. The databases must not be
+ * written during the copy, so the node calls this on its event loop. On failure, the partial copies are removed. */
 GN_MUST_CHECK enum gn_err gn_backup_copy_databases(const char *folder);
 void gn_backup_remove_copies(const char *folder);
 
-/* Makes `file` (0600), which must not exist. `databases` is the folder whose store/ and spaces/ nobody writes to. After
- * an error `why` says what is wrong and there is no file; else `why` is empty, or says what is left out. */
+/* Writes a backup of the data folder `folder` to the new file `file`, with mode 0600. The databases are read from
+ * the folder `databases`, to which no process may be writing. On failure, the new file is removed and `why`
+ * describes the error. On success, `why` is empty or warns about an omitted file. */
 GN_MUST_CHECK enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const char *file, const char *folder,
                                          const char *databases, struct gn_slice passphrase);
-/* Puts it into `folder`, which is made if need be. EXISTS: a node's identity or databases are there. After any error
- * the folder holds no identity, and the same may be tried again. */
+/* Restores the backup `file` into `folder`, which is created if necessary. Returns GN_E_EXISTS if the folder already
+ * contains a node's identity or databases. A failed restore can be retried in the same folder. */
 GN_MUST_CHECK enum gn_err gn_backup_restore(char why[GN_BACKUP_WHY_MAX], const char *folder, const char *file,
                                             struct gn_slice passphrase);
 

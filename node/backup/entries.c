@@ -1,4 +1,4 @@
-/* node/backup/entries.c - framing of the files in a backup. */
+/* node/backup/entries.c - encodes and decodes the headers of the files in a backup. */
 #include "node/backup/entries.h"
 
 #include <string.h>
@@ -33,7 +33,7 @@ static void skip(struct gn_slice *in, size_t len)
     *in = gn_slice_of(in->data + len, in->len - len);
 }
 
-/* The head is whole. */
+/* Parses and validates the complete entry header in `r->head`. */
 static enum gn_err begin_entry(struct gn_entries_reader *r)
 {
     const uint8_t number = r->head[0];

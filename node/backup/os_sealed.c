@@ -1,4 +1,4 @@
-/* node/backup/os_sealed.c - secretstream over a descriptor. */
+/* node/backup/os_sealed.c - reads and writes libsodium's secretstream format on a file descriptor. */
 #include "node/backup/os_sealed.h"
 
 #include <errno.h>
@@ -17,16 +17,16 @@
 #define HEAD_LEN (STREAM_AT + crypto_secretstream_xchacha20poly1305_HEADERBYTES)
 #define CHUNK_OVERHEAD crypto_secretstream_xchacha20poly1305_ABYTES
 
-/* A file that asks for more was made to hurt. */
+/* Upper limits for the Argon2id parameters, so that a malicious file cannot exhaust CPU time or memory. */
 #define PASSES_MAX 16U
 #define MEMORY_MAX (UINT64_C(1) << 30)
 
 struct gn_sealed {
     int fd;
     crypto_secretstream_xchacha20poly1305_state stream;
-    uint8_t head[HEAD_LEN]; /* the first piece is bound to it */
+    uint8_t head[HEAD_LEN]; /* The file header, which is authenticated with the first chunk. */
     bool first;
-    size_t len; /* of `plain` that waits to be written */
+    size_t len; /* The number of bytes in `plain` that are waiting to be encrypted. */
     uint8_t plain[GN_SEALED_PIECE];
     uint8_t sealed[GN_SEALED_PIECE + CHUNK_OVERHEAD];
 };
@@ -45,7 +45,7 @@ static enum gn_err write_all(int fd, const uint8_t *data, size_t len)
     return GN_OK;
 }
 
-/* As much as there is, up to cap. */
+/* Reads `cap` bytes, or fewer at the end of the file, and stores their number in *len. */
 static enum gn_err read_all(int fd, uint8_t *out, size_t *len, size_t cap)
 {
     *len = 0;
@@ -106,7 +106,7 @@ enum gn_err gn_sealed_create(struct gn_sealed **out, int fd, struct gn_slice pas
     return err;
 }
 
-/* The first one also proves that nobody has touched the head. */
+/* Encrypts and writes the buffered chunk. The first chunk also authenticates the file header. */
 static enum gn_err push_piece(struct gn_sealed *s, unsigned char tag)
 {
     (void)crypto_secretstream_xchacha20poly1305_push(&s->stream, s->sealed, NULL, s->plain, s->len, s->head,

@@ -1,11 +1,11 @@
-/* node/backup/os_sealed.h - a file that only a passphrase opens: argon2id makes the key, secretstream seals and orders.
+/* node/backup/os_sealed.h - a file that is encrypted with a passphrase, using Argon2id and libsodium's secretstream.
  *
- * Life: gn_sealed_create or gn_sealed_open .. gn_sealed_close. Threads: one owner; making the key takes about a second
- * and 256 MiB. Purity: reads or writes a descriptor, which it borrows.
+ * Deriving the key takes about one second and 256 MiB. The caller owns the file descriptor. The file has this
+ * layout, with big-endian integers:
  *
- *   "ghostnet backup\n", then big endian: format (4 bytes), argon2id's passes (4) and memory (8); its salt (16);
- *   secretstream's header (24); pieces of GN_SEALED_PIECE bytes and 17 more each, the last one shorter and marked as
- * such
+ *   "ghostnet backup\n"
+ *   format number (4 bytes), Argon2id passes (4), Argon2id memory (8), salt (16), secretstream header (24)
+ *   chunks of GN_SEALED_PIECE bytes plus 17 bytes of overhead; the last chunk is tagged and may be shorter
  */
 #ifndef GN_NODE_BACKUP_OS_SEALED_H
 #define GN_NODE_BACKUP_OS_SEALED_H
@@ -18,18 +18,20 @@
 
 struct gn_sealed;
 
-/* NO_MEMORY: also when there are no 256 MiB. Errors of the system. */
+/* Derives a key and writes the file header to `fd`. Returns GN_E_NO_MEMORY if 256 MiB are not available, or the
+ * error of the write. */
 GN_MUST_CHECK enum gn_err gn_sealed_create(struct gn_sealed **out, int fd, struct gn_slice passphrase);
 GN_MUST_CHECK enum gn_err gn_sealed_write(struct gn_sealed *s, struct gn_slice bytes);
-/* Writes what is left, and the end. Without it the file does not open to its end. */
+/* Writes the final chunk. Without this call, a reader reports the file as truncated. */
 GN_MUST_CHECK enum gn_err gn_sealed_finish(struct gn_sealed *s);
 
-/* MALFORMED: no such file. VERSION: a newer program made it. */
+/* Reads the file header and derives the key. Returns GN_E_MALFORMED if the header is invalid, and GN_E_VERSION if
+ * the format number is unknown. */
 GN_MUST_CHECK enum gn_err gn_sealed_open(struct gn_sealed **out, int fd, struct gn_slice passphrase);
-/* The next piece, borrowed until the next call; *last: nothing comes behind it. AUTH: another passphrase, or the file
- * was changed. CLOSED: its end is missing. */
+/* Decrypts the next chunk, which is valid until the next call. Sets *last for the final chunk. Returns GN_E_AUTH if
+ * the passphrase is wrong or the file was modified, and GN_E_CLOSED if the file is truncated. */
 GN_MUST_CHECK enum gn_err gn_sealed_read(struct gn_sealed *s, struct gn_slice *piece, bool *last);
 
-void gn_sealed_close(struct gn_sealed *s); /* wipes the key; NULL is fine */
+void gn_sealed_close(struct gn_sealed *s); /* Wipes the key and frees `s`, which may be NULL. */
 
 #endif

@@ -1,4 +1,4 @@
-/* node/daemon/https.c - the control API over HTTPS and HTTP/3: its listener, and the certificate that it shows. */
+/* node/daemon/https.c - opens the TLS listener of the control API and loads its certificate. */
 #include "node/daemon/https.h"
 
 #include <limits.h>
@@ -15,7 +15,8 @@
 #define DAY_S 86400U
 #define WARN_DAYS 14U
 
-/* The user's, or one of our own in the data folder, made when it is needed. */
+/* Reads the configured certificate. If none is configured, uses a self-signed certificate in the data folder and
+ * creates it if necessary. */
 static enum gn_err read_cert(struct gn_tls_cert *out, const struct gn_node *n)
 {
     static const char *const names[] = {"localhost", "127.0.0.1", "::1"};
@@ -90,7 +91,8 @@ enum gn_err gn_https_reload(struct gn_https *h)
 {
     enum gn_err err = h->url[0] ? load_node_cert(h) : GN_OK;
     if (err)
-        GN_LOG(&h->node->log, GN_LOG_ERROR, "api.certificate.kept", GN_F_ERR("err", err)); /* the old one */
+        /* The previous certificate stays in use. */
+        GN_LOG(&h->node->log, GN_LOG_ERROR, "api.certificate.kept", GN_F_ERR("err", err));
     else if (h->url[0])
         GN_LOG_PLAIN(&h->node->log, GN_LOG_INFO, "api.certificate.read");
     return err;

@@ -1,4 +1,5 @@
-/* node/daemon/reload.c - which settings can change while a node runs, and how. */
+/* node/daemon/reload.c - compares reloaded settings with the current ones and applies the changes that need no
+ * restart. */
 #include "node/daemon/reload.h"
 
 #include <stdio.h>
@@ -11,20 +12,20 @@
 #include "node/limits/limits.h"
 #include "node/state.h"
 
-/* Parts of the node borrow texts of the settings that they were made with. So none is freed before the node is: a
- * reload that changes something costs a few kilobytes. */
+/* One version of the settings. Services keep pointers to strings in the settings, so no version is freed before the
+ * node. Each reload that changes a setting therefore costs a few kilobytes. */
 struct gn_reloaded {
     struct gn_reloaded *older;
     struct gn_config config;
 };
 
-/* ---- What can change --------------------------------------------------------------------------------------------- */
+/* ---- Applying changed settings ---- */
 
 static void apply_log_level(struct gn_node *n, enum gn_config_key key)
 {
     enum gn_log_level level = GN_LOG_INFO;
     const enum gn_err err = gn_log_level_parse(&level, gn_config_text(n->config, key));
-    GN_CHECK(err == GN_OK); /* the file was checked */
+    GN_CHECK(err == GN_OK); /* The level was validated when the file was parsed. */
     gn_node_set_log_level(n, level);
 }
 
@@ -64,7 +65,7 @@ static void apply_when_used(struct gn_node *n, enum gn_config_key key)
     (void)key;
 }
 
-/* A setting without a row needs a restart. */
+/* The settings that can change at run time. A change to any other setting needs a restart. */
 static const struct {
     enum gn_config_key key;
     void (*apply)(struct gn_node *n, enum gn_config_key key);
@@ -72,9 +73,10 @@ static const struct {
     {GN_CONF_LOG_LEVEL, apply_log_level},
     {GN_CONF_BOOTSTRAP, apply_bootstrap},
     {GN_CONF_RECORD_TTL, apply_when_used},
-    {GN_CONF_API_CERT, apply_when_used}, /* the caller reads both again */
+    {GN_CONF_API_CERT, apply_when_used}, /* The daemon reloads the certificate and its key after every reload. */
     {GN_CONF_API_KEY, apply_when_used},
-    {GN_CONF_LIMIT_PROFILE, apply_when_used}, /* the limits that it chose differ, too */
+    /* The limits that the profile sets are reported as changes of their own. */
+    {GN_CONF_LIMIT_PROFILE, apply_when_used},
     {GN_CONF_LIMIT_UP, apply_limit},
     {GN_CONF_LIMIT_DOWN, apply_limit},
     {GN_CONF_LIMIT_PEER_UP, apply_limit},
@@ -96,7 +98,7 @@ static void (*applier_of(enum gn_config_key key))(struct gn_node *n, enum gn_con
     return NULL;
 }
 
-/* Can the node go on with what `next` has? */
+/* Returns true if the running node can switch to the value of `key` in `next`. */
 static bool can_apply(const struct gn_node *n, const struct gn_config *next, enum gn_config_key key)
 {
     const enum gn_query_limit limit = limit_of(key);
@@ -104,9 +106,10 @@ static bool can_apply(const struct gn_node *n, const struct gn_config *next, enu
            (limit == GN_LIMIT_KINDS || !n->limits || gn_limits_may_set(n->limits, limit, gn_config_number(next, key)));
 }
 
-/* ---- Reading ----------------------------------------------------------------------------------------------------- */
+/* ---- Reading and comparing the settings ---- */
 
-/* The file that the node was started with; or one that has come into its folder since. */
+/* Builds new settings from the original command-line flags and the configuration file. If the node started without a
+ * file, config.ini in the data folder is used if it now exists. */
 static enum gn_err read_settings(const struct gn_node *n, struct gn_config *out, char why[GN_RELOAD_WHY_MAX])
 {
     char path[PATH_MAX], detail[GN_WHY_MAX] = "", *report = NULL;
@@ -140,7 +143,7 @@ static enum gn_err read_settings(const struct gn_node *n, struct gn_config *out,
     return err;
 }
 
-/* What needs a restart keeps its value in force in `next`. */
+/* Lists the changed settings in `out`. A setting that needs a restart is reset to its current value in `next`. */
 static enum gn_err compare_settings(const struct gn_node *n, struct gn_config *next,
                                     struct gn_reload_change out[GN_CONF_KEYS], size_t *len)
 {
@@ -159,7 +162,7 @@ static enum gn_err compare_settings(const struct gn_node *n, struct gn_config *n
     return GN_OK;
 }
 
-/* Adds a setting to the list of changes unless it is there already. Returns its entry. */
+/* Returns the entry for `key` in the list of changes, and adds the entry if it is missing. */
 static struct gn_reload_change *ensure_change(struct gn_reload_change out[GN_CONF_KEYS], size_t *len,
                                               enum gn_config_key key, bool applied)
 {
@@ -170,8 +173,8 @@ static struct gn_reload_change *ensure_change(struct gn_reload_change out[GN_CON
     return &out[(*len)++];
 }
 
-/* Reports the settings whose file has new content. The API reloads its certificate. The network key, the TURN login
- * and the certificate of `relay-listen` are read only at the start. */
+/* Adds the settings whose file has new content to the list of changes. The API reloads its certificate, but the
+ * network key, the TURN login and the certificate for `relay-listen` are read only at startup. */
 static void compare_files(struct gn_reload *r, const struct gn_config *next, struct gn_reload_change out[GN_CONF_KEYS],
                           size_t *len)
 {

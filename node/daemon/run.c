@@ -1,4 +1,4 @@
-/* node/daemon/run.c - `ghostnet run`. */
+/* node/daemon/run.c - prepares the process for `ghostnet run` and starts the daemon. */
 #include "node/daemon/run.h"
 
 #include <malloc.h>
@@ -8,7 +8,7 @@
 
 #include "node/daemon/daemon.h"
 
-/* Every connection and file takes a descriptor: take all that we may have. */
+/* Raises the open-file limit to its maximum, because every API connection and every open file needs a descriptor. */
 static void raise_descriptors(void)
 {
     struct rlimit limit;
@@ -18,8 +18,8 @@ static void raise_descriptors(void)
     }
 }
 
-/* A core dump would hold the identity and all keys, for any user that can read it later. For a debugger's sake the hard
- * limit stays: prlimit --core=unlimited --pid PID. */
+/* Disables core dumps, because a dump would contain the identity and all keys. The hard limit is unchanged, so
+ * `prlimit --core=unlimited --pid PID` can enable dumps for debugging. */
 static void refuse_core_dumps(void)
 {
     struct rlimit limit;
@@ -33,8 +33,9 @@ enum gn_err gn_run(const struct gn_config *config, const char *data_dir)
 {
     char why[GN_WHY_MAX];
     (void)signal(SIGPIPE, SIG_IGN);
-    (void)signal(SIGUSR1, SIG_IGN); /* logrotate sends it to many; ours is SIGHUP */
-    (void)signal(SIGXFSZ, SIG_IGN); /* beyond the limit of `ulimit -f` a write says EFBIG: like a full disk */
+    (void)signal(SIGUSR1, SIG_IGN); /* Many logrotate scripts send SIGUSR1. This daemon reopens its log on SIGHUP. */
+    /* A write beyond `ulimit -f` then fails with EFBIG and is handled like a full disk. */
+    (void)signal(SIGXFSZ, SIG_IGN);
     raise_descriptors();
     refuse_core_dumps();
     /* Use few malloc arenas and return freed memory early, so that an idle node stays small. */

@@ -1,4 +1,4 @@
-/* node/events/events.c - looks at what has changed, and tells the listeners. */
+/* node/events/events.c - detects changes in the node's state and sends them to the listeners as events. */
 #include "node/events/events.h"
 
 #include <stdlib.h>
@@ -12,24 +12,24 @@
 #include "overlay/msg/record.h"
 #include "rpc/api/events.h"
 
-#define GN_EVENTS_SAMPLES 720U /* an hour */
-#define GN_EVENTS_TIMES 13U    /* steps of the histogram of lookups */
+#define GN_EVENTS_SAMPLES 720U /* One hour of history, at one sample every 5 seconds. */
+#define GN_EVENTS_TIMES 13U    /* The number of buckets in the histogram of lookup durations. */
 
 struct gn_events_peer {
     struct gn_api_peer published;
-    uint32_t poll; /* the last one that saw it */
+    uint32_t poll; /* The number of the latest poll that included this peer. */
 };
 
 struct gn_events_first_seen {
     gn_time_us since;
-    uint64_t sample; /* the last one that saw it */
+    uint64_t sample; /* The number of the latest sample that included this peer. */
 };
 
 struct gn_events_transfer {
     uint64_t have;
     uint64_t rate;
-    const char *state; /* a constant */
-    uint64_t detail;   /* a hash of what it waits for */
+    const char *state; /* A string literal, so the pointer stays valid. */
+    uint64_t detail;   /* A hash of the text that explains what the transfer is waiting for. */
     uint32_t providers;
     uint32_t poll;
 };
@@ -37,37 +37,36 @@ struct gn_events_transfer {
 struct gn_events {
     struct gn_events_config config;
     struct gn_list listeners;
-    uv_timer_t tick;       /* while there is a listener */
-    uv_timer_t sampler;    /* always */
-    uv_async_t lines;      /* there are new log lines */
-    unsigned open_handles; /* handles that are open */
+    uv_timer_t tick;       /* Polls for changes. Runs only while there is a listener. */
+    uv_timer_t sampler;    /* Adds a sample to the history. Runs with or without listeners. */
+    uv_async_t lines;      /* Signalled from any thread when a log line was added. */
+    unsigned open_handles; /* The number of libuv handles that are not closed yet. */
     struct gn_host_watcher watcher;
 
-    struct gn_api_sample samples[GN_EVENTS_SAMPLES]; /* a ring */
-    uint64_t samples_len;                            /* ever taken */
-    uint64_t lookups;                                /* ended */
-    uint64_t lookup_times[GN_EVENTS_TIMES];          /* of them, by duration */
-    gn_time_us lookup_us;                            /* their durations together */
-    uint32_t interval_lookups;                       /* since the last sample */
-    gn_time_us interval_us;                          /* their durations together */
-    struct gn_map first_seen;                        /* gn_id -> struct gn_events_met: the peers in the routing table */
+    struct gn_api_sample samples[GN_EVENTS_SAMPLES]; /* The history, as a ring buffer. */
+    uint64_t samples_len;                            /* The total number of samples, including overwritten ones. */
+    uint64_t lookups;                                /* The number of finished lookups. */
+    uint64_t lookup_times[GN_EVENTS_TIMES];          /* Finished lookups in each histogram bucket. */
+    gn_time_us lookup_us;                            /* The total duration of all finished lookups. */
+    uint32_t interval_lookups;                       /* Lookups that finished since the last sample. */
+    gn_time_us interval_us;                          /* The total duration of the lookups since the last sample. */
+    struct gn_map first_seen; /* Maps the id of each peer in the routing table to a struct gn_events_first_seen. */
 
-    /* As told last: */
-    uint32_t poll;           /* number of the latest look */
-    struct gn_map peers;     /* gn_id -> struct gn_events_peer */
-    struct gn_map transfers; /* uint64_t -> struct gn_events_transfer */
+    /* The remaining fields hold the state that was last published to the listeners. */
+    uint32_t poll;           /* The number of the latest poll. */
+    struct gn_map peers;     /* Maps a peer id to a struct gn_events_peer. */
+    struct gn_map transfers; /* Maps a transfer id to a struct gn_events_transfer. */
     struct gn_api_brief brief;
     const char *reachability;
     struct gn_addr observed;
-    struct gn_id relays[GN_NAT_CANDIDATES_RELAYS_MAX]; /* through which we are reached; zeros behind them */
+    /* The relays through which this node is reachable. Unused entries are zero. */
+    struct gn_id relays[GN_NAT_CANDIDATES_RELAYS_MAX];
 };
 
 static bool has_listeners(const struct gn_events *e);
 static void notify_listeners(struct gn_events *e, struct gn_api_event *event);
 
-/* ---- Peers, transfers, the node's numbers and its reachability: what differs from the last look ---- */
-
-/* ---- Peers ----------------------------------------------------------------------------------------------------- */
+/* ---- Changes of peers ---- */
 
 static void notify_of_peer(struct gn_events *e, enum gn_api_event_type type, const struct gn_api_peer *peer,
                            bool silent)
@@ -82,7 +81,7 @@ static void compare_peer(struct gn_events *e, const struct gn_api_peer *peer, bo
     enum gn_err err = gn_map_add(&e->peers, &value, &peer->contact.id);
     struct gn_events_peer *known = value;
     if (!known)
-        return; /* no memory: it is told with a later look */
+        return; /* Memory ran out. A later poll reports this peer. */
     if (!err)
         notify_of_peer(e, GN_API_PEER_ADDED, peer, silent);
     else if (strcmp(known->published.state, peer->state) != 0 || known->published.connected != peer->connected ||
@@ -112,7 +111,7 @@ static void compare_peers(struct gn_events *e, bool silent)
     }
 }
 
-/* ---- Transfers ------------------------------------------------------------------------------------------------- */
+/* ---- Changes of transfers ---- */
 
 struct poll_context {
     struct gn_events *events;
@@ -152,7 +151,7 @@ static void compare_transfers(struct gn_events *e, bool silent)
 {
     struct poll_context l = {.events = e, .silent = silent};
     struct gn_api_call call = {.finish = on_transfers, .asker = &l};
-    e->config.transfers(e->config.owner, &call); /* answers at once */
+    e->config.transfers(e->config.owner, &call); /* This operation finishes `call` before it returns. */
     const void *key = NULL;
     void *value = NULL;
     for (uint32_t cursor = 0; gn_map_next(&e->transfers, &cursor, &key, &value);) {
@@ -160,11 +159,11 @@ static void compare_transfers(struct gn_events *e, bool silent)
         uint64_t id = 0;
         memcpy(&id, key, sizeof id);
         if (t->poll != e->poll)
-            (void)gn_map_remove(&e->transfers, &id); /* an old one, forgotten by the files service */
+            (void)gn_map_remove(&e->transfers, &id); /* The files service no longer lists this transfer. */
     }
 }
 
-/* ---- The node -------------------------------------------------------------------------------------------------- */
+/* ---- Changes of the node's status and reachability ---- */
 
 static void on_info(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
@@ -223,7 +222,8 @@ static void compare_network(struct gn_events *e, bool silent)
     notify_listeners(e, &(struct gn_api_event){.type = GN_API_NETWORK, .u.network = network});
 }
 
-/* Looks at what there is. silent: only remembers it, for the first listener. */
+/* Polls the node's state and publishes the differences from the previous poll. If `silent` is set, only records the
+ * state as the baseline for the first listener. */
 static void compare_state(struct gn_events *e, bool silent)
 {
     e->poll++;
@@ -264,7 +264,7 @@ gn_time_us gn_events_known_for(struct gn_events *e, const struct gn_id *peer, gn
     return first_seen ? gn_time_sub(now, first_seen->since) : 0;
 }
 
-/* Remembers since when each peer is there, and forgets those that went. */
+/* Records when each peer first appeared in the routing table, and forgets the peers that have left the table. */
 static void note_peers(struct gn_events *e, const struct gn_peer_info *peers, size_t len)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -277,7 +277,7 @@ static void note_peers(struct gn_events *e, const struct gn_peer_info *peers, si
             (void)gn_map_remove(&e->first_seen, key);
 }
 
-/* 0: no peer has one. */
+/* Returns the median round-trip time of the peers, or 0 if none has been measured. */
 static gn_time_us median_rtt(const struct gn_peer_info *peers, size_t len)
 {
     size_t known = 0;
@@ -292,7 +292,7 @@ static gn_time_us median_rtt(const struct gn_peer_info *peers, size_t len)
     return median;
 }
 
-/* The next row of the history. */
+/* Fills `out` with the next sample of the history. */
 static void events_take_sample(struct gn_events *e, struct gn_api_sample *out)
 {
     struct gn_host_counters counters;
@@ -315,9 +315,9 @@ static void events_take_sample(struct gn_events *e, struct gn_api_sample *out)
     e->interval_us = 0;
 }
 
-/* ---- Lookups hop by hop, and records that are kept: as the host does it ---- */
+/* ---- Lookups and stored records, as the host reports them ---- */
 
-/* NULL: no lookup. */
+/* Returns the API's name for a kind of lookup, or NULL if the command is not a lookup. */
 static const char *kind_of(enum gn_command_type type)
 {
     switch (type) {
@@ -358,7 +358,8 @@ static bool on_command(void *data, const struct gn_command *command)
 }
 
 static const double times[GN_EVENTS_TIMES] = {0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1,
-                                              0.25,  0.5,    1,     2.5,  5,     10}; /* seconds */
+                                              /* Upper bounds of the buckets, in seconds. */
+                                              0.25, 0.5, 1, 2.5, 5, 10};
 
 static void count_time(struct gn_events *e, gn_time_us took)
 {
@@ -427,7 +428,7 @@ struct gn_api_hop gn_events_hop_of(const struct gn_hop *h)
 
 static void on_done(struct gn_events *e, enum gn_command_type type, const struct gn_op_event *ev)
 {
-    if (ev->queries > 0) { /* else its answer was here already */
+    if (ev->queries > 0) { /* Operations that sent no query do not count as lookups. */
         e->lookups++;
         count_time(e, ev->elapsed_us);
         e->interval_lookups++;
@@ -474,7 +475,7 @@ static void on_stored(void *data, const struct gn_store_entry *entry)
     notify_listeners(e, &(struct gn_api_event){.type = GN_API_RECORD_STORED, .u.record = record});
 }
 
-/* What the host does, as it happens. */
+/* Registers for the host's reports of commands, lookup events and stored records. */
 static void events_watch_host(struct gn_events *e)
 {
     e->watcher =
@@ -484,21 +485,21 @@ static void events_watch_host(struct gn_events *e)
 
 #define TICK_MS 1000U
 
-/* One GET /v1/events. Lives until its call is finished. */
+/* One client of GET /v1/events. It is freed when its call finishes. */
 struct listener {
     struct gn_list_node node;
     struct gn_api_call *call;
-    uint64_t line; /* of the log: the next one to tell */
+    uint64_t line; /* The number of the next log line to send to this client. */
 };
 
-/* ---- Telling --------------------------------------------------------------------------------------------------- */
+/* ---- Publishing events ---- */
 
 static bool has_listeners(const struct gn_events *e)
 {
     return !gn_list_is_empty(&e->listeners);
 }
 
-/* Gives it to every listener; fills at_ms. */
+/* Sets the event's timestamp and sends the event to every listener. */
 static void notify_listeners(struct gn_events *e, struct gn_api_event *event)
 {
     event->at_ms = gn_os_clock_wall_ms();
@@ -599,7 +600,7 @@ void gn_events_history(const struct gn_events *e, struct gn_api_call *call)
     free(items);
 }
 
-/* ---- Life ------------------------------------------------------------------------------------------------------ */
+/* ---- Startup and shutdown ---- */
 
 enum gn_err gn_events_new(struct gn_events **out, const struct gn_events_config *config)
 {

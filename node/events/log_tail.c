@@ -1,4 +1,4 @@
-/* node/events/log_tail.c - a ring of log lines. */
+/* node/events/log_tail.c - a ring buffer of log lines, protected by a mutex. */
 #include "node/events/log_tail.h"
 
 #include <stdlib.h>
@@ -37,7 +37,7 @@ void gn_log_tail_add(struct gn_log_tail *t, enum gn_log_level level, const char 
     char stamp[GN_STAMP_MAX];
     gn_os_clock_stamp(stamp);
     size_t len = gn_log_format_json(line, stamp, level, event, fields, fields_len);
-    char *copy = strndup(line, len > 0 ? len - 1 : 0); /* without its line feed */
+    char *copy = strndup(line, len > 0 ? len - 1 : 0); /* Omit the trailing newline. */
     if (!copy)
         return;
     lock_log_tail(t);

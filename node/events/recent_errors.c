@@ -1,11 +1,11 @@
-/* node/events/recent_errors.c - what went wrong lately, and what to do about it. */
+/* node/events/recent_errors.c - records recent warnings and errors, and holds the advice for each kind. */
 #include "node/events/recent_errors.h"
 
 #include <string.h>
 
 #include "base/check.h"
 
-/* The first row whose beginning fits. */
+/* Advice for log events. The first row whose `event` is a prefix of the event's name applies. */
 static const struct {
     const char *event, *advice;
 } advice_table[] = {
@@ -51,7 +51,8 @@ static const char *advice_of(const char *event)
     return "see the log";
 }
 
-/* Peers are dropped every day, so the log does not warn; a user that asks what is wrong wants to know. */
+/* Returns true for the events that `ghostnet doctor` should list. Dropped and banned peers are routine and are
+ * logged at level info, but they help a user who is diagnosing a problem. */
 static bool is_relevant(enum gn_log_level level, const char *event)
 {
     return level == GN_LOG_ERROR || level == GN_LOG_WARN ||
@@ -80,7 +81,7 @@ void gn_recent_errors_fini(struct gn_recent_errors *t)
     GN_CHECK(pthread_mutex_destroy(&t->mutex) == 0);
 }
 
-/* Does a give way before b? */
+/* Returns true if `a` should be evicted before `b`, because `a` is less severe, or equally severe and older. */
 static bool is_evicted_before(const struct gn_recent_error *a, const struct gn_recent_error *b)
 {
     return a->level != b->level ? a->level > b->level : a->at < b->at;
@@ -108,17 +109,17 @@ static void expire_errors(struct gn_recent_errors *t, gn_time_us now)
             t->items[i] = t->items[--t->len];
 }
 
-/* The fields of an event as its log line has them, without its level and name. */
+/* Formats the fields of an event as in a text log line, without the level and the event's name. */
 static void put_event_fields(char out[GN_RECENT_ERRORS_TEXT_MAX], const char *event, const struct gn_field *fields,
                              size_t len)
 {
     char line[GN_LOG_LINE_MAX];
     size_t end = gn_log_format_text(line, "", GN_LOG_WARN, event, fields, len);
     size_t head = strlen(gn_log_level_name(GN_LOG_WARN)) + 1 + strlen(event) + 1;
-    size_t rest = end > head ? end - head - 1 : 0; /* without the line feed */
+    size_t rest = end > head ? end - head - 1 : 0; /* Omit the trailing newline. */
     if (rest >= GN_RECENT_ERRORS_TEXT_MAX)
         for (rest = GN_RECENT_ERRORS_TEXT_MAX - 1; rest > 0 && ((uint8_t)line[head + rest] & 0xc0U) == 0x80; rest--)
-            ; /* not in the middle of a character */
+            ; /* Do not truncate in the middle of a UTF-8 character. */
     memcpy(out, line + head, rest);
     out[rest] = '\0';
 }

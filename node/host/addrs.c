@@ -1,4 +1,5 @@
-/* node/host/addrs.c - interfaces and default routes, from libuv and /proc/net, and their order. */
+/* node/host/addrs.c - reads interfaces and default routes from libuv and /proc/net, and chooses the addresses to
+ * advertise. */
 #include "node/host/addrs.h"
 
 #include <limits.h>
@@ -14,12 +15,13 @@
 
 #define LINE_MAX_BYTES 512U
 #define ROUTE_REJECT 0x200U
-#define IPV6_TEMPORARY 0x21U /* IFA_F_TEMPORARY, IFA_F_DEPRECATED */
+#define IPV6_TEMPORARY 0x21U /* The kernel's flags IFA_F_TEMPORARY | IFA_F_DEPRECATED. */
 
-/* ---- Asking the system ---- */
+/* ---- Reading interfaces and routes ---- */
 
 struct routes {
-    char v4[IF_NAMESIZE], v6[IF_NAMESIZE]; /* "": no default route */
+    /* The interface of each family's default route, or an empty string if there is no such route. */
+    char v4[IF_NAMESIZE], v6[IF_NAMESIZE];
     unsigned long v4_metric, v6_metric;
 };
 
@@ -32,7 +34,7 @@ static void keep_lowest_metric(char best[IF_NAMESIZE], unsigned long *best_metri
     }
 }
 
-/* The columns of a line that the kernel writes, parted by spaces. Gives how many there are, at most cap. */
+/* Splits `line` in place at whitespace. Returns the number of columns, which is at most `cap`. */
 static size_t split_columns(char *columns[], size_t cap, char *line)
 {
     size_t n = 0;
@@ -63,7 +65,7 @@ static void parse_route6(struct routes *r, char *line)
         keep_lowest_metric(r->v6, &r->v6_metric, c[NAME], strtoul(c[METRIC], NULL, 16));
 }
 
-/* A process that may not read the file knows no default route: all addresses of the machine are told then. */
+/* Calls `parse` for each line of a route file. If the file is unreadable, no default route is found. */
 static void read_lines(const char *path, struct routes *r, void (*parse)(struct routes *r, char *line))
 {
     char line[LINE_MAX_BYTES];
@@ -139,7 +141,7 @@ size_t gn_addrs_read(struct gn_addrs_entry out[GN_ADDRS_MAX])
     return n;
 }
 
-/* ---- Judging ---- */
+/* ---- Ranking addresses ---- */
 
 bool gn_addrs_has_default_route(const struct gn_addrs_entry *list, size_t len)
 {
@@ -183,7 +185,7 @@ static enum scope scope_of(const struct gn_addr *a)
     return a->family == GN_ADDR_V4 ? PUBLIC_V4 : PUBLIC_V6;
 }
 
-/* Returns the address after `skip` others of the same scope, or NULL. */
+/* Returns the address at index `skip` among the addresses of `scope`, or NULL if there are not that many. */
 static const struct gn_addr *nth_in_scope(const struct gn_addr *addrs, size_t len, enum scope scope, size_t skip)
 {
     for (size_t i = 0; i < len; i++)
@@ -218,12 +220,12 @@ uint64_t gn_addrs_digest(const struct gn_addrs_entry *list, size_t len)
         uint64_t x = UINT64_C(0xcbf29ce484222325) ^ (list[i].is_routed ? 1U : 0U);
         for (size_t j = 0; j < sizeof list[i].addr.ip; j++)
             x = (x ^ list[i].addr.ip[j]) * UINT64_C(0x100000001b3);
-        sum += x ^ x >> 32U; /* in whatever order the system names them */
+        sum += x ^ x >> 32U; /* Addition makes the digest independent of the order of the addresses. */
     }
     return sum;
 }
 
-/* ---- What a list of addresses is made of ---- */
+/* ---- The addresses of a host ---- */
 
 struct list {
     struct gn_addr addrs[GN_ADDRS_MAX];
@@ -246,7 +248,8 @@ static bool is_unspecified(const struct gn_addr *a)
     return memcmp(a->ip, zero, sizeof zero) == 0;
 }
 
-/* What interfaces have, with our port. */
+/* Adds the addresses at which the socket `bound` is reachable. A wildcard address is expanded to the addresses of
+ * all suitable interfaces. */
 static void find_interface_addrs(struct list *l, const struct gn_addr *bound, const struct gn_addrs_entry *entries,
                                  size_t len)
 {
@@ -262,7 +265,8 @@ static void find_interface_addrs(struct list *l, const struct gn_addr *bound, co
     }
 }
 
-/* Adds the proved, observed and interface addresses of a family, unless the owner has announced an address for it. */
+/* Adds the verified external, observed and interface addresses of `family`, unless the settings announce an address
+ * of that family. */
 static void add_candidates(const struct gn_addrs_self *s, const struct gn_overlay *overlay, struct list *l,
                            const struct list *own, uint8_t family)
 {
@@ -286,8 +290,8 @@ static bool is_listed(const struct gn_addr *addr, const struct gn_addr *addrs, s
     return false;
 }
 
-/* Announced addresses are first. Loopback is handed out only if there is nothing else, or if a socket is bound to it.
- */
+/* Builds the list of advertised addresses, with the announced addresses first. Loopback is included only if there is
+ * no other address, or if a socket is bound to it. */
 static void set_advertised(struct gn_addrs_self *s, const struct list *candidates, const struct gn_addr *bound,
                            size_t bound_len)
 {

@@ -1,4 +1,4 @@
-/* node/host/advice.c - chooses the advice from the peer's address and the routing table. */
+/* node/host/advice.c - chooses advice about an unreachable peer, based on its address and on the routing table. */
 #include "node/host/advice.h"
 
 #define PEERS_SAMPLED 64U

@@ -1,7 +1,4 @@
-/* node/host/advice.h - explains to users why a peer may be unreachable.
- *
- * Life: no state. Threads: the loop's. Purity: reads the host.
- */
+/* node/host/advice.h - explains to users why a peer may be unreachable. */
 #ifndef GN_NODE_HOST_ADVICE_H
 #define GN_NODE_HOST_ADVICE_H
 
@@ -11,7 +8,7 @@
 
 /* Returns true if the routing table holds a live peer with a public address. */
 bool gn_advice_knows_public_peer(struct gn_host *h);
-/* Returns static text for a peer that does not respond at `addr`. */
+/* Returns a string literal with advice about a peer that does not respond at `addr`. */
 const char *gn_advice_unreachable(struct gn_host *h, const struct gn_addr *addr);
 
 #endif

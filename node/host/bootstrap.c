@@ -1,5 +1,4 @@
-/* node/host/bootstrap.c - joins the network through the configured peers, and contacts them again when they were lost.
- */
+/* node/host/bootstrap.c - contacts the bootstrap nodes, retries with backoff, and checks them periodically. */
 #include "node/host/bootstrap.h"
 
 #include <stdio.h>
@@ -13,26 +12,27 @@
 #include "node/traversal/resolve.h"
 
 #define FIRST_WAIT GN_MS(500)
-#define FIRST_ROUND GN_SECONDS(3) /* a peer that has not answered by then does not hold up the start */
+#define FIRST_ROUND GN_SECONDS(3) /* Startup does not wait longer than this for a bootstrap node. */
 #define ROUND GN_SECONDS(10)
 #define LONGEST_WAIT GN_SECONDS(12)
-#define CHECK_EVERY GN_SECONDS(15)  /* how often a peer that has replied is checked */
-#define HEALTHY_PEERS 16U           /* with this many live peers the node is not on an island */
-#define HEALTHY_WAIT GN_MINUTES(10) /* between attempts of such a node */
+#define CHECK_EVERY GN_SECONDS(15)  /* How often a bootstrap node that has responded is checked again. */
+#define HEALTHY_PEERS 16U           /* With this many live peers, the node is assumed to be well connected. */
+#define HEALTHY_WAIT GN_MINUTES(10) /* The retry interval of a node that is well connected. */
 #define PEERS_SAMPLED 64U
-#define TICK GN_MS(1800) /* the second tick comes just after the first round */
+#define TICK GN_MS(1800) /* The timer's period. The second tick falls just after the end of the first round. */
 #define TEXT_MAX 384U
 
 struct configured {
     struct gn_bootstrap *bootstrap;
-    char text[TEXT_MAX];        /* a copy, because a reload replaces the settings */
-    struct gn_contact contact;  /* the peer that replied last; family NONE: none has replied */
-    enum gn_err err;            /* of the last attempt */
-    bool joining;               /* an attempt is in progress */
-    struct gn_resolve *resolve; /* the check of the name that is in progress, or NULL */
+    char text[TEXT_MAX]; /* The node's address as configured. It is a copy, because a reload replaces the settings. */
+    /* The contact that last responded. The family is GN_ADDR_NONE until a response has arrived. */
+    struct gn_contact contact;
+    enum gn_err err;            /* The result of the last attempt. */
+    bool joining;               /* True while an attempt to join is in progress. */
+    struct gn_resolve *resolve; /* The periodic DNS lookup that is in progress, or NULL. */
     struct gn_backoff backoff;
-    gn_time_us ended_at; /* of the last attempt */
-    gn_time_us due_at;   /* of the next attempt or check */
+    gn_time_us ended_at; /* When the last attempt ended. */
+    gn_time_us due_at;   /* When the next attempt or check is due. */
 };
 
 struct gn_bootstrap {
@@ -41,11 +41,11 @@ struct gn_bootstrap {
     size_t peers_len;
     uv_timer_t timer;
     struct gn_rng rng;
-    unsigned refs; /* by the timer and by attempts in progress; freed at 0 */
+    unsigned refs; /* One reference for the timer and one for each attempt in progress. */
     bool first_round_done, joined, stopped, closing;
-    gn_time_us first_until;   /* the start does not wait longer, even for a name that is still being resolved */
-    size_t saved;             /* the size of the table when it was last saved */
-    uint64_t network_changes; /* the host's count at the last tick */
+    gn_time_us first_until;   /* The deadline for reporting readiness, even if a name is still being resolved. */
+    size_t saved;             /* The size of the routing table when it was last saved. */
+    uint64_t network_changes; /* The value of gn_host_network_changes at the last tick. */
 };
 
 static void release_bootstrap(struct gn_bootstrap *b)
@@ -56,7 +56,7 @@ static void release_bootstrap(struct gn_bootstrap *b)
     free(b);
 }
 
-/* ---- One peer: resolve, then query ----------------------------------------------------------------------------- */
+/* ---- Joining through one peer ---- */
 
 struct joining;
 
@@ -67,17 +67,19 @@ struct attempt {
 
 struct joining {
     struct gn_bootstrap *bootstrap;
-    gn_bootstrap_fn fn; /* NULL: it has been told */
+    gn_bootstrap_fn fn; /* Set to NULL once the result has been reported. */
     void *data;
     gn_time_us timeout_us;
-    struct gn_contact contact;                     /* without an address while the name is looked up */
-    struct attempt attempts[GN_RESOLVE_ADDRS_MAX]; /* all addresses of the name are queried concurrently */
-    size_t len;                                    /* of attempts */
-    size_t running;                                /* and one for the function that begins them */
+    /* The peer's id, if known. The address is set only if the peer was given by IP address. */
+    struct gn_contact contact;
+    /* One attempt for each address of the name. All attempts run concurrently. */
+    struct attempt attempts[GN_RESOLVE_ADDRS_MAX];
+    size_t len;     /* The number of entries in `attempts`. */
+    size_t running; /* Unfinished attempts, plus one while run_attempts is starting them. */
     enum gn_err err;
 };
 
-/* The first that answers is the answer; an error only when none has. */
+/* Reports the result to the caller. Only the first call has an effect, so the first successful attempt wins. */
 static void report_join(struct joining *j, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt)
 {
     gn_bootstrap_fn fn = j->fn;
@@ -113,7 +115,7 @@ static void on_op(void *data, const struct gn_op_event *ev)
     end_attempt(j);
 }
 
-/* Takes j. */
+/* Starts all attempts. `j` is freed when the last attempt ends, which may happen before this function returns. */
 static void run_attempts(struct joining *j)
 {
     gn_op_id op = 0;
@@ -138,7 +140,7 @@ static void add_attempt(struct joining *j, const struct gn_addr *addr)
     a->contact.addr = *addr;
 }
 
-/* The port has a socket of one family or both: an address of the other cannot be dialled. */
+/* Returns true if the host has a socket of this address family, so that it can contact such an address. */
 static bool family_open(const struct gn_bootstrap *b, uint8_t family)
 {
     struct gn_addr bound[2];
@@ -152,11 +154,12 @@ static bool family_open(const struct gn_bootstrap *b, uint8_t family)
 static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
 {
     struct joining *j = owner;
-    const bool draining = j->bootstrap->stopped; /* the host may already be closed */
+    const bool draining = j->bootstrap->stopped; /* During a shutdown, the host may already be closed. */
     for (size_t i = 0; !draining && i < len; i++)
         if (family_open(j->bootstrap, addrs[i].family))
             add_attempt(j, &addrs[i]);
-    j->err = draining ? GN_E_CANCELLED : err ? err : GN_E_UNREACHABLE; /* reported if there is no attempt */
+    /* This error is reported if no attempt can be started. */
+    j->err = draining ? GN_E_CANCELLED : err ? err : GN_E_UNREACHABLE;
     run_attempts(j);
 }
 
@@ -181,7 +184,7 @@ enum gn_err gn_bootstrap_peer(struct gn_bootstrap *b, const char *typed, gn_time
     if (at)
         err = gn_id_parse(&j->contact.id, text, (size_t)(at - text));
     else if (gn_config_bool(b->config.settings, GN_CONF_NETWORK_HIDDEN))
-        err = GN_E_INVALID; /* no node answers that does not know it */
+        err = GN_E_INVALID; /* A node of a hidden network responds only to queries that name its id. */
     const char *host_port = at ? at + 1 : text;
     if (!err && gn_addr_parse(&j->contact.addr, host_port, strlen(host_port)) == GN_OK) {
         if (!gn_addr_is_usable(&j->contact.addr))
@@ -204,14 +207,15 @@ enum gn_err gn_bootstrap_peer(struct gn_bootstrap *b, const char *typed, gn_time
     return err;
 }
 
-/* ---- All configured peers -------------------------------------------------------------------------------------- */
+/* ---- Checking the configured bootstrap nodes ---- */
 
 struct table_sample {
     struct gn_peer_info peers[PEERS_SAMPLED];
     size_t len, live;
 };
 
-/* Saves the table whenever it has doubled, so that a node that is killed in its first minutes finds its peers again. */
+/* Saves the routing table whenever its size has doubled, so that a node that is killed in its first minutes can find
+ * its peers again. */
 static void save_table(struct gn_bootstrap *b, size_t peers)
 {
     if (peers == 0 || peers < 2 * b->saved)
@@ -220,7 +224,7 @@ static void save_table(struct gn_bootstrap *b, size_t peers)
     gn_host_save_table(b->config.host);
 }
 
-/* Reports the node as started, whether or not a peer has replied. */
+/* Ends the first round and reports the node as ready, whether or not a bootstrap node has responded. */
 static void end_first_wait(struct gn_bootstrap *b)
 {
     if (b->first_round_done)
@@ -243,7 +247,7 @@ static bool is_any_joining(const struct gn_bootstrap *b)
     return false;
 }
 
-/* A peer that keeps failing in the same way is logged as a warning only once. */
+/* Records a failed attempt and schedules the next one. A repeated identical error is logged only at debug level. */
 static void note_failure(struct configured *c, enum gn_err err)
 {
     struct gn_bootstrap *b = c->bootstrap;
@@ -266,7 +270,7 @@ static void note_success(struct configured *c, const struct gn_contact *peer, gn
     c->due_at = gn_time_add(c->ended_at, CHECK_EVERY);
     gn_backoff_reset(&c->backoff);
     b->joined = true;
-    b->config.on_ready(b->config.owner); /* one peer is enough to start */
+    b->config.on_ready(b->config.owner); /* One responding bootstrap node is enough to finish the startup. */
 }
 
 static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt)
@@ -302,7 +306,8 @@ static void on_name_checked(void *owner, enum gn_err err, const struct gn_addr *
         join_configured(c);
 }
 
-/* Resolves the name again, and joins if it no longer has the address that replied. No packet is sent to the peer. */
+/* Resolves the bootstrap node's name again, and joins again if the name no longer has the address that responded.
+ * The check itself sends no packet to the node. */
 static void check_name(struct configured *c)
 {
     char text[TEXT_MAX];
@@ -312,7 +317,7 @@ static void check_name(struct configured *c)
     const char *at = strchr(text, '@'), *host_port = at ? at + 1 : text;
     if (gn_addr_parse(&numeric, host_port, strlen(host_port)) != GN_OK)
         (void)!gn_resolve_begin(&c->resolve, c->bootstrap->config.loop, gn_alloc_default(), host_port, on_name_checked,
-                                c); /* the next check tries again */
+                                c); /* If the lookup cannot start, the next check tries again. */
 }
 
 static void sample_table(const struct gn_bootstrap *b, struct table_sample *out)
@@ -324,7 +329,8 @@ static void sample_table(const struct gn_bootstrap *b, struct table_sample *out)
         out->live += out->peers[i].live;
 }
 
-/* Either match counts: the table may know the peer by another address, and the id may not be known. */
+/* Returns true if `peer` is live in the routing table. A match of either id or address is enough, because the table
+ * may list another address for the peer, and its id may be unknown. */
 static bool is_live(const struct table_sample *table, const struct gn_contact *peer)
 {
     for (size_t i = 0; i < table->len; i++) {
@@ -335,7 +341,8 @@ static bool is_live(const struct table_sample *table, const struct gn_contact *p
     return false;
 }
 
-/* A few peers do not prove that the node is connected to the network: they may all be in its LAN. */
+/* Decides whether to contact a bootstrap node again. A small routing table does not prove that this node is
+ * connected to the network, because all of those peers may be on its LAN. */
 static void check_configured(struct configured *c, const struct table_sample *table, gn_time_us now)
 {
     const bool has_replied = !c->err && c->contact.addr.family != GN_ADDR_NONE;
@@ -350,7 +357,8 @@ static void check_configured(struct configured *c, const struct table_sample *ta
     }
 }
 
-/* Follows changes of the settings. An entry with an attempt in progress is updated by a later tick. */
+/* Updates the list of bootstrap nodes from the settings. An entry with an attempt in progress is updated by a later
+ * tick. */
 static void read_settings(struct gn_bootstrap *b)
 {
     b->peers_len = gn_config_len(b->config.settings, GN_CONF_BOOTSTRAP);

@@ -1,5 +1,5 @@
-/* node/host/host.c - ports, own addresses and clock; datagrams, streams and commands become inputs, and effects are
- * carried out. */
+/* node/host/host.c - turns datagrams, stream queries, timers and commands into inputs of the overlay, and executes
+ * the resulting effects. */
 #include "node/host/host.h"
 
 #include <sodium.h>
@@ -26,11 +26,11 @@
 #include "transport/nat/stun/stun.h"
 #include "transport/nat/stun/stun_server.h"
 
-#define BUCKET_CONTACTS_MAX 256U /* more than a bucket and its replacement cache hold */
+#define BUCKET_CONTACTS_MAX 256U /* More contacts than a bucket and its replacement cache can hold. */
 
 struct gn_host_command_entry {
     struct gn_command command;
-    uint8_t *record; /* a copy that command.record points to */
+    uint8_t *record; /* An owned copy of the record. `command.record` points to this copy. */
     struct gn_host_command_entry *next;
 };
 
@@ -40,48 +40,52 @@ struct gn_host {
     struct gn_crypto crypto;
     struct gn_sodium_identity identity;
     struct gn_rng rng;
-    struct gn_rng overlay_rng; /* a stream of its own, so that a journal repeats it */
+    struct gn_rng overlay_rng; /* The overlay has its own generator, so that a replay gets the same random numbers. */
     struct gn_seal *seal;
     struct gn_overlay *overlay;
     struct gn_outbox *outbox;
     struct gn_uv_udp *udp;
-    struct gn_addr listen_addrs[2]; /* where we listen, with real ports, whether or not the socket is open now */
+    /* The configured addresses with their actual ports, even while a socket is closed. */
+    struct gn_addr listen_addrs[2];
     size_t listen_addrs_len;
-    uv_timer_t reopen; /* runs while one of them is missing */
+    uv_timer_t reopen; /* Retries while a listening socket cannot be opened. */
     struct gn_backoff reopen_wait;
     uint64_t network_changes;
     struct gn_stun_server stun;
-    void (*stun_answered)(void *owner, const struct gn_udp_packet *packet); /* NULL: no server was asked */
+    /* Receives STUN responses. NULL if no STUN client is registered. */
+    void (*stun_answered)(void *owner, const struct gn_udp_packet *packet);
     void *stun_owner;
     struct gn_nat_type nat_type;
     struct gn_uv_links *uv_links;
-    struct gn_links *links; /* of uv_links */
+    struct gn_links *links; /* Owned by `uv_links`. */
     struct gn_link_queries queries;
     uv_timer_t timer;
-    uv_idle_t idle; /* for host_run_soon */
+    uv_idle_t idle; /* Defers host_run to the next loop iteration. */
     gn_time_us timer_due;
-    uint64_t hour; /* of a hidden network */
+    uint64_t hour; /* The current hour, from which a hidden network derives its keys. */
     gn_time_us began;
     bool lead_known;
-    int64_t lead_s;      /* the latest time that the overlay heard lately, less the time since the machine's start */
-    uint64_t agreements; /* of the seal, when packets last left because of one */
+    /* The largest recent value of network time minus boot time. A drop reveals that the clock was set back. */
+    int64_t lead_s;
+    uint64_t agreements; /* The count of key agreements when flush_after_agreement last ran. */
     bool stepping, closing;
     unsigned closing_parts;
     void (*closed)(void *data);
     void *closed_data;
 
     struct gn_replies replies;
-    struct gn_map ops; /* gn_op_id -> struct gn_host_op */
+    struct gn_map ops; /* Maps each gn_op_id to a struct gn_host_op. */
     gn_op_id next_op;
-    const struct gn_host_watcher *watcher; /* may be NULL */
+    const struct gn_host_watcher *watcher; /* The observer of commands and stored records, or NULL. */
     struct gn_host_command_entry *commands, **commands_end;
 
     struct gn_addrs_self addrs;
-    struct gn_uv_udp *second_port;    /* for dial-backs; NULL: none was made yet */
-    struct gn_recent_sends contacted; /* addresses that something else than queries went to */
+    struct gn_uv_udp *second_port; /* The socket for dial-backs and some probes. NULL until it is first needed. */
+    /* Addresses that recently exchanged packets other than DHT queries with this host. */
+    struct gn_recent_sends contacted;
     struct gn_addr contacted_last;
     struct gn_demux_counters demux;
-    const struct gn_host_paths *paths; /* NULL: nothing looks after them */
+    const struct gn_host_paths *paths; /* The NAT traversal callbacks, or NULL if there is no traversal service. */
     struct gn_host_store *store;
 };
 
@@ -89,7 +93,7 @@ struct gn_host_op {
     gn_host_op_fn fn;
     void *data;
     enum gn_command_type type;
-    bool hops; /* fn wants them */
+    bool hops; /* True if the caller wants an event for each hop of the lookup. */
 };
 
 static void update_self(struct gn_host *h);
@@ -98,8 +102,7 @@ static enum gn_err host_input(struct gn_host *h, struct gn_input *in);
 static void host_receive(struct gn_host *h, struct gn_uv_udp *by, const struct gn_udp_packet *packet);
 static void host_run(struct gn_host *h);
 
-/* ---- The addresses that we listen on: opened anew when the network changes, and tried again for as long as one of
- * them is missing ---- */
+/* ---- Listening sockets ---- */
 
 #define FIRST_WAIT GN_SECONDS(1)
 #define LONGEST_WAIT GN_SECONDS(60)
@@ -114,7 +117,7 @@ size_t gn_host_listen(const struct gn_host *h, struct gn_addr out[2])
     return len;
 }
 
-/* What is open now is what we want to listen on from now on. */
+/* Records the bound addresses, so that the same ports are reopened after a network change. */
 static void remember_listen_addrs(struct gn_host *h)
 {
     h->listen_addrs_len = gn_host_listen(h, h->listen_addrs);
@@ -138,7 +141,8 @@ static void announce_network_change(struct gn_host *h)
 
 static void on_reopen(uv_timer_t *timer);
 
-/* Another program may have the port, or the address may have gone: it can come back without a word to us. */
+/* Schedules another attempt to open the missing sockets. Polling is needed because there is no notification when
+ * another program releases a port. */
 static void schedule_reopen(struct gn_host *h)
 {
     (void)uv_timer_start(&h->reopen, on_reopen, gn_backoff_next(&h->reopen_wait, &h->rng) / 1000 + 100, 0);
@@ -168,7 +172,7 @@ void gn_host_network_changed(struct gn_host *h)
     size_t missing = 0;
     gn_nat_type_reset(&h->nat_type);
     for (size_t i = 0; i < h->listen_addrs_len; i++)
-        missing += gn_uv_udp_open(h->udp, &h->listen_addrs[i]) != GN_OK; /* which says why */
+        missing += gn_uv_udp_open(h->udp, &h->listen_addrs[i]) != GN_OK; /* gn_uv_udp_open logs any error. */
     gn_backoff_reset(&h->reopen_wait);
     if (missing > 0)
         schedule_reopen(h);
@@ -177,7 +181,7 @@ void gn_host_network_changed(struct gn_host *h)
     announce_network_change(h);
 }
 
-/* ---- Operations: commands wait for the step, their events go to the caller ---- */
+/* ---- DHT operations ---- */
 
 static void on_idle(uv_idle_t *idle)
 {
@@ -185,21 +189,20 @@ static void on_idle(uv_idle_t *idle)
     host_run(idle->data);
 }
 
-/* The same, when the caller and the others of this turn of the loop are done. */
+/* Schedules host_run for the next loop iteration, so that no callback runs inside the current call. */
 static void host_run_soon(struct gn_host *h)
 {
     if (!h->closing)
         (void)uv_idle_start(&h->idle, on_idle);
 }
 
-/* A command that has begun, or never will. */
 static void host_free_command(struct gn_host *h, struct gn_host_command_entry *e)
 {
     gn_alloc_free(h->config.alloc, e->record);
     gn_alloc_free(h->config.alloc, e);
 }
 
-/* The caller hears the event; after DONE the operation is forgotten. */
+/* Passes an event to the watcher and to the operation's callback. The operation is removed at GN_OPEV_DONE. */
 static void notify_op(struct gn_host *h, const struct gn_op_event *event)
 {
     struct gn_host_op *op = gn_map_get(&h->ops, &event->op);
@@ -219,7 +222,7 @@ void gn_host_watch(struct gn_host *h, const struct gn_host_watcher *watcher)
     h->watcher = watcher;
 }
 
-/* Gives the waiting commands to the overlay. */
+/* Passes the queued commands to the overlay. */
 static void host_run_commands(struct gn_host *h)
 {
     struct gn_host_command_entry *e = h->commands;
@@ -239,7 +242,7 @@ static void host_run_commands(struct gn_host *h)
     }
 }
 
-/* A command and its record, copied. NULL: no memory. */
+/* Returns a copy of the command and of its record, or NULL if memory ran out. */
 static struct gn_host_command_entry *command_new(struct gn_host *h, const struct gn_command *command)
 {
     struct gn_host_command_entry *e = gn_alloc_zeroed(h->config.alloc, 1, sizeof *e);
@@ -290,12 +293,12 @@ void gn_host_cancel(struct gn_host *h, gn_op_id op)
     struct gn_input in = {.type = GN_IN_CANCEL, .u.cancel = op};
     if (h->closing)
         return;
-    host_run_commands(h); /* it may still wait to begin */
+    host_run_commands(h); /* The operation to cancel may still be in the queue. */
     host_input(h, &in);
     host_run_soon(h);
 }
 
-/* All operations end as cancelled: a caller must not wait for ever. */
+/* Ends all operations with GN_E_CANCELLED, so that no caller waits forever. */
 static void host_cancel_ops(struct gn_host *h)
 {
     const void *key = NULL;
@@ -307,7 +310,7 @@ static void host_cancel_ops(struct gn_host *h)
     }
 }
 
-/* ---- Overlay queries that came by stream, and answers to ours: inputs of the overlay ---- */
+/* ---- DHT queries and replies on QUIC streams ---- */
 
 static enum gn_err on_stream_query(void *owner, struct gn_link_query *q, const struct gn_contact *peer,
                                    struct gn_slice body)
@@ -326,7 +329,7 @@ static enum gn_err on_stream_query(void *owner, struct gn_link_query *q, const s
     memcpy(in.u.query.client_key, peer->id.b, sizeof in.u.query.client_key);
     enum gn_err err = host_input(h, &in);
     host_run(h);
-    return err == GN_E_LIMIT ? err : GN_OK; /* the stream ends, and with it the token */
+    return err == GN_E_LIMIT ? err : GN_OK; /* An error closes the stream, which also releases the reply token. */
 }
 
 static void on_forget(void *owner, struct gn_link_query *q)
@@ -357,7 +360,7 @@ static void on_failed(void *owner, uint64_t txid, enum gn_err err)
 static const struct gn_link_queries_ops ops = {
     .asked = on_stream_query, .forget = on_forget, .answered = on_stream_reply, .failed = on_failed};
 
-/* Overlay queries on QUIC streams. */
+/* Starts to accept DHT queries on QUIC streams. */
 static void host_query_start(struct gn_host *h)
 {
     gn_link_queries_init(&h->queries, h->links, h->config.alloc, &ops, h);
@@ -371,7 +374,7 @@ static void host_query_send(struct gn_host *h, uint64_t txid, const struct gn_co
         on_failed(h, txid, GN_E_UNSUPPORTED);
 }
 
-/* ---- What others know of us: our addresses, and the contact that the overlay hands out ---- */
+/* ---- This host's own addresses ---- */
 
 size_t gn_host_addrs(const struct gn_host *h, struct gn_addr out[GN_HOST_ADDRS_MAX])
 {
@@ -387,7 +390,7 @@ bool gn_host_is_own_ip(const struct gn_host *h, const struct gn_addr *addr)
     return false;
 }
 
-/* Finds our addresses anew and tells the overlay. */
+/* Recomputes this host's addresses and passes them to the overlay, together with the current epoch key. */
 static void update_self(struct gn_host *h)
 {
     struct gn_addr known[GN_HOST_ADDRS_MAX + GN_HOST_OUTER_MAX], bound[2];
@@ -408,7 +411,7 @@ static void update_self(struct gn_host *h)
     host_input(h, &in);
 }
 
-/* The same, if peers see us elsewhere now, or an address has been proved. */
+/* Updates this host's addresses if the observed address or the result of a dial-back has changed. */
 static void poll_self(struct gn_host *h)
 {
     if (gn_addrs_poll(&h->addrs, h->overlay))
@@ -438,13 +441,14 @@ bool gn_host_is_proved(const struct gn_host *h, const struct gn_addr *addr)
     return gn_overlay_is_proved(h->overlay, addr);
 }
 
-/* ---- This machine's clock, that of the network, and what becomes of things when the two part ---- */
+/* ---- The local clock and the network's time ---- */
 
-#define CLOCK_SETTLE_TIME GN_MINUTES(10) /* after a start: a clock that was wrong is usually set by then */
-#define CLOCK_STEP_BACK_S 60             /* further back than that, and what seemed over may not be */
+#define CLOCK_SETTLE_TIME GN_MINUTES(10) /* A wrong clock is usually corrected within this time after startup. */
+/* If the time steps back further than this, records that seemed expired may still be valid. */
+#define CLOCK_STEP_BACK_S 60
 #define REPUBLISH_TIMEOUT GN_MINUTES(10)
 
-/* This machine's clock now, whatever peers say. */
+/* Returns the machine's uncorrected wall-clock time, and reports the time spent in suspend to the seal layer. */
 static gn_wall_s host_clock(struct gn_host *h, gn_time_us now)
 {
     gn_seal_slept(h->seal, gn_time_sub(gn_os_clock_boot(), now));
@@ -475,12 +479,14 @@ gn_wall_s gn_host_wall_past(struct gn_host *h)
     gn_host_time(h, &time);
     if (time.heard == 0 && gn_time_sub(gn_os_clock_now(), h->began) < CLOCK_SETTLE_TIME)
         return 0;
-    if (time.state == GN_SEAL_TIME_UNKNOWN && time.ahead_s > 0) /* unknown which is right: the slower one */
+    /* It is not known which clock is right, so use the earlier time. */
+    if (time.state == GN_SEAL_TIME_UNKNOWN && time.ahead_s > 0)
         own = (uint64_t)time.ahead_s < own ? own - (uint64_t)time.ahead_s : 0;
     return own < wall ? own : wall;
 }
 
-/* While the time was too late the overlay took our own records for expired, and publishes them no more. */
+/* Republishes this node's records if the time has stepped back. While the clock was ahead, the overlay treated those
+ * records as expired and stopped publishing them. */
 static void republish_after_clock_step(struct gn_host *h)
 {
     gn_op_id op = 0;
@@ -494,7 +500,7 @@ static void republish_after_clock_step(struct gn_host *h)
     GN_LOG(h->config.log, GN_LOG_INFO, "clock.republish", GN_F_I64("back_s", latest - h->lead_s), GN_F_ERR("err", err));
 }
 
-/* What the seal has to do now. */
+/* Runs the timers of the seal layer, and passes a new epoch key to the overlay. */
 static void host_run_seal(struct gn_host *h)
 {
     uint8_t before[32], after[32];
@@ -513,9 +519,11 @@ void gn_host_clock_changed(struct gn_host *h)
     host_run(h);
 }
 
-/* ---- Dial-backs for others, from a port that no node knows; and the addresses that we have written to. A firewall
- * lets in a peer that was sent something: most of them only from that very address and port. So a dial-back that shall
- * prove anything comes from a second port, and nothing else does. It is opened for the first one ---- */
+/* ---- The second port ----
+ *
+ * A firewall usually admits packets from an address and port to which it has recently sent packets. A dial-back
+ * therefore proves that a peer is reachable only if it is sent from a port that the peer has not contacted.
+ */
 
 static void on_second_port_packet(void *owner, const struct gn_udp_packet *packet)
 {
@@ -536,11 +544,12 @@ static void open_second_port(struct gn_host *h)
         struct gn_addr any = h->listen_addrs[i];
         any.port = 0;
         if (gn_uv_udp_open(h->second_port, &any) != GN_OK)
-            continue; /* it says why; our own port must do then */
+            continue; /* The error is logged, and the main port is used for this family. */
     }
 }
 
-/* The port for dial-backs to this family; our own one when there is none. */
+/* Returns the socket for dial-backs to this address family. Falls back to the main socket if the second port is
+ * unavailable. */
 static struct gn_uv_udp *dial_back_socket(struct gn_host *h, uint8_t family)
 {
     struct gn_addr bound;
@@ -551,13 +560,13 @@ static struct gn_uv_udp *dial_back_socket(struct gn_host *h, uint8_t family)
 
 void gn_host_note_sent(struct gn_host *h, const struct gn_addr *addr)
 {
-    if (gn_addr_same_ip(addr, &h->contacted_last)) /* a train of packets */
+    if (gn_addr_same_ip(addr, &h->contacted_last)) /* Skip the table update for consecutive packets of the same peer. */
         return;
     h->contacted_last = *addr;
     gn_recent_sends_note(&h->contacted, addr, gn_os_clock_now());
 }
 
-/* ---- What node/traversal needs of the host: probes, packets that came through a relay, the port ---- */
+/* ---- Support for node/traversal ---- */
 
 #define PROBE_TIMEOUT GN_SECONDS(8)
 
@@ -630,7 +639,7 @@ struct gn_uv_udp *gn_host_udp(const struct gn_host *h)
     return h->udp;
 }
 
-/* A train of QUIC to a relayed address; `host` is the host. */
+/* Passes a batch of QUIC packets for a relayed address to the traversal service. */
 static bool relay_batch(void *host, struct gn_udp_train *train, uint8_t *buf)
 {
     const struct gn_host *h = host;
@@ -638,9 +647,9 @@ static bool relay_batch(void *host, struct gn_udp_train *train, uint8_t *buf)
     return h->paths && h->paths->relay(h->paths->data, train, buf);
 }
 
-/* ---- Inputs ---------------------------------------------------------------------------------------------------- */
+/* ---- Inputs of the overlay ---- */
 
-/* The overlay hears it, now, and so does the journal. Gives the error of the step. */
+/* Timestamps `in`, records it in the journal and passes it to the overlay. Returns the overlay's error. */
 static enum gn_err host_step(struct gn_host *h, struct gn_input *in)
 {
     in->now = gn_os_clock_now();
@@ -649,7 +658,7 @@ static enum gn_err host_step(struct gn_host *h, struct gn_input *in)
     return gn_overlay_step(h->overlay, h->outbox, in);
 }
 
-/* The same, and a fatal error is logged: most cannot do anything about one. host_run carries out the effects. */
+/* Calls host_step and logs a fatal error, which most callers cannot handle. The effects wait for host_run. */
 static enum gn_err host_input(struct gn_host *h, struct gn_input *in)
 {
     enum gn_err err = host_step(h, in);
@@ -662,7 +671,7 @@ static void input_query(struct gn_host *h, const struct gn_seal_event *ev)
 {
     uint64_t token = gn_replies_add(&h->replies, &ev->reply_key, NULL);
     if (token == 0)
-        return; /* no memory: the asker will try again */
+        return; /* Memory ran out. The peer will retransmit its query. */
     struct gn_input in = {.type = GN_IN_QUERY};
     in.u.query =
         (struct gn_input_query){.reply_to = token,
@@ -676,7 +685,7 @@ static void input_query(struct gn_host *h, const struct gn_seal_event *ev)
                                 .body = ev->body};
     memcpy(in.u.query.client_key, ev->client_key, sizeof in.u.query.client_key);
     struct gn_reply_route none;
-    if (host_input(h, &in) == GN_E_LIMIT) /* no answer will come; others wait for theirs */
+    if (host_input(h, &in) == GN_E_LIMIT) /* The query was rate-limited and gets no reply, so free its slot. */
         (void)gn_replies_take(&h->replies, &none, token);
 }
 
@@ -717,7 +726,7 @@ static void answer_stun(struct gn_host *h, const struct gn_udp_packet *packet)
         (void)gn_uv_udp_send_one(h->udp, &packet->remote, NULL, answer, len);
 }
 
-/* A datagram that came to this port of ours. */
+/* Dispatches a datagram that arrived on the socket `by`. */
 static void host_receive(struct gn_host *h, struct gn_uv_udp *by, const struct gn_udp_packet *packet)
 {
     if (h->closing)
@@ -762,7 +771,7 @@ static void on_writable(void *owner)
         gn_links_pump(h->links);
 }
 
-/* ---- Effects --------------------------------------------------------------------------------------------------- */
+/* ---- Effects of the overlay ---- */
 
 static void send_query(struct gn_host *h, const struct gn_effect *fx)
 {
@@ -774,7 +783,7 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
         return;
     }
     gn_time_us now = gn_os_clock_now();
-    /* Joining can take two round trips, and their length is not known yet. */
+    /* Allow more time for joining, which can take two round trips of unknown duration. */
     const gn_time_us reply_wait = gn_overlay_stretch(h->overlay, GN_SECONDS(fx->u.query.why == GN_WHY_JOIN ? 10 : 4));
     struct gn_seal_request request = {.cookie = txid,
                                       .to = &fx->u.query.to,
@@ -799,7 +808,7 @@ static void send_reply(struct gn_host *h, uint64_t token, struct gn_slice body)
     uint8_t packet[GN_SEAL_DATAGRAM_MAX];
     size_t len = 0;
     if (!gn_replies_take(&h->replies, &reply, token))
-        return; /* too late: the slot went to a newer query, or its stream ended */
+        return; /* A newer query has overwritten the entry, or the query's stream was closed. */
     if (reply.stream) {
         gn_link_query_answer(reply.stream, body);
         return;
@@ -808,7 +817,8 @@ static void send_reply(struct gn_host *h, uint64_t token, struct gn_slice body)
         (void)gn_uv_udp_send_one(h->udp, &reply.key.addr, NULL, packet, len);
 }
 
-/* A key agreement takes as long as the other end's whole answer: what is ready leaves before the next one. */
+/* Flushes the staged packets if a key agreement was just computed. An agreement is slow, so finished packets should
+ * not wait for the next one. */
 static void flush_after_agreement(struct gn_host *h)
 {
     uint64_t agreements = gn_seal_counters(h->seal)->dh_done;
@@ -839,8 +849,8 @@ static void run_effect(struct gn_host *h, const struct gn_effect *fx)
 
 static void run_effects(struct gn_host *h)
 {
-    /* Carrying out one may add more at the end; the outbox is emptied when all are done. A round has a bound, so that a
-     * mistake cannot hold the loop. */
+    /* An effect may append further effects, so read the length again in each iteration and clear the outbox at the
+     * end. */
     for (size_t i = 0; i < gn_outbox_len(h->outbox); i++) {
         struct gn_effect fx = *gn_outbox_at(h->outbox, i);
         run_effect(h, &fx);
@@ -850,7 +860,8 @@ static void run_effects(struct gn_host *h)
 
 static void set_timer(struct gn_host *h);
 
-/* Carries out all effects, commits what must be, sets the timer. Does nothing when called from within. */
+/* Runs the queued commands and effects, commits the store if a commit is due, and sets the timer. A recursive call
+ * does nothing. The number of rounds is limited so that a bug cannot block the event loop. */
 static void host_run(struct gn_host *h)
 {
     if (h->stepping || h->closing)
@@ -870,13 +881,14 @@ static void host_run(struct gn_host *h)
     set_timer(h);
 }
 
-/* ---- Time ------------------------------------------------------------------------------------------------------ */
+/* ---- Timer ---- */
 
 static void on_timer(uv_timer_t *timer)
 {
     struct gn_host *h = timer->data;
     h->timer_due = GN_TIME_NEVER;
-    h->contacted_last.family = GN_ADDR_NONE; /* peers that are still written to are noted again */
+    /* Make gn_host_note_sent refresh the entry of a peer that is still active. */
+    h->contacted_last.family = GN_ADDR_NONE;
     if (gn_seal_deadline(h->seal) <= gn_os_clock_now())
         host_run_seal(h);
     struct gn_input in = {.type = GN_IN_TIMER};
@@ -903,10 +915,10 @@ static void set_timer(struct gn_host *h)
 void gn_host_flush(struct gn_host *h)
 {
     if (gn_host_store_commit(h->store))
-        host_run_soon(h); /* what follows may open the next batch: not before the caller has had its own */
+        host_run_soon(h); /* Defer the effects, because they could open a new batch before the caller's transaction. */
 }
 
-/* ---- Looking in ------------------------------------------------------------------------------------------------ */
+/* ---- Accessors ---- */
 
 const struct gn_id *gn_host_id(const struct gn_host *h)
 {
@@ -959,7 +971,7 @@ const struct gn_seal_counters *gn_host_seal_counters(const struct gn_host *h)
     return gn_seal_counters(h->seal);
 }
 
-/* ---- Life ------------------------------------------------------------------------------------------------------ */
+/* ---- Startup and shutdown ---- */
 
 static enum gn_err open_port(struct gn_host *h, struct gn_addr *failed)
 {
@@ -976,7 +988,7 @@ static enum gn_err open_port(struct gn_host *h, struct gn_addr *failed)
         if (err && failed)
             *failed = h->config.listen[i];
     }
-    h->config.listen = NULL; /* only borrowed */
+    h->config.listen = NULL; /* The caller's array is valid only during gn_host_new. */
     if (!err)
         remember_listen_addrs(h);
     return err;
@@ -1049,7 +1061,7 @@ void gn_host_save_table(struct gn_host *h)
     host_run(h);
 }
 
-/* None: a first start, or nothing was known. */
+/* Passes the saved routing table, if there is one, to the overlay. */
 static void restore_table(struct gn_host *h)
 {
     struct gn_input in = {.type = GN_IN_TABLE};
@@ -1150,7 +1162,7 @@ static void on_handle_closed(uv_handle_t *handle)
 static void on_links_closed(void *data)
 {
     struct gn_host *h = data;
-    gn_uv_udp_close(h->udp, on_part_closed, h); /* after its last packets were staged */
+    gn_uv_udp_close(h->udp, on_part_closed, h); /* Close the socket only now, after QUIC has staged its last packets. */
 }
 
 static void end_journal(struct gn_host *h)
@@ -1200,12 +1212,12 @@ enum gn_err gn_host_new(struct gn_host **out, struct gn_addr *failed, const stru
     for (size_t i = 0; i < config->announce_len && i < 2; i++)
         h->addrs.outer[h->addrs.outer_len++] = config->announce[i];
     h->addrs.announced_len = h->addrs.outer_len;
-    h->config.announce = NULL; /* only borrowed */
+    h->config.announce = NULL; /* The caller's array is valid only during this call. */
     h->replies.alloc = config->alloc;
     h->commands_end = &h->commands;
     h->timer_due = GN_TIME_NEVER;
     gn_map_init(&h->ops, config->alloc, sizeof(gn_op_id), sizeof(struct gn_host_op), 4096);
-    (void)uv_timer_init(config->loop, &h->timer); /* none can fail */
+    (void)uv_timer_init(config->loop, &h->timer); /* These libuv initializations cannot fail. */
     (void)uv_timer_init(config->loop, &h->reopen);
     (void)uv_idle_init(config->loop, &h->idle);
     h->timer.data = h;

@@ -1,10 +1,11 @@
-/* node/host/host.h - one overlay on real sockets: a UDP port, sealed datagrams, QUIC, a store, and the loop between
- * them.
+/* node/host/host.h - runs one DHT overlay on real sockets, with a UDP port, sealed datagrams, QUIC and a record
+ * store.
  *
- * Life: gn_host_new .. gn_host_close (asynchronous). Borrows loop, pool, store, log, alloc. Threads: the loop's.
- * Purity: none. `ghostnet run` has one; a benchmark has hundreds on one loop.
+ * The host turns datagrams, stream queries, timers and commands into inputs of gn_overlay_step, and executes the
+ * resulting effects. A node has one host, but many hosts can share an event loop.
  *
- * It turns datagrams, stream queries, timers and commands into inputs of gn_overlay_step, and carries out the effects.
+ * The loop, pool, store, log and allocator in the configuration must stay valid until the callback of gn_host_close
+ * has run. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_HOST_HOST_H
 #define GN_NODE_HOST_HOST_H
@@ -35,21 +36,21 @@ struct gn_host_config {
     struct gn_store *store;
     uint8_t identity_seed[32];
     uint8_t net_id[16];
-    gn_wall_s epoch;              /* see gn_seal_config */
-    const struct gn_addr *listen; /* one per family at most */
+    gn_wall_s epoch; /* The first key epoch. It must exceed those of earlier runs. 0 means the current time. */
+    const struct gn_addr *listen; /* The UDP addresses to bind, at most one per family. Port 0 picks a free port. */
     size_t listen_len;
-    /* Where others reach us, whatever interfaces and peers say: told instead of all other addresses of its family. One
-     * per family at most; copied. */
+    /* The addresses to advertise, at most one per family. Each replaces all automatically detected addresses of its
+     * family. The array is copied. */
     const struct gn_addr *announce;
     size_t announce_len;
-    struct gn_overlay_config overlay; /* `self` is filled in */
-    bool links;                       /* QUIC too: large values and files */
+    struct gn_overlay_config overlay; /* The DHT's settings. The host fills in `self`. */
+    bool links;                       /* Enables QUIC, which large values and files need. */
     uint32_t connections_max;
-    struct gn_budget *budget; /* of its connections; borrowed. NULL: no limits but these */
+    struct gn_budget *budget; /* Limits the bandwidth of the connections. Must outlive the host. NULL means no limit. */
     enum gn_quic_cc congestion;
-    bool hidden;                     /* see gn_seal_config: all nodes of the network must have it */
-    bool stun;                       /* strangers learn how they are seen; not in a private network, which is silent */
-    struct gn_host_journal *journal; /* borrowed until closed; NULL: nothing is recorded */
+    bool hidden; /* Hides membership from eavesdroppers. All nodes of a network must use the same value. */
+    bool stun;   /* Answers STUN requests from anyone. A private network should leave this off. */
+    struct gn_host_journal *journal; /* Records the overlay's inputs. Must outlive the host. NULL disables recording. */
 };
 
 typedef void (*gn_host_op_fn)(void *data, const struct gn_op_event *event);
@@ -57,29 +58,30 @@ typedef void (*gn_host_op_fn)(void *data, const struct gn_op_event *event);
 struct gn_host_counters {
     struct gn_os_udp_counters udp;
     struct gn_demux_counters demux;
-    struct gn_quic_counters quic; /* zero without links */
+    struct gn_quic_counters quic; /* All zero if QUIC is disabled. */
     uint64_t store_commits, store_errors;
-    enum gn_err store_last_error; /* of the last commit; OK again after a good one */
+    enum gn_err store_last_error; /* The latest write error. A successful commit resets it to GN_OK. */
 };
 
-/* An observer of what the host does. Its functions must not call the host. */
+/* An observer of the host's operations and stored records. The callbacks must not call the host. */
 struct gn_host_watcher {
-    /* An operation begins; true: every hop of its lookup is wanted. */
+    /* Called when an operation starts. Returns true to receive an event for every hop of its lookup. */
     bool (*on_command)(void *data, const struct gn_command *command);
     void (*on_event)(void *data, enum gn_command_type type, const struct gn_op_event *event);
-    void (*on_stored)(void *data, const struct gn_store_entry *entry); /* with the next commit */
+    /* Called when a record has been written, before the commit. */
+    void (*on_stored)(void *data, const struct gn_store_entry *entry);
     void *data;
 };
 
-/* Looks after paths that are more than an address: relays, and NATs to be opened (node/traversal). Called from the
- * loop.
- */
+/* The callbacks of a service that manages relays and hole punching (node/traversal). They run on the event loop's
+ * thread. */
 struct gn_host_paths {
-    /* A packet of kind RELAYED or PROBE; borrowed. */
+    /* Receives a packet of kind GN_DEMUX_RELAYED or GN_DEMUX_PROBE. The packet is valid only during the call. */
     void (*receive)(void *data, enum gn_demux_kind kind, const struct gn_udp_packet *packet);
-    /* gn_host_probe was answered by this node, from there. False: that cookie is not its. */
+    /* Receives each sealed reply with its sender. Returns true if `cookie` belongs to a probe from gn_host_probe,
+     * and false to pass the reply on to the overlay. */
     bool (*answered)(void *data, uint64_t cookie, const struct gn_contact *from);
-    /* QUIC sends to a relayed address: see struct gn_uv_quic_config. */
+    /* Called when QUIC sends a batch of packets to a relayed address. See struct gn_uv_quic_config. */
     bool (*relay)(void *data, struct gn_udp_train *train, uint8_t *buf);
     void *data;
 };
@@ -87,87 +89,112 @@ struct gn_host_paths {
 struct gn_budget;
 struct gn_host;
 
-/* Opens the sockets, restores the saved table. IN_USE, PERMISSION, UNSUPPORTED (address family), NO_MEMORY, SYSTEM;
- * `*failed` (may be NULL) is the address that could not be opened. After an error the loop must run once more, to close
- * what was opened. */
+/* Creates a host, opens its sockets and restores the saved routing table.
+ *
+ * Returns GN_E_IN_USE, GN_E_PERMISSION or GN_E_UNSUPPORTED (for the address family) if a socket cannot be opened,
+ * and stores that address in *failed unless `failed` is NULL. Other errors are GN_E_NO_MEMORY and GN_E_SYSTEM. After
+ * any error, the caller must run the event loop once more to release the resources.
+ */
 GN_MUST_CHECK enum gn_err gn_host_new(struct gn_host **out, struct gn_addr *failed,
                                       const struct gn_host_config *config);
-/* Saves the table, says goodbye, closes. `closed` comes from the loop. */
+/* Saves the routing table, cancels all operations and closes the connections and sockets. The event loop later frees
+ * the host and calls `closed`, which may be NULL. */
 void gn_host_close(struct gn_host *h, void (*closed)(void *data), void *data);
 
-/* Starts an operation: command->op is chosen here and given in *op. `fn` hears its events, GN_OPEV_DONE last; never
- * from within this call. FULL: too many operations. */
+/* Starts a DHT operation and stores its id in *op. The command and its record are copied, and `command->op` is
+ * ignored.
+ *
+ * `fn` receives the operation's events, of which GN_OPEV_DONE is the last. It may be NULL, and is never called from
+ * inside this function. Returns GN_E_FULL if too many operations are running, GN_E_CLOSED if the host is closing, or
+ * GN_E_NO_MEMORY.
+ */
 GN_MUST_CHECK enum gn_err gn_host_command(struct gn_host *h, gn_op_id *op, const struct gn_command *command,
                                           gn_host_op_fn fn, void *data);
-/* DONE with GN_E_CANCELLED follows. */
+/* Cancels a running operation. Its callback later receives GN_OPEV_DONE with GN_E_CANCELLED. */
 void gn_host_cancel(struct gn_host *h, gn_op_id op);
 
-/* Borrows watcher until another or NULL is set. */
+/* Sets the host's observer, or removes it if `watcher` is NULL. `watcher` must stay valid until it is replaced. */
 void gn_host_watch(struct gn_host *h, const struct gn_host_watcher *watcher);
 
-/* Keeps the routing table now, for the next start; the overlay does it every five minutes. Errors are logged. */
+/* Saves the routing table now, for use at the next start. The overlay also saves it every five minutes. Errors are
+ * logged. */
 void gn_host_save_table(struct gn_host *h);
-/* Commits the overlay's open batch now, so that another user of the store can have a batch of its own. */
+/* Commits the overlay's pending writes, so that the caller can start its own transaction on the store. */
 void gn_host_flush(struct gn_host *h);
 
-/* Borrows paths until another or NULL is set. */
+/* Sets the NAT traversal callbacks, or removes them if `paths` is NULL. `paths` must stay valid until it is
+ * replaced. */
 void gn_host_set_paths(struct gn_host *h, const struct gn_host_paths *paths);
-/* A sealed PING that the overlay knows nothing of, as small as a packet can be. Errors are as good as a lost packet. */
+/* Sends a minimal sealed PING without involving the overlay. The reply reaches gn_host_paths.answered with `cookie`.
+ * A send error is treated as packet loss. */
 void gn_host_probe(struct gn_host *h, uint64_t cookie, const struct gn_contact *to);
-/* Sends the same PING from the second port, which leaves no state for the main port in the peer's NAT. */
+/* Works like gn_host_probe, but sends from the second port, so the peer's NAT gets no state for the main port. */
 void gn_host_probe_aside(struct gn_host *h, uint64_t cookie, const struct gn_contact *to);
-/* A QUIC packet that came another way than from the socket. Borrows it. */
+/* Passes a QUIC packet that arrived through a relay to the host's QUIC endpoint. The packet need only be valid
+ * during the call. */
 void gn_host_deliver(struct gn_host *h, const struct gn_udp_packet *packet);
-/* Answers of STUN servers that were asked from our port go there. NULL: none is asked. */
+/* Sets the callback for STUN responses that arrive on the host's port. If `receive` is NULL, the responses are
+ * dropped. */
 void gn_host_set_stun_client(struct gn_host *h, void (*receive)(void *owner, const struct gn_udp_packet *packet),
                              void *owner);
-/* What a NAT before us does with our port, as peers see it, or such servers. */
+/* Returns how the NAT in front of this host maps its port, according to peers or STUN servers. A STUN client reports
+ * its result with gn_host_set_nat_mapping. */
 const struct gn_nat_type *gn_host_nat_type(const struct gn_host *h);
 void gn_host_set_nat_mapping(struct gn_host *h, enum gn_nat_mapping mapping, const struct gn_addr *seen);
-/* Nothing that we send leaves this machine, or its LAN. */
+/* Returns true if the host listens only on loopback, or if the machine has no default route. */
 bool gn_host_is_local(const struct gn_host *h);
-/* The port, for packets of other protocols. */
+/* Returns the host's UDP socket, so that other protocols can send from the same port. */
 struct gn_uv_udp *gn_host_udp(const struct gn_host *h);
 
 const struct gn_id *gn_host_id(const struct gn_host *h);
-/* As bound, real ports. Returns how many. */
+/* Fills `out` with the bound addresses, including their actual ports, and returns their number. */
 size_t gn_host_listen(const struct gn_host *h, struct gn_addr out[2]);
-/* Fills `out` with the addresses to hand out, best first, and returns their number. Links, tickets, records and the API
- * all use this list. Announced addresses are first and replace all others of their family. The proved, observed and
- * interface addresses follow in the order of gn_addrs_order (node/host/addrs.h). */
+/* Fills `out` with the addresses to advertise, best first, and returns their number. Links, tickets, records and the
+ * API all use this list. Announced addresses are first and replace all others of their family. The verified
+ * external, observed and interface addresses follow, alternating between families and between public and private
+ * addresses. */
 size_t gn_host_addrs(const struct gn_host *h, struct gn_addr out[GN_HOST_ADDRS_MAX]);
 /* Fills `out` with the peer's address in the routing table. Returns false if the peer is not in the table. */
 bool gn_host_table_addr(const struct gn_host *h, struct gn_addr *out, const struct gn_id *peer);
-/* Does an interface have it? The port does not count. */
+/* Returns true if one of the interfaces that the host listens on has the IP address of `addr`. The port is ignored. */
 bool gn_host_is_own_ip(const struct gn_host *h, const struct gn_addr *addr);
 
-/* Packets for this address are led to our port: by a router that maps it, say. Other nodes are asked to dial it, and
- * once they got through (gn_host_is_proved) it is told to others and makes us a server. The same address again changes
- * nothing. After a change of the network it is proved anew; withdraw it when it ends. INVALID: it is private or
- * unusable, or we are on a network without a way out. FULL: GN_HOST_OUTER_MAX are known. */
+/* Offers an external address that leads to the host's port, such as a port mapping in a router.
+ *
+ * Peers are asked to dial the address. Once a dial-back has succeeded, gn_host_is_proved returns true, the address
+ * is advertised and the node can become a DHT server. The address is verified again after a network change. Offering
+ * the same address again has no effect. Call gn_host_withdraw_addr when the address is no longer valid.
+ *
+ * Returns GN_E_INVALID if the address is private or unusable, or if gn_host_is_local is true. Returns GN_E_FULL if
+ * the host already has GN_HOST_OUTER_MAX external addresses.
+ */
 GN_MUST_CHECK enum gn_err gn_host_offer_addr(struct gn_host *h, const struct gn_addr *addr);
 void gn_host_withdraw_addr(struct gn_host *h, const struct gn_addr *addr);
 bool gn_host_is_proved(const struct gn_host *h, const struct gn_addr *addr);
-/* A packet that is no query of the overlay went to this address, a punch say, or came from there: when it dials us that
- * does not prove that strangers could. QUIC is noted by the host itself. */
+/* Records that a packet other than a DHT query, such as a hole punch, was sent to or received from `addr`. A later
+ * query from that address then does not count as proof that this host is publicly reachable. The host records QUIC
+ * traffic itself. */
 void gn_host_note_sent(struct gn_host *h, const struct gn_addr *addr);
-struct gn_overlay *gn_host_overlay(struct gn_host *h); /* to look in */
-struct gn_links *gn_host_links(struct gn_host *h);     /* NULL without */
+struct gn_overlay *gn_host_overlay(struct gn_host *h); /* Returns the overlay, for inspection only. */
+struct gn_links *gn_host_links(struct gn_host *h);     /* Returns the QUIC connections, or NULL if QUIC is disabled. */
 void gn_host_counters(const struct gn_host *h, struct gn_host_counters *out);
 const struct gn_seal_counters *gn_host_seal_counters(const struct gn_host *h);
-/* What peers say of this machine's clock. */
+/* Fills `out` with a comparison of this machine's clock and the times that peers report. */
 void gn_host_time(struct gn_host *h, struct gn_seal_time *out);
-/* The time that others understand, for what is sent to them: the network's when this machine's clock is known to be
- * wrong. */
+/* Returns the wall-clock time to use in messages to peers. If the local clock is known to be wrong, this is the time
+ * that the peers agree on. */
 gn_wall_s gn_host_wall(struct gn_host *h);
-/* A time that is over by every clock that may be right, for removing what has expired: neither a wrong one of ours nor
- * peers that lie shall empty a store. 0 for some minutes after a start, until a peer has told the time. */
+/* Returns a time that is in the past according to both the local clock and the peers. Use it to expire data, so that
+ * neither a wrong clock nor lying peers can empty a store. Returns 0 during the first ten minutes after startup,
+ * unless a peer has reported its time. */
 gn_wall_s gn_host_wall_past(struct gn_host *h);
-/* This machine's clock was set: what depends on it is looked at now. */
+/* Notifies the host that the machine's clock was set. The host rechecks its key epoch, and republishes its records
+ * if the clock went back. */
 void gn_host_clock_changed(struct gn_host *h);
-/* Addresses, routes, or a resume: opens the sockets again where needed, new keys, pings the table. */
+/* Notifies the host of changed addresses or routes, or of a resume from suspend. The host reopens its sockets where
+ * necessary, renews its keys and pings the peers in its routing table. */
 void gn_host_network_changed(struct gn_host *h);
-/* Counts the changes of the network, for modules that check for them periodically. */
+/* Returns the number of network changes so far, for modules that poll for changes. */
 uint64_t gn_host_network_changes(const struct gn_host *h);
 
 #endif

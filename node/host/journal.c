@@ -1,4 +1,4 @@
-/* node/host/journal.c - a journal on disk. */
+/* node/host/journal.c - encodes journal items and appends them to a file. */
 #include "node/host/journal.h"
 
 #include <errno.h>
@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 #define BUFFER_INITIAL ((size_t)64 << 10)
-#define BUFFER_MAX ((size_t)64 << 20) /* 512 of the longest records are half of it */
+#define BUFFER_MAX ((size_t)64 << 20) /* Twice the size of the largest item, which is a list of 512 records. */
 
 struct gn_host_journal {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    FILE *file; /* NULL: it could not be written */
+    FILE *file; /* NULL after a write has failed. */
     uint8_t *buffer;
     size_t buffer_len;
 };
@@ -51,7 +51,7 @@ enum gn_err gn_host_journal_open(struct gn_host_journal **out, const char *path,
         return err;
     }
     (void)fwrite(GN_JOURNAL_MAGIC, 1, GN_JOURNAL_MAGIC_BYTES,
-                 j->file); /* an error stays and is seen with the first item */
+                 j->file); /* ferror detects a failure of this write when the first item is written. */
     *out = j;
     return GN_OK;
 }

@@ -1,8 +1,7 @@
-/* node/host/journal.h - writes down what a host's overlay hears (`ghostnet run --record FILE`, overlay/journal.h).
+/* node/host/journal.h - records the inputs of a host's overlay for replay (`ghostnet run --record FILE`).
  *
- * Life: gn_host_journal_open .. gn_host_journal_close. Threads: the loop's. Purity: writes a file.
- *
- * A file that cannot be written any more is told to the log once and left as it is; the node goes on.
+ * overlay/journal.h defines the format. If a write fails, the error is logged once, the recording stops and the node
+ * keeps running. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_HOST_JOURNAL_H
 #define GN_NODE_HOST_JOURNAL_H
@@ -11,13 +10,13 @@
 
 struct gn_host_journal;
 
-/* Makes the file, which must not be there yet, for its owner alone to read. Errors: EXISTS, PERMISSION and their like;
- * NO_MEMORY. */
+/* Creates the journal file with mode 0600. Returns GN_E_EXISTS if the file already exists, GN_E_NO_MEMORY, or
+ * another error from open(2). */
 GN_MUST_CHECK enum gn_err gn_host_journal_open(struct gn_host_journal **out, const char *path,
                                                const struct gn_alloc *alloc, const struct gn_log *log);
 void gn_host_journal_item(struct gn_host_journal *j, const struct gn_journal_item *item);
 void gn_host_journal_input(struct gn_host_journal *j, const struct gn_input *in);
-/* NULL is fine. */
+/* Flushes and closes the file, and frees `j`, which may be NULL. */
 void gn_host_journal_close(struct gn_host_journal *j);
 
 #endif

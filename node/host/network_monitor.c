@@ -1,5 +1,4 @@
-/* node/host/network_monitor.c - notices that the network changed: netlink messages, a resume from suspend, a router
- * that has got another public address; and jumps of the wall clock. */
+/* node/host/network_monitor.c - watches netlink messages, the clocks and the address that peers observe. */
 #include "node/host/network_monitor.h"
 
 #include <errno.h>
@@ -16,8 +15,8 @@
 #include "node/host/addrs.h"
 #include "transport/nat/os_route.h"
 
-#define SETTLE_MS 500U      /* an address change comes as a burst of messages */
-#define SETTLE_MAX_MS 3000U /* a steady stream of messages does not delay the reaction for longer */
+#define SETTLE_MS 500U      /* The quiet time to wait for, because one address change causes a burst of messages. */
+#define SETTLE_MAX_MS 3000U /* A continuous stream of netlink messages delays the reaction by at most this long. */
 #define TICK_S 5
 #define SUSPEND_MIN GN_SECONDS(10)
 #define CLOCK_JUMP_MIN_S 60
@@ -27,15 +26,15 @@ struct gn_network_monitor {
     int fd, tick_fd;
     uv_poll_t poll, tick;
     uv_timer_t settle;
-    uint64_t addrs;                                    /* gn_addrs_digest */
-    struct gn_os_route routes[2];                      /* to the internet, over IPv4 and IPv6 */
-    struct gn_os_route former[GN_UV_UDP_STRANDED_MAX]; /* the latest routes that were replaced */
+    uint64_t addrs;                                    /* The result of gn_addrs_digest after the last change. */
+    struct gn_os_route routes[2];                      /* The current IPv4 and IPv6 routes to the internet. */
+    struct gn_os_route former[GN_UV_UDP_STRANDED_MAX]; /* A ring of the routes that were most recently replaced. */
     size_t next_former;
-    uint64_t unsettled_ms; /* when the current burst of messages began */
-    bool overrun;          /* the kernel could not tell all that happened */
-    struct gn_addr seen;   /* where peers saw us last */
-    gn_time_us suspended;  /* boot time ahead of monotonic time */
-    int64_t wall_ahead_s;  /* wall time ahead of boot time */
+    uint64_t unsettled_ms; /* The loop time at which the current burst of messages started. */
+    bool overrun;          /* True if the kernel has dropped netlink messages. */
+    struct gn_addr seen;   /* The address at which peers last saw this node. */
+    gn_time_us suspended;  /* The total time spent in suspend, which is boot time minus monotonic time. */
+    int64_t wall_ahead_s;  /* Wall-clock time minus boot time. A change indicates that the clock was set. */
     unsigned open_handles;
 };
 
@@ -45,8 +44,9 @@ static uint64_t digest_addrs(void)
     return gn_addrs_digest(list, gn_addrs_read(list));
 }
 
-/* When a VPN or a second uplink takes over, the previous address often stays configured, and connections would keep it
- * as their source. Their packets would then leave through the new interface, where no reply can return. */
+/* Makes the UDP layer stop using outdated source addresses. When a VPN or a second uplink takes over, the previous
+ * address often stays configured. Packets with that source address would leave through the new interface, and no
+ * reply could return. */
 static void update_stranded_sources(const struct gn_network_monitor *w)
 {
     struct gn_addr stranded[GN_UV_UDP_STRANDED_MAX];
@@ -60,7 +60,8 @@ static void update_stranded_sources(const struct gn_network_monitor *w)
     gn_uv_udp_set_stranded(gn_host_udp(w->config.host), stranded, len);
 }
 
-/* Returns true if a route differs from the previous call's. Routing rules can change a route without any address. */
+/* Reads the routes to the internet and returns true if one has changed. Routing rules can change a route even though
+ * no address changes. */
 static bool update_routes(struct gn_network_monitor *w)
 {
     bool changed = false;
@@ -75,7 +76,8 @@ static bool update_routes(struct gn_network_monitor *w)
     return changed;
 }
 
-/* Every advertisement of an IPv6 router is told as a new address: it only lasts longer. */
+/* Checks whether a burst of netlink messages changed anything. For example, the kernel reports each IPv6 router
+ * advertisement as a new address, although it only extends the lifetime of an existing address. */
 static void on_settled(uv_timer_t *timer)
 {
     struct gn_network_monitor *w = timer->data;
@@ -105,11 +107,11 @@ static void on_netlink(uv_poll_t *poll, int status, int events)
     _Alignas(struct nlmsghdr) char buf[8192];
     (void)events;
     bool changed = false;
-    if (status < 0) /* an error is pending, and libuv has stopped the handle; reading takes the error */
+    if (status < 0) /* libuv stops the handle when the socket has an error. The next read clears the error. */
         (void)uv_poll_start(poll, UV_READABLE, on_netlink);
     for (;;) {
         ssize_t n = recv(w->fd, buf, sizeof buf, MSG_DONTWAIT);
-        if (n < 0 && errno == ENOBUFS) { /* more happened than the kernel could tell */
+        if (n < 0 && errno == ENOBUFS) { /* The kernel dropped messages, so assume that the network has changed. */
             changed = w->overrun = true;
             continue;
         }
@@ -130,7 +132,8 @@ static int64_t wall_ahead(void)
     return (int64_t)gn_os_clock_wall() - (int64_t)(gn_os_clock_boot() / GN_SECONDS(1));
 }
 
-/* A router that has got another public address does not tell; peers do, when they answer. */
+/* Returns true if peers now see this node at a different public IP address. A router does not announce that its
+ * address has changed, so the responses of peers are the only sign. */
 static bool observed_ip_changed(struct gn_network_monitor *w)
 {
     struct gn_addr seen = gn_overlay_observed(gn_host_overlay(w->config.host));
@@ -170,7 +173,8 @@ static void on_tick(uv_poll_t *poll, int status, int events)
     w->config.on_change(w->config.owner, GN_NETWORK_CHANGE_PATHS);
 }
 
-/* On a clock that goes on while the machine sleeps: the timer is due when it wakes up. */
+/* Creates the periodic timer on CLOCK_BOOTTIME. That clock advances during suspend, so the timer fires as soon as
+ * the machine resumes. */
 static int open_tick(void)
 {
     int fd = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
@@ -222,7 +226,8 @@ enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, const struct
     (void)uv_poll_start(&w->tick, UV_READABLE, on_tick);
     w->fd = open_netlink();
     if (w->fd < 0) {
-        /* Some containers forbid it: resumes are still noticed, and peers that do not answer. */
+        /* Some containers forbid netlink sockets. The timer still detects a resume and a change of the observed
+         * address. */
         GN_LOG(config->log, GN_LOG_WARN, "net.watch.unavailable", GN_F_STR("what", strerror(errno)));
         return GN_OK;
     }

@@ -18,7 +18,8 @@ static struct gn_reply_route *slot_of(struct gn_replies *ring, uint64_t token)
     return NULL;
 }
 
-/* Doubles the ring when the slot that would be overwritten is still young. */
+/* Returns a slot for a new entry. If no slot is free and the next entry is still recent, the ring is doubled up to
+ * SLOTS_MAX. Otherwise that entry is overwritten. */
 static struct gn_reply_route *slot_new(struct gn_replies *ring, gn_time_us now)
 {
     for (uint32_t i = 0; i < ring->cap; i++) {

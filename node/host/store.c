@@ -1,4 +1,4 @@
-/* node/host/store.c - one open batch, and requests that wait for its commit. */
+/* node/host/store.c - executes the overlay's store requests and batches its writes into one transaction. */
 #include "node/host/store.h"
 
 #include <string.h>
@@ -14,10 +14,10 @@ struct gn_host_store {
     struct gn_host_store_config config;
     struct gn_host_store_counters counters;
     gn_time_us commit_after;
-    uint32_t writes[WRITES_MAX]; /* requests inside of the open batch, and what came of them */
+    uint32_t writes[WRITES_MAX]; /* The ids of the requests in the open batch. `errs` holds their results. */
     enum gn_err errs[WRITES_MAX];
     uint32_t writes_len;
-    uint32_t expire_req; /* the open batch's EXPIRE, and how many records it removed */
+    uint32_t expire_req; /* The id of the GN_STORE_EXPIRE request in the open batch. */
     size_t expire_removed;
 };
 
@@ -39,7 +39,7 @@ static struct gn_store_entry store_entry_of(const struct gn_store_record *r)
                                    .record = r->data};
 }
 
-/* Entries and their bytes, copied while the store is being walked. */
+/* Copies of the records that a list or scan request has visited. */
 struct collected {
     const struct gn_alloc *alloc;
     struct gn_store_entry *entries;
@@ -70,7 +70,8 @@ static bool collect_record(void *data, const struct gn_store_record *record)
     }
     memcpy(c->bytes + c->bytes_len, record->data.data, record->data.len);
     c->entries[c->len] = store_entry_of(record);
-    c->entries[c->len++].record.data = NULL; /* set when the buffer stands still */
+    /* The pointer is set later, because the buffer may still be reallocated. */
+    c->entries[c->len++].record.data = NULL;
     c->bytes_len += record->data.len;
     return true;
 }
@@ -115,7 +116,7 @@ static void do_list(struct gn_host_store *s, const struct gn_store_request *r)
     answer_collected(s, r->req, err, &c);
 }
 
-/* Keys are ordered numbers: the next one after a key is that key plus one. */
+/* Positions `scan` after the key in `cursor`, by incrementing the key as one big-endian number. */
 static void key_after(struct gn_store_scan *scan, const struct gn_store_entry *cursor)
 {
     gn_store_scan_start(scan);
@@ -165,7 +166,7 @@ static void note_error(struct gn_host_store *s, enum gn_err err)
     s->counters.last_error = err;
 }
 
-/* True when a batch is open. */
+/* Starts a transaction unless a batch is already open. Returns false and sets *err on failure. */
 static bool ensure_batch(struct gn_host_store *s, enum gn_err *err)
 {
     *err = GN_OK;
@@ -212,12 +213,13 @@ static void do_write(struct gn_host_store *s, const struct gn_store_request *r)
         (void)gn_host_store_commit(s);
     if (ensure_batch(s, &err))
         err = write_request(s, r);
-    if (err == GN_E_LIMIT) { /* this batch is full: once more in the next one */
+    if (err == GN_E_LIMIT) { /* The transaction is full. Commit it and retry the write in a new one. */
         (void)gn_host_store_commit(s);
         if (ensure_batch(s, &err))
             err = write_request(s, r);
     }
-    if (err && err != GN_E_QUOTA && s->writes_len == 0) { /* after QUOTA the room that was made stays */
+    if (err && err != GN_E_QUOTA && s->writes_len == 0) {
+        /* After GN_E_QUOTA the batch stays open, so that its evictions are committed. */
         gn_store_rollback(s->config.store);
         note_error(s, err);
         answer_overlay(s, &(struct gn_store_answer){.req = r->req, .err = err});
@@ -246,7 +248,7 @@ bool gn_host_store_commit(struct gn_host_store *s)
     uint32_t len = s->writes_len;
     memcpy(reqs, s->writes, len * sizeof *reqs);
     memcpy(errs, s->errs, len * sizeof *errs);
-    s->writes_len = 0; /* before answering: an answer may write again */
+    s->writes_len = 0; /* Reset the batch first, because the overlay may start new writes when it gets a result. */
     uint32_t expire_req = s->expire_req;
     size_t removed = s->expire_removed;
     for (uint32_t i = 0; i < len; i++)

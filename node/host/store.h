@@ -1,9 +1,8 @@
-/* node/host/store.h - store requests of the overlay: reads are answered at once, writes together with one commit.
+/* node/host/store.h - executes the overlay's store requests.
  *
- * Life: gn_host_store_new .. gn_host_store_free. Threads: one owner. Purity: waits for the disk.
- *
- * Writes that arrive in one turn of the loop share a commit; the next one follows at the pace of
- * storage/store/commit_pace.h.
+ * Reads complete immediately. Writes that arrive in the same loop iteration share one commit, and
+ * storage/store/commit_pace.h limits the rate of commits. The functions block on disk I/O, and only one thread may
+ * call them.
  */
 #ifndef GN_NODE_HOST_STORE_H
 #define GN_NODE_HOST_STORE_H
@@ -18,27 +17,30 @@ struct gn_host_store;
 struct gn_host_store_config {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_store *store; /* borrowed */
-    /* May come while a request is made. What it has of records is borrowed until it returns. */
+    struct gn_store *store; /* Must stay open until gn_host_store_free. */
+    /* Receives the result of a request, possibly from inside gn_host_store_request. The records are valid only
+     * during the call. */
     void (*answer)(void *owner, const struct gn_store_answer *answer);
-    void (*stored)(void *owner, const struct gn_store_entry *entry); /* a record was put; the commit follows */
-    gn_wall_s (*past)(void *owner);                                  /* what ended by then has expired */
+    /* Called when a record has been written, before the commit. */
+    void (*stored)(void *owner, const struct gn_store_entry *entry);
+    gn_wall_s (*past)(void *owner); /* Returns the time up to which records count as expired. */
     void *owner;
 };
 
 struct gn_host_store_counters {
     uint64_t commits, errors;
-    enum gn_err last_error; /* of the last commit; OK again after a good one */
+    enum gn_err last_error; /* The latest write error. A successful commit resets it to GN_OK. */
 };
 
 GN_MUST_CHECK enum gn_err gn_host_store_new(struct gn_host_store **out, const struct gn_host_store_config *config);
-void gn_host_store_free(struct gn_host_store *s); /* NULL is fine */
+void gn_host_store_free(struct gn_host_store *s); /* `s` may be NULL. */
 void gn_host_store_request(struct gn_host_store *s, const struct gn_store_request *request);
-/* Commits the open batch and answers its writes. False: there was none. */
+/* Commits the open batch and reports the results of its writes. Returns false if no batch was open. */
 bool gn_host_store_commit(struct gn_host_store *s);
-/* When the open batch may be committed; GN_TIME_NEVER: there is none. */
+/* Returns the earliest time at which the open batch may be committed, or GN_TIME_NEVER if no batch is open. */
 gn_time_us gn_host_store_due(const struct gn_host_store *s);
-/* The routing table as it was saved last (GN_STORE_SAVE_TABLE). Borrowed until the next write. False: there is none. */
+/* Sets `out` to the routing table that GN_STORE_SAVE_TABLE last saved. The bytes are valid until the next write.
+ * Returns false if no table was saved. */
 bool gn_host_store_table(const struct gn_host_store *s, struct gn_slice *out);
 void gn_host_store_counters(const struct gn_host_store *s, struct gn_host_store_counters *out);
 

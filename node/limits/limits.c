@@ -1,4 +1,5 @@
-/* node/limits/limits.c - settings and the clock into a budget; counters into a month. */
+/* node/limits/limits.c - applies the configured limits and the schedule to the budget, and counts the monthly
+ * traffic. */
 #include "node/limits/limits.h"
 
 #include <stdio.h>
@@ -15,24 +16,26 @@
 #define TICK_MS 1000U
 #define LOG_EVERY GN_MINUTES(10)
 #define BOUND_FOR GN_MINUTES(1)
-#define HEADERS 28U /* of IPv4 and UDP: whoever counts a month's bytes counts them, too */
+#define HEADERS 28U /* The size of the IPv4 and UDP headers, which internet providers count as traffic too. */
 #define META "limits.used"
 
 struct gn_limits {
     struct gn_limits_config config;
     struct gn_schedule_slot slots[GN_LIMITS_SLOTS_MAX];
-    uv_timer_t timer; /* runs while there is a limit on traffic */
+    uv_timer_t timer; /* Ticks once a second while a traffic limit or a schedule is set. */
     struct gn_usage usage;
     uint64_t wire,
-        datagram_bytes[GN_BUDGET_WAYS]; /* as counted last: all with headers; payload that is no connection's */
-    uint64_t saved_wire;                /* `wire` at the last save */
-    struct gn_usage_work work;          /* at `idled_at` */
+        /* The host's counters at the last count. `wire` is all traffic including headers, and `datagram_bytes` is
+         * the payload outside QUIC connections. */
+        datagram_bytes[GN_BUDGET_WAYS];
+    uint64_t saved_wire;       /* The value of `wire` when the usage was last saved. */
+    struct gn_usage_work work; /* The work counters at the time `idled_at`. */
     struct gn_relay_month *relay_month;
     gn_time_us counted_at, idled_at, saved_at;
     uint64_t idle_wire;
-    struct gn_budget_counters budget; /* the same */
+    struct gn_budget_counters budget; /* The budget's counters when they were last checked. */
     uint64_t memory_refused;
-    uint64_t connections_max; /* what the endpoint has room for */
+    uint64_t connections_max; /* The connection limit at startup, which cannot be exceeded without a restart. */
     gn_time_us bound_at[GN_LIMIT_KINDS], logged_at[GN_LIMIT_KINDS];
     bool scheduled[GN_BUDGET_WAYS];
     bool overridden[GN_BUDGET_WAYS]; /* The user has set this rate, so the schedule does not apply. */
@@ -56,7 +59,7 @@ const char *gn_limits_name(enum gn_query_limit which)
     return names[which];
 }
 
-/* ---- what holds now ---- */
+/* ---- Applying the limits ---- */
 
 static const struct gn_schedule_slot *find_slot(const struct gn_limits *l, unsigned direction)
 {
@@ -88,8 +91,8 @@ static void apply_limits(struct gn_limits *l)
         gn_budget_set(l->config.budget, &now, gn_os_clock_now());
 }
 
-/* Returns the bytes that transfers may still use, or UINT64_MAX without a limit. A part of the limit is reserved for
- * idle traffic, which continues until older days drop out of the 30-day window. */
+/* Returns the bytes that transfers may still use under the monthly limit, or UINT64_MAX if there is no such limit. A
+ * part of the limit is reserved for idle traffic, which continues until older days drop out of the 30-day window. */
 static uint64_t month_left(struct gn_limits *l, gn_wall_s wall)
 {
     const uint64_t month = l->config.values[GN_LIMIT_MONTH];
@@ -108,7 +111,7 @@ static void apply_month(struct gn_limits *l, gn_wall_s wall)
         gn_limits_bind(l, GN_LIMIT_MONTH);
 }
 
-/* ---- a word when one binds ---- */
+/* ---- Reporting limits that were reached ---- */
 
 void gn_limits_bind(struct gn_limits *l, enum gn_query_limit which)
 {
@@ -148,10 +151,10 @@ static void detect_binding_limits(struct gn_limits *l)
     l->memory_refused = refused;
 }
 
-/* ---- counting ---- */
+/* ---- Counting traffic ---- */
 
-/* Datagrams that belong to no connection go when they must: the others pay for them, but for half of their rate, so
- * that nobody can take it all by sending us something. */
+/* Charges the budget for datagrams outside QUIC connections, which are never delayed. The charge is capped at half
+ * of the rate limit, so that an attacker cannot starve the connections by sending datagrams. */
 static void charge_datagrams(struct gn_limits *l, const struct gn_host_counters *c, gn_time_us now)
 {
     const uint64_t datagram_bytes[GN_BUDGET_WAYS] = {c->udp.bytes_out - c->quic.bytes_out,
@@ -224,7 +227,7 @@ static void on_limits_timer(uv_timer_t *timer)
     count_wire(timer->data);
 }
 
-/* An idle node without limits is not woken. */
+/* Runs the timer only if a traffic limit or a schedule is set, so that an idle node without limits is not woken. */
 static void set_limits_timer(struct gn_limits *l)
 {
     bool any = l->config.slots_len > 0;
@@ -236,7 +239,7 @@ static void set_limits_timer(struct gn_limits *l)
         (void)uv_timer_stop(&l->timer);
 }
 
-/* ---- values ---- */
+/* ---- Reading and changing limits ---- */
 
 uint64_t gn_limits_value(const struct gn_limits *l, enum gn_query_limit which)
 {
@@ -313,7 +316,7 @@ void gn_limits_state(struct gn_limits *l, struct gn_limit_state out[GN_LIMIT_KIN
     out[GN_LIMIT_MONTH].used = gn_usage_month(&l->usage, gn_os_clock_wall());
 }
 
-/* Returns the limit that is holding downloads back, or GN_LIMIT_KINDS. */
+/* Returns the limit that is holding downloads back, or GN_LIMIT_KINDS if there is none. */
 static enum gn_query_limit find_stalling_limit(struct gn_limits *l, bool unconnected)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -324,7 +327,8 @@ static enum gn_query_limit find_stalling_limit(struct gn_limits *l, bool unconne
         return GN_LIMIT_MONTH;
     if (unconnected && connections > 0 && gn_links_len(gn_host_links(l->config.host)) >= connections)
         return GN_LIMIT_CONNECTIONS;
-    /* A limit counts as binding for some seconds after it last held data back, which would overlap with an outage. */
+    /* The budget reports a limit as reached for several seconds after it last delayed data. Ask about a later time,
+     * so that a network outage is not blamed on the limit. */
     const gn_time_us soon = now + GN_SECONDS(2);
     if (!unconnected && (all > 0 || peer > 0) && gn_budget_binds(l->config.budget, GN_BUDGET_DOWN, soon))
         return peer > 0 && (all == 0 || peer < all) ? GN_LIMIT_PEER_DOWN : GN_LIMIT_DOWN;
@@ -351,7 +355,7 @@ uint64_t gn_limits_idle_month(const struct gn_limits *l)
     return gn_usage_idle_month(&l->usage);
 }
 
-/* ---- life ---- */
+/* ---- Startup and shutdown ---- */
 
 enum gn_err gn_limits_new(struct gn_limits **out, const struct gn_limits_config *config)
 {
@@ -375,11 +379,11 @@ enum gn_err gn_limits_new(struct gn_limits **out, const struct gn_limits_config 
     l->config = *config;
     l->connections_max = config->values[GN_LIMIT_CONNECTIONS];
     copy_slots(l, config->slots, config->slots_len);
-    l->config.slots = NULL; /* only borrowed */
+    l->config.slots = NULL; /* The caller's array is valid only during this call. */
     if (gn_store_meta_get(config->store, &saved, META) == GN_OK)
         gn_usage_decode(&l->usage, saved);
     l->saved_at = gn_os_clock_now();
-    (void)uv_timer_init(config->loop, &l->timer); /* cannot fail */
+    (void)uv_timer_init(config->loop, &l->timer); /* uv_timer_init cannot fail. */
     l->timer.data = l;
     count_wire(l);
     set_limits_timer(l);

@@ -1,10 +1,8 @@
-/* node/limits/limits.h - the limits of a node: their values, which change while it runs; what is used of them; and a
- * word when one binds.
+/* node/limits/limits.h - holds a node's resource limits, tracks their usage, and logs when a limit is reached.
  *
- * Life: gn_limits_new .. gn_limits_close. Borrows all that its configuration names. Threads: the loop's. Purity: none.
- *
- * Rates, connections and new peers are kept by a budget (transport/budget), which the endpoint asks. Space on the disk
- * is kept by the file service and the store, which ask for the value.
+ * The budget (transport/budget) enforces the limits on rates, connections and new peers. The files service reads the
+ * disk limits from this module and enforces them itself. All pointers in the configuration must stay valid until
+ * gn_limits_close. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_LIMITS_LIMITS_H
 #define GN_NODE_LIMITS_LIMITS_H
@@ -44,37 +42,39 @@ struct gn_limits_config {
     const struct gn_log *log;
     struct gn_host *host;
     struct gn_store *store;
-    struct gn_budget *budget; /* that of the host */
-    struct gn_memory *memory; /* that host and services take from; NULL: there is no limit */
-    struct gn_relay *relay;   /* Its usage of `relay-month` is saved. May be NULL. */
+    struct gn_budget *budget; /* The budget that the host's connections use. */
+    struct gn_memory *memory; /* The allocator that enforces the memory limit, or NULL if there is no such limit. */
+    struct gn_relay *relay;   /* The relay whose `relay-month` usage is saved across restarts. May be NULL. */
     uint64_t values[GN_LIMIT_KINDS];
-    const struct gn_schedule_slot *slots; /* copied; the first that holds counts */
+    /* The schedule, which is copied. The first slot that matches the current time applies. */
+    const struct gn_schedule_slot *slots;
     size_t slots_len;
 };
 
 struct gn_limits;
 
-/* Goes on with what an earlier life has used. NO_MEMORY. */
+/* Applies the limits and restores the usage that an earlier run saved. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_limits_new(struct gn_limits **out, const struct gn_limits_config *config);
-void gn_limits_close(struct gn_limits *l); /* saves what was used; NULL is fine. The loop must run once more */
+/* Saves the usage. The memory is freed later by the event loop. `l` may be NULL. */
+void gn_limits_close(struct gn_limits *l);
 
-/* 0: no limit. */
+/* Returns the configured value of a limit. 0 means unlimited. */
 uint64_t gn_limits_value(const struct gn_limits *l, enum gn_query_limit which);
-/* False: it needs a restart. So does a limit of memory when the node began without one, and more connections than it
- * began with. */
+/* Returns false if the change needs a restart. A restart is needed to set a memory limit on a node that started
+ * without one, and to raise the connection limit above its value at startup. */
 bool gn_limits_may_set(const struct gn_limits *l, enum gn_query_limit which, uint64_t value);
-/* Holds at once, and until the node ends. */
+/* Changes a limit immediately. The new value is not saved. gn_limits_may_set must allow the change. */
 void gn_limits_set(struct gn_limits *l, enum gn_query_limit which, uint64_t value);
-/* Like gn_limits_set, but a value for `up` or `down` also takes precedence over the schedule. */
+/* Works like gn_limits_set, but a value for `up` or `down` also takes precedence over the schedule. */
 void gn_limits_override(struct gn_limits *l, enum gn_query_limit which, uint64_t value);
 /* Gives the schedule precedence again. Returns true if there is a schedule and it had been overridden. */
 bool gn_limits_resume_schedule(struct gn_limits *l);
-/* Replaces the schedule. `slots` are copied, GN_LIMITS_SLOTS_MAX at most. */
+/* Replaces the schedule with a copy of at most GN_LIMITS_SLOTS_MAX slots. */
 void gn_limits_set_schedule(struct gn_limits *l, const struct gn_schedule_slot *slots, size_t len);
-/* Something was refused, or had to wait, because of it: the log says so now and then. */
+/* Records that the limit `which` has refused or delayed something. Logs this at most once in ten minutes per limit. */
 void gn_limits_bind(struct gn_limits *l, enum gn_query_limit which);
-/* Now and then: counts what went over the wire. transferred: bytes of files, ever: where they stand still the node
- * idles. */
+/* Updates the traffic statistics. Call this periodically. `transferred` is the total of file bytes served and
+ * fetched, which is used to recognize idle periods. */
 void gn_limits_count(struct gn_limits *l, uint64_t transferred);
 
 /* Returns true if one of this node's own limits explains why a download receives nothing, and then fills `out` with a
@@ -83,15 +83,16 @@ void gn_limits_count(struct gn_limits *l, uint64_t transferred);
 bool gn_limits_explain_stall(struct gn_limits *l, char *out, size_t cap, bool unconnected);
 
 struct gn_limit_state {
-    const char *name; /* "peer-up" */
-    uint64_t value;   /* as it holds now: at some hours a schedule sets it; 0: no limit */
-    uint64_t used;    /* of MONTH and MEMORY */
+    const char *name; /* The name that users see, such as "peer-up". */
+    uint64_t value;   /* The value in effect now, which the schedule may have set. 0 means unlimited. */
+    uint64_t used;    /* The bytes used. Set only for GN_LIMIT_MONTH and GN_LIMIT_MEMORY. */
     bool scheduled;
-    bool binds; /* it did in the last minute */
+    bool binds; /* True if the limit was reached in the last minute. */
 };
 void gn_limits_state(struct gn_limits *l, struct gn_limit_state out[GN_LIMIT_KINDS]);
 const char *gn_limits_name(enum gn_query_limit which);
-uint64_t gn_limits_idle_month(const struct gn_limits *l); /* as gn_usage_idle_month */
+/* Returns the estimated idle traffic of 30 days in bytes, or 0 if it is not known yet. */
+uint64_t gn_limits_idle_month(const struct gn_limits *l);
 
 /* Returns the setting that configures the limit `which`. */
 enum gn_config_key gn_limits_setting(enum gn_query_limit which);

@@ -12,7 +12,7 @@ struct gn_memory {
     _Atomic uint64_t used, limit, refused;
 };
 
-/* Counts `more` bytes. False: they would be too many. */
+/* Adds `more` bytes to the usage. Returns false, and adds nothing, if that would exceed the limit. */
 static bool reserve_bytes(struct gn_memory *m, size_t more)
 {
     const uint64_t limit = atomic_load(&m->limit);
@@ -25,7 +25,8 @@ static bool reserve_bytes(struct gn_memory *m, size_t more)
     return false;
 }
 
-/* The allocator of the C library may give more than was asked for. */
+/* Replaces the reservation with the actual size of the block, because malloc may return more bytes than were
+ * requested. */
 static void count_given(struct gn_memory *m, void *p, size_t reserved)
 {
     const size_t size = p ? malloc_usable_size(p) : 0;
@@ -36,7 +37,7 @@ static void count_given(struct gn_memory *m, void *p, size_t reserved)
 static void *memory_calloc(void *ctx, size_t n, size_t size)
 {
     struct gn_memory *m = ctx;
-    if (!reserve_bytes(m, n * size)) /* gn_alloc_zeroed has looked that it fits */
+    if (!reserve_bytes(m, n * size)) /* gn_alloc_zeroed has checked that the product does not overflow. */
         return NULL;
     void *p = calloc(n, size);
     count_given(m, p, n * size);

@@ -1,9 +1,8 @@
-/* node/limits/memory.h - an allocator that gives no more than so much at once.
+/* node/limits/memory.h - a thread-safe allocator that limits the total size of its allocations.
  *
- * Life: gn_memory_new .. gn_memory_free, after all that it gave has come back. Threads: any. Purity: memory only.
- *
- * Large pieces are buffers, for which their owners can wait. They are refused when three quarters are in use, so that
- * there is always some left for small ones: connections, tables, requests.
+ * Large allocations are buffers, whose users can wait. They are refused once three quarters of the limit are in use,
+ * so that memory remains for small objects such as connections, tables and requests. All allocations must be freed
+ * before gn_memory_free.
  */
 #ifndef GN_NODE_LIMITS_MEMORY_H
 #define GN_NODE_LIMITS_MEMORY_H
@@ -18,10 +17,12 @@
 struct gn_memory;
 
 GN_MUST_CHECK enum gn_err gn_memory_new(struct gn_memory **out, uint64_t limit);
-void gn_memory_free(struct gn_memory *m); /* NULL is fine */
+void gn_memory_free(struct gn_memory *m); /* `m` may be NULL. */
 const struct gn_alloc *gn_memory_alloc(const struct gn_memory *m);
-void gn_memory_set(struct gn_memory *m, uint64_t limit); /* what is in use stays; 0: no limit */
+/* Changes the limit for future allocations. 0 means unlimited. */
+void gn_memory_set(struct gn_memory *m, uint64_t limit);
 uint64_t gn_memory_used(const struct gn_memory *m);
-uint64_t gn_memory_refused(const struct gn_memory *m); /* times */
+/* Returns the number of allocations that the limit has refused. */
+uint64_t gn_memory_refused(const struct gn_memory *m);
 
 #endif

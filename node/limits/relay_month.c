@@ -1,10 +1,11 @@
-/* node/limits/relay_month.c - saves and restores the token bucket behind `relay-month`. */
+/* node/limits/relay_month.c - saves and restores the token bucket that enforces `relay-month`. */
 #include "node/limits/relay_month.h"
 
 #include "base/os_clock.h"
 #include "node/limits/saved.h"
 
-/* Format 1: version u8 | seconds since 1970 u64 | bytes missing from the full bucket u64. */
+/* The saved value has format 1: version (u8), Unix time (u64), and the bytes that were taken from the full bucket
+ * (u64). */
 #define META "limits.relayed"
 #define VERSION 1U
 #define SAVED_BYTES 17U
@@ -12,10 +13,10 @@
 
 struct gn_relay_month {
     struct gn_relay_month_config config;
-    uv_check_t check; /* Unlike a periodic timer, it does not wake an idle node. */
+    uv_check_t check; /* Checks the usage after each loop iteration. Unlike a timer, it does not wake an idle node. */
     uv_timer_t timer;
     unsigned handles;
-    uint64_t saved_bytes; /* the relay's byte counter at the last save */
+    uint64_t saved_bytes; /* The relay's byte counter when the usage was last saved. */
 };
 
 static void save_relay_usage(struct gn_relay_month *m)

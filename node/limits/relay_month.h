@@ -1,7 +1,8 @@
-/* node/limits/relay_month.h - saves the used part of the `relay-month` allowance, so that a restart does not renew it.
+/* node/limits/relay_month.h - saves the used part of the `relay-month` allowance, so that a restart does not renew
+ * it.
  *
- * Life: gn_relay_month_new .. gn_relay_month_close; borrows everything in the configuration. Threads: the loop's.
- * Purity: none.
+ * All pointers in the configuration must stay valid until gn_relay_month_close. All functions must be called on the
+ * event loop's thread.
  */
 #ifndef GN_NODE_LIMITS_RELAY_MONTH_H
 #define GN_NODE_LIMITS_RELAY_MONTH_H
@@ -25,10 +26,11 @@ struct gn_relay_month_config {
     struct gn_relay *relay;
 };
 
-/* Charges the relay with the saved usage, less the allowance that accrued while the node was stopped. From then on the
- * usage is saved within a second whenever it has grown by 1% of a day's allowance. NO_MEMORY. */
+/* Charges the relay with the saved usage, minus the allowance that accrued while the node was stopped. From then on,
+ * the usage is saved within a second whenever it has grown by 1% of a day's allowance. Returns GN_E_NO_MEMORY on
+ * failure. */
 GN_MUST_CHECK enum gn_err gn_relay_month_new(struct gn_relay_month **out, const struct gn_relay_month_config *config);
-/* Saves the usage. NULL is allowed. The loop must run once more. */
+/* Saves the usage. The memory is freed later by the event loop. `m` may be NULL. */
 void gn_relay_month_close(struct gn_relay_month *m);
 
 #endif

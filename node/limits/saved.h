@@ -1,7 +1,4 @@
-/* node/limits/saved.h - writes a usage counter to the store.
- *
- * Life: plain calls. Threads: the loop's. Purity: none.
- */
+/* node/limits/saved.h - writes a usage counter to the store. */
 #ifndef GN_NODE_LIMITS_SAVED_H
 #define GN_NODE_LIMITS_SAVED_H
 

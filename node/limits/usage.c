@@ -12,10 +12,12 @@
 #define SAVE_EVERY GN_MINUTES(10)
 #define SAVE_BUSY_EVERY GN_SECONDS(10)
 #define BUSY_BYTES (UINT64_C(1) << 20)
-#define SAVE_BYTES_MIN 16384U   /* Idle traffic alone must not cause a write every second. */
-#define TRUST_JUMP_AFTER_S 600U /* a machine without a clock of its own hears the time within minutes */
+#define SAVE_BYTES_MIN 16384U /* Idle traffic alone must not cause a write every second. */
+/* A machine without a real-time clock usually gets the correct time within ten minutes. */
+#define TRUST_JUMP_AFTER_S 600U
 
-/* A clock that is a month away from what was counted may be wrong: it is believed when it stays there. */
+/* Returns true if `now` should be used for accounting. A time that is 30 days or more from the last counted day may
+ * be wrong, and is trusted only after it has persisted for TRUST_JUMP_AFTER_S. */
 static bool is_clock_trusted(struct gn_usage *u, gn_wall_s now)
 {
     const uint64_t day = now / DAY_S, apart = day > u->day ? day - u->day : u->day - day;
@@ -28,7 +30,8 @@ static bool is_clock_trusted(struct gn_usage *u, gn_wall_s now)
     return now - u->jumped_at >= TRUST_JUMP_AFTER_S;
 }
 
-/* The latest day was that of a wrong clock: all days keep their age. */
+/* Moves the counters back so that the newest one belongs to `day`, after a clock that was far ahead was corrected.
+ * Every counter keeps its age. */
 static void rebase_days(struct gn_usage *u, uint64_t day)
 {
     uint64_t bytes[GN_USAGE_DAYS];
@@ -38,8 +41,8 @@ static void rebase_days(struct gn_usage *u, uint64_t day)
     u->day = day;
 }
 
-/* Forgets the days that are no longer among the last 30. A clock that went back a little counts on at the latest day.
- */
+/* Advances to the day of `now` and clears the days that have left the 30-day window. If the clock went back by less
+ * than 30 days, counting continues on the latest day. */
 static void advance_to(struct gn_usage *u, gn_wall_s now)
 {
     const uint64_t day = now / DAY_S;

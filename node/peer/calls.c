@@ -1,4 +1,4 @@
-/* node/peer/calls.c - join, put, get, share, fetch, publish: questions of rpc/api/api.h that wait for their answer. */
+/* node/peer/calls.c - the blocking calls of the embedded peer: join, put, get, share, fetch and publish. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 _Static_assert(GN_PEER_KEY_MAX == GN_ID_TEXT_LEN + 1U, "a key buffer must hold the text of an id");
 _Static_assert(GN_PEER_ADDRESS_MAX >= GN_CONTACT_TEXT_MAX, "an address buffer must hold the text of a contact");
 
-/* ---- The network ----------------------------------------------------------------------------------------------- */
+/* ---- Joining the network ---- */
 
 static void begin_join(struct gn_peer_request *q)
 {
@@ -111,7 +111,7 @@ enum gn_err gn_peer_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **
 
 /* ---- Files ----------------------------------------------------------------------------------------------------- */
 
-/* The node wants absolute paths. */
+/* Makes `path` absolute, because the node's API accepts only absolute paths. */
 static enum gn_err make_absolute(char out[PATH_MAX], struct gn_peer_request *q, const char *path)
 {
     char folder[PATH_MAX] = "";
@@ -154,15 +154,16 @@ enum gn_err gn_peer_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char 
     return gn_peer_explain(why, err, "cannot share", path, q.detail);
 }
 
-/* A transfer is begun by a call of its own; the one that is waited for watches it until it ends. */
+/* The state of gn_peer_fetch. The call `begin` starts the transfer, and the request `parent` then watches the
+ * transfer until it ends. */
 struct fetch_state {
     struct gn_api_fetch request;
     struct gn_api_call begin;
     struct gn_peer_request *parent;
     uint64_t id, have;
-    gn_time_us progress_at; /* when something came last */
+    gn_time_us progress_at; /* When the transfer last received data. */
     bool timed_out;
-    char stall_reason[GN_API_DETAIL_MAX]; /* for what */
+    char stall_reason[GN_API_DETAIL_MAX]; /* The latest reason why the transfer is not progressing. */
 };
 
 static void on_begun(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
@@ -209,7 +210,8 @@ static void on_stopped(struct gn_api_call *call, enum gn_err err, const char *de
     free(call);
 }
 
-/* It ends the question, too, so the call must not be a part of it. */
+/* Cancels the transfer. The call is allocated on the heap because the cancellation also finishes `q`, which is then
+ * freed. */
 static void stop_fetch(struct gn_peer_request *q)
 {
     struct gn_api_call *call = calloc(1, sizeof *call);

@@ -1,4 +1,5 @@
-/* node/peer/listen.c - messages of topics, from the loop to the thread of callbacks. */
+/* node/peer/listen.c - topic subscriptions, and the queue that carries messages from the event loop to the callback
+ * thread. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,16 +8,16 @@
 #include "node/api/api.h"
 #include "node/peer/state.h"
 
-#define MESSAGES_MAX 1024U /* of up to 16 KiB: the callback may be slow, but not forever */
+#define MESSAGES_MAX 1024U /* Limits the queue of a slow callback. Each message can be 16 KiB long. */
 
 struct gn_peer_subscription {
     struct gn_list_node node;
     struct gn_peer *peer;
-    struct gn_api_call call; /* lasts as long as the subscription */
+    struct gn_api_call call; /* The API call that stays open for the lifetime of the subscription. */
     gn_peer_message_fn fn;
     void *data;
-    uint64_t dropped; /* since the last message that was kept */
-    enum gn_err err;  /* why it did not begin */
+    uint64_t dropped; /* Messages that were dropped since the last message was queued. */
+    enum gn_err err;  /* The error, if the node refused the subscription. */
     char detail[GN_API_DETAIL_MAX];
     char topic[GN_API_TOPIC_MAX + 1U];
 };
@@ -30,7 +31,7 @@ struct message {
     uint8_t data[];
 };
 
-/* ---- The queue ------------------------------------------------------------------------------------------------- */
+/* ---- Message queue ---- */
 
 static struct message *first_message(const struct gn_peer *p)
 {
@@ -108,7 +109,7 @@ void gn_peer_free_messages(struct gn_peer *p)
         drop_message(p, m);
 }
 
-/* ---- On the loop ----------------------------------------------------------------------------------------------- */
+/* ---- Functions that run on the event loop's thread ---- */
 
 static struct gn_peer_subscription *find_subscription(const struct gn_peer *p, const char *topic)
 {
@@ -146,7 +147,8 @@ static void begin_subscribe(struct gn_peer_request *q)
     gn_api_done(&q->call, NULL);
 }
 
-/* No message of it is told after the one that is being told now. Its memory is the caller's. */
+/* Ends the subscription and discards its queued messages. A callback that is already running is not interrupted. The
+ * caller must free `s`. */
 static void end_subscription(struct gn_peer_subscription *s)
 {
     struct gn_peer *p = s->peer;
@@ -184,7 +186,7 @@ void gn_peer_end_subscriptions(struct gn_peer *p)
     }
 }
 
-/* ---- On any thread --------------------------------------------------------------------------------------------- */
+/* ---- Functions that any thread may call ---- */
 
 enum gn_err gn_peer_subscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic, gn_peer_message_fn fn,
                               void *data)

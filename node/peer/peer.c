@@ -1,4 +1,5 @@
-/* node/peer/peer.c - a peer inside of another program: its options, its node, the node's thread, the end. */
+/* node/peer/peer.c - the front end for a node that is embedded in another program. It parses the options and runs
+ * the node on its own thread. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +18,8 @@ _Static_assert(GN_PEER_WHY_MAX == GN_WHY_MAX, "the node's error messages must fi
 
 /* ---- Options --------------------------------------------------------------------------------------------------- */
 
-/* An older program gives fewer fields, a newer one more, which must then be empty. */
+/* Copies the caller's configuration, whose size depends on the header that the caller was compiled with. Missing
+ * fields are set to zero, and fields that this version does not know must be zero. */
 static enum gn_err read_config(struct gn_peer_config *out, char why[GN_PEER_WHY_MAX], const struct gn_peer_config *from)
 {
     const size_t least = offsetof(struct gn_peer_config, log_data) + sizeof from->log_data, most = 4096;
@@ -56,7 +58,8 @@ static enum gn_err set_option(struct gn_config *config, char why[GN_PEER_WHY_MAX
     return gn_peer_explain(why, err, "option", option, *detail ? detail : gn_err_text(err));
 }
 
-/* Any port; and like a default, a machine without IPv6 does not mind. */
+/* Listens on a free port unless `listen` was set. The value stays marked as a default, so that the node still starts
+ * on a machine without IPv6. */
 static enum gn_err listen_anywhere(struct gn_config *config, char why[GN_PEER_WHY_MAX])
 {
     struct gn_config_value *listen = &config->values[GN_CONF_LISTEN];
@@ -100,7 +103,7 @@ static void on_log(void *data, enum gn_log_level level, const char *event, const
     p->log(p->log_data, line);
 }
 
-/* ---- The node's thread ----------------------------------------------------------------------------------------- */
+/* ---- The event loop's thread ---- */
 
 static void begin_closing(struct gn_peer *p)
 {
@@ -136,14 +139,14 @@ static void on_wake(uv_async_t *wake)
 static void *run_node(void *peer)
 {
     struct gn_peer *p = peer;
-    (void)is_closing(p); /* until gn_peer_new has noted both threads */
+    (void)is_closing(p); /* Taking the mutex waits until start_threads has stored both thread ids. */
     gn_node_run(p->node);
     gn_peer_fail_running(p);
     gn_node_free(p->node);
     return NULL;
 }
 
-/* ---- Life ------------------------------------------------------------------------------------------------------ */
+/* ---- Startup and shutdown ---- */
 
 static void free_peer(struct gn_peer *p)
 {
@@ -154,7 +157,7 @@ static void free_peer(struct gn_peer *p)
     free(p);
 }
 
-/* Both threads, or none. */
+/* Starts the callback thread and the event loop's thread. Returns false, with neither thread running, on failure. */
 static bool start_threads(struct gn_peer *p)
 {
     GN_CHECK(pthread_mutex_lock(&p->mutex) == 0);
@@ -183,7 +186,8 @@ static enum gn_err open_node(struct gn_peer *p, char why[GN_PEER_WHY_MAX], const
         gn_node_free(p->node);
         return err;
     }
-    (void)uv_async_init(&p->node->loop, &p->wake, on_wake); /* cannot fail: the loop has one of its own already */
+    /* This cannot fail, because the loop has already created its eventfd. */
+    (void)uv_async_init(&p->node->loop, &p->wake, on_wake);
     p->wake.data = p;
     if (start_threads(p))
         return GN_OK;
@@ -192,8 +196,9 @@ static enum gn_err open_node(struct gn_peer *p, char why[GN_PEER_WHY_MAX], const
     return gn_peer_explain(why, GN_E_SYSTEM, "cannot open a peer", "", "the system refused to start another thread");
 }
 
-/* Threads begin with the signal mask of the thread that starts them. Signals are for the program's own, and a broken
- * connection, SIGPIPE, must not end it. Only those of a crash come through. */
+/* Opens the node with signals blocked, so that the new threads inherit that mask. The application's threads then
+ * receive all signals, and a broken connection cannot kill the process with SIGPIPE. Signals that indicate a crash
+ * stay unblocked. */
 static enum gn_err open_without_signals(struct gn_peer *p, char why[GN_PEER_WHY_MAX], const char *data_dir)
 {
     static const int crashes[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT};

@@ -1,4 +1,4 @@
-/* node/peer/query.c - a thread asks, the loop answers. */
+/* node/peer/query.c - passes a request from an application thread to the event loop and waits for the result. */
 #include <stdio.h>
 #include <string.h>
 
@@ -27,7 +27,7 @@ static void on_finish(struct gn_api_call *call, enum gn_err err, const char *det
         q->err = q->on_result(q, result);
     gn_list_remove(&q->node);
     lock_peer(p);
-    q->done = true; /* it is gone as soon as the lock is */
+    q->done = true; /* The waiting thread may free `q` as soon as the mutex is released. */
     GN_CHECK(pthread_cond_broadcast(&p->changed) == 0);
     unlock_peer(p);
 }
@@ -39,7 +39,8 @@ static void on_part(struct gn_api_call *call, const void *part)
         q->part(q, part);
 }
 
-/* A callback does not wait for itself. */
+/* Returns true if the thread that waits for `q` may continue. An unsubscribe request also waits for the
+ * subscription's running callback, unless that callback made the request. */
 static bool is_finished(const struct gn_peer *p, const struct gn_peer_request *q)
 {
     const bool delivered = !q->ended_subscription || p->delivering != q->ended_subscription ||
@@ -81,7 +82,8 @@ static struct gn_peer_request *pop_request(struct gn_peer *p)
     return n ? GN_CONTAINER_OF(n, struct gn_peer_request, node) : NULL;
 }
 
-/* The first that is not cancelled, or is to stop: what is done with it may finish any. */
+/* Returns the first running request that is marked `to_stop`, or, if `to_stop` is false, that is not cancelled yet.
+ * Callers search again after each request, because stopping one request can finish others. */
 static struct gn_peer_request *find_running(const struct gn_peer *p, bool to_stop)
 {
     GN_LIST_FOR (n, &p->running) {
@@ -95,7 +97,8 @@ static struct gn_peer_request *find_running(const struct gn_peer *p, bool to_sto
 void gn_peer_stop_soon(struct gn_peer_request *q)
 {
     q->to_stop = true;
-    (void)uv_async_send(&q->peer->wake); /* open: when the loop ends, parts come no more */
+    /* The handle is still open, because closing cancels all calls and ends their progress reports. */
+    (void)uv_async_send(&q->peer->wake);
 }
 
 void gn_peer_begin_queries(struct gn_peer *p)
@@ -140,7 +143,8 @@ enum gn_err gn_peer_check_topic(struct gn_peer_request *q, const char *topic)
 enum gn_err gn_peer_explain(char why[GN_PEER_WHY_MAX], enum gn_err err, const char *what, const char *subject,
                             const char *detail)
 {
-    /* The commands of `ghostnet` ask the control API, which a peer has not. */
+    /* Remove advice to run a `ghostnet` command. Those commands need the control API, which an embedded peer does
+     * not serve. */
     const char *command = strstr(detail, ": see 'ghostnet ");
     const int shown = (int)(command ? (size_t)(command - detail) : strlen(detail));
     const size_t len = strlen(subject);

@@ -1,11 +1,10 @@
-/* node/peer/state.h - the parts of a peer inside of another program (include/ghostnet/peer.h); for node/peer alone.
+/* node/peer/state.h - the internal state of an embedded peer (include/ghostnet/peer.h). Only node/peer includes this
+ * header.
  *
- * Life, Purity: as include/ghostnet/peer.h. Threads: said at each field.
- *
- *   peer.c    options, the node, its thread, the end
- *   query.c   questions of other threads to the node
- *   calls.c   join, put, get, share, fetch, publish
- *   listen.c  subscriptions, and the thread on which messages are told
+ *   peer.c    parses options, and starts and stops the node and the threads
+ *   query.c   passes requests from application threads to the event loop
+ *   calls.c   implements join, put, get, share, fetch and publish
+ *   listen.c  implements subscriptions and the callback thread
  */
 #ifndef GN_NODE_PEER_STATE_H
 #define GN_NODE_PEER_STATE_H
@@ -30,70 +29,74 @@ struct gn_peer {
     void *log_data;
     pthread_t loop_thread, callback_thread;
 
-    /* the loop's thread */
+    /* Only the event loop's thread uses the next three fields. */
     struct gn_node *node;
-    struct gn_list running; /* struct gn_peer_question */
+    struct gn_list running; /* The requests (struct gn_peer_request) that have started but not finished. */
     struct gn_list subscriptions;
 
-    pthread_mutex_t mutex; /* over all that follows */
+    pthread_mutex_t mutex; /* Protects all fields below. */
     pthread_cond_t changed;
-    uv_async_t wake; /* sent to until `closing` */
+    uv_async_t wake; /* Wakes the event loop. Application threads must not use it once `closing` is set. */
     bool closing;
-    size_t waiting_threads; /* threads in gn_peer_query */
+    size_t waiting_threads; /* The number of threads that are blocked in gn_peer_query. */
     struct gn_list queued;
     struct gn_list messages;
     size_t messages_len;
-    const struct gn_peer_subscription *delivering; /* whose callback runs; NULL: none */
+    const struct gn_peer_subscription *delivering; /* The subscription whose callback is running, or NULL. */
 };
 
 /* ---- query.c ---- */
 
-/* One question of rpc/api/api.h, on the stack of the thread that waits for its answer. */
+/* One API operation on behalf of an application thread. The struct is on the stack of that thread, which waits for
+ * the result. */
 struct gn_peer_request {
-    /* Set by the asker. On the loop: calls the op with q->call. */
+    /* Starts the operation with `q->call`. Runs on the event loop's thread. */
     void (*begin)(struct gn_peer_request *q);
-    /* Copies the result; its error is that of the question. NULL: there is nothing to copy. */
+    /* Copies the result to `output`, and returns the error code of the request. NULL if there is no result to copy. */
     enum gn_err (*on_result)(struct gn_peer_request *q, const void *result);
-    void (*part)(struct gn_peer_request *q, const void *part); /* may be NULL */
-    void (*stop)(struct gn_peer_request *q);                   /* see gn_peer_stop_soon */
+    void (*part)(struct gn_peer_request *q, const void *part); /* Receives progress reports. May be NULL. */
+    void (*stop)(struct gn_peer_request *q);                   /* Stops the operation after gn_peer_stop_soon. */
     const void *request;
     void *output;
-    /* The answer. */
+    /* The outcome of the request: an error code and its explanation. */
     enum gn_err err;
     char detail[GN_API_DETAIL_MAX];
     struct gn_peer_subscription
-        *ended_subscription; /* set by `begin`: the asker waits for the callback of this one, too */
+        /* If `begin` sets this field, the request also waits until the subscription's running callback has returned. */
+        *ended_subscription;
 
-    /* query.c alone */
+    /* query.c manages the remaining fields. */
     struct gn_peer *peer;
     struct gn_api_call call;
     struct gn_list_node node;
     bool done, to_stop;
 };
 
-/* Waits until the node has answered. Returns q->err. CLOSED: the peer is being closed. REFUSED: this is the loop's own
- * thread. The peer may be gone when it returns. */
+/* Runs `q` on the event loop, waits for the result and returns `q->err`. Returns GN_E_CLOSED if the peer is closing,
+ * and GN_E_REFUSED if it is called on the event loop's thread. Another thread may have freed the peer when the
+ * function returns. */
 GN_MUST_CHECK enum gn_err gn_peer_query(struct gn_peer *p, struct gn_peer_request *q);
-/* In `part`, where the node must not be asked: q->stop is called soon. */
+/* Schedules a call of `q->stop`. The `part` callback uses this function because it must not call the node directly. */
 void gn_peer_stop_soon(struct gn_peer_request *q);
-/* INVALID: a topic has another length, or is no UTF-8. */
+/* Returns GN_E_INVALID and fills `q->detail` if the topic name is empty, too long or not valid UTF-8. */
 GN_MUST_CHECK enum gn_err gn_peer_check_topic(struct gn_peer_request *q, const char *topic);
-/* On the loop: begins and stops what is to be; ends all that runs. */
+/* These functions run on the event loop's thread. The first starts queued requests and stops those that are marked
+ * `to_stop`. The second cancels all running requests. */
 void gn_peer_begin_queries(struct gn_peer *p);
 void gn_peer_cancel_running(struct gn_peer *p);
-/* When the loop has ended: no thread waits any more after it. */
+/* Fails all remaining requests, so that no thread stays blocked. Call this after the event loop has ended. */
 void gn_peer_fail_running(struct gn_peer *p);
-/* Fills why (may be NULL) with "WHAT SUBJECT: DETAIL", "" without an error. Returns err. */
+/* Writes "WHAT SUBJECT: DETAIL" to `why`, or an empty string if `err` is GN_OK. `why` may be NULL. Returns `err`. */
 enum gn_err gn_peer_explain(char why[GN_PEER_WHY_MAX], enum gn_err err, const char *what, const char *subject,
                             const char *detail);
 
 /* ---- listen.c ---- */
 
-/* The thread of callbacks; ends with `closing`. */
+/* The main function of the callback thread. Delivers queued messages until `closing` is set. */
 void *gn_peer_deliver_messages(void *peer);
-/* On the loop: no message comes any more. */
+/* Ends and frees all subscriptions. Must be called on the event loop's thread. */
 void gn_peer_end_subscriptions(struct gn_peer *p);
-/* When no thread runs any more. */
+/* Frees the undelivered messages. Call this after both threads have ended. */
 void gn_peer_free_messages(struct gn_peer *p);
 
 #endif

@@ -1,4 +1,5 @@
-/* node/peer/version.c - the version; the build refuses headers that name another than CMakeLists.txt. */
+/* node/peer/version.c - reports the library's version. The build checks that the headers and CMakeLists.txt agree on
+ * it. */
 #include <ghostnet/ghostnet.h>
 
 const char *gn_version(void)

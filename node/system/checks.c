@@ -1,4 +1,4 @@
-/* node/system/checks.c - the checks of `doctor` that look at the machine. */
+/* node/system/checks.c - the checks of `ghostnet doctor` that examine the machine. */
 #include "node/system/checks.h"
 
 #include <errno.h>
@@ -21,7 +21,7 @@
 
 #define DESCRIPTORS_FEW 256U
 #define DISK_LOW (UINT64_C(64) << 20)
-#define BUFFER_SMALL (UINT64_C(200) << 10) /* the kernels' default is 208 KiB */
+#define BUFFER_SMALL (UINT64_C(200) << 10) /* Just below the Linux default of 208 KiB. */
 
 void gn_machine_say(struct gn_machine_report *r, const char *name, const char *status, const char *advice,
                     const char *format, ...)
@@ -47,7 +47,7 @@ void gn_machine_check_descriptors(struct gn_machine_report *r)
                    "limit of %llu file descriptors", (unsigned long long)limit.rlim_cur);
 }
 
-/* The nearest folder above that exists: the data folder may not have been made yet. */
+/* Calls statvfs on the data folder, or on its nearest existing ancestor if the folder has not been created yet. */
 static bool stat_disk(struct statvfs *disk, const char *data_dir)
 {
     char path[PATH_MAX];
@@ -69,7 +69,7 @@ void gn_machine_check_disk(struct gn_machine_report *r, const char *data_dir)
     char text[GN_UNITS_TEXT_MAX];
     if (!stat_disk(&disk, data_dir))
         return;
-    if (disk.f_blocks == 0) { /* as under many FUSE programs */
+    if (disk.f_blocks == 0) { /* Many FUSE file systems report a size of zero. */
         gn_machine_say(r, "disk", "ok", NULL, "the file system of %.120s does not report its free space", data_dir);
         return;
     }
@@ -111,7 +111,8 @@ void gn_machine_check_clock(struct gn_machine_report *r, const struct gn_seal_ti
         compare_clock_with_peers(r, time);
     else if (time && time->state == GN_SEAL_TIME_RIGHT)
         gn_machine_say(r, "clock", "ok", NULL, "%u of %u peers have the same time", time->peers, time->heard);
-    else if (gn_os_clock_wall() < GN_SEAL_TIME_SINCE) /* records and epochs depend on it */
+    /* The date is impossibly early, which breaks record expiry and key epochs. */
+    else if (gn_os_clock_wall() < GN_SEAL_TIME_SINCE)
         gn_machine_say(r, "clock", "fail", "set the clock (timedatectl set-ntp true)", "the clock is wrong");
     else
         gn_machine_say(r, "clock", "ok", NULL, "the clock looks plausible, but no peer has reported its time yet");
@@ -131,7 +132,7 @@ void gn_machine_check_buffers(struct gn_machine_report *r)
 {
     uint64_t in = read_sysctl("/proc/sys/net/core/rmem_max"), out = read_sysctl("/proc/sys/net/core/wmem_max");
     if (in == 0 || out == 0)
-        return; /* a network namespace does not show them */
+        return; /* These settings are not visible inside a network namespace. */
     char in_text[GN_UNITS_TEXT_MAX], out_text[GN_UNITS_TEXT_MAX];
     bool small = in < BUFFER_SMALL || out < BUFFER_SMALL;
     gn_units_show_size(in_text, in);

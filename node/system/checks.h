@@ -1,7 +1,6 @@
-/* node/system/checks.h - what the machine allows a node: descriptors, disk, clock, UDP buffers; checks that need no
- * running node.
+/* node/system/checks.h - checks the machine's open-file limit, disk, clock, UDP buffers and ports.
  *
- * Life: the caller's report, filled by each call. Threads: any. Purity: asks the system, changes nothing.
+ * The checks need no running node and change nothing. Each function appends its results to the caller's report.
  */
 #ifndef GN_NODE_SYSTEM_CHECKS_H
 #define GN_NODE_SYSTEM_CHECKS_H
@@ -14,8 +13,8 @@
 #define GN_MACHINE_TEXT_MAX 224U
 
 struct gn_machine_check {
-    const char *name, *status; /* status: ok, warn, fail */
-    const char *advice;        /* NULL: nothing to do */
+    const char *name, *status; /* `status` is "ok", "warn" or "fail". */
+    const char *advice;        /* Advice for the user, or NULL if no action is needed. */
     char text[GN_MACHINE_TEXT_MAX];
 };
 
@@ -24,21 +23,23 @@ struct gn_machine_report {
     size_t len;
 };
 
-/* Adds a line; nothing when the report is full. Borrows name, status and advice: constants. */
+/* Appends a result to the report, unless the report is full. `name`, `status` and `advice` are not copied, so they
+ * should be string literals. */
 __attribute__((format(printf, 5, 6))) void gn_machine_say(struct gn_machine_report *r, const char *name,
                                                           const char *status, const char *advice, const char *format,
                                                           ...);
 void gn_machine_check_descriptors(struct gn_machine_report *r);
-/* Free space where the data folder is, or will be made. */
+/* Checks the free space on the file system that holds, or will hold, the data folder. */
 void gn_machine_check_disk(struct gn_machine_report *r, const char *data_dir);
 struct gn_seal_time;
-/* By what peers say of it; NULL: no peer was asked. */
+/* Compares the clock with the times that peers have reported. If `time` is NULL, only checks that the date is
+ * plausible. */
 void gn_machine_check_clock(struct gn_machine_report *r, const struct gn_seal_time *time);
-/* The largest buffers that the kernel gives to a UDP socket. */
+/* Checks the largest buffer sizes that the kernel allows for a UDP socket. */
 void gn_machine_check_buffers(struct gn_machine_report *r);
-/* May we write to the data folder, and no other user read its secrets? */
+/* Checks that the data folder is writable and that no other user can read its secrets. */
 void gn_machine_check_folder(struct gn_machine_report *r, const char *data_dir);
-/* Can the configured UDP addresses be bound? Only useful while no node runs on them. */
+/* Checks that the configured UDP addresses can be bound. The check fails while a node is using those addresses. */
 void gn_machine_check_ports(struct gn_machine_report *r, const struct gn_config *config);
 
 #endif

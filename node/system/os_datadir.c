@@ -1,4 +1,4 @@
-/* node/system/os_datadir.c - opens the data folder: folder, lock, identity, token. */
+/* node/system/os_datadir.c - creates and locks the data folder, and loads the identity and the API token. */
 #include "node/system/os_datadir.h"
 
 #include <dirent.h>
@@ -50,7 +50,8 @@ static enum gn_err fail_datadir(char why[GN_DATADIR_WHY_MAX], enum gn_err err, c
     return err;
 }
 
-/* A folder that is not empty and holds nothing of ours belongs to another program. */
+/* Returns GN_E_CORRUPT if the folder contains files but none of ghostnet's, because it then belongs to another
+ * program. */
 static enum gn_err check_folder_is_ours(const char *path)
 {
     static const char *const ours[] = {"identity.key", "api.token", "lock", "store", "blobs", "config.ini", "api.sock"};
@@ -60,7 +61,7 @@ static enum gn_err check_folder_is_ours(const char *path)
     bool foreign = false, known = false;
     for (struct dirent *e; (e = readdir(dir));) {
         if (e->d_name[0] == '.' || strcmp(e->d_name, "lost+found") == 0)
-            continue; /* an empty file system has the latter */
+            continue; /* A newly created file system contains lost+found. */
         bool is_ours = false;
         for (size_t i = 0; i < GN_ARRAY_LEN(ours); i++)
             is_ours = is_ours || strcmp(e->d_name, ours[i]) == 0;
@@ -71,7 +72,8 @@ static enum gn_err check_folder_is_ours(const char *path)
     return foreign && !known ? GN_E_CORRUPT : GN_OK;
 }
 
-/* A user that may write to a folder may put other secrets in the place of ours. */
+/* Removes group and world write permission from the folder. A user who can write to the folder could replace the
+ * secrets in it. */
 static void restrict_permissions(struct gn_datadir *d)
 {
     struct stat st;
@@ -93,7 +95,9 @@ static enum gn_err explain_lock_holder(const struct gn_datadir *d, char why[GN_D
     return GN_E_LOCKED;
 }
 
-/* A node that begins twice in a second takes the next one. A lock of a later time than that is from a wrong clock. */
+/* Returns the epoch of this run, which is the current time unless the previous run used that second or a later one.
+ * The lock file's modification time holds the previous epoch. It is ignored if it is a minute or more in the future,
+ * because the clock was then wrong. */
 static gn_wall_s next_epoch(const struct stat *lock)
 {
     const gn_wall_s wall = gn_os_clock_wall();
@@ -110,8 +114,8 @@ static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
     d->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (d->lock_fd < 0)
         return fail_datadir(why, gn_err_from_errno(errno), "cannot open", path, "check the owner of the data folder");
-    /* Of the open file, not of the process: that one would lose its lock with whatever else it opens and closes here.
-     */
+    /* Use an open file description lock. A process would lose a classic POSIX lock whenever it closed any other
+     * descriptor for this file. */
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     if (fcntl(d->lock_fd, F_OFD_SETLK, &lock) != 0) {
         if (errno == EAGAIN || errno == EACCES)
@@ -134,7 +138,7 @@ static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
 const char *gn_datadir_remote(const char *path)
 {
     static const struct {
-        uint32_t magic; /* statfs(2) */
+        uint32_t magic; /* The value of `f_type` in statfs(2). */
         const char *name;
     } known[] = {
         {0x6969U, "NFS"},      {0x517bU, "SMB"},      {0xff534d42U, "SMB"},    {0xfe534d42U, "SMB"},
@@ -184,7 +188,8 @@ enum gn_err gn_datadir_mark_moved(const struct gn_datadir *d)
     return err ? err : gn_os_file_write(path, text, sizeof text - 1, 0600);
 }
 
-/* Reads 32 bytes in hex from a file of mode 0600, or makes them. */
+/* Reads a 32-byte secret in hexadecimal from the file `name`, which only its owner may access. If the file is
+ * missing, creates it with a random secret. */
 static enum gn_err load_or_make_secret(const struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], uint8_t out[32],
                                        const char *name)
 {
@@ -301,13 +306,14 @@ enum gn_err gn_datadir_settings(char out[PATH_MAX], const char *path)
     return GN_OK;
 }
 
-/* Adds `mode`, of the group's bits, to what `path` allows. */
+/* Assigns `path` to `group` and adds the permission bits in `mode`. */
 static enum gn_err open_to_group(const char *path, gid_t group, mode_t mode)
 {
     struct stat st;
     if (stat(path, &st) != 0)
         return gn_err_from_errno(errno);
-    if (st.st_gid != group && chown(path, (uid_t)-1, group) != 0) /* a service may not be allowed to ask */
+    /* Call chown only if necessary, because a sandboxed service may not be allowed to use it. */
+    if (st.st_gid != group && chown(path, (uid_t)-1, group) != 0)
         return gn_err_from_errno(errno);
     return chmod(path, (st.st_mode & 07777U) | mode) == 0 ? GN_OK : gn_err_from_errno(errno);
 }

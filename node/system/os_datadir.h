@@ -1,15 +1,14 @@
-/* node/system/os_datadir.h - the data folder: the identity, the lock, the token, and where the rest lies.
+/* node/system/os_datadir.h - opens and locks a node's data folder, which contains these files:
  *
- * Life: gn_datadir_open .. gn_datadir_close. Threads: one owner. Purity: touches files.
- *
- *   identity.key  0600  the 32-byte Ed25519 seed, in hex, one line
- *   api.token     0600  the bearer token of the control API, one line
- *   api.sock      0600  the control API's Unix socket
- *   config.ini          settings (optional, the user's)
- *   config.path         where they are instead, when the node was started with --config
- *   moved               the node has moved to another machine: none starts here
- *   lock                held with fcntl while a node runs; holds its pid, and is as old as `epoch`
- *   store/  blobs/      LMDB; trees and downloads of files
+ *   identity.key  0600  The 32-byte Ed25519 seed, as one line of hexadecimal digits.
+ *   api.token     0600  The bearer token of the control API, on one line.
+ *   api.sock      0600  The Unix socket of the control API.
+ *   config.ini          The user's settings. This file is optional.
+ *   config.path         The path of the settings, if the node was started with --config.
+ *   moved               Marks a node that has moved to another machine and must not start here.
+ *   lock                Locked while a node runs. Contains its pid. The modification time is `epoch`.
+ *   store/              The LMDB database.
+ *   blobs/              Merkle trees and downloads of files.
  */
 #ifndef GN_NODE_SYSTEM_OS_DATADIR_H
 #define GN_NODE_SYSTEM_OS_DATADIR_H
@@ -26,43 +25,51 @@
 #define GN_DATADIR_TOKEN_MAX 65U
 
 struct gn_datadir {
-    char path[PATH_MAX]; /* absolute */
+    char path[PATH_MAX]; /* The absolute path of the data folder. */
     int lock_fd;
-    bool open_to_others; /* they may write to the folder, and it is not ours to change that */
-    gn_wall_s epoch;     /* when this run began; no earlier run has the same second, as peers tell them apart by it */
+    bool open_to_others; /* True if other users can write to the folder and its permissions could not be changed. */
+    /* The start time of this run. Every run has a different value, because peers use it to detect a restart. */
+    gn_wall_s epoch;
     uint8_t seed[32];
     char token[GN_DATADIR_TOKEN_MAX];
 };
 
-/* The default folder: $XDG_DATA_HOME/ghostnet, else ~/.local/share/ghostnet. INVALID: neither is set. LIMIT: too long.
- */
+/* Stores the default data folder in `path`: $XDG_DATA_HOME/ghostnet, or else $HOME/.local/share/ghostnet. Returns
+ * GN_E_INVALID if neither variable holds an absolute path, and GN_E_LIMIT if the result is too long. */
 GN_MUST_CHECK enum gn_err gn_datadir_default(char path[PATH_MAX]);
-/* `name` inside `dir`. LIMIT: too long. */
+/* Writes "DIR/NAME" to `out`. Returns GN_E_LIMIT if the path is too long. */
 GN_MUST_CHECK enum gn_err gn_datadir_join(char out[PATH_MAX], const char *dir, const char *name);
 
-/* Makes the folder if it is missing (0700), takes from others the right to write to it, takes the lock, reads or makes
- * identity and token. On every error `why` says what is wrong and what to do. LOCKED: another node runs on it (its pid
- * is in `why`). UNSUPPORTED: its file system has no locks. CORRUPT: identity.key or api.token is not what it should be,
- * or the folder holds something else's files; nothing is overwritten. REFUSED: the node has moved. PERMISSION: also an
- * identity that others may read. */
+/* Creates the folder with mode 0700 if it is missing, removes group and world write permission, and locks the
+ * folder. Then reads or creates the identity and the API token. On failure, `why` receives a message for the user.
+ *
+ *   GN_E_LOCKED       Another node is using the folder. The message includes its pid.
+ *   GN_E_UNSUPPORTED  The file system does not support locks.
+ *   GN_E_CORRUPT      A secret is malformed, or the folder belongs to another program. No file is overwritten.
+ *   GN_E_REFUSED      The node has moved to another machine.
+ *   GN_E_PERMISSION   The folder is inaccessible, or other users can read a secret.
+ */
 GN_MUST_CHECK enum gn_err gn_datadir_open(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path);
-/* Makes the folder if it is missing, and takes the lock alone, until gn_datadir_close: no node runs there meanwhile.
- * Errors as above. */
+/* Creates the folder if it is missing and locks it until gn_datadir_close, so that no node can start there. Does not
+ * read the secrets. Errors are reported as by gn_datadir_open. */
 GN_MUST_CHECK enum gn_err gn_datadir_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path);
-/* Remembers which file the settings came from, for gn_datadir_settings; NULL: config.ini, or none. */
+/* Records the path of the configuration file for gn_datadir_settings. `file` is NULL if the node has no such file. */
 GN_MUST_CHECK enum gn_err gn_datadir_note_settings(const struct gn_datadir *d, const char *file);
-/* The file that has the settings of this folder's node; there may be none. LIMIT: the path is too long. */
+/* Stores in `out` the path of the configuration file for the data folder `path`. The file may not exist. Returns
+ * GN_E_LIMIT if the path is too long. */
 GN_MUST_CHECK enum gn_err gn_datadir_settings(char out[PATH_MAX], const char *path);
-/* From now on no node starts on this folder, whose own has moved to another machine. */
+/* Marks the node as moved to another machine, so that no node starts from this folder again. */
 GN_MUST_CHECK enum gn_err gn_datadir_mark_moved(const struct gn_datadir *d);
-/* Does a process hold the lock of this folder? */
+/* Returns true if a process holds the lock of the data folder `path`. */
 bool gn_datadir_is_locked(const char *path);
-/* Does it lie on another machine? "NFS" and the like; NULL: it does not, as far as one can see. */
+/* Returns the name of the file system, such as "NFS", if `path` is on a known network file system. Otherwise returns
+ * NULL. */
 const char *gn_datadir_remote(const char *path);
-/* Members of the system's group `name` may enter the folder and use `socket` in it; all else there stays closed.
- * NOT_FOUND: no such group. PERMISSION: this user is not in it. */
+/* Allows the members of the system group `name` to enter the folder and connect to `socket`. All other files stay
+ * private. Returns GN_E_NOT_FOUND if the group does not exist, and GN_E_PERMISSION if the current user is not a
+ * member. */
 GN_MUST_CHECK enum gn_err gn_datadir_admit_group(const struct gn_datadir *d, const char *socket, const char *name);
-/* Gives the lock back, wipes the secrets. */
+/* Releases the lock and wipes the secrets from memory. */
 void gn_datadir_close(struct gn_datadir *d);
 
 #endif

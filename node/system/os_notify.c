@@ -1,4 +1,4 @@
-/* node/system/os_notify.c - the protocol of sd_notify(3), without libsystemd. */
+/* node/system/os_notify.c - implements the sd_notify(3) protocol without libsystemd. */
 #include "node/system/os_notify.h"
 
 #include <errno.h>
@@ -9,7 +9,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/* "/path", or "@name" of the abstract namespace. */
+/* Parses a socket name, which is either "/path" or "@name" for the abstract namespace. */
 static enum gn_err parse_socket_name(struct sockaddr_un *addr, socklen_t *len, const char *name)
 {
     const size_t name_len = strlen(name);
@@ -51,7 +51,8 @@ static uint64_t environment_number(const char *name)
 
 gn_time_us gn_os_notify_watchdog(void)
 {
-    const char *pid = getenv("WATCHDOG_PID"); /* else it was meant for the program that started us */
+    /* If this names another process, the watchdog is meant for that process. */
+    const char *pid = getenv("WATCHDOG_PID");
     if (pid && environment_number("WATCHDOG_PID") != (uint64_t)getpid())
         return 0;
     return environment_number("WATCHDOG_USEC");

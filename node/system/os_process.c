@@ -1,4 +1,4 @@
-/* node/system/os_process.c - /proc/self, read as proc(5) describes it. */
+/* node/system/os_process.c - reads the resource usage of this process from /proc/self, as described in proc(5). */
 #include "node/system/os_process.h"
 
 #include <dirent.h>
@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #define LARGE_PAGE ((size_t)2 << 20)
-#define MAPS_MAX 65536   /* glibc's default */
-#define STARTED_FIELD 22 /* of /proc/self/stat, counted from 1 */
+#define MAPS_MAX 65536   /* The default value of M_MMAP_MAX in glibc. */
+#define STARTED_FIELD 22 /* The position of `starttime` in /proc/self/stat, counted from 1. */
 
 static double seconds_of(struct timeval t)
 {
@@ -50,7 +50,8 @@ static double process_start_time(void)
     char text[1024] = "";
     const double boot = boot_time();
     FILE *f = fopen("/proc/self/stat", "re");
-    const char *at = f && fgets(text, sizeof text, f) ? strrchr(text, ')') : NULL; /* a name may hold blanks */
+    /* Skip the command name, which may contain spaces. */
+    const char *at = f && fgets(text, sizeof text, f) ? strrchr(text, ')') : NULL;
     for (int field = 2; at && field < STARTED_FIELD; field++)
         at = strchr(at + 1, ' ');
     if (f)
@@ -66,7 +67,7 @@ static double count_descriptors(void)
         n++;
     if (dir)
         (void)closedir(dir);
-    return n > 3 ? n - 3 : 0; /* ".", ".." and the one that was just looked through */
+    return n > 3 ? n - 3 : 0; /* Do not count ".", ".." and the descriptor that opendir used. */
 }
 
 void gn_os_process_use(struct gn_process_use *out)
@@ -85,14 +86,15 @@ void gn_os_expect_memory(size_t bytes)
 {
     if (bytes < 2 * LARGE_PAGE)
         return;
-    (void)mallopt(M_TRIM_THRESHOLD, -1); /* what is given back here stays ours */
-    (void)mallopt(M_ARENA_MAX, 1);       /* for all threads: others would have heaps with small pages */
-    (void)mallopt(M_MMAP_MAX, 0);        /* from the heap, not a map of its own */
+    (void)mallopt(M_TRIM_THRESHOLD, -1); /* Keep the block in the heap after it is freed below. */
+    (void)mallopt(M_ARENA_MAX, 1); /* Make all threads use this heap, because other arenas would have small pages. */
+    (void)mallopt(M_MMAP_MAX, 0);  /* Allocate the block from the heap instead of a separate mapping. */
     char *room = malloc(bytes);
     (void)mallopt(M_MMAP_MAX, MAPS_MAX);
     if (room) {
         const size_t skip = LARGE_PAGE - (uintptr_t)room % LARGE_PAGE;
-        (void)madvise(room + skip, (bytes - skip) / LARGE_PAGE * LARGE_PAGE, MADV_HUGEPAGE); /* a hint */
+        /* The kernel may ignore this advice. */
+        (void)madvise(room + skip, (bytes - skip) / LARGE_PAGE * LARGE_PAGE, MADV_HUGEPAGE);
     }
     free(room);
 }

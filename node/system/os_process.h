@@ -1,15 +1,13 @@
-/* node/system/os_process.h - what this process takes of the machine.
- *
- * Life: plain calls. Threads: any, but for gn_os_expect_memory. Purity: reads /proc, which answers at once.
- */
+/* node/system/os_process.h - reports the resource usage of this process, and prepares its heap for large
+ * simulations. */
 #ifndef GN_NODE_SYSTEM_OS_PROCESS_H
 #define GN_NODE_SYSTEM_OS_PROCESS_H
 
 #include <stddef.h>
 
-/* 0: the system does not tell. */
+/* The resource usage of this process. A field is 0 if the system does not report it. */
 struct gn_process_use {
-    double started_s; /* since 1970 */
+    double started_s; /* The start time of the process, in seconds since 1970. */
     double cpu_s;
     double resident_bytes;
     double descriptors, descriptors_max;
@@ -17,9 +15,8 @@ struct gn_process_use {
 
 void gn_os_process_use(struct gn_process_use *out);
 
-/* The heap will soon grow by about so many bytes: in large pages, where the system gives them on request. A world of
- * many nodes reads all over its memory, and with small pages it waits for the table of pages, too. One thread only.
- */
+/* Asks the kernel to back the next `bytes` of heap with huge pages. A large simulation accesses its memory randomly,
+ * so small pages cause many TLB misses. This function is not thread-safe. */
 void gn_os_expect_memory(size_t bytes);
 
 #endif

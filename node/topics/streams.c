@@ -7,26 +7,28 @@
 #include "base/slice.h"
 
 #define LENGTH_BYTES 2U
-#define FULL_AT (256U * 1024U)         /* bytes that wait: the engine only announces messages from here on */
-#define QUEUE_MAX (2048U * 1024U)      /* more: the peer is as good as gone */
-#define ENDED_QUEUE_MAX (512U * 1024U) /* and so with less when it never ends the last stream, as strangers may */
-#define WRITE_MAX 16384U               /* that is offered to QUIC at once */
-#define IDLE_BUFFER_MAX 4096U          /* of an empty buffer */
+#define FULL_AT (256U * 1024U)    /* Above this many queued bytes, the engine sends the peer only message ids. */
+#define QUEUE_MAX (2048U * 1024U) /* A peer with more queued bytes than this is disconnected. */
+/* The lower queue limit while the peer has not yet closed the previous stream. */
+#define ENDED_QUEUE_MAX (512U * 1024U)
+#define WRITE_MAX 16384U      /* The most bytes that are passed to QUIC in one write. */
+#define IDLE_BUFFER_MAX 4096U /* An empty buffer is freed if its capacity exceeds this size. */
 
-/* One direction. Those that we send on are in t->streams, one for each peer, until both sides have ended them: a peer
- * that never does, or allows us no streams, cannot make us open more. */
+/* One inbound or outbound stream. An outbound stream stays in `set->outbound` until both sides have ended it, so a
+ * peer that never ends its streams cannot make this node open more of them. */
 struct stream {
     struct gn_list_node node;
-    struct gn_list_node unsent; /* has bytes that were not offered to QUIC yet */
+    struct gn_list_node unsent; /* Linked into `set->unsent` while queued bytes await the next flush. */
     struct gn_topic_streams *set;
     struct gn_link_stream *link;
     struct gn_contact peer;
-    bool open;     /* inbound: the peer has said something on it, and not ended it */
-    bool replaced; /* the peer has begun anew on another connection: whatever becomes of this one is no news */
-    bool ending;   /* the engine needs it no more */
-    bool ended;    /* we have ended it: what waits goes on the next one */
+    bool open;     /* True if this inbound stream has received data and the peer has not ended it. */
+    bool replaced; /* True if the peer has moved to a new connection. The end of this stream is then not reported. */
+    bool ending;   /* True if the gossip engine no longer needs this outbound stream. */
+    bool ended;    /* True if this node has ended the stream. Frames queued since then wait for the next stream. */
     bool full;
-    uint8_t *bytes; /* outbound: what waits, from `at` on; inbound: a frame that has begun */
+    /* For an outbound stream, the queued bytes, starting at `at`. For an inbound stream, an incomplete frame. */
+    uint8_t *bytes;
     size_t len, cap, at;
 };
 
@@ -63,7 +65,7 @@ static struct stream *stream_of(const struct gn_topic_streams *set, const struct
     return s ? *s : NULL;
 }
 
-/* Tells the engine: it does not hear of streams, only of peers. */
+/* Reports an event about `peer` to the gossip engine, which tracks peers and not streams. */
 static void input_peer_event(struct gn_topic_streams *set, enum gn_gossip_input_type type,
                              const struct gn_contact *peer)
 {
@@ -89,7 +91,7 @@ static void on_closed(void *user, enum gn_err err)
     free_buffer(s);
     bool lost = !s->replaced && err != GN_OK && err != GN_E_CANCELLED;
     gn_alloc_free(set->config.alloc, s);
-    if (lost) /* a peer that refuses is there */
+    if (lost) /* A refusal shows that the peer is alive. */
         set->config.on_contact(set->config.owner, &peer.id, err == GN_E_REFUSED);
     if (wanted || lost)
         input_peer_event(set, GN_GOSSIP_IN_DOWN, &peer);
@@ -101,7 +103,7 @@ static void end_when_sent(struct stream *s)
 {
     if (!s->ending || s->ended || s->at < s->len)
         return;
-    /* FULL: we are called again. After other errors its end comes all the same. */
+    /* After GN_E_FULL, on_writable retries. After any other error, the stream is closed anyway. */
     s->ended = gn_link_write(s->link, gn_slice_of(NULL, 0), true) != GN_E_FULL;
 }
 
@@ -113,7 +115,7 @@ static void on_writable(void *user)
     while (s->at < s->len) {
         size_t n = s->len - s->at < WRITE_MAX ? s->len - s->at : WRITE_MAX;
         if (gn_link_write(s->link, gn_slice_of(s->bytes + s->at, n), false))
-            return; /* FULL: we are called again */
+            return; /* If the error is GN_E_FULL, QUIC calls this function again when there is capacity. */
         s->at += n;
     }
     s->at = s->len = 0;
@@ -126,7 +128,7 @@ static void on_writable(void *user)
     }
 }
 
-/* The side that opened a stream reads nothing from it but its end. */
+/* Aborts an outbound stream on which the peer sends data, because the protocol allows only an end of stream there. */
 static void on_outbound_data(void *user, struct gn_slice data, bool fin)
 {
     struct stream *s = user;
@@ -160,7 +162,7 @@ static enum gn_err open_link(struct stream *s)
     return gn_links_open(s->set->config.links, &s->link, &s->peer, GN_LINK_GOSSIP, &outbound_ops, s);
 }
 
-/* The next stream for what came after the end of the last one. */
+/* Opens a new QUIC stream for the frames that were queued after the previous stream was ended. */
 static bool reopen_stream(struct stream *s)
 {
     if (s->set->closing || open_link(s) != GN_OK)
@@ -170,7 +172,7 @@ static bool reopen_stream(struct stream *s)
     return true;
 }
 
-/* NULL: it cannot be. */
+/* Opens an outbound stream to a peer. Returns NULL on failure. */
 static struct stream *open_stream(struct gn_topic_streams *set, const struct gn_contact *to)
 {
     struct stream *s = stream_new(set, to);
@@ -216,7 +218,7 @@ void gn_topic_streams_send(struct gn_topic_streams *set, const struct gn_contact
     if (!s) {
         input_peer_event(set, GN_GOSSIP_IN_DOWN, to);
     } else if (enqueue_frame(s, frame) != GN_OK) {
-        gn_link_abort(s->link, GN_LINK_BUSY); /* its end tells the engine */
+        gn_link_abort(s->link, GN_LINK_BUSY); /* on_closed then reports the peer as down. */
     } else if (!s->full && s->len - s->at > FULL_AT) {
         s->full = true;
         input_peer_event(set, GN_GOSSIP_IN_FULL, to);
@@ -240,7 +242,8 @@ void gn_topic_streams_finish(struct gn_topic_streams *set, const struct gn_id *p
 
 /* ---- Receiving ---- */
 
-/* Gives the whole frames at the front of *data to the engine. False: the peer broke the rules. */
+/* Passes the complete frames at the start of *data to the gossip engine, and advances *data past them. Returns false
+ * if a frame is malformed. */
 static bool input_frames(struct stream *s, struct gn_slice *data)
 {
     while (data->len >= LENGTH_BYTES) {
@@ -267,8 +270,8 @@ static void refuse_stream(struct stream *s)
     input_peer_event(set, GN_GOSSIP_IN_DOWN, &peer);
 }
 
-/* What waited for the node of before is dropped. The end is said all the same: that node may live, and only its
- * connection be lost. */
+/* Drops the frames that were queued for the peer's previous connection. The stream is still ended properly, because
+ * the peer may have lost only the connection and not its state. */
 static void retire_stream(struct stream *s)
 {
     s->replaced = s->ending = true;
@@ -278,8 +281,9 @@ static void retire_stream(struct stream *s)
     end_when_sent(s);
 }
 
-/* A peer sends on one stream at a time. When it begins another on a new connection before the end of the last one, it
- * has crashed, or lost that connection: it does not know any more what we were to each other. */
+/* Closes the peer's streams on connections other than that of `latest`. A peer sends on only one stream at a time.
+ * If it starts a stream on a new connection without ending the old one, it has restarted or lost that connection,
+ * and no longer treats this node as a neighbour. */
 static void retire_older_streams(const struct stream *latest)
 {
     struct gn_topic_streams *set = latest->set;
@@ -310,13 +314,13 @@ static void on_frames(void *user, struct gn_slice data, bool fin)
         s->open = true;
         s->set->config.on_contact(s->set->config.owner, &s->peer.id, true);
     }
-    bool in_place = s->len == 0; /* nearly always: nothing is copied */
+    bool in_place = s->len == 0; /* Usually no partial frame is buffered, so the data can be parsed without a copy. */
     if (!in_place && reserve_stream_bytes(s, data.len)) {
         memcpy(s->bytes + s->len, data.data, data.len);
         s->len += data.len;
         data = gn_slice_of(s->bytes, s->len);
     } else if (!in_place) {
-        refuse_stream(s); /* no memory: what follows would make no sense */
+        refuse_stream(s); /* Memory ran out, and the stream cannot be parsed once bytes are missing. */
         return;
     }
     if (!input_frames(s, &data)) {
@@ -334,7 +338,8 @@ static void on_frames(void *user, struct gn_slice data, bool fin)
         free_buffer(s);
     if (fin) {
         s->open = false;
-        (void)!gn_link_write(s->link, gn_slice_of(NULL, 0), true); /* so that it ends on both sides */
+        /* End this side too, so that the stream is closed. */
+        (void)!gn_link_write(s->link, gn_slice_of(NULL, 0), true);
     }
 }
 
@@ -364,7 +369,8 @@ void gn_topic_streams_close(struct gn_topic_streams *set)
 {
     set->closing = true;
     gn_links_serve(set->config.links, GN_LINK_GOSSIP, NULL, NULL);
-    gn_links_pump(set->config.links); /* goodbyes leave before the streams end */
+    /* Send the pending frames, which announce that this node leaves its topics, before the streams are dropped. */
+    gn_links_pump(set->config.links);
     for (struct gn_list_node *n; (n = gn_list_first(&set->all));) {
         struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
         gn_link_drop(s->link, GN_LINK_SHUTDOWN);

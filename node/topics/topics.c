@@ -1,4 +1,4 @@
-/* node/topics/topics.c - steps of the gossip engine, its frames on streams, members in the DHT, subscribers. */
+/* node/topics/topics.c - drives the gossip engine, finds topic members through the DHT, and notifies subscribers. */
 #include "node/topics/topics.h"
 
 #include <string.h>
@@ -13,17 +13,19 @@
 #include "node/topics/streams.h"
 #include "overlay/msg/record.h"
 
-#define GN_TOPICS_ANNOUNCE_FOR_S 3600U /* short: a member that has left is soon not found any more */
-/* Receivers drop what exceeds 1,000 messages a second of one publisher, or 8,000 at once. The margin allows for
- * messages that are delayed and then arrive together. */
+/* The lifetime of a membership record. It is short so that departed members soon disappear. */
+#define GN_TOPICS_ANNOUNCE_FOR_S 3600U
+/* Receivers drop a publisher's messages above 1,000 per second, or above a burst of 8,000. These lower limits leave
+ * a margin for messages that are delayed and then arrive together. */
 #define PUBLISH_PER_S 900U
 #define PUBLISH_BURST 2000U
 
-/* A member that the last search has found. */
+/* A topic member that the latest DHT search returned. */
 struct gn_topics_found {
     struct gn_id id;
-    gn_time_us at;          /* since when it is found */
-    bool responded, silent; /* the last time that it was spoken to; neither: not yet known */
+    gn_time_us at; /* When a search first returned this member. */
+    /* The outcome of the latest contact with the member. Both are false until there is an outcome. */
+    bool responded, silent;
 };
 
 struct gn_topics_topic {
@@ -33,29 +35,31 @@ struct gn_topics_topic {
     size_t subscribers;
     gn_time_us joined_at;
     gn_wall_s joined_wall;
-    gn_time_us keep_until;    /* without subscribers */
-    gn_time_us announce_at;   /* GN_TIME_NEVER: not */
-    unsigned announce_failed; /* in a row */
+    gn_time_us keep_until;    /* When to leave the topic if it has no subscribers. */
+    gn_time_us announce_at;   /* When to announce membership again, or GN_TIME_NEVER if no announcement is scheduled. */
+    unsigned announce_failed; /* The number of consecutive failed announcements. */
     struct gn_topics_found found[GN_GOSSIP_MEMBERS_MAX];
     size_t found_len;
     bool searched;
-    enum gn_topics_alone alone; /* as subscribers were told */
-    gn_time_us check_at; /* whether it is alone; GN_TIME_NEVER: it has neighbours, or no subscriber wants to know */
+    enum gn_topics_alone alone; /* The reason for having no neighbours that was last reported to the subscribers. */
+    /* When to check why the topic has no neighbours. GN_TIME_NEVER if it has neighbours, or if no subscriber has an
+     * `alone` callback. */
+    gn_time_us check_at;
     char name[GN_TOPICS_NAME_MAX + 1U];
 };
 
 struct gn_topics_subscription {
     struct gn_list_node node;
-    struct gn_topics_topic *topic; /* NULL: ended, freed by the function that walks the list */
+    struct gn_topics_topic *topic; /* NULL after unsubscribing. free_ended then frees the subscription. */
     struct gn_topics *topics;
     const struct gn_topics_listener *listener;
     void *data;
 };
 
-/* An operation of the DHT for a topic, which may be left before it ends. */
+/* A DHT operation for a topic. The node may leave the topic before the operation ends. */
 struct gn_topics_op {
     struct gn_list_node node;
-    struct gn_topics *topics; /* NULL: the service is gone */
+    struct gn_topics *topics; /* NULL if the topics service was closed before the operation ended. */
     struct gn_id target;
     struct gn_contact found[GN_GOSSIP_MEMBERS_MAX];
     size_t found_len, found_all;
@@ -66,8 +70,8 @@ struct gn_topics_post {
     struct gn_topics *topics;
     struct gn_topics_subscription *subscription;
     struct gn_id target;
-    gn_time_us due;   /* looked at next */
-    gn_time_us until; /* published whatever is */
+    gn_time_us due;   /* When to try publishing next. */
+    gn_time_us until; /* The deadline after which a failed attempt to publish is not retried. */
     gn_topics_posted_fn fn;
     void *user;
     size_t len;
@@ -78,19 +82,19 @@ struct gn_topics {
     struct gn_topics_config config;
     struct gn_gossip *gossip;
     struct gn_gossip_outbox *outboxes[2];
-    unsigned filling; /* the outbox that steps write to */
-    size_t executed;  /* effects in it that were carried out */
+    unsigned filling; /* The index of the outbox to which the engine currently appends effects. */
+    size_t executed;  /* The number of effects in the current outbox that have been executed. */
     bool executing, notifying;
     struct gn_env env;
     struct gn_rng rng;
     struct gn_list topics, posts, ops;
     size_t posts_len;
-    struct gn_ratelimit published; /* in all topics together */
+    struct gn_ratelimit published; /* Limits the publishing rate of all topics together. */
     struct gn_topic_streams streams;
-    struct gn_addr own_addrs[16]; /* that were ours since the start; the oldest give way */
+    struct gn_addr own_addrs[16]; /* A ring of the addresses that this node has advertised since it started. */
     size_t own_addrs_next;
-    gn_time_us duplicate_at; /* when another node of our identity was last heard; 0: never */
-    uv_timer_t *timer;       /* frees itself after the service is gone */
+    gn_time_us duplicate_at; /* When another node with this node's identity last responded, or 0 if none has. */
+    uv_timer_t *timer;       /* Allocated separately, because libuv closes the timer after the service is freed. */
     bool closing;
 };
 
@@ -106,9 +110,10 @@ static gn_time_us stretch_timeout(const struct gn_topics *t, gn_time_us timeout)
     return gn_overlay_stretch(gn_host_overlay(t->config.host), timeout);
 }
 
-/* ---- Why a topic has no neighbour: no member was found, none answers, or they refuse us ---- */
+/* ---- Diagnosing a topic without neighbours ---- */
 
-#define RESPONSE_TIMEOUT GN_SECONDS(5) /* for a search, or for an answer */
+/* How long a member may take to respond or to accept this node as a neighbour. */
+#define RESPONSE_TIMEOUT GN_SECONDS(5)
 
 static void topics_note_found(struct gn_topics_topic *topic, const struct gn_contact *found, size_t len)
 {
@@ -117,7 +122,7 @@ static void topics_note_found(struct gn_topics_topic *topic, const struct gn_con
         now[i] = (struct gn_topics_found){.id = found[i].id, .at = gn_os_clock_now()};
         for (size_t j = 0; j < topic->found_len; j++)
             if (gn_id_eq(&topic->found[j].id, &found[i].id))
-                now[i] = topic->found[j]; /* what is known of it stays */
+                now[i] = topic->found[j]; /* Keep the history of a member that an earlier search returned. */
     }
     for (size_t i = 0; i < len; i++)
         topic->found[i] = now[i];
@@ -125,7 +130,7 @@ static void topics_note_found(struct gn_topics_topic *topic, const struct gn_con
     topic->searched = true;
 }
 
-/* A peer has said something on a stream, or its stream was lost without a word. */
+/* Records, in every topic that lists `peer` as a member, whether the peer has responded. */
 static void note_contact(void *owner, const struct gn_id *peer, bool responded)
 {
     struct gn_topics *t = owner;
@@ -160,13 +165,13 @@ static enum gn_topics_alone topics_why_alone(const struct gn_topics *t, const st
     return topic->searched ? GN_TOPICS_NOBODY : GN_TOPICS_NOT_ALONE;
 }
 
-/* ---- Members of a topic find each other through provider records of the DHT ---- */
+/* ---- Finding members through provider records in the DHT ---- */
 
 #define ANNOUNCE_EVERY GN_MINUTES(27)
 #define RETRY_FIRST GN_SECONDS(2)
 #define RETRY_DOUBLED_MAX 7U
 
-/* Begins an operation of the host for command->target; `fn` gets a struct gn_topics_op, which it ends. */
+/* Starts a DHT operation. `fn` receives a struct gn_topics_op, which it must free with topics_end_op. */
 static enum gn_err topics_begin_op(struct gn_topics *t, const struct gn_command *command, gn_host_op_fn fn)
 {
     gn_op_id id = 0;
@@ -191,7 +196,7 @@ static void topics_end_op(struct gn_topics_op *op)
     gn_alloc_free(alloc, op);
 }
 
-/* Operations that run end without a word. */
+/* Detaches the running DHT operations from `t`, so that their callbacks ignore the results. */
 static void topics_forget_ops(struct gn_topics *t)
 {
     for (struct gn_list_node *n; (n = gn_list_pop_front(&t->ops));)
@@ -231,7 +236,8 @@ static void topics_announce(struct gn_topics *t, struct gn_topics_topic *topic)
 
 /* ---- Searching ---- */
 
-/* Which address of a member may work from here? One of a network that we are in before a public one before others. */
+/* Returns the member's address that is most likely to be reachable. An address in one of this node's networks is
+ * preferred, then a public address, then any other. */
 static const struct gn_addr *best_addr(const struct gn_topics *t, const struct gn_record *r)
 {
     struct gn_addr ours[GN_HOST_ADDRS_MAX];
@@ -251,7 +257,8 @@ static const struct gn_addr *best_addr(const struct gn_topics *t, const struct g
     return best;
 }
 
-/* Of all that are found, each has the same chance to be kept. */
+/* Adds the member in a provider record to the search result. Reservoir sampling gives every member the same chance
+ * of being kept. */
 static void sample_member(struct gn_topics_op *op, struct gn_slice record)
 {
     struct gn_topics *t = op->topics;
@@ -269,7 +276,7 @@ static void sample_member(struct gn_topics_op *op, struct gn_slice record)
         return;
     for (size_t i = 0; i < op->found_len; i++) {
         if (gn_id_eq(&op->found[i].id, &r.owner)) {
-            op->found[i].addr = *addr; /* This record is newer, and the member may have moved. */
+            op->found[i].addr = *addr; /* Use the address from the later record, because the member may have moved. */
             return;
         }
     }
@@ -300,17 +307,19 @@ static void on_found(void *data, const struct gn_op_event *ev)
 static void topics_search(struct gn_topics *t, const struct gn_id *target)
 {
     struct gn_command command = {.type = GN_CMD_GET_PROVIDERS, .target = *target};
-    /* When it cannot begin the engine hears nothing and asks again in half a minute. */
+    /* If the search cannot start, the engine requests another search after 30 seconds. */
     enum gn_err err = topics_begin_op(t, &command, on_found);
     if (err)
         GN_LOG(t->config.log, GN_LOG_DEBUG, "topics.search", GN_F_ERR("err", err));
 }
 
-/* ---- Messages without a subscription: wait for a neighbour, publish, tell ---- */
+/* ---- Publishing without a subscription ---- */
 
-#define NEIGHBOUR_WAIT GN_SECONDS(4) /* after joining, for the first neighbour */
-#define POST_TIMEOUT GN_SECONDS(18)  /* for that on a slow network, and for capacity; `publish` waits 20 s */
-#define PUBLISH_RETRY GN_MS(20)      /* the neighbours are behind */
+#define NEIGHBOUR_WAIT GN_SECONDS(4) /* How long a message waits for the first neighbour after the topic was joined. \
+                                      */
+/* The longest that a message waits. It must be below the 20 s timeout of `ghostnet publish`. */
+#define POST_TIMEOUT GN_SECONDS(18)
+#define PUBLISH_RETRY GN_MS(20) /* The retry interval while neighbours are congested or the rate limit is reached. */
 #define POSTS_MAX 1024U
 
 static void end_post(struct gn_topics_post *p, enum gn_err err, size_t neighbours)
@@ -323,13 +332,15 @@ static void end_post(struct gn_topics_post *p, enum gn_err err, size_t neighbour
     fn(user, err, neighbours);
 }
 
-/* Publishes if it can be, or must be now. False: it goes on waiting. */
+/* Tries to publish a waiting message. Returns true if the post has finished, successfully or not, and false if it
+ * keeps waiting. */
 static bool publish_if_due(struct gn_topics_post *p)
 {
     struct gn_topics *t = p->topics;
     gn_time_us now = gn_os_clock_now();
     size_t neighbours = gn_gossip_neighbours(t->gossip, &p->target, NULL, 0);
-    /* A node that was in the topic before has had its time to find neighbours: perhaps there are none. */
+    /* The wait counts from the time of joining. If the node joined long ago and has no neighbours, waiting longer
+     * does not help. */
     const gn_time_us alone_until =
         gn_time_add(p->subscription->topic->joined_at, gn_time_min(stretch_timeout(t, NEIGHBOUR_WAIT), POST_TIMEOUT));
     if (neighbours == 0 && now < alone_until) {
@@ -397,7 +408,7 @@ static void topics_run_posts(struct gn_topics *t)
     struct gn_list_node *n = gn_list_first(&t->posts);
     while (n) {
         struct gn_topics_post *p = GN_CONTAINER_OF(n, struct gn_topics_post, node);
-        /* A callback that is told of an end may end others: from the front again. */
+        /* The callback of a finished post may cancel other posts, so restart from the head of the list. */
         n = p->due <= now && publish_if_due(p) ? gn_list_first(&t->posts) : gn_list_next(&t->posts, n);
     }
 }
@@ -408,14 +419,19 @@ static void topics_end_posts(struct gn_topics *t)
         end_post(GN_CONTAINER_OF(n, struct gn_topics_post, node), GN_E_CANCELLED, 0);
 }
 
-/* ---- Another node with this one's identity: a copy of the data folder that runs elsewhere.  Members take both for one
- * and talk with either, so much goes astray. Each announces itself in its topics, those of spaces too: a node that
- * finds an announcement of its own that it has not made asks at its address. Only a node with the key can answer. An
- * address that was ours is left out, since it may still lead back to us ---- */
+/* ---- Detecting a second node with the same identity ----
+ *
+ * If a copy of the data folder runs elsewhere, members treat both nodes as one and messages get lost. Each node
+ * announces itself in its topics, including the topics of spaces. A node that finds an announcement with its own id
+ * and a foreign address pings that address, and only a node with the same key can reply. Former addresses of this
+ * node are skipped, because they may still lead back to it.
+ */
 
-#define DUPLICATE_WARN_INTERVAL GN_MINUTES(10) /* it is told */
+#define DUPLICATE_WARN_INTERVAL GN_MINUTES(10) /* The shortest time between two warnings about a duplicate identity. \
+                                                */
 #define DUPLICATE_PING_TIMEOUT GN_SECONDS(3)
-#define DUPLICATE_ANNOUNCE_DELAY GN_SECONDS(3) /* clocks count in seconds, and differ */
+#define DUPLICATE_ANNOUNCE_DELAY GN_SECONDS(3) /* Allows for clock skew, and for timestamps that count whole seconds. \
+                                                */
 
 static bool is_known_own_addr(const struct gn_topics *t, const struct gn_addr *addr)
 {
@@ -448,12 +464,13 @@ static void on_duplicate_ping(void *data, const struct gn_op_event *event)
     t->duplicate_at = gn_os_clock_now();
     GN_LOG(t->config.log, GN_LOG_WARN, "identity.twice", GN_F_ADDR("addr", &addr),
            GN_F_STR("what", "another node is using this node's identity"));
-    if (topic) /* so that it finds us, too, and sees that this was not itself before its start */
+    /* Announce again, so that the other node finds a record that is newer than its own start and warns too. */
+    if (topic)
         topic->announce_at = gn_time_add(t->duplicate_at, DUPLICATE_ANNOUNCE_DELAY);
     topics_arm(t);
 }
 
-/* An announcement in a topic that this node's identity has signed. */
+/* Pings the address in `own`, an announcement signed with this node's key, if another node may have published it. */
 static void check_for_duplicate(struct gn_topics *t, const struct gn_topics_topic *topic, const struct gn_record *own)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -468,11 +485,12 @@ static void check_for_duplicate(struct gn_topics *t, const struct gn_topics_topi
     (void)!topics_begin_op(t, &ping, on_duplicate_ping);
 }
 
-#define LINGER GN_SECONDS(60) /* a topic without subscribers: it answers questions after a message for so long */
+/* How long a topic stays joined without subscribers, so that peers can still request recent messages. */
+#define LINGER GN_SECONDS(60)
 #define ISOLATION_CHECK_INTERVAL \
-    GN_SECONDS(6) /* without a neighbour: then its subscribers are told why, and when that changes */
+    GN_SECONDS(6) /* Subscribers are notified after a topic has had no neighbour for this long. */
 
-/* ---- Steps ----------------------------------------------------------------------------------------------------- */
+/* ---- Running the gossip engine ---- */
 
 static void run_gossip_effect(struct gn_topics *t, const struct gn_gossip_effect *fx)
 {
@@ -491,11 +509,11 @@ static void run_gossip_effect(struct gn_topics *t, const struct gn_gossip_effect
         topic = topics_find(t, &fx->topic);
         if (topic && fx->on)
             topics_announce(t, topic);
-        return; /* off: the record expires soon */
+        return; /* An announcement is never withdrawn, because its record expires soon. */
     case GN_GOSSIP_FX_DELIVER:
     case GN_GOSSIP_FX_UP:
     case GN_GOSSIP_FX_DOWN:
-        return; /* notify_subscribers() */
+        return; /* notify_subscribers handles these effects. */
     }
 }
 
@@ -510,7 +528,7 @@ static void free_ended(struct gn_topics *t, struct gn_topics_topic *topic)
     }
 }
 
-/* Subscribers may come and go while they are told. */
+/* Passes a message or a neighbour change to the topic's subscribers. Their callbacks may subscribe and unsubscribe. */
 static void notify_subscribers(struct gn_topics *t, const struct gn_gossip_effect *fx)
 {
     struct gn_topics_topic *topic = topics_find(t, &fx->topic);
@@ -530,7 +548,8 @@ static void notify_subscribers(struct gn_topics *t, const struct gn_gossip_effec
     free_ended(t, topic);
 }
 
-/* What a step wants done is done at once; a callback may ask for more steps, whose news come after. */
+/* Delivers the notifications in the outbox to the subscribers. Their callbacks may run further steps of the engine.
+ * Those steps write to the second outbox, which keeps the notifications in order. */
 static void deliver_notifications(struct gn_topics *t)
 {
     if (t->notifying)
@@ -550,7 +569,7 @@ static void deliver_notifications(struct gn_topics *t)
     t->notifying = false;
 }
 
-/* One step, with all that comes of it. */
+/* Passes one input to the gossip engine, executes the effects, notifies the subscribers and sets the timer. */
 static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
 {
     in->now = gn_os_clock_now();
@@ -558,7 +577,7 @@ static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
     gn_gossip_set_patience(t->gossip, stretch_timeout(t, GN_SECONDS(1)));
     struct gn_gossip_outbox *outbox = t->outboxes[t->filling];
     enum gn_err err = gn_gossip_step(t->gossip, outbox, in);
-    if (t->executing) /* the loop below goes on with it */
+    if (t->executing) /* This call is nested, and the loop in the outer call executes the new effects. */
         return err;
     t->executing = true;
     while (t->executed < gn_gossip_outbox_len(outbox)) {
@@ -572,7 +591,7 @@ static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
     return err;
 }
 
-/* ---- Time ------------------------------------------------------------------------------------------------------ */
+/* ---- Timer ---- */
 
 static void topic_leave(struct gn_topics *t, struct gn_topics_topic *topic)
 {
@@ -584,7 +603,8 @@ static void topic_leave(struct gn_topics *t, struct gn_topics_topic *topic)
     gn_alloc_free(t->config.alloc, topic);
 }
 
-/* Subscribers may come and go here, too, and publish. */
+/* Notifies the subscribers if the reason why the topic has no neighbours has changed. Their callbacks may subscribe,
+ * unsubscribe and publish. */
 static void check_isolation(struct gn_topics *t, struct gn_topics_topic *topic)
 {
     const enum gn_topics_alone why = topics_why_alone(t, topic);
@@ -619,7 +639,8 @@ static void on_timer(uv_timer_t *timer)
     GN_LIST_FOR_SAFE (n, after, &t->topics) {
         struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
         if (topic->announce_at <= now) {
-            topics_search(t, &topic->target); /* what is announced now takes the place of a twin's */
+            /* Search first, because the new announcement replaces that of a node with the same identity. */
+            topics_search(t, &topic->target);
             topics_announce(t, topic);
         }
         if (topic->check_at <= now)
@@ -668,7 +689,7 @@ void gn_topics_target(const struct gn_topics *t, struct gn_id *out, struct gn_sl
     gn_hash_pieces(out->b, sizeof out->b, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
 }
 
-/* The topic, joined. */
+/* Stores the topic for `target` in *out, and joins the topic first if necessary. */
 static enum gn_err ensure_topic(struct gn_topics *t, struct gn_topics_topic **out, const struct gn_id *target,
                                 struct gn_slice name)
 {
@@ -712,13 +733,13 @@ enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscripti
         return err;
     struct gn_topics_subscription *s = gn_alloc_zeroed(t->config.alloc, 1, sizeof *s);
     if (!s)
-        return GN_E_NO_MEMORY; /* the topic is left in a while */
+        return GN_E_NO_MEMORY; /* The timer leaves the topic later if it has no subscribers. */
     *s = (struct gn_topics_subscription){.topic = topic, .topics = t, .listener = listener, .data = data};
     gn_list_push_back(&topic->subscriptions, &s->node);
     topic->subscribers++;
     *out = s;
     if (listener->alone) {
-        topic->alone = GN_TOPICS_NOT_ALONE; /* a subscriber that comes later is told, too */
+        topic->alone = GN_TOPICS_NOT_ALONE; /* Reset the reason, so that it is reported to the new subscriber too. */
         topic->check_at = gn_time_add(gn_os_clock_now(), ISOLATION_CHECK_INTERVAL);
         topics_arm(t);
     }
@@ -752,7 +773,7 @@ enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, s
 void gn_topics_network_changed(struct gn_topics *t)
 {
     struct gn_gossip_input in = {.type = GN_GOSSIP_IN_NET_CHANGED};
-    GN_LIST_FOR (n, &t->topics) { /* The published records name the old addresses. */
+    GN_LIST_FOR (n, &t->topics) { /* Announce again soon, because the published records contain the old addresses. */
         struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
         topic->announce_failed = 0;
         topic->announce_at = gn_time_min(topic->announce_at, gn_time_add(gn_os_clock_now(), RETRY_FIRST));
@@ -760,7 +781,7 @@ void gn_topics_network_changed(struct gn_topics *t)
     (void)topics_step(t, &in);
 }
 
-/* ---- Life ------------------------------------------------------------------------------------------------------ */
+/* ---- Startup and shutdown ---- */
 
 static enum gn_err on_stream_input(void *owner, struct gn_gossip_input *in)
 {
@@ -794,7 +815,7 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
         gn_alloc_free(config->alloc, t);
         return GN_E_NO_MEMORY;
     }
-    (void)uv_timer_init(config->loop, t->timer); /* cannot fail */
+    (void)uv_timer_init(config->loop, t->timer); /* uv_timer_init cannot fail. */
     t->timer->data = t;
     const struct gn_topic_streams_config streams = {.alloc = config->alloc,
                                                     .log = config->log,
@@ -836,7 +857,7 @@ void gn_topics_close(struct gn_topics *t)
     gn_alloc_free(t->config.alloc, t);
 }
 
-/* ---- Looking in ------------------------------------------------------------------------------------------------ */
+/* ---- Accessors ---- */
 
 const struct gn_gossip *gn_topics_gossip(const struct gn_topics *t)
 {

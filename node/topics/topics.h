@@ -1,10 +1,11 @@
-/* node/topics/topics.h - gossip topics of this node: subscribers, messages, and the streams between neighbours.
+/* node/topics/topics.h - publish and subscribe on gossip topics.
  *
- * Life: gn_topics_new .. gn_topics_close; borrows host, loop, log, crypto. Threads: the loop's. Purity: none.
+ * The service runs the gossip engine (overlay/gossip) on a host. It carries the frames of all topics over one QUIC
+ * stream per peer and direction, and finds the members of a topic through the DHT. The node joins a topic at the
+ * first subscription or post, and leaves it a minute after the last one has ended.
  *
- * Drives overlay/gossip: carries its frames on QUIC (one stream each way and peer, all topics together), searches and
- * announces members in the DHT, tells subscribers. A topic is joined with its first subscriber and left some time after
- * its last one; a node that publishes without listening is a member for that time, too.
+ * All pointers in the configuration must stay valid until gn_topics_close. All functions must be called on the event
+ * loop's thread.
  */
 #ifndef GN_NODE_TOPICS_TOPICS_H
 #define GN_NODE_TOPICS_TOPICS_H
@@ -15,79 +16,96 @@
 #include "node/host/host.h"
 #include "overlay/gossip/gossip.h"
 
-#define GN_TOPICS_NAME_MAX 255U /* bytes of UTF-8 */
+#define GN_TOPICS_NAME_MAX 255U /* The maximum length of a topic name, in bytes of UTF-8. */
 
 struct gn_topics;
 struct gn_topics_subscription;
 
 struct gn_topics_config {
     uv_loop_t *loop;
-    struct gn_host *host; /* with links */
+    struct gn_host *host; /* The host must have QUIC enabled (`links` in its configuration). */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    const struct gn_crypto *crypto; /* signs as this node */
+    const struct gn_crypto *crypto; /* Signs messages with this node's identity key. */
     uint8_t net_id[16];
-    bool allow_private; /* as in struct gn_overlay_config */
-    gn_wall_s epoch;    /* each start of this node has a later one; 0: not known */
+    bool allow_private; /* Should have the same value as `allow_private` in the host's struct gn_overlay_config. */
+    gn_wall_s epoch;    /* A time that increases with every start of this node, or 0 if it is unknown. */
 };
 
-/* Why a topic has no neighbour. */
+/* The reason why a topic has no neighbours. */
 enum gn_topics_alone {
-    GN_TOPICS_NOT_ALONE, /* it has, or it is too early to say */
-    GN_TOPICS_OFFLINE,   /* this node knows no other */
-    GN_TOPICS_NOBODY,    /* the DHT names no other member */
-    GN_TOPICS_SILENT,    /* members were found, and none answers */
-    GN_TOPICS_REFUSED,   /* members answer, and will not have us for a neighbour */
+    GN_TOPICS_NOT_ALONE, /* The topic has neighbours, or the reason is not known yet. */
+    GN_TOPICS_OFFLINE,   /* This node's routing table is empty. */
+    GN_TOPICS_NOBODY,    /* The DHT lists no other member of the topic. */
+    GN_TOPICS_SILENT,    /* Members were found, but none of them responds. */
+    GN_TOPICS_REFUSED,   /* Members respond, but do not accept this node as a neighbour. */
 };
 
-/* What a subscriber hears; any may be NULL. Inside of them all functions of this file may be called. */
+/* The callbacks of a subscriber. Each may be NULL. A callback may subscribe, unsubscribe and publish. */
 struct gn_topics_listener {
-    void (*message)(void *data, const struct gn_gossip_message *message); /* our own ones, too; borrowed */
-    /* A neighbour in the topic came or went: a peer to compare notes with. Those that are there already are told by
-     * gn_gossip_neighbours. */
+    /* Receives each message, including this node's own. The message is valid only during the call. */
+    void (*message)(void *data, const struct gn_gossip_message *message);
+    /* Called when a neighbour in the topic is added (`up` is true) or removed. Use gn_gossip_neighbours to list the
+     * neighbours that existed before the subscription. */
     void (*neighbour)(void *data, const struct gn_contact *peer, bool up);
-    /* After some seconds without a neighbour, and when the reason changes; it is over with the first neighbour. */
+    /* Called after the topic has had no neighbour for several seconds, and again when the reason changes. The
+     * condition ends when `neighbour` reports a new neighbour. */
     void (*alone)(void *data, enum gn_topics_alone why);
 };
 
 struct gn_topics_info {
-    const char *name; /* "" when it was joined by its target */
+    const char *name; /* The topic's name, or an empty string if the topic was joined by its id alone. */
     size_t subscribers;
     struct gn_gossip_topic_info gossip;
 };
 
 GN_MUST_CHECK enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config *config);
-/* Leaves all topics; subscriptions end without a word. Before gn_host_close. */
+/* Leaves all topics and frees `t`, which may be NULL. Subscriptions end without a callback, and pending posts fail
+ * with GN_E_CANCELLED. Call this before gn_host_close. */
 void gn_topics_close(struct gn_topics *t);
 
-/* The target of a topic of this name in our network: BLAKE2b-256("ghostnet/1 topic" | net_id | name). */
+/* Computes the id of the topic `name` in this network, which is BLAKE2b-256("ghostnet/1 topic" | net_id | name). */
 void gn_topics_target(const struct gn_topics *t, struct gn_id *out, struct gn_slice name);
-/* Joins if need be. name is copied, may be empty; listener is borrowed until unsubscribed. FULL: too many topics.
- * LIMIT: the name is too long. NO_MEMORY. */
+/* Subscribes to the topic with the id `target`, and joins the topic if necessary. `name` is copied and may be empty.
+ * `listener` must stay valid until gn_topics_unsubscribe.
+ *
+ * Returns GN_E_FULL if the node has joined too many topics, GN_E_LIMIT if `name` is longer than GN_TOPICS_NAME_MAX,
+ * or GN_E_NO_MEMORY.
+ */
 GN_MUST_CHECK enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscription **out,
                                               const struct gn_id *target, struct gn_slice name,
                                               const struct gn_topics_listener *listener, void *data);
 void gn_topics_unsubscribe(struct gn_topics_subscription *s);
-/* To a topic that we are in, at once. Copies. LIMIT: longer than GN_GOSSIP_MESSAGE_MAX. NOT_FOUND: not joined. AGAIN:
- * a neighbour is behind, or this node has published more than 900 messages a second; try again soon. */
+/* Publishes a copy of `data` immediately to a topic that the node has joined.
+ *
+ * Returns GN_E_LIMIT if `data` is longer than GN_GOSSIP_MESSAGE_MAX, and GN_E_NOT_FOUND if the topic is not joined.
+ * Returns GN_E_AGAIN if a neighbour is congested or the node has published more than 900 messages per second. In
+ * that case, try again shortly.
+ */
 GN_MUST_CHECK enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, struct gn_slice data);
 
-/* Told once, from the loop: it was published, and `neighbours` got it. CANCELLED: the node ends. */
+/* Receives the result of gn_topics_post, exactly once, from the event loop. `neighbours` is the number of neighbours
+ * that the topic had when the message was published. `err` is GN_E_CANCELLED if the service was closed first. */
 typedef void (*gn_topics_posted_fn)(void *data, enum gn_err err, size_t neighbours);
 struct gn_topics_post;
-/* Joins if need be, waits for the first neighbour (4 s, or up to 18 s on a slow network) and for capacity, then
- * publishes. Copies. *post is for gn_topics_post_cancel until `fn` was called. Errors as both above, FULL also when too
- * many wait; then fn is not called. */
+/* Publishes a copy of `data` to the topic `name`, without needing a subscription. Joins the topic if necessary, and
+ * waits for the first neighbour (4 s, or up to 18 s on a slow network) and for sending capacity. *post is valid
+ * until `fn` is called.
+ *
+ * Returns GN_E_LIMIT if `data` is longer than GN_GOSSIP_MESSAGE_MAX, GN_E_FULL if 1,024 posts are waiting, or an
+ * error of gn_topics_subscribe. After an error, `fn` is not called.
+ */
 GN_MUST_CHECK enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_post **post, struct gn_slice name,
                                          struct gn_slice data, gn_topics_posted_fn fn, void *user);
-/* The result is not wanted any more: fn is not called. */
+/* Discards a post that is still waiting. Its message is not published and its callback is not called. */
 void gn_topics_post_cancel(struct gn_topics_post *post);
 
 void gn_topics_network_changed(struct gn_topics *t);
 
-/* ---- Looking in ---- */
+/* ---- Accessors ---- */
 const struct gn_gossip *gn_topics_gossip(const struct gn_topics *t);
-/* Topic number i; false: there are fewer. Borrowed until the loop goes on. */
+/* Fills `out` with the state of the joined topic at index `i`. Returns false if there is no such topic. The pointers
+ * in `out` are valid until control returns to the event loop. */
 bool gn_topics_at(const struct gn_topics *t, struct gn_topics_info *out, size_t i);
 
 #endif

@@ -1,4 +1,4 @@
-/* node/traversal/dual_stack.c - the announcement of a dual-stack relay, and the lookup of such relays. */
+/* node/traversal/dual_stack.c - announces a dual-stack relay in the DHT, and looks up such relays. */
 #include "node/traversal/dual_stack.h"
 
 #include <sodium.h>
@@ -6,7 +6,8 @@
 #include "overlay/msg/record.h"
 
 #define KEY_TEXT "ghostnet/dual-stack-relay"
-#define FIRST_INTERVAL GN_SECONDS(2) /* doubled after each operation, because the table grows after a start */
+/* The interval doubles after each operation. Early retries help while the routing table is still growing. */
+#define FIRST_INTERVAL GN_SECONDS(2)
 #define LONGEST_INTERVAL GN_MINUTES(20)
 #define ANNOUNCE_FOR_S 3600U
 
@@ -24,7 +25,7 @@ static const struct gn_addr *find_public_addr(const struct gn_addr *addrs, size_
     return NULL;
 }
 
-/* A new relay replaces the oldest one when the list is full. */
+/* Adds or updates a relay. If the list is full, the new relay replaces the oldest one. */
 static void add_relay(struct gn_dual_stack *d, const struct gn_contact *relay)
 {
     for (size_t i = 0; i < d->relays_len; i++)
@@ -54,7 +55,8 @@ static void on_event(void *data, const struct gn_op_event *ev)
         add_relay(d, &(struct gn_contact){.id = r.owner, .addr = d->family == GN_ADDR_V4 ? *v4 : *v6});
 }
 
-/* Starts over when the node gains or loses an address family, or stops being a server. */
+/* Decides whether this node announces itself or searches for relays. The state is reset when the node gains or loses
+ * an address family, or stops being a DHT server. */
 static void update_role(struct gn_dual_stack *d, bool relaying)
 {
     struct gn_addr addrs[GN_HOST_ADDRS_MAX];

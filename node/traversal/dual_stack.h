@@ -1,9 +1,9 @@
-/* node/traversal/dual_stack.h - finds relays that have both IPv4 and IPv6, for a server that has only one of them.
+/* node/traversal/dual_stack.h - finds relays that have both IPv4 and IPv6, for a DHT server that has only one of
+ * them.
  *
- * Life: gn_dual_stack_init; the memory must stay valid until the host has closed. Threads: the loop's. Purity: none.
- *
- * A server needs no relay, except to be reached by nodes of the address family that it lacks. Relays with both families
- * announce themselves as providers of a fixed key (docs/reference/protocol.md, "How to reach a node").
+ * A server needs a relay only to be reached by nodes of the address family that it lacks. Relays with both families
+ * announce themselves as providers of a fixed key (docs/reference/protocol.md, "How to reach a node"). The struct
+ * must stay valid until the host has closed.
  */
 #ifndef GN_NODE_TRAVERSAL_DUAL_STACK_H
 #define GN_NODE_TRAVERSAL_DUAL_STACK_H
@@ -16,21 +16,21 @@ struct gn_dual_stack {
     struct gn_host *host;
     const struct gn_crypto *crypto;
     struct gn_id key;
-    uint8_t family; /* the only public address family of this server; NONE if no relay is needed */
-    bool announces; /* this node is a relay with both families */
-    bool running;   /* an announcement or a lookup is in progress */
+    uint8_t family; /* This server's only public address family, or GN_ADDR_NONE if it needs no dual-stack relay. */
+    bool announces; /* True if this node is a relay with both address families. */
+    bool running;   /* True while an announcement or a lookup is in progress. */
     gn_time_us next_at, interval;
     struct gn_contact relays[GN_DUAL_STACK_RELAYS_MAX];
     size_t relays_len, relays_next;
 };
 
-/* Borrows host and crypto. */
+/* Initializes `d`, which keeps the pointers `host` and `crypto`. */
 void gn_dual_stack_init(struct gn_dual_stack *d, struct gn_host *host, const struct gn_crypto *crypto);
-/* Announces this node or looks for relays when that is due. Call it about once a second. */
+/* Announces this node or looks up relays when that is due. Call this about once a second. */
 void gn_dual_stack_tick(struct gn_dual_stack *d, bool relaying, gn_time_us now);
 /* Returns true if this server has a single address family and knows a relay with both. */
 bool gn_dual_stack_needs_relay(const struct gn_dual_stack *d);
-/* Fills at most cap of those relays, with addresses that this node can dial, and returns their number. */
+/* Fills `out` with at most `cap` dual-stack relays, at addresses that this node can dial, and returns their number. */
 size_t gn_dual_stack_relays(const struct gn_dual_stack *d, struct gn_contact *out, size_t cap);
 
 #endif

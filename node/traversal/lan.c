@@ -1,4 +1,4 @@
-/* node/traversal/lan.c - a Multicast DNS engine on each link of the LAN, and a query to each node that they find. */
+/* node/traversal/lan.c - runs an mDNS engine on each LAN interface, and queries each node that it discovers. */
 #include "node/traversal/lan.h"
 
 #include <errno.h>
@@ -12,9 +12,9 @@
 #include "node/traversal/os_multicast.h"
 #include "transport/mdns/txt_record.h"
 
-#define DATAGRAM_MAX 9000U /* RFC 6762 section 17 */
-#define READS_MAX 32U      /* datagrams of one link before others have their turn */
-#define DIALS_PER_S 1U     /* a malicious node that invents neighbours has us write this often into our own LAN */
+#define DATAGRAM_MAX 9000U /* The largest mDNS packet (RFC 6762, section 17). */
+#define READS_MAX 32U      /* The most datagrams to read from one socket in one loop iteration. */
+#define DIALS_PER_S 1U     /* Limits the queries that a node can trigger by announcing fake neighbours. */
 #define DIALS_BURST GN_TRAVERSAL_NEIGHBOURS_MAX
 #define RETRY_MS 30000U
 #define TRIES_MAX 5U
@@ -27,16 +27,16 @@ struct link {
     struct gn_multicast_link where;
     struct gn_mdns engine;
     uint8_t datagram[DATAGRAM_MAX];
-    int fds[FAMILIES]; /* -1: none */
+    int fds[FAMILIES]; /* One socket per address family, or -1 if that family is not used. */
     uv_poll_t polls[FAMILIES];
     uv_timer_t timer;
-    unsigned handles; /* that are not closed yet */
+    unsigned handles; /* The number of libuv handles that are not closed yet. */
 };
 
 struct neighbour {
-    struct gn_contact contact; /* with the address that is asked */
+    struct gn_contact contact; /* The neighbour's id, and the LAN address at which it is queried. */
     const struct link *link;
-    unsigned tries; /* that were not answered */
+    unsigned tries; /* The number of consecutive queries without a response. */
     bool answered;
 };
 
@@ -50,7 +50,7 @@ struct gn_traversal_lan {
     struct gn_ratelimit dials;
     uv_timer_t retry;
     bool closing;
-    unsigned refs; /* by its timer, links and queries: freed at 0 */
+    unsigned refs; /* One reference for the retry timer, for each interface and for each running query. */
 };
 
 static void release_lan(struct gn_traversal_lan *l)
@@ -93,14 +93,15 @@ static void on_dialled(void *data, const struct gn_op_event *ev)
     release_lan(l);
 }
 
-/* A node that is alone joins through it; others only take it into their table. */
+/* Queries a discovered neighbour. If the routing table is empty, the node joins the network through the neighbour.
+ * Otherwise a ping is enough to add it to the table. */
 static void dial_neighbour(struct gn_traversal_lan *l, const struct gn_contact *to)
 {
     const bool alone = gn_overlay_peers_len(gn_host_overlay(l->config.host)) == 0;
     gn_op_id op = 0;
     struct dial *d =
         gn_ratelimit_take(&l->dials, 1, gn_os_clock_now()) ? gn_alloc_zeroed(l->config.alloc, 1, sizeof *d) : NULL;
-    if (!d) /* it is tried again */
+    if (!d) /* The retry timer queries this neighbour later. */
         return;
     *d = (struct dial){.lan = l, .to = *to};
     const struct gn_command command = {.type = alone ? GN_CMD_BOOTSTRAP : GN_CMD_PING, .contact = *to};
@@ -148,9 +149,9 @@ static void add_neighbour(struct link *link, const struct gn_mdns_neighbour *who
     gn_addr_zone_pack(&record.addrs[at], link->where.index);
     struct neighbour *n = find_neighbour(l, &record.id);
     if (n && n->answered && gn_addr_eq(&n->contact.addr, &record.addrs[at]))
-        return; /* on another link, too */
+        return; /* The neighbour is already known at this address, possibly through another interface. */
     if (!n && l->neighbours_len == GN_TRAVERSAL_NEIGHBOURS_MAX)
-        return; /* enough to join through */
+        return; /* The list is full, and that many neighbours are enough to join the network. */
     if (!n)
         n = &l->neighbours[l->neighbours_len++];
     *n = (struct neighbour){.contact = {.id = record.id, .addr = record.addrs[at]}, .link = link};
@@ -185,7 +186,7 @@ size_t gn_traversal_lan_neighbours(const struct gn_traversal_lan *l, struct gn_c
     return len;
 }
 
-/* ---- A link ---- */
+/* ---- One network interface ---- */
 
 static void send_all(const struct link *link, const uint8_t *data, size_t len)
 {
@@ -224,12 +225,12 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     const int fd = link->fds[poll - link->polls];
     size_t len = 1;
     (void)events;
-    if (status < 0) /* an error is pending, and libuv has stopped the handle; reading takes the error */
+    if (status < 0) /* libuv stops the handle when the socket has an error. The next read clears the error. */
         (void)uv_poll_start(poll, UV_READABLE, on_readable);
     for (unsigned i = 0; i < READS_MAX && len > 0; i++) {
         uint16_t port = 0;
         len = gn_multicast_receive(fd, link->datagram, sizeof link->datagram, &port);
-        if (len > 0 && port == GN_MDNS_PORT) /* RFC 6762 section 11 */
+        if (len > 0 && port == GN_MDNS_PORT) /* Accept only packets from the mDNS port (RFC 6762). */
             gn_mdns_receive(&link->engine, link->datagram, len, gn_os_clock_now());
     }
     step_mdns_link(link);
@@ -259,7 +260,7 @@ static void close_link(struct link *link)
     uv_close((uv_handle_t *)&link->timer, on_link_closed);
 }
 
-/* What others may dial on this link: the addresses that we listen on. */
+/* Fills `record` with the addresses on this interface at which the host is listening. */
 static void choose_addrs(struct gn_txt_record *record, const struct gn_multicast_link *where,
                          const struct gn_host *host)
 {
@@ -278,7 +279,7 @@ static void choose_addrs(struct gn_txt_record *record, const struct gn_multicast
         }
 }
 
-/* One port is told: an address with another one cannot be. */
+/* Removes the addresses whose port differs from the first one, because an SRV record holds only one port. */
 static void keep_one_port(struct gn_txt_record *record)
 {
     size_t len = 0;
@@ -310,7 +311,8 @@ static bool set_up_engine(struct link *link)
     return true;
 }
 
-/* Sockets of the families in which others can dial us. */
+/* Opens an mDNS socket for each address family that is announced on the interface. Returns false if no socket is
+ * open. */
 static bool open_sockets(struct link *link)
 {
     bool open = false;
@@ -354,7 +356,7 @@ static void open_link(struct gn_traversal_lan *l, const struct gn_multicast_link
     step_mdns_link(link);
 }
 
-/* ---- The network ---- */
+/* ---- Network changes, startup and shutdown ---- */
 
 static bool is_same_link(const struct gn_multicast_link *a, const struct gn_multicast_link *b)
 {

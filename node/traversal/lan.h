@@ -1,10 +1,9 @@
-/* node/traversal/lan.h - finds nodes of our network in the same LAN, and lets them find us: no seed is needed there.
+/* node/traversal/lan.h - discovers nodes of the same network on the LAN with mDNS, so that they need no bootstrap
+ * node.
  *
- * Life: gn_traversal_local_new .. gn_traversal_local_close, before the host closes. Threads: the loop's. Purity: none.
- *
- * Multicast DNS on each interface that we listen on (transport/mdns/mdns.h). Nothing is sent, and no group is joined,
- * by a node that listens on loopback only, nor on interfaces with a public IPv4 address: there the neighbours are
- * strangers. A node that is found gets one sealed query, at an address of that LAN and no other.
+ * The service runs mDNS (transport/mdns/mdns.h) on each interface that the host listens on. It skips loopback, and
+ * it skips interfaces with a public IPv4 address, where the neighbours are untrusted. A discovered node is queried
+ * only at an address on that LAN. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_TRAVERSAL_LAN_H
 #define GN_NODE_TRAVERSAL_LAN_H
@@ -22,22 +21,22 @@ struct gn_traversal_lan;
 
 struct gn_traversal_lan_config {
     uv_loop_t *loop;
-    struct gn_host *host; /* borrowed until closed */
+    struct gn_host *host; /* Must stay open until gn_traversal_lan_close. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     uint8_t net_id[16];
-    bool own_network; /* it has a key: only members can read what we say */
+    bool own_network; /* True if the network has a key. Only members can then read the announcements. */
 };
 
-/* Without any interface to listen on it waits for one. */
+/* Starts LAN discovery. If no interface is suitable yet, discovery starts after a later network change. */
 GN_MUST_CHECK enum gn_err gn_traversal_lan_new(struct gn_traversal_lan **out,
                                                const struct gn_traversal_lan_config *config);
-/* Other addresses or interfaces. */
+/* Reads the interfaces again, and starts or stops mDNS on those that have changed. */
 void gn_traversal_lan_network_changed(struct gn_traversal_lan *l);
-/* The nodes in the LAN that have answered. Returns how many. */
+/* Fills `out` with the LAN neighbours that have responded, and returns their number. */
 size_t gn_traversal_lan_neighbours(const struct gn_traversal_lan *l,
                                    struct gn_contact out[GN_TRAVERSAL_NEIGHBOURS_MAX]);
-/* Says goodbye. NULL is fine. */
+/* Sends mDNS goodbye packets and stops discovery. Call this before the host is closed. `l` may be NULL. */
 void gn_traversal_lan_close(struct gn_traversal_lan *l);
 
 #endif

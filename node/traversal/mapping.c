@@ -5,12 +5,14 @@
 
 struct gn_traversal_mapping {
     struct gn_traversal_mapping_config config;
-    struct gn_uv_portmap *portmap; /* NULL: the node does not listen on IPv4 */
+    struct gn_uv_portmap *portmap; /* NULL if the node does not listen on IPv4. */
     struct gn_portmap_news news;
-    struct gn_addr offered; /* family NONE: none */
+    /* The external address that was offered to the host. The family is GN_ADDR_NONE if there is none. */
+    struct gn_addr offered;
 };
 
-/* A mapping is worth nothing until a peer got through: the host has others dial it. */
+/* Offers the mapped address to the host and withdraws the previous one. The host advertises the address only after a
+ * dial-back has confirmed that the mapping works. */
 static void offer_mapped_addr(struct gn_traversal_mapping *m)
 {
     static const struct gn_addr none = {.family = GN_ADDR_NONE};
@@ -97,10 +99,10 @@ void gn_traversal_mapping_network_changed(struct gn_traversal_mapping *m)
         if (m->portmap)
             gn_uv_portmap_close(m->portmap, NULL, NULL);
         const enum gn_err err = open_portmap(m);
-        if (err) /* the next change of the network tries again */
+        if (err) /* The next network change tries again. */
             GN_LOG(m->config.log, GN_LOG_WARN, "portmap.no_service", GN_F_ERR("err", err));
     }
-    offer_mapped_addr(m); /* there may be a way out now */
+    offer_mapped_addr(m); /* The host refuses the address while it has no default route, so offer it again. */
 }
 
 void gn_traversal_mapping_seen(struct gn_traversal_mapping *m, const struct gn_addr *seen)

@@ -1,9 +1,8 @@
-/* node/traversal/mapping.h - the home router passes the node's UDP port on, and others are told once they got through.
+/* node/traversal/mapping.h - asks the router to forward the node's UDP port, and offers the mapped address to the
+ * host.
  *
- * Life: gn_traversal_mapping_new .. gn_traversal_mapping_close, before the host closes. Threads: the loop's (UPnP has
- * one of its own). Purity: none. Protocols and times: transport/nat/portmap/portmap.h.
- *
- * A node that listens on loopback, or under a public address, asks no router.
+ * A node that listens on loopback or on a public address requests no mapping. transport/nat/portmap/portmap.h
+ * describes the protocols and timeouts. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_TRAVERSAL_MAPPING_H
 #define GN_NODE_TRAVERSAL_MAPPING_H
@@ -19,21 +18,21 @@ struct gn_traversal_mapping;
 
 struct gn_traversal_mapping_config {
     uv_loop_t *loop;
-    struct gn_host *host; /* borrowed until closed */
+    struct gn_host *host; /* Must stay open until gn_traversal_mapping_close. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
 };
 
-/* NO_MEMORY, DESCRIPTORS, SYSTEM. */
+/* Starts to request a port mapping. Returns GN_E_NO_MEMORY, GN_E_DESCRIPTORS or GN_E_SYSTEM on failure. */
 GN_MUST_CHECK enum gn_err gn_traversal_mapping_new(struct gn_traversal_mapping **out,
                                                    const struct gn_traversal_mapping_config *config);
 void gn_traversal_mapping_network_changed(struct gn_traversal_mapping *m);
-/* Most peers see us at another address than before. A provider's new lease changes the router's and nothing on this
- * machine: only this tells it. */
+/* Reports a change of the address at which most peers see this node, and renews a mapping that no longer matches.
+ * This is the only sign that the router has received a new public address. */
 void gn_traversal_mapping_seen(struct gn_traversal_mapping *m, const struct gn_addr *seen);
-/* What the router has said. Returns whether other nodes got through to news->external. */
+/* Fills `news` with the router's latest response. Returns true if a peer has reached this node at `news->external`. */
 bool gn_traversal_mapping_status(const struct gn_traversal_mapping *m, struct gn_portmap_news *news);
-/* Removes the mapping from the router, which goes on for three seconds at most. NULL is fine. */
+/* Frees `m`, which may be NULL. The mapping is removed from the router in the background, within three seconds. */
 void gn_traversal_mapping_close(struct gn_traversal_mapping *m);
 
 #endif

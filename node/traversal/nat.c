@@ -8,15 +8,16 @@
 
 struct gn_traversal_nat {
     struct gn_traversal_nat_config config;
-    struct gn_traversal_lan *lan;         /* NULL: not wanted */
-    struct gn_traversal_mapping *mapping; /* the same */
-    struct gn_traversal_stun *stun;       /* the same */
-    struct gn_addr seen;                  /* where most peers see us; family NONE: not known */
-    enum gn_traversal_nat_kind kind;      /* told last */
+    struct gn_traversal_lan *lan;         /* NULL if LAN discovery is disabled. */
+    struct gn_traversal_mapping *mapping; /* NULL if port mapping is disabled. */
+    struct gn_traversal_stun *stun;       /* NULL if no STUN server is configured. */
+    /* The address at which most peers see this node. The family is GN_ADDR_NONE if it is unknown. */
+    struct gn_addr seen;
+    enum gn_traversal_nat_kind kind; /* The NAT type at the previous poll, so that only changes are logged. */
     uv_timer_t timer;
 };
 
-/* ---- What was found ---- */
+/* ---- Reporting ---- */
 
 const char *gn_traversal_nat_kind_name(enum gn_traversal_nat_kind kind)
 {
@@ -34,11 +35,12 @@ static enum gn_traversal_nat_kind find_kind(const struct gn_traversal_nat *n)
     return type->mapping == GN_NAT_INDEPENDENT ? GN_TRAVERSAL_NAT_INDEPENDENT : GN_TRAVERSAL_NAT_DEPENDENT;
 }
 
-/* The router has no public address, or another one than peers see. */
+/* Returns true if there is a carrier-grade NAT, because the router's external address is private or differs from the
+ * address that peers see. */
 static bool is_behind_carrier(const struct gn_traversal_nat *n, const struct gn_portmap_news *news)
 {
     struct gn_addr seen = gn_overlay_observed(gn_host_overlay(n->config.host));
-    if (seen.family != GN_ADDR_V4) /* each sees another port, or they use IPv6 */
+    if (seen.family != GN_ADDR_V4) /* Peers disagree on the port or use IPv6, so use the latest IPv4 observation. */
         seen = gn_host_nat_type(n->config.host)->last[0].addr;
     return news->state == GN_PORTMAP_CARRIER_NAT ||
            (news->state == GN_PORTMAP_MAPPED && seen.family == GN_ADDR_V4 && !gn_addr_same_ip(&seen, &news->external));
@@ -69,7 +71,7 @@ static void log_nat_kind(struct gn_traversal_nat *n)
     n->kind = kind;
 }
 
-/* ---- Life ---- */
+/* ---- Startup and shutdown ---- */
 
 static void on_timer(uv_timer_t *timer)
 {

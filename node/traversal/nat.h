@@ -1,6 +1,6 @@
-/* node/traversal/nat.h - what a node does about the network around it, and what it has found there.
+/* node/traversal/nat.h - runs LAN discovery, port mapping and STUN, and reports their findings.
  *
- * Life: gn_traversal_nat_new .. gn_traversal_nat_close, before the host closes. Threads: the loop's. Purity: none.
+ * All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_TRAVERSAL_NAT_H
 #define GN_NODE_TRAVERSAL_NAT_H
@@ -12,48 +12,52 @@ struct gn_traversal_nat;
 
 struct gn_traversal_nat_config {
     uv_loop_t *loop;
-    struct gn_host *host; /* borrowed until closed */
+    struct gn_host *host; /* Must stay open until gn_traversal_nat_close. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     uint8_t net_id[16];
-    bool own_network;        /* it has a key */
-    bool mdns;               /* look for nodes in the LAN */
-    bool portmap;            /* ask the router for a port mapping */
-    const char *const *stun; /* HOST:PORT of servers of the owner's; the strings are borrowed until closed */
+    bool own_network; /* True if the network is protected by a key. */
+    bool mdns;        /* Enables the discovery of nodes on the LAN. */
+    bool portmap;     /* Enables requests to the router for a port mapping. */
+    /* The STUN servers, as HOST:PORT. The strings must stay valid until gn_traversal_nat_close. */
+    const char *const *stun;
     size_t stun_len;
 };
 
 enum gn_traversal_nat_kind {
-    GN_TRAVERSAL_NAT_UNKNOWN,     /* not enough peers in different networks have answered */
-    GN_TRAVERSAL_NAT_NONE,        /* peers see an address of this machine */
-    GN_TRAVERSAL_NAT_INDEPENDENT, /* one port outside for all: others can open a way to it */
-    GN_TRAVERSAL_NAT_DEPENDENT,   /* another one for each of them: mostly relays are needed */
+    GN_TRAVERSAL_NAT_UNKNOWN,     /* Too few peers in different networks have responded to determine the NAT type. */
+    GN_TRAVERSAL_NAT_NONE,        /* There is no NAT, because peers see one of this machine's own addresses. */
+    GN_TRAVERSAL_NAT_INDEPENDENT, /* The NAT uses one external port for all peers, so hole punching works. */
+    GN_TRAVERSAL_NAT_DEPENDENT,   /* The NAT uses a different port for each peer, so relays are usually needed. */
 };
 
-/* All that was found out, for people and for the code that decides how to reach a peer. */
+/* The findings about the local network, for status output and for deciding how to reach a peer. */
 struct gn_traversal_nat_report {
-    enum gn_traversal_nat_kind kind; /* over IPv4 */
-    struct gn_addr seen;             /* where most peers see us; family NONE: they do not agree, or are too few */
-    bool mdns, portmap;              /* both as configured */
-    struct gn_portmap_news mapping;  /* what the router said */
-    bool mapping_reached;            /* others got through to mapping.external */
-    bool needs_second_stun;          /* only one STUN server has answered, so `kind` is unknown */
-    bool carrier_nat;                /* there is another NAT behind the router: no mapping helps */
-    struct gn_contact neighbours[GN_TRAVERSAL_NEIGHBOURS_MAX]; /* nodes in the LAN that have answered */
+    enum gn_traversal_nat_kind kind; /* The type of the IPv4 NAT. */
+    /* The address at which most peers see this node. The family is GN_ADDR_NONE if too few peers agree. */
+    struct gn_addr seen;
+    bool mdns, portmap;             /* Whether LAN discovery and port mapping are enabled. */
+    struct gn_portmap_news mapping; /* The router's latest response to the port mapping request. */
+    bool mapping_reached;           /* True if a peer has reached this node at `mapping.external`. */
+    bool needs_second_stun;         /* True if `kind` is unknown because only one STUN server has responded. */
+    bool carrier_nat; /* True if there is a second NAT beyond the router, which makes a port mapping useless. */
+    struct gn_contact neighbours[GN_TRAVERSAL_NEIGHBOURS_MAX]; /* The nodes on the LAN that have responded. */
     size_t neighbours_len;
 };
 
-/* INVALID: `stun` has something else than HOST:PORT. LIMIT: it has more than GN_TRAVERSAL_STUN_SERVERS_MAX. */
+/* Starts the enabled services. Returns GN_E_INVALID if a STUN server is not given as HOST:PORT, and GN_E_LIMIT if
+ * there are more than GN_TRAVERSAL_STUN_SERVERS_MAX servers. */
 GN_MUST_CHECK enum gn_err gn_traversal_nat_new(struct gn_traversal_nat **out,
                                                const struct gn_traversal_nat_config *config);
-/* Other addresses, routes or interfaces, or a resume. */
+/* Repeats discovery, port mapping and STUN after addresses or routes have changed, or after a resume from suspend. */
 void gn_traversal_nat_network_changed(struct gn_traversal_nat *n);
-/* An interface may have changed, but the routes to the internet and the advertised addresses have not. */
+/* Updates LAN discovery after an interface change that affects neither the routes to the internet nor the advertised
+ * addresses. */
 void gn_traversal_nat_interfaces_changed(struct gn_traversal_nat *n);
 void gn_traversal_nat_report(const struct gn_traversal_nat *n, struct gn_traversal_nat_report *out);
-/* "unknown", "none", "endpoint-independent", "endpoint-dependent". */
+/* Returns "unknown", "none", "endpoint-independent" or "endpoint-dependent". */
 const char *gn_traversal_nat_kind_name(enum gn_traversal_nat_kind kind);
-/* NULL is fine. */
+/* Stops all services. The memory is freed later by the event loop. `n` may be NULL. */
 void gn_traversal_nat_close(struct gn_traversal_nat *n);
 
 #endif

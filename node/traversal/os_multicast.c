@@ -11,7 +11,7 @@
 #include "transport/nat/os_route.h"
 
 #ifndef IPV6_MULTICAST_ALL
-#define IPV6_MULTICAST_ALL 29 /* linux/in6.h, which netinet/in.h does not agree with */
+#define IPV6_MULTICAST_ALL 29 /* The value from linux/in6.h, which cannot be included together with netinet/in.h. */
 #endif
 
 static const uint8_t group4[4] = {224, 0, 0, 251};
@@ -95,7 +95,7 @@ static bool is_candidate(const struct ifaddrs *i)
         (i->ifa_addr->sa_family != AF_INET && i->ifa_addr->sa_family != AF_INET6))
         return false;
     struct gn_addr addr = addr_of(i).addr;
-    addr.port = 1; /* an address without a port is not usable */
+    addr.port = 1; /* Set a dummy port, because gn_addr_is_usable rejects port 0. */
     return gn_addr_is_usable(&addr) || gn_addr_zone_is_needed(&addr);
 }
 
@@ -105,7 +105,8 @@ static bool is_link_local(const struct ifaddrs *i)
     return gn_addr_zone_is_needed(&a.addr);
 }
 
-/* A link-local IPv6 address is used only on an adapter that has no other address. */
+/* Ranks one interface address for mDNS. A link-local IPv6 address is used only on an adapter that has no other
+ * address. */
 static enum rank rank_address(const struct ifaddrs *list, const struct ifaddrs *i, const char *uplink)
 {
     if (!is_candidate(i))
@@ -157,7 +158,7 @@ bool gn_multicast_is_on_link(const struct gn_multicast_link *link, const struct 
     return false;
 }
 
-/* ---- A socket ---- */
+/* ---- Sockets ---- */
 
 static socklen_t group_address(struct sockaddr_storage *out, uint8_t family, unsigned index)
 {
@@ -182,7 +183,8 @@ static bool set_int_option(int fd, int level, int option, int value)
     return setsockopt(fd, level, option, &value, sizeof value) == 0;
 }
 
-/* Only this link's packets, and none of a group that others on this machine have joined elsewhere. */
+/* Joins the IPv4 mDNS group on one interface. IP_MULTICAST_ALL is disabled so that the socket does not receive
+ * packets from interfaces on which other programs have joined the group. */
 static bool join_group4(int fd, unsigned index)
 {
     struct ip_mreqn r = {.imr_ifindex = (int)index};
@@ -196,8 +198,8 @@ static bool join_group6(int fd, unsigned index)
 {
     struct ipv6_mreq r = {.ipv6mr_interface = index};
     memcpy(&r.ipv6mr_multiaddr, group6, sizeof group6);
-    (void)set_int_option(fd, IPPROTO_IPV6, IPV6_MULTICAST_ALL,
-                         0); /* Linux 4.20 has it; the address is bound to the link anyway */
+    /* This option needs Linux 4.20. A failure is harmless, because the socket is bound to the interface. */
+    (void)set_int_option(fd, IPPROTO_IPV6, IPV6_MULTICAST_ALL, 0);
     return setsockopt(fd, IPPROTO_IPV6, IPV6_JOIN_GROUP, &r, sizeof r) == 0 &&
            set_int_option(fd, IPPROTO_IPV6, IPV6_MULTICAST_IF, (int)index) &&
            set_int_option(fd, IPPROTO_IPV6, IPV6_MULTICAST_HOPS, 255);
@@ -210,7 +212,8 @@ int gn_multicast_open(const struct gn_multicast_link *link, uint8_t family)
     int fd = socket(family == GN_ADDR_V4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return -1;
-    /* Bound to the group, not to the port alone: answers to others' questions are not taken from them. */
+    /* Bind to the group address instead of the wildcard, so that this socket does not steal unicast responses from
+     * other mDNS programs. */
     const bool bound = set_int_option(fd, SOL_SOCKET, SO_REUSEADDR, 1) &&
                        (family == GN_ADDR_V4 || set_int_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, 1)) &&
                        bind(fd, (const struct sockaddr *)&to, len) == 0;

@@ -1,4 +1,4 @@
-/* node/traversal/ports.c - sockets of a search, and the few that were hit. */
+/* node/traversal/ports.c - opens the sockets for a port search, and keeps those that a peer has reached. */
 #include "node/traversal/ports.h"
 
 #include <string.h>
@@ -10,13 +10,15 @@
 struct port {
     struct gn_list_node node;
     struct gn_traversal_ports *ports;
-    const struct gn_alloc *alloc; /* outlives `ports` */
+    const struct gn_alloc *alloc; /* Stored here because the port is freed asynchronously, possibly after `ports`. */
     struct gn_uv_udp *udp;
-    struct gn_addr remote; /* family NONE: no peer has hit it yet */
+    /* The peer that uses this port. The family is GN_ADDR_NONE until a peer's probe has arrived. */
+    struct gn_addr remote;
     gn_time_us used_at;
 };
 
-/* The first probe of the attempt under way: what goes back to its sender must leave here from now on. */
+/* Handles the first probe on a port, and assigns the port to the probe's sender if the probe is valid. The
+ * assignment is made before the callback, so that the callback's response leaves from this port. */
 static void on_hit(struct port *port, const struct gn_udp_packet *packet)
 {
     struct gn_traversal_ports *p = port->ports;

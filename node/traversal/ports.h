@@ -1,8 +1,9 @@
-/* node/traversal/ports.h - many ports held open at once, for a path between a NAT with another port for each peer and
- * one that lets in only peers that it has written to. The port that is hit carries that peer from then on.
+/* node/traversal/ports.h - opens many UDP ports for hole punching through a difficult pair of NATs.
  *
- * Life: gn_traversal_ports_init .. gn_traversal_ports_close, while the pool of the host's port stands. Threads: the
- * loop's. Purity: none. Why it works: docs/design/transport.md.
+ * The technique applies when the local NAT uses a different port for each peer and the remote NAT admits only
+ * addresses that it has sent to. The port that the peer's probe reaches carries that peer's traffic from then on.
+ * docs/design/transport.md explains why it works. All functions must be called on the event loop's thread, while the
+ * UDP pool is open.
  */
 #ifndef GN_NODE_TRAVERSAL_PORTS_H
 #define GN_NODE_TRAVERSAL_PORTS_H
@@ -17,16 +18,16 @@
 #include "transport/nat/punch.h"
 #include "transport/udp/uv_udp.h"
 
-#define GN_TRAVERSAL_PORTS_KEPT 32U /* peers that are reached so, at once */
+#define GN_TRAVERSAL_PORTS_KEPT 32U /* The most peers that can be connected through such ports at the same time. */
 
 struct gn_traversal_ports_config {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     struct gn_uv_udp_pool *pool;
-    struct gn_uv_udp *udp; /* the host's port, which gets what comes on others */
+    struct gn_uv_udp *udp; /* The host's main socket, to which packets from the extra ports are delivered. */
     struct gn_links *links;
-    /* A probe has come on a port that is held open. True: it is of the attempt under way; what is sent to its sender
-     * from now on leaves by that port. */
+    /* Called when a probe arrives on an unassigned port. Returns true if the probe belongs to the current attempt,
+     * in which case packets to its sender use that port from then on. */
     bool (*probe)(void *owner, const struct gn_udp_packet *packet);
     void *owner;
 };
@@ -34,18 +35,19 @@ struct gn_traversal_ports_config {
 struct gn_traversal_ports {
     struct gn_traversal_ports_config config;
     struct gn_list ports;
-    size_t probing; /* that no peer has hit yet */
+    size_t probing; /* The number of open ports that no peer has reached yet. */
     size_t connected;
 };
 
 void gn_traversal_ports_init(struct gn_traversal_ports *p, const struct gn_traversal_ports_config *config);
-/* Opens them, if they are not open yet, and sends this from each. False: not one could be opened. */
+/* Opens the extra ports if necessary and sends `packet` from each unassigned port. Returns false if no port could be
+ * opened. */
 bool gn_traversal_ports_send_all(struct gn_traversal_ports *p, const struct gn_punch_packet *packet);
-/* Closes those that were not hit. */
+/* Closes the ports that no peer has reached. */
 void gn_traversal_ports_end(struct gn_traversal_ports *p);
-/* For the outlet of the host's port: true when this goes to a peer that has hit one. */
+/* Sends `packet` from the port that is assigned to its destination. Returns false if there is no such port. */
 bool gn_traversal_ports_send(struct gn_traversal_ports *p, const struct gn_udp_packet *packet);
-/* Every second or so: ports whose peer is not written to any more are closed. */
+/* Closes the ports that no connection has used for a minute. Call this about once a second. */
 void gn_traversal_ports_tick(struct gn_traversal_ports *p, gn_time_us now);
 void gn_traversal_ports_close(struct gn_traversal_ports *p);
 

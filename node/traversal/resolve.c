@@ -1,4 +1,4 @@
-/* node/traversal/resolve.c - one lookup on the loop's thread pool. */
+/* node/traversal/resolve.c - runs getaddrinfo on libuv's thread pool. */
 #include "node/traversal/resolve.h"
 
 #include <netdb.h>
@@ -11,11 +11,11 @@ struct gn_resolve {
     uv_getaddrinfo_t request;
     const struct gn_alloc *alloc;
     uint16_t port;
-    gn_resolve_fn fn; /* NULL: it is not waited for any more */
+    gn_resolve_fn fn; /* NULL if the lookup was cancelled. */
     void *owner;
 };
 
-/* The port, with the end of the host; 0: it is none. */
+/* Returns the port in HOST:PORT, or 0 if the text is malformed. Sets *colon to the colon after the host. */
 static uint16_t port_of(const char *text, const char **colon)
 {
     char *end = NULL;
@@ -117,5 +117,5 @@ void gn_resolve_cancel(struct gn_resolve *r)
     if (!r)
         return;
     r->fn = NULL;
-    (void)uv_cancel((uv_req_t *)&r->request); /* on_resolved comes in any case */
+    (void)uv_cancel((uv_req_t *)&r->request); /* libuv still calls on_resolved, which frees `r`. */
 }

@@ -1,6 +1,7 @@
-/* node/traversal/resolve.h - resolves HOST:PORT for bootstrap peers, STUN servers and TURN servers.
+/* node/traversal/resolve.h - resolves HOST:PORT for bootstrap nodes, STUN servers and TURN servers.
  *
- * Life: gn_resolve_begin .. its callback, or gn_resolve_cancel; frees itself. Threads: the loop's. Purity: none.
+ * A lookup frees itself after its callback or its cancellation. All functions must be called on the event loop's
+ * thread.
  */
 #ifndef GN_NODE_TRAVERSAL_RESOLVE_H
 #define GN_NODE_TRAVERSAL_RESOLVE_H
@@ -11,21 +12,21 @@
 #include "base/addr.h"
 #include "base/alloc.h"
 
-#define GN_RESOLVE_TEXT_MAX 256U /* bytes of HOST:PORT, with the end */
+#define GN_RESOLVE_TEXT_MAX 256U /* The maximum size of HOST:PORT, including the terminating zero. */
 #define GN_RESOLVE_ADDRS_MAX 16U
 
 struct gn_resolve;
-/* Receives at least one borrowed address, or NOT_FOUND and none. */
+/* Receives at least one address, or GN_E_NOT_FOUND and no addresses. The array is valid only during the call. */
 typedef void (*gn_resolve_fn)(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len);
 
-/* Is it HOST:PORT, with a name, an IPv4 address or an IPv6 one in brackets? */
+/* Returns true if `text` has the form HOST:PORT. HOST may be a name, an IPv4 address or an IPv6 address in brackets. */
 bool gn_resolve_is_host_port(const char *text);
-/* Resolves the name without caching. `fn` is called from the loop with the distinct usable addresses. The address
- * families alternate, starting with the one that the system prefers (RFC 8305, section 4). INVALID: the text is not
- * HOST:PORT. */
+/* Resolves the name without caching. `fn` is called from the event loop with the distinct usable addresses. The
+ * address families alternate, starting with the one that the system prefers (RFC 8305, section 4). Returns
+ * GN_E_INVALID if `text` is not HOST:PORT. */
 GN_MUST_CHECK enum gn_err gn_resolve_begin(struct gn_resolve **out, uv_loop_t *loop, const struct gn_alloc *alloc,
                                            const char *text, gn_resolve_fn fn, void *owner);
-/* fn is not called any more. NULL is fine. */
+/* Cancels the lookup, so that its callback is not called. `r` may be NULL. */
 void gn_resolve_cancel(struct gn_resolve *r);
 
 #endif

@@ -1,4 +1,5 @@
-/* node/traversal/stun.c - rounds of questions (transport/nat/stun/stun_client.h), and what two answers say together. */
+/* node/traversal/stun.c - queries the STUN servers periodically, and compares their responses to determine the NAT
+ * type. */
 #include "node/traversal/stun.h"
 
 #include <string.h>
@@ -10,12 +11,12 @@
 
 #define ROUND_INTERVAL GN_MINUTES(10)
 #define SECOND_ANSWER_WITHIN GN_SECONDS(5)
-#define SETTLE_TIME GN_MS(200) /* after a change the network may not be ready yet */
+#define SETTLE_TIME GN_MS(200) /* The delay after a network change, because the network may not be ready yet. */
 
 struct server {
     struct gn_traversal_stun *stun;
-    const char *name;           /* HOST:PORT */
-    struct gn_resolve *resolve; /* NULL: it is not being looked up */
+    const char *name;           /* The server's address as configured, in the form HOST:PORT. */
+    struct gn_resolve *resolve; /* The DNS lookup that is in progress, or NULL. */
 };
 
 struct gn_traversal_stun {
@@ -24,9 +25,11 @@ struct gn_traversal_stun {
     struct gn_rng rng;
     struct gn_stun_client client;
     struct gn_addr first_server,
-        seen;            /* the first server to answer in this round, and how it sees us; family NONE: none */
-    gn_time_us round_at; /* when the next one begins */
-    gn_time_us warn_at;  /* when to report that only one server has answered; 0: no report is pending */
+        /* The first server that responded in this round, and the address that it reported. The server's family is
+         * GN_ADDR_NONE until a response has arrived. */
+        seen;
+    gn_time_us round_at; /* When the next round of requests starts. */
+    gn_time_us warn_at;  /* When to warn that only one server has responded, or 0 if no warning is pending. */
     bool warned;
     uv_timer_t timer;
 };
@@ -44,7 +47,8 @@ static void arm_stun_timer(struct gn_traversal_stun *s)
 
 static void query_stun_server(struct gn_traversal_stun *s, const struct gn_addr *addr)
 {
-    if (!gn_stun_client_request(&s->client, addr, 0)) /* FULL: older questions are open, and will do */
+    /* If too many requests are pending, their responses are enough. */
+    if (!gn_stun_client_request(&s->client, addr, 0))
         arm_stun_timer(s);
 }
 
@@ -58,9 +62,10 @@ static void log_stun_failure(const struct gn_traversal_stun *s, const char *name
            GN_F_STR("hint", "check the setting 'stun' in section [nat]"));
 }
 
-/* ---- A round ---- */
+/* ---- Requests ---- */
 
-/* NAT types are a property of IPv4, so IPv6 addresses are queried only if the name has no others. */
+/* Queries the server's addresses. NAT types matter only for IPv4, so IPv6 addresses are queried only if the name has
+ * no IPv4 address. */
 static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
 {
     struct server *server = owner;
@@ -121,9 +126,10 @@ static void on_timer(uv_timer_t *timer)
     arm_stun_timer(s);
 }
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
-/* One port for both servers: it is the same for all. */
+/* Reports the NAT type to the host. If two servers see the same address and port, the mapping is
+ * endpoint-independent. */
 static void compare_mappings(const struct gn_traversal_stun *s, const struct gn_addr *seen)
 {
     gn_host_set_nat_mapping(s->config.host, gn_addr_eq(seen, &s->seen) ? GN_NAT_INDEPENDENT : GN_NAT_DEPENDENT, seen);
@@ -145,7 +151,8 @@ static void on_answer(void *owner, const struct gn_udp_packet *packet)
         s->warn_at = gn_time_add(gn_os_clock_now(), SECOND_ANSWER_WITHIN);
         arm_stun_timer(s);
         if (ev.mapped.family == GN_ADDR_V4 && gn_host_is_own_ip(s->config.host, &ev.mapped))
-            compare_mappings(s, &ev.mapped); /* one answer is enough to show that there is no NAT */
+            /* The server sees a local address, so one response proves that there is no NAT. */
+            compare_mappings(s, &ev.mapped);
         if (ev.other.family != GN_ADDR_NONE && !gn_addr_same_ip(&ev.other, &ev.server))
             query_stun_server(s, &ev.other);
     } else if (!gn_addr_same_ip(&s->first_server, &ev.server) && s->seen.family == ev.mapped.family) {
@@ -153,7 +160,7 @@ static void on_answer(void *owner, const struct gn_udp_packet *packet)
     }
 }
 
-/* ---- Life ---- */
+/* ---- Startup and shutdown ---- */
 
 enum gn_err gn_traversal_stun_new(struct gn_traversal_stun **out, const struct gn_traversal_stun_config *config)
 {
@@ -171,11 +178,11 @@ enum gn_err gn_traversal_stun_new(struct gn_traversal_stun **out, const struct g
         return err;
     }
     s->config = *config;
-    s->config.servers = NULL; /* copied: */
+    s->config.servers = NULL; /* The caller's array is valid only during this call. */
     for (size_t i = 0; i < config->servers_len; i++)
         s->servers[i] = (struct server){.stun = s, .name = config->servers[i]};
     gn_stun_client_init(&s->client, &s->rng);
-    (void)uv_timer_init(config->loop, &s->timer); /* cannot fail */
+    (void)uv_timer_init(config->loop, &s->timer); /* uv_timer_init cannot fail. */
     s->timer.data = s;
     gn_host_set_stun_client(config->host, on_answer, s);
     arm_stun_timer(s);

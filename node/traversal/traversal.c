@@ -1,5 +1,5 @@
-/* node/traversal/traversal.c - drives the engine (transport/traversal) on the loop: the host's packets, the DHT, one
- * timer; and what needs sockets of its own. */
+/* node/traversal/traversal.c - connects the traversal engine (transport/traversal) to the host, the DHT and the
+ * event loop, and owns the tunnels and the extra ports. */
 #include "node/traversal/traversal.h"
 
 #include <string.h>
@@ -14,7 +14,8 @@
 #include "overlay/msg/record.h"
 
 #define TICK GN_SECONDS(1)
-#define TUNNEL_RATE ((uint64_t)256 * 1024) /* for strangers, after TUNNEL_BURST */
+/* The bytes per second of each tunnel in a network without a key, after TUNNEL_BURST. */
+#define TUNNEL_RATE ((uint64_t)256 * 1024)
 #define TUNNEL_BURST ((uint64_t)4 * 1024 * 1024)
 #define RECORD_BYTES 1024U
 #define PEERS_MAX 64U
@@ -23,19 +24,20 @@ struct gn_traversal {
     struct gn_traversal_config config;
     struct gn_links *links;
     struct gn_traversal_engine *engine;
-    struct gn_tunnel_server *exits; /* NULL: no node is let out here */
+    /* The server for peers whose UDP is blocked, or NULL if `relay-listen` is not set. */
+    struct gn_tunnel_server *exits;
     struct gn_traversal_tunnel *tunnel;
     struct gn_traversal_ports ports;
     struct gn_dual_stack dual_stack;
     struct gn_host_paths paths;
     uv_timer_t timer;
     gn_time_us ticked_at;
-    uint64_t seq; /* of the record that was published last */
+    uint64_t seq; /* The sequence number of the last published address record. */
     bool closing;
-    unsigned refs; /* by its timer, exits, tunnel, lookups and owner: freed at 0 */
+    unsigned refs; /* One reference for the owner, the timer, each closing tunnel component and each DHT operation. */
 };
 
-/* ---- Time ---- */
+/* ---- Timer ---- */
 
 static void on_timer(uv_timer_t *timer);
 
@@ -64,8 +66,8 @@ static void on_timer(uv_timer_t *timer)
     }
     const gn_time_us due = gn_time_min(gn_traversal_engine_tick(r->engine), gn_time_add(r->ticked_at, TICK));
 
-    /* libuv before 1.45 runs a timer that restarts with a timeout of 0 again without polling, which starves the loop.
-     */
+    /* Wait at least 1 ms. libuv before 1.45 reruns a timer with a timeout of 0 without polling for I/O, which
+     * starves the loop. */
     arm_timer(r, gn_time_max(due, gn_time_add(gn_links_now(r->links), GN_MS(1))));
 }
 
@@ -74,7 +76,7 @@ static void wake_engine(void *ctx)
     arm_timer(ctx, 0);
 }
 
-/* ---- The DHT ---- */
+/* ---- Address records in the DHT ---- */
 
 static void release_traversal(void *data);
 
@@ -134,7 +136,7 @@ static void on_node_found(void *data, const struct gn_op_event *ev)
     struct lookup *l = data;
     struct gn_traversal *r = l->reach;
 
-    /* A hop reports the address without waiting for the rest of the lookup. */
+    /* Use the peer's address as soon as a hop reveals it, without waiting for the lookup to end. */
     if (ev->type == GN_OPEV_HOP && !r->closing && gn_id_eq(&ev->hop.contact.id, &l->peer))
         gn_links_hint(r->links, &ev->hop.contact);
     if (ev->type != GN_OPEV_DONE)
@@ -192,7 +194,7 @@ static bool publish_candidates(void *ctx, struct gn_slice candidates)
     return true;
 }
 
-/* ---- What the engine needs of the host ---- */
+/* ---- Callbacks of the traversal engine ---- */
 
 static void probe_contact(void *ctx, uint64_t cookie, const struct gn_contact *to)
 {
@@ -201,7 +203,8 @@ static void probe_contact(void *ctx, uint64_t cookie, const struct gn_contact *t
     gn_host_probe(r->config.host, cookie, to);
 }
 
-/* A server needs no hole punch and keeps its second port for dial-backs. A tunnel carries only the main port. */
+/* Sends a probe from the second port if possible. A DHT server uses the main port, because it needs no hole punching
+ * and reserves the second port for dial-backs. A tunnel carries only the main port's packets. */
 static void probe_aside(void *ctx, uint64_t cookie, const struct gn_contact *to)
 {
     const struct gn_traversal *r = ctx;
@@ -318,7 +321,7 @@ static const struct gn_traversal_calls calls = {CALLS};
 static const struct gn_traversal_calls calls_with_search = {CALLS, .hold = send_from_many_ports,
                                                             .release = close_many_ports};
 
-/* ---- What the host asks ---- */
+/* ---- Callbacks of the host ---- */
 
 static void on_packet(void *data, enum gn_demux_kind kind, const struct gn_udp_packet *packet)
 {
@@ -351,7 +354,8 @@ static size_t list_verified_addrs(void *owner, struct gn_addr out[GN_LINKS_VERIF
     return gn_host_table_addr(r->config.host, &out[len], peer) ? len + 1 : len;
 }
 
-/* What does not leave by the host's own port. */
+/* Sends an outgoing packet through an extra port or a tunnel if necessary. Returns false if the packet should use
+ * the host's main socket. */
 static bool divert_packet(void *owner, const struct gn_udp_packet *packet)
 {
     struct gn_traversal *r = owner;
@@ -366,7 +370,7 @@ static bool on_hit(void *owner, const struct gn_udp_packet *packet)
     return gn_traversal_engine_packet(r->engine, GN_DEMUX_PROBE, packet);
 }
 
-/* ---- Looking in ---- */
+/* ---- Accessors ---- */
 
 void gn_traversal_status(const struct gn_traversal *r, struct gn_traversal_status *out)
 {
@@ -402,7 +406,7 @@ void gn_traversal_hint(struct gn_traversal *r, const struct gn_contact *peer)
     gn_traversal_engine_hint(r->engine, peer);
 }
 
-/* ---- Life ---- */
+/* ---- Startup and shutdown ---- */
 
 static void put_record(void *owner, struct gn_slice piece)
 {
@@ -480,7 +484,8 @@ static void release_traversal(void *data)
     gn_alloc_free(r->config.alloc, r);
 }
 
-/* What has handles of its own, and frees itself. */
+/* Starts to close the tunnel client and the tunnel server. Each holds a reference to `r` until its handles are
+ * closed. */
 static void close_tunnels(struct gn_traversal *r)
 {
     if (r->tunnel) {
@@ -497,7 +502,7 @@ static void close_tunnels(struct gn_traversal *r)
 
 static void start_traversal(struct gn_traversal *r)
 {
-    (void)uv_timer_init(r->config.loop, &r->timer); /* cannot fail */
+    (void)uv_timer_init(r->config.loop, &r->timer); /* uv_timer_init cannot fail. */
     r->timer.data = r;
     r->refs++;
     r->paths = (struct gn_host_paths){

@@ -1,11 +1,10 @@
-/* node/traversal/traversal.h - how others reach this node, and how it reaches them: relays, circuits, probes.
+/* node/traversal/traversal.h - NAT traversal for a node: relays, hole punching and tunnels.
  *
- * Life: gn_traversal_new, before anything opens streams .. gn_traversal_close, before the host closes, ..
- * gn_traversal_free, after that. Threads: the loop's. Purity: none. Design and limits: docs/design/transport.md.
+ * A DHT server is dialled directly and can relay for other nodes. A node that cannot be dialled keeps reservations
+ * at relays and lists those relays in a signed DHT record. When a connection is requested, this service finds a path
+ * to the peer. docs/design/transport.md describes the design and its limits.
  *
- * A node that serves the DHT is dialled directly, and relays for others (serve.h). One that cannot be dialled keeps
- * reservations at relays and names them in a signed record (home.h). Connections are asked of the links, which ask here
- * for ways (find.h).
+ * Create the service before any stream is opened. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_TRAVERSAL_TRAVERSAL_H
 #define GN_NODE_TRAVERSAL_TRAVERSAL_H
@@ -24,30 +23,32 @@ struct gn_traversal;
 
 struct gn_traversal_config {
     uv_loop_t *loop;
-    struct gn_host *host; /* borrowed, as crypto */
+    struct gn_host *host; /* The host, which must stay open until gn_traversal_close. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     const struct gn_crypto *crypto;
     enum gn_traversal_relay relay;
-    uint64_t relay_rate;  /* bytes per second for all that it relays; 0: no limit */
-    uint64_t relay_month; /* bytes for the same in any 30 days; 0: no limit */
-    bool search;          /* look for paths among many ports, where one NAT has another port for each peer */
-    bool own_network;     /* only people with our key get here: a circuit has no limit of its own */
+    uint64_t relay_rate;  /* The limit for all relayed traffic, in bytes per second. 0 means unlimited. */
+    uint64_t relay_month; /* The limit for relayed bytes in any 30 days. 0 means unlimited. */
+    bool search;          /* Enables the port search for NATs that use a different port for each peer. */
+    /* True if the network has a key. Its members are trusted, so individual circuits are not limited. */
+    bool own_network;
     struct gn_host_journal
-        *journal; /* how peers are reached is recorded there; borrowed until gn_traversal_free; NULL */
-    /* For nodes whose network blocks UDP, and for ourselves in one: node/traversal/tunnel_server.h,
-     * node/traversal/tunnel.h. */
-    struct gn_uv_udp_pool *pool;    /* borrowed, until close */
-    struct gn_addr exits;           /* TCP port where others are let out; family NONE: nowhere */
-    const char *cert, *key;         /* of that port; not copied: needed until gn_traversal_new returns */
-    bool own_cert;                  /* made where it is missing */
-    struct gn_tunnel_config tunnel; /* net_id, hidden, private_peers */
-    const char *const *peers;       /* of the settings; the strings are borrowed, until close */
+        *journal; /* Records the engine's inputs for replay. Must stay valid until gn_traversal_free. May be NULL. */
+    /* The next fields configure the tunnels for networks that block UDP (tunnel.h and tunnel_server.h). */
+    struct gn_uv_udp_pool *pool; /* Must stay open until gn_traversal_close. */
+    struct gn_addr exits;   /* The TCP address of the tunnel server. The family GN_ADDR_NONE disables the server. */
+    const char *cert, *key; /* The tunnel server's PEM files. The strings are needed only during gn_traversal_new. */
+    bool own_cert;          /* Creates a self-signed certificate if the PEM files are missing. */
+    /* The tunnel server's packet filter. The caller sets `net_id`, `hidden` and `private_peers`. */
+    struct gn_tunnel_config tunnel;
+    const char *const *peers; /* The bootstrap nodes. The strings must stay valid until gn_traversal_close. */
     size_t peers_len;
     const char
-        *turn; /* HOST:PORT of a TURN server of one's own, for a network that lets UDP out to no other host; NULL */
-    struct gn_slice turn_user, turn_password; /* until gn_traversal_new returns */
-    void (*network_changed)(void *owner);     /* packets take another way out now */
+        *turn; /* The HOST:PORT of a TURN server, for a network that allows UDP only to that server. May be NULL. */
+    struct gn_slice turn_user, turn_password; /* The TURN login, which is copied. */
+    /* Called when a tunnel opens or closes, which changes the node's external address. */
+    void (*network_changed)(void *owner);
     /* Fills `out` and returns true if local discovery has found the peer in the LAN. May be NULL. */
     bool (*find_neighbour)(void *owner, struct gn_addr *out, const struct gn_id *peer);
     void *owner;
@@ -55,19 +56,19 @@ struct gn_traversal_config {
 
 GN_MUST_CHECK enum gn_err gn_traversal_new(struct gn_traversal **out, const struct gn_traversal_config *config);
 void gn_traversal_status(const struct gn_traversal *r, struct gn_traversal_status *out);
-/* The reservations, circuits and limits of this node as a relay. Borrowed until gn_traversal_free. */
+/* Returns the reservations, circuits and limits of this node's relay. The pointer is valid until gn_traversal_free. */
 struct gn_relay *gn_traversal_relay_book(const struct gn_traversal *r);
-/* What was tried lately. Borrowed. */
+/* Returns the trace of recent connection attempts, which `r` owns. */
 const struct gn_traversal_trace *gn_traversal_trace(const struct gn_traversal *r);
-/* The relay behind an address of a connection (gn_addr_is_relayed), and where it sees the peer. False: there is none
- * any more. */
+/* Looks up the relayed address `name` (see gn_addr_is_relayed). Stores the relay in `relay`, and the peer's address
+ * as the relay sees it in `seen`. Returns false if the circuit no longer exists. */
 bool gn_traversal_relay_of(const struct gn_traversal *r, struct gn_contact *relay, struct gn_addr *seen,
                            const struct gn_addr *name);
-/* This address may lead to a peer that a connection is wanted to: it is tried, too. */
+/* Adds an address to try for a peer to which a connection is being established. */
 void gn_traversal_hint(struct gn_traversal *r, const struct gn_contact *peer);
-/* Nothing new begins. The host may close after it. NULL is fine. */
+/* Stops the service. Call this before gn_host_close. `r` may be NULL. */
 void gn_traversal_close(struct gn_traversal *r);
-/* After the host has closed. NULL is fine. */
+/* Releases the service. Call this after the host has closed. `r` may be NULL. */
 void gn_traversal_free(struct gn_traversal *r);
 
 #endif

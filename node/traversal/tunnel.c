@@ -1,4 +1,4 @@
-/* node/traversal/tunnel.c - notices that UDP is blocked, finds a node that lets us out, and notices the end of it. */
+/* node/traversal/tunnel.c - detects that UDP is blocked, opens a tunnel, and closes it when UDP works again. */
 #include "node/traversal/tunnel.h"
 
 #include <stdio.h>
@@ -15,24 +15,27 @@
 
 #define PORT 443U
 #define TRIES_AT_ONCE 4U
-#define SENT_MIN 3U                          /* unanswered packets before UDP counts as blocked */
-#define BLOCKED_AFTER_START GN_SECONDS(2)    /* the silence that is required if nothing has ever arrived */
-#define BLOCKED_AFTER_TRAFFIC GN_SECONDS(12) /* the silence that is required if packets arrived earlier */
-#define PROBE_FIRST GN_SECONDS(3) /* between direct probes; it doubles up to PROBE_LAST while a tunnel is open */
+#define SENT_MIN 3U                       /* The fewest unanswered packets after which UDP can count as blocked. */
+#define BLOCKED_AFTER_START GN_SECONDS(2) /* UDP counts as blocked after this silence if no packet has ever arrived. \
+                                           */
+#define BLOCKED_AFTER_TRAFFIC GN_SECONDS(12) /* UDP counts as blocked after this silence if packets arrived earlier. \
+                                              */
+/* The first interval between direct UDP probes. It doubles up to PROBE_LAST while a tunnel is open. */
+#define PROBE_FIRST GN_SECONDS(3)
 #define PROBE_LAST GN_SECONDS(60)
 #define OPEN_WITHIN GN_SECONDS(5)
 #define ROUND_INTERVAL GN_SECONDS(10)
-#define REFUSED_FOR GN_SECONDS(60) /* an exit that has refused this node is skipped for this long */
-#define HEARTBEAT GN_SECONDS(6)    /* a connection that a change of the network has broken ends after two of these */
+#define REFUSED_FOR GN_SECONDS(60) /* How long to skip a tunnel server that has refused this node. */
+#define HEARTBEAT GN_SECONDS(6)    /* The WebSocket ping interval. A broken connection is closed after two intervals. */
 #define QUEUE_MAX ((size_t)256 * 1024)
 
 struct attempt {
     struct gn_traversal_tunnel *tunnel;
-    struct gn_uv_ws_client *client; /* NULL: free */
+    struct gn_uv_ws_client *client; /* The pending WebSocket connection, or NULL if this slot is free. */
     char url[GN_TRAVERSAL_TUNNEL_HOST_TEXT + 16];
 };
 
-/* The time since the latest packet from a class of peers, and the packets that were sent to them in that time. */
+/* Tracks when a packet last arrived from a class of peers, and how many packets were sent to that class since then. */
 struct silence {
     gn_time_us since;
     unsigned sent;
@@ -46,32 +49,34 @@ struct gn_traversal_tunnel {
     const char *peers[GN_TRAVERSAL_TUNNEL_HOSTS_MAX];
     size_t peers_len;
     struct gn_uv_udp *udp;
-    struct gn_http_client *http[ROUTES]; /* NULL until it is needed */
-    enum route route;                    /* of the current round of attempts */
-    bool failure_logged;                 /* since the last tunnel was opened */
+    struct gn_http_client *http[ROUTES]; /* One HTTP client per route, created when it is first needed. */
+    enum route route;    /* Whether the current round of attempts connects directly or through the proxy. */
+    bool failure_logged; /* True if a failure has been logged since the last tunnel was opened. */
     char refused_url[GN_TRAVERSAL_TUNNEL_HOST_TEXT + 16];
     gn_time_us refused_until;
     struct attempt attempts[TRIES_AT_ONCE];
-    struct gn_uv_ws *ws;            /* NULL: no node lets us out */
-    struct gn_traversal_turn *turn; /* NULL: no server is known */
-    unsigned refs;                  /* by the server's client, the HTTP client and the owner */
+    struct gn_uv_ws *ws;            /* The open WebSocket tunnel, or NULL. */
+    struct gn_traversal_turn *turn; /* The TURN client, or NULL if no TURN server is configured. */
+    unsigned refs; /* One reference for the owner, and one for each TURN or HTTP client that is closing. */
     char url[GN_TRAVERSAL_TUNNEL_HOST_TEXT + 16];
     struct silence anyone, internet;
-    uint64_t lan_groups[2]; /* this machine's IPv4 and IPv6 address groups, once a neighbour in them has been heard */
+    /* This machine's IPv4 and IPv6 address groups. Each is set when a packet arrives from that group. */
+    uint64_t lan_groups[2];
     bool lan_heard;
-    gn_time_us now; /* of the latest tick, which is precise enough for arriving packets */
+    gn_time_us now; /* The time of the latest tick, which is precise enough to timestamp received packets. */
     gn_time_us probe_interval;
-    size_t next_host;            /* of the round */
-    gn_time_us round_at, udp_at; /* of the next round, and the next try of UDP */
-    uint64_t cookie;             /* of the latest such probe */
-    bool bypass;                 /* what is sent now goes past the tunnel */
+    size_t next_host; /* The index of the next server to try in the current round. */
+    /* When the next round of attempts starts, and when the next direct UDP probe is due. */
+    gn_time_us round_at, udp_at;
+    uint64_t cookie; /* The cookie of the latest direct UDP probe. */
+    bool bypass;     /* True while a direct probe is being sent, so that it bypasses the tunnel. */
     void (*closed)(void *data);
     void *closed_data;
 };
 
 /* ---- Datagrams ---- */
 
-/* A firewall that blocks UDP does not stand between this node and such a peer. */
+/* Returns true if `peer` is on the local network, where a firewall that blocks UDP does not affect it. */
 static bool is_neighbour(const struct gn_traversal_tunnel *t, const struct gn_addr *peer)
 {
     return gn_addr_is_private(peer) || gn_addr_group(peer) == t->lan_groups[peer->family == GN_ADDR_V6];
@@ -90,8 +95,9 @@ static void on_direct_packet(void *data, const struct gn_udp_packet *packet)
         t->internet = t->anyone;
 }
 
-/* Unlike an exit, a TURN server may reach private addresses. Until a neighbour answers directly, DHT packets to such
- * addresses take both paths. */
+/* Also sends a packet for a private address through the TURN server, which may be able to reach it, until a
+ * neighbour has responded directly. Returns false if the packet should be sent directly as well, which is always the
+ * case for DHT packets. */
 static bool send_to_neighbour(struct gn_traversal_tunnel *t, const struct gn_udp_packet *packet)
 {
     return !t->lan_heard && t->turn && !gn_addr_is_loopback(&packet->remote) &&
@@ -112,12 +118,12 @@ bool gn_traversal_tunnel_send(struct gn_traversal_tunnel *t, const struct gn_udp
     if (!t->ws)
         return t->turn && gn_traversal_turn_send(t->turn, packet);
     if (packet->len > GN_TUNNEL_DATAGRAM_MAX)
-        return true; /* as if it were too large for the path */
+        return true; /* Drop the packet, as a path with a small MTU would. */
     const size_t header = gn_tunnel_header(message, &packet->remote);
 
     memcpy(message + header, packet->data, packet->len);
     if (gn_uv_ws_send(t->ws, false, gn_slice_of(message, header + packet->len), true, true))
-        return true; /* full: lost, as on any slow line */
+        return true; /* The queue is full, so the packet is dropped as on a congested link. */
     return true;
 }
 
@@ -135,7 +141,7 @@ static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
     gn_uv_udp_deliver(t->udp, &packet);
 }
 
-/* ---- The connection ---- */
+/* ---- The WebSocket connection ---- */
 
 static void restart_search(struct gn_traversal_tunnel *t)
 {
@@ -170,7 +176,7 @@ static void on_turn(void *owner)
     if (!gn_traversal_turn_url(t->turn)) {
         restart_search(t);
     } else if (t->ws) {
-        gn_traversal_turn_end(t->turn); /* a node was quicker */
+        gn_traversal_turn_end(t->turn); /* A WebSocket tunnel opened first, so the TURN allocation is not needed. */
         return;
     }
     restart_probes(t);
@@ -188,7 +194,7 @@ static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reas
     if (t->closed)
         return;
     GN_LOG(t->config.log, GN_LOG_INFO, "reach.tunnel.lost", GN_F_STR("url", t->url), GN_F_U64("code", code));
-    if (code == GN_WS_CODE_POLICY) { /* the exit belongs to another network */
+    if (code == GN_WS_CODE_POLICY) { /* The tunnel server belongs to a different ghostnet network. */
         memcpy(t->refused_url, t->url, sizeof t->url);
         t->refused_until = gn_time_add(gn_os_clock_boot(), REFUSED_FOR);
     }
@@ -235,7 +241,8 @@ static void on_fail(void *app, enum gn_err err, unsigned status, const char *why
     a->tunnel->failure_logged = true;
 }
 
-/* Returns the value of the first of two environment variables that is not empty, or NULL. */
+/* Returns the value of the environment variable `name`, or of `alternative` if `name` is unset or empty. Returns
+ * NULL if neither has a value. */
 static const char *read_variable(const char *name, const char *alternative)
 {
     const char *value = getenv(name);
@@ -245,13 +252,15 @@ static const char *read_variable(const char *name, const char *alternative)
     return value && *value ? value : NULL;
 }
 
-/* With a proxy in the environment, rounds alternate, because a laptop keeps the variable when it leaves the office. */
+/* Chooses the route for the next round. If a proxy is configured, rounds alternate between proxied and direct
+ * connections, because a laptop keeps its proxy variable when it leaves the office. */
 static void choose_next_route(struct gn_traversal_tunnel *t)
 {
     t->route = t->route == DIRECT && read_variable("https_proxy", "HTTPS_PROXY") ? BY_PROXY : DIRECT;
 }
 
-/* The other end sees sealed packets only, and QUIC proves which node they are from: any certificate will do. */
+/* Creates the HTTP client for the current route if necessary. The server's certificate is not verified, because the
+ * tunnelled packets are encrypted and authenticated end to end. */
 static bool make_client(struct gn_traversal_tunnel *t)
 {
     struct gn_http_client_config config = {
@@ -301,9 +310,9 @@ static void connect_to_server(struct gn_traversal_tunnel *t, struct attempt *a, 
     }
 }
 
-/* ---- Which host to ask ---- */
+/* ---- Choosing a tunnel server ---- */
 
-/* HOST of [ID@]HOST:PORT. */
+/* Copies HOST from "[ID@]HOST:PORT" to `out`. Returns false if the host is missing or too long. */
 static bool host_of(char out[GN_TRAVERSAL_TUNNEL_HOST_TEXT], const char *peer)
 {
     const char *at = strchr(peer, '@'), *from = at ? at + 1 : peer, *colon = strrchr(from, ':');
@@ -316,7 +325,8 @@ static bool host_of(char out[GN_TRAVERSAL_TUNNEL_HOST_TEXT], const char *peer)
     return true;
 }
 
-/* The peers of the settings, then those that we remember from before. False: there are no more. */
+/* Stores the next server to try in `out`. The bootstrap nodes are tried first, then the public peers in the routing
+ * table. Returns false at the end of the round. */
 static bool next_host(struct gn_traversal_tunnel *t, char out[GN_TRAVERSAL_TUNNEL_HOST_TEXT])
 {
     struct gn_peer_info peers[GN_TRAVERSAL_TUNNEL_HOSTS_MAX];
@@ -335,7 +345,7 @@ static bool next_host(struct gn_traversal_tunnel *t, char out[GN_TRAVERSAL_TUNNE
     return false;
 }
 
-/* One more each second, a few at once. */
+/* Starts connections to further tunnel servers, so that up to TRIES_AT_ONCE attempts are pending. */
 static void try_tunnel_servers(struct gn_traversal_tunnel *t, gn_time_us now)
 {
     char host[GN_TRAVERSAL_TUNNEL_HOST_TEXT];
@@ -356,9 +366,10 @@ static void try_tunnel_servers(struct gn_traversal_tunnel *t, gn_time_us now)
     }
 }
 
-/* ---- Is UDP blocked? ---- */
+/* ---- Detecting whether UDP is blocked ---- */
 
-/* Chooses a different peer each time. Neighbours qualify only while none of them answers directly. */
+/* Chooses a peer for a direct probe, rotating through the routing table. LAN neighbours are skipped once one of them
+ * has responded directly. */
 static bool choose_probe_target(const struct gn_traversal_tunnel *t, struct gn_contact *out)
 {
     struct gn_peer_info peers[GN_TRAVERSAL_TUNNEL_HOSTS_MAX];
@@ -373,7 +384,7 @@ static bool choose_probe_target(const struct gn_traversal_tunnel *t, struct gn_c
     return false;
 }
 
-/* Sends a probe by plain UDP, also while a tunnel is open. */
+/* Sends a probe directly over UDP, even while a tunnel is open. */
 static void probe_directly(struct gn_traversal_tunnel *t, gn_time_us now)
 {
     struct gn_contact peer;
@@ -418,12 +429,13 @@ void gn_traversal_tunnel_tick(struct gn_traversal_tunnel *t)
             gn_traversal_turn_begin(t->turn);
         try_tunnel_servers(t, now);
     } else if (t->internet.sent >= SENT_MIN && gn_time_sub(now, t->internet.since) > PROBE_FIRST && now >= t->udp_at) {
-        t->probe_interval = PROBE_FIRST; /* the unanswered packets may have gone to peers that have left */
+        /* Probe first, because the unanswered packets may have gone to peers that have left. */
+        t->probe_interval = PROBE_FIRST;
         probe_directly(t, now);
     }
 }
 
-/* ---- Life ---- */
+/* ---- Startup and shutdown ---- */
 
 const char *gn_traversal_tunnel_url(const struct gn_traversal_tunnel *t)
 {

@@ -1,13 +1,12 @@
-/* node/traversal/tunnel.h - a way out where UDP is blocked: all datagrams go through a node that lets us out (exits.h),
- * or through a TURN server of one's own (turn.h).
+/* node/traversal/tunnel.h - tunnels the host's datagrams when the network blocks UDP.
  *
- * Life: gn_traversal_tunnel_new .. gn_traversal_tunnel_close, whose `closed` comes when its last handle is gone; it has
- * freed itself. Threads: the loop's. Purity: none.
+ * If packets are sent and none arrives, the service tries the configured TURN server (turn.h), and tries known nodes
+ * on TCP port 443 (tunnel_server.h). To the host, an open tunnel looks like UDP behind a restrictive NAT. Direct UDP
+ * is probed periodically, and the tunnel is closed when UDP works again.
  *
- * While packets are sent and none comes back, the server and nodes that we know of, on TCP port 443, are tried. Once
- * one has let us out the host goes on as if it had UDP, behind a careful NAT. Now and then UDP itself is tried again.
- * Neighbours in the LAN do not count as proof that UDP works, and packets to them bypass the tunnel. The connection to
- * an exit honors the environment variables https_proxy and no_proxy.
+ * Packets to LAN neighbours bypass the tunnel, and their responses do not count as proof that UDP works. Connections
+ * to a tunnel server honor the environment variables https_proxy and no_proxy. All functions must be called on the
+ * event loop's thread. gn_traversal_tunnel_close frees the service asynchronously and then calls `closed`.
  */
 #ifndef GN_NODE_TRAVERSAL_TUNNEL_H
 #define GN_NODE_TRAVERSAL_TUNNEL_H
@@ -27,28 +26,30 @@ struct gn_traversal_tunnel_config {
     uv_loop_t *loop;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_host *host; /* borrowed */
-    /* Peers of the settings, ID@HOST:PORT or HOST:PORT; at most GN_TRAVERSAL_TUNNEL_HOSTS_MAX, the strings are
-     * borrowed. */
+    struct gn_host *host; /* Must stay open until gn_traversal_tunnel_close. */
+    /* The bootstrap nodes, as ID@HOST:PORT or HOST:PORT. At most GN_TRAVERSAL_TUNNEL_HOSTS_MAX are used. The strings
+     * must stay valid until gn_traversal_tunnel_close. */
     const char *const *peers;
     size_t peers_len;
-    struct gn_uv_udp_pool *pool; /* borrowed until closed */
-    const char *turn;            /* HOST:PORT of the server; NULL: there is none */
+    struct gn_uv_udp_pool *pool; /* Must stay open until gn_traversal_tunnel_close. */
+    const char *turn;            /* The HOST:PORT of the TURN server, or NULL if there is none. */
     struct gn_slice turn_user, turn_password;
-    void (*changed)(void *owner); /* there is another way out now: as after a change of the network */
+    /* Called when a tunnel opens or closes. The owner should treat this as a network change. */
+    void (*changed)(void *owner);
     void *owner;
 };
 
-/* INVALID, LIMIT: see gn_traversal_turn_new. */
+/* Starts to watch the host's traffic. Returns GN_E_INVALID or GN_E_LIMIT if gn_traversal_turn_new rejects the TURN
+ * settings. */
 GN_MUST_CHECK enum gn_err gn_traversal_tunnel_new(struct gn_traversal_tunnel **out,
                                                   const struct gn_traversal_tunnel_config *config);
-/* For the outlet of the host's port: false when this leaves by UDP. */
+/* Offers an outgoing packet to the tunnel. Returns false if the caller should send the packet directly over UDP. */
 bool gn_traversal_tunnel_send(struct gn_traversal_tunnel *t, const struct gn_udp_packet *packet);
-/* Every second or so. */
+/* Checks whether UDP is blocked, and starts connections and probes that are due. Call this about once a second. */
 void gn_traversal_tunnel_tick(struct gn_traversal_tunnel *t);
-/* A probe was answered. False: it is none of ours. */
+/* Handles the reply to a probe. Returns false if `cookie` does not belong to this service's latest probe. */
 bool gn_traversal_tunnel_answered(struct gn_traversal_tunnel *t, uint64_t cookie);
-/* The URL of the node or server that lets us out; NULL: UDP gets out, or nothing does. */
+/* Returns the URL of the tunnel server or TURN server in use, or NULL if no tunnel is open. */
 const char *gn_traversal_tunnel_url(const struct gn_traversal_tunnel *t);
 void gn_traversal_tunnel_close(struct gn_traversal_tunnel *t, void (*closed)(void *data), void *data);
 

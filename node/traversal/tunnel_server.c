@@ -1,4 +1,4 @@
-/* node/traversal/tunnel_server.c - tunnels of others, their ports, their limits. */
+/* node/traversal/tunnel_server.c - accepts tunnels, forwards their datagrams and enforces their limits. */
 #include "node/traversal/tunnel_server.h"
 
 #include <string.h>
@@ -11,16 +11,18 @@
 #include "transport/tls/tls_cred.h"
 #include "transport/ws/uv_ws.h"
 
-#define QUEUE_MAX ((size_t)512 * 1024) /* towards a node behind a slow line; QUIC takes what is dropped as loss */
+/* The queue limit for a slow client. QUIC treats dropped datagrams as packet loss. */
+#define QUEUE_MAX ((size_t)512 * 1024)
 #define DRAIN GN_MS(500)
 #define PROOF_TIMEOUT_MS 10000U
-#define IDLE_TIMEOUT GN_SECONDS(10) /* for a TCP connection without a request */
+#define IDLE_TIMEOUT GN_SECONDS(10) /* How long a TCP connection may stay open without a request. */
 
 struct client {
-    struct gn_list_node node; /* in exits->guests until the guest is dismissed */
+    struct gn_list_node node; /* Linked into the server's `clients` list until the client is dismissed. */
     struct gn_tunnel_server *parent;
     struct gn_uv_ws *ws;
-    struct gn_uv_udp *udp; /* NULL until the guest has proved its membership, and after it is dismissed */
+    /* The client's UDP socket. NULL until the client has proved its membership, and after it is dismissed. */
+    struct gn_uv_udp *udp;
     struct gn_tunnel filter;
     struct gn_ratelimit bytes;
     uint64_t group;
@@ -44,7 +46,7 @@ static bool may_carry(struct client *g, size_t len, gn_time_us now)
     return (c->rate == 0 || gn_ratelimit_take(&g->bytes, len, now)) && gn_relay_spend(c->relay, len, now);
 }
 
-/* From the world to the guest. */
+/* Forwards a datagram from the client's UDP socket into its tunnel. */
 static void on_packet(void *owner, const struct gn_udp_packet *packet)
 {
     struct client *g = owner;
@@ -58,10 +60,10 @@ static void on_packet(void *owner, const struct gn_udp_packet *packet)
 
     memcpy(message + header, packet->data, packet->len);
     if (gn_uv_ws_send(g->ws, false, gn_slice_of(message, header + packet->len), true, true))
-        return; /* full: lost, as on any slow line */
+        return; /* The queue is full, so the packet is dropped as on a congested link. */
 }
 
-/* One port for IPv4 and one for IPv6, whichever this machine has. */
+/* Opens the client's UDP sockets for IPv4 and IPv6. It is enough if one family is available. */
 static enum gn_err open_port(struct client *g)
 {
     const struct gn_tunnel_server_config *c = &g->parent->config;
@@ -82,7 +84,8 @@ static enum gn_err open_port(struct client *g)
     return err;
 }
 
-/* Releases the guest's slot and port. The WebSocket may stay open until the client has answered the close frame. */
+/* Releases the client's slot and UDP socket. The WebSocket may stay open until the client has answered the close
+ * frame. */
 static void release_slot(struct client *g)
 {
     if (g->dismissed)
@@ -106,7 +109,7 @@ static void free_client(struct client *g)
     gn_alloc_free(g->parent->config.alloc, g);
 }
 
-/* From the guest into the world. */
+/* Forwards a datagram from the client's tunnel to its destination. */
 static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
 {
     struct client *g = gn_uv_ws_app(ws);
@@ -138,7 +141,8 @@ static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reas
            GN_F_U64("left", gn_tunnel_server_len(e)));
 }
 
-/* Returns the oldest guest that has not proved its membership, or NULL. `group` restricts the search unless NULL. */
+/* Returns the oldest client that has not proved its membership, or NULL. Unless `group` is NULL, only clients in
+ * that address group are considered. */
 static struct client *oldest_unproved(const struct gn_tunnel_server *e, const uint64_t *group)
 {
     GN_LIST_FOR (n, &e->clients) {
@@ -163,7 +167,8 @@ static void dismiss_overdue_clients(uv_timer_t *timer)
     }
 }
 
-/* Returns false if members occupy all slots that a client of this address group may use. */
+/* Frees a slot for a new client from `group` if necessary, by dismissing an unverified client. Returns false if
+ * verified members occupy all slots that the new client may use. */
 static bool make_room(struct gn_tunnel_server *e, uint64_t group)
 {
     size_t all = 0, in_group = 0;
@@ -326,7 +331,8 @@ void gn_tunnel_server_close(struct gn_tunnel_server *e, void (*closed)(void *dat
     e->closed = closed;
     e->closed_data = data;
     (void)uv_timer_stop(&e->proof_timer);
-    GN_LIST_FOR (n, &e->clients) { /* the pool may end before the last goodbye is said */
+    GN_LIST_FOR (n, &e->clients) {
+        /* Close the UDP sockets now, because the pool may be closed before the WebSockets. */
         struct client *g = GN_CONTAINER_OF(n, struct client, node);
         gn_uv_udp_close(g->udp, NULL, NULL);
         g->udp = NULL;

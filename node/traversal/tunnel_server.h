@@ -1,11 +1,11 @@
-/* node/traversal/tunnel_server.h - this node lets others out whose network blocks UDP: a WebSocket over TLS, a UDP port
- * for each.
+/* node/traversal/tunnel_server.h - forwards datagrams for nodes whose network blocks UDP.
  *
- * Life: gn_traversal_exits_new .. gn_traversal_exits_close, whose `closed` comes when its last handle is gone; it has
- * freed itself. Threads: the loop's. Purity: none. What may pass: transport/nat/relay/tunnel.h.
+ * Each client connects with a WebSocket over TLS, and gets its own UDP port once it has sent a query that proves its
+ * membership of the network. A client without that proof is disconnected after 10 seconds, or earlier if a new
+ * client needs its slot. transport/nat/relay/tunnel.h defines which packets are forwarded.
  *
- * A client gets its UDP port when it has sent a query that proves membership of the network. A client that has not done
- * so after 10 s is disconnected, and its slot is given to a new client earlier if the exit is full.
+ * All functions must be called on the event loop's thread. gn_tunnel_server_close frees the server asynchronously
+ * and then calls `closed`.
  */
 #ifndef GN_NODE_TRAVERSAL_TUNNEL_SERVER_H
 #define GN_NODE_TRAVERSAL_TUNNEL_SERVER_H
@@ -22,8 +22,9 @@
 #include "transport/udp/uv_udp.h"
 
 #define GN_TUNNEL_SERVER_MAX 256U
-#define GN_TUNNEL_SERVER_PER_GROUP 16U              /* of one group of addresses */
-#define GN_TUNNEL_SERVER_CONNECTIONS_PER_CLIENT 32U /* TCP connections, including those that are not tunnels yet */
+#define GN_TUNNEL_SERVER_PER_GROUP 16U /* The most tunnels from one address group (see gn_addr_group). */
+/* The most TCP connections per client, including those that are not tunnels yet. */
+#define GN_TUNNEL_SERVER_CONNECTIONS_PER_CLIENT 32U
 #define GN_TRAVERSAL_TUNNEL_PROTOCOL "ghostnet-datagrams"
 
 struct gn_tunnel_server;
@@ -32,17 +33,19 @@ struct gn_tunnel_server_config {
     uv_loop_t *loop;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_host *host; /* borrowed until close */
+    struct gn_host *host; /* Must stay open until gn_tunnel_server_close. */
     struct gn_uv_udp_pool *pool;
-    struct gn_relay *relay; /* borrowed, until close: its limits of bytes count here, too */
-    uint64_t rate, burst;   /* bytes of one tunnel, both ways together; 0 = no limit */
-    struct gn_addr listen;  /* TCP */
-    const char *cert, *key; /* PEM files; those that are missing are made, if `own` */
+    struct gn_relay *relay; /* The node's relay, whose traffic limits also apply to tunnels. */
+    /* The rate limit of each tunnel in bytes, for both directions together. A rate of 0 means unlimited. */
+    uint64_t rate, burst;
+    struct gn_addr listen;  /* The TCP address to listen on. */
+    const char *cert, *key; /* The PEM files of the certificate. If `own` is set, missing files are created. */
     bool own;
-    struct gn_tunnel_config tunnel; /* alloc, hash_key and self are filled in */
+    /* The packet filter's settings. The server fills in `alloc`, `hash_key` and `self`. */
+    struct gn_tunnel_config tunnel;
 };
 
-/* Errors as those of listening and of certificates. */
+/* Loads the certificate and starts to listen. Returns the error of whichever step fails. */
 GN_MUST_CHECK enum gn_err gn_tunnel_server_new(struct gn_tunnel_server **out,
                                                const struct gn_tunnel_server_config *config);
 size_t gn_tunnel_server_len(const struct gn_tunnel_server *e);

@@ -1,5 +1,5 @@
-/* node/traversal/turn.c - the loop's side of transport/nat/stun/turn.h: name, socket, timer, and which peers have a
- * channel. */
+/* node/traversal/turn.c - runs the TURN client (transport/nat/stun/turn.h) on the event loop, and manages its
+ * channels. */
 #include "node/traversal/turn.h"
 
 #include <sodium.h>
@@ -12,13 +12,15 @@
 #include "transport/nat/relay/tunnel.h"
 #include "transport/nat/stun/turn.h"
 
-#define SCHEME_LEN 5U /* turn: */
+#define SCHEME_LEN 5U /* The length of the prefix "turn:". */
 #define NEXT_ADDR_AFTER GN_SECONDS(8)
 #define RETRY_AFTER GN_SECONDS(20)
-#define VERIFY_AFTER GN_SECONDS(5) /* of sending without any packet from the server */
+/* The allocation is checked after sending for this long without a packet from the server. */
+#define VERIFY_AFTER GN_SECONDS(5)
 #define REDIRECTS_MAX 3U
-#define CHANNEL_IDLE_TIMEOUT GN_MINUTES(2) /* then a peer's channel is given up: there are only so many */
-#define QUEUE_LEN 64U                      /* datagrams for peers whose channel is being made */
+/* An unused channel is released after this time, because the number of channels is limited. */
+#define CHANNEL_IDLE_TIMEOUT GN_MINUTES(2)
+#define QUEUE_LEN 64U /* The most datagrams that can wait for a channel or permission. */
 
 struct use {
     struct gn_addr peer;
@@ -26,33 +28,35 @@ struct use {
 };
 
 struct waiting {
-    struct gn_addr to; /* family NONE: free */
+    struct gn_addr to; /* The destination. The family is GN_ADDR_NONE if this slot is free. */
     size_t len;
     uint8_t data[GN_TUNNEL_DATAGRAM_MAX];
 };
 
 struct gn_traversal_turn {
     struct gn_traversal_turn_config config;
-    char url[GN_RESOLVE_TEXT_MAX + SCHEME_LEN]; /* turn:HOST:PORT */
+    char url[GN_RESOLVE_TEXT_MAX + SCHEME_LEN]; /* The server's URL, in the form turn:HOST:PORT. */
     struct gn_turn_text user, password;
     struct gn_rng rng;
-    struct gn_addr server; /* while there is a socket */
-    struct gn_uv_udp *udp; /* NULL: nothing is wanted, or the name is being looked up */
-    struct gn_turn turn;   /* while there is a socket */
+    struct gn_addr server; /* The server's address. Valid only while `udp` is open. */
+    /* The socket to the server. NULL while no allocation is needed or the name is being resolved. */
+    struct gn_uv_udp *udp;
+    struct gn_turn turn; /* The protocol state. Valid only while `udp` is open. */
     bool ready;
     gn_time_us retry_at;
-    gn_time_us verify_at;    /* 0: a packet has arrived since the latest one was sent */
-    unsigned redirects;      /* since the name was resolved */
-    gn_time_us next_addr_at; /* when an allocation that is still pending moves on to the next address */
-    size_t addrs_len;        /* the number of addresses that the name had when it was last resolved */
-    size_t failures;         /* selects the address to try */
+    /* When to check the allocation, or 0 if the server has sent a packet since the last datagram. */
+    gn_time_us verify_at;
+    unsigned redirects;      /* The number of redirects that were followed since the name was resolved. */
+    gn_time_us next_addr_at; /* When to give up a pending allocation and try the server's next address. */
+    size_t addrs_len;        /* The number of addresses that the server's name had when it was last resolved. */
+    size_t failures;         /* The number of failed attempts, which selects the next address to try. */
     struct use uses[GN_TURN_PEERS_MAX];
     size_t uses_len;
     struct waiting waiting[QUEUE_LEN];
-    unsigned next; /* place of the next one */
+    unsigned next; /* Selects the slot in `waiting` for the next queued datagram. */
     uv_timer_t timer;
-    struct gn_resolve *resolve; /* the name is being looked up; NULL: it is not */
-    unsigned refs;              /* by its timer and sockets */
+    struct gn_resolve *resolve; /* The DNS lookup that is in progress, or NULL. */
+    unsigned refs;              /* One reference for the timer and one for each socket. */
     void (*closed)(void *data);
     void *closed_data;
 };
@@ -61,7 +65,7 @@ static void release_turn(void *data)
 {
     struct gn_traversal_turn *t = data;
 
-    if (--t->refs > 0 || !t->closed) /* the timer holds it until then */
+    if (--t->refs > 0 || !t->closed) /* The timer keeps a reference until gn_traversal_turn_close. */
         return;
     void (*closed)(void *) = t->closed;
     void *closed_data = t->closed_data;
@@ -92,7 +96,7 @@ static void drop_socket(struct gn_traversal_turn *t)
 
 static void fail_turn(struct gn_traversal_turn *t, enum gn_err err, unsigned code)
 {
-    /* The next address of the name is tried immediately. The pause follows when all of them have failed. */
+    /* The server's next address is tried immediately. The retry delay applies only after all addresses have failed. */
     t->failures++;
     if (t->addrs_len == 0 || t->failures % t->addrs_len == 0)
         t->retry_at = gn_time_add(gn_os_clock_boot(), RETRY_AFTER);
@@ -141,12 +145,12 @@ static void on_allocation_failed(struct gn_traversal_turn *t, const struct gn_tu
         return;
     }
     fail_turn(t, ev->code ? GN_E_PERMISSION : GN_E_TIMEOUT, ev->code);
-    if (t->ready) /* the server has worked, so a new allocation is worth trying immediately */
+    if (t->ready) /* The server worked until now, so try a new allocation immediately. */
         t->retry_at = 0;
     drop_socket(t);
 }
 
-/* False: it was the last event. */
+/* Handles one event of the TURN client. Returns true if the caller should fetch another event. */
 static bool handle_turn_event(struct gn_traversal_turn *t, const struct gn_turn_event *ev)
 {
     char relayed[GN_ADDR_TEXT_MAX];
@@ -254,7 +258,7 @@ static enum gn_err open_socket(struct gn_traversal_turn *t)
     return err;
 }
 
-/* ---- The name ---- */
+/* ---- Resolving the server's name ---- */
 
 static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
 {
@@ -298,7 +302,8 @@ static void wait_for_channel(struct gn_traversal_turn *t, const struct gn_udp_pa
     memcpy(w->data, packet->data, packet->len);
 }
 
-/* False: all channels are taken. */
+/* Marks the peer's channel as used, and binds a channel if the peer has none. Returns false if no channel is
+ * available. */
 static bool note_channel_use(struct gn_traversal_turn *t, const struct gn_addr *peer, gn_time_us now)
 {
     for (size_t i = 0; i < t->uses_len; i++) {
@@ -313,7 +318,8 @@ static bool note_channel_use(struct gn_traversal_turn *t, const struct gn_addr *
     return true;
 }
 
-/* Returns the length of the datagram for the server, or 0 if the peer's channel or permission is pending. */
+/* Wraps `packet` for the server and returns the length. Returns 0 if the peer's channel or permission is still
+ * pending. */
 static size_t wrap_packet(struct gn_traversal_turn *t, uint8_t *out, const struct gn_udp_packet *packet, gn_time_us now)
 {
     if (!note_channel_use(t, &packet->remote, now))
@@ -324,7 +330,8 @@ static size_t wrap_packet(struct gn_traversal_turn *t, uint8_t *out, const struc
     return GN_TURN_CHANNEL_HEADER + packet->len;
 }
 
-/* A server silently drops the data of a client whose address has changed. Only a request reveals that. */
+/* Checks the allocation if the server has been silent. A server silently drops data from a client whose address has
+ * changed, and only a request reveals that. */
 static void verify_when_silent(struct gn_traversal_turn *t, gn_time_us now)
 {
     if (t->verify_at > now)
@@ -355,7 +362,7 @@ bool gn_traversal_turn_send(struct gn_traversal_turn *t, const struct gn_udp_pac
     return true;
 }
 
-/* ---- Life ---- */
+/* ---- Startup and shutdown ---- */
 
 const char *gn_traversal_turn_url(const struct gn_traversal_turn *t)
 {
@@ -393,7 +400,7 @@ enum gn_err gn_traversal_turn_new(struct gn_traversal_turn **out, const struct g
         gn_alloc_free(config->alloc, t);
         return err;
     }
-    (void)uv_timer_init(config->loop, &t->timer); /* cannot fail */
+    (void)uv_timer_init(config->loop, &t->timer); /* uv_timer_init cannot fail. */
     t->timer.data = t;
     t->refs = 1;
     *out = t;
@@ -422,7 +429,7 @@ void gn_traversal_turn_close(struct gn_traversal_turn *t, void (*closed)(void *d
 {
     t->closed = closed;
     t->closed_data = data;
-    gn_traversal_turn_end(t); /* the server hears of it if its first packet arrives */
+    gn_traversal_turn_end(t); /* The request to release the allocation is sent once and is not retransmitted. */
     drop_socket(t);
     gn_resolve_cancel(t->resolve);
     t->resolve = NULL;

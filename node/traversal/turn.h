@@ -1,11 +1,9 @@
-/* node/traversal/turn.h - a way out through a TURN server (RFC 8656) of one's own, where the network lets UDP out to no
- * other host.
+/* node/traversal/turn.h - sends the host's datagrams through a TURN server (RFC 8656), for a network that allows UDP
+ * only to that server.
  *
- * Life: gn_traversal_turn_new .. gn_traversal_turn_close, whose `closed` comes when its last handle is gone; it has
- * freed itself. Threads: the loop's. Purity: none.
- *
- * The server gives us an address; all datagrams leave from there, and each peer that we write to may answer. For the
- * host that is UDP behind a careful NAT.
+ * The server allocates an address from which all datagrams leave, and any peer that the node has sent to can reply.
+ * To the host, this looks like UDP behind a restrictive NAT. All functions must be called on the event loop's
+ * thread. gn_traversal_turn_close frees the client asynchronously and then calls `closed`.
  */
 #ifndef GN_NODE_TRAVERSAL_TURN_H
 #define GN_NODE_TRAVERSAL_TURN_H
@@ -24,24 +22,28 @@ struct gn_traversal_turn_config {
     uv_loop_t *loop;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_uv_udp_pool *pool; /* borrowed until closed, as host */
-    struct gn_uv_udp *host;      /* what comes back is delivered there */
-    const char *server;          /* HOST:PORT; the host may be a name. Copied, as user and password */
+    struct gn_uv_udp_pool *pool; /* Must stay open until gn_traversal_turn_close. */
+    struct gn_uv_udp *host;      /* The host's socket, to which datagrams from the TURN server are delivered. */
+    /* The server as HOST:PORT, where HOST may be a name. The server, user and password are copied. */
+    const char *server;
     struct gn_slice user, password;
-    void (*changed)(void *owner); /* gn_traversal_turn_url says something else */
+    void (*changed)(void *owner); /* Called when the allocation becomes ready or is lost. */
     void *owner;
 };
 
-/* Sends nothing yet. INVALID: `server` is no HOST:PORT. LIMIT: user or password is too long. */
+/* Creates the client without contacting the server. Returns GN_E_INVALID if `server` is not HOST:PORT, and
+ * GN_E_LIMIT if the user name or password is too long. */
 GN_MUST_CHECK enum gn_err gn_traversal_turn_new(struct gn_traversal_turn **out,
                                                 const struct gn_traversal_turn_config *config);
-/* An address is wanted. Cheap to repeat: an attempt goes on, and rests for 20 s after a failure. */
+/* Requests an allocation, unless one exists or is pending. Call this repeatedly while a tunnel is needed. After all
+ * of the server's addresses have failed, calls have no effect for 20 seconds. */
 void gn_traversal_turn_begin(struct gn_traversal_turn *t);
-/* It is not needed any more: the server may take it back. */
+/* Releases the allocation on the server. */
 void gn_traversal_turn_end(struct gn_traversal_turn *t);
-/* False: there is no address. A datagram that the server will not pass on is lost, as on any path. */
+/* Sends a datagram through the server. Returns false if there is no allocation. A datagram that the server does not
+ * forward is lost without an error. */
 bool gn_traversal_turn_send(struct gn_traversal_turn *t, const struct gn_udp_packet *packet);
-/* turn:HOST:PORT while there is an address, else NULL. */
+/* Returns "turn:HOST:PORT" while there is an allocation, and NULL otherwise. */
 const char *gn_traversal_turn_url(const struct gn_traversal_turn *t);
 void gn_traversal_turn_close(struct gn_traversal_turn *t, void (*closed)(void *data), void *data);
 
