@@ -146,6 +146,8 @@ enum gn_err gn_peer_explain(char why[GN_PEER_WHY_MAX], enum gn_err err, const ch
     /* Remove advice to run a `ghostnet` command. Those commands need the control API, which an embedded peer does
      * not serve. */
     const char *command = strstr(detail, ": see 'ghostnet ");
+    if (!command)
+        command = strstr(detail, ". See 'ghostnet ");
     const int shown = (int)(command ? (size_t)(command - detail) : strlen(detail));
     const size_t len = strlen(subject);
     const bool named = len == 0 || (strncmp(detail, subject, len) == 0 && detail[len] == ':');
