@@ -75,12 +75,8 @@ struct gn_cli_command {
     int (*run)(struct gn_cli *cli);
 };
 
-/* Those of a node, ended by a name of NULL; in the order of the help. */
-extern const struct gn_cli_command gn_cli_commands[];
 extern const struct gn_cli_option gn_cli_globals[]; /* ended by a name of NULL */
 
-/* Fills out (cap rows) with the node's commands, those of `more`, and the end. Both tables must fit. */
-void gn_cli_join(struct gn_cli_command *out, size_t cap, const struct gn_cli_command *more);
 /* The program, with these commands. */
 int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands);
 

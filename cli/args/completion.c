@@ -42,8 +42,6 @@ static void put_space_actions(FILE *out)
 static void put_options(FILE *out, const struct gn_cli_option *o)
 {
     for (; o && o->name; o++) {
-        if (!o->help)
-            continue;
         if (o->letter)
             (void)fprintf(out, " -%c", o->letter);
         (void)fprintf(out, " --%s", o->name);
@@ -179,8 +177,7 @@ static void put_zsh_option(FILE *out, const struct gn_cli_option *o)
 static void put_zsh_options(FILE *out, const struct gn_cli_option *o)
 {
     for (; o && o->name; o++)
-        if (o->help)
-            put_zsh_option(out, o);
+        put_zsh_option(out, o);
 }
 
 static bool takes_files(const struct gn_cli_command *c)
@@ -255,8 +252,6 @@ static void put_fish_options(FILE *out, const char *condition, const struct gn_c
     for (; o && o->name; o++) {
         const char *values = values_of(o);
         const bool path = takes_path(o) || (o->metavar && strcmp(o->metavar, "DIR") == 0);
-        if (!o->help)
-            continue;
         (void)fprintf(out, "complete -c ghostnet%s -l %s%s", condition, o->name,
                       !o->metavar ? ""
                       : path      ? " -r -F"

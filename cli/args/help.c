@@ -5,11 +5,31 @@
 #include "cli/args/cli.h"
 #include "node/config/config.h"
 
+#define TEXT_COLUMN 34
+#define SETTING_COLUMN 21
+#define LINE_WIDTH 110
+
+/* Prints `label` and `text` in two columns, and wraps the text at spaces. */
+static void print_entry(FILE *out, int text_column, const char *label, const char *text)
+{
+    const size_t width = (size_t)(LINE_WIDTH - text_column);
+    do {
+        size_t len = strlen(text);
+        if (len > width) {
+            const char *space = memrchr(text, ' ', width + 1U);
+            len = space ? (size_t)(space - text) : strcspn(text, " ");
+        }
+        (void)fprintf(out, "  %-*s  %.*s\n", text_column - 4, label, (int)len, text);
+        text += len + (text[len] == ' ');
+        label = "";
+    } while (*text);
+}
+
 static void print_command(FILE *out, const struct gn_cli_command *c)
 {
     char text[64];
     (void)snprintf(text, sizeof text, "%s %s", c->name, c->args);
-    (void)fprintf(out, "  %-30s  %s\n", text, c->summary);
+    print_entry(out, TEXT_COLUMN, text, c->summary);
 }
 
 static void print_options(FILE *out, const char *title, const struct gn_cli_option *o)
@@ -17,12 +37,10 @@ static void print_options(FILE *out, const char *title, const struct gn_cli_opti
     if (o && o->name)
         (void)fprintf(out, "\n%s:\n", title);
     for (; o && o->name; o++) {
-        if (!o->help)
-            continue;
         char text[64];
         (void)snprintf(text, sizeof text, "%s%c%s--%s%s%s", o->letter ? "-" : "", o->letter ? o->letter : ' ',
                        o->letter ? ", " : "   ", o->name, o->metavar ? " " : "", o->metavar ? o->metavar : "");
-        (void)fprintf(out, "  %-30s  %s\n", text, o->help);
+        print_entry(out, TEXT_COLUMN, text, o->help);
     }
 }
 
@@ -71,8 +89,9 @@ void gn_cli_help_settings(FILE *out)
             (void)fprintf(out, "\n[%s]\n", row->section);
         section = row->section;
         gn_config_show_allowed(allowed, row);
-        (void)fprintf(out, "  %-18s %s\n%21s%s%s%s%s\n", row->name, row->help, "", allowed,
-                      row->repeatable ? ", may be given several times" : "", row->standard ? "; default " : "",
-                      row->standard ? row->standard : "");
+        print_entry(out, SETTING_COLUMN, row->name, row->help);
+        (void)fprintf(out, "%*s%s%s%s%s\n", SETTING_COLUMN, "", allowed,
+                      row->repeatable ? ", may be given several times" : "", row->default_text ? "; default " : "",
+                      row->default_text ? row->default_text : "");
     }
 }

@@ -51,8 +51,6 @@ static void put_paragraphs(FILE *out, const char *text)
 static void put_options(FILE *out, const struct gn_cli_option *o)
 {
     for (; o && o->name; o++) {
-        if (!o->help)
-            continue;
         (void)fputs(".TP\n.B ", out);
         if (o->letter)
             (void)fprintf(out, "\\-%c, ", o->letter);
@@ -112,9 +110,9 @@ static void put_settings(FILE *out, const char *section)
         put_text(out, row->help);
         (void)fputs(row->repeatable ? "; may be given several times" : "", out);
         (void)fputs(".\n", out);
-        if (row->standard) {
+        if (row->default_text) {
             (void)fputs("Default: ", out);
-            put_text(out, row->standard);
+            put_text(out, row->default_text);
             (void)fputs(".\n", out);
         }
         if (row->flag) {

@@ -242,8 +242,7 @@ static const char *guess_option(const struct gn_cli_command *command, const char
 static void try_options(struct gn_similar *s, const struct gn_cli_option *o)
 {
     for (; o && o->name; o++)
-        if (o->help)
-            gn_similar_try(s, o->name);
+        gn_similar_try(s, o->name);
 }
 
 const char *gn_cli_similar_option(const struct gn_cli_command *command, const char *name)

@@ -163,13 +163,13 @@ static int save_stopped(const struct gn_cli *cli, const char *file, struct gn_sl
     return tell_saved(cli, err, why);
 }
 
-int gn_cli_cmd_backup(struct gn_cli *cli)
+static int cmd_backup(struct gn_cli *cli)
 {
     char passphrase[PASSPHRASE_MAX] = "";
     const char *file = cli->args[0];
     const bool move = gn_cli_value(cli, "move") != NULL;
-    if (!cli->data_dir[0])
-        return gn_cli_fail(GN_EXIT_USAGE, "no data folder: set HOME or give --data-dir");
+    if (gn_cli_require_data_dir(cli))
+        return GN_EXIT_USAGE;
     int code = check_place(file);
     if (!code)
         code = check_identity(cli);
@@ -178,7 +178,7 @@ int gn_cli_cmd_backup(struct gn_cli *cli)
     const bool running = !code && gn_cli_has_node(cli);
     const struct gn_slice secret = gn_slice_str(passphrase);
     if (!code && running && move)
-        code = gn_cli_cmd_stop(cli);
+        code = gn_cli_cmd_stop.run(cli);
     const bool stopped = !code && running && move;
     if (!code)
         code = running && !move ? save_running(cli, file, secret) : save_stopped(cli, file, secret, move);
@@ -192,13 +192,33 @@ int gn_cli_cmd_backup(struct gn_cli *cli)
     return code;
 }
 
+static const struct gn_cli_option backup_options[] = {
+    {"passphrase-file", 0, "FILE", "read the passphrase from the first line of FILE instead of prompting"},
+    {"move", 0, NULL, "stop the node and prevent it from starting in this data folder again"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_backup = {
+    .name = "backup",
+    .args = "FILE",
+    .summary = "write an encrypted backup of the node",
+    .help = "Writes the node's identity, settings, records and spaces to FILE, encrypted with a passphrase.\n"
+            "The node can keep running. Shared files, downloads and the network key are not included.\n\n"
+            "Never run two nodes with the same identity. To move a node, run 'ghostnet backup FILE --move' on\n"
+            "the old machine and 'ghostnet restore FILE' on the new machine.",
+    .options = backup_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_backup,
+};
+
 /* ---- restore ----------------------------------------------------------------------------------------------------- */
 
-int gn_cli_cmd_restore(struct gn_cli *cli)
+static int cmd_restore(struct gn_cli *cli)
 {
     char passphrase[PASSPHRASE_MAX] = "", why[GN_BACKUP_WHY_MAX];
-    if (!cli->data_dir[0])
-        return gn_cli_fail(GN_EXIT_USAGE, "no data folder: set HOME or give --data-dir");
+    if (gn_cli_require_data_dir(cli))
+        return GN_EXIT_USAGE;
     int code = take_passphrase(cli, passphrase, false);
     if (code)
         return code;
@@ -210,3 +230,20 @@ int gn_cli_cmd_restore(struct gn_cli *cli)
                cli->data_dir);
     return GN_EXIT_DONE;
 }
+
+static const struct gn_cli_option restore_options[] = {
+    {"passphrase-file", 0, "FILE", "read the passphrase from the first line of FILE instead of prompting"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_restore = {
+    .name = "restore",
+    .args = "FILE",
+    .summary = "restore a node from a backup",
+    .help = "Restores a backup into the data folder, which must not already contain a node. Then start the\n"
+            "node with 'ghostnet run'. Its spaces receive any newer changes from the other members.",
+    .options = restore_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_restore,
+};

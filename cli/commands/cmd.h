@@ -10,52 +10,18 @@
 #include "base/id.h"
 #include "base/slice.h"
 #include "cli/args/cli.h"
+#include "cli/commands/table.h"
 #include "node/config/config.h"
 #include "rpc/client.h"
 
-int gn_cli_cmd_run(struct gn_cli *cli);
-int gn_cli_cmd_stop(struct gn_cli *cli);
-int gn_cli_cmd_status(struct gn_cli *cli);
-int gn_cli_cmd_limits(struct gn_cli *cli);
-int gn_cli_cmd_id(struct gn_cli *cli);
-int gn_cli_cmd_dashboard(struct gn_cli *cli);
-int gn_cli_cmd_peers(struct gn_cli *cli);
-int gn_cli_cmd_ping(struct gn_cli *cli);
-int gn_cli_cmd_connect(struct gn_cli *cli);
-int gn_cli_cmd_find(struct gn_cli *cli);
-int gn_cli_cmd_put(struct gn_cli *cli);
-int gn_cli_cmd_get(struct gn_cli *cli);
-int gn_cli_cmd_republish(struct gn_cli *cli);
-int gn_cli_cmd_kv_put(struct gn_cli *cli);
-int gn_cli_cmd_kv_get(struct gn_cli *cli);
-int gn_cli_cmd_kv_del(struct gn_cli *cli);
-int gn_cli_cmd_kv_list(struct gn_cli *cli);
-int gn_cli_cmd_kv_watch(struct gn_cli *cli);
-int gn_cli_cmd_kv_space(struct gn_cli *cli);
-int gn_cli_cmd_share(struct gn_cli *cli);
-int gn_cli_cmd_fetch(struct gn_cli *cli);
-int gn_cli_cmd_files(struct gn_cli *cli);
 /* cmd_storage.c: the options of `files` that do something about the disk. */
 bool gn_cli_is_storage(const struct gn_cli *cli);
 int gn_cli_storage(struct gn_cli *cli);
-int gn_cli_cmd_publish(struct gn_cli *cli);
-int gn_cli_cmd_subscribe(struct gn_cli *cli);
-int gn_cli_cmd_topics(struct gn_cli *cli);
-int gn_cli_cmd_doctor(struct gn_cli *cli);
-int gn_cli_cmd_top(struct gn_cli *cli);
-int gn_cli_cmd_backup(struct gn_cli *cli);
-int gn_cli_cmd_restore(struct gn_cli *cli);
-int gn_cli_cmd_logs(struct gn_cli *cli);
-int gn_cli_cmd_demo(struct gn_cli *cli);
-int gn_cli_cmd_config_check(struct gn_cli *cli);
-int gn_cli_cmd_config_show(struct gn_cli *cli);
-int gn_cli_cmd_config_reload(struct gn_cli *cli);
-int gn_cli_cmd_network_new_key(struct gn_cli *cli);
-int gn_cli_cmd_version(struct gn_cli *cli);
-int gn_cli_cmd_help(struct gn_cli *cli);
 
 /* ---- request.c ---- */
 
+/* Returns GN_EXIT_USAGE and prints an error if neither --data-dir nor the environment names a data folder. */
+int gn_cli_require_data_dir(const struct gn_cli *cli);
 /* Is a node running on --data-dir? Tells nothing. */
 bool gn_cli_has_node(struct gn_cli *cli);
 /* Sends a request to the node of --data-dir, and waits for one that is just starting. Returns GN_EXIT_DONE, or the exit
@@ -82,15 +48,13 @@ void gn_cli_tell_file(const struct gn_cli *cli, const char *value, const char *c
 /* A value from an argument, or stdin for "-" or NULL. data is freed by the caller. At most `max` bytes, else told as an
  * error. Returns GN_EXIT_DONE or the exit code. */
 int gn_cli_read_value(uint8_t **data, size_t *len, const char *argument, size_t max);
-/* --ttl into "&ttl=SECONDS" of the target. */
-int gn_cli_take_ttl(const struct gn_cli *cli, struct gn_rpc_target *target);
+/* Converts a duration to seconds, rounded up, for a `timeout` query parameter. */
+unsigned long long gn_cli_whole_seconds(gn_time_us us);
 #define GN_CLI_LEFT_MAX 40U
 /* "3h 12m left" until `expires` (unix seconds); 0: "no end". */
 void gn_cli_show_left(char out[GN_CLI_LEFT_MAX], json_int_t expires);
 /* Text of many lines from a file, or stdin for "-", saved by any program (base/plain.h); the caller frees it. */
 int gn_cli_read_text(uint8_t **text, size_t *len, const char *path);
-/* Is it the link of a file, and no id? (cmd_files.c) */
-bool gn_cli_is_link(const char *text);
 const char *gn_cli_text(const json_t *object, const char *name);
 double gn_cli_number(const json_t *object, const char *name);
 /* ", "-joined addresses of a JSON array, "none" when it is empty. */
@@ -108,7 +72,9 @@ void gn_cli_sanitize(char *out, size_t cap, const char *text);
 struct gn_cli_ids {
     const char *target, *array, *member;
     const char *what, *command; /* for people: "peer", "peers" */
+    const char *forms;          /* The accepted forms of the argument, for error messages. */
 };
+extern const struct gn_cli_ids gn_cli_peer_ids, gn_cli_file_ids;
 /* Fills id from one with what a mail, a file or a shell leaves around it: white space, line ends, quotes, a dot. */
 GN_MUST_CHECK enum gn_err gn_cli_read_id(char id[GN_ID_TEXT_LEN + 1], const char *text);
 /* What is left of `text` without white space, quotes and the like around it. */

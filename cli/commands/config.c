@@ -86,7 +86,7 @@ static enum gn_err check_together(const struct gn_config *config, const char *fi
     return err;
 }
 
-int gn_cli_cmd_config_check(struct gn_cli *cli)
+static int cmd_config_check(struct gn_cli *cli)
 {
     struct gn_config config;
     const char *file = cli->args[0];
@@ -116,6 +116,16 @@ int gn_cli_cmd_config_check(struct gn_cli *cli)
     gn_cli_say(cli, "%s is fine", file);
     return GN_EXIT_DONE;
 }
+
+const struct gn_cli_command gn_cli_cmd_config_check = {
+    .name = "config check",
+    .args = "FILE",
+    .summary = "check a configuration file for errors",
+    .help = "Prints every error in FILE with its line number and the allowed values.",
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_config_check,
+};
 
 /* ---- config show ----------------------------------------------------------------------------------------------- */
 
@@ -178,7 +188,7 @@ static void print_settings(const json_t *settings)
     }
 }
 
-int gn_cli_cmd_config_show(struct gn_cli *cli)
+static int cmd_config_show(struct gn_cli *cli)
 {
     struct gn_config config;
     json_t *answer = NULL;
@@ -199,7 +209,22 @@ int gn_cli_cmd_config_show(struct gn_cli *cli)
     return code;
 }
 
-int gn_cli_cmd_config_reload(struct gn_cli *cli)
+static const struct gn_cli_option config_show_options[] = {
+    {"config", 0, "FILE", "read this file instead of config.ini in the data folder"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_config_show = {
+    .name = "config show",
+    .args = "",
+    .summary = "print the current settings",
+    .help = "Prints every setting of the running node with its source: default, profile, file or flag.\n"
+            "With --config, or if no node is running, prints the settings that a new node would use.",
+    .options = config_show_options,
+    .run = cmd_config_show,
+};
+
+static int cmd_config_reload(struct gn_cli *cli)
 {
     json_t *answer = NULL, *change = NULL;
     size_t i = 0;
@@ -221,3 +246,13 @@ int gn_cli_cmd_config_reload(struct gn_cli *cli)
     json_decref(answer);
     return GN_EXIT_DONE;
 }
+
+const struct gn_cli_command gn_cli_cmd_config_reload = {
+    .name = "config reload",
+    .args = "",
+    .summary = "make the running node read its settings again",
+    .help = "Prints each setting that has changed, and whether the change is in force or needs a restart.\n"
+            "Options that were passed to 'ghostnet run' still override the file.\n"
+            "Sending SIGHUP to the node has the same effect, and writes the result to the log.",
+    .run = cmd_config_reload,
+};

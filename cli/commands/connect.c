@@ -5,6 +5,7 @@
 
 #include "base/units.h"
 #include "cli/commands/cmd.h"
+#include "cli/commands/ticket.h"
 #include "overlay/files/link.h"
 
 #define CONNECT_WITHIN GN_SECONDS(30) /* the node gives up after 25 s by itself */
@@ -72,16 +73,14 @@ static void print_connected(const struct reaching *r)
 /* Of an id that the node knows the first characters are enough. */
 static int take_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char **peer)
 {
-    static const struct gn_cli_ids peers = {
-        .target = "/v1/peers", .array = "peers", .member = "id", .what = "peer", .command = "peers"};
     if (strpbrk(*peer, ":@"))
         return GN_EXIT_DONE;
-    int code = gn_cli_take_id(cli, id, *peer, &peers);
+    int code = gn_cli_take_id(cli, id, *peer, &gn_cli_peer_ids);
     *peer = id;
     return code;
 }
 
-int gn_cli_cmd_connect(struct gn_cli *cli)
+static int cmd_connect(struct gn_cli *cli)
 {
     char id[GN_ID_TEXT_LEN + 1], target[48] = "/v1/connect";
     char link[GN_FILE_LINK_MAX + 1U];
@@ -97,8 +96,7 @@ int gn_cli_cmd_connect(struct gn_cli *cli)
     if (code)
         return code;
     if (cli->timeout_us)
-        (void)snprintf(target, sizeof target, "/v1/connect?timeout=%llu",
-                       (unsigned long long)((cli->timeout_us + GN_SECONDS(1) - 1) / GN_SECONDS(1)));
+        (void)snprintf(target, sizeof target, "/v1/connect?timeout=%llu", gn_cli_whole_seconds(cli->timeout_us));
     json_t *request = json_pack("{s:s,s:b}", "peer", peer, "explain", explain);
     char *body = request ? json_dumps(request, JSON_COMPACT) : NULL;
     json_decref(request);
@@ -121,3 +119,20 @@ int gn_cli_cmd_connect(struct gn_cli *cli)
     json_decref(r.result);
     return code;
 }
+
+static const struct gn_cli_option connect_options[] = {
+    {"explain", 0, NULL, "print each address and relay that is tried, with the result"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_connect = {
+    .name = "connect",
+    .args = "PEER",
+    .summary = "connect to a peer, directly or through a relay",
+    .help = "Connects to a peer and prints the path that was used. For a relayed connection, it also explains\n"
+            "why no direct path was found. PEER is an id, ID@HOST:PORT, HOST:PORT or a ghost: link.",
+    .options = connect_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_connect,
+};

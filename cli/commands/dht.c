@@ -1,55 +1,43 @@
 /* cli/commands/dht.c - ping, find, put, get, republish, kv. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/id.h"
-#include "base/units.h"
 #include "cli/commands/cmd.h"
 #include "cli/commands/ticket.h"
-#include "cli/term/table.h"
+#include "cli/commands/value.h"
 
-#define VALUE_MAX 65536U
-#define LOOKUP_WITHIN GN_SECONDS(15)
 #define REPUBLISH_WITHIN GN_SECONDS(60)
-
-/* For ?timeout=: whole seconds, rounded up. */
-static unsigned long long seconds_of(gn_time_us us)
-{
-    return (unsigned long long)((us + GN_SECONDS(1) - 1) / GN_SECONDS(1));
-}
 
 /* "ID" or "ID@HOST:PORT": connects first in the second case. Fills `id`. */
 static int take_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text)
 {
-    static const struct gn_cli_ids peers = {
-        .target = "/v1/peers", .array = "peers", .member = "id", .what = "peer", .command = "peers"};
     struct gn_id parsed;
     size_t len = strcspn(text, "@");
     if (text[len] == '\0' && strchr(text, ':'))
         return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' has no id: 'ghostnet connect %.80s' reaches whoever is there", text,
                            text);
     if (text[len] == '\0')
-        return gn_cli_take_id(cli, id, text, &peers);
+        return gn_cli_take_id(cli, id, text, &gn_cli_peer_ids);
     if (gn_id_parse(&parsed, text, len))
         return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' is not a peer: give an id of 52 characters, or ID@HOST:PORT", text);
     gn_id_print(id, &parsed);
     json_t *request = json_pack("{s:s}", "address", text);
     char target[48] = "/v1/peers";
     if (cli->timeout_us)
-        (void)snprintf(target, sizeof target, "/v1/peers?timeout=%llu", seconds_of(cli->timeout_us));
+        (void)snprintf(target, sizeof target, "/v1/peers?timeout=%llu", gn_cli_whole_seconds(cli->timeout_us));
     char *body = request ? json_dumps(request, JSON_COMPACT) : NULL;
     json_decref(request);
     if (!body)
         return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' is not an address", text);
     struct gn_rpc_request connect = {.method = "POST", .target = target, .body = gn_slice_str(body)};
-    int code = gn_cli_request(cli, &connect, LOOKUP_WITHIN, NULL, NULL);
+    int code = gn_cli_request(cli, &connect, GN_CLI_LOOKUP_TIMEOUT, NULL, NULL);
     free(body);
     return code;
 }
 
-int gn_cli_cmd_ping(struct gn_cli *cli)
+static int cmd_ping(struct gn_cli *cli)
 {
     char id[GN_ID_TEXT_LEN + 1], target[128];
     json_t *pong = NULL;
@@ -57,8 +45,8 @@ int gn_cli_cmd_ping(struct gn_cli *cli)
     if (code)
         return code;
     (void)snprintf(target, sizeof target, "/v1/peers/%s/ping", id);
-    code =
-        gn_cli_request(cli, &(struct gn_rpc_request){.method = "POST", .target = target}, LOOKUP_WITHIN, NULL, &pong);
+    code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "POST", .target = target}, GN_CLI_LOOKUP_TIMEOUT,
+                          NULL, &pong);
     if (code)
         return code;
     if (cli->json)
@@ -69,6 +57,18 @@ int gn_cli_cmd_ping(struct gn_cli *cli)
     json_decref(pong);
     return GN_EXIT_DONE;
 }
+
+const struct gn_cli_command gn_cli_cmd_ping = {
+    .name = "ping",
+    .args = "PEER",
+    .summary = "check that a peer responds",
+    .help = "Pings a peer and prints the round-trip time. PEER is an id, which is looked up in the DHT, or\n"
+            "ID@HOST:PORT, which is also added to the known peers. For a peer that 'ghostnet peers' lists,\n"
+            "the first 6 characters of the id are enough.",
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_ping,
+};
 
 /* ---- find ------------------------------------------------------------------------------------------------------ */
 
@@ -137,7 +137,7 @@ static void print_found(struct finding *f)
                gn_cli_number(f->result, "took_ms"));
 }
 
-int gn_cli_cmd_find(struct gn_cli *cli)
+static int cmd_find(struct gn_cli *cli)
 {
     struct finding f = {.cli = cli};
     char body[256], target[GN_ID_TEXT_LEN + 1];
@@ -158,72 +158,39 @@ int gn_cli_cmd_find(struct gn_cli *cli)
                                      .body = gn_slice_of(body, (size_t)n),
                                      .on_line = on_line,
                                      .data = &f};
-    int code = gn_cli_request(cli, &request, LOOKUP_WITHIN, NULL, NULL);
+    int code = gn_cli_request(cli, &request, GN_CLI_LOOKUP_TIMEOUT, NULL, NULL);
     if (!code && f.result)
         print_found(&f);
     json_decref(f.result);
     return code;
 }
 
+static const struct gn_cli_option find_options[] = {
+    {"explain", 0, NULL, "print each query of the lookup as it completes"},
+    {"secure", 0, NULL, "search along four disjoint paths to resist malicious nodes"},
+    {"want", 0, "WHAT",
+     "look for nodes (default), value, providers or public-providers; public-providers reveals TARGET to the queried "
+     "nodes"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_find = {
+    .name = "find",
+    .args = "TARGET",
+    .summary = "look up an id or key in the DHT",
+    .help = "Finds the nodes that are closest to TARGET, which is a node id or a key.\n\n"
+            "With --explain, each query is printed with its time, the peer, the number of leading bits that\n"
+            "the peer shares with TARGET, the round-trip time, the outcome, the number of contacts that the\n"
+            "peer returned, and the reason for the query.",
+    .options = find_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_find,
+};
+
 /* ---- put, get -------------------------------------------------------------------------------------------------- */
 
-/* --wait N: the node is given as long as --timeout says, and its own word comes before the end of our patience. */
-static int take_wait(const struct gn_cli *cli, struct gn_rpc_target *target, struct gn_rpc_request *request)
-{
-    char seconds[24];
-    const char *wait = gn_cli_value(cli, "wait");
-    if (!wait)
-        return GN_EXIT_DONE;
-    if (strspn(wait, "0123456789") != strlen(wait) || strlen(wait) > 3 || strspn(wait, "0") == strlen(wait))
-        return gn_cli_fail(GN_EXIT_USAGE, "--wait '%.40s': use the number of nodes that are to have it", wait);
-    gn_rpc_target_query(target, "wait", gn_slice_str(wait));
-    if (cli->timeout_us) {
-        (void)snprintf(seconds, sizeof seconds, "%llu", seconds_of(cli->timeout_us));
-        gn_rpc_target_query(target, "timeout", gn_slice_str(seconds));
-        request->timeout_us = gn_time_add(cli->timeout_us, GN_SECONDS(3));
-    }
-    return GN_EXIT_DONE;
-}
-
-/* Sends a value to `target`, which has the options in it; request has the method and more fields. */
-static int send_value(struct gn_cli *cli, struct gn_rpc_request *request, const struct gn_rpc_target *target,
-                      struct gn_slice value, json_t **answer)
-{
-    request->target = target->text;
-    request->content_type = "application/octet-stream";
-    request->body = value;
-    return gn_cli_request(cli, request, LOOKUP_WITHIN * 2, NULL, answer);
-}
-
-/* The value of an argument, or stdin. */
-static int put_bytes(struct gn_cli *cli, struct gn_rpc_request *request, struct gn_rpc_target *target,
-                     const char *value_arg, json_t **answer)
-{
-    uint8_t *value = NULL;
-    size_t len = 0;
-    int code = gn_cli_take_ttl(cli, target);
-    if (!code)
-        code = take_wait(cli, target, request);
-    if (!code && (!value_arg || strcmp(value_arg, "-") == 0))
-        code = gn_cli_expect_stdin(cli, "the value");
-    if (!code)
-        code = gn_cli_read_value(&value, &len, value_arg, VALUE_MAX);
-    if (code)
-        return code;
-    code = send_value(cli, request, target, gn_slice_of(value, len), answer);
-    free(value);
-    return code;
-}
-
-static void print_stored(struct gn_cli *cli, const json_t *answer)
-{
-    char left[GN_CLI_LEFT_MAX];
-    gn_cli_show_left(left, json_integer_value(json_object_get(answer, "expires")));
-    double replicas = gn_cli_number(answer, "replicas");
-    gn_cli_say(cli, "stored on %.0f node%s, %s", replicas, gn_cli_plural(replicas), left);
-}
-
-int gn_cli_cmd_put(struct gn_cli *cli)
+static int cmd_put(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
     json_t *answer = NULL;
@@ -234,7 +201,7 @@ int gn_cli_cmd_put(struct gn_cli *cli)
             cli->args[1], cli->args[0], cli->args[1]);
     gn_rpc_target_init(&target, "/v1/records");
     struct gn_rpc_request request = {.method = "POST"};
-    int code = put_bytes(cli, &request, &target, cli->args_len ? cli->args[0] : NULL, &answer);
+    int code = gn_cli_put_value(cli, &request, &target, cli->args_len ? cli->args[0] : NULL, &answer);
     if (code)
         return code;
     if (cli->json)
@@ -242,38 +209,37 @@ int gn_cli_cmd_put(struct gn_cli *cli)
     else
         (void)printf("%s\n", gn_cli_text(answer, "key"));
     if (!cli->json)
-        print_stored(cli, answer);
+        gn_cli_print_stored(cli, answer);
     json_decref(answer);
     if (cli->args_len)
         gn_cli_tell_file(cli, cli->args[0], "put");
     return GN_EXIT_DONE;
 }
 
-/* The answer's bytes to stdout or -o FILE. */
-static int write_value_out(struct gn_cli *cli, struct gn_slice bytes)
-{
-    const char *path = gn_cli_value(cli, "output");
-    const bool to_stdout = !path || strcmp(path, "-") == 0;
-    FILE *out = to_stdout ? stdout : fopen(path, "wbe");
-    if (!out)
-        return gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, strerror(errno));
-    bool ok = fwrite(bytes.data, 1, bytes.len, out) == bytes.len;
-    cli->write_error = ok ? 0 : errno;
-    if (to_stdout)
-        return ok ? GN_EXIT_DONE : gn_cli_tell_write_error(cli);
-    if (fclose(out) != 0 && ok) {
-        ok = false;
-        cli->write_error = errno;
-    }
-    return ok ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, strerror(cli->write_error));
-}
+static const struct gn_cli_option put_options[] = {
+    {"ttl", 0, "T", "time until the value expires, from 1s to 48h (default 2h)"},
+    {"wait", 0, "N", "wait until N nodes (1 to 16) have stored the value; exit with 5 if fewer do"},
+    {0},
+};
 
-int gn_cli_cmd_get(struct gn_cli *cli)
+const struct gn_cli_command gn_cli_cmd_put = {
+    .name = "put",
+    .args = "[VALUE|-]",
+    .summary = "store a value and print its key",
+    .help = "Stores a value of up to 64 KiB in the DHT and prints its key, which is derived from the value.\n"
+            "Reads the value from stdin if VALUE is '-' or missing. Any node can read it with 'ghostnet get KEY'.\n"
+            "The value expires after 2 hours unless you pass --ttl.",
+    .options = put_options,
+    .args_max = 2,
+    .run = cmd_put,
+};
+
+static int cmd_get(struct gn_cli *cli)
 {
     char target[96], key[GN_ID_TEXT_LEN + 1];
     struct gn_rpc_response response;
     if (gn_cli_is_link(cli->args[0]))
-        return gn_cli_cmd_fetch(cli);
+        return gn_cli_cmd_fetch.run(cli);
     if (gn_cli_read_id(key, cli->args[0]))
         return gn_cli_fail(
             GN_EXIT_USAGE,
@@ -281,10 +247,27 @@ int gn_cli_cmd_get(struct gn_cli *cli)
             "get'",
             cli->args[0]);
     (void)snprintf(target, sizeof target, "/v1/records/%s", key);
-    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target}, LOOKUP_WITHIN * 2,
-                              &response, NULL);
-    return code ? code : write_value_out(cli, response.body);
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target},
+                              GN_CLI_LOOKUP_TIMEOUT * 2, &response, NULL);
+    return code ? code : gn_cli_write_value(cli, response.body);
 }
+
+static const struct gn_cli_option get_options[] = {
+    {"output", 'o', "PATH", "write to this file instead of stdout"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_get = {
+    .name = "get",
+    .args = "KEY",
+    .summary = "read a value by its key",
+    .help = "Writes the value that 'ghostnet put' stored under KEY to stdout. The bytes are written unchanged,\n"
+            "also with --json, and no newline is added.",
+    .options = get_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_get,
+};
 
 /* ---- republish -------------------------------------------------------------------------------------------------- */
 
@@ -306,12 +289,12 @@ static int print_republished(struct gn_cli *cli, const json_t *answer)
                        failed, published + failed);
 }
 
-int gn_cli_cmd_republish(struct gn_cli *cli)
+static int cmd_republish(struct gn_cli *cli)
 {
     gn_time_us within = cli->timeout_us ? cli->timeout_us : REPUBLISH_WITHIN;
     char target[64];
     json_t *answer = NULL;
-    (void)snprintf(target, sizeof target, "/v1/dht/republish?timeout=%llu", seconds_of(within));
+    (void)snprintf(target, sizeof target, "/v1/dht/republish?timeout=%llu", gn_cli_whole_seconds(within));
     /* The node's own word comes first: it knows how far it got. */
     struct gn_rpc_request request = {
         .method = "POST", .target = target, .timeout_us = gn_time_add(within, GN_SECONDS(3))};
@@ -323,297 +306,13 @@ int gn_cli_cmd_republish(struct gn_cli *cli)
     return code;
 }
 
-/* ---- kv -------------------------------------------------------------------------------------------------------- */
-
-#define TICKET "ghostspace:"
-#define KEY_SHOWN 768U /* bytes of a key in an answer: three for one that is no UTF-8 */
-
-/* A ticket for --space names the space, too. NULL: it is none. */
-static const char *ticket_of(struct gn_cli *cli)
-{
-    const char *space = gn_cli_value(cli, "space");
-    return space && strncmp(space, TICKET, strlen(TICKET)) == 0 ? space : NULL;
-}
-
-/* KEY, or SPACE/KEY with the id of a space. */
-static int kv_target(struct gn_cli *cli, struct gn_rpc_target *target, const char *key)
-{
-    const char *space = gn_cli_value(cli, "space");
-    struct gn_id id;
-    char named[GN_ID_TEXT_LEN + 1U];
-    if (ticket_of(cli) && gn_id_parse(&id, space + strlen(TICKET), strcspn(space + strlen(TICKET), "?")) == GN_OK) {
-        gn_id_print(named, &id);
-        space = named;
-    }
-    if (!space && key && strlen(key) > GN_ID_TEXT_LEN + 1U && key[GN_ID_TEXT_LEN] == '/' &&
-        gn_id_parse(&id, key, GN_ID_TEXT_LEN) == GN_OK) {
-        gn_id_print(named, &id);
-        space = named;
-        key += GN_ID_TEXT_LEN + 1U;
-    }
-    if (space && strcmp(space, "own") != 0 && space != named) {
-        if (gn_cli_read_id(named, space))
-            return gn_cli_fail(GN_EXIT_USAGE, "--space '%.80s' is not an id: it has 52 characters", space);
-        space = named;
-    }
-    if (key && !*key)
-        return gn_cli_fail(GN_EXIT_USAGE, "a key has at least one character");
-    gn_rpc_target_init(target, "/v1/kv/");
-    gn_rpc_target_segment(target, gn_slice_str(space ? space : "own"));
-    if (key) {
-        size_t len = strlen(key);
-        while (len > 1 && (key[len - 1] == '\n' || key[len - 1] == '\r') && strcmp(cli->command->name, "kv del") != 0)
-            len--; /* of a file that it was read from; one that another program has made can be deleted */
-        gn_rpc_target_raw(target, "/");
-        gn_rpc_target_segment(target, gn_slice_of(key, len));
-    }
-    return GN_EXIT_DONE;
-}
-
-/* --if-version V: 0 means that there must be none. */
-static int if_version(struct gn_cli *cli, struct gn_http_header *header, char etag[32], size_t *len)
-{
-    const char *version = gn_cli_value(cli, "if-version");
-    *len = 0;
-    if (!version)
-        return GN_EXIT_DONE;
-    size_t digits = strspn(version, "0123456789");
-    if (digits == 0 || digits > 19 || version[digits])
-        return gn_cli_fail(GN_EXIT_USAGE, "--if-version '%s' is not a version: use a number, 0 = must not exist",
-                           version);
-    bool none = strspn(version, "0") == digits;
-    (void)snprintf(etag, 32, "\"%s\"", version);
-    *header = none ? gn_http_header_of("if-none-match", "*") : gn_http_header_of("if-match", etag);
-    *len = 1;
-    return GN_EXIT_DONE;
-}
-
-static int kv_written(struct gn_cli *cli, json_t *answer)
-{
-    if (cli->json)
-        gn_cli_print_json(answer);
-    else
-        (void)printf("%.0f\n", gn_cli_number(answer, "version"));
-    if (!cli->json)
-        print_stored(cli, answer);
-    json_decref(answer);
-    return GN_EXIT_DONE;
-}
-
-/* One line of many: KEY=VALUE, or KEY, a tab and VALUE. False: it is neither. */
-static bool split_line(char *line, char **value)
-{
-    char *sign = line + strcspn(line, "=\t");
-    if (*sign == '\0' || sign == line)
-        return false;
-    *value = sign + 1;
-    *sign = '\0';
-    return true;
-}
-
-static int put_line(struct gn_cli *cli, char *line, const char *path, unsigned number)
-{
-    struct gn_rpc_target target;
-    struct gn_rpc_request request = {.method = "PUT"};
-    json_t *answer = NULL;
-    char *value = NULL;
-    if (!split_line(line, &value))
-        return gn_cli_fail(GN_EXIT_USAGE, "%s:%u: no KEY=VALUE: what stands above it is stored", path, number);
-    int code = kv_target(cli, &target, line);
-    if (!code)
-        code = gn_cli_take_ttl(cli, &target);
-    if (!code)
-        code = take_wait(cli, &target, &request);
-    if (!code)
-        code = send_value(cli, &request, &target, gn_slice_str(value), &answer);
-    if (code)
-        (void)gn_cli_fail(code, "%s:%u: this key was not stored; those above it are", path, number);
-    else if (cli->json)
-        gn_cli_print_json(answer);
-    json_decref(answer);
-    return code;
-}
-
-/* Keys and values from a file or pipe, one after the other. */
-static int put_many(struct gn_cli *cli, const char *path)
-{
-    const bool from_stdin = strcmp(path, "-") == 0;
-    uint8_t *text = NULL;
-    size_t len = 0;
-    unsigned number = 0, stored = 0;
-    if (cli->args_len > 0 || gn_cli_value(cli, "if-version"))
-        return gn_cli_fail(GN_EXIT_USAGE, "--from takes all keys from the file: give no KEY, and no --if-version");
-    int code = gn_cli_expect_stdin(cli, from_stdin ? "lines of KEY=VALUE" : NULL);
-    if (!code)
-        code = gn_cli_read_text(&text, &len, path);
-    for (char *line = (char *)text, *end = line + len; !code && line < end;) {
-        char *next = memchr(line, '\n', (size_t)(end - line));
-        next = next ? next : end;
-        *next = '\0';
-        number++;
-        if (*line && *line != '#') {
-            code = put_line(cli, line, from_stdin ? "stdin" : path, number);
-            stored += !code;
-        }
-        line = next + 1;
-    }
-    free(text);
-    if (!code)
-        gn_cli_say(cli, "%u key%s stored", stored, gn_cli_plural(stored));
-    return code;
-}
-
-static int put_key(struct gn_cli *cli, const char *key, const char *value, json_t **answer)
-{
-    struct gn_rpc_target target;
-    struct gn_http_header header;
-    char etag[32];
-    size_t headers = 0;
-    int code = kv_target(cli, &target, key);
-    if (!code)
-        code = if_version(cli, &header, etag, &headers);
-    if (!code)
-        code = put_bytes(cli, &(struct gn_rpc_request){.method = "PUT", .headers = &header, .headers_len = headers},
-                         &target, value, answer);
-    return code;
-}
-
-int gn_cli_cmd_kv_put(struct gn_cli *cli)
-{
-    json_t *answer = NULL;
-    if (gn_cli_value(cli, "from"))
-        return put_many(cli, gn_cli_value(cli, "from"));
-    if (cli->args_len == 0)
-        return gn_cli_fail(GN_EXIT_USAGE, "kv put wants KEY [VALUE|-], or --from FILE: see 'ghostnet help kv put'");
-    int code = put_key(cli, cli->args[0], cli->args_len > 1 ? cli->args[1] : NULL, &answer);
-    if (code)
-        return code;
-    code = kv_written(cli, answer);
-    if (cli->args_len > 1) {
-        char command[96];
-        (void)snprintf(command, sizeof command, "kv put %.80s", cli->args[0]);
-        gn_cli_tell_file(cli, cli->args[1], command);
-    }
-    return code;
-}
-
-static int get_value(struct gn_cli *cli)
-{
-    struct gn_rpc_target target;
-    struct gn_rpc_response response;
-    const char *ticket = ticket_of(cli);
-    const struct gn_http_header header = gn_http_header_of("x-ghost-ticket", ticket ? ticket : "");
-    int code = kv_target(cli, &target, cli->args[0]);
-    struct gn_rpc_request request = {
-        .method = "GET", .target = target.text, .headers = &header, .headers_len = ticket ? 1 : 0};
-    if (!code)
-        code = gn_cli_request(cli, &request, LOOKUP_WITHIN, &response, NULL);
-    return code ? code : write_value_out(cli, response.body);
-}
-
-/* `--space -`: the ticket comes from stdin. One that was pasted becomes what it was. */
-int gn_cli_cmd_kv_get(struct gn_cli *cli)
-{
-    char *ticket = NULL;
-    int code = GN_EXIT_DONE;
-    for (size_t i = cli->given_len; !code && !ticket && i > 0; i--) {
-        const char *value = cli->given[i - 1].value;
-        if (strcmp(cli->given[i - 1].option->name, "space") != 0 || !gn_cli_is_ticket(value))
-            continue;
-        code = gn_cli_ticket(&ticket, value);
-        cli->given[i - 1].value = ticket;
-    }
-    if (!code)
-        code = get_value(cli);
-    free(ticket);
-    return code;
-}
-
-int gn_cli_cmd_kv_del(struct gn_cli *cli)
-{
-    struct gn_rpc_target target;
-    struct gn_http_header header;
-    char etag[32];
-    size_t headers = 0;
-    json_t *answer = NULL;
-    int code = kv_target(cli, &target, cli->args[0]);
-    if (!code)
-        code = if_version(cli, &header, etag, &headers);
-    if (code)
-        return code;
-    struct gn_rpc_request request = {
-        .method = "DELETE", .target = target.text, .headers = &header, .headers_len = headers};
-    code = gn_cli_request(cli, &request, LOOKUP_WITHIN * 2, NULL, &answer);
-    return code ? code : kv_written(cli, answer);
-}
-
-/* list NULL: for programs, in a form that does not change. */
-static void print_key(const struct gn_cli *cli, struct gn_listing *list, const json_t *entry)
-{
-    char key[KEY_SHOWN], left[GN_CLI_LEFT_MAX], version[32], bytes[GN_UNITS_TEXT_MAX];
-    if (cli->json) {
-        gn_cli_print_json(entry);
-        return;
-    }
-    gn_cli_sanitize(key, sizeof key, gn_cli_text(entry, "key")); /* other members choose names, too */
-    gn_cli_show_left(left, json_integer_value(json_object_get(entry, "expires")));
-    if (list) {
-        (void)snprintf(version, sizeof version, "%.0f", gn_cli_number(entry, "version"));
-        gn_units_show_size(bytes, (uint64_t)gn_cli_number(entry, "size"));
-        const char *const cells[] = {key, version, bytes, left};
-        gn_listing_add(list, cells);
-        return;
-    }
-    double size = gn_cli_number(entry, "size");
-    (void)printf("%-40s  version %-6.0f %8.0f byte%-2s %s\n", key, gn_cli_number(entry, "version"), size,
-                 gn_cli_plural(size), left);
-}
-
-static int list_keys(struct gn_cli *cli, struct gn_listing *list)
-{
-    struct gn_rpc_target target;
-    char after[KEY_SHOWN] = "";
-    json_t *answer = NULL, *entry = NULL;
-    size_t i = 0;
-    for (bool more = true; more;) {
-        char last[KEY_SHOWN] = "";
-        int code = kv_target(cli, &target, NULL);
-        if (code)
-            return code;
-        if (cli->args_len)
-            gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
-        if (*after)
-            gn_rpc_target_query(&target, "after", gn_slice_str(after));
-        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text}, LOOKUP_WITHIN,
-                              NULL, &answer);
-        if (code)
-            return code;
-        json_array_foreach(json_object_get(answer, "entries"), i, entry)
-        {
-            print_key(cli, list, entry);
-            (void)snprintf(last, sizeof last, "%s", gn_cli_text(entry, "key"));
-        }
-        more = json_is_true(json_object_get(answer, "more"));
-        json_decref(answer);
-        if (more && strcmp(last, after) <= 0) /* a name that is no text says nothing of where it stands */
-            return gn_cli_fail(GN_EXIT_FAILED, "kv list: there are more keys, behind names that are no text");
-        memcpy(after, last, sizeof after);
-    }
-    return GN_EXIT_DONE;
-}
-
-int gn_cli_cmd_kv_list(struct gn_cli *cli)
-{
-    static const struct gn_listing_column columns[] = {{.title = "key"},
-                                                       {.title = "version", .right = true},
-                                                       {.title = "size", .right = true, .drop = 1},
-                                                       {.title = "expires", .right = true, .drop = 2},
-                                                       {0}};
-    const size_t width = cli->json ? 0 : gn_listing_width();
-    struct gn_listing list;
-    gn_listing_init(&list, columns);
-    int code = list_keys(cli, width ? &list : NULL);
-    gn_listing_print(&list, stdout, width);
-    gn_listing_fini(&list);
-    return code;
-}
+const struct gn_cli_command gn_cli_cmd_republish = {
+    .name = "republish",
+    .args = "",
+    .summary = "publish this node's records again now",
+    .help = "Stores this node's values, kv keys and file announcements on the closest nodes again. The node\n"
+            "does this periodically, but it can be useful immediately after many nodes have left.\n\n"
+            "Waits up to 60s (see --timeout) and prints the number of keys and copies. Exits with 1 if a key\n"
+            "could not be stored on any node. The node retries such keys later.",
+    .run = cmd_republish,
+};

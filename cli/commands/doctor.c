@@ -95,7 +95,7 @@ static int examine_machine(struct gn_cli *cli)
                        cli->data_dir);
 }
 
-int gn_cli_cmd_doctor(struct gn_cli *cli)
+static int cmd_doctor(struct gn_cli *cli)
 {
     json_t *nat = NULL;
     if (cli->data_dir[0] && !gn_cli_has_node(cli))
@@ -107,3 +107,13 @@ int gn_cli_cmd_doctor(struct gn_cli *cli)
     json_decref(nat);
     return code;
 }
+
+const struct gn_cli_command gn_cli_cmd_doctor = {
+    .name = "doctor",
+    .args = "",
+    .summary = "diagnose network and system problems",
+    .help = "Checks sockets, peers, reachability, limits, disk and clock, and reports errors of the last hour.\n"
+            "Each problem comes with a suggested fix. Exits with 1 if a check fails.\n"
+            "If no node is running, checks only the machine and exits with 4.",
+    .run = cmd_doctor,
+};

@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "base/id.h"
 #include "base/os_clock.h"
-#include "base/pasted.h"
 #include "base/units.h"
 #include "cli/commands/cmd.h"
 #include "cli/commands/same_path.h"
@@ -166,7 +165,7 @@ static void warn_if_only_lan_reaches(struct gn_cli *cli)
     json_decref(info);
 }
 
-int gn_cli_cmd_share(struct gn_cli *cli)
+static int cmd_share(struct gn_cli *cli)
 {
     int code = GN_EXIT_DONE;
     for (int i = 0; i < cli->args_len; i++) {
@@ -180,6 +179,24 @@ int gn_cli_cmd_share(struct gn_cli *cli)
         warn_if_only_lan_reaches(cli);
     return code;
 }
+
+static const struct gn_cli_option share_options[] = {
+    {"public", 0, NULL, "announce the content id openly, so that any node of the network can fetch the content"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_share = {
+    .name = "share",
+    .args = "PATH...",
+    .summary = "share files or folders and print their links",
+    .help = "Shares each PATH for as long as the node runs, without copying it. Prints one link per PATH:\n"
+            "  ghost:<id>?name=...&size=...&peer=...\n"
+            "Only holders of the link can fetch the content, unless you pass --public.",
+    .options = share_options,
+    .args_min = 1,
+    .args_max = -1,
+    .run = cmd_share,
+};
 
 /* Where a fetched file goes: -o PATH, or its name in the current folder; -o DIR/ keeps the name, and so does a folder
  * that is named behind the link, as with cp. */
@@ -278,13 +295,6 @@ static int fetch_to_stdout(struct gn_cli *cli, const struct gn_file_link *link, 
     return here ? code : delete_if_there(cli, target, code);
 }
 
-bool gn_cli_is_link(const char *text)
-{
-    char body[GN_FILE_LINK_MAX + 1U];
-    size_t len = 0;
-    return gn_pasted_link(body, &len, sizeof body, "ghost:", gn_slice_str(text)) == GN_OK;
-}
-
 /* Fills link, and text with the same as this program writes it. */
 static int read_link(struct gn_cli *cli, struct gn_file_link *link, char text[GN_FILE_LINK_MAX + 1U])
 {
@@ -320,7 +330,7 @@ static int check_visible(const char *path)
     return gn_cli_fail(GN_EXIT_FAILED, "fetch: the node wrote %s, but this command finds nothing at that path", shown);
 }
 
-int gn_cli_cmd_fetch(struct gn_cli *cli)
+static int cmd_fetch(struct gn_cli *cli)
 {
     char path[PATH_MAX], size[GN_UNITS_TEXT_MAX], text[GN_FILE_LINK_MAX + 1U];
     json_t *done = NULL;
@@ -354,6 +364,27 @@ int gn_cli_cmd_fetch(struct gn_cli *cli)
     return code;
 }
 
+static const struct gn_cli_option fetch_options[] = {
+    {"output", 'o', "PATH",
+     "file or folder to write, or '-' for stdout (default: the shared name, in the current folder)"},
+    {"force", 'f', NULL, "overwrite existing files"},
+    {"public", 0, NULL, "also search for providers that run older versions; this reveals the link to the network"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_fetch = {
+    .name = "fetch",
+    .args = "LINK [PATH]",
+    .summary = "download a shared file or folder",
+    .help = "Downloads from all providers in parallel, verifies every 16 KiB block, and prints the path of the\n"
+            "result. To resume an interrupted download, run the same command again.\n"
+            "Put LINK in quotes, because the shell treats '&' specially.",
+    .options = fetch_options,
+    .args_min = 1,
+    .args_max = 2,
+    .run = cmd_fetch,
+};
+
 /* ---- files ---- */
 
 static void list_file(struct gn_listing *l, const json_t *file)
@@ -385,9 +416,6 @@ static void print_file(const json_t *file)
     (void)printf("  %s served  %s\n", served, name);
 }
 
-static const struct gn_cli_ids roots = {
-    .target = "/v1/files", .array = "files", .member = "root", .what = "root", .command = "files"};
-
 static int delete_one(struct gn_cli *cli, const char *target)
 {
     return gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target}, GN_SECONDS(10), NULL,
@@ -397,7 +425,7 @@ static int delete_one(struct gn_cli *cli, const char *target)
 static int unshare_file(struct gn_cli *cli, const char *which)
 {
     char target[128], root[GN_ID_TEXT_LEN + 1] = "";
-    int code = gn_cli_take_id(cli, root, which, &roots);
+    int code = gn_cli_take_id(cli, root, which, &gn_cli_file_ids);
     (void)snprintf(target, sizeof target, "/v1/files/%.52s", root);
     return code ? code : delete_one(cli, target);
 }
@@ -409,7 +437,7 @@ static int cancel_transfers(struct gn_cli *cli, const char *which)
     char target[64], root[GN_ID_TEXT_LEN + 1] = "";
     json_t *answer = NULL, *transfer = NULL;
     size_t i = 0, found = 0;
-    int code = gn_cli_take_id(cli, root, which, &roots);
+    int code = gn_cli_take_id(cli, root, which, &gn_cli_file_ids);
     if (!code)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/transfers"}, GN_SECONDS(10),
                               NULL, &answer);
@@ -466,7 +494,7 @@ static int print_files(struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
-int gn_cli_cmd_files(struct gn_cli *cli)
+static int cmd_files(struct gn_cli *cli)
 {
     if (gn_cli_value(cli, "unshare"))
         return unshare_file(cli, gn_cli_value(cli, "unshare"));
@@ -476,3 +504,29 @@ int gn_cli_cmd_files(struct gn_cli *cli)
         return gn_cli_storage(cli);
     return print_files(cli);
 }
+
+static const struct gn_cli_option files_options[] = {
+    {"unshare", 0, "ID", "stop sharing; deletes only copies inside the data folder"},
+    {"cancel", 0, "ID", "cancel a download and delete its partial data"},
+    {"pin", 0, "ID", "protect a downloaded file from --gc and from automatic removal"},
+    {"unpin", 0, "ID", "allow --gc and automatic removal again"},
+    {"gc", 0, NULL,
+     "remove downloads from the data folder, least recently used first, until the 'fetched' limit is met; keeps files "
+     "that no peer has"},
+    {"keep", 0, "SIZE", "with --gc: remove files until SIZE is left; 0 removes every download that a peer also has"},
+    {"dry-run", 'n', NULL, "with --gc: only list the files that would be removed"},
+    {"force", 'f', NULL, "with --gc: also remove files that no peer has"},
+    {"check", 0, NULL, "read all files again and verify their hashes"},
+    {"repair", 0, NULL, "with --check: download damaged files again"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_files = {
+    .name = "files",
+    .args = "",
+    .summary = "list and manage shared and downloaded files",
+    .help = "Prints one line per file or folder with its id, state, kind, size, uploaded bytes and name.\n"
+            "Options that take an ID also accept the first 6 or more characters of the id.",
+    .options = files_options,
+    .run = cmd_files,
+};

@@ -19,7 +19,7 @@
 #define COMPILER "gcc " __VERSION__
 #endif
 
-int gn_cli_cmd_demo(struct gn_cli *cli)
+static int cmd_demo(struct gn_cli *cli)
 {
     struct gn_demo_options options = {.keep = gn_cli_value(cli, "keep") != NULL,
                                       .colours = gn_cli_colours(STDOUT_FILENO)};
@@ -35,7 +35,24 @@ int gn_cli_cmd_demo(struct gn_cli *cli)
     return gn_demo_run(&options);
 }
 
-int gn_cli_cmd_version(struct gn_cli *cli)
+static const struct gn_cli_option demo_options[] = {
+    {"nodes", 0, "N", "number of nodes, from 8 to 64 (default 10)"},
+    {"size", 0, "SIZE", "size of the largest shared file (default 256MiB)"},
+    {"keep", 0, NULL, "keep the temporary folder and the logs"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_demo = {
+    .name = "demo",
+    .args = "",
+    .summary = "try ghostnet with several nodes on this machine",
+    .help = "Starts real nodes as separate processes, stores a value, and shares a folder. It then kills two\n"
+            "nodes and shows that the value and the folder are still available. All files are removed at the end.",
+    .options = demo_options,
+    .run = cmd_demo,
+};
+
+static int cmd_version(struct gn_cli *cli)
 {
     const char *quic = ngtcp2_version(0)->version_str;
     const char *lmdb = mdb_version(NULL, NULL, NULL);
@@ -52,14 +69,21 @@ int gn_cli_cmd_version(struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
+const struct gn_cli_command gn_cli_cmd_version = {
+    .name = "version",
+    .args = "",
+    .summary = "print version information",
+    .help = "Prints the version of ghostnet, the build type, the compiler and the versions of the libraries.",
+    .run = cmd_version,
+};
+
 /* One line per command, for programs: its name, arguments, summary and options. */
 static void print_line(const struct gn_cli_command *c)
 {
     json_t *options = json_array();
     for (const struct gn_cli_option *o = c->options; o && o->name; o++)
-        if (o->help)
-            (void)json_array_append_new(
-                options, json_pack("{s:s,s:s?,s:s}", "name", o->name, "value", o->metavar, "help", o->help));
+        (void)json_array_append_new(options,
+                                    json_pack("{s:s,s:s?,s:s}", "name", o->name, "value", o->metavar, "help", o->help));
     json_t *line = json_pack("{s:s,s:s,s:s,s:o}", "name", c->name, "arguments", c->args, "summary", c->summary,
                              "options", options);
     gn_cli_print_json(line);
@@ -118,7 +142,7 @@ static int take_other_words(struct gn_cli *cli, struct gn_cli_words *words)
     return code;
 }
 
-int gn_cli_cmd_help(struct gn_cli *cli)
+static int cmd_help(struct gn_cli *cli)
 {
     struct gn_cli_words typed;
     int words = 0;
@@ -148,3 +172,20 @@ int gn_cli_cmd_help(struct gn_cli *cli)
         gn_cli_help_all(stdout, cli->commands);
     return GN_EXIT_DONE;
 }
+
+static const struct gn_cli_option help_options[] = {
+    {"man", 0, NULL, "print the help as a man page (roff)"},
+    {"completion", 0, NULL, "print a shell completion script; pass bash (default), zsh or fish as the argument"},
+    {"names", 0, NULL, "print only the command names, one per line"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_help = {
+    .name = "help",
+    .args = "[COMMAND]",
+    .summary = "show help for a command",
+    .help = "Prints the help for COMMAND, or a list of all commands. 'ghostnet help config.ini' lists all settings.",
+    .options = help_options,
+    .args_max = 2,
+    .run = cmd_help,
+};

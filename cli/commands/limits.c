@@ -83,7 +83,7 @@ static int change_limit(struct gn_cli *cli, const char *text, json_t **answer)
     return code;
 }
 
-int gn_cli_cmd_limits(struct gn_cli *cli)
+static int cmd_limits(struct gn_cli *cli)
 {
     json_t *answer = NULL;
     int code = GN_EXIT_DONE;
@@ -102,3 +102,14 @@ int gn_cli_cmd_limits(struct gn_cli *cli)
     json_decref(answer);
     return code;
 }
+
+const struct gn_cli_command gn_cli_cmd_limits = {
+    .name = "limits",
+    .args = "[NAME=VALUE...]",
+    .summary = "show or change resource limits",
+    .help = "Prints each limit, its current usage, and whether the limit was reached in the last minute.\n\n"
+            "To change a limit until the node stops, pass NAME=VALUE, such as up=200kB. The value 0 removes\n"
+            "the limit. To keep a change, set the limit in the [limits] section of config.ini.",
+    .args_max = -1,
+    .run = cmd_limits,
+};

@@ -58,7 +58,7 @@ static enum gn_err on_line(void *data, struct gn_slice line)
     return GN_E_CANCELLED;
 }
 
-int gn_cli_cmd_logs(struct gn_cli *cli)
+static int cmd_logs(struct gn_cli *cli)
 {
     const char *level = gn_cli_value(cli, "level");
     struct reading r = {.cli = cli, .level = GN_LOG_INFO, .follow = gn_cli_value(cli, "follow") != NULL};
@@ -69,3 +69,19 @@ int gn_cli_cmd_logs(struct gn_cli *cli)
         return gn_cli_fail(GN_EXIT_USAGE, "--level takes error, warn or info, not '%.40s'", level);
     return r.follow ? gn_cli_listen(cli, &request) : gn_cli_request(cli, &request, GN_SECONDS(15), NULL, NULL);
 }
+
+static const struct gn_cli_option logs_options[] = {
+    {"follow", 'f', NULL, "keep printing new lines until you press Ctrl-C"},
+    {"level", 0, "LEVEL", "lowest severity to print: error, warn or info (default info)"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_logs = {
+    .name = "logs",
+    .args = "",
+    .summary = "print the node's recent log lines",
+    .help = "Prints the last 256 log lines of level info or higher, regardless of the node's --log-level.\n"
+            "The complete log goes to the node's stderr. For the systemd service, use 'journalctl -u ghostnet'.",
+    .options = logs_options,
+    .run = cmd_logs,
+};

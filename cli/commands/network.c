@@ -73,7 +73,7 @@ static void print_written_path(const struct gn_cli *cli, const char *path)
                     "  ghostnet run --network NAME --network-key FILE --network-hidden yes ...");
 }
 
-int gn_cli_cmd_network_new_key(struct gn_cli *cli)
+static int cmd_network_new_key(struct gn_cli *cli)
 {
     const char *path = cli->args_len > 0 ? cli->args[0] : STANDARD_FILE;
     struct gn_id random;
@@ -90,3 +90,14 @@ int gn_cli_cmd_network_new_key(struct gn_cli *cli)
         print_written_path(cli, path);
     return code;
 }
+
+const struct gn_cli_command gn_cli_cmd_network_new_key = {
+    .name = "network new-key",
+    .args = "[FILE|-]",
+    .summary = "create the key of a private network",
+    .help = "Writes a random 256-bit key to FILE (default network.key), which only you can read, and prints\n"
+            "the path. Copy the file to every node, and start each with 'ghostnet run --network-key FILE'.\n"
+            "With '-', the key is written to stdout, which must not be a terminal.",
+    .args_max = 1,
+    .run = cmd_network_new_key,
+};

@@ -32,11 +32,11 @@ static int exit_of_run(enum gn_err err)
     return GN_EXIT_FAILED;
 }
 
-int gn_cli_cmd_run(struct gn_cli *cli)
+static int cmd_run(struct gn_cli *cli)
 {
     struct gn_config config;
-    if (!cli->data_dir[0])
-        return gn_cli_fail(GN_EXIT_USAGE, "no data folder: set HOME or give --data-dir");
+    if (gn_cli_require_data_dir(cli))
+        return GN_EXIT_USAGE;
     int code = gn_cli_load_config(cli, &config);
     if (!code)
         code = exit_of_run(gn_run(&config, cli->data_dir));
@@ -47,7 +47,22 @@ int gn_cli_cmd_run(struct gn_cli *cli)
     return code;
 }
 
-int gn_cli_cmd_stop(struct gn_cli *cli)
+/* gn_cli_table_init adds the options of `run`, which come from the table of settings. */
+const struct gn_cli_command gn_cli_cmd_run = {
+    .name = "run",
+    .args = "",
+    .summary = "run a node in the foreground",
+    .help = "Runs a node until it receives Ctrl-C, SIGTERM or 'ghostnet stop'. The log goes to stderr.\n"
+            "When the node is ready, it prints one line to stdout:\n"
+            "  ready id=<id> listen=<host:port> api=<http url>\n"
+            "With --api-tls, the line ends with api-tls=<https url>.\n\n"
+            "Nodes on one LAN find each other automatically. Nodes on different networks need one publicly\n"
+            "reachable node: run 'ghostnet id' there, and pass the result to --bootstrap on the others.\n\n"
+            "Options override config.ini. 'ghostnet help config.ini' lists all settings.",
+    .run = cmd_run,
+};
+
+static int cmd_stop(struct gn_cli *cli)
 {
     json_t *info = NULL;
     int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
@@ -72,6 +87,14 @@ int gn_cli_cmd_stop(struct gn_cli *cli)
     gn_cli_say(cli, "stopped");
     return GN_EXIT_DONE;
 }
+
+const struct gn_cli_command gn_cli_cmd_stop = {
+    .name = "stop",
+    .args = "",
+    .summary = "stop the running node",
+    .help = "Asks the node to finish its pending requests and stop, and waits until the node has exited.",
+    .run = cmd_stop,
+};
 
 /* One line; a node of an older version says nothing of its clock. */
 static void print_clock(const json_t *clock)
@@ -125,7 +148,7 @@ static void print_reached(const json_t *nat)
         (void)printf("way out      through %s: UDP is blocked here\n", gn_cli_text(nat, "tunnel"));
 }
 
-int gn_cli_cmd_status(struct gn_cli *cli)
+static int cmd_status(struct gn_cli *cli)
 {
     char up[GN_UNITS_TEXT_MAX], held[GN_UNITS_TEXT_MAX], in[GN_UNITS_TEXT_MAX], out[GN_UNITS_TEXT_MAX];
     json_t *info = NULL, *nat = NULL, *limits = NULL;
@@ -171,6 +194,15 @@ int gn_cli_cmd_status(struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
+const struct gn_cli_command gn_cli_cmd_status = {
+    .name = "status",
+    .args = "",
+    .summary = "show the state of the running node",
+    .help = "Prints the node's id, addresses, reachability, peers, records, files and traffic. It also reports\n"
+            "limits that were reached recently, and whether the clock agrees with the clocks of peers.",
+    .run = cmd_status,
+};
+
 static void print_contacts(const char *id, const json_t *addresses)
 {
     for (size_t i = 0; i < json_array_size(addresses); i++)
@@ -178,7 +210,7 @@ static void print_contacts(const char *id, const json_t *addresses)
             (void)printf("%s@%s\n", id, json_string_value(json_array_get(addresses, i)));
 }
 
-int gn_cli_cmd_id(struct gn_cli *cli)
+static int cmd_id(struct gn_cli *cli)
 {
     json_t *info = NULL;
     int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
@@ -198,6 +230,15 @@ int gn_cli_cmd_id(struct gn_cli *cli)
     json_decref(info);
     return GN_EXIT_DONE;
 }
+
+const struct gn_cli_command gn_cli_cmd_id = {
+    .name = "id",
+    .args = "",
+    .summary = "print the node's id and addresses",
+    .help = "Prints one ID@HOST:PORT per line, starting with the address that is most likely to be reachable.\n"
+            "Other nodes pass one of these lines to --bootstrap.",
+    .run = cmd_id,
+};
 
 #define LINK_MAX_LEN 512U
 
@@ -227,7 +268,7 @@ static void print_dashboard_link(const struct gn_cli *cli, const json_t *info, c
     gn_cli_say(cli, "open it in a browser of this machine within ten minutes");
 }
 
-int gn_cli_cmd_dashboard(struct gn_cli *cli)
+static int cmd_dashboard(struct gn_cli *cli)
 {
     static const char body[] = "{\"for\":\"login\"}";
     struct gn_rpc_request request = {
@@ -243,3 +284,12 @@ int gn_cli_cmd_dashboard(struct gn_cli *cli)
     json_decref(pass);
     return code;
 }
+
+const struct gn_cli_command gn_cli_cmd_dashboard = {
+    .name = "dashboard",
+    .args = "",
+    .summary = "print a login link for the web dashboard",
+    .help = "Prints a link that logs a browser on this machine in to the node's dashboard. The link must be\n"
+            "opened within ten minutes. The browser then stays logged in.",
+    .run = cmd_dashboard,
+};

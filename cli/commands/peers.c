@@ -42,7 +42,7 @@ static void list_peer(struct gn_listing *l, const json_t *peer)
     gn_listing_add(l, cells);
 }
 
-int gn_cli_cmd_peers(struct gn_cli *cli)
+static int cmd_peers(struct gn_cli *cli)
 {
     static const struct gn_listing_column columns[] = {{.title = "peer", .id = true, .drop = 3},
                                                        {.title = "address"},
@@ -75,3 +75,16 @@ int gn_cli_cmd_peers(struct gn_cli *cli)
     json_decref(answer);
     return GN_EXIT_DONE;
 }
+
+const struct gn_cli_command gn_cli_cmd_peers = {
+    .name = "peers",
+    .args = "",
+    .summary = "list known peers",
+    .help = "Prints the peers in the routing table and all other connected peers, with address, state,\n"
+            "round-trip time, and whether the connection is direct or relayed. The states are:\n"
+            "  good           the peer has responded recently\n"
+            "  questionable   the peer has not been heard from recently\n"
+            "  silent         the peer did not respond to the last request\n"
+            "  spare          the peer is a candidate to replace a failed entry of the routing table",
+    .run = cmd_peers,
+};

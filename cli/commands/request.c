@@ -19,7 +19,6 @@
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"
 
-#define TTL_MAX GN_HOURS(48)        /* of a record; the node would refuse it too */
 #define START_WITHIN GN_MS(300)     /* from the start of a node until it has its folder: no user should notice */
 #define ID_WITHIN GN_SECONDS(2)     /* the same for `id`, which is asked for where a node was just started */
 #define READY_WITHIN GN_SECONDS(10) /* until it listens */
@@ -35,12 +34,19 @@ static enum gn_err new_client(struct gn_rpc_client **out, const struct gn_cli *c
     return err ? err : gn_rpc_client_new(out, gn_alloc_default(), path);
 }
 
+int gn_cli_require_data_dir(const struct gn_cli *cli)
+{
+    return cli->data_dir[0]
+               ? GN_EXIT_DONE
+               : gn_cli_fail(GN_EXIT_USAGE, "cannot find the data folder because HOME is not set. Use --data-dir DIR");
+}
+
 static int open_client(struct gn_cli *cli)
 {
     if (cli->client)
         return GN_EXIT_DONE;
-    if (!cli->data_dir[0])
-        return gn_cli_fail(GN_EXIT_USAGE, "no data folder: set HOME or give --data-dir");
+    if (gn_cli_require_data_dir(cli))
+        return GN_EXIT_USAGE;
     enum gn_err err = new_client(&cli->client, cli);
     if (err)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot use %s/api.sock: %s: use a shorter --data-dir", cli->data_dir,
@@ -302,20 +308,9 @@ int gn_cli_read_text(uint8_t **text, size_t *len, const char *path)
                              got > TEXT_MAX ? "longer than 64 MiB: split it" : "UTF-16 that was cut: save it as UTF-8");
 }
 
-int gn_cli_take_ttl(const struct gn_cli *cli, struct gn_rpc_target *target)
+unsigned long long gn_cli_whole_seconds(gn_time_us us)
 {
-    gn_time_us ttl = 0;
-    char seconds[24];
-    const char *text = gn_cli_value(cli, "ttl");
-    if (!text)
-        return GN_EXIT_DONE;
-    if (gn_units_parse_duration(&ttl, text, strlen(text)))
-        return gn_cli_fail(GN_EXIT_USAGE, "--ttl '%.40s' is not a duration: use 30s, 10m or 2h", text);
-    if (ttl < GN_SECONDS(1) || ttl > TTL_MAX)
-        return gn_cli_fail(GN_EXIT_USAGE, "--ttl '%.40s' is out of range: use 1s to 48h", text);
-    (void)snprintf(seconds, sizeof seconds, "%llu", (unsigned long long)(ttl / GN_SECONDS(1)));
-    gn_rpc_target_query(target, "ttl", gn_slice_str(seconds));
-    return GN_EXIT_DONE;
+    return (unsigned long long)((us + GN_SECONDS(1) - 1) / GN_SECONDS(1));
 }
 
 void gn_cli_show_left(char out[GN_CLI_LEFT_MAX], json_int_t expires)

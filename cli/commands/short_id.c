@@ -7,6 +7,15 @@
 
 #define ENOUGH 6U /* characters: 30 bits, which hardly two of thousands of ids share */
 
+const struct gn_cli_ids gn_cli_peer_ids = {.target = "/v1/peers",
+                                           .array = "peers",
+                                           .member = "id",
+                                           .what = "peer",
+                                           .command = "peers",
+                                           .forms = "ID@HOST:PORT, an id"};
+const struct gn_cli_ids gn_cli_file_ids = {
+    .target = "/v1/files", .array = "files", .member = "root", .what = "file id", .command = "files", .forms = "an id"};
+
 static int complete_short_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *part, int len,
                              const struct gn_cli_ids *among)
 {

@@ -352,7 +352,7 @@ const char *gn_cli_space_action(size_t index)
     return index < GN_ARRAY_LEN(actions) ? actions[index].name : NULL;
 }
 
-int gn_cli_cmd_kv_space(struct gn_cli *cli)
+static int cmd_kv_space(struct gn_cli *cli)
 {
     for (size_t i = 0; i < GN_ARRAY_LEN(actions); i++) {
         if (strcmp(cli->args[0], actions[i].name) != 0)
@@ -366,57 +366,36 @@ int gn_cli_cmd_kv_space(struct gn_cli *cli)
                        cli->args[0]);
 }
 
-/* ---- watch ---- */
+static const struct gn_cli_option kv_space_options[] = {
+    {"public", 0, NULL, "with new: let any node read the space with 'kv get KEY --space ID'"},
+    {"sealed", 0, NULL, "with new: encrypt keys and values; together with --public, readers need a ticket"},
+    {"write", 0, NULL, "with export: create a ticket that can also write (only the owner can do this)"},
+    {"owner", 0, NULL, "with export: create a ticket with full ownership, to move or back up the space"},
+    {"keep", 0, NULL,
+     "with export: create a storage-only ticket, which lets an untrusted node store a sealed space but not read it"},
+    {"name", 0, "NAME", "with export --write: the writer's name, which 'kv space writers' shows"},
+    {"erase", 0, NULL, "with revoke: also remove every entry that the writer has written"},
+    {"force", 0, NULL,
+     "with revoke: proceed even if no member is reachable; entries that exist only on the writer's node are lost"},
+    {0},
+};
 
-static enum gn_err on_change(void *data, struct gn_slice line)
-{
-    struct gn_cli *cli = data;
-    json_t *message = json_loadb((const char *)line.data, line.len, 0, NULL);
-    const json_t *change = json_object_get(message, "data");
-    if (!message)
-        return GN_E_MALFORMED;
-    if (strcmp(gn_cli_text(message, "type"), "dropped") == 0) {
-        gn_cli_say(cli, "changes that were not shown, because they came faster than they were read: %.0f",
-                   gn_cli_number(change, "events"));
-    } else if (cli->json) {
-        gn_cli_print_json(change);
-    } else {
-        char key[1100], value[200];
-        const json_t *text = json_object_get(change, "value");
-        gn_cli_sanitize(key, sizeof key, gn_cli_text(change, "key"));
-        gn_cli_sanitize(value, sizeof value, json_is_string(text) ? json_string_value(text) : "(not a text)");
-        if (json_is_true(json_object_get(change, "deleted")))
-            (void)printf("%.0f  del %s\n", gn_cli_number(change, "cursor"), key);
-        else
-            (void)printf("%.0f  put %s = %s\n", gn_cli_number(change, "cursor"), key, value);
-    }
-    json_decref(message);
-    return gn_cli_end_line(cli);
-}
-
-int gn_cli_cmd_kv_watch(struct gn_cli *cli)
-{
-    struct gn_rpc_target target;
-    const char *space = gn_cli_value(cli, "space"), *after = gn_cli_value(cli, "after");
-    char id[GN_ID_TEXT_LEN + 1] = "own";
-    if (space && gn_cli_read_id(id, space))
-        return gn_cli_fail(GN_EXIT_USAGE, "--space '%.80s' is not an id: it has 52 characters", space);
-    if (after && (strspn(after, "0123456789") != strlen(after) || !*after))
-        return gn_cli_fail(GN_EXIT_USAGE, "--after '%.40s' is no cursor: use a number, 0 = from the beginning", after);
-    gn_rpc_target_init(&target, "/v1/kv/");
-    gn_rpc_target_segment(&target, gn_slice_str(id));
-    gn_rpc_target_raw(&target, "/watch");
-    if (cli->args_len)
-        gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
-    if (after)
-        gn_rpc_target_query(&target, "after", gn_slice_str(after));
-    struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
-    struct gn_rpc_request request = {.method = "GET",
-                                     .target = target.text,
-                                     .headers = &accept,
-                                     .headers_len = 1,
-                                     .interruptible = true,
-                                     .on_line = on_change,
-                                     .data = cli};
-    return gn_cli_listen(cli, &request);
-}
+const struct gn_cli_command gn_cli_cmd_kv_space = {
+    .name = "kv space",
+    .args = "ACTION [ARG...]",
+    .summary = "manage replicated key-value spaces",
+    .help = "A space is a key-value store that several nodes share. Every member stores all keys on its own\n"
+            "disk, and members sync their changes whenever they can reach each other. The actions are:\n"
+            "  new                create a space and print its id\n"
+            "  join TICKET        join a space and print its id; '-' reads the ticket from stdin\n"
+            "  list               list this node's spaces and their sync state\n"
+            "  export ID          print a ticket that lets another node join; read-only unless you pass --write\n"
+            "  writers ID         list the writers of a space\n"
+            "  revoke ID WRITER   remove a writer's permission to write\n"
+            "  leave ID           delete this node's replica; the other members keep their replicas\n"
+            "To use a space, pass --space ID to 'kv put', 'kv get', 'kv del', 'kv list' and 'kv watch'.",
+    .options = kv_space_options,
+    .args_min = 1,
+    .args_max = 3,
+    .run = cmd_kv_space,
+};

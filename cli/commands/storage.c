@@ -12,9 +12,6 @@
 #define REPAIR_POLL_US 100000U
 #define REPAIR_PATIENCE GN_SECONDS(15) /* without a provider; the transfer then continues in the background */
 
-static const struct gn_cli_ids roots = {
-    .target = "/v1/files", .array = "files", .member = "root", .what = "root", .command = "files"};
-
 bool gn_cli_is_storage(const struct gn_cli *cli)
 {
     return gn_cli_value(cli, "pin") || gn_cli_value(cli, "unpin") || gn_cli_value(cli, "gc") ||
@@ -37,7 +34,7 @@ static int post_json(struct gn_cli *cli, const char *target, json_t *body, gn_ti
 static int pin_file(struct gn_cli *cli, const char *which, bool pinned)
 {
     char target[128], root[GN_ID_TEXT_LEN + 1] = "";
-    int code = gn_cli_take_id(cli, root, which, &roots);
+    int code = gn_cli_take_id(cli, root, which, &gn_cli_file_ids);
     (void)snprintf(target, sizeof target, "/v1/files/%.52s/pin", root);
     return code ? code : post_json(cli, target, json_pack("{s:b}", "pinned", (int)pinned), GN_SECONDS(10), NULL);
 }

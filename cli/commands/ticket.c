@@ -9,9 +9,17 @@
 
 #include "base/pasted.h"
 #include "cli/commands/cmd.h"
+#include "overlay/files/link.h"
 
 #define SCHEME "ghostspace:"
 #define TICKET_MAX 4096U
+
+bool gn_cli_is_link(const char *text)
+{
+    char body[GN_FILE_LINK_MAX + 1U];
+    size_t len = 0;
+    return gn_pasted_link(body, &len, sizeof body, "ghost:", gn_slice_str(text)) == GN_OK;
+}
 
 bool gn_cli_is_ticket(const char *text)
 {

@@ -7,6 +7,8 @@
 
 #include <stdbool.h>
 
+/* Returns true if `text` contains a `ghost:` link, and false for anything else, such as a bare id. */
+bool gn_cli_is_link(const char *text);
 /* Is it a ticket, or "-" for one from stdin? */
 bool gn_cli_is_ticket(const char *text);
 /* Gives the ticket that `argument` holds, or stdin for "-", as it was made (base/pasted.h); the caller frees it. An

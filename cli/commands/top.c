@@ -295,7 +295,7 @@ static int watch_node(struct gn_cli *cli, gn_time_us interval)
     return ended ? gn_cli_fail(GN_EXIT_NO_NODE, "top: the node has ended") : code;
 }
 
-int gn_cli_cmd_top(struct gn_cli *cli)
+static int cmd_top(struct gn_cli *cli)
 {
     const char *text = gn_cli_value(cli, "interval");
     gn_time_us interval = GN_SECONDS(1);
@@ -320,3 +320,17 @@ int gn_cli_cmd_top(struct gn_cli *cli)
     forget_look(&now);
     return code;
 }
+
+static const struct gn_cli_option top_options[] = {
+    {"interval", 0, "T", "time between updates, from 100ms to 1h (default 1s)"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_top = {
+    .name = "top",
+    .args = "",
+    .summary = "monitor peers, transfers, lookups and traffic",
+    .help = "Shows a live view of the node until you press q or Ctrl-C. In a pipe, prints the view once.",
+    .options = top_options,
+    .run = cmd_top,
+};

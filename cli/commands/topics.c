@@ -21,7 +21,7 @@ static int topic_target(struct gn_rpc_target *target, const char *topic)
     return GN_EXIT_DONE;
 }
 
-int gn_cli_cmd_publish(struct gn_cli *cli)
+static int cmd_publish(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
     uint8_t *data = NULL;
@@ -52,6 +52,18 @@ int gn_cli_cmd_publish(struct gn_cli *cli)
     json_decref(answer);
     return GN_EXIT_DONE;
 }
+
+const struct gn_cli_command gn_cli_cmd_publish = {
+    .name = "publish",
+    .args = "TOPIC [MESSAGE|-]",
+    .summary = "send a message to the subscribers of a topic",
+    .help = "Sends a signed message of up to 16 KiB to every current subscriber of TOPIC. Reads the message\n"
+            "from stdin if MESSAGE is '-' or missing. This node does not need to be subscribed.\n"
+            "Messages are not stored, so anyone who subscribes later does not receive them.",
+    .args_min = 1,
+    .args_max = 2,
+    .run = cmd_publish,
+};
 
 /* For people one line: the publisher, and the message. */
 static void print_message(const json_t *message)
@@ -99,7 +111,7 @@ static enum gn_err on_line(void *data, struct gn_slice line)
     return gn_cli_end_line(cli);
 }
 
-int gn_cli_cmd_subscribe(struct gn_cli *cli)
+static int cmd_subscribe(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
     struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
@@ -111,6 +123,17 @@ int gn_cli_cmd_subscribe(struct gn_cli *cli)
     return gn_cli_listen(cli, &request);
 }
 
+const struct gn_cli_command gn_cli_cmd_subscribe = {
+    .name = "subscribe",
+    .args = "TOPIC",
+    .summary = "print the messages of a topic as they arrive",
+    .help = "Prints one line per message, with the start of the publisher's id and the text, until you press\n"
+            "Ctrl-C. Binary messages are printed in hex. --json prints all fields. -v also reports neighbours.",
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_subscribe,
+};
+
 static void print_topic(const char *name, const json_t *topic)
 {
     const size_t neighbours = json_array_size(json_object_get(topic, "neighbours"));
@@ -119,7 +142,7 @@ static void print_topic(const char *name, const json_t *topic)
                  gn_cli_plural((double)neighbours), messages, gn_cli_plural(messages), gn_cli_number(topic, "missed"));
 }
 
-int gn_cli_cmd_topics(struct gn_cli *cli)
+static int cmd_topics(struct gn_cli *cli)
 {
     json_t *answer = NULL, *topic = NULL;
     size_t i = 0;
@@ -142,3 +165,11 @@ int gn_cli_cmd_topics(struct gn_cli *cli)
     json_decref(answer);
     return GN_EXIT_DONE;
 }
+
+const struct gn_cli_command gn_cli_cmd_topics = {
+    .name = "topics",
+    .args = "",
+    .summary = "list the topics that this node has joined",
+    .help = "Prints one line per topic with the number of neighbours, received messages and missed messages.",
+    .run = cmd_topics,
+};

@@ -91,9 +91,10 @@ struct gn_config_row {
     const char *metavar; /* for the help; NULL: a switch --no-NAME that sets "no" */
     enum gn_config_type type;
     const char *choices;
-    const char *standard; /* the default; NULL: none. Repeatable ones: values separated by a blank */
+    const char *default_text; /* the default; NULL: none. Repeatable ones: values separated by a blank */
     bool repeatable;
-    uint64_t min, max; /* COUNT, SIZE, DURATION (us) */
+    unsigned values_max; /* The most values of a repeatable setting. 0 means GN_CONF_VALUES_MAX. */
+    uint64_t min, max;   /* COUNT, SIZE, DURATION (us) */
     const char *help;
 };
 

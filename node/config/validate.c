@@ -11,8 +11,7 @@
 #include "base/id.h"
 #include "base/os_file.h"
 #include "base/utf8.h"
-#include "node/state.h"
-#include "node/traversal/stun.h"
+#include "base/why.h"
 #include "transport/tls/os_cert.h"
 
 #define SECRET_MIN 16U
@@ -330,9 +329,6 @@ enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, e
         return check_login(why, gn_config_text(c, key));
     if (key == GN_CONF_API || key == GN_CONF_API_TLS || key == GN_CONF_RELAY_LISTEN)
         return check_clashes(why, c, key);
-    if (key == GN_CONF_STUN && gn_config_len(c, key) > GN_TRAVERSAL_STUN_SERVERS_MAX)
-        return gn_why_fail(why, GN_E_LIMIT, "--stun", gn_config_text_at(c, key, GN_TRAVERSAL_STUN_SERVERS_MAX),
-                           "give it four times at most");
     return GN_OK;
 }
 

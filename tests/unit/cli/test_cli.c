@@ -16,6 +16,8 @@
 
 #define WORDS_MAX 12
 
+static struct gn_cli_table table;
+
 struct said {
     int code;
     char out[65536], err[4096];
@@ -46,7 +48,7 @@ static void run(struct said *s, const char *line)
     (void)fflush(stdout);
     int kept_out = dup(STDOUT_FILENO), kept_err = dup(STDERR_FILENO);
     assert_true(dup2(fileno(out), STDOUT_FILENO) >= 0 && dup2(fileno(err), STDERR_FILENO) >= 0);
-    s->code = gn_cli_main(argc, argv, gn_cli_commands);
+    s->code = gn_cli_main(argc, argv, table.commands);
     (void)fflush(stdout);
     assert_true(dup2(kept_out, STDOUT_FILENO) >= 0 && dup2(kept_err, STDERR_FILENO) >= 0);
     (void)close(kept_out);
@@ -189,13 +191,13 @@ static void similar_is_what_fingers_do(void **state)
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        const char *got = gn_cli_similar(gn_cli_commands, cases[i].word);
+        const char *got = gn_cli_similar(table.commands, cases[i].word);
         if (cases[i].meant ? !got || strcmp(got, cases[i].meant) != 0 : got != NULL)
             fail_msg("'%s' is like '%s'", cases[i].word, got ? got : "nothing");
     }
     char put[] = "put", *words[] = {put};
     int n = 0;
-    const struct gn_cli_command *c = gn_cli_find(gn_cli_commands, 1, words, &n);
+    const struct gn_cli_command *c = gn_cli_find(table.commands, 1, words, &n);
     assert_true(c && n == 1);
     assert_string_equal(gn_cli_similar_option(c, "tlt"), "ttl");
     assert_string_equal(gn_cli_similar_option(c, "tlt=5"), "ttl");
@@ -210,7 +212,7 @@ static void run_offers_every_setting_that_has_a_flag_and_no_other(void **state)
     char run_word[] = "run", *words[] = {run_word};
     int n = 0;
     (void)state;
-    const struct gn_cli_command *run_command = gn_cli_find(gn_cli_commands, 1, words, &n);
+    const struct gn_cli_command *run_command = gn_cli_find(table.commands, 1, words, &n);
     assert_non_null(run_command);
     for (size_t k = 0; k < GN_CONF_KEYS; k++) {
         const struct gn_config_row *row = gn_config_row((enum gn_config_key)k);
@@ -249,15 +251,15 @@ static bool is_global(const char *name)
 static void the_table_of_commands_is_sound(void **state)
 {
     (void)state;
-    for (const struct gn_cli_command *c = gn_cli_commands; c->name; c++) {
+    for (const struct gn_cli_command *c = table.commands; c->name; c++) {
         assert_true(c->run && c->args && c->summary[0] && c->help[0]);
         assert_true(c->args_max < 0 || c->args_max >= c->args_min);
         assert_int_equal(c->args_max == 0, c->args[0] == '\0');
-        for (const struct gn_cli_command *d = gn_cli_commands; d < c; d++)
+        for (const struct gn_cli_command *d = table.commands; d < c; d++)
             assert_string_not_equal(c->name, d->name);
         for (const struct gn_cli_option *o = c->options; o && o->name; o++) {
             assert_false(is_global(o->name));
-            assert_true(!o->help || o->help[0]);
+            assert_true(o->help && o->help[0] && strlen(o->help) < GN_CLI_OPTION_HELP_MAX - 1);
             for (const struct gn_cli_option *p = c->options; p < o; p++)
                 assert_true(strcmp(o->name, p->name) != 0 && (!o->letter || o->letter != p->letter));
         }
@@ -266,7 +268,7 @@ static void the_table_of_commands_is_sound(void **state)
         char *words[] = {first, second};
         int n = 0;
         int parts = sscanf(c->name, "%31s %31s", first, second);
-        assert_ptr_equal(gn_cli_find(gn_cli_commands, parts, words, &n), c);
+        assert_ptr_equal(gn_cli_find(table.commands, parts, words, &n), c);
         assert_int_equal(n, parts);
     }
 }
@@ -285,20 +287,20 @@ static char *written(void (*fn)(FILE *out, const struct gn_cli_command *c), cons
 
 static void man(FILE *out, const struct gn_cli_command *c)
 {
-    gn_cli_help_man(out, gn_cli_commands, c);
+    gn_cli_help_man(out, table.commands, c);
 }
 
 static void completion(FILE *out, const struct gn_cli_command *c)
 {
     (void)c;
-    gn_cli_help_completion(out, gn_cli_commands);
+    gn_cli_help_completion(out, table.commands);
 }
 
 static void help_man_page_and_completion_name_every_option(void **state)
 {
     (void)state;
     char *script = written(completion, NULL), *first_page = written(man, NULL);
-    for (const struct gn_cli_command *c = gn_cli_commands; c->name; c++) {
+    for (const struct gn_cli_command *c = table.commands; c->name; c++) {
         char *help = written(gn_cli_help_command, c), *page = written(man, c);
         char text[128];
         (void)snprintf(text, sizeof text, "'%s') options='", c->name);
@@ -309,10 +311,7 @@ static void help_man_page_and_completion_name_every_option(void **state)
         assert_non_null(strstr(help, c->summary[0] ? c->help : ""));
         for (const struct gn_cli_option *o = c->options; o && o->name; o++) {
             (void)snprintf(text, sizeof text, "--%s", o->name);
-            if (!o->help) {
-                assert_null(strstr(help, text));
-                continue;
-            }
+
             assert_non_null(strstr(help, text));
             const char *found = strstr(offered, text);
             assert_true(found && found < strchr(offered, '\n'));
@@ -349,17 +348,18 @@ static void commands_of_two_tables_become_one(void **state)
 {
     static const struct gn_cli_command more[] = {
         {.name = "odd even", .args = ""}, {.name = "odd odd", .args = ""}, {0}};
-    struct gn_cli_command all[100];
+    static struct gn_cli_table joined;
+    const struct gn_cli_command *all = joined.commands;
     char odd[] = "odd", even[] = "even", run[] = "run";
     char *two[] = {odd, even}, *one[] = {run};
     int n = 0;
     (void)state;
-    gn_cli_join(all, sizeof all / sizeof all[0], more);
+    gn_cli_table_init(&joined, more);
     assert_string_equal(gn_cli_find(all, 2, two, &n)->name, "odd even");
     assert_int_equal(n, 2);
     assert_string_equal(gn_cli_find(all, 1, one, &n)->name, "run");
     assert_non_null(gn_cli_group(all, "odd"));
-    assert_null(gn_cli_group(gn_cli_commands, "odd"));
+    assert_null(gn_cli_group(table.commands, "odd"));
     assert_string_equal(gn_cli_similar(all, "odd evne"), "odd even");
 }
 
@@ -461,5 +461,6 @@ int main(void)
         cmocka_unit_test(the_bar_fits_the_width_and_tells_the_share),
         cmocka_unit_test(names_from_elsewhere_cannot_drive_the_terminal),
     };
+    gn_cli_table_init(&table, NULL);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -125,7 +125,7 @@ static void every_default_is_valid_for_its_own_setting(void **state)
         assert_non_null(row->section);
         assert_non_null(row->name);
         assert_non_null(row->help);
-        assert_int_equal(gn_config_len(&c, key) > 0, row->standard != NULL);
+        assert_int_equal(gn_config_len(&c, key) > 0, row->default_text != NULL);
         assert_int_equal(gn_config_init(&again), GN_OK);
         for (size_t i = 0; i < gn_config_len(&c, key); i++)
             assert_int_equal(gn_config_set(&again, why, key, gn_config_text_at(&c, key, i), GN_CONF_FROM_FILE), GN_OK);

@@ -1,0 +1,455 @@
+/* cli/commands/kv.c - the commands `kv put`, `kv get`, `kv del`, `kv list` and `kv watch`. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/id.h"
+#include "base/units.h"
+#include "cli/commands/cmd.h"
+#include "cli/commands/ticket.h"
+#include "cli/commands/value.h"
+#include "cli/term/table.h"
+
+#define TICKET "ghostspace:"
+#define KEY_SHOWN 768U /* bytes of a key in an answer: three for one that is no UTF-8 */
+
+/* A ticket for --space names the space, too. NULL: it is none. */
+static const char *ticket_of(struct gn_cli *cli)
+{
+    const char *space = gn_cli_value(cli, "space");
+    return space && strncmp(space, TICKET, strlen(TICKET)) == 0 ? space : NULL;
+}
+
+/* KEY, or SPACE/KEY with the id of a space. */
+static int kv_target(struct gn_cli *cli, struct gn_rpc_target *target, const char *key)
+{
+    const char *space = gn_cli_value(cli, "space");
+    struct gn_id id;
+    char named[GN_ID_TEXT_LEN + 1U];
+    if (ticket_of(cli) && gn_id_parse(&id, space + strlen(TICKET), strcspn(space + strlen(TICKET), "?")) == GN_OK) {
+        gn_id_print(named, &id);
+        space = named;
+    }
+    if (!space && key && strlen(key) > GN_ID_TEXT_LEN + 1U && key[GN_ID_TEXT_LEN] == '/' &&
+        gn_id_parse(&id, key, GN_ID_TEXT_LEN) == GN_OK) {
+        gn_id_print(named, &id);
+        space = named;
+        key += GN_ID_TEXT_LEN + 1U;
+    }
+    if (space && strcmp(space, "own") != 0 && space != named) {
+        if (gn_cli_read_id(named, space))
+            return gn_cli_fail(GN_EXIT_USAGE, "--space '%.80s' is not an id: it has 52 characters", space);
+        space = named;
+    }
+    if (key && !*key)
+        return gn_cli_fail(GN_EXIT_USAGE, "a key has at least one character");
+    gn_rpc_target_init(target, "/v1/kv/");
+    gn_rpc_target_segment(target, gn_slice_str(space ? space : "own"));
+    if (key) {
+        size_t len = strlen(key);
+        while (len > 1 && (key[len - 1] == '\n' || key[len - 1] == '\r') && strcmp(cli->command->name, "kv del") != 0)
+            len--; /* of a file that it was read from; one that another program has made can be deleted */
+        gn_rpc_target_raw(target, "/");
+        gn_rpc_target_segment(target, gn_slice_of(key, len));
+    }
+    return GN_EXIT_DONE;
+}
+
+/* --if-version V: 0 means that there must be none. */
+static int if_version(struct gn_cli *cli, struct gn_http_header *header, char etag[32], size_t *len)
+{
+    const char *version = gn_cli_value(cli, "if-version");
+    *len = 0;
+    if (!version)
+        return GN_EXIT_DONE;
+    size_t digits = strspn(version, "0123456789");
+    if (digits == 0 || digits > 19 || version[digits])
+        return gn_cli_fail(GN_EXIT_USAGE, "--if-version '%s' is not a version: use a number, 0 = must not exist",
+                           version);
+    bool none = strspn(version, "0") == digits;
+    (void)snprintf(etag, 32, "\"%s\"", version);
+    *header = none ? gn_http_header_of("if-none-match", "*") : gn_http_header_of("if-match", etag);
+    *len = 1;
+    return GN_EXIT_DONE;
+}
+
+static int kv_written(struct gn_cli *cli, json_t *answer)
+{
+    if (cli->json)
+        gn_cli_print_json(answer);
+    else
+        (void)printf("%.0f\n", gn_cli_number(answer, "version"));
+    if (!cli->json)
+        gn_cli_print_stored(cli, answer);
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}
+
+/* One line of many: KEY=VALUE, or KEY, a tab and VALUE. False: it is neither. */
+static bool split_line(char *line, char **value)
+{
+    char *sign = line + strcspn(line, "=\t");
+    if (*sign == '\0' || sign == line)
+        return false;
+    *value = sign + 1;
+    *sign = '\0';
+    return true;
+}
+
+static int put_line(struct gn_cli *cli, char *line, const char *path, unsigned number)
+{
+    struct gn_rpc_target target;
+    struct gn_rpc_request request = {.method = "PUT"};
+    json_t *answer = NULL;
+    char *value = NULL;
+    if (!split_line(line, &value))
+        return gn_cli_fail(GN_EXIT_USAGE, "%s:%u: no KEY=VALUE: what stands above it is stored", path, number);
+    int code = kv_target(cli, &target, line);
+    if (!code)
+        code = gn_cli_add_ttl(cli, &target);
+    if (!code)
+        code = gn_cli_add_wait(cli, &target, &request);
+    if (!code)
+        code = gn_cli_send_value(cli, &request, &target, gn_slice_str(value), &answer);
+    if (code)
+        (void)gn_cli_fail(code, "%s:%u: this key was not stored; those above it are", path, number);
+    else if (cli->json)
+        gn_cli_print_json(answer);
+    json_decref(answer);
+    return code;
+}
+
+/* Keys and values from a file or pipe, one after the other. */
+static int put_many(struct gn_cli *cli, const char *path)
+{
+    const bool from_stdin = strcmp(path, "-") == 0;
+    uint8_t *text = NULL;
+    size_t len = 0;
+    unsigned number = 0, stored = 0;
+    if (cli->args_len > 0 || gn_cli_value(cli, "if-version"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--from takes all keys from the file: give no KEY, and no --if-version");
+    int code = gn_cli_expect_stdin(cli, from_stdin ? "lines of KEY=VALUE" : NULL);
+    if (!code)
+        code = gn_cli_read_text(&text, &len, path);
+    for (char *line = (char *)text, *end = line + len; !code && line < end;) {
+        char *next = memchr(line, '\n', (size_t)(end - line));
+        next = next ? next : end;
+        *next = '\0';
+        number++;
+        if (*line && *line != '#') {
+            code = put_line(cli, line, from_stdin ? "stdin" : path, number);
+            stored += !code;
+        }
+        line = next + 1;
+    }
+    free(text);
+    if (!code)
+        gn_cli_say(cli, "%u key%s stored", stored, gn_cli_plural(stored));
+    return code;
+}
+
+static int put_key(struct gn_cli *cli, const char *key, const char *value, json_t **answer)
+{
+    struct gn_rpc_target target;
+    struct gn_http_header header;
+    char etag[32];
+    size_t headers = 0;
+    int code = kv_target(cli, &target, key);
+    if (!code)
+        code = if_version(cli, &header, etag, &headers);
+    if (!code)
+        code =
+            gn_cli_put_value(cli, &(struct gn_rpc_request){.method = "PUT", .headers = &header, .headers_len = headers},
+                             &target, value, answer);
+    return code;
+}
+
+static int cmd_kv_put(struct gn_cli *cli)
+{
+    json_t *answer = NULL;
+    if (gn_cli_value(cli, "from"))
+        return put_many(cli, gn_cli_value(cli, "from"));
+    if (cli->args_len == 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "kv put wants KEY [VALUE|-], or --from FILE: see 'ghostnet help kv put'");
+    int code = put_key(cli, cli->args[0], cli->args_len > 1 ? cli->args[1] : NULL, &answer);
+    if (code)
+        return code;
+    code = kv_written(cli, answer);
+    if (cli->args_len > 1) {
+        char command[96];
+        (void)snprintf(command, sizeof command, "kv put %.80s", cli->args[0]);
+        gn_cli_tell_file(cli, cli->args[1], command);
+    }
+    return code;
+}
+
+static const struct gn_cli_option kv_put_options[] = {
+    {"ttl", 0, "T",
+     "time until the key expires, from 1s to 48h (default 2h without --space, and never in a replicated space)"},
+    {"if-version", 0, "V", "write only if the current version is V; 0 means that the key must not exist"},
+    {"wait", 0, "N",
+     "wait until N nodes have stored the key (a replicated space counts this node); exit with 5 if fewer do"},
+    {"space", 0, "ID", "write to this replicated space instead of this node's own keys"},
+    {"from", 0, "FILE",
+     "store one KEY=VALUE per line from FILE, or from stdin for '-'; lines that start with '#' are skipped"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_put = {
+    .name = "kv put",
+    .args = "[KEY [VALUE|-]]",
+    .summary = "set a key and print its new version",
+    .help = "Sets KEY to VALUE, which can be up to 64 KiB. Reads the value from stdin if VALUE is '-' or missing.\n\n"
+            "Without --space, the key belongs to this node alone and expires after 2 hours (see --ttl). It can\n"
+            "be up to 63 bytes long. Other nodes can read it with 'ghostnet kv get KEY --space NODE_ID'.\n\n"
+            "With --space, the key is stored in a replicated space (see 'ghostnet help kv space') and never\n"
+            "expires unless you pass --ttl. It can be up to 255 bytes long.",
+    .options = kv_put_options,
+    .args_max = 2,
+    .run = cmd_kv_put,
+};
+
+static int get_value(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    struct gn_rpc_response response;
+    const char *ticket = ticket_of(cli);
+    const struct gn_http_header header = gn_http_header_of("x-ghost-ticket", ticket ? ticket : "");
+    int code = kv_target(cli, &target, cli->args[0]);
+    struct gn_rpc_request request = {
+        .method = "GET", .target = target.text, .headers = &header, .headers_len = ticket ? 1 : 0};
+    if (!code)
+        code = gn_cli_request(cli, &request, GN_CLI_LOOKUP_TIMEOUT, &response, NULL);
+    return code ? code : gn_cli_write_value(cli, response.body);
+}
+
+/* `--space -`: the ticket comes from stdin. One that was pasted becomes what it was. */
+static int cmd_kv_get(struct gn_cli *cli)
+{
+    char *ticket = NULL;
+    int code = GN_EXIT_DONE;
+    for (size_t i = cli->given_len; !code && !ticket && i > 0; i--) {
+        const char *value = cli->given[i - 1].value;
+        if (strcmp(cli->given[i - 1].option->name, "space") != 0 || !gn_cli_is_ticket(value))
+            continue;
+        code = gn_cli_ticket(&ticket, value);
+        cli->given[i - 1].value = ticket;
+    }
+    if (!code)
+        code = get_value(cli);
+    free(ticket);
+    return code;
+}
+
+static const struct gn_cli_option kv_get_options[] = {
+    {"space", 0, "ID",
+     "read from a replicated space (by id or ticket) or from another node (by id) instead of this node's own keys"},
+    {"output", 'o', "PATH", "write to this file instead of stdout"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_get = {
+    .name = "kv get",
+    .args = "KEY",
+    .summary = "print the value of a key",
+    .help = "Writes the value of KEY to stdout. The bytes are written unchanged, also with --json, and no\n"
+            "newline is added. You can write SPACE/KEY instead of KEY --space SPACE.",
+    .options = kv_get_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_kv_get,
+};
+
+static int cmd_kv_del(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    struct gn_http_header header;
+    char etag[32];
+    size_t headers = 0;
+    json_t *answer = NULL;
+    int code = kv_target(cli, &target, cli->args[0]);
+    if (!code)
+        code = if_version(cli, &header, etag, &headers);
+    if (code)
+        return code;
+    struct gn_rpc_request request = {
+        .method = "DELETE", .target = target.text, .headers = &header, .headers_len = headers};
+    code = gn_cli_request(cli, &request, GN_CLI_LOOKUP_TIMEOUT * 2, NULL, &answer);
+    return code ? code : kv_written(cli, answer);
+}
+
+static const struct gn_cli_option kv_del_options[] = {
+    {"if-version", 0, "V", "delete only if the current version is V"},
+    {"space", 0, "ID", "delete from this replicated space instead of this node's own keys"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_del = {
+    .name = "kv del",
+    .args = "KEY",
+    .summary = "delete a key",
+    .help = "Deletes KEY and prints the version of the deletion. A signed deletion marker is kept for 48 hours,\n"
+            "or for 30 days in a replicated space, so that old copies of the key do not return.",
+    .options = kv_del_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_kv_del,
+};
+
+/* list NULL: for programs, in a form that does not change. */
+static void print_key(const struct gn_cli *cli, struct gn_listing *list, const json_t *entry)
+{
+    char key[KEY_SHOWN], left[GN_CLI_LEFT_MAX], version[32], bytes[GN_UNITS_TEXT_MAX];
+    if (cli->json) {
+        gn_cli_print_json(entry);
+        return;
+    }
+    gn_cli_sanitize(key, sizeof key, gn_cli_text(entry, "key")); /* other members choose names, too */
+    gn_cli_show_left(left, json_integer_value(json_object_get(entry, "expires")));
+    if (list) {
+        (void)snprintf(version, sizeof version, "%.0f", gn_cli_number(entry, "version"));
+        gn_units_show_size(bytes, (uint64_t)gn_cli_number(entry, "size"));
+        const char *const cells[] = {key, version, bytes, left};
+        gn_listing_add(list, cells);
+        return;
+    }
+    double size = gn_cli_number(entry, "size");
+    (void)printf("%-40s  version %-6.0f %8.0f byte%-2s %s\n", key, gn_cli_number(entry, "version"), size,
+                 gn_cli_plural(size), left);
+}
+
+static int list_keys(struct gn_cli *cli, struct gn_listing *list)
+{
+    struct gn_rpc_target target;
+    char after[KEY_SHOWN] = "";
+    json_t *answer = NULL, *entry = NULL;
+    size_t i = 0;
+    for (bool more = true; more;) {
+        char last[KEY_SHOWN] = "";
+        int code = kv_target(cli, &target, NULL);
+        if (code)
+            return code;
+        if (cli->args_len)
+            gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
+        if (*after)
+            gn_rpc_target_query(&target, "after", gn_slice_str(after));
+        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
+                              GN_CLI_LOOKUP_TIMEOUT, NULL, &answer);
+        if (code)
+            return code;
+        json_array_foreach(json_object_get(answer, "entries"), i, entry)
+        {
+            print_key(cli, list, entry);
+            (void)snprintf(last, sizeof last, "%s", gn_cli_text(entry, "key"));
+        }
+        more = json_is_true(json_object_get(answer, "more"));
+        json_decref(answer);
+        if (more && strcmp(last, after) <= 0) /* a name that is no text says nothing of where it stands */
+            return gn_cli_fail(GN_EXIT_FAILED, "kv list: there are more keys, behind names that are no text");
+        memcpy(after, last, sizeof after);
+    }
+    return GN_EXIT_DONE;
+}
+
+static int cmd_kv_list(struct gn_cli *cli)
+{
+    static const struct gn_listing_column columns[] = {{.title = "key"},
+                                                       {.title = "version", .right = true},
+                                                       {.title = "size", .right = true, .drop = 1},
+                                                       {.title = "expires", .right = true, .drop = 2},
+                                                       {0}};
+    const size_t width = cli->json ? 0 : gn_listing_width();
+    struct gn_listing list;
+    gn_listing_init(&list, columns);
+    int code = list_keys(cli, width ? &list : NULL);
+    gn_listing_print(&list, stdout, width);
+    gn_listing_fini(&list);
+    return code;
+}
+
+static const struct gn_cli_option kv_list_options[] = {
+    {"space", 0, "ID", "list this replicated space instead of this node's own keys"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_list = {
+    .name = "kv list",
+    .args = "[PREFIX]",
+    .summary = "list keys",
+    .help = "Lists the keys that start with PREFIX in sorted order, with version, size and time until expiry.",
+    .options = kv_list_options,
+    .args_max = 1,
+    .run = cmd_kv_list,
+};
+
+/* ---- watch ---- */
+
+static enum gn_err on_change(void *data, struct gn_slice line)
+{
+    struct gn_cli *cli = data;
+    json_t *message = json_loadb((const char *)line.data, line.len, 0, NULL);
+    const json_t *change = json_object_get(message, "data");
+    if (!message)
+        return GN_E_MALFORMED;
+    if (strcmp(gn_cli_text(message, "type"), "dropped") == 0) {
+        gn_cli_say(cli, "changes that were not shown, because they came faster than they were read: %.0f",
+                   gn_cli_number(change, "events"));
+    } else if (cli->json) {
+        gn_cli_print_json(change);
+    } else {
+        char key[1100], value[200];
+        const json_t *text = json_object_get(change, "value");
+        gn_cli_sanitize(key, sizeof key, gn_cli_text(change, "key"));
+        gn_cli_sanitize(value, sizeof value, json_is_string(text) ? json_string_value(text) : "(not a text)");
+        if (json_is_true(json_object_get(change, "deleted")))
+            (void)printf("%.0f  del %s\n", gn_cli_number(change, "cursor"), key);
+        else
+            (void)printf("%.0f  put %s = %s\n", gn_cli_number(change, "cursor"), key, value);
+    }
+    json_decref(message);
+    return gn_cli_end_line(cli);
+}
+
+static int cmd_kv_watch(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    const char *space = gn_cli_value(cli, "space"), *after = gn_cli_value(cli, "after");
+    char id[GN_ID_TEXT_LEN + 1] = "own";
+    if (space && gn_cli_read_id(id, space))
+        return gn_cli_fail(GN_EXIT_USAGE, "--space '%.80s' is not an id: it has 52 characters", space);
+    if (after && (strspn(after, "0123456789") != strlen(after) || !*after))
+        return gn_cli_fail(GN_EXIT_USAGE, "--after '%.40s' is no cursor: use a number, 0 = from the beginning", after);
+    gn_rpc_target_init(&target, "/v1/kv/");
+    gn_rpc_target_segment(&target, gn_slice_str(id));
+    gn_rpc_target_raw(&target, "/watch");
+    if (cli->args_len)
+        gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
+    if (after)
+        gn_rpc_target_query(&target, "after", gn_slice_str(after));
+    struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
+    struct gn_rpc_request request = {.method = "GET",
+                                     .target = target.text,
+                                     .headers = &accept,
+                                     .headers_len = 1,
+                                     .interruptible = true,
+                                     .on_line = on_change,
+                                     .data = cli};
+    return gn_cli_listen(cli, &request);
+}
+
+static const struct gn_cli_option kv_watch_options[] = {
+    {"space", 0, "ID", "watch this replicated space instead of this node's own keys"},
+    {"after", 0, "CURSOR", "resume after this cursor; 0 prints all existing keys first"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_watch = {
+    .name = "kv watch",
+    .args = "[PREFIX]",
+    .summary = "print changes to keys as they happen",
+    .help = "Prints one line for each change to a key that starts with PREFIX, until you press Ctrl-C.\n"
+            "Each line starts with a cursor, which you can pass to --after to resume later.",
+    .options = kv_watch_options,
+    .args_max = 1,
+    .run = cmd_kv_watch,
+};

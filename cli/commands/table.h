@@ -1,0 +1,71 @@
+/* cli/commands/table.h - the list of commands, and the table that the parser and the help are given.
+ *
+ * To add a command, define `const struct gn_cli_command gn_cli_cmd_NAME` beside its code, and add X(NAME) to the list.
+ */
+#ifndef GN_CLI_COMMANDS_TABLE_H
+#define GN_CLI_COMMANDS_TABLE_H
+
+#include "cli/args/cli.h"
+#include "node/config/config.h"
+
+/* The commands in the order in which the help lists them. Commands with the same first word must be adjacent. */
+/* clang-format off */
+#define GN_CLI_COMMANDS(X) \
+    X(run) \
+    X(stop) \
+    X(status) \
+    X(limits) \
+    X(id) \
+    X(peers) \
+    X(ping) \
+    X(connect) \
+    X(find) \
+    X(put) \
+    X(get) \
+    X(republish) \
+    X(kv_put) \
+    X(kv_get) \
+    X(kv_del) \
+    X(kv_list) \
+    X(kv_watch) \
+    X(kv_space) \
+    X(share) \
+    X(fetch) \
+    X(files) \
+    X(dashboard) \
+    X(publish) \
+    X(subscribe) \
+    X(topics) \
+    X(doctor) \
+    X(top) \
+    X(logs) \
+    X(backup) \
+    X(restore) \
+    X(demo) \
+    X(network_new_key) \
+    X(config_check) \
+    X(config_reload) \
+    X(config_show) \
+    X(version) \
+    X(help)
+/* clang-format on */
+
+#define X(name) extern const struct gn_cli_command gn_cli_cmd_##name;
+GN_CLI_COMMANDS(X)
+#undef X
+
+#define GN_CLI_COMMANDS_MAX 96U
+#define GN_CLI_OPTION_HELP_MAX 256U
+
+/* The table contains pointers into itself, so it must not be copied. */
+struct gn_cli_table {
+    struct gn_cli_command commands[GN_CLI_COMMANDS_MAX]; /* The last entry has a NULL name. */
+    /* The options of `run`: --config, one option for each setting that has a flag, and a terminator. */
+    struct gn_cli_option run_options[GN_CONF_KEYS + 2];
+    char run_help[GN_CONF_KEYS][GN_CLI_OPTION_HELP_MAX];
+};
+
+/* Fills `table` with the commands of GN_CLI_COMMANDS, followed by the commands in `more`, which may be NULL. */
+void gn_cli_table_init(struct gn_cli_table *table, const struct gn_cli_command *more);
+
+#endif
