@@ -11,12 +11,13 @@
 #include "base/check.h"
 
 const struct gn_cli_option gn_cli_globals[] = {
-    {"data-dir", 0, "DIR", "folder of the node (default: $XDG_DATA_HOME/ghostnet or ~/.local/share/ghostnet)"},
-    {"json", 0, NULL, "machine-readable output: one document, or one line per item"},
-    {"timeout", 0, "T", "give up after this time: 500ms, 30s, 10m, 2h"},
-    {"quiet", 'q', NULL, "no messages, only data and errors; with run: log errors alone"},
-    {"verbose", 'v', NULL, "more messages; with run: log everything"},
-    {"help", 'h', NULL, "this help"},
+    {"data-dir", 0, "DIR", "the node's data folder (default: $XDG_DATA_HOME/ghostnet or ~/.local/share/ghostnet)"},
+    {"json", 0, NULL,
+     "print JSON, as one document or one line per item; stored values and file contents are printed unchanged"},
+    {"timeout", 0, "T", "give up after this time, such as 500ms, 30s, 10m or 2h"},
+    {"quiet", 'q', NULL, "print only data and errors; with run, log only errors"},
+    {"verbose", 'v', NULL, "print more detail; with run, log at debug level"},
+    {"help", 'h', NULL, "show this help"},
     {0},
 };
 
@@ -67,13 +68,26 @@ int gn_cli_flush(int code)
         return code;
     if (code != GN_EXIT_DONE)
         return code; /* one line of errors was told already */
-    return gn_cli_fail(GN_EXIT_FAILED, "cannot write the answer: %s", errno ? strerror(errno) : "output error");
+    return gn_cli_fail(GN_EXIT_FAILED, "cannot write to stdout: %s", errno ? strerror(errno) : "output error");
 }
 
 bool gn_cli_colours(int fd)
 {
     const char *no = getenv("NO_COLOR"), *term = getenv("TERM");
     return isatty(fd) && !(no && *no) && !(term && strcmp(term, "dumb") == 0);
+}
+
+void gn_cli_choices_add(struct gn_cli_choices *choices, const char *word)
+{
+    char before[sizeof choices->text];
+    memcpy(before, choices->text, sizeof before);
+    char *last_or = strstr(before, " or ");
+    if (last_or) {
+        memmove(last_or + 2, last_or + 4, strlen(last_or + 4) + 1U);
+        last_or[0] = ',';
+        last_or[1] = ' ';
+    }
+    (void)snprintf(choices->text, sizeof choices->text, "%.200s%s%.40s", before, *before ? " or " : "", word);
 }
 
 const char *gn_cli_value(const struct gn_cli *cli, const char *name)

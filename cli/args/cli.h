@@ -86,6 +86,13 @@ const char *gn_cli_value(const struct gn_cli *cli, const char *name);
 __attribute__((format(printf, 2, 3))) int gn_cli_fail(int code, const char *format, ...);
 /* A message for people, on stderr; nothing with -q. */
 __attribute__((format(printf, 2, 3))) void gn_cli_say(const struct gn_cli *cli, const char *format, ...);
+/* A list of words for a message, such as "put, get or del". Initialise the struct with zeros. */
+struct gn_cli_choices {
+    char text[256];
+};
+/* Appends `word` to the list. A list that exceeds the buffer is truncated. */
+void gn_cli_choices_add(struct gn_cli_choices *choices, const char *word);
+
 /* The one mapping from errors to exit codes. */
 int gn_cli_exit_of(enum gn_err err);
 /* Flushes stdout: an answer that could not be written is a failure. */

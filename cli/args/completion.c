@@ -197,7 +197,7 @@ static void put_zsh_commands(FILE *out, const struct gn_cli_command *commands, c
         last = word;
         (void)fprintf(out, "            '%.*s:", (int)len, word);
         if (word[len] == ' ')
-            (void)fprintf(out, "commands for %.*s", (int)len, word);
+            (void)fprintf(out, "%.*s commands", (int)len, word);
         else
             put_quoted(out, c->summary, strlen(c->summary), ":\\");
         (void)fputs("'\n", out);
@@ -290,7 +290,7 @@ void gn_cli_help_fish(FILE *out, const struct gn_cli_command *commands)
         char condition[96];
         if (c->name[len] == '\0' || first) {
             (void)fprintf(out, "complete -c ghostnet -n __ghostnet_at -a %.*s -d '", (int)len, c->name);
-            put_quoted(out, c->name[len] ? "several commands" : c->summary, 200, "\\");
+            put_quoted(out, c->name[len] ? "group of commands" : c->summary, 200, "\\");
             (void)fputs("'\n", out);
         }
         group = c->name[len] ? c->name : group;

@@ -47,41 +47,53 @@ static void print_options(FILE *out, const char *title, const struct gn_cli_opti
 void gn_cli_help_all(FILE *out, const struct gn_cli_command *commands)
 {
     (void)fprintf(out,
-                  "ghostnet %s - a peer-to-peer node: find, store, share\n\n"
-                  "usage: ghostnet COMMAND [OPTIONS] [ARGUMENTS]\n\ncommands:\n",
+                  "ghostnet %s - share files, key-value data and messages directly between machines\n\n"
+                  "usage: ghostnet COMMAND [OPTIONS] [ARGUMENTS]\n\n"
+                  "commands:\n",
                   GN_VERSION);
     for (const struct gn_cli_command *c = commands; c->name; c++)
         print_command(out, c);
-    print_options(out, "options of every command", gn_cli_globals);
-    (void)fprintf(out, "\nan argument that begins with a dash goes after '--': ghostnet put -- -1\n"
-                       "exit codes: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 no node is running, 5 timed out, "
-                       "6 refused\n"
-                       "first steps: 'ghostnet demo', then 'ghostnet run' and 'ghostnet help run'\n");
+    print_options(out, "global options", gn_cli_globals);
+    (void)fprintf(
+        out,
+        "\n"
+        "To try ghostnet, run 'ghostnet demo'. To use it, start a node with 'ghostnet run'; most other\n"
+        "commands talk to that node. Run 'ghostnet help COMMAND' for details.\n\n"
+        "Put '--' before an argument that starts with a dash: ghostnet put -- -1\n"
+        "Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 no node running, 5 timed out, 6 refused\n");
 }
 
 void gn_cli_help_group(FILE *out, const struct gn_cli_command *commands, const char *word)
 {
-    (void)fprintf(out, "usage: ghostnet %s COMMAND [OPTIONS] [ARGUMENTS]\n\ncommands:\n", word);
+    (void)fprintf(out, "usage: ghostnet %s COMMAND [OPTIONS] [ARGUMENTS]\n\n", word);
+    if (strcmp(word, "kv") == 0)
+        (void)fputs("Without --space, keys belong to one node and expire after 2 hours. For keys that several nodes\n"
+                    "share and that never expire, create a space with 'ghostnet kv space new' and pass --space ID.\n\n",
+                    out);
+    (void)fputs("commands:\n", out);
     for (const struct gn_cli_command *c = commands; c->name; c++)
         if (gn_cli_in_group(c, word))
             print_command(out, c);
-    (void)fprintf(out, "\n'ghostnet help %s COMMAND' says more\n", word);
+    (void)fprintf(out,
+                  "\n"
+                  "Run 'ghostnet help %s COMMAND' for details.\n",
+                  word);
 }
 
 void gn_cli_help_command(FILE *out, const struct gn_cli_command *c)
 {
     (void)fprintf(out, "usage: ghostnet %s [OPTIONS]%s%s\n\n%s\n", c->name, *c->args ? " " : "", c->args, c->help);
     print_options(out, "options", c->options);
-    print_options(out, "options of every command", gn_cli_globals);
+    print_options(out, "global options", gn_cli_globals);
 }
 
 void gn_cli_help_settings(FILE *out)
 {
     const char *section = "";
-    (void)fputs(
-        "config.ini in the data folder, or the file of 'ghostnet run --config', has these settings; flags override "
-        "them.\n'ghostnet config check FILE' tells every mistake, 'ghostnet config show' what is in force.\n",
-        out);
+    (void)fputs("A node reads these settings from config.ini in its data folder, or from the file that you pass to\n"
+                "'ghostnet run --config'. Command-line options override the file. Use 'ghostnet config check FILE'\n"
+                "to find errors, and 'ghostnet config show' to print the current values.\n",
+                out);
     for (size_t k = 0; k < GN_CONF_KEYS; k++) {
         const struct gn_config_row *row = gn_config_row((enum gn_config_key)k);
         char allowed[GN_CONF_WHY_MAX];
@@ -90,8 +102,7 @@ void gn_cli_help_settings(FILE *out)
         section = row->section;
         gn_config_show_allowed(allowed, row);
         print_entry(out, SETTING_COLUMN, row->name, row->help);
-        (void)fprintf(out, "%*s%s%s%s%s\n", SETTING_COLUMN, "", allowed,
-                      row->repeatable ? ", may be given several times" : "", row->default_text ? "; default " : "",
-                      row->default_text ? row->default_text : "");
+        (void)fprintf(out, "%*s%s%s%s%s\n", SETTING_COLUMN, "", allowed, row->repeatable ? "; can be repeated" : "",
+                      row->default_text ? "; default " : "", row->default_text ? row->default_text : "");
     }
 }

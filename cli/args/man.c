@@ -108,7 +108,7 @@ static void put_settings(FILE *out, const char *section)
         put_text(out, allowed);
         (void)fputs("\\fP\n", out);
         put_text(out, row->help);
-        (void)fputs(row->repeatable ? "; may be given several times" : "", out);
+        (void)fputs(row->repeatable ? "; can be repeated" : "", out);
         (void)fputs(".\n", out);
         if (row->default_text) {
             (void)fputs("Default: ", out);
@@ -116,7 +116,7 @@ static void put_settings(FILE *out, const char *section)
             (void)fputs(".\n", out);
         }
         if (row->flag) {
-            (void)fputs("Flag: \\-\\-", out);
+            (void)fputs("Option: \\-\\-", out);
             put_text(out, row->flag);
             (void)fputs(".\n", out);
         }
@@ -128,10 +128,11 @@ void gn_cli_help_man_settings(FILE *out)
     put_title(out, "ghostnet-config", '5', "settings of a ghostnet node");
     (void)fputs(".SH SYNOPSIS\n.I ~/.local/share/ghostnet/config.ini\n.SH DESCRIPTION\n", out);
     put_paragraphs(
-        out, "'ghostnet run' reads config.ini in its data folder, or the file given with --config. Lines are\n"
-             "'name = value' below a [section]; what follows ' ;' is a remark. Flags override the file.\n\n"
-             "'ghostnet config check FILE' tells every mistake with its line, 'ghostnet config show' prints what\n"
-             "is in force, and from where.");
+        out, "'ghostnet run' reads config.ini in its data folder, or the file given with --config. Each setting\n"
+             "is a line 'name = value' under a [section]. A '#' or ';' at the start of a line or after a space\n"
+             "starts a comment. Command-line options override the file.\n\n"
+             "'ghostnet config check FILE' prints every error with its line number. 'ghostnet config show' prints\n"
+             "the current values and their sources.");
     (void)fputs(".SH SETTINGS\n", out);
     const char *last = "";
     for (size_t k = 0; k < GN_CONF_KEYS; k++) {
@@ -147,13 +148,15 @@ void gn_cli_help_man_settings(FILE *out)
 
 static void put_first_page(FILE *out, const struct gn_cli_command *commands)
 {
-    put_title(out, "ghostnet", '1', "a peer-to-peer node: find, store, share");
+    put_title(out, "ghostnet", '1', "share files, key-value data and messages directly between machines");
     (void)fputs(".SH SYNOPSIS\n.B ghostnet\n\\fICOMMAND\\fP [\\fIOPTIONS\\fP] [\\fIARGUMENTS\\fP]\n.SH DESCRIPTION\n",
                 out);
     put_paragraphs(out,
-                   "Nodes find each other by public key, keep small values for one another, and share files of any\n"
-                   "size, without a server. 'ghostnet run' is a node; the other commands talk to the one that runs\n"
-                   "on the same data folder. Data goes to stdout, messages and errors to stderr.");
+                   "ghostnet is a peer-to-peer node. Nodes find each other by public key, store small values for each\n"
+                   "other, and share files of any size. Nodes on one LAN connect automatically. Nodes on different\n"
+                   "networks need one publicly reachable node to bootstrap from.\n\n"
+                   "'ghostnet run' starts a node. Most other commands talk to the node that runs on the same data\n"
+                   "folder. Data goes to stdout, and messages and errors go to stderr.");
     (void)fputs(".SH COMMANDS\n", out);
     for (const struct gn_cli_command *c = commands; c->name; c++) {
         (void)fprintf(out, ".TP\n.B %s ", c->name);
@@ -163,10 +166,13 @@ static void put_first_page(FILE *out, const struct gn_cli_command *commands)
     }
     (void)fputs(".SH OPTIONS\n", out);
     put_options(out, gn_cli_globals);
-    (void)fputs(
-        ".SH FILES\n.TP\n.I ~/.local/share/ghostnet\nThe data folder: identity.key and api.token (secret), "
-        "config.ini (see ghostnet\\-config(5)), api.sock, api.crt and api.key (secret) with --api-tls, store, blobs.\n",
-        out);
+    (void)fputs(".SH FILES\n"
+                ".TP\n"
+                ".I ~/.local/share/ghostnet\n"
+                "The default data folder. It contains the settings (config.ini, see ghostnet\\-config(5)),\n"
+                "the control socket (api.sock), and the node's data (store and blobs).\n"
+                "Keep identity.key, api.token and api.key secret.\n",
+                out);
 }
 
 void gn_cli_help_man(FILE *out, const struct gn_cli_command *commands, const struct gn_cli_command *command)
@@ -175,7 +181,8 @@ void gn_cli_help_man(FILE *out, const struct gn_cli_command *commands, const str
         put_command_page(out, command);
     else
         put_first_page(out, commands);
-    (void)fputs(".SH EXIT STATUS\n0 done, 1 failed, 2 wrong usage, 3 not found, 4 no node is running, 5 timed out,\n"
+    (void)fputs(".SH EXIT STATUS\n"
+                "0 success, 1 failure, 2 usage error, 3 not found, 4 no node running, 5 timed out,\n"
                 "6 refused, 130 interrupted.\n",
                 out);
     if (command)

@@ -111,10 +111,11 @@ static int take_global(struct gn_cli *cli, const struct gn_cli_option *option, c
         cli->verbose = true;
     else if (strcmp(option->name, "timeout") == 0) {
         if (gn_units_parse_duration(&cli->timeout_us, value, strlen(value)) || cli->timeout_us == 0)
-            return gn_cli_fail(GN_EXIT_USAGE, "--timeout '%s' is not a duration: use 500ms, 30s, 10m or 2h", value);
+            return gn_cli_fail(GN_EXIT_USAGE,
+                               "invalid --timeout '%.40s': expected a duration such as 500ms, 30s, 10m or 2h", value);
     } else if (strcmp(option->name, "data-dir") == 0) {
         if (!*value || strlen(value) >= sizeof cli->data_dir)
-            return gn_cli_fail(GN_EXIT_USAGE, "--data-dir: give a folder");
+            return gn_cli_fail(GN_EXIT_USAGE, "invalid --data-dir: the path is empty or too long");
         (void)snprintf(cli->data_dir, sizeof cli->data_dir, "%s", value);
     }
     return 0;
@@ -127,22 +128,23 @@ static int refuse_option(const struct gn_cli *cli, const struct parser *p, int c
     const char *gap = *hint ? " " : "";
     const struct gn_cli_option *option = optopt ? parser_find(p, optopt) : NULL;
     if (option && code == ':')
-        return gn_cli_fail(GN_EXIT_USAGE, "--%s wants a value (%s): see 'ghostnet help%s%s'", option->name,
+        return gn_cli_fail(GN_EXIT_USAGE, "option --%s requires a value (%s). See 'ghostnet help%s%s'", option->name,
                            option->metavar, gap, hint);
     if (option)
-        return gn_cli_fail(GN_EXIT_USAGE, "--%s takes no value: see 'ghostnet help%s%s'", option->name, gap, hint);
+        return gn_cli_fail(GN_EXIT_USAGE, "option --%s takes no value. See 'ghostnet help%s%s'", option->name, gap,
+                           hint);
     for (int i = 1; optopt && i <= optind && argv[i]; i++) {
         const char *name = gn_cli_guess_dashes(cli->command, argv[i]);
         if (name)
-            return gn_cli_fail(GN_EXIT_USAGE, "unknown option '%.80s': did you mean '--%s'?", argv[i], name);
+            return gn_cli_fail(GN_EXIT_USAGE, "unknown option '%.80s'. Did you mean '--%s'?", argv[i], name);
     }
     if (optopt)
-        return gn_cli_fail(GN_EXIT_USAGE, "unknown option '-%c': see 'ghostnet help%s%s'", optopt, gap, hint);
+        return gn_cli_fail(GN_EXIT_USAGE, "unknown option '-%c'. See 'ghostnet help%s%s'", optopt, gap, hint);
     const char *given = argv[optind - 1];
     const char *similar = gn_cli_similar_option(cli->command, given + strspn(given, "-"));
     if (similar)
-        return gn_cli_fail(GN_EXIT_USAGE, "unknown option '%.80s': did you mean '--%s'?", given, similar);
-    return gn_cli_fail(GN_EXIT_USAGE, "unknown option '%.80s': see 'ghostnet help%s%s'", given, gap, hint);
+        return gn_cli_fail(GN_EXIT_USAGE, "unknown option '%.80s'. Did you mean '--%s'?", given, similar);
+    return gn_cli_fail(GN_EXIT_USAGE, "unknown option '%.80s'. See 'ghostnet help%s%s'", given, gap, hint);
 }
 
 /* Parses options up to the first argument (words_first) or everywhere. -1: go on; else the exit code. */
@@ -172,7 +174,7 @@ static int parse_options(struct gn_cli *cli, int argc, char **argv, bool *help)
         } else {
             GN_CHECK(cli->command); /* before the command only global options are known */
             if (cli->given_len == GN_CLI_GIVEN_MAX)
-                return gn_cli_fail(GN_EXIT_USAGE, "too many options: see 'ghostnet help %s'", cli->command->name);
+                return gn_cli_fail(GN_EXIT_USAGE, "too many options: expected at most %u", GN_CLI_GIVEN_MAX);
             cli->given[cli->given_len].option = option;
             cli->given[cli->given_len++].value = value;
         }
@@ -181,6 +183,16 @@ static int parse_options(struct gn_cli *cli, int argc, char **argv, bool *help)
 }
 
 /* ---- Commands -------------------------------------------------------------------------------------------------- */
+
+static int report_missing_subcommand(const struct gn_cli_command *commands, const char *group)
+{
+    struct gn_cli_choices choices = {0};
+    for (const struct gn_cli_command *c = commands; c->name; c++)
+        if (gn_cli_in_group(c, group))
+            gn_cli_choices_add(&choices, strchr(c->name, ' ') + 1);
+    return gn_cli_fail(GN_EXIT_USAGE, "%s: missing subcommand: expected %s. See 'ghostnet help %s'", group,
+                       choices.text, group);
+}
 
 /* "kv" alone, "kv --help", "kv gte". */
 static int no_command_in_group(const struct gn_cli_command *commands, int argc, char **argv)
@@ -191,12 +203,12 @@ static int no_command_in_group(const struct gn_cli_command *commands, int argc, 
         return gn_cli_flush(GN_EXIT_DONE);
     }
     if (argc < 2 || argv[1][0] == '-')
-        return gn_cli_fail(GN_EXIT_USAGE, "%s wants a second word: see 'ghostnet help %s'", argv[0], argv[0]);
+        return report_missing_subcommand(commands, argv[0]);
     (void)snprintf(both, sizeof both, "%s %s", argv[0], argv[1]);
     const char *similar = gn_cli_similar(commands, both);
     if (similar)
-        return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%s': did you mean '%s'?", both, similar);
-    return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%s': see 'ghostnet help %s'", both, argv[0]);
+        return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%s'. Did you mean '%s'?", both, similar);
+    return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%s'. See 'ghostnet help %s'", both, argv[0]);
 }
 
 static int no_command(const struct gn_cli_command *commands, int argc, char **argv)
@@ -204,12 +216,12 @@ static int no_command(const struct gn_cli_command *commands, int argc, char **ar
     if (gn_cli_group(commands, argv[0]))
         return no_command_in_group(commands, argc, argv);
     if (gn_cli_guess_dashes(NULL, argv[0]))
-        return gn_cli_fail(GN_EXIT_USAGE, "'%.60s' begins with a long dash: type --%s", argv[0],
+        return gn_cli_fail(GN_EXIT_USAGE, "'%.60s' starts with a typographic dash. Type --%s with two hyphens", argv[0],
                            gn_cli_guess_dashes(NULL, argv[0]));
     const char *similar = gn_cli_similar(commands, argv[0]);
     if (similar)
-        return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%.60s': did you mean '%s'?", argv[0], similar);
-    return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%.60s': see 'ghostnet help'", argv[0]);
+        return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%.60s'. Did you mean '%s'?", argv[0], similar);
+    return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%.60s'. See 'ghostnet help'", argv[0]);
 }
 
 static int run_command(struct gn_cli *cli, int argc, char **argv)
@@ -225,14 +237,14 @@ static int run_command(struct gn_cli *cli, int argc, char **argv)
     cli->args = argv + optind;
     cli->args_len = argc - optind;
     if (cli->args_len < cli->command->args_min)
-        return gn_cli_fail(GN_EXIT_USAGE, "%s wants %s: see 'ghostnet help %s'", cli->command->name, cli->command->args,
-                           cli->command->name);
+        return gn_cli_fail(GN_EXIT_USAGE, "%s: missing argument: expected %s. See 'ghostnet help %s'",
+                           cli->command->name, cli->command->args, cli->command->name);
     for (int i = 0; i < cli->args_len && cli->args_len > cli->command->args_max; i++)
         if (gn_cli_guess_dashes(cli->command, cli->args[i]) && cli->args[i][0] != '-')
-            return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' begins with a long dash: type --%s", cli->args[i],
-                               gn_cli_guess_dashes(cli->command, cli->args[i]));
+            return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' starts with a typographic dash. Type --%s with two hyphens",
+                               cli->args[i], gn_cli_guess_dashes(cli->command, cli->args[i]));
     if (cli->command->args_max >= 0 && cli->args_len > cli->command->args_max)
-        return gn_cli_fail(GN_EXIT_USAGE, "too many arguments, from '%s' on: see 'ghostnet help %s'",
+        return gn_cli_fail(GN_EXIT_USAGE, "unexpected argument '%.80s'. See 'ghostnet help %s'",
                            cli->args[cli->command->args_max], cli->command->name);
     code = cli->command->run(cli);
     gn_rpc_client_free(cli->client);

@@ -93,24 +93,32 @@ static const struct guess guesses[] = {
     {"simulate", "sim run", NULL},
     {"man", "help", NULL},
     {"?", "help", NULL},
-    {"send", NULL, "a file is sent with 'ghostnet share {FILE}', a message with 'ghostnet publish {TOPIC} {MESSAGE}'"},
-    {"list", NULL, "use 'ghostnet files', 'ghostnet peers', 'ghostnet kv list' or 'ghostnet topics'"},
-    {"show", NULL, "use 'ghostnet status', 'ghostnet config show' or 'ghostnet kv get {KEY}'"},
-    {"rm", NULL, "a key goes with 'ghostnet kv del {KEY}', a shared file with 'ghostnet files --unshare {ROOT}'"},
-    {"del", NULL, "a key goes with 'ghostnet kv del {KEY}', a shared file with 'ghostnet files --unshare {ROOT}'"},
-    {"delete", NULL, "a key goes with 'ghostnet kv del {KEY}', a shared file with 'ghostnet files --unshare {ROOT}'"},
-    {"remove", NULL, "a key goes with 'ghostnet kv del {KEY}', a shared file with 'ghostnet files --unshare {ROOT}'"},
-    {"cat", NULL, "use 'ghostnet get {KEY}', 'ghostnet kv get {KEY}', or 'ghostnet fetch {LINK} -o -' for a file"},
-    {"read", NULL, "use 'ghostnet get {KEY}', 'ghostnet kv get {KEY}', or 'ghostnet fetch {LINK} -o -' for a file"},
+    {"send", NULL,
+     "Use 'ghostnet share {FILE}' to send a file, or 'ghostnet publish {TOPIC} {MESSAGE}' to send a message"},
+    {"list", NULL, "Use 'ghostnet files', 'ghostnet peers', 'ghostnet kv list' or 'ghostnet topics'"},
+    {"show", NULL, "Use 'ghostnet status', 'ghostnet config show' or 'ghostnet kv get {KEY}'"},
+    {"rm", NULL,
+     "Use 'ghostnet kv del {KEY}' to delete a key, or 'ghostnet files --unshare {ID}' to stop sharing a file"},
+    {"del", NULL,
+     "Use 'ghostnet kv del {KEY}' to delete a key, or 'ghostnet files --unshare {ID}' to stop sharing a file"},
+    {"delete", NULL,
+     "Use 'ghostnet kv del {KEY}' to delete a key, or 'ghostnet files --unshare {ID}' to stop sharing a file"},
+    {"remove", NULL,
+     "Use 'ghostnet kv del {KEY}' to delete a key, or 'ghostnet files --unshare {ID}' to stop sharing a file"},
+    {"cat", NULL,
+     "Use 'ghostnet get {KEY}' or 'ghostnet kv get {KEY}' for a value, or 'ghostnet fetch {LINK} -o -' for a file"},
+    {"read", NULL,
+     "Use 'ghostnet get {KEY}' or 'ghostnet kv get {KEY}' for a value, or 'ghostnet fetch {LINK} -o -' for a file"},
     {"join", NULL,
-     "a network is joined with 'ghostnet run --bootstrap {ID@HOST:PORT}', a space with 'ghostnet kv space join "
-     "{TICKET}'"},
-    {"check", NULL, "use 'ghostnet doctor' for the node, or 'ghostnet config check {FILE}' for its settings"},
-    {"restart", NULL, "use 'ghostnet stop && ghostnet run', with the options that it had"},
-    {"init", NULL, "nothing needs to be set up: 'ghostnet run' makes its identity and folder when it starts first"},
+     "Use 'ghostnet run --bootstrap {ID@HOST:PORT}' to join a network, or 'ghostnet kv space join {TICKET}' to join a "
+     "space"},
+    {"check", NULL, "Use 'ghostnet doctor' to check the node, or 'ghostnet config check {FILE}' to check its settings"},
+    {"restart", NULL, "Run 'ghostnet stop', then 'ghostnet run' with the same options as before"},
+    {"init", NULL, "No setup is needed: 'ghostnet run' creates the identity and the data folder on its first start"},
     {"keygen", NULL,
-     "a node makes its own key when it starts first; that of a private network comes from 'ghostnet network new-key'"},
-    {"sync", NULL, "use 'ghostnet kv space new' for keys that several nodes hold, 'ghostnet share {FOLDER}' for files"},
+     "'ghostnet run' creates the node's key on its first start. For a private network, use 'ghostnet network new-key'"},
+    {"sync", NULL,
+     "Use 'ghostnet kv space new' to sync keys between nodes, or 'ghostnet share {FOLDER}' to share files"},
 };
 
 /* How many words of argv the text is; 0: they are others. */
@@ -162,7 +170,7 @@ static int tell_hint(const struct guess *g, int argc, char **argv)
         len += n > 0 ? (size_t)n : 0;
         p += name > 0 ? name + 1 : 1;
     }
-    return gn_cli_fail(GN_EXIT_USAGE, "no command '%s': %s", g->typed, text);
+    return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%s'. %s", g->typed, text);
 }
 
 int gn_cli_guess(struct gn_cli_words *out, const struct gn_cli_command *commands, int argc, char **argv)
@@ -189,8 +197,9 @@ int gn_cli_guess(struct gn_cli_words *out, const struct gn_cli_command *commands
         out->at[out->len++] = word;
     for (int i = words; i < argc && out->len < GN_CLI_WORDS_MAX; i++)
         out->at[out->len++] = argv[i];
-    return argc - words > GN_CLI_WORDS_MAX - 4 ? gn_cli_fail(GN_EXIT_USAGE, "too many arguments: use '%s'", g->meant)
-                                               : -1;
+    return argc - words > GN_CLI_WORDS_MAX - 4
+               ? gn_cli_fail(GN_EXIT_USAGE, "too many arguments for an alias. Use 'ghostnet %s' instead", g->meant)
+               : -1;
 }
 
 static void try_guesses(struct gn_similar *s)

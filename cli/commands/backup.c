@@ -36,7 +36,9 @@ static int read_from_file(char out[PASSPHRASE_MAX], const char *path)
     (void)setvbuf(in, NULL, _IONBF, 0); /* no copy of it stays in a buffer */
     const bool good = read_line(out, in);
     (void)fclose(in);
-    return good ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_USAGE, "%s has no passphrase of up to 1022 bytes", path);
+    return good ? GN_EXIT_DONE
+                : gn_cli_fail(GN_EXIT_USAGE,
+                              "cannot read a passphrase from %s: expected a first line of at most 1022 bytes", path);
 }
 
 /* From the terminal itself, whatever stdin is, and without showing it. */
@@ -47,7 +49,8 @@ static int ask_terminal(char out[PASSPHRASE_MAX], const char *question)
     if (!terminal || tcgetattr(fileno(terminal), &before) != 0) {
         if (terminal)
             (void)fclose(terminal);
-        return gn_cli_fail(GN_EXIT_USAGE, "there is no terminal to ask for the passphrase: give --passphrase-file");
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "cannot prompt for the passphrase without a terminal. Use --passphrase-file FILE");
     }
     struct termios quiet = before;
     quiet.c_lflag &= ~(tcflag_t)ECHO;
@@ -58,17 +61,17 @@ static int ask_terminal(char out[PASSPHRASE_MAX], const char *question)
     (void)tcsetattr(fileno(terminal), TCSAFLUSH, &before);
     (void)fputc('\n', terminal);
     (void)fclose(terminal);
-    return good ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_USAGE, "no passphrase was given");
+    return good ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_USAGE, "no passphrase was entered");
 }
 
 static int ask_for_new(char out[PASSPHRASE_MAX])
 {
     char again[PASSPHRASE_MAX] = "";
-    int code = ask_terminal(out, "Passphrase of the backup: ");
+    int code = ask_terminal(out, "Backup passphrase: ");
     if (!code)
-        code = ask_terminal(again, "Once more: ");
+        code = ask_terminal(again, "Repeat the passphrase: ");
     if (!code && strcmp(out, again) != 0)
-        code = gn_cli_fail(GN_EXIT_USAGE, "these are two different passphrases");
+        code = gn_cli_fail(GN_EXIT_USAGE, "the passphrases do not match");
     sodium_memzero(again, sizeof again);
     return code;
 }
@@ -76,12 +79,9 @@ static int ask_for_new(char out[PASSPHRASE_MAX])
 static int take_passphrase(const struct gn_cli *cli, char out[PASSPHRASE_MAX], bool fresh)
 {
     const char *file = gn_cli_value(cli, "passphrase-file");
-    int code = file    ? read_from_file(out, file)
-               : fresh ? ask_for_new(out)
-                       : ask_terminal(out, "Passphrase of the backup: ");
+    int code = file ? read_from_file(out, file) : fresh ? ask_for_new(out) : ask_terminal(out, "Backup passphrase: ");
     if (!code && fresh && strlen(out) < PASSPHRASE_MIN)
-        code =
-            gn_cli_fail(GN_EXIT_USAGE, "who has the file can try passphrases for years: give one of 8 bytes or more");
+        code = gn_cli_fail(GN_EXIT_USAGE, "the passphrase is too short: expected at least 8 bytes");
     return code;
 }
 
@@ -126,9 +126,13 @@ static int check_identity(const struct gn_cli *cli)
     if (gn_datadir_join(path, cli->data_dir, "identity.key") == GN_OK && access(path, R_OK) == 0)
         return GN_EXIT_DONE;
     return errno == EACCES
-               ? gn_cli_fail(GN_EXIT_REFUSED, "%s is another user's: only that one can back it up", cli->data_dir)
-               : gn_cli_fail(GN_EXIT_NOT_FOUND, "there is no node in %s: give its folder with --data-dir",
-                             cli->data_dir);
+               ? gn_cli_fail(GN_EXIT_REFUSED,
+                             "cannot back up %s: the folder belongs to another user. Run the command as that user",
+                             cli->data_dir)
+               : gn_cli_fail(
+                     GN_EXIT_NOT_FOUND,
+                     "cannot back up %s: the folder contains no node. Use --data-dir to select the node's folder",
+                     cli->data_dir);
 }
 
 /* Told before somebody types a passphrase, and before a node is stopped for it. */
@@ -137,11 +141,12 @@ static int check_place(const char *file)
     char folder[PATH_MAX];
     const char *slash = strrchr(file, '/');
     if (access(file, F_OK) == 0)
-        return gn_cli_fail(GN_EXIT_FAILED, "%s is there already: a backup is never replaced, give another name", file);
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "%s already exists, and a backup never overwrites a file. Choose another name", file);
     (void)snprintf(folder, sizeof folder, "%.*s", slash ? (int)(slash - file) + 1 : 1, slash ? file : ".");
     return access(folder, W_OK | X_OK) == 0
                ? GN_EXIT_DONE
-               : gn_cli_fail(gn_cli_exit_of(gn_err_from_errno(errno)), "cannot make %s: %s", file, strerror(errno));
+               : gn_cli_fail(gn_cli_exit_of(gn_err_from_errno(errno)), "cannot create %s: %s", file, strerror(errno));
 }
 
 /* The lock keeps a node from starting meanwhile. */
@@ -156,8 +161,9 @@ static int save_stopped(const struct gn_cli *cli, const char *file, struct gn_sl
     if (!err && move) {
         err = gn_datadir_mark_moved(&dir);
         if (err)
-            (void)snprintf(why, sizeof why, "%s is made, but this node could start again: %s: never start it", file,
-                           gn_err_text(err));
+            (void)snprintf(why, sizeof why,
+                           "created %s, but could not mark the node as moved: %s. Do not start the node here again",
+                           file, gn_err_text(err));
     }
     gn_datadir_close(&dir);
     return tell_saved(cli, err, why);
@@ -184,11 +190,11 @@ static int cmd_backup(struct gn_cli *cli)
         code = running && !move ? save_running(cli, file, secret) : save_stopped(cli, file, secret, move);
     sodium_memzero(passphrase, sizeof passphrase);
     if (code && stopped && access(file, F_OK) != 0)
-        gn_cli_say(cli, "the node has ended, and is not moved: start it again");
+        gn_cli_say(cli, "the node was stopped, but the backup failed. Start the node again with 'ghostnet run'");
     if (!code && move)
-        gn_cli_say(cli, "the node has moved into %s, and does not start here any more", file);
+        gn_cli_say(cli, "moved the node into %s. The node will not start in this data folder again", file);
     else if (!code)
-        gn_cli_say(cli, "backed up into %s", file);
+        gn_cli_say(cli, "wrote the backup to %s", file);
     return code;
 }
 
@@ -226,7 +232,7 @@ static int cmd_restore(struct gn_cli *cli)
     sodium_memzero(passphrase, sizeof passphrase);
     if (err)
         return gn_cli_fail(gn_cli_exit_of(err), "%s", why);
-    gn_cli_say(cli, "restored into %s: start it with 'ghostnet run', and its copy elsewhere never again",
+    gn_cli_say(cli, "restored the node into %s. Start it with 'ghostnet run', and do not start the original node again",
                cli->data_dir);
     return GN_EXIT_DONE;
 }

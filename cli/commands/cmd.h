@@ -77,6 +77,11 @@ struct gn_cli_ids {
 extern const struct gn_cli_ids gn_cli_peer_ids, gn_cli_file_ids;
 /* Fills id from one with what a mail, a file or a shell leaves around it: white space, line ends, quotes, a dot. */
 GN_MUST_CHECK enum gn_err gn_cli_read_id(char id[GN_ID_TEXT_LEN + 1], const char *text);
+/* Prints why the first `len` bytes of `text` are not an id, and returns GN_EXIT_USAGE. `what` names the argument, such
+ * as "space id". `advice` is a sentence to append, or "". */
+int gn_cli_reject_id(const char *what, const char *text, size_t len, const char *advice);
+/* Calls gn_cli_read_id, and then gn_cli_reject_id if `text` is not an id. Returns an exit code. */
+int gn_cli_require_id(char id[GN_ID_TEXT_LEN + 1], const char *text, const char *what);
 /* What is left of `text` without white space, quotes and the like around it. */
 char *gn_cli_trim(char *text);
 /* Fills id from a whole one, or from the first characters of one that is listed. Returns GN_EXIT_DONE, or the exit code

@@ -39,7 +39,7 @@ int gn_cli_load_config(struct gn_cli *cli, struct gn_config *config)
     if (file) {
         enum gn_err err = gn_config_read_file(config, file, stderr);
         if (err == GN_E_INVALID)
-            return gn_cli_fail(GN_EXIT_USAGE, "%s has mistakes: see above", file);
+            return gn_cli_fail(GN_EXIT_USAGE, "cannot use %s because of the errors above", file);
         if (err)
             return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", file, gn_err_text(err));
     }
@@ -109,11 +109,12 @@ static int cmd_config_check(struct gn_cli *cli)
         print_check(file, !err, report);
     free(report);
     if (err == GN_E_INVALID)
-        return gn_cli_fail(GN_EXIT_FAILED, "%s has mistakes: %s", file, cli->json ? "see the answer" : "see above");
+        return gn_cli_fail(GN_EXIT_FAILED, "%s contains errors (%s)", file,
+                           cli->json ? "see the JSON output" : "see above");
     if (err)
         return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED, "cannot read %s: %s", file,
                            gn_err_text(err));
-    gn_cli_say(cli, "%s is fine", file);
+    gn_cli_say(cli, "%s is valid", file);
     return GN_EXIT_DONE;
 }
 
@@ -242,7 +243,7 @@ static int cmd_config_reload(struct gn_cli *cli)
                          applied ? "in force" : "needs a restart");
     }
     if (i == 0)
-        gn_cli_say(cli, "no setting has changed");
+        gn_cli_say(cli, "no settings have changed");
     json_decref(answer);
     return GN_EXIT_DONE;
 }

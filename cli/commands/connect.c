@@ -26,7 +26,7 @@ static void print_step(struct reaching *r, const json_t *step)
     else
         (void)snprintf(place, sizeof place, "%s", address);
     if (!r->any)
-        (void)printf("%9s  %-36s  %s\n", "at ms", "where", "what");
+        (void)printf("%9s  %-36s  %s\n", "at ms", "address", "event");
     r->any = true;
     (void)printf("%9.1f  %-36s  %s%s%s\n", gn_cli_number(step, "at_ms"), *place ? place : "-",
                  gn_cli_text(step, "text"), *why ? ": " : "", why);
@@ -62,8 +62,10 @@ static void print_connected(const struct reaching *r)
     if (json_is_object(relay)) {
         (void)printf("%s reached through relay %s@%s%s\n", gn_cli_text(r->result, "id"), gn_cli_text(relay, "id"),
                      gn_cli_text(relay, "address"), round_trip);
-        gn_cli_say(r->cli, "not directly: %s\n  -> %s", gn_cli_text(r->result, "why"),
-                   gn_cli_text(r->result, "advice"));
+        gn_cli_say(r->cli,
+                   "no direct connection: %s\n"
+                   "  -> %s",
+                   gn_cli_text(r->result, "why"), gn_cli_text(r->result, "advice"));
         return;
     }
     (void)printf("%s reached directly at %s%s\n", gn_cli_text(r->result, "id"), gn_cli_text(r->result, "address"),
@@ -101,7 +103,7 @@ static int cmd_connect(struct gn_cli *cli)
     char *body = request ? json_dumps(request, JSON_COMPACT) : NULL;
     json_decref(request);
     if (!body)
-        return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' is not a peer", peer);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid peer '%.80s': expected UTF-8 text", peer);
     const struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
     struct gn_rpc_request rpc_request = {.method = "POST", .target = target, .body = gn_slice_str(body)};
     if (cli->timeout_us) /* the node's own word comes before the end of our patience */

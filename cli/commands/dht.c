@@ -16,12 +16,14 @@ static int take_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char
     struct gn_id parsed;
     size_t len = strcspn(text, "@");
     if (text[len] == '\0' && strchr(text, ':'))
-        return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' has no id: 'ghostnet connect %.80s' reaches whoever is there", text,
-                           text);
+        return gn_cli_fail(
+            GN_EXIT_USAGE,
+            "invalid peer '%.80s': expected ID@HOST:PORT. If you do not know the id, use 'ghostnet connect %.80s'",
+            text, text);
     if (text[len] == '\0')
         return gn_cli_take_id(cli, id, text, &gn_cli_peer_ids);
     if (gn_id_parse(&parsed, text, len))
-        return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' is not a peer: give an id of 52 characters, or ID@HOST:PORT", text);
+        return gn_cli_reject_id("peer id", text, len, "");
     gn_id_print(id, &parsed);
     json_t *request = json_pack("{s:s}", "address", text);
     char target[48] = "/v1/peers";
@@ -30,7 +32,7 @@ static int take_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char
     char *body = request ? json_dumps(request, JSON_COMPACT) : NULL;
     json_decref(request);
     if (!body)
-        return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' is not an address", text);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid peer '%.80s': expected UTF-8 text", text);
     struct gn_rpc_request connect = {.method = "POST", .target = target, .body = gn_slice_str(body)};
     int code = gn_cli_request(cli, &connect, GN_CLI_LOOKUP_TIMEOUT, NULL, NULL);
     free(body);
@@ -131,7 +133,7 @@ static void print_found(struct finding *f)
                      gn_cli_plural(bits));
     }
     const size_t nearest = json_array_size(json_object_get(f->result, "nearest"));
-    gn_cli_say(f->cli, "%zu node%s, %.0f asked, %.0f answered, %.0f timed out, depth %.0f, %.1f ms", nearest,
+    gn_cli_say(f->cli, "found %zu node%s: %.0f queried, %.0f responded, %.0f timed out, depth %.0f, %.1f ms", nearest,
                gn_cli_plural((double)nearest), gn_cli_number(f->result, "asked"), gn_cli_number(f->result, "answered"),
                gn_cli_number(f->result, "timeouts"), gn_cli_number(f->result, "depth"),
                gn_cli_number(f->result, "took_ms"));
@@ -142,11 +144,12 @@ static int cmd_find(struct gn_cli *cli)
     struct finding f = {.cli = cli};
     char body[256], target[GN_ID_TEXT_LEN + 1];
     const char *want = gn_cli_value(cli, "want");
-    if (gn_cli_read_id(target, cli->args[0]))
-        return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' is not an id or key: it has 52 characters", cli->args[0]);
+    if (gn_cli_require_id(target, cli->args[0], "id or key"))
+        return GN_EXIT_USAGE;
     if (want && strcmp(want, "nodes") != 0 && strcmp(want, "value") != 0 && strcmp(want, "providers") != 0 &&
         strcmp(want, "public-providers") != 0)
-        return gn_cli_fail(GN_EXIT_USAGE, "--want '%s': use nodes, value, providers or public-providers", want);
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "invalid --want '%.40s': expected nodes, value, providers or public-providers", want);
     int n = snprintf(body, sizeof body, "{\"target\":\"%s\",\"explain\":%s,\"secure\":%s,\"want\":\"%s\"}", target,
                      gn_cli_value(cli, "explain") ? "true" : "false", gn_cli_value(cli, "secure") ? "true" : "false",
                      want ? want : "nodes");
@@ -197,7 +200,7 @@ static int cmd_put(struct gn_cli *cli)
     if (cli->args_len > 1)
         return gn_cli_fail(
             GN_EXIT_USAGE,
-            "too many arguments, from '%s' on: a value below a name of yours is 'ghostnet kv put %.60s %.60s'",
+            "unexpected argument '%.60s'. To store a value under a name, use 'ghostnet kv put %.60s %.60s'",
             cli->args[1], cli->args[0], cli->args[1]);
     gn_rpc_target_init(&target, "/v1/records");
     struct gn_rpc_request request = {.method = "POST"};
@@ -241,11 +244,8 @@ static int cmd_get(struct gn_cli *cli)
     if (gn_cli_is_link(cli->args[0]))
         return gn_cli_cmd_fetch.run(cli);
     if (gn_cli_read_id(key, cli->args[0]))
-        return gn_cli_fail(
-            GN_EXIT_USAGE,
-            "'%.80s' is not a key: it has 52 characters; a name that you chose is read with 'ghostnet kv "
-            "get'",
-            cli->args[0]);
+        return gn_cli_reject_id("key", cli->args[0], strlen(cli->args[0]),
+                                "To read a key by its name, use 'ghostnet kv get'");
     (void)snprintf(target, sizeof target, "/v1/records/%s", key);
     int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target},
                               GN_CLI_LOOKUP_TIMEOUT * 2, &response, NULL);
@@ -278,15 +278,17 @@ static int print_republished(struct gn_cli *cli, const json_t *answer)
     if (cli->json)
         gn_cli_print_json(answer);
     else if (published + failed == 0)
-        gn_cli_say(cli, "this node owns nothing to publish");
+        gn_cli_say(cli, "this node has nothing to publish");
     else if (published > 0)
         (void)printf("%.0f key%s published again: %.0f cop%s, at least %.0f per key, in %.1f s\n", published,
                      gn_cli_plural(published), copies, copies == 1 ? "y" : "ies", gn_cli_number(answer, "copies_min"),
                      gn_cli_number(answer, "took_ms") / 1000);
     if (failed == 0)
         return GN_EXIT_DONE;
-    return gn_cli_fail(GN_EXIT_FAILED, "%.0f of %.0f keys found no node: they are tried again, see 'ghostnet doctor'",
-                       failed, published + failed);
+    return gn_cli_fail(GN_EXIT_FAILED,
+                       "%.0f of %.0f key%s could not be stored on any node. The node will retry. Run 'ghostnet doctor' "
+                       "to find the cause",
+                       failed, published + failed, gn_cli_plural(published + failed));
 }
 
 static int cmd_republish(struct gn_cli *cli)

@@ -64,10 +64,11 @@ static void check_folder(struct gn_machine_report *r, const char *data_dir)
     const char *remote = gn_datadir_remote(data_dir);
     gn_machine_check_folder(r, data_dir);
     if (remote)
-        gn_machine_say(r, "folder", "warn", "choose one on a disk of this machine with --data-dir",
-                       "%.100s is on %s: locks may fail there, and the store be damaged", data_dir, remote);
+        gn_machine_say(r, "folder", "warn", "use --data-dir to choose a folder on a local disk",
+                       "%.100s is on %s, where file locks can fail and the database can be damaged", data_dir, remote);
     if (stat(data_dir, &st) == 0 && (st.st_mode & 022) != 0)
-        gn_machine_say(r, "folder", "warn", "chmod go-w it", "others may write to %.100s", data_dir);
+        gn_machine_say(r, "folder", "warn", "run 'chmod go-w' on the folder", "other users can write to %.100s",
+                       data_dir);
 }
 
 /* What can be said while no node runs: why a start may fail. */
@@ -91,7 +92,7 @@ static int examine_machine(struct gn_cli *cli)
     gn_config_fini(&config);
     if (code)
         return code;
-    return gn_cli_fail(GN_EXIT_NO_NODE, "no node is running on %s: this is what the machine alone tells",
+    return gn_cli_fail(GN_EXIT_NO_NODE, "no node is running on the data folder %s, so only the machine was checked",
                        cli->data_dir);
 }
 

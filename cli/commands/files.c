@@ -43,7 +43,7 @@ static void show_search(struct streaming *s, const char *name, const json_t *p)
         gn_cli_say(s->cli, "%s", why);
         memcpy(s->why, why, sizeof why);
     }
-    (void)snprintf(text, sizeof text, "searching for somebody who has %s%s", begun ? "the rest of " : "", name);
+    (void)snprintf(text, sizeof text, "searching for a peer that has %s%s", begun ? "the rest of " : "", name);
     gn_progress_wait(&s->bar, text);
     if (s->bar.on || *s->why || s->search_told || gn_os_clock_now() - s->bar.began < SEARCH_TOLD)
         return;
@@ -73,7 +73,7 @@ static enum gn_err on_line(void *data, struct gn_slice line)
     char name[NAME_SHOWN];
     gn_cli_sanitize(name, sizeof name, gn_cli_text(p, "name"));
     if (strcmp(gn_cli_text(p, "stage"), "skip") == 0)
-        gn_cli_say(s->cli, "left out: %s", name);
+        gn_cli_say(s->cli, "skipped: %s", name);
     else if (p && json_object_get(p, "done"))
         gn_progress_update(&s->bar, name, (uint64_t)gn_cli_number(p, "done"), (uint64_t)gn_cli_number(p, "total"), 0);
     else if (p)
@@ -92,7 +92,7 @@ static int post_stream(struct gn_cli *cli, const char *target, json_t *body, jso
     json_decref(body);
     *result = NULL;
     if (!text)
-        return gn_cli_fail(GN_EXIT_FAILED, "the path or link cannot be sent: it is not valid UTF-8");
+        return gn_cli_fail(GN_EXIT_FAILED, "invalid path or link: expected UTF-8 text");
     gn_progress_init(&s.bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
     struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
     struct gn_rpc_request request = {.method = "POST",
@@ -108,8 +108,9 @@ static int post_stream(struct gn_cli *cli, const char *target, json_t *body, jso
     gn_progress_end(&s.bar);
     free(text);
     if (!code && !s.result)
-        code = gn_cli_fail(GN_EXIT_FAILED,
-                           "the node went away before it was done: start it, then run the same command again");
+        code = gn_cli_fail(
+            GN_EXIT_FAILED,
+            "the node stopped before the operation finished. Start the node, then run the same command again");
     *result = s.result;
     return code;
 }
@@ -141,7 +142,7 @@ static int share_one(struct gn_cli *cli, const char *argument)
         gn_cli_sanitize(name, sizeof name, gn_cli_text(file, "name"));
         gn_units_show_size(size, (uint64_t)gn_cli_number(file, "size"));
         (void)printf("%s\n", gn_cli_text(file, "link"));
-        gn_cli_say(cli, "sharing %s (%s, %s) as long as the node runs", name, gn_cli_text(file, "kind"), size);
+        gn_cli_say(cli, "sharing %s (%s, %s) while the node is running", name, gn_cli_text(file, "kind"), size);
         if (json_is_true(json_object_get(file, "public")))
             gn_cli_say(cli, "%s is public: any node of the network can fetch it without the link", name);
     }
@@ -272,7 +273,7 @@ static int delete_if_there(struct gn_cli *cli, const char *target, int code)
 static int fetch_to_stdout(struct gn_cli *cli, const struct gn_file_link *link, const char *text)
 {
     char root[GN_ID_TEXT_LEN + 1], target[GN_ID_TEXT_LEN + 16];
-    static const char is_folder[] = "the link is of a folder: only a file can go to stdout, give -o a path";
+    static const char is_folder[] = "cannot write a folder to stdout. Use -o PATH to download it";
     bool here = false, folder = false;
     int code = GN_EXIT_NOT_FOUND;
     if (link->folder)
@@ -303,16 +304,16 @@ static int read_link(struct gn_cli *cli, struct gn_file_link *link, char text[GN
     if (err && strcmp(given, "-") != 0 && gn_cli_is_ticket(given))
         return gn_cli_fail(GN_EXIT_USAGE, "expected a link, got a space ticket. Use 'ghostnet kv space join TICKET'");
     if (err && !gn_cli_is_link(given))
-        return gn_cli_fail(GN_EXIT_USAGE, "'%.60s' is not a link: it begins with ghost:", given);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid link '%.60s': expected a link that starts with 'ghost:'", given);
     if (err)
-        return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' is not a link: behind ghost: come the 52 characters of an id",
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid link '%.80s': expected 'ghost:' followed by a 52-character id",
                            given);
     link->is_public = link->is_public || gn_cli_value(cli, "public");
     gn_file_link_print(text, link);
     if (strstr(given, "peer=") && link->peers_len == 0)
-        gn_cli_say(cli, "who shares it cannot be read in this link: others are searched for");
+        gn_cli_say(cli, "the peer address in this link is damaged, so the node will search for a provider");
     else if (strchr(given, '?') && !link->has_size && link->peers_len == 0)
-        gn_cli_say(cli, "this link ends early: a shell cuts it at '&' unless it stands in quotes");
+        gn_cli_say(cli, "this link looks truncated. Put links in quotes, because the shell cuts them at '&'");
     else if (!strchr(given, '?') && !gn_cli_is_link(given)) /* A DHT query for the key would reveal a file's id. */
         gn_cli_say(cli, "searching for a file with this id. If it is a key from 'put', use 'ghostnet get KEY'");
     return GN_EXIT_DONE;
@@ -454,18 +455,20 @@ static int cancel_transfers(struct gn_cli *cli, const char *which)
         found++;
     }
     json_decref(answer);
-    return code || found > 0 ? code
-                             : gn_cli_fail(GN_EXIT_NOT_FOUND, "files: it is not being fetched: see 'ghostnet files'");
+    return code || found > 0
+               ? code
+               : gn_cli_fail(GN_EXIT_NOT_FOUND,
+                             "cannot cancel %.8s: no download of this file is in progress. See 'ghostnet files'", root);
 }
 
 static int print_files(struct gn_cli *cli)
 {
-    static const struct gn_listing_column columns[] = {{.title = "root", .id = true, .drop = 4},
+    static const struct gn_listing_column columns[] = {{.title = "id", .id = true, .drop = 4},
                                                        {.title = "state"},
                                                        {.title = "kind", .drop = 2},
                                                        {.title = "size", .right = true},
                                                        {.title = "have", .right = true, .drop = 1},
-                                                       {.title = "served", .right = true, .drop = 3},
+                                                       {.title = "uploaded", .right = true, .drop = 3},
                                                        {.title = "name"},
                                                        {0}};
     const size_t width = cli->json ? 0 : gn_listing_width();
@@ -489,7 +492,7 @@ static int print_files(struct gn_cli *cli)
     gn_listing_print(&listing, stdout, width);
     gn_listing_fini(&listing);
     if (i == 0)
-        gn_cli_say(cli, "nothing is shared: 'ghostnet share PATH'");
+        gn_cli_say(cli, "no files are shared or downloaded. Use 'ghostnet share PATH' to share a file");
     json_decref(answer);
     return GN_EXIT_DONE;
 }

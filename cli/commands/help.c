@@ -28,10 +28,10 @@ static int cmd_demo(struct gn_cli *cli)
         bool number = strlen(nodes) <= 4 && strspn(nodes, "0123456789") == strlen(nodes);
         options.nodes = number ? (unsigned)strtoul(nodes, NULL, 10) : 0;
         if (options.nodes == 0)
-            return gn_cli_fail(GN_EXIT_USAGE, "--nodes '%.40s' is not a number: use 8 to 64", nodes);
+            return gn_cli_fail(GN_EXIT_USAGE, "invalid --nodes '%.40s': expected a number from 8 to 64", nodes);
     }
     if (size && gn_units_parse_size(&options.file_bytes, size, strlen(size)))
-        return gn_cli_fail(GN_EXIT_USAGE, "--size '%s' is not a size: use 64MiB or 1GiB", size);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --size '%.40s': expected a size such as 64MiB or 1GiB", size);
     return gn_demo_run(&options);
 }
 
@@ -127,7 +127,7 @@ static int help_completion(const struct gn_cli *cli)
             shells[i].print(stdout, cli->commands);
             return GN_EXIT_DONE;
         }
-    return gn_cli_fail(GN_EXIT_USAGE, "no completion for '%.40s': use bash, zsh or fish", shell);
+    return gn_cli_fail(GN_EXIT_USAGE, "unknown shell '%.40s': expected bash, zsh or fish", shell);
 }
 
 /* Other words for a command have its help. -1: go on; else the exit code. */
@@ -140,6 +140,17 @@ static int take_other_words(struct gn_cli *cli, struct gn_cli_words *words)
         if (words->at[i][0] == '-')
             cli->args_len = words->len = i;
     return code;
+}
+
+static int report_unknown_topic(const struct gn_cli *cli)
+{
+    char name[128];
+    const bool two = cli->args_len > 1;
+    (void)snprintf(name, sizeof name, "%.60s%s%.60s", cli->args[0], two ? " " : "", two ? cli->args[1] : "");
+    const char *similar = gn_cli_similar(cli->commands, name);
+    if (similar)
+        return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%s'. Did you mean '%s'?", name, similar);
+    return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%s'. See 'ghostnet help'", name);
 }
 
 static int cmd_help(struct gn_cli *cli)
@@ -156,8 +167,7 @@ static int cmd_help(struct gn_cli *cli)
     const struct gn_cli_command *c = gn_cli_find(cli->commands, cli->args_len, cli->args, &words);
     bool group = cli->args_len == 1 && gn_cli_group(cli->commands, cli->args[0]);
     if (cli->args_len && !group && (!c || words != cli->args_len))
-        return gn_cli_fail(GN_EXIT_USAGE, "no command '%.60s%s%.60s': see 'ghostnet help'", cli->args[0],
-                           cli->args_len > 1 ? " " : "", cli->args_len > 1 ? cli->args[1] : "");
+        return report_unknown_topic(cli);
     if (gn_cli_value(cli, "man"))
         gn_cli_help_man(stdout, cli->commands, c);
     else if (gn_cli_value(cli, "names"))

@@ -37,12 +37,12 @@ static int kv_target(struct gn_cli *cli, struct gn_rpc_target *target, const cha
         key += GN_ID_TEXT_LEN + 1U;
     }
     if (space && strcmp(space, "own") != 0 && space != named) {
-        if (gn_cli_read_id(named, space))
-            return gn_cli_fail(GN_EXIT_USAGE, "--space '%.80s' is not an id: it has 52 characters", space);
+        if (gn_cli_require_id(named, space, "space id"))
+            return GN_EXIT_USAGE;
         space = named;
     }
     if (key && !*key)
-        return gn_cli_fail(GN_EXIT_USAGE, "a key has at least one character");
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid key: expected at least one character");
     gn_rpc_target_init(target, "/v1/kv/");
     gn_rpc_target_segment(target, gn_slice_str(space ? space : "own"));
     if (key) {
@@ -64,8 +64,9 @@ static int if_version(struct gn_cli *cli, struct gn_http_header *header, char et
         return GN_EXIT_DONE;
     size_t digits = strspn(version, "0123456789");
     if (digits == 0 || digits > 19 || version[digits])
-        return gn_cli_fail(GN_EXIT_USAGE, "--if-version '%s' is not a version: use a number, 0 = must not exist",
-                           version);
+        return gn_cli_fail(
+            GN_EXIT_USAGE,
+            "invalid --if-version '%.40s': expected a version number, or 0 for a key that must not exist", version);
     bool none = strspn(version, "0") == digits;
     (void)snprintf(etag, 32, "\"%s\"", version);
     *header = none ? gn_http_header_of("if-none-match", "*") : gn_http_header_of("if-match", etag);
@@ -73,13 +74,15 @@ static int if_version(struct gn_cli *cli, struct gn_http_header *header, char et
     return GN_EXIT_DONE;
 }
 
-static int kv_written(struct gn_cli *cli, json_t *answer)
+static int kv_written(struct gn_cli *cli, json_t *answer, bool deleted)
 {
     if (cli->json)
         gn_cli_print_json(answer);
     else
         (void)printf("%.0f\n", gn_cli_number(answer, "version"));
-    if (!cli->json)
+    if (!cli->json && deleted)
+        gn_cli_say(cli, "deleted");
+    else if (!cli->json)
         gn_cli_print_stored(cli, answer);
     json_decref(answer);
     return GN_EXIT_DONE;
@@ -96,14 +99,23 @@ static bool split_line(char *line, char **value)
     return true;
 }
 
-static int put_line(struct gn_cli *cli, char *line, const char *path, unsigned number)
+/* Prints the error that ends `kv put --from`, including how many keys were stored before it. Returns `code`. */
+static int report_import_error(int code, const char *path, unsigned number, const char *problem, unsigned stored)
+{
+    if (stored == 0)
+        return gn_cli_fail(code, "%s:%u: %s. No keys were stored", path, number, problem);
+    return gn_cli_fail(code, "%s:%u: %s. The %u key%s before this line %s stored; the rest were not", path, number,
+                       problem, stored, gn_cli_plural(stored), stored == 1 ? "was" : "were");
+}
+
+static int put_line(struct gn_cli *cli, char *line, const char *path, unsigned number, unsigned stored)
 {
     struct gn_rpc_target target;
     struct gn_rpc_request request = {.method = "PUT"};
     json_t *answer = NULL;
     char *value = NULL;
     if (!split_line(line, &value))
-        return gn_cli_fail(GN_EXIT_USAGE, "%s:%u: no KEY=VALUE: what stands above it is stored", path, number);
+        return report_import_error(GN_EXIT_USAGE, path, number, "expected KEY=VALUE", stored);
     int code = kv_target(cli, &target, line);
     if (!code)
         code = gn_cli_add_ttl(cli, &target);
@@ -112,7 +124,7 @@ static int put_line(struct gn_cli *cli, char *line, const char *path, unsigned n
     if (!code)
         code = gn_cli_send_value(cli, &request, &target, gn_slice_str(value), &answer);
     if (code)
-        (void)gn_cli_fail(code, "%s:%u: this key was not stored; those above it are", path, number);
+        (void)report_import_error(code, path, number, "stopped at this line because of the error above", stored);
     else if (cli->json)
         gn_cli_print_json(answer);
     json_decref(answer);
@@ -127,8 +139,8 @@ static int put_many(struct gn_cli *cli, const char *path)
     size_t len = 0;
     unsigned number = 0, stored = 0;
     if (cli->args_len > 0 || gn_cli_value(cli, "if-version"))
-        return gn_cli_fail(GN_EXIT_USAGE, "--from takes all keys from the file: give no KEY, and no --if-version");
-    int code = gn_cli_expect_stdin(cli, from_stdin ? "lines of KEY=VALUE" : NULL);
+        return gn_cli_fail(GN_EXIT_USAGE, "--from cannot be combined with a KEY argument or with --if-version");
+    int code = gn_cli_expect_stdin(cli, from_stdin ? "one KEY=VALUE per line" : NULL);
     if (!code)
         code = gn_cli_read_text(&text, &len, path);
     for (char *line = (char *)text, *end = line + len; !code && line < end;) {
@@ -137,7 +149,7 @@ static int put_many(struct gn_cli *cli, const char *path)
         *next = '\0';
         number++;
         if (*line && *line != '#') {
-            code = put_line(cli, line, from_stdin ? "stdin" : path, number);
+            code = put_line(cli, line, from_stdin ? "stdin" : path, number, stored);
             stored += !code;
         }
         line = next + 1;
@@ -170,11 +182,13 @@ static int cmd_kv_put(struct gn_cli *cli)
     if (gn_cli_value(cli, "from"))
         return put_many(cli, gn_cli_value(cli, "from"));
     if (cli->args_len == 0)
-        return gn_cli_fail(GN_EXIT_USAGE, "kv put wants KEY [VALUE|-], or --from FILE: see 'ghostnet help kv put'");
+        return gn_cli_fail(
+            GN_EXIT_USAGE,
+            "kv put: missing argument: expected KEY [VALUE|-] or --from FILE. See 'ghostnet help kv put'");
     int code = put_key(cli, cli->args[0], cli->args_len > 1 ? cli->args[1] : NULL, &answer);
     if (code)
         return code;
-    code = kv_written(cli, answer);
+    code = kv_written(cli, answer, false);
     if (cli->args_len > 1) {
         char command[96];
         (void)snprintf(command, sizeof command, "kv put %.80s", cli->args[0]);
@@ -275,7 +289,7 @@ static int cmd_kv_del(struct gn_cli *cli)
     struct gn_rpc_request request = {
         .method = "DELETE", .target = target.text, .headers = &header, .headers_len = headers};
     code = gn_cli_request(cli, &request, GN_CLI_LOOKUP_TIMEOUT * 2, NULL, &answer);
-    return code ? code : kv_written(cli, answer);
+    return code ? code : kv_written(cli, answer, true);
 }
 
 static const struct gn_cli_option kv_del_options[] = {
@@ -309,7 +323,7 @@ static void print_key(const struct gn_cli *cli, struct gn_listing *list, const j
     if (list) {
         (void)snprintf(version, sizeof version, "%.0f", gn_cli_number(entry, "version"));
         gn_units_show_size(bytes, (uint64_t)gn_cli_number(entry, "size"));
-        const char *const cells[] = {key, version, bytes, left};
+        const char *const cells[] = {key, version, bytes, gn_cli_number(entry, "expires") == 0 ? "never" : left};
         gn_listing_add(list, cells);
         return;
     }
@@ -345,7 +359,9 @@ static int list_keys(struct gn_cli *cli, struct gn_listing *list)
         more = json_is_true(json_object_get(answer, "more"));
         json_decref(answer);
         if (more && strcmp(last, after) <= 0) /* a name that is no text says nothing of where it stands */
-            return gn_cli_fail(GN_EXIT_FAILED, "kv list: there are more keys, behind names that are no text");
+            return gn_cli_fail(
+                GN_EXIT_FAILED,
+                "kv list: the list is incomplete because it cannot continue after a key that is not valid UTF-8");
         memcpy(after, last, sizeof after);
     }
     return GN_EXIT_DONE;
@@ -392,8 +408,8 @@ static enum gn_err on_change(void *data, struct gn_slice line)
     if (!message)
         return GN_E_MALFORMED;
     if (strcmp(gn_cli_text(message, "type"), "dropped") == 0) {
-        gn_cli_say(cli, "changes that were not shown, because they came faster than they were read: %.0f",
-                   gn_cli_number(change, "events"));
+        gn_cli_say(cli, "%.0f change%s lost because the output was read too slowly", gn_cli_number(change, "events"),
+                   gn_cli_plural(gn_cli_number(change, "events")));
     } else if (cli->json) {
         gn_cli_print_json(change);
     } else {
@@ -415,10 +431,12 @@ static int cmd_kv_watch(struct gn_cli *cli)
     struct gn_rpc_target target;
     const char *space = gn_cli_value(cli, "space"), *after = gn_cli_value(cli, "after");
     char id[GN_ID_TEXT_LEN + 1] = "own";
-    if (space && gn_cli_read_id(id, space))
-        return gn_cli_fail(GN_EXIT_USAGE, "--space '%.80s' is not an id: it has 52 characters", space);
+    if (space && strcmp(space, "own") != 0 && gn_cli_require_id(id, space, "space id"))
+        return GN_EXIT_USAGE;
     if (after && (strspn(after, "0123456789") != strlen(after) || !*after))
-        return gn_cli_fail(GN_EXIT_USAGE, "--after '%.40s' is no cursor: use a number, 0 = from the beginning", after);
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "invalid --after '%.40s': expected a cursor number, or 0 to start from the beginning",
+                           after);
     gn_rpc_target_init(&target, "/v1/kv/");
     gn_rpc_target_segment(&target, gn_slice_str(id));
     gn_rpc_target_raw(&target, "/watch");

@@ -60,9 +60,9 @@ void gn_cli_print_limits(const json_t *answer)
     const json_t *idle = json_object_get(answer, "idle_month");
     if (json_is_integer(idle)) {
         gn_units_show_size(value, (uint64_t)json_integer_value(idle));
-        (void)printf("idling       %s a month, estimated from the periods without transfers or lookups\n", value);
+        (void)printf("idle traffic %s per month (estimated)\n", value);
     } else if (answer) {
-        (void)printf("idling       not measured yet: that takes two minutes without transfers or lookups\n");
+        (void)printf("idle traffic not measured yet (needs two minutes without transfers or lookups)\n");
     }
 }
 
@@ -71,12 +71,14 @@ static int change_limit(struct gn_cli *cli, const char *text, json_t **answer)
 {
     const char *equals = strchr(text, '=');
     if (!equals || equals == text)
-        return gn_cli_fail(GN_EXIT_USAGE, "'%s' is no NAME=VALUE: for example up=200kB, or up=0 for no limit", text);
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "invalid argument '%.60s': expected NAME=VALUE, such as up=200kB, or up=0 for no limit",
+                           text);
     json_t *body = json_pack("{s:s%,s:s}", "name", text, (size_t)(equals - text), "value", equals + 1);
     char *bytes = body ? json_dumps(body, JSON_COMPACT) : NULL;
     json_decref(body);
     if (!bytes)
-        return gn_cli_fail(GN_EXIT_USAGE, "'%s' is no text in UTF-8", text);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid argument '%.60s': expected UTF-8 text", text);
     struct gn_rpc_request request = {.method = "POST", .target = "/v1/limits", .body = gn_slice_str(bytes)};
     const int code = gn_cli_request(cli, &request, GN_SECONDS(5), NULL, answer);
     free(bytes);

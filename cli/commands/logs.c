@@ -66,7 +66,7 @@ static int cmd_logs(struct gn_cli *cli)
     struct gn_rpc_request request = {
         .method = "GET", .target = "/v1/events", .headers = &accept, .headers_len = 1, .on_line = on_line, .data = &r};
     if (level && (gn_log_level_parse(&r.level, level) != GN_OK || r.level > GN_LOG_INFO))
-        return gn_cli_fail(GN_EXIT_USAGE, "--level takes error, warn or info, not '%.40s'", level);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --level '%.40s': expected error, warn or info", level);
     return r.follow ? gn_cli_listen(cli, &request) : gn_cli_request(cli, &request, GN_SECONDS(15), NULL, NULL);
 }
 

@@ -33,9 +33,10 @@ static int write_file(const char *path, const char key[KEY_LEN])
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0 && errno == EEXIST)
-        return gn_cli_fail(GN_EXIT_FAILED, "%s is there already: a key is never replaced, give another name", path);
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "%s already exists, and a network key never overwrites a file. Choose another name", path);
     if (fd < 0)
-        return gn_cli_fail(GN_EXIT_FAILED, "cannot make %s: %s", path, strerror(errno));
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot create %s: %s", path, strerror(errno));
     bool good = fchmod(fd, 0600) == 0 && write_all(fd, key, KEY_LEN) && fsync(fd) == 0;
     int why = errno;
     if (close(fd) != 0 && good) {
@@ -51,7 +52,8 @@ static int write_file(const char *path, const char key[KEY_LEN])
 static int write_stdout(const char key[KEY_LEN])
 {
     if (isatty(STDOUT_FILENO))
-        return gn_cli_fail(GN_EXIT_REFUSED, "a terminal is read by others, and remembers: give a file, or use a pipe");
+        return gn_cli_fail(GN_EXIT_REFUSED,
+                           "refusing to print a secret key to a terminal. Pass a file name, or use a pipe");
     return write_all(STDOUT_FILENO, key, KEY_LEN)
                ? GN_EXIT_DONE
                : gn_cli_fail(GN_EXIT_FAILED, "cannot write the key: %s", strerror(errno));
@@ -69,8 +71,11 @@ static void print_written_path(const struct gn_cli *cli, const char *path)
         return;
     }
     (void)printf("%s\n", absolute);
-    gn_cli_say(cli, "copy it to every node of the network by a way that nobody reads, then on each:\n"
-                    "  ghostnet run --network NAME --network-key FILE --network-hidden yes ...");
+    gn_cli_say(cli,
+               "Copy this key to every node over a secure channel, such as scp. Then start each node with:\n"
+               "  ghostnet run --network NAME --network-key FILE\n"
+               "To also hide membership from eavesdroppers, add --network-hidden yes on all nodes. That turns off\n"
+               "LAN discovery, so the nodes then need --bootstrap ID@HOST:PORT.");
 }
 
 static int cmd_network_new_key(struct gn_cli *cli)
@@ -79,7 +84,7 @@ static int cmd_network_new_key(struct gn_cli *cli)
     struct gn_id random;
     char key[KEY_LEN + 1U];
     if (gn_os_random_fill(random.b, sizeof random.b))
-        return gn_cli_fail(GN_EXIT_FAILED, "the system gives no random numbers");
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot create a key: the system's random number generator failed");
     gn_id_print(key, &random);
     key[GN_ID_TEXT_LEN] = '\n';
     bool to_stdout = strcmp(path, "-") == 0;

@@ -81,7 +81,8 @@ static int cmd_stop(struct gn_cli *cli)
     gn_time_us until = gn_time_add(gn_os_clock_now(), cli->timeout_us ? cli->timeout_us : GN_SECONDS(10));
     while (gn_datadir_is_locked(cli->data_dir)) {
         if (gn_os_clock_now() > until)
-            return gn_cli_fail(GN_EXIT_TIMEOUT, "the node (pid %ld) has not ended yet: see its log", (long)pid);
+            return gn_cli_fail(GN_EXIT_TIMEOUT,
+                               "timed out waiting for the node (pid %ld) to stop. Check the node's log", (long)pid);
         (void)usleep(STOP_LOOK_US);
     }
     gn_cli_say(cli, "stopped");
@@ -106,22 +107,25 @@ static void print_clock(const json_t *clock)
     if (!clock)
         return;
     if (strcmp(state, "right") == 0)
-        (void)printf("clock        right, as %.0f peers have it\n", peers);
+        (void)printf("clock        correct (agrees with %.0f peer%s)\n", peers, gn_cli_plural(peers));
     else if (ahead == 0)
-        (void)printf("clock        not compared with enough peers yet\n");
+        (void)printf("clock        not checked yet (too few peers)\n");
     else
-        (void)printf("clock        %s: %s %s that of %.0f peer%s (see 'ghostnet doctor')\n",
+        (void)printf("clock        %s: %s %s %.0f peer%s (see 'ghostnet doctor')\n",
                      strcmp(state, "wrong") == 0 ? "WRONG" : "uncertain", by, ahead < 0 ? "behind" : "ahead of", peers,
-                     peers == 1 ? "" : "s");
+                     gn_cli_plural(peers));
 }
 
 /* How others reach the node, and what would make it better. */
 static void print_reached(const json_t *nat)
 {
     static const char *const words[][2] = {
-        {"public", "directly"},          {"private", "directly, from the local network alone"},
-        {"relayed", "through relays: "}, {"unproved", "maybe: nobody has proved it yet"},
-        {"unknown", "not known yet"},    {"behind-nat", "only by those that it talks to"},
+        {"public", "public"},
+        {"private", "local network only"},
+        {"relayed", "through relays: "},
+        {"unproved", "not confirmed by a peer yet"},
+        {"unknown", "not known yet"},
+        {"behind-nat", "behind NAT; only peers that this node contacts can reach it"},
     };
     const char *how = gn_cli_text(nat, "reachability");
     const json_t *portmap = json_object_get(nat, "portmap");
@@ -129,7 +133,7 @@ static void print_reached(const json_t *nat)
     size_t i = 0;
     for (i = 0; i < GN_ARRAY_LEN(words); i++)
         if (strcmp(how, words[i][0]) == 0)
-            (void)printf("reached      %s", words[i][1]);
+            (void)printf("reachability %s", words[i][1]);
     if (strcmp(how, "relayed") == 0) {
         json_array_foreach(json_object_get(nat, "relays"), i, item)
         {
@@ -137,7 +141,7 @@ static void print_reached(const json_t *nat)
         }
     }
     if (strcmp(how, "public") == 0 && json_is_true(json_object_get(portmap, "reached")))
-        (void)printf(", through a port that the router passes on (%s)", gn_cli_text(portmap, "by"));
+        (void)printf(", through a port that the router forwards (%s)", gn_cli_text(portmap, "by"));
     (void)printf("\n");
     json_array_foreach(json_object_get(nat, "checks"), i, item)
     {
@@ -145,7 +149,7 @@ static void print_reached(const json_t *nat)
             (void)printf("             -> %s\n", gn_cli_text(item, "advice"));
     }
     if (*gn_cli_text(nat, "tunnel"))
-        (void)printf("way out      through %s: UDP is blocked here\n", gn_cli_text(nat, "tunnel"));
+        (void)printf("TCP relay    %s, because UDP is blocked\n", gn_cli_text(nat, "tunnel"));
 }
 
 static int cmd_status(struct gn_cli *cli)
@@ -177,7 +181,7 @@ static int cmd_status(struct gn_cli *cli)
                  gn_cli_text(info, "network"), gn_cli_text(info, "mode"),
                  json_is_true(json_object_get(info, "ready")) ? "ready" : "joining");
     gn_cli_print_addresses(json_object_get(info, "listen"));
-    (void)printf("reachable at ");
+    (void)printf("addresses    ");
     gn_cli_print_addresses(json_object_get(info, "external"));
     print_reached(nat);
     json_decref(nat);
@@ -265,7 +269,7 @@ static void print_dashboard_link(const struct gn_cli *cli, const json_t *info, c
         return;
     }
     (void)printf("%s\n", link);
-    gn_cli_say(cli, "open it in a browser of this machine within ten minutes");
+    gn_cli_say(cli, "Open this link in a browser on this machine within ten minutes.");
 }
 
 static int cmd_dashboard(struct gn_cli *cli)

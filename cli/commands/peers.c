@@ -48,7 +48,7 @@ static int cmd_peers(struct gn_cli *cli)
                                                        {.title = "address"},
                                                        {.title = "state"},
                                                        {.title = "round trip", .right = true},
-                                                       {.title = "heard", .right = true, .drop = 1},
+                                                       {.title = "last seen", .right = true, .drop = 1},
                                                        {.title = "connection", .drop = 2},
                                                        {0}};
     const size_t width = cli->json ? 0 : gn_listing_width();
@@ -61,7 +61,7 @@ static int cmd_peers(struct gn_cli *cli)
         return code;
     json_t *peers = json_object_get(answer, "peers");
     if (!cli->json && json_array_size(peers) == 0)
-        gn_cli_say(cli, "no peers: see 'ghostnet doctor'");
+        gn_cli_say(cli, "no peers are known yet. Run 'ghostnet doctor' to find out why");
     gn_listing_init(&listing, columns);
     json_array_foreach(peers, i, peer)
     {

@@ -49,8 +49,8 @@ static int open_client(struct gn_cli *cli)
         return GN_EXIT_USAGE;
     enum gn_err err = new_client(&cli->client, cli);
     if (err)
-        return gn_cli_fail(GN_EXIT_FAILED, "cannot use %s/api.sock: %s: use a shorter --data-dir", cli->data_dir,
-                           gn_err_text(err));
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot use the socket %s/api.sock: %s. Use a shorter --data-dir",
+                           cli->data_dir, gn_err_text(err));
     return GN_EXIT_DONE;
 }
 
@@ -69,7 +69,7 @@ static bool is_command(const struct gn_cli *cli, const char *name)
 /* What has become of a command that we no longer wait for. */
 static const char *continuation_hint(const struct gn_cli *cli)
 {
-    return is_command(cli, "fetch") ? ": the node goes on with it, see 'ghostnet files'" : "";
+    return is_command(cli, "fetch") ? ". The node continues the download in the background; see 'ghostnet files'" : "";
 }
 
 int gn_cli_tell_write_error(const struct gn_cli *cli)
@@ -78,7 +78,7 @@ int gn_cli_tell_write_error(const struct gn_cli *cli)
     clearerr(stdout);
     if (cli->write_error == EPIPE)
         return GN_EXIT_DONE;
-    return gn_cli_fail(GN_EXIT_FAILED, "cannot write the answer: %s", strerror(cli->write_error));
+    return gn_cli_fail(GN_EXIT_FAILED, "cannot write to stdout: %s", strerror(cli->write_error));
 }
 
 static int report_request_error(struct gn_cli *cli, enum gn_err err, const struct gn_rpc_response *response)
@@ -93,17 +93,19 @@ static int report_request_error(struct gn_cli *cli, enum gn_err err, const struc
     if (gn_rpc_client_interrupted(cli->client))
         return gn_cli_fail(GN_EXIT_INTERRUPTED, "%s: interrupted%s", cli->command->name, continuation_hint(cli));
     if (err == GN_E_UNREACHABLE && gn_rpc_client_no_node(cli->client))
-        return gn_cli_fail(GN_EXIT_NO_NODE, "no node is running on %s: start one with 'ghostnet run'", cli->data_dir);
+        return gn_cli_fail(GN_EXIT_NO_NODE, "no node is running on the data folder %s. Start one with 'ghostnet run'",
+                           cli->data_dir);
     if (err == GN_E_TIMEOUT && response->status != 0 && *continuation_hint(cli))
-        return gn_cli_fail(GN_EXIT_TIMEOUT, "%s: not done in time%s", cli->command->name, continuation_hint(cli));
-    if (err == GN_E_TIMEOUT)
-        return gn_cli_fail(GN_EXIT_TIMEOUT, "%s: %s: try again, or give it longer with --timeout", cli->command->name,
-                           detail);
+        return gn_cli_fail(GN_EXIT_TIMEOUT, "%s: timed out%s", cli->command->name, continuation_hint(cli));
+    /* A timeout that the node itself reports has its own explanation, and waiting longer often cannot help. */
+    if (err == GN_E_TIMEOUT && response->status < 400)
+        return gn_cli_fail(GN_EXIT_TIMEOUT, "%s: %s. Use --timeout to wait longer", cli->command->name, detail);
     if (err == GN_E_CLOSED)
-        return gn_cli_fail(GN_EXIT_FAILED, "%s: %s: is it stopping? run the command again when it is back",
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "%s: %s. The node may be stopping; run the command again after it has restarted",
                            cli->command->name, detail);
     if (err == GN_E_EXISTS && is_command(cli, "fetch") && !gn_cli_value(cli, "force"))
-        return gn_cli_fail(gn_cli_exit_of(err), "%s: %s: use --force to replace it", cli->command->name, detail);
+        return gn_cli_fail(gn_cli_exit_of(err), "%s: %s. Use --force to overwrite it", cli->command->name, detail);
     return gn_cli_fail(gn_cli_exit_of(err), "%s: %s", cli->command->name, detail);
 }
 
@@ -174,7 +176,9 @@ int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_u
     if (body) {
         *body = json_loadb((const char *)response->body.data, response->body.len, 0, NULL);
         if (!*body)
-            return gn_cli_fail(GN_EXIT_FAILED, "the node's answer is not JSON: are program and node of one version?");
+            return gn_cli_fail(
+                GN_EXIT_FAILED,
+                "the node's response is not valid JSON. Check that the node runs the same version as this command");
     }
     return GN_EXIT_DONE;
 }
@@ -214,7 +218,7 @@ int gn_cli_listen(struct gn_cli *cli, struct gn_rpc_request *request)
     if (code == GN_EXIT_INTERRUPTED || cli->write_error == EPIPE)
         return GN_EXIT_DONE;
     return code ? code
-                : gn_cli_fail(GN_EXIT_FAILED, "%s: the node has ended: start it, then run this again",
+                : gn_cli_fail(GN_EXIT_FAILED, "%s: the node has stopped. Start the node, then run this command again",
                               cli->command->name);
 }
 
@@ -246,7 +250,7 @@ int gn_cli_read_value(uint8_t **data, size_t *len, const char *argument, size_t 
             continue;
         if (n < 0) {
             free(buf);
-            return gn_cli_fail(GN_EXIT_FAILED, "cannot read the value: %s", strerror(errno));
+            return gn_cli_fail(GN_EXIT_FAILED, "cannot read from stdin: %s", strerror(errno));
         }
         if (n == 0)
             break;
@@ -254,7 +258,8 @@ int gn_cli_read_value(uint8_t **data, size_t *len, const char *argument, size_t 
     }
     if (*len > max) {
         free(buf);
-        return gn_cli_fail(GN_EXIT_REFUSED, "the value is longer than %zu bytes: share it as a file ('ghostnet share')",
+        return gn_cli_fail(GN_EXIT_REFUSED,
+                           "the input is too long: expected at most %zu bytes. Use 'ghostnet share' for larger data",
                            max);
     }
     if (!from_stdin && *len > 0)
@@ -268,7 +273,7 @@ int gn_cli_expect_stdin(struct gn_cli *cli, const char *what)
     struct gn_rpc_request alive = {.method = "GET", .target = "/v1/node"};
     int code = gn_cli_request(cli, &alive, GN_SECONDS(5), NULL, NULL); /* before somebody types in vain */
     if (!code && what && isatty(STDIN_FILENO))
-        gn_cli_say(cli, "type %s, then Ctrl-D on a line of its own (Ctrl-C: not at all)", what);
+        gn_cli_say(cli, "Type %s, then press Ctrl-D on an empty line. Press Ctrl-C to cancel.", what);
     return code;
 }
 
@@ -277,8 +282,8 @@ void gn_cli_tell_file(const struct gn_cli *cli, const char *value, const char *c
     struct stat st;
     if (strcmp(value, "-") != 0 && stat(value, &st) == 0 && S_ISREG(st.st_mode))
         gn_cli_say(cli,
-                   "'%.80s' is a file here, and only its name was taken: 'ghostnet %s < %.80s' takes what is in it, "
-                   "'ghostnet share %.80s' shares it",
+                   "note: stored the name '%.80s', not the contents of that file. Use 'ghostnet %s < %.80s' to store "
+                   "the contents, or 'ghostnet share %.80s' to share the file",
                    value, command, value, value);
 }
 
@@ -302,10 +307,10 @@ int gn_cli_read_text(uint8_t **text, size_t *len, const char *path)
         *len = 0;
     }
     free(data);
-    return failed
-               ? gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, strerror(why))
-               : gn_cli_fail(GN_EXIT_USAGE, "%s is %s", path,
-                             got > TEXT_MAX ? "longer than 64 MiB: split it" : "UTF-16 that was cut: save it as UTF-8");
+    return failed ? gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, strerror(why))
+                  : gn_cli_fail(GN_EXIT_USAGE, "cannot read %s: %s", path,
+                                got > TEXT_MAX ? "the file is larger than 64 MiB. Split it into smaller files"
+                                               : "the file contains invalid UTF-16. Save it as UTF-8");
 }
 
 unsigned long long gn_cli_whole_seconds(gn_time_us us)
@@ -372,12 +377,14 @@ int gn_cli_absolute(char out[PATH_MAX], const char *path)
     char cwd[PATH_MAX];
     int n = 0;
     if (path[0] == '\0')
-        return gn_cli_fail(GN_EXIT_USAGE, "an empty path: use . for the current folder");
+        return gn_cli_fail(GN_EXIT_USAGE, "the path is empty. Use '.' for the current folder");
     if (path[0] == '/')
         n = snprintf(out, PATH_MAX, "%s", path);
     else if (getcwd(cwd, sizeof cwd))
         n = snprintf(out, PATH_MAX, "%s/%s", cwd, path);
     if (n <= 0 || n >= PATH_MAX)
-        return gn_cli_fail(GN_EXIT_FAILED, "the path '%.60s' is too long, or the current folder is gone", path);
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "cannot resolve the path '%.60s': it is too long, or the current folder no longer exists",
+                           path);
     return GN_EXIT_DONE;
 }

@@ -12,9 +12,13 @@ const struct gn_cli_ids gn_cli_peer_ids = {.target = "/v1/peers",
                                            .member = "id",
                                            .what = "peer",
                                            .command = "peers",
-                                           .forms = "ID@HOST:PORT, an id"};
-const struct gn_cli_ids gn_cli_file_ids = {
-    .target = "/v1/files", .array = "files", .member = "root", .what = "file id", .command = "files", .forms = "an id"};
+                                           .forms = "ID@HOST:PORT, an id of 52 characters"};
+const struct gn_cli_ids gn_cli_file_ids = {.target = "/v1/files",
+                                           .array = "files",
+                                           .member = "root",
+                                           .what = "file id",
+                                           .command = "files",
+                                           .forms = "an id of 52 characters"};
 
 static int complete_short_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *part, int len,
                              const struct gn_cli_ids *among)
@@ -35,9 +39,9 @@ static int complete_short_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], co
     if (code || found == 1)
         return code;
     if (found > 1)
-        return gn_cli_fail(GN_EXIT_USAGE, "more than one %s begins with '%.*s': give more of it", among->what, len,
-                           part);
-    return gn_cli_fail(GN_EXIT_NOT_FOUND, "no %s begins with '%.*s': see 'ghostnet %s'", among->what, len, part,
+        return gn_cli_fail(GN_EXIT_USAGE, "more than one %s starts with '%.*s'. Type more characters of the id",
+                           among->what, len, part);
+    return gn_cli_fail(GN_EXIT_NOT_FOUND, "no known %s starts with '%.*s'. See 'ghostnet %s'", among->what, len, part,
                        among->command);
 }
 
@@ -68,6 +72,23 @@ enum gn_err gn_cli_read_id(char id[GN_ID_TEXT_LEN + 1], const char *text)
     return err;
 }
 
+int gn_cli_reject_id(const char *what, const char *text, size_t len, const char *advice)
+{
+    const int shown = len < 80U ? (int)len : 80;
+    const char *stop = *advice ? ". " : "";
+    if (len != GN_ID_TEXT_LEN)
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid %s '%.*s': expected %u characters, got %zu%s%s", what, shown, text,
+                           (unsigned)GN_ID_TEXT_LEN, len, stop, advice);
+    return gn_cli_fail(GN_EXIT_USAGE,
+                       "invalid %s '%.*s': expected base32 (letters a-z and digits 2-7, ending in 'a' or 'q')%s%s",
+                       what, shown, text, stop, advice);
+}
+
+int gn_cli_require_id(char id[GN_ID_TEXT_LEN + 1], const char *text, const char *what)
+{
+    return gn_cli_read_id(id, text) ? gn_cli_reject_id(what, text, strlen(text), "") : GN_EXIT_DONE;
+}
+
 int gn_cli_take_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const struct gn_cli_ids *among)
 {
     const size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz234567");
@@ -77,6 +98,6 @@ int gn_cli_take_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *
     if (len >= ENOUGH && len < GN_ID_TEXT_LEN && (!text[len] || strcmp(text + len, "\u2026") == 0))
         return complete_short_id(cli, id, text, (int)len, among);
     return gn_cli_fail(GN_EXIT_USAGE,
-                       "'%.80s' is no %s: an id has 52 characters, of one in 'ghostnet %s' the first %u do", text,
-                       among->what, among->command, ENOUGH);
+                       "invalid %s '%.80s': expected %s, or the first %u characters of an id from 'ghostnet %s'",
+                       among->what, text, among->forms, ENOUGH, among->command);
 }

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/edit_distance.h"
 #include "base/id.h"
 #include "base/os_clock.h"
 #include "base/units.h"
@@ -24,8 +25,8 @@
 static int read_id(char *text, const char *what)
 {
     char id[GN_ID_TEXT_LEN + 1];
-    if (gn_cli_read_id(id, text))
-        return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' is not the id of a %s: it has 52 characters", text, what);
+    if (gn_cli_require_id(id, text, what))
+        return GN_EXIT_USAGE;
     memcpy(text, id, sizeof id);
     return GN_EXIT_DONE;
 }
@@ -61,6 +62,8 @@ static void list_space(struct gn_listing *l, const json_t *space)
     (void)snprintf(entries, sizeof entries, "%.0f", gn_cli_number(space, "entries"));
     (void)snprintf(members, sizeof members, "%.0f of %.0f", gn_cli_number(space, "reached"),
                    gn_cli_number(space, "members"));
+    if (gn_cli_number(space, "members") == 0)
+        (void)snprintf(members, sizeof members, "no other members");
     const char *const cells[] = {gn_cli_text(space, "id"), gn_cli_text(space, "role"), entries, members, equal};
     gn_listing_add(l, cells);
 }
@@ -104,7 +107,8 @@ static json_t *await_keys(struct gn_cli *cli, json_t *space)
         entries = now;
         if (gn_os_clock_now() - from > (cli->timeout_us ? cli->timeout_us : JOIN_WITHIN))
             break;
-        (void)snprintf(text, sizeof text, "%s: %.0f keys", entries > 0 ? "fetching" : "looking for a member", entries);
+        (void)snprintf(text, sizeof text, "%s: %.0f key%s", entries > 0 ? "syncing" : "searching for a member", entries,
+                       gn_cli_plural(entries));
         gn_progress_wait(&bar, text);
         (void)usleep(JOIN_LOOK_US);
         json_decref(space);
@@ -113,10 +117,12 @@ static json_t *await_keys(struct gn_cli *cli, json_t *space)
     gn_progress_end(&bar);
     const char *why = gn_cli_text(space, "trouble");
     if (space && !is_incomplete(space) && !json_is_number(json_object_get(space, "equal_ago_ms")))
-        gn_cli_say(cli, "joined, but %s\nThe node goes on trying, see 'kv space list'",
+        gn_cli_say(cli,
+                   "joined the space, but %s\n"
+                   "The node keeps trying. Check the progress with 'ghostnet kv space list'",
                    *why          ? why
-                   : entries > 0 ? "not all keys are here yet"
-                                 : "no member answers yet");
+                   : entries > 0 ? "not all keys have arrived yet"
+                                 : "no member has responded yet");
     return space;
 }
 
@@ -147,7 +153,8 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket)
     if (cli->json)
         gn_cli_print_json(answer);
     if (is_incomplete(answer))
-        code = gn_cli_fail(GN_EXIT_FAILED, "joined, but %s. Free disk space, or raise the limit and restart the node",
+        code = gn_cli_fail(GN_EXIT_FAILED,
+                           "joined the space, but %s. Free disk space, or raise the limit and restart the node",
                            gn_cli_text(answer, "trouble"));
     json_decref(answer);
     return code;
@@ -170,10 +177,12 @@ static int space_join(struct gn_cli *cli)
 
 static int space_list(struct gn_cli *cli)
 {
-    static const struct gn_listing_column columns[] = {
-        {.title = "space", .id = true, .drop = 1},    {.title = "role"},
-        {.title = "entries", .right = true},          {.title = "members reached", .right = true, .drop = 3},
-        {.title = "equal", .right = true, .drop = 2}, {0}};
+    static const struct gn_listing_column columns[] = {{.title = "space", .id = true, .drop = 1},
+                                                       {.title = "role"},
+                                                       {.title = "entries", .right = true},
+                                                       {.title = "members reached", .right = true, .drop = 3},
+                                                       {.title = "last sync", .right = true, .drop = 2},
+                                                       {0}};
     const size_t width = cli->json ? 0 : gn_listing_width();
     struct gn_listing listing;
     json_t *answer = NULL, *space = NULL;
@@ -198,7 +207,7 @@ static int space_list(struct gn_cli *cli)
             (void)printf("! %.8s: %s\n", gn_cli_text(space, "id"), gn_cli_text(space, "trouble"));
     }
     if (i == 0)
-        gn_cli_say(cli, "this node is in no space: 'kv space new' makes one");
+        gn_cli_say(cli, "this node has no spaces. Create one with 'ghostnet kv space new'");
     json_decref(answer);
     return GN_EXIT_DONE;
 }
@@ -216,7 +225,7 @@ static int request_ticket(struct gn_cli *cli, const char *space, const char *rig
     char *text = json_dumps(body, JSON_COMPACT);
     json_decref(body);
     if (!text)
-        return gn_cli_fail(GN_EXIT_USAGE, "the name must be UTF-8 text");
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --name: expected UTF-8 text");
     gn_rpc_target_init(&target, "/v1/spaces/");
     gn_rpc_target_segment(&target, gn_slice_str(space));
     gn_rpc_target_raw(&target, "/tickets");
@@ -242,8 +251,10 @@ static int space_export(struct gn_cli *cli)
     else
         (void)printf("%s\n", gn_cli_text(answer, "ticket"));
     if (!cli->json && json_is_string(json_object_get(answer, "writer")))
-        gn_cli_say(cli, "whoever has this ticket can write, until 'kv space revoke %s %s'", cli->args[1],
-                   gn_cli_text(answer, "writer"));
+        gn_cli_say(
+            cli,
+            "Anyone who has this ticket can write to the space. To revoke it, run 'ghostnet kv space revoke %s %s'",
+            cli->args[1], gn_cli_text(answer, "writer"));
     json_decref(answer);
     return GN_EXIT_DONE;
 }
@@ -291,7 +302,7 @@ static int space_revoke(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
     struct gn_rpc_response response;
-    int code = read_id(cli->args[2], "writer");
+    int code = read_id(cli->args[2], "writer id");
     if (code)
         return code;
     gn_rpc_target_init(&target, "/v1/spaces/");
@@ -329,10 +340,11 @@ static int space_leave(struct gn_cli *cli)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, LEAVE_WITHIN,
                               NULL, NULL);
     if (!code && answer)
-        gn_cli_say(cli,
-                   "this node owned the space: unless another owner is left, nobody can let others write any more, or "
-                   "revoke.\nTo own it again: ghostnet kv space join '%s'",
-                   gn_cli_text(answer, "ticket"));
+        gn_cli_say(
+            cli,
+            "This node owned the space. Unless another owner exists, writers can no longer be added or revoked.\n"
+            "To become the owner again, run: ghostnet kv space join '%s'",
+            gn_cli_text(answer, "ticket"));
     json_decref(answer);
     return code;
 }
@@ -352,18 +364,38 @@ const char *gn_cli_space_action(size_t index)
     return index < GN_ARRAY_LEN(actions) ? actions[index].name : NULL;
 }
 
+static int report_unknown_action(const char *word)
+{
+    static const char *const synonyms[][2] = {{"create", "new"},   {"add", "new"},       {"init", "new"},
+                                              {"ls", "list"},      {"import", "join"},   {"invite", "export"},
+                                              {"share", "export"}, {"ticket", "export"}, {"delete", "leave"},
+                                              {"remove", "leave"}, {"rm", "leave"}};
+    struct gn_similar similar = gn_similar_to(word);
+    struct gn_cli_choices choices = {0};
+    for (size_t i = 0; i < GN_ARRAY_LEN(actions); i++) {
+        gn_similar_try(&similar, actions[i].name);
+        gn_cli_choices_add(&choices, actions[i].name);
+    }
+    for (size_t i = 0; i < GN_ARRAY_LEN(synonyms); i++)
+        if (strcmp(word, synonyms[i][0]) == 0)
+            similar.best = synonyms[i][1];
+    if (similar.best)
+        return gn_cli_fail(GN_EXIT_USAGE, "kv space: unknown action '%.40s'. Did you mean '%s'?", word, similar.best);
+    return gn_cli_fail(GN_EXIT_USAGE, "kv space: unknown action '%.40s': expected %s", word, choices.text);
+}
+
 static int cmd_kv_space(struct gn_cli *cli)
 {
     for (size_t i = 0; i < GN_ARRAY_LEN(actions); i++) {
         if (strcmp(cli->args[0], actions[i].name) != 0)
             continue;
         if (cli->args_len != 1 + actions[i].args_len)
-            return gn_cli_fail(GN_EXIT_USAGE, "use 'ghostnet kv space %s%s'", actions[i].name, actions[i].args);
-        int code = actions[i].args_len > 0 && actions[i].run != space_join ? read_id(cli->args[1], "space") : 0;
+            return gn_cli_fail(GN_EXIT_USAGE, "wrong number of arguments: expected 'ghostnet kv space %s%s'",
+                               actions[i].name, actions[i].args);
+        int code = actions[i].args_len > 0 && actions[i].run != space_join ? read_id(cli->args[1], "space id") : 0;
         return code ? code : actions[i].run(cli);
     }
-    return gn_cli_fail(GN_EXIT_USAGE, "'%.40s' is nothing to do with a space: see 'ghostnet help kv space'",
-                       cli->args[0]);
+    return report_unknown_action(cli->args[0]);
 }
 
 static const struct gn_cli_option kv_space_options[] = {

@@ -24,7 +24,7 @@ static int post_json(struct gn_cli *cli, const char *target, json_t *body, gn_ti
     char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
     json_decref(body);
     if (!text)
-        return gn_cli_fail(GN_EXIT_USAGE, "files: no text in UTF-8, or no memory");
+        return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     struct gn_rpc_request request = {.method = "POST", .target = target, .body = gn_slice_str(text)};
     const int code = gn_cli_request(cli, &request, timeout, NULL, answer);
     free(text);
@@ -66,12 +66,13 @@ static int collect_garbage(struct gn_cli *cli)
     if (cli->json) {
         gn_cli_print_json(answer);
     } else {
-        print_list(json_object_get(answer, "removed"), dry ? "would go" : "removed");
+        const char *planned = isatty(STDOUT_FILENO) ? "to remove" : "would go"; /* Scripts read the second form. */
+        print_list(json_object_get(answer, "removed"), dry ? planned : "removed");
         print_list(alone, "only here");
     }
     if (json_array_size(alone) > 0)
-        gn_cli_say(cli, "%zu stay, since nobody else was found who has them: --force removes them, too",
-                   json_array_size(alone));
+        gn_cli_say(cli, "kept %zu file%s that no peer has. Use --force to remove such files too",
+                   json_array_size(alone), gn_cli_plural((double)json_array_size(alone)));
     else if (json_array_size(json_object_get(answer, "removed")) == 0)
         gn_cli_say(cli, "nothing to remove");
     json_decref(answer);
@@ -147,10 +148,11 @@ static int check_files(struct gn_cli *cli)
         if (!cli->json)
             (void)printf("%s  damaged  %s\n", gn_cli_text(item, "root"), path);
     }
-    gn_cli_say(cli, "%.0f files, %s, %.0f damaged%s", gn_cli_number(answer, "files"), size, damaged,
-               repairing > 0 ? ". Fetching them again"
+    gn_cli_say(cli, "checked %.0f file%s (%s): %.0f damaged%s", gn_cli_number(answer, "files"),
+               gn_cli_plural(gn_cli_number(answer, "files")), size, damaged,
+               repairing > 0 ? ". Downloading the damaged files again"
                : damaged > 0 && !gn_cli_value(cli, "repair")
-                   ? ". Run 'ghostnet files --check --repair' to fetch them again"
+                   ? ". Run 'ghostnet files --check --repair' to download the damaged files again"
                    : "");
     code = damaged > 0 && repairing == 0 ? GN_EXIT_FAILED : wait_for_repairs(cli, json_object_get(answer, "transfers"));
     json_decref(answer);

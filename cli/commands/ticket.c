@@ -54,6 +54,8 @@ int gn_cli_ticket(char **out, const char *argument)
     if (gn_cli_is_link(argument))
         return gn_cli_fail(GN_EXIT_USAGE, "expected a space ticket, got a file link. Use 'ghostnet fetch LINK'");
     if (body == 0)
-        return gn_cli_fail(GN_EXIT_USAGE, "stdin has no ticket: 'ghostnet kv space export ID' makes one");
-    return gn_cli_fail(GN_EXIT_USAGE, "this is not a ticket: it begins with " SCHEME);
+        return gn_cli_fail(
+            GN_EXIT_USAGE,
+            "expected a ticket, got no input. A member creates tickets with 'ghostnet kv space export ID'");
+    return gn_cli_fail(GN_EXIT_USAGE, "invalid ticket: expected text that starts with '" SCHEME "'");
 }

@@ -73,7 +73,7 @@ static void show_node(FILE *out, const struct look *before, const struct look *n
     (void)fprintf(out, "%.8s  up %s, %s, version %s\n", gn_cli_text(now->node, "id"), up,
                   json_is_true(json_object_get(now->node, "ready")) ? "ready" : "joining",
                   gn_cli_text(now->node, "version"));
-    (void)fprintf(out, "peers    %.0f known, %.0f connected; the network has about %.0f\n",
+    (void)fprintf(out, "peers    %.0f known, %.0f connected; estimated network size %.0f\n",
                   gn_cli_number(now->node, "peers"), gn_cli_number(now->node, "connections"),
                   gn_cli_number(now->node, "network_size"));
     (void)fprintf(out, "traffic  %s in, %s out\n", in_rate, out_rate);
@@ -85,17 +85,17 @@ static void show_lookups(FILE *out, const struct look *now)
     const json_t *samples = json_object_get(now->history, "samples");
     const size_t len = json_array_size(samples);
     if (len < 2) {
-        (void)fputs("lookups  not counted yet\n", out);
+        (void)fputs("lookups  not measured yet\n", out);
         return;
     }
     const json_t *last = json_array_get(samples, len - 1), *previous = json_array_get(samples, len - 2);
     const double count = gn_cli_number(last, "lookups") - gn_cli_number(previous, "lookups");
     const double seconds = gn_cli_number(last, "at") - gn_cli_number(previous, "at");
-    (void)fprintf(out, "lookups  %.0f a minute", seconds > 0 ? count * 60 / seconds : 0);
+    (void)fprintf(out, "lookups  %.0f per minute", seconds > 0 ? count * 60 / seconds : 0);
     if (json_is_number(json_object_get(last, "lookup_ms")))
         (void)fprintf(out, ", %.0f ms each", gn_cli_number(last, "lookup_ms"));
     if (json_is_number(json_object_get(last, "rtt_ms")))
-        (void)fprintf(out, "; a peer answers in %.1f ms", gn_cli_number(last, "rtt_ms"));
+        (void)fprintf(out, "; round trip %.1f ms", gn_cli_number(last, "rtt_ms"));
     (void)fputc('\n', out);
 }
 
@@ -109,9 +109,9 @@ static void show_transfers(FILE *out, const struct look *now, size_t width)
 {
     static const struct gn_listing_column columns[] = {{.title = "transfer"},
                                                        {.title = "done", .right = true},
-                                                       {.title = "of", .right = true, .drop = 1},
+                                                       {.title = "size", .right = true, .drop = 1},
                                                        {.title = "speed", .right = true},
-                                                       {.title = "from", .right = true, .drop = 2},
+                                                       {.title = "providers", .right = true, .drop = 2},
                                                        {.title = "state", .drop = 3},
                                                        {0}};
     struct gn_listing l;
@@ -124,7 +124,7 @@ static void show_transfers(FILE *out, const struct look *now, size_t width)
         const double all = gn_cli_number(t, "size"), have = gn_cli_number(t, "have");
         if (!is_running(t))
             continue;
-        (void)snprintf(done, sizeof done, "%.0f %%", all > 0 ? (double)(uint64_t)(100 * have / all) : 0);
+        (void)snprintf(done, sizeof done, "%.0f%%", all > 0 ? (double)(uint64_t)(100 * have / all) : 0);
         gn_units_show_size(size, (uint64_t)all);
         gn_units_show_size(rate, (uint64_t)gn_cli_number(t, "rate"));
         (void)snprintf(speed, sizeof speed, "%s/s", rate);
@@ -292,7 +292,7 @@ static int watch_node(struct gn_cli *cli, gn_time_us interval)
     forget_look(&before);
     forget_look(&now);
     close_screen(&screen);
-    return ended ? gn_cli_fail(GN_EXIT_NO_NODE, "top: the node has ended") : code;
+    return ended ? gn_cli_fail(GN_EXIT_NO_NODE, "top: the node has stopped") : code;
 }
 
 static int cmd_top(struct gn_cli *cli)
@@ -302,7 +302,7 @@ static int cmd_top(struct gn_cli *cli)
     struct look none = {.node = NULL}, now;
     if (text && (gn_units_parse_duration(&interval, text, strlen(text)) != GN_OK || interval < GN_MS(100) ||
                  interval > GN_HOURS(1)))
-        return gn_cli_fail(GN_EXIT_USAGE, "--interval takes 100ms to 1h, not '%.40s'", text);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --interval '%.40s': expected a duration from 100ms to 1h", text);
     const size_t width = gn_listing_width();
     if (width && !cli->json)
         return watch_node(cli, interval);

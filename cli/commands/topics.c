@@ -15,7 +15,8 @@
 static int topic_target(struct gn_rpc_target *target, const char *topic)
 {
     if (!*topic || strlen(topic) > GN_TOPICS_NAME_MAX)
-        return gn_cli_fail(GN_EXIT_USAGE, "a topic's name has 1 to %u characters", GN_TOPICS_NAME_MAX);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid topic name: expected 1 to %u bytes, got %zu", GN_TOPICS_NAME_MAX,
+                           strlen(topic));
     gn_rpc_target_init(target, "/v1/topics/");
     gn_rpc_target_segment(target, gn_slice_str(topic));
     return GN_EXIT_DONE;
@@ -46,9 +47,9 @@ static int cmd_publish(struct gn_cli *cli)
     if (cli->json)
         gn_cli_print_json(answer);
     else if (neighbours > 0)
-        gn_cli_say(cli, "published through %.0f neighbour%s", neighbours, gn_cli_plural(neighbours));
+        gn_cli_say(cli, "published to %.0f neighbour%s", neighbours, gn_cli_plural(neighbours));
     else
-        gn_cli_say(cli, "published, but nobody else is subscribed to '%.60s' now", cli->args[0]);
+        gn_cli_say(cli, "published, but no other node is subscribed to '%.60s'", cli->args[0]);
     json_decref(answer);
     return GN_EXIT_DONE;
 }
@@ -71,9 +72,10 @@ static void print_message(const json_t *message)
     char text[SHOWN_MAX];
     const char *data = json_string_value(json_object_get(message, "text"));
     gn_cli_sanitize(text, sizeof text, data ? data : gn_cli_text(message, "hex"));
-    if (gn_cli_number(message, "missed") > 0)
-        (void)fprintf(stderr, "(messages of %.*s that are missing: %.0f)\n", ID_SHOWN,
-                      gn_cli_text(message, "publisher"), gn_cli_number(message, "missed"));
+    const double missed = gn_cli_number(message, "missed");
+    if (missed > 0)
+        (void)fprintf(stderr, "(missed %.0f message%s from %.*s)\n", missed, gn_cli_plural(missed), ID_SHOWN,
+                      gn_cli_text(message, "publisher"));
     (void)printf("%.*s %s\n", ID_SHOWN, gn_cli_text(message, "publisher"), text);
 }
 
@@ -161,7 +163,7 @@ static int cmd_topics(struct gn_cli *cli)
             print_topic(name, topic);
     }
     if (i == 0)
-        gn_cli_say(cli, "no topics: 'ghostnet subscribe TOPIC'");
+        gn_cli_say(cli, "this node has not joined any topics. Use 'ghostnet subscribe TOPIC' to join one");
     json_decref(answer);
     return GN_EXIT_DONE;
 }

@@ -19,9 +19,9 @@ int gn_cli_add_ttl(const struct gn_cli *cli, struct gn_rpc_target *target)
     if (!text)
         return GN_EXIT_DONE;
     if (gn_units_parse_duration(&ttl, text, strlen(text)))
-        return gn_cli_fail(GN_EXIT_USAGE, "--ttl '%.40s' is not a duration: use 30s, 10m or 2h", text);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --ttl '%.40s': expected a duration such as 30s, 10m or 2h", text);
     if (ttl < GN_SECONDS(1) || ttl > TTL_MAX)
-        return gn_cli_fail(GN_EXIT_USAGE, "--ttl '%.40s' is out of range: use 1s to 48h", text);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --ttl '%.40s': expected a duration from 1s to 48h", text);
     (void)snprintf(seconds, sizeof seconds, "%llu", (unsigned long long)(ttl / GN_SECONDS(1)));
     gn_rpc_target_query(target, "ttl", gn_slice_str(seconds));
     return GN_EXIT_DONE;
@@ -34,7 +34,7 @@ int gn_cli_add_wait(const struct gn_cli *cli, struct gn_rpc_target *target, stru
     if (!wait)
         return GN_EXIT_DONE;
     if (strspn(wait, "0123456789") != strlen(wait) || strlen(wait) > 3 || strspn(wait, "0") == strlen(wait))
-        return gn_cli_fail(GN_EXIT_USAGE, "--wait '%.40s': use the number of nodes that are to have it", wait);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --wait '%.40s': expected a number of nodes, such as 3", wait);
     gn_rpc_target_query(target, "wait", gn_slice_str(wait));
     if (cli->timeout_us) {
         (void)snprintf(seconds, sizeof seconds, "%llu", gn_cli_whole_seconds(cli->timeout_us));

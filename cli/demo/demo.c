@@ -96,7 +96,7 @@ static int node_of(const struct demo *d, const char *id)
 
 static enum gn_err step_join(struct demo *d)
 {
-    title(d, "%zu nodes join: each is a process of its own with its own key and UDP port", d->nodes);
+    title(d, "Start %zu nodes, each a separate process with its own key and UDP port", d->nodes);
     gn_time_us began = gn_os_clock_now();
     enum gn_err err = gn_swarm_add(&d->swarm);
     if (!err)
@@ -113,9 +113,9 @@ static enum gn_err step_join(struct demo *d)
         json_decref(info);
     }
     if (!err) {
-        tell("all ready after %.0f ms; the first was told to nobody, the others only knew the first", ms_since(began));
-        tell("now every node knows at least %zu others, e.g. node 1 is %.16s...@%s", least, d->swarm.nodes[1].id,
-             d->swarm.nodes[1].listen);
+        tell("all nodes were ready after %.0f ms; each started with only the address of node 0", ms_since(began));
+        tell("every node now knows at least %zu peer%s; for example, node 1 is %.16s...@%s", least,
+             least == 1 ? "" : "s", d->swarm.nodes[1].id, d->swarm.nodes[1].listen);
     }
     return err;
 }
@@ -124,13 +124,14 @@ static void print_lookup_hop(const struct demo *d, const json_t *hop)
 {
     const json_t *rtt = json_object_get(hop, "rtt_ms");
     int node = node_of(d, text_of(hop, "id"));
-    char named[64] = "knew nobody new";
+    char named[64] = "no new contacts";
     if (number_of(hop, "learned") > 0)
-        (void)snprintf(named, sizeof named, "named %.0f nodes", number_of(hop, "learned"));
+        (void)snprintf(named, sizeof named, "%.0f new contact%s", number_of(hop, "learned"),
+                       number_of(hop, "learned") == 1 ? "" : "s");
     tell("  hop %.0f: node %d, %3.0f shared bits, %-8s %s%.2f ms%s, %s", number_of(hop, "round") + 1, node,
          number_of(hop, "common_bits"), text_of(hop, "outcome"), json_is_number(rtt) ? "in " : "after ",
          json_is_number(rtt) ? json_number_value(rtt) : number_of(hop, "at_ms"),
-         json_is_number(rtt) ? "" : " no answer", named);
+         json_is_number(rtt) ? "" : " without a response", named);
 }
 
 static enum gn_err find_from_node(struct demo *d, size_t asker, const char *target, size_t *answered)
@@ -150,8 +151,8 @@ static enum gn_err find_from_node(struct demo *d, size_t asker, const char *targ
     }
     *answered = (size_t)number_of(found, "answered");
     const char *nearest = text_of(json_array_get(json_object_get(found, "nearest"), 0), "id");
-    tell("  nearest: node %d, after %.0f questions in %.1f ms", node_of(d, nearest), number_of(found, "asked"),
-         number_of(found, "took_ms"));
+    tell("  closest: node %d, found with %.0f quer%s in %.1f ms", node_of(d, nearest), number_of(found, "asked"),
+         number_of(found, "asked") == 1 ? "y" : "ies", number_of(found, "took_ms"));
     json_decref(found);
     return GN_OK;
 }
@@ -159,32 +160,13 @@ static enum gn_err find_from_node(struct demo *d, size_t asker, const char *targ
 static enum gn_err step_find(struct demo *d)
 {
     size_t answered = 0;
-    title(d, "node %d looks up node %d by its id alone (Kademlia: each answer is closer)", ASKER, READER);
+    title(d, "Node %d finds node %d by its id with a Kademlia lookup", ASKER, READER);
     enum gn_err err = find_from_node(d, ASKER, d->swarm.nodes[READER].id, &answered);
     if (!err && answered == 0) {
-        (void)snprintf(d->swarm.why, sizeof d->swarm.why, "the lookup got no answer");
+        (void)snprintf(d->swarm.why, sizeof d->swarm.why, "no node responded to the lookup");
         err = GN_E_NOT_FOUND;
     }
     return err;
-}
-
-static enum gn_err step_store(struct demo *d)
-{
-    json_t *stored = NULL;
-    title(d, "node %d stores a value in the swarm, node %d reads it", WRITER, READER);
-    struct gn_rpc_request put = {.method = "POST",
-                                 .target = "/v1/records",
-                                 .content_type = "application/octet-stream",
-                                 .body = gn_slice_of(value_text, sizeof value_text - 1)};
-    gn_time_us began = gn_os_clock_now();
-    enum gn_err err = gn_swarm_request(&d->swarm, WRITER, &put, NULL, &stored);
-    if (err)
-        return err;
-    (void)snprintf(d->key, sizeof d->key, "%s", text_of(stored, "key"));
-    tell("put \"%s\" -> key %.16s..., %.0f replicas, %.1f ms", value_text, d->key, number_of(stored, "replicas"),
-         ms_since(began));
-    json_decref(stored);
-    return GN_OK;
 }
 
 static enum gn_err read_value(struct demo *d, size_t node)
@@ -198,12 +180,32 @@ static enum gn_err read_value(struct demo *d, size_t node)
     if (err)
         return err;
     if (!gn_slice_eq(response.body, gn_slice_of(value_text, sizeof value_text - 1))) {
-        (void)snprintf(d->swarm.why, sizeof d->swarm.why, "node %zu read another value", node);
+        (void)snprintf(d->swarm.why, sizeof d->swarm.why, "node %zu read a value that differs from the stored value",
+                       node);
         return GN_E_CORRUPT;
     }
     tell("get on node %zu -> \"%.*s\", %.1f ms", node, (int)response.body.len, (const char *)response.body.data,
          ms_since(began));
     return GN_OK;
+}
+
+static enum gn_err step_store(struct demo *d)
+{
+    json_t *stored = NULL;
+    title(d, "Node %d stores a value in the DHT, and node %d reads it", WRITER, READER);
+    struct gn_rpc_request put = {.method = "POST",
+                                 .target = "/v1/records",
+                                 .content_type = "application/octet-stream",
+                                 .body = gn_slice_of(value_text, sizeof value_text - 1)};
+    gn_time_us began = gn_os_clock_now();
+    enum gn_err err = gn_swarm_request(&d->swarm, WRITER, &put, NULL, &stored);
+    if (err)
+        return err;
+    (void)snprintf(d->key, sizeof d->key, "%s", text_of(stored, "key"));
+    tell("put \"%s\" -> key %.16s..., %.0f replicas, %.1f ms", value_text, d->key, number_of(stored, "replicas"),
+         ms_since(began));
+    json_decref(stored);
+    return read_value(d, READER);
 }
 
 /* ---- Files ----------------------------------------------------------------------------------------------------- */
@@ -263,7 +265,7 @@ static enum gn_err step_share(struct demo *d)
     if (err)
         return err;
     gn_units_show_size(size, d->file_bytes + (3U << 20) + 1017);
-    title(d, "node %d shares a folder of %s (4 files); it stays where it is", SHARER, size);
+    title(d, "Node %d shares a folder with 4 files (%s), without copying it", SHARER, size);
     int n = snprintf(body, sizeof body, "{\"path\":\"%s\"}", d->folder);
     struct gn_rpc_request share = {.method = "POST",
                                    .target = "/v1/files",
@@ -347,7 +349,7 @@ static enum gn_err check_same_file(struct demo *d, const char *copy, const char 
     if (y)
         (void)fclose(y);
     if (!same)
-        (void)snprintf(d->swarm.why, sizeof d->swarm.why, "%.300s is not the same", b_path);
+        (void)snprintf(d->swarm.why, sizeof d->swarm.why, "%.300s differs from the original file", b_path);
     return same ? GN_OK : GN_E_CORRUPT;
 }
 
@@ -373,26 +375,27 @@ static enum gn_err fetch_and_compare(struct demo *d, size_t node, const char *na
     err = check_same_folder(d, to);
     gn_units_show_size(rate, (uint64_t)((double)d->file_bytes / seconds));
     if (!err)
-        tell("node %zu has it after %.0f ms (%s/s, every 16 KiB verified), byte for byte the same", node,
+        tell("node %zu downloaded an identical copy in %.0f ms (%s/s, every 16 KiB block verified)", node,
              seconds * 1000, rate);
     return err;
 }
 
 static enum gn_err step_fetch(struct demo *d)
 {
-    title(d, "node %d fetches it and serves it too", SECOND);
+    title(d, "Node %d downloads the folder and becomes a second provider", SECOND);
     d->have_at_kill = 0; /* no node is killed in this one */
     enum gn_err err = fetch_and_compare(d, SECOND, "copy-of-second");
     if (err)
         return err;
-    title(d, "node %d fetches it from both; node %d is killed (SIGKILL) in the middle", THIRD, SHARER);
+    title(d, "Node %d downloads from both providers, and node %d is killed (SIGKILL) during the transfer", THIRD,
+          SHARER);
     d->have_at_kill = UINT64_MAX;
     err = fetch_and_compare(d, THIRD, "copy-of-third");
     char have[GN_UNITS_TEXT_MAX], size[GN_UNITS_TEXT_MAX];
     gn_units_show_size(have, d->have_at_kill);
     gn_units_show_size(size, d->file_bytes);
     if (!err && d->killed)
-        tell("node %d died when %s of %s had arrived; node %d served the rest", SHARER, have, size, SECOND);
+        tell("node %d was killed after %s of %s had arrived; node %d served the rest", SHARER, have, size, SECOND);
     else if (!err) {
         (void)snprintf(d->swarm.why, sizeof d->swarm.why, "the transfer ended before a provider could be killed");
         err = GN_E_TIMEOUT;
@@ -402,26 +405,23 @@ static enum gn_err step_fetch(struct demo *d)
 
 static enum gn_err step_lose(struct demo *d)
 {
-    title(d, "node %d, who stored the value, is killed too: the others still find it", WRITER);
+    title(d, "Node %d, which stored the value, is killed too, and the other nodes can still read the value", WRITER);
     gn_swarm_kill(&d->swarm, WRITER);
     enum gn_err err = read_value(d, READER);
-    for (size_t i = 0; i < d->nodes && !err; i++)
-        if (d->swarm.nodes[i].pid > 0 && i != READER && i == d->nodes - 1)
-            err = read_value(d, i);
-    return err;
+    return err || d->nodes - 1 == READER ? err : read_value(d, d->nodes - 1);
 }
 
 static enum gn_err step_drain(struct demo *d)
 {
     size_t running = 0;
-    title(d, "all nodes are asked to end");
+    title(d, "Stop the remaining nodes");
     gn_time_us began = gn_os_clock_now();
     size_t clean = gn_swarm_drain(&d->swarm, &running, GN_SECONDS(8));
     if (clean != running) {
-        (void)snprintf(d->swarm.why, sizeof d->swarm.why, "only %zu of %zu nodes ended cleanly", clean, running);
+        (void)snprintf(d->swarm.why, sizeof d->swarm.why, "only %zu of %zu nodes stopped cleanly", clean, running);
         return GN_E_TIMEOUT;
     }
-    tell("%zu of %zu ended cleanly in %.0f ms", clean, running, ms_since(began));
+    tell("%zu of %zu nodes stopped cleanly in %.0f ms", clean, running, ms_since(began));
     return GN_OK;
 }
 
@@ -435,7 +435,8 @@ int gn_demo_run(const struct gn_demo_options *options)
     d->options = options;
     d->nodes = options->nodes ? options->nodes : NODES_DEFAULT;
     if (d->nodes < NODES_MIN || d->nodes > GN_SWARM_MAX) {
-        (void)fprintf(stderr, "ghostnet: --nodes: use %u to %u\n", NODES_MIN, GN_SWARM_MAX);
+        (void)fprintf(stderr, "ghostnet: invalid --nodes '%zu': expected a number from %u to %u\n", d->nodes, NODES_MIN,
+                      GN_SWARM_MAX);
         free(d);
         return 2;
     }
@@ -444,8 +445,7 @@ int gn_demo_run(const struct gn_demo_options *options)
     enum gn_err err = gn_swarm_init(&d->swarm);
     for (size_t i = 0; i < sizeof steps / sizeof *steps && !err; i++) {
         err = steps[i](d);
-        if (!err && i == 2)
-            err = read_value(d, READER);
+
         if (!err && gn_swarm_interrupted())
             err = GN_E_CANCELLED;
     }
@@ -453,12 +453,11 @@ int gn_demo_run(const struct gn_demo_options *options)
         (void)fprintf(stderr, "ghostnet: demo: %s\n", err == GN_E_CANCELLED ? "interrupted" : d->swarm.why);
     gn_swarm_end(&d->swarm, options->keep);
     if (!err)
-        (void)printf(
-            "\nDone in %.1f s: %zu nodes joined, found each other, kept a value and a folder through two crashes.%s\n",
-            ms_since(d->began) / 1000, d->nodes, options->keep ? "" : " Nothing is left behind.");
+        (void)printf("\n"
+                     "Done in %.1f s: %zu nodes formed a network, and a value and a folder survived two crashes.%s\n",
+                     ms_since(d->began) / 1000, d->nodes, options->keep ? "" : " All temporary files were removed.");
     if (!err)
-        (void)printf(
-            "To look into a node: start 'ghostnet run', then open the link that 'ghostnet dashboard' prints.\n");
+        (void)printf("Next, start a node with 'ghostnet run', and open the link that 'ghostnet dashboard' prints.\n");
     if (options->keep)
         (void)printf("Kept: %s\n", d->swarm.dir);
     free(d->link);

@@ -48,7 +48,8 @@ enum gn_err gn_swarm_init(struct gn_swarm *s)
     int n = snprintf(s->dir, sizeof s->dir, "%s/ghostnet-demo-XXXXXX", tmp && tmp[0] == '/' ? tmp : "/tmp");
     if (n < 0 || n >= (int)sizeof s->dir || !mkdtemp(s->dir)) {
         s->dir[0] = '\0';
-        return fail_swarm(s, GN_E_PERMISSION, "cannot make a temporary folder", "check TMPDIR (at most 38 characters)");
+        return fail_swarm(s, GN_E_PERMISSION, "cannot create a temporary folder",
+                          "TMPDIR must be a writable folder with a path of at most 38 characters");
     }
     return GN_OK;
 }
@@ -113,16 +114,17 @@ static enum gn_err await_ready(struct gn_swarm *s, struct gn_swarm_node *node, g
         int got = now < until ? poll(&p, 1, (int)((until - now) / 1000) + 1) : 0;
         ssize_t n = got > 0 && len < sizeof line - 1 ? read(node->out, line + len, sizeof line - 1 - len) : 0;
         if (n <= 0)
-            return fail_swarm(s, GN_E_TIMEOUT, "a node did not become ready", "see its log (--keep)");
+            return fail_swarm(s, GN_E_TIMEOUT, "a node did not become ready",
+                              "run the demo with --keep to read the node's log");
         len += (size_t)n;
     }
     line[len] = '\0';
     if (sscanf(line, "ready id=%52s listen=%63s", node->id, node->listen) != 2)
-        return fail_swarm(s, GN_E_MALFORMED, "not a ready line", line);
+        return fail_swarm(s, GN_E_MALFORMED, "expected a ready line from a node, got", line);
     enum gn_err err = gn_datadir_join(sock, node->dir, "api.sock");
     if (!err)
         err = gn_rpc_client_new(&node->client, gn_alloc_default(), sock);
-    return err ? fail_swarm(s, err, "cannot talk to a node", "") : GN_OK;
+    return err ? fail_swarm(s, err, "cannot connect to a node's socket", "") : GN_OK;
 }
 
 enum gn_err gn_swarm_add_many(struct gn_swarm *s, size_t count)
@@ -163,7 +165,7 @@ enum gn_err gn_swarm_request(struct gn_swarm *s, size_t node, const struct gn_rp
     if (body) {
         *body = json_loadb((const char *)response->body.data, response->body.len, 0, NULL);
         if (!*body)
-            return fail_swarm(s, GN_E_MALFORMED, what, "the answer is not JSON");
+            return fail_swarm(s, GN_E_MALFORMED, what, "the response is not valid JSON");
     }
     return GN_OK;
 }

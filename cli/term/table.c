@@ -198,7 +198,7 @@ void gn_listing_print(const struct gn_listing *l, FILE *out, size_t width)
     for (size_t r = 0; r < l->rows; r++)
         put_row(out, l, &lay, r);
     if (l->bad)
-        (void)fputs("(out of memory: this is not all)\n", out);
+        (void)fputs("(the list is incomplete: out of memory)\n", out);
 }
 
 size_t gn_listing_width(void)

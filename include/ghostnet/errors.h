@@ -20,22 +20,22 @@ extern "C" {
     X(INVALID, 1, CALLER, "invalid argument") \
     X(LIMIT, 2, CALLER, "a limit was exceeded") \
     X(NOT_FOUND, 3, CALLER, "not found") \
-    X(EXISTS, 4, CALLER, "exists already") \
+    X(EXISTS, 4, CALLER, "already exists") \
     X(TIMEOUT, 5, RETRY, "timed out") \
     X(REFUSED, 6, CALLER, "refused") \
     X(FULL, 7, RETRY, "a queue or table is full") \
-    X(AGAIN, 8, RETRY, "would block") \
+    X(AGAIN, 8, RETRY, "operation would block") \
     X(CANCELLED, 9, CALLER, "cancelled") \
     X(MALFORMED, 10, PEER, "malformed message") \
     X(AUTH, 11, PEER, "authentication failed") \
-    X(STALE, 12, PEER, "older than what is known") \
+    X(STALE, 12, PEER, "a newer version exists") \
     X(CONFLICT, 13, CALLER, "the version does not match") \
     X(VERSION, 14, PEER, "unknown protocol version") \
     X(CLOSED, 15, RETRY, "closed") \
     X(UNREACHABLE, 16, RETRY, "unreachable") \
     X(EXPIRED, 17, PEER, "expired") \
     X(QUOTA, 18, CALLER, "quota exceeded") \
-    X(CHANGED, 19, CALLER, "the data changed underneath") \
+    X(CHANGED, 19, CALLER, "the data changed during the operation") \
     X(NO_MEMORY, 20, FATAL, "out of memory") \
     X(NO_SPACE, 21, FATAL, "no space left on the disk") \
     X(IO, 22, FATAL, "input/output error") \

@@ -399,7 +399,7 @@ void gn_config_show_allowed(char out[GN_CONF_WHY_MAX], const struct gn_config_ro
 
 static enum gn_err refuse_value(char why[GN_CONF_WHY_MAX], const char *text, const char *allowed)
 {
-    (void)snprintf(why, GN_CONF_WHY_MAX, "'%.80s' is not valid: use %s", text, allowed);
+    (void)snprintf(why, GN_CONF_WHY_MAX, "invalid value '%.80s': expected %s", text, allowed);
     return GN_E_INVALID;
 }
 
@@ -454,7 +454,7 @@ static enum gn_err check_number(char why[GN_CONF_WHY_MAX], const struct gn_confi
         return GN_OK;
     char min[GN_UNITS_TEXT_MAX], max[GN_UNITS_TEXT_MAX];
     show_range(min, max, row);
-    (void)snprintf(why, GN_CONF_WHY_MAX, "'%.80s' is out of range: use %s to %s", text, min, max);
+    (void)snprintf(why, GN_CONF_WHY_MAX, "'%.80s' is out of range: expected %s to %s", text, min, max);
     return GN_E_LIMIT;
 }
 
@@ -462,8 +462,8 @@ static enum gn_err check_text(char why[GN_CONF_WHY_MAX], const struct gn_config_
 {
     if (text[0] != '\0' && strlen(text) <= row->max)
         return GN_OK;
-    (void)snprintf(why, GN_CONF_WHY_MAX, "'%.80s' is %s: use 1 to %llu bytes", text, *text ? "too long" : "empty",
-                   (unsigned long long)row->max);
+    (void)snprintf(why, GN_CONF_WHY_MAX, "invalid value '%.80s': expected 1 to %llu bytes, got %zu", text,
+                   (unsigned long long)row->max, strlen(text));
     return GN_E_INVALID;
 }
 
@@ -527,7 +527,8 @@ static enum gn_err check_value(char why[GN_CONF_WHY_MAX], const struct gn_config
     case GN_CONF_HOST:
         return is_host_port(text) ? GN_OK : refuse_value(why, text, "HOST:PORT, such as turn.example:3478");
     case GN_CONF_PEER:
-        return is_peer(text) ? GN_OK : refuse_value(why, text, "ID@HOST:PORT or HOST:PORT, IPv6 in brackets");
+        return is_peer(text) ? GN_OK
+                             : refuse_value(why, text, "ID@HOST:PORT or HOST:PORT, with an IPv6 address in brackets");
     case GN_CONF_DURATION:
     case GN_CONF_SIZE:
     case GN_CONF_COUNT:
@@ -575,7 +576,8 @@ static enum gn_err check_families(char why[GN_CONF_WHY_MAX], const struct gn_con
     for (size_t i = 0; i < v->len; i++) {
         if (gn_addr_parse(&there, v->texts[i], strlen(v->texts[i])) || there.family != added.family)
             continue;
-        (void)snprintf(why, GN_CONF_WHY_MAX, "'%.60s' comes after '%.60s': give at most one address per family", text,
+        (void)snprintf(why, GN_CONF_WHY_MAX,
+                       "'%.60s' conflicts with '%.60s': expected at most one address per address family", text,
                        v->texts[i]);
         return GN_E_INVALID;
     }

@@ -88,13 +88,13 @@ static void set_value(struct reading *r, enum gn_config_key key, const char *tex
     const struct gn_config_row *row = gn_config_row(key);
     if (row->type == GN_CONF_PATH && *text && strlen(text) <= row->max) {
         if (gn_config_resolve_path(path, r->path, text)) {
-            report_line(r, row->name, ": there is no such path: give a shorter one, from / on");
+            report_line(r, row->name, ": cannot resolve the path. Use a shorter, absolute path");
             return;
         }
         if (!exists_here_alone(path, text))
             text = path;
     } else if (row->type != GN_CONF_PATH && !gn_utf8_is_valid((const uint8_t *)text, strlen(text))) {
-        report_line(r, row->name, ": it has characters of an old code page: save the file as UTF-8");
+        report_line(r, row->name, ": the value is not valid UTF-8. Save the file as UTF-8");
         return;
     }
     enum gn_err err = gn_config_set(r->config, why, key, text, GN_CONF_FROM_FILE);
@@ -139,7 +139,7 @@ static bool take_value(struct reading *r, char out[VALUE_LEN_MAX], char **rest)
     if (mark) {
         char *end = strstr(s + opening, mark);
         if (!end) {
-            report_line(r, "the quotation mark is not closed", "");
+            report_line(r, "missing closing quotation mark", "");
             return false;
         }
         (void)snprintf(out, VALUE_LEN_MAX, "%.*s", (int)(end - s - (ptrdiff_t)opening), s + opening);
@@ -178,11 +178,13 @@ static void read_value(struct reading *r, enum gn_config_key key, char *rest)
     const bool given = take_value(r, text, &rest);
     rest = skip_blanks(rest);
     if (r->wrong == wrong && *rest && *rest != '#' && *rest != ';')
-        report_line(r, row->name, ": something stands behind the quotation marks: give one value a line");
+        report_line(r, row->name, ": unexpected text after the closing quotation mark. Write one value per line");
     else if (r->wrong == wrong && is_address_row(row) && strpbrk(text, " \t,"))
-        report_line(r, row->name, ": one value a line: write the setting again for each");
+        report_line(r, row->name, ": expected one value per line. Repeat the setting for each value");
     else if (r->wrong == wrong && row->type == GN_CONF_TEXT && !quoted && looks_like_more(text))
-        report_line(r, row->name, ": is all of this meant? Then put it into quotation marks; a remark begins with '#'");
+        report_line(r, row->name,
+                    ": the value appears to include a comment or a variable. Start a comment with '#', or put the "
+                    "value in quotes");
     else if (r->wrong == wrong && (given || !row->repeatable))
         set_value(r, key, text);
     r->last = row->repeatable ? key : GN_CONF_KEYS;
@@ -218,9 +220,9 @@ static void report_name(struct reading *r, const char *name)
             home = row->section;
     }
     if (home)
-        (void)snprintf(hint, sizeof hint, " in this section: it belongs to [%s]", home);
+        (void)snprintf(hint, sizeof hint, " in this section. It belongs in [%s]", home);
     else if (similar.best)
-        (void)snprintf(hint, sizeof hint, " in this section: did you mean '%s'?", similar.best);
+        (void)snprintf(hint, sizeof hint, " in this section. Did you mean '%s'?", similar.best);
     (void)snprintf(label, sizeof label, "unknown setting '%.64s'", name);
     report_line(r, label, hint);
 }
@@ -232,7 +234,7 @@ static void report_no_section(struct reading *r, const char *name)
     for (size_t i = 0; i < GN_CONF_KEYS; i++)
         if (strcmp(gn_config_row((enum gn_config_key)i)->name, name) == 0)
             home = gn_config_row((enum gn_config_key)i)->section;
-    (void)snprintf(label, sizeof label, "'%.64s' stands below no section: write [%s] above it", name, home);
+    (void)snprintf(label, sizeof label, "'%.64s' is not in a section. Add [%s] above it", name, home);
     report_line(r, label, "");
 }
 
@@ -243,12 +245,12 @@ static void report_section(struct reading *r)
     for (size_t i = 0; i < GN_CONF_KEYS; i++)
         gn_similar_try(&similar, gn_config_row((enum gn_config_key)i)->section);
     if (similar.best)
-        (void)snprintf(label, sizeof label, "unknown section '%.64s': did you mean [%s]?", r->section, similar.best);
+        (void)snprintf(label, sizeof label, "unknown section '%.64s'. Did you mean [%s]?", r->section, similar.best);
     else
-        (void)snprintf(label, sizeof label,
-                       "unknown section '%.64s': use [node], [api], [log], [dht], [storage], [transport], [nat] "
-                       "or [limits]",
-                       r->section);
+        (void)snprintf(
+            label, sizeof label,
+            "unknown section '%.64s': expected [node], [api], [log], [dht], [storage], [transport], [nat] or [limits]",
+            r->section);
     report_line(r, label, "");
 }
 
@@ -276,7 +278,7 @@ static enum gn_config_key find_setting(struct reading *r, const char *name)
     if (r->section[0] == '\0')
         report_no_section(r, name);
     else if (strpbrk(name, " \t"))
-        report_line(r, "a name has no blank in it", ": is an '=' missing behind it?");
+        report_line(r, "a setting name cannot contain a space", ". Is the '=' missing after the name?");
     else if (section_known)
         report_name(r, name);
     else
@@ -300,7 +302,7 @@ static void read_section(struct reading *r, char *s)
         end = skip_blanks(end + 1);
     }
     if (!end || (*end && *end != '#' && *end != ';'))
-        report_line(r, "neither a [section] nor a name = value", "");
+        report_line(r, "expected [section] or name = value", "");
 }
 
 static void read_setting(struct reading *r, char *name, char *sign)
@@ -313,8 +315,8 @@ static void read_setting(struct reading *r, char *name, char *sign)
         return;
     struct gn_config_value *v = &r->config->values[key];
     if (v->line > 0 && !gn_config_row(key)->repeatable) {
-        (void)snprintf(label, sizeof label, "%s was given in line %u already", gn_config_row(key)->name, v->line);
-        report_line(r, label, ": give it once");
+        (void)snprintf(label, sizeof label, "%s is already set on line %u", gn_config_row(key)->name, v->line);
+        report_line(r, label, ". Remove one of the two lines");
         return;
     }
     v->line = r->line;
@@ -326,7 +328,7 @@ static void read_line(struct reading *r, char *line, size_t len)
     char *s = skip_blanks(line);
     char *sign = strpbrk(s, "=:");
     if (strlen(line) < len) {
-        report_line(r, "the line holds a NUL byte: this is no text", "");
+        report_line(r, "expected text, got a NUL byte", "");
         return;
     }
     if (*s == '\0' || *s == '#' || *s == ';')
@@ -339,7 +341,7 @@ static void read_line(struct reading *r, char *line, size_t len)
     if (*s == '[')
         read_section(r, s);
     else if (!sign || sign == s)
-        report_line(r, "neither a [section] nor a name = value", "");
+        report_line(r, "expected [section] or name = value", "");
     else
         read_setting(r, s, sign);
 }
@@ -364,7 +366,7 @@ static enum gn_err read_lines(struct reading *r, uint8_t *text, size_t len)
 {
     enum gn_err err = gn_plain_text(gn_alloc_default(), &text, &len);
     if (err == GN_E_INVALID)
-        report_line(r, "the file is UTF-16 that was cut, or joined with another text: save it as UTF-8", "");
+        report_line(r, "the file contains invalid UTF-16. Save it as UTF-8", "");
     for (char *line = (char *)text, *end = line + len; !err && line < end;) {
         char *next = memchr(line, '\n', (size_t)(end - line));
         next = next ? next : end;

@@ -19,6 +19,12 @@
 #define LINE_MAX_LEN 76U /* what is no longer is one line, unless a program has broken it */
 #define PEM_MAX ((size_t)1 << 20)
 
+static enum gn_err reject_value(char why[GN_WHY_MAX], const char *option, const char *value, const char *reason)
+{
+    (void)snprintf(why, GN_WHY_MAX, "cannot use %s %.300s: %s", option, value, reason);
+    return GN_E_INVALID;
+}
+
 /* ---- The secret of a network ----------------------------------------------------------------------------------- */
 
 /* Text in which each character has two bytes, one of them 0. */
@@ -74,32 +80,32 @@ static const char *find_damage(const uint8_t *data, size_t len)
 {
     static const char mark[] = "\xef\xbb\xbf";
     if (len >= 3 && memcmp(data, mark, 3) == 0 && gn_utf8_is_valid(data, len))
-        return "it begins with a byte order mark, which an editor has put there";
+        return "the file starts with a byte order mark";
     if (len >= 2 && ((data[0] == 0xff && data[1] == 0xfe) || (data[0] == 0xfe && data[1] == 0xff)) &&
         is_utf16(data + 2, len - 2))
-        return "it was saved as UTF-16";
+        return "the file was saved as UTF-16";
     if (is_utf16(data, len))
-        return "it was saved as UTF-16";
+        return "the file was saved as UTF-16";
     if (!is_plain_text(data, len))
         return NULL; /* random bytes: all are the key's */
     if (memchr(data, '\r', len))
-        return "it has the line ends of Windows in it";
+        return "the file contains Windows line endings";
     if (memchr(data, '\n', len) && len <= LINE_MAX_LEN)
-        return "it was broken into several lines";
+        return "the key is split across several lines";
     if (isblank(data[0]) || isblank(data[len - 1]))
-        return "it begins or ends with a blank";
+        return "the key starts or ends with a space";
     if (len >= 2 && (memcmp(data, "\xc2\xa0", 2) == 0 || memcmp(data + len - 2, "\xc2\xa0", 2) == 0))
-        return "it begins or ends with a no-break space";
+        return "the key starts or ends with a no-break space";
     if (is_changed_key(data, len))
-        return "it has more than the 52 small letters and digits of its key";
-    return is_spaced_key(data, len) ? "it has blanks in it" : NULL;
+        return "the key has extra characters or capital letters";
+    return is_spaced_key(data, len) ? "the key contains spaces" : NULL;
 }
 
 enum gn_err gn_settings_read_secret(uint8_t **out, size_t *len, char why[GN_WHY_MAX], const char *path)
 {
     enum gn_err err = gn_os_file_read(gn_alloc_default(), out, len, path, SECRET_MAX);
     if (err)
-        return gn_why_fail(why, err, "cannot read the network key", path, "check --network-key");
+        return gn_why_fail(why, err, "cannot read the network key", path, "check the path of --network-key");
     while (*len > 0 && ((*out)[*len - 1] == '\n' || (*out)[*len - 1] == '\r'))
         --*len;
     const char *damage = *len >= SECRET_MIN ? find_damage(*out, *len) : NULL;
@@ -107,10 +113,11 @@ enum gn_err gn_settings_read_secret(uint8_t **out, size_t *len, char why[GN_WHY_
         return GN_OK;
     if (damage)
         (void)snprintf(why, GN_WHY_MAX,
-                       "network key %.300s: %s: that would be another network: copy the file itself from another node",
+                       "invalid network key %.300s: %s, so it would not match the other nodes. Copy the original file "
+                       "from another node",
                        path, damage);
     else
-        (void)gn_why_fail(why, GN_E_INVALID, "network key", path, "it must have 16 to 4096 bytes");
+        (void)snprintf(why, GN_WHY_MAX, "invalid network key %.300s: expected 16 to 4096 bytes, got %zu", path, *len);
     sodium_memzero(*out, *len);
     gn_alloc_free(gn_alloc_default(), *out);
     *out = NULL;
@@ -137,12 +144,14 @@ static enum gn_err check_hidden(char why[GN_WHY_MAX], const struct gn_config *c)
     if (!gn_config_bool(c, GN_CONF_NETWORK_HIDDEN))
         return GN_OK;
     if (!*gn_config_text(c, GN_CONF_NETWORK_KEY))
-        return gn_why_fail(why, GN_E_INVALID, "--network-hidden", "yes",
-                           "it needs --network-key FILE ('ghostnet network new-key' makes one)");
+        return reject_value(
+            why, "--network-hidden", "yes",
+            "a hidden network requires --network-key FILE. Create a key with 'ghostnet network new-key'");
     for (size_t i = 0; i < gn_config_len(c, GN_CONF_BOOTSTRAP); i++)
         if (!strchr(gn_config_text_at(c, GN_CONF_BOOTSTRAP, i), '@'))
-            return gn_why_fail(why, GN_E_INVALID, "--bootstrap", gn_config_text_at(c, GN_CONF_BOOTSTRAP, i),
-                               "nodes of a hidden network answer only who knows them: give ID@HOST:PORT");
+            return reject_value(
+                why, "--bootstrap", gn_config_text_at(c, GN_CONF_BOOTSTRAP, i),
+                "expected ID@HOST:PORT, because nodes of a hidden network respond only to peers that know their id");
     return GN_OK;
 }
 
@@ -153,18 +162,18 @@ static const char *name_wrong_pem(const char *text, bool key)
 {
     const bool has_key = strstr(text, "PRIVATE KEY-----"), has_cert = strstr(text, "BEGIN CERTIFICATE-----");
     if (key && (strstr(text, "ENCRYPTED PRIVATE KEY") || strstr(text, "Proc-Type: 4,ENCRYPTED")))
-        return "the key has a passphrase: take it off with 'openssl pkey -in FILE -out NEW'";
+        return "the key is encrypted. Remove the passphrase with 'openssl pkey -in FILE -out NEW'";
     if (key ? has_key : has_cert)
         return NULL;
     if (key && has_cert)
-        return "this is a certificate, no private key: were --api-cert and --api-key exchanged?";
+        return "expected a private key, got a certificate. Are --api-cert and --api-key swapped?";
     if (!key && has_key)
-        return "this is a private key, no certificate: were --api-cert and --api-key exchanged?";
+        return "expected a certificate, got a private key. Are --api-cert and --api-key swapped?";
     if (strstr(text, "CERTIFICATE REQUEST"))
-        return "this is a request for a certificate: give what the authority made of it";
+        return "the file is a certificate signing request. Use the certificate that the authority issued for it";
     if (strstr(text, "PUBLIC KEY"))
-        return "this is a public key";
-    return "there is no PEM text in it ('-----BEGIN ...'): is it a DER or PKCS#12 file? openssl makes PEM of both";
+        return key ? "expected a private key, got a public key" : "expected a certificate, got a public key";
+    return "expected PEM text ('-----BEGIN ...'). If this is a DER or PKCS#12 file, convert it with openssl";
 }
 
 static enum gn_err check_pem(char why[GN_WHY_MAX], const char *path, bool key)
@@ -174,8 +183,7 @@ static enum gn_err check_pem(char why[GN_WHY_MAX], const char *path, bool key)
     size_t len = 0;
     enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, PEM_MAX);
     if (err) {
-        (void)snprintf(why, GN_WHY_MAX, "%s %.300s: %s: give a PEM file that this user may read", flag, path,
-                       gn_err_text(err));
+        (void)snprintf(why, GN_WHY_MAX, "cannot read %s %.300s: %s", flag, path, gn_err_text(err));
         return err;
     }
     const char *wrong = name_wrong_pem((const char *)text, key);
@@ -193,7 +201,7 @@ static enum gn_err check_certificate(char why[GN_WHY_MAX], const struct gn_confi
     if (!*cert && !*key)
         return GN_OK;
     if (!*cert || !*key) {
-        (void)snprintf(why, GN_WHY_MAX, "%s needs %s: a certificate and its private key belong together",
+        (void)snprintf(why, GN_WHY_MAX, "%s requires %s, because a certificate and its private key are used together",
                        *cert ? "--api-cert" : "--api-key", *cert ? "--api-key" : "--api-cert");
         return GN_E_INVALID;
     }
@@ -204,11 +212,9 @@ static enum gn_err check_certificate(char why[GN_WHY_MAX], const struct gn_confi
         return err;
     err = gn_os_cert_read(&both, gn_alloc_default(), cert, key);
     if (err == GN_E_CONFLICT)
-        (void)snprintf(
-            why, GN_WHY_MAX,
-            "--api-key %.180s is not the key of the first certificate in --api-cert %.180s: give the one that it "
-            "was made with",
-            key, cert);
+        (void)snprintf(why, GN_WHY_MAX,
+                       "--api-key %.180s is not the private key of the first certificate in --api-cert %.180s", key,
+                       cert);
     else if (err)
         (void)snprintf(why, GN_WHY_MAX, "--api-cert %.180s and --api-key %.180s cannot be used: %s", cert, key,
                        gn_err_text(err));
@@ -225,9 +231,10 @@ static enum gn_err check_announce(char why[GN_WHY_MAX], const struct gn_config *
     for (size_t i = 0; i < gn_config_len(c, GN_CONF_ANNOUNCE); i++) {
         const char *text = gn_config_text_at(c, GN_CONF_ANNOUNCE, i);
         if (gn_addr_parse(&a, text, strlen(text)) || !gn_addr_is_usable(&a) || gn_addr_is_private(&a))
-            return gn_why_fail(why, GN_E_INVALID, "--announce", text, "give a public address and its port");
+            return reject_value(why, "--announce", text, "expected a public IP address and a port");
         if (i > 1 || first.family == a.family)
-            return gn_why_fail(why, GN_E_LIMIT, "--announce", text, "give at most one address per family");
+            return gn_why_fail(why, GN_E_LIMIT, "cannot use --announce", text,
+                               "give at most one address per address family");
         first = a;
     }
     return GN_OK;
@@ -246,8 +253,7 @@ static enum gn_err check_record(char why[GN_WHY_MAX], const char *path)
     *slash = '\0';
     if (stat(folder, &st) == 0 && S_ISDIR(st.st_mode))
         return GN_OK;
-    return gn_why_fail(why, GN_E_NOT_FOUND, "cannot record into", path,
-                       "name a new file in a folder that can be written");
+    return gn_why_fail(why, GN_E_NOT_FOUND, "cannot record to", path, "choose a new file in a writable folder");
 }
 
 static enum gn_err check_login(char why[GN_WHY_MAX], const char *path)
@@ -263,7 +269,7 @@ static enum gn_err check_login(char why[GN_WHY_MAX], const char *path)
         sodium_memzero(text, len);
     gn_alloc_free(gn_alloc_default(), text);
     return err ? gn_why_fail(why, err, "cannot read the login of the TURN server", path,
-                             "it is one line, USER:PASSWORD")
+                             "the file must contain one line, USER:PASSWORD")
                : GN_OK;
 }
 
@@ -304,7 +310,7 @@ static enum gn_err check_clashes(char why[GN_WHY_MAX], const struct gn_config *c
             const char *other = gn_config_text_at(c, listeners[i].key, k);
             if (gn_addr_parse(&theirs, other, strlen(other)) || !has_clash(&ours, &theirs))
                 continue;
-            (void)snprintf(why, GN_WHY_MAX, "[%s] %s = %s has the port of [%s] %s = %s: choose another port",
+            (void)snprintf(why, GN_WHY_MAX, "[%s] %s = %s uses the same port as [%s] %s = %s. Choose another port",
                            gn_config_row(key)->section, gn_config_row(key)->name, text,
                            gn_config_row(listeners[i].key)->section, gn_config_row(listeners[i].key)->name, other);
             return GN_E_IN_USE;
