@@ -115,7 +115,8 @@ static int take_global(struct gn_cli *cli, const struct gn_cli_option *option, c
                                "invalid --timeout '%.40s': expected a duration such as 500ms, 30s, 10m or 2h", value);
     } else if (strcmp(option->name, "data-dir") == 0) {
         if (!*value || strlen(value) >= sizeof cli->data_dir)
-            return gn_cli_fail(GN_EXIT_USAGE, "invalid --data-dir: the path is empty or too long");
+            return gn_cli_fail(GN_EXIT_USAGE,
+                               "invalid --data-dir: expected the path of a folder, got an empty or overlong path");
         (void)snprintf(cli->data_dir, sizeof cli->data_dir, "%s", value);
     }
     return 0;

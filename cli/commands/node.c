@@ -149,7 +149,7 @@ static void print_reached(const json_t *nat)
             (void)printf("             -> %s\n", gn_cli_text(item, "advice"));
     }
     if (*gn_cli_text(nat, "tunnel"))
-        (void)printf("TCP relay    %s, because UDP is blocked\n", gn_cli_text(nat, "tunnel"));
+        (void)printf("tunnel       %s, because UDP is blocked\n", gn_cli_text(nat, "tunnel"));
 }
 
 static int cmd_status(struct gn_cli *cli)

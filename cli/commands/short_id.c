@@ -80,7 +80,7 @@ int gn_cli_reject_id(const char *what, const char *text, size_t len, const char 
         return gn_cli_fail(GN_EXIT_USAGE, "invalid %s '%.*s': expected %u characters, got %zu%s%s", what, shown, text,
                            (unsigned)GN_ID_TEXT_LEN, len, stop, advice);
     return gn_cli_fail(GN_EXIT_USAGE,
-                       "invalid %s '%.*s': expected base32 (letters a-z and digits 2-7, ending in 'a' or 'q')%s%s",
+                       "invalid %s '%.*s': expected 52 characters of base32 (a-z and 2-7) that end in 'a' or 'q'%s%s",
                        what, shown, text, stop, advice);
 }
 

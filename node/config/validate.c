@@ -253,7 +253,7 @@ static enum gn_err check_record(char why[GN_WHY_MAX], const char *path)
     *slash = '\0';
     if (stat(folder, &st) == 0 && S_ISDIR(st.st_mode))
         return GN_OK;
-    return gn_why_fail(why, GN_E_NOT_FOUND, "cannot record to", path, "choose a new file in a writable folder");
+    return gn_why_fail(why, GN_E_NOT_FOUND, "cannot record into", path, "choose a new file in a writable folder");
 }
 
 static enum gn_err check_login(char why[GN_WHY_MAX], const char *path)

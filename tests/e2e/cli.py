@@ -83,7 +83,7 @@ def every_command_has_one_help_in_three_places():
         text = by_help.stdout.decode()
         check(text.startswith(f"usage: ghostnet {c['name']} "), f"no usage line of {words}")
         for option in c["options"]:
-            check(f"--{option['name']}" in text and option["help"] in text, f"{words} hides --{option['name']}")
+            check(f"--{option['name']}" in text and option["help"] in " ".join(text.split()), f"{words} hides --{option['name']}")
         check(f"  {c['name']} " in overview and c["summary"] in overview, f"{words} is not in the overview")
     for group in ("kv", "config"):
         check(run("help", group).stdout == run(group, "--help").stdout, f"two helps of {group}")
@@ -92,13 +92,13 @@ def every_command_has_one_help_in_three_places():
 
 def wrong_usage_is_exit_2_and_says_what_was_meant():
     for args, text in [
-        (["stauts"], "did you mean 'status'"), (["fidn", KEY], "did you mean 'find'"), (["xyzzy"], "see 'ghostnet help'"),
-        (["kv"], "help kv"), (["kv", "gte", "a"], "did you mean 'kv get'"), (["kv", "frobnicate"], "help kv"),
-        (["publish", "", "m"], "1 to 255 characters"), (["config", "chekc"], "did you mean 'config check'"),
-        (["status", "--jsno"], "did you mean '--json'"), (["put", "--tll", "1h", "x"], "did you mean '--ttl'"),
-        (["put", "--tll=1h", "x"], "did you mean '--ttl'"), (["--jsn", "status"], "did you mean '--json'"),
-        (["fetch", "ghost:foo"], "52 characters"), (["status", "-z"], "'-z'"), (["status", "-vz"], "'-z'"), (["status", "--json=1"], "takes no value"),
-        (["put", "--ttl"], "wants a value"), (["fetch", "-o"], "wants a value"), (["get"], "wants KEY"),
+        (["stauts"], "Did you mean 'status'"), (["fidn", KEY], "Did you mean 'find'"), (["xyzzy"], "See 'ghostnet help'"),
+        (["kv"], "help kv"), (["kv", "gte", "a"], "Did you mean 'kv get'"), (["kv", "frobnicate"], "help kv"),
+        (["publish", "", "m"], "1 to 255 bytes"), (["config", "chekc"], "Did you mean 'config check'"),
+        (["status", "--jsno"], "Did you mean '--json'"), (["put", "--tll", "1h", "x"], "Did you mean '--ttl'"),
+        (["put", "--tll=1h", "x"], "Did you mean '--ttl'"), (["--jsn", "status"], "Did you mean '--json'"),
+        (["fetch", "ghost:foo"], "52-character id"), (["status", "-z"], "'-z'"), (["status", "-vz"], "'-z'"), (["status", "--json=1"], "takes no value"),
+        (["put", "--ttl"], "requires a value"), (["fetch", "-o"], "requires a value"), (["get"], "expected KEY"),
         (["get", KEY, "b"], "'b'"), (["status", "x"], "'x'"), (["get", "short"], "52 characters"),
         (["get", "!" * 52], "52 characters"), (["find", "x"], "52 characters"), (["find", KEY, "--want", "love"], "nodes"),
         (["ping", "x"], "52 characters"), (["ping", "x@1.2.3.4:5"], "52 characters"), (["fetch", "http://x"], "ghost:"),
@@ -228,7 +228,7 @@ def find_explains_each_hop():
     text, summary = ask("find", target, "--explain")
     header = text.decode().splitlines()[0].split()
     check(header[:2] == ["at", "ms"] and "why" in header, f"{header}")
-    check(target in text.decode() and re.search(r"\d+ asked, \d+ answered", summary), summary)
+    check(target in text.decode() and re.search(r"\d+ queried, \d+ responded", summary), summary)
     check(len(ask("find", target, "-q")[1]) == 0, "-q is not quiet")
     check(ask_json("find", target)["target"] == target, "without --explain")
 
@@ -261,6 +261,7 @@ def put_waits_for_as_many_nodes_as_asked():
         check(ask_json(*args, "--wait", "4")["replicas"] == 4, "four nodes are there")
         _, error = ask(*args, "--wait", "5", code=5)
         check("4 of 5 nodes" in error and "kept here" in error, error)
+        check("--timeout" not in error, f"it advises waiting for a fifth node that does not exist: {error}")
         check("16 nodes" in ask(*args, "--wait", "17", code=2)[1], "nobody says that it cannot be")
     check(ask("kv", "get", "waited")[0] == b"for", "what too few acknowledged is gone")
 
@@ -309,7 +310,7 @@ def a_key_value_space_has_versions():
     check([e["key"] for e in ask_lines("kv", "list", "co")] == ["color"], "prefix")
     check(ask("kv", "list", "zzz")[0] == b"", "an empty list is empty")
     check(ask("kv", "del", "fresh", "--if-version", "7", code=6), "delete of another version")
-    ask("kv", "del", "fresh")
+    check(ask("kv", "del", "fresh")[1] == "deleted\n", "a deletion is reported as a write")
     check("deleted" in ask("kv", "get", "fresh", code=3)[1], "a deleted key")
     check(ask_json("kv", "put", "fresh", "again", "--if-version", "0")["version"] == 3, "after its deletion")
     check("owner" in ask("kv", "put", "color", "mine", "--space", owner.id, node=other, code=6)[1], "a foreign space")
@@ -331,10 +332,10 @@ def everything_is_published_again_when_asked():
     check(re.fullmatch(r"\d+ keys published again: \d+ copies, at least [34] per key, in \d+\.\d s\n", text), text)
     with Swarm() as pair:
         owner, other = pair.start(2)
-        check("owns nothing" in ask("republish", node=owner)[1], "nothing to publish")
+        check("has nothing" in ask("republish", node=owner)[1], "nothing to publish")
         ask("put", "x", node=owner)
         other.kill()
-        for timeout, says in (("30s", "1 of 1 keys found no node"), ("2h", "at most 3600 seconds")):
+        for timeout, says in (("30s", "1 of 1 key could not be stored"), ("2h", "at most 3600 seconds")):
             out, error = ask("republish", "--timeout", timeout, node=owner, code=2 if timeout == "2h" else 1)
             check(out == b"" and says in error, f"{timeout}: {out} {error}")
 
@@ -351,13 +352,13 @@ def who_joins_a_space_has_its_keys():
         check(ask("kv", "get", "menu", "--space", space, node=other)[0] == f"soup {i}".encode(), "the key is not there")
         out = ask("kv", "get", "menu", "--space", "-", node=other, stdin=ticket.encode())[0]
         check(out == f"soup {i}".encode(), f"with the ticket from stdin: {out}")
-    plain("kv", "space", "join", "-", code=2, text="stdin has no ticket", stdin=b"\n")
+    plain("kv", "space", "join", "-", code=2, text="expected a ticket, got no input", stdin=b"\n")
     lonely = ask("kv", "space", "new")[0].decode().strip()
     ticket = ask("kv", "space", "export", lonely)[0].decode().strip()
     with Swarm() as apart:  # nobody answers there
         node = apart.start(1, ["--network", "apart"])[0]
         out, note = ask("kv", "space", "join", ticket, "--timeout", "300ms", node=node)
-        check(out.decode().strip() == lonely and "no member answers yet" in note, f"{out} {note}")
+        check(out.decode().strip() == lonely and "no member has responded yet" in note, f"{out} {note}")
 
 
 # ---- files -----------------------------------------------------------------------------------------------------------
@@ -413,13 +414,13 @@ def files_are_shared_fetched_and_listed():
         check({"mine", "big.bin", "empty"} <= names, f"{names}")
         check(len(ask("files")[0].splitlines()) == len(files), "text and JSON differ in length")
         root = re.match("ghost:([a-z2-7]{52})", links[0]).group(1)
-        check("give more" not in ask("files", "--unshare", "aaaaaa", code=3)[1], "a beginning that none has")
+        check("more than one" not in ask("files", "--unshare", "aaaaaa", code=3)[1], "a beginning that none has")
         ask("files", "--unshare", root[:8] + "\u2026")  # as the terminal shows it
         check(root not in [f["root"] for f in ask_lines("files")], "still shared")
         check(os.path.getsize(os.path.join(mine, "big.bin")) == 3000000, "unsharing touched the file")
         began = time.monotonic()
         _, error = ask("fetch", f"ghost:{KEY}", "-o", os.path.join(theirs, "nobody"), "--timeout", "1500ms", node=b, code=5)
-        check("goes on" in error and time.monotonic() - began < 5 * PATIENCE, f"nobody has it, and fetch waits on: {error}")
+        check("continues the download" in error and time.monotonic() - began < 5 * PATIENCE, f"nobody has it, and fetch waits on: {error}")
         ask("files", "--cancel", KEY, node=b)
         check(KEY not in ask("files", node=b)[0].decode(), "a cancelled fetch goes on")
         ask("files", "--cancel", KEY, node=b, code=3)
@@ -461,7 +462,7 @@ def many_keys_come_from_one_file():
         for key, value in (("colour", b"blue = green"), ("size", b"12"), ("empty", b""), ("pipe", b"1")):
             check(ask("kv", "get", key)[0] == value, f"{key} is something else")
         done = swarm.nodes[0].cli("kv", "put", "--from", "-", stdin=b"good=1\nbad\n")
-        check(done.returncode == 2 and b"stdin:2:" in done.stderr, f"a line without a value: {done}")
+        check(done.returncode == 2 and b"stdin:2:" in done.stderr and b"The 1 key before" in done.stderr, f"a line without a value: {done}")
         check(ask("kv", "get", "good")[0] == b"1", "what stands above it is stored")
 
 
@@ -505,9 +506,9 @@ def an_answer_that_cannot_be_written_is_exit_1():
                      PIPE=os.path.join(swarm.dir, "pipe"))
         check(done.returncode == 0 and not done.stderr, f"{listen} into a closed pipe: {done}")
     done = shell("$G put - --data-dir $D <&-")
-    check(done.returncode == 1 and b"cannot read the value" in done.stderr, f"stdin closed: {done}")
+    check(done.returncode == 1 and b"cannot read from stdin" in done.stderr, f"stdin closed: {done}")
     done = shell("$G put - --data-dir $D < /")
-    check(done.returncode == 1 and b"cannot read the value" in done.stderr, f"stdin a folder: {done}")
+    check(done.returncode == 1 and b"cannot read from stdin" in done.stderr, f"stdin a folder: {done}")
     done = shell(f"$G get {key} --data-dir $D -o /nonexistent/x; $G get {key} --data-dir $D -o /dev/full")
     check(done.returncode == 1 and b"No such file" in done.stderr and b"No space left" in done.stderr, f"-o: {done}")
 
@@ -554,7 +555,7 @@ def colours_and_bars_only_on_a_terminal():
 
 
 def lists_have_headings_and_fit_the_terminal():
-    for args, title in ((["peers"], b"peer"), (["files"], b"root"), (["kv", "space", "list"], b"space")):
+    for args, title in ((["peers"], b"peer"), (["files"], b"id"), (["kv", "space", "list"], b"space")):
         code, out = on_terminal(*args)
         lines = out.replace(b"\r", b"").splitlines()
         check(code == 0 and lines[0].startswith(title + b" ") and len(lines) > 1, f"{args}: {out}")
@@ -564,7 +565,7 @@ def lists_have_headings_and_fit_the_terminal():
 
 def a_fetch_says_that_it_searches():
     code, out = on_terminal("fetch", f"ghost:{KEY}?name=lost.flac", "-o", os.path.join(swarm.dir, "lost"), "--timeout", "1s")
-    check(code == 5 and b"searching for somebody who has lost.flac" in out, f"{code} {out}")
+    check(code == 5 and b"searching for a peer that has lost.flac" in out, f"{code} {out}")
     ask("files", "--cancel", KEY)
 
 
@@ -697,12 +698,12 @@ def config_check_names_every_wrong_line():
         check(done.returncode == 1 and done.stdout == b"", f"{done}")
         found = [int(re.match(re.escape(bad) + r":(\d+): .", line).group(1)) for line in lines[:-1]]
         check(found == BAD_LINES, f"lines {found}, not {BAD_LINES}: {lines}")
-        check(lines[-1].startswith("ghostnet: ") and "mistakes" in lines[-1], lines[-1])
+        check(lines[-1].startswith("ghostnet: ") and "contains errors" in lines[-1], lines[-1])
         told = json.loads(run("config", "check", bad, "--json").stdout)
         check(told["valid"] is False and told["mistakes"] == lines[:-1], f"{told}")
         open(good, "wb").write(run("config", "show", "--data-dir", folder).stdout)
         done = run("config", "check", good)
-        check(done.returncode == 0 and b"is fine" in done.stderr, f"what `config show` prints is refused: {done}")
+        check(done.returncode == 0 and b"is valid" in done.stderr, f"what `config show` prints is refused: {done}")
         shutil.copy(bad, os.path.join(folder, "config.ini"))
         done = run("run", "--data-dir", folder, "--listen", "127.0.0.1:0")
         check(done.returncode == 2 and len(done.stderr.splitlines()) == len(lines) - 1, f"run with mistakes: {done}")
@@ -754,7 +755,7 @@ def a_used_port_is_named():
         refused_start("--data-dir", folder, "--listen", "127.0.0.1:0", "--api", api, text=rf"{re.escape(api)}.*in use.*--api")
         refused_start("--data-dir", folder, "--listen", "192.0.2.1:0", text="192.0.2.1.*--listen")
         twice = run("run", "--data-dir", folder, "--listen", "127.0.0.1:0", "--listen", "127.0.0.2:0")
-        check(twice.returncode == 2 and b"one IPv4 and one IPv6 address" in twice.stderr, f"{twice}")
+        check(twice.returncode == 2 and b"one address per address family" in twice.stderr, f"{twice}")
         doctor = json.loads(run("doctor", "--json", "--data-dir", folder).stdout)
         check(doctor["checks"], "a doctor without a node")
 

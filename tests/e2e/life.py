@@ -133,7 +133,7 @@ def a_backup_of_a_running_node_is_the_same_node_elsewhere():
         file, secret = os.path.join(swarm.dir, "node.backup"), passphrase(swarm)
         must(second, "backup", file, "--passphrase-file", secret)
         check(not os.path.exists(os.path.join(second.dir, "backup")), "the copies are left behind")
-        check("never overwritten" in must(second, "backup", file, "--passphrase-file", secret, code=1), "it replaces a file")
+        check("never overwrites" in must(second, "backup", file, "--passphrase-file", secret, code=1), "it replaces a file")
         check("a node is running" in must(second, "restore", file, "--passphrase-file", secret, code=1), "a running node is replaced")
         identity = second.id
         second.kill()

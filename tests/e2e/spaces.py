@@ -182,7 +182,7 @@ def an_owner_who_leaves_is_told_and_can_come_back():
         join(owner, space, writer)
         wait_equal([owner, writer], space)
         told = owner.cli("kv", "space", "leave", space)
-        check(told.returncode == 0 and not told.stdout and b"nobody can let others write" in told.stderr, f"{told}")
+        check(told.returncode == 0 and not told.stdout and b"writers can no longer be added" in told.stderr, f"{told}")
         ticket = told.stderr.decode().split("'")[1]
         check(owner.cli("kv", "space", "join", ticket).stdout.decode().strip() == space, "the ticket that was told is of no use")
         check(join(owner, space, writer), "who came back does not own it")

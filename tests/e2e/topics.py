@@ -198,7 +198,7 @@ def what_cannot_be_is_told():
         status, _, _ = node.ask("POST", "/v1/topics/" + "x" * 256, b"x")
         check(status == 400, f"a long name: {status}")
         alone = node.cli("publish", "t", "anybody?")
-        check(alone.returncode == 0 and b"nobody else" in alone.stderr, f"{alone}")
+        check(alone.returncode == 0 and b"no other node" in alone.stderr, f"{alone}")
         missing = subprocess.run([PROGRAM, "--data-dir", os.path.join(swarm.dir, "none"), "subscribe", "t"],
                                  capture_output=True)
         check(missing.returncode == 4, "no node is running")

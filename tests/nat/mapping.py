@@ -37,7 +37,7 @@ def a_home_with_a_mapping_is_reached_by_strangers_until_it_ends():
         took = time.monotonic() - began
         nat = home.json("GET", "/v1/nat")
         check((nat["reachability"], nat["portmap"]) == ("public", {"state": "mapped", "by": "pcp", "external": outside, "reached": True}), f"{nat}")
-        check("directly, through a port that the router passes on (pcp)" in home.cli("status").stdout.decode(), "status says something else")
+        check("public, through a port that the router forwards (pcp)" in home.cli("status").stdout.decode(), "status says something else")
         stranger = swarm.start_in("pub4", options=["--mode", "client"])[0]
         check(stranger.cli("ping", f"{home.id}@{outside}", "--timeout", "3s").returncode == 0, "a stranger gets no answer")
         check(mapped_ports(lab, "ra") == {PORT}, f"{mapped_ports(lab, 'ra')}")

@@ -114,7 +114,7 @@ def a_node_that_only_reaches_our_turn_server_does_what_others_do():
             b = swarm.start_in("b")[0]
             shut_out = swarm.start_in("c", options=["--turn", f"{server}:443", "--turn-login", wrong])[0]
             wait_for("a way out", lambda: a.json("GET", "/v1/nat")["tunnel"] == f"turn:{server}:443", 20)
-            check(b"through turn:" in a.cli("status").stdout, "status does not tell the way out")
+            check(b"tunnel       turn:" in a.cli("status").stdout, "status does not tell the way out")
             wait_for("relays", lambda: all(node.json("GET", "/v1/nat")["reachability"] == "relayed" for node in (a, b)), 60)
             for number, (here, there) in enumerate(((a, b), (b, a))):
                 path = os.path.join(swarm.dir, f"file{number}")

@@ -65,7 +65,7 @@ static void a_port_has_one_address_per_family(void **state)
     gn_config_fini(&c);
     assert_int_equal(gn_config_init(&c), GN_OK);
     assert_int_equal(read_text(&c, told, "[node]\nlisten = 127.0.0.1:1\nlisten = 127.0.0.2:2\n"), GN_E_INVALID);
-    assert_non_null(strstr(told, ":3: listen: '127.0.0.2:2' comes after '127.0.0.1:1'"));
+    assert_non_null(strstr(told, ":3: listen: '127.0.0.2:2' conflicts with '127.0.0.1:1'"));
     gn_config_fini(&c);
 }
 
@@ -270,35 +270,38 @@ static void each_mistake_of_a_file_is_told_with_its_line(void **state)
         {"[node]\r\nmode = client\r\n", ""},
         {"[node]\nmode: client ; with a remark", ""},
         {"[node]\nbootstrap = a:1\nbootstrap = b:2\n", ""},
-        {"[node]\nmode = never\n", ":2: mode: 'never' is not valid: use auto|client|server\n"},
-        {"[node]\n\nnetwork =\n", ":3: network: '' is empty: use 1 to 64 bytes\n"},
-        {"[node]\nmode\n", ":2: neither a [section] nor a name = value\n"},
-        {"[node\nmode = client\n", ":1: neither a [section] nor a name = value\n:2: 'mode' stands below no section..."},
-        {"mode = client\n", ":1: 'mode' stands below no section: write [node] above it\n"},
-        {"ttl = 5m\n", ":1: 'ttl' stands below no section: write [dht] above it\n"},
+        {"[node]\nmode = never\n", ":2: mode: invalid value 'never': expected auto|client|server\n"},
+        {"[node]\n\nnetwork =\n", ":3: network: invalid value '': expected 1 to 64 bytes, got 0\n"},
+        {"[node]\nmode\n", ":2: expected [section] or name = value\n"},
+        {"[node\nmode = client\n", ":1: expected [section] or name = value\n:2: 'mode' is not in a section..."},
+        {"mode = client\n", ":1: 'mode' is not in a section. Add [node] above it\n"},
+        {"ttl = 5m\n", ":1: 'ttl' is not in a section. Add [dht] above it\n"},
         {"[node]\ncolour = red\n", ":2: unknown setting 'colour' in this section\n"},
-        {"[node]\nlsiten = 1.2.3.4:5\n", ":2: unknown setting 'lsiten' in this section: did you mean 'listen'?\n"},
-        {"[node]\nttl = 5m\n", ":2: unknown setting 'ttl' in this section: it belongs to [dht]\n"},
-        {"[noed]\nmode = auto\n", ":2: unknown section 'noed': did you mean [node]?\n"},
-        {"[what]\na = 1\n", ":2: unknown section 'what': use [node], ..."},
-        {"[node]\nmode = client\nmode = server\n", ":3: mode was given in line 2 already: give it once\n"},
-        {"[dht]\nttl = 1s\nstore-max = 1\n", ":2: ttl: '1s' is out of range: use 1m to 2d\n"
-                                             ":3: store-max: '1' is out of range: use 1MiB to 1TiB\n"},
+        {"[node]\nlsiten = 1.2.3.4:5\n", ":2: unknown setting 'lsiten' in this section. Did you mean 'listen'?\n"},
+        {"[node]\nttl = 5m\n", ":2: unknown setting 'ttl' in this section. It belongs in [dht]\n"},
+        {"[noed]\nmode = auto\n", ":2: unknown section 'noed'. Did you mean [node]?\n"},
+        {"[what]\na = 1\n", ":2: unknown section 'what': expected [node], ..."},
+        {"[node]\nmode = client\nmode = server\n", ":3: mode is already set on line 2. Remove one of the two lines\n"},
+        {"[dht]\nttl = 1s\nstore-max = 1\n", ":2: ttl: '1s' is out of range: expected 1m to 2d\n"
+                                             ":3: store-max: '1' is out of range: expected 1MiB to 1TiB\n"},
         {"[node]\n  mode = client\n\tnetwork = x\n", ""},
         {"[ Node ] # ours\nNetwork_Hidden = no\n", ""},
         {"[node]\nbootstrap =\n  a:1\n  [::1]:2 # the second\n\n  b:3\nmode = client\n", ""},
-        {"[node]\nbootstrap =\nmode = client\n", ":2: bootstrap: '' is not valid..."},
-        {"[node]\nbootstrap = a:1, b:2\n", ":2: bootstrap: one value a line: write the setting again for each\n"},
-        {"[node]\nlisten = 127.0.0.1:0 [::1]:0\n", ":2: listen: one value a line: write the setting again for each\n"},
-        {"[node]\nbootstrap = \"a:1\" \"b:2\"\n", ":2: bootstrap: something stands behind the quotation marks..."},
-        {"[node]\nlisten 127.0.0.1:0\n", ":2: a name has no blank in it: is an '=' missing behind it?\n"},
-        {"[node]\nnetwork = \"team\n", ":2: the quotation mark is not closed\n"},
-        {"[node]\nnetwork = team // ours\n", ":2: network: is all of this meant?..."},
-        {"[node]\nnetwork => team\n", ":2: network: is all of this meant?..."},
+        {"[node]\nbootstrap =\nmode = client\n", ":2: bootstrap: invalid value ''..."},
+        {"[node]\nbootstrap = a:1, b:2\n",
+         ":2: bootstrap: expected one value per line. Repeat the setting for each value\n"},
+        {"[node]\nlisten = 127.0.0.1:0 [::1]:0\n",
+         ":2: listen: expected one value per line. Repeat the setting for each value\n"},
+        {"[node]\nbootstrap = \"a:1\" \"b:2\"\n", ":2: bootstrap: unexpected text after the closing quotation mark..."},
+        {"[node]\nlisten 127.0.0.1:0\n",
+         ":2: a setting name cannot contain a space. Is the '=' missing after the name?\n"},
+        {"[node]\nnetwork = \"team\n", ":2: missing closing quotation mark\n"},
+        {"[node]\nnetwork = team // ours\n", ":2: network: the value appears to include a comment..."},
+        {"[node]\nnetwork => team\n", ":2: network: the value appears to include a comment..."},
         {"[node]\nnetwork = \"team // ours\"\n", ""},
-        {"[node]\nnetwork = B\xfcro\n", ":2: network: it has characters of an old code page..."},
+        {"[node]\nnetwork = B\xfcro\n", ":2: network: the value is not valid UTF-8..."},
         {"[node]\nbootstrap = udp://127.0.0.1:1\nbootstrap = ::1:1\nbootstrap = 1.2.3:1\nbootstrap = a b:1\n",
-         ":2: bootstrap: 'udp://127.0.0.1:1' is not valid..."},
+         ":2: bootstrap: invalid value 'udp://127.0.0.1:1'..."},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -402,8 +405,8 @@ static void long_lines_and_binary_files_are_refused_and_lines_still_counted(void
     (void)snprintf(file, sizeof file, "[node]\nnetwork-key = /%0600d\nnetwork = %0600d\nmode = x\n", 1, 1);
     assert_int_equal(read_text(&c, told, file), GN_E_INVALID);
     assert_int_equal(strlen(gn_config_text(&c, GN_CONF_NETWORK_KEY)), 601);
-    assert_non_null(strstr(told, ":3: network: '0000"));
-    assert_non_null(strstr(told, ":4: mode: 'x'"));
+    assert_non_null(strstr(told, ":3: network: invalid value '0000"));
+    assert_non_null(strstr(told, ":4: mode: invalid value 'x'"));
     assert_string_equal(gn_config_text(&c, GN_CONF_NETWORK), "ghostnet"); /* nothing cut is taken */
     memset(told, 0, sizeof told);
     static const char nul[] = "[node]\nmode = cl\0ient\nnetwork = x\n";

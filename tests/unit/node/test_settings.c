@@ -43,14 +43,14 @@ static void a_changed_key_is_refused_with_what_was_done_to_it(void **state)
          "UTF-16"},
         {BYTES("\0a\0b\0c\0d\0e\0f\0g\0h"), "UTF-16"},
         {BYTES("aaaqeayeaudaocajbifqydiob4i\nbceqtcqkrmfyydenbwha5dypq\n"), "several lines"},
-        {BYTES("aaaqeayeaudaocajbifqydiob4i\r\nbceqtcqkrmfyydenbwha5dypq\r\n"), "line ends of Windows"},
-        {BYTES(" " KEY "\n"), "with a blank"},
-        {BYTES(KEY " \n"), "with a blank"},
+        {BYTES("aaaqeayeaudaocajbifqydiob4i\r\nbceqtcqkrmfyydenbwha5dypq\r\n"), "Windows line endings"},
+        {BYTES(" " KEY "\n"), "with a space"},
+        {BYTES(KEY " \n"), "with a space"},
         {BYTES(KEY "\xc2\xa0"), "no-break space"},
-        {BYTES("aaaqeayeaudaocajbifqydiob4i bceqtcqkrmfyydenbwha5dypq"), "52 small letters"},
-        {BYTES("\"" KEY "\""), "52 small letters"},
-        {BYTES("Aaaqeayeaudaocajbifqydiob4ibceqtcqkrmfyydenbwha5dypq"), "52 small letters"},
-        {BYTES("q83vASNFZ4mrze8BI0Vnia vN7wEjRWeJq83vASNFZ4k="), "blanks in it"},
+        {BYTES("aaaqeayeaudaocajbifqydiob4i bceqtcqkrmfyydenbwha5dypq"), "extra characters or capital letters"},
+        {BYTES("\"" KEY "\""), "extra characters or capital letters"},
+        {BYTES("Aaaqeayeaudaocajbifqydiob4ibceqtcqkrmfyydenbwha5dypq"), "extra characters or capital letters"},
+        {BYTES("q83vASNFZ4mrze8BI0Vnia vN7wEjRWeJq83vASNFZ4k="), "contains spaces"},
         {BYTES("too short\n"), "16 to 4096"},
     };
     (void)state;
@@ -94,9 +94,9 @@ static void a_certificate_and_a_key_that_do_not_fit_are_told_apart(void **state)
     assert_int_equal(gn_tls_cert_make(&a, gn_alloc_default(), names, 1, 1800000000, 30), GN_OK);
     assert_int_equal(gn_tls_cert_make(&b, gn_alloc_default(), names, 1, 1800000000, 30), GN_OK);
     check_pair(a.chain, a.key, NULL);
-    check_pair(a.chain, b.key, "is not the key of the first certificate");
-    check_pair(a.key, a.chain, "exchanged");
-    check_pair(a.chain, a.chain, "exchanged");
+    check_pair(a.chain, b.key, "is not the private key of the first certificate");
+    check_pair(a.key, a.chain, "swapped");
+    check_pair(a.chain, a.chain, "swapped");
     check_pair(gn_slice_str("\x30\x82"), a.key, "DER or PKCS#12");
     check_pair(a.chain, gn_slice_str("-----BEGIN ENCRYPTED PRIVATE KEY-----\n"), "passphrase");
     check_pair(gn_slice_str("-----BEGIN CERTIFICATE REQUEST-----\n"), a.key, "authority");
@@ -114,8 +114,8 @@ static void settings_that_contradict_each_other_are_told(void **state)
     } cases[] = {
         {GN_CONF_NETWORK_HIDDEN, "yes", GN_CONF_NETWORK_HIDDEN, "--network-key"},
         {GN_CONF_NETWORK_KEY, "/nonexistent/k", GN_CONF_NETWORK_KEY, "network key /nonexistent/k"},
-        {GN_CONF_API_KEY, "/nonexistent/k", GN_CONF_API_CERT, "--api-key needs --api-cert"},
-        {GN_CONF_ANNOUNCE, "192.168.1.5:4747", GN_CONF_ANNOUNCE, "public address"},
+        {GN_CONF_API_KEY, "/nonexistent/k", GN_CONF_API_CERT, "--api-key requires --api-cert"},
+        {GN_CONF_ANNOUNCE, "192.168.1.5:4747", GN_CONF_ANNOUNCE, "public IP address"},
     };
     (void)state;
     for (size_t i = 0; i < GN_ARRAY_LEN(cases); i++) {
@@ -153,7 +153,7 @@ static void two_listeners_on_one_port_are_told(void **state)
         enum gn_err err = gn_settings_check(why, &c, GN_CONF_API);
         err = err ? err : gn_settings_check(why, &c, GN_CONF_API_TLS);
         assert_int_equal(err, cases[i].good ? GN_OK : GN_E_IN_USE);
-        assert_true(cases[i].good || strstr(why, "choose another port"));
+        assert_true(cases[i].good || strstr(why, "Choose another port"));
         gn_config_fini(&c);
     }
 }
