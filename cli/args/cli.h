@@ -60,8 +60,8 @@ struct gn_cli {
     struct gn_rpc_client *client; /* opened by gn_cli_request */
     bool listening;               /* Ctrl-C is this command's usual end */
     int write_error;              /* errno of stdout */
-    bool may_miss;                /* the command itself judges what is not found */
-    bool enough;                  /* the command ended an answer that goes on: no error */
+    bool allow_not_found;         /* the command itself judges what is not found */
+    bool stream_complete;         /* the command ended an answer that goes on: no error */
     struct gn_progress *bar;      /* what an error must wipe away first; NULL: none */
 };
 
@@ -110,9 +110,9 @@ struct gn_cli_words {
 };
 /* What is typed, or what it stands for when it is another word for a command of ours. -1: go on with *out; else the
  * exit code: what may have been meant is told. */
-int gn_cli_guess(struct gn_cli_words *out, const struct gn_cli_command *commands, int argc, char **argv);
+int gn_cli_expand_alias(struct gn_cli_words *out, const struct gn_cli_command *commands, int argc, char **argv);
 /* The name in an option with one dash, or a long one that a text program has made of two; NULL: it is none. */
-const char *gn_cli_guess_dashes(const struct gn_cli_command *command, const char *argument);
+const char *gn_cli_mistyped_dashes(const struct gn_cli_command *command, const char *argument);
 /* The most similar command, or option of a command (NULL: a global one); NULL when none is close. */
 const char *gn_cli_similar(const struct gn_cli_command *commands, const char *word);
 const char *gn_cli_similar_option(const struct gn_cli_command *command, const char *name);

@@ -92,16 +92,16 @@ static int expand_tilde(struct gn_cli *cli, const struct gn_cli_option *option, 
     if (!home)
         return gn_cli_fail(GN_EXIT_USAGE, "--%s: cannot find the home folder in '%.80s'. Use an absolute path",
                            option->name, path);
-    const size_t room = sizeof cli->paths - cli->paths_len;
-    const int len = snprintf(cli->paths + cli->paths_len, room, "%s%s", home, rest);
-    if (len < 0 || (size_t)len >= room)
+    const size_t capacity = sizeof cli->paths - cli->paths_len;
+    const int len = snprintf(cli->paths + cli->paths_len, capacity, "%s%s", home, rest);
+    if (len < 0 || (size_t)len >= capacity)
         return gn_cli_fail(GN_EXIT_USAGE, "--%s: the path is too long", option->name);
     *value = cli->paths + cli->paths_len;
     cli->paths_len += (size_t)len + 1U;
     return 0;
 }
 
-static int take_global(struct gn_cli *cli, const struct gn_cli_option *option, const char *value)
+static int apply_global(struct gn_cli *cli, const struct gn_cli_option *option, const char *value)
 {
     if (strcmp(option->name, "json") == 0)
         cli->json = true;
@@ -123,7 +123,7 @@ static int take_global(struct gn_cli *cli, const struct gn_cli_option *option, c
 }
 
 /* getopt leaves a letter in optopt, or one of our codes, or 0 for a long option that it does not know. */
-static int refuse_option(const struct gn_cli *cli, const struct parser *p, int code, char **argv)
+static int report_bad_option(const struct gn_cli *cli, const struct parser *p, int code, char **argv)
 {
     const char *hint = cli->command ? cli->command->name : "";
     const char *gap = *hint ? " " : "";
@@ -135,7 +135,7 @@ static int refuse_option(const struct gn_cli *cli, const struct parser *p, int c
         return gn_cli_fail(GN_EXIT_USAGE, "option --%s takes no value. See 'ghostnet help%s%s'", option->name, gap,
                            hint);
     for (int i = 1; optopt && i <= optind && argv[i]; i++) {
-        const char *name = gn_cli_guess_dashes(cli->command, argv[i]);
+        const char *name = gn_cli_mistyped_dashes(cli->command, argv[i]);
         if (name)
             return gn_cli_fail(GN_EXIT_USAGE, "unknown option '%.80s'. Did you mean '--%s'?", argv[i], name);
     }
@@ -161,7 +161,7 @@ static int parse_options(struct gn_cli *cli, int argc, char **argv, bool *help)
     for (int code; (code = getopt_long(argc, argv, p.shorts, p.longs, NULL)) != -1;) {
         const struct gn_cli_option *option = parser_find(&p, code);
         if (!option)
-            return refuse_option(cli, &p, code, argv);
+            return report_bad_option(cli, &p, code, argv);
         const char *value = option->metavar ? optarg : NULL;
         const int unexpanded = value ? expand_tilde(cli, option, &value) : 0;
         if (unexpanded)
@@ -169,7 +169,7 @@ static int parse_options(struct gn_cli *cli, int argc, char **argv, bool *help)
         if (strcmp(option->name, "help") == 0) {
             *help = true;
         } else if (is_global(option)) {
-            int refused = take_global(cli, option, value ? value : "");
+            int refused = apply_global(cli, option, value ? value : "");
             if (refused)
                 return refused;
         } else {
@@ -196,7 +196,7 @@ static int report_missing_subcommand(const struct gn_cli_command *commands, cons
 }
 
 /* "kv" alone, "kv --help", "kv gte". */
-static int no_command_in_group(const struct gn_cli_command *commands, int argc, char **argv)
+static int report_unknown_subcommand(const struct gn_cli_command *commands, int argc, char **argv)
 {
     char both[64];
     if (argc > 1 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0)) {
@@ -212,13 +212,13 @@ static int no_command_in_group(const struct gn_cli_command *commands, int argc, 
     return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%s'. See 'ghostnet help %s'", both, argv[0]);
 }
 
-static int no_command(const struct gn_cli_command *commands, int argc, char **argv)
+static int report_unknown_command(const struct gn_cli_command *commands, int argc, char **argv)
 {
     if (gn_cli_group(commands, argv[0]))
-        return no_command_in_group(commands, argc, argv);
-    if (gn_cli_guess_dashes(NULL, argv[0]))
+        return report_unknown_subcommand(commands, argc, argv);
+    if (gn_cli_mistyped_dashes(NULL, argv[0]))
         return gn_cli_fail(GN_EXIT_USAGE, "'%.60s' starts with a typographic dash. Type --%s with two hyphens", argv[0],
-                           gn_cli_guess_dashes(NULL, argv[0]));
+                           gn_cli_mistyped_dashes(NULL, argv[0]));
     const char *similar = gn_cli_similar(commands, argv[0]);
     if (similar)
         return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%.60s'. Did you mean '%s'?", argv[0], similar);
@@ -241,9 +241,9 @@ static int run_command(struct gn_cli *cli, int argc, char **argv)
         return gn_cli_fail(GN_EXIT_USAGE, "%s: missing argument: expected %s. See 'ghostnet help %s'",
                            cli->command->name, cli->command->args, cli->command->name);
     for (int i = 0; i < cli->args_len && cli->args_len > cli->command->args_max; i++)
-        if (gn_cli_guess_dashes(cli->command, cli->args[i]) && cli->args[i][0] != '-')
+        if (gn_cli_mistyped_dashes(cli->command, cli->args[i]) && cli->args[i][0] != '-')
             return gn_cli_fail(GN_EXIT_USAGE, "'%.80s' starts with a typographic dash. Type --%s with two hyphens",
-                               cli->args[i], gn_cli_guess_dashes(cli->command, cli->args[i]));
+                               cli->args[i], gn_cli_mistyped_dashes(cli->command, cli->args[i]));
     if (cli->command->args_max >= 0 && cli->args_len > cli->command->args_max)
         return gn_cli_fail(GN_EXIT_USAGE, "unexpected argument '%.80s'. See 'ghostnet help %s'",
                            cli->args[cli->command->args_max], cli->command->name);
@@ -254,7 +254,7 @@ static int run_command(struct gn_cli *cli, int argc, char **argv)
 
 /* A socket must never get the number of a standard stream that was closed: answers would go into it. What is opened in
  * its place fails like the closed one: a reader's end for writing, a writer's end for reading. */
-static void hold_standard_streams(void)
+static void reserve_standard_streams(void)
 {
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
         if (fcntl(fd, F_GETFD) < 0 && errno == EBADF)
@@ -267,12 +267,12 @@ int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands)
     bool help = false;
     int words = 0;
     char version[] = "version";
-    char *asked_version[] = {argv[0], version, NULL};
-    hold_standard_streams();
+    char *version_argv[] = {argv[0], version, NULL};
+    reserve_standard_streams();
     (void)signal(SIGPIPE, SIG_IGN); /* EPIPE says the same, and can be handled */
     if (argc == 2 &&
         (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0 || strcmp(argv[1], "-version") == 0))
-        argv = asked_version;
+        argv = version_argv;
     int code = parse_options(&cli, argc, argv, &help);
     if (code >= 0)
         return code;
@@ -282,12 +282,12 @@ int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands)
         return gn_cli_flush(help ? GN_EXIT_DONE : GN_EXIT_USAGE);
     }
     struct gn_cli_words typed;
-    code = gn_cli_guess(&typed, commands, argc - at, argv + at);
+    code = gn_cli_expand_alias(&typed, commands, argc - at, argv + at);
     if (code >= 0)
         return code;
     cli.command = gn_cli_find(commands, typed.len, typed.at, &words);
     if (!cli.command)
-        return no_command(commands, typed.len, typed.at);
+        return report_unknown_command(commands, typed.len, typed.at);
     if (!cli.data_dir[0] && gn_datadir_default(cli.data_dir))
         cli.data_dir[0] = '\0'; /* a command that needs it says so */
     /* getopt takes the word before the options for the program's name. */

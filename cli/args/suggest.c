@@ -10,13 +10,13 @@
 
 #define OPTION_MAX 60U
 
-struct guess {
-    const char *typed; /* one word or two */
-    const char *meant; /* words of a command, maybe with an option; NULL: see hint */
-    const char *hint;  /* {FILE} is the first argument, or stays what it is when there is none */
+struct alias {
+    const char *typed;   /* one word or two */
+    const char *command; /* words of a command, maybe with an option; NULL: see hint */
+    const char *hint;    /* {FILE} is the first argument, or stays what it is when there is none */
 };
 
-static const struct guess guesses[] = {
+static const struct alias aliases[] = {
     {"start", "run", NULL},
     {"up", "run", NULL},
     {"daemon", "run", NULL},
@@ -133,24 +133,24 @@ static int match_words(const char *text, int argc, char **argv)
 }
 
 /* The longest that fits, unless a command has that name. */
-static const struct guess *find_guess(const struct gn_cli_command *commands, int argc, char **argv, int *words)
+static const struct alias *find_alias(const struct gn_cli_command *commands, int argc, char **argv, int *words)
 {
-    const struct guess *found = NULL;
+    const struct alias *found = NULL;
     int taken = 0;
     const bool command = gn_cli_find(commands, argc, argv, &taken) || (argc > 0 && gn_cli_group(commands, argv[0]));
     *words = command && taken == 0 ? 1 : taken; /* "kv" is a word of ours, "kv set" none */
-    for (size_t i = 0; i < GN_ARRAY_LEN(guesses); i++) {
-        const int n = match_words(guesses[i].typed, argc, argv);
+    for (size_t i = 0; i < GN_ARRAY_LEN(aliases); i++) {
+        const int n = match_words(aliases[i].typed, argc, argv);
         if (n > *words) {
             *words = n;
-            found = &guesses[i];
+            found = &aliases[i];
         }
     }
     return found;
 }
 
 /* Prints a hint with the arguments that were typed in place of its first names. */
-static int tell_hint(const struct guess *g, int argc, char **argv)
+static int report_hint(const struct alias *g, int argc, char **argv)
 {
     char text[1024];
     size_t len = 0;
@@ -173,11 +173,11 @@ static int tell_hint(const struct guess *g, int argc, char **argv)
     return gn_cli_fail(GN_EXIT_USAGE, "unknown command '%s'. %s", g->typed, text);
 }
 
-int gn_cli_guess(struct gn_cli_words *out, const struct gn_cli_command *commands, int argc, char **argv)
+int gn_cli_expand_alias(struct gn_cli_words *out, const struct gn_cli_command *commands, int argc, char **argv)
 {
-    static const struct guess group_help = {"", "help", NULL};
+    static const struct alias group_help = {"", "help", NULL};
     int words = 0;
-    const struct guess *g = find_guess(commands, argc, argv, &words);
+    const struct alias *g = find_alias(commands, argc, argv, &words);
     if (!g && argc >= 2 && strcmp(argv[1], "help") == 0 && gn_cli_group(commands, argv[0]) && words == 1) {
         g = &group_help; /* "sim help run" is "help sim run" */
         argv[1] = argv[0];
@@ -186,9 +186,9 @@ int gn_cli_guess(struct gn_cli_words *out, const struct gn_cli_command *commands
     *out = (struct gn_cli_words){.len = argc, .at = argv};
     if (!g)
         return -1;
-    if (!g->meant)
-        return tell_hint(g, argc - words, argv + words);
-    (void)snprintf(out->text, sizeof out->text, "%s", g->meant);
+    if (!g->command)
+        return report_hint(g, argc - words, argv + words);
+    (void)snprintf(out->text, sizeof out->text, "%s", g->command);
     out->len = 0;
     out->all[0] = out->text;
     out->at = out->all + 1;
@@ -198,18 +198,18 @@ int gn_cli_guess(struct gn_cli_words *out, const struct gn_cli_command *commands
     for (int i = words; i < argc && out->len < GN_CLI_WORDS_MAX; i++)
         out->at[out->len++] = argv[i];
     return argc - words > GN_CLI_WORDS_MAX - 4
-               ? gn_cli_fail(GN_EXIT_USAGE, "too many arguments for an alias. Use 'ghostnet %s' instead", g->meant)
+               ? gn_cli_fail(GN_EXIT_USAGE, "too many arguments for an alias. Use 'ghostnet %s' instead", g->command)
                : -1;
 }
 
-static void try_guesses(struct gn_similar *s)
+static void try_aliases(struct gn_similar *s)
 {
     const char *best = s->best;
-    for (size_t i = 0; i < GN_ARRAY_LEN(guesses); i++) {
-        if (guesses[i].meant)
-            gn_similar_try(s, guesses[i].typed);
+    for (size_t i = 0; i < GN_ARRAY_LEN(aliases); i++) {
+        if (aliases[i].command)
+            gn_similar_try(s, aliases[i].typed);
         if (s->best != best)
-            best = s->best = guesses[i].meant;
+            best = s->best = aliases[i].command;
     }
 }
 
@@ -218,7 +218,7 @@ const char *gn_cli_similar(const struct gn_cli_command *commands, const char *wo
     struct gn_similar s = gn_similar_to(word);
     for (const struct gn_cli_command *c = commands; c->name; c++)
         gn_similar_try(&s, c->name);
-    try_guesses(&s);
+    try_aliases(&s);
     return s.best;
 }
 
@@ -231,7 +231,7 @@ static bool has_option(const struct gn_cli_option *o, const char *name)
     return o && o->name;
 }
 
-static const char *guess_option(const struct gn_cli_command *command, const char *name)
+static const char *find_option_synonym(const struct gn_cli_command *command, const char *name)
 {
     static const char *const options[][2] = {
         {"port", "listen"},      {"address", "listen"},     {"bind", "listen"},     {"peer", "bootstrap"},
@@ -262,7 +262,7 @@ const char *gn_cli_similar_option(const struct gn_cli_command *command, const ch
         return NULL;
     memcpy(word, name, len);
     word[len] = '\0';
-    const char *other = guess_option(command, word);
+    const char *other = find_option_synonym(command, word);
     if (other)
         return other;
     struct gn_similar s = gn_similar_to(word);
@@ -271,7 +271,7 @@ const char *gn_cli_similar_option(const struct gn_cli_command *command, const ch
     return s.best;
 }
 
-const char *gn_cli_guess_dashes(const struct gn_cli_command *command, const char *argument)
+const char *gn_cli_mistyped_dashes(const struct gn_cli_command *command, const char *argument)
 {
     static const char *const dashes[] = {"\xe2\x80\x94", "\xe2\x80\x93",
                                          "-"}; /* long ones of text programs; one alone */

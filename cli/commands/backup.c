@@ -42,7 +42,7 @@ static int read_from_file(char out[PASSPHRASE_MAX], const char *path)
 }
 
 /* From the terminal itself, whatever stdin is, and without showing it. */
-static int ask_terminal(char out[PASSPHRASE_MAX], const char *question)
+static int prompt_passphrase(char out[PASSPHRASE_MAX], const char *prompt)
 {
     struct termios before;
     FILE *terminal = fopen("/dev/tty", "r+e");
@@ -56,7 +56,7 @@ static int ask_terminal(char out[PASSPHRASE_MAX], const char *question)
     quiet.c_lflag &= ~(tcflag_t)ECHO;
     (void)setvbuf(terminal, NULL, _IONBF, 0);
     (void)tcsetattr(fileno(terminal), TCSAFLUSH, &quiet);
-    (void)fputs(question, terminal);
+    (void)fputs(prompt, terminal);
     const bool good = read_line(out, terminal);
     (void)tcsetattr(fileno(terminal), TCSAFLUSH, &before);
     (void)fputc('\n', terminal);
@@ -64,30 +64,32 @@ static int ask_terminal(char out[PASSPHRASE_MAX], const char *question)
     return good ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_USAGE, "no passphrase was entered");
 }
 
-static int ask_for_new(char out[PASSPHRASE_MAX])
+static int prompt_new_passphrase(char out[PASSPHRASE_MAX])
 {
     char again[PASSPHRASE_MAX] = "";
-    int code = ask_terminal(out, "Backup passphrase: ");
+    int code = prompt_passphrase(out, "Backup passphrase: ");
     if (!code)
-        code = ask_terminal(again, "Repeat the passphrase: ");
+        code = prompt_passphrase(again, "Repeat the passphrase: ");
     if (!code && strcmp(out, again) != 0)
         code = gn_cli_fail(GN_EXIT_USAGE, "the passphrases do not match");
     sodium_memzero(again, sizeof again);
     return code;
 }
 
-static int take_passphrase(const struct gn_cli *cli, char out[PASSPHRASE_MAX], bool fresh)
+static int read_passphrase(const struct gn_cli *cli, char out[PASSPHRASE_MAX], bool is_new)
 {
     const char *file = gn_cli_value(cli, "passphrase-file");
-    int code = file ? read_from_file(out, file) : fresh ? ask_for_new(out) : ask_terminal(out, "Backup passphrase: ");
-    if (!code && fresh && strlen(out) < PASSPHRASE_MIN)
+    int code = file     ? read_from_file(out, file)
+               : is_new ? prompt_new_passphrase(out)
+                        : prompt_passphrase(out, "Backup passphrase: ");
+    if (!code && is_new && strlen(out) < PASSPHRASE_MIN)
         code = gn_cli_fail(GN_EXIT_USAGE, "the passphrase is too short: expected at least 8 bytes");
     return code;
 }
 
 /* ---- backup ------------------------------------------------------------------------------------------------------ */
 
-static int tell_saved(const struct gn_cli *cli, enum gn_err err, const char *why)
+static int report_saved(const struct gn_cli *cli, enum gn_err err, const char *why)
 {
     if (err)
         return gn_cli_fail(gn_cli_exit_of(err), "%s", why);
@@ -114,7 +116,7 @@ static int save_running(struct gn_cli *cli, const char *file, struct gn_slice pa
         if (!err)
             err = gn_backup_save(why, file, cli->data_dir, copies, passphrase);
         gn_backup_remove_copies(cli->data_dir);
-        code = tell_saved(cli, err, why);
+        code = report_saved(cli, err, why);
     }
     (void)close(folder);
     return code;
@@ -136,7 +138,7 @@ static int check_identity(const struct gn_cli *cli)
 }
 
 /* Told before somebody types a passphrase, and before a node is stopped for it. */
-static int check_place(const char *file)
+static int check_destination(const char *file)
 {
     char folder[PATH_MAX];
     const char *slash = strrchr(file, '/');
@@ -166,7 +168,7 @@ static int save_stopped(const struct gn_cli *cli, const char *file, struct gn_sl
                            file, gn_err_text(err));
     }
     gn_datadir_close(&dir);
-    return tell_saved(cli, err, why);
+    return report_saved(cli, err, why);
 }
 
 static int cmd_backup(struct gn_cli *cli)
@@ -176,11 +178,11 @@ static int cmd_backup(struct gn_cli *cli)
     const bool move = gn_cli_value(cli, "move") != NULL;
     if (gn_cli_require_data_dir(cli))
         return GN_EXIT_USAGE;
-    int code = check_place(file);
+    int code = check_destination(file);
     if (!code)
         code = check_identity(cli);
     if (!code)
-        code = take_passphrase(cli, passphrase, true);
+        code = read_passphrase(cli, passphrase, true);
     const bool running = !code && gn_cli_has_node(cli);
     const struct gn_slice secret = gn_slice_str(passphrase);
     if (!code && running && move)
@@ -225,7 +227,7 @@ static int cmd_restore(struct gn_cli *cli)
     char passphrase[PASSPHRASE_MAX] = "", why[GN_BACKUP_WHY_MAX];
     if (gn_cli_require_data_dir(cli))
         return GN_EXIT_USAGE;
-    int code = take_passphrase(cli, passphrase, false);
+    int code = read_passphrase(cli, passphrase, false);
     if (code)
         return code;
     const enum gn_err err = gn_backup_restore(why, cli->data_dir, cli->args[0], gn_slice_str(passphrase));

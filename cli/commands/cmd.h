@@ -28,7 +28,7 @@ bool gn_cli_has_node(struct gn_cli *cli);
  * code after telling the error. request->timeout_us 0: --timeout for the whole call, else `standard`, which for an
  * answer in pieces (on_line, on_bytes) counts since the last one. *body (may be NULL) is the parsed answer: json_decref
  * it. */
-int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_us standard,
+int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_us default_timeout,
                    struct gn_rpc_response *response, json_t **body);
 /* A request whose answer is lines without end (request->on_line): Ctrl-C ends it, and that is no error. */
 int gn_cli_listen(struct gn_cli *cli, struct gn_rpc_request *request);
@@ -38,21 +38,21 @@ void gn_cli_print_json(const json_t *value);
  * none for the command. */
 GN_MUST_CHECK enum gn_err gn_cli_end_line(struct gn_cli *cli);
 /* Stdout took no more, cli->write_error says why. Returns the exit code; of EPIPE that of success. */
-int gn_cli_tell_write_error(const struct gn_cli *cli);
+int gn_cli_report_write_error(const struct gn_cli *cli);
 
 /* Before stdin is read: no node, and the exit code after telling it; a terminal is told what is wanted and how to end
  * it. */
 int gn_cli_expect_stdin(struct gn_cli *cli, const char *what);
 /* A value that is the name of a file here was maybe meant to be what is in it: that is told. `command` reads it. */
-void gn_cli_tell_file(const struct gn_cli *cli, const char *value, const char *command);
+void gn_cli_warn_if_file_name(const struct gn_cli *cli, const char *value, const char *command);
 /* A value from an argument, or stdin for "-" or NULL. data is freed by the caller. At most `max` bytes, else told as an
  * error. Returns GN_EXIT_DONE or the exit code. */
 int gn_cli_read_value(uint8_t **data, size_t *len, const char *argument, size_t max);
 /* Converts a duration to seconds, rounded up, for a `timeout` query parameter. */
 unsigned long long gn_cli_whole_seconds(gn_time_us us);
-#define GN_CLI_LEFT_MAX 40U
+#define GN_CLI_EXPIRY_MAX 40U
 /* "3h 12m left" until `expires` (unix seconds); 0: "no end". */
-void gn_cli_show_left(char out[GN_CLI_LEFT_MAX], json_int_t expires);
+void gn_cli_format_expiry(char out[GN_CLI_EXPIRY_MAX], json_int_t expires);
 /* Text of many lines from a file, or stdin for "-", saved by any program (base/plain.h); the caller frees it. */
 int gn_cli_read_text(uint8_t **text, size_t *len, const char *path);
 const char *gn_cli_text(const json_t *object, const char *name);
@@ -86,7 +86,8 @@ int gn_cli_require_id(char id[GN_ID_TEXT_LEN + 1], const char *text, const char 
 char *gn_cli_trim(char *text);
 /* Fills id from a whole one, or from the first characters of one that is listed. Returns GN_EXIT_DONE, or the exit code
  * after telling the error. */
-int gn_cli_take_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const struct gn_cli_ids *among);
+int gn_cli_resolve_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text,
+                      const struct gn_cli_ids *among);
 
 /* Defaults, then --config or config.ini of the data folder, then flags. Returns GN_EXIT_DONE, or the exit code after
  * telling the error; `config` must be finished in both cases. */

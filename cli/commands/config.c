@@ -9,7 +9,7 @@
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"
 
-static int take_flag(struct gn_config *config, const struct gn_cli_option *option, const char *value)
+static int apply_flag(struct gn_config *config, const struct gn_cli_option *option, const char *value)
 {
     char why[GN_CONF_WHY_MAX], path[GN_CONF_PATH_MAX];
     enum gn_config_key key;
@@ -52,7 +52,7 @@ int gn_cli_load_config(struct gn_cli *cli, struct gn_config *config)
             return gn_cli_fail(GN_EXIT_FAILED, "%s", gn_err_text(err));
     }
     for (size_t i = 0; i < cli->given_len; i++) {
-        int code = take_flag(config, cli->given[i].option, cli->given[i].value);
+        int code = apply_flag(config, cli->given[i].option, cli->given[i].value);
         if (code)
             return code;
     }
@@ -73,7 +73,7 @@ static void print_check(const char *file, bool valid, char *report)
 }
 
 /* What a start would refuse though each value is right. */
-static enum gn_err check_together(const struct gn_config *config, const char *file, FILE *errors)
+static enum gn_err check_combinations(const struct gn_config *config, const char *file, FILE *errors)
 {
     char why[GN_WHY_MAX];
     enum gn_err err = GN_OK;
@@ -100,7 +100,7 @@ static int cmd_config_check(struct gn_cli *cli)
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     }
     enum gn_err err = gn_config_read_file(&config, file, errors);
-    if ((!err || err == GN_E_INVALID) && check_together(&config, file, errors))
+    if ((!err || err == GN_E_INVALID) && check_combinations(&config, file, errors))
         err = GN_E_INVALID;
     gn_config_fini(&config);
     if (errors != stderr)

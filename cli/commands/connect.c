@@ -8,33 +8,33 @@
 #include "cli/commands/ticket.h"
 #include "overlay/files/link.h"
 
-#define CONNECT_WITHIN GN_SECONDS(30) /* the node gives up after 25 s by itself */
+#define CONNECT_TIMEOUT GN_SECONDS(30) /* the node gives up after 25 s by itself */
 
-struct reaching {
+struct connect_state {
     struct gn_cli *cli;
     json_t *result;
-    bool any; /* step was printed */
+    bool steps_printed; /* step was printed */
 };
 
-static void print_step(struct reaching *r, const json_t *step)
+static void print_step(struct connect_state *r, const json_t *step)
 {
     const char *relay = gn_cli_text(step, "relay"), *address = gn_cli_text(step, "address");
     const char *why = gn_cli_text(step, "why");
-    char place[96] = "";
+    char address_text[96] = "";
     if (*relay)
-        (void)snprintf(place, sizeof place, "relay %.8s %s", relay, address);
+        (void)snprintf(address_text, sizeof address_text, "relay %.8s %s", relay, address);
     else
-        (void)snprintf(place, sizeof place, "%s", address);
-    if (!r->any)
+        (void)snprintf(address_text, sizeof address_text, "%s", address);
+    if (!r->steps_printed)
         (void)printf("%9s  %-36s  %s\n", "at ms", "address", "event");
-    r->any = true;
-    (void)printf("%9.1f  %-36s  %s%s%s\n", gn_cli_number(step, "at_ms"), *place ? place : "-",
+    r->steps_printed = true;
+    (void)printf("%9.1f  %-36s  %s%s%s\n", gn_cli_number(step, "at_ms"), *address_text ? address_text : "-",
                  gn_cli_text(step, "text"), *why ? ": " : "", why);
 }
 
 static enum gn_err on_line(void *data, struct gn_slice line)
 {
-    struct reaching *r = data;
+    struct connect_state *r = data;
     json_t *event = json_loadb((const char *)line.data, line.len, 0, NULL);
     json_t *step = json_object_get(event, "step"), *result = json_object_get(event, "result");
     if (step && r->cli->json)
@@ -47,7 +47,7 @@ static enum gn_err on_line(void *data, struct gn_slice line)
     return gn_cli_end_line(r->cli);
 }
 
-static void print_connected(const struct reaching *r)
+static void print_connected(const struct connect_state *r)
 {
     const json_t *relay = json_object_get(r->result, "relay"), *rtt = json_object_get(r->result, "rtt_ms");
     char round_trip[48] = "";
@@ -57,7 +57,7 @@ static void print_connected(const struct reaching *r)
     }
     if (json_is_number(rtt))
         (void)snprintf(round_trip, sizeof round_trip, ", round trip %.2f ms", json_number_value(rtt));
-    if (r->any)
+    if (r->steps_printed)
         (void)printf("\n");
     if (json_is_object(relay)) {
         (void)printf("%s reached through relay %s@%s%s\n", gn_cli_text(r->result, "id"), gn_cli_text(relay, "id"),
@@ -73,11 +73,11 @@ static void print_connected(const struct reaching *r)
 }
 
 /* Of an id that the node knows the first characters are enough. */
-static int take_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char **peer)
+static int resolve_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char **peer)
 {
     if (strpbrk(*peer, ":@"))
         return GN_EXIT_DONE;
-    int code = gn_cli_take_id(cli, id, *peer, &gn_cli_peer_ids);
+    int code = gn_cli_resolve_id(cli, id, *peer, &gn_cli_peer_ids);
     *peer = id;
     return code;
 }
@@ -88,13 +88,13 @@ static int cmd_connect(struct gn_cli *cli)
     char link[GN_FILE_LINK_MAX + 1U];
     const char *peer = gn_cli_trim(cli->args[0]);
     const bool explain = gn_cli_value(cli, "explain") != NULL;
-    struct reaching r = {.cli = cli};
+    struct connect_state r = {.cli = cli};
     struct gn_file_link parsed;
     if (gn_cli_is_link(peer) && gn_file_link_parse(&parsed, peer, strlen(peer)) == GN_OK) {
         gn_file_link_print(link, &parsed);
         peer = link;
     }
-    int code = take_peer(cli, id, &peer);
+    int code = resolve_peer(cli, id, &peer);
     if (code)
         return code;
     if (cli->timeout_us)
@@ -114,7 +114,7 @@ static int cmd_connect(struct gn_cli *cli)
         rpc_request.on_line = on_line;
         rpc_request.data = &r;
     }
-    code = gn_cli_request(cli, &rpc_request, CONNECT_WITHIN, NULL, explain ? NULL : &r.result);
+    code = gn_cli_request(cli, &rpc_request, CONNECT_TIMEOUT, NULL, explain ? NULL : &r.result);
     free(body);
     if (!code && r.result)
         print_connected(&r);

@@ -8,10 +8,10 @@
 #include "cli/commands/ticket.h"
 #include "cli/commands/value.h"
 
-#define REPUBLISH_WITHIN GN_SECONDS(60)
+#define REPUBLISH_TIMEOUT GN_SECONDS(60)
 
 /* "ID" or "ID@HOST:PORT": connects first in the second case. Fills `id`. */
-static int take_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text)
+static int resolve_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text)
 {
     struct gn_id parsed;
     size_t len = strcspn(text, "@");
@@ -21,7 +21,7 @@ static int take_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char
             "invalid peer '%.80s': expected ID@HOST:PORT. If you do not know the id, use 'ghostnet connect %.80s'",
             text, text);
     if (text[len] == '\0')
-        return gn_cli_take_id(cli, id, text, &gn_cli_peer_ids);
+        return gn_cli_resolve_id(cli, id, text, &gn_cli_peer_ids);
     if (gn_id_parse(&parsed, text, len))
         return gn_cli_reject_id("peer id", text, len, "");
     gn_id_print(id, &parsed);
@@ -43,7 +43,7 @@ static int cmd_ping(struct gn_cli *cli)
 {
     char id[GN_ID_TEXT_LEN + 1], target[128];
     json_t *pong = NULL;
-    int code = take_peer(cli, id, gn_cli_trim(cli->args[0]));
+    int code = resolve_peer(cli, id, gn_cli_trim(cli->args[0]));
     if (code)
         return code;
     (void)snprintf(target, sizeof target, "/v1/peers/%s/ping", id);
@@ -74,13 +74,13 @@ const struct gn_cli_command gn_cli_cmd_ping = {
 
 /* ---- find ------------------------------------------------------------------------------------------------------ */
 
-struct finding {
+struct find_state {
     struct gn_cli *cli;
     json_t *result;
     bool header;
 };
 
-static void print_hop(struct finding *f, const json_t *hop)
+static void print_hop(struct find_state *f, const json_t *hop)
 {
     const json_t *rtt = json_object_get(hop, "rtt_ms");
     char text[24] = "-";
@@ -98,7 +98,7 @@ static void print_hop(struct finding *f, const json_t *hop)
 
 static enum gn_err on_line(void *data, struct gn_slice line)
 {
-    struct finding *f = data;
+    struct find_state *f = data;
     json_t *event = json_loadb((const char *)line.data, line.len, 0, NULL);
     json_t *hop = json_object_get(event, "hop");
     json_t *result = json_object_get(event, "result");
@@ -112,7 +112,7 @@ static enum gn_err on_line(void *data, struct gn_slice line)
     return gn_cli_end_line(f->cli);
 }
 
-static void print_found(struct finding *f)
+static void print_found(struct find_state *f)
 {
     json_t *peer = NULL;
     size_t i = 0;
@@ -141,7 +141,7 @@ static void print_found(struct finding *f)
 
 static int cmd_find(struct gn_cli *cli)
 {
-    struct finding f = {.cli = cli};
+    struct find_state f = {.cli = cli};
     char body[256], target[GN_ID_TEXT_LEN + 1];
     const char *want = gn_cli_value(cli, "want");
     if (gn_cli_require_id(target, cli->args[0], "id or key"))
@@ -215,7 +215,7 @@ static int cmd_put(struct gn_cli *cli)
         gn_cli_print_stored(cli, answer);
     json_decref(answer);
     if (cli->args_len)
-        gn_cli_tell_file(cli, cli->args[0], "put");
+        gn_cli_warn_if_file_name(cli, cli->args[0], "put");
     return GN_EXIT_DONE;
 }
 
@@ -293,14 +293,14 @@ static int print_republished(struct gn_cli *cli, const json_t *answer)
 
 static int cmd_republish(struct gn_cli *cli)
 {
-    gn_time_us within = cli->timeout_us ? cli->timeout_us : REPUBLISH_WITHIN;
+    gn_time_us timeout = cli->timeout_us ? cli->timeout_us : REPUBLISH_TIMEOUT;
     char target[64];
     json_t *answer = NULL;
-    (void)snprintf(target, sizeof target, "/v1/dht/republish?timeout=%llu", gn_cli_whole_seconds(within));
+    (void)snprintf(target, sizeof target, "/v1/dht/republish?timeout=%llu", gn_cli_whole_seconds(timeout));
     /* The node's own word comes first: it knows how far it got. */
     struct gn_rpc_request request = {
-        .method = "POST", .target = target, .timeout_us = gn_time_add(within, GN_SECONDS(3))};
-    int code = gn_cli_request(cli, &request, within, NULL, &answer);
+        .method = "POST", .target = target, .timeout_us = gn_time_add(timeout, GN_SECONDS(3))};
+    int code = gn_cli_request(cli, &request, timeout, NULL, &answer);
     if (code)
         return code;
     code = print_republished(cli, answer);

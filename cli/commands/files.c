@@ -17,23 +17,23 @@
 #include "cli/term/table.h"
 #include "overlay/files/link.h"
 
-#define TRIES 3U                       /* to read what others drop as soon as they have read it */
-#define NAME_SHOWN 256U                /* bytes of a name */
-#define WHY_SHOWN 320U                 /* bytes of a reason */
-#define QUIET_TOO_LONG GN_SECONDS(120) /* no progress at all for so long */
-#define SEARCH_TOLD GN_SECONDS(8)      /* without a terminal, and when the node has not said why by then */
+#define STDOUT_ATTEMPTS 3U                /* to read what others drop as soon as they have read it */
+#define NAME_SHOWN 256U                   /* bytes of a name */
+#define WHY_SHOWN 320U                    /* bytes of a reason */
+#define IDLE_TIMEOUT GN_SECONDS(120)      /* no progress at all for so long */
+#define SEARCH_NOTICE_DELAY GN_SECONDS(8) /* without a terminal, and when the node has not said why by then */
 
 /* A request whose answer is a stream of progress and one result. */
-struct streaming {
+struct progress_stream {
     struct gn_cli *cli;
     struct gn_progress bar;
-    bool search_told;
+    bool search_reported;
     char why[WHY_SHOWN]; /* told last */
     json_t *result;
 };
 
 /* No peer that has it is there, or none any more: the node goes on looking. */
-static void show_search(struct streaming *s, const char *name, const json_t *p)
+static void show_search(struct progress_stream *s, const char *name, const json_t *p)
 {
     char text[NAME_SHOWN + WHY_SHOWN], why[WHY_SHOWN];
     const bool begun = gn_cli_number(p, "have") > 0;
@@ -45,13 +45,13 @@ static void show_search(struct streaming *s, const char *name, const json_t *p)
     }
     (void)snprintf(text, sizeof text, "searching for a peer that has %s%s", begun ? "the rest of " : "", name);
     gn_progress_wait(&s->bar, text);
-    if (s->bar.on || *s->why || s->search_told || gn_os_clock_now() - s->bar.began < SEARCH_TOLD)
+    if (s->bar.on || *s->why || s->search_reported || gn_os_clock_now() - s->bar.began < SEARCH_NOTICE_DELAY)
         return;
-    s->search_told = true;
+    s->search_reported = true;
     gn_cli_say(s->cli, "%s", text);
 }
 
-static void show_transfer(struct streaming *s, const char *name, const json_t *p)
+static void show_transfer(struct progress_stream *s, const char *name, const json_t *p)
 {
     const double have = gn_cli_number(p, "have"), size = gn_cli_number(p, "size");
     if (strcmp(gn_cli_text(p, "state"), "searching") == 0)
@@ -64,7 +64,7 @@ static void show_transfer(struct streaming *s, const char *name, const json_t *p
 
 static enum gn_err on_line(void *data, struct gn_slice line)
 {
-    struct streaming *s = data;
+    struct progress_stream *s = data;
     json_t *event = json_loadb((const char *)line.data, line.len, 0, NULL);
     json_t *p = json_object_get(event, "progress");
     json_t *result = json_object_get(event, "result");
@@ -87,7 +87,7 @@ static enum gn_err on_line(void *data, struct gn_slice line)
 /* Posts `body` (released) and waits for the result; progress on the terminal. */
 static int post_stream(struct gn_cli *cli, const char *target, json_t *body, json_t **result)
 {
-    struct streaming s = {.cli = cli};
+    struct progress_stream s = {.cli = cli};
     char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
     json_decref(body);
     *result = NULL;
@@ -103,7 +103,7 @@ static int post_stream(struct gn_cli *cli, const char *target, json_t *body, jso
                                      .on_line = on_line,
                                      .data = &s};
     cli->bar = &s.bar;
-    int code = gn_cli_request(cli, &request, QUIET_TOO_LONG, NULL, NULL);
+    int code = gn_cli_request(cli, &request, IDLE_TIMEOUT, NULL, NULL);
     cli->bar = NULL;
     gn_progress_end(&s.bar);
     free(text);
@@ -204,11 +204,12 @@ const struct gn_cli_command gn_cli_cmd_share = {
 static int target_path(struct gn_cli *cli, char out[PATH_MAX])
 {
     struct stat st;
-    const char *wanted = gn_cli_value(cli, "output");
-    const char *behind = !wanted && cli->args_len > 1 ? cli->args[1] : NULL;
-    int code = gn_cli_absolute(out, wanted ? wanted : behind ? behind : ".");
+    const char *output = gn_cli_value(cli, "output");
+    const char *positional = !output && cli->args_len > 1 ? cli->args[1] : NULL;
+    int code = gn_cli_absolute(out, output ? output : positional ? positional : ".");
     const size_t len = code ? 0 : strlen(out);
-    if (behind && len > 0 && len < PATH_MAX - 1U && out[len - 1] != '/' && stat(out, &st) == 0 && S_ISDIR(st.st_mode))
+    if (positional && len > 0 && len < PATH_MAX - 1U && out[len - 1] != '/' && stat(out, &st) == 0 &&
+        S_ISDIR(st.st_mode))
         memcpy(out + len, "/", 2);
     return code;
 }
@@ -225,7 +226,7 @@ static enum gn_err on_bytes(void *data, struct gn_slice bytes)
 }
 
 /* Is it whole on this node already, and a folder? */
-static int check_whole_here(struct gn_cli *cli, bool *here, bool *folder, const char *root)
+static int check_local_copy(struct gn_cli *cli, bool *here, bool *folder, const char *root)
 {
     json_t *answer = NULL, *file = NULL;
     size_t i = 0;
@@ -249,22 +250,22 @@ static int fetch_into_node(struct gn_cli *cli, bool *here, bool *folder, const c
 {
     json_t *done = NULL;
     bool now = false;
-    int code = check_whole_here(cli, here, folder, root);
+    int code = check_local_copy(cli, here, folder, root);
     if (!code && !*here)
         code = post_stream(cli, "/v1/transfers", json_pack("{s:s}", "link", link), &done);
     json_decref(done);
     if (!code && !*here) /* a link that was cut does not say that it is of a folder */
-        code = check_whole_here(cli, &now, folder, root);
+        code = check_local_copy(cli, &now, folder, root);
     return code;
 }
 
 /* Another command that wrote the same file may have been quicker. */
 static int delete_if_there(struct gn_cli *cli, const char *target, int code)
 {
-    cli->may_miss = true;
+    cli->allow_not_found = true;
     int dropped =
         gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target}, GN_SECONDS(10), NULL, NULL);
-    cli->may_miss = false;
+    cli->allow_not_found = false;
     return code || dropped == GN_EXIT_NOT_FOUND ? code : dropped;
 }
 
@@ -280,7 +281,7 @@ static int fetch_to_stdout(struct gn_cli *cli, const struct gn_file_link *link, 
         return gn_cli_fail(GN_EXIT_USAGE, is_folder);
     gn_id_print(root, &link->root);
     (void)snprintf(target, sizeof target, "/v1/files/%s", root);
-    for (unsigned more = TRIES; code == GN_EXIT_NOT_FOUND && more-- > 0;) {
+    for (unsigned more = STDOUT_ATTEMPTS; code == GN_EXIT_NOT_FOUND && more-- > 0;) {
         code = fetch_into_node(cli, &here, &folder, root, text);
         if (code)
             return code;
@@ -288,10 +289,10 @@ static int fetch_to_stdout(struct gn_cli *cli, const struct gn_file_link *link, 
             code = gn_cli_fail(GN_EXIT_USAGE, is_folder);
             break;
         }
-        cli->may_miss = more > 0;
+        cli->allow_not_found = more > 0;
         struct gn_rpc_request get = {.method = "GET", .target = target, .on_bytes = on_bytes, .data = cli};
-        code = gn_cli_request(cli, &get, QUIET_TOO_LONG, NULL, NULL);
-        cli->may_miss = false;
+        code = gn_cli_request(cli, &get, IDLE_TIMEOUT, NULL, NULL);
+        cli->allow_not_found = false;
     }
     return here ? code : delete_if_there(cli, target, code);
 }
@@ -336,13 +337,13 @@ static int cmd_fetch(struct gn_cli *cli)
     char path[PATH_MAX], size[GN_UNITS_TEXT_MAX], text[GN_FILE_LINK_MAX + 1U];
     json_t *done = NULL;
     struct gn_file_link link;
-    const char *wanted = gn_cli_value(cli, "output") ? gn_cli_value(cli, "output")
+    const char *output = gn_cli_value(cli, "output") ? gn_cli_value(cli, "output")
                          : cli->args_len > 1         ? cli->args[1]
                                                      : NULL;
     int code = read_link(cli, &link, text);
     if (code)
         return code;
-    if (wanted && strcmp(wanted, "-") == 0)
+    if (output && strcmp(output, "-") == 0)
         return fetch_to_stdout(cli, &link, text);
     code = target_path(cli, path);
     if (!code)
@@ -426,7 +427,7 @@ static int delete_one(struct gn_cli *cli, const char *target)
 static int unshare_file(struct gn_cli *cli, const char *which)
 {
     char target[128], root[GN_ID_TEXT_LEN + 1] = "";
-    int code = gn_cli_take_id(cli, root, which, &gn_cli_file_ids);
+    int code = gn_cli_resolve_id(cli, root, which, &gn_cli_file_ids);
     (void)snprintf(target, sizeof target, "/v1/files/%.52s", root);
     return code ? code : delete_one(cli, target);
 }
@@ -434,11 +435,11 @@ static int unshare_file(struct gn_cli *cli, const char *which)
 /* All fetches of this root that go on. */
 static int cancel_transfers(struct gn_cli *cli, const char *which)
 {
-    static const char *const over[] = {"done", "failed", "cancelled"};
+    static const char *const final_states[] = {"done", "failed", "cancelled"};
     char target[64], root[GN_ID_TEXT_LEN + 1] = "";
     json_t *answer = NULL, *transfer = NULL;
     size_t i = 0, found = 0;
-    int code = gn_cli_take_id(cli, root, which, &gn_cli_file_ids);
+    int code = gn_cli_resolve_id(cli, root, which, &gn_cli_file_ids);
     if (!code)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/transfers"}, GN_SECONDS(10),
                               NULL, &answer);
@@ -446,8 +447,8 @@ static int cancel_transfers(struct gn_cli *cli, const char *which)
     {
         const char *state = gn_cli_text(transfer, "state");
         bool ended = false;
-        for (size_t k = 0; k < GN_ARRAY_LEN(over); k++)
-            ended |= strcmp(state, over[k]) == 0;
+        for (size_t k = 0; k < GN_ARRAY_LEN(final_states); k++)
+            ended |= strcmp(state, final_states[k]) == 0;
         if (code || ended || strcmp(gn_cli_text(transfer, "root"), root) != 0)
             continue;
         (void)snprintf(target, sizeof target, "/v1/transfers/%.0f", gn_cli_number(transfer, "id"));

@@ -131,9 +131,9 @@ static int help_completion(const struct gn_cli *cli)
 }
 
 /* Other words for a command have its help. -1: go on; else the exit code. */
-static int take_other_words(struct gn_cli *cli, struct gn_cli_words *words)
+static int expand_topic_alias(struct gn_cli *cli, struct gn_cli_words *words)
 {
-    int code = gn_cli_guess(words, cli->commands, cli->args_len, cli->args);
+    int code = gn_cli_expand_alias(words, cli->commands, cli->args_len, cli->args);
     cli->args = words->at;
     cli->args_len = words->len;
     for (int i = 0; i < words->len; i++)
@@ -161,7 +161,7 @@ static int cmd_help(struct gn_cli *cli)
         return help_completion(cli);
     if (cli->args_len == 1 && strcmp(cli->args[0], SETTINGS) == 0)
         return help_settings(cli);
-    int code = take_other_words(cli, &typed);
+    int code = expand_topic_alias(cli, &typed);
     if (code >= 0)
         return code;
     const struct gn_cli_command *c = gn_cli_find(cli->commands, cli->args_len, cli->args, &words);

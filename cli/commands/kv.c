@@ -74,7 +74,7 @@ static int if_version(struct gn_cli *cli, struct gn_http_header *header, char et
     return GN_EXIT_DONE;
 }
 
-static int kv_written(struct gn_cli *cli, json_t *answer, bool deleted)
+static int print_written(struct gn_cli *cli, json_t *answer, bool deleted)
 {
     if (cli->json)
         gn_cli_print_json(answer);
@@ -188,11 +188,11 @@ static int cmd_kv_put(struct gn_cli *cli)
     int code = put_key(cli, cli->args[0], cli->args_len > 1 ? cli->args[1] : NULL, &answer);
     if (code)
         return code;
-    code = kv_written(cli, answer, false);
+    code = print_written(cli, answer, false);
     if (cli->args_len > 1) {
         char command[96];
         (void)snprintf(command, sizeof command, "kv put %.80s", cli->args[0]);
-        gn_cli_tell_file(cli, cli->args[1], command);
+        gn_cli_warn_if_file_name(cli, cli->args[1], command);
     }
     return code;
 }
@@ -246,7 +246,7 @@ static int cmd_kv_get(struct gn_cli *cli)
         const char *value = cli->given[i - 1].value;
         if (strcmp(cli->given[i - 1].option->name, "space") != 0 || !gn_cli_is_ticket(value))
             continue;
-        code = gn_cli_ticket(&ticket, value);
+        code = gn_cli_read_ticket(&ticket, value);
         cli->given[i - 1].value = ticket;
     }
     if (!code)
@@ -289,7 +289,7 @@ static int cmd_kv_del(struct gn_cli *cli)
     struct gn_rpc_request request = {
         .method = "DELETE", .target = target.text, .headers = &header, .headers_len = headers};
     code = gn_cli_request(cli, &request, GN_CLI_LOOKUP_TIMEOUT * 2, NULL, &answer);
-    return code ? code : kv_written(cli, answer, true);
+    return code ? code : print_written(cli, answer, true);
 }
 
 static const struct gn_cli_option kv_del_options[] = {
@@ -313,13 +313,13 @@ const struct gn_cli_command gn_cli_cmd_kv_del = {
 /* list NULL: for programs, in a form that does not change. */
 static void print_key(const struct gn_cli *cli, struct gn_listing *list, const json_t *entry)
 {
-    char key[KEY_SHOWN], left[GN_CLI_LEFT_MAX], version[32], bytes[GN_UNITS_TEXT_MAX];
+    char key[KEY_SHOWN], left[GN_CLI_EXPIRY_MAX], version[32], bytes[GN_UNITS_TEXT_MAX];
     if (cli->json) {
         gn_cli_print_json(entry);
         return;
     }
     gn_cli_sanitize(key, sizeof key, gn_cli_text(entry, "key")); /* other members choose names, too */
-    gn_cli_show_left(left, json_integer_value(json_object_get(entry, "expires")));
+    gn_cli_format_expiry(left, json_integer_value(json_object_get(entry, "expires")));
     if (list) {
         (void)snprintf(version, sizeof version, "%.0f", gn_cli_number(entry, "version"));
         gn_units_show_size(bytes, (uint64_t)gn_cli_number(entry, "size"));

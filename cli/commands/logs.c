@@ -7,7 +7,7 @@
 #include "cli/commands/cmd.h"
 #include "rpc/json/json.h"
 
-struct reading {
+struct log_reader {
     struct gn_cli *cli;
     enum gn_log_level level;
     bool follow;
@@ -37,7 +37,7 @@ static void print_line(const json_t *line)
 
 static enum gn_err on_line(void *data, struct gn_slice line)
 {
-    struct reading *r = data;
+    struct log_reader *r = data;
     json_t *event = json_loadb((const char *)line.data, line.len, 0, NULL);
     const json_t *what = json_object_get(event, "data");
     enum gn_log_level level = GN_LOG_INFO;
@@ -54,14 +54,14 @@ static enum gn_err on_line(void *data, struct gn_slice line)
     const enum gn_err err = gn_cli_end_line(r->cli);
     if (err || is_log || r->follow)
         return err;
-    r->cli->enough = true; /* something else comes first when all lines that there were are told */
+    r->cli->stream_complete = true; /* something else comes first when all lines that there were are told */
     return GN_E_CANCELLED;
 }
 
 static int cmd_logs(struct gn_cli *cli)
 {
     const char *level = gn_cli_value(cli, "level");
-    struct reading r = {.cli = cli, .level = GN_LOG_INFO, .follow = gn_cli_value(cli, "follow") != NULL};
+    struct log_reader r = {.cli = cli, .level = GN_LOG_INFO, .follow = gn_cli_value(cli, "follow") != NULL};
     struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
     struct gn_rpc_request request = {
         .method = "GET", .target = "/v1/events", .headers = &accept, .headers_len = 1, .on_line = on_line, .data = &r};

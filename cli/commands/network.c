@@ -11,7 +11,7 @@
 #include "base/os_random.h"
 #include "cli/commands/cmd.h"
 
-#define STANDARD_FILE "network.key"
+#define DEFAULT_FILE "network.key"
 #define KEY_LEN (GN_ID_TEXT_LEN + 1U) /* 256 random bits as text, and a line feed */
 
 static bool write_all(int fd, const char *text, size_t len)
@@ -80,7 +80,7 @@ static void print_written_path(const struct gn_cli *cli, const char *path)
 
 static int cmd_network_new_key(struct gn_cli *cli)
 {
-    const char *path = cli->args_len > 0 ? cli->args[0] : STANDARD_FILE;
+    const char *path = cli->args_len > 0 ? cli->args[0] : DEFAULT_FILE;
     struct gn_id random;
     char key[KEY_LEN + 1U];
     if (gn_os_random_fill(random.b, sizeof random.b))

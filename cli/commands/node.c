@@ -12,7 +12,7 @@
 #include "node/daemon/run.h"
 #include "node/system/os_datadir.h"
 
-#define STOP_LOOK_US 20000U /* how often `stop` looks whether the node has ended */
+#define STOP_POLL_US 20000U /* how often `stop` looks whether the node has ended */
 
 /* What only a person can mend has a code of its own: service managers do not try it again (packaging/systemd). What may
  * pass is GN_EXIT_FAILED: a port in use, a full disk, a file or group that is not there yet, a folder in use. */
@@ -21,14 +21,14 @@ static int exit_of_run(enum gn_err err)
     static const struct {
         enum gn_err err;
         int code;
-    } lasting[] = {
+    } permanent[] = {
         {GN_OK, GN_EXIT_DONE},           {GN_E_INVALID, GN_EXIT_USAGE},      {GN_E_LIMIT, GN_EXIT_USAGE},
         {GN_E_REFUSED, GN_EXIT_REFUSED}, {GN_E_PERMISSION, GN_EXIT_REFUSED}, {GN_E_VERSION, GN_EXIT_REFUSED},
         {GN_E_CORRUPT, GN_EXIT_REFUSED},
     };
-    for (size_t i = 0; i < GN_ARRAY_LEN(lasting); i++)
-        if (lasting[i].err == err)
-            return lasting[i].code;
+    for (size_t i = 0; i < GN_ARRAY_LEN(permanent); i++)
+        if (permanent[i].err == err)
+            return permanent[i].code;
     return GN_EXIT_FAILED;
 }
 
@@ -83,7 +83,7 @@ static int cmd_stop(struct gn_cli *cli)
         if (gn_os_clock_now() > until)
             return gn_cli_fail(GN_EXIT_TIMEOUT,
                                "timed out waiting for the node (pid %ld) to stop. Check the node's log", (long)pid);
-        (void)usleep(STOP_LOOK_US);
+        (void)usleep(STOP_POLL_US);
     }
     gn_cli_say(cli, "stopped");
     return GN_EXIT_DONE;
@@ -117,7 +117,7 @@ static void print_clock(const json_t *clock)
 }
 
 /* How others reach the node, and what would make it better. */
-static void print_reached(const json_t *nat)
+static void print_reachability(const json_t *nat)
 {
     static const char *const words[][2] = {
         {"public", "public"},
@@ -162,7 +162,7 @@ static int cmd_status(struct gn_cli *cli)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/nat"}, GN_SECONDS(5), NULL,
                               &nat);
     if (!code && !cli->json) {
-        cli->may_miss = true; /* a node of an older version has none */
+        cli->allow_not_found = true; /* a node of an older version has none */
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/limits"}, GN_SECONDS(5),
                               NULL, &limits);
         code = code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
@@ -183,7 +183,7 @@ static int cmd_status(struct gn_cli *cli)
     gn_cli_print_addresses(json_object_get(info, "listen"));
     (void)printf("addresses    ");
     gn_cli_print_addresses(json_object_get(info, "external"));
-    print_reached(nat);
+    print_reachability(nat);
     json_decref(nat);
     (void)printf("api          %s\ndata folder  %s\nrunning      for %s, pid %.0f, version %s\n"
                  "peers        %.0f known, %.0f connected\nrecords      %.0f, %s\nfiles        %.0f\ntraffic      %s "

@@ -19,12 +19,12 @@
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"
 
-#define START_WITHIN GN_MS(300)     /* from the start of a node until it has its folder: no user should notice */
-#define ID_WITHIN GN_SECONDS(2)     /* the same for `id`, which is asked for where a node was just started */
-#define READY_WITHIN GN_SECONDS(10) /* until it listens */
-#define JOIN_WITHIN GN_SECONDS(5)   /* until it knows others */
+#define START_GRACE GN_MS(300)       /* from the start of a node until it has its folder: no user should notice */
+#define ID_START_GRACE GN_SECONDS(2) /* the same for `id`, which is asked for where a node was just started */
+#define READY_TIMEOUT GN_SECONDS(10) /* until it listens */
+#define JOIN_TIMEOUT GN_SECONDS(5)   /* until it knows others */
 #define TEXT_MAX ((size_t)64 << 20)
-#define START_LOOK_US 20000U /* how often a node that is starting is asked */
+#define START_POLL_US 20000U /* how often a node that is starting is asked */
 
 static enum gn_err new_client(struct gn_rpc_client **out, const struct gn_cli *cli)
 {
@@ -72,7 +72,7 @@ static const char *continuation_hint(const struct gn_cli *cli)
     return is_command(cli, "fetch") ? ". The node continues the download in the background; see 'ghostnet files'" : "";
 }
 
-int gn_cli_tell_write_error(const struct gn_cli *cli)
+int gn_cli_report_write_error(const struct gn_cli *cli)
 {
     __fpurge(stdout); /* it would fail again at the end */
     clearerr(stdout);
@@ -87,7 +87,7 @@ static int report_request_error(struct gn_cli *cli, enum gn_err err, const struc
     if (cli->bar)
         gn_progress_end(cli->bar);
     if (cli->write_error)
-        return gn_cli_tell_write_error(cli);
+        return gn_cli_report_write_error(cli);
     if (gn_rpc_client_interrupted(cli->client) && cli->listening)
         return GN_EXIT_INTERRUPTED;
     if (gn_rpc_client_interrupted(cli->client))
@@ -113,8 +113,8 @@ static int report_request_error(struct gn_cli *cli, enum gn_err err, const struc
  * `run --bootstrap $(ghostnet id)`: the program that was started first may not even have its folder then. */
 static bool may_node_be_starting(const struct gn_cli *cli, gn_time_us waited)
 {
-    const gn_time_us patience = is_command(cli, "id") ? ID_WITHIN : START_WITHIN;
-    return waited < READY_WITHIN && (waited < patience || gn_datadir_is_locked(cli->data_dir));
+    const gn_time_us grace = is_command(cli, "id") ? ID_START_GRACE : START_GRACE;
+    return waited < READY_TIMEOUT && (waited < grace || gn_datadir_is_locked(cli->data_dir));
 }
 
 /* A node that has just started may have known no peer to ask yet. Waits until it has joined; false: it is no such node.
@@ -124,18 +124,18 @@ static bool wait_for_first_join(const struct gn_cli *cli)
     struct gn_rpc_client *client = NULL;
     struct gn_rpc_response response;
     const struct gn_rpc_request request = {.method = "GET", .target = "/v1/node", .timeout_us = GN_SECONDS(2)};
-    bool ready = false, young = new_client(&client, cli) == GN_OK;
-    while (young && !ready) {
-        young = gn_rpc_call(client, &response, &request) == GN_OK;
-        json_t *node = young ? json_loadb((const char *)response.body.data, response.body.len, 0, NULL) : NULL;
+    bool ready = false, just_started = new_client(&client, cli) == GN_OK;
+    while (just_started && !ready) {
+        just_started = gn_rpc_call(client, &response, &request) == GN_OK;
+        json_t *node = just_started ? json_loadb((const char *)response.body.data, response.body.len, 0, NULL) : NULL;
         ready = json_is_true(json_object_get(node, "ready"));
-        young = json_is_object(node) && gn_cli_number(node, "uptime_ms") * 1000 < JOIN_WITHIN;
+        just_started = json_is_object(node) && gn_cli_number(node, "uptime_ms") * 1000 < JOIN_TIMEOUT;
         json_decref(node);
-        if (young && !ready)
-            (void)usleep(START_LOOK_US);
+        if (just_started && !ready)
+            (void)usleep(START_POLL_US);
     }
     gn_rpc_client_free(client);
-    return young;
+    return just_started;
 }
 
 static enum gn_err call_node(struct gn_cli *cli, struct gn_rpc_request *request, struct gn_rpc_response *response)
@@ -147,11 +147,11 @@ static enum gn_err call_node(struct gn_cli *cli, struct gn_rpc_request *request,
         if (err != GN_E_UNREACHABLE || !gn_rpc_client_no_node(cli->client) || !may_node_be_starting(cli, waited) ||
             (request->timeout_us && waited > request->timeout_us))
             return err;
-        (void)usleep(START_LOOK_US);
+        (void)usleep(START_POLL_US);
     }
 }
 
-int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_us standard,
+int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_us default_timeout,
                    struct gn_rpc_response *response, json_t **body)
 {
     struct gn_rpc_response own;
@@ -164,14 +164,14 @@ int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_u
     if (request->timeout_us == 0)
         request->timeout_us = cli->timeout_us;
     if (request->timeout_us == 0)
-        *(request->on_line || request->on_bytes ? &request->idle_timeout_us : &request->timeout_us) = standard;
+        *(request->on_line || request->on_bytes ? &request->idle_timeout_us : &request->timeout_us) = default_timeout;
     request->interruptible = true;
     enum gn_err err = call_node(cli, request, response);
     if (err == GN_E_NOT_FOUND && strcmp(request->method, "GET") == 0 && wait_for_first_join(cli))
         err = call_node(cli, request, response);
-    if (err == GN_E_NOT_FOUND && cli->may_miss)
+    if (err == GN_E_NOT_FOUND && cli->allow_not_found)
         return GN_EXIT_NOT_FOUND;
-    if (err && !cli->enough)
+    if (err && !cli->stream_complete)
         return report_request_error(cli, err, response);
     if (body) {
         *body = json_loadb((const char *)response->body.data, response->body.len, 0, NULL);
@@ -277,7 +277,7 @@ int gn_cli_expect_stdin(struct gn_cli *cli, const char *what)
     return code;
 }
 
-void gn_cli_tell_file(const struct gn_cli *cli, const char *value, const char *command)
+void gn_cli_warn_if_file_name(const struct gn_cli *cli, const char *value, const char *command)
 {
     struct stat st;
     if (strcmp(value, "-") != 0 && stat(value, &st) == 0 && S_ISREG(st.st_mode))
@@ -318,16 +318,16 @@ unsigned long long gn_cli_whole_seconds(gn_time_us us)
     return (unsigned long long)((us + GN_SECONDS(1) - 1) / GN_SECONDS(1));
 }
 
-void gn_cli_show_left(char out[GN_CLI_LEFT_MAX], json_int_t expires)
+void gn_cli_format_expiry(char out[GN_CLI_EXPIRY_MAX], json_int_t expires)
 {
     char text[GN_UNITS_TEXT_MAX];
     gn_wall_s now = gn_os_clock_wall();
     if (expires <= 0 || (gn_wall_s)expires <= now) {
-        (void)snprintf(out, GN_CLI_LEFT_MAX, "%s", expires == 0 ? "no end" : "expired");
+        (void)snprintf(out, GN_CLI_EXPIRY_MAX, "%s", expires == 0 ? "no end" : "expired");
         return;
     }
     gn_units_show_duration(text, GN_SECONDS((gn_wall_s)expires - now));
-    (void)snprintf(out, GN_CLI_LEFT_MAX, "%.30s left", text);
+    (void)snprintf(out, GN_CLI_EXPIRY_MAX, "%.30s left", text);
 }
 
 const char *gn_cli_text(const json_t *object, const char *name)

@@ -36,9 +36,9 @@ static int compare_with_node(struct gn_cli *cli, bool *same, const char *path, c
     if (!text)
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     struct gn_rpc_request request = {.method = "POST", .target = "/v1/storage/stat", .body = gn_slice_str(text)};
-    cli->may_miss = true;
+    cli->allow_not_found = true;
     const int code = gn_cli_request(cli, &request, GN_MINUTES(2), NULL, &response);
-    cli->may_miss = false;
+    cli->allow_not_found = false;
     free(text);
     (void)snprintf(identity, sizeof identity, "%" PRIu64 ":%" PRIu64, (uint64_t)st->st_dev, (uint64_t)st->st_ino);
     /* A node of an earlier release has no such route. A node that may not enter the folder reports that by itself. */

@@ -5,7 +5,7 @@
 
 #include "cli/commands/cmd.h"
 
-#define ENOUGH 6U /* characters: 30 bits, which hardly two of thousands of ids share */
+#define PREFIX_MIN 6U /* characters: 30 bits, which hardly two of thousands of ids share */
 
 const struct gn_cli_ids gn_cli_peer_ids = {.target = "/v1/peers",
                                            .array = "peers",
@@ -89,15 +89,15 @@ int gn_cli_require_id(char id[GN_ID_TEXT_LEN + 1], const char *text, const char 
     return gn_cli_read_id(id, text) ? gn_cli_reject_id(what, text, strlen(text), "") : GN_EXIT_DONE;
 }
 
-int gn_cli_take_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const struct gn_cli_ids *among)
+int gn_cli_resolve_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const struct gn_cli_ids *among)
 {
     const size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz234567");
     if (gn_cli_read_id(id, text) == GN_OK)
         return GN_EXIT_DONE;
     /* with the mark of what is left out, if it was copied from a list */
-    if (len >= ENOUGH && len < GN_ID_TEXT_LEN && (!text[len] || strcmp(text + len, "\u2026") == 0))
+    if (len >= PREFIX_MIN && len < GN_ID_TEXT_LEN && (!text[len] || strcmp(text + len, "\u2026") == 0))
         return complete_short_id(cli, id, text, (int)len, among);
     return gn_cli_fail(GN_EXIT_USAGE,
                        "invalid %s '%.80s': expected %s, or the first %u characters of an id from 'ghostnet %s'",
-                       among->what, text, among->forms, ENOUGH, among->command);
+                       among->what, text, among->forms, PREFIX_MIN, among->command);
 }

@@ -15,14 +15,14 @@
 #include "cli/term/table.h"
 #include "rpc/api/spaces.h"
 
-#define WITHIN GN_SECONDS(15)
-#define LEAVE_WITHIN GN_MINUTES(5)
-#define REVOKE_WITHIN GN_MINUTES(5)
-#define JOIN_WITHIN GN_SECONDS(10) /* without anything new */
-#define JOIN_LOOK_US 50000U        /* how often `join` looks whether the keys are here */
+#define REQUEST_TIMEOUT GN_SECONDS(15)
+#define LEAVE_TIMEOUT GN_MINUTES(5)
+#define REVOKE_TIMEOUT GN_MINUTES(5)
+#define JOIN_IDLE_TIMEOUT GN_SECONDS(10) /* without anything new */
+#define JOIN_POLL_US 50000U              /* how often `join` looks whether the keys are here */
 
 /* Leaves the id alone in `text`, which has room for it: it holds one. */
-static int read_id(char *text, const char *what)
+static int normalize_id(char *text, const char *what)
 {
     char id[GN_ID_TEXT_LEN + 1];
     if (gn_cli_require_id(id, text, what))
@@ -37,7 +37,7 @@ static int read_id(char *text, const char *what)
 static void print_space(const struct gn_cli *cli, const json_t *space)
 {
     char ago[GN_UNITS_TEXT_MAX] = "never";
-    const json_t *equal = json_object_get(space, "equal_ago_ms"), *trouble = json_object_get(space, "trouble");
+    const json_t *equal = json_object_get(space, "equal_ago_ms"), *error = json_object_get(space, "trouble");
     if (cli->json) {
         gn_cli_print_json(space);
         return;
@@ -47,8 +47,8 @@ static void print_space(const struct gn_cli *cli, const json_t *space)
     (void)printf("%s  %-6s %8.0f entries  %.0f of %.0f members reached, equal %s%s\n", gn_cli_text(space, "id"),
                  gn_cli_text(space, "role"), gn_cli_number(space, "entries"), gn_cli_number(space, "reached"),
                  gn_cli_number(space, "members"), ago, json_is_number(equal) ? " ago" : "");
-    if (json_is_string(trouble))
-        (void)printf("  ! %s\n", json_string_value(trouble));
+    if (json_is_string(error))
+        (void)printf("  ! %s\n", json_string_value(error));
 }
 
 static void list_space(struct gn_listing *l, const json_t *space)
@@ -69,13 +69,13 @@ static void list_space(struct gn_listing *l, const json_t *space)
 }
 
 /* Gives the space as the node sees it now; NULL: it is not in it. An exit code. */
-static int space_now(struct gn_cli *cli, const char *id, json_t **found)
+static int get_space(struct gn_cli *cli, const char *id, json_t **found)
 {
     json_t *answer = NULL, *space = NULL;
     size_t i = 0;
     *found = NULL;
-    int code =
-        gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"}, WITHIN, NULL, &answer);
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"}, REQUEST_TIMEOUT,
+                              NULL, &answer);
     json_array_foreach(json_object_get(answer, "spaces"), i, space)
     {
         if (strcmp(gn_cli_text(space, "id"), id) == 0)
@@ -92,7 +92,7 @@ static bool is_incomplete(const json_t *space)
 
 /* Until this replica was once equal with another member's: what a script reads next is there. Takes and gives the space
  * as it is told by the node. */
-static json_t *await_keys(struct gn_cli *cli, json_t *space)
+static json_t *wait_for_first_sync(struct gn_cli *cli, json_t *space)
 {
     struct gn_progress bar;
     char id[GN_ID_TEXT_LEN + 1], text[96];
@@ -105,14 +105,14 @@ static json_t *await_keys(struct gn_cli *cli, json_t *space)
         if (now > entries && !cli->timeout_us) /* a large one takes its time */
             from = gn_os_clock_now();
         entries = now;
-        if (gn_os_clock_now() - from > (cli->timeout_us ? cli->timeout_us : JOIN_WITHIN))
+        if (gn_os_clock_now() - from > (cli->timeout_us ? cli->timeout_us : JOIN_IDLE_TIMEOUT))
             break;
         (void)snprintf(text, sizeof text, "%s: %.0f key%s", entries > 0 ? "syncing" : "searching for a member", entries,
                        gn_cli_plural(entries));
         gn_progress_wait(&bar, text);
-        (void)usleep(JOIN_LOOK_US);
+        (void)usleep(JOIN_POLL_US);
         json_decref(space);
-        (void)space_now(cli, id, &space);
+        (void)get_space(cli, id, &space);
     }
     gn_progress_end(&bar);
     const char *why = gn_cli_text(space, "trouble");
@@ -139,7 +139,7 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket)
     char *text = json_dumps(body, JSON_COMPACT);
     struct gn_rpc_request request = {
         .method = "POST", .target = "/v1/spaces", .body = gn_slice_str(text ? text : "{}")};
-    int code = gn_cli_request(cli, &request, WITHIN, NULL, &answer);
+    int code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, &answer);
     free(text);
     json_decref(body);
     if (code)
@@ -147,7 +147,7 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket)
     if (!cli->json)
         (void)printf("%s\n", gn_cli_text(answer, "id"));
     if (ticket && fflush(stdout) == 0)
-        answer = await_keys(cli, answer);
+        answer = wait_for_first_sync(cli, answer);
     if (!answer)
         return GN_EXIT_FAILED;
     if (cli->json)
@@ -168,7 +168,7 @@ static int space_new(struct gn_cli *cli)
 static int space_join(struct gn_cli *cli)
 {
     char *ticket = NULL;
-    int code = gn_cli_ticket(&ticket, cli->args[1]);
+    int code = gn_cli_read_ticket(&ticket, cli->args[1]);
     if (!code)
         code = create_or_join_space(cli, ticket);
     free(ticket);
@@ -187,8 +187,8 @@ static int space_list(struct gn_cli *cli)
     struct gn_listing listing;
     json_t *answer = NULL, *space = NULL;
     size_t i = 0;
-    int code =
-        gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"}, WITHIN, NULL, &answer);
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"}, REQUEST_TIMEOUT,
+                              NULL, &answer);
     if (code)
         return code;
     gn_listing_init(&listing, columns);
@@ -230,8 +230,8 @@ static int request_ticket(struct gn_cli *cli, const char *space, const char *rig
     gn_rpc_target_segment(&target, gn_slice_str(space));
     gn_rpc_target_raw(&target, "/tickets");
     int code = gn_cli_request(
-        cli, &(struct gn_rpc_request){.method = "POST", .target = target.text, .body = gn_slice_str(text)}, WITHIN,
-        NULL, answer);
+        cli, &(struct gn_rpc_request){.method = "POST", .target = target.text, .body = gn_slice_str(text)},
+        REQUEST_TIMEOUT, NULL, answer);
     free(text);
     return code;
 }
@@ -267,8 +267,8 @@ static int space_writers(struct gn_cli *cli)
     gn_rpc_target_init(&target, "/v1/spaces/");
     gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
     gn_rpc_target_raw(&target, "/writers");
-    int code =
-        gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text}, WITHIN, NULL, &answer);
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text}, REQUEST_TIMEOUT,
+                              NULL, &answer);
     if (code)
         return code;
     json_array_foreach(json_object_get(answer, "writers"), i, writer)
@@ -302,7 +302,7 @@ static int space_revoke(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
     struct gn_rpc_response response;
-    int code = read_id(cli->args[2], "writer id");
+    int code = normalize_id(cli->args[2], "writer id");
     if (code)
         return code;
     gn_rpc_target_init(&target, "/v1/spaces/");
@@ -314,7 +314,7 @@ static int space_revoke(struct gn_cli *cli)
     if (gn_cli_value(cli, "force"))
         gn_rpc_target_query(&target, "force", gn_slice_str("1"));
     gn_rpc_target_query(&target, "report", gn_slice_str("1"));
-    code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, REVOKE_WITHIN,
+    code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, REVOKE_TIMEOUT,
                           &response, NULL);
     if (code)
         return code;
@@ -330,14 +330,14 @@ static int space_leave(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
     json_t *space = NULL, *answer = NULL;
-    int code = space_now(cli, cli->args[1], &space);
+    int code = get_space(cli, cli->args[1], &space);
     if (!code && strcmp(gn_cli_text(space, "role"), "owner") == 0)
         code = request_ticket(cli, cli->args[1], "owner", NULL, &answer);
     json_decref(space);
     gn_rpc_target_init(&target, "/v1/spaces/");
     gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
     if (!code)
-        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, LEAVE_WITHIN,
+        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, LEAVE_TIMEOUT,
                               NULL, NULL);
     if (!code && answer)
         gn_cli_say(
@@ -392,7 +392,7 @@ static int cmd_kv_space(struct gn_cli *cli)
         if (cli->args_len != 1 + actions[i].args_len)
             return gn_cli_fail(GN_EXIT_USAGE, "wrong number of arguments: expected 'ghostnet kv space %s%s'",
                                actions[i].name, actions[i].args);
-        int code = actions[i].args_len > 0 && actions[i].run != space_join ? read_id(cli->args[1], "space id") : 0;
+        int code = actions[i].args_len > 0 && actions[i].run != space_join ? normalize_id(cli->args[1], "space id") : 0;
         return code ? code : actions[i].run(cli);
     }
     return report_unknown_action(cli->args[0]);

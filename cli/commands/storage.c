@@ -10,7 +10,7 @@
 
 #define NAME_SHOWN 256U
 #define REPAIR_POLL_US 100000U
-#define REPAIR_PATIENCE GN_SECONDS(15) /* without a provider; the transfer then continues in the background */
+#define REPAIR_SEARCH_TIMEOUT GN_SECONDS(15) /* without a provider; the transfer then continues in the background */
 
 bool gn_cli_is_storage(const struct gn_cli *cli)
 {
@@ -34,7 +34,7 @@ static int post_json(struct gn_cli *cli, const char *target, json_t *body, gn_ti
 static int pin_file(struct gn_cli *cli, const char *which, bool pinned)
 {
     char target[128], root[GN_ID_TEXT_LEN + 1] = "";
-    int code = gn_cli_take_id(cli, root, which, &gn_cli_file_ids);
+    int code = gn_cli_resolve_id(cli, root, which, &gn_cli_file_ids);
     (void)snprintf(target, sizeof target, "/v1/files/%.52s/pin", root);
     return code ? code : post_json(cli, target, json_pack("{s:b}", "pinned", (int)pinned), GN_SECONDS(10), NULL);
 }
@@ -62,17 +62,17 @@ static int collect_garbage(struct gn_cli *cli)
     const int code = post_json(cli, "/v1/storage/clean", body, GN_MINUTES(30), &answer);
     if (code)
         return code;
-    const json_t *alone = json_object_get(answer, "only_here");
+    const json_t *only_here = json_object_get(answer, "only_here");
     if (cli->json) {
         gn_cli_print_json(answer);
     } else {
         const char *planned = isatty(STDOUT_FILENO) ? "to remove" : "would go"; /* Scripts read the second form. */
         print_list(json_object_get(answer, "removed"), dry ? planned : "removed");
-        print_list(alone, "only here");
+        print_list(only_here, "only here");
     }
-    if (json_array_size(alone) > 0)
+    if (json_array_size(only_here) > 0)
         gn_cli_say(cli, "kept %zu file%s that no peer has. Use --force to remove such files too",
-                   json_array_size(alone), gn_cli_plural((double)json_array_size(alone)));
+                   json_array_size(only_here), gn_cli_plural((double)json_array_size(only_here)));
     else if (json_array_size(json_object_get(answer, "removed")) == 0)
         gn_cli_say(cli, "nothing to remove");
     json_decref(answer);
@@ -100,7 +100,7 @@ static int wait_for_repair(struct gn_cli *cli, json_int_t id, gn_time_us *give_u
         else if (json_is_object(error))
             code = gn_cli_fail(GN_EXIT_FAILED, "cannot repair %s: %s", name, why);
         else if (strcmp(state, "searching") != 0)
-            *give_up_at = gn_os_clock_now() + REPAIR_PATIENCE;
+            *give_up_at = gn_os_clock_now() + REPAIR_SEARCH_TIMEOUT;
         else if (gn_os_clock_now() >= *give_up_at)
             code = gn_cli_fail(GN_EXIT_FAILED, "%s is not repaired yet, and the node keeps trying: %s", name, why);
         json_decref(transfer);
@@ -112,7 +112,7 @@ static int wait_for_repair(struct gn_cli *cli, json_int_t id, gn_time_us *give_u
 
 static int wait_for_repairs(struct gn_cli *cli, const json_t *transfers)
 {
-    gn_time_us give_up_at = gn_os_clock_now() + REPAIR_PATIENCE;
+    gn_time_us give_up_at = gn_os_clock_now() + REPAIR_SEARCH_TIMEOUT;
     const json_t *id = NULL;
     size_t i = 0;
     int code = GN_EXIT_DONE;

@@ -30,7 +30,7 @@ bool gn_cli_is_ticket(const char *text)
     return is;
 }
 
-int gn_cli_ticket(char **out, const char *argument)
+int gn_cli_read_ticket(char **out, const char *argument)
 {
     static const char scheme[] = SCHEME;
     uint8_t *data = NULL;

@@ -13,6 +13,6 @@ bool gn_cli_is_link(const char *text);
 bool gn_cli_is_ticket(const char *text);
 /* Gives the ticket that `argument` holds, or stdin for "-", as it was made (base/pasted.h); the caller frees it. An
  * exit code; what is wrong is told. */
-int gn_cli_ticket(char **out, const char *argument);
+int gn_cli_read_ticket(char **out, const char *argument);
 
 #endif

@@ -15,27 +15,27 @@
 #include "cli/commands/cmd.h"
 #include "cli/term/table.h"
 
-#define NARROW 80U /* a pipe has no width */
-#define FAR 1e9    /* ms: nobody knows */
+#define PIPE_WIDTH 80U     /* a pipe has no width */
+#define UNKNOWN_RTT_MS 1e9 /* ms: nobody knows */
 
 /* What the node said at one time. */
-struct look {
+struct snapshot {
     json_t *node, *peers, *transfers, *history;
     gn_time_us at;
 };
 
-static void forget_look(struct look *l)
+static void free_snapshot(struct snapshot *l)
 {
     json_decref(l->node);
     json_decref(l->peers);
     json_decref(l->transfers);
     json_decref(l->history);
-    *l = (struct look){.node = NULL};
+    *l = (struct snapshot){.node = NULL};
 }
 
-static int take_look(struct gn_cli *cli, struct look *out)
+static int take_snapshot(struct gn_cli *cli, struct snapshot *out)
 {
-    *out = (struct look){.at = gn_os_clock_now()};
+    *out = (struct snapshot){.at = gn_os_clock_now()};
     const struct {
         const char *target;
         json_t **answer;
@@ -53,7 +53,7 @@ static int take_look(struct gn_cli *cli, struct look *out)
 /* ---- What is shown --------------------------------------------------------------------------------------------- */
 
 /* "1.2 MiB/s" of a counter of the node, between two looks; since its start when there is only one. */
-static void show_rate(char out[GN_UNITS_TEXT_MAX + 2U], const struct look *before, const struct look *now,
+static void show_rate(char out[GN_UNITS_TEXT_MAX + 2U], const struct snapshot *before, const struct snapshot *now,
                       const char *name)
 {
     char size[GN_UNITS_TEXT_MAX];
@@ -64,7 +64,7 @@ static void show_rate(char out[GN_UNITS_TEXT_MAX + 2U], const struct look *befor
     (void)snprintf(out, GN_UNITS_TEXT_MAX + 2U, "%s/s", size);
 }
 
-static void show_node(FILE *out, const struct look *before, const struct look *now)
+static void show_node(FILE *out, const struct snapshot *before, const struct snapshot *now)
 {
     char up[GN_UNITS_TEXT_MAX], in_rate[GN_UNITS_TEXT_MAX + 2U], out_rate[GN_UNITS_TEXT_MAX + 2U];
     gn_units_show_duration(up, (gn_time_us)(gn_cli_number(now->node, "uptime_ms") * 1000));
@@ -80,7 +80,7 @@ static void show_node(FILE *out, const struct look *before, const struct look *n
 }
 
 /* Of the last whole interval that the node keeps numbers of. */
-static void show_lookups(FILE *out, const struct look *now)
+static void show_lookups(FILE *out, const struct snapshot *now)
 {
     const json_t *samples = json_object_get(now->history, "samples");
     const size_t len = json_array_size(samples);
@@ -105,7 +105,7 @@ static bool is_running(const json_t *transfer)
     return strcmp(state, "done") != 0 && strcmp(state, "failed") != 0 && strcmp(state, "cancelled") != 0;
 }
 
-static void show_transfers(FILE *out, const struct look *now, size_t width)
+static void show_transfers(FILE *out, const struct snapshot *now, size_t width)
 {
     static const struct gn_listing_column columns[] = {{.title = "transfer"},
                                                        {.title = "done", .right = true},
@@ -142,13 +142,13 @@ static int by_round_trip(const void *a, const void *b)
 {
     const json_t *const *x = a, *const *y = b;
     const json_t *p = json_object_get(*x, "rtt_ms"), *q = json_object_get(*y, "rtt_ms");
-    const double first = json_is_number(p) ? json_number_value(p) : FAR;
-    const double second = json_is_number(q) ? json_number_value(q) : FAR;
+    const double first = json_is_number(p) ? json_number_value(p) : UNKNOWN_RTT_MS;
+    const double second = json_is_number(q) ? json_number_value(q) : UNKNOWN_RTT_MS;
     return (first > second) - (first < second);
 }
 
 /* Those that are connected, the closest first. */
-static void show_peers(FILE *out, const struct look *now, size_t width)
+static void show_peers(FILE *out, const struct snapshot *now, size_t width)
 {
     static const struct gn_listing_column columns[] = {{.title = "connected peer", .id = true, .drop = 2},
                                                        {.title = "address"},
@@ -182,7 +182,7 @@ static void show_peers(FILE *out, const struct look *now, size_t width)
     free(sorted);
 }
 
-static char *draw(const struct look *before, const struct look *now, size_t width)
+static char *draw(const struct snapshot *before, const struct snapshot *now, size_t width)
 {
     char *text = NULL;
     size_t len = 0;
@@ -268,11 +268,11 @@ static bool wait_for_frame(const struct screen *s, gn_time_us interval)
 static int watch_node(struct gn_cli *cli, gn_time_us interval)
 {
     struct screen screen;
-    struct look before = {.node = NULL}, now;
-    int code = take_look(cli, &now); /* what it says of an error is for the usual screen */
+    struct snapshot before = {.node = NULL}, now;
+    int code = take_snapshot(cli, &now); /* what it says of an error is for the usual screen */
     bool ended = false;
     if (code) {
-        forget_look(&now);
+        free_snapshot(&now);
         return code;
     }
     open_screen(&screen);
@@ -285,12 +285,12 @@ static int watch_node(struct gn_cli *cli, gn_time_us interval)
         ended = !gn_cli_has_node(cli);
         if (ended)
             break;
-        forget_look(&before);
+        free_snapshot(&before);
         before = now;
-        code = take_look(cli, &now);
+        code = take_snapshot(cli, &now);
     }
-    forget_look(&before);
-    forget_look(&now);
+    free_snapshot(&before);
+    free_snapshot(&now);
     close_screen(&screen);
     return ended ? gn_cli_fail(GN_EXIT_NO_NODE, "top: the node has stopped") : code;
 }
@@ -299,15 +299,15 @@ static int cmd_top(struct gn_cli *cli)
 {
     const char *text = gn_cli_value(cli, "interval");
     gn_time_us interval = GN_SECONDS(1);
-    struct look none = {.node = NULL}, now;
+    struct snapshot none = {.node = NULL}, now;
     if (text && (gn_units_parse_duration(&interval, text, strlen(text)) != GN_OK || interval < GN_MS(100) ||
                  interval > GN_HOURS(1)))
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --interval '%.40s': expected a duration from 100ms to 1h", text);
     const size_t width = gn_listing_width();
     if (width && !cli->json)
         return watch_node(cli, interval);
-    int code = take_look(cli, &now);
-    char *frame = code || cli->json ? NULL : draw(&none, &now, NARROW);
+    int code = take_snapshot(cli, &now);
+    char *frame = code || cli->json ? NULL : draw(&none, &now, PIPE_WIDTH);
     if (frame)
         (void)fputs(frame, stdout);
     if (!code && cli->json) {
@@ -317,7 +317,7 @@ static int cmd_top(struct gn_cli *cli)
         json_decref(all);
     }
     free(frame);
-    forget_look(&now);
+    free_snapshot(&now);
     return code;
 }
 

@@ -74,11 +74,11 @@ int gn_cli_put_value(struct gn_cli *cli, struct gn_rpc_request *request, struct 
 
 void gn_cli_print_stored(struct gn_cli *cli, const json_t *answer)
 {
-    char left[GN_CLI_LEFT_MAX] = "never expires";
+    char left[GN_CLI_EXPIRY_MAX] = "never expires";
     const json_int_t expires = json_integer_value(json_object_get(answer, "expires"));
     const double replicas = gn_cli_number(answer, "replicas");
     if (expires != 0)
-        gn_cli_show_left(left, expires);
+        gn_cli_format_expiry(left, expires);
     gn_cli_say(cli, "stored on %.0f node%s, %s", replicas, gn_cli_plural(replicas), left);
 }
 
@@ -92,7 +92,7 @@ int gn_cli_write_value(struct gn_cli *cli, struct gn_slice bytes)
     bool ok = fwrite(bytes.data, 1, bytes.len, out) == bytes.len;
     cli->write_error = ok ? 0 : errno;
     if (to_stdout)
-        return ok ? GN_EXIT_DONE : gn_cli_tell_write_error(cli);
+        return ok ? GN_EXIT_DONE : gn_cli_report_write_error(cli);
     if (fclose(out) != 0 && ok) {
         ok = false;
         cli->write_error = errno;

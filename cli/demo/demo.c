@@ -23,7 +23,7 @@
 #define FILE_BYTES (UINT64_C(256) << 20)
 
 /* Which node does what. */
-enum { FIRST = 0, WRITER = 1, READER = 7, SHARER = 2, SECOND = 4, THIRD = 6, ASKER = 3 };
+enum { WRITER = 1, READER = 7, SHARER = 2, FIRST_FETCHER = 4, SECOND_FETCHER = 6, SEARCHER = 3 };
 
 struct demo {
     struct gn_swarm swarm;
@@ -45,7 +45,7 @@ static const char value_text[] = "hello from a swarm of ghosts";
 
 /* ---- Telling --------------------------------------------------------------------------------------------------- */
 
-__attribute__((format(printf, 2, 3))) static void title(struct demo *d, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void print_step(struct demo *d, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -56,7 +56,7 @@ __attribute__((format(printf, 2, 3))) static void title(struct demo *d, const ch
     (void)fflush(stdout);
 }
 
-__attribute__((format(printf, 1, 2))) static void tell(const char *format, ...)
+__attribute__((format(printf, 1, 2))) static void print_detail(const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -96,7 +96,7 @@ static int node_of(const struct demo *d, const char *id)
 
 static enum gn_err step_join(struct demo *d)
 {
-    title(d, "Start %zu nodes, each a separate process with its own key and UDP port", d->nodes);
+    print_step(d, "Start %zu nodes, each a separate process with its own key and UDP port", d->nodes);
     gn_time_us began = gn_os_clock_now();
     enum gn_err err = gn_swarm_add(&d->swarm);
     if (!err)
@@ -113,9 +113,10 @@ static enum gn_err step_join(struct demo *d)
         json_decref(info);
     }
     if (!err) {
-        tell("all nodes were ready after %.0f ms; each started with only the address of node 0", ms_since(began));
-        tell("every node now knows at least %zu peer%s; for example, node 1 is %.16s...@%s", least,
-             least == 1 ? "" : "s", d->swarm.nodes[1].id, d->swarm.nodes[1].listen);
+        print_detail("all nodes were ready after %.0f ms; each started with only the address of node 0",
+                     ms_since(began));
+        print_detail("every node now knows at least %zu peer%s; for example, node 1 is %.16s...@%s", least,
+                     least == 1 ? "" : "s", d->swarm.nodes[1].id, d->swarm.nodes[1].listen);
     }
     return err;
 }
@@ -128,20 +129,20 @@ static void print_lookup_hop(const struct demo *d, const json_t *hop)
     if (number_of(hop, "learned") > 0)
         (void)snprintf(named, sizeof named, "%.0f new contact%s", number_of(hop, "learned"),
                        number_of(hop, "learned") == 1 ? "" : "s");
-    tell("  hop %.0f: node %d, %3.0f shared bits, %-8s %s%.2f ms%s, %s", number_of(hop, "round") + 1, node,
-         number_of(hop, "common_bits"), text_of(hop, "outcome"), json_is_number(rtt) ? "in " : "after ",
-         json_is_number(rtt) ? json_number_value(rtt) : number_of(hop, "at_ms"),
-         json_is_number(rtt) ? "" : " without a response", named);
+    print_detail("  hop %.0f: node %d, %3.0f shared bits, %-8s %s%.2f ms%s, %s", number_of(hop, "round") + 1, node,
+                 number_of(hop, "common_bits"), text_of(hop, "outcome"), json_is_number(rtt) ? "in " : "after ",
+                 json_is_number(rtt) ? json_number_value(rtt) : number_of(hop, "at_ms"),
+                 json_is_number(rtt) ? "" : " without a response", named);
 }
 
-static enum gn_err find_from_node(struct demo *d, size_t asker, const char *target, size_t *answered)
+static enum gn_err find_from_node(struct demo *d, size_t searcher, const char *target, size_t *answered)
 {
     char body[256];
     json_t *found = NULL, *hop = NULL;
     size_t i = 0;
     int n = snprintf(body, sizeof body, "{\"target\":\"%s\",\"explain\":true}", target);
     struct gn_rpc_request request = {.method = "POST", .target = "/v1/dht/find", .body = gn_slice_of(body, (size_t)n)};
-    enum gn_err err = gn_swarm_request(&d->swarm, asker, &request, NULL, &found);
+    enum gn_err err = gn_swarm_request(&d->swarm, searcher, &request, NULL, &found);
     if (err)
         return err;
     json_array_foreach(json_object_get(found, "hops"), i, hop)
@@ -151,8 +152,8 @@ static enum gn_err find_from_node(struct demo *d, size_t asker, const char *targ
     }
     *answered = (size_t)number_of(found, "answered");
     const char *nearest = text_of(json_array_get(json_object_get(found, "nearest"), 0), "id");
-    tell("  closest: node %d, found with %.0f quer%s in %.1f ms", node_of(d, nearest), number_of(found, "asked"),
-         number_of(found, "asked") == 1 ? "y" : "ies", number_of(found, "took_ms"));
+    print_detail("  closest: node %d, found with %.0f quer%s in %.1f ms", node_of(d, nearest),
+                 number_of(found, "asked"), number_of(found, "asked") == 1 ? "y" : "ies", number_of(found, "took_ms"));
     json_decref(found);
     return GN_OK;
 }
@@ -160,8 +161,8 @@ static enum gn_err find_from_node(struct demo *d, size_t asker, const char *targ
 static enum gn_err step_find(struct demo *d)
 {
     size_t answered = 0;
-    title(d, "Node %d finds node %d by its id with a Kademlia lookup", ASKER, READER);
-    enum gn_err err = find_from_node(d, ASKER, d->swarm.nodes[READER].id, &answered);
+    print_step(d, "Node %d finds node %d by its id with a Kademlia lookup", SEARCHER, READER);
+    enum gn_err err = find_from_node(d, SEARCHER, d->swarm.nodes[READER].id, &answered);
     if (!err && answered == 0) {
         (void)snprintf(d->swarm.why, sizeof d->swarm.why, "no node responded to the lookup");
         err = GN_E_NOT_FOUND;
@@ -184,15 +185,15 @@ static enum gn_err read_value(struct demo *d, size_t node)
                        node);
         return GN_E_CORRUPT;
     }
-    tell("get on node %zu -> \"%.*s\", %.1f ms", node, (int)response.body.len, (const char *)response.body.data,
-         ms_since(began));
+    print_detail("get on node %zu -> \"%.*s\", %.1f ms", node, (int)response.body.len, (const char *)response.body.data,
+                 ms_since(began));
     return GN_OK;
 }
 
 static enum gn_err step_store(struct demo *d)
 {
     json_t *stored = NULL;
-    title(d, "Node %d stores a value in the DHT, and node %d reads it", WRITER, READER);
+    print_step(d, "Node %d stores a value in the DHT, and node %d reads it", WRITER, READER);
     struct gn_rpc_request put = {.method = "POST",
                                  .target = "/v1/records",
                                  .content_type = "application/octet-stream",
@@ -202,8 +203,8 @@ static enum gn_err step_store(struct demo *d)
     if (err)
         return err;
     (void)snprintf(d->key, sizeof d->key, "%s", text_of(stored, "key"));
-    tell("put \"%s\" -> key %.16s..., %.0f replicas, %.1f ms", value_text, d->key, number_of(stored, "replicas"),
-         ms_since(began));
+    print_detail("put \"%s\" -> key %.16s..., %.0f replicas, %.1f ms", value_text, d->key,
+                 number_of(stored, "replicas"), ms_since(began));
     json_decref(stored);
     return read_value(d, READER);
 }
@@ -265,7 +266,7 @@ static enum gn_err step_share(struct demo *d)
     if (err)
         return err;
     gn_units_show_size(size, d->file_bytes + (3U << 20) + 1017);
-    title(d, "Node %d shares a folder with 4 files (%s), without copying it", SHARER, size);
+    print_step(d, "Node %d shares a folder with 4 files (%s), without copying it", SHARER, size);
     int n = snprintf(body, sizeof body, "{\"path\":\"%s\"}", d->folder);
     struct gn_rpc_request share = {.method = "POST",
                                    .target = "/v1/files",
@@ -280,7 +281,7 @@ static enum gn_err step_share(struct demo *d)
     json_decref(file);
     if (!d->link)
         return GN_E_NO_MEMORY;
-    tell("hashed and announced in %.0f ms: %.40s...", ms_since(began), d->link);
+    print_detail("hashed and announced in %.0f ms: %.40s...", ms_since(began), d->link);
     return GN_OK;
 }
 
@@ -293,8 +294,8 @@ static enum gn_err on_progress(void *data, struct gn_slice line)
     double have = number_of(last, "have"), size = number_of(last, "size");
     /* Reports come every 100 ms: a small transfer may have only one before its end. */
     bool begun = have > size * 0.05 || (size > 0 && d->file_bytes < FILE_BYTES / 2);
-    if (last && d->link && !d->killed && progress && begun && have < size * 0.9 && d->swarm.nodes[SECOND].pid > 0 &&
-        d->swarm.nodes[SHARER].pid > 0 && d->have_at_kill == UINT64_MAX) {
+    if (last && d->link && !d->killed && progress && begun && have < size * 0.9 &&
+        d->swarm.nodes[FIRST_FETCHER].pid > 0 && d->swarm.nodes[SHARER].pid > 0 && d->have_at_kill == UINT64_MAX) {
         gn_swarm_kill(&d->swarm, SHARER);
         d->killed = true;
         d->have_at_kill = (uint64_t)have;
@@ -375,27 +376,28 @@ static enum gn_err fetch_and_compare(struct demo *d, size_t node, const char *na
     err = check_same_folder(d, to);
     gn_units_show_size(rate, (uint64_t)((double)d->file_bytes / seconds));
     if (!err)
-        tell("node %zu downloaded an identical copy in %.0f ms (%s/s, every 16 KiB block verified)", node,
-             seconds * 1000, rate);
+        print_detail("node %zu downloaded an identical copy in %.0f ms (%s/s, every 16 KiB block verified)", node,
+                     seconds * 1000, rate);
     return err;
 }
 
 static enum gn_err step_fetch(struct demo *d)
 {
-    title(d, "Node %d downloads the folder and becomes a second provider", SECOND);
+    print_step(d, "Node %d downloads the folder and becomes a second provider", FIRST_FETCHER);
     d->have_at_kill = 0; /* no node is killed in this one */
-    enum gn_err err = fetch_and_compare(d, SECOND, "copy-of-second");
+    enum gn_err err = fetch_and_compare(d, FIRST_FETCHER, "copy-of-second");
     if (err)
         return err;
-    title(d, "Node %d downloads from both providers, and node %d is killed (SIGKILL) during the transfer", THIRD,
-          SHARER);
+    print_step(d, "Node %d downloads from both providers, and node %d is killed (SIGKILL) during the transfer",
+               SECOND_FETCHER, SHARER);
     d->have_at_kill = UINT64_MAX;
-    err = fetch_and_compare(d, THIRD, "copy-of-third");
+    err = fetch_and_compare(d, SECOND_FETCHER, "copy-of-third");
     char have[GN_UNITS_TEXT_MAX], size[GN_UNITS_TEXT_MAX];
     gn_units_show_size(have, d->have_at_kill);
     gn_units_show_size(size, d->file_bytes);
     if (!err && d->killed)
-        tell("node %d was killed after %s of %s had arrived; node %d served the rest", SHARER, have, size, SECOND);
+        print_detail("node %d was killed after %s of %s had arrived; node %d served the rest", SHARER, have, size,
+                     FIRST_FETCHER);
     else if (!err) {
         (void)snprintf(d->swarm.why, sizeof d->swarm.why, "the transfer ended before a provider could be killed");
         err = GN_E_TIMEOUT;
@@ -403,9 +405,10 @@ static enum gn_err step_fetch(struct demo *d)
     return err;
 }
 
-static enum gn_err step_lose(struct demo *d)
+static enum gn_err step_kill_writer(struct demo *d)
 {
-    title(d, "Node %d, which stored the value, is killed too, and the other nodes can still read the value", WRITER);
+    print_step(d, "Node %d, which stored the value, is killed too, and the other nodes can still read the value",
+               WRITER);
     gn_swarm_kill(&d->swarm, WRITER);
     enum gn_err err = read_value(d, READER);
     return err || d->nodes - 1 == READER ? err : read_value(d, d->nodes - 1);
@@ -414,21 +417,21 @@ static enum gn_err step_lose(struct demo *d)
 static enum gn_err step_drain(struct demo *d)
 {
     size_t running = 0;
-    title(d, "Stop the remaining nodes");
+    print_step(d, "Stop the remaining nodes");
     gn_time_us began = gn_os_clock_now();
     size_t clean = gn_swarm_drain(&d->swarm, &running, GN_SECONDS(8));
     if (clean != running) {
         (void)snprintf(d->swarm.why, sizeof d->swarm.why, "only %zu of %zu nodes stopped cleanly", clean, running);
         return GN_E_TIMEOUT;
     }
-    tell("%zu of %zu nodes stopped cleanly in %.0f ms", clean, running, ms_since(began));
+    print_detail("%zu of %zu nodes stopped cleanly in %.0f ms", clean, running, ms_since(began));
     return GN_OK;
 }
 
 int gn_demo_run(const struct gn_demo_options *options)
 {
-    static enum gn_err (*const steps[])(struct demo *) = {step_join,  step_find, step_store, step_share,
-                                                          step_fetch, step_lose, step_drain};
+    static enum gn_err (*const steps[])(struct demo *) = {step_join,  step_find,        step_store, step_share,
+                                                          step_fetch, step_kill_writer, step_drain};
     struct demo *d = calloc(1, sizeof *d);
     if (!d)
         return 1;

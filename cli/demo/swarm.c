@@ -17,7 +17,7 @@
 #include "base/os_clock.h"
 #include "node/system/os_datadir.h"
 
-#define READY_WITHIN GN_SECONDS(20)
+#define READY_TIMEOUT GN_SECONDS(20)
 
 static enum gn_err fail_swarm(struct gn_swarm *s, enum gn_err err, const char *what, const char *detail)
 {
@@ -25,7 +25,7 @@ static enum gn_err fail_swarm(struct gn_swarm *s, enum gn_err err, const char *w
     return err;
 }
 
-static void hold_signals(int how)
+static void mask_signals(int how)
 {
     sigset_t set;
     (void)sigemptyset(&set);
@@ -42,7 +42,7 @@ bool gn_swarm_interrupted(void)
 
 enum gn_err gn_swarm_init(struct gn_swarm *s)
 {
-    hold_signals(SIG_BLOCK);
+    mask_signals(SIG_BLOCK);
     memset(s, 0, sizeof *s);
     const char *tmp = getenv("TMPDIR");
     int n = snprintf(s->dir, sizeof s->dir, "%s/ghostnet-demo-XXXXXX", tmp && tmp[0] == '/' ? tmp : "/tmp");
@@ -55,10 +55,10 @@ enum gn_err gn_swarm_init(struct gn_swarm *s)
 }
 
 /* In the child: becomes `ghostnet run`. Ends with the demo, whatever happens to it. */
-static _Noreturn void become_node(const struct gn_swarm *s, const struct gn_swarm_node *node, int out, pid_t parent)
+static _Noreturn void exec_node(const struct gn_swarm *s, const struct gn_swarm_node *node, int out, pid_t parent)
 {
     char log[PATH_MAX], first[GN_ID_TEXT_LEN + 80];
-    hold_signals(SIG_UNBLOCK);
+    mask_signals(SIG_UNBLOCK);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)snprintf(log, sizeof log, "%s.log", node->dir); /* beside its data folder, which must be its own */
     int log_fd = open(log, O_WRONLY | O_CREAT | O_APPEND, 0600);
@@ -89,7 +89,7 @@ static enum gn_err spawn_node(struct gn_swarm *s)
         return fail_swarm(s, gn_err_from_errno(errno), "cannot start a node", strerror(errno));
     pid_t parent = getpid(), pid = fork();
     if (pid == 0)
-        become_node(s, node, pipe_fds[1], parent);
+        exec_node(s, node, pipe_fds[1], parent);
     (void)close(pipe_fds[1]);
     if (pid < 0) {
         (void)close(pipe_fds[0]);
@@ -130,7 +130,7 @@ static enum gn_err await_ready(struct gn_swarm *s, struct gn_swarm_node *node, g
 enum gn_err gn_swarm_add_many(struct gn_swarm *s, size_t count)
 {
     size_t first = s->len;
-    gn_time_us until = gn_os_clock_now() + READY_WITHIN;
+    gn_time_us until = gn_os_clock_now() + READY_TIMEOUT;
     enum gn_err err = GN_OK;
     for (size_t i = 0; i < count && !err; i++)
         err = spawn_node(s);

@@ -93,8 +93,8 @@ void gn_progress_wait(struct gn_progress *p, const char *what)
     if (!is_due(p, false))
         return;
     (void)snprintf(tail, sizeof tail, ", %llu s", (unsigned long long)((p->drawn - p->began) / GN_SECONDS(1)));
-    const size_t room = terminal_width() - strlen(tail) - 1U;
-    (void)snprintf(line, sizeof line, "%.*s%s", (int)gn_utf8_cut((const uint8_t *)what, strlen(what), room), what,
+    const size_t capacity = terminal_width() - strlen(tail) - 1U;
+    (void)snprintf(line, sizeof line, "%.*s%s", (int)gn_utf8_cut((const uint8_t *)what, strlen(what), capacity), what,
                    tail);
     draw_progress_line(line);
 }

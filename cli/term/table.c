@@ -44,7 +44,7 @@ void gn_listing_add(struct gn_listing *l, const char *const *cells)
         size_t cap = l->cap ? 2 * l->cap : 32;
         char **more = realloc(l->cells, cap * l->columns_len * sizeof *more);
         if (!more) {
-            l->bad = true;
+            l->incomplete = true;
             return;
         }
         l->cells = more;
@@ -52,7 +52,7 @@ void gn_listing_add(struct gn_listing *l, const char *const *cells)
     }
     for (size_t i = 0; i < l->columns_len; i++) {
         l->cells[l->rows * l->columns_len + i] = strdup(cells[i]); /* NULL is shown as nothing */
-        l->bad |= !l->cells[l->rows * l->columns_len + i];
+        l->incomplete |= !l->cells[l->rows * l->columns_len + i];
     }
     l->rows++;
 }
@@ -197,7 +197,7 @@ void gn_listing_print(const struct gn_listing *l, FILE *out, size_t width)
     put_row(out, l, &lay, HEADINGS);
     for (size_t r = 0; r < l->rows; r++)
         put_row(out, l, &lay, r);
-    if (l->bad)
+    if (l->incomplete)
         (void)fputs("(the list is incomplete: out of memory)\n", out);
 }
 

@@ -27,7 +27,7 @@ struct gn_listing {
     size_t columns_len;
     char **cells; /* row by row */
     size_t rows, cap;
-    bool bad; /* out of memory: rows are missing */
+    bool incomplete; /* out of memory: rows are missing */
 };
 
 void gn_listing_init(struct gn_listing *l, const struct gn_listing_column *columns);

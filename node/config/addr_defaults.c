@@ -23,16 +23,16 @@ static const char *find_port(const char *text)
     return colon && (!bracket || bracket < colon) ? colon : NULL;
 }
 
-enum gn_err gn_typed_listener(char out[GN_ADDR_TEXT_MAX], const char *typed, const char *standard)
+enum gn_err gn_typed_listener(char out[GN_ADDR_TEXT_MAX], const char *typed, const char *fallback)
 {
     struct gn_addr addr;
     const char *port = gn_typed_is_port(typed) ? typed + (typed[0] == ':') : NULL;
-    const char *host = port ? standard : typed, *colon = find_port(host);
+    const char *host = port ? fallback : typed, *colon = find_port(host);
     size_t host_len = colon ? (size_t)(colon - host) : strlen(host);
     if (!port)
         port = colon ? colon + 1 : NULL;
-    if (!port && find_port(standard))
-        port = find_port(standard) + 1;
+    if (!port && find_port(fallback))
+        port = find_port(fallback) + 1;
     if (host_len == strlen(localhost) && strncmp(host, localhost, host_len) == 0) {
         host = "127.0.0.1";
         host_len = strlen(host);

@@ -19,7 +19,7 @@ GN_MUST_CHECK bool gn_typed_is_port(const char *typed);
 
 /* An address to listen on, as gn_addr_parse takes it. Host or port that it lacks come from `standard`, which may be "";
  * GN_E_INVALID: it is none even so. */
-GN_MUST_CHECK enum gn_err gn_typed_listener(char out[GN_ADDR_TEXT_MAX], const char *typed, const char *standard);
+GN_MUST_CHECK enum gn_err gn_typed_listener(char out[GN_ADDR_TEXT_MAX], const char *typed, const char *fallback);
 
 /* [ID@]HOST[:PORT] with the port. Without an ID a name needs its port: else any word would be an address. GN_E_LIMIT:
  * it is longer than `size`. */

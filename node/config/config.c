@@ -397,7 +397,7 @@ void gn_config_show_allowed(char out[GN_CONF_WHY_MAX], const struct gn_config_ro
 
 /* ---- Checks, one per type -------------------------------------------------------------------------------------- */
 
-static enum gn_err refuse_value(char why[GN_CONF_WHY_MAX], const char *text, const char *allowed)
+static enum gn_err reject_value(char why[GN_CONF_WHY_MAX], const char *text, const char *allowed)
 {
     (void)snprintf(why, GN_CONF_WHY_MAX, "invalid value '%.80s': expected %s", text, allowed);
     return GN_E_INVALID;
@@ -446,7 +446,7 @@ static enum gn_err check_number(char why[GN_CONF_WHY_MAX], const struct gn_confi
 {
     uint64_t n = 0;
     if (parse_number(&n, row, text))
-        return refuse_value(why, text,
+        return reject_value(why, text,
                             row->type == GN_CONF_SIZE       ? "a size such as 64MiB"
                             : row->type == GN_CONF_DURATION ? "a duration such as 30s or 2h"
                                                             : "a whole number");
@@ -519,25 +519,25 @@ static enum gn_err check_value(char why[GN_CONF_WHY_MAX], const struct gn_config
     case GN_CONF_PATH:
         return check_text(why, row, text);
     case GN_CONF_CHOICE:
-        return choice_has(row->choices, text) ? GN_OK : refuse_value(why, text, row->choices);
+        return choice_has(row->choices, text) ? GN_OK : reject_value(why, text, row->choices);
     case GN_CONF_ADDR:
         return gn_addr_parse(&addr, text, strlen(text))
-                   ? refuse_value(why, text, "a numeric address such as 127.0.0.1:4747, 0.0.0.0:4747 or [::1]:4747")
+                   ? reject_value(why, text, "a numeric address such as 127.0.0.1:4747, 0.0.0.0:4747 or [::1]:4747")
                    : GN_OK;
     case GN_CONF_HOST:
-        return is_host_port(text) ? GN_OK : refuse_value(why, text, "HOST:PORT, such as turn.example:3478");
+        return is_host_port(text) ? GN_OK : reject_value(why, text, "HOST:PORT, such as turn.example:3478");
     case GN_CONF_PEER:
         return is_peer(text) ? GN_OK
-                             : refuse_value(why, text, "ID@HOST:PORT or HOST:PORT, with an IPv6 address in brackets");
+                             : reject_value(why, text, "ID@HOST:PORT or HOST:PORT, with an IPv6 address in brackets");
     case GN_CONF_DURATION:
     case GN_CONF_SIZE:
     case GN_CONF_COUNT:
         return check_number(why, row, text);
     case GN_CONF_BOOL:
-        return parse_bool(&b, text) ? GN_OK : refuse_value(why, text, "yes or no");
+        return parse_bool(&b, text) ? GN_OK : reject_value(why, text, "yes or no");
     case GN_CONF_SCHEDULE:
         return gn_schedule_parse(&slot, text)
-                   ? refuse_value(why, text, "hours and rates such as mon-fri 08:00-18:00 up=200kB down=1MB")
+                   ? reject_value(why, text, "hours and rates such as mon-fri 08:00-18:00 up=200kB down=1MB")
                    : GN_OK;
     }
     return GN_E_INVALID;
@@ -570,11 +570,11 @@ static enum gn_err value_add(struct gn_config_value *v, const char *text, size_t
 /* A port has one socket per family. */
 static enum gn_err check_families(char why[GN_CONF_WHY_MAX], const struct gn_config_value *v, const char *text)
 {
-    struct gn_addr added, there;
+    struct gn_addr added, existing;
     if (gn_addr_parse(&added, text, strlen(text)))
         return GN_E_INVALID;
     for (size_t i = 0; i < v->len; i++) {
-        if (gn_addr_parse(&there, v->texts[i], strlen(v->texts[i])) || there.family != added.family)
+        if (gn_addr_parse(&existing, v->texts[i], strlen(v->texts[i])) || existing.family != added.family)
             continue;
         (void)snprintf(why, GN_CONF_WHY_MAX,
                        "'%.60s' conflicts with '%.60s': expected at most one address per address family", text,
@@ -610,8 +610,8 @@ static enum gn_err apply_profile(struct gn_config *c, bool is_gentle)
     return err;
 }
 
-static enum gn_err set_whole(struct gn_config *c, char why[GN_CONF_WHY_MAX], enum gn_config_key key, const char *text,
-                             enum gn_config_source source)
+static enum gn_err set_complete(struct gn_config *c, char why[GN_CONF_WHY_MAX], enum gn_config_key key,
+                                const char *text, enum gn_config_source source)
 {
     const struct gn_config_row *row = gn_config_row(key);
     struct gn_config_value *v = &c->values[key];
@@ -646,7 +646,7 @@ static enum gn_err set_listener(struct gn_config *c, char why[GN_CONF_WHY_MAX], 
         char whole[GN_ADDR_TEXT_MAX], word[GN_ADDR_TEXT_MAX];
         const size_t len = strcspn(default_text, " ");
         (void)snprintf(word, sizeof word, "%.*s", (int)len, default_text);
-        err = set_whole(c, why, key, gn_typed_listener(whole, text, word) ? text : whole, source);
+        err = set_complete(c, why, key, gn_typed_listener(whole, text, word) ? text : whole, source);
         default_text += len + (default_text[len] == ' ');
     } while (!err && *default_text && gn_typed_is_port(text));
     return err;
@@ -659,8 +659,8 @@ enum gn_err gn_config_set(struct gn_config *c, char why[GN_CONF_WHY_MAX], enum g
     if (rows[key].type == GN_CONF_ADDR)
         return set_listener(c, why, key, text, source);
     if (rows[key].type == GN_CONF_PEER && gn_typed_peer(peer, sizeof peer, text) == GN_OK)
-        return set_whole(c, why, key, peer, source);
-    return set_whole(c, why, key, text, source);
+        return set_complete(c, why, key, peer, source);
+    return set_complete(c, why, key, text, source);
 }
 
 enum gn_err gn_config_init(struct gn_config *c)

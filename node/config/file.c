@@ -15,20 +15,20 @@
 #define NAME_SHOWN 64
 #define VALUE_LEN_MAX 4200U /* the longest path, and some more, so that it is called too long */
 
-struct reading {
+struct parser {
     struct gn_config *config;
     FILE *errors;
     const char *path;
-    unsigned line, wrong;
+    unsigned line, error_count;
     char section[NAME_SHOWN + 1];
     enum gn_config_key last; /* a repeatable setting that goes on below; GN_CONF_KEYS: none */
-    unsigned bare;           /* its line, while it has no value yet; 0: it has */
+    unsigned valueless_line; /* its line, while it has no value yet; 0: it has */
     bool no_memory;
 };
 
-static void report_line(struct reading *r, const char *what, const char *detail)
+static void report_line(struct parser *r, const char *what, const char *detail)
 {
-    r->wrong++;
+    r->error_count++;
     (void)fprintf(r->errors, "%s:%u: %s%s\n", r->path, r->line, what, detail);
 }
 
@@ -44,7 +44,7 @@ static char *skip_blanks(char *s)
     return s;
 }
 
-static void cut_blanks(char *begin)
+static void trim_end(char *begin)
 {
     size_t len = strlen(begin);
     while (len > 0 && is_blank(begin[len - 1]))
@@ -75,14 +75,14 @@ enum gn_err gn_config_resolve_path(char out[GN_CONF_PATH_MAX], const char *from,
 
 /* Nodes that are started from one folder with a file in another may have their data below the first: what exists there
  * alone stays in use. */
-static bool exists_here_alone(const char *path, const char *text)
+static bool exists_only_in_cwd(const char *path, const char *text)
 {
     return text[0] != '/' && text[0] != '~' && access(path, F_OK) != 0 && access(text, F_OK) == 0;
 }
 
 /* ---- Values ---------------------------------------------------------------------------------------------------- */
 
-static void set_value(struct reading *r, enum gn_config_key key, const char *text)
+static void set_value(struct parser *r, enum gn_config_key key, const char *text)
 {
     char why[GN_CONF_WHY_MAX], label[160], path[GN_CONF_PATH_MAX];
     const struct gn_config_row *row = gn_config_row(key);
@@ -91,7 +91,7 @@ static void set_value(struct reading *r, enum gn_config_key key, const char *tex
             report_line(r, row->name, ": cannot resolve the path. Use a shorter, absolute path");
             return;
         }
-        if (!exists_here_alone(path, text))
+        if (!exists_only_in_cwd(path, text))
             text = path;
     } else if (row->type != GN_CONF_PATH && !gn_utf8_is_valid((const uint8_t *)text, strlen(text))) {
         report_line(r, row->name, ": the value is not valid UTF-8. Save the file as UTF-8");
@@ -107,7 +107,7 @@ static void set_value(struct reading *r, enum gn_config_key key, const char *tex
 }
 
 /* The quotation mark that closes what `s` opens, in bytes; NULL: it opens nothing. */
-static const char *closing_mark(const char *s, size_t *opening_len)
+static const char *closing_quote(const char *s, size_t *opening_len)
 {
     static const char *const marks[][2] = {
         {"\"", "\""},
@@ -124,18 +124,18 @@ static const char *closing_mark(const char *s, size_t *opening_len)
     return NULL;
 }
 
-static bool begins_remark(const char *begin, const char *s)
+static bool starts_comment(const char *begin, const char *s)
 {
     return (*s == '#' || *s == ';') && (s == begin || is_blank(s[-1]));
 }
 
 /* Takes the value off *rest into out: what stands in quotation marks, or all up to a remark. False: there is none, or
  * it was told what is wrong. */
-static bool take_value(struct reading *r, char out[VALUE_LEN_MAX], char **rest)
+static bool parse_value(struct parser *r, char out[VALUE_LEN_MAX], char **rest)
 {
     size_t opening = 0;
     char *s = skip_blanks(*rest);
-    const char *begin = s, *mark = closing_mark(s, &opening);
+    const char *begin = s, *mark = closing_quote(s, &opening);
     if (mark) {
         char *end = strstr(s + opening, mark);
         if (!end) {
@@ -146,12 +146,12 @@ static bool take_value(struct reading *r, char out[VALUE_LEN_MAX], char **rest)
         *rest = end + strlen(mark);
         return true;
     }
-    if (*s == '\0' || begins_remark(*rest, s))
+    if (*s == '\0' || starts_comment(*rest, s))
         return false;
-    while (*s && !begins_remark(begin, s))
+    while (*s && !starts_comment(begin, s))
         s++;
     (void)snprintf(out, VALUE_LEN_MAX, "%.*s", (int)(s - begin), begin);
-    cut_blanks(out);
+    trim_end(out);
     *rest = s;
     return true;
 }
@@ -163,51 +163,51 @@ static bool is_address_row(const struct gn_config_row *row)
 }
 
 /* Remarks, variables and signs of other formats would become part of a name, and make another network. */
-static bool looks_like_more(const char *text)
+static bool looks_like_foreign_syntax(const char *text)
 {
     return strchr("=>$%", text[0]) ? *text != '\0' : strstr(text, " //") || strstr(text, " --") || strstr(text, "/*");
 }
 
-static void read_value(struct reading *r, enum gn_config_key key, char *rest)
+static void read_value(struct parser *r, enum gn_config_key key, char *rest)
 {
     const struct gn_config_row *row = gn_config_row(key);
     char text[VALUE_LEN_MAX] = "";
-    const unsigned wrong = r->wrong;
+    const unsigned error_count = r->error_count;
     size_t opening = 0;
-    const bool quoted = closing_mark(skip_blanks(rest), &opening) != NULL;
-    const bool given = take_value(r, text, &rest);
+    const bool quoted = closing_quote(skip_blanks(rest), &opening) != NULL;
+    const bool given = parse_value(r, text, &rest);
     rest = skip_blanks(rest);
-    if (r->wrong == wrong && *rest && *rest != '#' && *rest != ';')
+    if (r->error_count == error_count && *rest && *rest != '#' && *rest != ';')
         report_line(r, row->name, ": unexpected text after the closing quotation mark. Write one value per line");
-    else if (r->wrong == wrong && is_address_row(row) && strpbrk(text, " \t,"))
+    else if (r->error_count == error_count && is_address_row(row) && strpbrk(text, " \t,"))
         report_line(r, row->name, ": expected one value per line. Repeat the setting for each value");
-    else if (r->wrong == wrong && row->type == GN_CONF_TEXT && !quoted && looks_like_more(text))
+    else if (r->error_count == error_count && row->type == GN_CONF_TEXT && !quoted && looks_like_foreign_syntax(text))
         report_line(r, row->name,
                     ": the value appears to include a comment or a variable. Start a comment with '#', or put the "
                     "value in quotes");
-    else if (r->wrong == wrong && (given || !row->repeatable))
+    else if (r->error_count == error_count && (given || !row->repeatable))
         set_value(r, key, text);
     r->last = row->repeatable ? key : GN_CONF_KEYS;
-    r->bare = row->repeatable && !given && r->wrong == wrong ? r->line : 0;
+    r->valueless_line = row->repeatable && !given && r->error_count == error_count ? r->line : 0;
 }
 
 /* No values come any more for the repeatable setting above. */
-static void end_values(struct reading *r)
+static void end_values(struct parser *r)
 {
     const unsigned line = r->line;
-    if (r->bare > 0) {
-        r->line = r->bare;
+    if (r->valueless_line > 0) {
+        r->line = r->valueless_line;
         set_value(r, r->last, "");
         r->line = line;
     }
-    r->bare = 0;
+    r->valueless_line = 0;
     r->last = GN_CONF_KEYS;
 }
 
 /* ---- Names ----------------------------------------------------------------------------------------------------- */
 
 /* A name that no setting of its section has: is it another section's, or mistyped? */
-static void report_name(struct reading *r, const char *name)
+static void report_name(struct parser *r, const char *name)
 {
     char label[160], hint[160] = " in this section";
     struct gn_similar similar = gn_similar_to(name);
@@ -227,7 +227,7 @@ static void report_name(struct reading *r, const char *name)
     report_line(r, label, hint);
 }
 
-static void report_no_section(struct reading *r, const char *name)
+static void report_no_section(struct parser *r, const char *name)
 {
     char label[160];
     const char *home = "node";
@@ -238,7 +238,7 @@ static void report_no_section(struct reading *r, const char *name)
     report_line(r, label, "");
 }
 
-static void report_section(struct reading *r)
+static void report_section(struct parser *r)
 {
     char label[160];
     struct gn_similar similar = gn_similar_to(r->section);
@@ -255,7 +255,7 @@ static void report_section(struct reading *r)
 }
 
 /* A capital, or '_' for '-', is no other name. */
-static bool is_name(const char *text, const char *name)
+static bool names_match(const char *text, const char *name)
 {
     while (*text && (*text == '_' ? '-' : tolower((unsigned char)*text)) == *name) {
         text++;
@@ -265,14 +265,14 @@ static bool is_name(const char *text, const char *name)
 }
 
 /* GN_CONF_KEYS: the section has no such setting, which is told. */
-static enum gn_config_key find_setting(struct reading *r, const char *name)
+static enum gn_config_key find_setting(struct parser *r, const char *name)
 {
     bool section_known = false;
     for (size_t i = 0; i < GN_CONF_KEYS; i++) {
         const struct gn_config_row *row = gn_config_row((enum gn_config_key)i);
         const bool here = strcmp(row->section, r->section) == 0;
         section_known = section_known || here;
-        if (here && is_name(name, row->name))
+        if (here && names_match(name, row->name))
             return (enum gn_config_key)i;
     }
     if (r->section[0] == '\0')
@@ -288,14 +288,14 @@ static enum gn_config_key find_setting(struct reading *r, const char *name)
 
 /* ---- Lines ----------------------------------------------------------------------------------------------------- */
 
-static void read_section(struct reading *r, char *s)
+static void read_section(struct parser *r, char *s)
 {
     char *end = strchr(s, ']');
     r->section[0] = '\0';
     if (end) {
         *end = '\0';
         s = skip_blanks(s + 1);
-        cut_blanks(s);
+        trim_end(s);
         (void)snprintf(r->section, sizeof r->section, "%.64s", s);
         for (char *c = r->section; *c; c++)
             *c = (char)tolower((unsigned char)*c);
@@ -305,11 +305,11 @@ static void read_section(struct reading *r, char *s)
         report_line(r, "expected [section] or name = value", "");
 }
 
-static void read_setting(struct reading *r, char *name, char *sign)
+static void read_setting(struct parser *r, char *name, char *sign)
 {
     char label[160];
     *sign = '\0';
-    cut_blanks(name);
+    trim_end(name);
     enum gn_config_key key = find_setting(r, name);
     if (key == GN_CONF_KEYS)
         return;
@@ -323,7 +323,7 @@ static void read_setting(struct reading *r, char *name, char *sign)
     read_value(r, key, sign + 1);
 }
 
-static void read_line(struct reading *r, char *line, size_t len)
+static void read_line(struct parser *r, char *line, size_t len)
 {
     char *s = skip_blanks(line);
     char *sign = strpbrk(s, "=:");
@@ -362,7 +362,7 @@ static enum gn_err read_all(uint8_t **text, size_t *len, const char *path)
 }
 
 /* Takes `text`, which has room for a NUL behind it. */
-static enum gn_err read_lines(struct reading *r, uint8_t *text, size_t len)
+static enum gn_err read_lines(struct parser *r, uint8_t *text, size_t len)
 {
     enum gn_err err = gn_plain_text(gn_alloc_default(), &text, &len);
     if (err == GN_E_INVALID)
@@ -379,12 +379,12 @@ static enum gn_err read_lines(struct reading *r, uint8_t *text, size_t len)
     gn_alloc_free(gn_alloc_default(), text);
     if (r->no_memory)
         return GN_E_NO_MEMORY;
-    return err ? err : r->wrong ? GN_E_INVALID : GN_OK;
+    return err ? err : r->error_count ? GN_E_INVALID : GN_OK;
 }
 
 enum gn_err gn_config_read_text(struct gn_config *c, const char *path, const void *text, size_t len, FILE *errors)
 {
-    struct reading r = {.config = c, .errors = errors, .path = path, .last = GN_CONF_KEYS};
+    struct parser r = {.config = c, .errors = errors, .path = path, .last = GN_CONF_KEYS};
     uint8_t *copy = gn_alloc_zeroed(gn_alloc_default(), len + 1U, 1);
     if (!copy)
         return GN_E_NO_MEMORY;
@@ -395,7 +395,7 @@ enum gn_err gn_config_read_text(struct gn_config *c, const char *path, const voi
 
 enum gn_err gn_config_read_file(struct gn_config *c, const char *path, FILE *errors)
 {
-    struct reading r = {.config = c, .errors = errors, .path = path, .last = GN_CONF_KEYS};
+    struct parser r = {.config = c, .errors = errors, .path = path, .last = GN_CONF_KEYS};
     uint8_t *text = NULL;
     size_t len = 0;
     enum gn_err err = read_all(&text, &len, path);

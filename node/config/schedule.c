@@ -54,12 +54,12 @@ static bool read_clock(uint16_t *out, const char *text, size_t len)
 static bool read_rate(struct gn_schedule_slot *slot, const char *text, size_t len)
 {
     static const char *const names[GN_BUDGET_WAYS] = {[GN_BUDGET_UP] = "up=", [GN_BUDGET_DOWN] = "down="};
-    for (unsigned way = 0; way < GN_BUDGET_WAYS; way++) {
-        const size_t n = strlen(names[way]);
-        if (len <= n || strncmp(text, names[way], n) != 0 || slot->given[way])
+    for (unsigned direction = 0; direction < GN_BUDGET_WAYS; direction++) {
+        const size_t n = strlen(names[direction]);
+        if (len <= n || strncmp(text, names[direction], n) != 0 || slot->given[direction])
             continue;
-        slot->given[way] = true;
-        return gn_units_parse_size(&slot->rate[way], text + n, len - n) == GN_OK;
+        slot->given[direction] = true;
+        return gn_units_parse_size(&slot->rate[direction], text + n, len - n) == GN_OK;
     }
     return false;
 }

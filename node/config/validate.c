@@ -45,7 +45,7 @@ static bool is_plain_text(const uint8_t *data, size_t len)
 }
 
 /* Is it what `network new-key` writes, but not quite: broken, spaced, quoted, or with a capital? */
-static bool is_changed_key(const uint8_t *data, size_t len)
+static bool is_altered_key(const uint8_t *data, size_t len)
 {
     char text[GN_ID_TEXT_LEN];
     struct gn_id id;
@@ -96,7 +96,7 @@ static const char *find_damage(const uint8_t *data, size_t len)
         return "the key starts or ends with a space";
     if (len >= 2 && (memcmp(data, "\xc2\xa0", 2) == 0 || memcmp(data + len - 2, "\xc2\xa0", 2) == 0))
         return "the key starts or ends with a no-break space";
-    if (is_changed_key(data, len))
+    if (is_altered_key(data, len))
         return "the key has extra characters or capital letters";
     return is_spaced_key(data, len) ? "the key contains spaces" : NULL;
 }
@@ -158,7 +158,7 @@ static enum gn_err check_hidden(char why[GN_WHY_MAX], const struct gn_config *c)
 /* ---- Certificates ---------------------------------------------------------------------------------------------- */
 
 /* What the file holds instead of `wanted`; NULL: that. */
-static const char *name_wrong_pem(const char *text, bool key)
+static const char *describe_pem_error(const char *text, bool key)
 {
     const bool has_key = strstr(text, "PRIVATE KEY-----"), has_cert = strstr(text, "BEGIN CERTIFICATE-----");
     if (key && (strstr(text, "ENCRYPTED PRIVATE KEY") || strstr(text, "Proc-Type: 4,ENCRYPTED")))
@@ -186,7 +186,7 @@ static enum gn_err check_pem(char why[GN_WHY_MAX], const char *path, bool key)
         (void)snprintf(why, GN_WHY_MAX, "cannot read %s %.300s: %s", flag, path, gn_err_text(err));
         return err;
     }
-    const char *wrong = name_wrong_pem((const char *)text, key);
+    const char *wrong = describe_pem_error((const char *)text, key);
     if (wrong)
         (void)snprintf(why, GN_WHY_MAX, "%s %.300s: %s", flag, path, wrong);
     sodium_memzero(text, len);
@@ -281,14 +281,14 @@ static bool is_any(const struct gn_addr *a)
     return memcmp(a->ip, zeros, a->family == GN_ADDR_V4 ? 4U : 16U) == 0;
 }
 
-static bool has_clash(const struct gn_addr *a, const struct gn_addr *b)
+static bool addresses_conflict(const struct gn_addr *a, const struct gn_addr *b)
 {
     return a->port != 0 && a->port == b->port && a->family == b->family &&
            (is_any(a) || is_any(b) || memcmp(a->ip, b->ip, a->family == GN_ADDR_V4 ? 4U : 16U) == 0);
 }
 
 /* Is another setting's listener in the way of this one, on TCP or UDP? */
-static enum gn_err check_clashes(char why[GN_WHY_MAX], const struct gn_config *c, enum gn_config_key key)
+static enum gn_err check_port_conflicts(char why[GN_WHY_MAX], const struct gn_config *c, enum gn_config_key key)
 {
     static const struct {
         enum gn_config_key key;
@@ -308,7 +308,7 @@ static enum gn_err check_clashes(char why[GN_WHY_MAX], const struct gn_config *c
         const bool same = (listeners[i].tcp && listeners[at].tcp) || (listeners[i].udp && listeners[at].udp);
         for (size_t k = 0; same && k < gn_config_len(c, listeners[i].key); k++) {
             const char *other = gn_config_text_at(c, listeners[i].key, k);
-            if (gn_addr_parse(&theirs, other, strlen(other)) || !has_clash(&ours, &theirs))
+            if (gn_addr_parse(&theirs, other, strlen(other)) || !addresses_conflict(&ours, &theirs))
                 continue;
             (void)snprintf(why, GN_WHY_MAX, "[%s] %s = %s uses the same port as [%s] %s = %s. Choose another port",
                            gn_config_row(key)->section, gn_config_row(key)->name, text,
@@ -334,7 +334,7 @@ enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, e
     if (key == GN_CONF_TURN_LOGIN)
         return check_login(why, gn_config_text(c, key));
     if (key == GN_CONF_API || key == GN_CONF_API_TLS || key == GN_CONF_RELAY_LISTEN)
-        return check_clashes(why, c, key);
+        return check_port_conflicts(why, c, key);
     return GN_OK;
 }
 
