@@ -1,4 +1,4 @@
-/* base/err.c - texts, classes and the mapping of errno. */
+/* base/err.c - the names, texts and classes of errors, and the conversion from errno. */
 #include "base/err.h"
 
 #include <errno.h>

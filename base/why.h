@@ -7,7 +7,8 @@
 /* The size of a buffer for an explanation, including the terminating zero. */
 #define GN_WHY_MAX 512U
 
-/* Writes "ACTION SUBJECT: ERROR TEXT: ADVICE" to `why` and returns `err`. `subject` is truncated to 300 bytes. */
+/* Writes "ACTION SUBJECT: ERROR TEXT. Advice" to `why` and returns `err`. `subject` may be empty and is truncated to
+ * 300 bytes. `advice` is a sentence, whose first letter is capitalised, or NULL. */
 enum gn_err gn_why_fail(char why[GN_WHY_MAX], enum gn_err err, const char *action, const char *subject,
                         const char *advice);
 

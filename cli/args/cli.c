@@ -1,4 +1,4 @@
-/* cli/args/cli.c - what all commands share: messages, exit codes, the options that were given. */
+/* cli/args/cli.c - messages, exit codes and option lookup, shared by all commands. */
 #include "cli/args/cli.h"
 
 #include <errno.h>
@@ -64,10 +64,10 @@ int gn_cli_flush(int code)
 {
     errno = 0;
     bool failed = fflush(stdout) != 0 || ferror(stdout);
-    if (!failed || errno == EPIPE) /* with EPIPE the reader has seen enough */
+    if (!failed || errno == EPIPE) /* EPIPE means that the reader closed the pipe, which is not an error. */
         return code;
     if (code != GN_EXIT_DONE)
-        return code; /* one line of errors was told already */
+        return code; /* The command has already printed its one error line. */
     return gn_cli_fail(GN_EXIT_FAILED, "cannot write to stdout: %s", errno ? strerror(errno) : "output error");
 }
 

@@ -1,9 +1,7 @@
-/* cli/args/cli.h - the command line: one table of commands, their options and help; exit codes; how errors are told.
+/* cli/args/cli.h - the command-line parser: commands, options, help, exit codes and error messages.
  *
- * Life: gn_cli_main is the program. Threads: the main one. Purity: none.
- *
- * Help, man pages and completion are printed from the same table (help.c), so that they cannot differ from what is
- * parsed.
+ * The help, the man pages and the shell completion are generated from the table that the parser uses, so they cannot
+ * disagree with it. All functions must be called on the main thread.
  */
 #ifndef GN_CLI_ARGS_CLI_H
 #define GN_CLI_ARGS_CLI_H
@@ -25,14 +23,14 @@ enum gn_cli_exit {
     GN_EXIT_NO_NODE = 4,
     GN_EXIT_TIMEOUT = 5,
     GN_EXIT_REFUSED = 6,
-    GN_EXIT_INTERRUPTED = 130, /* Ctrl-C, as shells count it */
+    GN_EXIT_INTERRUPTED = 130, /* Shells use this exit code for a command that Ctrl-C has interrupted. */
 };
 
 struct gn_cli_option {
-    const char *name;    /* "ttl" for --ttl */
-    char letter;         /* 'o' for -o; 0: none */
-    const char *metavar; /* NULL: a switch */
-    const char *help;    /* a phrase; NULL: taken, but no help speaks of it */
+    const char *name;    /* The long name without dashes, such as "ttl" for --ttl. */
+    char letter;         /* The short name, such as 'o' for -o, or 0 if the option has none. */
+    const char *metavar; /* The name of the option's value in the help, or NULL if the option takes no value. */
+    const char *help;    /* A lower-case phrase that describes the option. */
 };
 
 #define GN_CLI_GIVEN_MAX 128U
@@ -41,50 +39,51 @@ struct gn_progress;
 struct gn_rpc_client;
 
 struct gn_cli {
-    const struct gn_cli_command *commands; /* all there are */
+    const struct gn_cli_command *commands; /* The table of all commands. */
     const struct gn_cli_command *command;
-    /* global options */
+    /* The values of the global options. */
     char data_dir[PATH_MAX];
     bool json, quiet, verbose;
-    gn_time_us timeout_us; /* 0: the command's default */
-    /* the command's own options, in order, and what is left */
+    gn_time_us timeout_us; /* The value of --timeout, or 0 to use the command's default. */
+    /* The command's own options, in the order in which the user gave them. */
     struct {
         const struct gn_cli_option *option;
-        const char *value; /* NULL for a switch */
+        const char *value; /* NULL if the option takes no value. */
     } given[GN_CLI_GIVEN_MAX];
     size_t given_len;
-    char paths[4 * PATH_MAX]; /* option values whose leading tilde was expanded */
+    char paths[4 * PATH_MAX]; /* Storage for option values whose leading tilde was expanded. */
     size_t paths_len;
     char **args;
     int args_len;
-    struct gn_rpc_client *client; /* opened by gn_cli_request */
-    bool listening;               /* Ctrl-C is this command's usual end */
-    int write_error;              /* errno of stdout */
-    bool allow_not_found;         /* the command itself judges what is not found */
-    bool stream_complete;         /* the command ended an answer that goes on: no error */
-    struct gn_progress *bar;      /* what an error must wipe away first; NULL: none */
+    struct gn_rpc_client *client; /* The connection to the node. gn_cli_request opens it on first use. */
+    bool listening;               /* True if the command runs until Ctrl-C, so an interrupt is not an error. */
+    int write_error;              /* The errno of a failed write to stdout, or 0. */
+    bool allow_not_found;         /* If true, gn_cli_request returns GN_EXIT_NOT_FOUND without printing an error. */
+    bool stream_complete;         /* True if the command cancelled a streamed response on purpose. */
+    struct gn_progress *bar;      /* The progress bar to clear before an error is printed, or NULL. */
 };
 
 struct gn_cli_command {
-    const char *name; /* "kv put" has two words */
-    const char *args; /* "KEY VALUE|-" */
+    const char *name; /* One word, or two words for a subcommand such as "kv put". */
+    const char *args; /* The arguments as the usage line shows them, such as "KEY VALUE|-". */
     const char *summary;
-    const char *help;                    /* paragraphs, lines up to 100 characters */
-    const struct gn_cli_option *options; /* ended by a name of NULL; NULL: none */
-    int args_min, args_max;              /* args_max -1: any number */
+    const char *help;                    /* The description, in paragraphs with lines of up to 100 characters. */
+    const struct gn_cli_option *options; /* Terminated by a NULL name. NULL if the command has no options. */
+    int args_min, args_max;              /* The allowed number of arguments. An args_max of -1 means no limit. */
     int (*run)(struct gn_cli *cli);
 };
 
-extern const struct gn_cli_option gn_cli_globals[]; /* ended by a name of NULL */
+/* The options that every command accepts, terminated by a NULL name. */
+extern const struct gn_cli_option gn_cli_globals[];
 
-/* The program, with these commands. */
+/* Parses the command line, runs the matching entry of `commands`, and returns the exit code. */
 int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands);
 
-/* The value of an option (the last one given), or NULL. A switch gives "". */
+/* Returns the last value given for the option `name`, "" for an option without a value, or NULL if it was not given. */
 const char *gn_cli_value(const struct gn_cli *cli, const char *name);
-/* One line on stderr: "ghostnet: what: what to do". Returns `code`. */
+/* Prints "ghostnet: " and the formatted error as one line to stderr, and returns `code`. */
 __attribute__((format(printf, 2, 3))) int gn_cli_fail(int code, const char *format, ...);
-/* A message for people, on stderr; nothing with -q. */
+/* Prints an informational line to stderr, unless --quiet was given. */
 __attribute__((format(printf, 2, 3))) void gn_cli_say(const struct gn_cli *cli, const char *format, ...);
 /* A list of words for a message, such as "put, get or del". Initialise the struct with zeros. */
 struct gn_cli_choices {
@@ -93,49 +92,52 @@ struct gn_cli_choices {
 /* Appends `word` to the list. A list that exceeds the buffer is truncated. */
 void gn_cli_choices_add(struct gn_cli_choices *choices, const char *word);
 
-/* The one mapping from errors to exit codes. */
+/* Returns the exit code that corresponds to `err`. */
 int gn_cli_exit_of(enum gn_err err);
-/* Flushes stdout: an answer that could not be written is a failure. */
+/* Flushes stdout and returns `code`, or GN_EXIT_FAILED if a successful command's output could not be written. */
 int gn_cli_flush(int code);
-/* May stdout (fd 1) or stderr (fd 2) have colours? */
+/* Returns true if `fd` is a terminal and the environment allows colours. */
 bool gn_cli_colours(int fd);
 
-/* guess.c */
+/* ---- Aliases and suggestions (suggest.c) ---- */
 #define GN_CLI_WORDS_MAX 4096
 struct gn_cli_words {
     int len;
-    char **at; /* at[-1] may be written, too: getopt takes it for the program's name */
+    char **at; /* The arguments. at[-1] must also be valid, because getopt treats it as the program name. */
     char text[64];
     char *all[GN_CLI_WORDS_MAX + 8];
 };
-/* What is typed, or what it stands for when it is another word for a command of ours. -1: go on with *out; else the
- * exit code: what may have been meant is told. */
+/* Fills `out` with argv, replacing an alias such as "start" with the real command. Returns -1 to continue. If the
+ * first word has several possible meanings, prints them and returns an exit code. */
 int gn_cli_expand_alias(struct gn_cli_words *out, const struct gn_cli_command *commands, int argc, char **argv);
-/* The name in an option with one dash, or a long one that a text program has made of two; NULL: it is none. */
+/* Returns the option name in `argument` if it is a known long option that was typed with one hyphen or with a
+ * typographic dash. Returns NULL otherwise. */
 const char *gn_cli_mistyped_dashes(const struct gn_cli_command *command, const char *argument);
-/* The most similar command, or option of a command (NULL: a global one); NULL when none is close. */
+/* These functions return the most similar command or option name, or NULL if no name is close. If `command` is NULL,
+ * only the global options are considered. */
 const char *gn_cli_similar(const struct gn_cli_command *commands, const char *word);
 const char *gn_cli_similar_option(const struct gn_cli_command *command, const char *name);
 
-/* find.c: by one or two words; *words is how many matched. NULL: no such command. */
+/* Returns the command that matches the first one or two words of argv, or NULL. Sets *words to the number of words
+ * matched. */
 const struct gn_cli_command *gn_cli_find(const struct gn_cli_command *commands, int argc, char **argv, int *words);
-/* Does `command` begin with this word and have a second one ("kv" of "kv put")? */
+/* Returns true if `command` is a subcommand of `word`, as "kv put" is a subcommand of "kv". */
 bool gn_cli_in_group(const struct gn_cli_command *command, const char *word);
-/* The first command of such a group, or NULL: no command has two words of which this is the first. */
+/* Returns the first subcommand of `word`, or NULL if `word` has no subcommands. */
 const struct gn_cli_command *gn_cli_group(const struct gn_cli_command *commands, const char *word);
 
-/* help.c, for people */
+/* These functions print plain-text help for all commands, a group of subcommands, or one command. */
 void gn_cli_help_all(FILE *out, const struct gn_cli_command *commands);
 void gn_cli_help_group(FILE *out, const struct gn_cli_command *commands, const char *word);
 void gn_cli_help_command(FILE *out, const struct gn_cli_command *command);
-void gn_cli_help_settings(FILE *out); /* of config.ini */
-/* cmd_space.c: what `kv space` can do, one after the other; NULL behind the last. */
+void gn_cli_help_settings(FILE *out); /* Prints the reference of config.ini. */
+/* Returns the name of the action of `kv space` at `index`, or NULL if `index` is past the last action. */
 const char *gn_cli_space_action(size_t index);
-/* man.c: roff of ghostnet.1 (NULL) or of one command's page. */
+/* Prints the man page of `command` in roff format, or ghostnet(1) if `command` is NULL. */
 void gn_cli_help_man(FILE *out, const struct gn_cli_command *commands, const struct gn_cli_command *command);
-void gn_cli_help_man_settings(FILE *out); /* ghostnet-config.5 */
-/* completion.c: a script for each shell. */
-void gn_cli_help_completion(FILE *out, const struct gn_cli_command *commands); /* bash */
+void gn_cli_help_man_settings(FILE *out); /* Prints the man page ghostnet-config(5). */
+/* These functions print the completion scripts for bash, zsh and fish. */
+void gn_cli_help_completion(FILE *out, const struct gn_cli_command *commands);
 void gn_cli_help_zsh(FILE *out, const struct gn_cli_command *commands);
 void gn_cli_help_fish(FILE *out, const struct gn_cli_command *commands);
 

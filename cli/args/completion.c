@@ -1,11 +1,11 @@
-/* cli/args/completion.c - completion for bash, zsh and fish from the table of commands. */
+/* cli/args/completion.c - generates the completion scripts for bash, zsh and fish from the table of commands. */
 #include <stdio.h>
 #include <string.h>
 
 #include "cli/args/cli.h"
 #include "node/config/config.h"
 
-/* First words, each once: "kv" stands for its whole group. */
+/* Prints the first word of every command. A group such as "kv" is printed once. */
 static void put_first_words(FILE *out, const struct gn_cli_command *commands)
 {
     for (const struct gn_cli_command *c = commands; c->name; c++) {
@@ -48,7 +48,7 @@ static void put_options(FILE *out, const struct gn_cli_option *o)
     }
 }
 
-/* The settings of `run` that are one of a few words. */
+/* Prints a bash case for each option of `run` that accepts a fixed set of words. */
 static void put_choices(FILE *out)
 {
     for (size_t k = 0; k < GN_CONF_KEYS; k++) {
@@ -124,7 +124,7 @@ void gn_cli_help_completion(FILE *out, const struct gn_cli_command *commands)
 
 /* ---- zsh and fish ---------------------------------------------------------------------------------------------- */
 
-/* Inside single quotes; `special` are characters that the place needs escaped with a backslash. */
+/* Prints `text` for use inside single quotes, with a backslash before each character that occurs in `special`. */
 static void put_quoted(FILE *out, const char *text, size_t len, const char *special)
 {
     for (size_t i = 0; i < len && text[i]; i++) {
@@ -135,7 +135,7 @@ static void put_quoted(FILE *out, const char *text, size_t len, const char *spec
     }
 }
 
-/* Which file names or words an option takes, by the name of its value. */
+/* Returns the words that option `o` accepts, separated by '|', or NULL if its value is free-form. */
 static const char *values_of(const struct gn_cli_option *o)
 {
     enum gn_config_key key;
@@ -185,7 +185,7 @@ static bool takes_files(const struct gn_cli_command *c)
     return strstr(c->args, "PATH") || strstr(c->args, "FILE") || strstr(c->args, "SCENARIO") || strstr(c->args, "PLAN");
 }
 
-/* The first words with what they do: of a group that of its first command. */
+/* Prints "word:description" for each subcommand of `group`, or for each top-level command if `group` is NULL. */
 static void put_zsh_commands(FILE *out, const struct gn_cli_command *commands, const char *group)
 {
     const char *last = "";

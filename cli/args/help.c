@@ -1,4 +1,4 @@
-/* cli/args/help.c - help for people from the table of commands. */
+/* cli/args/help.c - prints plain-text help from the table of commands. */
 #include <stdio.h>
 #include <string.h>
 

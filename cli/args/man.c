@@ -1,4 +1,4 @@
-/* cli/args/man.c - man pages (roff) from the table of commands. */
+/* cli/args/man.c - generates man pages in roff format from the table of commands. */
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,7 +13,8 @@ static void put_char(FILE *out, char c)
     else if (c == '-')
         (void)fputs("\\-", out);
     else if (c == '\'')
-        (void)fputs("\\(aq", out); /* groff would make it a typographic one, which no shell reads */
+        /* groff would print a plain apostrophe as a typographic quote, which a shell does not accept. */
+        (void)fputs("\\(aq", out);
     else
         (void)fputc(c, out);
 }
@@ -24,7 +25,7 @@ static void put_text(FILE *out, const char *text)
         put_char(out, *p);
 }
 
-/* Paragraphs: an empty line parts them, a line that begins with blanks is shown as it is. */
+/* Prints `text` as roff paragraphs. An empty line starts a new paragraph, and indented lines are not reflowed. */
 static void put_paragraphs(FILE *out, const char *text)
 {
     bool shown = false;
@@ -37,7 +38,7 @@ static void put_paragraphs(FILE *out, const char *text)
             (void)fputs(".PP\n", out);
         shown = indented;
         if (line[0] == '.')
-            (void)fputs("\\&", out); /* a dot at the beginning is a request */
+            (void)fputs("\\&", out); /* roff would treat a leading dot as a request. */
         for (size_t i = 0; i < len; i++)
             put_char(out, line[i]);
         if (len > 0)
@@ -63,7 +64,7 @@ static void put_options(FILE *out, const struct gn_cli_option *o)
     }
 }
 
-/* "ghostnet kv put" is the page GHOSTNET-KV-PUT. */
+/* Prints the page header. For example, the command "ghostnet kv put" gets the title GHOSTNET-KV-PUT. */
 static void put_title(FILE *out, const char *name, char part, const char *summary)
 {
     (void)fputs(".TH \"", out);
@@ -92,7 +93,7 @@ static void put_command_page(FILE *out, const struct gn_cli_command *c)
     put_options(out, gn_cli_globals);
 }
 
-/* A section of the file, and what it may hold. */
+/* Prints all settings of one section of config.ini. */
 static void put_settings(FILE *out, const char *section)
 {
     (void)fprintf(out, ".SS [%s]\n", section);

@@ -1,4 +1,4 @@
-/* cli/args/match.c - from words to a row of the table of commands. */
+/* cli/args/match.c - finds the command that the first words of the command line name. */
 #include <string.h>
 
 #include "cli/args/cli.h"

@@ -1,4 +1,4 @@
-/* cli/args/parse.c - from argv to a command: global options, the command's options, its arguments. */
+/* cli/args/parse.c - parses the options and arguments of the command line, and runs the command. */
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
@@ -16,11 +16,11 @@
 #include "rpc/client.h"
 
 #define OPTIONS_MAX 64U
-#define FIRST_CODE 1000 /* getopt's values for our options, above every letter */
+#define FIRST_CODE 1000 /* getopt returns this number plus the index for a long option, which exceeds every letter. */
 
 /* ---- Options --------------------------------------------------------------------------------------------------- */
 
-/* The tables of a command as getopt wants them. */
+/* The options of a command in the form that getopt_long needs. */
 struct parser {
     const struct gn_cli_option *options[OPTIONS_MAX];
     struct option longs[OPTIONS_MAX + 1];
@@ -122,7 +122,8 @@ static int apply_global(struct gn_cli *cli, const struct gn_cli_option *option, 
     return 0;
 }
 
-/* getopt leaves a letter in optopt, or one of our codes, or 0 for a long option that it does not know. */
+/* Prints why getopt rejected an option, and returns the exit code. `optopt` holds the option's letter or code, or 0
+ * for an unknown long option. */
 static int report_bad_option(const struct gn_cli *cli, const struct parser *p, int code, char **argv)
 {
     const char *hint = cli->command ? cli->command->name : "";
@@ -148,15 +149,16 @@ static int report_bad_option(const struct gn_cli *cli, const struct parser *p, i
     return gn_cli_fail(GN_EXIT_USAGE, "unknown option '%.80s'. See 'ghostnet help%s%s'", given, gap, hint);
 }
 
-/* Parses options up to the first argument (words_first) or everywhere. -1: go on; else the exit code. */
+/* Parses the options in argv. If the command is not known yet, parsing stops at the first argument. Returns -1 to
+ * continue, or an exit code after an error. */
 static int parse_options(struct gn_cli *cli, int argc, char **argv, bool *help)
 {
     struct parser p = {0};
-    p.shorts[0] = cli->command ? ':' : '+'; /* before the command: stop at it */
+    p.shorts[0] = cli->command ? ':' : '+'; /* '+' makes getopt stop at the command name. */
     p.shorts[1] = cli->command ? '\0' : ':';
     parser_add(&p, gn_cli_globals);
     parser_add(&p, cli->command ? cli->command->options : NULL);
-    optind = 0; /* glibc: start anew, with the order of p.shorts */
+    optind = 0; /* Setting optind to 0 makes glibc reset its state and read the mode from p.shorts again. */
     opterr = 0;
     for (int code; (code = getopt_long(argc, argv, p.shorts, p.longs, NULL)) != -1;) {
         const struct gn_cli_option *option = parser_find(&p, code);
@@ -173,7 +175,7 @@ static int parse_options(struct gn_cli *cli, int argc, char **argv, bool *help)
             if (refused)
                 return refused;
         } else {
-            GN_CHECK(cli->command); /* before the command only global options are known */
+            GN_CHECK(cli->command); /* Only global options are accepted before the command name. */
             if (cli->given_len == GN_CLI_GIVEN_MAX)
                 return gn_cli_fail(GN_EXIT_USAGE, "too many options: expected at most %u", GN_CLI_GIVEN_MAX);
             cli->given[cli->given_len].option = option;
@@ -195,7 +197,7 @@ static int report_missing_subcommand(const struct gn_cli_command *commands, cons
                        choices.text, group);
 }
 
-/* "kv" alone, "kv --help", "kv gte". */
+/* Handles a group name without a valid subcommand, such as "kv", "kv --help" or "kv gte". */
 static int report_unknown_subcommand(const struct gn_cli_command *commands, int argc, char **argv)
 {
     char both[64];
@@ -252,13 +254,14 @@ static int run_command(struct gn_cli *cli, int argc, char **argv)
     return gn_cli_flush(code);
 }
 
-/* A socket must never get the number of a standard stream that was closed: answers would go into it. What is opened in
- * its place fails like the closed one: a reader's end for writing, a writer's end for reading. */
+/* Opens /dev/null in place of each closed standard stream. Otherwise a socket could get that descriptor number and
+ * receive the command's output. The file is opened in the wrong direction, so using the stream still fails. */
 static void reserve_standard_streams(void)
 {
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
         if (fcntl(fd, F_GETFD) < 0 && errno == EBADF)
-            (void)open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY); /* takes the lowest free number: fd */
+            /* open() returns the lowest free descriptor, which is `fd`. */
+            (void)open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
 }
 
 int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands)
@@ -269,7 +272,7 @@ int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands)
     char version[] = "version";
     char *version_argv[] = {argv[0], version, NULL};
     reserve_standard_streams();
-    (void)signal(SIGPIPE, SIG_IGN); /* EPIPE says the same, and can be handled */
+    (void)signal(SIGPIPE, SIG_IGN); /* A closed pipe is handled through EPIPE instead. */
     if (argc == 2 &&
         (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0 || strcmp(argv[1], "-version") == 0))
         argv = version_argv;
@@ -289,7 +292,7 @@ int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands)
     if (!cli.command)
         return report_unknown_command(commands, typed.len, typed.at);
     if (!cli.data_dir[0] && gn_datadir_default(cli.data_dir))
-        cli.data_dir[0] = '\0'; /* a command that needs it says so */
-    /* getopt takes the word before the options for the program's name. */
+        cli.data_dir[0] = '\0'; /* A command that needs the data folder reports the error. */
+    /* Pass the last word of the command as argv[0], because getopt skips it as the program name. */
     return run_command(&cli, typed.len - words + 1, typed.at + words - 1);
 }

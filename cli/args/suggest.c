@@ -1,6 +1,8 @@
-/* cli/args/suggest.c - words that are no command or option of ours. One that other programs have, with a clear meaning,
- * is that command; one with several is answered with the whole commands that may be meant; else the most similar is
- * named. */
+/* cli/args/suggest.c - aliases and "Did you mean" suggestions for commands and options.
+ *
+ * A word that other programs use with one clear meaning, such as "start", is an alias and runs the real command. A
+ * word with several possible meanings gets a hint that lists them. Any other word gets the most similar name.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -11,9 +13,9 @@
 #define OPTION_MAX 60U
 
 struct alias {
-    const char *typed;   /* one word or two */
-    const char *command; /* words of a command, maybe with an option; NULL: see hint */
-    const char *hint;    /* {FILE} is the first argument, or stays what it is when there is none */
+    const char *typed;   /* The one or two words that the user typed. */
+    const char *command; /* The real command, possibly with an option, or NULL to print `hint`. */
+    const char *hint;    /* Placeholders such as {FILE} are replaced with the user's arguments, if there are any. */
 };
 
 static const struct alias aliases[] = {
@@ -121,7 +123,7 @@ static const struct alias aliases[] = {
      "Use 'ghostnet kv space new' to sync keys between nodes, or 'ghostnet share {FOLDER}' to share files"},
 };
 
-/* How many words of argv the text is; 0: they are others. */
+/* Returns the number of words in `text` if argv starts with those words, and 0 otherwise. */
 static int match_words(const char *text, int argc, char **argv)
 {
     const size_t first = strcspn(text, " ");
@@ -132,13 +134,13 @@ static int match_words(const char *text, int argc, char **argv)
     return argc >= 2 && strcmp(argv[1], text + first + 1) == 0 ? 2 : 0;
 }
 
-/* The longest that fits, unless a command has that name. */
+/* Returns the longest alias that matches argv, or NULL if a real command matches at least as many words. */
 static const struct alias *find_alias(const struct gn_cli_command *commands, int argc, char **argv, int *words)
 {
     const struct alias *found = NULL;
     int taken = 0;
     const bool command = gn_cli_find(commands, argc, argv, &taken) || (argc > 0 && gn_cli_group(commands, argv[0]));
-    *words = command && taken == 0 ? 1 : taken; /* "kv" is a word of ours, "kv set" none */
+    *words = command && taken == 0 ? 1 : taken; /* A group name such as "kv" counts as one matched word. */
     for (size_t i = 0; i < GN_ARRAY_LEN(aliases); i++) {
         const int n = match_words(aliases[i].typed, argc, argv);
         if (n > *words) {
@@ -149,7 +151,7 @@ static const struct alias *find_alias(const struct gn_cli_command *commands, int
     return found;
 }
 
-/* Prints a hint with the arguments that were typed in place of its first names. */
+/* Prints the hint of `g` with the user's arguments in place of its placeholders, and returns the exit code. */
 static int report_hint(const struct alias *g, int argc, char **argv)
 {
     char text[1024];
@@ -159,7 +161,7 @@ static int report_hint(const struct alias *g, int argc, char **argv)
         const size_t name = *p == '{' ? strcspn(p, "}") : 0;
         int n = 0;
         if (strncmp(p, "ghostnet ", 9) == 0)
-            at = 0; /* the next command takes them anew */
+            at = 0; /* Each suggested command starts again with the first argument. */
         if (name == 0)
             n = snprintf(text + len, sizeof text - len, "%c", *p);
         else if (at < argc && argv[at][0] != '-')
@@ -179,7 +181,7 @@ int gn_cli_expand_alias(struct gn_cli_words *out, const struct gn_cli_command *c
     int words = 0;
     const struct alias *g = find_alias(commands, argc, argv, &words);
     if (!g && argc >= 2 && strcmp(argv[1], "help") == 0 && gn_cli_group(commands, argv[0]) && words == 1) {
-        g = &group_help; /* "sim help run" is "help sim run" */
+        g = &group_help; /* Rewrite "sim help run" as "help sim run". */
         argv[1] = argv[0];
         words = 1;
     }
@@ -257,7 +259,7 @@ static void try_options(struct gn_similar *s, const struct gn_cli_option *o)
 const char *gn_cli_similar_option(const struct gn_cli_command *command, const char *name)
 {
     char word[OPTION_MAX + 1];
-    size_t len = strcspn(name, "="); /* --naem=value */
+    size_t len = strcspn(name, "="); /* Ignore the value in --name=value. */
     if (len > OPTION_MAX)
         return NULL;
     memcpy(word, name, len);
@@ -273,8 +275,7 @@ const char *gn_cli_similar_option(const struct gn_cli_command *command, const ch
 
 const char *gn_cli_mistyped_dashes(const struct gn_cli_command *command, const char *argument)
 {
-    static const char *const dashes[] = {"\xe2\x80\x94", "\xe2\x80\x93",
-                                         "-"}; /* long ones of text programs; one alone */
+    static const char *const dashes[] = {"\xe2\x80\x94", "\xe2\x80\x93", "-"}; /* em dash, en dash and hyphen */
     const char *name = argument;
     for (size_t i = 0; i < GN_ARRAY_LEN(dashes); i++)
         if (strncmp(name, dashes[i], strlen(dashes[i])) == 0) {

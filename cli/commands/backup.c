@@ -1,4 +1,4 @@
-/* cli/commands/backup.c - backup and restore: the passphrase, and whether a node runs. */
+/* cli/commands/backup.c - the commands `backup` and `restore`. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sodium.h>
@@ -17,7 +17,7 @@
 
 /* ---- The passphrase ---------------------------------------------------------------------------------------------- */
 
-/* One line without its end. False: there is none, or it is too long. */
+/* Reads one line and removes its line ending. Returns false if there is no line or the line is too long. */
 static bool read_line(char out[PASSPHRASE_MAX], FILE *in)
 {
     if (!fgets(out, PASSPHRASE_MAX, in))
@@ -33,7 +33,7 @@ static int read_from_file(char out[PASSPHRASE_MAX], const char *path)
     FILE *in = fopen(path, "re");
     if (!in)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, strerror(errno));
-    (void)setvbuf(in, NULL, _IONBF, 0); /* no copy of it stays in a buffer */
+    (void)setvbuf(in, NULL, _IONBF, 0); /* Disable buffering, so that no copy of the passphrase stays in memory. */
     const bool good = read_line(out, in);
     (void)fclose(in);
     return good ? GN_EXIT_DONE
@@ -41,7 +41,7 @@ static int read_from_file(char out[PASSPHRASE_MAX], const char *path)
                               "cannot read a passphrase from %s: expected a first line of at most 1022 bytes", path);
 }
 
-/* From the terminal itself, whatever stdin is, and without showing it. */
+/* Reads a passphrase from the controlling terminal without echo, even if stdin is redirected. */
 static int prompt_passphrase(char out[PASSPHRASE_MAX], const char *prompt)
 {
     struct termios before;
@@ -102,7 +102,7 @@ static int save_running(struct gn_cli *cli, const char *file, struct gn_slice pa
 {
     char why[GN_BACKUP_WHY_MAX] = "", copies[PATH_MAX];
     struct gn_rpc_request request = {.method = "POST", .target = "/v1/backup"};
-    /* Another backup of this node would take the place of the copies. */
+    /* Lock the data folder, because a concurrent backup would overwrite the temporary database copies. */
     const int folder = open(cli->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0 || flock(folder, LOCK_EX) != 0) {
         const int code = gn_cli_fail(GN_EXIT_FAILED, "cannot open %s: %s", cli->data_dir, strerror(errno));
@@ -137,7 +137,7 @@ static int check_identity(const struct gn_cli *cli)
                      cli->data_dir);
 }
 
-/* Told before somebody types a passphrase, and before a node is stopped for it. */
+/* Checks that `file` can be created. This runs before the passphrase prompt and before the node is stopped. */
 static int check_destination(const char *file)
 {
     char folder[PATH_MAX];
@@ -151,7 +151,7 @@ static int check_destination(const char *file)
                : gn_cli_fail(gn_cli_exit_of(gn_err_from_errno(errno)), "cannot create %s: %s", file, strerror(errno));
 }
 
-/* The lock keeps a node from starting meanwhile. */
+/* Backs up a stopped node. Holding the lock of the data folder prevents a node from starting during the backup. */
 static int save_stopped(const struct gn_cli *cli, const char *file, struct gn_slice passphrase, bool move)
 {
     char why[GN_BACKUP_WHY_MAX];

@@ -1,4 +1,4 @@
-/* cli/commands/config.c - settings from defaults, file and flags; config check, config show. */
+/* cli/commands/config.c - loads the settings, and implements `config check`, `config show` and `config reload`. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,9 +18,9 @@ static int apply_flag(struct gn_config *config, const struct gn_cli_option *opti
         return GN_EXIT_DONE;
     if (value && row->type != GN_CONF_PATH && row->type != GN_CONF_TEXT) {
         (void)snprintf(path, sizeof path, "%s", value);
-        value = gn_cli_trim(path); /* of an address that was pasted */
+        value = gn_cli_trim(path); /* A pasted address may be surrounded by quotes or spaces. */
     }
-    /* A shell leaves --network-key=~/FILE as it is. */
+    /* Shells do not expand the tilde in --network-key=~/FILE. */
     if (value && row->type == GN_CONF_PATH && gn_config_resolve_path(path, NULL, value) == GN_OK)
         value = path;
     enum gn_err err = gn_config_set(config, why, key, value ? value : "no", GN_CONF_FROM_FLAG);
@@ -43,7 +43,7 @@ int gn_cli_load_config(struct gn_cli *cli, struct gn_config *config)
         if (err)
             return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", file, gn_err_text(err));
     }
-    /* -q and -v are those of the log, unless a flag is more exact. */
+    /* -q and -v set the log level. They are applied first, so that --log-level overrides them. */
     if (cli->quiet || cli->verbose) {
         char why[GN_CONF_WHY_MAX];
         enum gn_err err =
@@ -59,7 +59,7 @@ int gn_cli_load_config(struct gn_cli *cli, struct gn_config *config)
     return GN_EXIT_DONE;
 }
 
-/* --json: {"file", "valid", "mistakes": ["FILE:LINE: ..."]}; `report` holds one mistake per line. */
+/* Prints the result of `config check` as JSON. `report` contains one error per line. */
 static void print_check(const char *file, bool valid, char *report)
 {
     json_t *mistakes = json_array();
@@ -72,7 +72,7 @@ static void print_check(const char *file, bool valid, char *report)
     json_decref(answer);
 }
 
-/* What a start would refuse though each value is right. */
+/* Reports settings that are individually valid but would still prevent the node from starting. */
 static enum gn_err check_combinations(const struct gn_config *config, const char *file, FILE *errors)
 {
     char why[GN_WHY_MAX];
@@ -138,7 +138,7 @@ static json_t *setting_json(const struct gn_config *config, enum gn_config_key k
                      gn_config_source_name(config->values[key].source));
 }
 
-/* The same as the node answers to GET /v1/config. */
+/* Returns the settings in the format of GET /v1/config. */
 static json_t *settings_json(const struct gn_config *config)
 {
     json_t *list = json_array();
@@ -160,7 +160,7 @@ static const char *help_of(const char *section, const char *name)
     return "";
 }
 
-/* With quotation marks where it would be read as something else without them. */
+/* Prints a value, in quotes if the configuration parser would otherwise misread it. */
 static void print_value(const char *value)
 {
     const size_t len = strlen(value);
@@ -170,7 +170,7 @@ static void print_value(const char *value)
     (void)printf("%s%s%s", mark, value, mark);
 }
 
-/* As an INI file that `run --config` would read. */
+/* Prints the settings as an INI file that `run --config` can read. */
 static void print_settings(const json_t *settings)
 {
     const char *section = "";

@@ -1,4 +1,4 @@
-/* cli/commands/connect.c - connect: reaches a peer, and tells how, or what was tried. */
+/* cli/commands/connect.c - the command `connect`, which connects to a peer and explains the path. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,12 +8,12 @@
 #include "cli/commands/ticket.h"
 #include "overlay/files/link.h"
 
-#define CONNECT_TIMEOUT GN_SECONDS(30) /* the node gives up after 25 s by itself */
+#define CONNECT_TIMEOUT GN_SECONDS(30) /* This exceeds the node's own timeout of 25 s. */
 
 struct connect_state {
     struct gn_cli *cli;
     json_t *result;
-    bool steps_printed; /* step was printed */
+    bool steps_printed; /* True once the table of steps has been started. */
 };
 
 static void print_step(struct connect_state *r, const json_t *step)
@@ -72,7 +72,7 @@ static void print_connected(const struct connect_state *r)
                  round_trip);
 }
 
-/* Of an id that the node knows the first characters are enough. */
+/* Expands *peer to a complete id if it is an id prefix. Addresses and links are left unchanged. */
 static int resolve_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char **peer)
 {
     if (strpbrk(*peer, ":@"))
@@ -106,7 +106,7 @@ static int cmd_connect(struct gn_cli *cli)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid peer '%.80s': expected UTF-8 text", peer);
     const struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
     struct gn_rpc_request rpc_request = {.method = "POST", .target = target, .body = gn_slice_str(body)};
-    if (cli->timeout_us) /* the node's own word comes before the end of our patience */
+    if (cli->timeout_us) /* Wait slightly longer than the node, so that its more precise error arrives first. */
         rpc_request.timeout_us = gn_time_add(cli->timeout_us, GN_SECONDS(3));
     if (explain) {
         rpc_request.headers = &accept;

@@ -1,4 +1,4 @@
-/* cli/commands/dht.c - ping, find, put, get, republish, kv. */
+/* cli/commands/dht.c - the commands `ping`, `find`, `put`, `get` and `republish`. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 
 #define REPUBLISH_TIMEOUT GN_SECONDS(60)
 
-/* "ID" or "ID@HOST:PORT": connects first in the second case. Fills `id`. */
+/* Fills `id` from "ID" or "ID@HOST:PORT". If an address is given, also makes the node connect to it. */
 static int resolve_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text)
 {
     struct gn_id parsed;
@@ -297,7 +297,7 @@ static int cmd_republish(struct gn_cli *cli)
     char target[64];
     json_t *answer = NULL;
     (void)snprintf(target, sizeof target, "/v1/dht/republish?timeout=%llu", gn_cli_whole_seconds(timeout));
-    /* The node's own word comes first: it knows how far it got. */
+    /* Wait slightly longer than the node, because the node's timeout error reports the progress so far. */
     struct gn_rpc_request request = {
         .method = "POST", .target = target, .timeout_us = gn_time_add(timeout, GN_SECONDS(3))};
     int code = gn_cli_request(cli, &request, timeout, NULL, &answer);

@@ -1,4 +1,5 @@
-/* cli/commands/doctor.c - doctor: what the node says of its network, or what the machine alone tells without a node. */
+/* cli/commands/doctor.c - the command `doctor`, which prints the node's checks, or checks the machine if no node
+ * runs. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +15,7 @@ static const char *colour_of(const char *status)
     return strcmp(status, "ok") == 0 ? "\033[32m" : strcmp(status, "warn") == 0 ? "\033[33m" : "\033[31m";
 }
 
-/* True when no check failed. */
+/* Prints the checks, and returns true if none of them failed. */
 static bool print_report(const struct gn_cli *cli, const json_t *nat)
 {
     json_t *check = NULL;
@@ -48,7 +49,7 @@ static json_t *check_json(const struct gn_machine_check *c)
                      "advice", c->advice);
 }
 
-/* In the form of GET /v1/nat. */
+/* Converts the machine's checks to the format of GET /v1/nat. */
 static json_t *report_json(const struct gn_machine_report *r)
 {
     json_t *checks = json_array();
@@ -71,7 +72,7 @@ static void check_folder(struct gn_machine_report *r, const char *data_dir)
                        data_dir);
 }
 
-/* What can be said while no node runs: why a start may fail. */
+/* Runs the checks that need no node. They can explain why a node fails to start. */
 static int examine_machine(struct gn_cli *cli)
 {
     struct gn_config config;

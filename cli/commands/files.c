@@ -1,4 +1,4 @@
-/* cli/commands/files.c - share, fetch, files. */
+/* cli/commands/files.c - the commands `share`, `fetch` and `files`. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,28 +17,29 @@
 #include "cli/term/table.h"
 #include "overlay/files/link.h"
 
-#define STDOUT_ATTEMPTS 3U                /* to read what others drop as soon as they have read it */
-#define NAME_SHOWN 256U                   /* bytes of a name */
-#define WHY_SHOWN 320U                    /* bytes of a reason */
-#define IDLE_TIMEOUT GN_SECONDS(120)      /* no progress at all for so long */
-#define SEARCH_NOTICE_DELAY GN_SECONDS(8) /* without a terminal, and when the node has not said why by then */
+#define STDOUT_ATTEMPTS 3U /* A concurrent `fetch -o -` can delete the node's copy, so the fetch is retried. */
+#define NAME_SHOWN 256U    /* The most bytes of a file name that are printed. */
+#define WHY_SHOWN 320U     /* The most bytes of a stall reason that are printed. */
+#define IDLE_TIMEOUT GN_SECONDS(120)      /* A transfer fails if the node sends nothing for this long. */
+#define SEARCH_NOTICE_DELAY GN_SECONDS(8) /* Without a progress bar, a search is reported after this time. */
 
-/* A request whose answer is a stream of progress and one result. */
+/* The state of a request whose response is a stream of progress events, followed by one result. */
 struct progress_stream {
     struct gn_cli *cli;
     struct gn_progress bar;
     bool search_reported;
-    char why[WHY_SHOWN]; /* told last */
+    char why[WHY_SHOWN]; /* The stall reason that was printed last. */
     json_t *result;
 };
 
-/* No peer that has it is there, or none any more: the node goes on looking. */
+/* Shows that the node is searching for a provider of the file. */
 static void show_search(struct progress_stream *s, const char *name, const json_t *p)
 {
     char text[NAME_SHOWN + WHY_SHOWN], why[WHY_SHOWN];
     const bool begun = gn_cli_number(p, "have") > 0;
     gn_cli_sanitize(why, sizeof why, gn_cli_text(p, "detail"));
-    if (*why && strcmp(why, s->why) != 0) { /* in full: the bar has one line */
+    if (*why && strcmp(why, s->why) != 0) {
+        /* Print the reason on its own line, because the progress bar would truncate it. */
         gn_progress_end(&s->bar);
         gn_cli_say(s->cli, "%s", why);
         memcpy(s->why, why, sizeof why);
@@ -84,7 +85,8 @@ static enum gn_err on_line(void *data, struct gn_slice line)
     return GN_OK;
 }
 
-/* Posts `body` (released) and waits for the result; progress on the terminal. */
+/* Posts `body`, shows the progress on a terminal, and returns an exit code. Takes ownership of `body`. The caller
+ * releases *result. */
 static int post_stream(struct gn_cli *cli, const char *target, json_t *body, json_t **result)
 {
     struct progress_stream s = {.cli = cli};
@@ -115,7 +117,7 @@ static int post_stream(struct gn_cli *cli, const char *target, json_t *body, jso
     return code;
 }
 
-/* Replaces *file with the node's description of it as a public file. */
+/* Makes a shared file public, and replaces *file with its updated description. */
 static int make_public(struct gn_cli *cli, json_t **file)
 {
     char target[GN_ID_TEXT_LEN + 32];
@@ -150,7 +152,8 @@ static int share_one(struct gn_cli *cli, const char *argument)
     return code;
 }
 
-/* A node that listens on loopback only was set up that way on purpose, so it gets no warning. */
+/* Warns if only the local network can reach the node. A node that listens only on loopback gets no warning, because
+ * that setup is deliberate. */
 static void warn_if_only_lan_reaches(struct gn_cli *cli)
 {
     json_t *info = NULL;
@@ -199,8 +202,8 @@ const struct gn_cli_command gn_cli_cmd_share = {
     .run = cmd_share,
 };
 
-/* Where a fetched file goes: -o PATH, or its name in the current folder; -o DIR/ keeps the name, and so does a folder
- * that is named behind the link, as with cp. */
+/* Computes the absolute destination of a download from -o, the second argument or the current folder. If the second
+ * argument is an existing folder, a '/' is appended, so that the download is placed inside it, as with cp. */
 static int target_path(struct gn_cli *cli, char out[PATH_MAX])
 {
     struct stat st;
@@ -225,7 +228,7 @@ static enum gn_err on_bytes(void *data, struct gn_slice bytes)
     return GN_E_CANCELLED;
 }
 
-/* Is it whole on this node already, and a folder? */
+/* Sets *here if the node has a complete copy of `root`, and *folder if `root` is a folder. */
 static int check_local_copy(struct gn_cli *cli, bool *here, bool *folder, const char *root)
 {
     json_t *answer = NULL, *file = NULL;
@@ -245,7 +248,7 @@ static int check_local_copy(struct gn_cli *cli, bool *here, bool *folder, const 
     return code;
 }
 
-/* Until the node has it whole. */
+/* Downloads `root` into the node's data folder, unless the node already has a complete copy. */
 static int fetch_into_node(struct gn_cli *cli, bool *here, bool *folder, const char *root, const char *link)
 {
     json_t *done = NULL;
@@ -254,12 +257,13 @@ static int fetch_into_node(struct gn_cli *cli, bool *here, bool *folder, const c
     if (!code && !*here)
         code = post_stream(cli, "/v1/transfers", json_pack("{s:s}", "link", link), &done);
     json_decref(done);
-    if (!code && !*here) /* a link that was cut does not say that it is of a folder */
+    if (!code && !*here) /* A truncated link may not reveal that it names a folder, so check again. */
         code = check_local_copy(cli, &now, folder, root);
     return code;
 }
 
-/* Another command that wrote the same file may have been quicker. */
+/* Deletes the node's temporary copy. A missing copy is not an error, because a concurrent command may have deleted
+ * it. */
 static int delete_if_there(struct gn_cli *cli, const char *target, int code)
 {
     cli->allow_not_found = true;
@@ -269,8 +273,8 @@ static int delete_if_there(struct gn_cli *cli, const char *target, int code)
     return code || dropped == GN_EXIT_NOT_FOUND ? code : dropped;
 }
 
-/* The node fetches it into its data folder, verifies it, and gives it from there. A copy that was made for this only is
- * dropped again: also by other commands that write the same file just now, and then it is fetched once more. */
+/* Downloads and verifies a file in the data folder, writes it to stdout, and deletes the temporary copy. If a
+ * concurrent command deletes the copy first, the file is downloaded again. */
 static int fetch_to_stdout(struct gn_cli *cli, const struct gn_file_link *link, const char *text)
 {
     char root[GN_ID_TEXT_LEN + 1], target[GN_ID_TEXT_LEN + 16];
@@ -297,7 +301,7 @@ static int fetch_to_stdout(struct gn_cli *cli, const struct gn_file_link *link, 
     return here ? code : delete_if_there(cli, target, code);
 }
 
-/* Fills link, and text with the same as this program writes it. */
+/* Parses the link argument into `link`, and writes its canonical form to `text`. */
 static int read_link(struct gn_cli *cli, struct gn_file_link *link, char text[GN_FILE_LINK_MAX + 1U])
 {
     const char *given = cli->args[0];
@@ -315,13 +319,14 @@ static int read_link(struct gn_cli *cli, struct gn_file_link *link, char text[GN
         gn_cli_say(cli, "the peer address in this link is damaged, so the node will search for a provider");
     else if (strchr(given, '?') && !link->has_size && link->peers_len == 0)
         gn_cli_say(cli, "this link looks truncated. Put links in quotes, because the shell cuts them at '&'");
-    else if (!strchr(given, '?') && !gn_cli_is_link(given)) /* A DHT query for the key would reveal a file's id. */
+    /* The id is not looked up as a value, because that DHT query would reveal a file's id. */
+    else if (!strchr(given, '?') && !gn_cli_is_link(given))
         gn_cli_say(cli, "searching for a file with this id. If it is a key from 'put', use 'ghostnet get KEY'");
     return GN_EXIT_DONE;
 }
 
-/* The node may have written below a mount point that only the node has. A path with '%' may be escaped, and is not
- * checked. */
+/* Checks that the downloaded path is visible to this command, because the node may have written it under a private
+ * mount point. A path that contains '%' may be escaped, and is not checked. */
 static int check_visible(const char *path)
 {
     char shown[NAME_SHOWN];
@@ -403,7 +408,7 @@ static void list_file(struct gn_listing *l, const json_t *file)
     gn_listing_add(l, cells);
 }
 
-/* For programs: this form does not change. */
+/* Prints a file in the stable format that scripts read. */
 static void print_file(const json_t *file)
 {
     char size[GN_UNITS_TEXT_MAX], served[GN_UNITS_TEXT_MAX], name[NAME_SHOWN];
@@ -432,7 +437,7 @@ static int unshare_file(struct gn_cli *cli, const char *which)
     return code ? code : delete_one(cli, target);
 }
 
-/* All fetches of this root that go on. */
+/* Cancels every unfinished download of the file `which`. */
 static int cancel_transfers(struct gn_cli *cli, const char *which)
 {
     static const char *const final_states[] = {"done", "failed", "cancelled"};

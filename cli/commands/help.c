@@ -1,4 +1,4 @@
-/* cli/commands/help.c - help, version, demo. */
+/* cli/commands/help.c - the commands `help`, `version` and `demo`. */
 #include <gnutls/gnutls.h>
 #include <lmdb.h>
 #include <ngtcp2/ngtcp2.h>
@@ -14,7 +14,7 @@
 #include "cli/demo/demo.h"
 
 #if defined(__clang__)
-#define COMPILER __VERSION__ /* it names itself */
+#define COMPILER __VERSION__ /* Clang's version string includes the compiler's name. */
 #else
 #define COMPILER "gcc " __VERSION__
 #endif
@@ -77,7 +77,7 @@ const struct gn_cli_command gn_cli_cmd_version = {
     .run = cmd_version,
 };
 
-/* One line per command, for programs: its name, arguments, summary and options. */
+/* Prints a command's name, arguments, summary and options as one line of JSON. */
 static void print_line(const struct gn_cli_command *c)
 {
     json_t *options = json_array();
@@ -90,7 +90,7 @@ static void print_line(const struct gn_cli_command *c)
     json_decref(line);
 }
 
-/* All commands, or the one that was asked for, or its group. */
+/* Prints JSON for the command `one`, for the subcommands of `group`, or for all commands if both are NULL. */
 static void print_lines(const struct gn_cli_command *commands, const struct gn_cli_command *one, const char *group)
 {
     for (const struct gn_cli_command *c = commands; c->name; c++)
@@ -104,7 +104,7 @@ static void print_names(const struct gn_cli_command *commands)
         (void)printf("%s\n", c->name);
 }
 
-#define SETTINGS "config.ini" /* a page beside those of the commands */
+#define SETTINGS "config.ini" /* The help topic that lists the settings. */
 
 static int help_settings(const struct gn_cli *cli)
 {
@@ -130,7 +130,7 @@ static int help_completion(const struct gn_cli *cli)
     return gn_cli_fail(GN_EXIT_USAGE, "unknown shell '%.40s': expected bash, zsh or fish", shell);
 }
 
-/* Other words for a command have its help. -1: go on; else the exit code. */
+/* Replaces an alias in the arguments with the real command. Returns -1 to continue, or an exit code. */
 static int expand_topic_alias(struct gn_cli *cli, struct gn_cli_words *words)
 {
     int code = gn_cli_expand_alias(words, cli->commands, cli->args_len, cli->args);

@@ -11,16 +11,16 @@
 #include "cli/term/table.h"
 
 #define TICKET "ghostspace:"
-#define KEY_SHOWN 768U /* bytes of a key in an answer: three for one that is no UTF-8 */
+#define KEY_SHOWN 768U /* The longest key in a response. An invalid UTF-8 byte expands to three bytes. */
 
-/* A ticket for --space names the space, too. NULL: it is none. */
+/* Returns the value of --space if it is a ticket, and NULL otherwise. */
 static const char *ticket_of(struct gn_cli *cli)
 {
     const char *space = gn_cli_value(cli, "space");
     return space && strncmp(space, TICKET, strlen(TICKET)) == 0 ? space : NULL;
 }
 
-/* KEY, or SPACE/KEY with the id of a space. */
+/* Builds the API path for `key`, which may have the form SPACE/KEY. If `key` is NULL, builds the path of the space. */
 static int kv_target(struct gn_cli *cli, struct gn_rpc_target *target, const char *key)
 {
     const char *space = gn_cli_value(cli, "space");
@@ -48,14 +48,16 @@ static int kv_target(struct gn_cli *cli, struct gn_rpc_target *target, const cha
     if (key) {
         size_t len = strlen(key);
         while (len > 1 && (key[len - 1] == '\n' || key[len - 1] == '\r') && strcmp(cli->command->name, "kv del") != 0)
-            len--; /* of a file that it was read from; one that another program has made can be deleted */
+            /* Strip line endings from a key that was read from a file. `kv del` keeps them, so any key can be
+             * deleted. */
+            len--;
         gn_rpc_target_raw(target, "/");
         gn_rpc_target_segment(target, gn_slice_of(key, len));
     }
     return GN_EXIT_DONE;
 }
 
-/* --if-version V: 0 means that there must be none. */
+/* Converts --if-version to a precondition header, and sets *len to the number of headers (0 or 1). */
 static int if_version(struct gn_cli *cli, struct gn_http_header *header, char etag[32], size_t *len)
 {
     const char *version = gn_cli_value(cli, "if-version");
@@ -88,7 +90,7 @@ static int print_written(struct gn_cli *cli, json_t *answer, bool deleted)
     return GN_EXIT_DONE;
 }
 
-/* One line of many: KEY=VALUE, or KEY, a tab and VALUE. False: it is neither. */
+/* Splits `line` at the first '=' or tab. Returns false if there is no separator or the key is empty. */
 static bool split_line(char *line, char **value)
 {
     char *sign = line + strcspn(line, "=\t");
@@ -131,7 +133,7 @@ static int put_line(struct gn_cli *cli, char *line, const char *path, unsigned n
     return code;
 }
 
-/* Keys and values from a file or pipe, one after the other. */
+/* Stores each KEY=VALUE line of a file, or of stdin for "-", and stops at the first error. */
 static int put_many(struct gn_cli *cli, const char *path)
 {
     const bool from_stdin = strcmp(path, "-") == 0;
@@ -237,7 +239,7 @@ static int get_value(struct gn_cli *cli)
     return code ? code : gn_cli_write_value(cli, response.body);
 }
 
-/* `--space -`: the ticket comes from stdin. One that was pasted becomes what it was. */
+/* Normalises a pasted ticket in --space, or reads the ticket from stdin for "-", and then prints the value. */
 static int cmd_kv_get(struct gn_cli *cli)
 {
     char *ticket = NULL;
@@ -310,7 +312,7 @@ const struct gn_cli_command gn_cli_cmd_kv_del = {
     .run = cmd_kv_del,
 };
 
-/* list NULL: for programs, in a form that does not change. */
+/* Adds an entry to `list`. If `list` is NULL, prints the entry in the stable format that scripts read. */
 static void print_key(const struct gn_cli *cli, struct gn_listing *list, const json_t *entry)
 {
     char key[KEY_SHOWN], left[GN_CLI_EXPIRY_MAX], version[32], bytes[GN_UNITS_TEXT_MAX];
@@ -318,7 +320,7 @@ static void print_key(const struct gn_cli *cli, struct gn_listing *list, const j
         gn_cli_print_json(entry);
         return;
     }
-    gn_cli_sanitize(key, sizeof key, gn_cli_text(entry, "key")); /* other members choose names, too */
+    gn_cli_sanitize(key, sizeof key, gn_cli_text(entry, "key")); /* Keys can come from other members. */
     gn_cli_format_expiry(left, json_integer_value(json_object_get(entry, "expires")));
     if (list) {
         (void)snprintf(version, sizeof version, "%.0f", gn_cli_number(entry, "version"));
@@ -358,7 +360,7 @@ static int list_keys(struct gn_cli *cli, struct gn_listing *list)
         }
         more = json_is_true(json_object_get(answer, "more"));
         json_decref(answer);
-        if (more && strcmp(last, after) <= 0) /* a name that is no text says nothing of where it stands */
+        if (more && strcmp(last, after) <= 0) /* A key that is not valid UTF-8 cannot serve as the page cursor. */
             return gn_cli_fail(
                 GN_EXIT_FAILED,
                 "kv list: the list is incomplete because it cannot continue after a key that is not valid UTF-8");

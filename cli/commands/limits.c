@@ -1,4 +1,4 @@
-/* cli/commands/limits.c - limits: what they are, what is used of them, and changing one while the node runs. */
+/* cli/commands/limits.c - the command `limits`, which shows and changes the limits of a running node. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -66,7 +66,7 @@ void gn_cli_print_limits(const json_t *answer)
     }
 }
 
-/* "up=200kB" changes a limit. */
+/* Changes the limit that `text` names, such as "up=200kB". */
 static int change_limit(struct gn_cli *cli, const char *text, json_t **answer)
 {
     const char *equals = strchr(text, '=');

@@ -1,4 +1,4 @@
-/* cli/commands/logs.c - logs: the node's latest log lines, and those that come. */
+/* cli/commands/logs.c - the command `logs`, which prints and follows the node's recent log lines. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,7 @@ struct log_reader {
     bool follow;
 };
 
-/* As the log on stderr has it: time, level, event, name=value. */
+/* Prints a log event in the format of the node's text log: time, level, event, and name=value pairs. */
 static void print_line(const json_t *line)
 {
     const char *name = NULL;
@@ -21,7 +21,8 @@ static void print_line(const json_t *line)
     json_t *members = json_object();
     char text[GN_LOG_LINE_MAX];
     (void)printf("%s %s %s", gn_cli_text(line, "ts"), gn_cli_text(line, "level"), gn_cli_text(line, "event"));
-    (void)json_object_update(members, (json_t *)(uintptr_t)line); /* jansson goes through what it may write to */
+    /* Copy the object, because jansson cannot iterate over a const object. */
+    (void)json_object_update(members, (json_t *)(uintptr_t)line);
     json_object_foreach(members, name, value)
     {
         if (strcmp(name, "ts") == 0 || strcmp(name, "level") == 0 || strcmp(name, "event") == 0)
@@ -54,7 +55,7 @@ static enum gn_err on_line(void *data, struct gn_slice line)
     const enum gn_err err = gn_cli_end_line(r->cli);
     if (err || is_log || r->follow)
         return err;
-    r->cli->stream_complete = true; /* something else comes first when all lines that there were are told */
+    r->cli->stream_complete = true; /* The first event of another type marks the end of the buffered log lines. */
     return GN_E_CANCELLED;
 }
 

@@ -1,4 +1,4 @@
-/* cli/commands/network.c - network new-key: the secret of a private network. */
+/* cli/commands/network.c - the command `network new-key`, which creates the key of a private network. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sodium.h>
@@ -12,7 +12,7 @@
 #include "cli/commands/cmd.h"
 
 #define DEFAULT_FILE "network.key"
-#define KEY_LEN (GN_ID_TEXT_LEN + 1U) /* 256 random bits as text, and a line feed */
+#define KEY_LEN (GN_ID_TEXT_LEN + 1U) /* The key is 256 random bits in base32, followed by a newline. */
 
 static bool write_all(int fd, const char *text, size_t len)
 {
@@ -28,7 +28,8 @@ static bool write_all(int fd, const char *text, size_t len)
     return true;
 }
 
-/* A new file that no other user can read at any moment. What is there stays: a network would lose its members. */
+/* Writes the key to a new file with mode 0600. Never overwrites a file, because losing a key cuts a node off from
+ * its network. */
 static int write_file(const char *path, const char key[KEY_LEN])
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);

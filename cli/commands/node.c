@@ -1,4 +1,4 @@
-/* cli/commands/node.c - run, stop, status, id. */
+/* cli/commands/node.c - the commands `run`, `stop`, `status`, `id` and `dashboard`. */
 #include <stdio.h>
 #include <stdio_ext.h>
 #include <string.h>
@@ -12,10 +12,11 @@
 #include "node/daemon/run.h"
 #include "node/system/os_datadir.h"
 
-#define STOP_POLL_US 20000U /* how often `stop` looks whether the node has ended */
+#define STOP_POLL_US 20000U /* The interval at which `stop` checks whether the node has exited. */
 
-/* What only a person can mend has a code of its own: service managers do not try it again (packaging/systemd). What may
- * pass is GN_EXIT_FAILED: a port in use, a full disk, a file or group that is not there yet, a folder in use. */
+/* Returns the exit code of `run`. Errors that a restart cannot fix get their own codes, so that systemd does not
+ * retry them (see packaging/systemd). Errors that may be temporary, such as a port in use or a full disk, give
+ * GN_EXIT_FAILED. */
 static int exit_of_run(enum gn_err err)
 {
     static const struct {
@@ -41,7 +42,7 @@ static int cmd_run(struct gn_cli *cli)
     if (!code)
         code = exit_of_run(gn_run(&config, cli->data_dir));
     gn_config_fini(&config);
-    /* A node whose stdout is not read has lost its ready line, which its log has too: that is no failure. */
+    /* Failing to write the ready line to stdout is not an error, because the log contains the same information. */
     __fpurge(stdout);
     clearerr(stdout);
     return code;
@@ -75,9 +76,9 @@ static int cmd_stop(struct gn_cli *cli)
                           NULL, NULL);
     if (code)
         return code;
-    gn_rpc_client_free(cli->client); /* it would wait for us before it closes the connection */
+    gn_rpc_client_free(cli->client); /* Close the connection, because the node waits for its clients before it exits. */
     cli->client = NULL;
-    /* Its lock is gone when it has ended, also while its parent has not yet asked for its exit code. */
+    /* Poll the lock instead of the pid, because the lock is released even while the process is a zombie. */
     gn_time_us until = gn_time_add(gn_os_clock_now(), cli->timeout_us ? cli->timeout_us : GN_SECONDS(10));
     while (gn_datadir_is_locked(cli->data_dir)) {
         if (gn_os_clock_now() > until)
@@ -97,7 +98,7 @@ const struct gn_cli_command gn_cli_cmd_stop = {
     .run = cmd_stop,
 };
 
-/* One line; a node of an older version says nothing of its clock. */
+/* Prints the clock line of `status`. Prints nothing for an older node that does not report its clock. */
 static void print_clock(const json_t *clock)
 {
     char by[GN_UNITS_TEXT_MAX];
@@ -116,7 +117,7 @@ static void print_clock(const json_t *clock)
                      gn_cli_plural(peers));
 }
 
-/* How others reach the node, and what would make it better. */
+/* Prints how peers can reach the node, and advice on improving its reachability. */
 static void print_reachability(const json_t *nat)
 {
     static const char *const words[][2] = {
@@ -162,7 +163,7 @@ static int cmd_status(struct gn_cli *cli)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/nat"}, GN_SECONDS(5), NULL,
                               &nat);
     if (!code && !cli->json) {
-        cli->allow_not_found = true; /* a node of an older version has none */
+        cli->allow_not_found = true; /* Older nodes do not have the limits route. */
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/limits"}, GN_SECONDS(5),
                               NULL, &limits);
         code = code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
@@ -246,7 +247,7 @@ const struct gn_cli_command gn_cli_cmd_id = {
 
 #define LINK_MAX_LEN 512U
 
-/* A listener on every address is asked at one that a browser can name. */
+/* Builds the dashboard link. A wildcard listen address is replaced with loopback, which a browser can open. */
 static void make_dashboard_link(char out[LINK_MAX_LEN], const char *url, const char *pass)
 {
     static const char any4[] = "http://0.0.0.0:", any6[] = "http://[::]:";

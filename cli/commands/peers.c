@@ -1,4 +1,4 @@
-/* cli/commands/peers.c - peers: those that the node knows. */
+/* cli/commands/peers.c - the command `peers`, which lists the node's known peers. */
 #include <stdio.h>
 #include <string.h>
 
@@ -6,7 +6,7 @@
 #include "cli/commands/cmd.h"
 #include "cli/term/table.h"
 
-/* For programs: this form does not change. */
+/* Prints a peer as JSON, or in the stable format that scripts read. */
 static void print_peer(const struct gn_cli *cli, const json_t *peer)
 {
     const json_t *rtt = json_object_get(peer, "rtt_ms");

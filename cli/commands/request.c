@@ -1,4 +1,4 @@
-/* cli/commands/request.c - what every client command does: ask, read, print. */
+/* cli/commands/request.c - sends requests to the running node, reads input, and prints results. */
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
@@ -19,12 +19,13 @@
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"
 
-#define START_GRACE GN_MS(300)       /* from the start of a node until it has its folder: no user should notice */
-#define ID_START_GRACE GN_SECONDS(2) /* the same for `id`, which is asked for where a node was just started */
-#define READY_TIMEOUT GN_SECONDS(10) /* until it listens */
-#define JOIN_TIMEOUT GN_SECONDS(5)   /* until it knows others */
+#define START_GRACE GN_MS(300)       /* How long to wait for a new node to lock its data folder. */
+#define ID_START_GRACE GN_SECONDS(2) /* `id` waits longer, because scripts often call it right after starting a node. \
+                                      */
+#define READY_TIMEOUT GN_SECONDS(10) /* How long to wait for a starting node to open its socket. */
+#define JOIN_TIMEOUT GN_SECONDS(5)   /* How long after its start a node may still be looking for its first peers. */
 #define TEXT_MAX ((size_t)64 << 20)
-#define START_POLL_US 20000U /* how often a node that is starting is asked */
+#define START_POLL_US 20000U /* The interval between attempts to reach a starting node. */
 
 static enum gn_err new_client(struct gn_rpc_client **out, const struct gn_cli *cli)
 {
@@ -66,7 +67,7 @@ static bool is_command(const struct gn_cli *cli, const char *name)
     return strcmp(cli->command->name, name) == 0;
 }
 
-/* What has become of a command that we no longer wait for. */
+/* Returns a sentence for the error message if the node continues the operation after the command exits. */
 static const char *continuation_hint(const struct gn_cli *cli)
 {
     return is_command(cli, "fetch") ? ". The node continues the download in the background; see 'ghostnet files'" : "";
@@ -74,7 +75,7 @@ static const char *continuation_hint(const struct gn_cli *cli)
 
 int gn_cli_report_write_error(const struct gn_cli *cli)
 {
-    __fpurge(stdout); /* it would fail again at the end */
+    __fpurge(stdout); /* Discard the buffered output, so that the final flush does not fail again. */
     clearerr(stdout);
     if (cli->write_error == EPIPE)
         return GN_EXIT_DONE;
@@ -109,16 +110,16 @@ static int report_request_error(struct gn_cli *cli, enum gn_err err, const struc
     return gn_cli_fail(gn_cli_exit_of(err), "%s: %s", cli->command->name, detail);
 }
 
-/* Is there, or may there soon be, a node that does not listen yet? Scripts say `ghostnet run & ghostnet put x`, and
- * `run --bootstrap $(ghostnet id)`: the program that was started first may not even have its folder then. */
+/* Returns true if a node may be about to open its socket. Scripts run `ghostnet run & ghostnet put x`, so the node
+ * may not even have created its data folder yet. */
 static bool may_node_be_starting(const struct gn_cli *cli, gn_time_us waited)
 {
     const gn_time_us grace = is_command(cli, "id") ? ID_START_GRACE : START_GRACE;
     return waited < READY_TIMEOUT && (waited < grace || gn_datadir_is_locked(cli->data_dir));
 }
 
-/* A node that has just started may have known no peer to ask yet. Waits until it has joined; false: it is no such node.
- * With a client of its own, so that the answer that is there stays. */
+/* Waits until a node that has just started has joined the network. Returns true if the node started recently, so a
+ * failed lookup is worth repeating. Uses a separate client to keep the caller's response valid. */
 static bool wait_for_first_join(const struct gn_cli *cli)
 {
     struct gn_rpc_client *client = NULL;
@@ -185,7 +186,7 @@ int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_u
 
 static void *await_reader(void *unused)
 {
-    struct pollfd out = {.fd = STDOUT_FILENO}; /* for no event: its errors are told all the same */
+    struct pollfd out = {.fd = STDOUT_FILENO}; /* poll reports POLLERR even if no events are requested. */
     (void)unused;
     while (poll(&out, 1, -1) < 0 && errno == EINTR)
         continue;
@@ -194,8 +195,9 @@ static void *await_reader(void *unused)
     return NULL;
 }
 
-/* `subscribe T | head -n 1` is over with the first message: the pipe says so now, a write would with the next one,
- * which may never come. The signal ends the request as Ctrl-C does; until there is one it is held back. */
+/* Starts a thread that sends SIGTERM to this process when the reader of stdout closes the pipe. Without it,
+ * `subscribe T | head -n 1` would not exit until the next message. The signal stays blocked until a request is
+ * running, and then ends the request as Ctrl-C does. */
 static void watch_reader(void)
 {
     struct stat out;
@@ -271,7 +273,7 @@ int gn_cli_read_value(uint8_t **data, size_t *len, const char *argument, size_t 
 int gn_cli_expect_stdin(struct gn_cli *cli, const char *what)
 {
     struct gn_rpc_request alive = {.method = "GET", .target = "/v1/node"};
-    int code = gn_cli_request(cli, &alive, GN_SECONDS(5), NULL, NULL); /* before somebody types in vain */
+    int code = gn_cli_request(cli, &alive, GN_SECONDS(5), NULL, NULL); /* Fail before the user types any input. */
     if (!code && what && isatty(STDIN_FILENO))
         gn_cli_say(cli, "Type %s, then press Ctrl-D on an empty line. Press Ctrl-C to cancel.", what);
     return code;
@@ -357,7 +359,8 @@ void gn_cli_sanitize(char *out, size_t cap, const char *text)
     size_t len = gn_utf8_cut((const uint8_t *)text, strlen(text), cap - 1);
     for (size_t i = 0; i < len; i++) {
         unsigned char c = (unsigned char)text[i];
-        bool c1 = c == 0xc2 && i + 1 < len && (unsigned char)text[i + 1] < 0xa0; /* U+0080 to U+009F, as UTF-8 */
+        /* The C1 control characters U+0080 to U+009F in UTF-8. */
+        bool c1 = c == 0xc2 && i + 1 < len && (unsigned char)text[i + 1] < 0xa0;
         out[i] = c < ' ' || c == 0x7f ? '?' : text[i];
         if (c1) {
             out[i] = '?';

@@ -26,7 +26,7 @@ json_t *gn_cli_with_path(json_t *body, const char *path)
     return NULL;
 }
 
-/* Sets *same to whether the node finds the file `st` at `path`. Returns an exit code. */
+/* Sets *same to true if the node finds the file that `st` describes at `path`. Returns an exit code. */
 static int compare_with_node(struct gn_cli *cli, bool *same, const char *path, const struct stat *st)
 {
     char identity[48];
@@ -41,7 +41,7 @@ static int compare_with_node(struct gn_cli *cli, bool *same, const char *path, c
     cli->allow_not_found = false;
     free(text);
     (void)snprintf(identity, sizeof identity, "%" PRIu64 ":%" PRIu64, (uint64_t)st->st_dev, (uint64_t)st->st_ino);
-    /* A node of an earlier release has no such route. A node that may not enter the folder reports that by itself. */
+    /* Accept the path if an older node lacks this route, or if access is denied, which the operation itself reports. */
     *same = code == GN_EXIT_NOT_FOUND || json_is_true(json_object_get(response, "denied")) ||
             strcmp(gn_cli_text(response, "identity"), identity) == 0;
     json_decref(response);

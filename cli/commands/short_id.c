@@ -1,11 +1,11 @@
-/* cli/commands/short_id.c - ids by their first characters, as lists on a terminal show them. */
+/* cli/commands/short_id.c - parses ids in arguments, and expands the id prefixes that listings show. */
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "cli/commands/cmd.h"
 
-#define PREFIX_MIN 6U /* characters: 30 bits, which hardly two of thousands of ids share */
+#define PREFIX_MIN 6U /* Six characters are 30 bits, so collisions among thousands of ids are rare. */
 
 const struct gn_cli_ids gn_cli_peer_ids = {.target = "/v1/peers",
                                            .array = "peers",
@@ -94,7 +94,7 @@ int gn_cli_resolve_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const cha
     const size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz234567");
     if (gn_cli_read_id(id, text) == GN_OK)
         return GN_EXIT_DONE;
-    /* with the mark of what is left out, if it was copied from a list */
+    /* A prefix that was copied from a listing may end in an ellipsis. */
     if (len >= PREFIX_MIN && len < GN_ID_TEXT_LEN && (!text[len] || strcmp(text + len, "\u2026") == 0))
         return complete_short_id(cli, id, text, (int)len, among);
     return gn_cli_fail(GN_EXIT_USAGE,

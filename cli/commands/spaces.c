@@ -1,4 +1,4 @@
-/* cli/commands/spaces.c - kv space ACTION: replicated key-value spaces; kv watch. */
+/* cli/commands/spaces.c - the command `kv space`, which manages replicated key-value spaces. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,10 +18,10 @@
 #define REQUEST_TIMEOUT GN_SECONDS(15)
 #define LEAVE_TIMEOUT GN_MINUTES(5)
 #define REVOKE_TIMEOUT GN_MINUTES(5)
-#define JOIN_IDLE_TIMEOUT GN_SECONDS(10) /* without anything new */
-#define JOIN_POLL_US 50000U              /* how often `join` looks whether the keys are here */
+#define JOIN_IDLE_TIMEOUT GN_SECONDS(10) /* `join` stops waiting if no new key arrives for this long. */
+#define JOIN_POLL_US 50000U              /* The interval at which `join` checks the progress of the first sync. */
 
-/* Leaves the id alone in `text`, which has room for it: it holds one. */
+/* Replaces `text` with the bare id that it contains, and returns an exit code. `what` names the argument in errors. */
 static int normalize_id(char *text, const char *what)
 {
     char id[GN_ID_TEXT_LEN + 1];
@@ -33,7 +33,7 @@ static int normalize_id(char *text, const char *what)
 
 /* ---- new, join, list ---- */
 
-/* For programs: this form does not change. */
+/* Prints a space as JSON, or in the stable format that scripts read. */
 static void print_space(const struct gn_cli *cli, const json_t *space)
 {
     char ago[GN_UNITS_TEXT_MAX] = "never";
@@ -68,7 +68,7 @@ static void list_space(struct gn_listing *l, const json_t *space)
     gn_listing_add(l, cells);
 }
 
-/* Gives the space as the node sees it now; NULL: it is not in it. An exit code. */
+/* Sets *found to the current state of the space `id`, or to NULL if the node is not a member. Returns an exit code. */
 static int get_space(struct gn_cli *cli, const char *id, json_t **found)
 {
     json_t *answer = NULL, *space = NULL;
@@ -90,8 +90,8 @@ static bool is_incomplete(const json_t *space)
     return strncmp(gn_cli_text(space, "trouble"), GN_API_SPACE_INCOMPLETE, strlen(GN_API_SPACE_INCOMPLETE)) == 0;
 }
 
-/* Until this replica was once equal with another member's: what a script reads next is there. Takes and gives the space
- * as it is told by the node. */
+/* Waits until the new replica has synced with another member, so that a script can read keys immediately after
+ * `join`. Takes ownership of `space`, and returns its latest state. */
 static json_t *wait_for_first_sync(struct gn_cli *cli, json_t *space)
 {
     struct gn_progress bar;
@@ -102,7 +102,7 @@ static json_t *wait_for_first_sync(struct gn_cli *cli, json_t *space)
     gn_progress_init(&bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
     while (space && !is_incomplete(space) && !json_is_number(json_object_get(space, "equal_ago_ms"))) {
         const double now = gn_cli_number(space, "entries");
-        if (now > entries && !cli->timeout_us) /* a large one takes its time */
+        if (now > entries && !cli->timeout_us) /* Progress restarts the timeout, because a large space needs time. */
             from = gn_os_clock_now();
         entries = now;
         if (gn_os_clock_now() - from > (cli->timeout_us ? cli->timeout_us : JOIN_IDLE_TIMEOUT))
@@ -126,7 +126,7 @@ static json_t *wait_for_first_sync(struct gn_cli *cli, json_t *space)
     return space;
 }
 
-/* new and join: prints the id alone, so that a script can keep it. */
+/* Joins the space of `ticket`, or creates a space if `ticket` is NULL. Prints only the id to stdout, for scripts. */
 static int create_or_join_space(struct gn_cli *cli, const char *ticket)
 {
     json_t *body = json_object(), *answer = NULL;
@@ -214,7 +214,7 @@ static int space_list(struct gn_cli *cli)
 
 /* ---- export, writers, revoke, leave ---- */
 
-/* Gives the node's answer, which has a ticket to `space`; an exit code. */
+/* Requests a ticket with the permission `right` for `space`, and returns an exit code. The caller releases *answer. */
 static int request_ticket(struct gn_cli *cli, const char *space, const char *right, const char *name, json_t **answer)
 {
     struct gn_rpc_target target;
@@ -325,7 +325,8 @@ static int space_revoke(struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
-/* An owner's key goes with the replica, maybe the last one: the user gets it as a ticket. */
+/* Leaves a space. Leaving deletes the owner key, which may be the last copy, so an owner is first given an owner
+ * ticket. */
 static int space_leave(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
@@ -351,7 +352,7 @@ static int space_leave(struct gn_cli *cli)
 
 static const struct {
     const char *name, *args;
-    int args_len; /* behind the name; the first is a space, unless it is a ticket */
+    int args_len; /* The number of arguments after the action. Except for `join`, the first is a space id. */
     int (*run)(struct gn_cli *cli);
 } actions[] = {
     {"new", "", 0, space_new},          {"join", " TICKET|-", 1, space_join}, {"list", "", 0, space_list},

@@ -1,4 +1,4 @@
-/* cli/commands/storage.c - files --pin, --gc, --check: what stays on the disk, and whether it is still right. */
+/* cli/commands/storage.c - the options of `files` that manage disk space: --pin, --unpin, --gc and --check. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +10,8 @@
 
 #define NAME_SHOWN 256U
 #define REPAIR_POLL_US 100000U
-#define REPAIR_SEARCH_TIMEOUT GN_SECONDS(15) /* without a provider; the transfer then continues in the background */
+/* How long --repair waits for a provider. The repair then continues in the background. */
+#define REPAIR_SEARCH_TIMEOUT GN_SECONDS(15)
 
 bool gn_cli_is_storage(const struct gn_cli *cli)
 {
@@ -18,7 +19,7 @@ bool gn_cli_is_storage(const struct gn_cli *cli)
            gn_cli_value(cli, "check");
 }
 
-/* Takes body. */
+/* Posts `body` as JSON and returns an exit code. Takes ownership of `body`. */
 static int post_json(struct gn_cli *cli, const char *target, json_t *body, gn_time_us timeout, json_t **answer)
 {
     char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
@@ -79,7 +80,8 @@ static int collect_garbage(struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
-/* Waits until a repair ends, or until it has been without a provider at `give_up_at`. Returns an exit code. */
+/* Waits until the repair transfer `id` ends, or until *give_up_at passes while it has no provider. Returns an exit
+ * code. */
 static int wait_for_repair(struct gn_cli *cli, json_int_t id, gn_time_us *give_up_at)
 {
     char target[64], name[NAME_SHOWN], why[2U * NAME_SHOWN];

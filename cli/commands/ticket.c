@@ -1,4 +1,4 @@
-/* cli/commands/ticket.c - a ticket from an argument or stdin. */
+/* cli/commands/ticket.c - recognises links and tickets in arguments, and reads a ticket from stdin. */
 #include "cli/commands/ticket.h"
 
 #include <sodium.h>

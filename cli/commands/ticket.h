@@ -1,6 +1,6 @@
-/* cli/commands/ticket.h - tickets that the list of processes does not show.
+/* cli/commands/ticket.h - recognises links and tickets in arguments, and reads a ticket from stdin.
  *
- * Life: plain calls. Threads: the command's. Purity: reads stdin.
+ * A ticket is a secret. Passing it on stdin keeps it out of the process list.
  */
 #ifndef GN_CLI_COMMANDS_TICKET_H
 #define GN_CLI_COMMANDS_TICKET_H
@@ -9,10 +9,10 @@
 
 /* Returns true if `text` contains a `ghost:` link, and false for anything else, such as a bare id. */
 bool gn_cli_is_link(const char *text);
-/* Is it a ticket, or "-" for one from stdin? */
+/* Returns true if `text` contains a ticket, or is "-" for a ticket on stdin. */
 bool gn_cli_is_ticket(const char *text);
-/* Gives the ticket that `argument` holds, or stdin for "-", as it was made (base/pasted.h); the caller frees it. An
- * exit code; what is wrong is told. */
+/* Reads the ticket in `argument`, or on stdin for "-", and undoes damage from pasting (see base/pasted.h). Returns
+ * an exit code, after printing any error. The caller frees *out. */
 int gn_cli_read_ticket(char **out, const char *argument);
 
 #endif

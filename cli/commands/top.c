@@ -1,4 +1,4 @@
-/* cli/commands/top.c - top: peers, transfers, lookups and traffic of the running node, as they are now. */
+/* cli/commands/top.c - the command `top`, a live view of the node's peers, transfers, lookups and traffic. */
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,10 +15,10 @@
 #include "cli/commands/cmd.h"
 #include "cli/term/table.h"
 
-#define PIPE_WIDTH 80U     /* a pipe has no width */
-#define UNKNOWN_RTT_MS 1e9 /* ms: nobody knows */
+#define PIPE_WIDTH 80U     /* The line width to use when stdout is not a terminal. */
+#define UNKNOWN_RTT_MS 1e9 /* Sorts peers without a measured round-trip time last. */
 
-/* What the node said at one time. */
+/* The node's responses at one point in time. */
 struct snapshot {
     json_t *node, *peers, *transfers, *history;
     gn_time_us at;
@@ -50,9 +50,9 @@ static int take_snapshot(struct gn_cli *cli, struct snapshot *out)
     return code;
 }
 
-/* ---- What is shown --------------------------------------------------------------------------------------------- */
+/* ---- Rendering ---- */
 
-/* "1.2 MiB/s" of a counter of the node, between two looks; since its start when there is only one. */
+/* Formats the rate of the byte counter `name` between two snapshots, or since the node started if `before` is empty. */
 static void show_rate(char out[GN_UNITS_TEXT_MAX + 2U], const struct snapshot *before, const struct snapshot *now,
                       const char *name)
 {
@@ -79,7 +79,7 @@ static void show_node(FILE *out, const struct snapshot *before, const struct sna
     (void)fprintf(out, "traffic  %s in, %s out\n", in_rate, out_rate);
 }
 
-/* Of the last whole interval that the node keeps numbers of. */
+/* Prints the lookup statistics of the last complete interval in the node's history. */
 static void show_lookups(FILE *out, const struct snapshot *now)
 {
     const json_t *samples = json_object_get(now->history, "samples");
@@ -147,7 +147,7 @@ static int by_round_trip(const void *a, const void *b)
     return (first > second) - (first < second);
 }
 
-/* Those that are connected, the closest first. */
+/* Prints the connected peers, sorted by round-trip time. */
 static void show_peers(FILE *out, const struct snapshot *now, size_t width)
 {
     static const struct gn_listing_column columns[] = {{.title = "connected peer", .id = true, .drop = 2},
@@ -200,9 +200,9 @@ static char *draw(const struct snapshot *before, const struct snapshot *now, siz
 /* ---- The terminal ---------------------------------------------------------------------------------------------- */
 
 struct screen {
-    int signals; /* a descriptor: those that end us, and that the window has another size */
+    int signals; /* A signalfd that receives termination signals and SIGWINCH. */
     struct termios before;
-    bool changed; /* `before` is to be put back */
+    bool changed; /* True if the terminal settings in `before` must be restored. */
 };
 
 static void open_screen(struct screen *s)
@@ -215,12 +215,12 @@ static void open_screen(struct screen *s)
     (void)sigprocmask(SIG_BLOCK, &wanted, NULL);
     s->signals = signalfd(-1, &wanted, SFD_CLOEXEC);
     s->changed = tcgetattr(STDIN_FILENO, &s->before) == 0;
-    if (s->changed) { /* keys are read at once, and not shown */
+    if (s->changed) { /* Read each key immediately, and do not echo it. */
         struct termios raw = s->before;
         raw.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
         (void)tcsetattr(STDIN_FILENO, TCSANOW, &raw);
     }
-    (void)fputs("\033[?1049h\033[?25l", stdout); /* the other screen, no cursor */
+    (void)fputs("\033[?1049h\033[?25l", stdout); /* Switch to the alternate screen and hide the cursor. */
 }
 
 static void close_screen(struct screen *s)
@@ -233,12 +233,12 @@ static void close_screen(struct screen *s)
         (void)close(s->signals);
 }
 
-/* As many lines as there is room for; what was there before is overwritten in place, so that nothing flickers. */
+/* Draws as many lines of `text` as fit on the screen. The old frame is overwritten in place to avoid flicker. */
 static void paint(const char *text)
 {
     struct winsize size;
     if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_row < 2)
-        size.ws_row = 24; /* a terminal that does not know */
+        size.ws_row = 24; /* The terminal does not report its size. */
     (void)fputs("\033[H", stdout);
     for (unsigned row = 1; *text && row < size.ws_row; row++) {
         const size_t len = strcspn(text, "\n");
@@ -249,7 +249,7 @@ static void paint(const char *text)
     (void)fflush(stdout);
 }
 
-/* Waits for the next frame. False: the user has seen enough. */
+/* Waits until the next frame is due. Returns false if the user wants to quit. */
 static bool wait_for_frame(const struct screen *s, gn_time_us interval)
 {
     struct pollfd ready[] = {{.fd = s->signals, .events = POLLIN},
@@ -261,7 +261,7 @@ static bool wait_for_frame(const struct screen *s, gn_time_us interval)
     if (ready[0].revents && read(s->signals, &info, sizeof info) == (ssize_t)sizeof info)
         return info.ssi_signo == SIGWINCH;
     if (ready[1].revents && read(STDIN_FILENO, &key, 1) != 1)
-        return false; /* the terminal is gone */
+        return false; /* The terminal was closed. */
     return key != 'q' && key != 'Q';
 }
 
@@ -269,7 +269,7 @@ static int watch_node(struct gn_cli *cli, gn_time_us interval)
 {
     struct screen screen;
     struct snapshot before = {.node = NULL}, now;
-    int code = take_snapshot(cli, &now); /* what it says of an error is for the usual screen */
+    int code = take_snapshot(cli, &now); /* Do this before switching screens, so that an error stays visible. */
     bool ended = false;
     if (code) {
         free_snapshot(&now);

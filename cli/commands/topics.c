@@ -1,4 +1,4 @@
-/* cli/commands/topics.c - publish, subscribe, topics. */
+/* cli/commands/topics.c - the commands `publish`, `subscribe` and `topics`. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,10 +7,10 @@
 #include "node/topics/topics.h"
 #include "overlay/gossip/gossip.h"
 
-#define PUBLISH_TIMEOUT GN_SECONDS(20) /* a search for members is in it */
-#define SHOWN_MAX 4096U                /* bytes of a message on a line for people */
+#define PUBLISH_TIMEOUT GN_SECONDS(20) /* This includes the time to find the topic's members. */
+#define SHOWN_MAX 4096U                /* The most bytes of a message that are printed without --json. */
 #define NAME_SHOWN 256U
-#define ID_SHOWN 8 /* characters of the publisher */
+#define ID_SHOWN 8 /* The number of characters of the publisher's id that are printed. */
 
 static int topic_target(struct gn_rpc_target *target, const char *topic)
 {
@@ -66,7 +66,7 @@ const struct gn_cli_command gn_cli_cmd_publish = {
     .run = cmd_publish,
 };
 
-/* For people one line: the publisher, and the message. */
+/* Prints the start of the publisher's id and the message on one line. */
 static void print_message(const json_t *message)
 {
     char text[SHOWN_MAX];
@@ -79,8 +79,8 @@ static void print_message(const json_t *message)
     (void)printf("%.*s %s\n", ID_SHOWN, gn_cli_text(message, "publisher"), text);
 }
 
-/* The node drops events when this command reads too slowly. In JSON the loss is a line with `missed` and no message.
- * It is printed immediately, because another message may never arrive. */
+/* Reports that the node dropped messages because this command read too slowly. With --json, the loss is a line that
+ * has `missed` and no message. It is printed immediately, because another message may never arrive. */
 static void print_dropped(const struct gn_cli *cli, const json_t *notice)
 {
     const double events = gn_cli_number(notice, "events");

@@ -1,4 +1,4 @@
-/* cli/demo/demo.c - the story of a swarm: join, find, store, share, lose nodes, go on. */
+/* cli/demo/demo.c - the steps of the demo: join, look up, store, share, download, and survive two crashes. */
 #include "cli/demo/demo.h"
 
 #include <errno.h>
@@ -22,7 +22,7 @@
 #define NODES_MIN 8U
 #define FILE_BYTES (UINT64_C(256) << 20)
 
-/* Which node does what. */
+/* The indexes of the nodes that play each role. */
 enum { WRITER = 1, READER = 7, SHARER = 2, FIRST_FETCHER = 4, SECOND_FETCHER = 6, SEARCHER = 3 };
 
 struct demo {
@@ -31,19 +31,19 @@ struct demo {
     size_t nodes;
     unsigned step;
     gn_time_us began;
-    char key[GN_ID_TEXT_LEN + 1]; /* of the stored value */
-    char *link;                   /* of the shared folder */
+    char key[GN_ID_TEXT_LEN + 1]; /* The key of the stored value. */
+    char *link;                   /* The link of the shared folder. */
     char folder[PATH_MAX];
     uint64_t file_bytes;
-    /* the second transfer */
+    /* The state of the second download, during which the sharing node is killed. */
     bool killed;
     char transfer_error[256];
-    uint64_t have_at_kill; /* bytes; UINT64_MAX: kill at the next chance */
+    uint64_t have_at_kill; /* The bytes received at the time of the kill. UINT64_MAX requests the kill. */
 };
 
 static const char value_text[] = "hello from a swarm of ghosts";
 
-/* ---- Telling --------------------------------------------------------------------------------------------------- */
+/* ---- Output ---- */
 
 __attribute__((format(printf, 2, 3))) static void print_step(struct demo *d, const char *format, ...)
 {
@@ -83,7 +83,7 @@ static double number_of(const json_t *object, const char *name)
     return json_number_value(json_object_get(object, name));
 }
 
-/* "node 3" for its id. */
+/* Returns the index of the node with this id, or -1. */
 static int node_of(const struct demo *d, const char *id)
 {
     for (size_t i = 0; i < d->swarm.len; i++)
@@ -243,7 +243,7 @@ static enum gn_err make_folder(struct demo *d)
     d->file_bytes = d->options->file_bytes ? d->options->file_bytes : FILE_BYTES;
     if (statvfs(d->swarm.dir, &disk) == 0)
         while (d->file_bytes > (8U << 20) && (uint64_t)disk.f_bavail * disk.f_frsize / 4 < d->file_bytes)
-            d->file_bytes /= 2; /* three copies must fit */
+            d->file_bytes /= 2; /* Three copies of the file must fit on the disk. */
     enum gn_err err = gn_datadir_join(d->folder, d->swarm.dir, "holiday");
     if (!err)
         err = gn_datadir_join(sub, d->folder, "letters");
@@ -292,7 +292,7 @@ static enum gn_err on_progress(void *data, struct gn_slice line)
     json_t *progress = json_object_get(event, "progress");
     json_t *last = progress ? progress : json_object_get(event, "result");
     double have = number_of(last, "have"), size = number_of(last, "size");
-    /* Reports come every 100 ms: a small transfer may have only one before its end. */
+    /* Progress is reported every 100 ms, so a small transfer may send only one report. */
     bool begun = have > size * 0.05 || (size > 0 && d->file_bytes < FILE_BYTES / 2);
     if (last && d->link && !d->killed && progress && begun && have < size * 0.9 &&
         d->swarm.nodes[FIRST_FETCHER].pid > 0 && d->swarm.nodes[SHARER].pid > 0 && d->have_at_kill == UINT64_MAX) {
@@ -384,7 +384,7 @@ static enum gn_err fetch_and_compare(struct demo *d, size_t node, const char *na
 static enum gn_err step_fetch(struct demo *d)
 {
     print_step(d, "Node %d downloads the folder and becomes a second provider", FIRST_FETCHER);
-    d->have_at_kill = 0; /* no node is killed in this one */
+    d->have_at_kill = 0; /* No node is killed during the first download. */
     enum gn_err err = fetch_and_compare(d, FIRST_FETCHER, "copy-of-second");
     if (err)
         return err;

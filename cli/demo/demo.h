@@ -1,7 +1,4 @@
-/* cli/demo/demo.h - `ghostnet demo`: a swarm of real nodes on this machine, told step by step.
- *
- * Life: a plain call. Threads: the main one. Purity: none: it starts processes and makes a folder, and removes both.
- */
+/* cli/demo/demo.h - `ghostnet demo`, which starts real nodes on this machine and narrates each step. */
 #ifndef GN_CLI_DEMO_DEMO_H
 #define GN_CLI_DEMO_DEMO_H
 
@@ -9,13 +6,13 @@
 #include <stdint.h>
 
 struct gn_demo_options {
-    unsigned nodes;      /* 0 = 10; 8 to 64 */
-    uint64_t file_bytes; /* size of the large file; 0 = 256 MiB, less where the disk is small */
-    bool keep;           /* leave the folder behind, for a look */
+    unsigned nodes;      /* The number of nodes, from 8 to 64. 0 selects 10. */
+    uint64_t file_bytes; /* The size of the large file, reduced if disk space is short. 0 selects 256 MiB. */
+    bool keep;           /* Keep the temporary folder and the logs. */
     bool colours;
 };
 
-/* Returns the exit code: 0 when everything worked. Errors are told on stderr. */
+/* Runs the demo on the main thread and returns the exit code. Errors are printed to stderr. */
 int gn_demo_run(const struct gn_demo_options *options);
 
 #endif

@@ -1,4 +1,4 @@
-/* cli/demo/swarm.c - the processes of the demo. */
+/* cli/demo/swarm.c - starts and stops the node processes of the demo. */
 #include "cli/demo/swarm.h"
 
 #include <errno.h>
@@ -54,13 +54,14 @@ enum gn_err gn_swarm_init(struct gn_swarm *s)
     return GN_OK;
 }
 
-/* In the child: becomes `ghostnet run`. Ends with the demo, whatever happens to it. */
+/* Replaces the forked child with `ghostnet run`. The kernel kills the node if the demo process dies. */
 static _Noreturn void exec_node(const struct gn_swarm *s, const struct gn_swarm_node *node, int out, pid_t parent)
 {
     char log[PATH_MAX], first[GN_ID_TEXT_LEN + 80];
     mask_signals(SIG_UNBLOCK);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    (void)snprintf(log, sizeof log, "%s.log", node->dir); /* beside its data folder, which must be its own */
+    /* The log is outside the data folder, because a node rejects a folder with foreign files. */
+    (void)snprintf(log, sizeof log, "%s.log", node->dir);
     int log_fd = open(log, O_WRONLY | O_CREAT | O_APPEND, 0600);
     if (getppid() != parent || log_fd < 0 || dup2(out, STDOUT_FILENO) < 0 || dup2(log_fd, STDERR_FILENO) < 0)
         _exit(127);
@@ -71,7 +72,7 @@ static _Noreturn void exec_node(const struct gn_swarm *s, const struct gn_swarm_
     (void)snprintf(data, sizeof data, "%s", node->dir);
     (void)snprintf(first, sizeof first, "%s@%s", s->nodes[0].id, s->nodes[0].listen);
     if (node == &s->nodes[0])
-        argv[8] = NULL; /* it has no peer to join */
+        argv[8] = NULL; /* The first node has no bootstrap node. */
     (void)execv("/proc/self/exe", argv);
     _exit(127);
 }
@@ -101,7 +102,7 @@ static enum gn_err spawn_node(struct gn_swarm *s)
     return GN_OK;
 }
 
-/* "ready id=... listen=... api=..." */
+/* Reads the line "ready id=... listen=... api=..." from a node, and creates the client for its socket. */
 static enum gn_err await_ready(struct gn_swarm *s, struct gn_swarm_node *node, gn_time_us until)
 {
     char line[512], sock[PATH_MAX];

@@ -1,6 +1,6 @@
-/* cli/demo/swarm.h - real `ghostnet run` processes in a folder of their own: started, asked, killed, drained.
+/* cli/demo/swarm.h - manages real `ghostnet run` processes in a temporary folder.
  *
- * Life: gn_swarm_start .. gn_swarm_end, which leaves nothing behind. Threads: the main one. Purity: none.
+ * All functions must be called on the main thread.
  */
 #ifndef GN_CLI_DEMO_SWARM_H
 #define GN_CLI_DEMO_SWARM_H
@@ -17,11 +17,11 @@
 #include "rpc/client.h"
 
 #define GN_SWARM_MAX 64U
-#define GN_SWARM_DIR_MAX 64U /* a Unix socket's path has 107 bytes */
+#define GN_SWARM_DIR_MAX 64U /* Kept short because the path of a Unix socket is limited to 107 bytes. */
 
 struct gn_swarm_node {
-    pid_t pid; /* 0: not running */
-    int out;   /* its stdout */
+    pid_t pid; /* 0 if the node is not running. */
+    int out;   /* The read end of the node's stdout. */
     char dir[GN_SWARM_DIR_MAX + 16U];
     char id[GN_ID_TEXT_LEN + 1];
     char listen[64];
@@ -32,26 +32,28 @@ struct gn_swarm {
     char dir[GN_SWARM_DIR_MAX];
     struct gn_swarm_node nodes[GN_SWARM_MAX];
     size_t len;
-    char why[640]; /* of the last failure */
+    char why[640]; /* The explanation of the last failure. */
 };
 
-/* Makes the folder. From here to gn_swarm_end SIGINT and SIGTERM wait, but for the time of a call to a node, which they
- * end with CANCELLED. */
+/* Creates the temporary folder and blocks SIGINT and SIGTERM. During a request to a node, these signals end the
+ * request with GN_E_CANCELLED. */
 GN_MUST_CHECK enum gn_err gn_swarm_init(struct gn_swarm *s);
-/* Starts one more node and waits for its ready line; it joins through the first one. */
+/* Starts one node and waits until it is ready. Every node after the first joins through the first node. */
 GN_MUST_CHECK enum gn_err gn_swarm_add(struct gn_swarm *s);
-/* Starts `count` nodes at once and waits for all of them. */
+/* Starts `count` nodes concurrently and waits until all of them are ready. */
 GN_MUST_CHECK enum gn_err gn_swarm_add_many(struct gn_swarm *s, size_t count);
-/* Asks a node; *body (may be NULL) is the parsed answer, to be released with json_decref. `why` is filled on errors. */
+/* Sends a request to a node, and fills s->why on an error. If `body` is not NULL, *body receives the parsed
+ * response, which the caller releases with json_decref. */
 GN_MUST_CHECK enum gn_err gn_swarm_request(struct gn_swarm *s, size_t node, const struct gn_rpc_request *request,
                                            struct gn_rpc_response *response, json_t **body);
-/* A signal waits: the user wants an end. */
+/* Returns true if SIGINT or SIGTERM is pending. */
 bool gn_swarm_interrupted(void);
-/* SIGKILL, and waits for its end. */
+/* Kills a node with SIGKILL and waits until the process has exited. */
 void gn_swarm_kill(struct gn_swarm *s, size_t index);
-/* SIGTERM to all, waits at most `timeout`. Returns how many ended cleanly; *running is how many were asked. */
+/* Sends SIGTERM to all running nodes and waits up to `timeout`. Sets *running to the number of nodes signalled, and
+ * returns the number that exited cleanly. */
 size_t gn_swarm_drain(struct gn_swarm *s, size_t *running, gn_time_us timeout);
-/* Ends what still runs; removes the folder unless `keep`. */
+/* Kills the remaining nodes, and removes the temporary folder unless `keep` is true. */
 void gn_swarm_end(struct gn_swarm *s, bool keep);
 
 #endif

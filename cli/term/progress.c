@@ -1,4 +1,4 @@
-/* cli/term/progress.c - the bar. */
+/* cli/term/progress.c - formats and draws the progress bar. */
 #include "cli/term/progress.h"
 
 #include <stdio.h>
@@ -11,7 +11,7 @@
 #include "base/utf8.h"
 
 #define DRAW_EVERY GN_MS(100)
-#define LABEL_SHARE 3U /* of the width */
+#define LABEL_SHARE 3U /* The label uses at most one third of the line. */
 
 void gn_progress_init(struct gn_progress *p, bool on)
 {
@@ -50,7 +50,7 @@ void gn_progress_format(char out[GN_PROGRESS_LINE_MAX], size_t width, const stru
     (void)snprintf(out, GN_PROGRESS_LINE_MAX, "%.*s [%s]%s", (int)label_len, l->label, bar, tail);
 }
 
-/* Is it time for another line? */
+/* Returns true if the bar should be redrawn now. The `last` update is drawn regardless of the rate limit. */
 static bool is_due(struct gn_progress *p, bool last)
 {
     gn_time_us now = gn_os_clock_now();

@@ -1,7 +1,4 @@
-/* cli/term/progress.h - a progress bar on stderr: drawn only on a terminal, ten times a second at most.
- *
- * Life: caller's memory; gn_progress_end clears the line. Threads: one owner. Purity: writes to stderr, asks the clock.
- */
+/* cli/term/progress.h - a progress bar on stderr, redrawn at most ten times per second. */
 #ifndef GN_CLI_TERM_PROGRESS_H
 #define GN_CLI_TERM_PROGRESS_H
 
@@ -14,27 +11,28 @@
 struct gn_progress {
     bool on;
     gn_time_us began, drawn;
-    gn_time_us first_at; /* the first update; 0: none yet */
-    uint64_t first;      /* `done` then: what was there before does not count for the rate */
-    bool shown;          /* there is a line on the terminal */
+    gn_time_us first_at; /* The time of the first update, or 0 before it. */
+    uint64_t first;      /* The bytes done at the first update. They do not count towards the rate. */
+    bool shown;          /* True while the bar is visible on the terminal. */
 };
 
 #define GN_PROGRESS_LINE_MAX 512U
 
-/* on: draw at all (a terminal, and not -q). */
+/* Initialises the bar. If `on` is false, the bar is never drawn. */
 void gn_progress_init(struct gn_progress *p, bool on);
-/* label: what is at work, cut to fit. total 0: unknown. rate 0: computed. */
+/* Draws the progress of the operation `label`. A `total` of 0 means unknown. If `rate` is 0, the rate is computed. */
 void gn_progress_update(struct gn_progress *p, const char *label, uint64_t done, uint64_t total, uint64_t rate);
-/* Nothing to count yet: what is waited for, and for how long. */
+/* Draws the text `what` and the elapsed time, for a phase that has no measurable progress. */
 void gn_progress_wait(struct gn_progress *p, const char *what);
+/* Erases the bar from the terminal. A later update draws it again. */
 void gn_progress_end(struct gn_progress *p);
 
 struct gn_progress_line {
     const char *label;
     uint64_t done, total, rate;
-    gn_time_us eta_us; /* GN_TIME_NEVER: unknown */
+    gn_time_us eta_us; /* The estimated time left, or GN_TIME_NEVER if it is unknown. */
 };
-/* One line of `width` columns without the line feed; pure. */
+/* Formats the bar as one line of `width` columns, without a newline. */
 void gn_progress_format(char out[GN_PROGRESS_LINE_MAX], size_t width, const struct gn_progress_line *l);
 
 #endif

@@ -1,4 +1,4 @@
-/* cli/term/table.c - tables that fit the terminal. */
+/* cli/term/table.c - lays out and prints tables that fit the terminal. */
 #include "cli/term/table.h"
 
 #include <stdint.h>
@@ -9,11 +9,11 @@
 
 #include "base/check.h"
 
-#define GAP 2U            /* between columns */
-#define ID_HEAD 8U        /* characters of a short id, as the dashboard shows them */
-#define CUT_MIN 12U       /* no text is cut below this */
-#define WIDTH_MAX 500U    /* more is no terminal */
-#define HEADINGS SIZE_MAX /* in place of a row's number */
+#define GAP 2U            /* The number of spaces between columns. */
+#define ID_HEAD 8U        /* The length of a shortened id, as in the dashboard. */
+#define CUT_MIN 12U       /* A column is never truncated below this width. */
+#define WIDTH_MAX 500U    /* Wider terminals are treated as having this width. */
+#define HEADINGS SIZE_MAX /* The row number that stands for the heading row. */
 
 struct layout {
     size_t widths[GN_LISTING_COLUMNS_MAX];
@@ -51,20 +51,20 @@ void gn_listing_add(struct gn_listing *l, const char *const *cells)
         l->cap = cap;
     }
     for (size_t i = 0; i < l->columns_len; i++) {
-        l->cells[l->rows * l->columns_len + i] = strdup(cells[i]); /* NULL is shown as nothing */
+        l->cells[l->rows * l->columns_len + i] = strdup(cells[i]); /* A failed copy is printed as an empty cell. */
         l->incomplete |= !l->cells[l->rows * l->columns_len + i];
     }
     l->rows++;
 }
 
-/* ---- how wide ---- */
+/* ---- Layout ---- */
 
 static bool begins_character(char c)
 {
-    return ((unsigned char)c & 0xc0U) != 0x80U; /* UTF-8 */
+    return ((unsigned char)c & 0xc0U) != 0x80U; /* UTF-8 continuation bytes have the form 10xxxxxx. */
 }
 
-/* Characters, as far as one takes one column. */
+/* Returns the width of `text`, assuming that every character occupies one column. */
 static size_t columns_of(const char *text)
 {
     size_t n = 0;
@@ -73,7 +73,7 @@ static size_t columns_of(const char *text)
     return n;
 }
 
-/* Bytes of the first n characters. */
+/* Returns the number of bytes in the first `n` characters of `text`. */
 static size_t bytes_of(const char *text, size_t n)
 {
     size_t at = 0;
@@ -110,7 +110,7 @@ static size_t measure_columns(const struct gn_listing *l, struct layout *lay)
     return total;
 }
 
-/* False: nothing is left that may go. */
+/* Drops or shortens the least important column. Returns false if no column can be reduced. */
 static bool drop_one_column(const struct gn_listing *l, struct layout *lay)
 {
     size_t worst = l->columns_len;
@@ -143,7 +143,7 @@ static void fit_columns(const struct gn_listing *l, struct layout *lay, size_t w
     lay->widths[widest] = lay->widths[widest] > CUT_MIN + less ? lay->widths[widest] - less : CUT_MIN;
 }
 
-/* ---- output ---- */
+/* ---- Output ---- */
 
 static void print_padding(FILE *out, size_t n)
 {

@@ -1,10 +1,8 @@
-/* cli/term/table.h - a table for people: a line of headings, and as wide as the terminal.
+/* cli/term/table.h - a table with headings that adapts to the width of the terminal.
  *
- * Life: gn_listing_init .. gn_listing_fini; texts are copied. Threads: one owner. Purity: allocates.
- *
- * Only for terminals: what goes into a pipe or a file is parsed by programs, and keeps the form it has. Where the
- * columns do not fit, they go, the least useful one first, or show the first characters of their ids; at last the
- * widest text is cut.
+ * Use it only for terminals, because scripts rely on a stable format in pipes and files. If the table is too wide,
+ * ids are shortened and columns are dropped, starting with the least important. As a last resort, the widest column
+ * is truncated.
  */
 #ifndef GN_CLI_TERM_TABLE_H
 #define GN_CLI_TERM_TABLE_H
@@ -15,29 +13,29 @@
 
 struct gn_listing_column {
     const char *title;
-    bool right;    /* numbers */
-    bool id;       /* its first characters are enough where there is no room */
-    unsigned drop; /* 0: stays; else the highest goes first, or is shortened if it is an id */
+    bool right;    /* Align the column to the right, as for numbers. */
+    bool id;       /* The column holds ids, which are shortened instead of dropped. */
+    unsigned drop; /* Columns with higher values are reduced first. A column with 0 is never dropped. */
 };
 
 #define GN_LISTING_COLUMNS_MAX 8U
 
 struct gn_listing {
-    const struct gn_listing_column *columns; /* borrowed, ended by a title of NULL */
+    const struct gn_listing_column *columns; /* Borrowed, and terminated by a NULL title. */
     size_t columns_len;
-    char **cells; /* row by row */
+    char **cells; /* Copies of the cell texts, row by row. */
     size_t rows, cap;
-    bool incomplete; /* out of memory: rows are missing */
+    bool incomplete; /* True if rows or cells are missing because memory ran out. */
 };
 
 void gn_listing_init(struct gn_listing *l, const struct gn_listing_column *columns);
 void gn_listing_fini(struct gn_listing *l);
-/* A text for each column, without control characters. */
+/* Appends a row. `cells` has one text per column, without control characters. The texts are copied. */
 void gn_listing_add(struct gn_listing *l, const char *const *cells);
-/* Nothing without rows. */
+/* Prints the table within `width` columns. An empty table prints nothing, not even headings. */
 void gn_listing_print(const struct gn_listing *l, FILE *out, size_t width);
 
-/* Is stdout a terminal that people read? Then its width; else 0. */
+/* Returns the width of stdout if it is a terminal, and 0 otherwise. */
 size_t gn_listing_width(void);
 
 #endif

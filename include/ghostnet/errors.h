@@ -1,12 +1,11 @@
-/* include/ghostnet/errors.h - the one list of errors: number, class and text.
+/* include/ghostnet/errors.h - the error codes of the library, each with a number, a class and a description.
  *
- * Life: constants. Threads: any. Purity: pure.
- *
- * The class says what the code that sees the error should do:
- *   CALLER  the caller asked for something impossible: report it
- *   PEER    a peer sent something wrong: drop the packet, score the peer
- *   RETRY   may work later: back off
- *   FATAL   this component cannot go on: stop it, keep what is on disk
+ * Functions return GN_OK on success and a GN_E_* code on failure. The functions in this header are thread-safe. The
+ * class of an error says how to handle it:
+ *   CALLER  The request cannot be carried out. Report the error.
+ *   PEER    A peer sent invalid data. Drop the packet and lower the peer's score.
+ *   RETRY   The operation may succeed later. Back off and try again.
+ *   FATAL   The component cannot continue. Stop it, and keep its data on disk.
  */
 #ifndef GN_GHOSTNET_ERRORS_H
 #define GN_GHOSTNET_ERRORS_H
@@ -63,13 +62,15 @@ enum gn_err_class {
     GN_ERR_CLASS_FATAL,
 };
 
-/* A result that must be looked at. */
+/* Makes the compiler warn if the caller ignores the function's result. */
 #define GN_MUST_CHECK __attribute__((warn_unused_result))
 
-/* "GN_E_TIMEOUT" style short name without the prefix: "TIMEOUT". Never NULL. */
+/* Returns the name of `e` without its prefix, such as "TIMEOUT", as a static string. An unknown code gives
+ * "UNKNOWN". */
 const char *gn_err_name(enum gn_err e);
-/* One lower-case phrase for people. Never NULL. */
+/* Returns a lower-case description of `e`, such as "timed out", as a static string. Never returns NULL. */
 const char *gn_err_text(enum gn_err e);
+/* Returns the class of `e`. GN_OK has GN_ERR_CLASS_NONE, and an unknown code has GN_ERR_CLASS_FATAL. */
 enum gn_err_class gn_err_class(enum gn_err e);
 
 #ifdef __cplusplus

@@ -1,4 +1,4 @@
-/* node/config/addr_defaults.c - what people leave out of an address, added. */
+/* node/config/addr_defaults.c - completes addresses that lack a host or a port. */
 #include "node/config/addr_defaults.h"
 
 #include <stdio.h>
@@ -16,7 +16,7 @@ bool gn_typed_is_port(const char *typed)
     return is_number(typed + (typed[0] == ':'));
 }
 
-/* Of "HOST:PORT" the ':' before the port, or NULL. */
+/* Returns the ':' before the port in "HOST:PORT", or NULL if there is no port. */
 static const char *find_port(const char *text)
 {
     const char *colon = strrchr(text, ':'), *bracket = strrchr(text, ']');

@@ -1,4 +1,4 @@
-/* node/config/config.c - the table of settings, and their checks. The file: config_file.c. */
+/* node/config/config.c - the table of settings, and the checks of individual values. */
 #include "node/config/config.h"
 
 #include <ctype.h>
@@ -354,7 +354,7 @@ const char *gn_config_source_name(enum gn_config_source source)
     return names[source];
 }
 
-/* ---- What is allowed ------------------------------------------------------------------------------------------- */
+/* ---- Descriptions of allowed values ---- */
 
 static void show_range(char min[GN_UNITS_TEXT_MAX], char max[GN_UNITS_TEXT_MAX], const struct gn_config_row *row)
 {
@@ -395,7 +395,7 @@ void gn_config_show_allowed(char out[GN_CONF_WHY_MAX], const struct gn_config_ro
     }
 }
 
-/* ---- Checks, one per type -------------------------------------------------------------------------------------- */
+/* ---- Checks for each type ---- */
 
 static enum gn_err reject_value(char why[GN_CONF_WHY_MAX], const char *text, const char *allowed)
 {
@@ -467,8 +467,8 @@ static enum gn_err check_text(char why[GN_CONF_WHY_MAX], const struct gn_config_
     return GN_E_INVALID;
 }
 
-/* A name, an IPv4 address, or an IPv6 one in brackets. What ends with digits alone is no name (RFC 1123 section 2.1).
- */
+/* Returns true for a host name, an IPv4 address, or an IPv6 address in brackets. The last label of a host name
+ * cannot be numeric (RFC 1123, section 2.1). */
 static bool is_host(const char *host, size_t len)
 {
     struct gn_addr addr;
@@ -567,7 +567,7 @@ static enum gn_err value_add(struct gn_config_value *v, const char *text, size_t
     return GN_OK;
 }
 
-/* A port has one socket per family. */
+/* Rejects a second listen address of the same family, because the node has one socket per address family. */
 static enum gn_err check_families(char why[GN_CONF_WHY_MAX], const struct gn_config_value *v, const char *text)
 {
     struct gn_addr added, existing;
@@ -584,7 +584,7 @@ static enum gn_err check_families(char why[GN_CONF_WHY_MAX], const struct gn_con
     return GN_OK;
 }
 
-/* What a home router or a mobile link bears beside its other users. */
+/* The defaults of the "gentle" profile, chosen so that a node does not overload a home router or mobile connection. */
 static const struct {
     enum gn_config_key key;
     const char *value;
@@ -594,7 +594,7 @@ static const struct {
     {GN_CONF_CONNECTIONS_MAX, "128"}, {GN_CONF_STORE_MAX, "16MiB"},
 };
 
-/* Defaults again, or those of the profile, for all that nobody has set. */
+/* Applies the gentle or the normal defaults to every setting that the user has not set. */
 static enum gn_err apply_profile(struct gn_config *c, bool is_gentle)
 {
     enum gn_err err = GN_OK;
@@ -636,7 +636,8 @@ static enum gn_err set_complete(struct gn_config *c, char why[GN_CONF_WHY_MAX], 
     return err || key != GN_CONF_LIMIT_PROFILE ? err : apply_profile(c, strcmp(text, "gentle") == 0);
 }
 
-/* What the address lacks is taken from the default; a port alone goes with each host there. */
+/* Sets a listen address, taking a missing host or port from the default. A bare port is combined with each default
+ * host. */
 static enum gn_err set_listener(struct gn_config *c, char why[GN_CONF_WHY_MAX], enum gn_config_key key,
                                 const char *text, enum gn_config_source source)
 {
@@ -726,7 +727,7 @@ uint64_t gn_config_number(const struct gn_config *c, enum gn_config_key key)
 {
     uint64_t n = 0;
     enum gn_err err = parse_number(&n, gn_config_row(key), gn_config_text(c, key));
-    GN_CHECK(!err); /* values were checked when they were set, defaults by a test */
+    GN_CHECK(!err); /* gn_config_set has validated the value, and a test validates the defaults. */
     return n;
 }
 

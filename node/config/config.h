@@ -1,11 +1,8 @@
-/* node/config/config.h - the settings of a node: one table, three sources (default, file, flag), values checked as they
- * come.
+/* node/config/config.h - the settings of a node, which come from defaults, a profile, a file and command-line flags.
  *
- * Life: caller's memory; gn_config_fini frees the values. Threads: one owner, read-only afterwards from any.
- * Purity: gn_config_read_file reads a file, the rest is pure.
- *
- * Every setting is a row of the table in config.c: its section and name in the file (INI), its flag,
- * its type, its default and one line of help. `ghostnet run --help`, `config show` and `config check` all come from it.
+ * Each setting is described once, as a row of the table in config.c. The options of `ghostnet run`, the help,
+ * `config show` and `config check` are all derived from that table. Several threads may read a configuration as long
+ * as no thread changes it.
  */
 #ifndef GN_NODE_CONFIG_CONFIG_H
 #define GN_NODE_CONFIG_CONFIG_H
@@ -68,90 +65,96 @@ enum gn_config_key {
 enum gn_config_type {
     GN_CONF_TEXT,
     GN_CONF_PATH,
-    GN_CONF_CHOICE, /* one of `choices`, separated by | */
-    GN_CONF_ADDR,   /* numeric HOST:PORT */
-    GN_CONF_HOST,   /* HOST:PORT, the host may be a name */
-    GN_CONF_PEER,   /* ID@HOST:PORT or HOST:PORT, the host may be a name */
+    GN_CONF_CHOICE, /* One of the words in the row's `choices`, which are separated by '|'. */
+    GN_CONF_ADDR,   /* HOST:PORT with a numeric IP address. */
+    GN_CONF_HOST,   /* HOST:PORT, where HOST may be a name. */
+    GN_CONF_PEER,   /* ID@HOST:PORT or HOST:PORT, where HOST may be a name. */
     GN_CONF_DURATION,
     GN_CONF_SIZE,
     GN_CONF_COUNT,
-    GN_CONF_BOOL,     /* yes, no, true, false, on, off */
-    GN_CONF_SCHEDULE, /* node/config/schedule.h */
+    GN_CONF_BOOL,     /* One of yes, no, true, false, on, off, 1 and 0. */
+    GN_CONF_SCHEDULE, /* A time slot with rates, as defined in node/config/schedule.h. */
 };
 
-/* PROFILE: what the setting `profile` chose. */
+/* The origin of a value, in order of increasing precedence. */
 enum gn_config_source { GN_CONF_FROM_DEFAULT, GN_CONF_FROM_PROFILE, GN_CONF_FROM_FILE, GN_CONF_FROM_FLAG };
 
 #define GN_CONF_PATH_MAX 4096U
-#define GN_CONF_VALUES_MAX 64U /* of a repeatable setting */
+#define GN_CONF_VALUES_MAX 64U /* The default limit on the number of values of a repeatable setting. */
 
 struct gn_config_row {
     const char *section, *name;
-    const char *flag;    /* "listen" for --listen; NULL: only in the file */
-    const char *metavar; /* for the help; NULL: a switch --no-NAME that sets "no" */
+    const char *flag;    /* The option of `run` without dashes, or NULL if only the file can set the value. */
+    const char *metavar; /* The name of the option's value in the help. NULL marks a --no-NAME switch that sets "no". */
     enum gn_config_type type;
     const char *choices;
-    const char *default_text; /* the default; NULL: none. Repeatable ones: values separated by a blank */
+    const char *default_text; /* The default, or NULL. The defaults of a repeatable setting are separated by spaces. */
     bool repeatable;
     unsigned values_max; /* The most values of a repeatable setting. 0 means GN_CONF_VALUES_MAX. */
-    uint64_t min, max;   /* COUNT, SIZE, DURATION (us) */
+    uint64_t min, max;   /* The range of a count, size or duration (microseconds), or the length limit of a text. */
     const char *help;
 };
 
 struct gn_config_value {
     char **texts;
     size_t len;
-    unsigned line; /* of the file, where it was given last; 0: elsewhere */
+    unsigned line; /* The last line of the file that gave this setting, or 0 if the file did not give it. */
     enum gn_config_source source;
 };
 
 struct gn_config {
     struct gn_config_value values[GN_CONF_KEYS];
-    char *file; /* where values were read; NULL: nowhere */
+    char *file; /* The path of the file that was read, or NULL. */
 };
 
-/* Fills c with the defaults. NO_MEMORY. */
+/* Fills `c` with the defaults. Returns GN_E_NO_MEMORY on failure. gn_config_fini frees the values. */
 GN_MUST_CHECK enum gn_err gn_config_init(struct gn_config *c);
 void gn_config_fini(struct gn_config *c);
 const struct gn_config_row *gn_config_row(enum gn_config_key key);
-/* The row with this flag or NULL. */
+/* Returns the row whose option is `flag` and sets *key, or returns NULL if there is no such row. */
 const struct gn_config_row *gn_config_by_flag(const char *flag, enum gn_config_key *key);
 
-/* For people: "auto|client|server", "size from 1MiB to 1TiB". */
+/* The buffer size for an error message about a value, or for a description such as "size from 1MiB to 1TiB". */
 #define GN_CONF_WHY_MAX 256U
 void gn_config_show_allowed(char out[GN_CONF_WHY_MAX], const struct gn_config_row *row);
 
-/* Sets (or adds to, if repeatable) one setting; a higher source replaces what a lower one gave.
- * INVALID, LIMIT: `why` says what is allowed; nothing changed. NO_MEMORY. */
+/* Sets a setting, or adds a value to a repeatable setting. A source with higher precedence replaces the earlier
+ * values. Returns GN_E_INVALID or GN_E_LIMIT for a rejected value and explains the reason in `why`, or returns
+ * GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_config_set(struct gn_config *c, char why[GN_CONF_WHY_MAX], enum gn_config_key key,
                                         const char *text, enum gn_config_source source);
 
-/* Reads an INI file, saved by any program (base/plain.h): names and values between sections, remarks behind '#' or ';',
- * quotation marks around a value, more values of a repeatable setting on indented lines below it. Paths
- * are relative to the file, or to the current folder if there is something there alone. Every mistake is written to
- * `errors` as "FILE:LINE: what is wrong: what is allowed\n". INVALID: there were mistakes; the good lines are in force.
- * NOT_FOUND, PERMISSION, IO. */
+/* Reads settings from an INI file in any encoding that base/plain.h accepts.
+ *
+ * Comments start with '#' or ';'. A value may be quoted, and a repeatable setting may continue on indented lines. A
+ * path is relative to the file, or to the current folder if it exists only there.
+ *
+ * Each error is written to `errors` as "FILE:LINE: message". Returns GN_E_INVALID if there were errors, in which
+ * case the valid lines still take effect. Returns GN_E_NOT_FOUND, GN_E_PERMISSION or GN_E_IO if the file cannot be
+ * read.
+ */
 GN_MUST_CHECK enum gn_err gn_config_read_file(struct gn_config *c, const char *path, FILE *errors);
 
-/* The same of a text that was read from `path`. */
+/* Works like gn_config_read_file, but parses `text`, which the caller has read from `path`. */
 GN_MUST_CHECK enum gn_err gn_config_read_text(struct gn_config *c, const char *path, const void *text, size_t len,
                                               FILE *errors);
 
-/* The path that a setting means: "~/" is the user's home folder; others are relative to the folder of the file `from`,
- * or left as they are when it is NULL. INVALID: there is no home. NOT_FOUND: the current folder is gone. LIMIT: too
- * long. */
+/* Resolves the path in a setting. "~/" stands for the home folder. Other relative paths are resolved against the
+ * folder of the file `from`, or left unchanged if `from` is NULL. Returns GN_E_INVALID if HOME is not set,
+ * GN_E_NOT_FOUND if the current folder no longer exists, or GN_E_LIMIT if the result is too long. */
 GN_MUST_CHECK enum gn_err gn_config_resolve_path(char out[GN_CONF_PATH_MAX], const char *from, const char *path);
 
-/* Has `key` the same texts in both? */
+/* Returns true if the setting `key` has the same values in `a` and `b`. */
 bool gn_config_is_same(const struct gn_config *a, const struct gn_config *b, enum gn_config_key key);
-/* Gives `to` the texts that `from` has, and their source. NO_MEMORY: `to` has none. */
+/* Copies the values and the source of the setting `key`. After GN_E_NO_MEMORY, the setting has no values in `to`. */
 GN_MUST_CHECK enum gn_err gn_config_copy(struct gn_config *to, const struct gn_config *from, enum gn_config_key key);
 
-/* Reading: the first value, or the default; "" for a text without any. */
+/* Returns the first value of a setting, or "" if the setting has no value. */
 const char *gn_config_text(const struct gn_config *c, enum gn_config_key key);
 size_t gn_config_len(const struct gn_config *c, enum gn_config_key key);
 const char *gn_config_text_at(const struct gn_config *c, enum gn_config_key key, size_t index);
-uint64_t gn_config_number(const struct gn_config *c, enum gn_config_key key); /* bytes, microseconds or a count */
+/* The unit is bytes for a size and microseconds for a duration. */
+uint64_t gn_config_number(const struct gn_config *c, enum gn_config_key key);
 bool gn_config_bool(const struct gn_config *c, enum gn_config_key key);
 const char *gn_config_source_name(enum gn_config_source source);
 

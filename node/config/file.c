@@ -1,4 +1,4 @@
-/* node/config/file.c - the INI file of settings: every line that is wrong is told, with what was meant. */
+/* node/config/file.c - parses the configuration file, and reports every invalid line with a suggested fix. */
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -11,9 +11,10 @@
 #include "base/utf8.h"
 #include "node/config/config.h"
 
-#define FILE_MAX ((size_t)1 << 20) /* bytes; the longest file that makes sense has a few thousand */
+#define FILE_MAX ((size_t)1 << 20) /* The size limit in bytes. A realistic file has a few thousand bytes. */
 #define NAME_SHOWN 64
-#define VALUE_LEN_MAX 4200U /* the longest path, and some more, so that it is called too long */
+/* Longer than the longest valid path, so that an overlong value is reported instead of truncated. */
+#define VALUE_LEN_MAX 4200U
 
 struct parser {
     struct gn_config *config;
@@ -21,8 +22,8 @@ struct parser {
     const char *path;
     unsigned line, error_count;
     char section[NAME_SHOWN + 1];
-    enum gn_config_key last; /* a repeatable setting that goes on below; GN_CONF_KEYS: none */
-    unsigned valueless_line; /* its line, while it has no value yet; 0: it has */
+    enum gn_config_key last; /* The repeatable setting that indented lines continue, or GN_CONF_KEYS. */
+    unsigned valueless_line; /* The line of `last` while that setting has no value yet, and 0 otherwise. */
     bool no_memory;
 };
 
@@ -73,8 +74,8 @@ enum gn_err gn_config_resolve_path(char out[GN_CONF_PATH_MAX], const char *from,
     return n >= 0 && (unsigned)n < GN_CONF_PATH_MAX ? GN_OK : GN_E_LIMIT;
 }
 
-/* Nodes that are started from one folder with a file in another may have their data below the first: what exists there
- * alone stays in use. */
+/* Returns true if the relative path `text` exists in the current folder but its resolved form `path` does not. Such
+ * a path is used as written, so that setups that rely on the current folder keep working. */
 static bool exists_only_in_cwd(const char *path, const char *text)
 {
     return text[0] != '/' && text[0] != '~' && access(path, F_OK) != 0 && access(text, F_OK) == 0;
@@ -106,13 +107,13 @@ static void set_value(struct parser *r, enum gn_config_key key, const char *text
     }
 }
 
-/* The quotation mark that closes what `s` opens, in bytes; NULL: it opens nothing. */
+/* Returns the closing quote that matches the opening quote at `s`, or NULL if `s` does not start with a quote. */
 static const char *closing_quote(const char *s, size_t *opening_len)
 {
     static const char *const marks[][2] = {
         {"\"", "\""},
         {"'", "'"},
-        {"\xe2\x80\x9c", "\xe2\x80\x9d"}, /* as writing programs and pages set them */
+        {"\xe2\x80\x9c", "\xe2\x80\x9d"}, /* Word processors and web pages produce typographic quotes. */
         {"\xe2\x80\x9e", "\xe2\x80\x9c"},
         {"\xe2\x80\x98", "\xe2\x80\x99"},
     };
@@ -129,8 +130,8 @@ static bool starts_comment(const char *begin, const char *s)
     return (*s == '#' || *s == ';') && (s == begin || is_blank(s[-1]));
 }
 
-/* Takes the value off *rest into out: what stands in quotation marks, or all up to a remark. False: there is none, or
- * it was told what is wrong. */
+/* Copies the next value from *rest to `out`. The value is either quoted text or everything up to a comment. Returns
+ * false if there is no value, or after reporting an error. */
 static bool parse_value(struct parser *r, char out[VALUE_LEN_MAX], char **rest)
 {
     size_t opening = 0;
@@ -156,13 +157,14 @@ static bool parse_value(struct parser *r, char out[VALUE_LEN_MAX], char **rest)
     return true;
 }
 
-/* Several of them on a line are a mistake that people make. */
+/* Returns true for a repeatable address setting, where users often put several values on one line by mistake. */
 static bool is_address_row(const struct gn_config_row *row)
 {
     return row->repeatable && (row->type == GN_CONF_ADDR || row->type == GN_CONF_HOST || row->type == GN_CONF_PEER);
 }
 
-/* Remarks, variables and signs of other formats would become part of a name, and make another network. */
+/* Returns true if `text` contains comment or variable syntax of another format. Accepting it as part of a network
+ * name would silently select a different network. */
 static bool looks_like_foreign_syntax(const char *text)
 {
     return strchr("=>$%", text[0]) ? *text != '\0' : strstr(text, " //") || strstr(text, " --") || strstr(text, "/*");
@@ -191,7 +193,7 @@ static void read_value(struct parser *r, enum gn_config_key key, char *rest)
     r->valueless_line = row->repeatable && !given && r->error_count == error_count ? r->line : 0;
 }
 
-/* No values come any more for the repeatable setting above. */
+/* Ends the continuation lines of a repeatable setting, and reports an error if the setting got no value. */
 static void end_values(struct parser *r)
 {
     const unsigned line = r->line;
@@ -206,7 +208,7 @@ static void end_values(struct parser *r)
 
 /* ---- Names ----------------------------------------------------------------------------------------------------- */
 
-/* A name that no setting of its section has: is it another section's, or mistyped? */
+/* Reports an unknown setting, and suggests its correct section or a similar name. */
 static void report_name(struct parser *r, const char *name)
 {
     char label[160], hint[160] = " in this section";
@@ -254,7 +256,7 @@ static void report_section(struct parser *r)
     report_line(r, label, "");
 }
 
-/* A capital, or '_' for '-', is no other name. */
+/* Compares setting names, ignoring case and treating '_' as '-'. */
 static bool names_match(const char *text, const char *name)
 {
     while (*text && (*text == '_' ? '-' : tolower((unsigned char)*text)) == *name) {
@@ -264,7 +266,8 @@ static bool names_match(const char *text, const char *name)
     return *text == *name;
 }
 
-/* GN_CONF_KEYS: the section has no such setting, which is told. */
+/* Returns the setting `name` of the current section. Reports an error and returns GN_CONF_KEYS if there is no such
+ * setting. */
 static enum gn_config_key find_setting(struct parser *r, const char *name)
 {
     bool section_known = false;
@@ -348,7 +351,7 @@ static void read_line(struct parser *r, char *line, size_t len)
 
 /* ---- The file -------------------------------------------------------------------------------------------------- */
 
-/* Not only of regular files: settings may come through a pipe. Gives the text with a NUL behind it. */
+/* Reads a whole file, which may be a pipe, into a NUL-terminated buffer that the caller frees. */
 static enum gn_err read_all(uint8_t **text, size_t *len, const char *path)
 {
     FILE *file = fopen(path, "re");
@@ -361,7 +364,7 @@ static enum gn_err read_all(uint8_t **text, size_t *len, const char *path)
     return err;
 }
 
-/* Takes `text`, which has room for a NUL behind it. */
+/* Parses `text` and frees it. The buffer must have space for a NUL byte after `len` bytes. */
 static enum gn_err read_lines(struct parser *r, uint8_t *text, size_t len)
 {
     enum gn_err err = gn_plain_text(gn_alloc_default(), &text, &len);
@@ -400,7 +403,7 @@ enum gn_err gn_config_read_file(struct gn_config *c, const char *path, FILE *err
     size_t len = 0;
     enum gn_err err = read_all(&text, &len, path);
     free(c->file);
-    c->file = strdup(path); /* a node reads it again */
+    c->file = strdup(path); /* The node needs the path to reload its settings. */
     if (!err)
         return read_lines(&r, text, len);
     gn_alloc_free(gn_alloc_default(), text);

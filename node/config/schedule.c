@@ -1,3 +1,4 @@
+/* node/config/schedule.c - parses the time slots of the `schedule` setting. */
 #include "node/config/schedule.h"
 
 #include <string.h>
@@ -7,7 +8,7 @@
 
 #define DAY_MINUTES 1440U
 
-/* A word up to a blank or the end. Returns what follows it. */
+/* Finds the next whitespace-separated word in `text`, and returns the position after that word. */
 static const char *next_word(const char **word, size_t *len, const char *text)
 {
     text += strspn(text, " \t");
@@ -40,7 +41,7 @@ static bool read_days(uint8_t *out, const char *text, size_t len)
     }
 }
 
-/* "HH:MM"; 24:00 is the end of the day. */
+/* Parses "HH:MM" into minutes since midnight. "24:00" is the end of the day. */
 static bool read_clock(uint16_t *out, const char *text, size_t len)
 {
     if (len != 5 || text[2] != ':' || strspn(text, "0123456789") != 2 || strspn(text + 3, "0123456789") < 2)

@@ -1,7 +1,4 @@
-/* node/config/schedule.h - rates that hold at some hours of some days: "mon-fri 08:00-18:00 up=200kB down=1MB".
- *
- * Life: plain values. Threads: any. Purity: pure; the time of day is an argument.
- */
+/* node/config/schedule.h - rate limits for certain days and hours, such as "mon-fri 08:00-18:00 up=200kB down=1MB". */
 #ifndef GN_NODE_CONFIG_SCHEDULE_H
 #define GN_NODE_CONFIG_SCHEDULE_H
 
@@ -12,15 +9,16 @@
 #include "transport/budget/budget.h"
 
 struct gn_schedule_slot {
-    uint8_t days;                  /* on which it begins; bit 0 is Monday */
-    uint16_t from, to;             /* minutes of the day; `to` before `from`: on the next day */
-    bool given[GN_BUDGET_WAYS];    /* else the usual rate holds */
-    uint64_t rate[GN_BUDGET_WAYS]; /* bytes per second; 0: no limit */
+    uint8_t days;               /* A bit mask of the days on which the slot starts. Bit 0 is Monday. */
+    uint16_t from, to;          /* Minutes since midnight. If `to` is less than `from`, the slot ends the next day. */
+    bool given[GN_BUDGET_WAYS]; /* False for a direction that keeps its normal rate limit. */
+    uint64_t rate[GN_BUDGET_WAYS]; /* Bytes per second, or 0 for no limit. */
 };
 
-/* INVALID: it is not "[DAY[-DAY] ]HH:MM-HH:MM up=SIZE down=SIZE", where one of the two rates may be left out. */
+/* Parses "[DAY[-DAY] ]HH:MM-HH:MM up=SIZE down=SIZE". One of the two rates may be omitted. Returns GN_E_INVALID for
+ * any other text. */
 GN_MUST_CHECK enum gn_err gn_schedule_parse(struct gn_schedule_slot *out, const char *text);
-/* weekday: 0 is Monday. minute: of the day. */
+/* Returns true if the slot is active on `weekday` (0 is Monday) at `minute` minutes after midnight. */
 bool gn_schedule_holds(const struct gn_schedule_slot *slot, unsigned weekday, unsigned minute);
 
 #endif

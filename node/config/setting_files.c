@@ -1,4 +1,4 @@
-/* node/config/setting_files.c - digests of the files that settings name. */
+/* node/config/setting_files.c - computes digests of the files that the settings refer to. */
 #include "node/config/setting_files.h"
 
 #include <sodium.h>

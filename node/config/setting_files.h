@@ -1,7 +1,4 @@
-/* node/config/setting_files.h - detects changes in the files that settings name: keys, logins and certificates.
- *
- * Life: a plain value. Threads: one owner. Purity: reads files.
- */
+/* node/config/setting_files.h - detects changes in the key, login and certificate files that the settings refer to. */
 #ifndef GN_NODE_CONFIG_SETTING_FILES_H
 #define GN_NODE_CONFIG_SETTING_FILES_H
 
@@ -13,11 +10,12 @@
 struct gn_setting_files {
     struct {
         enum gn_config_key key;
-        struct gn_id digest; /* zero if the setting is empty, or the file is unreadable or not a regular file */
+        /* All zeros if the setting is empty, or if the file is unreadable or not a regular file. */
+        struct gn_id digest;
     } files[GN_SETTING_FILES];
 };
 
-/* Fills `out` with the digests of the files that `config` names. A pipe is not read. */
+/* Fills `out` with the digests of the files that `config` refers to. Pipes are skipped. */
 void gn_setting_files_read(struct gn_setting_files *out, const struct gn_config *config);
 
 #endif

@@ -1,4 +1,4 @@
-/* node/config/validate.c - one check for each setting that can be right by itself and wrong all the same. */
+/* node/config/validate.c - checks the files that settings refer to, and conflicts between settings. */
 #include "node/config/validate.h"
 
 #include <ctype.h>
@@ -16,7 +16,7 @@
 
 #define SECRET_MIN 16U
 #define SECRET_MAX 4096U
-#define LINE_MAX_LEN 76U /* what is no longer is one line, unless a program has broken it */
+#define LINE_MAX_LEN 76U /* A key of up to this length is expected to be on a single line. */
 #define PEM_MAX ((size_t)1 << 20)
 
 static enum gn_err reject_value(char why[GN_WHY_MAX], const char *option, const char *value, const char *reason)
@@ -25,9 +25,9 @@ static enum gn_err reject_value(char why[GN_WHY_MAX], const char *option, const 
     return GN_E_INVALID;
 }
 
-/* ---- The secret of a network ----------------------------------------------------------------------------------- */
+/* ---- The network key ---- */
 
-/* Text in which each character has two bytes, one of them 0. */
+/* Returns true if `data` looks like ASCII text encoded as UTF-16, in which every second byte is zero. */
 static bool is_utf16(const uint8_t *data, size_t len)
 {
     size_t zeros[2] = {0, 0};
@@ -44,7 +44,7 @@ static bool is_plain_text(const uint8_t *data, size_t len)
     return gn_utf8_is_valid(data, len);
 }
 
-/* Is it what `network new-key` writes, but not quite: broken, spaced, quoted, or with a capital? */
+/* Returns true if `data` is a key from `network new-key` that has gained extra characters or mixed case. */
 static bool is_altered_key(const uint8_t *data, size_t len)
 {
     char text[GN_ID_TEXT_LEN];
@@ -62,7 +62,7 @@ static bool is_altered_key(const uint8_t *data, size_t len)
     return n == sizeof text && gn_id_parse(&id, text, n) == GN_OK && (len > n || (small > 0 && capital > 0));
 }
 
-/* Random text of another program, with blanks that were not there. */
+/* Returns true if `data` looks like a random text key from another tool into which spaces were inserted. */
 static bool is_spaced_key(const uint8_t *data, size_t len)
 {
     size_t blanks = 0, odd = 0;
@@ -75,7 +75,7 @@ static bool is_spaced_key(const uint8_t *data, size_t len)
     return blanks > 0 && len - blanks >= 32U && odd * 4U >= len;
 }
 
-/* What a program did to a secret that was saved, pasted or mailed; NULL: nothing that one can see. */
+/* Returns a description of the damage that an editor or mail program has done to a key, or NULL if none is visible. */
 static const char *find_damage(const uint8_t *data, size_t len)
 {
     static const char mark[] = "\xef\xbb\xbf";
@@ -87,7 +87,7 @@ static const char *find_damage(const uint8_t *data, size_t len)
     if (is_utf16(data, len))
         return "the file was saved as UTF-16";
     if (!is_plain_text(data, len))
-        return NULL; /* random bytes: all are the key's */
+        return NULL; /* In a binary key, every byte is part of the key. */
     if (memchr(data, '\r', len))
         return "the file contains Windows line endings";
     if (memchr(data, '\n', len) && len <= LINE_MAX_LEN)
@@ -136,9 +136,9 @@ static enum gn_err check_secret(char why[GN_WHY_MAX], const char *path)
     return err;
 }
 
-/* ---- A hidden network ------------------------------------------------------------------------------------------ */
+/* ---- Hidden networks ---- */
 
-/* It needs a secret that cannot be guessed, and the ids of the peers that it asks. */
+/* Checks that a hidden network has a network key, and that every bootstrap address includes the node's id. */
 static enum gn_err check_hidden(char why[GN_WHY_MAX], const struct gn_config *c)
 {
     if (!gn_config_bool(c, GN_CONF_NETWORK_HIDDEN))
@@ -157,7 +157,8 @@ static enum gn_err check_hidden(char why[GN_WHY_MAX], const struct gn_config *c)
 
 /* ---- Certificates ---------------------------------------------------------------------------------------------- */
 
-/* What the file holds instead of `wanted`; NULL: that. */
+/* Returns NULL if `text` contains a usable private key (if `key` is true) or certificate, and an error message
+ * otherwise. */
 static const char *describe_pem_error(const char *text, bool key)
 {
     const bool has_key = strstr(text, "PRIVATE KEY-----"), has_cert = strstr(text, "BEGIN CERTIFICATE-----");
@@ -273,7 +274,7 @@ static enum gn_err check_login(char why[GN_WHY_MAX], const char *path)
                : GN_OK;
 }
 
-/* ---- Who listens where ----------------------------------------------------------------------------------------- */
+/* ---- Listening ports ---- */
 
 static bool is_any(const struct gn_addr *a)
 {
@@ -287,7 +288,7 @@ static bool addresses_conflict(const struct gn_addr *a, const struct gn_addr *b)
            (is_any(a) || is_any(b) || memcmp(a->ip, b->ip, a->family == GN_ADDR_V4 ? 4U : 16U) == 0);
 }
 
-/* Is another setting's listener in the way of this one, on TCP or UDP? */
+/* Checks that the listener of the setting `key` does not use the same TCP or UDP port as an earlier listener. */
 static enum gn_err check_port_conflicts(char why[GN_WHY_MAX], const struct gn_config *c, enum gn_config_key key)
 {
     static const struct {

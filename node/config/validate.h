@@ -1,7 +1,6 @@
-/* node/config/validate.h - what is wrong with settings that are right by themselves: files that they name, and what
- * does not fit together. Told before a node starts, and by `config check`.
+/* node/config/validate.h - checks the files that settings refer to, and conflicts between settings.
  *
- * Life: plain calls. Threads: any. Purity: reads files.
+ * These checks run before a node starts, and in `ghostnet config check`.
  */
 #ifndef GN_NODE_CONFIG_VALIDATE_H
 #define GN_NODE_CONFIG_VALIDATE_H
@@ -12,15 +11,17 @@
 #include "node/config/config.h"
 #include "node/node.h"
 
-/* Could a node start with this setting? `why` says what is wrong and what to do. INVALID, and errors of files. */
+/* Checks that a node could start with the setting `key`. On failure, returns GN_E_INVALID, GN_E_LIMIT, GN_E_IN_USE
+ * or a file error, and explains the problem in `why`. */
 GN_MUST_CHECK enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, enum gn_config_key key);
 
-/* The same of all that a node would use: a certificate that is named for nothing may be gone. */
+/* Runs gn_settings_check on every setting that the node will use. A certificate that no listener uses is not
+ * checked. */
 GN_MUST_CHECK enum gn_err gn_settings_check_start(char why[GN_WHY_MAX], const struct gn_config *c);
 
-/* Gives the secret in a key file, which is its bytes without line ends behind them; the caller wipes and frees it. No
- * other byte is ever left out: another network would come of it. INVALID: it is too short, or another program has
- * changed how it is saved. Errors of files. */
+/* Reads a network key into *out, which the caller wipes and frees. Only trailing line endings are removed, because
+ * changing any other byte would select a different network. Returns GN_E_INVALID if the key is too short or looks
+ * damaged by an editor, or a file error. */
 GN_MUST_CHECK enum gn_err gn_settings_read_secret(uint8_t **out, size_t *len, char why[GN_WHY_MAX], const char *path);
 
 #endif
