@@ -242,7 +242,7 @@ static void report_no_section(struct parser *r, const char *name)
 
 static void report_section(struct parser *r)
 {
-    char label[160];
+    char label[200];
     struct gn_similar similar = gn_similar_to(r->section);
     for (size_t i = 0; i < GN_CONF_KEYS; i++)
         gn_similar_try(&similar, gn_config_row((enum gn_config_key)i)->section);
