@@ -60,9 +60,16 @@ int gn_cli_exit_of(enum gn_err err)
     return GN_EXIT_FAILED;
 }
 
+static bool is_write_error(int error)
+{
+    return error == ENOSPC || error == EDQUOT || error == EFBIG || error == EPIPE || error == EIO || error == EBADF;
+}
+
 int gn_cli_flush(int code)
 {
-    errno = 0;
+    /* If an earlier write failed and left the buffer empty, fflush succeeds, and only errno still has the cause. */
+    if (!ferror(stdout) || !is_write_error(errno))
+        errno = 0;
     bool failed = fflush(stdout) != 0 || ferror(stdout);
     if (!failed || errno == EPIPE) /* EPIPE means that the reader closed the pipe, which is not an error. */
         return code;
