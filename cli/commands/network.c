@@ -34,8 +34,7 @@ static int write_file(const char *path, const char key[KEY_LEN])
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0 && errno == EEXIST)
-        return gn_cli_fail(GN_EXIT_FAILED,
-                           "%s already exists, and a network key never overwrites a file. Choose another name", path);
+        return gn_cli_fail(GN_EXIT_FAILED, "refusing to overwrite the existing file %s. Choose another name", path);
     if (fd < 0)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot create %s: %s", path, strerror(errno));
     bool good = fchmod(fd, 0600) == 0 && write_all(fd, key, KEY_LEN) && fsync(fd) == 0;

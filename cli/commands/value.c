@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/os_clock.h"
 #include "base/units.h"
 
 #define VALUE_MAX 65536U
@@ -74,12 +75,13 @@ int gn_cli_put_value(struct gn_cli *cli, struct gn_rpc_request *request, struct 
 
 void gn_cli_print_stored(struct gn_cli *cli, const json_t *answer)
 {
-    char left[GN_CLI_EXPIRY_MAX] = "never expires";
-    const json_int_t expires = json_integer_value(json_object_get(answer, "expires"));
+    char left[GN_UNITS_TEXT_MAX] = "";
+    const gn_wall_s expires = (gn_wall_s)gn_cli_number(answer, "expires"), now = gn_os_clock_wall();
     const double replicas = gn_cli_number(answer, "replicas");
     if (expires != 0)
-        gn_cli_format_expiry(left, expires);
-    gn_cli_say(cli, "stored on %.0f node%s, %s", replicas, gn_cli_plural(replicas), left);
+        gn_units_show_duration(left, GN_SECONDS(expires > now ? expires - now : 0));
+    gn_cli_say(cli, "stored on %.0f node%s, %s%s", replicas, gn_cli_plural(replicas),
+               expires ? "expires in " : "never expires", left);
 }
 
 int gn_cli_write_value(struct gn_cli *cli, struct gn_slice bytes)

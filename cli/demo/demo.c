@@ -129,7 +129,7 @@ static void print_lookup_hop(const struct demo *d, const json_t *hop)
     if (number_of(hop, "learned") > 0)
         (void)snprintf(named, sizeof named, "%.0f new contact%s", number_of(hop, "learned"),
                        number_of(hop, "learned") == 1 ? "" : "s");
-    print_detail("  hop %.0f: node %d, %3.0f shared bits, %-8s %s%.2f ms%s, %s", number_of(hop, "round") + 1, node,
+    print_detail("  hop %.0f: node %d, prefix match %3.0f/256, %-8s %s%.2f ms%s, %s", number_of(hop, "round") + 1, node,
                  number_of(hop, "common_bits"), text_of(hop, "outcome"), json_is_number(rtt) ? "in " : "after ",
                  json_is_number(rtt) ? json_number_value(rtt) : number_of(hop, "at_ms"),
                  json_is_number(rtt) ? "" : " without a response", named);

@@ -264,14 +264,13 @@ static enum gn_err check_login(char why[GN_WHY_MAX], const char *path)
     if (!*path)
         return GN_OK;
     enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, SECRET_MAX);
-    if (!err && !memchr(text, ':', len + 1U))
-        err = GN_E_INVALID;
+    const bool malformed = !err && !memchr(text, ':', len + 1U);
     if (text)
         sodium_memzero(text, len);
     gn_alloc_free(gn_alloc_default(), text);
-    return err ? gn_why_fail(why, err, "cannot read the login of the TURN server", path,
-                             "the file must contain one line, USER:PASSWORD")
-               : GN_OK;
+    if (malformed)
+        return reject_value(why, "--turn-login", path, "expected a file with one line, USER:PASSWORD");
+    return err ? gn_why_fail(why, err, "cannot read the login of the TURN server", path, NULL) : GN_OK;
 }
 
 /* ---- Listening ports ---- */

@@ -253,7 +253,7 @@ def values_come_back_byte_by_byte():
         stored = ask_json("put", f"for {text}", "--ttl", text)
         left = stored["expires"] - time.time()
         check(seconds - 15 * PATIENCE < left <= seconds + 1 and stored["replicas"] >= 3, f"{text}: {left} {stored}")
-    check("left" in ask("put", "x")[1] and ask("put", "x", "-q")[1] == "", "the note on stderr")
+    check("expires in" in ask("put", "x")[1] and ask("put", "x", "-q")[1] == "", "the note on stderr")
 
 
 def put_waits_for_as_many_nodes_as_asked():
