@@ -13,7 +13,7 @@
 #define ID_HEAD 8U        /* The length of a shortened id, as in the dashboard. */
 #define CUT_MIN 12U       /* A column is never truncated below this width. */
 #define WIDTH_MAX 500U    /* Wider terminals are treated as having this width. */
-#define HEADINGS SIZE_MAX /* The row number that stands for the heading row. */
+#define HEADINGS SIZE_MAX /* The special row number of the heading row. */
 
 struct layout {
     size_t widths[GN_LISTING_COLUMNS_MAX];

@@ -139,7 +139,7 @@ GN_MUST_CHECK enum gn_err gn_config_read_file(struct gn_config *c, const char *p
 GN_MUST_CHECK enum gn_err gn_config_read_text(struct gn_config *c, const char *path, const void *text, size_t len,
                                               FILE *errors);
 
-/* Resolves the path in a setting. "~/" stands for the home folder. Other relative paths are resolved against the
+/* Resolves the path in a setting. "~/" means the home folder. Other relative paths are resolved against the
  * folder of the file `from`, or left unchanged if `from` is NULL. Returns GN_E_INVALID if HOME is not set,
  * GN_E_NOT_FOUND if the current folder no longer exists, or GN_E_LIMIT if the result is too long. */
 GN_MUST_CHECK enum gn_err gn_config_resolve_path(char out[GN_CONF_PATH_MAX], const char *from, const char *path);
