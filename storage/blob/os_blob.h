@@ -91,8 +91,7 @@ GN_MUST_CHECK enum gn_err gn_blob_hash_step(struct gn_blob_hash *h, uint64_t byt
 /* Every group is hashed: now one thread calls gn_blob_hash_finish. Any thread. */
 bool gn_blob_hash_done(const struct gn_blob_hash *h);
 uint64_t gn_blob_hash_bytes(const struct gn_blob_hash *h); /* hashed so far; any thread */
-uint64_t gn_blob_hash_length(const struct gn_blob_hash *h);
-void gn_blob_hash_cancel(struct gn_blob_hash *h); /* any thread; steps return CANCELLED soon */
+void gn_blob_hash_cancel(struct gn_blob_hash *h);          /* any thread; steps return CANCELLED soon */
 /* Builds the upper tree, makes <id>.tree durable (a small file has none), fills `entry` (flags: EXECUTABLE and PRIVATE
  * as the file; added_at is the caller's). Once, after gn_blob_hash_done. CHANGED: the file was touched while it was
  * hashed. */

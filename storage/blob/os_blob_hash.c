@@ -238,11 +238,6 @@ uint64_t gn_blob_hash_bytes(const struct gn_blob_hash *h)
     return atomic_load(&h->done_bytes);
 }
 
-uint64_t gn_blob_hash_length(const struct gn_blob_hash *h)
-{
-    return h->length;
-}
-
 void gn_blob_hash_cancel(struct gn_blob_hash *h)
 {
     (void)keep_first_error(h, GN_E_CANCELLED);

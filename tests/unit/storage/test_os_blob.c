@@ -130,7 +130,7 @@ static void several_threads_hash_one_file_together(void **state)
     pthread_t threads[4];
     uint8_t *data = make_file(w, len);
     assert_int_equal(gn_blob_hash_open(&h, w->blobs, w->path), GN_OK);
-    assert_true(gn_blob_hash_length(h) == len && gn_blob_hash_bytes(h) == 0 && !gn_blob_hash_done(h));
+    assert_true(gn_blob_hash_bytes(h) == 0 && !gn_blob_hash_done(h));
     assert_int_equal(gn_blob_hash_finish(h, &entry), GN_E_INVALID); /* too early */
     for (unsigned i = 0; i < 4; i++)
         assert_int_equal(pthread_create(&threads[i], NULL, hash_thread, h), 0);
