@@ -94,7 +94,7 @@ static uint32_t tag_for(const struct gn_map *m, const void *key)
 }
 
 /* The index position of the key, or of the empty place where the probing ended. Needs an index. */
-static uint32_t find_index_place(const struct gn_map *m, const void *key, uint32_t tag)
+static uint32_t find_index_position(const struct gn_map *m, const void *key, uint32_t tag)
 {
     uint32_t at = index_home(m, tag);
 
@@ -116,7 +116,7 @@ void *gn_map_get(const struct gn_map *m, const void *key)
     if (m->len == 0) {
         return NULL;
     }
-    at = find_index_place(m, key, tag_for(m, key));
+    at = find_index_position(m, key, tag_for(m, key));
     return m->index[at] ? slot_at(m, m->index[at] - 1U) : NULL;
 }
 
@@ -187,7 +187,7 @@ enum gn_err gn_map_add(struct gn_map *m, void **value, const void *key)
 
     *value = NULL;
     if (m->index) {
-        at = find_index_place(m, key, tag);
+        at = find_index_position(m, key, tag);
         if (m->index[at]) {
             *value = slot_at(m, m->index[at] - 1U);
             return GN_E_EXISTS;
@@ -202,7 +202,7 @@ enum gn_err gn_map_add(struct gn_map *m, void **value, const void *key)
         if (err) {
             return err;
         }
-        at = find_index_place(m, key, tag);
+        at = find_index_position(m, key, tag);
     }
     GN_CHECK(m->index != NULL && m->slots != NULL);
     slot = take_slot(m);
@@ -254,7 +254,7 @@ bool gn_map_remove(struct gn_map *m, const void *key)
     if (m->len == 0) {
         return false;
     }
-    at = find_index_place(m, key, tag_for(m, key));
+    at = find_index_position(m, key, tag_for(m, key));
     if (m->index[at] == 0) {
         return false;
     }

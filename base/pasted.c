@@ -23,7 +23,7 @@ static bool is_word_char(char c)
 }
 
 /* How much of the word, which is in small letters, the text begins with, in any case of its own. */
-static size_t same_letters(const char *text, const char *word)
+static size_t matching_prefix_len(const char *text, const char *word)
 {
     size_t n = 0;
 
@@ -35,7 +35,7 @@ static size_t same_letters(const char *text, const char *word)
 
 static bool begins_with(const char *text, const char *word)
 {
-    return same_letters(text, word) == strlen(word);
+    return matching_prefix_len(text, word) == strlen(word);
 }
 
 /* ---- The scheme ---- */
@@ -65,7 +65,7 @@ static char *skip_scheme(char *text, const char *scheme)
     const size_t colon = strlen(scheme) - 1U;
 
     for (unsigned round = 0; round < ROUNDS_MAX; round++) {
-        const size_t same = same_letters(text, scheme);
+        const size_t same = matching_prefix_len(text, scheme);
         if (same > colon) {
             return text + same + strspn(text + same, "/");
         }
@@ -140,7 +140,7 @@ static bool has_port(struct gn_slice peer)
 
 /* Decides whether the word after some white space continues a wrapped link, or belongs to the text around it. The
  * word continues the link if the last parameter is incomplete, or if it has the form that the parameter requires. */
-static bool goes_on(const struct body *b, const char *next)
+static bool continues_link(const struct body *b, const char *next)
 {
     const size_t word = strcspn(next, " \t\n");
     const struct gn_slice value = last_value(b);
@@ -183,7 +183,7 @@ static bool is_soft_break(const struct body *b)
 }
 
 /* White space: false ends the link. */
-static bool take_white_space(struct body *b)
+static bool read_whitespace(struct body *b)
 {
     const bool broken = memchr(b->at, '\n', strspn(b->at, " \t\n")) != NULL;
     const char *next = b->at + strspn(b->at, " \t\n");
@@ -195,7 +195,7 @@ static bool take_white_space(struct body *b)
         if (!broken) {
             b->out[b->len++] = ' ';
         }
-    } else if (!goes_on(b, next)) {
+    } else if (!continues_link(b, next)) {
         return false;
     }
     b->joined = true;
@@ -216,12 +216,12 @@ static bool is_quoted(const char *text)
     return quoted > 1; /* one alone may be the name of a 3D model */
 }
 
-static bool take_char(struct body *b)
+static bool read_link_char(struct body *b)
 {
     const char c = *b->at;
 
     if (c == ' ' || c == '\t' || c == '\n') {
-        return take_white_space(b);
+        return read_whitespace(b);
     }
     if (strchr("<>\"`{}|^", c) || ((strchr("'()", c) || (uint8_t)c >= 0x80U) && !is_in_name(b))) {
         return false;
@@ -247,7 +247,7 @@ static bool take_char(struct body *b)
 }
 
 /* The dot of a sentence, and the like. A name may end with some of them, and so may a list of private files. */
-static void cut_end(struct body *b)
+static void trim_punctuation(struct body *b)
 {
     while (b->len > 0 && !is_word_char(b->out[b->len - 1U]) && b->out[b->len - 1U] != '=') {
         const char last = b->out[b->len - 1U];
@@ -280,15 +280,15 @@ enum gn_err gn_pasted_link(char *out, size_t *len, size_t cap, const char *schem
         memcpy(out, text.data, text.len);
     }
     out[gn_plain_bytes((uint8_t *)out, text.len)] = '\0';
-    char *begin = next_word(out), *behind = NULL;
-    for (char *word = begin; *word != '\0' && !behind; word = next_word(word + strspn(word, letters))) {
-        behind = skip_scheme(word, scheme); /* the first words may be a sentence's */
+    char *begin = next_word(out), *after_scheme = NULL;
+    for (char *word = begin; *word != '\0' && !after_scheme; word = next_word(word + strspn(word, letters))) {
+        after_scheme = skip_scheme(word, scheme); /* the first words may be a sentence's */
     }
-    struct body b = {.at = behind ? behind : begin, .out = out, .quoted = is_quoted(begin)};
-    while (*b.at != '\0' && take_char(&b)) {
+    struct body b = {.at = after_scheme ? after_scheme : begin, .out = out, .quoted = is_quoted(begin)};
+    while (*b.at != '\0' && read_link_char(&b)) {
     }
-    cut_end(&b);
+    trim_punctuation(&b);
     out[b.len] = '\0';
     *len = b.len;
-    return behind ? GN_OK : GN_E_NOT_FOUND;
+    return after_scheme ? GN_OK : GN_E_NOT_FOUND;
 }

@@ -33,7 +33,7 @@ static bool find_utf16(struct utf16 *u, const uint8_t *data, size_t len)
     return little || big || (len >= 4 && is_ascii_unit(data, u->high) && is_ascii_unit(data + 2, u->high));
 }
 
-static uint32_t take_unit(struct utf16 *u)
+static uint32_t read_code_unit(struct utf16 *u)
 {
     uint32_t unit = (uint32_t)u->data[u->at + u->high] << 8U | u->data[u->at + 1U - u->high];
 
@@ -62,9 +62,9 @@ static enum gn_err decode_utf16(struct utf16 *u, const struct gn_alloc *alloc, u
     size_t len = 0;
 
     while (err == GN_OK && u->at < u->len) {
-        uint32_t c = take_unit(u);
+        uint32_t c = read_code_unit(u);
         if ((c & 0xfc00U) == 0xd800U) { /* the first half of a pair */
-            uint32_t next = u->at < u->len ? take_unit(u) : 0;
+            uint32_t next = u->at < u->len ? read_code_unit(u) : 0;
             err = (next & 0xfc00U) == 0xdc00U ? GN_OK : GN_E_INVALID;
             c = 0x10000U + ((c & 0x3ffU) << 10U) + (next & 0x3ffU);
         } else if ((c & 0xfc00U) == 0xdc00U) {

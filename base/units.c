@@ -61,7 +61,7 @@ static char lower_letter(char c)
     return c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c;
 }
 
-static void skip_blanks(struct text *t)
+static void skip_whitespace(struct text *t)
 {
     while (t->at < t->end) {
         size_t left = (size_t)(t->end - t->at);
@@ -116,7 +116,7 @@ static uint64_t find_unit(const struct unit *units, size_t units_len, struct tex
 }
 
 /* Letters, and the sign or Greek letter of a microsecond. */
-static struct text take_unit_word(struct text *t)
+static struct text read_unit_word(struct text *t)
 {
     struct text word = {t->at, t->at};
 
@@ -136,7 +136,7 @@ static struct text take_unit_word(struct text *t)
 struct amount {
     uint64_t whole, part, scale;
     uint64_t unit; /* 0: none, or unknown */
-    bool over;     /* whole did not fit */
+    bool overflow; /* whole did not fit */
     bool bare;     /* there was no unit */
 };
 
@@ -153,8 +153,8 @@ static bool read_number(struct amount *a, struct text *t)
     for (; is_digit(t); t->at++) {
         uint64_t digit = (uint64_t)(*t->at - '0');
 
-        a->over = a->over || a->whole > (UINT64_MAX - digit) / 10U;
-        a->whole = a->over ? a->whole : a->whole * 10U + digit;
+        a->overflow = a->overflow || a->whole > (UINT64_MAX - digit) / 10U;
+        a->whole = a->overflow ? a->whole : a->whole * 10U + digit;
     }
     if (!any || t->at == t->end || *t->at != '.') {
         return any;
@@ -176,9 +176,9 @@ static bool read_amount(struct amount *a, struct text *t, const struct unit *uni
     if (!read_number(a, t)) {
         return false;
     }
-    skip_blanks(t);
-    struct text word = take_unit_word(t);
-    skip_blanks(t);
+    skip_whitespace(t);
+    struct text word = read_unit_word(t);
+    skip_whitespace(t);
     a->bare = word.end == word.at;
     a->unit = is_ambiguous(word, units == duration_words) ? 0 : find_unit(units, units_len, word);
     return a->bare || a->unit > 1 || (a->unit == 1 && a->scale == 1); /* half a byte is a mistake */
@@ -188,7 +188,7 @@ static enum gn_err add_amount(uint64_t *sum, const struct amount *a, uint64_t mo
 {
     uint64_t part = a->part * a->unit / a->scale;
 
-    if (a->over || a->whole > (most - *sum) / a->unit || part > most - *sum - a->whole * a->unit) {
+    if (a->overflow || a->whole > (most - *sum) / a->unit || part > most - *sum - a->whole * a->unit) {
         return GN_E_LIMIT;
     }
     *sum += a->whole * a->unit + part;
@@ -201,13 +201,13 @@ enum gn_err gn_units_parse_duration(gn_time_us *out, const char *text, size_t le
     uint64_t sum = 0, last = UINT64_MAX;
     enum gn_err err = GN_OK;
 
-    skip_blanks(&t);
+    skip_whitespace(&t);
     do {
         struct amount a;
         if (!read_amount(&a, &t, duration_words, GN_ARRAY_LEN(duration_words))) {
             return GN_E_INVALID;
         }
-        if (a.bare && last == UINT64_MAX && t.at == t.end && !a.over && a.whole == 0 && a.scale == 1) {
+        if (a.bare && last == UINT64_MAX && t.at == t.end && !a.overflow && a.whole == 0 && a.scale == 1) {
             a.unit = 1; /* nothing is nothing in any unit */
         }
         if (a.unit == 0 || a.unit >= last) { /* the larger comes first, each once */
@@ -228,7 +228,7 @@ enum gn_err gn_units_parse_size(uint64_t *out, const char *text, size_t len)
     struct amount a;
     uint64_t sum = 0;
 
-    skip_blanks(&t);
+    skip_whitespace(&t);
     if (!read_amount(&a, &t, size_words, GN_ARRAY_LEN(size_words)) || t.at != t.end || (a.bare && a.scale > 1)) {
         return GN_E_INVALID;
     }

@@ -57,12 +57,12 @@ enum gn_err gn_blob_dir_list(struct gn_blob_dir *d, const char *suffix, gn_blob_
     DIR *dir = open_list(d);
     if (!dir)
         return gn_err_from_errno(errno);
-    bool go_on = true;
-    for (const struct dirent *e = readdir(dir); e && go_on; e = readdir(dir)) {
+    bool more = true;
+    for (const struct dirent *e = readdir(dir); e && more; e = readdir(dir)) {
         struct gn_id id;
         if (strlen(e->d_name) > GN_ID_TEXT_LEN && strcmp(e->d_name + GN_ID_TEXT_LEN, suffix) == 0 &&
             gn_id_parse(&id, e->d_name, GN_ID_TEXT_LEN) == GN_OK)
-            go_on = visit(data, &id);
+            more = visit(data, &id);
     }
     (void)closedir(dir);
     return GN_OK;
@@ -240,7 +240,7 @@ static enum gn_err hash_small_file(struct gn_blob *b, struct gn_merkle_hash leav
 
 struct blob_hashes {
     const struct gn_blob_tree *tree;
-    struct gn_merkle_hash few[GN_BLOB_TREELESS]; /* without a tree */
+    struct gn_merkle_hash small_leaves[GN_BLOB_TREELESS]; /* without a tree */
 };
 
 static enum gn_err read_blob_tree(void *data, uint64_t pos, struct gn_merkle_hash *out, size_t count)
@@ -248,7 +248,7 @@ static enum gn_err read_blob_tree(void *data, uint64_t pos, struct gn_merkle_has
     const struct blob_hashes *h = data;
     if (h->tree->fd >= 0)
         return gn_blob_tree_read(h->tree, pos, out, count);
-    memcpy(out, h->few + pos, count * sizeof *out);
+    memcpy(out, h->small_leaves + pos, count * sizeof *out);
     return GN_OK;
 }
 
@@ -260,7 +260,7 @@ enum gn_err gn_blob_prove(struct gn_blob *b, struct gn_merkle_hash *leaves,
     if (!gn_merkle_range_ok(b->length, first, count))
         return GN_E_INVALID;
     struct blob_hashes hashes = {.tree = &b->tree};
-    enum gn_err e = b->tree.fd < 0 ? hash_small_file(b, hashes.few) : GN_OK;
+    enum gn_err e = b->tree.fd < 0 ? hash_small_file(b, hashes.small_leaves) : GN_OK;
     if (e == GN_OK)
         e = read_blob_tree(&hashes, first, leaves, (size_t)count);
     if (e == GN_OK)

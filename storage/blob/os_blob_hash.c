@@ -20,7 +20,7 @@ struct gn_blob_hash {
     int fd;
     struct stat before;
     struct gn_blob_tree tree; /* fd -1: the file has none, but */
-    struct gn_merkle_hash few[GN_BLOB_TREELESS];
+    struct gn_merkle_hash small_leaves[GN_BLOB_TREELESS];
     struct gn_blob_tree expected; /* fd -1: nothing is */
     char tmp[32];
     bool finished;
@@ -187,7 +187,7 @@ static enum gn_err hash_group(struct gn_blob_hash *h, uint8_t *buf, uint64_t gro
     if (!is_expected(h, leaves, group, count))
         return GN_E_CHANGED;
     if (h->tree.fd < 0)
-        memcpy(h->few, leaves, count * sizeof leaves[0]);
+        memcpy(h->small_leaves, leaves, count * sizeof leaves[0]);
     else
         e = gn_blob_tree_write(&h->tree, group * GN_MERKLE_GROUP_LEAVES, leaves, count);
     uint64_t pos = 0;
@@ -272,7 +272,7 @@ static enum gn_err find_root(const struct gn_blob_hash *h, struct gn_merkle_hash
         return gn_blob_tree_build(&h->tree, root, true);
     gn_merkle_fold_init(&fold);
     for (uint64_t i = 0; i < gn_merkle_leaves(h->length); i++)
-        gn_merkle_fold_add(&fold, &h->few[i], 0);
+        gn_merkle_fold_add(&fold, &h->small_leaves[i], 0);
     if (h->length > 0) /* else it is zeros */
         gn_merkle_fold_root(&fold, root, gn_merkle_height(h->length));
     return GN_OK;

@@ -28,18 +28,18 @@ struct gn_blob_part {
     struct gn_blob_state what;
     char path[GN_BLOB_PATH_MAX + 1U]; /* the part file */
     int folder;                       /* that it is in, while it is made or finished; else -1 */
-    int lent;                         /* the same, of the caller; -1: none */
+    int lent_folder;                  /* the same, of the caller; -1: none */
     int fd;
-    uint8_t *small;               /* the bytes of a small file of a folder, which has no part file before it is whole */
-    _Atomic uint32_t small_taken; /* its leaves that a thread has copied, or does */
+    uint8_t *small; /* the bytes of a small file of a folder, which has no part file before it is whole */
+    _Atomic uint32_t small_claimed; /* its leaves that a thread has copied, or does */
     int state_fd;
     struct gn_blob_tree tree;
     uint64_t leaves;
     uint64_t pages;
-    _Atomic uint64_t *bits;  /* pages * 511 words, leaf 0 is the lowest bit of the first */
-    _Atomic uint64_t *kept;  /* of these, the leaves whose data and hashes were synced */
-    _Atomic uint8_t *dirty;  /* per page: has bits that the disk has not */
-    _Atomic uint32_t losses; /* failed syncs, and cuts */
+    _Atomic uint64_t *bits;   /* pages * 511 words, leaf 0 is the lowest bit of the first */
+    _Atomic uint64_t *synced; /* of these, the leaves whose data and hashes were synced */
+    _Atomic uint8_t *dirty;   /* per page: has bits that the disk has not */
+    _Atomic uint32_t losses;  /* failed syncs, and cuts */
     _Atomic uint32_t lost_in_a_row;
     _Atomic int lost_err; /* of the last one */
     atomic_bool no_holes; /* the file system cannot make them */
@@ -56,12 +56,12 @@ struct gn_blob_part {
 #define GN_BLOB_PART_STATE ".state"
 #define GN_BLOB_PART_TREE ".ptree"
 
-static enum gn_err blob_part_enter(struct gn_blob_part *p);
-static void blob_part_leave(struct gn_blob_part *p);
+static enum gn_err open_part_folder(struct gn_blob_part *p);
+static void close_part_folder(struct gn_blob_part *p);
 static bool blob_part_mark(struct gn_blob_part *p, uint64_t leaf);
 static void blob_part_unmark(struct gn_blob_part *p, uint64_t leaf);
-static void blob_part_lose(struct gn_blob_part *p, enum gn_err err);
-static bool blob_part_is_away(const struct gn_blob_part *p);
+static void discard_unsynced(struct gn_blob_part *p, enum gn_err err);
+static bool is_disk_unmounted(const struct gn_blob_part *p);
 static void blob_part_unlink(struct gn_blob_part *p);
 
 /* ---- A download at work: hashes accepted, leaves written, checkpoints, looking again after a kill ---- */
@@ -74,8 +74,8 @@ static void blob_part_unlink(struct gn_blob_part *p);
 /* ---- hashes ---- */
 
 /* The inner nodes over accepted leaves that a stored tree has: level 8 and what is above it in this range. */
-static enum gn_err keep_nodes(struct gn_blob_part *p, uint64_t first, uint64_t count,
-                              const struct gn_merkle_hash *leaves)
+static enum gn_err store_inner_nodes(struct gn_blob_part *p, uint64_t first, uint64_t count,
+                                     const struct gn_merkle_hash *leaves)
 {
     struct gn_merkle_hash row[GN_MERKLE_RANGE_MAX / GN_MERKLE_GROUP_LEAVES];
     const unsigned height = gn_merkle_height(p->what.length);
@@ -107,8 +107,8 @@ static enum gn_err keep_nodes(struct gn_blob_part *p, uint64_t first, uint64_t c
 }
 
 /* The uncles that a stored tree has: so that what is here can be proved to others. */
-static enum gn_err keep_uncles(struct gn_blob_part *p, uint64_t first, uint64_t count,
-                               const struct gn_merkle_hash *uncles)
+static enum gn_err store_uncles(struct gn_blob_part *p, uint64_t first, uint64_t count,
+                                const struct gn_merkle_hash *uncles)
 {
     const unsigned height = gn_merkle_height(p->what.length);
     unsigned level = 0;
@@ -140,9 +140,9 @@ enum gn_err gn_blob_part_accept(struct gn_blob_part *p, uint64_t first, uint64_t
     if (e == GN_OK)
         e = gn_blob_tree_write(&p->tree, first, leaves, (size_t)count);
     if (e == GN_OK)
-        e = keep_nodes(p, first, count, leaves);
+        e = store_inner_nodes(p, first, count, leaves);
     if (e == GN_OK)
-        e = keep_uncles(p, first, count, uncles);
+        e = store_uncles(p, first, count, uncles);
     return e;
 }
 
@@ -153,7 +153,7 @@ static void keep_small_leaves(struct gn_blob_part *p, uint64_t first, uint64_t c
 {
     for (uint64_t i = first; i < first + count; i++) {
         const uint32_t bit = UINT32_C(1) << i;
-        if (atomic_fetch_or(&p->small_taken, bit) & bit)
+        if (atomic_fetch_or(&p->small_claimed, bit) & bit)
             continue;
         memcpy(p->small + i * GN_MERKLE_LEAF, data + (i - first) * GN_MERKLE_LEAF,
                gn_merkle_leaf_len(p->what.length, i));
@@ -233,7 +233,7 @@ static enum gn_err write_leaves(struct gn_blob_part *p, struct gn_slice data, ui
 
 /* Gives the file its length again if another program has changed it; what was behind a cut is missing then. Not every
  * file system would show a hole there. */
-static enum gn_err blob_part_mend_cut(struct gn_blob_part *p)
+static enum gn_err repair_truncation(struct gn_blob_part *p)
 {
     struct stat st;
     if (fstat(p->fd, &st) != 0)
@@ -266,7 +266,7 @@ enum gn_err gn_blob_part_write(struct gn_blob_part *p, uint64_t *bad, uint64_t f
         return e;
     }
     if (e == GN_OK)
-        e = blob_part_mend_cut(p);
+        e = repair_truncation(p);
     const uint32_t losses = atomic_load(&p->losses);
     if (e == GN_OK)
         e = write_leaves(p, data, first * GN_MERKLE_LEAF);
@@ -355,14 +355,14 @@ static uint64_t take_snapshot(struct gn_blob_part *p, struct snapshot *s, uint64
     return from;
 }
 
-static void note_kept(struct gn_blob_part *p, const struct snapshot *s)
+static void mark_synced(struct gn_blob_part *p, const struct snapshot *s)
 {
     for (size_t i = 0; i < s->len; i++) {
         for (size_t word = 0; word < GN_BLOB_PART_PAGE_WORDS; word++) {
             uint64_t bits = 0;
             for (unsigned b = 0; b < 8; b++)
                 bits |= (uint64_t)s->page[i][word * 8U + b] << (8U * b);
-            atomic_fetch_or(&p->kept[s->index[i] * GN_BLOB_PART_PAGE_WORDS + word], bits);
+            atomic_fetch_or(&p->synced[s->index[i] * GN_BLOB_PART_PAGE_WORDS + word], bits);
         }
     }
     atomic_store(&p->lost_in_a_row, 0);
@@ -375,10 +375,10 @@ static enum gn_err save_snapshot(struct gn_blob_part *p, const struct snapshot *
     if (e == GN_OK)
         e = gn_blob_tree_sync(&p->tree);
     if (e != GN_OK) {
-        blob_part_lose(p, e);
+        discard_unsynced(p, e);
         return e;
     }
-    note_kept(p, s);
+    mark_synced(p, s);
     for (size_t i = 0; e == GN_OK && i < s->len; i++)
         e = gn_blob_tree_pwrite(p->state_fd, s->page[i], GN_BLOB_STATE_PAGE,
                                 GN_BLOB_STATE_HEADER + s->index[i] * GN_BLOB_STATE_PAGE);
@@ -462,7 +462,7 @@ enum gn_err gn_blob_part_recheck(struct gn_blob_part *p, bool *done, uint64_t by
 /* ---- the tree ---- */
 
 /* Looks at leaves [first, end) and forgets those that are not what the hashes say. Returns how many. */
-static uint64_t forget_wrong(struct gn_blob_part *p, uint8_t *buf, uint64_t first, uint64_t end)
+static uint64_t unmark_corrupt_leaves(struct gn_blob_part *p, uint8_t *buf, uint64_t first, uint64_t end)
 {
     uint64_t bad = 0;
     for (uint64_t i = first; i < end; i++) {
@@ -492,7 +492,7 @@ static enum gn_err find_damage(struct gn_blob_part *p)
     uint8_t *buf = gn_alloc_zeroed(p->dir->alloc, 1, GN_MERKLE_LEAF);
     if (!buf)
         return GN_E_NO_MEMORY;
-    uint64_t bad = forget_wrong(p, buf, 0, p->leaves);
+    uint64_t bad = unmark_corrupt_leaves(p, buf, 0, p->leaves);
     gn_alloc_free(p->dir->alloc, buf);
     for (uint64_t i = 0; bad == 0 && i < p->leaves; i++)
         blob_part_unmark(p, i); /* data and hashes agree on something else: nothing can be trusted */
@@ -524,11 +524,11 @@ static bool next_hole(const struct gn_blob_part *p, uint64_t *first, uint64_t *e
 
 /* A program that cuts a file leaves a hole, also when the file grows again: the only right ones are where the content
  * is zeros. */
-static enum gn_err look_for_cuts(struct gn_blob_part *p)
+static enum gn_err check_for_truncation(struct gn_blob_part *p)
 {
     struct gn_merkle_hash zero, h;
     uint64_t bad = 0, first = 0, end = 0;
-    enum gn_err e = blob_part_mend_cut(p);
+    enum gn_err e = repair_truncation(p);
     if (e == GN_OK && !gn_blob_part_complete(p))
         return save_damage(p);
     if (e != GN_OK)
@@ -540,7 +540,7 @@ static enum gn_err look_for_cuts(struct gn_blob_part *p)
     for (uint64_t at = 0; at < p->what.length && next_hole(p, &first, &end, at); at = end * GN_MERKLE_LEAF) {
         for (uint64_t i = first; i < end; i++) {
             if (gn_blob_tree_read(&p->tree, i, &h, 1) != GN_OK || !gn_merkle_hash_eq(&h, &zero))
-                bad += forget_wrong(p, buf, i, i + 1U);
+                bad += unmark_corrupt_leaves(p, buf, i, i + 1U);
         }
     }
     gn_alloc_free(p->dir->alloc, buf);
@@ -577,7 +577,7 @@ static enum gn_err check_name(struct gn_blob_part *p)
                       there.st_dev == ours.st_dev && there.st_ino == ours.st_ino;
     if (same)
         return GN_OK;
-    return blob_part_is_away(p) ? GN_E_NOT_FOUND : replace_with_copy(p);
+    return is_disk_unmounted(p) ? GN_E_NOT_FOUND : replace_with_copy(p);
 }
 
 /* ---- the file ---- */
@@ -618,7 +618,7 @@ static enum gn_err sync_data(struct gn_blob_part *p)
     if (e == GN_OK)
         e = gn_blob_tree_sync(&p->tree);
     if (e != GN_OK)
-        blob_part_lose(p, e);
+        discard_unsynced(p, e);
     return e;
 }
 
@@ -627,8 +627,8 @@ static enum gn_err place_part(struct gn_blob_part *p, const char *target)
     int to = -1;
     if (p->placed)
         return p->quick ? GN_OK : gn_blob_folder_sync(p->folder); /* an earlier try may have ended here */
-    enum gn_err e = p->lent < 0 ? gn_blob_folder_open(&to, target, p->what.root_len, false) : GN_OK;
-    to = p->lent < 0 ? to : p->lent;
+    enum gn_err e = p->lent_folder < 0 ? gn_blob_folder_open(&to, target, p->what.root_len, false) : GN_OK;
+    to = p->lent_folder < 0 ? to : p->lent_folder;
     if (e != GN_OK)
         return e;
     const char *name = gn_blob_folder_name(target);
@@ -644,7 +644,7 @@ static enum gn_err place_part(struct gn_blob_part *p, const char *target)
         p->placed = true;
         e = p->quick ? GN_OK : gn_blob_folder_sync(to);
     }
-    blob_part_leave(p);
+    close_part_folder(p);
     p->folder = to;
     return e;
 }
@@ -746,7 +746,7 @@ static enum gn_err finish_in_folder(struct gn_blob_part *p, struct gn_blob_entry
 {
     enum gn_err e = complete_tree(p);
     if (e == GN_OK && !p->placed)
-        e = look_for_cuts(p);
+        e = check_for_truncation(p);
     if (e == GN_OK)
         e = check_name(p);
     if (e == GN_OK)
@@ -769,10 +769,10 @@ enum gn_err gn_blob_part_finish(struct gn_blob_part *p, struct gn_blob_entry *en
         return GN_E_INVALID;
     if (!gn_blob_part_complete(p))
         return GN_E_AGAIN;
-    enum gn_err e = blob_part_enter(p);
+    enum gn_err e = open_part_folder(p);
     if (e == GN_OK)
         e = p->small ? finish_small_file(p, entry, target) : finish_in_folder(p, entry, target);
-    blob_part_leave(p);
+    close_part_folder(p);
     return e;
 }
 
@@ -799,17 +799,17 @@ static enum gn_err blob_part_path(char out[GN_BLOB_PATH_MAX + 1U], const struct 
 }
 
 /* Opens the folder of the download as p->folder; to be closed with _leave. */
-static enum gn_err blob_part_enter(struct gn_blob_part *p)
+static enum gn_err open_part_folder(struct gn_blob_part *p)
 {
-    p->folder = p->lent;
-    if (p->lent >= 0)
+    p->folder = p->lent_folder;
+    if (p->lent_folder >= 0)
         return GN_OK;
     return gn_blob_folder_open(&p->folder, p->path, p->what.root_len, false);
 }
 
-static void blob_part_leave(struct gn_blob_part *p)
+static void close_part_folder(struct gn_blob_part *p)
 {
-    if (p->folder >= 0 && p->folder != p->lent)
+    if (p->folder >= 0 && p->folder != p->lent_folder)
         (void)close(p->folder);
     p->folder = -1;
 }
@@ -828,26 +828,26 @@ static bool blob_part_mark(struct gn_blob_part *p, uint64_t leaf)
     atomic_fetch_add(&p->done_bytes, gn_merkle_leaf_len(p->what.length, leaf));
     atomic_fetch_add(&p->done, 1);
     if (p->unreserved)
-        atomic_fetch_sub(&p->dir->to_be_taken, gn_merkle_leaf_len(p->what.length, leaf));
+        atomic_fetch_sub(&p->dir->tmpfs_pending, gn_merkle_leaf_len(p->what.length, leaf));
     return true;
 }
 
 static void blob_part_unmark(struct gn_blob_part *p, uint64_t leaf)
 {
     const uint64_t bit = UINT64_C(1) << (leaf % 64U);
-    atomic_fetch_and(&p->kept[leaf / 64U], ~bit);
+    atomic_fetch_and(&p->synced[leaf / 64U], ~bit);
     if (!(atomic_fetch_and(&p->bits[leaf / 64U], ~bit) & bit))
         return;
     atomic_store(&p->dirty[leaf / GN_BLOB_STATE_PAGE_LEAVES], 1);
     atomic_fetch_sub(&p->done_bytes, gn_merkle_leaf_len(p->what.length, leaf));
     atomic_fetch_sub(&p->done, 1);
     if (p->unreserved)
-        atomic_fetch_add(&p->dir->to_be_taken, gn_merkle_leaf_len(p->what.length, leaf));
+        atomic_fetch_add(&p->dir->tmpfs_pending, gn_merkle_leaf_len(p->what.length, leaf));
 }
 
 /* A sync has failed. The system reports that once, and forgets the pages: later syncs succeed, and reads may give what
  * never reached the disk. So all that was written since the last good sync is missing again. */
-static void blob_part_lose(struct gn_blob_part *p, enum gn_err err)
+static void discard_unsynced(struct gn_blob_part *p, enum gn_err err)
 {
     static const struct gn_merkle_hash none;
     /* The lost pages go from the system's cache, too: ext4 would take what is written to them next for bytes that have
@@ -858,7 +858,7 @@ static void blob_part_lose(struct gn_blob_part *p, enum gn_err err)
     atomic_fetch_add(&p->lost_in_a_row, 1);
     atomic_fetch_add(&p->losses, 1); /* before we look: a thread that writes now compares it afterwards */
     for (uint64_t leaf = 0; leaf < p->leaves; leaf++) {
-        const uint64_t lost = atomic_load(&p->bits[leaf / 64U]) & ~atomic_load(&p->kept[leaf / 64U]);
+        const uint64_t lost = atomic_load(&p->bits[leaf / 64U]) & ~atomic_load(&p->synced[leaf / 64U]);
         if (leaf % 64U == 0 && lost == 0) {
             leaf += 63U;
             continue;
@@ -929,7 +929,7 @@ static enum gn_err part_alloc(struct gn_blob_part **out, struct gn_blob_dir *d, 
     p->dir = d;
     p->what = *what;
     p->folder = -1;
-    p->lent = -1;
+    p->lent_folder = -1;
     p->fd = -1;
     p->state_fd = -1;
     p->tree.fd = -1;
@@ -941,9 +941,9 @@ static enum gn_err part_alloc(struct gn_blob_part **out, struct gn_blob_dir *d, 
     if (is_small)
         p->small = gn_alloc_resize(d->alloc, NULL, (size_t)what->length + 1U);
     p->bits = gn_alloc_zeroed(d->alloc, words, sizeof *p->bits);
-    p->kept = gn_alloc_zeroed(d->alloc, words, sizeof *p->kept);
+    p->synced = gn_alloc_zeroed(d->alloc, words, sizeof *p->synced);
     p->dirty = gn_alloc_zeroed(d->alloc, (size_t)p->pages + 1U, sizeof *p->dirty);
-    const bool allocated = (p->small || !is_small) && p->bits && p->kept && p->dirty;
+    const bool allocated = (p->small || !is_small) && p->bits && p->synced && p->dirty;
     enum gn_err e = allocated ? blob_part_path(p->path, what) : GN_E_NO_MEMORY;
     if (e == GN_OK)
         *out = p;
@@ -954,7 +954,7 @@ static enum gn_err part_alloc(struct gn_blob_part **out, struct gn_blob_dir *d, 
 
 /* On tmpfs reserving takes a tenth of the time of the transfer, and nothing but the room can run out: so that is
  * counted, with what other downloads to it still need. UNSUPPORTED: it has to be reserved. */
-static enum gn_err count_room_in_memory(struct gn_blob_part *p)
+static enum gn_err account_tmpfs_space(struct gn_blob_part *p)
 {
     struct gn_blob_dir *d = p->dir;
     struct statfs fs;
@@ -964,13 +964,13 @@ static enum gn_err count_room_in_memory(struct gn_blob_part *p)
         return GN_E_UNSUPPORTED;
     enum gn_err e = GN_E_UNSUPPORTED;
     (void)pthread_mutex_lock(&d->disks_lock);
-    const uint64_t others = atomic_load(&d->to_be_taken);
-    if (others == 0 || d->memory_dev == (uint64_t)st.st_dev)
+    const uint64_t others = atomic_load(&d->tmpfs_pending);
+    if (others == 0 || d->tmpfs_dev == (uint64_t)st.st_dev)
         e = others + p->what.length <= (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize ? GN_OK : GN_E_NO_SPACE;
     p->unreserved = e == GN_OK;
     if (p->unreserved) {
-        d->memory_dev = (uint64_t)st.st_dev;
-        atomic_fetch_add(&d->to_be_taken, p->what.length);
+        d->tmpfs_dev = (uint64_t)st.st_dev;
+        atomic_fetch_add(&d->tmpfs_pending, p->what.length);
     }
     (void)pthread_mutex_unlock(&d->disks_lock);
     return e == GN_OK && ftruncate(p->fd, (off_t)p->what.length) != 0 ? gn_err_from_errno(errno) : e;
@@ -999,7 +999,7 @@ static enum gn_err reserve_disk_space(int fd, uint64_t length)
 static enum gn_err make_data(struct gn_blob_part *p)
 {
     struct stat st;
-    enum gn_err e = blob_part_enter(p);
+    enum gn_err e = open_part_folder(p);
     if (e != GN_OK)
         return e;
     if (p->what.folder_ino == 0 && fstat(p->folder, &st) == 0)
@@ -1011,7 +1011,7 @@ static enum gn_err make_data(struct gn_blob_part *p)
     e = open_new_part(p);
     if (e != GN_OK)
         return e;
-    e = count_room_in_memory(p);
+    e = account_tmpfs_space(p);
     return e == GN_E_UNSUPPORTED ? reserve_disk_space(p->fd, p->what.length) : e;
 }
 
@@ -1086,7 +1086,7 @@ static enum gn_err part_make(struct gn_blob_part **out, struct gn_blob_dir *d, c
     if (e == GN_OK && !quick)
         e = make_state(p);
     if (e == GN_OK) {
-        blob_part_leave(p);
+        close_part_folder(p);
         p->recheck_at = p->leaves; /* nothing to look at */
         *out = p;
         return GN_OK;
@@ -1126,7 +1126,7 @@ static enum gn_err load_page(struct gn_blob_part *p, uint64_t index)
         if (!((page[i / 8U] >> (i % 8U)) & 1U))
             continue;
         (void)blob_part_mark(p, leaf);
-        atomic_fetch_or(&p->kept[leaf / 64U], UINT64_C(1) << (leaf % 64U));
+        atomic_fetch_or(&p->synced[leaf / 64U], UINT64_C(1) << (leaf % 64U));
     }
     atomic_store(&p->dirty[index], 0);
     return GN_OK;
@@ -1134,7 +1134,7 @@ static enum gn_err load_page(struct gn_blob_part *p, uint64_t index)
 
 /* Its folder is missing, or an empty one in its place: the disk is not mounted. */
 /* Nothing of the download is where it was: because the disk is not? */
-static bool blob_part_is_away(const struct gn_blob_part *p)
+static bool is_disk_unmounted(const struct gn_blob_part *p)
 {
     char folder[GN_BLOB_PATH_MAX + 1U] = "/";
     const size_t parent = (size_t)(strrchr(p->path, '/') - p->path);
@@ -1145,14 +1145,14 @@ static bool blob_part_is_away(const struct gn_blob_part *p)
 
 static enum gn_err explain_missing(const struct gn_blob_part *p)
 {
-    return blob_part_is_away(p) ? GN_E_AGAIN : GN_E_NOT_FOUND;
+    return is_disk_unmounted(p) ? GN_E_AGAIN : GN_E_NOT_FOUND;
 }
 
 /* The part file, or the finished file when a kill came right after its renaming. */
 static enum gn_err open_data(struct gn_blob_part *p)
 {
     struct stat st;
-    enum gn_err e = blob_part_enter(p);
+    enum gn_err e = open_part_folder(p);
     if (e != GN_OK)
         return e == GN_E_NOT_FOUND ? explain_missing(p) : e;
     p->fd = openat(p->folder, gn_blob_folder_name(p->path), O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY);
@@ -1233,7 +1233,7 @@ enum gn_err gn_blob_part_resume(struct gn_blob_part **out, struct gn_blob_dir *d
     }
     p->state_fd = fd;
     e = open_data(p);
-    blob_part_leave(p);
+    close_part_folder(p);
     if (e == GN_OK)
         e = open_hashes(p);
     if (e == GN_E_NOT_FOUND)
@@ -1264,9 +1264,9 @@ void gn_blob_part_discard(struct gn_blob_part *p)
     if (p->small && p->fd < 0)
         return; /* nothing of it is on the disk */
     /* the state goes last: a kill in between leaves something that resume can clear away */
-    if (blob_part_enter(p) == GN_OK)
+    if (open_part_folder(p) == GN_OK)
         (void)unlinkat(p->folder, gn_blob_folder_name(p->path), 0);
-    blob_part_leave(p);
+    close_part_folder(p);
     if (!p->small)
         blob_part_unlink(p);
 }
@@ -1292,7 +1292,7 @@ void gn_blob_part_forget(struct gn_blob_dir *d, const struct gn_id *id)
 
 void gn_blob_part_lend_folder(struct gn_blob_part *p, int folder)
 {
-    p->lent = folder;
+    p->lent_folder = folder;
 }
 
 void gn_blob_part_close(struct gn_blob_part *p)
@@ -1303,13 +1303,13 @@ void gn_blob_part_close(struct gn_blob_part *p)
         (void)close(p->fd);
     if (p->state_fd >= 0)
         (void)close(p->state_fd);
-    blob_part_leave(p);
+    close_part_folder(p);
     gn_blob_tree_close(&p->tree);
     if (p->unreserved)
-        atomic_fetch_sub(&p->dir->to_be_taken, p->what.length - gn_blob_part_bytes(p));
+        atomic_fetch_sub(&p->dir->tmpfs_pending, p->what.length - gn_blob_part_bytes(p));
     gn_alloc_free(p->dir->alloc, p->small);
     gn_alloc_free(p->dir->alloc, p->bits);
-    gn_alloc_free(p->dir->alloc, p->kept);
+    gn_alloc_free(p->dir->alloc, p->synced);
     gn_alloc_free(p->dir->alloc, p->dirty);
     gn_alloc_free(p->dir->alloc, p);
 }

@@ -27,9 +27,9 @@ struct gn_blob_dir {
     const struct gn_alloc *alloc; /* used by several threads */
     int fd;
     char *path;
-    bool sha_pairs;               /* gn_sha256_pair_supported, asked once */
-    _Atomic uint64_t to_be_taken; /* bytes that downloads to the tmpfs memory_dev still need, and have not reserved */
-    uint64_t memory_dev;          /* under disks_lock */
+    bool sha_pairs;                 /* gn_sha256_pair_supported, asked once */
+    _Atomic uint64_t tmpfs_pending; /* bytes that downloads to the tmpfs memory_dev still need, and have not reserved */
+    uint64_t tmpfs_dev;             /* under disks_lock */
     /* os_blob_sync.c */
     pthread_mutex_t sync_lock; /* one syncs at a time; taken before disks_lock */
     pthread_mutex_t disks_lock;

@@ -30,7 +30,7 @@ static void replace_child(struct gn_avl *t, const struct gn_avl_node *from, stru
 }
 
 /* Lifts n's right child above n; returns it. */
-static struct gn_avl_node *turn_left(struct gn_avl *t, struct gn_avl_node *n)
+static struct gn_avl_node *rotate_left(struct gn_avl *t, struct gn_avl_node *n)
 {
     struct gn_avl_node *up = n->right;
     GN_CHECK(up);
@@ -45,7 +45,7 @@ static struct gn_avl_node *turn_left(struct gn_avl *t, struct gn_avl_node *n)
     return up;
 }
 
-static struct gn_avl_node *turn_right(struct gn_avl *t, struct gn_avl_node *n)
+static struct gn_avl_node *rotate_right(struct gn_avl *t, struct gn_avl_node *n)
 {
     struct gn_avl_node *up = n->left;
     GN_CHECK(up);
@@ -65,15 +65,15 @@ static void rebalance_up(struct gn_avl *t, struct gn_avl_node *n)
 {
     for (; n; n = n->parent) {
         update_height(n);
-        int lean = height_of(n->left) - height_of(n->right);
-        if (lean > 1) {
+        int balance = height_of(n->left) - height_of(n->right);
+        if (balance > 1) {
             if (height_of(n->left->left) < height_of(n->left->right))
-                (void)turn_left(t, n->left);
-            n = turn_right(t, n);
-        } else if (lean < -1) {
+                (void)rotate_left(t, n->left);
+            n = rotate_right(t, n);
+        } else if (balance < -1) {
             if (height_of(n->right->right) < height_of(n->right->left))
-                (void)turn_right(t, n->right);
-            n = turn_left(t, n);
+                (void)rotate_right(t, n->right);
+            n = rotate_left(t, n);
         }
     }
 }
@@ -156,15 +156,15 @@ void gn_avl_remove(struct gn_avl *t, struct gn_avl_node *n)
     GN_CHECK(t->len > 0);
     struct gn_avl_node *from; /* the lowest node whose subtree changed */
     if (n->left && n->right) {
-        struct gn_avl_node *heir = leftmost_below(n->right);
-        from = heir->parent == n ? heir : heir->parent;
-        replace_child(t, heir, heir->right);
-        heir->left = n->left;
-        heir->right = n->right;
-        replace_child(t, n, heir);
-        heir->left->parent = heir;
-        if (heir->right)
-            heir->right->parent = heir;
+        struct gn_avl_node *successor = leftmost_below(n->right);
+        from = successor->parent == n ? successor : successor->parent;
+        replace_child(t, successor, successor->right);
+        successor->left = n->left;
+        successor->right = n->right;
+        replace_child(t, n, successor);
+        successor->left->parent = successor;
+        if (successor->right)
+            successor->right->parent = successor;
     } else {
         from = n->parent;
         replace_child(t, n, n->left ? n->left : n->right);

@@ -111,7 +111,7 @@ static void mark_seen(struct check *c, uint64_t page)
 }
 
 /* Takes `count` pages from `page` for one use. */
-static enum gn_err take_pages(struct check *c, uint64_t page, uint64_t count)
+static enum gn_err claim_pages(struct check *c, uint64_t page, uint64_t count)
 {
     if (page < 2 || page > c->last_page || count > c->last_page - page + 1U)
         return report_corrupt(c, "a page number is out of range");
@@ -142,7 +142,7 @@ static enum gn_err check_overflow(struct check *c, uint64_t page, uint64_t len)
     /* more pages than needed: a value that became shorter within one batch */
     if (head.number != page || (head.flags & PAGE_KIND) != PAGE_OVERFLOW || head.count < needed)
         return report_corrupt(c, "a long value's page is damaged");
-    return take_pages(c, page, head.count);
+    return claim_pages(c, page, head.count);
 }
 
 /* A list of free pages: LMDB will write to them. */
@@ -246,7 +246,7 @@ static enum gn_err check_leaf_node(struct check *c, const uint8_t *page, size_t 
 /* Reads page `number` as one of a tree into `page`; fills `keys`. */
 static enum gn_err read_page(struct check *c, uint8_t *page, size_t *keys, uint64_t number, bool leaf)
 {
-    enum gn_err e = take_pages(c, number, 1);
+    enum gn_err e = claim_pages(c, number, 1);
     if (e == GN_OK)
         e = read_at(c, page, (size_t)c->page_size, number * c->page_size);
     if (e != GN_OK)

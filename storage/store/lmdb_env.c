@@ -232,9 +232,9 @@ static void close_env(struct gn_lmdb_env *env)
     if (env->env)
         mdb_env_close(env->env);
     env->env = NULL;
-    if (env->witness >= 0)
-        (void)close(env->witness);
-    env->witness = -1;
+    if (env->error_fd >= 0)
+        (void)close(env->error_fd);
+    env->error_fd = -1;
 }
 
 static int open_folder(struct gn_lmdb_env *env, const char *folder, unsigned more)
@@ -307,7 +307,7 @@ static enum gn_err open_env(struct gn_lmdb_env *env)
         rc = open_tables(env, &fresh, &e);
     if (rc == 0 && fresh) /* as a node leaves it that was killed while it made its store at once under this name */
         rc = make_tables(env);
-    if (rc == 0 && (env->witness = open(file, O_RDONLY | O_CLOEXEC)) < 0)
+    if (rc == 0 && (env->error_fd = open(file, O_RDONLY | O_CLOEXEC)) < 0)
         rc = errno;
     MDB_stat st;
     if (rc == 0 && (rc = mdb_env_stat(env->env, &st)) == 0)
@@ -327,7 +327,7 @@ enum gn_err gn_lmdb_env_open(struct gn_lmdb_env *env, const struct gn_alloc *all
 {
     GN_CHECK(schema->tables_len <= GN_LMDB_TABLES_MAX);
     memset(env, 0, sizeof *env);
-    env->witness = -1;
+    env->error_fd = -1;
     env->alloc = alloc;
     env->schema = schema;
     env->limit = options->limit_bytes ? options->limit_bytes : GN_LMDB_STORE_LIMIT;
@@ -364,16 +364,16 @@ static enum gn_err reopen_env(struct gn_lmdb_env *env)
 }
 
 /* Writes the first two pages again, as they are, and waits for the disk. */
-static int rewrite_roots(struct gn_lmdb_env *env, int fd)
+static int rewrite_meta_pages(struct gn_lmdb_env *env, int fd)
 {
     const size_t len = (size_t)2U * env->page_bytes;
-    uint8_t *roots = gn_alloc_zeroed(env->alloc, 1, len);
-    int rc = roots ? 0 : ENOMEM;
+    uint8_t *meta_pages = gn_alloc_zeroed(env->alloc, 1, len);
+    int rc = meta_pages ? 0 : ENOMEM;
     errno = EIO; /* of a call that does only a part */
-    if (rc == 0 &&
-        (pread(fd, roots, len, 0) != (ssize_t)len || pwrite(fd, roots, len, 0) != (ssize_t)len || fsync(fd) != 0))
+    if (rc == 0 && (pread(fd, meta_pages, len, 0) != (ssize_t)len || pwrite(fd, meta_pages, len, 0) != (ssize_t)len ||
+                    fsync(fd) != 0))
         rc = errno;
-    gn_alloc_free(env->alloc, roots);
+    gn_alloc_free(env->alloc, meta_pages);
     return rc;
 }
 
@@ -382,12 +382,12 @@ static int rewrite_roots(struct gn_lmdb_env *env, int fd)
  * syncs before it points there. But which tree the disk's first two pages point to is open now, and the next batch may
  * write over that one. So they are settled first; then memory lets go of the file, for ext4 would write to a lost
  * page's place again in a way that ends as zeros on the disk, and it is checked and opened as the disk has it. */
-static enum gn_err settle_lost_write(struct gn_lmdb_env *env)
+static enum gn_err recover_from_lost_write(struct gn_lmdb_env *env)
 {
     char file[FILE_LEN_MAX];
     name_file(env, file, DATA_FILE);
     int fd = open(file, O_RDWR | O_CLOEXEC);
-    int rc = fd < 0 ? errno : rewrite_roots(env, fd);
+    int rc = fd < 0 ? errno : rewrite_meta_pages(env, fd);
     enum gn_err e = gn_lmdb_env_error(env, rc, "the disk lost a write, and takes no other yet");
     if (e == GN_OK) {
         close_env(env);
@@ -396,7 +396,7 @@ static enum gn_err settle_lost_write(struct gn_lmdb_env *env)
     }
     if (fd >= 0)
         (void)close(fd);
-    env->suspect = e != GN_OK;
+    env->needs_recovery = e != GN_OK;
     return e;
 }
 
@@ -533,7 +533,7 @@ enum gn_err gn_lmdb_env_begin(struct gn_lmdb_env *env, bool shrinking)
 {
     MDB_txn *snapshot = NULL;
     GN_CHECK(!env->write);
-    enum gn_err e = env->suspect ? settle_lost_write(env) : GN_OK;
+    enum gn_err e = env->needs_recovery ? recover_from_lost_write(env) : GN_OK;
     if (e == GN_OK)
         e = gn_lmdb_env_read(env, &snapshot); /* opens anew what a failure closed */
     if (e != GN_OK)
@@ -553,8 +553,8 @@ enum gn_err gn_lmdb_env_commit(struct gn_lmdb_env *env)
         return GN_E_IO;
     int rc = mdb_txn_commit(txn);
     /* Every open file is told of lost pages, so ours knows also when LMDB's error was another one. */
-    if (rc != 0 && !env->no_sync && (fdatasync(env->witness) != 0 || rc == EIO))
-        env->suspect = true;
+    if (rc != 0 && !env->no_sync && (fdatasync(env->error_fd) != 0 || rc == EIO))
+        env->needs_recovery = true;
     if (rc == EIO && disk_is_full(env))
         rc = ENOSPC;
     if (rc == 0)

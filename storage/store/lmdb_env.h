@@ -40,9 +40,10 @@ struct gn_lmdb_env {
     uint32_t page_bytes;
     uint64_t reserved; /* up to here the file has its place on the disk */
     bool disk_full;    /* when the last batch began: only removals make the file longer */
-    int witness; /* the data file once more: learns of pages that the disk lost, even when another reader was told first
-                  */
-    bool suspect; /* it lost some: nothing is written before the file is settled and read again */
+    int error_fd;      /* the data file once more: learns of pages that the disk lost, even when another reader was told
+                        * first
+                        */
+    bool needs_recovery; /* it lost some: nothing is written before the file is settled and read again */
     char why[GN_LMDB_STORE_WHY_MAX];
 };
 

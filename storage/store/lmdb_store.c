@@ -224,8 +224,8 @@ static enum gn_err lmdb_read_blob(struct gn_store *s, struct gn_slice *out, enum
     return e == GN_OK ? unwrap_value(l, out, key, value) : e;
 }
 
-static enum gn_err show_file(struct gn_lmdb_store *l, bool *more, MDB_val key, MDB_val value,
-                             gn_store_file_visit_fn visit, void *data)
+static enum gn_err visit_file_row(struct gn_lmdb_store *l, bool *more, MDB_val key, MDB_val value,
+                                  gn_store_file_visit_fn visit, void *data)
 {
     struct gn_id id;
     struct gn_slice entry;
@@ -254,7 +254,7 @@ static enum gn_err lmdb_read_files(struct gn_store *s, const struct gn_id *after
     if (rc == 0 && after && key.mv_size == sizeof after->b && memcmp(key.mv_data, after->b, sizeof after->b) == 0)
         rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
     for (bool more = true; rc == 0 && limit > 0; limit--) {
-        e = show_file(l, &more, key, value, visit, data);
+        e = visit_file_row(l, &more, key, value, visit, data);
         if (!more)
             break;
         rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);

@@ -340,7 +340,7 @@ static enum gn_err mem_blob_del(struct gn_store *s, enum gn_store_table table, s
 
 /* ---- reads ---- */
 
-static void show_record(struct gn_store_record *out, const struct entry *e)
+static void fill_record(struct gn_store_record *out, const struct entry *e)
 {
     gn_store_key_decode(&out->key, e->bytes);
     out->data = gn_slice_of(e->bytes + e->key_len, e->data_len);
@@ -356,7 +356,7 @@ static enum gn_err mem_get(struct gn_store *s, struct gn_store_record *out, cons
     const struct entry *e = find_record(mem_store_of(s), key);
     if (!e)
         return GN_E_NOT_FOUND;
-    show_record(out, e);
+    fill_record(out, e);
     return GN_OK;
 }
 
@@ -370,7 +370,7 @@ static enum gn_err mem_walk(struct gn_store *s, const struct gn_store_key *from,
     struct gn_avl_node *n = gn_avl_at_least(&mem_store_of(s)->tables[TABLE_RECORDS], &k);
     for (; n; n = gn_avl_next(n)) {
         struct gn_store_record r;
-        show_record(&r, entry_of(n));
+        fill_record(&r, entry_of(n));
         if (!visit(data, &r))
             break;
     }

@@ -277,19 +277,20 @@ static bool sample_visit(void *data, const struct gn_store_record *r)
 /* The next records after those of the last time, from the first again after the last. */
 static enum gn_err take_sample(struct gn_store *s, struct sample *sample)
 {
-    struct gn_store_key from = {.kind = s->hand_kind};
-    gn_store_u64(from.target.b, s->hand);
+    struct gn_store_key from = {.kind = s->evict_cursor_kind};
+    gn_store_u64(from.target.b, s->evict_cursor);
     sample->len = 0;
     enum gn_err e = s->ops->walk(s, &from, false, sample_visit, sample);
     if (sample->len < SAMPLE) {
-        s->hand = 0;
-        s->hand_kind = 0;
+        s->evict_cursor = 0;
+        s->evict_cursor_kind = 0;
         return e;
     }
     uint64_t last = gn_load_u64(sample->keys[SAMPLE - 1U].target.b);
-    bool stays = s->hand_kind == sample->keys[SAMPLE - 1U].kind && s->hand == last; /* one key with many providers */
-    s->hand = stays ? last + 1U : last;
-    s->hand_kind = sample->keys[SAMPLE - 1U].kind;
+    bool stays = s->evict_cursor_kind == sample->keys[SAMPLE - 1U].kind &&
+                 s->evict_cursor == last; /* one key with many providers */
+    s->evict_cursor = stays ? last + 1U : last;
+    s->evict_cursor_kind = sample->keys[SAMPLE - 1U].kind;
     return e;
 }
 

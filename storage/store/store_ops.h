@@ -54,8 +54,8 @@ struct gn_store {
     enum gn_err batch_error; /* the first one of this batch */
     size_t batch_ops;
     size_t batch_bytes;
-    uint64_t hand; /* where gn_store_make_room goes on: first bytes of a target */
-    uint8_t hand_kind;
+    uint64_t evict_cursor; /* where gn_store_make_room goes on: first bytes of a target */
+    uint8_t evict_cursor_kind;
 };
 
 /* Keys as bytes, in an order that memcmp keeps. */
