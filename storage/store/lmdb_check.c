@@ -57,8 +57,8 @@ struct meta_head {
     uint64_t last_page;
     uint64_t txn;
 };
-_Static_assert(sizeof(struct page_head) == 16 && sizeof(struct node_head) == 8, "as LMDB packs them");
-_Static_assert(sizeof(struct tree_head) == 48 && sizeof(struct meta_head) == 136, "as LMDB packs them");
+_Static_assert(sizeof(struct page_head) == 16 && sizeof(struct node_head) == 8, "the layout matches LMDB's");
+_Static_assert(sizeof(struct tree_head) == 48 && sizeof(struct meta_head) == 136, "the layout matches LMDB's");
 
 struct check {
     const struct gn_alloc *alloc;
@@ -87,11 +87,11 @@ static enum gn_err read_at(struct check *c, void *buf, size_t len, uint64_t offs
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0) {
-            c->why = "it cannot be read";
+            c->why = "the file cannot be read";
             return gn_err_from_errno(errno);
         }
         if (n == 0)
-            return report_corrupt(c, "it is cut short");
+            return report_corrupt(c, "the file is truncated");
         p += n;
         len -= (size_t)n;
         offset += (uint64_t)n;
@@ -116,7 +116,7 @@ static enum gn_err claim_pages(struct check *c, uint64_t page, uint64_t count)
     if (page < 2 || page > c->last_page || count > c->last_page - page + 1U)
         return report_corrupt(c, "a page number is out of range");
     if (page + count > c->file_pages)
-        return report_corrupt(c, "it is cut short");
+        return report_corrupt(c, "the file is truncated");
     for (uint64_t i = page; i < page + count; i++) {
         if (is_seen(c, i))
             return report_corrupt(c, "a page is used twice");
@@ -141,7 +141,7 @@ static enum gn_err check_overflow(struct check *c, uint64_t page, uint64_t len)
         return e;
     /* more pages than needed: a value that became shorter within one batch */
     if (head.number != page || (head.flags & PAGE_KIND) != PAGE_OVERFLOW || head.count < needed)
-        return report_corrupt(c, "a long value's page is damaged");
+        return report_corrupt(c, "an overflow page is damaged");
     return claim_pages(c, page, head.count);
 }
 
@@ -163,7 +163,7 @@ static enum gn_err check_free_list(struct check *c, uint64_t offset, uint64_t le
         e = read_at(c, part, n * 8U, offset);
         for (size_t i = 0; e == GN_OK && i < n; i++) {
             if (part[i] < 2 || part[i] > c->last_page || is_seen(c, part[i]))
-                return report_corrupt(c, "a page is free and in use");
+                return report_corrupt(c, "a page is both free and in use");
             mark_seen(c, part[i]); /* and free only once */
         }
         if (e != GN_OK)
@@ -223,7 +223,7 @@ static enum gn_err check_leaf_node(struct check *c, const uint8_t *page, size_t 
     if (node.key_len == 0 || node.key_len > KEY_MAX || (c->in_free && node.key_len != sizeof(uint64_t)))
         return report_corrupt(c, "an entry is damaged");
     if ((node.flags & NODE_DUP) || (node.flags & NODE_SUBTREE && !main_tree))
-        return report_corrupt(c, "it belongs to another program");
+        return report_corrupt(c, "the file belongs to another program");
     enum gn_err e = GN_OK;
     uint64_t offset = number * c->page_size + data;
     if (node.flags & NODE_BIG) {
@@ -254,7 +254,7 @@ static enum gn_err read_page(struct check *c, uint8_t *page, size_t *keys, uint6
     struct page_head head;
     memcpy(&head, page, sizeof head);
     if (head.number != number || (head.flags & PAGE_KIND) != (leaf ? PAGE_LEAF : PAGE_BRANCH))
-        return report_corrupt(c, "a page is not what it should be");
+        return report_corrupt(c, "a page has the wrong number or type");
     if (head.lower < sizeof head || head.lower > head.upper || head.upper > c->page_size || head.lower % 2U != 0)
         return report_corrupt(c, "the bounds of a page are damaged");
     *keys = (head.lower - sizeof head) / 2U;
@@ -264,7 +264,7 @@ static enum gn_err read_page(struct check *c, uint8_t *page, size_t *keys, uint6
         uint16_t at = 0;
         memcpy(&at, page + sizeof head + i * 2U, sizeof at);
         if (at < head.upper || at + sizeof(struct node_head) > c->page_size || at % 2U != 0)
-            return report_corrupt(c, "an entry is out of its page");
+            return report_corrupt(c, "an entry extends outside its page");
     }
     return check_packing(c, page, *keys, head.upper, leaf);
 }
@@ -308,11 +308,11 @@ static enum gn_err walk_tree(struct check *c, const struct tree_head *t, bool ma
     } path[DEPTH_MAX / 2U];
     const size_t base = main_tree ? 0 : DEPTH_MAX / 2U;
     if (t->flags != (c->in_free ? TREE_INTEGER_KEYS : 0))
-        return report_corrupt(c, "it belongs to another program");
+        return report_corrupt(c, "the file belongs to another program");
     if (t->root == NO_PAGE)
-        return t->entries == 0 ? GN_OK : report_corrupt(c, "a table lost its root");
+        return t->entries == 0 ? GN_OK : report_corrupt(c, "a table has entries but no root page");
     if (t->depth == 0 || t->depth > DEPTH_MAX / 2U)
-        return report_corrupt(c, "a table is too deep");
+        return report_corrupt(c, "a table has an invalid depth");
     size_t level = 0;
     uint64_t number = t->root;
     for (;;) {
@@ -351,19 +351,19 @@ static enum gn_err read_meta(struct check *c, struct meta_head *out, uint64_t fi
         if (e != GN_OK)
             return e;
         if (!(head.flags & PAGE_META) || metas[i].magic != META_MAGIC)
-            return report_corrupt(c, "it is not an LMDB file");
+            return report_corrupt(c, "the file is not in LMDB format");
         if (metas[i].version != META_VERSION)
-            return report_corrupt(c, "it was made by another version of LMDB");
+            return report_corrupt(c, "the file was written by an incompatible version of LMDB");
         uint64_t size = metas[i].trees[0].pad;
         if (size < 512U || size > PAGE_MAX || (size & (size - 1U)) != 0 || (i == 1 && size != c->page_size))
-            return report_corrupt(c, "its first page is damaged");
+            return report_corrupt(c, "the header has an invalid page size");
         c->page_size = size;
     }
     *out = metas[metas[1].txn > metas[0].txn ? 1 : 0];
     c->file_pages = file_len / c->page_size;
     c->last_page = out->last_page;
     if (c->last_page < 1 || c->last_page >= c->file_pages + TAIL_SLACK)
-        return report_corrupt(c, "it is cut short");
+        return report_corrupt(c, "the file is truncated");
     return GN_OK;
 }
 
@@ -371,10 +371,10 @@ enum gn_err gn_lmdb_check_file(const char **why, const struct gn_alloc *alloc, i
 {
     struct check c = {.alloc = alloc, .fd = fd, .why = ""};
     struct stat st;
-    *why = "it cannot be read";
+    *why = "the file cannot be read";
     if (fstat(fd, &st) != 0)
         return gn_err_from_errno(errno);
-    *why = "it is empty, as a power cut or a broken copy leaves it";
+    *why = "the file is empty, possibly after a power cut or a failed copy";
     if (st.st_size == 0)
         return GN_E_CORRUPT;
     *why = "";

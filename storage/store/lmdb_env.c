@@ -71,7 +71,8 @@ enum gn_err gn_lmdb_env_error(struct gn_lmdb_env *env, int rc, const char *what)
 {
     enum gn_err e = code_of(rc);
     if (rc == MDB_MAP_FULL && !env->disk_full && env->map_bytes < env->limit)
-        (void)snprintf(env->why, sizeof env->why, "%s: no address space for more than %llu bytes (ulimit -v, LimitAS)",
+        (void)snprintf(env->why, sizeof env->why,
+                       "%s: cannot map more than %llu bytes. Raise the address space limit (ulimit -v or LimitAS)",
                        what, (unsigned long long)env->map_bytes);
     else if (rc == MDB_MAP_FULL && env->disk_full)
         (void)snprintf(env->why, sizeof env->why, "%s: no space left on the disk", what);
@@ -108,7 +109,7 @@ static enum gn_err inspect_data_file(struct gn_lmdb_env *env, bool *missing)
 {
     char file[FILE_LEN_MAX];
     if (mkdir(env->path, 0700) != 0 && errno != EEXIST)
-        return gn_lmdb_env_error(env, errno, "making the store's folder");
+        return gn_lmdb_env_error(env, errno, "creating the store's folder");
     name_file(env, file, DATA_FILE);
     int fd = open(file, O_RDONLY | O_CLOEXEC);
     *missing = fd < 0 && errno == ENOENT;
@@ -120,7 +121,8 @@ static enum gn_err inspect_data_file(struct gn_lmdb_env *env, bool *missing)
     enum gn_err e = gn_lmdb_check_file(&why, env->alloc, fd);
     (void)close(fd);
     if (e == GN_E_CORRUPT) {
-        (void)snprintf(env->why, sizeof env->why, "%.160s/" DATA_FILE " is damaged or not ours: %s", env->path, why);
+        (void)snprintf(env->why, sizeof env->why, "%.136s/" DATA_FILE " is damaged or is not a ghostnet store: %s",
+                       env->path, why);
         return e;
     }
     return e == GN_OK ? GN_OK : fail_env(env, e, gn_err_text(e));
@@ -161,12 +163,12 @@ static int check_format(struct gn_lmdb_env *env, MDB_txn *txn, enum gn_err *e)
         return rc;
     const uint32_t found = gn_load_u32((const uint8_t *)value.mv_data + len);
     char text[128];
-    (void)snprintf(text, sizeof text, "a newer version of ghostnet wrote it (format %u, this one knows %u)", found,
-                   env->schema->version);
+    (void)snprintf(text, sizeof text, "the store was written by a newer version of ghostnet (format %u, expected %u)",
+                   found, env->schema->version);
     if (found > env->schema->version)
         *e = fail_env(env, GN_E_VERSION, text);
     else if (found < env->schema->version)
-        *e = fail_env(env, GN_E_VERSION, "an older version of ghostnet wrote it, and this one cannot read it");
+        *e = fail_env(env, GN_E_VERSION, "the store has an older format that this version of ghostnet cannot read");
     return 0;
 }
 
@@ -273,7 +275,7 @@ static enum gn_err make_file(struct gn_lmdb_env *env, const char *file)
     if (rc != 0)
         (void)unlink(fresh);
     (void)rmdir(folder);
-    enum gn_err e = gn_lmdb_env_error(env, rc, "making the store");
+    enum gn_err e = gn_lmdb_env_error(env, rc, "creating the store");
     if (e == GN_OK)
         e = gn_os_file_sync_dir(env->path);
     return e == GN_OK || rc != 0 ? e : fail_env(env, e, gn_err_text(e));
@@ -336,7 +338,7 @@ enum gn_err gn_lmdb_env_open(struct gn_lmdb_env *env, const struct gn_alloc *all
     if (len == 0 || len > PATH_LEN_MAX)
         return fail_env(env, GN_E_INVALID, "the path is empty or too long");
     if (env->limit < GN_LMDB_STORE_LIMIT_MIN)
-        return fail_env(env, GN_E_INVALID, "the limit is below 1 MiB");
+        return fail_env(env, GN_E_INVALID, "the size limit is too small: expected at least 1 MiB");
     env->path = gn_alloc_zeroed(alloc, 1, len + 1U);
     if (!env->path)
         return fail_env(env, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));
@@ -388,7 +390,7 @@ static enum gn_err recover_from_lost_write(struct gn_lmdb_env *env)
     name_file(env, file, DATA_FILE);
     int fd = open(file, O_RDWR | O_CLOEXEC);
     int rc = fd < 0 ? errno : rewrite_meta_pages(env, fd);
-    enum gn_err e = gn_lmdb_env_error(env, rc, "the disk lost a write, and takes no other yet");
+    enum gn_err e = gn_lmdb_env_error(env, rc, "recovering from a failed disk write");
     if (e == GN_OK) {
         close_env(env);
         (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
@@ -542,7 +544,7 @@ enum gn_err gn_lmdb_env_begin(struct gn_lmdb_env *env, bool shrinking)
     int rc = fit_map(env, shrinking);
     if (rc == 0)
         rc = begin_txn(env, &env->write, 0);
-    return gn_lmdb_env_error(env, rc, "beginning a write");
+    return gn_lmdb_env_error(env, rc, "starting a write");
 }
 
 enum gn_err gn_lmdb_env_commit(struct gn_lmdb_env *env)

@@ -76,7 +76,7 @@ static enum gn_err lmdb_read_totals(struct gn_lmdb_store *l)
     if (rc != 0 && rc != MDB_NOTFOUND)
         return gn_lmdb_env_error(&l->env, rc, "reading");
     if (rc == 0 && gn_lmdb_format_totals_read(&l->totals, gn_lmdb_slice(value)) != GN_OK)
-        return lmdb_read_damaged(l, "the totals");
+        return lmdb_read_damaged(l, "the record counters");
     l->totals_known = true;
     return GN_OK;
 }
@@ -210,7 +210,7 @@ static enum gn_err lmdb_read_stats(struct gn_store *s, struct gn_store_stats *ou
 static enum gn_err unwrap_value(struct gn_lmdb_store *l, struct gn_slice *out, MDB_val key, MDB_val value)
 {
     if (gn_lmdb_format_unwrap(out, gn_lmdb_slice(key), gn_lmdb_slice(value)) != GN_OK)
-        return lmdb_read_damaged(l, "a named value or a file's entry");
+        return lmdb_read_damaged(l, "a named value or a file entry");
     return GN_OK;
 }
 

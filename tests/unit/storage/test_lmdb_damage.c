@@ -18,7 +18,7 @@ static void what_is_no_store_is_refused_and_left_alone(void **state)
     for (size_t len = 0; len < sizeof junk; len = len * 3U + 7U) {
         write_file(path, junk, len);
         assert_int_equal(try_open(&s, why, d->path, 0, true), GN_E_CORRUPT);
-        assert_non_null(strstr(why, "data.mdb is damaged or not ours"));
+        assert_non_null(strstr(why, "data.mdb is damaged or is not a ghostnet store"));
         struct stat st;
         assert_int_equal(stat(path, &st), 0);
         assert_int_equal(st.st_size, len);
