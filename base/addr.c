@@ -1,4 +1,4 @@
-/* base/addr.c - what kind of address it is, its groups and its wire form. */
+/* base/addr.c - classifies addresses, computes their groups, and converts them to and from the wire format. */
 #include "base/addr.h"
 
 #include <string.h>
@@ -53,7 +53,7 @@ enum gn_err gn_addr_from_wire(struct gn_addr *out, const uint8_t *data, size_t l
     return GN_OK;
 }
 
-/* The first `bytes` bytes of the ip below a byte that names the family. */
+/* Returns a number that consists of the family byte followed by the first `bytes` bytes of the IP address. */
 static uint64_t prefix_number(const struct gn_addr *a, unsigned bytes)
 {
     uint64_t n = a->family;
@@ -64,12 +64,12 @@ static uint64_t prefix_number(const struct gn_addr *a, unsigned bytes)
     return n;
 }
 
-/* ---- Paths through a relay: 0100:0:0:0, then the group, then the number ---- */
+/* ---- Pseudo-addresses of relayed paths: the prefix 100::/64, a 32-bit group and a 32-bit number ---- */
 
 static const uint8_t relayed_prefix[8] = {0x01};
 #define GROUP_AT 8U
 #define NUMBER_AT 12U
-#define RELAYED_FAMILY UINT64_C(0xff) /* so that no other address has their groups */
+#define RELAYED_FAMILY UINT64_C(0xff) /* A family value that keeps relayed groups distinct from all real groups. */
 
 struct gn_addr gn_addr_relayed(uint32_t group, uint32_t number)
 {
@@ -104,7 +104,7 @@ static uint64_t relayed_group(const struct gn_addr *a)
     return RELAYED_FAMILY << 32 | gn_load_u32(a->ip + GROUP_AT);
 }
 
-/* ---- Groups ---- */
+/* ---- Address groups and classes ---- */
 
 uint64_t gn_addr_group(const struct gn_addr *a)
 {
@@ -134,7 +134,8 @@ uint64_t gn_addr_client(const struct gn_addr *a)
     if (a->family != GN_ADDR_V6) {
         return a->family == GN_ADDR_V4 ? prefix_number(a, 4) : 0;
     }
-    if (memcmp(a->ip, mapped_prefix, sizeof mapped_prefix) == 0) { /* or all of IPv4 would be one client */
+    if (memcmp(a->ip, mapped_prefix, sizeof mapped_prefix) == 0) {
+        /* Unmap the address, because all IPv4-mapped addresses share one /64. */
         struct gn_addr v4 = {.family = GN_ADDR_V4};
         memcpy(v4.ip, a->ip + sizeof mapped_prefix, 4);
         return prefix_number(&v4, 4);
@@ -196,7 +197,7 @@ bool gn_addr_is_usable(const struct gn_addr *a)
         return false;
     }
     if (a->family == GN_ADDR_V4) {
-        return ip[0] != 0 && ip[0] < 224; /* from 224 on: multicast, reserved, broadcast */
+        return ip[0] != 0 && ip[0] < 224; /* Addresses from 224.0.0.0 up are multicast, reserved or broadcast. */
     }
     if (a->family == GN_ADDR_V6) {
         return memcmp(ip, zero, sizeof zero) != 0 && ip[0] != 0xff && !(ip[0] == 0xfe && (ip[1] & 0xc0) == 0x80) &&

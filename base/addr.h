@@ -1,6 +1,6 @@
-/* base/addr.h - an IP address and UDP or TCP port, without any system type.
+/* base/addr.h - an IP address with a UDP or TCP port, independent of the system's socket types.
  *
- * Life: plain values. Threads: any. Purity: pure.
+ * A struct gn_addr is a plain value that can be copied. All functions are thread-safe.
  */
 #ifndef GN_BASE_ADDR_H
 #define GN_BASE_ADDR_H
@@ -14,47 +14,62 @@
 enum gn_addr_family { GN_ADDR_NONE = 0, GN_ADDR_V4 = 4, GN_ADDR_V6 = 6 };
 
 struct gn_addr {
-    uint8_t ip[16]; /* v4: the first 4 bytes, the rest zero */
-    uint16_t port;  /* host order */
-    uint8_t family; /* enum gn_addr_family */
+    uint8_t ip[16]; /* IP address in network byte order. IPv4 uses the first 4 bytes, and the rest are zero. */
+    uint16_t port;  /* Port in host byte order. */
+    uint8_t family; /* A value of enum gn_addr_family. */
 };
 
-#define GN_ADDR_TEXT_MAX 56U /* "[v6]:65535" and a NUL fit */
+#define GN_ADDR_TEXT_MAX 56U /* Size of a buffer that can hold any address as text, including the NUL. */
+/* Maximum size of an address in the wire format. */
 #define GN_ADDR_WIRE_MAX 18U
 
+/* Returns true if `a` and `b` have the same family, IP address and port. */
 bool gn_addr_eq(const struct gn_addr *a, const struct gn_addr *b);
+/* Returns true if `a` and `b` have the same family and IP address. The ports are ignored. */
 bool gn_addr_same_ip(const struct gn_addr *a, const struct gn_addr *b);
-/* Numeric "1.2.3.4:5" or "[::1]:5". IPv4-mapped IPv6 becomes IPv4. INVALID on anything else. */
+/* Parses `len` characters of a numeric address such as "1.2.3.4:5" or "[::1]:5". An IPv4-mapped IPv6 address is
+ * converted to IPv4. Returns GN_E_INVALID if the text has any other form. */
 GN_MUST_CHECK enum gn_err gn_addr_parse(struct gn_addr *out, const char *text, size_t len);
+/* Writes the address to `out` as "1.2.3.4:5" or "[::1]:5", or as "none" for GN_ADDR_NONE. */
 void gn_addr_print(char out[GN_ADDR_TEXT_MAX], const struct gn_addr *a);
-/* Wire form: 6 bytes (v4) or 18 bytes (v6), ip then port big endian. Returns the length, 0 for family NONE. */
+/* Encodes the IP address followed by the big-endian port. Returns the length, which is 6 for IPv4, 18 for IPv6 and 0
+ * for GN_ADDR_NONE. */
 size_t gn_addr_to_wire(uint8_t out[GN_ADDR_WIRE_MAX], const struct gn_addr *a);
-/* IPv4-mapped IPv6 becomes IPv4 here too, so that no check is got round. INVALID unless len is 6 or 18. */
+/* Decodes the format of gn_addr_to_wire. An IPv4-mapped IPv6 address is converted to IPv4, so that it cannot bypass
+ * checks on IPv4 addresses. Returns GN_E_INVALID unless `len` is 6 or 18. */
 GN_MUST_CHECK enum gn_err gn_addr_from_wire(struct gn_addr *out, const uint8_t *data, size_t len);
-/* The group used by diversity limits: the /24 of v4 or the /48 of v6 as a number; families differ. */
+/* Returns a number that identifies the address's group, which is its /24 for IPv4 or its /48 for IPv6. Diversity
+ * limits count peers per group. Groups of different families are never equal. */
 uint64_t gn_addr_group(const struct gn_addr *a);
-/* The next wider group that a group of IPv6 lies in: its /40, then its /32; 0: there is none. An owner of one /48
- * easily has many, and they lie side by side. */
+/* Returns the next wider IPv6 group: the /40 for a /48, and the /32 for a /40. Returns 0 for any other group. Wider
+ * groups are needed because one party can easily own many adjacent /48 prefixes. */
 uint64_t gn_addr_group_wider(uint64_t group);
-/* One client: the whole address of v4, the /64 of v6, in which a machine takes any address it likes. */
+/* Returns a number that identifies one client. This is the entire address for IPv4, and the /64 for IPv6, because a
+ * machine can use any address in its /64. */
 uint64_t gn_addr_client(const struct gn_addr *a);
-/* The wide group (/16 of v4, /32 of v6) that must differ among dial-back peers. */
+/* Returns a number that identifies the address's /16 for IPv4 or its /32 for IPv6. Peers that confirm an address by
+ * dialling back must be in different wide groups. */
 uint64_t gn_addr_wide_group(const struct gn_addr *a);
+/* Returns true for an address in 127.0.0.0/8 and for ::1. */
 bool gn_addr_is_loopback(const struct gn_addr *a);
-/* RFC 1918, RFC 6598 (100.64/10), link-local, unique local, loopback. */
+/* Returns true for an RFC 1918, RFC 6598 (100.64/10), link-local, unique local or loopback address. */
 bool gn_addr_is_private(const struct gn_addr *a);
-/* A unicast address with a port that a packet may be sent to: not 0.0.0.0/8, multicast, reserved or broadcast, not the
- * link-local addresses of IPv6 (they need a zone, which struct gn_addr has not), port not 0. */
+/* Returns true if packets may be sent to the address. Returns false for port 0, for unspecified, multicast,
+ * reserved, broadcast and relayed addresses, and for link-local IPv6 addresses, which need a zone that struct
+ * gn_addr cannot hold. */
 bool gn_addr_is_usable(const struct gn_addr *a);
 
-/* The name of a path through a relay (transport/nat/relay/circuits.h), which everything that keeps connections takes
- * for an address: 100::/64, to which nothing is ever sent (RFC 6666). It means something inside of one process only, is
- * never usable, and its groups are those of `group`, a number for where the peer behind the relay is. */
+/* Returns a pseudo-address for a path through a relay (transport/nat/relay/circuits.h), so that connection tables
+ * can treat the path like any other address. The address is in the discard prefix 100::/64 (RFC 6666), and is
+ * meaningful only within this process. `group` identifies the network of the peer behind the relay, and determines
+ * the result of gn_addr_group. `number` identifies the path. */
 struct gn_addr gn_addr_relayed(uint32_t group, uint32_t number);
+/* Returns true if `a` is a pseudo-address from gn_addr_relayed. */
 bool gn_addr_is_relayed(const struct gn_addr *a);
-/* Our own side of that path, as QUIC is to know it: another one than that of direct paths. */
+/* Returns the local pseudo-address that QUIC uses for the relayed path `a`. It differs from the local address of
+ * every direct path. */
 struct gn_addr gn_addr_relayed_local(const struct gn_addr *a);
-/* The number that it was made with. */
+/* Returns the `number` that was passed to gn_addr_relayed to create `a`. */
 uint32_t gn_addr_relayed_number(const struct gn_addr *a);
 
 #endif

@@ -1,4 +1,4 @@
-/* base/addr_text.c - numeric addresses as text: RFC 4291 section 2.2 in, RFC 5952 out. */
+/* base/addr_text.c - parses numeric addresses (RFC 4291, section 2.2) and prints them in canonical form (RFC 5952). */
 #include <stdio.h>
 #include <string.h>
 
@@ -23,7 +23,7 @@ static bool skip_if_next(struct cursor *c, char wanted)
     return true;
 }
 
-/* A decimal number without leading zeros, at most max. */
+/* Reads a decimal number that has no leading zeros and does not exceed `max`. */
 static bool read_decimal(struct cursor *c, unsigned max, unsigned *out)
 {
     const char *start = c->at;
@@ -64,7 +64,7 @@ static int hex_value(char ch)
     return ch >= 'A' && ch <= 'F' ? ch - 'A' + 10 : -1;
 }
 
-/* One to four hexadecimal digits. */
+/* Reads one IPv6 group of one to four hexadecimal digits. */
 static bool read_group(struct cursor *c, uint8_t out[2])
 {
     unsigned v = 0;
@@ -80,7 +80,8 @@ static bool read_group(struct cursor *c, uint8_t out[2])
     return digits > 0;
 }
 
-/* Reads groups up to the closing bracket; the bytes go to `ip`, *len says how many, *gap where "::" stood. */
+/* Reads IPv6 groups into `ip` up to the closing bracket. Sets `*len` to the number of bytes, and `*gap` to the
+ * offset of "::" or to SIZE_MAX if there is none. */
 static bool read_groups(struct cursor *c, uint8_t ip[16], size_t *len, size_t *gap)
 {
     *len = 0;
@@ -119,7 +120,7 @@ static bool read_groups(struct cursor *c, uint8_t ip[16], size_t *len, size_t *g
             }
             *gap = *len;
         } else if (next_is(c, ']')) {
-            return false; /* "1:]" */
+            return false; /* The address ends in a single colon. */
         }
     }
     return true;
@@ -140,7 +141,7 @@ static bool read_v6(struct cursor *c, uint8_t ip[16])
         return len == 16;
     }
     if (len > 14) {
-        return false; /* "::" stands for at least one group */
+        return false; /* "::" must replace at least one group. */
     }
     memcpy(ip, got, gap);
     memcpy(ip + 16 - (len - gap), got + gap, len - gap);
@@ -170,10 +171,10 @@ enum gn_err gn_addr_parse(struct gn_addr *out, const char *text, size_t len)
     }
     wire[ip_len] = (uint8_t)(port >> 8);
     wire[ip_len + 1U] = (uint8_t)port;
-    return gn_addr_from_wire(out, wire, ip_len + 2U); /* makes IPv4 of the IPv4-mapped */
+    return gn_addr_from_wire(out, wire, ip_len + 2U); /* This converts an IPv4-mapped address to IPv4. */
 }
 
-/* The longest run of at least two zero groups, the first of equal ones (RFC 5952 section 4.2). */
+/* Finds the longest run of at least two zero groups. If there is a tie, the first run wins (RFC 5952, section 4.2). */
 static void find_gap(const uint16_t group[8], unsigned *first, unsigned *len)
 {
     *first = 8;

@@ -1,10 +1,8 @@
 /* base/addr_zone.h - represents a link-local IPv6 address and its zone (the interface index) in a struct gn_addr.
  *
- * Life: plain values. Threads: any. Purity: pure.
- *
  * Neither struct gn_addr nor the wire formats have a field for a zone. Inside the node, fe80::ID%ZONE is therefore
- * represented by the unique local alias fd67:6e6c:ZONE:ZONE::ID, and the UDP layer converts between the two forms. An
- * alias is a private address for every release. It is valid only on the machine that has created it.
+ * represented by the unique local alias fd67:6e6c:ZONE:ZONE::ID, and the UDP layer converts between the two forms.
+ * Every release treats an alias as a private address. An alias is valid only on the machine that created it.
  */
 #ifndef GN_BASE_ADDR_ZONE_H
 #define GN_BASE_ADDR_ZONE_H
@@ -16,7 +14,7 @@
 
 /* Returns true for an address in fe80::/64. */
 bool gn_addr_zone_is_needed(const struct gn_addr *a);
-/* Replaces an address in fe80::/64 with its alias. Other addresses are unchanged, as are all if zone is 0. */
+/* Replaces an address in fe80::/64 with its alias. Does nothing for other addresses, or if `zone` is 0. */
 void gn_addr_zone_pack(struct gn_addr *a, uint32_t zone);
 /* Replaces an alias with its link-local address and returns the zone. Returns 0 for other addresses. */
 uint32_t gn_addr_zone_unpack(struct gn_addr *a);

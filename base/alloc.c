@@ -1,4 +1,4 @@
-/* base/alloc.c - the C library's allocator behind the interface. */
+/* base/alloc.c - the allocation functions and the default allocator, which uses the C library. */
 #include "base/alloc.h"
 
 #include <stdint.h>
@@ -36,7 +36,7 @@ static const struct gn_alloc *alloc_or_default(const struct gn_alloc *a)
     return a ? a : &libc_alloc;
 }
 
-/* Sizes of 0 are not portable between allocators, so no caller asks for them. */
+/* A size of 0 is forbidden, because allocators handle it inconsistently. */
 void *gn_alloc_zeroed(const struct gn_alloc *a, size_t n, size_t size)
 {
     GN_CHECK(n > 0 && size > 0);

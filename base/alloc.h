@@ -1,29 +1,29 @@
-/* base/alloc.h - the allocator an object was given, so that tests can make the n-th allocation fail.
+/* base/alloc.h - a replaceable memory allocator, with which tests can make any allocation fail.
  *
- * NULL is the C library's, wherever an allocator is asked for.
- *
- * Life: borrowed by objects, outlives them. Threads: as the implementation says (the default: any).
- * Purity: memory only.
+ * Wherever a function accepts an allocator, NULL selects the C library's allocator, which is thread-safe. An object
+ * borrows its allocator, so the allocator must outlive the object.
  */
 #ifndef GN_BASE_ALLOC_H
 #define GN_BASE_ALLOC_H
 
 #include <stddef.h>
 
+/* The three functions behave like those of the C library, and receive `ctx` as their first argument. */
 struct gn_alloc {
     void *(*calloc)(void *ctx, size_t n, size_t size);
     void *(*realloc)(void *ctx, void *p, size_t size);
-    void (*free)(void *ctx, void *p); /* NULL is fine */
+    void (*free)(void *ctx, void *p); /* Must accept a NULL `p`. */
     void *ctx;
 };
 
-/* The C library's. Never NULL. */
+/* Returns the allocator that uses the C library. Never returns NULL. */
 const struct gn_alloc *gn_alloc_default(void);
-/* n * size zeroed bytes, neither 0; NULL without memory, also when the product overflows. */
+/* Allocates `n` * `size` zeroed bytes, which the caller frees with gn_alloc_free. Neither argument may be 0. Returns
+ * NULL if there is no memory or if the product overflows. */
 void *gn_alloc_zeroed(const struct gn_alloc *a, size_t n, size_t size);
-/* As realloc, size not 0; NULL without memory, p is then unchanged. */
+/* Resizes the block `p` like realloc. `size` must not be 0. Returns NULL and leaves `p` valid if there is no memory. */
 void *gn_alloc_resize(const struct gn_alloc *a, void *p, size_t size);
-/* NULL is fine. */
+/* Frees a block that was allocated from `a`. `p` may be NULL. */
 void gn_alloc_free(const struct gn_alloc *a, void *p);
 
 #endif

@@ -1,9 +1,8 @@
 /* base/backoff.h - exponential backoff with full jitter.
  *
- * Life: plain value. Threads: one owner. Purity: pure.
- *
- * Full jitter: the delay is uniform in [1 us, ceiling], the ceiling doubles with each try up to the cap. This spreads
- * many clients that failed at the same moment better than a jitter around the ceiling does.
+ * Each delay is chosen uniformly between 1 us and a ceiling, and the ceiling doubles with each attempt up to a cap.
+ * This spreads out clients that failed at the same moment better than a small jitter around the ceiling would. A
+ * struct gn_backoff needs no cleanup and is not thread-safe.
  */
 #ifndef GN_BASE_BACKOFF_H
 #define GN_BASE_BACKOFF_H
@@ -14,18 +13,19 @@
 #include "base/time.h"
 
 struct gn_backoff {
-    gn_time_us first_us; /* ceiling of the first delay */
+    gn_time_us first_us; /* Ceiling of the first delay. */
     gn_time_us cap_us;
-    uint32_t tries; /* delays given since the last reset */
+    uint32_t tries; /* Number of delays returned since the last reset. */
 };
 
-/* first_us and cap_us at least 1; a cap below first_us counts as first_us. */
+/* Initializes `b` with the first ceiling `first_us` and the highest ceiling `cap_us`. Both must be at least 1. A cap
+ * below `first_us` is raised to `first_us`. */
 void gn_backoff_init(struct gn_backoff *b, gn_time_us first_us, gn_time_us cap_us);
-/* Gives the delay before the next try and doubles the ceiling. */
+/* Returns a random delay before the next attempt, and doubles the ceiling. */
 gn_time_us gn_backoff_next(struct gn_backoff *b, struct gn_rng *rng);
-/* The ceiling that the next delay is drawn below. */
+/* Returns the upper bound of the next delay. */
 gn_time_us gn_backoff_ceiling(const struct gn_backoff *b);
-/* After a success. */
+/* Resets the ceiling to its initial value. Call this after a successful attempt. */
 void gn_backoff_reset(struct gn_backoff *b);
 
 #endif

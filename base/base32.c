@@ -1,4 +1,4 @@
-/* base/base32.c - RFC 4648 section 6, with the lower-case alphabet and no padding. */
+/* base/base32.c - base32 as in RFC 4648, section 6, with a lower-case alphabet and no padding. */
 #include "base/base32.h"
 
 #include "base/check.h"
@@ -7,7 +7,7 @@ static const char alphabet[] = "abcdefghijklmnopqrstuvwxyz234567";
 
 void gn_base32_encode(char *out, size_t out_cap, const uint8_t *data, size_t len)
 {
-    unsigned bits = 0; /* how many low bits of `hold` are still to be written */
+    unsigned bits = 0; /* Number of low bits in `hold` that have not been written yet. */
     unsigned hold = 0;
     size_t at = 0;
 
@@ -46,7 +46,7 @@ enum gn_err gn_base32_decode(uint8_t *out, size_t out_cap, size_t *out_len, cons
     size_t at = 0;
 
     *out_len = 0;
-    /* 1, 3 and 6 characters over cannot come from whole bytes. */
+    /* No byte string encodes to a final group of 1, 3 or 6 characters. */
     if (rest == 1 || rest == 3 || rest == 6) {
         return GN_E_INVALID;
     }
@@ -67,7 +67,7 @@ enum gn_err gn_base32_decode(uint8_t *out, size_t out_cap, size_t *out_len, cons
         }
     }
     if ((hold & ((1U << bits) - 1U)) != 0) {
-        return GN_E_INVALID; /* two texts for the same bytes */
+        return GN_E_INVALID; /* Trailing bits must be zero, so that each byte string has only one encoding. */
     }
     *out_len = at;
     return GN_OK;

@@ -1,4 +1,4 @@
-/* base/buffer.c - bytes that wait. */
+/* base/buffer.c - a growable byte queue. */
 #include "base/buffer.h"
 
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "base/check.h"
 
 #define FIRST 256U
-#define KEEP_MAX 4096U /* an emptied buffer larger than this is freed */
+#define KEEP_MAX 4096U /* gn_buffer_clear frees a buffer whose capacity exceeds this. */
 
 uint8_t *gn_buffer_room(struct gn_buffer *b, const struct gn_alloc *alloc, size_t len)
 {

@@ -1,6 +1,6 @@
-/* base/buffer.h - bytes that wait: appended at the end, consumed at the front.
+/* base/buffer.h - a growable byte queue. Bytes are appended at the end and consumed from the front.
  *
- * Life: caller's memory, zeroed to begin with; gn_buffer_fini frees. Threads: one owner. Purity: pure.
+ * A zeroed struct is an empty buffer. gn_buffer_fini frees its memory.
  */
 #ifndef GN_BASE_BUFFER_H
 #define GN_BASE_BUFFER_H
@@ -14,20 +14,25 @@
 
 struct gn_buffer {
     uint8_t *data;
-    size_t at;  /* the first byte that counts */
-    size_t len; /* from there */
+    size_t at;  /* Offset of the first unconsumed byte. */
+    size_t len; /* Number of unconsumed bytes. */
     size_t cap;
 };
 
-/* Copies. False: out of memory, nothing was appended. The caller bounds the size. */
+/* Appends a copy of `data`. Returns false and appends nothing if there is no memory. The buffer has no size limit,
+ * so the caller must enforce one. */
 bool gn_buffer_append(struct gn_buffer *b, const struct gn_alloc *alloc, const void *data, size_t len);
-/* Room for len more bytes at the end, to be filled and then taken in with gn_buffer_grow. NULL: out of memory. */
+/* Returns a pointer to `len` writable bytes at the end of the buffer, or NULL if there is no memory. Call
+ * gn_buffer_grow after filling them. */
 uint8_t *gn_buffer_room(struct gn_buffer *b, const struct gn_alloc *alloc, size_t len);
-void gn_buffer_grow(struct gn_buffer *b, size_t len);    /* at most the room that was asked for */
-void gn_buffer_consume(struct gn_buffer *b, size_t len); /* len <= b->len */
-/* Empties; memory beyond a few KiB is given back. */
+/* Appends `len` bytes that were written to the space returned by gn_buffer_room. */
+void gn_buffer_grow(struct gn_buffer *b, size_t len);
+/* Removes `len` bytes from the front. `len` must not exceed b->len. */
+void gn_buffer_consume(struct gn_buffer *b, size_t len);
+/* Empties the buffer, and frees its memory if the capacity exceeds 4 KiB. */
 void gn_buffer_clear(struct gn_buffer *b, const struct gn_alloc *alloc);
 void gn_buffer_fini(struct gn_buffer *b, const struct gn_alloc *alloc);
-struct gn_slice gn_buffer_slice(const struct gn_buffer *b); /* borrowed until the next change */
+/* Returns the unconsumed bytes. The slice is valid until the buffer is modified. */
+struct gn_slice gn_buffer_slice(const struct gn_buffer *b);
 
 #endif

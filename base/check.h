@@ -1,9 +1,8 @@
-/* base/check.h - checks against our own mistakes, on in release too.
+/* base/check.h - assertions that stay enabled in release builds, and small utility macros.
  *
- * Life: macros. Threads: any. Purity: pure until a check fails, then aborts.
- *
- * GN_CHECK guards invariants of this program only, never bytes from a peer, a disk or a user.
- * GN_CHECK_SLOW walks whole structures; it is compiled in when GN_SLOW_CHECKS is defined.
+ * GN_CHECK(e) aborts the program if `e` is false. Use it only for the program's own invariants, never for data from
+ * a peer, a disk or a user. GN_CHECK_SLOW(e) is for expensive checks, and evaluates `e` only if GN_SLOW_CHECKS is
+ * defined.
  */
 #ifndef GN_BASE_CHECK_H
 #define GN_BASE_CHECK_H
@@ -16,6 +15,7 @@
 #define GN_NORETURN _Noreturn
 #endif
 
+/* Prints the location and the expression of a failed check to stderr, and aborts the program. */
 GN_NORETURN void gn_check_failed(const char *file, int line, const char *expression);
 
 #define GN_CHECK(e) ((e) ? (void)0 : gn_check_failed(__FILE__, __LINE__, #e))
@@ -25,7 +25,9 @@ GN_NORETURN void gn_check_failed(const char *file, int line, const char *express
 #define GN_CHECK_SLOW(e) ((void)sizeof(e))
 #endif
 
+/* The number of elements in the array `a`. */
 #define GN_ARRAY_LEN(a) (sizeof(a) / sizeof((a)[0]))
+/* Converts `ptr`, which points to the field `member` of a `type`, to a pointer to the enclosing object. */
 #define GN_CONTAINER_OF(ptr, type, member) ((type *)(void *)((char *)(ptr)-offsetof(type, member)))
 #define GN_CONTAINER_OF_CONST(ptr, type, member) \
     ((const type *)(const void *)((const char *)(ptr)-offsetof(type, member)))

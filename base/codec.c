@@ -1,4 +1,4 @@
-/* base/codec.c - writes when there is a writer, else reads. */
+/* base/codec.c - functions that write a value if the codec has a writer, and read it otherwise. */
 #include "base/codec.h"
 
 uint64_t gn_codec_num(struct gn_codec *x, uint64_t v)

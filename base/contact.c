@@ -1,4 +1,4 @@
-/* base/contact.c - "<id>@host:port". */
+/* base/contact.c - parses and prints contacts in the form "ID@HOST:PORT". */
 #include "base/contact.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
-/* base/contact.h - what one node tells another about a third: id, epoch key, address.
+/* base/contact.h - the information needed to contact a node: its id, address and epoch key.
  *
- * Life: plain values. Threads: any. Purity: pure.
+ * A struct gn_contact is a plain value that can be copied. All functions are thread-safe.
  */
 #ifndef GN_BASE_CONTACT_H
 #define GN_BASE_CONTACT_H
@@ -11,14 +11,16 @@
 #include "base/id.h"
 
 struct gn_contact {
-    struct gn_id id; /* Ed25519 public key; all zero = not known yet */
+    struct gn_id id; /* The node's Ed25519 public key, or all zeros if it is unknown. */
     struct gn_addr addr;
-    uint8_t epk[32]; /* current X25519 epoch key, a hint; all zero = not known yet */
+    uint8_t epk[32]; /* A hint of the node's current X25519 epoch key, or all zeros if it is unknown. */
 };
 
-/* Parses "<id>@host:port" with a numeric host. INVALID on anything else; epk is left zero. */
+/* Parses `len` characters of the form "ID@HOST:PORT", where HOST is a numeric address. Sets out->epk to zero.
+ * Returns GN_E_INVALID if the text has any other form. */
 GN_MUST_CHECK enum gn_err gn_contact_parse(struct gn_contact *out, const char *text, size_t len);
 #define GN_CONTACT_TEXT_MAX (GN_ID_TEXT_LEN + 1U + GN_ADDR_TEXT_MAX)
+/* Writes the contact to `out` as "ID@HOST:PORT", followed by a NUL. */
 void gn_contact_print(char out[GN_CONTACT_TEXT_MAX], const struct gn_contact *c);
 
 #endif

@@ -1,20 +1,21 @@
-/* base/edit_distance.c - how far two words are from each other, as fingers go. */
+/* base/edit_distance.c - finds similar names by Damerau-Levenshtein distance. */
 #include "base/edit_distance.h"
 
 #include <string.h>
 
 #define WORD_MAX 60U
-#define FAR 3U /* so many changes away is another word */
+#define FAR 3U /* A name at this edit distance or more is never suggested. */
 
 struct gn_similar gn_similar_to(const char *word)
 {
     return (struct gn_similar){.word = word, .least = FAR};
 }
 
-/* How many letters must be changed, added, left out or swapped with their neighbour; FAR for long words. */
+/* Returns the number of substitutions, insertions, deletions and adjacent swaps that turn `a` into `b`. Returns FAR
+ * if either word is longer than WORD_MAX. */
 static unsigned edit_distance(const char *a, const char *b)
 {
-    unsigned rows[3][WORD_MAX + 1] = {0}; /* of a's last but one, last and present letter */
+    unsigned rows[3][WORD_MAX + 1] = {0}; /* The last three rows of the distance matrix, used in rotation. */
     size_t a_len = strlen(a), b_len = strlen(b);
     if (a_len > WORD_MAX || b_len > WORD_MAX)
         return FAR;
@@ -36,14 +37,15 @@ static unsigned edit_distance(const char *a, const char *b)
     return rows[a_len % 3][b_len];
 }
 
-/* The beginning of a name is as near as one wrong letter. */
+/* A word that is a prefix of `name` counts as one edit away from it. */
 void gn_similar_try(struct gn_similar *s, const char *name)
 {
     size_t len = strlen(s->word);
     unsigned d = edit_distance(s->word, name);
     if (len > 1 && strncmp(s->word, name, len) == 0 && d > 1)
         d = 1;
-    if (d >= s->least || d >= len || (d > 1 && 2U * (size_t)d >= len)) /* half of it wrong is another word */
+    /* Reject the name if at least half of the word would have to change. */
+    if (d >= s->least || d >= len || (d > 1 && 2U * (size_t)d >= len))
         return;
     s->least = d;
     s->best = name;

@@ -1,7 +1,7 @@
-/* base/heap.c - a complete binary tree of linked nodes.
+/* base/heap.c - a min-heap stored as a complete binary tree of linked nodes.
  *
- * Nodes are numbered from 1 in level order: the bits of a number below its highest one are the path from the root,
- * 0 = left, 1 = right. So the place of the last node is found without any array.
+ * Nodes are numbered from 1 in level order. The bits of a node's number below its highest set bit give the path from
+ * the root, with 0 for left and 1 for right. The last node can therefore be found without an array.
  */
 #include "base/heap.h"
 
@@ -22,7 +22,8 @@ static unsigned depth_of(size_t number)
     return depth;
 }
 
-/* The link that holds (or will hold) node `number`; *parent is the node that the link lies in. */
+/* Returns the address of the pointer that holds, or will hold, node `number`. Sets `*parent` to the node that
+ * contains the pointer, or to NULL for the root. */
 static struct gn_heap_node **link_of(struct gn_heap *h, size_t number, struct gn_heap_node **parent)
 {
     struct gn_heap_node **link = &h->root;
@@ -35,7 +36,7 @@ static struct gn_heap_node **link_of(struct gn_heap *h, size_t number, struct gn
     return link;
 }
 
-/* Makes whatever pointed to `old` point to `n`. */
+/* Makes the parent of `old`, or the heap's root pointer, point to `n`. */
 static void relink_parent(struct gn_heap *h, const struct gn_heap_node *old, struct gn_heap_node *n)
 {
     if (!old->parent) {
@@ -57,7 +58,7 @@ static void relink_children(struct gn_heap_node *parent)
     }
 }
 
-/* n and its parent change places. */
+/* Swaps the positions of `n` and its parent in the tree. */
 static void swap_with_parent(struct gn_heap *h, struct gn_heap_node *n)
 {
     struct gn_heap_node *p = n->parent;
@@ -136,7 +137,7 @@ struct gn_heap_node *gn_heap_pop(struct gn_heap *h)
     return n;
 }
 
-/* Node `number`; NULL when a link on the way is missing. */
+/* Returns node `number`, or NULL if the path to it is incomplete. */
 static const struct gn_heap_node *node_at(const struct gn_heap *h, size_t number)
 {
     const struct gn_heap_node *n = h->root;

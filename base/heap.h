@@ -1,11 +1,7 @@
-/* base/heap.h - an intrusive binary min-heap: nodes lie inside objects and are linked by pointers.
+/* base/heap.h - an intrusive binary min-heap whose nodes are embedded in the caller's objects.
  *
- * Nothing is allocated, so an insertion cannot fail.
- *
- * Life: heap and nodes are caller's memory; a node must be removed before its memory ends.
- * Threads: one owner. Purity: pure.
- *
- * The order of equal nodes is not defined: give them a sequence number, as base/timer.h does.
+ * The heap allocates nothing, so an insertion cannot fail. A node must be removed before its memory is freed. The
+ * order of equal nodes is undefined. For a stable order, break ties with a sequence number, as base/timer.h does.
  */
 #ifndef GN_BASE_HEAP_H
 #define GN_BASE_HEAP_H
@@ -19,7 +15,7 @@ struct gn_heap_node {
     struct gn_heap_node *right;
 };
 
-/* Does a come strictly before b? */
+/* Returns true if `a` must be ordered strictly before `b`. */
 typedef bool (*gn_heap_before_fn)(const struct gn_heap_node *a, const struct gn_heap_node *b);
 
 struct gn_heap {
@@ -29,17 +25,17 @@ struct gn_heap {
 };
 
 void gn_heap_init(struct gn_heap *h, gn_heap_before_fn before);
-/* Links n, which must be in no heap. O(log n). */
+/* Inserts `n`, which must not be in any heap. Takes O(log n) time. */
 void gn_heap_insert(struct gn_heap *h, struct gn_heap_node *n);
-/* Unlinks n, which must be in this heap. O(log n). */
+/* Removes `n`, which must be in this heap. Takes O(log n) time. */
 void gn_heap_remove(struct gn_heap *h, struct gn_heap_node *n);
-/* Restores the order after the key of n has changed in place, up or down. O(log n). */
+/* Restores the heap order after the key of `n` has increased or decreased. Takes O(log n) time. */
 void gn_heap_rekey(struct gn_heap *h, struct gn_heap_node *n);
-/* The first node, still linked; NULL when empty. */
+/* Returns the smallest node without removing it, or NULL if the heap is empty. */
 struct gn_heap_node *gn_heap_peek(const struct gn_heap *h);
-/* Unlinks and returns the first node; NULL when empty. */
+/* Removes and returns the smallest node. Returns NULL if the heap is empty. */
 struct gn_heap_node *gn_heap_pop(struct gn_heap *h);
-/* Walks the whole heap; true when links, shape and order hold. For GN_CHECK_SLOW and tests. */
+/* Returns true if the pointers, shape and order of the entire heap are valid. Intended for GN_CHECK_SLOW and tests. */
 bool gn_heap_is_sound(const struct gn_heap *h);
 
 #endif

@@ -1,4 +1,4 @@
-/* base/hex.c - base16. */
+/* base/hex.c - hexadecimal encoding and decoding. */
 #include "base/hex.h"
 
 #include "base/check.h"

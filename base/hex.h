@@ -1,7 +1,4 @@
-/* base/hex.h - base16, lower case.
- *
- * Life: plain calls. Threads: any. Purity: pure.
- */
+/* base/hex.h - hexadecimal encoding and decoding. */
 #ifndef GN_BASE_HEX_H
 #define GN_BASE_HEX_H
 
@@ -10,10 +7,11 @@
 
 #include "base/err.h"
 
-/* Fills out with 2 * len characters and a NUL; out_cap must hold them (checked). */
+/* Writes 2 * `len` lower-case hex digits and a NUL to `out`. Aborts if `out_cap` is too small. */
 void gn_hex_encode(char *out, size_t out_cap, const uint8_t *data, size_t len);
-/* Reads either case. Fills out and *out_len. INVALID: odd length or another character. LIMIT: more than out_cap bytes.
- * After an error *out_len is 0 and out is unspecified. */
+/* Decodes upper- or lower-case hex digits into `out` and sets `*out_len`. Returns GN_E_INVALID if the length is odd
+ * or a character is not a hex digit. Returns GN_E_LIMIT if the result exceeds `out_cap` bytes. After an error,
+ * `*out_len` is 0 and the contents of `out` are unspecified. */
 GN_MUST_CHECK enum gn_err gn_hex_decode(uint8_t *out, size_t out_cap, size_t *out_len, const char *text, size_t len);
 
 #endif

@@ -1,4 +1,4 @@
-/* base/id.c - ids, their XOR distance and text form. */
+/* base/id.c - compares ids, computes their XOR distance, and converts them to and from text. */
 #include "base/id.h"
 
 #include <string.h>
@@ -9,7 +9,8 @@
 
 #define WORDS (GN_ID_BYTES / 8U)
 
-/* Ids are compared eight bytes at a time: a simulated node spends much of its life with this. */
+/* Returns the i-th 64-bit word of an id. Ids are compared word by word, because the simulator spends much of its
+ * time on these comparisons. */
 static uint64_t word_of(const struct gn_id *a, size_t i)
 {
     return gn_load_u64(a->b + 8U * i);

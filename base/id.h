@@ -1,8 +1,8 @@
-/* base/id.h - 256-bit ids: nodes (Ed25519 public keys), targets of records, contents.
+/* base/id.h - 256-bit ids, which identify nodes (Ed25519 public keys), records and content.
  *
- * Life: plain values. Threads: any. Purity: pure.
- * Text form: RFC 4648 base32, lower case, no padding, 52 characters.
- * Distance: XOR read as a big-endian number (Maymounkov and Mazieres, Kademlia, section 2.1).
+ * The text form of an id is 52 characters of lower-case base32 without padding (RFC 4648). The distance between two
+ * ids is their XOR, read as a big-endian number (Maymounkov and Mazieres, "Kademlia", section 2.1). All functions
+ * are thread-safe.
  */
 #ifndef GN_BASE_ID_H
 #define GN_BASE_ID_H
@@ -21,19 +21,27 @@ struct gn_id {
     uint8_t b[GN_ID_BYTES];
 };
 
+/* Returns true if the two ids are equal. */
 bool gn_id_eq(const struct gn_id *a, const struct gn_id *b);
+/* Returns true if all bits of the id are zero. */
 bool gn_id_is_zero(const struct gn_id *a);
+/* Compares two ids as big-endian numbers, and returns a negative, zero or positive result like memcmp. */
 int gn_id_cmp(const struct gn_id *a, const struct gn_id *b);
-/* <0, 0, >0 as a is nearer to, as near as, farther from target than b. */
+/* Compares the distances of `a` and `b` from `target`. Returns a negative number if `a` is closer, 0 if the
+ * distances are equal, and a positive number if `b` is closer. */
 int gn_id_closer(const struct gn_id *target, const struct gn_id *a, const struct gn_id *b);
+/* Sets `out` to the XOR distance between `a` and `b`. */
 void gn_id_xor(struct gn_id *out, const struct gn_id *a, const struct gn_id *b);
-/* Number of leading bits that a and b share, 0..256. */
+/* Returns the number of leading bits that `a` and `b` have in common, from 0 to 256. */
 unsigned gn_id_common_bits(const struct gn_id *a, const struct gn_id *b);
-bool gn_id_bit(const struct gn_id *a, unsigned index); /* index 0 is the highest bit */
+/* Returns the bit at `index`, which must be less than GN_ID_BITS. Index 0 is the most significant bit. */
+bool gn_id_bit(const struct gn_id *a, unsigned index);
+/* Sets the bit at `index`, which must be less than GN_ID_BITS. Index 0 is the most significant bit. */
 void gn_id_set_bit(struct gn_id *a, unsigned index, bool value);
-/* Fills out with 52 characters and a NUL. */
+/* Writes the id to `out` as 52 characters and a NUL. */
 void gn_id_print(char out[GN_ID_TEXT_LEN + 1], const struct gn_id *id);
-/* Reads exactly 52 characters (either case). INVALID: wrong length, alphabet, or trailing bits not zero. */
+/* Parses exactly 52 upper- or lower-case base32 characters. Returns GN_E_INVALID if the length is wrong, a character
+ * is invalid, or the unused trailing bits are not zero. */
 GN_MUST_CHECK enum gn_err gn_id_parse(struct gn_id *out, const char *text, size_t len);
 
 #endif

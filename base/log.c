@@ -1,7 +1,7 @@
-/* base/log.c - events to lines of text or JSON, in a buffer of fixed size.
+/* base/log.c - formats log events as lines of text or JSON in a fixed-size buffer.
  *
- * A piece (an escape, a number, a name with its equals sign) is written whole or not at all. After the first piece that
- * finds no room nothing more is written, and the closing characters have kept their place.
+ * Each token, such as an escape sequence or a number, is written completely or not at all. After the first token
+ * that does not fit, nothing more is written. Space for the end of the line is always reserved.
  */
 #include "base/log.h"
 
@@ -15,14 +15,14 @@
 struct line {
     char *out;
     size_t len;
-    size_t cap; /* without the room kept for the end */
+    size_t cap; /* Capacity of `out`, excluding the space that is reserved for the end of the line. */
     bool cut;
 };
 
 #define TEXT_END "...\n"
 #define JSON_END ",\"cut\":true}\n"
 
-/* Longest number, id or address. */
+/* Size of a buffer that holds any number, id or address as text. */
 #define SCALAR_MAX 64U
 
 static void put_to_line(struct line *l, const char *s, size_t len)
@@ -66,7 +66,7 @@ enum gn_err gn_log_level_parse(enum gn_log_level *out, const char *text)
     return GN_E_INVALID;
 }
 
-/* A value that is not a string of the caller's: fills out. */
+/* Formats the value of a non-string field into `out`. A NULL pointer is written as "null". */
 static void format_scalar(char out[SCALAR_MAX], const struct gn_field *f)
 {
     const char *word = "null";
@@ -108,8 +108,8 @@ static bool has_text(const struct gn_field *f)
            (f->type == GN_FIELD_ADDR && f->v.addr) || f->type == GN_FIELD_ERR;
 }
 
-/* The next character of s: its bytes, 0 when they are not UTF-8. Control characters, of C1 too, are told apart because
- * a terminal obeys them. */
+/* Returns the length of the next UTF-8 character in `s`, or 0 if it is invalid. Sets `*is_control` for C0, DEL and
+ * C1 characters, which a terminal would interpret. */
 static size_t next_char(const char *s, size_t left, bool *is_control)
 {
     const uint8_t *p = (const uint8_t *)s;
@@ -119,7 +119,7 @@ static size_t next_char(const char *s, size_t left, bool *is_control)
     return n;
 }
 
-/* One byte of a quoted text value that cannot stand as it is. */
+/* Writes the escape sequence for one byte of a quoted text value. */
 static void text_escape(struct line *l, uint8_t byte)
 {
     char hex[8];
@@ -208,7 +208,8 @@ size_t gn_log_format_text(char out[GN_LOG_LINE_MAX], const char *stamp, enum gn_
     return l.len + strlen(end);
 }
 
-/* The escape of one character; in: n bytes at s, 0 for a byte that is not UTF-8. */
+/* Writes one character of a JSON string, escaped if necessary. `n` is its length in bytes, or 0 for a byte that is
+ * not valid UTF-8. */
 static void json_char(struct line *l, const char *s, size_t n, bool is_control)
 {
     char escape[8];
@@ -227,7 +228,8 @@ static void json_char(struct line *l, const char *s, size_t n, bool is_control)
     }
 }
 
-/* A quoted string, cut at the end of the line if need be but closed in any case (RFC 8259 section 7). */
+/* Writes a JSON string (RFC 8259, section 7). A string that does not fit is truncated, but always gets its closing
+ * quote. */
 static void json_string(struct line *l, const char *s)
 {
     size_t len = strlen(s);
@@ -250,7 +252,7 @@ static void json_string(struct line *l, const char *s)
     l->out[l->len++] = '"';
 }
 
-/* `,"name":value`, or nothing at all when only a part of it (but of a string) found room. */
+/* Writes `,"name":value`. A string value may be truncated. Any other field that does not fit is omitted entirely. */
 static void json_field(struct line *l, const char *name, const struct gn_field *f, const char *text)
 {
     size_t start = l->len;

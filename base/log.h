@@ -1,10 +1,14 @@
-/* base/log.h - log events: a name plus typed fields; a sink stamps time and writes them.
+/* base/log.h - structured logging. An event consists of a name and typed fields, and a sink adds the time and writes
+ * it.
  *
- * Life: gn_log is caller's memory and borrows its sink. Threads: one owner per gn_log; a sink says itself.
- * Purity: pure; text and JSON sinks format into a buffer and hand the line to a write function.
+ * The levels are:
+ *   error  A person must take action.
+ *   warn   Something unusual happened and was handled.
+ *   info   A component started, stopped or changed state.
+ *   debug  Details about individual messages.
  *
- * error = a person must act; warn = odd but handled; info = life cycle; debug = per message.
- * Never keys (secret), never payloads. Field values are ids, addresses, numbers, short texts.
+ * Fields hold ids, addresses, numbers and short strings. Never log secret keys or payloads. A struct gn_log borrows
+ * its sink, and may be used from several threads only if the sink is thread-safe.
  */
 #ifndef GN_BASE_LOG_H
 #define GN_BASE_LOG_H
@@ -30,7 +34,7 @@ enum gn_field_type {
 };
 
 struct gn_field {
-    const char *name; /* borrowed, a literal */
+    const char *name; /* Name of the field, normally a string literal. It is not copied. */
     enum gn_field_type type;
     union {
         uint64_t u64;
@@ -43,6 +47,7 @@ struct gn_field {
     } v;
 };
 
+/* These macros build a field with the name `n` and the value `x`. Strings, ids and addresses are not copied. */
 #define GN_F_U64(n, x) ((struct gn_field){.name = (n), .type = GN_FIELD_U64, .v.u64 = (uint64_t)(x)})
 #define GN_F_I64(n, x) ((struct gn_field){.name = (n), .type = GN_FIELD_I64, .v.i64 = (int64_t)(x)})
 #define GN_F_BOOL(n, x) ((struct gn_field){.name = (n), .type = GN_FIELD_BOOL, .v.b = (x)})
@@ -51,18 +56,21 @@ struct gn_field {
 #define GN_F_ADDR(n, x) ((struct gn_field){.name = (n), .type = GN_FIELD_ADDR, .v.addr = (x)})
 #define GN_F_ERR(n, x) ((struct gn_field){.name = (n), .type = GN_FIELD_ERR, .v.err = (x)})
 
+/* Receives one event. `sink` is gn_log.sink_data. The event name and the fields are valid only during the call. */
 typedef void (*gn_log_sink_fn)(void *sink, enum gn_log_level level, const char *event, const struct gn_field *fields,
                                size_t fields_len);
 
 struct gn_log {
-    enum gn_log_level level; /* events above this level are not built */
-    gn_log_sink_fn sink;     /* NULL: silent */
+    enum gn_log_level level; /* The most verbose level that is logged. */
+    gn_log_sink_fn sink;     /* Function that receives the events, or NULL to disable logging. */
     void *sink_data;
 };
 
+/* Passes an event to the sink if `level` is enabled. `log` may be NULL. Most callers use GN_LOG instead. */
 void gn_log_event(const struct gn_log *log, enum gn_log_level level, const char *event, const struct gn_field *fields,
                   size_t fields_len);
-/* GN_LOG(log, GN_LOG_INFO, "kad.lookup.done", GN_F_U64("rounds", 3), ...): fields are evaluated only if wanted. */
+/* Logs an event with one or more fields. The fields are evaluated only if the level is enabled. Example:
+ *   GN_LOG(log, GN_LOG_INFO, "kad.lookup.done", GN_F_U64("rounds", 3)); */
 #define GN_LOG(log, lvl, event, ...) \
     do { \
         const struct gn_log *gn_log_l = (log); \
@@ -72,7 +80,7 @@ void gn_log_event(const struct gn_log *log, enum gn_log_level level, const char 
         } \
     } while (0)
 
-/* An event without fields (C11 forbids an empty list above). */
+/* Logs an event without fields. C11 does not allow GN_LOG to be called with an empty field list. */
 #define GN_LOG_PLAIN(log, lvl, event) \
     do { \
         const struct gn_log *gn_log_l = (log); \
@@ -82,14 +90,19 @@ void gn_log_event(const struct gn_log *log, enum gn_log_level level, const char 
     } while (0)
 
 #define GN_LOG_LINE_MAX 1024U
-/* One line `level event name=value ...\n`, values with blanks quoted; cut at GN_LOG_LINE_MAX with "...".
- * stamp is put in front (may be ""). Returns the length, NUL excluded. */
+/* Formats an event as the line `stamp level event name=value ...`, ending in a newline. `stamp` may be "". Values
+ * with spaces or special characters are quoted. A line that does not fit is truncated and ends in "...". Returns the
+ * length, excluding the NUL. */
 size_t gn_log_format_text(char out[GN_LOG_LINE_MAX], const char *stamp, enum gn_log_level level, const char *event,
                           const struct gn_field *fields, size_t fields_len);
-/* One JSON object and \n: {"ts":stamp,"level":...,"event":...,name:value...}; always valid JSON (RFC 8259). */
+/* Formats an event as the JSON object {"ts":stamp,"level":...,"event":...,name:value,...} followed by a newline. A
+ * line that does not fit is truncated, gets the field "cut":true, and is still valid JSON (RFC 8259). Returns the
+ * length, excluding the NUL. */
 size_t gn_log_format_json(char out[GN_LOG_LINE_MAX], const char *stamp, enum gn_log_level level, const char *event,
                           const struct gn_field *fields, size_t fields_len);
+/* Returns the static string "error", "warn", "info", "debug" or "off". */
 const char *gn_log_level_name(enum gn_log_level level);
+/* Parses one of the names that gn_log_level_name returns. Returns GN_E_INVALID for any other text. */
 GN_MUST_CHECK enum gn_err gn_log_level_parse(enum gn_log_level *out, const char *text);
 
 #endif

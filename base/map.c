@@ -1,7 +1,8 @@
-/* base/map.c - slots in one array, and an index of slot numbers with linear probing.
+/* base/map.c - a hash map that consists of an array of slots and a linear-probing index of slot numbers.
  *
- * A slot is: value (rounded up to 8) | tag (4 bytes) | key. The tag is the low half of the hash with bit 0 set; 0 marks
- * a free slot, whose key bytes then hold the next free one. The index is rebuilt from tags, keys are not hashed again.
+ * The layout of a slot is: value (padded to 8 bytes) | tag (4 bytes) | key. The tag is the low 32 bits of the key's
+ * hash, with bit 0 set. A tag of 0 marks a free slot, whose key bytes then link to the next free slot. The index is
+ * rebuilt from the tags, so keys are never hashed again.
  */
 #include "base/map.h"
 
@@ -93,7 +94,7 @@ static uint32_t tag_for(const struct gn_map *m, const void *key)
     return (uint32_t)gn_hash_short(m->hash_key, key, m->key_len) | 1U;
 }
 
-/* The index position of the key, or of the empty place where the probing ended. Needs an index. */
+/* Returns the index position of `key`, or the empty position at which the probe ended. The index must be allocated. */
 static uint32_t find_index_position(const struct gn_map *m, const void *key, uint32_t tag)
 {
     uint32_t at = index_home(m, tag);
@@ -120,7 +121,7 @@ void *gn_map_get(const struct gn_map *m, const void *key)
     return m->index[at] ? slot_at(m, m->index[at] - 1U) : NULL;
 }
 
-/* Into an empty index. Slots grow only when all are taken, so there is no free one among them. */
+/* Fills an empty index from the slots. The map grows only when all slots are in use, so no slot is free. */
 static void rebuild_index(struct gn_map *m)
 {
     GN_CHECK(m->len == m->slots_used);
@@ -134,7 +135,7 @@ static void rebuild_index(struct gn_map *m)
     }
 }
 
-/* Doubles the slots, up to the limit, and keeps the index at most three quarters full. */
+/* Doubles the number of slots, up to the limit, and keeps the index at most three quarters full. */
 static enum gn_err grow_slots(struct gn_map *m)
 {
     uint32_t cap = m->slots_cap ? m->slots_cap * 2U : FIRST_SLOTS;
@@ -230,7 +231,8 @@ enum gn_err gn_map_set(struct gn_map *m, const void *key, const void *value)
     return GN_OK;
 }
 
-/* Empties a place of the index. Entries behind it whose way led over it move up, so that no probing stops early. */
+/* Clears the index position `gap`. Later entries whose probe sequence crosses the gap are moved back, so that
+ * lookups still find them. */
 static void close_gap(struct gn_map *m, uint32_t gap)
 {
     uint32_t mask = m->index_cap - 1U;

@@ -1,11 +1,10 @@
-/* base/map.h - a bounded hash map from keys of one fixed length to values of one fixed length.
+/* base/map.h - a bounded hash map with fixed-size keys and values.
  *
- * Life: caller's memory for the map; gn_map_fini frees the entries. An empty map has allocated nothing.
- * Threads: one owner. Purity: pure.
+ * Entries are stored in numbered slots, and the most recently freed slot is reused first. Iteration follows the slot
+ * numbers, so its order depends only on the sequence of calls, never on addresses or on the hash key.
  *
- * Entries live in numbered slots, the slot freed last is used again first; iteration goes by slot number, so that it
- * depends on the history of calls only: never on addresses nor on the hash key.
- * A pointer to a value stays valid until the next gn_map_add or gn_map_set that adds, or the removal of its entry.
+ * A pointer to a value stays valid until its entry is removed or another entry is added. An empty map has allocated
+ * no memory.
  */
 #ifndef GN_BASE_MAP_H
 #define GN_BASE_MAP_H
@@ -21,42 +20,47 @@
 
 struct gn_map {
     const struct gn_alloc *alloc;
-    uint8_t *slots;       /* slots_cap * slot_len bytes: value, tag, key */
-    uint32_t *index;      /* open addressing: slot number + 1, or 0 */
-    uint8_t hash_key[16]; /* SipHash */
+    uint8_t *slots;       /* Array of `slots_cap` slots. Each slot holds a value, a tag and a key. */
+    uint32_t *index;      /* Open-addressing hash table. Each element is a slot number + 1, or 0 if it is empty. */
+    uint8_t hash_key[16]; /* Key for SipHash. */
     size_t value_len;
     size_t key_len;
     size_t slot_len;
-    uint32_t index_cap; /* power of two, or 0 */
+    uint32_t index_cap; /* Number of elements in `index`, which is a power of two or 0. */
     uint32_t slots_cap;
-    uint32_t slots_used; /* slots ever taken */
-    uint32_t free_head;  /* slot number + 1 of the latest freed one */
+    uint32_t slots_used; /* Number of slots that have ever been used. */
+    uint32_t free_head;  /* Number + 1 of the most recently freed slot, or 0 if no slot is free. */
     uint32_t len;
     uint32_t limit;
 };
 
-/* key_len 1..1024; value_len may be 0 (a set), values are aligned to 8. limit: the greatest number of entries;
- * 0 = GN_MAP_LIMIT_MAX. Borrows alloc until gn_map_fini. */
+/* Initializes an empty map that borrows `alloc`. `key_len` must be 1 to 1024. `value_len` may be 0, which makes the
+ * map a set. Values are aligned to 8 bytes. `limit` is the maximum number of entries, and 0 selects
+ * GN_MAP_LIMIT_MAX. */
 void gn_map_init(struct gn_map *m, const struct gn_alloc *alloc, size_t key_len, size_t value_len, uint32_t limit);
-/* Frees the entries (not what they point to). The map is as after gn_map_init: usable again. */
+/* Frees all entries, but not any memory that their values point to. The map is then empty and can be used again. */
 void gn_map_fini(struct gn_map *m);
-/* A secret hash key, where strangers choose the map's keys; without it a fixed one. The map must be empty. */
+/* Replaces the fixed default hash key. Set a secret key if untrusted peers choose the map's keys. The map must be
+ * empty. */
 void gn_map_set_hash_key(struct gn_map *m, const uint8_t key[16]);
 
 uint32_t gn_map_len(const struct gn_map *m);
-/* The value; NULL when the key is not there. With value_len 0 the pointer only says "there". */
+/* Returns a pointer to the key's value, or NULL if the key is not in the map. In a set, the pointer only indicates
+ * that the key is present. */
 void *gn_map_get(const struct gn_map *m, const void *key);
-/* Copies the key, gives a zeroed value to fill in *value. EXISTS: the key is there, *value is its value, unchanged.
- * FULL: the limit is reached. NO_MEMORY. After FULL and NO_MEMORY the map is unchanged and *value is NULL. */
+/* Adds a copy of `key`, and points `*value` at its zeroed value. If the key is already present, returns GN_E_EXISTS
+ * and points `*value` at the existing value. Returns GN_E_FULL if the map has reached its limit, or GN_E_NO_MEMORY.
+ * After these two errors, the map is unchanged and `*value` is NULL. */
 GN_MUST_CHECK enum gn_err gn_map_add(struct gn_map *m, void **value, const void *key);
-/* Copies key and value, replacing the value of a known key. FULL, NO_MEMORY: the map is unchanged. */
+/* Stores copies of `key` and `value`, replacing any existing value. After GN_E_FULL or GN_E_NO_MEMORY, the map is
+ * unchanged. */
 GN_MUST_CHECK enum gn_err gn_map_set(struct gn_map *m, const void *key, const void *value);
-/* False: the key was not there. */
+/* Removes the entry for `key`. Returns false if the key was not in the map. */
 bool gn_map_remove(struct gn_map *m, const void *key);
 
-/* Goes through all entries: start with *cursor 0; false at the end. key and value may be NULL when not wanted.
- * During the walk any entry may be removed (a removed one is not visited any more) and values may be changed; an entry
- * that is added during the walk may or may not be visited, and adding ends the validity of pointers as always. */
+/* Advances an iteration over all entries, and returns false at the end. Set `*cursor` to 0 before the first call.
+ * `key` and `value` may be NULL. During the iteration, entries may be removed and values may be changed. An entry
+ * that is added during the iteration may or may not be visited, and adding it invalidates pointers into the map. */
 bool gn_map_next(const struct gn_map *m, uint32_t *cursor, const void **key, void **value);
 
 #endif

@@ -1,4 +1,4 @@
-/* base/name.c - safe names of files, and odd ones made visible. */
+/* base/name.c - validates, escapes and sanitizes file names. */
 #include "base/name.h"
 
 #include <string.h>
@@ -7,7 +7,7 @@
 
 static const char digits[] = "0123456789ABCDEF";
 
-/* The code point of a character that gn_utf8_char_len found valid. */
+/* Decodes a valid UTF-8 character of `len` bytes to its code point. */
 static uint32_t code_point(const uint8_t *p, size_t len)
 {
     static const uint8_t first_bits[5] = {0, 0x7f, 0x1f, 0x0f, 0x07};
@@ -22,7 +22,7 @@ static bool is_control(uint32_t c)
     return c < 0x20U || (c >= 0x7fU && c <= 0x9fU) || c == 0x2028U || c == 0x2029U;
 }
 
-/* Characters that change the direction of what stands around them: a name could show a false ending. */
+/* Returns true for a bidirectional control character, with which a name could display a false file extension. */
 static bool is_bidi(uint32_t c)
 {
     return c == 0x200eU || c == 0x200fU || c == 0x061cU || (c >= 0x202aU && c <= 0x202eU) ||
@@ -67,13 +67,13 @@ bool gn_name_path_ok(struct gn_slice path)
     }
 }
 
-/* ---- escaping ---- */
+/* ---- Percent-encoding ---- */
 
-/* One piece of a name: a character that is shown as it is, or a byte or character that must be escaped. */
+/* One character or invalid byte of a name. It is copied if `plain` is true, and percent-encoded otherwise. */
 struct piece {
     size_t len;
     bool plain;
-    uint32_t code; /* 0 for a byte that is no UTF-8 */
+    uint32_t code; /* The code point, or 0 for a byte that is not valid UTF-8. */
 };
 
 static struct piece next_piece(struct gn_slice s)
@@ -88,7 +88,7 @@ static struct piece next_piece(struct gn_slice s)
     return p;
 }
 
-/* Appends a piece; false when it does not fit with the NUL. */
+/* Appends a piece and a NUL to `out`. Returns false if they do not fit. */
 static bool append_piece(char *out, size_t *used, size_t cap, const uint8_t *data, struct piece p)
 {
     size_t need = p.plain ? p.len : p.len * 3U;

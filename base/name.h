@@ -1,7 +1,4 @@
-/* base/name.h - names of files: which relative paths from a peer are safe to create, and how odd ones are shown.
- *
- * Life: plain calls. Threads: any. Purity: pure.
- */
+/* base/name.h - validates file names received from peers, and escapes unsafe names for display. */
 #ifndef GN_BASE_NAME_H
 #define GN_BASE_NAME_H
 
@@ -13,24 +10,28 @@
 #include "base/slice.h"
 
 #define GN_NAME_COMPONENT_MAX 255U
-#define GN_NAME_PATH_MAX 4000U /* leaves room for the folder it is put into */
+/* Maximum length of a relative path. It leaves space in PATH_MAX for the parent folder. */
+#define GN_NAME_PATH_MAX 4000U
 
-/* One component: 1..255 bytes of valid UTF-8 (RFC 3629), no '/', no NUL, no control character (C0, DEL, C1, U+2028,
- * U+2029), not "." or "..". */
+/* Returns true if `name` is a safe path component. It must be 1 to 255 bytes of valid UTF-8, must not be "." or
+ * "..", and must not contain '/' or a control character (C0, DEL, C1, U+2028, U+2029). */
 bool gn_name_component_ok(struct gn_slice name);
-/* Components joined by single '/': not empty, not absolute, at most GN_NAME_PATH_MAX bytes. */
+/* Returns true if `path` is a relative path of up to GN_NAME_PATH_MAX bytes that consists of safe components
+ * separated by single slashes. */
 bool gn_name_path_ok(struct gn_slice path);
 
-/* For people and links: every byte that is not printable, valid UTF-8 becomes %XX, and so do '%', bidirectional
- * controls (U+061C, U+200E, U+200F, U+202A..U+202E, U+2066..U+2069) and, unless `keep_slash`, '/'. What comes out is
- * valid UTF-8 and can be read back exactly with gn_name_unescape. NUL-terminated. LIMIT: `cap` is too small (3 *
- * name.len + 1 always suffices); out is "". */
+/* Percent-encodes `name` for display or for a link, and writes it to `out` with a NUL. The encoded bytes are invalid
+ * UTF-8, control characters, bidirectional controls, '%', and also '/' unless `keep_slash` is true. The result is
+ * valid UTF-8, and gn_name_unescape restores the original exactly. Returns GN_E_LIMIT and sets `out` to "" if `cap`
+ * is too small. A `cap` of 3 * name.len + 1 is always enough. */
 GN_MUST_CHECK enum gn_err gn_name_escape(char *out, size_t cap, struct gn_slice name, bool keep_slash);
-/* Fills out (not NUL-terminated) and out_len, at most text.len bytes. INVALID: a '%' without two hex digits. LIMIT:
- * cap. */
+/* Decodes percent-encoded `text` into `out`, without a NUL, and sets `*out_len`. The result is never longer than
+ * `text`. Returns GN_E_INVALID if a '%' is not followed by two hex digits, or GN_E_LIMIT if the result exceeds `cap`
+ * bytes. */
 GN_MUST_CHECK enum gn_err gn_name_unescape(uint8_t *out, size_t *out_len, size_t cap, struct gn_slice text);
-/* A safe component made from anything: the part after the last '/', bad bytes as %XX, "." and ".." escaped, empty
- * becomes "unnamed", cut to GN_NAME_COMPONENT_MAX bytes at a character. NUL-terminated. */
+/* Converts any name to a safe, NUL-terminated path component. Keeps only the part after the last '/',
+ * percent-encodes unsafe bytes and the names "." and "..", and replaces an empty name with "unnamed". A long result
+ * is truncated at a character boundary. */
 void gn_name_sanitize(char out[GN_NAME_COMPONENT_MAX + 1U], struct gn_slice name);
 
 #endif

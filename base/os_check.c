@@ -1,4 +1,4 @@
-/* base/os_check.c - the end of a program that found a mistake in itself. */
+/* base/os_check.c - reports a failed GN_CHECK and aborts the program. */
 #include "base/check.h"
 
 #include <stdio.h>

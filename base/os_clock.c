@@ -1,4 +1,4 @@
-/* base/os_clock.c - clock_gettime. */
+/* base/os_clock.c - reads the system clocks with clock_gettime. */
 #include "base/os_clock.h"
 
 #include <time.h>
@@ -9,7 +9,7 @@ static gn_time_us monotonic_us(clockid_t clock)
 {
     struct timespec t;
 
-    /* Fails only for a clock that the kernel does not know. */
+    /* clock_gettime fails only if the kernel does not support the clock. */
     GN_CHECK(clock_gettime(clock, &t) == 0 && t.tv_sec >= 0);
     return (uint64_t)t.tv_sec * 1000000U + (uint64_t)t.tv_nsec / 1000U;
 }

@@ -1,7 +1,4 @@
-/* base/os_clock.h - the clocks of the system.
- *
- * Life: plain calls. Threads: any. Purity: asks the system.
- */
+/* base/os_clock.h - reads the system clocks. All functions are thread-safe and cannot fail. */
 #ifndef GN_BASE_OS_CLOCK_H
 #define GN_BASE_OS_CLOCK_H
 
@@ -10,14 +7,17 @@
 #include "base/stamp.h"
 #include "base/time.h"
 
-/* CLOCK_MONOTONIC: never goes back, stands still while the machine is suspended. */
+/* Returns CLOCK_MONOTONIC in microseconds. This clock never goes backwards, and stops while the machine is
+ * suspended. */
 gn_time_us gn_os_clock_now(void);
-/* CLOCK_BOOTTIME: goes on during a suspend. A jump of (boot - now) is the length of a suspend. */
+/* Returns CLOCK_BOOTTIME in microseconds. This clock keeps running during a suspend, so a jump relative to
+ * gn_os_clock_now gives the length of a suspend. */
 gn_time_us gn_os_clock_boot(void);
-/* Seconds since 1970; a clock set before 1970 gives 0. */
+/* Returns the wall-clock time in seconds since 1970, or 0 if the clock is set to an earlier date. */
 gn_wall_s gn_os_clock_wall(void);
+/* Returns the wall-clock time in milliseconds since 1970, or 0 if the clock is set to an earlier date. */
 uint64_t gn_os_clock_wall_ms(void);
-/* The present wall time as gn_stamp_print_ms writes it. */
+/* Writes the current wall-clock time to `out` in the format of gn_stamp_print_ms. */
 void gn_os_clock_stamp(char out[GN_STAMP_MAX]);
 
 #endif

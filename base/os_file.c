@@ -1,4 +1,4 @@
-/* base/os_file.c - whole files read and replaced. */
+/* base/os_file.c - reads entire files, replaces files atomically, and creates folders. */
 #include "base/os_file.h"
 
 #include <errno.h>
@@ -12,7 +12,7 @@
 
 #include "base/plain.h"
 
-/* What grows while a file is read: `cap` bytes, one of them for the NUL. */
+/* A buffer that grows while a file is read. One of its `cap` bytes is reserved for the NUL. */
 struct content {
     const struct gn_alloc *alloc;
     uint8_t *data;
@@ -32,10 +32,11 @@ static enum gn_err grow_content(struct content *c, size_t cap)
     return GN_OK;
 }
 
-/* Reads to the end. The size that stat gave is a first guess: files of /proc say 0, others grow meanwhile. */
+/* Reads until end of file. The size from fstat is only a guess, because files in /proc report 0 and other files can
+ * grow. */
 static enum gn_err read_all(struct content *c, int fd, size_t guess, size_t max_len)
 {
-    enum gn_err err = grow_content(c, guess + 2U); /* one more than expected, so that the end is seen */
+    enum gn_err err = grow_content(c, guess + 2U); /* Add one byte for the NUL and one for detecting end of file. */
 
     while (!err) {
         ssize_t n = read(fd, c->data + c->len, c->cap - 1U - c->len);
@@ -70,7 +71,7 @@ enum gn_err gn_os_file_read(const struct gn_alloc *alloc, uint8_t **data, size_t
 
     *data = NULL;
     *len = 0;
-    fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK); /* a FIFO must not hang us */
+    fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK); /* O_NONBLOCK keeps open from blocking on a FIFO. */
     if (fd < 0) {
         return gn_err_from_errno(errno);
     }
@@ -96,7 +97,7 @@ enum gn_err gn_os_file_read(const struct gn_alloc *alloc, uint8_t **data, size_t
 enum gn_err gn_os_file_read_text(const struct gn_alloc *alloc, uint8_t **data, size_t *len, const char *path,
                                  size_t max_len)
 {
-    /* UTF-16 takes two bytes for most characters, and two for its mark. */
+    /* UTF-16 needs two bytes for each ASCII character, and two for the byte order mark. */
     enum gn_err err = gn_os_file_read(alloc, data, len, path, 2U * max_len + 2U);
 
     if (err == GN_OK && gn_plain_text(alloc, data, len) != GN_OK) {
@@ -130,7 +131,7 @@ static enum gn_err write_all(int fd, const uint8_t *data, size_t len)
     return GN_OK;
 }
 
-/* Content and mode onto the disk; closes fd. */
+/* Writes the data, sets the mode and syncs the file. Always closes `fd`. */
 static enum gn_err fill_and_close(int fd, const void *data, size_t len, mode_t mode)
 {
     enum gn_err err = write_all(fd, (const uint8_t *)data, len);
@@ -156,7 +157,7 @@ static enum gn_err sync_parent(const char *path)
     if (len == 0) {
         return gn_os_file_sync_dir("/");
     }
-    memcpy(parent, path, len); /* shorter than the name of the temporary file, which did fit */
+    memcpy(parent, path, len); /* This fits, because the longer path of the temporary file fitted. */
     parent[len] = '\0';
     return gn_os_file_sync_dir(parent);
 }
@@ -194,7 +195,7 @@ enum gn_err gn_os_file_sync_dir(const char *path)
     if (fd < 0) {
         return gn_err_from_errno(errno);
     }
-    /* Some file systems cannot sync a folder and say EINVAL: then there is nothing to be done. */
+    /* EINVAL means that the file system cannot sync folders, which is not treated as an error. */
     if (fsync(fd) != 0 && errno != EINVAL) {
         err = gn_err_from_errno(errno);
     }
@@ -210,7 +211,7 @@ static enum gn_err make_one_folder(const char *path, mode_t mode)
     if (mkdir(path, mode) == 0) {
         return GN_OK;
     }
-    /* A folder that exists is fine, whatever mkdir said: on a read-only parent it may not say EEXIST. */
+    /* Check whether the folder exists, because mkdir may report an error other than EEXIST in a read-only parent. */
     saved = errno;
     if (stat(path, &st) == 0) {
         return S_ISDIR(st.st_mode) ? GN_OK : GN_E_EXISTS;

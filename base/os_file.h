@@ -1,8 +1,7 @@
-/* base/os_file.h - small whole files and folders.
+/* base/os_file.h - reads and atomically replaces small files, and creates folders.
  *
- * Life: plain calls. Threads: any. Purity: touches files.
- *
- * Errors of the system come as gn_err_from_errno: NOT_FOUND, PERMISSION, NO_SPACE, DESCRIPTORS, IO, ...
+ * All functions block and are thread-safe. System errors are converted with gn_err_from_errno, for example to
+ * GN_E_NOT_FOUND, GN_E_PERMISSION, GN_E_NO_SPACE, GN_E_DESCRIPTORS or GN_E_IO.
  */
 #ifndef GN_BASE_OS_FILE_H
 #define GN_BASE_OS_FILE_H
@@ -14,22 +13,25 @@
 #include "base/alloc.h"
 #include "base/err.h"
 
-/* Gives the content in *data (free with gn_alloc_free) with a NUL after it that *len does not count.
- * LIMIT: longer than max_len. INVALID: not a regular file. NO_MEMORY. After an error *data is NULL and *len 0. */
+/* Reads the entire file at `path` into a new buffer `*data`, which the caller frees with gn_alloc_free. The contents
+ * are followed by a NUL that `*len` does not count. Returns GN_E_LIMIT if the file is longer than `max_len`,
+ * GN_E_INVALID if it is not a regular file, or GN_E_NO_MEMORY. After an error, `*data` is NULL and `*len` is 0. */
 GN_MUST_CHECK enum gn_err gn_os_file_read(const struct gn_alloc *alloc, uint8_t **data, size_t *len, const char *path,
                                           size_t max_len);
-/* The same of a text that people made, with any program: gives it plain (base/plain.h). LIMIT counts plain bytes.
- * MALFORMED: UTF-16 that is cut. */
+/* Works like gn_os_file_read, for a text file that any editor may have saved. Converts the text to UTF-8 without a
+ * byte order mark, and normalizes line endings and Unicode spaces. `max_len` applies to the converted text. Returns
+ * GN_E_MALFORMED if the file contains invalid UTF-16. */
 GN_MUST_CHECK enum gn_err gn_os_file_read_text(const struct gn_alloc *alloc, uint8_t **data, size_t *len,
                                                const char *path, size_t max_len);
-/* Writes a temporary file beside path, syncs it, renames it over path and syncs the folder: after a crash path is the
- * old or the new file, whole. `mode` is exact (umask does not apply). LIMIT: the path is too long. After an error path
- * is untouched and the temporary file is gone; only when syncing the folder fails the new file is in place already. */
+/* Replaces the file at `path` atomically and durably, so that a crash leaves either the complete old file or the
+ * complete new file. The file gets exactly `mode`, regardless of the umask. Returns GN_E_LIMIT if the path is too
+ * long. After an error, the old file is unchanged, unless only the final sync of the folder has failed. */
 GN_MUST_CHECK enum gn_err gn_os_file_write(const char *path, const void *data, size_t len, mode_t mode);
-/* Makes the folder and those above it that are missing, each with `mode` (umask applies). Existing ones stay as they
- * are. EXISTS: something on the way is not a folder. LIMIT: the path is too long. */
+/* Creates the folder `path` and any missing parent folders with `mode`, as modified by the umask. Existing folders
+ * are not changed. Returns GN_E_EXISTS if a component exists but is not a folder, GN_E_INVALID if the path is empty,
+ * or GN_E_LIMIT if it is too long. */
 GN_MUST_CHECK enum gn_err gn_os_file_mkdirs(const char *path, mode_t mode);
-/* Syncs a folder, so that a rename or a removal in it is on the disk. */
+/* Syncs the folder `path`, which makes earlier renames and deletions in that folder durable. */
 GN_MUST_CHECK enum gn_err gn_os_file_sync_dir(const char *path);
 
 #endif

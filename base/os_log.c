@@ -1,4 +1,4 @@
-/* base/os_log.c - one line, one write. */
+/* base/os_log.c - a log sink that writes to a file descriptor without blocking. */
 #include "base/os_log.h"
 
 #include <errno.h>
@@ -14,9 +14,9 @@
 
 #define COLOUR_MAX 16U
 
-/* A terminal, or a pipe, of our own to the same place, which never makes us wait: the reader of the log may have
- * stopped, and the program must not stop with it. The one that was given stays as it is: others write to it, too. -1:
- * it is something else, or cannot be opened again. */
+/* Opens a separate, non-blocking descriptor for the terminal or pipe `fd`, so that a stalled reader cannot block the
+ * program. The flags of `fd` itself are not changed, because other processes may share them. Returns -1 if `fd` is
+ * another kind of file or cannot be reopened. */
 static int reopen_nonblocking(int fd)
 {
     char path[32];
@@ -79,7 +79,8 @@ static size_t append_text(char *out, size_t at, const char *s)
     return at + len;
 }
 
-/* Puts colour around the level, which is the first word of a text line without a stamp. */
+/* Writes `stamp` and `line` to `out`, with ANSI colour codes around the level name. `line` must start with the level
+ * name. */
 static size_t colour_level(char *out, const char *stamp, enum gn_log_level level, const char *line)
 {
     const char *name = gn_log_level_name(level);
@@ -92,7 +93,7 @@ static size_t colour_level(char *out, const char *stamp, enum gn_log_level level
     return append_text(out, at, line + strlen(name));
 }
 
-/* Would something be taken at once? */
+/* Returns true if a write to `fd` would not block. */
 static bool has_room(int fd)
 {
     struct pollfd p = {.fd = fd, .events = POLLOUT};
@@ -101,7 +102,7 @@ static bool has_room(int fd)
     do {
         n = poll(&p, 1, 0);
     } while (n < 0 && errno == EINTR);
-    return n > 0; /* an error is for write to find */
+    return n > 0; /* An error also counts as ready, and the write then reports it. */
 }
 
 static bool write_line(int fd, const char *line, size_t len)
@@ -141,7 +142,7 @@ static bool write_event(const struct gn_os_log *l, enum gn_log_level level, cons
     return write_line(l->own_fd >= 0 ? l->own_fd : l->fd, painted, colour_level(painted, stamp, level, line));
 }
 
-/* The first line that is written after others were lost says how many. */
+/* Writes a log.lost event if lines have been dropped since the last such event. */
 static void log_lost_lines(struct gn_os_log *l)
 {
     const struct gn_field lines = GN_F_U64("lines", l->lost - l->lost_told);
@@ -155,9 +156,9 @@ void gn_os_log_sink(void *sink, enum gn_log_level level, const char *event, cons
                     size_t fields_len)
 {
     struct gn_os_log *l = (struct gn_os_log *)sink;
-    int saved = errno; /* a log line between a failed call and the look at errno must not change it */
+    int saved = errno; /* Logging must preserve errno, which the caller may not have read yet. */
 
-    lock_os_log(l); /* before the stamp is made, so that stamps go up from line to line */
+    lock_os_log(l); /* Lock before reading the clock, so that timestamps appear in order. */
     log_lost_lines(l);
     if (!write_event(l, level, event, fields, fields_len)) {
         l->lost++;

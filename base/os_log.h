@@ -1,8 +1,7 @@
-/* base/os_log.h - log sinks that write lines to a descriptor: text for people, JSON for machines.
+/* base/os_log.h - a log sink that writes lines of text or JSON to a file descriptor.
  *
- * Life: caller's memory, outlives every gn_log that has it as sink; gn_os_log_fini at the end. Borrows the descriptor.
- * Threads: any number may log into one sink; each line is one write under a mutex.
- * Purity: asks the wall clock and writes.
+ * Any number of threads may log to one sink, and their lines are not interleaved. The sink must outlive every struct
+ * gn_log that uses it:
  *
  *     struct gn_log log = {.level = GN_LOG_INFO, .sink = gn_os_log_sink, .sink_data = &sink};
  */
@@ -21,24 +20,27 @@ enum gn_os_log_format { GN_OS_LOG_TEXT, GN_OS_LOG_JSON };
 struct gn_os_log {
     pthread_mutex_t mutex;
     int fd;
-    int own_fd; /* the same terminal or pipe, never waiting; -1: there is none */
+    int own_fd; /* A non-blocking descriptor for the same terminal or pipe as `fd`, or -1. */
     enum gn_os_log_format format;
     bool colours;
-    uint64_t lost;      /* lines that could not be written whole */
-    uint64_t lost_told; /* of which the log says so */
+    uint64_t lost;      /* Number of lines that could not be written completely. */
+    uint64_t lost_told; /* Number of lost lines that have been reported in a log.lost event. */
 };
 
-/* colours: level in ANSI colours, text format only; the caller knows about terminals and NO_COLOR.
- * SYSTEM: no mutex. */
+/* Initializes a sink that writes to `fd`, which it borrows. If `colours` is true, text lines show the level in ANSI
+ * colours. The caller is responsible for checking for a terminal and for NO_COLOR. Returns GN_E_SYSTEM if the mutex
+ * cannot be created. */
 GN_MUST_CHECK enum gn_err gn_os_log_init(struct gn_os_log *l, int fd, enum gn_os_log_format format, bool colours);
+/* Releases the sink's resources. Does not close the descriptor that the caller supplied. */
 void gn_os_log_fini(struct gn_os_log *l);
-/* A gn_log_sink_fn; `sink` is the struct gn_os_log. Never waits for the reader: a line that cannot be written at once
- * is forgotten and counted; the event log.lost tells how many as soon as there is room. */
+/* Writes one event. This is a gn_log_sink_fn whose `sink` is a struct gn_os_log. It never waits for a slow reader. A
+ * line that cannot be written immediately is dropped, and a later log.lost event reports the number of dropped
+ * lines. */
 void gn_os_log_sink(void *sink, enum gn_log_level level, const char *event, const struct gn_field *fields,
                     size_t fields_len);
-/* Writes to another descriptor from now on (log rotation). */
+/* Makes the sink write to `fd`, for example after log rotation. The previous descriptor is not closed. */
 void gn_os_log_set_fd(struct gn_os_log *l, int fd);
-/* Lines lost so far. */
+/* Returns the number of lines that have been dropped so far. */
 uint64_t gn_os_log_lost(struct gn_os_log *l);
 
 #endif

@@ -1,4 +1,4 @@
-/* base/os_random.c - getrandom(2). */
+/* base/os_random.c - reads random bytes with getrandom(2). */
 #include "base/os_random.h"
 
 #include <errno.h>

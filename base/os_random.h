@@ -1,7 +1,4 @@
-/* base/os_random.h - true randomness from the kernel.
- *
- * Life: plain calls. Threads: any. Purity: asks the system (getrandom).
- */
+/* base/os_random.h - cryptographically secure random bytes from the kernel. All functions are thread-safe. */
 #ifndef GN_BASE_OS_RANDOM_H
 #define GN_BASE_OS_RANDOM_H
 
@@ -10,9 +7,11 @@
 #include "base/err.h"
 #include "base/rng.h"
 
-/* Fills out. SYSTEM when the kernel refuses; out is then all zero and must not be used. */
+/* Fills `out` with `len` random bytes. Returns GN_E_SYSTEM if getrandom fails, in which case `out` is zeroed and
+ * must not be used. */
 GN_MUST_CHECK enum gn_err gn_os_random_fill(void *out, size_t len);
-/* Seeds r with 32 fresh bytes. Errors as above; r is then not usable. */
+/* Initializes `r` with a random 32-byte seed. Returns GN_E_SYSTEM if getrandom fails, in which case `r` must not be
+ * used. */
 GN_MUST_CHECK enum gn_err gn_os_random_seed(struct gn_rng *r);
 
 #endif

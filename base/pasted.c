@@ -1,4 +1,4 @@
-/* base/pasted.c - one pass over a copy of the text, which only becomes shorter. */
+/* base/pasted.c - repairs a pasted link in place. The output is never longer than the input. */
 #include "base/pasted.h"
 
 #include <stdbool.h>
@@ -9,7 +9,7 @@
 #include "base/id.h"
 #include "base/plain.h"
 
-#define ROUNDS_MAX 3U /* so often may a whole link have been encoded */
+#define ROUNDS_MAX 3U /* Limit on the rounds of percent-decoding that are tried on a link. */
 #define LONG_WORD 20U /* A word of this many base32 characters is not prose. */
 
 static char lower_letter(char c)
@@ -22,7 +22,8 @@ static bool is_word_char(char c)
     return (c >= '0' && c <= '9') || (lower_letter(c) >= 'a' && lower_letter(c) <= 'z');
 }
 
-/* How much of the word, which is in small letters, the text begins with, in any case of its own. */
+/* Returns how many leading characters of `text` match `word`, ignoring the case of `text`. `word` must be in lower
+ * case. */
 static size_t matching_prefix_len(const char *text, const char *word)
 {
     size_t n = 0;
@@ -38,9 +39,9 @@ static bool begins_with(const char *text, const char *word)
     return matching_prefix_len(text, word) == strlen(word);
 }
 
-/* ---- The scheme ---- */
+/* ---- Finding the scheme ---- */
 
-/* One round of percent-encoding less. */
+/* Removes one level of percent-encoding from `text`, in place. */
 static void decode_all(char *text)
 {
     char *to = text;
@@ -59,7 +60,7 @@ static void decode_all(char *text)
     *to = '\0';
 }
 
-/* What stands behind the scheme; NULL: there is none. */
+/* Returns the text that follows the scheme and any slashes, or NULL if `text` does not start with the scheme. */
 static char *skip_scheme(char *text, const char *scheme)
 {
     const size_t colon = strlen(scheme) - 1U;
@@ -77,18 +78,18 @@ static char *skip_scheme(char *text, const char *scheme)
     return NULL;
 }
 
-/* ---- Its body ---- */
+/* ---- Reading the rest of the link ---- */
 
 struct body {
     const char *at;
     char *out;
     size_t len;
-    size_t value; /* where the last parameter begins; 0: none yet */
-    bool quoted;  /* a mail wrote "=3D" for '=', and '=' at the end of a line that it broke */
-    bool joined;  /* white space inside the link has been removed, so the text is wrapped */
+    size_t value; /* Offset in `out` of the last parameter, or 0 if there is none yet. */
+    bool quoted;  /* True for quoted-printable mail, which writes "=3D" for '=' and ends wrapped lines with '='. */
+    bool joined;  /* True if whitespace inside the link has been removed, which shows that the text was wrapped. */
 };
 
-/* "&amp;" and the like, also made twice: skips them. */
+/* Skips the rest of an HTML entity for '&', such as "amp;". Also skips repeats, which come from double escaping. */
 static const char *skip_entity(const char *at)
 {
     static const char *const entities[] = {"amp;", "#38;", "#038;", "#x26;"};
@@ -112,7 +113,8 @@ static bool is_in_name(const struct body *b)
     return is_in(b, "name=");
 }
 
-/* Returns the part of the last parameter's value that has been read, or nothing with a NULL pointer before its '='. */
+/* Returns the part of the last parameter's value that has been read. The slice's pointer is NULL if the parameter's
+ * '=' has not been read yet. */
 static struct gn_slice last_value(const struct body *b)
 {
     const char *equals = b->value > 0 ? memchr(b->out + b->value, '=', b->len - b->value) : NULL;
@@ -182,14 +184,14 @@ static bool is_soft_break(const struct body *b)
     return *b->at == '\n' && (b->quoted || b->value == 0 || last_value(b).data || continues_key(b->at + 1));
 }
 
-/* White space: false ends the link. */
+/* Handles whitespace in the input. Returns false if the whitespace ends the link. */
 static bool read_whitespace(struct body *b)
 {
     const bool broken = memchr(b->at, '\n', strspn(b->at, " \t\n")) != NULL;
     const char *next = b->at + strspn(b->at, " \t\n");
 
     if (broken) {
-        next += strspn(next, "> \t"); /* a mail that was answered */
+        next += strspn(next, "> \t"); /* Skip the quote markers of a mail reply. */
     }
     if (is_in_name(b) && *next != '\0') {
         if (!broken) {
@@ -213,7 +215,7 @@ static bool is_quoted(const char *text)
             return false;
         }
     }
-    return quoted > 1; /* one alone may be the name of a 3D model */
+    return quoted > 1; /* A single "=3D" could be a file name that starts with "3D". */
 }
 
 static bool read_link_char(struct body *b)
@@ -227,7 +229,7 @@ static bool read_link_char(struct body *b)
         return false;
     }
     b->at++;
-    if (c == '\\') { /* a shell's escape character */
+    if (c == '\\') { /* Drop a backslash that was added as a shell escape. */
         return true;
     }
     if (c == '=' && is_soft_break(b)) {
@@ -246,7 +248,8 @@ static bool read_link_char(struct body *b)
     return true;
 }
 
-/* The dot of a sentence, and the like. A name may end with some of them, and so may a list of private files. */
+/* Removes trailing punctuation, such as a full stop. The values of `name` and `private` may end with some of these
+ * characters, which are then kept. */
 static void trim_punctuation(struct body *b)
 {
     while (b->len > 0 && !is_word_char(b->out[b->len - 1U]) && b->out[b->len - 1U] != '=') {
@@ -258,7 +261,7 @@ static void trim_punctuation(struct body *b)
     }
 }
 
-/* Behind quotes, brackets, white space. */
+/* Skips quotes, brackets, whitespace and other non-alphanumeric characters. */
 static char *next_word(char *text)
 {
     while (*text != '\0' && !is_word_char(*text)) {
@@ -282,7 +285,7 @@ enum gn_err gn_pasted_link(char *out, size_t *len, size_t cap, const char *schem
     out[gn_plain_bytes((uint8_t *)out, text.len)] = '\0';
     char *begin = next_word(out), *after_scheme = NULL;
     for (char *word = begin; *word != '\0' && !after_scheme; word = next_word(word + strspn(word, letters))) {
-        after_scheme = skip_scheme(word, scheme); /* the first words may be a sentence's */
+        after_scheme = skip_scheme(word, scheme); /* The link may be preceded by other words. */
     }
     struct body b = {.at = after_scheme ? after_scheme : begin, .out = out, .quoted = is_quoted(begin)};
     while (*b.at != '\0' && read_link_char(&b)) {

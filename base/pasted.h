@@ -1,7 +1,4 @@
-/* base/pasted.h - links as people paste them: from a chat, a mail, a page, through a shell.
- *
- * Life: plain calls. Threads: any. Purity: pure.
- */
+/* base/pasted.h - recovers a link that was altered by a chat program, a mail client, a web page or a shell. */
 #ifndef GN_BASE_PASTED_H
 #define GN_BASE_PASTED_H
 
@@ -10,12 +7,17 @@
 #include "base/err.h"
 #include "base/slice.h"
 
-/* Fills out (cap bytes, NUL-terminated) and len with what stands behind `scheme` ("ghost:"), as it was before it went
- * through other programs: without line breaks in it, with '&' for "&amp;", without backslashes, decoded when all of it
- * was encoded again. What cannot belong to it ends it: a blank and a word, a bracket, quotes, the dot of a sentence.
- * The scheme may be in capitals, and have slashes behind it. Parameters are of the form name=value, after '?', '&' or
- * ','; the value of `name` may hold blanks. NOT_FOUND: it has no such scheme; out is filled all the same. LIMIT:
- * text.len + 1 is more than cap; out is "". */
+/* Extracts the part of a link that follows `scheme`, such as "ghost:", and writes it to `out` with a NUL. Sets
+ * `*len` to its length.
+ *
+ * Removes line breaks and backslashes, converts "&amp;" to '&', and decodes a link that was percent-encoded as a
+ * whole. The link ends at the first text that cannot belong to it, such as a following word, a bracket, a quote or a
+ * full stop. The scheme may be in upper case and may be followed by slashes. Parameters have the form key=value and
+ * follow '?', '&' or ','. The value of the `name` parameter may contain spaces.
+ *
+ * Returns GN_E_NOT_FOUND if the text lacks the scheme, but still fills `out`. Returns GN_E_LIMIT and sets `out` to
+ * "" if `cap` is less than text.len + 1.
+ */
 GN_MUST_CHECK enum gn_err gn_pasted_link(char *out, size_t *len, size_t cap, const char *scheme, struct gn_slice text);
 
 #endif

@@ -1,4 +1,4 @@
-/* base/plain.c - first UTF-16 into UTF-8, then what stands for line ends and blanks. */
+/* base/plain.c - converts UTF-16 to UTF-8, and normalizes line endings and spaces. */
 #include "base/plain.h"
 
 #include <stdbool.h>
@@ -6,13 +6,13 @@
 
 #include "base/utf8.h"
 
-/* ---- UTF-16 ---- */
+/* ---- Decoding UTF-16 ---- */
 
 struct utf16 {
     const uint8_t *data;
-    size_t len;  /* bytes */
-    size_t at;   /* behind the mark */
-    size_t high; /* which byte of a unit is the higher one */
+    size_t len;  /* Length of `data` in bytes. */
+    size_t at;   /* Read position, which starts after the byte order mark. */
+    size_t high; /* Offset of the high byte in a code unit: 0 for big-endian, 1 for little-endian. */
 };
 
 static bool is_ascii_unit(const uint8_t *data, size_t high)
@@ -20,7 +20,8 @@ static bool is_ascii_unit(const uint8_t *data, size_t high)
     return data[high] == 0 && data[1U - high] != 0 && data[1U - high] < 0x80;
 }
 
-/* A text has no NUL: beside an ASCII character it is the other half of its unit. */
+/* Returns true if `data` is UTF-16. Without a byte order mark, UTF-16 is recognized by the zero bytes of two leading
+ * ASCII characters. */
 static bool find_utf16(struct utf16 *u, const uint8_t *data, size_t len)
 {
     *u = (struct utf16){.data = data, .len = len};
@@ -54,7 +55,7 @@ static size_t put_utf8(uint8_t *out, uint32_t c)
     return n;
 }
 
-/* Gives the text in *out, at most three bytes for each unit. */
+/* Converts the text to UTF-8 in a new buffer `*out`. Each code unit needs at most three bytes. */
 static enum gn_err decode_utf16(struct utf16 *u, const struct gn_alloc *alloc, uint8_t **out, size_t *out_len)
 {
     uint8_t *text = gn_alloc_zeroed(alloc, u->len / 2U * 3U + 1U, 1);
@@ -63,7 +64,7 @@ static enum gn_err decode_utf16(struct utf16 *u, const struct gn_alloc *alloc, u
 
     while (err == GN_OK && u->at < u->len) {
         uint32_t c = read_code_unit(u);
-        if ((c & 0xfc00U) == 0xd800U) { /* the first half of a pair */
+        if ((c & 0xfc00U) == 0xd800U) { /* A high surrogate must be followed by a low surrogate. */
             uint32_t next = u->at < u->len ? read_code_unit(u) : 0;
             err = (next & 0xfc00U) == 0xdc00U ? GN_OK : GN_E_INVALID;
             c = 0x10000U + ((c & 0x3ffU) << 10U) + (next & 0x3ffU);
@@ -81,9 +82,9 @@ static enum gn_err decode_utf16(struct utf16 *u, const struct gn_alloc *alloc, u
     return GN_OK;
 }
 
-/* ---- Line ends and blanks ---- */
+/* ---- Normalizing line endings and spaces ---- */
 
-/* What stands for a character of two or three bytes: '\n', ' ', 0 for nothing; -1: itself. */
+/* Returns the replacement for a multi-byte character: '\n', ' ', 0 to delete the character, or -1 to keep it. */
 static int plain_character(const uint8_t *c, size_t len)
 {
     if (len == 2 && c[0] == 0xc2U) {
@@ -105,7 +106,8 @@ static int plain_character(const uint8_t *c, size_t len)
     return direction || code == 0x200bU || code == 0x2060U || code == 0xfeffU ? 0 : -1;
 }
 
-/* In place: nothing becomes longer. Characters of text that is not ours to change stay, but for the mark before it. */
+/* Normalizes `text` in place and returns its new length. If `characters` is false, multi-byte characters are kept,
+ * except for a leading byte order mark or other invisible character. */
 static size_t convert(uint8_t *text, size_t len, bool characters)
 {
     size_t to = 0;

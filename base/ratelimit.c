@@ -1,15 +1,15 @@
 /* base/ratelimit.c - token buckets.
  *
- * A bucket counts millionths of a token, so that elapsed microseconds times the rate per second is exact. The limits in
- * the header keep burst * 10^6 within 64 bits.
+ * A bucket counts millionths of a token, so that the elapsed microseconds times the rate per second is exact.
+ * GN_RATELIMIT_MAX keeps burst * 10^6 within 64 bits.
  */
 #include "base/ratelimit.h"
 
 #include "base/check.h"
 
 #define MILLION UINT64_C(1000000)
-#define WAYS 8U         /* a group may stand in so many places */
-#define PLACES_FIRST 1U /* a table that is kept for the worst day mostly holds one */
+#define WAYS 8U         /* Number of slots in a set. A group can occupy any slot of its set. */
+#define PLACES_FIRST 1U /* Initial number of slots. Most tables track only one group. */
 
 void gn_ratelimit_init(struct gn_ratelimit *r, uint64_t rate_per_s, uint64_t burst, gn_time_us now)
 {
@@ -28,7 +28,7 @@ static void refill_tokens(struct gn_ratelimit *r, gn_time_us now)
     if (r->rate == 0 || missing == 0) {
         return;
     }
-    /* Compared before it is multiplied: a long silence would overflow the product. */
+    /* Compare before multiplying, because the product could overflow after a long idle time. */
     r->level += elapsed > missing / r->rate ? missing : elapsed * r->rate;
 }
 
@@ -66,12 +66,12 @@ uint64_t gn_ratelimit_level(struct gn_ratelimit *r, gn_time_us now)
     return r->level / MILLION;
 }
 
-/* ---- The table: sets of eight places; the hash of a group names the set ---- */
+/* ---- The table, a set-associative cache in which the hash of a group selects a set of eight slots ---- */
 
-/* What lacks nothing is free: a full bucket is like a new one. */
+/* One slot of the table. The slot is free if `missing` is 0, because a full bucket is the same as a new bucket. */
 struct gn_ratelimit_place {
     uint64_t group;
-    uint64_t missing; /* millionths of a token */
+    uint64_t missing; /* Amount by which the bucket is below full, in millionths of a token. */
     gn_time_us at_us;
 };
 
@@ -116,8 +116,8 @@ static struct gn_ratelimit_place *places_of_group(const struct gn_ratelimit_tabl
     return t->cap <= WAYS ? t->places : &t->places[(x >> 32U & (t->cap / WAYS - 1U)) * WAYS];
 }
 
-/* The place of the group, or the one that it should take: a free one if there is one, else of the one that has taken
- * least. NULL: there are no places yet. */
+/* Returns the slot of `group`. If the group has none, returns a free slot in its set, or otherwise the slot with the
+ * fullest bucket. Returns NULL if the table has no slots yet. */
 static struct gn_ratelimit_place *find_place(const struct gn_ratelimit_table *t, uint64_t group, gn_time_us now)
 {
     struct gn_ratelimit_place *set = places_of_group(t, group), *least = NULL;
@@ -135,8 +135,8 @@ static struct gn_ratelimit_place *find_place(const struct gn_ratelimit_table *t,
     return least;
 }
 
-/* Twice the places: each set becomes two, so that each bucket finds room. False: that would be too many, or there is no
- * memory. */
+/* Doubles the number of slots. Each set splits in two, so every existing bucket still fits. Returns false if the
+ * table has reached its limit or there is no memory. */
 static bool double_places(struct gn_ratelimit_table *t, gn_time_us now)
 {
     struct gn_ratelimit_table bigger = *t;

@@ -1,7 +1,7 @@
-/* base/ratelimit.h - a token bucket, and a bounded table of buckets by group.
+/* base/ratelimit.h - a token bucket, and a bounded table with one token bucket per group of clients.
  *
- * Life: a bucket is a plain value; a table is caller's memory, gn_ratelimit_table_fini frees its entries.
- * Threads: one owner. Purity: pure; time is an argument, arithmetic is in integers.
+ * The caller passes in the current time. The functions use only integer arithmetic, and are not thread-safe. A
+ * single bucket needs no cleanup.
  */
 #ifndef GN_BASE_RATELIMIT_H
 #define GN_BASE_RATELIMIT_H
@@ -12,57 +12,60 @@
 #include "base/alloc.h"
 #include "base/time.h"
 
-/* Greatest rate and burst; more is taken as this much (2^40 = one terabyte a second). */
+/* Maximum rate and burst. Larger values are clamped to this value, which is about one terabyte per second. */
 #define GN_RATELIMIT_MAX (UINT64_C(1) << 40)
 
 struct gn_ratelimit {
-    uint64_t rate;  /* tokens per second */
-    uint64_t burst; /* tokens in a full bucket */
-    uint64_t level; /* millionths of a token */
+    uint64_t rate;  /* Tokens added per second. */
+    uint64_t burst; /* Capacity of the bucket in tokens. */
+    uint64_t level; /* Available tokens, in millionths of a token. */
     gn_time_us at_us;
 };
 
-/* A full bucket. rate 0: never refills. burst 0: always empty. */
+/* Initializes a full bucket. If `rate_per_s` is 0, the bucket never refills. If `burst` is 0, it is always empty. */
 void gn_ratelimit_init(struct gn_ratelimit *r, uint64_t rate_per_s, uint64_t burst, gn_time_us now);
-/* Takes `tokens` if they are there, else takes nothing and returns false. A `now` before the last one counts as that.
- */
+/* Removes `tokens` from the bucket and returns true. If too few are available, removes nothing and returns false. A
+ * `now` that is earlier than in a previous call is treated as no time having passed. */
 bool gn_ratelimit_take(struct gn_ratelimit *r, uint64_t tokens, gn_time_us now);
-/* When `tokens` will be there if nothing is taken: `now` if they are, GN_TIME_NEVER if they cannot be. */
+/* Returns the earliest time at which `tokens` will be available if none are taken meanwhile. Returns `now` if they
+ * are available already, or GN_TIME_NEVER if they never will be. */
 gn_time_us gn_ratelimit_ready(struct gn_ratelimit *r, uint64_t tokens, gn_time_us now);
-/* Whole tokens that are there. */
+/* Returns the number of tokens that are available, rounded down. */
 uint64_t gn_ratelimit_level(struct gn_ratelimit *r, gn_time_us now);
 
 struct gn_ratelimit_place;
 
-/* Buckets of equal rate and burst, keyed by a number such as gn_addr_group(). A bucket that has become full again is
- * like a new one, so its place is free: the table holds the keys that were used of late. It grows up to its limit; then
- * the one of eight that has taken least makes place, and the busiest are remembered. */
+/* A table of token buckets with a common rate and burst, keyed by a group number such as gn_addr_group(). A bucket
+ * that has refilled completely frees its slot, so the table holds only recently active groups. When the table has
+ * reached its limit, a new group evicts the least used of eight candidate buckets, so the busiest groups stay
+ * limited. */
 struct gn_ratelimit_table {
     const struct gn_alloc *alloc;
     struct gn_ratelimit_place *places;
     uint64_t rate;
     uint64_t burst;
     uint64_t salt;
-    uint32_t cap; /* a power of two */
+    uint32_t cap; /* Number of slots, which is a power of two or 0. */
     uint32_t limit;
 };
 
-/* limit: the greatest number of groups remembered, at least 1, rounded up to a power of two. Allocates nothing yet.
- * Borrows alloc until fini. */
+/* Initializes an empty table that borrows `alloc` and allocates memory on first use. `limit` is the maximum number
+ * of tracked groups. It must be between 1 and 2^30, and is rounded up to a power of two. */
 void gn_ratelimit_table_init(struct gn_ratelimit_table *t, const struct gn_alloc *alloc, uint64_t rate_per_s,
                              uint64_t burst, uint32_t limit);
-/* A secret number, where strangers choose their groups: else they could choose such as push each other out. Before the
- * first gn_ratelimit_table_take. */
+/* Sets a secret salt for hashing group numbers, so that an attacker cannot choose groups that evict each other. Call
+ * this before the first gn_ratelimit_table_take. */
 void gn_ratelimit_table_salt(struct gn_ratelimit_table *t, uint64_t salt);
+/* Frees the table's memory and forgets all buckets. */
 void gn_ratelimit_table_fini(struct gn_ratelimit_table *t);
-/* As gn_ratelimit_take for this group's bucket. Without memory to grow the table is full; false when it has no place at
- * all. */
+/* Works like gn_ratelimit_take on the bucket of `group`. If the table cannot grow, another bucket is evicted. Also
+ * returns false if not even one slot can be allocated. */
 bool gn_ratelimit_table_take(struct gn_ratelimit_table *t, uint64_t group, uint64_t tokens, gn_time_us now);
-/* Whole tokens that are there for this group. */
+/* Returns the number of tokens that are available to `group`, rounded down. */
 uint64_t gn_ratelimit_table_level(const struct gn_ratelimit_table *t, uint64_t group, gn_time_us now);
-/* Gives its memory back if all buckets are full: a table that has grown in a rush begins small again. */
+/* Frees the table's memory if all buckets are full, so that the table shrinks again after a burst of traffic. */
 void gn_ratelimit_table_trim(struct gn_ratelimit_table *t, gn_time_us now);
-/* Groups whose bucket is not full. */
+/* Returns the number of groups whose bucket is not full. */
 uint32_t gn_ratelimit_table_len(const struct gn_ratelimit_table *t, gn_time_us now);
 
 #endif

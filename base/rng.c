@@ -1,4 +1,4 @@
-/* base/rng.c - the keystream of ChaCha20 as random numbers. */
+/* base/rng.c - generates random numbers from the ChaCha20 keystream. */
 #include "base/rng.h"
 
 #include <sodium.h>
@@ -24,8 +24,9 @@ void gn_rng_init_test(struct gn_rng *r, uint64_t seed, uint64_t stream)
     gn_rng_init(r, bytes);
 }
 
-/* Writes `blocks` whole blocks of keystream. libsodium counts blocks with 64 bits here and has a nonce of 8 bytes; with
- * a zero nonce this is the stream of RFC 8439 as far as its 32-bit counter goes, and then simply goes on. */
+/* Writes `blocks` 64-byte blocks of keystream. This libsodium variant has a 64-bit counter and an 8-byte nonce. With
+ * a zero nonce, its output equals the RFC 8439 stream, and continues after that stream's 32-bit counter would
+ * overflow. */
 static void write_keystream(struct gn_rng *r, uint8_t *out, size_t blocks)
 {
     static const uint8_t nonce[crypto_stream_chacha20_NONCEBYTES] = {0};
@@ -63,7 +64,7 @@ void gn_rng_bytes(struct gn_rng *r, void *out, size_t len)
     }
 }
 
-/* Little endian on every machine, so that a seed means the same everywhere. */
+/* The bytes are always read as little-endian, so that a seed gives the same numbers on every machine. */
 uint32_t gn_rng_u32(struct gn_rng *r)
 {
     uint8_t b[4];
@@ -81,7 +82,7 @@ uint64_t gn_rng_u64(struct gn_rng *r)
 
 uint64_t gn_rng_below(struct gn_rng *r, uint64_t bound)
 {
-    uint64_t first; /* numbers below 2^64 mod bound would make the small results likelier */
+    uint64_t first; /* Values below 2^64 mod `bound` are rejected, because they would bias the result. */
     uint64_t v;
 
     GN_CHECK(bound > 0);

@@ -1,7 +1,7 @@
-/* base/rng.h - repeatable random numbers: ChaCha20 under a 32-byte seed (RFC 8439 keystream).
+/* base/rng.h - a deterministic random number generator that uses the ChaCha20 keystream (RFC 8439).
  *
- * Life: caller's memory; gn_rng_wipe at the end. Threads: one owner. Purity: pure.
- * With a secret seed the stream is cryptographically strong; with a known seed it is a reproducible test.
+ * With a secret seed, the output is cryptographically strong. With a known seed, the output is reproducible on every
+ * machine. A generator is not thread-safe. Call gn_rng_wipe when it is no longer needed.
  */
 #ifndef GN_BASE_RNG_H
 #define GN_BASE_RNG_H
@@ -11,21 +11,27 @@
 
 struct gn_rng {
     uint8_t seed[32];
-    uint64_t block; /* next keystream block */
+    uint64_t block; /* Number of the next keystream block. */
     uint8_t buf[64];
-    unsigned used; /* bytes of buf given out; 64 = empty */
+    unsigned used; /* Number of bytes of `buf` that have been used. 64 means that `buf` is exhausted. */
 };
 
+/* Initializes `r` with a copy of the 32-byte `seed`. */
 void gn_rng_init(struct gn_rng *r, const uint8_t seed[32]);
-/* A numbered stream of its own, from a small seed: for tests and simulations. */
+/* Initializes `r` from a numeric seed, for tests and simulations. Each `stream` number gives an independent
+ * sequence. */
 void gn_rng_init_test(struct gn_rng *r, uint64_t seed, uint64_t stream);
+/* Fills `out` with `len` random bytes. */
 void gn_rng_bytes(struct gn_rng *r, void *out, size_t len);
+/* Returns a uniformly distributed 32-bit number. */
 uint32_t gn_rng_u32(struct gn_rng *r);
+/* Returns a uniformly distributed 64-bit number. */
 uint64_t gn_rng_u64(struct gn_rng *r);
-/* Uniform in [0, bound), without modulo bias; bound > 0. */
+/* Returns a uniformly distributed number from 0 to `bound` - 1, without modulo bias. `bound` must not be 0. */
 uint64_t gn_rng_below(struct gn_rng *r, uint64_t bound);
-/* value +- percent, uniform; percent <= 100. */
+/* Returns a uniformly distributed number within `percent` percent of `value`. `percent` must not exceed 100. */
 uint64_t gn_rng_jitter(struct gn_rng *r, uint64_t value, unsigned percent);
+/* Erases the seed and the buffered output. `r` must be initialized again before further use. */
 void gn_rng_wipe(struct gn_rng *r);
 
 #endif

@@ -1,4 +1,4 @@
-/* base/set_sum.c - 256-bit sums of hashes. */
+/* base/set_sum.c - adds and subtracts hashes as 256-bit numbers. */
 #include "base/set_sum.h"
 
 #include "base/slice.h"
@@ -35,7 +35,7 @@ void gn_set_sum_take(struct gn_set_sum *s, const struct gn_id *hash)
     load_hash_words(less, hash);
     for (unsigned i = 0; i < 4; i++)
         less[i] = ~less[i];
-    add_words(s->words, less); /* minus x is the complement of x, plus one */
+    add_words(s->words, less); /* Subtract by adding the two's complement, which is the inverted value plus one. */
     add_words(s->words, one);
     s->count--;
 }

@@ -1,10 +1,11 @@
-/* base/set_sum.h - the sum of a set's hashes: equal sets have equal sums, and one element is added or taken in no time.
+/* base/set_sum.h - an order-independent fingerprint of a set, computed as the sum of its elements' hashes.
  *
- * Life: plain values, zeroed to begin with. Threads: any. Purity: pure.
+ * Equal sets have equal sums, and adding or removing an element takes constant time. A zeroed struct is the sum of
+ * the empty set. Sums are computed modulo 2^256 (Meyer, "Range-Based Set Reconciliation", 2023).
  *
- * Sums are numbers modulo 2^256 (Meyer, "Range-Based Set Reconciliation", 2023). An attacker that can choose tens of
- * thousands of elements can find two sets of equal sum with some 2^31 steps (Wagner's generalised birthday): a sum
- * finds honest differences, it proves nothing against one that may write to the set.
+ * An attacker who can choose tens of thousands of elements can find two sets with the same sum in about 2^31 steps
+ * (Wagner's generalized birthday attack). A sum therefore detects accidental differences, but does not protect
+ * against a party that can write to the set.
  */
 #ifndef GN_BASE_SET_SUM_H
 #define GN_BASE_SET_SUM_H
@@ -18,16 +19,16 @@
 
 struct gn_set_sum {
     uint64_t count;
-    uint64_t words[4]; /* the lowest first */
+    uint64_t words[4]; /* The 256-bit sum, least significant word first. */
 };
 
-/* One element more, or less. */
+/* These two functions add an element to the sum and remove an element from it. */
 void gn_set_sum_add(struct gn_set_sum *s, const struct gn_id *hash);
 void gn_set_sum_take(struct gn_set_sum *s, const struct gn_id *hash);
-/* The sum of two sets without common elements. */
+/* Adds `other` to `s`. The two sets must have no common element. */
 void gn_set_sum_join(struct gn_set_sum *s, const struct gn_set_sum *other);
 bool gn_set_sum_eq(const struct gn_set_sum *a, const struct gn_set_sum *b);
-/* count, then the words from the highest, big endian. */
+/* Encodes the count and then the 256-bit sum, both big-endian. */
 void gn_set_sum_write(uint8_t out[GN_SET_SUM_BYTES], const struct gn_set_sum *s);
 void gn_set_sum_read(struct gn_set_sum *out, const uint8_t in[GN_SET_SUM_BYTES]);
 

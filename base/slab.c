@@ -1,4 +1,4 @@
-/* base/slab.c - chunks of objects, each behind an 8-byte header that knows its handle. */
+/* base/slab.c - allocates objects in chunks. Each object is preceded by an 8-byte header that holds its handle. */
 #include "base/slab.h"
 
 #include <string.h>
@@ -10,18 +10,18 @@
 #define LIVE UINT32_MAX
 
 struct header {
-    uint32_t handle; /* of the living object, or of the next one to live here */
-    uint32_t next;   /* LIVE, or place + 1 of the next free one (0: the last) */
+    uint32_t handle; /* Handle of the live object, or the handle that the slot's next object will get. */
+    uint32_t next; /* LIVE if the slot is in use. Otherwise the next free slot + 1, or 0 at the end of the free list. */
 };
 
-/* The first chunk is behind it. */
+/* The counters of a slab. The first chunk of objects follows this struct in the same allocation. */
 struct gn_slab_objects {
-    uint8_t **chunks; /* the others; a slab that is small most of the time needs no list of them */
+    uint8_t **chunks; /* All chunks except the first, so that a small slab needs no chunk array. */
     uint32_t chunks_len;
     uint32_t chunks_cap;
-    uint32_t used; /* places ever taken */
+    uint32_t used; /* Number of slots that have ever been used. */
     uint32_t len;
-    uint32_t free_first; /* place + 1, oldest release */
+    uint32_t free_first; /* Number + 1 of the slot that has been free for longest, or 0. */
     uint32_t free_last;
 };
 
@@ -94,7 +94,7 @@ static enum gn_err add_chunk(struct gn_slab *s)
     return GN_OK;
 }
 
-/* A place for one more that was never used. */
+/* Ensures that memory is allocated for the first slot that has never been used. */
 static enum gn_err make_room_for_object(struct gn_slab *s)
 {
     if (!s->objects) {
@@ -144,7 +144,7 @@ enum gn_err gn_slab_take(struct gn_slab *s, uint32_t *handle, void **object)
 
 static struct header *live_header(const struct gn_slab *s, uint32_t handle)
 {
-    uint32_t place = (handle & PLACE_MASK) - 1U; /* handle 0 gives a place beyond every limit */
+    uint32_t place = (handle & PLACE_MASK) - 1U; /* For handle 0 this wraps around to an invalid slot. */
     struct header *h;
 
     if (!s->objects || place >= s->objects->used) {
@@ -178,7 +178,7 @@ enum gn_err gn_slab_release(struct gn_slab *s, uint32_t handle)
     if (!h) {
         return GN_E_INVALID;
     }
-    h->handle += UINT32_C(1) << PLACE_BITS; /* the generation wraps within its 8 bits */
+    h->handle += UINT32_C(1) << PLACE_BITS; /* Increment the generation, which wraps around after 255. */
     uint8_t span = (uint8_t)((h->handle >> PLACE_BITS) - s->age);
     s->span = span > s->span ? span : s->span;
     h->next = 0;

@@ -1,11 +1,8 @@
-/* base/slab.h - objects of one size, addressed by 32-bit handles instead of pointers.
+/* base/slab.h - a pool of equally sized objects that are addressed by 32-bit handles.
  *
- * Life: caller's memory for the slab; gn_slab_fini frees all chunks. An empty slab has allocated nothing.
- * Threads: one owner. Purity: pure.
- *
- * A handle is 24 bits of place and 8 bits of generation; 0 is no object. A handle of a released object is refused until
- * its place has been reused 256 times; places are reused in the order of their release, to make that late.
- * Objects never move: a pointer is valid until the release of its object.
+ * A handle consists of a 24-bit slot number and an 8-bit generation, and is never 0. The handle of a released object
+ * stays invalid until its slot has been reused 256 times. Slots are reused in FIFO order to delay that. Objects
+ * never move, so a pointer is valid until its object is released. A new slab has allocated no memory.
  */
 #ifndef GN_BASE_SLAB_H
 #define GN_BASE_SLAB_H
@@ -20,39 +17,40 @@
 
 struct gn_slab_objects;
 
-/* A slab that is empty most of the time takes 32 bytes then: what it counts stands before its objects. */
+/* The counters are stored with the objects, so that an empty slab needs only these 32 bytes. */
 struct gn_slab {
     const struct gn_alloc *alloc;
-    struct gn_slab_objects *objects; /* owned; NULL: there are none, and no places that were used */
-    uint32_t object_len;             /* with its header, rounded to 8 */
+    struct gn_slab_objects *objects; /* The counters and the first chunk of objects, or NULL if nothing is allocated. */
+    uint32_t object_len;             /* Size of an object including its header, rounded up to a multiple of 8. */
     uint32_t chunk_objects;
     uint32_t limit;
-    uint8_t age;  /* generation of places that are new */
-    uint8_t span; /* generations that were used since, beyond it */
+    uint8_t age;  /* Generation with which a new slot starts. */
+    uint8_t span; /* How far the highest generation in use is above `age`. */
 };
 
-/* Objects are aligned to 8. chunk_objects: how many are allocated together, at least 1.
- * limit: the greatest number of objects, 1..GN_SLAB_LIMIT_MAX; 0 = GN_SLAB_LIMIT_MAX. Borrows alloc until gn_slab_fini.
- */
+/* Initializes an empty slab that borrows `alloc`. Objects are aligned to 8 bytes, and are allocated in chunks of
+ * `chunk_objects`, which must be at least 1. `limit` is the maximum number of objects, and 0 selects
+ * GN_SLAB_LIMIT_MAX. */
 void gn_slab_init(struct gn_slab *s, const struct gn_alloc *alloc, size_t object_len, uint32_t chunk_objects,
                   uint32_t limit);
-/* Frees all objects at once. The slab is as after gn_slab_init, so old handles may be given out again. */
+/* Frees all objects. The slab can be used again, but may then issue the same handles as before. */
 void gn_slab_fini(struct gn_slab *s);
-/* Gives a zeroed object in *object (may be NULL) and its handle. FULL: limit reached. NO_MEMORY. After an error the
- * slab is unchanged and the outputs are 0 and NULL. */
+/* Allocates a zeroed object, and returns it in `*handle` and `*object`. `object` may be NULL. Returns GN_E_FULL if
+ * the slab has reached its limit, or GN_E_NO_MEMORY. After an error, `*handle` is 0 and `*object` is NULL. */
 GN_MUST_CHECK enum gn_err gn_slab_take(struct gn_slab *s, uint32_t *handle, void **object);
-/* The object; NULL for 0, for a handle whose object was released, and for any other number. */
+/* Returns the object for `handle`, or NULL if the handle is 0, stale or otherwise invalid. */
 void *gn_slab_get(const struct gn_slab *s, uint32_t handle);
-/* The handle of a live object of this slab. */
+/* Returns the handle of `object`, which must be a live object in a slab. */
 uint32_t gn_slab_handle(const void *object);
-/* Ends the object. INVALID: the handle has no object (nothing happens). */
+/* Releases the object for `handle`. Returns GN_E_INVALID and does nothing if the handle is not valid. */
 enum gn_err gn_slab_release(struct gn_slab *s, uint32_t handle);
-/* Gives all memory back if no object lives; else nothing happens. For slabs that are empty most of the time. Handles of
- * objects that were there are still refused, until at least 256 others have been taken. */
+/* Frees the slab's memory if it has no live object. Unlike with gn_slab_fini, old handles stay invalid until at
+ * least 256 more objects have been allocated. */
 void gn_slab_trim(struct gn_slab *s);
 uint32_t gn_slab_len(const struct gn_slab *s);
-/* Goes through the live objects by place: start with *cursor 0; returns 0 at the end. Objects may be released during
- * the walk; one that is taken during the walk may or may not be visited. */
+/* Returns the handle of the next live object in slot order, or 0 at the end. Set `*cursor` to 0 before the first
+ * call. Objects may be released during the iteration. An object that is allocated during the iteration may or may
+ * not be visited. */
 uint32_t gn_slab_next(const struct gn_slab *s, uint32_t *cursor);
 
 #endif

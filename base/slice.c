@@ -1,4 +1,4 @@
-/* base/slice.c - bounded readers and writers. */
+/* base/slice.c - bounds-checked readers and writers. */
 #include "base/slice.h"
 
 #include <string.h>
@@ -21,7 +21,7 @@ void gn_writer_init(struct gn_writer *w, uint8_t *data, size_t cap)
     *w = (struct gn_writer){.data = data, .cap = cap};
 }
 
-/* Room for len more bytes; NULL after an overflow. */
+/* Reserves the next `len` bytes of the buffer and returns their address. Returns NULL after an overflow. */
 static uint8_t *claim_bytes(struct gn_writer *w, size_t len)
 {
     uint8_t *p;
@@ -103,7 +103,7 @@ void gn_reader_init(struct gn_reader *r, struct gn_slice s)
     *r = (struct gn_reader){.data = s.data, .len = s.len};
 }
 
-/* The next len bytes; NULL after a short read. */
+/* Consumes the next `len` bytes and returns their address. Returns NULL after a read past the end. */
 static const uint8_t *advance_reader(struct gn_reader *r, size_t len)
 {
     const uint8_t *p;

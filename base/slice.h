@@ -1,6 +1,6 @@
-/* base/slice.h - borrowed bytes, and bounded readers and writers over them.
+/* base/slice.h - byte slices, and bounds-checked readers and writers for binary formats.
  *
- * Life: plain values, nothing to free. Threads: none shared. Purity: pure.
+ * None of these types owns memory, so none needs cleanup. All integers are encoded in big-endian order.
  */
 #ifndef GN_BASE_SLICE_H
 #define GN_BASE_SLICE_H
@@ -9,57 +9,69 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Borrowed bytes. data may be NULL only when len is 0. */
+/* A view of bytes that are owned elsewhere. `data` may be NULL only if `len` is 0. */
 struct gn_slice {
     const uint8_t *data;
     size_t len;
 };
 
+/* Returns a slice that points to `len` bytes at `data`. The bytes are not copied. */
 static inline struct gn_slice gn_slice_of(const void *data, size_t len)
 {
-    struct gn_slice s; /* C++ knows no compound literals */
+    struct gn_slice s; /* A compound literal would not compile as C++. */
     s.data = (const uint8_t *)data;
     s.len = len;
     return s;
 }
-/* The bytes of a C string without its NUL. Borrows s. */
+/* Returns a slice that points to the characters of the string `s`, excluding the NUL. */
 struct gn_slice gn_slice_str(const char *s);
+/* Returns true if the two slices have the same length and contents. */
 bool gn_slice_eq(struct gn_slice a, struct gn_slice b);
 
-/* Writes into a fixed buffer. After an overflow every write is a no-op and `overflow` stays set:
- * check once at the end. */
+/* Writes into a fixed buffer. A write that does not fit sets `overflow`, and all later writes do nothing. It is
+ * therefore enough to check `overflow` once at the end. */
 struct gn_writer {
     uint8_t *data;
     size_t cap;
     size_t len;
     bool overflow;
 };
+/* Initializes a writer that fills the caller's buffer `data`, which has `cap` bytes. */
 void gn_writer_init(struct gn_writer *w, uint8_t *data, size_t cap);
+/* These four functions append an unsigned integer of 8, 16, 32 or 64 bits. */
 void gn_writer_u8(struct gn_writer *w, uint8_t v);
-void gn_writer_u16(struct gn_writer *w, uint16_t v); /* big endian, like all of ours */
+void gn_writer_u16(struct gn_writer *w, uint16_t v);
 void gn_writer_u32(struct gn_writer *w, uint32_t v);
 void gn_writer_u64(struct gn_writer *w, uint64_t v);
+/* Appends a copy of `len` bytes from `data`. */
 void gn_writer_bytes(struct gn_writer *w, const void *data, size_t len);
+/* Appends `len` zero bytes. */
 void gn_writer_zeros(struct gn_writer *w, size_t len);
 
-/* Reads from borrowed bytes. After a short read every read gives zeros and `failed` stays set. */
+/* Reads from a borrowed buffer. A read past the end sets `failed`, and that read and all later reads return zeros.
+ * It is therefore enough to check `failed` once at the end. */
 struct gn_reader {
     const uint8_t *data;
     size_t len;
     size_t at;
     bool failed;
 };
+/* Initializes a reader that borrows the bytes of `s`. */
 void gn_reader_init(struct gn_reader *r, struct gn_slice s);
+/* These four functions consume and return an unsigned integer of 8, 16, 32 or 64 bits. */
 uint8_t gn_reader_u8(struct gn_reader *r);
 uint16_t gn_reader_u16(struct gn_reader *r);
 uint32_t gn_reader_u32(struct gn_reader *r);
 uint64_t gn_reader_u64(struct gn_reader *r);
-/* Borrows `len` bytes of the input; an empty slice when it is too short. */
+/* Consumes `len` bytes and returns a slice that points into the input. Returns an empty slice if too few bytes
+ * remain. */
 struct gn_slice gn_reader_take(struct gn_reader *r, size_t len);
-void gn_reader_copy(struct gn_reader *r, void *out, size_t len); /* zeros when too short */
+/* Copies the next `len` bytes to `out`. Fills `out` with zeros if too few bytes remain. */
+void gn_reader_copy(struct gn_reader *r, void *out, size_t len);
+/* Returns the number of unread bytes, or 0 if a read has failed. */
 size_t gn_reader_left(const struct gn_reader *r);
 
-/* Big endian. In the header, because one instruction is shorter than a call. */
+/* These functions load and store big-endian integers at `p`, which need not be aligned. They do not check bounds. */
 static inline uint16_t gn_load_u16(const uint8_t *p)
 {
     return (uint16_t)((unsigned)p[0] << 8 | p[1]);

@@ -1,11 +1,12 @@
-/* base/stamp.c - the civil calendar (proleptic Gregorian) from a count of days. */
+/* base/stamp.c - converts Unix time to dates in the Gregorian calendar, and formats timestamps. */
 #include "base/stamp.h"
 
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
 
-#define LAST_SECOND UINT64_C(253402300799) /* 9999-12-31T23:59:59Z */
+/* Unix time of 9999-12-31T23:59:59Z, the latest time that can be formatted. */
+#define LAST_SECOND UINT64_C(253402300799)
 
 struct date {
     unsigned year;
@@ -23,7 +24,7 @@ static struct date date_of(uint64_t days)
     static const uint8_t month_days[12] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
     struct date d = {.year = 1970, .month = 1};
 
-    /* 400 years have 146,097 days; what is left takes at most 400 short steps. */
+    /* The calendar repeats every 400 years (146,097 days), so the loop below runs at most 400 times. */
     d.year += (unsigned)(days / 146097U) * 400U;
     days %= 146097U;
     while (days >= (is_leap(d.year) ? 366U : 365U)) {
@@ -43,7 +44,7 @@ static struct date date_of(uint64_t days)
     return d;
 }
 
-/* Without the "Z" (and the fraction); returns the length. */
+/* Writes the date and time without the fraction and the final "Z". Returns the length. */
 static size_t print_seconds(char out[GN_STAMP_MAX], uint64_t wall)
 {
     struct date d = date_of(wall / 86400U);

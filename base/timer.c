@@ -1,4 +1,4 @@
-/* base/timer.c - a heap of timers ordered by (due time, number of the setting). */
+/* base/timer.c - a heap of timers, ordered by due time and then by the order in which they were set. */
 #include "base/timer.h"
 
 #include "base/check.h"

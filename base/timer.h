@@ -1,12 +1,11 @@
-/* base/timer.h - timers in a stable order, without callbacks: the owner takes the due ones and dispatches by kind.
- *
- * Life: queue and timers are caller's memory; cancel a timer before its memory ends. A zeroed timer is a valid, unset
- * one. Threads: one owner. Purity: pure; time is an argument.
+/* base/timer.h - a timer queue without callbacks. The owner pops the due timers and dispatches on their `kind`:
  *
  *     while ((t = gn_timer_pop(&queue, now))) {
  *         switch (t->kind) { ... GN_CONTAINER_OF(t, struct lookup, timer) ... }
  *     }
- * A timer that is set again while it is handled needs a time after `now`, or this loop does not end.
+ *
+ * If a timer is set again inside this loop, its new time must be later than `now`, or the loop never ends. A zeroed
+ * timer is valid and not set. A timer must be cancelled before its memory is freed.
  */
 #ifndef GN_BASE_TIMER_H
 #define GN_BASE_TIMER_H
@@ -20,8 +19,8 @@
 struct gn_timer {
     struct gn_heap_node node;
     gn_time_us due_us;
-    uint64_t seq;  /* number of the setting, breaks ties; 0 = not set */
-    uint32_t kind; /* the owner's */
+    uint64_t seq;  /* Sequence number that orders timers with equal due times, or 0 if the timer is not set. */
+    uint32_t kind; /* A value with which the owner identifies the timer's purpose. */
 };
 
 struct gn_timers {
@@ -30,20 +29,22 @@ struct gn_timers {
 };
 
 void gn_timer_queue_init(struct gn_timers *q);
-/* Makes t an unset timer of this kind; t must not be set. */
+/* Initializes `t` as an inactive timer of the given kind. `t` must not currently be set. */
 void gn_timer_init(struct gn_timer *t, uint32_t kind);
 bool gn_timer_is_set(const struct gn_timer *t);
-/* Sets or moves t. Of equal due times the one set first comes first. GN_TIME_NEVER cancels. Borrows t until popped. */
+/* Sets or reschedules `t`, which the queue borrows until it is popped or cancelled. Timers with equal due times fire
+ * in the order in which they were set. A time of GN_TIME_NEVER cancels the timer. */
 void gn_timer_set(struct gn_timers *q, struct gn_timer *t, gn_time_us due_us);
-/* Nothing happens when t is not set. */
+/* Cancels `t`. Does nothing if `t` is not set. */
 void gn_timer_cancel(struct gn_timers *q, struct gn_timer *t);
-/* When the first timer is due; GN_TIME_NEVER when none is set. */
+/* Returns the due time of the earliest timer, or GN_TIME_NEVER if no timer is set. */
 gn_time_us gn_timer_next(const struct gn_timers *q);
-/* The first timer; NULL when none is set. */
+/* Returns the earliest timer without removing it, or NULL if no timer is set. */
 const struct gn_timer *gn_timer_first(const struct gn_timers *q);
-/* Takes out and returns the first timer with due_us <= now; NULL when there is none. The timer is unset afterwards. */
+/* Removes and returns the earliest timer that is due at `now`, or returns NULL if none is due. The returned timer is
+ * no longer set. */
 struct gn_timer *gn_timer_pop(struct gn_timers *q, gn_time_us now);
-/* Number of timers that are set. */
+/* Returns the number of timers that are set. */
 size_t gn_timer_count(const struct gn_timers *q);
 
 #endif

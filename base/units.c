@@ -1,4 +1,4 @@
-/* base/units.c - durations and sizes. */
+/* base/units.c - parses and formats durations and sizes. */
 #include "base/units.h"
 
 #include <inttypes.h>
@@ -13,7 +13,7 @@ struct unit {
     uint64_t size;
 };
 
-/* As they are written, each from the largest to the smallest. */
+/* Units for output. Each table is sorted from largest to smallest. */
 static const struct unit durations[] = {
     {"d", UINT64_C(86400000000)}, {"h", UINT64_C(3600000000)}, {"m", 60000000}, {"s", 1000000}, {"ms", 1000}, {"us", 1},
 };
@@ -25,9 +25,9 @@ static const struct unit binary_sizes[] = {
     {"B", 1},
 };
 
-/* ---- Reading ---- */
+/* ---- Parsing ---- */
 
-/* Names between blanks, which mean the same in any case of their letters. */
+/* Units for input. Each string is a space-separated list of case-insensitive synonyms. */
 static const struct unit duration_words[] = {
     {"w week weeks", UINT64_C(604800000000)},
     {"d day days", UINT64_C(86400000000)},
@@ -35,9 +35,10 @@ static const struct unit duration_words[] = {
     {"m min mins minute minutes", 60000000},
     {"s sec secs second seconds", 1000000},
     {"ms msec millisecond milliseconds", 1000},
-    {"us usec microsecond microseconds \xc2\xb5s \xce\xbcs", 1}, /* the sign micro, and the Greek letter */
+    /* The escapes are the micro sign and the Greek letter mu. */
+    {"us usec microsecond microseconds \xc2\xb5s \xce\xbcs", 1},
 };
-/* One letter is a power of 1024, as with most tools that count memory and disks. */
+/* A single-letter unit is a power of 1024, as in most tools that report memory and disk sizes. */
 static const struct unit size_words[] = {
     {"t ti tib", UINT64_C(1) << 40},
     {"g gi gib", UINT64_C(1) << 30},
@@ -50,7 +51,8 @@ static const struct unit size_words[] = {
     {"b byte bytes", 1},
 };
 
-#define PLACES_MAX 6U /* digits after the point: with them the largest unit still fits 64 bits */
+/* Maximum number of decimal places. With more, the fraction times the largest unit could overflow 64 bits. */
+#define PLACES_MAX 6U
 
 struct text {
     const char *at, *end;
@@ -67,9 +69,10 @@ static void skip_whitespace(struct text *t)
         size_t left = (size_t)(t->end - t->at);
         if (*t->at == ' ' || *t->at == '\t' || *t->at == '\r' || *t->at == '\n') {
             t->at++;
-        } else if (left >= 2 && memcmp(t->at, "\xc2\xa0", 2) == 0) { /* no-break, from a web page */
+        } else if (left >= 2 && memcmp(t->at, "\xc2\xa0", 2) == 0) {
+            /* U+00A0, a no-break space, as pasted from web pages. */
             t->at += 2;
-        } else if (left >= 3 && memcmp(t->at, "\xe2\x80\xaf", 3) == 0) { /* its narrow one */
+        } else if (left >= 3 && memcmp(t->at, "\xe2\x80\xaf", 3) == 0) { /* U+202F, a narrow no-break space. */
             t->at += 3;
         } else {
             return;
@@ -77,7 +80,8 @@ static void skip_whitespace(struct text *t)
     }
 }
 
-/* "Mb" is megabits to many, and a duration in "M" may be months. */
+/* Returns true for units that are rejected as ambiguous: "Mb" could mean megabits, and a duration in "M" could mean
+ * months. */
 static bool is_ambiguous(struct text word, bool duration)
 {
     size_t len = (size_t)(word.end - word.at);
@@ -104,7 +108,7 @@ static bool has_name(const char *names, struct text word)
     return false;
 }
 
-/* 0: no such unit. */
+/* Returns the size of the unit called `word`, or 0 if there is no such unit. */
 static uint64_t find_unit(const struct unit *units, size_t units_len, struct text word)
 {
     for (size_t i = 0; word.end > word.at && i < units_len; i++) {
@@ -115,7 +119,7 @@ static uint64_t find_unit(const struct unit *units, size_t units_len, struct tex
     return 0;
 }
 
-/* Letters, and the sign or Greek letter of a microsecond. */
+/* Consumes and returns a unit name, which consists of ASCII letters, the micro sign or the Greek letter mu. */
 static struct text read_unit_word(struct text *t)
 {
     struct text word = {t->at, t->at};
@@ -132,12 +136,12 @@ static struct text read_unit_word(struct text *t)
     return word;
 }
 
-/* A number and its unit: whole * unit + part * unit / scale. */
+/* A parsed number with its unit. Its value is (whole + part / scale) * unit. */
 struct amount {
     uint64_t whole, part, scale;
-    uint64_t unit; /* 0: none, or unknown */
-    bool overflow; /* whole did not fit */
-    bool bare;     /* there was no unit */
+    uint64_t unit; /* Size of the unit, or 0 if the unit is missing or unknown. */
+    bool overflow; /* True if `whole` overflowed. */
+    bool bare;     /* True if the number had no unit. */
 };
 
 static bool is_digit(const struct text *t)
@@ -181,7 +185,8 @@ static bool read_amount(struct amount *a, struct text *t, const struct unit *uni
     skip_whitespace(t);
     a->bare = word.end == word.at;
     a->unit = is_ambiguous(word, units == duration_words) ? 0 : find_unit(units, units_len, word);
-    return a->bare || a->unit > 1 || (a->unit == 1 && a->scale == 1); /* half a byte is a mistake */
+    /* A fraction of the smallest unit, such as half a byte, is invalid. */
+    return a->bare || a->unit > 1 || (a->unit == 1 && a->scale == 1);
 }
 
 static enum gn_err add_amount(uint64_t *sum, const struct amount *a, uint64_t most)
@@ -208,9 +213,9 @@ enum gn_err gn_units_parse_duration(gn_time_us *out, const char *text, size_t le
             return GN_E_INVALID;
         }
         if (a.bare && last == UINT64_MAX && t.at == t.end && !a.overflow && a.whole == 0 && a.scale == 1) {
-            a.unit = 1; /* nothing is nothing in any unit */
+            a.unit = 1; /* A plain "0" needs no unit. */
         }
-        if (a.unit == 0 || a.unit >= last) { /* the larger comes first, each once */
+        if (a.unit == 0 || a.unit >= last) { /* Units must appear from largest to smallest, without repeats. */
             return GN_E_INVALID;
         }
         last = a.unit;
@@ -240,7 +245,7 @@ enum gn_err gn_units_parse_size(uint64_t *out, const char *text, size_t len)
     return err;
 }
 
-/* ---- Writing ---- */
+/* ---- Formatting ---- */
 
 void gn_units_print_duration(char out[GN_UNITS_TEXT_MAX], gn_time_us d)
 {
@@ -251,7 +256,7 @@ void gn_units_print_duration(char out[GN_UNITS_TEXT_MAX], gn_time_us d)
         return;
     }
     while (d % durations[i].size != 0) {
-        i++; /* ends at 1 us */
+        i++; /* The loop ends at the latest with microseconds, which divide every value. */
     }
     (void)snprintf(out, GN_UNITS_TEXT_MAX, "%" PRIu64 "%s", d / durations[i].size, durations[i].name);
 }
@@ -261,12 +266,12 @@ void gn_units_print_size(char out[GN_UNITS_TEXT_MAX], uint64_t bytes)
     size_t i = 0;
 
     while (bytes == 0 ? i + 1U < GN_ARRAY_LEN(binary_sizes) : bytes % binary_sizes[i].size != 0) {
-        i++; /* ends at 1 B */
+        i++; /* The loop ends at the latest with bytes, which divide every value. */
     }
     (void)snprintf(out, GN_UNITS_TEXT_MAX, "%" PRIu64 "%s", bytes / binary_sizes[i].size, binary_sizes[i].name);
 }
 
-/* "1.5 s": one digit after the point below 10, none from there on. */
+/* Formats `value` in `unit`, with one decimal place below 10 ("1.5 s") and none from 10 upwards. */
 static void show_in_unit(char out[GN_UNITS_TEXT_MAX], uint64_t value, const struct unit *unit)
 {
     uint64_t whole = value / unit->size;

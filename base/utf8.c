@@ -1,4 +1,4 @@
-/* base/utf8.c - the table of well-formed sequences, RFC 3629 section 4. */
+/* base/utf8.c - validates UTF-8 with the rules for well-formed sequences in RFC 3629, section 4. */
 #include "base/utf8.h"
 
 #include <string.h>
@@ -8,7 +8,8 @@ static bool is_tail(uint8_t b)
     return (b & 0xc0) == 0x80;
 }
 
-/* Length of the character that begins with this byte, 0 if none does; from 2 on s has what may come second. */
+/* Returns the length of a character that starts with the byte `first`, or 0 if no character does. For a multi-byte
+ * character, sets `*s` to the allowed range of the second byte. */
 static size_t begin_char(struct gn_utf8_state *s, uint8_t first)
 {
     size_t n;
@@ -22,13 +23,13 @@ static size_t begin_char(struct gn_utf8_state *s, uint8_t first)
     n = first < 0xe0 ? 2U : first < 0xf0 ? 3U : 4U;
     *s = (struct gn_utf8_state){.left = (uint8_t)(n - 1), .low = 0x80, .high = 0xbf};
     if (first == 0xe0) {
-        s->low = 0xa0; /* below: overlong */
+        s->low = 0xa0; /* A lower second byte would be an overlong encoding. */
     } else if (first == 0xed) {
-        s->high = 0x9f; /* above: surrogates */
+        s->high = 0x9f; /* A higher second byte would encode a surrogate. */
     } else if (first == 0xf0) {
-        s->low = 0x90; /* below: overlong */
+        s->low = 0x90; /* A lower second byte would be an overlong encoding. */
     } else if (first == 0xf4) {
-        s->high = 0x8f; /* above: beyond U+10FFFF */
+        s->high = 0x8f; /* A higher second byte would exceed U+10FFFF. */
     }
     return n;
 }
@@ -83,7 +84,7 @@ size_t gn_utf8_cut(const uint8_t *data, size_t len, size_t max)
     return max;
 }
 
-/* Eight bytes of ASCII at once: most text is. */
+/* Skips ASCII text eight bytes at a time, and returns the number of bytes skipped. */
 static size_t skip_ascii(const uint8_t *data, size_t len)
 {
     size_t at = 0;

@@ -1,7 +1,4 @@
-/* base/utf8.h - validation of UTF-8 (RFC 3629): no surrogates, no overlong forms, nothing above U+10FFFF.
- *
- * Life: plain calls. Threads: any. Purity: pure.
- */
+/* base/utf8.h - validates UTF-8 (RFC 3629). Surrogates, overlong forms and code points above U+10FFFF are invalid. */
 #ifndef GN_BASE_UTF8_H
 #define GN_BASE_UTF8_H
 
@@ -9,24 +6,27 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Length (1..4) of the character at the beginning of data; 0 when it is invalid or incomplete, or len is 0. */
+/* Returns the length in bytes of the first character of `data`. Returns 0 if the character is invalid or incomplete,
+ * or if `len` is 0. */
 size_t gn_utf8_char_len(const uint8_t *data, size_t len);
-/* All of it valid; empty is valid, a NUL byte is a character. */
+/* Returns true if `data` is valid UTF-8. Empty input and NUL bytes are valid. */
 bool gn_utf8_is_valid(const uint8_t *data, size_t len);
-/* The same without NUL bytes, which C strings, shells and many JSON parsers do not take. */
+/* Returns true if `data` is valid UTF-8 without NUL bytes, which C strings, shells and many JSON parsers cannot
+ * handle. */
 bool gn_utf8_is_text(const uint8_t *data, size_t len);
-/* The longest beginning of valid data that has at most max bytes and does not cut a character. */
+/* Returns the length of the longest prefix of `data` that has at most `max` bytes and does not split a character.
+ * `data` must be valid UTF-8. */
 size_t gn_utf8_cut(const uint8_t *data, size_t len, size_t max);
 
-/* Text that comes in pieces. Zeroed to begin with. */
+/* State for validating text that arrives in chunks. Start with a zeroed struct. */
 struct gn_utf8_state {
-    uint8_t left;      /* bytes that the character at hand still needs */
-    uint8_t low, high; /* what the next of them may be */
+    uint8_t left;      /* Number of continuation bytes that the current character still needs. */
+    uint8_t low, high; /* Allowed range of the next continuation byte. */
 };
 
-/* False at the first byte that nothing after it could make valid; the state is then of no use any more. */
+/* Validates the next chunk. Returns false as soon as the text is invalid, after which `s` must not be used. */
 bool gn_utf8_feed(struct gn_utf8_state *s, const uint8_t *data, size_t len);
-/* No character is cut at the end of what was fed. */
+/* Returns true if the text so far ends at a character boundary. */
 bool gn_utf8_is_whole(const struct gn_utf8_state *s);
 
 #endif
