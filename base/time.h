@@ -1,6 +1,6 @@
 /* base/time.h - time types, and arithmetic on them that cannot overflow.
  *
- * gn_time_us is a duration in microseconds, or a monotonic time since an arbitrary origin. The time comes from the
+ * gn_time_us is a duration in microseconds, or a monotonic time since an arbitrary origin. The time is read from the
  * system clock or from the simulator. gn_wall_s is a wall-clock time in seconds since 1970 (UTC). No function here
  * reads a clock.
  */

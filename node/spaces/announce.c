@@ -451,8 +451,8 @@ bool gn_announce_is_public(const struct gn_announce_space *sp)
 #define WATCHES_MAX 256U
 #define WATCH_TURN 200U        /* Maximum number of changes sent to one watch in one loop iteration. */
 #define OWN_EXPIRIES_MAX 4096U /* Maximum number of keys in the node's own space whose expiry is tracked. */
-#define OWN_RECHECK_S 600U /* Maximum wait before expiry times are checked again, because the wall clock may be set. \
-                            */
+/* Maximum wait before expiry times are checked again, because the wall clock may be set. */
+#define OWN_RECHECK_S 600U
 
 struct watch {
     struct gn_list_node node;

@@ -72,7 +72,7 @@ void gn_spaces_write(struct gn_spaces *s, struct gn_api_call *call, const struct
 void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req);
 /* Reports each change to a key that starts with req->prefix as a struct gn_api_kv_change, until `call` is cancelled
  * or the space is closed. A zero req->space selects the node's own space. Fails with GN_E_STALE or GN_E_EXPIRED if
- * the watch cannot continue from its cursor, GN_E_UNSUPPORTED if a cursor is given for the own space, or GN_E_LIMIT
+ * the watch cannot continue from its cursor, GN_E_UNSUPPORTED if a cursor is given for that space, or GN_E_LIMIT
  * if the prefix is too long or there are too many watches. */
 void gn_spaces_watch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req);
 
@@ -80,7 +80,7 @@ void gn_spaces_watch(struct gn_spaces *s, struct gn_api_call *call, const struct
  * `key` must be the encrypted name. Returns 0 if the key does not fit into a salt. */
 size_t gn_spaces_salt(uint8_t salt[GN_RECORD_SALT_MAX], struct gn_slice key, bool sealed);
 
-/* Reports a change in the node's own space to the watches on that space. The own space consists of DHT records and
+/* Reports a change in the node's own space to the watches on that space. That space consists of DHT records and
  * has no replica, so the module that writes it must call this function. `change` is borrowed, and its `at_ms` and
  * `cursor` fields are ignored. */
 void gn_spaces_tell_own(struct gn_spaces *s, const struct gn_api_kv_change *change);

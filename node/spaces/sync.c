@@ -270,7 +270,7 @@ static bool is_silent_with(const struct gn_sync_space *sp, const struct gn_id *i
 }
 
 /* Returns true if the replica is catching up from a member other than `except`. After a node was offline, all
- * members sync with it at once, and each would send the same entries. The node therefore completes one exchange and
+ * members sync with it together, and each would send the same entries. The node therefore completes one exchange and
  * makes the other members retry later. */
 static bool is_catching_up(const struct gn_sync_space *sp, const struct gn_id *except)
 {

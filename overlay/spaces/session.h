@@ -150,7 +150,7 @@ GN_MUST_CHECK enum gn_err gn_kv_session_read(struct gn_kv_session *s, struct gn_
  * as the matching enum gn_kv_refusal. Any other error counts as a full store.
  */
 void gn_kv_session_judged(struct gn_kv_session *s, enum gn_err verdict);
-/* Reports that this many accepted entries could not be written to disk. The peer is told that the store was full. */
+/* Reports that this many accepted entries could not be written to disk. They count as refused by a full store. */
 void gn_kv_session_lost(struct gn_kv_session *s, uint32_t entries);
 /* Writes complete frames to `out`, whose capacity `cap` must be at least GN_KV_FRAME_MAX. Sets `*len` to 0 if there
  * is nothing to send yet. Returns any error from the source. */

@@ -1,12 +1,12 @@
-/* storage/blob/blob_entry.c - entries of the index of files as bytes. */
+/* storage/blob/blob_entry.c - encodes and decodes the entries of the file index. */
 #include "storage/blob/blob_entry.h"
 
 #include <string.h>
 
 #include "base/hash.h"
 
-/* version u8, flags u32, id 32, root 32, length, mtime, inode, dev, added_at u64, path length u16, path, checksum u64.
- */
+/* Format of an entry: version u8 | flags u32 | id 32 | root 32 | length u64 | mtime u64 | inode u64 | dev u64 |
+ * added_at u64 | path length u16 | path | checksum u64. */
 #define VERSION 1U
 #define FIXED_BYTES (1U + 4U + 32U + 32U + 5U * 8U + 2U)
 #define SUM_BYTES 8U

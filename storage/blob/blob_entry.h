@@ -1,7 +1,4 @@
-/* storage/blob/blob_entry.h - what is known about one shared or fetched file, and its bytes in the index of files.
- *
- * Life: plain values. Threads: any. Purity: pure.
- */
+/* storage/blob/blob_entry.h - the metadata of one shared or downloaded file, and its encoding in the file index. */
 #ifndef GN_STORAGE_BLOB_BLOB_ENTRY_H
 #define GN_STORAGE_BLOB_BLOB_ENTRY_H
 
@@ -16,16 +13,16 @@
 #include "storage/blob/merkle.h"
 #include "storage/store/store.h"
 
-#define GN_BLOB_PATH_MAX 4095U /* bytes, without NUL */
+#define GN_BLOB_PATH_MAX 4095U /* Maximum length of a path in bytes, excluding the NUL. */
 
 enum gn_blob_flag {
     GN_BLOB_EXECUTABLE = 1U,
-    GN_BLOB_MANIFEST = 2U,  /* a folder: the content is a list of files */
-    GN_BLOB_FETCHED = 4U,   /* came from peers */
-    GN_BLOB_MEMBER = 8U,    /* belongs to a folder, not listed by itself */
-    GN_BLOB_OWN_FILE = 16U, /* lives in blobs/, removed together with the entry */
-    GN_BLOB_PRIVATE = 32U,  /* only its owner may read it */
-    GN_BLOB_PUBLIC = 64U,   /* its content id is announced in the DHT, not only its discovery key */
+    GN_BLOB_MANIFEST = 2U,  /* The content is the manifest of a folder, which lists the folder's files. */
+    GN_BLOB_FETCHED = 4U,   /* The file was downloaded from peers. */
+    GN_BLOB_MEMBER = 8U,    /* The file is part of a shared folder, and is not listed separately. */
+    GN_BLOB_OWN_FILE = 16U, /* The file is stored in the blob folder, and is deleted together with its entry. */
+    GN_BLOB_PRIVATE = 32U,  /* The file's permissions allow only its owner to read it. */
+    GN_BLOB_PUBLIC = 64U,   /* The content id itself is announced in the DHT, in addition to the discovery key. */
 };
 
 struct gn_blob_entry {
@@ -34,25 +31,27 @@ struct gn_blob_entry {
     uint64_t length;
     int64_t mtime_ns;
     uint64_t inode;
-    uint64_t dev; /* for people; device numbers change over reboots, so it is not compared */
+    uint64_t dev; /* Device number, for information only. It can change after a reboot, so it is never compared. */
     gn_wall_s added_at;
-    uint32_t flags;                   /* enum gn_blob_flag */
-    char path[GN_BLOB_PATH_MAX + 1U]; /* absolute */
+    uint32_t flags;                   /* Bits of enum gn_blob_flag. */
+    char path[GN_BLOB_PATH_MAX + 1U]; /* Absolute path of the file. */
 };
 
 #define GN_BLOB_ENTRY_MAX (GN_BLOB_PATH_MAX + 160U)
 _Static_assert(GN_BLOB_ENTRY_MAX <= GN_STORE_FILE_MAX, "an entry fits the index");
 
-/* Returns the length; 0 when the path is empty, not absolute or too long. */
+/* Encodes `e` and returns the length. Returns 0 if the path is empty, relative or too long. */
 size_t gn_blob_entry_encode(uint8_t out[GN_BLOB_ENTRY_MAX], const struct gn_blob_entry *e);
-/* VERSION: unknown format. CORRUPT: cut, too long, checksum wrong, id not that of (length, root), path not absolute. */
+/* Decodes an entry. Returns GN_E_VERSION if the format is unknown. Returns GN_E_CORRUPT if the size, checksum or
+ * path is invalid, or if the id does not match the length and root. */
 GN_MUST_CHECK enum gn_err gn_blob_entry_decode(struct gn_blob_entry *out, struct gn_slice bytes);
 
-/* The index of files in terms of entries. Errors as storage/store/store.h, and those of decode. */
+/* These two functions store and read an entry in the file index. They return the errors of storage/store/store.h and
+ * of gn_blob_entry_decode. */
 GN_MUST_CHECK enum gn_err gn_blob_entry_put(struct gn_store *s, const struct gn_blob_entry *e);
 GN_MUST_CHECK enum gn_err gn_blob_entry_get(struct gn_store *s, struct gn_blob_entry *out, const struct gn_id *id);
-/* Visits in order of id after `after` (NULL: all); entries that cannot be decoded are counted in `broken` (may be
- * NULL). */
+/* gn_blob_entry_list visits up to `limit` entries whose ids are greater than `after`, or from the start if `after`
+ * is NULL. It skips entries that cannot be decoded, and counts them in `*broken` unless `broken` is NULL. */
 typedef bool (*gn_blob_entry_visit_fn)(void *data, const struct gn_blob_entry *e);
 GN_MUST_CHECK enum gn_err gn_blob_entry_list(struct gn_store *s, size_t *broken, const struct gn_id *after,
                                              size_t limit, gn_blob_entry_visit_fn visit, void *data);

@@ -1,4 +1,4 @@
-/* storage/blob/blob_state.c - the state file of a download as bytes. */
+/* storage/blob/blob_state.c - encodes and decodes the state file of a download. */
 #include "storage/blob/blob_state.h"
 
 #include <string.h>
@@ -6,8 +6,8 @@
 #include "base/check.h"
 #include "base/hash.h"
 
-/* "GNSTATE", version u8, id 32, root 32, length u64, flags u32, started_at u64, target length u16, target, root_len
- * u16, folder_ino u64, zeros, and the checksum u64 at the end of the block. */
+/* Format of the header: "GNSTATE" | version u8 | id 32 | root 32 | length u64 | flags u32 | started_at u64 | target
+ * length u16 | target | root_len u16 | folder_ino u64 | zero padding | checksum u64. */
 #define VERSION 1U
 #define SUM_BYTES 8U
 static const char magic[7] = {'G', 'N', 'S', 'T', 'A', 'T', 'E'};

@@ -1,11 +1,12 @@
-/* storage/blob/blob_state.h - the bytes of a download's state file: a header block and pages of a bitmap of leaves.
+/* storage/blob/blob_state.h - the format of a download's state file, which records the leaves that have been
+ * received.
  *
- * Life: plain values. Threads: any. Purity: pure.
+ * The file starts with a header of GN_BLOB_STATE_HEADER bytes, followed by pages of 4,096 bytes. A page holds 4,088
+ * bytes of bitmap and a checksum. Leaf 0 is the lowest bit of the first byte.
  *
- * The file is GN_BLOB_STATE_HEADER bytes, then pages of 4,096 bytes: 4,088 bytes of bits (leaf 0 is the lowest bit of
- * the first byte) and a checksum. A page is rewritten in place: when a crash tears it, the checksum does not fit and
- * its leaves are looked at again locally, never fetched again. What stands behind the target in the header is zero in
- * files of older programs, which skip it.
+ * Pages are rewritten in place. If a crash tears a page, its checksum fails, and its leaves are verified again from
+ * the local data instead of being downloaded again. Older releases ignore the header fields after the target path,
+ * and write zeros there.
  */
 #ifndef GN_STORAGE_BLOB_BLOB_STATE_H
 #define GN_STORAGE_BLOB_BLOB_STATE_H
@@ -23,30 +24,35 @@
 
 #define GN_BLOB_STATE_HEADER 8192U
 #define GN_BLOB_STATE_PAGE 4096U
-#define GN_BLOB_STATE_PAGE_BITS 4088U                                      /* bytes of bits in a page */
-#define GN_BLOB_STATE_PAGE_LEAVES ((uint64_t)GN_BLOB_STATE_PAGE_BITS * 8U) /* 511 MiB of the file */
+#define GN_BLOB_STATE_PAGE_BITS 4088U                                      /* Bytes of bitmap in a page. */
+#define GN_BLOB_STATE_PAGE_LEAVES ((uint64_t)GN_BLOB_STATE_PAGE_BITS * 8U) /* A page covers 511 MiB. */
 
 struct gn_blob_state {
     struct gn_id id;
     struct gn_merkle_hash root;
     uint64_t length;
-    uint32_t flags; /* enum gn_blob_flag, for the entry it becomes */
+    uint32_t flags; /* Bits of enum gn_blob_flag for the entry of the finished file. */
     gn_wall_s started_at;
-    char target[GN_BLOB_PATH_MAX + 1U]; /* absolute path of the finished file */
-    uint16_t root_len;   /* so much of the target is a folder that no link in the rest may lead out of; 0: none is */
-    uint64_t folder_ino; /* of the folder that the file, or with root_len the whole download, is put into; 0: unknown */
-    bool again;          /* not stored: what is at the target may not have reached the disk, so it is written anew */
+    char target[GN_BLOB_PATH_MAX + 1U]; /* Absolute path of the finished file. */
+    /* Length of the prefix of `target` that names the download's root folder. Symbolic links after that prefix must
+     * not lead out of the folder. 0 means no restriction. */
+    uint16_t root_len;
+    /* Inode of the root folder, or of the file's parent folder if `root_len` is 0. It is 0 if unknown. */
+    uint64_t folder_ino;
+    /* True if an existing target may not have reached the disk and must be rewritten. This field is not saved. */
+    bool again;
 };
 
-/* INVALID: the target is empty, not absolute or too long. */
+/* Encodes the header of a state file. Returns GN_E_INVALID if the target path is empty, relative or too long. */
 GN_MUST_CHECK enum gn_err gn_blob_state_encode(uint8_t out[GN_BLOB_STATE_HEADER], const struct gn_blob_state *s);
-/* VERSION: unknown format. CORRUPT: anything else that is wrong. */
+/* Decodes the header of a state file. Returns GN_E_VERSION if the format is unknown, or GN_E_CORRUPT if the header
+ * is invalid. */
 GN_MUST_CHECK enum gn_err gn_blob_state_decode(struct gn_blob_state *out, struct gn_slice bytes);
-/* Pages of a file of `length` bytes. */
+/* Returns the number of bitmap pages for a file of `length` bytes. */
 uint64_t gn_blob_state_pages(uint64_t length);
-/* Writes the checksum of page `index` behind its bits. */
+/* Computes the checksum of bitmap page number `index`, and stores it at the end of `page`. */
 void gn_blob_state_seal(uint8_t page[GN_BLOB_STATE_PAGE], const struct gn_id *id, uint64_t index);
-/* Checksum right, and no bit set behind the last leaf? */
+/* Returns true if the page's checksum is correct and no bit is set beyond the file's last leaf. */
 bool gn_blob_state_page_ok(const uint8_t page[GN_BLOB_STATE_PAGE], const struct gn_blob_state *s, uint64_t index);
 
 #endif

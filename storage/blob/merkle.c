@@ -1,4 +1,4 @@
-/* storage/blob/merkle.c - shape, hashing and verification of a file's Merkle tree. */
+/* storage/blob/merkle.c - computes, proves and verifies the Merkle tree of a file. */
 #include "storage/blob/merkle.h"
 
 #include <string.h>
@@ -10,14 +10,14 @@
 
 static const char file_label[] = "ghostnet/1 file";
 
-/* ---- shape ---- */
+/* ---- Shape of the tree ---- */
 
 uint64_t gn_merkle_leaves(uint64_t length)
 {
     return length / GN_MERKLE_LEAF + (length % GN_MERKLE_LEAF ? 1U : 0U);
 }
 
-/* The least k with 2^k >= n; 0 for 0 and 1. */
+/* Returns the smallest k for which 2^k >= n. */
 static unsigned ceil_log2(uint64_t n)
 {
     unsigned k = 0;
@@ -73,7 +73,7 @@ uint64_t gn_merkle_range_at(uint64_t *first, uint64_t length, uint64_t index, ui
     return leaves - *first < width ? leaves - *first : width;
 }
 
-/* Is node `index` of `level` a subtree without a leaf? */
+/* Returns true if node `index` at `level` covers only padding and no real leaf. */
 static bool all_padding(uint64_t leaves, unsigned level, uint64_t index)
 {
     return index > (leaves - 1U) >> level;
@@ -91,7 +91,7 @@ size_t gn_merkle_uncles(uint64_t length, uint64_t first, uint64_t count)
     return n;
 }
 
-/* ---- hashing ---- */
+/* ---- Hashing ---- */
 
 void gn_merkle_leaf_hash(struct gn_merkle_hash *out, const uint8_t *data, size_t len)
 {
@@ -168,11 +168,11 @@ bool gn_merkle_hash_is_zero(const struct gn_merkle_hash *a)
     return gn_merkle_hash_eq(a, &zero);
 }
 
-/* ---- folding ---- */
+/* ---- Computing a root incrementally ---- */
 
 void gn_merkle_fold_init(struct gn_merkle_fold *f)
 {
-    f->leaves = 0; /* the stack is only read where a bit of `leaves` says that it was written */
+    f->leaves = 0; /* The stack needs no initialization, because only the slots that `leaves` marks are read. */
 }
 
 void gn_merkle_fold_add(struct gn_merkle_fold *f, const struct gn_merkle_hash *h, unsigned level)
@@ -198,7 +198,7 @@ void gn_merkle_fold_root(const struct gn_merkle_fold *f, struct gn_merkle_hash *
         return;
     }
     struct gn_merkle_hash pad = {.b = {0}};
-    struct gn_merkle_hash right = pad; /* everything at the right of stack[i], up to level i */
+    struct gn_merkle_hash right = pad; /* Hash of the partial subtree at level i that follows stack[i]. */
     for (unsigned i = 0; i < level; i++) {
         if ((f->leaves >> i) & 1U)
             gn_merkle_node_hash(&right, &f->stack[i], &right);
@@ -209,7 +209,7 @@ void gn_merkle_fold_root(const struct gn_merkle_fold *f, struct gn_merkle_hash *
     *out = right;
 }
 
-/* ---- a stream of bytes ---- */
+/* ---- Hashing a stream of bytes ---- */
 
 void gn_merkle_builder_init(struct gn_merkle_builder *b, gn_merkle_leaf_fn leaf, void *leaf_data)
 {
@@ -224,7 +224,7 @@ void gn_merkle_builder_init(struct gn_merkle_builder *b, gn_merkle_leaf_fn leaf,
 static void builder_close_leaf(struct gn_merkle_builder *b)
 {
     struct gn_merkle_hash h;
-    sha256_digest(&b->sha, sizeof h.b, h.b); /* also starts the context anew */
+    sha256_digest(&b->sha, sizeof h.b, h.b); /* sha256_digest also resets the context for the next leaf. */
     uint64_t index = b->fold.leaves;
     gn_merkle_fold_add(&b->fold, &h, 0);
     b->leaf_used = 0;
@@ -264,7 +264,7 @@ void gn_merkle_builder_end(struct gn_merkle_builder *b, struct gn_merkle_hash *r
         gn_merkle_content_id(id, b->length, &h);
 }
 
-/* ---- verifying ---- */
+/* ---- Verifying proofs ---- */
 
 enum gn_err gn_merkle_verify(const struct gn_merkle_hash *root, struct gn_merkle_range range,
                              const struct gn_merkle_hash *leaves, const struct gn_merkle_hash *uncles,
@@ -314,15 +314,15 @@ enum gn_err gn_merkle_verify_id(const struct gn_id *id, uint64_t length, const s
     if (length > GN_MERKLE_LENGTH_MAX)
         return GN_E_LIMIT;
     if (length == 0 && !gn_merkle_hash_is_zero(root))
-        return GN_E_AUTH; /* an id can be made of it, but no file has it */
+        return GN_E_AUTH; /* The root of an empty file must be zero. */
     struct gn_id own;
     gn_merkle_content_id(&own, length, root);
     return gn_id_eq(&own, id) ? GN_OK : GN_E_AUTH;
 }
 
-/* ---- the stored tree ---- */
+/* ---- The stored tree ---- */
 
-/* Nodes of `level` that are not all padding; leaves > 0. */
+/* Returns the number of nodes at `level` that cover at least one real leaf. `leaves` must not be 0. */
 static uint64_t level_len(uint64_t leaves, unsigned level)
 {
     return ((leaves - 1U) >> level) + 1U;
@@ -355,7 +355,7 @@ bool gn_merkle_stored_at(uint64_t *pos, uint64_t length, unsigned level, uint64_
     return true;
 }
 
-/* One node that is not all padding: read, or folded from at most 128 leaf hashes. */
+/* Reads a node from the stored tree. If the node's level is not stored, computes it from at most 128 leaf hashes. */
 static enum gn_err stored_node(struct gn_merkle_hash *out, uint64_t length, unsigned level, uint64_t index,
                                gn_merkle_read_fn read, void *data)
 {

@@ -1,4 +1,4 @@
-/* storage/blob/os_blob.c - the folder of blobs, and serving files in place. */
+/* storage/blob/os_blob.c - manages the blob folder, and serves shared files from their original location. */
 #include "storage/blob/os_blob.h"
 
 #include <dirent.h>
@@ -18,7 +18,7 @@
 
 #define KEEP_MAX ((size_t)64 * 1024U * 1024U)
 
-/* ---- the folder ---- */
+/* ---- The blob folder ---- */
 
 static bool has_suffix(const char *name, const char *suffix)
 {
@@ -27,7 +27,7 @@ static bool has_suffix(const char *name, const char *suffix)
     return n >= m && strcmp(name + n - m, suffix) == 0;
 }
 
-/* NULL: errno says why. */
+/* Opens the blob folder for listing. Returns NULL and sets errno on failure. */
 static DIR *open_list(const struct gn_blob_dir *d)
 {
     int fd = openat(d->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -40,7 +40,8 @@ static DIR *open_list(const struct gn_blob_dir *d)
     return dir;
 }
 
-/* What a killed process was writing. The node's lock says that no other process is at it. */
+/* Deletes the temporary files that a killed process left behind. The node's lock guarantees that no other process is
+ * using them. */
 static void remove_stale_tmp_files(const struct gn_blob_dir *d)
 {
     DIR *dir = open_list(d);
@@ -115,7 +116,7 @@ void gn_blob_dir_close(struct gn_blob_dir *d)
     gn_alloc_free(d->alloc, d);
 }
 
-/* ---- serving ---- */
+/* ---- Serving files ---- */
 
 struct gn_blob {
     const struct gn_alloc *alloc;
@@ -138,15 +139,14 @@ static bool is_same_file(const struct stat *st, uint64_t length, int64_t mtime_n
     return S_ISREG(st->st_mode) && (uint64_t)st->st_size == length && mtime_of(st) == mtime_ns;
 }
 
-/* FAT has no inodes, and programs under FUSE rarely tell theirs: the system numbers such files anew with each mount,
- * and when it has forgotten one for a while. */
+/* Returns false for FAT, exFAT and FUSE, where inode numbers can change after a remount or a cache eviction. */
 static bool keeps_inodes(const struct statfs *fs)
 {
     const unsigned long type = (unsigned long)fs->f_type;
     return type != FUSE_SUPER_MAGIC && type != MSDOS_SUPER_MAGIC && type != EXFAT_SUPER_MAGIC;
 }
 
-/* A file that is not there any more has changed, too. */
+/* Converts an errno value to an error code, and reports a missing file as GN_E_CHANGED. */
 static enum gn_err open_error(int error)
 {
     if (error == ENOENT || error == ENOTDIR || error == ELOOP || error == ENXIO)
@@ -169,7 +169,7 @@ enum gn_err gn_blob_open(struct gn_blob **out, struct gn_blob_dir *d, const stru
     b->mtime_ns = entry->mtime_ns;
     b->inode = entry->inode;
     b->tree.fd = -1;
-    /* NONBLOCK: a pipe in the file's place must not hold us */
+    /* O_NONBLOCK keeps open from blocking if the file has been replaced by a FIFO. */
     b->fd = open(entry->path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
     enum gn_err e = b->fd < 0 ? open_error(errno) : gn_blob_check(b);
     if (e == GN_OK && !gn_blob_is_treeless(b->length)) {
@@ -220,10 +220,10 @@ enum gn_err gn_blob_read(struct gn_blob *b, uint8_t *buf, uint64_t offset, size_
     if (offset > b->length || len > b->length - offset)
         return GN_E_INVALID;
     enum gn_err e = gn_blob_tree_pread(b->fd, buf, len, offset);
-    return e == GN_OK ? gn_blob_check(b) : e; /* afterwards: what was read is from before any change */
+    return e == GN_OK ? gn_blob_check(b) : e; /* Check after reading, so that a change during the read is detected. */
 }
 
-/* The leaves of a file without a tree. */
+/* Computes the leaf hashes of a file that is too small to have a tree file. */
 static enum gn_err hash_small_file(struct gn_blob *b, struct gn_merkle_hash leaves[GN_BLOB_TREELESS])
 {
     if (gn_merkle_leaves(b->length) == 1U) {
@@ -240,7 +240,7 @@ static enum gn_err hash_small_file(struct gn_blob *b, struct gn_merkle_hash leav
 
 struct blob_hashes {
     const struct gn_blob_tree *tree;
-    struct gn_merkle_hash small_leaves[GN_BLOB_TREELESS]; /* without a tree */
+    struct gn_merkle_hash small_leaves[GN_BLOB_TREELESS]; /* The leaf hashes, if there is no tree file. */
 };
 
 static enum gn_err read_blob_tree(void *data, uint64_t pos, struct gn_merkle_hash *out, size_t count)
@@ -267,12 +267,12 @@ enum gn_err gn_blob_prove(struct gn_blob *b, struct gn_merkle_hash *leaves,
         e = gn_merkle_prove(uncles, uncles_len, gn_merkle_range_of(b->length, first, count), read_blob_tree, &hashes);
     if (e != GN_OK)
         return e;
-    /* a damaged tree, or file, must not make us send false hashes */
+    /* Verify the proof, so that a damaged tree or file never causes wrong hashes to be sent. */
     e = gn_merkle_verify(&b->root, gn_merkle_range_of(b->length, first, count), leaves, uncles, *uncles_len);
     return e == GN_OK ? GN_OK : GN_E_CORRUPT;
 }
 
-/* ---- entries ---- */
+/* ---- Checking, storing and deleting the files of entries ---- */
 
 enum gn_err gn_blob_entry_check(const struct gn_blob_entry *entry)
 {
@@ -292,7 +292,7 @@ bool gn_blob_may_be_at(const char *path, uint64_t length)
     return stat(path, &st) == 0 && S_ISREG(st.st_mode) && (uint64_t)st.st_size == length;
 }
 
-/* Hashes a whole file here and now. */
+/* Hashes an entire file on the calling thread. */
 static enum gn_err hash_whole_file(struct gn_blob_dir *d, struct gn_blob_entry *entry, const char *path)
 {
     struct gn_blob_hash *h = NULL;
@@ -305,7 +305,8 @@ static enum gn_err hash_whole_file(struct gn_blob_dir *d, struct gn_blob_entry *
     return e;
 }
 
-/* Writing the same again would change the file's time, and the index would take it for another. */
+/* Returns true if `path` already contains `bytes`. Rewriting the file would change its mtime, and its index entry
+ * would then appear outdated. */
 static bool is_written_already(const struct gn_blob_dir *d, const char *path, struct gn_slice bytes)
 {
     uint8_t *old = NULL;
@@ -330,7 +331,7 @@ enum gn_err gn_blob_keep(struct gn_blob_dir *d, struct gn_blob_entry *entry, str
         return e;
     gn_merkle_builder_end(&b, NULL, &id);
     gn_blob_tree_name(name, &id, ".data");
-    /* the index wants absolute paths, whatever the data folder was called */
+    /* The file index needs an absolute path, but the data folder may have been given as a relative path. */
     char *full = realpath(d->path, NULL);
     if (!full)
         return gn_err_from_errno(errno);
@@ -345,7 +346,7 @@ enum gn_err gn_blob_keep(struct gn_blob_dir *d, struct gn_blob_entry *entry, str
     if (e == GN_OK)
         e = hash_whole_file(d, entry, path);
     if (e != GN_OK) {
-        if (is_new) /* else it is shared already */
+        if (is_new) /* An existing file is kept, because it is already being shared. */
             (void)unlinkat(d->fd, name, 0);
         return e;
     }

@@ -1,11 +1,13 @@
-/* storage/blob/os_blob.h - files on disk as verified blobs: the folder, serving, and hashing.
+/* storage/blob/os_blob.h - hashes local files and reads them for peers, together with their Merkle proofs.
  *
- * Life: gn_blob_dir_open .. _close; everything else borrows the folder and ends before it.
- * Threads: said per object. Purity: touches the disk; never maps a file (a file cut by its owner must not raise
- * SIGBUS).
+ * A blob is a file that is identified by its content id. The blob folder holds these files:
+ *   <id>.tree   the Merkle tree of a shared file larger than 64 KiB
+ *   <id>.state  the state of a download (storage/blob/os_blob_part.h)
+ *   <id>.data   content that the node owns, such as a manifest or an upload
+ *   *.tmp       temporary files, which are removed at startup
  *
- * In the folder: <id>.tree (the tree of a file of over 64 KiB that is served), <id>.state (a download,
- * storage/blob/os_blob_part.h), <id>.data (content we own: manifests, uploads), *.tmp (removed at start).
+ * All other objects borrow the struct gn_blob_dir, and must be closed before it. Files are never memory-mapped,
+ * because a user who truncated a mapped file would crash the node with SIGBUS.
  */
 #ifndef GN_STORAGE_BLOB_OS_BLOB_H
 #define GN_STORAGE_BLOB_OS_BLOB_H
@@ -21,82 +23,84 @@
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/merkle.h"
 
-struct gn_blob_dir;  /* any thread, once open */
-struct gn_blob;      /* a file being served: any number of threads may read */
-struct gn_blob_hash; /* a file being hashed: any number of threads may step */
+struct gn_blob_dir;  /* The open blob folder. Any thread may use it. */
+struct gn_blob;      /* A file that is being served. Several threads may read it concurrently. */
+struct gn_blob_hash; /* A file that is being hashed. Several threads may call gn_blob_hash_step concurrently. */
 
-/* A file of so few leaves has no tree file: its hashes are made from its bytes when they are wanted, which costs less
- * than one more file to make, open and remove. */
+/* A file with at most this many leaves has no tree file. Rehashing such a file on demand is cheaper than creating,
+ * opening and deleting a second file. */
 #define GN_BLOB_TREELESS 4U
 static inline bool gn_blob_is_treeless(uint64_t length)
 {
     return gn_merkle_leaves(length) <= GN_BLOB_TREELESS;
 }
 
-/* Gives `out`; makes the folder (0700) when missing; removes left-over *.tmp files. Borrows alloc. */
+/* Opens the blob folder, creating it with mode 0700 if necessary, and removes leftover temporary files. Borrows
+ * `alloc`. */
 GN_MUST_CHECK enum gn_err gn_blob_dir_open(struct gn_blob_dir **out, const struct gn_alloc *alloc, const char *path);
 void gn_blob_dir_close(struct gn_blob_dir *d);
-/* Calls `visit` for each content that has a file of this kind (".tree", ".data", ".state") in the folder, until it says
- * false. */
+/* gn_blob_dir_list calls `visit` for each content id that has a file with the given suffix (".tree", ".data" or
+ * ".state"), until `visit` returns false. */
 typedef bool (*gn_blob_visit_fn)(void *data, const struct gn_id *id);
 GN_MUST_CHECK enum gn_err gn_blob_dir_list(struct gn_blob_dir *d, const char *suffix, gn_blob_visit_fn visit,
                                            void *data);
 
-/* ---- serving ---- */
+/* ---- Serving files ---- */
 
-/* Gives `out`: the file and its tree opened for reading.
- * CHANGED: size, mtime or (where the file system keeps it) inode differ from the entry, or the file is gone: hash it
- * again.
- * CORRUPT or NOT_FOUND: the tree file is damaged or missing: hash it again. DESCRIPTORS: try later. PERMISSION. */
+/* Opens the entry's file and its tree for reading. Returns GN_E_CHANGED if the file is missing, or if its size,
+ * mtime or inode differs from the entry. Returns GN_E_CORRUPT or GN_E_NOT_FOUND if the tree file is damaged or
+ * missing. In these cases, the file must be hashed again. May also return GN_E_PERMISSION, or GN_E_DESCRIPTORS,
+ * which can be retried later. */
 GN_MUST_CHECK enum gn_err gn_blob_open(struct gn_blob **out, struct gn_blob_dir *d, const struct gn_blob_entry *entry);
 void gn_blob_close(struct gn_blob *b);
 uint64_t gn_blob_length(const struct gn_blob *b);
 const struct gn_merkle_hash *gn_blob_root(const struct gn_blob *b);
-/* Is the open file still what was hashed? CHANGED: no. One fstat; gn_blob_read does it by itself. */
+/* Returns GN_E_CHANGED if fstat shows that the open file has changed since it was hashed. gn_blob_read makes this
+ * check itself. */
 GN_MUST_CHECK enum gn_err gn_blob_check(struct gn_blob *b);
-/* Reads bytes [offset, offset + len) into buf. INVALID: outside the file. CHANGED: the file was touched. IO. */
+/* Reads `len` bytes at `offset` into `buf`. Returns GN_E_INVALID if the range is outside the file, GN_E_CHANGED if
+ * the file has been modified, or GN_E_IO. */
 GN_MUST_CHECK enum gn_err gn_blob_read(struct gn_blob *b, uint8_t *buf, uint64_t offset, size_t len);
-/* Leaf hashes of a range (leaves[count], count <= GN_MERKLE_RANGE_MAX) and its uncles. INVALID: not a range. IO,
- * CORRUPT.
- */
+/* Fills `leaves` with the `count` leaf hashes that start at `first`, and `uncles` with their proof. Returns
+ * GN_E_INVALID if the range is not valid (merkle.h), GN_E_CORRUPT if the hashes do not match the root, or GN_E_IO. */
 GN_MUST_CHECK enum gn_err gn_blob_prove(struct gn_blob *b, struct gn_merkle_hash *leaves,
                                         struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX], size_t *uncles_len,
                                         uint64_t first, uint64_t count);
 
-/* Is the file of this entry unchanged (one stat, nothing opened)? CHANGED: no. */
+/* Returns GN_E_CHANGED if stat shows that the entry's file has changed or is missing. Does not open the file. */
 GN_MUST_CHECK enum gn_err gn_blob_entry_check(const struct gn_blob_entry *entry);
-/* Is a file of this length there, so that hashing it may be worth the time? */
+/* Returns true if `path` is a regular file of `length` bytes. This is a cheap test before hashing the file. */
 bool gn_blob_may_be_at(const char *path, uint64_t length);
-/* Keeps `bytes` (<= 64 MiB) as <id>.data with its tree; fills entry (GN_BLOB_OWN_FILE set). Durable when it returns.
- * After an error what was kept before is still there. */
+/* Durably stores up to 64 MiB of `bytes` as <id>.data with its tree, and fills `entry` with GN_BLOB_OWN_FILE set. An
+ * error does not remove an existing copy of the same content. */
 GN_MUST_CHECK enum gn_err gn_blob_keep(struct gn_blob_dir *d, struct gn_blob_entry *entry, struct gn_slice bytes);
-/* Removes the tree, and <id>.data when the entry says that it is ours; never a user's file. */
+/* Deletes the entry's tree file, and also <id>.data if the entry has GN_BLOB_OWN_FILE. Never deletes a user's file. */
 void gn_blob_forget(struct gn_blob_dir *d, const struct gn_blob_entry *entry);
-/* The same, but the tree stays. */
+/* Deletes <id>.data if the entry has GN_BLOB_OWN_FILE, and keeps the tree file. */
 void gn_blob_forget_copy(struct gn_blob_dir *d, const struct gn_blob_entry *entry);
 
-/* ---- hashing, in worker threads ---- */
+/* ---- Hashing files on worker threads ---- */
 
-/* Gives `out`: opens `path` (absolute, a regular file; a symbolic link is followed). Borrows d.
- * NOT_FOUND, PERMISSION, DESCRIPTORS, NO_SPACE, IO. INVALID: not absolute, too long, or not a regular file.
- * LIMIT: longer than 2^44 bytes. */
+/* Opens the file at the absolute `path` for hashing, and follows symbolic links. Borrows `d`. Returns GN_E_INVALID
+ * if the path is relative or too long, or is not a regular file. Returns GN_E_LIMIT if the file exceeds 2^44 bytes.
+ * May also return a system error such as GN_E_NOT_FOUND or GN_E_PERMISSION. */
 GN_MUST_CHECK enum gn_err gn_blob_hash_open(struct gn_blob_hash **out, struct gn_blob_dir *d, const char *path);
-/* Before the first step: the file should have the content of `entry`. If its tree is at hand, the first group that
- * differs ends the work with CHANGED. */
+/* Declares that the file should have the content of `entry`. If the entry's tree file exists, hashing stops with
+ * GN_E_CHANGED at the first group of leaves that differs. Call this before the first step. */
 void gn_blob_hash_expect(struct gn_blob_hash *h, const struct gn_blob_entry *entry);
-/* Hashes about `bytes_max` more (rounded up to groups of 4 MiB). Several threads may be in here at once: each takes
- * groups of its own. OK: call again or see gn_blob_hash_done. The first error is kept and returned to all: CHANGED,
- * CANCELLED, NO_SPACE, IO, NO_MEMORY. Holes are not read. */
+/* Hashes up to `bytes_max` more bytes, rounded up to groups of 4 MiB, and skips the holes of a sparse file.
+ * Concurrent calls work on different groups. Repeat until gn_blob_hash_done is true. The first error is returned to
+ * all threads, and is one of GN_E_CHANGED, GN_E_CANCELLED, GN_E_NO_SPACE, GN_E_IO and GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_blob_hash_step(struct gn_blob_hash *h, uint64_t bytes_max);
-/* Every group is hashed: now one thread calls gn_blob_hash_finish. Any thread. */
+/* Returns true if the entire file has been hashed, after which one thread calls gn_blob_hash_finish. Thread-safe. */
 bool gn_blob_hash_done(const struct gn_blob_hash *h);
-uint64_t gn_blob_hash_bytes(const struct gn_blob_hash *h); /* hashed so far; any thread */
-void gn_blob_hash_cancel(struct gn_blob_hash *h);          /* any thread; steps return CANCELLED soon */
-/* Builds the upper tree, makes <id>.tree durable (a small file has none), fills `entry` (flags: EXECUTABLE and PRIVATE
- * as the file; added_at is the caller's). Once, after gn_blob_hash_done. CHANGED: the file was touched while it was
- * hashed. */
+uint64_t gn_blob_hash_bytes(const struct gn_blob_hash *h); /* Returns the number of bytes hashed so far. Thread-safe. */
+void gn_blob_hash_cancel(struct gn_blob_hash *h); /* Makes gn_blob_hash_step return GN_E_CANCELLED soon. Thread-safe. */
+/* Builds the upper levels of the tree, stores <id>.tree durably unless the file is small, and fills `entry` except
+ * for `added_at`. The flags GN_BLOB_EXECUTABLE and GN_BLOB_PRIVATE follow the file's mode. Call this once, after
+ * gn_blob_hash_done is true. Returns GN_E_CHANGED if the file was modified during hashing. */
 GN_MUST_CHECK enum gn_err gn_blob_hash_finish(struct gn_blob_hash *h, struct gn_blob_entry *entry);
-/* No thread may be stepping. Removes what was not finished. NULL is fine. */
+/* Frees `h`, which may be NULL, and deletes an unfinished tree file. No thread may be inside gn_blob_hash_step. */
 void gn_blob_hash_close(struct gn_blob_hash *h);
 
 #endif

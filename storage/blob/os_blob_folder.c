@@ -1,4 +1,4 @@
-/* storage/blob/os_blob_folder.c - folders of downloads, opened without being led elsewhere. */
+/* storage/blob/os_blob_folder.c - opens download folders safely, and renames and copies files in them. */
 #include "storage/blob/os_blob_folder.h"
 
 #include <dirent.h>
@@ -25,9 +25,10 @@ const char *gn_blob_folder_name(const char *path)
     return slash ? slash + 1 : path;
 }
 
-/* ---- opening ---- */
+/* ---- Opening folders ---- */
 
-/* Without openat2 (Linux before 5.6, and some sandboxes): component by component, where no link at all is followed. */
+/* Opens `path` under `root` one component at a time, and follows no symbolic links. This is the fallback for Linux
+ * before 5.6 and for sandboxes that block openat2. */
 static int open_step_by_step(int root, const char *path)
 {
     char name[GN_BLOB_PATH_MAX + 1U];
@@ -51,12 +52,12 @@ static int open_step_by_step(int root, const char *path)
     return at;
 }
 
-/* A folder below `root`; errno EXDEV or ELOOP: a link leads out of it. */
+/* Opens the folder `path` under `root`. Fails with EXDEV or ELOOP if a symbolic link leads out of `root`. */
 static int open_beneath(int root, const char *path)
 {
     const struct open_how how = {.flags = FLAGS, .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
     long fd = -1;
-    for (unsigned tries = 0; tries < 100U; tries++) { /* EAGAIN: something was renamed meanwhile */
+    for (unsigned tries = 0; tries < 100U; tries++) { /* openat2 fails with EAGAIN if it races with a rename. */
         fd = syscall(SYS_openat2, root, *path ? path : ".", &how, sizeof how);
         if (fd >= 0 || errno != EAGAIN)
             break;
@@ -66,7 +67,7 @@ static int open_beneath(int root, const char *path)
     return (int)fd;
 }
 
-/* Makes what is missing of `path` below root, and opens it. Changes `path` on the way. */
+/* Creates the missing components of `path` under `root`, and opens the folder. Modifies `path` temporarily. */
 static int make_beneath(int root, char *path)
 {
     int at = openat(root, ".", FLAGS);
@@ -77,7 +78,7 @@ static int make_beneath(int root, char *path)
         *end = '\0';
         if (mkdirat(at, name, FOLDER_MODE) != 0 && errno != EEXIST) {
             struct stat st;
-            int error = errno; /* on a read-only parent it may not say EEXIST */
+            int error = errno; /* In a read-only parent, mkdirat may report another error for a folder that exists. */
             if (fstatat(at, name, &st, 0) != 0) {
                 (void)close(at);
                 errno = error;
@@ -99,7 +100,7 @@ static enum gn_err open_error(int error, bool beneath)
     return error == ENOTDIR ? GN_E_EXISTS : gn_err_from_errno(error);
 }
 
-/* mkdir -p, where links are followed. */
+/* Creates a folder and its missing parents like `mkdir -p`, and follows symbolic links. */
 static bool make_folder_path(char *path)
 {
     for (char *end = path + 1; *end;) {
@@ -118,7 +119,7 @@ static bool make_folder_path(char *path)
     return true;
 }
 
-/* The user's own part of the path. */
+/* Opens the root folder that the user chose, and creates it first if it is missing and `make` is true. */
 static int open_root(char *path, bool make)
 {
     int fd = open(path, FLAGS);
@@ -147,7 +148,7 @@ enum gn_err gn_blob_folder_open(int *fd, const char *path, size_t root_len, bool
     }
     const char *rest = path + first + strspn(path + first, "/");
     if (rest < slash)
-        memcpy(below, rest, (size_t)(slash - rest)); /* zeroed behind it */
+        memcpy(below, rest, (size_t)(slash - rest)); /* `below` is zero-initialized, so the copy is NUL-terminated. */
     *fd = open_beneath(root, below);
     if (*fd < 0 && errno == ENOENT && make)
         *fd = make_beneath(root, below);
@@ -156,7 +157,7 @@ enum gn_err gn_blob_folder_open(int *fd, const char *path, size_t root_len, bool
     return *fd >= 0 ? GN_OK : open_error(error, true);
 }
 
-/* ---- one for many files ---- */
+/* ---- Caching an open folder ---- */
 
 bool gn_blob_folder_find_held(const struct gn_blob_folder_held *h, int *fd, const char *path, size_t root_len)
 {
@@ -187,11 +188,11 @@ void gn_blob_folder_release(struct gn_blob_folder_held *h)
 
 enum gn_err gn_blob_folder_sync(int fd)
 {
-    /* some file systems cannot sync a folder and say EINVAL: then there is nothing to be done */
+    /* EINVAL and EOPNOTSUPP mean that the file system cannot sync folders, which is not treated as an error. */
     return fsync(fd) == 0 || errno == EINVAL || errno == EOPNOTSUPP ? GN_OK : gn_err_from_errno(errno);
 }
 
-/* ---- names ---- */
+/* ---- Renaming ---- */
 
 int gn_blob_folder_rename(int from_fd, const char *from, int to_fd, const char *to)
 {
@@ -203,8 +204,8 @@ int gn_blob_folder_rename(int from_fd, const char *from, int to_fd, const char *
         return unlinkat(from_fd, from, 0) == 0 ? 0 : errno;
     if (errno == EEXIST || errno == ENOENT || errno == EXDEV)
         return errno;
-    /* No hard links either, as on FAT and under many FUSE programs: the name is taken with an empty file of our own,
-     * and that is what the rename replaces. */
+    /* FAT and many FUSE file systems lack hard links, too. Claim the name with a new empty file, and then rename
+     * over that file. */
     int fd = openat(to_fd, to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
         return errno;
@@ -216,7 +217,7 @@ int gn_blob_folder_rename(int from_fd, const char *from, int to_fd, const char *
     return error;
 }
 
-/* ---- copies ---- */
+/* ---- Copying ---- */
 
 static enum gn_err copy_through_buffer(int to, int from, uint64_t at, uint64_t end)
 {
@@ -240,7 +241,7 @@ static enum gn_err copy_run(int to, int from, uint64_t at, uint64_t end)
     while ((uint64_t)in < end) {
         const ssize_t n = copy_file_range(from, &in, to, &out, (size_t)(end - (uint64_t)in), 0);
         if (n <= 0)
-            return copy_through_buffer(to, from, (uint64_t)in, end); /* which says what is wrong */
+            return copy_through_buffer(to, from, (uint64_t)in, end); /* The fallback also reports any real error. */
     }
     return GN_OK;
 }
@@ -251,7 +252,7 @@ enum gn_err gn_blob_folder_copy(int to, int from, uint64_t length)
     for (uint64_t at = 0; e == GN_OK && at < length;) {
         const off_t data = lseek(from, (off_t)at, SEEK_DATA);
         if (data < 0 && errno == ENXIO)
-            break; /* a hole up to the end */
+            break; /* The rest of the file is a hole. */
         const off_t hole = data < 0 ? -1 : lseek(from, data, SEEK_HOLE);
         const uint64_t first = data < 0 ? at : (uint64_t)data;
         const uint64_t end = hole <= data || (uint64_t)hole > length ? length : (uint64_t)hole;
@@ -264,7 +265,7 @@ enum gn_err gn_blob_folder_copy(int to, int from, uint64_t length)
     return e;
 }
 
-/* ---- is its disk there? ---- */
+/* ---- Detecting an unmounted disk ---- */
 
 static bool is_empty(const char *path)
 {

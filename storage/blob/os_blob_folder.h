@@ -1,10 +1,8 @@
-/* storage/blob/os_blob_folder.h - the folder that a download is put into, held open: what happens in it cannot be led
- * elsewhere.
+/* storage/blob/os_blob_folder.h - opens and modifies download folders without letting symbolic links redirect
+ * writes.
  *
- * Life: plain calls; the caller closes the descriptor. Threads: any. Purity: touches the disk.
- *
- * The files of a shared folder go below one folder that the user chose. A symbolic link on the way there is the user's;
- * one below it may lead to another place in it, never out of it.
+ * The files of a folder download go under a root folder that the user chose. Symbolic links in the path to the root
+ * folder are followed. A symbolic link inside the root folder is followed only if it stays inside that folder.
  */
 #ifndef GN_STORAGE_BLOB_OS_BLOB_FOLDER_H
 #define GN_STORAGE_BLOB_OS_BLOB_FOLDER_H
@@ -16,36 +14,42 @@
 #include "base/err.h"
 #include "storage/blob/blob_entry.h"
 
-/* Fills `fd`: the folder that the file `path` (absolute) is in. The first root_len bytes of it are a folder that no
- * link in the rest may lead out of; 0: links are followed. With `make` missing folders are made (0777, umask applies).
- * REFUSED: a link leads out. NOT_FOUND, PERMISSION, EXISTS (no folder), LIMIT, DESCRIPTORS, IO; then fd is -1. */
+/* Opens the parent folder of the file at the absolute `path`. The caller closes `*fd`, which is -1 after an error.
+ * The first `root_len` bytes of `path` name the root folder. If `root_len` is 0, all symbolic links are followed. If
+ * `make` is true, missing folders are created with mode 0777, as modified by the umask.
+ *
+ * Returns GN_E_REFUSED if a symbolic link leads out of the root folder, GN_E_EXISTS if a component is not a folder,
+ * or a system error such as GN_E_NOT_FOUND or GN_E_PERMISSION.
+ */
 GN_MUST_CHECK enum gn_err gn_blob_folder_open(int *fd, const char *path, size_t root_len, bool make);
-/* The folder that was opened last, for many files that go into one. All zeros: none. One thread at a time. */
+/* Caches the most recently opened folder, because many files usually go into the same folder. A zeroed struct is an
+ * empty cache. It is not thread-safe. */
 struct gn_blob_folder_held {
     bool open;
     int fd;
     size_t path_len, root_len;
-    uint64_t ino; /* of the folder that root_len names, or of this one */
+    uint64_t ino; /* Inode of the root folder, or of the cached folder if `root_len` is 0. */
     char path[GN_BLOB_PATH_MAX + 1U];
 };
-/* Is the folder of the file `path` held? Fills `fd`, which stays h's. h may be NULL: no. */
+/* Returns true and sets `*fd` if the parent folder of `path` is cached. The cache still owns the descriptor. Returns
+ * false if `h` is NULL. */
 bool gn_blob_folder_find_held(const struct gn_blob_folder_held *h, int *fd, const char *path, size_t root_len);
-/* Takes `fd`, the open folder of the file `path`; the one before is closed. */
+/* Caches `fd` as the parent folder of `path`, and takes ownership of it. Closes the previously cached folder. */
 void gn_blob_folder_hold(struct gn_blob_folder_held *h, int fd, const char *path, size_t root_len, uint64_t ino);
 void gn_blob_folder_release(struct gn_blob_folder_held *h);
-/* What `path` is called in its folder. */
+/* Returns a pointer to the last component of `path`. */
 const char *gn_blob_folder_name(const char *path);
-/* What was renamed in it is on the disk. */
+/* Syncs the folder `fd`, which makes earlier renames in it durable. */
 GN_MUST_CHECK enum gn_err gn_blob_folder_sync(int fd);
-/* Gives the file `from` in one folder the name `to` in another, of the same file system, and never replaces one. Works
- * where renames without replacing and hard links are unknown. Returns an errno, 0: done. EEXIST: something is called
- * so. */
+/* Renames the file `from` in the folder `from_fd` to `to` in the folder `to_fd`, and never replaces an existing
+ * file. Both folders must be on one file system, which need not support RENAME_NOREPLACE or hard links. Returns 0 or
+ * an errno value, which is EEXIST if the target exists. */
 int gn_blob_folder_rename(int from_fd, const char *from, int to_fd, const char *to);
-/* Fills the empty file `to` with the `length` bytes of `from`: shares blocks where the file system can, and holes stay
- * holes. CHANGED: `from` is shorter. */
+/* Copies `length` bytes from the file `from` to the empty file `to`. Preserves holes, and shares blocks if the file
+ * system can. Returns GN_E_CHANGED if `from` is shorter than `length`. */
 GN_MUST_CHECK enum gn_err gn_blob_folder_copy(int to, int from, uint64_t length);
-/* Is this another folder than the one of inode `ino` (0: unknown), because its disk is not mounted? Then it is missing,
- * or an empty one stands in its place. */
+/* Returns true if the disk that held the folder `path` appears to be unmounted. That is the case if the folder is
+ * missing, or is empty and does not have the inode `ino`. Pass 0 for `ino` if it is unknown. */
 bool gn_blob_folder_is_away(const char *path, uint64_t ino);
 
 #endif

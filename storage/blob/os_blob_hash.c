@@ -1,4 +1,5 @@
-/* storage/blob/os_blob_hash.c - hashing a file by groups of 256 leaves, on as many threads as the caller likes. */
+/* storage/blob/os_blob_hash.c - hashes a file in groups of 256 leaves, which several threads can process in
+ * parallel. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -11,7 +12,7 @@
 #include "storage/blob/os_blob_tree.h"
 
 #define GROUP_BYTES ((uint64_t)GN_MERKLE_GROUP_LEAVES * GN_MERKLE_LEAF)
-#define READ_LEAVES ((size_t)16) /* leaves read at once: 256 KiB */
+#define READ_LEAVES ((size_t)16) /* Number of leaves in one read, which is 256 KiB. */
 #define TMP_TRIES 10000U
 
 struct gn_blob_hash {
@@ -19,22 +20,22 @@ struct gn_blob_hash {
     char *path;
     int fd;
     struct stat before;
-    struct gn_blob_tree tree; /* fd -1: the file has none, but */
+    struct gn_blob_tree tree; /* The tree file. Its `fd` is -1 for a small file, whose hashes are in `small_leaves`. */
     struct gn_merkle_hash small_leaves[GN_BLOB_TREELESS];
-    struct gn_blob_tree expected; /* fd -1: nothing is */
+    struct gn_blob_tree expected; /* The tree of the expected content. Its `fd` is -1 if there is none. */
     char tmp[32];
     bool finished;
     uint64_t length;
     uint64_t groups;
-    struct gn_merkle_hash zero_leaf; /* what holes hash to */
+    struct gn_merkle_hash zero_leaf; /* Precomputed hash of an all-zero leaf, used for holes. */
     struct gn_merkle_hash zero_group;
-    _Atomic uint64_t next_group; /* the next that a thread may take */
+    _Atomic uint64_t next_group; /* Index of the next group that no thread has claimed. */
     _Atomic uint64_t done_groups;
     _Atomic uint64_t done_bytes;
-    _Atomic int error; /* the first one */
+    _Atomic int error; /* The first error that any thread encountered. */
 };
 
-/* ---- opening ---- */
+/* ---- Opening ---- */
 
 static enum gn_err open_file(struct gn_blob_hash *h)
 {
@@ -53,7 +54,7 @@ static enum gn_err open_file(struct gn_blob_hash *h)
     return GN_OK;
 }
 
-/* A tree file with a name that no other has. */
+/* Creates a temporary tree file with a unique name. */
 static enum gn_err open_tmp(struct gn_blob_hash *h)
 {
     for (unsigned i = 0; i < TMP_TRIES; i++) {
@@ -109,7 +110,7 @@ void gn_blob_hash_expect(struct gn_blob_hash *h, const struct gn_blob_entry *ent
     gn_blob_tree_name(name, of.id, ".tree");
     if (h->length == of.length && !gn_blob_is_treeless(of.length) &&
         gn_blob_tree_open(&h->expected, h->dir, name, &of, true) != GN_OK)
-        h->expected.fd = -1; /* the file is hashed to its end, and has a tree again */
+        h->expected.fd = -1; /* Without a usable tree, hash the entire file, which also recreates the tree. */
 }
 
 void gn_blob_hash_close(struct gn_blob_hash *h)
@@ -126,18 +127,18 @@ void gn_blob_hash_close(struct gn_blob_hash *h)
     gn_alloc_free(h->dir->alloc, h);
 }
 
-/* ---- stepping ---- */
+/* ---- Hashing groups ---- */
 
-/* Is there no data in [offset, offset + len)? When the file system cannot tell, everything is data. */
+/* Returns true if the `len` bytes at `offset` are a hole. Returns false if the file system cannot report holes. */
 static bool is_hole(const struct gn_blob_hash *h, uint64_t offset, uint64_t len)
 {
     off_t data = lseek(h->fd, (off_t)offset, SEEK_DATA);
     if (data < 0)
-        return errno == ENXIO; /* a hole up to the end */
+        return errno == ENXIO; /* ENXIO means that the rest of the file is a hole. */
     return (uint64_t)data >= offset + len;
 }
 
-/* Leaf hashes of a group from its bytes. `buf` has room for READ_LEAVES. */
+/* Reads `len` bytes at `offset` and computes their leaf hashes. `buf` must hold READ_LEAVES leaves. */
 static enum gn_err hash_leaves(const struct gn_blob_hash *h, struct gn_merkle_hash *leaves, uint8_t *buf,
                                uint64_t offset, uint64_t len)
 {
@@ -197,7 +198,7 @@ static enum gn_err hash_group(struct gn_blob_hash *h, uint8_t *buf, uint64_t gro
     return e;
 }
 
-/* Keeps the first error for all threads. */
+/* Records `e` unless an error has already been recorded, and returns the first error. */
 static enum gn_err keep_first_error(struct gn_blob_hash *h, enum gn_err e)
 {
     int none = GN_OK;
@@ -243,14 +244,14 @@ void gn_blob_hash_cancel(struct gn_blob_hash *h)
     (void)keep_first_error(h, GN_E_CANCELLED);
 }
 
-/* ---- finishing ---- */
+/* ---- Finishing ---- */
 
 static bool is_same_mtime(const struct stat *a, const struct stat *b)
 {
     return a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
 }
 
-/* The open file is as it was, and the path still leads to it. */
+/* Returns GN_E_CHANGED if the file was modified during hashing, or if its path now refers to another file. */
 static enum gn_err check_unchanged(const struct gn_blob_hash *h)
 {
     struct stat now;
@@ -273,7 +274,7 @@ static enum gn_err find_root(const struct gn_blob_hash *h, struct gn_merkle_hash
     gn_merkle_fold_init(&fold);
     for (uint64_t i = 0; i < gn_merkle_leaves(h->length); i++)
         gn_merkle_fold_add(&fold, &h->small_leaves[i], 0);
-    if (h->length > 0) /* else it is zeros */
+    if (h->length > 0) /* The root of an empty file stays zero. */
         gn_merkle_fold_root(&fold, root, gn_merkle_height(h->length));
     return GN_OK;
 }

@@ -1,4 +1,4 @@
-/* storage/blob/os_blob_part.c - downloads: begun, resumed, written and verified, finished, discarded. */
+/* storage/blob/os_blob_part.c - creates, writes, resumes and finishes the files of a download. */
 #include "storage/blob/os_blob_part.h"
 
 #include <errno.h>
@@ -21,38 +21,38 @@
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_blob_tree.h"
 
-#define GN_BLOB_PART_PAGE_WORDS (GN_BLOB_STATE_PAGE_BITS / 8U) /* 511: a page holds whole words of the bitmap */
+#define GN_BLOB_PART_PAGE_WORDS (GN_BLOB_STATE_PAGE_BITS / 8U) /* Number of 64-bit bitmap words in a page (511). */
 
 struct gn_blob_part {
     struct gn_blob_dir *dir;
     struct gn_blob_state what;
-    char path[GN_BLOB_PATH_MAX + 1U]; /* the part file */
-    int folder;                       /* that it is in, while it is made or finished; else -1 */
-    int lent_folder;                  /* the same, of the caller; -1: none */
+    char path[GN_BLOB_PATH_MAX + 1U]; /* Path of the part file. */
+    int folder;                       /* The part file's folder while an operation has it open, otherwise -1. */
+    int lent_folder;                  /* A descriptor of that folder that is borrowed from the caller, or -1. */
     int fd;
-    uint8_t *small; /* the bytes of a small file of a folder, which has no part file before it is whole */
-    _Atomic uint32_t small_claimed; /* its leaves that a thread has copied, or does */
+    uint8_t *small;                 /* Contents of a small file that is kept in memory until it is complete, or NULL. */
+    _Atomic uint32_t small_claimed; /* Bitmap of the leaves of `small` that a thread has copied or is copying. */
     int state_fd;
     struct gn_blob_tree tree;
     uint64_t leaves;
     uint64_t pages;
-    _Atomic uint64_t *bits;   /* pages * 511 words, leaf 0 is the lowest bit of the first */
-    _Atomic uint64_t *synced; /* of these, the leaves whose data and hashes were synced */
-    _Atomic uint8_t *dirty;   /* per page: has bits that the disk has not */
-    _Atomic uint32_t losses;  /* failed syncs, and cuts */
+    _Atomic uint64_t *bits; /* Bitmap of the verified and written leaves. Leaf 0 is the lowest bit of the first word. */
+    _Atomic uint64_t *synced; /* Bitmap of the leaves whose data and hashes have also been synced. */
+    _Atomic uint8_t *dirty;   /* One flag for each bitmap page, set if the page has unsaved changes. */
+    _Atomic uint32_t losses;  /* Number of failed syncs and detected truncations. */
     _Atomic uint32_t lost_in_a_row;
-    _Atomic int lost_err; /* of the last one */
-    atomic_bool no_holes; /* the file system cannot make them */
+    _Atomic int lost_err; /* The error of the last failed sync. */
+    atomic_bool no_holes; /* True if the file system cannot punch holes. */
     _Atomic uint64_t done;
     _Atomic uint64_t done_bytes;
-    uint64_t recheck_at; /* the next leaf that recheck looks at */
-    bool placed;         /* the data file already stands at the target */
-    bool quick;          /* no state, no syncs */
-    bool unreserved;     /* what is missing of it counts as dir->to_be_taken */
-    bool tree_placed;    /* and the tree has its final name */
+    uint64_t recheck_at; /* The next leaf that gn_blob_part_recheck examines. */
+    bool placed;         /* True if the part file has already been renamed to the target. */
+    bool quick;          /* True if the download has no state file and is never synced. */
+    bool unreserved;     /* True if the file is not preallocated, and its missing bytes count in dir->tmpfs_pending. */
+    bool tree_placed;    /* True if the tree file has been renamed to its final name. */
 };
 
-/* Suffixes in the folder of blobs. */
+/* Suffixes of a download's state file and partial tree file in the blob folder. */
 #define GN_BLOB_PART_STATE ".state"
 #define GN_BLOB_PART_TREE ".ptree"
 
@@ -64,16 +64,16 @@ static void discard_unsynced(struct gn_blob_part *p, enum gn_err err);
 static bool is_disk_unmounted(const struct gn_blob_part *p);
 static void blob_part_unlink(struct gn_blob_part *p);
 
-/* ---- A download at work: hashes accepted, leaves written, checkpoints, looking again after a kill ---- */
+/* ---- Receiving a download ---- */
 
-#define SNAPSHOT_PAGES 16U /* bitmap pages synced at once: 64 KiB of memory, 8 GiB of file */
+#define SNAPSHOT_PAGES 16U /* Bitmap pages saved together. They use 64 KiB of memory and cover 8 GiB of the file. */
 #define RECHECK_HASHES 256U
 #define VERIFY_LEAVES 64U
-#define LOSSES_MAX 3U /* syncs that fail one after the other: the disk does not get well by itself */
+#define LOSSES_MAX 3U /* After this many consecutive failed syncs, the disk is considered broken. */
 
-/* ---- hashes ---- */
+/* ---- Accepting hashes ---- */
 
-/* The inner nodes over accepted leaves that a stored tree has: level 8 and what is above it in this range. */
+/* Computes and stores the inner nodes, from level 8 upwards, that a range of accepted leaves covers completely. */
 static enum gn_err store_inner_nodes(struct gn_blob_part *p, uint64_t first, uint64_t count,
                                      const struct gn_merkle_hash *leaves)
 {
@@ -106,7 +106,7 @@ static enum gn_err store_inner_nodes(struct gn_blob_part *p, uint64_t first, uin
     return e;
 }
 
-/* The uncles that a stored tree has: so that what is here can be proved to others. */
+/* Stores the uncles from level 8 upwards, so that this node can prove the range to other peers. */
 static enum gn_err store_uncles(struct gn_blob_part *p, uint64_t first, uint64_t count,
                                 const struct gn_merkle_hash *uncles)
 {
@@ -118,7 +118,7 @@ static enum gn_err store_uncles(struct gn_blob_part *p, uint64_t first, uint64_t
         uint64_t pos = 0;
         uint64_t sibling = (first >> level) ^ 1U;
         if (sibling > (p->leaves - 1U) >> level)
-            continue; /* all padding: not in the proof */
+            continue; /* A sibling that covers only padding is not part of the proof. */
         if (level >= GN_MERKLE_GROUP_LEVEL && gn_merkle_stored_at(&pos, p->what.length, level, sibling)) {
             enum gn_err e = gn_blob_tree_write(&p->tree, pos, uncles, 1);
             if (e != GN_OK)
@@ -146,9 +146,9 @@ enum gn_err gn_blob_part_accept(struct gn_blob_part *p, uint64_t first, uint64_t
     return e;
 }
 
-/* ---- data ---- */
+/* ---- Writing and reading data ---- */
 
-/* Leaves that are verified; each is copied once. */
+/* Copies verified leaves into p->small. Each leaf is copied only once, even with concurrent writers. */
 static void keep_small_leaves(struct gn_blob_part *p, uint64_t first, uint64_t count, const uint8_t *data)
 {
     for (uint64_t i = first; i < first + count; i++) {
@@ -161,7 +161,7 @@ static void keep_small_leaves(struct gn_blob_part *p, uint64_t first, uint64_t c
     }
 }
 
-/* At most VERIFY_LEAVES leaves from `first`, against hashes of the caller or of the tree file. */
+/* Verifies up to VERIFY_LEAVES leaves against `leaves`, or against the tree file if `leaves` is NULL. */
 static enum gn_err verify_some(const struct gn_blob_part *p, uint64_t *bad, uint64_t first, size_t count,
                                const struct gn_merkle_hash *leaves, struct gn_slice data)
 {
@@ -183,7 +183,7 @@ static enum gn_err verify_some(const struct gn_blob_part *p, uint64_t *bad, uint
     return GN_OK;
 }
 
-/* data.len is that of the leaves. */
+/* Verifies `count` leaves. `data` must have exactly the size of those leaves. */
 static enum gn_err verify_leaves(const struct gn_blob_part *p, uint64_t *bad, uint64_t first, uint64_t count,
                                  const struct gn_merkle_hash *leaves, struct gn_slice data)
 {
@@ -202,7 +202,8 @@ static bool is_zero(const uint8_t *data, size_t len)
     return data[0] == 0 && memcmp(data, data + 1, len - 1U) == 0;
 }
 
-/* Gives back the room that was reserved: such a file is as sparse here as where it came from. */
+/* Punches a hole into the preallocated file, so that a sparse file stays sparse. Returns false if that is not
+ * possible. */
 static bool make_hole(struct gn_blob_part *p, uint64_t offset, size_t len)
 {
     if (atomic_load(&p->no_holes))
@@ -213,7 +214,7 @@ static bool make_hole(struct gn_blob_part *p, uint64_t offset, size_t len)
     return made;
 }
 
-/* Whole leaves of zeros become holes where that is possible. */
+/* Writes `data` at `offset`. Leaves that contain only zeros become holes if the file system supports them. */
 static enum gn_err write_leaves(struct gn_blob_part *p, struct gn_slice data, uint64_t offset)
 {
     enum gn_err e = GN_OK;
@@ -231,8 +232,8 @@ static enum gn_err write_leaves(struct gn_blob_part *p, struct gn_slice data, ui
     return e;
 }
 
-/* Gives the file its length again if another program has changed it; what was behind a cut is missing then. Not every
- * file system would show a hole there. */
+/* Restores the part file's length if another program has changed it, and marks the truncated leaves as missing. This
+ * cannot be left to the later search for holes, because some file systems do not report holes. */
 static enum gn_err repair_truncation(struct gn_blob_part *p)
 {
     struct stat st;
@@ -241,7 +242,7 @@ static enum gn_err repair_truncation(struct gn_blob_part *p)
     if ((uint64_t)st.st_size == p->what.length)
         return GN_OK;
     if ((uint64_t)st.st_size < p->what.length)
-        atomic_fetch_add(&p->losses, 1); /* before we look: a thread that writes now compares it afterwards */
+        atomic_fetch_add(&p->losses, 1); /* Increment before unmarking, so that a concurrent writer notices the loss. */
     for (uint64_t leaf = (uint64_t)st.st_size / GN_MERKLE_LEAF; leaf < p->leaves; leaf++)
         blob_part_unmark(p, leaf);
     return ftruncate(p->fd, (off_t)p->what.length) == 0 ? GN_OK : gn_err_from_errno(errno);
@@ -272,7 +273,7 @@ enum gn_err gn_blob_part_write(struct gn_blob_part *p, uint64_t *bad, uint64_t f
         e = write_leaves(p, data, first * GN_MERKLE_LEAF);
     for (uint64_t i = 0; e == GN_OK && i < count; i++)
         (void)blob_part_mark(p, first + i);
-    /* a sync that failed meanwhile, or a cut, may have been about these */
+    /* A concurrent sync failure or truncation may have affected these leaves, so mark them as missing again. */
     for (uint64_t i = 0; e == GN_OK && atomic_load(&p->losses) != losses && i < count; i++)
         blob_part_unmark(p, first + i);
     return e;
@@ -328,7 +329,7 @@ bool gn_blob_part_is_broken(const struct gn_blob_part *p)
     return atomic_load(&p->lost_in_a_row) >= LOSSES_MAX;
 }
 
-/* ---- checkpoints ---- */
+/* ---- Checkpoints ---- */
 
 struct snapshot {
     size_t len;
@@ -336,7 +337,7 @@ struct snapshot {
     uint8_t page[SNAPSHOT_PAGES][GN_BLOB_STATE_PAGE];
 };
 
-/* Copies dirty pages from `from` on; returns where to go on. */
+/* Copies up to SNAPSHOT_PAGES dirty bitmap pages, starting at page `from`. Returns the page at which to continue. */
 static uint64_t take_snapshot(struct gn_blob_part *p, struct snapshot *s, uint64_t from)
 {
     for (s->len = 0; from < p->pages && s->len < SNAPSHOT_PAGES; from++) {
@@ -368,7 +369,7 @@ static void mark_synced(struct gn_blob_part *p, const struct snapshot *s)
     atomic_store(&p->lost_in_a_row, 0);
 }
 
-/* Data and hashes first, then the bits that speak of them. */
+/* Syncs the data and the hashes before it writes the bitmap pages that mark them as present. */
 static enum gn_err save_snapshot(struct gn_blob_part *p, const struct snapshot *s)
 {
     enum gn_err e = fdatasync(p->fd) == 0 ? GN_OK : gn_err_from_errno(errno);
@@ -406,7 +407,7 @@ enum gn_err gn_blob_part_checkpoint(struct gn_blob_part *p)
     return e;
 }
 
-/* ---- after a kill ---- */
+/* ---- Rechecking leaves after a crash ---- */
 
 static enum gn_err recheck_leaf(struct gn_blob_part *p, uint8_t *buf, const struct gn_merkle_hash *hash, uint64_t leaf)
 {
@@ -414,10 +415,10 @@ static enum gn_err recheck_leaf(struct gn_blob_part *p, uint8_t *buf, const stru
     enum gn_err e = gn_blob_tree_pread(p->fd, buf, len, leaf * GN_MERKLE_LEAF);
     if (e == GN_OK && gn_merkle_verify_leaf(hash, p->what.length, leaf, buf, len) == GN_OK)
         (void)blob_part_mark(p, leaf);
-    return e == GN_E_IO ? GN_OK : e; /* what cannot be read comes again */
+    return e == GN_E_IO ? GN_OK : e; /* An unreadable leaf stays missing and is downloaded again. */
 }
 
-/* Looks at up to RECHECK_HASHES leaves; adds what it read to `bytes`. */
+/* Rechecks up to RECHECK_HASHES leaves, and adds the number of bytes read to `*bytes`. */
 static enum gn_err recheck_some(struct gn_blob_part *p, uint8_t *buf, uint64_t *bytes)
 {
     struct gn_merkle_hash hashes[RECHECK_HASHES];
@@ -451,17 +452,17 @@ enum gn_err gn_blob_part_recheck(struct gn_blob_part *p, bool *done, uint64_t by
     *done = true;
     if (!p->placed || gn_blob_part_complete(p))
         return GN_OK;
-    gn_blob_part_discard(p); /* the file at the target is another one: it stays as it is */
+    gn_blob_part_discard(p); /* The file at the target has different content, and is left untouched. */
     return GN_E_NOT_FOUND;
 }
 
-/* ---- A complete download becomes a file at its target ---- */
+/* ---- Finishing a download ---- */
 
 #define COMPARE_BYTES ((size_t)64 * 1024U)
 
-/* ---- the tree ---- */
+/* ---- Completing the tree ---- */
 
-/* Looks at leaves [first, end) and forgets those that are not what the hashes say. Returns how many. */
+/* Marks the leaves in [first, end) that do not match their stored hashes as missing. Returns their number. */
 static uint64_t unmark_corrupt_leaves(struct gn_blob_part *p, uint8_t *buf, uint64_t first, uint64_t end)
 {
     uint64_t bad = 0;
@@ -478,15 +479,15 @@ static uint64_t unmark_corrupt_leaves(struct gn_blob_part *p, uint8_t *buf, uint
     return bad;
 }
 
-/* CORRUPT, and the state does not speak any more of what was forgotten. */
+/* Saves the bitmap after leaves have been marked as missing. Returns GN_E_CORRUPT, or the checkpoint's error. */
 static enum gn_err save_damage(struct gn_blob_part *p)
 {
     enum gn_err e = gn_blob_part_checkpoint(p);
     return e == GN_OK ? GN_E_CORRUPT : e;
 }
 
-/* The root is wrong although every leaf was verified: the disk changed hashes or data. Forgets the leaves that do not
- * fit. */
+/* Marks corrupt leaves as missing. This is called if the root is wrong although every leaf was verified, which means
+ * that hashes or data have changed on disk. */
 static enum gn_err find_damage(struct gn_blob_part *p)
 {
     uint8_t *buf = gn_alloc_zeroed(p->dir->alloc, 1, GN_MERKLE_LEAF);
@@ -495,7 +496,7 @@ static enum gn_err find_damage(struct gn_blob_part *p)
     uint64_t bad = unmark_corrupt_leaves(p, buf, 0, p->leaves);
     gn_alloc_free(p->dir->alloc, buf);
     for (uint64_t i = 0; bad == 0 && i < p->leaves; i++)
-        blob_part_unmark(p, i); /* data and hashes agree on something else: nothing can be trusted */
+        blob_part_unmark(p, i); /* The data matches the stored hashes but not the root, so no leaf can be trusted. */
     return save_damage(p);
 }
 
@@ -508,9 +509,10 @@ static enum gn_err complete_tree(struct gn_blob_part *p)
     return gn_merkle_hash_eq(&root, &p->what.root) ? GN_OK : find_damage(p);
 }
 
-/* ---- what other programs did to the part file ---- */
+/* ---- Detecting changes that other programs made to the part file ---- */
 
-/* The hole [*first, *end) at or after `from`, as leaves that touch it; false: no more. */
+/* Finds the next hole at or after the byte offset `from`, and returns the leaves [*first, *end) that overlap it.
+ * Returns false if there is none. */
 static bool next_hole(const struct gn_blob_part *p, uint64_t *first, uint64_t *end, uint64_t from)
 {
     const off_t hole = lseek(p->fd, (off_t)from, SEEK_HOLE);
@@ -522,8 +524,8 @@ static bool next_hole(const struct gn_blob_part *p, uint64_t *first, uint64_t *e
     return true;
 }
 
-/* A program that cuts a file leaves a hole, also when the file grows again: the only right ones are where the content
- * is zeros. */
+/* Detects that the part file was truncated. A truncation leaves a hole even if the file has grown again, so every
+ * hole is checked unless its leaves should be zero. */
 static enum gn_err check_for_truncation(struct gn_blob_part *p)
 {
     struct gn_merkle_hash zero, h;
@@ -547,7 +549,7 @@ static enum gn_err check_for_truncation(struct gn_blob_part *p)
     return bad > 0 ? save_damage(p) : GN_OK;
 }
 
-/* Copies the data into a new file at the part's name, which takes the place of ours. */
+/* Copies the open file to a new file at the part file's path, and switches p->fd to the copy. */
 static enum gn_err replace_with_copy(struct gn_blob_part *p)
 {
     const char *name = gn_blob_folder_name(p->path);
@@ -557,7 +559,8 @@ static enum gn_err replace_with_copy(struct gn_blob_part *p)
     if (fd < 0)
         return gn_err_from_errno(errno);
     enum gn_err e = gn_blob_folder_copy(fd, p->fd, p->what.length);
-    if (e == GN_OK && dup3(fd, p->fd, O_CLOEXEC) < 0) /* in one step: others read from it */
+    /* dup3 swaps the descriptor atomically, because other threads may be reading from it. */
+    if (e == GN_OK && dup3(fd, p->fd, O_CLOEXEC) < 0)
         e = gn_err_from_errno(errno);
     if (e != GN_OK)
         (void)unlinkat(p->folder, name, 0);
@@ -565,7 +568,7 @@ static enum gn_err replace_with_copy(struct gn_blob_part *p)
     return e;
 }
 
-/* The part file was removed, or another put in its place: what we hold open has no name. */
+/* Recreates the part file from the open descriptor if another program has deleted or replaced it. */
 static enum gn_err check_name(struct gn_blob_part *p)
 {
     struct stat ours, there;
@@ -580,9 +583,9 @@ static enum gn_err check_name(struct gn_blob_part *p)
     return is_disk_unmounted(p) ? GN_E_NOT_FOUND : replace_with_copy(p);
 }
 
-/* ---- the file ---- */
+/* ---- Moving the file to its target ---- */
 
-/* Has the file `name` in `folder` the same bytes as the part file? */
+/* Returns true if the file `name` in `folder` has the same contents as the part file. */
 static bool is_identical(struct gn_blob_part *p, int folder, const char *name)
 {
     struct stat st;
@@ -609,7 +612,8 @@ out:
 static enum gn_err sync_data(struct gn_blob_part *p)
 {
     struct stat st;
-    /* Those who may read may run it: the umask was applied when the file was made. Some file systems know no modes. */
+    /* Add execute permission wherever the umask allowed read permission. Errors are ignored, because some file
+     * systems have no modes. */
     if ((p->what.flags & GN_BLOB_EXECUTABLE) && !p->placed && fstat(p->fd, &st) == 0)
         (void)fchmod(p->fd, (st.st_mode & 0777U) | ((st.st_mode & 0444U) >> 2U));
     if (p->quick)
@@ -626,7 +630,8 @@ static enum gn_err place_part(struct gn_blob_part *p, const char *target)
 {
     int to = -1;
     if (p->placed)
-        return p->quick ? GN_OK : gn_blob_folder_sync(p->folder); /* an earlier try may have ended here */
+        /* An earlier attempt renamed the file, but its sync may have failed. */
+        return p->quick ? GN_OK : gn_blob_folder_sync(p->folder);
     enum gn_err e = p->lent_folder < 0 ? gn_blob_folder_open(&to, target, p->what.root_len, false) : GN_OK;
     to = p->lent_folder < 0 ? to : p->lent_folder;
     if (e != GN_OK)
@@ -654,7 +659,7 @@ static enum gn_err place_tree(struct gn_blob_part *p)
     char from[GN_BLOB_NAME_MAX];
     char to[GN_BLOB_NAME_MAX];
     if (p->tree_placed || gn_blob_is_treeless(p->what.length))
-        return GN_OK; /* of a small file it goes with the state */
+        return GN_OK; /* A small file keeps no tree, so its partial tree is deleted with the state file. */
     gn_blob_tree_name(from, &p->what.id, GN_BLOB_PART_TREE);
     gn_blob_tree_name(to, &p->what.id, ".tree");
     enum gn_err e = gn_blob_tree_seal(&p->tree, &p->what.id, &p->what.root, true);
@@ -686,8 +691,8 @@ static enum gn_err fill_entry(struct gn_blob_part *p, struct gn_blob_entry *entr
     return GN_OK;
 }
 
-/* Why could no file be made in an open folder? FAT cannot have every name, and under FUSE that may be called "not
- * found". */
+/* Converts the errno value from creating a file. FUSE file systems may report a name that FAT forbids as ENOENT, so
+ * ENOENT in an existing folder becomes GN_E_INVALID. */
 static enum gn_err explain_create_error(int folder, int error)
 {
     struct stat st;
@@ -703,11 +708,11 @@ static enum gn_err open_new_part(struct gn_blob_part *p)
     return p->fd < 0 ? explain_create_error(p->folder, errno) : GN_OK;
 }
 
-/* A small file's part file, in one write. */
+/* Creates the part file of a small download from p->small, with a single write. */
 static enum gn_err write_small_file(struct gn_blob_part *p)
 {
     if (p->fd >= 0)
-        return GN_OK; /* an earlier try */
+        return GN_OK; /* An earlier attempt has already written the file. */
     enum gn_err e = gn_blob_sync_note(p->dir, p->folder);
     if (e == GN_OK)
         e = open_new_part(p);
@@ -721,7 +726,7 @@ static enum gn_err write_small_file(struct gn_blob_part *p)
     return e;
 }
 
-/* All data is in the part file. */
+/* Syncs the complete part file, renames it to `target` and fills `entry`. */
 static enum gn_err place_data(struct gn_blob_part *p, struct gn_blob_entry *entry, const char *target)
 {
     enum gn_err e = sync_data(p);
@@ -737,7 +742,7 @@ static enum gn_err finish_small_file(struct gn_blob_part *p, struct gn_blob_entr
         e = place_data(p, entry, target);
     if (e != GN_OK)
         return e;
-    (void)close(p->fd); /* here, on a thread: the loop has others to serve */
+    (void)close(p->fd); /* Close on this worker thread, so that a slow close does not block the event loop. */
     p->fd = -1;
     return GN_OK;
 }
@@ -755,7 +760,7 @@ static enum gn_err finish_in_folder(struct gn_blob_part *p, struct gn_blob_entry
         e = place_tree(p);
     if (e != GN_OK)
         return e;
-    blob_part_unlink(p); /* the state: last */
+    blob_part_unlink(p); /* Delete the state file last, so that the download can be resumed after a crash. */
     return p->quick || fsync(p->dir->fd) == 0 ? GN_OK : gn_err_from_errno(errno);
 }
 
@@ -777,12 +782,12 @@ enum gn_err gn_blob_part_finish(struct gn_blob_part *p, struct gn_blob_entry *en
 }
 
 #define PART_SUFFIX ".ghostnet-part"
-#define NAME_KEPT 180U /* bytes of the target's name in the part's */
-#define ID_KEPT 8      /* characters of the id in the part's name */
+#define NAME_KEPT 180U /* Maximum number of bytes of the target's name that are used in the part file's name. */
+#define ID_KEPT 8      /* Number of characters of the content id in the part file's name. */
 
-/* ---- paths ---- */
+/* ---- The part file's path and folder ---- */
 
-/* The part file of a download. LIMIT: the target is too long. */
+/* Builds the path of the part file. Returns GN_E_LIMIT if the target's name or path is too long. */
 static enum gn_err blob_part_path(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_state *what)
 {
     char id[GN_ID_TEXT_LEN + 1U];
@@ -790,7 +795,7 @@ static enum gn_err blob_part_path(char out[GN_BLOB_PATH_MAX + 1U], const struct 
     if (!slash || slash[1] == '\0')
         return GN_E_INVALID;
     if (strlen(slash + 1) > GN_NAME_COMPONENT_MAX)
-        return GN_E_LIMIT; /* the last rename would fail */
+        return GN_E_LIMIT; /* Fail now, because the final rename would fail. */
     gn_id_print(id, &what->id);
     size_t name_len = gn_utf8_cut((const uint8_t *)slash + 1, strlen(slash + 1), NAME_KEPT);
     int n = snprintf(out, GN_BLOB_PATH_MAX + 1U, "%.*s/.%.*s.%.*s" PART_SUFFIX, (int)(slash - what->target),
@@ -798,7 +803,7 @@ static enum gn_err blob_part_path(char out[GN_BLOB_PATH_MAX + 1U], const struct 
     return n < 0 || (size_t)n > GN_BLOB_PATH_MAX ? GN_E_LIMIT : GN_OK;
 }
 
-/* Opens the folder of the download as p->folder; to be closed with _leave. */
+/* Opens the part file's folder as p->folder. The caller must call close_part_folder afterwards. */
 static enum gn_err open_part_folder(struct gn_blob_part *p)
 {
     p->folder = p->lent_folder;
@@ -814,17 +819,17 @@ static void close_part_folder(struct gn_blob_part *p)
     p->folder = -1;
 }
 
-/* ---- the bitmap ---- */
+/* ---- The bitmap of received leaves ---- */
 
-/* Marks a leaf as verified and written; true when it was not yet. */
+/* Marks a leaf as verified and written. Returns false if it was already marked. */
 static bool blob_part_mark(struct gn_blob_part *p, uint64_t leaf)
 {
     const uint64_t bit = UINT64_C(1) << (leaf % 64U);
-    GN_CHECK(leaf < p->leaves); /* the bits behind the last leaf stay 0 */
+    GN_CHECK(leaf < p->leaves); /* Bits beyond the last leaf must stay 0. */
     if (atomic_fetch_or(&p->bits[leaf / 64U], bit) & bit)
         return false;
     atomic_store(&p->dirty[leaf / GN_BLOB_STATE_PAGE_LEAVES],
-                 1); /* after the bit: a checkpoint clears before it copies */
+                 1); /* Set after the bit, because a checkpoint clears `dirty` before it copies. */
     atomic_fetch_add(&p->done_bytes, gn_merkle_leaf_len(p->what.length, leaf));
     atomic_fetch_add(&p->done, 1);
     if (p->unreserved)
@@ -845,18 +850,18 @@ static void blob_part_unmark(struct gn_blob_part *p, uint64_t leaf)
         atomic_fetch_add(&p->dir->tmpfs_pending, gn_merkle_leaf_len(p->what.length, leaf));
 }
 
-/* A sync has failed. The system reports that once, and forgets the pages: later syncs succeed, and reads may give what
- * never reached the disk. So all that was written since the last good sync is missing again. */
+/* Marks all leaves written since the last successful sync as missing, after a sync has failed. The kernel reports
+ * the failure only once. Later syncs succeed, and reads can return data that never reached the disk. */
 static void discard_unsynced(struct gn_blob_part *p, enum gn_err err)
 {
     static const struct gn_merkle_hash none;
-    /* The lost pages go from the system's cache, too: ext4 would take what is written to them next for bytes that have
-     * their place on the disk, and after a mount there would be zeros. */
+    /* Drop the lost pages from the page cache. Otherwise ext4 would treat them as allocated on disk, and data
+     * written to them later would read as zeros after a remount. */
     (void)posix_fadvise(p->fd, 0, 0, POSIX_FADV_DONTNEED);
     (void)posix_fadvise(p->tree.fd, 0, 0, POSIX_FADV_DONTNEED);
     atomic_store(&p->lost_err, (int)err);
     atomic_fetch_add(&p->lost_in_a_row, 1);
-    atomic_fetch_add(&p->losses, 1); /* before we look: a thread that writes now compares it afterwards */
+    atomic_fetch_add(&p->losses, 1); /* Increment before unmarking, so that a concurrent writer notices the loss. */
     for (uint64_t leaf = 0; leaf < p->leaves; leaf++) {
         const uint64_t lost = atomic_load(&p->bits[leaf / 64U]) & ~atomic_load(&p->synced[leaf / 64U]);
         if (leaf % 64U == 0 && lost == 0) {
@@ -866,7 +871,8 @@ static void discard_unsynced(struct gn_blob_part *p, enum gn_err err)
         if (!((lost >> (leaf % 64U)) & 1U))
             continue;
         blob_part_unmark(p, leaf);
-        /* without its hash the leaf is not looked at after a kill, when it may still be in the system's cache */
+        /* Clear the leaf's hash, so that a recheck after a crash does not accept data that exists only in the page
+         * cache. */
         (void)!gn_blob_tree_write(&p->tree, leaf, &none, 1);
     }
 }
@@ -880,7 +886,7 @@ bool gn_blob_part_missing(const struct gn_blob_part *p, uint64_t *first, uint64_
 {
     *run = 0;
     while (from < p->leaves && gn_blob_part_have(p, from)) {
-        /* whole words that are full are skipped at once */
+        /* Skip a word of 64 leaves if all of them are present. */
         if (from % 64U == 0 && atomic_load(&p->bits[from / 64U]) == UINT64_MAX)
             from += 64U;
         else
@@ -917,7 +923,7 @@ const struct gn_blob_state *gn_blob_part_what(const struct gn_blob_part *p)
     return &p->what;
 }
 
-/* ---- making ---- */
+/* ---- Creating a download ---- */
 
 static enum gn_err part_alloc(struct gn_blob_part **out, struct gn_blob_dir *d, const struct gn_blob_state *what,
                               bool quick)
@@ -952,8 +958,9 @@ static enum gn_err part_alloc(struct gn_blob_part **out, struct gn_blob_dir *d, 
     return e;
 }
 
-/* On tmpfs reserving takes a tenth of the time of the transfer, and nothing but the room can run out: so that is
- * counted, with what other downloads to it still need. UNSUPPORTED: it has to be reserved. */
+/* Checks that a tmpfs has space for this download and for all others in progress, without preallocating.
+ * Preallocation on tmpfs would take 10% of the transfer time. Returns GN_E_UNSUPPORTED if the caller must
+ * preallocate instead. */
 static enum gn_err account_tmpfs_space(struct gn_blob_part *p)
 {
     struct gn_blob_dir *d = p->dir;
@@ -976,8 +983,8 @@ static enum gn_err account_tmpfs_space(struct gn_blob_part *p)
     return e == GN_OK && ftruncate(p->fd, (off_t)p->what.length) != 0 ? gn_err_from_errno(errno) : e;
 }
 
-/* Reserves the room. Where the file system cannot, at least asks whether there is enough now: many of those under FUSE
- * say that nothing at all is free, which the first write finds out. */
+/* Preallocates `length` bytes. If the file system cannot preallocate, only checks the free space. A reported free
+ * space of 0 is ignored, because many FUSE file systems always report 0. */
 static enum gn_err reserve_disk_space(int fd, uint64_t length)
 {
     struct statvfs fs;
@@ -1025,7 +1032,8 @@ static enum gn_err make_tree(struct gn_blob_part *p)
     return e == GN_OK && !p->quick ? gn_blob_tree_sync(&p->tree) : e;
 }
 
-/* Last, and whole or not at all: where there is a state, there is the rest. */
+/* Creates the state file atomically. It is created last, so its presence implies that the part file and the tree
+ * file exist. */
 static enum gn_err make_state(struct gn_blob_part *p)
 {
     char name[GN_BLOB_NAME_MAX];
@@ -1087,7 +1095,7 @@ static enum gn_err part_make(struct gn_blob_part **out, struct gn_blob_dir *d, c
         e = make_state(p);
     if (e == GN_OK) {
         close_part_folder(p);
-        p->recheck_at = p->leaves; /* nothing to look at */
+        p->recheck_at = p->leaves; /* A new download has nothing to recheck. */
         *out = p;
         return GN_OK;
     }
@@ -1108,7 +1116,7 @@ enum gn_err gn_blob_part_new_quick(struct gn_blob_part **out, struct gn_blob_dir
     return part_make(out, d, what, true);
 }
 
-/* ---- resuming ---- */
+/* ---- Resuming a download ---- */
 
 static enum gn_err load_page(struct gn_blob_part *p, uint64_t index)
 {
@@ -1118,7 +1126,8 @@ static enum gn_err load_page(struct gn_blob_part *p, uint64_t index)
     if (e != GN_OK && e != GN_E_CHANGED)
         return e;
     if (e == GN_E_CHANGED || !gn_blob_state_page_ok(page, &p->what, index)) {
-        atomic_store(&p->dirty[index], 1); /* torn: its leaves are looked at again, and it is written anew */
+        /* The page is torn, so its leaves are rechecked and the page is rewritten. */
+        atomic_store(&p->dirty[index], 1);
         return GN_OK;
     }
     for (uint64_t i = 0; i < GN_BLOB_STATE_PAGE_LEAVES; i++) {
@@ -1132,8 +1141,8 @@ static enum gn_err load_page(struct gn_blob_part *p, uint64_t index)
     return GN_OK;
 }
 
-/* Its folder is missing, or an empty one in its place: the disk is not mounted. */
-/* Nothing of the download is where it was: because the disk is not? */
+/* Returns true if the download's folder is missing or has been replaced by an empty folder, which suggests that its
+ * disk is not mounted. */
 static bool is_disk_unmounted(const struct gn_blob_part *p)
 {
     char folder[GN_BLOB_PATH_MAX + 1U] = "/";
@@ -1148,7 +1157,7 @@ static enum gn_err explain_missing(const struct gn_blob_part *p)
     return is_disk_unmounted(p) ? GN_E_AGAIN : GN_E_NOT_FOUND;
 }
 
-/* The part file, or the finished file when a kill came right after its renaming. */
+/* Opens the part file. If the node crashed just after the final rename, opens the target file instead. */
 static enum gn_err open_data(struct gn_blob_part *p)
 {
     struct stat st;
@@ -1167,13 +1176,13 @@ static enum gn_err open_data(struct gn_blob_part *p)
         return errno == ELOOP ? GN_E_NOT_FOUND : gn_err_from_errno(errno);
     if (fstat(p->fd, &st) != 0)
         return gn_err_from_errno(errno);
-    /* What the last process was told is lost is clean in the system's cache, and goes from it: from here on we see what
-     * the disk has. */
+    /* Drop the cached pages, because they may hold data from the previous process that never reached the disk. */
     (void)posix_fadvise(p->fd, 0, 0, POSIX_FADV_DONTNEED);
     return S_ISREG(st.st_mode) && (uint64_t)st.st_size == p->what.length ? GN_OK : GN_E_NOT_FOUND;
 }
 
-/* The tree of the download, which may have its final name when the file has. */
+/* Opens the download's tree file. If the data file has been renamed, the tree file may already have its final name,
+ * too. */
 static enum gn_err open_hashes(struct gn_blob_part *p)
 {
     char name[GN_BLOB_NAME_MAX];
@@ -1247,9 +1256,9 @@ enum gn_err gn_blob_part_resume(struct gn_blob_part **out, struct gn_blob_dir *d
     return e;
 }
 
-/* ---- ending ---- */
+/* ---- Discarding and closing ---- */
 
-/* Removes state and tree of an open download from the folder of blobs. */
+/* Deletes the download's partial tree file and its state file from the blob folder. */
 static void blob_part_unlink(struct gn_blob_part *p)
 {
     char name[GN_BLOB_NAME_MAX];
@@ -1262,8 +1271,8 @@ static void blob_part_unlink(struct gn_blob_part *p)
 void gn_blob_part_discard(struct gn_blob_part *p)
 {
     if (p->small && p->fd < 0)
-        return; /* nothing of it is on the disk */
-    /* the state goes last: a kill in between leaves something that resume can clear away */
+        return; /* No file has been created yet. */
+    /* Delete the state file last, so that gn_blob_part_resume can finish the cleanup after a crash. */
     if (open_part_folder(p) == GN_OK)
         (void)unlinkat(p->folder, gn_blob_folder_name(p->path), 0);
     close_part_folder(p);

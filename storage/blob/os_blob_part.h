@@ -1,15 +1,16 @@
-/* storage/blob/os_blob_part.h - a file that is being fetched: verified leaves in a part file, a tree and a state beside
- * it.
+/* storage/blob/os_blob_part.h - stores a download in progress, so that it can be resumed after a crash.
  *
- * Life: gn_blob_part_new or _resume .. gn_blob_part_finish or _discard .. gn_blob_part_close. Borrows the folder.
- * Threads: _accept and _write may be called by several threads at once, for different ranges; _have, _missing, _bytes,
- * _read and _prove by any, at any time; the others by one thread while no thread is in _accept or _write, except
- * _checkpoint, which one thread may call at any time. Purity: touches the disk.
+ * The data is written to the part file `.<name>.<start of id>.ghostnet-part` in the target's folder, so that
+ * finishing is a rename. The Merkle tree and the state file are in the blob folder, which the download borrows.
  *
- * The data is in `.<name>.<start of id>.ghostnet-part` in the target's folder, so that finishing is a rename.
- * After a kill: leaves in the bitmap were synced before the bitmap was, and are trusted as they are. Leaves written
- * since the last checkpoint are found by their hashes, which are stored before the data: gn_blob_part_recheck reads
- * just these. So no verified byte is fetched twice, and after a power cut no unsynced byte is believed.
+ * A leaf's bit in the state file is written only after the leaf's data has been synced, so marked leaves are trusted
+ * after a crash. Hashes are stored before their data, so gn_blob_part_recheck can find and verify the leaves that
+ * were written after the last checkpoint. Verified data is therefore not downloaded twice, and unsynced data is not
+ * trusted after a power cut.
+ *
+ * Several threads may call _accept and _write concurrently for different ranges. Any thread may call _have,
+ * _missing, _bytes, _read and _prove at any time, and one thread may call _checkpoint at any time. All other
+ * functions must be called by one thread while no thread is inside _accept or _write.
  */
 #ifndef GN_STORAGE_BLOB_OS_BLOB_PART_H
 #define GN_STORAGE_BLOB_OS_BLOB_PART_H
@@ -27,81 +28,102 @@
 
 struct gn_blob_part;
 
-/* Gives `out`. `what` is copied; what->target's folder must exist. Reserves the space of the file (where the file
- * system can), so that a full disk is NO_SPACE here and not after an hour. EXISTS: a download of this id is already on
- * disk: resume it. LIMIT, INVALID, NOT_FOUND (the target's folder), PERMISSION, NO_SPACE, IO, NO_MEMORY, DESCRIPTORS:
- * nothing is left behind. AUTH: id is not that of (length, root). */
+/* Starts a download with a copy of `what`. The parent folder of what->target must exist. Preallocates the file if
+ * the file system can, so that a full disk is reported immediately as GN_E_NO_SPACE. Returns GN_E_EXISTS if a
+ * download of this id exists and should be resumed instead. Returns GN_E_AUTH if the id does not match the length
+ * and root, GN_E_INVALID or GN_E_LIMIT for a bad target path, or a system error. An error leaves no new files
+ * behind. */
 GN_MUST_CHECK enum gn_err gn_blob_part_new(struct gn_blob_part **out, struct gn_blob_dir *d,
                                            const struct gn_blob_state *what);
-/* The same for a small file of a big folder: without a state and without a single sync, so after a kill it is fetched
- * again. What depends on it waits for gn_blob_sync_all (storage/blob/os_blob_sync.h). Up to 64 KiB stay in memory until
- * gn_blob_part_finish, which then makes the file: so a full disk, a folder that is missing and a name that cannot be
- * are told there. */
+/* Works like gn_blob_part_new, for a small file in a large folder. The download has no state file and is never
+ * synced, so it starts over after a crash. Use gn_blob_sync_all (storage/blob/os_blob_sync.h) to make it durable. A
+ * file of up to 64 KiB stays in memory until gn_blob_part_finish, so that function reports a full disk, a missing
+ * folder or an invalid name. */
 GN_MUST_CHECK enum gn_err gn_blob_part_new_quick(struct gn_blob_part **out, struct gn_blob_dir *d,
                                                  const struct gn_blob_state *what);
-/* What is the download of `id` that is on disk? NOT_FOUND: none. CORRUPT: its state is unreadable. */
+/* Reads the saved state of the download of `id`. Returns GN_E_NOT_FOUND if there is none, or GN_E_CORRUPT if it is
+ * damaged. */
 GN_MUST_CHECK enum gn_err gn_blob_part_find(struct gn_blob_state *out, struct gn_blob_dir *d, const struct gn_id *id);
-/* Gives `out`: goes on with the download of `id` after a restart. Then call gn_blob_part_recheck until it is done.
- * NOT_FOUND: no state, or its part file is gone (what is left was removed). AGAIN: its folder is gone, too, or an empty
- * one is in its place: the disk is not mounted, and all stays as it is. CORRUPT: the state is unreadable: discard. */
+/* Reopens the download of `id` after a restart. The caller must then call gn_blob_part_recheck until it is done.
+ *
+ * Returns GN_E_NOT_FOUND if the state file or the part file is missing, and removes the remaining files. Returns
+ * GN_E_AGAIN and changes nothing if the target's disk appears to be unmounted. Returns GN_E_CORRUPT if the state is
+ * damaged, in which case the download should be discarded.
+ */
 GN_MUST_CHECK enum gn_err gn_blob_part_resume(struct gn_blob_part **out, struct gn_blob_dir *d, const struct gn_id *id);
-/* Looks at leaves written after the last checkpoint, about `bytes_max` per call; sets done. For a worker thread.
- * NOT_FOUND: what stands at the target is not the finished file, and the part file is gone: everything was removed. */
+/* Verifies about `bytes_max` bytes of the leaves that were written after the last checkpoint, and sets `*done` when
+ * none is left. Call this on a worker thread. Returns GN_E_NOT_FOUND and discards the download if the part file is
+ * missing and the file at the target has different content. */
 GN_MUST_CHECK enum gn_err gn_blob_part_recheck(struct gn_blob_part *p, bool *done, uint64_t bytes_max);
-/* Removes what there is of the download of `id` while it is not open: state, hashes, and the part file if the state can
- * still say where it is. */
+/* Deletes the files of the download of `id`, which must not be open. The part file is deleted only if the state
+ * file, which holds its path, is readable. */
 void gn_blob_part_forget(struct gn_blob_dir *d, const struct gn_id *id);
 
 const struct gn_blob_state *gn_blob_part_what(const struct gn_blob_part *p);
 
-/* Verifies a range's leaf hashes against the root (errors of gn_merkle_verify) and keeps them. The caller keeps
- * `leaves` until the data of the range has come. */
+/* Verifies the leaf hashes of a range against the root, and stores them. Returns the errors of gn_merkle_verify. The
+ * caller should keep `leaves` and pass them to gn_blob_part_write when the data arrives. */
 GN_MUST_CHECK enum gn_err gn_blob_part_accept(struct gn_blob_part *p, uint64_t first, uint64_t count,
                                               const struct gn_merkle_hash *leaves, const struct gn_merkle_hash *uncles,
                                               size_t uncles_len);
-/* Verifies and writes `count` leaves from `first`. `leaves` are their accepted hashes (NULL: read them from the disk
- * again; then AGAIN when one was not accepted yet), `data` their bytes, exactly gn_merkle_range_len of them; the run
- * need not be a range. Fills `bad` (may be NULL) with the first wrong leaf on AUTH: then nothing was written. INVALID,
- * MALFORMED (len). NO_SPACE, IO: leaves stay missing, the download can go on later.
+/* Verifies and writes `count` leaves starting at `first`, which need not be an aligned range. `data` must have
+ * exactly the size of those leaves. `leaves` holds their accepted hashes, or is NULL to read the hashes from disk.
+ *
+ * Errors:
+ *   GN_E_AUTH       A leaf does not match its hash, and nothing was written. `*bad`, if not NULL, is its index.
+ *   GN_E_AGAIN      `leaves` is NULL, and a hash has not been accepted yet.
+ *   GN_E_INVALID    The leaves are outside the file.
+ *   GN_E_MALFORMED  `data` has the wrong size.
+ *   GN_E_NO_SPACE, GN_E_IO: The leaves stay missing, and the download can continue later.
  */
 GN_MUST_CHECK enum gn_err gn_blob_part_write(struct gn_blob_part *p, uint64_t *bad, uint64_t first, uint64_t count,
                                              const struct gn_merkle_hash *leaves, struct gn_slice data);
-/* Syncs data and hashes, then the bitmap. Call it every few seconds or some 64 MiB, on a worker thread, and before
- * closing. After an error all that was written since the last good one is missing again: the system tells of a failed
- * write once, and may have dropped what it was about. */
+/* Syncs the data and the hashes, and then the bitmap. Call this on a worker thread every few seconds or about every
+ * 64 MiB, and before closing. If a sync fails, all leaves written since the last successful checkpoint become
+ * missing again, because the kernel may have dropped their data. */
 GN_MUST_CHECK enum gn_err gn_blob_part_checkpoint(struct gn_blob_part *p);
-/* Three syncs have failed in a row: _write gives the error of the last one. */
+/* Returns true if three consecutive syncs have failed. gn_blob_part_write then returns the last sync error. */
 bool gn_blob_part_is_broken(const struct gn_blob_part *p);
 
 bool gn_blob_part_have(const struct gn_blob_part *p, uint64_t leaf);
-/* The first missing leaf at or after `from`, and how many in a row are missing (<= run_max); false when none is. */
+/* Finds the first missing leaf at or after `from`, and sets `*run` to the number of consecutive missing leaves, up
+ * to `run_max`. Returns false if none is missing. */
 bool gn_blob_part_missing(const struct gn_blob_part *p, uint64_t *first, uint64_t *run, uint64_t from,
                           uint64_t run_max);
-uint64_t gn_blob_part_leaves(const struct gn_blob_part *p);      /* in the file */
-uint64_t gn_blob_part_leaves_done(const struct gn_blob_part *p); /* verified and written */
-uint64_t gn_blob_part_bytes(const struct gn_blob_part *p);       /* of the file, verified and written */
+uint64_t gn_blob_part_leaves(const struct gn_blob_part *p); /* Returns the number of leaves in the file. */
+/* Returns the number of leaves that are verified and written. */
+uint64_t gn_blob_part_leaves_done(const struct gn_blob_part *p);
+/* Returns the number of bytes that are verified and written. */
+uint64_t gn_blob_part_bytes(const struct gn_blob_part *p);
 bool gn_blob_part_complete(const struct gn_blob_part *p);
-/* Serve while fetching: bytes of leaves that are here. AGAIN: not all of it is here yet. INVALID: outside the file. */
+/* Reads downloaded data, so that it can be served during the download. Returns GN_E_AGAIN if any of the bytes is
+ * still missing, or GN_E_INVALID if the range is outside the file. */
 GN_MUST_CHECK enum gn_err gn_blob_part_read(struct gn_blob_part *p, uint8_t *buf, uint64_t offset, size_t len);
-/* Leaf hashes and uncles of a range, as gn_blob_prove. AGAIN: the hashes that are here do not suffice; ranges accepted
- * in groups of 256 leaves always do. */
+/* Builds the leaf hashes and the proof of a range, as gn_blob_prove does. Returns GN_E_AGAIN if the stored hashes
+ * are not sufficient. They are always sufficient for a range that was accepted in complete groups of 256 leaves. */
 GN_MUST_CHECK enum gn_err gn_blob_part_prove(struct gn_blob_part *p, struct gn_merkle_hash *leaves,
                                              struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX], size_t *uncles_len,
                                              uint64_t first, uint64_t count);
 
-/* Completes the tree, checks the root, syncs, renames to `target` (NULL: the one in the state), removes the state,
- * fills `entry`. A slow call, for a worker thread. EXISTS: another file is there: nothing is lost, call again with
- * another target in the same folder. An identical file there is taken as the result. AGAIN: leaves are missing.
- * CORRUPT: the disk lost hashes, or another program cut the part file: the affected leaves became missing again. After
- * a failed sync (IO, NO_SPACE) so did all that the last good one did not cover. NOT_FOUND: its disk is not mounted any
- * more; all is kept. REFUSED: a symbolic link leads out of
- * the folder that the target belongs to. */
+/* Completes a download and fills `entry`. Verifies the root, syncs the data, renames the part file to `target` and
+ * deletes the state file. A NULL `target` selects the path in the state. An identical file at the target is accepted
+ * as the result. This function is slow, so call it on a worker thread.
+ *
+ * Errors:
+ *   GN_E_AGAIN      Some leaves are still missing.
+ *   GN_E_EXISTS     A different file is at the target. Retry with another target in the same folder.
+ *   GN_E_CORRUPT    Hashes were lost or the part file was truncated. The affected leaves are missing again.
+ *   GN_E_NOT_FOUND  The target's disk is no longer mounted. The download is kept.
+ *   GN_E_REFUSED    A symbolic link leads out of the download's root folder.
+ *   GN_E_IO, GN_E_NO_SPACE: If a sync failed, the leaves written since the last good sync are missing again.
+ */
 GN_MUST_CHECK enum gn_err gn_blob_part_finish(struct gn_blob_part *p, struct gn_blob_entry *entry, const char *target);
-/* The open folder of the target, which finishing uses instead of opening it; -1: not any more. Borrows. */
+/* Supplies an open descriptor of the target's folder, so that gn_blob_part_finish need not open it. The descriptor
+ * is borrowed. Pass -1 to withdraw it. */
 void gn_blob_part_lend_folder(struct gn_blob_part *p, int folder);
-/* Removes part, state and tree. */
+/* Deletes the part file, the tree file and the state file. The caller must still call gn_blob_part_close. */
 void gn_blob_part_discard(struct gn_blob_part *p);
-/* Closes the files; what is on disk stays. NULL is fine. */
+/* Closes the files without deleting them, and frees `p`, which may be NULL. */
 void gn_blob_part_close(struct gn_blob_part *p);
 
 #endif

@@ -1,4 +1,4 @@
-/* storage/blob/os_blob_sync.c - the file systems that small files go to. */
+/* storage/blob/os_blob_sync.c - tracks and syncs the file systems to which small files are downloaded. */
 #include "storage/blob/os_blob_sync.h"
 
 #include <errno.h>
@@ -49,10 +49,11 @@ enum gn_err gn_blob_sync_all(struct gn_blob_dir *d, uint32_t *seen)
     int fds[GN_BLOB_SYNC_DISKS + 1U] = {d->fd};
     unsigned len = 1;
     int error = 0;
-    (void)pthread_mutex_lock(&d->sync_lock); /* the download that is told tells the others */
+    /* Only one caller sees a syncfs error, so it must record it before others sync. */
+    (void)pthread_mutex_lock(&d->sync_lock);
     (void)pthread_mutex_lock(&d->disks_lock);
     for (unsigned i = 0; i < d->disks_len; i++)
-        fds[len++] = d->disks[i].fd; /* they stay open: the caller has begun */
+        fds[len++] = d->disks[i].fd; /* These stay open until the caller's gn_blob_sync_end. */
     (void)pthread_mutex_unlock(&d->disks_lock);
     for (unsigned i = 0; i < len; i++) {
         if (syncfs(fds[i]) != 0)

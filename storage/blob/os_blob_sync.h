@@ -1,10 +1,8 @@
-/* storage/blob/os_blob_sync.h - many small files made durable at once, and whether any of them was lost.
+/* storage/blob/os_blob_sync.h - makes many small files durable with one syncfs, and detects lost writes.
  *
- * Life: gn_blob_sync_begin .. _end around a download of a folder; the folder of blobs outlives it. Threads: any.
- * Purity: touches the disk.
- *
- * A file system reports a failed write once to each program that held it open then. So the file systems that small
- * files go to are held open from before the first write, for all downloads together.
+ * A file system reports a failed write only to descriptors that were open at the time, and only once. This module
+ * therefore opens each target file system before the first write, and shares any error among all downloads. Call
+ * gn_blob_sync_begin before a folder download and gn_blob_sync_end after it. All functions are thread-safe.
  */
 #ifndef GN_STORAGE_BLOB_OS_BLOB_SYNC_H
 #define GN_STORAGE_BLOB_OS_BLOB_SYNC_H
@@ -16,12 +14,14 @@
 
 #define GN_BLOB_SYNC_DISKS 16U
 
-/* Returns what _all wants as `seen`. */
+/* Registers a download, and returns the initial value of `*seen` for gn_blob_sync_all. */
 uint32_t gn_blob_sync_begin(struct gn_blob_dir *d);
-/* Small files will be written to the file system of the open folder `fd`. FULL: to too many file systems at once. */
+/* Registers the file system of the open folder `fd` before files are written to it. Returns GN_E_FULL if
+ * GN_BLOB_SYNC_DISKS file systems are already registered. */
 GN_MUST_CHECK enum gn_err gn_blob_sync_note(struct gn_blob_dir *d, int fd);
-/* Makes durable all that was written to these file systems and that of the blobs. An error: something written since
- * `seen` may be lost, although it can still be read; `seen` is set anew. Slow: for a worker thread. */
+/* Syncs all registered file systems and that of the blob folder, and updates `*seen`. An error means that data
+ * written since the last call with this `*seen` may be lost, even if it can still be read. This function is slow, so
+ * call it on a worker thread. */
 GN_MUST_CHECK enum gn_err gn_blob_sync_all(struct gn_blob_dir *d, uint32_t *seen);
 void gn_blob_sync_end(struct gn_blob_dir *d);
 

@@ -1,4 +1,4 @@
-/* storage/blob/os_blob_tree.c - tree files. */
+/* storage/blob/os_blob_tree.c - reads, writes and builds the files that store Merkle trees. */
 #include "storage/blob/os_blob_tree.h"
 
 #include <errno.h>
@@ -11,11 +11,11 @@
 #include "base/hash.h"
 #include "base/slice.h"
 
-/* "GNTREE", version u8, complete u8, length u64, id 32, root 32, checksum u64, zeros. */
+/* Format of the header: "GNTREE" | version u8 | complete u8 | length u64 | id 32 | root 32 | checksum u64 | zeros. */
 #define HEADER_BYTES 128U
 #define SUM_AT 80U
 #define VERSION 1U
-#define CHUNK 256U /* hashes handled at once */
+#define CHUNK 256U /* Number of hashes that build_level reads at a time. */
 
 void gn_blob_tree_name(char out[GN_BLOB_NAME_MAX], const struct gn_id *id, const char *suffix)
 {
@@ -58,7 +58,7 @@ enum gn_err gn_blob_tree_pwrite(int fd, const void *buf, size_t len, uint64_t of
     return GN_OK;
 }
 
-/* ---- life ---- */
+/* ---- Opening and closing ---- */
 
 enum gn_err gn_blob_tree_create(struct gn_blob_tree *t, const struct gn_blob_dir *d, const char *name, uint64_t length)
 {
@@ -125,7 +125,7 @@ void gn_blob_tree_close(struct gn_blob_tree *t)
     t->fd = -1;
 }
 
-/* ---- hashes ---- */
+/* ---- Reading, writing and computing hashes ---- */
 
 enum gn_err gn_blob_tree_read(const struct gn_blob_tree *t, uint64_t pos, struct gn_merkle_hash *out, size_t count)
 {
@@ -187,7 +187,7 @@ static enum gn_err build_groups(const struct gn_blob_tree *t)
     return GN_OK;
 }
 
-/* Level `level` from the stored one below it. */
+/* Computes and stores `level` from the stored level below it. */
 static enum gn_err build_level(const struct gn_blob_tree *t, unsigned level)
 {
     struct gn_merkle_hash in[CHUNK];

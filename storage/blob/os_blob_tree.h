@@ -1,7 +1,6 @@
-/* storage/blob/os_blob_tree.h - the folder of blobs and the tree files in it: a header block, then the stored tree.
+/* storage/blob/os_blob_tree.h - reads and writes tree files, which hold a header followed by a stored Merkle tree.
  *
- * Life: caller's memory; gn_blob_tree_open or _create .. _close. Threads: reads and writes of different parts by any
- * thread. Purity: touches the disk. Part of os_blob, which alone includes it.
+ * This header is internal to storage/blob. Several threads may read and write different parts of one tree file.
  */
 #ifndef GN_STORAGE_BLOB_OS_BLOB_TREE_H
 #define GN_STORAGE_BLOB_OS_BLOB_TREE_H
@@ -24,14 +23,15 @@ struct gn_blob_disk {
 };
 
 struct gn_blob_dir {
-    const struct gn_alloc *alloc; /* used by several threads */
+    const struct gn_alloc *alloc; /* The allocator, which must be thread-safe. */
     int fd;
     char *path;
-    bool sha_pairs;                 /* gn_sha256_pair_supported, asked once */
-    _Atomic uint64_t tmpfs_pending; /* bytes that downloads to the tmpfs memory_dev still need, and have not reserved */
-    uint64_t tmpfs_dev;             /* under disks_lock */
-    /* os_blob_sync.c */
-    pthread_mutex_t sync_lock; /* one syncs at a time; taken before disks_lock */
+    bool sha_pairs; /* Cached result of gn_sha256_pair_supported. */
+    /* Bytes that downloads to the tmpfs `tmpfs_dev` still need and have not preallocated. */
+    _Atomic uint64_t tmpfs_pending;
+    uint64_t tmpfs_dev; /* Device number of that tmpfs. Protected by `disks_lock`. */
+    /* The remaining fields are used by os_blob_sync.c. */
+    pthread_mutex_t sync_lock; /* Serializes gn_blob_sync_all. It must be acquired before `disks_lock`. */
     pthread_mutex_t disks_lock;
     struct gn_blob_disk disks[GN_BLOB_SYNC_DISKS];
     unsigned disks_len, syncers;
@@ -40,45 +40,48 @@ struct gn_blob_dir {
 };
 
 #define GN_BLOB_NAME_MAX (GN_ID_TEXT_LEN + 8U)
-/* "<id><suffix>", suffix like ".tree". */
+/* Writes the file name "<id><suffix>" to `out`. An example of `suffix` is ".tree". */
 void gn_blob_tree_name(char out[GN_BLOB_NAME_MAX], const struct gn_id *id, const char *suffix);
 
-/* A whole read or write at an offset, EINTR and short counts handled. CHANGED: the file ended early. Others by errno.
- */
+/* These two functions read or write exactly `len` bytes at `offset`, and retry after EINTR or a short transfer.
+ * Reading returns GN_E_CHANGED if the file ends early. Other errors are converted from errno. */
 GN_MUST_CHECK enum gn_err gn_blob_tree_pread(int fd, void *buf, size_t len, uint64_t offset);
 GN_MUST_CHECK enum gn_err gn_blob_tree_pwrite(int fd, const void *buf, size_t len, uint64_t offset);
 
 struct gn_blob_tree {
-    int fd;          /* -1: closed */
-    uint64_t length; /* of the file */
+    int fd;          /* Descriptor of the tree file, or -1 if it is closed. */
+    uint64_t length; /* Length in bytes of the file that the tree describes. */
 };
 
-/* The content that a tree belongs to. Borrows. */
+/* Identifies the content that a tree file must describe. The pointers are borrowed. */
 struct gn_blob_tree_of {
     const struct gn_id *id;
     const struct gn_merkle_hash *root;
     uint64_t length;
 };
 
-/* Makes an empty, incomplete tree file, or empties the one that has this name. */
+/* Creates an empty tree file called `name` in the blob folder, and truncates any existing file with that name. */
 GN_MUST_CHECK enum gn_err gn_blob_tree_create(struct gn_blob_tree *t, const struct gn_blob_dir *d, const char *name,
                                               uint64_t length);
-/* NOT_FOUND. CORRUPT: the header is not that of (id, length, root), or `complete` is asked for and it is not.
- * Without `complete` either will do, and it is opened for writing too. */
+/* Opens a tree file. If `complete` is true, the tree must be complete and is opened read-only. Otherwise it may be
+ * incomplete, and is also opened for writing. Returns GN_E_NOT_FOUND if the file is missing, or GN_E_CORRUPT if it
+ * does not match `of` or is not complete when required. */
 GN_MUST_CHECK enum gn_err gn_blob_tree_open(struct gn_blob_tree *t, const struct gn_blob_dir *d, const char *name,
                                             const struct gn_blob_tree_of *of, bool complete);
 void gn_blob_tree_close(struct gn_blob_tree *t);
-/* Hashes by their position in the stored tree. Reading behind what was written gives zeros. */
+/* These two functions read and write `count` hashes at index `pos` of the stored tree. Hashes that have not been
+ * written are read as zeros. */
 GN_MUST_CHECK enum gn_err gn_blob_tree_read(const struct gn_blob_tree *t, uint64_t pos, struct gn_merkle_hash *out,
                                             size_t count);
 GN_MUST_CHECK enum gn_err gn_blob_tree_write(const struct gn_blob_tree *t, uint64_t pos,
                                              const struct gn_merkle_hash *in, size_t count);
-/* Level 8 from the leaf hashes: group `index` of 256 leaves. */
+/* Computes the hash of group `index`, which covers 256 leaves, from the stored leaf hashes. */
 GN_MUST_CHECK enum gn_err gn_blob_tree_group(const struct gn_blob_tree *t, struct gn_merkle_hash *out, uint64_t index);
-/* Builds levels from the leaf hashes, or from level 8 when `groups_ready`; fills the root. */
+/* Computes and stores the upper levels of the tree, and returns the root. If `groups_ready` is true, the group
+ * hashes (level 8) are already stored. */
 GN_MUST_CHECK enum gn_err gn_blob_tree_build(const struct gn_blob_tree *t, struct gn_merkle_hash *root,
                                              bool groups_ready);
-/* Writes the header. Not durable before a sync. */
+/* Writes the header of the tree file. The header is not durable until gn_blob_tree_sync. */
 GN_MUST_CHECK enum gn_err gn_blob_tree_seal(const struct gn_blob_tree *t, const struct gn_id *id,
                                             const struct gn_merkle_hash *root, bool complete);
 GN_MUST_CHECK enum gn_err gn_blob_tree_sync(const struct gn_blob_tree *t);

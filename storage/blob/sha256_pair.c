@@ -1,4 +1,4 @@
-/* storage/blob/sha256_pair.c - two interleaved lanes of SHA-NI; elsewhere there is nothing to support. */
+/* storage/blob/sha256_pair.c - two interleaved SHA-256 computations with the x86 SHA-NI instructions. */
 #include "storage/blob/sha256_pair.h"
 
 #include "base/check.h"
@@ -14,7 +14,7 @@
 #define WITH_SHA __attribute__((target("sha,sse4.1,ssse3")))
 #define INLINE_SHA static inline __attribute__((always_inline, target("sha,sse4.1,ssse3")))
 
-/* FIPS 180-4 sections 4.2.2 and 5.3.3. */
+/* The round constants and the initial hash value (FIPS 180-4, sections 4.2.2 and 5.3.3). */
 static const _Alignas(16) uint32_t round_keys[64] = {
     0x428a2f98U, 0x71374491U, 0xb5c0fbcfU, 0xe9b5dba5U, 0x3956c25bU, 0x59f111f1U, 0x923f82a4U, 0xab1c5ed5U,
     0xd807aa98U, 0x12835b01U, 0x243185beU, 0x550c7dc3U, 0x72be5d74U, 0x80deb1feU, 0x9bdc06a7U, 0xc19bf174U,
@@ -27,7 +27,7 @@ static const _Alignas(16) uint32_t round_keys[64] = {
 static const _Alignas(16) uint32_t start[8] = {0x6a09e667U, 0xbb67ae85U, 0x3c6ef372U, 0xa54ff53aU,
                                                0x510e527fU, 0x9b05688cU, 0x1f83d9abU, 0x5be0cd19U};
 
-/* One message at work: the state as the instructions want it, and the last 16 words of the schedule. */
+/* The hash state of one message in SHA-NI register order, and the last 16 words of its message schedule. */
 struct lane {
     __m128i abef, cdgh;
     __m128i w[4];
@@ -64,7 +64,7 @@ INLINE_SHA void lane_store(uint8_t out[32], const struct lane *l, __m128i swap)
     _mm_storeu_si128(high, _mm_shuffle_epi8(_mm_alignr_epi8(dchg, feba, 8), swap));
 }
 
-/* Four rounds with the schedule's words w[i]. */
+/* Performs four rounds with the four schedule words in w[i]. */
 INLINE_SHA void four_rounds(struct lane *l, size_t i, const uint32_t *keys)
 {
     const __m128i m = _mm_add_epi32(l->w[i], load_words(keys));
@@ -72,7 +72,7 @@ INLINE_SHA void four_rounds(struct lane *l, size_t i, const uint32_t *keys)
     l->abef = _mm_sha256rnds2_epu32(l->abef, l->cdgh, _mm_shuffle_epi32(m, 0x0e));
 }
 
-/* The next four words of the schedule take the place of the oldest, w[i]. */
+/* Computes the next four words of the message schedule, replacing the oldest four in w[i]. */
 INLINE_SHA void schedule_words(struct lane *l, size_t i)
 {
     const __m128i last = l->w[(i + 3) % 4];
@@ -81,7 +81,7 @@ INLINE_SHA void schedule_words(struct lane *l, size_t i)
     l->w[i] = _mm_sha256msg2_epu32(sum, last);
 }
 
-/* The lanes take turns, so that each has something to do while the other waits. */
+/* Loads and processes four message words in each lane. The lanes alternate to hide instruction latency. */
 INLINE_SHA void pair_first(struct lane *x, struct lane *y, size_t i, const uint8_t *a, const uint8_t *b, __m128i swap)
 {
     x->w[i] = _mm_shuffle_epi8(load_words(a + 16 * i), swap);
@@ -119,9 +119,10 @@ INLINE_SHA void pair_block(struct lane *x, struct lane *y, const uint8_t *a, con
 
 WITH_SHA void gn_sha256_pair(uint8_t out_a[32], uint8_t out_b[32], const uint8_t *a, const uint8_t *b, size_t len)
 {
-    /* The instructions count words from the low end, the message is big-endian. */
+    /* Shuffle mask that converts big-endian message words to little-endian. */
     const __m128i swap = _mm_set_epi8(12, 13, 14, 15, 8, 9, 10, 11, 4, 5, 6, 7, 0, 1, 2, 3);
-    uint8_t end[BLOCK] = {0x80}; /* padding and length: a block of its own after whole blocks (section 5.1.1) */
+    /* The padding is a separate block, because `len` is a multiple of 64 (section 5.1.1). */
+    uint8_t end[BLOCK] = {0x80};
     struct lane x, y;
     GN_CHECK(len % BLOCK == 0);
     gn_store_u64(end + BLOCK - 8U, (uint64_t)len * 8U);

@@ -1,9 +1,7 @@
-/* storage/blob/sha256_pair.h - SHA-256 (FIPS 180-4) of two messages of one length at once, with the processor's
- * instructions.
+/* storage/blob/sha256_pair.h - computes SHA-256 (FIPS 180-4) of two equally long messages at once with SHA-NI.
  *
- * Life: plain calls. Threads: any. Purity: pure (asks the processor what it can, nothing else).
- * A SHA instruction gives its result after four cycles and the next can start after two: one message leaves half of the
- * unit idle, two fill it (docs/design/storage-and-files.md). Not constant time in `len`, which is no secret here.
+ * A SHA instruction has a latency of four cycles, but a new one can start every two cycles. One message therefore
+ * leaves the execution unit half idle, and two interleaved messages fill it. See docs/design/storage-and-files.md.
  */
 #ifndef GN_STORAGE_BLOB_SHA256_PAIR_H
 #define GN_STORAGE_BLOB_SHA256_PAIR_H
@@ -12,9 +10,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Does this processor have the instructions? Slow where a hypervisor answers (13 us measured): ask once and keep it. */
+/* Returns true if the CPU has the SHA instructions. Cache the result, because CPUID can take over 10 us in a virtual
+ * machine. */
 bool gn_sha256_pair_supported(void);
-/* Fills both digests. len: a multiple of 64 (GN_CHECKed). Only where gn_sha256_pair_supported. */
+/* Hashes `len` bytes each of `a` and `b` into `out_a` and `out_b`. `len` must be a multiple of 64, and
+ * gn_sha256_pair_supported must have returned true. */
 void gn_sha256_pair(uint8_t out_a[32], uint8_t out_b[32], const uint8_t *a, const uint8_t *b, size_t len);
 
 #endif

@@ -1,4 +1,4 @@
-/* storage/store/avl.c - the balanced search tree. */
+/* storage/store/avl.c - an intrusive AVL tree. */
 #include "storage/store/avl.h"
 
 #include "base/check.h"
@@ -15,7 +15,7 @@ static void update_height(struct gn_avl_node *n)
     n->height = 1 + (l > r ? l : r);
 }
 
-/* Puts `to` (may be NULL) where `from` hangs. */
+/* Makes the parent of `from`, or the tree's root pointer, point to `to`, which may be NULL. */
 static void replace_child(struct gn_avl *t, const struct gn_avl_node *from, struct gn_avl_node *to)
 {
     struct gn_avl_node *parent = from->parent;
@@ -29,7 +29,7 @@ static void replace_child(struct gn_avl *t, const struct gn_avl_node *from, stru
         to->parent = parent;
 }
 
-/* Lifts n's right child above n; returns it. */
+/* Rotates the subtree at `n` to the left, and returns the subtree's new root. */
 static struct gn_avl_node *rotate_left(struct gn_avl *t, struct gn_avl_node *n)
 {
     struct gn_avl_node *up = n->right;
@@ -60,7 +60,7 @@ static struct gn_avl_node *rotate_right(struct gn_avl *t, struct gn_avl_node *n)
     return up;
 }
 
-/* Restores the balance from n up to the root. */
+/* Updates heights and restores the balance on the path from `n` to the root. */
 static void rebalance_up(struct gn_avl *t, struct gn_avl_node *n)
 {
     for (; n; n = n->parent) {
@@ -154,7 +154,7 @@ void gn_avl_insert(struct gn_avl *t, struct gn_avl_node *n, const void *key)
 void gn_avl_remove(struct gn_avl *t, struct gn_avl_node *n)
 {
     GN_CHECK(t->len > 0);
-    struct gn_avl_node *from; /* the lowest node whose subtree changed */
+    struct gn_avl_node *from; /* The lowest node whose subtree has changed, where rebalancing starts. */
     if (n->left && n->right) {
         struct gn_avl_node *successor = leftmost_below(n->right);
         from = successor->parent == n ? successor : successor->parent;

@@ -1,9 +1,7 @@
-/* storage/store/avl.h - an intrusive balanced search tree (Adelson-Velsky and Landis): nodes lie inside objects.
+/* storage/store/avl.h - an intrusive AVL tree whose nodes are embedded in the caller's objects.
  *
- * Nothing is allocated, so an insertion cannot fail; the height stays below 1.45 log2(n) whatever keys strangers
- * choose.
- *
- * Life: tree and nodes are caller's memory; a node is removed before its memory ends. Threads: one owner. Purity: pure.
+ * The tree allocates nothing, so an insertion cannot fail. Its height stays below 1.45 log2(n), even if an attacker
+ * chooses the keys. A node must be removed before its memory is freed.
  */
 #ifndef GN_STORAGE_STORE_AVL_H
 #define GN_STORAGE_STORE_AVL_H
@@ -15,10 +13,10 @@ struct gn_avl_node {
     struct gn_avl_node *left;
     struct gn_avl_node *right;
     struct gn_avl_node *parent;
-    int height; /* of the subtree; a leaf has 1 */
+    int height; /* Height of the subtree rooted at this node. A leaf has height 1. */
 };
 
-/* <0, 0, >0 as `key` comes before, is, comes after that of `n`. */
+/* Returns a negative, zero or positive number if `key` is less than, equal to or greater than the key of `n`. */
 typedef int (*gn_avl_cmp_fn)(const void *key, const struct gn_avl_node *n);
 
 struct gn_avl {
@@ -28,19 +26,19 @@ struct gn_avl {
 };
 
 void gn_avl_init(struct gn_avl *t, gn_avl_cmp_fn cmp);
-/* NULL: not there. */
+/* Returns the node with this key, or NULL if there is none. */
 struct gn_avl_node *gn_avl_find(const struct gn_avl *t, const void *key);
-/* The first node whose key is not before `key`; NULL: none. */
+/* Returns the first node whose key is greater than or equal to `key`, or NULL if there is none. */
 struct gn_avl_node *gn_avl_at_least(const struct gn_avl *t, const void *key);
-/* The first in order; NULL when empty. */
+/* Returns the node with the smallest key, or NULL if the tree is empty. */
 struct gn_avl_node *gn_avl_first(const struct gn_avl *t);
-/* The next in order; NULL behind the last. */
+/* Returns the node that follows `n` in key order, or NULL if `n` is the last node. */
 struct gn_avl_node *gn_avl_next(const struct gn_avl_node *n);
-/* Links `n`, whose key is `key`, which must not be in the tree. */
+/* Inserts `n`, whose key is `key`. The tree must not already contain that key. */
 void gn_avl_insert(struct gn_avl *t, struct gn_avl_node *n, const void *key);
-/* Unlinks `n`, which must be in the tree. */
+/* Removes `n`, which must be in the tree. */
 void gn_avl_remove(struct gn_avl *t, struct gn_avl_node *n);
-/* Walks the whole tree: links, heights, balance and count hold. For tests. */
+/* Returns true if the pointers, heights, balance and node count of the entire tree are valid. Intended for tests. */
 bool gn_avl_is_sound(const struct gn_avl *t);
 
 #endif

@@ -1,4 +1,4 @@
-/* storage/store/lmdb_check.c - the structure of an LMDB file, page by page. */
+/* storage/store/lmdb_check.c - walks the B-trees of an LMDB file and validates every page. */
 #include "storage/store/lmdb_check.h"
 
 #include <errno.h>
@@ -15,7 +15,8 @@
 #define DEPTH_MAX 32U
 #define PAGE_MAX 65536U
 #define KEY_MAX 511U
-/* Pages at the end that a transaction took and gave back may never have been written. */
+/* The file may be this many pages shorter than its header says, because LMDB does not write pages that a transaction
+ * allocated and freed again. */
 #define TAIL_SLACK 65536U
 
 enum { PAGE_BRANCH = 1, PAGE_LEAF = 2, PAGE_OVERFLOW = 4, PAGE_META = 8, PAGE_KIND = 0x6f };
@@ -53,7 +54,7 @@ struct meta_head {
     uint32_t version;
     uint64_t address;
     uint64_t map_size;
-    struct tree_head trees[2]; /* free pages, main */
+    struct tree_head trees[2]; /* The tree of free pages, followed by the main tree. */
     uint64_t last_page;
     uint64_t txn;
 };
@@ -67,10 +68,11 @@ struct check {
     uint64_t page_size;
     uint64_t file_pages;
     uint64_t last_page;
-    uint8_t *seen; /* a bit per page of the file */
+    uint8_t *seen; /* Bitmap of the pages that have been referenced so far. */
     uint8_t *pages[DEPTH_MAX];
-    uint8_t taken[PAGE_MAX / 16U]; /* of the page at hand, a bit per two bytes: nodes lie side by side */
-    bool in_free;                  /* the tree of free pages is being walked */
+    /* Bitmap of the current page's bytes that nodes occupy, with one bit for two bytes. */
+    uint8_t taken[PAGE_MAX / 16U];
+    bool in_free; /* True while the tree of free pages is being checked. */
 };
 
 static enum gn_err report_corrupt(struct check *c, const char *why)
@@ -110,7 +112,7 @@ static void mark_seen(struct check *c, uint64_t page)
         c->seen[page / 8U] |= (uint8_t)(1U << (page % 8U));
 }
 
-/* Takes `count` pages from `page` for one use. */
+/* Marks `count` pages starting at `page` as used. Fails if a page is outside the file or is already used. */
 static enum gn_err claim_pages(struct check *c, uint64_t page, uint64_t count)
 {
     if (page < 2 || page > c->last_page || count > c->last_page - page + 1U)
@@ -125,7 +127,7 @@ static enum gn_err claim_pages(struct check *c, uint64_t page, uint64_t count)
     return GN_OK;
 }
 
-/* The pages of a value that does not fit its leaf. */
+/* Checks the overflow pages of a value that is too large for its leaf page. */
 static enum gn_err check_overflow(struct check *c, uint64_t page, uint64_t len)
 {
     struct {
@@ -139,13 +141,13 @@ static enum gn_err check_overflow(struct check *c, uint64_t page, uint64_t len)
                                          : report_corrupt(c, "a page number is out of range");
     if (e != GN_OK)
         return e;
-    /* more pages than needed: a value that became shorter within one batch */
+    /* Extra pages are allowed, because a value can shrink within one transaction. */
     if (head.number != page || (head.flags & PAGE_KIND) != PAGE_OVERFLOW || head.count < needed)
         return report_corrupt(c, "an overflow page is damaged");
     return claim_pages(c, page, head.count);
 }
 
-/* A list of free pages: LMDB will write to them. */
+/* Checks that no page in a free list is in use, because LMDB will overwrite those pages. */
 static enum gn_err check_free_list(struct check *c, uint64_t offset, uint64_t len)
 {
     uint64_t part[64];
@@ -164,7 +166,7 @@ static enum gn_err check_free_list(struct check *c, uint64_t offset, uint64_t le
         for (size_t i = 0; e == GN_OK && i < n; i++) {
             if (part[i] < 2 || part[i] > c->last_page || is_seen(c, part[i]))
                 return report_corrupt(c, "a page is both free and in use");
-            mark_seen(c, part[i]); /* and free only once */
+            mark_seen(c, part[i]); /* Marking the page also detects a duplicate in the free lists. */
         }
         if (e != GN_OK)
             return e;
@@ -182,7 +184,7 @@ static size_t node_at(const uint8_t *page, size_t index)
 
 static enum gn_err walk_tree(struct check *c, const struct tree_head *t, bool main_tree);
 
-/* Bytes of the node at `at`, as LMDB counts them. 0: it does not fit its page. */
+/* Returns the size of the node at offset `at`, including padding, or 0 if it extends past the end of the page. */
 static size_t node_len(const struct check *c, const uint8_t *page, size_t at, bool leaf)
 {
     struct node_head node;
@@ -194,7 +196,8 @@ static size_t node_len(const struct check *c, const uint8_t *page, size_t at, bo
     return len <= c->page_size - at ? (size_t)len : 0;
 }
 
-/* LMDB moves nodes about as one block: they must fill the page from `upper` to its end, each byte once. */
+/* Checks that the nodes fill the page from `upper` to its end without gaps or overlaps, because LMDB moves them as
+ * one block. */
 static enum gn_err check_packing(struct check *c, const uint8_t *page, size_t keys, size_t upper, bool leaf)
 {
     size_t sum = 0;
@@ -243,7 +246,7 @@ static enum gn_err check_leaf_node(struct check *c, const uint8_t *page, size_t 
     return e;
 }
 
-/* Reads page `number` as one of a tree into `page`; fills `keys`. */
+/* Reads and validates the tree page `number`, and sets `*keys` to its number of entries. */
 static enum gn_err read_page(struct check *c, uint8_t *page, size_t *keys, uint64_t number, bool leaf)
 {
     enum gn_err e = claim_pages(c, number, 1);
@@ -269,7 +272,7 @@ static enum gn_err read_page(struct check *c, uint8_t *page, size_t *keys, uint6
     return check_packing(c, page, *keys, head.upper, leaf);
 }
 
-/* Opens the child behind branch entry `index`. */
+/* Reads the child page number from entry `index` of a branch page. */
 static enum gn_err branch_child(struct check *c, uint64_t *child, const uint8_t *page, size_t index)
 {
     struct node_head node;
@@ -289,7 +292,8 @@ static enum gn_err check_leaf(struct check *c, const uint8_t *page, size_t keys,
     return e;
 }
 
-/* Page buffers of the main tree and of the tree below it must not be the same: the lower ones start behind. */
+/* Returns the page buffer for `level`, and allocates it on first use. Subtrees use the upper half of the levels, so
+ * that they do not overwrite the main tree's pages. */
 static uint8_t *page_buffer(struct check *c, size_t level)
 {
     if (level >= DEPTH_MAX)
@@ -338,7 +342,7 @@ static enum gn_err walk_tree(struct check *c, const struct tree_head *t, bool ma
     }
 }
 
-/* Fills `out` with the newer of the two meta pages. */
+/* Validates both meta pages, and copies the newer one to `out`. */
 static enum gn_err read_meta(struct check *c, struct meta_head *out, uint64_t file_len)
 {
     struct meta_head metas[2];
@@ -386,7 +390,7 @@ enum gn_err gn_lmdb_check_file(const char **why, const struct gn_alloc *alloc, i
     }
     if (e == GN_OK)
         e = walk_tree(&c, &meta.trees[1], true);
-    c.in_free = true; /* last: by now every page in use is known */
+    c.in_free = true; /* The free lists are checked last, when all used pages are known. */
     if (e == GN_OK)
         e = walk_tree(&c, &meta.trees[0], false);
     for (size_t i = 0; i < DEPTH_MAX; i++)

@@ -1,10 +1,11 @@
-/* storage/store/lmdb_check.h - reads an LMDB file without LMDB and says whether its structure is whole.
+/* storage/store/lmdb_check.h - verifies the structure of an LMDB file without using LMDB.
  *
- * LMDB trusts its file: a cut or overwritten one ends in SIGBUS or worse. So every page that LMDB could reach is looked
- * at before it is opened: kind, bounds, page numbers inside the file, no page used twice, free pages not in use.
- * Contents have checksums of their own (lmdb_store.c). Format: LMDB 0.9, of this machine's byte order and word size.
+ * LMDB trusts its data file, so a truncated or overwritten file can crash the process with SIGBUS. This module
+ * checks every reachable page before LMDB opens the file. Each page must have the right type and valid bounds, be
+ * inside the file, be referenced only once, and not be on the free list. The stored values are protected by separate
+ * checksums (lmdb_format.h).
  *
- * Life: one call. Threads: any. Purity: reads a file.
+ * The supported format is LMDB 0.9 with this machine's byte order and word size.
  */
 #ifndef GN_STORAGE_STORE_LMDB_CHECK_H
 #define GN_STORAGE_STORE_LMDB_CHECK_H
@@ -12,8 +13,9 @@
 #include "base/alloc.h"
 #include "base/err.h"
 
-/* `fd` is open for reading. An empty file, which LMDB would take as a new one, has lost what was in it.
- * CORRUPT: `why` is a short phrase (a literal). IO, NO_MEMORY. `why` is never NULL. */
+/* Checks the file `fd`, which must be open for reading. Returns GN_E_CORRUPT if the structure is invalid, and sets
+ * `*why` to a static description. An empty file is also corrupt, although LMDB would treat it as a new database. May
+ * also return GN_E_IO or GN_E_NO_MEMORY. `*why` is never NULL. */
 GN_MUST_CHECK enum gn_err gn_lmdb_check_file(const char **why, const struct gn_alloc *alloc, int fd);
 
 #endif

@@ -1,4 +1,4 @@
-/* storage/store/lmdb_env.c - the LMDB environment under the store. */
+/* storage/store/lmdb_env.c - opens, grows and recovers an LMDB environment. */
 #include "storage/store/lmdb_env.h"
 
 #include <errno.h>
@@ -15,12 +15,13 @@
 #include "base/slice.h"
 #include "storage/store/lmdb_check.h"
 
-/* The worst that one batch can write: each of its GN_STORE_BATCH_OPS operations copies some 20 pages of the tables'
- * paths, and the payload lies on pages of its own. This is address space, not disk. */
+/* Address space that is mapped beyond the used part of the file. It covers the largest possible batch, in which each
+ * of GN_STORE_BATCH_OPS writes copies about 20 pages in addition to its payload. */
 #define HEADROOM (UINT64_C(128) * 1024U * 1024U)
 #define RESERVE_MIN (UINT64_C(1024) * 1024U)
-#define FULL_BELOW UINT64_C(262144)   /* bytes */
-#define DISK_RESERVE UINT64_C(524288) /* behind the file's end: what a removal writes before it frees anything */
+#define FULL_BELOW UINT64_C(262144) /* A disk with fewer free bytes than this counts as full. */
+/* Disk space preallocated past the end of the file, because a removal writes new pages before it frees old ones. */
+#define DISK_RESERVE UINT64_C(524288)
 #define PATH_LEN_MAX 4000U
 
 #define FORMAT_MAX 32U
@@ -31,11 +32,11 @@
 MDB_val gn_lmdb_env_val(const void *data, size_t len)
 {
     MDB_val v = {.mv_size = len};
-    memcpy(&v.mv_data, &data, sizeof data); /* LMDB's type lacks the const that its use keeps */
+    memcpy(&v.mv_data, &data, sizeof data); /* memcpy drops the const without a cast. LMDB does not modify the data. */
     return v;
 }
 
-/* ---- errors ---- */
+/* ---- Errors ---- */
 
 static enum gn_err code_of(int rc)
 {
@@ -90,21 +91,22 @@ static enum gn_err fail_env(struct gn_lmdb_env *env, enum gn_err e, const char *
     return e;
 }
 
-/* LMDB says EIO for a write that was cut short, which is what a disk does that is just becoming full. */
+/* Returns true if the disk is nearly full. This is needed because LMDB reports a short write on a full disk as EIO. */
 static bool disk_is_full(const struct gn_lmdb_env *env)
 {
     struct statvfs fs;
     return statvfs(env->path, &fs) == 0 && (uint64_t)fs.f_bavail * fs.f_frsize < FULL_BELOW;
 }
 
-/* ---- opening ---- */
+/* ---- Opening ---- */
 
 static void name_file(const struct gn_lmdb_env *env, char out[FILE_LEN_MAX], const char *name)
 {
     (void)snprintf(out, FILE_LEN_MAX, "%s/%s", env->path, name);
 }
 
-/* Looks at the data file before LMDB does. `missing`: there is none yet. */
+/* Creates the folder if necessary, and checks the data file before LMDB opens it. Sets `*missing` if there is no
+ * data file. */
 static enum gn_err inspect_data_file(struct gn_lmdb_env *env, bool *missing)
 {
     char file[FILE_LEN_MAX];
@@ -139,7 +141,8 @@ static uint64_t whole_pages(uint64_t bytes)
     return (bytes + page - 1U) / page * page;
 }
 
-/* The map for a batch when `used` bytes are taken: doubles, up to the limit. */
+/* Returns the map size that fits `used` bytes and one more batch. The size grows by doubling, up to the store's
+ * limit. */
 static uint64_t map_for(const struct gn_lmdb_env *env, uint64_t used)
 {
     uint64_t size = HEADROOM;
@@ -172,8 +175,7 @@ static int check_format(struct gn_lmdb_env *env, MDB_txn *txn, enum gn_err *e)
     return 0;
 }
 
-/* Opens the tables of a store that exists. `fresh` becomes true, and nothing was done, when the environment is empty.
- */
+/* Opens the tables of an existing store. If the environment is empty, only sets `*fresh`. */
 static int open_tables(struct gn_lmdb_env *env, bool *fresh, enum gn_err *e)
 {
     MDB_txn *txn = NULL;
@@ -197,7 +199,7 @@ static int open_tables(struct gn_lmdb_env *env, bool *fresh, enum gn_err *e)
     if (rc != 0 || *e != GN_OK || *fresh)
         mdb_txn_abort(txn);
     else
-        rc = mdb_txn_commit(txn); /* keeps the tables' handles */
+        rc = mdb_txn_commit(txn); /* Commit instead of aborting, so that the table handles stay valid. */
     return rc;
 }
 
@@ -241,8 +243,8 @@ static void close_env(struct gn_lmdb_env *env)
 
 static int open_folder(struct gn_lmdb_env *env, const char *folder, unsigned more)
 {
-    /* NOLOCK: the folder has one owner (the node's lock sees to it), and no snapshot of ours lives while we write.
-     * LMDB's own lock file would be mapped for writing: on a full disk that is a SIGBUS. */
+    /* MDB_NOLOCK is safe, because the node's own lock excludes other processes and no snapshot is open during a
+     * write. LMDB's lock file would be mapped for writing, which causes SIGBUS on a full disk. */
     const unsigned flags = MDB_NORDAHEAD | MDB_NOTLS | MDB_NOLOCK | more;
     int rc = mdb_env_create(&env->env);
     if (rc == 0)
@@ -253,8 +255,8 @@ static int open_folder(struct gn_lmdb_env *env, const char *folder, unsigned mor
     return rc ? rc : mdb_env_open(env->env, folder, flags, 0600);
 }
 
-/* A new data file is made in a folder of its own and comes here when its tables are on the disk. So one that is empty
- * or cut was never left by us: it has lost what was in it. */
+/* Creates the data file in a temporary folder, and renames it into place after its tables are on disk. A crash
+ * therefore never leaves an empty or partial data file, so such a file always indicates data loss. */
 static enum gn_err make_file(struct gn_lmdb_env *env, const char *file)
 {
     char folder[FILE_LEN_MAX], fresh[FILE_LEN_MAX];
@@ -281,8 +283,8 @@ static enum gn_err make_file(struct gn_lmdb_env *env, const char *file)
     return e == GN_OK || rc != 0 ? e : fail_env(env, e, gn_err_text(e));
 }
 
-/* Keeps room on the disk for removals, so that a full one can be emptied. Where the file system cannot there is none.
- */
+/* Preallocates disk space, so that records can still be deleted when the disk is full. There is no reserve on a file
+ * system without fallocate. */
 static void keep_reserve(struct gn_lmdb_env *env)
 {
     const uint64_t used = gn_lmdb_env_used(env);
@@ -293,7 +295,7 @@ static void keep_reserve(struct gn_lmdb_env *env)
         env->reserved = used + DISK_RESERVE;
 }
 
-/* Opens env->path; closed again on an error. */
+/* Opens the environment at env->path, and leaves it closed after an error. */
 static enum gn_err open_env(struct gn_lmdb_env *env)
 {
     char file[FILE_LEN_MAX];
@@ -307,7 +309,7 @@ static enum gn_err open_env(struct gn_lmdb_env *env)
     int rc = open_folder(env, env->path, env->no_sync ? MDB_NOSYNC : 0U);
     if (rc == 0)
         rc = open_tables(env, &fresh, &e);
-    if (rc == 0 && fresh) /* as a node leaves it that was killed while it made its store at once under this name */
+    if (rc == 0 && fresh) /* An earlier release may have been killed before it created the tables. */
         rc = make_tables(env);
     if (rc == 0 && (env->error_fd = open(file, O_RDONLY | O_CLOEXEC)) < 0)
         rc = errno;
@@ -356,22 +358,22 @@ void gn_lmdb_env_close(struct gn_lmdb_env *env)
     env->path = NULL;
 }
 
-/* ---- transactions ---- */
+/* ---- Transactions ---- */
 
-/* After a failed write of its meta page LMDB refuses everything: the only way on is to open anew. */
+/* Closes and reopens the environment. This is the only way to continue after LMDB has failed to write a meta page. */
 static enum gn_err reopen_env(struct gn_lmdb_env *env)
 {
     close_env(env);
     return open_env(env);
 }
 
-/* Writes the first two pages again, as they are, and waits for the disk. */
+/* Rewrites the two meta pages with their current contents and syncs the file. Returns 0 or an errno value. */
 static int rewrite_meta_pages(struct gn_lmdb_env *env, int fd)
 {
     const size_t len = (size_t)2U * env->page_bytes;
     uint8_t *meta_pages = gn_alloc_zeroed(env->alloc, 1, len);
     int rc = meta_pages ? 0 : ENOMEM;
-    errno = EIO; /* of a call that does only a part */
+    errno = EIO; /* A short read or write does not set errno, so report it as EIO. */
     if (rc == 0 && (pread(fd, meta_pages, len, 0) != (ssize_t)len || pwrite(fd, meta_pages, len, 0) != (ssize_t)len ||
                     fsync(fd) != 0))
         rc = errno;
@@ -379,11 +381,16 @@ static int rewrite_meta_pages(struct gn_lmdb_env *env, int fd)
     return rc;
 }
 
-/* Linux tells of pages that it could not write once, and then takes them for clean: the next sync succeeds though they
- * are not on the disk. No committed tree has such a page, for LMDB writes each page of a batch to a free place and
- * syncs before it points there. But which tree the disk's first two pages point to is open now, and the next batch may
- * write over that one. So they are settled first; then memory lets go of the file, for ext4 would write to a lost
- * page's place again in a way that ends as zeros on the disk, and it is checked and opened as the disk has it. */
+/* Recovers the data file after a failed write-back.
+ *
+ * Linux reports a write-back error once and then marks the pages as clean, so the next sync succeeds although they
+ * are not on disk. No committed tree contains such a page, because LMDB syncs new pages before it points to them.
+ * However, it is unknown which tree the meta pages on disk point to, and the next batch could overwrite that tree.
+ * The meta pages are therefore rewritten first.
+ *
+ * The file is then dropped from the page cache, because on ext4 another write to a lost page can end up as zeros on
+ * disk. Finally, the file is checked and reopened from the disk.
+ */
 static enum gn_err recover_from_lost_write(struct gn_lmdb_env *env)
 {
     char file[FILE_LEN_MAX];
@@ -409,8 +416,8 @@ void gn_lmdb_env_release(struct gn_lmdb_env *env)
     env->read_live = false;
 }
 
-/* LMDB lets go of the old map before it makes the new one. When that fails there is none: everything is closed, and the
- * next call opens it anew. */
+/* Resizes the map. LMDB unmaps the file first, so after a failure the environment is closed and the next call
+ * reopens it. */
 static int set_map(struct gn_lmdb_env *env, uint64_t bytes)
 {
     int rc = mdb_env_set_mapsize(env->env, bytes);
@@ -419,7 +426,7 @@ static int set_map(struct gn_lmdb_env *env, uint64_t bytes)
     return rc;
 }
 
-/* Begins, or renews when it exists, a transaction; maps anew when the file became larger than the map. */
+/* Begins a transaction, or renews `*txn` if it exists. Remaps the file if it has outgrown the map. */
 static int begin_txn(struct gn_lmdb_env *env, MDB_txn **txn, unsigned flags)
 {
     int rc = *txn ? mdb_txn_renew(*txn) : mdb_txn_begin(env->env, NULL, flags, txn);
@@ -477,7 +484,7 @@ bool gn_lmdb_env_is_tight(const struct gn_lmdb_env *env)
     return disk_is_full(env) || gn_lmdb_env_used(env) + reserve_of(env) > env->limit;
 }
 
-/* Is there address space for so much more? */
+/* Returns true if the process can map `bytes` more bytes of address space. */
 static bool can_map(uint64_t bytes)
 {
     void *at = mmap(NULL, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
@@ -492,19 +499,21 @@ static int fit_map(struct gn_lmdb_env *env, bool shrinking)
     if (shrinking)
         want = whole_pages((used > env->limit ? used : env->limit) + reserve_of(env));
     else if (env->disk_full)
-        want = whole_pages(used); /* the file's free pages, and not the reserve behind it */
+        /* Allow only free pages inside the file, so that the preallocated reserve stays unused. */
+        want = whole_pages(used);
     const bool fits = want <= env->map_bytes && env->map_bytes <= whole_pages(env->limit);
     if (want == env->map_bytes || (fits && !env->disk_full))
-        return 0; /* big enough, and not the reserve of an earlier removal */
+        return 0; /* The map is large enough, and does not include the reserve from an earlier removal. */
     if (want > env->map_bytes && !can_map(want - env->map_bytes))
-        return 0;                /* on with the map that there is, as if it were the limit */
-    int rc = set_map(env, want); /* not below what is used: LMDB sees to it */
+        return 0;                /* Address space is exhausted, so continue with the current map. */
+    int rc = set_map(env, want); /* LMDB never shrinks the map below the used size. */
     if (rc == 0)
         env->map_bytes = want;
     return rc;
 }
 
-/* Where LMDB has mapped the file: it does not say, but every page of a tree carries its number. NULL: not known. */
+/* Returns the address at which LMDB has mapped the file, or NULL if it cannot be determined. LMDB does not expose
+ * the address, so it is computed from the page number in a mapped page. */
 static void *map_address(struct gn_lmdb_env *env)
 {
     MDB_txn *txn = NULL;
@@ -527,7 +536,7 @@ void gn_lmdb_env_trim(struct gn_lmdb_env *env)
         return;
     void *map = map_address(env);
     gn_lmdb_env_release(env);
-    if (map) /* a shared, read-only mapping of a file: what is dropped here is read again when it is needed */
+    if (map) /* The mapping is read-only and file-backed, so dropped pages are read again on demand. */
         (void)madvise(map, (size_t)gn_lmdb_env_used(env), MADV_DONTNEED);
 }
 
@@ -537,10 +546,10 @@ enum gn_err gn_lmdb_env_begin(struct gn_lmdb_env *env, bool shrinking)
     GN_CHECK(!env->write);
     enum gn_err e = env->needs_recovery ? recover_from_lost_write(env) : GN_OK;
     if (e == GN_OK)
-        e = gn_lmdb_env_read(env, &snapshot); /* opens anew what a failure closed */
+        e = gn_lmdb_env_read(env, &snapshot); /* This reopens the environment if a failure has closed it. */
     if (e != GN_OK)
         return e;
-    gn_lmdb_env_release(env); /* the map must not move under it */
+    gn_lmdb_env_release(env); /* No snapshot may be open while the map is resized. */
     int rc = fit_map(env, shrinking);
     if (rc == 0)
         rc = begin_txn(env, &env->write, 0);
@@ -554,7 +563,7 @@ enum gn_err gn_lmdb_env_commit(struct gn_lmdb_env *env)
     if (!txn)
         return GN_E_IO;
     int rc = mdb_txn_commit(txn);
-    /* Every open file is told of lost pages, so ours knows also when LMDB's error was another one. */
+    /* Sync the second descriptor to detect a lost write, even if LMDB returned a different error. */
     if (rc != 0 && !env->no_sync && (fdatasync(env->error_fd) != 0 || rc == EIO))
         env->needs_recovery = true;
     if (rc == EIO && disk_is_full(env))

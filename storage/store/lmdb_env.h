@@ -1,7 +1,6 @@
-/* storage/store/lmdb_env.h - an LMDB environment with tables in it: opening, growing, transactions, errors.
+/* storage/store/lmdb_env.h - wraps an LMDB environment: opening, map growth, transactions and error messages.
  *
- * Life: caller's memory (zeroed); gn_lmdb_env_open .. _close. Threads: one owner. Purity: touches the disk.
- * Part of lmdb_store and space/lmdb_space, which alone include it.
+ * This module is internal to lmdb_store.c and storage/spaces/lmdb_space.c. Only one thread may use an environment.
  */
 #ifndef GN_STORAGE_STORE_LMDB_ENV_H
 #define GN_STORAGE_STORE_LMDB_ENV_H
@@ -17,9 +16,9 @@
 
 #define GN_LMDB_TABLES_MAX 8U
 
-/* What belongs into a folder. The first table holds "format": the name and the version. */
+/* Describes the tables in an LMDB folder. The first table has a "format" row, which holds `format` and `version`. */
 struct gn_lmdb_schema {
-    const char *format; /* at most 32 characters */
+    const char *format; /* Name of the format, up to 32 characters. */
     uint32_t version;
     const char *const *tables;
     unsigned tables_len;
@@ -27,51 +26,58 @@ struct gn_lmdb_schema {
 
 struct gn_lmdb_env {
     const struct gn_alloc *alloc;
-    const struct gn_lmdb_schema *schema; /* borrowed */
+    const struct gn_lmdb_schema *schema; /* The schema, which must outlive the environment. */
     char *path;
     uint64_t limit;
     bool no_sync;
-    MDB_env *env; /* NULL: could not be opened again after a failure; the next call tries */
+    MDB_env *env; /* NULL if the environment was closed after a failure. The next call tries to reopen it. */
     MDB_dbi tables[GN_LMDB_TABLES_MAX];
-    MDB_txn *read;  /* kept between calls */
-    bool read_live; /* it holds a snapshot */
+    MDB_txn *read;  /* The read transaction, which is reused between calls. */
+    bool read_live; /* True if `read` currently holds a snapshot. */
     MDB_txn *write;
     uint64_t map_bytes;
     uint32_t page_bytes;
-    uint64_t reserved; /* up to here the file has its place on the disk */
-    bool disk_full;    /* when the last batch began: only removals make the file longer */
-    int error_fd;      /* the data file once more: learns of pages that the disk lost, even when another reader was told
-                        * first
-                        */
-    bool needs_recovery; /* it lost some: nothing is written before the file is settled and read again */
+    uint64_t reserved; /* File offset up to which disk space has been preallocated. */
+    bool disk_full; /* True if the disk was full when the last batch began. Only removals may then extend the file. */
+    /* A second descriptor of the data file. The kernel reports a write-back error once to each descriptor, so this
+     * one sees the error even if LMDB has already consumed it. */
+    int error_fd;
+    /* True if the disk has lost a write. The file must be synced and reopened before the next write. */
+    bool needs_recovery;
     char why[GN_LMDB_STORE_WHY_MAX];
 };
 
-/* Errors as gn_lmdb_store_open; then everything is closed and env->why says why. */
+/* Opens the environment, creating it if necessary. Returns the errors of gn_lmdb_store_open. After an error, the
+ * environment is closed and env->why has the details. */
 GN_MUST_CHECK enum gn_err gn_lmdb_env_open(struct gn_lmdb_env *env, const struct gn_alloc *alloc,
                                            const struct gn_lmdb_store_options *options,
                                            const struct gn_lmdb_schema *schema);
 void gn_lmdb_env_close(struct gn_lmdb_env *env);
-/* Turns LMDB's result into ours and writes env->why. `what` names the act: "writing". */
+/* Converts the LMDB result `rc` to an error code, and writes a message to env->why. `what` names the operation for
+ * the message, such as "writing". */
 enum gn_err gn_lmdb_env_error(struct gn_lmdb_env *env, int rc, const char *what);
-/* Gives the write transaction if one is open, else a snapshot that lasts until gn_lmdb_env_release. */
+/* Returns the write transaction if one is open. Otherwise returns a read snapshot that is valid until
+ * gn_lmdb_env_release. */
 GN_MUST_CHECK enum gn_err gn_lmdb_env_read(struct gn_lmdb_env *env, MDB_txn **out);
-/* Lets the snapshot go, so that old pages can be used again. */
+/* Releases the read snapshot, so that LMDB can reuse old pages. */
 void gn_lmdb_env_release(struct gn_lmdb_env *env);
-/* After a commit that the disk did not take: settles what it holds, first of all; until that succeeds every call fails
- * with the disk's error, and reading goes on.
- * Opens the write transaction with room in the map for a whole batch, as far as the limit allows; `shrinking`: and the
- * reserve. */
+/* Starts the write transaction, and grows the map to fit a full batch if the size limit allows. If `shrinking` is
+ * true, the batch may also use the reserve.
+ *
+ * If the disk has lost an earlier write, this function first recovers the file. Until recovery succeeds, it returns
+ * the disk's error, and only reads work.
+ */
 GN_MUST_CHECK enum gn_err gn_lmdb_env_begin(struct gn_lmdb_env *env, bool shrinking);
-/* Is the map or the disk so full that even a removal might not find room? */
+/* Returns true if the store or the disk is so full that even a removal might fail without the reserve. */
 bool gn_lmdb_env_is_tight(const struct gn_lmdb_env *env);
-/* Ends the write transaction; when OK, it is on the disk. */
+/* Commits the write transaction. The data is on disk if the result is GN_OK. */
 GN_MUST_CHECK enum gn_err gn_lmdb_env_commit(struct gn_lmdb_env *env);
 void gn_lmdb_env_abort(struct gn_lmdb_env *env);
-/* Lets go of the pages of the file that reading has mapped; they stay in the page cache. Ends the snapshot. */
+/* Releases the read snapshot and unmaps the file's resident pages from the process. The pages stay in the kernel's
+ * page cache. */
 void gn_lmdb_env_trim(struct gn_lmdb_env *env);
 uint64_t gn_lmdb_env_used(const struct gn_lmdb_env *env);
-/* LMDB's type of borrowed bytes. */
+/* Returns an MDB_val that points to `data`, without copying it. */
 MDB_val gn_lmdb_env_val(const void *data, size_t len);
 
 #endif

@@ -1,4 +1,4 @@
-/* storage/store/lmdb_format.c - values of the LMDB store as bytes. */
+/* storage/store/lmdb_format.c - encodes and decodes the values in the LMDB stores. */
 #include "storage/store/lmdb_format.h"
 
 #include <string.h>
@@ -10,7 +10,7 @@
 #define HEADER_BYTES GN_LMDB_FORMAT_HEADER
 #define TOTALS_WORDS 8U
 
-/* Binds the value to its key: a value under a wrong key is damage too. */
+/* Returns a checksum over both the key and the value, so that a value under the wrong key is detected. */
 static uint64_t sum_of(struct gn_slice key, const uint8_t *data, size_t len)
 {
     uint64_t h = gn_hash_table(data, len);

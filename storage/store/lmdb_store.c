@@ -1,4 +1,4 @@
-/* storage/store/lmdb_store.c - the store on disk: reading, and batches of records with their indexes. */
+/* storage/store/lmdb_store.c - the LMDB back end of the store, which maintains the records and their indexes. */
 #include "storage/store/lmdb_store.h"
 
 #include <stdbool.h>
@@ -16,21 +16,21 @@
 #include "storage/store/store_ops.h"
 
 enum gn_lmdb_table {
-    GN_LMDB_SYSTEM,  /* "format", "totals" */
-    GN_LMDB_RECORDS, /* key 65 -> header, encoded record */
-    GN_LMDB_EXPIRY,  /* expires_at u64be, key 65 -> nothing */
-    GN_LMDB_GROUPS,  /* group u64be -> count, bytes */
-    GN_LMDB_META,    /* name -> checksum, value */
-    GN_LMDB_FILES,   /* id 32 -> checksum, entry */
+    GN_LMDB_SYSTEM,  /* Store-wide rows: "format" and "totals". */
+    GN_LMDB_RECORDS, /* Records: key (65 bytes) -> header, encoded record */
+    GN_LMDB_EXPIRY,  /* Expiry index: expires_at u64be, key (65 bytes) -> empty value */
+    GN_LMDB_GROUPS,  /* Usage per address group: group u64be -> count, bytes */
+    GN_LMDB_META,    /* Named values: name -> checksum, value */
+    GN_LMDB_FILES,   /* File index: id (32 bytes) -> checksum, entry */
     GN_LMDB_TABLES,
 };
 
 struct gn_lmdb_store {
     struct gn_store store;
     struct gn_lmdb_env env;
-    struct gn_store_stats totals; /* as the open batch sees them */
-    struct gn_store_stats before; /* as committed */
-    size_t writes;                /* in the open batch */
+    struct gn_store_stats totals; /* Record counters, including the changes of the open batch. */
+    struct gn_store_stats before; /* Record counters before the open batch, for rollback. */
+    size_t writes;                /* Number of writes in the open batch. */
     bool totals_known;
 };
 
@@ -46,9 +46,9 @@ static inline struct gn_slice gn_lmdb_slice(MDB_val v)
 
 static enum gn_err lmdb_read_oldest(struct gn_lmdb_store *l, uint8_t out[GN_LMDB_FORMAT_DUE]);
 
-/* ---- The reading half of the store on disk ---- */
+/* ---- Reading ---- */
 
-/* Says that the checksum of `what` is wrong; returns CORRUPT. */
+/* Records the error message that the checksum of `what` is wrong, and returns GN_E_CORRUPT. */
 static enum gn_err lmdb_read_damaged(struct gn_lmdb_store *l, const char *what)
 {
     (void)snprintf(l->env.why, sizeof l->env.why, "%.160s: the checksum of %s is wrong", l->env.path, what);
@@ -60,7 +60,7 @@ static MDB_dbi lmdb_read_table(const struct gn_lmdb_store *l, enum gn_store_tabl
     return l->env.tables[table == GN_STORE_TABLE_META ? GN_LMDB_META : GN_LMDB_FILES];
 }
 
-/* Reads the totals if they are not known yet. */
+/* Loads the record counters from disk unless they are already cached. */
 static enum gn_err lmdb_read_totals(struct gn_lmdb_store *l)
 {
     if (l->totals_known)
@@ -81,7 +81,8 @@ static enum gn_err lmdb_read_totals(struct gn_lmdb_store *l)
     return GN_OK;
 }
 
-/* Every read begins here: the snapshot of the read before it ends, and with it what that one lent. */
+/* Returns the transaction to read from. The previous snapshot is released, so data from the previous read becomes
+ * invalid. */
 static enum gn_err begin_snapshot(struct gn_lmdb_store *l, MDB_txn **txn)
 {
     gn_lmdb_env_release(&l->env);
@@ -97,7 +98,6 @@ static enum gn_err lookup_key(struct gn_lmdb_store *l, MDB_val *value, MDB_dbi t
     return gn_lmdb_env_error(&l->env, mdb_get(txn, table, &key, value), "reading");
 }
 
-/* The reading half of struct gn_store_ops. */
 static enum gn_err lmdb_read_get(struct gn_store *s, struct gn_store_record *out, const struct gn_store_key *key)
 {
     struct gn_lmdb_store *l = gn_lmdb_store_of(s);
@@ -113,7 +113,7 @@ static enum gn_err lmdb_read_get(struct gn_store *s, struct gn_store_record *out
     return e;
 }
 
-/* In the snapshot that reads share. */
+/* Opens a cursor on `table` in a new snapshot, or in the open batch. */
 static enum gn_err open_cursor(struct gn_lmdb_store *l, MDB_cursor **out, unsigned table)
 {
     MDB_txn *txn = NULL;
@@ -265,7 +265,8 @@ static enum gn_err lmdb_read_files(struct gn_store *s, const struct gn_id *after
     return e;
 }
 
-/* The oldest entry of the expiry index, as the open batch sees it. NOT_FOUND: it is empty. */
+/* Reads the first key of the expiry index, including changes in the open batch. Returns GN_E_NOT_FOUND if the index
+ * is empty. */
 static enum gn_err lmdb_read_oldest(struct gn_lmdb_store *l, uint8_t out[GN_LMDB_FORMAT_DUE])
 {
     MDB_txn *txn = NULL;
@@ -292,7 +293,7 @@ static const char *const table_names[GN_LMDB_TABLES] = {"system", "records", "ex
 static const struct gn_lmdb_schema schema = {
     .format = "ghostnet store", .version = GN_LMDB_STORE_FORMAT, .tables = table_names, .tables_len = GN_LMDB_TABLES};
 
-/* ---- batches ---- */
+/* ---- Batches ---- */
 
 static int totals_save(struct gn_lmdb_store *l)
 {
@@ -335,12 +336,13 @@ static enum gn_err store_commit(struct gn_store *s)
         e = gn_lmdb_env_commit(&l->env);
     if (e != GN_OK) {
         store_rollback(s);
-        l->totals_known = false; /* a disk that fails may have taken the write all the same: read them again */
+        l->totals_known = false; /* A failed commit may still have reached the disk, so reload the counters. */
     }
     return e;
 }
 
-/* After a failed write LMDB's transaction is of no more use: ends it, so that reads see what is committed. */
+/* Counts a write and converts its result. A failed write aborts the transaction, which LMDB can no longer use, so
+ * that reads see the committed data. */
 static enum gn_err write_result(struct gn_lmdb_store *l, int rc)
 {
     l->writes++;
@@ -350,8 +352,8 @@ static enum gn_err write_result(struct gn_lmdb_store *l, int rc)
     return rc == MDB_NOTFOUND ? lmdb_read_damaged(l, "an index") : gn_lmdb_env_error(&l->env, rc, "writing");
 }
 
-/* Before a removal, when nothing else is in the batch yet: near the limit it gets the reserve, so that a full store can
- * be emptied. */
+/* Restarts a still empty batch with access to the reserve if the store is nearly full, so that a full store can be
+ * emptied. */
 static enum gn_err begin_removal(struct gn_lmdb_store *l)
 {
     if (l->writes > 0 || !gn_lmdb_env_is_tight(&l->env))
@@ -360,7 +362,7 @@ static enum gn_err begin_removal(struct gn_lmdb_store *l)
     return begin_batch(l, true);
 }
 
-/* ---- writes ---- */
+/* ---- Writing ---- */
 
 static int count_group(struct gn_lmdb_store *l, const struct gn_store_record *r, uint64_t number, bool plus)
 {
@@ -386,7 +388,8 @@ static int count_group(struct gn_lmdb_store *l, const struct gn_store_record *r,
     return mdb_put(l->env.write, l->env.tables[GN_LMDB_GROUPS], &key, &value, 0);
 }
 
-/* Records without GN_STORE_WIDE were written when wider groups were not counted yet. */
+/* Adds the record to the usage of its address groups, or subtracts it. A record without GN_STORE_WIDE comes from an
+ * earlier release, and was never counted in the wider groups. */
 static int group_add(struct gn_lmdb_store *l, const struct gn_store_record *r, bool plus)
 {
     int rc = count_group(l, r, r->group, plus);
@@ -403,7 +406,7 @@ static void usage_add(struct gn_store_usage *u, const struct gn_store_record *r,
     u->bytes = plus ? u->bytes + bytes : u->bytes - bytes;
 }
 
-/* Everything that follows from a record's being there or not. */
+/* Adds the record to the expiry index and the usage counters if `plus` is true, and removes it from them otherwise. */
 static int index_record(struct gn_lmdb_store *l, const struct gn_store_record *r, const uint8_t key[GN_STORE_KEY_BYTES],
                         bool plus)
 {
@@ -428,7 +431,7 @@ static int index_record(struct gn_lmdb_store *l, const struct gn_store_record *r
     return rc;
 }
 
-/* Takes a record's traces out of the indexes. NOT_FOUND: there is none, nothing happened. */
+/* Removes the stored record with this key from the indexes. Returns GN_E_NOT_FOUND if there is no such record. */
 static enum gn_err unindex_record(struct gn_lmdb_store *l, const uint8_t bytes[GN_STORE_KEY_BYTES])
 {
     struct gn_store_record old;
@@ -446,8 +449,8 @@ static enum gn_err unindex_record(struct gn_lmdb_store *l, const uint8_t bytes[G
     return write_result(l, index_record(l, &old, bytes, false));
 }
 
-/* What deletes a key is a record that takes its place: it may use the reserve, too. That of an empty value is as long.
- */
+/* Returns true if `r` may be a tombstone for the stored record, in which case it may use the reserve. A tombstone is
+ * shorter than the record that it replaces, or equally long if the old value was empty. */
 static bool is_removal(struct gn_lmdb_store *l, const uint8_t bytes[GN_STORE_KEY_BYTES],
                        const struct gn_store_record *r)
 {
@@ -510,7 +513,7 @@ static enum gn_err store_expire(struct gn_store *s, size_t *removed, gn_wall_s n
         }
         e = remove_record(l, due + 8);
         if (e == GN_E_NOT_FOUND)
-            return write_result(l, MDB_NOTFOUND); /* an index entry without its record */
+            return write_result(l, MDB_NOTFOUND); /* The expiry index points to a record that does not exist. */
     }
     return e;
 }
@@ -538,7 +541,7 @@ static enum gn_err store_blob_del(struct gn_store *s, enum gn_store_table table,
     return rc == MDB_NOTFOUND ? GN_E_NOT_FOUND : write_result(l, rc);
 }
 
-/* ---- life ---- */
+/* ---- Opening and closing ---- */
 
 static void store_trim(struct gn_store *s)
 {

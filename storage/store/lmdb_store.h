@@ -1,11 +1,11 @@
-/* storage/store/lmdb_store.h - the store on disk: LMDB, one folder, crash-safe.
+/* storage/store/lmdb_store.h - a crash-safe back end for storage/store/store.h that keeps its data in one LMDB
+ * folder.
  *
- * Life: gn_lmdb_store_open .. gn_store_close. Threads: as storage/store/store.h. Purity: touches the disk.
+ * Every commit is synced with fdatasync before it returns. The memory map starts small and grows up to
+ * `limit_bytes`. When the disk is full or the limit is reached, writes fail with GN_E_NO_SPACE and reads keep
+ * working. Deleting and expiring records also keep working, because they can use a small reserve.
  *
- * Every commit is followed by fdatasync before it is acknowledged. The map (address space, not disk) starts small and
- * grows up to `limit_bytes`. A full disk, or a store at its limit, fails writes with NO_SPACE and goes on reading;
- * deleting and expiring still work at the limit, from a small reserve. That only one process opens a folder is the
- * node's lock's job.
+ * The store does not lock its folder. The caller must ensure that only one process opens it.
  */
 #ifndef GN_STORAGE_STORE_LMDB_STORE_H
 #define GN_STORAGE_STORE_LMDB_STORE_H
@@ -18,21 +18,28 @@
 
 struct gn_store;
 
-#define GN_LMDB_STORE_FORMAT 1U /* version of what is inside; another one is refused */
+#define GN_LMDB_STORE_FORMAT 1U /* Version of the on-disk format. A store with any other version is refused. */
 #define GN_LMDB_STORE_LIMIT (UINT64_C(1024) * 1024U * 1024U)
 #define GN_LMDB_STORE_LIMIT_MIN (UINT64_C(1024) * 1024U)
 
 struct gn_lmdb_store_options {
-    const char *path;     /* the folder; made (0700) with one level when missing */
-    uint64_t limit_bytes; /* the data file never grows past it; 0: GN_LMDB_STORE_LIMIT */
-    bool no_sync;         /* benchmarks only: a kill keeps everything, a power cut may not */
+    const char *path; /* Folder of the store. If it is missing, it is created with mode 0700. Its parent must exist. */
+    /* Size limit of the data file, at least GN_LMDB_STORE_LIMIT_MIN. 0 selects GN_LMDB_STORE_LIMIT. */
+    uint64_t limit_bytes;
+    bool no_sync; /* Skips fdatasync, for benchmarks only. Data then survives a process crash, but not a power cut. */
 };
 
+/* Size of the buffer that receives an error message. */
 #define GN_LMDB_STORE_WHY_MAX 256U
 
-/* Gives `out`. Copies `options`. Fills `why` with a sentence for people on every error ("" on success).
- * CORRUPT: not an LMDB file, not ours, damaged or cut; nothing was changed.
- * VERSION: made by another format of ghostnet. PERMISSION, NO_SPACE, IO, NO_MEMORY, DESCRIPTORS: as named. */
+/* Opens or creates a store, which the caller closes with gn_store_close. Copies `options`, and borrows `alloc` until
+ * the store is closed. After an error, `*out` is NULL and `why` holds a human-readable message. On success, `why` is
+ * "".
+ *
+ * Returns GN_E_CORRUPT and changes nothing if the file is damaged, truncated or not a ghostnet store. Returns
+ * GN_E_VERSION if the store has another format version, or GN_E_INVALID if the path or the limit is invalid. May
+ * also return GN_E_PERMISSION, GN_E_NO_SPACE, GN_E_IO, GN_E_NO_MEMORY or GN_E_DESCRIPTORS.
+ */
 GN_MUST_CHECK enum gn_err gn_lmdb_store_open(struct gn_store **out, char why[GN_LMDB_STORE_WHY_MAX],
                                              const struct gn_alloc *alloc, const struct gn_lmdb_store_options *options);
 

@@ -1,5 +1,5 @@
-/* storage/store/mem_store.c - the store in memory: one search tree per table, a heap of expiries, an undo log for
- * batches. */
+/* storage/store/mem_store.c - the in-memory back end, with an AVL tree for each table, an expiry heap and an undo
+ * log. */
 #include "storage/store/mem_store.h"
 
 #include <string.h>
@@ -14,11 +14,11 @@
 
 enum { TABLE_META = GN_STORE_TABLE_META, TABLE_FILES = GN_STORE_TABLE_FILES, TABLE_RECORDS, TABLES };
 
-#define UNDO_KEEP 8U /* slots of the undo log that stay allocated between batches */
+#define UNDO_KEEP 8U /* An undo log with at most this many slots stays allocated between batches. */
 
 struct entry {
     struct gn_avl_node node;
-    struct gn_heap_node due; /* records that expire */
+    struct gn_heap_node due; /* Node in the expiry heap, used only for records that expire. */
     gn_wall_s expires_at;
     gn_wall_s stored_at;
     uint64_t seq;
@@ -27,10 +27,10 @@ struct entry {
     uint8_t table;
     uint8_t key_len;
     uint32_t data_len;
-    uint8_t bytes[]; /* key, then data */
+    uint8_t bytes[]; /* The key, followed by the data. */
 };
 
-/* One write of the open batch: rolled back by taking `added` out and putting `removed` in again. */
+/* One write in the open batch. A rollback removes `added` and restores `removed`. */
 struct undo {
     struct entry *added;
     struct entry *removed;
@@ -41,7 +41,7 @@ struct mem_store {
     const struct gn_alloc *alloc;
     struct gn_avl tables[TABLES];
     struct gn_heap due;
-    struct gn_map groups; /* group -> struct gn_store_usage */
+    struct gn_map groups; /* Maps an address group to its struct gn_store_usage. */
     struct gn_store_stats stats;
     struct undo *undo;
     size_t undo_len;
@@ -75,7 +75,8 @@ static bool due_before(const struct gn_heap_node *a, const struct gn_heap_node *
     const struct entry *y = (const struct entry *)(const void *)((const char *)b - offsetof(struct entry, due));
     if (x->expires_at != y->expires_at)
         return x->expires_at < y->expires_at;
-    return memcmp(x->bytes, y->bytes, GN_STORE_KEY_BYTES) < 0; /* as the index on disk */
+    /* Break ties by key, to match the order of the LMDB back end. */
+    return memcmp(x->bytes, y->bytes, GN_STORE_KEY_BYTES) < 0;
 }
 
 static uint64_t entry_size(const struct entry *e)
@@ -83,12 +84,12 @@ static uint64_t entry_size(const struct entry *e)
     return sizeof *e + e->key_len + e->data_len;
 }
 
-/* ---- linking: everything that counts entries is in these two ---- */
+/* ---- Linking and unlinking entries, which also updates all counters ---- */
 
 static void usage_add(struct gn_store_usage *u, const struct entry *e, bool plus)
 {
     uint64_t bytes = (uint64_t)e->data_len + GN_STORE_OVERHEAD;
-    GN_CHECK(plus || (u->count > 0 && u->bytes >= bytes)); /* what goes was counted when it came */
+    GN_CHECK(plus || (u->count > 0 && u->bytes >= bytes)); /* A removed entry was counted when it was added. */
     u->count = plus ? u->count + 1U : u->count - 1U;
     u->bytes = plus ? u->bytes + bytes : u->bytes - bytes;
 }
@@ -137,7 +138,7 @@ static void unlink_entry(struct mem_store *m, struct entry *e)
     count_entry(m, e, false);
 }
 
-/* ---- batches ---- */
+/* ---- Batches ---- */
 
 static enum gn_err undo_reserve(struct mem_store *m)
 {
@@ -168,7 +169,8 @@ static enum gn_err mem_begin(struct gn_store *s)
     return GN_OK;
 }
 
-/* A group without records leaves the map only at the end of a batch: rolling back must not need memory. */
+/* Removes `group` and its wider groups from the map if they have no records. Groups stay in the map during a batch,
+ * so that a rollback needs no allocation. */
 static void drop_groups(struct mem_store *m, uint64_t group)
 {
     do {
@@ -222,7 +224,7 @@ static void mem_rollback(struct gn_store *s)
     end_undo(m);
 }
 
-/* ---- writes ---- */
+/* ---- Writing ---- */
 
 static enum gn_err insert_entry(struct mem_store *m, struct entry *e)
 {
@@ -338,7 +340,7 @@ static enum gn_err mem_blob_del(struct gn_store *s, enum gn_store_table table, s
     return e ? remove_entry_undoably(m, e) : GN_E_NOT_FOUND;
 }
 
-/* ---- reads ---- */
+/* ---- Reading ---- */
 
 static void fill_record(struct gn_store_record *out, const struct entry *e)
 {
@@ -363,7 +365,7 @@ static enum gn_err mem_get(struct gn_store *s, struct gn_store_record *out, cons
 static enum gn_err mem_walk(struct gn_store *s, const struct gn_store_key *from, bool with_data,
                             gn_store_visit_fn visit, void *data)
 {
-    (void)with_data; /* it costs nothing here */
+    (void)with_data; /* The data is in memory, so returning it costs nothing. */
     uint8_t bytes[GN_STORE_KEY_BYTES];
     gn_store_key_encode(bytes, from);
     const struct gn_slice k = gn_slice_of(bytes, sizeof bytes);
@@ -427,7 +429,7 @@ static enum gn_err mem_file_walk(struct gn_store *s, const struct gn_id *after, 
     return GN_OK;
 }
 
-/* ---- life ---- */
+/* ---- Creating and closing ---- */
 
 static void mem_close(struct gn_store *s)
 {

@@ -1,7 +1,5 @@
-/* storage/store/mem_store.h - the store in memory, bounded by bytes: for the simulator, benchmarks and tests.
- *
- * Life: gn_mem_store_new .. gn_store_close. Threads: one owner. Purity: pure.
- */
+/* storage/store/mem_store.h - an in-memory back end for storage/store/store.h, for the simulator, benchmarks and
+ * tests. */
 #ifndef GN_STORAGE_STORE_MEM_STORE_H
 #define GN_STORAGE_STORE_MEM_STORE_H
 
@@ -12,8 +10,9 @@
 
 struct gn_store;
 
-/* Gives `out`. Borrows `alloc` until gn_store_close. `limit_bytes` bounds everything stored with its overhead; a write
- * past it is NO_SPACE. An empty store takes less than 512 bytes. */
+/* Creates an empty store, which the caller frees with gn_store_close. Borrows `alloc` until then. `limit_bytes`
+ * limits the stored data including its overhead, and a write that would exceed it fails with GN_E_NO_SPACE. An empty
+ * store uses less than 512 bytes. Returns GN_E_NO_MEMORY if the store cannot be allocated. */
 GN_MUST_CHECK enum gn_err gn_mem_store_new(struct gn_store **out, const struct gn_alloc *alloc, uint64_t limit_bytes);
 
 #endif

@@ -1,4 +1,4 @@
-/* storage/store/store.c - checks arguments and limits once, then asks the back end. */
+/* storage/store/store.c - validates arguments, enforces batch limits and dispatches to the back end. */
 #include "storage/store/store.h"
 
 #include <string.h>
@@ -13,7 +13,7 @@ static bool key_ok(const struct gn_store_key *key)
     return (key->kind == GN_STORE_IMMUTABLE || key->kind == GN_STORE_MUTABLE) && gn_id_is_zero(&key->sub);
 }
 
-/* The length of a name that may be used; 0 when it may not. */
+/* Returns the length of `name`, or 0 if the name is NULL, empty or too long. */
 static size_t name_len(const char *name)
 {
     size_t n = 0;
@@ -36,7 +36,7 @@ void gn_store_key_decode(struct gn_store_key *out, const uint8_t bytes[GN_STORE_
     memcpy(out->sub.b, bytes + 1 + GN_ID_BYTES, GN_ID_BYTES);
 }
 
-/* ---- batches ---- */
+/* ---- Batches ---- */
 
 enum gn_err gn_store_begin(struct gn_store *s)
 {
@@ -72,7 +72,8 @@ void gn_store_rollback(struct gn_store *s)
     s->ops->rollback(s);
 }
 
-/* Before a write: counts it and opens a batch of its own when none is open; `own` says so to after_write. */
+/* Counts a write against the limits of the open batch. If no batch is open, starts one and sets `*own`, so that
+ * after_write commits it. */
 static enum gn_err before_write(struct gn_store *s, bool *own, size_t ops, size_t bytes)
 {
     *own = false;
@@ -100,7 +101,7 @@ static enum gn_err after_write(struct gn_store *s, bool own, enum gn_err e)
     return e;
 }
 
-/* ---- records ---- */
+/* ---- Records ---- */
 
 enum gn_err gn_store_get(struct gn_store *s, struct gn_store_record *out, const struct gn_store_key *key)
 {
@@ -133,13 +134,13 @@ enum gn_err gn_store_del(struct gn_store *s, const struct gn_store_key *key)
     return after_write(s, own, s->ops->del(s, key));
 }
 
-/* A walk that ends with its (kind, target). */
+/* State for iterating over the records that have one kind and target. */
 struct list_walk {
     uint8_t kind;
     const struct gn_id *target;
     size_t left;
     size_t seen;
-    gn_store_visit_fn visit; /* NULL: only counts */
+    gn_store_visit_fn visit; /* NULL if the records are only counted. */
     void *data;
 };
 
@@ -184,7 +185,7 @@ void gn_store_scan_start(struct gn_store_scan *scan)
     memset(scan, 0, sizeof *scan);
 }
 
-/* The next key after `k` in the order of keys: one more as a big-endian number. False behind the last. */
+/* Increments `k` to the next possible key. Returns false if `k` was the highest key. */
 static bool key_step(struct gn_store_key *k)
 {
     for (size_t i = GN_ID_BYTES; i-- > 0;) {
@@ -218,7 +219,7 @@ static bool scan_visit(void *data, const struct gn_store_record *r)
     w->scan->done = !key_step(&w->scan->next);
     if (!w->visit(w->data, r))
         return false;
-    w->scan->done = true; /* unless another one comes */
+    w->scan->done = true; /* The next visited record resets this flag. */
     return true;
 }
 
@@ -253,7 +254,7 @@ enum gn_err gn_store_group_usage(struct gn_store *s, struct gn_store_usage *out,
     return GN_OK;
 }
 
-/* ---- room for others ---- */
+/* ---- Evicting records to make space ---- */
 
 #define SAMPLE 64U
 #define SAMPLES 4U
@@ -274,7 +275,8 @@ static bool sample_visit(void *data, const struct gn_store_record *r)
     return sample->len < SAMPLE;
 }
 
-/* The next records after those of the last time, from the first again after the last. */
+/* Collects the next SAMPLE records that are not owned. Sampling continues where the last call stopped, and wraps
+ * around at the end. */
 static enum gn_err take_sample(struct gn_store *s, struct sample *sample)
 {
     struct gn_store_key from = {.kind = s->evict_cursor_kind};
@@ -288,13 +290,13 @@ static enum gn_err take_sample(struct gn_store *s, struct sample *sample)
     }
     uint64_t last = gn_load_u64(sample->keys[SAMPLE - 1U].target.b);
     bool stays = s->evict_cursor_kind == sample->keys[SAMPLE - 1U].kind &&
-                 s->evict_cursor == last; /* one key with many providers */
+                 s->evict_cursor == last; /* Skip a target whose providers fill an entire sample. */
     s->evict_cursor = stays ? last + 1U : last;
     s->evict_cursor_kind = sample->keys[SAMPLE - 1U].kind;
     return e;
 }
 
-/* The group of the sample that holds most. */
+/* Finds the address group in the sample that uses the most bytes. */
 static enum gn_err find_largest(struct gn_store *s, uint64_t *largest, uint64_t *bytes, const struct sample *sample)
 {
     *bytes = 0;
@@ -319,8 +321,8 @@ static enum gn_err held_for_others(struct gn_store *s, uint64_t *bytes)
     return e;
 }
 
-/* Removes the group's records of the sample, as long as it holds more than `least` and there must be less than `goal`.
- */
+/* Deletes the sampled records of `group` until the group uses at most `least` bytes, or until all records that are
+ * not owned use at most `goal` bytes. */
 static enum gn_err shrink_group(struct gn_store *s, const struct sample *sample, uint64_t group, uint64_t least,
                                 uint64_t goal)
 {
@@ -395,7 +397,7 @@ enum gn_err gn_store_stats(struct gn_store *s, struct gn_store_stats *out)
     return s->ops->stats(s, out);
 }
 
-/* ---- named values ---- */
+/* ---- Named values ---- */
 
 enum gn_err gn_store_meta_get(struct gn_store *s, struct gn_slice *out, const char *name)
 {
@@ -430,7 +432,7 @@ enum gn_err gn_store_meta_del(struct gn_store *s, const char *name)
     return after_write(s, own, s->ops->blob_del(s, GN_STORE_TABLE_META, gn_slice_of(name, n)));
 }
 
-/* ---- index of files ---- */
+/* ---- The file index ---- */
 
 enum gn_err gn_store_file_get(struct gn_store *s, struct gn_slice *out, const struct gn_id *id)
 {
@@ -466,7 +468,7 @@ enum gn_err gn_store_file_list(struct gn_store *s, const struct gn_id *after, si
     return s->ops->file_walk(s, after, limit, visit, data);
 }
 
-/* ---- life ---- */
+/* ---- Maintenance and closing ---- */
 
 void gn_store_trim(struct gn_store *s)
 {
