@@ -109,7 +109,7 @@ static void stores_of_others_and_of_other_versions_are_refused(void **state)
     gn_store_close(must_open(path, 0, true));
     write_raw(path, "system", "totals", "short", 5);
     assert_int_equal(try_open(&s, why, path, 0, true), GN_E_CORRUPT);
-    assert_non_null(strstr(why, "totals"));
+    assert_non_null(strstr(why, "record counters"));
     assert_null(s);
 }
 
