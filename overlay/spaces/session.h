@@ -49,10 +49,11 @@
 /* Capacity of each task queue: ranges to describe to the peer, and ranges whose entries must be sent. */
 #define GN_KV_TASKS_MAX 131072U
 #define GN_KV_RECORDS_MAX 4000000U /* Maximum number of reconciliation records that a peer may send in one session. */
+/* A keepalive message, which is an empty ENTRIES frame. It may be sent between any two frames. */
 #define GN_KV_SIGN_OF_LIFE \
     { \
         5, 0, 0, 0 \
-    }                                     /* Keepalive: an empty ENTRIES frame, allowed between any two frames. */
+    }
 #define GN_KV_SESSION_IDLE GN_SECONDS(10) /* The caller closes a session that has received nothing for this long. */
 
 /* Callbacks through which a session reads the local replica. */

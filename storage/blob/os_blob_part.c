@@ -828,8 +828,8 @@ static bool blob_part_mark(struct gn_blob_part *p, uint64_t leaf)
     GN_CHECK(leaf < p->leaves); /* Bits beyond the last leaf must stay 0. */
     if (atomic_fetch_or(&p->bits[leaf / 64U], bit) & bit)
         return false;
-    atomic_store(&p->dirty[leaf / GN_BLOB_STATE_PAGE_LEAVES],
-                 1); /* Set after the bit, because a checkpoint clears `dirty` before it copies. */
+    /* Set the flag after the bit, because a checkpoint clears the flag before it copies the bits. */
+    atomic_store(&p->dirty[leaf / GN_BLOB_STATE_PAGE_LEAVES], 1);
     atomic_fetch_add(&p->done_bytes, gn_merkle_leaf_len(p->what.length, leaf));
     atomic_fetch_add(&p->done, 1);
     if (p->unreserved)
