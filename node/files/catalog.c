@@ -4,16 +4,13 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/check.h"
-#include "base/hash.h"
 #include "base/map.h"
 #include "base/os_clock.h"
 #include "base/os_file.h"
 #include "node/files/announce.h"
 #include "overlay/files/discovery.h"
-#include "overlay/files/manifest_path.h"
 
 #define META_VERSION 1U
 #define OTHERS_MAX (GN_FILES_OTHERS * (GN_BLOB_PATH_MAX + 1U))
@@ -23,12 +20,7 @@
 #define PAGE 256U      /* entries read from the store at once */
 #define FLUSH_MAX 256U /* entries in one batch, with their names: 512 writes */
 #define PENDING_MAX 1024U
-#define LOOK_AGAIN GN_MS(500) /* for the bytes of a lost file, while it is asked for */
-#define LOOK_AGAIN_TIMES 20U  /* longer than it took: a big file may change all the time */
-#define FRESH GN_SECONDS(2)
-#define LOST_AGAIN_MS 30000U
-#define SEARCH_AGAIN GN_SECONDS(10) /* in all folders */
-#define USED_EVERY 3600U            /* seconds: a newer use is not written down before */
+#define USED_EVERY 3600U /* seconds: a newer use is not written down before */
 
 struct gn_files_catalog {
     const struct gn_files_env *env;
@@ -43,27 +35,16 @@ struct gn_files_catalog {
     struct gn_list doomed; /* removed, but their trees may be in use */
     struct gn_list claims;
     bool index_broken; /* it has entries that cannot be read */
-    bool rechecking;
-    gn_time_us rechecked_at, recheck_took;
-    bool members_changed, searching; /* whose folders are to be found, are being looked for */
-    gn_time_us searched_at;
-    size_t lost; /* files whose bytes were nowhere; looked at again now and then: their disk may come back */
-    struct places *places;
+    size_t lost;       /* Number of items that have `lost` set. */
+    gn_files_suspect_fn suspect;
+    void *suspect_data;
 };
 
-struct unshare;
-struct recheck;
 static void erase_item(struct gn_files_catalog *c, struct gn_files_item *item);
-static void read_manifests(struct unshare *u);
-static void settle_missed(struct gn_files_catalog *c, struct gn_files_item *item, bool last);
-static void on_places_looked_at(struct gn_files_work *w);
-static bool look_for_file(struct gn_files_catalog *c, const struct gn_id *id, const char *paths, bool last);
-static void search_changed_folders(struct gn_files_catalog *c);
-static void check_next_entries(struct recheck *r);
 
 /* ---- in memory ---- */
 
-static struct gn_files_item *find_item(struct gn_files_catalog *c, const struct gn_id *id)
+struct gn_files_item *gn_files_item_edit(struct gn_files_catalog *c, const struct gn_id *id)
 {
     struct gn_id key;
     gn_discovery_key(&key, id);
@@ -79,7 +60,7 @@ const struct gn_files_item *gn_files_item_by_key(const struct gn_files_catalog *
 
 const struct gn_files_item *gn_files_item_get(struct gn_files_catalog *c, const struct gn_id *id)
 {
-    return find_item(c, id);
+    return gn_files_item_edit(c, id);
 }
 
 bool gn_files_item_is_kept(const struct gn_files_item *item)
@@ -95,6 +76,21 @@ size_t gn_files_catalog_len(const struct gn_files_catalog *c)
 size_t gn_files_catalog_listed(const struct gn_files_catalog *c)
 {
     return c->listed;
+}
+
+size_t gn_files_catalog_lost(const struct gn_files_catalog *c)
+{
+    return c->lost;
+}
+
+uint64_t gn_files_catalog_manifests(const struct gn_files_catalog *c)
+{
+    return c->manifests;
+}
+
+bool gn_files_catalog_is_closing(const struct gn_files_catalog *c)
+{
+    return c->closing;
 }
 
 const struct gn_files_item *gn_files_item_next(struct gn_files_catalog *c, uint32_t *cursor)
@@ -138,7 +134,7 @@ static enum gn_err item_new(struct gn_files_catalog *c, struct gn_files_item **o
 }
 
 /* The length of several paths that stand one behind the other, each with its NUL, up to "". NULL: 0. */
-static size_t paths_len(const char *paths)
+size_t gn_files_paths_len(const char *paths)
 {
     const char *end = paths;
     while (end && *end)
@@ -150,7 +146,7 @@ static size_t paths_len(const char *paths)
 static char *join_paths(const struct gn_files_catalog *c, const char *path, const char *old)
 {
     const size_t len = strlen(path) + 1U;
-    char *out = gn_alloc_zeroed(c->env->alloc, 1, len + paths_len(old) + 1U);
+    char *out = gn_alloc_zeroed(c->env->alloc, 1, len + gn_files_paths_len(old) + 1U);
     unsigned n = 0;
     if (!out)
         return NULL;
@@ -215,8 +211,8 @@ static size_t meta_encode(uint8_t out[META_MAX], const struct gn_files_item *ite
     gn_writer_bytes(&w, item->name, strlen(item->name));
     gn_writer_u16(&w, (uint16_t)strlen(path));
     gn_writer_bytes(&w, path, strlen(path));
-    gn_writer_u16(&w, (uint16_t)paths_len(others)); /* older programs stop here */
-    gn_writer_bytes(&w, others, paths_len(others));
+    gn_writer_u16(&w, (uint16_t)gn_files_paths_len(others)); /* older programs stop here */
+    gn_writer_bytes(&w, others, gn_files_paths_len(others));
     const char *private_files = item->private_files ? item->private_files : "";
     gn_writer_u16(&w, (uint16_t)strlen(private_files));
     gn_writer_bytes(&w, private_files, strlen(private_files));
@@ -387,8 +383,8 @@ enum gn_err gn_files_item_entry(struct gn_files_catalog *c, struct gn_blob_entry
 /* ---- folders ---- */
 
 /* The list of a folder that we share or have; free *bytes in any case. Any thread. */
-static enum gn_err read_folder_manifest(const struct gn_files_catalog *c, uint8_t **bytes, struct gn_manifest *m,
-                                        const struct gn_id *id)
+enum gn_err gn_files_manifest_read(const struct gn_files_catalog *c, uint8_t **bytes, struct gn_manifest *m,
+                                   const struct gn_id *id)
 {
     char path[GN_BLOB_PATH_MAX + 1U];
     size_t len = 0;
@@ -399,7 +395,7 @@ static enum gn_err read_folder_manifest(const struct gn_files_catalog *c, uint8_
     return err ? err : gn_manifest_open(m, gn_slice_of(*bytes, len));
 }
 
-static void manifest_member_id(struct gn_id *out, const struct gn_manifest_entry *e)
+void gn_files_member_id(struct gn_id *out, const struct gn_manifest_entry *e)
 {
     struct gn_merkle_hash root;
     memcpy(root.b, e->root, sizeof root.b);
@@ -412,7 +408,7 @@ enum gn_err gn_files_folder_contents(const struct gn_files_catalog *c, struct gn
     struct gn_manifest m;
     struct gn_manifest_entry e;
     uint8_t *bytes = NULL;
-    enum gn_err err = read_folder_manifest(c, &bytes, &m, id);
+    enum gn_err err = gn_files_manifest_read(c, &bytes, &m, id);
     *out = err ? NULL : gn_alloc_zeroed(c->env->alloc, m.files + 1U, sizeof **out);
     if (!err && !*out)
         err = GN_E_NO_MEMORY;
@@ -422,7 +418,7 @@ enum gn_err gn_files_folder_contents(const struct gn_files_catalog *c, struct gn
     }
     for (size_t at = 0; !err && gn_manifest_next(&m, &e, &at);)
         if (e.type != GN_MANIFEST_FOLDER && *len <= m.files)
-            manifest_member_id(&(*out)[(*len)++], &e);
+            gn_files_member_id(&(*out)[(*len)++], &e);
     gn_alloc_free(c->env->alloc, bytes);
     return err;
 }
@@ -431,7 +427,7 @@ enum gn_err gn_files_folder_contents(const struct gn_files_catalog *c, struct gn
 
 static bool is_public_item(struct gn_files_catalog *c, const struct gn_id *id)
 {
-    const struct gn_files_item *item = find_item(c, id);
+    const struct gn_files_item *item = gn_files_item_edit(c, id);
     return item && (item->flags & GN_BLOB_PUBLIC);
 }
 
@@ -522,7 +518,7 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
                               const char *path, uint64_t total)
 {
     struct gn_blob_entry e = *entry, old;
-    struct gn_files_item *item = find_item(c, &entry->id);
+    struct gn_files_item *item = gn_files_item_edit(c, &entry->id);
     enum gn_err err = GN_OK;
     bool known = item != NULL;
     const bool users =
@@ -564,7 +560,7 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
 
 enum gn_err gn_files_item_private(struct gn_files_catalog *c, const struct gn_id *id, const char *private_files)
 {
-    struct gn_files_item *item = find_item(c, id);
+    struct gn_files_item *item = gn_files_item_edit(c, id);
     char *copy = private_files[0] ? gn_files_text(c->env, private_files) : NULL;
     if (!item || (private_files[0] && !copy)) {
         gn_alloc_free(c->env->alloc, copy);
@@ -597,13 +593,13 @@ static void erase_item(struct gn_files_catalog *c, struct gn_files_item *item)
 
 void gn_files_item_remove(struct gn_files_catalog *c, const struct gn_id *id)
 {
-    struct gn_files_item *item = find_item(c, id);
+    struct gn_files_item *item = gn_files_item_edit(c, id);
     if (item)
         erase_item(c, item);
 }
 
 /* What is written of it changes: its name, when it was used, whether it is pinned. */
-static enum gn_err rewrite_item(struct gn_files_catalog *c, const struct gn_files_item *item)
+enum gn_err gn_files_item_rewrite(struct gn_files_catalog *c, const struct gn_files_item *item)
 {
     struct gn_blob_entry entry;
     enum gn_err err = gn_files_item_entry(c, &entry, &item->id);
@@ -612,7 +608,7 @@ static enum gn_err rewrite_item(struct gn_files_catalog *c, const struct gn_file
 
 void gn_files_item_served(struct gn_files_catalog *c, const struct gn_id *id, uint64_t bytes)
 {
-    struct gn_files_item *item = find_item(c, id);
+    struct gn_files_item *item = gn_files_item_edit(c, id);
     if (!item)
         return;
     item->served += bytes;
@@ -620,33 +616,33 @@ void gn_files_item_served(struct gn_files_catalog *c, const struct gn_id *id, ui
     if (!item->name || now < item->used_at + USED_EVERY)
         return;
     item->used_at = now;
-    (void)!rewrite_item(c, item); /* logged; it is only an hour older after the next start */
+    (void)!gn_files_item_rewrite(c, item); /* logged; it is only an hour older after the next start */
 }
 
 void gn_files_item_sent(struct gn_files_catalog *c, const struct gn_id *id, uint64_t members)
 {
-    struct gn_files_item *item = find_item(c, id);
+    struct gn_files_item *item = gn_files_item_edit(c, id);
     if (item)
         item->sent_members = members;
 }
 
 void gn_files_item_promise(struct gn_files_catalog *c, const struct gn_id *id, gn_time_us until)
 {
-    struct gn_files_item *item = find_item(c, id);
+    struct gn_files_item *item = gn_files_item_edit(c, id);
     if (item)
         item->promised = until;
 }
 
 void gn_files_item_withhold(struct gn_files_catalog *c, const struct gn_id *id, gn_time_us until)
 {
-    struct gn_files_item *item = find_item(c, id);
+    struct gn_files_item *item = gn_files_item_edit(c, id);
     if (item)
         item->withheld = until;
 }
 
 enum gn_err gn_files_item_copied(struct gn_files_catalog *c, const struct gn_id *id, const char *path)
 {
-    struct gn_files_item *item = find_item(c, id);
+    struct gn_files_item *item = gn_files_item_edit(c, id);
     if (!item || !gn_files_item_is_kept(item))
         return GN_OK;
     char *copy = join_paths(c, path, NULL);
@@ -654,23 +650,23 @@ enum gn_err gn_files_item_copied(struct gn_files_catalog *c, const struct gn_id 
         return GN_E_NO_MEMORY;
     gn_alloc_free(c->env->alloc, item->copy);
     item->copy = copy;
-    return rewrite_item(c, item);
+    return gn_files_item_rewrite(c, item);
 }
 
 enum gn_err gn_files_item_pin(struct gn_files_catalog *c, const struct gn_id *id, bool pinned)
 {
-    struct gn_files_item *item = find_item(c, id);
+    struct gn_files_item *item = gn_files_item_edit(c, id);
     if (!item || !item->name)
         return GN_E_NOT_FOUND;
     item->pinned = pinned;
-    enum gn_err err = rewrite_item(c, item);
+    enum gn_err err = gn_files_item_rewrite(c, item);
     return err ? err : gn_files_items_flush(c);
 }
 
 enum gn_err gn_files_item_set_public(struct gn_files_catalog *c, const struct gn_id *id, bool is_public)
 {
     struct gn_blob_entry entry;
-    struct gn_files_item *item = find_item(c, id);
+    struct gn_files_item *item = gn_files_item_edit(c, id);
     if (!item || !item->name)
         return GN_E_NOT_FOUND;
     enum gn_err err = gn_files_item_entry(c, &entry, id);
@@ -686,7 +682,7 @@ enum gn_err gn_files_item_set_public(struct gn_files_catalog *c, const struct gn
 }
 
 /* It stays, as a member of a folder. */
-static void unlist_item(struct gn_files_catalog *c, struct gn_files_item *item)
+void gn_files_item_unlist(struct gn_files_catalog *c, struct gn_files_item *item)
 {
     struct gn_blob_entry entry;
     if (!item->name)
@@ -723,7 +719,7 @@ struct doomed {
 
 static void forget_content(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags)
 {
-    const struct gn_files_item *item = find_item(c, id);
+    const struct gn_files_item *item = gn_files_item_edit(c, id);
     struct gn_blob_entry entry = {.id = *id, .flags = flags};
     if (!item)
         gn_blob_forget(c->env->dir, &entry);
@@ -755,7 +751,7 @@ static bool is_hashing(const struct gn_files_catalog *c)
     return false;
 }
 
-static bool is_claimed(const struct gn_files_catalog *c, enum gn_files_claim_type type, const struct gn_id *id)
+bool gn_files_is_claimed(const struct gn_files_catalog *c, enum gn_files_claim_type type, const struct gn_id *id)
 {
     GN_LIST_FOR (n, &c->claims) {
         const struct gn_files_claim *claim = GN_CONTAINER_OF(n, struct gn_files_claim, node);
@@ -787,7 +783,7 @@ static void forget_doomed(struct gn_files_catalog *c, gn_time_us slice)
         if (gn_os_clock_now() >= until)
             return;
         struct doomed *d = GN_CONTAINER_OF(n, struct doomed, node);
-        if (is_claimed(c, GN_FILES_CLAIM_FETCH, &d->id))
+        if (gn_files_is_claimed(c, GN_FILES_CLAIM_FETCH, &d->id))
             continue;
         gn_list_remove(n);
         forget_content(c, &d->id, d->flags);
@@ -840,7 +836,7 @@ static void on_strays_listed(struct gn_files_work *w)
     const void *id = NULL;
     uint64_t strays = 0;
     for (uint32_t cursor = 0; !s->err && !c->closing && gn_map_next(&s->found, &cursor, &id, NULL);) {
-        if (find_item(c, id) || gn_map_get(&s->loading, id))
+        if (gn_files_item_edit(c, id) || gn_map_get(&s->loading, id))
             continue;
         strays++;
         gn_files_forget(c, id, 0); /* the tree alone, which can be made again: a copy of ours may be the only one */
@@ -865,281 +861,23 @@ static void forget_strays(struct gn_files_catalog *c)
     gn_files_work_heavy(c->pool, &s->work, run_list_strays, on_strays_listed);
 }
 
-/* ---- unsharing: a file, or a folder with those of its members that no other folder has ---- */
-
-struct unshare {
-    struct gn_files_work work;
-    struct gn_files_catalog *catalog;
-    struct gn_api_call *call;
-    struct gn_id id;
-    bool folder;
-    bool makes_room;      /* nobody has asked for it to go: what the user shares or pins meanwhile stays */
-    struct gn_id *others; /* the other manifests */
-    size_t others_len;
-    struct gn_id *members;
-    size_t members_len;
-    struct gn_map needed; /* members of the others */
-    char *copy;           /* of one that makes room: where the user has it, too */
-    bool elsewhere;       /* it is there */
-    uint64_t manifests;   /* how many the index had taken when the others were looked for */
-    enum gn_err err;
-};
-
-static void clear_unshare(struct unshare *u)
-{
-    gn_map_fini(&u->needed);
-    gn_alloc_free(u->catalog->env->alloc, u->others);
-    gn_alloc_free(u->catalog->env->alloc, u->members);
-    u->others = u->members = NULL;
-    u->others_len = u->members_len = 0;
-}
-
-static void end_unshare(struct unshare *u)
-{
-    struct gn_files_catalog *c = u->catalog;
-    gn_alloc_free(c->env->alloc, u->copy);
-    if (u->call && u->err)
-        gn_api_fail(u->call, u->err, NULL);
-    else if (u->call)
-        gn_api_done(u->call, NULL);
-    clear_unshare(u);
-    gn_alloc_free(c->env->alloc, u);
-}
-
-/* One that is gone or damaged names no files, now and later. After any other error it may still name some. */
-static enum gn_err read_members_manifest(const struct gn_files_catalog *c, uint8_t **bytes, struct gn_manifest *m,
-                                         const struct gn_id *id)
-{
-    enum gn_err err = read_folder_manifest(c, bytes, m, id);
-    if (err != GN_E_NOT_FOUND && err != GN_E_LIMIT && gn_err_class(err) != GN_ERR_CLASS_PEER)
-        return err;
-    *m = (struct gn_manifest){0};
-    return GN_OK;
-}
-
-static enum gn_err find_members(struct unshare *u)
-{
-    struct gn_manifest m;
-    struct gn_manifest_entry e;
-    uint8_t *bytes = NULL;
-    enum gn_err err = read_members_manifest(u->catalog, &bytes, &m, &u->id);
-    if (!err && m.files > 0) {
-        u->members = gn_alloc_zeroed(u->catalog->env->alloc, m.files, sizeof *u->members);
-        err = u->members ? GN_OK : GN_E_NO_MEMORY;
-        for (size_t at = 0; !err && gn_manifest_next(&m, &e, &at);) {
-            if (e.type != GN_MANIFEST_FOLDER)
-                manifest_member_id(&u->members[u->members_len++], &e);
-        }
-    }
-    gn_alloc_free(u->catalog->env->alloc, bytes);
-    return err;
-}
-
-static enum gn_err find_needed_members(struct unshare *u, const struct gn_id *other)
-{
-    struct gn_manifest m;
-    struct gn_manifest_entry e;
-    struct gn_id id;
-    uint8_t *bytes = NULL;
-    enum gn_err err = read_members_manifest(u->catalog, &bytes, &m, other);
-    for (size_t at = 0; !err && gn_manifest_next(&m, &e, &at);) {
-        if (e.type == GN_MANIFEST_FOLDER)
-            continue;
-        manifest_member_id(&id, &e);
-        err = gn_map_set(&u->needed, &id, NULL);
-    }
-    gn_alloc_free(u->catalog->env->alloc, bytes);
-    return err;
-}
-
-static void run_read_manifests(struct gn_files_work *w)
-{
-    struct unshare *u = GN_CONTAINER_OF(w, struct unshare, work);
-    struct stat st;
-    u->elsewhere = u->copy && stat(u->copy, &st) == 0;
-    if (u->folder)
-        u->err = find_members(u);
-    for (size_t i = 0; !u->err && i < u->others_len; i++)
-        u->err = find_needed_members(u, &u->others[i]);
-}
-
-/* Our own copy goes when the same file is found in a folder of the user's. If it is in none it stays, if `needed`. */
-static void spare_own_copy(struct gn_files_catalog *c, struct gn_files_item *item, bool needed)
-{
-    if (!(item->flags & GN_BLOB_OWN_FILE) || (item->flags & GN_BLOB_MANIFEST) || item->state != GN_FILES_SHARED)
-        return;
-    gn_files_open_forget(c->pool, &item->id);
-    item->spare = true;
-    item->needed = needed;
-    item->suspected_at = gn_os_clock_now();
-    item->state = GN_FILES_MISSED;
-    c->members_changed = true; /* search_changed_folders does the rest */
-}
-
-/* It is listed where the user has it, too, and our own copy goes. */
-static void move_to_copy(struct gn_files_catalog *c, struct gn_files_item *item)
-{
-    item->path = item->copy;
-    item->copy = NULL;
-    if (item->flags & GN_BLOB_MANIFEST) {
-        (void)!rewrite_item(c, item); /* logged; after the next start it is kept again */
-        return;
-    }
-    spare_own_copy(c, item, false);
-    item->state = GN_FILES_SUSPECT;
-    if (!look_for_file(c, &item->id, item->path, true))
-        settle_missed(c, item, true);
-}
-
-static void remove_members(struct unshare *u)
-{
-    for (size_t i = 0; i < u->members_len; i++) {
-        struct gn_files_item *item = find_item(u->catalog, &u->members[i]);
-        const bool needed = gn_map_get(&u->needed, &u->members[i]) != NULL;
-        if (!item || item->name)
-            continue;
-        if (u->makes_room && (needed || u->elsewhere))
-            spare_own_copy(u->catalog, item, needed);
-        else if (!needed)
-            erase_item(u->catalog, item);
-    }
-}
-
-static void remove_unshared(struct unshare *u, struct gn_files_item *item)
-{
-    struct gn_files_catalog *c = u->catalog;
-    const bool comes_back = is_claimed(c, GN_FILES_CLAIM_INDEX, &u->id);
-    const bool needed = gn_map_get(&u->needed, &u->id) != NULL;
-    u->elsewhere = u->elsewhere && item && item->copy && !comes_back && item->state == GN_FILES_SHARED;
-    if (!comes_back)
-        remove_members(u);
-    if (u->elsewhere) {
-        move_to_copy(c, item);
-    } else if (item && (comes_back || needed)) {
-        unlist_item(c, item);
-        if (u->makes_room && !comes_back)
-            spare_own_copy(c, item, true);
-    } else if (item) {
-        erase_item(c, item);
-    }
-    search_changed_folders(c);
-}
-
-static void on_manifests_read(struct gn_files_work *w)
-{
-    struct unshare *u = GN_CONTAINER_OF(w, struct unshare, work);
-    struct gn_files_item *item = find_item(u->catalog, &u->id);
-    if (!u->err && u->manifests != u->catalog->manifests) {
-        clear_unshare(u); /* a folder has come since: it may need some of them */
-        read_manifests(u);
-        return;
-    }
-    const bool wanted_again = u->makes_room && item && (item->pinned || !gn_files_item_is_kept(item));
-    if (!u->err && !wanted_again) {
-        remove_unshared(u, item);
-        u->err = gn_files_items_flush(u->catalog);
-    }
-    end_unshare(u);
-}
-
-static enum gn_err collect_other_manifests(struct unshare *u)
-{
-    void *value = NULL;
-    size_t n = 0;
-    for (uint32_t cursor = 0; gn_map_next(&u->catalog->items, &cursor, NULL, &value);)
-        n += ((*(struct gn_files_item **)value)->flags & GN_BLOB_MANIFEST) != 0;
-    u->manifests = u->catalog->manifests;
-    u->others = gn_alloc_zeroed(u->catalog->env->alloc, n + 1U, sizeof *u->others);
-    if (!u->others)
-        return GN_E_NO_MEMORY;
-    for (uint32_t cursor = 0; gn_map_next(&u->catalog->items, &cursor, NULL, &value);) {
-        const struct gn_files_item *item = *(struct gn_files_item **)value;
-        if ((item->flags & GN_BLOB_MANIFEST) && !gn_id_eq(&item->id, &u->id))
-            u->others[u->others_len++] = item->id;
-    }
-    return GN_OK;
-}
-
-static void read_manifests(struct unshare *u)
-{
-    u->err = collect_other_manifests(u);
-    if (u->err)
-        end_unshare(u);
-    else
-        gn_files_work_heavy(u->catalog->pool, &u->work, run_read_manifests, on_manifests_read);
-}
-
-void gn_files_unshare(struct gn_files_catalog *c, struct gn_api_call *call, const struct gn_id *id)
-{
-    const struct gn_files_item *item = find_item(c, id);
-    if (!item || c->closing) {
-        if (call)
-            gn_api_fail(call, item ? GN_E_CLOSED : GN_E_NOT_FOUND, item ? NULL : "no such file is shared");
-        return;
-    }
-    struct unshare *u = gn_alloc_zeroed(c->env->alloc, 1, sizeof *u);
-    if (!u) {
-        if (call)
-            gn_api_fail(call, GN_E_NO_MEMORY, NULL);
-        return;
-    }
-    u->catalog = c;
-    u->call = call;
-    u->id = *id;
-    u->folder = (item->flags & GN_BLOB_MANIFEST) != 0;
-    u->makes_room = !call && gn_files_item_is_kept(item);
-    u->copy = u->makes_room && item->copy ? gn_files_text(c->env, item->copy) : NULL;
-    gn_map_init(&u->needed, c->env->alloc, GN_ID_BYTES, 0, 0);
-    read_manifests(u);
-}
-
-/* After a start: the files of shares that were cut off. */
-/* A share puts its manifest into the index first and gives it a name last: one without a name was cut off. */
-static void unshare_leftovers(struct gn_files_catalog *c)
-{
-    void *value = NULL;
-    for (uint32_t cursor = 0; gn_map_next(&c->items, &cursor, NULL, &value);) {
-        const struct gn_files_item *item = *(struct gn_files_item **)value;
-        if ((item->flags & GN_BLOB_MANIFEST) && !(item->flags & GN_BLOB_FETCHED) && !item->name)
-            gn_files_unshare(c, NULL, &item->id);
-    }
-}
-
-/* ---- a file is suspect, found, missed ---- */
-
-/* Has the item looked for, unless that is under way. Returns the answer for those that want it now. */
-static enum gn_err suspect_item(struct gn_files_catalog *c, struct gn_files_item *item)
-{
-    const gn_time_us now = gn_os_clock_now();
-    if (item->state == GN_FILES_MISSED)
-        search_changed_folders(c); /* unless that is under way, or has to wait */
-    if (item->state == GN_FILES_SUSPECT || item->state == GN_FILES_MISSED)
-        return GN_E_FULL;
-    if (c->closing || (item->state == GN_FILES_CHANGED && now < item->look_after))
-        return GN_E_CHANGED;
-    item->suspected_at = now;
-    item->state = GN_FILES_SUSPECT;
-    gn_files_open_forget(c->pool, &item->id);
-    if (!look_for_file(c, &item->id, item->path, false))
-        settle_missed(c, item, true);
-    return item->state == GN_FILES_CHANGED ? GN_E_CHANGED : GN_E_FULL;
-}
+/* ---- opening files, and reporting changed files ---- */
 
 enum gn_err gn_files_item_changed(struct gn_files_catalog *c, const struct gn_id *id, enum gn_err err)
 {
-    struct gn_files_item *item = find_item(c, id);
-    return item ? suspect_item(c, item) : err;
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    return item ? c->suspect(c->suspect_data, item) : err;
 }
 
 void gn_files_item_damaged(struct gn_files_catalog *c, const struct gn_id *id)
 {
-    struct gn_files_item *item = find_item(c, id);
+    struct gn_files_item *item = gn_files_item_edit(c, id);
     struct gn_blob_entry entry;
     if (!item || item->state != GN_FILES_SHARED || gn_files_item_entry(c, &entry, id))
         return;
     entry.mtime_ns = GN_FILES_DAMAGED_MTIME;
     if (queue_write(c, &entry, item) == GN_OK && gn_files_items_flush(c) == GN_OK)
-        (void)suspect_item(c, item);
+        (void)c->suspect(c->suspect_data, item);
 }
 
 enum gn_err gn_files_item_open(struct gn_files_catalog *c, struct gn_files_open **out, struct gn_files_waiter *w,
@@ -1150,586 +888,22 @@ enum gn_err gn_files_item_open(struct gn_files_catalog *c, struct gn_files_open 
         return GN_OK;
     if (c->closing)
         return GN_E_CLOSED;
-    struct gn_files_item *item = find_item(c, id);
+    struct gn_files_item *item = gn_files_item_edit(c, id);
     if (!item)
         return GN_E_NOT_FOUND;
     if (item->state != GN_FILES_SHARED)
-        return suspect_item(c, item);
+        return c->suspect(c->suspect_data, item);
     enum gn_err err = gn_files_item_entry(c, &entry, id);
     return err ? err : gn_files_open_new(c->pool, w, &entry);
 }
 
-/* Its bytes are in the file of this entry. */
-static void settle_found(struct gn_files_catalog *c, struct gn_files_item *item, const struct gn_blob_entry *entry)
+void gn_files_item_lose(struct gn_files_catalog *c, struct gn_files_item *item)
 {
-    const bool was_lost = item->lost;
-    /* a file by itself is shown where it is now */
-    const bool moved = item->name && item->path && !(entry->flags & GN_BLOB_MANIFEST);
-    enum gn_err err = gn_files_item_put(c, entry, moved ? item->name : NULL, moved ? entry->path : NULL, item->total);
-    GN_LOG(c->env->log, GN_LOG_INFO, "files.found", GN_F_ID("content", &item->id), GN_F_STR("path", entry->path),
-           GN_F_ERR("err", err));
-    if (err)
-        settle_missed(c, item, true);
-    else if (was_lost && item->name)
-        gn_files_provide(c, &item->id, true);
-    c->members_changed = c->members_changed || was_lost;
-}
-
-/* They are not where they were. `last`: nor anywhere else. Then it is not announced any more. */
-static void settle_missed(struct gn_files_catalog *c, struct gn_files_item *item, bool last)
-{
-    const gn_time_us now = gn_os_clock_now();
-    if (last && item->spare) {
-        item->spare = false;
-        item->state = GN_FILES_SHARED; /* our own copy is there still */
-        if (!item->needed)
-            erase_item(c, item);
-        return;
-    }
-    if (!last && (!item->lost || now - c->searched_at >= SEARCH_AGAIN)) {
-        gn_files_open_forget(c->pool, &item->id);
-        if (item->state == GN_FILES_SHARED)
-            item->suspected_at = now;
-        item->state = GN_FILES_MISSED;
-        c->members_changed = true;
-        return; /* the caller goes on with the search */
-    }
-    item->state = GN_FILES_CHANGED;
-    item->look_after = now + gn_time_max(LOOK_AGAIN, (now - item->suspected_at) * LOOK_AGAIN_TIMES);
-    if (item->lost)
-        return;
+    GN_CHECK(!item->lost);
     item->lost = true;
-    GN_LOG(c->env->log, GN_LOG_WARN, "files.changed", GN_F_ID("content", &item->id),
-           GN_F_STR("path", item->path ? item->path : ""));
+    c->lost++;
     if (item->name)
         gn_files_provide(c, &item->id, false);
-    c->members_changed = true;
-    c->lost++;
-    gn_files_tick_start(c->pool);
-}
-
-/* ---- where are the bytes of a suspect file? ----
- *
- * First where they were, and where else the user has shared the same; then in every folder that has such a file
- * (search_changed_folders looks for those). What has the right length is hashed again, up to the first group that
- * differs. One file at a time, and a piece of it at a time, so that shares and fetches go on. */
-
-#define HASH_STEP (UINT64_C(64) * 1024U * 1024U) /* bytes per work */
-#define WRONG_MAX 65536U                         /* files that are remembered as others; then it begins anew */
-#define WRONG_KEY 16U
-
-/* A file to be looked for. */
-struct wanted {
-    struct gn_list_node node;
-    struct gn_id id;
-    bool last;    /* folders were searched already */
-    char paths[]; /* one behind the other; "" ends them */
-};
-
-enum outcome { GOES_ON, FOUND, NOWHERE };
-
-struct places {
-    struct gn_files_work work;
-    struct gn_files_catalog *catalog;
-    struct gn_list wanted;
-    bool busy;
-    /* the one at work */
-    struct wanted *now;
-    const char *at;           /* the path that is looked at: the old one, then those of `now` */
-    struct gn_blob_entry old; /* as the index has it */
-    struct gn_blob_entry found;
-    struct gn_blob_hash *hash;
-    uint8_t key[WRONG_KEY]; /* of the file when its hashing began */
-    enum outcome outcome;
-    struct gn_map wrong; /* the thread's: files that have other bytes, as they are now */
-};
-
-/* Looks for the bytes of a DOUBTED file: `last` false, where they were; then at `paths` (one behind the other, "" ends
- * them; may be NULL; copied). False: no memory. */
-static enum gn_err places_new(struct gn_files_catalog *c)
-{
-    c->places = gn_alloc_zeroed(c->env->alloc, 1, sizeof *c->places);
-    if (!c->places)
-        return GN_E_NO_MEMORY;
-    c->places->catalog = c;
-    gn_list_init(&c->places->wanted);
-    gn_map_init(&c->places->wrong, c->env->alloc, WRONG_KEY, 0, WRONG_MAX);
-    return GN_OK;
-}
-
-static void places_free(struct gn_files_catalog *c)
-{
-    struct places *p = c->places;
-    if (!p)
-        return;
-    for (struct gn_list_node *n; (n = gn_list_pop_front(&p->wanted));)
-        gn_alloc_free(c->env->alloc, GN_CONTAINER_OF(n, struct wanted, node));
-    gn_alloc_free(c->env->alloc, p->now);
-    gn_blob_hash_close(p->hash);
-    gn_map_fini(&p->wrong);
-    gn_alloc_free(c->env->alloc, p);
-    c->places = NULL;
-}
-
-/* What names a file as it is now. False: it is not there. */
-static bool sign_file(uint8_t out[WRONG_KEY], const struct gn_id *id, const char *path)
-{
-    struct stat st;
-    if (stat(path, &st) != 0)
-        return false;
-    const uint64_t now[] = {(uint64_t)st.st_size, (uint64_t)st.st_mtim.tv_sec, (uint64_t)st.st_mtim.tv_nsec,
-                            (uint64_t)st.st_ino};
-    const struct gn_slice pieces[] = {gn_slice_of(id->b, sizeof id->b), gn_slice_of((const uint8_t *)now, sizeof now),
-                                      gn_slice_str(path)};
-    gn_hash_pieces(out, WRONG_KEY, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
-    return true;
-}
-
-/* Its bytes are others: as it was when they were read, it is not read again. */
-static void remember_wrong_file(struct places *p)
-{
-    if (gn_map_len(&p->wrong) == WRONG_MAX)
-        gn_map_fini(&p->wrong);
-    (void)!gn_map_set(&p->wrong, p->key, NULL); /* without memory it is read again */
-}
-
-static bool is_worth_hashing(struct places *p)
-{
-    return gn_blob_may_be_at(p->at, p->old.length) && sign_file(p->key, &p->now->id, p->at) &&
-           !gn_map_get(&p->wrong, p->key);
-}
-
-/* The file is back as it was: its disk was away. */
-static bool is_untouched(struct places *p)
-{
-    struct gn_blob *b = NULL;
-    if (strcmp(p->at, p->old.path) != 0 || gn_blob_open(&b, p->catalog->env->dir, &p->old) != GN_OK)
-        return false;
-    gn_blob_close(b);
-    p->found = p->old;
-    return true;
-}
-
-static enum gn_err hash_place(struct places *p)
-{
-    enum gn_err err = GN_OK;
-    if (!p->hash) {
-        err = gn_blob_hash_open(&p->hash, p->catalog->env->dir, p->at);
-        if (err)
-            return err;
-        gn_blob_hash_expect(p->hash, &p->old);
-    }
-    if (!gn_blob_hash_done(p->hash))
-        err = gn_blob_hash_step(p->hash, HASH_STEP);
-    if (err || !gn_blob_hash_done(p->hash))
-        return err ? err : GN_E_AGAIN;
-    err = gn_blob_hash_finish(p->hash, &p->found);
-    return err || gn_id_eq(&p->found.id, &p->now->id) ? err : GN_E_CHANGED;
-}
-
-/* Looks at the file p->at, or goes on with it. */
-static enum outcome look_at_place(struct places *p)
-{
-    if (!p->hash && is_untouched(p))
-        return FOUND;
-    if (!p->hash && !is_worth_hashing(p))
-        return NOWHERE;
-    const enum gn_err err = hash_place(p);
-    if (err == GN_E_AGAIN)
-        return GOES_ON;
-    gn_blob_hash_close(p->hash);
-    p->hash = NULL;
-    if (err == GN_E_CHANGED)
-        remember_wrong_file(p);
-    if (err)
-        return NOWHERE;
-    const char *folder = p->catalog->env->path;
-    const bool own = strcmp(p->found.path, p->old.path) == 0 || strncmp(p->found.path, folder, strlen(folder)) == 0;
-    p->found.flags |= p->old.flags & (GN_BLOB_MANIFEST | GN_BLOB_FETCHED | (own ? GN_BLOB_OWN_FILE : 0U));
-    p->found.added_at = p->old.added_at;
-    return FOUND;
-}
-
-static void run_look_at_places(struct gn_files_work *w)
-{
-    struct places *p = GN_CONTAINER_OF(w, struct places, work);
-    for (p->outcome = NOWHERE; *p->at;) {
-        p->outcome = look_at_place(p);
-        if (p->outcome != NOWHERE)
-            return;
-        p->at = p->at == p->old.path ? p->now->paths : p->at + strlen(p->at) + 1U;
-    }
-}
-
-/* Starts with the next one, if there is one. */
-static void look_for_next_wanted(struct gn_files_catalog *c)
-{
-    struct places *p = c->places;
-    for (struct gn_list_node *n; !p->busy && !c->closing && (n = gn_list_pop_front(&p->wanted));) {
-        p->now = GN_CONTAINER_OF(n, struct wanted, node);
-        struct gn_files_item *item = find_item(c, &p->now->id);
-        const bool suspected = item && item->state == GN_FILES_SUSPECT; /* else it was shared anew, or removed */
-        if (suspected && !gn_files_item_entry(c, &p->old, &p->now->id)) {
-            p->at = p->now->last ? p->now->paths : p->old.path;
-            p->busy = true;
-            gn_files_work_heavy(c->pool, &p->work, run_look_at_places, on_places_looked_at);
-            return;
-        }
-        if (suspected)
-            settle_missed(c, item, true);
-        gn_alloc_free(c->env->alloc, p->now);
-        p->now = NULL;
-    }
-}
-
-static void on_places_looked_at(struct gn_files_work *w)
-{
-    struct places *p = GN_CONTAINER_OF(w, struct places, work);
-    struct gn_files_catalog *c = p->catalog;
-    if (p->outcome == GOES_ON && !c->closing) {
-        gn_files_work_heavy(c->pool, &p->work, run_look_at_places, on_places_looked_at);
-        return;
-    }
-    struct gn_files_item *item = find_item(c, &p->now->id);
-    if (!item && p->outcome == FOUND)
-        gn_files_forget(c, &p->now->id, 0); /* removed meanwhile, and its tree made again */
-    else if (item && item->state == GN_FILES_SUSPECT && p->outcome == FOUND)
-        settle_found(c, item, &p->found);
-    else if (item && item->state == GN_FILES_SUSPECT && p->outcome == NOWHERE)
-        settle_missed(c, item, p->now->last);
-    gn_alloc_free(c->env->alloc, p->now);
-    p->now = NULL;
-    p->busy = false;
-    look_for_next_wanted(c);
-    search_changed_folders(c);
-}
-
-static bool look_for_file(struct gn_files_catalog *c, const struct gn_id *id, const char *paths, bool last)
-{
-    char own[GN_BLOB_PATH_MAX + 2U] = ""; /* with the end of the list; the folder may stand elsewhere than it did */
-    if (!paths && gn_files_own_path(c->env, own, id) == GN_OK)
-        paths = own;
-    const size_t len = paths_len(paths);
-    struct wanted *w = gn_alloc_zeroed(c->env->alloc, 1, sizeof *w + len + 1U);
-    if (!w)
-        return false;
-    w->id = *id;
-    w->last = last;
-    if (paths)
-        memcpy(w->paths, paths, len);
-    gn_list_push_back(&c->places->wanted, &w->node);
-    look_for_next_wanted(c);
-    return true;
-}
-
-/* ---- folders that had a file that changed, and those that have one like it ---- */
-
-#define HIT_PLACES_MAX 4U /* of one file */
-
-/* A file that is not where it was. */
-struct hit {
-    bool missed; /* to be looked for; else it is lost */
-    bool stays;  /* our own copy, if it is nowhere else */
-    uint8_t places;
-    char *paths; /* one behind the other; "" ends them */
-};
-
-struct suspect {
-    struct gn_id id;
-    char *paths; /* where the folder is: as those of an item */
-    uint32_t changed;
-    char first[256]; /* of them, in the folder */
-};
-
-struct search {
-    struct gn_files_work work;
-    struct gn_files_catalog *catalog;
-    struct gn_map hits; /* id -> struct hit */
-    bool any_missed;
-    struct suspect *folders;
-    size_t len;
-};
-
-static void add_place(const struct search *s, struct hit *hit, const char *path)
-{
-    const size_t len = paths_len(hit->paths);
-    const size_t more = strlen(path) + 1U;
-    char *paths = gn_alloc_resize(s->catalog->env->alloc, hit->paths, len + more + 1U);
-    if (!paths)
-        return; /* one place less */
-    memcpy(paths + len, path, more);
-    paths[len + more] = '\0';
-    hit->paths = paths;
-    hit->places++;
-}
-
-/* Wherever this folder is, there may be the file. */
-static void find_places_below(const struct search *s, struct hit *hit, const struct suspect *folder,
-                              const struct gn_manifest_entry *e)
-{
-    char name[GN_NAME_PATH_MAX + 1U], path[GN_BLOB_PATH_MAX + 1U];
-    gn_manifest_path_decode(name, e->path);
-    for (const char *root = folder->paths; root && *root && hit->places < HIT_PLACES_MAX; root += strlen(root) + 1U) {
-        const int n = snprintf(path, sizeof path, "%s/%s", root, name);
-        if (n > 0 && (size_t)n < sizeof path && gn_blob_may_be_at(path, e->length))
-            add_place(s, hit, path);
-    }
-}
-
-static void search_folder(const struct search *s, struct suspect *folder, bool for_places)
-{
-    struct gn_manifest m;
-    struct gn_manifest_entry e;
-    uint8_t *bytes = NULL;
-    struct gn_id id;
-    enum gn_err err = read_folder_manifest(s->catalog, &bytes, &m, &folder->id);
-    for (size_t at = 0; !err && gn_manifest_next(&m, &e, &at);) {
-        if (e.type == GN_MANIFEST_FOLDER)
-            continue;
-        manifest_member_id(&id, &e);
-        struct hit *hit = gn_map_get(&s->hits, &id);
-        if (hit && for_places && hit->missed)
-            find_places_below(s, hit, folder, &e);
-        else if (hit && !for_places && !hit->stays && hit->places == 0 && folder->changed++ == 0)
-            (void)snprintf(folder->first, sizeof folder->first, "%.*s", (int)e.path.len, (const char *)e.path.data);
-    }
-    gn_alloc_free(s->catalog->env->alloc, bytes);
-}
-
-static void run_search_folders(struct gn_files_work *w)
-{
-    struct search *s = GN_CONTAINER_OF(w, struct search, work);
-    for (size_t i = 0; s->any_missed && i < s->len; i++)
-        search_folder(s, &s->folders[i], true);
-    for (size_t i = 0; i < s->len; i++)
-        search_folder(s, &s->folders[i], false);
-}
-
-static void search_free(struct search *s)
-{
-    const struct gn_alloc *alloc = s->catalog->env->alloc;
-    void *value = NULL;
-    for (uint32_t cursor = 0; gn_map_next(&s->hits, &cursor, NULL, &value);)
-        gn_alloc_free(alloc, ((struct hit *)value)->paths);
-    gn_map_fini(&s->hits);
-    for (size_t i = 0; i < s->len; i++)
-        gn_alloc_free(alloc, s->folders[i].paths);
-    gn_alloc_free(alloc, s->folders);
-    gn_alloc_free(alloc, s);
-}
-
-/* What may be in another folder is hashed there; the rest is lost. */
-static void settle_hits(struct search *s)
-{
-    const void *id = NULL;
-    void *value = NULL;
-    for (uint32_t cursor = 0; gn_map_next(&s->hits, &cursor, &id, &value);) {
-        const struct hit *hit = value;
-        struct gn_files_item *item = hit->missed ? find_item(s->catalog, id) : NULL;
-        if (!item || item->state != GN_FILES_MISSED)
-            continue;
-        item->state = GN_FILES_SUSPECT;
-        if (hit->places == 0 || !look_for_file(s->catalog, id, hit->paths, true))
-            settle_missed(s->catalog, item, true);
-    }
-}
-
-static void report_changed_folders(struct search *s)
-{
-    struct gn_files_catalog *c = s->catalog;
-    for (size_t i = 0; i < s->len; i++) {
-        const struct suspect *folder = &s->folders[i];
-        struct gn_files_item *item = find_item(c, &folder->id);
-        if (!item || folder->changed == item->changed)
-            continue;
-        item->changed = folder->changed;
-        if (folder->changed > 0)
-            GN_LOG(c->env->log, GN_LOG_WARN, "files.folder.changed", GN_F_STR("path", item->path ? item->path : ""),
-                   GN_F_STR("file", folder->first), GN_F_U64("changed", folder->changed),
-                   GN_F_STR("advice", "share it again"));
-    }
-}
-
-static void on_folders_searched(struct gn_files_work *w)
-{
-    struct search *s = GN_CONTAINER_OF(w, struct search, work);
-    struct gn_files_catalog *c = s->catalog;
-    const bool again = c->members_changed; /* since it began */
-    if (!c->closing) {
-        settle_hits(s);
-        report_changed_folders(s);
-    }
-    c->members_changed = again; /* what is lost now was counted */
-    search_free(s);
-    c->searching = false;
-    search_changed_folders(c);
-}
-
-static enum gn_err collect_hit(struct search *s, const struct gn_files_item *item)
-{
-    const struct hit hit = {.missed = item->state == GN_FILES_MISSED, .stays = item->spare && item->needed};
-    s->any_missed = s->any_missed || hit.missed;
-    return hit.missed || item->lost ? gn_map_set(&s->hits, &item->id, &hit) : GN_OK;
-}
-
-static enum gn_err collect_search(struct search *s)
-{
-    struct gn_files_catalog *c = s->catalog;
-    void *value = NULL;
-    enum gn_err err = GN_OK;
-    for (uint32_t cursor = 0; !err && gn_map_next(&c->items, &cursor, NULL, &value);) {
-        const struct gn_files_item *item = *(struct gn_files_item **)value;
-        err = collect_hit(s, item);
-        if (err || !item->name || !(item->flags & GN_BLOB_MANIFEST))
-            continue;
-        struct suspect *folder = &s->folders[s->len++];
-        const size_t len = paths_len(item->path);
-        folder->id = item->id;
-        folder->paths = gn_alloc_zeroed(c->env->alloc, 1, len + 1U);
-        if (!folder->paths)
-            err = GN_E_NO_MEMORY;
-        else if (len > 0)
-            memcpy(folder->paths, item->path, len);
-    }
-    return err;
-}
-
-/* If members have changed: finds the folders that they are in, and others that have the same files. */
-static void search_changed_folders(struct gn_files_catalog *c)
-{
-    if (!c->members_changed || c->searching || c->rechecking || c->closing) /* that may find more of them */
-        return;
-    struct search *s = gn_alloc_zeroed(c->env->alloc, 1, sizeof *s);
-    if (!s)
-        return;
-    s->catalog = c;
-    gn_map_init(&s->hits, c->env->alloc, GN_ID_BYTES, sizeof(struct hit), 0);
-    s->folders = gn_alloc_zeroed(c->env->alloc, c->listed + 1U, sizeof *s->folders);
-    if (!s->folders || collect_search(s)) {
-        search_free(s);
-        return; /* tried again with the next change */
-    }
-    c->members_changed = false;
-    c->searching = true;
-    c->searched_at = gn_os_clock_now();
-    gn_files_work_heavy(c->pool, &s->work, run_search_folders, on_folders_searched);
-}
-
-/* ---- is every file still as it was when it was hashed, or again? ---- */
-
-#define CHECKED_AT_ONCE 64U
-
-struct recheck {
-    struct gn_files_work work;
-    struct gn_files_catalog *catalog;
-    uint32_t cursor;
-    size_t len, checked, changed;
-    gn_time_us began;
-    bool bad[CHECKED_AT_ONCE], missing[CHECKED_AT_ONCE];
-    struct gn_blob_entry entries[CHECKED_AT_ONCE];
-};
-
-static void run_check_entries(struct gn_files_work *w)
-{
-    struct recheck *r = GN_CONTAINER_OF(w, struct recheck, work);
-    for (size_t i = 0; i < r->len; i++) {
-        r->bad[i] = gn_blob_entry_check(&r->entries[i]) != GN_OK;
-        r->missing[i] = r->bad[i] && !gn_blob_may_be_at(r->entries[i].path, r->entries[i].length);
-    }
-}
-
-/* Not replaced while the thread looked at it: shared or fetched again, the content may be elsewhere now. */
-static bool is_entry_current(struct gn_files_catalog *c, const struct gn_blob_entry *old)
-{
-    struct gn_blob_entry e;
-    return gn_files_item_entry(c, &e, &old->id) == GN_OK && strcmp(e.path, old->path) == 0 &&
-           e.mtime_ns == old->mtime_ns && e.inode == old->inode;
-}
-
-static void judge_checked_entry(struct recheck *r, size_t i)
-{
-    struct gn_files_catalog *c = r->catalog;
-    struct gn_files_item *item = find_item(c, &r->entries[i].id);
-    const bool shared = item && item->state == GN_FILES_SHARED;
-    const bool lost = item && item->state == GN_FILES_CHANGED;
-    if ((!shared && !lost) || (r->bad[i] ? lost && r->missing[i] : shared) || !is_entry_current(c, &r->entries[i]))
-        return; /* nothing new */
-    r->changed += shared;
-    if (!r->bad[i])
-        settle_found(c, item, &r->entries[i]); /* its disk is back */
-    else if (r->missing[i] && !item->name)
-        settle_missed(c, item, false); /* a disk with a million of them may be away */
-    else
-        (void)suspect_item(c, item);
-}
-
-static void on_entries_checked(struct gn_files_work *w)
-{
-    struct recheck *r = GN_CONTAINER_OF(w, struct recheck, work);
-    for (size_t i = 0; i < r->len; i++)
-        judge_checked_entry(r, i);
-    r->checked += r->len;
-    check_next_entries(r);
-}
-
-static void check_next_entries(struct recheck *r)
-{
-    struct gn_files_catalog *c = r->catalog;
-    void *value = NULL;
-    r->len = 0;
-    if (gn_files_items_flush(c))
-        r->cursor = UINT32_MAX; /* what is in the store is not what is so: later */
-    while (!c->closing && r->len < CHECKED_AT_ONCE && gn_map_next(&c->items, &r->cursor, NULL, &value)) {
-        const struct gn_files_item *item = *(struct gn_files_item **)value;
-        if (gn_blob_entry_get(c->env->store, &r->entries[r->len], &item->id) == GN_OK)
-            r->len++;
-    }
-    if (r->len > 0) {
-        gn_files_work_heavy(c->pool, &r->work, run_check_entries, on_entries_checked);
-        return;
-    }
-    if (r->changed > 0 || c->rechecked_at == 0)
-        GN_LOG(c->env->log, GN_LOG_INFO, "files.rechecked", GN_F_U64("files", r->checked),
-               GN_F_U64("changed", r->changed), GN_F_U64("took_us", gn_time_sub(gn_os_clock_now(), r->began)));
-    c->rechecking = false;
-    c->rechecked_at = gn_os_clock_now();
-    c->recheck_took = gn_time_sub(c->rechecked_at, r->began);
-    gn_alloc_free(c->env->alloc, r);
-    search_changed_folders(c);
-    gn_files_ended(c->pool);
-}
-
-void gn_files_recheck_start(struct gn_files_catalog *c)
-{
-    if (gn_map_len(&c->items) == 0 || c->rechecking)
-        return;
-    struct recheck *r = gn_alloc_zeroed(c->env->alloc, 1, sizeof *r);
-    if (!r)
-        return; /* a file that changed is noticed when it is read, too */
-    r->catalog = c;
-    r->began = gn_os_clock_now();
-    c->rechecking = true;
-    gn_files_begun(c->pool);
-    check_next_entries(r);
-}
-
-bool gn_files_catalog_is_looking(const struct gn_files_catalog *c)
-{
-    return c->rechecking || c->searching || c->places->busy;
-}
-
-bool gn_files_catalog_is_fresh(const struct gn_files_catalog *c)
-{
-    const gn_time_us now = gn_os_clock_now();
-    if (gn_map_len(&c->items) == 0 || c->closing)
-        return true;
-    return !c->rechecking && c->rechecked_at > 0 &&
-           now - c->rechecked_at < gn_time_max(FRESH, c->recheck_took * LOOK_AGAIN_TIMES);
-}
-
-uint64_t gn_files_catalog_recheck_ms(const struct gn_files_catalog *c)
-{
-    return c->lost > 0 ? LOST_AGAIN_MS + LOOK_AGAIN_TIMES * (c->recheck_took / GN_MS(1)) : 0;
 }
 
 /* ---- life ---- */
@@ -1796,7 +970,7 @@ static enum gn_err load_index(struct gn_files_catalog *c)
 }
 
 enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_files_env *env,
-                                 struct gn_files_pool *pool)
+                                 struct gn_files_pool *pool, gn_files_suspect_fn suspect, void *data)
 {
     struct gn_files_catalog *c = gn_alloc_zeroed(env->alloc, 1, sizeof *c);
     *out = NULL;
@@ -1804,13 +978,13 @@ enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_
         return GN_E_NO_MEMORY;
     c->env = env;
     c->pool = pool;
+    c->suspect = suspect;
+    c->suspect_data = data;
     gn_map_init(&c->items, env->alloc, GN_ID_BYTES, sizeof(struct gn_files_item *), GN_FILES_ITEMS_MAX);
     gn_list_init(&c->pending);
     gn_list_init(&c->doomed);
     gn_list_init(&c->claims);
-    enum gn_err err = places_new(c);
-    if (!err)
-        err = gn_files_announcer_new(&c->announcer, env, pool);
+    enum gn_err err = gn_files_announcer_new(&c->announcer, env, pool);
     if (!err)
         err = load_index(c);
     if (err)
@@ -1827,8 +1001,6 @@ void gn_files_catalog_start(struct gn_files_catalog *c)
         if (item->name)
             gn_files_provide_restore(c, &item->id);
     }
-    gn_files_recheck_start(c);
-    unshare_leftovers(c);
     forget_strays(c);
 }
 
@@ -1840,7 +1012,7 @@ void gn_files_catalog_close(struct gn_files_catalog *c)
 
 void gn_files_catalog_finish(struct gn_files_catalog *c)
 {
-    GN_CHECK(c->closing && !c->rechecking && gn_list_is_empty(&c->claims));
+    GN_CHECK(c->closing && gn_list_is_empty(&c->claims));
     (void)!gn_files_items_flush(c);
     forget_rest(c);
 }
@@ -1849,8 +1021,6 @@ void gn_files_catalog_free(struct gn_files_catalog *c)
 {
     if (!c)
         return;
-    GN_CHECK(!c->places || !c->places->busy);
-    places_free(c);
     gn_files_announcer_free(c->announcer);
     free_items(c);
     gn_alloc_free(c->env->alloc, c);

@@ -54,11 +54,14 @@ struct gn_files_item {
 
 struct gn_files_catalog;
 
+/* Called when an item's file no longer matches its index entry. Returns the error for the requests that need it. */
+typedef enum gn_err (*gn_files_suspect_fn)(void *data, struct gn_files_item *item);
+
 /* ---- life ---- */
 
 /* Reads the index. Errors of the store. */
 GN_MUST_CHECK enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_files_env *env,
-                                               struct gn_files_pool *pool);
+                                               struct gn_files_pool *pool, gn_files_suspect_fn suspect, void *data);
 /* Looks at all files, and removes what an earlier life has left. */
 void gn_files_catalog_start(struct gn_files_catalog *c);
 /* Writes what is pending. From now on nothing is looked for or announced. */
@@ -123,9 +126,6 @@ void gn_files_item_served(struct gn_files_catalog *c, const struct gn_id *id, ui
 GN_MUST_CHECK enum gn_err gn_files_items_flush(struct gn_files_catalog *c);
 /* Removes it from the index at once, and its tree from the disk when that cannot be in use. */
 void gn_files_item_remove(struct gn_files_catalog *c, const struct gn_id *id);
-/* Removes a file, or a folder with the members that no other folder has. `call` NULL: to make room; of what the user
- * has elsewhere, too, only our own copy goes. */
-void gn_files_unshare(struct gn_files_catalog *c, struct gn_api_call *call, const struct gn_id *id);
 /* Announces the content in the DHT, or withdraws it (node/files/announce.h). */
 void gn_files_provide(struct gn_files_catalog *c, const struct gn_id *id, bool provide);
 /* After a start: brings the stored announcements of the content up to date. */
@@ -141,11 +141,29 @@ enum gn_err gn_files_item_changed(struct gn_files_catalog *c, const struct gn_id
 /* Its bytes were read and are others, though the file looks untouched. They are looked for elsewhere; where they are
  * nowhere it is as if the file had been changed, and a fetch brings it again. */
 void gn_files_item_damaged(struct gn_files_catalog *c, const struct gn_id *id);
-void gn_files_recheck_start(struct gn_files_catalog *c); /* looks at all files */
-bool gn_files_catalog_is_looking(const struct gn_files_catalog *c);
-bool gn_files_catalog_is_fresh(const struct gn_files_catalog *c); /* a new request need not look again */
-/* When to look for lost files again: their disk may come back. 0: none is lost. */
-uint64_t gn_files_catalog_recheck_ms(const struct gn_files_catalog *c);
+/* Records that no copy of the item's content was found, and withdraws its announcement. */
+void gn_files_item_lose(struct gn_files_catalog *c, struct gn_files_item *item);
+/* Returns the number of items for which no copy was found. */
+size_t gn_files_catalog_lost(const struct gn_files_catalog *c);
+
+/* ---- for relocate.c and unshare.c ---- */
+
+/* Like gn_files_item_get, but the caller may change the item's state and paths. */
+struct gn_files_item *gn_files_item_edit(struct gn_files_catalog *c, const struct gn_id *id);
+/* Queues the item's name, paths, pin and time of last use for the next flush. Returns the errors of the store. */
+GN_MUST_CHECK enum gn_err gn_files_item_rewrite(struct gn_files_catalog *c, const struct gn_files_item *item);
+/* Removes the item's name and announcement. The item stays in the index as a member of a folder. */
+void gn_files_item_unlist(struct gn_files_catalog *c, struct gn_files_item *item);
+/* Returns a counter that grows whenever a manifest is put into the index. */
+uint64_t gn_files_catalog_manifests(const struct gn_files_catalog *c);
+bool gn_files_catalog_is_closing(const struct gn_files_catalog *c);
+/* Reads a folder's manifest on any thread. The caller must free *bytes, even after an error. */
+GN_MUST_CHECK enum gn_err gn_files_manifest_read(const struct gn_files_catalog *c, uint8_t **bytes,
+                                                 struct gn_manifest *m, const struct gn_id *id);
+/* Computes the content id of a file in a manifest. */
+void gn_files_member_id(struct gn_id *out, const struct gn_manifest_entry *e);
+/* Returns the length of a path list (see gn_files_item.path) without its final empty string, or 0 for NULL. */
+size_t gn_files_paths_len(const char *paths);
 
 /* ---- what leaves the disk ---- */
 
@@ -162,6 +180,7 @@ struct gn_files_claim {
 };
 void gn_files_claim(struct gn_files_catalog *c, struct gn_files_claim *claim, enum gn_files_claim_type type,
                     const struct gn_id *id);
+bool gn_files_is_claimed(const struct gn_files_catalog *c, enum gn_files_claim_type type, const struct gn_id *id);
 void gn_files_claim_drop(struct gn_files_claim *claim); /* also one that was never made */
 /* Content without an entry leaves the disk, as soon as it cannot be on its way there again. */
 void gn_files_forget(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags);

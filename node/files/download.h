@@ -11,7 +11,8 @@
 #ifndef GN_NODE_FILES_DOWNLOAD_H
 #define GN_NODE_FILES_DOWNLOAD_H
 
-#include "node/files/channel.h"
+#include "node/files/part.h"
+#include "node/files/unshare.h"
 
 struct gn_files_download;
 
@@ -19,6 +20,7 @@ struct gn_files_download_config {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
+    const struct gn_files_unsharer *unsharer;
     struct gn_files_parts *gets;
     gn_time_us stuck_after; /* nothing has come for so long: a transfer says why */
 };

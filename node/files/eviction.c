@@ -20,6 +20,7 @@ struct gn_files_keep {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
+    const struct gn_files_unsharer *unsharer;
     struct gn_files_channels *channels;
     struct gn_crypto crypto; /* to read records of providers, which are verified already */
     struct gn_sodium_identity nobody;
@@ -27,9 +28,8 @@ struct gn_files_keep {
     bool working;           /* it has begun */
     bool judging;           /* a candidate of it */
     bool dry;               /* nothing goes */
-    bool closing;
-    uint64_t stays;    /* bytes that are left if all went as planned */
-    gn_wall_s used_at; /* the candidate, and those before it are judged */
+    uint64_t stays;         /* bytes that are left if all went as planned */
+    gn_wall_s used_at;      /* the candidate, and those before it are judged */
     struct gn_id id;
     bool begun; /* there was one */
     /* looking for others that have it */
@@ -171,7 +171,7 @@ static void judge_candidate(struct gn_files_keep *k, enum gn_files_verdict verdi
         if (verdict == GN_FILES_REMOVED && !c->dry) {
             GN_LOG(k->env->log, GN_LOG_INFO, "files.kept.removed", GN_F_ID("content", &k->id),
                    GN_F_U64("bytes", item->total));
-            gn_files_unshare(k->catalog, NULL, &k->id);
+            gn_files_unshare(k->unsharer, NULL, &k->id);
         }
     }
 }
@@ -395,7 +395,8 @@ bool gn_files_keep_tick(struct gn_files_keep *k)
 /* ---- life ---- */
 
 enum gn_err gn_files_keep_new(struct gn_files_keep **out, const struct gn_files_env *env, struct gn_files_pool *pool,
-                              struct gn_files_catalog *catalog, struct gn_files_parts *gets)
+                              struct gn_files_catalog *catalog, const struct gn_files_unsharer *unsharer,
+                              struct gn_files_parts *gets)
 {
     static const uint8_t no_seed[32];
     struct gn_files_keep *k = gn_alloc_zeroed(env->alloc, 1, sizeof *k);
@@ -405,6 +406,7 @@ enum gn_err gn_files_keep_new(struct gn_files_keep **out, const struct gn_files_
     k->env = env;
     k->pool = pool;
     k->catalog = catalog;
+    k->unsharer = unsharer;
     gn_list_init(&k->waiting);
     gn_sodium_crypto_identity(&k->nobody, no_seed);
     gn_sodium_crypto_init(&k->crypto, &k->nobody);
@@ -413,7 +415,6 @@ enum gn_err gn_files_keep_new(struct gn_files_keep **out, const struct gn_files_
 
 void gn_files_keep_close(struct gn_files_keep *k)
 {
-    k->closing = true;
     for (struct gn_files_clean *c; (c = current_clean(k));)
         end_clean(k, c, GN_E_CLOSED);
 }

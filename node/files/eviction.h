@@ -11,6 +11,7 @@
 #define GN_NODE_FILES_EVICTION_H
 
 #include "node/files/channel.h"
+#include "node/files/unshare.h"
 
 struct gn_files_keep;
 
@@ -33,7 +34,7 @@ struct gn_files_clean {
 
 GN_MUST_CHECK enum gn_err gn_files_keep_new(struct gn_files_keep **out, const struct gn_files_env *env,
                                             struct gn_files_pool *pool, struct gn_files_catalog *catalog,
-                                            struct gn_files_parts *gets);
+                                            const struct gn_files_unsharer *unsharer, struct gn_files_parts *gets);
 void gn_files_keep_close(struct gn_files_keep *k); /* ends all cleanings with CLOSED */
 void gn_files_keep_free(struct gn_files_keep *k);
 bool gn_files_keep_tick(struct gn_files_keep *k); /* true: one is at work */

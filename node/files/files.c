@@ -69,7 +69,7 @@ void gn_files_api_files(void *files, struct gn_api_call *call)
     gn_files_server_stats(f->server, &served);
     if (!f->closing)
         gn_files_tally_start(f->tally, served.bytes);
-    struct listing *l = f->closing || (gn_files_catalog_is_fresh(f->catalog) && !gn_files_tally_is_busy(f->tally))
+    struct listing *l = f->closing || (gn_files_recheck_is_fresh(f->relocator) && !gn_files_tally_is_busy(f->tally))
                             ? NULL
                             : gn_alloc_zeroed(f->env.alloc, 1, sizeof *l);
     if (!l) {
@@ -80,8 +80,8 @@ void gn_files_api_files(void *files, struct gn_api_call *call)
     l->asked_at = gn_os_clock_now();
     gn_list_push_back(&f->listings, &l->node);
     gn_files_tick_start(f->pool);
-    if (!gn_files_catalog_is_fresh(f->catalog))
-        gn_files_recheck_start(f->catalog);
+    if (!gn_files_recheck_is_fresh(f->relocator))
+        gn_files_recheck_start(f->relocator);
 }
 
 /* ---- ticking ---- */
@@ -91,7 +91,7 @@ static void on_files_tick(void *data, bool rested)
     struct gn_files *f = data;
     const gn_time_us now = gn_os_clock_now();
     if (rested) { /* the disk of lost files may be back */
-        gn_files_recheck_start(f->catalog);
+        gn_files_recheck_start(f->relocator);
         gn_files_tick_start(f->pool);
         return;
     }
@@ -107,7 +107,7 @@ static void on_files_tick(void *data, bool rested)
     more |= gn_files_reader_tick(f->reader);
     if (more || !gn_list_is_empty(&f->listings))
         return;
-    gn_files_tick_rest(f->pool, gn_files_catalog_recheck_ms(f->catalog));
+    gn_files_tick_rest(f->pool, gn_files_recheck_delay_ms(f->relocator));
     if (gn_files_server_is_quiet(f->server))
         gn_files_buf_trim(f->pool);
 }
@@ -125,6 +125,7 @@ static void free_files(struct gn_files *f)
     gn_files_keep_free(f->keep);
     gn_files_parts_free(f->gets);
     gn_files_tally_free(f->tally);
+    gn_files_relocator_free(f->relocator);
     gn_files_catalog_free(f->catalog);
     gn_files_pool_free(f->pool);
     gn_blob_dir_close(f->env.dir);
@@ -151,7 +152,7 @@ static void on_files_ended(void *data)
     if (f->serving && !serving && gn_files_download_running(f->download) == 0)
         gn_files_buf_trim(f->pool);
     f->serving = serving;
-    if (!gn_list_is_empty(&f->listings) && !gn_files_catalog_is_looking(f->catalog) &&
+    if (!gn_list_is_empty(&f->listings) && !gn_files_relocator_is_busy(f->relocator) &&
         !gn_files_tally_is_busy(f->tally))
         answer_listings_before(f, GN_TIME_NEVER);
     if (!f->closing || f->closed_told || !gn_files_pool_is_quiet(f->pool))
@@ -165,6 +166,12 @@ static enum gn_err on_file_lost(void *data, const struct gn_id *id, enum gn_err 
 {
     const struct gn_files *f = data;
     return gn_files_item_changed(f->catalog, id, err);
+}
+
+static enum gn_err on_file_suspect(void *data, struct gn_files_item *item)
+{
+    const struct gn_files *f = data;
+    return gn_files_relocate_suspect(f->relocator, item);
 }
 
 static size_t clamp_size(size_t min, size_t n, size_t max)
@@ -183,16 +190,21 @@ static enum gn_err create_modules(struct gn_files *f, gn_time_us stuck_after)
         ours = (size_t)limit.rlim_cur / 4U;
     enum gn_err err = gn_files_pool_new(&f->pool, env, &owner, clamp_size(OPENS_MIN, ours / 4U, OPENS_MAX));
     if (!err)
-        err = gn_files_catalog_new(&f->catalog, env, f->pool);
+        err = gn_files_catalog_new(&f->catalog, env, f->pool, on_file_suspect, f);
+    if (!err)
+        err = gn_files_relocator_new(&f->relocator, env, f->pool, f->catalog);
+    f->unsharer =
+        (struct gn_files_unsharer){.env = env, .pool = f->pool, .catalog = f->catalog, .relocator = f->relocator};
     if (!err)
         err = gn_files_tally_new(&f->tally, env, f->pool, f->catalog);
     if (!err)
         err = gn_files_parts_new(&f->gets, env, f->pool, f->catalog, clamp_size(GETS_MIN, ours / 6U, GETS_MAX));
     if (!err)
-        err = gn_files_keep_new(&f->keep, env, f->pool, f->catalog, f->gets);
+        err = gn_files_keep_new(&f->keep, env, f->pool, f->catalog, &f->unsharer, f->gets);
     const struct gn_files_download_config download = {.env = env,
                                                       .pool = f->pool,
                                                       .catalog = f->catalog,
+                                                      .unsharer = &f->unsharer,
                                                       .gets = f->gets,
                                                       .stuck_after = stuck_after ? stuck_after : STUCK_AFTER};
     if (!err)
@@ -205,7 +217,7 @@ static enum gn_err create_modules(struct gn_files *f, gn_time_us stuck_after)
         err = gn_files_server_new(&f->server, env, f->pool, f->catalog, f->gets, f->keep);
     if (!err)
         err = gn_files_reader_new(&f->reader, env, f->pool, f->catalog);
-    return err ? err : gn_files_import_new(&f->import, env, f->pool, f->catalog);
+    return err ? err : gn_files_import_new(&f->import, env, f->pool, f->catalog, &f->unsharer);
 }
 
 enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *config)
@@ -237,6 +249,8 @@ enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *co
     gn_files_pool_start(f->pool);
     gn_files_server_start(f->server);
     gn_files_catalog_start(f->catalog);
+    gn_files_recheck_start(f->relocator);
+    gn_files_unshare_leftovers(&f->unsharer);
     gn_files_download_load(f->download);
     *out = f;
     return GN_OK;
@@ -306,12 +320,12 @@ void gn_files_api_upload_abort(void *files, uint64_t handle)
 
 void gn_files_api_unshare(void *files, struct gn_api_call *call, const struct gn_id *root)
 {
-    struct gn_files_catalog *catalog = ((struct gn_files *)files)->catalog;
-    const struct gn_files_item *item = gn_files_item_get(catalog, root);
+    struct gn_files *f = files;
+    const struct gn_files_item *item = gn_files_item_get(f->catalog, root);
     if (item && !item->name)
         gn_api_fail(call, GN_E_NOT_FOUND, "it is part of a folder: stop sharing that");
     else
-        gn_files_unshare(catalog, call, root);
+        gn_files_unshare(&f->unsharer, call, root);
 }
 
 /* Finishes a call that has changed a listed file, with the result `err`. */

@@ -20,6 +20,7 @@ struct gn_files_import {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
+    const struct gn_files_unsharer *unsharer;
     struct gn_list shares; /* being hashed */
     struct gn_list uploads;
     uint64_t next_handle;
@@ -101,7 +102,7 @@ static void free_share(struct share *s)
     gn_list_remove(&s->node);
     gn_files_claim_drop(&s->claim); /* what it leaves behind may go, unless another share is at work */
     if (s->err && s->indexing && !s->was_listed)
-        gn_files_unshare(import->catalog, NULL, &s->manifest.id);
+        gn_files_unshare(import->unsharer, NULL, &s->manifest.id);
     else if (s->err && (s->manifest.flags & GN_BLOB_OWN_FILE) && !gn_files_item_get(import->catalog, &s->manifest.id))
         gn_files_forget(import->catalog, &s->manifest.id, s->manifest.flags);
     for (size_t i = 0; s->found && i < s->walk.len; i++) {
@@ -880,13 +881,15 @@ static void close_uploads(struct gn_files_import *import)
 /* ---- life ---- */
 
 enum gn_err gn_files_import_new(struct gn_files_import **out, const struct gn_files_env *env,
-                                struct gn_files_pool *pool, struct gn_files_catalog *catalog)
+                                struct gn_files_pool *pool, struct gn_files_catalog *catalog,
+                                const struct gn_files_unsharer *unsharer)
 {
     struct gn_files_import *import = gn_alloc_zeroed(env->alloc, 1, sizeof *import);
     *out = import;
     if (!import)
         return GN_E_NO_MEMORY;
-    *import = (struct gn_files_import){.env = env, .pool = pool, .catalog = catalog, .next_handle = 1};
+    *import =
+        (struct gn_files_import){.env = env, .pool = pool, .catalog = catalog, .unsharer = unsharer, .next_handle = 1};
     gn_list_init(&import->shares);
     gn_list_init(&import->uploads);
     return GN_OK;

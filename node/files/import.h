@@ -7,12 +7,13 @@
 #ifndef GN_NODE_FILES_IMPORT_H
 #define GN_NODE_FILES_IMPORT_H
 
-#include "node/files/catalog.h"
+#include "node/files/unshare.h"
 
 struct gn_files_import;
 
 GN_MUST_CHECK enum gn_err gn_files_import_new(struct gn_files_import **out, const struct gn_files_env *env,
-                                              struct gn_files_pool *pool, struct gn_files_catalog *catalog);
+                                              struct gn_files_pool *pool, struct gn_files_catalog *catalog,
+                                              const struct gn_files_unsharer *unsharer);
 void gn_files_import_close(struct gn_files_import *import); /* cancels what is at work */
 void gn_files_import_free(struct gn_files_import *import);  /* a quiet one */
 

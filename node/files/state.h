@@ -20,6 +20,8 @@ struct gn_files {
     /* Each may call those above it in this list. */
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
+    struct gn_files_relocator *relocator;
+    struct gn_files_unsharer unsharer;
     struct gn_files_tally *tally;
     struct gn_files_parts *gets;
     struct gn_files_keep *keep;

@@ -21,7 +21,6 @@ struct gn_fetch_file {
     uint32_t unrequested; /* ranges whose state is 0 */
     uint8_t *state;       /* per range */
     uint8_t *referred;    /* per range: a provider has sent it to another downloader; NULL: none yet */
-    bool told;            /* FILE_DONE was given */
 };
 
 enum gn_fetch_have_state { GN_FETCH_HAVE_ALL, GN_FETCH_HAVE_SOME, GN_FETCH_HAVE_NOTHING };
@@ -966,6 +965,12 @@ void gn_fetch_file_remove(struct gn_fetch *f, uint32_t file)
     f->version++;
 }
 
+bool gn_fetch_file_is_open(const struct gn_fetch *f, uint32_t file)
+{
+    const struct gn_fetch_file *at = &f->files[file & (GN_FETCH_FILES_MAX - 1U)];
+    return at->used && at->number == file;
+}
+
 bool gn_fetch_has(const struct gn_fetch *f, uint32_t file, uint32_t range)
 {
     const struct gn_fetch_file *at = &f->files[file & (GN_FETCH_FILES_MAX - 1U)];
@@ -1002,7 +1007,7 @@ static bool next_file_done(struct gn_fetch *f, struct gn_fetch_act *out)
 {
     for (uint32_t i = 0; i < f->files_len; i++) {
         struct gn_fetch_file *file = &f->files[i];
-        if (!file->used || file->done < file->ranges || file->told)
+        if (!file->used || file->done < file->ranges)
             continue;
         uint32_t number = file->number;
         gn_fetch_file_remove(f, number);

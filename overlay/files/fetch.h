@@ -111,6 +111,8 @@ void gn_fetch_set_range_bytes(struct gn_fetch *f, uint64_t bytes);
 GN_MUST_CHECK enum gn_err gn_fetch_file_add(struct gn_fetch *f, uint32_t *file, uint64_t length);
 /* This range is there already. */
 void gn_fetch_file_mark(struct gn_fetch *f, uint32_t file, uint32_t range);
+/* Returns true if the file was added, and is neither complete nor removed. */
+bool gn_fetch_file_is_open(const struct gn_fetch *f, uint32_t file);
 /* Gives the file up; what is in flight of it may still be reported and is ignored. */
 void gn_fetch_file_remove(struct gn_fetch *f, uint32_t file);
 /* Ranges of a file of `length` bytes, and the bytes of one, at the default size of a range. */

@@ -1,0 +1,1370 @@
+/* node/files/transfer.c - moves one transfer through its phases, and carries out its scheduler's actions. */
+#include "node/files/transfer.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/name.h"
+#include "base/os_clock.h"
+#include "base/os_file.h"
+#include "base/utf8.h"
+#include "node/files/eviction.h"
+#include "node/files/os_part.h"
+#include "node/files/providers.h"
+#include "node/limits/limits.h"
+#include "overlay/files/manifest_path.h"
+#include "storage/blob/os_blob_sync.h"
+
+/* A folder keeps more files open on longer round trips, because a file that is not open cannot be requested. */
+#define TRANSFER_GETS_MIN 32U
+#define TRANSFER_GETS_MAX GN_FETCH_FILES_MAX
+#define TRANSFER_GET_RTT ((gn_time_us)60)                  /* microseconds of round trip for each open file */
+#define TRANSFER_SHORT_BYTES (UINT64_C(8) * 1024U * 1024U) /* of open short files, which stay in memory */
+#define TRANSFER_LONG_GETS 16U /* open files that are not short, on the shortest round trips */
+#define RATE_EVERY GN_MS(500)
+enum transfer_state { TRANSFER_RUNNING, TRANSFER_DONE, TRANSFER_FAILED, TRANSFER_CANCELLED };
+
+/* The phases of a running transfer, in order. A single file skips the phases that only a folder has. */
+enum transfer_phase {
+    PHASE_INFO,       /* The content's length and root are being requested. */
+    PHASE_MANIFEST,   /* The folder's manifest is being fetched. */
+    PHASE_READING,    /* A worker thread is reading the folder's manifest. */
+    PHASE_ADMISSION,  /* The transfer waits for space in the data folder. */
+    PHASE_FILES,      /* The folder's files are being fetched, and the manifest may list more. */
+    PHASE_LAST_FILES, /* Every file has been started. */
+    PHASE_SYNCING,    /* A worker thread is syncing the folder's small files to disk. */
+    PHASE_SYNCED,
+};
+
+/* The reason for waiting that the transfer's status message currently explains. */
+enum transfer_wait { WAIT_NONE, WAIT_PROVIDERS, WAIT_DISK };
+
+/* Whether the scheduler's actions are being carried out now, or will be after the current batch of small files. */
+enum transfer_pump { PUMP_IDLE, PUMP_DEFERRED, PUMP_ACTIVE };
+
+struct file {
+    struct gn_files_part *get;
+    uint32_t number; /* of the scheduler's file; UINT32_MAX: none */
+};
+
+struct gn_files_transfer {
+    struct gn_files_transfer_shared *shared;
+    void *owner;
+    uint64_t id;
+    enum gn_files_transfer_origin origin;
+    enum transfer_state state;
+    enum transfer_phase phase;
+    enum transfer_wait wait;
+    enum transfer_pump pump;
+    enum gn_err err;
+    char detail[GN_FILES_DETAIL];
+
+    struct gn_file_link link;
+    char *link_text;
+    char *path;      /* The path that the user requested, or NULL for the data folder. */
+    char *place;     /* The path of the resulting file or folder, or NULL for the data folder. */
+    bool overwrite;  /* The user allows different files at the target to be replaced. */
+    bool kind_known; /* link.folder was determined from the content, and is no longer a hint. */
+    bool announced;  /* This node is announced in the DHT as a provider of the content. */
+    struct gn_merkle_hash root;
+    uint64_t length;     /* Length of the content. The content of a folder is its manifest. */
+    uint64_t folder_ino; /* Inode of the target folder, or 0 if it is not known yet. */
+
+    struct gn_fetch *fetch;               /* The scheduler, or NULL once the transfer has ended. */
+    struct gn_files_providers *providers; /* NULL after gn_files_transfer_trim. */
+    uint32_t info_file; /* The scheduler's file number for the INFO request, or UINT32_MAX after PHASE_INFO. */
+    uint32_t dropped;   /* Number of providers that were dropped for wrong data or for stalling. */
+    gn_time_us help_at, help_search_at;
+
+    uint8_t *manifest_bytes;
+    struct gn_manifest manifest;
+    size_t manifest_at;
+    uint32_t lost_seen; /* The value of the disk's counter of failed syncs that this transfer has handled. */
+    unsigned rounds;    /* Number of times that the small files were fetched again after a failed sync. */
+    struct gn_files_work work;
+    enum gn_err work_err;
+
+    struct file *files; /* The unfinished files, at most TRANSFER_GETS_MAX. NULL after gn_files_transfer_trim. */
+    size_t files_len, shorts_len;
+    uint64_t short_bytes;
+    uint64_t total; /* Total size of all files, or 0 if it is not known. */
+    uint64_t have;  /* Total size of the finished files. */
+    gn_time_us moved_at, rate_at;
+    uint64_t rate, rate_have;
+};
+
+static void complete_transfer(struct gn_files_transfer *t);
+static void fill_files(struct gn_files_transfer *t);
+static void on_get_opened(void *owner, struct gn_files_part *g, enum gn_err err);
+static void on_get_finished(void *owner, struct gn_files_part *g, enum gn_err err);
+static enum gn_err choose_place(struct gn_files_transfer *t);
+static void end_transfer(struct gn_files_transfer *t, enum transfer_state state, enum gn_err err, const char *detail);
+static void pump_transfer(struct gn_files_transfer *t);
+
+/* ---- what it has ---- */
+
+static bool is_worker_busy(const struct gn_files_transfer *t)
+{
+    return t->phase == PHASE_READING || t->phase == PHASE_SYNCING;
+}
+
+static struct file *file_of(struct gn_files_transfer *t, const struct gn_files_part *g)
+{
+    size_t i = 0;
+    while (i < t->files_len && t->files[i].get != g)
+        i++;
+    GN_CHECK(i < t->files_len);
+    return &t->files[i];
+}
+
+static struct gn_files_part *find_file(const struct gn_files_transfer *t, uint32_t number)
+{
+    for (size_t i = 0; t->fetch && number != UINT32_MAX && i < t->files_len; i++) {
+        if (t->files[i].number == number)
+            return t->files[i].get;
+    }
+    return NULL;
+}
+
+static uint64_t count_have(const struct gn_files_transfer *t)
+{
+    uint64_t have = t->have;
+    if (t->state != TRANSFER_RUNNING || t->phase < PHASE_FILES)
+        return have;
+    for (size_t i = 0; i < t->files_len; i++) {
+        const struct gn_blob_part *part = gn_files_part_part(t->files[i].get);
+        if (part)
+            have += gn_blob_part_bytes(part);
+    }
+    return have;
+}
+
+/* ---- why nothing comes: which file, which peer, what is wrong with it, and whether waiting helps ---- */
+
+#define NAME_SHOWN 100U
+
+static const struct gn_files_part *find_waiting_file(const struct gn_files_transfer *t)
+{
+    for (size_t i = 0; i < t->files_len; i++) {
+        const struct gn_files_part *g = t->files[i].get;
+        if (gn_files_part_state(g) == GN_FILES_GET_RUNNING && !gn_files_part_is_finishing(g))
+            return g;
+    }
+    return NULL;
+}
+
+/* Below the folder that is fetched, or by itself. */
+static const char *shown_name_of(const struct gn_files_transfer *t, const struct gn_files_part *g)
+{
+    if (!g || t->phase < PHASE_FILES || !t->link.folder || !t->place)
+        return t->link.name;
+    return gn_files_part_what(g)->target + strlen(t->place) + 1U;
+}
+
+static void escape_name(char out[NAME_SHOWN + 1U], const char *name)
+{
+    char whole[3U * GN_BLOB_PATH_MAX + 1U];
+    if (gn_name_escape(whole, sizeof whole, gn_slice_str(name), true))
+        whole[0] = '\0';
+    const size_t len = gn_utf8_cut((const uint8_t *)whole, strlen(whole), NAME_SHOWN);
+    (void)snprintf(out, NAME_SHOWN + 1U, "%.*s", (int)len, whole);
+}
+
+/* Is there anything to come? Not while threads finish a file, or its disk is missing. */
+static bool expects_bytes(const struct gn_files_transfer *t)
+{
+    return t->wait != WAIT_DISK && (t->phase == PHASE_INFO || find_waiting_file(t));
+}
+
+static void end_wait(struct gn_files_transfer *t, enum transfer_wait wait)
+{
+    if (t->wait != wait)
+        return;
+    t->wait = WAIT_NONE;
+    t->detail[0] = '\0';
+}
+
+/* To be called now and then; moved: something has come since. */
+static void note_waiting(struct gn_files_transfer *t, bool moved, gn_time_us now)
+{
+    char detail[GN_FILES_DETAIL], name[NAME_SHOWN + 1U];
+    if (moved || !expects_bytes(t) || t->moved_at == 0)
+        t->moved_at = now;
+    const bool stuck = gn_time_sub(now, t->moved_at) >= t->shared->stuck_after;
+    if (!stuck) {
+        end_wait(t, WAIT_PROVIDERS);
+        return;
+    }
+    const struct gn_files_part *g = find_file(t, gn_files_providers_stalled_file(t->providers));
+    t->wait = WAIT_PROVIDERS;
+    escape_name(name, shown_name_of(t, g ? g : find_waiting_file(t)));
+    gn_files_providers_explain(t->providers, detail, name);
+    if (strcmp(detail, t->detail) == 0)
+        return;
+    memcpy(t->detail, detail, sizeof detail);
+    GN_LOG(t->shared->env->log, GN_LOG_WARN, "files.transfer.waits", GN_F_U64("transfer", t->id),
+           GN_F_STR("why", t->detail));
+}
+
+#define HELP_EVERY GN_SECONDS(1)
+
+/* Files of t that another transfer fetches: it is told which peers have them. To be called now and then. */
+static void help_waiting_files(struct gn_files_transfer *t, gn_time_us now)
+{
+    bool waits = false;
+    if (now < t->help_at)
+        return;
+    t->help_at = gn_time_add(now, HELP_EVERY);
+    for (size_t i = 0; i < t->files_len; i++) {
+        struct gn_files_transfer *rival = gn_files_part_rival(t->files[i].get);
+        if (!rival || rival == t)
+            continue;
+        gn_files_providers_copy(t->providers, rival->providers);
+        waits = true;
+    }
+    if (waits && now >= t->help_search_at) { /* our scheduler has nothing to ask for, so it does not */
+        t->help_search_at = gn_time_add(now, GN_FETCH_SEARCH_AGAIN);
+        gn_files_providers_search(t->providers);
+    }
+}
+
+/* ---- its files: one, or those that a folder's manifest names ---- */
+
+#define AWAY_AGAIN GN_SECONDS(2) /* a disk that is not mounted: how often to look */
+#define ROUNDS_MAX 2U
+#define QUICK_MAX \
+    GN_FETCH_RANGE_BYTES /* such files of a folder have no state of their own: after a kill they come again */
+
+static void fail_transfer(struct gn_files_transfer *t, enum gn_err err, const char *detail)
+{
+    end_transfer(t, TRANSFER_FAILED, err, detail);
+}
+
+static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_blob_state *what, bool folder)
+{
+    struct gn_files_part_config config = {
+        .what = *what,
+        .folder = folder,
+        .overwrite = t->overwrite || t->origin == GN_FILES_TRANSFER_REPAIR,
+        .mend = t->origin == GN_FILES_TRANSFER_REPAIR,
+        .resumed = t->origin == GN_FILES_TRANSFER_RESUMED,
+        .single = t->phase >= PHASE_FILES && !t->link.folder,
+        .maybe_file = t->phase == PHASE_MANIFEST && !t->kind_known,
+        .quick = t->phase >= PHASE_FILES && t->link.folder && what->length <= QUICK_MAX,
+        .owner = t,
+        .opened = on_get_opened,
+        .finished = on_get_finished,
+    };
+    GN_CHECK(t->files_len < TRANSFER_GETS_MAX);
+    struct file *file = &t->files[t->files_len];
+    enum gn_err err = gn_files_part_new(&file->get, t->shared->gets, &config);
+    file->number = UINT32_MAX;
+    if (err)
+        return err;
+    t->files_len++;
+    t->shorts_len += gn_files_part_is_short(file->get);
+    t->short_bytes += gn_files_part_is_short(file->get) ? what->length : 0;
+    return GN_OK;
+}
+
+static void drop_file(struct gn_files_transfer *t, const struct gn_files_part *g)
+{
+    *file_of(t, g) = t->files[t->files_len - 1U];
+    t->files_len--;
+    t->shorts_len -= gn_files_part_is_short(g);
+    t->short_bytes -= gn_files_part_is_short(g) ? gn_files_part_what(g)->length : 0;
+}
+
+static void drop_files(struct gn_files_transfer *t, bool discard)
+{
+    while (t->files_len > 0)
+        gn_files_part_end(t->files[--t->files_len].get, discard);
+}
+
+/* "<data folder>/<id>.data": content that is kept here. */
+static enum gn_err set_own_target(const struct gn_files_transfer *t, struct gn_blob_state *what)
+{
+    what->flags |= GN_BLOB_OWN_FILE;
+    return gn_files_own_path(t->shared->env, what->target, &what->id);
+}
+
+/* ---- what is fetched into the data folder has a limit: quota.c makes room, and lets those go on that wait for it ----
+ */
+
+static uint64_t limit_of_place(const struct gn_files_transfer *t)
+{
+    const struct gn_files_env *env = t->shared->env;
+    const uint64_t limit = env->limits && !t->place ? gn_limits_value(env->limits, GN_LIMIT_FETCHED) : 0;
+    return limit > 0 ? limit : UINT64_MAX;
+}
+
+void gn_files_transfer_refuse(struct gn_files_transfer *t)
+{
+    fail_transfer(
+        t, GN_E_QUOTA,
+        "it does not fit the limit for fetched files, and nothing more can go: raise 'fetched', or fetch to a "
+        "path of yours");
+}
+
+static bool has_room(const struct gn_files_transfer *t)
+{
+    const uint64_t limit = limit_of_place(t);
+    const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
+    return limit == UINT64_MAX || (item && item->name && !item->path) || /* it is there already */
+           t->total + t->shared->reserved_bytes(t->owner) + gn_files_keep_bytes(t->shared->catalog) <= limit;
+}
+
+/* Returns true if the files may start now. Otherwise the transfer waits in PHASE_ADMISSION, or has failed. */
+static bool request_admission(struct gn_files_transfer *t)
+{
+    t->phase = PHASE_ADMISSION;
+    if (t->total > limit_of_place(t)) {
+        gn_files_transfer_refuse(t);
+        return false;
+    }
+    if (has_room(t))
+        return true;
+    (void)snprintf(t->detail, sizeof t->detail, "makes room in the data folder");
+    return false;
+}
+
+static enum gn_err add_single(struct gn_files_transfer *t)
+{
+    struct gn_blob_state what = {.id = t->link.root,
+                                 .root = t->root,
+                                 .length = t->length,
+                                 .started_at = gn_os_clock_wall(),
+                                 .folder_ino = t->place ? t->folder_ino : 0,
+                                 .flags = t->link.private_files[0] ? GN_BLOB_PRIVATE : 0U};
+    enum gn_err err = GN_OK;
+    t->total = t->length;
+    t->phase = PHASE_LAST_FILES;
+    if (t->place)
+        (void)snprintf(what.target, sizeof what.target, "%s", t->place);
+    else
+        err = set_own_target(t, &what);
+    return err ? err : add_wanted_file(t, &what, false);
+}
+
+static enum gn_err add_manifest(struct gn_files_transfer *t)
+{
+    t->phase = PHASE_MANIFEST;
+    struct gn_blob_state what = {.id = t->link.root,
+                                 .root = t->root,
+                                 .length = t->length,
+                                 .flags = GN_BLOB_MANIFEST,
+                                 .started_at = gn_os_clock_wall()};
+    enum gn_err err = set_own_target(t, &what);
+    return err ? err : add_wanted_file(t, &what, false);
+}
+
+/* Up to 64 MiB that an ended transfer does not need. */
+static void drop_manifest(struct gn_files_transfer *t)
+{
+    if (is_worker_busy(t))
+        return; /* the end of that comes here again */
+    if (t->manifest_bytes && t->phase >= PHASE_FILES)
+        gn_blob_sync_end(t->shared->env->dir);
+    gn_alloc_free(t->shared->env->alloc, t->manifest_bytes);
+    t->manifest_bytes = NULL;
+    t->manifest = (struct gn_manifest){0};
+}
+
+static void run_read_manifest(struct gn_files_work *w)
+{
+    struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
+    struct gn_blob_state what = {.id = t->link.root};
+    size_t len = 0;
+    t->work_err = set_own_target(t, &what);
+    if (!t->work_err)
+        t->work_err =
+            gn_os_file_read(t->shared->env->alloc, &t->manifest_bytes, &len, what.target, GN_MANIFEST_BYTES_MAX);
+    if (!t->work_err)
+        t->work_err = gn_manifest_open(&t->manifest, gn_slice_of(t->manifest_bytes, len));
+}
+
+static void begin_folder_files(struct gn_files_transfer *t)
+{
+    gn_files_providers_require_proofs(t->providers);
+    t->lost_seen = gn_blob_sync_begin(t->shared->env->dir);
+    t->phase = PHASE_FILES;
+    fill_files(t);
+    pump_transfer(t);
+}
+
+static void on_manifest_read(struct gn_files_work *w)
+{
+    struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
+    t->phase = PHASE_ADMISSION;
+    if (!t->fetch) {
+        drop_manifest(t);
+        return;
+    }
+    if (t->work_err) {
+        fail_transfer(t, t->work_err,
+                      gn_err_class(t->work_err) == GN_ERR_CLASS_PEER ? "the folder's list of files is malformed"
+                                                                     : NULL);
+        return;
+    }
+    t->total = t->manifest.total;
+    if (request_admission(t))
+        begin_folder_files(t);
+}
+
+static void start_reading_manifest(struct gn_files_transfer *t)
+{
+    GN_CHECK(t->fetch && t->phase == PHASE_MANIFEST && t->files_len == 0);
+    t->phase = PHASE_READING;
+    gn_files_work_heavy(t->shared->pool, &t->work, run_read_manifest, on_manifest_read);
+}
+
+static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct gn_manifest_entry *e)
+{
+    struct gn_blob_state what = {.length = e->length, .started_at = gn_os_clock_wall()};
+    bool folder = e->type == GN_MANIFEST_FOLDER;
+    memcpy(what.root.b, e->root, sizeof what.root.b);
+    if (!folder)
+        gn_merkle_content_id(&what.id, e->length, &what.root);
+    if (e->type == GN_MANIFEST_PROGRAM)
+        what.flags |= GN_BLOB_EXECUTABLE;
+    if (!folder && gn_private_has(t->link.private_files, t->manifest_at))
+        what.flags |= GN_BLOB_PRIVATE;
+    if (!t->place)
+        return folder ? GN_OK : set_own_target(t, &what) == GN_OK ? add_wanted_file(t, &what, false) : GN_E_LIMIT;
+    char path[GN_NAME_PATH_MAX + 1U];
+    gn_manifest_path_decode(path, e->path);
+    int n = snprintf(what.target, sizeof what.target, "%s/%s", t->place, path);
+    if (n < 0 || (size_t)n >= sizeof what.target)
+        return GN_E_LIMIT;
+    what.root_len = (uint16_t)strlen(t->place);
+    what.folder_ino = t->folder_ino;
+    what.again = t->rounds > 0 && e->length <= QUICK_MAX;
+    return add_wanted_file(t, &what, folder);
+}
+
+static size_t open_files_max(const struct gn_files_transfer *t)
+{
+    const gn_time_us files = gn_files_providers_rtt(t->providers) / TRANSFER_GET_RTT;
+    return files < TRANSFER_GETS_MIN   ? TRANSFER_GETS_MIN
+           : files < TRANSFER_GETS_MAX ? (size_t)files
+                                       : TRANSFER_GETS_MAX;
+}
+
+/* Returns true if another file of the folder may be opened. */
+static bool has_place_for_file(const struct gn_files_transfer *t)
+{
+    const size_t descriptors_allow = gn_files_parts_max(t->shared->gets), longs = t->files_len - t->shorts_len;
+    return t->files_len < open_files_max(t) && t->short_bytes < TRANSFER_SHORT_BYTES && longs < descriptors_allow &&
+           longs < TRANSFER_LONG_GETS * open_files_max(t) / TRANSFER_GETS_MIN;
+}
+
+/* Short files are opened in batches, so that each step handles many of them, here and at the provider. */
+static bool is_time_for_files(const struct gn_files_transfer *t)
+{
+    return t->shorts_len + TRANSFER_GETS_MIN / 2U <= open_files_max(t);
+}
+
+/* ---- all files are here ---- */
+
+/* The content under its name: from now on it is listed and served. */
+static enum gn_err list_content(struct gn_files_transfer *t)
+{
+    const struct gn_files_transfer_shared *shared = t->shared;
+    struct gn_blob_entry entry;
+    enum gn_err err = gn_files_item_entry(shared->catalog, &entry, &t->link.root);
+    if (!err && t->link.folder)
+        err = gn_files_item_private(shared->catalog, &t->link.root, t->link.private_files);
+    if (!err)
+        err = gn_files_item_put(shared->catalog, &entry, t->link.name, t->place, t->total);
+    return err ? err : gn_files_items_flush(shared->catalog);
+}
+
+static void run_sync_small_files(struct gn_files_work *w)
+{
+    struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
+    t->work_err = gn_blob_sync_all(t->shared->env->dir, &t->lost_seen);
+}
+
+/* Some of the small files are not on the disk, and it is not known which: all of them are written again. */
+static bool write_small_files_again(struct gn_files_transfer *t)
+{
+    if (t->rounds == ROUNDS_MAX)
+        return false;
+    GN_LOG(t->shared->env->log, GN_LOG_ERROR, "files.disk.lost", GN_F_ID("content", &t->link.root),
+           GN_F_ERR("err", t->work_err));
+    t->rounds++;
+    t->manifest_at = 0;
+    t->phase = PHASE_FILES;
+    t->have = 0;
+    return true;
+}
+
+static void on_small_files_synced(struct gn_files_work *w)
+{
+    struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
+    t->phase = PHASE_SYNCED;
+    if (!t->fetch) {
+        drop_manifest(t);
+        return;
+    }
+    if (t->work_err && write_small_files_again(t))
+        fill_files(t);
+    else if (t->work_err)
+        fail_transfer(t, t->work_err, NULL);
+    else
+        complete_transfer(t);
+}
+
+static void complete_transfer(struct gn_files_transfer *t)
+{
+    if (t->link.folder && t->phase != PHASE_SYNCED) {
+        t->phase = PHASE_SYNCING;
+        gn_files_work_heavy(t->shared->pool, &t->work, run_sync_small_files, on_small_files_synced);
+        return;
+    }
+    enum gn_err err = t->place ? gn_files_item_copied(t->shared->catalog, &t->link.root, t->place) : GN_OK;
+    const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
+    if (!err && t->link.folder && t->manifest.entries == 0 && t->place)
+        err = gn_os_part_mkdirs(t->place);
+    if (!err && item && (!item->name || (t->place && item->path && strcmp(t->place, item->path) != 0)))
+        err = list_content(t); /* it may be known from elsewhere: now it is here, too */
+    else if (!err)
+        err = gn_files_items_flush(t->shared->catalog);
+    if (!err && item && t->link.is_public)
+        err = gn_files_item_set_public(t->shared->catalog, &t->link.root, true);
+    if (err) {
+        fail_transfer(t, err, NULL);
+        return;
+    }
+    t->have = t->total;
+    gn_files_provide(t->shared->catalog, &t->link.root, true);
+    end_transfer(t, TRANSFER_DONE, GN_OK, NULL);
+}
+
+static void fill_files(struct gn_files_transfer *t)
+{
+    struct gn_manifest_entry e;
+    if (!t->fetch || (t->phase != PHASE_FILES && t->phase != PHASE_LAST_FILES))
+        return;
+    const bool add = is_time_for_files(t);
+    while (t->phase == PHASE_FILES && add && has_place_for_file(t)) {
+        if (!gn_manifest_next(&t->manifest, &e, &t->manifest_at)) {
+            t->phase = PHASE_LAST_FILES;
+            break;
+        }
+        enum gn_err err = add_manifest_entry(t, &e);
+        if (err) {
+            fail_transfer(t, err, err == GN_E_LIMIT ? "a path in the folder is too long for this place" : NULL);
+            return;
+        }
+    }
+    if (t->phase == PHASE_LAST_FILES && t->files_len == 0)
+        complete_transfer(t);
+    else
+        gn_files_parts_start(t->shared->gets, gn_os_clock_now());
+}
+
+static enum gn_err switch_kind(struct gn_files_transfer *t)
+{
+    gn_alloc_free(t->shared->env->alloc, t->place);
+    t->place = NULL;
+    t->folder_ino = 0;
+    t->link.folder = !t->link.folder;
+    const enum gn_err err = choose_place(t);
+    t->shared->changed(t->owner);
+    return err;
+}
+
+/* The link's `kind` is only a hint. Its length can rule out a manifest. If the content may be a manifest and a folder
+ * is in the way of the file, an earlier fetch has probably created that folder. */
+static enum gn_err guess_kind(struct gn_files_transfer *t)
+{
+    const bool may_be_manifest = t->length >= GN_MANIFEST_BEGIN && t->length <= GN_MANIFEST_BYTES_MAX;
+    if (t->kind_known)
+        return GN_OK;
+    if (t->link.folder)
+        return may_be_manifest ? GN_OK : switch_kind(t);
+    const bool size_fits_file = t->link.has_size && t->link.size == t->length;
+    return may_be_manifest && !size_fits_file && t->place && gn_os_part_is_folder(t->place) ? switch_kind(t) : GN_OK;
+}
+
+/* From the length and root on. */
+static void begin_wanted_files(struct gn_files_transfer *t)
+{
+    enum gn_err err = guess_kind(t);
+    if (err) {
+        fail_transfer(t, err, NULL);
+        return;
+    }
+    t->total = t->link.folder ? 0 : t->length;
+    const uint32_t range_leaves = t->link.folder ? GN_MERKLE_GROUP_LEAVES : gn_file_wire_block_leaves(t->length);
+    gn_fetch_set_range_bytes(t->fetch, (uint64_t)range_leaves * GN_MERKLE_LEAF);
+    if (!t->link.folder && !request_admission(t))
+        return;
+    err = t->link.folder ? add_manifest(t) : add_single(t);
+    if (err)
+        fail_transfer(t, err, NULL);
+    else
+        gn_files_parts_start(t->shared->gets, gn_os_clock_now());
+}
+
+/* ---- a file opens, and is finished ---- */
+
+static void mark_present_ranges(struct gn_files_transfer *t, const struct gn_files_part *g)
+{
+    const struct gn_blob_part *part = gn_files_part_part(g);
+    const uint64_t leaves = gn_blob_part_leaves(part), size = gn_files_part_range_leaves(g);
+    const uint32_t ranges = (uint32_t)((leaves + size - 1U) / size);
+    uint64_t at, run; /* the next missing leaf: looked for once, not from each range anew */
+    (void)gn_blob_part_missing(part, &at, &run, 0, 1);
+    for (uint32_t r = 0; r < ranges; r++) {
+        uint64_t first = r * size;
+        uint64_t end = leaves - first < size ? leaves : first + size;
+        if (at < first)
+            (void)gn_blob_part_missing(part, &at, &run, first, 1);
+        if (at >= end)
+            gn_fetch_file_mark(t->fetch, file_of(t, g)->number, r);
+    }
+}
+
+/* Thousands of small files open and end, many at a time: what the scheduler wants then is done once for all of them. */
+static void pump_after(struct gn_files_transfer *t, bool is_short)
+{
+    if (!is_short) {
+        pump_transfer(t);
+    } else if (t->pump == PUMP_IDLE) {
+        t->pump = PUMP_DEFERRED;
+        t->shared->pump_deferred = true;
+    }
+}
+
+static void schedule_ranges(struct gn_files_transfer *t, struct gn_files_part *g)
+{
+    if (gn_blob_part_complete(gn_files_part_part(g))) {
+        gn_files_part_finish(g);
+        return;
+    }
+    enum gn_err err = gn_fetch_file_add(t->fetch, &file_of(t, g)->number, gn_files_part_what(g)->length);
+    if (err) {
+        fail_transfer(t, err, NULL);
+        return;
+    }
+    mark_present_ranges(t, g);
+    pump_after(t, gn_files_part_is_short(g));
+}
+
+static void fail_get(struct gn_files_transfer *t, const struct gn_files_part *g, enum gn_err err)
+{
+    char detail[GN_FILES_DETAIL];
+    const char *target = gn_files_part_what(g)->target;
+    if (err == GN_E_REFUSED) {
+        (void)snprintf(detail, sizeof detail, "a symbolic link leads out of the folder: %.160s", target);
+        fail_transfer(t, err, detail);
+        return;
+    }
+    if (err == GN_E_INVALID) {
+        (void)snprintf(detail, sizeof detail, "the file system there cannot have a file of this name: %.160s", target);
+        fail_transfer(t, err, detail);
+        return;
+    }
+    if (err != GN_E_EXISTS) {
+        fail_transfer(t, err, NULL);
+        return;
+    }
+    (void)snprintf(detail, sizeof detail, "%s is at %.160s already",
+                   gn_os_part_is_folder(target) ? "a folder" : "another file", target);
+    fail_transfer(t, err, detail);
+}
+
+/* The folder is missing, or an empty one is in its place: what came already is on a disk that is not mounted. */
+static void wait_for_disk(struct gn_files_transfer *t, struct gn_files_part *g)
+{
+    if (t->wait != WAIT_DISK)
+        GN_LOG(t->shared->env->log, GN_LOG_WARN, "files.transfer.away", GN_F_U64("transfer", t->id),
+               GN_F_STR("path", t->place ? t->place : ""));
+    t->wait = WAIT_DISK;
+    (void)snprintf(t->detail, sizeof t->detail,
+                   "waits for the disk of %.160s: it is not mounted, or the folder is gone",
+                   t->place ? t->place : "the data folder");
+    gn_files_part_retry(g, gn_time_add(gn_os_clock_now(), AWAY_AGAIN));
+}
+
+static void note_target_folder(struct gn_files_transfer *t, const struct gn_files_part *g)
+{
+    const struct gn_blob_state *what = gn_files_part_what(g);
+    end_wait(t, WAIT_DISK);
+    if (t->folder_ino != 0 || !t->place || (what->flags & GN_BLOB_OWN_FILE))
+        return;
+    t->folder_ino = what->folder_ino;
+    if (t->folder_ino != 0)
+        t->shared->changed(t->owner);
+}
+
+static void on_get_opened(void *owner, struct gn_files_part *g, enum gn_err err)
+{
+    struct gn_files_transfer *t = owner;
+    if (err == GN_E_AGAIN) {
+        wait_for_disk(t, g);
+        return;
+    }
+    if (!err)
+        note_target_folder(t, g);
+    if (err)
+        fail_get(t, g, err);
+    else
+        schedule_ranges(t, g);
+}
+
+static enum gn_err index_file(const struct gn_files_transfer *t, const struct gn_files_part *g)
+{
+    bool single = !t->link.folder;
+    if (!gn_files_part_entry(g))
+        return GN_OK;
+    struct gn_blob_entry entry = *gn_files_part_entry(g);
+    entry.flags |= gn_files_part_what(g)->flags;
+    return gn_files_item_put(t->shared->catalog, &entry, single ? t->link.name : NULL, single ? t->place : NULL,
+                             t->total);
+}
+
+/* The content has arrived, and is not of the kind that the link suggested. */
+static void restart_as_other_kind(struct gn_files_transfer *t, struct gn_files_part *g)
+{
+    drop_file(t, g);
+    gn_files_part_end(g, true);
+    t->kind_known = true;
+    const enum gn_err err = switch_kind(t);
+    if (err)
+        fail_transfer(t, err, NULL);
+    else
+        begin_wanted_files(t);
+    pump_transfer(t);
+}
+
+static void on_get_finished(void *owner, struct gn_files_part *g, enum gn_err err)
+{
+    struct gn_files_transfer *t = owner;
+    if (err == GN_E_UNSUPPORTED && gn_files_part_is_other_kind(g)) {
+        restart_as_other_kind(t, g);
+        return;
+    }
+    if (err == GN_E_CORRUPT) { /* the disk has lost some of it: those ranges come again */
+        GN_LOG(t->shared->env->log, GN_LOG_ERROR, "files.disk.lost", GN_F_ID("content", &gn_files_part_what(g)->id));
+        schedule_ranges(t, g);
+        return;
+    }
+    if (!err) {
+        note_target_folder(t, g); /* it may have been here already, and never been opened */
+        err = index_file(t, g);
+    }
+    if (err) {
+        fail_get(t, g, err);
+        return;
+    }
+    const bool is_short = gn_files_part_is_short(g);
+    if (t->phase >= PHASE_FILES)
+        t->have += gn_files_part_what(g)->length;
+    drop_file(t, g);
+    gn_files_part_end(g, false);
+    if (t->phase == PHASE_MANIFEST)
+        start_reading_manifest(t);
+    else
+        fill_files(t);
+    pump_after(t, is_short);
+}
+
+/* Bytes of its files are verified and written. */
+static void note_written(struct gn_files_transfer *t, uint64_t bytes)
+{
+    t->shared->fetched_bytes += bytes;
+    if (!t->announced && t->fetch && !t->shared->closing) {
+        t->announced = true; /* others may have from us what we have already */
+        gn_files_provide(t->shared->catalog, &t->link.root, true);
+    }
+}
+
+/* ---- its end ---- */
+
+static void explain_error(struct gn_files_transfer *t, enum gn_err err, const char *detail)
+{
+    const char *where = t->place ? t->place : "the data folder";
+    if (detail)
+        (void)snprintf(t->detail, sizeof t->detail, "%s", detail);
+    else if (err == GN_E_NO_SPACE)
+        (void)snprintf(t->detail, sizeof t->detail,
+                       "no space left for %.120s: free some and fetch again, what is here is kept", where);
+    else if (err == GN_E_EXISTS)
+        (void)snprintf(t->detail, sizeof t->detail, "another file is at %.160s already", where);
+    else
+        (void)snprintf(t->detail, sizeof t->detail, "%s: %.160s", gn_err_text(err), where);
+}
+
+/* Ends it. detail may be NULL. */
+static void end_transfer(struct gn_files_transfer *t, enum transfer_state state, enum gn_err err, const char *detail)
+{
+    const struct gn_files_transfer_shared *shared = t->shared;
+    struct gn_fetch *fetch = t->fetch;
+    end_wait(t, WAIT_PROVIDERS);
+    if (!fetch)
+        return;
+    t->have = count_have(t);
+    t->state = state;
+    t->err = err;
+    t->rate = 0;
+    if (err && !shared->closing)
+        explain_error(t, err, detail);
+    t->fetch = NULL; /* from here on nothing is reported to it */
+    gn_files_providers_stop(t->providers);
+    gn_fetch_free(fetch);
+    const bool discard = state == TRANSFER_CANCELLED || err == GN_E_QUOTA;
+    drop_files(t, discard);
+    drop_manifest(t);
+    const struct gn_files_item *item = gn_files_item_get(shared->catalog, &t->link.root);
+    bool wanted = (item && item->name) || shared->has_sibling(t->owner);
+    if (t->announced && state != TRANSFER_DONE && !wanted)
+        gn_files_provide(shared->catalog, &t->link.root, false);
+    if (discard && item && !wanted)
+        gn_files_unshare(shared->unsharer, NULL, &t->link.root); /* the members that came already */
+    GN_LOG(shared->env->log, err && state == TRANSFER_FAILED ? GN_LOG_WARN : GN_LOG_INFO, "files.transfer.ended",
+           GN_F_U64("transfer", t->id), GN_F_ERR("err", err), GN_F_U64("bytes", t->have));
+    shared->changed(t->owner);
+}
+
+/* ---- what its providers say ---- */
+
+static enum gn_fetch_failure failure_of(uint8_t status)
+{
+    if (status == GN_FILE_WIRE_NOT_HERE)
+        return GN_FETCH_F_NOT_HERE;
+    if (status == GN_FILE_WIRE_ELSEWHERE)
+        return GN_FETCH_F_ELSEWHERE;
+    if (status == GN_FILE_WIRE_OK) /* The channel could not use the reply. */
+        return GN_FETCH_F_OURS;
+    if (status == GN_FILE_WIRE_BUSY)
+        return GN_FETCH_F_BUSY;
+    return GN_FETCH_F_NOT_FOUND; /* also a provider that cannot read its disk, or whose file has changed */
+}
+
+#define BLOCK_BITS_MAX 32U /* bytes: a file whose blocks are smaller than a group has at most 256 blocks */
+
+/* Returns the provider's availability with one bit for each range. Earlier releases report groups only. */
+static struct gn_slice bits_by_range(uint8_t blocks[BLOCK_BITS_MAX], const struct gn_files_part *g,
+                                     const struct gn_file_wire_info *info)
+{
+    const uint32_t size = gn_files_part_range_leaves(g);
+    if (info->all || info->by_block || size == GN_MERKLE_GROUP_LEAVES)
+        return info->bits;
+    memset(blocks, 0, BLOCK_BITS_MAX);
+    for (uint32_t block = 0; block < 8U * BLOCK_BITS_MAX; block++) {
+        if (gn_file_wire_bit(info->bits, block * size / GN_MERKLE_GROUP_LEAVES))
+            gn_file_wire_bit_set(blocks, block);
+    }
+    return gn_slice_of(blocks, BLOCK_BITS_MAX);
+}
+
+static void note_available(struct gn_files_transfer *t, uint32_t provider, uint32_t file,
+                           const struct gn_file_wire_info *info)
+{
+    const struct gn_files_part *g = find_file(t, file);
+    uint8_t blocks[BLOCK_BITS_MAX];
+    gn_time_us now = gn_os_clock_now();
+    if (g && (info->length != gn_files_part_what(g)->length ||
+              memcmp(info->root, gn_files_part_what(g)->root.b, sizeof info->root) != 0))
+        gn_fetch_failed(t->fetch, provider, file, 0, GN_FETCH_F_LIE, now);
+    else
+        gn_fetch_available(t->fetch, provider, file, info->all, g ? bits_by_range(blocks, g, info) : info->bits, now);
+}
+
+static void learn_content(struct gn_files_transfer *t, uint32_t provider, uint32_t file,
+                          const struct gn_file_wire_info *info)
+{
+    gn_time_us now = gn_os_clock_now();
+    struct gn_merkle_hash root;
+    if (!t->fetch)
+        return;
+    if (file != t->info_file) {
+        note_available(t, provider, file, info);
+        return;
+    }
+    memcpy(root.b, info->root, sizeof root.b);
+    if (gn_merkle_verify_id(&t->link.root, info->length, &root)) {
+        gn_fetch_failed(t->fetch, provider, file, 0, GN_FETCH_F_LIE, now);
+        return;
+    }
+    gn_files_providers_confirm(t->providers, provider);
+    t->length = info->length;
+    t->root = root;
+    gn_fetch_done(t->fetch, provider, file, 0, now);
+}
+
+static void note_refusal(struct gn_files_transfer *t, const struct gn_files_channel_event *ev)
+{
+    const enum gn_fetch_failure why = failure_of(ev->status);
+    const gn_time_us now = gn_os_clock_now();
+    if (!t->fetch)
+        return;
+    if (ev->op == GN_FILE_WIRE_OP_INFO && ev->file != t->info_file && why != GN_FETCH_F_BUSY)
+        gn_fetch_available(t->fetch, ev->provider, ev->file, false, gn_slice_of(NULL, 0), now);
+    else
+        gn_fetch_failed(t->fetch, ev->provider, ev->file, ev->range, why, now);
+}
+
+static void end_range(struct gn_files_transfer *t, const struct gn_files_channel_event *ev)
+{
+    const gn_time_us now = gn_os_clock_now();
+    if (!t->fetch)
+        return;
+    if (!ev->err) {
+        gn_fetch_done(t->fetch, ev->provider, ev->file, ev->range, now);
+    } else if (gn_err_class(ev->err) == GN_ERR_CLASS_PEER) {
+        GN_LOG(t->shared->env->log, GN_LOG_WARN, "files.range.wrong",
+               GN_F_ID("peer", gn_fetch_provider_id(t->fetch, ev->provider)), GN_F_ID("content", &t->link.root),
+               GN_F_U64("range", ev->range));
+        gn_fetch_failed(t->fetch, ev->provider, ev->file, ev->range, GN_FETCH_F_LIE, now);
+    } else if (ev->err != GN_E_CANCELLED) {
+        end_transfer(t, TRANSFER_FAILED, ev->err, NULL);
+    }
+}
+
+static void on_provider_event(void *owner, const struct gn_files_channel_event *ev)
+{
+    struct gn_files_transfer *t = owner;
+    switch (ev->type) {
+    case GN_FILES_CHANNEL_READ:
+        if (ev->moving) /* Bytes in the middle of a range count as progress, so a slow provider is not reported. */
+            t->moved_at = gn_os_clock_now();
+        if (ev->idle)
+            return;
+        break;
+    case GN_FILES_CHANNEL_INFO:
+        learn_content(t, ev->provider, ev->file, ev->info);
+        return; /* The READ event that follows runs the scheduler. */
+    case GN_FILES_CHANNEL_REFUSED:
+        note_refusal(t, ev);
+        return;
+    case GN_FILES_CHANNEL_RANGE:
+        if (ev->bytes > 0)
+            note_written(t, ev->bytes);
+        if (ev->ended)
+            end_range(t, ev);
+        if (ev->bytes == 0 && !ev->ended)
+            return;
+        break;
+    case GN_FILES_CHANNEL_UP:
+    case GN_FILES_CHANNEL_CAME:
+    case GN_FILES_CHANNEL_LOST:
+    case GN_FILES_CHANNEL_OVER:
+        break;
+    }
+    pump_transfer(t);
+}
+
+static void on_providers_found(void *owner)
+{
+    pump_transfer(owner);
+}
+
+/* ---- what the scheduler wants ---- */
+
+static void query_file(struct gn_files_transfer *t, const struct gn_fetch_act *act)
+{
+    struct gn_files_channel *c = gn_files_providers_channel(t->providers, act->provider);
+    const struct gn_files_part *g = find_file(t, act->file);
+    const struct gn_id *content = act->file == t->info_file ? &t->link.root : g ? &gn_files_part_what(g)->id : NULL;
+    const bool in_blocks = g && gn_files_part_is_in_blocks(g);
+    if (content && (!c || (in_blocks ? gn_files_channel_query_blocks(c, act->file, content)
+                                     : gn_files_channel_query(c, act->file, content))))
+        gn_files_providers_disconnect(t->providers, act->provider);
+}
+
+static void ask_for_range(struct gn_files_transfer *t, const struct gn_fetch_act *act)
+{
+    struct gn_files_channel *c = gn_files_providers_channel(t->providers, act->provider);
+    const struct gn_files_part *g = find_file(t, act->file);
+    enum gn_err err = GN_E_CLOSED;
+    if (act->file == t->info_file)
+        err = c ? gn_files_channel_query(c, act->file, &t->link.root) : GN_E_CLOSED;
+    else if (g && c)
+        err = gn_files_channel_request(c, g, act->file, act->range, act->may_refer);
+    if (err == GN_E_EXISTS)
+        gn_fetch_done(t->fetch, act->provider, act->file, act->range, gn_os_clock_now());
+    else if (err)
+        gn_files_providers_disconnect(t->providers, act->provider);
+}
+
+static void note_dropped(struct gn_files_transfer *t, const struct gn_fetch_act *act)
+{
+    static const char *const reasons[] = {"lied", "stalled", "not_found", "unreachable"};
+    gn_files_providers_dropped(t->providers, act->provider, act->reason);
+    t->dropped += act->reason == GN_FETCH_LIED || act->reason == GN_FETCH_STALLED;
+    GN_LOG(t->shared->env->log, GN_LOG_INFO, "files.provider.dropped",
+           GN_F_ID("peer", gn_fetch_provider_id(t->fetch, act->provider)), GN_F_STR("reason", reasons[act->reason]),
+           GN_F_U64("transfer", t->id));
+}
+
+static void end_scheduled_file(struct gn_files_transfer *t, uint32_t file)
+{
+    struct gn_files_part *g = find_file(t, file);
+    if (file == t->info_file) {
+        t->info_file = UINT32_MAX;
+        begin_wanted_files(t);
+    } else if (g) {
+        file_of(t, g)->number = UINT32_MAX;
+        gn_files_part_finish(g);
+    }
+}
+
+static void do_fetch_act(struct gn_files_transfer *t, const struct gn_fetch_act *act)
+{
+    switch (act->type) {
+    case GN_FETCH_CONNECT:
+        gn_files_providers_connect(t->providers, act->provider);
+        return;
+    case GN_FETCH_QUERY:
+        query_file(t, act);
+        return;
+    case GN_FETCH_REQUEST:
+        ask_for_range(t, act);
+        return;
+    case GN_FETCH_CLOSE:
+        gn_files_providers_close(t->providers, act->provider);
+        return;
+    case GN_FETCH_DROPPED:
+        note_dropped(t, act);
+        return;
+    case GN_FETCH_SEARCH:
+        gn_files_providers_search(t->providers);
+        return;
+    case GN_FETCH_FILE_DONE:
+        end_scheduled_file(t, act->file);
+        return;
+    }
+}
+
+/* Carries out the scheduler's actions. A nested call returns immediately, because the outer loop continues. */
+static void pump_transfer(struct gn_files_transfer *t)
+{
+    struct gn_fetch_act act;
+    if (t->pump == PUMP_ACTIVE)
+        return;
+    t->pump = PUMP_ACTIVE;
+    while (t->fetch && gn_fetch_next(t->fetch, &act, gn_os_clock_now()))
+        do_fetch_act(t, &act);
+    t->pump = PUMP_IDLE;
+}
+
+void gn_files_transfer_settle(struct gn_files_transfer *t)
+{
+    if (t->pump == PUMP_DEFERRED)
+        pump_transfer(t);
+}
+
+/* ---- its beginning ---- */
+
+/* "DIR/", and "DIR/." as a command in that folder sends it: what is fetched keeps its name in there. */
+static bool is_for_inside(const char *path)
+{
+    size_t len = strlen(path);
+    return len == 0 || path[len - 1U] == '/' || (len >= 2U && strcmp(path + len - 2U, "/.") == 0);
+}
+
+static void choose_name(struct gn_files_transfer *t)
+{
+    const char *slash = t->path ? strrchr(t->path, '/') : NULL;
+    char id[GN_ID_TEXT_LEN + 1U];
+    if (t->link.name[0])
+        return;
+    if (slash && !is_for_inside(t->path)) {
+        gn_name_sanitize(t->link.name, gn_slice_str(slash + 1));
+        return;
+    }
+    gn_id_print(id, &t->link.root);
+    (void)snprintf(t->link.name, sizeof t->link.name, "ghost-%.16s", id);
+}
+
+/* A file that is fetched into a folder keeps its name; a folder becomes the path itself, unless that says otherwise.
+ * Where the link chooses a folder's name it is not a hidden one: programs obey all that is in such folders. */
+static enum gn_err choose_place(struct gn_files_transfer *t)
+{
+    char place[GN_BLOB_PATH_MAX + 1U];
+    if (!t->path)
+        return GN_OK;
+    size_t len = strlen(t->path);
+    bool inside = is_for_inside(t->path) || (!t->link.folder && gn_os_part_is_folder(t->path));
+    if (len >= 2U && strcmp(t->path + len - 2U, "/.") == 0)
+        len--;
+    while (len > 1U && t->path[len - 1U] == '/')
+        len--;
+    char *name = t->link.file_name[0] ? t->link.file_name : t->link.name;
+    if (inside && t->link.folder && name[0] == '.')
+        name[0] = '_';
+    int n = inside ? snprintf(place, sizeof place, "%.*s/%s", (int)len, t->path, name)
+                   : snprintf(place, sizeof place, "%.*s", (int)len, t->path);
+    if (n < 0 || (size_t)n >= sizeof place || place[0] != '/')
+        return GN_E_INVALID;
+    t->place = gn_files_text(t->shared->env, place);
+    return t->place ? GN_OK : GN_E_NO_MEMORY;
+}
+
+static enum gn_err create_scheduler(struct gn_files_transfer *t)
+{
+    struct gn_files_transfer_shared *s = t->shared;
+    const struct gn_files_providers_config config = {.env = s->env,
+                                                     .pool = s->pool,
+                                                     .channels = s->channels,
+                                                     .crypto = &s->crypto,
+                                                     .link = &t->link,
+                                                     .event = on_provider_event,
+                                                     .wake = on_providers_found,
+                                                     .owner = t};
+    const enum gn_err err = gn_fetch_new(&t->fetch, &(struct gn_fetch_config){.alloc = s->env->alloc, .rng = &s->rng});
+    return err ? err : gn_files_providers_new(&t->providers, &config, t->fetch);
+}
+
+static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_files_saved *params)
+{
+    const enum gn_err err = gn_file_link_parse(&t->link, params->link, strlen(params->link));
+    if (err)
+        return err;
+    const struct gn_files_item *known = gn_files_item_get(t->shared->catalog, &t->link.root);
+    if (known && (known->name || (known->flags & GN_BLOB_MANIFEST)))
+        t->link.folder = (known->flags & GN_BLOB_MANIFEST) != 0;
+    t->id = params->id;
+    t->overwrite = params->overwrite;
+    t->folder_ino = params->folder_ino;
+    t->total = t->link.has_size ? t->link.size : 0;
+    t->link_text = gn_files_text(t->shared->env, params->link);
+    t->path = params->path ? gn_files_text(t->shared->env, params->path) : NULL;
+    if (!t->link_text || (params->path && !t->path))
+        return GN_E_NO_MEMORY;
+    choose_name(t);
+    return choose_place(t);
+}
+
+enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, struct gn_files_transfer_shared *shared,
+                                  const struct gn_files_saved *params, enum gn_files_transfer_origin origin,
+                                  void *owner)
+{
+    struct gn_files_transfer *t = gn_alloc_zeroed(shared->env->alloc, 1, sizeof *t);
+    *out = NULL;
+    if (!t)
+        return GN_E_NO_MEMORY;
+    t->shared = shared;
+    t->owner = owner;
+    t->origin = origin;
+    t->info_file = UINT32_MAX;
+    t->files = gn_alloc_zeroed(shared->env->alloc, TRANSFER_GETS_MAX, sizeof *t->files);
+    enum gn_err err = t->files ? parse_params(t, params) : GN_E_NO_MEMORY;
+    if (!err)
+        err = create_scheduler(t);
+    if (err) {
+        gn_files_transfer_free(t);
+        return err;
+    }
+    t->announced = origin == GN_FILES_TRANSFER_RESUMED;
+    if (t->announced)
+        gn_files_provide_restore(shared->catalog, &t->link.root);
+    *out = t;
+    return GN_OK;
+}
+
+bool gn_files_transfer_trim(struct gn_files_transfer *t)
+{
+    if (t->fetch || (t->providers && !gn_files_providers_is_idle(t->providers)))
+        return false;
+    gn_files_providers_free(t->providers);
+    gn_alloc_free(t->shared->env->alloc, t->files);
+    t->providers = NULL;
+    t->files = NULL;
+    return !is_worker_busy(t);
+}
+
+void gn_files_transfer_free(struct gn_files_transfer *t)
+{
+    const struct gn_alloc *alloc = t->shared->env->alloc;
+    GN_CHECK(t->files_len == 0 && !is_worker_busy(t));
+    gn_files_providers_free(t->providers);
+    gn_fetch_free(t->fetch);
+    gn_alloc_free(alloc, t->files);
+    gn_alloc_free(alloc, t->manifest_bytes);
+    gn_alloc_free(alloc, t->link_text);
+    gn_alloc_free(alloc, t->path);
+    gn_alloc_free(alloc, t->place);
+    gn_alloc_free(alloc, t);
+}
+
+/* Length and root are known without asking: the content is empty, or it is here. */
+static bool is_known_already(struct gn_files_transfer *t)
+{
+    struct gn_id empty;
+    gn_merkle_content_id(&empty, 0, &(struct gn_merkle_hash){{0}});
+    if (gn_id_eq(&empty, &t->link.root))
+        return true;
+    const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
+    if (!item || item->state != GN_FILES_SHARED)
+        return false;
+    t->length = item->length;
+    t->root = item->root;
+    return true;
+}
+
+void gn_files_transfer_start(struct gn_files_transfer *t)
+{
+    gn_files_tick_start(t->shared->pool);
+    gn_files_providers_add_link(t->providers, &t->link);
+    if (is_known_already(t)) {
+        begin_wanted_files(t);
+        pump_transfer(t);
+        return;
+    }
+    /* The question what the content is, as a file of one range: asked, timed and repeated like any other. */
+    enum gn_err err = gn_fetch_file_add(t->fetch, &t->info_file, 1);
+    if (err)
+        end_transfer(t, TRANSFER_FAILED, err, NULL);
+    else
+        pump_transfer(t);
+}
+
+static bool is_same_text(const char *a, const char *b)
+{
+    return a && b ? strcmp(a, b) == 0 : a == b;
+}
+
+bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_transfer *other)
+{
+    if (!gn_files_transfer_is_sibling(t, other) || !is_same_text(other->place, t->place))
+        return false;
+    other->link.is_public = other->link.is_public || t->link.is_public;
+    gn_files_providers_add_link(other->providers, &t->link);
+    pump_transfer(other);
+    return true;
+}
+
+void gn_files_transfer_admit(struct gn_files_transfer *t)
+{
+    if (!gn_files_transfer_awaits_space(t) || !has_room(t))
+        return;
+    t->detail[0] = '\0';
+    if (t->link.folder)
+        begin_folder_files(t);
+    else
+        begin_wanted_files(t);
+}
+
+void gn_files_transfer_cancel(struct gn_files_transfer *t)
+{
+    end_transfer(t, TRANSFER_CANCELLED, GN_E_CANCELLED, "cancelled");
+}
+
+void gn_files_transfer_close(struct gn_files_transfer *t)
+{
+    fail_transfer(t, GN_E_CLOSED, NULL);
+}
+
+/* ---- looking in ---- */
+
+bool gn_files_transfer_is_running(const struct gn_files_transfer *t)
+{
+    return t->state == TRANSFER_RUNNING;
+}
+
+bool gn_files_transfer_is_sibling(const struct gn_files_transfer *t, const struct gn_files_transfer *other)
+{
+    return other != t && other->fetch && gn_id_eq(&other->link.root, &t->link.root);
+}
+
+bool gn_files_transfer_awaits_space(const struct gn_files_transfer *t)
+{
+    return t->fetch && t->phase == PHASE_ADMISSION;
+}
+
+bool gn_files_transfer_is_admitted(const struct gn_files_transfer *t)
+{
+    return t->fetch && !t->place && t->phase >= PHASE_FILES;
+}
+
+uint64_t gn_files_transfer_size(const struct gn_files_transfer *t)
+{
+    return t->total;
+}
+
+void gn_files_transfer_save(const struct gn_files_transfer *t, struct gn_files_saved *out)
+{
+    *out = (struct gn_files_saved){
+        .id = t->id, .link = t->link_text, .path = t->place, .overwrite = t->overwrite, .folder_ino = t->folder_ino};
+}
+
+bool gn_files_transfer_describe_file(const struct gn_files_transfer *t, struct gn_api_file *out)
+{
+    const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
+    if (!t->fetch || (item && item->name))
+        return false;
+    *out = (struct gn_api_file){.root = t->link.root,
+                                .name = t->link.name,
+                                .path = t->place,
+                                .kind = t->link.folder ? "folder" : "file",
+                                .state = "fetching",
+                                .link = t->link_text,
+                                .size = t->total,
+                                .have = count_have(t)};
+    return true;
+}
+
+static const char *transfer_state_name(const struct gn_files_transfer *t)
+{
+    static const char *const ended[] = {"", "done", "failed", "cancelled"};
+    if (t->state != TRANSFER_RUNNING)
+        return ended[t->state];
+    if (t->phase == PHASE_INFO || t->wait == WAIT_PROVIDERS)
+        return "searching";
+    if (t->phase == PHASE_LAST_FILES && t->files_len > 0) {
+        for (size_t i = 0; i < t->files_len; i++) {
+            if (gn_files_part_state(t->files[i].get) != GN_FILES_GET_FINISHING)
+                return "fetching";
+        }
+        return "verifying";
+    }
+    return "fetching";
+}
+
+void gn_files_transfer_describe(const struct gn_files_transfer *t, struct gn_api_transfer *out)
+{
+    struct gn_fetch_stats stats = {0};
+    if (t->fetch)
+        gn_fetch_stats(t->fetch, &stats);
+    *out = (struct gn_api_transfer){.id = t->id,
+                                    .root = t->link.root,
+                                    .name = t->link.name,
+                                    .path = t->place,
+                                    .state = transfer_state_name(t),
+                                    .size = t->total,
+                                    .have = count_have(t),
+                                    .rate = t->rate,
+                                    .providers = stats.connected,
+                                    .dropped = t->dropped,
+                                    .err = t->err,
+                                    .detail = t->detail[0] ? t->detail : NULL};
+}
+
+static void measure_rate(struct gn_files_transfer *t, gn_time_us now)
+{
+    gn_time_us took = gn_time_sub(now, t->rate_at);
+    uint64_t have = count_have(t);
+    if (took < RATE_EVERY)
+        return;
+    uint64_t came = have > t->rate_have && t->rate_at > 0 ? have - t->rate_have : 0;
+    uint64_t rate = came * GN_SECONDS(1) / took;
+    note_waiting(t, came > 0, now);
+    t->rate = t->rate == 0 ? rate : (t->rate + rate) / 2U;
+    t->rate_have = have;
+    t->rate_at = now;
+}
+
+void gn_files_transfer_tick(struct gn_files_transfer *t, uint64_t window, gn_time_us now)
+{
+    gn_fetch_set_window(t->fetch, window);
+    gn_files_providers_tick(t->providers, now);
+    measure_rate(t, now);
+    help_waiting_files(t, now);
+    pump_transfer(t);
+}

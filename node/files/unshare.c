@@ -1,0 +1,214 @@
+/* node/files/unshare.c - reads all manifests on a worker thread to find the files that no other folder needs. */
+#include "node/files/unshare.h"
+
+#include <sys/stat.h>
+
+#include "base/map.h"
+
+struct unshare {
+    struct gn_files_work work;
+    const struct gn_files_unsharer *unsharer;
+    struct gn_api_call *call;
+    struct gn_id id;
+    bool folder;
+    bool makes_room;      /* nobody has asked for it to go: what the user shares or pins meanwhile stays */
+    struct gn_id *others; /* the other manifests */
+    size_t others_len;
+    struct gn_id *members;
+    size_t members_len;
+    struct gn_map needed; /* members of the others */
+    char *copy;           /* of one that makes room: where the user has it, too */
+    bool elsewhere;       /* it is there */
+    uint64_t manifests;   /* how many the index had taken when the others were looked for */
+    enum gn_err err;
+};
+
+static void read_manifests(struct unshare *u);
+
+static void clear_unshare(struct unshare *u)
+{
+    gn_map_fini(&u->needed);
+    gn_alloc_free(u->unsharer->env->alloc, u->others);
+    gn_alloc_free(u->unsharer->env->alloc, u->members);
+    u->others = u->members = NULL;
+    u->others_len = u->members_len = 0;
+}
+
+static void end_unshare(struct unshare *u)
+{
+    gn_alloc_free(u->unsharer->env->alloc, u->copy);
+    if (u->call && u->err)
+        gn_api_fail(u->call, u->err, NULL);
+    else if (u->call)
+        gn_api_done(u->call, NULL);
+    clear_unshare(u);
+    gn_alloc_free(u->unsharer->env->alloc, u);
+}
+
+/* One that is gone or damaged names no files, now and later. After any other error it may still name some. */
+static enum gn_err read_members_manifest(const struct gn_files_catalog *c, uint8_t **bytes, struct gn_manifest *m,
+                                         const struct gn_id *id)
+{
+    enum gn_err err = gn_files_manifest_read(c, bytes, m, id);
+    if (err != GN_E_NOT_FOUND && err != GN_E_LIMIT && gn_err_class(err) != GN_ERR_CLASS_PEER)
+        return err;
+    *m = (struct gn_manifest){0};
+    return GN_OK;
+}
+
+static enum gn_err find_members(struct unshare *u)
+{
+    struct gn_manifest m;
+    struct gn_manifest_entry e;
+    uint8_t *bytes = NULL;
+    enum gn_err err = read_members_manifest(u->unsharer->catalog, &bytes, &m, &u->id);
+    if (!err && m.files > 0) {
+        u->members = gn_alloc_zeroed(u->unsharer->env->alloc, m.files, sizeof *u->members);
+        err = u->members ? GN_OK : GN_E_NO_MEMORY;
+        for (size_t at = 0; !err && gn_manifest_next(&m, &e, &at);) {
+            if (e.type != GN_MANIFEST_FOLDER)
+                gn_files_member_id(&u->members[u->members_len++], &e);
+        }
+    }
+    gn_alloc_free(u->unsharer->env->alloc, bytes);
+    return err;
+}
+
+static enum gn_err find_needed_members(struct unshare *u, const struct gn_id *other)
+{
+    struct gn_manifest m;
+    struct gn_manifest_entry e;
+    struct gn_id id;
+    uint8_t *bytes = NULL;
+    enum gn_err err = read_members_manifest(u->unsharer->catalog, &bytes, &m, other);
+    for (size_t at = 0; !err && gn_manifest_next(&m, &e, &at);) {
+        if (e.type == GN_MANIFEST_FOLDER)
+            continue;
+        gn_files_member_id(&id, &e);
+        err = gn_map_set(&u->needed, &id, NULL);
+    }
+    gn_alloc_free(u->unsharer->env->alloc, bytes);
+    return err;
+}
+
+static void run_read_manifests(struct gn_files_work *w)
+{
+    struct unshare *u = GN_CONTAINER_OF(w, struct unshare, work);
+    struct stat st;
+    u->elsewhere = u->copy && stat(u->copy, &st) == 0;
+    if (u->folder)
+        u->err = find_members(u);
+    for (size_t i = 0; !u->err && i < u->others_len; i++)
+        u->err = find_needed_members(u, &u->others[i]);
+}
+
+static void remove_members(struct unshare *u)
+{
+    for (size_t i = 0; i < u->members_len; i++) {
+        struct gn_files_item *item = gn_files_item_edit(u->unsharer->catalog, &u->members[i]);
+        const bool needed = gn_map_get(&u->needed, &u->members[i]) != NULL;
+        if (!item || item->name)
+            continue;
+        if (u->makes_room && (needed || u->elsewhere))
+            gn_files_relocate_spare(u->unsharer->relocator, item, needed);
+        else if (!needed)
+            gn_files_item_remove(u->unsharer->catalog, &item->id);
+    }
+}
+
+static void remove_unshared(struct unshare *u, struct gn_files_item *item)
+{
+    struct gn_files_catalog *c = u->unsharer->catalog;
+    const bool comes_back = gn_files_is_claimed(c, GN_FILES_CLAIM_INDEX, &u->id);
+    const bool needed = gn_map_get(&u->needed, &u->id) != NULL;
+    u->elsewhere = u->elsewhere && item && item->copy && !comes_back && item->state == GN_FILES_SHARED;
+    if (!comes_back)
+        remove_members(u);
+    if (u->elsewhere) {
+        gn_files_relocate_to_copy(u->unsharer->relocator, item);
+    } else if (item && (comes_back || needed)) {
+        gn_files_item_unlist(c, item);
+        if (u->makes_room && !comes_back)
+            gn_files_relocate_spare(u->unsharer->relocator, item, true);
+    } else if (item) {
+        gn_files_item_remove(c, &u->id);
+    }
+    gn_files_relocate_search(u->unsharer->relocator);
+}
+
+static void on_manifests_read(struct gn_files_work *w)
+{
+    struct unshare *u = GN_CONTAINER_OF(w, struct unshare, work);
+    struct gn_files_item *item = gn_files_item_edit(u->unsharer->catalog, &u->id);
+    if (!u->err && u->manifests != gn_files_catalog_manifests(u->unsharer->catalog)) {
+        clear_unshare(u); /* a folder has come since: it may need some of them */
+        read_manifests(u);
+        return;
+    }
+    const bool wanted_again = u->makes_room && item && (item->pinned || !gn_files_item_is_kept(item));
+    if (!u->err && !wanted_again) {
+        remove_unshared(u, item);
+        u->err = gn_files_items_flush(u->unsharer->catalog);
+    }
+    end_unshare(u);
+}
+
+static enum gn_err collect_other_manifests(struct unshare *u)
+{
+    const struct gn_files_item *item;
+    size_t n = 0;
+    for (uint32_t cursor = 0; (item = gn_files_item_next(u->unsharer->catalog, &cursor));)
+        n += (item->flags & GN_BLOB_MANIFEST) != 0;
+    u->manifests = gn_files_catalog_manifests(u->unsharer->catalog);
+    u->others = gn_alloc_zeroed(u->unsharer->env->alloc, n + 1U, sizeof *u->others);
+    if (!u->others)
+        return GN_E_NO_MEMORY;
+    for (uint32_t cursor = 0; (item = gn_files_item_next(u->unsharer->catalog, &cursor));) {
+        if ((item->flags & GN_BLOB_MANIFEST) && !gn_id_eq(&item->id, &u->id))
+            u->others[u->others_len++] = item->id;
+    }
+    return GN_OK;
+}
+
+static void read_manifests(struct unshare *u)
+{
+    u->err = collect_other_manifests(u);
+    if (u->err)
+        end_unshare(u);
+    else
+        gn_files_work_heavy(u->unsharer->pool, &u->work, run_read_manifests, on_manifests_read);
+}
+
+void gn_files_unshare(const struct gn_files_unsharer *unsharer, struct gn_api_call *call, const struct gn_id *id)
+{
+    const struct gn_files_item *item = gn_files_item_get(unsharer->catalog, id);
+    if (!item || gn_files_catalog_is_closing(unsharer->catalog)) {
+        if (call)
+            gn_api_fail(call, item ? GN_E_CLOSED : GN_E_NOT_FOUND, item ? NULL : "no such file is shared");
+        return;
+    }
+    struct unshare *u = gn_alloc_zeroed(unsharer->env->alloc, 1, sizeof *u);
+    if (!u) {
+        if (call)
+            gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    u->unsharer = unsharer;
+    u->call = call;
+    u->id = *id;
+    u->folder = (item->flags & GN_BLOB_MANIFEST) != 0;
+    u->makes_room = !call && gn_files_item_is_kept(item);
+    u->copy = u->makes_room && item->copy ? gn_files_text(unsharer->env, item->copy) : NULL;
+    gn_map_init(&u->needed, unsharer->env->alloc, GN_ID_BYTES, 0, 0);
+    read_manifests(u);
+}
+
+/* A share puts its manifest into the index first and gives it a name last: one without a name was cut off. */
+void gn_files_unshare_leftovers(const struct gn_files_unsharer *unsharer)
+{
+    const struct gn_files_item *item;
+    for (uint32_t cursor = 0; (item = gn_files_item_next(unsharer->catalog, &cursor));) {
+        if ((item->flags & GN_BLOB_MANIFEST) && !(item->flags & GN_BLOB_FETCHED) && !item->name)
+            gn_files_unshare(unsharer, NULL, &item->id);
+    }
+}
