@@ -13,7 +13,7 @@
 #include "overlay/files/discovery.h"
 
 #define META_VERSION 1U
-#define OTHERS_MAX (GN_FILES_OTHERS * (GN_BLOB_PATH_MAX + 1U))
+#define OTHERS_MAX (GN_FILES_OTHER_PATHS * (GN_BLOB_PATH_MAX + 1U))
 #define META_MAX \
     (1U + 8U + 2U + GN_NAME_COMPONENT_MAX + 2U + GN_BLOB_PATH_MAX + 2U + OTHERS_MAX + 2U + GN_PRIVATE_MAX + 9U)
 #define META_NAME_MAX (GN_ID_TEXT_LEN + 6U)
@@ -32,7 +32,7 @@ struct gn_files_catalog {
     uint64_t manifests;     /* put into the index since the start, again or not */
     struct gn_list pending; /* entries to be written to the index */
     size_t pending_len;
-    struct gn_list doomed; /* removed, but their trees may be in use */
+    struct gn_list discards; /* removed, but their trees may be in use */
     struct gn_list claims;
     bool index_broken; /* it has entries that cannot be read */
     size_t lost;       /* Number of items that have `lost` set. */
@@ -63,7 +63,7 @@ const struct gn_files_item *gn_files_item_get(struct gn_files_catalog *c, const 
     return gn_files_item_edit(c, id);
 }
 
-bool gn_files_item_is_kept(const struct gn_files_item *item)
+bool gn_files_item_is_cached(const struct gn_files_item *item)
 {
     return item->name && !item->path && (item->flags & GN_BLOB_FETCHED);
 }
@@ -152,7 +152,7 @@ static char *join_paths(const struct gn_files_catalog *c, const char *path, cons
         return NULL;
     memcpy(out, path, len);
     char *end = out + len;
-    for (; old && *old && n < GN_FILES_OTHERS; old += strlen(old) + 1U) {
+    for (; old && *old && n < GN_FILES_OTHER_PATHS; old += strlen(old) + 1U) {
         if (strcmp(old, path) == 0)
             continue;
         memcpy(end, old, strlen(old) + 1U);
@@ -521,7 +521,7 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
     struct gn_files_item *item = gn_files_item_edit(c, &entry->id);
     enum gn_err err = GN_OK;
     bool known = item != NULL;
-    const bool users =
+    const bool shared_by_user =
         (name && !(entry->flags & GN_BLOB_FETCHED)) || (known && item->name && !(item->flags & GN_BLOB_FETCHED));
     if (!item)
         err = item_new(c, &item, &entry->id);
@@ -538,7 +538,8 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
     e.flags = (e.flags & ~(uint32_t)(GN_BLOB_MEMBER | GN_BLOB_PUBLIC)) | (item->flags & GN_BLOB_PUBLIC);
     if (!item->name)
         e.flags |= GN_BLOB_MEMBER;
-    if (users) /* what the user has shared never goes to make room, also when it was fetched before, or to mend it */
+    if (shared_by_user) /* what the user has shared never goes to make room, also when it was fetched before, or to mend
+                           it */
         e.flags &= ~(uint32_t)GN_BLOB_FETCHED;
     if (e.added_at == 0)
         e.added_at = gn_os_clock_wall();
@@ -551,7 +552,7 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
     item->lost = false;
     item->changed = 0;
     if (item->spare && !(e.flags & GN_BLOB_OWN_FILE))
-        gn_files_forget(c, &item->id, GN_BLOB_OWN_FILE);
+        gn_files_discard(c, &item->id, GN_BLOB_OWN_FILE);
     item->spare = false;
     c->manifests += (e.flags & GN_BLOB_MANIFEST) != 0;
     gn_files_open_forget(c->pool, &item->id);
@@ -588,7 +589,7 @@ static void erase_item(struct gn_files_catalog *c, struct gn_files_item *item)
     gn_discovery_key(&key, &id);
     (void)gn_map_remove(&c->items, &key);
     item_free(c, item);
-    gn_files_forget(c, &id, flags);
+    gn_files_discard(c, &id, flags);
 }
 
 void gn_files_item_remove(struct gn_files_catalog *c, const struct gn_id *id)
@@ -643,7 +644,7 @@ void gn_files_item_withhold(struct gn_files_catalog *c, const struct gn_id *id, 
 enum gn_err gn_files_item_copied(struct gn_files_catalog *c, const struct gn_id *id, const char *path)
 {
     struct gn_files_item *item = gn_files_item_edit(c, id);
-    if (!item || !gn_files_item_is_kept(item))
+    if (!item || !gn_files_item_is_cached(item))
         return GN_OK;
     char *copy = join_paths(c, path, NULL);
     if (!copy)
@@ -708,16 +709,16 @@ void gn_files_item_unlist(struct gn_files_catalog *c, struct gn_files_item *item
  * And not all at once: a folder can have a million files, a busy disk takes milliseconds for each, and the loop has
  * others to serve. What is left when the node ends is found by forget_strays. */
 
-#define FORGET_SLICE GN_MS(10) /* of each tick */
-#define FORGET_LAST_SLICE GN_MS(300)
+#define DELETE_SLICE GN_MS(10) /* of each tick */
+#define DELETE_LAST_SLICE GN_MS(300)
 
-struct doomed {
+struct discard {
     struct gn_list_node node;
     struct gn_id id;
     uint32_t flags;
 };
 
-static void forget_content(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags)
+static void delete_content(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags)
 {
     const struct gn_files_item *item = gn_files_item_edit(c, id);
     struct gn_blob_entry entry = {.id = *id, .flags = flags};
@@ -761,104 +762,104 @@ bool gn_files_is_claimed(const struct gn_files_catalog *c, enum gn_files_claim_t
     return false;
 }
 
-void gn_files_forget(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags)
+void gn_files_discard(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags)
 {
-    struct doomed *d = gn_alloc_zeroed(c->env->alloc, 1, sizeof *d);
+    struct discard *d = gn_alloc_zeroed(c->env->alloc, 1, sizeof *d);
     if (!d) { /* without memory what is at work may have to be repeated */
-        forget_content(c, id, flags);
+        delete_content(c, id, flags);
         return;
     }
     d->id = *id;
     d->flags = flags;
-    gn_list_push_back(&c->doomed, &d->node);
+    gn_list_push_back(&c->discards, &d->node);
     gn_files_tick_start(c->pool);
 }
 
-static void forget_doomed(struct gn_files_catalog *c, gn_time_us slice)
+static void delete_discards(struct gn_files_catalog *c, gn_time_us slice)
 {
     const gn_time_us until = gn_os_clock_now() + slice;
     if (is_hashing(c))
         return;
-    GN_LIST_FOR_SAFE (n, after, &c->doomed) {
+    GN_LIST_FOR_SAFE (n, after, &c->discards) {
         if (gn_os_clock_now() >= until)
             return;
-        struct doomed *d = GN_CONTAINER_OF(n, struct doomed, node);
+        struct discard *d = GN_CONTAINER_OF(n, struct discard, node);
         if (gn_files_is_claimed(c, GN_FILES_CLAIM_FETCH, &d->id))
             continue;
         gn_list_remove(n);
-        forget_content(c, &d->id, d->flags);
+        delete_content(c, &d->id, d->flags);
         gn_alloc_free(c->env->alloc, d);
     }
 }
 
-static void forget_rest(struct gn_files_catalog *c)
+static void delete_remaining(struct gn_files_catalog *c)
 {
-    forget_doomed(c, FORGET_LAST_SLICE);
-    while (!gn_list_is_empty(&c->doomed))
-        gn_alloc_free(c->env->alloc, GN_CONTAINER_OF(gn_list_pop_front(&c->doomed), struct doomed, node));
+    delete_discards(c, DELETE_LAST_SLICE);
+    while (!gn_list_is_empty(&c->discards))
+        gn_alloc_free(c->env->alloc, GN_CONTAINER_OF(gn_list_pop_front(&c->discards), struct discard, node));
 }
 
-struct strays {
+struct orphans {
     struct gn_files_work work;
     struct gn_files_catalog *catalog;
     struct gn_map found, loading;
     enum gn_err err;
 };
 
-static bool note_stray(void *data, const struct gn_id *id)
+static bool note_orphan(void *data, const struct gn_id *id)
 {
-    struct strays *s = data;
+    struct orphans *s = data;
     s->err = gn_map_set(&s->found, id, NULL);
     return !s->err;
 }
 
 static bool note_loading(void *data, const struct gn_id *id)
 {
-    struct strays *s = data;
+    struct orphans *s = data;
     s->err = gn_map_set(&s->loading, id, NULL);
     return !s->err;
 }
 
-static void run_list_strays(struct gn_files_work *w)
+static void run_list_orphans(struct gn_files_work *w)
 {
     static const char *const kinds[] = {".tree", ".state"};
-    struct strays *s = GN_CONTAINER_OF(w, struct strays, work);
+    struct orphans *s = GN_CONTAINER_OF(w, struct orphans, work);
     for (size_t i = 0; !s->err && i < GN_ARRAY_LEN(kinds); i++) {
-        enum gn_err err = gn_blob_dir_list(s->catalog->env->dir, kinds[i], i == 0 ? note_stray : note_loading, s);
+        enum gn_err err = gn_blob_dir_list(s->catalog->env->dir, kinds[i], i == 0 ? note_orphan : note_loading, s);
         s->err = err ? err : s->err;
     }
 }
 
-static void on_strays_listed(struct gn_files_work *w)
+static void on_orphans_listed(struct gn_files_work *w)
 {
-    struct strays *s = GN_CONTAINER_OF(w, struct strays, work);
+    struct orphans *s = GN_CONTAINER_OF(w, struct orphans, work);
     struct gn_files_catalog *c = s->catalog;
     const void *id = NULL;
-    uint64_t strays = 0;
+    uint64_t orphans = 0;
     for (uint32_t cursor = 0; !s->err && !c->closing && gn_map_next(&s->found, &cursor, &id, NULL);) {
         if (gn_files_item_edit(c, id) || gn_map_get(&s->loading, id))
             continue;
-        strays++;
-        gn_files_forget(c, id, 0); /* the tree alone, which can be made again: a copy of ours may be the only one */
+        orphans++;
+        gn_files_discard(c, id, 0); /* the tree alone, which can be made again: a copy of ours may be the only one */
     }
-    if (strays > 0)
-        GN_LOG(c->env->log, GN_LOG_INFO, "files.strays", GN_F_U64("contents", strays));
+    if (orphans > 0)
+        GN_LOG(c->env->log, GN_LOG_INFO, "files.strays", GN_F_U64("contents", orphans));
     gn_map_fini(&s->found);
     gn_map_fini(&s->loading);
     gn_alloc_free(c->env->alloc, s);
 }
 
-static void forget_strays(struct gn_files_catalog *c)
+static void discard_orphans(struct gn_files_catalog *c)
 {
     /* An index that lost entries, or all of them, may come back from a backup. */
-    struct strays *s =
+    struct orphans *s =
         c->index_broken || gn_map_len(&c->items) == 0 ? NULL : gn_alloc_zeroed(c->env->alloc, 1, sizeof *s);
     if (!s)
         return; /* the next start looks again */
     s->catalog = c;
     gn_map_init(&s->found, c->env->alloc, GN_ID_BYTES, 0, 0);
     gn_map_init(&s->loading, c->env->alloc, GN_ID_BYTES, 0, 0);
-    gn_files_work_heavy(c->pool, &s->work, run_list_strays, on_strays_listed);
+    gn_files_work_heavy(c->pool, &s->work, run_list_orphans, on_orphans_listed);
 }
 
 /* ---- opening files, and reporting changed files ---- */
@@ -982,7 +983,7 @@ enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_
     c->suspect_data = data;
     gn_map_init(&c->items, env->alloc, GN_ID_BYTES, sizeof(struct gn_files_item *), GN_FILES_ITEMS_MAX);
     gn_list_init(&c->pending);
-    gn_list_init(&c->doomed);
+    gn_list_init(&c->discards);
     gn_list_init(&c->claims);
     enum gn_err err = gn_files_announcer_new(&c->announcer, env, pool);
     if (!err)
@@ -1001,7 +1002,7 @@ void gn_files_catalog_start(struct gn_files_catalog *c)
         if (item->name)
             gn_files_provide_restore(c, &item->id);
     }
-    forget_strays(c);
+    discard_orphans(c);
 }
 
 void gn_files_catalog_close(struct gn_files_catalog *c)
@@ -1014,7 +1015,7 @@ void gn_files_catalog_finish(struct gn_files_catalog *c)
 {
     GN_CHECK(c->closing && gn_list_is_empty(&c->claims));
     (void)!gn_files_items_flush(c);
-    forget_rest(c);
+    delete_remaining(c);
 }
 
 void gn_files_catalog_free(struct gn_files_catalog *c)
@@ -1029,7 +1030,7 @@ void gn_files_catalog_free(struct gn_files_catalog *c)
 bool gn_files_catalog_tick(struct gn_files_catalog *c)
 {
     (void)!gn_files_items_flush(c); /* logged; tried again with the next tick */
-    forget_doomed(c, FORGET_SLICE);
+    delete_discards(c, DELETE_SLICE);
     const bool announcing = !c->closing && gn_files_announcer_tick(c->announcer);
-    return announcing || !gn_list_is_empty(&c->pending) || !gn_list_is_empty(&c->doomed);
+    return announcing || !gn_list_is_empty(&c->pending) || !gn_list_is_empty(&c->discards);
 }

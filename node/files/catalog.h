@@ -16,7 +16,7 @@
 #include "rpc/api/api.h"
 
 #define GN_FILES_ITEMS_MAX (1U << 20U) /* files known, members of folders included */
-#define GN_FILES_OTHERS 4U
+#define GN_FILES_OTHER_PATHS 4U
 #define GN_FILES_DAMAGED_MTIME INT64_MIN /* marks the entry of a damaged file: no file has this time */
 
 enum gn_files_state {
@@ -81,7 +81,7 @@ const struct gn_files_item *gn_files_item_get(struct gn_files_catalog *c, const 
 /* Returns the item whose id has this discovery key, or NULL. */
 const struct gn_files_item *gn_files_item_by_key(const struct gn_files_catalog *c, const struct gn_id *key);
 /* Is it a copy in our own folder that was fetched, and can come again? */
-bool gn_files_item_is_kept(const struct gn_files_item *item);
+bool gn_files_item_is_cached(const struct gn_files_item *item);
 /* All of them: start with *cursor 0; NULL at the end. Changes end it. */
 const struct gn_files_item *gn_files_item_next(struct gn_files_catalog *c, uint32_t *cursor);
 /* The folder's own id, and those of the files in it: gives *out. Any thread. Errors of reading its list. */
@@ -183,6 +183,6 @@ void gn_files_claim(struct gn_files_catalog *c, struct gn_files_claim *claim, en
 bool gn_files_is_claimed(const struct gn_files_catalog *c, enum gn_files_claim_type type, const struct gn_id *id);
 void gn_files_claim_drop(struct gn_files_claim *claim); /* also one that was never made */
 /* Content without an entry leaves the disk, as soon as it cannot be on its way there again. */
-void gn_files_forget(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags);
+void gn_files_discard(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags);
 
 #endif

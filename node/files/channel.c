@@ -11,8 +11,8 @@
 #include "base/os_clock.h"
 #include "transport/budget/budget.h"
 
-#define PUMP_EVERY GN_MS(5)  /* in the middle of a reply: there may be room for more requests */
-#define HEARD_NOW GN_MS(500) /* a connection that brought something so lately is alive */
+#define PUMP_EVERY GN_MS(5) /* in the middle of a reply: there may be room for more requests */
+#define RECENT GN_MS(500)   /* a connection that brought something so lately is alive */
 /* Bytes of a channel that may wait for threads before its peer feels it, and of all channels together. */
 #define BACKLOG_FREE (UINT64_C(2) * 1024U * 1024U)
 #define BACKLOG_ALL (UINT64_C(32) * 1024U * 1024U)
@@ -22,7 +22,7 @@
 struct gn_files_channels {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
-    struct gn_files_parts *gets;
+    struct gn_files_parts *parts;
     size_t len;
     uint64_t backlog; /* bytes that came and wait for threads */
 };
@@ -42,11 +42,11 @@ struct expect {
     uint8_t op, flags;
     uint32_t file, range;  /* the owner's */
     uint32_t first, count; /* leaves that were asked for */
-    uint64_t get;          /* the serial of what they are for */
+    uint64_t serial;       /* the serial of what they are for */
 };
 
 struct group {
-    uint64_t get; /* serial; 0: none */
+    uint64_t serial; /* serial; 0: none */
     uint64_t number;
 };
 
@@ -62,7 +62,7 @@ struct piece {
 /* A range on its way: proof first, then pieces that threads verify and write. */
 struct range {
     struct gn_files_channel *channel;
-    uint64_t get; /* serial */
+    uint64_t serial; /* serial */
     uint32_t file, range;
     uint64_t length;       /* of the file */
     uint64_t first, count; /* leaves that come */
@@ -70,7 +70,7 @@ struct range {
     uint64_t group_first, group_count;
     size_t uncles;
     bool accepted, accepting, complete, reported;
-    bool short_one;  /* its proof goes to a thread with its only piece */
+    bool is_short;   /* its proof goes to a thread with its only piece */
     unsigned pieces; /* with threads, or waiting for `accepted` */
     enum gn_err err;
     struct gn_list waiting;
@@ -118,7 +118,7 @@ static void free_channel_if_over(struct gn_files_channel *c)
     if (c->stream || c->ranges > 0)
         return;
     GN_CHECK(all->len > 0 && c->backlog == 0 && !c->range);
-    send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_OVER});
+    send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_FREED});
     all->len--;
     gn_files_buf_give(all->pool, c->buf);
     gn_alloc_free(all->env->alloc, c->info);
@@ -154,11 +154,11 @@ static void check_range(struct range *r, uint64_t bytes)
 
 /* What is withheld from the peer never exceeds what waits for our threads, so it comes back without a byte more from
  * the peer: however many downloads share a connection, none waits for another. `came`: bytes that were read. */
-static void give_credit(struct gn_files_channel *c, uint64_t came)
+static void give_credit(struct gn_files_channel *c, uint64_t received)
 {
     const uint64_t free = c->all->backlog > BACKLOG_ALL ? 0 : BACKLOG_FREE;
     const uint64_t most = c->backlog > free ? c->backlog - free : 0;
-    const uint64_t due = c->owed + came;
+    const uint64_t due = c->owed + received;
     c->owed = due < most ? due : most;
     if (c->stream)
         gn_link_consume(c->stream, due - c->owed);
@@ -197,13 +197,13 @@ static void on_piece_written(struct gn_files_write *w)
 static void write_piece(struct piece *p)
 {
     struct range *r = p->range;
-    struct gn_files_part *g = r->err ? NULL : gn_files_part_find(r->channel->all->gets, r->get);
+    struct gn_files_part *g = r->err ? NULL : gn_files_part_find(r->channel->all->parts, r->serial);
     if (!g) { /* it is not wanted any more */
         free_piece(p);
         return;
     }
     p->write.leaves = &r->hashes[r->uncles + (size_t)(p->write.first - r->group_first)];
-    p->write.proof = r->short_one ? &r->accept : NULL;
+    p->write.proof = r->is_short ? &r->accept : NULL;
     p->write.done = on_piece_written;
     gn_files_part_write(g, &p->write);
 }
@@ -239,9 +239,9 @@ static bool begin_piece(struct range *r, uint64_t first)
 /* Not when another provider was faster. */
 static bool are_leaves_wanted(const struct range *r, uint64_t first, uint64_t count)
 {
-    const struct gn_files_part *g = r->err ? NULL : gn_files_part_find(r->channel->all->gets, r->get);
+    const struct gn_files_part *g = r->err ? NULL : gn_files_part_find(r->channel->all->parts, r->serial);
     uint64_t missing = 0, run = 0;
-    return g && gn_blob_part_missing(gn_files_part_part(g), &missing, &run, first, 1) && missing < first + count;
+    return g && gn_blob_part_missing(gn_files_part_blob(g), &missing, &run, first, 1) && missing < first + count;
 }
 
 /* Takes buf with the next leaves. */
@@ -283,7 +283,7 @@ static void complete_range(struct range *r, enum gn_err err)
 static enum gn_err new_range(struct range **out, struct gn_files_channel *c, const struct gn_files_part *g,
                              const struct expect *e)
 {
-    const uint64_t length = gn_files_part_what(g)->length;
+    const uint64_t length = gn_files_part_target(g)->length;
     uint64_t group = 0;
     const uint64_t leaves = gn_merkle_range_at(&group, length, e->first, GN_MERKLE_GROUP_LEAVES);
     const size_t uncles = gn_merkle_uncles(length, group, leaves);
@@ -293,7 +293,7 @@ static enum gn_err new_range(struct range **out, struct gn_files_channel *c, con
     if (!r)
         return GN_E_NO_MEMORY;
     r->channel = c;
-    r->get = e->get;
+    r->serial = e->serial;
     r->file = e->file;
     r->range = e->range;
     r->length = length;
@@ -322,7 +322,7 @@ static void on_proof_accepted(struct gn_files_accept *a)
 /* The proof is there. */
 static void accept_proof(struct range *r)
 {
-    struct gn_files_part *g = gn_files_part_find(r->channel->all->gets, r->get);
+    struct gn_files_part *g = gn_files_part_find(r->channel->all->parts, r->serial);
     if (!g) {
         r->accepted = true; /* its pieces will find that they are not wanted */
         return;
@@ -333,10 +333,10 @@ static void accept_proof(struct range *r)
                                          .uncles = r->hashes,
                                          .uncles_len = r->uncles,
                                          .done = on_proof_accepted};
-    r->short_one = gn_files_part_is_short(g);
-    r->accepting = !r->short_one;
-    r->accepted = r->short_one;
-    if (!r->short_one)
+    r->is_short = gn_files_part_is_short(g);
+    r->accepting = !r->is_short;
+    r->accepted = r->is_short;
+    if (!r->is_short)
         gn_files_part_accept(g, &r->accept);
 }
 
@@ -359,14 +359,14 @@ static void await_next_reply(struct gn_files_channel *c)
 
 static bool is_same_group(const struct group *group, const struct expect *e)
 {
-    return group->get == e->get && group->number == e->first / GN_MERKLE_GROUP_LEAVES;
+    return group->serial == e->serial && group->number == e->first / GN_MERKLE_GROUP_LEAVES;
 }
 
 static void receive_refusal_reply(struct gn_files_channel *c, const struct gn_contact *other)
 {
     const struct expect e = *expected_reply(c);
     if ((e.flags & GN_FILE_WIRE_WANT_PROOF) && is_same_group(&c->requested, &e))
-        c->requested.get = 0;
+        c->requested.serial = 0;
     await_next_reply(c);
     send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_REFUSED,
                                                           .file = e.file,
@@ -422,7 +422,7 @@ static void remember_proof(struct gn_files_channel *c)
     const struct range *r = c->range;
     gn_alloc_free(c->all->env->alloc, c->proof);
     c->proof = r->count < r->group_count ? gn_alloc_zeroed(c->all->env->alloc, 1, proof_bytes(r)) : NULL;
-    c->proved = (struct group){.get = c->proof ? r->get : 0, .number = r->first / GN_MERKLE_GROUP_LEAVES};
+    c->proved = (struct group){.serial = c->proof ? r->serial : 0, .number = r->first / GN_MERKLE_GROUP_LEAVES};
     if (c->proof)
         memcpy(c->proof, r->hashes, proof_bytes(r));
 }
@@ -443,7 +443,7 @@ static void skip_unproved_range(struct gn_files_channel *c)
 static enum gn_err begin_range_reply(struct gn_files_channel *c)
 {
     const struct expect *e = expected_reply(c);
-    const struct gn_files_part *g = gn_files_part_find(c->all->gets, e->get);
+    const struct gn_files_part *g = gn_files_part_find(c->all->parts, e->serial);
     if (!g) { /* it came from elsewhere meanwhile */
         c->step = STEP_SKIP;
         c->left = c->reply.len;
@@ -632,7 +632,7 @@ enum gn_err gn_files_channel_query_promise(struct gn_files_channel *c, uint32_t 
 enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_part *g, uint32_t file,
                                      uint32_t range, bool may_refer)
 {
-    const struct gn_blob_part *part = gn_files_part_part(g);
+    const struct gn_blob_part *part = gn_files_part_blob(g);
     GN_CHECK(part);
     const uint64_t size = gn_files_part_range_leaves(g), start = range * size;
     const uint64_t leaves = gn_blob_part_leaves(part);
@@ -648,12 +648,12 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn
                        .range = range,
                        .first = (uint32_t)first,
                        .count = (uint32_t)(last - first),
-                       .get = gn_files_part_serial(g)};
+                       .serial = gn_files_part_serial(g)};
     unsigned flags = is_same_group(&c->requested, &e) && size < GN_MERKLE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
     if (!c->reveal && gn_files_part_is_in_blocks(g))
         flags |= GN_FILE_WIRE_IN_BLOCKS | (may_refer ? GN_FILE_WIRE_MAY_REFER : 0U);
-    c->requested = (struct group){.get = e.get, .number = first / GN_MERKLE_GROUP_LEAVES};
-    return send_request(c, &e, &gn_files_part_what(g)->id, (uint8_t)flags);
+    c->requested = (struct group){.serial = e.serial, .number = first / GN_MERKLE_GROUP_LEAVES};
+    return send_request(c, &e, &gn_files_part_target(g)->id, (uint8_t)flags);
 }
 
 void gn_files_channel_path(const struct gn_files_channel *c, struct gn_fetch_path *out)
@@ -669,14 +669,14 @@ static void on_replies(void *user, struct gn_slice data, bool fin)
 {
     struct gn_files_channel *c = user;
     uint64_t consumed = 0;
-    const unsigned asked = c->expects_len;
+    const unsigned pending_before = c->expects_len;
     (void)fin; /* a provider that ends while it owes something stalls, or its stream closes */
     const gn_time_us now = gn_os_clock_now();
-    send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_CAME, .bytes = data.len});
+    send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_ARRIVED, .bytes = data.len});
     enum gn_err err = receive_bytes(c, data, &consumed);
     give_credit(c, consumed);
     struct gn_files_channel_event ev = {.type = GN_FILES_CHANNEL_READ, .err = err, .moving = c->range != NULL};
-    ev.idle = !err && c->expects_len == asked && gn_time_sub(now, c->pumped_at) < PUMP_EVERY;
+    ev.idle = !err && c->expects_len == pending_before && gn_time_sub(now, c->pumped_at) < PUMP_EVERY;
     if (!ev.idle)
         c->pumped_at = now;
     if (err && gn_err_class(err) != GN_ERR_CLASS_PEER)
@@ -777,20 +777,20 @@ bool gn_files_channel_is_excused(const struct gn_files_channel *c, gn_time_us no
 {
     if (c->backlog > 0 || (c->all->env->budget && gn_budget_binds(c->all->env->budget, GN_BUDGET_DOWN, now)))
         return true;
-    const gn_time_us heard = c->up ? gn_link_brought_at(c->stream) : 0;
-    return heard > 0 && gn_time_sub(now, heard) < HEARD_NOW;
+    const gn_time_us received_at = c->up ? gn_link_brought_at(c->stream) : 0;
+    return received_at > 0 && gn_time_sub(now, received_at) < RECENT;
 }
 
 /* ---- what all share ---- */
 
 enum gn_err gn_files_channels_new(struct gn_files_channels **out, const struct gn_files_env *env,
-                                  struct gn_files_pool *pool, struct gn_files_parts *gets)
+                                  struct gn_files_pool *pool, struct gn_files_parts *parts)
 {
     struct gn_files_channels *all = gn_alloc_zeroed(env->alloc, 1, sizeof *all);
     *out = all;
     if (!all)
         return GN_E_NO_MEMORY;
-    *all = (struct gn_files_channels){.env = env, .pool = pool, .gets = gets};
+    *all = (struct gn_files_channels){.env = env, .pool = pool, .parts = parts};
     return GN_OK;
 }
 

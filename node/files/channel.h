@@ -14,8 +14,8 @@ struct gn_files_channels; /* what all of them share */
 struct gn_files_channel;
 
 enum gn_files_channel_event_type {
-    GN_FILES_CHANNEL_UP,   /* it stands: requests may go */
-    GN_FILES_CHANNEL_CAME, /* `bytes`, that are read now */
+    GN_FILES_CHANNEL_UP,      /* it stands: requests may go */
+    GN_FILES_CHANNEL_ARRIVED, /* `bytes`, that are read now */
     /* They are read. err: the provider lied, or (no error of a peer) we have failed. `moving`: in the middle of a
      * range. `idle`: no need to ask for more just now. */
     GN_FILES_CHANNEL_READ,
@@ -23,7 +23,7 @@ enum gn_files_channel_event_type {
     GN_FILES_CHANNEL_REFUSED, /* it does not send what `op` asked for, of `file` and `range`: `status` */
     GN_FILES_CHANNEL_RANGE,   /* `bytes` of it are verified and written. `ended`: err says how, and nothing follows */
     GN_FILES_CHANNEL_LOST,    /* err; not after gn_files_channel_close. It is not to be used any more */
-    GN_FILES_CHANNEL_OVER,    /* the last event */
+    GN_FILES_CHANNEL_FREED,   /* the last event */
 };
 
 struct gn_files_channel_event {
@@ -42,7 +42,7 @@ struct gn_files_channel_event {
 typedef void (*gn_files_channel_fn)(void *owner, const struct gn_files_channel_event *ev);
 
 GN_MUST_CHECK enum gn_err gn_files_channels_new(struct gn_files_channels **out, const struct gn_files_env *env,
-                                                struct gn_files_pool *pool, struct gn_files_parts *gets);
+                                                struct gn_files_pool *pool, struct gn_files_parts *parts);
 void gn_files_channels_free(struct gn_files_channels *all); /* a quiet one */
 
 /* Gives out. UNSUPPORTED: a host without links. NO_MEMORY, errors of gn_links_open. */

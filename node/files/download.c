@@ -29,7 +29,7 @@ struct gn_files_download {
     struct gn_files_transfer_shared shared;
     struct gn_list transfers; /* List of struct entry, oldest first. */
     uint64_t next_transfer;
-    struct gn_sodium_identity nobody; /* A dummy identity, because decoding records needs no private key. */
+    struct gn_sodium_identity dummy_identity; /* A dummy identity, because decoding records needs no private key. */
 };
 
 static struct gn_files_transfer *transfer_at(struct gn_list_node *n)
@@ -194,19 +194,19 @@ static struct gn_files_transfer *first_awaiting_space(const struct gn_files_down
     return NULL;
 }
 
-uint64_t gn_files_download_kept_bytes(const struct gn_files_download *d)
+uint64_t gn_files_download_incoming_bytes(const struct gn_files_download *d)
 {
     const struct gn_files_transfer *next = first_awaiting_space(d);
     return sum_reserved(d) + (next ? gn_files_transfer_size(next) : 0);
 }
 
-void gn_files_download_admit_kept(struct gn_files_download *d)
+void gn_files_download_admit(struct gn_files_download *d)
 {
     GN_LIST_FOR_SAFE (n, after, &d->transfers)
         gn_files_transfer_admit(transfer_at(n));
 }
 
-bool gn_files_download_refuse_kept(struct gn_files_download *d)
+bool gn_files_download_refuse(struct gn_files_download *d)
 {
     struct gn_files_transfer *t = first_awaiting_space(d);
     if (t)
@@ -273,8 +273,8 @@ static const struct gn_files_transfer *start_or_join(struct gn_files_download *d
 static const char *explain_refusal(enum gn_err err)
 {
     if (err == GN_E_INVALID)
-        return "this is no link: a link is ghost: and 52 characters, then ?name=... (or the path is not absolute)";
-    return err == GN_E_LIMIT ? "the link is too long" : NULL;
+        return "invalid link or target path: expected 'ghost:' followed by a 52-character id, and an absolute path";
+    return err == GN_E_LIMIT ? "the link is longer than 4096 characters" : NULL;
 }
 
 static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req,
@@ -286,11 +286,11 @@ static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, c
     struct gn_api_transfer out;
     if (d->shared.closing || gn_files_download_running(d) >= GN_FILES_TRANSFERS_MAX) {
         gn_api_fail(call, d->shared.closing ? GN_E_CLOSED : GN_E_FULL,
-                    d->shared.closing ? NULL : "too many transfers at once");
+                    d->shared.closing ? NULL : "too many transfers: at most 100 can run at the same time");
         return;
     }
     if (req->path && (req->path[0] != '/' || strlen(req->path) > GN_BLOB_PATH_MAX)) {
-        gn_api_fail(call, GN_E_INVALID, "the path must be absolute and at most 4095 bytes");
+        gn_api_fail(call, GN_E_INVALID, "the target path must be absolute and at most 4095 bytes long");
         return;
     }
     const enum gn_err err = add_entry(&e, d, &params, origin);
@@ -397,18 +397,18 @@ enum gn_err gn_files_download_new(struct gn_files_download **out, const struct g
                                                   .pool = config->pool,
                                                   .catalog = config->catalog,
                                                   .unsharer = config->unsharer,
-                                                  .gets = config->gets,
+                                                  .parts = config->parts,
                                                   .stuck_after = config->stuck_after,
                                                   .changed = on_transfer_changed,
                                                   .has_sibling = has_sibling,
                                                   .reserved_bytes = reserved_bytes};
     d->next_transfer = 1;
     gn_list_init(&d->transfers);
-    gn_sodium_crypto_identity(&d->nobody, no_seed);
-    gn_sodium_crypto_init(&d->shared.crypto, &d->nobody);
+    gn_sodium_crypto_identity(&d->dummy_identity, no_seed);
+    gn_sodium_crypto_init(&d->shared.crypto, &d->dummy_identity);
     enum gn_err err = gn_os_random_seed(&d->shared.rng);
     if (!err)
-        err = gn_files_channels_new(&d->shared.channels, env, config->pool, config->gets);
+        err = gn_files_channels_new(&d->shared.channels, env, config->pool, config->parts);
     if (err)
         gn_files_download_free(d);
     else
@@ -430,7 +430,7 @@ void gn_files_download_free(struct gn_files_download *d)
     for (struct gn_list_node *n; (n = gn_list_first(&d->transfers));)
         free_entry(GN_CONTAINER_OF(n, struct entry, node));
     gn_files_channels_free(d->shared.channels);
-    gn_sodium_crypto_wipe(&d->nobody);
+    gn_sodium_crypto_wipe(&d->dummy_identity);
     gn_rng_wipe(&d->shared.rng);
     gn_alloc_free(d->shared.env->alloc, d);
 }

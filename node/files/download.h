@@ -21,7 +21,7 @@ struct gn_files_download_config {
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     const struct gn_files_unsharer *unsharer;
-    struct gn_files_parts *gets;
+    struct gn_files_parts *parts;
     gn_time_us stuck_after; /* nothing has come for so long: a transfer says why */
 };
 
@@ -37,11 +37,11 @@ void gn_files_download_free(struct gn_files_download *d);
 size_t gn_files_download_running(const struct gn_files_download *d);
 uint64_t gn_files_download_bytes(const struct gn_files_download *d); /* verified and written since the start */
 /* Bytes that running transfers bring into the data folder, with the next one that waits for room there. */
-uint64_t gn_files_download_kept_bytes(const struct gn_files_download *d);
+uint64_t gn_files_download_incoming_bytes(const struct gn_files_download *d);
 /* Those that wait for room there go on, if there is enough now. */
-void gn_files_download_admit_kept(struct gn_files_download *d);
+void gn_files_download_admit(struct gn_files_download *d);
 /* Ends the next one that waits with QUOTA. False: there is none. */
-bool gn_files_download_refuse_kept(struct gn_files_download *d);
+bool gn_files_download_refuse(struct gn_files_download *d);
 /* Those that are under way and not listed in the catalog: fills `out`, with room for gn_files_download_running of them.
  * Returns how many there are. */
 size_t gn_files_download_describe(struct gn_files_download *d, struct gn_api_file *out);

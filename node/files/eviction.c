@@ -12,23 +12,23 @@
 #include "overlay/msg/record.h"
 #include "overlay/sodium_crypto.h"
 
-#define PROVIDERS_MAX 8U        /* that are asked about one candidate */
-#define PATIENCE GN_SECONDS(10) /* with a provider that says nothing new */
-#define JUDGE_SLICE GN_MS(10)   /* of each tick */
+#define PROVIDERS_MAX 8U             /* that are asked about one candidate */
+#define REPLY_TIMEOUT GN_SECONDS(10) /* with a provider that says nothing new */
+#define TICK_SLICE GN_MS(10)         /* of each tick */
 
-struct gn_files_keep {
+struct gn_files_eviction {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     const struct gn_files_unsharer *unsharer;
     struct gn_files_channels *channels;
     struct gn_crypto crypto; /* to read records of providers, which are verified already */
-    struct gn_sodium_identity nobody;
+    struct gn_sodium_identity dummy_identity;
     struct gn_list waiting; /* struct gn_files_clean; the first is at work */
     bool working;           /* it has begun */
-    bool judging;           /* a candidate of it */
+    bool deciding;          /* a candidate of it */
     bool dry;               /* nothing goes */
-    uint64_t stays;         /* bytes that are left if all went as planned */
+    uint64_t remaining;     /* bytes that are left if all went as planned */
     gn_wall_s used_at;      /* the candidate, and those before it are judged */
     struct gn_id id;
     bool begun; /* there was one */
@@ -40,17 +40,17 @@ struct gn_files_keep {
     struct gn_files_work work;
     enum gn_err work_err;
     struct gn_id *contents; /* the candidate, and the files in it, by id */
-    size_t contents_len, asked, answered;
+    size_t contents_len, requested, confirmed;
     struct gn_contact providers[PROVIDERS_MAX];
     size_t providers_len, provider;
     struct gn_files_channel *channel;
-    gn_time_us heard_at;
+    gn_time_us received_at;
     gn_time_us promised_from; /* the first question to this provider (gn_os_clock_boot) */
 };
 
-static void ask_next_provider(struct gn_files_keep *k);
+static void try_next_provider(struct gn_files_eviction *k);
 
-static struct gn_files_clean *current_clean(const struct gn_files_keep *k)
+static struct gn_files_clean *current_clean(const struct gn_files_eviction *k)
 {
     struct gn_list_node *n = gn_list_first(&k->waiting);
     return n ? GN_CONTAINER_OF(n, struct gn_files_clean, node) : NULL;
@@ -64,12 +64,12 @@ static bool comes_before(gn_wall_s used_at, const struct gn_id *id, gn_wall_s th
     return used_at != than ? used_at < than : memcmp(id->b, than_id->b, sizeof id->b) < 0;
 }
 
-static const struct gn_files_item *find_candidate(const struct gn_files_keep *k)
+static const struct gn_files_item *find_candidate(const struct gn_files_eviction *k)
 {
     const struct gn_files_item *item, *found = NULL;
     for (uint32_t cursor = 0; (item = gn_files_item_next(k->catalog, &cursor));) {
-        const bool judged = k->begun && !comes_before(k->used_at, &k->id, item->used_at, &item->id);
-        if (!gn_files_item_is_kept(item) || item->pinned || judged)
+        const bool decided = k->begun && !comes_before(k->used_at, &k->id, item->used_at, &item->id);
+        if (!gn_files_item_is_cached(item) || item->pinned || decided)
             continue;
         if (!found || comes_before(item->used_at, &item->id, found->used_at, &found->id))
             found = item;
@@ -77,12 +77,12 @@ static const struct gn_files_item *find_candidate(const struct gn_files_keep *k)
     return found;
 }
 
-uint64_t gn_files_keep_bytes(struct gn_files_catalog *catalog)
+uint64_t gn_files_cached_bytes(struct gn_files_catalog *catalog)
 {
     const struct gn_files_item *item;
     uint64_t bytes = 0;
     for (uint32_t cursor = 0; (item = gn_files_item_next(catalog, &cursor));)
-        bytes += gn_files_item_is_kept(item) ? item->total : 0;
+        bytes += gn_files_item_is_cached(item) ? item->total : 0;
     return bytes;
 }
 
@@ -100,24 +100,24 @@ static int compare_ids(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct gn_id));
 }
 
-static bool is_leaving(const struct gn_files_keep *k, const struct gn_id *content)
+static bool is_leaving(const struct gn_files_eviction *k, const struct gn_id *content)
 {
-    return k->judging && !k->reading && k->contents && !k->dry &&
+    return k->deciding && !k->reading && k->contents && !k->dry &&
            bsearch(content, k->contents, k->contents_len, sizeof *k->contents, compare_ids);
 }
 
-bool gn_files_keep_promise(struct gn_files_keep *k, const struct gn_id *content, const struct gn_id *asker)
+bool gn_files_eviction_promise(struct gn_files_eviction *k, const struct gn_id *content, const struct gn_id *peer)
 {
     const struct gn_files_item *item = gn_files_item_get(k->catalog, content);
     if (!item || item->state != GN_FILES_SHARED || item->withheld > gn_os_clock_boot() ||
-        (is_leaving(k, content) && compare_ids(gn_host_id(k->env->host), asker) < 0))
+        (is_leaving(k, content) && compare_ids(gn_host_id(k->env->host), peer) < 0))
         return false;
     gn_files_item_promise(k->catalog, content, gn_os_clock_boot() + GN_FILE_WIRE_PROMISE);
     return true;
 }
 
 /* Does another node count on something of the candidate? Then it does not go now. */
-static bool is_held_back(const struct gn_files_keep *k)
+static bool is_held_back(const struct gn_files_eviction *k)
 {
     gn_time_us until = 0;
     for (size_t i = 0; i < k->contents_len; i++) {
@@ -134,7 +134,7 @@ static bool is_held_back(const struct gn_files_keep *k)
 
 /* ---- the verdict ---- */
 
-static void forget_search(struct gn_files_keep *k)
+static void forget_search(struct gn_files_eviction *k)
 {
     if (k->channel)
         gn_files_channel_close(k->channel);
@@ -147,28 +147,28 @@ static void forget_search(struct gn_files_keep *k)
     k->contents = NULL;
 }
 
-static void end_clean(struct gn_files_keep *k, struct gn_files_clean *c, enum gn_err err)
+static void end_clean(struct gn_files_eviction *k, struct gn_files_clean *c, enum gn_err err)
 {
     forget_search(k);
-    k->working = k->judging = false;
+    k->working = k->deciding = false;
     gn_list_remove(&c->node);
     if (c->done)
         c->done(c, err);
 }
 
 /* The next tick goes on with the next candidate. */
-static void judge_candidate(struct gn_files_keep *k, enum gn_files_verdict verdict)
+static void decide_candidate(struct gn_files_eviction *k, enum gn_files_eviction_result result)
 {
     struct gn_files_clean *c = current_clean(k);
     const struct gn_files_item *item = gn_files_item_get(k->catalog, &k->id);
     forget_search(k);
-    k->judging = false;
-    if (c && item && gn_files_item_is_kept(item) && !item->pinned) { /* it may be gone, shared or pinned by now */
-        if (c->judged)
-            c->judged(c, item, verdict);
-        if (verdict == GN_FILES_REMOVED)
-            k->stays -= item->total < k->stays ? item->total : k->stays;
-        if (verdict == GN_FILES_REMOVED && !c->dry) {
+    k->deciding = false;
+    if (c && item && gn_files_item_is_cached(item) && !item->pinned) { /* it may be gone, shared or pinned by now */
+        if (c->decided)
+            c->decided(c, item, result);
+        if (result == GN_FILES_REMOVED)
+            k->remaining -= item->total < k->remaining ? item->total : k->remaining;
+        if (result == GN_FILES_REMOVED && !c->dry) {
             GN_LOG(k->env->log, GN_LOG_INFO, "files.kept.removed", GN_F_ID("content", &k->id),
                    GN_F_U64("bytes", item->total));
             gn_files_unshare(k->unsharer, NULL, &k->id);
@@ -178,87 +178,87 @@ static void judge_candidate(struct gn_files_keep *k, enum gn_files_verdict verdi
 
 /* ---- does anybody else have all of it? ---- */
 
-static void ask_contents(struct gn_files_keep *k)
+static void request_promises(struct gn_files_eviction *k)
 {
-    while (k->asked < k->contents_len && k->asked - k->answered < GN_FILE_WIRE_PENDING_MAX) {
-        const struct gn_id *content = &k->contents[k->asked];
-        if (k->dry ? gn_files_channel_query(k->channel, (uint32_t)k->asked, content)
-                   : gn_files_channel_query_promise(k->channel, (uint32_t)k->asked, content))
+    while (k->requested < k->contents_len && k->requested - k->confirmed < GN_FILE_WIRE_PENDING_MAX) {
+        const struct gn_id *content = &k->contents[k->requested];
+        if (k->dry ? gn_files_channel_query(k->channel, (uint32_t)k->requested, content)
+                   : gn_files_channel_query_promise(k->channel, (uint32_t)k->requested, content))
             return; /* its end is told */
-        k->asked++;
+        k->requested++;
     }
 }
 
-static void give_up_provider(struct gn_files_keep *k)
+static void give_up_provider(struct gn_files_eviction *k)
 {
     gn_files_channel_close(k->channel);
     k->channel = NULL;
-    ask_next_provider(k);
+    try_next_provider(k);
 }
 
 /* The current provider has all of it. */
-static void end_questions(struct gn_files_keep *k)
+static void finish_provider(struct gn_files_eviction *k)
 {
     if (gn_os_clock_boot() - k->promised_from > GN_FILE_WIRE_PROMISE / 2U)
         give_up_provider(k); /* its first promise may end before we have removed anything */
     else
-        judge_candidate(k, is_held_back(k) ? GN_FILES_ONLY_HERE : GN_FILES_REMOVED);
+        decide_candidate(k, is_held_back(k) ? GN_FILES_ONLY_HERE : GN_FILES_REMOVED);
 }
 
-static bool is_enough(const struct gn_files_keep *k, const struct gn_file_wire_info *info)
+static bool is_enough(const struct gn_files_eviction *k, const struct gn_file_wire_info *info)
 {
     return info->all && (info->promised || k->dry);
 }
 
-static void on_keep_channel(void *owner, const struct gn_files_channel_event *ev)
+static void on_channel_event(void *owner, const struct gn_files_channel_event *ev)
 {
-    struct gn_files_keep *k = owner;
+    struct gn_files_eviction *k = owner;
     if (!k->channel || ev->provider != k->provider)
         return; /* the last words of one before */
-    k->heard_at = gn_os_clock_now();
+    k->received_at = gn_os_clock_now();
     if (ev->type == GN_FILES_CHANNEL_UP) {
-        ask_contents(k);
+        request_promises(k);
     } else if (ev->type == GN_FILES_CHANNEL_LOST) {
         k->channel = NULL;
         k->reveal = ev->too_old && k->is_public;
         k->provider -= k->reveal; /* The same provider is dialled again. */
-        ask_next_provider(k);
+        try_next_provider(k);
     } else if (ev->type == GN_FILES_CHANNEL_REFUSED || (ev->type == GN_FILES_CHANNEL_INFO && !is_enough(k, ev->info)) ||
                (ev->type == GN_FILES_CHANNEL_READ && ev->err)) {
         give_up_provider(k);
     } else if (ev->type == GN_FILES_CHANNEL_INFO) {
-        k->answered++;
-        if (k->answered == k->contents_len)
-            end_questions(k);
+        k->confirmed++;
+        if (k->confirmed == k->contents_len)
+            finish_provider(k);
         else
-            ask_contents(k);
+            request_promises(k);
     }
 }
 
-static void ask_next_provider(struct gn_files_keep *k)
+static void try_next_provider(struct gn_files_eviction *k)
 {
     const bool reveal = k->reveal;
     k->reveal = false;
-    k->asked = k->answered = 0;
+    k->requested = k->confirmed = 0;
     while (++k->provider <= k->providers_len) {
-        k->heard_at = gn_os_clock_now();
+        k->received_at = gn_os_clock_now();
         k->promised_from = gn_os_clock_boot();
         if (gn_files_channel_new(&k->channel, k->channels, &k->providers[k->provider - 1U], (uint32_t)k->provider,
-                                 on_keep_channel, k) == GN_OK) {
+                                 on_channel_event, k) == GN_OK) {
             if (reveal)
                 gn_files_channel_reveal(k->channel);
             if (gn_files_channel_up(k->channel))
-                ask_contents(k);
+                request_promises(k);
             return;
         }
         k->channel = NULL;
     }
-    judge_candidate(k, GN_FILES_ONLY_HERE);
+    decide_candidate(k, GN_FILES_ONLY_HERE);
 }
 
-static void on_keep_provider(void *data, const struct gn_op_event *ev)
+static void on_provider_record(void *data, const struct gn_op_event *ev)
 {
-    struct gn_files_keep *k = data;
+    struct gn_files_eviction *k = data;
     struct gn_record r;
     if (ev->type == GN_OPEV_DONE && ev->err == GN_E_CANCELLED)
         return; /* of a candidate before */
@@ -266,7 +266,7 @@ static void on_keep_provider(void *data, const struct gn_op_event *ev)
         if (k->searches == 0 || --k->searches > 0)
             return;
         k->provider = 0;
-        ask_next_provider(k);
+        try_next_provider(k);
         return;
     }
     if (ev->type != GN_OPEV_RECORD || k->providers_len == PROVIDERS_MAX ||
@@ -279,24 +279,24 @@ static void on_keep_provider(void *data, const struct gn_op_event *ev)
     k->providers[k->providers_len++] = (struct gn_contact){.id = r.owner, .addr = r.addrs[0]};
 }
 
-static void search_others(struct gn_files_keep *k)
+static void search_providers(struct gn_files_eviction *k)
 {
     struct gn_command command = {.type = GN_CMD_GET_PROVIDERS};
     const struct gn_files_item *item = gn_files_item_get(k->catalog, &k->id);
     gn_discovery_key(&command.target, &k->id);
     k->is_public = (item && (item->flags & GN_BLOB_PUBLIC)) || gn_files_announce_is_exposed(k->env->store, &k->id);
     k->providers_len = 0;
-    k->searches = !is_held_back(k) && gn_files_op(k->pool, &command, on_keep_provider, k) == GN_OK;
+    k->searches = !is_held_back(k) && gn_files_op(k->pool, &command, on_provider_record, k) == GN_OK;
     command.target = k->id;
     if (k->searches > 0 && k->is_public)
-        k->searches += gn_files_op(k->pool, &command, on_keep_provider, k) == GN_OK;
+        k->searches += gn_files_op(k->pool, &command, on_provider_record, k) == GN_OK;
     if (k->searches == 0)
-        judge_candidate(k, GN_FILES_ONLY_HERE);
+        decide_candidate(k, GN_FILES_ONLY_HERE);
 }
 
 static void run_read_contents(struct gn_files_work *w)
 {
-    struct gn_files_keep *k = GN_CONTAINER_OF(w, struct gn_files_keep, work);
+    struct gn_files_eviction *k = GN_CONTAINER_OF(w, struct gn_files_eviction, work);
     k->work_err = gn_files_folder_contents(k->catalog, &k->contents, &k->contents_len, &k->id);
     if (!k->work_err)
         qsort(k->contents, k->contents_len, sizeof *k->contents, compare_ids);
@@ -304,27 +304,27 @@ static void run_read_contents(struct gn_files_work *w)
 
 static void on_contents_read(struct gn_files_work *w)
 {
-    struct gn_files_keep *k = GN_CONTAINER_OF(w, struct gn_files_keep, work);
+    struct gn_files_eviction *k = GN_CONTAINER_OF(w, struct gn_files_eviction, work);
     k->reading = false;
-    if (!k->judging) { /* the cleaning was cancelled, or another one waits */
+    if (!k->deciding) { /* the cleaning was cancelled, or another one waits */
         forget_search(k);
     } else if (k->work_err) {
-        judge_candidate(k, GN_FILES_ONLY_HERE);
+        decide_candidate(k, GN_FILES_ONLY_HERE);
     } else {
-        search_others(k);
+        search_providers(k);
     }
 }
 
 /* ---- one after the other ---- */
 
-static void begin_candidate(struct gn_files_keep *k, struct gn_files_clean *c, const struct gn_files_item *item)
+static void begin_candidate(struct gn_files_eviction *k, struct gn_files_clean *c, const struct gn_files_item *item)
 {
-    k->begun = k->judging = true;
+    k->begun = k->deciding = true;
     k->dry = c->dry;
     k->used_at = item->used_at;
     k->id = item->id;
     if (c->force) {
-        judge_candidate(k, GN_FILES_REMOVED);
+        decide_candidate(k, GN_FILES_REMOVED);
         return;
     }
     if (item->flags & GN_BLOB_MANIFEST) {
@@ -339,67 +339,68 @@ static void begin_candidate(struct gn_files_keep *k, struct gn_files_clean *c, c
     }
     k->contents[0] = item->id;
     k->contents_len = 1;
-    search_others(k);
+    search_providers(k);
 }
 
 /* Until one is being judged by others, or there is nothing to do. Also begins the next cleaning. */
-static void judge_next(struct gn_files_keep *k)
+static void try_next_candidates(struct gn_files_eviction *k)
 {
-    const gn_time_us until = gn_os_clock_now() + JUDGE_SLICE;
-    for (struct gn_files_clean *c; !k->judging && !k->reading && (c = current_clean(k)) && gn_os_clock_now() < until;) {
+    const gn_time_us until = gn_os_clock_now() + TICK_SLICE;
+    for (struct gn_files_clean *c;
+         !k->deciding && !k->reading && (c = current_clean(k)) && gn_os_clock_now() < until;) {
         if (!k->working) {
             k->working = true;
             k->begun = false;
-            k->stays = gn_files_keep_bytes(k->catalog);
+            k->remaining = gn_files_cached_bytes(k->catalog);
         }
-        const struct gn_files_item *item = k->stays > c->room ? find_candidate(k) : NULL;
+        const struct gn_files_item *item = k->remaining > c->max_bytes ? find_candidate(k) : NULL;
         if (item)
             begin_candidate(k, c, item);
         else
-            end_clean(k, c, k->stays > c->room ? GN_E_QUOTA : GN_OK);
+            end_clean(k, c, k->remaining > c->max_bytes ? GN_E_QUOTA : GN_OK);
     }
 }
 
-void gn_files_keep_clean(struct gn_files_keep *k, struct gn_files_clean *c)
+void gn_files_eviction_start(struct gn_files_eviction *k, struct gn_files_clean *c)
 {
     gn_list_push_back(&k->waiting, &c->node);
     gn_files_tick_start(k->pool); /* which begins it */
 }
 
-void gn_files_keep_cancel(struct gn_files_keep *k, struct gn_files_clean *c)
+void gn_files_eviction_cancel(struct gn_files_eviction *k, struct gn_files_clean *c)
 {
     if (!gn_list_is_linked(&c->node))
         return;
     if (k->working && c == current_clean(k)) {
         forget_search(k);
-        k->working = k->judging = false;
+        k->working = k->deciding = false;
     }
     gn_list_remove(&c->node);
 }
 
-static gn_time_us patience(const struct gn_files_keep *k)
+static gn_time_us reply_timeout(const struct gn_files_eviction *k)
 {
     struct gn_fetch_path path;
     gn_files_channel_path(k->channel, &path);
-    return gn_time_max(PATIENCE, 4U * path.pto);
+    return gn_time_max(REPLY_TIMEOUT, 4U * path.pto);
 }
 
-bool gn_files_keep_tick(struct gn_files_keep *k)
+bool gn_files_eviction_tick(struct gn_files_eviction *k)
 {
-    judge_next(k);
-    if (k->channel && gn_os_clock_now() - k->heard_at > patience(k))
+    try_next_candidates(k);
+    if (k->channel && gn_os_clock_now() - k->received_at > reply_timeout(k))
         give_up_provider(k);
     return !gn_list_is_empty(&k->waiting);
 }
 
 /* ---- life ---- */
 
-enum gn_err gn_files_keep_new(struct gn_files_keep **out, const struct gn_files_env *env, struct gn_files_pool *pool,
-                              struct gn_files_catalog *catalog, const struct gn_files_unsharer *unsharer,
-                              struct gn_files_parts *gets)
+enum gn_err gn_files_eviction_new(struct gn_files_eviction **out, const struct gn_files_env *env,
+                                  struct gn_files_pool *pool, struct gn_files_catalog *catalog,
+                                  const struct gn_files_unsharer *unsharer, struct gn_files_parts *parts)
 {
     static const uint8_t no_seed[32];
-    struct gn_files_keep *k = gn_alloc_zeroed(env->alloc, 1, sizeof *k);
+    struct gn_files_eviction *k = gn_alloc_zeroed(env->alloc, 1, sizeof *k);
     *out = k;
     if (!k)
         return GN_E_NO_MEMORY;
@@ -408,23 +409,23 @@ enum gn_err gn_files_keep_new(struct gn_files_keep **out, const struct gn_files_
     k->catalog = catalog;
     k->unsharer = unsharer;
     gn_list_init(&k->waiting);
-    gn_sodium_crypto_identity(&k->nobody, no_seed);
-    gn_sodium_crypto_init(&k->crypto, &k->nobody);
-    return gn_files_channels_new(&k->channels, env, pool, gets);
+    gn_sodium_crypto_identity(&k->dummy_identity, no_seed);
+    gn_sodium_crypto_init(&k->crypto, &k->dummy_identity);
+    return gn_files_channels_new(&k->channels, env, pool, parts);
 }
 
-void gn_files_keep_close(struct gn_files_keep *k)
+void gn_files_eviction_close(struct gn_files_eviction *k)
 {
     for (struct gn_files_clean *c; (c = current_clean(k));)
         end_clean(k, c, GN_E_CLOSED);
 }
 
-void gn_files_keep_free(struct gn_files_keep *k)
+void gn_files_eviction_free(struct gn_files_eviction *k)
 {
     if (!k)
         return;
     GN_CHECK(gn_list_is_empty(&k->waiting) && !k->reading);
     gn_files_channels_free(k->channels);
-    gn_sodium_crypto_wipe(&k->nobody);
+    gn_sodium_crypto_wipe(&k->dummy_identity);
     gn_alloc_free(k->env->alloc, k);
 }

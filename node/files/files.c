@@ -17,10 +17,10 @@
 /* Descriptors: a file that is served needs two, one that is fetched three. A quarter of the limit is ours. */
 #define OPENS_MIN 4U
 #define OPENS_MAX 64U
-#define GETS_MIN 2U
-#define GETS_MAX 64U
+#define PARTS_MIN 2U
+#define PARTS_MAX 64U
 
-#define LISTING_PATIENCE GN_MS(500)
+#define LISTING_TIMEOUT GN_MS(500)
 #define STUCK_AFTER GN_SECONDS(5)
 
 /* ---- the list ---- */
@@ -31,7 +31,7 @@ struct listing {
     gn_time_us asked_at;
 };
 
-static void answer_listing(struct gn_files *f, struct gn_api_call *call)
+static void send_listing(struct gn_files *f, struct gn_api_call *call)
 {
     const size_t listed = gn_files_catalog_listed(f->catalog);
     struct gn_api_file *items =
@@ -49,7 +49,7 @@ static void answer_listing(struct gn_files *f, struct gn_api_call *call)
     gn_alloc_free(f->env.alloc, links);
 }
 
-static void answer_listings_before(struct gn_files *f, gn_time_us asked)
+static void send_listings_before(struct gn_files *f, gn_time_us asked)
 {
     GN_LIST_FOR_SAFE (n, after, &f->listings) {
         struct listing *l = GN_CONTAINER_OF(n, struct listing, node);
@@ -58,7 +58,7 @@ static void answer_listings_before(struct gn_files *f, gn_time_us asked)
         struct gn_api_call *call = l->call;
         gn_list_remove(n);
         gn_alloc_free(f->env.alloc, l);
-        answer_listing(f, call);
+        send_listing(f, call);
     }
 }
 
@@ -68,12 +68,13 @@ void gn_files_api_files(void *files, struct gn_api_call *call)
     struct gn_files_server_stats served;
     gn_files_server_stats(f->server, &served);
     if (!f->closing)
-        gn_files_tally_start(f->tally, served.bytes);
-    struct listing *l = f->closing || (gn_files_recheck_is_fresh(f->relocator) && !gn_files_tally_is_busy(f->tally))
-                            ? NULL
-                            : gn_alloc_zeroed(f->env.alloc, 1, sizeof *l);
+        gn_files_folder_stats_start(f->folder_stats, served.bytes);
+    struct listing *l =
+        f->closing || (gn_files_recheck_is_fresh(f->relocator) && !gn_files_folder_stats_is_busy(f->folder_stats))
+            ? NULL
+            : gn_alloc_zeroed(f->env.alloc, 1, sizeof *l);
     if (!l) {
-        answer_listing(f, call);
+        send_listing(f, call);
         return;
     }
     l->call = call;
@@ -96,19 +97,19 @@ static void on_files_tick(void *data, bool rested)
         return;
     }
     bool more = gn_files_download_tick(f->download);
-    more |= gn_files_parts_tick(f->gets, now);
+    more |= gn_files_parts_tick(f->parts, now);
     more |= gn_files_server_tick(f->server);
     more |= gn_files_catalog_tick(f->catalog);
     gn_files_quota_tick(f->quota, now);
-    more |= gn_files_keep_tick(f->keep);
-    answer_listings_before(f, gn_time_sub(now, LISTING_PATIENCE));
+    more |= gn_files_eviction_tick(f->eviction);
+    send_listings_before(f, gn_time_sub(now, LISTING_TIMEOUT));
     gn_files_buf_trim_idle(f->pool, now);
     more |= gn_files_open_tick(f->pool);
     more |= gn_files_reader_tick(f->reader);
     if (more || !gn_list_is_empty(&f->listings))
         return;
     gn_files_tick_rest(f->pool, gn_files_recheck_delay_ms(f->relocator));
-    if (gn_files_server_is_quiet(f->server))
+    if (gn_files_server_is_idle(f->server))
         gn_files_buf_trim(f->pool);
 }
 
@@ -122,9 +123,9 @@ static void free_files(struct gn_files *f)
     gn_files_verify_free(f->verify);
     gn_files_quota_free(f->quota);
     gn_files_download_free(f->download);
-    gn_files_keep_free(f->keep);
-    gn_files_parts_free(f->gets);
-    gn_files_tally_free(f->tally);
+    gn_files_eviction_free(f->eviction);
+    gn_files_parts_free(f->parts);
+    gn_files_folder_stats_free(f->folder_stats);
     gn_files_relocator_free(f->relocator);
     gn_files_catalog_free(f->catalog);
     gn_files_pool_free(f->pool);
@@ -148,16 +149,16 @@ static void on_files_ended(void *data)
 {
     struct gn_files *f = data;
     gn_files_download_settle(f->download);
-    const bool serving = !gn_files_server_is_quiet(f->server);
+    const bool serving = !gn_files_server_is_idle(f->server);
     if (f->serving && !serving && gn_files_download_running(f->download) == 0)
         gn_files_buf_trim(f->pool);
     f->serving = serving;
     if (!gn_list_is_empty(&f->listings) && !gn_files_relocator_is_busy(f->relocator) &&
-        !gn_files_tally_is_busy(f->tally))
-        answer_listings_before(f, GN_TIME_NEVER);
-    if (!f->closing || f->closed_told || !gn_files_pool_is_quiet(f->pool))
+        !gn_files_folder_stats_is_busy(f->folder_stats))
+        send_listings_before(f, GN_TIME_NEVER);
+    if (!f->closing || f->pool_closing || !gn_files_pool_is_idle(f->pool))
         return;
-    f->closed_told = true;
+    f->pool_closing = true;
     gn_files_catalog_finish(f->catalog);
     gn_files_pool_close(f->pool, on_pool_closed, f);
 }
@@ -196,25 +197,25 @@ static enum gn_err create_modules(struct gn_files *f, gn_time_us stuck_after)
     f->unsharer =
         (struct gn_files_unsharer){.env = env, .pool = f->pool, .catalog = f->catalog, .relocator = f->relocator};
     if (!err)
-        err = gn_files_tally_new(&f->tally, env, f->pool, f->catalog);
+        err = gn_files_folder_stats_new(&f->folder_stats, env, f->pool, f->catalog);
     if (!err)
-        err = gn_files_parts_new(&f->gets, env, f->pool, f->catalog, clamp_size(GETS_MIN, ours / 6U, GETS_MAX));
+        err = gn_files_parts_new(&f->parts, env, f->pool, f->catalog, clamp_size(PARTS_MIN, ours / 6U, PARTS_MAX));
     if (!err)
-        err = gn_files_keep_new(&f->keep, env, f->pool, f->catalog, &f->unsharer, f->gets);
+        err = gn_files_eviction_new(&f->eviction, env, f->pool, f->catalog, &f->unsharer, f->parts);
     const struct gn_files_download_config download = {.env = env,
                                                       .pool = f->pool,
                                                       .catalog = f->catalog,
                                                       .unsharer = &f->unsharer,
-                                                      .gets = f->gets,
+                                                      .parts = f->parts,
                                                       .stuck_after = stuck_after ? stuck_after : STUCK_AFTER};
     if (!err)
         err = gn_files_download_new(&f->download, &download);
     if (!err)
-        err = gn_files_quota_new(&f->quota, env, f->catalog, f->keep, f->download);
+        err = gn_files_quota_new(&f->quota, env, f->catalog, f->eviction, f->download);
     if (!err)
         err = gn_files_verify_new(&f->verify, env, f->pool, f->catalog, f->download);
     if (!err)
-        err = gn_files_server_new(&f->server, env, f->pool, f->catalog, f->gets, f->keep);
+        err = gn_files_server_new(&f->server, env, f->pool, f->catalog, f->parts, f->eviction);
     if (!err)
         err = gn_files_reader_new(&f->reader, env, f->pool, f->catalog);
     return err ? err : gn_files_import_new(&f->import, env, f->pool, f->catalog, &f->unsharer);
@@ -265,10 +266,10 @@ void gn_files_close(struct gn_files *f, void (*closed)(void *data), void *data)
     gn_files_begun(f->pool); /* the closing itself */
     gn_files_catalog_close(f->catalog);
     gn_files_pool_wind_down(f->pool);
-    answer_listings_before(f, GN_TIME_NEVER);
-    gn_files_keep_close(f->keep);
+    send_listings_before(f, GN_TIME_NEVER);
+    gn_files_eviction_close(f->eviction);
     gn_files_verify_close(f->verify);
-    gn_files_parts_close(f->gets);
+    gn_files_parts_close(f->parts);
     gn_files_download_close(f->download);
     gn_files_server_close(f->server);
     gn_files_import_close(f->import);
@@ -323,7 +324,7 @@ void gn_files_api_unshare(void *files, struct gn_api_call *call, const struct gn
     struct gn_files *f = files;
     const struct gn_files_item *item = gn_files_item_get(f->catalog, root);
     if (item && !item->name)
-        gn_api_fail(call, GN_E_NOT_FOUND, "it is part of a folder: stop sharing that");
+        gn_api_fail(call, GN_E_NOT_FOUND, "this file belongs to a shared folder. Unshare the folder instead");
     else
         gn_files_unshare(&f->unsharer, call, root);
 }
@@ -334,7 +335,7 @@ static void reply_with_file(struct gn_files *f, struct gn_api_call *call, const 
     char link[GN_FILE_LINK_MAX + 1U];
     struct gn_api_file out;
     if (err) {
-        gn_api_fail(call, err, err == GN_E_NOT_FOUND ? "no such file is listed" : NULL);
+        gn_api_fail(call, err, err == GN_E_NOT_FOUND ? "no shared or downloaded file has this id" : NULL);
         return;
     }
     gn_files_item_describe(f->catalog, &out, link, gn_files_item_get(f->catalog, root));

@@ -14,7 +14,7 @@ struct folder {
     uint64_t bytes;
 };
 
-struct gn_files_tally {
+struct gn_files_folder_stats {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
@@ -26,7 +26,7 @@ struct gn_files_tally {
     size_t folders_len;
 };
 
-static void count_folder(struct gn_files_tally *t, struct folder *folder, size_t number)
+static void count_folder(struct gn_files_folder_stats *t, struct folder *folder, size_t number)
 {
     struct gn_id *contents = NULL;
     size_t len = 0;
@@ -42,14 +42,14 @@ static void count_folder(struct gn_files_tally *t, struct folder *folder, size_t
     gn_alloc_free(t->env->alloc, contents);
 }
 
-static void run_tally(struct gn_files_work *w)
+static void run_count(struct gn_files_work *w)
 {
-    struct gn_files_tally *t = GN_CONTAINER_OF(w, struct gn_files_tally, work);
+    struct gn_files_folder_stats *t = GN_CONTAINER_OF(w, struct gn_files_folder_stats, work);
     for (size_t i = 0; i < t->folders_len; i++)
         count_folder(t, &t->folders[i], i + 1U);
 }
 
-static void clear_tally(struct gn_files_tally *t)
+static void clear_count(struct gn_files_folder_stats *t)
 {
     gn_map_fini(&t->sent);
     gn_alloc_free(t->env->alloc, t->folders);
@@ -57,16 +57,16 @@ static void clear_tally(struct gn_files_tally *t)
     t->folders_len = 0;
 }
 
-static void on_tallied(struct gn_files_work *w)
+static void on_counted(struct gn_files_work *w)
 {
-    struct gn_files_tally *t = GN_CONTAINER_OF(w, struct gn_files_tally, work);
+    struct gn_files_folder_stats *t = GN_CONTAINER_OF(w, struct gn_files_folder_stats, work);
     for (size_t i = 0; i < t->folders_len; i++)
         gn_files_item_sent(t->catalog, &t->folders[i].id, t->folders[i].bytes);
-    clear_tally(t);
+    clear_count(t);
     t->busy = false;
 }
 
-static enum gn_err collect_sent(struct gn_files_tally *t)
+static enum gn_err collect_sent(struct gn_files_folder_stats *t)
 {
     const struct gn_files_item *item;
     enum gn_err err = GN_OK;
@@ -80,30 +80,30 @@ static enum gn_err collect_sent(struct gn_files_tally *t)
     return err;
 }
 
-void gn_files_tally_start(struct gn_files_tally *t, uint64_t served)
+void gn_files_folder_stats_start(struct gn_files_folder_stats *t, uint64_t served)
 {
     if (t->busy || served == t->served)
         return;
     gn_map_init(&t->sent, t->env->alloc, GN_ID_BYTES, sizeof(struct sent), 0);
     t->folders = gn_alloc_zeroed(t->env->alloc, gn_files_catalog_listed(t->catalog) + 1U, sizeof *t->folders);
     if (!t->folders || collect_sent(t)) { /* without memory the old numbers stay */
-        clear_tally(t);
+        clear_count(t);
         return;
     }
     t->served = served;
     t->busy = true;
-    gn_files_work_heavy(t->pool, &t->work, run_tally, on_tallied);
+    gn_files_work_heavy(t->pool, &t->work, run_count, on_counted);
 }
 
-bool gn_files_tally_is_busy(const struct gn_files_tally *t)
+bool gn_files_folder_stats_is_busy(const struct gn_files_folder_stats *t)
 {
     return t->busy;
 }
 
-enum gn_err gn_files_tally_new(struct gn_files_tally **out, const struct gn_files_env *env, struct gn_files_pool *pool,
-                               struct gn_files_catalog *catalog)
+enum gn_err gn_files_folder_stats_new(struct gn_files_folder_stats **out, const struct gn_files_env *env,
+                                      struct gn_files_pool *pool, struct gn_files_catalog *catalog)
 {
-    struct gn_files_tally *t = gn_alloc_zeroed(env->alloc, 1, sizeof *t);
+    struct gn_files_folder_stats *t = gn_alloc_zeroed(env->alloc, 1, sizeof *t);
     *out = t;
     if (!t)
         return GN_E_NO_MEMORY;
@@ -113,7 +113,7 @@ enum gn_err gn_files_tally_new(struct gn_files_tally **out, const struct gn_file
     return GN_OK;
 }
 
-void gn_files_tally_free(struct gn_files_tally *t)
+void gn_files_folder_stats_free(struct gn_files_folder_stats *t)
 {
     if (!t)
         return;

@@ -8,14 +8,14 @@
 
 #include "node/files/catalog.h"
 
-struct gn_files_tally;
+struct gn_files_folder_stats;
 
-GN_MUST_CHECK enum gn_err gn_files_tally_new(struct gn_files_tally **out, const struct gn_files_env *env,
-                                             struct gn_files_pool *pool, struct gn_files_catalog *catalog);
-void gn_files_tally_free(struct gn_files_tally *t);
+GN_MUST_CHECK enum gn_err gn_files_folder_stats_new(struct gn_files_folder_stats **out, const struct gn_files_env *env,
+                                                    struct gn_files_pool *pool, struct gn_files_catalog *catalog);
+void gn_files_folder_stats_free(struct gn_files_folder_stats *t);
 /* Counts anew, unless nothing was sent since: `served` are the bytes that the server has sent ever. The pool's owner
  * hears when it is done. */
-void gn_files_tally_start(struct gn_files_tally *t, uint64_t served);
-bool gn_files_tally_is_busy(const struct gn_files_tally *t);
+void gn_files_folder_stats_start(struct gn_files_folder_stats *t, uint64_t served);
+bool gn_files_folder_stats_is_busy(const struct gn_files_folder_stats *t);
 
 #endif

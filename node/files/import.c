@@ -28,7 +28,7 @@ struct gn_files_import {
 };
 
 struct share;
-static bool is_share_quiet(const struct share *s);
+static bool is_share_idle(const struct share *s);
 static void index_some_files(struct share *s);
 static void feed_hashers(struct share *s);
 
@@ -92,19 +92,19 @@ static void forget_tree(struct share *s, size_t i)
     struct gn_blob_entry e;
     if (s->found[i] && !gn_blob_entry_decode(&e, gn_slice_of(s->found[i], s->found_len[i])) &&
         !gn_files_item_get(s->import->catalog, &e.id))
-        gn_files_forget(s->import->catalog, &e.id, 0);
+        gn_files_discard(s->import->catalog, &e.id, 0);
 }
 
 static void free_share(struct share *s)
 {
     struct gn_files_import *import = s->import;
-    GN_CHECK(is_share_quiet(s));
+    GN_CHECK(is_share_idle(s));
     gn_list_remove(&s->node);
     gn_files_claim_drop(&s->claim); /* what it leaves behind may go, unless another share is at work */
     if (s->err && s->indexing && !s->was_listed)
         gn_files_unshare(import->unsharer, NULL, &s->manifest.id);
     else if (s->err && (s->manifest.flags & GN_BLOB_OWN_FILE) && !gn_files_item_get(import->catalog, &s->manifest.id))
-        gn_files_forget(import->catalog, &s->manifest.id, s->manifest.flags);
+        gn_files_discard(import->catalog, &s->manifest.id, s->manifest.flags);
     for (size_t i = 0; s->found && i < s->walk.len; i++) {
         if (s->err)
             forget_tree(s, i);
@@ -139,7 +139,7 @@ static void end_share(struct share *s)
     free_share(s);
 }
 
-static bool is_share_quiet(const struct share *s)
+static bool is_share_idle(const struct share *s)
 {
     for (size_t i = 0; i < HASHERS; i++) {
         if (s->hashers[i].busy)
@@ -163,9 +163,9 @@ static void fail_share(struct share *s, enum gn_err err, const char *name)
     }
 }
 
-static void end_share_if_quiet(struct share *s)
+static void end_share_if_idle(struct share *s)
 {
-    if (!is_share_quiet(s))
+    if (!is_share_idle(s))
         return;
     for (size_t i = 0; i < HASHERS; i++) {
         gn_blob_hash_close(s->hashers[i].hash);
@@ -208,7 +208,7 @@ static void on_pause_over(struct gn_files_work *w)
     struct share *s = GN_CONTAINER_OF(w, struct share, work);
     s->busy = false;
     if (s->err)
-        end_share_if_quiet(s);
+        end_share_if_idle(s);
     else
         index_some_files(s);
 }
@@ -239,7 +239,7 @@ static void list_share(struct share *s)
         fail_share(s, err, NULL);
     else
         gn_files_provide(import->catalog, &s->manifest.id, true);
-    end_share_if_quiet(s);
+    end_share_if_idle(s);
 }
 
 /* A piece of a big folder at a time, so that the loop is not held up by the disk. */
@@ -259,7 +259,7 @@ static void index_some_files(struct share *s)
         err = gn_files_items_flush(s->import->catalog);
     if (err) {
         fail_share(s, err, NULL);
-        end_share_if_quiet(s);
+        end_share_if_idle(s);
     } else if (s->walk.folder && s->indexed < s->walk.len) {
         s->busy = true;
         gn_files_work(s->import->pool, &s->work, run_nothing, on_pause_over);
@@ -344,7 +344,7 @@ static void on_manifest_kept(struct gn_files_work *w)
     if (s->hashers[0].err)
         fail_share(s, s->hashers[0].err, NULL);
     if (s->err)
-        end_share_if_quiet(s);
+        end_share_if_idle(s);
     else
         index_some_files(s);
 }
@@ -354,10 +354,11 @@ static void report_left_out(struct share *s)
 {
     char more[48];
     const struct gn_walk *w = &s->walk;
-    for (size_t i = 0; i < w->skipped && i < GN_WALK_TOLD; i++)
+    for (size_t i = 0; i < w->skipped && i < GN_WALK_SKIPS_LISTED; i++)
         report_progress(s, "skip", w->left_out[i]);
-    (void)snprintf(more, sizeof more, "%zu more", w->skipped > GN_WALK_TOLD ? w->skipped - GN_WALK_TOLD : 0);
-    if (w->skipped > GN_WALK_TOLD)
+    (void)snprintf(more, sizeof more, "%zu more",
+                   w->skipped > GN_WALK_SKIPS_LISTED ? w->skipped - GN_WALK_SKIPS_LISTED : 0);
+    if (w->skipped > GN_WALK_SKIPS_LISTED)
         report_progress(s, "skip", more);
     if (w->skipped > 0)
         GN_LOG(s->import->env->log, GN_LOG_INFO, "files.share.skipped", GN_F_U64("entries", w->skipped),
@@ -466,8 +467,8 @@ static bool may_be_left_out(const struct share *s, enum gn_err err)
 static const char *explain_left_out(enum gn_err err)
 {
     if (err == GN_E_CHANGED)
-        return "it is being written all the time";
-    return err == GN_E_PERMISSION ? "it may not be read" : "it has gone away";
+        return "the file kept changing while it was read";
+    return err == GN_E_PERMISSION ? "permission denied" : "deleted while the folder was being read";
 }
 
 /* Tries the file again, or goes on without it. No hasher steps on its hash any more. */
@@ -521,7 +522,7 @@ static void on_hashed(struct gn_files_work *w)
         h->open = h->hash;
     report_progress(s, "hash", name);
     if (s->err)
-        end_share_if_quiet(s);
+        end_share_if_idle(s);
     else
         feed_hashers(s);
 }
@@ -586,7 +587,7 @@ static void feed_hashers(struct share *s)
 {
     for (size_t i = 0; i < HASHERS; i++)
         feed_hasher(&s->hashers[i]);
-    if (s->left == 0 && is_share_quiet(s))
+    if (s->left == 0 && is_share_idle(s))
         finish_hashing(s);
 }
 
@@ -613,7 +614,7 @@ static void on_walked(struct gn_files_work *w)
             fail_share(s, GN_E_NO_MEMORY, NULL);
     }
     if (s->err) {
-        end_share_if_quiet(s);
+        end_share_if_idle(s);
         return;
     }
     for (size_t i = 0; i < s->walk.len; i++)
@@ -636,7 +637,7 @@ void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *c
         return;
     }
     if (!req->path || req->path[0] != '/') {
-        gn_api_fail(call, GN_E_INVALID, "the path must be absolute");
+        gn_api_fail(call, GN_E_INVALID, "the path to share must be absolute");
         return;
     }
     struct share *s = gn_alloc_zeroed(import->env->alloc, 1, sizeof *s);
@@ -717,7 +718,7 @@ void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *ca
     struct upload *u = n < UPLOADS_MAX && !import->closing ? gn_alloc_zeroed(import->env->alloc, 1, sizeof *u) : NULL;
     if (!u) {
         gn_api_fail(call, import->closing ? GN_E_CLOSED : GN_E_FULL,
-                    import->closing ? NULL : "too many uploads at once");
+                    import->closing ? NULL : "too many uploads: at most 16 can run at the same time");
         return;
     }
     u->import = import;
@@ -759,7 +760,7 @@ static void on_upload_written(struct gn_files_work *w)
 }
 
 /* Of what is kept, and what is on its way. */
-static bool has_room_for(const struct gn_files_import *import, uint64_t more)
+static bool has_space_for(const struct gn_files_import *import, uint64_t more)
 {
     const uint64_t limit = import->env->limits ? gn_limits_value(import->env->limits, GN_LIMIT_UPLOADED) : 0;
     const struct gn_files_item *item;
@@ -777,16 +778,17 @@ void gn_files_import_write(struct gn_files_import *import, struct gn_api_call *c
 {
     struct upload *u = find_upload(import, req->handle);
     if (!u || u->call) {
-        gn_api_fail(call, GN_E_NOT_FOUND, "no such upload");
+        gn_api_fail(call, GN_E_NOT_FOUND, "no such upload, or the upload is still handling another request");
         return;
     }
     if (req->data.len > GN_MERKLE_LENGTH_MAX - u->at) {
-        gn_api_fail(call, GN_E_LIMIT, "a file has at most 16 TiB");
+        gn_api_fail(call, GN_E_LIMIT, "the upload exceeds the maximum file size of 16 TiB");
         return;
     }
-    if (!has_room_for(import, req->data.len)) {
+    if (!has_space_for(import, req->data.len)) {
         gn_limits_bind(import->env->limits, GN_LIMIT_UPLOADED);
-        gn_api_fail(call, GN_E_QUOTA, "the limit for uploaded files is reached: delete some, or raise 'uploaded'");
+        gn_api_fail(call, GN_E_QUOTA,
+                    "the upload exceeds the 'uploaded' limit. Delete uploaded files, or raise the limit");
         return;
     }
     u->call = call;
@@ -854,7 +856,7 @@ void gn_files_import_commit(struct gn_files_import *import, struct gn_api_call *
 {
     struct upload *u = find_upload(import, req->handle);
     if (!u || u->call) {
-        gn_api_fail(call, GN_E_NOT_FOUND, "no such upload");
+        gn_api_fail(call, GN_E_NOT_FOUND, "no such upload, or the upload is still handling another request");
         return;
     }
     u->call = call;

@@ -114,7 +114,7 @@ static enum gn_err keep_old_file(const struct gn_os_part *g, int folder)
 /* Gives the new file its final name, and replaces any file at the target. */
 static enum gn_err rename_to_target(const struct gn_os_part *g, int folder, const char *tmp)
 {
-    const enum gn_err err = g->mend && !(g->what.flags & GN_BLOB_OWN_FILE) ? keep_old_file(g, folder) : GN_OK;
+    const enum gn_err err = g->repair && !(g->what.flags & GN_BLOB_OWN_FILE) ? keep_old_file(g, folder) : GN_OK;
     if (err)
         return err;
     if (renameat(folder, tmp, folder, gn_blob_folder_name(g->what.target)) != 0)
@@ -123,7 +123,7 @@ static enum gn_err rename_to_target(const struct gn_os_part *g, int folder, cons
 }
 
 /* A name beside the target that is ours. */
-static enum gn_err name_beside(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_state *what)
+static enum gn_err temporary_path(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_state *what)
 {
     char id[GN_ID_TEXT_LEN + 1U];
     const char *name = gn_blob_folder_name(what->target);
@@ -218,7 +218,7 @@ static enum gn_err hash_target(struct gn_os_part *g, int folder)
 }
 
 /* NOT_FOUND: nothing is at the target. OK: the file we want. EXISTS: another one. */
-static enum gn_err look_at_target(struct gn_os_part *g, int folder)
+static enum gn_err check_target(struct gn_os_part *g, int folder)
 {
     struct stat st;
     if (!stat_target(g, folder, &st))
@@ -269,7 +269,7 @@ static enum gn_err distrust_target(struct gn_os_part *g, int folder)
     if (!S_ISREG(st.st_mode) || !has_content(g, open_target(g, folder)))
         return GN_OK;
     g->overwrite = true;
-    g->mend = false;
+    g->repair = false;
     return GN_E_NOT_FOUND;
 }
 
@@ -301,11 +301,11 @@ static void keep_mode(const struct gn_os_part *g, int folder, const char *tmp)
     struct stat st;
     if (!stat_target(g, folder, &st) || !S_ISREG(st.st_mode))
         return;
-    mode_t run = g->mend ? st.st_mode & 0111U : 0U;
+    mode_t run = g->repair ? st.st_mode & 0111U : 0U;
     if (g->what.flags & GN_BLOB_EXECUTABLE)
         run = (st.st_mode & 0444U) >> 2U;
-    const mode_t whom = g->what.flags & GN_BLOB_PRIVATE ? 0700U : 0777U;
-    (void)!fchmodat(folder, tmp, ((st.st_mode & 0666U) | run) & whom, 0); /* some file systems know no modes */
+    const mode_t allowed = g->what.flags & GN_BLOB_PRIVATE ? 0700U : 0777U;
+    (void)!fchmodat(folder, tmp, ((st.st_mode & 0666U) | run) & allowed, 0); /* some file systems know no modes */
 }
 
 static enum gn_err copy_here(struct gn_os_part *g, int folder)
@@ -313,7 +313,7 @@ static enum gn_err copy_here(struct gn_os_part *g, int folder)
     char path[GN_BLOB_PATH_MAX + 1U];
     enum gn_err err = gn_blob_entry_check(&g->entry);
     if (!err)
-        err = name_beside(path, &g->what);
+        err = temporary_path(path, &g->what);
     if (err)
         return err;
     const char *tmp = gn_blob_folder_name(path);
@@ -376,18 +376,18 @@ static bool may_replace(const struct gn_os_part *g, int folder)
     struct stat st;
     if (!g->overwrite || !stat_target(g, folder, &st))
         return g->overwrite;
-    return !S_ISDIR(st.st_mode) && (!g->mend || is_damaged_target(g, &st));
+    return !S_ISDIR(st.st_mode) && (!g->repair || is_damaged_target(g, &st));
 }
 
 static enum gn_err begin_part(struct gn_os_part *g, int folder)
 {
     distrust_index(g);
-    enum gn_err err = g->what.again ? distrust_target(g, folder) : look_at_target(g, folder);
+    enum gn_err err = g->what.again ? distrust_target(g, folder) : check_target(g, folder);
     if (err == GN_E_EXISTS && !g->overwrite)
         g->overwrite = is_left_over(g, folder);
     if (err == GN_E_EXISTS && may_replace(g, folder))
         err = GN_E_NOT_FOUND;
-    if (err == GN_E_EXISTS && g->mend && !g->single)
+    if (err == GN_E_EXISTS && g->repair && !g->single)
         return GN_OK; /* what somebody has changed in a folder stays, and the rest of it is mended */
     if (err != GN_E_NOT_FOUND)
         return err;
@@ -420,7 +420,7 @@ enum gn_err gn_os_part_open(struct gn_os_part *g)
 static enum gn_err replace_target(struct gn_os_part *g, int folder)
 {
     char path[GN_BLOB_PATH_MAX + 1U];
-    enum gn_err err = name_beside(path, &g->what);
+    enum gn_err err = temporary_path(path, &g->what);
     if (err)
         return err;
     const char *tmp = gn_blob_folder_name(path);

@@ -16,7 +16,7 @@ struct gn_os_part {
     struct gn_blob_state what; /* id, root, length, flags, target */
     bool folder;               /* only a folder is to be made at the target */
     bool overwrite;
-    bool mend;          /* with overwrite: replace only a file not modified since known_at, and keep its bytes */
+    bool repair;        /* with overwrite: replace only a file not modified since known_at, and keep its bytes */
     gn_wall_s known_at; /* since when the index knows this content; 0: it does not */
     bool quick;         /* a small file of a folder: the owner syncs them all at once, at the end */
     bool resumed;       /* it was cut off: an empty file at the target is what a power cut left */

@@ -40,8 +40,8 @@ void gn_os_walk_skip(struct gn_walk *w, const char *path, const char *why)
 {
     char shown[SHOWN_MAX];
     show_walk_name(shown, path);
-    if (w->skipped < GN_WALK_TOLD)
-        (void)snprintf(w->left_out[w->skipped], GN_WALK_SHOWN, "%s: %s", shown, why);
+    if (w->skipped < GN_WALK_SKIPS_LISTED)
+        (void)snprintf(w->left_out[w->skipped], GN_WALK_MESSAGE_MAX, "%s: %s", shown, why);
     w->skipped++;
 }
 
@@ -111,12 +111,12 @@ static bool join_walk_path(char out[GN_BLOB_PATH_MAX + 1U], const char *a, const
 static const char *why_left_out(const struct gn_walk *w, const struct stat *st, const char *full, const char *name)
 {
     if (S_ISLNK(st->st_mode))
-        return "a symbolic link";
+        return "symbolic links are not shared";
     if (!S_ISREG(st->st_mode) && !S_ISDIR(st->st_mode))
-        return "neither a file nor a folder";
+        return "not a regular file or folder";
     if (is_part(name))
-        return "a file that is being fetched";
-    return w->never && strcmp(full, w->never) == 0 ? "the node's own folder" : NULL;
+        return "unfinished downloads are not shared";
+    return w->never && strcmp(full, w->never) == 0 ? "the node's data folder is never shared" : NULL;
 }
 
 /* One name in a folder. Sets *kept when it is part of the share. */
@@ -132,7 +132,7 @@ static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, con
         return errno == ENOENT ? GN_OK : fail_walk(w, gn_err_from_errno(errno), relative);
     const char *why = why_left_out(w, &st, full, name);
     if (!why && gn_manifest_path_encode(coded, gn_slice_str(relative)))
-        why = "the name is too long for others";
+        why = "the name or path is too long to share";
     if (why) {
         gn_os_walk_skip(w, relative, why);
         return GN_OK;
@@ -161,7 +161,7 @@ static enum gn_err read_folder(struct gn_walk *w, struct todo *t, const char *fo
         return fail_walk(w, GN_E_LIMIT, folder);
     DIR *dir = opendir(full);
     if (!dir && *folder && (errno == ENOENT || errno == EACCES)) {
-        gn_os_walk_skip(w, folder, errno == ENOENT ? "it has gone away" : "it may not be read");
+        gn_os_walk_skip(w, folder, errno == ENOENT ? "deleted while the folder was being read" : "permission denied");
         return GN_OK;
     }
     if (!dir)
@@ -218,7 +218,8 @@ enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *s
     if (!realpath(path, real) || stat(real, &st) != 0)
         return fail_walk(w, gn_err_from_errno(errno), path);
     if (w->never && is_below(real, w->never)) {
-        (void)snprintf(w->detail, sizeof w->detail, "the node's own folder holds its keys: share another one");
+        (void)snprintf(w->detail, sizeof w->detail,
+                       "cannot share the data folder or a path inside it, because it holds the node's private keys");
         return GN_E_PERMISSION;
     }
     (void)snprintf(w->root, sizeof w->root, "%s", real);
@@ -227,7 +228,7 @@ enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *s
         return walk_folder(w, stop);
     if (!S_ISREG(st.st_mode)) {
         show_walk_name(shown, path);
-        (void)snprintf(w->detail, sizeof w->detail, "%s: only files and folders can be shared", shown);
+        (void)snprintf(w->detail, sizeof w->detail, "%s: only regular files and folders can be shared", shown);
         return GN_E_INVALID;
     }
     return add_walk_file(w, "", "", false, (uint64_t)st.st_size);

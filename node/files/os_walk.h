@@ -19,8 +19,8 @@
 #include "base/err.h"
 #include "storage/blob/blob_entry.h"
 
-#define GN_WALK_TOLD 16U
-#define GN_WALK_SHOWN 224U
+#define GN_WALK_SKIPS_LISTED 16U
+#define GN_WALK_MESSAGE_MAX 224U
 
 struct gn_walk_file {
     char *path;  /* relative to the folder; "" for a single file */
@@ -36,10 +36,10 @@ struct gn_walk {
     char root[GN_BLOB_PATH_MAX + 1U]; /* absolute, without links */
     struct gn_walk_file *files;       /* in the order of a manifest */
     size_t len, cap;
-    uint64_t total;                             /* bytes */
-    size_t skipped;                             /* left out */
-    char left_out[GN_WALK_TOLD][GN_WALK_SHOWN]; /* the first of them, and why: for people */
-    char detail[256];                           /* after an error: for people */
+    uint64_t total;                                           /* bytes */
+    size_t skipped;                                           /* left out */
+    char left_out[GN_WALK_SKIPS_LISTED][GN_WALK_MESSAGE_MAX]; /* the first of them, and why: for people */
+    char detail[256];                                         /* after an error: for people */
 };
 
 /* Fills w (zeroed but for alloc and never). `stop` may become true at any time: CANCELLED. NOT_FOUND, PERMISSION (also

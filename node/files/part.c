@@ -21,8 +21,8 @@ struct gn_files_parts {
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     struct gn_list list;
-    size_t at_work, max; /* without the short ones */
-    size_t short_at_work, waiting;
+    size_t active, max; /* without the short ones */
+    size_t short_active, waiting;
     struct gn_map by_key; /* discovery key -> the get that is at work on this content */
     uint64_t next_serial;
     bool closing;
@@ -71,7 +71,7 @@ void gn_files_parts_free(struct gn_files_parts *all)
 {
     if (!all)
         return;
-    GN_CHECK(gn_list_is_empty(&all->list) && all->at_work == 0 && all->short_at_work == 0);
+    GN_CHECK(gn_list_is_empty(&all->list) && all->active == 0 && all->short_active == 0);
     gn_map_fini(&all->by_key);
     gn_alloc_free(all->env->alloc, all);
 }
@@ -101,7 +101,7 @@ enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts 
                                   .what = config->what,
                                   .folder = config->folder,
                                   .overwrite = config->overwrite,
-                                  .mend = config->mend,
+                                  .repair = config->repair,
                                   .single = config->single,
                                   .maybe_file = config->maybe_file,
                                   .quick = config->quick,
@@ -122,7 +122,7 @@ enum gn_files_part_state gn_files_part_state(const struct gn_files_part *g)
 
 bool gn_files_part_is_finishing(const struct gn_files_part *g)
 {
-    return g->want_finish || g->state == GN_FILES_GET_FINISHING;
+    return g->want_finish || g->state == GN_FILES_PART_FINISHING;
 }
 
 bool gn_files_part_is_other_kind(const struct gn_files_part *g)
@@ -130,14 +130,14 @@ bool gn_files_part_is_other_kind(const struct gn_files_part *g)
     return g->disk.other_kind;
 }
 
-const struct gn_blob_state *gn_files_part_what(const struct gn_files_part *g)
+const struct gn_blob_state *gn_files_part_target(const struct gn_files_part *g)
 {
     return &g->disk.what;
 }
 
-struct gn_blob_part *gn_files_part_part(const struct gn_files_part *g)
+struct gn_blob_part *gn_files_part_blob(const struct gn_files_part *g)
 {
-    const bool opened = g->state == GN_FILES_GET_RUNNING || g->state == GN_FILES_GET_FINISHING;
+    const bool opened = g->state == GN_FILES_PART_RUNNING || g->state == GN_FILES_PART_FINISHING;
     return opened ? g->disk.part : NULL; /* until then it is a thread's */
 }
 
@@ -183,16 +183,16 @@ struct gn_files_part *gn_files_part_find(struct gn_files_parts *all, uint64_t se
     GN_LIST_FOR (n, &all->list) {
         struct gn_files_part *g = GN_CONTAINER_OF(n, struct gn_files_part, node);
         if (g->serial == serial)
-            return g->state == GN_FILES_GET_RUNNING && !g->want_finish ? g : NULL;
+            return g->state == GN_FILES_PART_RUNNING && !g->want_finish ? g : NULL;
     }
     return NULL;
 }
 
 /* ---- opening ---- */
 
-static bool is_at_work(const struct gn_files_part *g)
+static bool is_active(const struct gn_files_part *g)
 {
-    return g->state != GN_FILES_GET_WAITING;
+    return g->state != GN_FILES_PART_WAITING;
 }
 
 static struct gn_files_part *find_by_key(const struct gn_files_parts *all, const struct gn_id *key)
@@ -207,10 +207,10 @@ static struct gn_files_part *find_same_content(const struct gn_files_part *g)
     return g->config.folder ? NULL : find_by_key(g->all, &g->key);
 }
 
-void *gn_files_part_rival(const struct gn_files_part *g)
+void *gn_files_part_blocker(const struct gn_files_part *g)
 {
-    const struct gn_files_part *other = g->state == GN_FILES_GET_WAITING ? find_same_content(g) : NULL;
-    return other && other->state != GN_FILES_GET_ENDED ? other->config.owner : NULL;
+    const struct gn_files_part *other = g->state == GN_FILES_PART_WAITING ? find_same_content(g) : NULL;
+    return other && other->state != GN_FILES_PART_ENDED ? other->config.owner : NULL;
 }
 
 static void run_open_part(struct gn_files_work *w)
@@ -220,9 +220,9 @@ static void run_open_part(struct gn_files_work *w)
     g->err = gn_os_part_open(&g->disk);
 }
 
-static void leave_work(struct gn_files_part *g)
+static void deactivate(struct gn_files_part *g)
 {
-    size_t *count = gn_files_part_is_short(g) ? &g->all->short_at_work : &g->all->at_work;
+    size_t *count = gn_files_part_is_short(g) ? &g->all->short_active : &g->all->active;
     GN_CHECK(*count > 0);
     --*count;
 }
@@ -238,11 +238,11 @@ static void release_content(struct gn_files_part *g)
 
 void gn_files_part_retry(struct gn_files_part *g, gn_time_us at)
 {
-    GN_CHECK(g->state == GN_FILES_GET_OPENING && !g->busy && !g->disk.part);
-    g->state = GN_FILES_GET_WAITING;
+    GN_CHECK(g->state == GN_FILES_PART_OPENING && !g->busy && !g->disk.part);
+    g->state = GN_FILES_PART_WAITING;
     g->retry_at = at;
     g->all->waiting++;
-    leave_work(g);
+    deactivate(g);
     release_content(g);
 }
 
@@ -250,7 +250,7 @@ static void on_part_opened(struct gn_files_work *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
     g->busy = false;
-    if (g->state == GN_FILES_GET_ENDED) {
+    if (g->state == GN_FILES_PART_ENDED) {
         gn_files_part_end(g, g->discard);
         return;
     }
@@ -260,30 +260,30 @@ static void on_part_opened(struct gn_files_work *w)
     }
     g->saved_at = gn_os_clock_now();
     if (!g->err && g->disk.part) {
-        g->state = GN_FILES_GET_RUNNING;
+        g->state = GN_FILES_PART_RUNNING;
         g->config.opened(g->config.owner, g, GN_OK);
     } else if (!g->err) { /* it was here already */
-        g->state = GN_FILES_GET_FINISHING;
+        g->state = GN_FILES_PART_FINISHING;
         g->config.finished(g->config.owner, g, GN_OK);
     } else {
         g->config.opened(g->config.owner, g, g->err);
     }
 }
 
-static void start_get(struct gn_files_part *g)
+static void start_part(struct gn_files_part *g)
 {
     struct gn_files_parts *all = g->all;
     const struct gn_id *id = &g->config.what.id;
     const struct gn_files_item *item = g->config.folder ? NULL : gn_files_item_get(all->catalog, id);
-    GN_CHECK(g->state == GN_FILES_GET_WAITING && !g->busy);
+    GN_CHECK(g->state == GN_FILES_PART_WAITING && !g->busy);
     if (!g->config.folder && gn_map_set(&all->by_key, &g->key, &g))
         return; /* The next tick tries again. */
     const bool known = item && gn_files_item_entry(all->catalog, &g->disk.entry, id) == GN_OK;
     g->disk.copied = known && item->state == GN_FILES_SHARED;
     g->disk.known_at = known ? g->disk.entry.added_at : 0;
-    g->state = GN_FILES_GET_OPENING;
+    g->state = GN_FILES_PART_OPENING;
     all->waiting--;
-    ++*(gn_files_part_is_short(g) ? &all->short_at_work : &all->at_work);
+    ++*(gn_files_part_is_short(g) ? &all->short_active : &all->active);
     if (!g->config.folder)
         gn_files_claim(all->catalog, &g->claim, GN_FILES_CLAIM_FETCH, id);
     start_disk_work(g, run_open_part, on_part_opened);
@@ -297,36 +297,36 @@ void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now)
         struct gn_files_part *g = GN_CONTAINER_OF(n, struct gn_files_part, node);
         if (all->waiting == 0)
             return;
-        const bool has_slot = gn_files_part_is_short(g) ? all->short_at_work < SHORT_MAX : all->at_work < all->max;
-        if (g->state == GN_FILES_GET_WAITING && has_slot && now >= g->retry_at && !find_same_content(g))
-            start_get(g);
+        const bool has_slot = gn_files_part_is_short(g) ? all->short_active < SHORT_MAX : all->active < all->max;
+        if (g->state == GN_FILES_PART_WAITING && has_slot && now >= g->retry_at && !find_same_content(g))
+            start_part(g);
     }
 }
 
 /* ---- works on the part ---- */
 
-static void finish_if_quiet(struct gn_files_part *g);
+static void finish_if_idle(struct gn_files_part *g);
 static void end_finish(struct gn_files_part *g);
-static void free_if_quiet(struct gn_files_part *g);
+static void free_if_idle(struct gn_files_part *g);
 
-static void finish_or_free_if_quiet(struct gn_files_part *g)
+static void finish_or_free_if_idle(struct gn_files_part *g)
 {
-    if (g->state == GN_FILES_GET_ENDED)
-        free_if_quiet(g);
+    if (g->state == GN_FILES_PART_ENDED)
+        free_if_idle(g);
     else
-        finish_if_quiet(g);
+        finish_if_idle(g);
 }
 
 static void end_work(struct gn_files_part *g)
 {
     GN_CHECK(g->works > 0);
     g->works--;
-    finish_or_free_if_quiet(g);
+    finish_or_free_if_idle(g);
 }
 
 static void accept_now(struct gn_files_accept *a)
 {
-    a->err = gn_blob_part_accept(a->get->disk.part, a->first, a->count, a->leaves, a->uncles, a->uncles_len);
+    a->err = gn_blob_part_accept(a->part->disk.part, a->first, a->count, a->leaves, a->uncles, a->uncles_len);
 }
 
 static void run_accept(struct gn_files_work *w)
@@ -337,15 +337,15 @@ static void run_accept(struct gn_files_work *w)
 static void on_range_accepted(struct gn_files_work *w)
 {
     struct gn_files_accept *a = GN_CONTAINER_OF(w, struct gn_files_accept, work);
-    struct gn_files_part *g = a->get;
+    struct gn_files_part *g = a->part;
     a->done(a);
     end_work(g);
 }
 
 void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a)
 {
-    GN_CHECK(g->state == GN_FILES_GET_RUNNING);
-    a->get = g;
+    GN_CHECK(g->state == GN_FILES_PART_RUNNING);
+    a->part = g;
     g->works++;
     gn_files_work(g->all->pool, &a->work, run_accept, on_range_accepted);
 }
@@ -356,11 +356,11 @@ static void run_write(struct gn_files_work *work)
     struct gn_files_write *w = GN_CONTAINER_OF(work, struct gn_files_write, work);
     uint64_t at = 0;
     if (w->proof) {
-        w->proof->get = w->get;
+        w->proof->part = w->part;
         accept_now(w->proof);
         w->err = w->proof->err;
     }
-    struct gn_files_part *g = w->get;
+    struct gn_files_part *g = w->part;
     for (unsigned i = 0; i < w->bufs_len && !w->err; i++) {
         const struct gn_files_buf *b = w->bufs[i];
         const uint64_t count = gn_merkle_leaves(b->len);
@@ -382,7 +382,7 @@ static void start_write(struct gn_files_write *w);
 static void on_leaves_written(struct gn_files_work *work)
 {
     struct gn_files_write *w = GN_CONTAINER_OF(work, struct gn_files_write, work);
-    struct gn_files_part *g = w->get;
+    struct gn_files_part *g = w->part;
     GN_CHECK(g->writers > 0);
     g->writers--;
     struct gn_list_node *next = gn_list_pop_front(&g->writes);
@@ -390,7 +390,7 @@ static void on_leaves_written(struct gn_files_work *work)
         start_write(GN_CONTAINER_OF(next, struct gn_files_write, node));
     g->unsaved += w->written;
     w->done(w);
-    if (g->placed && g->want_finish && g->works == 1U && g->state == GN_FILES_GET_RUNNING) {
+    if (g->placed && g->want_finish && g->works == 1U && g->state == GN_FILES_PART_RUNNING) {
         g->works--;
         g->want_finish = false;
         end_finish(g);
@@ -401,17 +401,17 @@ static void on_leaves_written(struct gn_files_work *work)
 
 static void start_write(struct gn_files_write *w)
 {
-    w->get->writers++;
-    if (gn_files_part_is_short(w->get))
-        gn_files_work_short(w->get->all->pool, &w->work, run_write, on_leaves_written);
+    w->part->writers++;
+    if (gn_files_part_is_short(w->part))
+        gn_files_work_short(w->part->all->pool, &w->work, run_write, on_leaves_written);
     else
-        gn_files_work(w->get->all->pool, &w->work, run_write, on_leaves_written);
+        gn_files_work(w->part->all->pool, &w->work, run_write, on_leaves_written);
 }
 
 void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w)
 {
-    GN_CHECK(g->state == GN_FILES_GET_RUNNING);
-    w->get = g;
+    GN_CHECK(g->state == GN_FILES_PART_RUNNING);
+    w->part = g;
     g->works++;
     if (g->writers < (gn_files_part_is_short(g) ? 1U : WRITERS))
         start_write(w);
@@ -450,8 +450,8 @@ bool gn_files_parts_tick(struct gn_files_parts *all, gn_time_us now)
     GN_LIST_FOR (n, &all->list) {
         struct gn_files_part *g = GN_CONTAINER_OF(n, struct gn_files_part, node);
         if (now >= g->retry_at)
-            finish_if_quiet(g);
-        if (g->state != GN_FILES_GET_RUNNING || g->checkpointing || g->unsaved == 0 || g->config.quick)
+            finish_if_idle(g);
+        if (g->state != GN_FILES_PART_RUNNING || g->checkpointing || g->unsaved == 0 || g->config.quick)
             continue;
         if (g->unsaved >= SAVE_BYTES || gn_time_sub(now, g->saved_at) >= SAVE_EVERY)
             start_checkpoint(g);
@@ -475,17 +475,17 @@ static void end_finish(struct gn_files_part *g)
 {
     g->placed = false;
     if (g->err == GN_E_DESCRIPTORS && ++g->tries < TRIES_MAX) { /* a small file is made only now */
-        g->state = GN_FILES_GET_RUNNING;
+        g->state = GN_FILES_PART_RUNNING;
         g->want_finish = true;
         g->retry_at = gn_time_add(gn_os_clock_now(), RETRY_AFTER);
         gn_files_tick_start(g->all->pool);
         return;
     }
-    g->state = GN_FILES_GET_FINISHING;
+    g->state = GN_FILES_PART_FINISHING;
     g->disk.have_entry = !g->err;
     if (g->err == GN_E_CORRUPT || g->err == GN_E_AGAIN) {
         g->err = GN_E_CORRUPT;
-        g->state = GN_FILES_GET_RUNNING;
+        g->state = GN_FILES_PART_RUNNING;
     }
     g->config.finished(g->config.owner, g, g->err);
 }
@@ -494,25 +494,25 @@ static void on_part_finished(struct gn_files_work *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
     g->busy = false;
-    if (g->state == GN_FILES_GET_ENDED)
+    if (g->state == GN_FILES_PART_ENDED)
         gn_files_part_end(g, g->discard);
     else
         end_finish(g);
 }
 
-static void finish_if_quiet(struct gn_files_part *g)
+static void finish_if_idle(struct gn_files_part *g)
 {
-    if (!g->want_finish || g->works > 0 || g->busy || g->state != GN_FILES_GET_RUNNING)
+    if (!g->want_finish || g->works > 0 || g->busy || g->state != GN_FILES_PART_RUNNING)
         return;
     g->want_finish = false;
-    g->state = GN_FILES_GET_FINISHING;
+    g->state = GN_FILES_PART_FINISHING;
     start_disk_work(g, run_finish, on_part_finished);
 }
 
 void gn_files_part_finish(struct gn_files_part *g)
 {
     g->want_finish = true;
-    finish_if_quiet(g);
+    finish_if_idle(g);
 }
 
 /* ---- the end ---- */
@@ -527,14 +527,14 @@ static void on_saved(struct gn_files_work *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
     g->busy = false;
-    free_if_quiet(g);
+    free_if_idle(g);
 }
 
-static void free_if_quiet(struct gn_files_part *g)
+static void free_if_idle(struct gn_files_part *g)
 {
     struct gn_files_parts *all = g->all;
     struct gn_blob_part *part = g->disk.part;
-    GN_CHECK(g->state == GN_FILES_GET_ENDED);
+    GN_CHECK(g->state == GN_FILES_PART_ENDED);
     if (g->works > 0 || g->pins > 0 || g->busy)
         return;
     if (part && !g->discard && !g->disk.have_entry && !g->saved) {
@@ -555,13 +555,13 @@ static void free_if_quiet(struct gn_files_part *g)
 
 void gn_files_part_end(struct gn_files_part *g, bool discard)
 {
-    if (g->state != GN_FILES_GET_ENDED && is_at_work(g))
-        leave_work(g);
-    g->all->waiting -= g->state == GN_FILES_GET_WAITING;
-    g->state = GN_FILES_GET_ENDED;
+    if (g->state != GN_FILES_PART_ENDED && is_active(g))
+        deactivate(g);
+    g->all->waiting -= g->state == GN_FILES_PART_WAITING;
+    g->state = GN_FILES_PART_ENDED;
     g->discard = discard;
     g->want_finish = false;
-    free_if_quiet(g);
+    free_if_idle(g);
 }
 
 /* ---- serving it ---- */
@@ -577,7 +577,7 @@ struct gn_files_part *gn_files_part_pin(struct gn_files_parts *all, const struct
     struct gn_id key;
     gn_discovery_key(&key, id);
     struct gn_files_part *g = find_by_key(all, &key);
-    const struct gn_blob_part *part = g ? gn_files_part_part(g) : NULL;
+    const struct gn_blob_part *part = g ? gn_files_part_blob(g) : NULL;
     /* An empty part is served only in blocks, where other downloaders follow its progress from the start. */
     if (!part || (gn_blob_part_leaves_done(part) == 0 && !gn_files_part_is_in_blocks(g)))
         return NULL;
@@ -589,5 +589,5 @@ void gn_files_part_unpin(struct gn_files_part *g)
 {
     GN_CHECK(g->pins > 0);
     g->pins--;
-    finish_or_free_if_quiet(g);
+    finish_or_free_if_idle(g);
 }

@@ -28,7 +28,7 @@ struct gn_files_part_config {
     struct gn_blob_state what; /* id, root, length, flags, target */
     bool folder;               /* only a folder is to be made at the target */
     bool overwrite;
-    bool mend;       /* with overwrite: only what a disk has damaged (os_get.h) */
+    bool repair;     /* with overwrite: only what a disk has damaged (os_get.h) */
     bool single;     /* see os_get.h */
     bool maybe_file; /* see os_get.h */
     bool quick;      /* a small file of a folder: the owner syncs them all at once, at the end */
@@ -42,11 +42,11 @@ struct gn_files_part_config {
 };
 
 enum gn_files_part_state {
-    GN_FILES_GET_WAITING, /* another transfer fetches the same content, or no descriptors are free */
-    GN_FILES_GET_OPENING,
-    GN_FILES_GET_RUNNING,
-    GN_FILES_GET_FINISHING,
-    GN_FILES_GET_ENDED,
+    GN_FILES_PART_WAITING, /* another transfer fetches the same content, or no descriptors are free */
+    GN_FILES_PART_OPENING,
+    GN_FILES_PART_RUNNING,
+    GN_FILES_PART_FINISHING,
+    GN_FILES_PART_ENDED,
 };
 
 /* Gives out. Copies config. Starts with the next gn_files_parts_start that finds room. NO_MEMORY. */
@@ -64,12 +64,12 @@ enum gn_files_part_state gn_files_part_state(const struct gn_files_part *g);
 bool gn_files_part_is_finishing(const struct gn_files_part *g); /* or will, when its last work is done */
 /* After `finished` with UNSUPPORTED: a supposed file is a manifest, or a supposed manifest is a file. */
 bool gn_files_part_is_other_kind(const struct gn_files_part *g);
-const struct gn_blob_state *gn_files_part_what(const struct gn_files_part *g);
-struct gn_blob_part *gn_files_part_part(const struct gn_files_part *g); /* NULL: it is not open */
+const struct gn_blob_state *gn_files_part_target(const struct gn_files_part *g);
+struct gn_blob_part *gn_files_part_blob(const struct gn_files_part *g); /* NULL: it is not open */
 /* Of a finished file, for the index; NULL: the index knows it. */
 const struct gn_blob_entry *gn_files_part_entry(const struct gn_files_part *g);
 /* The owner of the fetch of the same content that g waits for; NULL: there is none, or it is ending. */
-void *gn_files_part_rival(const struct gn_files_part *g);
+void *gn_files_part_blocker(const struct gn_files_part *g);
 
 /* ---- for channels, which bring bytes: the file may be gone when they come ---- */
 
@@ -80,7 +80,7 @@ struct gn_files_part *gn_files_part_find(struct gn_files_parts *all, uint64_t se
 /* A proof, to be verified by a thread. `get` is set by gn_files_part_accept, `err` afterwards. */
 struct gn_files_accept {
     struct gn_files_work work;
-    struct gn_files_part *get;
+    struct gn_files_part *part;
     uint64_t first, count;
     const struct gn_merkle_hash *leaves, *uncles;
     size_t uncles_len;
@@ -102,7 +102,7 @@ bool gn_files_part_is_short(const struct gn_files_part *g);
 struct gn_files_write {
     struct gn_files_work work;
     struct gn_list_node node;
-    struct gn_files_part *get;
+    struct gn_files_part *part;
     struct gn_files_accept *proof;       /* to be accepted first, `done` is not called; NULL: it was */
     uint64_t first;                      /* leaf */
     const struct gn_merkle_hash *leaves; /* from that one on */

@@ -87,7 +87,7 @@ void gn_files_pool_wind_down(struct gn_files_pool *p)
     p->closing = true;
 }
 
-bool gn_files_pool_is_quiet(const struct gn_files_pool *p)
+bool gn_files_pool_is_idle(const struct gn_files_pool *p)
 {
     GN_CHECK(p->works > 0 || gn_list_is_empty(&p->heavy_waiting));
     return p->works == 0 && p->alive == 0;
@@ -111,7 +111,7 @@ static void on_tick_closed(uv_handle_t *handle)
 
 void gn_files_pool_close(struct gn_files_pool *p, void (*closed)(void *data), void *data)
 {
-    GN_CHECK(p->started && gn_files_pool_is_quiet(p));
+    GN_CHECK(p->started && gn_files_pool_is_idle(p));
     close_idle_opens(p, GN_TIME_NEVER);
     GN_CHECK(gn_list_is_empty(&p->opens));
     p->closed = closed;

@@ -37,7 +37,7 @@ void gn_files_pool_start(struct gn_files_pool *p);
 /* The service closes: no new operations, no new ticks. */
 void gn_files_pool_wind_down(struct gn_files_pool *p);
 /* Nothing may still be heard of. */
-bool gn_files_pool_is_quiet(const struct gn_files_pool *p);
+bool gn_files_pool_is_idle(const struct gn_files_pool *p);
 /* A quiet one, whose open files are all closed: `closed` comes from the loop. */
 void gn_files_pool_close(struct gn_files_pool *p, void (*closed)(void *data), void *data);
 void gn_files_pool_free(struct gn_files_pool *p); /* never started, or closed */

@@ -105,14 +105,14 @@ static struct culprit find_culprit(const struct gn_files_providers *all)
 static const struct {
     const char *before, *after, *advice;
 } stall_texts[] = {
-    [STALL_OFFLINE] = {"cannot be reached, and nobody else is known who has ", "", NULL},
-    [STALL_BUSY] = {"is too busy to send ", "", "it goes on by itself"},
-    [STALL_PARTIAL] = {"has itself only a part of ", "", "it goes on when more of it is there"},
+    [STALL_OFFLINE] = {"cannot be reached, and no other known peer has ", "", NULL},
+    [STALL_BUSY] = {"is too busy to send ", "", "the download continues automatically"},
+    [STALL_PARTIAL] = {"has only a part of ", "", "the download continues when the peer has received more"},
     [STALL_SILENT] = {"has stopped sending ", "", "the download continues when the peer responds"},
-    [STALL_LIED] = {"sent something else than ", "", "waiting helps only if somebody else has it"},
-    [STALL_GONE] = {"does not have ", " any more", "it goes on when somebody shares it again"},
-    [STALL_UNREADABLE] = {"cannot read ", " from its disk", "it goes on when that is mended"},
-    [STALL_CHANGED] = {"has changed ", " since it was shared", "waiting does not help, ask for a new link"},
+    [STALL_LIED] = {"sent wrong data for ", "", "the download continues only if another peer has the file"},
+    [STALL_GONE] = {"no longer has ", "", "the download continues when a node shares the file again"},
+    [STALL_UNREADABLE] = {"cannot read ", " from its disk", "the download continues when the peer can read the file"},
+    [STALL_CHANGED] = {"has changed ", " since it was shared", "waiting does not help. Ask the sender for a new link"},
 };
 
 uint32_t gn_files_providers_stalled_file(const struct gn_files_providers *all)
@@ -130,8 +130,8 @@ void gn_files_providers_explain(const struct gn_files_providers *all, char out[G
     if (b.why == STALL_NONE) {
         const bool alone = gn_overlay_peers_len(gn_host_overlay(all->config.env->host)) == 0;
         (void)snprintf(
-            out, GN_FILES_DETAIL, "nobody is known who has %s: %s", name,
-            alone ? "this node knows no peer to ask, see 'ghostnet doctor'"
+            out, GN_FILES_DETAIL, "no known peer has %s: %s", name,
+            alone ? "this node has no peers. Run 'ghostnet doctor' to find the cause"
             : all->config.link->is_public
                 ? "the download continues when a node shares it"
                 : "the download continues when a node shares it. If only older nodes have it, use 'fetch --public'");
@@ -144,7 +144,7 @@ void gn_files_providers_explain(const struct gn_files_providers *all, char out[G
         b.why == STALL_OFFLINE ? gn_advice_unreachable(all->config.env->host, &b.addr) : stall_texts[b.why].advice;
     (void)snprintf(out, GN_FILES_DETAIL, "peer %.*s at %s %s%s%s: %s", PEER_SHOWN, peer, addr,
                    stall_texts[b.why].before, name, stall_texts[b.why].after,
-                   others ? "it goes on if one comes back who has it, too" : advice);
+                   others ? "the download continues if an offline peer that has the file returns" : advice);
 }
 
 /* ---- finding providers ---- */
@@ -384,7 +384,7 @@ static void on_channel_event(void *owner, const struct gn_files_channel_event *e
         note_stall(all, ev->provider, STALL_NONE, UINT32_MAX);
         start_using_provider(all, ev->provider);
         break;
-    case GN_FILES_CHANNEL_CAME:
+    case GN_FILES_CHANNEL_ARRIVED:
         gn_fetch_progress(all->fetch, ev->provider, ev->bytes, gn_os_clock_now());
         return;
     case GN_FILES_CHANNEL_READ:
@@ -403,7 +403,7 @@ static void on_channel_event(void *owner, const struct gn_files_channel_event *e
     case GN_FILES_CHANNEL_LOST:
         lose_channel(all, ev);
         break;
-    case GN_FILES_CHANNEL_OVER:
+    case GN_FILES_CHANNEL_FREED:
         GN_CHECK(all->channels > 0);
         all->channels--;
         break;

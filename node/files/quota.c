@@ -6,17 +6,17 @@
 #include "base/units.h"
 #include "node/limits/limits.h"
 
-#define LOOK_EVERY GN_MS(500)
+#define CHECK_INTERVAL GN_MS(500)
 #define AGAIN_AFTER GN_MINUTES(1) /* when nothing more could go */
 
 struct gn_files_quota {
     const struct gn_files_env *env;
     struct gn_files_catalog *catalog;
-    struct gn_files_keep *keep;
+    struct gn_files_eviction *eviction;
     struct gn_files_download *download;
     struct gn_files_clean clean; /* our own, when a limit is reached */
     bool cleaning;
-    gn_time_us look_at;
+    gn_time_us check_at;
     gn_time_us now;
 };
 
@@ -33,47 +33,47 @@ static void on_quota_cleaned(struct gn_files_clean *c, enum gn_err err)
     struct gn_files_quota *q = GN_CONTAINER_OF(c, struct gn_files_quota, clean);
     q->cleaning = false;
     if (err == GN_E_QUOTA) /* the next one may fit */
-        q->look_at = gn_files_download_refuse_kept(q->download) ? 0 : q->now + AGAIN_AFTER;
+        q->check_at = gn_files_download_refuse(q->download) ? 0 : q->now + AGAIN_AFTER;
 }
 
 void gn_files_quota_tick(struct gn_files_quota *q, gn_time_us now)
 {
     const uint64_t limit = fetched_limit(q);
     q->now = now;
-    gn_files_download_admit_kept(q->download);
-    if (limit == UINT64_MAX || q->cleaning || now < q->look_at)
+    gn_files_download_admit(q->download);
+    if (limit == UINT64_MAX || q->cleaning || now < q->check_at)
         return;
-    q->look_at = now + LOOK_EVERY;
-    const uint64_t coming = gn_files_download_kept_bytes(q->download);
-    if (gn_files_keep_bytes(q->catalog) + coming <= limit)
+    q->check_at = now + CHECK_INTERVAL;
+    const uint64_t coming = gn_files_download_incoming_bytes(q->download);
+    if (gn_files_cached_bytes(q->catalog) + coming <= limit)
         return;
     gn_limits_bind(q->env->limits, GN_LIMIT_FETCHED);
-    q->clean = (struct gn_files_clean){.room = coming < limit ? limit - coming : 0, .done = on_quota_cleaned};
+    q->clean = (struct gn_files_clean){.max_bytes = coming < limit ? limit - coming : 0, .done = on_quota_cleaned};
     q->cleaning = true;
-    gn_files_keep_clean(q->keep, &q->clean);
+    gn_files_eviction_start(q->eviction, &q->clean);
 }
 
 /* ---- asked for by people ---- */
 
-struct kept {
+struct candidate {
     struct gn_id id;
     uint64_t size;
     char *name;
 };
 
-struct kept_list {
-    struct kept *items;
+struct candidate_list {
+    struct candidate *items;
     size_t len;
 };
 
-struct asked {
+struct request {
     struct gn_files_clean clean;
     struct gn_files_quota *quota;
     struct gn_api_call *call;
-    struct kept_list lists[2]; /* by verdict */
+    struct candidate_list lists[2]; /* by verdict */
 };
 
-static void free_asked(struct asked *a)
+static void free_request(struct request *a)
 {
     const struct gn_alloc *alloc = a->quota->env->alloc;
     for (size_t i = 0; i < GN_ARRAY_LEN(a->lists); i++) {
@@ -84,19 +84,19 @@ static void free_asked(struct asked *a)
     gn_alloc_free(alloc, a);
 }
 
-static void on_judged(struct gn_files_clean *c, const struct gn_files_item *item, enum gn_files_verdict verdict)
+static void on_decided(struct gn_files_clean *c, const struct gn_files_item *item, enum gn_files_eviction_result result)
 {
-    struct asked *a = GN_CONTAINER_OF(c, struct asked, clean);
-    struct kept_list *list = &a->lists[verdict == GN_FILES_ONLY_HERE];
-    struct kept *items = gn_alloc_resize(a->quota->env->alloc, list->items, (list->len + 1U) * sizeof *items);
+    struct request *a = GN_CONTAINER_OF(c, struct request, clean);
+    struct candidate_list *list = &a->lists[result == GN_FILES_ONLY_HERE];
+    struct candidate *items = gn_alloc_resize(a->quota->env->alloc, list->items, (list->len + 1U) * sizeof *items);
     if (!items)
         return; /* one line less in the answer */
     list->items = items;
     items[list->len++] =
-        (struct kept){.id = item->id, .size = item->total, .name = gn_files_text(a->quota->env, item->name)};
+        (struct candidate){.id = item->id, .size = item->total, .name = gn_files_text(a->quota->env, item->name)};
 }
 
-static struct gn_api_file *files_of_list(const struct asked *a, const struct kept_list *list)
+static struct gn_api_file *files_of_list(const struct request *a, const struct candidate_list *list)
 {
     struct gn_api_file *out = gn_alloc_zeroed(a->quota->env->alloc, list->len + 1U, sizeof *out);
     for (size_t i = 0; out && i < list->len; i++)
@@ -106,9 +106,9 @@ static struct gn_api_file *files_of_list(const struct asked *a, const struct kep
     return out;
 }
 
-static void on_asked_cleaned(struct gn_files_clean *c, enum gn_err err)
+static void on_request_cleaned(struct gn_files_clean *c, enum gn_err err)
 {
-    struct asked *a = GN_CONTAINER_OF(c, struct asked, clean);
+    struct request *a = GN_CONTAINER_OF(c, struct request, clean);
     const struct gn_alloc *alloc = a->quota->env->alloc;
     struct gn_api_file *removed = files_of_list(a, &a->lists[0]), *alone = files_of_list(a, &a->lists[1]);
     const struct gn_api_cleaned out = {
@@ -121,42 +121,45 @@ static void on_asked_cleaned(struct gn_files_clean *c, enum gn_err err)
         gn_api_done(a->call, &out);
     gn_alloc_free(alloc, removed);
     gn_alloc_free(alloc, alone);
-    free_asked(a);
+    free_request(a);
 }
 
 static void on_clean_cancel(struct gn_api_call *call)
 {
-    struct asked *a = call->work;
-    gn_files_keep_cancel(a->quota->keep, &a->clean);
-    free_asked(a);
+    struct request *a = call->work;
+    gn_files_eviction_cancel(a->quota->eviction, &a->clean);
+    free_request(a);
     gn_api_fail(call, GN_E_CANCELLED, NULL);
 }
 
 void gn_files_quota_clean(struct gn_files_quota *q, struct gn_api_call *call, const struct gn_api_clean *req)
 {
-    uint64_t room = fetched_limit(q);
-    if (req->keep && gn_units_parse_size(&room, req->keep, strlen(req->keep))) {
-        gn_api_fail(call, GN_E_INVALID, "member \"keep\" must be a size such as 5GB");
+    uint64_t max_bytes = fetched_limit(q);
+    if (req->keep && gn_units_parse_size(&max_bytes, req->keep, strlen(req->keep))) {
+        gn_api_fail(call, GN_E_INVALID, "field \"keep\" must be a size such as 5GB");
         return;
     }
-    struct asked *a = gn_alloc_zeroed(q->env->alloc, 1, sizeof *a);
+    struct request *a = gn_alloc_zeroed(q->env->alloc, 1, sizeof *a);
     if (!a) {
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
     a->quota = q;
     a->call = call;
-    a->clean = (struct gn_files_clean){
-        .room = room, .dry = req->dry_run, .force = req->force, .judged = on_judged, .done = on_asked_cleaned};
+    a->clean = (struct gn_files_clean){.max_bytes = max_bytes,
+                                       .dry = req->dry_run,
+                                       .force = req->force,
+                                       .decided = on_decided,
+                                       .done = on_request_cleaned};
     call->work = a;
     call->cancel = on_clean_cancel;
-    gn_files_keep_clean(q->keep, &a->clean);
+    gn_files_eviction_start(q->eviction, &a->clean);
 }
 
 /* ---- life ---- */
 
 enum gn_err gn_files_quota_new(struct gn_files_quota **out, const struct gn_files_env *env,
-                               struct gn_files_catalog *catalog, struct gn_files_keep *keep,
+                               struct gn_files_catalog *catalog, struct gn_files_eviction *eviction,
                                struct gn_files_download *download)
 {
     struct gn_files_quota *q = gn_alloc_zeroed(env->alloc, 1, sizeof *q);
@@ -165,7 +168,7 @@ enum gn_err gn_files_quota_new(struct gn_files_quota **out, const struct gn_file
         return GN_E_NO_MEMORY;
     q->env = env;
     q->catalog = catalog;
-    q->keep = keep;
+    q->eviction = eviction;
     q->download = download;
     return GN_OK;
 }

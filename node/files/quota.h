@@ -15,7 +15,7 @@
 struct gn_files_quota;
 
 GN_MUST_CHECK enum gn_err gn_files_quota_new(struct gn_files_quota **out, const struct gn_files_env *env,
-                                             struct gn_files_catalog *catalog, struct gn_files_keep *keep,
+                                             struct gn_files_catalog *catalog, struct gn_files_eviction *eviction,
                                              struct gn_files_download *download);
 void gn_files_quota_free(struct gn_files_quota *q);
 void gn_files_quota_tick(struct gn_files_quota *q, gn_time_us now);

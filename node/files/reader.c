@@ -5,7 +5,7 @@
 #include "base/os_clock.h"
 
 #define READERS_MAX 64U
-#define PATIENCE GN_SECONDS(20) /* with a file that was touched, and is looked at again */
+#define OPEN_TIMEOUT GN_SECONDS(20) /* with a file that was touched, and is looked at again */
 
 struct gn_files_reader {
     const struct gn_files_env *env;
@@ -30,7 +30,7 @@ struct reader {
     enum gn_err err;
     bool closed; /* by its owner; it goes with its last work */
     bool waits;  /* for a suspect file */
-    gn_time_us asked_at, tried_at;
+    gn_time_us requested_at, tried_at;
 };
 
 static struct reader *find_reader(struct gn_files_reader *all, uint64_t handle)
@@ -60,7 +60,7 @@ static void end_open(struct reader *r, struct gn_files_open *o, enum gn_err err)
     struct gn_api_call *call = r->call;
     const struct gn_files_item *item = gn_files_item_get(r->all->catalog, &r->id);
     GN_CHECK(call && !r->open);
-    if (err == GN_E_FULL && gn_os_clock_now() - r->asked_at < PATIENCE) {
+    if (err == GN_E_FULL && gn_os_clock_now() - r->requested_at < OPEN_TIMEOUT) {
         r->waits = true;
         return;
     }
@@ -71,8 +71,8 @@ static void end_open(struct reader *r, struct gn_files_open *o, enum gn_err err)
     if (err) {
         free_reader(r);
         gn_api_fail(call, err,
-                    err == GN_E_NOT_FOUND ? "no such file is here"
-                    : err == GN_E_FULL    ? "the file was touched, and is looked at again: try in a moment"
+                    err == GN_E_NOT_FOUND ? "this node has no file with this id"
+                    : err == GN_E_FULL    ? "the file was modified and is being verified again. Try again in a moment"
                                           : NULL);
         return;
     }
@@ -104,7 +104,9 @@ void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call,
         n++;
     struct reader *r = n < READERS_MAX && !all->closing ? gn_alloc_zeroed(all->env->alloc, 1, sizeof *r) : NULL;
     if (!r) {
-        gn_api_fail(call, all->closing ? GN_E_CLOSED : GN_E_FULL, all->closing ? NULL : "too many downloads at once");
+        gn_api_fail(call, all->closing ? GN_E_CLOSED : GN_E_FULL,
+                    all->closing ? NULL
+                                 : "too many open files: at most 64 can be read through the API at the same time");
         return;
     }
     r->all = all;
@@ -112,7 +114,7 @@ void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call,
     r->id = *root;
     r->call = call;
     r->waiter.ready = on_file_open;
-    r->asked_at = gn_os_clock_now();
+    r->requested_at = gn_os_clock_now();
     gn_list_push_back(&all->readers, &r->node);
     gn_files_begun(all->pool);
     open_for_reader(r);
@@ -160,7 +162,7 @@ static void on_some_read(struct gn_files_work *w)
     if (r->closed)
         free_reader(r);
     if (err) {
-        gn_api_fail(call, err, err == GN_E_CHANGED ? "the file was changed" : NULL);
+        gn_api_fail(call, err, err == GN_E_CHANGED ? "the file was modified while it was being read" : NULL);
     } else {
         struct gn_slice out = gn_slice_of(buf->data, buf->len);
         gn_api_done(call, &out);

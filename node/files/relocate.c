@@ -11,8 +11,8 @@
 #include "base/os_clock.h"
 #include "overlay/files/manifest_path.h"
 
-#define LOOK_AGAIN GN_MS(500) /* for the bytes of a lost file, while it is asked for */
-#define LOOK_AGAIN_TIMES 20U  /* longer than it took: a big file may change all the time */
+#define RETRY_MIN GN_MS(500) /* for the bytes of a lost file, while it is asked for */
+#define RETRY_FACTOR 20U     /* longer than it took: a big file may change all the time */
 #define FRESH GN_SECONDS(2)
 #define LOST_AGAIN_MS 30000U
 #define SEARCH_AGAIN GN_SECONDS(10)              /* in all folders */
@@ -28,7 +28,7 @@ struct wanted {
     char paths[]; /* one behind the other; "" ends them */
 };
 
-enum outcome { GOES_ON, FOUND, NOWHERE };
+enum outcome { UNFINISHED, FOUND, NOT_FOUND };
 
 struct places {
     struct gn_files_work work;
@@ -61,8 +61,8 @@ struct gn_files_relocator {
 struct recheck;
 
 static void settle_missed(struct gn_files_relocator *r, struct gn_files_item *item, bool last);
-static void on_places_looked_at(struct gn_files_work *w);
-static bool look_for_file(struct gn_files_relocator *r, const struct gn_id *id, const char *paths, bool last);
+static void on_paths_checked(struct gn_files_work *w);
+static bool queue_file(struct gn_files_relocator *r, const struct gn_id *id, const char *paths, bool last);
 static void check_next_entries(struct recheck *check);
 
 /* Our own copy goes when the same file is found in a folder of the user's. If it is in none it stays, if `needed`. */
@@ -89,7 +89,7 @@ void gn_files_relocate_to_copy(struct gn_files_relocator *r, struct gn_files_ite
     }
     gn_files_relocate_spare(r, item, false);
     item->state = GN_FILES_SUSPECT;
-    if (!look_for_file(r, &item->id, item->path, true))
+    if (!queue_file(r, &item->id, item->path, true))
         settle_missed(r, item, true);
 }
 
@@ -108,7 +108,7 @@ enum gn_err gn_files_relocate_suspect(struct gn_files_relocator *r, struct gn_fi
     item->suspected_at = now;
     item->state = GN_FILES_SUSPECT;
     gn_files_open_forget(r->pool, &item->id);
-    if (!look_for_file(r, &item->id, item->path, false))
+    if (!queue_file(r, &item->id, item->path, false))
         settle_missed(r, item, true);
     return item->state == GN_FILES_CHANGED ? GN_E_CHANGED : GN_E_FULL;
 }
@@ -150,7 +150,7 @@ static void settle_missed(struct gn_files_relocator *r, struct gn_files_item *it
         return; /* the caller goes on with the search */
     }
     item->state = GN_FILES_CHANGED;
-    item->look_after = now + gn_time_max(LOOK_AGAIN, (now - item->suspected_at) * LOOK_AGAIN_TIMES);
+    item->look_after = now + gn_time_max(RETRY_MIN, (now - item->suspected_at) * RETRY_FACTOR);
     if (item->lost)
         return;
     GN_LOG(r->env->log, GN_LOG_WARN, "files.changed", GN_F_ID("content", &item->id),
@@ -167,7 +167,7 @@ static void settle_missed(struct gn_files_relocator *r, struct gn_files_item *it
  * differs. One file at a time, and a piece of it at a time, so that shares and fetches go on. */
 
 /* What names a file as it is now. False: it is not there. */
-static bool sign_file(uint8_t out[WRONG_KEY], const struct gn_id *id, const char *path)
+static bool fingerprint_file(uint8_t out[WRONG_KEY], const struct gn_id *id, const char *path)
 {
     struct stat st;
     if (stat(path, &st) != 0)
@@ -190,7 +190,7 @@ static void remember_wrong_file(struct places *p)
 
 static bool is_worth_hashing(struct places *p)
 {
-    return gn_blob_may_be_at(p->at, p->old.length) && sign_file(p->key, &p->now->id, p->at) &&
+    return gn_blob_may_be_at(p->at, p->old.length) && fingerprint_file(p->key, &p->now->id, p->at) &&
            !gn_map_get(&p->wrong, p->key);
 }
 
@@ -205,7 +205,7 @@ static bool is_untouched(struct places *p)
     return true;
 }
 
-static enum gn_err hash_place(struct places *p)
+static enum gn_err hash_path(struct places *p)
 {
     enum gn_err err = GN_OK;
     if (!p->hash) {
@@ -223,21 +223,21 @@ static enum gn_err hash_place(struct places *p)
 }
 
 /* Looks at the file p->at, or goes on with it. */
-static enum outcome look_at_place(struct places *p)
+static enum outcome check_path(struct places *p)
 {
     if (!p->hash && is_untouched(p))
         return FOUND;
     if (!p->hash && !is_worth_hashing(p))
-        return NOWHERE;
-    const enum gn_err err = hash_place(p);
+        return NOT_FOUND;
+    const enum gn_err err = hash_path(p);
     if (err == GN_E_AGAIN)
-        return GOES_ON;
+        return UNFINISHED;
     gn_blob_hash_close(p->hash);
     p->hash = NULL;
     if (err == GN_E_CHANGED)
         remember_wrong_file(p);
     if (err)
-        return NOWHERE;
+        return NOT_FOUND;
     const char *folder = p->relocator->env->path;
     const bool own = strcmp(p->found.path, p->old.path) == 0 || strncmp(p->found.path, folder, strlen(folder)) == 0;
     p->found.flags |= p->old.flags & (GN_BLOB_MANIFEST | GN_BLOB_FETCHED | (own ? GN_BLOB_OWN_FILE : 0U));
@@ -245,19 +245,19 @@ static enum outcome look_at_place(struct places *p)
     return FOUND;
 }
 
-static void run_look_at_places(struct gn_files_work *w)
+static void run_check_paths(struct gn_files_work *w)
 {
     struct places *p = GN_CONTAINER_OF(w, struct places, work);
-    for (p->outcome = NOWHERE; *p->at;) {
-        p->outcome = look_at_place(p);
-        if (p->outcome != NOWHERE)
+    for (p->outcome = NOT_FOUND; *p->at;) {
+        p->outcome = check_path(p);
+        if (p->outcome != NOT_FOUND)
             return;
         p->at = p->at == p->old.path ? p->now->paths : p->at + strlen(p->at) + 1U;
     }
 }
 
 /* Starts with the next one, if there is one. */
-static void look_for_next_wanted(struct gn_files_relocator *r)
+static void start_next_file(struct gn_files_relocator *r)
 {
     struct places *p = &r->places;
     for (struct gn_list_node *n;
@@ -268,7 +268,7 @@ static void look_for_next_wanted(struct gn_files_relocator *r)
         if (suspected && !gn_files_item_entry(r->catalog, &p->old, &p->now->id)) {
             p->at = p->now->last ? p->now->paths : p->old.path;
             p->busy = true;
-            gn_files_work_heavy(r->pool, &p->work, run_look_at_places, on_places_looked_at);
+            gn_files_work_heavy(r->pool, &p->work, run_check_paths, on_paths_checked);
             return;
         }
         if (suspected)
@@ -278,29 +278,29 @@ static void look_for_next_wanted(struct gn_files_relocator *r)
     }
 }
 
-static void on_places_looked_at(struct gn_files_work *w)
+static void on_paths_checked(struct gn_files_work *w)
 {
     struct places *p = GN_CONTAINER_OF(w, struct places, work);
     struct gn_files_relocator *r = p->relocator;
-    if (p->outcome == GOES_ON && !gn_files_catalog_is_closing(r->catalog)) {
-        gn_files_work_heavy(r->pool, &p->work, run_look_at_places, on_places_looked_at);
+    if (p->outcome == UNFINISHED && !gn_files_catalog_is_closing(r->catalog)) {
+        gn_files_work_heavy(r->pool, &p->work, run_check_paths, on_paths_checked);
         return;
     }
     struct gn_files_item *item = gn_files_item_edit(r->catalog, &p->now->id);
     if (!item && p->outcome == FOUND)
-        gn_files_forget(r->catalog, &p->now->id, 0); /* removed meanwhile, and its tree made again */
+        gn_files_discard(r->catalog, &p->now->id, 0); /* removed meanwhile, and its tree made again */
     else if (item && item->state == GN_FILES_SUSPECT && p->outcome == FOUND)
         settle_found(r, item, &p->found);
-    else if (item && item->state == GN_FILES_SUSPECT && p->outcome == NOWHERE)
+    else if (item && item->state == GN_FILES_SUSPECT && p->outcome == NOT_FOUND)
         settle_missed(r, item, p->now->last);
     gn_alloc_free(r->env->alloc, p->now);
     p->now = NULL;
     p->busy = false;
-    look_for_next_wanted(r);
+    start_next_file(r);
     gn_files_relocate_search(r);
 }
 
-static bool look_for_file(struct gn_files_relocator *r, const struct gn_id *id, const char *paths, bool last)
+static bool queue_file(struct gn_files_relocator *r, const struct gn_id *id, const char *paths, bool last)
 {
     char own[GN_BLOB_PATH_MAX + 2U] = ""; /* with the end of the list; the folder may stand elsewhere than it did */
     if (!paths && gn_files_own_path(r->env, own, id) == GN_OK)
@@ -314,7 +314,7 @@ static bool look_for_file(struct gn_files_relocator *r, const struct gn_id *id, 
     if (paths)
         memcpy(w->paths, paths, len);
     gn_list_push_back(&r->places.wanted, &w->node);
-    look_for_next_wanted(r);
+    start_next_file(r);
     return true;
 }
 
@@ -425,7 +425,7 @@ static void settle_hits(struct search *s)
         if (!item || item->state != GN_FILES_MISSED)
             continue;
         item->state = GN_FILES_SUSPECT;
-        if (hit->places == 0 || !look_for_file(s->relocator, id, hit->paths, true))
+        if (hit->places == 0 || !queue_file(s->relocator, id, hit->paths, true))
             settle_missed(s->relocator, item, true);
     }
 }
@@ -442,7 +442,7 @@ static void report_changed_folders(struct search *s)
         if (folder->changed > 0)
             GN_LOG(r->env->log, GN_LOG_WARN, "files.folder.changed", GN_F_STR("path", item->path ? item->path : ""),
                    GN_F_STR("file", folder->first), GN_F_U64("changed", folder->changed),
-                   GN_F_STR("advice", "share it again"));
+                   GN_F_STR("advice", "share the folder again to include the changed files"));
     }
 }
 
@@ -542,7 +542,7 @@ static bool is_entry_current(struct gn_files_relocator *r, const struct gn_blob_
            e.mtime_ns == old->mtime_ns && e.inode == old->inode;
 }
 
-static void judge_checked_entry(struct recheck *check, size_t i)
+static void apply_check_result(struct recheck *check, size_t i)
 {
     struct gn_files_relocator *r = check->relocator;
     struct gn_files_item *item = gn_files_item_edit(r->catalog, &check->entries[i].id);
@@ -564,7 +564,7 @@ static void on_entries_checked(struct gn_files_work *w)
 {
     struct recheck *check = GN_CONTAINER_OF(w, struct recheck, work);
     for (size_t i = 0; i < check->len; i++)
-        judge_checked_entry(check, i);
+        apply_check_result(check, i);
     check->checked += check->len;
     check_next_entries(check);
 }
@@ -621,12 +621,12 @@ bool gn_files_recheck_is_fresh(const struct gn_files_relocator *r)
     if (gn_files_catalog_len(r->catalog) == 0 || gn_files_catalog_is_closing(r->catalog))
         return true;
     return !r->rechecking && r->rechecked_at > 0 &&
-           now - r->rechecked_at < gn_time_max(FRESH, r->recheck_took * LOOK_AGAIN_TIMES);
+           now - r->rechecked_at < gn_time_max(FRESH, r->recheck_took * RETRY_FACTOR);
 }
 
 uint64_t gn_files_recheck_delay_ms(const struct gn_files_relocator *r)
 {
-    return gn_files_catalog_lost(r->catalog) > 0 ? LOST_AGAIN_MS + LOOK_AGAIN_TIMES * (r->recheck_took / GN_MS(1)) : 0;
+    return gn_files_catalog_lost(r->catalog) > 0 ? LOST_AGAIN_MS + RETRY_FACTOR * (r->recheck_took / GN_MS(1)) : 0;
 }
 
 enum gn_err gn_files_relocator_new(struct gn_files_relocator **out, const struct gn_files_env *env,

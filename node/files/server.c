@@ -36,12 +36,12 @@ struct stream {
     struct gn_list_node node;    /* in server->streams */
     struct gn_list_node starved; /* in server->starved, or in server->held_back */
     struct gn_id peer;
-    bool fed;            /* it is its turn to take buffers */
-    bool turn;           /* the same, among the streams of its peer */
-    uint64_t room;       /* of its send buffer, when we looked last */
-    gn_time_us moved_at; /* it began, asked while it owed nothing, gave a buffer back, or read something */
-    gn_time_us paced_at; /* the same, or read enough */
-    uint64_t read;       /* bytes since then */
+    bool fed;             /* it is its turn to take buffers */
+    bool turn;            /* the same, among the streams of its peer */
+    uint64_t room;        /* of its send buffer, when we looked last */
+    gn_time_us active_at; /* it began, asked while it owed nothing, gave a buffer back, or read something */
+    gn_time_us paced_at;  /* the same, or read enough */
+    uint64_t read;        /* bytes since then */
     struct gn_files_server *server;
     struct gn_link_stream *stream; /* NULL: it is over */
     bool busy;                     /* a file is being opened, or read */
@@ -62,9 +62,9 @@ struct stream {
     bool working;
     struct gn_file_wire_request now;
     struct gn_files_waiter waiter;
-    struct gn_files_open *open; /* a whole file, or */
-    struct gn_files_part *get;  /* one that is being fetched, and */
-    struct gn_blob_part *part;  /* its part, which stays as long as we have the get, also when that is finished */
+    struct gn_files_open *open;     /* a whole file, or */
+    struct gn_files_part *download; /* one that is being fetched, and */
+    struct gn_blob_part *part;      /* its part, which stays as long as we have the get, also when that is finished */
     struct gn_merkle_hash root;
     uint64_t length, at, end; /* bytes */
     bool begun;               /* the reply's header is sent */
@@ -80,8 +80,8 @@ struct gn_files_server {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
-    struct gn_files_parts *gets;
-    struct gn_files_keep *keep;
+    struct gn_files_parts *parts;
+    struct gn_files_eviction *eviction;
     struct gn_list streams;   /* the one that moved longest ago is first */
     struct gn_list starved;   /* of these, those that wait for a buffer */
     struct gn_list held_back; /* those that wait until their peer gives one back */
@@ -92,17 +92,17 @@ struct gn_files_server {
 
 static void feed_starved(struct gn_files_server *server);
 static void abort_stream(struct stream *s, enum gn_link_code code);
-static bool stream_goes_on(const struct stream *s);
+static bool is_stream_open(const struct stream *s);
 static void pump_stream(struct stream *s);
 
 #define PEER_MAX (GN_FILES_SERVER_BUFS / 2U) /* buffers lent to one peer */
-#define DEAF GN_SECONDS(20)                  /* a stream that is not read for so long is ended */
+#define UNREAD_TIMEOUT GN_SECONDS(20)        /* a stream that is not read for so long is ended */
 
-#define DEAF_HELD GN_MINUTES(5)
+#define UNREAD_TIMEOUT_LIMITED GN_MINUTES(5)
 
 /* While others wait for buffers, also a stream of which less than PACE bytes for each of its buffers are read in that
  * time. */
-#define DEAF_CROWDED GN_SECONDS(5)
+#define SLOW_READ_TIMEOUT GN_SECONDS(5)
 #define PACE ((uint64_t)8U * 1024U)
 
 /* ---- which stream gets buffers ---- */
@@ -203,17 +203,17 @@ static void feed_starved(struct gn_files_server *server)
 
 /* ---- peers that do not read ---- */
 
-static void note_moved(struct stream *s)
+static void note_active(struct stream *s)
 {
-    s->moved_at = gn_os_clock_now();
+    s->active_at = gn_os_clock_now();
     gn_list_move_back(&s->server->streams, &s->node);
 }
 
 /* It moved: its peer reads, or owes us nothing. */
 static void note_progress(struct stream *s)
 {
-    note_moved(s);
-    s->paced_at = s->moved_at;
+    note_active(s);
+    s->paced_at = s->active_at;
     s->read = 0;
 }
 
@@ -225,7 +225,7 @@ static void note_readers(struct gn_files_server *server)
         const uint64_t room = s->stream ? gn_link_room(s->stream) : 0;
         if (room > s->room) {
             s->read += room - s->room;
-            note_moved(s);
+            note_active(s);
             if (s->read >= s->lent * PACE)
                 note_progress(s);
         }
@@ -234,23 +234,24 @@ static void note_readers(struct gn_files_server *server)
 }
 
 /* Reads nothing, or too little while others wait. While our own limit holds the bytes back nobody can tell. */
-static bool is_deaf(const struct stream *s, gn_time_us now)
+static bool is_not_reading(const struct stream *s, gn_time_us now)
 {
     const struct gn_budget *budget = s->server->env->budget;
     const bool crowded = !gn_list_is_empty(&s->server->starved);
     if (budget && gn_budget_binds(budget, GN_BUDGET_UP, now))
-        return stream_goes_on(s) && s->lent > 0 && gn_time_sub(now, s->moved_at) >= DEAF_HELD;
-    return stream_goes_on(s) && s->lent > 0 &&
-           (gn_time_sub(now, s->moved_at) >= DEAF || (crowded && gn_time_sub(now, s->paced_at) >= DEAF_CROWDED));
+        return is_stream_open(s) && s->lent > 0 && gn_time_sub(now, s->active_at) >= UNREAD_TIMEOUT_LIMITED;
+    return is_stream_open(s) && s->lent > 0 &&
+           (gn_time_sub(now, s->active_at) >= UNREAD_TIMEOUT ||
+            (crowded && gn_time_sub(now, s->paced_at) >= SLOW_READ_TIMEOUT));
 }
 
 /* One at a time: its buffers may be enough for those that wait. */
-static void end_deaf_stream(struct gn_files_server *server)
+static void end_unread_stream(struct gn_files_server *server)
 {
     gn_time_us now = gn_os_clock_now();
     GN_LIST_FOR (n, &server->streams) {
         struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
-        if (is_deaf(s, now)) {
+        if (is_not_reading(s, now)) {
             GN_LOG(server->env->log, GN_LOG_INFO, "files.serve.deaf", GN_F_ID("peer", &gn_link_peer(s->stream)->id));
             abort_stream(s, GN_LINK_BUSY);
             return;
@@ -261,7 +262,7 @@ static void end_deaf_stream(struct gn_files_server *server)
 bool gn_files_server_tick(struct gn_files_server *server)
 {
     note_readers(server);
-    end_deaf_stream(server);
+    end_unread_stream(server);
     feed_starved(server);
     GN_LIST_FOR (n, &server->held_back) {
         struct stream *s = GN_CONTAINER_OF(n, struct stream, starved);
@@ -278,14 +279,14 @@ static void end_oldest_stream(struct gn_files_server *server)
 {
     GN_LIST_FOR (n, &server->streams) {
         struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
-        if (stream_goes_on(s)) {
+        if (is_stream_open(s)) {
             abort_stream(s, GN_LINK_BUSY);
             return;
         }
     }
 }
 
-#define SERVERS_MAX 512U
+#define STREAMS_MAX 512U
 #define LENT_ALWAYS 15U /* buffers that, with their proofs, fit the initial send buffer of a stream (4 MiB) */
 #define LENT_MAX 112U   /* the send buffer grows with the bandwidth-delay product */
 #define HEADS_ROOM ((uint64_t)64 * 1024U)
@@ -305,7 +306,7 @@ static bool park_read(struct stream *s, void (*done)(struct gn_files_work *))
     uint64_t bytes = 0;
     for (unsigned i = 0; i < s->bufs_len; i++)
         bytes += s->bufs[i]->len;
-    s->parked = stream_goes_on(s) && !can_lend(s, s->bufs_len, bytes) ? done : NULL;
+    s->parked = is_stream_open(s) && !can_lend(s, s->bufs_len, bytes) ? done : NULL;
     return s->parked != NULL;
 }
 
@@ -317,10 +318,10 @@ static void release_source(struct stream *s)
 {
     if (s->open)
         gn_files_open_put(s->open);
-    if (s->get)
-        gn_files_part_unpin(s->get);
+    if (s->download)
+        gn_files_part_unpin(s->download);
     s->open = NULL;
-    s->get = NULL;
+    s->download = NULL;
 }
 
 /* Its stream is closed, and neither a thread nor QUIC has anything of it. */
@@ -346,7 +347,7 @@ static void abort_stream(struct stream *s, enum gn_link_code code)
 }
 
 /* False: it was given up, or its peer has gone; what threads and QUIC have of it comes back still. */
-static bool stream_goes_on(const struct stream *s)
+static bool is_stream_open(const struct stream *s)
 {
     return s->stream && !gn_link_is_over(s->stream);
 }
@@ -376,7 +377,7 @@ static uint8_t status_of(enum gn_err err)
 
 static void write_or_abort(struct stream *s, struct gn_slice bytes, bool fin)
 {
-    if (stream_goes_on(s) && gn_link_write(s->stream, bytes, fin))
+    if (is_stream_open(s) && gn_link_write(s->stream, bytes, fin))
         abort_stream(s, GN_LINK_INTERNAL);
 }
 
@@ -420,7 +421,7 @@ static void send_info(struct stream *s)
     if (by_block)
         r.flags = GN_FILE_WIRE_BY_BLOCK;
     if (all && (s->now.flags & GN_FILE_WIRE_WANT_PROMISE) &&
-        gn_files_keep_promise(s->server->keep, &s->now.content, &s->peer))
+        gn_files_eviction_promise(s->server->eviction, &s->now.content, &s->peer))
         r.flags |= GN_FILE_WIRE_PROMISED;
     gn_file_wire_reply_write(bytes, &r);
     gn_file_wire_info_write(bytes + GN_FILE_WIRE_REPLY, s->length, s->root.b);
@@ -533,7 +534,7 @@ static void send_bufs(struct stream *s)
         note_progress(s);
     if (!s->begun)
         send_reply_head(s);
-    for (; sent < s->bufs_len && stream_goes_on(s); sent++) {
+    for (; sent < s->bufs_len && is_stream_open(s); sent++) {
         const size_t len = s->bufs[sent]->len;
         if (!lend_buf(s, s->bufs[sent]))
             break;
@@ -564,9 +565,9 @@ static void on_bufs_read(struct gn_files_work *w)
     if (park_read(s, on_bufs_read))
         return;
     s->busy = false;
-    if (stream_goes_on(s) && s->err)
+    if (is_stream_open(s) && s->err)
         fail_read(s);
-    else if (stream_goes_on(s))
+    else if (is_stream_open(s))
         send_bufs(s);
     drop_bufs(s); /* if they were not lent */
     pump_stream(s);
@@ -581,7 +582,7 @@ static const struct stream *find_receiver(const struct stream *s, uint32_t block
     GN_LIST_FOR (n, &s->server->streams) {
         const struct stream *other = GN_CONTAINER_OF(n, struct stream, node);
         if (gn_file_wire_bit(gn_slice_of(other->sent_blocks, sizeof other->sent_blocks), block) &&
-            gn_id_eq(&other->sent_content, &s->now.content) && stream_goes_on(other) &&
+            gn_id_eq(&other->sent_content, &s->now.content) && is_stream_open(other) &&
             !gn_id_eq(&other->peer, &s->peer))
             return other;
     }
@@ -683,11 +684,11 @@ static void begin_next_request(struct stream *s)
     s->alone = false;
     s->working = true;
     const struct gn_files_item *item = gn_files_item_get(server->catalog, &s->now.content);
-    s->get = item ? NULL : gn_files_part_pin(server->gets, &s->now.content);
-    if (s->get) {
-        s->part = gn_files_part_part(s->get);
-        s->length = gn_files_part_what(s->get)->length;
-        s->root = gn_files_part_what(s->get)->root;
+    s->download = item ? NULL : gn_files_part_pin(server->parts, &s->now.content);
+    if (s->download) {
+        s->part = gn_files_part_blob(s->download);
+        s->length = gn_files_part_target(s->download)->length;
+        s->root = gn_files_part_target(s->download)->root;
         serve_source(s);
         return;
     }
@@ -761,7 +762,7 @@ static void on_bundle_read(struct gn_files_work *w)
         return;
     s->bundle = NULL;
     s->busy = false;
-    if (stream_goes_on(s)) {
+    if (is_stream_open(s)) {
         if (s->lent == 0)
             note_progress(s);
         for (unsigned i = 0; i < b->done; i++)
@@ -825,12 +826,12 @@ static void read_next_bufs(struct stream *s)
 /* Does what can be done now. */
 static void pump_stream(struct stream *s)
 {
-    while (stream_goes_on(s) && !s->busy && !s->working && s->queue_len > 0 && !gn_list_is_linked(&s->starved)) {
+    while (is_stream_open(s) && !s->busy && !s->working && s->queue_len > 0 && !gn_list_is_linked(&s->starved)) {
         if (!can_lend(s, 0, 0) || begin_bundle(s))
             break;
         begin_next_request(s);
     }
-    if (!stream_goes_on(s))
+    if (!is_stream_open(s))
         return;
     if (!s->busy && s->working && can_lend(s, READ_BUFS, READ_BUFS * GN_FILES_BUF) && !gn_list_is_linked(&s->starved))
         read_next_bufs(s);
@@ -853,7 +854,7 @@ static enum gn_err read_request(const struct stream *s, struct gn_file_wire_requ
     if (err)
         return err;
     const struct gn_files_item *item = gn_files_item_by_key(server->catalog, &out->content);
-    const struct gn_id *id = item ? &item->id : gn_files_parts_id_by_key(server->gets, &out->content);
+    const struct gn_id *id = item ? &item->id : gn_files_parts_id_by_key(server->parts, &out->content);
     const bool proved =
         id && gn_discovery_verify(s->in_bytes + GN_FILE_WIRE_REQUEST, id, &s->peer, gn_host_id(server->env->host));
     out->content = proved ? *id : (struct gn_id){{0}};
@@ -932,8 +933,8 @@ static void *on_stream_accept(void *owner, struct gn_link_stream *stream, const 
     struct gn_files_server *server = owner;
     size_t n = 0;
     GN_LIST_FOR (at, &server->streams)
-        n += stream_goes_on(GN_CONTAINER_OF(at, struct stream, node));
-    if (n >= SERVERS_MAX)
+        n += is_stream_open(GN_CONTAINER_OF(at, struct stream, node));
+    if (n >= STREAMS_MAX)
         end_oldest_stream(server);
     struct stream *s = server->closing ? NULL : gn_alloc_zeroed(server->env->alloc, 1, sizeof *s);
     if (!s)
@@ -955,13 +956,14 @@ static void *on_stream_accept(void *owner, struct gn_link_stream *stream, const 
 
 enum gn_err gn_files_server_new(struct gn_files_server **out, const struct gn_files_env *env,
                                 struct gn_files_pool *pool, struct gn_files_catalog *catalog,
-                                struct gn_files_parts *gets, struct gn_files_keep *keep)
+                                struct gn_files_parts *parts, struct gn_files_eviction *eviction)
 {
     struct gn_files_server *server = gn_alloc_zeroed(env->alloc, 1, sizeof *server);
     *out = server;
     if (!server)
         return GN_E_NO_MEMORY;
-    *server = (struct gn_files_server){.env = env, .pool = pool, .catalog = catalog, .gets = gets, .keep = keep};
+    *server =
+        (struct gn_files_server){.env = env, .pool = pool, .catalog = catalog, .parts = parts, .eviction = eviction};
     gn_list_init(&server->streams);
     gn_list_init(&server->starved);
     gn_list_init(&server->held_back);
@@ -983,7 +985,7 @@ void gn_files_server_close(struct gn_files_server *server)
         abort_stream(GN_CONTAINER_OF(n, struct stream, node), GN_LINK_SHUTDOWN);
 }
 
-bool gn_files_server_is_quiet(const struct gn_files_server *server)
+bool gn_files_server_is_idle(const struct gn_files_server *server)
 {
     return gn_list_is_empty(&server->streams);
 }

@@ -14,12 +14,12 @@ struct gn_files_server;
 
 GN_MUST_CHECK enum gn_err gn_files_server_new(struct gn_files_server **out, const struct gn_files_env *env,
                                               struct gn_files_pool *pool, struct gn_files_catalog *catalog,
-                                              struct gn_files_parts *gets, struct gn_files_keep *keep);
+                                              struct gn_files_parts *parts, struct gn_files_eviction *eviction);
 void gn_files_server_start(struct gn_files_server *server); /* peers may ask */
 /* Ends streams that keep buffers and are not read. True: it needs the next tick. */
 bool gn_files_server_tick(struct gn_files_server *server);
 void gn_files_server_close(struct gn_files_server *server); /* ends all streams */
-bool gn_files_server_is_quiet(const struct gn_files_server *server);
+bool gn_files_server_is_idle(const struct gn_files_server *server);
 void gn_files_server_free(struct gn_files_server *server); /* a quiet one */
 
 struct gn_files_server_stats {

@@ -22,9 +22,9 @@ struct gn_files {
     struct gn_files_catalog *catalog;
     struct gn_files_relocator *relocator;
     struct gn_files_unsharer unsharer;
-    struct gn_files_tally *tally;
-    struct gn_files_parts *gets;
-    struct gn_files_keep *keep;
+    struct gn_files_folder_stats *folder_stats;
+    struct gn_files_parts *parts;
+    struct gn_files_eviction *eviction;
     struct gn_files_download *download;
     struct gn_files_quota *quota;
     struct gn_files_verify *verify;
@@ -34,7 +34,7 @@ struct gn_files {
 
     struct gn_list listings; /* calls for the list that wait until files were looked at */
     bool serving;            /* peers had streams when we looked last */
-    bool closing, closed_told;
+    bool closing, pool_closing;
     void (*closed)(void *data);
     void *closed_data;
 };

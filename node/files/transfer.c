@@ -17,11 +17,11 @@
 #include "storage/blob/os_blob_sync.h"
 
 /* A folder keeps more files open on longer round trips, because a file that is not open cannot be requested. */
-#define TRANSFER_GETS_MIN 32U
-#define TRANSFER_GETS_MAX GN_FETCH_FILES_MAX
-#define TRANSFER_GET_RTT ((gn_time_us)60)                  /* microseconds of round trip for each open file */
-#define TRANSFER_SHORT_BYTES (UINT64_C(8) * 1024U * 1024U) /* of open short files, which stay in memory */
-#define TRANSFER_LONG_GETS 16U /* open files that are not short, on the shortest round trips */
+#define OPEN_FILES_MIN 32U
+#define OPEN_FILES_MAX GN_FETCH_FILES_MAX
+#define RTT_PER_FILE ((gn_time_us)60)                 /* microseconds of round trip for each open file */
+#define SHORT_BYTES_MAX (UINT64_C(8) * 1024U * 1024U) /* of open short files, which stay in memory */
+#define LONG_FILES_MIN 16U                            /* open files that are not short, on the shortest round trips */
 #define RATE_EVERY GN_MS(500)
 enum transfer_state { TRANSFER_RUNNING, TRANSFER_DONE, TRANSFER_FAILED, TRANSFER_CANCELLED };
 
@@ -44,7 +44,7 @@ enum transfer_wait { WAIT_NONE, WAIT_PROVIDERS, WAIT_DISK };
 enum transfer_pump { PUMP_IDLE, PUMP_DEFERRED, PUMP_ACTIVE };
 
 struct file {
-    struct gn_files_part *get;
+    struct gn_files_part *part;
     uint32_t number; /* of the scheduler's file; UINT32_MAX: none */
 };
 
@@ -63,7 +63,7 @@ struct gn_files_transfer {
     struct gn_file_link link;
     char *link_text;
     char *path;      /* The path that the user requested, or NULL for the data folder. */
-    char *place;     /* The path of the resulting file or folder, or NULL for the data folder. */
+    char *target;    /* The path of the resulting file or folder, or NULL for the data folder. */
     bool overwrite;  /* The user allows different files at the target to be replaced. */
     bool kind_known; /* link.folder was determined from the content, and is no longer a hint. */
     bool announced;  /* This node is announced in the DHT as a provider of the content. */
@@ -90,15 +90,15 @@ struct gn_files_transfer {
     uint64_t short_bytes;
     uint64_t total; /* Total size of all files, or 0 if it is not known. */
     uint64_t have;  /* Total size of the finished files. */
-    gn_time_us moved_at, rate_at;
+    gn_time_us progress_at, rate_at;
     uint64_t rate, rate_have;
 };
 
 static void complete_transfer(struct gn_files_transfer *t);
 static void fill_files(struct gn_files_transfer *t);
-static void on_get_opened(void *owner, struct gn_files_part *g, enum gn_err err);
-static void on_get_finished(void *owner, struct gn_files_part *g, enum gn_err err);
-static enum gn_err choose_place(struct gn_files_transfer *t);
+static void on_part_opened(void *owner, struct gn_files_part *g, enum gn_err err);
+static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err err);
+static enum gn_err choose_target(struct gn_files_transfer *t);
 static void end_transfer(struct gn_files_transfer *t, enum transfer_state state, enum gn_err err, const char *detail);
 static void pump_transfer(struct gn_files_transfer *t);
 
@@ -112,7 +112,7 @@ static bool is_worker_busy(const struct gn_files_transfer *t)
 static struct file *file_of(struct gn_files_transfer *t, const struct gn_files_part *g)
 {
     size_t i = 0;
-    while (i < t->files_len && t->files[i].get != g)
+    while (i < t->files_len && t->files[i].part != g)
         i++;
     GN_CHECK(i < t->files_len);
     return &t->files[i];
@@ -122,7 +122,7 @@ static struct gn_files_part *find_file(const struct gn_files_transfer *t, uint32
 {
     for (size_t i = 0; t->fetch && number != UINT32_MAX && i < t->files_len; i++) {
         if (t->files[i].number == number)
-            return t->files[i].get;
+            return t->files[i].part;
     }
     return NULL;
 }
@@ -133,7 +133,7 @@ static uint64_t count_have(const struct gn_files_transfer *t)
     if (t->state != TRANSFER_RUNNING || t->phase < PHASE_FILES)
         return have;
     for (size_t i = 0; i < t->files_len; i++) {
-        const struct gn_blob_part *part = gn_files_part_part(t->files[i].get);
+        const struct gn_blob_part *part = gn_files_part_blob(t->files[i].part);
         if (part)
             have += gn_blob_part_bytes(part);
     }
@@ -147,8 +147,8 @@ static uint64_t count_have(const struct gn_files_transfer *t)
 static const struct gn_files_part *find_waiting_file(const struct gn_files_transfer *t)
 {
     for (size_t i = 0; i < t->files_len; i++) {
-        const struct gn_files_part *g = t->files[i].get;
-        if (gn_files_part_state(g) == GN_FILES_GET_RUNNING && !gn_files_part_is_finishing(g))
+        const struct gn_files_part *g = t->files[i].part;
+        if (gn_files_part_state(g) == GN_FILES_PART_RUNNING && !gn_files_part_is_finishing(g))
             return g;
     }
     return NULL;
@@ -157,9 +157,9 @@ static const struct gn_files_part *find_waiting_file(const struct gn_files_trans
 /* Below the folder that is fetched, or by itself. */
 static const char *shown_name_of(const struct gn_files_transfer *t, const struct gn_files_part *g)
 {
-    if (!g || t->phase < PHASE_FILES || !t->link.folder || !t->place)
+    if (!g || t->phase < PHASE_FILES || !t->link.folder || !t->target)
         return t->link.name;
-    return gn_files_part_what(g)->target + strlen(t->place) + 1U;
+    return gn_files_part_target(g)->target + strlen(t->target) + 1U;
 }
 
 static void escape_name(char out[NAME_SHOWN + 1U], const char *name)
@@ -186,12 +186,12 @@ static void end_wait(struct gn_files_transfer *t, enum transfer_wait wait)
 }
 
 /* To be called now and then; moved: something has come since. */
-static void note_waiting(struct gn_files_transfer *t, bool moved, gn_time_us now)
+static void note_waiting(struct gn_files_transfer *t, bool progressed, gn_time_us now)
 {
     char detail[GN_FILES_DETAIL], name[NAME_SHOWN + 1U];
-    if (moved || !expects_bytes(t) || t->moved_at == 0)
-        t->moved_at = now;
-    const bool stuck = gn_time_sub(now, t->moved_at) >= t->shared->stuck_after;
+    if (progressed || !expects_bytes(t) || t->progress_at == 0)
+        t->progress_at = now;
+    const bool stuck = gn_time_sub(now, t->progress_at) >= t->shared->stuck_after;
     if (!stuck) {
         end_wait(t, WAIT_PROVIDERS);
         return;
@@ -217,10 +217,10 @@ static void help_waiting_files(struct gn_files_transfer *t, gn_time_us now)
         return;
     t->help_at = gn_time_add(now, HELP_EVERY);
     for (size_t i = 0; i < t->files_len; i++) {
-        struct gn_files_transfer *rival = gn_files_part_rival(t->files[i].get);
-        if (!rival || rival == t)
+        struct gn_files_transfer *blocker = gn_files_part_blocker(t->files[i].part);
+        if (!blocker || blocker == t)
             continue;
-        gn_files_providers_copy(t->providers, rival->providers);
+        gn_files_providers_copy(t->providers, blocker->providers);
         waits = true;
     }
     if (waits && now >= t->help_search_at) { /* our scheduler has nothing to ask for, so it does not */
@@ -231,7 +231,7 @@ static void help_waiting_files(struct gn_files_transfer *t, gn_time_us now)
 
 /* ---- its files: one, or those that a folder's manifest names ---- */
 
-#define AWAY_AGAIN GN_SECONDS(2) /* a disk that is not mounted: how often to look */
+#define DISK_RETRY GN_SECONDS(2) /* a disk that is not mounted: how often to look */
 #define ROUNDS_MAX 2U
 #define QUICK_MAX \
     GN_FETCH_RANGE_BYTES /* such files of a folder have no state of their own: after a kill they come again */
@@ -247,24 +247,24 @@ static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_
         .what = *what,
         .folder = folder,
         .overwrite = t->overwrite || t->origin == GN_FILES_TRANSFER_REPAIR,
-        .mend = t->origin == GN_FILES_TRANSFER_REPAIR,
+        .repair = t->origin == GN_FILES_TRANSFER_REPAIR,
         .resumed = t->origin == GN_FILES_TRANSFER_RESUMED,
         .single = t->phase >= PHASE_FILES && !t->link.folder,
         .maybe_file = t->phase == PHASE_MANIFEST && !t->kind_known,
         .quick = t->phase >= PHASE_FILES && t->link.folder && what->length <= QUICK_MAX,
         .owner = t,
-        .opened = on_get_opened,
-        .finished = on_get_finished,
+        .opened = on_part_opened,
+        .finished = on_part_finished,
     };
-    GN_CHECK(t->files_len < TRANSFER_GETS_MAX);
+    GN_CHECK(t->files_len < OPEN_FILES_MAX);
     struct file *file = &t->files[t->files_len];
-    enum gn_err err = gn_files_part_new(&file->get, t->shared->gets, &config);
+    enum gn_err err = gn_files_part_new(&file->part, t->shared->parts, &config);
     file->number = UINT32_MAX;
     if (err)
         return err;
     t->files_len++;
-    t->shorts_len += gn_files_part_is_short(file->get);
-    t->short_bytes += gn_files_part_is_short(file->get) ? what->length : 0;
+    t->shorts_len += gn_files_part_is_short(file->part);
+    t->short_bytes += gn_files_part_is_short(file->part) ? what->length : 0;
     return GN_OK;
 }
 
@@ -273,13 +273,13 @@ static void drop_file(struct gn_files_transfer *t, const struct gn_files_part *g
     *file_of(t, g) = t->files[t->files_len - 1U];
     t->files_len--;
     t->shorts_len -= gn_files_part_is_short(g);
-    t->short_bytes -= gn_files_part_is_short(g) ? gn_files_part_what(g)->length : 0;
+    t->short_bytes -= gn_files_part_is_short(g) ? gn_files_part_target(g)->length : 0;
 }
 
 static void drop_files(struct gn_files_transfer *t, bool discard)
 {
     while (t->files_len > 0)
-        gn_files_part_end(t->files[--t->files_len].get, discard);
+        gn_files_part_end(t->files[--t->files_len].part, discard);
 }
 
 /* "<data folder>/<id>.data": content that is kept here. */
@@ -292,40 +292,39 @@ static enum gn_err set_own_target(const struct gn_files_transfer *t, struct gn_b
 /* ---- what is fetched into the data folder has a limit: quota.c makes room, and lets those go on that wait for it ----
  */
 
-static uint64_t limit_of_place(const struct gn_files_transfer *t)
+static uint64_t space_limit(const struct gn_files_transfer *t)
 {
     const struct gn_files_env *env = t->shared->env;
-    const uint64_t limit = env->limits && !t->place ? gn_limits_value(env->limits, GN_LIMIT_FETCHED) : 0;
+    const uint64_t limit = env->limits && !t->target ? gn_limits_value(env->limits, GN_LIMIT_FETCHED) : 0;
     return limit > 0 ? limit : UINT64_MAX;
 }
 
 void gn_files_transfer_refuse(struct gn_files_transfer *t)
 {
-    fail_transfer(
-        t, GN_E_QUOTA,
-        "it does not fit the limit for fetched files, and nothing more can go: raise 'fetched', or fetch to a "
-        "path of yours");
+    fail_transfer(t, GN_E_QUOTA,
+                  "the download exceeds the 'fetched' limit, and no other file can be evicted. Raise the limit, or "
+                  "download to a path outside the data folder");
 }
 
-static bool has_room(const struct gn_files_transfer *t)
+static bool has_space(const struct gn_files_transfer *t)
 {
-    const uint64_t limit = limit_of_place(t);
+    const uint64_t limit = space_limit(t);
     const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
     return limit == UINT64_MAX || (item && item->name && !item->path) || /* it is there already */
-           t->total + t->shared->reserved_bytes(t->owner) + gn_files_keep_bytes(t->shared->catalog) <= limit;
+           t->total + t->shared->reserved_bytes(t->owner) + gn_files_cached_bytes(t->shared->catalog) <= limit;
 }
 
 /* Returns true if the files may start now. Otherwise the transfer waits in PHASE_ADMISSION, or has failed. */
 static bool request_admission(struct gn_files_transfer *t)
 {
     t->phase = PHASE_ADMISSION;
-    if (t->total > limit_of_place(t)) {
+    if (t->total > space_limit(t)) {
         gn_files_transfer_refuse(t);
         return false;
     }
-    if (has_room(t))
+    if (has_space(t))
         return true;
-    (void)snprintf(t->detail, sizeof t->detail, "makes room in the data folder");
+    (void)snprintf(t->detail, sizeof t->detail, "freeing space in the data folder");
     return false;
 }
 
@@ -335,13 +334,13 @@ static enum gn_err add_single(struct gn_files_transfer *t)
                                  .root = t->root,
                                  .length = t->length,
                                  .started_at = gn_os_clock_wall(),
-                                 .folder_ino = t->place ? t->folder_ino : 0,
+                                 .folder_ino = t->target ? t->folder_ino : 0,
                                  .flags = t->link.private_files[0] ? GN_BLOB_PRIVATE : 0U};
     enum gn_err err = GN_OK;
     t->total = t->length;
     t->phase = PHASE_LAST_FILES;
-    if (t->place)
-        (void)snprintf(what.target, sizeof what.target, "%s", t->place);
+    if (t->target)
+        (void)snprintf(what.target, sizeof what.target, "%s", t->target);
     else
         err = set_own_target(t, &what);
     return err ? err : add_wanted_file(t, &what, false);
@@ -430,14 +429,14 @@ static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct 
         what.flags |= GN_BLOB_EXECUTABLE;
     if (!folder && gn_private_has(t->link.private_files, t->manifest_at))
         what.flags |= GN_BLOB_PRIVATE;
-    if (!t->place)
+    if (!t->target)
         return folder ? GN_OK : set_own_target(t, &what) == GN_OK ? add_wanted_file(t, &what, false) : GN_E_LIMIT;
     char path[GN_NAME_PATH_MAX + 1U];
     gn_manifest_path_decode(path, e->path);
-    int n = snprintf(what.target, sizeof what.target, "%s/%s", t->place, path);
+    int n = snprintf(what.target, sizeof what.target, "%s/%s", t->target, path);
     if (n < 0 || (size_t)n >= sizeof what.target)
         return GN_E_LIMIT;
-    what.root_len = (uint16_t)strlen(t->place);
+    what.root_len = (uint16_t)strlen(t->target);
     what.folder_ino = t->folder_ino;
     what.again = t->rounds > 0 && e->length <= QUICK_MAX;
     return add_wanted_file(t, &what, folder);
@@ -445,24 +444,22 @@ static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct 
 
 static size_t open_files_max(const struct gn_files_transfer *t)
 {
-    const gn_time_us files = gn_files_providers_rtt(t->providers) / TRANSFER_GET_RTT;
-    return files < TRANSFER_GETS_MIN   ? TRANSFER_GETS_MIN
-           : files < TRANSFER_GETS_MAX ? (size_t)files
-                                       : TRANSFER_GETS_MAX;
+    const gn_time_us files = gn_files_providers_rtt(t->providers) / RTT_PER_FILE;
+    return files < OPEN_FILES_MIN ? OPEN_FILES_MIN : files < OPEN_FILES_MAX ? (size_t)files : OPEN_FILES_MAX;
 }
 
 /* Returns true if another file of the folder may be opened. */
-static bool has_place_for_file(const struct gn_files_transfer *t)
+static bool may_open_file(const struct gn_files_transfer *t)
 {
-    const size_t descriptors_allow = gn_files_parts_max(t->shared->gets), longs = t->files_len - t->shorts_len;
-    return t->files_len < open_files_max(t) && t->short_bytes < TRANSFER_SHORT_BYTES && longs < descriptors_allow &&
-           longs < TRANSFER_LONG_GETS * open_files_max(t) / TRANSFER_GETS_MIN;
+    const size_t descriptors_allow = gn_files_parts_max(t->shared->parts), longs = t->files_len - t->shorts_len;
+    return t->files_len < open_files_max(t) && t->short_bytes < SHORT_BYTES_MAX && longs < descriptors_allow &&
+           longs < LONG_FILES_MIN * open_files_max(t) / OPEN_FILES_MIN;
 }
 
 /* Short files are opened in batches, so that each step handles many of them, here and at the provider. */
 static bool is_time_for_files(const struct gn_files_transfer *t)
 {
-    return t->shorts_len + TRANSFER_GETS_MIN / 2U <= open_files_max(t);
+    return t->shorts_len + OPEN_FILES_MIN / 2U <= open_files_max(t);
 }
 
 /* ---- all files are here ---- */
@@ -476,7 +473,7 @@ static enum gn_err list_content(struct gn_files_transfer *t)
     if (!err && t->link.folder)
         err = gn_files_item_private(shared->catalog, &t->link.root, t->link.private_files);
     if (!err)
-        err = gn_files_item_put(shared->catalog, &entry, t->link.name, t->place, t->total);
+        err = gn_files_item_put(shared->catalog, &entry, t->link.name, t->target, t->total);
     return err ? err : gn_files_items_flush(shared->catalog);
 }
 
@@ -523,11 +520,11 @@ static void complete_transfer(struct gn_files_transfer *t)
         gn_files_work_heavy(t->shared->pool, &t->work, run_sync_small_files, on_small_files_synced);
         return;
     }
-    enum gn_err err = t->place ? gn_files_item_copied(t->shared->catalog, &t->link.root, t->place) : GN_OK;
+    enum gn_err err = t->target ? gn_files_item_copied(t->shared->catalog, &t->link.root, t->target) : GN_OK;
     const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
-    if (!err && t->link.folder && t->manifest.entries == 0 && t->place)
-        err = gn_os_part_mkdirs(t->place);
-    if (!err && item && (!item->name || (t->place && item->path && strcmp(t->place, item->path) != 0)))
+    if (!err && t->link.folder && t->manifest.entries == 0 && t->target)
+        err = gn_os_part_mkdirs(t->target);
+    if (!err && item && (!item->name || (t->target && item->path && strcmp(t->target, item->path) != 0)))
         err = list_content(t); /* it may be known from elsewhere: now it is here, too */
     else if (!err)
         err = gn_files_items_flush(t->shared->catalog);
@@ -548,30 +545,32 @@ static void fill_files(struct gn_files_transfer *t)
     if (!t->fetch || (t->phase != PHASE_FILES && t->phase != PHASE_LAST_FILES))
         return;
     const bool add = is_time_for_files(t);
-    while (t->phase == PHASE_FILES && add && has_place_for_file(t)) {
+    while (t->phase == PHASE_FILES && add && may_open_file(t)) {
         if (!gn_manifest_next(&t->manifest, &e, &t->manifest_at)) {
             t->phase = PHASE_LAST_FILES;
             break;
         }
         enum gn_err err = add_manifest_entry(t, &e);
         if (err) {
-            fail_transfer(t, err, err == GN_E_LIMIT ? "a path in the folder is too long for this place" : NULL);
+            fail_transfer(t, err,
+                          err == GN_E_LIMIT ? "a path in the folder would exceed 4095 bytes. Download to a shorter path"
+                                            : NULL);
             return;
         }
     }
     if (t->phase == PHASE_LAST_FILES && t->files_len == 0)
         complete_transfer(t);
     else
-        gn_files_parts_start(t->shared->gets, gn_os_clock_now());
+        gn_files_parts_start(t->shared->parts, gn_os_clock_now());
 }
 
 static enum gn_err switch_kind(struct gn_files_transfer *t)
 {
-    gn_alloc_free(t->shared->env->alloc, t->place);
-    t->place = NULL;
+    gn_alloc_free(t->shared->env->alloc, t->target);
+    t->target = NULL;
     t->folder_ino = 0;
     t->link.folder = !t->link.folder;
-    const enum gn_err err = choose_place(t);
+    const enum gn_err err = choose_target(t);
     t->shared->changed(t->owner);
     return err;
 }
@@ -586,7 +585,7 @@ static enum gn_err guess_kind(struct gn_files_transfer *t)
     if (t->link.folder)
         return may_be_manifest ? GN_OK : switch_kind(t);
     const bool size_fits_file = t->link.has_size && t->link.size == t->length;
-    return may_be_manifest && !size_fits_file && t->place && gn_os_part_is_folder(t->place) ? switch_kind(t) : GN_OK;
+    return may_be_manifest && !size_fits_file && t->target && gn_os_part_is_folder(t->target) ? switch_kind(t) : GN_OK;
 }
 
 /* From the length and root on. */
@@ -606,14 +605,14 @@ static void begin_wanted_files(struct gn_files_transfer *t)
     if (err)
         fail_transfer(t, err, NULL);
     else
-        gn_files_parts_start(t->shared->gets, gn_os_clock_now());
+        gn_files_parts_start(t->shared->parts, gn_os_clock_now());
 }
 
 /* ---- a file opens, and is finished ---- */
 
 static void mark_present_ranges(struct gn_files_transfer *t, const struct gn_files_part *g)
 {
-    const struct gn_blob_part *part = gn_files_part_part(g);
+    const struct gn_blob_part *part = gn_files_part_blob(g);
     const uint64_t leaves = gn_blob_part_leaves(part), size = gn_files_part_range_leaves(g);
     const uint32_t ranges = (uint32_t)((leaves + size - 1U) / size);
     uint64_t at, run; /* the next missing leaf: looked for once, not from each range anew */
@@ -641,11 +640,11 @@ static void pump_after(struct gn_files_transfer *t, bool is_short)
 
 static void schedule_ranges(struct gn_files_transfer *t, struct gn_files_part *g)
 {
-    if (gn_blob_part_complete(gn_files_part_part(g))) {
+    if (gn_blob_part_complete(gn_files_part_blob(g))) {
         gn_files_part_finish(g);
         return;
     }
-    enum gn_err err = gn_fetch_file_add(t->fetch, &file_of(t, g)->number, gn_files_part_what(g)->length);
+    enum gn_err err = gn_fetch_file_add(t->fetch, &file_of(t, g)->number, gn_files_part_target(g)->length);
     if (err) {
         fail_transfer(t, err, NULL);
         return;
@@ -654,17 +653,18 @@ static void schedule_ranges(struct gn_files_transfer *t, struct gn_files_part *g
     pump_after(t, gn_files_part_is_short(g));
 }
 
-static void fail_get(struct gn_files_transfer *t, const struct gn_files_part *g, enum gn_err err)
+static void fail_part(struct gn_files_transfer *t, const struct gn_files_part *g, enum gn_err err)
 {
     char detail[GN_FILES_DETAIL];
-    const char *target = gn_files_part_what(g)->target;
+    const char *target = gn_files_part_target(g)->target;
     if (err == GN_E_REFUSED) {
-        (void)snprintf(detail, sizeof detail, "a symbolic link leads out of the folder: %.160s", target);
+        (void)snprintf(detail, sizeof detail,
+                       "cannot write %.160s: a symbolic link in its path points outside the target folder", target);
         fail_transfer(t, err, detail);
         return;
     }
     if (err == GN_E_INVALID) {
-        (void)snprintf(detail, sizeof detail, "the file system there cannot have a file of this name: %.160s", target);
+        (void)snprintf(detail, sizeof detail, "cannot create %.160s: the file system does not allow this name", target);
         fail_transfer(t, err, detail);
         return;
     }
@@ -672,8 +672,8 @@ static void fail_get(struct gn_files_transfer *t, const struct gn_files_part *g,
         fail_transfer(t, err, NULL);
         return;
     }
-    (void)snprintf(detail, sizeof detail, "%s is at %.160s already",
-                   gn_os_part_is_folder(target) ? "a folder" : "another file", target);
+    (void)snprintf(detail, sizeof detail, "%s already exists at %.160s",
+                   gn_os_part_is_folder(target) ? "a folder" : "a different file", target);
     fail_transfer(t, err, detail);
 }
 
@@ -682,26 +682,26 @@ static void wait_for_disk(struct gn_files_transfer *t, struct gn_files_part *g)
 {
     if (t->wait != WAIT_DISK)
         GN_LOG(t->shared->env->log, GN_LOG_WARN, "files.transfer.away", GN_F_U64("transfer", t->id),
-               GN_F_STR("path", t->place ? t->place : ""));
+               GN_F_STR("path", t->target ? t->target : ""));
     t->wait = WAIT_DISK;
     (void)snprintf(t->detail, sizeof t->detail,
-                   "waits for the disk of %.160s: it is not mounted, or the folder is gone",
-                   t->place ? t->place : "the data folder");
-    gn_files_part_retry(g, gn_time_add(gn_os_clock_now(), AWAY_AGAIN));
+                   "waiting for %.160s: its disk is not mounted, or the folder was deleted",
+                   t->target ? t->target : "the data folder");
+    gn_files_part_retry(g, gn_time_add(gn_os_clock_now(), DISK_RETRY));
 }
 
 static void note_target_folder(struct gn_files_transfer *t, const struct gn_files_part *g)
 {
-    const struct gn_blob_state *what = gn_files_part_what(g);
+    const struct gn_blob_state *what = gn_files_part_target(g);
     end_wait(t, WAIT_DISK);
-    if (t->folder_ino != 0 || !t->place || (what->flags & GN_BLOB_OWN_FILE))
+    if (t->folder_ino != 0 || !t->target || (what->flags & GN_BLOB_OWN_FILE))
         return;
     t->folder_ino = what->folder_ino;
     if (t->folder_ino != 0)
         t->shared->changed(t->owner);
 }
 
-static void on_get_opened(void *owner, struct gn_files_part *g, enum gn_err err)
+static void on_part_opened(void *owner, struct gn_files_part *g, enum gn_err err)
 {
     struct gn_files_transfer *t = owner;
     if (err == GN_E_AGAIN) {
@@ -711,7 +711,7 @@ static void on_get_opened(void *owner, struct gn_files_part *g, enum gn_err err)
     if (!err)
         note_target_folder(t, g);
     if (err)
-        fail_get(t, g, err);
+        fail_part(t, g, err);
     else
         schedule_ranges(t, g);
 }
@@ -722,8 +722,8 @@ static enum gn_err index_file(const struct gn_files_transfer *t, const struct gn
     if (!gn_files_part_entry(g))
         return GN_OK;
     struct gn_blob_entry entry = *gn_files_part_entry(g);
-    entry.flags |= gn_files_part_what(g)->flags;
-    return gn_files_item_put(t->shared->catalog, &entry, single ? t->link.name : NULL, single ? t->place : NULL,
+    entry.flags |= gn_files_part_target(g)->flags;
+    return gn_files_item_put(t->shared->catalog, &entry, single ? t->link.name : NULL, single ? t->target : NULL,
                              t->total);
 }
 
@@ -741,7 +741,7 @@ static void restart_as_other_kind(struct gn_files_transfer *t, struct gn_files_p
     pump_transfer(t);
 }
 
-static void on_get_finished(void *owner, struct gn_files_part *g, enum gn_err err)
+static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err err)
 {
     struct gn_files_transfer *t = owner;
     if (err == GN_E_UNSUPPORTED && gn_files_part_is_other_kind(g)) {
@@ -749,7 +749,7 @@ static void on_get_finished(void *owner, struct gn_files_part *g, enum gn_err er
         return;
     }
     if (err == GN_E_CORRUPT) { /* the disk has lost some of it: those ranges come again */
-        GN_LOG(t->shared->env->log, GN_LOG_ERROR, "files.disk.lost", GN_F_ID("content", &gn_files_part_what(g)->id));
+        GN_LOG(t->shared->env->log, GN_LOG_ERROR, "files.disk.lost", GN_F_ID("content", &gn_files_part_target(g)->id));
         schedule_ranges(t, g);
         return;
     }
@@ -758,12 +758,12 @@ static void on_get_finished(void *owner, struct gn_files_part *g, enum gn_err er
         err = index_file(t, g);
     }
     if (err) {
-        fail_get(t, g, err);
+        fail_part(t, g, err);
         return;
     }
     const bool is_short = gn_files_part_is_short(g);
     if (t->phase >= PHASE_FILES)
-        t->have += gn_files_part_what(g)->length;
+        t->have += gn_files_part_target(g)->length;
     drop_file(t, g);
     gn_files_part_end(g, false);
     if (t->phase == PHASE_MANIFEST)
@@ -787,14 +787,15 @@ static void note_written(struct gn_files_transfer *t, uint64_t bytes)
 
 static void explain_error(struct gn_files_transfer *t, enum gn_err err, const char *detail)
 {
-    const char *where = t->place ? t->place : "the data folder";
+    const char *where = t->target ? t->target : "the data folder";
     if (detail)
         (void)snprintf(t->detail, sizeof t->detail, "%s", detail);
     else if (err == GN_E_NO_SPACE)
         (void)snprintf(t->detail, sizeof t->detail,
-                       "no space left for %.120s: free some and fetch again, what is here is kept", where);
+                       "no space left on the disk for %.120s. Free some space and fetch again to resume the download",
+                       where);
     else if (err == GN_E_EXISTS)
-        (void)snprintf(t->detail, sizeof t->detail, "another file is at %.160s already", where);
+        (void)snprintf(t->detail, sizeof t->detail, "a different file already exists at %.160s", where);
     else
         (void)snprintf(t->detail, sizeof t->detail, "%s: %.160s", gn_err_text(err), where);
 }
@@ -868,8 +869,8 @@ static void note_available(struct gn_files_transfer *t, uint32_t provider, uint3
     const struct gn_files_part *g = find_file(t, file);
     uint8_t blocks[BLOCK_BITS_MAX];
     gn_time_us now = gn_os_clock_now();
-    if (g && (info->length != gn_files_part_what(g)->length ||
-              memcmp(info->root, gn_files_part_what(g)->root.b, sizeof info->root) != 0))
+    if (g && (info->length != gn_files_part_target(g)->length ||
+              memcmp(info->root, gn_files_part_target(g)->root.b, sizeof info->root) != 0))
         gn_fetch_failed(t->fetch, provider, file, 0, GN_FETCH_F_LIE, now);
     else
         gn_fetch_available(t->fetch, provider, file, info->all, g ? bits_by_range(blocks, g, info) : info->bits, now);
@@ -932,7 +933,7 @@ static void on_provider_event(void *owner, const struct gn_files_channel_event *
     switch (ev->type) {
     case GN_FILES_CHANNEL_READ:
         if (ev->moving) /* Bytes in the middle of a range count as progress, so a slow provider is not reported. */
-            t->moved_at = gn_os_clock_now();
+            t->progress_at = gn_os_clock_now();
         if (ev->idle)
             return;
         break;
@@ -951,9 +952,9 @@ static void on_provider_event(void *owner, const struct gn_files_channel_event *
             return;
         break;
     case GN_FILES_CHANNEL_UP:
-    case GN_FILES_CHANNEL_CAME:
+    case GN_FILES_CHANNEL_ARRIVED:
     case GN_FILES_CHANNEL_LOST:
-    case GN_FILES_CHANNEL_OVER:
+    case GN_FILES_CHANNEL_FREED:
         break;
     }
     pump_transfer(t);
@@ -970,14 +971,14 @@ static void query_file(struct gn_files_transfer *t, const struct gn_fetch_act *a
 {
     struct gn_files_channel *c = gn_files_providers_channel(t->providers, act->provider);
     const struct gn_files_part *g = find_file(t, act->file);
-    const struct gn_id *content = act->file == t->info_file ? &t->link.root : g ? &gn_files_part_what(g)->id : NULL;
+    const struct gn_id *content = act->file == t->info_file ? &t->link.root : g ? &gn_files_part_target(g)->id : NULL;
     const bool in_blocks = g && gn_files_part_is_in_blocks(g);
     if (content && (!c || (in_blocks ? gn_files_channel_query_blocks(c, act->file, content)
                                      : gn_files_channel_query(c, act->file, content))))
         gn_files_providers_disconnect(t->providers, act->provider);
 }
 
-static void ask_for_range(struct gn_files_transfer *t, const struct gn_fetch_act *act)
+static void request_range(struct gn_files_transfer *t, const struct gn_fetch_act *act)
 {
     struct gn_files_channel *c = gn_files_providers_channel(t->providers, act->provider);
     const struct gn_files_part *g = find_file(t, act->file);
@@ -1024,7 +1025,7 @@ static void do_fetch_act(struct gn_files_transfer *t, const struct gn_fetch_act 
         query_file(t, act);
         return;
     case GN_FETCH_REQUEST:
-        ask_for_range(t, act);
+        request_range(t, act);
         return;
     case GN_FETCH_CLOSE:
         gn_files_providers_close(t->providers, act->provider);
@@ -1084,9 +1085,9 @@ static void choose_name(struct gn_files_transfer *t)
 
 /* A file that is fetched into a folder keeps its name; a folder becomes the path itself, unless that says otherwise.
  * Where the link chooses a folder's name it is not a hidden one: programs obey all that is in such folders. */
-static enum gn_err choose_place(struct gn_files_transfer *t)
+static enum gn_err choose_target(struct gn_files_transfer *t)
 {
-    char place[GN_BLOB_PATH_MAX + 1U];
+    char target[GN_BLOB_PATH_MAX + 1U];
     if (!t->path)
         return GN_OK;
     size_t len = strlen(t->path);
@@ -1098,12 +1099,12 @@ static enum gn_err choose_place(struct gn_files_transfer *t)
     char *name = t->link.file_name[0] ? t->link.file_name : t->link.name;
     if (inside && t->link.folder && name[0] == '.')
         name[0] = '_';
-    int n = inside ? snprintf(place, sizeof place, "%.*s/%s", (int)len, t->path, name)
-                   : snprintf(place, sizeof place, "%.*s", (int)len, t->path);
-    if (n < 0 || (size_t)n >= sizeof place || place[0] != '/')
+    int n = inside ? snprintf(target, sizeof target, "%.*s/%s", (int)len, t->path, name)
+                   : snprintf(target, sizeof target, "%.*s", (int)len, t->path);
+    if (n < 0 || (size_t)n >= sizeof target || target[0] != '/')
         return GN_E_INVALID;
-    t->place = gn_files_text(t->shared->env, place);
-    return t->place ? GN_OK : GN_E_NO_MEMORY;
+    t->target = gn_files_text(t->shared->env, target);
+    return t->target ? GN_OK : GN_E_NO_MEMORY;
 }
 
 static enum gn_err create_scheduler(struct gn_files_transfer *t)
@@ -1138,7 +1139,7 @@ static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_fil
     if (!t->link_text || (params->path && !t->path))
         return GN_E_NO_MEMORY;
     choose_name(t);
-    return choose_place(t);
+    return choose_target(t);
 }
 
 enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, struct gn_files_transfer_shared *shared,
@@ -1153,7 +1154,7 @@ enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, struct gn_file
     t->owner = owner;
     t->origin = origin;
     t->info_file = UINT32_MAX;
-    t->files = gn_alloc_zeroed(shared->env->alloc, TRANSFER_GETS_MAX, sizeof *t->files);
+    t->files = gn_alloc_zeroed(shared->env->alloc, OPEN_FILES_MAX, sizeof *t->files);
     enum gn_err err = t->files ? parse_params(t, params) : GN_E_NO_MEMORY;
     if (!err)
         err = create_scheduler(t);
@@ -1189,7 +1190,7 @@ void gn_files_transfer_free(struct gn_files_transfer *t)
     gn_alloc_free(alloc, t->manifest_bytes);
     gn_alloc_free(alloc, t->link_text);
     gn_alloc_free(alloc, t->path);
-    gn_alloc_free(alloc, t->place);
+    gn_alloc_free(alloc, t->target);
     gn_alloc_free(alloc, t);
 }
 
@@ -1232,7 +1233,7 @@ static bool is_same_text(const char *a, const char *b)
 
 bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_transfer *other)
 {
-    if (!gn_files_transfer_is_sibling(t, other) || !is_same_text(other->place, t->place))
+    if (!gn_files_transfer_is_sibling(t, other) || !is_same_text(other->target, t->target))
         return false;
     other->link.is_public = other->link.is_public || t->link.is_public;
     gn_files_providers_add_link(other->providers, &t->link);
@@ -1242,7 +1243,7 @@ bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_t
 
 void gn_files_transfer_admit(struct gn_files_transfer *t)
 {
-    if (!gn_files_transfer_awaits_space(t) || !has_room(t))
+    if (!gn_files_transfer_awaits_space(t) || !has_space(t))
         return;
     t->detail[0] = '\0';
     if (t->link.folder)
@@ -1280,7 +1281,7 @@ bool gn_files_transfer_awaits_space(const struct gn_files_transfer *t)
 
 bool gn_files_transfer_is_admitted(const struct gn_files_transfer *t)
 {
-    return t->fetch && !t->place && t->phase >= PHASE_FILES;
+    return t->fetch && !t->target && t->phase >= PHASE_FILES;
 }
 
 uint64_t gn_files_transfer_size(const struct gn_files_transfer *t)
@@ -1291,7 +1292,7 @@ uint64_t gn_files_transfer_size(const struct gn_files_transfer *t)
 void gn_files_transfer_save(const struct gn_files_transfer *t, struct gn_files_saved *out)
 {
     *out = (struct gn_files_saved){
-        .id = t->id, .link = t->link_text, .path = t->place, .overwrite = t->overwrite, .folder_ino = t->folder_ino};
+        .id = t->id, .link = t->link_text, .path = t->target, .overwrite = t->overwrite, .folder_ino = t->folder_ino};
 }
 
 bool gn_files_transfer_describe_file(const struct gn_files_transfer *t, struct gn_api_file *out)
@@ -1301,7 +1302,7 @@ bool gn_files_transfer_describe_file(const struct gn_files_transfer *t, struct g
         return false;
     *out = (struct gn_api_file){.root = t->link.root,
                                 .name = t->link.name,
-                                .path = t->place,
+                                .path = t->target,
                                 .kind = t->link.folder ? "folder" : "file",
                                 .state = "fetching",
                                 .link = t->link_text,
@@ -1319,7 +1320,7 @@ static const char *transfer_state_name(const struct gn_files_transfer *t)
         return "searching";
     if (t->phase == PHASE_LAST_FILES && t->files_len > 0) {
         for (size_t i = 0; i < t->files_len; i++) {
-            if (gn_files_part_state(t->files[i].get) != GN_FILES_GET_FINISHING)
+            if (gn_files_part_state(t->files[i].part) != GN_FILES_PART_FINISHING)
                 return "fetching";
         }
         return "verifying";
@@ -1335,7 +1336,7 @@ void gn_files_transfer_describe(const struct gn_files_transfer *t, struct gn_api
     *out = (struct gn_api_transfer){.id = t->id,
                                     .root = t->link.root,
                                     .name = t->link.name,
-                                    .path = t->place,
+                                    .path = t->target,
                                     .state = transfer_state_name(t),
                                     .size = t->total,
                                     .have = count_have(t),
@@ -1352,9 +1353,9 @@ static void measure_rate(struct gn_files_transfer *t, gn_time_us now)
     uint64_t have = count_have(t);
     if (took < RATE_EVERY)
         return;
-    uint64_t came = have > t->rate_have && t->rate_at > 0 ? have - t->rate_have : 0;
-    uint64_t rate = came * GN_SECONDS(1) / took;
-    note_waiting(t, came > 0, now);
+    uint64_t received = have > t->rate_have && t->rate_at > 0 ? have - t->rate_have : 0;
+    uint64_t rate = received * GN_SECONDS(1) / took;
+    note_waiting(t, received > 0, now);
     t->rate = t->rate == 0 ? rate : (t->rate + rate) / 2U;
     t->rate_have = have;
     t->rate_at = now;

@@ -19,7 +19,7 @@ struct gn_files_transfer_shared {
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     const struct gn_files_unsharer *unsharer;
-    struct gn_files_parts *gets;
+    struct gn_files_parts *parts;
     struct gn_files_channels *channels;
     struct gn_rng rng;
     struct gn_crypto crypto; /* Decodes provider records, whose signatures the overlay has verified already. */

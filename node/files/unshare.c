@@ -11,7 +11,7 @@ struct unshare {
     struct gn_api_call *call;
     struct gn_id id;
     bool folder;
-    bool makes_room;      /* nobody has asked for it to go: what the user shares or pins meanwhile stays */
+    bool evicting;        /* nobody has asked for it to go: what the user shares or pins meanwhile stays */
     struct gn_id *others; /* the other manifests */
     size_t others_len;
     struct gn_id *members;
@@ -109,7 +109,7 @@ static void remove_members(struct unshare *u)
         const bool needed = gn_map_get(&u->needed, &u->members[i]) != NULL;
         if (!item || item->name)
             continue;
-        if (u->makes_room && (needed || u->elsewhere))
+        if (u->evicting && (needed || u->elsewhere))
             gn_files_relocate_spare(u->unsharer->relocator, item, needed);
         else if (!needed)
             gn_files_item_remove(u->unsharer->catalog, &item->id);
@@ -119,16 +119,16 @@ static void remove_members(struct unshare *u)
 static void remove_unshared(struct unshare *u, struct gn_files_item *item)
 {
     struct gn_files_catalog *c = u->unsharer->catalog;
-    const bool comes_back = gn_files_is_claimed(c, GN_FILES_CLAIM_INDEX, &u->id);
+    const bool being_shared = gn_files_is_claimed(c, GN_FILES_CLAIM_INDEX, &u->id);
     const bool needed = gn_map_get(&u->needed, &u->id) != NULL;
-    u->elsewhere = u->elsewhere && item && item->copy && !comes_back && item->state == GN_FILES_SHARED;
-    if (!comes_back)
+    u->elsewhere = u->elsewhere && item && item->copy && !being_shared && item->state == GN_FILES_SHARED;
+    if (!being_shared)
         remove_members(u);
     if (u->elsewhere) {
         gn_files_relocate_to_copy(u->unsharer->relocator, item);
-    } else if (item && (comes_back || needed)) {
+    } else if (item && (being_shared || needed)) {
         gn_files_item_unlist(c, item);
-        if (u->makes_room && !comes_back)
+        if (u->evicting && !being_shared)
             gn_files_relocate_spare(u->unsharer->relocator, item, true);
     } else if (item) {
         gn_files_item_remove(c, &u->id);
@@ -145,7 +145,7 @@ static void on_manifests_read(struct gn_files_work *w)
         read_manifests(u);
         return;
     }
-    const bool wanted_again = u->makes_room && item && (item->pinned || !gn_files_item_is_kept(item));
+    const bool wanted_again = u->evicting && item && (item->pinned || !gn_files_item_is_cached(item));
     if (!u->err && !wanted_again) {
         remove_unshared(u, item);
         u->err = gn_files_items_flush(u->unsharer->catalog);
@@ -184,7 +184,7 @@ void gn_files_unshare(const struct gn_files_unsharer *unsharer, struct gn_api_ca
     const struct gn_files_item *item = gn_files_item_get(unsharer->catalog, id);
     if (!item || gn_files_catalog_is_closing(unsharer->catalog)) {
         if (call)
-            gn_api_fail(call, item ? GN_E_CLOSED : GN_E_NOT_FOUND, item ? NULL : "no such file is shared");
+            gn_api_fail(call, item ? GN_E_CLOSED : GN_E_NOT_FOUND, item ? NULL : "no shared file has this id");
         return;
     }
     struct unshare *u = gn_alloc_zeroed(unsharer->env->alloc, 1, sizeof *u);
@@ -197,8 +197,8 @@ void gn_files_unshare(const struct gn_files_unsharer *unsharer, struct gn_api_ca
     u->call = call;
     u->id = *id;
     u->folder = (item->flags & GN_BLOB_MANIFEST) != 0;
-    u->makes_room = !call && gn_files_item_is_kept(item);
-    u->copy = u->makes_room && item->copy ? gn_files_text(unsharer->env, item->copy) : NULL;
+    u->evicting = !call && gn_files_item_is_cached(item);
+    u->copy = u->evicting && item->copy ? gn_files_text(unsharer->env, item->copy) : NULL;
     gn_map_init(&u->needed, unsharer->env->alloc, GN_ID_BYTES, 0, 0);
     read_manifests(u);
 }

@@ -337,7 +337,8 @@ void gn_files_verify_start(struct gn_files_verify *v, struct gn_api_call *call, 
 {
     const struct gn_files_item *item;
     if (v->busy || v->closing) {
-        gn_api_fail(call, v->closing ? GN_E_CLOSED : GN_E_FULL, v->closing ? NULL : "files are being checked already");
+        gn_api_fail(call, v->closing ? GN_E_CLOSED : GN_E_FULL,
+                    v->closing ? NULL : "another file check is already running");
         return;
     }
     v->ids = gn_alloc_zeroed(v->env->alloc, gn_files_catalog_len(v->catalog) + 1U, sizeof *v->ids);

@@ -28,8 +28,8 @@ enum gn_fetch_have_state { GN_FETCH_HAVE_ALL, GN_FETCH_HAVE_SOME, GN_FETCH_HAVE_
 /* What a provider has of one open file. */
 struct gn_fetch_have {
     enum gn_fetch_have_state state;
-    bool looking;          /* LOOK was given, no answer yet */
-    gn_time_us look_at;    /* look again; GN_TIME_NEVER: it has everything */
+    bool querying;         /* LOOK was given, no answer yet */
+    gn_time_us query_at;   /* look again; GN_TIME_NEVER: it has everything */
     gn_time_us changed_at; /* when the bits last differed from the previous ones */
     uint8_t *bits;
     size_t bits_len;
@@ -59,12 +59,12 @@ struct gn_fetch_provider {
     struct gn_backoff backoff;
     uint32_t stalls, failures;
     bool delivered;       /* at least one range, ever */
-    gn_time_us judged_at; /* since then: */
-    uint64_t came;        /* bytes */
+    gn_time_us trial_at;  /* since then: */
+    uint64_t trial_bytes; /* bytes */
     bool useful;          /* it finished a range */
     bool want_close, want_dropped;
     enum gn_fetch_reason reason;
-    gn_time_us heard_at;
+    gn_time_us received_at;
     uint64_t rate;     /* bytes per second; 0 = not measured */
     uint64_t measured; /* bytes since measure_at */
     gn_time_us measure_at;
@@ -199,7 +199,7 @@ static uint32_t pick_rarest(struct gn_fetch *f, const struct gn_fetch_file *file
     return best;
 }
 
-static bool fetch_pick_is_asked(const struct gn_fetch_provider *p, uint32_t file, uint32_t range)
+static bool is_requested_from(const struct gn_fetch_provider *p, uint32_t file, uint32_t range)
 {
     for (uint32_t i = 0; i < p->requests_len; i++) {
         if (p->requests[i].file == file && p->requests[i].range == range)
@@ -234,7 +234,7 @@ static bool pick_copy(struct gn_fetch *f, const struct gn_fetch_provider *p, boo
             const struct gn_fetch_file *at = fetch_file_of(f, a->file);
             if (!at || at->state[a->range] >= fewest || (only_late && (!a->late || at->state[a->range] > 1U)))
                 continue;
-            if (fetch_pick_is_asked(p, a->file, a->range) || !fetch_pick_has(p, gn_fetch_slot(at), a->range))
+            if (is_requested_from(p, a->file, a->range) || !fetch_pick_has(p, gn_fetch_slot(at), a->range))
                 continue;
             if (!only_late && !is_quicker(f, p, other, j))
                 continue;
@@ -299,7 +299,7 @@ static bool fetch_pick(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t
 #define FAILURES_MAX 6U /* in a row without ever being connected */
 #define LATE_TIMES 4U
 #define LATE_AT_LEAST GN_SECONDS(1)
-#define LOOK_AT_NOTHING GN_SECONDS(4)
+#define REQUERY_EMPTY GN_SECONDS(4)
 #define TRIAL_BYTES ((uint64_t)16 * 1024U * (GN_FETCH_TRIAL / GN_SECONDS(1)))
 
 static struct gn_fetch_provider *provider_of(struct gn_fetch *f, uint32_t provider)
@@ -365,7 +365,7 @@ static void fetch_provider_forget_file(struct gn_fetch *f, uint32_t slot)
                 (void)remove_request(f, p, j - 1U);
         }
         gn_alloc_free(f->config.alloc, p->have[slot].bits);
-        p->have[slot] = (struct gn_fetch_have){.look_at = GN_TIME_NEVER};
+        p->have[slot] = (struct gn_fetch_have){.query_at = GN_TIME_NEVER};
     }
 }
 
@@ -375,7 +375,7 @@ static void forget_have(struct gn_fetch *f, struct gn_fetch_provider *p)
 {
     for (uint32_t i = 0; i < f->files_len; i++) {
         gn_alloc_free(f->config.alloc, p->have[i].bits);
-        p->have[i] = (struct gn_fetch_have){.look_at = GN_TIME_NEVER};
+        p->have[i] = (struct gn_fetch_have){.query_at = GN_TIME_NEVER};
     }
 }
 
@@ -428,7 +428,7 @@ enum gn_err gn_fetch_provider_add(struct gn_fetch *f, uint32_t *provider, const 
     p->id = *id;
     gn_backoff_init(&p->backoff, BACKOFF_FIRST, BACKOFF_MAX);
     for (uint32_t i = 0; i < f->files_len; i++)
-        p->have[i].look_at = GN_TIME_NEVER;
+        p->have[i].query_at = GN_TIME_NEVER;
     return GN_OK;
 }
 
@@ -467,8 +467,8 @@ static void drop_provider(struct gn_fetch *f, struct gn_fetch_provider *p, enum 
 
 static void begin_trial(struct gn_fetch_provider *p, gn_time_us now)
 {
-    p->judged_at = now;
-    p->came = 0;
+    p->trial_at = now;
+    p->trial_bytes = 0;
     p->useful = false;
 }
 
@@ -479,13 +479,13 @@ void gn_fetch_connected(struct gn_fetch *f, uint32_t provider, gn_time_us now)
         return;
     p->state = GN_FETCH_P_CONNECTED;
     p->failures = 0;
-    p->heard_at = now;
+    p->received_at = now;
     p->pause_until = 0;
     begin_trial(p, now);
     for (uint32_t i = 0; i < f->files_len; i++) {
-        p->have[i].looking = false;
+        p->have[i].querying = false;
         if (p->is_partial && f->files[i].used && p->have[i].state == GN_FETCH_HAVE_ALL)
-            p->have[i] = (struct gn_fetch_have){.state = GN_FETCH_HAVE_NOTHING, .look_at = now};
+            p->have[i] = (struct gn_fetch_have){.state = GN_FETCH_HAVE_NOTHING, .query_at = now};
     }
     f->version++;
 }
@@ -553,19 +553,19 @@ void gn_fetch_available(struct gn_fetch *f, uint32_t provider, uint32_t file, bo
     struct gn_fetch_have *h = &p->have[gn_fetch_slot(at)];
     if (bits.len != h->bits_len || (bits.len > 0 && h->bits && memcmp(bits.data, h->bits, bits.len) != 0))
         h->changed_at = now;
-    h->looking = false;
-    h->look_at = gn_time_add(now, requery_interval(f, h, now));
+    h->querying = false;
+    h->query_at = gn_time_add(now, requery_interval(f, h, now));
     h->state = GN_FETCH_HAVE_NOTHING;
     f->version++;
     if (all) {
         gn_alloc_free(f->config.alloc, h->bits);
         *h = (struct gn_fetch_have){.state = GN_FETCH_HAVE_ALL};
-        h->look_at = GN_TIME_NEVER;
+        h->query_at = GN_TIME_NEVER;
     } else if (bits.len > 0 && copy_bits(f, h, bits)) {
         h->state = GN_FETCH_HAVE_SOME;
         f->in_swarm = has_small_ranges(f);
     } else {
-        h->look_at = gn_time_add(now, LOOK_AT_NOTHING);
+        h->query_at = gn_time_add(now, REQUERY_EMPTY);
         if (is_useless(f, p))
             drop_provider(f, p, GN_FETCH_NOT_FOUND, now);
     }
@@ -583,7 +583,7 @@ static void clear_range_bit(struct gn_fetch *f, struct gn_fetch_provider *p, con
         h->state = h->bits ? GN_FETCH_HAVE_SOME : GN_FETCH_HAVE_NOTHING;
         if (h->bits)
             memset(h->bits, 0xff, h->bits_len);
-        h->look_at = now;
+        h->query_at = now;
     }
     if (h->state == GN_FETCH_HAVE_SOME && range / 8U < h->bits_len)
         h->bits[range / 8U] &= (uint8_t) ~(0x80U >> (range % 8U));
@@ -596,10 +596,10 @@ static void pause_provider(struct gn_fetch *f, struct gn_fetch_provider *p, cons
 {
     struct gn_fetch_have *h = file ? &p->have[gn_fetch_slot(file)] : NULL;
     p->pause_until = gn_time_add(now, gn_rng_jitter(f->config.rng, BUSY_PAUSE, 50));
-    if (!h || !h->looking)
+    if (!h || !h->querying)
         return;
-    h->looking = false;
-    h->look_at = p->pause_until;
+    h->querying = false;
+    h->query_at = p->pause_until;
 }
 
 /* ---- what it delivers ---- */
@@ -607,9 +607,9 @@ static void pause_provider(struct gn_fetch *f, struct gn_fetch_provider *p, cons
 void gn_fetch_progress(struct gn_fetch *f, uint32_t provider, uint64_t bytes, gn_time_us now)
 {
     struct gn_fetch_provider *p = provider_of(f, provider);
-    p->heard_at = now;
+    p->received_at = now;
     p->measured += bytes;
-    p->came += bytes;
+    p->trial_bytes += bytes;
     p->partial += bytes;
     const gn_time_us round_trip = gn_time_max(p->path.rtt, ROUND_TRIP_MIN);
     if (gn_time_sub(now, p->burst_at) >= round_trip) {
@@ -749,7 +749,7 @@ static gn_time_us stall_deadline(const struct gn_fetch *f, const struct gn_fetch
         if (is_last_provider(f, p))
             timeout = gn_time_max(timeout, GN_FETCH_LAST_STALL);
     }
-    return gn_time_add(p->heard_at, timeout);
+    return gn_time_add(p->received_at, timeout);
 }
 
 static void on_provider_stalled(struct gn_fetch *f, struct gn_fetch_provider *p, gn_time_us now)
@@ -764,7 +764,7 @@ static void on_provider_stalled(struct gn_fetch *f, struct gn_fetch_provider *p,
 }
 
 /* All places are taken, and another provider could be connected now. */
-static bool is_place_wanted(const struct gn_fetch *f, gn_time_us now)
+static bool is_slot_wanted(const struct gn_fetch *f, gn_time_us now)
 {
     uint32_t taken = 0;
     bool waits = false;
@@ -786,7 +786,7 @@ static bool is_range_wanted(struct gn_fetch *f, const struct gn_fetch_provider *
             continue;
         for (uint32_t j = 0; j < f->providers_len; j++) {
             const struct gn_fetch_provider *other = &f->providers[j];
-            if (other->state == GN_FETCH_P_CONNECTED && !fetch_pick_is_asked(other, a->file, a->range) &&
+            if (other->state == GN_FETCH_P_CONNECTED && !is_requested_from(other, a->file, a->range) &&
                 fetch_pick_has(other, gn_fetch_slot(file), a->range))
                 return true;
         }
@@ -795,14 +795,14 @@ static bool is_range_wanted(struct gn_fetch *f, const struct gn_fetch_provider *
 }
 
 /* Ends connections that bring next to nothing and stand in the way of others. */
-static void fetch_provider_judge(struct gn_fetch *f, gn_time_us now)
+static void end_failed_trials(struct gn_fetch *f, gn_time_us now)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
         struct gn_fetch_provider *p = &f->providers[i];
-        if (p->state != GN_FETCH_P_CONNECTED || gn_time_sub(now, p->judged_at) < GN_FETCH_TRIAL)
+        if (p->state != GN_FETCH_P_CONNECTED || gn_time_sub(now, p->trial_at) < GN_FETCH_TRIAL)
             continue;
-        bool useless = !p->useful && p->came < TRIAL_BYTES;
-        if (useless && (is_place_wanted(f, now) || is_range_wanted(f, p)))
+        bool useless = !p->useful && p->trial_bytes < TRIAL_BYTES;
+        if (useless && (is_slot_wanted(f, now) || is_range_wanted(f, p)))
             on_provider_stalled(f, p, now);
         else
             begin_trial(p, now);
@@ -1062,12 +1062,12 @@ static bool next_availability_query(struct gn_fetch *f, struct gn_fetch_act *out
         struct gn_fetch_provider *p = &f->providers[i];
         for (uint32_t j = 0; p->state == GN_FETCH_P_CONNECTED && j < f->files_len; j++) {
             struct gn_fetch_have *h = &p->have[j];
-            if (!f->files[j].used || h->looking || now < h->look_at)
+            if (!f->files[j].used || h->querying || now < h->query_at)
                 continue;
-            h->look_at = gn_time_add(now, requery_interval(f, h, now));
+            h->query_at = gn_time_add(now, requery_interval(f, h, now));
             if (!fetch_pick_lacks(p, &f->files[j]))
                 continue;
-            h->looking = true;
+            h->querying = true;
             (void)set_fetch_act(out, GN_FETCH_QUERY, i);
             out->file = f->files[j].number;
             return true;
@@ -1090,7 +1090,7 @@ static void add_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_
     uint64_t bytes = range_len(f, at, range);
     at->unrequested -= at->state[range]++ == 0;
     if (p->requests_len == 0) { /* it was idle: what it owes is counted from here */
-        p->heard_at = now;
+        p->received_at = now;
         p->measure_at = now;
         p->measured = 0;
     }
@@ -1153,7 +1153,7 @@ bool gn_fetch_next(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
         return true;
     if (!lacks_ranges(f))
         return false;
-    fetch_provider_judge(f, now);
+    end_failed_trials(f, now);
     return next_ending(f, out) || next_connect(f, out, now) || next_availability_query(f, out, now) ||
            next_range_request(f, out, now) || next_search(f, out, now);
 }
@@ -1170,18 +1170,18 @@ static gn_time_us provider_deadline(const struct gn_fetch *f, const struct gn_fe
         return p->next_at;
     if (p->state != GN_FETCH_P_CONNECTED)
         return GN_TIME_NEVER;
-    gn_time_us at = gn_time_add(p->judged_at, GN_FETCH_TRIAL);
+    gn_time_us at = gn_time_add(p->trial_at, GN_FETCH_TRIAL);
     if (p->requests_len > 0)
         at = gn_time_min(at, stall_deadline(f, p));
     for (uint32_t i = 0; i < p->requests_len; i++) {
         if (!p->requests[i].late)
             at = gn_time_min(at, p->requests[i].late_at);
     }
-    if (p->pause_until > p->heard_at)
+    if (p->pause_until > p->received_at)
         at = gn_time_min(at, p->pause_until);
     for (uint32_t i = 0; i < f->files_len; i++) {
-        if (f->files[i].used && !p->have[i].looking)
-            at = gn_time_min(at, p->have[i].look_at);
+        if (f->files[i].used && !p->have[i].querying)
+            at = gn_time_min(at, p->have[i].query_at);
     }
     return at;
 }
@@ -1189,12 +1189,12 @@ static gn_time_us provider_deadline(const struct gn_fetch *f, const struct gn_fe
 gn_time_us gn_fetch_deadline(const struct gn_fetch *f)
 {
     gn_time_us at = GN_TIME_NEVER;
-    bool hungry = lacks_ranges(f);
+    bool incomplete = lacks_ranges(f);
     uint32_t usable = count_providers(f, GN_FETCH_P_CONNECTED) + count_providers(f, GN_FETCH_P_CONNECTING) +
                       count_providers(f, GN_FETCH_P_IDLE);
-    for (uint32_t i = 0; i < f->providers_len && (hungry || f->providers[i].want_close); i++)
+    for (uint32_t i = 0; i < f->providers_len && (incomplete || f->providers[i].want_close); i++)
         at = gn_time_min(at, provider_deadline(f, &f->providers[i]));
-    if (hungry && usable < PROVIDERS_ENOUGH)
+    if (incomplete && usable < PROVIDERS_ENOUGH)
         at = gn_time_min(at, f->search_at);
     return at;
 }

@@ -29,7 +29,7 @@ static bool read_size(uint64_t *out, struct gn_slice v)
     return true;
 }
 
-static void take_peer(struct gn_file_link *out, struct gn_slice v)
+static void parse_peer(struct gn_file_link *out, struct gn_slice v)
 {
     struct gn_contact c;
     if (out->peers_len == GN_FILE_LINK_PEERS_MAX || gn_contact_parse(&c, (const char *)v.data, v.len) != GN_OK)
@@ -64,7 +64,7 @@ static bool has_bidi(struct gn_slice v)
     return false;
 }
 
-static void take_name(struct gn_file_link *out, struct gn_slice v)
+static void parse_name(struct gn_file_link *out, struct gn_slice v)
 {
     gn_name_sanitize(out->name, v);
     out->file_name[0] = '\0';
@@ -79,10 +79,10 @@ static void take_name(struct gn_file_link *out, struct gn_slice v)
     out->file_name[last.len] = '\0';
 }
 
-static void take_parameter(struct gn_file_link *out, struct gn_slice key, struct gn_slice v)
+static void parse_parameter(struct gn_file_link *out, struct gn_slice key, struct gn_slice v)
 {
     if (is_key(key, "name") && v.len > 0)
-        take_name(out, v);
+        parse_name(out, v);
     else if (is_key(key, "private"))
         gn_private_read(out->private_files, v);
     else if (is_key(key, "size"))
@@ -92,7 +92,7 @@ static void take_parameter(struct gn_file_link *out, struct gn_slice key, struct
     else if (is_key(key, "public"))
         out->is_public = is_key(v, "1");
     else if (is_key(key, "peer"))
-        take_peer(out, v);
+        parse_peer(out, v);
 }
 
 static bool is_plain(char c)
@@ -152,7 +152,7 @@ static enum gn_err read_parameter(struct gn_file_link *out, struct gn_slice p)
     if (err == GN_E_LIMIT)
         return GN_OK;
     if (err == GN_OK)
-        take_parameter(out, gn_slice_of(p.data, key_len), gn_slice_of(value, len));
+        parse_parameter(out, gn_slice_of(p.data, key_len), gn_slice_of(value, len));
     return err;
 }
 

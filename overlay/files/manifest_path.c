@@ -65,7 +65,7 @@ static size_t decode_component(char out[GN_NAME_COMPONENT_MAX], struct gn_slice 
 }
 
 /* The next component of `path`, which is cut by it and its slash. */
-static struct gn_slice take_component(struct gn_slice *path)
+static struct gn_slice split_component(struct gn_slice *path)
 {
     const uint8_t *slash = path->len > 0 ? memchr(path->data, '/', path->len) : NULL;
     const struct gn_slice name = gn_slice_of(path->data, slash ? (size_t)(slash - path->data) : path->len);
@@ -74,7 +74,7 @@ static struct gn_slice take_component(struct gn_slice *path)
     return name;
 }
 
-static bool is_no_name(struct gn_slice s)
+static bool is_invalid_name(struct gn_slice s)
 {
     return s.len == 0 || (s.len <= 2U && memcmp(s.data, "..", s.len) == 0);
 }
@@ -85,8 +85,8 @@ enum gn_err gn_manifest_path_encode(char out[GN_NAME_PATH_MAX + 1U], struct gn_s
     size_t used = 0;
     out[0] = '\0';
     do {
-        const struct gn_slice next = take_component(&raw);
-        if (is_no_name(next))
+        const struct gn_slice next = split_component(&raw);
+        if (is_invalid_name(next))
             return GN_E_INVALID;
         const size_t len = encode_component(name, next);
         if (len == 0 || len + 1U > GN_NAME_PATH_MAX - used)
@@ -106,7 +106,7 @@ void gn_manifest_path_decode(char out[GN_NAME_PATH_MAX + 1U], struct gn_slice pa
     size_t used = 0;
     GN_CHECK(path.len <= GN_NAME_PATH_MAX);
     while (path.len > 0) {
-        const struct gn_slice next = take_component(&path);
+        const struct gn_slice next = split_component(&path);
         const size_t len = decode_component(name, next);
         memcpy(out + used, len > 0 ? name : (const char *)next.data, len > 0 ? len : next.len);
         used += len > 0 ? len : next.len;

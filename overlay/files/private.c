@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ROOM 22U /* for a dot or a dash, and a number */
+#define ITEM_MAX 22U /* for a dot or a dash, and a number */
 
 /* Reads digits; false: there is none, or too many. */
 static bool read_number(uint64_t *out, const char **at)
@@ -45,7 +45,7 @@ void gn_private_add(char text[GN_PRIVATE_MAX + 1U], uint64_t end, bool follows)
     if (len > 0 && text[len - 1U] == '-')
         return; /* it has them all */
     const char *dot = strrchr(text, '.'), *dash = strchr(dot ? dot : text, '-');
-    const bool full = GN_PRIVATE_MAX - len < ROOM;
+    const bool full = GN_PRIVATE_MAX - len < ITEM_MAX;
     if (len > 0 && (follows || full)) { /* the last range goes on */
         len = dash ? (size_t)(dash - text) : len;
         text[len++] = '-';

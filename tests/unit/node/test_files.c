@@ -330,7 +330,7 @@ static void no_file_replaces_a_folder(void **state)
     assert_int_equal(mkdir(target, 0755), 0);
     uint64_t served = world_served(&w, 0);
     assert_int_equal(world_fetch_over(&w, 1, &a, uri, dst), GN_E_EXISTS);
-    assert_non_null(strstr(a.detail, "a folder is at"));
+    assert_non_null(strstr(a.detail, "a folder already exists at"));
     assert_true(world_served(&w, 0) - served < 1000000); /* it was said at once */
 }
 

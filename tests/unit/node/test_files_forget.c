@@ -228,7 +228,7 @@ static void a_fetch_keeps_its_tree_when_the_same_content_is_unshared(void **stat
     (void)snprintf(tree, sizeof tree, "%s/blobs/%s.tree", w.nodes[1].dir, id);
     while (access(tree, F_OK) != 0) { /* the thread puts it in place; the loop has not heard of it */
     }
-    gn_files_forget(w.nodes[1].files->catalog, &root, 0);
+    gn_files_discard(w.nodes[1].files->catalog, &root, 0);
     assert_int_equal(world_wait(&w, 1, &a, transfer), GN_OK);
     world_run_for(&w, 3 * GN_FILES_TICK_MS);
     assert_int_equal(world_unshare(&w, 0, &a, &root), GN_OK);
@@ -266,7 +266,7 @@ struct cleaning {
     bool over;
 };
 
-static void on_judged(struct gn_files_clean *c, const struct gn_files_item *item, enum gn_files_verdict verdict)
+static void on_judged(struct gn_files_clean *c, const struct gn_files_item *item, enum gn_files_eviction_result verdict)
 {
     struct cleaning *now = GN_CONTAINER_OF(c, struct cleaning, clean);
     (void)item;
@@ -283,8 +283,8 @@ static void on_cleaned(struct gn_files_clean *c, enum gn_err err)
 /* Node 1 removes what it keeps; returns how many files have gone. */
 static unsigned clean_all(void)
 {
-    struct cleaning now = {.clean = {.judged = on_judged, .done = on_cleaned}};
-    gn_files_keep_clean(w.nodes[1].files->keep, &now.clean);
+    struct cleaning now = {.clean = {.decided = on_judged, .done = on_cleaned}};
+    gn_files_eviction_start(w.nodes[1].files->eviction, &now.clean);
     assert_true(world_run(&w, &now.over));
     assert_int_equal(now.removed + now.only_here, 1);
     return now.removed;
@@ -299,14 +299,14 @@ static void who_asks_for_promises_again_and_again_keeps_no_copy_there(void **sta
     share(0, src);
     const struct gn_id root = a.root;
     assert_int_equal(world_fetch_all(&w, 1, &a, uri, NULL), GN_OK);
-    struct gn_files_keep *keep = w.nodes[1].files->keep;
-    assert_true(gn_files_keep_promise(keep, &root, &greedy));
-    assert_true(gn_files_keep_promise(keep, &root, &greedy)); /* nobody needs the room */
+    struct gn_files_eviction *keep = w.nodes[1].files->eviction;
+    assert_true(gn_files_eviction_promise(keep, &root, &greedy));
+    assert_true(gn_files_eviction_promise(keep, &root, &greedy)); /* nobody needs the room */
     assert_int_equal(clean_all(), 0);
-    assert_false(gn_files_keep_promise(keep, &root, &greedy));
-    assert_false(gn_files_keep_promise(keep, &root, &other));
+    assert_false(gn_files_eviction_promise(keep, &root, &greedy));
+    assert_false(gn_files_eviction_promise(keep, &root, &other));
     gn_files_item_promise(w.nodes[1].files->catalog, &root, 0); /* the promise has ended */
-    assert_false(gn_files_keep_promise(keep, &root, &greedy));
+    assert_false(gn_files_eviction_promise(keep, &root, &greedy));
     assert_int_equal(clean_all(), 1);
 }
 

@@ -152,7 +152,7 @@ static void fetching_survives_any_failing_allocation(void **state)
 static bool is_quiet(void *data)
 {
     (void)data;
-    return gn_files_pool_is_quiet(w.nodes[1].files->pool);
+    return gn_files_pool_is_idle(w.nodes[1].files->pool);
 }
 
 static void fetch_small_files(unsigned times)

@@ -86,9 +86,9 @@ static void what_vanishes_or_never_rests_is_left_out_and_told(void **state)
     gn_files_api_share(w.nodes[0].files, &a.call, &(struct gn_api_share){.path = src});
     assert_true(world_run(&w, &a.over));
     assert_int_equal(a.err, GN_OK);
-    assert_non_null(strstr(told, "save.tmp: it has gone away"));
-    assert_non_null(strstr(told, "full/only: it has gone away"));
-    assert_non_null(strstr(told, "log: it is being written all the time"));
+    assert_non_null(strstr(told, "save.tmp: deleted while the folder was being read"));
+    assert_non_null(strstr(told, "full/only: deleted while the folder was being read"));
+    assert_non_null(strstr(told, "log: the file kept changing while it was read"));
 
     assert_int_equal(world_fetch_all(&w, 1, &a, uri, dst), GN_OK);
     assert_true(world_same(in(src, "kept"), in(dst, "kept")));

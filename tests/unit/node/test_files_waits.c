@@ -84,7 +84,7 @@ static void content_that_is_not_offered_any_more_is_named(void **state)
     share(src);
     const struct gn_id root = a.root;
     assert_int_equal(world_unshare(&w, PROVIDER, &a, &root), GN_OK);
-    fetch_and_hear(" does not have source.bin any more: it goes on when somebody shares it again");
+    fetch_and_hear(" no longer has source.bin: the download continues when a node shares the file again");
     assert_non_null(strstr(a.detail, address));
 }
 
@@ -93,7 +93,7 @@ static void a_peer_that_cannot_be_reached_is_named(void **state)
     (void)state;
     share(src);
     world_node_stop(&w, PROVIDER);
-    fetch_and_hear(" cannot be reached, and nobody else is known who has source.bin: the download continues when the "
+    fetch_and_hear(" cannot be reached, and no other known peer has source.bin: the download continues when the "
                    "peer is back");
     assert_non_null(strstr(a.detail, address));
 }
@@ -105,7 +105,7 @@ static void a_link_that_names_no_peer_says_so(void **state)
     char *peer = strstr(uri, "&peer=");
     assert_non_null(peer);
     *peer = '\0';
-    fetch_and_hear("nobody is known who has source.bin: this node knows no peer to ask");
+    fetch_and_hear("no known peer has source.bin: this node has no peers");
 }
 
 int main(void)

@@ -60,7 +60,7 @@ static void what_is_left_out_is_counted_and_named(void **state)
     assert_int_equal(w.skipped, 14);
     size_t links = 0, names = 0;
     for (size_t i = 0; i < w.skipped; i++) {
-        links += strstr(w.left_out[i], "%01: a symbolic link") != NULL;
+        links += strstr(w.left_out[i], "%01: symbolic links are not shared") != NULL;
         names += strstr(w.left_out[i], "too long") != NULL;
     }
     assert_true(links == 13 && names == 1);
