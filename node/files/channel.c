@@ -18,13 +18,15 @@
 #define BACKLOG_ALL (UINT64_C(32) * 1024U * 1024U)
 /* With more buffers than that in use, a piece has one: what many downloads collect must stay little. */
 #define CROWDED_BUFS 64U
+#define PREFETCH_ALL ((size_t)16 * 1024U * 1024U) /* Maximum memory for the unclaimed replies of all channels. */
 
 struct gn_files_channels {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     struct gn_files_parts *parts;
     size_t len;
-    uint64_t backlog; /* bytes that came and wait for threads */
+    size_t prefetch_bytes; /* Total capacity of the buffers for unclaimed replies. */
+    uint64_t backlog;      /* bytes that came and wait for threads */
 };
 
 enum step {
@@ -40,9 +42,17 @@ enum step {
 /* A request without its reply. */
 struct expect {
     uint8_t op, flags;
+    bool unclaimed;        /* The request is a prefetch that no request of the owner has matched. */
     uint32_t file, range;  /* the owner's */
     uint32_t first, count; /* leaves that were asked for */
     uint64_t serial;       /* the serial of what they are for */
+};
+
+/* Buffers the reply to a prefetch, which is always the newest pending request, until the owner's next request. */
+struct prefetch {
+    struct gn_id content;
+    uint8_t *bytes; /* NULL if no prefetch is waiting. */
+    size_t len, cap;
 };
 
 struct group {
@@ -101,6 +111,7 @@ struct gn_files_channel {
     struct gn_files_buf *buf; /* being filled */
     uint64_t left;            /* bytes of the range's data to come */
     gn_time_us pumped_at;
+    struct prefetch prefetch;
     /* A proof covers a whole group, so it is requested once for consecutive blocks of that group. */
     struct group requested, proved;
     struct gn_merkle_hash *proof; /* of `proved`; NULL: none */
@@ -112,6 +123,15 @@ static void send_channel_event(struct gn_files_channel *c, struct gn_files_chann
     c->fn(c->owner, &ev);
 }
 
+/* Takes the buffer of the prefetch away from the channel. The caller must free its bytes. */
+static struct prefetch take_prefetch(struct gn_files_channel *c)
+{
+    const struct prefetch prefetch = c->prefetch;
+    c->all->prefetch_bytes -= prefetch.cap;
+    c->prefetch = (struct prefetch){0};
+    return prefetch;
+}
+
 static void free_channel_if_over(struct gn_files_channel *c)
 {
     struct gn_files_channels *all = c->all;
@@ -121,6 +141,7 @@ static void free_channel_if_over(struct gn_files_channel *c)
     send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_FREED});
     all->len--;
     gn_files_buf_give(all->pool, c->buf);
+    gn_alloc_free(all->env->alloc, take_prefetch(c).bytes);
     gn_alloc_free(all->env->alloc, c->info);
     gn_alloc_free(all->env->alloc, c->proof);
     gn_alloc_free(all->env->alloc, c);
@@ -368,6 +389,8 @@ static void receive_refusal_reply(struct gn_files_channel *c, const struct gn_co
     if ((e.flags & GN_FILE_WIRE_WANT_PROOF) && is_same_group(&c->requested, &e))
         c->requested.serial = 0;
     await_next_reply(c);
+    if (e.unclaimed)
+        return;
     send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_REFUSED,
                                                           .file = e.file,
                                                           .range = e.range,
@@ -568,11 +591,23 @@ static enum gn_err receive_part(struct gn_files_channel *c)
     return GN_OK;
 }
 
+static enum gn_err buffer_prefetched(struct prefetch *p, struct gn_slice data, uint64_t *consumed)
+{
+    if (data.len > p->cap - p->len)
+        return GN_E_MALFORMED;
+    memcpy(p->bytes + p->len, data.data, data.len);
+    p->len += data.len;
+    *consumed += data.len;
+    return GN_OK;
+}
+
 /* MALFORMED, AUTH: the provider lies. Adds to *consumed what it took. */
 static enum gn_err receive_bytes(struct gn_files_channel *c, struct gn_slice data, uint64_t *consumed)
 {
     enum gn_err err = GN_OK;
     while (!err && data.len > 0 && !gn_link_is_over(c->stream)) {
+        if (c->prefetch.bytes && c->expects_len == 1U)
+            return buffer_prefetched(&c->prefetch, data, consumed);
         if (c->step == STEP_DATA) {
             err = receive_leaves(c, &data, consumed);
         } else if (c->step == STEP_SKIP) {
@@ -588,6 +623,25 @@ static enum gn_err receive_bytes(struct gn_files_channel *c, struct gn_slice dat
     return err;
 }
 
+/* Sends the READ event. An error that is not the provider's fault also aborts the stream. */
+static void report_read(struct gn_files_channel *c, enum gn_err err, bool idle)
+{
+    if (err && gn_err_class(err) != GN_ERR_CLASS_PEER)
+        gn_link_abort(c->stream, GN_LINK_INTERNAL);
+    send_channel_event(c, (struct gn_files_channel_event){
+                              .type = GN_FILES_CHANNEL_READ, .err = err, .moving = c->range != NULL, .idle = idle});
+}
+
+/* Parses the buffered reply to the prefetch like any other reply. The reply is skipped if it is still unclaimed. */
+static void replay_prefetched(struct gn_files_channel *c)
+{
+    const struct prefetch prefetch = take_prefetch(c);
+    uint64_t credited = 0; /* The provider received flow-control credit when the bytes were buffered. */
+    if (prefetch.len > 0)
+        report_read(c, receive_bytes(c, gn_slice_of(prefetch.bytes, prefetch.len), &credited), false);
+    gn_alloc_free(c->all->env->alloc, prefetch.bytes);
+}
+
 /* ---- requests ---- */
 
 static enum gn_err send_request(struct gn_files_channel *c, const struct expect *e, const struct gn_id *content,
@@ -596,6 +650,7 @@ static enum gn_err send_request(struct gn_files_channel *c, const struct expect 
     uint8_t bytes[GN_FILE_WIRE_BLIND];
     const struct gn_file_wire_request r = {
         .op = e->op, .flags = flags, .content = *content, .first = e->first, .count = e->count};
+    replay_prefetched(c);
     if (c->expects_len == (c->reveal ? GN_FILE_WIRE_PENDING_MAX : GN_FILE_WIRE_BLIND_PENDING_MAX))
         return GN_E_FULL;
     if (c->reveal)
@@ -629,6 +684,40 @@ enum gn_err gn_files_channel_query_promise(struct gn_files_channel *c, uint32_t 
                         GN_FILE_WIRE_WANT_PROMISE);
 }
 
+void gn_files_channel_prefetch(struct gn_files_channel *c, const struct gn_id *content, uint64_t length)
+{
+    const uint64_t leaves = gn_merkle_leaves(length), block = gn_file_wire_block_leaves(length);
+    const struct expect e = {
+        .op = GN_FILE_WIRE_OP_RANGE, .unclaimed = true, .count = (uint32_t)(leaves < block ? leaves : block)};
+    const size_t cap = GN_FILE_WIRE_REPLY + GN_FILE_WIRE_PROOF_MAX + (size_t)e.count * GN_MERKLE_LEAF;
+    if (e.count == 0 || c->expects_len != 1U || c->all->prefetch_bytes + cap > PREFETCH_ALL)
+        return;
+    unsigned flags = GN_FILE_WIRE_WANT_PROOF;
+    if (!c->reveal)
+        flags |= GN_FILE_WIRE_IN_BLOCKS | (leaves > block ? GN_FILE_WIRE_MAY_REFER : 0U);
+    uint8_t *bytes = gn_alloc_resize(c->all->env->alloc, NULL, cap);
+    if (!bytes || send_request(c, &e, content, (uint8_t)flags)) {
+        gn_alloc_free(c->all->env->alloc, bytes);
+        return;
+    }
+    c->prefetch = (struct prefetch){.content = *content, .bytes = bytes, .cap = cap};
+    c->all->prefetch_bytes += cap;
+}
+
+/* Lets the pending prefetch stand in for the request `e`. Returns GN_E_CANCELLED if it requested other leaves. */
+static enum gn_err claim_prefetch(struct gn_files_channel *c, const struct expect *e, const struct gn_id *content)
+{
+    struct expect *sent = &c->expects[(c->expects_first + c->expects_len - 1U) % GN_FILE_WIRE_BLIND_PENDING_MAX];
+    const uint8_t flags = sent->flags;
+    GN_CHECK(sent->unclaimed);
+    if (e->first != sent->first || e->count != sent->count || !gn_id_eq(content, &c->prefetch.content))
+        return GN_E_CANCELLED;
+    *sent = *e;
+    sent->flags = flags;
+    replay_prefetched(c);
+    return GN_OK;
+}
+
 enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_part *g, uint32_t file,
                                      uint32_t range, bool may_refer)
 {
@@ -653,6 +742,8 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn
     if (!c->reveal && gn_files_part_is_in_blocks(g))
         flags |= GN_FILE_WIRE_IN_BLOCKS | (may_refer ? GN_FILE_WIRE_MAY_REFER : 0U);
     c->requested = (struct group){.serial = e.serial, .number = first / GN_MERKLE_GROUP_LEAVES};
+    if (c->prefetch.bytes)
+        return claim_prefetch(c, &e, &gn_files_part_target(g)->id);
     return send_request(c, &e, &gn_files_part_target(g)->id, (uint8_t)flags);
 }
 
@@ -675,13 +766,10 @@ static void on_replies(void *user, struct gn_slice data, bool fin)
     send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_ARRIVED, .bytes = data.len});
     enum gn_err err = receive_bytes(c, data, &consumed);
     give_credit(c, consumed);
-    struct gn_files_channel_event ev = {.type = GN_FILES_CHANNEL_READ, .err = err, .moving = c->range != NULL};
-    ev.idle = !err && c->expects_len == pending_before && gn_time_sub(now, c->pumped_at) < PUMP_EVERY;
-    if (!ev.idle)
+    const bool idle = !err && c->expects_len == pending_before && gn_time_sub(now, c->pumped_at) < PUMP_EVERY;
+    if (!idle)
         c->pumped_at = now;
-    if (err && gn_err_class(err) != GN_ERR_CLASS_PEER)
-        gn_link_abort(c->stream, GN_LINK_INTERNAL);
-    send_channel_event(c, ev);
+    report_read(c, err, idle);
 }
 
 static void on_channel_writable(void *user)
@@ -759,18 +847,24 @@ bool gn_files_channel_up(const struct gn_files_channel *c)
     return c->up;
 }
 
+static bool owes_reply(const struct gn_files_channel *c, bool range_only)
+{
+    for (unsigned i = 0; i < c->expects_len; i++) {
+        const struct expect *e = &c->expects[(c->expects_first + i) % GN_FILE_WIRE_BLIND_PENDING_MAX];
+        if (!e->unclaimed && (!range_only || e->op == GN_FILE_WIRE_OP_RANGE))
+            return true;
+    }
+    return false;
+}
+
 bool gn_files_channel_owes(const struct gn_files_channel *c)
 {
-    return c->expects_len > 0;
+    return owes_reply(c, false);
 }
 
 bool gn_files_channel_owes_data(const struct gn_files_channel *c)
 {
-    for (unsigned i = 0; i < c->expects_len; i++) {
-        if (c->expects[(c->expects_first + i) % GN_FILE_WIRE_BLIND_PENDING_MAX].op == GN_FILE_WIRE_OP_RANGE)
-            return true;
-    }
-    return false;
+    return owes_reply(c, true);
 }
 
 bool gn_files_channel_is_excused(const struct gn_files_channel *c, gn_time_us now)

@@ -70,8 +70,14 @@ GN_MUST_CHECK enum gn_err gn_files_channel_query(struct gn_files_channel *c, uin
  * question ends the stream. */
 GN_MUST_CHECK enum gn_err gn_files_channel_query_promise(struct gn_files_channel *c, uint32_t file,
                                                          const struct gn_id *content);
+/* Requests the first block of a file whose unconfirmed length is `length`, directly after the channel's only pending
+ * request. The reply is buffered. It is verified and written only if the next request is gn_files_channel_request for
+ * the same leaves, and is discarded otherwise. Does nothing if the channels have too much memory in such buffers. */
+void gn_files_channel_prefetch(struct gn_files_channel *c, const struct gn_id *content, uint64_t length);
 /* Requests the missing leaves of a range, which has gn_files_part_range_leaves leaves. With `may_refer`, the provider
- * may reply ELSEWHERE. EXISTS: no leaf is missing. */
+ * may reply ELSEWHERE. If the leaves were prefetched, events can be reported before this function returns. Returns
+ * GN_E_EXISTS if no leaf is missing. Returns GN_E_CANCELLED if other leaves were prefetched; the caller should then
+ * replace the channel, which cancels the prefetch. */
 GN_MUST_CHECK enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_part *g,
                                                    uint32_t file, uint32_t range, bool may_refer);
 /* Fills `out` with the timing of the channel's connection, and the number of requests that its provider accepts. */

@@ -41,6 +41,13 @@ bool gn_os_part_is_folder(const char *path)
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
+bool gn_os_part_is_new(struct gn_blob_dir *dir, const struct gn_id *id, const char *target)
+{
+    struct gn_blob_state state;
+    struct stat st;
+    return (!target || lstat(target, &st) != 0) && gn_blob_part_find(&state, dir, id) == GN_E_NOT_FOUND;
+}
+
 /* The folder that a file is put into, or, for files of a folder, the folder of them all. */
 static void target_folder_of(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_state *what)
 {

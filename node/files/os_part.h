@@ -40,5 +40,7 @@ GN_MUST_CHECK enum gn_err gn_os_part_finish(struct gn_os_part *g);
 /* Makes a folder and those above it. EXISTS: something else is there. */
 GN_MUST_CHECK enum gn_err gn_os_part_mkdirs(const char *path);
 bool gn_os_part_is_folder(const char *path);
+/* Returns true if no earlier download of the content is on disk, and nothing exists at `target`, which may be NULL. */
+bool gn_os_part_is_new(struct gn_blob_dir *dir, const struct gn_id *id, const char *target);
 
 #endif

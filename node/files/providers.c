@@ -437,6 +437,11 @@ void gn_files_providers_confirm(struct gn_files_providers *all, uint32_t provide
     all->table[provider].knows_id = true;
 }
 
+bool gn_files_providers_knows_id(const struct gn_files_providers *all, uint32_t provider)
+{
+    return all->table[provider].knows_id;
+}
+
 void gn_files_providers_dropped(struct gn_files_providers *all, uint32_t provider, enum gn_fetch_reason reason)
 {
     if (reason == GN_FETCH_LIED || reason == GN_FETCH_STALLED)

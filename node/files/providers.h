@@ -54,6 +54,7 @@ void gn_files_providers_disconnect(struct gn_files_providers *all, uint32_t prov
 void gn_files_providers_reconnect(struct gn_files_providers *all, uint32_t provider);
 /* Records that the provider has proved that it knows the content id. */
 void gn_files_providers_confirm(struct gn_files_providers *all, uint32_t provider);
+bool gn_files_providers_knows_id(const struct gn_files_providers *all, uint32_t provider);
 /* Reconnects the providers that were accepted without a proof while the content was assumed to be a single file. */
 void gn_files_providers_require_proofs(struct gn_files_providers *all);
 /* Records why the scheduler has dropped the provider. */

@@ -978,6 +978,17 @@ static void query_file(struct gn_files_transfer *t, const struct gn_fetch_act *a
         gn_files_providers_disconnect(t->providers, act->provider);
 }
 
+/* Returns true if the first block will probably be requested from this provider once the INFO reply has arrived. The
+ * request reveals the file's size, so the provider must be known to have the content id. */
+static bool is_worth_prefetching(const struct gn_files_transfer *t, uint32_t provider)
+{
+    struct gn_fetch_stats stats;
+    gn_fetch_stats(t->fetch, &stats);
+    return t->link.has_size && !t->link.folder && t->origin == GN_FILES_TRANSFER_FETCH && stats.in_flight == 1U &&
+           gn_files_providers_knows_id(t->providers, provider) && !t->shared->has_sibling(t->owner) && has_space(t) &&
+           gn_os_part_is_new(t->shared->env->dir, &t->link.root, t->target);
+}
+
 static void request_range(struct gn_files_transfer *t, const struct gn_fetch_act *act)
 {
     struct gn_files_channel *c = gn_files_providers_channel(t->providers, act->provider);
@@ -987,7 +998,11 @@ static void request_range(struct gn_files_transfer *t, const struct gn_fetch_act
         err = c ? gn_files_channel_query(c, act->file, &t->link.root) : GN_E_CLOSED;
     else if (g && c)
         err = gn_files_channel_request(c, g, act->file, act->range, act->may_refer);
-    if (err == GN_E_EXISTS)
+    if (!err && act->file == t->info_file && is_worth_prefetching(t, act->provider))
+        gn_files_channel_prefetch(c, &t->link.root, t->link.size);
+    else if (err == GN_E_CANCELLED)
+        gn_files_providers_reconnect(t->providers, act->provider);
+    else if (err == GN_E_EXISTS)
         gn_fetch_done(t->fetch, act->provider, act->file, act->range, gn_os_clock_now());
     else if (err)
         gn_files_providers_disconnect(t->providers, act->provider);

@@ -102,9 +102,12 @@ static void answer(struct stream *s, const struct gn_file_wire_request *r)
     static const uint8_t garbage[64] = {9, 9, 9, 9, 9};
     struct villain *v = s->villain;
     if (r->op == GN_FILE_WIRE_OP_INFO) {
-        say_info(s);
+        if (v->how != VILLAIN_LATE_INFO)
+            say_info(s);
         return;
     }
+    if (v->how == VILLAIN_LATE_INFO && v->requests == 0)
+        say_info(s);
     v->requests++;
     if (v->how == VILLAIN_GARBAGE)
         say(s, garbage, sizeof garbage);

@@ -19,6 +19,7 @@ enum villainy {
     VILLAIN_SILENT,       /* takes requests, answers INFO only */
     VILLAIN_HALF,         /* stops in the middle of each range */
     VILLAIN_GARBAGE,      /* answers with bytes that are no reply */
+    VILLAIN_LATE_INFO,    /* replies to INFO only when a request for a range has followed it */
     VILLAIN_EAGER,        /* answers what was not asked */
 };
 

@@ -104,6 +104,55 @@ static void an_honest_stranger_is_used(void **state)
     assert_int_equal(villain.requests, BLOCKS); /* each block once */
 }
 
+static void add_size_hint(uint64_t size)
+{
+    const size_t len = strlen(uri);
+    (void)snprintf(uri + len, sizeof uri - len, "&size=%llu", (unsigned long long)size);
+}
+
+static void the_first_block_is_requested_before_the_info_reply_and_only_once(void **state)
+{
+    static const unsigned peers[] = {2};
+    (void)state;
+    start_villain(VILLAIN_LATE_INFO);
+    link_to(&villain.entry.id, peers, 1);
+    add_size_hint(LENGTH);
+    assert_int_equal(world_fetch_all(&w, 1, &a, uri, dst), GN_OK);
+    assert_true(world_same(src, dst));
+    assert_int_equal(villain.requests, BLOCKS);
+}
+
+static void a_wrong_size_hint_does_not_affect_the_download(void **state)
+{
+    static const unsigned peers[] = {0};
+    static const uint64_t hints[] = {0, 1, 299999, 300001, 3U << 20U, 30U << 20U, UINT64_MAX};
+    (void)state;
+    for (uint32_t i = 0; i < sizeof hints / sizeof hints[0]; i++) {
+        world_file(src, 300000, 20U + i);
+        assert_int_equal(world_share(&w, 0, &a, src), GN_OK);
+        link_to(&a.root, peers, 1);
+        add_size_hint(hints[i]);
+        assert_int_equal(world_fetch_all(&w, 1, &a, uri, dst), GN_OK);
+        assert_true(world_same(src, dst));
+        assert_int_equal(a.dropped, 0);
+        world_remove(dst);
+    }
+}
+
+static void a_prefetched_block_is_verified_before_it_is_written(void **state)
+{
+    static const unsigned peers[] = {2};
+    static struct dropped_wait d;
+    (void)state;
+    start_villain(VILLAIN_WRONG_PROOF);
+    link_to(&villain.entry.id, peers, 1);
+    add_size_hint(LENGTH);
+    assert_int_equal(world_fetch(&w, 1, &a, uri, dst), GN_OK);
+    d.id = a.id;
+    assert_true(world_run_until(&w, is_dropped, &d));
+    assert_int_equal(d.t.have, 0);
+}
+
 #define POOL_THREADS 4U /* libuv's default */
 #define STALL_MS 3000U  /* longer than the scheduler gives a provider */
 
@@ -313,6 +362,9 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, start, end)
     const struct CMUnitTest tests[] = {
         T(an_honest_stranger_is_used),
+        T(the_first_block_is_requested_before_the_info_reply_and_only_once),
+        T(a_wrong_size_hint_does_not_affect_the_download),
+        T(a_prefetched_block_is_verified_before_it_is_written),
         T(a_provider_is_not_blamed_for_our_own_slow_threads),
         T(wrong_bytes_are_noticed_and_the_malicious_node_is_dropped),
         T(wrong_proofs_are_noticed),
