@@ -23,7 +23,8 @@
 
 #define SENT_BLOCKS_MAX 4096U /* later blocks of a file, beyond 16 GiB, are never referred */
 
-#define BUNDLE_MAX 16U /* replies of one work */
+#define INFO_HOLD GN_SECONDS(5) /* Maximum time for which an INFO request is held. */
+#define BUNDLE_MAX 16U          /* replies of one work */
 
 /* Requests at the front of a queue, for whole small files. */
 struct bundle {
@@ -58,6 +59,10 @@ struct stream {
     /* The blocks of one file that this stream has carried, and that its peer serves to other downloaders. */
     struct gn_id sent_content;
     uint8_t sent_blocks[SENT_BLOCKS_MAX / 8U];
+    /* The serial of the download that the last INFO reply described by block (0 if none), and its leaves at that time.
+     */
+    uint64_t reported_serial, reported_leaves;
+    gn_time_us held_until; /* The time at which the held INFO request is answered anyway, or 0 if none is held. */
     /* the request at work */
     bool working;
     struct gn_file_wire_request now;
@@ -261,6 +266,7 @@ static void end_unread_stream(struct gn_files_server *server)
 
 bool gn_files_server_tick(struct gn_files_server *server)
 {
+    gn_files_server_settle(server);
     note_readers(server);
     end_unread_stream(server);
     feed_starved(server);
@@ -420,6 +426,8 @@ static void send_info(struct stream *s)
         .op = s->now.op, .status = GN_FILE_WIRE_OK, .flags = all ? GN_FILE_WIRE_ALL : 0U, .len = (uint32_t)len};
     if (by_block)
         r.flags = GN_FILE_WIRE_BY_BLOCK;
+    s->reported_serial = unit < GN_MERKLE_GROUP_LEAVES ? gn_files_part_serial(s->download) : 0;
+    s->reported_leaves = all ? 0 : gn_blob_part_leaves_done(s->part);
     if (all && (s->now.flags & GN_FILE_WIRE_WANT_PROMISE) &&
         gn_files_eviction_promise(s->server->eviction, &s->now.content, &s->peer))
         r.flags |= GN_FILE_WIRE_PROMISED;
@@ -823,11 +831,39 @@ static void read_next_bufs(struct stream *s)
     gn_files_work(s->server->pool, &s->work, run_read_bufs, on_bufs_read);
 }
 
+/* Returns true if the only queued request is for availability that has not changed since the last reply. Holding that
+ * request lets the peer learn of the next block immediately. Replies are sent in order, so any further request from the
+ * peer ends the hold. */
+static bool hold_info(struct stream *s)
+{
+    const struct gn_file_wire_request *r = queued_request(s, 0);
+    const bool repeats = s->reported_serial != 0 && s->queue_len == 1U && !s->ended && r->op == GN_FILE_WIRE_OP_INFO &&
+                         (r->flags & GN_FILE_WIRE_IN_BLOCKS);
+    const struct gn_files_part *g = repeats ? gn_files_part_find(s->server->parts, s->reported_serial) : NULL;
+    if (!g || !gn_id_eq(&gn_files_part_target(g)->id, &r->content) ||
+        gn_blob_part_leaves_done(gn_files_part_blob(g)) != s->reported_leaves)
+        s->held_until = 0;
+    else if (s->held_until == 0)
+        s->held_until = gn_time_add(gn_os_clock_now(), INFO_HOLD);
+    else if (gn_os_clock_now() >= s->held_until)
+        s->held_until = s->reported_serial = 0;
+    return s->held_until != 0;
+}
+
+void gn_files_server_settle(struct gn_files_server *server)
+{
+    GN_LIST_FOR_SAFE (n, after, &server->streams) {
+        struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
+        if (s->held_until != 0)
+            pump_stream(s);
+    }
+}
+
 /* Does what can be done now. */
 static void pump_stream(struct stream *s)
 {
     while (is_stream_open(s) && !s->busy && !s->working && s->queue_len > 0 && !gn_list_is_linked(&s->starved)) {
-        if (!can_lend(s, 0, 0) || begin_bundle(s))
+        if (!can_lend(s, 0, 0) || hold_info(s) || begin_bundle(s))
             break;
         begin_next_request(s);
     }

@@ -18,6 +18,8 @@ GN_MUST_CHECK enum gn_err gn_files_server_new(struct gn_files_server **out, cons
 void gn_files_server_start(struct gn_files_server *server); /* peers may ask */
 /* Ends streams that keep buffers and are not read. True: it needs the next tick. */
 bool gn_files_server_tick(struct gn_files_server *server);
+/* Answers the held availability requests whose download has progressed. Call it whenever a job has finished. */
+void gn_files_server_settle(struct gn_files_server *server);
 void gn_files_server_close(struct gn_files_server *server); /* ends all streams */
 bool gn_files_server_is_idle(const struct gn_files_server *server);
 void gn_files_server_free(struct gn_files_server *server); /* a quiet one */

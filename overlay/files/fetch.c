@@ -31,6 +31,7 @@ struct gn_fetch_have {
     bool querying;         /* LOOK was given, no answer yet */
     gn_time_us query_at;   /* look again; GN_TIME_NEVER: it has everything */
     gn_time_us changed_at; /* when the bits last differed from the previous ones */
+    bool follow_up;        /* The last reply had new blocks, so the next query is due after the range requests. */
     uint8_t *bits;
     size_t bits_len;
 };
@@ -551,10 +552,15 @@ void gn_fetch_available(struct gn_fetch *f, uint32_t provider, uint32_t file, bo
     if (!at || p->state != GN_FETCH_P_CONNECTED)
         return;
     struct gn_fetch_have *h = &p->have[gn_fetch_slot(at)];
-    if (bits.len != h->bits_len || (bits.len > 0 && h->bits && memcmp(bits.data, h->bits, bits.len) != 0))
+    const bool changed =
+        bits.len != h->bits_len || (bits.len > 0 && h->bits && memcmp(bits.data, h->bits, bits.len) != 0);
+    if (changed)
         h->changed_at = now;
+    /* A provider may hold a query about small ranges, so that interval counts from the time at which it was sent. */
+    if (!h->querying || !has_small_ranges(f))
+        h->query_at = gn_time_add(now, requery_interval(f, h, now));
     h->querying = false;
-    h->query_at = gn_time_add(now, requery_interval(f, h, now));
+    h->follow_up = changed && bits.len > 0 && has_small_ranges(f);
     h->state = GN_FETCH_HAVE_NOTHING;
     f->version++;
     if (all) {
@@ -1056,14 +1062,16 @@ static bool next_connect(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_u
     return set_fetch_act(out, GN_FETCH_CONNECT, best);
 }
 
-static bool next_availability_query(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
+/* Follow-up queries are sent after all range requests, because a provider holds only the last request of a stream. */
+static bool next_availability_query(struct gn_fetch *f, struct gn_fetch_act *out, bool follow_up, gn_time_us now)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
         struct gn_fetch_provider *p = &f->providers[i];
         for (uint32_t j = 0; p->state == GN_FETCH_P_CONNECTED && j < f->files_len; j++) {
             struct gn_fetch_have *h = &p->have[j];
-            if (!f->files[j].used || h->querying || now < h->query_at)
+            if (!f->files[j].used || h->querying || (h->follow_up ? !follow_up : now < h->query_at))
                 continue;
+            h->follow_up = false;
             h->query_at = gn_time_add(now, requery_interval(f, h, now));
             if (!fetch_pick_lacks(p, &f->files[j]))
                 continue;
@@ -1154,8 +1162,8 @@ bool gn_fetch_next(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
     if (!lacks_ranges(f))
         return false;
     end_failed_trials(f, now);
-    return next_ending(f, out) || next_connect(f, out, now) || next_availability_query(f, out, now) ||
-           next_range_request(f, out, now) || next_search(f, out, now);
+    return next_ending(f, out) || next_connect(f, out, now) || next_availability_query(f, out, false, now) ||
+           next_range_request(f, out, now) || next_availability_query(f, out, true, now) || next_search(f, out, now);
 }
 
 /* ---- time ---- */
