@@ -1,4 +1,4 @@
-/* node/files/announce.c - the queue of keys to announce, and the operations that are in flight. */
+/* node/files/announce.c - the queue of keys to announce, and the announcements in flight. */
 #include "node/files/announce.h"
 
 #include "base/check.h"
@@ -12,7 +12,7 @@
 #define STALE_PATIENCE GN_MINUTES(2)
 
 struct announcement {
-    struct gn_files_announcer *announcer; /* NULL: the slot is free */
+    struct gn_files_announcer *announcer; /* NULL if the slot is free. */
     struct gn_id key;
     bool withdrawn;
 };
@@ -20,7 +20,7 @@ struct announcement {
 struct gn_files_announcer {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
-    struct gn_map queued; /* a set of keys */
+    struct gn_map queued; /* The set of keys that wait to be announced. */
     uint32_t cursor;
     /* Ids that were announced before the start and must be withdrawn. The overlay can withdraw a record only after it
      * has read the record from the store, so the withdrawal is repeated until the record is deleted. */

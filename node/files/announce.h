@@ -1,9 +1,9 @@
-/* node/files/announce.h - announces content in the DHT: under its discovery key, and public content also under its id.
+/* node/files/announce.h - announces content in the DHT under its discovery key, and public content also under its
+ * id.
  *
- * Life: gn_files_announcer_new .. gn_files_announcer_free, when the pool is quiet. Threads: the loop's. Purity: none.
- *
- * The overlay runs a limited number of operations, so announcements wait in a queue and are repeated if the overlay is
- * full. The queue has at most two keys for each item of the catalog. The overlay renews a record until it is withdrawn.
+ * The overlay runs a limited number of operations, so announcements wait in a queue and are repeated if the overlay
+ * is full. The queue has at most two keys for each item of the catalog. The overlay renews a record until it is
+ * withdrawn. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_FILES_ANNOUNCE_H
 #define GN_NODE_FILES_ANNOUNCE_H
@@ -15,13 +15,13 @@ struct gn_files_announcer;
 GN_MUST_CHECK enum gn_err gn_files_announcer_new(struct gn_files_announcer **out, const struct gn_files_env *env,
                                                  struct gn_files_pool *pool);
 void gn_files_announcer_free(struct gn_files_announcer *a);
-/* Starts queued announcements. Returns true while some are still queued. */
+/* Starts queued announcements. Returns true while any announcement or withdrawal is pending. */
 bool gn_files_announcer_tick(struct gn_files_announcer *a);
 
 /* Announces the discovery key. The id itself is announced if `is_public`, and withdrawn otherwise. */
 void gn_files_announce(struct gn_files_announcer *a, const struct gn_id *content, bool is_public);
-/* Does the same after a start, but skips the records that the overlay renews already. This also converts the records
- * of releases that announced every id. */
+/* Like gn_files_announce, but skips the records that the overlay already renews after a restart. It also converts
+ * the records of earlier releases, which announced every id. */
 void gn_files_announce_restore(struct gn_files_announcer *a, const struct gn_id *content, bool is_public);
 void gn_files_announce_withdraw(struct gn_files_announcer *a, const struct gn_id *content);
 /* Returns true if this node stores another node's provider record for the id itself. The DHT then knows the id

@@ -1,5 +1,4 @@
-/* node/files/catalog.c - the index of files in memory and in the store, links to them, and the search for files that
- * are no longer where they were. */
+/* node/files/catalog.c - the index of files in memory and in the store, and the deletion of unused files. */
 #include "node/files/catalog.h"
 
 #include <stdio.h>
@@ -17,24 +16,24 @@
 #define META_MAX \
     (1U + 8U + 2U + GN_NAME_COMPONENT_MAX + 2U + GN_BLOB_PATH_MAX + 2U + OTHERS_MAX + 2U + GN_PRIVATE_MAX + 9U)
 #define META_NAME_MAX (GN_ID_TEXT_LEN + 6U)
-#define PAGE 256U      /* entries read from the store at once */
-#define FLUSH_MAX 256U /* entries in one batch, with their names: 512 writes */
+#define PAGE 256U      /* Number of entries that are read from the store in one call. */
+#define FLUSH_MAX 256U /* Maximum number of entries in one transaction. Each entry needs two writes. */
 #define PENDING_MAX 1024U
-#define USED_EVERY 3600U /* seconds: a newer use is not written down before */
+#define USED_EVERY 3600U /* An item's time of last use is written at most once in this many seconds. */
 
 struct gn_files_catalog {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     bool closing;
     struct gn_files_announcer *announcer;
-    struct gn_map items; /* discovery key -> struct gn_files_item * */
+    struct gn_map items; /* Maps a discovery key to a struct gn_files_item pointer. */
     size_t listed;
-    uint64_t manifests;     /* put into the index since the start, again or not */
-    struct gn_list pending; /* entries to be written to the index */
+    uint64_t manifests;     /* Number of times that a manifest was put into the index since the node started. */
+    struct gn_list pending; /* Entries that wait to be written to the store. */
     size_t pending_len;
-    struct gn_list discards; /* removed, but their trees may be in use */
+    struct gn_list discards; /* Removed content whose files wait to be deleted from the disk. */
     struct gn_list claims;
-    bool index_broken; /* it has entries that cannot be read */
+    bool index_broken; /* The stored index has entries that cannot be decoded. */
     size_t lost;       /* Number of items that have `lost` set. */
     gn_files_suspect_fn suspect;
     void *suspect_data;
@@ -42,7 +41,7 @@ struct gn_files_catalog {
 
 static void erase_item(struct gn_files_catalog *c, struct gn_files_item *item);
 
-/* ---- in memory ---- */
+/* ---- items in memory ---- */
 
 struct gn_files_item *gn_files_item_edit(struct gn_files_catalog *c, const struct gn_id *id)
 {
@@ -133,7 +132,6 @@ static enum gn_err item_new(struct gn_files_catalog *c, struct gn_files_item **o
     return err;
 }
 
-/* The length of several paths that stand one behind the other, each with its NUL, up to "". NULL: 0. */
 size_t gn_files_paths_len(const char *paths)
 {
     const char *end = paths;
@@ -142,7 +140,7 @@ size_t gn_files_paths_len(const char *paths)
     return (size_t)(end - paths);
 }
 
-/* `path`, and behind it those of `old` that are others. */
+/* Returns a new path list with `path` first, followed by up to GN_FILES_OTHER_PATHS different paths from `old`. */
 static char *join_paths(const struct gn_files_catalog *c, const char *path, const char *old)
 {
     const size_t len = strlen(path) + 1U;
@@ -162,7 +160,7 @@ static char *join_paths(const struct gn_files_catalog *c, const char *path, cons
     return out;
 }
 
-/* Makes it a listed one, under this name. */
+/* Gives the item a name and a path, so that it appears in the list of files. */
 static enum gn_err item_list(struct gn_files_catalog *c, struct gn_files_item *item, const char *name, const char *path,
                              uint64_t total)
 {
@@ -183,14 +181,14 @@ static enum gn_err item_list(struct gn_files_catalog *c, struct gn_files_item *i
     return GN_OK;
 }
 
-/* ---- in the store ---- */
+/* ---- items in the store ---- */
 
 struct pending_write {
     struct gn_list_node node;
     struct gn_id id;
     bool remove;
     size_t entry_len, meta_len;
-    uint8_t bytes[]; /* entry, then meta */
+    uint8_t bytes[]; /* The encoded entry, followed by the encoded metadata. */
 };
 
 static void meta_name(char out[META_NAME_MAX], const struct gn_id *id)
@@ -211,7 +209,8 @@ static size_t meta_encode(uint8_t out[META_MAX], const struct gn_files_item *ite
     gn_writer_bytes(&w, item->name, strlen(item->name));
     gn_writer_u16(&w, (uint16_t)strlen(path));
     gn_writer_bytes(&w, path, strlen(path));
-    gn_writer_u16(&w, (uint16_t)gn_files_paths_len(others)); /* older programs stop here */
+    /* Earlier releases ignore this field and all following fields. */
+    gn_writer_u16(&w, (uint16_t)gn_files_paths_len(others));
     gn_writer_bytes(&w, others, gn_files_paths_len(others));
     const char *private_files = item->private_files ? item->private_files : "";
     gn_writer_u16(&w, (uint16_t)strlen(private_files));
@@ -233,7 +232,8 @@ static bool read_meta_text(struct gn_reader *r, char *out, size_t cap)
     return true;
 }
 
-/* Other paths with the same content, behind item->path, or its copy; they are only hints. */
+/* Reads the item's other paths, or item->copy if the item has no path. Errors are ignored because these paths are
+ * only hints. */
 static void read_other_paths(struct gn_files_catalog *c, struct gn_files_item *item, struct gn_reader *r)
 {
     char *all = NULL;
@@ -306,7 +306,7 @@ static enum gn_err queue_listed(struct gn_files_catalog *c, const struct gn_blob
     return queue_bytes(c, entry, item, gn_slice_of(meta, meta_encode(meta, item)));
 }
 
-/* entry NULL: it leaves the store. */
+/* Queues a write to the store. If `entry` is NULL, the item is deleted from the store. */
 static enum gn_err queue_write(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
                                const struct gn_files_item *item)
 {
@@ -366,7 +366,8 @@ enum gn_err gn_files_items_flush(struct gn_files_catalog *c)
     if (err)
         GN_LOG(c->env->log, GN_LOG_ERROR, "files.index.failed", GN_F_ERR("err", err),
                GN_F_STR("detail", gn_store_error_text(c->env->store)));
-    /* A store that is full for ever must not eat the memory, too: what is lost is hashed again when it is shared. */
+    /* Writes are dropped so that a full store cannot exhaust memory. Their files are hashed again when they are next
+     * shared. */
     while (c->pending_len > PENDING_MAX || (c->closing && c->pending_len > 0)) {
         gn_alloc_free(c->env->alloc, GN_CONTAINER_OF(gn_list_pop_front(&c->pending), struct pending_write, node));
         c->pending_len--;
@@ -376,13 +377,12 @@ enum gn_err gn_files_items_flush(struct gn_files_catalog *c)
 
 enum gn_err gn_files_item_entry(struct gn_files_catalog *c, struct gn_blob_entry *out, const struct gn_id *id)
 {
-    enum gn_err err = gn_files_items_flush(c); /* it may be on its way to the store */
+    enum gn_err err = gn_files_items_flush(c); /* The entry may still be in the queue of pending writes. */
     return err ? err : gn_blob_entry_get(c->env->store, out, id);
 }
 
 /* ---- folders ---- */
 
-/* The list of a folder that we share or have; free *bytes in any case. Any thread. */
 enum gn_err gn_files_manifest_read(const struct gn_files_catalog *c, uint8_t **bytes, struct gn_manifest *m,
                                    const struct gn_id *id)
 {
@@ -423,7 +423,7 @@ enum gn_err gn_files_folder_contents(const struct gn_files_catalog *c, struct gn
     return err;
 }
 
-/* ---- announcing and links ---- */
+/* ---- announcements and links ---- */
 
 static bool is_public_item(struct gn_files_catalog *c, const struct gn_id *id)
 {
@@ -444,7 +444,8 @@ void gn_files_provide_restore(struct gn_files_catalog *c, const struct gn_id *id
     gn_files_announce_restore(c->announcer, id, is_public_item(c, id));
 }
 
-/* The name is kept as it is shown; the file has it in all its bytes, unless it was fetched under another one. */
+/* Puts the file's raw name into the link, because the catalog stores only the sanitized name. A file that was
+ * fetched under a different name keeps the catalog's name. */
 static void keep_raw_name(struct gn_file_link *link, const struct gn_files_item *item)
 {
     char shown[GN_NAME_COMPONENT_MAX + 1U];
@@ -479,7 +480,7 @@ void gn_files_item_link(struct gn_files_catalog *c, char out[GN_FILE_LINK_MAX + 
 void gn_files_item_describe(struct gn_files_catalog *c, struct gn_api_file *out, char link[GN_FILE_LINK_MAX + 1U],
                             const struct gn_files_item *item)
 {
-    bool shared = !item->lost; /* a suspect one still is */
+    bool shared = !item->lost; /* A suspect file is still reported as shared. */
     if (shared)
         gn_files_item_link(c, link, item);
     *out = (struct gn_api_file){
@@ -512,7 +513,7 @@ void gn_files_catalog_describe(struct gn_files_catalog *c, struct gn_api_file *o
     GN_CHECK(n == c->listed);
 }
 
-/* ---- changes ---- */
+/* ---- changing items ---- */
 
 enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_entry *entry, const char *name,
                               const char *path, uint64_t total)
@@ -534,12 +535,13 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
     }
     if (known && item->state == GN_FILES_SHARED && (item->flags & GN_BLOB_OWN_FILE) && !(e.flags & GN_BLOB_OWN_FILE) &&
         gn_blob_entry_get(c->env->store, &old, &e.id) == GN_OK)
-        e = old; /* our own copy stays: no other program changes it. A newer own copy has taken its place already */
+        /* The copy in the data folder is preferred to the user's file, because no other program modifies it. */
+        e = old;
     e.flags = (e.flags & ~(uint32_t)(GN_BLOB_MEMBER | GN_BLOB_PUBLIC)) | (item->flags & GN_BLOB_PUBLIC);
     if (!item->name)
         e.flags |= GN_BLOB_MEMBER;
-    if (shared_by_user) /* what the user has shared never goes to make room, also when it was fetched before, or to mend
-                           it */
+    /* Content that the user has shared is never evicted, even if it was also fetched or repaired. */
+    if (shared_by_user)
         e.flags &= ~(uint32_t)GN_BLOB_FETCHED;
     if (e.added_at == 0)
         e.added_at = gn_os_clock_wall();
@@ -599,7 +601,6 @@ void gn_files_item_remove(struct gn_files_catalog *c, const struct gn_id *id)
         erase_item(c, item);
 }
 
-/* What is written of it changes: its name, when it was used, whether it is pinned. */
 enum gn_err gn_files_item_rewrite(struct gn_files_catalog *c, const struct gn_files_item *item)
 {
     struct gn_blob_entry entry;
@@ -617,7 +618,7 @@ void gn_files_item_served(struct gn_files_catalog *c, const struct gn_id *id, ui
     if (!item->name || now < item->used_at + USED_EVERY)
         return;
     item->used_at = now;
-    (void)!gn_files_item_rewrite(c, item); /* logged; it is only an hour older after the next start */
+    (void)!gn_files_item_rewrite(c, item); /* After an error, the next start merely sees an older time of last use. */
 }
 
 void gn_files_item_sent(struct gn_files_catalog *c, const struct gn_id *id, uint64_t members)
@@ -682,7 +683,6 @@ enum gn_err gn_files_item_set_public(struct gn_files_catalog *c, const struct gn
     return gn_files_items_flush(c);
 }
 
-/* It stays, as a member of a folder. */
 void gn_files_item_unlist(struct gn_files_catalog *c, struct gn_files_item *item)
 {
     struct gn_blob_entry entry;
@@ -702,14 +702,15 @@ void gn_files_item_unlist(struct gn_files_catalog *c, struct gn_files_item *item
         GN_LOG(c->env->log, GN_LOG_WARN, "files.unlist.failed", GN_F_ID("content", &item->id));
 }
 
-/* ---- what leaves the disk ----
+/* ---- deleting files from the disk ----
  *
- * Trees and copies of content that is not shared any more. Not while the very tree that is to go may have been made
- * anew: a share or an upload that has hashed the same content, or a fetch of it. Their entries reach the index later.
- * And not all at once: a folder can have a million files, a busy disk takes milliseconds for each, and the loop has
- * others to serve. What is left when the node ends is found by forget_strays. */
+ * The Merkle trees and cached copies of removed content are deleted later. A running share, upload or fetch may have
+ * created the same tree again without having indexed it yet, so deletion waits for their claims. Each tick deletes
+ * only some files, because a folder can have a million. discard_orphans finds the trees that remain when the node
+ * stops.
+ */
 
-#define DELETE_SLICE GN_MS(10) /* of each tick */
+#define DELETE_SLICE GN_MS(10) /* Time that each tick may spend on deleting files. */
 #define DELETE_LAST_SLICE GN_MS(300)
 
 struct discard {
@@ -724,7 +725,8 @@ static void delete_content(struct gn_files_catalog *c, const struct gn_id *id, u
     struct gn_blob_entry entry = {.id = *id, .flags = flags};
     if (!item)
         gn_blob_forget(c->env->dir, &entry);
-    else if (!(item->flags & GN_BLOB_OWN_FILE)) /* shared again, from elsewhere: the tree is needed, our copy is not */
+    /* The content was shared again from another path, so only the cached copy is deleted. */
+    else if (!(item->flags & GN_BLOB_OWN_FILE))
         gn_blob_forget_copy(c->env->dir, &entry);
 }
 
@@ -742,7 +744,7 @@ void gn_files_claim_drop(struct gn_files_claim *claim)
     gn_list_remove(&claim->node);
 }
 
-/* What they hash is not known yet. */
+/* Returns true while a share or an upload is running. Its content ids are not known yet, so nothing may be deleted. */
 static bool is_hashing(const struct gn_files_catalog *c)
 {
     GN_LIST_FOR (n, &c->claims) {
@@ -765,7 +767,8 @@ bool gn_files_is_claimed(const struct gn_files_catalog *c, enum gn_files_claim_t
 void gn_files_discard(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags)
 {
     struct discard *d = gn_alloc_zeroed(c->env->alloc, 1, sizeof *d);
-    if (!d) { /* without memory what is at work may have to be repeated */
+    if (!d) {
+        /* Without memory the files are deleted immediately, even though a running job may then have to be repeated. */
         delete_content(c, id, flags);
         return;
     }
@@ -840,7 +843,8 @@ static void on_orphans_listed(struct gn_files_work *w)
         if (gn_files_item_edit(c, id) || gn_map_get(&s->loading, id))
             continue;
         orphans++;
-        gn_files_discard(c, id, 0); /* the tree alone, which can be made again: a copy of ours may be the only one */
+        /* Only the tree is deleted, because it can be rebuilt. The data file may be the only copy. */
+        gn_files_discard(c, id, 0);
     }
     if (orphans > 0)
         GN_LOG(c->env->log, GN_LOG_INFO, "files.strays", GN_F_U64("contents", orphans));
@@ -851,11 +855,11 @@ static void on_orphans_listed(struct gn_files_work *w)
 
 static void discard_orphans(struct gn_files_catalog *c)
 {
-    /* An index that lost entries, or all of them, may come back from a backup. */
+    /* An empty or damaged index may be restored from a backup, and would then need the trees. */
     struct orphans *s =
         c->index_broken || gn_map_len(&c->items) == 0 ? NULL : gn_alloc_zeroed(c->env->alloc, 1, sizeof *s);
     if (!s)
-        return; /* the next start looks again */
+        return; /* The next start searches for orphans again. */
     s->catalog = c;
     gn_map_init(&s->found, c->env->alloc, GN_ID_BYTES, 0, 0);
     gn_map_init(&s->loading, c->env->alloc, GN_ID_BYTES, 0, 0);
@@ -907,7 +911,7 @@ void gn_files_item_lose(struct gn_files_catalog *c, struct gn_files_item *item)
         gn_files_provide(c, &item->id, false);
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 struct page {
     struct gn_blob_entry *entries;
@@ -939,7 +943,8 @@ static enum gn_err load_item(struct gn_files_catalog *c, const struct gn_blob_en
     err = gn_store_meta_get(c->env->store, &meta, name);
     if (!err)
         err = meta_decode(c, item, meta);
-    if (err == GN_E_NOT_FOUND || err == GN_E_CORRUPT) /* the name is lost, the file is not */
+    /* A file whose metadata is lost is still listed, under a placeholder name. */
+    if (err == GN_E_NOT_FOUND || err == GN_E_CORRUPT)
         err = item_list(c, item, "unnamed", e->path, e->length);
     return err;
 }
@@ -1029,7 +1034,7 @@ void gn_files_catalog_free(struct gn_files_catalog *c)
 
 bool gn_files_catalog_tick(struct gn_files_catalog *c)
 {
-    (void)!gn_files_items_flush(c); /* logged; tried again with the next tick */
+    (void)!gn_files_items_flush(c); /* An error is logged, and the next tick tries again. */
     delete_discards(c, DELETE_SLICE);
     const bool announcing = !c->closing && gn_files_announcer_tick(c->announcer);
     return announcing || !gn_list_is_empty(&c->pending) || !gn_list_is_empty(&c->discards);

@@ -1,11 +1,7 @@
-/* node/files/catalog.h - what is known: content that was shared or fetched, where its bytes are, and whether they still
- * are what they were. The only writer of the index.
+/* node/files/catalog.h - the index of shared and fetched content, with the location of each file.
  *
- * Life: gn_files_catalog_new .. gn_files_catalog_free. Threads: the loop's; disks are looked at on threads of the pool.
- * Purity: none.
- *
- * A file that was touched, replaced, or is gone is suspect. Its bytes are looked for where they were, where else the
- * user has shared the same, and in every folder that has such a file. Only what is nowhere is not announced any more.
+ * The catalog is the only module that writes the index. All functions must be called on the event loop's thread,
+ * unless their comment allows other threads.
  */
 #ifndef GN_NODE_FILES_CATALOG_H
 #define GN_NODE_FILES_CATALOG_H
@@ -15,41 +11,44 @@
 #include "overlay/files/manifest.h"
 #include "rpc/api/api.h"
 
-#define GN_FILES_ITEMS_MAX (1U << 20U) /* files known, members of folders included */
+#define GN_FILES_ITEMS_MAX (1U << 20U) /* Maximum number of items, including the members of folders. */
 #define GN_FILES_OTHER_PATHS 4U
-#define GN_FILES_DAMAGED_MTIME INT64_MIN /* marks the entry of a damaged file: no file has this time */
+/* The modification time that marks the entry of a damaged file. No real file has this time. */
+#define GN_FILES_DAMAGED_MTIME INT64_MIN
 
 enum gn_files_state {
     GN_FILES_SHARED,
-    GN_FILES_SUSPECT, /* its file was touched or is gone: we look whether the bytes are there still, or elsewhere */
-    GN_FILES_MISSED,  /* not there: folders with the same file are looked for */
-    GN_FILES_CHANGED, /* nowhere */
+    GN_FILES_SUSPECT, /* The file was modified or deleted, and candidate paths are being hashed. */
+    GN_FILES_MISSED,  /* The content is not at its known paths, and the shared folders are being searched. */
+    GN_FILES_CHANGED, /* No copy of the content was found. */
 };
 
 struct gn_files_item {
     struct gn_id id;
     struct gn_merkle_hash root;
-    uint64_t length; /* of the content: of a folder, its manifest */
-    uint64_t total;  /* bytes of the file or of all files in the folder */
+    uint64_t length; /* Length of the content. The content of a folder is its manifest. */
+    uint64_t total;  /* Size of the file, or the total size of a folder's files. */
     uint64_t served;
-    uint64_t sent_members; /* of a folder: what was served of the files in it */
-    gn_wall_s used_at;     /* it was shared, fetched, read or served last; within the hour */
-    bool pinned;           /* never removed to make room */
-    gn_time_us promised;   /* another node counts on it until then (gn_os_clock_boot), and has none itself */
-    gn_time_us withheld;   /* nobody is promised anything before that time */
-    uint32_t flags;        /* enum gn_blob_flag */
+    uint64_t sent_members; /* Bytes of a folder's files that were sent to peers. */
+    gn_wall_s used_at;     /* When the item was last shared, fetched, read or served, accurate to an hour. */
+    bool pinned;           /* The item is never evicted. */
+    gn_time_us promised; /* A peer that has evicted its copy relies on this item until this time (gn_os_clock_boot). */
+    gn_time_us withheld; /* No peer gets a promise for this item before this time. */
+    uint32_t flags;      /* A combination of enum gn_blob_flag values. */
     enum gn_files_state state;
-    uint32_t changed; /* of a folder: files in it that are no longer what was shared */
-    char *name;       /* NULL: a member of a folder, not listed */
-    /* What the user shared or fetched; NULL: kept in the data folder. Behind it stand up to GN_FILES_OTHERS other paths
-     * with the same content, one after the other; "" ends them. */
+    uint32_t changed; /* Number of a folder's files that have changed since the folder was shared. */
+    char *name;       /* NULL for a member of a folder, which is not listed. */
+    /* The path that the user shared or fetched to, or NULL if the content is in the data folder. The string is
+     * followed by up to GN_FILES_OTHER_PATHS other NUL-terminated paths with the same content, and then by an empty
+     * string. */
     char *path;
-    char *copy;          /* of one that is kept there: where the user has fetched it, too; NULL: nowhere */
-    char *private_files; /* of a folder, as in its link; NULL: none */
-    bool spare;          /* our own copy goes when another is found; if there is none, */
-    bool needed;         /* it stays: a folder has it */
-    bool lost;           /* it was CHANGED when we looked last: not announced */
-    gn_time_us suspected_at, look_after; /* since it was touched; a lost one, when it is asked for */
+    char *copy;          /* A path to which the user has also fetched this cached item, or NULL. */
+    char *private_files; /* A folder's private files in the format of overlay/files/private.h, or NULL. */
+    bool spare;          /* The copy in the data folder is deleted as soon as another copy is found. */
+    bool needed;         /* A folder lists this spare item, so it stays if no other copy is found. */
+    bool lost;           /* The last search found no copy, so the item is not announced. */
+    /* When the item became suspect, and the earliest time for another search for a lost item. */
+    gn_time_us suspected_at, look_after;
 };
 
 struct gn_files_catalog;
@@ -57,89 +56,95 @@ struct gn_files_catalog;
 /* Called when an item's file no longer matches its index entry. Returns the error for the requests that need it. */
 typedef enum gn_err (*gn_files_suspect_fn)(void *data, struct gn_files_item *item);
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
-/* Reads the index. Errors of the store. */
+/* Loads the index. Returns the errors of the store. */
 GN_MUST_CHECK enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_files_env *env,
                                                struct gn_files_pool *pool, gn_files_suspect_fn suspect, void *data);
-/* Looks at all files, and removes what an earlier life has left. */
+/* Restores the announcements, and deletes the Merkle trees that belong to no item. */
 void gn_files_catalog_start(struct gn_files_catalog *c);
-/* Writes what is pending. From now on nothing is looked for or announced. */
+/* Writes the pending entries. No search or announcement starts afterwards. */
 void gn_files_catalog_close(struct gn_files_catalog *c);
-/* The last words of a quiet one to disk and store. */
+/* Does the final flush and the final deletions. No job may be running. */
 void gn_files_catalog_finish(struct gn_files_catalog *c);
-void gn_files_catalog_free(struct gn_files_catalog *c); /* no thread is at work */
-/* Writes and removes some of what is due. True: there is more. */
+void gn_files_catalog_free(struct gn_files_catalog *c);
+/* Writes pending entries, deletes some unused files and starts announcements. Returns true if work remains. */
 bool gn_files_catalog_tick(struct gn_files_catalog *c);
 
-/* ---- reading ---- */
+/* ---- reading items ---- */
 
 size_t gn_files_catalog_len(const struct gn_files_catalog *c);
-size_t gn_files_catalog_listed(const struct gn_files_catalog *c); /* of these, those with a name */
-/* NULL: not known. It stays valid until the next change. */
+size_t gn_files_catalog_listed(const struct gn_files_catalog *c); /* Returns the number of items that have a name. */
+/* Returns the item, or NULL if it is unknown. The pointer is valid until the catalog changes. */
 const struct gn_files_item *gn_files_item_get(struct gn_files_catalog *c, const struct gn_id *id);
 /* Returns the item whose id has this discovery key, or NULL. */
 const struct gn_files_item *gn_files_item_by_key(const struct gn_files_catalog *c, const struct gn_id *key);
-/* Is it a copy in our own folder that was fetched, and can come again? */
+/* Returns true if the item was fetched into the data folder, and can therefore be evicted. */
 bool gn_files_item_is_cached(const struct gn_files_item *item);
-/* All of them: start with *cursor 0; NULL at the end. Changes end it. */
+/* Returns the next item, or NULL at the end. *cursor must start at 0. Adding or removing an item invalidates the
+ * cursor. */
 const struct gn_files_item *gn_files_item_next(struct gn_files_catalog *c, uint32_t *cursor);
-/* The folder's own id, and those of the files in it: gives *out. Any thread. Errors of reading its list. */
+/* Returns the folder's id, followed by the ids of its files, in an array that the caller must free. It may be called
+ * on any thread. Fails if the manifest cannot be read. */
 GN_MUST_CHECK enum gn_err gn_files_folder_contents(const struct gn_files_catalog *c, struct gn_id **out, size_t *len,
                                                    const struct gn_id *id);
-/* As it is in the store, after what is pending. Errors of the store. */
+/* Flushes the pending writes, and reads the item's entry from the store. Returns the errors of the store. */
 GN_MUST_CHECK enum gn_err gn_files_item_entry(struct gn_files_catalog *c, struct gn_blob_entry *out,
                                               const struct gn_id *id);
-/* Opens its file: *out, to be given back with gn_files_open_put; or NULL, and w hears of it later. FULL: its bytes are
- * looked for, CHANGED: they are nowhere. NOT_FOUND, CLOSED, DESCRIPTORS, NO_MEMORY, errors of the store. */
+/* Opens the item's file. If the file is already open, sets *out, which must be released with gn_files_open_put.
+ * Otherwise sets *out to NULL and notifies `w` later. Returns GN_E_FULL while the content is being searched for, and
+ * GN_E_CHANGED if no copy was found. Can also return GN_E_NOT_FOUND, GN_E_CLOSED, GN_E_DESCRIPTORS, GN_E_NO_MEMORY
+ * or an error of the store. */
 GN_MUST_CHECK enum gn_err gn_files_item_open(struct gn_files_catalog *c, struct gn_files_open **out,
                                              struct gn_files_waiter *w, const struct gn_id *id);
-/* A link to it that has our addresses, whether or not it is served now. */
+/* Writes a link to the item that contains this node's addresses, even if the item cannot be served now. */
 void gn_files_item_link(struct gn_files_catalog *c, char out[GN_FILE_LINK_MAX + 1U], const struct gn_files_item *item);
-/* For the control API, with a link to it that has our addresses. */
+/* Describes the item for the control API. out->link points into `link`. */
 void gn_files_item_describe(struct gn_files_catalog *c, struct gn_api_file *out, char link[GN_FILE_LINK_MAX + 1U],
                             const struct gn_files_item *item);
-/* All with a name: fills `out` and `links`, each with room for gn_files_catalog_listed of them. */
+/* Describes all listed items. `out` and `links` must each have space for gn_files_catalog_listed entries. */
 void gn_files_catalog_describe(struct gn_files_catalog *c, struct gn_api_file *out,
                                char (*links)[GN_FILE_LINK_MAX + 1U]);
 
-/* ---- changes ---- */
+/* ---- changing items ---- */
 
-/* Takes a file into the index, or changes what is known of it. name NULL: a member of a folder. It is written to the
- * store with the next flush. FULL, NO_MEMORY. */
+/* Adds a file to the index, or updates its item. `name` is NULL for a member of a folder. The next flush writes the
+ * entry to the store. Returns GN_E_FULL if the catalog has GN_FILES_ITEMS_MAX items, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
                                             const char *name, const char *path, uint64_t total);
-/* Which files of a folder that is known only their owner may read (overlay/files/private.h); copied. Written with the
- * next put. */
+/* Copies the list of a folder's private files (overlay/files/private.h). The next gn_files_item_put stores the list. */
 GN_MUST_CHECK enum gn_err gn_files_item_private(struct gn_files_catalog *c, const struct gn_id *id,
                                                 const char *private_files);
-/* The same content is at `path` now, where the user wants it. When one that is kept in the data folder goes, that copy
- * is shared. Errors of the store. */
+/* Records that the user has a copy of a cached item at `path`. That copy is shared when the item is evicted. Returns
+ * the errors of the store. */
 GN_MUST_CHECK enum gn_err gn_files_item_copied(struct gn_files_catalog *c, const struct gn_id *id, const char *path);
-/* NOT_FOUND: it is not listed. Errors of the store. */
+/* Protects the item from eviction, or ends that protection. Returns GN_E_NOT_FOUND if the item is not listed. */
 GN_MUST_CHECK enum gn_err gn_files_item_pin(struct gn_files_catalog *c, const struct gn_id *id, bool pinned);
-void gn_files_item_promise(struct gn_files_catalog *c, const struct gn_id *id, gn_time_us until);  /* `promised` */
-void gn_files_item_withhold(struct gn_files_catalog *c, const struct gn_id *id, gn_time_us until); /* `withheld` */
-void gn_files_item_sent(struct gn_files_catalog *c, const struct gn_id *id, uint64_t members);     /* sent_members */
+/* Sets the item's `promised` time. */
+void gn_files_item_promise(struct gn_files_catalog *c, const struct gn_id *id, gn_time_us until);
+/* Sets the item's `withheld` time. */
+void gn_files_item_withhold(struct gn_files_catalog *c, const struct gn_id *id, gn_time_us until);
+/* Sets the item's `sent_members` counter. */
+void gn_files_item_sent(struct gn_files_catalog *c, const struct gn_id *id, uint64_t members);
 void gn_files_item_served(struct gn_files_catalog *c, const struct gn_id *id, uint64_t bytes);
-/* Writes what is pending, durably. Errors of the store. */
+/* Writes all pending entries durably. Returns the errors of the store. */
 GN_MUST_CHECK enum gn_err gn_files_items_flush(struct gn_files_catalog *c);
-/* Removes it from the index at once, and its tree from the disk when that cannot be in use. */
+/* Removes the item from the index immediately. Its Merkle tree is deleted once no claim can need it. */
 void gn_files_item_remove(struct gn_files_catalog *c, const struct gn_id *id);
 /* Announces the content in the DHT, or withdraws it (node/files/announce.h). */
 void gn_files_provide(struct gn_files_catalog *c, const struct gn_id *id, bool provide);
-/* After a start: brings the stored announcements of the content up to date. */
+/* Brings the stored announcements of the content up to date after the node has started. */
 void gn_files_provide_restore(struct gn_files_catalog *c, const struct gn_id *id);
-/* Sets whether the content id itself is announced. NOT_FOUND: the content is not listed. Errors of the store. */
+/* Sets whether the content id itself is announced. Returns GN_E_NOT_FOUND if the content is not listed. */
 GN_MUST_CHECK enum gn_err gn_files_item_set_public(struct gn_files_catalog *c, const struct gn_id *id, bool is_public);
 
-/* ---- is it still there? ---- */
+/* ---- changed and damaged files ---- */
 
-/* Its file is not as it was when it was hashed: `err`. Returns the answer for those that want it now: FULL while we
- * look for its bytes, CHANGED when they are nowhere, err when it is not known. */
+/* Reports that the item's file has changed since it was hashed. Returns GN_E_FULL while the content is being
+ * searched for, GN_E_CHANGED if no copy was found, or `err` if the item is unknown. */
 enum gn_err gn_files_item_changed(struct gn_files_catalog *c, const struct gn_id *id, enum gn_err err);
-/* Its bytes were read and are others, though the file looks untouched. They are looked for elsewhere; where they are
- * nowhere it is as if the file had been changed, and a fetch brings it again. */
+/* Reports that the item's file has wrong bytes although its size and time are unchanged. The content is then
+ * searched for like that of a modified file. */
 void gn_files_item_damaged(struct gn_files_catalog *c, const struct gn_id *id);
 /* Records that no copy of the item's content was found, and withdraws its announcement. */
 void gn_files_item_lose(struct gn_files_catalog *c, struct gn_files_item *item);
@@ -165,14 +170,14 @@ void gn_files_member_id(struct gn_id *out, const struct gn_manifest_entry *e);
 /* Returns the length of a path list (see gn_files_item.path) without its final empty string, or 0 for NULL. */
 size_t gn_files_paths_len(const char *paths);
 
-/* ---- what leaves the disk ---- */
+/* ---- deleting files from the disk ---- */
 
 enum gn_files_claim_type {
-    GN_FILES_CLAIM_FETCH, /* of `id` */
-    GN_FILES_CLAIM_HASH,  /* what comes of it is not known yet: nothing is removed meanwhile */
-    GN_FILES_CLAIM_INDEX, /* the same; the files of manifest `id` are being put into the index */
+    GN_FILES_CLAIM_FETCH, /* The content `id` is being fetched. */
+    GN_FILES_CLAIM_HASH,  /* Content with an unknown id is being hashed, so nothing is deleted. */
+    GN_FILES_CLAIM_INDEX, /* The files of the manifest `id` are being indexed, so nothing is deleted. */
 };
-/* Content is being put on the disk, of which the index hears later. */
+/* A claim protects content that is being written to the disk, but is not in the index yet, from deletion. */
 struct gn_files_claim {
     struct gn_list_node node;
     enum gn_files_claim_type type;
@@ -181,8 +186,8 @@ struct gn_files_claim {
 void gn_files_claim(struct gn_files_catalog *c, struct gn_files_claim *claim, enum gn_files_claim_type type,
                     const struct gn_id *id);
 bool gn_files_is_claimed(const struct gn_files_catalog *c, enum gn_files_claim_type type, const struct gn_id *id);
-void gn_files_claim_drop(struct gn_files_claim *claim); /* also one that was never made */
-/* Content without an entry leaves the disk, as soon as it cannot be on its way there again. */
+void gn_files_claim_drop(struct gn_files_claim *claim); /* Releases the claim. A zeroed claim is ignored. */
+/* Deletes the files of content that has no index entry, as soon as no claim protects the content. */
 void gn_files_discard(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags);
 
 #endif

@@ -1,7 +1,7 @@
-/* node/files/channel.c - a stream to one provider: requests out; replies in, in whatever pieces they come.
+/* node/files/channel.c - sends requests to one provider, and parses its replies incrementally.
  *
- * A range comes as a proof and its leaves, which threads verify and write. The stream may end while they do: what is
- * verified is kept all the same.
+ * A range arrives as a proof followed by leaves, which worker threads verify and write. Leaves that have arrived are
+ * still verified and written if the stream ends.
  */
 #include "node/files/channel.h"
 
@@ -11,12 +11,13 @@
 #include "base/os_clock.h"
 #include "transport/budget/budget.h"
 
-#define PUMP_EVERY GN_MS(5) /* in the middle of a reply: there may be room for more requests */
-#define RECENT GN_MS(500)   /* a connection that brought something so lately is alive */
-/* Bytes of a channel that may wait for threads before its peer feels it, and of all channels together. */
+#define PUMP_EVERY GN_MS(5) /* Minimum interval between runs of the scheduler in the middle of a reply. */
+#define RECENT GN_MS(500)   /* A connection that has delivered data within this time counts as active. */
+/* Flow-control credit is withheld once more than BACKLOG_FREE bytes of a channel wait for worker threads, or more
+ * than BACKLOG_ALL bytes of all channels. */
 #define BACKLOG_FREE (UINT64_C(2) * 1024U * 1024U)
 #define BACKLOG_ALL (UINT64_C(32) * 1024U * 1024U)
-/* With more buffers than that in use, a piece has one: what many downloads collect must stay little. */
+/* When more buffers than this are in use, each buffer is written as soon as it is full, which limits memory use. */
 #define CROWDED_BUFS 64U
 #define PREFETCH_ALL ((size_t)16 * 1024U * 1024U) /* Maximum memory for the unclaimed replies of all channels. */
 
@@ -26,26 +27,26 @@ struct gn_files_channels {
     struct gn_files_parts *parts;
     size_t len;
     size_t prefetch_bytes; /* Total capacity of the buffers for unclaimed replies. */
-    uint64_t backlog;      /* bytes that came and wait for threads */
+    uint64_t backlog;      /* Received bytes of all channels that wait for worker threads. */
 };
 
 enum step {
-    STEP_REPLY,    /* the next thing is a reply's header */
-    STEP_INFO,     /* the body of an INFO reply */
-    STEP_REFERRAL, /* the body of an ELSEWHERE reply */
-    STEP_PROOF,    /* the fixed part of a proof */
-    STEP_HASHES,   /* its hashes */
+    STEP_REPLY,    /* The header of a reply is expected. */
+    STEP_INFO,     /* The body of an INFO reply is expected. */
+    STEP_REFERRAL, /* The body of an ELSEWHERE reply is expected. */
+    STEP_PROOF,    /* The fixed part of a proof is expected. */
+    STEP_HASHES,   /* The hashes of a proof are expected. */
     STEP_DATA,
-    STEP_SKIP, /* a range that is not wanted any more */
+    STEP_SKIP, /* The bytes of a range that is no longer needed are being skipped. */
 };
 
-/* A request without its reply. */
+/* A request whose reply has not been received completely. */
 struct expect {
     uint8_t op, flags;
     bool unclaimed;        /* The request is a prefetch that no request of the owner has matched. */
-    uint32_t file, range;  /* the owner's */
-    uint32_t first, count; /* leaves that were asked for */
-    uint64_t serial;       /* the serial of what they are for */
+    uint32_t file, range;  /* The owner's numbers for the file and the range. */
+    uint32_t first, count; /* The requested leaves. */
+    uint64_t serial;       /* The serial of the part that the leaves belong to. */
 };
 
 /* Buffers the reply to a prefetch, which is always the newest pending request, until the owner's next request. */
@@ -56,37 +57,37 @@ struct prefetch {
 };
 
 struct group {
-    uint64_t serial; /* serial; 0: none */
+    uint64_t serial; /* The serial of the group's part, or 0 for no group. */
     uint64_t number;
 };
 
-/* Leaves in a row, for one thread. */
+/* Consecutive leaves that one job verifies and writes. */
 struct piece {
     struct gn_files_write write;
-    struct gn_list_node node; /* in range->waiting */
+    struct gn_list_node node; /* The node in range->waiting. */
     struct range *range;
     size_t bytes;
-    bool submitted; /* its bytes count as backlog */
+    bool submitted; /* The piece's bytes are counted in the backlog. */
 };
 
-/* A range on its way: proof first, then pieces that threads verify and write. */
+/* A range that is being received, verified and written. */
 struct range {
     struct gn_files_channel *channel;
-    uint64_t serial; /* serial */
+    uint64_t serial; /* The serial of the part that the range belongs to. */
     uint32_t file, range;
-    uint64_t length;       /* of the file */
-    uint64_t first, count; /* leaves that come */
-    uint64_t next;         /* the next of them */
+    uint64_t length;       /* Length of the whole file. */
+    uint64_t first, count; /* The leaves that the reply contains. */
+    uint64_t next;         /* The next leaf that will arrive. */
     uint64_t group_first, group_count;
     size_t uncles;
     bool accepted, accepting, complete, reported;
-    bool is_short;   /* its proof goes to a thread with its only piece */
-    unsigned pieces; /* with threads, or waiting for `accepted` */
+    bool is_short;   /* The file is short, so one job handles both the proof and the only piece. */
+    unsigned pieces; /* Number of pieces that are being filled, waiting for the proof, or being written. */
     enum gn_err err;
     struct gn_list waiting;
-    struct piece *filling; /* not yet with a thread; NULL: none */
+    struct piece *filling; /* The piece that is collecting buffers, or NULL. */
     struct gn_files_accept accept;
-    struct gn_merkle_hash hashes[]; /* uncles, then the leaves of the group */
+    struct gn_merkle_hash hashes[]; /* The proof's uncle hashes, followed by the group's leaf hashes. */
 };
 
 struct gn_files_channel {
@@ -94,12 +95,12 @@ struct gn_files_channel {
     gn_files_channel_fn fn;
     void *owner;
     uint32_t provider;
-    struct gn_link_stream *stream; /* NULL: over */
-    unsigned ranges;               /* that have works or come still */
-    bool up, closed;               /* closed by its owner */
-    bool reveal;                   /* requests carry the content id */
-    uint64_t backlog;              /* bytes with threads */
-    uint64_t owed;                 /* bytes that came and that the peer has no credit for yet */
+    struct gn_link_stream *stream; /* NULL once the stream has closed. */
+    unsigned ranges;               /* Number of ranges that are still being received or written. */
+    bool up, closed;               /* `closed` is set once the owner has closed the channel. */
+    bool reveal;                   /* Requests carry the content id instead of the discovery key. */
+    uint64_t backlog;              /* Received bytes that wait for worker threads. */
+    uint64_t owed;                 /* Received bytes for which the provider has not been given flow-control credit. */
     enum step step;
     struct expect expects[GN_FILE_WIRE_BLIND_PENDING_MAX];
     unsigned expects_first, expects_len;
@@ -108,13 +109,13 @@ struct gn_files_channel {
     uint8_t small[GN_FILE_WIRE_CONTACT_MAX];
     uint8_t *info;
     struct range *range;
-    struct gn_files_buf *buf; /* being filled */
-    uint64_t left;            /* bytes of the range's data to come */
+    struct gn_files_buf *buf; /* The buffer that is being filled with leaves. */
+    uint64_t left;            /* Bytes of the current range's data that have not arrived yet. */
     gn_time_us pumped_at;
     struct prefetch prefetch;
     /* A proof covers a whole group, so it is requested once for consecutive blocks of that group. */
     struct group requested, proved;
-    struct gn_merkle_hash *proof; /* of `proved`; NULL: none */
+    struct gn_merkle_hash *proof; /* The hashes of the group `proved`, or NULL. */
 };
 
 static void send_channel_event(struct gn_files_channel *c, struct gn_files_channel_event ev)
@@ -148,14 +149,14 @@ static void free_channel_if_over(struct gn_files_channel *c)
     gn_files_ended(all->pool);
 }
 
-/* ---- a range: its end ---- */
+/* ---- ending a range ---- */
 
 static bool is_range_over(const struct range *r)
 {
     return r->complete && r->pieces == 0 && !r->accepting;
 }
 
-/* `bytes` more of it are written. Tells how it ended, once. */
+/* Reports `bytes` newly written bytes to the owner. Reports the range's end once, and frees a finished range. */
 static void check_range(struct range *r, uint64_t bytes)
 {
     struct gn_files_channel *c = r->channel;
@@ -173,8 +174,9 @@ static void check_range(struct range *r, uint64_t bytes)
     free_channel_if_over(c);
 }
 
-/* What is withheld from the peer never exceeds what waits for our threads, so it comes back without a byte more from
- * the peer: however many downloads share a connection, none waits for another. `came`: bytes that were read. */
+/* Gives the provider flow-control credit after `received` bytes were parsed. The withheld credit never exceeds the
+ * backlog of the worker threads, so it is returned without further input. Downloads that share a connection
+ * therefore cannot block each other. */
 static void give_credit(struct gn_files_channel *c, uint64_t received)
 {
     const uint64_t free = c->all->backlog > BACKLOG_ALL ? 0 : BACKLOG_FREE;
@@ -202,7 +204,7 @@ static void free_piece(struct piece *p)
     gn_alloc_free(c->all->env->alloc, p);
 }
 
-/* ---- a range: its pieces ---- */
+/* ---- the pieces of a range ---- */
 
 static void on_piece_written(struct gn_files_write *w)
 {
@@ -219,7 +221,7 @@ static void write_piece(struct piece *p)
 {
     struct range *r = p->range;
     struct gn_files_part *g = r->err ? NULL : gn_files_part_find(r->channel->all->parts, r->serial);
-    if (!g) { /* it is not wanted any more */
+    if (!g) { /* The range has failed, or its file is no longer being fetched. */
         free_piece(p);
         return;
     }
@@ -229,7 +231,7 @@ static void write_piece(struct piece *p)
     gn_files_part_write(g, &p->write);
 }
 
-/* What was collected goes to a thread. */
+/* Submits the collected buffers for writing, or queues them until the range's proof has been verified. */
 static void submit_piece(struct range *r)
 {
     struct piece *p = r->filling;
@@ -245,7 +247,7 @@ static void submit_piece(struct range *r)
         gn_list_push_back(&r->waiting, &p->node);
 }
 
-/* False: no memory. */
+/* Starts a new piece at leaf `first`. Returns false if memory has run out. */
 static bool begin_piece(struct range *r, uint64_t first)
 {
     r->filling = gn_alloc_zeroed(r->channel->all->env->alloc, 1, sizeof *r->filling);
@@ -257,7 +259,7 @@ static bool begin_piece(struct range *r, uint64_t first)
     return true;
 }
 
-/* Not when another provider was faster. */
+/* Returns true if any of these leaves is still missing. Another provider may have delivered them first. */
 static bool are_leaves_wanted(const struct range *r, uint64_t first, uint64_t count)
 {
     const struct gn_files_part *g = r->err ? NULL : gn_files_part_find(r->channel->all->parts, r->serial);
@@ -265,7 +267,7 @@ static bool are_leaves_wanted(const struct range *r, uint64_t first, uint64_t co
     return g && gn_blob_part_missing(gn_files_part_blob(g), &missing, &run, first, 1) && missing < first + count;
 }
 
-/* Takes buf with the next leaves. */
+/* Adds the range's next leaves to the current piece, and takes ownership of `buf`. */
 static void add_leaves(struct range *r, struct gn_files_buf *buf)
 {
     struct gn_files_pool *pool = r->channel->all->pool;
@@ -287,19 +289,20 @@ static void add_leaves(struct range *r, struct gn_files_buf *buf)
         submit_piece(r);
 }
 
-/* Everything came, or (err) nothing more will: the range ends with its last work. */
+/* Records that no more data of the range will arrive. The range ends when its last job has finished. */
 static void complete_range(struct range *r, enum gn_err err)
 {
-    submit_piece(r); /* before the error: what came is worth verifying */
+    /* The piece is submitted before the error is set, so that the received leaves are still written. */
+    submit_piece(r);
     r->complete = true;
     if (err && !r->err) {
         r->err = err;
-        r->reported = r->reported || err == GN_E_CANCELLED; /* the owner knows that the channel is gone */
+        r->reported = r->reported || err == GN_E_CANCELLED; /* The owner already knows that the channel is closed. */
     }
     check_range(r, 0);
 }
 
-/* ---- a range: its beginning ---- */
+/* ---- starting a range ---- */
 
 static enum gn_err new_range(struct range **out, struct gn_files_channel *c, const struct gn_files_part *g,
                              const struct expect *e)
@@ -336,16 +339,16 @@ static void on_proof_accepted(struct gn_files_accept *a)
         r->err = a->err;
     for (struct gn_list_node *n; (n = gn_list_pop_front(&r->waiting));)
         write_piece(GN_CONTAINER_OF(n, struct piece, node));
-    r->accepting = false; /* last: until here the range cannot end */
+    r->accepting = false; /* This flag is cleared last, because it keeps the range from being freed. */
     check_range(r, 0);
 }
 
-/* The proof is there. */
+/* Starts the verification of the range's proof, which has arrived completely. */
 static void accept_proof(struct range *r)
 {
     struct gn_files_part *g = gn_files_part_find(r->channel->all->parts, r->serial);
     if (!g) {
-        r->accepted = true; /* its pieces will find that they are not wanted */
+        r->accepted = true; /* The file is no longer being fetched, so the range's pieces will be discarded. */
         return;
     }
     r->accept = (struct gn_files_accept){.first = r->group_first,
@@ -450,7 +453,7 @@ static void remember_proof(struct gn_files_channel *c)
         memcpy(c->proof, r->hashes, proof_bytes(r));
 }
 
-/* The request that was to bring the group's proof was refused, so these leaves cannot be verified. */
+/* Skips the reply's leaves. They cannot be verified, because the request for their group's proof was refused. */
 static void skip_unproved_range(struct gn_files_channel *c)
 {
     const struct expect *e = expected_reply(c);
@@ -467,7 +470,8 @@ static enum gn_err begin_range_reply(struct gn_files_channel *c)
 {
     const struct expect *e = expected_reply(c);
     const struct gn_files_part *g = gn_files_part_find(c->all->parts, e->serial);
-    if (!g) { /* it came from elsewhere meanwhile */
+    if (!g) {
+        /* The file was completed or cancelled after the request was sent, or the request is a discarded prefetch. */
         c->step = STEP_SKIP;
         c->left = c->reply.len;
         return GN_OK;
@@ -513,7 +517,7 @@ static enum gn_err begin_hashes(struct gn_files_channel *c)
 static enum gn_err begin_reply(struct gn_files_channel *c)
 {
     if (c->expects_len == 0)
-        return GN_E_MALFORMED; /* nothing was asked */
+        return GN_E_MALFORMED; /* The provider has sent a reply without a request. */
     enum gn_err err = gn_file_wire_reply_read(&c->reply, c->small);
     if (err)
         return err;
@@ -531,8 +535,8 @@ static enum gn_err begin_reply(struct gn_files_channel *c)
     return c->reply.op == GN_FILE_WIRE_OP_INFO ? begin_info(c) : begin_range_reply(c);
 }
 
-/* Leaves go into buffers of 16, which are given to a thread when they are full. What lies in one that is not full must
- * not be held against the peer: it waits for more bytes, not for us. */
+/* Copies leaves into a buffer, and submits the buffer when it is full. Bytes in a partly filled buffer do not count
+ * as backlog, because they wait for the provider and not for a worker thread. */
 static enum gn_err receive_leaves(struct gn_files_channel *c, struct gn_slice *data, uint64_t *consumed)
 {
     if (!c->buf && !(c->buf = gn_files_buf_take(c->all->pool)))
@@ -601,7 +605,8 @@ static enum gn_err buffer_prefetched(struct prefetch *p, struct gn_slice data, u
     return GN_OK;
 }
 
-/* MALFORMED, AUTH: the provider lies. Adds to *consumed what it took. */
+/* Parses `data`, and adds the number of parsed bytes to *consumed. An error of the peer class means that the
+ * provider has broken the protocol. */
 static enum gn_err receive_bytes(struct gn_files_channel *c, struct gn_slice data, uint64_t *consumed)
 {
     enum gn_err err = GN_OK;
@@ -729,7 +734,7 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn
     uint64_t first = 0, run = 0;
     if (!gn_blob_part_missing(part, &first, &run, start, 1) || first >= end)
         return GN_E_EXISTS;
-    uint64_t last = end; /* leaves that are here at the end of the range need not come again */
+    uint64_t last = end; /* Leaves at the end of the range that are already present are not requested. */
     while (last > first + 1U && gn_blob_part_have(part, last - 1U))
         last--;
     struct expect e = {.op = GN_FILE_WIRE_OP_RANGE,
@@ -761,7 +766,8 @@ static void on_replies(void *user, struct gn_slice data, bool fin)
     struct gn_files_channel *c = user;
     uint64_t consumed = 0;
     const unsigned pending_before = c->expects_len;
-    (void)fin; /* a provider that ends while it owes something stalls, or its stream closes */
+    /* A provider that ends its stream with replies outstanding is handled as a stall or as a closed stream. */
+    (void)fin;
     const gn_time_us now = gn_os_clock_now();
     send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_ARRIVED, .bytes = data.len});
     enum gn_err err = receive_bytes(c, data, &consumed);
@@ -790,7 +796,8 @@ static void on_channel_closed(void *user, enum gn_err err)
         send_channel_event(
             c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_LOST, .err = err, .too_old = too_old});
     c->range = NULL;
-    if (r && c->buf && c->buf->len >= GN_MERKLE_LEAF) { /* On a slow link, these leaves took long to arrive. */
+    if (r && c->buf && c->buf->len >= GN_MERKLE_LEAF) {
+        /* The complete leaves in the buffer are kept, because they took long to arrive on a slow connection. */
         c->buf->len -= c->buf->len % GN_MERKLE_LEAF;
         add_leaves(r, c->buf);
         c->buf = NULL;
@@ -875,7 +882,7 @@ bool gn_files_channel_is_excused(const struct gn_files_channel *c, gn_time_us no
     return received_at > 0 && gn_time_sub(now, received_at) < RECENT;
 }
 
-/* ---- what all share ---- */
+/* ---- the state that all channels share ---- */
 
 enum gn_err gn_files_channels_new(struct gn_files_channels **out, const struct gn_files_env *env,
                                   struct gn_files_pool *pool, struct gn_files_parts *parts)

@@ -1,7 +1,7 @@
-/* node/files/channel.h - a stream to one provider of files: requests out, replies in, ranges verified and written.
+/* node/files/channel.h - a stream to one provider, which sends requests and writes the verified ranges to disk.
  *
- * Life: gn_files_channel_new .. freed by itself after the stream's end, when the last work of its ranges is done.
- * Threads: the loop's; works run on the pool. Purity: none.
+ * A channel frees itself when its stream has closed and its last job has finished. All functions must be called on
+ * the event loop's thread.
  */
 #ifndef GN_NODE_FILES_CHANNEL_H
 #define GN_NODE_FILES_CHANNEL_H
@@ -10,64 +10,70 @@
 #include "overlay/files/fetch.h"
 #include "overlay/files/wire.h"
 
-struct gn_files_channels; /* what all of them share */
+struct gn_files_channels; /* The state that all channels share. */
 struct gn_files_channel;
 
 enum gn_files_channel_event_type {
-    GN_FILES_CHANNEL_UP,      /* it stands: requests may go */
-    GN_FILES_CHANNEL_ARRIVED, /* `bytes`, that are read now */
-    /* They are read. err: the provider lied, or (no error of a peer) we have failed. `moving`: in the middle of a
-     * range. `idle`: no need to ask for more just now. */
+    GN_FILES_CHANNEL_UP,      /* The connection is established, and requests may be sent. */
+    GN_FILES_CHANNEL_ARRIVED, /* `bytes` bytes have arrived and are about to be parsed. */
+    /* The received bytes were parsed. `err` is a protocol violation if it is of the peer class, and a local failure
+     * otherwise. `moving` is set in the middle of a range. `idle` is set if the scheduler need not run now. */
     GN_FILES_CHANNEL_READ,
-    GN_FILES_CHANNEL_INFO,    /* what it has of `file` */
-    GN_FILES_CHANNEL_REFUSED, /* it does not send what `op` asked for, of `file` and `range`: `status` */
-    GN_FILES_CHANNEL_RANGE,   /* `bytes` of it are verified and written. `ended`: err says how, and nothing follows */
-    GN_FILES_CHANNEL_LOST,    /* err; not after gn_files_channel_close. It is not to be used any more */
-    GN_FILES_CHANNEL_FREED,   /* the last event */
+    GN_FILES_CHANNEL_INFO,    /* `info` describes the ranges of `file` that the provider has. */
+    GN_FILES_CHANNEL_REFUSED, /* The provider has refused the request `op` for `file` and `range` with `status`. */
+    /* `bytes` more bytes of `range` were verified and written. If `ended` is set, `err` is the range's result. */
+    GN_FILES_CHANNEL_RANGE,
+    /* The stream has closed with `err`, and the channel must not be used again. Not sent after
+     * gn_files_channel_close. */
+    GN_FILES_CHANNEL_LOST,
+    GN_FILES_CHANNEL_FREED, /* The channel is about to be freed. No event follows. */
 };
 
 struct gn_files_channel_event {
     enum gn_files_channel_event_type type;
-    uint32_t provider, file, range; /* the owner's numbers */
+    uint32_t provider, file, range; /* The numbers that the owner passed with the channel and the request. */
     uint64_t bytes;
     enum gn_err err;
     bool moving, idle, ended;
-    bool too_old;       /* LOST: the provider is of an earlier release, and does not understand blind requests */
-    uint8_t op, status; /* overlay/files/wire.h */
+    bool too_old;       /* For LOST: the provider runs an earlier release that does not understand blind requests. */
+    uint8_t op, status; /* The operation and the status of a reply, as defined in overlay/files/wire.h. */
     const struct gn_file_wire_info *info;
-    const struct gn_contact *other; /* REFUSED with ELSEWHERE: the downloader that has the range */
+    const struct gn_contact *other; /* For REFUSED with the status ELSEWHERE: the downloader that has the range. */
 };
 
-/* Hears of everything from the loop. Inside of it the owner may do all but free itself. */
+/* Receives a channel's events. The callback may call any channel function, but must not free the owner. */
 typedef void (*gn_files_channel_fn)(void *owner, const struct gn_files_channel_event *ev);
 
 GN_MUST_CHECK enum gn_err gn_files_channels_new(struct gn_files_channels **out, const struct gn_files_env *env,
                                                 struct gn_files_pool *pool, struct gn_files_parts *parts);
-void gn_files_channels_free(struct gn_files_channels *all); /* a quiet one */
+void gn_files_channels_free(struct gn_files_channels *all); /* Frees the shared state. No channel may be left. */
 
-/* Gives out. UNSUPPORTED: a host without links. NO_MEMORY, errors of gn_links_open. */
+/* Opens a stream to `peer`. Returns GN_E_UNSUPPORTED if the host has no QUIC connections, GN_E_NO_MEMORY, or an
+ * error of gn_links_open. */
 GN_MUST_CHECK enum gn_err gn_files_channel_new(struct gn_files_channel **out, struct gn_files_channels *all,
                                                const struct gn_contact *peer, uint32_t provider, gn_files_channel_fn fn,
                                                void *owner);
 /* Makes later requests carry the content id itself, as providers of earlier releases require. Call it only for a
  * provider that is known to have the id. By default requests are blind (overlay/files/discovery.h). */
 void gn_files_channel_reveal(struct gn_files_channel *c);
-/* Closes it: only RANGE and OVER come still, for what threads have of it. */
+/* Closes the stream. Only RANGE events for data that has already arrived, and the FREED event, can follow. */
 void gn_files_channel_close(struct gn_files_channel *c);
 bool gn_files_channel_up(const struct gn_files_channel *c);
-bool gn_files_channel_owes(const struct gn_files_channel *c);      /* a reply */
-bool gn_files_channel_owes_data(const struct gn_files_channel *c); /* a reply to a request for a range */
-/* It is not the provider that is slow: bytes of it wait for our threads or a limit, or its connection is busy with
- * other transfers of ours. */
+bool gn_files_channel_owes(const struct gn_files_channel *c); /* Returns true if any request awaits its reply. */
+/* Returns true if a request for a range awaits its reply. */
+bool gn_files_channel_owes_data(const struct gn_files_channel *c);
+/* Returns true if a delay is not the provider's fault. That is the case if its data waits for worker threads or for
+ * the bandwidth limit, or if its connection is busy with other transfers. */
 bool gn_files_channel_is_excused(const struct gn_files_channel *c, gn_time_us now);
 /* Like gn_files_channel_query, but the availability is reported by block if the provider supports that. */
 GN_MUST_CHECK enum gn_err gn_files_channel_query_blocks(struct gn_files_channel *c, uint32_t file,
                                                         const struct gn_id *content);
-/* Asks for what it has of a file. FULL, errors of gn_link_write. */
+/* Asks which ranges of the content the provider has. Returns GN_E_FULL if too many requests are pending, or an error
+ * of gn_link_write. */
 GN_MUST_CHECK enum gn_err gn_files_channel_query(struct gn_files_channel *c, uint32_t file,
                                                  const struct gn_id *content);
-/* The same, and that all of it stays there for GN_FILE_WIRE_PROMISE: see info->promised. A node that does not know the
- * question ends the stream. */
+/* Like gn_files_channel_query, but also asks the provider to keep the content for GN_FILE_WIRE_PROMISE. The result
+ * is in info->promised. A provider that does not support promises resets the stream. */
 GN_MUST_CHECK enum gn_err gn_files_channel_query_promise(struct gn_files_channel *c, uint32_t file,
                                                          const struct gn_id *content);
 /* Requests the first block of a file whose unconfirmed length is `length`, directly after the channel's only pending

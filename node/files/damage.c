@@ -1,4 +1,4 @@
-/* node/files/damage.c - the list is stored as encoded index entries, each preceded by its length as a u16. An entry
+/* node/files/damage.c - stores the list as encoded index entries, each preceded by its length as a u16. Each entry
  * has its own version and checksum. */
 #include "node/files/damage.h"
 

@@ -1,10 +1,8 @@
 /* node/files/damage.h - the stored list of files that a check found damaged.
  *
- * Life: gn_files_damage_load or gn_files_damage_add .. gn_files_damage_fini. Threads: the loop's. Purity: uses the
- * store.
- *
  * The catalog stops pointing at a damaged file, because it serves the content from another copy or not at all. This
- * list keeps the file's index entry, so that the next check reads the file again and a later repair finds it.
+ * list keeps the file's index entry, so that the next check reads the file again and a later repair finds it. All
+ * functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_FILES_DAMAGE_H
 #define GN_NODE_FILES_DAMAGE_H
@@ -15,14 +13,14 @@
 struct gn_files_damage {
     uint8_t *bytes;
     size_t len;
-    size_t at; /* the position of gn_files_damage_next */
+    size_t at; /* Offset of the entry that gn_files_damage_next returns next. */
 };
 
-/* Fills `out` with the stored list. A list that is missing or unreadable is empty. */
+/* Fills `out` with the stored list. A missing or unreadable list is treated as empty. */
 void gn_files_damage_load(struct gn_files_damage *out, const struct gn_files_env *env);
 /* Fills `out` with the next entry. Returns false at the end of the list. */
 bool gn_files_damage_next(struct gn_files_damage *list, struct gn_blob_entry *out);
-/* Copies `entry` to the end of the list. FULL: the list would exceed GN_STORE_META_MAX bytes. NO_MEMORY. */
+/* Appends a copy of `entry`. Returns GN_E_FULL if the list would exceed GN_STORE_META_MAX bytes, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_files_damage_add(struct gn_files_damage *list, const struct gn_files_env *env,
                                               const struct gn_blob_entry *entry);
 /* Replaces the stored list. Returns the errors of the store. */

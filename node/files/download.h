@@ -1,12 +1,7 @@
-/* node/files/download.h - transfers: links that are being fetched, each from several providers.
+/* node/files/download.h - the list of transfers, and the control API's operations on it.
  *
- * Life: gn_files_download_new .. gn_files_download_free; a transfer from gn_files_download_fetch until it is forgotten
- * as one of the oldest that ended. Threads: the loop's. Purity: none.
- *
- * Phases of a transfer. INFO: the first provider that knows the content tells length and root, which the content id
- * proves. MANIFEST: a folder's list is fetched like any file, and kept in the data folder. FILES: the file, or the
- * folder's files, a few at a time. What has to be known after a kill is in the store; what is on disk already is found
- * by its own state files.
+ * A transfer stays in the list after it has ended, until newer transfers displace it. Running transfers are saved in
+ * the store and continue after a restart. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_FILES_DOWNLOAD_H
 #define GN_NODE_FILES_DOWNLOAD_H
@@ -22,33 +17,35 @@ struct gn_files_download_config {
     struct gn_files_catalog *catalog;
     const struct gn_files_unsharer *unsharer;
     struct gn_files_parts *parts;
-    gn_time_us stuck_after; /* nothing has come for so long: a transfer says why */
+    gn_time_us stuck_after; /* A transfer that receives nothing for this long reports the reason. */
 };
 
 GN_MUST_CHECK enum gn_err gn_files_download_new(struct gn_files_download **out,
                                                 const struct gn_files_download_config *config);
-/* Goes on with the transfers that were running when the node stopped. */
+/* Resumes the transfers that were running when the node stopped. */
 void gn_files_download_load(struct gn_files_download *d);
-bool gn_files_download_tick(struct gn_files_download *d);   /* true: some run */
-void gn_files_download_settle(struct gn_files_download *d); /* after each work that is done, or several */
-void gn_files_download_close(struct gn_files_download *d);  /* ends them; they go on at the next start */
+bool gn_files_download_tick(struct gn_files_download *d); /* Returns true while any transfer is running. */
+/* Runs the deferred schedulers. Call it whenever a job or a batch of jobs has finished. */
+void gn_files_download_settle(struct gn_files_download *d);
+void gn_files_download_close(struct gn_files_download *d); /* Ends all transfers. They continue at the next start. */
 void gn_files_download_free(struct gn_files_download *d);
 
 size_t gn_files_download_running(const struct gn_files_download *d);
-uint64_t gn_files_download_bytes(const struct gn_files_download *d); /* verified and written since the start */
-/* Bytes that running transfers bring into the data folder, with the next one that waits for room there. */
+/* Returns the bytes that were verified and written since the node started. */
+uint64_t gn_files_download_bytes(const struct gn_files_download *d);
+/* Returns the total size of the transfers that write to the data folder, plus the next transfer that awaits space. */
 uint64_t gn_files_download_incoming_bytes(const struct gn_files_download *d);
-/* Those that wait for room there go on, if there is enough now. */
+/* Continues the transfers that await space in the data folder, as far as there is space now. */
 void gn_files_download_admit(struct gn_files_download *d);
-/* Ends the next one that waits with QUOTA. False: there is none. */
+/* Ends the oldest transfer that awaits space with GN_E_QUOTA. Returns false if no transfer is waiting. */
 bool gn_files_download_refuse(struct gn_files_download *d);
-/* Those that are under way and not listed in the catalog: fills `out`, with room for gn_files_download_running of them.
- * Returns how many there are. */
+/* Describes the running transfers that the catalog does not list, and returns their number. `out` must have space
+ * for gn_files_download_running entries. */
 size_t gn_files_download_describe(struct gn_files_download *d, struct gn_api_file *out);
 
-/* As in struct gn_api_ops (rpc/api/api.h). */
+/* Implements the `fetch` operation of struct gn_api_ops (rpc/api/api.h). */
 void gn_files_download_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req);
-/* The same of what is here already: replaces files that a disk has damaged, and none that somebody has changed. */
+/* Fetches known content again to replace damaged files. Files that the user has modified are left alone. */
 void gn_files_download_repair(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req);
 void gn_files_download_list(struct gn_files_download *d, struct gn_api_call *call);
 void gn_files_download_watch(struct gn_files_download *d, struct gn_api_call *call, uint64_t id);

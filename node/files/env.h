@@ -1,6 +1,6 @@
-/* node/files/env.h - what all modules of the file service borrow, and none changes.
+/* node/files/env.h - the resources that all modules of the file service borrow.
  *
- * Life: filled by gn_files_new, older than every module. Threads: any may read it. Purity: none.
+ * gn_files_new fills the struct before it creates any module. The struct never changes, so any thread may read it.
  */
 #ifndef GN_NODE_FILES_ENV_H
 #define GN_NODE_FILES_ENV_H
@@ -22,18 +22,18 @@ struct gn_limits;
 struct gn_files_env {
     uv_loop_t *loop;
     struct gn_host *host;
-    struct gn_links *links; /* NULL: none */
-    struct gn_store *store; /* the loop's */
+    struct gn_links *links; /* NULL if the host has no QUIC connections. */
+    struct gn_store *store; /* The store may be used only on the event loop's thread. */
     struct gn_blob_dir *dir;
-    const char *path;         /* of dir: absolute, without links */
-    struct gn_limits *limits; /* NULL: none */
-    struct gn_budget *budget; /* of the links; NULL: none */
-    const char *never;        /* a folder that is never shared, or NULL */
+    const char *path;         /* Absolute path of `dir`, without symbolic links. */
+    struct gn_limits *limits; /* NULL if the node has no resource limits. */
+    struct gn_budget *budget; /* The bandwidth budget of the connections, or NULL. */
+    const char *never;        /* A folder that must never be shared, or NULL. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
 };
 
-/* Gives a copy; NULL without memory. */
+/* Returns a copy of `text` that the caller must free, or NULL if memory has run out. */
 static inline char *gn_files_text(const struct gn_files_env *env, const char *text)
 {
     const size_t len = strlen(text) + 1U;
@@ -43,7 +43,7 @@ static inline char *gn_files_text(const struct gn_files_env *env, const char *te
     return copy;
 }
 
-/* "<data folder>/<id>.data": content that is kept here. LIMIT. */
+/* Writes the path of the content's copy in the data folder. Returns GN_E_LIMIT if the path is too long. */
 static inline enum gn_err gn_files_own_path(const struct gn_files_env *env, char out[GN_BLOB_PATH_MAX + 1U],
                                             const struct gn_id *id)
 {

@@ -1,5 +1,5 @@
-/* node/files/eviction.c - one candidate after the other: who has it? Each provider that the DHT names is asked for the
- * content, and for all files of a folder, over a stream like that of a download. */
+/* node/files/eviction.c - examines one candidate at a time. The candidate's providers are looked up in the DHT, and
+ * each is asked to promise to keep the content and all files in it. */
 #include "node/files/eviction.h"
 
 #include <stdlib.h>
@@ -12,9 +12,9 @@
 #include "overlay/msg/record.h"
 #include "overlay/sodium_crypto.h"
 
-#define PROVIDERS_MAX 8U             /* that are asked about one candidate */
-#define REPLY_TIMEOUT GN_SECONDS(10) /* with a provider that says nothing new */
-#define TICK_SLICE GN_MS(10)         /* of each tick */
+#define PROVIDERS_MAX 8U             /* Maximum number of providers that are asked about one candidate. */
+#define REPLY_TIMEOUT GN_SECONDS(10) /* A provider that sends nothing for this long is skipped. */
+#define TICK_SLICE GN_MS(10)         /* Time that each tick may spend on choosing candidates. */
 
 struct gn_files_eviction {
     const struct gn_files_env *env;
@@ -22,30 +22,31 @@ struct gn_files_eviction {
     struct gn_files_catalog *catalog;
     const struct gn_files_unsharer *unsharer;
     struct gn_files_channels *channels;
-    struct gn_crypto crypto; /* to read records of providers, which are verified already */
+    struct gn_crypto crypto; /* Decodes provider records, whose signatures the overlay has verified already. */
     struct gn_sodium_identity dummy_identity;
-    struct gn_list waiting; /* struct gn_files_clean; the first is at work */
-    bool working;           /* it has begun */
-    bool deciding;          /* a candidate of it */
-    bool dry;               /* nothing goes */
-    uint64_t remaining;     /* bytes that are left if all went as planned */
-    gn_wall_s used_at;      /* the candidate, and those before it are judged */
+    struct gn_list waiting; /* The queue of struct gn_files_clean. Only its first entry is processed. */
+    bool working;           /* The first clean-up in the queue has started. */
+    bool deciding;          /* A candidate is being examined. */
+    bool dry;               /* The current clean-up is a dry run. */
+    uint64_t remaining;     /* Cached bytes that remain once the evictions decided so far are complete. */
+    /* `used_at` and `id` identify the current candidate. All items that sort before it have been examined. */
+    gn_wall_s used_at;
     struct gn_id id;
-    bool begun; /* there was one */
-    /* looking for others that have it */
+    bool begun; /* The current clean-up has had a candidate, so `used_at` and `id` are valid. */
+    /* The following fields describe the search for a peer that has the candidate. */
     bool reading;
-    unsigned searches; /* lookups of providers that are in flight */
-    bool is_public;    /* the DHT knows the candidate's id, so providers of earlier releases may be sent it */
-    bool reveal;       /* the current provider is of an earlier release */
+    unsigned searches; /* Number of provider lookups in flight. */
+    bool is_public;    /* The DHT knows the candidate's id, so the id may be sent to providers of earlier releases. */
+    bool reveal;       /* The current provider runs an earlier release, and needs the content id in its requests. */
     struct gn_files_work work;
     enum gn_err work_err;
-    struct gn_id *contents; /* the candidate, and the files in it, by id */
+    struct gn_id *contents; /* The sorted ids of the candidate and of the files in it. */
     size_t contents_len, requested, confirmed;
     struct gn_contact providers[PROVIDERS_MAX];
     size_t providers_len, provider;
     struct gn_files_channel *channel;
     gn_time_us received_at;
-    gn_time_us promised_from; /* the first question to this provider (gn_os_clock_boot) */
+    gn_time_us promised_from; /* When the first promise was requested from the current provider (gn_os_clock_boot). */
 };
 
 static void try_next_provider(struct gn_files_eviction *k);
@@ -56,9 +57,9 @@ static struct gn_files_clean *current_clean(const struct gn_files_eviction *k)
     return n ? GN_CONTAINER_OF(n, struct gn_files_clean, node) : NULL;
 }
 
-/* ---- which ---- */
+/* ---- choosing candidates ---- */
 
-/* Older, or of the same age with a smaller id. */
+/* Returns true if the first item was used earlier than the second. Ties are broken by id. */
 static bool comes_before(gn_wall_s used_at, const struct gn_id *id, gn_wall_s than, const struct gn_id *than_id)
 {
     return used_at != than ? used_at < than : memcmp(id->b, than_id->b, sizeof id->b) < 0;
@@ -88,12 +89,13 @@ uint64_t gn_files_cached_bytes(struct gn_files_catalog *catalog)
 
 /* ---- promises ----
  *
- * Of two nodes that remove their copies at the same time each could count on the other's. So a copy only goes when
- * another node has promised to keep its own for a while, and none that we have promised to keep. When two want to
- * remove the same, the one with the smaller id does.
+ * Two nodes that evict the same content concurrently could each rely on the other's copy. A copy is therefore
+ * evicted only after a peer has promised to keep its own, and never while this node has promised to keep it. If both
+ * nodes are evicting, the node with the smaller id refuses to promise.
  *
- * Who asks again and again must not keep our disk full: once a promise has held a copy back that was to go, no other is
- * made for it, or for a file beside it, until it had as long again to go. */
+ * Repeated requests must not keep this node's disk full. Once a promise has blocked an eviction, no new promise is
+ * made for any of the candidate's files until GN_FILE_WIRE_PROMISE after that promise has expired.
+ */
 
 static int compare_ids(const void *a, const void *b)
 {
@@ -116,7 +118,7 @@ bool gn_files_eviction_promise(struct gn_files_eviction *k, const struct gn_id *
     return true;
 }
 
-/* Does another node count on something of the candidate? Then it does not go now. */
+/* Returns true if this node has promised to keep any file of the candidate. New promises are then withheld. */
 static bool is_held_back(const struct gn_files_eviction *k)
 {
     gn_time_us until = 0;
@@ -132,7 +134,7 @@ static bool is_held_back(const struct gn_files_eviction *k)
     return true;
 }
 
-/* ---- the verdict ---- */
+/* ---- deciding on a candidate ---- */
 
 static void forget_search(struct gn_files_eviction *k)
 {
@@ -142,7 +144,7 @@ static void forget_search(struct gn_files_eviction *k)
     gn_files_ops_cancel(k->pool, k);
     k->searches = 0;
     if (k->reading)
-        return; /* the thread has it */
+        return; /* A worker thread is still filling k->contents. */
     gn_alloc_free(k->env->alloc, k->contents);
     k->contents = NULL;
 }
@@ -156,14 +158,15 @@ static void end_clean(struct gn_files_eviction *k, struct gn_files_clean *c, enu
         c->done(c, err);
 }
 
-/* The next tick goes on with the next candidate. */
+/* Reports the result for the current candidate, and evicts the candidate if the result allows it. */
 static void decide_candidate(struct gn_files_eviction *k, enum gn_files_eviction_result result)
 {
     struct gn_files_clean *c = current_clean(k);
     const struct gn_files_item *item = gn_files_item_get(k->catalog, &k->id);
     forget_search(k);
     k->deciding = false;
-    if (c && item && gn_files_item_is_cached(item) && !item->pinned) { /* it may be gone, shared or pinned by now */
+    if (c && item && gn_files_item_is_cached(item) && !item->pinned) {
+        /* The item may have been removed, shared or pinned during the search. */
         if (c->decided)
             c->decided(c, item, result);
         if (result == GN_FILES_REMOVED)
@@ -176,7 +179,7 @@ static void decide_candidate(struct gn_files_eviction *k, enum gn_files_eviction
     }
 }
 
-/* ---- does anybody else have all of it? ---- */
+/* ---- finding a peer that has the complete candidate ---- */
 
 static void request_promises(struct gn_files_eviction *k)
 {
@@ -184,7 +187,7 @@ static void request_promises(struct gn_files_eviction *k)
         const struct gn_id *content = &k->contents[k->requested];
         if (k->dry ? gn_files_channel_query(k->channel, (uint32_t)k->requested, content)
                    : gn_files_channel_query_promise(k->channel, (uint32_t)k->requested, content))
-            return; /* its end is told */
+            return; /* A failed stream is reported by a LOST event, or the provider times out. */
         k->requested++;
     }
 }
@@ -196,11 +199,11 @@ static void give_up_provider(struct gn_files_eviction *k)
     try_next_provider(k);
 }
 
-/* The current provider has all of it. */
+/* Decides on the candidate after the current provider has confirmed all of its files. */
 static void finish_provider(struct gn_files_eviction *k)
 {
     if (gn_os_clock_boot() - k->promised_from > GN_FILE_WIRE_PROMISE / 2U)
-        give_up_provider(k); /* its first promise may end before we have removed anything */
+        give_up_provider(k); /* The provider's first promise could expire before the eviction is complete. */
     else
         decide_candidate(k, is_held_back(k) ? GN_FILES_ONLY_HERE : GN_FILES_REMOVED);
 }
@@ -214,7 +217,7 @@ static void on_channel_event(void *owner, const struct gn_files_channel_event *e
 {
     struct gn_files_eviction *k = owner;
     if (!k->channel || ev->provider != k->provider)
-        return; /* the last words of one before */
+        return; /* The event comes from the channel of an earlier provider. */
     k->received_at = gn_os_clock_now();
     if (ev->type == GN_FILES_CHANNEL_UP) {
         request_promises(k);
@@ -261,7 +264,7 @@ static void on_provider_record(void *data, const struct gn_op_event *ev)
     struct gn_files_eviction *k = data;
     struct gn_record r;
     if (ev->type == GN_OPEV_DONE && ev->err == GN_E_CANCELLED)
-        return; /* of a candidate before */
+        return; /* The cancelled lookup belonged to an earlier candidate. */
     if (ev->type == GN_OPEV_DONE) {
         if (k->searches == 0 || --k->searches > 0)
             return;
@@ -306,7 +309,7 @@ static void on_contents_read(struct gn_files_work *w)
 {
     struct gn_files_eviction *k = GN_CONTAINER_OF(w, struct gn_files_eviction, work);
     k->reading = false;
-    if (!k->deciding) { /* the cleaning was cancelled, or another one waits */
+    if (!k->deciding) { /* The clean-up was cancelled while the manifest was being read. */
         forget_search(k);
     } else if (k->work_err) {
         decide_candidate(k, GN_FILES_ONLY_HERE);
@@ -315,7 +318,7 @@ static void on_contents_read(struct gn_files_work *w)
     }
 }
 
-/* ---- one after the other ---- */
+/* ---- processing the queue ---- */
 
 static void begin_candidate(struct gn_files_eviction *k, struct gn_files_clean *c, const struct gn_files_item *item)
 {
@@ -342,7 +345,7 @@ static void begin_candidate(struct gn_files_eviction *k, struct gn_files_clean *
     search_providers(k);
 }
 
-/* Until one is being judged by others, or there is nothing to do. Also begins the next cleaning. */
+/* Processes candidates and clean-ups until one must wait for peers, the time slice is over, or the queue is empty. */
 static void try_next_candidates(struct gn_files_eviction *k)
 {
     const gn_time_us until = gn_os_clock_now() + TICK_SLICE;
@@ -364,7 +367,7 @@ static void try_next_candidates(struct gn_files_eviction *k)
 void gn_files_eviction_start(struct gn_files_eviction *k, struct gn_files_clean *c)
 {
     gn_list_push_back(&k->waiting, &c->node);
-    gn_files_tick_start(k->pool); /* which begins it */
+    gn_files_tick_start(k->pool); /* The next tick starts the clean-up. */
 }
 
 void gn_files_eviction_cancel(struct gn_files_eviction *k, struct gn_files_clean *c)
@@ -393,7 +396,7 @@ bool gn_files_eviction_tick(struct gn_files_eviction *k)
     return !gn_list_is_empty(&k->waiting);
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 enum gn_err gn_files_eviction_new(struct gn_files_eviction **out, const struct gn_files_env *env,
                                   struct gn_files_pool *pool, struct gn_files_catalog *catalog,

@@ -1,11 +1,8 @@
-/* node/files/eviction.h - fetched copies in the node's own folder: how much room they may take, and which leave first.
+/* node/files/eviction.h - evicts fetched files from the data folder.
  *
- * Life: gn_files_keep_new .. gn_files_keep_free; a cleaning from gn_files_keep_clean until `done`, or cancelled.
- * Threads: the loop's; folders are read on the pool. Purity: none.
- *
- * What was not used for the longest time goes first. What is pinned stays. What nobody else is found to have, whole,
- * and keeps for a while, stays too, unless the cleaning is told to remove it all the same. Files that lie where the
- * user put them are never touched.
+ * The least recently used item is evicted first. Pinned items are never evicted. Unless eviction is forced, an item
+ * is evicted only if a peer has all of it and promises to keep it. Files outside the data folder are never deleted.
+ * All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_FILES_EVICTION_H
 #define GN_NODE_FILES_EVICTION_H
@@ -16,36 +13,40 @@
 struct gn_files_eviction;
 
 enum gn_files_eviction_result {
-    GN_FILES_REMOVED,   /* or would be, in a dry run */
-    GN_FILES_ONLY_HERE, /* nobody else has all of it and will keep it, or another node counts on this copy */
+    GN_FILES_REMOVED,   /* The item was evicted, or would have been in a dry run. */
+    GN_FILES_ONLY_HERE, /* The item stays, because no peer promised to keep it or a peer relies on this copy. */
 };
 
-/* One cleaning; embedded in what asked for it. */
+/* A request to clean up the data folder. The caller owns the struct until `done` is called or the request is
+ * cancelled. */
 struct gn_files_clean {
     struct gn_list_node node;
-    uint64_t max_bytes; /* bytes that may stay */
-    bool dry;           /* only say what would be removed */
-    bool force;         /* also what nobody else has */
-    /* Both may be NULL. item is borrowed for the call. */
+    uint64_t max_bytes; /* Eviction stops when the cached files take at most this many bytes. */
+    bool dry;           /* Only report the items that would be evicted. */
+    bool force;         /* Also evict items that no peer has. */
+    /* Called with the result for each candidate. `item` is valid only during the call. The callback may be NULL. */
     void (*decided)(struct gn_files_clean *c, const struct gn_files_item *item, enum gn_files_eviction_result result);
-    /* The last call. OK: what is left has room. QUOTA: it does not. CLOSED, NO_MEMORY. */
+    /* Called last, unless it is NULL. `err` is GN_OK, GN_E_QUOTA if too little could be evicted, GN_E_CLOSED or
+     * GN_E_NO_MEMORY. */
     void (*done)(struct gn_files_clean *c, enum gn_err err);
 };
 
 GN_MUST_CHECK enum gn_err gn_files_eviction_new(struct gn_files_eviction **out, const struct gn_files_env *env,
                                                 struct gn_files_pool *pool, struct gn_files_catalog *catalog,
                                                 const struct gn_files_unsharer *unsharer, struct gn_files_parts *parts);
-void gn_files_eviction_close(struct gn_files_eviction *k); /* ends all cleanings with CLOSED */
+void gn_files_eviction_close(struct gn_files_eviction *k); /* Ends all clean-ups with GN_E_CLOSED. */
 void gn_files_eviction_free(struct gn_files_eviction *k);
-bool gn_files_eviction_tick(struct gn_files_eviction *k); /* true: one is at work */
+/* Advances the current clean-up. Returns true while any clean-up is queued. */
+bool gn_files_eviction_tick(struct gn_files_eviction *k);
 
-/* `asker` wants to remove its copy. True: ours stays for GN_FILE_WIRE_PROMISE, whatever is cleaned without force. */
+/* Handles a request from a peer that wants to evict its copy. Returns true if this node promises not to evict the
+ * content for GN_FILE_WIRE_PROMISE. A forced clean-up ignores the promise. */
 bool gn_files_eviction_promise(struct gn_files_eviction *k, const struct gn_id *content, const struct gn_id *peer);
-/* Bytes that such copies take. */
+/* Returns the total size of the files that were fetched into the data folder. */
 uint64_t gn_files_cached_bytes(struct gn_files_catalog *catalog);
-/* Begins when those before it are done. */
+/* Queues a clean-up, which starts when all earlier clean-ups have ended. */
 void gn_files_eviction_start(struct gn_files_eviction *k, struct gn_files_clean *c);
-void gn_files_eviction_cancel(struct gn_files_eviction *k,
-                              struct gn_files_clean *c); /* no `done`. One that has ended is fine */
+/* Cancels a clean-up without calling `done`. Does nothing if the clean-up has ended. */
+void gn_files_eviction_cancel(struct gn_files_eviction *k, struct gn_files_clean *c);
 
 #endif

@@ -1,8 +1,4 @@
-/* node/files/files.c - the service's life: opened, ticking while something is on its way, closed when all is quiet; and
- * the list of all files.
- *
- * Files change without a word to us: they are looked at before the list is given, if that was not just done.
- */
+/* node/files/files.c - creates, ticks and closes the modules of the file service, and dispatches API calls to them. */
 #include "node/files/files.h"
 
 #include <errno.h>
@@ -14,7 +10,7 @@
 #include "base/os_clock.h"
 #include "node/files/state.h"
 
-/* Descriptors: a file that is served needs two, one that is fetched three. A quarter of the limit is ours. */
+/* The service uses a quarter of the descriptor limit. A served file needs two descriptors, and a fetched file three. */
 #define OPENS_MIN 4U
 #define OPENS_MAX 64U
 #define PARTS_MIN 2U
@@ -23,7 +19,7 @@
 #define LISTING_TIMEOUT GN_MS(500)
 #define STUCK_AFTER GN_SECONDS(5)
 
-/* ---- the list ---- */
+/* ---- listing files, after a recheck if the last one is not recent ---- */
 
 struct listing {
     struct gn_list_node node;
@@ -85,13 +81,13 @@ void gn_files_api_files(void *files, struct gn_api_call *call)
         gn_files_recheck_start(f->relocator);
 }
 
-/* ---- ticking ---- */
+/* ---- the tick ---- */
 
 static void on_files_tick(void *data, bool rested)
 {
     struct gn_files *f = data;
     const gn_time_us now = gn_os_clock_now();
-    if (rested) { /* the disk of lost files may be back */
+    if (rested) { /* The disk of the lost files may be mounted again. */
         gn_files_recheck_start(f->relocator);
         gn_files_tick_start(f->pool);
         return;
@@ -113,7 +109,7 @@ static void on_files_tick(void *data, bool rested)
         gn_files_buf_trim(f->pool);
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 static void free_files(struct gn_files *f)
 {
@@ -144,7 +140,7 @@ static void on_pool_closed(void *data)
         closed(closed_data);
 }
 
-/* Something ended: what waits for that? */
+/* Continues everything that waits for a job, stream or operation to end, including the closing of the service. */
 static void on_files_ended(void *data)
 {
     struct gn_files *f = data;
@@ -264,7 +260,7 @@ void gn_files_close(struct gn_files *f, void (*closed)(void *data), void *data)
     f->closed = closed;
     f->closed_data = data;
     f->closing = true;
-    gn_files_begun(f->pool); /* the closing itself */
+    gn_files_begun(f->pool); /* This count keeps the pool busy until every module has been told to close. */
     gn_files_catalog_close(f->catalog);
     gn_files_pool_wind_down(f->pool);
     send_listings_before(f, GN_TIME_NEVER);
@@ -276,7 +272,7 @@ void gn_files_close(struct gn_files *f, void (*closed)(void *data), void *data)
     gn_files_import_close(f->import);
     gn_files_reader_close(f->reader);
     gn_files_ops_cancel(f->pool, NULL);
-    if (f->env.links) /* buffers that a dead peer never acknowledges come back when its connection is closed */
+    if (f->env.links) /* Closing the connections releases the buffers that a dead peer would never acknowledge. */
         gn_links_drain(f->env.links);
     gn_files_ended(f->pool);
 }
@@ -293,7 +289,7 @@ void gn_files_stats(const struct gn_files *f, struct gn_files_stats *out)
                                    .fetched_bytes = gn_files_download_bytes(f->download)};
 }
 
-/* ---- the control API: each to its module ---- */
+/* ---- the control API ---- */
 
 void gn_files_api_share(void *files, struct gn_api_call *call, const struct gn_api_share *req)
 {
@@ -330,7 +326,7 @@ void gn_files_api_unshare(void *files, struct gn_api_call *call, const struct gn
         gn_files_unshare(&f->unsharer, call, root);
 }
 
-/* Finishes a call that has changed a listed file, with the result `err`. */
+/* Finishes an API call that has changed a listed file. Responds with the file's description, or fails with `err`. */
 static void reply_with_file(struct gn_files *f, struct gn_api_call *call, const struct gn_id *root, enum gn_err err)
 {
     char link[GN_FILE_LINK_MAX + 1U];

@@ -1,10 +1,10 @@
-/* node/files/files.h - sharing and fetching files: the service behind `share`, `fetch` and `files`.
+/* node/files/files.h - the service that shares and fetches files.
  *
- * Life: gn_files_new .. gn_files_close (asynchronous). Borrows loop, host, store, log. Threads: the loop's; hashing,
- * verifying and disk work run on libuv's worker threads. Purity: none.
+ * All functions must be called on the event loop's thread. Hashing and disk access run on libuv's worker threads.
+ * The service borrows the loop, the host, the store and the log.
  *
- * The functions gn_files_api_* are those of struct gn_api_ops (rpc/api/api.h says what each does) with the service in
- * place of the node.
+ * The gn_files_api_ functions implement the operations of struct gn_api_ops, which rpc/api/api.h documents. Their
+ * first argument is the struct gn_files.
  */
 #ifndef GN_NODE_FILES_FILES_H
 #define GN_NODE_FILES_FILES_H
@@ -24,28 +24,29 @@ struct gn_limits;
 
 struct gn_files_config {
     uv_loop_t *loop;
-    struct gn_host *host;   /* with links */
-    struct gn_store *store; /* index of files */
-    const char *path;       /* the folder for trees and downloads; copied */
-    const char *never;      /* the node's own folder, which is never shared; borrowed, or NULL */
+    struct gn_host *host;   /* The host must have QUIC connections enabled. */
+    struct gn_store *store; /* The store that holds the index of files. */
+    const char *path;       /* The folder for Merkle trees and downloads. The string is copied. */
+    const char *never;      /* The node's data folder, which must never be shared, or NULL. The string is borrowed. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_limits *limits; /* may be NULL, as the budget of the links */
+    struct gn_limits *limits; /* `limits` and `budget` may be NULL. */
     struct gn_budget *budget;
-    gn_time_us stuck_after; /* nothing has come for so long: a transfer says why. 0: five seconds */
+    /* A transfer that receives nothing for this long reports the reason. 0 means five seconds. */
+    gn_time_us stuck_after;
 };
 
-/* Opens the folder, serves again what was shared and has not changed, continues transfers that a crash cut off. */
+/* Opens the folder, serves the files that were shared before, and resumes interrupted transfers. */
 GN_MUST_CHECK enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *config);
-/* Ends transfers (their state stays for the next start) and streams, and closes the host's connections; `closed` comes
- * from the loop. The host outlives it. */
+/* Ends all transfers and streams, and closes the host's connections. The transfers continue at the next start. The
+ * service is then freed, and `closed` is called from the event loop. The host must exist until then. */
 void gn_files_close(struct gn_files *f, void (*closed)(void *data), void *data);
 
 struct gn_files_stats {
-    uint64_t files;     /* listed: shared and fetched */
-    uint64_t members;   /* of folders */
-    uint64_t transfers; /* running */
-    uint64_t streams;   /* of peers that we serve */
+    uint64_t files;     /* Number of shared and fetched files and folders. */
+    uint64_t members;   /* Number of files that are only members of folders. */
+    uint64_t transfers; /* Number of running transfers. */
+    uint64_t streams;   /* Number of streams on which peers are being served. */
     uint64_t served_bytes, fetched_bytes;
 };
 void gn_files_stats(const struct gn_files *f, struct gn_files_stats *out);

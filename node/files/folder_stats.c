@@ -3,10 +3,11 @@
 #include "base/check.h"
 #include "base/map.h"
 
-/* A file that was sent. */
+/* The bytes of one file that were sent to peers. */
 struct sent {
     uint64_t bytes;
-    size_t folder; /* in which it was counted last, by number from 1: the same content may be there twice */
+    /* The 1-based number of the last folder that counted this file. A folder can list the same content twice. */
+    size_t folder;
 };
 
 struct folder {
@@ -18,10 +19,10 @@ struct gn_files_folder_stats {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
-    uint64_t served; /* when it was counted last */
+    uint64_t served; /* The server's total of sent bytes at the last count. */
     bool busy;
     struct gn_files_work work;
-    struct gn_map sent; /* id -> struct sent */
+    struct gn_map sent; /* Maps a content id to a struct sent. */
     struct folder *folders;
     size_t folders_len;
 };
@@ -86,7 +87,7 @@ void gn_files_folder_stats_start(struct gn_files_folder_stats *t, uint64_t serve
         return;
     gn_map_init(&t->sent, t->env->alloc, GN_ID_BYTES, sizeof(struct sent), 0);
     t->folders = gn_alloc_zeroed(t->env->alloc, gn_files_catalog_listed(t->catalog) + 1U, sizeof *t->folders);
-    if (!t->folders || collect_sent(t)) { /* without memory the old numbers stay */
+    if (!t->folders || collect_sent(t)) { /* If memory has run out, the previous totals remain. */
         clear_count(t);
         return;
     }

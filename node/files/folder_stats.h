@@ -1,7 +1,6 @@
-/* node/files/folder_stats.h - what others got of each folder: the bytes of all files in it.
+/* node/files/folder_stats.h - adds up the bytes that peers have downloaded from the files of each folder.
  *
- * Life: gn_files_tally_new .. gn_files_tally_free, when the pool is quiet. Threads: the loop's; lists of folders are
- * read on the pool. Purity: none.
+ * All functions must be called on the event loop's thread. Manifests are read on a worker thread.
  */
 #ifndef GN_NODE_FILES_FOLDER_STATS_H
 #define GN_NODE_FILES_FOLDER_STATS_H
@@ -13,8 +12,8 @@ struct gn_files_folder_stats;
 GN_MUST_CHECK enum gn_err gn_files_folder_stats_new(struct gn_files_folder_stats **out, const struct gn_files_env *env,
                                                     struct gn_files_pool *pool, struct gn_files_catalog *catalog);
 void gn_files_folder_stats_free(struct gn_files_folder_stats *t);
-/* Counts anew, unless nothing was sent since: `served` are the bytes that the server has sent ever. The pool's owner
- * hears when it is done. */
+/* Starts a new count, unless `served`, the server's total of sent bytes, is unchanged. The pool's `ended` callback
+ * is called when the count has finished. */
 void gn_files_folder_stats_start(struct gn_files_folder_stats *t, uint64_t served);
 bool gn_files_folder_stats_is_busy(const struct gn_files_folder_stats *t);
 

@@ -1,5 +1,5 @@
-/* node/files/import.c - shares a file or a folder: walk, hash on two threads, list in the manifest, index, announce.
- * Uploads become files of our own. */
+/* node/files/import.c - walks a shared path, hashes its files on two threads, builds the manifest, and indexes and
+ * announces the result. Uploads are stored in the data folder. */
 #include "node/files/import.h"
 
 #include <errno.h>
@@ -21,7 +21,7 @@ struct gn_files_import {
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     const struct gn_files_unsharer *unsharer;
-    struct gn_list shares; /* being hashed */
+    struct gn_list shares; /* The shares that are in progress. */
     struct gn_list uploads;
     uint64_t next_handle;
     bool closing;
@@ -33,29 +33,32 @@ static void index_some_files(struct share *s);
 static void feed_hashers(struct share *s);
 
 #define HASHERS 2U
-#define HASH_STEP (UINT64_C(64) * 1024U * 1024U) /* bytes per work: a few hundredths of a second */
+/* Bytes that one job hashes, which takes a few hundredths of a second. */
+#define HASH_STEP (UINT64_C(64) * 1024U * 1024U)
 #define INDEX_AT_ONCE 256U
-#define TRIES_MAX 3U /* for a file that is written while it is hashed */
-#define RUN_MAX 32U  /* small files that one work hashes: waking a thread takes longer than hashing one */
+#define TRIES_MAX 3U /* Maximum number of attempts to hash a file that is modified during hashing. */
+/* Maximum number of small files in one job. Waking a thread takes longer than hashing one small file. */
+#define RUN_MAX 32U
 
 struct share;
 
-/* A file at work, or a second pair of hands on a big one. */
+/* A worker that hashes a file, or helps the other hasher with a large file. */
 struct hasher {
     struct gn_files_work work;
     struct share *share;
-    size_t index;     /* of the file */
-    size_t end;       /* small ones up to this one follow */
-    size_t run_files; /* of these, hashed by the work that has ended */
+    size_t index;     /* Index of the current file in the walk. */
+    size_t end;       /* End of the run of small files that this hasher handles, as an index in the walk. */
+    size_t run_files; /* Number of small files that the last job completed before the current file. */
     uint64_t run_bytes;
-    struct gn_blob_hash *hash; /* the thread's while busy */
-    struct gn_blob_hash *open; /* the same, as the loop may see it */
-    struct hasher *helps;      /* steps on another's hash */
-    unsigned helpers;          /* those that step on ours */
+    struct gn_blob_hash *hash; /* While `busy` is set, only the worker thread may use this pointer. */
+    struct gn_blob_hash *open; /* A copy of `hash` that the event loop and a helper may read. */
+    struct hasher *helps;      /* The hasher whose file this hasher is helping with, or NULL. */
+    unsigned helpers;          /* Number of other hashers that are working on this hasher's file. */
     bool busy, finished;
-    enum gn_err unreadable; /* why the file of a folder cannot be shared: the others are, without it */
+    /* The reason why the current file cannot be shared. The folder is then shared without the file. */
+    enum gn_err unreadable;
     unsigned tries;
-    bool repeat; /* the same file once more */
+    bool repeat; /* The current file must be hashed again. */
     enum gn_err err;
     struct gn_blob_entry entry;
 };
@@ -64,28 +67,28 @@ struct share {
     struct gn_list_node node;
     struct gn_files_claim claim;
     struct gn_files_import *import;
-    struct gn_api_call *call; /* NULL: no caller waits */
+    struct gn_api_call *call; /* NULL if no caller is waiting. */
     char *path;
     struct gn_walk walk;
     atomic_bool stop;
-    bool busy; /* walking, building the manifest, pausing between pieces of the index */
+    bool busy; /* A job is walking the folder, building the manifest, or pausing between batches of index writes. */
     struct gn_files_work work;
     struct hasher hashers[HASHERS];
     size_t next;
-    size_t left;     /* files that are not hashed yet */
-    uint8_t **found; /* an encoded entry per file; NULL for folders */
+    size_t left;     /* Number of files that are not hashed yet. */
+    uint8_t **found; /* The encoded index entry of each hashed file, or NULL for folders and skipped files. */
     uint16_t *found_len;
-    uint64_t hashed; /* bytes of finished files */
+    uint64_t hashed; /* Total size of the files that are completely hashed. */
     size_t indexed;
-    bool indexing; /* the manifest is in the index, and the files follow */
+    bool indexing; /* Indexing has started, so a folder's manifest is already in the index. */
     bool was_listed;
     struct gn_blob_entry manifest;
-    char private_files[GN_PRIVATE_MAX + 1U]; /* of the folder */
+    char private_files[GN_PRIVATE_MAX + 1U]; /* The folder's private files in the format of overlay/files/private.h. */
     enum gn_err err;
     char detail[256];
 };
 
-/* ---- the end ---- */
+/* ---- ending a share ---- */
 
 static void forget_tree(struct share *s, size_t i)
 {
@@ -100,7 +103,8 @@ static void free_share(struct share *s)
     struct gn_files_import *import = s->import;
     GN_CHECK(is_share_idle(s));
     gn_list_remove(&s->node);
-    gn_files_claim_drop(&s->claim); /* what it leaves behind may go, unless another share is at work */
+    /* Dropping the claim allows unused trees to be deleted, unless another share is running. */
+    gn_files_claim_drop(&s->claim);
     if (s->err && s->indexing && !s->was_listed)
         gn_files_unshare(import->unsharer, NULL, &s->manifest.id);
     else if (s->err && (s->manifest.flags & GN_BLOB_OWN_FILE) && !gn_files_item_get(import->catalog, &s->manifest.id))
@@ -148,7 +152,7 @@ static bool is_share_idle(const struct share *s)
     return !s->busy;
 }
 
-/* Keeps the first error and asks all hashers to stop. */
+/* Records the share's first error, and tells all hashers to stop. */
 static void fail_share(struct share *s, enum gn_err err, const char *name)
 {
     if (s->err)
@@ -190,7 +194,7 @@ static void report_progress(struct share *s, const char *stage, const char *name
         gn_api_part(s->call, &p);
 }
 
-/* ---- the index ---- */
+/* ---- indexing ---- */
 
 static const char *base_name(const char *path)
 {
@@ -213,8 +217,8 @@ static void on_pause_over(struct gn_files_work *w)
         index_some_files(s);
 }
 
-/* The manifest goes first: so a removal of files sees that these are needed, and what is left of a share that was cut
- * off can be found again. */
+/* Indexes the manifest before its files. Unsharing then sees that the files are needed, and the next start can find
+ * the remains of an interrupted share. */
 static enum gn_err begin_indexing(struct share *s)
 {
     const struct gn_files_item *item = gn_files_item_get(s->import->catalog, &s->manifest.id);
@@ -242,7 +246,7 @@ static void list_share(struct share *s)
     end_share_if_idle(s);
 }
 
-/* A piece of a big folder at a time, so that the loop is not held up by the disk. */
+/* Indexes the next batch of files. A large folder is indexed in batches, so that it does not block the event loop. */
 static void index_some_files(struct share *s)
 {
     struct gn_blob_entry e;
@@ -268,7 +272,7 @@ static void index_some_files(struct share *s)
     }
 }
 
-/* ---- the manifest ---- */
+/* ---- building the manifest ---- */
 
 static struct gn_slice listed_path(const struct share *s, size_t i)
 {
@@ -281,8 +285,8 @@ static bool is_path_inside(struct gn_slice path, struct gn_slice folder)
     return path.len > folder.len && path.data[folder.len] == '/' && memcmp(path.data, folder.data, folder.len) == 0;
 }
 
-/* Entry i has gone away. Fills `folder` with the one that is empty without it; `last` is what is in the manifest
- * before. */
+/* Returns true if skipping entry `i` leaves its parent folder empty, and sets `folder` to that parent. `last` is the
+ * previous path in the manifest. */
 static bool leaves_empty(const struct share *s, struct gn_slice *folder, struct gn_slice last, size_t i)
 {
     const struct gn_slice path = listed_path(s, i);
@@ -299,7 +303,7 @@ static enum gn_err build_manifest(struct share *s, struct gn_manifest_builder *b
     struct gn_blob_entry e;
     struct gn_slice last = {0};
     enum gn_err err = GN_OK;
-    bool before = false; /* the last entry is private */
+    bool before = false; /* True if the previous entry is private. */
     for (size_t i = 0; !err && i < s->walk.len; i++) {
         struct gn_manifest_entry m = {.type = GN_MANIFEST_FOLDER, .path = listed_path(s, i)};
         if (!s->found[i] && !s->walk.files[i].folder && !leaves_empty(s, &m.path, last, i))
@@ -349,7 +353,7 @@ static void on_manifest_kept(struct gn_files_work *w)
         index_some_files(s);
 }
 
-/* What is not shared is said, and not only in the log. */
+/* Reports the skipped entries to the caller and to the log. */
 static void report_left_out(struct share *s)
 {
     char more[48];
@@ -413,7 +417,7 @@ static void hash_some(struct hasher *h)
         finish_hash(h);
 }
 
-/* Small files in one go; a big one 64 MiB at a time, so that another may help. */
+/* Hashes a run of small files, or the next HASH_STEP bytes of a large file so that the other hasher can help. */
 static void run_hash_some(struct gn_files_work *w)
 {
     struct hasher *h = GN_CONTAINER_OF(w, struct hasher, work);
@@ -458,7 +462,7 @@ static enum gn_err keep_found(struct hasher *h)
     return GN_OK;
 }
 
-/* Programs write, replace and remove files while their folder is shared; others are not ours to read. */
+/* Returns true if the folder can be shared without this file, because the file was deleted, modified or unreadable. */
 static bool may_be_left_out(const struct share *s, enum gn_err err)
 {
     return s->walk.folder && !s->err && (err == GN_E_NOT_FOUND || err == GN_E_CHANGED || err == GN_E_PERMISSION);
@@ -471,7 +475,7 @@ static const char *explain_left_out(enum gn_err err)
     return err == GN_E_PERMISSION ? "permission denied" : "deleted while the folder was being read";
 }
 
-/* Tries the file again, or goes on without it. No hasher steps on its hash any more. */
+/* Retries or skips the file that could not be hashed. No hasher may be working on the file. */
 static void set_file_aside(struct hasher *h)
 {
     struct share *s = h->share;
@@ -518,7 +522,7 @@ static void on_hashed(struct gn_files_work *w)
         gn_blob_hash_close(h->hash);
         h->hash = NULL;
     }
-    if (h->open != h->hash) /* a helper may be looking at it */
+    if (h->open != h->hash) /* The pointer is written only if it has changed, because a helper may be reading it. */
         h->open = h->hash;
     report_progress(s, "hash", name);
     if (s->err)
@@ -536,7 +540,7 @@ static bool choose_next_file(struct hasher *h)
 {
     struct share *s = h->share;
     h->tries = 0;
-    if (h->index + 1U < h->end) { /* an error has cut its run */
+    if (h->index + 1U < h->end) { /* An error has interrupted the hasher's run of small files, so the run continues. */
         h->index++;
         return true;
     }
@@ -591,7 +595,7 @@ static void feed_hashers(struct share *s)
         finish_hashing(s);
 }
 
-/* ---- the walk ---- */
+/* ---- walking the folder ---- */
 
 static void run_walk(struct gn_files_work *w)
 {
@@ -627,7 +631,7 @@ static void on_share_cancel(struct gn_api_call *call)
 {
     struct share *s = call->work;
     fail_share(s, GN_E_CANCELLED, NULL);
-    /* The call is finished when the threads have stopped. */
+    /* The call is finished when the worker threads have stopped. */
 }
 
 void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_share *req)
@@ -668,21 +672,21 @@ static void close_shares(struct gn_files_import *import)
         fail_share(GN_CONTAINER_OF(n, struct share, node), GN_E_CANCELLED, NULL);
 }
 
-/* ---- uploads: written beside the blobs, hashed, kept as our own ---- */
+/* ---- uploads, which are written to a temporary file, hashed and renamed ---- */
 
 #define UPLOADS_MAX 16U
 
 struct upload {
     struct gn_list_node node;
-    struct gn_files_claim claim; /* while it is hashed and put in place */
+    struct gn_files_claim claim; /* Held while the upload is being hashed and renamed. */
     struct gn_files_import *import;
     uint64_t handle;
     char name[GN_NAME_COMPONENT_MAX + 1U];
-    char path[GN_BLOB_PATH_MAX + 1U]; /* until it is committed */
+    char path[GN_BLOB_PATH_MAX + 1U]; /* Path of the temporary file, or an empty string after the commit. */
     int fd;
     uint64_t at;
     struct gn_slice data;
-    struct gn_api_call *call; /* of what is under way */
+    struct gn_api_call *call; /* The write or commit that is in progress, or NULL. */
     struct gn_files_work work;
     enum gn_err err;
     struct gn_blob_entry entry;
@@ -759,7 +763,7 @@ static void on_upload_written(struct gn_files_work *w)
     gn_api_done(call, NULL);
 }
 
-/* Of what is kept, and what is on its way. */
+/* Returns true if `more` bytes fit the 'uploaded' limit, counting finished and running uploads. */
 static bool has_space_for(const struct gn_files_import *import, uint64_t more)
 {
     const uint64_t limit = import->env->limits ? gn_limits_value(import->env->limits, GN_LIMIT_UPLOADED) : 0;
@@ -796,7 +800,7 @@ void gn_files_import_write(struct gn_files_import *import, struct gn_api_call *c
     gn_files_work(u->import->pool, &u->work, run_write_upload, on_upload_written);
 }
 
-/* ---- the end ---- */
+/* ---- committing and aborting an upload ---- */
 
 static enum gn_err hash_upload(struct upload *u)
 {
@@ -876,11 +880,11 @@ static void close_uploads(struct gn_files_import *import)
     GN_LIST_FOR_SAFE (n, after, &import->uploads) {
         struct upload *u = GN_CONTAINER_OF(n, struct upload, node);
         if (!u->call)
-            free_upload(u); /* those at work end by themselves, or their owner aborts them */
+            free_upload(u); /* An upload with a call in progress ends with its commit, or is aborted by its owner. */
     }
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 enum gn_err gn_files_import_new(struct gn_files_import **out, const struct gn_files_env *env,
                                 struct gn_files_pool *pool, struct gn_files_catalog *catalog,

@@ -1,8 +1,7 @@
-/* node/files/import.h - content of the user that comes into the catalog: files and folders that are shared where they
- * are, and files that are uploaded through the control API.
+/* node/files/import.h - adds the user's content to the catalog, either shared in place or uploaded through the
+ * control API.
  *
- * Life: gn_files_import_new .. gn_files_import_free. Threads: the loop's; walking, hashing and writing happen on
- * threads of the pool. Purity: none.
+ * All functions must be called on the event loop's thread. Walking, hashing and writing run on worker threads.
  */
 #ifndef GN_NODE_FILES_IMPORT_H
 #define GN_NODE_FILES_IMPORT_H
@@ -14,10 +13,10 @@ struct gn_files_import;
 GN_MUST_CHECK enum gn_err gn_files_import_new(struct gn_files_import **out, const struct gn_files_env *env,
                                               struct gn_files_pool *pool, struct gn_files_catalog *catalog,
                                               const struct gn_files_unsharer *unsharer);
-void gn_files_import_close(struct gn_files_import *import); /* cancels what is at work */
-void gn_files_import_free(struct gn_files_import *import);  /* a quiet one */
+void gn_files_import_close(struct gn_files_import *import); /* Cancels all shares and all idle uploads. */
+void gn_files_import_free(struct gn_files_import *import);  /* Frees the module. No share or upload may be left. */
 
-/* As in struct gn_api_ops (rpc/api/api.h): share, and the four of an upload. */
+/* The following functions implement the share and upload operations of struct gn_api_ops (rpc/api/api.h). */
 void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_share *req);
 void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_share *req);
 void gn_files_import_write(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_chunk *req);

@@ -1,4 +1,4 @@
-/* node/files/os_part.c - the slow parts of fetching a file. */
+/* node/files/os_part.c - the blocking disk operations at the start and the end of a download. */
 #include "node/files/os_part.h"
 
 #include <errno.h>
@@ -17,10 +17,12 @@
 
 #define HASH_STEP (UINT64_C(64) * 1024U * 1024U)
 #define COMPARE_BYTES ((size_t)256 * 1024U)
-#define KEPT_NAME_MAX 230U /* bytes of a name that leave space for the suffix */
+#define KEPT_NAME_MAX \
+    230U /* A name is truncated to this many bytes to leave space for the ".before-repair" suffix. \
+          */
 #define KEPT_FILES_MAX 999U
 
-/* Of the path that a folder's own name would be in. */
+/* Appends "/." to the path, because gn_blob_folder_open creates only the parent folders of its argument. */
 enum gn_err gn_os_part_mkdirs(const char *path)
 {
     char inside[GN_BLOB_PATH_MAX + 3U];
@@ -48,7 +50,7 @@ bool gn_os_part_is_new(struct gn_blob_dir *dir, const struct gn_id *id, const ch
     return (!target || lstat(target, &st) != 0) && gn_blob_part_find(&state, dir, id) == GN_E_NOT_FOUND;
 }
 
-/* The folder that a file is put into, or, for files of a folder, the folder of them all. */
+/* Writes the path of the fetched folder that the file belongs to, or the parent folder of a single file. */
 static void target_folder_of(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_state *what)
 {
     const size_t parent = (size_t)(gn_blob_folder_name(what->target) - what->target);
@@ -57,7 +59,7 @@ static void target_folder_of(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_bl
     out[len] = '\0';
 }
 
-/* Opens the folder of `path`, which is made if it is missing. Not when its disk is: AGAIN. */
+/* Opens the parent folder of `path`, and creates it if necessary. Returns GN_E_AGAIN if its disk is not mounted. */
 static enum gn_err enter_folder(struct gn_os_part *g, int *folder, const char *path)
 {
     char whole[GN_BLOB_PATH_MAX + 1U];
@@ -83,7 +85,7 @@ static void leave_folder(const struct gn_os_part *g, int folder)
         (void)close(folder);
 }
 
-/* A folder in which there is nothing. */
+/* Creates an empty folder at the target. */
 static enum gn_err make_folder(struct gn_os_part *g)
 {
     char inside[GN_BLOB_PATH_MAX + 3U];
@@ -129,7 +131,7 @@ static enum gn_err rename_to_target(const struct gn_os_part *g, int folder, cons
     return g->quick ? GN_OK : gn_blob_folder_sync(folder);
 }
 
-/* A name beside the target that is ours. */
+/* Writes the path of a hidden temporary file in the same folder as the target. */
 static enum gn_err temporary_path(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_state *what)
 {
     char id[GN_ID_TEXT_LEN + 1U];
@@ -140,7 +142,7 @@ static enum gn_err temporary_path(char out[GN_BLOB_PATH_MAX + 1U], const struct 
     return n < 0 || (size_t)n > GN_BLOB_PATH_MAX ? GN_E_LIMIT : GN_OK;
 }
 
-/* ---- what is there already ---- */
+/* ---- existing files ---- */
 
 static int open_target(const struct gn_os_part *g, int folder)
 {
@@ -153,7 +155,7 @@ static bool stat_target(const struct gn_os_part *g, int folder, struct stat *st)
     return fstatat(folder, gn_blob_folder_name(g->what.target), st, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-/* The content id of an open file, which is closed. */
+/* Computes the content id of the file `fd`, and closes `fd`. */
 static enum gn_err identify_file(struct gn_id *id, int fd)
 {
     struct gn_merkle_builder b;
@@ -179,7 +181,7 @@ static enum gn_err identify_file(struct gn_id *id, int fd)
     return err;
 }
 
-/* Returns true if the open file, which is closed, has the requested content. */
+/* Returns true if the file `fd` has the requested content. Closes `fd`. */
 static bool has_content(const struct gn_os_part *g, int fd)
 {
     struct gn_id id;
@@ -202,7 +204,8 @@ static bool is_target_zero(const struct gn_os_part *g, int folder)
     return zero;
 }
 
-/* Is the file at the target the one we want? Then its tree is made, so that it can be served. */
+/* Builds the Merkle tree of the file at the target, so that it can be served. Returns GN_E_EXISTS if its content
+ * differs. */
 static enum gn_err hash_target(struct gn_os_part *g, int folder)
 {
     struct gn_blob_hash *h = NULL;
@@ -224,7 +227,8 @@ static enum gn_err hash_target(struct gn_os_part *g, int folder)
     return GN_OK;
 }
 
-/* NOT_FOUND: nothing is at the target. OK: the file we want. EXISTS: another one. */
+/* Returns GN_OK if the target has the requested content, GN_E_EXISTS if it differs, or GN_E_NOT_FOUND if it is
+ * missing. */
 static enum gn_err check_target(struct gn_os_part *g, int folder)
 {
     struct stat st;
@@ -234,13 +238,15 @@ static enum gn_err check_target(struct gn_os_part *g, int folder)
         return GN_E_EXISTS;
     if (!g->copied)
         return hash_target(g, folder);
-    /* Size and time do not reveal damage, so the file is hashed, unless this very transfer verified it earlier. */
+    /* Size and time do not reveal damage, so the file is hashed, unless this transfer verified it before it was
+     * interrupted. */
     if (g->resumed && strcmp(g->entry.path, g->what.target) == 0)
         return GN_OK;
     return has_content(g, open_target(g, folder)) ? GN_OK : GN_E_EXISTS;
 }
 
-/* Empty, or nothing but zeros: what a power cut leaves of a file that was never synced. */
+/* Returns true if a resumed download finds an empty or all-zero file, which a power cut can leave of an unsynced
+ * file. */
 static bool is_left_over(const struct gn_os_part *g, int folder)
 {
     struct stat st;
@@ -249,8 +255,8 @@ static bool is_left_over(const struct gn_os_part *g, int folder)
     return st.st_size == 0 || (g->quick && (uint64_t)st.st_size == g->what.length && is_target_zero(g, folder));
 }
 
-/* Small files of a folder are synced at its end, but the index knows them before. After a power cut their bytes or
- * their hashes may be lost, while size and time are as they should be. */
+/* Verifies an indexed small file when a folder's download resumes. Small files are indexed before they are synced,
+ * so a power cut can lose their data while their size and time look correct. */
 static void distrust_index(struct gn_os_part *g)
 {
     if (!g->copied || !g->resumed || !g->quick)
@@ -259,18 +265,19 @@ static void distrust_index(struct gn_os_part *g)
     bool here = strcmp(g->entry.path, g->what.target) == 0;
     if (whole && !here)
         return;
-    g->copied = false; /* at the target: it is hashed again */
+    g->copied = false; /* The index entry is ignored, so any file at the target is hashed again. */
     if (here && !whole && gn_blob_entry_check(&g->entry) == GN_OK)
-        g->overwrite = true; /* not changed since: it is ours */
+        /* The user has not modified the file since this download wrote it, so it may be replaced. */
+        g->overwrite = true;
 }
 
-/* The sync of all small files has failed: this one reads as it should, and may not be on the disk. OK: something else
- * is at the target. NOT_FOUND: it is to be written again. */
+/* Checks a small file after a failed sync, when it may read correctly without being on the disk. Returns
+ * GN_E_NOT_FOUND if the file must be written again, or GN_OK if a different file is at the target. */
 static enum gn_err distrust_target(struct gn_os_part *g, int folder)
 {
     struct stat st;
     if (strcmp(g->entry.path, g->what.target) == 0)
-        g->copied = false; /* no source for itself */
+        g->copied = false; /* The file cannot be restored by copying it from itself. */
     if (!stat_target(g, folder, &st))
         return GN_E_NOT_FOUND;
     if (!S_ISREG(st.st_mode) || !has_content(g, open_target(g, folder)))
@@ -280,7 +287,7 @@ static enum gn_err distrust_target(struct gn_os_part *g, int folder)
     return GN_E_NOT_FOUND;
 }
 
-/* Small files of a folder are synced at its end, all at once. */
+/* Copies the local file g->entry.path to `to`. A small file of a folder is synced later, together with the others. */
 static enum gn_err copy_file(const struct gn_os_part *g, int folder, const char *to)
 {
     const mode_t mode = g->what.flags & GN_BLOB_PRIVATE ? 0600 : 0666;
@@ -302,7 +309,7 @@ static enum gn_err copy_file(const struct gn_os_part *g, int folder, const char 
     return err;
 }
 
-/* The new file may be read by those who might read the old one, and by no others; a private one by its owner. */
+/* Gives the new file the permissions of the file that it replaces. A private file is restricted to its owner. */
 static void keep_mode(const struct gn_os_part *g, int folder, const char *tmp)
 {
     struct stat st;
@@ -312,7 +319,8 @@ static void keep_mode(const struct gn_os_part *g, int folder, const char *tmp)
     if (g->what.flags & GN_BLOB_EXECUTABLE)
         run = (st.st_mode & 0444U) >> 2U;
     const mode_t allowed = g->what.flags & GN_BLOB_PRIVATE ? 0700U : 0777U;
-    (void)!fchmodat(folder, tmp, ((st.st_mode & 0666U) | run) & allowed, 0); /* some file systems know no modes */
+    /* Errors are ignored because some file systems have no permissions. */
+    (void)!fchmodat(folder, tmp, ((st.st_mode & 0666U) | run) & allowed, 0);
 }
 
 static enum gn_err copy_here(struct gn_os_part *g, int folder)
@@ -336,7 +344,7 @@ static enum gn_err copy_here(struct gn_os_part *g, int folder)
     return err;
 }
 
-/* ---- begin, or go on ---- */
+/* ---- starting or resuming a download ---- */
 
 static enum gn_err recheck_part(struct gn_blob_part *p)
 {
@@ -347,14 +355,14 @@ static enum gn_err recheck_part(struct gn_blob_part *p)
     return err;
 }
 
-/* Goes on with what an earlier try has left. NOT_FOUND: nothing that can be used. */
+/* Resumes the part that an earlier attempt has left. Returns GN_E_NOT_FOUND if there is no usable part. */
 static enum gn_err resume_part(struct gn_os_part *g)
 {
     struct gn_blob_state what;
     struct gn_blob_part *p = NULL;
     enum gn_err err = gn_blob_part_find(&what, g->dir, &g->what.id);
     if (!err && strcmp(what.target, g->what.target) != 0) {
-        gn_blob_part_forget(g->dir, &g->what.id); /* it was to go elsewhere */
+        gn_blob_part_forget(g->dir, &g->what.id); /* The earlier attempt had a different target. */
         return GN_E_NOT_FOUND;
     }
     if (!err)
@@ -371,13 +379,14 @@ static enum gn_err resume_part(struct gn_os_part *g)
     return GN_OK;
 }
 
-/* Other bytes in a file that nobody has written to since it was hashed: a disk has changed them. */
+/* Returns true if the file with wrong content was not modified after it was indexed, so the disk must have damaged
+ * it. */
 static bool is_damaged_target(const struct gn_os_part *g, const struct stat *st)
 {
     return S_ISREG(st->st_mode) && (uint64_t)st->st_size == g->what.length && st->st_mtime <= (time_t)g->known_at;
 }
 
-/* No file takes the place of a folder: that is said before anything is fetched. */
+/* Returns true if the existing target may be replaced. A folder is never replaced by a file. */
 static bool may_replace(const struct gn_os_part *g, int folder)
 {
     struct stat st;
@@ -395,7 +404,8 @@ static enum gn_err begin_part(struct gn_os_part *g, int folder)
     if (err == GN_E_EXISTS && may_replace(g, folder))
         err = GN_E_NOT_FOUND;
     if (err == GN_E_EXISTS && g->repair && !g->single)
-        return GN_OK; /* what somebody has changed in a folder stays, and the rest of it is mended */
+        /* A repair keeps a file that the user has modified, and continues with the folder's other files. */
+        return GN_OK;
     if (err != GN_E_NOT_FOUND)
         return err;
     if (g->copied && copy_here(g, folder) == GN_OK)
@@ -421,9 +431,9 @@ enum gn_err gn_os_part_open(struct gn_os_part *g)
     return err;
 }
 
-/* ---- in place ---- */
+/* ---- moving the file to its target ---- */
 
-/* The file that is there is replaced in one step: it is there until the new one is. */
+/* Replaces the existing file atomically, so that the target is never missing. */
 static enum gn_err replace_target(struct gn_os_part *g, int folder)
 {
     char path[GN_BLOB_PATH_MAX + 1U];
@@ -431,7 +441,7 @@ static enum gn_err replace_target(struct gn_os_part *g, int folder)
     if (err)
         return err;
     const char *tmp = gn_blob_folder_name(path);
-    (void)unlinkat(folder, tmp, 0); /* left by a killed one */
+    (void)unlinkat(folder, tmp, 0); /* A crashed download may have left this temporary file. */
     err = gn_blob_part_finish(g->part, &g->entry, path);
     if (!err) {
         keep_mode(g, folder, tmp);
@@ -483,6 +493,6 @@ enum gn_err gn_os_part_finish(struct gn_os_part *g)
     err = finish_part(g, folder);
     gn_blob_part_lend_folder(g->part, -1);
     leave_folder(g, folder);
-    /* a failed sync has cost some leaves: they are fetched again, unless the disk loses them each time */
+    /* GN_E_CORRUPT makes the caller fetch the leaves that a failed sync has lost, unless the disk keeps failing. */
     return err && !gn_blob_part_complete(g->part) && !gn_blob_part_is_broken(g->part) ? GN_E_CORRUPT : err;
 }

@@ -1,7 +1,7 @@
-/* node/files/os_part.h - the slow parts of fetching a file: begin or go on, copy what is here already, put it in place.
+/* node/files/os_part.h - the blocking steps of a download: starting or resuming it, copying a local file, and moving
+ * the result to its target.
  *
- * Life: plain calls on a struct of the caller, which closes `part`. Threads: any, one at a time per struct. Purity:
- * touches the disk.
+ * The functions may run on any thread, but only one thread at a time may use a struct. The caller must close `part`.
  */
 #ifndef GN_NODE_FILES_OS_PART_H
 #define GN_NODE_FILES_OS_PART_H
@@ -13,31 +13,33 @@
 
 struct gn_os_part {
     struct gn_blob_dir *dir;
-    struct gn_blob_state what; /* id, root, length, flags, target */
-    bool folder;               /* only a folder is to be made at the target */
+    struct gn_blob_state what; /* The content's id, root, length, flags and target path. */
+    bool folder;               /* Only an empty folder is created at the target. */
     bool overwrite;
-    bool repair;        /* with overwrite: replace only a file not modified since known_at, and keep its bytes */
-    gn_wall_s known_at; /* since when the index knows this content; 0: it does not */
-    bool quick;         /* a small file of a folder: the owner syncs them all at once, at the end */
-    bool resumed;       /* it was cut off: an empty file at the target is what a power cut left */
-    bool single;        /* the content is fetched as a single file, but may turn out to be a manifest */
-    bool maybe_file;    /* the content is fetched as a manifest, but may turn out to be a single file */
-    bool other_kind;    /* the content is of the other kind, and was not moved to the target */
-    bool copied;        /* it was here already and was copied: the index knows it */
-    bool have_entry;    /* of the finished file: it goes to the index */
-    struct gn_blob_folder_held *held; /* of this call, and of others before and after it; NULL: none */
-    struct gn_blob_entry entry;       /* what is here already; then the finished file's */
+    /* Together with `overwrite`, replaces only a file that is unmodified since known_at, and keeps a backup. */
+    bool repair;
+    gn_wall_s known_at; /* When the content was added to the index, or 0 if it is not indexed. */
+    bool quick;   /* The file is a small member of a folder. The owner syncs all such files together at the end. */
+    bool resumed; /* The transfer was interrupted, so an empty file at the target may be the result of a power cut. */
+    bool single;  /* The content is fetched as a single file, but may turn out to be a manifest. */
+    bool maybe_file; /* The content is fetched as a manifest, but may turn out to be a single file. */
+    bool other_kind; /* The content is not of the expected kind (file or manifest), and was not moved to the target. */
+    bool copied;     /* The index has a local copy of the content, which `entry` describes. */
+    bool have_entry; /* `entry` describes the finished file, and must be put into the index. */
+    struct gn_blob_folder_held *held; /* A cache of the last opened folder, shared with neighbouring jobs, or NULL. */
+    /* The index entry of the local copy at first, and later the entry of the finished file. */
+    struct gn_blob_entry entry;
     struct gn_blob_part *part;
 };
 
-/* Sets g->part, or, when the finished file is at its target already or could be copied there, leaves it NULL.
- * g->copied: g->entry is what is here already. Sets g->have_entry when the target was found to be the file and is not
- * known yet. EXISTS: another file is at the target. Errors of storage/blob/os_blob_part.h. */
+/* Starts or resumes the download, and sets g->part. Leaves g->part NULL if the file is already at its target or was
+ * copied there. Sets g->have_entry if the file at the target must be indexed. Returns GN_E_EXISTS if a different
+ * file is at the target, or an error of storage/blob/os_blob_part.h. */
 GN_MUST_CHECK enum gn_err gn_os_part_open(struct gn_os_part *g);
-/* Puts the complete part at its target and fills g->entry. UNSUPPORTED: g->other_kind. Errors as gn_blob_part_finish.
- */
+/* Moves the complete part to its target, and fills g->entry. Returns GN_E_UNSUPPORTED if it sets g->other_kind, or
+ * an error of gn_blob_part_finish. */
 GN_MUST_CHECK enum gn_err gn_os_part_finish(struct gn_os_part *g);
-/* Makes a folder and those above it. EXISTS: something else is there. */
+/* Creates a folder and its parents. Returns GN_E_EXISTS if something other than a folder is in the way. */
 GN_MUST_CHECK enum gn_err gn_os_part_mkdirs(const char *path);
 bool gn_os_part_is_folder(const char *path);
 /* Returns true if no earlier download of the content is on disk, and nothing exists at `target`, which may be NULL. */

@@ -1,4 +1,4 @@
-/* node/files/os_walk.c - walks a folder with one descriptor, however deep it is. */
+/* node/files/os_walk.c - walks a folder of any depth with one descriptor. */
 #include "node/files/os_walk.h"
 
 #include <dirent.h>
@@ -14,9 +14,9 @@
 #include "overlay/files/manifest_path.h"
 
 #define PART_SUFFIX ".ghostnet-part"
-#define SHOWN_MAX 160U /* of a path */
+#define SHOWN_MAX 160U /* Maximum size of a path in a message. */
 
-/* Folders that are still to be read, relative to the root. */
+/* A stack of the folders that have not been read yet, as paths relative to the root. */
 struct todo {
     char **paths;
     size_t len, cap;
@@ -54,7 +54,7 @@ static char *copy_walk_text(const struct gn_alloc *alloc, const char *text)
     return copy;
 }
 
-/* `coded`: as the manifest has the path. */
+/* Adds an entry to the result. `coded` is the path in the manifest's encoding. */
 static enum gn_err add_walk_file(struct gn_walk *w, const char *path, const char *coded, bool folder, uint64_t size)
 {
     if (w->len == GN_MANIFEST_ENTRIES_MAX)
@@ -119,7 +119,7 @@ static const char *why_left_out(const struct gn_walk *w, const struct stat *st, 
     return w->never && strcmp(full, w->never) == 0 ? "the node's data folder is never shared" : NULL;
 }
 
-/* One name in a folder. Sets *kept when it is part of the share. */
+/* Handles one directory entry. Sets *kept if the entry becomes part of the share. */
 static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, const char *folder, const char *name)
 {
     char relative[GN_BLOB_PATH_MAX + 1U], full[GN_BLOB_PATH_MAX + 1U], coded[GN_NAME_PATH_MAX + 1U];
@@ -142,7 +142,7 @@ static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, con
                                : add_walk_file(w, relative, coded, false, (uint64_t)st.st_size);
 }
 
-/* An empty one has an entry of its own. */
+/* Adds an entry for an empty folder, which no file's path would imply. */
 static enum gn_err add_folder(struct gn_walk *w, const char *folder)
 {
     char coded[GN_NAME_PATH_MAX + 1U];

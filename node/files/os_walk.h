@@ -1,11 +1,9 @@
-/* node/files/os_walk.h - what is in a folder that is to be shared.
+/* node/files/os_walk.h - lists the files of a folder that is to be shared.
  *
- * Life: gn_os_walk fills it; gn_os_walk_free. Threads: one, of the pool. Purity: reads folders.
- *
- * Symbolic links and everything that is neither a file nor a folder are left out, and so are half-fetched files of
- * ours, the folder with the node's keys, folders that we may not read, and names that are too long for a manifest. It
- * is counted, and the first ones are named. What goes away while we look was not there. A name may have any bytes
- * (overlay/files/manifest_path.h).
+ * The walk skips symbolic links, special files, unfinished downloads, the data folder, unreadable folders, and names
+ * that are too long for a manifest. Skipped entries are counted, and the first few are described. A file that is
+ * deleted during the walk is ignored. A name may contain any bytes (overlay/files/manifest_path.h). The walk blocks,
+ * so it runs on a worker thread.
  */
 #ifndef GN_NODE_FILES_OS_WALK_H
 #define GN_NODE_FILES_OS_WALK_H
@@ -23,30 +21,31 @@
 #define GN_WALK_MESSAGE_MAX 224U
 
 struct gn_walk_file {
-    char *path;  /* relative to the folder; "" for a single file */
-    char *coded; /* as a manifest has it; NULL: the same */
-    bool folder; /* an empty one */
+    char *path;  /* The path relative to the folder, or an empty string for a single file. */
+    char *coded; /* The path in the manifest's encoding, or NULL if it equals `path`. */
+    bool folder; /* The entry is an empty folder. */
     uint64_t size;
 };
 
 struct gn_walk {
     const struct gn_alloc *alloc;
-    const char *never; /* a folder without links in its path that must not be shared, or NULL: the node's own */
-    bool folder;       /* it is one */
-    char root[GN_BLOB_PATH_MAX + 1U]; /* absolute, without links */
-    struct gn_walk_file *files;       /* in the order of a manifest */
+    const char *never;                /* The canonical path of the data folder, which must not be shared, or NULL. */
+    bool folder;                      /* The root is a folder instead of a single file. */
+    char root[GN_BLOB_PATH_MAX + 1U]; /* The absolute path of the root, without symbolic links. */
+    struct gn_walk_file *files;       /* The entries, sorted in manifest order. */
     size_t len, cap;
-    uint64_t total;                                           /* bytes */
-    size_t skipped;                                           /* left out */
-    char left_out[GN_WALK_SKIPS_LISTED][GN_WALK_MESSAGE_MAX]; /* the first of them, and why: for people */
-    char detail[256];                                         /* after an error: for people */
+    uint64_t total; /* Total size of the files in bytes. */
+    size_t skipped; /* Number of skipped entries. */
+    /* A message with the path and the reason for each of the first skipped entries. */
+    char left_out[GN_WALK_SKIPS_LISTED][GN_WALK_MESSAGE_MAX];
+    char detail[256]; /* A message that explains why the walk failed. */
 };
 
-/* Fills w (zeroed but for alloc and never). `stop` may become true at any time: CANCELLED. NOT_FOUND, PERMISSION (also
- * for `never`), INVALID (neither a file nor a folder), LIMIT (too many files, too long a path), NO_MEMORY,
- * DESCRIPTORS, IO. */
+/* Fills `w`, which must be zeroed except for `alloc` and `never`. Returns GN_E_CANCELLED once *stop is true,
+ * GN_E_PERMISSION for an unreadable path or a path in `never`, GN_E_INVALID for a special file, and GN_E_LIMIT for
+ * too many files or an overlong path. Can also return GN_E_NOT_FOUND, GN_E_NO_MEMORY, GN_E_DESCRIPTORS or GN_E_IO. */
 GN_MUST_CHECK enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *stop);
-/* Notes that `path` is left out, because of `why`. */
+/* Records that `path` is skipped for the reason `why`. */
 void gn_os_walk_skip(struct gn_walk *w, const char *path, const char *why);
 void gn_os_walk_free(struct gn_walk *w);
 

@@ -1,5 +1,4 @@
-/* node/files/part.c - files that are being fetched: when each starts, is written, saves its state, is finished, ends.
- */
+/* node/files/part.c - opens, writes, checkpoints and finishes the files that are being fetched. */
 #include "node/files/part.h"
 
 #include "base/check.h"
@@ -12,8 +11,9 @@
 #define SAVE_EVERY GN_SECONDS(5)
 #define RETRY_AFTER GN_MS(500)
 #define TRIES_MAX 60U
-#define SHORT_MAX 1024U /* short files at work; they stay in memory and hold no descriptor */
-/* Threads at one file: while one writes, which the kernel lets only one do, the other hashes. */
+#define SHORT_MAX 1024U /* Maximum number of active short files. They are held in memory and need no descriptor. */
+/* Number of worker threads per file. The kernel serializes writes to a file, so one thread hashes while the other
+ * writes. */
 #define WRITERS 2U
 
 struct gn_files_parts {
@@ -21,9 +21,9 @@ struct gn_files_parts {
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     struct gn_list list;
-    size_t active, max; /* without the short ones */
+    size_t active, max; /* The number of active parts that are not short, and its limit. */
     size_t short_active, waiting;
-    struct gn_map by_key; /* discovery key -> the get that is at work on this content */
+    struct gn_map by_key; /* Maps a discovery key to the active part for that content. */
     uint64_t next_serial;
     bool closing;
 };
@@ -32,27 +32,28 @@ struct gn_files_part {
     struct gn_list_node node;
     struct gn_files_parts *all;
     struct gn_files_part_config config;
-    struct gn_id key; /* the content's discovery key */
+    struct gn_id key; /* The content's discovery key. */
     uint64_t serial;
     enum gn_files_part_state state;
-    struct gn_os_part disk;      /* a thread's while `busy`, but for the part */
-    struct gn_files_claim claim; /* while it is at work */
-    unsigned works;              /* that write to the part */
-    unsigned pins;               /* of the streams that serve it */
-    unsigned writers;            /* threads that write now */
-    struct gn_list writes;       /* that wait for one of them */
-    bool busy;                   /* being opened, finished or saved for the end */
+    struct gn_os_part disk; /* While `busy` is set, only the worker thread may use this struct, except for disk.part. */
+    struct gn_files_claim claim; /* Protects the content from deletion while the part is active. */
+    unsigned works;              /* Number of unfinished jobs that verify, write or checkpoint the part. */
+    unsigned pins;               /* Number of streams that are serving the part. */
+    unsigned writers;            /* Number of worker threads that are writing to the part. */
+    struct gn_list writes;       /* Writes that wait for a worker thread. */
+    bool busy;                   /* A worker thread is opening, finishing or finally saving the part. */
     bool want_finish, discard, saved;
-    bool placed; /* a short one: with its last leaf it was finished, and nobody has heard of it. `err` says how */
+    /* A short file was finished together with its last write. `err` holds the result, which is not reported yet. */
+    bool placed;
     bool checkpointing;
-    uint64_t unsaved; /* bytes since the last checkpoint */
+    uint64_t unsaved; /* Bytes written since the last checkpoint. */
     gn_time_us saved_at, retry_at;
     unsigned tries;
     enum gn_err err;
     struct gn_files_work work, checkpoint_work;
 };
 
-/* ---- all of them ---- */
+/* ---- creating parts ---- */
 
 enum gn_err gn_files_parts_new(struct gn_files_parts **out, const struct gn_files_env *env, struct gn_files_pool *pool,
                                struct gn_files_catalog *catalog, size_t max)
@@ -113,7 +114,7 @@ enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts 
     return GN_OK;
 }
 
-/* ---- looking in ---- */
+/* ---- accessors ---- */
 
 enum gn_files_part_state gn_files_part_state(const struct gn_files_part *g)
 {
@@ -138,7 +139,7 @@ const struct gn_blob_state *gn_files_part_target(const struct gn_files_part *g)
 struct gn_blob_part *gn_files_part_blob(const struct gn_files_part *g)
 {
     const bool opened = g->state == GN_FILES_PART_RUNNING || g->state == GN_FILES_PART_FINISHING;
-    return opened ? g->disk.part : NULL; /* until then it is a thread's */
+    return opened ? g->disk.part : NULL; /* A worker thread owns disk.part until the part is open. */
 }
 
 const struct gn_blob_entry *gn_files_part_entry(const struct gn_files_part *g)
@@ -167,7 +168,8 @@ uint32_t gn_files_part_range_leaves(const struct gn_files_part *g)
     return gn_files_part_is_in_blocks(g) ? gn_file_wire_block_leaves(g->config.what.length) : GN_MERKLE_GROUP_LEAVES;
 }
 
-/* Opening and finishing: of a long file that may take as long as reading it. */
+/* Starts a job that opens or finishes the part. For a long file this is a heavy job, because it may read the whole
+ * file. */
 static void start_disk_work(struct gn_files_part *g, void (*run)(struct gn_files_work *),
                             void (*done)(struct gn_files_work *))
 {
@@ -188,7 +190,7 @@ struct gn_files_part *gn_files_part_find(struct gn_files_parts *all, uint64_t se
     return NULL;
 }
 
-/* ---- opening ---- */
+/* ---- opening a part ---- */
 
 static bool is_active(const struct gn_files_part *g)
 {
@@ -201,7 +203,7 @@ static struct gn_files_part *find_by_key(const struct gn_files_parts *all, const
     return g ? *g : NULL;
 }
 
-/* Returns the get that has the part of the same content, because two gets must not write one file. */
+/* Returns the active part with the same content, or NULL. Two parts must not write the same content concurrently. */
 static struct gn_files_part *find_same_content(const struct gn_files_part *g)
 {
     return g->config.folder ? NULL : find_by_key(g->all, &g->key);
@@ -262,7 +264,7 @@ static void on_part_opened(struct gn_files_work *w)
     if (!g->err && g->disk.part) {
         g->state = GN_FILES_PART_RUNNING;
         g->config.opened(g->config.owner, g, GN_OK);
-    } else if (!g->err) { /* it was here already */
+    } else if (!g->err) { /* The file already existed at its target, or was copied from a local file. */
         g->state = GN_FILES_PART_FINISHING;
         g->config.finished(g->config.owner, g, GN_OK);
     } else {
@@ -303,7 +305,7 @@ void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now)
     }
 }
 
-/* ---- works on the part ---- */
+/* ---- verifying and writing ---- */
 
 static void finish_if_idle(struct gn_files_part *g);
 static void end_finish(struct gn_files_part *g);
@@ -350,7 +352,7 @@ void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a)
     gn_files_work(g->all->pool, &a->work, run_accept, on_range_accepted);
 }
 
-/* A buffer after the other, written while it is still in the processor's cache from hashing. */
+/* Verifies and writes one buffer at a time, so that each buffer is still in the CPU cache when it is written. */
 static void run_write(struct gn_files_work *work)
 {
     struct gn_files_write *w = GN_CONTAINER_OF(work, struct gn_files_write, work);
@@ -419,7 +421,7 @@ void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w)
         gn_list_push_back(&g->writes, &w->node);
 }
 
-/* ---- saving ---- */
+/* ---- checkpoints ---- */
 
 static void run_checkpoint(struct gn_files_work *w)
 {
@@ -460,7 +462,7 @@ bool gn_files_parts_tick(struct gn_files_parts *all, gn_time_us now)
     return !gn_list_is_empty(&all->list);
 }
 
-/* ---- finishing ---- */
+/* ---- finishing a part ---- */
 
 static void run_finish(struct gn_files_work *w)
 {
@@ -470,11 +472,12 @@ static void run_finish(struct gn_files_work *w)
         g->err = gn_os_part_finish(&g->disk);
 }
 
-/* Tells of it. */
+/* Reports the result of finishing the part to the owner, or retries later if no descriptor was available. */
 static void end_finish(struct gn_files_part *g)
 {
     g->placed = false;
-    if (g->err == GN_E_DESCRIPTORS && ++g->tries < TRIES_MAX) { /* a small file is made only now */
+    if (g->err == GN_E_DESCRIPTORS && ++g->tries < TRIES_MAX) {
+        /* A short file needs a descriptor only at this point, when it is created. */
         g->state = GN_FILES_PART_RUNNING;
         g->want_finish = true;
         g->retry_at = gn_time_add(gn_os_clock_now(), RETRY_AFTER);
@@ -515,12 +518,13 @@ void gn_files_part_finish(struct gn_files_part *g)
     finish_if_idle(g);
 }
 
-/* ---- the end ---- */
+/* ---- ending a part ---- */
 
 static void run_save(struct gn_files_work *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
-    (void)!gn_blob_part_checkpoint(g->disk.part); /* what is not saved is looked at again when it goes on */
+    /* After an error, the unsaved leaves are hashed again when the download resumes. */
+    (void)!gn_blob_part_checkpoint(g->disk.part);
 }
 
 static void on_saved(struct gn_files_work *w)
@@ -543,7 +547,8 @@ static void free_if_idle(struct gn_files_part *g)
         gn_files_work_heavy(all->pool, &g->work, run_save, on_saved);
         return;
     }
-    if (part && (g->discard || g->config.quick) && !g->disk.have_entry) /* a quick one has no state to go on from */
+    /* A quick part has no state file, so it cannot be resumed. */
+    if (part && (g->discard || g->config.quick) && !g->disk.have_entry)
         gn_blob_part_discard(part);
     gn_blob_part_close(part);
     release_content(g);
@@ -564,7 +569,7 @@ void gn_files_part_end(struct gn_files_part *g, bool discard)
     free_if_idle(g);
 }
 
-/* ---- serving it ---- */
+/* ---- serving a part ---- */
 
 const struct gn_id *gn_files_parts_id_by_key(const struct gn_files_parts *all, const struct gn_id *key)
 {
@@ -578,7 +583,7 @@ struct gn_files_part *gn_files_part_pin(struct gn_files_parts *all, const struct
     gn_discovery_key(&key, id);
     struct gn_files_part *g = find_by_key(all, &key);
     const struct gn_blob_part *part = g ? gn_files_part_blob(g) : NULL;
-    /* An empty part is served only in blocks, where other downloaders follow its progress from the start. */
+    /* An empty part is served only if it is fetched in blocks, because other downloaders then follow its progress. */
     if (!part || (gn_blob_part_leaves_done(part) == 0 && !gn_files_part_is_in_blocks(g)))
         return NULL;
     g->pins++;

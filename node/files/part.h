@@ -1,9 +1,8 @@
-/* node/files/part.h - files that are being fetched: the part of each on disk, and the work on it.
+/* node/files/part.h - a part is one file that is being fetched, together with its jobs on worker threads.
  *
- * Life: gn_files_part_new .. freed by itself after gn_files_part_end, when no work is left. Threads: the loop's; works
- * run on the pool. Purity: none.
- *
- * Two do not write the same content at once, and only so many are open as there are descriptors for: the others wait.
+ * Only one part at a time writes a given content, and the number of open parts is limited by the available
+ * descriptors. Other parts wait. After gn_files_part_end, a part frees itself when its last job has finished. All
+ * functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_FILES_PART_H
 #define GN_NODE_FILES_PART_H
@@ -11,73 +10,78 @@
 #include "node/files/catalog.h"
 #include "storage/blob/os_blob_part.h"
 
-struct gn_files_parts; /* all of them */
+struct gn_files_parts; /* The set of all parts. */
 struct gn_files_part;
 
 GN_MUST_CHECK enum gn_err gn_files_parts_new(struct gn_files_parts **out, const struct gn_files_env *env,
                                              struct gn_files_pool *pool, struct gn_files_catalog *catalog, size_t max);
-void gn_files_parts_free(struct gn_files_parts *all);        /* when it is quiet */
-void gn_files_parts_close(struct gn_files_parts *all);       /* starts no more */
-size_t gn_files_parts_max(const struct gn_files_parts *all); /* at work at once */
-/* Starts the waiting ones that may. */
+void gn_files_parts_free(struct gn_files_parts *all);  /* Frees the set, which must be empty. */
+void gn_files_parts_close(struct gn_files_parts *all); /* Prevents waiting parts from being started. */
+/* Returns the maximum number of active parts that are not short. */
+size_t gn_files_parts_max(const struct gn_files_parts *all);
+/* Starts the waiting parts for which a slot is free. */
 void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now);
-/* The same, and saves the state of others now and then. True: there are some. */
+/* Starts waiting parts and due checkpoints. Returns true while any part exists. */
 bool gn_files_parts_tick(struct gn_files_parts *all, gn_time_us now);
 
 struct gn_files_part_config {
-    struct gn_blob_state what; /* id, root, length, flags, target */
-    bool folder;               /* only a folder is to be made at the target */
+    struct gn_blob_state what; /* The content's id, root, length, flags and target path. */
+    bool folder;               /* The part only creates an empty folder at the target. */
     bool overwrite;
-    bool repair;     /* with overwrite: only what a disk has damaged (os_get.h) */
-    bool single;     /* see os_get.h */
-    bool maybe_file; /* see os_get.h */
-    bool quick;      /* a small file of a folder: the owner syncs them all at once, at the end */
-    bool resumed;    /* the transfer was cut off: an empty file at the target is what a power cut left */
+    bool repair;     /* Together with `overwrite`, replaces only a damaged file. See os_part.h. */
+    bool single;     /* The content is fetched as a single file, but may turn out to be a manifest. */
+    bool maybe_file; /* The content is fetched as a manifest, but may turn out to be a single file. */
+    bool quick;      /* The file is a small member of a folder. The owner syncs all such files together at the end. */
+    bool resumed; /* The transfer was interrupted, so an empty file at the target may be the result of a power cut. */
     void *owner;
-    /* Told on the loop. opened: the part stands, or an error. finished: the file is at its target, or an error;
-     * CORRUPT: some of it is missing again. After an error the owner calls gn_files_part_end, after AGAIN from `opened`
-     * (its disk is not mounted) it may call gn_files_part_retry. */
+    /* Both callbacks run on the event loop. `opened` reports that the part is ready for data; after GN_E_AGAIN (the
+     * disk is not mounted) the owner may call gn_files_part_retry. `finished` reports that the file is at its
+     * target; after GN_E_CORRUPT some leaves must be fetched again. After any other error the owner must call
+     * gn_files_part_end. */
     void (*opened)(void *owner, struct gn_files_part *g, enum gn_err err);
     void (*finished)(void *owner, struct gn_files_part *g, enum gn_err err);
 };
 
 enum gn_files_part_state {
-    GN_FILES_PART_WAITING, /* another transfer fetches the same content, or no descriptors are free */
+    GN_FILES_PART_WAITING, /* Another transfer is fetching the same content, or no descriptor is free. */
     GN_FILES_PART_OPENING,
     GN_FILES_PART_RUNNING,
     GN_FILES_PART_FINISHING,
     GN_FILES_PART_ENDED,
 };
 
-/* Gives out. Copies config. Starts with the next gn_files_parts_start that finds room. NO_MEMORY. */
+/* Creates a waiting part, which gn_files_parts_start opens. Copies `config`. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts *all,
                                             const struct gn_files_part_config *config);
-/* All ranges are there: finishes it when the last work is done. */
+/* Moves the complete file to its target as soon as its last job has finished. */
 void gn_files_part_finish(struct gn_files_part *g);
-/* It waits, and is opened anew after that time. */
+/* Puts a part that could not be opened back into the waiting state until the time `at`. */
 void gn_files_part_retry(struct gn_files_part *g, gn_time_us at);
-/* Takes g: gives it up, or it is finished. What is on disk stays, or goes with `discard`. No callback comes any more.
- */
+/* Releases the part, after which no callback is called. With `discard`, the unfinished data is deleted from the
+ * disk. */
 void gn_files_part_end(struct gn_files_part *g, bool discard);
 
 enum gn_files_part_state gn_files_part_state(const struct gn_files_part *g);
-bool gn_files_part_is_finishing(const struct gn_files_part *g); /* or will, when its last work is done */
-/* After `finished` with UNSUPPORTED: a supposed file is a manifest, or a supposed manifest is a file. */
+/* Returns true if the part is being finished, or will be after its last job. */
+bool gn_files_part_is_finishing(const struct gn_files_part *g);
+/* Returns true if `finished` reported GN_E_UNSUPPORTED because a supposed file is a manifest, or the reverse. */
 bool gn_files_part_is_other_kind(const struct gn_files_part *g);
 const struct gn_blob_state *gn_files_part_target(const struct gn_files_part *g);
-struct gn_blob_part *gn_files_part_blob(const struct gn_files_part *g); /* NULL: it is not open */
-/* Of a finished file, for the index; NULL: the index knows it. */
+/* Returns the part's data on disk, or NULL if the part is not open. */
+struct gn_blob_part *gn_files_part_blob(const struct gn_files_part *g);
+/* Returns the index entry of a finished file, or NULL if the index already has the content. */
 const struct gn_blob_entry *gn_files_part_entry(const struct gn_files_part *g);
-/* The owner of the fetch of the same content that g waits for; NULL: there is none, or it is ending. */
+/* Returns the owner of the part that `g` waits for because it has the same content, or NULL if there is none. */
 void *gn_files_part_blocker(const struct gn_files_part *g);
 
-/* ---- for channels, which bring bytes: the file may be gone when they come ---- */
+/* ---- for channels, whose data may arrive after the part has ended ---- */
 
-uint64_t gn_files_part_serial(const struct gn_files_part *g); /* never used again */
-/* NULL: its leaves are not wanted any more. */
+/* Returns a number that identifies the part and is never reused. */
+uint64_t gn_files_part_serial(const struct gn_files_part *g);
+/* Returns the part with this serial, or NULL if the part no longer accepts data. */
 struct gn_files_part *gn_files_part_find(struct gn_files_parts *all, uint64_t serial);
 
-/* A proof, to be verified by a thread. `get` is set by gn_files_part_accept, `err` afterwards. */
+/* A job that verifies a proof. gn_files_part_accept sets `part`, and `err` is set before `done` is called. */
 struct gn_files_accept {
     struct gn_files_work work;
     struct gn_files_part *part;
@@ -92,25 +96,25 @@ void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a);
  * groups. */
 bool gn_files_part_is_in_blocks(const struct gn_files_part *g);
 uint32_t gn_files_part_range_leaves(const struct gn_files_part *g);
-/* Content of so few bytes is verified with its proof, and written, in one go. */
+/* Returns true if the part is so small that one job verifies its proof and writes its data. */
 bool gn_files_part_is_short(const struct gn_files_part *g);
 
 #define GN_FILES_WRITE_BUFS \
-    4U /* 1 MiB: waking a thread, and the loop again, costs as much as hashing half a buffer \
-        */
-/* Leaves in a row, to be verified and written by a thread; their proof was accepted, or comes with them. */
+    4U /* A job writes up to 1 MiB, because waking a thread costs as much as hashing half a buffer. */
+/* A job that verifies and writes consecutive leaves. */
 struct gn_files_write {
     struct gn_files_work work;
     struct gn_list_node node;
     struct gn_files_part *part;
-    struct gn_files_accept *proof;       /* to be accepted first, `done` is not called; NULL: it was */
-    uint64_t first;                      /* leaf */
-    const struct gn_merkle_hash *leaves; /* from that one on */
+    /* A proof to verify first, without calling its `done`, or NULL if the proof is verified already. */
+    struct gn_files_accept *proof;
+    uint64_t first;                      /* Index of the first leaf. */
+    const struct gn_merkle_hash *leaves; /* The hashes of the leaves, starting with leaf `first`. */
     struct gn_files_buf *bufs[GN_FILES_WRITE_BUFS];
     unsigned bufs_len;
-    size_t written; /* bytes */
+    size_t written; /* Bytes that the job has written. */
     enum gn_err err;
-    void (*done)(struct gn_files_write *w); /* may free what w is in */
+    void (*done)(struct gn_files_write *w); /* Called on the event loop. It may free the memory that contains `w`. */
 };
 void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w);
 
@@ -118,8 +122,8 @@ void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w);
 
 /* Returns the id of the content with this discovery key if it is being fetched, or NULL. */
 const struct gn_id *gn_files_parts_id_by_key(const struct gn_files_parts *all, const struct gn_id *key);
-/* The file of this id that is being fetched and is open; NULL: none. To be given back: until then its part
- * can be read, also when the get has ended. */
+/* Returns the open part with this content, or NULL. The part stays readable until gn_files_part_unpin, even if its
+ * download ends. */
 struct gn_files_part *gn_files_part_pin(struct gn_files_parts *all, const struct gn_id *id);
 void gn_files_part_unpin(struct gn_files_part *g);
 

@@ -1,4 +1,4 @@
-/* node/files/pool.c - works, operations, buffers, open files and the tick of the file service. */
+/* node/files/pool.c - the jobs, overlay operations, buffers, open files and timers of the file service. */
 #include "node/files/pool.h"
 
 #include <stdlib.h>
@@ -10,14 +10,15 @@
 #define BUF_IDLE_FOR GN_SECONDS(1)
 #define OPEN_IDLE_FOR GN_SECONDS(2)
 
-#define BATCHES 2U    /* threads at short works */
-#define BATCH_MAX 32U /* works of one: those that are done wait for the last of them */
+#define BATCHES 2U /* Number of worker threads that run short jobs. */
+/* Maximum number of jobs in a batch. No job of a batch is reported before the last one has finished. */
+#define BATCH_MAX 32U
 
 struct batch {
     uv_work_t req;
     struct gn_files_pool *pool;
     bool busy;
-    struct gn_list works; /* a thread's while `busy`, as is */
+    struct gn_list works; /* While `busy` is set, only the worker thread may use `works` and `held`. */
     struct gn_blob_folder_held held;
 };
 
@@ -26,29 +27,29 @@ struct gn_files_pool {
     struct gn_files_pool_owner owner;
     uv_timer_t tick, soon;
     bool started, ticking, closing;
-    bool more; /* ticks are wanted since the last one began */
+    bool more; /* gn_files_tick_start was called since the current tick began. */
     void (*closed)(void *data);
     void *closed_data;
 
-    size_t alive; /* begun and not ended */
+    size_t alive; /* Number of gn_files_begun calls without a matching gn_files_ended. */
     unsigned works, heavy;
     struct gn_list heavy_waiting;
     struct gn_list short_waiting;
-    size_t short_len; /* of them */
+    size_t short_len; /* Number of jobs in short_waiting. */
     struct batch batches[BATCHES];
 
     struct gn_list ops;
 
     struct gn_list bufs_free;
     size_t bufs_used, bufs_kept;
-    size_t bufs_idle; /* of those kept: not needed since bufs_looked_at */
+    size_t bufs_idle; /* Number of free buffers that were not needed since bufs_looked_at. */
     gn_time_us bufs_looked_at;
 
-    struct gn_list opens; /* the least recently used first */
+    struct gn_list opens; /* The open files, with the least recently used file first. */
     size_t opens_len, opens_max;
 };
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 enum gn_err gn_files_pool_new(struct gn_files_pool **out, const struct gn_files_env *env,
                               const struct gn_files_pool_owner *owner, size_t opens_max)
@@ -75,7 +76,7 @@ enum gn_err gn_files_pool_new(struct gn_files_pool **out, const struct gn_files_
 void gn_files_pool_start(struct gn_files_pool *p)
 {
     GN_CHECK(!p->started);
-    (void)uv_timer_init(p->env->loop, &p->tick); /* these cannot fail */
+    (void)uv_timer_init(p->env->loop, &p->tick); /* uv_timer_init cannot fail. */
     (void)uv_timer_init(p->env->loop, &p->soon);
     p->tick.data = p;
     p->soon.data = p;
@@ -181,7 +182,7 @@ void gn_files_ended(struct gn_files_pool *p)
     wake_soon(p);
 }
 
-/* ---- works ---- */
+/* ---- jobs ---- */
 
 static void start_work(struct gn_files_work *w);
 
@@ -195,7 +196,7 @@ static void on_work_done(uv_work_t *req, int status)
 {
     struct gn_files_work *w = GN_CONTAINER_OF(req, struct gn_files_work, req);
     struct gn_files_pool *p = w->pool;
-    (void)status; /* works are never cancelled */
+    (void)status; /* Jobs are never cancelled. */
     GN_CHECK(p->works > 0);
     p->works--;
     if (w->heavy) {
@@ -215,7 +216,7 @@ static void start_work(struct gn_files_work *w)
     if (w->heavy)
         w->pool->heavy++;
     int rc = uv_queue_work(w->pool->env->loop, &w->req, on_work_run, on_work_done);
-    GN_CHECK(rc == 0); /* it fails only without a function to run */
+    GN_CHECK(rc == 0); /* uv_queue_work fails only if its function is NULL. */
 }
 
 void gn_files_work(struct gn_files_pool *p, struct gn_files_work *w, void (*run)(struct gn_files_work *),
@@ -258,12 +259,12 @@ static void on_batch_done(uv_work_t *req, int status)
     struct batch *b = GN_CONTAINER_OF(req, struct batch, req);
     struct gn_files_pool *p = b->pool;
     struct gn_list over;
-    (void)status; /* works are never cancelled */
+    (void)status; /* Jobs are never cancelled. */
     gn_list_init(&over);
     for (struct gn_list_node *n; (n = gn_list_pop_front(&b->works));)
         gn_list_push_back(&over, n);
     b->busy = false;
-    start_batches(p); /* the thread goes on while the loop hears of these */
+    start_batches(p); /* The next batch starts first, so that the thread works while the callbacks run. */
     for (struct gn_list_node *n; (n = gn_list_pop_front(&over));) {
         struct gn_files_work *w = GN_CONTAINER_OF(n, struct gn_files_work, node);
         GN_CHECK(p->works > 0);
@@ -273,7 +274,7 @@ static void on_batch_done(uv_work_t *req, int status)
     p->owner.ended(p->owner.data);
 }
 
-/* Those that wait are shared by the threads that are free. */
+/* Divides the waiting short jobs among the idle batches, and starts those batches. */
 static void start_batches(struct gn_files_pool *p)
 {
     size_t idle = 0;
@@ -293,7 +294,7 @@ static void start_batches(struct gn_files_pool *p)
         }
         b->busy = true;
         int rc = uv_queue_work(p->env->loop, &b->req, on_batch_run, on_batch_done);
-        GN_CHECK(rc == 0); /* it fails only without a function to run */
+        GN_CHECK(rc == 0); /* uv_queue_work fails only if its function is NULL. */
     }
 }
 
@@ -307,10 +308,10 @@ void gn_files_work_short(struct gn_files_pool *p, struct gn_files_work *w, void 
     p->works++;
     gn_list_push_back(&p->short_waiting, &w->node);
     p->short_len++;
-    wake_soon(p); /* with all that come in this turn of the loop */
+    wake_soon(p); /* The batch starts after this loop iteration, so that it includes all jobs queued until then. */
 }
 
-/* ---- operations of the overlay ---- */
+/* ---- overlay operations ---- */
 
 struct op {
     struct gn_list_node node;
@@ -365,7 +366,7 @@ static struct op *next_op_to_cancel(struct gn_files_pool *p, const void *data)
 
 void gn_files_ops_cancel(struct gn_files_pool *p, const void *data)
 {
-    /* From the front each time: cancelling one may end any other. Its own end comes later, from the loop. */
+    /* The search restarts after each cancellation, because a cancellation may end any other operation. */
     for (struct op *op; (op = next_op_to_cancel(p, data));) {
         op->cancelled = true;
         gn_host_cancel(p->env->host, op->id);
@@ -388,7 +389,8 @@ struct gn_files_buf *gn_files_buf_take(struct gn_files_pool *p)
         b = gn_alloc_zeroed(p->env->alloc, 1, sizeof *b);
         if (!b)
             return NULL;
-        b->memory = gn_alloc_resize(p->env->alloc, NULL, GN_FILES_BUF + ALIGNMENT); /* it is filled before it is used */
+        /* The buffer is not zeroed, because it is always filled before it is read. */
+        b->memory = gn_alloc_resize(p->env->alloc, NULL, GN_FILES_BUF + ALIGNMENT);
         if (!b->memory) {
             gn_alloc_free(p->env->alloc, b);
             return NULL;
@@ -406,7 +408,8 @@ void gn_files_buf_give(struct gn_files_pool *p, struct gn_files_buf *b)
         return;
     GN_CHECK(p->bufs_used > 0);
     p->bufs_used--;
-    gn_list_push_front(&p->bufs_free, &b->node); /* the warm one first */
+    /* The most recently used buffer is reused first, because it may still be in the CPU cache. */
+    gn_list_push_front(&p->bufs_free, &b->node);
     p->bufs_kept++;
 }
 
@@ -442,9 +445,9 @@ void gn_files_buf_trim_idle(struct gn_files_pool *p, gn_time_us now)
 /* ---- open files ---- */
 
 struct gn_files_open {
-    struct gn_list_node node; /* in pool->opens */
+    struct gn_list_node node; /* The node in pool->opens. */
     struct gn_files_pool *pool;
-    struct gn_blob *blob; /* NULL while it is being opened */
+    struct gn_blob *blob; /* NULL while the file is being opened. */
     struct gn_blob_entry entry;
     enum gn_err err;
     unsigned refs;
@@ -492,7 +495,7 @@ static void run_open_file(struct gn_files_work *w)
 
 static void notify_waiters(struct gn_files_open *o)
 {
-    o->refs++; /* while we look at it */
+    o->refs++; /* This reference keeps a waiter's callback from freeing `o`. */
     for (struct gn_list_node *n; (n = gn_list_pop_front(&o->waiters));) {
         struct gn_files_waiter *w = GN_CONTAINER_OF(n, struct gn_files_waiter, node);
         if (!o->err)
@@ -507,18 +510,19 @@ static void on_file_opened(struct gn_files_work *w)
     struct gn_files_open *o = GN_CONTAINER_OF(w, struct gn_files_open, work);
     const struct gn_files_pool_owner *owner = &o->pool->owner;
     bool lost =
-        o->err == GN_E_CHANGED || o->err == GN_E_CORRUPT || o->err == GN_E_NOT_FOUND; /* the file, or its tree */
+        /* The file or its Merkle tree is modified, damaged or missing. */
+        o->err == GN_E_CHANGED || o->err == GN_E_CORRUPT || o->err == GN_E_NOT_FOUND;
     bool current = !o->stale;
     GN_CHECK(o->opening);
     o->opening = false;
     if (o->err)
-        o->stale = true; /* it is not found any more */
+        o->stale = true; /* find_open skips stale files, so the next request opens the file again. */
     if (lost && current)
         o->err = owner->lost(owner->data, &o->entry.id, o->err);
     notify_waiters(o);
 }
 
-/* Makes room for one more. False: all are in use. */
+/* Closes the least recently used idle file if the limit is reached. Returns false if every open file is in use. */
 static bool make_room_for_open(struct gn_files_pool *p)
 {
     if (p->opens_len < p->opens_max)

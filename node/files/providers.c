@@ -12,11 +12,12 @@
 #include "overlay/files/discovery.h"
 #include "overlay/msg/record.h"
 
-#define PROOF_FILE (UINT32_MAX - 1U) /* the file number of the request with which a provider proves itself */
+/* File number of the INFO request with which a provider proves that it knows the content id. */
+#define PROOF_FILE (UINT32_MAX - 1U)
 #define PROOF_TIMEOUT GN_SECONDS(15)
-#define PEER_SHOWN 8 /* characters of an id, as lists show them: `ghostnet ping` takes them */
+#define PEER_SHOWN 8 /* Number of characters of a peer's id in a message. `ghostnet ping` accepts this prefix. */
 
-/* Why nothing comes from a provider; the later ones say more about the file. */
+/* The reasons why a provider sends no data. A higher value is more specific, and is preferred in the status message. */
 enum stall {
     STALL_NONE,
     STALL_OFFLINE,
@@ -31,13 +32,13 @@ enum stall {
 
 struct provider {
     bool used;
-    struct gn_addr addr;              /* the first address that was named; family NONE: none was */
-    struct gn_files_channel *channel; /* NULL: not connected */
-    bool knows_id;       /* the link names the provider, or the provider has proved that it knows the content id */
-    bool too_old;        /* the provider does not understand blind requests */
-    gn_time_us prove_by; /* the deadline for that proof; 0: no proof is awaited */
+    struct gn_addr addr; /* The first address learned for the provider. Its family is NONE if no address is known. */
+    struct gn_files_channel *channel; /* NULL if the provider is not connected. */
+    bool knows_id;       /* The link names the provider, or the provider has proved that it knows the content id. */
+    bool too_old;        /* The provider runs an earlier release that does not understand blind requests. */
+    gn_time_us prove_by; /* Deadline for the proof that the provider knows the id, or 0 if no proof is pending. */
     enum stall stall;
-    uint32_t stall_file; /* the scheduler's; UINT32_MAX: all */
+    uint32_t stall_file; /* The scheduler's number of the file that `stall` applies to, or UINT32_MAX for all files. */
 };
 
 struct gn_files_providers {
@@ -56,19 +57,20 @@ static void note_stall(struct gn_files_providers *all, uint32_t provider, enum s
 {
     struct provider *p = &all->table[provider];
     if (why == STALL_BUSY && file == p->stall_file && p->stall > why)
-        return; /* nothing new about the file, of which it has told more */
+        return; /* BUSY must not replace a more specific reason that was recorded for the same file. */
     p->stall = why;
     p->stall_file = file;
 }
 
-/* What is wrong with this one, of what still matters. */
+/* Returns the reason why `p` sends nothing. A reason for a file that is no longer open is ignored. */
 static enum stall current_stall(const struct gn_files_providers *all, const struct provider *p)
 {
     if (p->channel && !gn_files_channel_up(p->channel))
         return STALL_OFFLINE;
     if (p->stall == STALL_NONE && p->channel && gn_files_channel_owes_data(p->channel))
         return STALL_SILENT;
-    if (p->stall == STALL_NONE) /* and yet nothing comes */
+    /* The provider reported no error, so it is either offline or lacks the missing ranges. */
+    if (p->stall == STALL_NONE)
         return p->channel ? STALL_PARTIAL : STALL_OFFLINE;
     return p->stall_file == UINT32_MAX || gn_fetch_file_is_open(all->fetch, p->stall_file) ? p->stall : STALL_NONE;
 }
@@ -78,10 +80,10 @@ struct culprit {
     struct gn_addr addr;
     enum stall why;
     uint32_t file;
-    unsigned offline; /* peers that may have it and cannot be asked */
+    unsigned offline; /* Number of providers that cannot be reached. */
 };
 
-/* The one that says most about the file: a peer that answered tells more than one that did not. */
+/* Returns the provider with the most specific reason for the stall. Any reply is more specific than no reply. */
 static struct culprit find_culprit(const struct gn_files_providers *all)
 {
     struct culprit b = {.why = STALL_NONE, .file = UINT32_MAX};
@@ -101,7 +103,7 @@ static struct culprit find_culprit(const struct gn_files_providers *all)
     return b;
 }
 
-/* What is wrong with the peer, before and behind the file's name, and what that means. */
+/* The parts of a stall message: the text before the file's name, the text after the name, and the advice. */
 static const struct {
     const char *before, *after, *advice;
 } stall_texts[] = {
@@ -149,7 +151,7 @@ void gn_files_providers_explain(const struct gn_files_providers *all, char out[G
 
 /* ---- finding providers ---- */
 
-/* The links dial a provider by its id. Its addresses are only hints for them. */
+/* Adds a provider to the scheduler. The provider is dialled by its id, so its addresses are only passed on as hints. */
 static void add_provider(struct gn_files_providers *all, const struct gn_id *id, const struct gn_addr *addrs,
                          size_t addrs_len, bool knows_id)
 {
@@ -161,7 +163,7 @@ static void add_provider(struct gn_files_providers *all, const struct gn_id *id,
     if (err && err != GN_E_EXISTS)
         return;
     struct provider *p = &all->table[number];
-    if (!err) /* The number may have belonged to another provider. */
+    if (!err) /* The scheduler may have reused the number of a provider that it has forgotten. */
         *p = (struct provider){.used = true, .stall_file = UINT32_MAX};
     p->knows_id = p->knows_id || knows_id;
     for (size_t i = 0; env->links && i < addrs_len; i++) {
@@ -202,7 +204,7 @@ static void look_up_providers(struct gn_files_providers *all, const struct gn_id
         GN_LOG(all->config.env->log, GN_LOG_DEBUG, "files.search.failed", GN_F_ERR("err", err));
 }
 
-/* A lookup shows its key to the nodes on its path. The id itself is therefore looked up only if it is not a secret. */
+/* A lookup shows its key to the nodes on its path, so the content id itself is looked up only if it is not secret. */
 void gn_files_providers_search(struct gn_files_providers *all)
 {
     struct gn_id key;
@@ -222,7 +224,8 @@ void gn_files_providers_copy(const struct gn_files_providers *all, struct gn_fil
     gn_files_providers_add_link(other, all->config.link);
     for (uint32_t i = 0; i < GN_FETCH_PROVIDERS_MAX; i++) {
         const struct provider *p = &all->table[i];
-        if (p->used && !gn_id_is_zero(gn_fetch_provider_id(all->fetch, i))) /* zero: forgotten */
+        /* The id is zero if the scheduler has forgotten the provider. */
+        if (p->used && !gn_id_is_zero(gn_fetch_provider_id(all->fetch, i)))
             add_provider(other, gn_fetch_provider_id(all->fetch, i), &p->addr, 1,
                          p->knows_id && !other->config.link->folder);
     }
@@ -275,9 +278,9 @@ void gn_files_providers_require_proofs(struct gn_files_providers *all)
     }
 }
 
-/* A provider that the DHT named may only be posing as one. Requests for a folder's files would show it their number and
- * sizes, so it must first send the content's length and root, from which the id follows. Returns false if the provider
- * need not do that. */
+/* Requests the content's length and root as proof that the provider knows the id. A provider from the DHT may be an
+ * impostor, and requests for a folder's files would reveal their number and sizes. Returns false if no proof is
+ * needed. */
 static bool request_proof(struct gn_files_providers *all, uint32_t provider, gn_time_us now)
 {
     struct provider *p = &all->table[provider];

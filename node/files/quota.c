@@ -7,20 +7,20 @@
 #include "node/limits/limits.h"
 
 #define CHECK_INTERVAL GN_MS(500)
-#define AGAIN_AFTER GN_MINUTES(1) /* when nothing more could go */
+#define AGAIN_AFTER GN_MINUTES(1) /* Pause after a clean-up that could not free enough space. */
 
 struct gn_files_quota {
     const struct gn_files_env *env;
     struct gn_files_catalog *catalog;
     struct gn_files_eviction *eviction;
     struct gn_files_download *download;
-    struct gn_files_clean clean; /* our own, when a limit is reached */
+    struct gn_files_clean clean; /* The automatic clean-up that runs when the 'fetched' limit is exceeded. */
     bool cleaning;
     gn_time_us check_at;
     gn_time_us now;
 };
 
-/* ---- the limit ---- */
+/* ---- enforcing the limit ---- */
 
 static uint64_t fetched_limit(const struct gn_files_quota *q)
 {
@@ -32,7 +32,8 @@ static void on_quota_cleaned(struct gn_files_clean *c, enum gn_err err)
 {
     struct gn_files_quota *q = GN_CONTAINER_OF(c, struct gn_files_quota, clean);
     q->cleaning = false;
-    if (err == GN_E_QUOTA) /* the next one may fit */
+    /* After one waiting transfer is refused, the next transfer is checked immediately because it may fit. */
+    if (err == GN_E_QUOTA)
         q->check_at = gn_files_download_refuse(q->download) ? 0 : q->now + AGAIN_AFTER;
 }
 
@@ -53,7 +54,7 @@ void gn_files_quota_tick(struct gn_files_quota *q, gn_time_us now)
     gn_files_eviction_start(q->eviction, &q->clean);
 }
 
-/* ---- asked for by people ---- */
+/* ---- clean-ups that the user requests ---- */
 
 struct candidate {
     struct gn_id id;
@@ -70,7 +71,7 @@ struct request {
     struct gn_files_clean clean;
     struct gn_files_quota *quota;
     struct gn_api_call *call;
-    struct candidate_list lists[2]; /* by verdict */
+    struct candidate_list lists[2]; /* The evicted items, and the items that were kept because no peer has them. */
 };
 
 static void free_request(struct request *a)
@@ -90,7 +91,7 @@ static void on_decided(struct gn_files_clean *c, const struct gn_files_item *ite
     struct candidate_list *list = &a->lists[result == GN_FILES_ONLY_HERE];
     struct candidate *items = gn_alloc_resize(a->quota->env->alloc, list->items, (list->len + 1U) * sizeof *items);
     if (!items)
-        return; /* one line less in the answer */
+        return; /* If memory has run out, the item is omitted from the response. */
     list->items = items;
     items[list->len++] =
         (struct candidate){.id = item->id, .size = item->total, .name = gn_files_text(a->quota->env, item->name)};
@@ -156,7 +157,7 @@ void gn_files_quota_clean(struct gn_files_quota *q, struct gn_api_call *call, co
     gn_files_eviction_start(q->eviction, &a->clean);
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 enum gn_err gn_files_quota_new(struct gn_files_quota **out, const struct gn_files_env *env,
                                struct gn_files_catalog *catalog, struct gn_files_eviction *eviction,

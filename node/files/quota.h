@@ -1,10 +1,8 @@
-/* node/files/quota.h - the room that fetched and uploaded files may take in the data folder, and the cleaning that
- * people ask for.
+/* node/files/quota.h - enforces the 'fetched' limit of the data folder, and runs the clean-ups that the user
+ * requests.
  *
- * Life: gn_files_quota_new .. gn_files_quota_free. Threads: the loop's. Purity: none.
- *
- * A fetch that has too little room makes some: what was not used for the longest time goes (keep.h). When that is not
- * enough the fetch ends, and says so.
+ * If a download does not fit, the least recently used files are evicted (eviction.h). If that frees too little
+ * space, the download fails with GN_E_QUOTA. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_FILES_QUOTA_H
 #define GN_NODE_FILES_QUOTA_H
@@ -19,7 +17,7 @@ GN_MUST_CHECK enum gn_err gn_files_quota_new(struct gn_files_quota **out, const 
                                              struct gn_files_download *download);
 void gn_files_quota_free(struct gn_files_quota *q);
 void gn_files_quota_tick(struct gn_files_quota *q, gn_time_us now);
-/* As files_clean in struct gn_api_ops (rpc/api/api.h). */
+/* Implements the `files_clean` operation of struct gn_api_ops (rpc/api/api.h). */
 void gn_files_quota_clean(struct gn_files_quota *q, struct gn_api_call *call, const struct gn_api_clean *req);
 
 #endif

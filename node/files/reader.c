@@ -1,11 +1,13 @@
-/* node/files/reader.c - a file's bytes for the control API: open, read pieces, close. */
+/* node/files/reader.c - the table of files that clients of the control API have open. */
 #include "node/files/reader.h"
 
 #include "base/check.h"
 #include "base/os_clock.h"
 
 #define READERS_MAX 64U
-#define OPEN_TIMEOUT GN_SECONDS(20) /* with a file that was touched, and is looked at again */
+#define OPEN_TIMEOUT \
+    GN_SECONDS(20) /* Maximum time that an open call waits while a modified file is verified again. \
+                    */
 
 struct gn_files_reader {
     const struct gn_files_env *env;
@@ -23,13 +25,13 @@ struct reader {
     struct gn_id id;
     struct gn_files_waiter waiter;
     struct gn_files_open *open;
-    struct gn_api_call *call; /* of the open or read under way */
+    struct gn_api_call *call; /* The open or read call that is in progress, or NULL. */
     struct gn_files_work work;
     struct gn_files_buf *buf;
     uint64_t offset;
     enum gn_err err;
-    bool closed; /* by its owner; it goes with its last work */
-    bool waits;  /* for a suspect file */
+    bool closed; /* The client has closed the reader, which is freed when its last job has finished. */
+    bool waits;  /* The open call waits for a suspect file to be verified. */
     gn_time_us requested_at, tried_at;
 };
 
@@ -54,7 +56,7 @@ static void free_reader(struct reader *r)
     gn_files_ended(all->pool);
 }
 
-/* Answers the call that wants to open it, or (its bytes are looked for) lets it wait. */
+/* Finishes the open call, or lets the call wait if the file's content is being searched for. */
 static void end_open(struct reader *r, struct gn_files_open *o, enum gn_err err)
 {
     struct gn_api_call *call = r->call;
@@ -76,7 +78,7 @@ static void end_open(struct reader *r, struct gn_files_open *o, enum gn_err err)
                                           : NULL);
         return;
     }
-    gn_files_item_served(r->all->catalog, &r->id, 0); /* it was used */
+    gn_files_item_served(r->all->catalog, &r->id, 0); /* This call updates the item's time of last use. */
     struct gn_api_open_file out = {.handle = r->handle,
                                    .size = item->length,
                                    .name = item->name,
@@ -120,7 +122,8 @@ void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call,
     open_for_reader(r);
 }
 
-/* Its callbacks may end any other reader: the list is looked at anew after each. */
+/* Returns a waiting reader that was not retried at `now`. The search starts over because a retry can free any
+ * reader. */
 static struct reader *next_waiting(const struct gn_files_reader *all, gn_time_us now)
 {
     GN_LIST_FOR (n, &all->readers) {
@@ -201,7 +204,7 @@ void gn_files_reader_end(struct gn_files_reader *all, uint64_t handle)
 void gn_files_reader_close(struct gn_files_reader *all)
 {
     all->closing = true;
-    (void)gn_files_reader_tick(all); /* calls that wait are answered */
+    (void)gn_files_reader_tick(all); /* This tick finishes the open calls that are waiting. */
     GN_LIST_FOR_SAFE (n, after, &all->readers) {
         struct reader *r = GN_CONTAINER_OF(n, struct reader, node);
         r->closed = true;
@@ -210,7 +213,7 @@ void gn_files_reader_close(struct gn_files_reader *all)
     }
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 enum gn_err gn_files_reader_new(struct gn_files_reader **out, const struct gn_files_env *env,
                                 struct gn_files_pool *pool, struct gn_files_catalog *catalog)

@@ -1,7 +1,6 @@
-/* node/files/reader.h - a file's bytes for the control API: open, read pieces, close.
+/* node/files/reader.h - lets clients of the control API open, read and close shared files.
  *
- * Life: gn_files_reader_new .. gn_files_reader_free. Threads: the loop's; files are read on threads of the pool.
- * Purity: none.
+ * All functions must be called on the event loop's thread. Files are read on worker threads.
  */
 #ifndef GN_NODE_FILES_READER_H
 #define GN_NODE_FILES_READER_H
@@ -12,12 +11,13 @@ struct gn_files_reader;
 
 GN_MUST_CHECK enum gn_err gn_files_reader_new(struct gn_files_reader **out, const struct gn_files_env *env,
                                               struct gn_files_pool *pool, struct gn_files_catalog *catalog);
-/* Calls that wait for a file that is looked at again. True: it needs the next tick. */
+/* Retries the open calls that wait for a suspect file. Returns true while any reader exists. */
 bool gn_files_reader_tick(struct gn_files_reader *all);
-void gn_files_reader_close(struct gn_files_reader *all); /* each ends with its last work */
-void gn_files_reader_free(struct gn_files_reader *all);  /* a quiet one */
+/* Closes all readers. A busy reader is freed when its job has finished. */
+void gn_files_reader_close(struct gn_files_reader *all);
+void gn_files_reader_free(struct gn_files_reader *all); /* Frees the module. No reader may be left. */
 
-/* As in struct gn_api_ops (rpc/api/api.h): file_open, file_read, file_close. */
+/* The following functions implement file_open, file_read and file_close of struct gn_api_ops (rpc/api/api.h). */
 void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call, const struct gn_id *root);
 void gn_files_reader_read(struct gn_files_reader *all, struct gn_api_call *call, const struct gn_api_read *req);
 void gn_files_reader_end(struct gn_files_reader *all, uint64_t handle);

@@ -11,21 +11,22 @@
 #include "base/os_clock.h"
 #include "overlay/files/manifest_path.h"
 
-#define RETRY_MIN GN_MS(500) /* for the bytes of a lost file, while it is asked for */
-#define RETRY_FACTOR 20U     /* longer than it took: a big file may change all the time */
+#define RETRY_MIN GN_MS(500) /* Minimum time before a request for a lost file starts another search. */
+/* The pause after a search is this many times its duration, because a large file may change constantly. */
+#define RETRY_FACTOR 20U
 #define FRESH GN_SECONDS(2)
 #define LOST_AGAIN_MS 30000U
-#define SEARCH_AGAIN GN_SECONDS(10)              /* in all folders */
-#define HASH_STEP (UINT64_C(64) * 1024U * 1024U) /* bytes per work */
-#define WRONG_MAX 65536U                         /* files that are remembered as others; then it begins anew */
+#define SEARCH_AGAIN GN_SECONDS(10)              /* Minimum time between two searches of all folders for a lost file. */
+#define HASH_STEP (UINT64_C(64) * 1024U * 1024U) /* Bytes that one job hashes. */
+#define WRONG_MAX 65536U /* Maximum number of remembered mismatches. The set is cleared when it is full. */
 #define WRONG_KEY 16U
 
-/* A file to be looked for. */
+/* A file whose content is to be searched for. */
 struct wanted {
     struct gn_list_node node;
     struct gn_id id;
-    bool last;    /* folders were searched already */
-    char paths[]; /* one behind the other; "" ends them */
+    bool last;    /* The folders were searched already, so these paths are the last candidates. */
+    char paths[]; /* A list of NUL-terminated candidate paths that ends with an empty string. */
 };
 
 enum outcome { UNFINISHED, FOUND, NOT_FOUND };
@@ -35,15 +36,15 @@ struct places {
     struct gn_files_relocator *relocator;
     struct gn_list wanted;
     bool busy;
-    /* the one at work */
+    /* The following fields describe the file that is being searched for. */
     struct wanted *now;
-    const char *at;           /* the path that is looked at: the old one, then those of `now` */
-    struct gn_blob_entry old; /* as the index has it */
+    const char *at; /* The path that is being checked. It is old.path at first, and then points into now->paths. */
+    struct gn_blob_entry old; /* The file's entry in the index. */
     struct gn_blob_entry found;
     struct gn_blob_hash *hash;
-    uint8_t key[WRONG_KEY]; /* of the file when its hashing began */
+    uint8_t key[WRONG_KEY]; /* The fingerprint of the candidate file when its hashing started. */
     enum outcome outcome;
-    struct gn_map wrong; /* the thread's: files that have other bytes, as they are now */
+    struct gn_map wrong; /* Fingerprints of files that have different content. Only the worker thread uses this set. */
 };
 
 struct gn_files_relocator {
@@ -65,7 +66,6 @@ static void on_paths_checked(struct gn_files_work *w);
 static bool queue_file(struct gn_files_relocator *r, const struct gn_id *id, const char *paths, bool last);
 static void check_next_entries(struct recheck *check);
 
-/* Our own copy goes when the same file is found in a folder of the user's. If it is in none it stays, if `needed`. */
 void gn_files_relocate_spare(struct gn_files_relocator *r, struct gn_files_item *item, bool needed)
 {
     if (!(item->flags & GN_BLOB_OWN_FILE) || (item->flags & GN_BLOB_MANIFEST) || item->state != GN_FILES_SHARED)
@@ -75,7 +75,7 @@ void gn_files_relocate_spare(struct gn_files_relocator *r, struct gn_files_item 
     item->needed = needed;
     item->suspected_at = gn_os_clock_now();
     item->state = GN_FILES_MISSED;
-    r->members_changed = true; /* search_changed_folders does the rest */
+    r->members_changed = true; /* gn_files_relocate_search looks for the other copy. */
 }
 
 void gn_files_relocate_to_copy(struct gn_files_relocator *r, struct gn_files_item *item)
@@ -93,14 +93,13 @@ void gn_files_relocate_to_copy(struct gn_files_relocator *r, struct gn_files_ite
         settle_missed(r, item, true);
 }
 
-/* ---- a file is suspect, found, missed ---- */
+/* ---- state changes of a suspect file ---- */
 
-/* Has the item looked for, unless that is under way. Returns the answer for those that want it now. */
 enum gn_err gn_files_relocate_suspect(struct gn_files_relocator *r, struct gn_files_item *item)
 {
     const gn_time_us now = gn_os_clock_now();
     if (item->state == GN_FILES_MISSED)
-        gn_files_relocate_search(r); /* unless that is under way, or has to wait */
+        gn_files_relocate_search(r);
     if (item->state == GN_FILES_SUSPECT || item->state == GN_FILES_MISSED)
         return GN_E_FULL;
     if (gn_files_catalog_is_closing(r->catalog) || (item->state == GN_FILES_CHANGED && now < item->look_after))
@@ -113,11 +112,11 @@ enum gn_err gn_files_relocate_suspect(struct gn_files_relocator *r, struct gn_fi
     return item->state == GN_FILES_CHANGED ? GN_E_CHANGED : GN_E_FULL;
 }
 
-/* Its bytes are in the file of this entry. */
+/* Records that the item's content was found in the file that `entry` describes. */
 static void settle_found(struct gn_files_relocator *r, struct gn_files_item *item, const struct gn_blob_entry *entry)
 {
     const bool was_lost = item->lost;
-    /* a file by itself is shown where it is now */
+    /* A single file is listed at its new path. A folder and its members keep their listing. */
     const bool moved = item->name && item->path && !(entry->flags & GN_BLOB_MANIFEST);
     enum gn_err err =
         gn_files_item_put(r->catalog, entry, moved ? item->name : NULL, moved ? entry->path : NULL, item->total);
@@ -130,13 +129,14 @@ static void settle_found(struct gn_files_relocator *r, struct gn_files_item *ite
     r->members_changed = r->members_changed || was_lost;
 }
 
-/* They are not where they were. `last`: nor anywhere else. Then it is not announced any more. */
+/* Records that a search did not find the item's content. If `last` is true, no other path is left to try, and the
+ * item is lost. */
 static void settle_missed(struct gn_files_relocator *r, struct gn_files_item *item, bool last)
 {
     const gn_time_us now = gn_os_clock_now();
     if (last && item->spare) {
         item->spare = false;
-        item->state = GN_FILES_SHARED; /* our own copy is there still */
+        item->state = GN_FILES_SHARED; /* No other copy exists, but the copy in the data folder is still intact. */
         if (!item->needed)
             gn_files_item_remove(r->catalog, &item->id);
         return;
@@ -147,7 +147,7 @@ static void settle_missed(struct gn_files_relocator *r, struct gn_files_item *it
             item->suspected_at = now;
         item->state = GN_FILES_MISSED;
         r->members_changed = true;
-        return; /* the caller goes on with the search */
+        return; /* The caller starts the search of the folders. */
     }
     item->state = GN_FILES_CHANGED;
     item->look_after = now + gn_time_max(RETRY_MIN, (now - item->suspected_at) * RETRY_FACTOR);
@@ -160,13 +160,15 @@ static void settle_missed(struct gn_files_relocator *r, struct gn_files_item *it
     gn_files_tick_start(r->pool);
 }
 
-/* ---- where are the bytes of a suspect file? ----
+/* ---- hashing candidate paths ----
  *
- * First where they were, and where else the user has shared the same; then in every folder that has such a file
- * (search_changed_folders looks for those). What has the right length is hashed again, up to the first group that
- * differs. One file at a time, and a piece of it at a time, so that shares and fetches go on. */
+ * A suspect file is first checked at its old path and at the other paths where the user has shared it. Then it is
+ * checked in every folder that lists the same content. A candidate with the right length is hashed up to the first
+ * group that differs. Files are hashed one at a time and in steps, so that shares and downloads also get worker
+ * threads.
+ */
 
-/* What names a file as it is now. False: it is not there. */
+/* Hashes the content id with the file's path, size, time and inode. Returns false if the file does not exist. */
 static bool fingerprint_file(uint8_t out[WRONG_KEY], const struct gn_id *id, const char *path)
 {
     struct stat st;
@@ -180,12 +182,12 @@ static bool fingerprint_file(uint8_t out[WRONG_KEY], const struct gn_id *id, con
     return true;
 }
 
-/* Its bytes are others: as it was when they were read, it is not read again. */
+/* Remembers that the candidate has different content, so that it is not hashed again until it is modified. */
 static void remember_wrong_file(struct places *p)
 {
     if (gn_map_len(&p->wrong) == WRONG_MAX)
         gn_map_fini(&p->wrong);
-    (void)!gn_map_set(&p->wrong, p->key, NULL); /* without memory it is read again */
+    (void)!gn_map_set(&p->wrong, p->key, NULL); /* If memory has run out, the file is merely hashed again next time. */
 }
 
 static bool is_worth_hashing(struct places *p)
@@ -194,7 +196,7 @@ static bool is_worth_hashing(struct places *p)
            !gn_map_get(&p->wrong, p->key);
 }
 
-/* The file is back as it was: its disk was away. */
+/* Returns true if the old file is back and unmodified, as happens when its disk is mounted again. */
 static bool is_untouched(struct places *p)
 {
     struct gn_blob *b = NULL;
@@ -222,7 +224,7 @@ static enum gn_err hash_path(struct places *p)
     return err || gn_id_eq(&p->found.id, &p->now->id) ? err : GN_E_CHANGED;
 }
 
-/* Looks at the file p->at, or goes on with it. */
+/* Starts or continues the check of the file at p->at. */
 static enum outcome check_path(struct places *p)
 {
     if (!p->hash && is_untouched(p))
@@ -256,7 +258,7 @@ static void run_check_paths(struct gn_files_work *w)
     }
 }
 
-/* Starts with the next one, if there is one. */
+/* Starts the search for the next queued file, unless a search is running. */
 static void start_next_file(struct gn_files_relocator *r)
 {
     struct places *p = &r->places;
@@ -264,7 +266,8 @@ static void start_next_file(struct gn_files_relocator *r)
          !p->busy && !gn_files_catalog_is_closing(r->catalog) && (n = gn_list_pop_front(&p->wanted));) {
         p->now = GN_CONTAINER_OF(n, struct wanted, node);
         struct gn_files_item *item = gn_files_item_edit(r->catalog, &p->now->id);
-        const bool suspected = item && item->state == GN_FILES_SUSPECT; /* else it was shared anew, or removed */
+        /* An item that is no longer suspect was shared again or removed. */
+        const bool suspected = item && item->state == GN_FILES_SUSPECT;
         if (suspected && !gn_files_item_entry(r->catalog, &p->old, &p->now->id)) {
             p->at = p->now->last ? p->now->paths : p->old.path;
             p->busy = true;
@@ -288,7 +291,8 @@ static void on_paths_checked(struct gn_files_work *w)
     }
     struct gn_files_item *item = gn_files_item_edit(r->catalog, &p->now->id);
     if (!item && p->outcome == FOUND)
-        gn_files_discard(r->catalog, &p->now->id, 0); /* removed meanwhile, and its tree made again */
+        /* The item was removed during the search, but hashing has created its tree again. */
+        gn_files_discard(r->catalog, &p->now->id, 0);
     else if (item && item->state == GN_FILES_SUSPECT && p->outcome == FOUND)
         settle_found(r, item, &p->found);
     else if (item && item->state == GN_FILES_SUSPECT && p->outcome == NOT_FOUND)
@@ -302,7 +306,8 @@ static void on_paths_checked(struct gn_files_work *w)
 
 static bool queue_file(struct gn_files_relocator *r, const struct gn_id *id, const char *paths, bool last)
 {
-    char own[GN_BLOB_PATH_MAX + 2U] = ""; /* with the end of the list; the folder may stand elsewhere than it did */
+    /* The extra byte ends the path list. The path is computed again because the data folder may have moved. */
+    char own[GN_BLOB_PATH_MAX + 2U] = "";
     if (!paths && gn_files_own_path(r->env, own, id) == GN_OK)
         paths = own;
     const size_t len = gn_files_paths_len(paths);
@@ -318,29 +323,29 @@ static bool queue_file(struct gn_files_relocator *r, const struct gn_id *id, con
     return true;
 }
 
-/* ---- folders that had a file that changed, and those that have one like it ---- */
+/* ---- searching the shared folders ---- */
 
-#define HIT_PLACES_MAX 4U /* of one file */
+#define HIT_PLACES_MAX 4U /* Maximum number of candidate paths for one file. */
 
-/* A file that is not where it was. */
+/* A file that is missing from its indexed path. */
 struct hit {
-    bool missed; /* to be looked for; else it is lost */
-    bool stays;  /* our own copy, if it is nowhere else */
+    bool missed; /* True if the file is being searched for, and false if it is already lost. */
+    bool stays;  /* The copy in the data folder is kept if no other copy is found. */
     uint8_t places;
-    char *paths; /* one behind the other; "" ends them */
+    char *paths; /* A list of NUL-terminated candidate paths that ends with an empty string. */
 };
 
 struct suspect {
     struct gn_id id;
-    char *paths; /* where the folder is: as those of an item */
+    char *paths; /* The folder's paths, in the format of gn_files_item.path. */
     uint32_t changed;
-    char first[256]; /* of them, in the folder */
+    char first[256]; /* The relative path of the folder's first changed file. */
 };
 
 struct search {
     struct gn_files_work work;
     struct gn_files_relocator *relocator;
-    struct gn_map hits; /* id -> struct hit */
+    struct gn_map hits; /* Maps a content id to a struct hit. */
     bool any_missed;
     struct suspect *folders;
     size_t len;
@@ -352,14 +357,14 @@ static void add_place(const struct search *s, struct hit *hit, const char *path)
     const size_t more = strlen(path) + 1U;
     char *paths = gn_alloc_resize(s->relocator->env->alloc, hit->paths, len + more + 1U);
     if (!paths)
-        return; /* one place less */
+        return; /* If memory has run out, this candidate is skipped. */
     memcpy(paths + len, path, more);
     paths[len + more] = '\0';
     hit->paths = paths;
     hit->places++;
 }
 
-/* Wherever this folder is, there may be the file. */
+/* Adds the entry's path under each copy of the folder as a candidate, if a file of the right length exists there. */
 static void find_places_below(const struct search *s, struct hit *hit, const struct suspect *folder,
                               const struct gn_manifest_entry *e)
 {
@@ -414,7 +419,7 @@ static void search_free(struct search *s)
     gn_alloc_free(alloc, s);
 }
 
-/* What may be in another folder is hashed there; the rest is lost. */
+/* Queues the missed files that have candidate paths for hashing, and marks the other missed files as lost. */
 static void settle_hits(struct search *s)
 {
     const void *id = NULL;
@@ -450,12 +455,13 @@ static void on_folders_searched(struct gn_files_work *w)
 {
     struct search *s = GN_CONTAINER_OF(w, struct search, work);
     struct gn_files_relocator *r = s->relocator;
-    const bool again = r->members_changed; /* since it began */
+    const bool again = r->members_changed; /* A file has changed its state while the search was running. */
     if (!gn_files_catalog_is_closing(r->catalog)) {
         settle_hits(s);
         report_changed_folders(s);
     }
-    r->members_changed = again; /* what is lost now was counted */
+    /* The files that were just marked as lost are already counted, and need no further search. */
+    r->members_changed = again;
     search_free(s);
     r->searching = false;
     gn_files_relocate_search(r);
@@ -489,11 +495,10 @@ static enum gn_err collect_search(struct search *s)
     return err;
 }
 
-/* If members have changed: finds the folders that they are in, and others that have the same files. */
 void gn_files_relocate_search(struct gn_files_relocator *r)
 {
-    if (!r->members_changed || r->searching || r->rechecking ||
-        gn_files_catalog_is_closing(r->catalog)) /* that may find more of them */
+    /* A running recheck may find more missed files, and starts the search when it ends. */
+    if (!r->members_changed || r->searching || r->rechecking || gn_files_catalog_is_closing(r->catalog))
         return;
     struct search *s = gn_alloc_zeroed(r->env->alloc, 1, sizeof *s);
     if (!s)
@@ -503,7 +508,7 @@ void gn_files_relocate_search(struct gn_files_relocator *r)
     s->folders = gn_alloc_zeroed(r->env->alloc, gn_files_catalog_listed(r->catalog) + 1U, sizeof *s->folders);
     if (!s->folders || collect_search(s)) {
         search_free(s);
-        return; /* tried again with the next change */
+        return; /* The next change to a file starts the search again. */
     }
     r->members_changed = false;
     r->searching = true;
@@ -511,7 +516,7 @@ void gn_files_relocate_search(struct gn_files_relocator *r)
     gn_files_work_heavy(r->pool, &s->work, run_search_folders, on_folders_searched);
 }
 
-/* ---- is every file still as it was when it was hashed, or again? ---- */
+/* ---- comparing all files with their index entries ---- */
 
 #define CHECKED_AT_ONCE 64U
 
@@ -534,7 +539,7 @@ static void run_check_entries(struct gn_files_work *w)
     }
 }
 
-/* Not replaced while the thread looked at it: shared or fetched again, the content may be elsewhere now. */
+/* Returns true if the entry was not replaced during the check. A new share or fetch may have moved the content. */
 static bool is_entry_current(struct gn_files_relocator *r, const struct gn_blob_entry *old)
 {
     struct gn_blob_entry e;
@@ -550,12 +555,13 @@ static void apply_check_result(struct recheck *check, size_t i)
     const bool lost = item && item->state == GN_FILES_CHANGED;
     if ((!shared && !lost) || (check->bad[i] ? lost && check->missing[i] : shared) ||
         !is_entry_current(r, &check->entries[i]))
-        return; /* nothing new */
+        return; /* The check has found no change. */
     check->changed += shared;
     if (!check->bad[i])
-        settle_found(r, item, &check->entries[i]); /* its disk is back */
+        settle_found(r, item, &check->entries[i]); /* The file's disk is mounted again. */
     else if (check->missing[i] && !item->name)
-        settle_missed(r, item, false); /* a disk with a million of them may be away */
+        /* A disk with a million files may be unmounted, so one search of the folders handles all missing members. */
+        settle_missed(r, item, false);
     else
         (void)gn_files_relocate_suspect(r, item);
 }
@@ -575,7 +581,7 @@ static void check_next_entries(struct recheck *check)
     const struct gn_files_item *item;
     check->len = 0;
     if (gn_files_items_flush(r->catalog))
-        check->cursor = UINT32_MAX; /* what is in the store is not what is so: later */
+        check->cursor = UINT32_MAX; /* The store is out of date after a failed flush, so the recheck ends early. */
     while (!gn_files_catalog_is_closing(r->catalog) && check->len < CHECKED_AT_ONCE &&
            (item = gn_files_item_next(r->catalog, &check->cursor))) {
         if (gn_blob_entry_get(r->env->store, &check->entries[check->len], &item->id) == GN_OK)
@@ -602,7 +608,7 @@ void gn_files_recheck_start(struct gn_files_relocator *r)
         return;
     struct recheck *check = gn_alloc_zeroed(r->env->alloc, 1, sizeof *check);
     if (!check)
-        return; /* a file that changed is noticed when it is read, too */
+        return; /* A modified file is also detected when it is read. */
     check->relocator = r;
     check->began = gn_os_clock_now();
     r->rechecking = true;

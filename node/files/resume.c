@@ -5,7 +5,7 @@
 
 #define SAVED_NAME "files.transfers"
 
-/* 1: without folder_ino. */
+/* Version 1 of the stored list had no folder_ino. */
 #define SAVED_VERSION 2U
 #define SAVED_ENTRY_MAX (8U + 1U + 8U + 2U + GN_FILE_LINK_MAX + 2U + GN_BLOB_PATH_MAX)
 

@@ -1,14 +1,12 @@
-/* node/files/server.c - answers other nodes: one range after the other, read by a thread, lent to QUIC.
+/* node/files/server.c - reads requested ranges on worker threads, and lends the buffers to QUIC.
  *
- * A stream has one read in progress and as many buffers with QUIC as its send buffer holds, so the next is read while
- * the last ones travel. A read fills READ_BUFS buffers: waking a thread, and the loop again, costs as much as reading a
- * whole one.
+ * A stream has one read in progress, and lends QUIC as many buffers as its send buffer holds. The next data is
+ * therefore read while earlier data is in flight. One read fills READ_BUFS buffers, because waking a thread costs as
+ * much as reading a buffer. Consecutive requests for small files are bundled into one job and one buffer.
  *
- * Requests for small files that came together are answered together: one work fills one buffer with their replies.
- *
- * All streams together have GN_FILES_SERVER_BUFS, those of one peer half of them: a stream that finds none waits for
- * its turn, also behind other streams of its peer, so that each of many downloads moves on. One that keeps what it was
- * lent without reading it is ended.
+ * All streams together may use GN_FILES_SERVER_BUFS buffers, and the streams of one peer may use half of them.
+ * Streams wait for free buffers in FIFO order, so that every download makes progress. A stream whose peer stops
+ * reading is reset.
  */
 #include "node/files/server.h"
 
@@ -19,62 +17,69 @@
 #include "overlay/files/wire.h"
 #include "transport/budget/budget.h"
 
-#define READ_BUFS 4U /* buffers filled by one work: 1 MiB */
+#define READ_BUFS 4U /* Number of buffers that one job fills, 1 MiB in total. */
 
-#define SENT_BLOCKS_MAX 4096U /* later blocks of a file, beyond 16 GiB, are never referred */
+/* Requests for blocks beyond this number (16 GiB) are never referred to other downloaders. */
+#define SENT_BLOCKS_MAX 4096U
 
 #define INFO_HOLD GN_SECONDS(5) /* Maximum time for which an INFO request is held. */
-#define BUNDLE_MAX 16U          /* replies of one work */
+#define BUNDLE_MAX 16U          /* Maximum number of replies that one job reads. */
 
-/* Requests at the front of a queue, for whole small files. */
+/* The requests for complete small files at the front of a stream's queue, which one job answers. */
 struct bundle {
-    unsigned len, done; /* done: they have their reply, the next one could not be read */
+    /* `done` counts the replies that were read. If it is less than `len`, the next file could not be read. */
+    unsigned len, done;
     struct gn_blob_entry entries[BUNDLE_MAX];
     bool proofs[BUNDLE_MAX];
 };
 
 struct stream {
-    struct gn_list_node node;    /* in server->streams */
-    struct gn_list_node starved; /* in server->starved, or in server->held_back */
+    struct gn_list_node node;    /* The node in server->streams. */
+    struct gn_list_node starved; /* The node in server->starved or server->held_back. */
     struct gn_id peer;
-    bool fed;             /* it is its turn to take buffers */
-    bool turn;            /* the same, among the streams of its peer */
-    uint64_t room;        /* of its send buffer, when we looked last */
-    gn_time_us active_at; /* it began, asked while it owed nothing, gave a buffer back, or read something */
-    gn_time_us paced_at;  /* the same, or read enough */
-    uint64_t read;        /* bytes since then */
+    /* The stream was just taken from server->starved, and may take buffers before the other waiting streams. */
+    bool fed;
+    bool turn;     /* The stream was just taken from server->held_back, and goes before its peer's other streams. */
+    uint64_t room; /* Free space in the stream's send buffer at the last tick. */
+    gn_time_us active_at; /* When the peer last read any data, or sent a request while no buffer was lent. */
+    /* Like active_at, but small reads do not count until they add up to PACE bytes per lent buffer. */
+    gn_time_us paced_at;
+    uint64_t read; /* Bytes that the peer has read since paced_at. */
     struct gn_files_server *server;
-    struct gn_link_stream *stream; /* NULL: it is over */
-    bool busy;                     /* a file is being opened, or read */
-    bool ended;                    /* the peer asks for nothing more */
-    bool alone;                    /* the next request is not for a bundle */
-    struct bundle *bundle;         /* being read; its requests are in the queue still */
+    struct gn_link_stream *stream; /* NULL once the stream has closed. */
+    bool busy;                     /* A worker thread is opening or reading a file for this stream. */
+    bool ended;                    /* The peer has finished sending requests. */
+    bool alone;                    /* The next request must be handled alone instead of in a bundle. */
+    struct bundle *bundle;         /* The bundle that is being read. Its requests are still in the queue. */
     unsigned lent;
     uint8_t in_bytes[GN_FILE_WIRE_BLIND];
     struct gn_file_wire_part in;
-    struct gn_file_wire_request *queue; /* a ring: first_queue, or a larger one */
+    /* A ring buffer of pending requests. It points to first_queue or to a larger allocation. */
+    struct gn_file_wire_request *queue;
     struct gn_file_wire_request first_queue[GN_FILE_WIRE_PENDING_MAX];
     unsigned queue_first, queue_len, queue_cap;
-    void (*parked)(struct gn_files_work *w); /* ends a read whose buffers wait for space in the send buffer */
-    /* The blocks of one file that this stream has carried, and that its peer serves to other downloaders. */
+    /* The completion callback of a read whose buffers wait for space in the send buffer, or NULL. */
+    void (*parked)(struct gn_files_work *w);
+    /* The blocks of one file that were sent on this stream, and that the peer serves to other downloaders. */
     struct gn_id sent_content;
     uint8_t sent_blocks[SENT_BLOCKS_MAX / 8U];
     /* The serial of the download that the last INFO reply described by block (0 if none), and its leaves at that time.
      */
     uint64_t reported_serial, reported_leaves;
     gn_time_us held_until; /* The time at which the held INFO request is answered anyway, or 0 if none is held. */
-    /* the request at work */
+    /* The following fields describe the request that is being served. */
     bool working;
     struct gn_file_wire_request now;
     struct gn_files_waiter waiter;
-    struct gn_files_open *open;     /* a whole file, or */
-    struct gn_files_part *download; /* one that is being fetched, and */
-    struct gn_blob_part *part;      /* its part, which stays as long as we have the get, also when that is finished */
+    struct gn_files_open *open;     /* The complete file that is being served, or NULL. */
+    struct gn_files_part *download; /* The unfinished download that is being served, or NULL. */
+    /* The data of `download`. It stays readable while the download is pinned, even after the download has finished. */
+    struct gn_blob_part *part;
     struct gn_merkle_hash root;
-    uint64_t length, at, end; /* bytes */
-    bool begun;               /* the reply's header is sent */
+    uint64_t length, at, end; /* The file's length, and the byte offsets of the next read and of the range's end. */
+    bool begun;               /* The reply's header has been sent. */
     struct gn_files_work work;
-    struct gn_files_buf *bufs[READ_BUFS]; /* being read, in order */
+    struct gn_files_buf *bufs[READ_BUFS]; /* The buffers of the current read, in file order. */
     unsigned bufs_len;
     enum gn_err err;
     size_t head_len;
@@ -87,10 +92,10 @@ struct gn_files_server {
     struct gn_files_catalog *catalog;
     struct gn_files_parts *parts;
     struct gn_files_eviction *eviction;
-    struct gn_list streams;   /* the one that moved longest ago is first */
-    struct gn_list starved;   /* of these, those that wait for a buffer */
-    struct gn_list held_back; /* those that wait until their peer gives one back */
-    size_t bufs_lent;         /* or being read */
+    struct gn_list streams;   /* All streams, with the least recently active stream first. */
+    struct gn_list starved;   /* The streams that wait for any buffer to be released. */
+    struct gn_list held_back; /* The streams that wait because their peer has reached PEER_MAX buffers. */
+    size_t bufs_lent;         /* Number of buffers that are lent to QUIC or are being filled. */
     uint64_t served_bytes;
     bool closing;
 };
@@ -100,19 +105,18 @@ static void abort_stream(struct stream *s, enum gn_link_code code);
 static bool is_stream_open(const struct stream *s);
 static void pump_stream(struct stream *s);
 
-#define PEER_MAX (GN_FILES_SERVER_BUFS / 2U) /* buffers lent to one peer */
-#define UNREAD_TIMEOUT GN_SECONDS(20)        /* a stream that is not read for so long is ended */
+#define PEER_MAX (GN_FILES_SERVER_BUFS / 2U) /* Maximum number of buffers for all streams of one peer. */
+#define UNREAD_TIMEOUT GN_SECONDS(20)        /* A stream whose peer reads nothing for this long is reset. */
 
 #define UNREAD_TIMEOUT_LIMITED GN_MINUTES(5)
 
-/* While others wait for buffers, also a stream of which less than PACE bytes for each of its buffers are read in that
- * time. */
+/* While other streams wait for buffers, a peer must read PACE bytes per lent buffer within SLOW_READ_TIMEOUT. */
 #define SLOW_READ_TIMEOUT GN_SECONDS(5)
 #define PACE ((uint64_t)8U * 1024U)
 
-/* ---- which stream gets buffers ---- */
+/* ---- distributing buffers among streams ---- */
 
-/* Buffers that all streams of its peer have. */
+/* Returns the number of buffers that all streams of the stream's peer hold. */
 static size_t count_peer_bufs(const struct stream *s)
 {
     size_t n = 0;
@@ -134,7 +138,7 @@ static struct stream *find_held_back(const struct stream *s)
     return NULL;
 }
 
-/* Those of its peer that wait, as long as there are `least` buffers for the next of them. */
+/* Continues the peer's held-back streams while the peer may take at least `least` more buffers. */
 static void feed_peer(const struct stream *s, size_t least)
 {
     for (struct stream *next; (next = find_held_back(s)) && count_peer_bufs(s) + least <= PEER_MAX;) {
@@ -145,13 +149,13 @@ static void feed_peer(const struct stream *s, size_t least)
     }
 }
 
-/* Its peer has fewer buffers now: other streams of it may go on. */
+/* Continues the peer's other streams after `s` has released buffers. */
 static void feed_peer_streams(const struct stream *s)
 {
-    feed_peer(s, READ_BUFS); /* a read of less costs as much */
+    feed_peer(s, READ_BUFS); /* Waiting for READ_BUFS buffers pays off, because a smaller read costs as much. */
 }
 
-/* Gives them back. */
+/* Returns the stream's unsent buffers to the pool, and continues the streams that wait for buffers. */
 static void drop_bufs(struct stream *s)
 {
     if (s->bufs_len == 0)
@@ -163,7 +167,7 @@ static void drop_bufs(struct stream *s)
     feed_starved(s->server);
 }
 
-/* Fills s->bufs with room for at most `left` bytes. False: none is free, it waits for its turn. */
+/* Takes buffers for up to `left` bytes into s->bufs. Returns false if the stream was queued to wait for a buffer. */
 static bool take_bufs(struct stream *s, uint64_t left)
 {
     struct gn_files_server *server = s->server;
@@ -202,7 +206,7 @@ static void feed_starved(struct gn_files_server *server)
         pump_stream(s);
         s->fed = false;
         if (gn_list_last(&server->starved) == &s->starved)
-            return; /* no memory */
+            return; /* The stream was queued again, so memory has run out. */
     }
 }
 
@@ -214,7 +218,7 @@ static void note_active(struct stream *s)
     gn_list_move_back(&s->server->streams, &s->node);
 }
 
-/* It moved: its peer reads, or owes us nothing. */
+/* Records that the peer is reading fast enough, or has nothing to read. */
 static void note_progress(struct stream *s)
 {
     note_active(s);
@@ -222,7 +226,8 @@ static void note_progress(struct stream *s)
     s->read = 0;
 }
 
-/* A slow peer takes minutes for a buffer, and reads all the same. */
+/* Detects reading from the growth of free space in each send buffer, because a slow peer can take minutes per
+ * buffer. */
 static void note_readers(struct gn_files_server *server)
 {
     GN_LIST_FOR_SAFE (n, after, &server->streams) {
@@ -238,7 +243,8 @@ static void note_readers(struct gn_files_server *server)
     }
 }
 
-/* Reads nothing, or too little while others wait. While our own limit holds the bytes back nobody can tell. */
+/* Returns true if the peer reads nothing, or reads too slowly while other streams wait. The timeout is longer while
+ * this node's upload limit delays the data, because the peer's speed cannot be measured then. */
 static bool is_not_reading(const struct stream *s, gn_time_us now)
 {
     const struct gn_budget *budget = s->server->env->budget;
@@ -250,7 +256,7 @@ static bool is_not_reading(const struct stream *s, gn_time_us now)
             (crowded && gn_time_sub(now, s->paced_at) >= SLOW_READ_TIMEOUT));
 }
 
-/* One at a time: its buffers may be enough for those that wait. */
+/* Resets at most one stream that is not being read, because its buffers may be enough for the waiting streams. */
 static void end_unread_stream(struct gn_files_server *server)
 {
     gn_time_us now = gn_os_clock_now();
@@ -275,12 +281,12 @@ bool gn_files_server_tick(struct gn_files_server *server)
         if (count_peer_bufs(s) >= PEER_MAX)
             continue;
         feed_peer(s, 1);
-        break; /* the list has changed: other peers have the next tick */
+        break; /* feed_peer has changed the list, so other peers wait for the next tick. */
     }
     return server->bufs_lent > 0 || !gn_list_is_empty(&server->starved);
 }
 
-/* Too many streams: the one that moved longest ago makes room. */
+/* Resets the least recently active stream to make space for a new stream. */
 static void end_oldest_stream(struct gn_files_server *server)
 {
     GN_LIST_FOR (n, &server->streams) {
@@ -293,8 +299,9 @@ static void end_oldest_stream(struct gn_files_server *server)
 }
 
 #define STREAMS_MAX 512U
-#define LENT_ALWAYS 15U /* buffers that, with their proofs, fit the initial send buffer of a stream (4 MiB) */
-#define LENT_MAX 112U   /* the send buffer grows with the bandwidth-delay product */
+#define LENT_ALWAYS 15U /* This many buffers and their proofs fit the initial 4 MiB send buffer of a stream. */
+/* Maximum number of buffers for a stream whose send buffer has grown with the bandwidth-delay product. */
+#define LENT_MAX 112U
 #define HEADS_ROOM ((uint64_t)64 * 1024U)
 
 _Static_assert(GN_CONTACT_TEXT_MAX <= GN_FILE_WIRE_CONTACT_MAX, "a referral has space for any contact");
@@ -306,7 +313,8 @@ static bool can_lend(const struct stream *s, unsigned bufs, uint64_t bytes)
            (s->lent + bufs <= LENT_MAX && gn_link_room(s->stream) > bytes + HEADS_ROOM);
 }
 
-/* The send buffer can shrink during a read. Returns true if `done` is postponed until a buffer is released. */
+/* Postpones `done` until a buffer is released if the send buffer has shrunk during the read. Returns true in that
+ * case. */
 static bool park_read(struct stream *s, void (*done)(struct gn_files_work *))
 {
     uint64_t bytes = 0;
@@ -318,7 +326,7 @@ static bool park_read(struct stream *s, void (*done)(struct gn_files_work *))
 
 _Static_assert(GN_FILE_WIRE_GROUP == GN_MERKLE_GROUP_LEAVES && GN_FILE_WIRE_LEAF == GN_MERKLE_LEAF, "one shape");
 
-/* ---- the end of a request, of a stream ---- */
+/* ---- ending a request or a stream ---- */
 
 static void release_source(struct stream *s)
 {
@@ -330,7 +338,7 @@ static void release_source(struct stream *s)
     s->download = NULL;
 }
 
-/* Its stream is closed, and neither a thread nor QUIC has anything of it. */
+/* Frees the stream if it has closed, no job is running for it, and QUIC has released its buffers. */
 static void free_stream_if_over(struct stream *s)
 {
     struct gn_files_server *server = s->server;
@@ -349,10 +357,10 @@ static void free_stream_if_over(struct stream *s)
 static void abort_stream(struct stream *s, enum gn_link_code code)
 {
     if (s->stream)
-        gn_link_abort(s->stream, code); /* on_closed does the rest */
+        gn_link_abort(s->stream, code); /* on_stream_closed cleans up later. */
 }
 
-/* False: it was given up, or its peer has gone; what threads and QUIC have of it comes back still. */
+/* Returns false if the stream was reset or has closed. Its jobs and lent buffers may still be outstanding. */
 static bool is_stream_open(const struct stream *s)
 {
     return s->stream && !gn_link_is_over(s->stream);
@@ -399,7 +407,7 @@ static void send_status(struct stream *s, enum gn_err err)
 /* Sets a bit for each complete run of `unit` leaves of a file that is being fetched. */
 static void fill_info_bits(const struct gn_blob_part *p, uint8_t *bits, uint64_t leaves, uint32_t unit)
 {
-    uint64_t at, run; /* the next missing leaf: looked for once, not from each group anew */
+    uint64_t at, run; /* `at` is the next missing leaf. It is kept across groups to avoid a search for each group. */
     (void)gn_blob_part_missing(p, &at, &run, 0, 1);
     for (uint64_t first = 0, group = 0; first < leaves; first += unit, group++) {
         uint64_t count = leaves - first < unit ? leaves - first : unit;
@@ -440,10 +448,10 @@ static void send_info(struct stream *s)
     gn_alloc_free(s->server->env->alloc, bytes);
 }
 
-/* ---- reading, on a thread ---- */
+/* ---- reading on a worker thread ---- */
 
-/* Writes the proof of the group with leaf `at`, from a whole file or (blob NULL) from a part; adds its length to *len.
- */
+/* Writes the proof of the group that contains leaf `at`, and adds its length to *len. The hashes come from `blob`,
+ * or from `part` if `blob` is NULL. */
 static enum gn_err write_proof(uint8_t *out, size_t *len, struct gn_blob *blob, struct gn_blob_part *part,
                                uint64_t length, uint64_t at)
 {
@@ -493,7 +501,7 @@ static void on_released(struct gn_link_lend *lend)
         note_progress(s);
     s->lent--;
     if (s->parked) {
-        s->parked(&s->work); /* This may free the stream. */
+        s->parked(&s->work); /* This call may free the stream. */
         feed_starved(server);
         return;
     }
@@ -521,7 +529,7 @@ static void send_reply_head(struct stream *s)
     write_or_abort(s, gn_slice_of(s->head, s->head_len), false);
 }
 
-/* False: QUIC does not take it, and the stream is given up. */
+/* Lends the buffer to QUIC. Resets the stream and returns false if QUIC refuses the buffer. */
 static bool lend_buf(struct stream *s, struct gn_files_buf *b)
 {
     b->owner = s;
@@ -534,7 +542,7 @@ static bool lend_buf(struct stream *s, struct gn_files_buf *b)
     return true;
 }
 
-/* Those that QUIC does not take stay in s->bufs. */
+/* Sends the buffers that were read. Any buffer that QUIC refuses stays in s->bufs. */
 static void send_bufs(struct stream *s)
 {
     unsigned sent = 0;
@@ -559,7 +567,7 @@ static void fail_read(struct stream *s)
 {
     if (s->err == GN_E_CHANGED && s->open)
         s->err = gn_files_item_changed(s->server->catalog, &s->now.content, s->err);
-    if (s->begun) { /* the rest of what was promised cannot come */
+    if (s->begun) { /* The header has announced data that cannot be sent, so the stream must be reset. */
         end_served_request(s);
         abort_stream(s, GN_LINK_INTERNAL);
     } else {
@@ -577,12 +585,12 @@ static void on_bufs_read(struct gn_files_work *w)
         fail_read(s);
     else if (is_stream_open(s))
         send_bufs(s);
-    drop_bufs(s); /* if they were not lent */
+    drop_bufs(s); /* This releases the buffers that were not lent to QUIC. */
     pump_stream(s);
     free_stream_if_over(s);
 }
 
-/* ---- one request after the other ---- */
+/* ---- serving single requests ---- */
 
 /* Returns the stream of another downloader that was sent this block of the current request's file, or NULL. */
 static const struct stream *find_receiver(const struct stream *s, uint32_t block)
@@ -597,8 +605,8 @@ static const struct stream *find_receiver(const struct stream *s, uint32_t block
     return NULL;
 }
 
-/* A source spends its uplink best on blocks that no downloader has. It therefore refers a request for any other block
- * to the downloader that has the block, which also introduces the two. Returns true if it has done so. */
+/* Refers the request to a downloader that was already sent the block, and returns true in that case. The source then
+ * spends its uplink on blocks that no downloader has, and the two downloaders learn of each other. */
 static bool refer_request(struct stream *s, uint32_t block)
 {
     uint8_t reply[GN_FILE_WIRE_REPLY + GN_CONTACT_TEXT_MAX];
@@ -709,15 +717,15 @@ static void begin_next_request(struct stream *s)
         s->busy = true;
 }
 
-/* ---- many small files at once ---- */
+/* ---- bundling requests for small files ---- */
 
-/* What a small file's reply may need beside its bytes. */
+/* Maximum size of the header and the proof in the reply for a small file. */
 #define BUNDLE_HEAD \
     (GN_FILE_WIRE_REPLY + GN_FILE_WIRE_PROOF + 32U * (GN_MERKLE_UNCLES_MAX + GN_FILES_SHORT / GN_MERKLE_LEAF))
 
 _Static_assert(BUNDLE_MAX *BUNDLE_HEAD + 2U * GN_FILES_SHORT <= GN_FILES_BUF, "two always fit a buffer");
 
-/* Is the n-th request in the queue for a whole small file? */
+/* Returns the item if the n-th queued request is for a complete small file, and NULL otherwise. */
 static const struct gn_files_item *small_file_wanted(const struct stream *s, unsigned n)
 {
     if (n >= s->queue_len)
@@ -776,17 +784,18 @@ static void on_bundle_read(struct gn_files_work *w)
         for (unsigned i = 0; i < b->done; i++)
             count_served(s, &b->entries[i].id, b->entries[i].length);
         drop_queued_requests(s, b->done);
-        s->alone = b->done < b->len; /* what is wrong with it is found out the long way */
+        /* The file that failed is read again alone, which determines the error status for its reply. */
+        s->alone = b->done < b->len;
         if (b->done > 0 && lend_buf(s, s->bufs[0]))
             s->bufs_len = 0;
     }
     gn_alloc_free(s->server->env->alloc, b);
-    drop_bufs(s); /* if it was not lent */
+    drop_bufs(s); /* This releases the buffer if it was not lent to QUIC. */
     pump_stream(s);
     free_stream_if_over(s);
 }
 
-/* As many of the next requests as fit a buffer. */
+/* Adds queued requests for small files to the bundle while their replies fit one buffer. */
 static void fill_bundle(const struct stream *s, struct bundle *b)
 {
     const struct gn_files_item *item;
@@ -800,13 +809,13 @@ static void fill_bundle(const struct stream *s, struct bundle *b)
     }
 }
 
-/* False: the next request is not one of several for small files. */
+/* Starts a bundle, or waits for a buffer for it. Returns false if the next request must be handled alone. */
 static bool begin_bundle(struct stream *s)
 {
     if (s->alone || !small_file_wanted(s, 0) || !small_file_wanted(s, 1))
         return false;
     if (!can_lend(s, 1, GN_FILES_BUF) || !take_bufs(s, 1))
-        return true; /* later */
+        return true; /* The bundle starts when a buffer is released. */
     s->bufs[0]->len = 0;
     s->bundle = gn_alloc_zeroed(s->server->env->alloc, 1, sizeof *s->bundle);
     if (s->bundle)
@@ -859,7 +868,7 @@ void gn_files_server_settle(struct gn_files_server *server)
     }
 }
 
-/* Does what can be done now. */
+/* Serves the stream's queued requests until it has to wait for a job, a buffer or the peer. */
 static void pump_stream(struct stream *s)
 {
     while (is_stream_open(s) && !s->busy && !s->working && s->queue_len > 0 && !gn_list_is_linked(&s->starved)) {
@@ -879,8 +888,8 @@ static void pump_stream(struct stream *s)
 
 /* ---- the stream ---- */
 
-/* Reads the request in s->in_bytes. A blind request gets the content's id if its proof is valid, and otherwise an id
- * that no content has. The reply is therefore the same for a wrong proof and for unknown content. */
+/* Decodes the request in s->in_bytes. A blind request gets the content's id if its proof is valid, and otherwise an
+ * id that no content has. A wrong proof therefore gets the same reply as unknown content. */
 static enum gn_err read_request(const struct stream *s, struct gn_file_wire_request *out)
 {
     const struct gn_files_server *server = s->server;
@@ -916,13 +925,14 @@ static bool reserve_queue_slot(struct stream *s)
     return true;
 }
 
-/* False: the peer broke the rules, the stream was given up. */
+/* Queues the requests in `data`. Resets the stream and returns false if a request is malformed or the queue is full. */
 static bool receive_requests(struct stream *s, struct gn_slice data)
 {
     while (data.len > 0 && gn_file_wire_part_feed_request(&s->in, &data)) {
         struct gn_file_wire_request r;
         if (!reserve_queue_slot(s) || read_request(s, &r)) {
-            /* After a blind request, BAD_REQUEST would tell the peer that this node is of an earlier release. */
+            /* BAD_REQUEST in response to a blind request would make the peer assume that this node runs an earlier
+             * release. */
             const bool full = s->queue_len == s->queue_cap && s->in_bytes[0] == GN_FILE_WIRE_BLIND_VERSION;
             abort_stream(s, full ? GN_LINK_BUSY : GN_LINK_BAD_REQUEST);
             return false;
@@ -988,7 +998,7 @@ static void *on_stream_accept(void *owner, struct gn_link_stream *stream, const 
     return s;
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 enum gn_err gn_files_server_new(struct gn_files_server **out, const struct gn_files_env *env,
                                 struct gn_files_pool *pool, struct gn_files_catalog *catalog,

@@ -1,7 +1,4 @@
-/* node/files/state.h - what the file service is made of, for files.c and the tests of single modules.
- *
- * Life: see node/files/files.h. Threads: the loop's. Purity: none.
- */
+/* node/files/state.h - the modules of the file service. Only files.c and unit tests include this header. */
 #ifndef GN_NODE_FILES_STATE_H
 #define GN_NODE_FILES_STATE_H
 
@@ -17,7 +14,7 @@
 struct gn_files {
     struct gn_files_env env;
     char *path;
-    /* Each may call those above it in this list. */
+    /* Each module may call only the modules above it in this list. */
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     struct gn_files_relocator *relocator;
@@ -32,8 +29,8 @@ struct gn_files {
     struct gn_files_reader *reader;
     struct gn_files_import *import;
 
-    struct gn_list listings; /* calls for the list that wait until files were looked at */
-    bool serving;            /* peers had streams when we looked last */
+    struct gn_list listings; /* Listing calls that wait for the files to be rechecked. */
+    bool serving;            /* Peers had open streams the last time that a job finished. */
     bool closing, pool_closing;
     void (*closed)(void *data);
     void *closed_data;

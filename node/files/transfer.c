@@ -16,12 +16,13 @@
 #include "overlay/files/manifest_path.h"
 #include "storage/blob/os_blob_sync.h"
 
-/* A folder keeps more files open on longer round trips, because a file that is not open cannot be requested. */
+/* A folder keeps more files open on longer round trips, because a file cannot be requested until it is open. */
 #define OPEN_FILES_MIN 32U
 #define OPEN_FILES_MAX GN_FETCH_FILES_MAX
-#define RTT_PER_FILE ((gn_time_us)60)                 /* microseconds of round trip for each open file */
-#define SHORT_BYTES_MAX (UINT64_C(8) * 1024U * 1024U) /* of open short files, which stay in memory */
-#define LONG_FILES_MIN 16U                            /* open files that are not short, on the shortest round trips */
+#define RTT_PER_FILE ((gn_time_us)60) /* One file may be open for every this many microseconds of round trip. */
+/* Maximum total size of the open short files, which are held in memory. */
+#define SHORT_BYTES_MAX (UINT64_C(8) * 1024U * 1024U)
+#define LONG_FILES_MIN 16U /* Maximum number of open files that are not short, on the shortest round trips. */
 #define RATE_EVERY GN_MS(500)
 enum transfer_state { TRANSFER_RUNNING, TRANSFER_DONE, TRANSFER_FAILED, TRANSFER_CANCELLED };
 
@@ -45,7 +46,7 @@ enum transfer_pump { PUMP_IDLE, PUMP_DEFERRED, PUMP_ACTIVE };
 
 struct file {
     struct gn_files_part *part;
-    uint32_t number; /* of the scheduler's file; UINT32_MAX: none */
+    uint32_t number; /* The scheduler's number for the file, or UINT32_MAX if the file is not scheduled. */
 };
 
 struct gn_files_transfer {
@@ -102,7 +103,7 @@ static enum gn_err choose_target(struct gn_files_transfer *t);
 static void end_transfer(struct gn_files_transfer *t, enum transfer_state state, enum gn_err err, const char *detail);
 static void pump_transfer(struct gn_files_transfer *t);
 
-/* ---- what it has ---- */
+/* ---- open files and progress ---- */
 
 static bool is_worker_busy(const struct gn_files_transfer *t)
 {
@@ -140,7 +141,7 @@ static uint64_t count_have(const struct gn_files_transfer *t)
     return have;
 }
 
-/* ---- why nothing comes: which file, which peer, what is wrong with it, and whether waiting helps ---- */
+/* ---- reporting a stalled transfer ---- */
 
 #define NAME_SHOWN 100U
 
@@ -154,7 +155,7 @@ static const struct gn_files_part *find_waiting_file(const struct gn_files_trans
     return NULL;
 }
 
-/* Below the folder that is fetched, or by itself. */
+/* Returns the file's path relative to the fetched folder, or the link's name if there is no such path. */
 static const char *shown_name_of(const struct gn_files_transfer *t, const struct gn_files_part *g)
 {
     if (!g || t->phase < PHASE_FILES || !t->link.folder || !t->target)
@@ -171,7 +172,7 @@ static void escape_name(char out[NAME_SHOWN + 1U], const char *name)
     (void)snprintf(out, NAME_SHOWN + 1U, "%.*s", (int)len, whole);
 }
 
-/* Is there anything to come? Not while threads finish a file, or its disk is missing. */
+/* Returns true if the transfer is waiting for data from providers, and not for a worker thread or a missing disk. */
 static bool expects_bytes(const struct gn_files_transfer *t)
 {
     return t->wait != WAIT_DISK && (t->phase == PHASE_INFO || find_waiting_file(t));
@@ -185,7 +186,7 @@ static void end_wait(struct gn_files_transfer *t, enum transfer_wait wait)
     t->detail[0] = '\0';
 }
 
-/* To be called now and then; moved: something has come since. */
+/* Updates the status message of a stalled transfer. `progressed` is true if data was written since the last call. */
 static void note_waiting(struct gn_files_transfer *t, bool progressed, gn_time_us now)
 {
     char detail[GN_FILES_DETAIL], name[NAME_SHOWN + 1U];
@@ -209,7 +210,7 @@ static void note_waiting(struct gn_files_transfer *t, bool progressed, gn_time_u
 
 #define HELP_EVERY GN_SECONDS(1)
 
-/* Files of t that another transfer fetches: it is told which peers have them. To be called now and then. */
+/* Passes the providers of `t` to each transfer that is already fetching a file that `t` waits for. */
 static void help_waiting_files(struct gn_files_transfer *t, gn_time_us now)
 {
     bool waits = false;
@@ -223,18 +224,20 @@ static void help_waiting_files(struct gn_files_transfer *t, gn_time_us now)
         gn_files_providers_copy(t->providers, blocker->providers);
         waits = true;
     }
-    if (waits && now >= t->help_search_at) { /* our scheduler has nothing to ask for, so it does not */
+    if (waits && now >= t->help_search_at) {
+        /* The scheduler does not search for providers while it has no open file, so the search is started here. */
         t->help_search_at = gn_time_add(now, GN_FETCH_SEARCH_AGAIN);
         gn_files_providers_search(t->providers);
     }
 }
 
-/* ---- its files: one, or those that a folder's manifest names ---- */
+/* ---- starting the file, or the files of a folder ---- */
 
-#define DISK_RETRY GN_SECONDS(2) /* a disk that is not mounted: how often to look */
+#define DISK_RETRY GN_SECONDS(2) /* Interval between attempts to open a file whose disk is not mounted. */
 #define ROUNDS_MAX 2U
 #define QUICK_MAX \
-    GN_FETCH_RANGE_BYTES /* such files of a folder have no state of their own: after a kill they come again */
+    GN_FETCH_RANGE_BYTES /* Files of a folder up to this size have no state file, so they are fetched again after a \
+                            crash. */
 
 static void fail_transfer(struct gn_files_transfer *t, enum gn_err err, const char *detail)
 {
@@ -282,15 +285,14 @@ static void drop_files(struct gn_files_transfer *t, bool discard)
         gn_files_part_end(t->files[--t->files_len].part, discard);
 }
 
-/* "<data folder>/<id>.data": content that is kept here. */
+/* Sets the target to "<data folder>/<id>.data". */
 static enum gn_err set_own_target(const struct gn_files_transfer *t, struct gn_blob_state *what)
 {
     what->flags |= GN_BLOB_OWN_FILE;
     return gn_files_own_path(t->shared->env, what->target, &what->id);
 }
 
-/* ---- what is fetched into the data folder has a limit: quota.c makes room, and lets those go on that wait for it ----
- */
+/* ---- the size limit of the data folder, which quota.c enforces by eviction ---- */
 
 static uint64_t space_limit(const struct gn_files_transfer *t)
 {
@@ -310,7 +312,8 @@ static bool has_space(const struct gn_files_transfer *t)
 {
     const uint64_t limit = space_limit(t);
     const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
-    return limit == UINT64_MAX || (item && item->name && !item->path) || /* it is there already */
+    /* Content that is already in the data folder needs no more space. */
+    return limit == UINT64_MAX || (item && item->name && !item->path) ||
            t->total + t->shared->reserved_bytes(t->owner) + gn_files_cached_bytes(t->shared->catalog) <= limit;
 }
 
@@ -358,11 +361,11 @@ static enum gn_err add_manifest(struct gn_files_transfer *t)
     return err ? err : add_wanted_file(t, &what, false);
 }
 
-/* Up to 64 MiB that an ended transfer does not need. */
+/* Frees the manifest, which can take 64 MiB, and ends the tracking of the folder's unsynced files. */
 static void drop_manifest(struct gn_files_transfer *t)
 {
     if (is_worker_busy(t))
-        return; /* the end of that comes here again */
+        return; /* The job's completion callback calls this function again. */
     if (t->manifest_bytes && t->phase >= PHASE_FILES)
         gn_blob_sync_end(t->shared->env->dir);
     gn_alloc_free(t->shared->env->alloc, t->manifest_bytes);
@@ -456,15 +459,15 @@ static bool may_open_file(const struct gn_files_transfer *t)
            longs < LONG_FILES_MIN * open_files_max(t) / OPEN_FILES_MIN;
 }
 
-/* Short files are opened in batches, so that each step handles many of them, here and at the provider. */
+/* Returns true if enough slots are free for a batch. Short files cost less on both sides when they are batched. */
 static bool is_time_for_files(const struct gn_files_transfer *t)
 {
     return t->shorts_len + OPEN_FILES_MIN / 2U <= open_files_max(t);
 }
 
-/* ---- all files are here ---- */
+/* ---- completing the transfer ---- */
 
-/* The content under its name: from now on it is listed and served. */
+/* Puts the content into the catalog under its name, so that it is listed and served. */
 static enum gn_err list_content(struct gn_files_transfer *t)
 {
     const struct gn_files_transfer_shared *shared = t->shared;
@@ -483,7 +486,8 @@ static void run_sync_small_files(struct gn_files_work *w)
     t->work_err = gn_blob_sync_all(t->shared->env->dir, &t->lost_seen);
 }
 
-/* Some of the small files are not on the disk, and it is not known which: all of them are written again. */
+/* Restarts the manifest after a failed sync, because any small file may be lost. Returns false after ROUNDS_MAX
+ * tries. */
 static bool write_small_files_again(struct gn_files_transfer *t)
 {
     if (t->rounds == ROUNDS_MAX)
@@ -525,7 +529,8 @@ static void complete_transfer(struct gn_files_transfer *t)
     if (!err && t->link.folder && t->manifest.entries == 0 && t->target)
         err = gn_os_part_mkdirs(t->target);
     if (!err && item && (!item->name || (t->target && item->path && strcmp(t->target, item->path) != 0)))
-        err = list_content(t); /* it may be known from elsewhere: now it is here, too */
+        /* The catalog had the content without a name or at another path, so this copy is recorded too. */
+        err = list_content(t);
     else if (!err)
         err = gn_files_items_flush(t->shared->catalog);
     if (!err && item && t->link.is_public)
@@ -575,8 +580,8 @@ static enum gn_err switch_kind(struct gn_files_transfer *t)
     return err;
 }
 
-/* The link's `kind` is only a hint. Its length can rule out a manifest. If the content may be a manifest and a folder
- * is in the way of the file, an earlier fetch has probably created that folder. */
+/* Corrects the link's `kind`, which is only a hint. The content's length can rule out a manifest. If the content may
+ * be a manifest and a folder exists at the target, an earlier fetch has probably created that folder. */
 static enum gn_err guess_kind(struct gn_files_transfer *t)
 {
     const bool may_be_manifest = t->length >= GN_MANIFEST_BEGIN && t->length <= GN_MANIFEST_BYTES_MAX;
@@ -588,7 +593,7 @@ static enum gn_err guess_kind(struct gn_files_transfer *t)
     return may_be_manifest && !size_fits_file && t->target && gn_os_part_is_folder(t->target) ? switch_kind(t) : GN_OK;
 }
 
-/* From the length and root on. */
+/* Starts the manifest or the single file. The content's length and root must be known. */
 static void begin_wanted_files(struct gn_files_transfer *t)
 {
     enum gn_err err = guess_kind(t);
@@ -608,14 +613,14 @@ static void begin_wanted_files(struct gn_files_transfer *t)
         gn_files_parts_start(t->shared->parts, gn_os_clock_now());
 }
 
-/* ---- a file opens, and is finished ---- */
+/* ---- opening and finishing files ---- */
 
 static void mark_present_ranges(struct gn_files_transfer *t, const struct gn_files_part *g)
 {
     const struct gn_blob_part *part = gn_files_part_blob(g);
     const uint64_t leaves = gn_blob_part_leaves(part), size = gn_files_part_range_leaves(g);
     const uint32_t ranges = (uint32_t)((leaves + size - 1U) / size);
-    uint64_t at, run; /* the next missing leaf: looked for once, not from each range anew */
+    uint64_t at, run; /* `at` is the next missing leaf. It is kept across ranges to avoid a search for each range. */
     (void)gn_blob_part_missing(part, &at, &run, 0, 1);
     for (uint32_t r = 0; r < ranges; r++) {
         uint64_t first = r * size;
@@ -627,7 +632,7 @@ static void mark_present_ranges(struct gn_files_transfer *t, const struct gn_fil
     }
 }
 
-/* Thousands of small files open and end, many at a time: what the scheduler wants then is done once for all of them. */
+/* Runs the scheduler after a file was opened or finished. For short files, it runs once after the whole batch. */
 static void pump_after(struct gn_files_transfer *t, bool is_short)
 {
     if (!is_short) {
@@ -677,7 +682,7 @@ static void fail_part(struct gn_files_transfer *t, const struct gn_files_part *g
     fail_transfer(t, err, detail);
 }
 
-/* The folder is missing, or an empty one is in its place: what came already is on a disk that is not mounted. */
+/* Retries the file later. The target folder is missing or has another inode, so its disk is probably not mounted. */
 static void wait_for_disk(struct gn_files_transfer *t, struct gn_files_part *g)
 {
     if (t->wait != WAIT_DISK)
@@ -727,7 +732,7 @@ static enum gn_err index_file(const struct gn_files_transfer *t, const struct gn
                              t->total);
 }
 
-/* The content has arrived, and is not of the kind that the link suggested. */
+/* Restarts the transfer because a supposed file has turned out to be a folder's manifest, or the reverse. */
 static void restart_as_other_kind(struct gn_files_transfer *t, struct gn_files_part *g)
 {
     drop_file(t, g);
@@ -748,13 +753,14 @@ static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err e
         restart_as_other_kind(t, g);
         return;
     }
-    if (err == GN_E_CORRUPT) { /* the disk has lost some of it: those ranges come again */
+    if (err == GN_E_CORRUPT) { /* The disk has lost some ranges of the file, so they are fetched again. */
         GN_LOG(t->shared->env->log, GN_LOG_ERROR, "files.disk.lost", GN_F_ID("content", &gn_files_part_target(g)->id));
         schedule_ranges(t, g);
         return;
     }
     if (!err) {
-        note_target_folder(t, g); /* it may have been here already, and never been opened */
+        /* A file that already existed at its target is finished without an `opened` callback. */
+        note_target_folder(t, g);
         err = index_file(t, g);
     }
     if (err) {
@@ -773,17 +779,17 @@ static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err e
     pump_after(t, is_short);
 }
 
-/* Bytes of its files are verified and written. */
+/* Counts verified bytes, and announces this node as a provider when the first bytes have been written. */
 static void note_written(struct gn_files_transfer *t, uint64_t bytes)
 {
     t->shared->fetched_bytes += bytes;
     if (!t->announced && t->fetch && !t->shared->closing) {
-        t->announced = true; /* others may have from us what we have already */
+        t->announced = true; /* Peers can fetch the finished ranges before the download is complete. */
         gn_files_provide(t->shared->catalog, &t->link.root, true);
     }
 }
 
-/* ---- its end ---- */
+/* ---- ending the transfer ---- */
 
 static void explain_error(struct gn_files_transfer *t, enum gn_err err, const char *detail)
 {
@@ -800,7 +806,7 @@ static void explain_error(struct gn_files_transfer *t, enum gn_err err, const ch
         (void)snprintf(t->detail, sizeof t->detail, "%s: %.160s", gn_err_text(err), where);
 }
 
-/* Ends it. detail may be NULL. */
+/* Ends a running transfer. If `detail` is NULL, the status message is derived from `err`. */
 static void end_transfer(struct gn_files_transfer *t, enum transfer_state state, enum gn_err err, const char *detail)
 {
     const struct gn_files_transfer_shared *shared = t->shared;
@@ -814,7 +820,7 @@ static void end_transfer(struct gn_files_transfer *t, enum transfer_state state,
     t->rate = 0;
     if (err && !shared->closing)
         explain_error(t, err, detail);
-    t->fetch = NULL; /* from here on nothing is reported to it */
+    t->fetch = NULL; /* Channel events must not reach the scheduler after this point. */
     gn_files_providers_stop(t->providers);
     gn_fetch_free(fetch);
     const bool discard = state == TRANSFER_CANCELLED || err == GN_E_QUOTA;
@@ -825,13 +831,14 @@ static void end_transfer(struct gn_files_transfer *t, enum transfer_state state,
     if (t->announced && state != TRANSFER_DONE && !wanted)
         gn_files_provide(shared->catalog, &t->link.root, false);
     if (discard && item && !wanted)
-        gn_files_unshare(shared->unsharer, NULL, &t->link.root); /* the members that came already */
+        /* This removes the folder's files that were already indexed. */
+        gn_files_unshare(shared->unsharer, NULL, &t->link.root);
     GN_LOG(shared->env->log, err && state == TRANSFER_FAILED ? GN_LOG_WARN : GN_LOG_INFO, "files.transfer.ended",
            GN_F_U64("transfer", t->id), GN_F_ERR("err", err), GN_F_U64("bytes", t->have));
     shared->changed(t->owner);
 }
 
-/* ---- what its providers say ---- */
+/* ---- replies from providers ---- */
 
 static enum gn_fetch_failure failure_of(uint8_t status)
 {
@@ -839,14 +846,15 @@ static enum gn_fetch_failure failure_of(uint8_t status)
         return GN_FETCH_F_NOT_HERE;
     if (status == GN_FILE_WIRE_ELSEWHERE)
         return GN_FETCH_F_ELSEWHERE;
-    if (status == GN_FILE_WIRE_OK) /* The channel could not use the reply. */
+    if (status == GN_FILE_WIRE_OK) /* The status was OK, but the channel could not use the reply. */
         return GN_FETCH_F_OURS;
     if (status == GN_FILE_WIRE_BUSY)
         return GN_FETCH_F_BUSY;
-    return GN_FETCH_F_NOT_FOUND; /* also a provider that cannot read its disk, or whose file has changed */
+    return GN_FETCH_F_NOT_FOUND; /* CHANGED, FAILED and BAD_RANGE are treated like NOT_FOUND. */
 }
 
-#define BLOCK_BITS_MAX 32U /* bytes: a file whose blocks are smaller than a group has at most 256 blocks */
+/* Size of a bitmap of blocks. A file whose blocks are smaller than a group has at most 256 blocks. */
+#define BLOCK_BITS_MAX 32U
 
 /* Returns the provider's availability with one bit for each range. Earlier releases report groups only. */
 static struct gn_slice bits_by_range(uint8_t blocks[BLOCK_BITS_MAX], const struct gn_files_part *g,
@@ -965,7 +973,7 @@ static void on_providers_found(void *owner)
     pump_transfer(owner);
 }
 
-/* ---- what the scheduler wants ---- */
+/* ---- the scheduler's actions ---- */
 
 static void query_file(struct gn_files_transfer *t, const struct gn_fetch_act *act)
 {
@@ -1075,9 +1083,9 @@ void gn_files_transfer_settle(struct gn_files_transfer *t)
         pump_transfer(t);
 }
 
-/* ---- its beginning ---- */
+/* ---- creating and controlling a transfer ---- */
 
-/* "DIR/", and "DIR/." as a command in that folder sends it: what is fetched keeps its name in there. */
+/* Returns true for "DIR/" and "DIR/.", which mean that the content is placed inside DIR under its own name. */
 static bool is_for_inside(const char *path)
 {
     size_t len = strlen(path);
@@ -1098,8 +1106,9 @@ static void choose_name(struct gn_files_transfer *t)
     (void)snprintf(t->link.name, sizeof t->link.name, "ghost-%.16s", id);
 }
 
-/* A file that is fetched into a folder keeps its name; a folder becomes the path itself, unless that says otherwise.
- * Where the link chooses a folder's name it is not a hidden one: programs obey all that is in such folders. */
+/* Sets t->target. A file that is fetched into an existing folder keeps its name. A folder becomes the path itself,
+ * unless the path ends in a slash. A link cannot name a hidden folder, because programs read their settings from
+ * such folders. */
 static enum gn_err choose_target(struct gn_files_transfer *t)
 {
     char target[GN_BLOB_PATH_MAX + 1U];
@@ -1209,7 +1218,7 @@ void gn_files_transfer_free(struct gn_files_transfer *t)
     gn_alloc_free(alloc, t);
 }
 
-/* Length and root are known without asking: the content is empty, or it is here. */
+/* Returns true if the length and root are known without a request, because the content is empty or in the catalog. */
 static bool is_known_already(struct gn_files_transfer *t)
 {
     struct gn_id empty;
@@ -1233,7 +1242,8 @@ void gn_files_transfer_start(struct gn_files_transfer *t)
         pump_transfer(t);
         return;
     }
-    /* The question what the content is, as a file of one range: asked, timed and repeated like any other. */
+    /* The INFO request is scheduled as a file of one range, so it gets the same timeouts and retries as other
+     * requests. */
     enum gn_err err = gn_fetch_file_add(t->fetch, &t->info_file, 1);
     if (err)
         end_transfer(t, TRANSFER_FAILED, err, NULL);
@@ -1277,7 +1287,7 @@ void gn_files_transfer_close(struct gn_files_transfer *t)
     fail_transfer(t, GN_E_CLOSED, NULL);
 }
 
-/* ---- looking in ---- */
+/* ---- accessors and progress ---- */
 
 bool gn_files_transfer_is_running(const struct gn_files_transfer *t)
 {

@@ -11,15 +11,15 @@ struct unshare {
     struct gn_api_call *call;
     struct gn_id id;
     bool folder;
-    bool evicting;        /* nobody has asked for it to go: what the user shares or pins meanwhile stays */
-    struct gn_id *others; /* the other manifests */
+    bool evicting;        /* The item is being evicted. It stays if the user shares or pins it in the meantime. */
+    struct gn_id *others; /* The ids of all other manifests in the catalog. */
     size_t others_len;
     struct gn_id *members;
     size_t members_len;
-    struct gn_map needed; /* members of the others */
-    char *copy;           /* of one that makes room: where the user has it, too */
-    bool elsewhere;       /* it is there */
-    uint64_t manifests;   /* how many the index had taken when the others were looked for */
+    struct gn_map needed; /* The set of files that the other manifests list. */
+    char *copy;           /* The path of the user's own copy of an evicted item, or NULL. */
+    bool elsewhere;       /* A file or folder exists at `copy`. */
+    uint64_t manifests;   /* The value of gn_files_catalog_manifests when `others` was collected. */
     enum gn_err err;
 };
 
@@ -45,7 +45,8 @@ static void end_unshare(struct unshare *u)
     gn_alloc_free(u->unsharer->env->alloc, u);
 }
 
-/* One that is gone or damaged names no files, now and later. After any other error it may still name some. */
+/* Reads a manifest, and treats a missing or damaged one as empty. Other errors are returned because they may be
+ * temporary. */
 static enum gn_err read_members_manifest(const struct gn_files_catalog *c, uint8_t **bytes, struct gn_manifest *m,
                                          const struct gn_id *id)
 {
@@ -141,7 +142,7 @@ static void on_manifests_read(struct gn_files_work *w)
     struct unshare *u = GN_CONTAINER_OF(w, struct unshare, work);
     struct gn_files_item *item = gn_files_item_edit(u->unsharer->catalog, &u->id);
     if (!u->err && u->manifests != gn_files_catalog_manifests(u->unsharer->catalog)) {
-        clear_unshare(u); /* a folder has come since: it may need some of them */
+        clear_unshare(u); /* A folder was added in the meantime, and may need some of these files. */
         read_manifests(u);
         return;
     }
@@ -203,7 +204,7 @@ void gn_files_unshare(const struct gn_files_unsharer *unsharer, struct gn_api_ca
     read_manifests(u);
 }
 
-/* A share puts its manifest into the index first and gives it a name last: one without a name was cut off. */
+/* Sharing indexes the manifest first and names it last, so a manifest without a name marks an interrupted share. */
 void gn_files_unshare_leftovers(const struct gn_files_unsharer *unsharer)
 {
     const struct gn_files_item *item;

@@ -7,8 +7,9 @@
 #include "base/check.h"
 #include "node/files/damage.h"
 
-#define CHECK_STEP (UINT64_C(64) * 1024U * 1024U) /* bytes per work */
-#define DAMAGED_MAX 1000U                         /* listed and repaired by one check; the rest are only counted */
+#define CHECK_STEP (UINT64_C(64) * 1024U * 1024U) /* Bytes that one job hashes. */
+/* Maximum number of files that one check lists and repairs. Further damaged files are only counted. */
+#define DAMAGED_MAX 1000U
 
 struct damaged {
     struct gn_id id;
@@ -20,35 +21,35 @@ struct gn_files_verify {
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     struct gn_files_download *download;
-    struct gn_api_call *call; /* NULL: nothing is under way, or nobody listens any more */
+    struct gn_api_call *call; /* NULL if no check is running, or if its caller has cancelled it. */
     bool busy, repair, closing;
-    struct gn_id *ids; /* all that was known when it began */
+    struct gn_id *ids; /* The ids of all items at the start of the check. */
     size_t len, at;
     uint64_t files, bytes, total;
     struct damaged damaged[DAMAGED_MAX];
     size_t damaged_len;
     uint64_t damaged_files;
-    uint64_t transfers[DAMAGED_MAX]; /* the repairs that were started */
+    uint64_t transfers[DAMAGED_MAX]; /* The ids of the repair transfers that were started. */
     size_t transfers_len;
-    struct gn_files_damage earlier; /* found by earlier checks; these files are read first */
-    struct gn_files_damage found;   /* found by this check */
-    /* the file at work */
+    struct gn_files_damage earlier; /* The damaged files that earlier checks found. These files are read first. */
+    struct gn_files_damage found;   /* The damaged files that this check has found. */
+    /* The following fields describe the file that is being checked. */
     struct gn_files_work work;
     struct gn_blob_entry entry;
-    bool indexed; /* the catalog serves the content from this file */
+    bool indexed; /* The catalog serves the content from this file. */
     struct gn_blob_hash *hash;
     enum gn_err err;
-    /* folders of which some files are damaged */
+    /* The folders that may contain damaged files. */
     struct gn_id *folders;
     size_t folders_len;
 };
 
 static void check_next_file(struct gn_files_verify *v);
 
-/* ---- one file, on a thread ---- */
+/* ---- checking one file on a worker thread ---- */
 
-/* The catalog has marked the entry as damaged, and has thereby lost its time. The mark still applies if the file was
- * not modified after it was indexed. */
+/* Restores the modification time that the catalog replaced when it marked the entry as damaged, unless the file was
+ * modified after it was indexed. */
 static void restore_marked_time(struct gn_blob_entry *entry)
 {
     struct stat st;
@@ -57,7 +58,7 @@ static void restore_marked_time(struct gn_blob_entry *entry)
         entry->mtime_ns = (int64_t)st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
 }
 
-/* Without its tree at hand the whole file is hashed, and the tree made again. */
+/* Opens the file for hashing. If its Merkle tree is missing, the whole file is hashed and the tree is rebuilt. */
 static enum gn_err begin_reading(struct gn_files_verify *v)
 {
     struct gn_blob *blob = NULL;
@@ -71,7 +72,8 @@ static enum gn_err begin_reading(struct gn_files_verify *v)
     return err;
 }
 
-/* AGAIN: there is more to read. CORRUPT: its bytes are others, though nobody has touched it. */
+/* Hashes the next step of the file. Sets v->err to GN_E_AGAIN if data remains, or to GN_E_CORRUPT if an unmodified
+ * file has wrong content. */
 static void run_check_file(struct gn_files_work *w)
 {
     struct gn_files_verify *v = GN_CONTAINER_OF(w, struct gn_files_verify, work);
@@ -91,13 +93,13 @@ static void run_check_file(struct gn_files_work *w)
         v->err = GN_E_CHANGED;
     if (v->err == GN_E_CHANGED && gn_blob_entry_check(&v->entry) == GN_OK)
         v->err = GN_E_CORRUPT;
-    if (v->err == GN_E_IO) /* the disk cannot read it any more */
+    if (v->err == GN_E_IO) /* A file that the disk cannot read counts as damaged. */
         v->err = GN_E_CORRUPT;
     gn_blob_hash_close(v->hash);
     v->hash = NULL;
 }
 
-/* ---- the end: what can be mended is fetched again ---- */
+/* ---- ending the check, and repairing damaged files ---- */
 
 static void clear_verify(struct gn_files_verify *v)
 {
@@ -171,7 +173,8 @@ static bool has_damage_below(const struct gn_files_verify *v, const char *folder
     return false;
 }
 
-/* A folder can be in several places. If no place has a damaged file, the damage is in the data folder. */
+/* Repairs each copy of the folder that has a damaged file. If no copy has one, the damage is in the data folder, and
+ * the first copy is repaired. */
 static void repair_folder(struct gn_files_verify *v, const struct gn_files_item *item)
 {
     bool started = false;
@@ -193,7 +196,7 @@ static bool is_damaged(const struct gn_files_verify *v, const struct gn_id *id)
     return false;
 }
 
-/* On a thread: which of the folders have damaged files? The others leave the list. */
+/* Removes the folders without damaged files from v->folders. Runs on a worker thread. */
 static void run_find_folders(struct gn_files_work *w)
 {
     struct gn_files_verify *v = GN_CONTAINER_OF(w, struct gn_files_verify, work);
@@ -241,7 +244,7 @@ static void repair_damaged(struct gn_files_verify *v)
     gn_files_work_heavy(v->pool, &v->work, run_find_folders, on_folders_found);
 }
 
-/* ---- one after the other ---- */
+/* ---- iterating over the files ---- */
 
 static void note_damaged(struct gn_files_verify *v)
 {
@@ -329,7 +332,7 @@ static void check_next_file(struct gn_files_verify *v)
 static void on_verify_cancel(struct gn_api_call *call)
 {
     struct gn_files_verify *v = call->work;
-    v->call = NULL; /* the file at work is the last one */
+    v->call = NULL; /* The check stops when the current job has finished. */
     gn_api_fail(call, GN_E_CANCELLED, NULL);
 }
 
@@ -362,7 +365,7 @@ void gn_files_verify_start(struct gn_files_verify *v, struct gn_api_call *call, 
     check_next_file(v);
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 enum gn_err gn_files_verify_new(struct gn_files_verify **out, const struct gn_files_env *env,
                                 struct gn_files_pool *pool, struct gn_files_catalog *catalog,

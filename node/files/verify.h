@@ -1,10 +1,7 @@
-/* node/files/verify.h - reads every file again and compares it with what was hashed; fetches anew what is damaged.
+/* node/files/verify.h - detects silent disk corruption by hashing every file again, and repairs damaged files.
  *
- * Life: gn_files_verify_new .. gn_files_verify_free, when the pool is quiet. Threads: the loop's; files are read on the
- * pool. Purity: none.
- *
- * Disks lose bits without a word. A file that its owner has changed is none of those: the catalog notices that by
- * itself.
+ * A file that the user has modified does not count as damaged, and is left to relocate.c. All functions must be
+ * called on the event loop's thread. Files are read on worker threads.
  */
 #ifndef GN_NODE_FILES_VERIFY_H
 #define GN_NODE_FILES_VERIFY_H
@@ -16,10 +13,10 @@ struct gn_files_verify;
 GN_MUST_CHECK enum gn_err gn_files_verify_new(struct gn_files_verify **out, const struct gn_files_env *env,
                                               struct gn_files_pool *pool, struct gn_files_catalog *catalog,
                                               struct gn_files_download *download);
-void gn_files_verify_close(struct gn_files_verify *v); /* its call fails with CLOSED */
+void gn_files_verify_close(struct gn_files_verify *v); /* Makes a running check fail with GN_E_CLOSED. */
 void gn_files_verify_free(struct gn_files_verify *v);
 
-/* As files_check in struct gn_api_ops (rpc/api/api.h). FULL: another one is under way. */
+/* Implements `files_check` of struct gn_api_ops (rpc/api/api.h). Fails with GN_E_FULL if another check is running. */
 void gn_files_verify_start(struct gn_files_verify *v, struct gn_api_call *call, const struct gn_api_check_files *req);
 
 #endif

@@ -1,10 +1,9 @@
-/* overlay/files/discovery.h - names content to other nodes without revealing its id.
+/* overlay/files/discovery.h - names content to other nodes without revealing its id (docs/reference/protocol.md,
+ * "Files").
  *
- * Life: plain calls. Threads: any. Purity: pure. Format: docs/reference/protocol.md, "Files".
- *
- * The content id is the secret of a link: any node that knows it can download the content. The DHT and the requests of
- * a download therefore carry the discovery key, which cannot be reversed. A request also carries a proof that its
- * sender knows the id. The proof is bound to both nodes, so a node that receives it cannot use it elsewhere.
+ * The content id is the secret of a link, because any node that knows the id can download the content. The DHT and
+ * the requests of a download therefore carry the discovery key, which cannot be reversed. A request also carries a
+ * proof that its sender knows the id. The proof is bound to both nodes, so its receiver cannot use it elsewhere.
  */
 #ifndef GN_OVERLAY_FILES_DISCOVERY_H
 #define GN_OVERLAY_FILES_DISCOVERY_H
@@ -19,7 +18,7 @@
 void gn_discovery_key(struct gn_id *out, const struct gn_id *content);
 void gn_discovery_prove(uint8_t out[GN_DISCOVERY_PROOF], const struct gn_id *content, const struct gn_id *downloader,
                         const struct gn_id *provider);
-/* Compares in constant time. */
+/* Returns true if `proof` is valid for the content and the two nodes. The comparison takes constant time. */
 bool gn_discovery_verify(const uint8_t proof[GN_DISCOVERY_PROOF], const struct gn_id *content,
                          const struct gn_id *downloader, const struct gn_id *provider);
 

@@ -1,4 +1,4 @@
-/* overlay/files/fetch.c - files, providers, and the next thing to do. */
+/* overlay/files/fetch.c - tracks the files and providers of one transfer, and chooses the next action. */
 #include "overlay/files/fetch.h"
 
 #include <string.h>
@@ -8,29 +8,33 @@
 
 #define GN_FETCH_NONE UINT32_MAX
 #define REQUERY_AGE_PARTS 10U
-#define GN_FETCH_RANGE_DONE 0xffU /* else: how many providers are asked for it */
-#define GN_FETCH_SLOTS_BITS 9U    /* a file's number: slot, and above it how often the slot was used */
+/* The state of a finished range. Any other state is the number of requests in flight for the range. */
+#define GN_FETCH_RANGE_DONE 0xffU
+/* The low bits of a file number are its slot. The high bits count how often the slot was used. */
+#define GN_FETCH_SLOTS_BITS 9U
 
 struct gn_fetch_file {
     bool used;
     uint32_t number;
     uint64_t length;
-    uint64_t order; /* of opening: older files first */
+    uint64_t order; /* The sequence number of the file's opening. Older files are requested first. */
     uint32_t ranges, done;
-    uint32_t first;       /* every range before it is done */
-    uint32_t unrequested; /* ranges whose state is 0 */
-    uint8_t *state;       /* per range */
-    uint8_t *referred;    /* per range: a provider has sent it to another downloader; NULL: none yet */
+    uint32_t first;       /* The first range that is not finished. */
+    uint32_t unrequested; /* Number of missing ranges that have no request in flight. */
+    uint8_t *state;       /* For each range, GN_FETCH_RANGE_DONE or the number of requests in flight. */
+    /* For each range, whether a provider has sent it to another downloader. NULL before the first referral. */
+    uint8_t *referred;
 };
 
 enum gn_fetch_have_state { GN_FETCH_HAVE_ALL, GN_FETCH_HAVE_SOME, GN_FETCH_HAVE_NOTHING };
 
-/* What a provider has of one open file. */
+/* The ranges of one open file that a provider has. */
 struct gn_fetch_have {
     enum gn_fetch_have_state state;
-    bool querying;         /* LOOK was given, no answer yet */
-    gn_time_us query_at;   /* look again; GN_TIME_NEVER: it has everything */
-    gn_time_us changed_at; /* when the bits last differed from the previous ones */
+    bool querying; /* An availability query awaits its reply. */
+    /* When the next availability query is due, or GN_TIME_NEVER if the provider has the whole file. */
+    gn_time_us query_at;
+    gn_time_us changed_at; /* When the provider's availability last changed. */
     bool follow_up;        /* The last reply had new blocks, so the next query is due after the range requests. */
     uint8_t *bits;
     size_t bits_len;
@@ -39,59 +43,60 @@ struct gn_fetch_have {
 struct gn_fetch_request {
     uint32_t file, range;
     gn_time_us since;
-    uint64_t ahead;     /* bytes that its provider owed then, this range included */
-    gn_time_us late_at; /* look then whether it takes too long; GN_TIME_NEVER: its rate is not known */
+    uint64_t ahead; /* Bytes in flight at the provider when this request was sent, including this range. */
+    /* When to check whether the request is late, or GN_TIME_NEVER while the provider's rate is unknown. */
+    gn_time_us late_at;
     bool late;
 };
 
 enum gn_fetch_provider_state {
     GN_FETCH_P_FREE,
-    GN_FETCH_P_IDLE, /* known; may be connected from next_at on */
+    GN_FETCH_P_IDLE, /* The provider is not connected, and may be connected from next_at on. */
     GN_FETCH_P_CONNECTING,
     GN_FETCH_P_CONNECTED,
-    GN_FETCH_P_DROPPED, /* until next_at */
+    GN_FETCH_P_DROPPED, /* The provider is not used until next_at, and is then forgotten. */
 };
 
 struct gn_fetch_provider {
     enum gn_fetch_provider_state state;
     struct gn_id id;
     gn_time_us next_at;
-    gn_time_us pause_until; /* it said BUSY */
+    gn_time_us pause_until; /* After a BUSY reply, no range is requested before this time. */
     struct gn_backoff backoff;
     uint32_t stalls, failures;
-    bool delivered;       /* at least one range, ever */
-    gn_time_us trial_at;  /* since then: */
-    uint64_t trial_bytes; /* bytes */
-    bool useful;          /* it finished a range */
+    bool delivered;       /* The provider has delivered at least one range during this transfer. */
+    gn_time_us trial_at;  /* Start of the current trial period. */
+    uint64_t trial_bytes; /* Bytes received in the current trial period. */
+    bool useful;          /* The provider has finished a range in the current trial period. */
     bool want_close, want_dropped;
     enum gn_fetch_reason reason;
     gn_time_us received_at;
-    uint64_t rate;     /* bytes per second; 0 = not measured */
-    uint64_t measured; /* bytes since measure_at */
+    uint64_t rate;     /* Smoothed rate in bytes per second, or 0 if it was not measured. */
+    uint64_t measured; /* Bytes received since measure_at. */
     gn_time_us measure_at;
-    uint64_t version;   /* of the last fruitless search for a range */
-    uint64_t in_flight; /* bytes */
-    uint64_t partial;   /* of these have come */
+    uint64_t version;   /* The scheduler's version when it last found no range to request from this provider. */
+    uint64_t in_flight; /* Total size of the ranges that are requested from this provider. */
+    uint64_t partial;   /* Bytes of the requested ranges that have already arrived. */
     uint32_t requests_len;
-    struct gn_fetch_request *requests; /* GN_FETCH_REQUESTS_MOST */
-    struct gn_fetch_have *have;        /* GN_FETCH_FILES_MAX; an entry is valid while its file is open */
+    struct gn_fetch_request *requests; /* An array of GN_FETCH_REQUESTS_MOST entries, with the oldest request first. */
+    struct gn_fetch_have *have;        /* An array indexed by file slot. An entry is valid while its file is open. */
     struct gn_fetch_path path;
     bool is_partial;
-    uint64_t burst, last_burst; /* bytes received in the current and in the previous round trip */
+    uint64_t burst, last_burst; /* Bytes received in the current round trip and in the previous round trip. */
     gn_time_us burst_at;
 };
 
 struct gn_fetch {
     struct gn_fetch_config config;
     struct gn_fetch_file files[GN_FETCH_FILES_MAX];
-    uint32_t files_len; /* slots ever used */
+    uint32_t files_len; /* Number of file slots that have ever been used. */
     uint64_t range_bytes;
-    bool in_swarm;                       /* other downloaders of a file with small ranges are known */
-    struct gn_fetch_provider *providers; /* GN_FETCH_PROVIDERS_MAX */
-    uint32_t providers_len;              /* slots ever used */
-    uint32_t turn;                       /* the provider that is looked at first */
+    bool in_swarm;                       /* The file has small ranges, and other downloaders of it are known. */
+    struct gn_fetch_provider *providers; /* An array of GN_FETCH_PROVIDERS_MAX entries. */
+    uint32_t providers_len;              /* Number of provider slots that have ever been used. */
+    uint32_t turn;                       /* The provider that is considered first for the next request. */
     uint64_t orders;
-    uint64_t version; /* grows whenever there may be something new to ask */
+    uint64_t version; /* Incremented whenever a new range may have become available to request. */
     uint64_t in_flight;
     gn_time_us search_at, search_pause;
     uint32_t lied, stalled;
@@ -115,18 +120,19 @@ static bool has_small_ranges(const struct gn_fetch *f)
     return f->range_bytes < GN_FETCH_RANGE_BYTES;
 }
 
-/* A provider that makes no progress is polled less and less often. */
+/* Returns the interval between availability queries. It grows while the provider's availability does not change. */
 static gn_time_us requery_interval(const struct gn_fetch *f, const struct gn_fetch_have *h, gn_time_us now)
 {
     const gn_time_us by_age = gn_time_max(GN_FETCH_REQUERY_SWARM, gn_time_sub(now, h->changed_at) / REQUERY_AGE_PARTS);
     return has_small_ranges(f) ? gn_time_min(by_age, GN_FETCH_REQUERY) : GN_FETCH_REQUERY;
 }
 
-/* ---- Which range next: first missing, rarest, late, end game ---- */
+/* ---- choosing the next range ---- */
 
-#define CANDIDATES 1024U /* ranges that are compared by rarity; all of a file up to 4 GiB */
+/* Maximum number of ranges that are compared by rarity. This covers a whole file of up to 4 GiB. */
+#define CANDIDATES 1024U
 
-/* Does p have this range, as far as we know? */
+/* Returns true if the provider is believed to have the range. */
 static bool fetch_pick_has(const struct gn_fetch_provider *p, uint32_t slot, uint32_t range)
 {
     const struct gn_fetch_have *h = &p->have[slot];
@@ -135,7 +141,7 @@ static bool fetch_pick_has(const struct gn_fetch_provider *p, uint32_t slot, uin
     return range / 8U < h->bits_len && (h->bits[range / 8U] >> (7U - range % 8U)) & 1U;
 }
 
-/* Is there a missing range of the file that p is not known to have? */
+/* Returns true if the file has a missing range that the provider is not known to have. */
 static bool fetch_pick_lacks(const struct gn_fetch_provider *p, const struct gn_fetch_file *file)
 {
     if (p->have[gn_fetch_slot(file)].state == GN_FETCH_HAVE_ALL)
@@ -178,8 +184,8 @@ static uint32_t pick_first(const struct gn_fetch_file *file, const struct gn_fet
     return GN_FETCH_NONE;
 }
 
-/* The rarest of up to CANDIDATES ranges from a random place on; of equally rare ones a random one, so that those that
- * fetch at the same time fetch different ranges and can serve each other. */
+/* Returns the rarest of up to CANDIDATES ranges, starting at a random position. Ties are broken at random, so that
+ * concurrent downloaders fetch different ranges and can serve each other. */
 static uint32_t pick_rarest(struct gn_fetch *f, const struct gn_fetch_file *file, const struct gn_fetch_provider *p)
 {
     const uint32_t slot = gn_fetch_slot(file);
@@ -209,11 +215,13 @@ static bool is_requested_from(const struct gn_fetch_provider *p, uint32_t file, 
     return false;
 }
 
-/* Would p, which owes nothing, have this range in half the time? What it sends for nothing is lost to others. */
+/* Returns true if the idle provider `p` would deliver request number `last` of `owes` in less than half the time.
+ * The margin is needed because a redundant copy wastes the provider's uplink. */
 static bool is_quicker(struct gn_fetch *f, const struct gn_fetch_provider *p, const struct gn_fetch_provider *owes,
                        uint32_t last)
 {
-    uint64_t ahead = 0, bytes = 0; /* of those that it owes, this one included; of this one */
+    /* `ahead` is the size of all requests up to `last`, and `bytes` is the size of request `last`. */
+    uint64_t ahead = 0, bytes = 0;
     for (uint32_t i = 0; i <= last; i++) {
         const struct gn_fetch_file *file = fetch_file_of(f, owes->requests[i].file);
         bytes = file ? range_len(f, file, owes->requests[i].range) : 0;
@@ -223,7 +231,8 @@ static bool is_quicker(struct gn_fetch *f, const struct gn_fetch_provider *p, co
     return owes->rate == 0 || p->rate == 0 || 2U * bytes * owes->rate < ahead * p->rate;
 }
 
-/* A range that others owe: the one with the fewest askers; `only_late`: that takes too long. */
+/* Picks the range with the fewest requests among those in flight at other providers. With `only_late`, only overdue
+ * ranges qualify. */
 static bool pick_copy(struct gn_fetch *f, const struct gn_fetch_provider *p, bool only_late, uint32_t *file,
                       uint32_t *range)
 {
@@ -258,7 +267,7 @@ static const struct gn_fetch_file *next_file(const struct gn_fetch *f, uint64_t 
     return best;
 }
 
-/* What to ask p for next; false: nothing. */
+/* Picks the next range to request from `p`. Returns false if there is none. */
 static bool fetch_pick(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t *file, uint32_t *range)
 {
     if (p->version == f->version)
@@ -281,7 +290,7 @@ static bool fetch_pick(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t
     return false;
 }
 
-/* ---- Providers: what they are asked, owe, deliver, and how they are judged ---- */
+/* ---- providers ---- */
 
 #define WINDOW_US GN_MS(250)
 #define WINDOW_FIRST ((uint64_t)512 * 1024U)
@@ -293,11 +302,11 @@ static bool fetch_pick(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t
 #define STALL_DOUBLINGS_MAX 4U
 #define WINDOW_MAX (8U * GN_FETCH_RANGE_BYTES)
 #define MEASURE_US GN_MS(200)
-#define MEASURE_FIRST ((uint64_t)256 * 1024U) /* bytes that give a first idea of the rate */
+#define MEASURE_FIRST ((uint64_t)256 * 1024U) /* A first rate is computed as soon as this many bytes have arrived. */
 #define BACKOFF_FIRST GN_MS(250)
 #define BACKOFF_MAX GN_SECONDS(15)
 #define BUSY_PAUSE GN_MS(500)
-#define FAILURES_MAX 6U /* in a row without ever being connected */
+#define FAILURES_MAX 6U /* A provider is dropped after this many consecutive connection failures. */
 #define LATE_TIMES 4U
 #define LATE_AT_LEAST GN_SECONDS(1)
 #define REQUERY_EMPTY GN_SECONDS(4)
@@ -317,7 +326,7 @@ static uint64_t request_bytes(struct gn_fetch *f, const struct gn_fetch_request 
     return file ? range_len(f, file, a->range) : 0;
 }
 
-/* Takes a request out; gives the file, if it is still open. False: it was not asked of p. */
+/* Removes the provider's request at `index`, which makes an unfinished range available again. Always returns true. */
 static bool remove_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t index)
 {
     struct gn_fetch_request a = p->requests[index];
@@ -334,7 +343,7 @@ static bool remove_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint
         file->unrequested += --file->state[a.range] == 0;
         f->version++;
     }
-    p->version = 0; /* it has room again */
+    p->version = 0; /* The provider's window has space again, so the next pick must not be skipped. */
     return true;
 }
 
@@ -354,7 +363,7 @@ static bool remove_request_for(struct gn_fetch *f, struct gn_fetch_provider *p, 
     return false;
 }
 
-/* fetch_provider.c */
+/* Removes the requests and the availability that any provider has for the file in `slot`. */
 static void fetch_provider_forget_file(struct gn_fetch *f, uint32_t slot)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
@@ -370,7 +379,7 @@ static void fetch_provider_forget_file(struct gn_fetch *f, uint32_t slot)
     }
 }
 
-/* ---- coming and going ---- */
+/* ---- adding, connecting and dropping providers ---- */
 
 static void forget_have(struct gn_fetch *f, struct gn_fetch_provider *p)
 {
@@ -491,7 +500,7 @@ void gn_fetch_connected(struct gn_fetch *f, uint32_t provider, gn_time_us now)
     f->version++;
 }
 
-/* Not connected any more, and not before a while. */
+/* Marks the provider as disconnected, and delays its next connection by a back-off. */
 static void retire_provider(struct gn_fetch *f, struct gn_fetch_provider *p, gn_time_us now)
 {
     remove_all_requests(f, p);
@@ -520,7 +529,7 @@ void gn_fetch_reconnect(struct gn_fetch *f, uint32_t provider)
     p->next_at = 0;
 }
 
-/* ---- what it has ---- */
+/* ---- availability ---- */
 
 static bool copy_bits(struct gn_fetch *f, struct gn_fetch_have *h, struct gn_slice bits)
 {
@@ -532,7 +541,7 @@ static bool copy_bits(struct gn_fetch *f, struct gn_fetch_have *h, struct gn_sli
     return h->bits != NULL;
 }
 
-/* It has nothing of any open file and never gave us anything: it is no provider. */
+/* Returns true if the provider has never delivered a range and has no part of any open file. */
 static bool is_useless(const struct gn_fetch *f, const struct gn_fetch_provider *p)
 {
     if (p->delivered)
@@ -577,7 +586,7 @@ void gn_fetch_available(struct gn_fetch *f, uint32_t provider, uint32_t file, bo
     }
 }
 
-/* It said that it has not this range: so what we believed is old. */
+/* Records that the provider lacks a range that it was believed to have. */
 static void clear_range_bit(struct gn_fetch *f, struct gn_fetch_provider *p, const struct gn_fetch_file *file,
                             uint32_t range, gn_time_us now)
 {
@@ -596,7 +605,7 @@ static void clear_range_bit(struct gn_fetch *f, struct gn_fetch_provider *p, con
     f->version++;
 }
 
-/* Not now. What it was to tell about this file is asked again, too. */
+/* Pauses the provider after a BUSY reply. A pending availability query for `file` is repeated after the pause. */
 static void pause_provider(struct gn_fetch *f, struct gn_fetch_provider *p, const struct gn_fetch_file *file,
                            gn_time_us now)
 {
@@ -608,7 +617,7 @@ static void pause_provider(struct gn_fetch *f, struct gn_fetch_provider *p, cons
     h->query_at = p->pause_until;
 }
 
-/* ---- what it delivers ---- */
+/* ---- progress and failures ---- */
 
 void gn_fetch_progress(struct gn_fetch *f, uint32_t provider, uint64_t bytes, gn_time_us now)
 {
@@ -633,7 +642,7 @@ void gn_fetch_progress(struct gn_fetch *f, uint32_t provider, uint64_t bytes, gn
     p->rate = p->rate == 0 ? rate : (p->rate * 3U + rate) / 4U;
     p->measured = 0;
     p->measure_at = now;
-    p->version = 0; /* the window may have grown */
+    p->version = 0; /* The provider's window may have grown, so the next pick must not be skipped. */
 }
 
 /* Returns the bytes that p has recently delivered in one round trip. */
@@ -642,7 +651,7 @@ static uint64_t recent_burst(const struct gn_fetch_provider *p)
     return p->burst > p->last_burst ? p->burst : p->last_burst;
 }
 
-/* Returns the bytes that p may have in flight. */
+/* Returns the maximum number of bytes that may be in flight at `p`. */
 static uint64_t fetch_provider_window(const struct gn_fetch *f, const struct gn_fetch_provider *p)
 {
     if (p->rate == 0 && !p->delivered && !has_small_ranges(f))
@@ -655,7 +664,8 @@ static uint64_t fetch_provider_window(const struct gn_fetch *f, const struct gn_
     return window < WINDOW_MAX ? window : WINDOW_MAX;
 }
 
-/* Returns true if p owes only ranges that have arrived already, and more of them than are in flight anyway. */
+/* Returns true if all ranges requested from `p` have arrived from other providers, and cancelling them would save
+ * data. */
 static bool is_overtaken(const struct gn_fetch *f, const struct gn_fetch_provider *p)
 {
     for (uint32_t i = 0; i < p->requests_len; i++) {
@@ -665,7 +675,7 @@ static bool is_overtaken(const struct gn_fetch *f, const struct gn_fetch_provide
     return p->requests_len > 0 && p->in_flight > p->partial + 2U * recent_burst(p);
 }
 
-/* The protocol cancels requests by resetting their stream. A new stream costs no round trip. */
+/* Cancels redundant requests by replacing the provider's stream. A new stream costs no round trip. */
 static void cancel_overtaken(struct gn_fetch *f, gn_time_us now)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
@@ -691,7 +701,8 @@ static void note_referred(struct gn_fetch *f, struct gn_fetch_file *file, uint32
 void gn_fetch_done(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range, gn_time_us now)
 {
     struct gn_fetch_provider *p = provider_of(f, provider);
-    if (remove_request_for(f, p, file, range)) { /* else it came after all, from one that was given up */
+    if (remove_request_for(f, p, file, range)) {
+        /* The request is missing if the range arrived from a provider that was already disconnected. */
         p->delivered = true;
         p->useful = true;
         p->stalls = 0;
@@ -732,9 +743,9 @@ void gn_fetch_failed(struct gn_fetch *f, uint32_t provider, uint32_t file, uint3
     }
 }
 
-/* ---- what the time brings ---- */
+/* ---- timeouts ---- */
 
-/* No other provider is known that may have it. */
+/* Returns true if every other provider has been dropped. */
 static bool is_last_provider(const struct gn_fetch *f, const struct gn_fetch_provider *p)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
@@ -745,7 +756,8 @@ static bool is_last_provider(const struct gn_fetch *f, const struct gn_fetch_pro
     return true;
 }
 
-/* Closing the stream of the last provider gains nothing while the connection may still deliver. */
+/* Returns the time at which a silent provider stalls. The last provider gets longer, because no other can replace
+ * it. */
 static gn_time_us stall_deadline(const struct gn_fetch *f, const struct gn_fetch_provider *p)
 {
     gn_time_us timeout = GN_FETCH_STALL;
@@ -769,7 +781,7 @@ static void on_provider_stalled(struct gn_fetch *f, struct gn_fetch_provider *p,
     p->want_close = true;
 }
 
-/* All places are taken, and another provider could be connected now. */
+/* Returns true if all connection slots are in use and another provider is ready to be connected. */
 static bool is_slot_wanted(const struct gn_fetch *f, gn_time_us now)
 {
     uint32_t taken = 0;
@@ -782,7 +794,7 @@ static bool is_slot_wanted(const struct gn_fetch *f, gn_time_us now)
     return waits && taken >= f->config.connected_max;
 }
 
-/* It is one of GN_FETCH_COPIES that owe a range, and another one that is connected has it, too. */
+/* Returns true if `p` holds one of the GN_FETCH_COPIES requests for a range that another provider could deliver. */
 static bool is_range_wanted(struct gn_fetch *f, const struct gn_fetch_provider *p)
 {
     for (uint32_t i = 0; i < p->requests_len; i++) {
@@ -800,7 +812,7 @@ static bool is_range_wanted(struct gn_fetch *f, const struct gn_fetch_provider *
     return false;
 }
 
-/* Ends connections that bring next to nothing and stand in the way of others. */
+/* Disconnects providers that delivered almost nothing in their trial period and block another provider. */
 static void end_failed_trials(struct gn_fetch *f, gn_time_us now)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
@@ -815,11 +827,11 @@ static void end_failed_trials(struct gn_fetch *f, gn_time_us now)
     }
 }
 
-/* Stalls and lateness that the time has brought, and drops that are forgiven. */
+/* Detects the provider's stall and its late requests, or forgets a dropped provider whose penalty has expired. */
 static void fetch_provider_tick(struct gn_fetch *f, struct gn_fetch_provider *p, gn_time_us now)
 {
     if (p->state == GN_FETCH_P_DROPPED && !p->want_close && !p->want_dropped && now >= p->next_at) {
-        fetch_provider_free(f, p); /* forgiven: the next search may add it again */
+        fetch_provider_free(f, p); /* The next search may add this provider again. */
         return;
     }
     if (p->state != GN_FETCH_P_CONNECTED || p->requests_len == 0)
@@ -832,7 +844,7 @@ static void fetch_provider_tick(struct gn_fetch *f, struct gn_fetch_provider *p,
         struct gn_fetch_request *a = &p->requests[i];
         if (a->late || p->rate == 0 || (a->late_at != GN_TIME_NEVER && now < a->late_at))
             continue;
-        /* Its rate now: the first bytes of a provider come faster than all others. */
+        /* The deadline is recomputed from the current rate, because a provider's first bytes overstate its rate. */
         a->late_at =
             gn_time_add(a->since, LATE_AT_LEAST + 2U * p->path.rtt + LATE_TIMES * a->ahead * GN_SECONDS(1) / p->rate);
         if (now < a->late_at)
@@ -845,7 +857,7 @@ static void fetch_provider_tick(struct gn_fetch *f, struct gn_fetch_provider *p,
 #define WINDOW_DEFAULT (UINT64_C(64) * 1024U * 1024U)
 #define PROVIDERS_ENOUGH 4U
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 enum gn_err gn_fetch_new(struct gn_fetch **out, const struct gn_fetch_config *config)
 {
@@ -905,7 +917,7 @@ uint64_t gn_fetch_range_len(uint64_t length, uint32_t range)
     return length - at < GN_FETCH_RANGE_BYTES ? length - at : GN_FETCH_RANGE_BYTES;
 }
 
-/* The open file of this number; NULL: it is gone. */
+/* Returns the open file with this number, or NULL if the file was completed or removed. */
 static struct gn_fetch_file *fetch_file_of(struct gn_fetch *f, uint32_t number)
 {
     struct gn_fetch_file *file = &f->files[number & (GN_FETCH_FILES_MAX - 1U)];
@@ -983,7 +995,7 @@ bool gn_fetch_has(const struct gn_fetch *f, uint32_t file, uint32_t range)
     return at->used && at->number == file && at->state[range] == GN_FETCH_RANGE_DONE;
 }
 
-/* ---- what to do next ---- */
+/* ---- choosing the next action ---- */
 
 static bool set_fetch_act(struct gn_fetch_act *out, enum gn_fetch_act_type type, uint32_t provider)
 {
@@ -1049,7 +1061,8 @@ static bool may_connect(const struct gn_fetch *f)
 
 static bool next_connect(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
 {
-    uint32_t best = GN_FETCH_NONE; /* allowed for longest; those never tried come first */
+    /* The provider that has been ready for longest is chosen, so untried providers come first. */
+    uint32_t best = GN_FETCH_NONE;
     for (uint32_t i = 0; i < f->providers_len && may_connect(f); i++) {
         const struct gn_fetch_provider *p = &f->providers[i];
         if (p->state == GN_FETCH_P_IDLE && now >= p->next_at &&
@@ -1097,7 +1110,7 @@ static void add_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_
     GN_CHECK(at != NULL);
     uint64_t bytes = range_len(f, at, range);
     at->unrequested -= at->state[range]++ == 0;
-    if (p->requests_len == 0) { /* it was idle: what it owes is counted from here */
+    if (p->requests_len == 0) { /* The provider was idle, so its stall timer and its rate measurement start now. */
         p->received_at = now;
         p->measure_at = now;
         p->measured = 0;
@@ -1108,7 +1121,7 @@ static void add_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_
     f->in_flight += bytes;
 }
 
-/* A referral helps only for a range that no other downloader is known to have or to expect. */
+/* Returns true if a referral could help, because no other downloader is known to have or to expect the range. */
 static bool may_be_referred(const struct gn_fetch *f, const struct gn_fetch_file *file, uint32_t range)
 {
     if (!file || file->ranges < 2U || file->state[range] != 0 || (file->referred && file->referred[range]))
@@ -1166,7 +1179,7 @@ bool gn_fetch_next(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
            next_range_request(f, out, now) || next_availability_query(f, out, true, now) || next_search(f, out, now);
 }
 
-/* ---- time ---- */
+/* ---- deadlines and statistics ---- */
 
 static gn_time_us provider_deadline(const struct gn_fetch *f, const struct gn_fetch_provider *p)
 {

@@ -1,30 +1,28 @@
-/* overlay/files/fetch.h - which provider is asked for what: the scheduler of a transfer from several providers at once.
+/* overlay/files/fetch.h - the scheduler that decides which range of a transfer is requested from which provider.
  *
- * Life: gn_fetch_new .. gn_fetch_free. Borrows alloc and rng. Threads: one owner. Purity: pure; time is an argument.
+ * The scheduler does no I/O and receives the time as an argument. The caller reports events, and then carries out
+ * the actions from gn_fetch_next until there are none. Each file is divided into ranges of 4 MiB, or of the size
+ * given to gn_fetch_set_range_bytes.
  *
- * A transfer has providers and open files. Each file is cut into ranges of 4 MiB, or of gn_fetch_set_range_bytes. The
- * driver reports what happens, and carries out the acts that gn_fetch_next returns until it returns none.
- *
- * Policy
- *   - Of the providers known, up to `connected_max` are connected; one that fails is tried again after a backoff.
- *   - Each provider has a window of requested bytes: its recent volume in 250 ms or in eight round trips,
- *     from two ranges up to 32 MiB. In a swarm the window is two round trips, so that choices are based on fresh news.
- *   - The next range is the first missing one, so that a file grows from its beginning. Once other downloaders are
- *     known, it is the rarest one, with ties broken at random. A provider may refer the request for a range that it has
- *     sent to another downloader. That range then counts as having one more holder.
- *   - A provider that owes something and sends nothing for 2 s, or for four probe timeouts if that is longer, stalls.
- *     Its stream is closed, its ranges go to other providers, and the timeout doubles. After 3 stalls without a
- * finished range it is dropped for GN_FETCH_FORGIVE. The last provider is never dropped, and keeps its stream for
- *     GN_FETCH_LAST_STALL. A range that takes over 4 times as long as its provider's rate promises may be requested
- *     from a second provider.
- *   - If all ranges that a provider owes have arrived from elsewhere, its stream is replaced, which cancels them.
- *   - A provider that for GN_FETCH_TRIAL finishes nothing and brings under 16 KiB/s (it says BUSY to everything, or
- *     lets bytes drip) loses its connection if another one waits for the place, or for the range that it keeps.
- *   - End game: when nothing is left to ask, idle providers are asked for ranges in flight elsewhere that they
- *     would bring sooner, at most GN_FETCH_COPIES in all.
- *   - One that does not have the content, or cannot be reached, is dropped, too; it may have it, or be back, when
- *     providers are searched for again.
- *   - A provider that sends one wrong hash or byte is dropped for good.
+ * - Up to `connected_max` providers are connected. A failed connection is retried after a back-off.
+ * - Each provider has a window of requested bytes, from two ranges up to 32 MiB. The window is the provider's recent
+ *   volume in 250 ms or in eight round trips. In a swarm it is two round trips, so that choices use recent
+ *   availability.
+ * - Ranges are requested in order. Once other downloaders are known, the rarest range is requested first, with ties
+ *   broken at random. A range that a provider has referred to another downloader counts as having one more holder.
+ * - A provider stalls if it sends nothing for 2 s or four probe timeouts, whichever is longer. Its stream is then
+ *   closed, its ranges are reassigned, and its timeout doubles. After three stalls without a finished range, it is
+ *   dropped for GN_FETCH_FORGIVE. The last provider is never dropped for stalling, and keeps its stream for
+ *   GN_FETCH_LAST_STALL.
+ * - A range that takes four times as long as its provider's rate predicts may be requested from a second provider.
+ * - If all ranges requested from a provider have arrived from other providers, its stream is replaced to cancel
+ *   them.
+ * - A provider that finishes no range and sends less than 16 KiB/s during GN_FETCH_TRIAL is disconnected, if another
+ *   provider needs its connection slot or its range.
+ * - When every range is requested, idle providers are asked for ranges that they would deliver sooner. At most
+ *   GN_FETCH_COPIES providers are asked for one range.
+ * - A provider that lacks the content or is unreachable is dropped until a later search finds it again.
+ * - A provider that sends a wrong hash or byte is dropped permanently.
  */
 #ifndef GN_OVERLAY_FILES_FETCH_H
 #define GN_OVERLAY_FILES_FETCH_H
@@ -42,39 +40,45 @@
 
 #define GN_FETCH_RANGE_BYTES (UINT64_C(4) * 1024U * 1024U)
 #define GN_FETCH_FILE_MAX (UINT64_C(1) << 44)
-#define GN_FETCH_FILES_MAX 512U    /* open at once */
-#define GN_FETCH_PROVIDERS_MAX 64U /* known at once, dropped ones included */
+#define GN_FETCH_FILES_MAX 512U    /* Maximum number of open files. */
+#define GN_FETCH_PROVIDERS_MAX 64U /* Maximum number of known providers, including dropped providers. */
 #define GN_FETCH_CONNECTED_MAX 8U
-#define GN_FETCH_REQUESTS_MAX 32U /* in flight at one provider, unless gn_fetch_set_path allows more */
+/* Maximum number of requests in flight at one provider, unless gn_fetch_set_path allows more. */
+#define GN_FETCH_REQUESTS_MAX 32U
 #define GN_FETCH_REQUESTS_MOST 512U
-#define GN_FETCH_COPIES 3U /* providers that are asked for one range at the same time */
+#define GN_FETCH_COPIES 3U /* Maximum number of providers that are asked for one range concurrently. */
 #define GN_FETCH_STALL GN_SECONDS(2)
 #define GN_FETCH_LAST_STALL GN_SECONDS(30)
 #define GN_FETCH_STALLS_MAX 3U
 #define GN_FETCH_TRIAL GN_SECONDS(20)
 #define GN_FETCH_FORGIVE GN_MINUTES(2)
-#define GN_FETCH_REQUERY GN_SECONDS(2)       /* a provider with a part of a file is asked again what it has */
-#define GN_FETCH_REQUERY_SWARM GN_MS(100)    /* the same with small ranges, which complete more often */
-#define GN_FETCH_SEARCH_AGAIN GN_SECONDS(15) /* between two searches for providers, in the long run */
-#define GN_FETCH_SEARCH_SOON GN_SECONDS(2)   /* before the second; then doubled: others that began with us have some */
+/* Interval between availability queries to a provider that has part of a file. */
+#define GN_FETCH_REQUERY GN_SECONDS(2)
+/* Shortest interval between availability queries that bring no news, for a file with small ranges. */
+#define GN_FETCH_REQUERY_SWARM GN_MS(100)
+#define GN_FETCH_SEARCH_AGAIN GN_SECONDS(15) /* Longest interval between two searches for providers. */
+/* Delay before the second search, which finds downloaders that started at the same time. The delay then doubles. */
+#define GN_FETCH_SEARCH_SOON GN_SECONDS(2)
 
 struct gn_fetch;
 
 struct gn_fetch_config {
     const struct gn_alloc *alloc;
     struct gn_rng *rng;
-    uint32_t connected_max; /* 0 = GN_FETCH_CONNECTED_MAX */
-    uint64_t window_bytes;  /* in flight at all providers together; 0 = 64 MiB; at least one range always is */
+    uint32_t connected_max; /* Maximum number of connected providers. 0 means GN_FETCH_CONNECTED_MAX. */
+    /* Maximum bytes in flight at all providers together. 0 means 64 MiB. One range is always allowed. */
+    uint64_t window_bytes;
 };
 
 enum gn_fetch_act_type {
-    GN_FETCH_CONNECT,   /* provider: open a channel; then gn_fetch_connected or gn_fetch_disconnected */
-    GN_FETCH_QUERY,     /* provider, file: ask what it has; then gn_fetch_available */
-    GN_FETCH_REQUEST,   /* provider, file, range: ask for it; then gn_fetch_done or gn_fetch_failed */
-    GN_FETCH_CLOSE,     /* provider: close the channel; no call about what was asked of it follows. Not called back */
-    GN_FETCH_DROPPED,   /* provider, reason: it was closed before, if it was connected. For the log */
-    GN_FETCH_SEARCH,    /* more providers are wanted */
-    GN_FETCH_FILE_DONE, /* file: every range is there; its number is free again */
+    GN_FETCH_CONNECT, /* Open a channel to `provider`, and then call gn_fetch_connected or gn_fetch_disconnected. */
+    GN_FETCH_QUERY,   /* Ask `provider` which ranges of `file` it has, and then call gn_fetch_available. */
+    GN_FETCH_REQUEST, /* Request `range` of `file` from `provider`, and then call gn_fetch_done or gn_fetch_failed. */
+    /* Close the channel to `provider`. Neither the closing nor the pending requests need to be reported. */
+    GN_FETCH_CLOSE,
+    GN_FETCH_DROPPED,   /* `provider` was dropped for `reason`. If it was connected, a CLOSE action came first. */
+    GN_FETCH_SEARCH,    /* Search for more providers. */
+    GN_FETCH_FILE_DONE, /* Every range of `file` has arrived, and the file's number is no longer valid. */
 };
 enum gn_fetch_reason { GN_FETCH_LIED, GN_FETCH_STALLED, GN_FETCH_NOT_FOUND, GN_FETCH_UNREACHABLE };
 
@@ -82,77 +86,82 @@ struct gn_fetch_act {
     enum gn_fetch_act_type type;
     uint32_t provider, file, range;
     enum gn_fetch_reason reason;
-    bool may_refer; /* REQUEST: the provider may refer to another downloader instead */
+    bool may_refer; /* For REQUEST: the provider may refer the request to another downloader. */
 };
 
-/* Why a range did not come. */
+/* The reasons why a request for a range can fail. */
 enum gn_fetch_failure {
-    GN_FETCH_F_LIE,       /* wrong bytes or hashes, or a broken protocol: drops the provider */
-    GN_FETCH_F_NOT_HERE,  /* the provider has not got this range yet */
-    GN_FETCH_F_NOT_FOUND, /* the provider has not got this file */
-    GN_FETCH_F_BUSY,      /* not now */
-    GN_FETCH_F_OURS,      /* we could not take it: asked again, no provider is blamed */
-    GN_FETCH_F_ELSEWHERE, /* the provider has sent this range to another downloader */
+    GN_FETCH_F_LIE,       /* The provider sent wrong data or broke the protocol, and is dropped. */
+    GN_FETCH_F_NOT_HERE,  /* The provider does not have this range yet. */
+    GN_FETCH_F_NOT_FOUND, /* The provider does not have this file. */
+    GN_FETCH_F_BUSY,      /* The provider is temporarily busy. */
+    /* This node could not use the reply. The range is requested again without a penalty for the provider. */
+    GN_FETCH_F_OURS,
+    GN_FETCH_F_ELSEWHERE, /* The provider has sent this range to another downloader. */
 };
 
 struct gn_fetch_stats {
     uint32_t files, providers, connected, dropped, lied, stalled;
-    uint32_t in_flight; /* ranges asked for, copies counted */
-    uint64_t rate;      /* bytes per second of all connected ones */
+    uint32_t in_flight; /* Number of requests in flight, including duplicate requests. */
+    uint64_t rate;      /* Total rate of the connected providers in bytes per second. */
 };
 
-/* Gives out. NO_MEMORY. */
+/* Creates a scheduler, which borrows the allocator and the random generator. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_fetch_new(struct gn_fetch **out, const struct gn_fetch_config *config);
 void gn_fetch_free(struct gn_fetch *f);
 
 /* Sets the size of a range, at most GN_FETCH_RANGE_BYTES. No file may be open. */
 void gn_fetch_set_range_bytes(struct gn_fetch *f, uint64_t bytes);
-/* Opens a file of 1 .. GN_FETCH_FILE_MAX bytes; gives its number. FULL: GN_FETCH_FILES_MAX are open. NO_MEMORY. */
+/* Opens a file of 1 to GN_FETCH_FILE_MAX bytes, and sets *file to its number. Returns GN_E_FULL if
+ * GN_FETCH_FILES_MAX files are open, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_fetch_file_add(struct gn_fetch *f, uint32_t *file, uint64_t length);
-/* This range is there already. */
+/* Marks a range as already present, so that it is not requested. */
 void gn_fetch_file_mark(struct gn_fetch *f, uint32_t file, uint32_t range);
 /* Returns true if the file was added, and is neither complete nor removed. */
 bool gn_fetch_file_is_open(const struct gn_fetch *f, uint32_t file);
-/* Gives the file up; what is in flight of it may still be reported and is ignored. */
+/* Removes the file. Later reports about its requests are ignored. */
 void gn_fetch_file_remove(struct gn_fetch *f, uint32_t file);
-/* Ranges of a file of `length` bytes, and the bytes of one, at the default size of a range. */
+/* Returns the number of ranges in a file of `length` bytes, at the default size of a range. */
 uint32_t gn_fetch_ranges(uint64_t length);
 uint64_t gn_fetch_range_len(uint64_t length, uint32_t range);
 
-/* Gives its number. EXISTS: known already. REFUSED: dropped, and not forgiven. FULL. */
+/* Adds a provider, and sets *provider to its number. Returns GN_E_EXISTS if the provider is known, GN_E_REFUSED if
+ * it is dropped, GN_E_FULL if the table is full, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_fetch_provider_add(struct gn_fetch *f, uint32_t *provider, const struct gn_id *id,
                                                 gn_time_us now);
 const struct gn_id *gn_fetch_provider_id(const struct gn_fetch *f, uint32_t provider);
-/* The provider is a downloader itself, so it is asked what it has before it is asked for a range. */
+/* Marks the provider as a downloader, so that its availability is queried before any range is requested. */
 void gn_fetch_provider_is_partial(struct gn_fetch *f, uint32_t provider);
 
 struct gn_fetch_path {
-    gn_time_us rtt, pto;   /* of the connection; 0: unknown */
-    uint32_t requests_max; /* that the provider accepts, at most GN_FETCH_REQUESTS_MOST */
+    gn_time_us rtt, pto;   /* The connection's round-trip time and probe timeout, or 0 if they are unknown. */
+    uint32_t requests_max; /* Number of pending requests that the provider accepts, at most GN_FETCH_REQUESTS_MOST. */
 };
-/* Call it when the provider is connected, and then regularly. */
+/* Updates the provider's timing. Call it when the provider has connected, and regularly afterwards. */
 void gn_fetch_set_path(struct gn_fetch *f, uint32_t provider, const struct gn_fetch_path *path);
 void gn_fetch_connected(struct gn_fetch *f, uint32_t provider, gn_time_us now);
-/* The channel failed or ended by itself: what it owed is asked elsewhere. */
+/* Reports that the provider's channel has failed or closed. Its pending ranges are requested again. */
 void gn_fetch_disconnected(struct gn_fetch *f, uint32_t provider, gn_time_us now);
-/* The channel has ended through no fault of the provider, which is connected again immediately. */
+/* Reports that the channel was closed through no fault of the provider, which is connected again immediately. */
 void gn_fetch_reconnect(struct gn_fetch *f, uint32_t provider);
-/* What it has of a file: everything, or (all false) the ranges whose bits are set, the first one in the highest bit of
- * the first byte; no bits: nothing. Copies the bits. Without this call a provider is taken to have everything. */
+/* Reports which ranges of the file the provider has. Unless `all` is set, `bits` has one bit per range, starting
+ * with the highest bit of the first byte. The bits are copied. Until this call, a provider is assumed to have every
+ * range. */
 void gn_fetch_available(struct gn_fetch *f, uint32_t provider, uint32_t file, bool all, struct gn_slice bits,
                         gn_time_us now);
-/* Bytes came from it; 0: it does not stall, as its bytes wait for our disk, or it is sending us other files. */
+/* Reports bytes received from the provider. A value of 0 only resets the stall timer, for a delay that is not the
+ * provider's fault. */
 void gn_fetch_progress(struct gn_fetch *f, uint32_t provider, uint64_t bytes, gn_time_us now);
-/* The range is verified and written. */
+/* Reports that the range was verified and written. */
 void gn_fetch_done(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range, gn_time_us now);
 void gn_fetch_failed(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range, enum gn_fetch_failure why,
                      gn_time_us now);
 
-/* The next thing to do; false: nothing now. */
+/* Fills `out` with the next action. Returns false if there is nothing to do now. */
 bool gn_fetch_next(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now);
-/* When gn_fetch_next should be called even if nothing happened. */
+/* Returns the time at which gn_fetch_next must be called even if no event occurs. */
 gn_time_us gn_fetch_deadline(const struct gn_fetch *f);
-/* Is this range there (verified)? */
+/* Returns true if the range of the open file is verified and written. */
 bool gn_fetch_has(const struct gn_fetch *f, uint32_t file, uint32_t range);
 void gn_fetch_set_window(struct gn_fetch *f, uint64_t bytes);
 void gn_fetch_stats(const struct gn_fetch *f, struct gn_fetch_stats *out);

@@ -1,4 +1,4 @@
-/* overlay/files/link.c - links to shared content, read and written. */
+/* overlay/files/link.c - parses and prints `ghost:` links. */
 #include "overlay/files/link.h"
 
 #include <string.h>
@@ -8,7 +8,7 @@
 
 #define SCHEME "ghost:"
 #define SCHEME_LEN 6U
-#define VALUE_MAX 1024U /* bytes of one value after decoding */
+#define VALUE_MAX 1024U /* Maximum size of a parameter's value after decoding. */
 
 /* ---- reading ---- */
 
@@ -25,7 +25,7 @@ static bool read_size(uint64_t *out, struct gn_slice v)
             return false;
         n = n * 10U + digit;
     }
-    *out = n; /* only a size that can be read replaces an earlier one */
+    *out = n; /* *out is written last, so that an invalid size does not replace an earlier valid size. */
     return true;
 }
 
@@ -38,7 +38,7 @@ static void parse_peer(struct gn_file_link *out, struct gn_slice v)
         out->peers[out->peers_len++] = c;
 }
 
-/* In any case of its letters: some programs write a whole link in capitals. */
+/* Compares `key` with `want` case-insensitively, because some programs convert a whole link to upper case. */
 static bool is_key(struct gn_slice key, const char *want)
 {
     for (size_t i = 0; i < key.len; i++) {
@@ -49,7 +49,7 @@ static bool is_key(struct gn_slice key, const char *want)
     return want[key.len] == '\0';
 }
 
-/* Characters that change the direction of what stands around them: a name could show a false ending. */
+/* Returns true if `v` contains a bidirectional control character, with which a name could display a false extension. */
 static bool has_bidi(struct gn_slice v)
 {
     for (size_t i = 0; i + 1U < v.len; i++) {
@@ -139,7 +139,7 @@ static enum gn_err decode_value(uint8_t out[VALUE_MAX], size_t *len, struct gn_s
     return err;
 }
 
-/* One `key=value`; what is longer than any value we know is skipped with its key. */
+/* Parses one `key=value` parameter. A parameter whose value exceeds VALUE_MAX bytes is skipped. */
 static enum gn_err read_parameter(struct gn_file_link *out, struct gn_slice p)
 {
     uint8_t value[VALUE_MAX];
@@ -163,16 +163,17 @@ enum gn_err gn_file_link_parse(struct gn_file_link *out, const char *text, size_
     enum gn_err err = gn_pasted_link(link, &len, sizeof link, SCHEME, gn_slice_of(text, len));
     if (err == GN_E_LIMIT)
         return err;
-    if (len < GN_ID_TEXT_LEN) /* an id alone needs no scheme */
+    if (len < GN_ID_TEXT_LEN) /* The scheme is optional, so the text only has to be long enough for an id. */
         return GN_E_INVALID;
     err = gn_id_parse(&out->root, link, GN_ID_TEXT_LEN);
     struct gn_slice rest = gn_slice_of(link + GN_ID_TEXT_LEN, len - GN_ID_TEXT_LEN);
-    if (rest.len > 0 && rest.data[0] == '/' && (rest.len == 1 || rest.data[1] == '?')) /* a browser adds it */
+    /* Browsers add a slash after the id. */
+    if (rest.len > 0 && rest.data[0] == '/' && (rest.len == 1 || rest.data[1] == '?'))
         rest = gn_slice_of(rest.data + 1, rest.len - 1U);
     if (err == GN_OK && rest.len > 0 && rest.data[0] != '?')
         err = GN_E_INVALID;
     while (err == GN_OK && rest.len > 0) {
-        rest = gn_slice_of(rest.data + 1, rest.len - 1U); /* the '?' or '&' */
+        rest = gn_slice_of(rest.data + 1, rest.len - 1U); /* This skips the '?' or '&' before the parameter. */
         const uint8_t *end = rest.len > 0 ? memchr(rest.data, '&', rest.len) : NULL;
         size_t n = end ? (size_t)(end - rest.data) : rest.len;
         err = read_parameter(out, gn_slice_of(rest.data, n));

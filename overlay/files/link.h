@@ -1,9 +1,9 @@
-/* overlay/files/link.h - links to shared content: ghost:<root>?name=...&size=...&kind=folder&peer=ID@HOST:PORT&peer=...
+/* overlay/files/link.h - links to shared content (docs/reference/protocol.md, "Files").
  *
- * Life: plain values. Threads: any. Purity: pure. Format: docs/reference/protocol.md, "Files".
+ *   ghost:<root>?name=...&size=...&kind=folder&peer=ID@HOST:PORT&peer=...
  *
- * <root> is the content id in base32, 52 characters. Everything behind it is a hint: what is fetched is checked against
- * the content id and nothing else. Unknown parameters are skipped, so that links can grow.
+ * <root> is the content id as 52 characters of base32. The parameters are hints, and fetched data is verified
+ * against the content id alone. Unknown parameters are skipped, so that later releases can add more.
  */
 #ifndef GN_OVERLAY_FILES_LINK_H
 #define GN_OVERLAY_FILES_LINK_H
@@ -18,31 +18,33 @@
 #include "base/name.h"
 #include "overlay/files/private.h"
 
-#define GN_FILE_LINK_MAX 4096U    /* characters, without the NUL; a longer one is refused */
-#define GN_FILE_LINK_PEERS_MAX 8U /* more peers are skipped */
+#define GN_FILE_LINK_MAX 4096U    /* Maximum length of a link without its NUL. */
+#define GN_FILE_LINK_PEERS_MAX 8U /* Maximum number of peers in a link. Further peers are skipped. */
 
 struct gn_file_link {
     struct gn_id root;
-    bool folder;    /* kind=folder: the content is a manifest */
-    bool is_public; /* public=1: the content id itself is announced, and may be looked up */
+    bool folder;    /* Set by kind=folder, which indicates that the content is a manifest. */
+    bool is_public; /* Set by public=1, which indicates that the content id itself is announced and may be looked up. */
     bool has_size;
-    uint64_t size;                         /* of the file, or of all files of the folder */
-    char name[GN_NAME_COMPONENT_MAX + 1U]; /* to be shown (gn_name_sanitize); "" = none was given */
-    /* What the file is called, in any bytes but '/' and NUL, and never "." or ".."; "": as `name`. */
+    uint64_t size; /* Size of the file, or the total size of the folder's files. */
+    /* The sanitized name for display, or an empty string if the link has no name. */
+    char name[GN_NAME_COMPONENT_MAX + 1U];
+    /* The raw file name, or an empty string if `name` is to be used. It never contains '/', and is never "." or
+     * "..". */
     char file_name[GN_NAME_COMPONENT_MAX + 1U];
-    /* What only its owner may read where it came from: of a folder, some files (overlay/files/private.h); else any word
-     * means the file. */
+    /* The files that only their owner may read at the source. For a folder, the format is that of
+     * overlay/files/private.h. For a single file, any non-empty value marks the file as private. */
     char private_files[GN_PRIVATE_MAX + 1U];
     struct gn_contact peers[GN_FILE_LINK_PEERS_MAX];
     size_t peers_len;
 };
 
-/* Fills out from a link as people paste it (base/pasted.h), or an id alone. INVALID: there are no 52 characters of an
- * id, or an escape is broken. LIMIT: longer than GN_FILE_LINK_MAX. A size or peer that cannot be read is skipped, as
- * are host names (a link holds numeric addresses). */
+/* Parses a pasted link (base/pasted.h) or a bare id. Returns GN_E_INVALID for a missing id or a broken escape, and
+ * GN_E_LIMIT if the link is longer than GN_FILE_LINK_MAX. An invalid size or peer is skipped. A peer must have a
+ * numeric address. */
 GN_MUST_CHECK enum gn_err gn_file_link_parse(struct gn_file_link *out, const char *text, size_t len);
-/* Fills out, NUL-terminated. Only letters, digits and -._~:@[]% stand in values, so that a link survives shells, mails
- * and chats. Never longer than GN_FILE_LINK_MAX. */
+/* Writes the link as a NUL-terminated string. Values contain only letters, digits and -._~:@[]%, so that shells,
+ * mail and chat programs leave them intact. */
 void gn_file_link_print(char out[GN_FILE_LINK_MAX + 1U], const struct gn_file_link *link);
 
 #endif

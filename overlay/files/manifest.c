@@ -1,7 +1,7 @@
-/* overlay/files/manifest.c - the list of files of a folder: canonical bytes, strictly read.
+/* overlay/files/manifest.c - encodes manifests, and rejects every encoding that is not canonical.
  *
- *   "GNMF" | version u8 | entries u32, then per entry: type u8 | length of the path u16 | path | files: length u64 |
- * root 32
+ *   header  "GNMF" | version u8 | entries u32
+ *   entry   type u8 | path length u16 | path | for files: length u64 | root 32
  */
 #include "overlay/files/manifest.h"
 
@@ -16,7 +16,7 @@
 #define FILE_FIXED 40U
 #define CAP_FIRST 1024U
 
-/* ---- order ---- */
+/* ---- ordering and validating entries ---- */
 
 static int path_byte_rank(uint8_t c)
 {
@@ -33,8 +33,8 @@ int gn_manifest_compare(struct gn_slice a, struct gn_slice b)
     return a.len == b.len ? 0 : (a.len < b.len ? -1 : 1);
 }
 
-/* May `path` come behind `last`? Not before it, not again, and not inside it: a file is no folder, and an empty folder
- * has nothing in it. Everything inside `last` would stand right behind it, so looking at the neighbour is enough. */
+/* Returns true if `path` sorts after `last` and is not inside it. Neither a file nor an empty folder can have
+ * children. Any child of `last` would follow it directly, so comparing neighbours is enough. */
 static bool may_path_follow(struct gn_slice last, struct gn_slice path)
 {
     if (gn_manifest_compare(last, path) >= 0)
@@ -93,7 +93,7 @@ static enum gn_err check_entries(struct gn_manifest *m)
         if (i > 0 && !may_path_follow(last.path, e.path))
             return GN_E_MALFORMED;
         m->files += is_file(e.type);
-        m->total += e.length; /* a million times 2^44 bytes fit */
+        m->total += e.length; /* The sum cannot overflow, because a million files of 2^44 bytes fit in 64 bits. */
         last = e;
     }
     return gn_reader_left(&r) == 0 ? GN_OK : GN_E_MALFORMED;

@@ -1,13 +1,10 @@
-/* overlay/files/manifest.h - the list of files that a shared folder is: one canonical encoding, strictly decoded.
+/* overlay/files/manifest.h - the manifest, which lists the files of a shared folder (docs/reference/protocol.md,
+ * "Files").
  *
- * Life: a builder owns its bytes until gn_manifest_builder_fini; a manifest borrows its bytes. Threads: one owner.
- * Purity: pure. Format: docs/reference/protocol.md, "Files".
- *
- * Entries are files, and folders that would otherwise be missing because they are empty. They are sorted by path,
- * bytewise, but with '/' below every other byte: so what is inside a folder stands together, right behind the place
- * where an entry with the folder's own name would be. Paths obey gn_name_path_ok: relative, no "." or "..", valid
- * UTF-8. The same folder always gives the same bytes, hence the same content id. A file's content id follows from
- * length and root.
+ * The entries are files and empty folders. They are sorted bytewise by path, with '/' before every other byte, so
+ * that the contents of a folder are adjacent. Every path satisfies gn_name_path_ok: it is relative, is valid UTF-8,
+ * and has no "." or ".." component. The encoding is canonical, so the same folder always has the same content id. A
+ * file's content id is derived from its length and root.
  */
 #ifndef GN_OVERLAY_FILES_MANIFEST_H
 #define GN_OVERLAY_FILES_MANIFEST_H
@@ -24,23 +21,23 @@
 #define GN_MANIFEST_VERSION 1U
 #define GN_MANIFEST_BYTES_MAX ((size_t)64 * 1024U * 1024U)
 #define GN_MANIFEST_ENTRIES_MAX 1000000U
-#define GN_MANIFEST_DEPTH_MAX 128U               /* components of a path */
-#define GN_MANIFEST_FILE_MAX (UINT64_C(1) << 44) /* bytes of one file */
+#define GN_MANIFEST_DEPTH_MAX 128U               /* Maximum number of components in a path. */
+#define GN_MANIFEST_FILE_MAX (UINT64_C(1) << 44) /* Maximum size of one file in bytes. */
 
 enum gn_manifest_type {
     GN_MANIFEST_FILE = 0,
-    GN_MANIFEST_PROGRAM = 1, /* a file that may be executed */
-    GN_MANIFEST_FOLDER = 2,  /* an empty folder */
+    GN_MANIFEST_PROGRAM = 1, /* An executable file. */
+    GN_MANIFEST_FOLDER = 2,  /* An empty folder. */
 };
 
 struct gn_manifest_entry {
-    uint8_t type; /* enum gn_manifest_type */
+    uint8_t type; /* An enum gn_manifest_type value. */
     struct gn_slice path;
-    uint64_t length;  /* files */
-    uint8_t root[32]; /* files: root of the tree; zero for an empty one */
+    uint64_t length;  /* Length of a file. It is not used for a folder. */
+    uint8_t root[32]; /* Root of a file's Merkle tree. It is all zeros for an empty file. */
 };
 
-/* The order of entries: <0, 0, >0. */
+/* Compares two paths in manifest order. Returns a negative value, zero or a positive value, like strcmp. */
 int gn_manifest_compare(struct gn_slice a, struct gn_slice b);
 
 /* ---- reading ---- */
@@ -49,14 +46,15 @@ struct gn_manifest {
     struct gn_slice bytes;
     uint32_t entries;
     uint32_t files;
-    uint64_t total; /* bytes of all files */
+    uint64_t total; /* Total size of all files in bytes. */
 };
-/* Does content that begins so, with GN_MANIFEST_BEGIN bytes or more, claim to be one? */
+/* Returns true if `begin`, the first GN_MANIFEST_BEGIN or more bytes of some content, has a manifest's magic number. */
 bool gn_manifest_is_claimed(struct gn_slice begin);
-/* Checks all of it; borrows bytes. MALFORMED: anything that the canonical encoding forbids: order, duplicates, a file
- * that is also a folder, an unsafe path, bytes left over. VERSION. LIMIT: too long, too many, too deep. */
+/* Validates the whole manifest, and borrows `bytes`. Returns GN_E_MALFORMED for a wrong order, a duplicate, an
+ * unsafe or too deep path, or trailing bytes. Returns GN_E_VERSION for an unknown version, and GN_E_LIMIT for too
+ * many bytes or entries. */
 GN_MUST_CHECK enum gn_err gn_manifest_open(struct gn_manifest *out, struct gn_slice bytes);
-/* Gives one entry after the other; *at begins at 0. The path is borrowed from the manifest's bytes. False: the end. */
+/* Reads the next entry, whose path points into the manifest. *at must start at 0. Returns false at the end. */
 bool gn_manifest_next(const struct gn_manifest *m, struct gn_manifest_entry *out, size_t *at);
 
 /* ---- writing ---- */
@@ -65,14 +63,15 @@ struct gn_manifest_builder {
     const struct gn_alloc *alloc;
     uint8_t *bytes;
     size_t len, cap;
-    size_t last; /* offset of the last entry */
+    size_t last; /* Offset of the last entry in `bytes`. */
     uint32_t entries;
 };
 void gn_manifest_builder_init(struct gn_manifest_builder *b, const struct gn_alloc *alloc);
-/* Copies the entry. INVALID: a path that is not safe, not behind the last one, or inside the last one; an unknown type.
- * LIMIT. NO_MEMORY. After an error the builder is unchanged. */
+/* Appends a copy of the entry. Returns GN_E_INVALID for an unknown type, or for a path that is unsafe, out of order
+ * or inside the previous entry. Can also return GN_E_LIMIT or GN_E_NO_MEMORY. An error leaves the builder unchanged. */
 GN_MUST_CHECK enum gn_err gn_manifest_builder_add(struct gn_manifest_builder *b, const struct gn_manifest_entry *e);
-/* The manifest so far; borrowed until the next add or fini. Empty: no memory for the header of an empty folder. */
+/* Returns the encoded manifest, which is valid until the builder changes. Returns an empty slice if memory has run
+ * out. */
 struct gn_slice gn_manifest_builder_bytes(struct gn_manifest_builder *b);
 void gn_manifest_builder_fini(struct gn_manifest_builder *b);
 

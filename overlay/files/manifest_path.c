@@ -1,4 +1,4 @@
-/* overlay/files/manifest_path.c - bytes as characters for private use, and back. */
+/* overlay/files/manifest_path.c - converts between raw bytes and private-use characters. */
 #include "overlay/files/manifest_path.h"
 
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 
-#define CODE_LEN 3U /* bytes of a character in U+EF00..U+EFFF: EE, BC..BF, 80..BF */
+#define CODE_LEN 3U /* Length of a character from U+EF00 to U+EFFF in UTF-8. Its bytes are EE, BC..BF and 80..BF. */
 
 static bool is_code(struct gn_slice s)
 {
@@ -14,14 +14,15 @@ static bool is_code(struct gn_slice s)
            (s.data[2] & 0xc0U) == 0x80U;
 }
 
-/* Fills out with one component; returns its length, 0 when it is longer than a name may be. */
+/* Encodes one component, and returns its length. Returns 0 if the result would exceed GN_NAME_COMPONENT_MAX bytes. */
 static size_t encode_component(char out[GN_NAME_COMPONENT_MAX], struct gn_slice raw)
 {
     size_t used = 0;
     for (size_t i = 0; i < raw.len;) {
         const struct gn_slice rest = gn_slice_of(raw.data + i, raw.len - i);
         const size_t n = gn_utf8_char_len(rest.data, rest.len);
-        /* a dot is fine by itself, but not as a name of one or two of them: those are refused before */
+        /* gn_name_component_ok rejects a single dot, but dots are valid here because the caller rejects "." and
+         * "..". */
         const bool plain =
             n > 0 && !is_code(rest) && (rest.data[0] == '.' || gn_name_component_ok(gn_slice_of(rest.data, n)));
         const size_t need = plain ? n : CODE_LEN;
@@ -40,7 +41,7 @@ static size_t encode_component(char out[GN_NAME_COMPONENT_MAX], struct gn_slice 
     return used;
 }
 
-/* The bytes that a component stands for; 0: it is not one that _encode makes. */
+/* Decodes one component, and returns its length. Returns 0 if encode_component could not have produced `name`. */
 static size_t decode_component(char out[GN_NAME_COMPONENT_MAX], struct gn_slice name)
 {
     char again[GN_NAME_COMPONENT_MAX];
@@ -64,7 +65,7 @@ static size_t decode_component(char out[GN_NAME_COMPONENT_MAX], struct gn_slice 
     return len == name.len && memcmp(again, name.data, len) == 0 ? used : 0;
 }
 
-/* The next component of `path`, which is cut by it and its slash. */
+/* Returns the first component of *path, and removes that component and its slash from *path. */
 static struct gn_slice split_component(struct gn_slice *path)
 {
     const uint8_t *slash = path->len > 0 ? memchr(path->data, '/', path->len) : NULL;

@@ -1,11 +1,8 @@
-/* overlay/files/manifest_path.h - names that are no UTF-8, or hold control characters, in manifests, which know only
- * text.
+/* overlay/files/manifest_path.h - encodes file names with invalid UTF-8 or control characters for a manifest.
  *
- * Life: plain calls. Threads: any. Purity: pure. Format: docs/reference/protocol.md, "Files".
- *
- * A byte b that a manifest may not hold stands there as the character U+EF00 + b, which is for private use. Characters
- * of that range in a real name are written in the same way, byte by byte, so every name comes back as it was. A program
- * that does not know this makes a file with odd characters in its name.
+ * A byte b that a manifest cannot contain is written as the private-use character U+EF00 + b. Characters of that
+ * range in a real name are encoded in the same way, byte by byte, so decoding restores every name exactly. A program
+ * that does not decode the name creates a file with private-use characters in its name.
  */
 #ifndef GN_OVERLAY_FILES_MANIFEST_PATH_H
 #define GN_OVERLAY_FILES_MANIFEST_PATH_H
@@ -17,11 +14,11 @@
 #include "base/name.h"
 #include "base/slice.h"
 
-/* Fills out (NUL-terminated) with what a manifest holds for the relative path `raw`. LIMIT: a component, or all of it,
- * gets too long. INVALID: an empty component, "." or "..". */
+/* Encodes the relative path `raw` as a NUL-terminated string. Returns GN_E_LIMIT if a component or the path becomes
+ * too long, and GN_E_INVALID for a component that is empty, "." or "..". */
 GN_MUST_CHECK enum gn_err gn_manifest_path_encode(char out[GN_NAME_PATH_MAX + 1U], struct gn_slice raw);
-/* Fills out (NUL-terminated) with the path that a manifest's entry stands for. Components that _encode would not have
- * made are taken as they are: nothing leads out of the folder, and no two entries to one name. */
+/* Decodes a manifest's path as a NUL-terminated string. A component that the encoder could not have produced is
+ * copied unchanged, so no path leaves the folder and no two entries decode to the same name. */
 void gn_manifest_path_decode(char out[GN_NAME_PATH_MAX + 1U], struct gn_slice path);
 
 #endif

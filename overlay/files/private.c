@@ -1,13 +1,13 @@
-/* overlay/files/private.c - ranges of numbers as a word. */
+/* overlay/files/private.c - parses and prints lists of number ranges. */
 #include "overlay/files/private.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#define ITEM_MAX 22U /* for a dot or a dash, and a number */
+#define ITEM_MAX 22U /* Space that one separator and one number can need. */
 
-/* Reads digits; false: there is none, or too many. */
+/* Parses a decimal number, and advances *at. Returns false if there is no digit or the number is too large. */
 static bool read_number(uint64_t *out, const char **at)
 {
     const char *begin = *at;
@@ -19,7 +19,7 @@ static bool read_number(uint64_t *out, const char **at)
     return *at > begin;
 }
 
-/* One range, and the dot behind it. */
+/* Parses one range and the dot that follows it, and advances *at. Returns false on a syntax error. */
 static bool read_range(uint64_t *first, uint64_t *last, const char **at)
 {
     if (!read_number(first, at))
@@ -43,10 +43,10 @@ void gn_private_add(char text[GN_PRIVATE_MAX + 1U], uint64_t end, bool follows)
 {
     size_t len = strlen(text);
     if (len > 0 && text[len - 1U] == '-')
-        return; /* it has them all */
+        return; /* The last range is open-ended, so it already includes this entry. */
     const char *dot = strrchr(text, '.'), *dash = strchr(dot ? dot : text, '-');
     const bool full = GN_PRIVATE_MAX - len < ITEM_MAX;
-    if (len > 0 && (follows || full)) { /* the last range goes on */
+    if (len > 0 && (follows || full)) { /* The last range is extended instead of starting a new range. */
         len = dash ? (size_t)(dash - text) : len;
         text[len++] = '-';
     } else if (len > 0) {

@@ -1,10 +1,8 @@
-/* overlay/files/private.h - which files of a folder only their owner may read: a word in its link, for a manifest does
- * not say it.
+/* overlay/files/private.h - the link parameter that lists a folder's private files, which only their owner may read.
  *
- * Life: plain calls. Threads: any. Purity: pure. Format: docs/reference/protocol.md, "Files".
- *
- * An entry is named by its end: the number of bytes of the manifest up to there. "73.120-512": that one, and all from
- * the one that ends at 120 to the one that ends at 512; "120-": all from there on.
+ * A manifest has no permissions, so the link carries this list. An entry is identified by the offset of its end in
+ * the manifest. "73.120-512" means the entry that ends at 73, and all entries that end from 120 to 512. "120-" means
+ * all entries that end at 120 or later.
  */
 #ifndef GN_OVERLAY_FILES_PRIVATE_H
 #define GN_OVERLAY_FILES_PRIVATE_H
@@ -14,13 +12,13 @@
 
 #include "base/slice.h"
 
-#define GN_PRIVATE_MAX 200U /* links are for chats, too */
+#define GN_PRIVATE_MAX 200U /* Maximum length of the list. It is short so that a link fits a chat message. */
 
-/* Adds the entry that ends at `end`, behind all that are there; `follows`: it stands right behind the last of them.
- * When there is no more room, all from the last range on are private. */
+/* Appends the entry that ends at `end`. `follows` is true if the entry directly follows the last entry added. When
+ * the list is full, all remaining entries become private. */
 void gn_private_add(char text[GN_PRIVATE_MAX + 1U], uint64_t end, bool follows);
 bool gn_private_has(const char *text, uint64_t end);
-/* Fills out with a word from a stranger; when it is not understood everything is private. */
+/* Copies an untrusted list to `out`. If the list is invalid, all entries become private. */
 void gn_private_read(char out[GN_PRIVATE_MAX + 1U], struct gn_slice word);
 
 #endif

@@ -1,4 +1,4 @@
-/* overlay/files/wire.c - the bytes of the file protocol. */
+/* overlay/files/wire.c - encodes and decodes the messages of the file protocol. */
 #include "overlay/files/wire.h"
 
 #include <string.h>
@@ -197,7 +197,7 @@ enum gn_err gn_file_wire_proof_read(size_t *uncles, size_t *leaves, const uint8_
     return *uncles <= GN_FILE_WIRE_UNCLES_MAX && *leaves > 0 && *leaves <= GN_FILE_WIRE_GROUP ? GN_OK : GN_E_MALFORMED;
 }
 
-/* ---- pieces ---- */
+/* ---- incremental reading ---- */
 
 void gn_file_wire_part_begin(struct gn_file_wire_part *p, uint8_t *buf, size_t want)
 {
