@@ -210,9 +210,9 @@ def a_name_that_a_disk_cannot_have_is_named():
             link, _ = link_of(giver, os.fsencode(source) + b"/" + name)
             done = fetch(taker, link, disk.path + "/")
             check((done.returncode == 0) == (name == b"plain"), f"{name}: {done}")
-            check(name == b"plain" or b"cannot have a file of this name" in done.stderr, f"{done.stderr}")
+            check(name == b"plain" or b"does not allow this name" in done.stderr, f"{done.stderr}")
         done = fetch(taker, link_of(giver, source)[0], os.path.join(disk.path, "all"))
-        check(b"cannot have a file of this name" in done.stderr, f"{done.stderr}")
+        check(b"does not allow this name" in done.stderr, f"{done.stderr}")
         left = [name for _, _, names in os.walk(disk.path) for name in names if name.endswith(".ghostnet-part")]
         check(not left, f"parts are left that nothing goes on with: {left}")
 
@@ -276,7 +276,7 @@ def names_of_any_bytes_arrive_as_they_were():
                 f.write(name)
         os.symlink(b"/nowhere", source + b"/link\xe9")
         link, said = link_of(giver, source)
-        check("link%E9: a symbolic link" in said, f"what is left out is not said: {said}")
+        check("link%E9: symbolic links are not shared" in said, f"what is left out is not said: {said}")
         done = fetch(taker, link, target + b"/")
         check(done.returncode == 0, f"{done.stderr}")
         check(done.stdout.decode().strip().endswith("/got%20%FF/caf%E9") or b"%FF/caf%E9" in done.stdout, f"it is shown as {done.stdout}")
