@@ -1,6 +1,6 @@
 /* transport/link/link_hints.h - a bounded cache of addresses at which peers may be reachable.
  *
- * Life: zeroed memory of the caller .. gn_link_hints_fini. Threads: one owner. Purity: pure.
+ * The caller owns the struct. A zeroed struct is an empty cache, and gn_link_hints_fini frees its entries.
  */
 #ifndef GN_LINK_LINK_HINTS_H
 #define GN_LINK_LINK_HINTS_H
@@ -12,13 +12,13 @@
 #include "base/alloc.h"
 #include "base/id.h"
 
-#define GN_LINK_HINTS_MAX 256U     /* for all peers together */
-#define GN_LINK_HINTS_PER_PEER 12U /* a link has up to 8 addresses, and a provider record may add newer ones */
+#define GN_LINK_HINTS_MAX 256U     /* Maximum number of hints for all peers together. */
+#define GN_LINK_HINTS_PER_PEER 12U /* A link has up to 8 addresses, and a provider record may add newer ones. */
 
 struct gn_link_hint;
 
 struct gn_link_hints {
-    struct gn_link_hint *items; /* oldest first; allocated by the first insertion */
+    struct gn_link_hint *items; /* The hints, oldest first. The first insertion allocates the array. */
     size_t len;
 };
 

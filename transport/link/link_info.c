@@ -1,4 +1,4 @@
-/* transport/link/link_info.c - reads what the links and QUIC know of each connection. */
+/* transport/link/link_info.c - reports the state and the round-trip time of connections. */
 #include "transport/link/link_info.h"
 
 #include "transport/link/link_stream.h"

@@ -1,7 +1,4 @@
-/* transport/link/link_info.h - which connections stand, and how each leads to its peer: for statistics.
- *
- * Life: plain values. Threads: the owner's of the links. Purity: pure.
- */
+/* transport/link/link_info.h - lists the established connections and their paths, for statistics. */
 #ifndef GN_LINK_LINK_INFO_H
 #define GN_LINK_LINK_INFO_H
 
@@ -13,27 +10,28 @@
 #include "transport/link/links.h"
 
 struct gn_link_info {
-    struct gn_contact peer; /* where it leads now; gn_addr_is_relayed: through a relay */
-    bool inbound;           /* the peer made it */
-    bool small;             /* for queries alone */
-    gn_time_us since;       /* it stands */
-    gn_time_us path_since;  /* it is direct, or relayed, without a break */
-    gn_time_us rtt;         /* smoothed; 0: not measured */
+    struct gn_contact peer; /* The peer's id and current address, which may be a relayed address. */
+    bool inbound;           /* True if the peer dialled the connection. */
+    bool small;             /* True if the connection carries only overlay queries. */
+    gn_time_us since;       /* Time at which the connection was established. */
+    gn_time_us path_since;  /* Time at which the path last changed between direct and relayed. */
+    gn_time_us rtt;         /* Smoothed round-trip time, or 0 if it has not been measured. */
     gn_time_us heard_at;
 };
 
-/* Fills at most cap of those that stand. Returns how many there are: two may lead to one peer. */
+/* Writes up to `cap` established connections to `out`, and returns the total number. A peer may have more than one
+ * connection. */
 size_t gn_link_info_list(const struct gn_links *l, struct gn_link_info *out, size_t cap);
-/* How many of those that stand are relayed, or direct. */
+/* Returns the number of established connections that are relayed, or that are direct if `relayed` is false. */
 size_t gn_link_info_count(const struct gn_links *l, bool relayed);
-/* The one that new streams to this peer would take. False: none stands. */
+/* Describes the connection that a new stream to `peer` would use. Returns false if no connection is established. */
 bool gn_link_info_find(const struct gn_links *l, struct gn_link_info *out, const struct gn_id *peer);
-/* Is `a` of more use than `b`, which leads to the same peer? The one for all kinds of streams, then the one heard last.
- */
+/* Returns true if connection `a` is preferred to `b`. A general connection is preferred to a query-only connection.
+ * Otherwise the connection that received a packet more recently wins. */
 bool gn_link_info_is_better(const struct gn_link_info *a, const struct gn_link_info *b);
 
 struct gn_link_conn;
-/* For links.c: the connection stands, or has moved there. */
+/* Records that the connection was established at `addr` or has migrated to `addr`. Only links.c calls this function. */
 void gn_link_info_moved(struct gn_link_conn *c, const struct gn_addr *addr, gn_time_us now);
 
 #endif

@@ -1,10 +1,10 @@
-/* transport/link/link_paths.c - addresses that a finder has found: dialled beside each other, or moved to. */
+/* transport/link/link_paths.c - dials the addresses that the finder reports, or migrates a connection to them. */
 #include "transport/link/link_paths.h"
 
 #include "transport/link/link_stream.h"
 
-#define REPLACE_AFTER GN_SECONDS(8) /* of silence on an inbound connection */
-#define MOVE_TAKES GN_SECONDS(2)    /* so long a path that is taken for a dead one may need to answer */
+#define REPLACE_AFTER GN_SECONDS(8) /* An inbound connection may be replaced after this much silence. */
+#define MOVE_TAKES GN_SECONDS(2)    /* Minimum time that a new path gets to respond before another one is tried. */
 
 void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *owner)
 {
@@ -33,10 +33,10 @@ static void move_to(struct gn_link_conn *c, const struct gn_addr *addr)
     const bool relayed = gn_addr_is_relayed(addr), better = gn_addr_is_relayed(&c->peer.addr) && !relayed;
     const bool dead = gn_link_conn_is_silent(c);
     if (c->inbound || gn_addr_eq(&c->peer.addr, addr) || (!better && !dead) || now < c->moved_at)
-        return; /* the peer moves its own */
+        return; /* Only the dialling side migrates, and only to improve or replace its path. */
     if (!gn_quic_migrate(c->links->quic, c->conn, addr, relayed ? &local : NULL, dead, now) && dead)
-        c->moved_at = gn_time_add(
-            now, gn_link_conn_timeout(c, MOVE_TAKES)); /* else the same way is found again while one is wanted */
+        /* Without this delay, repeated searches would restart the migration. */
+        c->moved_at = gn_time_add(now, gn_link_conn_timeout(c, MOVE_TAKES));
 }
 
 void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_addr *addr)
@@ -63,9 +63,9 @@ void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_
     enum gn_err err = GN_OK;
     if (place)
         err = gn_link_conn_dial_place(place, addr);
-    else if (added) /* streams wait, and other addresses are being dialled */
+    else if (added) /* Streams are waiting, and other addresses are already being dialled. */
         err = gn_link_conn_dial(l, &added, &to, false);
-    (void)err; /* another address may do; gn_links_ways_over tells when none does */
+    (void)err; /* Another address may work. gn_links_ways_over reports the failure if none does. */
     gn_links_touch(l);
 }
 

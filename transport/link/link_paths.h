@@ -1,18 +1,17 @@
-/* transport/link/link_paths.h - a peer is dialled, not an address: the ways to it that were found are given here.
- *
- * Life: part of struct gn_links. Threads: its owner. Purity: pure.
- */
+/* transport/link/link_paths.h - the interface between the connections and the finder, which searches for paths to a
+ * peer. */
 #ifndef GN_TRANSPORT_LINK_LINK_PATHS_H
 #define GN_TRANSPORT_LINK_LINK_PATHS_H
 
 #include "transport/link/links.h"
 
-/* A connection for streams of this kind is wanted, or the one there is has fallen silent. From the loop, never from
- * within, come gn_links_way for each address that has answered, then gn_links_ways_over. With GN_LINK_PUNCH: one stands
- * that goes through a relay, and a direct path would be better. */
+/* Starts a search for paths to `peer`, because a stream of type `kind` needs a connection or the existing connection
+ * has stopped responding. The finder calls gn_links_way for each address that responds, and then gn_links_ways_over.
+ * It makes these calls from the event loop, never from inside this callback. GN_LINK_PUNCH requests a direct path
+ * for a connection that is established through a relay. */
 typedef void (*gn_links_finder_fn)(void *owner, const struct gn_contact *peer, enum gn_link_kind kind);
-/* With a finder only queries dial the address of a contact themselves: it is from the routing table and has answered.
- * NULL: there is none, all do. */
+/* Sets the finder. With a finder, only queries dial a contact's address directly, because that address comes from
+ * the routing table and has responded before. If `finder` is NULL, all streams dial directly. */
 void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *owner);
 
 #define GN_LINKS_VERIFIED_MAX 4U
@@ -25,17 +24,19 @@ void gn_links_set_directory(struct gn_links *l, gn_links_directory_fn directory,
 /* Calls the directory. Returns 0 if none is set. */
 size_t gn_links_verified(const struct gn_links *l, struct gn_addr out[GN_LINKS_VERIFIED_MAX], const struct gn_id *peer);
 
-/* This address leads to the peer, directly or through a relay: it is dialled beside others, and the first that stands
- * takes all streams. A connection of ours that goes through a relay, or has fallen silent, moves there. */
+/* Reports a direct or relayed address that reaches `peer`. The address is dialled concurrently with the others, and
+ * the first established connection adopts all waiting streams. An outbound connection migrates to the address if the
+ * connection has stopped responding, or if the address replaces a relayed path with a direct path. */
 void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_addr *addr);
-/* No more of them will come: streams end as UNREACHABLE when the last dial fails. */
+/* Reports that the search for `peer` has ended. Waiting streams end with GN_E_UNREACHABLE when the last dial fails. */
 void gn_links_ways_over(struct gn_links *l, const struct gn_id *peer);
-/* Asks the finder again where a connection of ours is silent though it waits for something. Every second or so. True:
- * one that a peer made is silent, too: it may be looking for us where we are no more. */
+/* Starts a new search for each connection that has stopped responding. Call this function about once per second.
+ * Returns true if an inbound connection has stopped responding, which suggests that its peer has an outdated address
+ * for this node. */
 bool gn_links_retry(struct gn_links *l);
-/* Does any connection run, or try to, over this address? */
+/* Returns true if any connection uses `addr` or is being dialled at `addr`. */
 bool gn_links_uses(const struct gn_links *l, const struct gn_addr *addr);
-/* Does a connection for all kinds of streams stand, that does not wait for an answer in vain? */
+/* Returns true if a general (not query-only) connection to `peer` is established and still responds. */
 bool gn_links_hears(const struct gn_links *l, const struct gn_id *peer);
 
 #endif

@@ -1,4 +1,4 @@
-/* transport/link/link_query.c - collecting bodies, and what becomes of a query whose stream ends. */
+/* transport/link/link_query.c - sends and receives overlay queries on QUIC streams. */
 #include "transport/link/link_query.h"
 
 #include <string.h>
@@ -17,7 +17,7 @@ struct gn_link_query {
     size_t body_len;
 };
 
-/* It counts no more, though its stream has still to say so. */
+/* Stops counting the query towards the limit, even though its stream may not have closed yet. */
 static void unlist_query(struct gn_link_query *q)
 {
     if (!gn_list_is_linked(&q->node))
@@ -32,7 +32,8 @@ static void abort_query(struct gn_link_query *q, enum gn_link_code code)
     gn_link_abort(q->stream, code);
 }
 
-/* Not every query is answered: an overlay drops what it is asked too often. */
+/* Aborts expired queries. Some queries never get a response, because the overlay drops requests above its rate
+ * limit. */
 static void end_old_queries(struct gn_link_queries *queries)
 {
     for (struct gn_list_node *n; (n = gn_list_first(&queries->list));) {
@@ -43,7 +44,7 @@ static void end_old_queries(struct gn_link_queries *queries)
     }
 }
 
-/* Peers have sent too many queries at once: the one that has been arriving for longest gives way. */
+/* Aborts the oldest incomplete inbound query to make space for a new query. */
 static void end_slowest_query(const struct gn_link_queries *queries)
 {
     GN_LIST_FOR (n, &queries->list) {
@@ -82,7 +83,7 @@ static void query_free(struct gn_link_query *q)
     gn_alloc_free(alloc, q);
 }
 
-/* Collects the body. False: too long, or no memory. */
+/* Appends `data` to the query's body. Returns false if the body is too long or memory is exhausted. */
 static bool collect_query_body(struct gn_link_query *q, struct gn_slice data)
 {
     if (data.len == 0)

@@ -1,7 +1,7 @@
-/* transport/link/link_query.h - overlay queries that do not fit a datagram: one stream each, body until FIN, both ways.
+/* transport/link/link_query.h - overlay queries that are too large for a datagram.
  *
- * Life: gn_link_queries_init .. gn_link_queries_fini, after the links have stopped. Threads: one owner.
- * Purity: as transport/link/links.h. The daemon and simulated worlds use the same.
+ * Each query uses its own stream. The request and the response each end with FIN. The daemon and the simulator both
+ * use this module.
  */
 #ifndef GN_LINK_LINK_QUERY_H
 #define GN_LINK_LINK_QUERY_H
@@ -14,19 +14,22 @@
 #include "base/slice.h"
 #include "transport/link/links.h"
 
-#define GN_LINK_QUERY_BODY_MAX 73728U    /* a value of 64 KiB and what stands around it */
-#define GN_LINK_QUERIES_MAX 256U         /* at once, of ours and of others each */
-#define GN_LINK_QUERY_AGE GN_SECONDS(10) /* older ones end when another begins: the overlay waits for half of that */
+#define GN_LINK_QUERY_BODY_MAX 73728U /* Enough for a value of 64 KiB and the other fields of its message. */
+#define GN_LINK_QUERIES_MAX 256U      /* Maximum number of concurrent queries in each direction. */
+/* Starting a query aborts queries older than this. The overlay's own timeout is half as long. */
+#define GN_LINK_QUERY_AGE GN_SECONDS(10)
 
 struct gn_link_query;
 
-/* Body and peer are borrowed for the call. Each may ask and answer. */
+/* Callbacks to the owner. `body` and `peer` are valid only during the call. A callback may send queries and
+ * responses. */
 struct gn_link_queries_ops {
-    /* A query has come: gn_link_query_answer when there is an answer. An error: the peer hears that we are busy. */
+    /* Delivers a request, to which the owner responds with gn_link_query_answer. If the callback returns an error,
+     * the stream is aborted with GN_LINK_BUSY. */
     enum gn_err (*asked)(void *owner, struct gn_link_query *q, const struct gn_contact *peer, struct gn_slice body);
-    /* The stream of a query that was `asked` is gone, answered or not: it must not be answered any more. */
+    /* Reports that the stream of a delivered request has closed. The owner must not use `q` afterwards. */
     void (*forget)(void *owner, struct gn_link_query *q);
-    /* Exactly one of these for each gn_link_queries_send, maybe from within it. */
+    /* Each gn_link_queries_send leads to exactly one call of `answered` or `failed`, possibly before it returns. */
     void (*answered)(void *owner, uint64_t txid, const struct gn_contact *peer, struct gn_slice body);
     void (*failed)(void *owner, uint64_t txid, enum gn_err err);
 };
@@ -37,16 +40,16 @@ struct gn_link_queries {
     const struct gn_link_queries_ops *ops;
     void *owner;
     struct gn_list list;
-    uint32_t len[2]; /* of others, ours */
+    uint32_t len[2]; /* Number of inbound queries (index 0) and outbound queries (index 1). */
 };
 
-/* Borrows all of it; serves GN_LINK_QUERY from now on. `queries` must not move. */
+/* Starts serving GN_LINK_QUERY streams. Borrows all arguments. `queries` must not move afterwards. */
 void gn_link_queries_init(struct gn_link_queries *queries, struct gn_links *links, const struct gn_alloc *alloc,
                           const struct gn_link_queries_ops *ops, void *owner);
-/* Copies body. */
+/* Sends a copy of `body` as a request to the peer `to`. The callbacks receive `txid` with the result. */
 void gn_link_queries_send(struct gn_link_queries *queries, uint64_t txid, const struct gn_contact *to,
                           struct gn_slice body);
-/* Once for each query. Copies body. */
+/* Sends a copy of `body` as the response. Call this function at most once per query. */
 void gn_link_query_answer(struct gn_link_query *q, struct gn_slice body);
 
 #endif

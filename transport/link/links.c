@@ -1,4 +1,4 @@
-/* transport/link/links.c - connections and their streams: dialling, sharing, idling, and the events of QUIC. */
+/* transport/link/links.c - dials, shares and closes connections, and dispatches QUIC events to streams. */
 #include "transport/link/links.h"
 
 #include <stddef.h>
@@ -9,9 +9,11 @@
 #include "transport/link/link_info.h"
 #include "transport/link/link_stream.h"
 
-/* ---- One stream: early writes, the kind byte, data to its owner, and the one way to end. A stream may be ended by its
- * owner, in the middle of something, or with its connection, for a reason that the owner knows nothing of. So an end is
- * noted, and the owner is told when the loop comes round ---- */
+/* ---- Streams ----
+ *
+ * A stream can end during a call by its owner, or when its connection fails. The end is therefore only recorded at
+ * first, and the owner is notified in a later iteration of the event loop.
+ */
 
 static struct gn_quic *quic_of(const struct gn_link_stream *s)
 {
@@ -54,7 +56,7 @@ static void end_stream_with(struct gn_link_stream *s, enum gn_err err, enum gn_l
     if (s->ended)
         return;
     if (err == GN_OK)
-        s->id = -1; /* QUIC is done with it: nothing to give up */
+        s->id = -1; /* QUIC has already closed the stream, so no reset is needed. */
     s->ended = true;
     s->why = err;
     detach_stream(s, code);
@@ -182,7 +184,8 @@ void gn_link_keep_alive(struct gn_link_stream *s, gn_time_us interval)
     }
 }
 
-/* The first byte of a stream says what it is for. False: no service takes this kind, the stream is gone. */
+/* Passes an inbound stream to the service for `kind`, which is the stream's first byte. Returns false if the stream
+ * was rejected or has ended. */
 static bool take_kind(struct gn_link_stream *s, uint8_t kind)
 {
     struct gn_links *l = s->conn->links;
@@ -237,7 +240,7 @@ static void finish_stream(struct gn_links *l, struct gn_link_stream *s)
 
 void gn_link_streams_finish(struct gn_links *l)
 {
-    struct gn_list now; /* what ends meanwhile has the next turn */
+    struct gn_list now; /* Streams that end during these callbacks are handled by the next call. */
     gn_list_init(&now);
     for (struct gn_list_node *n; (n = gn_list_pop_front(&l->ended));)
         gn_list_push_back(&now, n);
@@ -245,10 +248,11 @@ void gn_link_streams_finish(struct gn_links *l)
         finish_stream(l, GN_CONTAINER_OF(n, struct gn_link_stream, node));
 }
 
-#define ASK_AFTER GN_MS(500)        /* of silence on a connection that may be dead */
-#define SILENT GN_SECONDS(3)        /* without an acknowledgement; then another path is searched for */
-#define LOOKING_MAX GN_SECONDS(40)  /* longer than any search of the finder */
-#define ANSWER_WITHIN GN_SECONDS(3) /* from the other side of the world, though a packet or two are lost */
+#define ASK_AFTER GN_MS(500)       /* Keep-alive interval during a liveness check. */
+#define SILENT GN_SECONDS(3)       /* After this long without an acknowledgement, a search for another path starts. */
+#define LOOKING_MAX GN_SECONDS(40) /* Lifetime of a placeholder connection, which is longer than any search. */
+/* Timeout of a liveness check. It allows for a long path and a lost packet or two. */
+#define ANSWER_WITHIN GN_SECONDS(3)
 
 /* ---- Connections ----------------------------------------------------------------------------------------------- */
 
@@ -258,8 +262,8 @@ static gn_time_us heard_at(const struct gn_link_conn *c)
     return gn_quic_conn_info(c->links->quic, &info, c->conn) ? 0 : info.heard_at;
 }
 
-/* A connection for streams of this kind: the one that was heard last, since the peer may have begun anew and the others
- * lead nowhere. */
+/* Returns a connection to `peer` that can carry streams of type `kind`, or NULL. The connection that received a
+ * packet most recently is preferred, because older connections are dead if the peer has restarted. */
 static struct gn_link_conn *conn_find(struct gn_links *l, const struct gn_id *peer, enum gn_link_kind kind)
 {
     struct gn_link_conn *making = NULL, *stands = NULL;
@@ -404,10 +408,11 @@ void gn_links_hint(struct gn_links *l, const struct gn_contact *peer)
     if (l->finder)
         l->finder(l->finder_owner, peer, GN_LINK_FILE);
     else if (!c->connected && !is_dialling(l, peer))
-        (void)!gn_link_conn_dial(l, &c, peer, false); /* the dial in progress may still succeed */
+        /* A failure is ignored, because the earlier dial may still succeed. */
+        (void)!gn_link_conn_dial(l, &c, peer, false);
 }
 
-/* The connection is gone: every stream will hear why. */
+/* Ends all streams of the connection with `err`, and frees the connection. */
 static void conn_end(struct gn_link_conn *c, enum gn_err err)
 {
     struct gn_links *l = c->links;
@@ -419,7 +424,7 @@ static void conn_end(struct gn_link_conn *c, enum gn_err err)
     gn_alloc_free(l->alloc, c);
 }
 
-/* QUIC must not tell us of it any more. */
+/* Closes the QUIC connection and detaches it, so that its remaining events are ignored. */
 static void abandon_conn(struct gn_link_conn *c)
 {
     struct gn_links *l = c->links;
@@ -431,7 +436,7 @@ static void dial_anew(struct gn_link_conn *c, const struct gn_contact *peer)
 {
     gn_quic_conn conn = 0;
     if (dial_contact(c->links, &conn, peer, c->small))
-        return; /* the first try may still do */
+        return; /* The earlier dial may still succeed. */
     abandon_conn(c);
     c->conn = conn;
     c->peer = *peer;
@@ -478,7 +483,7 @@ bool gn_links_hurry(struct gn_links *l, const struct gn_contact *peer, gn_time_u
     return any;
 }
 
-/* Why a connection ended, in the words of a stream's owner. */
+/* Converts the error that ended a connection to the error that its streams report. */
 static enum gn_err conn_reason(enum gn_err err, bool was_connected)
 {
     if (err == GN_E_TIMEOUT && !was_connected)
@@ -498,11 +503,11 @@ static struct gn_link_stream *first_waiting_stream(const struct gn_link_conn *c)
 
 static void conn_open_waiting(struct gn_link_conn *c)
 {
-    /* From the front each time: a stream that starts calls its owner, which may end any other. */
+    /* Restart from the head of the list each time, because a stream's callback may end any other stream. */
     for (struct gn_link_stream *s; (s = first_waiting_stream(c));) {
         enum gn_err err = gn_link_stream_start(s);
         if (err == GN_E_FULL)
-            return; /* STREAMS_MORE will tell */
+            return; /* GN_QUIC_STREAMS_MORE will signal when more streams can be opened. */
         if (err)
             gn_link_stream_end(s, err);
         else
@@ -524,7 +529,7 @@ static size_t count_waiting_streams(const struct gn_link_conn *c)
 
 struct guest {
     uint64_t group;
-    size_t at; /* place in the list of connections: the oldest first */
+    size_t at; /* Position in the list of connections, which is ordered from oldest to newest. */
     struct gn_link_conn *conn;
 };
 
@@ -536,7 +541,7 @@ static int compare_guests(const void *left, const void *right)
     return a->at < b->at ? -1 : a->at > b->at;
 }
 
-/* Fills guests, where it is given, with the connections that others have made to us. Returns how many there are. */
+/* Returns the number of inbound connections, and writes them to the array unless it is NULL. */
 static size_t find_guests(const struct gn_links *l, struct guest *guests)
 {
     size_t len = 0;
@@ -551,15 +556,15 @@ static size_t find_guests(const struct gn_links *l, struct guest *guests)
     return len;
 }
 
-/* One host can be many peers, but not many groups of addresses: of the group that has most connections to us the latest
- * has to go. A peer from elsewhere finds room. */
+/* If there are too many inbound connections, closes the newest connection of the address group that has the most.
+ * One host can create many peer ids but not many address groups, so it cannot crowd out other peers. */
 static void evict_guest(struct gn_links *l, struct gn_link_conn *latest)
 {
     size_t len = find_guests(l, NULL), most = 0;
     if (len <= l->inbound_max)
         return;
     struct guest *guests = gn_alloc_zeroed(l->alloc, len, sizeof *guests);
-    struct guest last = {.conn = latest}; /* without memory */
+    struct guest last = {.conn = latest}; /* The newest connection is evicted if the allocation failed. */
     if (guests) {
         (void)find_guests(l, guests);
         qsort(guests, len, sizeof *guests, compare_guests);
@@ -576,7 +581,7 @@ static void evict_guest(struct gn_links *l, struct gn_link_conn *latest)
     (void)gn_quic_close(l->quic, last.conn->conn, GN_LINK_BUSY, gn_links_now(l));
 }
 
-/* Streams that wait for a connection to the same peer, maybe to an address where it is no more, go on with this one. */
+/* Moves the waiting streams of the unfinished dial `from` to the connection `to`, and frees `from`. */
 static void adopt_waiting_streams(struct gn_link_conn *to, struct gn_link_conn *from)
 {
     for (struct gn_list_node *n; (n = gn_list_pop_front(&from->streams));) {
@@ -598,8 +603,9 @@ static void suspect_conn(struct gn_link_conn *c)
     (void)gn_quic_set_keep_alive(c->links->quic, c->conn, ASK_AFTER);
 }
 
-/* The peer has made a connection to us. Others to it may be those of a node that has crashed since, which QUIC notices
- * after half a minute: one that stands has to show that it lives. */
+/* Handles the other connections to a peer that has just connected to this node. Unfinished dials hand over their
+ * streams. Established connections get a liveness check, because the peer may have restarted, and QUIC would need 30
+ * s to notice that. */
 static void replace_others(struct gn_links *l, struct gn_link_conn *latest)
 {
     GN_LIST_FOR_SAFE (n, after, &l->conns) {
@@ -615,7 +621,7 @@ static void replace_others(struct gn_links *l, struct gn_link_conn *latest)
     gn_links_touch(l);
 }
 
-/* False: it was asked whether it lives, and has not answered. */
+/* Returns false if the connection's liveness check has timed out. */
 static bool conn_still_lives(struct gn_link_conn *c, gn_time_us now)
 {
     if (c->suspected_at == 0)
@@ -628,7 +634,8 @@ static bool conn_still_lives(struct gn_link_conn *c, gn_time_us now)
     return gn_time_sub(now, c->suspected_at) < gn_link_conn_timeout(c, ANSWER_WITHIN);
 }
 
-/* We dialled several addresses, and this one was the first. */
+/* Cancels the other dials to the peer after the dial `first` has succeeded, and checks the peer's unresponsive
+ * connections. */
 static void end_rivals(struct gn_links *l, struct gn_link_conn *first)
 {
     GN_LIST_FOR_SAFE (n, after, &l->conns) {
@@ -651,7 +658,7 @@ static void on_connected(struct gn_links *l, const struct gn_quic_event *ev)
             return;
         }
         c->inbound = true;
-        c->small = ev->small; /* of those that we dialled we know what they are for */
+        c->small = ev->small; /* Outbound connections have this flag set when they are dialled. */
         c->group = gn_addr_group(&ev->addr);
     }
     c->connected = true;
@@ -669,7 +676,7 @@ static void on_connected(struct gn_links *l, const struct gn_quic_event *ev)
         conn_open_waiting(c);
 }
 
-/* Another dial to the same peer that goes on, or may come. */
+/* Returns another general (not query-only) connection or dial to the same peer, or NULL. */
 static struct gn_link_conn *rival_of(const struct gn_link_conn *c)
 {
     GN_LIST_FOR (n, &c->links->conns) {
@@ -684,7 +691,7 @@ void gn_link_conn_lost(struct gn_link_conn *c, enum gn_err err)
 {
     struct gn_link_conn *rival = c->connected || c->small || c->closing ? NULL : rival_of(c);
     if (c->looking && !c->connected) {
-        c->conn = 0; /* the next address may do */
+        c->conn = 0; /* Keep the connection as a placeholder, because the finder may report another address. */
         return;
     }
     if (rival)
@@ -713,7 +720,7 @@ static void on_stream_event(const struct gn_quic_event *ev)
 {
     struct gn_link_stream *s = ev->stream_user;
     if (!s)
-        return; /* its owner gave it up */
+        return; /* The stream's owner has already ended it. */
     if (ev->type == GN_QUIC_STREAM_RESET || ev->type == GN_QUIC_STREAM_STOPPED)
         s->bad_request = ev->app_error == GN_LINK_BAD_REQUEST;
     if (ev->type == GN_QUIC_STREAM_DATA)
@@ -760,7 +767,7 @@ void gn_links_event(struct gn_links *l, const struct gn_quic_event *ev)
             gn_link_info_moved(ev->conn_user, &ev->addr, gn_links_now(l));
         return;
     case GN_QUIC_DATAGRAM:
-        return; /* gossip will use them */
+        return; /* Links do not use QUIC DATAGRAM frames. */
     }
 }
 
@@ -793,7 +800,7 @@ void gn_links_rest(struct gn_links *l)
     gn_link_streams_finish(l);
 }
 
-/* From the front each time: an owner that is told of an end may end others. */
+/* Returns the first connection whose search or liveness check has timed out, or NULL. */
 static struct gn_link_conn *first_dead(struct gn_links *l, gn_time_us now)
 {
     GN_LIST_FOR (n, &l->conns) {
@@ -823,7 +830,7 @@ void gn_links_sweep(struct gn_links *l)
     gn_links_touch(l);
 }
 
-/* ---- Life ------------------------------------------------------------------------------------------------------ */
+/* ---- Public interface ---- */
 
 enum gn_err gn_links_new(struct gn_links **out, const struct gn_links_config *config)
 {

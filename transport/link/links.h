@@ -1,17 +1,22 @@
-/* transport/link/links.h - QUIC connections to peers, one per peer, shared by everything that talks to them in streams.
+/* transport/link/links.h - authenticated streams to peers over shared QUIC connections.
  *
- * Life: gn_links_new .. gn_links_drain .. gn_links_stop .. gn_links_free. Threads: one owner. Purity: pure, but for
- * what GnuTLS does inside of the endpoint; time and the sending of packets are the driver's: link/uv_links.h on a loop,
- * a simulated world in sim/world/streams.h.
+ * Create the links with gn_links_new. To shut down, call gn_links_drain, gn_links_stop and gn_links_free in that
+ * order. All functions must be called from one thread. The module does no I/O: a driver supplies the time and sends
+ * the packets. link/uv_links.h is the driver for libuv, and sim/world/streams.h is the driver for the simulator.
  *
- * A stream begins with one byte that says what it is for (enum gn_link_kind). The asking side opens the stream and
- * writes its request; a service registers for its kind. A connection is dialled when the first stream wants it, kept
- * while streams run, and closed after GN_LINKS_IDLE without any. Three quarters of all may be made by others; beyond
- * that the group of addresses (gn_addr_group) that has most of them loses one. Two connections to one peer (both sides
- * dialled at once) are both served; new streams take the one that was heard last. When a peer connects anew, as it does
- * after a crash, streams that still wait to reach it elsewhere go there, and an older connection that does not answer
- * is given up (TIMEOUT). One that was dialled for a query carries queries alone: its packets stay small, which spares
- * the search for larger ones (docs/design/simulator.md).
+ * The first byte of a stream is its kind (enum gn_link_kind). The client opens a stream and writes a request, and
+ * the peer passes the stream to the service that is registered for that kind.
+ *
+ * A connection is dialled when the first stream needs it, and closed after GN_LINKS_IDLE without a stream. Inbound
+ * connections may use three quarters of the connection limit. Beyond that, the address group (gn_addr_group) with
+ * the most inbound connections loses one. If both sides dial at the same time, both connections are served, and new
+ * streams use the connection that received a packet most recently.
+ *
+ * When a peer connects again, for example after a crash, waiting streams move to the new connection. An older
+ * connection that no longer responds ends with GN_E_TIMEOUT.
+ *
+ * A connection that was dialled for a query carries only queries. It uses small packets, which avoids the cost of
+ * path MTU discovery (docs/design/simulator.md).
  */
 #ifndef GN_LINK_LINKS_H
 #define GN_LINK_LINKS_H
@@ -25,20 +30,21 @@
 #include "transport/quic/quic.h"
 
 #define GN_LINKS_IDLE GN_SECONDS(20)
-#define GN_LINKS_SWEEP GN_SECONDS(5) /* so often connections that idle are looked for */
-#define GN_LINKS_WAITING_MAX 64U     /* streams of one peer that wait for its handshake, or until it allows more */
+#define GN_LINKS_SWEEP GN_SECONDS(5) /* Interval at which the driver calls gn_links_sweep. */
+/* Maximum number of streams per connection that wait for the handshake or for stream credit. */
+#define GN_LINKS_WAITING_MAX 64U
 
 enum gn_link_kind {
-    GN_LINK_QUERY = 1,  /* one overlay query and its reply: docs/reference/protocol.md, "Streams" */
-    GN_LINK_FILE = 2,   /* file ranges: docs/reference/protocol.md, "Files" */
-    GN_LINK_GOSSIP = 3, /* topics: docs/reference/protocol.md, "Topics" */
-    GN_LINK_SPACE = 4,  /* replicas of a key-value space made equal: docs/reference/protocol.md, "Spaces" */
-    GN_LINK_RELAY = 5,  /* reservations and circuits: docs/reference/protocol.md, "Relays" */
-    GN_LINK_PUNCH = 6,  /* a direct path is agreed upon: docs/reference/protocol.md, "Opening a direct path" */
+    GN_LINK_QUERY = 1,  /* One overlay query and its response. See docs/reference/protocol.md, "Streams". */
+    GN_LINK_FILE = 2,   /* Requests for ranges of a file. See docs/reference/protocol.md, "Files". */
+    GN_LINK_GOSSIP = 3, /* Messages of topics. See docs/reference/protocol.md, "Topics". */
+    GN_LINK_SPACE = 4,  /* Sync between two replicas of a space. See docs/reference/protocol.md, "Spaces". */
+    GN_LINK_RELAY = 5,  /* Relay reservations and circuits. See docs/reference/protocol.md, "Relays". */
+    GN_LINK_PUNCH = 6,  /* Coordination of hole punching. See docs/reference/protocol.md, "Opening a direct path". */
     GN_LINK_KINDS = 7
 };
 
-/* Codes of RESET_STREAM, STOP_SENDING and CONNECTION_CLOSE. */
+/* Application error codes for the QUIC frames RESET_STREAM, STOP_SENDING and CONNECTION_CLOSE. */
 enum gn_link_code {
     GN_LINK_DONE = 0,
     GN_LINK_BAD_REQUEST = 1,
@@ -50,68 +56,83 @@ enum gn_link_code {
 struct gn_links;
 struct gn_link_stream;
 
-/* What the owner of a stream hears, always from the loop, never from inside of a call of its own. All may be NULL but
- * closed. Inside any of them the owner may write, consume, abort. */
+/* Callbacks to the owner of a stream. They run from the event loop, never from inside a call that the owner makes.
+ * Only `closed` is required. A callback may write to the stream, consume data or abort the stream. */
 struct gn_link_stream_ops {
-    /* In order; borrowed. The peer may send more only as the owner consumes (gn_link_consume). */
+    /* Delivers received bytes in order. `data` is valid only during the call, and `fin` marks the end of the peer's
+     * data. The peer gets more flow control credit only when the owner calls gn_link_consume. */
     void (*data)(void *user, struct gn_slice data, bool fin);
-    /* Room again after GN_E_FULL from a write; and once for a stream that waited, when it stands. */
+    /* Reports that the stream accepts data again after a write returned GN_E_FULL. It is also called once when a
+     * waiting stream opens. */
     void (*writable)(void *user);
-    /* Last call, the stream is freed after it: OK both directions ended; CANCELLED by us (abort); REFUSED reset or
-     * stopped by the peer; TIMEOUT, UNREACHABLE, AUTH, CLOSED: the connection failed or ended. */
+    /* Reports the end of the stream, which is freed when the callback returns. `err` is GN_OK if both directions
+     * finished, GN_E_CANCELLED if this node aborted the stream, and GN_E_REFUSED if the peer reset or stopped it.
+     * GN_E_TIMEOUT, GN_E_UNREACHABLE, GN_E_AUTH and GN_E_CLOSED mean that the connection failed or ended. */
     void (*closed)(void *user, enum gn_err err);
 };
 
-/* Lent bytes: embed it at the front of what holds the bytes; `released` comes exactly once for a lend that gave OK. */
+/* Tracks a buffer that is passed to gn_link_lend. Embed this struct at the start of the object that holds the
+ * buffer. `released` is called exactly once for each gn_link_lend that returned GN_OK. */
 struct gn_link_lend {
     void (*released)(struct gn_link_lend *lend);
 };
 
-/* A peer opened a stream of a kind that we serve: return what it belongs to, fill ops; or NULL to refuse it. */
+/* Accepts a stream that a peer has opened. The function sets `*ops` and returns the `user` pointer for those
+ * callbacks, or returns NULL to reject the stream. */
 typedef void *(*gn_link_accept_fn)(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
                                    const struct gn_link_stream_ops **ops);
 
-/* Gives the endpoint its time and sends its packets. */
+/* The driver supplies the time and sends the packets of the QUIC endpoint. */
 struct gn_links_driver {
     gn_time_us (*now)(void *ctx);
-    void (*wake)(void *ctx); /* there is something to send: pump soon, not from inside of this call */
-    void (*pump)(void *ctx); /* at once; nothing happens when it is pumping already */
+    /* Schedules a later call of gn_links_rest and a send. It must not send from inside this call. */
+    void (*wake)(void *ctx);
+    void (*pump)(void *ctx); /* Sends pending packets immediately. It does nothing if it is called recursively. */
 };
 
 struct gn_links_config {
-    struct gn_quic_config quic;           /* copied */
-    const struct gn_links_driver *driver; /* borrowed, and ctx */
+    struct gn_quic_config quic;           /* Configuration of the QUIC endpoint. It is copied. */
+    const struct gn_links_driver *driver; /* The driver and its `ctx` must outlive the links. */
     void *ctx;
 };
 
+/* Creates the links and their QUIC endpoint. The caller frees `*out` with gn_links_free. Returns GN_E_NO_MEMORY or
+ * GN_E_CRYPTO on failure, and sets `*out` to NULL. */
 GN_MUST_CHECK enum gn_err gn_links_new(struct gn_links **out, const struct gn_links_config *config);
-/* Streams of this kind go to `accept`; NULL: they are refused from now on. */
+/* Registers `accept` for inbound streams of type `kind`, and passes `owner` to it. A kind can have only one service.
+ * If `accept` is NULL, such streams are rejected from now on. */
 void gn_links_serve(struct gn_links *l, enum gn_link_kind kind, gn_link_accept_fn accept, void *owner);
 
-/* For the driver. The endpoint, which gets packets, time and is asked for packets; then each of its events; soon after
- * each `wake`, with no call of an owner under way, owners hear what has ended; every GN_LINKS_SWEEP, while there are
- * connections, those that idle are closed. */
+/* Returns the QUIC endpoint, which the links own. The driver passes packets and time to the endpoint and sends its
+ * output. */
 struct gn_quic *gn_links_quic(const struct gn_links *l);
+/* Handles one event of the QUIC endpoint. The driver calls this function for every event. */
 void gn_links_event(struct gn_links *l, const struct gn_quic_event *ev);
+/* Calls `closed` for the streams that have ended. The driver calls this function soon after each `wake`, when no
+ * callback is running. */
 void gn_links_rest(struct gn_links *l);
+/* Closes idle and dead connections. The driver calls this function every GN_LINKS_SWEEP while connections exist. */
 void gn_links_sweep(struct gn_links *l);
 
-/* Opens a stream to the peer with the id peer->id and sends the kind byte. Borrows ops and calls none of them before it
- * returns. `closed` reports every later failure.
+/* Opens a stream to the peer with the id peer->id and sends the kind byte. Borrows `ops`, and calls no callback
+ * before it returns. `closed` reports every later failure.
  *
- * The peer is dialled by its id. peer->addr is only a hint: it may be stale, or have the family NONE. Callers do not
- * look up addresses and do not try them one after the other. If there is no connection yet, these sources are tried
+ * The peer is dialled by its id. peer->addr is only a hint: it may be stale, or have the family GN_ADDR_NONE.
+ * Callers need not look up addresses or try them in turn. If there is no connection yet, these sources are tried
  * concurrently, and the first path that works carries the stream:
- *   - peer->addr, and the addresses given to earlier calls and to gn_links_hint;
- *   - the routing table, if the links belong to a host (node/host/host.h);
- *   - in a full node also LAN neighbours, a DHT lookup of the id, and the addresses and relays in the peer's signed
- *     record.
- * If no path works, `closed` reports UNREACHABLE, usually after 6 to 10 s and on slow networks after up to 40 s. The
- * caller decides when to try again. The same sources are used when an established connection stops responding.
- * GN_LINK_QUERY is the exception: it dials peer->addr and nothing else.
+ * - peer->addr, and the addresses given to earlier calls and to gn_links_hint;
+ * - the routing table, if the links belong to a host (node/host/host.h);
+ * - in a full node also LAN neighbours, a DHT lookup of the id, and the addresses and relays in the peer's signed
+ *   record.
  *
- * UNREACHABLE: no address is known and none can be looked up; a full node returns this for queries only. FULL: too many
- * connections or waiting streams. CLOSED: the links are draining. */
+ * If no path works, `closed` reports GN_E_UNREACHABLE, usually after 6 to 10 s and on slow networks after up to 40
+ * s. The caller decides when to try again. The same sources are used when an established connection stops
+ * responding. GN_LINK_QUERY is the exception: it dials only peer->addr.
+ *
+ * Returns GN_E_UNREACHABLE if no address is known and none can be looked up, which in a full node happens only for
+ * queries. Returns GN_E_FULL if there are too many connections or waiting streams, and GN_E_CLOSED if the links are
+ * shutting down.
+ */
 GN_MUST_CHECK enum gn_err gn_links_open(struct gn_links *l, struct gn_link_stream **out, const struct gn_contact *peer,
                                         enum gn_link_kind kind, const struct gn_link_stream_ops *ops, void *user);
 /* Adds an address at which the peer may be reachable, for example from a link, a ticket or a provider record. Call it
@@ -119,57 +140,67 @@ GN_MUST_CHECK enum gn_err gn_links_open(struct gn_links *l, struct gn_link_strea
  * sends no packet. The 12 newest hints of a peer are cached, and 256 in total. Unusable addresses are ignored. */
 void gn_links_hint(struct gn_links *l, const struct gn_contact *peer);
 
-/* The connection stands and the stream is open: bytes leave at once. */
+/* Returns true if the stream is open on an established connection and has not ended. */
 bool gn_link_stands(const struct gn_link_stream *s);
-/* Bytes that the send buffer would take now; it grows as the peer acknowledges. */
+/* Returns the free space in the stream's send buffer, in bytes. The space grows as the peer acknowledges data. */
 uint64_t gn_link_room(const struct gn_link_stream *s);
-/* Copies. FULL: wait for writable. Other errors: closed follows. Before the handshake is done small writes are kept. */
+/* Queues a copy of `data`. `fin` ends this side of the stream. Up to 80 KiB are buffered before the stream opens.
+ * Returns GN_E_FULL if the buffer is full, in which case the caller waits for `writable`. Returns GN_E_CLOSED if the
+ * stream has ended, or another error of gn_quic_stream_write. */
 GN_MUST_CHECK enum gn_err gn_link_write(struct gn_link_stream *s, struct gn_slice data, bool fin);
-/* Borrows until released. Only on a stream that stands (accepted, or after the first data). */
+/* Queues `data` without copying it. The bytes must stay valid until lend->released is called. The stream must be
+ * open (see gn_link_stands). Returns the same errors as gn_link_write. */
 GN_MUST_CHECK enum gn_err gn_link_lend(struct gn_link_stream *s, struct gn_slice data, struct gn_link_lend *lend);
+/* Reports that the owner has processed `bytes` of the received data, which allows the peer to send that many more. */
 void gn_link_consume(struct gn_link_stream *s, uint64_t bytes);
-/* When a stream of ours of the same kind last brought data over this connection; 0: none did. A peer that has much to
- * send lets some streams wait for others. */
+/* Returns when an outbound stream of the same kind last received data on this stream's connection, or 0 if none has.
+ * A busy peer may delay one stream while it serves others, and this time shows that the peer is making progress. */
 gn_time_us gn_link_brought_at(const struct gn_link_stream *s);
-/* Ends the stream in both directions with a code: nothing comes any more but closed(CANCELLED), and that later. */
+/* Aborts the stream in both directions and sends `code` to the peer. The only remaining callback is `closed` with
+ * GN_E_CANCELLED, which runs later. */
 void gn_link_abort(struct gn_link_stream *s, enum gn_link_code code);
-/* The same without any closed: the owner goes away itself, and must not look at the stream again. */
+/* Aborts the stream like gn_link_abort, but without calling `closed`. The owner must not use the stream afterwards. */
 void gn_link_drop(struct gn_link_stream *s, enum gn_link_code code);
-/* Nothing comes any more but closed, whichever side ended it. */
+/* Returns true if the stream has ended, so that `closed` is its only remaining callback. */
 bool gn_link_is_over(const struct gn_link_stream *s);
-/* Inside of `closed`: returns true if the peer ended the stream with GN_LINK_BAD_REQUEST. */
+/* Returns true if the peer ended the stream with GN_LINK_BAD_REQUEST. Call this function from the `closed` callback. */
 bool gn_link_was_bad_request(const struct gn_link_stream *s);
-/* The peer on the other end, and where it was when the stream began. */
+/* Returns the peer's id and its address at the start of the stream. The result is valid as long as the stream is. */
 const struct gn_contact *gn_link_peer(const struct gn_link_stream *s);
-/* Where its connection leads now; family NONE: it has ended. */
+/* Returns the current remote address of the stream's connection. The family is GN_ADDR_NONE if the stream has ended. */
 struct gn_addr gn_link_addr(const struct gn_link_stream *s);
-/* The smoothed round-trip time of the stream's connection; 0 until it has been measured, and after the stream ended. */
+/* Returns the smoothed round-trip time of the stream's connection, or 0 if it is unknown or the stream has ended. */
 gn_time_us gn_link_rtt(const struct gn_link_stream *s);
-/* QUIC's probe timeout for the stream's connection, without back-off: the round-trip time plus a margin for its
- * variation and for delayed acknowledgements. It is 1 s while the round-trip time is unknown, and never 0. */
+/* Returns QUIC's probe timeout for the stream's connection, without back-off: the round-trip time plus a margin for
+ * its variation and for delayed acknowledgements. The result is 1 s while the round-trip time is unknown, and never
+ * 0. */
 gn_time_us gn_link_pto(const struct gn_link_stream *s);
-/* Its connection says something after so much silence, for as long as it lives. */
+/* Makes the stream's connection send a keep-alive after `interval` of silence. The setting outlasts the stream. */
 void gn_link_keep_alive(struct gn_link_stream *s, gn_time_us interval);
-/* Do both run on one connection? */
+/* Returns true if both streams use the same connection. */
 bool gn_link_is_beside(const struct gn_link_stream *s, const struct gn_link_stream *other);
 
-/* The peer has just been heard another way, at this address. QUIC sends again ever more rarely what is lost, so after
- * an outage the peer would be met late: a connection that has been waiting for it since `since` is given up (TIMEOUT),
- * one that is still being made begins anew, with its streams. True: there was one. */
+/* Reports that the peer has just been seen at peer->addr by other means, so that QUIC's back-off does not delay
+ * recovery from an outage. An established connection that has waited for the peer from before the time `since` ends
+ * with GN_E_TIMEOUT. A dial of that age is restarted and keeps its streams. Returns true if any connection was
+ * affected. */
 bool gn_links_hurry(struct gn_links *l, const struct gn_contact *peer, gn_time_us since);
+/* Returns true if a connection to `peer` is established. */
 bool gn_links_connected(const struct gn_links *l, const struct gn_id *peer);
-size_t gn_links_len(const struct gn_links *l); /* connections that stand or are being made */
+/* Returns the number of connections, including those that are still being established. */
+size_t gn_links_len(const struct gn_links *l);
+/* Copies the counters of the QUIC endpoint to `out`. */
 void gn_links_counters(const struct gn_links *l, struct gn_quic_counters *out);
-/* The driver's clock. */
+/* Returns the current time of the driver's clock. */
 gn_time_us gn_links_now(const struct gn_links *l);
-/* What waits to be sent leaves at once. */
+/* Sends all pending packets immediately. */
 void gn_links_pump(struct gn_links *l);
-/* Says goodbye on every connection and refuses new ones. */
+/* Closes every connection with GN_LINK_SHUTDOWN and rejects new connections. */
 void gn_links_drain(struct gn_links *l);
-/* Ends all streams at once and calls closed(CANCELLED) before it returns; from now on nothing but gn_links_free does
- * anything. */
+/* Ends all streams, and calls their `closed` callbacks with GN_E_CANCELLED before it returns. Afterwards only
+ * gn_links_free has any effect. */
 void gn_links_stop(struct gn_links *l);
-/* After gn_links_stop. NULL is fine. */
+/* Frees the links, which must have been stopped with gn_links_stop. `l` may be NULL. */
 void gn_links_free(struct gn_links *l);
 
 #endif

@@ -1,5 +1,4 @@
-/* transport/link/uv_links.c - many writes in one turn of the loop become one round of packets, before the loop sleeps.
- */
+/* transport/link/uv_links.c - the libuv driver of the links. It batches the writes of one loop iteration. */
 #include "transport/link/uv_links.h"
 
 #include "transport/quic/uv_quic.h"
@@ -81,7 +80,7 @@ enum gn_err gn_uv_links_new(struct gn_uv_links **out, const struct gn_uv_links_c
     err = gn_uv_quic_new(&u->driver, &quic);
     if (err)
         goto free_links;
-    (void)uv_idle_init(config->loop, &u->idle); /* neither can fail */
+    (void)uv_idle_init(config->loop, &u->idle); /* Initializing an idle handle or a timer cannot fail. */
     (void)uv_timer_init(config->loop, &u->sweep);
     u->idle.data = u;
     u->sweep.data = u;

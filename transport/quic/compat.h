@@ -1,7 +1,6 @@
-/* transport/quic/compat.h - the one place that knows which ngtcp2 this is: 0.12 (Debian 12) looks like 1.x (Debian 13).
+/* transport/quic/compat.h - gives ngtcp2 0.12 (Debian 12) the interface of ngtcp2 1.x (Debian 13).
  *
- * Life: macros and small functions. Threads: any. Purity: pure.
- * Code is written against the names of 1.x; only what cannot be had by renaming gets a function of ours here.
+ * All other code uses the names of 1.x. A difference that a macro cannot hide gets a gn_compat function here.
  */
 #ifndef GN_QUIC_COMPAT_H
 #define GN_QUIC_COMPAT_H
@@ -61,8 +60,8 @@ static inline void gn_compat_set_qlog(ngtcp2_settings *settings, ngtcp2_qlog_wri
     settings->qlog.write = write;
 }
 
-/* 0.12 always offers grease_quic_bit; a peer that greases is dropped by our demultiplexer (RFC 9443 section 3).
- * The parameters are encoded later than this, in the TLS handshake, so that clearing the flag here is in time. */
+/* Disables grease_quic_bit, which ngtcp2 0.12 always offers, because the demultiplexer drops greased packets (RFC
+ * 9443 section 3). The transport parameters are encoded later, during the TLS handshake, so the change takes effect. */
 static inline void gn_compat_no_grease(ngtcp2_conn *conn)
 {
     union {
@@ -73,8 +72,9 @@ static inline void gn_compat_no_grease(ngtcp2_conn *conn)
     params.out->grease_quic_bit = 0;
 }
 
-/* After a train. Until a round trip is measured 0.12 paces CUBIC as if it took 333 ms, and keeps to that pause when it
- * knows better: 140 ms for a connection on loopback. The first window may leave at once (RFC 9002 section 7.7). */
+/* Updates ngtcp2's pacer after a batch of packets. Before the first round-trip sample, ngtcp2 0.12 assumes 333 ms
+ * and keeps the resulting pause, which delays a loopback connection by 140 ms. The first window is therefore not
+ * paced (RFC 9002 section 7.7). */
 static inline void gn_compat_pace(ngtcp2_conn *conn, ngtcp2_tstamp ts)
 {
     ngtcp2_conn_stat stat;
@@ -122,7 +122,7 @@ static inline void gn_compat_set_qlog(ngtcp2_settings *settings, ngtcp2_qlog_wri
 
 static inline void gn_compat_no_grease(ngtcp2_conn *conn)
 {
-    (void)conn; /* off unless asked for */
+    (void)conn; /* ngtcp2 1.x does not grease by default. */
 }
 
 static inline void gn_compat_pace(ngtcp2_conn *conn, ngtcp2_tstamp ts)

@@ -6,7 +6,7 @@
 #define WINDOW_MIN (4U * PACKET)
 #define WINDOW_FIRST (32U * PACKET)
 #define WINDOW_SMALL (256U * PACKET)
-#define BURST_FIRST (10U * PACKET) /* RFC 9002 section 7.7; the rest of the first window is paced */
+#define BURST_FIRST (10U * PACKET) /* Initial burst (RFC 9002 section 7.7). The rest of the first window is paced. */
 #define BURST_MAX UINT64_C(65536)
 #define RATE_MAX (UINT64_C(1) << 34) /* keeps products of a rate and a time within 64 bits */
 #define RTT_MAX GN_SECONDS(60)
@@ -17,15 +17,15 @@
 #define GAIN_CRUISE 99U
 #define GAIN_DRAIN 75U
 
-#define STARTUP_ROUNDS 3U /* without growth */
-#define DRAIN_ROUNDS 3U   /* at most: a queue that remains belongs to other flows */
+#define STARTUP_ROUNDS 3U /* Startup ends after this many rounds without growth of the rate. */
+#define DRAIN_ROUNDS 3U   /* Maximum rounds of draining. A queue that remains belongs to other flows. */
 #define CRUISE_ROUNDS 6U
 #define ROUND_MIN GN_MS(4)   /* shorter rounds would measure the scheduler instead of the path */
 #define TIMER_SLACK GN_MS(8) /* the window also covers late timers and delayed acknowledgements */
 #define MIN_RTT_LIFE GN_SECONDS(10)
-#define EPOCH_BYTES (64U * PACKET) /* the loss rate is measured over at least this many bytes */
-#define HEAVY_LOSS 15U             /* percent */
-#define BETA 70U                   /* percent that remains after a reduction, as in CUBIC */
+#define EPOCH_BYTES (64U * PACKET) /* The loss rate is measured over at least this many bytes. */
+#define HEAVY_LOSS 15U             /* A loss rate above this percentage counts as heavy loss. */
+#define BETA 70U                   /* Percentage of the window that remains after a reduction, as in CUBIC. */
 
 static uint64_t min_u64(uint64_t a, uint64_t b)
 {
@@ -69,7 +69,7 @@ static uint64_t bytes_in_flight(const struct gn_qbbr *b)
     return b->sent - b->totals.settled;
 }
 
-/* An RTT may exceed min_rtt by this much without indicating a queue. */
+/* Returns by how much an RTT may exceed min_rtt without indicating a queue. */
 static gn_time_us rtt_tolerance(const struct gn_qbbr *b)
 {
     return clamp_u64(b->min_rtt / 8, GN_MS(4), GN_MS(16));
@@ -104,7 +104,7 @@ static uint64_t lost_since(const struct gn_qbbr *b, const struct gn_qbbr_totals 
                                : min_u64(lost, settled - min_u64(b->totals.confirmed - then->confirmed, settled));
 }
 
-/* Completes the newest mark that this acknowledgement covers (draft-cheng-iccrg-delivery-rate-estimation). */
+/* Takes a delivery rate sample from the newest acknowledged mark (draft-cheng-iccrg-delivery-rate-estimation). */
 static void sample_rate(struct gn_qbbr *b)
 {
     const struct gn_qbbr_mark *m = NULL;
@@ -153,7 +153,8 @@ static void sample_rtt(struct gn_qbbr *b, gn_time_us rtt, gn_time_us now)
         b->drained_at = now;
     }
     if (b->acked_sent_at >= gn_time_add(b->drained_at, b->min_rtt / 2)) {
-        if (b->probed_rtt > 2 * b->min_rtt + TIMER_SLACK) { /* the old value has kept the window too small */
+        if (b->probed_rtt > 2 * b->min_rtt + TIMER_SLACK) {
+            /* The outdated min_rtt has kept the window too small, so restart. */
             b->rate_before = 0;
             enter_state(b, GN_QBBR_STARTUP);
         }

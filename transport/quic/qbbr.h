@@ -1,17 +1,16 @@
 /* transport/quic/qbbr.h - congestion control and pacing from a model of the path, after BBR (draft-ietf-ccwg-bbr).
  *
- * Life: plain value, part of a connection. Threads: one at a time. Purity: pure; integer arithmetic only.
- *
  * The model is the highest recent delivery rate and the lowest recent round-trip time (RTT). Their product is the
- * bandwidth-delay product (BDP). The sender paces at the delivery rate, sends 25% faster for one round trip in eight to
- * find spare capacity, and then drains the queue that it has built. It differs from BBR in these ways:
+ * bandwidth-delay product (BDP). The sender paces at the delivery rate, sends 25% faster for one round trip in eight
+ * to find spare capacity, and then drains the queue that it has built. It differs from BBR in these ways:
  *
  * - Startup slows down as soon as the RTT shows a queue, instead of filling the buffer for three more round trips.
  * - Loss on a path without a standing queue is treated as random and ignored, unless it is heavy.
- * - Loss on a path with a standing queue reduces the bytes in flight as in CUBIC, so that TCP flows keep their share.
+ * - Loss on a path with a standing queue reduces the bytes in flight as in CUBIC, so that TCP flows keep their
+ *   share.
  *
- * The inputs are byte totals instead of per-packet events, because ngtcp2 reports nothing else. Lost bytes become known
- * when they are retransmitted. docs/design/transport.md explains why ngtcp2's own BBR is not used.
+ * The inputs are byte totals instead of per-packet events, because ngtcp2 reports nothing else. Lost bytes become
+ * known when they are retransmitted. docs/design/transport.md explains why ngtcp2's own BBR is not used.
  */
 #ifndef GN_QUIC_QBBR_H
 #define GN_QUIC_QBBR_H
@@ -21,22 +20,24 @@
 
 #include "base/time.h"
 
-#define GN_QBBR_WINDOW_MAX (UINT64_C(32) * 1024U * 1024U - 2U) /* see gn_compat_lift_window */
+/* ngtcp2's own window is at least this large (see gn_compat_lift_window). */
+#define GN_QBBR_WINDOW_MAX (UINT64_C(32) * 1024U * 1024U - 2U)
 #define GN_QBBR_MARKS 12U
 
 enum gn_qbbr_state { GN_QBBR_STARTUP, GN_QBBR_DRAIN, GN_QBBR_CRUISE, GN_QBBR_PROBE };
 
-/* Bytes since the path was first used. */
+/* Byte counts since the path was first used. */
 struct gn_qbbr_totals {
-    uint64_t settled;   /* no longer in flight: acknowledged or lost */
-    uint64_t lost;      /* retransmitted */
-    uint64_t confirmed; /* stream bytes that are acknowledged without a gap before them */
+    uint64_t settled;   /* Bytes that are no longer in flight, because they were acknowledged or lost. */
+    uint64_t lost;      /* Bytes that were retransmitted. */
+    uint64_t confirmed; /* Stream bytes that were acknowledged without a gap before them. */
 };
 
 /* The connection's totals when a packet was sent. Its acknowledgement completes one delivery rate sample. */
 struct gn_qbbr_mark {
     gn_time_us sent_at;
-    gn_time_us acked_at, acked_sent_at; /* the newest acknowledged packet: when it was acknowledged, and sent */
+    /* When the newest acknowledged packet was acknowledged, and when it was sent. */
+    gn_time_us acked_at, acked_sent_at;
     struct gn_qbbr_totals totals;
     bool app_limited;
 };
@@ -45,39 +46,39 @@ struct gn_qbbr_mark {
 struct gn_qbbr_round {
     gn_time_us began_at;
     gn_time_us min_rtt;
-    uint64_t rate;      /* the highest sample */
-    uint64_t lost;      /* the connection's total when the round began */
-    uint64_t in_flight; /* the highest value */
-    bool filled;        /* the application had enough data for at least one sample */
+    uint64_t rate;      /* The highest delivery rate sample of the round. */
+    uint64_t lost;      /* The connection's total of lost bytes at the start of the round. */
+    uint64_t in_flight; /* The highest number of bytes in flight during the round. */
+    bool filled;        /* True if at least one sample was not limited by the application. */
 };
 
 struct gn_qbbr {
     enum gn_qbbr_state state;
-    uint32_t rounds; /* completed in this state; in STARTUP, completed without growth */
+    uint32_t rounds; /* Rounds completed in this state. STARTUP counts only rounds in which the rate did not grow. */
     uint64_t sent;
     struct gn_qbbr_totals totals;
     uint64_t app_limited_until; /* samples are application-limited until `settled` exceeds this value */
     gn_time_us acked_at, acked_sent_at;
-    struct gn_qbbr_mark marks[GN_QBBR_MARKS]; /* a ring */
+    struct gn_qbbr_mark marks[GN_QBBR_MARKS]; /* Ring buffer of the marks that wait for an acknowledgement. */
     uint32_t marks_first, marks_len;
     struct gn_qbbr_round round;
     /* The model. Rates are in bytes per second. */
-    uint64_t rates[2];    /* the highest sample of this probing cycle, and of the previous one */
-    uint64_t rate_before; /* the estimate before the last attempt to send faster */
+    uint64_t rates[2];    /* The highest rate sample of the current probing cycle and of the previous cycle. */
+    uint64_t rate_before; /* The bandwidth estimate before the last attempt to send faster. */
     bool cycle_filled;
-    gn_time_us min_rtt, min_rtt_at; /* 0: not measured */
-    gn_time_us recent_rtt;          /* the lowest RTT since the last rate sample */
-    bool queue_seen;                /* the last rate sample showed a queue */
-    bool queue_met;                 /* any rate sample has shown one */
-    uint32_t queued_rounds;         /* consecutive rounds with a standing queue */
-    /* Measuring min_rtt again with a reduced window. */
+    gn_time_us min_rtt, min_rtt_at; /* The minimum RTT (0 if unknown), and when it was last confirmed. */
+    gn_time_us recent_rtt;          /* The lowest RTT since the last rate sample. */
+    bool queue_seen;                /* True if the last rate sample showed a queue on the path. */
+    bool queue_met;                 /* True if any rate sample has shown a queue on the path. */
+    uint32_t queued_rounds;         /* Number of consecutive rounds with a standing queue. */
+    /* State for measuring min_rtt again with a reduced window. */
     bool probing_rtt;
     gn_time_us drained_at, probed_rtt;
-    /* Loss. */
-    struct gn_qbbr_totals epoch; /* when the current loss rate measurement began */
-    uint64_t loss_window;        /* limits the bytes in flight after congestive loss; 0: no limit */
+    /* State for the reaction to packet loss. */
+    struct gn_qbbr_totals epoch; /* The totals at the start of the current loss rate measurement. */
+    uint64_t loss_window;        /* Limit on the bytes in flight after congestive loss, or 0 for no limit. */
     gn_time_us reduced_at;
-    /* Outputs. */
+    /* The results that control the sender. */
     uint64_t window, pacing_rate;
     gn_time_us send_at;
 };
@@ -85,18 +86,19 @@ struct gn_qbbr {
 void gn_qbbr_init(struct gn_qbbr *b);
 /* Returns when the next burst may leave, possibly in the past, or GN_TIME_NEVER while the window is full. */
 gn_time_us gn_qbbr_send_at(const struct gn_qbbr *b);
-/* The same for retransmissions, which may exceed the window for a while so that losses are counted promptly. */
+/* Returns when the next retransmission may be sent. Retransmissions may exceed the window for a while, so that
+ * losses are counted promptly. */
 gn_time_us gn_qbbr_resend_at(const struct gn_qbbr *b);
 /* Returns how many bytes may leave in one burst. The last packet of the burst may exceed it. */
 uint64_t gn_qbbr_burst(const struct gn_qbbr *b);
-/* `bytes` were put in flight, and `retransmitted` of them replace lost bytes. */
+/* Records that `bytes` were sent, of which `retransmitted` replace lost bytes. */
 void gn_qbbr_sent(struct gn_qbbr *b, uint64_t bytes, uint64_t retransmitted, gn_time_us now);
-/* The controller would have allowed more, but there was nothing to send. */
+/* Records that the application had less data than the controller would have allowed. */
 void gn_qbbr_app_limited(struct gn_qbbr *b);
-/* Only `in_flight` bytes are still in flight. `rtt` is the RTT of the newest acknowledged packet, or 0 if no
- * acknowledgement caused the change. */
+/* Records that the bytes in flight have fallen to `in_flight`. `rtt` is the RTT of the newest acknowledged packet,
+ * or 0 if no acknowledgement caused the change. */
 void gn_qbbr_settled(struct gn_qbbr *b, uint64_t in_flight, gn_time_us rtt, gn_time_us now);
-/* `bytes` more of a stream are acknowledged without a gap. */
+/* Records that `bytes` more of a stream were acknowledged without a gap. */
 void gn_qbbr_confirmed(struct gn_qbbr *b, uint64_t bytes);
 /* Returns the estimated BDP in bytes, or 0 before the first sample. */
 uint64_t gn_qbbr_bdp(const struct gn_qbbr *b);

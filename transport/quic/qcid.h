@@ -1,10 +1,10 @@
-/* transport/quic/qcid.h - connection ids that prove something, and the mixing of the network's id into Initial keys.
+/* transport/quic/qcid.h - authenticated connection ids, and Initial keys that depend on the network id.
  *
- * Life: gn_qcid_init .. gn_qcid_wipe, caller's memory. Threads: one owner. Purity: pure.
+ * The first destination id of a connection has 10 random bytes and an 8-byte BLAKE2b MAC. The MAC key is derived
+ * from net_id, so only members of the network can create such an id.
  *
- * Initial destination id (18 bytes): 10 random | 8 of BLAKE2b(key from net_id, the 10): only members of the network can
- * make one. Own id (8 bytes): 5 random | 3 of BLAKE2b(key from our seed, the 5): shows that we gave it out, even before
- * a restart.
+ * An id that this node issues has 5 random bytes and a 3-byte MAC. That key is derived from the node's seed, so the
+ * node recognizes its own ids even after a restart.
  */
 #ifndef GN_QUIC_QCID_H
 #define GN_QUIC_QCID_H
@@ -19,25 +19,26 @@
 #define GN_QCID_OWN_LEN 8U
 
 struct gn_qcid_keys {
-    uint8_t initial[32]; /* of the network: MAC of first destination ids */
-    uint8_t mix[32];     /* of the network: Initial keys */
-    uint8_t own[32];     /* of this node: MAC of its ids */
-    uint8_t reset[32];   /* of this node: stateless reset tokens (RFC 9000 section 10.3.2) */
+    uint8_t initial[32]; /* Network-wide MAC key for first destination ids. */
+    uint8_t mix[32];     /* Network-wide key that is mixed into the Initial keys. */
+    uint8_t own[32];     /* This node's MAC key for the ids that it issues. */
+    uint8_t reset[32];   /* This node's key for stateless reset tokens (RFC 9000 section 10.3.2). */
 };
 
 void gn_qcid_init(struct gn_qcid_keys *k, const uint8_t seed[32], const uint8_t net_id[16]);
 void gn_qcid_wipe(struct gn_qcid_keys *k);
 void gn_qcid_make_initial(const struct gn_qcid_keys *k, ngtcp2_cid *out, struct gn_rng *rng);
 bool gn_qcid_is_initial(const struct gn_qcid_keys *k, const uint8_t *cid, size_t len);
-/* The same in a hidden network: for one listener (its node id) and one hour, so that no other node answers, nor this
- * one later. The hours beside `hour` are good, too. */
+/* Creates a first destination id for a hidden network. The id is bound to the listener's node id and to `hour`, so a
+ * replay to another node or at a later time gets no response. The listener also accepts the previous and the next
+ * hour. */
 void gn_qcid_make_hidden(const struct gn_qcid_keys *k, ngtcp2_cid *out, struct gn_rng *rng, const uint8_t listener[32],
                          uint64_t hour);
 bool gn_qcid_is_hidden(const struct gn_qcid_keys *k, const uint8_t *cid, size_t len, const uint8_t listener[32],
                        uint64_t hour);
 void gn_qcid_make_own(const struct gn_qcid_keys *k, ngtcp2_cid *out, struct gn_rng *rng);
 bool gn_qcid_is_own(const struct gn_qcid_keys *k, const uint8_t *cid, size_t len);
-/* The id that stands for `cid` where Initial keys are derived (RFC 9001 section 5.2 with another input). */
+/* Computes the id that replaces `cid` in the derivation of the Initial keys (RFC 9001 section 5.2). */
 void gn_qcid_mix(const struct gn_qcid_keys *k, ngtcp2_cid *out, const ngtcp2_cid *cid);
 
 #endif

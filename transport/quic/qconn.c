@@ -1,4 +1,4 @@
-/* transport/quic/qconn.c - how a connection is made, found by what packets name, and ended. */
+/* transport/quic/qconn.c - the life cycle of a QUIC connection, its lookup tables and its ngtcp2 callbacks. */
 #include "transport/quic/qconn.h"
 
 #include <sodium.h>
@@ -13,9 +13,9 @@
 #include "transport/quic/state.h"
 #include "transport/tls/tls_cred.h"
 
-/* ---- How a connection ends ---- */
+/* ---- Closing a connection ---- */
 
-#define TOMB_PROBES 3U /* RFC 9000 section 10.2: at least three times the probe timeout */
+#define TOMB_PROBES 3U /* The closing or draining period lasts three probe timeouts (RFC 9000 section 10.2). */
 
 static void free_dgrams(const struct gn_quic *q, struct gn_list *list)
 {
@@ -26,7 +26,7 @@ static void free_dgrams(const struct gn_quic *q, struct gn_list *list)
     }
 }
 
-/* Streams that still have something for the application stay until it has taken it, if `keep`. */
+/* Frees the connection's streams. If `keep` is true, streams with pending events remain until those are delivered. */
 static void end_streams(struct gn_quic_link *link, bool keep)
 {
     uint32_t cursor = 0;
@@ -101,7 +101,7 @@ void gn_qend_forget(struct gn_quic_link *link)
     }
 }
 
-/* Without memory for the packet the peer learns of the end by its idle timer. */
+/* Builds the CONNECTION_CLOSE packet. If that fails, the peer notices the close through its idle timeout. */
 static void write_close(struct gn_quic_link *link, const ngtcp2_ccerr *reason, gn_time_us now)
 {
     ngtcp2_path_storage ps;
@@ -171,7 +171,7 @@ static void make_tomb(struct gn_quic_link *link, gn_time_us until)
 void gn_qend_link(struct gn_quic_link *link, const struct gn_qend *end, gn_time_us now)
 {
     struct gn_quic *q = link->q;
-    const bool owed = !link->inbound || link->connected; /* the application knows of it, or will */
+    const bool owed = !link->inbound || link->connected; /* True if the application expects a CLOSED event. */
     gn_time_us probe;
 
     if (link->state != GN_QUIC_LIVE) {
@@ -233,7 +233,7 @@ void gn_qend_reported(struct gn_quic_link *link)
     }
 }
 
-/* The peer has closed: what did it say? */
+/* Converts the peer's CONNECTION_CLOSE or stateless reset into the error fields of `end`. */
 static void read_peer_error(struct gn_quic_link *link, struct gn_qend *end)
 {
     const ngtcp2_ccerr cc = gn_compat_peer_error(link->conn);
@@ -264,7 +264,7 @@ void gn_qend_by(struct gn_quic_link *link, int rv, gn_time_us now)
         end.quiet = true;
         read_peer_error(link, &end);
         break;
-    case NGTCP2_ERR_RETRY: /* only asked for while there is no state worth keeping; the client will try again */
+    case NGTCP2_ERR_RETRY: /* ngtcp2 requests a Retry only before it has useful state, and the client will try again. */
     case NGTCP2_ERR_DROP_CONN:
         end.quiet = true;
         end.forget = true;
@@ -294,11 +294,12 @@ void gn_qend_by(struct gn_quic_link *link, int rv, gn_time_us now)
     gn_qend_link(link, &end, now);
 }
 
-/* ---- What ngtcp2 asks of us ---- */
+/* ---- ngtcp2 callbacks ---- */
 
-/* --- handshake --- */
+/* ---- Handshake ---- */
 
-/* Initial keys of this network instead of the public ones: the library derives from whatever id it is given. */
+/* Installs the Initial keys. A node endpoint gives ngtcp2 an id that is mixed with the network id, so that the keys
+ * are private to the network. */
 static int install_initial_keys(ngtcp2_conn *conn, const struct gn_quic_link *link, const ngtcp2_cid *cid)
 {
     ngtcp2_cid mixed;
@@ -310,8 +311,8 @@ static int install_initial_keys(ngtcp2_conn *conn, const struct gn_quic_link *li
     return ngtcp2_crypto_recv_client_initial_cb(conn, &mixed, NULL);
 }
 
-/* What ngtcp2_crypto_client_initial_cb does, with other keys. The transport parameters need no step of their own: the
- * extension hook that ngtcp2_crypto_gnutls_configure_client_session has set encodes them. */
+/* Replaces ngtcp2_crypto_client_initial_cb in order to install the network's Initial keys. The transport parameters
+ * are encoded by the TLS extension hook that ngtcp2_crypto_gnutls_configure_client_session sets. */
 static int on_client_initial(ngtcp2_conn *conn, void *user)
 {
     const int rv = install_initial_keys(conn, user, ngtcp2_conn_get_dcid(conn));
@@ -340,7 +341,7 @@ static int on_handshake_completed(ngtcp2_conn *conn, void *user)
     struct gn_quic *q = link->q;
     struct gn_id peer;
 
-    /* On resumption GnuTLS does not call `verify`: this is the place where the id is always checked. */
+    /* Check the peer's id here, because GnuTLS does not call the verify callback on resumption. */
     if (gn_qtls_peer(link, &peer) != GN_OK) {
         link->fail = GN_E_AUTH;
         return NGTCP2_ERR_CALLBACK_FAILURE;
@@ -362,16 +363,16 @@ static int on_handshake_completed(ngtcp2_conn *conn, void *user)
     return 0;
 }
 
-/* --- ids and randomness --- */
+/* ---- Connection ids, random numbers and paths ---- */
 
-/* For ngtcp2_settings: random bytes of link's endpoint. */
+/* Supplies ngtcp2 with random bytes from the endpoint's generator. */
 static void qcallback_rand(uint8_t *out, size_t len, const ngtcp2_rand_ctx *ctx)
 {
     struct gn_quic *q = ctx->native_handle;
 
     if (q->creating && len == 1) {
-        /* The one byte drawn while a connection is made decides whether ngtcp2 greases the fixed bit towards a peer
-         * that offers it. Even means never, as it must be on a port that other protocols share (RFC 9443 section 3). */
+        /* ngtcp2 draws one byte while it creates a connection, to decide whether to grease the fixed bit. An even
+         * value disables greasing, which is required on a port that other protocols share (RFC 9443 section 3). */
         out[0] = 0;
         return;
     }
@@ -387,7 +388,7 @@ static int on_new_id(ngtcp2_conn *conn, ngtcp2_cid *cid, uint8_t *token, size_t 
     if (len != GN_QCID_OWN_LEN) {
         return NGTCP2_ERR_CALLBACK_FAILURE;
     }
-    do { /* 40 random bits: a collision with one of our own few thousand ids is drawn again */
+    do { /* An id has only 40 random bits, so repeat until it is not already in use. */
         gn_qcid_make_own(&q->cid_keys, cid, &q->rng);
     } while (gn_qconn_by_cid(q, cid->data, cid->datalen));
     if (!gn_qconn_add_cid(link, cid) ||
@@ -483,7 +484,7 @@ static int on_stateless_reset(ngtcp2_conn *conn, const ngtcp2_pkt_stateless_rese
     return 0;
 }
 
-/* --- streams --- */
+/* ---- Streams ---- */
 
 static int on_stream_open(ngtcp2_conn *conn, int64_t id, void *user)
 {
@@ -498,7 +499,7 @@ static int on_stream_open(ngtcp2_conn *conn, int64_t id, void *user)
     return 0;
 }
 
-/* The parameters are ngtcp2's choice. NOLINTNEXTLINE(readability-function-size) */
+/* ngtcp2 dictates the parameter list. NOLINTNEXTLINE(readability-function-size) */
 static int on_stream_data(ngtcp2_conn *conn, uint32_t flags, int64_t id, uint64_t offset, const uint8_t *data,
                           size_t len, void *user, void *stream_user)
 {
@@ -507,7 +508,7 @@ static int on_stream_data(ngtcp2_conn *conn, uint32_t flags, int64_t id, uint64_
     (void)id;
     (void)offset;
     (void)user;
-    if (!stream_user) { /* freed on our side before ngtcp2 closed it: cannot be, but costs nothing to survive */
+    if (!stream_user) { /* Defensive check: a stream is not expected to be freed before ngtcp2 closes it. */
         ngtcp2_conn_extend_max_offset(conn, len);
         return 0;
     }
@@ -533,7 +534,7 @@ static int on_stream_close(ngtcp2_conn *conn, uint32_t flags, int64_t id, uint64
     struct gn_quic_link *link = user;
 
     if (ngtcp2_conn_is_local_stream(conn, id)) {
-        /* the peer says when there may be more */
+        /* The peer controls the credit for locally opened streams. */
     } else if (ngtcp2_is_bidi_stream(id) && link->streams_granted_early > 0) {
         link->streams_granted_early--;
     } else if (ngtcp2_is_bidi_stream(id)) {
@@ -606,7 +607,7 @@ static int on_datagram(ngtcp2_conn *conn, uint32_t flags, const uint8_t *data, s
         d = gn_alloc_zeroed(link->q->alloc, 1, sizeof *d + len);
     }
     if (!d) {
-        return 0; /* unreliable by contract */
+        return 0; /* Datagrams are unreliable, so dropping this one is allowed. */
     }
     d->len = len;
     if (len > 0) {
@@ -618,8 +619,8 @@ static int on_datagram(ngtcp2_conn *conn, uint32_t flags, const uint8_t *data, s
     return 0;
 }
 
-/* The same: counts packets that are given up for lost. */
-/* ngtcp2 tells about losses in its event log alone: one event a call, named as in draft-ietf-quic-qlog-quic-events. */
+/* Counts lost packets, which ngtcp2 reports only in its qlog output. Each call carries one event, named as in
+ * draft-ietf-quic-qlog-quic-events. */
 static void qcallback_qlog(void *user, uint32_t flags, const void *data, size_t len)
 {
     static const char name[] = "recovery:packet_lost";
@@ -672,10 +673,10 @@ static void qcallback_fill(ngtcp2_callbacks *out, bool inbound)
     out->recv_datagram = on_datagram;
 }
 
-#define PATHS 8U /* what ngtcp2 keeps at most */
+#define PATHS 8U /* The most connection ids that ngtcp2 keeps for a peer. */
 #define DATAGRAM_FRAME_MAX 65535U
 
-/* --- addresses --- */
+/* ---- Address conversion ---- */
 
 static ngtcp2_socklen put_addr(ngtcp2_sockaddr_union *out, const struct gn_addr *a)
 {
@@ -721,7 +722,7 @@ void gn_qconn_addr_get(struct gn_addr *out, const ngtcp2_addr *a)
     out->port = gn_load_u16(port);
 }
 
-/* --- tables --- */
+/* ---- Lookup tables ---- */
 
 static struct gn_quic_cid_key cid_key_of(const uint8_t *cid, size_t len)
 {
@@ -832,7 +833,7 @@ void gn_qconn_notify(struct gn_quic_link *link, uint32_t bits)
     }
 }
 
-/* --- birth --- */
+/* ---- Creating a connection ---- */
 
 static uint64_t at_most(uint64_t a, uint64_t b)
 {
@@ -848,7 +849,7 @@ static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, 
     gn_qpath_init(link, settings);
     settings->initial_ts = gn_quic_ts(now);
     settings->max_window = c->conn_window;
-    settings->max_stream_window = 0; /* qwindow.h */
+    settings->max_stream_window = 0; /* qwindow.c grows the stream windows instead of ngtcp2. */
     settings->handshake_timeout = c->handshake_timeout * NGTCP2_MICROSECONDS;
     settings->rand_ctx.native_handle = link->q;
     if (c->count_lost) {
@@ -859,7 +860,7 @@ static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, 
     params->initial_max_stream_data_bidi_local = gn_qwindow_share(c);
     params->initial_max_stream_data_bidi_remote = params->initial_max_stream_data_bidi_local;
     if (!link->small && !c->foreign) {
-        params->active_connection_id_limit = PATHS; /* each path that is tried takes a connection id */
+        params->active_connection_id_limit = PATHS; /* Each attempted path uses up one connection id. */
     }
     params->initial_max_streams_bidi = c->streams_max;
     params->initial_max_streams_uni = c->oneway_max;
@@ -867,7 +868,7 @@ static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, 
     params->max_idle_timeout = c->idle_timeout * NGTCP2_MICROSECONDS;
     params->max_datagram_frame_size = c->foreign ? 0 : DATAGRAM_FRAME_MAX;
     if (link->small) {
-        params->max_udp_payload_size = GN_QMTU_MIN; /* nor does the other side search */
+        params->max_udp_payload_size = GN_QMTU_MIN; /* This also stops the peer's path MTU discovery. */
     }
 }
 
@@ -906,7 +907,7 @@ static enum gn_err new_link(struct gn_quic *q, struct gn_quic_link **out, bool i
     return GN_OK;
 }
 
-/* The part that both directions share, once link->conn is there. */
+/* Completes the setup of an inbound or outbound connection after link->conn has been created. */
 static enum gn_err start_conn(struct gn_quic_link *link)
 {
     const enum gn_err err = gn_qtls_open(link);
@@ -924,7 +925,7 @@ static enum gn_err start_conn(struct gn_quic_link *link)
     return GN_OK;
 }
 
-/* An id that no connection of ours has. */
+/* Generates a connection id that this endpoint is not already using. */
 static void own_id(struct gn_quic *q, ngtcp2_cid *out)
 {
     do {
@@ -932,7 +933,8 @@ static void own_id(struct gn_quic *q, ngtcp2_cid *out)
     } while (gn_qconn_by_cid(q, out->data, out->datalen));
 }
 
-/* The first destination id of a dial: marked for nodes, random for the world (RFC 9000 section 7.2). */
+/* Generates the first destination id of a dial. The id contains a MAC on a node endpoint, and is entirely random on
+ * a foreign endpoint (RFC 9000 section 7.2). */
 static void first_id(struct gn_quic *q, ngtcp2_cid *out, const struct gn_id *peer)
 {
     if (!q->config.foreign && q->config.hour) {

@@ -1,14 +1,11 @@
-/* transport/quic/qconn.h - one connection: how it is made, and the tables it is in.
- *
- * Life: gn_qconn_dial or gn_qconn_accept .. gn_qend_forget. Threads: one at a time. Purity: pure.
- */
+/* transport/quic/qconn.h - creates, looks up and closes QUIC connections. */
 #ifndef GN_QUIC_QCONN_H
 #define GN_QUIC_QCONN_H
 
 #include "base/err.h"
 #include "transport/quic/state.h"
 
-/* Addresses as ngtcp2 wants them. */
+/* A local and a remote address in ngtcp2's format. */
 struct gn_qconn_path {
     ngtcp2_sockaddr_union local, remote;
     ngtcp2_path path;
@@ -19,63 +16,66 @@ void gn_qconn_addr_get(struct gn_addr *out, const ngtcp2_addr *a);
  * failed. */
 void gn_qconn_received_on(struct gn_quic_link *link, const ngtcp2_path *path);
 
-/* What to dial: a node, or the server of a host. */
+/* The target of a dial: a node id, or the host name of a server. */
 struct gn_qconn_target {
     const struct gn_id *id;
     const char *host;
-    bool small; /* packets of 1,200 bytes both ways, no search for more */
+    bool small; /* If true, both sides send at most 1,200 bytes per packet and skip path MTU discovery. */
 };
-/* A connection of ours. Errors: GN_E_NO_MEMORY, GN_E_CRYPTO; nothing is left behind. */
+/* Creates an outbound connection. Returns GN_E_NO_MEMORY or GN_E_CRYPTO on failure. */
 GN_MUST_CHECK enum gn_err gn_qconn_dial(struct gn_quic *q, struct gn_quic_link **out,
                                         const struct gn_qconn_target *target, const struct gn_addr *remote,
                                         const struct gn_addr *local, gn_time_us now);
 
-/* What the first packet of an inbound connection said. */
+/* Information from the first packet of an inbound connection. */
 struct gn_qconn_first {
     const ngtcp2_pkt_hd *hd;
-    const ngtcp2_cid *original; /* the client's first destination id */
-    bool retried;               /* hd->token is a Retry token of ours that was right */
+    const ngtcp2_cid *original; /* The client's original destination connection id. */
+    bool retried;               /* True if hd->token is a valid Retry token from this endpoint. */
 };
 GN_MUST_CHECK enum gn_err gn_qconn_accept(struct gn_quic *q, struct gn_quic_link **out,
                                           const struct gn_qconn_first *first, const struct gn_udp_packet *packet,
                                           gn_time_us now);
 
-struct gn_quic_link *gn_qconn_find(const struct gn_quic *q, gn_quic_conn id); /* NULL: unknown */
+struct gn_quic_link *gn_qconn_find(const struct gn_quic *q, gn_quic_conn id); /* Returns NULL if the id is unknown. */
 struct gn_quic_link *gn_qconn_by_cid(const struct gn_quic *q, const uint8_t *cid, size_t len);
-/* Table of ids: false when it is full or there is no memory, or the id is another's. */
+/* Registers a connection id. Returns false if the connection has too many ids, the id is in use, or memory is
+ * exhausted. */
 bool gn_qconn_add_cid(struct gn_quic_link *link, const ngtcp2_cid *cid);
 void gn_qconn_remove_cid(struct gn_quic_link *link, const ngtcp2_cid *cid);
-/* All ids and tokens of the link. */
+/* Unregisters all connection ids and stateless reset tokens of the connection. */
 void gn_qconn_remove_cids(struct gn_quic_link *link);
-/* Tokens of stateless resets (RFC 9000 section 10.3). What does not fit is not remembered: the idle timer does its work
- * then. */
+/* Registers a stateless reset token of the peer (RFC 9000 section 10.3). If the token cannot be stored, the idle
+ * timeout detects a restart of the peer instead. */
 void gn_qconn_add_token(struct gn_quic_link *link, const uint8_t token[NGTCP2_STATELESS_RESET_TOKENLEN]);
 void gn_qconn_remove_token(struct gn_quic_link *link, const uint8_t token[NGTCP2_STATELESS_RESET_TOKENLEN]);
 struct gn_quic_link *gn_qconn_by_token(const struct gn_quic *q, const uint8_t *packet, size_t len);
 
-/* Puts it where gn_quic_send looks. */
+/* Queues the connection for gn_quic_send. */
 void gn_qconn_wake(struct gn_quic_link *link);
-/* Adds GN_QUIC_WANT_ bits and puts it where gn_quic_next_event looks. */
+/* Sets GN_QUIC_WANT_ bits and queues the connection for gn_quic_next_event. */
 void gn_qconn_notify(struct gn_quic_link *link, uint32_t bits);
 
-/* Why a live connection ends. */
+/* Describes why and how a connection is closed. */
 struct gn_qend {
-    enum gn_err err;    /* for the CLOSED event */
-    uint64_t app_error; /* the peer's code, for the event */
-    bool drop_streams;  /* the application gets nothing more of its streams */
-    bool quiet;         /* no CONNECTION_CLOSE: the peer has closed, or is not there */
-    bool forget;        /* no tombstone either */
+    enum gn_err err;    /* The error that the CLOSED event reports. */
+    uint64_t app_error; /* The peer's application error code, for the CLOSED event. */
+    bool drop_streams;  /* If true, pending stream events are discarded. */
+    bool quiet;         /* If true, no CONNECTION_CLOSE is sent, because the peer has closed or is unreachable. */
+    bool forget;        /* If true, the closing or draining period is skipped. */
     ngtcp2_ccerr reason;
 };
-/* Ends it; nothing happens when it is not live. */
+/* Closes the connection. Does nothing if the connection is already closed. */
 void gn_qend_link(struct gn_quic_link *link, const struct gn_qend *end, gn_time_us now);
-/* Ends it as ngtcp2's error `rv` of a read, write or timer asks for. */
+/* Closes the connection after ngtcp2 has returned the error `rv` from a read, a write or a timer. */
 void gn_qend_by(struct gn_quic_link *link, int rv, gn_time_us now);
-/* The tombstone's time is over, or it is evicted: ids go at once, the link itself when its CLOSED event was taken. */
+/* Ends the closing or draining period. The connection ids are removed immediately, and the connection is freed once
+ * its CLOSED event has been delivered. */
 void gn_qend_bury(struct gn_quic_link *link);
-/* The application has taken CLOSED: frees the link now, or when its tombstone is over. */
+/* Records that the CLOSED event was delivered. The connection is freed now, or when its closing or draining period
+ * ends. */
 void gn_qend_reported(struct gn_quic_link *link);
-/* Frees all of it, in any state. */
+/* Frees the connection, whatever its state is. */
 void gn_qend_forget(struct gn_quic_link *link);
 
 #endif

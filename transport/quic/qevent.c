@@ -100,7 +100,7 @@ static bool datagram_event(struct gn_quic_link *link, struct gn_quic_event *out)
     return true;
 }
 
-/* CLOSED is the last one and may free the link. */
+/* Writes the connection's next event to `out`. Delivering CLOSED, which is the last event, may free the connection. */
 static bool link_event(struct gn_quic_link *link, struct gn_quic_event *out)
 {
     *out = (struct gn_quic_event){.conn = link->id,

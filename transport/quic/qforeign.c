@@ -4,7 +4,7 @@
 
 #include "transport/tls/tls_cred.h"
 
-/* AES-128-GCM first: GnuTLS has it three times as fast as ChaCha20 where the processor helps. */
+/* AES-128-GCM is preferred, because with hardware support GnuTLS runs it three times as fast as ChaCha20. */
 #define PRIORITY \
     "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305:" \
     "-GROUP-ALL:+GROUP-X25519:+GROUP-SECP256R1:+GROUP-SECP384R1:%DISABLE_TLS13_COMPAT_MODE"
@@ -44,7 +44,7 @@ static int verify_foreign_peer(gnutls_session_t session)
     return rv;
 }
 
-/* RFC 6066 section 3: addresses are no server names. */
+/* Returns true if `host` is an IP address, which must not be sent as a server name (RFC 6066 section 3). */
 static bool is_address(const char *host)
 {
     const size_t len = strlen(host);
@@ -56,7 +56,8 @@ bool gn_qforeign_configure(struct gn_quic_link *link)
 {
     gnutls_session_set_verify_function(link->session, verify_foreign_peer);
     if (link->inbound && gn_tls_cred_ask_client(link->cred, link->session)) {
-        /* No tickets: the endpoint's key outlives the credentials, and one from before they wanted this would do. */
+        /* Session tickets are disabled here, because a ticket from before client certificates were required would
+         * bypass the check. */
         return ngtcp2_crypto_gnutls_configure_server_session(link->session) == 0;
     }
     if (link->inbound) {

@@ -3,7 +3,7 @@
 #include <stdalign.h>
 #include <stdint.h>
 
-/* In front of each piece of memory that ngtcp2 has. */
+/* The header that precedes each block that ngtcp2 allocates. */
 struct block {
     alignas(max_align_t) struct gn_list_node node;
     unsigned char bytes[];

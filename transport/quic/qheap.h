@@ -1,10 +1,9 @@
-/* transport/quic/qheap.h - the memory that ngtcp2 has for one connection, given back whole when the connection ends.
+/* transport/quic/qheap.h - tracks ngtcp2's allocations for one connection, so that all are freed when it closes.
  *
- * ngtcp2 before 1.6 (Debian 12 has 0.12) loses STREAM frames of four and more pieces that shrink when lost packets are
- * sent again: it believes them to be of its pool, which never frees them. A server of many connections would grow.
+ * ngtcp2 before 1.6 (Debian 12 has 0.12) leaks STREAM frames of four or more pieces that shrink during
+ * retransmission. Without this module, the memory use of a busy server would keep growing.
  *
- * Life: caller's memory, which stays in its place; gn_qheap_init .. gn_qheap_fini, after ngtcp2_conn_del.
- * Threads: one owner. Purity: memory only.
+ * The struct must not move. Call gn_qheap_fini after ngtcp2_conn_del.
  */
 #ifndef GN_QUIC_QHEAP_H
 #define GN_QUIC_QHEAP_H
@@ -17,12 +16,12 @@
 struct gn_qheap {
     const struct gn_alloc *alloc;
     struct gn_list blocks;
-    ngtcp2_mem mem; /* what ngtcp2 is given */
+    ngtcp2_mem mem; /* The allocator that is passed to ngtcp2. */
 };
 
-/* The allocator is borrowed. */
+/* Initializes the heap. `alloc` must outlive the heap. */
 void gn_qheap_init(struct gn_qheap *h, const struct gn_alloc *alloc);
-/* Frees what is left. May be called again. */
+/* Frees all remaining blocks. It is safe to call this function more than once. */
 void gn_qheap_fini(struct gn_qheap *h);
 
 #endif

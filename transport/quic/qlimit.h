@@ -15,9 +15,9 @@ struct gn_quic;
 
 /* A zeroed struct means that the path has no limit. */
 struct gn_qlimit {
-    uint64_t rate;        /* in bytes per second */
-    gn_time_us tolerance; /* the time that an empty bucket takes to fill */
-    gn_time_us full_at;   /* when the bucket will be full again */
+    uint64_t rate;        /* The permitted rate in bytes per second. */
+    gn_time_us tolerance; /* The time that an empty bucket takes to fill. */
+    gn_time_us full_at;   /* The time at which the bucket will be full again. */
 };
 
 /* Sets the limit to `rate` bytes per second after an initial `burst` of bytes. A rate of 0 removes the limit. */

@@ -1,12 +1,11 @@
 /* transport/quic/qmtu.h - path MTU discovery with black-hole detection (RFC 8899, RFC 9000 section 14.3).
  *
- * Life: plain value, part of a connection. Threads: one at a time. Purity: pure.
- *
- * ngtcp2's own discovery runs once and never lowers the size, so it is switched off and replaced by this module. ICMP
- * is not needed. A probe is an ordinary packet of stream data that is larger than the current size, and it succeeds if
- * the data is acknowledged before anything has been retransmitted. One stream with a large packet in flight is watched
- * at a time. If that stream makes no progress for 2.5 probe timeouts, the size falls back to 1,200 bytes and the search
- * starts again. An outage has the same effect, and the first probe after the outage restores the size.
+ * ngtcp2's own discovery runs once and never lowers the size, so it is switched off and replaced by this module.
+ * ICMP is not needed. A probe is an ordinary packet of stream data that is larger than the current size, and it
+ * succeeds if the data is acknowledged before anything has been retransmitted. One stream with a large packet in
+ * flight is watched at a time. If that stream makes no progress for 2.5 probe timeouts, the size falls back to 1,200
+ * bytes and the search starts again. An outage has the same effect, and the first probe after the outage restores
+ * the size.
  *
  * All sizes are UDP payload bytes.
  */
@@ -23,16 +22,16 @@
 
 /* A large packet in flight, identified by the stream data that it carried. */
 struct gn_qmtu_packet {
-    size_t len; /* 0: there is no such packet */
+    size_t len; /* Size of the packet, or 0 if no packet is tracked. */
     int64_t stream;
-    uint64_t end;     /* stream offset after its last byte */
-    gn_time_us since; /* when it was sent, or when its stream last made progress */
+    uint64_t end;     /* The stream offset after the packet's last byte. */
+    gn_time_us since; /* When the packet was sent, or when its stream last made progress. */
 };
 
 struct gn_qmtu {
-    size_t size;      /* of ordinary packets */
-    size_t max;       /* the search does not go beyond this size */
-    size_t candidate; /* of the next probe; 0: `size` is the maximum */
+    size_t size;      /* Current size of ordinary packets. */
+    size_t max;       /* The largest size that is probed. */
+    size_t candidate; /* Size of the next probe, or 0 if `size` is already the maximum. */
     gn_time_us probe_at, pause;
     struct gn_qmtu_packet probe, watched;
 };
@@ -41,15 +40,15 @@ struct gn_qmtu {
 void gn_qmtu_init(struct gn_qmtu *m, size_t size, size_t max);
 /* Returns the size of the probe that is due now, or 0. */
 size_t gn_qmtu_probe_due(const struct gn_qmtu *m, gn_time_us now);
-/* True if a packet of this length should be reported to gn_qmtu_sent. */
+/* Returns true if a packet of this length should be reported to gn_qmtu_sent. */
 bool gn_qmtu_wants(const struct gn_qmtu *m, size_t len);
-/* A packet that is longer than `size` counts as the probe. */
+/* Records a sent packet. A packet that is longer than m->size counts as the probe. */
 void gn_qmtu_sent(struct gn_qmtu *m, const struct gn_qmtu_packet *packet);
-/* Data was retransmitted, so an acknowledgement no longer proves that the probe arrived. */
+/* Records a retransmission, after which an acknowledgement no longer proves that the probe arrived. */
 void gn_qmtu_retransmitted(struct gn_qmtu *m, gn_time_us pto, gn_time_us now);
-/* The peer has acknowledged all bytes of `stream` before `offset`. */
+/* Records that the peer has acknowledged all bytes of `stream` before `offset`. */
 void gn_qmtu_acked(struct gn_qmtu *m, int64_t stream, uint64_t offset, gn_time_us now);
-/* The stream was reset or closed, so its acknowledgements will not arrive. */
+/* Stops tracking a stream that was reset or closed, because its acknowledgements will not arrive. */
 void gn_qmtu_forget(struct gn_qmtu *m, int64_t stream);
 /* Call before sending. Returns true if a black hole was detected and `size` was lowered. */
 bool gn_qmtu_check(struct gn_qmtu *m, gn_time_us pto, gn_time_us now);

@@ -3,7 +3,8 @@
 /* Headers, an acknowledgement and control frames do not exceed this size, so the rest of a packet is either new data
  * or a retransmission. */
 #define PACKET_OVERHEAD_MAX 200U
-#define PROBE_BACKLOG 4U /* packets: those that follow a lost probe reveal the loss without a timeout */
+/* Packets of data that must be queued before a probe, so that later packets reveal its loss without a timeout. */
+#define PROBE_BACKLOG 4U
 /* With packets of 16 KiB, each acknowledgement wakes the sender. ngtcp2 acknowledges fewer packets than this after an
  * eighth of a round trip, so small exchanges do not wait. */
 #define LOOPBACK_ACK_EVERY 8U
@@ -26,7 +27,7 @@ void gn_qpath_init(struct gn_quic_link *link, ngtcp2_settings *settings)
     struct gn_quic_path *p = &link->path;
 
     if (has_large_loopback_packets(link)) {
-        /* A device of this machine needs no discovery, and large packets take a third of the CPU time per byte. */
+        /* Loopback needs no MTU discovery, and large packets take a third of the CPU time per byte. */
         gn_qmtu_init(&p->mtu, c->loopback_payload, c->loopback_payload);
         settings->ack_thresh = LOOPBACK_ACK_EVERY;
     } else {
@@ -101,7 +102,7 @@ size_t gn_qpath_begin_train(struct gn_quic_link *link)
         return ngtcp2_conn_get_send_quantum(link->conn);
     }
     if (!link->connected) {
-        return SIZE_MAX; /* a handshake is a few packets long */
+        return SIZE_MAX; /* A handshake has only a few packets, so it is not limited. */
     }
     if (p->limit.rate == 0 && link->q->lookup_limit && gn_addr_is_relayed(&p->remote)) {
         link->q->lookup_limit(link->q->lookup_limit_owner, &p->limit, &p->remote);
@@ -117,8 +118,8 @@ size_t gn_qpath_packet_max(const struct gn_quic_link *link, const struct gn_quic
     return probe > 0 && stream->queued - stream->sent >= PROBE_BACKLOG * probe ? probe : m->size;
 }
 
-/* ngtcp2 does not report which stream a retransmission belongs to. The one with the most unacknowledged bytes stands
- * for it. Returns NULL if no stream has any. */
+/* Returns the stream with the most unacknowledged bytes, or NULL. Retransmissions are attributed to that stream,
+ * because ngtcp2 does not report which stream they belong to. */
 static const struct gn_quic_stream *stream_with_most_unacked(const struct gn_quic_link *link)
 {
     const struct gn_quic_stream *best = NULL;

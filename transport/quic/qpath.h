@@ -1,9 +1,7 @@
 /* transport/quic/qpath.h - decides when a connection may send and how large its packets are.
  *
- * Life: acts on a live connection. Threads: one at a time. Purity: pure.
- *
- * This module feeds the congestion controller (qbbr.h) and path MTU discovery (qmtu.h) from ngtcp2's state, and resets
- * both when the connection moves to another path. With CUBIC, ngtcp2 controls congestion and paces by itself.
+ * This module feeds the congestion controller (qbbr.h) and path MTU discovery (qmtu.h) from ngtcp2's state, and
+ * resets both when the connection moves to another path. With CUBIC, ngtcp2 controls congestion and paces by itself.
  */
 #ifndef GN_QUIC_QPATH_H
 #define GN_QUIC_QPATH_H
@@ -13,26 +11,26 @@
 /* One packet that ngtcp2 has written. */
 struct gn_qpath_packet {
     size_t len;
-    size_t fresh;                        /* bytes of application data that were sent for the first time */
-    const struct gn_quic_stream *stream; /* the last stream that contributed to `fresh`, or NULL */
+    size_t fresh;                        /* Bytes of application data that were sent for the first time. */
+    const struct gn_quic_stream *stream; /* The last stream that contributed new data to the packet, or NULL. */
 };
 
-/* Starts the state for link->remote, and fills the matching settings for ngtcp2. */
+/* Initializes the path state for link->remote, and fills in the matching settings for ngtcp2. */
 void gn_qpath_init(struct gn_quic_link *link, ngtcp2_settings *settings);
 /* Reports the path that ngtcp2 is using now. */
 void gn_qpath_follow(struct gn_quic_link *link, const struct gn_addr *local, const struct gn_addr *remote);
 /* Call after ngtcp2 has read a packet (`received`) or handled a timer. */
 void gn_qpath_update(struct gn_quic_link *link, bool received);
-/* Begins a train, and returns how many bytes it may have. With 0, only acknowledgements, control frames and one
- * retransmission may leave. */
+/* Starts a batch of packets, and returns its size limit in bytes. If the limit is 0, only acknowledgements, control
+ * frames and one retransmission may be sent. */
 size_t gn_qpath_begin_train(struct gn_quic_link *link);
 /* Returns the size limit for the next packet. `stream` will fill the packet, and may be NULL. */
 size_t gn_qpath_packet_max(const struct gn_quic_link *link, const struct gn_quic_stream *stream);
-/* Returns true if the packet carried a retransmission. */
+/* Records a sent packet. Returns true if the packet carried a retransmission. */
 bool gn_qpath_packet_sent(struct gn_quic_link *link, const struct gn_qpath_packet *packet);
-/* `exhausted`: the train ended because there was nothing more to send. */
+/* Ends a batch of `len` bytes. `exhausted` is true if the batch ended because there was nothing more to send. */
 void gn_qpath_end_train(struct gn_quic_link *link, size_t len, bool exhausted);
-/* Returns when the pacer allows the next train, or GN_TIME_NEVER if only an acknowledgement can allow it. */
+/* Returns when the pacer allows the next batch, or GN_TIME_NEVER if the sender must wait for an acknowledgement. */
 gn_time_us gn_qpath_send_at(const struct gn_quic_link *link);
 
 #endif

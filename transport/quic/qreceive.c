@@ -7,9 +7,10 @@
 #include "transport/quic/qconn.h"
 #include "transport/quic/qpath.h"
 
-#define REPLIES_MAX 64U /* beyond it they are not made: each is an answer that the peer asks for again */
+#define REPLIES_MAX 64U /* Maximum queued stateless responses. Dropping more is safe, because peers retransmit. */
 #define REPLY_BYTES_MAX 1200U
-#define RESET_BYTES_MAX 43U /* like a short packet (RFC 9000 section 10.3) */
+/* A stateless reset of this size looks like a short-header packet (RFC 9000 section 10.3). */
+#define RESET_BYTES_MAX 43U
 #define RESET_BYTES_MIN (NGTCP2_STATELESS_RESET_TOKENLEN + NGTCP2_MIN_STATELESS_RESET_RANDLEN)
 #define RETRY_LIFE (10 * NGTCP2_SECONDS)
 
@@ -29,8 +30,8 @@ static void queue_reply(struct gn_quic *q, const struct gn_udp_packet *to, const
     q->replies_len++;
 }
 
-/* A dialler moves only when it wants to (gn_quic_migrate): its side of a path is the one that it named, also when the
- * kernel has meanwhile chosen another source address. ngtcp2 drops what comes to a path it does not know. */
+/* Returns the local address to report to ngtcp2. An outbound connection keeps the address that it was dialled or
+ * migrated with, even if the kernel now uses another, because ngtcp2 drops packets on an unknown path. */
 static const struct gn_addr *local_of(const struct gn_quic_link *link, const struct gn_udp_packet *packet)
 {
     if (link->inbound) {
@@ -39,7 +40,7 @@ static const struct gn_addr *local_of(const struct gn_quic_link *link, const str
     return gn_addr_eq(&packet->remote, &link->other_remote) ? &link->other_local : &link->local;
 }
 
-/* Gives ngtcp2's error; the link is ended by it already. */
+/* Passes a packet to its connection. Returns 0, or ngtcp2's error after closing the connection. */
 static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *packet, gn_time_us now)
 {
     struct gn_qconn_path path;
@@ -48,7 +49,7 @@ static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *pa
     switch (link->state) {
     case GN_QUIC_LIVE:
         break;
-    case GN_QUIC_CLOSING: /* RFC 9000 section 10.2.1: answer, but progressively less often */
+    case GN_QUIC_CLOSING: /* Repeat CONNECTION_CLOSE with exponential back-off (RFC 9000 section 10.2.1). */
         link->close_hits++;
         if ((link->close_hits & (link->close_hits - 1)) == 0) {
             link->close_due = true;
@@ -72,7 +73,8 @@ static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *pa
     if (link->q->config.budget) {
         gn_budget_spend(link->q->config.budget, GN_BUDGET_DOWN, &link->peer, packet->len, now);
     }
-    /* The packet may have brought credit or STOP_SENDING, which has no callback: ngtcp2 tells when asked to write. */
+    /* Retry the blocked streams, because the packet may carry credit or STOP_SENDING. ngtcp2 reports STOP_SENDING
+     * only when a write is attempted. */
     for (struct gn_list_node *n; (n = gn_list_pop_front(&link->blocked)) != NULL;) {
         gn_list_push_back(&link->sendable, n);
     }
@@ -80,7 +82,7 @@ static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *pa
     return 0;
 }
 
-/* May an unknown connection id begin a connection here? Nodes mark theirs. */
+/* Returns true if the unknown connection id may start a connection. A node endpoint requires a valid MAC in the id. */
 static bool is_first_id(const struct gn_quic *q, const uint8_t *cid, size_t len)
 {
     if (q->config.foreign) {
@@ -90,7 +92,8 @@ static bool is_first_id(const struct gn_quic *q, const uint8_t *cid, size_t len)
                           : gn_qcid_is_initial(&q->cid_keys, cid, len);
 }
 
-/* RFC 9000 section 6: small packets are not answered, nor is every packet. */
+/* Returns true if Version Negotiation may be sent. Small packets get none, and the rate is limited (RFC 9000 section
+ * 6). */
 static bool may_negotiate(struct gn_quic *q, const struct gn_udp_packet *packet, gn_time_us now)
 {
     return !q->draining && !q->config.no_inbound && packet->len >= NGTCP2_MAX_UDP_PAYLOAD_SIZE &&
@@ -102,7 +105,8 @@ static void send_version_negotiation(struct gn_quic *q, const ngtcp2_version_cid
 {
     uint8_t out[REPLY_BYTES_MAX];
     const uint32_t versions[] = {NGTCP2_PROTO_VER_V1};
-    const uint8_t unused = (uint8_t)(gn_rng_u32(&q->rng) & 0x7fU) | 0x40U; /* the fixed bit: RFC 9443 section 3 */
+    /* 0x40 is the fixed bit (RFC 9443 section 3). */
+    const uint8_t unused = (uint8_t)(gn_rng_u32(&q->rng) & 0x7fU) | 0x40U;
     const ngtcp2_ssize n = ngtcp2_pkt_write_version_negotiation(out, sizeof out, unused, vc->scid, vc->scidlen,
                                                                 vc->dcid, vc->dcidlen, versions, 1);
 
@@ -119,7 +123,8 @@ static void send_reset(struct gn_quic *q, const ngtcp2_version_cid *vc, const st
     uint8_t token[NGTCP2_STATELESS_RESET_TOKENLEN];
     uint8_t noise[RESET_BYTES_MAX];
     ngtcp2_cid cid;
-    /* Shorter than what it answers, so that two endpoints cannot reset each other for ever (section 10.3.3). */
+    /* The reset is shorter than the packet that caused it, so that two endpoints cannot reset each other endlessly
+     * (RFC 9000 section 10.3.3). */
     const size_t len = packet->len - 1 < RESET_BYTES_MAX ? packet->len - 1 : RESET_BYTES_MAX;
 
     if (len < RESET_BYTES_MIN || !gn_ratelimit_take(&q->resets, 1, now)) {
@@ -177,13 +182,14 @@ static bool retry_token_is_ours(struct gn_quic *q, ngtcp2_cid *original, const n
                                             RETRY_LIFE, gn_quic_ts(now)) == 0;
 }
 
-/* Strangers cannot keep us from dialling. An endpoint that browsers talk to does not dial. */
+/* Returns the limit for inbound connections. A node reserves one eighth of its connections for dialling, which a
+ * foreign server does not need. */
 static uint32_t inbound_max(const struct gn_quic_config *c)
 {
     return c->foreign ? c->conns_max : c->conns_max - c->conns_max / 8U;
 }
 
-/* A long header of version 1 with an id that is no connection's. */
+/* Handles a version 1 long-header packet that belongs to no existing connection. */
 static void read_first(struct gn_quic *q, const ngtcp2_version_cid *vc, const struct gn_udp_packet *packet,
                        gn_time_us now)
 {
@@ -205,7 +211,8 @@ static void read_first(struct gn_quic *q, const ngtcp2_version_cid *vc, const st
         c->dropped_malformed++;
         return;
     }
-    fresh = fresh || (q->config.foreign && gn_compat_token(&hd).len == 0); /* it chose an id that looks like ours */
+    /* A client's random id can pass the MAC check for this endpoint's ids by chance. */
+    fresh = fresh || (q->config.foreign && gn_compat_token(&hd).len == 0);
     if (q->live >= inbound_max(&q->config) || q->half_open >= q->config.half_open_max) {
         c->dropped_initial_full++;
         return;
@@ -215,7 +222,8 @@ static void read_first(struct gn_quic *q, const ngtcp2_version_cid *vc, const st
             c->retries_bad++;
             return;
         }
-        if (q->config.budget && !gn_budget_has_place(q->config.budget, q->live)) { /* others were quicker */
+        if (q->config.budget && !gn_budget_has_place(q->config.budget, q->live)) {
+            /* Other connections have used up the budget since the Retry. */
             c->dropped_initial_full++;
             return;
         }
@@ -240,8 +248,8 @@ static void read_first(struct gn_quic *q, const ngtcp2_version_cid *vc, const st
         c->dropped_no_memory++;
         return;
     }
-    /* Browsers scatter a long ClientHello over several packets. When the one with its beginning is not the first,
-     * ngtcp2 wants to know that the address is real before it keeps anything. */
+    /* Browsers split a long ClientHello over several packets. If those arrive out of order, ngtcp2 requires address
+     * validation before it buffers anything. */
     if (read_packet(link, packet, now) == NGTCP2_ERR_RETRY && fresh) {
         send_quic_retry(q, &hd, packet, now);
     }
@@ -282,7 +290,8 @@ void gn_qreceive_packet(struct gn_quic *q, const struct gn_udp_packet *packet, g
 
     if (link) {
         (void)read_packet(link, packet, now);
-    } else if (!is_short && vc.version != NGTCP2_PROTO_VER_V1 && vc.version != 0) { /* ngtcp2 speaks more than we do */
+    } else if (!is_short && vc.version != NGTCP2_PROTO_VER_V1 && vc.version != 0) {
+        /* Only version 1 is accepted, although ngtcp2 supports more. */
         if (is_first_id(q, vc.dcid, vc.dcidlen) && may_negotiate(q, packet, now)) {
             send_version_negotiation(q, &vc, packet);
         } else {
@@ -290,7 +299,7 @@ void gn_qreceive_packet(struct gn_quic *q, const struct gn_udp_packet *packet, g
         }
     } else if (is_short) {
         link = gn_qconn_by_token(q, packet->data, packet->len);
-        if (link) { /* a stateless reset: ngtcp2 compares the token again, in constant time */
+        if (link) { /* The packet is a stateless reset. ngtcp2 compares the token again, in constant time. */
             (void)read_packet(link, packet, now);
             return;
         }
@@ -301,6 +310,6 @@ void gn_qreceive_packet(struct gn_quic *q, const struct gn_udp_packet *packet, g
     } else if (vc.version == NGTCP2_PROTO_VER_V1) {
         read_first(q, &vc, packet, now);
     } else {
-        q->counters.dropped_unknown++; /* unexpected Version Negotiation */
+        q->counters.dropped_unknown++; /* The packet is an unexpected Version Negotiation. */
     }
 }

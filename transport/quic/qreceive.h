@@ -1,17 +1,14 @@
-/* transport/quic/qreceive.h - where a datagram belongs: to a connection, to a new one, or to none.
- *
- * Life: acts on one endpoint. Threads: one at a time. Purity: pure.
- */
+/* transport/quic/qreceive.h - passes each datagram to an existing connection, accepts a new connection, or drops it. */
 #ifndef GN_QUIC_QRECEIVE_H
 #define GN_QUIC_QRECEIVE_H
 
 #include "transport/quic/state.h"
 
-/* See gn_quic_claims. */
+/* Implements gn_quic_claims. */
 bool gn_qreceive_claims(const struct gn_quic *q, const uint8_t *data, size_t len);
 void gn_qreceive_packet(struct gn_quic *q, const struct gn_udp_packet *packet, gn_time_us now);
 
-/* A packet that belongs to no connection, waiting in q->replies. */
+/* A stateless response (Retry, Version Negotiation or stateless reset) that is queued in q->replies. */
 struct gn_qreceive_reply {
     struct gn_list_node node;
     struct gn_udp_train train;

@@ -11,9 +11,9 @@
 #include "transport/quic/qtimer.h"
 
 #define VECTORS 8U
-#define SEGMENTS_MAX 64U /* of one train: what UDP_SEGMENT takes */
+#define SEGMENTS_MAX 64U /* Maximum packets per batch, which is the limit of UDP_SEGMENT. */
 
-/* One packet as ngtcp2 wrote it. */
+/* One packet that ngtcp2 writes, with its path and ECN mark. */
 struct packet {
     ngtcp2_path_storage ps;
     ngtcp2_pkt_info pi;
@@ -26,15 +26,16 @@ static struct gn_quic_stream *next_stream(struct gn_quic_link *link)
 {
     struct gn_list_node *n = gn_list_first(&link->sendable);
 
-    /* Without connection credit no stream can send; MAX_DATA has no callback, the next packet in brings us back here.
-     */
+    /* No stream can send without connection credit. MAX_DATA has no callback, but every received packet triggers
+     * another attempt. */
     if (!n || ngtcp2_conn_get_max_data_left(link->conn) == 0) {
         return NULL;
     }
     return GN_CONTAINER_OF(n, struct gn_quic_stream, send_node);
 }
 
-/* May bytes of streams leave now? What was sent before and is lost, and what is no stream's, always may. */
+/* Returns true if the bandwidth budget allows new stream data. Retransmissions and control frames are always
+ * allowed. */
 static bool may_send_streams(struct gn_quic_link *link, gn_time_us now)
 {
     struct gn_budget *budget = link->q->config.budget;
@@ -50,7 +51,7 @@ static bool may_send_streams(struct gn_quic_link *link, gn_time_us now)
     return at <= now;
 }
 
-/* The peer has sent STOP_SENDING, ngtcp2 has answered with RESET_STREAM (RFC 9000 section 3.5). */
+/* Handles the peer's STOP_SENDING, to which ngtcp2 has responded with RESET_STREAM (RFC 9000 section 3.5). */
 static void on_stream_stopped(struct gn_quic_stream *s)
 {
     gn_list_remove(&s->send_node);
@@ -62,7 +63,8 @@ static void on_stream_stopped(struct gn_quic_stream *s)
     }
 }
 
-/* 0: nothing to write. < 0: ngtcp2's error. */
+/* Writes one packet with stream data. Returns its length, 0 if there is nothing to write, or a negative ngtcp2
+ * error. */
 static ngtcp2_ssize write_streams(struct gn_quic_link *link, struct packet *p, bool allowed, ngtcp2_tstamp ts)
 {
     const bool may = allowed && may_send_streams(link, link->q->now);
@@ -96,7 +98,8 @@ static ngtcp2_ssize write_streams(struct gn_quic_link *link, struct packet *p, b
         switch (n) {
         case NGTCP2_ERR_WRITE_MORE:
             break;
-        case NGTCP2_ERR_STREAM_DATA_BLOCKED: /* until the next packet from the peer, which may be STOP_SENDING too */
+        /* Block the stream until the peer's next packet, which may bring credit or STOP_SENDING. */
+        case NGTCP2_ERR_STREAM_DATA_BLOCKED:
             GN_CHECK(s != NULL);
             gn_list_remove(&s->send_node);
             gn_list_push_back(&link->blocked, &s->send_node);
@@ -112,7 +115,8 @@ static ngtcp2_ssize write_streams(struct gn_quic_link *link, struct packet *p, b
     }
 }
 
-/* A DATAGRAM frame with what else fits. 0: none, or the path is full. */
+/* Writes a packet with the next DATAGRAM frame. Returns 0 if no datagram is queued or congestion control forbids
+ * sending. */
 static ngtcp2_ssize write_dgram(struct gn_quic_link *link, struct packet *p, ngtcp2_tstamp ts)
 {
     struct gn_list_node *n = gn_list_first(&link->dgrams_out);
@@ -123,10 +127,10 @@ static ngtcp2_ssize write_dgram(struct gn_quic_link *link, struct packet *p, ngt
     }
     struct gn_quic_dgram *d = GN_CONTAINER_OF(n, struct gn_quic_dgram, node);
     const ngtcp2_vec vector = {.base = d->bytes, .len = d->len};
-    const size_t count = d->len > 0 ? 1 : 0; /* ngtcp2 takes no empty vectors */
+    const size_t count = d->len > 0 ? 1 : 0; /* ngtcp2 does not accept empty vectors. */
     const ngtcp2_ssize rv = ngtcp2_conn_writev_datagram(link->conn, &p->ps.path, &p->pi, p->data, p->cap, &accepted,
                                                         NGTCP2_WRITE_DATAGRAM_FLAG_NONE, 0, &vector, count, ts);
-    /* A frame that can never leave (the path or the peer's limit has shrunk) must not hold up those behind it. */
+    /* Drop a datagram that no longer fits the path or the peer's limit, so that it does not block the queue. */
     const bool impossible =
         rv == NGTCP2_ERR_INVALID_ARGUMENT || rv == NGTCP2_ERR_INVALID_STATE || d->len + 29U > link->path.mtu.size;
 
@@ -139,7 +143,7 @@ static ngtcp2_ssize write_dgram(struct gn_quic_link *link, struct packet *p, ngt
     return rv == NGTCP2_ERR_INVALID_ARGUMENT || rv == NGTCP2_ERR_INVALID_STATE ? 0 : rv;
 }
 
-/* `allowed`: the packet may carry new data. */
+/* Writes one packet. The packet carries new application data only if `allowed` is true. */
 static ngtcp2_ssize write_packet(struct gn_quic_link *link, struct packet *p, bool allowed, ngtcp2_tstamp ts)
 {
     ngtcp2_path_storage_zero(&p->ps);
@@ -148,7 +152,7 @@ static ngtcp2_ssize write_packet(struct gn_quic_link *link, struct packet *p, bo
 
     n = n != 0 ? n : write_streams(link, p, allowed, ts);
     if (link->path.uses_bbr) {
-        p->pi.ecn = 0; /* the controller cannot see congestion marks, so it must not ask for them (RFC 8311) */
+        p->pi.ecn = 0; /* The BBR controller cannot see ECN marks, so packets must not be ECN-capable (RFC 8311). */
     }
     return n;
 }
@@ -162,7 +166,7 @@ static void train_of(struct gn_udp_train *out, const struct packet *p, size_t le
     out->len = len;
 }
 
-/* Without memory the packet counts as lost on the way. */
+/* Saves a packet for the next batch. If memory is exhausted, the packet is dropped and QUIC treats it as lost. */
 static void stash_packet(struct gn_quic *q, const struct packet *p, size_t len)
 {
     if (!q->stash) {
@@ -175,7 +179,7 @@ static void stash_packet(struct gn_quic *q, const struct packet *p, size_t len)
     train_of(&q->stash_train, p, len);
 }
 
-/* The next train begins with another stream: a long transfer must not hold up a short answer. */
+/* Moves the first stream to the end of the send list, so that a long transfer does not delay a short response. */
 static void rotate_streams(struct gn_quic_link *link)
 {
     struct gn_list_node *n = gn_list_pop_front(&link->sendable);
@@ -197,8 +201,8 @@ static size_t begin_train(struct gn_quic_link *link)
     return gn_qpath_begin_train(link);
 }
 
-/* The controller allows no new data, so the connection waits for an acknowledgement or for the pacer. After a
- * retransmission ngtcp2 may have more of them, and they wait for the pacer only. */
+/* Suspends sending until an acknowledgement arrives or the pacer allows more. After a retransmission, ngtcp2 may
+ * have further retransmissions, which wait only for the pacer. */
 static void wait_for_controller(struct gn_quic_link *link, bool retransmitted)
 {
     const bool has_data = !gn_list_is_empty(&link->sendable) || !gn_list_is_empty(&link->dgrams_out);
@@ -210,7 +214,8 @@ static void wait_for_controller(struct gn_quic_link *link, bool retransmitted)
     link->paced_until = at == GN_TIME_NEVER ? 0 : gn_time_max(at, link->q->now + 1);
 }
 
-/* Fills a train from one live connection. Returns its length, 0: nothing to send now. Fills *rv with an error. */
+/* Fills `buf` with a batch of packets from one connection. Returns the length, or 0 if there is nothing to send.
+ * Stores ngtcp2's error, or 0, in `*rv`. */
 static size_t fill_train(struct gn_quic_link *link, struct gn_udp_train *out, uint8_t *buf, size_t cap, int *rv,
                          gn_time_us now)
 {
@@ -248,7 +253,7 @@ static size_t fill_train(struct gn_quic_link *link, struct gn_udp_train *out, ui
             break;
         }
         len += (size_t)n;
-        if ((size_t)n < out->segment || (size_t)n > link->path.mtu.size) { /* an MTU probe travels alone */
+        if ((size_t)n < out->segment || (size_t)n > link->path.mtu.size) { /* An MTU probe ends its batch. */
             break;
         }
     }
@@ -262,7 +267,7 @@ static size_t fill_train(struct gn_quic_link *link, struct gn_udp_train *out, ui
     return len;
 }
 
-/* True: *out holds a train. */
+/* Builds the connection's next batch of packets. Returns true if `*out` describes a batch. */
 static bool send_link(struct gn_quic_link *link, struct gn_udp_train *out, uint8_t *buf, size_t cap, gn_time_us now)
 {
     int rv = 0;
@@ -288,7 +293,7 @@ static bool send_link(struct gn_quic_link *link, struct gn_udp_train *out, uint8
         gn_qend_by(link, rv, now);
     } else {
         gn_qtimer_rearm(link);
-        if (gn_list_is_linked(&link->ready_node)) { /* more to send: behind the others */
+        if (gn_list_is_linked(&link->ready_node)) { /* The connection has more to send, so queue it after the others. */
             gn_list_move_back(&link->q->ready, &link->ready_node);
         }
     }

@@ -5,11 +5,12 @@
 #include "base/check.h"
 #include "transport/quic/qwindow.h"
 
-#define SEGMENT_MIN 512U /* small writes share a segment */
-/* Bytes are released in order, so a packet that is lost twice holds three round trips of data. Startup needs more. */
+#define SEGMENT_MIN 512U /* Minimum capacity of a segment, so that small writes share one allocation. */
+/* Size of the send buffer in bandwidth-delay products. Bytes are released in order, so a packet that is lost twice
+ * holds three round trips of data, and startup needs more. */
 #define BUFFERED_BDPS 5U
 #define SEND_BUFFER_MAX (UINT64_C(32) * 1024U * 1024U)
-#define CROWDED_PARTS 16U /* see conn_send_buffer */
+#define CROWDED_PARTS 16U /* Above config.conn_send_buffer, each stream's send buffer is divided by this number. */
 
 static struct gn_quic_segment *segment_of(struct gn_list_node *n)
 {
@@ -121,7 +122,7 @@ void gn_qstream_notify(struct gn_quic_stream *s, uint32_t bits)
     }
 }
 
-/* --- out --- */
+/* ---- Sending ---- */
 
 static void add_segment(struct gn_quic_stream *s, struct gn_quic_segment *segment)
 {
@@ -132,7 +133,8 @@ static void add_segment(struct gn_quic_stream *s, struct gn_quic_segment *segmen
     }
 }
 
-/* Room in the last segment: bytes behind those that a packet may refer to are still ours. */
+/* Returns the last segment if it has unused capacity, or NULL. Appending there is safe, because no packet refers to
+ * the unused bytes. */
 static struct gn_quic_segment *last_with_room(struct gn_quic_stream *s)
 {
     struct gn_quic_segment *last = segment_of(gn_list_last(&s->segments));
@@ -166,7 +168,7 @@ enum gn_err gn_qstream_append(struct gn_quic_stream *s, struct gn_slice data)
     if (last) {
         memcpy(last->bytes + last->len, data.data, head);
         last->len += head;
-        if (!s->cursor) { /* it was wholly sent: go on behind what is sent */
+        if (!s->cursor) { /* The segment had been sent completely, so resume at the appended bytes. */
             s->cursor = &last->node;
             s->cursor_at = last->len - head;
         }
@@ -221,7 +223,7 @@ size_t gn_qstream_gather(const struct gn_quic_stream *s, ngtcp2_vec *vectors, si
         union {
             const uint8_t *in;
             uint8_t *out;
-        } data = {.in = segment->data + at}; /* ngtcp2_vec has no const; it only reads */
+        } data = {.in = segment->data + at}; /* ngtcp2_vec has no const pointer, but ngtcp2 only reads the data. */
 
         vectors[count++] = (ngtcp2_vec){.base = data.out, .len = segment->len - at};
         bytes += segment->len - at;
@@ -269,7 +271,8 @@ uint64_t gn_qstream_send_max(const struct gn_quic_stream *s)
     return crowded ? c->send_buffer / CROWDED_PARTS : gn_qstream_send_buffer(s->link);
 }
 
-/* A buffer that has grown is refilled in steps of the same size as before, so that it stays nearly full. */
+/* Returns the fill level at which WRITABLE is reported. An enlarged buffer is refilled in steps of the original
+ * size, so that it stays nearly full. */
 static uint64_t writable_below(const struct gn_quic_stream *s)
 {
     const uint64_t max = gn_qstream_send_max(s), first = s->link->q->config.send_buffer;
@@ -300,7 +303,7 @@ void gn_qstream_acked(struct gn_quic_stream *s, uint64_t len)
     }
 }
 
-/* --- in --- */
+/* ---- Receiving ---- */
 
 static struct gn_quic_chunk *chunk_new(struct gn_quic *q)
 {
@@ -311,7 +314,8 @@ static struct gn_quic_chunk *chunk_new(struct gn_quic *q)
         q->chunks_free_len--;
         chunk = GN_CONTAINER_OF(n, struct gn_quic_chunk, node);
     } else {
-        chunk = gn_alloc_resize(q->alloc, NULL, sizeof *chunk); /* not zeroed: the bytes are overwritten first */
+        /* The bytes are written before they are read, so they need no zeroing. */
+        chunk = gn_alloc_resize(q->alloc, NULL, sizeof *chunk);
     }
     if (chunk) {
         chunk->node = (struct gn_list_node){.prev = NULL};

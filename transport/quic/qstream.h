@@ -1,7 +1,4 @@
-/* transport/quic/qstream.h - one stream: what waits to be acknowledged and what waits for the application.
- *
- * Life: gn_qstream_new .. gn_qstream_free. Threads: one at a time. Purity: pure.
- */
+/* transport/quic/qstream.h - the send buffer and the receive buffer of a QUIC stream. */
 #ifndef GN_QUIC_QSTREAM_H
 #define GN_QUIC_QSTREAM_H
 
@@ -9,37 +6,41 @@
 #include "transport/quic/state.h"
 
 GN_MUST_CHECK enum gn_err gn_qstream_new(struct gn_quic_link *link, struct gn_quic_stream **out, int64_t id);
-struct gn_quic_stream *gn_qstream_find(const struct gn_quic_link *link, int64_t id); /* NULL: unknown */
-/* Unlinks and frees; lent bytes go to q->released. */
+/* Returns NULL if the id is unknown. */
+struct gn_quic_stream *gn_qstream_find(const struct gn_quic_link *link, int64_t id);
+/* Frees the stream. Its lent buffers move to q->released. */
 void gn_qstream_free(struct gn_quic_stream *s);
-/* Adds event bits (0: only data or fin arrived) and puts stream and connection where events are looked for. */
+/* Sets event bits, and queues the stream and its connection for gn_quic_next_event. `bits` is 0 if only data or FIN
+ * arrived. */
 void gn_qstream_notify(struct gn_quic_stream *s, uint32_t bits);
 
-/* Out. Append copies; lend borrows. Errors: GN_E_NO_MEMORY; then nothing was added. */
+/* Adds `data` to the send buffer. gn_qstream_append copies the bytes, and gn_qstream_lend borrows them. Both add
+ * nothing if they return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_qstream_append(struct gn_quic_stream *s, struct gn_slice data);
 GN_MUST_CHECK enum gn_err gn_qstream_lend(struct gn_quic_stream *s, struct gn_slice data, void *token);
-/* Puts the stream in the send list if it has something to send. */
+/* Adds the stream to its connection's send list if the stream has data or a FIN to send. */
 void gn_qstream_wake(struct gn_quic_stream *s);
-/* Fills up to max vectors with about `limit` bytes not sent yet. Fills *fin: these are the last ones. */
+/* Fills up to `max` vectors with about `limit` unsent bytes, and returns the number of vectors. Sets `*fin` if these
+ * bytes end the stream. */
 size_t gn_qstream_gather(const struct gn_quic_stream *s, ngtcp2_vec *vectors, size_t max, size_t limit, bool *fin);
-/* `len` of them are in a packet now, and the fin if `fin`. */
+/* Records that `len` bytes were written to a packet, followed by a FIN if `fin` is true. */
 void gn_qstream_sent(struct gn_quic_stream *s, size_t len, bool fin);
 void gn_qstream_acked(struct gn_quic_stream *s, uint64_t len);
-/* Bytes that should wait to be acknowledged, at most. */
+/* Returns how many unacknowledged bytes the stream should hold at most, given the load on its connection. */
 uint64_t gn_qstream_send_max(const struct gn_quic_stream *s);
-/* Releases all that waits to be acknowledged. Only when ngtcp2 does not know the stream any more. */
+/* Releases the whole send buffer. Call this function only after ngtcp2 has closed the stream. */
 void gn_qstream_drop_output(struct gn_quic_stream *s);
 
-/* In. Data in order from ngtcp2. GN_E_NO_MEMORY. */
+/* Appends in-order data from ngtcp2 to the receive buffer. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_qstream_received(struct gn_quic_stream *s, const uint8_t *data, size_t len, bool fin);
-/* Gives the next chunk to q->lent_chunk; NULL: none waits. */
+/* Removes the next received chunk and stores it in q->lent_chunk. Returns the chunk, or NULL if there is none. */
 struct gn_quic_chunk *gn_qstream_take(struct gn_quic_stream *s);
-/* No more data for the application: frees what waits. */
+/* Frees the receive buffer, and discards all data that arrives later. */
 void gn_qstream_drop_input(struct gn_quic_stream *s);
 
 /* Returns a chunk to the free list of q, or to the allocator. */
 void gn_qstream_recycle(struct gn_quic *q, struct gn_quic_chunk *chunk);
-/* Frees the free list: an endpoint without connections keeps no buffers. */
+/* Frees the cached receive chunks, so that an endpoint without connections holds no buffers. */
 void gn_qstream_trim(struct gn_quic *q);
 /* Returns how many unacknowledged bytes one stream may hold: config.send_buffer, or more on a path with a large BDP. */
 uint64_t gn_qstream_send_buffer(const struct gn_quic_link *link);

@@ -1,7 +1,7 @@
-/* transport/quic/qticket.h - TLS resumption tickets by node id, in memory, oldest forgotten first.
+/* transport/quic/qticket.h - an in-memory cache of TLS session tickets, indexed by node id.
  *
- * Life: caller's memory; gn_qticket_fini frees and wipes. Threads: one owner. Purity: pure.
- * A ticket is given once (RFC 8446 appendix C.4: reuse makes connections linkable).
+ * The oldest ticket is evicted first. Each ticket is used only once, because reuse lets an observer link connections
+ * (RFC 8446 appendix C.4). Tickets are wiped when they are freed.
  */
 #ifndef GN_QUIC_QTICKET_H
 #define GN_QUIC_QTICKET_H
@@ -27,18 +27,20 @@ struct gn_qticket {
 struct gn_qticket_store {
     const struct gn_alloc *alloc;
     struct gn_map by_id;
-    struct gn_list ages; /* oldest first */
+    struct gn_list ages; /* All tickets, ordered from oldest to newest. */
     uint32_t max;
 };
 
-/* The store must not move afterwards. max >= 1. */
+/* Initializes a store for `max` tickets, where `max` is at least 1. The store must not move afterwards. */
 void gn_qticket_init(struct gn_qticket_store *s, const struct gn_alloc *alloc, uint32_t max);
 void gn_qticket_fini(struct gn_qticket_store *s);
-/* Copies bytes; replaces what is known of id. GN_E_LIMIT: too long. GN_E_NO_MEMORY. */
+/* Stores a copy of the ticket, replacing any earlier ticket for `id`. Returns GN_E_LIMIT if the ticket is empty or
+ * too long, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_qticket_put(struct gn_qticket_store *s, const struct gn_id *id, struct gn_slice bytes);
-/* Gives the ticket of id, NULL when there is none; the caller frees it with gn_qticket_free. */
+/* Removes and returns the ticket for `id`, or returns NULL. The caller frees the ticket with gn_qticket_free. */
 struct gn_qticket *gn_qticket_take(struct gn_qticket_store *s, const struct gn_id *id);
-void gn_qticket_free(struct gn_qticket_store *s, struct gn_qticket *t); /* wipes; NULL is fine */
+/* Wipes and frees the ticket. `t` may be NULL. */
+void gn_qticket_free(struct gn_qticket_store *s, struct gn_qticket *t);
 uint32_t gn_qticket_len(const struct gn_qticket_store *s);
 
 #endif

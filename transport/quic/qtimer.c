@@ -25,7 +25,7 @@ void gn_qtimer_stop(struct gn_quic_link *link)
 void gn_qtimer_rearm(struct gn_quic_link *link)
 {
     const ngtcp2_tstamp expiry = ngtcp2_conn_get_expiry(link->conn);
-    /* Rounded up, so that a call at the deadline never finds that nothing is due yet. */
+    /* Round up, so that ngtcp2's timer has always expired when the deadline is reached. */
     const gn_time_us due =
         expiry == UINT64_MAX ? GN_TIME_NEVER : gn_time_sub(expiry / NGTCP2_MICROSECONDS + 1, GN_QUIC_EPOCH);
     gn_time_us deadline = link->held_until > 0 ? gn_time_min(due, link->held_until) : due;

@@ -18,7 +18,7 @@
     "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+AES-128-GCM:+CHACHA20-POLY1305:-GROUP-ALL:+GROUP-X25519:" \
     "-SIGN-ALL:+SIGN-EDDSA-ED25519:%DISABLE_TLS13_COMPAT_MODE:-CTYPE-ALL:+CTYPE-CLI-RAWPK:+CTYPE-SRV-RAWPK"
 
-/* RFC 8410 sections 4 and 7: the only parts of the DER forms that are not the key itself. */
+/* The fixed DER prefixes of an Ed25519 public key and private key (RFC 8410 sections 4 and 7). */
 static const uint8_t spki_prefix[SPKI_PREFIX_LEN] = {0x30, 0x2a, 0x30, 0x05, 0x06, 0x03,
                                                      0x2b, 0x65, 0x70, 0x03, 0x21, 0x00};
 static const uint8_t pkcs8_prefix[PKCS8_PREFIX_LEN] = {0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06,
@@ -49,7 +49,8 @@ static enum gn_err read_peer(gnutls_session_t session, struct gn_id *out)
 
 enum gn_err gn_qtls_peer(const struct gn_quic_link *link, struct gn_id *out)
 {
-    if (link->q->config.foreign) { /* a certificate was checked when it came, and no ticket is ever redeemed */
+    if (link->q->config.foreign) {
+        /* The certificate was verified on arrival, and a foreign client never resumes a session. */
         memset(out, 0, sizeof *out);
         return GN_OK;
     }
@@ -67,7 +68,7 @@ enum gn_err gn_qtls_peer(const struct gn_quic_link *link, struct gn_id *out)
     return GN_OK;
 }
 
-/* Runs in full handshakes, when the peer's key is known and before it has proved to hold the private one. */
+/* Checks the peer's key during a full handshake, before the peer has proved that it holds the private key. */
 static int verify_node_peer(gnutls_session_t session)
 {
     struct gn_quic_link *link = link_of(session);
@@ -143,7 +144,7 @@ void gn_qtls_fini(struct gn_quic *q)
     q->ticket_key.data = NULL;
 }
 
-/* The client has got a ticket; it is good for the peer that this session has proved. */
+/* Stores a received session ticket under the id of the authenticated peer. */
 static void keep_ticket(gnutls_session_t session)
 {
     const struct gn_quic_link *link = link_of(session);
@@ -154,14 +155,15 @@ static void keep_ticket(gnutls_session_t session)
     }
     const enum gn_err err = gn_qticket_put(&link->q->tickets, &link->peer, gn_slice_of(data.data, data.size));
 
-    if (err != GN_OK) { /* the next handshake is a full one */
+    if (err != GN_OK) { /* Without a ticket, the next connection performs a full handshake. */
         GN_LOG(link->q->config.log, GN_LOG_DEBUG, "quic.ticket.lost", GN_F_ERR("err", err));
     }
     gnutls_memset(data.data, 0, data.size);
     gnutls_free(data.data);
 }
 
-/* RFC 9001 section 8.1: QUIC needs an agreed protocol. GnuTLS refuses a wrong one, but not that there is none. */
+/* Stores session tickets, and rejects a handshake without an ALPN protocol (RFC 9001 section 8.1). GnuTLS itself
+ * rejects only a wrong protocol, not a missing one. */
 static int on_handshake_message(gnutls_session_t session, unsigned type, unsigned when, unsigned incoming,
                                 const gnutls_datum_t *message)
 {
@@ -202,7 +204,7 @@ static bool configure_client(struct gn_quic_link *link)
 {
     struct gn_qticket *ticket = gn_qticket_take(&link->q->tickets, &link->peer);
 
-    if (ticket) { /* refused data only means a full handshake */
+    if (ticket) { /* If GnuTLS rejects the ticket, it performs a full handshake. */
         (void)gnutls_session_set_data(link->session, ticket->bytes, ticket->len);
         gn_qticket_free(&link->q->tickets, ticket);
     }

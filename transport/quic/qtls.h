@@ -1,7 +1,6 @@
-/* transport/quic/qtls.h - TLS 1.3 for the connections of one endpoint: mutual raw public keys (RFC 7250) between nodes,
- * X.509 on foreign endpoints (qforeign.h).
+/* transport/quic/qtls.h - TLS 1.3 for QUIC connections.
  *
- * Life: gn_qtls_init .. gn_qtls_fini around all sessions. Threads: one at a time. Purity: pure but for GnuTLS itself.
+ * Nodes authenticate each other with raw public keys (RFC 7250). Foreign endpoints use X.509 (qforeign.h).
  */
 #ifndef GN_QUIC_QTLS_H
 #define GN_QUIC_QTLS_H
@@ -9,17 +8,18 @@
 #include "base/err.h"
 #include "transport/quic/state.h"
 
-/* Fills q->id, credentials, priority and ticket key from q->config.seed. GN_E_CRYPTO; nothing is left behind then. */
+/* Derives q->id and the credentials from q->config.seed, and sets up the TLS priorities and the ticket key. Returns
+ * GN_E_CRYPTO or GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_qtls_init(struct gn_quic *q);
 void gn_qtls_fini(struct gn_quic *q);
-/* Gives link->session, as the server of inbound links and the client of others; a client gets a ticket of the wanted id
- * if there is one. link->ref must be filled and outlive the session. GN_E_CRYPTO. */
+/* Creates link->session, as a server for an inbound connection and otherwise as a client. A client resumes with a
+ * stored ticket if it has one. link->ref must be set and must outlive the session. Returns GN_E_CRYPTO on failure. */
 GN_MUST_CHECK enum gn_err gn_qtls_open(struct gn_quic_link *link);
-/* The id of the peer as its raw public key says, also on resumption, where the verify callback does not run.
- * Zero on a
- * foreign endpoint. GN_E_AUTH: no such key, or not the wanted one (link->peer of a dialler), or our own. */
+/* Reads the peer's id from its raw public key. This also works after resumption, when the verify callback does not
+ * run. The id is zero on a foreign endpoint. Returns GN_E_AUTH if the key is missing, differs from the dialled id,
+ * or is this node's own key. */
 GN_MUST_CHECK enum gn_err gn_qtls_peer(const struct gn_quic_link *link, struct gn_id *out);
-/* Sends one resumption ticket to the client (server, after the handshake). Failure only means no ticket. */
+/* Sends one session ticket to the client after the handshake. A failure is ignored, because tickets are optional. */
 void gn_qtls_send_ticket(struct gn_quic_link *link);
 
 #endif

@@ -25,13 +25,15 @@
 #define CONN_FIRST_DEFAULT (UINT64_C(3) * 512U * 1024U)
 #define STREAM_FIRST_DEFAULT (UINT64_C(1024) * 1024U)
 #define SEND_BUFFER_DEFAULT (UINT64_C(4) * 1024U * 1024U)
-#define FOREIGN_ONEWAY_DEFAULT 16U /* HTTP/3 needs three; browsers open another to keep us flexible */
-#define HOST_MAX 255U              /* RFC 1035 section 2.3.4 */
-#define TIME_MAX GN_HOURS(24)      /* longer time-outs and intervals are taken as this */
+#define FOREIGN_ONEWAY_DEFAULT \
+    16U                       /* HTTP/3 needs three unidirectional streams, and browsers open more for greasing. \
+                               */
+#define HOST_MAX 255U         /* Maximum length of a host name (RFC 1035 section 2.3.4). */
+#define TIME_MAX GN_HOURS(24) /* Longer timeouts and intervals are reduced to this value. */
 #define IDLE_DEFAULT GN_SECONDS(30)
 #define HANDSHAKE_DEFAULT GN_SECONDS(10)
-#define INITIAL_GROUPS 4096U  /* address groups whose rate of new connections is remembered */
-#define RESETS_PER_SECOND 50U /* stateless resets are a courtesy */
+#define INITIAL_GROUPS 4096U  /* Number of address groups whose connection rate is tracked. */
+#define RESETS_PER_SECOND 50U /* Stateless resets are optional, so their rate can be low. */
 
 static uint32_t default_u32(uint32_t value, uint32_t otherwise)
 {
@@ -80,7 +82,7 @@ static void init_tables(struct gn_quic *q, gn_time_us now)
     const struct gn_quic_config *c = &q->config;
     uint8_t hash_key[16];
 
-    /* Tombstones are links too, as many as live ones at most. */
+    /* The table also holds closing and draining connections, of which there are at most conns_max. */
     gn_map_init(&q->links, q->alloc, sizeof(gn_quic_conn), sizeof(struct gn_quic_link *), 0);
     gn_map_init(&q->cids, q->alloc, sizeof(struct gn_quic_cid_key), sizeof(struct gn_quic_link *), 0);
     gn_rng_bytes(&q->rng, hash_key, sizeof hash_key);
@@ -174,7 +176,8 @@ const struct gn_id *gn_quic_id(const struct gn_quic *q)
     return &q->id;
 }
 
-/* ngtcp2 must not see time go back (1.x asserts it), and callers take their `now` at different places of one turn. */
+/* Returns a time that never decreases. ngtcp2 requires this, but callers read the clock at different points of a
+ * loop iteration. */
 static gn_time_us advance_clock(struct gn_quic *q, gn_time_us now)
 {
     q->now = gn_time_max(q->now, now);
@@ -208,7 +211,7 @@ gn_time_us gn_quic_deadline(const struct gn_quic *q)
     return n ? GN_CONTAINER_OF(n, struct gn_quic_link, timer)->deadline : GN_TIME_NEVER;
 }
 
-/* The budget may have room again. */
+/* Resumes the connection's streams if the delay that the bandwidth budget imposed has passed. */
 static void end_hold(struct gn_quic_link *link, gn_time_us now)
 {
     uint32_t cursor = 0;
@@ -238,7 +241,7 @@ void gn_quic_expire(struct gn_quic *q, gn_time_us now)
             gn_qend_bury(link);
             continue;
         }
-        gn_qtimer_stop(link); /* gn_quic_send sets it again */
+        gn_qtimer_stop(link); /* gn_quic_send restarts the timer. */
         const bool due = ngtcp2_conn_get_expiry(link->conn) <= gn_quic_ts(now);
         const int rv = due ? ngtcp2_conn_handle_expiry(link->conn, gn_quic_ts(now)) : 0;
 
@@ -448,7 +451,8 @@ enum gn_err gn_quic_set_user(struct gn_quic *q, gn_quic_conn conn, void *user)
     return GN_OK;
 }
 
-/* RFC 9000 section 10.1: the shorter one of both sides; none of the peer's before it is connected. */
+/* Returns the smaller of both sides' idle timeouts (RFC 9000 section 10.1), or the local timeout during the
+ * handshake. */
 static gn_time_us agreed_idle_timeout(const struct gn_quic_link *link)
 {
     const ngtcp2_transport_params *peer = link->connected ? ngtcp2_conn_get_remote_transport_params(link->conn) : NULL;
@@ -464,7 +468,7 @@ enum gn_err gn_quic_set_keep_alive(struct gn_quic *q, gn_quic_conn conn, gn_time
     if (!link) {
         return GN_E_CLOSED;
     }
-    /* 0 turns it off in every release; the bound keeps ngtcp2's sums from wrapping. */
+    /* 0 disables keep-alives in every ngtcp2 release. The upper bound also prevents overflow inside ngtcp2. */
     ngtcp2_conn_set_keep_alive_timeout(link->conn,
                                        gn_time_min(interval, agreed_idle_timeout(link) / 2) * NGTCP2_MICROSECONDS);
     gn_qconn_wake(link);

@@ -1,32 +1,33 @@
-/* transport/quic/quic.h - QUIC v1 without I/O: streams and datagrams between nodes, and with the rest of the world.
+/* transport/quic/quic.h - a QUIC version 1 endpoint with streams and datagrams, which does no I/O of its own.
  *
- * Life: gn_quic_new .. gn_quic_free (wipes keys; sends nothing: gn_quic_drain first). Threads: one at a time.
- * Purity: time and randomness come in; GnuTLS inside reads its own clock and entropy (hello randoms, ticket age).
+ * Only one thread may use an endpoint at a time. The caller supplies the time and the random seed, although GnuTLS
+ * also reads its own clock and entropy. A `now` argument that is earlier than a previous one is treated as the
+ * previous one.
  *
- * An endpoint is dialler and listener at once. The driver does, in this order, after anything happened:
- *   1. gn_quic_receive for each datagram, gn_quic_expire when gn_quic_deadline has come
- *   2. gn_quic_next_event until it gives false, acting on each event (open, write, consume, close ...)
- *   3. gn_quic_send until it gives false, each train to the socket
- *   4. a timer at gn_quic_deadline
- * A `now` before one that was named earlier counts as that one.
- * transport/quic/uv_quic.h does exactly that on a libuv loop.
+ * An endpoint both dials and accepts connections. Whenever something has happened, the driver takes these steps.
+ * transport/quic/uv_quic.h is such a driver for libuv.
+ *   1. Call gn_quic_receive for each datagram, and gn_quic_expire if gn_quic_deadline has passed.
+ *   2. Call gn_quic_next_event until it returns false, and handle each event.
+ *   3. Call gn_quic_send until it returns false, and send each batch of packets.
+ *   4. Set a timer for gn_quic_deadline.
  *
- * Identity: the TLS key is the node's Ed25519 key as a raw public key (RFC 7250), on both sides; the peer's id is the
- * key that it proved. A dialler names the id that it wants and gets that peer or an error. Resumption by ticket checks
- * the id again. 0-RTT is off. ALPN is "ghostnet/1" and mandatory.
+ * Identity: both sides use their Ed25519 key as a TLS raw public key (RFC 7250), and that key is the node id. A dial
+ * names the expected id and fails if the peer has another key. The id is also checked on session resumption. 0-RTT
+ * is disabled. The ALPN protocol is "ghostnet/1" and is mandatory.
  *
- * Private networks: net_id is mixed into every handshake twice.
- * (a) The first destination connection id is 10 random bytes and an 8-byte BLAKE2b MAC over them under a key from
- * net_id; a long header with an unknown id and no right MAC is dropped before any state or any answer. (b) The Initial
- * keys (RFC 9001 section 5.2) come from BLAKE2b(net_id, connection id) instead of the connection id, so that a node
- * that does not know net_id can neither read nor write one handshake packet, on either side. Our own connection ids
- * carry a 3-byte MAC, so only packets with an id that this node once gave out get a stateless reset. To a stranger the
- * port is silent.
+ * Private networks: net_id protects the handshake in two ways, so that the port does not respond to outsiders.
+ * - The first destination connection id contains an 8-byte BLAKE2b MAC under a key that is derived from net_id. A
+ *   long-header packet with an unknown id and an invalid MAC is dropped without any state or response.
+ * - The Initial keys (RFC 9001 section 5.2) are derived from both net_id and the connection id, so a node without
+ *   net_id can neither read nor write handshake packets.
  *
- * Foreign endpoints (config.foreign) speak standard QUIC to any program, as HTTP/3 needs it: the server shows an X.509
- * certificate, the client where it is asked for one; first connection ids and Initial keys are as in RFC 9001;
- * strangers are answered. One endpoint is either for nodes or foreign, never both, so that nothing above is weakened.
- * Both kinds may share a port: gn_quic_claims tells whose a packet is (docs/design/http.md).
+ * The connection ids that this endpoint issues contain a 3-byte MAC. Only packets with such an id get a stateless
+ * reset.
+ *
+ * Foreign endpoints (config.foreign) speak standard QUIC to any program, as HTTP/3 requires. They use X.509
+ * certificates and the connection ids and Initial keys of RFC 9001, and they respond to any client. An endpoint is
+ * either a node endpoint or a foreign endpoint. One of each may share a port, and gn_quic_claims decides which one
+ * receives a packet (docs/design/http.md).
  */
 #ifndef GN_QUIC_QUIC_H
 #define GN_QUIC_QUIC_H
@@ -48,7 +49,8 @@ struct gn_quic;
 struct gn_budget;
 struct gn_tls_cred;
 
-/* A connection: a number that is never used again, so that a late call gets GN_E_CLOSED. 0 is none. */
+/* A connection handle. Handles are never reused, so a call with a stale handle returns GN_E_CLOSED. 0 means no
+ * connection. */
 typedef uint64_t gn_quic_conn;
 
 /* CUBIC is ngtcp2's. BBR is this library's own variant, which behaves alike with every version of ngtcp2. AUTO uses
@@ -58,206 +60,266 @@ enum gn_quic_cc { GN_QUIC_CC_AUTO, GN_QUIC_CC_CUBIC, GN_QUIC_CC_BBR };
 #define GN_QUIC_CONNS_DEFAULT 1024U
 
 struct gn_quic_config {
-    uint8_t seed[32];     /* Ed25519 seed of the node; copied, wiped at the end */
-    uint8_t net_id[16];   /* the private network */
-    const uint64_t *hour; /* of a hidden network: hours since 1970, which its owner keeps right; NULL: it is none */
-    uint8_t rng_seed[32]; /* seed of its own random stream; secret */
+    uint8_t seed[32];   /* The node's Ed25519 seed. The endpoint's copy is wiped by gn_quic_free. */
+    uint8_t net_id[16]; /* Identifies the private network. */
+    /* In a hidden network, points to the hours since 1970, which the caller keeps current. Otherwise NULL. */
+    const uint64_t *hour;
+    uint8_t rng_seed[32]; /* Secret seed for the endpoint's random number generator. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    /* 0 = the default in brackets */
-    uint32_t conns_max;           /* [1,024] connections, both directions; the last eighth is for those that we dial */
-    uint32_t half_open_max;       /* [256] inbound handshakes in progress; beyond it Initials are dropped */
-    uint32_t retry_above;         /* [64] half-open handshakes above which address validation by Retry is demanded */
-    uint32_t initials_per_second; /* [50] new inbound connections per second and address group (/24, /48), burst twice
-                                     that */
-    uint32_t streams_max;         /* [256] streams that the peer may have open, per connection */
-    uint32_t tickets_max;         /* [256] resumption tickets kept, oldest forgotten first */
-    uint64_t conn_window;       /* [16 MiB] bytes received and not consumed, per connection: shared by its streams, each
-                                 * of which has an equal part of it at least, whatever the others hold */
-    uint64_t stream_window;     /* [6 MiB] the same per stream. If both are 0, a stream on a path with a large
-                                   bandwidth-delay product gets up to 26 MiB more. */
-    uint64_t conn_window_first; /* [1.5 MiB] bytes that the peer may have on the way at first; doubled when they are
-                                 * used up within 2 round trips */
-    uint64_t stream_window_first; /* [1 MiB] what a stream may hold before any of it is consumed, while there is room */
-    uint64_t send_buffer;      /* [4 MiB, growing with the bandwidth-delay product up to 32 MiB] bytes written and not
-                                  acknowledged per stream; see gn_quic_stream_write */
-    uint64_t conn_send_buffer; /* [0 = no limit] the same per connection: beyond it gn_quic_stream_room counts with a
-                                  sixteenth of send_buffer for each stream */
-    gn_time_us idle_timeout;   /* [30 s] */
-    gn_time_us keep_alive;     /* [0 = off] PING after so much silence, while the application wants the connection */
-    gn_time_us handshake_timeout; /* [10 s] */
+    /* In the following fields, 0 selects the default. */
+    /* Maximum number of connections (default 1,024). One eighth is reserved for outbound connections. */
+    uint32_t conns_max;
+    /* Maximum number of concurrent inbound handshakes (default 256). Further Initial packets are dropped. */
+    uint32_t half_open_max;
+    /* With this many concurrent inbound handshakes (default 64), clients must validate their address with a Retry. */
+    uint32_t retry_above;
+    /* New inbound connections per second from one /24 or /48 network (default 50). A burst may be twice as large. */
+    uint32_t initials_per_second;
+    uint32_t streams_max; /* Maximum number of streams that the peer may have open per connection (default 256). */
+    uint32_t tickets_max; /* Maximum number of cached session tickets (default 256). The oldest is evicted first. */
+    /* Received but unconsumed bytes per connection (default 16 MiB). Each stream is guaranteed an equal share,
+     * however much the other streams hold. */
+    uint64_t conn_window;
+    /* Received but unconsumed bytes per stream (default 6 MiB). If this field and conn_window are both 0, a stream
+     * on a path with a large bandwidth-delay product gets up to 26 MiB more. */
+    uint64_t stream_window;
+    /* Initial flow control window of a connection (default 1.5 MiB). The window doubles when the peer uses it up
+     * within two round trips. */
+    uint64_t conn_window_first;
+    /* Bytes that a stream may receive before any are consumed, if the connection has the capacity (default 1 MiB). */
+    uint64_t stream_window_first;
+    /* Written but unacknowledged bytes per stream (see gn_quic_stream_write). The default is 4 MiB, and grows with
+     * the bandwidth-delay product up to 32 MiB. */
+    uint64_t send_buffer;
+    /* Written but unacknowledged bytes per connection (default: no limit). Above this limit, gn_quic_stream_room
+     * allows each stream only a sixteenth of send_buffer. */
+    uint64_t conn_send_buffer;
+    gn_time_us idle_timeout;      /* A connection closes after this much silence (default 30 s). */
+    gn_time_us keep_alive;        /* A PING is sent after this much silence (default: never). */
+    gn_time_us handshake_timeout; /* Time limit for a handshake (default 10 s). */
     enum gn_quic_cc cc;
-    size_t loopback_payload;  /* [1,444] largest UDP payload towards loopback addresses, at most 16,384: the MTU of the
-                               * loopback device less 48, as gn_os_udp_loopback_payload tells it */
-    bool no_inbound;          /* refuse all inbound connections, silently */
-    struct gn_budget *budget; /* what it may send, receive and accept; borrowed. NULL: no such limits */
-    bool count_lost;          /* counters.packets_lost; costs time with every packet */
-    const char *alpn;         /* ["ghostnet/1"] borrowed; both sides must name the same, at most 32 characters */
-    /* Makes the endpoint foreign: a server's certificates or those that a client trusts; shared. Protocols and ticket
-     * key in it are not used. `seed` is then any secret, net_id is not used, and gn_quic_id is zero. */
+    /* Largest UDP payload for loopback addresses (default 1,444, at most 16,250). gn_os_udp_loopback_payload returns
+     * a suitable value. */
+    size_t loopback_payload;
+    bool no_inbound;          /* If true, inbound connections are ignored. */
+    struct gn_budget *budget; /* Borrowed limits on bandwidth and connections, or NULL for no limits. */
+    bool count_lost;          /* If true, counters.packets_lost is maintained, which costs CPU time for every packet. */
+    /* Borrowed ALPN protocol name of at most 32 characters (default "ghostnet/1"). Both sides must use the same
+     * name. */
+    const char *alpn;
+    /* If not NULL, the endpoint is foreign and takes a reference to these credentials: a server's certificates, or
+     * the certificates that a client trusts. The protocols and the ticket key in the credentials are ignored. `seed`
+     * may then be any secret, net_id is ignored, and gn_quic_id is zero. */
     struct gn_tls_cred *foreign;
-    uint32_t oneway_max; /* [0; foreign: 16] one-way streams that the peer may open during the life of a connection;
-                          * more only as ngtcp2 closes them, which 0.12 never does with those of the peer */
+    /* Number of unidirectional streams that the peer may open (default 0, or 16 on a foreign endpoint). With ngtcp2
+     * 0.12 this is a total for the life of the connection, because that version never closes the peer's
+     * unidirectional streams. */
+    uint32_t oneway_max;
 };
 
 struct gn_quic_counters {
     uint64_t packets_in, bytes_in, packets_out, bytes_out;
-    uint64_t dials, accepted; /* handshakes begun, out and in */
+    uint64_t dials, accepted; /* Outbound and inbound handshakes that were started. */
     uint64_t handshakes_done, handshakes_failed, handshakes_timed_out, wrong_id, resumed;
-    uint64_t dropped_stranger;                   /* no right MAC in the connection id */
-    uint64_t dropped_malformed, dropped_unknown; /* not QUIC; an unknown connection id */
+    uint64_t dropped_stranger; /* Packets whose connection id had an invalid MAC. */
+    /* Packets that were not valid QUIC, and packets with an unknown connection id. */
+    uint64_t dropped_malformed, dropped_unknown;
     uint64_t dropped_initial_rate, dropped_initial_full, dropped_no_memory;
     uint64_t retries_sent, retries_bad, resets_sent, resets_received, versions_negotiated;
     uint64_t closed_idle, closed_by_peer, closed_by_us, closed_error;
-    uint64_t broken; /* connections that stood and that neither side closed: silence, a reset, a broken protocol */
+    uint64_t broken; /* Established connections that ended through a timeout, a stateless reset or a protocol error. */
     uint64_t path_changes;
-    uint64_t packets_lost; /* ours, given up for lost: what they carried was sent again. With config.count_lost only */
+    /* Sent packets that were declared lost. They are counted only if config.count_lost is set. */
+    uint64_t packets_lost;
 };
 
 enum gn_quic_event_type {
-    GN_QUIC_CONNECTED,      /* conn, peer, addr, inbound, resumed, small */
-    GN_QUIC_CLOSED,         /* conn, err, app_error: last event of conn; comes once for each dial and each CONNECTED */
-    GN_QUIC_STREAM_OPENED,  /* conn, stream: the peer opened it */
-    GN_QUIC_STREAM_DATA,    /* conn, stream, offset, data, fin: in order, without gaps; data may be empty with fin */
-    GN_QUIC_WRITABLE,       /* conn, stream: after GN_E_FULL from a write there is room again */
-    GN_QUIC_RELEASED,       /* token: lent bytes are no longer needed (acked, reset or closed); conn may be gone */
-    GN_QUIC_STREAM_RESET,   /* conn, stream, app_error: the peer gave up sending; no more data comes */
-    GN_QUIC_STREAM_STOPPED, /* conn, stream: the peer does not want our data: write nothing more. Noticed when data is
-                             * to be sent; the peer's code comes with STREAM_CLOSED, ngtcp2 does not tell it earlier */
-    GN_QUIC_STREAM_CLOSED,  /* conn, stream, app_error (0: none): both directions are over; last event of the stream */
-    GN_QUIC_STREAMS_MORE,   /* conn: after GN_E_FULL from gn_quic_stream_open the peer allows more */
-    GN_QUIC_DATAGRAM,       /* conn, data: an unreliable DATAGRAM (RFC 9221) */
-    GN_QUIC_PATH_CHANGED,   /* conn, addr: the path changed (NAT rebinding, gn_quic_migrate) and was validated */
+    GN_QUIC_CONNECTED, /* The handshake has completed. The event sets conn, peer, addr, inbound, resumed and small. */
+    /* The connection has ended, and err and app_error give the reason. This is the last event of every dial and of
+     * every connection that reported CONNECTED. */
+    GN_QUIC_CLOSED,
+    GN_QUIC_STREAM_OPENED, /* The peer has opened `stream`. */
+    /* `data` has arrived at `offset` of `stream`, in order and without gaps. `data` may be empty if `fin` is set. */
+    GN_QUIC_STREAM_DATA,
+    GN_QUIC_WRITABLE, /* `stream` accepts data again after a write returned GN_E_FULL. */
+    /* The lent buffer identified by `token` is no longer needed. Its connection may already be closed. */
+    GN_QUIC_RELEASED,
+    GN_QUIC_STREAM_RESET, /* The peer has reset `stream` with app_error, so no more data will arrive. */
+    /* The peer has sent STOP_SENDING for `stream`, so further writes fail. This is detected when data is about to be
+     * sent. ngtcp2 provides the peer's error code only with STREAM_CLOSED. */
+    GN_QUIC_STREAM_STOPPED,
+    /* Both directions of `stream` have ended, and app_error is the error code or 0. This is the stream's last event. */
+    GN_QUIC_STREAM_CLOSED,
+    GN_QUIC_STREAMS_MORE, /* The peer allows more streams after gn_quic_stream_open returned GN_E_FULL. */
+    GN_QUIC_DATAGRAM,     /* An unreliable DATAGRAM frame (RFC 9221) has arrived in `data`. */
+    GN_QUIC_PATH_CHANGED, /* A new path to `addr` was validated, after a NAT rebinding or gn_quic_migrate. */
 };
 
 struct gn_quic_event {
     enum gn_quic_event_type type;
     gn_quic_conn conn;
     void *conn_user;
-    int64_t stream; /* -1 = none */
+    int64_t stream; /* The stream id, or -1 if the event does not concern a stream. */
     void *stream_user;
     struct gn_id peer;
     struct gn_addr addr;
     bool inbound, resumed, fin;
-    bool small; /* as gn_quic_dial_small says, on both sides */
+    bool small; /* True if either side dialled the connection with gn_quic_dial_small. */
     uint64_t offset;
-    struct gn_slice data; /* borrowed until the next call of gn_quic_next_event, gn_quic_receive or gn_quic_free */
-    uint64_t app_error;   /* the code that the peer's application gave */
+    struct gn_slice data; /* Valid until the next call of gn_quic_next_event, gn_quic_receive or gn_quic_free. */
+    uint64_t app_error;   /* The error code that the peer's application sent. */
     void *token;
-    /* CLOSED: OK closed by the peer with a code; CANCELLED by us; TIMEOUT idle or no answer; AUTH wrong id or
-     * key; REFUSED the peer refused the handshake; MALFORMED the peer broke the protocol; CLOSED stateless reset. */
+    /* The reason for a CLOSED event:
+     * - GN_OK: the peer closed the connection.
+     * - GN_E_CANCELLED: this endpoint closed the connection.
+     * - GN_E_TIMEOUT: the handshake or the idle timer expired.
+     * - GN_E_AUTH: the peer has the wrong id or certificate.
+     * - GN_E_REFUSED: the peer rejected the handshake.
+     * - GN_E_MALFORMED: the peer violated the protocol.
+     * - GN_E_CLOSED: the peer sent a stateless reset or a transport error. */
     enum gn_err err;
 };
 
 struct gn_quic_info {
-    struct gn_id peer; /* zero until CONNECTED on inbound ones */
+    struct gn_id peer; /* The peer's id. For an inbound connection it is zero until the handshake completes. */
     struct gn_addr local, remote;
     bool inbound, connected, resumed, closing;
     gn_time_us rtt, min_rtt;
-    gn_time_us heard_at; /* the last packet from the peer; 0: none came */
+    gn_time_us heard_at; /* Time at which the last packet arrived from the peer, or 0 if none has. */
     uint64_t cwnd, in_flight;
-    size_t mtu;                          /* largest UDP payload on this path */
-    uint32_t streams;                    /* open now */
-    uint64_t bytes_sent, bytes_received; /* stream bytes handed over by and to the application */
+    size_t mtu;                          /* Largest UDP payload on the current path. */
+    uint32_t streams;                    /* Number of open streams. */
+    uint64_t bytes_sent, bytes_received; /* Stream bytes that were sent and received, without retransmissions. */
 };
 
+/* Creates an endpoint from a copy of `config`. The allocator and the log must outlive the endpoint. The caller frees
+ * `*out` with gn_quic_free. Returns GN_E_NO_MEMORY or GN_E_CRYPTO on failure. */
 GN_MUST_CHECK enum gn_err gn_quic_new(struct gn_quic **out, const struct gn_quic_config *config, gn_time_us now);
-void gn_quic_free(struct gn_quic *q); /* NULL is fine; lent bytes are not needed any more afterwards */
+/* Frees the endpoint and wipes its keys. Nothing is sent, so call gn_quic_drain first to notify the peers. Lent
+ * buffers are released without an event. `q` may be NULL. */
+void gn_quic_free(struct gn_quic *q);
+/* Returns the endpoint's node id, which is valid until gn_quic_free. */
 const struct gn_id *gn_quic_id(const struct gn_quic *q);
 
-/* Is this packet for a connection of this endpoint, or a first one that only its kind of peers can make? Where a
- * foreign endpoint shares the port it gets what the nodes' endpoint does not claim. */
+/* Returns true if the packet belongs to a connection of this endpoint or could start one. On a shared port, the
+ * foreign endpoint receives the packets that the node endpoint does not claim. */
 bool gn_quic_claims(const struct gn_quic *q, const uint8_t *data, size_t len);
-/* A datagram that the demultiplexer calls QUIC. Anything may be in it. Borrows it for the call. */
+/* Processes one datagram, which may contain untrusted data. `packet` is borrowed for the duration of the call. */
 void gn_quic_receive(struct gn_quic *q, const struct gn_udp_packet *packet, gn_time_us now);
-/* Fills out and up to cap bytes of buf with one train, at most one send quantum of one connection. cap >=
- * GN_QUIC_TRAIN_MIN. False: nothing to send now. */
+/* Writes one batch of packets of one connection to `buf`, and describes the batch in `out`. `cap` must be at least
+ * GN_QUIC_TRAIN_MIN. Returns false if there is nothing to send. */
 bool gn_quic_send(struct gn_quic *q, struct gn_udp_train *out, uint8_t *buf, size_t cap, gn_time_us now);
 #define GN_QUIC_TRAIN_MIN 16384U
-/* When gn_quic_expire wants to be called; may be in the past; GN_TIME_NEVER: no timer runs. */
+/* Returns when gn_quic_expire must be called next, possibly in the past, or GN_TIME_NEVER if no timer is running. */
 gn_time_us gn_quic_deadline(const struct gn_quic *q);
+/* Handles all timers that are due at `now`. */
 void gn_quic_expire(struct gn_quic *q, gn_time_us now);
-/* Takes the next event. False: none. */
+/* Writes the next event to `out`. Returns false if no event is pending. */
 bool gn_quic_next_event(struct gn_quic *q, struct gn_quic_event *out);
 
-/* Begins a connection to the node `id` at `remote`. local: as packets from there will be reported, or NULL (the kernel
- * chooses). Reuse of connections is the caller's. GN_E_FULL: conns_max. GN_E_INVALID: address, or our own id.
- * GN_E_CLOSED: draining. GN_E_UNSUPPORTED: a foreign endpoint. */
+/* Starts a new connection to the node `id` at `remote`. `local` is the source address, or NULL to let the kernel
+ * choose. Existing connections are not reused. Returns GN_E_FULL at the connection limit, GN_E_INVALID for an
+ * unusable address or id, GN_E_CLOSED after gn_quic_drain, and GN_E_UNSUPPORTED on a foreign endpoint. */
 GN_MUST_CHECK enum gn_err gn_quic_dial(struct gn_quic *q, gn_quic_conn *out, const struct gn_id *id,
                                        const struct gn_addr *remote, const struct gn_addr *local, gn_time_us now);
-/* The same for a few small messages: packets have 1,200 bytes both ways, and neither side sends large ones to find out
- * what the path takes, which costs more than such a message. */
+/* Works like gn_quic_dial, for a connection that carries only a few small messages. Both sides limit packets to
+ * 1,200 bytes and skip path MTU discovery, which would cost more than the messages. */
 GN_MUST_CHECK enum gn_err gn_quic_dial_small(struct gn_quic *q, gn_quic_conn *out, const struct gn_id *id,
                                              const struct gn_addr *remote, gn_time_us now);
-/* The same on a foreign endpoint: the certificate must be good for `host` (copied), a name or an address in text.
- * Otherwise the connection is CLOSED (AUTH). */
+/* Works like gn_quic_dial, but on a foreign endpoint. `host` is a name or an IP address in text form, and is copied.
+ * If the server's certificate is not valid for `host`, the connection closes with GN_E_AUTH. Returns
+ * GN_E_UNSUPPORTED on a node endpoint. */
 GN_MUST_CHECK enum gn_err gn_quic_dial_host(struct gn_quic *q, gn_quic_conn *out, const char *host,
                                             const struct gn_addr *remote, const struct gn_addr *local, gn_time_us now);
-/* Moves a connection that we dialled to another path, with all its streams (RFC 9000 section 9): the path is tried
- * first, the old one serves until PATH_CHANGED. When nothing comes back the connection stays where it is. `dead`: the
- * old one answers no more. Then it is left at once, so that the peer, whose congestion window is full of what was lost,
- * begins anew; another path may follow if this one does not answer either.
- * `local` (NULL: the kernel chooses) must not be that of the path in use. INVALID: it is, or the peer dialled.
- * AGAIN: the handshake is not confirmed yet, or the peer has given no spare connection id: try a round trip later. */
+/* Migrates an outbound connection and its streams to another path (RFC 9000 section 9). The old path stays in use
+ * until the new path is validated and PATH_CHANGED is reported. If validation fails, the connection stays on the old
+ * path.
+ *
+ * Set `dead` if the old path no longer responds. The connection then switches immediately, so that the peer resets
+ * its congestion state. The caller may migrate again if the new path does not respond either.
+ *
+ * `local` is the new source address, or NULL to let the kernel choose. Returns GN_E_INVALID if `local` equals the
+ * current source address or the connection is inbound. Returns GN_E_AGAIN if the handshake is not confirmed or the
+ * peer has supplied no spare connection id. In that case, try again after a round trip.
+ */
 GN_MUST_CHECK enum gn_err gn_quic_migrate(struct gn_quic *q, gn_quic_conn conn, const struct gn_addr *remote,
                                           const struct gn_addr *local, bool dead, gn_time_us now);
-/* Sends CONNECTION_CLOSE with the application's code; CLOSED (CANCELLED) follows; streams get no more events but lent
- * bytes are released. GN_E_CLOSED: it is closed already. */
+/* Closes the connection by sending CONNECTION_CLOSE with `app_error`. A CLOSED event with GN_E_CANCELLED follows.
+ * The streams get no more events, but their lent buffers are released. Returns GN_E_CLOSED if the connection is
+ * already closed. */
 enum gn_err gn_quic_close(struct gn_quic *q, gn_quic_conn conn, uint64_t app_error, gn_time_us now);
-/* Closes all connections and takes no new ones, in or out. The last packets come from gn_quic_send at once. */
+/* Closes all connections with `app_error` and rejects new connections in both directions. The final packets are
+ * available from gn_quic_send immediately. */
 void gn_quic_drain(struct gn_quic *q, uint64_t app_error, gn_time_us now);
-/* Connections that are not closed, handshakes included. */
+/* Returns the number of open connections, including those whose handshake is in progress. */
 uint32_t gn_quic_conns(const struct gn_quic *q);
+/* Writes the connection's current state to `out`. Returns GN_E_CLOSED if the connection no longer exists. */
 GN_MUST_CHECK enum gn_err gn_quic_conn_info(const struct gn_quic *q, struct gn_quic_info *out, gn_quic_conn conn);
-/* The probe timeout (RFC 9002 section 6.2) without back-off. It is about 1 s until a round trip has been measured, and
- * 0 if the connection is closed. */
+/* Returns the probe timeout (RFC 9002 section 6.2) without back-off. The result is about 1 s until a round trip has
+ * been measured, and 0 if the connection is closed. */
 gn_time_us gn_quic_pto(const struct gn_quic *q, gn_quic_conn conn);
+/* Sets the pointer that the connection's events carry in conn_user. Returns GN_E_CLOSED if the connection no longer
+ * exists. */
 enum gn_err gn_quic_set_user(struct gn_quic *q, gn_quic_conn conn, void *user);
-/* Turns the keep-alive of one connection on or off (0). At the latest after half of the silence that would end it. */
+/* Sets the connection's keep-alive interval, which is capped at half of the idle timeout. 0 disables keep-alives.
+ * Returns GN_E_CLOSED if the connection is closed. */
 enum gn_err gn_quic_set_keep_alive(struct gn_quic *q, gn_quic_conn conn, gn_time_us interval);
-/* New connections of a foreign endpoint use these credentials, of which it takes a share. */
+/* Replaces the credentials that a foreign endpoint uses for new connections. The endpoint takes a reference to
+ * `cred`. */
 void gn_quic_set_foreign(struct gn_quic *q, struct gn_tls_cred *cred);
+/* Copies the endpoint's counters to `out`. */
 void gn_quic_counters(const struct gn_quic *q, struct gn_quic_counters *out);
 
-/* Streams (RFC 9000 section 2). Nodes use bidirectional ones only: ngtcp2 0.12 never closes a finished one-way stream
- * of the peer, which then costs memory and a place among its streams for as long as the connection lives. All give
- * GN_E_CLOSED when the connection is gone and GN_E_NOT_FOUND when the stream is.
+/* ---- Streams (RFC 9000 section 2) ----
+ *
+ * Nodes use only bidirectional streams, because ngtcp2 0.12 keeps the peer's finished unidirectional streams until
+ * the connection closes. The following functions return GN_E_CLOSED if the connection is closed, and GN_E_NOT_FOUND
+ * if the stream does not exist.
  */
 
-/* Opens a stream of ours; nothing leaves before the first write. GN_E_FULL: the peer allows no more now. */
+/* Opens a bidirectional stream and stores its id in `out`. Nothing is sent before the first write. Returns GN_E_FULL
+ * if the peer allows no more streams at present. */
 GN_MUST_CHECK enum gn_err gn_quic_stream_open(struct gn_quic *q, int64_t *out, gn_quic_conn conn);
-/* The same, one-way: only we write. */
+/* Works like gn_quic_stream_open, but opens a unidirectional stream on which only this endpoint writes. */
 GN_MUST_CHECK enum gn_err gn_quic_stream_open_oneway(struct gn_quic *q, int64_t *out, gn_quic_conn conn);
-/* Queues bytes; copies them. fin ends our direction. All or nothing: GN_E_FULL when send_buffer or more bytes are
- * unacknowledged already (WRITABLE comes at half of it), so that one write may go beyond. GN_E_LIMIT: more than
- * GN_QUIC_WRITE_MAX bytes. GN_E_INVALID: after fin or reset, or on the peer's one-way stream. GN_E_CANCELLED: the peer
- * said STOP_SENDING. */
+/* Queues a copy of `data`. `fin` ends this side of the stream. Either all bytes are queued or none, so one write may
+ * exceed send_buffer. The errors are:
+ * - GN_E_FULL: at least send_buffer bytes are unacknowledged. WRITABLE follows when space is free.
+ * - GN_E_LIMIT: `data` is longer than GN_QUIC_WRITE_MAX.
+ * - GN_E_INVALID: the stream was finished or reset, or is the peer's unidirectional stream.
+ * - GN_E_CANCELLED: the peer sent STOP_SENDING. */
 GN_MUST_CHECK enum gn_err gn_quic_stream_write(struct gn_quic *q, gn_quic_conn conn, int64_t stream,
                                                struct gn_slice data, bool fin);
 #define GN_QUIC_WRITE_MAX ((size_t)1024 * 1024)
-/* The same for several pieces, at most GN_QUIC_WRITE_MAX together. When they fill send_buffer, WRITABLE will come.
- * GN_E_NO_MEMORY: some are queued; the stream is of no use any more. */
+/* Works like gn_quic_stream_write for `len` pieces with a total of at most GN_QUIC_WRITE_MAX bytes. If the pieces
+ * fill the send buffer, WRITABLE follows. After GN_E_NO_MEMORY some pieces may be queued, so the stream is unusable. */
 GN_MUST_CHECK enum gn_err gn_quic_stream_write_pieces(struct gn_quic *q, gn_quic_conn conn, int64_t stream,
                                                       const struct gn_slice *pieces, size_t len, bool fin);
-/* The same without copying: borrows data until the event RELEASED with this token, which comes once for each lend that
- * gave GN_OK. Errors as write. */
+/* Works like gn_quic_stream_write, but does not copy `data`. Each call that returns GN_OK leads to one RELEASED
+ * event with `token`, and the bytes must stay valid until that event. Returns GN_E_INVALID if `data` is empty. */
 GN_MUST_CHECK enum gn_err gn_quic_stream_lend(struct gn_quic *q, gn_quic_conn conn, int64_t stream,
                                               struct gn_slice data, void *token);
+/* Ends this side of the stream after the queued data. Returns GN_E_INVALID if the stream was already finished or
+ * reset, and GN_E_CANCELLED if the peer sent STOP_SENDING. */
 GN_MUST_CHECK enum gn_err gn_quic_stream_finish(struct gn_quic *q, gn_quic_conn conn, int64_t stream);
-/* Bytes that should be queued now; 0 when full (WRITABLE will come) or gone. */
+/* Returns the free space in the stream's send buffer. Returns 0 if the stream cannot be written, or if the buffer is
+ * full, in which case WRITABLE follows. */
 uint64_t gn_quic_stream_room(const struct gn_quic *q, gn_quic_conn conn, int64_t stream);
-/* The application is done with `bytes` of STREAM_DATA: the peer may send as many more. Never more than was delivered.
- */
+/* Reports that the application has processed `bytes` of received data, which allows the peer to send that many more.
+ * Returns GN_E_INVALID if `bytes` exceeds the delivered and unconsumed amount. */
 enum gn_err gn_quic_stream_consume(struct gn_quic *q, gn_quic_conn conn, int64_t stream, uint64_t bytes);
-/* Gives up sending (RESET_STREAM); lent bytes are released. */
+/* Aborts sending with RESET_STREAM and `app_error`. Lent buffers are released when the stream closes. */
 enum gn_err gn_quic_stream_reset(struct gn_quic *q, gn_quic_conn conn, int64_t stream, uint64_t app_error);
-/* Wants no more data of it (STOP_SENDING); what comes still is dropped and its credit given back. */
+/* Asks the peer to stop sending, with STOP_SENDING and `app_error`. Data that still arrives is discarded. */
 enum gn_err gn_quic_stream_stop(struct gn_quic *q, gn_quic_conn conn, int64_t stream, uint64_t app_error);
+/* Sets the pointer that the stream's events carry in stream_user. */
 enum gn_err gn_quic_stream_set_user(struct gn_quic *q, gn_quic_conn conn, int64_t stream, void *user);
 
-/* Largest DATAGRAM payload now; 0 when the peer takes none. */
+/* Returns the largest DATAGRAM payload that can be sent now, or 0 if the peer does not accept datagrams. */
 size_t gn_quic_datagram_max(const struct gn_quic *q, gn_quic_conn conn);
-/* Queues an unreliable datagram; copies it. GN_E_LIMIT: too long. GN_E_FULL: 32 wait already. */
+/* Queues a copy of `data` as an unreliable datagram. Returns GN_E_LIMIT if it is longer than gn_quic_datagram_max,
+ * and GN_E_FULL if 32 datagrams are already queued. */
 enum gn_err gn_quic_datagram(struct gn_quic *q, gn_quic_conn conn, struct gn_slice data);
 
 #endif

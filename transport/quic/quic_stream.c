@@ -6,7 +6,7 @@
 #include "transport/quic/quic.h"
 #include "transport/quic/qwindow.h"
 
-#define DATAGRAM_OVERHEAD 29U /* of a 1-RTT packet with one DATAGRAM frame and our 8-byte ids */
+#define DATAGRAM_OVERHEAD 29U /* Overhead of a 1-RTT packet with one DATAGRAM frame and an 8-byte connection id. */
 
 static struct gn_quic_link *find_stream_link(const struct gn_quic *q, gn_quic_conn conn)
 {
@@ -47,7 +47,7 @@ static enum gn_err open_stream(struct gn_quic *q, int64_t *out, gn_quic_conn con
     }
     const enum gn_err err = gn_qstream_new(link, &s, id);
 
-    if (err != GN_OK) { /* the peer never hears of it */
+    if (err != GN_OK) { /* Cancel the stream that ngtcp2 has just opened. */
         (void)ngtcp2_conn_shutdown_stream_write(link->conn, 0, id, 0);
         return err;
     }
@@ -203,7 +203,7 @@ enum gn_err gn_quic_stream_consume(struct gn_quic *q, gn_quic_conn conn, int64_t
     if (err != GN_OK) {
         return err;
     }
-    if (s->in_over) { /* nothing more is wanted of it */
+    if (s->in_over) { /* The stream's input is being discarded, so the peer needs no credit. */
         return GN_OK;
     }
     if (bytes > s->given - s->consumed) {
@@ -273,7 +273,8 @@ size_t gn_quic_datagram_max(const struct gn_quic *q, gn_quic_conn conn)
         return 0;
     }
     const size_t path = link->path.mtu.size - DATAGRAM_OVERHEAD;
-    const uint64_t peer = params->max_datagram_frame_size - 3U; /* type and length of the frame count too */
+    /* The peer's limit includes the frame's type and length fields. */
+    const uint64_t peer = params->max_datagram_frame_size - 3U;
 
     return peer < path ? (size_t)peer : path;
 }

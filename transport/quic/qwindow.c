@@ -8,12 +8,12 @@
 /* On a path with a large BDP, a window may exceed config.stream_window: by this much for the streams of one connection,
  * and by four times as much for the whole endpoint. */
 #define EXTRA_MAX (UINT64_C(26) * 1024U * 1024U)
-#define STEP_MAX \
-    (UINT64_C(512) * 1024U) /* a large window is reopened in steps of this size, so it stays nearly open \
-                             */
-#define BDPS \
-    6U /* a packet that is lost twice holds three round trips of data, and the sender must be able to speed up */
-#define FAST 4U /* half a window within so many round trips: it may be what holds the peer back */
+/* A large window is reopened in steps of this size, so that it stays nearly open. */
+#define STEP_MAX (UINT64_C(512) * 1024U)
+/* Target window in bandwidth-delay products. A packet that is lost twice holds three round trips of data, and the
+ * sender must be able to speed up. */
+#define BDPS 6U
+#define FAST 4U /* If half a window is consumed within this many round trips, the window may be the bottleneck. */
 
 static uint64_t at_most(uint64_t a, uint64_t b)
 {
@@ -67,8 +67,8 @@ void gn_qwindow_close(struct gn_quic_stream *s)
     set_extra(s, 0);
 }
 
-/* The largest window that s may have now. While there is room it takes what others leave; when there is little, all
- * have the same. */
+/* Returns the largest window that the stream may have now. The stream may use capacity that other streams leave
+ * free, but all get equal shares when the connection's window is nearly used up. */
 static uint64_t largest_window(const struct gn_quic_stream *s)
 {
     const struct gn_quic_link *link = s->link;
@@ -95,7 +95,8 @@ void gn_qwindow_came(struct gn_quic_stream *s, uint64_t len)
     if (s->in_over || s->window >= c->stream_window_first || 2U * (s->received - s->consumed) < s->window) {
         return;
     }
-    /* A reader that wants a whole message before it takes any of it gets it up to the promised size. */
+    /* Enlarge the window to stream_window_first, because some readers consume nothing until a whole message has
+     * arrived. */
     const uint64_t window = at_most(c->stream_window_first, largest_window(s));
 
     if (window > s->window) {
@@ -114,7 +115,7 @@ static bool is_fast(const struct gn_quic_stream *s)
     return gn_time_sub(s->link->q->now, s->told_at) < limit * at_most(2U * s->due, s->window) / s->window;
 }
 
-/* May the peer send more now? */
+/* Returns true if the bandwidth budget allows more credit for the peer. Otherwise schedules a retry. */
 static bool may_extend(const struct gn_quic_stream *s)
 {
     struct gn_quic_link *link = s->link;
@@ -172,7 +173,7 @@ static void grow_with_bdp(struct gn_quic_stream *s)
 
 void gn_qwindow_resume(struct gn_quic_stream *s)
 {
-    /* not a frame for every few bytes */
+    /* Grant credit in large steps, to avoid a MAX_STREAM_DATA frame for every few bytes. */
     if (s->forgotten || s->in_over || s->due <= at_most(s->window / 2, STEP_MAX) || !may_extend(s)) {
         return;
     }
@@ -180,7 +181,8 @@ void gn_qwindow_resume(struct gn_quic_stream *s)
     uint64_t window =
         at_most(is_fast(s) ? at_least(2U * s->window, s->link->q->config.stream_window_first) : s->window, max);
 
-    window = at_least(window, s->window - at_most(s->due, s->window)); /* what is promised stays promised */
+    /* Credit that was already granted cannot be withdrawn. */
+    window = at_least(window, s->window - at_most(s->due, s->window));
     extend_window(s, s->due + window - s->window);
     s->due = 0;
     set_window(s, window);

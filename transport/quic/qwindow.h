@@ -1,31 +1,29 @@
-/* transport/quic/qwindow.h - how much a peer may send before the application has taken what came.
+/* transport/quic/qwindow.h - flow control for received stream data.
  *
- * Life: part of a stream. Threads: one at a time. Purity: pure.
+ * Received bytes count only against the window of their own stream, because the connection's window is reopened
+ * immediately. A stream whose reader is slow therefore never blocks another stream. The total is still limited: each
+ * stream starts with its share of conn_window, may grow while other streams leave capacity unused, and shrinks when
+ * they need it.
  *
- * Bytes that have come count against the window of their own stream alone: the connection's is opened again at once. So
- * a stream whose bytes wait, for a disk, for a reader, for more of them, stops no other, however many do. What all hold
- * together has a limit all the same: a stream begins with its share of conn_window, has more while others leave it, and
- * gives it back when they want it.
- *
- * With the default configuration, a stream on a path with a large bandwidth-delay product (BDP) gets an extra window of
- * up to 26 MiB. All streams of an endpoint share 104 MiB of such extra windows.
+ * With the default configuration, a stream on a path with a large bandwidth-delay product (BDP) gets an extra window
+ * of up to 26 MiB. All streams of an endpoint share 104 MiB of such extra windows.
  */
 #ifndef GN_QUIC_QWINDOW_H
 #define GN_QUIC_QWINDOW_H
 
 #include "transport/quic/state.h"
 
-/* What each stream begins with: of one that goes both ways, of a one-way one. */
+/* These functions return the initial window of a bidirectional stream and of a unidirectional stream. */
 uint64_t gn_qwindow_share(const struct gn_quic_config *c);
 uint64_t gn_qwindow_share_oneway(const struct gn_quic_config *c);
-/* A new stream, whose id is set. */
+/* Gives a new stream its initial window. s->id must be set. */
 void gn_qwindow_open(struct gn_quic_stream *s);
 void gn_qwindow_close(struct gn_quic_stream *s);
-/* `len` bytes came, counted in s->received. */
+/* Records that `len` bytes have arrived. s->received must already include them. */
 void gn_qwindow_came(struct gn_quic_stream *s, uint64_t len);
-/* The application is done with `len` of them. */
+/* Records that the application has consumed `len` bytes. */
 void gn_qwindow_taken(struct gn_quic_stream *s, uint64_t len);
-/* The budget let the peer send no more when they were taken, and may now. */
+/* Grants the peer credit for consumed bytes, if enough have accumulated and the bandwidth budget allows it. */
 void gn_qwindow_resume(struct gn_quic_stream *s);
 
 #endif

@@ -1,7 +1,4 @@
-/* transport/quic/state.h - what an endpoint, a connection and a stream are made of; for the files of this folder only.
- *
- * Life: see quic.h. Threads: one at a time. Purity: pure.
- */
+/* transport/quic/state.h - the internal state of endpoints, connections and streams, private to this folder. */
 #ifndef GN_QUIC_STATE_H
 #define GN_QUIC_STATE_H
 
@@ -22,16 +19,16 @@
 #include "transport/quic/qticket.h"
 #include "transport/quic/quic.h"
 
-#define GN_QUIC_CHUNK 16384U /* receive chunks and copied send segments */
-#define GN_QUIC_CHUNKS_KEPT \
-    40U                       /* free receive chunks kept while there are connections: one full read of the socket \
-                               */
-#define GN_QUIC_CIDS_MAX 16U  /* ids of one connection in our table: ngtcp2 keeps at most 8 + 1 in use */
-#define GN_QUIC_TOKENS_MAX 8U /* stateless reset tokens remembered of one peer: of the ids that we use */
-#define GN_QUIC_DATAGRAMS_OUT_MAX 32U /* DATAGRAM frames waiting per connection, out */
-#define GN_QUIC_DATAGRAMS_IN_MAX 64U  /* the same, in; beyond it new ones are dropped: they are unreliable anyway */
-#define GN_QUIC_PAYLOAD 1444U         /* the largest UDP payload tried: the MTU of PPPoE less IPv6 and UDP headers */
-#define GN_QUIC_PAYLOAD_MAX 16250U    /* the same on loopback: four of them fill a train */
+#define GN_QUIC_CHUNK 16384U /* Size of a receive chunk, and maximum size of a copied send segment. */
+/* Number of free receive chunks that are cached, which is enough for one full read of the socket. */
+#define GN_QUIC_CHUNKS_KEPT 40U
+#define GN_QUIC_CIDS_MAX 16U          /* Maximum ids per connection. ngtcp2 uses at most 9. */
+#define GN_QUIC_TOKENS_MAX 8U         /* Maximum stateless reset tokens stored per connection. */
+#define GN_QUIC_DATAGRAMS_OUT_MAX 32U /* Maximum outgoing DATAGRAM frames queued per connection. */
+/* Maximum received DATAGRAM frames queued per connection. Further frames are dropped. */
+#define GN_QUIC_DATAGRAMS_IN_MAX 64U
+#define GN_QUIC_PAYLOAD 1444U /* Largest UDP payload that is probed: the PPPoE MTU minus the IPv6 and UDP headers. */
+#define GN_QUIC_PAYLOAD_MAX 16250U /* Largest UDP payload on loopback. Four such packets fill one batch. */
 
 /* Key of the table of connection ids. */
 struct gn_quic_cid_key {
@@ -39,17 +36,18 @@ struct gn_quic_cid_key {
     uint8_t data[NGTCP2_MAX_CIDLEN];
 };
 
-/* Bytes on their way out. Copied ones lie in `bytes`, lent ones are the application's. */
+/* A piece of a stream's send buffer. `data` points to `bytes` if the data was copied, or to the application's buffer
+ * if it was lent. */
 struct gn_quic_segment {
     struct gn_list_node node;
     const uint8_t *data;
     size_t len;
-    size_t cap; /* of bytes; 0 = lent */
+    size_t cap; /* Capacity of `bytes`, or 0 if the data is lent. */
     void *token;
     uint8_t bytes[];
 };
 
-/* Received stream bytes in order. */
+/* A piece of a stream's receive buffer. */
 struct gn_quic_chunk {
     struct gn_list_node node;
     size_t len;
@@ -78,102 +76,104 @@ struct gn_quic_stream {
     int64_t id;
     struct gn_quic_link *link;
     void *user;
-    struct gn_list_node send_node;  /* in link->sendable or link->blocked: has bytes or a fin to send */
-    struct gn_list_node event_node; /* in link->event_streams: has something to tell */
-    uint32_t events;                /* GN_QUIC_WANT_ bits */
-    /* out */
-    struct gn_list segments;     /* not acknowledged; struct gn_quic_segment */
-    struct gn_list_node *cursor; /* first segment not wholly sent; NULL: all sent */
-    size_t cursor_at;            /* bytes of it that are sent */
+    struct gn_list_node send_node;  /* Entry in link->sendable or link->blocked while data or a FIN is unsent. */
+    struct gn_list_node event_node; /* Entry in link->event_streams while events are pending. */
+    uint32_t events;                /* Pending events, as GN_QUIC_WANT_ bits. */
+    /* State of the sending direction. */
+    struct gn_list segments;     /* Unacknowledged data, as a list of struct gn_quic_segment. */
+    struct gn_list_node *cursor; /* The first segment with unsent bytes, or NULL if everything was sent. */
+    size_t cursor_at;            /* Bytes of the `cursor` segment that were already sent. */
     uint64_t queued, sent, acked;
-    uint64_t first; /* stream offset of the first segment */
+    uint64_t first; /* Stream offset of the first segment. */
     uint64_t close_error;
     bool fin_wanted, fin_sent;
-    bool out_over; /* reset by us or stopped by the peer */
+    bool out_over; /* True if this side reset the stream or the peer stopped it. */
     bool want_room;
     bool stopped;
-    /* in */
-    struct gn_list chunks; /* struct gn_quic_chunk, not yet given to the application */
+    /* State of the receiving direction. */
+    struct gn_list chunks; /* Undelivered data, as a list of struct gn_quic_chunk. */
     uint64_t received, given, consumed;
-    uint64_t window, share; /* qwindow.h: bytes that may be here at most, and what it began with */
-    uint64_t extra;         /* bytes beyond `window` on a path with a large BDP */
-    uint64_t metered;       /* `consumed` at the time metered_at */
+    uint64_t window, share; /* The current and the initial receive window in bytes (see qwindow.h). */
+    uint64_t extra;         /* Additional window on a path with a large bandwidth-delay product. */
+    uint64_t metered;       /* The value of `consumed` at the time metered_at. */
     gn_time_us metered_at;
-    uint64_t due;       /* consumed, and the peer does not know it yet */
-    gn_time_us told_at; /* when it heard of more last */
+    uint64_t due;       /* Consumed bytes for which the peer has not yet been granted credit. */
+    gn_time_us told_at; /* Time at which the peer was last granted credit. */
     uint64_t reset_error;
     bool fin_received, fin_given;
-    bool in_over;   /* stopped by us or reset by the peer: what comes is dropped */
-    bool forgotten; /* by ngtcp2 */
+    bool in_over;   /* True if this side stopped the stream or the peer reset it. Further data is discarded. */
+    bool forgotten; /* True if ngtcp2 has closed the stream. */
 };
 
 enum gn_quic_link_state {
     GN_QUIC_LIVE,
-    GN_QUIC_CLOSING,  /* our CONNECTION_CLOSE is out; it is repeated when packets still come */
-    GN_QUIC_DRAINING, /* the peer closed: silence until the late packets have passed */
-    GN_QUIC_DEAD,     /* only the CLOSED event is left */
+    GN_QUIC_CLOSING,  /* This side has sent CONNECTION_CLOSE, and repeats it if more packets arrive. */
+    GN_QUIC_DRAINING, /* The peer has closed the connection, and late packets are ignored. */
+    GN_QUIC_DEAD,     /* The connection exists only to deliver its CLOSED event. */
 };
 
 /* The sending state of the path in use; see qpath.h. */
 struct gn_quic_path {
     struct gn_addr local, remote;
     struct gn_qmtu mtu;
-    bool uses_bbr; /* otherwise ngtcp2's CUBIC is in charge, and the fields below are not used */
+    bool uses_bbr; /* If false, ngtcp2's CUBIC controls congestion, and the fields below are unused. */
     struct gn_qbbr bbr;
     struct gn_qlimit limit;
-    uint64_t in_flight;     /* the last value that ngtcp2 reported */
-    uint64_t retransmitted; /* bytes of the current train */
+    uint64_t in_flight;     /* Bytes in flight, as last reported by ngtcp2. */
+    uint64_t retransmitted; /* Retransmitted bytes in the current batch. */
 };
 
-/* One connection. */
+/* The state of one QUIC connection. */
 struct gn_quic_link {
     gn_quic_conn id;
     struct gn_quic *q;
-    ngtcp2_conn *conn;        /* NULL unless LIVE */
-    struct gn_qheap heap;     /* conn's memory */
-    gnutls_session_t session; /* NULL unless LIVE */
-    struct gn_tls_cred *cred; /* what a foreign session lives on; shared */
+    ngtcp2_conn *conn;        /* NULL unless the state is GN_QUIC_LIVE. */
+    struct gn_qheap heap;     /* Tracks the memory that ngtcp2 allocates for `conn`. */
+    gnutls_session_t session; /* NULL unless the state is GN_QUIC_LIVE. */
+    struct gn_tls_cred *cred; /* A reference to the credentials of a foreign TLS session. */
     ngtcp2_crypto_conn_ref ref;
     enum gn_quic_link_state state;
     void *user;
-    struct gn_id peer; /* wanted by the dialler, or proved */
-    char *host;        /* the same of a foreign server; owned */
+    struct gn_id peer; /* The id that was dialled, or that the handshake authenticated. */
+    char *host;        /* An owned copy of the dialled host name, on a foreign endpoint. */
     struct gn_addr local, remote;
-    struct gn_addr other_local, other_remote; /* the path that we left or are trying; remote NONE: there is none */
+    /* The previous path, or the path that is being validated. The family is GN_ADDR_NONE if there is none. */
+    struct gn_addr other_local, other_remote;
     bool path_unvalidated; /* A migration was not validated, so `remote` may differ from the path in use. */
     struct gn_quic_path path;
     bool inbound, connected, resumed, half_open;
-    bool small; /* dialled for small messages: see gn_quic_dial_small */
+    bool small; /* True if the connection was dialled with gn_quic_dial_small. */
     bool reset_received;
-    bool streams_wanted; /* STREAMS_MORE is owed */
-    enum gn_err fail;    /* our own reason why a callback refused; OK = none */
-    enum gn_err err;     /* of the CLOSED event */
+    bool streams_wanted; /* True if opening a stream failed, so that STREAMS_MORE must be reported later. */
+    enum gn_err fail;    /* The error for which one of this endpoint's callbacks failed, or GN_OK. */
+    enum gn_err err;     /* The error that the CLOSED event reports. */
     uint64_t app_error;
-    struct gn_map streams; /* int64_t -> struct gn_quic_stream * */
+    struct gn_map streams; /* Maps a stream id to its struct gn_quic_stream pointer. */
     struct gn_list sendable, blocked, event_streams, dgrams_in, dgrams_out;
     uint32_t dgrams_in_len, dgrams_out_len;
     uint64_t bytes_sent, bytes_received;
-    uint64_t unacked;                     /* bytes that its streams have queued */
-    uint64_t windows;                     /* of all its streams */
-    uint64_t extra_windows, extra_credit; /* the sum of its streams' `extra`, and the highest value of that sum */
-    uint32_t streams_granted_early;       /* see on_path_validation */
+    uint64_t unacked; /* Unacknowledged bytes in the send buffers of all streams. */
+    uint64_t windows; /* Sum of the receive windows of all streams. */
+    /* The sum of the streams' `extra` windows, and the highest value that this sum has had. */
+    uint64_t extra_windows, extra_credit;
+    uint32_t streams_granted_early; /* Stream credit that on_path_validation has granted in advance. */
     uint32_t events;
-    struct gn_list_node ready_node; /* in q->ready: may have packets to send */
-    struct gn_list_node event_node; /* in q->event_links */
-    struct gn_list_node tomb_node;  /* in q->tombs while CLOSING or DRAINING */
+    struct gn_list_node ready_node; /* Entry in q->ready while the connection may have packets to send. */
+    struct gn_list_node event_node; /* Entry in q->event_links while events are pending. */
+    struct gn_list_node tomb_node;  /* Entry in q->tombs during the closing or draining period. */
     struct gn_heap_node timer;
     bool timed;
     gn_time_us deadline;
-    gn_time_us heard_at;    /* the last packet from the peer */
-    gn_time_us paced_until; /* the pacer has delayed a train until then; 0: it has not */
-    gn_time_us held_until;  /* the budget lets nothing more out, or in, before that; 0: it does */
+    gn_time_us heard_at;    /* Time at which the last packet arrived from the peer. */
+    gn_time_us paced_until; /* Time until which the pacer delays the next batch, or 0. */
+    gn_time_us held_until;  /* Time until which the bandwidth budget blocks the streams, or 0. */
     struct gn_quic_cid_key cids[GN_QUIC_CIDS_MAX];
     uint32_t cids_len;
-    uint8_t tokens[GN_QUIC_TOKENS_MAX][NGTCP2_STATELESS_RESET_TOKENLEN]; /* with which the peer would reset us */
+    uint8_t tokens[GN_QUIC_TOKENS_MAX][NGTCP2_STATELESS_RESET_TOKENLEN]; /* The peer's stateless reset tokens. */
     uint32_t tokens_len;
-    uint8_t *close_packet; /* CLOSING */
+    uint8_t *close_packet; /* The CONNECTION_CLOSE packet, which is kept for repetition. */
     size_t close_len;
-    uint32_t close_hits; /* packets received while CLOSING */
+    uint32_t close_hits; /* Number of packets received during the closing period. */
     bool close_due;
 };
 
@@ -181,19 +181,20 @@ struct gn_quic {
     struct gn_quic_config config;
     const struct gn_alloc *alloc;
     struct gn_id id;
-    gn_time_us now; /* the latest that a caller has named */
+    gn_time_us now; /* The latest time that any caller has passed in. */
     struct gn_rng rng;
     struct gn_qcid_keys cid_keys;
     uint8_t retry_secret[32];
-    gnutls_certificate_credentials_t credentials; /* the node's key; NULL on a foreign endpoint */
+    gnutls_certificate_credentials_t credentials; /* The node's key, or NULL on a foreign endpoint. */
     gnutls_priority_t priority;
     gnutls_datum_t ticket_key;
     struct gn_qticket_store tickets;
-    struct gn_map links;  /* gn_quic_conn -> struct gn_quic_link * */
-    struct gn_map cids;   /* struct gn_quic_cid_key -> struct gn_quic_link * */
-    struct gn_map tokens; /* stateless reset token -> struct gn_quic_link *: a reset has no other address */
+    struct gn_map links; /* Maps a gn_quic_conn handle to its connection. */
+    struct gn_map cids;  /* Maps a struct gn_quic_cid_key to its connection. */
+    /* Maps a stateless reset token to its connection, because a reset has no valid connection id. */
+    struct gn_map tokens;
     struct gn_list ready, event_links, tombs;
-    struct gn_list released; /* struct gn_quic_segment whose token is to be told */
+    struct gn_list released; /* Lent segments (struct gn_quic_segment) whose RELEASED event is pending. */
     struct gn_heap timers;
     struct gn_ratelimit_table initials;
     struct gn_ratelimit resets;
@@ -202,21 +203,23 @@ struct gn_quic {
     bool draining;
     gn_qlimit_lookup_fn lookup_limit;
     void *lookup_limit_owner;
-    bool send_buffer_grows, stream_window_grows; /* with the BDP, because the configuration does not fix them */
-    uint64_t extra_windows;                      /* of all streams, beyond config.stream_window */
-    bool creating;                               /* inside ngtcp2_conn_*_new: see the rand callback */
+    /* True if the size is not configured, and so grows with the bandwidth-delay product. */
+    bool send_buffer_grows, stream_window_grows;
+    uint64_t extra_windows; /* Sum of the `extra` windows of all streams of the endpoint. */
+    bool creating;          /* True while ngtcp2 is creating a connection (see qcallback_rand). */
     struct gn_list chunks_free;
     uint32_t chunks_free_len;
-    struct gn_quic_chunk *lent_chunk; /* borrowed by the event that was taken last */
+    struct gn_quic_chunk *lent_chunk; /* The chunk that the most recent event lent to the application. */
     struct gn_quic_dgram *lent_dgram;
-    struct gn_list replies; /* packets without a connection: Retry, Version Negotiation, stateless reset */
+    struct gn_list replies; /* Queued Retry, Version Negotiation and stateless reset packets. */
     uint32_t replies_len;
-    uint8_t *stash; /* a packet that did not fit its train: GN_QUIC_PAYLOAD_MAX bytes, allocated when first needed */
+    /* Holds a packet that could not join its batch. GN_QUIC_PAYLOAD_MAX bytes are allocated on first use. */
+    uint8_t *stash;
     struct gn_udp_train stash_train;
     struct gn_quic_counters counters;
 };
 
-/* ngtcp2 counts nanoseconds and treats some small values specially: keep away from 0. */
+/* Offset that keeps timestamps away from 0, because ngtcp2 gives some small values a special meaning. */
 #define GN_QUIC_EPOCH GN_SECONDS(1)
 static inline ngtcp2_tstamp gn_quic_ts(gn_time_us now)
 {

@@ -2,14 +2,14 @@
 
 #define NS_PER_US 1000U
 #define US_PER_MS 1000U
-#define RELAY_ROOM 576U /* for the headers of relayed packets: 64 of 9 bytes */
-#define ROUNDS_MAX 64U  /* events make packets and packets make events: then the loop gets a turn */
+#define RELAY_ROOM 576U /* Space for relay headers: 9 bytes for each of 64 packets. */
+#define ROUNDS_MAX 64U  /* Maximum rounds of events and sends before control returns to the event loop. */
 
 struct gn_uv_quic {
     struct gn_uv_quic_config config;
     uv_timer_t timer;
     gn_time_us now;
-    bool now_is_fresh; /* `now` was read since the last pump: packets of one batch share it */
+    bool now_is_fresh; /* True if `now` was read after the last pump. All packets of one batch share that time. */
     bool pumping, closing;
     void (*closed)(void *data);
     void *closed_data;
@@ -30,13 +30,13 @@ enum gn_err gn_uv_quic_new(struct gn_uv_quic **out, const struct gn_uv_quic_conf
         return GN_E_NO_MEMORY;
     }
     g->config = *config;
-    (void)uv_timer_init(config->loop, &g->timer); /* cannot fail in libuv 1.x */
+    (void)uv_timer_init(config->loop, &g->timer); /* uv_timer_init cannot fail in libuv 1.x. */
     g->timer.data = g;
     *out = g;
     return GN_OK;
 }
 
-/* `more`: work is left that no timer of the endpoint knows of. */
+/* Sets the timer to the endpoint's deadline, or makes it fire immediately if `more` work is pending. */
 static void arm_quic_timer(struct gn_uv_quic *g, gn_time_us now, bool more)
 {
     const gn_time_us deadline = more ? now : gn_quic_deadline(g->config.quic);
@@ -45,8 +45,8 @@ static void arm_quic_timer(struct gn_uv_quic *g, gn_time_us now, bool more)
         (void)uv_timer_stop(&g->timer);
         return;
     }
-    /* libuv counts whole milliseconds. Rounding down to 0 makes a busy loop near the deadline, so round up; the
-     * pacer knows that a timer may be a millisecond late and sends that much more. */
+    /* Round up to whole milliseconds, because a timeout of 0 would cause a busy loop near the deadline. The pacer
+     * compensates for late timers. */
     const uint64_t ms = deadline <= now ? 0 : (deadline - now + US_PER_MS - 1) / US_PER_MS;
 
     uv_update_time(g->config.loop);
@@ -69,13 +69,13 @@ static bool send_quic_trains(struct gn_uv_quic *g, gn_time_us now)
             !(g->config.relay && g->config.relay(g->config.relay_owner, &train, buf))) {
             continue;
         }
-        /* What cannot be sent is lost to QUIC like a lost packet; the port has counted why. */
+        /* QUIC treats a failed send as packet loss, and the port counts the error. */
         (void)gn_uv_udp_commit(g->config.udp, &train);
     }
     return any;
 }
 
-/* True: there were events. */
+/* Delivers all pending events. Returns true if there were any. */
 static bool deliver_quic_events(struct gn_uv_quic *g)
 {
     struct gn_quic_event event;
@@ -93,7 +93,8 @@ void gn_uv_quic_pump(struct gn_uv_quic *g)
     gn_time_us now;
     bool any = true;
 
-    if (g->pumping || g->closing) { /* called from inside `event`: the outer call goes on */
+    if (g->pumping || g->closing) {
+        /* Ignore a recursive call from the `event` callback, because the outer call continues. */
         return;
     }
     g->pumping = true;
@@ -122,8 +123,8 @@ void gn_uv_quic_receive(struct gn_uv_quic *g, const struct gn_udp_packet *packet
         g->now_is_fresh = true;
     }
     gn_quic_receive(g->config.quic, packet, g->now);
-    /* At once, and not when the whole batch is decrypted: now what came is in the processor's cache, and the same few
-     * chunks take it each time. */
+    /* Deliver events after each packet instead of after the batch, so that the data is still in the CPU cache and
+     * the same few chunks are reused. */
     if (!g->pumping && !g->closing) {
         g->pumping = true;
         (void)deliver_quic_events(g);

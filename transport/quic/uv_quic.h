@@ -1,7 +1,6 @@
-/* transport/quic/uv_quic.h - drives a QUIC endpoint on a libuv loop: events, trains to the UDP port, one timer.
+/* transport/quic/uv_quic.h - runs a QUIC endpoint on a libuv event loop and a UDP port.
  *
- * Life: gn_uv_quic_new .. gn_uv_quic_close (asynchronous); borrows the endpoint and the port, which outlive it.
- * Threads: the loop's. Purity: system (libuv's clock and timer).
+ * All functions must be called on the event loop's thread.
  */
 #ifndef GN_QUIC_UV_QUIC_H
 #define GN_QUIC_UV_QUIC_H
@@ -18,29 +17,30 @@ struct gn_uv_quic;
 
 struct gn_uv_quic_config {
     uv_loop_t *loop;
-    struct gn_quic *quic;  /* borrowed */
-    struct gn_uv_udp *udp; /* borrowed */
+    struct gn_quic *quic;  /* The endpoint must outlive the driver. */
+    struct gn_uv_udp *udp; /* The port must outlive the driver. */
     const struct gn_alloc *alloc;
-    void (*event)(void *owner, const struct gn_quic_event *event); /* may call any gn_quic function but not free */
+    /* Receives each event. The callback may call any gn_quic function except gn_quic_free. */
+    void (*event)(void *owner, const struct gn_quic_event *event);
     void *owner;
-    /* For trains to a relayed address (gn_addr_relayed): changes the packets in `buf` and where they go. False: there
-     * is no such path any more, they are lost. May be NULL; then nothing may be dialled there. */
+    /* Wraps a batch of packets for a relayed address (gn_addr_relayed), by rewriting `buf` and the addresses in
+     * `train`. Returns false if the path no longer exists, in which case the packets are dropped. May be NULL if
+     * relays are not used. */
     bool (*relay)(void *relay_owner, struct gn_udp_train *train, uint8_t *buf);
     void *relay_owner;
 };
 
 GN_MUST_CHECK enum gn_err gn_uv_quic_new(struct gn_uv_quic **out, const struct gn_uv_quic_config *config);
-/* From the port's `receive` callback, for datagrams that gn_demux_classify calls QUIC. Tells `event` what the packet
- * brought. */
+/* Processes a datagram that gn_demux_classify has identified as QUIC, and delivers the resulting events. */
 void gn_uv_quic_receive(struct gn_uv_quic *g, const struct gn_udp_packet *packet);
-/* Events, packets, timer. Call it from the port's `received` and `writable` callbacks, and after any gn_quic call made
- * outside of `event`. */
+/* Delivers events, sends packets and sets the timer. Call this function from the port's `received` and `writable`
+ * callbacks, and after any gn_quic call that is made outside the `event` callback. */
 void gn_uv_quic_pump(struct gn_uv_quic *g);
-/* false: its timer alone does not keep the loop running. */
+/* Sets whether the driver's timer keeps the event loop running. */
 void gn_uv_quic_ref(struct gn_uv_quic *g, bool on);
-/* The clock that this driver gives to the endpoint: monotonic microseconds (uv_hrtime). */
+/* Returns the monotonic time in microseconds (uv_hrtime) that this driver passes to the endpoint. */
 gn_time_us gn_uv_quic_now(void);
-/* Stops the timer and frees; `closed` may be NULL. Takes g. */
+/* Stops the timer and frees `g` asynchronously. Calls `closed` afterwards, unless it is NULL. */
 void gn_uv_quic_close(struct gn_uv_quic *g, void (*closed)(void *data), void *data);
 
 #endif
