@@ -3,8 +3,9 @@
 
 #include "transport/link/link_stream.h"
 
-#define REPLACE_AFTER GN_SECONDS(8) /* An inbound connection may be replaced after this much silence. */
-#define MOVE_TAKES GN_SECONDS(2)    /* Minimum time that a new path gets to respond before another one is tried. */
+#define REPLACE_AFTER GN_SECONDS(8)     /* An inbound connection may be replaced after this much silence. */
+#define MIGRATION_TIMEOUT GN_SECONDS(2) /* Minimum time that a new path gets to respond before another one is tried. \
+                                         */
 
 void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *owner)
 {
@@ -32,17 +33,17 @@ static void move_to(struct gn_link_conn *c, const struct gn_addr *addr)
     const gn_time_us now = gn_links_now(c->links);
     const bool relayed = gn_addr_is_relayed(addr), better = gn_addr_is_relayed(&c->peer.addr) && !relayed;
     const bool dead = gn_link_conn_is_silent(c);
-    if (c->inbound || gn_addr_eq(&c->peer.addr, addr) || (!better && !dead) || now < c->moved_at)
+    if (c->inbound || gn_addr_eq(&c->peer.addr, addr) || (!better && !dead) || now < c->next_migration_at)
         return; /* Only the dialling side migrates, and only to improve or replace its path. */
     if (!gn_quic_migrate(c->links->quic, c->conn, addr, relayed ? &local : NULL, dead, now) && dead)
         /* Without this delay, repeated searches would restart the migration. */
-        c->moved_at = gn_time_add(now, gn_link_conn_timeout(c, MOVE_TAKES));
+        c->next_migration_at = gn_time_add(now, gn_link_conn_timeout(c, MIGRATION_TIMEOUT));
 }
 
 void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_addr *addr)
 {
     const struct gn_contact to = {.id = *peer, .addr = *addr};
-    struct gn_link_conn *place = NULL, *added = NULL;
+    struct gn_link_conn *placeholder = NULL, *added = NULL;
     if (l->stopped || l->draining)
         return;
     GN_LIST_FOR (n, &l->conns) {
@@ -56,13 +57,13 @@ void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_
         }
         if (!c->connected && c->conn && gn_addr_eq(&c->peer.addr, addr))
             return;
-        if (c->looking && !c->conn)
-            place = c;
+        if (c->searching && !c->conn)
+            placeholder = c;
         added = c;
     }
     enum gn_err err = GN_OK;
-    if (place)
-        err = gn_link_conn_dial_place(place, addr);
+    if (placeholder)
+        err = gn_link_conn_dial_placeholder(placeholder, addr);
     else if (added) /* Streams are waiting, and other addresses are already being dialled. */
         err = gn_link_conn_dial(l, &added, &to, false);
     (void)err; /* Another address may work. gn_links_ways_over reports the failure if none does. */
@@ -73,9 +74,9 @@ void gn_links_ways_over(struct gn_links *l, const struct gn_id *peer)
 {
     GN_LIST_FOR_SAFE (n, after, &l->conns) {
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
-        if (!c->looking || !gn_id_eq(&c->peer.id, peer))
+        if (!c->searching || !gn_id_eq(&c->peer.id, peer))
             continue;
-        c->looking = false;
+        c->searching = false;
         if (!c->conn && !c->closing)
             gn_link_conn_lost(c, GN_E_UNREACHABLE);
     }

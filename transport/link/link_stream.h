@@ -39,16 +39,16 @@ struct gn_link_conn {
     struct gn_contact peer;
     uint64_t group; /* The peer's address group (gn_addr_group) at the time of the handshake. */
     bool connected, inbound, closing;
-    bool looking;            /* True while the finder may report more addresses with gn_links_way. */
-    bool small;              /* True if the connection carries only queries, in packets of at most 1,200 bytes. */
-    gn_time_us keep_alive;   /* Keep-alive interval, or 0 if keep-alives are off. */
-    gn_time_us idle_since;   /* Time at which the connection's last stream ended. */
-    gn_time_us dialled_at;   /* Time at which this node dialled the connection. */
-    gn_time_us since;        /* Time at which the connection was established. */
-    gn_time_us path_since;   /* Time at which the path last changed between direct and relayed. */
-    gn_time_us moved_at;     /* No further migration is attempted before this time. */
-    gn_time_us suspected_at; /* Time at which a liveness check started, or 0 if no check is running. */
-    gn_time_us brought_at[GN_LINK_KINDS]; /* Time at which an outbound stream of each kind last received data. */
+    bool searching;               /* True while the finder may report more addresses with gn_links_way. */
+    bool small;                   /* True if the connection carries only queries, in packets of at most 1,200 bytes. */
+    gn_time_us keep_alive;        /* Keep-alive interval, or 0 if keep-alives are off. */
+    gn_time_us idle_since;        /* Time at which the connection's last stream ended. */
+    gn_time_us dialled_at;        /* Time at which this node dialled the connection. */
+    gn_time_us since;             /* Time at which the connection was established. */
+    gn_time_us path_since;        /* Time at which the path last changed between direct and relayed. */
+    gn_time_us next_migration_at; /* No further migration is attempted before this time. */
+    gn_time_us suspected_at;      /* Time at which a liveness check started, or 0 if no check is running. */
+    gn_time_us received_at[GN_LINK_KINDS]; /* Time at which an outbound stream of each kind last received data. */
     struct gn_list streams;
     size_t streams_len;
 };
@@ -84,7 +84,7 @@ gn_time_us gn_link_conn_timeout(const struct gn_link_conn *c, gn_time_us least);
 /* Returns true if the connection is established and an acknowledgement is overdue by several round trips. */
 bool gn_link_conn_is_silent(const struct gn_link_conn *c);
 /* Dials for a placeholder connection that was waiting for an address. */
-GN_MUST_CHECK enum gn_err gn_link_conn_dial_place(struct gn_link_conn *c, const struct gn_addr *addr);
+GN_MUST_CHECK enum gn_err gn_link_conn_dial_placeholder(struct gn_link_conn *c, const struct gn_addr *addr);
 /* Handles a connection that failed or ended. The streams of a failed dial move to another connection to the same
  * peer if there is one. Otherwise the streams end. */
 void gn_link_conn_lost(struct gn_link_conn *c, enum gn_err err);

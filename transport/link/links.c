@@ -158,7 +158,7 @@ void gn_link_consume(struct gn_link_stream *s, uint64_t bytes)
 
 gn_time_us gn_link_brought_at(const struct gn_link_stream *s)
 {
-    return s->ended ? 0 : s->conn->brought_at[s->kind];
+    return s->ended ? 0 : s->conn->received_at[s->kind];
 }
 
 const struct gn_contact *gn_link_peer(const struct gn_link_stream *s)
@@ -186,7 +186,7 @@ void gn_link_keep_alive(struct gn_link_stream *s, gn_time_us interval)
 
 /* Passes an inbound stream to the service for `kind`, which is the stream's first byte. Returns false if the stream
  * was rejected or has ended. */
-static bool take_kind(struct gn_link_stream *s, uint8_t kind)
+static bool dispatch_stream(struct gn_link_stream *s, uint8_t kind)
 {
     struct gn_links *l = s->conn->links;
     s->kind_known = true;
@@ -210,7 +210,7 @@ void gn_link_stream_data(struct gn_link_stream *s, struct gn_slice data, bool fi
     if (s->inbound && !s->kind_known && data.len > 0) {
         uint8_t kind = data.data[0];
         data = gn_slice_of(data.data + 1, data.len - 1);
-        if (!take_kind(s, kind))
+        if (!dispatch_stream(s, kind))
             return;
     }
     if (s->inbound && !s->kind_known) {
@@ -219,7 +219,7 @@ void gn_link_stream_data(struct gn_link_stream *s, struct gn_slice data, bool fi
         return;
     }
     if (!s->inbound)
-        s->conn->brought_at[s->kind] = gn_links_now(s->conn->links);
+        s->conn->received_at[s->kind] = gn_links_now(s->conn->links);
     if ((data.len > 0 || fin) && s->ops->data)
         s->ops->data(s->user, data, fin);
 }
@@ -248,11 +248,12 @@ void gn_link_streams_finish(struct gn_links *l)
         finish_stream(l, GN_CONTAINER_OF(n, struct gn_link_stream, node));
 }
 
-#define ASK_AFTER GN_MS(500)       /* Keep-alive interval during a liveness check. */
-#define SILENT GN_SECONDS(3)       /* After this long without an acknowledgement, a search for another path starts. */
-#define LOOKING_MAX GN_SECONDS(40) /* Lifetime of a placeholder connection, which is longer than any search. */
+#define LIVENESS_INTERVAL GN_MS(500) /* Keep-alive interval during a liveness check. */
+#define SILENCE_TIMEOUT \
+    GN_SECONDS(3) /* After this long without an acknowledgement, a search for another path starts. */
+#define SEARCH_TIMEOUT GN_SECONDS(40) /* Lifetime of a placeholder connection, which is longer than any search. */
 /* Timeout of a liveness check. It allows for a long path and a lost packet or two. */
-#define ANSWER_WITHIN GN_SECONDS(3)
+#define LIVENESS_TIMEOUT GN_SECONDS(3)
 
 /* ---- Connections ----------------------------------------------------------------------------------------------- */
 
@@ -266,18 +267,18 @@ static gn_time_us heard_at(const struct gn_link_conn *c)
  * packet most recently is preferred, because older connections are dead if the peer has restarted. */
 static struct gn_link_conn *conn_find(struct gn_links *l, const struct gn_id *peer, enum gn_link_kind kind)
 {
-    struct gn_link_conn *making = NULL, *stands = NULL;
+    struct gn_link_conn *dialling = NULL, *established = NULL;
     GN_LIST_FOR (n, &l->conns) {
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
         bool fits = kind == GN_LINK_QUERY ? c->conn != 0 : !c->small;
         if (c->closing || !fits || !gn_id_eq(&c->peer.id, peer))
             continue;
         if (!c->connected)
-            making = c;
-        else if (!stands || heard_at(c) > heard_at(stands))
-            stands = c;
+            dialling = c;
+        else if (!established || heard_at(c) > heard_at(established))
+            established = c;
     }
-    return stands ? stands : making;
+    return established ? established : dialling;
 }
 
 static enum gn_err conn_new(struct gn_links *l, struct gn_link_conn **out, gn_quic_conn conn)
@@ -307,7 +308,7 @@ static enum gn_err dial_contact(struct gn_links *l, gn_quic_conn *out, const str
                  : gn_quic_dial(l->quic, out, &peer->id, &peer->addr, NULL, gn_links_now(l));
 }
 
-enum gn_err gn_link_conn_dial_place(struct gn_link_conn *c, const struct gn_addr *addr)
+enum gn_err gn_link_conn_dial_placeholder(struct gn_link_conn *c, const struct gn_addr *addr)
 {
     const struct gn_contact to = {.id = c->peer.id, .addr = *addr};
     enum gn_err err = dial_contact(c->links, &c->conn, &to, false);
@@ -337,7 +338,7 @@ static enum gn_err conn_await_addr(struct gn_links *l, struct gn_link_conn **out
         return err;
     (*out)->peer = *peer;
     (*out)->dialled_at = gn_links_now(l);
-    (*out)->looking = true;
+    (*out)->searching = true;
     gn_links_search(l, peer, kind);
     return GN_OK;
 }
@@ -432,7 +433,7 @@ static void abandon_conn(struct gn_link_conn *c)
     (void)gn_quic_close(l->quic, c->conn, GN_LINK_DONE, gn_links_now(l));
 }
 
-static void dial_anew(struct gn_link_conn *c, const struct gn_contact *peer)
+static void redial(struct gn_link_conn *c, const struct gn_contact *peer)
 {
     gn_quic_conn conn = 0;
     if (dial_contact(c->links, &conn, peer, c->small))
@@ -461,7 +462,8 @@ gn_time_us gn_link_conn_timeout(const struct gn_link_conn *c, gn_time_us least)
 
 bool gn_link_conn_is_silent(const struct gn_link_conn *c)
 {
-    return c->connected && gn_link_conn_waits(c, gn_time_sub(gn_links_now(c->links), gn_link_conn_timeout(c, SILENT)));
+    return c->connected &&
+           gn_link_conn_waits(c, gn_time_sub(gn_links_now(c->links), gn_link_conn_timeout(c, SILENCE_TIMEOUT)));
 }
 
 bool gn_links_hurry(struct gn_links *l, const struct gn_contact *peer, gn_time_us since)
@@ -476,7 +478,7 @@ bool gn_links_hurry(struct gn_links *l, const struct gn_contact *peer, gn_time_u
             abandon_conn(c);
             conn_end(c, GN_E_TIMEOUT);
         } else {
-            dial_anew(c, peer);
+            redial(c, peer);
         }
     }
     gn_links_touch(l);
@@ -527,30 +529,30 @@ static size_t count_waiting_streams(const struct gn_link_conn *c)
 
 /* ---- Events of the endpoint ------------------------------------------------------------------------------------ */
 
-struct guest {
+struct inbound_conn {
     uint64_t group;
     size_t at; /* Position in the list of connections, which is ordered from oldest to newest. */
     struct gn_link_conn *conn;
 };
 
-static int compare_guests(const void *left, const void *right)
+static int compare_inbound(const void *left, const void *right)
 {
-    const struct guest *a = left, *b = right;
+    const struct inbound_conn *a = left, *b = right;
     if (a->group != b->group)
         return a->group < b->group ? -1 : 1;
     return a->at < b->at ? -1 : a->at > b->at;
 }
 
 /* Returns the number of inbound connections, and writes them to the array unless it is NULL. */
-static size_t find_guests(const struct gn_links *l, struct guest *guests)
+static size_t list_inbound(const struct gn_links *l, struct inbound_conn *conns_in)
 {
     size_t len = 0;
     GN_LIST_FOR (n, &l->conns) {
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
         if (!c->inbound || c->closing)
             continue;
-        if (guests)
-            guests[len] = (struct guest){.group = c->group, .at = len, .conn = c};
+        if (conns_in)
+            conns_in[len] = (struct inbound_conn){.group = c->group, .at = len, .conn = c};
         len++;
     }
     return len;
@@ -558,25 +560,25 @@ static size_t find_guests(const struct gn_links *l, struct guest *guests)
 
 /* If there are too many inbound connections, closes the newest connection of the address group that has the most.
  * One host can create many peer ids but not many address groups, so it cannot crowd out other peers. */
-static void evict_guest(struct gn_links *l, struct gn_link_conn *latest)
+static void evict_inbound(struct gn_links *l, struct gn_link_conn *latest)
 {
-    size_t len = find_guests(l, NULL), most = 0;
+    size_t len = list_inbound(l, NULL), most = 0;
     if (len <= l->inbound_max)
         return;
-    struct guest *guests = gn_alloc_zeroed(l->alloc, len, sizeof *guests);
-    struct guest last = {.conn = latest}; /* The newest connection is evicted if the allocation failed. */
-    if (guests) {
-        (void)find_guests(l, guests);
-        qsort(guests, len, sizeof *guests, compare_guests);
+    struct inbound_conn *conns_in = gn_alloc_zeroed(l->alloc, len, sizeof *conns_in);
+    struct inbound_conn last = {.conn = latest}; /* The newest connection is evicted if the allocation failed. */
+    if (conns_in) {
+        (void)list_inbound(l, conns_in);
+        qsort(conns_in, len, sizeof *conns_in, compare_inbound);
     }
-    for (size_t i = 0, same = 0; guests && i < len; i++) {
-        same = i > 0 && guests[i].group == guests[i - 1].group ? same + 1 : 1;
-        if (same > most || (same == most && guests[i].at > last.at)) {
+    for (size_t i = 0, same = 0; conns_in && i < len; i++) {
+        same = i > 0 && conns_in[i].group == conns_in[i - 1].group ? same + 1 : 1;
+        if (same > most || (same == most && conns_in[i].at > last.at)) {
             most = same;
-            last = guests[i];
+            last = conns_in[i];
         }
     }
-    gn_alloc_free(l->alloc, guests);
+    gn_alloc_free(l->alloc, conns_in);
     last.conn->closing = true;
     (void)gn_quic_close(l->quic, last.conn->conn, GN_LINK_BUSY, gn_links_now(l));
 }
@@ -600,7 +602,7 @@ static void adopt_waiting_streams(struct gn_link_conn *to, struct gn_link_conn *
 static void suspect_conn(struct gn_link_conn *c)
 {
     c->suspected_at = gn_links_now(c->links);
-    (void)gn_quic_set_keep_alive(c->links->quic, c->conn, ASK_AFTER);
+    (void)gn_quic_set_keep_alive(c->links->quic, c->conn, LIVENESS_INTERVAL);
 }
 
 /* Handles the other connections to a peer that has just connected to this node. Unfinished dials hand over their
@@ -631,12 +633,12 @@ static bool conn_still_lives(struct gn_link_conn *c, gn_time_us now)
         (void)gn_quic_set_keep_alive(c->links->quic, c->conn, c->keep_alive);
         return true;
     }
-    return gn_time_sub(now, c->suspected_at) < gn_link_conn_timeout(c, ANSWER_WITHIN);
+    return gn_time_sub(now, c->suspected_at) < gn_link_conn_timeout(c, LIVENESS_TIMEOUT);
 }
 
 /* Cancels the other dials to the peer after the dial `first` has succeeded, and checks the peer's unresponsive
  * connections. */
-static void end_rivals(struct gn_links *l, struct gn_link_conn *first)
+static void cancel_other_dials(struct gn_links *l, struct gn_link_conn *first)
 {
     GN_LIST_FOR_SAFE (n, after, &l->conns) {
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
@@ -665,11 +667,11 @@ static void on_connected(struct gn_links *l, const struct gn_quic_event *ev)
     c->peer.id = ev->peer;
     gn_link_info_moved(c, &ev->addr, gn_links_now(l));
     if (c->inbound)
-        evict_guest(l, c);
+        evict_inbound(l, c);
     if (c->inbound && !c->closing)
         replace_others(l, c);
     if (!c->inbound && !c->small)
-        end_rivals(l, c);
+        cancel_other_dials(l, c);
     if (!c->inbound && l->finder && gn_addr_is_relayed(&c->peer.addr))
         l->finder(l->finder_owner, &c->peer, GN_LINK_PUNCH);
     if (!c->closing)
@@ -677,7 +679,7 @@ static void on_connected(struct gn_links *l, const struct gn_quic_event *ev)
 }
 
 /* Returns another general (not query-only) connection or dial to the same peer, or NULL. */
-static struct gn_link_conn *rival_of(const struct gn_link_conn *c)
+static struct gn_link_conn *other_conn_to_peer(const struct gn_link_conn *c)
 {
     GN_LIST_FOR (n, &c->links->conns) {
         struct gn_link_conn *other = GN_CONTAINER_OF(n, struct gn_link_conn, node);
@@ -689,17 +691,17 @@ static struct gn_link_conn *rival_of(const struct gn_link_conn *c)
 
 void gn_link_conn_lost(struct gn_link_conn *c, enum gn_err err)
 {
-    struct gn_link_conn *rival = c->connected || c->small || c->closing ? NULL : rival_of(c);
-    if (c->looking && !c->connected) {
+    struct gn_link_conn *other = c->connected || c->small || c->closing ? NULL : other_conn_to_peer(c);
+    if (c->searching && !c->connected) {
         c->conn = 0; /* Keep the connection as a placeholder, because the finder may report another address. */
         return;
     }
-    if (rival)
-        adopt_waiting_streams(rival, c);
+    if (other)
+        adopt_waiting_streams(other, c);
     else
         conn_end(c, conn_reason(err, c->connected));
-    if (rival && rival->connected)
-        conn_open_waiting(rival);
+    if (other && other->connected)
+        conn_open_waiting(other);
 }
 
 static void on_stream_opened(struct gn_links *l, const struct gn_quic_event *ev)
@@ -805,8 +807,8 @@ static struct gn_link_conn *first_dead(struct gn_links *l, gn_time_us now)
 {
     GN_LIST_FOR (n, &l->conns) {
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
-        bool forgotten = c->looking && !c->conn && gn_time_sub(now, c->dialled_at) > LOOKING_MAX;
-        if (!c->closing && (forgotten || (c->connected && !conn_still_lives(c, now))))
+        bool expired = c->searching && !c->conn && gn_time_sub(now, c->dialled_at) > SEARCH_TIMEOUT;
+        if (!c->closing && (expired || (c->connected && !conn_still_lives(c, now))))
             return c;
     }
     return NULL;

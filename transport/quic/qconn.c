@@ -15,7 +15,7 @@
 
 /* ---- Closing a connection ---- */
 
-#define TOMB_PROBES 3U /* The closing or draining period lasts three probe timeouts (RFC 9000 section 10.2). */
+#define CLOSING_PTOS 3U /* The closing or draining period lasts three probe timeouts (RFC 9000 section 10.2). */
 
 static void free_dgrams(const struct gn_quic *q, struct gn_list *list)
 {
@@ -44,7 +44,7 @@ static void end_streams(struct gn_quic_link *link, bool keep)
     }
 }
 
-static void drop_libraries(struct gn_quic_link *link)
+static void free_quic_and_tls(struct gn_quic_link *link)
 {
     if (link->conn) {
         ngtcp2_conn_del(link->conn);
@@ -83,12 +83,12 @@ void gn_qend_forget(struct gn_quic_link *link)
     gn_map_fini(&link->streams);
     free_dgrams(q, &link->dgrams_in);
     free_dgrams(q, &link->dgrams_out);
-    drop_libraries(link);
+    free_quic_and_tls(link);
     gn_qconn_remove_cids(link);
     gn_qtimer_stop(link);
-    if (gn_list_is_linked(&link->tomb_node)) {
-        gn_list_remove(&link->tomb_node);
-        q->tombs_len--;
+    if (gn_list_is_linked(&link->closed_node)) {
+        gn_list_remove(&link->closed_node);
+        q->closed_len--;
     }
     gn_list_remove(&link->ready_node);
     gn_list_remove(&link->event_node);
@@ -151,17 +151,17 @@ static void count_conn_end(struct gn_quic_link *link, const struct gn_qend *end)
     }
 }
 
-static void make_tomb(struct gn_quic_link *link, gn_time_us until)
+static void start_closing_period(struct gn_quic_link *link, gn_time_us until)
 {
     struct gn_quic *q = link->q;
 
-    if (q->tombs_len >= q->config.conns_max) {
-        struct gn_list_node *oldest = gn_list_first(&q->tombs);
+    if (q->closed_len >= q->config.conns_max) {
+        struct gn_list_node *oldest = gn_list_first(&q->closed);
 
-        gn_qend_bury(GN_CONTAINER_OF(oldest, struct gn_quic_link, tomb_node));
+        gn_qend_expire(GN_CONTAINER_OF(oldest, struct gn_quic_link, closed_node));
     }
-    gn_list_push_back(&q->tombs, &link->tomb_node);
-    q->tombs_len++;
+    gn_list_push_back(&q->closed, &link->closed_node);
+    q->closed_len++;
     gn_qtimer_set(link, until);
     if (link->close_due) {
         gn_qconn_wake(link);
@@ -186,7 +186,7 @@ void gn_qend_link(struct gn_quic_link *link, const struct gn_qend *end, gn_time_
     }
     end_live_state(link);
     end_streams(link, owed && !end->drop_streams);
-    drop_libraries(link);
+    free_quic_and_tls(link);
     free_dgrams(q, &link->dgrams_out);
     link->err = end->err;
     link->app_error = end->app_error;
@@ -198,7 +198,7 @@ void gn_qend_link(struct gn_quic_link *link, const struct gn_qend *end, gn_time_
         gn_list_remove(&link->event_node);
     }
     if (!end->forget) {
-        make_tomb(link, gn_time_add(now, TOMB_PROBES * probe));
+        start_closing_period(link, gn_time_add(now, CLOSING_PTOS * probe));
         return;
     }
     gn_qconn_remove_cids(link);
@@ -207,15 +207,15 @@ void gn_qend_link(struct gn_quic_link *link, const struct gn_qend *end, gn_time_
     }
 }
 
-void gn_qend_bury(struct gn_quic_link *link)
+void gn_qend_expire(struct gn_quic_link *link)
 {
     GN_CHECK(link->state != GN_QUIC_LIVE);
     gn_qconn_remove_cids(link);
     gn_qtimer_stop(link);
     gn_list_remove(&link->ready_node);
-    if (gn_list_is_linked(&link->tomb_node)) {
-        gn_list_remove(&link->tomb_node);
-        link->q->tombs_len--;
+    if (gn_list_is_linked(&link->closed_node)) {
+        gn_list_remove(&link->closed_node);
+        link->q->closed_len--;
     }
     link->state = GN_QUIC_DEAD;
     if (!(link->events & GN_QUIC_WANT_CLOSED)) {

@@ -71,7 +71,7 @@ void gn_qend_link(struct gn_quic_link *link, const struct gn_qend *end, gn_time_
 void gn_qend_by(struct gn_quic_link *link, int rv, gn_time_us now);
 /* Ends the closing or draining period. The connection ids are removed immediately, and the connection is freed once
  * its CLOSED event has been delivered. */
-void gn_qend_bury(struct gn_quic_link *link);
+void gn_qend_expire(struct gn_quic_link *link);
 /* Records that the CLOSED event was delivered. The connection is freed now, or when its closing or draining period
  * ends. */
 void gn_qend_reported(struct gn_quic_link *link);

@@ -4,7 +4,7 @@
 #include "transport/quic/qconn.h"
 #include "transport/quic/qstream.h"
 
-void gn_qevent_take_back(struct gn_quic *q)
+void gn_qevent_release(struct gn_quic *q)
 {
     if (q->lent_chunk) {
         gn_qstream_recycle(q, q->lent_chunk);
@@ -148,7 +148,7 @@ bool gn_qevent_next(struct gn_quic *q, struct gn_quic_event *out)
 {
     struct gn_list_node *n;
 
-    gn_qevent_take_back(q);
+    gn_qevent_release(q);
     if (released_event(q, out)) {
         return true;
     }

@@ -7,6 +7,6 @@
 /* Implements gn_quic_next_event. */
 bool gn_qevent_next(struct gn_quic *q, struct gn_quic_event *out);
 /* Releases the buffer that the previous event lent to the application. */
-void gn_qevent_take_back(struct gn_quic *q);
+void gn_qevent_release(struct gn_quic *q);
 
 #endif

@@ -327,7 +327,7 @@ static struct gn_quic_chunk *chunk_new(struct gn_quic *q)
 enum gn_err gn_qstream_received(struct gn_quic_stream *s, const uint8_t *data, size_t len, bool fin)
 {
     s->received += len;
-    gn_qwindow_came(s, len);
+    gn_qwindow_received(s, len);
     if (s->in_over) {
         s->consumed = s->received;
         return GN_OK;

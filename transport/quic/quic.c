@@ -91,7 +91,7 @@ static void init_tables(struct gn_quic *q, gn_time_us now)
     gn_map_set_hash_key(&q->tokens, hash_key);
     gn_list_init(&q->ready);
     gn_list_init(&q->event_links);
-    gn_list_init(&q->tombs);
+    gn_list_init(&q->closed);
     gn_list_init(&q->released);
     gn_list_init(&q->chunks_free);
     gn_list_init(&q->replies);
@@ -152,7 +152,7 @@ void gn_quic_free(struct gn_quic *q)
     while (gn_map_next(&q->links, &cursor, NULL, &value)) {
         gn_qend_forget(*(struct gn_quic_link **)value);
     }
-    gn_qevent_take_back(q);
+    gn_qevent_release(q);
     free_nodes(q, &q->released, offsetof(struct gn_quic_segment, node));
     free_nodes(q, &q->replies, offsetof(struct gn_qreceive_reply, node));
     gn_qstream_trim(q);
@@ -238,7 +238,7 @@ void gn_quic_expire(struct gn_quic *q, gn_time_us now)
             return;
         }
         if (link->state != GN_QUIC_LIVE) {
-            gn_qend_bury(link);
+            gn_qend_expire(link);
             continue;
         }
         gn_qtimer_stop(link); /* gn_quic_send restarts the timer. */

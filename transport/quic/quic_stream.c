@@ -209,7 +209,7 @@ enum gn_err gn_quic_stream_consume(struct gn_quic *q, gn_quic_conn conn, int64_t
     if (bytes > s->given - s->consumed) {
         return GN_E_INVALID;
     }
-    gn_qwindow_taken(s, bytes);
+    gn_qwindow_consumed(s, bytes);
     gn_qconn_wake(s->link);
     return GN_OK;
 }

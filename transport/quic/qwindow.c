@@ -57,7 +57,7 @@ void gn_qwindow_open(struct gn_quic_stream *s)
     const struct gn_quic *q = s->link->q;
 
     s->share = ngtcp2_is_bidi_stream(s->id) ? gn_qwindow_share(&q->config) : gn_qwindow_share_oneway(&q->config);
-    s->told_at = s->metered_at = q->now;
+    s->granted_at = s->metered_at = q->now;
     set_window(s, s->share);
 }
 
@@ -83,11 +83,11 @@ static uint64_t largest_window(const struct gn_quic_stream *s)
 
 static void extend_window(struct gn_quic_stream *s, uint64_t more)
 {
-    s->told_at = s->link->q->now;
+    s->granted_at = s->link->q->now;
     (void)ngtcp2_conn_extend_max_stream_offset(s->link->conn, s->id, more);
 }
 
-void gn_qwindow_came(struct gn_quic_stream *s, uint64_t len)
+void gn_qwindow_received(struct gn_quic_stream *s, uint64_t len)
 {
     const struct gn_quic_config *c = &s->link->q->config;
 
@@ -112,7 +112,7 @@ static bool is_fast(const struct gn_quic_stream *s)
     ngtcp2_conn_get_conn_info(s->link->conn, &info);
     const gn_time_us limit = FAST * info.smoothed_rtt / NGTCP2_MICROSECONDS;
 
-    return gn_time_sub(s->link->q->now, s->told_at) < limit * at_most(2U * s->due, s->window) / s->window;
+    return gn_time_sub(s->link->q->now, s->granted_at) < limit * at_most(2U * s->due, s->window) / s->window;
 }
 
 /* Returns true if the bandwidth budget allows more credit for the peer. Otherwise schedules a retry. */
@@ -129,7 +129,7 @@ static bool may_extend(const struct gn_quic_stream *s)
     return at <= now;
 }
 
-void gn_qwindow_taken(struct gn_quic_stream *s, uint64_t len)
+void gn_qwindow_consumed(struct gn_quic_stream *s, uint64_t len)
 {
     s->consumed += len;
     s->due += len;

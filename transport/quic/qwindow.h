@@ -20,9 +20,9 @@ uint64_t gn_qwindow_share_oneway(const struct gn_quic_config *c);
 void gn_qwindow_open(struct gn_quic_stream *s);
 void gn_qwindow_close(struct gn_quic_stream *s);
 /* Records that `len` bytes have arrived. s->received must already include them. */
-void gn_qwindow_came(struct gn_quic_stream *s, uint64_t len);
+void gn_qwindow_received(struct gn_quic_stream *s, uint64_t len);
 /* Records that the application has consumed `len` bytes. */
-void gn_qwindow_taken(struct gn_quic_stream *s, uint64_t len);
+void gn_qwindow_consumed(struct gn_quic_stream *s, uint64_t len);
 /* Grants the peer credit for consumed bytes, if enough have accumulated and the bandwidth budget allows it. */
 void gn_qwindow_resume(struct gn_quic_stream *s);
 

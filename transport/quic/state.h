@@ -97,8 +97,8 @@ struct gn_quic_stream {
     uint64_t extra;         /* Additional window on a path with a large bandwidth-delay product. */
     uint64_t metered;       /* The value of `consumed` at the time metered_at. */
     gn_time_us metered_at;
-    uint64_t due;       /* Consumed bytes for which the peer has not yet been granted credit. */
-    gn_time_us told_at; /* Time at which the peer was last granted credit. */
+    uint64_t due;          /* Consumed bytes for which the peer has not yet been granted credit. */
+    gn_time_us granted_at; /* Time at which the peer was last granted credit. */
     uint64_t reset_error;
     bool fin_received, fin_given;
     bool in_over;   /* True if this side stopped the stream or the peer reset it. Further data is discarded. */
@@ -158,9 +158,9 @@ struct gn_quic_link {
     uint64_t extra_windows, extra_credit;
     uint32_t streams_granted_early; /* Stream credit that on_path_validation has granted in advance. */
     uint32_t events;
-    struct gn_list_node ready_node; /* Entry in q->ready while the connection may have packets to send. */
-    struct gn_list_node event_node; /* Entry in q->event_links while events are pending. */
-    struct gn_list_node tomb_node;  /* Entry in q->tombs during the closing or draining period. */
+    struct gn_list_node ready_node;  /* Entry in q->ready while the connection may have packets to send. */
+    struct gn_list_node event_node;  /* Entry in q->event_links while events are pending. */
+    struct gn_list_node closed_node; /* Entry in q->closed during the closing or draining period. */
     struct gn_heap_node timer;
     bool timed;
     gn_time_us deadline;
@@ -193,13 +193,13 @@ struct gn_quic {
     struct gn_map cids;  /* Maps a struct gn_quic_cid_key to its connection. */
     /* Maps a stateless reset token to its connection, because a reset has no valid connection id. */
     struct gn_map tokens;
-    struct gn_list ready, event_links, tombs;
+    struct gn_list ready, event_links, closed;
     struct gn_list released; /* Lent segments (struct gn_quic_segment) whose RELEASED event is pending. */
     struct gn_heap timers;
     struct gn_ratelimit_table initials;
     struct gn_ratelimit resets;
     gn_quic_conn last_id;
-    uint32_t live, half_open, tombs_len;
+    uint32_t live, half_open, closed_len;
     bool draining;
     gn_qlimit_lookup_fn lookup_limit;
     void *lookup_limit_owner;
