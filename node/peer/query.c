@@ -145,9 +145,10 @@ enum gn_err gn_peer_explain(char why[GN_PEER_WHY_MAX], enum gn_err err, const ch
 {
     /* Remove advice to run a `ghostnet` command. Those commands need the control API, which an embedded peer does
      * not serve. */
-    const char *command = strstr(detail, ": see 'ghostnet ");
-    if (!command)
-        command = strstr(detail, ". See 'ghostnet ");
+    static const char *const advice[] = {": see 'ghostnet ", ". See 'ghostnet ", ". Run 'ghostnet "};
+    const char *command = NULL;
+    for (size_t i = 0; !command && i < GN_ARRAY_LEN(advice); i++)
+        command = strstr(detail, advice[i]);
     const int shown = (int)(command ? (size_t)(command - detail) : strlen(detail));
     const size_t len = strlen(subject);
     const bool named = len == 0 || (strncmp(detail, subject, len) == 0 && detail[len] == ':');
