@@ -145,7 +145,6 @@ static void on_files_ended(void *data)
 {
     struct gn_files *f = data;
     gn_files_download_settle(f->download);
-    gn_files_server_settle(f->server);
     const bool serving = !gn_files_server_is_idle(f->server);
     if (f->serving && !serving && gn_files_download_running(f->download) == 0)
         gn_files_buf_trim(f->pool);

@@ -22,8 +22,7 @@
 /* Requests for blocks beyond this number (16 GiB) are never referred to other downloaders. */
 #define SENT_BLOCKS_MAX 4096U
 
-#define INFO_HOLD GN_SECONDS(5) /* Maximum time for which an INFO request is held. */
-#define BUNDLE_MAX 16U          /* Maximum number of replies that one job reads. */
+#define BUNDLE_MAX 16U /* Maximum number of replies that one job reads. */
 
 /* The requests for complete small files at the front of a stream's queue, which one job answers. */
 struct bundle {
@@ -63,10 +62,6 @@ struct stream {
     /* The blocks of one file that were sent on this stream, and that the peer serves to other downloaders. */
     struct gn_id sent_content;
     uint8_t sent_blocks[SENT_BLOCKS_MAX / 8U];
-    /* The serial of the download that the last INFO reply described by block (0 if none), and its leaves at that time.
-     */
-    uint64_t reported_serial, reported_leaves;
-    gn_time_us held_until; /* The time at which the held INFO request is answered anyway, or 0 if none is held. */
     /* The following fields describe the request that is being served. */
     bool working;
     struct gn_file_wire_request now;
@@ -272,7 +267,6 @@ static void end_unread_stream(struct gn_files_server *server)
 
 bool gn_files_server_tick(struct gn_files_server *server)
 {
-    gn_files_server_settle(server);
     note_readers(server);
     end_unread_stream(server);
     feed_starved(server);
@@ -434,8 +428,6 @@ static void send_info(struct stream *s)
         .op = s->now.op, .status = GN_FILE_WIRE_OK, .flags = all ? GN_FILE_WIRE_ALL : 0U, .len = (uint32_t)len};
     if (by_block)
         r.flags = GN_FILE_WIRE_BY_BLOCK;
-    s->reported_serial = unit < GN_MERKLE_GROUP_LEAVES ? gn_files_part_serial(s->download) : 0;
-    s->reported_leaves = all ? 0 : gn_blob_part_leaves_done(s->part);
     if (all && (s->now.flags & GN_FILE_WIRE_WANT_PROMISE) &&
         gn_files_eviction_promise(s->server->eviction, &s->now.content, &s->peer))
         r.flags |= GN_FILE_WIRE_PROMISED;
@@ -840,39 +832,11 @@ static void read_next_bufs(struct stream *s)
     gn_files_work(s->server->pool, &s->work, run_read_bufs, on_bufs_read);
 }
 
-/* Returns true if the only queued request is for availability that has not changed since the last reply. Holding that
- * request lets the peer learn of the next block immediately. Replies are sent in order, so any further request from the
- * peer ends the hold. */
-static bool hold_info(struct stream *s)
-{
-    const struct gn_file_wire_request *r = queued_request(s, 0);
-    const bool repeats = s->reported_serial != 0 && s->queue_len == 1U && !s->ended && r->op == GN_FILE_WIRE_OP_INFO &&
-                         (r->flags & GN_FILE_WIRE_IN_BLOCKS);
-    const struct gn_files_part *g = repeats ? gn_files_part_find(s->server->parts, s->reported_serial) : NULL;
-    if (!g || !gn_id_eq(&gn_files_part_target(g)->id, &r->content) ||
-        gn_blob_part_leaves_done(gn_files_part_blob(g)) != s->reported_leaves)
-        s->held_until = 0;
-    else if (s->held_until == 0)
-        s->held_until = gn_time_add(gn_os_clock_now(), INFO_HOLD);
-    else if (gn_os_clock_now() >= s->held_until)
-        s->held_until = s->reported_serial = 0;
-    return s->held_until != 0;
-}
-
-void gn_files_server_settle(struct gn_files_server *server)
-{
-    GN_LIST_FOR_SAFE (n, after, &server->streams) {
-        struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
-        if (s->held_until != 0)
-            pump_stream(s);
-    }
-}
-
 /* Serves the stream's queued requests until it has to wait for a job, a buffer or the peer. */
 static void pump_stream(struct stream *s)
 {
     while (is_stream_open(s) && !s->busy && !s->working && s->queue_len > 0 && !gn_list_is_linked(&s->starved)) {
-        if (!can_lend(s, 0, 0) || hold_info(s) || begin_bundle(s))
+        if (!can_lend(s, 0, 0) || begin_bundle(s))
             break;
         begin_next_request(s);
     }

@@ -17,8 +17,6 @@ GN_MUST_CHECK enum gn_err gn_files_server_new(struct gn_files_server **out, cons
 void gn_files_server_start(struct gn_files_server *server); /* Starts to accept streams from peers. */
 /* Resets streams whose peers do not read, and continues waiting streams. Returns true if another tick is needed. */
 bool gn_files_server_tick(struct gn_files_server *server);
-/* Answers the held availability requests whose download has progressed. Call it whenever a job has finished. */
-void gn_files_server_settle(struct gn_files_server *server);
 void gn_files_server_close(struct gn_files_server *server); /* Resets all streams, and accepts no new streams. */
 bool gn_files_server_is_idle(const struct gn_files_server *server);
 void gn_files_server_free(struct gn_files_server *server); /* Frees the server. No stream may be left. */

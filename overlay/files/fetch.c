@@ -35,7 +35,6 @@ struct gn_fetch_have {
     /* When the next availability query is due, or GN_TIME_NEVER if the provider has the whole file. */
     gn_time_us query_at;
     gn_time_us changed_at; /* When the provider's availability last changed. */
-    bool follow_up;        /* The last reply had new blocks, so the next query is due after the range requests. */
     uint8_t *bits;
     size_t bits_len;
 };
@@ -326,8 +325,8 @@ static uint64_t request_bytes(struct gn_fetch *f, const struct gn_fetch_request 
     return file ? range_len(f, file, a->range) : 0;
 }
 
-/* Removes the provider's request at `index`, which makes an unfinished range available again. Always returns true. */
-static bool remove_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t index)
+/* Removes the provider's request at `index`, which makes an unfinished range available again. */
+static void remove_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t index)
 {
     struct gn_fetch_request a = p->requests[index];
     struct gn_fetch_file *file = fetch_file_of(f, a.file);
@@ -344,21 +343,22 @@ static bool remove_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint
         f->version++;
     }
     p->version = 0; /* The provider's window has space again, so the next pick must not be skipped. */
-    return true;
 }
 
 static void remove_all_requests(struct gn_fetch *f, struct gn_fetch_provider *p)
 {
     while (p->requests_len > 0)
-        (void)remove_request(f, p, p->requests_len - 1U);
+        remove_request(f, p, p->requests_len - 1U);
     p->partial = 0;
 }
 
 static bool remove_request_for(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t file, uint32_t range)
 {
     for (uint32_t i = 0; i < p->requests_len; i++) {
-        if (p->requests[i].file == file && p->requests[i].range == range)
-            return remove_request(f, p, i);
+        if (p->requests[i].file != file || p->requests[i].range != range)
+            continue;
+        remove_request(f, p, i);
+        return true;
     }
     return false;
 }
@@ -372,7 +372,7 @@ static void fetch_provider_forget_file(struct gn_fetch *f, uint32_t slot)
             continue;
         for (uint32_t j = p->requests_len; j > 0; j--) {
             if ((p->requests[j - 1U].file & (GN_FETCH_FILES_MAX - 1U)) == slot)
-                (void)remove_request(f, p, j - 1U);
+                remove_request(f, p, j - 1U);
         }
         gn_alloc_free(f->config.alloc, p->have[slot].bits);
         p->have[slot] = (struct gn_fetch_have){.query_at = GN_TIME_NEVER};
@@ -561,15 +561,10 @@ void gn_fetch_available(struct gn_fetch *f, uint32_t provider, uint32_t file, bo
     if (!at || p->state != GN_FETCH_P_CONNECTED)
         return;
     struct gn_fetch_have *h = &p->have[gn_fetch_slot(at)];
-    const bool changed =
-        bits.len != h->bits_len || (bits.len > 0 && h->bits && memcmp(bits.data, h->bits, bits.len) != 0);
-    if (changed)
+    if (bits.len != h->bits_len || (bits.len > 0 && h->bits && memcmp(bits.data, h->bits, bits.len) != 0))
         h->changed_at = now;
-    /* A provider may hold a query about small ranges, so that interval counts from the time at which it was sent. */
-    if (!h->querying || !has_small_ranges(f))
-        h->query_at = gn_time_add(now, requery_interval(f, h, now));
     h->querying = false;
-    h->follow_up = changed && bits.len > 0 && has_small_ranges(f);
+    h->query_at = gn_time_add(now, requery_interval(f, h, now));
     h->state = GN_FETCH_HAVE_NOTHING;
     f->version++;
     if (all) {
@@ -1075,16 +1070,14 @@ static bool next_connect(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_u
     return set_fetch_act(out, GN_FETCH_CONNECT, best);
 }
 
-/* Follow-up queries are sent after all range requests, because a provider holds only the last request of a stream. */
-static bool next_availability_query(struct gn_fetch *f, struct gn_fetch_act *out, bool follow_up, gn_time_us now)
+static bool next_availability_query(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
         struct gn_fetch_provider *p = &f->providers[i];
         for (uint32_t j = 0; p->state == GN_FETCH_P_CONNECTED && j < f->files_len; j++) {
             struct gn_fetch_have *h = &p->have[j];
-            if (!f->files[j].used || h->querying || (h->follow_up ? !follow_up : now < h->query_at))
+            if (!f->files[j].used || h->querying || now < h->query_at)
                 continue;
-            h->follow_up = false;
             h->query_at = gn_time_add(now, requery_interval(f, h, now));
             if (!fetch_pick_lacks(p, &f->files[j]))
                 continue;
@@ -1175,8 +1168,8 @@ bool gn_fetch_next(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
     if (!lacks_ranges(f))
         return false;
     end_failed_trials(f, now);
-    return next_ending(f, out) || next_connect(f, out, now) || next_availability_query(f, out, false, now) ||
-           next_range_request(f, out, now) || next_availability_query(f, out, true, now) || next_search(f, out, now);
+    return next_ending(f, out) || next_connect(f, out, now) || next_availability_query(f, out, now) ||
+           next_range_request(f, out, now) || next_search(f, out, now);
 }
 
 /* ---- deadlines and statistics ---- */

@@ -54,7 +54,7 @@
 #define GN_FETCH_FORGIVE GN_MINUTES(2)
 /* Interval between availability queries to a provider that has part of a file. */
 #define GN_FETCH_REQUERY GN_SECONDS(2)
-/* Shortest interval between availability queries that bring no news, for a file with small ranges. */
+/* Shortest interval between availability queries for a file with small ranges. */
 #define GN_FETCH_REQUERY_SWARM GN_MS(100)
 #define GN_FETCH_SEARCH_AGAIN GN_SECONDS(15) /* Longest interval between two searches for providers. */
 /* Delay before the second search, which finds downloaders that started at the same time. The delay then doubles. */

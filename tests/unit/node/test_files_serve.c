@@ -4,7 +4,7 @@
 
 #include "node/files/state.h"
 #include "overlay/files/wire.h"
-#include "tests/support/files_villain.h"
+#include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
 #include "transport/quic/state.h"
 
@@ -271,59 +271,6 @@ static void clients_that_read_next_to_nothing_do_not_stop_the_others(void **stat
     close_all(slow[1], SLOW);
 }
 
-static void query_blocks(struct client *c, const struct gn_id *content)
-{
-    uint8_t bytes[GN_FILE_WIRE_BLIND];
-    const struct gn_file_wire_request r = {
-        .op = GN_FILE_WIRE_OP_INFO, .flags = GN_FILE_WIRE_IN_BLOCKS, .content = *content};
-    gn_file_wire_blind_write(bytes, &r, gn_host_id(w.nodes[2].host), gn_host_id(w.nodes[0].host));
-    assert_int_equal(gn_link_write(c->stream, gn_slice_of(bytes, sizeof bytes), false), GN_OK);
-}
-
-static bool is_part_open(void *content)
-{
-    struct gn_files_part *g = gn_files_part_pin(w.nodes[0].files->parts, content);
-    if (g)
-        gn_files_part_unpin(g);
-    return g != NULL;
-}
-
-static void a_repeated_availability_query_is_held_until_there_is_news(void **state)
-{
-    static struct villain silent;
-    const size_t reply =
-        GN_FILE_WIRE_REPLY + GN_FILE_WIRE_INFO + gn_file_wire_bits_len_by(LENGTH, GN_FILE_WIRE_BLOCK_MIN);
-    struct gn_addr listen[2];
-    struct client c;
-    (void)state;
-    assert_int_equal(world_share(&w, 1, &a, src), GN_OK);
-    (void)snprintf(uri, sizeof uri, "%s", a.link);
-    villain_start(&silent, &w, 3, src, VILLAIN_SILENT);
-    (void)gn_host_listen(w.nodes[3].host, listen);
-    struct gn_file_link link = {
-        .root = a.root, .peers = {{.id = *gn_host_id(w.nodes[3].host), .addr = listen[0]}}, .peers_len = 1};
-    char stalled[GN_FILE_LINK_MAX + 1U];
-    gn_file_link_print(stalled, &link);
-    assert_int_equal(world_fetch(&w, 0, &a, stalled, dst), GN_OK);
-    assert_true(world_run_until(&w, is_part_open, &link.root));
-
-    open_client(&c);
-    query_blocks(&c, &link.root);
-    assert_true(world_run_until(&w, has_replied, &(struct reply_wait){.c = &c, .want = reply}));
-    query_blocks(&c, &link.root);
-    world_run_for(&w, 200);
-    assert_int_equal(c.got, reply);
-    query_blocks(&c, &link.root); /* This request releases the second one, and is then held itself. */
-    assert_true(world_run_until(&w, has_replied, &(struct reply_wait){.c = &c, .want = 2U * reply}));
-    assert_int_equal(c.got, 2U * reply);
-
-    assert_int_equal(world_fetch(&w, 0, &a, uri, dst), GN_OK);
-    assert_true(world_run_until(&w, has_replied, &(struct reply_wait){.c = &c, .want = 2U * reply + 1U}));
-    gn_link_abort(c.stream, GN_LINK_DONE);
-    assert_true(world_run(&w, &c.closed));
-    villain_stop(&silent);
-}
-
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, start, end)
@@ -334,7 +281,6 @@ int main(void)
         T(a_client_that_reads_nothing_holds_no_more_than_its_share),
         T(clients_that_read_nothing_do_not_stop_the_others),
         T(clients_that_read_next_to_nothing_do_not_stop_the_others),
-        T(a_repeated_availability_query_is_held_until_there_is_news),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

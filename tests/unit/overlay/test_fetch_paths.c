@@ -124,27 +124,6 @@ static void requests_that_another_provider_has_served_are_cancelled(void **state
     assert_true(act.type == GN_FETCH_CLOSE && act.provider == slow);
 }
 
-static void new_blocks_are_requested_and_then_the_next_query_follows_immediately(void **state)
-{
-    static const uint8_t bits[BLOCKS / 8U] = {0x10};
-    struct gn_fetch_act act;
-    (void)state;
-    const uint32_t peer = add_provider(1);
-    gn_fetch_provider_is_partial(f, peer);
-    connect_provider(peer, GN_MS(30));
-    assert_true(next_act(GN_FETCH_QUERY, &act));
-    now += GN_SECONDS(1);
-    gn_fetch_available(f, peer, file, false, gn_slice_of(bits, sizeof bits), now);
-    assert_true(gn_fetch_next(f, &act, now) && act.type == GN_FETCH_REQUEST && act.range == 3);
-    assert_true(gn_fetch_next(f, &act, now) && act.type == GN_FETCH_QUERY);
-
-    /* A provider of an earlier release does not hold the query, and must not be polled in a tight loop. */
-    gn_fetch_available(f, peer, file, false, gn_slice_of(bits, sizeof bits), now);
-    assert_false(next_act(GN_FETCH_QUERY, &act));
-    now += GN_FETCH_REQUERY_SWARM;
-    assert_true(next_act(GN_FETCH_QUERY, &act));
-}
-
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, start, end)
@@ -153,7 +132,6 @@ int main(void)
         T(the_last_provider_keeps_its_stream_through_a_long_silence),
         T(a_referred_block_is_requested_last_and_cannot_be_referred_again),
         T(requests_that_another_provider_has_served_are_cancelled),
-        T(new_blocks_are_requested_and_then_the_next_query_follows_immediately),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
