@@ -55,7 +55,7 @@ static enum gn_err on_head(void *data, unsigned status, struct gn_http_headers h
 }
 
 /* {"error": problem} as the last line of a stream. */
-static bool take_error(struct gn_rpc_client *c, struct gn_slice line)
+static bool parse_error_line(struct gn_rpc_client *c, struct gn_slice line)
 {
     static const char start[] = "{\"error\":";
     if (line.len < sizeof start || memcmp(line.data, start, sizeof start - 1) != 0)
@@ -76,16 +76,16 @@ static bool take_error(struct gn_rpc_client *c, struct gn_slice line)
     return text != NULL;
 }
 
-static enum gn_err take_line(struct gn_rpc_client *c, struct gn_slice line)
+static enum gn_err handle_line(struct gn_rpc_client *c, struct gn_slice line)
 {
     if (c->stream_err)
         return c->stream_err; /* an error is the last line */
-    if (line.len == 0 || take_error(c, line))
+    if (line.len == 0 || parse_error_line(c, line))
         return GN_OK;
     return c->req->on_line(c->req->data, line);
 }
 
-static enum gn_err take_lines(struct gn_rpc_client *c, struct gn_slice bytes)
+static enum gn_err split_lines(struct gn_rpc_client *c, struct gn_slice bytes)
 {
     while (bytes.len > 0) {
         const uint8_t *end = memchr(bytes.data, '\n', bytes.len);
@@ -98,7 +98,7 @@ static enum gn_err take_lines(struct gn_rpc_client *c, struct gn_slice bytes)
         bytes.len -= end ? len + 1 : len;
         if (!end)
             break;
-        enum gn_err err = take_line(c, gn_buffer_slice(&c->line));
+        enum gn_err err = handle_line(c, gn_buffer_slice(&c->line));
         gn_buffer_clear(&c->line, c->alloc);
         if (err)
             return err;
@@ -110,7 +110,7 @@ static enum gn_err on_bytes(void *data, struct gn_slice bytes)
 {
     struct gn_rpc_client *c = data;
     if (is_success(c) && c->req->on_line && c->is_lines)
-        return take_lines(c, bytes);
+        return split_lines(c, bytes);
     if (is_success(c) && c->req->on_bytes)
         return c->req->on_bytes(c->req->data, bytes);
     if (c->body.len + bytes.len > GN_RPC_BODY_MAX)
@@ -131,7 +131,8 @@ static enum gn_err explain_status(struct gn_rpc_client *c)
     enum gn_err err;
     enum gn_err read = gn_problem_read(&err, c->detail, sizeof c->detail, c->status, gn_buffer_slice(&c->body));
     if (read || c->detail[0] == '\0')
-        (void)snprintf(c->detail, sizeof c->detail, "the node answered %u %s", c->status, gn_http_reason(c->status));
+        (void)snprintf(c->detail, sizeof c->detail, "the node responded with %u %s", c->status,
+                       gn_http_reason(c->status));
     return err ? err : GN_E_MALFORMED; /* 3xx: the API has none */
 }
 
@@ -143,9 +144,9 @@ static enum gn_err explain_failure(struct gn_rpc_client *c, enum gn_err err)
     if (c->no_node)
         set_detail(c, "no node is running on this data folder");
     else if (err == GN_E_TIMEOUT)
-        set_detail(c, "the node did not answer in time");
+        set_detail(c, "the node did not respond in time");
     else if (err == GN_E_CLOSED)
-        set_detail(c, "the node ended the connection before its answer was complete");
+        set_detail(c, "the node closed the connection before its response was complete");
     else if (err == GN_E_PERMISSION && c->status == 0)
         set_detail(c, "the node's socket belongs to another user");
     else

@@ -12,12 +12,12 @@
 #include "overlay/files/discovery.h"
 #include "overlay/msg/record.h"
 
-#define REPUBLISH_WITHIN_S 60U
-#define REPUBLISH_WITHIN_S_MAX 3600U
+#define REPUBLISH_TIMEOUT_S 60U
+#define REPUBLISH_TIMEOUT_S_MAX 3600U
 
 /* ---- Find ------------------------------------------------------------------------------------------------------ */
 
-struct finding {
+struct find_state {
     struct gn_id key; /* the key that is looked up */
     struct gn_contact providers[64];
     size_t providers_len;
@@ -27,7 +27,7 @@ struct finding {
 
 static void report_hop(struct gn_api_op *op, const struct gn_hop *h)
 {
-    struct finding *f = op->extra;
+    struct find_state *f = op->extra;
     if (h->status == GN_HOP_ASKED)
         return; /* its end will be told */
     struct gn_api_hop hop = gn_events_hop_of(h);
@@ -35,9 +35,9 @@ static void report_hop(struct gn_api_op *op, const struct gn_hop *h)
     gn_api_part(op->call, &hop);
 }
 
-static void take_record(struct gn_api_op *op, struct gn_slice bytes)
+static void collect_record(struct gn_api_op *op, struct gn_slice bytes)
 {
-    struct finding *f = op->extra;
+    struct find_state *f = op->extra;
     struct gn_record record;
     f->value_found = true;
     if (gn_record_decode(&record, bytes, &op->node->crypto) || record.kind != GN_RECORD_PROVIDER ||
@@ -60,16 +60,18 @@ static void set_round_trips(struct gn_node *n, struct gn_api_found_peer *nearest
 
 static void on_find(struct gn_api_op *op, const struct gn_op_event *ev)
 {
-    struct finding *f = op->extra;
+    struct find_state *f = op->extra;
     struct gn_api_found_peer nearest[32];
     if (ev->type == GN_OPEV_HOP)
         report_hop(op, &ev->hop);
     if (ev->type == GN_OPEV_RECORD)
-        take_record(op, ev->record);
+        collect_record(op, ev->record);
     if (ev->type != GN_OPEV_DONE)
         return;
     if (ev->err && ev->err != GN_E_NOT_FOUND && ev->answers == 0) {
-        gn_api_op_fail(op, ev->err, ev->queries ? "no peer answers" : "no peer is known: see 'ghostnet doctor'");
+        gn_api_op_fail(op, ev->err,
+                       ev->queries ? "no peer responded to the lookup"
+                                   : "cannot start a lookup, because this node knows no peers. See 'ghostnet doctor'");
         return;
     }
     size_t len = ev->closest_len < GN_ARRAY_LEN(nearest) ? ev->closest_len : GN_ARRAY_LEN(nearest);
@@ -99,7 +101,7 @@ static void dht_find(void *node, struct gn_api_call *call, const struct gn_api_f
     if (!op)
         return;
     op->target = req->target;
-    op->extra = calloc(1, sizeof(struct finding));
+    op->extra = calloc(1, sizeof(struct find_state));
     if (!op->extra) {
         gn_api_op_fail(op, GN_E_NO_MEMORY, NULL);
         return;
@@ -120,7 +122,7 @@ static void dht_find(void *node, struct gn_api_call *call, const struct gn_api_f
     } else if (req->want && strcmp(req->want, "public-providers") == 0) {
         command.type = GN_CMD_GET_PROVIDERS;
     }
-    ((struct finding *)op->extra)->key = command.target;
+    ((struct find_state *)op->extra)->key = command.target;
     gn_api_op_run(op, &command, on_find);
 }
 
@@ -133,8 +135,10 @@ static void on_round(struct gn_api_op *op, const struct gn_op_event *ev)
     if (ev->type != GN_OPEV_DONE)
         return;
     if (ev->err == GN_E_TIMEOUT) {
-        (void)snprintf(detail, sizeof detail, "published: %u, failed: %u, left: %u; the node goes on with them",
-                       r->published, r->failed, r->left);
+        (void)snprintf(
+            detail, sizeof detail,
+            "timed out with %u keys published, %u failed and %u remaining. The node continues in the background",
+            r->published, r->failed, r->left);
         gn_api_op_fail(op, ev->err, detail);
         return;
     }
@@ -152,15 +156,15 @@ static void on_round(struct gn_api_op *op, const struct gn_op_event *ev)
 
 static void dht_republish(void *node, struct gn_api_call *call, const struct gn_api_republish *req)
 {
-    if (req->timeout_s > REPUBLISH_WITHIN_S_MAX) {
-        gn_api_fail(call, GN_E_INVALID, "timeout is at most 3600 seconds");
+    if (req->timeout_s > REPUBLISH_TIMEOUT_S_MAX) {
+        gn_api_fail(call, GN_E_INVALID, "invalid timeout: expected at most 3600 seconds");
         return;
     }
     struct gn_api_op *op = gn_api_op_new(node, call);
     if (!op)
         return;
     struct gn_command command = {.type = GN_CMD_REPUBLISH,
-                                 .timeout_us = GN_SECONDS(req->timeout_s ? req->timeout_s : REPUBLISH_WITHIN_S)};
+                                 .timeout_us = GN_SECONDS(req->timeout_s ? req->timeout_s : REPUBLISH_TIMEOUT_S)};
     gn_api_op_run(op, &command, on_round);
 }
 

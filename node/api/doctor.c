@@ -23,9 +23,9 @@ static void check_sockets(struct gn_node *n, struct gn_machine_report *r)
         gn_machine_say(r, bound[i].family == GN_ADDR_V4 ? "udp4" : "udp6", "ok", NULL, "listening on %s", text);
     }
     if (!v4)
-        gn_machine_say(r, "udp4", "warn", "add --listen 0.0.0.0:4747 unless this is meant", "no IPv4 socket");
+        gn_machine_say(r, "udp4", "warn", "add --listen 0.0.0.0:4747 unless this is intended", "no IPv4 socket");
     if (!v6)
-        gn_machine_say(r, "udp6", "warn", "add --listen [::]:4747 unless this is meant", "no IPv6 socket");
+        gn_machine_say(r, "udp6", "warn", "add --listen [::]:4747 unless this is intended", "no IPv6 socket");
 }
 
 static void check_peers(struct gn_node *n, struct gn_machine_report *r)
@@ -47,13 +47,13 @@ static void check_peers(struct gn_node *n, struct gn_machine_report *r)
                        "relaying for %zu node%s; the routing table is empty because it lists only public nodes",
                        reach.reservations, reach.reservations == 1 ? "" : "s");
     else if (wanted == 0)
-        gn_machine_say(r, "peers", "warn", "give another node's address with --bootstrap ID@HOST:PORT",
-                       "nobody is known and no bootstrap peer is configured");
+        gn_machine_say(r, "peers", "warn", "pass another node's address with --bootstrap ID@HOST:PORT",
+                       "no peers are known, and no bootstrap peer is configured");
     else
-        gn_machine_say(
-            r, "peers", "fail",
-            "check that the bootstrap peers run, that UDP gets through, and that network name and key are theirs",
-            "nobody is known: none of the %zu bootstrap peers answers", wanted);
+        gn_machine_say(r, "peers", "fail",
+                       "check that the bootstrap peers are running, that UDP is not blocked, and that the network name "
+                       "and key match",
+                       "no peers are known, because none of the %zu bootstrap peers responds", wanted);
 }
 
 static void check_packets(struct gn_node *n, struct gn_machine_report *r)
@@ -64,19 +64,20 @@ static void check_packets(struct gn_node *n, struct gn_machine_report *r)
     if (c.udp.packets_out > 10 && c.udp.packets_in == 0)
         gn_machine_say(r, "packets", "fail",
                        "allow UDP for this port in the firewall; compare --network and --network-key",
-                       "%llu packets sent, none came back: dropped on the way, or nobody there is of this network",
+                       "%llu packets sent and none received. The packets are being dropped, or the peers belong to a "
+                       "different network",
                        (unsigned long long)c.udp.packets_out);
     else
-        gn_machine_say(r, "packets", "ok", NULL, "%llu received, %llu sent, %llu not permitted by a local firewall",
+        gn_machine_say(r, "packets", "ok", NULL, "%llu received, %llu sent, %llu blocked by a local firewall",
                        (unsigned long long)c.udp.packets_in, (unsigned long long)c.udp.packets_out,
                        (unsigned long long)c.udp.not_permitted);
     if (s->dropped_auth > 100 && s->replies_opened == 0)
         gn_machine_say(r, "network", "fail", "compare --network and --network-key with those of the other nodes",
-                       "%llu packets could not be opened: probably another network",
+                       "%llu packets could not be decrypted, probably because they belong to a different network",
                        (unsigned long long)s->dropped_auth);
     if (c.udp.dropped_full > 0 || c.udp.again > c.udp.calls_out / 10)
         gn_machine_say(r, "buffers", "warn", "raise net.core.wmem_max and net.core.rmem_max",
-                       "the kernel's UDP buffers are full at times");
+                       "the kernel's UDP buffers are sometimes full");
 }
 
 static void check_machine(struct gn_node *n, struct gn_machine_report *r)
@@ -96,13 +97,13 @@ static void check_machine(struct gn_node *n, struct gn_machine_report *r)
 }
 
 /* What went wrong in the last hour, whether or not it is over. */
-static void add_troubles(struct gn_node *n, struct gn_machine_report *r)
+static void add_recent_errors(struct gn_node *n, struct gn_machine_report *r)
 {
-    struct gn_recent_error troubles[GN_RECENT_ERRORS_MAX];
+    struct gn_recent_error errors[GN_RECENT_ERRORS_MAX];
     gn_time_us now = gn_os_clock_boot();
-    size_t len = gn_recent_errors_list(&n->recent_errors, troubles, now);
+    size_t len = gn_recent_errors_list(&n->recent_errors, errors, now);
     for (size_t i = 0; i < len; i++) {
-        const struct gn_recent_error *t = &troubles[i];
+        const struct gn_recent_error *t = &errors[i];
         char ago[GN_UNITS_TEXT_MAX], times[32] = "";
         gn_units_show_duration(ago, gn_time_sub(now, t->at));
         if (t->times > 1)
@@ -111,7 +112,7 @@ static void add_troubles(struct gn_node *n, struct gn_machine_report *r)
     }
 }
 
-static void answer_check_report(struct gn_node *n, struct gn_api_call *call, struct gn_machine_report *r)
+static void finish_with_report(struct gn_node *n, struct gn_api_call *call, struct gn_machine_report *r)
 {
     struct gn_api_nat_storage storage;
     struct gn_api_nat nat = {.reachability = NULL};
@@ -140,8 +141,8 @@ void gn_api_nat(void *node, struct gn_api_call *call)
     (void)gn_api_check_reachability(node, r);
     check_packets(node, r);
     check_machine(node, r);
-    add_troubles(node, r);
-    answer_check_report(node, call, r);
+    add_recent_errors(node, r);
+    finish_with_report(node, call, r);
     free(r);
 }
 

@@ -18,7 +18,7 @@ static bool is_own(struct gn_node *n, const struct gn_id *space)
 static bool salt_of(struct gn_api_call *call, uint8_t salt[GN_RECORD_SALT_MAX], size_t *len, struct gn_slice key)
 {
     if (key.len > GN_KV_KEY_MAX) {
-        gn_api_fail(call, GN_E_LIMIT, "a key has at most 63 bytes");
+        gn_api_fail(call, GN_E_LIMIT, "the key is longer than 63 bytes, which is the limit outside replicated spaces");
         return false;
     }
     salt[0] = 'k';
@@ -56,7 +56,7 @@ static void kv_get(void *node, struct gn_api_call *call, const struct gn_api_kv_
     if (is_own(n, &req->space) && gn_signed_write_own(n, &own, r.salt) == GN_OK && own.expiry > gn_host_wall(n->host)) {
         struct gn_api_kv_value value = {.value = own.value, .version = own.seq, .expires = own.expiry};
         if (own.flags & GN_RECORD_TOMBSTONE)
-            gn_api_fail(call, GN_E_NOT_FOUND, "it was deleted");
+            gn_api_fail(call, GN_E_NOT_FOUND, "the value was deleted");
         else
             gn_api_done(call, &value);
         return;
@@ -90,7 +90,8 @@ static void kv_write(struct gn_node *n, struct gn_api_call *call, const struct g
         return;
     }
     if (!is_own(n, &req->space)) {
-        gn_api_fail(call, GN_E_REFUSED, "this node may not write there: join the space with a ticket of its owner");
+        gn_api_fail(call, GN_E_REFUSED,
+                    "this node has no permission to write to that space. Join the space with a ticket from its owner");
         return;
     }
     if (!salt_of(call, write.salt, &write.salt_len, req->key))
@@ -182,7 +183,8 @@ void gn_api_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv
         return;
     }
     if (!is_own(l.node, &req->space)) {
-        gn_api_fail(call, GN_E_UNSUPPORTED, "only the own space and those that were joined can be listed");
+        gn_api_fail(call, GN_E_UNSUPPORTED,
+                    "only this node's own keys and the spaces that it has joined can be listed");
         return;
     }
     gn_store_scan_start(&scan);

@@ -1,5 +1,6 @@
 /* node/api/limits.c - the limits of the node, as the control API tells and changes them: in the words of the settings.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -79,8 +80,10 @@ void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_
     while (which < GN_LIMIT_KINDS && strcmp(gn_limits_name((enum gn_query_limit)which), req->name) != 0)
         which++;
     if (which == GN_LIMIT_KINDS || !n->limits) {
-        gn_api_fail(call, n->limits ? GN_E_NOT_FOUND : GN_E_CLOSED,
-                    "no such limit: ask for the list of them ('ghostnet limits')");
+        char detail[GN_API_DETAIL_MAX];
+        (void)snprintf(detail, sizeof detail, "no such limit: '%.64s'. Run 'ghostnet limits' to list the limits",
+                       req->name);
+        gn_api_fail(call, n->limits ? GN_E_NOT_FOUND : GN_E_CLOSED, n->limits ? detail : NULL);
         return;
     }
     const enum gn_err err = read_value(&value, why, gn_limits_setting(which), req->value);
@@ -91,9 +94,10 @@ void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_
     if (!gn_limits_may_set(n->limits, (enum gn_query_limit)which, value)) {
         gn_api_fail(call, GN_E_UNSUPPORTED,
                     which == GN_LIMIT_MEMORY
-                        ? "this node began without a limit of memory: set it in config.ini, and start the node again"
-                        : "this node began with room for fewer connections: set connections-max in the section "
-                          "[transport] of config.ini, and start the node again");
+                        ? "cannot set a memory limit, because this node started without one. Set the limit in "
+                          "config.ini and restart the node"
+                        : "cannot raise the connection limit above its startup value. Set connections-max in the "
+                          "[transport] section of config.ini and restart the node");
         return;
     }
     gn_limits_override(n->limits, (enum gn_query_limit)which, value);

@@ -27,35 +27,34 @@ static const struct row overlay_rows[] = {
     ROW(gn_overlay_counters, replies_received, "ghostnet_dht_replies_total", "DHT replies.", "direction", "in"),
     ROW(gn_overlay_counters, replies_late, "ghostnet_dht_late_replies_total", "Replies after the soft timeout.", NULL,
         NULL),
-    ROW(gn_overlay_counters, timeouts_soft, "ghostnet_dht_timeouts_total", "Queries without an answer in time.", "kind",
+    ROW(gn_overlay_counters, timeouts_soft, "ghostnet_dht_timeouts_total", "DHT queries that timed out.", "kind",
         "soft"),
-    ROW(gn_overlay_counters, timeouts_hard, "ghostnet_dht_timeouts_total", "Queries without an answer in time.", "kind",
+    ROW(gn_overlay_counters, timeouts_hard, "ghostnet_dht_timeouts_total", "DHT queries that timed out.", "kind",
         "hard"),
-    ROW(gn_overlay_counters, retransmits, "ghostnet_dht_retransmits_total", "Queries sent again.", NULL, NULL),
-    ROW(gn_overlay_counters, lookups_started, "ghostnet_lookups_started_total", "Lookups begun.", NULL, NULL),
-    ROW(gn_overlay_counters, stores_accepted, "ghostnet_stores_total", "Records that others asked us to keep.",
-        "outcome", "accepted"),
-    ROW(gn_overlay_counters, stores_refused, "ghostnet_stores_total", "Records that others asked us to keep.",
-        "outcome", "refused"),
-    ROW(gn_overlay_counters, stores_quota, "ghostnet_stores_total", "Records that others asked us to keep.", "outcome",
-        "quota"),
-    ROW(gn_overlay_counters, tokens_bad, "ghostnet_dht_bad_total", "Bad input from peers.", "what", "token"),
-    ROW(gn_overlay_counters, records_bad, "ghostnet_dht_bad_total", "Bad input from peers.", "what", "record"),
-    ROW(gn_overlay_counters, malformed, "ghostnet_dht_bad_total", "Bad input from peers.", "what", "body"),
-    ROW(gn_overlay_counters, rate_limited, "ghostnet_dht_rate_limited_total", "Queries over the limit of an address.",
+    ROW(gn_overlay_counters, retransmits, "ghostnet_dht_retransmits_total", "DHT queries that were retransmitted.",
         NULL, NULL),
-    ROW(gn_overlay_counters, contacts_added, "ghostnet_contacts_total", "Changes of the routing table.", "change",
-        "added"),
-    ROW(gn_overlay_counters, contacts_replaced, "ghostnet_contacts_total", "Changes of the routing table.", "change",
+    ROW(gn_overlay_counters, lookups_started, "ghostnet_lookups_started_total", "Lookups started.", NULL, NULL),
+    ROW(gn_overlay_counters, stores_accepted, "ghostnet_stores_total", "Store requests from peers.", "outcome",
+        "accepted"),
+    ROW(gn_overlay_counters, stores_refused, "ghostnet_stores_total", "Store requests from peers.", "outcome",
+        "refused"),
+    ROW(gn_overlay_counters, stores_quota, "ghostnet_stores_total", "Store requests from peers.", "outcome", "quota"),
+    ROW(gn_overlay_counters, tokens_bad, "ghostnet_dht_bad_total", "Invalid input from peers.", "what", "token"),
+    ROW(gn_overlay_counters, records_bad, "ghostnet_dht_bad_total", "Invalid input from peers.", "what", "record"),
+    ROW(gn_overlay_counters, malformed, "ghostnet_dht_bad_total", "Invalid input from peers.", "what", "body"),
+    ROW(gn_overlay_counters, rate_limited, "ghostnet_dht_rate_limited_total",
+        "Queries dropped because their source address exceeded its rate limit.", NULL, NULL),
+    ROW(gn_overlay_counters, contacts_added, "ghostnet_contacts_total", "Routing table changes.", "change", "added"),
+    ROW(gn_overlay_counters, contacts_replaced, "ghostnet_contacts_total", "Routing table changes.", "change",
         "replaced"),
-    ROW(gn_overlay_counters, contacts_dropped, "ghostnet_contacts_total", "Changes of the routing table.", "change",
+    ROW(gn_overlay_counters, contacts_dropped, "ghostnet_contacts_total", "Routing table changes.", "change",
         "dropped"),
-    ROW(gn_overlay_counters, contacts_refused_diversity, "ghostnet_contacts_total", "Changes of the routing table.",
-        "change", "refused"),
+    ROW(gn_overlay_counters, contacts_refused_diversity, "ghostnet_contacts_total", "Routing table changes.", "change",
+        "refused"),
     ROW(gn_overlay_counters, density_alarms, "ghostnet_density_alarms_total",
-        "Lookups whose target more nodes crowd around than chance allows.", NULL, NULL),
-    ROW(gn_overlay_counters, republished, "ghostnet_republished_total", "Records published again.", NULL, NULL),
-    ROW(gn_overlay_counters, expired, "ghostnet_expired_total", "Records dropped at their expiry.", NULL, NULL),
+        "Lookups that found improbably many nodes near the target, which suggests a Sybil attack.", NULL, NULL),
+    ROW(gn_overlay_counters, republished, "ghostnet_republished_total", "Records republished.", NULL, NULL),
+    ROW(gn_overlay_counters, expired, "ghostnet_expired_total", "Records deleted because they expired.", NULL, NULL),
     ROW(gn_overlay_counters, probes_sent, "ghostnet_probes_total", "Dial-back probes.", "direction", "asked"),
     ROW(gn_overlay_counters, probes_answered, "ghostnet_probes_total", "Dial-back probes.", "direction", "answered"),
 };
@@ -99,8 +98,8 @@ static const struct row host_rows[] = {
         "unknown"),
     ROW(gn_host_counters, quic.path_changes, "ghostnet_quic_path_changes_total",
         "Validated changes of a peer's address.", NULL, NULL),
-    ROW(gn_host_counters, store_commits, "ghostnet_store_commits_total", "Commits of the store.", NULL, NULL),
-    ROW(gn_host_counters, store_errors, "ghostnet_store_errors_total", "Failed writes of the store.", NULL, NULL),
+    ROW(gn_host_counters, store_commits, "ghostnet_store_commits_total", "Commits to the store.", NULL, NULL),
+    ROW(gn_host_counters, store_errors, "ghostnet_store_errors_total", "Failed writes to the store.", NULL, NULL),
 };
 
 static void emit_rows(const struct row *rows, size_t len, const void *counters, gn_api_metric_fn emit, void *data)
@@ -117,10 +116,10 @@ static void emit_rows(const struct row *rows, size_t len, const void *counters, 
 }
 
 static const struct row files_rows[] = {
-    ROW(gn_files_stats, fetched_bytes, "ghostnet_file_bytes_total", "Bytes of files, verified or sent.", "direction",
-        "in"),
-    ROW(gn_files_stats, served_bytes, "ghostnet_file_bytes_total", "Bytes of files, verified or sent.", "direction",
-        "out"),
+    ROW(gn_files_stats, fetched_bytes, "ghostnet_file_bytes_total",
+        "File bytes that were received and verified, or sent.", "direction", "in"),
+    ROW(gn_files_stats, served_bytes, "ghostnet_file_bytes_total",
+        "File bytes that were received and verified, or sent.", "direction", "out"),
 };
 
 static void emit_gauge(gn_api_metric_fn emit, void *data, const char *name, const char *help, double value)
@@ -136,13 +135,13 @@ static void emit_counter(gn_api_metric_fn emit, void *data, const char *name, co
 static void emit_limits(const struct gn_node *n, gn_api_metric_fn emit, void *data)
 {
     struct gn_limit_state states[GN_LIMIT_KINDS];
-    struct gn_api_metric value = {.name = "ghostnet_limit",
-                                  .help =
-                                      "Limits in force, in bytes, bytes per second, connections or peers per second.",
-                                  .type = GN_API_GAUGE,
-                                  .label = "limit"};
+    struct gn_api_metric value = {
+        .name = "ghostnet_limit",
+        .help = "Current resource limits, in bytes, bytes per second, connections or peers per second.",
+        .type = GN_API_GAUGE,
+        .label = "limit"};
     struct gn_api_metric binds = {.name = "ghostnet_limit_binds",
-                                  .help = "1 when something had to wait, or was refused, in the last minute.",
+                                  .help = "1 if the limit delayed or refused anything in the last minute.",
                                   .type = GN_API_GAUGE,
                                   .label = "limit"};
     if (!n->limits)
@@ -160,10 +159,11 @@ static void emit_limits(const struct gn_node *n, gn_api_metric_fn emit, void *da
         if (states[i].value > 0)
             emit(data, &binds);
     }
-    emit_gauge(emit, data, "ghostnet_month_bytes", "Bytes of the last 30 days, both ways, with IP and UDP headers.",
+    emit_gauge(emit, data, "ghostnet_month_bytes",
+               "Bytes sent and received in the last 30 days, including IP and UDP headers.",
                (double)states[GN_LIMIT_MONTH].used);
     emit_gauge(emit, data, "ghostnet_idle_month_bytes",
-               "Bytes that a month of idling takes at the pace of the last day; 0: not known yet.",
+               "Idle traffic per month, projected from the last day. 0 if not measured yet.",
                (double)gn_limits_idle_month(n->limits));
 }
 
@@ -172,7 +172,7 @@ static void emit_lookups(const struct gn_node *n, gn_api_metric_fn emit, void *d
 {
     const struct gn_overlay_counters *c = gn_overlay_counters(gn_host_overlay(n->host));
     struct gn_api_metric ended = {.name = "ghostnet_lookups_total",
-                                  .help = "Lookups that are over, by result.",
+                                  .help = "Finished lookups, by result.",
                                   .type = GN_API_COUNTER,
                                   .label = "result",
                                   .label_value = "done",
@@ -186,7 +186,7 @@ static void emit_lookups(const struct gn_node *n, gn_api_metric_fn emit, void *d
     struct gn_api_histogram times;
     gn_events_lookup_times(n->events, &times);
     emit(data, &(struct gn_api_metric){.name = "ghostnet_lookup_duration_seconds",
-                                       .help = "How long lookups took that asked somebody.",
+                                       .help = "Duration of the lookups that queried at least one peer.",
                                        .type = GN_API_HISTOGRAM,
                                        .histogram = &times});
 }
@@ -195,7 +195,7 @@ static void emit_build(gn_api_metric_fn emit, void *data)
 {
     static const struct gn_api_label labels[] = {{"version", GN_VERSION}, {"build", GN_BUILD}};
     emit(data, &(struct gn_api_metric){.name = "ghostnet_build_info",
-                                       .help = "Always 1; the labels say what runs here.",
+                                       .help = "Always 1. The labels identify the version and the build.",
                                        .type = GN_API_GAUGE,
                                        .value = 1,
                                        .labels = labels,
@@ -207,14 +207,15 @@ static void emit_process(gn_api_metric_fn emit, void *data)
 {
     struct gn_process_use p;
     gn_os_process_use(&p);
-    emit_counter(emit, data, "process_cpu_seconds_total", "Time of processors, user and system.", p.cpu_s);
+    emit_counter(emit, data, "process_cpu_seconds_total", "User and system CPU time.", p.cpu_s);
     if (p.started_s > 0)
-        emit_gauge(emit, data, "process_start_time_seconds", "Start of the process, since 1970.", p.started_s);
+        emit_gauge(emit, data, "process_start_time_seconds", "Start time of the process, in seconds since 1970.",
+                   p.started_s);
     if (p.resident_bytes > 0)
-        emit_gauge(emit, data, "process_resident_memory_bytes", "Memory in use.", p.resident_bytes);
+        emit_gauge(emit, data, "process_resident_memory_bytes", "Resident memory of the process.", p.resident_bytes);
     if (p.descriptors > 0)
         emit_gauge(emit, data, "process_open_fds", "Open file descriptors.", p.descriptors);
-    emit_gauge(emit, data, "process_max_fds", "Their limit.", p.descriptors_max);
+    emit_gauge(emit, data, "process_max_fds", "Maximum number of open file descriptors.", p.descriptors_max);
 }
 
 static void emit_clock(const struct gn_node *n, gn_api_metric_fn emit, void *data)
@@ -222,29 +223,28 @@ static void emit_clock(const struct gn_node *n, gn_api_metric_fn emit, void *dat
     struct gn_seal_time time;
     gn_host_time(n->host, &time);
     emit_gauge(emit, data, "ghostnet_clock_ahead_seconds",
-               "This machine's clock less that of most peers; 0: they agree.", (double)time.ahead_s);
-    emit_gauge(emit, data, "ghostnet_clock_peers", "Peers that share one time, by which the clock is judged.",
-               time.peers);
-    emit_gauge(emit, data, "ghostnet_clock_wrong",
-               "1 when most clocks of the network say that this machine's is wrong.",
+               "Offset of the local clock from the clocks of most peers. 0 if they agree.", (double)time.ahead_s);
+    emit_gauge(emit, data, "ghostnet_clock_peers",
+               "Peers whose clocks agree and serve as the reference for the local clock.", time.peers);
+    emit_gauge(emit, data, "ghostnet_clock_wrong", "1 if the local clock disagrees with the clocks of most peers.",
                time.state == GN_SEAL_TIME_WRONG ? 1 : 0);
 }
 
 /* ---- How peers are reached ---- */
 
 static const struct row reach_rows[] = {
-    ROW(gn_traversal_status, counters.bytes, "ghostnet_relay_bytes_total",
-        "Bytes handed on for others, as their relay.", NULL, NULL),
-    ROW(gn_traversal_status, counters.packets, "ghostnet_relay_packets_total",
-        "Packets handed on for others, as their relay.", NULL, NULL),
-    ROW(gn_traversal_status, counters.dropped_limit, "ghostnet_relay_dropped_total",
-        "Packets of others that were dropped.", "reason", "limit"),
+    ROW(gn_traversal_status, counters.bytes, "ghostnet_relay_bytes_total", "Bytes relayed for other nodes.", NULL,
+        NULL),
+    ROW(gn_traversal_status, counters.packets, "ghostnet_relay_packets_total", "Packets relayed for other nodes.", NULL,
+        NULL),
+    ROW(gn_traversal_status, counters.dropped_limit, "ghostnet_relay_dropped_total", "Packets that this relay dropped.",
+        "reason", "limit"),
     ROW(gn_traversal_status, counters.dropped_unknown, "ghostnet_relay_dropped_total",
-        "Packets of others that were dropped.", "reason", "unknown"),
+        "Packets that this relay dropped.", "reason", "unknown"),
     ROW(gn_traversal_status, counters.circuits, "ghostnet_relay_circuits_total",
-        "Connections of others through this relay.", "outcome", "made"),
+        "Connections that other nodes requested through this relay.", "outcome", "made"),
     ROW(gn_traversal_status, counters.refused_busy, "ghostnet_relay_circuits_total",
-        "Connections of others through this relay.", "outcome", "refused"),
+        "Connections that other nodes requested through this relay.", "outcome", "refused"),
 };
 
 static void emit_path(gn_api_metric_fn emit, void *data, struct gn_api_metric *m, const char *path,
@@ -265,7 +265,7 @@ static void emit_paths(struct gn_node *n, const struct gn_traversal_status *reac
     struct gn_quic_counters quic;
     gn_links_counters(links, &quic);
     struct gn_api_metric m = {
-        .name = "ghostnet_connection_paths", .help = "Connections that stand, by path.", .type = GN_API_GAUGE};
+        .name = "ghostnet_connection_paths", .help = "Established connections, by path.", .type = GN_API_GAUGE};
     emit_path(emit, data, &m, "direct", NULL, gn_link_info_count(links, false));
     emit_path(emit, data, &m, "relayed", NULL, gn_link_info_count(links, true));
     m = (struct gn_api_metric){
@@ -299,7 +299,7 @@ static void emit_tries(const struct gn_node *n, gn_api_metric_fn emit, void *dat
             {"own_port", ports[own]}, {"peer_port", ports[peer]}, {"outcome", i % 2 ? "open" : "closed"}};
         const struct gn_api_metric m = {
             .name = "ghostnet_direct_tries_total",
-            .help = "Tries to open a direct path past routers, by whether each router keeps one port for all peers.",
+            .help = "Hole punching attempts, by whether each router uses the same port for all peers.",
             .type = GN_API_COUNTER,
             .labels = labels,
             .labels_len = GN_ARRAY_LEN(labels),
@@ -314,14 +314,15 @@ static void emit_reach(struct gn_node *n, gn_api_metric_fn emit, void *data)
     gn_traversal_status(n->reach, &reach);
     emit_paths(n, &reach, emit, data);
     emit_times(n, GN_TRAVERSAL_FIRST_BYTE, "ghostnet_connect_duration_seconds",
-               "From the wish for a connection until bytes could flow, over whatever path.", emit, data);
+               "Time from a connection request until any path could carry data.", emit, data);
     emit_times(n, GN_TRAVERSAL_DIRECT, "ghostnet_relayed_duration_seconds",
-               "How long connections went through a relay before they were direct; 0: never.", emit, data);
+               "Time that connections were relayed before they became direct. 0 if a connection was never relayed.",
+               emit, data);
     emit_tries(n, emit, data);
     emit_rows(reach_rows, GN_ARRAY_LEN(reach_rows), &reach, emit, data);
-    emit_gauge(emit, data, "ghostnet_relay_reservations", "Nodes that are reached through this one.",
+    emit_gauge(emit, data, "ghostnet_relay_reservations", "Nodes that use this node as their relay.",
                (double)reach.reservations);
-    emit_gauge(emit, data, "ghostnet_relay_circuits", "Connections of others that go through this node now.",
+    emit_gauge(emit, data, "ghostnet_relay_circuits", "Connections that this node is currently relaying.",
                (double)reach.circuits);
     emit_gauge(emit, data, "ghostnet_relays", "Relays through which this node is reached.", (double)reach.relays_len);
 }
@@ -347,22 +348,26 @@ static void emit_metrics(void *node, gn_api_metric_fn emit, void *data)
         gn_files_stats(n->files, &files);
         emit_rows(files_rows, GN_ARRAY_LEN(files_rows), &files, emit, data);
         emit_gauge(emit, data, "ghostnet_transfers", "Files and folders being fetched.", (double)files.transfers);
-        emit_gauge(emit, data, "ghostnet_file_streams", "Streams of peers that fetch from us.", (double)files.streams);
+        emit_gauge(emit, data, "ghostnet_file_streams", "Streams on which peers are downloading from this node.",
+                   (double)files.streams);
     }
-    emit_gauge(emit, data, "ghostnet_uptime_seconds", "Time since the start.",
+    emit_gauge(emit, data, "ghostnet_uptime_seconds", "Time since the node started.",
                (double)(gn_os_clock_now() - n->started) / 1e6);
     emit_gauge(emit, data, "ghostnet_peers", "Peers in the routing table.", (double)gn_overlay_peers_len(overlay));
-    emit_gauge(emit, data, "ghostnet_network_size", "Nodes of the network, estimated from lookups; 0: not known yet.",
+    emit_gauge(emit, data, "ghostnet_network_size",
+               "Number of nodes in the network, estimated from lookups. 0 if not known yet.",
                (double)gn_overlay_network_size(overlay, NULL));
     emit_gauge(emit, data, "ghostnet_connections", "Open QUIC connections.",
                (double)gn_links_len(gn_host_links(n->host)));
-    emit_gauge(emit, data, "ghostnet_operations", "Running operations.", (double)gn_overlay_ops_len(overlay));
+    emit_gauge(emit, data, "ghostnet_operations", "Running DHT operations.", (double)gn_overlay_ops_len(overlay));
     emit_gauge(emit, data, "ghostnet_dht_server", "1 when this node serves the DHT.",
                gn_overlay_is_server(overlay) ? 1 : 0);
     if (gn_store_stats(n->store, &stats) == GN_OK) {
-        emit_gauge(emit, data, "ghostnet_records", "Records held.", (double)stats.all.count);
-        emit_gauge(emit, data, "ghostnet_record_bytes", "Bytes of records held.", (double)stats.all.bytes);
-        emit_gauge(emit, data, "ghostnet_records_owned", "Records of this node's user.", (double)stats.owned.count);
+        emit_gauge(emit, data, "ghostnet_records", "Records stored on this node.", (double)stats.all.count);
+        emit_gauge(emit, data, "ghostnet_record_bytes", "Bytes of the records stored on this node.",
+                   (double)stats.all.bytes);
+        emit_gauge(emit, data, "ghostnet_records_owned", "Records that this node publishes itself.",
+                   (double)stats.owned.count);
         emit_gauge(emit, data, "ghostnet_files", "Files shared or fetched.", (double)stats.file_count);
     }
 }

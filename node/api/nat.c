@@ -16,23 +16,25 @@ static void read_nat(const struct gn_node *n, struct gn_traversal_nat_report *ou
 static const char *advise_on_nat(const struct gn_traversal_nat_report *nat)
 {
     if (nat->carrier_nat)
-        return "ask the provider for a public address, or use IPv6: behind its NAT no port of yours can be forwarded";
+        return "ask your internet provider for a public address, or use IPv6. Ports cannot be forwarded through the "
+               "provider's NAT";
     if (!nat->portmap)
-        return "let the node ask the router to pass its port on (portmap = yes, no --no-portmap)";
+        return "enable port mapping: set portmap = yes, and do not pass --no-portmap";
     switch (nat->mapping.state) {
     case GN_PORTMAP_ASKING:
-        return "wait a moment: the router is being asked to pass the node's port on";
+        return "wait a moment, because the node is still requesting a port mapping from the router";
     case GN_PORTMAP_MAPPED:
-        return "let UDP for this port in at the firewall: the router passes it on, but nobody has got through yet";
+        return "allow incoming UDP on this port in the firewall. The router forwards the port, but no peer has reached "
+               "it yet";
     case GN_PORTMAP_REFUSED:
-        return "allow port mappings on the router, which refuses them, or forward the UDP port and name it with "
+        return "allow port mappings on the router, which refused the request, or forward the UDP port and pass it to "
                "--announce";
     case GN_PORTMAP_CARRIER_NAT:
     case GN_PORTMAP_NO_SERVICE:
     case GN_PORTMAP_NOT_NEEDED:
         break;
     }
-    return "switch on UPnP, NAT-PMP or PCP on the router, or forward the UDP port and name it with --announce";
+    return "enable UPnP, NAT-PMP or PCP on the router, or forward the UDP port and pass it to --announce";
 }
 
 const char *gn_api_reach_advice(const struct gn_node *n)
@@ -74,16 +76,20 @@ static const char *check_unproved(struct gn_node *n, struct gn_machine_report *r
     char text[GN_ADDR_TEXT_MAX];
     gn_addr_print(text, observed);
     if (strcmp(gn_config_text(n->config, GN_CONF_MODE), "server") == 0) {
-        gn_machine_say(r, name, "warn", "make sure that UDP for this port is let in",
-                       "a server by configuration, seen at %s: no dial-back has proved that others reach us", text);
+        gn_machine_say(
+            r, name, "warn", "make sure that the firewall allows incoming UDP on this port",
+            "configured as a server and seen at %s, but no dial-back has confirmed that peers can reach this node",
+            text);
         return "unproved";
     }
     if (gn_host_is_own_ip(n->host, observed)) {
-        gn_machine_say(r, name, "warn", "allow UDP for this port in the firewall",
-                       "peers see us at %s, our own address: no dial-back has proved that others reach it", text);
+        gn_machine_say(
+            r, name, "warn", "allow UDP for this port in the firewall",
+            "peers see this node at its local address %s, but no dial-back has confirmed that they can reach it", text);
         return "unproved";
     }
-    gn_machine_say(r, name, "warn", advice, "peers see us at %s, which is none of this machine's addresses", text);
+    gn_machine_say(r, name, "warn", advice,
+                   "peers see this node at %s, which is not a local address, so the node is behind a NAT", text);
     return "behind-nat";
 }
 
@@ -101,20 +107,23 @@ const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_repor
     read_nat(n, &nat);
     if (reach.relays_len > 0 && !reach.direct) {
         print_relays(relays, sizeof relays, &reach);
-        gn_machine_say(r, name, "ok", advise_on_nat(&nat), "others reach this node through %zu relay%s: %s",
+        gn_machine_say(r, name, "ok", advise_on_nat(&nat), "peers reach this node through %zu relay%s: %s",
                        reach.relays_len, reach.relays_len == 1 ? "" : "s", relays);
         return "relayed";
     }
     if (reached > 0) {
-        gn_machine_say(r, name, "ok", NULL, "%llu dial-backs from nodes that we had not asked reached us", reached);
+        gn_machine_say(r, name, "ok", NULL, "%llu dial-backs from previously uncontacted peers have reached this node",
+                       reached);
         return gn_overlay_is_server(o) ? "public" : "unproved";
     }
     if (is_all_private(n)) {
-        gn_machine_say(r, name, "ok", NULL, "all addresses are private: only nodes of the same network can reach us");
+        gn_machine_say(r, name, "ok", NULL,
+                       "all addresses are private, so only nodes on the same local network can reach this node");
         return "private";
     }
     if (observed.family == GN_ADDR_NONE) {
-        gn_machine_say(r, name, "warn", "wait until three peers are known", "no three peers agree on our address yet");
+        gn_machine_say(r, name, "warn", "wait until three peers are known",
+                       "the external address is unknown, because fewer than three peers agree on it");
         return "unknown";
     }
     return check_unproved(n, r, &observed, advise_on_nat(&nat));
@@ -156,21 +165,23 @@ static void check_nat(const struct gn_api_nat_storage *w, struct gn_machine_repo
         gn_machine_say(r, "nat", "warn", "add a second STUN server with a different IP address",
                        "the NAT type is unknown, because only one STUN server has answered");
     if (nat->kind == GN_TRAVERSAL_NAT_INDEPENDENT)
-        gn_machine_say(r, "nat", "ok", NULL, "the router keeps one port for all peers: direct paths can be opened");
+        gn_machine_say(r, "nat", "ok", NULL,
+                       "the router uses the same port for all peers, so hole punching can open direct paths");
     if (nat->kind == GN_TRAVERSAL_NAT_DEPENDENT)
         gn_machine_say(r, "nat", w->reach.direct ? "ok" : "warn", w->reach.direct ? NULL : advise_on_nat(nat),
-                       "the router takes another port for each peer: some connections stay relayed");
+                       "the router uses a different port for each peer, so some connections stay relayed");
     if (nat->mapping.state == GN_PORTMAP_MAPPED) {
         gn_addr_print(text, &nat->mapping.external);
-        gn_machine_say(r, "portmap", "ok", NULL, "the router passes %s on to this node (%s)%s", text,
-                       gn_portmap_way_name(nat->mapping.way), nat->mapping_reached ? ", and others got through" : "");
+        gn_machine_say(r, "portmap", "ok", NULL, "the router forwards %s to this node (%s)%s", text,
+                       gn_portmap_way_name(nat->mapping.way),
+                       nat->mapping_reached ? ", and peers have reached that address" : "");
     }
     if (nat->neighbours_len > 0)
-        gn_machine_say(r, "lan", "ok", NULL, "%zu other node%s of this network in the LAN", nat->neighbours_len,
+        gn_machine_say(r, "lan", "ok", NULL, "found %zu other node%s of this network on the LAN", nat->neighbours_len,
                        nat->neighbours_len == 1 ? "" : "s");
     if (w->reach.tunnel)
-        gn_machine_say(r, "udp", "warn", "let UDP out in the firewall: it is faster",
-                       "UDP is blocked here: everything goes through %s", w->reach.tunnel);
+        gn_machine_say(r, "udp", "warn", "allow outgoing UDP in the firewall, because UDP is faster than the tunnel",
+                       "UDP is blocked, so all traffic is tunnelled through %s", w->reach.tunnel);
 }
 
 static void check_relaying(const struct gn_traversal_status *reach, struct gn_machine_report *r)
@@ -179,7 +190,7 @@ static void check_relaying(const struct gn_traversal_status *reach, struct gn_ma
     gn_units_show_size(bytes, reach->counters.bytes);
     if (reach->relaying)
         gn_machine_say(r, "relaying", "ok", NULL,
-                       "a relay for nodes that others cannot dial: %zu now, %zu connections, %s since the start",
+                       "acting as a relay for %zu unreachable nodes, with %zu connections and %s relayed since startup",
                        reach->reservations, reach->circuits, bytes);
 }
 

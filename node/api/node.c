@@ -46,7 +46,7 @@ static void copy_databases(void *node, struct gn_api_call *call)
     GN_LOG(&n->log, err ? GN_LOG_WARN : GN_LOG_INFO, "backup.copied", GN_F_ERR("err", err),
            GN_F_U64("took_us", gn_os_clock_now() - began));
     if (err)
-        gn_api_fail(call, err, "the databases cannot be copied into the data folder");
+        gn_api_fail(call, err, "cannot copy the databases into the data folder");
     else
         gn_api_done(call, path);
 }

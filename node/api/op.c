@@ -26,7 +26,7 @@ struct gn_api_op *gn_api_op_new(struct gn_node *n, struct gn_api_call *call)
 
 static void fail_to_begin(struct gn_api_op *op, enum gn_err err)
 {
-    gn_api_op_fail(op, err, err == GN_E_FULL ? "too many operations at once: try again" : NULL);
+    gn_api_op_fail(op, err, err == GN_E_FULL ? "too many operations are running. Try again later" : NULL);
 }
 
 static void on_event(void *data, const struct gn_op_event *event)
@@ -56,8 +56,8 @@ static void op_free(struct gn_api_op *op)
 {
     op->call->work = NULL;
     op->call->cancel = NULL;
-    if (op->over)
-        op->over(op);
+    if (op->on_end)
+        op->on_end(op);
     free(op->extra);
     free(op);
 }
@@ -66,9 +66,9 @@ void gn_api_op_done(struct gn_api_op *op, const void *result)
 {
     struct gn_api_call *call = op->call;
     void *extra = op->extra; /* the result may live there */
-    if (op->over)
-        op->over(op);
-    op->over = NULL;
+    if (op->on_end)
+        op->on_end(op);
+    op->on_end = NULL;
     op->extra = NULL;
     op_free(op);
     gn_api_done(call, result);

@@ -18,8 +18,8 @@ struct gn_api_op {
     gn_api_op_fn fn;
     struct gn_id target;
     struct gn_contact contact;
-    void *extra;                        /* freed with it */
-    void (*over)(struct gn_api_op *op); /* may be NULL: it ends, just before the asker hears */
+    void *extra;                          /* freed with it */
+    void (*on_end)(struct gn_api_op *op); /* may be NULL: it ends, just before the asker hears */
 };
 
 /* NULL: no memory, and the call was failed. */

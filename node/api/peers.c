@@ -9,8 +9,8 @@
 #include "node/traversal/traversal.h"
 #include "transport/link/link_info.h"
 
-#define CONNECT_WITHIN_S 3U
-#define CONNECT_WITHIN_S_MAX 60U
+#define CONNECT_TIMEOUT_S 3U
+#define CONNECT_TIMEOUT_S_MAX 60U
 
 /* ---- The list -------------------------------------------------------------------------------------------------- */
 
@@ -183,13 +183,13 @@ static void peer_forget(void *node, struct gn_api_call *call, const struct gn_id
 }
 
 /* A call that waits for gn_bootstrap_peer. The asker may leave: the join goes on, its end finishes the call. */
-struct connecting {
+struct connect_call {
     struct gn_node *node;
     struct gn_api_call *call;
 };
 
 /* As it is listed; one for which the routing table has no room is only told that it answered. */
-static void tell_joined(struct connecting *c, const struct gn_contact *peer, gn_time_us rtt)
+static void report_joined(struct connect_call *c, const struct gn_contact *peer, gn_time_us rtt)
 {
     struct gn_api_peer item = {.contact = *peer,
                                .state = "good",
@@ -208,34 +208,34 @@ static void tell_joined(struct connecting *c, const struct gn_contact *peer, gn_
 
 static void on_joined(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt)
 {
-    struct connecting *c = data;
+    struct connect_call *c = data;
     if (err == GN_E_NOT_FOUND)
-        gn_api_fail(c->call, err, "the host name has no usable address");
+        gn_api_fail(c->call, err, "the host name does not resolve to a usable address");
     else if (err)
-        gn_api_fail(c->call, err, "the peer does not answer: check address, network name and key");
+        gn_api_fail(c->call, err, "the peer does not respond. Check the address, the network name and the network key");
     else
-        tell_joined(c, peer, rtt);
+        report_joined(c, peer, rtt);
     free(c);
 }
 
 void gn_api_peer_connect(void *node, struct gn_api_call *call, const struct gn_api_connect *req)
 {
-    if (req->timeout_s > CONNECT_WITHIN_S_MAX) {
-        gn_api_fail(call, GN_E_INVALID, "timeout is at most 60 seconds");
+    if (req->timeout_s > CONNECT_TIMEOUT_S_MAX) {
+        gn_api_fail(call, GN_E_INVALID, "invalid timeout: expected at most 60 seconds");
         return;
     }
-    struct connecting *c = calloc(1, sizeof *c);
+    struct connect_call *c = calloc(1, sizeof *c);
     if (!c) {
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
     c->node = node;
     c->call = call;
-    gn_time_us timeout = GN_SECONDS(req->timeout_s ? req->timeout_s : CONNECT_WITHIN_S);
+    gn_time_us timeout = GN_SECONDS(req->timeout_s ? req->timeout_s : CONNECT_TIMEOUT_S);
     enum gn_err err = gn_bootstrap_peer(c->node->bootstrap, req->address, timeout, on_joined, c);
     if (err) {
         free(c);
-        gn_api_fail(call, err, "not an address: use ID@HOST:PORT or HOST:PORT");
+        gn_api_fail(call, err, "invalid address: expected ID@HOST:PORT or HOST:PORT");
     }
 }
 
@@ -246,7 +246,7 @@ static void on_pong(struct gn_api_op *op, const struct gn_op_event *ev)
     if (ev->type != GN_OPEV_DONE)
         return;
     if (ev->err) {
-        gn_api_op_fail(op, ev->err, "the peer does not answer");
+        gn_api_op_fail(op, ev->err, "the peer does not respond");
         return;
     }
     struct gn_api_pong pong = {.contact = op->contact, .rtt_us = ev->rtt_us};
@@ -270,8 +270,9 @@ static void on_ping_found(struct gn_api_op *op, const struct gn_op_event *ev)
             return;
         }
     gn_api_op_fail(op, GN_E_NOT_FOUND,
-                   ev->queries > 0 ? "no node of this id was found: 'ghostnet connect' looks behind relays, too"
-                                   : "no peer is known to ask: see 'ghostnet doctor'");
+                   ev->queries > 0
+                       ? "no node with this id was found. Use 'ghostnet connect' to search through relays as well"
+                       : "cannot look up the id, because this node knows no peers. See 'ghostnet doctor'");
 }
 
 static void peer_ping(void *node, struct gn_api_call *call, const struct gn_id *id)
@@ -282,7 +283,7 @@ static void peer_ping(void *node, struct gn_api_call *call, const struct gn_id *
         return;
     op->target = *id;
     if (gn_id_eq(id, gn_host_id(n->host))) {
-        gn_api_op_fail(op, GN_E_INVALID, "this is our own id");
+        gn_api_op_fail(op, GN_E_INVALID, "the given id is this node's own id");
         return;
     }
     if (gn_api_find_peer(n, &op->contact, id)) {

@@ -10,14 +10,14 @@
 
 /* ---- Putting --------------------------------------------------------------------------------------------------- */
 
-struct putting {
+struct put_state {
     struct gn_api_stored stored;
     uint64_t wait;
 };
 
 static void on_stored(struct gn_api_op *op, const struct gn_op_event *ev)
 {
-    struct putting *p = op->extra;
+    struct put_state *p = op->extra;
     if (ev->type != GN_OPEV_DONE)
         return;
     if (ev->err) {
@@ -36,16 +36,16 @@ static void put_immutable(struct gn_node *n, struct gn_api_call *call, const str
     if (!op)
         return;
     if (req->value.len > GN_RECORD_VALUE_MAX) {
-        gn_api_op_fail(op, GN_E_LIMIT, "a value has at most 65536 bytes: share it as a file");
+        gn_api_op_fail(op, GN_E_LIMIT, "the value is larger than the limit of 65536 bytes. Share it as a file instead");
         return;
     }
     if (gn_signed_write_ttl(n, &ttl_s)) {
-        gn_api_op_fail(op, GN_E_LIMIT, "a value lives at most 48 hours");
+        gn_api_op_fail(op, GN_E_LIMIT, "the time to live is longer than the limit of 48 hours");
         return;
     }
     struct gn_record r = {.kind = GN_RECORD_IMMUTABLE, .expiry = gn_host_wall(n->host) + ttl_s, .value = req->value};
     uint8_t *bytes = malloc(GN_RECORD_BYTES_MAX);
-    struct putting *p = calloc(1, sizeof *p);
+    struct put_state *p = calloc(1, sizeof *p);
     size_t len = 0;
     op->extra = p;
     enum gn_err err = bytes && p ? gn_record_sign(&r, bytes, &len, GN_RECORD_BYTES_MAX, &n->crypto) : GN_E_NO_MEMORY;
@@ -79,7 +79,7 @@ void gn_api_record_put(void *node, struct gn_api_call *call, const struct gn_api
         return;
     }
     if (req->salt.len > GN_RECORD_SALT_MAX) {
-        gn_api_fail(call, GN_E_LIMIT, "a salt has at most 64 bytes");
+        gn_api_fail(call, GN_E_LIMIT, "the salt is longer than the limit of 64 bytes");
         return;
     }
     struct gn_signed_write_write write = {.salt_len = req->salt.len,
@@ -96,25 +96,25 @@ void gn_api_record_put(void *node, struct gn_api_call *call, const struct gn_api
 /* ---- Getting --------------------------------------------------------------------------------------------------- */
 
 /* The best record so far, with its bytes. */
-struct getting {
+struct get_state {
     struct gn_space_reader *reader; /* NULL: the value is what it is */
     struct gn_record best;
     uint8_t *bytes;
-    bool kv;            /* answer a key-value question */
-    bool asked_mutable; /* the key is not that of an immutable record */
-    enum gn_err unsure; /* why a peer that may have it could not look */
+    bool kv;                /* answer a key-value question */
+    bool tried_mutable;     /* the key is not that of an immutable record */
+    enum gn_err peer_error; /* why a peer that may have it could not look */
 };
 
-static void free_getting(struct gn_api_op *op)
+static void free_get_state(struct gn_api_op *op)
 {
-    const struct getting *g = op->extra;
+    const struct get_state *g = op->extra;
     free(g->bytes);
     gn_space_reader_free(g->reader);
 }
 
 static void keep_best_record(struct gn_api_op *op, struct gn_slice bytes)
 {
-    struct getting *g = op->extra;
+    struct get_state *g = op->extra;
     struct gn_record r;
     uint8_t *copy = malloc(bytes.len ? bytes.len : 1);
     if (!copy)
@@ -129,9 +129,9 @@ static void keep_best_record(struct gn_api_op *op, struct gn_slice bytes)
     }
 }
 
-static void answer_record(struct gn_api_op *op)
+static void finish_get(struct gn_api_op *op)
 {
-    struct getting *g = op->extra;
+    struct get_state *g = op->extra;
     struct gn_space_reader *reader = g->reader;
     uint8_t *bytes = g->bytes;
     struct gn_api_record record = {.value = g->best.value,
@@ -142,7 +142,7 @@ static void answer_record(struct gn_api_op *op)
                                    .expires = g->best.expiry};
     struct gn_api_kv_value value = {.value = g->best.value, .version = g->best.seq, .expires = g->best.expiry};
     if (reader && gn_space_reader_open(reader, &value.value, value.value)) {
-        gn_api_op_fail(op, GN_E_AUTH, "the ticket's key does not open it");
+        gn_api_op_fail(op, GN_E_AUTH, "the key in the ticket cannot decrypt the value");
         return;
     }
     g->bytes = NULL;
@@ -155,67 +155,69 @@ static void answer_record(struct gn_api_op *op)
     gn_space_reader_free(reader);
 }
 
-static void on_got(struct gn_api_op *op, const struct gn_op_event *ev);
+static void on_get_event(struct gn_api_op *op, const struct gn_op_event *ev);
 
 static void begin_record_get(struct gn_api_op *op, enum gn_record_kind kind)
 {
     struct gn_command command = {.type = GN_CMD_GET, .kind = (uint8_t)kind, .target = op->target};
-    gn_api_op_run(op, &command, on_got);
+    gn_api_op_run(op, &command, on_get_event);
 }
 
 static void fail_missing(struct gn_api_op *op, bool deleted)
 {
-    const struct getting *g = op->extra;
-    if (g->unsure && !deleted)
-        gn_api_op_fail(op, g->unsure, "a node that may have it could not look: try again");
+    const struct get_state *g = op->extra;
+    if (g->peer_error && !deleted)
+        gn_api_op_fail(op, g->peer_error, "a node that may store the value could not read its store. Try again later");
     else
         gn_api_op_fail(op, GN_E_NOT_FOUND,
-                       deleted ? "it was deleted"
+                       deleted ? "the value was deleted"
                        : g->kv ? "no such key"
                                : "no node has this record");
 }
 
-static void on_got(struct gn_api_op *op, const struct gn_op_event *ev)
+static void on_get_event(struct gn_api_op *op, const struct gn_op_event *ev)
 {
-    struct getting *g = op->extra;
+    struct get_state *g = op->extra;
     if (ev->type == GN_OPEV_RECORD)
         keep_best_record(op, ev->record);
     if (ev->type != GN_OPEV_DONE)
         return;
     if (ev->err == GN_E_AGAIN || ev->err == GN_E_IO)
-        g->unsure = ev->err;
+        g->peer_error = ev->err;
     bool deleted = (g->best.flags & GN_RECORD_TOMBSTONE) != 0;
     if (g->bytes && !deleted) {
-        answer_record(op);
+        finish_get(op);
     } else if (ev->err == GN_E_UNREACHABLE && ev->queries == 0) {
-        gn_api_op_fail(op, GN_E_NOT_FOUND, "this node does not have it and knows nobody to ask: see 'ghostnet doctor'");
+        gn_api_op_fail(op, GN_E_NOT_FOUND,
+                       "the value is not stored locally, and this node knows no peers. See 'ghostnet doctor'");
     } else if (ev->err == GN_E_CANCELLED || ev->err == GN_E_TIMEOUT || ev->err == GN_E_UNREACHABLE) {
-        gn_api_op_fail(op, ev->err, ev->err == GN_E_TIMEOUT ? "the lookup took too long" : "no peer answers");
-    } else if (!deleted && !g->kv && !g->asked_mutable) {
-        g->asked_mutable = true;
+        gn_api_op_fail(op, ev->err,
+                       ev->err == GN_E_TIMEOUT ? "the lookup timed out" : "no peer responded to the lookup");
+    } else if (!deleted && !g->kv && !g->tried_mutable) {
+        g->tried_mutable = true;
         begin_record_get(op, GN_RECORD_MUTABLE);
     } else {
         fail_missing(op, deleted);
     }
 }
 
-static struct gn_api_op *new_getting(struct gn_node *n, struct gn_api_call *call)
+static struct gn_api_op *new_get_op(struct gn_node *n, struct gn_api_call *call)
 {
     struct gn_api_op *op = gn_api_op_new(n, call);
     if (!op)
         return NULL;
-    op->extra = calloc(1, sizeof(struct getting));
+    op->extra = calloc(1, sizeof(struct get_state));
     if (!op->extra) {
         gn_api_op_fail(op, GN_E_NO_MEMORY, NULL);
         return NULL;
     }
-    op->over = free_getting;
+    op->on_end = free_get_state;
     return op;
 }
 
 void gn_api_record_get(void *node, struct gn_api_call *call, const struct gn_id *key)
 {
-    struct gn_api_op *op = new_getting(node, call);
+    struct gn_api_op *op = new_get_op(node, call);
     if (!op)
         return;
     op->target = *key;
@@ -225,12 +227,12 @@ void gn_api_record_get(void *node, struct gn_api_call *call, const struct gn_id 
 void gn_api_record_get_value(struct gn_node *n, struct gn_api_call *call, struct gn_record *r,
                              struct gn_space_reader *reader)
 {
-    struct gn_api_op *op = new_getting(n, call);
+    struct gn_api_op *op = new_get_op(n, call);
     if (!op) {
         gn_space_reader_free(reader);
         return;
     }
-    struct getting *g = op->extra;
+    struct get_state *g = op->extra;
     gn_record_set_target(r, &n->crypto);
     op->target = r->target;
     g->kv = true;

@@ -14,9 +14,9 @@ struct gn_mutable_writing {
     struct gn_signed_write_write w;
     gn_signed_write_fn done;
     struct gn_signed_write_result result;
-    bool asked_network;
+    bool queried_network;
     bool stored;      /* `result` is, though some say that they have a newer version */
-    bool beaten;      /* they do */
+    bool superseded;  /* they do */
     uint64_t current; /* seq of the newest known version; 0: none */
     bool exists;      /* and it is not a tombstone */
     uint8_t value[];
@@ -60,7 +60,7 @@ static bool is_newer_than_written(const struct gn_mutable_writing *s, const stru
     return r->seq > s->result.seq || (r->seq == s->result.seq && !same);
 }
 
-static void ask_network(struct gn_api_op *op);
+static void query_network(struct gn_api_op *op);
 
 static void on_put(struct gn_api_op *op, const struct gn_op_event *ev)
 {
@@ -68,19 +68,20 @@ static void on_put(struct gn_api_op *op, const struct gn_op_event *ev)
     if (ev->type != GN_OPEV_DONE)
         return;
     bool newer_elsewhere = ev->err == GN_E_CONFLICT || ev->err == GN_E_STALE;
-    if (newer_elsewhere && !s->asked_network) {
-        ask_network(op);
+    if (newer_elsewhere && !s->queried_network) {
+        query_network(op);
         return;
     }
     if (ev->err) {
         gn_api_op_fail(op, newer_elsewhere ? GN_E_CONFLICT : ev->err,
-                       newer_elsewhere ? "another version was stored meanwhile" : gn_signed_write_not_stored(ev->err));
+                       newer_elsewhere ? "a different version was stored during this write"
+                                       : gn_signed_write_not_stored(ev->err));
         return;
     }
     s->result.replicas = ev->stored;
-    s->stored = ev->conflicts > 0 && !s->asked_network;
+    s->stored = ev->conflicts > 0 && !s->queried_network;
     if (s->stored)
-        ask_network(op); /* our data folder was put back from a backup, or they lie */
+        query_network(op); /* our data folder was put back from a backup, or they lie */
     else
         s->done(op, &s->result);
 }
@@ -88,15 +89,15 @@ static void on_put(struct gn_api_op *op, const struct gn_op_event *ev)
 const char *gn_signed_write_not_stored(enum gn_err err)
 {
     if (err == GN_E_LIMIT)
-        return "this node publishes 65536 values and announcements of its own already: let some expire, and give new "
-               "ones a shorter time to live";
-    return gn_err_class(err) == GN_ERR_CLASS_FATAL ? NULL : "no node stored it";
+        return "this node has reached the limit of 65536 published values and announcements. Wait until some expire, "
+               "and use a shorter time to live";
+    return gn_err_class(err) == GN_ERR_CLASS_FATAL ? NULL : "no node stored the value";
 }
 
 bool gn_signed_write_wait(struct gn_api_op *op, struct gn_command *command, uint64_t wait)
 {
     if (wait > GN_KAD_K) {
-        gn_api_op_fail(op, GN_E_INVALID, "a value lies on 16 nodes: wait for fewer");
+        gn_api_op_fail(op, GN_E_INVALID, "cannot wait for more than 16 nodes, because a value is stored on at most 16");
         return false;
     }
     command->replies_min = (uint8_t)wait;
@@ -108,23 +109,27 @@ bool gn_signed_write_waited(struct gn_api_op *op, uint64_t wait, uint64_t replic
     char why[GN_API_DETAIL_MAX];
     if (replicas >= wait)
         return true;
-    (void)snprintf(why, sizeof why, "%llu of %llu nodes acknowledged it; it is kept here and published again",
+    (void)snprintf(why, sizeof why,
+                   "only %llu of %llu nodes acknowledged the value. It is stored locally and will be republished",
                    (unsigned long long)replicas, (unsigned long long)wait);
     gn_api_op_fail(op, GN_E_TIMEOUT, why);
     return false;
 }
 
-static const char *why_refused(const struct gn_mutable_writing *s)
+static const char *check_condition(const struct gn_mutable_writing *s, char why[GN_API_DETAIL_MAX])
 {
+    const uint64_t found = s->exists ? s->current : 0;
     switch (s->w.cond) {
     case GN_API_KV_ALWAYS:
         return NULL;
     case GN_API_KV_IF_VERSION:
-        return s->w.version == (s->exists ? s->current : 0) ? NULL : "the version is another one by now";
+        (void)snprintf(why, GN_API_DETAIL_MAX, "version mismatch: expected %llu, found %llu",
+                       (unsigned long long)s->w.version, (unsigned long long)found);
+        return s->w.version == found ? NULL : why;
     case GN_API_KV_IF_EXISTS:
-        return s->exists ? NULL : "there is no such key";
+        return s->exists ? NULL : "no such key";
     case GN_API_KV_IF_ABSENT:
-        return s->exists ? "the key exists already" : NULL;
+        return s->exists ? "the key already exists" : NULL;
     }
     return NULL;
 }
@@ -132,13 +137,14 @@ static const char *why_refused(const struct gn_mutable_writing *s)
 static void write_now(struct gn_api_op *op)
 {
     struct gn_mutable_writing *s = op->extra;
-    const char *why = why_refused(s);
+    char text[GN_API_DETAIL_MAX];
+    const char *why = check_condition(s, text);
     if (why) {
         gn_api_op_fail(op, GN_E_CONFLICT, why);
         return;
     }
     if (s->w.tombstone && !s->exists) {
-        gn_api_op_fail(op, GN_E_NOT_FOUND, "there is no such key");
+        gn_api_op_fail(op, GN_E_NOT_FOUND, "no such key");
         return;
     }
     uint8_t *bytes = malloc(GN_RECORD_BYTES_MAX);
@@ -174,23 +180,23 @@ static void on_get(struct gn_api_op *op, const struct gn_op_event *ev)
     struct gn_mutable_writing *s = op->extra;
     struct gn_record r;
     if (ev->type == GN_OPEV_RECORD && gn_record_decode(&r, ev->record, &op->node->crypto) == GN_OK) {
-        s->beaten = s->beaten || is_newer_than_written(s, &r);
+        s->superseded = s->superseded || is_newer_than_written(s, &r);
         note_current(s, &r);
     }
     if (ev->type != GN_OPEV_DONE)
         return;
     if (ev->err == GN_E_CANCELLED)
         gn_api_op_fail(op, ev->err, NULL);
-    else if (s->stored && !s->beaten)
+    else if (s->stored && !s->superseded)
         s->done(op, &s->result);
     else
         write_now(op); /* no node has it, or none answers: then ours is the newest known */
 }
 
-static void ask_network(struct gn_api_op *op)
+static void query_network(struct gn_api_op *op)
 {
     struct gn_mutable_writing *s = op->extra;
-    s->asked_network = true;
+    s->queried_network = true;
     struct gn_command command = {.type = GN_CMD_GET, .kind = GN_RECORD_MUTABLE};
     target_of(op->node, &command.target, gn_slice_of(s->w.salt, s->w.salt_len));
     gn_api_op_run(op, &command, on_get);
@@ -214,14 +220,14 @@ static void write_from_own(struct gn_api_op *op)
         note_current(s, &own);
         write_now(op);
     } else if (err == GN_E_NOT_FOUND) {
-        ask_network(op);
+        query_network(op);
     } else {
         gn_api_op_fail(op, err, gn_store_error_text(n->store));
     }
 }
 
 /* Takes it out of the line; the next one of the key begins. */
-static void on_over(struct gn_api_op *op)
+static void dequeue_write(struct gn_api_op *op)
 {
     struct gn_mutable_writing *s = op->extra;
     struct gn_mutable_writing **at = &op->node->writes;
@@ -242,7 +248,7 @@ static bool queue_write_of_key(struct gn_mutable_writing *s)
     for (; *at; at = &(*at)->next)
         s->waits = s->waits || is_same_salt(*at, s);
     *at = s;
-    s->op->over = on_over;
+    s->op->on_end = dequeue_write;
     return !s->waits;
 }
 
@@ -259,11 +265,11 @@ void gn_signed_write_write(struct gn_node *n, struct gn_api_call *call, const st
         return;
     uint64_t ttl_s = write->ttl_s;
     if (write->value.len > GN_RECORD_VALUE_MAX) {
-        gn_api_op_fail(op, GN_E_LIMIT, "a value has at most 65536 bytes: share it as a file");
+        gn_api_op_fail(op, GN_E_LIMIT, "the value is larger than the limit of 65536 bytes. Share it as a file instead");
         return;
     }
     if (gn_signed_write_ttl(n, &ttl_s)) {
-        gn_api_op_fail(op, GN_E_LIMIT, "a value lives at most 48 hours");
+        gn_api_op_fail(op, GN_E_LIMIT, "the time to live is longer than the limit of 48 hours");
         return;
     }
     struct gn_mutable_writing *s = calloc(1, sizeof *s + write->value.len);

@@ -8,8 +8,9 @@
 
 static void fail_topic_call(struct gn_api_call *call, enum gn_err err)
 {
-    const char *detail = err == GN_E_LIMIT  ? "a message has at most 16 KiB: share what is longer as a file"
-                         : err == GN_E_FULL ? "too many topics at once: leave one"
+    const char *detail = err == GN_E_LIMIT
+                             ? "the message is larger than the limit of 16 KiB. Share it as a file instead"
+                         : err == GN_E_FULL ? "this node has joined too many topics. Unsubscribe from a topic first"
                                             : NULL;
     gn_api_fail(call, err, detail);
 }
@@ -26,7 +27,7 @@ static void on_posted(void *user, enum gn_err err, size_t neighbours)
         gn_api_done(call, &(struct gn_api_published){.neighbours = neighbours});
 }
 
-static void on_post_gone(struct gn_api_call *call)
+static void on_publish_cancel(struct gn_api_call *call)
 {
     gn_topics_post_cancel(call->work);
     call->cancel = NULL;
@@ -43,12 +44,12 @@ void gn_api_topic_publish(void *node, struct gn_api_call *call, const struct gn_
         return;
     }
     call->work = post;
-    call->cancel = on_post_gone;
+    call->cancel = on_publish_cancel;
 }
 
 /* ---- Subscribing ----------------------------------------------------------------------------------------------- */
 
-struct listening {
+struct subscriber {
     struct gn_node *node;
     struct gn_api_call *call;
     struct gn_topics_subscription *subscription;
@@ -64,7 +65,7 @@ static uint64_t now_ms(void)
 
 static void on_message(void *data, const struct gn_gossip_message *message)
 {
-    const struct listening *l = data;
+    const struct subscriber *l = data;
     const struct gn_api_message m = {.id = message->id,
                                      .publisher = message->publisher,
                                      .number = message->number,
@@ -76,7 +77,7 @@ static void on_message(void *data, const struct gn_gossip_message *message)
     gn_api_part(l->call, &(struct gn_api_topic_event){.at_ms = now_ms(), .message = &m});
 }
 
-static void report_neighbours(const struct listening *l)
+static void report_neighbours(const struct subscriber *l)
 {
     size_t len = gn_gossip_neighbours(gn_topics_gossip(l->node->topics), &l->target, NULL, 0);
     gn_api_part(l->call, &(struct gn_api_topic_event){.at_ms = now_ms(), .neighbours = len});
@@ -93,20 +94,21 @@ static void on_alone(void *data, enum gn_topics_alone why)
 {
     static const char *const texts[] = {
         [GN_TOPICS_NOT_ALONE] = "",
-        [GN_TOPICS_OFFLINE] = "this node has reached no network yet: see 'ghostnet doctor'",
-        [GN_TOPICS_NOBODY] = "nobody else is subscribed: messages are heard as soon as somebody is",
-        [GN_TOPICS_SILENT] = "others are subscribed, and none answers: do their nodes run, and can they be reached?",
-        [GN_TOPICS_REFUSED] = "others were found, and refuse: they have left the topic",
+        [GN_TOPICS_OFFLINE] = "this node has not joined a network yet. See 'ghostnet doctor'",
+        [GN_TOPICS_NOBODY] = "no other node is subscribed to this topic yet",
+        [GN_TOPICS_SILENT] =
+            "other nodes are subscribed, but none of them responds. Check that they are running and reachable",
+        [GN_TOPICS_REFUSED] = "the subscribers that were found have left the topic",
     };
-    const struct listening *l = data;
+    const struct subscriber *l = data;
     const struct gn_api_topic_alone alone = {.event = {.at_ms = now_ms(), .neighbours = GN_API_TOPIC_ALONE},
                                              .why = texts[why]};
     gn_api_part(l->call, &alone.event);
 }
 
-static void on_listener_gone(struct gn_api_call *call)
+static void on_subscriber_cancel(struct gn_api_call *call)
 {
-    struct listening *l = call->work;
+    struct subscriber *l = call->work;
     gn_topics_unsubscribe(l->subscription);
     free(l);
     call->cancel = NULL;
@@ -118,10 +120,10 @@ void gn_api_topic_subscribe(void *node, struct gn_api_call *call, const struct g
     static const struct gn_topics_listener listener = {
         .message = on_message, .neighbour = on_neighbour, .alone = on_alone};
     struct gn_node *n = node;
-    struct listening *l = calloc(1, sizeof *l);
+    struct subscriber *l = calloc(1, sizeof *l);
     enum gn_err err = l ? GN_OK : GN_E_NO_MEMORY;
     if (!err) {
-        *l = (struct listening){.node = n, .call = call};
+        *l = (struct subscriber){.node = n, .call = call};
         gn_topics_target(n->topics, &l->target, *topic);
         err = gn_topics_subscribe(n->topics, &l->subscription, &l->target, *topic, &listener, l);
     }
@@ -131,14 +133,14 @@ void gn_api_topic_subscribe(void *node, struct gn_api_call *call, const struct g
         return;
     }
     call->work = l;
-    call->cancel = on_listener_gone;
+    call->cancel = on_subscriber_cancel;
     report_neighbours(l);
 }
 
 static enum gn_err topic_say(void *node, struct gn_api_call *subscription, struct gn_slice data)
 {
     struct gn_node *n = node;
-    const struct listening *l = subscription->work;
+    const struct subscriber *l = subscription->work;
     return l ? gn_topics_publish(n->topics, &l->target, data) : GN_E_CLOSED;
 }
 

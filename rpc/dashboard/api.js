@@ -21,7 +21,7 @@ async function send(path, request) {
   try {
     return await fetch(path, request);
   } catch {
-    throw new Error("the node does not answer: is it still running?");
+    throw new Error("the node does not respond. Check that it is still running");
   }
 }
 
@@ -29,7 +29,7 @@ async function answer(response) {
   const kind = response.headers.get("Content-Type") ?? "";
   if (response.ok) return kind.startsWith("application/json") ? response.json() : response;
   const problem = kind.includes("json") ? await response.json().catch(() => ({})) : {};
-  const error = new (response.status === 401 ? Refused : Error)(problem.detail ?? `the node answers ${response.status}`);
+  const error = new (response.status === 401 ? Refused : Error)(problem.detail ?? `the node responded with status ${response.status}`);
   error.code = problem.code;
   throw error;
 }
@@ -51,7 +51,7 @@ export const bytesOf = async (response) => new Uint8Array(await response.arrayBu
 
 // A name as a part of a path.
 export function part(name) {
-  if (name === "." || name === "..") throw new Error(`a browser cannot ask for something named “${name}”`);
+  if (name === "." || name === "..") throw new Error(`the name “${name}” cannot be used in a browser`);
   return encodeURIComponent(name);
 }
 
@@ -116,9 +116,9 @@ export function upload(file, onProgress) {
     request.onload = () => {
       if (request.status === 201) return resolve(request.response);
       if (request.status === 401) renew();
-      reject(new Error(request.response?.detail ?? `the node answers ${request.status}`));
+      reject(new Error(request.response?.detail ?? `the node responded with status ${request.status}`));
     };
-    request.onerror = () => reject(new Error("the connection to the node broke"));
+    request.onerror = () => reject(new Error("the connection to the node was lost"));
     request.send(file);
   });
 }

@@ -62,7 +62,7 @@ export function copyButton(value, what, label = "Copy") {
         toast(`Copied ${what}.`);
       } catch {
         getSelection().selectAllChildren(event.target.previousElementSibling ?? event.target);
-        toast("This browser does not let the page copy: it is selected, press Ctrl+C.", true);
+        toast("The browser denied access to the clipboard. Press Ctrl+C to copy the selected text.", true);
       }
     },
   }, label);

@@ -6,7 +6,7 @@ import { bytes, count, short } from "./format.js";
 import { Table } from "./table.js";
 import { state, watch, repeat, loadFiles } from "./state.js";
 
-const STATES = { shared: "shared", complete: "fetched, shared on", hashing: "being read", fetching: "being fetched", changed: "changed, not served", missing: "gone from disk" };
+const STATES = { shared: "shared", complete: "downloaded, sharing", hashing: "hashing", fetching: "downloading", changed: "changed on disk, not shared", missing: "missing from disk" };
 const TROUBLE = ["changed", "missing"];
 const ENDED = ["done", "failed", "cancelled"], ENDED_SHOWN = 8;
 
@@ -38,7 +38,7 @@ async function share(files) {
 function drop(event) {
   const files = [...event.dataTransfer.files], entries = [...event.dataTransfer.items].filter((i) => i.kind === "file").map((i) => i.webkitGetAsEntry());
   for (const folder of entries.filter((entry) => entry?.isDirectory))
-    toast(`${folder.name} is a folder: a browser does not send it whole. In a terminal, ghostnet share does.`, true);
+    toast(`${folder.name} is a folder, which the dashboard cannot upload. Run ghostnet share in a terminal instead.`, true);
   share(files.filter((_, i) => !entries[i]?.isDirectory));
 }
 
@@ -47,7 +47,7 @@ function dropZone() {
     share([...input.files]);
     input.value = "";
   } });
-  const zone = h("label", { class: "drop", for: "pick" }, h("b", {}, "Drop files here to share them"), h("span", {}, "or choose them. Whoever has the link can fetch them, from everybody who has them."));
+  const zone = h("label", { class: "drop", for: "pick" }, h("b", {}, "Drop files here to share them"), h("span", {}, "or click to choose files. Anyone who has a file's link can download the file."));
   const over = (on) => (event) => {
     event.preventDefault();
     zone.classList.toggle("over", on);
@@ -74,10 +74,10 @@ function fetchForm() {
 
 function wordsOf(t) {
   if (t.up) return `${bytes(t.done)} of ${bytes(t.total)}`;
-  if (t.state === "failed") return sentence(t.error?.detail ?? "it failed");
+  if (t.state === "failed") return sentence(t.error?.detail ?? "the download failed");
   if (t.detail) return sentence(t.detail);
-  if (t.state === "searching") return "looking for somebody who has it";
-  if (t.state !== "fetching") return { done: "fetched", cancelled: "cancelled", verifying: "being checked" }[t.state];
+  if (t.state === "searching") return "searching for providers";
+  if (t.state !== "fetching") return { done: "downloaded", cancelled: "cancelled", verifying: "verifying" }[t.state];
   const left = t.rate > 0 && t.size > 0 ? `, ${Math.ceil((t.size - t.have) / t.rate)} s left` : "";
   return `${bytes(t.have)} of ${t.size ? bytes(t.size) : "?"} from ${count(t.providers, "peer")}, ${bytes(t.rate)}/s${left}`;
 }
@@ -105,15 +105,15 @@ const isWhole = (file) => ["shared", "complete"].includes(file.state);
 
 // What came through the browser or from peers is kept in the node's data folder and has no path: it goes with its entry.
 async function remove(file) {
-  if (!file.path && !confirm(`Delete ${file.name}? This node's copy goes from the disk.`)) return;
+  if (!file.path && !confirm(`Delete ${file.name}? This node's copy will be deleted from disk.`)) return;
   await api.ask("DELETE", `/v1/files/${file.root}`);
-  toast(!file.path ? `Deleted ${file.name}.` : `${file.name} is not shared any more.${isWhole(file) ? ` It stays in ${file.path}.` : ""}`);
+  toast(!file.path ? `Deleted ${file.name}.` : `${file.name} is no longer shared.${isWhole(file) ? ` The file remains at ${file.path}.` : ""}`);
   await loadFiles();
 }
 
 async function pin(file) {
   await api.ask("POST", `/v1/files/${file.root}/pin`, { pinned: !file.pinned });
-  toast(file.pinned ? `${file.name} may go when room is needed.` : `${file.name} stays, also when room is needed.`);
+  toast(file.pinned ? `Unpinned ${file.name}. It can be deleted to free space.` : `Pinned ${file.name}. It will not be deleted to free space.`);
   await loadFiles();
 }
 
@@ -131,8 +131,8 @@ function actions(file) {
   get.addEventListener("click", act(get, () => api.download(file.root, file.name)));
   const stop = h("button", { type: "button", class: "quiet" }, !file.path ? "Delete" : isWhole(file) ? "Stop sharing" : "Remove");
   stop.addEventListener("click", act(stop, () => remove(file)));
-  const out = file.kind === "file" ? get : !file.path && copyButton(`ghostnet fetch '${file.link}'`, "the command that writes the folder to where you run it", "Copy fetch command");
-  const keep = h("button", { type: "button", class: "quiet", title: "Files that were fetched into the node's own folder go when room is needed, the longest unused first" }, file.pinned ? "Let it go" : "Keep");
+  const out = file.kind === "file" ? get : !file.path && copyButton(`ghostnet fetch '${file.link}'`, "the command that downloads this folder", "Copy fetch command");
+  const keep = h("button", { type: "button", class: "quiet", title: "When space runs low, the node deletes the least recently used downloads that are not pinned" }, file.pinned ? "Unpin" : "Pin");
   keep.addEventListener("click", act(keep, () => pin(file)));
   const publicity = h("button", { type: "button", class: "quiet" }, file.public ? "Make link-only" : "Make public");
   publicity.addEventListener("click", act(publicity, () => togglePublic(file)));
@@ -145,10 +145,10 @@ const sum = (files) => bytes(files.reduce((total, file) => total + file.size, 0)
 
 async function makeRoom() {
   const plan = await api.ask("POST", "/v1/storage/clean", { dry_run: true, keep: "0" });
-  const alone = plan.only_here.length ? ` ${count(plan.only_here.length, "file")} stay, because nobody else has them.` : "";
-  if (plan.removed.length === 0) return toast(`Nothing to remove.${alone || " Only files that were fetched into this node's own folder can go."}`);
+  const alone = plan.only_here.length ? ` Keeping ${count(plan.only_here.length, "file")} that no other node has.` : "";
+  if (plan.removed.length === 0) return toast(`Nothing to remove.${alone || " Only downloads in the node's data folder can be removed."}`);
   const names = plan.removed.slice(0, 10).map((file) => file.name).join(", ");
-  if (!confirm(`Remove ${count(plan.removed.length, "fetched file")} (${sum(plan.removed)}) from this node: ${names}? Other nodes have them, and the link brings them back.${alone}`)) return;
+  if (!confirm(`Remove ${count(plan.removed.length, "downloaded file")} (${sum(plan.removed)}) from this node: ${names}? Other nodes have these files, so you can download them again with their links.${alone}`)) return;
   const done = await api.ask("POST", "/v1/storage/clean", { keep: "0" });
   toast(`Removed ${count(done.removed.length, "file")}, ${sum(done.removed)}.`);
   await loadFiles();
@@ -157,12 +157,12 @@ async function makeRoom() {
 async function checkFiles() {
   const { files, damaged_files: bad, repairing } = await api.ask("POST", "/v1/storage/check", { repair: true });
   const mended = repairing ? " The repairs are listed under Transfers. Each replaced file is kept as NAME.before-repair." : " No repair could be started.";
-  toast(bad ? `${count(bad, "file")} of ${files} damaged on this disk.${mended}` : `All ${files} files are as they were shared.`, bad > 0);
+  toast(bad ? `${count(bad, "file")} of ${files} damaged on this disk.${mended}` : `All ${files} files are intact.`, bad > 0);
   await loadFiles();
 }
 
 function care() {
-  const room = h("button", { type: "button" }, "Make room"), check = h("button", { type: "button" }, "Check all files");
+  const room = h("button", { type: "button" }, "Free up space"), check = h("button", { type: "button" }, "Check all files");
   room.addEventListener("click", act(room, makeRoom));
   check.addEventListener("click", act(check, checkFiles));
   return h("p", { class: "buttons" }, room, check);
@@ -176,7 +176,7 @@ export default {
       { name: "Name", kind: "most", sort: (f) => f.name.toLowerCase(), cell: (f) => f.name + (f.kind === "folder" ? "/" : "") },
       { name: "Size", kind: "number", sort: (f) => f.size, cell: (f) => (f.size === 0 && f.state === "fetching" ? "" : bytes(f.size)) },
       { name: "State", sort: (f) => f.state, stamp: (f) => f.state, cell: (f) => h("span", { "data-status": TROUBLE.includes(f.state) && "warn" }, STATES[f.state] ?? f.state) },
-      { name: "Sent to others", kind: "number extra", sort: (f) => f.served, cell: (f) => bytes(f.served) },
+      { name: "Sent to peers", kind: "number extra", sort: (f) => f.served, cell: (f) => bytes(f.served) },
       { name: "", stamp: (f) => f.state + f.link + f.path + f.pinned, cell: actions },
     ], (f) => f.root, "cards");
     const none = h("p", { class: "empty", hidden: true }, "Nothing is shared yet.");
@@ -193,7 +193,7 @@ export default {
       table.show(files);
     };
     main.append(h("h1", {}, "Files"), h("div", { class: "halves" }, dropZone(), fetchForm()), running,
-      h("section", { "aria-labelledby": "list" }, h("h2", { id: "list" }, "Shared and fetched"), table.element, none, care()));
+      h("section", { "aria-labelledby": "list" }, h("h2", { id: "list" }, "Shared and downloaded"), table.element, none, care()));
     const end = watch("files transfers", redraw), stop = repeat(loadFiles, 10000); // what others took
     return () => {
       end();

@@ -32,14 +32,14 @@ class Editor {
     this.expires = h("input", { type: "datetime-local", step: 1 });
     this.heading = h("h3", {}, "Set a key");
     this.button = h("button", { class: "main" }, "Save");
-    this.cancel = h("button", { type: "button", hidden: true, onclick: () => this.clear() }, "Do not change it");
+    this.cancel = h("button", { type: "button", hidden: true, onclick: () => this.clear() }, "Cancel");
     this.element = h("form", { class: "editor", onsubmit: act(this.button, () => this.save()) }, this.heading, field("Key", this.key), field("Value", this.value),
       field("Expires", this.expires, usual), h("p", { class: "buttons" }, this.button, this.cancel));
   }
 
   async save() {
     const ttl = this.expires.value ? Math.round((new Date(this.expires.value) - Date.now()) / 1000) : null;
-    if (ttl !== null && ttl < 1) throw new Error("it would have expired already: choose a later time");
+    if (ttl !== null && ttl < 1) throw new Error("the expiry time is in the past. Choose a later time");
     const value = this.value.value === this.old?.shown ? this.old.value : encode(this.value.value.replaceAll("\n", this.old?.lineEnd ?? "\n"));
     await this.change("PUT", this.key.value, this.old?.version, value, ttl ? `?ttl=${ttl}` : "");
     toast(`Saved ${this.key.value}.`);
@@ -51,7 +51,7 @@ class Editor {
     try {
       await api.ask(method, this.path + api.part(key) + query, value, version && { "If-Match": version });
     } catch (error) {
-      throw error.code === "CONFLICT" ? new Error("somebody else has changed this key meanwhile: look at it again") : error;
+      throw error.code === "CONFLICT" ? new Error("this key has changed since you opened it. Open the key again") : error;
     } finally {
       this.onSaved().catch(() => {});
     }
@@ -75,7 +75,7 @@ class Editor {
     const response = await api.get(this.path + api.part(key)), value = await api.bytesOf(response), words = textOf(value);
     if (words === null) {
       save(value, key);
-      return toast("This value is no text: it was downloaded.");
+      return toast("This value is not text, so it was downloaded as a file.");
     }
     const expires = response.headers.get("X-Ghost-Expires") * 1000;
     this.key.value = key;
@@ -106,7 +106,7 @@ export function keys(space, empty, writable = true, changes = null) {
       open.addEventListener("click", act(open, () => editor.open(entry.key)));
       const remove = h("button", { type: "button", class: "quiet", "aria-label": `Delete ${entry.key}` }, "Delete");
       remove.addEventListener("click", act(remove, async () => {
-        if (!confirm(`Delete ${entry.key}? The network forgets its value.`)) return;
+        if (!confirm(`Delete ${entry.key}? The value will be deleted on all nodes.`)) return;
         await editor.change("DELETE", entry.key, `"${entry.version}"`);
         toast(`Deleted ${entry.key}.`);
       }));
@@ -114,7 +114,7 @@ export function keys(space, empty, writable = true, changes = null) {
     } },
   ], (e) => e.key);
   const none = h("p", { class: "empty", hidden: true });
-  const begin = h("input", { type: "search", spellcheck: "false", autocomplete: "off", oninput: () => load().catch(() => {}) }), filter = field("Keys that begin with", begin);
+  const begin = h("input", { type: "search", spellcheck: "false", autocomplete: "off", oninput: () => load().catch(() => {}) }), filter = field("Key prefix", begin);
   const all = h("button", { type: "button", class: "quiet", onclick: () => {
     most = 1000;
     load().catch(() => {});
@@ -125,15 +125,15 @@ export function keys(space, empty, writable = true, changes = null) {
     if (turn !== asked) return; // a later question overtook it
     const shown = answer.entries.length;
     table.show(answer.entries);
-    text(none, begin.value ? `No key begins with “${begin.value}”.` : empty);
+    text(none, begin.value ? `No key starts with “${begin.value}”.` : empty);
     attribute(none, "hidden", shown > 0);
     attribute(table.element, "hidden", shown === 0);
     attribute(filter, "hidden", !begin.value && shown < 10);
     attribute(more, "hidden", !answer.more);
-    text(note, `These are the first ${count(shown, "key")}. `);
+    text(note, `Showing the first ${count(shown, "key")}. `);
     attribute(all, "hidden", most === 1000);
   }
-  const editor = new Editor(`/v1/kv/${space}/`, space === "own" ? "Empty: after the node's usual time, two hours unless its settings say otherwise." : "Empty: never.", load);
+  const editor = new Editor(`/v1/kv/${space}/`, space === "own" ? "Leave empty to use the node's time to live, which is two hours by default." : "Leave empty for a key that never expires.", load);
   if (!writable) editor.readOnly();
   load().catch((error) => toast(error.message, true));
   // Changes of others show by themselves; many at once are one look.

@@ -7,20 +7,20 @@ import { repeat } from "./state.js";
 import { Table } from "./table.js";
 
 const WORDS = {
-  up: ["Sending", "what the node sends, to all together"],
-  down: ["Receiving", "what others may send to it, all together"],
-  "peer-up": ["Sending to one node", "so that no single one takes it all"],
-  "peer-down": ["Receiving from one node", "the same the other way"],
-  month: ["A month", "everything in any 30 days, both ways; then transfers wait"],
-  connections: ["Connections", "nodes that it is connected with at once"],
-  "new-peers": ["New nodes", "that may connect to it in a second"],
-  fetched: ["Fetched files kept here", "the longest unused goes first, never what is pinned or what nobody else has"],
-  uploaded: ["Files sent to this node", "through this page, kept in its data folder"],
+  up: ["Upload rate", "total for all peers"],
+  down: ["Download rate", "total from all peers"],
+  "peer-up": ["Upload rate per peer", "keeps one peer from using all upload bandwidth"],
+  "peer-down": ["Download rate per peer", "keeps one peer from using all download bandwidth"],
+  month: ["Monthly traffic", "sent and received in any 30 days; transfers pause at the limit"],
+  connections: ["Connections", "peers that are connected at the same time"],
+  "new-peers": ["New peers", "new peers that may connect per second"],
+  fetched: ["Downloads in the data folder", "the least recently used files are deleted first, except pinned files and last copies"],
+  uploaded: ["Uploads in the data folder", "files that were uploaded through the dashboard or the API"],
 };
 
 export function amount(value, unit) {
-  if (!unit.startsWith("bytes")) return `${value.toLocaleString("en")}${unit.endsWith("/s") ? " a second" : ""}`;
-  return bytes(value) + (unit.endsWith("/s") ? " a second" : "");
+  if (!unit.startsWith("bytes")) return `${value.toLocaleString("en")}${unit.endsWith("/s") ? "/s" : ""}`;
+  return bytes(value) + (unit.endsWith("/s") ? "/s" : "");
 }
 
 // As the settings take it, and exactly.
@@ -38,9 +38,9 @@ function editor(limit, onChanged) {
   const isSize = limit.unit.startsWith("bytes"), right = isSize ? /^\d+([kKMGT]?B|[KMGT]iB)?$/ : /^\d+$/;
   return h("form", { class: "actions", onsubmit: act(save, async () => {
     const wanted = value.value.replaceAll(" ", "") || "0";
-    if (!right.test(wanted)) throw new Error(`“${value.value}” is no ${isSize ? "size: write it as 200kB, 2MB or 50GB" : "whole number"}`);
+    if (!right.test(wanted)) throw new Error(`“${value.value}” is not ${isSize ? "a valid size. Use a value such as 200kB, 2MB or 50GB" : "a whole number"}`);
     onChanged(await api.ask("POST", "/v1/limits", { name: limit.name, value: wanted }));
-    toast(`${name}: ${value.value ? "changed" : "no limit"}, until the node ends.`);
+    toast(`${name}: ${value.value ? "changed" : "no limit"} until the node stops.`);
   }) }, value, save);
 }
 
@@ -52,18 +52,18 @@ export default {
     const idle = h("p", { class: "note" });
     const table = new Table("Limits", [
       { name: "Limit", kind: "most", sort: (l) => l.name, stamp: (l) => l.name, cell: (l) => h("span", {}, h("b", {}, WORDS[l.name]?.[0] ?? l.name), " ", h("small", {}, WORDS[l.name]?.[1] ?? l.help)) },
-      { name: "Now", kind: "number", sort: (l) => l.value, cell: (l) => (l.value ? amount(l.value, l.unit) + (l.scheduled ? ", at this hour" : "") : "none") },
+      { name: "Now", kind: "number", sort: (l) => l.value, cell: (l) => (l.value ? amount(l.value, l.unit) + (l.scheduled ? " (scheduled)" : "") : "none") },
       { name: "Used", kind: "number extra", sort: (l) => l.used ?? -1, cell: (l) => (l.used === null ? "" : amount(l.used, l.unit)) },
       { name: "", stamp: (l) => l.binds, cell: (l) => h("span", { "data-status": l.binds && "warn" }, l.binds ? "reached" : "") },
       { name: "", stamp: (l) => l.value, cell: (l) => editor(l, show) },
     ], (l) => l.name, "cards");
     function show({ limits, idle_month: month }) {
       table.show(limits);
-      text(idle, month === null ? "What idling costs is known after two minutes without transfers." : `While nothing is transferred, the node needs about ${bytes(month)} a month.`);
+      text(idle, month === null ? "Idle traffic has not been measured yet. The measurement needs two minutes without transfers." : `Idle traffic is about ${bytes(month)} per month.`);
       attribute(idle, "hidden", false);
     }
     const load = async () => show(await api.get("/v1/limits"));
-    main.append(h("h1", {}, "Limits"), h("p", {}, "What this node may use. A size is written as 200kB, 2MB or 50GB; an empty field means no limit. What is set here holds until the node ends: the section [limits] of its config.ini keeps it."),
+    main.append(h("h1", {}, "Limits"), h("p", {}, "Enter a size such as 200kB, 2MB or 50GB, or leave a field empty for no limit. Changes last until the node stops. To make a limit permanent, set it in the [limits] section of config.ini."),
       table.element, idle);
     load().catch((error) => toast(error.message, true));
     return repeat(load, 3000);

@@ -28,8 +28,8 @@ export default {
       if (atEnd) list.scrollTop = list.scrollHeight;
       none.hidden = found.length > 0;
       attribute(list, "hidden", found.length === 0);
-      text(none, state.lines.length ? "No line fits." : "Nothing was logged yet.");
-      text(total, found.length ? `${count(found.length, "line")}. ghostnet run -v writes more, to stderr.` : "");
+      text(none, state.lines.length ? "No matching lines." : "Nothing has been logged yet.");
+      text(total, found.length ? `${count(found.length, "line")}. For debug messages on stderr, start the node with ghostnet run -v.` : "");
     }
     main.append(h("h1", {}, "Logs"), h("div", { class: "tools" }, field("Show", level), field("Search", search)), list, none, total);
     const end = watch("lines", show);

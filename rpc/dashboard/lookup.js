@@ -9,8 +9,8 @@ import { state, watch } from "./state.js";
 
 const PACE = matchMedia("(prefers-reduced-motion: reduce)").matches ? 0 : 110; // ms between two steps: a lookup may take ten in all
 
-const KINDS = { find: "Nodes close to", get: "Get", put: "Put", providers: "Who has file", provide: "Announce file", bootstrap: "Joining near" };
-const OUTCOMES = { asked: "asked…", answered: "answered", value: "had it", slow: "slow", late: "late", timeout: "no answer", lied: "lied", refused: "refused" };
+const KINDS = { find: "Nodes close to", get: "Get", put: "Put", providers: "Find providers of", provide: "Announce file", bootstrap: "Bootstrap near" };
+const OUTCOMES = { asked: "waiting…", answered: "responded", value: "had the value", slow: "slow", late: "late", timeout: "timed out", lied: "invalid reply", refused: "refused" };
 
 // The peers of the first `steps` hops: each as it stood then.
 function peersOf(lookup, steps) {
@@ -24,29 +24,29 @@ function peersOf(lookup, steps) {
 
 function summary(lookup, steps, peers) {
   const done = lookup.done, over = done && steps >= lookup.hops.length;
-  if (!over) return ["…", `${count(peers.length, "peer")} asked`];
-  if (done.error && done.answered === 0) return ["✕", done.asked ? "nobody answered" : "nobody to ask"];
-  return [ms(done.took_ms), `${count(done.answered, "answer")}, ${done.timeouts ? `${done.timeouts} silent, ` : ""}${count(done.depth, "round")}`];
+  if (!over) return ["…", `${count(peers.length, "peer")} queried`];
+  if (done.error && done.answered === 0) return ["✕", done.asked ? "no peer responded" : "no peers known"];
+  return [ms(done.took_ms), `${count(done.answered, "response")}, ${done.timeouts ? `${done.timeouts} timed out, ` : ""}${count(done.depth, "round")}`];
 }
 
 class View {
   constructor() {
-    this.ring = new Ring("The key space with the peers that were asked; the table says the same");
+    this.ring = new Ring("The key space with the queried peers. The table lists the same peers.");
     this.big = h("strong");
     this.small = h("span");
     this.ring.middle.append(this.big, this.small);
     this.heading = h("h2", {}, " ");
     this.said = h("p", { class: "unseen", role: "status" });
-    this.table = new Table("Peers that were asked", [
+    this.table = new Table("Queried peers", [
       { name: "#", kind: "number extra", sort: (p) => p.number, cell: (p) => p.number },
       { name: "Peer", cell: (p) => h("code", { title: p.id }, short(p.id)), stamp: (p) => p.id },
       { name: "Closeness", sort: (p) => -p.common_bits, stamp: (p) => p.common_bits,
-        cell: (p) => h("meter", { min: 0, max: this.most, value: p.common_bits, title: "Leading bits that its id shares with the target" }, p.common_bits) },
+        cell: (p) => h("meter", { min: 0, max: this.most, value: p.common_bits, title: "Leading bits that the peer's id shares with the target" }, p.common_bits) },
       { name: "Bits", kind: "number extra", cell: (p) => p.common_bits },
       { name: "Round trip", kind: "number", sort: (p) => p.rtt_ms ?? 1e9, cell: (p) => ms(p.rtt_ms) },
       { name: "Outcome", sort: (p) => p.outcome, cell: (p) => OUTCOMES[p.outcome] ?? p.outcome },
-      { name: "Named", kind: "number extra", sort: (p) => -p.learned, cell: (p) => p.learned },
-      { name: "Why it was asked", kind: "extra", cell: (p) => p.reason },
+      { name: "Contacts", kind: "number extra", sort: (p) => -p.learned, cell: (p) => p.learned },
+      { name: "Reason for the query", kind: "extra", cell: (p) => p.reason },
     ], (p) => p.id);
   }
 
@@ -79,7 +79,7 @@ class View {
     text(this.big, big);
     text(this.small, small);
     text(this.heading, `${KINDS[this.lookup.kind] ?? this.lookup.kind}${this.lookup.target ? ` ${short(this.lookup.target)}` : ""}`);
-    if (this.lookup.done && this.steps >= this.lookup.hops.length) text(this.said, `Lookup over: ${big}, ${small}`);
+    if (this.lookup.done && this.steps >= this.lookup.hops.length) text(this.said, `Lookup finished: ${big}, ${small}`);
   }
 }
 
@@ -90,7 +90,7 @@ function form(onStart) {
     const id = target.value.trim().toLowerCase();
     if (!isId(id)) {
       target.focus();
-      throw new Error("a key or an id has 52 characters, a to z and 2 to 7");
+      throw new Error("invalid key or id: expected 52 characters from a-z and 2-7");
     }
     onStart(id);
     await api.ask("POST", "/v1/dht/find", { target: id });
@@ -109,10 +109,10 @@ export default {
     const view = new View();
     let wanted = null, chosen = false;
     const list = h("ol", { class: "choices" });
-    const none = h("p", { class: "empty" }, "No lookup yet. Choose a random target and watch how few questions it takes; lookups that others start, say with ghostnet get, show here too.");
+    const none = h("p", { class: "empty" }, "No lookups yet. Choose a random target to watch a lookup. Lookups that commands such as ghostnet get start also appear here.");
     const picture = h("div", { class: "ring-and-table" }, h("section", { "aria-label": "Key space" }, view.ring.element,
-      legend({ own: "this node", aim: "target", answered: "answered", timeout: "no answer" }), h("h2", {}, "Latest lookups"), list),
-    h("section", { "aria-label": "Peers that were asked" }, view.heading, view.table.element, view.said));
+      legend({ own: "this node", aim: "target", answered: "responded", timeout: "timed out" }), h("h2", {}, "Latest lookups"), list),
+    h("section", { "aria-label": "Queried peers" }, view.heading, view.table.element, view.said));
     const update = () => {
       const lookups = state.lookups.filter((l) => l.hops.length > 0 || (l.done && l.done.asked > 0));
       if (state.node) view.ring.setOwn(state.node.id);

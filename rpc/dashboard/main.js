@@ -39,8 +39,8 @@ function showLogin(message) {
   const problem = h("p", { class: "problem", role: "alert" }, message);
   const button = h("button", { class: "main" }, "Open the dashboard");
   main.replaceChildren(h("section", { class: "login" },
-    h("h1", {}, "This node wants to know who you are"),
-    h("p", {}, "In a terminal on its machine, this prints a link that lets you in:"),
+    h("h1", {}, "Log in to this node"),
+    h("p", {}, "To get a login link, run this command on the node's machine:"),
     h("pre", {}, "ghostnet dashboard"),
     h("form", { onsubmit: act(button, async () => {
       text(problem, "");
@@ -51,11 +51,11 @@ function showLogin(message) {
         return;
       }
       await start();
-    }) }, field("Or paste the token", token, "The line in api.token, in the node's data folder."), problem, button)));
+    }) }, field("Or paste the token", token, "The token is in the file api.token in the node's data folder."), problem, button)));
 }
 
 function showState() {
-  const words = { null: "Connecting", true: "Live", false: "No connection, trying again" };
+  const words = { null: "Connecting", true: "Live", false: "Disconnected, retrying" };
   text(live, words[state.live]);
   attribute(live, "data-live", String(state.live));
   attribute(main, "data-stale", state.live === false); // what is shown was true when the node was last heard
@@ -82,7 +82,7 @@ async function begin() {
   if (secret) {
     history.replaceState(null, "", "/"); // out of the address bar and the history
     await api.login(secret).catch((error) => {
-      problem = error instanceof api.Refused ? "This link is older than ten minutes, or of another node: print a new one." : error.message;
+      problem = error instanceof api.Refused ? "This link is more than ten minutes old or belongs to a different node. Run ghostnet dashboard to get a new link." : error.message;
     });
   }
   if (!api.isLoggedIn()) return showLogin(problem);

@@ -6,19 +6,19 @@ import { Chart } from "./chart.js";
 import { state, watch, since } from "./state.js";
 
 const REACH = {
-  public: "Everybody can reach it.",
-  relayed: "Others reach it through relays, and directly where both routers allow it.",
-  private: "Nodes of the same local network can reach it.",
-  unproved: "Whether others can reach it is not proved yet.",
-  "behind-nat": "It is behind a router: others reach it only while it talks to them.",
-  unknown: "How others reach it will show when three peers are known.",
+  public: "This node is publicly reachable.",
+  relayed: "Peers reach this node through relays, and directly if both routers allow it.",
+  private: "Only nodes on the same local network can reach this node.",
+  unproved: "No peer has confirmed yet that this node is reachable.",
+  "behind-nat": "This node is behind a NAT, so peers can reach it only after it has contacted them.",
+  unknown: "Reachability is unknown until this node knows three peers.",
 };
 
 function healthOf(node, nat) {
-  if (state.live === false) return ["gone", "The node does not answer"];
+  if (state.live === false) return ["gone", "The node does not respond"];
   if (!node.ready) return ["warn", "Joining the network"];
-  if (nat.checks.some((c) => c.status === "fail")) return ["fail", "Something needs you"];
-  if (node.peers === 0) return ["warn", "Alone in its network"];
+  if (nat.checks.some((c) => c.status === "fail")) return ["fail", "A health check has failed"];
+  if (node.peers === 0) return ["warn", "No peers known"];
   return ["ok", `Ready, ${count(node.peers, "peer")} known`];
 }
 
@@ -33,7 +33,7 @@ function headline(stop) {
     text(title, words);
     attribute(mark, "data-status", status);
     if (status === "gone") {
-      text(more, `It may have been stopped: below is how it was at ${clock(state.heard ?? Date.now())}. After a new start ghostnet dashboard prints a new link.`);
+      text(more, `The node may have stopped. This page shows its state at ${clock(state.heard ?? Date.now())}. After a restart, run ghostnet dashboard to get a new link.`);
       return;
     }
     const size = state.node.network_size > state.node.peers + 1 ? ` The network has about ${count(state.node.network_size, "node")}.` : "";
@@ -51,11 +51,11 @@ function identity(stop) {
     text(id, n.id);
     text(reach, address());
     const relaying = state.nat?.relaying;
-    const rows = [["Network", n.network || "public"], ["Role", n.mode === "server" ? "answers for others" : "asks only"],
+    const rows = [["Network", n.network || "public"], ["Role", n.mode === "server" ? "DHT server" : "DHT client"],
       n.relays.length > 0 && ["Reached through", n.relays.map((r) => `${short(r.id)} at ${r.address}`).join(", ")],
-      relaying?.reservations > 0 && ["Relay of", `${count(relaying.reservations, "node")}, ${bytes(relaying.bytes)} so far`],
+      relaying?.reservations > 0 && ["Relaying for", `${count(relaying.reservations, "node")}, ${bytes(relaying.bytes)} so far`],
       ["Peers", `${n.peers.toLocaleString("en")} known, ${n.connections.toLocaleString("en")} connected`],
-      ["Up for", span(n.uptime_ms + since(n.asked))], ["Keeps", `${count(n.records, "record")}, ${bytes(n.record_bytes)}`],
+      ["Uptime", span(n.uptime_ms + since(n.asked))], ["Stored", `${count(n.records, "record")}, ${bytes(n.record_bytes)}`],
       ["Files", n.files.toLocaleString("en")], ["Version", n.version]].filter(Boolean);
     keyed(facts, rows, (row) => row[0], ([name]) => h("div", {}, h("dt", {}, name), h("dd")),
       (row, [, value]) => text(row.lastChild, value));
@@ -64,20 +64,20 @@ function identity(stop) {
   stop.push(watch("node nat", show), () => clearInterval(timer));
   return h("section", { "aria-labelledby": "identity" },
     h("h2", { id: "identity" }, "This node"),
-    h("div", { class: "copyable" }, h("div", {}, h("span", { class: "label" }, "Address to hand out"), reach), copyButton(address, "the address")),
-    h("p", { class: "note" }, "Others join through it, with ghostnet run --bootstrap"),
+    h("div", { class: "copyable" }, h("div", {}, h("span", { class: "label" }, "Address to share"), reach), copyButton(address, "the address")),
+    h("p", { class: "note" }, "Other nodes can join by passing this address to ghostnet run --bootstrap."),
     h("div", { class: "copyable" }, h("div", {}, h("span", { class: "label" }, "Id"), id), copyButton(() => state.node.id, "the id")),
     facts);
 }
 
 const WORDS = {
   "peer.added": (peer) => ["Peer ", h("code", {}, short(peer.id)), " appeared"],
-  "peer.removed": (peer) => ["Peer ", h("code", {}, short(peer.id)), " is gone"],
-  lookup: (l) => [{ find: "Looked for ", get: "Got ", put: "Stored ", providers: "Asked who has ", provide: "Announced ",
+  "peer.removed": (peer) => ["Peer ", h("code", {}, short(peer.id)), " was removed"],
+  lookup: (l) => [{ find: "Looked up ", get: "Read ", put: "Stored ", providers: "Searched for providers of ", provide: "Announced ",
     bootstrap: "Joined near " }[l.kind], h("code", {}, l.target ? short(l.target) : "a key"),
-    l.done.error ? `: ${l.done.error === "NOT_FOUND" ? "nobody has it" : "failed"}`
-      : ` in ${ms(l.done.took_ms)}, ${count(l.done.asked, "peer")} asked`],
-  record: (r) => [r.own ? "Keeps its own record " : "Keeps a record for others, ", h("code", {}, short(r.key)), ` (${bytes(r.size)}, expires ${until(r.expires)})`],
+    l.done.error ? `: ${l.done.error === "NOT_FOUND" ? "not found" : "failed"}`
+      : ` in ${ms(l.done.took_ms)}, ${count(l.done.asked, "peer")} queried`],
+  record: (r) => [r.own ? "Stored this node's record " : "Stored a peer's record ", h("code", {}, short(r.key)), ` (${bytes(r.size)}, expires ${until(r.expires)})`],
   transfer: (t) => [t.state === "done" ? "Fetched " : "Could not fetch ", t.name ?? short(t.root)],
 };
 
@@ -88,12 +88,12 @@ function activity(stop) {
     keyed(list, state.activity.slice(0, 12), (a) => a.number,
       (a) => h("li", {}, h("time", {}, clock(a.at)), h("span", {}, WORDS[a.kind](a.data))));
   }));
-  return h("section", { "aria-labelledby": "activity" }, h("h2", { id: "activity" }, "Lately"), none, list);
+  return h("section", { "aria-labelledby": "activity" }, h("h2", { id: "activity" }, "Recent activity"), none, list);
 }
 
 function finding(check) {
   return h("li", { "data-status": check.status }, h("span", { class: "mark", "aria-hidden": "true" }),
-    h("div", {}, h("p", {}, h("b", {}, check.name), " ", check.text), check.advice && h("p", { class: "advice" }, "What helps: ", check.advice)));
+    h("div", {}, h("p", {}, h("b", {}, check.name), " ", check.text), check.advice && h("p", { class: "advice" }, "Advice: ", check.advice)));
 }
 
 function findings(stop) {
@@ -109,7 +109,7 @@ function findings(stop) {
     keyed(good, fine, key, finding);
     text(summary, open.length ? `${count(fine.length, "other check")} passed` : `All ${fine.length} checks passed`);
   }));
-  return h("section", { "aria-labelledby": "doctor" }, h("h2", { id: "doctor" }, "What the doctor says"), bad, rest);
+  return h("section", { "aria-labelledby": "doctor" }, h("h2", { id: "doctor" }, "Health checks"), bad, rest);
 }
 
 const rate = (name) => (now, before) => Math.max(0, (now[name] - before[name]) / (now.at - before.at || 1));
@@ -119,8 +119,8 @@ function charts(stop) {
     new Chart("Traffic", [{ of: rate("bytes_in") }, { of: rate("bytes_out") }], ([i, o]) => [`${bytes(i)}/s in`, `${bytes(o)}/s out`], 100),
     new Chart("Round trip to peers", [{ of: (s) => s.rtt_ms }], ([v]) => ms(v)),
     new Chart("Lookups", [{ of: (s, b) => Math.max(0, s.lookups - b.lookups) / (s.at - b.at || 1) * 60 }],
-      ([v]) => `${v < 10 && v % 1 ? v.toFixed(1) : Math.round(v)} a minute`),
-    new Chart("Duration of a lookup", [{ of: (s) => s.lookup_ms }], ([v]) => ms(v)),
+      ([v]) => `${v < 10 && v % 1 ? v.toFixed(1) : Math.round(v)} per minute`),
+    new Chart("Lookup duration", [{ of: (s) => s.lookup_ms }], ([v]) => ms(v)),
   ];
   stop.push(watch("samples", () => all.forEach((chart) => chart.update(state.samples))));
   return h("section", { class: "charts", "aria-label": "The last hour" }, all.map((chart) => chart.element));

@@ -8,7 +8,7 @@ import { Table } from "./table.js";
 import { state, watch, repeat, since, loadPeers } from "./state.js";
 
 const STATES = {
-  good: "answers", spare: "in reserve", silent: "silent", questionable: "not heard lately", connecting: "connecting",
+  good: "responsive", spare: "spare", silent: "unresponsive", questionable: "not seen recently", connecting: "connecting",
 };
 const kindOf = (peer) => (peer.connected ? "connected" : peer.state);
 const wordOf = (peer) => STATES[kindOf(peer)] ?? kindOf(peer);
@@ -19,14 +19,14 @@ function actions(peer) {
   const ping = h("button", { type: "button", class: "quiet" }, "Ping");
   ping.addEventListener("click", act(ping, async () => {
     const pong = await api.ask("POST", `/v1/peers/${peer.id}/ping`);
-    toast(`${short(peer.id)} answered in ${ms(pong.rtt_ms)}.`);
+    toast(`${short(peer.id)} responded in ${ms(pong.rtt_ms)}.`);
   }));
   const forget = h("button", { type: "button", class: "quiet" }, "Forget");
   forget.addEventListener("click", act(forget, async () => {
     await api.ask("DELETE", `/v1/peers/${peer.id}`);
-    toast(`Forgot ${short(peer.id)}. It may come back by itself.`);
+    toast(`Forgot ${short(peer.id)}. The peer is added again if it contacts this node.`);
   }));
-  return h("span", { class: "actions" }, ping, peer.in_table && forget, copyButton(`${peer.id}@${peer.address}`, "its address", "Copy address"));
+  return h("span", { class: "actions" }, ping, peer.in_table && forget, copyButton(`${peer.id}@${peer.address}`, "the peer's address", "Copy address"));
 }
 
 function connectForm() {
@@ -43,7 +43,7 @@ export default {
   path: "/peers",
   title: "Peers",
   show(main) {
-    const ring = new Ring("The key space with this node and its peers; the table says the same"), total = h("strong"), under = h("span");
+    const ring = new Ring("The key space with this node and its peers. The table lists the same peers."), total = h("strong"), under = h("span");
     ring.middle.append(total, under);
     const table = new Table("Known peers", [
       { name: "Peer", sort: (p) => p.id, cell: (p) => h("code", { title: p.id }, short(p.id)), stamp: (p) => p.id },
@@ -51,7 +51,7 @@ export default {
       { name: "State", sort: wordOf, cell: wordOf },
       { name: "Round trip", kind: "number", sort: (p) => p.rtt_ms ?? 1e9, cell: (p) => ms(p.rtt_ms) },
       { name: "Path", sort: pathOf, cell: pathOf },
-      { name: "Heard", kind: "number extra", sort: (p) => p.seen_ago_ms ?? 1e15, cell: (p) => ago(p.seen_ago_ms === null ? null : p.seen_ago_ms + since(p.asked)) },
+      { name: "Last seen", kind: "number extra", sort: (p) => p.seen_ago_ms ?? 1e15, cell: (p) => ago(p.seen_ago_ms === null ? null : p.seen_ago_ms + since(p.asked)) },
       { name: "Shared bits", kind: "number extra", sort: (p) => -p.common_bits, cell: (p) => p.common_bits },
       { name: "", cell: actions, stamp: (p) => p.id + p.address + p.in_table },
     ], (p) => p.id, "cards");
@@ -77,11 +77,11 @@ export default {
       text(under, peers.length === 1 ? "peer" : "peers");
       attribute(none, "hidden", found.length > 0);
       attribute(table.element, "hidden", found.length === 0);
-      text(none, peers.length ? `None of ${count(peers.length, "peer")} fits “${filter.value}”.`
-        : "Nobody is known yet. Start a second node with --bootstrap and this node's address, or connect to one whose address you have.");
+      text(none, peers.length ? `None of ${count(peers.length, "peer")} matches “${filter.value}”.`
+        : "No peers are known yet. Start a second node with --bootstrap and this node's address, or enter a peer's address above.");
     }
     main.append(h("h1", {}, "Peers"), h("div", { class: "ring-and-table" }, h("section", { "aria-label": "Key space" }, ring.element,
-      legend({ own: "this node", good: "answers", connected: "connected", silent: "silent or spare" })),
+      legend({ own: "this node", good: "responsive", connected: "connected", silent: "unresponsive or spare" })),
       h("section", { "aria-label": "Peers in a table" }, h("div", { class: "tools" }, field("Filter", filter), connectForm()), table.element, none)));
     const end = watch("peers node", show), stop = repeat(loadPeers, 5000); // no event tells which peer was heard
     return () => {

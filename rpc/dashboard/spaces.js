@@ -8,29 +8,29 @@ import { keys } from "./keys.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
 
-const ROLES = { owner: "owns it", writer: "may write", reader: "may read", keeper: "keeps it, cannot read it" };
+const ROLES = { owner: "owner", writer: "writer", reader: "reader", keeper: "storage only" };
 
 function newForms(onNew) {
   const make = h("button", { type: "button" }, "New space");
-  const kind = h("select", {}, h("option", { value: "" }, "members read it"), h("option", { value: "public" }, "everybody may read it"),
-    h("option", { value: "sealed" }, "members read it, and it is encrypted on every disk"));
+  const kind = h("select", {}, h("option", { value: "" }, "Members only"), h("option", { value: "public" }, "Anyone can read"),
+    h("option", { value: "sealed" }, "Members only, encrypted on disk"));
   make.addEventListener("click", act(make, async () => {
     onNew(await api.ask("POST", "/v1/spaces", kind.value ? { [kind.value]: true } : {}));
-    toast("Made a new space. Invite others with a ticket.");
+    toast("Created a space. Create a ticket to invite other nodes.");
   }));
   const ticket = h("input", { type: "text", required: true, spellcheck: "false", autocomplete: "off", placeholder: "ghostspace:…" });
   const join = h("button", {}, "Join");
   return h("div", { class: "tools" }, h("form", { class: "line", onsubmit: act(join, async () => {
     onNew(await api.ask("POST", "/v1/spaces", { ticket: ticket.value.trim() }));
     ticket.value = "";
-    toast("Joined. Its keys arrive as soon as a member answers.");
-  }) }, field("Join with a ticket", ticket), join), h("div", { class: "line" }, field("A space in which", kind), make));
+    toast("Joined the space. Its keys will arrive when a member responds.");
+  }) }, field("Join with a ticket", ticket), join), h("div", { class: "line" }, field("Access", kind), make));
 }
 
 function inviteForm(space, onMade) {
-  const right = h("select", {}, space.role !== "keeper" && h("option", { value: "read" }, "read"), space.role === "owner" && [h("option", { value: "write" }, "write"), h("option", { value: "owner" }, "own it")], space.sealed && h("option", { value: "keep" }, "keep it without reading"));
-  const who = h("input", { type: "text", autocomplete: "off" }), whom = field("Whom it is for", who, "So that you know later whose right to end.");
-  const button = h("button", {}, "Make a ticket"), ticket = h("code", { class: "long" });
+  const right = h("select", {}, space.role !== "keeper" && h("option", { value: "read" }, "Read"), space.role === "owner" && [h("option", { value: "write" }, "Write"), h("option", { value: "owner" }, "Owner")], space.sealed && h("option", { value: "keep" }, "Storage only"));
+  const who = h("input", { type: "text", autocomplete: "off" }), whom = field("Writer's name", who, "The name identifies the writer if you revoke the permission later.");
+  const button = h("button", {}, "Create a ticket"), ticket = h("code", { class: "long" });
   whom.hidden = true;
   right.addEventListener("change", () => { whom.hidden = right.value !== "write"; });
   const result = h("div", { class: "copyable", hidden: true }, ticket, copyButton(() => ticket.textContent, "the ticket"));
@@ -39,12 +39,12 @@ function inviteForm(space, onMade) {
     text(ticket, made.ticket);
     onMade();
     result.hidden = false;
-  }) }, h("div", { class: "invite" }, field("Let another node", right), whom, button), h("div", { role: "status" }, result));
+  }) }, h("div", { class: "invite" }, field("Ticket permission", right), whom, button), h("div", { role: "status" }, result));
 }
 
 // Who was let in to write; the owner may end that.
 function writers(space) {
-  const list = h("ul", { class: "writers" }), none = h("p", { class: "empty" }, "Nobody else was let in to write.");
+  const list = h("ul", { class: "writers" }), none = h("p", { class: "empty" }, "No write tickets have been created.");
   async function load() {
     const found = (await api.get(`/v1/spaces/${space.id}/writers`)).writers;
     none.hidden = found.length > 0;
@@ -59,18 +59,18 @@ function writers(space) {
             if (error.code !== "REFUSED" || !confirm(`${error.message}.\n\nForce the revocation?`)) throw error;
             return revoke("&force=1");
           });
-          toast(`${name} cannot write any more.${report.writer_unreached ? " Entries that only the writer's own node has will be discarded." : ""}`);
+          toast(`${name} can no longer write.${report.writer_unreached ? " Entries that only the writer's own node has will be discarded." : ""}`);
           await load();
         }));
         return button;
       };
-      return h("li", {}, h("b", {}, name), " ", h("code", { title: writer.id }, short(writer.id)), writer.revoked ? " may not write any more" : space.role === "owner" && h("span", { class: "actions" },
-        end("End the right to write", "?report=1", `End ${name}'s right to write? What ${name} wrote stays.`),
-        end("And remove what was written", "?report=1&erase=1", `End ${name}'s right to write, and remove all that ${name} wrote?`)));
+      return h("li", {}, h("b", {}, name), " ", h("code", { title: writer.id }, short(writer.id)), writer.revoked ? " (revoked)" : space.role === "owner" && h("span", { class: "actions" },
+        end("Revoke", "?report=1", `Revoke ${name}'s write permission? The entries that ${name} wrote will be kept.`),
+        end("Revoke and delete entries", "?report=1&erase=1", `Revoke ${name}'s write permission and delete all entries that ${name} wrote?`)));
     }));
   }
   load().catch((error) => toast(error.message, true));
-  return { element: h("details", {}, h("summary", {}, "Who may write"), none, list), load: () => load().catch(() => {}) };
+  return { element: h("details", {}, h("summary", {}, "Writers"), none, list), load: () => load().catch(() => {}) };
 }
 
 class View {
@@ -84,17 +84,17 @@ class View {
     attribute(this.element, "hidden", !space);
     if (!space) return;
     const changes = new Changes(space.id), closed = space.role === "keeper";
-    this.table = closed ? null : keys(space.id, "No key yet.", space.role !== "reader", changes);
+    this.table = closed ? null : keys(space.id, "No keys yet.", space.role !== "reader", changes);
     const leave = h("button", { type: "button", class: "quiet" }, "Leave this space");
     leave.addEventListener("click", act(leave, async () => {
-      const owned = space.role === "owner" ? " This node owns it: unless another owner is left, nobody can let others write any more, or revoke. To own it again later, first make a ticket to “own it”, and keep that." : "";
-      if (!confirm(`Leave this space? Its keys go from this node; other members keep theirs.${owned}`)) return;
+      const owned = space.role === "owner" ? " This node owns the space. Without another owner, nobody can add or revoke writers. To regain ownership later, create and save an Owner ticket first." : "";
+      if (!confirm(`Leave this space? This node's replica will be deleted. Other members keep their replicas.${owned}`)) return;
       await api.ask("DELETE", `/v1/spaces/${space.id}`);
       this.onLeft();
     }));
     const who = writers(space);
     this.element.replaceChildren(h("h2", {}, "Keys of ", h("code", {}, short(space.id))),
-      ...(closed ? [h("p", {}, "The space is sealed. This node keeps it for others and has no key to read it.")] : [this.table.element, changes.element]),
+      ...(closed ? [h("p", {}, "The space is sealed. This node stores the encrypted entries for other members and cannot read them.")] : [this.table.element, changes.element]),
       inviteForm(space, who.load), who.element, h("p", {}, leave));
   }
 
@@ -113,14 +113,14 @@ export default {
     const view = new View(() => load(null));
     const table = new Table("Spaces", [
       { name: "Space", sort: (s) => s.id, stamp: (s) => s.id, cell: (s) => h("button", { type: "button", class: "quiet", title: s.id, onclick: () => choose(s.id) }, h("code", {}, short(s.id))) },
-      { name: "This node", sort: (s) => s.role, cell: (s) => ROLES[s.role] },
+      { name: "Role", sort: (s) => s.role, cell: (s) => ROLES[s.role] },
       { name: "Entries", kind: "number", sort: (s) => -s.entries, cell: (s) => s.entries.toLocaleString("en") },
       { name: "Members reached", kind: "number extra", sort: (s) => -s.reached, cell: (s) => `${s.reached} of ${s.members}` },
-      { name: "Same as others", kind: "number extra", sort: (s) => s.equal_ago_ms ?? 1e15, cell: (s) => ago(s.equal_ago_ms) },
+      { name: "Last synced", kind: "number extra", sort: (s) => s.equal_ago_ms ?? 1e15, cell: (s) => ago(s.equal_ago_ms) },
       { name: "", kind: "most", cell: (s) => s.trouble ?? "" },
     ], (s) => s.id);
     table.onRow = (tr, space) => tr.classList.toggle("pointed", space.id === chosen);
-    const none = h("p", { class: "empty", hidden: true }, "No space yet. A space is a set of keys that several nodes hold whole: each may change it at any time, also without a connection, and all become equal again.");
+    const none = h("p", { class: "empty", hidden: true }, "No spaces yet. A space is a set of keys that is replicated on several nodes. Writers can change keys even while offline, and the replicas sync when they reconnect.");
     function choose(id) {
       chosen = id;
       view.select(spaces.find((s) => s.id === id));

@@ -22,7 +22,7 @@ function hear(room, event) {
   const { type, data } = event;
   if (type === "message") room.messages.push({ ...data, number: ++room.last, at: event.at_ms }); // data has a number and a time of its own
   else if (type === "neighbours") Object.assign(room, { open: true, neighbours: data.count, trouble: data.trouble }); // comes first
-  else if (type === "dropped") room.messages.push({ number: ++room.last, at: event.at_ms, text: `${count(data.events, "message")} came too fast for this page` });
+  else if (type === "dropped") room.messages.push({ number: ++room.last, at: event.at_ms, text: `Skipped ${count(data.events, "message")}, because this page could not keep up` });
   else if (type === "refused") {
     toast(`${room.name}: ${data.detail}`, true);
     if (!room.open) return leave(room); // it was the subscription
@@ -32,7 +32,7 @@ function hear(room, event) {
 }
 
 function subscribe(name) {
-  if (sizeOf(name) > NAME_MAX) throw new Error(`a topic's name has at most ${NAME_MAX} bytes`);
+  if (sizeOf(name) > NAME_MAX) throw new Error(`the topic name is longer than the limit of ${NAME_MAX} bytes`);
   const path = `/v1/topics/${api.part(name)}`;
   if (rooms.has(name)) return;
   const room = { name, messages: [], last: 0, neighbours: 0, open: false };
@@ -44,7 +44,7 @@ function subscribe(name) {
 }
 
 function publish(room, words) {
-  if (sizeOf(words) > MESSAGE_MAX) throw new Error("a message has at most 16 KiB: share what is longer as a file");
+  if (sizeOf(words) > MESSAGE_MAX) throw new Error("the message is larger than the limit of 16 KiB. Share it as a file instead");
   room.feed.send(words);
 }
 
@@ -53,15 +53,15 @@ function onceForm() {
   const topic = h("input", { type: "text", required: true, autocomplete: "off" }), words = h("input", { type: "text", required: true, autocomplete: "off" });
   const send = h("button", {}, "Send once");
   return h("details", {}, h("summary", {}, "Send a message without subscribing"), h("form", { class: "line", onsubmit: act(send, async () => {
-    if (sizeOf(words.value) > MESSAGE_MAX) throw new Error("a message has at most 16 KiB: share what is longer as a file");
+    if (sizeOf(words.value) > MESSAGE_MAX) throw new Error("the message is larger than the limit of 16 KiB. Share it as a file instead");
     const { neighbours } = await api.ask("POST", `/v1/topics/${api.part(topic.value)}`, new TextEncoder().encode(words.value));
-    toast(neighbours ? `Sent to ${topic.value}, through ${count(neighbours, "neighbour")}.` : `Nobody else is subscribed to ${topic.value}.`, !neighbours);
+    toast(neighbours ? `Sent to ${topic.value}, through ${count(neighbours, "neighbour")}.` : `No other node is subscribed to ${topic.value}.`, !neighbours);
     words.value = "";
-  }) }, field("To topic", topic), field("Words", words), send));
+  }) }, field("To topic", topic), field("Message text", words), send));
 }
 
 const line = (m) => h("li", {}, h("time", {}, clock(m.at)), h("code", { title: m.publisher }, m.publisher ? (m.publisher === state.node?.id ? "this node" : short(m.publisher)) : ""),
-  h("span", {}, m.text ?? `${m.hex.length / 2} bytes that are no text`));
+  h("span", {}, m.text ?? `${m.hex.length / 2} bytes of binary data`));
 
 export default {
   path: "/topics",
@@ -71,8 +71,8 @@ export default {
     let chosen = rooms.keys().next().value ?? null;
     const name = h("input", { type: "text", required: true, autocomplete: "off" }), button = h("button", {}, "Subscribe");
     const list = h("ul", { class: "tabs", "aria-label": "Subscribed topics" });
-    const none = h("p", { class: "empty" }, "Not subscribed to anything yet. Whoever publishes to a topic reaches all nodes that are subscribed to it, without a server: try one here and ghostnet publish on another node.");
-    const messages = h("ol", { class: "messages", role: "log", "aria-label": "Messages", tabindex: "0" }), quiet = h("p", { class: "empty" }, "No message since this page subscribed.");
+    const none = h("p", { class: "empty" }, "No subscriptions yet. A message that is published to a topic reaches every subscribed node. Subscribe here, then run ghostnet publish on another node.");
+    const messages = h("ol", { class: "messages", role: "log", "aria-label": "Messages", tabindex: "0" }), quiet = h("p", { class: "empty" }, "No messages since this page subscribed.");
     const say = h("input", { type: "text", required: true, autocomplete: "off" }), send = h("button", { class: "main" }, "Publish");
     const note = h("p", { class: "note" }), table = h("ul", { class: "neighbours" });
     const unsubscribe = h("button", { type: "button", class: "quiet", onclick: () => leave(rooms.get(chosen)) }, "Unsubscribe");
@@ -98,7 +98,7 @@ export default {
       quiet.hidden = at.messages.length > 0;
       if (atEnd) messages.scrollTop = messages.scrollHeight;
       send.disabled = !at.open;
-      text(note, !at.open ? "Connecting. What others say meanwhile is missed." : at.neighbours ? `Messages travel through ${count(at.neighbours, "neighbour")}.` : at.trouble ? `No neighbour: ${at.trouble}` : "Looking for others who are subscribed.");
+      text(note, !at.open ? "Connecting. Messages that are published in the meantime will not be shown." : at.neighbours ? `Messages travel through ${count(at.neighbours, "neighbour")}.` : at.trouble ? `No neighbours: ${at.trouble}` : "Searching for other subscribers.");
     };
     const all = new Table("Topics of this node", [
       { name: "Topic", kind: "most", sort: (t) => t.name, cell: (t) => t.name },
@@ -106,14 +106,14 @@ export default {
       { name: "Received", kind: "number extra", sort: (t) => -t.received, cell: (t) => t.received.toLocaleString("en") },
       { name: "Missed", kind: "number extra", sort: (t) => -t.missed, cell: (t) => t.missed.toLocaleString("en") },
     ], (t) => t.name);
-    const others = h("section", { "aria-label": "Topics of this node", hidden: true }, h("h2", {}, "All topics of this node"), h("p", { class: "note" }, "Also those that programs and terminals subscribe to."), all.element);
+    const others = h("section", { "aria-label": "Topics of this node", hidden: true }, h("h2", {}, "All topics of this node"), h("p", { class: "note" }, "This list includes subscriptions from the command line and from other programs."), all.element);
     async function look() {
       const { topics } = await api.get("/v1/topics");
       const topic = topics.find((t) => t.name === chosen);
       all.show(topics);
       others.hidden = topics.length === 0;
       keyed(table, topic?.neighbours ?? [], (n) => n.id, (n) => h("li", {}, h("code", { title: n.id }, short(n.id)), h("span")),
-        (li, n) => text(li.lastChild, `${ms(n.rtt_ms)}${n.eager ? "" : ", in reserve"}`));
+        (li, n) => text(li.lastChild, `${ms(n.rtt_ms)}${n.eager ? "" : ", standby"}`));
     }
     main.append(h("h1", {}, "Topics"), h("form", { class: "line", onsubmit: act(button, () => {
       subscribe(name.value);

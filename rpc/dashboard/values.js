@@ -14,9 +14,9 @@ function putForm() {
   return h("form", { onsubmit: act(button, async () => {
     const stored = await api.ask("POST", "/v1/records", encode(value.value));
     text(key, stored.key);
-    text(note, `${count(stored.replicas, "node")} ${stored.replicas === 1 ? "keeps" : "keep"} it, expires ${until(stored.expires)}.`);
+    text(note, `${count(stored.replicas, "node")} stored the value, which expires ${until(stored.expires)}.`);
     result.hidden = false;
-  }) }, h("h3", {}, "Store a value"), field("Value", value, "Anybody with its key can read it. The key is the value's own hash."), button, h("div", { role: "status" }, result));
+  }) }, h("h3", {}, "Store a value"), field("Value", value, "The key is the hash of the value. Anyone who knows the key can read the value."), button, h("div", { role: "status" }, result));
 }
 
 function getForm() {
@@ -26,9 +26,9 @@ function getForm() {
   return h("form", { onsubmit: act(button, async () => {
     const id = key.value.trim().toLowerCase();
     result.hidden = true;
-    if (!isId(id)) throw new Error("a key has 52 characters, a to z and 2 to 7");
+    if (!isId(id)) throw new Error("invalid key: expected 52 characters from a-z and 2-7");
     const value = await api.bytesOf(await api.get(`/v1/records/${id}`)), words = textOf(value);
-    text(shown, words ?? "This value is no text.");
+    text(shown, words ?? "This value is not text.");
     note.replaceChildren(`${bytes(value.length)} `, h("button", { type: "button", class: "quiet", onclick: () => save(value, id) }, "Download"));
     result.hidden = false;
   }) }, h("h3", {}, "Get a value"), field("Key", key), button, h("div", { role: "status" }, result));
@@ -38,9 +38,9 @@ export default {
   path: "/values",
   title: "Values",
   show(main) {
-    const own = keys("own", "No key yet. Whatever you set here is signed by this node, kept by the network, and readable to whoever knows the node's id and the key.");
+    const own = keys("own", "No keys yet. Values that you set here are signed by this node and stored in the DHT. Anyone who knows the node's id and the key can read them.");
     main.append(h("h1", {}, "Values"), h("section", { "aria-labelledby": "own" }, h("h2", { id: "own" }, "This node's keys"), own.element), h("section", { "aria-labelledby": "records" },
-      h("h2", { id: "records" }, "Records of the network"), h("div", { class: "halves" }, putForm(), getForm())));
+      h("h2", { id: "records" }, "DHT records"), h("div", { class: "halves" }, putForm(), getForm())));
     return own.end;
   },
 };

@@ -80,7 +80,7 @@ static struct gn_slice text_after(struct gn_slice text, const char *start)
 }
 
 /* Empty: nothing is shown. */
-static struct gn_slice shown_token(const struct gn_exchange_request *req)
+static struct gn_slice presented_token(const struct gn_exchange_request *req)
 {
     struct gn_slice value, element;
     if (gn_http_headers_one(&value, req->headers, "authorization") == GN_OK)
@@ -107,7 +107,7 @@ enum gn_auth_verdict gn_auth_check_right(const struct gn_exchange_request *req, 
                                          gn_wall_s now)
 {
     const struct gn_slice nothing = gn_slice_of(NULL, 0);
-    struct gn_slice text = shown_token(req);
+    struct gn_slice text = presented_token(req);
     struct gn_id hash;
     if (text.len == 0)
         return has_path_pass(req, &secret->pass_key, now) ? GN_AUTH_PASS : GN_AUTH_NO_TOKEN;
@@ -123,7 +123,7 @@ enum gn_auth_verdict gn_auth_check_right(const struct gn_exchange_request *req, 
 gn_wall_s gn_auth_last(const struct gn_exchange_request *req, const struct gn_auth_secret *secret, gn_wall_s now)
 {
     const struct gn_slice nothing = gn_slice_of(NULL, 0);
-    const struct gn_slice text = req->from_unix ? nothing : shown_token(req);
+    const struct gn_slice text = req->from_unix ? nothing : presented_token(req);
     const bool is_pass = gn_session_check(&secret->pass_key, GN_SESSION_SESSION, nothing, text, now) == GN_OK ||
                          gn_session_check(&secret->pass_key, GN_SESSION_LOGIN, nothing, text, now) == GN_OK;
     const gn_wall_s last = is_pass ? gn_session_last(text) : 0;

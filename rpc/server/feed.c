@@ -50,7 +50,7 @@ static bool report_dropped_events(struct gn_rpc_task *t)
 }
 
 /* The node brings what found no room again, if it can. */
-static bool is_event_repeated(struct gn_rpc_task *t)
+static bool defer_event(struct gn_rpc_task *t)
 {
     t->call.full = t->pending && t->call.on_room;
     return t->call.full;
@@ -71,15 +71,15 @@ void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, j
         json_decref(data);
         return;
     }
-    bool told = report_dropped_events(t);
+    bool reported = report_dropped_events(t);
     t->feed.seq++;
-    if (told)
+    if (reported)
         err = write_message(t, type, at_ms, data);
     else
         json_decref(data);
     if (!err)
         return;
-    if (err == GN_E_FULL && is_event_repeated(t)) {
+    if (err == GN_E_FULL && defer_event(t)) {
         t->feed.seq--;
         return;
     }

@@ -42,7 +42,7 @@ async function peersAreOnRingAndTable() {
   const [dots, rows] = await page.evaluate(() => [".ring .dot", "tbody tr"].map((s) => document.querySelectorAll(s).length));
   assert.equal(dots, rows);
   await button("Ping", page.locator("tbody tr").first()).click();
-  await sees(/answered in \d/);
+  await sees(/responded in \d/);
   await page.getByLabel("Filter").fill("nobody");
   await sees(/^None of/);
 }
@@ -50,16 +50,16 @@ async function peersAreOnRingAndTable() {
 async function aLookupIsDrawnHopByHop() {
   await open("Lookup");
   await button("Random target").click();
-  await sees(/^\d+ answers?, /);
+  await sees(/^\d+ responses?, /);
   await page.locator(".bows path.answered").first().waitFor({ state: "attached" }); // the words may be of the lookup before
   await page.getByLabel("Key or id").fill("nonsense");
   await button("Look up").click();
-  await sees("A key or an id has 52 characters, a to z and 2 to 7.");
+  await sees("Invalid key or id: expected 52 characters from a-z and 2-7.");
 }
 
 async function valuesAreSetChangedAndDeleted() {
   await open("Values");
-  await sees(/^No key yet/);
+  await sees(/^No keys yet/);
   const editor = page.locator(".editor");
   await editor.getByLabel("Key").fill("colour");
   await editor.getByLabel("Value").fill("red");
@@ -81,7 +81,7 @@ async function valuesAreSetChangedAndDeleted() {
   assert.ok(Math.abs(saved.headers.get("X-Ghost-Expires") - expires) < 60);
   assert.deepEqual(Buffer.from(await saved.arrayBuffer()), Buffer.from(words));
   await button("Delete colour").click();
-  await sees(/^No key yet/);
+  await sees(/^No keys yet/);
 
   const forms = page.locator(".halves form");
   await forms.nth(0).getByLabel("Value").fill("<b>for everybody</b>");
@@ -94,9 +94,9 @@ async function valuesAreSetChangedAndDeleted() {
 
 async function aSpaceIsMadeAndFilled() {
   await open("Spaces");
-  await sees(/^No space yet/);
+  await sees(/^No spaces yet/);
   await button("New space").click();
-  await sees("owns it");
+  await page.getByRole("cell", { name: "owner", exact: true }).waitFor();
   const editor = page.locator(".editor");
   await editor.getByLabel("Key").fill("menu/monday");
   await editor.getByLabel("Value").fill("soup");
@@ -106,17 +106,17 @@ async function aSpaceIsMadeAndFilled() {
   const [{ id }] = (await (await ask("GET", "/v1/spaces")).json()).spaces;
   await Promise.all(Array.from({ length: 12 }, (_, i) => ask("PUT", `/v1/kv/${id}/guest-${i}.`, "x")));
   await row("guest-11.").waitFor();
-  await page.getByLabel("Keys that begin with").fill("menu/");
+  await page.getByLabel("Key prefix").fill("menu/");
   await row("guest-11.").waitFor({ state: "detached" });
   await row("menu/monday").waitFor();
-  await page.getByLabel("Let another node").selectOption("write");
-  await button("Make a ticket").click();
+  await page.getByLabel("Ticket permission").selectOption("write");
+  await button("Create a ticket").click();
   await sees(/^ghostspace:/);
-  await page.getByLabel("Whom it is for").fill("Anna");
-  await button("Make a ticket").click();
-  await page.getByText("Who may write", { exact: true }).click();
-  await button("End the right to write: Anna").click();
-  await sees("Anna cannot write any more.");
+  await page.getByLabel("Writer's name").fill("Anna");
+  await button("Create a ticket").click();
+  await page.getByText("Writers", { exact: true }).click();
+  await button("Revoke: Anna").click();
+  await sees("Anna can no longer write.");
 }
 
 async function aTopicCarriesWords() {
@@ -132,17 +132,17 @@ async function aTopicCarriesWords() {
   assert.equal(await button("weather").getAttribute("aria-pressed"), "true");
   await page.getByLabel("Message", { exact: true }).fill("z".repeat(16385));
   await button("Publish").click();
-  await sees(/^A message has at most 16 KiB/);
+  await sees(/^The message is larger than the limit of 16 KiB/);
   assert.equal((await page.getByLabel("Message", { exact: true }).inputValue()).length, 16385);
   await page.getByLabel("Topic", { exact: true }).fill("é".repeat(128));
   await button("Subscribe").click();
-  await sees("A topic's name has at most 255 bytes.");
+  await sees("The topic name is longer than the limit of 255 bytes.");
   await row("weather").waitFor(); // among all topics of the node
   await page.getByText("Send a message without subscribing").click();
   await page.getByLabel("To topic").fill("nobody-there");
-  await page.getByLabel("Words").fill("hello?");
+  await page.getByLabel("Message text").fill("hello?");
   await button("Send once").click();
-  await sees("Nobody else is subscribed to nobody-there.");
+  await sees("No other node is subscribed to nobody-there.");
 }
 
 async function filesGoInAndOut() {
@@ -157,17 +157,17 @@ async function filesGoInAndOut() {
   assert.ok(bytes.equals(await readFile(await download.path())));
   await page.getByLabel("Fetch by link").fill(fileLink);
   await button("Fetch").click();
-  await row("theirs.txt").filter({ hasText: "fetched, shared on" }).waitFor();
+  await row("theirs.txt").filter({ hasText: "downloaded, sharing" }).waitFor();
   await page.getByLabel("Fetch by link").fill(folderLink);
   await button("Fetch").click();
   await row("album/").getByText("Copy fetch command").waitFor();
-  await button("Keep", row("theirs.txt")).click();
-  await button("Let it go", row("theirs.txt")).waitFor();
-  await button("Make room").click(); // the folder goes, what is kept stays
+  await button("Pin", row("theirs.txt")).click();
+  await button("Unpin", row("theirs.txt")).waitFor();
+  await button("Free up space").click(); // the folder goes, what is kept stays
   await row("album/").waitFor({ state: "detached" });
   await row("theirs.txt").waitFor();
   await button("Check all files").click();
-  await sees(/^All \d+ files are as they were shared\.$/);
+  await sees(/^All \d+ files are intact\.$/);
   await button("Delete", row("holiday photos.bin")).click(); // the only copy
   await row("holiday photos.bin").waitFor({ state: "detached" });
   await sees("Deleted holiday photos.bin.");
@@ -175,7 +175,7 @@ async function filesGoInAndOut() {
 
 async function aChangedFileIsNotOffered() {
   const changed = row("draft.txt");
-  await changed.getByText("changed, not served").waitFor();
+  await changed.getByText("changed on disk, not shared").waitFor();
   assert.deepEqual(await changed.getByRole("button").allTextContents(), ["Remove"]);
 }
 
@@ -228,22 +228,22 @@ async function aSubscriptionOutlivesItsConnection() {
 
 async function aLimitIsSetAndLifted() {
   await open("Limits");
-  await page.getByLabel("New limit: Sending", { exact: true }).fill("200 kB");
-  await button("Set Sending").click();
-  await row("what the node sends").getByText("195 KiB a second").waitFor();
-  await page.getByLabel("New limit: Sending", { exact: true }).fill("fast");
-  await button("Set Sending").click();
-  await sees("“fast” is no size: write it as 200kB, 2MB or 50GB.");
-  await page.getByLabel("New limit: Sending", { exact: true }).fill("");
-  await button("Set Sending").click();
-  await row("what the node sends").getByText("none").waitFor();
+  await page.getByLabel("New limit: Upload rate", { exact: true }).fill("200 kB");
+  await button("Set Upload rate").click();
+  await row("total for all peers").getByText("195 KiB/s").waitFor();
+  await page.getByLabel("New limit: Upload rate", { exact: true }).fill("fast");
+  await button("Set Upload rate").click();
+  await sees("“fast” is not a valid size. Use a value such as 200kB, 2MB or 50GB.");
+  await page.getByLabel("New limit: Upload rate", { exact: true }).fill("");
+  await button("Set Upload rate").click();
+  await row("total for all peers").getByText("none").waitFor();
 }
 
 async function logsAreFiltered() {
   await open("Logs");
   await sees("node.ready");
   await page.getByLabel("Show").selectOption("error");
-  await sees("No line fits.");
+  await sees("No matching lines.");
 }
 
 async function everyPageFitsAPhoneAndHasNames() {
@@ -286,7 +286,7 @@ async function strangersMeetALogin() {
 async function aStoppedNodeIsToldAsGone() {
   await open("Overview");
   await fetch(`${origin}/v1/node/stop`, { method: "POST", headers: { Authorization: `Bearer ${token}` } });
-  await page.getByRole("heading", { name: "The node does not answer" }).waitFor();
+  await page.getByRole("heading", { name: "The node does not respond" }).waitFor();
   assert.equal(await page.locator(".headline .mark").getAttribute("data-status"), "gone");
 }
 
