@@ -1,4 +1,4 @@
-/* rpc/client.c - asks a running node and waits. */
+/* rpc/client.c - a blocking client for the control API of a running node. */
 #include "rpc/client.h"
 
 #include <jansson.h>
@@ -19,7 +19,7 @@
 struct gn_rpc_client {
     const struct gn_alloc *alloc;
     struct gn_uv_http_call *call;
-    const struct gn_rpc_request *req; /* during a call */
+    const struct gn_rpc_request *req; /* Set only during a call. */
     unsigned status;
     bool is_lines;
     bool no_node;
@@ -27,7 +27,7 @@ struct gn_rpc_client {
     struct gn_http_fields fields;
     struct gn_buffer body;
     struct gn_buffer line;
-    enum gn_err stream_err; /* of the last line */
+    enum gn_err stream_err; /* The error from the last line of a stream. */
     char detail[GN_RPC_DETAIL_MAX];
 };
 
@@ -36,7 +36,7 @@ static void set_detail(struct gn_rpc_client *c, const char *text)
     (void)snprintf(c->detail, sizeof c->detail, "%s", text);
 }
 
-/* ---- the answer comes ---- */
+/* ---- Receiving the response ---- */
 
 static bool is_success(const struct gn_rpc_client *c)
 {
@@ -50,11 +50,11 @@ static enum gn_err on_head(void *data, unsigned status, struct gn_http_headers h
     c->status = status;
     c->is_lines =
         !gn_http_headers_one(&type, headers, "content-type") && gn_http_slice_like(type, "application/x-ndjson");
-    /* The head's own memory ends with the request: the response keeps a copy of its fields. */
+    /* Copy the headers, because their memory is freed when the HTTP request ends. */
     return gn_http_fields_copy(&c->fields, c->alloc, headers) ? GN_OK : GN_E_NO_MEMORY;
 }
 
-/* {"error": problem} as the last line of a stream. */
+/* Returns true and records the error if `line` is {"error": problem}. */
 static bool parse_error_line(struct gn_rpc_client *c, struct gn_slice line)
 {
     static const char start[] = "{\"error\":";
@@ -79,7 +79,7 @@ static bool parse_error_line(struct gn_rpc_client *c, struct gn_slice line)
 static enum gn_err handle_line(struct gn_rpc_client *c, struct gn_slice line)
 {
     if (c->stream_err)
-        return c->stream_err; /* an error is the last line */
+        return c->stream_err; /* No line may follow an error line. */
     if (line.len == 0 || parse_error_line(c, line))
         return GN_OK;
     return c->req->on_line(c->req->data, line);
@@ -124,7 +124,7 @@ static enum gn_err on_source(void *data, uint8_t *out, size_t *len, size_t cap)
     return c->req->source(c->req->data, out, len, cap);
 }
 
-/* ---- the result ---- */
+/* ---- Reporting the result ---- */
 
 static enum gn_err explain_status(struct gn_rpc_client *c)
 {
@@ -133,7 +133,7 @@ static enum gn_err explain_status(struct gn_rpc_client *c)
     if (read || c->detail[0] == '\0')
         (void)snprintf(c->detail, sizeof c->detail, "the node responded with %u %s", c->status,
                        gn_http_reason(c->status));
-    return err ? err : GN_E_MALFORMED; /* 3xx: the API has none */
+    return err ? err : GN_E_MALFORMED; /* The API never responds with a 3xx status. */
 }
 
 static enum gn_err explain_failure(struct gn_rpc_client *c, enum gn_err err)
@@ -158,7 +158,7 @@ static enum gn_err conclude_request(struct gn_rpc_client *c, enum gn_err err)
 {
     c->interrupted = err == GN_E_CANCELLED && !c->stream_err;
     if (!err && c->line.len > 0)
-        err = GN_E_CLOSED; /* a line without its end */
+        err = GN_E_CLOSED; /* The stream ended in the middle of a line. */
     if (c->stream_err)
         err = c->stream_err;
     if (err)
@@ -168,7 +168,7 @@ static enum gn_err conclude_request(struct gn_rpc_client *c, enum gn_err err)
 
 static void fill_response(struct gn_rpc_client *c, struct gn_rpc_response *out)
 {
-    /* The promised NUL behind the body; without memory for it the body is left out. */
+    /* Append the NUL that follows the body. If that allocation fails, return an empty body. */
     if (!gn_buffer_append(&c->body, c->alloc, "", 1))
         gn_buffer_clear(&c->body, c->alloc);
     else
@@ -179,7 +179,7 @@ static void fill_response(struct gn_rpc_client *c, struct gn_rpc_response *out)
     out->detail = c->detail;
 }
 
-/* ---- calls ---- */
+/* ---- Calls ---- */
 
 static void reset_response(struct gn_rpc_client *c, const struct gn_rpc_request *req)
 {
@@ -273,13 +273,14 @@ void gn_rpc_client_free(struct gn_rpc_client *c)
     gn_alloc_free(c->alloc, c);
 }
 
-/* ---- targets ---- */
+/* ---- Request targets ---- */
 
 static void append_to_target(struct gn_rpc_target *t, const void *bytes, size_t len)
 {
     if (t->overflow || len >= sizeof t->text - t->len) {
         t->overflow = true;
-        /* An overlong target is refused by gn_rpc_call; a cut one would ask for something else. */
+        /* Fill the buffer so that gn_rpc_call rejects the target. A truncated target could name a different
+         * resource. */
         memset(t->text, 'x', sizeof t->text - 1);
         t->text[sizeof t->text - 1] = '\0';
         t->len = sizeof t->text - 1;

@@ -1,14 +1,13 @@
-/* rpc/client.h - asks a running node over its Unix socket and waits for the answer: what the command line uses.
+/* rpc/client.h - a blocking client for the control API on a node's Unix socket. The command line uses this client.
  *
- * Life: gn_rpc_client_new / _free; it keeps one connection alive between calls. Threads: one owner; calls block.
- * Purity: runs a private event loop inside transport/http/uv_http_call.
+ * A client runs a private event loop and keeps one connection open between calls. Only one thread may use a client.
  *
- *     struct gn_rpc_client *c;
- *     err = gn_rpc_client_new(&c, gn_alloc_default(), "/home/me/.local/share/ghostnet/api.sock");
- *     struct gn_rpc_request req = {.method = "GET", .target = "/v1/node", .timeout_us = GN_SECONDS(5)};
- *     struct gn_rpc_response resp;
- *     err = gn_rpc_call(c, &resp, &req);          // GN_E_UNREACHABLE: no node is running
- *     if (!err) fwrite(resp.body.data, 1, resp.body.len, stdout); else fputs(resp.detail, stderr);
+ *   struct gn_rpc_client *c;
+ *   err = gn_rpc_client_new(&c, gn_alloc_default(), "/home/me/.local/share/ghostnet/api.sock");
+ *   struct gn_rpc_request req = {.method = "GET", .target = "/v1/node", .timeout_us = GN_SECONDS(5)};
+ *   struct gn_rpc_response resp;
+ *   err = gn_rpc_call(c, &resp, &req);          // Returns GN_E_UNREACHABLE if no node is running.
+ *   if (!err) fwrite(resp.body.data, 1, resp.body.len, stdout); else fputs(resp.detail, stderr);
  */
 #ifndef GN_RPC_CLIENT_H
 #define GN_RPC_CLIENT_H
@@ -30,63 +29,68 @@ struct gn_rpc_client;
 #define GN_RPC_BODY_MAX 16777216U
 
 struct gn_rpc_request {
-    const char *method;                   /* "GET" ... */
-    const char *target;                   /* path and query, percent-encoded (gn_rpc_target_*) */
-    const char *content_type;             /* of the body; NULL with a body: application/json */
-    struct gn_slice body;                 /* empty: none, unless `source` */
-    const struct gn_http_header *headers; /* more request fields; borrowed */
+    const char *method;                   /* The HTTP method, such as "GET". */
+    const char *target;                   /* Percent-encoded path and query (see struct gn_rpc_target). */
+    const char *content_type;             /* If NULL, `body` is sent as JSON and `source` as raw bytes. */
+    struct gn_slice body;                 /* Ignored if `source` is set. */
+    const struct gn_http_header *headers; /* Additional request headers. Borrowed. */
     size_t headers_len;
-    gn_time_us timeout_us;      /* for the whole call; 0 = no limit */
-    gn_time_us idle_timeout_us; /* since the last bytes, for answers and bodies that take their time; 0 = no limit */
-    bool interruptible;         /* SIGINT and SIGTERM end the call with CANCELLED */
-    /* All NULL: the answer is collected in the response (at most GN_RPC_BODY_MAX, else LIMIT). For a 2xx answer at most
-     * one of them is used; they return GN_OK to go on, any other error ends the call with that error.
-     * on_line: one JSON document of an application/x-ndjson answer, without its line feed, borrowed.
-     * on_bytes: body bytes as they come. */
+    gn_time_us timeout_us;      /* Timeout for the entire call, or 0 for none. */
+    gn_time_us idle_timeout_us; /* Timeout for a period without any data, or 0 for none. */
+    bool interruptible;         /* SIGINT and SIGTERM end the call with GN_E_CANCELLED. */
+    /* Optional callbacks that stream a 2xx response. `on_line` receives each line of an application/x-ndjson
+     * response, without its line feed. `on_bytes` receives any other body as it arrives. A result other than GN_OK
+     * ends the call with that error. Without a callback, the response collects up to GN_RPC_BODY_MAX bytes. */
     enum gn_err (*on_line)(void *data, struct gn_slice line);
     enum gn_err (*on_bytes)(void *data, struct gn_slice bytes);
     void *data;
-    /* Streams the request body: fills at most cap bytes; *len 0 = the end. May block (a file). NULL: `body`. */
+    /* Optional callback that streams the request body. Writes at most `cap` bytes, and sets `*len` to 0 at the end.
+     * The callback may block. */
     enum gn_err (*source)(void *data, uint8_t *out, size_t *len, size_t cap);
 };
 
-/* Borrowed until the next call on the same client or its free. */
+/* A response is valid until the next call on the same client, or until the client is freed. */
 struct gn_rpc_response {
-    unsigned status; /* 0: no answer came */
+    unsigned status; /* The HTTP status, or 0 if no response arrived. */
     struct gn_http_headers headers;
-    struct gn_slice body; /* collected; also the problem document of an error answer. NUL-terminated behind its end */
-    const char *detail;   /* for people; never NULL. Filled on every error, empty on success */
+    struct gn_slice body; /* The collected body or problem document, followed by a NUL. */
+    const char *detail;   /* Human-readable error message. Empty on success, and never NULL. */
 };
 
-/* Fills *out. Connects only with the first call. INVALID: the path does not fit a socket address. NO_MEMORY. */
+/* Creates a client, which connects on its first call. Returns GN_E_INVALID if the path is too long for a socket
+ * address, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_rpc_client_new(struct gn_rpc_client **out, const struct gn_alloc *alloc,
                                             const char *socket_path);
 void gn_rpc_client_free(struct gn_rpc_client *c);
 
-/* Sends one request and waits for the end of the answer. Always fills *out.
- * GN_OK: the status is 2xx. UNREACHABLE with out->status 0: no node listens on the socket. TIMEOUT, CANCELLED, CLOSED
- * (the node went away in the middle), LIMIT, MALFORMED (not HTTP).
- * For every other status: the gn_err that the problem document names (see rpc/json/problem.h), detail from the
- * document. An ndjson stream whose last line is {"error": problem} ends with that error too; that line is not given to
- * on_line.
+/* Sends a request, waits for the complete response and always fills `out`. Returns GN_OK for a 2xx status.
+ *
+ * For any other status, returns the error in the problem document (see rpc/json/problem.h). A stream that ends with
+ * the line {"error": problem} also returns that error, and `on_line` does not receive that line.
+ *
+ * Returns GN_E_UNREACHABLE with status 0 if no node is listening, GN_E_CLOSED if the node disconnects early,
+ * GN_E_LIMIT if the request or response is too large, and GN_E_MALFORMED if the response is not HTTP. Can also
+ * return GN_E_TIMEOUT or GN_E_CANCELLED.
  */
 GN_MUST_CHECK enum gn_err gn_rpc_call(struct gn_rpc_client *c, struct gn_rpc_response *out,
                                       const struct gn_rpc_request *req);
 
-/* True when an UNREACHABLE of the last call means that no node is running, not that the node could not reach a peer. */
+/* Returns true if the last call failed because no node is running, as opposed to an unreachable peer. */
 bool gn_rpc_client_no_node(const struct gn_rpc_client *c);
-/* True when a CANCELLED of the last call came from SIGINT or SIGTERM here, not from the node. */
+/* Returns true if SIGINT or SIGTERM cancelled the last call, as opposed to the node. */
 bool gn_rpc_client_interrupted(const struct gn_rpc_client *c);
 
-/* Builds a target: start with "/v1/kv/", append segments and query values percent-encoded. */
+/* Builds a percent-encoded request target from a path, further segments and query parameters. */
 struct gn_rpc_target {
-    char text[GN_RPC_TARGET_MAX]; /* always NUL-terminated */
+    char text[GN_RPC_TARGET_MAX]; /* Always NUL-terminated. */
     size_t len;
-    bool overflow; /* did not fit: the call will answer LIMIT */
+    bool overflow; /* The target is too long, so gn_rpc_call returns GN_E_LIMIT. */
 };
 void gn_rpc_target_init(struct gn_rpc_target *t, const char *path);
 void gn_rpc_target_raw(struct gn_rpc_target *t, const char *text);
-void gn_rpc_target_segment(struct gn_rpc_target *t, struct gn_slice bytes); /* everything but unreserved is encoded */
-void gn_rpc_target_query(struct gn_rpc_target *t, const char *name, struct gn_slice value); /* adds ? or & itself */
+/* Appends `bytes` and percent-encodes all but the unreserved characters. */
+void gn_rpc_target_segment(struct gn_rpc_target *t, struct gn_slice bytes);
+/* Appends a query parameter, including the leading '?' or '&'. */
+void gn_rpc_target_query(struct gn_rpc_target *t, const char *name, struct gn_slice value);
 
 #endif

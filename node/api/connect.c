@@ -1,4 +1,4 @@
-/* node/api/connect.c - reaches one peer, whatever it takes, and tells each step; the answer says how, or why not. */
+/* node/api/connect.c - connects to a peer over any path, reports each step, and explains the result. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,28 +14,30 @@
 #define TIMEOUT_S_MAX 60U
 #define POLL_MS 25U
 #define RESOLVE_TIMEOUT GN_SECONDS(3)
-#define HOLE_PUNCH_WAIT GN_SECONDS(12)  /* longer than an attempt takes: a relayed connection is an answer, too */
-#define PORT_SEARCH_WAIT GN_SECONDS(22) /* the same with a search among many ports */
-#define TRACE_LOOKBACK GN_SECONDS(15)   /* of a connection that established: what led to it */
+/* Longer than a hole punch takes. After this time, a relayed connection is reported. */
+#define HOLE_PUNCH_WAIT GN_SECONDS(12)
+#define PORT_SEARCH_WAIT GN_SECONDS(22) /* Replaces HOLE_PUNCH_WAIT while hole punching tries many ports. */
+#define TRACE_LOOKBACK GN_SECONDS(15)   /* How much of the trace before an existing connection is reported. */
 
 struct attempt {
     struct gn_node *node;
-    struct gn_api_call *call; /* NULL: it is finished */
+    struct gn_api_call *call; /* NULL after the call has finished. */
     uv_timer_t timer;
-    unsigned refs; /* by its timer, a lookup, a name that is resolved: freed at 0 */
+    unsigned refs; /* References held by the timer, the lookup and the name resolution. */
     struct gn_id peer;
-    struct gn_addr addrs[GN_FILE_LINK_PEERS_MAX]; /* that the user has named */
+    struct gn_addr addrs[GN_FILE_LINK_PEERS_MAX]; /* Addresses of the peer from the request or the routing table. */
     size_t addrs_len;
-    struct gn_link_stream *stream; /* asks for the connection, and keeps it */
-    gn_op_id lookup;               /* 0: none runs */
+    struct gn_link_stream *stream; /* Opens the connection and keeps it alive. */
+    gn_op_id lookup;               /* The running lookup, or 0. */
     gn_time_us started, deadline;
-    gn_time_us from; /* steps before are of no interest */
-    uint64_t next;   /* step of the story */
+    gn_time_us from; /* Trace steps before this time are ignored. */
+    uint64_t next;   /* Position of the next step to read in the traversal trace. */
     const char *direct_error, *relay_error;
-    struct gn_addr seen;                                 /* the peer, by the first relay */
-    enum { PORT_UNKNOWN, PORT_KEPT, PORT_CHANGES } port; /* does the peer's router take another one for each address? */
-    bool record, relay;                                  /* it tells how it is reached; a relay leads to it */
-    bool searches;                                       /* for a direct path, among many ports */
+    struct gn_addr seen; /* The peer's address as the first relay sees it. */
+    /* Whether the peer's router uses a different port for each destination. */
+    enum { PORT_UNKNOWN, PORT_KEPT, PORT_CHANGES } port;
+    bool record, relay; /* Whether the peer's address record was found, and whether a relay reaches the peer. */
+    bool searches;      /* Hole punching is trying many ports. */
 };
 
 static void release_attempt(struct attempt *c)
@@ -49,7 +51,7 @@ static void on_timer_closed(uv_handle_t *timer)
     release_attempt(timer->data);
 }
 
-/* Nothing goes on for it any more; gives the call that is to be finished. */
+/* Stops all work of the attempt, and returns the call, which the caller must finish. */
 static struct gn_api_call *end_attempt(struct attempt *c)
 {
     struct gn_api_call *call = c->call;
@@ -69,7 +71,7 @@ static void on_cancel(struct gn_api_call *call)
     gn_api_fail(end_attempt(call->work), GN_E_CANCELLED, NULL);
 }
 
-/* ---- What is told ---------------------------------------------------------------------------------------------- */
+/* ---- Reporting ---- */
 
 static void report_reach_step(struct attempt *c, const struct gn_traversal_step *s)
 {
@@ -86,7 +88,7 @@ static void report_reach_step(struct attempt *c, const struct gn_traversal_step 
     gn_api_part(c->call, &step);
 }
 
-/* Two relays that see the peer tell what its router does. */
+/* Records the address at which a relay sees the peer. Two such addresses reveal how the peer's router maps ports. */
 static void note_seen(struct attempt *c, const struct gn_addr *seen)
 {
     c->relay = true;
@@ -122,7 +124,7 @@ static void read_trace(struct attempt *c)
         if (s.what == GN_TRAVERSAL_RELAY_FAILED)
             c->relay_error = s.why;
         if (s.what == GN_TRAVERSAL_PROBED)
-            c->direct_error = NULL; /* another attempt */
+            c->direct_error = NULL; /* A new hole punch has started. */
         c->searches = s.what == GN_TRAVERSAL_SEARCH || (c->searches && s.what != GN_TRAVERSAL_CLOSED);
         if (s.what == GN_TRAVERSAL_CLOSED)
             c->direct_error = s.why;
@@ -163,7 +165,7 @@ static void report_unreachable(struct attempt *c, enum gn_err err)
     gn_api_fail(end_attempt(c), err, detail);
 }
 
-/* ---- The connection -------------------------------------------------------------------------------------------- */
+/* ---- The connection ---- */
 
 static void on_closed(void *user, enum gn_err err)
 {
@@ -174,15 +176,15 @@ static void on_closed(void *user, enum gn_err err)
 
 static const struct gn_link_stream_ops ops = {.closed = on_closed};
 
-/* A stream that never says what it wants: it is there for the connection alone. */
+/* Opens a stream that never sends a request. The stream exists only to establish the connection. */
 static enum gn_err open_stream(struct attempt *c, const struct gn_addr *addr)
 {
     const struct gn_contact peer = {.id = c->peer, .addr = *addr};
     return gn_links_open(gn_host_links(c->node->host), &c->stream, &peer, GN_LINK_FILE, &ops, c);
 }
 
-/* Is what there is worth an answer? A relayed connection is, when nothing better can come soon; a user that wants to
- * see each step waits for the end of a search, too. */
+/* Returns true if the connection should be reported now. A relayed connection is reported when no direct path is
+ * expected soon. A caller that wants every step also waits for the end of the port search. */
 static bool is_settled(const struct attempt *c, const struct gn_link_info *link, gn_time_us now)
 {
     const gn_time_us wait = c->searches && c->call->part ? PORT_SEARCH_WAIT : HOLE_PUNCH_WAIT;
@@ -205,7 +207,7 @@ static void on_timer(uv_timer_t *timer)
         report_unreachable(c, GN_E_UNREACHABLE);
 }
 
-/* ---- Where it may be ------------------------------------------------------------------------------------------- */
+/* ---- Locating the peer ---- */
 
 static void on_found(void *data, const struct gn_op_event *ev)
 {
@@ -219,12 +221,12 @@ static void on_found(void *data, const struct gn_op_event *ev)
         if (c->stream)
             gn_traversal_hint(c->node->reach, &ev->closest[i]);
         else if (open_stream(c, &ev->closest[i].addr))
-            c->stream = NULL; /* the timer tells */
+            c->stream = NULL; /* on_timer reports the failure. */
     }
     release_attempt(c);
 }
 
-/* Nodes that serve the DHT are found by their id. */
+/* Looks up the peer's id in the DHT, which finds the peer if it is a DHT server. */
 static void look_up_peer(struct attempt *c)
 {
     const struct gn_command command = {.type = GN_CMD_FIND, .target = c->peer};
@@ -276,7 +278,7 @@ static void on_joined(void *data, enum gn_err err, const struct gn_contact *peer
     release_attempt(c);
 }
 
-/* A host name, or an address without an id. */
+/* Resolves and queries an address that has a host name or lacks an id. */
 static enum gn_err resolve_peer_address(struct attempt *c, const char *text)
 {
     const char *at = strchr(text, '@');
@@ -288,7 +290,8 @@ static enum gn_err resolve_peer_address(struct attempt *c, const char *text)
     return err;
 }
 
-/* Fills peer and addrs; *later: start_attempt() follows by itself. */
+/* Parses `text` into the attempt's peer id and addresses. Sets `*later` if the address must be resolved first, in
+ * which case on_joined starts the attempt. */
 static enum gn_err read_peer(struct attempt *c, const char *text, bool *later)
 {
     struct gn_contact contact;

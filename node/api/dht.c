@@ -1,4 +1,4 @@
-/* node/api/dht.c - lookups, and publishing what is ours again. */
+/* node/api/dht.c - runs DHT lookups and republishes this node's records. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,10 +15,10 @@
 #define REPUBLISH_TIMEOUT_S 60U
 #define REPUBLISH_TIMEOUT_S_MAX 3600U
 
-/* ---- Find ------------------------------------------------------------------------------------------------------ */
+/* ---- Lookups ---- */
 
 struct find_state {
-    struct gn_id key; /* the key that is looked up */
+    struct gn_id key; /* The DHT key, which differs from the target in a provider lookup. */
     struct gn_contact providers[64];
     size_t providers_len;
     bool value_found;
@@ -29,7 +29,7 @@ static void report_hop(struct gn_api_op *op, const struct gn_hop *h)
 {
     struct find_state *f = op->extra;
     if (h->status == GN_HOP_ASKED)
-        return; /* its end will be told */
+        return; /* The hop is reported when its query finishes. */
     struct gn_api_hop hop = gn_events_hop_of(h);
     hop.seq = f->hops++;
     gn_api_part(op->call, &hop);
@@ -46,7 +46,7 @@ static void collect_record(struct gn_api_op *op, struct gn_slice bytes)
     f->providers[f->providers_len++] = (struct gn_contact){.id = record.owner, .addr = record.addrs[0]};
 }
 
-/* Those that the routing table knows were asked before. */
+/* Copies the round-trip times of the nearest peers from the routing table. */
 static void set_round_trips(struct gn_node *n, struct gn_api_found_peer *nearest, size_t nearest_len)
 {
     size_t len = 0;
@@ -115,7 +115,7 @@ static void dht_find(void *node, struct gn_api_call *call, const struct gn_api_f
         command.type = GN_CMD_GET;
         command.kind = GN_RECORD_IMMUTABLE;
     } else if (req->want && strcmp(req->want, "providers") == 0) {
-        /* The target is a content id, which a lookup would reveal. */
+        /* Look up the discovery key instead of a private content id, because a lookup reveals its target. */
         command.type = GN_CMD_GET_PROVIDERS;
         if (!gn_files_announce_is_exposed(op->node->store, &req->target))
             gn_discovery_key(&command.target, &req->target);
@@ -126,7 +126,7 @@ static void dht_find(void *node, struct gn_api_call *call, const struct gn_api_f
     gn_api_op_run(op, &command, on_find);
 }
 
-/* ---- Publishing again ------------------------------------------------------------------------------------------ */
+/* ---- Republishing ---- */
 
 static void on_round(struct gn_api_op *op, const struct gn_op_event *ev)
 {

@@ -96,7 +96,7 @@ static void check_machine(struct gn_node *n, struct gn_machine_report *r)
     gn_machine_check_clock(r, &time);
 }
 
-/* What went wrong in the last hour, whether or not it is over. */
+/* Adds a warning for each error of the last hour, even if the cause has been fixed since. */
 static void add_recent_errors(struct gn_node *n, struct gn_machine_report *r)
 {
     struct gn_recent_error errors[GN_RECENT_ERRORS_MAX];

@@ -14,7 +14,8 @@ static bool is_own(struct gn_node *n, const struct gn_id *space)
     return gn_id_is_zero(space) || gn_id_eq(space, gn_host_id(n->host));
 }
 
-/* "k" + key. False: the key is too long, and the call was failed. */
+/* Builds the record salt for `key`, which is "k" followed by the key. Fails the call and returns false if the key is
+ * too long. */
 static bool salt_of(struct gn_api_call *call, uint8_t salt[GN_RECORD_SALT_MAX], size_t *len, struct gn_slice key)
 {
     if (key.len > GN_KV_KEY_MAX) {
@@ -111,7 +112,7 @@ static void kv_del(void *node, struct gn_api_call *call, const struct gn_api_kv_
     kv_write(node, call, req, true);
 }
 
-/* ---- Listing it ------------------------------------------------------------------------------------------------ */
+/* ---- Listing ---- */
 
 struct listed {
     uint8_t key[GN_KV_KEY_MAX];

@@ -1,5 +1,4 @@
-/* node/api/limits.c - the limits of the node, as the control API tells and changes them: in the words of the settings.
- */
+/* node/api/limits.c - lists and changes the node's resource limits, with the names and syntax of the settings. */
 #include <stdio.h>
 #include <string.h>
 
@@ -57,7 +56,7 @@ void gn_api_limits(void *node, struct gn_api_call *call)
                           .items = items, .len = GN_LIMIT_KINDS, .idle_month = gn_limits_idle_month(n->limits)});
 }
 
-/* The value as the settings read it. Fills why after an error. */
+/* Parses `text` as a value of the setting `key`. Fills `why` after an error. */
 static enum gn_err read_value(uint64_t *out, char why[GN_CONF_WHY_MAX], enum gn_config_key key, const char *text)
 {
     struct gn_config scratch;

@@ -1,4 +1,4 @@
-/* node/api/metrics.c - every counter as a Prometheus sample. */
+/* node/api/metrics.c - reports the node's counters and gauges as Prometheus samples. */
 #include <stddef.h>
 
 #include "base/check.h"
@@ -9,7 +9,7 @@
 #include "node/traversal/traversal.h"
 #include "transport/link/link_info.h"
 
-/* One counter: a field of a struct of counters, as one sample of `name`. Rows of one name stand together. */
+/* Maps a field of a counter struct to one sample of the metric `name`. Rows with the same name must be adjacent. */
 struct row {
     const char *name, *help, *label, *value;
     size_t offset;
@@ -167,7 +167,7 @@ static void emit_limits(const struct gn_node *n, gn_api_metric_fn emit, void *da
                (double)gn_limits_idle_month(n->limits));
 }
 
-/* Lookups that are over: the sum of the results is all of them. */
+/* Emits the number of finished lookups by result, and their durations. */
 static void emit_lookups(const struct gn_node *n, gn_api_metric_fn emit, void *data)
 {
     const struct gn_overlay_counters *c = gn_overlay_counters(gn_host_overlay(n->host));
@@ -202,7 +202,7 @@ static void emit_build(gn_api_metric_fn emit, void *data)
                                        .labels_len = GN_ARRAY_LEN(labels)});
 }
 
-/* Under the names that Prometheus' own clients give them, so that dashboards for any program fit. */
+/* Emits the process metrics under the standard Prometheus names, so that generic dashboards work. */
 static void emit_process(gn_api_metric_fn emit, void *data)
 {
     struct gn_process_use p;
@@ -230,7 +230,7 @@ static void emit_clock(const struct gn_node *n, gn_api_metric_fn emit, void *dat
                time.state == GN_SEAL_TIME_WRONG ? 1 : 0);
 }
 
-/* ---- How peers are reached ---- */
+/* ---- NAT traversal and relays ---- */
 
 static const struct row reach_rows[] = {
     ROW(gn_traversal_status, counters.bytes, "ghostnet_relay_bytes_total", "Bytes relayed for other nodes.", NULL,
@@ -258,7 +258,7 @@ static void emit_path(gn_api_metric_fn emit, void *data, struct gn_api_metric *m
     m->labels = NULL;
 }
 
-/* Of all connections and their bytes: how many are direct, and how many go through relays. */
+/* Emits the number of connections and their bytes, separately for direct and relayed paths. */
 static void emit_paths(struct gn_node *n, const struct gn_traversal_status *reach, gn_api_metric_fn emit, void *data)
 {
     const struct gn_links *links = gn_host_links(n->host);

@@ -10,7 +10,7 @@
 
 static size_t required_mtu(const struct gn_addr *addr)
 {
-    return GN_QMTU_MIN + (addr->family == GN_ADDR_V6 ? 48U : 28U); /* IP and UDP headers */
+    return GN_QMTU_MIN + (addr->family == GN_ADDR_V6 ? 48U : 28U); /* Add the size of the IP and UDP headers. */
 }
 
 void gn_api_check_mtu(struct gn_host *host, struct gn_machine_report *r)
@@ -33,7 +33,7 @@ void gn_api_check_mtu(struct gn_host *host, struct gn_machine_report *r)
             return;
         }
     }
-    /* Without ICMP the kernel knows nothing. The symptom is that small datagrams arrive and handshakes do not. */
+    /* If ICMP is blocked, the kernel does not learn the path MTU. Small datagrams then arrive, but handshakes fail. */
     gn_host_counters(host, &counters);
     if (known > 0 && counters.quic.handshakes_timed_out > 0 && counters.quic.handshakes_done == 0)
         gn_machine_say(r, "mtu", "warn", advice,

@@ -1,6 +1,6 @@
-/* node/api/mtu.h - the check of `ghostnet doctor` for paths that cannot carry QUIC's packets.
+/* node/api/mtu.h - the `ghostnet doctor` check for paths whose MTU is too small for QUIC.
  *
- * Life: no state. Threads: the loop's. Purity: asks the kernel for routes, and sends nothing.
+ * The check queries the kernel's routes and sends no packets. It must run on the event loop's thread.
  */
 #ifndef GN_NODE_API_MTU_H
 #define GN_NODE_API_MTU_H
@@ -8,7 +8,7 @@
 struct gn_host;
 struct gn_machine_report;
 
-/* Adds a line to the report if the path to a known peer is too narrow, or appears to be. */
+/* Adds a line to the report if the MTU of the path to a known peer is, or appears to be, too small. */
 void gn_api_check_mtu(struct gn_host *host, struct gn_machine_report *r);
 
 #endif

@@ -1,4 +1,4 @@
-/* node/api/nat.c - how others reach this node, what its network does, and what would make it better. */
+/* node/api/nat.c - determines how peers can reach this node, and gives advice on NAT and firewall problems. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +9,7 @@
 static void read_nat(const struct gn_node *n, struct gn_traversal_nat_report *out)
 {
     *out = (struct gn_traversal_nat_report){.mapping = {.state = GN_PORTMAP_NOT_NEEDED}};
-    if (n->nat) /* else the node ends */
+    if (n->nat) /* The field is NULL while the node shuts down. */
         gn_traversal_nat_report(n->nat, out);
 }
 
@@ -44,7 +44,7 @@ const char *gn_api_reach_advice(const struct gn_node *n)
     return advise_on_nat(&nat);
 }
 
-/* ---- Reachability ---------------------------------------------------------------------------------------------- */
+/* ---- Reachability ---- */
 
 static bool is_all_private(const struct gn_node *n)
 {
@@ -56,7 +56,7 @@ static bool is_all_private(const struct gn_node *n)
     return len > 0;
 }
 
-/* "198.51.100.2:4747, 203.0.113.9:4747" */
+/* Prints the relay addresses as a comma-separated list. */
 static void print_relays(char *out, size_t cap, const struct gn_traversal_status *reach)
 {
     char text[GN_ADDR_TEXT_MAX];
@@ -68,7 +68,7 @@ static void print_relays(char *out, size_t cap, const struct gn_traversal_status
     }
 }
 
-/* No peer has proved that packets of strangers arrive. */
+/* Classifies the reachability of a node that no dial-back has reached yet. */
 static const char *check_unproved(struct gn_node *n, struct gn_machine_report *r, const struct gn_addr *observed,
                                   const char *advice)
 {
@@ -93,7 +93,7 @@ static const char *check_unproved(struct gn_node *n, struct gn_machine_report *r
     return "behind-nat";
 }
 
-/* What is known, and where from: that we answer for keys by our own settings proves nothing about others' packets. */
+/* Only a dial-back proves that the node is public. A configured server mode says nothing about incoming packets. */
 const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_report *r)
 {
     static const char *const name = "reachability";
@@ -135,7 +135,7 @@ const char *gn_api_reachability(struct gn_node *n)
     return gn_api_check_reachability(n, &ignored);
 }
 
-/* ---- What was found -------------------------------------------------------------------------------------------- */
+/* ---- The NAT report ---- */
 
 static const char *state_name(const struct gn_traversal_nat_report *nat)
 {

@@ -1,4 +1,4 @@
-/* node/api/node.c - what the node says of itself: identity, settings, reachability, metrics; and its stop. */
+/* node/api/node.c - reports the node's status and settings, and handles reload, backup and stop requests. */
 #include <stdio.h>
 #include <unistd.h>
 
@@ -34,7 +34,8 @@ static void reload_settings(void *node, struct gn_api_call *call)
         gn_api_fail(call, GN_E_UNSUPPORTED, "an embedded node has no configuration file to reload");
 }
 
-/* All of both databases that is acknowledged is in their files, and nothing else writes to them while we copy. */
+/* The copies are consistent, because every acknowledged write is already in the database files, and nothing writes
+ * to those files while this function runs. */
 static void copy_databases(void *node, struct gn_api_call *call)
 {
     struct gn_node *n = node;
@@ -108,7 +109,7 @@ void gn_api_node_info(void *node, struct gn_api_call *call)
 static void list_settings(void *node, struct gn_api_call *call)
 {
     struct gn_node *n = node;
-    struct gn_api_setting items[GN_CONF_KEYS + 2 * GN_CONF_VALUES_MAX]; /* two settings are repeatable */
+    struct gn_api_setting items[GN_CONF_KEYS + 2 * GN_CONF_VALUES_MAX]; /* Two settings can have several values. */
     size_t len = 0;
     for (size_t k = 0; k < GN_CONF_KEYS; k++) {
         enum gn_config_key key = (enum gn_config_key)k;

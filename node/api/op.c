@@ -1,4 +1,4 @@
-/* node/api/op.c - between a call of the control API and the operations that answer it. */
+/* node/api/op.c - runs overlay commands on behalf of a control API call. */
 #include "node/api/op.h"
 
 #include <stdlib.h>
@@ -65,7 +65,7 @@ static void op_free(struct gn_api_op *op)
 void gn_api_op_done(struct gn_api_op *op, const void *result)
 {
     struct gn_api_call *call = op->call;
-    void *extra = op->extra; /* the result may live there */
+    void *extra = op->extra; /* `result` may point into this memory. */
     if (op->on_end)
         op->on_end(op);
     op->on_end = NULL;

@@ -1,4 +1,4 @@
-/* node/api/peers.c - the peers that the node knows and is connected with: list, connect, forget, ping. */
+/* node/api/peers.c - lists, adds, forgets and pings peers. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +12,7 @@
 #define CONNECT_TIMEOUT_S 3U
 #define CONNECT_TIMEOUT_S_MAX 60U
 
-/* ---- The list -------------------------------------------------------------------------------------------------- */
+/* ---- Listing ---- */
 
 struct gn_peer_info *gn_api_table_peers(struct gn_node *n, size_t *len)
 {
@@ -38,7 +38,8 @@ static int is_peer(const void *key, const void *item)
     return memcmp(id->b, link->peer.id.b, sizeof id->b);
 }
 
-/* One connection for each peer, in order of their ids. NULL: none, or no memory (*len tells). */
+/* Returns the best connection to each peer, sorted by peer id. The caller frees the array. If the result is NULL and
+ * `*len` is not 0, memory has run out. */
 static struct gn_link_info *list_links(struct gn_node *n, size_t *len)
 {
     const struct gn_links *l = gn_host_links(n->host);
@@ -90,7 +91,6 @@ static struct gn_api_peer known_peer(struct gn_node *n, const struct gn_peer_inf
     };
 }
 
-/* A node that serves no others, or that others cannot dial: no routing table has it. */
 struct gn_api_peer gn_api_linked_peer(struct gn_node *n, const struct gn_link_info *link, gn_time_us now)
 {
     struct gn_api_peer peer = {
@@ -122,7 +122,7 @@ struct gn_api_peer *gn_api_list_peers(struct gn_node *n, size_t *len)
             if (link)
                 set_path(n, &items[*len], link, now);
             if (link)
-                link->since = GN_TIME_NEVER; /* listed */
+                link->since = GN_TIME_NEVER; /* Mark the connection as already listed. */
             (*len)++;
         }
         for (size_t i = 0; i < links_len; i++) {
@@ -182,13 +182,14 @@ static void peer_forget(void *node, struct gn_api_call *call, const struct gn_id
         gn_api_done(call, NULL);
 }
 
-/* A call that waits for gn_bootstrap_peer. The asker may leave: the join goes on, its end finishes the call. */
+/* A call that waits for gn_bootstrap_peer. The join cannot be cancelled, and its completion finishes the call. */
 struct connect_call {
     struct gn_node *node;
     struct gn_api_call *call;
 };
 
-/* As it is listed; one for which the routing table has no room is only told that it answered. */
+/* Finishes the call with the peer's list entry, or with a minimal entry if the routing table had no space for the
+ * peer. */
 static void report_joined(struct connect_call *c, const struct gn_contact *peer, gn_time_us rtt)
 {
     struct gn_api_peer item = {.contact = *peer,
@@ -239,7 +240,7 @@ void gn_api_peer_connect(void *node, struct gn_api_call *call, const struct gn_a
     }
 }
 
-/* ---- Ping ------------------------------------------------------------------------------------------------------ */
+/* ---- Ping ---- */
 
 static void on_pong(struct gn_api_op *op, const struct gn_op_event *ev)
 {

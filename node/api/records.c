@@ -1,4 +1,4 @@
-/* node/api/records.c - records by key, and the node's own key-value space. */
+/* node/api/records.c - stores and looks up DHT records. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,7 +8,7 @@
 #include "node/spaces/reader.h"
 #include "overlay/msg/record.h"
 
-/* ---- Putting --------------------------------------------------------------------------------------------------- */
+/* ---- Storing ---- */
 
 struct put_state {
     struct gn_api_stored stored;
@@ -93,16 +93,16 @@ void gn_api_record_put(void *node, struct gn_api_call *call, const struct gn_api
     gn_signed_write_write(node, call, &write, on_mutable_stored);
 }
 
-/* ---- Getting --------------------------------------------------------------------------------------------------- */
+/* ---- Looking up ---- */
 
-/* The best record so far, with its bytes. */
+/* The state of a record lookup. `best` is the best record so far, and points into `bytes`. */
 struct get_state {
-    struct gn_space_reader *reader; /* NULL: the value is what it is */
+    struct gn_space_reader *reader; /* Decrypts the value. NULL if the value is not encrypted. */
     struct gn_record best;
     uint8_t *bytes;
-    bool kv;                /* answer a key-value question */
-    bool tried_mutable;     /* the key is not that of an immutable record */
-    enum gn_err peer_error; /* why a peer that may have it could not look */
+    bool kv;                /* The result is a struct gn_api_kv_value instead of a record. */
+    bool tried_mutable;     /* No immutable record was found, so the lookup is trying a mutable one. */
+    enum gn_err peer_error; /* The error of a peer that could not read its store. */
 };
 
 static void free_get_state(struct gn_api_op *op)

@@ -1,4 +1,5 @@
-/* node/api/signed_write.c - the steps of a signed write. */
+/* node/api/signed_write.c - finds the current version of a mutable record, checks the condition and stores the next
+ * version. */
 #include "node/api/signed_write.h"
 
 #include <stdio.h>
@@ -8,17 +9,17 @@
 #include "overlay/kad/table.h"
 
 struct gn_mutable_writing {
-    struct gn_mutable_writing *next; /* younger, of any key */
+    struct gn_mutable_writing *next; /* The next write in the node's queue, for any key. */
     struct gn_api_op *op;
-    bool waits; /* for an older one of the same key: two at once would both be the next version */
+    bool waits; /* Waits for an earlier write to the same key, so that the two get different versions. */
     struct gn_signed_write_write w;
     gn_signed_write_fn done;
     struct gn_signed_write_result result;
     bool queried_network;
-    bool stored;      /* `result` is, though some say that they have a newer version */
-    bool superseded;  /* they do */
-    uint64_t current; /* seq of the newest known version; 0: none */
-    bool exists;      /* and it is not a tombstone */
+    bool stored;      /* `result` has been stored, but some nodes reported a newer version. */
+    bool superseded;  /* A lookup has confirmed that a newer version exists. */
+    uint64_t current; /* Sequence number of the newest known version, or 0. */
+    bool exists;      /* The newest known version is neither deleted nor expired. */
     uint8_t value[];
 };
 
@@ -53,7 +54,7 @@ static void note_current(struct gn_mutable_writing *s, const struct gn_record *r
     s->exists = (r->flags & GN_RECORD_TOMBSTONE) == 0 && r->expiry > gn_host_wall(s->op->node->host);
 }
 
-/* Would a reader take `r`, and not what we have just written? */
+/* Returns true if a reader could prefer `r` to the record that was just written. */
 static bool is_newer_than_written(const struct gn_mutable_writing *s, const struct gn_record *r)
 {
     const bool same = gn_slice_eq(r->value, s->w.value) && r->expiry == s->result.expires;
@@ -81,7 +82,7 @@ static void on_put(struct gn_api_op *op, const struct gn_op_event *ev)
     s->result.replicas = ev->stored;
     s->stored = ev->conflicts > 0 && !s->queried_network;
     if (s->stored)
-        query_network(op); /* our data folder was put back from a backup, or they lie */
+        query_network(op); /* Either the data folder was restored from a backup, or those nodes are lying. */
     else
         s->done(op, &s->result);
 }
@@ -190,7 +191,7 @@ static void on_get(struct gn_api_op *op, const struct gn_op_event *ev)
     else if (s->stored && !s->superseded)
         s->done(op, &s->result);
     else
-        write_now(op); /* no node has it, or none answers: then ours is the newest known */
+        write_now(op); /* Write the successor of the newest known version, even if the lookup failed. */
 }
 
 static void query_network(struct gn_api_op *op)
@@ -202,7 +203,7 @@ static void query_network(struct gn_api_op *op)
     gn_api_op_run(op, &command, on_get);
 }
 
-/* ---- One after the other --------------------------------------------------------------------------------------- */
+/* ---- The write queue ---- */
 
 static bool is_same_salt(const struct gn_mutable_writing *a, const struct gn_mutable_writing *b)
 {
@@ -226,7 +227,7 @@ static void write_from_own(struct gn_api_op *op)
     }
 }
 
-/* Takes it out of the line; the next one of the key begins. */
+/* Removes a finished write from the queue, and starts the next write to the same key. */
 static void dequeue_write(struct gn_api_op *op)
 {
     struct gn_mutable_writing *s = op->extra;
@@ -241,7 +242,7 @@ static void dequeue_write(struct gn_api_op *op)
         }
 }
 
-/* Puts it at the end of the line. True: it is the first of its key. */
+/* Appends a write to the queue. Returns true if no earlier write to the same key is queued. */
 static bool queue_write_of_key(struct gn_mutable_writing *s)
 {
     struct gn_mutable_writing **at = &s->op->node->writes;

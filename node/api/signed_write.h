@@ -1,12 +1,12 @@
-/* node/api/signed_write.h - writing a record that this node's user signs: what is there now, the condition, the next
- * version.
+/* node/api/signed_write.h - writes a new version of a mutable record that this node signs.
  *
- * Life: one call of the control API. Threads: the loop's. Purity: none.
+ * Each of the node's own keys is a mutable record whose salt is "k" followed by the key, so a key is at most 63
+ * bytes long. The key's version is the record's sequence number.
  *
- * A key of the own key-value space is a mutable record with salt "k" + key, so KEY has at most 63 bytes. A version is
- * the record's seq. The own store knows the newest version; when it knows none (a lost data folder) the network is
- * asked first. When a holder says that it has a newer one (a data folder put back from a backup), the network is asked,
- * too, and the write is signed again above what it has. Writes of one key go one after the other.
+ * The local store normally has the newest version. If the store has no version, for example after the data folder
+ * was lost, the write first looks up the record in the DHT. If a peer reports a newer version, for example after a
+ * restore, the write looks up that version and signs its successor. Writes to the same key run one at a time. All
+ * functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_API_SIGNED_WRITE_H
 #define GN_NODE_API_SIGNED_WRITE_H
@@ -19,20 +19,20 @@
 struct gn_signed_write_write {
     uint8_t salt[GN_RECORD_SALT_MAX];
     size_t salt_len;
-    struct gn_slice value; /* copied */
+    struct gn_slice value; /* The write copies the value. */
     bool tombstone;
-    uint64_t ttl_s; /* 0 = the default */
+    uint64_t ttl_s; /* Time to live. 0 selects the default. */
     enum gn_api_kv_if cond;
     uint64_t version;
-    uint64_t wait; /* nodes that must acknowledge, ourselves counted, else the call fails with TIMEOUT; 0 = any */
+    uint64_t wait; /* Fail with GN_E_TIMEOUT unless this many nodes, including this node, acknowledge. */
 };
 
-/* Is that many possible, and right in a command? Else fails the op. */
+/* Makes `command` wait for `wait` acknowledgements. Fails the op and returns false if that is more than GN_KAD_K. */
 bool gn_signed_write_wait(struct gn_api_op *op, struct gn_command *command, uint64_t wait);
-/* Fails the op when fewer nodes than that acknowledged. */
+/* Returns true if `replicas` is at least `wait`. Otherwise fails the op with GN_E_TIMEOUT. */
 bool gn_signed_write_waited(struct gn_api_op *op, uint64_t wait, uint64_t replicas);
 
-/* Why a put of our own failed, for its user; NULL: the error says it. */
+/* Returns the error message for a failed put, or NULL if the standard text of `err` is sufficient. */
 const char *gn_signed_write_not_stored(enum gn_err err);
 
 struct gn_signed_write_result {
@@ -41,18 +41,21 @@ struct gn_signed_write_result {
     gn_wall_s expires;
     uint32_t replicas;
 };
-/* Finishes the call through op: gn_api_op_done with what the API wants. */
+/* Called after a successful write. The callback must finish `op`. */
 typedef void (*gn_signed_write_fn)(struct gn_api_op *op, const struct gn_signed_write_result *result);
 
-/* Starts a write; errors fail the call: LIMIT (value, ttl), CONFLICT (condition), NOT_FOUND (deleting what is not
- * there), UNREACHABLE (no node stored it; it is kept here and published later), those of the store. */
+/* Starts a write. The call fails with GN_E_LIMIT if the value or the time to live is too large, with GN_E_CONFLICT
+ * if the condition is not met, and with GN_E_NOT_FOUND if a deleted key does not exist. It fails with
+ * GN_E_UNREACHABLE if no node stored the record, which is then kept locally and published later. Errors of the store
+ * are passed on. */
 void gn_signed_write_write(struct gn_node *n, struct gn_api_call *call, const struct gn_signed_write_write *write,
                            gn_signed_write_fn done);
-/* Inside gn_signed_write_fn: what was written. */
+/* Returns the write that `op` has completed. Valid only inside a gn_signed_write_fn. */
 const struct gn_signed_write_write *gn_signed_write_written(const struct gn_api_op *op);
-/* The newest own version in the store. NOT_FOUND. Borrowed until the next call of the store. */
+/* Reads this node's newest record for `salt` from the local store. `out` is valid until the next store call. Returns
+ * GN_E_NOT_FOUND if there is no such record. */
 GN_MUST_CHECK enum gn_err gn_signed_write_own(struct gn_node *n, struct gn_record *out, struct gn_slice salt);
-/* Seconds of life: 0 = the configured default. LIMIT: more than 48 h. */
+/* Replaces a time to live of 0 with the configured default. Returns GN_E_LIMIT if the time exceeds 48 hours. */
 GN_MUST_CHECK enum gn_err gn_signed_write_ttl(struct gn_node *n, uint64_t *ttl_s);
 
 #endif

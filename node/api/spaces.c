@@ -1,4 +1,4 @@
-/* node/api/spaces.c - what the control API asks about replicated spaces. */
+/* node/api/spaces.c - adapts the functions of node/spaces/spaces.h to the signatures of the control API. */
 #include "node/api/api.h"
 
 static struct gn_spaces *spaces_of(void *node)

@@ -1,4 +1,4 @@
-/* node/api/topics.c - topics for the control API: publish, subscribe, list. */
+/* node/api/topics.c - lists topics, publishes messages and manages subscriptions for the control API. */
 #include <stdlib.h>
 #include <time.h>
 
@@ -15,7 +15,7 @@ static void fail_topic_call(struct gn_api_call *call, enum gn_err err)
     gn_api_fail(call, err, detail);
 }
 
-/* ---- Publishing ------------------------------------------------------------------------------------------------ */
+/* ---- Publishing ---- */
 
 static void on_posted(void *user, enum gn_err err, size_t neighbours)
 {
@@ -47,7 +47,7 @@ void gn_api_topic_publish(void *node, struct gn_api_call *call, const struct gn_
     call->cancel = on_publish_cancel;
 }
 
-/* ---- Subscribing ----------------------------------------------------------------------------------------------- */
+/* ---- Subscribing ---- */
 
 struct subscriber {
     struct gn_node *node;
@@ -144,7 +144,7 @@ static enum gn_err topic_say(void *node, struct gn_api_call *subscription, struc
     return l ? gn_topics_publish(n->topics, &l->target, data) : GN_E_CLOSED;
 }
 
-/* ---- Listing --------------------------------------------------------------------------------------------------- */
+/* ---- Listing ---- */
 
 void gn_api_topics(void *node, struct gn_api_call *call)
 {
@@ -163,7 +163,7 @@ void gn_api_topics(void *node, struct gn_api_call *call)
     for (size_t i = 0; i < len && gn_topics_at(n->topics, &info, i); i++) {
         struct gn_gossip_neighbour neighbours[GN_API_TOPIC_NEIGHBOURS];
         if (!*info.name)
-            continue; /* a space's own, in which its members find each other: nothing that a user subscribed to */
+            continue; /* Hide the unnamed topics through which the members of a space find each other. */
         struct gn_api_topic *t = &items[named++];
         *t = (struct gn_api_topic){.name = info.name,
                                    .id = info.gossip.topic,

@@ -1,4 +1,15 @@
-/* rpc/api/call.h - x */
+/* rpc/api/call.h - the handle through which an operation reports its progress and its result.
+ *
+ * The caller owns a struct gn_api_call, passes it to one operation, and keeps it valid until the operation finishes it.
+ * All functions run on the thread of the node's event loop. The rules are:
+ *
+ *   - An operation may use its request, and the strings and slices in it, only until the operation returns.
+ *   - The operation finishes the call exactly once with gn_api_done or gn_api_fail, either before or after it returns.
+ *   - Before that, the operation may report progress any number of times with gn_api_part.
+ *   - The caller may use a result or a progress report only during the callback, so both can be on the stack.
+ *   - To cancel, the caller sets `gone` and calls `cancel` if that is not NULL. The operation must still finish the
+ *     call, usually with GN_E_CANCELLED, and may do so inside `cancel`. Later progress reports are ignored.
+ */
 #ifndef GN_RPC_API_CALL_H
 #define GN_RPC_API_CALL_H
 
@@ -7,34 +18,34 @@
 
 #include "base/err.h"
 
-#define GN_API_DETAIL_MAX 256U /* a longer detail of an error is cut */
+#define GN_API_DETAIL_MAX 256U /* Longer error details are truncated. */
 
-/* The completion token of one question. */
+/* One pending call of an operation. */
 struct gn_api_call {
-    /* Set by the asker; use gn_api_done, gn_api_fail and gn_api_part instead of calling them. */
+    /* The caller sets these callbacks. Operations invoke them through gn_api_done, gn_api_fail and gn_api_part. */
     void (*finish)(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result);
-    void (*part)(struct gn_api_call *call, const void *part); /* NULL: no parts are wanted */
+    void (*part)(struct gn_api_call *call, const void *part); /* NULL if the caller wants no progress reports. */
     void *asker;
-    bool gone; /* the asker does not listen any more */
-    bool full; /* the last part was not taken; on_room comes when there is room again */
-    /* Set by the node, if it wants to; all NULL when the op is called. */
+    bool gone; /* The caller has cancelled the call. */
+    bool full; /* The caller had no space for the last report, and will call `on_room` when it has. */
+    /* The operation may set the following fields. They are NULL when the operation is called. */
     void (*cancel)(struct gn_api_call *call);
-    void (*on_room)(struct gn_api_call *call); /* NULL: what a slow asker cannot take is lost, and it is told so */
+    void (*on_room)(struct gn_api_call *call); /* If NULL, reports are dropped while the caller is too slow. */
     void *work;
 };
 
-/* Finishes the call with its result (borrowed). The call must not be touched afterwards. */
+/* Finishes the call successfully. `result` is borrowed. The call must not be used afterwards. */
 static inline void gn_api_done(struct gn_api_call *call, const void *result)
 {
     call->finish(call, GN_OK, NULL, result);
 }
-/* Finishes the call with an error (not GN_OK). detail: one lower-case phrase for people that says what was wrong with
- * which value ("peer 3xk.. does not answer"), borrowed; NULL: the text of err. Call must not be touched afterwards. */
+/* Finishes the call with `err`, which must not be GN_OK. `detail` is a borrowed, human-readable message that starts
+ * in lower case, or NULL for the standard text of `err`. The call must not be used afterwards. */
 static inline void gn_api_fail(struct gn_api_call *call, enum gn_err err, const char *detail)
 {
     call->finish(call, err, detail, NULL);
 }
-/* Reports progress (borrowed). */
+/* Reports progress to the caller. `part` is borrowed. */
 static inline void gn_api_part(struct gn_api_call *call, const void *part)
 {
     if (call->part && !call->gone)

@@ -13,34 +13,35 @@
 
 struct gn_api_find {
     struct gn_id target;
-    bool explain;     /* report each hop as a part, as it happens */
-    bool secure;      /* over disjoint paths: a malicious node on the way spoils one of them */
-    const char *want; /* "nodes" (default), "value", "providers" */
+    bool explain;     /* Report each hop with gn_api_part as it happens. */
+    bool secure;      /* Use disjoint paths, so that a malicious node can mislead only one path. */
+    const char *want; /* "nodes" (the default), "value", "providers" or "public-providers". */
 };
 struct gn_api_hop {
-    uint32_t seq;     /* 0, 1, 2.. */
-    uint32_t round;   /* depth: 0 = from our own table */
-    gn_time_us at_us; /* since the start of the lookup */
+    uint32_t seq;     /* Position of the hop in the lookup, starting at 0. */
+    uint32_t round;   /* Lookup depth. Round 0 queries contacts from the local routing table. */
+    gn_time_us at_us; /* Time since the lookup started. */
     struct gn_contact peer;
-    unsigned common_bits; /* of the peer's id with the target */
-    gn_time_us rtt_us;    /* 0 = no answer */
-    const char *outcome;  /* "answered", "value", "slow", "late", "timeout", "lied", "refused"; "asked": none yet */
-    const char *reason;   /* why this peer was asked, or why not */
-    uint32_t learned;     /* contacts that the answer brought */
+    unsigned common_bits; /* Leading bits that the peer's id shares with the target. */
+    gn_time_us rtt_us;    /* Round-trip time, or 0 if the peer did not respond. */
+    /* "answered", "value", "slow", "late", "timeout", "lied", "refused", or "asked" while the query is pending. */
+    const char *outcome;
+    const char *reason; /* Why the lookup queried this peer. */
+    uint32_t learned;   /* Number of contacts in the peer's response. */
 };
 struct gn_api_found_peer {
     struct gn_contact contact;
     unsigned common_bits;
-    gn_time_us rtt_us; /* 0 = it is not in the routing table */
+    gn_time_us rtt_us; /* Round-trip time, or 0 if the peer is not in the routing table. */
 };
 struct gn_api_found {
     struct gn_id target;
-    const struct gn_api_found_peer *nearest; /* nearest first */
+    const struct gn_api_found_peer *nearest; /* Sorted by distance to the target, nearest first. */
     size_t nearest_len;
     const struct gn_contact *providers;
     size_t providers_len;
     bool value_found;
-    uint32_t hops; /* depth that found the nearest */
+    uint32_t hops; /* Lookup depth at which the nearest node was found. */
     uint32_t asked;
     uint32_t answered;
     uint32_t timeouts;
@@ -48,35 +49,35 @@ struct gn_api_found {
 };
 
 struct gn_api_republish {
-    uint64_t timeout_s; /* 0 = the default */
+    uint64_t timeout_s; /* 0 selects the default timeout. */
 };
 struct gn_api_republished {
-    uint64_t published;  /* keys that at least one node took */
-    uint64_t failed;     /* keys that no node took; they are tried again later */
-    uint64_t copies;     /* acknowledgements of all keys together */
-    uint64_t copies_min; /* of the published key that the fewest nodes took */
+    uint64_t published;  /* Keys that at least one node accepted. */
+    uint64_t failed;     /* Keys that no node accepted. They are retried later. */
+    uint64_t copies;     /* Total acknowledgements for all keys. */
+    uint64_t copies_min; /* The lowest number of acknowledgements for any published key. */
     gn_time_us took_us;
 };
 
 struct gn_api_record_put {
     struct gn_slice value;
-    uint64_t ttl_s;       /* 0 = the default */
-    bool is_mutable;      /* signed by this node under `salt` */
-    struct gn_slice salt; /* mutable only, at most 64 bytes */
-    uint64_t wait;        /* replicas that must acknowledge, else TIMEOUT; 0 = any */
-    bool has_seq;         /* compare-and-set: only if the stored seq is `seq` (0 = none stored), else CONFLICT */
+    uint64_t ttl_s;       /* Time to live. 0 selects the default. */
+    bool is_mutable;      /* Store a mutable record that this node signs under `salt`. */
+    struct gn_slice salt; /* At most 64 bytes. Used only for mutable records. */
+    uint64_t wait;        /* Fail with GN_E_TIMEOUT unless this many replicas acknowledge. 0 sets no minimum. */
+    bool has_seq; /* Fail with GN_E_CONFLICT unless the stored sequence number is `seq` (0 if no record exists). */
     uint64_t seq;
 };
 struct gn_api_stored {
-    struct gn_id key; /* what to GET */
-    uint64_t seq;     /* mutable: the new one */
+    struct gn_id key; /* The key under which the record can be read. */
+    uint64_t seq;     /* The new sequence number of a mutable record. */
     gn_wall_s expires;
-    uint32_t replicas; /* nodes that acknowledged, ourselves included */
+    uint32_t replicas; /* Nodes that acknowledged the record, including this node. */
 };
 struct gn_api_record {
     struct gn_slice value;
     bool is_mutable;
-    struct gn_id owner; /* mutable only */
+    struct gn_id owner; /* Set only for mutable records. */
     struct gn_slice salt;
     uint64_t seq;
     gn_wall_s expires;

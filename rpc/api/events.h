@@ -1,7 +1,6 @@
-/* rpc/api/events.h - what a node tells while it happens: the parts of the op `events`, and its short history.
+/* rpc/api/events.h - the events that the operation `events` reports, and the samples of the operation `history`.
  *
- * Life: an event and all it points to are borrowed by the listener only during the call. Threads: the loop's thread.
- * Purity: declarations only.
+ * An event and the data that it points to are valid only during the callback, which runs on the event loop's thread.
  */
 #ifndef GN_RPC_API_EVENTS_H
 #define GN_RPC_API_EVENTS_H
@@ -9,43 +8,43 @@
 #include "rpc/api/api.h"
 
 enum gn_api_event_type {
-    GN_API_PEER_ADDED,     /* peer: known from now on */
-    GN_API_PEER_CHANGED,   /* peer: its state, whether a connection is open, or the path of that */
-    GN_API_PEER_REMOVED,   /* peer, as it was */
-    GN_API_LOOKUP_STARTED, /* lookup */
-    GN_API_LOOKUP_HOP,     /* lookup (id only), hop */
-    GN_API_LOOKUP_DONE,    /* lookup, its end filled in */
-    GN_API_RECORD_STORED,  /* record: kept on this node's disk, for others or for itself */
-    GN_API_TRANSFER,       /* transfer: as it is now; once more when it has ended */
-    GN_API_NODE_CHANGED,   /* node: something of these numbers differs */
-    GN_API_NETWORK,        /* network: how others reach us has changed */
-    GN_API_SAMPLE,         /* sample: the next one of the history */
-    GN_API_LOG,            /* log: from info up */
+    GN_API_PEER_ADDED,     /* `peer` has become known. */
+    GN_API_PEER_CHANGED,   /* The state, connection or path of `peer` has changed. */
+    GN_API_PEER_REMOVED,   /* `peer` holds the last known state of the removed peer. */
+    GN_API_LOOKUP_STARTED, /* `lookup` has started. */
+    GN_API_LOOKUP_HOP,     /* `hop` belongs to the lookup `lookup.id`. */
+    GN_API_LOOKUP_DONE,    /* `lookup` has finished, and its result fields are set. */
+    GN_API_RECORD_STORED,  /* `record` was written to this node's store. */
+    GN_API_TRANSFER,       /* `transfer` has progressed or ended. */
+    GN_API_NODE_CHANGED,   /* A number in `node` has changed. */
+    GN_API_NETWORK,        /* The reachability in `network` has changed. */
+    GN_API_SAMPLE,         /* `sample` was added to the history. */
+    GN_API_LOG,            /* `log` holds a log line of level info or higher. */
 };
 
 struct gn_api_lookup {
     uint32_t id;
-    const char *kind; /* "find", "get", "put", "providers", "provide", "bootstrap" */
+    const char *kind; /* One of "find", "get", "put", "providers", "provide" or "bootstrap". */
     struct gn_id target;
-    /* its end */
+    /* The following fields are set when the lookup has finished. */
     enum gn_err err;
     uint32_t asked;
     uint32_t answered;
     uint32_t timeouts;
     uint32_t depth;
-    uint32_t stored; /* acknowledgements of a put */
+    uint32_t stored; /* Number of nodes that acknowledged a put. */
     gn_time_us took_us;
 };
 
 struct gn_api_stored_record {
     struct gn_id key;
-    const char *kind; /* "immutable", "mutable", "provider" */
+    const char *kind; /* One of "immutable", "mutable" or "provider". */
     uint64_t size;
     gn_wall_s expires;
-    bool own; /* by this node's owner */
+    bool own; /* This node published the record. */
 };
 
-/* The numbers of struct gn_api_node that change, without the addresses. */
+/* The frequently changing numbers of struct gn_api_node. */
 struct gn_api_brief {
     bool ready;
     uint64_t peers;
@@ -57,32 +56,32 @@ struct gn_api_brief {
 };
 
 struct gn_api_network {
-    const char *reachability; /* as in struct gn_api_nat */
+    const char *reachability; /* Has the same values as in struct gn_api_nat. */
     const struct gn_addr *external;
     size_t external_len;
     const struct gn_contact *relays;
     size_t relays_len;
 };
 
-/* Every GN_API_SAMPLE_S seconds. Counters go up from the start of the node. */
+/* Seconds between two samples. The counters in a sample are totals since the node started. */
 #define GN_API_SAMPLE_S 5U
 struct gn_api_sample {
     gn_wall_s at;
     uint64_t bytes_in;
     uint64_t bytes_out;
-    uint64_t lookups;     /* ended */
-    gn_time_us lookup_us; /* mean duration of those of this interval; 0: there was none */
-    gn_time_us rtt_us;    /* median of the peers; 0: none is measured */
+    uint64_t lookups;     /* Number of finished lookups. */
+    gn_time_us lookup_us; /* Mean lookup duration in this interval, or 0 if no lookup finished. */
+    gn_time_us rtt_us;    /* Median round-trip time of the peers, or 0 if none is measured. */
     uint32_t peers;
 };
-struct gn_api_history { /* oldest first */
+struct gn_api_history { /* The samples are sorted from oldest to newest. */
     const struct gn_api_sample *items;
     size_t len;
 };
 
 struct gn_api_event {
     enum gn_api_event_type type;
-    uint64_t at_ms; /* wall clock */
+    uint64_t at_ms; /* Wall-clock time in milliseconds since 1970. */
     union {
         struct gn_api_peer peer;
         struct {
@@ -94,7 +93,7 @@ struct gn_api_event {
         struct gn_api_brief node;
         struct gn_api_network network;
         struct gn_api_sample sample;
-        const char *log; /* one JSON object, as gn_log_format_json writes it */
+        const char *log; /* One JSON object in the format of gn_log_format_json. */
     } u;
 };
 

@@ -11,28 +11,28 @@
 #include "base/slice.h"
 
 struct gn_api_share {
-    const char *path; /* share: absolute path; upload_open: the name to show, never a path */
+    const char *path; /* An absolute path for `share`, or a display name for `upload_open`. */
 };
 struct gn_api_progress {
-    const char *stage; /* "scan", "hash", "skip", "announce" */
-    const char *name;  /* of the file at work; "skip": what is left out, and why */
-    uint64_t done;     /* bytes */
-    uint64_t total;    /* 0 = not known yet */
+    const char *stage; /* One of "scan", "hash", "skip" or "announce". */
+    const char *name;  /* The current file. In the stage "skip", the skipped file and the reason. */
+    uint64_t done;     /* Bytes processed so far. */
+    uint64_t total;    /* Total bytes, or 0 if not known yet. */
     uint64_t files;
 };
 struct gn_api_file {
     struct gn_id root;
     const char *name;
-    const char *path;  /* NULL when unknown */
-    const char *kind;  /* "file", "folder" */
-    const char *state; /* "shared", "complete" (fetched), "fetching", "changed" */
-    const char *link;  /* ghost:<root>?... ; NULL when it is not served */
+    const char *path;  /* The local path, or NULL if there is none. */
+    const char *kind;  /* Either "file" or "folder". */
+    const char *state; /* One of "shared", "complete" (downloaded), "fetching" or "changed". */
+    const char *link;  /* The ghost: link, or NULL if the file is not being served. */
     uint64_t size;
-    uint64_t have;   /* verified bytes */
-    uint64_t served; /* bytes sent to others; of a folder, also of the files in it */
-    bool kept;       /* in the data folder */
-    bool pinned;     /* stays when room is made there */
-    bool is_public;  /* the DHT knows the content id, so any node can fetch the content */
+    uint64_t have;   /* Bytes that are present and verified. */
+    uint64_t served; /* Bytes sent to peers. For a folder, this includes its files. */
+    bool kept;       /* The content is stored in the data folder. */
+    bool pinned;     /* The file is exempt from eviction. */
+    bool is_public;  /* The content id is announced in the DHT, so any node can fetch the file. */
 };
 struct gn_api_set_public {
     struct gn_id root;
@@ -46,34 +46,36 @@ struct gn_api_pin {
     struct gn_id root;
     bool pinned;
 };
-/* Fetched files that are kept in the data folder: those that were not used for the longest time go. */
+/* A request to evict downloads from the data folder, least recently used first. */
 struct gn_api_clean {
-    const char *keep; /* how much may stay: "5GB", not checked yet; NULL: as the limit `fetched` says */
-    bool dry_run;     /* only say what would go */
-    bool force;       /* also what nobody else has */
+    const char *keep; /* Unvalidated size to keep, such as "5GB". NULL uses the limit `fetched`. */
+    bool dry_run;     /* Report the files that would be deleted, but delete nothing. */
+    bool force;       /* Also delete files that no other node provides. */
 };
 struct gn_api_cleaned {
-    struct gn_api_files removed, only_here; /* root, name and size; only_here: they stay, since nobody else has them */
-    bool enough;                            /* what is left has room */
+    /* The deleted files, and the files that were kept because no other node provides them. Only `root`, `name` and
+     * `size` are set. */
+    struct gn_api_files removed, only_here;
+    bool enough; /* The remaining files fit within the requested size. */
 };
 struct gn_api_check_files {
-    bool repair; /* fetch anew what is damaged */
+    bool repair; /* Download damaged files again. */
 };
 struct gn_api_damaged {
     struct gn_id root;
     const char *path;
 };
 struct gn_api_checked {
-    uint64_t files, bytes; /* that were read */
+    uint64_t files, bytes; /* Files and bytes that were verified. */
     uint64_t damaged_files;
-    uint64_t repairing; /* transfers that were begun */
+    uint64_t repairing; /* Number of repair transfers that were started. */
     const struct gn_api_damaged *damaged;
-    size_t damaged_len;        /* at most 1,000 */
-    const uint64_t *transfers; /* the ids of the `repairing` transfers */
+    size_t damaged_len;        /* At most 1,000 damaged files are listed. */
+    const uint64_t *transfers; /* Ids of the repair transfers. The array has `repairing` elements. */
 };
-/* The file or folder that the node finds at a path. */
+/* The identity of the file or folder that the node finds at a path. */
 struct gn_api_path_stat {
-    enum gn_err err; /* of stat(2) */
+    enum gn_err err; /* The result of stat(2). */
     uint64_t device, inode;
 };
 struct gn_api_handle {
@@ -81,39 +83,39 @@ struct gn_api_handle {
 };
 struct gn_api_chunk {
     uint64_t handle;
-    struct gn_slice data; /* unlike other requests: stays valid until the call is finished */
+    struct gn_slice data; /* Unlike other request data, these bytes stay valid until the call finishes. */
 };
 struct gn_api_open_file {
-    uint64_t handle; /* given back by file_close, always */
+    uint64_t handle; /* The caller must release the handle with `file_close`. */
     uint64_t size;
     const char *name;
-    const char *kind; /* "folder": the bytes are the manifest */
+    const char *kind; /* "file" or "folder". The content of a folder is its manifest. */
 };
 struct gn_api_read {
     uint64_t handle;
-    uint64_t offset; /* offset + len <= size */
-    size_t len;      /* 1..GN_API_READ_MAX */
+    uint64_t offset; /* `offset + len` must not exceed the file size. */
+    size_t len;      /* From 1 to GN_API_READ_MAX bytes. */
 };
 #define GN_API_READ_MAX 262144U
 
 struct gn_api_fetch {
-    const char *link; /* ghost:<root>?..., not checked yet */
-    const char *path; /* absolute file or folder to write; NULL: keep it in the data folder only */
-    bool overwrite;   /* a file that is there already may be replaced */
+    const char *link; /* An unvalidated ghost: link. */
+    const char *path; /* Absolute destination path, or NULL to store the content in the data folder. */
+    bool overwrite;   /* Allow the download to replace an existing file. */
 };
 struct gn_api_transfer {
     uint64_t id;
     struct gn_id root;
     const char *name;
-    const char *path;  /* where it goes; NULL: data folder */
-    const char *state; /* "searching", "fetching", "verifying", "done", "failed", "cancelled" */
-    uint64_t size;     /* 0 = not known yet */
-    uint64_t have;     /* verified bytes */
-    uint64_t rate;     /* bytes per second, lately */
+    const char *path;  /* The destination, or NULL for the data folder. */
+    const char *state; /* One of "searching", "fetching", "verifying", "done", "failed" or "cancelled". */
+    uint64_t size;     /* Total bytes, or 0 if not known yet. */
+    uint64_t have;     /* Bytes that are downloaded and verified. */
+    uint64_t rate;     /* Recent download rate in bytes per second. */
     uint32_t providers;
-    uint32_t dropped;   /* providers that lied or stalled */
-    enum gn_err err;    /* of a failed one */
-    const char *detail; /* why it failed, or what it waits for; NULL: nothing to say */
+    uint32_t dropped;   /* Providers that were dropped because they stalled or sent invalid data. */
+    enum gn_err err;    /* The error of a failed transfer. */
+    const char *detail; /* Why the transfer failed or is waiting, or NULL. */
 };
 struct gn_api_transfers {
     const struct gn_api_transfer *items;

@@ -10,40 +10,40 @@
 #include "base/slice.h"
 #include "base/time.h"
 
-#define GN_API_KV_KEY_MAX 1024U /* bytes of UTF-8; the node may allow less (LIMIT) */
+#define GN_API_KV_KEY_MAX 1024U /* Maximum key length in bytes. A space may have a lower limit. */
 
 struct gn_api_kv_key {
-    struct gn_id space;     /* all zero = the node's own */
-    struct gn_slice key;    /* valid UTF-8 without NUL, 1..GN_API_KV_KEY_MAX bytes */
-    struct gn_slice ticket; /* to read a sealed space that this node is not in; may be empty */
+    struct gn_id space;     /* The all-zero id selects this node's own keys. */
+    struct gn_slice key;    /* 1 to GN_API_KV_KEY_MAX bytes of UTF-8, without NUL. */
+    struct gn_slice ticket; /* Optional ticket for reading a sealed space that this node has not joined. */
 };
 enum gn_api_kv_if {
     GN_API_KV_ALWAYS,
-    GN_API_KV_IF_VERSION, /* only if the version is `version`, else CONFLICT */
-    GN_API_KV_IF_EXISTS,  /* else CONFLICT */
-    GN_API_KV_IF_ABSENT,  /* else CONFLICT */
+    GN_API_KV_IF_VERSION, /* Fail with GN_E_CONFLICT unless the current version is `version`. */
+    GN_API_KV_IF_EXISTS,  /* Fail with GN_E_CONFLICT if the key does not exist. */
+    GN_API_KV_IF_ABSENT,  /* Fail with GN_E_CONFLICT if the key exists. */
 };
 struct gn_api_kv_write {
     struct gn_id space;
     struct gn_slice key;
-    struct gn_slice value; /* put only */
-    uint64_t ttl_s;        /* put only; 0 = the default */
+    struct gn_slice value; /* Ignored by a delete. */
+    uint64_t ttl_s;        /* Time to live of a put. 0 selects the default. */
     enum gn_api_kv_if cond;
     uint64_t version;
-    uint64_t wait;      /* replicas that must have it, this node counted, else TIMEOUT; 0 = any */
-    uint64_t timeout_s; /* of that, in a replicated space; 0 = the default */
+    uint64_t wait;      /* Fail with GN_E_TIMEOUT unless this many replicas, including this node, store the write. */
+    uint64_t timeout_s; /* How long to wait for those replicas in a replicated space. 0 selects the default. */
 };
 struct gn_api_kv_value {
     struct gn_slice value;
     uint64_t version;
     gn_wall_s expires;
-    uint32_t replicas; /* put, del */
+    uint32_t replicas; /* Number of nodes that stored a put or delete. */
 };
 struct gn_api_kv_list {
     struct gn_id space;
     struct gn_slice prefix;
-    struct gn_slice after; /* keys greater than this only; empty: from the first */
-    size_t limit;          /* most entries wanted, 1..1000 */
+    struct gn_slice after; /* List only keys that sort after this key. Empty starts at the first key. */
+    size_t limit;          /* Maximum number of entries, from 1 to 1000. */
 };
 struct gn_api_kv_entry {
     struct gn_slice key;
@@ -51,10 +51,10 @@ struct gn_api_kv_entry {
     uint64_t size;
     gn_wall_s expires;
 };
-struct gn_api_kv_entries { /* sorted by key, bytewise */
+struct gn_api_kv_entries { /* The entries are sorted bytewise by key. */
     const struct gn_api_kv_entry *items;
     size_t len;
-    bool more; /* there are more after the last */
+    bool more; /* More keys follow the last listed entry. */
 };
 
 #endif

@@ -10,25 +10,25 @@ enum gn_api_metric_type { GN_API_COUNTER, GN_API_GAUGE, GN_API_HISTOGRAM };
 struct gn_api_label {
     const char *name, *value;
 };
-/* What was measured, in steps: counts[i] of them were at most bounds[i], and more than the bound before. */
+/* A histogram. counts[i] is the number of observations above bounds[i - 1] and at most bounds[i]. */
 struct gn_api_histogram {
     const double *bounds;
     const uint64_t *counts;
     size_t len;
-    uint64_t count; /* all, those above the last bound, too */
+    uint64_t count; /* All observations, including those above the last bound. */
     double sum;
 };
 
 struct gn_api_metric {
-    const char *name; /* "ghostnet_packets_total": [a-z_:][a-z0-9_:]*; all samples of a name come one after the other */
-    const char *help; /* one sentence */
+    const char *name; /* A Prometheus metric name. Samples with the same name must be emitted consecutively. */
+    const char *help; /* The HELP text. */
     enum gn_api_metric_type type;
-    const char *label; /* NULL: none; else one label of this name */
+    const char *label; /* The name of the first label, or NULL. */
     const char *label_value;
     double value;
-    const struct gn_api_label *labels; /* more of them */
+    const struct gn_api_label *labels; /* Additional labels. */
     size_t labels_len;
-    const struct gn_api_histogram *histogram; /* of a HISTOGRAM, in place of `value`, and without labels */
+    const struct gn_api_histogram *histogram; /* Replaces `value` for GN_API_HISTOGRAM. Histograms have no labels. */
 };
 typedef void (*gn_api_metric_fn)(void *data, const struct gn_api_metric *metric);
 

@@ -11,37 +11,37 @@
 #include "base/id.h"
 #include "base/time.h"
 
-/* This machine's clock, as others see it. */
+/* The local clock, compared with the clocks of peers. */
 struct gn_api_clock {
-    const char *state; /* "right", "wrong", "unknown": too few have told the time, or they do not agree */
-    int64_t ahead_s;   /* of the clock that `peers` share; negative: behind */
+    const char *state; /* "right", "wrong", or "unknown" if too few peers agree on the time. */
+    int64_t ahead_s;   /* Seconds by which the local clock is ahead of the peers. Negative if it is behind. */
     uint64_t peers;
 };
 
 struct gn_api_node {
     struct gn_id id;
-    const char *version;  /* "0.1.0" */
-    const char *network;  /* its name; "" = the public one */
-    const char *mode;     /* "server" or "client" of the DHT */
-    const char *data_dir; /* absolute */
-    const char *api_url;  /* "http://127.0.0.1:1234"; NULL: only the Unix socket */
+    const char *version;  /* The program version, such as "0.1.0". */
+    const char *network;  /* The network name, or "" for the public network. */
+    const char *mode;     /* The node's DHT role, "server" or "client". */
+    const char *data_dir; /* Absolute path of the data folder. */
+    const char *api_url;  /* URL of the API's TCP listener, or NULL if there is only the Unix socket. */
     uint64_t pid;
     gn_time_us uptime_us;
-    bool ready;                   /* bootstrapped, or no peer to bootstrap from */
-    const struct gn_addr *listen; /* as bound */
+    bool ready;                   /* The node has joined the network, or has no bootstrap peer. */
+    const struct gn_addr *listen; /* Local addresses that the node's sockets are bound to. */
     size_t listen_len;
-    const struct gn_addr *external; /* as others see us, most certain first */
+    const struct gn_addr *external; /* Addresses at which peers see this node, most reliable first. */
     size_t external_len;
-    uint64_t peers;        /* contacts in the table */
-    uint64_t network_size; /* nodes there are, estimated; 0: not known yet */
-    uint64_t connections;  /* open QUIC connections */
-    uint64_t records;      /* records held for others and for us */
+    uint64_t peers;        /* Number of contacts in the routing table. */
+    uint64_t network_size; /* Estimated number of nodes in the network, or 0 if unknown. */
+    uint64_t connections;  /* Number of open QUIC connections. */
+    uint64_t records;      /* Number of stored records, including this node's own. */
     uint64_t record_bytes;
-    uint64_t files; /* shared and fetched */
+    uint64_t files; /* Number of shared and downloaded files. */
     uint64_t bytes_in;
     uint64_t bytes_out;
     struct gn_api_clock clock;
-    const char *reachability; /* this and the rest as in struct gn_api_nat */
+    const char *reachability; /* This field, `tunnel` and `relays` have the same meaning as in struct gn_api_nat. */
     const char *tunnel;
     const struct gn_contact *relays;
     size_t relays_len;
@@ -50,8 +50,8 @@ struct gn_api_node {
 struct gn_api_setting {
     const char *section;
     const char *name;
-    const char *value;  /* "" when secret */
-    const char *source; /* "default", "file", "flag" */
+    const char *value;  /* Empty if the setting is a secret. */
+    const char *source; /* Origin of the value: "default", "file" or "flag". */
 };
 struct gn_api_settings {
     const struct gn_api_setting *items;
@@ -59,70 +59,70 @@ struct gn_api_settings {
 };
 
 struct gn_api_limit {
-    const char *name; /* "up", "peer-up", "month", ... */
-    uint64_t value;   /* in force now; 0: none */
-    const char *unit; /* "bytes/s", "bytes", "connections", "peers/s" */
-    uint64_t used;    /* UINT64_MAX: nothing to say */
-    bool binds;       /* something had to wait, or was refused, in the last minute */
-    bool scheduled;   /* the hour has set it */
+    const char *name; /* The limit's name, such as "up", "peer-up" or "month". */
+    uint64_t value;   /* The current limit, or 0 for unlimited. */
+    const char *unit; /* One of "bytes/s", "bytes", "connections" or "peers/s". */
+    uint64_t used;    /* Current usage, or UINT64_MAX if usage is not reported. */
+    bool binds;       /* The limit delayed or refused something in the last minute. */
+    bool scheduled;   /* The value comes from the time-of-day schedule. */
     const char *help;
 };
 struct gn_api_limits {
     const struct gn_api_limit *items;
     size_t len;
-    uint64_t idle_month; /* bytes that a month of idling takes, at the pace of the last day; 0: not known yet */
+    uint64_t idle_month; /* Idle traffic in bytes per month, projected from the last day. 0 if not measured yet. */
 };
 struct gn_api_limit_set {
     const char *name;
-    const char *value; /* as in the settings: "200kB"; not checked yet */
+    const char *value; /* Unvalidated text in the syntax of config.ini, such as "200kB". */
 };
 
-/* A setting that differs from what was in force. */
+/* A setting whose value changed when the configuration was reloaded. */
 struct gn_api_change {
     const char *section;
     const char *name;
-    bool applied; /* else it needs a restart */
+    bool applied; /* False if the change requires a restart. */
 };
 struct gn_api_changes {
     const struct gn_api_change *items;
     size_t len;
 };
 
-/* One finding of the doctor. */
+/* The result of one `ghostnet doctor` check. */
 struct gn_api_check {
-    const char *name;   /* "udp4", "reachability", "clock" */
-    const char *status; /* "ok", "warn", "fail", "unknown" */
-    const char *text;   /* what was found */
-    const char *advice; /* what to do; NULL: nothing */
+    const char *name;   /* The check's name, such as "udp4", "reachability" or "clock". */
+    const char *status; /* One of "ok", "warn", "fail" or "unknown". */
+    const char *text;   /* Human-readable description of the finding. */
+    const char *advice; /* How to fix the problem, or NULL. */
 };
-/* What this node does as a relay of others. */
+/* This node's activity as a relay for other nodes. */
 struct gn_api_relaying {
-    bool on; /* it would, if a node asked */
+    bool on; /* The node accepts relay requests. */
     uint64_t reservations, circuits;
-    uint64_t bytes; /* handed on since the start */
-    uint64_t exits; /* nodes whose network blocks UDP, and that are let out here */
+    uint64_t bytes; /* Bytes relayed since the node started. */
+    uint64_t exits; /* Number of nodes that tunnel through this node because their network blocks UDP. */
 };
-/* What the router said when it was asked to pass the node's port on. */
+/* The state of the port mapping that the node requests from its router. */
 struct gn_api_portmap {
-    const char *state;       /* "asking", "mapped", "carrier-nat", "refused", "no-service", "not-needed", "off" */
-    const char *by;          /* "pcp", "nat-pmp", "upnp"; NULL: it grants nothing */
-    struct gn_addr external; /* family NONE: the same */
-    bool reached;            /* others got through to it */
+    const char *state; /* One of "asking", "mapped", "carrier-nat", "refused", "no-service", "not-needed" or "off". */
+    const char *by;    /* The protocol ("pcp", "nat-pmp" or "upnp"), or NULL if there is no mapping. */
+    struct gn_addr external; /* The mapped address. The family is GN_ADDR_NONE if there is no mapping. */
+    bool reached;            /* A peer has reached this node through the mapping. */
 };
 struct gn_api_nat {
-    /* "public" (dial-backs prove it), "relayed" (through relays), "private", "unproved", "behind-nat", "unknown" */
+    /* One of "public" (confirmed by dial-backs), "relayed", "private", "unproved", "behind-nat" or "unknown". */
     const char *reachability;
-    const char *mapping; /* of the port: "port-preserving", "port-changed", "unknown" */
+    const char *mapping; /* How the NAT maps the port: "port-preserving", "port-changed" or "unknown". */
     const struct gn_addr *external;
     size_t external_len;
-    const char *nat;  /* "unknown", "none", "endpoint-independent", "endpoint-dependent" */
-    bool carrier_nat; /* there is another one behind the router */
+    const char *nat;  /* The NAT type: "unknown", "none", "endpoint-independent" or "endpoint-dependent". */
+    bool carrier_nat; /* The internet provider runs a second NAT beyond the local router. */
     struct gn_api_portmap portmap;
-    const struct gn_contact *neighbours; /* in the LAN */
+    const struct gn_contact *neighbours; /* Nodes that were discovered on the LAN. */
     size_t neighbours_len;
-    const struct gn_contact *relays; /* through which others reach us */
+    const struct gn_contact *relays; /* Relays through which peers reach this node. */
     size_t relays_len;
-    const char *tunnel; /* UDP is blocked, and the node at this URL lets us out; NULL: it is not */
+    const char *tunnel; /* URL of the node that tunnels this node's traffic while UDP is blocked, or NULL. */
     struct gn_api_relaying relaying;
     const struct gn_api_check *checks;
     size_t checks_len;

@@ -13,47 +13,47 @@
 
 struct gn_api_peer {
     struct gn_contact contact;
-    const char *state;       /* "good", "questionable", "silent", "spare" */
-    gn_time_us rtt_us;       /* 0 = not measured */
-    gn_time_us seen_ago_us;  /* GN_TIME_NEVER = never heard */
-    gn_time_us known_us;     /* for how long */
-    unsigned common_bits;    /* shared with our id: the bucket */
-    bool connected;          /* a QUIC connection is open */
-    bool bootstrap;          /* from the configuration */
-    bool in_table;           /* else only a connection says that it is there */
-    const char *path;        /* "direct", "relayed" */
-    gn_time_us path_us;      /* for how long so; GN_TIME_NEVER: no connection is open */
-    struct gn_contact relay; /* of a relayed one; id zero: none */
+    const char *state;       /* One of "good", "questionable", "silent" or "spare". */
+    gn_time_us rtt_us;       /* Round-trip time, or 0 if not measured. */
+    gn_time_us seen_ago_us;  /* Time since the peer was last seen, or GN_TIME_NEVER. */
+    gn_time_us known_us;     /* Time since this node learned of the peer. */
+    unsigned common_bits;    /* Leading bits shared with this node's id, which is the bucket index. */
+    bool connected;          /* A QUIC connection to the peer is open. */
+    bool bootstrap;          /* The peer is a configured bootstrap node. */
+    bool in_table;           /* False if the peer is connected but not in the routing table. */
+    const char *path;        /* Either "direct" or "relayed". */
+    gn_time_us path_us;      /* Age of the current path, or GN_TIME_NEVER without a connection. */
+    struct gn_contact relay; /* The relay of a relayed path. The id is zero for a direct path. */
 };
 struct gn_api_peers {
     const struct gn_api_peer *items;
     size_t len;
 };
 struct gn_api_connect {
-    const char *address; /* "ID@HOST:PORT" or "HOST:PORT", not checked yet; host may be a name */
-    uint64_t timeout_s;  /* 0 = the default */
+    const char *address; /* Unvalidated "ID@HOST:PORT" or "HOST:PORT". HOST may be a DNS name. */
+    uint64_t timeout_s;  /* 0 selects the default timeout. */
 };
 struct gn_api_pong {
     struct gn_contact contact;
     gn_time_us rtt_us;
 };
 struct gn_api_reach {
-    const char *peer;   /* an id, "ID@HOST:PORT", "HOST:PORT" or a link, not checked yet */
-    uint64_t timeout_s; /* 0 = the default */
+    const char *peer;   /* Unvalidated text: an id, "ID@HOST:PORT", "HOST:PORT" or a link. */
+    uint64_t timeout_s; /* 0 selects the default timeout. */
 };
-/* Something that was tried to reach it, or came of it. */
+/* One step of a connection attempt. */
 struct gn_api_reach_step {
-    int64_t at_us;          /* since the question; negative: it led to a connection that was there already */
-    const char *what;       /* "asked", "answered", "relay-ready", "open", ... */
-    const char *text;       /* the same for people */
-    const char *why;        /* of a failure; NULL: nothing to say */
-    struct gn_addr address; /* family NONE: none is meant */
-    struct gn_id relay;     /* zero: none is meant */
+    int64_t at_us;          /* Time since the request. Negative for steps of an existing connection. */
+    const char *what;       /* The step's name, such as "asked", "answered", "relay-ready" or "open". */
+    const char *text;       /* Human-readable description of the step. */
+    const char *why;        /* The reason for a failed step, or NULL. */
+    struct gn_addr address; /* The family is GN_ADDR_NONE if the step involves no address. */
+    struct gn_id relay;     /* Zero if the step involves no relay. */
 };
 struct gn_api_reached {
-    struct gn_api_peer peer; /* with its path */
+    struct gn_api_peer peer;
     gn_time_us took_us;
-    const char *why, *advice; /* it is not direct, and what would make it so; NULL: it is */
+    const char *why, *advice; /* Why the path is relayed and how to make it direct. Both are NULL for a direct path. */
 };
 
 #endif

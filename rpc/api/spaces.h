@@ -1,27 +1,26 @@
-/* rpc/api/spaces.h - what a node can be asked about replicated key-value spaces, beside kv_get, kv_put, kv_del,
- * kv_list.
+/* rpc/api/spaces.h - requests and results for managing and watching replicated key-value spaces.
  *
- * Life: as in rpc/api/api.h. Threads: the loop's thread. Purity: declarations only.
+ * rpc/api/kv.h has the types for reading and writing keys. rpc/api/call.h states the ownership and threading rules.
  */
 #ifndef GN_RPC_API_SPACES_H
 #define GN_RPC_API_SPACES_H
 
 #include "rpc/api/api.h"
 
-/* `trouble` begins with this text while the replica lacks entries that it could not store. */
+/* `trouble` starts with this text while the replica lacks entries that it could not store. */
 #define GN_API_SPACE_INCOMPLETE "this replica is incomplete"
 
 struct gn_api_space {
     struct gn_id id;
-    const char *role;        /* "owner", "writer", "reader"; "keeper" of what it cannot read */
-    bool is_sealed;          /* names and values are encrypted for members */
-    bool is_public;          /* this node places it in the DHT, where any node can read it */
-    uint64_t entries;        /* in the replica here; marks of deleted keys count */
-    uint64_t mark;           /* of what is in it: the same where replicas are equal */
-    uint64_t members;        /* known beside this node */
-    uint64_t reached;        /* of these, those whose last reconciliation went well */
-    gn_time_us equal_ago_us; /* since the last one that left both replicas equal; GN_TIME_NEVER */
-    const char *trouble;     /* what a person should know; "" */
+    const char *role;        /* "owner", "writer", "reader", or "keeper" for a storage-only replica. */
+    bool is_sealed;          /* Keys and values are encrypted, and only members can read them. */
+    bool is_public;          /* This node publishes the space in the DHT, where any node can read it. */
+    uint64_t entries;        /* Entries in the local replica, including tombstones. */
+    uint64_t mark;           /* Fingerprint of the entries. Equal replicas have equal fingerprints. */
+    uint64_t members;        /* Known members other than this node. */
+    uint64_t reached;        /* Members whose last sync succeeded. */
+    gn_time_us equal_ago_us; /* Time since a sync last left both replicas equal, or GN_TIME_NEVER. */
+    const char *trouble;     /* A warning for the user, or "". */
 };
 struct gn_api_spaces {
     const struct gn_api_space *items;
@@ -33,18 +32,18 @@ struct gn_api_space_new {
     bool is_sealed;
 };
 struct gn_api_space_join {
-    const char *ticket; /* "ghostspace:...", not checked yet */
+    const char *ticket; /* An unvalidated ticket, which starts with "ghostspace:". */
 };
 
 enum gn_api_space_right { GN_API_SPACE_READ, GN_API_SPACE_WRITE, GN_API_SPACE_OWN, GN_API_SPACE_KEEP };
 struct gn_api_space_export {
     struct gn_id space;
     enum gn_api_space_right right;
-    const char *name; /* of the new writer, for people; "" */
+    const char *name; /* Display name of the new writer, or "". */
 };
 struct gn_api_ticket {
     const char *text;
-    struct gn_id writer; /* what to revoke; zero unless it lets one write */
+    struct gn_id writer; /* The id by which the writer can be revoked. Zero unless this is a write ticket. */
 };
 
 struct gn_api_writer {
@@ -59,33 +58,33 @@ struct gn_api_writers {
 struct gn_api_space_revoke {
     struct gn_id space;
     struct gn_id writer;
-    bool erase; /* what it wrote goes, too */
+    bool erase; /* Also delete the writer's entries. */
 };
 /* The operation space_revoke receives a pointer to the `base` of this struct. */
 struct gn_api_space_revocation {
     struct gn_api_space_revoke base;
-    bool force; /* revoke even if the writer's entries cannot be collected first */
+    bool force; /* Revoke even if the writer's entries cannot be collected first. */
 };
 struct gn_api_space_revoked {
-    uint64_t pending;      /* members from which the writer's entries are collected when they return */
-    bool writer_unreached; /* the writer's own node was not synced, so entries that only it has are discarded */
+    uint64_t pending;      /* Unreachable members, from which the writer's entries are collected later. */
+    bool writer_unreached; /* The writer's node was not synced, so entries that exist only there are discarded. */
 };
 
 struct gn_api_kv_watch {
     struct gn_id space;
     struct gn_slice prefix;
-    bool resume;    /* from `after` on; else only what changes from now on */
-    uint64_t after; /* a cursor; 0: everything that is there first */
+    bool resume;    /* Start at the cursor `after`. If false, report only future changes. */
+    uint64_t after; /* A cursor from an earlier change. 0 reports all existing entries first. */
 };
 struct gn_api_kv_change {
     struct gn_slice key;
     struct gn_slice value;
-    bool deleted; /* or expired */
+    bool deleted; /* The key was deleted or has expired. */
     uint64_t version;
-    gn_wall_s expires; /* 0: never */
+    gn_wall_s expires; /* 0 if the key never expires. */
     struct gn_id writer;
-    uint64_t at_ms;  /* when it is told, since 1970 */
-    uint64_t cursor; /* of this node: a later watch goes on behind it */
+    uint64_t at_ms;  /* Time of the report in milliseconds since 1970. */
+    uint64_t cursor; /* A later watch on the same node can resume after this cursor. */
 };
 
 #endif

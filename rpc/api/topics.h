@@ -12,42 +12,42 @@
 #include "base/time.h"
 
 struct gn_api_publish {
-    struct gn_slice topic; /* its name: 1..GN_API_TOPIC_MAX bytes of UTF-8 */
+    struct gn_slice topic; /* The topic name, 1 to GN_API_TOPIC_MAX bytes of UTF-8. */
     struct gn_slice data;
 };
 #define GN_API_TOPIC_MAX 255U
 struct gn_api_published {
-    size_t neighbours; /* nodes that it was sent to; 0: no other is there */
+    size_t neighbours; /* Nodes that the message was sent to. 0 if no other node is subscribed. */
 };
-/* A message, or a new number of neighbours. */
+/* Reports a message, or a change in the number of neighbours. */
 struct gn_api_topic_event {
-    uint64_t at_ms;                       /* wall clock */
-    const struct gn_api_message *message; /* NULL: */
+    uint64_t at_ms;                       /* Wall-clock time in milliseconds since 1970. */
+    const struct gn_api_message *message; /* NULL if the event reports `neighbours`. */
     size_t neighbours;
 };
 struct gn_api_message {
     struct gn_id id;
     struct gn_id publisher;
-    uint64_t number; /* of the publisher's messages in this session, from 1 */
+    uint64_t number; /* Sequence number within the publisher's session, starting at 1. */
     uint64_t session;
-    gn_wall_s at;    /* by the publisher's clock */
-    uint64_t missed; /* messages of this publisher just before this one that did not come */
-    bool late;       /* later ones were told before */
+    gn_wall_s at;    /* Publication time according to the publisher's clock. */
+    uint64_t missed; /* Number of this publisher's directly preceding messages that did not arrive. */
+    bool late;       /* A later message of the same publisher was delivered first. */
     struct gn_slice data;
 };
 struct gn_api_topic_neighbour {
     struct gn_contact contact;
-    gn_time_us rtt_us; /* 0 = not measured */
-    bool eager;        /* gets messages at once; others are told what there is */
+    gn_time_us rtt_us; /* Round-trip time, or 0 if not measured. */
+    bool eager;        /* An eager neighbour receives full messages. Other neighbours receive only message ids. */
 };
 #define GN_API_TOPIC_NEIGHBOURS 6U
 struct gn_api_topic {
     const char *name;
-    struct gn_id id;    /* its target in the DHT */
-    size_t subscribers; /* on this node */
+    struct gn_id id;    /* The topic's key in the DHT. */
+    size_t subscribers; /* Number of subscriptions on this node. */
     struct gn_api_topic_neighbour neighbours[GN_API_TOPIC_NEIGHBOURS];
     size_t neighbours_len;
-    size_t known; /* other members that are known */
+    size_t known; /* Known members of the topic that are not neighbours. */
     uint64_t published, delivered, received, duplicates, missed;
 };
 struct gn_api_topics {
@@ -55,8 +55,8 @@ struct gn_api_topics {
     size_t len;
 };
 
-/* Instead of a number of neighbours: there is none, and the event is the first member of a struct gn_api_topic_alone.
- */
+/* This value of `neighbours` means that the topic has no neighbours, and that the event is the first member of a
+ * struct gn_api_topic_alone, which gives the reason. */
 #define GN_API_TOPIC_ALONE SIZE_MAX
 
 struct gn_api_topic_alone {

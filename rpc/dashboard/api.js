@@ -1,15 +1,15 @@
-// api.js - asks the node: passes, requests, feeds of events. docs/design/http.md tells of the passes.
+// api.js - the client for the control API: sessions, requests and event feeds. docs/design/http.md explains passes.
 
 const KEY = "ghostnet.pass";
 const KEPT = "ghostnet.pass.until";
 
-export class Refused extends Error {} // no pass, or one that has expired
+export class Refused extends Error {} // The pass is missing, invalid or expired.
 
 const pass = () => sessionStorage.getItem(KEY);
 export const isLoggedIn = () => pass() !== null;
 
-const left = () => sessionStorage.getItem(KEPT) - Date.now() / 1000; // seconds
-let isLast = false; // a week after the login a session cannot be made longer
+const left = () => sessionStorage.getItem(KEPT) - Date.now() / 1000; // Seconds until the session expires.
+let isLast = false; // The session cannot be renewed, because it ends one week after the login.
 
 function keep(session) {
   isLast = session.expires - Date.now() / 1000 < 43200;
@@ -42,14 +42,14 @@ export async function ask(method, path, body, headers = {}) {
       "Content-Type": json ? "application/json" : "application/octet-stream" }), ...headers },
     body: json ? JSON.stringify(body) : body,
   });
-  if (response.status === 401) renew(); // or a peer has refused something
+  if (response.status === 401) renew(); // A 401 can also come from a peer's error, so check the session before logging out.
   return answer(response);
 }
 
 export const get = (path) => ask("GET", path);
 export const bytesOf = async (response) => new Uint8Array(await response.arrayBuffer());
 
-// A name as a part of a path.
+// Encodes a name as a path segment. Browsers resolve "." and "..", so those names cannot be sent.
 export function part(name) {
   if (name === "." || name === "..") throw new Error(`the name “${name}” cannot be used in a browser`);
   return encodeURIComponent(name);
@@ -57,15 +57,15 @@ export function part(name) {
 
 /* ---- Sessions ---- */
 
-// With a login link's pass, or the token itself.
+// Starts a session. `secret` is a login pass, a session pass or the API token.
 export async function login(secret) {
-  if (/[^!-~]/.test(secret)) throw new Refused("not a token"); // no request can carry it
+  if (/[^!-~]/.test(secret)) throw new Refused("not a token"); // A header cannot carry these characters.
   keep(await answer(await send("/v1/passes", {
     method: "POST", headers: { "Content-Type": "application/json", Authorization: `Bearer ${secret}` }, body: '{"for":"session"}',
   })));
 }
 
-// If the session is over the page begins anew, with the login.
+// Renews the session. If the session has expired, reloads the page to show the login form.
 async function renew() {
   try {
     if (isLoggedIn()) await login(pass());
@@ -76,12 +76,12 @@ async function renew() {
   }
 }
 
-// It ends after a day: renewed while the page is open, for a week.
+// A session lasts one day. Renew it while the page is open, for up to one week.
 setInterval(() => {
   if (left() < (isLast ? 0 : 43200)) renew();
 }, 60000);
 
-// sessionStorage is each tab's own: a tab without a session asks the others, and one that has a session gets it a new one.
+// Each tab has its own sessionStorage. A tab without a session broadcasts a request, and a logged-in tab sends it a new pass.
 export function shareSession(onSession) {
   const tabs = new BroadcastChannel("ghostnet");
   tabs.onmessage = ({ data }) => {
@@ -95,7 +95,7 @@ export function shareSession(onSession) {
 
 /* ---- Files ---- */
 
-// The browser downloads by itself: no byte goes through this page's memory.
+// Lets the browser download a file directly, so that the content never enters this page's memory.
 export async function download(root, name) {
   const path = `/v1/files/${root}`;
   const ticket = await ask("POST", "/v1/passes", { for: "path", path });
@@ -107,7 +107,7 @@ export async function download(root, name) {
 
 export function upload(file, onProgress) {
   return new Promise((resolve, reject) => {
-    const request = new XMLHttpRequest(); // fetch tells nothing of progress
+    const request = new XMLHttpRequest(); // fetch() does not report upload progress.
     request.open("POST", `/v1/files?name=${encodeURIComponent(file.name)}`);
     request.setRequestHeader("Authorization", `Bearer ${pass()}`);
     request.setRequestHeader("Content-Type", "application/octet-stream");
@@ -125,8 +125,8 @@ export function upload(file, onProgress) {
 
 /* ---- Feeds ---- */
 
-// Events as rpc/server/feed.h sends them, from a WebSocket that is opened again when it breaks. path: a function, asked each time.
-// onState: true when it is there, false when it is gone.
+// Receives a feed (see rpc/server/feed.h) over a WebSocket that reconnects automatically. `path` is called for each connection.
+// `onState` receives true when the WebSocket opens and false when it closes.
 export function listen(path, onEvent, onState = () => {}) {
   let feed, timer, wait = 500, over = false;
   const connect = () => {
@@ -141,9 +141,9 @@ export function listen(path, onEvent, onState = () => {}) {
     feed.onmessage = (message) => over || onEvent(JSON.parse(message.data));
     feed.onclose = () => {
       if (over) return;
-      if (refused) renew(); // a WebSocket does not tell why: perhaps the session is over
+      if (refused) renew(); // The browser hides why the handshake failed, so check whether the session has expired.
       onState(false);
-      if (Date.now() - opened > 10000) wait = 500; // a node that lets us in only to end it is asked less and less often
+      if (Date.now() - opened > 10000) wait = 500; // Reset the backoff only after a connection that lasted.
       timer = setTimeout(connect, wait);
       wait = Math.min(wait * 1.6, 8000);
     };
@@ -154,7 +154,7 @@ export function listen(path, onEvent, onState = () => {}) {
     end: () => {
       over = true;
       clearTimeout(timer);
-      if (feed.readyState === WebSocket.OPEN) feed.close(); // before it is open that would be an error on the console
+      if (feed.readyState === WebSocket.OPEN) feed.close(); // Closing a WebSocket that is still connecting would log a console error.
     },
   };
 }

@@ -1,4 +1,4 @@
-// changes.js - the history of a space: which key was changed when, by which writer and to what. What is there comes first, then what happens.
+// changes.js - the list of recent changes in a space. It starts with the newest existing keys and then follows live changes.
 
 import * as api from "./api.js";
 import { h, keyed } from "./dom.js";
@@ -6,13 +6,13 @@ import { short } from "./format.js";
 
 const SHOWN = 100, BEFORE = 20;
 
-// A version is a time in milliseconds, with a counter of 11 bits below it.
+// A version is a timestamp in milliseconds, followed by an 11-bit counter.
 const time = (version) => new Date(Math.floor(version / 2048)).toLocaleString("en-GB", { dateStyle: "short", timeStyle: "medium" });
 
 export class Changes {
   constructor(space) {
     this.space = space;
-    this.items = new Map(); // by version and key: the same change may come twice
+    this.items = new Map(); // Keyed by version and key, because a change can arrive twice.
     this.writers = new Map([[space, "owner"]]);
     this.list = h("ol", { class: "messages changes", role: "log", "aria-label": "Latest changes", tabindex: "0" });
     this.element = h("section", {}, h("h3", {}, "Latest changes"), this.list);

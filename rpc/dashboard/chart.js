@@ -1,13 +1,13 @@
-// chart.js - a small chart of the last minutes: lines over time, and the value under the pointer.
+// chart.js - a small time-series chart that shows the value under the pointer.
 
 import { h, svg, text, keyed } from "./dom.js";
 import { clock } from "./format.js";
 
-const WIDTH = 300, HEIGHT = 64, POINTS = 150, LEAST = 300; // seconds that are shown at least
+const WIDTH = 300, HEIGHT = 64, POINTS = 150, LEAST = 300; // LEAST is the minimum time span in seconds.
 
-// series: [{of: (sample, before) => number or null}]; show: values in words, a list when there are several series
+// Each series is {of: (sample, before) => number or null}. `show` formats the values, and returns a list if there are several series.
 export class Chart {
-  // small: drawn logarithmically, from values of this size on
+  // If `small` is not 0, values above `small` are drawn on a logarithmic scale.
   constructor(title, series, show, small = 0) {
     Object.assign(this, { title, series, show, small });
     this.now = h("strong");
@@ -30,7 +30,7 @@ export class Chart {
       const values = this.series.map((s) => s.of(samples[i], samples[i - step]));
       this.rows.unshift({ at: samples[i].at, x: (samples[i].at - begin) / length * WIDTH, values });
     }
-    const height = (v) => (this.small ? Math.log1p(v / this.small) : v); // one burst must not flatten all the rest
+    const height = (v) => (this.small ? Math.log1p(v / this.small) : v); // The logarithm keeps one burst from flattening the other values.
     const most = Math.max(...this.rows.flatMap((r) => r.values.map((v) => height(v ?? 0))), 1e-9) * 1.15;
     this.paths.forEach(([area, line], s) => {
       const points = this.rows.filter((r) => r.values[s] !== null)

@@ -1,4 +1,4 @@
-// dom.js - makes elements; text is always text, never HTML.
+// dom.js - helpers that create and update elements. Strings are always inserted as text, never as HTML.
 
 const SVG = "http://www.w3.org/2000/svg";
 
@@ -16,18 +16,18 @@ function build(element, attributes, children) {
 export const h = (tag, attributes, ...children) => build(document.createElement(tag), attributes, children);
 export const svg = (tag, attributes, ...children) => build(document.createElementNS(SVG, tag), attributes, children);
 
-// Sets text only when it differs: nothing flickers, no selection is lost.
+// Sets the text only if it has changed, which avoids flicker and keeps the user's selection.
 export function text(element, value) {
   if (element.textContent !== String(value)) element.textContent = value;
 }
 
 export function attribute(element, name, value) {
-  if (typeof value === "boolean" && name.startsWith("aria-")) value = String(value); // these are words
+  if (typeof value === "boolean" && name.startsWith("aria-")) value = String(value); // ARIA attributes need the strings "true" and "false".
   if (value === null || value === false) element.removeAttribute(name);
   else if (element.getAttribute(name) !== String(value)) element.setAttribute(name, value === true ? "" : value);
 }
 
-// Makes the children of `parent` those of `items`, in order. Elements that stay are kept, with focus and selection.
+// Gives `parent` one child for each of `items`, in order. Existing children are reused, so they keep their focus and selection.
 export function keyed(parent, items, key, create, update) {
   const known = (parent.known ??= new Map()), wanted = new Set(items.map(key)), focused = document.activeElement;
   for (const [name, element] of known)
@@ -43,7 +43,7 @@ export function keyed(parent, items, key, create, update) {
     if (element === at) at = at.nextElementSibling;
     else parent.insertBefore(element, at);
   }
-  if (focused !== document.activeElement && parent.contains(focused)) focused.focus({ preventScroll: true }); // it was moved
+  if (focused !== document.activeElement && parent.contains(focused)) focused.focus({ preventScroll: true }); // Moving an element removes its focus.
 }
 
 export function toast(message, bad = false) {
@@ -68,7 +68,7 @@ export function copyButton(value, what, label = "Copy") {
   }, label);
 }
 
-// Runs an action of a button: it is busy meanwhile, and an error is said in words.
+// Returns an event handler that marks `button` as busy while `action` runs, and shows any error as a toast.
 export function act(button, action) {
   return async (event) => {
     event?.preventDefault();
@@ -88,7 +88,7 @@ export function act(button, action) {
 export const sentence = (words) => words.charAt(0).toUpperCase() + words.slice(1) + (/[.!?]$/.test(words) ? "" : ".");
 
 let fields = 0;
-// A labelled field. note: what it is good for.
+// Creates a form field with a label and an optional hint.
 export function field(label, input, note) {
   input.id = `field-${++fields}`;
   const hint = note && h("small", { id: `${input.id}-note` }, note);

@@ -1,4 +1,4 @@
-// files.js - what is shared and fetched: drop files in, hand out links, fetch by link, download.
+// files.js - the Files page, which uploads, fetches, downloads and lists files.
 
 import * as api from "./api.js";
 import { h, text, attribute, keyed, act, copyButton, field, toast, sentence } from "./dom.js";
@@ -12,7 +12,7 @@ const ENDED = ["done", "failed", "cancelled"], ENDED_SHOWN = 8;
 
 /* ---- Sharing ---- */
 
-let uploads = []; // they go on when the page is left
+let uploads = []; // Uploads continue when the user switches pages.
 let redraw = () => {};
 
 async function share(files) {
@@ -103,7 +103,7 @@ function showTransfer(li, t) {
 
 const isWhole = (file) => ["shared", "complete"].includes(file.state);
 
-// What came through the browser or from peers is kept in the node's data folder and has no path: it goes with its entry.
+// Stops sharing a file. A file without a path is stored in the node's data folder, so removing its entry deletes the file.
 async function remove(file) {
   if (!file.path && !confirm(`Delete ${file.name}? This node's copy will be deleted from disk.`)) return;
   await api.ask("DELETE", `/v1/files/${file.root}`);
@@ -126,7 +126,7 @@ async function togglePublic(file) {
 
 function actions(file) {
   const link = file.link && copyButton(file.link, "the link", "Copy link");
-  if (file.state === "fetching") return h("span", { class: "actions" }, link); // Cancel stands above
+  if (file.state === "fetching") return h("span", { class: "actions" }, link); // The transfer list has the Cancel button.
   const get = h("button", { type: "button", class: "quiet" }, "Download");
   get.addEventListener("click", act(get, () => api.download(file.root, file.name)));
   const stop = h("button", { type: "button", class: "quiet" }, !file.path ? "Delete" : isWhole(file) ? "Stop sharing" : "Remove");
@@ -139,7 +139,7 @@ function actions(file) {
   return h("span", { class: "actions" }, isWhole(file) && [link, out, publicity, !file.path && file.state === "complete" && keep], stop);
 }
 
-/* ---- Room and health of the disk ---- */
+/* ---- Freeing space and verifying files ---- */
 
 const sum = (files) => bytes(files.reduce((total, file) => total + file.size, 0));
 
@@ -194,7 +194,7 @@ export default {
     };
     main.append(h("h1", {}, "Files"), h("div", { class: "halves" }, dropZone(), fetchForm()), running,
       h("section", { "aria-labelledby": "list" }, h("h2", { id: "list" }, "Shared and downloaded"), table.element, none, care()));
-    const end = watch("files transfers", redraw), stop = repeat(loadFiles, 10000); // what others took
+    const end = watch("files transfers", redraw), stop = repeat(loadFiles, 10000); // No event reports the bytes sent to peers, so poll.
     return () => {
       end();
       stop();

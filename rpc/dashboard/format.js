@@ -1,6 +1,6 @@
-// format.js - numbers, times and ids in words.
+// format.js - formats numbers, times and ids for display.
 
-// As the command line writes them: a KiB has 1024 bytes.
+// Formats a size in binary units, as the command line does.
 export function bytes(n) {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
   while (n >= 1024 && units.length > 1) {
@@ -16,7 +16,7 @@ export function ms(n) {
   return n < 10000 ? `${Math.round(n).toLocaleString("en")} ms` : `${(n / 1000).toFixed(1)} s`;
 }
 
-// 93784000 is "1 d 2 h"
+// Formats a duration in milliseconds. For example, 93784000 becomes "1 d 2 h".
 export function span(n) {
   const s = Math.round(n / 1000);
   if (s < 60) return `${s} s`;
@@ -34,7 +34,7 @@ export const short = (id) => `${id.slice(0, 8)}…`;
 const ALPHABET = "abcdefghijklmnopqrstuvwxyz234567";
 export const isId = (text) => /^[a-z2-7]{51}[aq]$/.test(text);
 
-// Where an id lies in the key space: 0 to 1.
+// Returns the position of an id in the key space, from 0 to 1.
 export function place(id) {
   let value = 0;
   for (let i = 0; i < 6; i++) value = value * 32 + ALPHABET.indexOf(id[i]);

@@ -1,4 +1,4 @@
-// keys.js - the keys of a space in a table, with a form to set and change them: the node's own, or a replicated one.
+// keys.js - a table and an editor for the node's own keys or the keys of a replicated space.
 
 import * as api from "./api.js";
 import { h, text, attribute, act, field, toast } from "./dom.js";
@@ -7,10 +7,10 @@ import { Table } from "./table.js";
 
 export const encode = (words) => new TextEncoder().encode(words);
 
-// The text, or null when it is none.
+// Decodes `value` as UTF-8 text. Returns null for binary data.
 export function textOf(value) {
   try {
-    const words = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(value); // "ignore" keeps it
+    const words = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(value); // Despite its name, ignoreBOM keeps a byte order mark in the text.
     return /[\0-\x08\x0e-\x1f]/.test(words) ? null : words;
   } catch {
     return null;
@@ -24,7 +24,7 @@ export function save(value, name) {
 }
 
 class Editor {
-  // usual: what happens to a key without a time. onSaved: also when a key turns out to be another than the table says
+  // `usual` is the hint for an empty expiry time. `onSaved` is called after every write, even after a version conflict.
   constructor(path, usual, onSaved) {
     Object.assign(this, { path, onSaved });
     this.key = h("input", { type: "text", required: true, spellcheck: "false", autocomplete: "off" });
@@ -46,7 +46,7 @@ class Editor {
     this.clear();
   }
 
-  // Only if the key still has this version, when there is one.
+  // Writes or deletes a key. If `version` is set, the request fails unless the key still has that version.
   async change(method, key, version, value, query = "") {
     try {
       await api.ask(method, this.path + api.part(key) + query, value, version && { "If-Match": version });
@@ -91,8 +91,8 @@ class Editor {
   }
 }
 
-// space: "own" or an id. Gives {element, end}. empty: what to say when there is no key. writable: may this node change it?
-// changes: the history of the space, which is told, too.
+// Creates the key browser for `space`, which is "own" or a space id, and returns {element, end}.
+// `empty` is the text for a space without keys. The optional `changes` list receives every change.
 export function keys(space, empty, writable = true, changes = null) {
   let most = 100, asked = 0, timer = null;
   const table = new Table("Keys", [
@@ -122,7 +122,7 @@ export function keys(space, empty, writable = true, changes = null) {
   const note = h("span"), more = h("p", { class: "note", hidden: true }, note, all);
   async function load() {
     const turn = ++asked, answer = await api.get(`/v1/kv/${space}?limit=${most}&prefix=${encodeURIComponent(begin.value)}`);
-    if (turn !== asked) return; // a later question overtook it
+    if (turn !== asked) return; // A newer request has replaced this one.
     const shown = answer.entries.length;
     table.show(answer.entries);
     text(none, begin.value ? `No key starts with “${begin.value}”.` : empty);
@@ -136,7 +136,7 @@ export function keys(space, empty, writable = true, changes = null) {
   const editor = new Editor(`/v1/kv/${space}/`, space === "own" ? "Leave empty to use the node's time to live, which is two hours by default." : "Leave empty for a key that never expires.", load);
   if (!writable) editor.readOnly();
   load().catch((error) => toast(error.message, true));
-  // Changes of others show by themselves; many at once are one look.
+  // Reload the table when a key changes. A burst of changes causes only one reload.
   const feed = api.listen(() => `/v1/kv/${space}/watch`, ({ type, data }) => {
     if (type === "kv.changed") changes?.add(data);
     timer ??= setTimeout(() => {
@@ -145,7 +145,7 @@ export function keys(space, empty, writable = true, changes = null) {
     }, 200);
   }, (open) => {
     if (!open) return;
-    load().catch(() => {}); // what changed before is not told
+    load().catch(() => {}); // The feed does not report changes from before it opened.
     changes?.load().catch(() => {});
   });
   const end = () => {

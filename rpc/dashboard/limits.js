@@ -1,4 +1,4 @@
-// limits.js - what the node may use of the line, the disk and the machine: how much of it is used, and changing it.
+// limits.js - the Limits page, which shows and changes the node's resource limits.
 
 import * as api from "./api.js";
 import { h, text, attribute, act, toast } from "./dom.js";
@@ -23,7 +23,7 @@ export function amount(value, unit) {
   return bytes(value) + (unit.endsWith("/s") ? "/s" : "");
 }
 
-// As the settings take it, and exactly.
+// Formats a limit in the syntax of config.ini, without rounding.
 function exact(limit) {
   if (limit.value === 0) return "";
   for (const [unit, size] of limit.unit.startsWith("bytes") ? [["GB", 1e9], ["MB", 1e6], ["kB", 1e3]] : [])

@@ -1,4 +1,4 @@
-// logs.js - the node's log from info up, newest last, with a filter.
+// logs.js - the Logs page, which shows and filters log lines of level info or higher.
 
 import { h, text, attribute, keyed, field } from "./dom.js";
 import { clock, count } from "./format.js";
@@ -23,7 +23,7 @@ export default {
     function show() {
       const most = LEVELS.indexOf(level.value), wanted = search.value.trim().toLowerCase();
       const found = state.lines.filter((l) => LEVELS.indexOf(l.level) <= most && JSON.stringify(l).toLowerCase().includes(wanted));
-      const atEnd = list.scrollHeight - list.scrollTop - list.clientHeight < 30; // follows only a list that is scrolled to its end
+      const atEnd = list.scrollHeight - list.scrollTop - list.clientHeight < 30; // Scroll to new lines only if the list is already at its end.
       keyed(list, found, (l) => l.ts + l.number, line);
       if (atEnd) list.scrollTop = list.scrollHeight;
       none.hidden = found.length > 0;

@@ -1,4 +1,4 @@
-// lookup.js - a lookup as it happens: which peers it asks, what they answer, how it comes closer to its target.
+// lookup.js - the Lookup page, which animates each hop of a DHT lookup.
 
 import * as api from "./api.js";
 import { h, text, attribute, keyed, act, field } from "./dom.js";
@@ -7,12 +7,12 @@ import { Ring, legend } from "./ring.js";
 import { Table } from "./table.js";
 import { state, watch } from "./state.js";
 
-const PACE = matchMedia("(prefers-reduced-motion: reduce)").matches ? 0 : 110; // ms between two steps: a lookup may take ten in all
+const PACE = matchMedia("(prefers-reduced-motion: reduce)").matches ? 0 : 110; // Milliseconds between animation steps. A real lookup is often too fast to watch.
 
 const KINDS = { find: "Nodes close to", get: "Get", put: "Put", providers: "Find providers of", provide: "Announce file", bootstrap: "Bootstrap near" };
 const OUTCOMES = { asked: "waiting…", answered: "responded", value: "had the value", slow: "slow", late: "late", timeout: "timed out", lied: "invalid reply", refused: "refused" };
 
-// The peers of the first `steps` hops: each as it stood then.
+// Returns the peers of the first `steps` hops, each with its state at that point.
 function peersOf(lookup, steps) {
   const peers = new Map();
   for (const hop of lookup.hops.slice(0, steps)) {

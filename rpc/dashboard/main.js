@@ -1,4 +1,4 @@
-// main.js - the frame around the pages: login, navigation, the state of the connection.
+// main.js - the entry point, which handles the login, the navigation and the connection indicator.
 
 import * as api from "./api.js";
 import { h, text, attribute, field, act, sentence } from "./dom.js";
@@ -13,7 +13,7 @@ import files from "./files.js";
 import limits from "./limits.js";
 import logs from "./logs.js";
 
-// A page is {path, title, needs, show: (main) => function that ends it}; needs: the route without which it is left out.
+// A page is {path, title, needs, show}. show(main) returns a cleanup function. A page is hidden if the API lacks the route `needs`.
 let pages = [overview, peers, lookup, values, spaces, topics, files, limits, logs];
 const main = document.getElementById("main"), nav = document.getElementById("nav"), live = document.getElementById("live");
 let leave = null;
@@ -58,7 +58,7 @@ function showState() {
   const words = { null: "Connecting", true: "Live", false: "Disconnected, retrying" };
   text(live, words[state.live]);
   attribute(live, "data-live", String(state.live));
-  attribute(main, "data-stale", state.live === false); // what is shown was true when the node was last heard
+  attribute(main, "data-stale", state.live === false); // While disconnected, the page shows the last known state.
 }
 
 let started = false;
@@ -80,7 +80,7 @@ async function begin() {
   const secret = /^#(l[\d-]+\.[a-z2-7]+)$/.exec(location.hash)?.[1];
   let problem = "";
   if (secret) {
-    history.replaceState(null, "", "/"); // out of the address bar and the history
+    history.replaceState(null, "", "/"); // Remove the pass from the address bar and the browser history.
     await api.login(secret).catch((error) => {
       problem = error instanceof api.Refused ? "This link is more than ten minutes old or belongs to a different node. Run ghostnet dashboard to get a new link." : error.message;
     });
@@ -94,7 +94,7 @@ document.querySelector(".skip").addEventListener("click", (event) => {
   main.focus();
 });
 addEventListener("hashchange", () => {
-  if (/^#l[\d-]+\./.test(location.hash)) begin(); // a new login link in the same tab
+  if (/^#l[\d-]+\./.test(location.hash)) begin(); // The user has opened a new login link in this tab.
   else if (api.isLoggedIn()) {
     show();
     main.focus({ preventScroll: true });

@@ -1,4 +1,4 @@
-// overview.js - the node at a glance: is it well, how do others reach it, what is going on.
+// overview.js - the Overview page, which shows the node's health, reachability and recent activity.
 
 import { h, text, attribute, keyed, copyButton } from "./dom.js";
 import { bytes, ms, span, count, short, clock, until } from "./format.js";
@@ -60,7 +60,7 @@ function identity(stop) {
     keyed(facts, rows, (row) => row[0], ([name]) => h("div", {}, h("dt", {}, name), h("dd")),
       (row, [, value]) => text(row.lastChild, value));
   };
-  const timer = setInterval(show, 1000); // the time that it is up
+  const timer = setInterval(show, 1000); // Update the uptime every second.
   stop.push(watch("node nat", show), () => clearInterval(timer));
   return h("section", { "aria-labelledby": "identity" },
     h("h2", { id: "identity" }, "This node"),

@@ -1,4 +1,4 @@
-// peers.js - the known peers: on the ring of the key space, and in a table.
+// peers.js - the Peers page, which shows the known peers on the key space ring and in a table.
 
 import * as api from "./api.js";
 import { h, text, attribute, act, copyButton, field, toast } from "./dom.js";
@@ -83,7 +83,7 @@ export default {
     main.append(h("h1", {}, "Peers"), h("div", { class: "ring-and-table" }, h("section", { "aria-label": "Key space" }, ring.element,
       legend({ own: "this node", good: "responsive", connected: "connected", silent: "unresponsive or spare" })),
       h("section", { "aria-label": "Peers in a table" }, h("div", { class: "tools" }, field("Filter", filter), connectForm()), table.element, none)));
-    const end = watch("peers node", show), stop = repeat(loadPeers, 5000); // no event tells which peer was heard
+    const end = watch("peers node", show), stop = repeat(loadPeers, 5000); // No event reports when a peer was last seen, so poll.
     return () => {
       end();
       stop();

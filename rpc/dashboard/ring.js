@@ -1,4 +1,4 @@
-// ring.js - the key space as a ring: ids that are close to each other in the network are neighbours here.
+// ring.js - draws the key space as a ring, on which ids with a common prefix are close together.
 
 import { h, svg, attribute, keyed } from "./dom.js";
 import { place, short } from "./format.js";
@@ -10,7 +10,7 @@ export function point(id, radius = RADIUS) {
   return [MIDDLE + radius * Math.cos(angle), MIDDLE + radius * Math.sin(angle)].map((n) => Math.round(n * 10) / 10);
 }
 
-// A bow from one id to another, through the inside.
+// Returns an SVG path that curves from one id to another through the inside of the ring.
 export function bow(from, to) {
   const [x1, y1] = point(from), [x2, y2] = point(to);
   const bend = (a, b) => Math.round((a + b) / 2 * 0.45 + MIDDLE * 0.55);
@@ -49,13 +49,13 @@ export class Ring {
     if (this.targetId === id) return;
     this.targetId = id;
     if (!id) return this.target.replaceChildren();
-    const [x, y] = point(id), angle = Math.round(place(id) * 3600) / 10; // an arrow from outside
+    const [x, y] = point(id), angle = Math.round(place(id) * 3600) / 10; // The arrow points at the target from outside the ring.
     this.target.replaceChildren(svg("path", { d: "M0 0 6 12H-6Z", transform: `translate(${point(id, RADIUS + 14)}) rotate(${angle + 180})` }),
       svg("circle", { cx: x, cy: y, r: 10 }),
       svg("title", {}, `The target, ${short(id)}`));
   }
 
-  // items: [{id, kind, title}]
+  // Draws a dot for each {id, kind, title} in `items`.
   setDots(items, onPoint) {
     keyed(this.dots, items, (item) => item.id, (item) => {
       const [cx, cy] = point(item.id);
@@ -67,7 +67,7 @@ export class Ring {
     });
   }
 
-  // items: [{id, kind}], from this node to each
+  // Draws a curve from this node to each {id, kind} in `items`.
   setBows(items) {
     keyed(this.lines, items, (item) => item.id,
       (item) => svg("path", { d: bow(this.ownId, item.id), pathLength: 1 }),

@@ -1,4 +1,4 @@
-// spaces.js - key-value spaces that several nodes hold: browse, change, invite, join.
+// spaces.js - the Spaces page, which creates, joins and edits replicated spaces.
 
 import * as api from "./api.js";
 import { Changes } from "./changes.js";
@@ -42,7 +42,7 @@ function inviteForm(space, onMade) {
   }) }, h("div", { class: "invite" }, field("Ticket permission", right), whom, button), h("div", { role: "status" }, result));
 }
 
-// Who was let in to write; the owner may end that.
+// Creates the list of a space's writers. The owner also gets buttons that revoke a writer.
 function writers(space) {
   const list = h("ul", { class: "writers" }), none = h("p", { class: "empty" }, "No write tickets have been created.");
   async function load() {

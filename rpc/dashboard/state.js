@@ -1,27 +1,27 @@
-// state.js - what is known of the node: asked once, then kept up to date by events. Pages watch the parts they show.
+// state.js - the node's state, which is loaded once and then updated by events. Each page watches the parts that it shows.
 
 import * as api from "./api.js";
 
 const LOOKUPS = 30, ACTIVITY = 60, LINES = 1000, SAMPLES = 720;
-const SILENCE = 20000; // ms; a node that runs sends a sample every 5 s
+const SILENCE = 20000; // Milliseconds without events until the node counts as offline. A running node sends a sample every 5 s.
 
 export const state = {
-  live: null, // is the feed of events there? null: not yet known
-  heard: null, // when something came last
+  live: null, // Whether the event feed is connected, or null before the first attempt.
+  heard: null, // Time of the last event.
   node: null,
   nat: null,
   peers: new Map(),
   transfers: new Map(),
   files: null,
   samples: [],
-  lookups: [], // newest first: {number, id, kind, target, at, hops: [], done}
-  activity: [], // newest first: {at, kind, data}
-  lines: [], // of the log, oldest first
+  lookups: [], // Newest first. Each element is {number, id, kind, target, at, hops: [], done}
+  activity: [], // Newest first. Each element is {at, kind, data}
+  lines: [], // Log lines, oldest first.
 };
 
 const watchers = new Map();
 
-// Calls back at once and whenever one of the parts changes. Gives a function that ends it.
+// Calls `callback` immediately and whenever one of the space-separated `parts` changes. Returns a function that stops watching.
 export function watch(parts, callback) {
   for (const part of parts.split(" ")) {
     if (!watchers.has(part)) watchers.set(part, new Set());
@@ -31,7 +31,7 @@ export function watch(parts, callback) {
   return () => parts.split(" ").forEach((part) => watchers.get(part).delete(callback));
 }
 
-// Many events in one frame are one change of the page.
+// Changes within 30 ms are combined into one page update.
 const changed = new Set();
 function change(part) {
   if (changed.size === 0) setTimeout(() => {
@@ -47,10 +47,10 @@ function set(part, value) {
   change(part);
 }
 
-// How long ago that was, or had been when the node fell silent.
+// Returns the milliseconds since `time`. The value stops growing while the node is offline.
 export const since = (time) => (state.live === false ? state.heard ?? time : Date.now()) - time;
 
-// Asks again and again, but not a node that is gone. Gives a function that ends it.
+// Calls `load` periodically while the node is online. Returns a function that stops the timer.
 export function repeat(load, ms) {
   const timer = setInterval(() => state.live && load().catch(() => {}), ms);
   return () => clearInterval(timer);
@@ -116,7 +116,7 @@ const handlers = {
     change("transfers");
   },
   node: (numbers) => {
-    if (!state.node) return; // it is being asked for, and its answer has these numbers, too
+    if (!state.node) return; // The pending request for /v1/node returns these numbers as well.
     if (state.node.files !== numbers.files) loadFiles().catch(() => {});
     if (state.node.ready !== numbers.ready) loadNat().catch(() => {});
     set("node", { ...state.node, ...numbers });
@@ -135,7 +135,7 @@ const handlers = {
     if (state.lines.length > LINES) state.lines.shift();
     change("lines");
   },
-  dropped: () => loadAll().catch(() => {}), // this page was too slow: look anew
+  dropped: () => loadAll().catch(() => {}), // This page has missed events, so reload the entire state.
 };
 
 let silence;
@@ -143,23 +143,23 @@ function setLive(live) {
   clearTimeout(silence);
   if (live) {
     state.heard = Date.now();
-    silence = setTimeout(() => setLive(false), SILENCE); // a process that hangs keeps its connections
+    silence = setTimeout(() => setLive(false), SILENCE); // A hung node keeps its connections open, so a timeout is needed.
   }
   if (live === state.live) return;
-  if (live) loadAll().catch(() => {}); // much may have happened while it was away
+  if (live) loadAll().catch(() => {}); // Events may have been missed while the node was offline.
   set("live", live);
 }
 
-// Begins to follow the node.
+// Opens the event feed and keeps `state` up to date.
 export function follow() {
   api.listen(() => "/v1/events", (event) => {
     setLive(true);
     handlers[event.type]?.(event.data, event.at_ms);
   }, (live) => {
     if (live) {
-      state.lines = []; // the feed begins with the latest ones
+      state.lines = []; // The feed starts by repeating the latest log lines.
       state.lookups = state.lookups.filter((l) => l.done);
-      for (const lookup of state.lookups) lookup.id = null; // a node that was started anew counts from 1
+      for (const lookup of state.lookups) lookup.id = null; // A restarted node reuses lookup ids.
     }
     setLive(live);
   });

@@ -1,11 +1,12 @@
-// table.js - a table that sorts by its headings and keeps its rows while they change.
+// table.js - a sortable table that reuses its rows when the data changes.
 
 import { h, attribute, keyed } from "./dom.js";
 
-// columns: [{name, sort: (row) => comparable, cell: (row) => content, kind}]: kind "number" stands right, "most" takes the room
-// that is left, "extra" is left out on phones; without sort the heading is no button. A cell that is an element is made anew when column.stamp(row) changes.
+// A column is {name, sort, cell, stamp, kind}. sort(row) returns the sort key, and a column without `sort` is not sortable.
+// cell(row) returns text or an element. An element is replaced only when stamp(row) changes.
+// The kind "number" aligns right, "most" takes the remaining width, and "extra" is hidden on phones.
 export class Table {
-  // cards: on phones a row is a small block, nothing of it is cut
+  // If `cards` is "cards", phones show each row as a block, so that no column is cut off.
   constructor(caption, columns, key, cards = "") {
     Object.assign(this, { columns, key, by: 0, down: false });
     this.body = h("tbody");

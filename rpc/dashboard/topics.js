@@ -1,4 +1,4 @@
-// topics.js - messages of a topic as they come, and a line to say something to all who are subscribed.
+// topics.js - the Topics page, which subscribes to topics and publishes messages.
 
 import * as api from "./api.js";
 import { h, text, attribute, keyed, act, field, toast } from "./dom.js";
@@ -6,8 +6,8 @@ import { clock, count, ms, short } from "./format.js";
 import { state, repeat } from "./state.js";
 import { Table } from "./table.js";
 
-const MESSAGES = 300, NAME_MAX = 255, MESSAGE_MAX = 16384; // bytes
-const rooms = new Map(); // subscriptions go on when the page is left
+const MESSAGES = 300, NAME_MAX = 255, MESSAGE_MAX = 16384; // NAME_MAX and MESSAGE_MAX are in bytes.
+const rooms = new Map(); // Subscriptions continue when the user switches pages.
 let redraw = () => {};
 
 const sizeOf = (words) => new TextEncoder().encode(words).length;
@@ -20,12 +20,12 @@ function leave(room) {
 
 function hear(room, event) {
   const { type, data } = event;
-  if (type === "message") room.messages.push({ ...data, number: ++room.last, at: event.at_ms }); // data has a number and a time of its own
-  else if (type === "neighbours") Object.assign(room, { open: true, neighbours: data.count, trouble: data.trouble }); // comes first
+  if (type === "message") room.messages.push({ ...data, number: ++room.last, at: event.at_ms }); // Replace the publisher's number and time with local ones.
+  else if (type === "neighbours") Object.assign(room, { open: true, neighbours: data.count, trouble: data.trouble }); // This is the first event of a subscription.
   else if (type === "dropped") room.messages.push({ number: ++room.last, at: event.at_ms, text: `Skipped ${count(data.events, "message")}, because this page could not keep up` });
   else if (type === "refused") {
     toast(`${room.name}: ${data.detail}`, true);
-    if (!room.open) return leave(room); // it was the subscription
+    if (!room.open) return leave(room); // The node has refused the subscription itself.
   }
   if (room.messages.length > MESSAGES) room.messages.shift();
   redraw();
@@ -48,7 +48,7 @@ function publish(room, words) {
   room.feed.send(words);
 }
 
-// To all who are subscribed, without hearing what they say.
+// Creates the form that publishes a message without subscribing to the topic.
 function onceForm() {
   const topic = h("input", { type: "text", required: true, autocomplete: "off" }), words = h("input", { type: "text", required: true, autocomplete: "off" });
   const send = h("button", {}, "Send once");

@@ -1,4 +1,4 @@
-// values.js - the node's own keys, and records of the whole network: set, read, change, delete.
+// values.js - the Values page, which edits the node's own keys and stores and reads DHT records.
 
 import * as api from "./api.js";
 import { h, text, act, copyButton, field } from "./dom.js";

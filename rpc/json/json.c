@@ -1,4 +1,4 @@
-/* rpc/json/json.c - building and reading JSON. */
+/* rpc/json/json.c - builds and prints JSON values. */
 #include "rpc/json/json.h"
 
 #include <stdlib.h>
@@ -14,7 +14,7 @@ void gn_json_begin(struct gn_json *j)
 
 void gn_json_set(struct gn_json *j, const char *name, json_t *value)
 {
-    if (!value || json_object_set_new(j->object, name, value) != 0) /* takes value on failure too */
+    if (!value || json_object_set_new(j->object, name, value) != 0) /* jansson releases `value` even on failure. */
         j->bad = true;
 }
 
@@ -78,7 +78,7 @@ json_t *gn_json_addr(const struct gn_addr *addr)
 
 bool gn_json_append(json_t *array, json_t *value)
 {
-    return json_array_append_new(array, value) == 0; /* takes value on failure too */
+    return json_array_append_new(array, value) == 0; /* jansson releases `value` even on failure. */
 }
 
 enum gn_err gn_json_print(char **out, size_t *len, const json_t *value)

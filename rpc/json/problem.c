@@ -1,4 +1,4 @@
-/* rpc/json/problem.c - errors as problem documents. */
+/* rpc/json/problem.c - converts between errors, HTTP status codes and problem documents. */
 #include "rpc/json/problem.h"
 
 #include <jansson.h>
@@ -124,10 +124,10 @@ static bool err_by_name(enum gn_err *out, const char *name)
     return false;
 }
 
-/* Room for six characters per byte of detail, as \u00XX; the rest of the document needs less than 300. */
+/* A byte of the detail needs at most six characters (\u00XX). The rest of the document needs fewer than 300. */
 #define DETAIL_MAX ((GN_PROBLEM_MAX - 300U) / 6U)
 
-/* Paths in it may have any bytes: those that are no UTF-8 become %XX. Returns the length. */
+/* Copies `text` and replaces bytes that are not UTF-8, as in some file paths, with %XX. Returns the length. */
 static size_t clean_detail(char out[DETAIL_MAX], const char *text)
 {
     static const char digits[] = "0123456789ABCDEF";
@@ -155,7 +155,7 @@ size_t gn_problem_write(char out[GN_PROBLEM_MAX], enum gn_err err, unsigned stat
                             "status", (int)code, "detail", text, len, "code", gn_err_name(err));
     size_t n = doc ? json_dumpb(doc, out, GN_PROBLEM_MAX - 1, JSON_COMPACT) : 0;
     json_decref(doc);
-    if (n == 0 || n >= GN_PROBLEM_MAX) { /* out of memory: the smallest document, without jansson */
+    if (n == 0 || n >= GN_PROBLEM_MAX) { /* Memory has run out, so write a minimal document without jansson. */
         int made = snprintf(out, GN_PROBLEM_MAX, "{\"type\":\"about:blank\",\"status\":%u,\"code\":\"%s\"}", code,
                             gn_err_name(err));
         GN_CHECK(made > 0 && (size_t)made < GN_PROBLEM_MAX);
@@ -180,7 +180,7 @@ enum gn_err gn_problem_read(enum gn_err *err, char *detail, size_t detail_cap, u
     }
     const char *code = json_string_value(json_object_get(doc, "code"));
     if (code && err_by_name(err, code) && *err == GN_OK)
-        *err = gn_problem_err(status); /* a problem that says OK is none of ours */
+        *err = gn_problem_err(status); /* Never let an error response report success. */
     const char *text = json_string_value(json_object_get(doc, "detail"));
     if (!text)
         text = json_string_value(json_object_get(doc, "title"));

@@ -1,9 +1,8 @@
-/* rpc/json/problem.h - errors as problem documents (RFC 9457), and back.
+/* rpc/json/problem.h - writes and reads errors as problem documents (RFC 9457).
  *
- * Life: plain calls. Threads: any. Purity: pure (jansson).
+ *   {"type":"about:blank","title":"Not Found","status":404,"detail":"...","code":"NOT_FOUND"}
  *
- * {"type":"about:blank","title":"Not Found","status":404,"detail":"...","code":"NOT_FOUND"}: `code` is gn_err_name, so
- * that the other side gets exactly the error that the node had; `detail` is for people.
+ * `code` is the result of gn_err_name, so the client recovers the node's exact error. `detail` is human-readable.
  */
 #ifndef GN_RPC_JSON_PROBLEM_H
 #define GN_RPC_JSON_PROBLEM_H
@@ -16,16 +15,17 @@
 #define GN_PROBLEM_MAX 4096U
 #define GN_PROBLEM_TYPE "application/problem+json"
 
-/* The HTTP status for an error; docs/reference/api.md has the table. */
+/* Returns the HTTP status for `err`. docs/reference/api.md lists the mapping. */
 unsigned gn_problem_status(enum gn_err err);
-/* The error for a status when there is no problem document. GN_OK for 1xx, 2xx, 3xx. */
+/* Returns the error for a response that has no problem document. Returns GN_OK for a status below 400. */
 enum gn_err gn_problem_err(unsigned status);
-/* Writes the document without a line feed and a NUL behind it; returns its length. status 0: gn_problem_status(err).
- * detail NULL: the text of err. A detail that is not UTF-8 or too long is cut or replaced: the document is valid JSON.
- */
+/* Writes a NUL-terminated problem document without a line feed, and returns its length. If `status` is 0, the status
+ * is derived from `err`. If `detail` is NULL, the standard text of `err` is used. The document is always valid JSON,
+ * because `detail` is truncated and escaped as needed. */
 size_t gn_problem_write(char out[GN_PROBLEM_MAX], enum gn_err err, unsigned status, const char *detail);
-/* Reads a document: *err is its code (gn_problem_err(status) when it has none that is known), detail filled and
- * NUL-terminated, empty when there is none. MALFORMED: not such a document; *err is still set from status. */
+/* Parses a problem document. Sets `*err` from its code, or from `status` if the code is unknown. Fills `detail` with
+ * a NUL-terminated, possibly empty message. Returns GN_E_MALFORMED if `document` is not a JSON object, but still
+ * sets `*err` from `status`. */
 GN_MUST_CHECK enum gn_err gn_problem_read(enum gn_err *err, char *detail, size_t detail_cap, unsigned status,
                                           struct gn_slice document);
 

@@ -1,7 +1,4 @@
-/* rpc/routes/asset.h - the dashboard's files, as they are compiled into the program (cmake/write_assets.cmake).
- *
- * Life: constants. Threads: any. Purity: data only.
- */
+/* rpc/routes/asset.h - the dashboard's files, which cmake/write_assets.cmake compiles into the program. */
 #ifndef GN_RPC_ROUTES_ASSET_H
 #define GN_RPC_ROUTES_ASSET_H
 
@@ -10,13 +7,14 @@
 #include "base/slice.h"
 
 struct gn_rpc_asset {
-    const char *name; /* "style.css" */
-    const char *type; /* "text/css; charset=utf-8" */
-    const char *etag; /* with its quotes */
+    const char *name; /* The file name, such as "style.css". */
+    const char *type; /* The value of the Content-Type header. */
+    const char *etag; /* The value of the ETag header, including its quotes. */
     struct gn_slice plain;
     struct gn_slice gzip;
 };
 
-extern const struct gn_rpc_asset gn_rpc_assets[]; /* ends with a name of NULL; built without the dashboard: only that */
+/* An entry with a NULL name ends the array. A build without the dashboard has only that entry. */
+extern const struct gn_rpc_asset gn_rpc_assets[];
 
 #endif

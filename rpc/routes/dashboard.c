@@ -1,5 +1,4 @@
-/* rpc/routes/dashboard.c - the dashboard's page and files. They are the same for all clients and hold nothing
- * secret. */
+/* rpc/routes/dashboard.c - serves the dashboard's static files. They contain no secrets, so they need no token. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,8 +8,8 @@
 #include "transport/http/conditional.h"
 #include "transport/http/encode.h"
 
-/* Scripts, styles and requests of our own origin, and nothing else. The WebSocket is named for browsers that do not
- * count it as 'self'. */
+/* The Content-Security-Policy allows only scripts, styles and requests from the same origin. It names the WebSocket
+ * URL explicitly, because some browsers do not treat that URL as 'self'. */
 #define POLICY \
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self' %s://%.*s; " \
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
@@ -19,7 +18,7 @@ static void respond_asset(struct gn_rpc_task *t, const struct gn_rpc_asset *a)
 {
     char policy[sizeof POLICY + GN_AUTH_HOST_MAX];
     struct gn_slice host = t->x->request.host;
-    GN_CHECK(host.len <= GN_AUTH_HOST_MAX); /* the guard has seen to it */
+    GN_CHECK(host.len <= GN_AUTH_HOST_MAX); /* gn_auth_check_site has rejected longer hosts. */
     (void)snprintf(policy, sizeof policy, POLICY, t->x->request.secure ? "wss" : "ws", (int)host.len,
                    (const char *)host.data);
     const struct gn_http_header *known = gn_rpc_task_header(t, "if-none-match");
@@ -35,7 +34,7 @@ static void respond_asset(struct gn_rpc_task *t, const struct gn_rpc_asset *a)
         gn_http_header_of("Referrer-Policy", "no-referrer"),
         gn_http_header_of("Cross-Origin-Resource-Policy", "same-origin"),
         gn_http_header_of("Cross-Origin-Opener-Policy", "same-origin"),
-        gn_http_header_of("Content-Encoding", "gzip"), /* last: left out below */
+        gn_http_header_of("Content-Encoding", "gzip"), /* Must be last, because an uncompressed response omits it. */
     };
     const struct gn_http_headers headers = {fields, same ? 3 : GN_ARRAY_LEN(fields) - (gzip ? 0 : 1)};
     t->answered = true;

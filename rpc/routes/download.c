@@ -1,7 +1,7 @@
-/* rpc/routes/download.c - a file's bytes, whole or a range, at the pace of the client.
+/* rpc/routes/download.c - streams a file, or a range of it, to the client.
  *
- * The node is asked for the next piece only when the connection's queue has room for it, so a slow reader costs one
- * queue of memory, never a file.
+ * The next piece is read only when the connection's send buffer has space, so a slow client uses at most one buffer
+ * of memory.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -45,14 +45,14 @@ static void on_piece(struct gn_rpc_task *t, const void *result)
         pump_download(t);
 }
 
-/* Asks for pieces until one takes its time, the queue is full, or all is sent. */
+/* Reads and sends pieces until a read is pending, the send buffer is full, or the download is complete. */
 static void pump_download(struct gn_rpc_task *t)
 {
     t->stream.working = true;
     while (t->x && !t->answered && !t->pending && t->stream.left > 0) {
         size_t room = gn_exchange_room(t->x);
         if (room < PIECE_MIN && room < t->stream.left)
-            break; /* on_room comes */
+            break; /* on_room resumes the download. */
         size_t len = room < GN_API_READ_MAX ? room : GN_API_READ_MAX;
         const struct gn_api_read req = {
             .handle = t->stream.handle,
@@ -83,7 +83,7 @@ static void on_close(struct gn_exchange *x, bool complete)
 
 static const struct gn_exchange_handler download_handler = {.on_room = on_room, .on_close = on_close};
 
-/* The fields of a download, and the room for their values. */
+/* The response headers of a download, with storage for their values. */
 struct fields {
     char etag[GN_ID_TEXT_LEN + 3];
     char range[80];
@@ -138,7 +138,7 @@ static void on_opened(struct gn_rpc_task *t, const void *result)
     t->stream.handle = file->handle;
     t->stream.open = true;
     if (!t->x)
-        return; /* on_over gives the handle back */
+        return; /* The client has disconnected. close_file releases the handle. */
     struct fields f = {.len = 0};
     struct gn_range range;
     char root[GN_ID_TEXT_LEN + 1] = "";

@@ -1,4 +1,4 @@
-/* rpc/routes/files.c - shared and fetched files: share a path, upload, list, stop sharing. */
+/* rpc/routes/files.c - routes that share a path, upload a file, list files and stop sharing a file. */
 #include <string.h>
 
 #include "base/utf8.h"
@@ -60,7 +60,7 @@ static void on_fail(struct gn_rpc_task *t, enum gn_err err, const char *detail)
 static void commit_upload(struct gn_rpc_task *t)
 {
     const struct gn_api_handle req = {.handle = t->stream.handle};
-    t->stream.open = false; /* the commit takes the handle, also on error */
+    t->stream.open = false; /* The commit closes the handle, even if it fails. */
     GN_RPC_CALL(t, upload_commit, &req, gn_rpc_respond, NULL);
 }
 
@@ -84,7 +84,7 @@ static void on_data(struct gn_exchange *x, struct gn_slice data)
     struct gn_rpc_task *t = x->app;
     if (t->stream.failed || t->answered)
         return;
-    GN_CHECK(!t->pending && t->stream.open); /* paused until the node is ready */
+    GN_CHECK(!t->pending && t->stream.open); /* The request stays paused until the node can accept data. */
     t->stream.piece = gn_alloc_zeroed(t->server->config.alloc, 1, data.len);
     if (!t->stream.piece) {
         on_fail(t, GN_E_NO_MEMORY, NULL);

@@ -1,4 +1,4 @@
-/* rpc/routes/metrics.c - Prometheus text, health and readiness. */
+/* rpc/routes/metrics.c - routes for Prometheus metrics and for the health and readiness checks. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +12,7 @@ struct page {
     const struct gn_alloc *alloc;
     struct gn_buffer text;
     bool bad;
-    char last[128]; /* name of the last sample: HELP and TYPE come once per name */
+    char last[128]; /* Name of the previous sample, because HELP and TYPE are written once per name. */
 };
 
 static void put_page_text(struct page *p, const char *text)
@@ -21,7 +21,7 @@ static void put_page_text(struct page *p, const char *text)
         p->bad = true;
 }
 
-/* Backslash, quote and line feed are escaped in label values; in help texts a quote may stay, and may be escaped. */
+/* Appends a label value, and escapes backslashes, quotes and line feeds. */
 static void put_escaped(struct page *p, const char *text)
 {
     for (const char *c = text; *c; c++) {
@@ -46,7 +46,7 @@ static void put_number(struct page *p, double value)
     put_page_text(p, number);
 }
 
-/* Steps add up, as the format wants them. */
+/* Appends a histogram with cumulative buckets, as the Prometheus format requires. */
 static void put_histogram(struct page *p, const char *name, const struct gn_api_histogram *h)
 {
     char line[160];

@@ -1,4 +1,4 @@
-/* rpc/routes/records.c - immutable and mutable records; publishing the own ones again. */
+/* rpc/routes/records.c - routes that store, read and republish DHT records. */
 #include <inttypes.h>
 #include <stdio.h>
 

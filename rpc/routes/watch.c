@@ -1,11 +1,11 @@
-/* rpc/routes/watch.c - changes of a replicated space as they come: a WebSocket, or lines of JSON. */
+/* rpc/routes/watch.c - streams the changes of a space over a WebSocket or as JSON lines. */
 #include "base/os_clock.h"
 #include "base/utf8.h"
 #include "rpc/api/spaces.h"
 #include "rpc/json/problem.h"
 #include "rpc/routes/common.h"
 
-#define VALUE_SHOWN 4096U /* bytes; a longer value is asked for by its key */
+#define VALUE_SHOWN 4096U /* Events omit longer values, which the client must read by key. */
 
 static json_t *write_value(const void *object)
 {
@@ -34,7 +34,8 @@ static void on_change(struct gn_rpc_task *t, const void *part)
 static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail)
 {
     char problem[GN_PROBLEM_MAX];
-    if (t->feed.open && !t->feed.ws && err != GN_E_CANCELLED) { /* The last line of the stream is the error. */
+    if (t->feed.open && !t->feed.ws && err != GN_E_CANCELLED) {
+        /* Close the feed, so that the error is sent as the last line of the stream. */
         t->feed.open = false;
         t->answered = false;
     }

@@ -1,4 +1,4 @@
-/* rpc/server/auth.c - Host, Origin, token, passes. */
+/* rpc/server/auth.c - checks the Host header, the Origin header, the token and passes. */
 #include "rpc/server/auth.h"
 
 #include <string.h>
@@ -9,14 +9,14 @@
 #include "transport/http/uri.h"
 #include "transport/tls/tls_cred.h"
 
-/* The address of a host without a port; family NONE when it is a name. */
+/* Parses a host without a port as an IP address. The family is GN_ADDR_NONE if the host is a name. */
 static struct gn_addr addr_of_host(struct gn_slice host)
 {
     struct gn_addr addr = {.family = GN_ADDR_NONE};
     char text[GN_ADDR_TEXT_MAX];
     if (host.len + 2 < sizeof text) {
         memcpy(text, host.data, host.len);
-        memcpy(text + host.len, ":1", 2); /* gn_addr_parse wants a port */
+        memcpy(text + host.len, ":1", 2); /* gn_addr_parse requires a port. */
         if (gn_addr_parse(&addr, text, host.len + 2))
             addr.family = GN_ADDR_NONE;
     }
@@ -29,9 +29,9 @@ static bool is_own_host(const struct gn_exchange_request *req, const struct gn_t
     struct gn_slice host;
     uint16_t port;
     if (authority.len > GN_AUTH_HOST_MAX || gn_uri_parse_authority(&host, &port, authority))
-        return false; /* a port may have any number of zeros in front */
+        return false; /* The length check is needed because a port may have any number of leading zeros. */
     if (req->secure && cred && gn_tls_cred_is_for(cred, host))
-        return true; /* whatever the port: it may have been forwarded */
+        return true; /* Accept any port, because the listener may be behind port forwarding. */
     if (!req->from_unix && (port ? port : req->secure ? 443 : 80) != req->local.port)
         return false;
     if (gn_http_slice_like(host, "localhost"))
@@ -63,7 +63,7 @@ enum gn_auth_verdict gn_auth_check_site(const struct gn_exchange_request *req, c
     return !err && is_own_origin(req, origin) ? GN_AUTH_PASS : GN_AUTH_WRONG_ORIGIN;
 }
 
-/* ---- token and passes ---- */
+/* ---- Token and passes ---- */
 
 void gn_auth_secret(struct gn_auth_secret *out, struct gn_slice token)
 {
@@ -79,7 +79,7 @@ static struct gn_slice text_after(struct gn_slice text, const char *start)
     return gn_http_trim(gn_slice_of(text.data + len, text.len - len));
 }
 
-/* Empty: nothing is shown. */
+/* Returns the token or pass that the request carries, or an empty slice. */
 static struct gn_slice presented_token(const struct gn_exchange_request *req)
 {
     struct gn_slice value, element;
@@ -111,7 +111,7 @@ enum gn_auth_verdict gn_auth_check_right(const struct gn_exchange_request *req, 
     struct gn_id hash;
     if (text.len == 0)
         return has_path_pass(req, &secret->pass_key, now) ? GN_AUTH_PASS : GN_AUTH_NO_TOKEN;
-    /* Hashes have one length, so that not even the token's length shows in the time. */
+    /* Compare fixed-size hashes, so that the timing does not reveal the token's length. */
     gn_hash_256(&hash, text);
     if (gn_hash_equal(hash.b, secret->token_hash.b, sizeof hash.b) ||
         gn_session_check(&secret->pass_key, GN_SESSION_SESSION, nothing, text, now) == GN_OK)

@@ -1,7 +1,4 @@
-/* rpc/server/auth.h - who may use the API: Host, Origin and bearer token of a request.
- *
- * Life: plain calls. Threads: any. Purity: pure.
- */
+/* rpc/server/auth.h - decides from a request's Host, Origin and bearer token whether the request may use the API. */
 #ifndef GN_RPC_SERVER_AUTH_H
 #define GN_RPC_SERVER_AUTH_H
 
@@ -14,34 +11,35 @@
 
 struct gn_tls_cred;
 
-#define GN_AUTH_HOST_MAX 259U /* a DNS name of 253 characters, a colon and a port */
+#define GN_AUTH_HOST_MAX 259U /* Fits a DNS name of 253 characters, a colon and a port. */
 
 enum gn_auth_verdict {
     GN_AUTH_PASS,
-    GN_AUTH_WRONG_HOST,   /* 421: a name that this listener does not go by, as after DNS rebinding */
-    GN_AUTH_WRONG_ORIGIN, /* 403: a web page of another site */
-    GN_AUTH_NO_TOKEN,     /* 401 */
-    GN_AUTH_LOGIN_ONLY,   /* a login link's pass: good for getting a session, for nothing else */
+    GN_AUTH_WRONG_HOST,   /* Status 421. The Host does not name this listener, as in a DNS rebinding attack. */
+    GN_AUTH_WRONG_ORIGIN, /* Status 403. The request comes from a page of another site. */
+    GN_AUTH_NO_TOKEN,     /* Status 401. The token is missing or invalid. */
+    GN_AUTH_LOGIN_ONLY,   /* The request carries a login pass, which can only obtain a session pass. */
 };
 
-/* What is kept of the token. */
+/* Values derived from the API token, which the server keeps instead of the token. */
 struct gn_auth_secret {
-    struct gn_id token_hash; /* BLAKE2b-256 */
-    struct gn_id pass_key;   /* rpc/server/session.h */
+    struct gn_id token_hash; /* BLAKE2b-256 hash of the token. */
+    struct gn_id pass_key;   /* The key that signs passes (see rpc/server/session.h). */
 };
 void gn_auth_secret(struct gn_auth_secret *out, struct gn_slice token);
 
-/* Host: from a Unix socket localhost or a loopback address; on TCP the connection's own address, a loopback address or
- * localhost, always with the listener's port. Other names do not count, because anybody can let one point here; but
- * over TLS those of cred's certificates do, because a browser has checked them: cred may be NULL. Never more than
- * GN_AUTH_HOST_MAX bytes. Origin: absent, or http(s) with exactly that host. */
+/* Checks the Host and Origin headers. The Host must be localhost, a loopback address or the connection's local
+ * address, and at most GN_AUTH_HOST_MAX bytes long. On TCP, its port must be the listener's port. Other names are
+ * rejected, because anyone can point a DNS name at this machine. Over TLS, the names in the certificates of `cred`
+ * are also accepted, because the browser has verified them. `cred` may be NULL. The Origin must be absent or match
+ * the Host exactly. */
 enum gn_auth_verdict gn_auth_check_site(const struct gn_exchange_request *req, const struct gn_tls_cred *cred);
-/* Authorization: Bearer with the token or a pass; a WebSocket, to which a browser cannot add fields, may offer the
- * subprotocol "ghostnet.pass.PASS" instead, and a download has ?pass=PASS. All are compared in constant time. */
+/* Checks the token or pass in the Authorization header, in constant time. A browser cannot add that header to a
+ * WebSocket or a download, so the subprotocol "ghostnet.pass.PASS" and the query parameter `pass` are also accepted. */
 enum gn_auth_verdict gn_auth_check_right(const struct gn_exchange_request *req, const struct gn_auth_secret *secret,
                                          gn_wall_s now);
-/* Until when passes may be good that a request asks for which has this right: GN_SESSION_LAST_S from now with the
- * token, and the end that it has itself with a pass. */
+/* Returns the latest expiry time for passes that this request obtains. That is GN_SESSION_LAST_S from now if the
+ * request carries the token, and the final deadline of its pass otherwise. */
 gn_wall_s gn_auth_last(const struct gn_exchange_request *req, const struct gn_auth_secret *secret, gn_wall_s now);
 
 #endif

@@ -1,4 +1,4 @@
-/* rpc/server/feed.c - numbered messages to one listener, which may be slow. */
+/* rpc/server/feed.c - sends numbered messages to one client, and handles a client that reads slowly. */
 #include "rpc/server/feed.h"
 
 #include "base/check.h"
@@ -7,11 +7,11 @@
 #include "rpc/server/task.h"
 #include "transport/ws/uv_ws.h"
 
-#define MESSAGE_MAX 65536U /* from the client */
+#define MESSAGE_MAX 65536U /* Maximum size of a WebSocket message from the client. */
 
 static enum gn_err write_text(struct gn_rpc_task *t, struct gn_slice line)
 {
-    if (t->feed.ws) /* a message needs no line feed */
+    if (t->feed.ws) /* A WebSocket message omits the trailing line feed. */
         return gn_uv_ws_send(t->feed.ws, true, gn_slice_of(line.data, line.len - 1), true, true);
     return gn_exchange_write(t->x, line);
 }
@@ -35,7 +35,7 @@ static enum gn_err write_message(struct gn_rpc_task *t, const char *type, uint64
     return err;
 }
 
-/* True when nothing is left untold. */
+/* Sends a "dropped" notice if messages were dropped. Returns false if the notice could not be sent. */
 static bool report_dropped_events(struct gn_rpc_task *t)
 {
     struct gn_json j;
@@ -49,7 +49,7 @@ static bool report_dropped_events(struct gn_rpc_task *t)
     return true;
 }
 
-/* The node brings what found no room again, if it can. */
+/* Returns true if the operation will report the event again when the send buffer has space. */
 static bool defer_event(struct gn_rpc_task *t)
 {
     t->call.full = t->pending && t->call.on_room;
@@ -87,7 +87,7 @@ void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, j
     t->feed.dropped_ms = at_ms;
 }
 
-/* ---- a WebSocket ---- */
+/* ---- WebSocket ---- */
 
 static void on_ws_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
 {
@@ -131,7 +131,7 @@ static bool open_ws(struct gn_rpc_task *t)
     return err == GN_OK;
 }
 
-/* ---- lines ---- */
+/* ---- JSON lines ---- */
 
 static void on_line_room(struct gn_exchange *x)
 {
@@ -158,7 +158,7 @@ static bool open_lines(struct gn_rpc_task *t)
     return true;
 }
 
-/* ---- both ---- */
+/* ---- Opening and closing ---- */
 
 bool gn_rpc_feed_open(struct gn_rpc_task *t, void (*on_message)(struct gn_rpc_task *t, struct gn_slice text))
 {
@@ -169,7 +169,7 @@ bool gn_rpc_feed_open(struct gn_rpc_task *t, void (*on_message)(struct gn_rpc_ta
     bool upgrade = t->x->request.tunnel.len > 0;
     t->feed.open = !upgrade && t->lines ? open_lines(t) : open_ws(t);
     if (t->feed.open)
-        t->answered = true; /* nothing but messages may follow */
+        t->answered = true; /* From now on, only feed messages may be sent. */
     return t->feed.open;
 }
 

@@ -1,12 +1,13 @@
-/* rpc/server/feed.h - a request that is answered with what happens from now on: a WebSocket, or lines of JSON.
+/* rpc/server/feed.h - a response that streams events over a WebSocket or as JSON lines.
  *
- * Life: part of its task (rpc/server/task.h), until the client leaves. Threads: the loop's thread. Purity: pure but for
- * the heartbeat of transport/ws/uv_ws.
+ * A feed is part of its task (see rpc/server/task.h) and runs on the event loop's thread. Each message is one
+ * object, in which `at_ms` is in milliseconds since 1970:
  *
- * Every message is one object {"seq": 1, "type": "peer.added", "at_ms": 1766000000000, "data": {...}}, at_ms since
- * 1970. A client that asks for a WebSocket gets text messages; one that accepts application/x-ndjson gets a line each.
- * One that reads too slowly misses messages, never the connection: seq has a gap then, and a message of type "dropped"
- * with {"events": 17} tells of it as soon as there is room. An op that has set call->on_room brings them again instead.
+ *   {"seq": 1, "type": "peer.added", "at_ms": 1766000000000, "data": {...}}
+ *
+ * A client that reads too slowly misses messages but stays connected. `seq` then has a gap, and a message of type
+ * "dropped" reports the number of missed messages as soon as the send buffer has space. If the operation has set
+ * `call->on_room`, nothing is dropped, because the operation reports those events again.
  */
 #ifndef GN_RPC_SERVER_FEED_H
 #define GN_RPC_SERVER_FEED_H
@@ -20,24 +21,26 @@
 struct gn_rpc_task;
 struct gn_uv_ws;
 
-#define GN_RPC_FEED_ROOM 262144U /* bytes that wait for a slow listener; more is dropped */
+#define GN_RPC_FEED_ROOM 262144U /* Bytes that are buffered for a slow WebSocket client before messages are dropped. \
+                                  */
 #define GN_RPC_FEED_PROTOCOL "ghostnet.v1"
 
 struct gn_rpc_feed {
-    struct gn_uv_ws *ws; /* NULL: lines */
-    uint64_t seq;        /* of the last message, sent or not */
-    uint64_t dropped;    /* since the last notice */
-    uint64_t dropped_ms; /* when the last of them was */
+    struct gn_uv_ws *ws; /* NULL if the feed uses JSON lines. */
+    uint64_t seq;        /* Number of the last message, even if that message was dropped. */
+    uint64_t dropped;    /* Messages dropped since the last "dropped" notice. */
+    uint64_t dropped_ms; /* Timestamp of the last dropped message. */
     bool open;
     void (*on_message)(struct gn_rpc_task *t, struct gn_slice text);
 };
 
-/* Takes the request over, before or after other questions to the node. False: it was answered with an error. Messages
- * of the client go to on_message (NULL: they are ignored). */
+/* Turns the task's response into a feed. Returns false if the client has disconnected or has received an error
+ * response. WebSocket messages from the client are passed to `on_message`, or ignored if that is NULL. */
 bool gn_rpc_feed_open(struct gn_rpc_task *t, void (*on_message)(struct gn_rpc_task *t, struct gn_slice text));
-/* Takes data (NULL: out of memory, counted as dropped). Does nothing when the client is gone. */
+/* Sends a message and takes ownership of `data`. If `data` is NULL, the message counts as dropped. Does nothing if
+ * the client has disconnected. */
 void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data);
-/* Says goodbye: the node ends, or there will be nothing more to tell. */
+/* Closes the feed gracefully, because the node is stopping or has no more events. */
 void gn_rpc_feed_end(struct gn_rpc_task *t);
 /* The result callback for an operation that fills a feed. Ends the feed. */
 void gn_rpc_feed_on_result(struct gn_rpc_task *t, const void *result);

@@ -1,4 +1,4 @@
-/* rpc/server/precondition.c - If-Match and If-None-Match of writes. */
+/* rpc/server/precondition.c - parses the If-Match and If-None-Match headers of a write. */
 #include "rpc/server/precondition.h"
 
 #include "transport/http/conditional.h"

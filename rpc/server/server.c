@@ -1,4 +1,4 @@
-/* rpc/server/server.c - the control API: authority, bodies, dispatch. */
+/* rpc/server/server.c - accepts control API requests, authenticates them and dispatches them to routes. */
 #include "rpc/server/server.h"
 
 #include <stdio.h>
@@ -17,9 +17,10 @@
 #define CONNECTIONS_MAX 256U
 #define VALUE_BODY_MAX ((size_t)1024 * 1024)
 
-/* ---- bodies ---- */
+/* ---- Request bodies ---- */
 
-/* A web form can send other types to any site without asking; these two it cannot. */
+/* The Content-Type checks protect against cross-site requests. A web form can post other types to any site without a
+ * CORS preflight, but not application/json or application/octet-stream. */
 static void collect_json(struct gn_rpc_task *t)
 {
     if (gn_rpc_task_type_is(t, "application/json"))
@@ -51,7 +52,7 @@ static void on_close(struct gn_exchange *x, bool complete)
 
 static const struct gn_exchange_handler task_handler = {.on_body = on_body, .on_close = on_close};
 
-/* ---- requests ---- */
+/* ---- Dispatch ---- */
 
 static bool check_guard(struct gn_rpc_task *t)
 {
@@ -115,7 +116,7 @@ static void dispatch_task(struct gn_rpc_task *t)
     gn_router_find(&t->match, t->server->patterns, t->server->routes_len, req->method, req->path);
     if (t->match.status == 200)
         t->route = t->server->routes[t->match.route->id];
-    if (!check_guard(t)) /* before anything is said about what exists */
+    if (!check_guard(t)) /* Authenticate first, so that a 404 does not reveal which routes exist. */
         return;
     if (!t->route) {
         no_route(t);
@@ -164,7 +165,7 @@ static const struct gn_exchange_handler *no_memory_handler(void)
     return &handler;
 }
 
-/* ---- life ---- */
+/* ---- Lifetime ---- */
 
 static bool token_is_good(const char *token)
 {
@@ -177,7 +178,7 @@ static bool token_is_good(const char *token)
     return true;
 }
 
-/* Whoever watches over the node must not take it for dead because many others use it. */
+/* Health checks are served even at the connection limit, so that a monitor does not treat a busy node as dead. */
 static bool is_health_check(const struct gn_exchange_request *r)
 {
     return gn_http_slice_is(r->path, "/healthz") || gn_http_slice_is(r->path, "/readyz");
@@ -237,7 +238,7 @@ enum gn_err gn_rpc_server_new(struct gn_rpc_server **out, const struct gn_rpc_se
     s->config = *config;
     if (s->config.body_max == 0)
         s->config.body_max = VALUE_BODY_MAX;
-    if (config->token) /* only hashes of it are kept */
+    if (config->token) /* The server keeps only hashes of the token. */
         gn_auth_secret(&s->secret, gn_slice_str(config->token));
     s->config.token = config->token ? "" : NULL;
     (void)snprintf(s->name, sizeof s->name, "ghostnet/%s", config->version ? config->version : "0");
@@ -281,7 +282,7 @@ enum gn_err gn_rpc_server_listen_tls(struct gn_rpc_server *s, struct gn_addr *bo
 void gn_rpc_server_drain(struct gn_rpc_server *s, gn_time_us timeout_us, void (*done)(void *data), void *data)
 {
     GN_LIST_FOR_SAFE (at, after, &s->tasks)
-        gn_rpc_feed_end(GN_CONTAINER_OF(at, struct gn_rpc_task, node)); /* it would not end by itself */
+        gn_rpc_feed_end(GN_CONTAINER_OF(at, struct gn_rpc_task, node)); /* A feed never ends by itself. */
     gn_uv_http_server_drain(s->http, timeout_us, done, data);
 }
 
@@ -289,7 +290,7 @@ void gn_rpc_server_free(struct gn_rpc_server *s)
 {
     if (!s)
         return;
-    GN_CHECK(gn_list_is_empty(&s->tasks)); /* the node has finished every call */
+    GN_CHECK(gn_list_is_empty(&s->tasks)); /* The node must have finished every call. */
     gn_uv_http_server_free(s->http);
     gn_tls_cred_free(s->cred);
     free_memory(s);

@@ -1,12 +1,12 @@
-/* rpc/server/server.h - the control API, version 1: routes, authority, JSON; answers come from struct gn_api_ops.
+/* rpc/server/server.h - the HTTP server of the control API, version 1.
  *
- * Life: gn_rpc_server_new, listen, ..., gn_rpc_server_drain, and when its callback has come gn_rpc_server_free.
- * Threads: the loop's thread. Purity: none (drives transport/http/uv_http_server).
+ * Create the server with gn_rpc_server_new and add listeners. To stop it, call gn_rpc_server_drain, wait for the
+ * callback, and call gn_rpc_server_free. All functions must be called on the event loop's thread.
  *
- * Authority: on the Unix socket the file's mode decides, no token is asked. On TCP every route but /healthz and /readyz
- * wants `Authorization: Bearer TOKEN`, compared in constant time. On both, Host must name the listener (on TCP: its
- * address, or localhost / 127.0.0.1 / [::1] with its port) and Origin must be absent or the same origin, so that no web
- * page can drive a node by DNS rebinding or cross-site requests.
+ * The file mode controls access to the Unix socket. On TCP, a route requires `Authorization: Bearer TOKEN` unless it
+ * is marked GN_RPC_RIGHT_NONE. On both, the Host header must name the listener, and the Origin header must be absent
+ * or match the host. These checks stop web pages from controlling a node through DNS rebinding or cross-site
+ * requests.
  */
 #ifndef GN_RPC_SERVER_SERVER_H
 #define GN_RPC_SERVER_SERVER_H
@@ -30,36 +30,39 @@ struct uv_loop_s;
 #define GN_RPC_TOKEN_MAX 128U
 
 struct gn_rpc_server_config {
-    const struct gn_alloc *alloc;          /* borrowed, outlives the server */
-    const struct gn_log *log;              /* borrowed; NULL: silent */
-    struct uv_loop_s *loop;                /* borrowed */
+    const struct gn_alloc *alloc;          /* Borrowed. Must outlive the server. */
+    const struct gn_log *log;              /* Borrowed. NULL disables logging. */
+    struct uv_loop_s *loop;                /* Borrowed. Must outlive the server. */
     const struct gn_api_service *services; /* Borrowed. An entry without `ops` ends the array. */
-    void *node;                            /* given to the ops */
-    const char *token;                     /* copied; GN_RPC_TOKEN_MIN..MAX visible characters; NULL: TCP is refused */
-    const char *version;                   /* "0.1.0", copied; goes into the Server field */
-    size_t connections_max;                /* 0 = 256 */
-    size_t body_max;                       /* largest JSON or value body; 0 = 1 MiB (files are streamed, not limited) */
-    gn_time_us idle_timeout_us;            /* of a kept-alive connection; 0 = 60 s */
+    void *node;                            /* Passed to the services. */
+    const char *token;          /* Copied. 16 to 128 printable ASCII characters, or NULL to forbid TCP listeners. */
+    const char *version;        /* Copied into the Server response header. */
+    size_t connections_max;     /* 0 selects the default of 256. */
+    size_t body_max;            /* Maximum size of a value in a request. 0 selects 1 MiB. Uploads are not limited. */
+    gn_time_us idle_timeout_us; /* Timeout for idle keep-alive connections. 0 selects 60 s. */
 };
 
-/* Fills *out. Copies the token. INVALID: a bad token. NO_MEMORY. */
+/* Creates a server without listeners. Returns GN_E_INVALID if the token is invalid, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_rpc_server_new(struct gn_rpc_server **out, const struct gn_rpc_server_config *config);
-/* Listens on a Unix socket of mode 0600. A socket file on which no process answers is removed first. IN_USE: one
- * answers there. INVALID: the path is too long or is no socket. PERMISSION, SYSTEM. */
+/* Listens on a Unix socket with mode 0600, and replaces a stale socket file. Returns GN_E_IN_USE if a process is
+ * listening on `path`, and GN_E_INVALID if `path` is too long or is not a socket. Can also return GN_E_PERMISSION or
+ * GN_E_SYSTEM. */
 GN_MUST_CHECK enum gn_err gn_rpc_server_listen_unix(struct gn_rpc_server *s, const char *path);
-/* Listens on TCP; port 0 picks one. Fills *bound. IN_USE, PERMISSION; INVALID: there is no token. */
+/* Listens on TCP and stores the actual address in `bound`. Port 0 selects a free port. Returns GN_E_INVALID if the
+ * server has no token. Can also return GN_E_IN_USE or GN_E_PERMISSION. */
 GN_MUST_CHECK enum gn_err gn_rpc_server_listen_tcp(struct gn_rpc_server *s, struct gn_addr *bound,
                                                    const struct gn_addr *addr);
-/* Credentials of a server, for connections that come from now on. Takes a share. */
+/* Sets the TLS credentials for future connections. The server takes its own reference to `cred`. */
 void gn_rpc_server_set_tls(struct gn_rpc_server *s, struct gn_tls_cred *cred);
-/* As listen_tcp, over TLS, and HTTP/3 on the UDP port of the same number. gn_rpc_server_set_tls was called. */
+/* Works like gn_rpc_server_listen_tcp, but serves HTTPS, and HTTP/3 on the same UDP port. Call gn_rpc_server_set_tls
+ * first. */
 GN_MUST_CHECK enum gn_err gn_rpc_server_listen_tls(struct gn_rpc_server *s, struct gn_addr *bound,
                                                    const struct gn_addr *addr);
-/* Stops to accept, lets requests in flight finish, closes what is left after timeout_us, removes the socket file.
- * done(data) comes once, from the loop, also when nothing was open. Calls that the node has not finished by then are
- * marked gone (cancel is called): the node must finish them before gn_rpc_server_free. */
+/* Stops accepting connections, removes the socket file and lets requests in flight finish. Connections that are
+ * still open after `timeout_us` are closed, and their calls are cancelled. The event loop then calls `done` once,
+ * even if no connection was open. The node must finish all cancelled calls before gn_rpc_server_free. */
 void gn_rpc_server_drain(struct gn_rpc_server *s, gn_time_us timeout_us, void (*done)(void *data), void *data);
-/* After drain's callback. NULL is fine. */
+/* Frees the server after the drain callback has run. `s` may be NULL. */
 void gn_rpc_server_free(struct gn_rpc_server *s);
 
 #endif

@@ -1,4 +1,4 @@
-/* rpc/server/session.c - a keyed hash over what the pass is good for. */
+/* rpc/server/session.c - signs and verifies passes with a keyed hash of their kind, expiry and path. */
 #include "rpc/server/session.h"
 
 #include <inttypes.h>
@@ -16,9 +16,9 @@ gn_wall_s gn_session_ttl(enum gn_session_kind kind)
     case GN_SESSION_LOGIN:
         return 600;
     case GN_SESSION_SESSION:
-        return 86400; /* the dashboard renews it while it is open */
+        return 86400; /* The dashboard renews its session while the page is open. */
     case GN_SESSION_PATH:
-        return 3600; /* a download may be resumed */
+        return 3600; /* One hour allows the browser to resume a download. */
     }
     return 0;
 }
@@ -56,7 +56,7 @@ void gn_session_make_first(char out[GN_SESSION_MAX], const struct gn_id *key, en
     make_pass(out, key, kind, gn_slice_of(NULL, 0), expires < last ? expires : last, last);
 }
 
-/* What stands before the dot. False: no pass looks so. */
+/* Parses the timestamps before the dot in a pass. Returns false if the pass is malformed. */
 static bool read_times(gn_wall_s *expires, gn_wall_s *last, struct gn_slice pass)
 {
     const uint8_t *dot = pass.len > 1 ? memchr(pass.data, '.', pass.len) : NULL;

@@ -1,10 +1,10 @@
-/* rpc/server/session.h - what a browser shows instead of the API's token: signed, short-lived, checked without a table.
+/* rpc/server/session.h - passes, which are signed, short-lived credentials that a browser sends instead of the API
+ * token.
  *
- * Life: plain values. Threads: any. Purity: pure; the time is an argument.
- *
- * A pass is a letter, the second it expires, a dot and a keyed hash: "s1766003600.4k2…". What makes further passes also
- * has the second at which all of them end: "s1766003600-1766600000.4k2…". The key comes from the token: a new token
- * makes all passes void. docs/design/http.md says why it is no cookie.
+ * The server verifies a pass without storing it. A pass consists of a letter for its kind, its expiry time in
+ * seconds, a dot and a keyed hash, as in "s1766003600.4k2…". A pass that can obtain further passes also has a final
+ * deadline for all of them, as in "s1766003600-1766600000.4k2…". The key is derived from the token, so a new token
+ * invalidates all passes. docs/design/http.md explains why a pass is not a cookie.
  */
 #ifndef GN_RPC_SERVER_SESSION_H
 #define GN_RPC_SERVER_SESSION_H
@@ -14,27 +14,28 @@
 #include "base/slice.h"
 #include "base/time.h"
 
-#define GN_SESSION_MAX 100U                        /* with its NUL */
-#define GN_SESSION_LAST_S ((gn_wall_s)7U * 86400U) /* from the login: then it takes another */
+#define GN_SESSION_MAX 100U                        /* Buffer size for a pass, including the NUL. */
+#define GN_SESSION_LAST_S ((gn_wall_s)7U * 86400U) /* Seconds after which a new login is required. */
 
 enum gn_session_kind {
-    GN_SESSION_LOGIN = 'l',   /* in the link that `ghostnet dashboard` prints: good for a session pass, nothing else */
-    GN_SESSION_SESSION = 's', /* good for everything that the token is */
-    GN_SESSION_PATH = 'p',    /* GET of one path: a download that the browser does itself */
+    GN_SESSION_LOGIN = 'l',   /* Part of the link from `ghostnet dashboard`. Can only obtain a session pass. */
+    GN_SESSION_SESSION = 's', /* Grants the same access as the API token. */
+    GN_SESSION_PATH = 'p',    /* Allows GET on one path, so that the browser can download a file. */
 };
 
-/* How long each is good, in seconds. */
+/* Returns the lifetime of a pass of the given kind, in seconds. */
 gn_wall_s gn_session_ttl(enum gn_session_kind kind);
 void gn_session_key(struct gn_id *out, struct gn_slice token);
-/* path: of a PATH pass, as it stands in the request; else empty. */
+/* Creates a pass. `path` is the encoded request path for GN_SESSION_PATH, and empty for the other kinds. */
 void gn_session_make(char out[GN_SESSION_MAX], const struct gn_id *key, enum gn_session_kind kind, struct gn_slice path,
                      gn_wall_s expires);
-/* One that can be used to get others: none of them is good at `last` or later, which is not 0. */
+/* Creates a pass that can obtain further passes. All of them expire by `last`, which must not be 0. */
 void gn_session_make_first(char out[GN_SESSION_MAX], const struct gn_id *key, enum gn_session_kind kind,
                            gn_wall_s expires, gn_wall_s last);
-/* `last` of a pass that was checked; 0: it has none. */
+/* Returns the final deadline of a verified pass, or 0 if the pass has none. */
 gn_wall_s gn_session_last(struct gn_slice pass);
-/* AUTH: not made with this key, or for something else. EXPIRED. The hash is compared in constant time. */
+/* Verifies a pass in constant time. Returns GN_E_AUTH if the pass has a different key, kind or path, and
+ * GN_E_EXPIRED if it has expired. */
 GN_MUST_CHECK enum gn_err gn_session_check(const struct gn_id *key, enum gn_session_kind kind, struct gn_slice path,
                                            struct gn_slice pass, gn_wall_s now);
 

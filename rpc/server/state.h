@@ -1,7 +1,4 @@
-/* rpc/server/state.h - the server's own memory; shared by server.c, task.c and the route files only.
- *
- * Life: see rpc/server/server.h. Threads: the loop's thread. Purity: declarations only.
- */
+/* rpc/server/state.h - the server's internal state. Only rpc/server/ and rpc/routes/ include this header. */
 #ifndef GN_RPC_SERVER_STATE_H
 #define GN_RPC_SERVER_STATE_H
 
@@ -15,15 +12,15 @@ struct gn_uv_http_server;
 struct gn_rpc_server {
     struct gn_rpc_server_config config;
     struct gn_uv_http_server *http;
-    struct gn_tls_cred *cred; /* NULL: no TLS */
+    struct gn_tls_cred *cred; /* NULL if TLS is not configured. */
     struct gn_list tasks;
     struct gn_auth_secret secret;
     const struct gn_rpc_route **routes;
     struct gn_route *patterns; /* The method and pattern of each route, in the format that the router needs. */
     size_t routes_len;
-    char name[64]; /* "ghostnet/0.1.0" */
+    char name[64]; /* Value of the Server header, such as "ghostnet/0.1.0". */
     uint64_t requests;
-    uint64_t denied; /* by the guard */
+    uint64_t denied; /* Requests that failed the Host, Origin or token check. */
 };
 
 #endif

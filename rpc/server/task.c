@@ -1,4 +1,4 @@
-/* rpc/server/task.c - the life of one request, and the ways to answer it. */
+/* rpc/server/task.c - manages the lifetime of one API request, its call to the node and its response. */
 #include "rpc/server/task.h"
 
 #include <stdio.h>
@@ -9,10 +9,10 @@
 #include "rpc/json/problem.h"
 #include "rpc/server/state.h"
 
-#define LINE_ROOM ((size_t)128 * 1024) /* a droppable line leaves at least this for the lines that must go */
+#define LINE_ROOM ((size_t)128 * 1024) /* Send buffer space that droppable lines leave for required lines. */
 #define HEADERS_MAX 6U
 
-/* ---- life ---- */
+/* ---- Lifetime ---- */
 
 void gn_rpc_task_release(struct gn_rpc_task *t)
 {
@@ -21,7 +21,7 @@ void gn_rpc_task_release(struct gn_rpc_task *t)
     if (t->on_free)
         t->on_free(t);
     if (t->pending)
-        return; /* on_free had to ask the node once more */
+        return; /* The callback `on_free` has started another call. */
     gn_list_remove(&t->node);
     json_decref(t->parts);
     gn_alloc_free(t->server->config.alloc, t);
@@ -33,13 +33,13 @@ void gn_rpc_task_closed(struct gn_rpc_task *t)
     if (t->pending) {
         t->call.gone = true;
         if (t->call.cancel)
-            t->call.cancel(&t->call); /* may finish the call, and with it the task */
+            t->call.cancel(&t->call); /* This may finish the call and free the task. */
         return;
     }
     gn_rpc_task_release(t);
 }
 
-/* ---- asking ---- */
+/* ---- Calling the node ---- */
 
 static void on_finish(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
@@ -116,7 +116,7 @@ void gn_rpc_task_call(struct gn_rpc_task *t, size_t op, const void *request, gn_
     }
 }
 
-/* ---- answering ---- */
+/* ---- Responding ---- */
 
 static void respond_once(struct gn_rpc_task *t, unsigned status, const char *type, struct gn_slice body,
                          struct gn_http_headers more)
@@ -163,7 +163,7 @@ void gn_rpc_task_fail_as(struct gn_rpc_task *t, unsigned status, enum gn_err err
         respond_problem(t, status, err, detail);
         return;
     }
-    if (!t->lines) { /* bytes that cannot be completed: cut off, so that no client takes them for the whole */
+    if (!t->lines) { /* Abort the body, so that the client cannot mistake it for a complete response. */
         t->answered = true;
         gn_exchange_abort(t->x);
         return;
@@ -241,7 +241,7 @@ void gn_rpc_task_line(struct gn_rpc_task *t, const char *name, json_t *value, bo
         err = gn_exchange_write(t->x, gn_slice_of(text, len));
     gn_json_free_text(text);
     json_decref(doc);
-    if (err && !droppable) { /* a line that must not be missing is: the client has to notice */
+    if (err && !droppable) { /* A required line was lost, so abort the response to make the client notice. */
         t->answered = true;
         gn_exchange_abort(t->x);
     }
@@ -260,7 +260,7 @@ void gn_rpc_task_result(struct gn_rpc_task *t, unsigned status, json_t *doc)
     gn_exchange_end(t->x);
 }
 
-/* ---- the request ---- */
+/* ---- Reading the request ---- */
 
 const struct gn_http_header *gn_rpc_task_header(const struct gn_rpc_task *t, const char *name)
 {

@@ -1,7 +1,7 @@
-/* rpc/server/task.h - one request at the API: its exchange, its question to the node, its answer.
+/* rpc/server/task.h - one API request, with its HTTP exchange, its call to the node and its response.
  *
- * Life: from the request's head until the exchange is closed and the node has finished its call, whichever is last; it
- * frees itself. Threads: the loop's thread. Purity: pure.
+ * A task is created when the request headers arrive. It frees itself when the exchange has closed and no call is
+ * pending. All functions must be called on the event loop's thread.
  */
 #ifndef GN_RPC_SERVER_TASK_H
 #define GN_RPC_SERVER_TASK_H
@@ -21,48 +21,49 @@ struct gn_rpc_server;
 struct gn_rpc_task;
 struct gn_rpc_route;
 
-/* What the answer to an API call is made of; a route sets it before it asks. */
+/* Callbacks that turn an operation's result and its progress reports into the response. */
 typedef void (*gn_rpc_result_fn)(struct gn_rpc_task *t, const void *result);
 typedef void (*gn_rpc_part_fn)(struct gn_rpc_task *t, const void *part);
 
-/* Only for GET /v1/files/{root} and POST /v1/files with a body. */
+/* State of a file download or upload. */
 struct gn_rpc_stream {
-    bool open;    /* handle is to be given back */
-    bool failed;  /* upload: the answer was an error; drop the rest */
-    bool working; /* a loop is on the stack: results that come at once continue it */
+    bool open;    /* The handle must be released when the task ends. */
+    bool failed;  /* The upload has failed, so the remaining data is discarded. */
+    bool working; /* The download loop is running, so a synchronous result must not restart it. */
     uint64_t handle;
     uint64_t at;
     uint64_t left;
-    uint8_t *piece; /* upload: what is being written */
+    uint8_t *piece; /* The upload data that the node is currently writing. */
 };
 
 struct gn_rpc_task {
-    struct gn_exchange *x; /* NULL: closed, no client listens */
+    struct gn_exchange *x; /* NULL after the exchange has closed. */
     struct gn_rpc_server *server;
     const struct gn_rpc_route *route;
-    struct gn_list_node node; /* of the server's tasks */
+    struct gn_list_node node; /* Entry in the server's list of tasks. */
     struct gn_api_call call;
-    bool pending; /* the node has the call */
-    bool lines;   /* answers as application/x-ndjson */
-    bool started; /* the answer is */
+    bool pending; /* The node has not finished `call` yet. */
+    bool lines;   /* The response is streamed as application/x-ndjson. */
+    bool started; /* The response headers have been sent. */
     bool answered;
-    bool login_only; /* a login link's pass was shown, not the token */
+    bool login_only; /* The client authenticated with a login pass. */
     gn_rpc_result_fn on_result;
     gn_rpc_part_fn on_part;
-    void (*on_fail)(struct gn_rpc_task *t, enum gn_err err, const char *detail); /* NULL: gn_rpc_task_fail */
-    void (*on_free)(struct gn_rpc_task *t); /* before the task is freed; no call is pending then */
-    json_t *parts;                          /* collected for an answer that is not streamed */
+    /* If NULL, a failed call is reported with gn_rpc_task_fail. */
+    void (*on_fail)(struct gn_rpc_task *t, enum gn_err err, const char *detail);
+    void (*on_free)(struct gn_rpc_task *t); /* Called before the task is freed, when no call is pending. */
+    json_t *parts;                          /* Progress reports collected for a response that is not streamed. */
     struct gn_rpc_stream stream;
     struct gn_rpc_feed feed;
     struct gn_router_match match;
 };
 
-/* Frees the task if nothing holds it any more. Called by task.c after each call, by server.c after setting up. */
+/* Frees the task if its exchange has closed and no call is pending. */
 void gn_rpc_task_release(struct gn_rpc_task *t);
-/* The exchange is over: cancels what is pending. */
+/* Records that the exchange has closed, and cancels the pending call. May free the task. */
 void gn_rpc_task_closed(struct gn_rpc_task *t);
 
-/* ---- asking the node: `gn_rpc_task_call(t, on_result); ops->x(node, &t->call, ...)` ---- */
+/* ---- Calling the node ---- */
 
 /* Identifies an operation of rpc/api/ops.h by a number that is never 0. */
 #define GN_RPC_OP(name) (offsetof(struct gn_api_ops, name) + 1U)
@@ -81,30 +82,34 @@ bool gn_rpc_task_require(struct gn_rpc_task *t, size_t op);
  * no service implements `op` or the service has closed. Routes use this function for synchronous operations. */
 const struct gn_api_ops *gn_rpc_task_service(const struct gn_rpc_task *t, void **self, size_t op);
 
-/* ---- answering; all do nothing when the client is gone ---- */
+/* ---- Responding. These functions do nothing if the client has disconnected. ---- */
 
-/* Takes doc; NULL: out of memory, 500. headers: more than Content-Type, at most 4. */
+/* Responds with `doc` and takes ownership of it. If `doc` is NULL, responds with 500. `headers` holds at most 6
+ * additional headers. */
 void gn_rpc_task_json(struct gn_rpc_task *t, unsigned status, json_t *doc, const struct gn_http_header *headers,
                       size_t headers_len);
 void gn_rpc_task_bytes(struct gn_rpc_task *t, unsigned status, struct gn_slice body,
                        const struct gn_http_header *headers, size_t headers_len);
 void gn_rpc_task_empty(struct gn_rpc_task *t, unsigned status);
-/* A problem document; as the last line of a stream when that has begun. detail NULL: err's own text. */
+/* Responds with a problem document, or sends the document as the last line if a stream has started. If `detail` is
+ * NULL, the standard text of `err` is used. */
 void gn_rpc_task_fail(struct gn_rpc_task *t, enum gn_err err, const char *detail);
 void gn_rpc_task_fail_as(struct gn_rpc_task *t, unsigned status, enum gn_err err, const char *detail);
-/* One line {"name": value} of a stream; takes value. droppable: left out when the client reads too slowly. */
+/* Streams the line {"name": value} and takes ownership of `value`. A droppable line is skipped if the client reads
+ * too slowly. */
 void gn_rpc_task_line(struct gn_rpc_task *t, const char *name, json_t *value, bool droppable);
-/* Sends the head of an answer in lines, unless that was done. */
+/* Sends the headers of an application/x-ndjson response, unless they have already been sent. */
 GN_MUST_CHECK enum gn_err gn_rpc_task_start_lines(struct gn_rpc_task *t);
-/* The end: {"result": doc} as last line of a stream, else the document with `status`. Takes doc. */
+/* Ends a stream with the line {"result": doc}, or responds with `doc` and `status` if the client did not request a
+ * stream. Takes ownership of `doc`. */
 void gn_rpc_task_result(struct gn_rpc_task *t, unsigned status, json_t *doc);
 
-/* ---- what the request says ---- */
+/* ---- Reading the request ---- */
 
-/* Content-Type without its parameters. */
+/* Returns true if the request's Content-Type, without its parameters, is `want`. */
 bool gn_rpc_task_type_is(const struct gn_rpc_task *t, const char *want);
 #define GN_RPC_JSON_MAX UINT64_C(65536)
-/* The route's begin function gets the body, once it is there. */
+/* Buffers a request body of at most `max` bytes, and serves the route when the body is complete. */
 void gn_rpc_task_collect(struct gn_rpc_task *t, uint64_t max);
 const struct gn_http_header *gn_rpc_task_header(const struct gn_rpc_task *t, const char *name);
 
