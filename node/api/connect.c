@@ -156,7 +156,7 @@ static void report_unreachable(struct attempt *c, enum gn_err err)
             c->relay_error);
     else if (gn_overlay_peers_len(gn_host_overlay(c->node->host)) == 0)
         (void)snprintf(detail, sizeof detail,
-                       "the peer does not respond, and this node knows no other peers that could locate it. Run "
+                       "the peer does not respond, and this node knows no other peers that could locate it. See "
                        "'ghostnet doctor'");
     else
         (void)snprintf(detail, sizeof detail,

@@ -351,9 +351,9 @@ def dead_bootstrap_peers_hold_up_neither_the_start_nor_the_commands():
         check(2.5 < took < 6 * PATIENCE, f"ready after {took:.1f} s")
         check("bootstrap.nobody configured=2" in alone.tail(), f"it does not warn: {alone.tail()}")
         check(not alone.json("GET", "/v1/node")["ready"] and alone.ask("GET", "/readyz")[0] == 503, "it says it has joined")
-        for args, code, says in ((["get", "b" * 51 + "a"], 3, "knows nobody"), (["find", "b" * 51 + "a"], 1, "no peer is known"),
-                                 (["ping", "b" * 51 + "a"], 3, "no peer is known"), (["ping", dead], 5, "does not answer"),
-                                 (["kv", "get", "k", "--space", "b" * 51 + "a"], 3, "knows nobody")):
+        for args, code, says in ((["get", "b" * 51 + "a"], 3, "knows no peers"), (["find", "b" * 51 + "a"], 1, "knows no peers"),
+                                 (["ping", "b" * 51 + "a"], 3, "knows no peers"), (["ping", dead], 5, "does not respond"),
+                                 (["kv", "get", "k", "--space", "b" * 51 + "a"], 3, "knows no peers")):
             began = time.monotonic()
             done = alone.cli(*args)
             check(done.returncode == code and says in done.stderr.decode(), f"{args}: {done.returncode} {done.stderr}")

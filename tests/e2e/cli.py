@@ -187,7 +187,7 @@ def peers_and_ping_tell_who_answers():
         port = silent.getsockname()[1]
         ask("ping", f"{other.id}@127.0.0.1:{port}", "--timeout", "500ms", code=5)
     _, error = ask("ping", me.id, code=2)
-    check("our own" in error, error)
+    check("node's own id" in error, error)
 
 
 def connect_reaches_a_peer_and_says_what_was_tried():
@@ -206,8 +206,8 @@ def connect_reaches_a_peer_and_says_what_was_tried():
         silent.bind(("127.0.0.1", 0))
         nobody = f"127.0.0.1:{silent.getsockname()[1]}"
         text, error = ask("connect", f"{MISSING}@{nobody}", "--explain", code=1)
-        check(f"{nobody}" in text.decode() and "no answer" in text.decode() and "is it running" in error, f"{text} {error}")
-    for target, word in ((me.id, "our own"), (f"ghost:{KEY}", "names no peer"), ("ghost:x", "not a peer"), ("a@b", "not a peer")):
+        check(f"{nobody}" in text.decode() and "no answer" in text.decode() and "Check that the peer is running" in error, f"{text} {error}")
+    for target, word in ((me.id, "node's own id"), (f"ghost:{KEY}", "contains no peer address"), ("ghost:x", "invalid peer"), ("a@b", "invalid peer")):
         check(word in ask("connect", target, code=2)[1], target)
 
 
@@ -260,7 +260,7 @@ def put_waits_for_as_many_nodes_as_asked():
     for args in ["put", "waited for"], ["kv", "put", "waited", "for"]:
         check(ask_json(*args, "--wait", "4")["replicas"] == 4, "four nodes are there")
         _, error = ask(*args, "--wait", "5", code=5)
-        check("4 of 5 nodes" in error and "kept here" in error, error)
+        check("4 of 5 nodes" in error and "stored locally" in error, error)
         check("--timeout" not in error, f"it advises waiting for a fifth node that does not exist: {error}")
         check("16 nodes" in ask(*args, "--wait", "17", code=2)[1], "nobody says that it cannot be")
     check(ask("kv", "get", "waited")[0] == b"for", "what too few acknowledged is gone")
@@ -293,7 +293,7 @@ def a_key_value_space_has_versions():
     check(ask("kv", "put", "color", "blue")[0] == b"2\n", "the second")
     check(ask("kv", "get", "color")[0] == b"blue", "own value")
     check(ask("kv", "get", "color", "--space", owner.id, node=other)[0] == b"blue", "read by another node")
-    check("is another one" in ask("kv", "put", "color", "x", "--if-version", "1", code=6)[1], "an old version")
+    check("version mismatch: expected 1, found" in ask("kv", "put", "color", "x", "--if-version", "1", code=6)[1], "an old version")
     check("exists" in ask("kv", "put", "color", "x", "--if-version", "0", code=6)[1], "create only")
     check(ask("kv", "get", "color")[0] == b"blue", "a refused write changed it")
     check(ask_json("kv", "put", "color", "green", "--if-version", "2")["version"] == 3, "compare and set")

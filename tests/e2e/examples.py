@@ -160,7 +160,7 @@ def a_peer_inside_of_a_program_trades_with_a_node():
                 peer.kill()
         node.stop()
         done = subprocess.run(command, cwd=here, capture_output=True, timeout=20 * PATIENCE)
-        check(done.returncode == 1 and b"does not answer" in done.stderr, f"of a node that is gone: {done}")
+        check(done.returncode == 1 and b"does not respond" in done.stderr, f"of a node that is gone: {done}")
 
 
 if __name__ == "__main__":

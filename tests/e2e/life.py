@@ -189,7 +189,7 @@ def reload_applies_what_can_change_and_names_the_rest():
         limits = {limit["name"]: limit["value"] for limit in node.json("GET", "/v1/limits")["limits"]}
         check((limits["connections"], limits["down"], limits["memory"]) == (100, 2000000, 0), f"{limits}")
         more = node.cli("limits", "connections=5000")
-        check(more.returncode != 0 and b"start the node again" in more.stderr, f"more than there is room for: {more}")
+        check(more.returncode != 0 and b"restart the node" in more.stderr, f"more than there is room for: {more}")
         shown = must(node, "config", "show")
         check("ttl = 3h" in shown and "store-max = 64MiB" in shown, f"what is shown is not in force: {shown}")
         wait_for("the new peer", lambda: node.json("GET", "/v1/node")["peers"] >= 1)

@@ -263,7 +263,7 @@ static void who_is_gone_or_unknown_is_an_error_in_time(void **state)
     assert_int_equal(gn_peer_close(r.two), GN_OK);
     r.two = NULL;
     assert_int_not_equal(gn_peer_join(r.one, r.why, address), GN_OK);
-    assert_says(&r, "does not answer");
+    assert_says(&r, "does not respond");
     (void)snprintf(link, sizeof link, "ghost:%s?peer=%s", FOREIGN, address);
     assert_int_equal(gn_peer_fetch(r.one, r.why, link, path(&r, "copy")), GN_E_TIMEOUT);
     assert_says(&r, FOREIGN);

@@ -137,8 +137,8 @@ def who_subscribes_and_reaches_nobody_is_told_why():
             member.end()
         back.options += ["--listen", back.listen, "--bootstrap", seed.address]
         back.start().wait_ready()  # it is in no topic now
-        cases = [(listening[0], "nobody", "nobody else is subscribed"), (listening[1], "crashed", "none answers"),
-                 (listening[2], "left", "others were found, and refuse"), (alone, "nobody", "has reached no network yet")]
+        cases = [(listening[0], "nobody", "no other node is subscribed"), (listening[1], "crashed", "none of them responds"),
+                 (listening[2], "left", "have left the topic"), (alone, "nobody", "has not joined a network yet")]
         began = time.monotonic()
         runs = [subprocess.Popen([PROGRAM, "--data-dir", node.dir, "subscribe", topic], stdin=subprocess.DEVNULL,
                                  stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) for node, topic, _ in cases]

@@ -149,7 +149,7 @@ static void conditions_hold_or_nothing_is_written(void **state)
     assert_int_equal(write_if(&a, "x", GN_API_KV_IF_VERSION, 1), GN_E_CONFLICT);
     assert_int_equal(write_if(&a, "one", GN_API_KV_IF_ABSENT, 0), GN_OK);
     assert_int_equal(write_if(&a, "x", GN_API_KV_IF_ABSENT, 0), GN_E_CONFLICT);
-    assert_non_null(strstr(a.detail, "exists already"));
+    assert_non_null(strstr(a.detail, "already exists"));
     assert_int_equal(write_if(&a, "x", GN_API_KV_IF_VERSION, 0), GN_E_CONFLICT);
     assert_int_equal(write_if(&a, "x", GN_API_KV_IF_VERSION, 2), GN_E_CONFLICT);
     assert_non_null(strstr(a.detail, "version"));
@@ -360,9 +360,9 @@ static void what_could_not_begin_is_no_answer_of_the_network(void **state)
     gn_api_record_get(&node, &a.call, &key);
     assert_true(world_run(&w, &a.over));
     assert_int_equal(a.err, GN_E_FULL);
-    assert_non_null(strstr(a.detail, "try again"));
+    assert_non_null(strstr(a.detail, "Try again"));
     assert_int_equal(write_if(&a, "x", GN_API_KV_ALWAYS, 0), GN_E_FULL);
-    assert_non_null(strstr(a.detail, "try again"));
+    assert_non_null(strstr(a.detail, "Try again"));
 }
 
 int main(void)
