@@ -70,6 +70,7 @@ enum gn_err gn_blocks_take(struct gn_blocks *p, uint32_t *number, void **thing)
     }
     struct gn_block *b = &p->blocks[p->room - 1U];
     uint32_t place = b->free != 0 ? b->free - 1U : b->used++;
+    GN_CHECK_SLOW(b->len < p->places && place < p->places);
     *number = (p->room - 1U) << GN_BLOCKS_PLACE_BITS | place;
     *thing = b->things + (size_t)place * p->thing_len;
     if (b->free != 0) {
@@ -86,6 +87,7 @@ void gn_blocks_drop(struct gn_blocks *p, uint32_t number)
     uint32_t place = number & GN_BLOCKS_PLACE_MASK;
     struct gn_block *b = &p->blocks[number >> GN_BLOCKS_PLACE_BITS];
 
+    GN_CHECK_SLOW(b->len > 0 && place < b->used);
     if (b->len-- == p->places) {
         push_block(p, &p->room, number >> GN_BLOCKS_PLACE_BITS);
     }

@@ -39,6 +39,7 @@ static bool charge_meters(struct gn_meter *m, uint64_t more)
 static void credit_meters(struct gn_meter *m, uint64_t bytes)
 {
     for (; m; m = next_meter(m)) {
+        GN_CHECK_SLOW(m->bytes >= bytes);
         m->bytes -= bytes;
     }
 }

@@ -66,6 +66,7 @@ struct gn_packet *gn_packets_get(const struct gn_packets *p, uint32_t handle)
 
 void gn_packets_hold(struct gn_packets *p, uint32_t handle)
 {
+    GN_CHECK(gn_packets_get(p, handle)->refs > 0);
     gn_packets_get(p, handle)->refs++;
 }
 

@@ -214,6 +214,7 @@ bool gn_wheel_pop(struct gn_wheel *w, struct gn_event *out, gn_time_us until, en
     if (w->next_len == 0 || *err != GN_OK || w->next[0].at > until) {
         return false;
     }
+    GN_CHECK_SLOW(w->next_len <= w->len && (w->next_len == 1U || !gn_event_before(&w->next[1], &w->next[0])));
     *out = w->next[0];
     w->next_len--;
     memmove(&w->next[0], &w->next[1], w->next_len * sizeof w->next[0]);

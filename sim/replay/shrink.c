@@ -65,6 +65,7 @@ static enum gn_err try_candidate(struct work *w, bool *kept)
     *kept = *kept && err == GN_OK;
     if (*kept) {
         cut_plan_end(&w->candidate, at);
+        GN_CHECK(w->candidate.len <= w->plan->len);
         w->plan->head = w->candidate.head;
         w->plan->len = w->candidate.len; /* never longer: no step adds entries */
         if (w->candidate.len > 0) {

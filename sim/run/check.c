@@ -300,6 +300,7 @@ void gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_
         return;
     }
     s->lookups_judged++;
+    GN_CHECK(s->lookups_judged + s->lookups_alone + s->lookups_died + s->lookups_slept <= s->lookups_started);
     s->lookups_succeeded += right;
     s->lookups_failed += event->err != GN_OK;
     gn_sim_record_lookup(s, event->elapsed_us, count_hops(s, op, event));

@@ -146,6 +146,7 @@ static enum gn_err fill_next_window(struct gn_expand *x)
             x->cursors[i] = NULL;
         }
     }
+    GN_CHECK(x->due_len > 0);
     qsort(x->due, x->due_len, sizeof *x->due, by_time);
     x->filling = false;
     return GN_OK;

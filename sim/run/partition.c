@@ -3,6 +3,7 @@
  * It is one when every node knows the node nearest to itself: on that lookups and values depend, and after a split the
  * nearest one is as likely as not from another part. A node that has come or returned just now does not count.
  */
+#include "base/check.h"
 #include "sim/run/state.h"
 
 #define WITHIN GN_MINUTES(10)
@@ -85,6 +86,7 @@ void gn_sim_whole_tick(struct gn_sim *s)
     if (!whole && took < WITHIN) {
         return;
     }
+    GN_CHECK(!s->cut && s->heals.whole < s->heals.ended);
     s->mending = false;
     (void)gn_sim_holds(s, whole, "network.whole",
                        "%u of %u nodes do not know the node nearest to them %u s after the partition", apart, settled,

@@ -65,6 +65,8 @@ struct gn_sim_op {
     uint32_t asked_len;   /* at most GN_SIM_REQUESTS_MAX */
     uint32_t asked_cap;
     struct gn_sim_request *asked;
+    /* Receives the result of a GN_SIM_OP_JOIN operation. */
+    void (*on_joined)(struct gn_sim *s, uint32_t place, enum gn_err err);
 };
 
 struct gn_sim_value {
@@ -173,13 +175,17 @@ struct gn_sim {
 /* sim.c */
 enum gn_err gn_sim_alarm(struct gn_sim *s, gn_time_us at, uint32_t place, enum gn_sim_what what, uint32_t argument);
 uint64_t gn_sim_draw(struct gn_sim *s, uint32_t place);
+/* Records that a fault has just occurred, which restarts the grace period in which lookups may fail. */
+void gn_sim_disturbed(struct gn_sim *s);
+/* Returns the slot of a random node that has joined, other than `except`. With `listed`, the node must also be
+ * reachable. Returns `except` if there is no such node. */
+uint32_t gn_sim_random_node(struct gn_sim *s, uint32_t except, bool listed);
 
 /* sim_life.c */
 /* A node begins at a place where none is. */
 enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh);
 /* The node of this life has not joined yet: it tries again. */
 enum gn_err gn_sim_again(struct gn_sim *s, uint32_t place, uint32_t life);
-void gn_sim_joined(struct gn_sim *s, uint32_t place, enum gn_err err);
 /* The node is a part of a network that has grown: it has joined, or will have when it wakes. */
 enum gn_err gn_sim_grown(struct gn_sim *s, uint32_t place);
 void gn_sim_begin(struct gn_sim *s);
@@ -191,11 +197,6 @@ void gn_sim_cut(struct gn_sim *s, const struct gn_groups *groups);
 void gn_sim_leave(struct gn_sim *s, uint32_t place);
 enum gn_err gn_sim_sleep(struct gn_sim *s, uint32_t place, enum gn_clock_sleep sleep, gn_time_us span);
 enum gn_err gn_sim_wake(struct gn_sim *s, uint32_t place, uint32_t life);
-enum gn_err gn_sim_relist(struct gn_sim *s);
-/* Something failed just now: lookups may go wrong for a while. */
-void gn_sim_disturbed(struct gn_sim *s);
-/* A node that is up and has joined, not `except`; `except` when there is no other. */
-uint32_t gn_sim_somebody(struct gn_sim *s, uint32_t except);
 
 /* sim_whole.c */
 /* The network falls apart, or its parts reach each other again; before s->cut is set. */

@@ -43,6 +43,7 @@ struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uin
         op->number = s->ops_len;
         s->ops[s->ops_len++] = op;
     }
+    GN_CHECK(!op->running && !op->asked);
     op->type = type;
     op->running = true;
     op->strict = gn_sim_is_calm(s);
@@ -60,6 +61,7 @@ struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uin
 
 static void release_op(struct gn_sim *s, struct gn_sim_op *op)
 {
+    GN_CHECK(op->running);
     gn_alloc_free(&s->meter.alloc, op->asked);
     op->asked = NULL;
     op->asked_cap = 0;
@@ -163,7 +165,7 @@ static void op_done(struct gn_sim *s, struct gn_sim_op *op, const struct gn_op_e
                        (unsigned)op->type, (unsigned)((now - op->began) / 1000U));
     switch (op->type) {
     case GN_SIM_OP_JOIN:
-        gn_sim_joined(s, op->place, event->err);
+        op->on_joined(s, op->place, event->err);
         break;
     case GN_SIM_OP_LOOKUP:
         if (!op->excused) {
@@ -393,6 +395,7 @@ void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     if (event->err != GN_OK) {
         return;
     }
+    GN_CHECK(!v->acknowledged);
     v->acknowledged = true;
     s->values_acknowledged++;
     bool crashed = s->crashed_at >= op->began; /* perhaps just those that had stored it */
@@ -449,7 +452,7 @@ enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_k
 
 enum gn_err gn_sim_recheck(struct gn_sim *s, uint32_t value)
 {
-    uint32_t reader = gn_sim_somebody(s, value % s->head.nodes);
+    uint32_t reader = gn_sim_random_node(s, value % s->head.nodes, false);
     const struct gn_sim_value *v = &s->values[value];
 
     if (!v->acknowledged || v->lost || has_value_expired(s, v) || !s->places[reader].joined) {
@@ -494,6 +497,7 @@ static void count_lost(struct gn_sim *s, struct gn_sim_value *v)
     for (uint32_t i = 0; i < s->head.nodes; i++) {
         holders += holds_value(s, i, v);
     }
+    GN_CHECK(v->acknowledged && !v->lost);
     v->lost = true;
     s->values_lost++;
     (void)gn_sim_holds(s, false, holders > 0 ? "value.readable" : "value.kept",
@@ -518,6 +522,7 @@ void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     s->gets_succeeded += op->found;
     if (op->found && v->orphaned) { /* a node that held it is back */
         v->orphaned = false;
+        GN_CHECK(s->values_orphaned > 0);
         s->values_orphaned--;
     }
     if (op->found || v->lost || v->orphaned || has_value_expired(s, v)) {
@@ -537,236 +542,4 @@ void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     enum gn_err err = gn_sim_alarm(s, gn_world_now(s->world) + after, 0, GN_SIM_RECHECK, op->value);
 
     s->err = s->err != GN_OK ? s->err : err;
-}
-
-#define AGAIN_AFTER GN_SECONDS(5)
-#define TRIES 64U
-#define JOINED_WITHIN GN_MINUTES(1)
-
-static bool is_node_there(const struct gn_sim_place *p, bool listed)
-{
-    return listed ? p->listed : p->joined;
-}
-
-/* listed: one that others can find. */
-static uint32_t draw_other_node(struct gn_sim *s, uint32_t except, bool listed)
-{
-    uint32_t place = 0;
-
-    for (unsigned i = 0; i < TRIES; i++) {
-        place = gn_draw_below(gn_sim_draw(s, except), s->head.nodes);
-        if (is_node_there(&s->places[place], listed) && place != except) {
-            return place;
-        }
-    }
-    for (uint32_t i = 0; i < s->head.nodes; i++) {
-        place = place + 1U < s->head.nodes ? place + 1U : 0;
-        if (is_node_there(&s->places[place], listed) && place != except) {
-            return place;
-        }
-    }
-    return except;
-}
-
-uint32_t gn_sim_somebody(struct gn_sim *s, uint32_t except)
-{
-    return draw_other_node(s, except, false);
-}
-
-static enum gn_err bootstrap_node(struct gn_sim *s, uint32_t place)
-{
-    uint32_t other = draw_other_node(s, place, true);
-    struct gn_command c = {.type = GN_CMD_BOOTSTRAP};
-
-    if (other == place) { /* the first one */
-        gn_sim_joined(s, place, GN_OK);
-        return s->err;
-    }
-    struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_JOIN, place, 0);
-    if (!op) {
-        return GN_E_NO_MEMORY;
-    }
-    c.contact = *gn_world_contact(s->world, other);
-    return gn_sim_op_start(s, op, &c);
-}
-
-enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh)
-{
-    gn_sim_record_life(s, place, true);
-    enum gn_err err = gn_world_start(s->world, place, fresh);
-
-    s->places[place].life++;
-    s->places[place].was_open |= !gn_nat_hides(gn_world_nat(s->world, place));
-    s->places[place].since = gn_world_now(s->world);
-    if (err == GN_OK && s->head.warm && gn_sim_now(s) < GN_SIM_WARM_AT) {
-        return GN_OK; /* gn_sim_warm does the rest */
-    }
-    return err == GN_OK ? bootstrap_node(s, place) : err;
-}
-
-enum gn_err gn_sim_again(struct gn_sim *s, uint32_t place, uint32_t life)
-{
-    const struct gn_sim_place *p = &s->places[place];
-
-    return life == p->life && gn_world_is_up(s->world, place) && gn_world_is_awake(s->world, place) && !p->joined
-               ? bootstrap_node(s, place)
-               : GN_OK;
-}
-
-/* Lookups are judged by those that can be found: not clients, not sleepers. */
-static enum gn_err set_listed(struct gn_sim *s, uint32_t place, bool listed)
-{
-    struct gn_sim_place *p = &s->places[place];
-    const struct gn_id *id = &gn_world_contact(s->world, place)->id;
-
-    if (p->listed == listed) {
-        return GN_OK;
-    }
-    p->listed = listed;
-    if (!listed) {
-        gn_oracle_remove(&s->oracle, id);
-        return GN_OK;
-    }
-    return gn_oracle_add(&s->oracle, id, place);
-}
-
-static bool is_server(struct gn_sim *s, uint32_t place)
-{
-    return gn_overlay_is_server(gn_world_overlay(s->world, place));
-}
-
-void gn_sim_joined(struct gn_sim *s, uint32_t place, enum gn_err err)
-{
-    struct gn_sim_place *p = &s->places[place];
-
-    if (err == GN_OK) {
-        s->joined += !p->joined;
-        p->joined = true;
-        err = set_listed(s, place, is_server(s, place));
-    } else {
-        err = gn_sim_alarm(s, gn_world_now(s->world) + AGAIN_AFTER, place, GN_SIM_AGAIN, p->life);
-    }
-    s->err = s->err != GN_OK ? s->err : err;
-}
-
-enum gn_err gn_sim_grown(struct gn_sim *s, uint32_t place)
-{
-    if (gn_world_is_awake(s->world, place)) {
-        gn_sim_joined(s, place, GN_OK);
-    } else {
-        s->places[place].asleep = true;
-    }
-    return s->err;
-}
-
-/* It is gone, or sleeps. */
-static void withdraw_node(struct gn_sim *s, uint32_t place)
-{
-    struct gn_sim_place *p = &s->places[place];
-
-    s->joined -= p->joined;
-    p->joined = false;
-    (void)set_listed(s, place, false); /* taking a node off needs no memory */
-}
-
-static void forget_node(struct gn_sim *s, uint32_t place)
-{
-    withdraw_node(s, place);
-    s->places[place].asleep = false;
-    gn_sim_op_forget(s, place);
-    gn_sim_values_go(s, place);
-    s->crashed_at = gn_world_now(s->world);
-    gn_sim_record_life(s, place, false);
-}
-
-void gn_sim_crash(struct gn_sim *s, uint32_t place)
-{
-    forget_node(s, place);
-    gn_world_stop(s->world, place);
-    gn_sim_disturbed(s);
-}
-
-void gn_sim_leave(struct gn_sim *s, uint32_t place)
-{
-    forget_node(s, place);
-    gn_world_leave(s->world, place);
-    gn_sim_disturbed(s);
-}
-
-enum gn_err gn_sim_sleep(struct gn_sim *s, uint32_t place, enum gn_clock_sleep sleep, gn_time_us span)
-{
-    struct gn_sim_place *p = &s->places[place];
-    enum gn_err err = GN_OK;
-
-    if (!gn_world_is_awake(s->world, place)) {
-        return GN_OK;
-    }
-    gn_sim_op_excuse(s, place);
-    p->asleep = p->joined;
-    withdraw_node(s, place);
-    err = gn_world_sleep(s->world, place, sleep, span);
-    gn_sim_disturbed(s);
-    return err == GN_OK ? gn_sim_alarm(s, gn_world_now(s->world) + span, place, GN_SIM_WAKE, p->life) : err;
-}
-
-enum gn_err gn_sim_wake(struct gn_sim *s, uint32_t place, uint32_t life)
-{
-    struct gn_sim_place *p = &s->places[place];
-
-    if (life != p->life || !gn_world_is_up(s->world, place) || !p->asleep || p->joined) {
-        return GN_OK;
-    }
-    p->asleep = false;
-    gn_sim_joined(s, place, GN_OK);
-    return s->err;
-}
-
-/* Nodes find out by themselves whether others reach them. */
-enum gn_err gn_sim_relist(struct gn_sim *s)
-{
-    enum gn_err err = GN_OK;
-
-    for (uint32_t i = 0; err == GN_OK && i < s->head.nodes; i++) {
-        if (s->places[i].joined && gn_world_nat(s->world, i) != GN_NAT_NONE) {
-            bool server = is_server(s, i), hidden = gn_nat_hides(gn_world_nat(s->world, i));
-            (void)gn_sim_holds(s, !server || !hidden, "nat.client", "node %u is a server that no node reaches", i);
-            err = set_listed(s, i, server);
-        }
-    }
-    return err;
-}
-
-void gn_sim_begin(struct gn_sim *s)
-{
-    struct gn_world_totals totals;
-    gn_time_us now = gn_world_now(s->world);
-    uint32_t up = 0, joined = 0;
-
-    gn_world_totals(s->world, &totals);
-    s->bytes_at_begin = totals.bytes;
-    memcpy(s->bytes_for_at_begin, totals.bytes_for, sizeof s->bytes_for_at_begin);
-    s->up_at_begin = totals.up_us;
-    s->measuring = true;
-    gn_sim_disturbed(s); /* nothing is asked of the network before */
-    for (uint32_t i = 0; i < s->head.nodes; i++) {
-        bool judged = gn_world_is_up(s->world, i) && gn_world_nat(s->world, i) != GN_NAT_BLOCKED &&
-                      !s->places[i].asleep && s->places[i].since + JOINED_WITHIN <= now;
-        up += judged;
-        joined += judged && s->places[i].joined;
-    }
-    (void)gn_sim_holds(s, joined == up || s->cut, "join.all", "%u of %u nodes have joined", joined, up);
-}
-
-void gn_sim_cut(struct gn_sim *s, const struct gn_groups *groups)
-{
-    gn_sim_record_fault(s, "partition", groups != NULL);
-    gn_world_set_groups(s->world, groups);
-    gn_sim_whole_begins(s, groups != NULL);
-    s->cut = groups != NULL;
-    gn_sim_disturbed(s);
-}
-
-void gn_sim_disturbed(struct gn_sim *s)
-{
-    s->calm_from = gn_world_now(s->world);
 }

@@ -30,3 +30,34 @@ size_t gn_sim_peers(struct gn_sim *s, uint32_t place, unsigned bucket)
     }
     return len;
 }
+
+#define TRIES 64U
+
+static bool is_node_there(const struct gn_sim_place *p, bool listed)
+{
+    return listed ? p->listed : p->joined;
+}
+
+uint32_t gn_sim_random_node(struct gn_sim *s, uint32_t except, bool listed)
+{
+    uint32_t place = 0;
+
+    for (unsigned i = 0; i < TRIES; i++) {
+        place = gn_draw_below(gn_sim_draw(s, except), s->head.nodes);
+        if (is_node_there(&s->places[place], listed) && place != except) {
+            return place;
+        }
+    }
+    for (uint32_t i = 0; i < s->head.nodes; i++) {
+        place = place + 1U < s->head.nodes ? place + 1U : 0;
+        if (is_node_there(&s->places[place], listed) && place != except) {
+            return place;
+        }
+    }
+    return except;
+}
+
+void gn_sim_disturbed(struct gn_sim *s)
+{
+    s->calm_from = gn_world_now(s->world);
+}

@@ -195,6 +195,7 @@ static enum gn_err note_remote(struct gn_nat *n, uint16_t *port, struct gn_nat_r
         r->mapped = is_live(r->used, rules, now) ? r->mapped : new_port(n, rules);
         *port = r->mapped;
     }
+    GN_CHECK(n->len <= n->cap && n->cap <= GN_NAT_REMOTES_MAX);
     r->used = now;
     return GN_OK;
 }

@@ -56,6 +56,7 @@ enum gn_err gn_oracle_add(struct gn_oracle *o, const struct gn_id *id, uint32_t 
 
 void gn_oracle_remove(struct gn_oracle *o, const struct gn_id *id)
 {
+    GN_CHECK(!o->cluster);
     uint64_t head = gn_load_u64(id->b);
     size_t at = find_by_head(o, head);
 
@@ -67,6 +68,7 @@ void gn_oracle_remove(struct gn_oracle *o, const struct gn_id *id)
 
 uint32_t gn_oracle_find(const struct gn_oracle *o, const struct gn_id *id)
 {
+    GN_CHECK(!o->cluster);
     uint64_t head = gn_load_u64(id->b);
     size_t at = find_by_head(o, head);
 

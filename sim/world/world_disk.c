@@ -107,6 +107,7 @@ enum gn_err gn_world_rot(struct gn_world *w, uint32_t place, uint64_t draw)
 
 static void forget_unsynced(struct gn_shard *l, size_t at)
 {
+    GN_CHECK(at < l->unsynced_len);
     gn_alloc_free(&l->meter.alloc, l->unsynced[at].copy);
     l->unsynced_len--;
     memmove(&l->unsynced[at], &l->unsynced[at + 1U], (l->unsynced_len - at) * sizeof l->unsynced[0]);

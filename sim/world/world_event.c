@@ -295,6 +295,7 @@ void gn_world_take_events(struct gn_shard *l, gn_time_us until)
 
     while (l->err == GN_OK && gn_wheel_pop(&l->wheel, &e, until, &err)) {
         l->now = gn_time_max(l->now, e.at);
+        GN_CHECK_SLOW(gn_world_shard(w, e.to) == l);
         l->totals.events++;
         prefetch_next_events(l);
         gn_world_note_event(l, &e);

@@ -401,6 +401,7 @@ bool gn_world_keep_query(struct gn_shard *l, uint64_t *number, const struct gn_p
     if (l->asked_next - l->asked_first == l->asked_cap && !grow_asked(l)) {
         return false;
     }
+    GN_CHECK_SLOW(l->asked_next - l->asked_first < l->asked_cap);
     *number = l->asked_next++;
     l->asked[*number & (l->asked_cap - 1U)] = (struct gn_world_query){.txid = p->txid,
                                                                       .at = l->now,

@@ -51,6 +51,7 @@ static void post_letter(struct gn_shard *l, const struct gn_shard *to, const str
 {
     uint32_t handle = e->ref & GN_WORLD_REF_MASK;
     const struct gn_packet *p = gn_packets_get(&l->packets, handle);
+    GN_CHECK_SLOW(e->at >= l->now + GN_WORLD_WINDOW);
     size_t bytes = letter_bytes(p);
     struct letter *letter = new_letter(l, &l->mail[to->number][l->world->round & 1U], bytes);
 

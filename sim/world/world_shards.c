@@ -197,6 +197,7 @@ static void run_shard(void *ctx, unsigned number)
         gn_world_empty_mail(l);
         gn_world_read_mail(l);
     }
+    GN_CHECK(!l->runs && l->told_len == 0);
     l->runs = true;
     gn_world_take_events(l, w->window_end);
     l->runs = false;

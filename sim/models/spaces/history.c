@@ -67,6 +67,7 @@ enum gn_err gn_khist_wrote(struct gn_khist *h, gn_time_us now, const struct gn_k
 
 void gn_khist_acked(struct gn_khist *h, gn_time_us now, size_t write)
 {
+    GN_CHECK(write < h->len);
     struct gn_khist_write *w = &h->writes[write];
     uint64_t *seen = &h->shown[known_place(h, w->member, w->key)],
              *named = &h->named[known_place(h, w->member, w->key)];

@@ -149,6 +149,7 @@ static void write_trial_key(struct gn_ktrial *t, uint32_t at, uint32_t key, cons
         return;
     t->report.writes++;
     t->report.set += named > 0;
+    GN_CHECK(m->open_len < OPEN_MAX);
     m->open[m->open_len++] = t->history.len - 1U;
     if (m->open_len == OPEN_MAX)
         commit_writes(t, m);
@@ -206,6 +207,7 @@ static void act_as_user(struct gn_ktrial *t, uint32_t at)
 
 static void end_talk(struct gn_ktrial *t, struct conversation *c, bool over)
 {
+    GN_CHECK(c->talk);
     gn_ktalk_free(c->talk);
     c->talk = NULL;
     t->report.talks += over;
@@ -259,6 +261,7 @@ static void take_news(struct gn_ktrial *t, uint32_t at, uint32_t slot)
 {
     struct member *m = &t->members[at];
     struct news *n = &t->news[slot];
+    GN_CHECK(n->uses > 0);
     n->uses--;
     t->report.news++;
     if (m->up && gn_krep_take(&m->replica, gn_slice_of(n->row.bytes, n->row.len), wall_of(t, m)) == GN_OK)
@@ -315,6 +318,7 @@ static void handle_trial_event(struct gn_ktrial *t, const struct gn_event *e)
         inject_fault(t);
         return;
     case WHAT_START:
+        GN_CHECK(!t->members[e->to].up);
         t->members[e->to].up = true;
         return;
     }

@@ -1,0 +1,202 @@
+/* sim/run/lifecycle.c - nodes join, leave, crash and sleep, and partitions start and end. */
+#include <string.h>
+
+#include "base/check.h"
+#include "sim/run/state.h"
+
+#define AGAIN_AFTER GN_SECONDS(5)
+#define JOINED_WITHIN GN_MINUTES(1)
+
+/* Lookups are judged by those that can be found: not clients, not sleepers. */
+static enum gn_err set_listed(struct gn_sim *s, uint32_t place, bool listed)
+{
+    struct gn_sim_place *p = &s->places[place];
+    const struct gn_id *id = &gn_world_contact(s->world, place)->id;
+
+    GN_CHECK(!listed || p->joined);
+    if (p->listed == listed) {
+        return GN_OK;
+    }
+    p->listed = listed;
+    if (!listed) {
+        gn_oracle_remove(&s->oracle, id);
+        return GN_OK;
+    }
+    return gn_oracle_add(&s->oracle, id, place);
+}
+
+static bool is_server(struct gn_sim *s, uint32_t place)
+{
+    return gn_overlay_is_server(gn_world_overlay(s->world, place));
+}
+
+static void finish_join(struct gn_sim *s, uint32_t place, enum gn_err err)
+{
+    struct gn_sim_place *p = &s->places[place];
+    GN_CHECK(gn_world_is_up(s->world, place));
+
+    if (err == GN_OK) {
+        s->joined += !p->joined;
+        p->joined = true;
+        err = set_listed(s, place, is_server(s, place));
+    } else {
+        err = gn_sim_alarm(s, gn_world_now(s->world) + AGAIN_AFTER, place, GN_SIM_AGAIN, p->life);
+    }
+    s->err = s->err != GN_OK ? s->err : err;
+}
+
+static enum gn_err bootstrap_node(struct gn_sim *s, uint32_t place)
+{
+    uint32_t other = gn_sim_random_node(s, place, true);
+    struct gn_command c = {.type = GN_CMD_BOOTSTRAP};
+
+    if (other == place) { /* the first one */
+        finish_join(s, place, GN_OK);
+        return s->err;
+    }
+    struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_JOIN, place, 0);
+    if (!op) {
+        return GN_E_NO_MEMORY;
+    }
+    op->on_joined = finish_join;
+    c.contact = *gn_world_contact(s->world, other);
+    return gn_sim_op_start(s, op, &c);
+}
+
+enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh)
+{
+    GN_CHECK(!s->places[place].joined && !s->places[place].listed && !s->places[place].asleep);
+    gn_sim_record_life(s, place, true);
+    enum gn_err err = gn_world_start(s->world, place, fresh);
+
+    s->places[place].life++;
+    s->places[place].was_open |= !gn_nat_hides(gn_world_nat(s->world, place));
+    s->places[place].since = gn_world_now(s->world);
+    if (err == GN_OK && s->head.warm && gn_sim_now(s) < GN_SIM_WARM_AT) {
+        return GN_OK; /* gn_sim_warm does the rest */
+    }
+    return err == GN_OK ? bootstrap_node(s, place) : err;
+}
+
+enum gn_err gn_sim_again(struct gn_sim *s, uint32_t place, uint32_t life)
+{
+    const struct gn_sim_place *p = &s->places[place];
+
+    return life == p->life && gn_world_is_up(s->world, place) && gn_world_is_awake(s->world, place) && !p->joined
+               ? bootstrap_node(s, place)
+               : GN_OK;
+}
+
+enum gn_err gn_sim_grown(struct gn_sim *s, uint32_t place)
+{
+    if (gn_world_is_awake(s->world, place)) {
+        finish_join(s, place, GN_OK);
+    } else {
+        s->places[place].asleep = true;
+    }
+    return s->err;
+}
+
+/* It is gone, or sleeps. */
+static void withdraw_node(struct gn_sim *s, uint32_t place)
+{
+    struct gn_sim_place *p = &s->places[place];
+
+    GN_CHECK(!p->joined || s->joined > 0);
+    s->joined -= p->joined;
+    p->joined = false;
+    (void)set_listed(s, place, false); /* taking a node off needs no memory */
+}
+
+static void forget_node(struct gn_sim *s, uint32_t place)
+{
+    withdraw_node(s, place);
+    s->places[place].asleep = false;
+    gn_sim_op_forget(s, place);
+    gn_sim_values_go(s, place);
+    s->crashed_at = gn_world_now(s->world);
+    gn_sim_record_life(s, place, false);
+}
+
+void gn_sim_crash(struct gn_sim *s, uint32_t place)
+{
+    forget_node(s, place);
+    gn_world_stop(s->world, place);
+    gn_sim_disturbed(s);
+}
+
+void gn_sim_leave(struct gn_sim *s, uint32_t place)
+{
+    forget_node(s, place);
+    gn_world_leave(s->world, place);
+    gn_sim_disturbed(s);
+}
+
+enum gn_err gn_sim_sleep(struct gn_sim *s, uint32_t place, enum gn_clock_sleep sleep, gn_time_us span)
+{
+    struct gn_sim_place *p = &s->places[place];
+    enum gn_err err = GN_OK;
+
+    if (!gn_world_is_awake(s->world, place)) {
+        return GN_OK;
+    }
+    gn_sim_op_excuse(s, place);
+    p->asleep = p->joined;
+    withdraw_node(s, place);
+    err = gn_world_sleep(s->world, place, sleep, span);
+    gn_sim_disturbed(s);
+    return err == GN_OK ? gn_sim_alarm(s, gn_world_now(s->world) + span, place, GN_SIM_WAKE, p->life) : err;
+}
+
+enum gn_err gn_sim_wake(struct gn_sim *s, uint32_t place, uint32_t life)
+{
+    struct gn_sim_place *p = &s->places[place];
+
+    if (life != p->life || !gn_world_is_up(s->world, place) || !p->asleep || p->joined) {
+        return GN_OK;
+    }
+    p->asleep = false;
+    finish_join(s, place, GN_OK);
+    return s->err;
+}
+
+static uint32_t count_joined(const struct gn_sim *s)
+{
+    uint32_t joined = 0;
+    for (uint32_t i = 0; i < s->head.nodes; i++) {
+        joined += s->places[i].joined;
+    }
+    return joined;
+}
+
+void gn_sim_begin(struct gn_sim *s)
+{
+    struct gn_world_totals totals;
+    gn_time_us now = gn_world_now(s->world);
+    uint32_t up = 0, joined = 0;
+
+    GN_CHECK(!s->measuring);
+    GN_CHECK_SLOW(count_joined(s) == s->joined);
+    gn_world_totals(s->world, &totals);
+    s->bytes_at_begin = totals.bytes;
+    memcpy(s->bytes_for_at_begin, totals.bytes_for, sizeof s->bytes_for_at_begin);
+    s->up_at_begin = totals.up_us;
+    s->measuring = true;
+    gn_sim_disturbed(s); /* nothing is asked of the network before */
+    for (uint32_t i = 0; i < s->head.nodes; i++) {
+        bool judged = gn_world_is_up(s->world, i) && gn_world_nat(s->world, i) != GN_NAT_BLOCKED &&
+                      !s->places[i].asleep && s->places[i].since + JOINED_WITHIN <= now;
+        up += judged;
+        joined += judged && s->places[i].joined;
+    }
+    (void)gn_sim_holds(s, joined == up || s->cut, "join.all", "%u of %u nodes have joined", joined, up);
+}
+
+void gn_sim_cut(struct gn_sim *s, const struct gn_groups *groups)
+{
+    gn_sim_record_fault(s, "partition", groups != NULL);
+    gn_world_set_groups(s->world, groups);
+    gn_sim_whole_begins(s, groups != NULL);
+    s->cut = groups != NULL;
+    gn_sim_disturbed(s);
+}
