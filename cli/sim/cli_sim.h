@@ -44,13 +44,13 @@ extern const struct gn_cli_command gn_cli_sim_commands[]; /* ended by a name of 
 void gn_cli_sim_hold_interrupts(void);
 bool gn_cli_sim_is_interrupted(void);
 /* A whole number within limits; *out stays as it is when the option is not given. False: told. */
-bool gn_cli_sim_take_number(const struct gn_cli *cli, const char *name, uint64_t *out, uint64_t least, uint64_t most);
+bool gn_cli_sim_parse_number(const struct gn_cli *cli, const char *name, uint64_t *out, uint64_t least, uint64_t most);
 /* The option --memory. --timeout, which every command of the program has, is refused. False: told. */
-bool gn_cli_sim_take_limits(const struct gn_cli *cli, uint64_t *out);
+bool gn_cli_sim_parse_limits(const struct gn_cli *cli, uint64_t *out);
 /* The option --jobs, or one for each processor. False: told. */
-bool gn_cli_sim_take_jobs(const struct gn_cli *cli, uint64_t *out);
+bool gn_cli_sim_parse_jobs(const struct gn_cli *cli, uint64_t *out);
 /* No option was given that only the scenarios of the DHT know. False: told. */
-bool gn_cli_sim_is_plain(const struct gn_cli *cli, const char *scenario);
+bool gn_cli_sim_has_no_dht_options(const struct gn_cli *cli, const char *scenario);
 /* The first ones, to stderr. */
 void gn_cli_sim_print_violations(const struct gn_sim_claims *c);
 /* The member "invariants" of every report; NULL without memory. Gives it. */
@@ -79,7 +79,7 @@ enum gn_err gn_cli_sim_close_output(struct gn_cli_sim_output *o, enum gn_err err
 /* Threads for the shards of a world, as many as `size` with the one that runs it. */
 struct gn_cli_sim_threads;
 /* From --threads, or as many as are worth it. NULL: one is enough. False: the option was refused (told). */
-bool gn_cli_sim_take_threads(const struct gn_cli *cli, struct gn_cli_sim_threads **out, uint32_t nodes);
+bool gn_cli_sim_start_threads(const struct gn_cli *cli, struct gn_cli_sim_threads **out, uint32_t nodes);
 /* Borrowed. NULL for NULL. */
 const struct gn_world_threads *gn_cli_sim_threads_world(const struct gn_cli_sim_threads *c);
 void gn_cli_sim_threads_free(struct gn_cli_sim_threads *c);
@@ -106,9 +106,9 @@ struct gn_cli_sim_outcome {
 
 /* Runs to the end, an error or Ctrl-C, with a progress line on a terminal; then prints report and violations. Gives -1,
  * or the exit code of what went wrong before or while that was done (told). */
-int gn_cli_sim_go(const struct gn_cli *cli, const struct gn_sim_options *options, struct gn_cli_sim_outcome *out);
+int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *options, struct gn_cli_sim_outcome *out);
 /* Tells how the run ended; `plan` (may be NULL) repeats it. Gives the exit code. */
-int gn_cli_sim_tell_end(const struct gn_cli_sim_outcome *outcome, const char *plan);
+int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *plan);
 
 /* ---- pass.c ---- */
 
@@ -195,7 +195,7 @@ struct gn_cli_sim_input {
 };
 
 /* One of topics or spaces: it has a world of its own, no knobs and no plans. */
-bool gn_cli_sim_is_apart(const char *name);
+bool gn_cli_sim_is_standalone(const char *name);
 /* Fills in with a built-in scenario, or with that of a file (*.ini). -1, or the exit code (told).
  * gn_cli_sim_free_input in every case. */
 int gn_cli_sim_load_scenario(struct gn_cli_sim_input *in, const char *name);
@@ -223,15 +223,15 @@ void gn_cli_sim_keep_plan(char path[PATH_MAX], const struct gn_sim_options *opti
 int gn_cli_sim_make_plan_folder(const char *folder);
 /* The matrix of latencies, when the plan needs one: it does not hold it. -1, or the exit code (told);
  * gn_latency_matrix_free is the caller's. */
-int gn_cli_sim_take_matrix(const struct gn_cli *cli, struct gn_sim_options *options, struct gn_latency_matrix *matrix,
-                           const char *plan);
+int gn_cli_sim_load_plan_matrix(const struct gn_cli *cli, struct gn_sim_options *options,
+                                struct gn_latency_matrix *matrix, const char *plan);
 
 /* ---- ladder.c ---- */
 
 /* What --ladder and --events-of ask for. */
 struct gn_cli_sim_digest {
     struct gn_cli_sim_output to; /* path NULL: nothing */
-    struct gn_digest ladder;
+    struct gn_digest digest;
 };
 
 /* -1, or the exit code (told). gn_cli_sim_close_digest in every case. */

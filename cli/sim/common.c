@@ -41,7 +41,7 @@ bool gn_cli_sim_is_interrupted(void)
 
 /* ---- Options ---- */
 
-bool gn_cli_sim_take_number(const struct gn_cli *cli, const char *name, uint64_t *out, uint64_t least, uint64_t most)
+bool gn_cli_sim_parse_number(const struct gn_cli *cli, const char *name, uint64_t *out, uint64_t least, uint64_t most)
 {
     const char *text = gn_cli_value(cli, name);
     char *end = NULL;
@@ -60,7 +60,7 @@ bool gn_cli_sim_take_number(const struct gn_cli *cli, const char *name, uint64_t
     return true;
 }
 
-bool gn_cli_sim_take_limits(const struct gn_cli *cli, uint64_t *out)
+bool gn_cli_sim_parse_limits(const struct gn_cli *cli, uint64_t *out)
 {
     const char *memory = gn_cli_value(cli, "memory");
 
@@ -77,19 +77,19 @@ bool gn_cli_sim_take_limits(const struct gn_cli *cli, uint64_t *out)
     return true;
 }
 
-bool gn_cli_sim_take_jobs(const struct gn_cli *cli, uint64_t *out)
+bool gn_cli_sim_parse_jobs(const struct gn_cli *cli, uint64_t *out)
 {
     long processors = sysconf(_SC_NPROCESSORS_ONLN);
 
     *out = processors < 1 ? 1 : processors < (long)GN_CHILDREN_MAX ? (uint64_t)processors : GN_CHILDREN_MAX;
-    return gn_cli_sim_take_number(cli, "jobs", out, 1, GN_CHILDREN_MAX);
+    return gn_cli_sim_parse_number(cli, "jobs", out, 1, GN_CHILDREN_MAX);
 }
 
 /* What runs of topics and spaces cannot do. */
 static const char *const others[] = {"fidelity", "threads",   "warm",   "record",   "keep", "only-plan",
                                      "ladder",   "events-of", "report", "baseline", NULL};
 
-bool gn_cli_sim_is_plain(const struct gn_cli *cli, const char *scenario)
+bool gn_cli_sim_has_no_dht_options(const struct gn_cli *cli, const char *scenario)
 {
     for (size_t i = 0; others[i]; i++)
         if (gn_cli_value(cli, others[i])) {

@@ -106,7 +106,7 @@ static json_t *comparison_json(const struct comparison *c, const struct gn_cli_s
 }
 
 /* Nothing was compared: why. */
-static int tell_no_comparison(const struct gn_cli *cli, const json_t *a, const json_t *b)
+static int report_no_comparison(const struct gn_cli *cli, const json_t *a, const json_t *b)
 {
     size_t common = 0;
 
@@ -123,7 +123,7 @@ static int tell_no_comparison(const struct gn_cli *cli, const json_t *a, const j
                        cli->args[0], cli->args[1], common);
 }
 
-static int tell_comparison(const struct gn_cli *cli, const json_t *a, const json_t *b)
+static int report_comparison(const struct gn_cli *cli, const json_t *a, const json_t *b)
 {
     json_t *list = json_array();
     size_t worse = 0, known = 0;
@@ -146,7 +146,7 @@ static int tell_comparison(const struct gn_cli *cli, const json_t *a, const json
     }
     json_t *doc =
         json_pack("{s:s,s:s,s:f,s:o}", "a", cli->args[0], "b", cli->args[1], "confidence", 0.99, "figures", list);
-    int code = known == 0 ? tell_no_comparison(cli, a, b) : cli->json ? gn_cli_sim_put_json(doc) : GN_EXIT_DONE;
+    int code = known == 0 ? report_no_comparison(cli, a, b) : cli->json ? gn_cli_sim_put_json(doc) : GN_EXIT_DONE;
     json_decref(doc);
     return code == GN_EXIT_DONE && worse > 0 ? GN_EXIT_FAILED : code;
 }
@@ -167,11 +167,11 @@ static int refuse_repeated_seeds(const json_t *docs, const char *name)
 }
 
 /* Results that are there, or those of a sweep that is made now. */
-static int take_side(struct gn_cli *cli, json_t *docs, const char *name)
+static int load_side(struct gn_cli *cli, json_t *docs, const char *name)
 {
     size_t len = strlen(name);
     bool is_scenario =
-        gn_cli_sim_is_apart(name) || gn_scenario_find(name) || (len > 4U && strcmp(name + len - 4U, ".ini") == 0);
+        gn_cli_sim_is_standalone(name) || gn_scenario_find(name) || (len > 4U && strcmp(name + len - 4U, ".ini") == 0);
 
     int code = is_scenario ? gn_cli_sim_collect(cli, name, docs) : gn_cli_sim_load_results(docs, name);
 
@@ -181,10 +181,10 @@ static int take_side(struct gn_cli *cli, json_t *docs, const char *name)
 int gn_cli_sim_compare(struct gn_cli *cli)
 {
     json_t *a = json_array(), *b = json_array();
-    int code = take_side(cli, a, cli->args[0]);
+    int code = load_side(cli, a, cli->args[0]);
 
-    code = code < 0 ? take_side(cli, b, cli->args[1]) : code;
-    code = code < 0 ? tell_comparison(cli, a, b) : code;
+    code = code < 0 ? load_side(cli, b, cli->args[1]) : code;
+    code = code < 0 ? report_comparison(cli, a, b) : code;
     json_decref(a);
     json_decref(b);
     return code;

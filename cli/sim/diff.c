@@ -18,14 +18,14 @@ struct side {
     struct gn_plan plan;
     struct gn_sim_options options;
     struct gn_latency_matrix matrix;
-    struct gn_digest ladder;
+    struct gn_digest digest;
 };
 
-static int load_ladder(struct side *s, struct gn_slice text)
+static int load_digest(struct side *s, struct gn_slice text)
 {
     struct gn_text_error e;
 
-    return gn_digest_parse(&s->ladder, &e, text) == GN_OK
+    return gn_digest_parse(&s->digest, &e, text) == GN_OK
                ? -1
                : gn_cli_fail(GN_EXIT_FAILED, "%s:%u: %s", s->path, e.line, e.why);
 }
@@ -43,7 +43,7 @@ static int load_side(const struct gn_cli *cli, struct side *s)
     }
     s->is_plan = len >= strlen(GN_PLAN_TEXT_MAGIC) && memcmp(text, GN_PLAN_TEXT_MAGIC, strlen(GN_PLAN_TEXT_MAGIC)) == 0;
     if (!s->is_plan) {
-        code = load_ladder(s, gn_slice_of(text, len));
+        code = load_digest(s, gn_slice_of(text, len));
     }
     gn_alloc_free(gn_alloc_default(), text);
     if (s->is_plan) {
@@ -51,13 +51,13 @@ static int load_side(const struct gn_cli *cli, struct side *s)
         s->options.plan = &s->plan;
     }
     if (s->is_plan && code < 0) {
-        code = gn_cli_sim_take_matrix(cli, &s->options, &s->matrix, s->path);
+        code = gn_cli_sim_load_plan_matrix(cli, &s->options, &s->matrix, s->path);
     }
     return code;
 }
 
 /* Makes the ladder of a plan, up to the end of `last`. -1, or the exit code (told). */
-static int build_ladder(struct side *s, uint64_t events_of, uint64_t last)
+static int build_digest(struct side *s, uint64_t events_of, uint64_t last)
 {
     struct gn_sim *sim = NULL;
     enum gn_err err;
@@ -65,9 +65,9 @@ static int build_ladder(struct side *s, uint64_t events_of, uint64_t last)
     if (!s->is_plan) {
         return -1;
     }
-    gn_digest_fini(&s->ladder);
-    gn_digest_init(&s->ladder, gn_alloc_default(), events_of);
-    s->options.watch = &s->ladder.watch;
+    gn_digest_fini(&s->digest);
+    gn_digest_init(&s->digest, gn_alloc_default(), events_of);
+    s->options.watch = &s->digest.watch;
     err = gn_sim_new(&sim, &s->options);
     for (uint64_t i = 0; err == GN_OK && i <= last && !gn_sim_is_over(sim); i++) {
         err = gn_sim_run(sim, gn_sim_now(sim) + GN_SECONDS(1));
@@ -77,7 +77,7 @@ static int build_ladder(struct side *s, uint64_t events_of, uint64_t last)
         }
     }
     gn_sim_free(sim);
-    if (err != GN_OK || s->ladder.no_memory) {
+    if (err != GN_OK || s->digest.no_memory) {
         return gn_cli_fail(GN_EXIT_FAILED, "%s cannot be run to its end: %s", s->path,
                            gn_err_text(err != GN_OK ? err : GN_E_NO_MEMORY));
     }
@@ -134,7 +134,7 @@ static int print_difference(const struct gn_cli *cli, const struct side *a, cons
     if (cli->json) {
         print_json(d);
     } else if (d->same) {
-        (void)printf("the same in all %zu seconds\n", a->ladder.rungs_len);
+        (void)printf("the same in all %zu seconds\n", a->digest.seconds_len);
     } else if (d->shorter && !d->has_events) {
         (void)printf("the same in the first %" PRIu64 " seconds; then one of them ends\n", d->second);
     } else {
@@ -155,17 +155,17 @@ static int print_difference(const struct gn_cli *cli, const struct side *a, cons
  */
 static int compare_sides(struct gn_digest_difference *d, struct side *a, struct side *b)
 {
-    int code = build_ladder(a, GN_DIGEST_NO_SECOND, UINT64_MAX);
+    int code = build_digest(a, GN_DIGEST_NO_SECOND, UINT64_MAX);
 
-    code = code < 0 ? build_ladder(b, GN_DIGEST_NO_SECOND, UINT64_MAX) : code;
+    code = code < 0 ? build_digest(b, GN_DIGEST_NO_SECOND, UINT64_MAX) : code;
     if (code >= 0) {
         return code;
     }
-    gn_digest_compare(d, &a->ladder, &b->ladder);
+    gn_digest_compare(d, &a->digest, &b->digest);
     if (!d->same && a->is_plan && b->is_plan) {
-        code = build_ladder(a, d->second, d->second);
-        code = code < 0 ? build_ladder(b, d->second, d->second) : code;
-        gn_digest_compare(d, &a->ladder, &b->ladder);
+        code = build_digest(a, d->second, d->second);
+        code = code < 0 ? build_digest(b, d->second, d->second) : code;
+        gn_digest_compare(d, &a->digest, &b->digest);
     }
     return code;
 }
@@ -179,10 +179,10 @@ int gn_cli_sim_diff(struct gn_cli *cli)
     gn_cli_sim_hold_interrupts();
     for (size_t i = 0; i < 2; i++) {
         gn_plan_init(&sides[i].plan, gn_alloc_default());
-        gn_digest_init(&sides[i].ladder, gn_alloc_default(), GN_DIGEST_NO_SECOND);
+        gn_digest_init(&sides[i].digest, gn_alloc_default(), GN_DIGEST_NO_SECOND);
     }
     for (size_t i = 0; code < 0 && i < 2; i++) {
-        code = gn_cli_sim_take_limits(cli, &sides[i].options.memory_max) ? load_side(cli, &sides[i]) : GN_EXIT_USAGE;
+        code = gn_cli_sim_parse_limits(cli, &sides[i].options.memory_max) ? load_side(cli, &sides[i]) : GN_EXIT_USAGE;
     }
     if (code < 0 && sides[0].is_plan != sides[1].is_plan) {
         code = gn_cli_fail(GN_EXIT_USAGE, "one is a plan and one a ladder: compare two of a kind");
@@ -194,7 +194,7 @@ int gn_cli_sim_diff(struct gn_cli *cli)
     code = code < 0 ? print_difference(cli, &sides[0], &sides[1], &d) : code == GN_EXIT_FAILED ? GN_EXIT_USAGE : code;
     for (size_t i = 0; i < 2; i++) {
         gn_plan_fini(&sides[i].plan);
-        gn_digest_fini(&sides[i].ladder);
+        gn_digest_fini(&sides[i].digest);
         gn_latency_matrix_free(&sides[i].matrix);
     }
     return code;

@@ -20,7 +20,7 @@
 #define BRANCHES_MAX 100000U
 #define BRANCHES 20U
 #define SLICE GN_SECONDS(1)   /* of virtual time between two looks at the invariants */
-#define LOOK_EVERY GN_MS(200) /* for Ctrl-C */
+#define POLL_EVERY GN_MS(200) /* for Ctrl-C */
 
 /* What came of the branches from one moment. */
 struct tally {
@@ -173,7 +173,7 @@ static int run_branches(struct forks *f, struct tally *t)
         struct gn_child_end end;
         const bool starts = started < f->branches && f->children.running < f->jobs;
         enum gn_err err = starts ? gn_children_fork(&f->children, ++started, run_branch, f)
-                                 : gn_children_wait(&f->children, &end, LOOK_EVERY);
+                                 : gn_children_wait(&f->children, &end, POLL_EVERY);
 
         if (err == GN_OK && !starts) {
             code = count_branch(f, t, &end);
@@ -305,14 +305,14 @@ static void spread_moments(struct forks *f)
 }
 
 /* -1, or the exit code (told). */
-static int take_fork_options(struct forks *f)
+static int parse_fork_options(struct forks *f)
 {
     const char *moments = gn_cli_value(f->cli, "at");
 
     f->branches = BRANCHES;
     f->folder = gn_cli_value(f->cli, "plans");
-    if (!gn_cli_sim_take_limits(f->cli, &f->options.memory_max) || !gn_cli_sim_take_jobs(f->cli, &f->jobs) ||
-        !gn_cli_sim_take_number(f->cli, "branches", &f->branches, 1, BRANCHES_MAX) ||
+    if (!gn_cli_sim_parse_limits(f->cli, &f->options.memory_max) || !gn_cli_sim_parse_jobs(f->cli, &f->jobs) ||
+        !gn_cli_sim_parse_number(f->cli, "branches", &f->branches, 1, BRANCHES_MAX) ||
         (moments && !parse_moments(f, moments))) {
         return GN_EXIT_USAGE;
     }
@@ -334,8 +334,8 @@ int gn_cli_sim_fork(struct gn_cli *cli)
     f->cli = cli;
     f->options.plan = &plan;
     int code = gn_cli_sim_load_plan(cli, &plan, cli->args[0]);
-    code = code < 0 ? take_fork_options(f) : code;
-    code = code < 0 ? gn_cli_sim_take_matrix(cli, &f->options, &matrix, cli->args[0]) : code;
+    code = code < 0 ? parse_fork_options(f) : code;
+    code = code < 0 ? gn_cli_sim_load_plan_matrix(cli, &f->options, &matrix, cli->args[0]) : code;
     code = code < 0 ? fork_at_all(f) : code;
     gn_latency_matrix_free(&matrix);
     gn_plan_fini(&plan);

@@ -13,15 +13,15 @@
 
 #define SHOW_EVERY GN_MS(200)
 
-static int take_options(const struct gn_cli *cli, struct gn_gtrial_options *o)
+static int parse_options(const struct gn_cli *cli, struct gn_gtrial_options *o)
 {
     const char *duration = gn_cli_value(cli, "duration");
     uint64_t nodes = 0;
-    if (!gn_cli_sim_is_plain(cli, o->scenario->name))
+    if (!gn_cli_sim_has_no_dht_options(cli, o->scenario->name))
         return GN_EXIT_USAGE;
     o->seed = 1;
-    if (!gn_cli_sim_take_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_GNET_PLACES_MAX) ||
-        !gn_cli_sim_take_number(cli, "seed", &o->seed, 0, INT64_MAX) || !gn_cli_sim_take_limits(cli, &o->memory_max))
+    if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_GNET_PLACES_MAX) ||
+        !gn_cli_sim_parse_number(cli, "seed", &o->seed, 0, INT64_MAX) || !gn_cli_sim_parse_limits(cli, &o->memory_max))
         return GN_EXIT_USAGE;
     o->nodes = (uint32_t)nodes;
     if (duration && (gn_units_parse_duration(&o->duration, duration, strlen(duration)) != GN_OK ||
@@ -106,7 +106,7 @@ int gn_cli_sim_gossip(struct gn_cli *cli, const struct gn_gtrial_scenario *scena
     struct gn_gtrial_report report;
     struct gn_gtrial *t = NULL;
     bool interrupted = false;
-    int code = take_options(cli, &options);
+    int code = parse_options(cli, &options);
     if (code >= 0)
         return code;
     gn_time_us began = gn_os_clock_now();

@@ -103,7 +103,7 @@ enum gn_err gn_children_fork(struct gn_children *c, uint64_t number, int (*run)(
         child->pid = pid;
         child->out = out[0];
         child->err = err[0];
-        child->text_len = child->said_len = 0;
+        child->text_len = child->err_len = 0;
         c->running++;
     }
     close_pipe(&out[1]);
@@ -153,12 +153,12 @@ static void collect_stderr(struct gn_child *child)
 {
     size_t half = GN_CHILDREN_ERR_MAX / 2U, got;
 
-    if (child->said_len >= half) {
-        memmove(child->said, child->said + child->said_len - half / 2U, half / 2U);
-        child->said_len = half / 2U;
+    if (child->err_len >= half) {
+        memmove(child->err_text, child->err_text + child->err_len - half / 2U, half / 2U);
+        child->err_len = half / 2U;
     }
-    if (read_child_pipe(&child->err, child->said + child->said_len, half - 1U, &got)) {
-        child->said_len += got;
+    if (read_child_pipe(&child->err, child->err_text + child->err_len, half - 1U, &got)) {
+        child->err_len += got;
     }
 }
 
@@ -170,12 +170,12 @@ static void reap_child(struct gn_children *c, struct gn_child *child, struct gn_
     while (waitpid(child->pid, &status, 0) < 0 && errno == EINTR) {
     }
     child->text[child->text_len] = '\0';
-    child->said[child->said_len] = '\0';
+    child->err_text[child->err_len] = '\0';
     *out = (struct gn_child_end){.number = child->number,
                                  .killed = WIFSIGNALED(status),
                                  .code = WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status),
                                  .out = child->text,
-                                 .err = child->said};
+                                 .err = child->err_text};
     child->pid = 0;
     c->running--;
 }

@@ -26,8 +26,8 @@ struct gn_child {
     int out, err;    /* pipes, -1: at its end */
     char *text;      /* GN_CHILDREN_OUT_MAX */
     size_t text_len;
-    char said[GN_CHILDREN_ERR_MAX];
-    size_t said_len;
+    char err_text[GN_CHILDREN_ERR_MAX];
+    size_t err_len;
 };
 
 struct gn_children {

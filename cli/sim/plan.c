@@ -193,8 +193,8 @@ int gn_cli_sim_load_plan(const struct gn_cli *cli, struct gn_plan *out, const ch
     return -1;
 }
 
-int gn_cli_sim_take_matrix(const struct gn_cli *cli, struct gn_sim_options *options, struct gn_latency_matrix *matrix,
-                           const char *plan)
+int gn_cli_sim_load_plan_matrix(const struct gn_cli *cli, struct gn_sim_options *options,
+                                struct gn_latency_matrix *matrix, const char *plan)
 {
     const char *path = gn_cli_value(cli, "latency");
 

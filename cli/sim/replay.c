@@ -139,7 +139,7 @@ int gn_cli_sim_replay(struct gn_cli *cli)
     struct gn_latency_matrix matrix = {0};
     struct gn_plan plan;
 
-    if (!gn_cli_sim_take_limits(cli, &options.memory_max)) {
+    if (!gn_cli_sim_parse_limits(cli, &options.memory_max)) {
         return GN_EXIT_USAGE;
     }
     int code = replay_node(cli);
@@ -151,15 +151,15 @@ int gn_cli_sim_replay(struct gn_cli *cli)
         return code;
     }
     options.plan = &plan;
-    code = gn_cli_sim_take_matrix(cli, &options, &matrix, cli->args[0]);
+    code = gn_cli_sim_load_plan_matrix(cli, &options, &matrix, cli->args[0]);
     if (code >= 0) {
         gn_plan_fini(&plan);
         return code;
     }
-    code = gn_cli_sim_go(cli, &options, &outcome);
+    code = gn_cli_sim_execute(cli, &options, &outcome);
     gn_latency_matrix_free(&matrix);
     if (code < 0) {
-        code = gn_cli_sim_tell_end(&outcome, cli->args[0]);
+        code = gn_cli_sim_report_end(&outcome, cli->args[0]);
     }
     uint64_t hash = outcome.report.trace_hash, recorded = plan.result.hash;
     bool same_build = strcmp(plan.build, gn_cli_sim_build()) == 0;

@@ -99,7 +99,7 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
     if (gn_sim_head(&head, options) == GN_OK) { /* else gn_sim_new tells */
         gn_os_expect_memory((size_t)head.nodes * NODE_BYTES);
     }
-    if (!gn_cli_sim_take_threads(cli, &threads, head.nodes)) {
+    if (!gn_cli_sim_start_threads(cli, &threads, head.nodes)) {
         return GN_EXIT_USAGE;
     }
     recorded.threads = gn_cli_sim_threads_world(threads);
@@ -126,27 +126,27 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
     return code > 0 ? code : written;
 }
 
-int gn_cli_sim_go(const struct gn_cli *cli, const struct gn_sim_options *options, struct gn_cli_sim_outcome *out)
+int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *options, struct gn_cli_sim_outcome *out)
 {
     struct gn_sim_options watched = *options;
-    struct gn_cli_sim_digest ladder;
+    struct gn_cli_sim_digest digest;
     struct gn_cli_sim_report report;
 
     memset(out, 0, sizeof *out);
     out->pass = options->plan ? out->pass : options->scenario->pass;
     int code = gn_cli_sim_report_open(&report, cli);
-    int other = gn_cli_sim_open_digest(cli, &ladder);
+    int other = gn_cli_sim_open_digest(cli, &digest);
     code = code < 0 ? other : code;
-    watched.watch = ladder.to.path ? &ladder.ladder.watch : NULL;
+    watched.watch = digest.to.path ? &digest.digest.watch : NULL;
     if (code < 0) {
         code = set_up_and_run(cli, &watched, out, &report);
     }
-    other = gn_cli_sim_close_digest(&ladder, out->took > 0 ? &out->report : NULL);
+    other = gn_cli_sim_close_digest(&digest, out->took > 0 ? &out->report : NULL);
     gn_cli_sim_report_close(&report);
     return code < 0 ? other : code;
 }
 
-int gn_cli_sim_tell_end(const struct gn_cli_sim_outcome *outcome, const char *plan)
+int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *plan)
 {
     const struct gn_sim_report *r = &outcome->report;
     struct gn_cli_sim_demands demands;

@@ -109,7 +109,7 @@ static int load_file(struct gn_cli_sim_input *in, const char *path)
     return err == GN_OK ? load_named(in, path) : fail_scenario_text(path, &e);
 }
 
-bool gn_cli_sim_is_apart(const char *name)
+bool gn_cli_sim_is_standalone(const char *name)
 {
     return gn_gtrial_find(name) || strcmp(name, GN_KTRIAL_NAME) == 0 || strcmp(name, GN_RTRIAL_NAME) == 0;
 }
@@ -176,7 +176,7 @@ int gn_cli_sim_show(struct gn_cli *cli)
     struct gn_cli_sim_input in;
     char text[GN_SCENARIO_TEXT_MAX];
 
-    if (gn_cli_sim_is_apart(cli->args[0])) {
+    if (gn_cli_sim_is_standalone(cli->args[0])) {
         return gn_cli_fail(GN_EXIT_USAGE, "%s has no knobs: `sim run %s` takes --nodes, --duration and --seed",
                            cli->args[0], cli->args[0]);
     }

@@ -11,7 +11,7 @@
 
 /* ---- Options ---- */
 
-static int take_fidelity(const struct gn_cli *cli, struct gn_scenario *s)
+static int parse_fidelity(const struct gn_cli *cli, struct gn_scenario *s)
 {
     const char *text = gn_cli_value(cli, "fidelity");
 
@@ -32,7 +32,7 @@ static int take_fidelity(const struct gn_cli *cli, struct gn_scenario *s)
 }
 
 /* -1: go on; else the exit code. */
-static int take_options(const struct gn_cli *cli, struct gn_sim_options *o, struct gn_cli_sim_input *in)
+static int parse_options(const struct gn_cli *cli, struct gn_sim_options *o, struct gn_cli_sim_input *in)
 {
     const char *duration = gn_cli_value(cli, "duration");
     uint64_t nodes = 0;
@@ -45,8 +45,8 @@ static int take_options(const struct gn_cli *cli, struct gn_sim_options *o, stru
     o->matrix = in->matrix.spots > 0 ? &in->matrix : NULL;
     o->trace = in->scenario.trace_file[0] != '\0' ? &in->trace : NULL;
     o->seed = 1;
-    if (!gn_cli_sim_take_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_WORLD_PLACES_MAX) ||
-        !gn_cli_sim_take_number(cli, "seed", &o->seed, 0, INT64_MAX)) {
+    if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_WORLD_PLACES_MAX) ||
+        !gn_cli_sim_parse_number(cli, "seed", &o->seed, 0, INT64_MAX)) {
         return GN_EXIT_USAGE;
     }
     o->nodes = (uint32_t)nodes;
@@ -55,8 +55,8 @@ static int take_options(const struct gn_cli *cli, struct gn_sim_options *o, stru
                      o->duration < GN_SIM_DURATION_MIN || o->duration > GN_SIM_DURATION_MAX)) {
         return gn_cli_fail(GN_EXIT_USAGE, "--duration '%.40s' is no time from 1m to 744h", duration);
     }
-    int refused = take_fidelity(cli, &in->scenario);
-    return refused >= 0 ? refused : gn_cli_sim_take_limits(cli, &o->memory_max) ? -1 : GN_EXIT_USAGE;
+    int refused = parse_fidelity(cli, &in->scenario);
+    return refused >= 0 ? refused : gn_cli_sim_parse_limits(cli, &o->memory_max) ? -1 : GN_EXIT_USAGE;
 }
 
 /* ---- Running ---- */
@@ -78,7 +78,7 @@ static int run_recorded(const struct gn_cli *cli, const struct gn_sim_options *o
     struct gn_cli_sim_outcome outcome = {0};
     bool only_plan = gn_cli_value(cli, "only-plan") != NULL;
     char kept[PATH_MAX];
-    int code = only_plan ? -1 : gn_cli_sim_go(cli, options, &outcome);
+    int code = only_plan ? -1 : gn_cli_sim_execute(cli, options, &outcome);
 
     if (code >= 0) {
         return code;
@@ -92,7 +92,7 @@ static int run_recorded(const struct gn_cli *cli, const struct gn_sim_options *o
     } else if (outcome.report.claims.violated > 0) {
         path = keep_plan(cli, kept, options, &outcome);
     }
-    return only_plan ? GN_EXIT_DONE : gn_cli_sim_tell_end(&outcome, path);
+    return only_plan ? GN_EXIT_DONE : gn_cli_sim_report_end(&outcome, path);
 }
 
 /* A plan that was asked for is opened before the run: a path that cannot be written to is told at once. */
@@ -127,7 +127,7 @@ int gn_cli_sim_run(struct gn_cli *cli)
     if (strcmp(cli->args[0], GN_RTRIAL_NAME) == 0) {
         return gn_cli_sim_reach(cli);
     }
-    int code = take_options(cli, &options, &in);
+    int code = parse_options(cli, &options, &in);
 
     if (code < 0) {
         code = run_file(cli, &options);

@@ -25,7 +25,7 @@ const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES] = {
     {"invariants violated", "invariants", "violated", NULL, "", GN_CLI_SIM_NONE},
 };
 
-static bool take_member(const json_t *at, const char *name, double *out)
+static bool get_number(const json_t *at, const char *name, double *out)
 {
     const json_t *value = json_object_get(at, name);
 
@@ -34,24 +34,24 @@ static bool take_member(const json_t *at, const char *name, double *out)
 }
 
 /* Of a value nothing is left when readers miss it, and when all that held it crashed. */
-static bool take_gone(const json_t *values, double *out)
+static bool get_lost_values(const json_t *values, double *out)
 {
     double orphaned = 0;
-    bool known = take_member(values, "lost", out);
+    bool known = get_number(values, "lost", out);
 
-    (void)take_member(values, "orphaned", &orphaned);
+    (void)get_number(values, "orphaned", &orphaned);
     *out += orphaned;
     return known;
 }
 
 /* Of reads those count whose node was there until their end. */
-static bool take_whole(const json_t *at, const char *name, double *out)
+static bool get_denominator(const json_t *at, const char *name, double *out)
 {
     double died = 0;
-    bool known = take_member(at, name, out);
+    bool known = get_number(at, name, out);
 
     if (strcmp(name, "reads") == 0) {
-        (void)take_member(at, "reads_node_died", &died);
+        (void)get_number(at, "reads_node_died", &died);
     }
     *out -= died;
     return known && *out > 0;
@@ -61,10 +61,10 @@ bool gn_cli_sim_figure_of(const json_t *doc, const struct gn_cli_sim_figure *f, 
 {
     const json_t *at = f->object ? json_object_get(doc, f->object) : doc;
     double whole = 0;
-    bool known = strcmp(f->name_in, "gone") == 0 ? take_gone(at, out) : take_member(at, f->name_in, out);
+    bool known = strcmp(f->name_in, "gone") == 0 ? get_lost_values(at, out) : get_number(at, f->name_in, out);
 
     if (f->whole) {
-        known = (take_whole(at, f->whole, &whole) || take_whole(doc, f->whole, &whole)) && known;
+        known = (get_denominator(at, f->whole, &whole) || get_denominator(doc, f->whole, &whole)) && known;
         *out = known ? 100.0 * *out / whole : 0.0;
     } else if (strcmp(f->unit, "%") == 0) {
         *out *= 100.0;

@@ -191,8 +191,8 @@ int gn_cli_sim_shrink(struct gn_cli *cli)
     struct gn_latency_matrix matrix = {0};
     struct gn_plan p;
 
-    if (!gn_cli_sim_take_limits(cli, &t.trial.options.memory_max) ||
-        !gn_cli_sim_take_number(cli, "runs", &t.runs_max, 1, INT64_MAX)) {
+    if (!gn_cli_sim_parse_limits(cli, &t.trial.options.memory_max) ||
+        !gn_cli_sim_parse_number(cli, "runs", &t.runs_max, 1, INT64_MAX)) {
         return GN_EXIT_USAGE;
     }
     if (budget && (gn_units_parse_duration(&within, budget, strlen(budget)) != GN_OK || within == 0)) {
@@ -206,7 +206,7 @@ int gn_cli_sim_shrink(struct gn_cli *cli)
         return code;
     }
     t.trial.options.plan = &p;
-    code = gn_cli_sim_take_matrix(cli, &t.trial.options, &matrix, cli->args[0]);
+    code = gn_cli_sim_load_plan_matrix(cli, &t.trial.options, &matrix, cli->args[0]);
     if (code < 0) {
         gn_cli_sim_hold_interrupts();
         code = shrink_into(cli, &p, &t);

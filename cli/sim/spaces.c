@@ -11,15 +11,15 @@
 #include "cli/sim/cli_sim.h"
 #include "sim/models/spaces/trial.h"
 
-static int take_options(const struct gn_cli *cli, struct gn_ktrial_options *o)
+static int parse_options(const struct gn_cli *cli, struct gn_ktrial_options *o)
 {
     const char *duration = gn_cli_value(cli, "duration");
     uint64_t nodes = 0;
-    if (!gn_cli_sim_is_plain(cli, GN_KTRIAL_NAME))
+    if (!gn_cli_sim_has_no_dht_options(cli, GN_KTRIAL_NAME))
         return GN_EXIT_USAGE;
     o->seed = 1;
-    if (!gn_cli_sim_take_number(cli, "nodes", &nodes, 2, GN_KTRIAL_NODES_MAX) ||
-        !gn_cli_sim_take_number(cli, "seed", &o->seed, 0, INT64_MAX) || !gn_cli_sim_take_limits(cli, &o->memory_max))
+    if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, 2, GN_KTRIAL_NODES_MAX) ||
+        !gn_cli_sim_parse_number(cli, "seed", &o->seed, 0, INT64_MAX) || !gn_cli_sim_parse_limits(cli, &o->memory_max))
         return GN_EXIT_USAGE;
     o->nodes = (uint32_t)nodes;
     if (duration && (gn_units_parse_duration(&o->duration, duration, strlen(duration)) != GN_OK ||
@@ -91,7 +91,7 @@ int gn_cli_sim_kv(struct gn_cli *cli)
     struct gn_ktrial_options options = {.nodes = 0};
     struct gn_ktrial_report report;
     struct gn_ktrial *t = NULL;
-    int code = take_options(cli, &options);
+    int code = parse_options(cli, &options);
     if (code >= 0)
         return code;
     const gn_time_us began = gn_os_clock_now();

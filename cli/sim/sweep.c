@@ -14,7 +14,7 @@
 #include "rpc/json/json.h"
 
 #define SEEDS_MAX 1000000U
-#define LOOK_EVERY GN_MS(200) /* for Ctrl-C */
+#define POLL_EVERY GN_MS(200) /* for Ctrl-C */
 #define ARGS_MAX 24U
 #define FAILED_SHOWN 20U
 #define RANGES_MAX 10000U /* documents that are kept for the ranges at the end */
@@ -36,11 +36,11 @@ struct sweep {
     uint64_t failed;
     struct gn_children children;
     bool interrupted;
-    bool unread;    /* the reader of the table has seen enough */
-    bool has_plans; /* not the scenarios of topics and spaces: their seed repeats them */
-    json_t *kept;   /* documents; the ranges of their figures come last */
-    bool collects;  /* they are wanted, not a table */
-    bool refused;   /* the first run says that it was asked for the wrong thing: the others would too */
+    bool stdout_closed; /* the reader of the table has seen enough */
+    bool has_plans;     /* not the scenarios of topics and spaces: their seed repeats them */
+    json_t *kept;       /* documents; the ranges of their figures come last */
+    bool collects;      /* they are wanted, not a table */
+    bool refused;       /* the first run says that it was asked for the wrong thing: the others would too */
 };
 
 static void plan_path(const struct sweep *w, char path[PATH_MAX], uint64_t seed)
@@ -102,18 +102,18 @@ static enum gn_err start_seed(struct sweep *w, uint64_t seed, bool only_plan)
 }
 
 /* The last line of what the child said on stderr. */
-static void last_line(char *out, size_t cap, const char *said)
+static void last_line(char *out, size_t cap, const char *err_text)
 {
-    size_t len = strlen(said);
+    size_t len = strlen(err_text);
 
-    while (len > 0 && said[len - 1U] == '\n') {
+    while (len > 0 && err_text[len - 1U] == '\n') {
         len--;
     }
     size_t from = len;
-    while (from > 0 && said[from - 1U] != '\n') {
+    while (from > 0 && err_text[from - 1U] != '\n') {
         from--;
     }
-    (void)snprintf(out, cap, "%.*s", (int)(len - from), said + from);
+    (void)snprintf(out, cap, "%.*s", (int)(len - from), err_text + from);
 }
 
 /* What the first violation was. */
@@ -183,7 +183,7 @@ static void print_head(void)
 }
 
 /* Acknowledged values that no node finds any more; when the last holder of one crashed, the seed has not failed. */
-static double count_gone(const struct result *r)
+static double count_lost(const struct result *r)
 {
     return number_at(r->doc, "values", "lost") + number_at(r->doc, "values", "orphaned");
 }
@@ -203,7 +203,7 @@ static void print_row(const struct result *r, uint64_t seed)
         (void)snprintf(p95, sizeof p95, "%.0f", number_at(r->doc, "lookups", "p95_ms"));
     }
     (void)printf("%8" PRIu64 "  %-20s %-16s %9.0f %5.0f %9s %8s %6.0f %8.2f\n", seed, r->outcome, hash ? hash : "-",
-                 number_at(r->doc, NULL, "events"), number_at(r->doc, "churn", "up"), right, p95, count_gone(r),
+                 number_at(r->doc, NULL, "events"), number_at(r->doc, "churn", "up"), right, p95, count_lost(r),
                  number_at(r->doc, NULL, "wall_s"));
 }
 
@@ -238,11 +238,11 @@ static void print_finished_rows(struct sweep *w)
             /* the caller prints */
         } else if (w->cli->json) {
             print_json(w, r, w->first + w->shown);
-        } else if (!w->cli->quiet || r->failed || count_gone(r) > 0) {
+        } else if (!w->cli->quiet || r->failed || count_lost(r) > 0) {
             print_row(r, w->first + w->shown);
         }
         if (fflush(stdout) != 0) {
-            w->unread = true;
+            w->stdout_closed = true;
             if (errno == EPIPE) { /* that is no failure */
                 clearerr(stdout);
             }
@@ -274,13 +274,13 @@ static int report_sweep_end(const struct sweep *w)
         gn_cli_say(w->cli, "%" PRIu64 " seeds, none failed%s", w->shown,
                    w->interrupted ? "; the others were not run" : "");
     }
-    return w->interrupted && !w->unread ? GN_EXIT_INTERRUPTED : GN_EXIT_DONE;
+    return w->interrupted && !w->stdout_closed ? GN_EXIT_INTERRUPTED : GN_EXIT_DONE;
 }
 
 /* ---- All of it ---- */
 
 /* A number at the beginning of *text, which goes on behind it. */
-static bool take_digits(uint64_t *out, const char **text)
+static bool parse_digits(uint64_t *out, const char **text)
 {
     char *end = NULL;
 
@@ -293,20 +293,20 @@ static bool take_digits(uint64_t *out, const char **text)
 /* "3..17" or "5". */
 static bool parse_seeds(const char *text, uint64_t *first, uint64_t *last)
 {
-    if (!take_digits(first, &text)) {
+    if (!parse_digits(first, &text)) {
         return false;
     }
     *last = *first;
     if (strncmp(text, "..", 2) == 0) {
         text += 2;
-        if (!take_digits(last, &text)) {
+        if (!parse_digits(last, &text)) {
             return false;
         }
     }
     return *text == '\0' && *last >= *first && *last - *first < SEEDS_MAX;
 }
 
-static bool take_seeds(const struct gn_cli *cli, struct sweep *w)
+static bool parse_seeds_option(const struct gn_cli *cli, struct sweep *w)
 {
     const char *text = gn_cli_value(cli, "seeds");
     uint64_t last = 10;
@@ -358,11 +358,11 @@ static enum gn_err run_all(struct sweep *w, uint64_t jobs)
         while (err == GN_OK && !w->interrupted && !w->refused && w->children.running < jobs && w->started < w->seeds) {
             err = start_seed(w, w->first + w->started++, false);
         }
-        enum gn_err waited = gn_children_wait(&w->children, &end, LOOK_EVERY);
+        enum gn_err waited = gn_children_wait(&w->children, &end, POLL_EVERY);
         if (waited == GN_E_NOT_FOUND) {
             break;
         }
-        if ((gn_cli_sim_is_interrupted() || w->unread) && !w->interrupted) {
+        if ((gn_cli_sim_is_interrupted() || w->stdout_closed) && !w->interrupted) {
             w->interrupted = true;
             gn_children_signal(&w->children, SIGTERM);
         }
@@ -401,9 +401,9 @@ static int run_sweep(struct gn_cli *cli, const char *scenario, json_t *kept, boo
     w->scenario = scenario;
     w->kept = kept;
     w->collects = collects;
-    w->has_plans = !gn_cli_sim_is_apart(w->scenario);
+    w->has_plans = !gn_cli_sim_is_standalone(w->scenario);
     w->folder = gn_cli_value(cli, "plans") ? gn_cli_value(cli, "plans") : ".";
-    if (!gn_cli_sim_take_limits(cli, &memory) || !gn_cli_sim_take_jobs(cli, &jobs) || !take_seeds(cli, w)) {
+    if (!gn_cli_sim_parse_limits(cli, &memory) || !gn_cli_sim_parse_jobs(cli, &jobs) || !parse_seeds_option(cli, w)) {
         free(w);
         return code;
     }
@@ -423,7 +423,7 @@ static int run_sweep(struct gn_cli *cli, const char *scenario, json_t *kept, boo
         } else if (!w->refused) {
             code = report_sweep_end(w);
         }
-        if (w->unread) {
+        if (w->stdout_closed) {
             (void)json_array_clear(kept);
         }
     }

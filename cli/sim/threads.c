@@ -12,9 +12,9 @@
 
 #include "cli/sim/cli_sim.h"
 
-#define WORTH_IT 20000U /* nodes: fewer have too little to do in a window */
-#define LOOKS 4000U     /* some tens of microseconds */
-#define TRIAL 64U       /* brief jobs */
+#define THREADED_NODES_MIN 20000U /* nodes: fewer have too little to do in a window */
+#define SPINS 4000U               /* some tens of microseconds */
+#define TRIAL 64U                 /* brief jobs */
 #define PERIOD_FIRST 1024U
 #define PERIOD_LAST 65536U
 
@@ -62,7 +62,7 @@ static void pause_cpu(void)
 /* Until *value is (equal) or is not (!equal) `other`. */
 static void await_value(struct gn_cli_sim_threads *c, const atomic_uint *value, unsigned other, bool equal)
 {
-    for (unsigned i = 0; i < LOOKS; i++) {
+    for (unsigned i = 0; i < SPINS; i++) {
         if ((atomic_load_explicit(value, memory_order_acquire) == other) == equal) {
             return;
         }
@@ -207,14 +207,14 @@ static struct gn_cli_sim_threads *new_threads(unsigned size)
     return c;
 }
 
-bool gn_cli_sim_take_threads(const struct gn_cli *cli, struct gn_cli_sim_threads **out, uint32_t nodes)
+bool gn_cli_sim_start_threads(const struct gn_cli *cli, struct gn_cli_sim_threads **out, uint32_t nodes)
 {
     long processors = sysconf(_SC_NPROCESSORS_ONLN);
-    uint64_t size = nodes >= WORTH_IT && processors > 0 ? (uint64_t)processors : 1;
+    uint64_t size = nodes >= THREADED_NODES_MIN && processors > 0 ? (uint64_t)processors : 1;
 
     *out = NULL;
     size = size < GN_WORLD_SHARDS_MAX ? size : GN_WORLD_SHARDS_MAX;
-    if (!gn_cli_sim_take_number(cli, "threads", &size, 1, GN_WORLD_SHARDS_MAX)) {
+    if (!gn_cli_sim_parse_number(cli, "threads", &size, 1, GN_WORLD_SHARDS_MAX)) {
         return false;
     }
     if (size > 1) {

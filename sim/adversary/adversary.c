@@ -7,8 +7,8 @@
 #include "overlay/msg/msg.h"
 #include "sim/engine/draw.h"
 
-#define GN_ADVERSARY_TAPES 64U
-#define GN_ADVERSARY_TAPE_BYTES 1400U
+#define GN_ADVERSARY_CAPTURES 64U
+#define GN_ADVERSARY_CAPTURE_BYTES 1400U
 
 struct gn_adversary_member {
     struct gn_id id;
@@ -20,10 +20,10 @@ struct gn_adversary_member {
 };
 
 /* A query that an honest node sent to one of them. */
-struct gn_adversary_tape {
+struct gn_adversary_capture {
     struct gn_id target;
     uint16_t len;
-    uint8_t body[GN_ADVERSARY_TAPE_BYTES];
+    uint8_t body[GN_ADVERSARY_CAPTURE_BYTES];
 };
 
 struct gn_adversary {
@@ -34,8 +34,8 @@ struct gn_adversary {
     struct gn_adversary_member *members;
     uint32_t len;
     uint32_t cap;
-    struct gn_adversary_tape *tapes; /* NULL: no member replays */
-    uint32_t tape_at;
+    struct gn_adversary_capture *captures; /* NULL: no member replays */
+    uint32_t capture_at;
     struct gn_adversary_totals totals;
 };
 
@@ -125,8 +125,8 @@ static size_t name_contacts(struct gn_adversary *a, struct gn_adversary_member *
 
 static void record_write(struct gn_adversary *a, const struct gn_msg_query *q, struct gn_slice body)
 {
-    if (a->tapes && body.len <= GN_ADVERSARY_TAPE_BYTES) {
-        struct gn_adversary_tape *t = &a->tapes[a->tape_at++ % GN_ADVERSARY_TAPES];
+    if (a->captures && body.len <= GN_ADVERSARY_CAPTURE_BYTES) {
+        struct gn_adversary_capture *t = &a->captures[a->capture_at++ % GN_ADVERSARY_CAPTURES];
 
         t->target = q->target;
         t->len = (uint16_t)body.len;
@@ -220,7 +220,7 @@ void gn_adversary_free(struct gn_adversary *a)
         return;
     }
     gn_alloc_free(a->alloc, a->members);
-    gn_alloc_free(a->alloc, a->tapes);
+    gn_alloc_free(a->alloc, a->captures);
     gn_alloc_free(a->alloc, a);
 }
 
@@ -244,9 +244,9 @@ enum gn_err gn_adversary_add(struct gn_adversary *a, uint32_t place, enum gn_adv
     if (a->len == a->cap && !grow_adversary(a)) {
         return GN_E_NO_MEMORY;
     }
-    if (kind == GN_ADVERSARY_REPLAY && !a->tapes) {
-        a->tapes = gn_alloc_zeroed(a->alloc, GN_ADVERSARY_TAPES, sizeof *a->tapes);
-        if (!a->tapes) {
+    if (kind == GN_ADVERSARY_REPLAY && !a->captures) {
+        a->captures = gn_alloc_zeroed(a->alloc, GN_ADVERSARY_CAPTURES, sizeof *a->captures);
+        if (!a->captures) {
             return GN_E_NO_MEMORY;
         }
     }
@@ -359,8 +359,8 @@ static void replay_writes(struct gn_adversary *a, struct gn_adversary_member *m)
     uint32_t near[REPLAY_EACH * 4U];
 
     for (unsigned i = 0; i < REPLAY_EACH; i++) {
-        const struct gn_adversary_tape *t =
-            &a->tapes[gn_draw_below(adversary_draw(a, m), (uint32_t)GN_ADVERSARY_TAPES)];
+        const struct gn_adversary_capture *t =
+            &a->captures[gn_draw_below(adversary_draw(a, m), (uint32_t)GN_ADVERSARY_CAPTURES)];
         size_t len = t->len > 0 ? gn_oracle_nearest(a->oracle, near, GN_ARRAY_LEN(near), &t->target) : 0;
 
         if (len > 0) {

@@ -6,19 +6,19 @@
 
 #include "base/check.h"
 
-void gn_blocks_init(struct gn_blocks *p, const struct gn_alloc *alloc, uint32_t thing_len, uint32_t places)
+void gn_blocks_init(struct gn_blocks *p, const struct gn_alloc *alloc, uint32_t item_len, uint32_t places)
 {
     GN_CHECK(places <= GN_BLOCKS_PLACE_MASK + 1U);
-    *p = (struct gn_blocks){.alloc = alloc, .thing_len = thing_len, .places = places};
+    *p = (struct gn_blocks){.alloc = alloc, .item_len = item_len, .places = places};
 }
 
 void gn_blocks_fini(struct gn_blocks *p)
 {
     for (uint32_t i = 0; i < p->blocks_len; i++) {
-        gn_alloc_free(p->alloc, p->blocks[i].things);
+        gn_alloc_free(p->alloc, p->blocks[i].items);
     }
     gn_alloc_free(p->alloc, p->blocks);
-    gn_blocks_init(p, p->alloc, p->thing_len, p->places);
+    gn_blocks_init(p, p->alloc, p->item_len, p->places);
 }
 
 static void push_block(struct gn_blocks *p, uint32_t *list, uint32_t block)
@@ -51,17 +51,17 @@ static enum gn_err add_block(struct gn_blocks *p)
         return GN_E_NO_MEMORY;
     }
     struct gn_block *b = &p->blocks[p->absent - 1U];
-    uint8_t *things = gn_alloc_zeroed(p->alloc, p->places, p->thing_len);
-    if (!things) {
+    uint8_t *items = gn_alloc_zeroed(p->alloc, p->places, p->item_len);
+    if (!items) {
         return GN_E_NO_MEMORY;
     }
     p->room = p->absent;
     p->absent = b->next;
-    *b = (struct gn_block){.things = things};
+    *b = (struct gn_block){.items = items};
     return GN_OK;
 }
 
-enum gn_err gn_blocks_take(struct gn_blocks *p, uint32_t *number, void **thing)
+enum gn_err gn_blocks_take(struct gn_blocks *p, uint32_t *number, void **item)
 {
     enum gn_err err = p->room == 0 ? add_block(p) : GN_OK;
 
@@ -72,9 +72,9 @@ enum gn_err gn_blocks_take(struct gn_blocks *p, uint32_t *number, void **thing)
     uint32_t place = b->free != 0 ? b->free - 1U : b->used++;
     GN_CHECK_SLOW(b->len < p->places && place < p->places);
     *number = (p->room - 1U) << GN_BLOCKS_PLACE_BITS | place;
-    *thing = b->things + (size_t)place * p->thing_len;
+    *item = b->items + (size_t)place * p->item_len;
     if (b->free != 0) {
-        memcpy(&b->free, *thing, sizeof b->free);
+        memcpy(&b->free, *item, sizeof b->free);
     }
     if (++b->len == p->places) {
         p->room = b->next;
@@ -91,7 +91,7 @@ void gn_blocks_drop(struct gn_blocks *p, uint32_t number)
     if (b->len-- == p->places) {
         push_block(p, &p->room, number >> GN_BLOCKS_PLACE_BITS);
     }
-    memcpy(b->things + (size_t)place * p->thing_len, &b->free, sizeof b->free);
+    memcpy(b->items + (size_t)place * p->item_len, &b->free, sizeof b->free);
     b->free = place + 1U;
 }
 
@@ -102,8 +102,8 @@ void gn_blocks_trim(struct gn_blocks *p)
     for (uint32_t i = p->blocks_len; i-- > 0;) {
         struct gn_block *b = &p->blocks[i];
         if (b->len == 0) {
-            gn_alloc_free(p->alloc, b->things);
-            b->things = NULL;
+            gn_alloc_free(p->alloc, b->items);
+            b->items = NULL;
             push_block(p, &p->absent, i);
         } else if (b->len < p->places) {
             push_block(p, &p->room, i);

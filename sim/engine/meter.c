@@ -97,14 +97,14 @@ void gn_meter_init(struct gn_meter *m, uint64_t limit)
     m->alloc = (struct gn_alloc){.calloc = meter_calloc, .realloc = meter_realloc, .free = meter_free, .ctx = m};
 }
 
-void gn_meter_tell(struct gn_meter *m)
+void gn_meter_report(struct gn_meter *m)
 {
     struct gn_meter *whole = m->whole;
 
     if (m->apart && whole) {
-        whole->bytes += m->bytes - m->told;
+        whole->bytes += m->bytes - m->reported;
         whole->bytes_most = whole->bytes > whole->bytes_most ? whole->bytes : whole->bytes_most;
-        m->told = m->bytes;
+        m->reported = m->bytes;
     }
 }
 

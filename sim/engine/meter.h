@@ -18,13 +18,13 @@ struct gn_meter {
     uint64_t calls;         /* allocations and resizings so far */
     struct gn_meter *whole; /* of which this is a part: counts and limits it, too; NULL: of nothing */
     bool apart;             /* used by another thread than the whole, which learns of it by gn_meter_tell */
-    uint64_t told;
+    uint64_t reported;
 };
 
 /* limit: bytes; 0 = none. A request past it is refused as if memory had run out. */
 void gn_meter_init(struct gn_meter *m, uint64_t limit);
 /* The whole learns what a part that stands apart holds now. Others are known to it anyway: nothing happens. */
-void gn_meter_tell(struct gn_meter *m);
+void gn_meter_report(struct gn_meter *m);
 /* Such a part may take one of so many shares of what is left of the whole. */
 void gn_meter_allot(struct gn_meter *m, unsigned shares);
 

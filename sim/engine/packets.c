@@ -35,7 +35,7 @@ enum gn_err gn_packets_take(struct gn_packets *p, uint32_t *handle, struct gn_pa
 {
     unsigned size = 0;
     uint32_t number;
-    void *thing;
+    void *item;
 
     while (size < GN_PACKETS_SIZES && sizeof(struct gn_packet) + body_len > sizes[size]) {
         size++;
@@ -43,7 +43,7 @@ enum gn_err gn_packets_take(struct gn_packets *p, uint32_t *handle, struct gn_pa
     if (size == GN_PACKETS_SIZES) {
         return GN_E_LIMIT;
     }
-    enum gn_err err = gn_blocks_take(&p->sizes[size], &number, &thing);
+    enum gn_err err = gn_blocks_take(&p->sizes[size], &number, &item);
     if (err != GN_OK) {
         return err;
     }
@@ -52,7 +52,7 @@ enum gn_err gn_packets_take(struct gn_packets *p, uint32_t *handle, struct gn_pa
         return GN_E_FULL;
     }
     *handle = (uint32_t)size << NUMBER_BITS | number;
-    *out = thing;
+    *out = item;
     (*out)->refs = 1;
     (*out)->body_len = (uint32_t)body_len;
     p->len++;

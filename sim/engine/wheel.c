@@ -83,7 +83,7 @@ static enum gn_err place_event(struct gn_wheel *w, const struct gn_event *e)
 }
 
 /* Into the line, which it belongs to. The last one makes room. */
-static enum gn_err insert_into_line(struct gn_wheel *w, const struct gn_event *e)
+static enum gn_err insert_into_lookahead(struct gn_wheel *w, const struct gn_event *e)
 {
     uint32_t at;
 
@@ -105,7 +105,7 @@ static enum gn_err insert_into_line(struct gn_wheel *w, const struct gn_event *e
 enum gn_err gn_wheel_push(struct gn_wheel *w, const struct gn_event *event)
 {
     bool early = w->next_len > 0 && gn_event_before(event, &w->next[w->next_len - 1U]);
-    enum gn_err err = early ? insert_into_line(w, event) : place_event(w, event);
+    enum gn_err err = early ? insert_into_lookahead(w, event) : place_event(w, event);
 
     w->len += err == GN_OK;
     return err;
@@ -194,7 +194,7 @@ static enum gn_err advance_to_next_slot(struct gn_wheel *w)
 }
 
 /* Without memory the line may stay short; it is an error only when it is empty. */
-static enum gn_err fill_line(struct gn_wheel *w)
+static enum gn_err fill_lookahead(struct gn_wheel *w)
 {
     while (w->next_len < GN_WHEEL_AHEAD && w->next_len < w->len) {
         while (w->now.len == 0) {
@@ -210,7 +210,7 @@ static enum gn_err fill_line(struct gn_wheel *w)
 
 bool gn_wheel_pop(struct gn_wheel *w, struct gn_event *out, gn_time_us until, enum gn_err *err)
 {
-    *err = fill_line(w);
+    *err = fill_lookahead(w);
     if (w->next_len == 0 || *err != GN_OK || w->next[0].at > until) {
         return false;
     }
@@ -224,7 +224,7 @@ bool gn_wheel_pop(struct gn_wheel *w, struct gn_event *out, gn_time_us until, en
 
 enum gn_err gn_wheel_first(struct gn_wheel *w, gn_time_us *at)
 {
-    enum gn_err err = fill_line(w);
+    enum gn_err err = fill_lookahead(w);
 
     *at = w->next_len > 0 ? w->next[0].at : GN_TIME_NEVER;
     return err;

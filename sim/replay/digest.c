@@ -12,19 +12,19 @@
 
 /* ---- Keeping ---- */
 
-static bool add_rung(struct gn_digest *l, uint64_t sum, uint64_t events)
+static bool add_second(struct gn_digest *l, uint64_t sum, uint64_t events)
 {
-    if (l->rungs_len == l->rungs_cap) {
-        size_t cap = l->rungs_cap ? l->rungs_cap * 2U : 256U;
-        struct gn_digest_second *rungs = gn_alloc_resize(l->alloc, l->rungs, cap * sizeof *rungs);
-        if (!rungs) {
+    if (l->seconds_len == l->seconds_cap) {
+        size_t cap = l->seconds_cap ? l->seconds_cap * 2U : 256U;
+        struct gn_digest_second *seconds = gn_alloc_resize(l->alloc, l->seconds, cap * sizeof *seconds);
+        if (!seconds) {
             l->no_memory = true;
             return false;
         }
-        l->rungs = rungs;
-        l->rungs_cap = cap;
+        l->seconds = seconds;
+        l->seconds_cap = cap;
     }
-    l->rungs[l->rungs_len++] = (struct gn_digest_second){.sum = sum, .events = events};
+    l->seconds[l->seconds_len++] = (struct gn_digest_second){.sum = sum, .events = events};
     return true;
 }
 
@@ -49,7 +49,7 @@ static bool add_event(struct gn_digest *l, const struct gn_world_event *e)
 
 static void on_second(void *ctx, uint64_t sum, uint64_t events)
 {
-    (void)add_rung(ctx, sum, events);
+    (void)add_second(ctx, sum, events);
 }
 
 static void on_event(void *ctx, const struct gn_world_event *e)
@@ -71,7 +71,7 @@ void gn_digest_fini(struct gn_digest *l)
 {
     const struct gn_alloc *alloc = l->alloc;
 
-    gn_alloc_free(alloc, l->rungs);
+    gn_alloc_free(alloc, l->seconds);
     gn_alloc_free(alloc, l->events);
     gn_digest_init(l, alloc, GN_DIGEST_NO_SECOND);
 }
@@ -106,12 +106,12 @@ void gn_digest_compare(struct gn_digest_difference *out, const struct gn_digest 
     size_t i = 0;
 
     *out = (struct gn_digest_difference){0};
-    while (i < a->rungs_len && i < b->rungs_len && a->rungs[i].sum == b->rungs[i].sum) {
+    while (i < a->seconds_len && i < b->seconds_len && a->seconds[i].sum == b->seconds[i].sum) {
         i++;
     }
     out->second = i;
-    out->same = i == a->rungs_len && i == b->rungs_len;
-    out->shorter = !out->same && (i == a->rungs_len || i == b->rungs_len);
+    out->same = i == a->seconds_len && i == b->seconds_len;
+    out->shorter = !out->same && (i == a->seconds_len || i == b->seconds_len);
     if (!out->same) {
         compare_events(out, a, b);
     }
@@ -132,7 +132,7 @@ size_t gn_digest_print_head(char out[GN_DIGEST_LINE_MAX], const struct gn_digest
 size_t gn_digest_print_second(char out[GN_DIGEST_LINE_MAX], const struct gn_digest *l, size_t second)
 {
     return printed_length(snprintf(out, GN_DIGEST_LINE_MAX, "%zu %016" PRIx64 " %" PRIu64 "\n", second,
-                                   l->rungs[second].sum, l->rungs[second].events));
+                                   l->seconds[second].sum, l->seconds[second].events));
 }
 
 size_t gn_digest_print_event(char out[GN_DIGEST_LINE_MAX], const struct gn_digest *l, size_t event)
@@ -147,7 +147,7 @@ size_t gn_digest_print_event(char out[GN_DIGEST_LINE_MAX], const struct gn_diges
 
 size_t gn_digest_print_end(char out[GN_DIGEST_LINE_MAX], const struct gn_digest *l)
 {
-    return printed_length(snprintf(out, GN_DIGEST_LINE_MAX, "end %zu\n", l->rungs_len));
+    return printed_length(snprintf(out, GN_DIGEST_LINE_MAX, "end %zu\n", l->seconds_len));
 }
 
 /* ---- Reading ---- */
@@ -171,14 +171,14 @@ static bool next_line(struct in *in)
 
 #define FAIL(in, ...) gn_text_fail((in)->error, GN_E_INVALID, (in)->number, __VA_ARGS__)
 
-static bool take_number(struct in *in, uint64_t *out, unsigned places, uint64_t most)
+static bool parse_number(struct in *in, uint64_t *out, unsigned places, uint64_t most)
 {
     struct gn_slice word;
 
     return gn_text_word(&word, &in->line) && gn_text_decimal(out, word, places) == GN_OK && *out <= most;
 }
 
-static bool take_hash(struct in *in, uint64_t *out)
+static bool parse_hash(struct in *in, uint64_t *out)
 {
     struct gn_slice word;
     uint8_t bytes[HEX_BYTES];
@@ -192,7 +192,7 @@ static bool take_hash(struct in *in, uint64_t *out)
     return true;
 }
 
-static bool take_kind(struct in *in, unsigned *out)
+static bool parse_kind(struct in *in, unsigned *out)
 {
     struct gn_slice word;
 
@@ -219,9 +219,9 @@ static enum gn_err read_event(struct in *in, struct gn_digest *l)
     struct gn_world_event e = {0};
     uint64_t place = 0, from = 0, number = 0;
 
-    if (!take_number(in, &e.at, 6, GN_HOURS(24 * 365)) || !take_number(in, &place, 0, UINT32_MAX) ||
-        !take_number(in, &from, 0, UINT32_MAX) || !take_number(in, &number, 0, UINT32_MAX) || !take_kind(in, &e.kind) ||
-        !take_hash(in, &e.hash) || !is_line_over(in)) {
+    if (!parse_number(in, &e.at, 6, GN_HOURS(24 * 365)) || !parse_number(in, &place, 0, UINT32_MAX) ||
+        !parse_number(in, &from, 0, UINT32_MAX) || !parse_number(in, &number, 0, UINT32_MAX) ||
+        !parse_kind(in, &e.kind) || !parse_hash(in, &e.hash) || !is_line_over(in)) {
         return FAIL(in, "an event is a time, a place, whence, its number there, a kind and a hash");
     }
     e.place = (uint32_t)place;
@@ -235,16 +235,16 @@ static enum gn_err read_event(struct in *in, struct gn_digest *l)
     return add_event(l, &e) ? GN_OK : GN_E_NO_MEMORY;
 }
 
-static enum gn_err read_rung(struct in *in, struct gn_digest *l, struct gn_slice word)
+static enum gn_err read_second(struct in *in, struct gn_digest *l, struct gn_slice word)
 {
     uint64_t second, sum, events;
 
-    if (gn_text_decimal(&second, word, 0) != GN_OK || second != l->rungs_len || !take_hash(in, &sum) ||
-        !take_number(in, &events, 0, UINT64_MAX) || !is_line_over(in)) {
+    if (gn_text_decimal(&second, word, 0) != GN_OK || second != l->seconds_len || !parse_hash(in, &sum) ||
+        !parse_number(in, &events, 0, UINT64_MAX) || !is_line_over(in)) {
         return FAIL(in, "second %zu, its hash of 16 hexadecimal digits and a number of events are missing",
-                    l->rungs_len);
+                    l->seconds_len);
     }
-    return add_rung(l, sum, events) ? GN_OK : GN_E_NO_MEMORY;
+    return add_second(l, sum, events) ? GN_OK : GN_E_NO_MEMORY;
 }
 
 /* "build ..." and "run ...", to the end of the line. */
@@ -267,7 +267,7 @@ static enum gn_err read_words(struct in *in, char *out, size_t cap, const char *
     return GN_OK;
 }
 
-static enum gn_err read_rungs(struct in *in, struct gn_digest *l)
+static enum gn_err read_seconds(struct in *in, struct gn_digest *l)
 {
     struct gn_slice word;
     enum gn_err err = GN_OK;
@@ -277,14 +277,14 @@ static enum gn_err read_rungs(struct in *in, struct gn_digest *l)
         if (gn_text_is(word, "event")) {
             err = read_event(in, l);
         } else if (!gn_text_is(word, "end")) {
-            err = read_rung(in, l, word);
-        } else if (!take_number(in, &count, 0, UINT64_MAX) || count != l->rungs_len) {
-            return FAIL(in, "the last line counts other seconds than the %zu there are", l->rungs_len);
+            err = read_second(in, l, word);
+        } else if (!parse_number(in, &count, 0, UINT64_MAX) || count != l->seconds_len) {
+            return FAIL(in, "the last line counts other seconds than the %zu there are", l->seconds_len);
         } else {
             return next_line(in) ? FAIL(in, "there is something behind the end") : GN_OK;
         }
     }
-    return err == GN_OK ? FAIL(in, "the line 'end %zu' is missing: the ladder was cut short", l->rungs_len) : err;
+    return err == GN_OK ? FAIL(in, "the line 'end %zu' is missing: the ladder was cut short", l->seconds_len) : err;
 }
 
 enum gn_err gn_digest_parse(struct gn_digest *out, struct gn_text_error *e, struct gn_slice text)
@@ -303,7 +303,7 @@ enum gn_err gn_digest_parse(struct gn_digest *out, struct gn_text_error *e, stru
         err = read_words(&in, out->run, sizeof out->run, "run");
     }
     if (err == GN_OK) {
-        err = read_rungs(&in, out);
+        err = read_seconds(&in, out);
     }
     if (err == GN_E_NO_MEMORY) {
         (void)gn_text_fail(e, err, in.number, "out of memory: the ladder is too long");

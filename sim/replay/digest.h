@@ -39,8 +39,8 @@ struct gn_digest_second {
 struct gn_digest {
     const struct gn_alloc *alloc;
     struct gn_world_watch watch; /* for gn_sim_options, when the ladder is made by a run */
-    struct gn_digest_second *rungs;
-    size_t rungs_len, rungs_cap;
+    struct gn_digest_second *seconds;
+    size_t seconds_len, seconds_cap;
     uint64_t second; /* whose events are kept; GN_DIGEST_NO_SECOND: of none */
     struct gn_world_event *events;
     size_t events_len, events_cap;

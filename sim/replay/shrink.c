@@ -191,20 +191,20 @@ static enum gn_err other_seeds(struct work *w)
 /* ---- Simplifying ---- */
 
 /* A number that a candidate may have smaller. `set` puts it into the candidate. */
-struct knob {
-    void (*set)(struct gn_plan *candidate, const struct knob *k, uint64_t value);
+struct variable {
+    void (*set)(struct gn_plan *candidate, const struct variable *k, uint64_t value);
     bool of_entry;
     size_t index; /* of an entry, or a field of the network */
     unsigned arg;
     uint64_t value, least;
 };
 
-static void set_net(struct gn_plan *candidate, const struct knob *k, uint64_t value)
+static void set_net(struct gn_plan *candidate, const struct variable *k, uint64_t value)
 {
     gn_plan_net_set(&candidate->head.net, &gn_plan_net_fields[k->index], (uint32_t)value);
 }
 
-static void set_arg(struct gn_plan *candidate, const struct knob *k, uint64_t value)
+static void set_arg(struct gn_plan *candidate, const struct variable *k, uint64_t value)
 {
     candidate->entries[k->index].args[k->arg] = value;
 }
@@ -223,19 +223,19 @@ static void shift_plan(struct gn_plan *candidate, gn_time_us from, gn_time_us le
 }
 
 /* Before an entry. */
-static void set_gap(struct gn_plan *candidate, const struct knob *k, uint64_t value)
+static void set_gap(struct gn_plan *candidate, const struct variable *k, uint64_t value)
 {
     shift_plan(candidate, candidate->entries[k->index].at, k->value - value);
 }
 
 /* Before the measured part. */
-static void set_begin(struct gn_plan *candidate, const struct knob *k, uint64_t value)
+static void set_begin(struct gn_plan *candidate, const struct variable *k, uint64_t value)
 {
     shift_plan(candidate, candidate->head.begin, k->value - value);
 }
 
 /* As low as it goes: the least, or halfway there as often as it helps. */
-static enum gn_err lower_knob(struct work *w, struct knob k)
+static enum gn_err minimize_variable(struct work *w, struct variable k)
 {
     uint64_t to = k.least;
     enum gn_err err = GN_OK;
@@ -266,7 +266,7 @@ static enum gn_err calm_network(struct work *w)
 
     for (size_t i = 0; err == GN_OK && gn_plan_net_fields[i].name; i++) {
         uint64_t value = gn_plan_net_get(&w->plan->head.net, &gn_plan_net_fields[i]);
-        err = lower_knob(w, (struct knob){.set = set_net, .index = i, .value = value});
+        err = minimize_variable(w, (struct variable){.set = set_net, .index = i, .value = value});
     }
     return err;
 }
@@ -280,8 +280,8 @@ static enum gn_err least_arguments(struct work *w)
             const struct gn_plan_entry *e = &w->plan->entries[i];
             const struct gn_action_arg *shape = &gn_actions[e->act].args[arg];
             if (shape->shape == GN_SHAPE_NUMBER || shape->shape == GN_SHAPE_TIME) {
-                err = lower_knob(
-                    w, (struct knob){
+                err = minimize_variable(
+                    w, (struct variable){
                            .set = set_arg, .index = i, .arg = arg, .value = e->args[arg], .least = shape->least});
             }
         }
@@ -308,12 +308,12 @@ static enum gn_err close_gaps(struct work *w)
     enum gn_err err = GN_OK;
 
     if (p->len <= GAPS_MAX && begin <= p->head.end) {
-        err = lower_knob(w, (struct knob){.set = set_begin, .value = begin - last_entry_before(p, begin)});
+        err = minimize_variable(w, (struct variable){.set = set_begin, .value = begin - last_entry_before(p, begin)});
     }
     for (size_t i = 0; err == GN_OK && i < p->len && p->len <= GAPS_MAX; i++) {
         gn_time_us at = p->entries[i].at, from = last_entry_before(p, at);
         from = p->head.begin <= at ? gn_time_max(from, p->head.begin) : from;
-        err = lower_knob(w, (struct knob){.set = set_gap, .of_entry = true, .index = i, .value = at - from});
+        err = minimize_variable(w, (struct variable){.set = set_gap, .of_entry = true, .index = i, .value = at - from});
     }
     return err;
 }

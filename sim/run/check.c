@@ -47,7 +47,7 @@ static uint32_t count_tally_key(struct gn_sim_tally *t, uint64_t key)
 }
 
 /* Of one address group (/24) a bucket has few, those that wait for a place included. */
-static uint32_t most_alike(struct gn_sim_looker *l, size_t len)
+static uint32_t most_alike(struct gn_sim_inspector *l, size_t len)
 {
     uint32_t most = 0;
 
@@ -69,7 +69,7 @@ static bool is_client(const struct gn_sim *s, const struct gn_contact *c)
     return place < s->head.nodes && gn_nat_hides(gn_world_nat(s->world, place)) && !s->places[place].was_open;
 }
 
-static void inspect_bucket(const struct gn_sim *s, struct gn_sim_looker *l, struct gn_sim_check *out, uint32_t place,
+static void inspect_bucket(const struct gn_sim *s, struct gn_sim_inspector *l, struct gn_sim_check *out, uint32_t place,
                            unsigned bucket)
 {
     const struct gn_id *self = &gn_world_contact(s->world, place)->id;
@@ -81,7 +81,7 @@ static void inspect_bucket(const struct gn_sim *s, struct gn_sim_looker *l, stru
     l->tally.round++;
     for (size_t i = 0; i < len; i++) {
         const struct gn_contact *c = l->contacts[i];
-        out->twice += count_tally_key(&l->tally, gn_sim_mark(&c->id)) > 1U;
+        out->twice += count_tally_key(&l->tally, gn_sim_id_hash(&c->id)) > 1U;
         out->wrong += bucket != gn_id_common_bits(self, &c->id); /* no node can be in two buckets */
         out->own += gn_id_eq(self, &c->id);
         out->clients += is_client(s, c);
@@ -91,7 +91,7 @@ static void inspect_bucket(const struct gn_sim *s, struct gn_sim_looker *l, stru
     out->alike = alike > out->alike ? alike : out->alike;
 }
 
-static void inspect_table(const struct gn_sim *s, struct gn_sim_looker *l, struct gn_sim_check *out, uint32_t place)
+static void inspect_table(const struct gn_sim *s, struct gn_sim_inspector *l, struct gn_sim_check *out, uint32_t place)
 {
     const struct gn_overlay *o = gn_world_overlay(s->world, place);
 
@@ -110,11 +110,11 @@ static void inspect_tables(void *ctx, unsigned shard)
 {
     const struct gn_sim *s = ctx;
 
-    for (uint32_t i = 0; i < s->looks_len; i++) {
+    for (uint32_t i = 0; i < s->checks_len; i++) {
         uint32_t place = place_to_check(s, i);
         if (gn_world_shard_of(s->world, place) == shard && gn_world_is_up(s->world, place)) {
-            s->looks[i] = (struct gn_sim_check){0};
-            inspect_table(s, &s->lookers[shard], &s->looks[i], place);
+            s->checks[i] = (struct gn_sim_check){0};
+            inspect_table(s, &s->inspectors[shard], &s->checks[i], place);
         }
     }
 }
@@ -137,25 +137,25 @@ static void judge_table(struct gn_sim *s, const struct gn_sim_check *l, uint32_t
 void gn_sim_check_tables(struct gn_sim *s)
 {
     gn_world_share(s->world, inspect_tables, s);
-    for (uint32_t i = 0; i < s->looks_len; i++) {
+    for (uint32_t i = 0; i < s->checks_len; i++) {
         uint32_t place = place_to_check(s, i);
         if (gn_world_is_up(s->world, place)) {
-            judge_table(s, &s->looks[i], place);
+            judge_table(s, &s->checks[i], place);
         }
     }
-    s->check_at = place_to_check(s, s->looks_len);
+    s->check_at = place_to_check(s, s->checks_len);
 }
 
-enum gn_err gn_sim_lookers_new(struct gn_sim *s)
+enum gn_err gn_sim_inspectors_new(struct gn_sim *s)
 {
-    s->looks_len = s->head.nodes / ROUND + 1U;
-    s->looks = gn_alloc_zeroed(&s->meter.alloc, s->looks_len, sizeof *s->looks);
-    s->lookers = gn_alloc_zeroed(&s->meter.alloc, gn_world_shards(s->world), sizeof *s->lookers);
+    s->checks_len = s->head.nodes / ROUND + 1U;
+    s->checks = gn_alloc_zeroed(&s->meter.alloc, s->checks_len, sizeof *s->checks);
+    s->inspectors = gn_alloc_zeroed(&s->meter.alloc, gn_world_shards(s->world), sizeof *s->inspectors);
     s->check_at = 1;
-    return s->looks && s->lookers ? GN_OK : GN_E_NO_MEMORY;
+    return s->checks && s->inspectors ? GN_OK : GN_E_NO_MEMORY;
 }
 
-uint64_t gn_sim_mark(const struct gn_id *id)
+uint64_t gn_sim_id_hash(const struct gn_id *id)
 {
     uint64_t mark = 0;
 
@@ -172,28 +172,29 @@ bool gn_sim_is_calm(const struct gn_sim *s)
 }
 
 /* Fills out with those nearest to target that `asker` can reach; returns how many, at most cap. */
-static size_t nearest_reachable(struct gn_sim *s, uint32_t *out, size_t cap, uint32_t asker, const struct gn_id *target)
+static size_t nearest_reachable(struct gn_sim *s, uint32_t *out, size_t cap, uint32_t requester,
+                                const struct gn_id *target)
 {
     uint32_t places[GN_ORACLE_MOST];
     size_t most = s->cut || cap >= GN_ORACLE_MOST ? GN_ORACLE_MOST : cap + 1U; /* the asker may be among them */
     size_t found = gn_oracle_nearest(&s->oracle, places, most, target), len = 0;
 
     for (size_t i = 0; i < found && len < cap; i++) {
-        bool apart =
-            s->cut && (!gn_world_reaches(s->world, places[i], asker) || !gn_world_reaches(s->world, asker, places[i]));
-        if (places[i] != asker && !apart) {
+        bool apart = s->cut && (!gn_world_reaches(s->world, places[i], requester) ||
+                                !gn_world_reaches(s->world, requester, places[i]));
+        if (places[i] != requester && !apart) {
             out[len++] = places[i];
         }
     }
     return len;
 }
 
-void gn_sim_nearest(struct gn_sim *s, struct gn_id *out, uint32_t asker, const struct gn_id *target)
+void gn_sim_nearest(struct gn_sim *s, struct gn_id *out, uint32_t requester, const struct gn_id *target)
 {
     uint32_t place;
 
     memset(out, 0, sizeof *out);
-    if (nearest_reachable(s, &place, 1, asker, target) == 1) {
+    if (nearest_reachable(s, &place, 1, requester, target) == 1) {
         *out = gn_world_contact(s->world, place)->id;
     }
 }
@@ -216,7 +217,7 @@ static bool is_right(struct gn_sim *s, const struct gn_sim_op *op, const struct 
 
 static bool was_asked(const struct gn_sim_op *op, const struct gn_id *id)
 {
-    uint64_t mark = gn_sim_mark(id);
+    uint64_t mark = gn_sim_id_hash(id);
 
     for (uint32_t i = 0; i < op->asked_len; i++) {
         if (op->asked[i].mark == mark) {
@@ -266,7 +267,7 @@ void gn_sim_keep_time(struct gn_sim *s, struct gn_sim_times *t, gn_time_us elaps
 /* Returns at which depth the nearest node was asked; 0: it was not. */
 static unsigned count_hops(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
 {
-    uint64_t mark = event->closest_len > 0 ? gn_sim_mark(&event->closest[0].id) : 0;
+    uint64_t mark = event->closest_len > 0 ? gn_sim_id_hash(&event->closest[0].id) : 0;
 
     for (uint32_t i = 0; i < op->asked_len; i++) {
         if (op->asked[i].mark == mark && event->closest_len > 0) {

@@ -328,7 +328,7 @@ static bool next_cut(const struct gn_generator_view *v, struct gn_plan_entry *e,
 }
 
 /* -most .. most, as two's complement */
-static uint64_t either_way(uint64_t draw, uint64_t most)
+static uint64_t draw_signed(uint64_t draw, uint64_t most)
 {
     return (uint64_t)((int64_t)gn_draw_below(draw, (uint32_t)(2U * most + 1U)) - (int64_t)most);
 }
@@ -339,7 +339,7 @@ static bool next_drift(const struct gn_generator_view *v, struct gn_plan_entry *
 
     e->at = v->head.begin;
     e->act = GN_ACTION_DRIFT;
-    e->args[0] = either_way(draw_fault(v, e->place, DRAW_CLOCK + 1U), s->drift_ppm);
+    e->args[0] = draw_signed(draw_fault(v, e->place, DRAW_CLOCK + 1U), s->drift_ppm);
     return number == 0 && s->drift_ppm > 0 && is_chosen(v, e->place, DRAW_CLOCK, s->clock_percent);
 }
 
@@ -349,7 +349,7 @@ static bool next_jump(const struct gn_generator_view *v, struct gn_plan_entry *e
 
     e->at = plan_time(v, &s->clock_at);
     e->act = GN_ACTION_JUMP;
-    e->args[0] = either_way(draw_fault(v, e->place, DRAW_CLOCK + 2U), s->jump / GN_SECONDS(1)) * GN_SECONDS(1);
+    e->args[0] = draw_signed(draw_fault(v, e->place, DRAW_CLOCK + 2U), s->jump / GN_SECONDS(1)) * GN_SECONDS(1);
     return number == 0 && s->jump > 0 && is_chosen(v, e->place, DRAW_CLOCK, s->clock_percent);
 }
 

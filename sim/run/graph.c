@@ -61,7 +61,7 @@ static void connect_bucket(struct walk *w, uint32_t place, unsigned bucket)
     size_t len = gn_sim_peers(w->s, place, bucket);
 
     for (size_t i = 0; i < len; i++) {
-        uint32_t other = reachable_place(w->s, place, &w->s->lookers[0].peers[i]);
+        uint32_t other = reachable_place(w->s, place, &w->s->inspectors[0].peers[i]);
         if (other != GN_ORACLE_NONE) {
             w->parent[root_of(w, other)] = root_of(w, place);
         }
@@ -133,7 +133,7 @@ static void draw_bucket(struct walk *w, struct gn_graph_node *n, unsigned bucket
     size_t len = n->edges_len < most ? gn_sim_peers(w->s, n->place, bucket) : 0;
 
     for (size_t i = 0; i < len && n->edges_len < most; i++) {
-        uint32_t place = reachable_place(w->s, n->place, &w->s->lookers[0].peers[i]);
+        uint32_t place = reachable_place(w->s, n->place, &w->s->inspectors[0].peers[i]);
         uint32_t other = place == GN_ORACLE_NONE ? g->len : find_sampled(g, place);
         if (other < g->len) {
             add_edge(n, other);

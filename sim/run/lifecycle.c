@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "sim/run/state.h"
 
-#define AGAIN_AFTER GN_SECONDS(5)
+#define RETRY_JOIN_AFTER GN_SECONDS(5)
 #define JOINED_WITHIN GN_MINUTES(1)
 
 /* Lookups are judged by those that can be found: not clients, not sleepers. */
@@ -40,7 +40,7 @@ static void finish_join(struct gn_sim *s, uint32_t place, enum gn_err err)
         p->joined = true;
         err = set_listed(s, place, is_server(s, place));
     } else {
-        err = gn_sim_alarm(s, gn_world_now(s->world) + AGAIN_AFTER, place, GN_SIM_AGAIN, p->life);
+        err = gn_sim_alarm(s, gn_world_now(s->world) + RETRY_JOIN_AFTER, place, GN_SIM_RETRY_JOIN, p->life);
     }
     s->err = s->err != GN_OK ? s->err : err;
 }
@@ -78,7 +78,7 @@ enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh)
     return err == GN_OK ? bootstrap_node(s, place) : err;
 }
 
-enum gn_err gn_sim_again(struct gn_sim *s, uint32_t place, uint32_t life)
+enum gn_err gn_sim_retry_join(struct gn_sim *s, uint32_t place, uint32_t life)
 {
     const struct gn_sim_place *p = &s->places[place];
 
@@ -113,7 +113,7 @@ static void forget_node(struct gn_sim *s, uint32_t place)
     withdraw_node(s, place);
     s->places[place].asleep = false;
     gn_sim_op_forget(s, place);
-    gn_sim_values_go(s, place);
+    gn_sim_orphan_values(s, place);
     s->crashed_at = gn_world_now(s->world);
     gn_sim_record_life(s, place, false);
 }
@@ -196,7 +196,7 @@ void gn_sim_cut(struct gn_sim *s, const struct gn_groups *groups)
 {
     gn_sim_record_fault(s, "partition", groups != NULL);
     gn_world_set_groups(s->world, groups);
-    gn_sim_whole_begins(s, groups != NULL);
+    gn_sim_partition_changes(s, groups != NULL);
     s->cut = groups != NULL;
     gn_sim_disturbed(s);
 }

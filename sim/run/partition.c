@@ -24,7 +24,7 @@ static bool knows_place(struct gn_sim *s, uint32_t place, uint32_t other)
     size_t len = bucket < gn_overlay_buckets_len(o) ? gn_sim_peers(s, place, bucket) : 0;
 
     for (size_t i = 0; i < len; i++) {
-        if (gn_id_eq(&s->lookers[0].peers[i].contact.id, id)) {
+        if (gn_id_eq(&s->inspectors[0].peers[i].contact.id, id)) {
             return true;
         }
     }
@@ -63,22 +63,22 @@ static uint64_t bytes_so_far(const struct gn_sim *s)
     return totals.bytes;
 }
 
-void gn_sim_whole_begins(struct gn_sim *s, bool cut)
+void gn_sim_partition_changes(struct gn_sim *s, bool cut)
 {
-    s->mending = !cut && s->cut;
-    if (s->mending) {
+    s->healing = !cut && s->cut;
+    if (s->healing) {
         s->healed_at = gn_world_now(s->world);
         s->healed_bytes = bytes_so_far(s);
         s->heals.ended++;
     }
 }
 
-void gn_sim_whole_tick(struct gn_sim *s)
+void gn_sim_partition_tick(struct gn_sim *s)
 {
-    gn_time_us took = s->mending ? gn_world_now(s->world) - s->healed_at : 0;
+    gn_time_us took = s->healing ? gn_world_now(s->world) - s->healed_at : 0;
     uint32_t settled;
 
-    if (!s->mending) {
+    if (!s->healing) {
         return;
     }
     uint32_t apart = count_apart(s, &settled);
@@ -87,7 +87,7 @@ void gn_sim_whole_tick(struct gn_sim *s)
         return;
     }
     GN_CHECK(!s->cut && s->heals.whole < s->heals.ended);
-    s->mending = false;
+    s->healing = false;
     (void)gn_sim_holds(s, whole, "network.whole",
                        "%u of %u nodes do not know the node nearest to them %u s after the partition", apart, settled,
                        (unsigned)(took / GN_SECONDS(1)));

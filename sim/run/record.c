@@ -170,7 +170,7 @@ static void count_dead_contacts(struct gn_sim *s, uint32_t place, struct gn_reco
         unsigned bucket = i < GN_RECORDER_BUCKETS ? i : GN_RECORDER_BUCKETS - 1U;
         for (size_t j = 0; j < len; j++) {
             out->contacts[bucket]++;
-            out->dead[bucket] += gn_oracle_find(&s->oracle, &s->lookers[0].peers[j].contact.id) == GN_ORACLE_NONE;
+            out->dead[bucket] += gn_oracle_find(&s->oracle, &s->inspectors[0].peers[j].contact.id) == GN_ORACLE_NONE;
         }
     }
 }
@@ -195,7 +195,7 @@ static void record_dead_contacts(struct gn_sim *s, struct gn_recorder *r)
     gn_recorder_count(r, GN_SERIES_DEAD, time_since_origin(s), dead);
 }
 
-static void take_totals(struct gn_sim *s, struct gn_recorder *r)
+static void record_totals(struct gn_sim *s, struct gn_recorder *r)
 {
     gn_recorder_total(r, GN_SERIES_LOOKUPS, time_since_origin(s), s->lookups_judged);
     gn_recorder_total(r, GN_SERIES_RIGHT, time_since_origin(s), s->lookups_succeeded);
@@ -213,7 +213,7 @@ void gn_sim_record_tick(struct gn_sim *s)
     if (r) {
         bool cluster = gn_recorder_tick(r, time_since_origin(s), s->joined);
         record_dead_contacts(s, r);
-        take_totals(s, r);
+        record_totals(s, r);
         if (cluster && r->graphs_len == 0) {
             gn_sim_record_graph(s, "just after the crash");
         }
@@ -228,7 +228,7 @@ void gn_sim_record_end(struct gn_sim *s)
     if (!r) {
         return;
     }
-    take_totals(s, r);
+    record_totals(s, r);
     memset(&r->tables, 0, sizeof r->tables);
     for (uint32_t place = 0; place < s->head.nodes; place += step) {
         if (s->places[place].joined) {

@@ -17,7 +17,7 @@ static enum gn_err on_tick(struct gn_sim *s)
 
     gn_sim_op_overdue(s);
     gn_sim_check_tables(s);
-    gn_sim_whole_tick(s);
+    gn_sim_partition_tick(s);
     if (s->head.net.fidelity != GN_WORLD_MODEL) {
         uint64_t forged = gn_world_forged(s->world);
         (void)gn_sim_holds(s, forged == 0, "seal.refuses", "%u damaged datagrams were opened", (unsigned)forged);
@@ -26,11 +26,11 @@ static enum gn_err on_tick(struct gn_sim *s)
     return gn_sim_alarm(s, now + GN_SECONDS(1), 0, GN_SIM_TICK, 0); /* also behind the end: nothing may depend on it */
 }
 
-static enum gn_err dispatch_sim_alarm(struct gn_sim *s, uint32_t place, enum gn_sim_what what, uint32_t argument)
+static enum gn_err dispatch_sim_alarm(struct gn_sim *s, uint32_t place, enum gn_sim_alarm_kind what, uint32_t argument)
 {
     switch (what) {
-    case GN_SIM_AGAIN:
-        return gn_sim_again(s, place, argument);
+    case GN_SIM_RETRY_JOIN:
+        return gn_sim_retry_join(s, place, argument);
     case GN_SIM_WARM:
         return gn_sim_warm(s);
     case GN_SIM_BEGIN:
@@ -49,7 +49,7 @@ static enum gn_err dispatch_sim_alarm(struct gn_sim *s, uint32_t place, enum gn_
 static enum gn_err on_alarm(void *ctx, uint32_t place, uint32_t what)
 {
     struct gn_sim *s = ctx;
-    enum gn_err err = dispatch_sim_alarm(s, place, (enum gn_sim_what)(what & ((1U << GN_SIM_WHAT_BITS) - 1U)),
+    enum gn_err err = dispatch_sim_alarm(s, place, (enum gn_sim_alarm_kind)(what & ((1U << GN_SIM_WHAT_BITS) - 1U)),
                                          what >> GN_SIM_WHAT_BITS);
 
     return err != GN_OK ? err : s->err;
@@ -152,7 +152,7 @@ static enum gn_err build_sim(struct gn_sim *s, const struct gn_sim_options *o)
     }
     if (err == GN_OK) {
         s->places = gn_alloc_zeroed(&s->meter.alloc, s->head.nodes, sizeof *s->places);
-        err = s->places ? gn_sim_lookers_new(s) : GN_E_NO_MEMORY;
+        err = s->places ? gn_sim_inspectors_new(s) : GN_E_NO_MEMORY;
     }
     return err == GN_OK ? next_entry(s) : err;
 }
@@ -213,8 +213,8 @@ void gn_sim_free(struct gn_sim *s)
     gn_alloc_free(&s->meter.alloc, s->values);
     gn_alloc_free(&s->meter.alloc, s->latencies.us);
     gn_alloc_free(&s->meter.alloc, s->reads.us);
-    gn_alloc_free(&s->meter.alloc, s->looks);
-    gn_alloc_free(&s->meter.alloc, s->lookers);
+    gn_alloc_free(&s->meter.alloc, s->checks);
+    gn_alloc_free(&s->meter.alloc, s->inspectors);
     gn_alloc_free(&s->meter.alloc, s->places);
     gn_adversary_free(s->adversary);
     gn_oracle_fini(&s->oracle);
@@ -236,7 +236,7 @@ enum gn_err gn_sim_run(struct gn_sim *s, gn_time_us until)
         if (err == GN_OK) {
             gn_sim_record_entry(s, &s->entry);
             err = gn_actions[s->entry.act].run(s, &s->entry);
-            gn_world_tell_entry(s->world, s->entry.place, s->entry.act);
+            gn_world_report_entry(s->world, s->entry.place, s->entry.act);
         }
         if (err == GN_OK) {
             err = s->err != GN_OK ? s->err : next_entry(s);

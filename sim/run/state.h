@@ -28,13 +28,13 @@
 
 /* What a run does by itself, apart from its plan; what an alarm is about: the lower 5 bits; above them the life that it
  * is meant for, or a number. */
-enum gn_sim_what {
-    GN_SIM_WARM,    /* the nodes that are up get to know each other */
-    GN_SIM_AGAIN,   /* no node answered the one that joins: once more */
-    GN_SIM_BEGIN,   /* the measured part begins */
-    GN_SIM_TICK,    /* a virtual second is over */
-    GN_SIM_WAKE,    /* a sleep is over */
-    GN_SIM_RECHECK, /* the value at this index, once more, by another node */
+enum gn_sim_alarm_kind {
+    GN_SIM_WARM,       /* the nodes that are up get to know each other */
+    GN_SIM_RETRY_JOIN, /* no node answered the one that joins: once more */
+    GN_SIM_BEGIN,      /* the measured part begins */
+    GN_SIM_TICK,       /* a virtual second is over */
+    GN_SIM_WAKE,       /* a sleep is over */
+    GN_SIM_RECHECK,    /* the value at this index, once more, by another node */
 };
 #define GN_SIM_WHAT_BITS 5U
 
@@ -110,7 +110,7 @@ struct gn_sim_tally {
 };
 
 /* What one shard looks at tables with. */
-struct gn_sim_looker {
+struct gn_sim_inspector {
     struct gn_sim_tally tally;
     struct gn_peer_info peers[GN_SIM_PEERS_MAX];
     const struct gn_contact *contacts[GN_SIM_PEERS_MAX];
@@ -149,16 +149,16 @@ struct gn_sim {
     gn_time_us end;                /* the world's time */
     gn_time_us calm_from;          /* since then nothing has been broken */
     bool cut;                      /* something is */
-    bool mending;                  /* nothing is any more, but the parts have not found each other yet */
+    bool healing;                  /* nothing is any more, but the parts have not found each other yet */
     gn_time_us healed_at;          /* since then */
     uint64_t healed_bytes;         /* that all had sent by then */
     struct gn_sim_heals heals;
     gn_time_us crashed_at; /* the last time a node went */
     bool measuring;
-    uint32_t check_at;             /* place whose table is checked next */
-    struct gn_sim_looker *lookers; /* by shard */
-    struct gn_sim_check *looks;    /* of one tick */
-    uint32_t looks_len;
+    uint32_t check_at;                   /* place whose table is checked next */
+    struct gn_sim_inspector *inspectors; /* by shard */
+    struct gn_sim_check *checks;         /* of one tick */
+    uint32_t checks_len;
     uint32_t joined;
     bool has_nats; /* some nodes do not know at first whether others reach them */
     uint64_t bytes_at_begin;
@@ -173,7 +173,8 @@ struct gn_sim {
 };
 
 /* sim.c */
-enum gn_err gn_sim_alarm(struct gn_sim *s, gn_time_us at, uint32_t place, enum gn_sim_what what, uint32_t argument);
+enum gn_err gn_sim_alarm(struct gn_sim *s, gn_time_us at, uint32_t place, enum gn_sim_alarm_kind what,
+                         uint32_t argument);
 uint64_t gn_sim_draw(struct gn_sim *s, uint32_t place);
 /* Records that a fault has just occurred, which restarts the grace period in which lookups may fail. */
 void gn_sim_disturbed(struct gn_sim *s);
@@ -185,7 +186,7 @@ uint32_t gn_sim_random_node(struct gn_sim *s, uint32_t except, bool listed);
 /* A node begins at a place where none is. */
 enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh);
 /* The node of this life has not joined yet: it tries again. */
-enum gn_err gn_sim_again(struct gn_sim *s, uint32_t place, uint32_t life);
+enum gn_err gn_sim_retry_join(struct gn_sim *s, uint32_t place, uint32_t life);
 /* The node is a part of a network that has grown: it has joined, or will have when it wakes. */
 enum gn_err gn_sim_grown(struct gn_sim *s, uint32_t place);
 void gn_sim_begin(struct gn_sim *s);
@@ -200,8 +201,8 @@ enum gn_err gn_sim_wake(struct gn_sim *s, uint32_t place, uint32_t life);
 
 /* sim_whole.c */
 /* The network falls apart, or its parts reach each other again; before s->cut is set. */
-void gn_sim_whole_begins(struct gn_sim *s, bool cut);
-void gn_sim_whole_tick(struct gn_sim *s);
+void gn_sim_partition_changes(struct gn_sim *s, bool cut);
+void gn_sim_partition_tick(struct gn_sim *s);
 
 /* sim_warm.c */
 enum gn_err gn_sim_warm(struct gn_sim *s);
@@ -228,15 +229,15 @@ enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_k
 enum gn_err gn_sim_recheck(struct gn_sim *s, uint32_t value);
 void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
 /* This node is about to go, with what it holds. */
-void gn_sim_values_go(struct gn_sim *s, uint32_t place);
+void gn_sim_orphan_values(struct gn_sim *s, uint32_t place);
 void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
 
 /* sim_judge.c */
 /* 64 bits of a whole id: hostile nodes choose the first ones. */
-uint64_t gn_sim_mark(const struct gn_id *id);
+uint64_t gn_sim_id_hash(const struct gn_id *id);
 bool gn_sim_is_calm(const struct gn_sim *s);
 /* Fills out with the id of the node nearest to target that `asker` can reach; zero: there is none. */
-void gn_sim_nearest(struct gn_sim *s, struct gn_id *out, uint32_t asker, const struct gn_id *target);
+void gn_sim_nearest(struct gn_sim *s, struct gn_id *out, uint32_t requester, const struct gn_id *target);
 /* Without memory the run ends. */
 void gn_sim_keep_time(struct gn_sim *s, struct gn_sim_times *t, gn_time_us elapsed);
 void gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
@@ -260,7 +261,7 @@ void gn_sim_record_tick(struct gn_sim *s);
 void gn_sim_record_graph(struct gn_sim *s, const char *label);
 
 /* sim_judge.c: invariants */
-GN_MUST_CHECK enum gn_err gn_sim_lookers_new(struct gn_sim *s);
+GN_MUST_CHECK enum gn_err gn_sim_inspectors_new(struct gn_sim *s);
 void gn_sim_check_tables(struct gn_sim *s);
 /* Gives how many nodes a bucket has, and puts them into s->lookers[0].peers; without those that wait for a place. */
 size_t gn_sim_peers(struct gn_sim *s, uint32_t place, unsigned bucket);

@@ -18,7 +18,7 @@ _Static_assert(SILENT_CALM * 14U / 10U < GN_SIM_GROWN_AGE, "the world is old eno
 #define GROUP 16U /* as many as gn_book_expect takes */
 #define TRIES 4U  /* nodes with a short way are kept rather than others */
 
-struct warmth {
+struct warm_start {
     struct gn_sim *s;
     struct gn_oracle all;
     struct gn_contact *contacts; /* by place: a shard cannot look into another one */
@@ -26,7 +26,7 @@ struct warmth {
 };
 
 /* Of some from entries[first..end), the one with the shortest way. */
-static uint32_t pick_near(const struct warmth *w, uint32_t place, size_t first, size_t end)
+static uint32_t pick_near(const struct warm_start *w, uint32_t place, size_t first, size_t end)
 {
     gn_time_us best = GN_TIME_NEVER;
     uint32_t near = 0;
@@ -34,9 +34,9 @@ static uint32_t pick_near(const struct warmth *w, uint32_t place, size_t first, 
     for (unsigned i = 0; i < TRIES && i < end - first; i++) {
         size_t at = first + gn_draw_below(gn_sim_draw(w->s, place), (uint32_t)(end - first));
         uint32_t other = w->all.entries[at].place;
-        gn_time_us way = gn_world_distance(w->s->world, place, other);
-        if (way < best) {
-            best = way;
+        gn_time_us delay = gn_world_distance(w->s->world, place, other);
+        if (delay < best) {
+            best = delay;
             near = other;
         }
     }
@@ -50,7 +50,7 @@ struct group {
     gn_time_us ago[GROUP];
 };
 
-static void introduce_group(const struct warmth *w, uint32_t place, struct group *g)
+static void introduce_group(const struct warm_start *w, uint32_t place, struct group *g)
 {
     struct gn_contact contacts[GROUP];
 
@@ -65,7 +65,7 @@ static void introduce_group(const struct warmth *w, uint32_t place, struct group
 }
 
 /* Introduces nodes from entries[first..end). */
-static void fill_bucket(const struct warmth *w, uint32_t place, unsigned bucket, size_t first, size_t end)
+static void fill_bucket(const struct warm_start *w, uint32_t place, unsigned bucket, size_t first, size_t end)
 {
     size_t size = end - first, cap = gn_table_bucket_cap(bucket), count = size < cap ? size : cap;
     gn_time_us silent = w->calm ? SILENT_CALM : SILENT;
@@ -84,7 +84,7 @@ static void fill_bucket(const struct warmth *w, uint32_t place, unsigned bucket,
     }
 }
 
-static void fill_table(const struct warmth *w, uint32_t place)
+static void fill_table(const struct warm_start *w, uint32_t place)
 {
     uint64_t head = gn_load_u64(w->contacts[place].id.b);
     size_t first, end;
@@ -102,7 +102,7 @@ static void fill_table(const struct warmth *w, uint32_t place)
 
 static void fill_tables(void *ctx, unsigned shard)
 {
-    const struct warmth *w = ctx;
+    const struct warm_start *w = ctx;
     const struct gn_world *world = w->s->world;
 
     for (uint32_t i = 0; i < w->s->head.nodes; i++) {
@@ -113,7 +113,7 @@ static void fill_tables(void *ctx, unsigned shard)
     }
 }
 
-static enum gn_err list_all(struct warmth *w)
+static enum gn_err list_all(struct warm_start *w)
 {
     const struct gn_world *world = w->s->world;
     enum gn_err err = w->contacts ? GN_OK : GN_E_NO_MEMORY;
@@ -131,9 +131,9 @@ static enum gn_err list_all(struct warmth *w)
 
 enum gn_err gn_sim_warm(struct gn_sim *s)
 {
-    struct warmth w = {.s = s,
-                       .contacts = gn_alloc_zeroed(&s->meter.alloc, s->head.nodes, sizeof *w.contacts),
-                       .calm = s->head.warm_up == 0};
+    struct warm_start w = {.s = s,
+                           .contacts = gn_alloc_zeroed(&s->meter.alloc, s->head.nodes, sizeof *w.contacts),
+                           .calm = s->head.warm_up == 0};
 
     gn_oracle_init(&w.all, &s->meter.alloc);
     enum gn_err err = list_all(&w);

@@ -140,7 +140,7 @@ static bool grow_asked(struct gn_sim *s, struct gn_sim_op *op)
 
 static void note_hop(struct gn_sim *s, struct gn_sim_op *op, const struct gn_hop *hop)
 {
-    uint64_t mark = gn_sim_mark(&hop->contact.id);
+    uint64_t mark = gn_sim_id_hash(&hop->contact.id);
     bool twice = false;
 
     if (hop->status != GN_HOP_ASKED) {
@@ -376,7 +376,7 @@ static uint32_t find_holder(const struct gn_sim *s, const struct gn_sim_value *v
     return NO_PLACE;
 }
 
-void gn_sim_values_go(struct gn_sim *s, uint32_t place)
+void gn_sim_orphan_values(struct gn_sim *s, uint32_t place)
 {
     for (uint32_t i = 0; i < s->values_len; i++) {
         struct gn_sim_value *v = &s->values[i];

@@ -2,7 +2,8 @@
 #include "sim/engine/draw.h"
 #include "sim/run/state.h"
 
-enum gn_err gn_sim_alarm(struct gn_sim *s, gn_time_us at, uint32_t place, enum gn_sim_what what, uint32_t argument)
+enum gn_err gn_sim_alarm(struct gn_sim *s, gn_time_us at, uint32_t place, enum gn_sim_alarm_kind what,
+                         uint32_t argument)
 {
     uint32_t most = GN_WORLD_WHAT_MAX >> GN_SIM_WHAT_BITS;
 
@@ -21,8 +22,8 @@ gn_time_us gn_sim_now(const struct gn_sim *s)
 
 size_t gn_sim_peers(struct gn_sim *s, uint32_t place, unsigned bucket)
 {
-    const struct gn_peer_info *peers = s->lookers[0].peers;
-    size_t len = gn_overlay_bucket(gn_world_overlay(s->world, place), bucket, s->lookers[0].peers, GN_SIM_PEERS_MAX);
+    const struct gn_peer_info *peers = s->inspectors[0].peers;
+    size_t len = gn_overlay_bucket(gn_world_overlay(s->world, place), bucket, s->inspectors[0].peers, GN_SIM_PEERS_MAX);
 
     len = len < GN_SIM_PEERS_MAX ? len : GN_SIM_PEERS_MAX;
     while (len > 0 && peers[len - 1U].replacement) {

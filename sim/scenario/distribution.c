@@ -60,7 +60,7 @@ static const char allowed[] = "never, 'fixed 10m', 'exponential mean 1h', 'expon
                               "0.68 scale 4h' or 'pareto shape 1.5 least 10m': shapes 0.1 to 10, times up to 30d";
 
 /* It is the last of each span, and may have several words: "1h 30m". */
-static bool take_time(gn_time_us *out, struct gn_slice *rest, gn_time_us most)
+static bool parse_time(gn_time_us *out, struct gn_slice *rest, gn_time_us most)
 {
     struct gn_slice text = *rest;
 
@@ -68,25 +68,25 @@ static bool take_time(gn_time_us *out, struct gn_slice *rest, gn_time_us most)
     return text.len > 0 && gn_units_parse_duration(out, (const char *)text.data, text.len) == GN_OK && *out <= most;
 }
 
-static bool take_name(struct gn_slice *rest, const char *name)
+static bool parse_name(struct gn_slice *rest, const char *name)
 {
     struct gn_slice word;
 
     return gn_text_word(&word, rest) && gn_text_is(word, name);
 }
 
-static bool take_shaped(struct gn_distribution *out, struct gn_slice *rest, const char *scale)
+static bool parse_shaped(struct gn_distribution *out, struct gn_slice *rest, const char *scale)
 {
     struct gn_slice word;
     uint64_t shape = 0;
-    bool whole = take_name(rest, "shape") && gn_text_word(&word, rest) && gn_text_decimal(&shape, word, 3) == GN_OK &&
-                 take_name(rest, scale) && take_time(&out->scale, rest, GN_DISTRIBUTION_SCALE_MAX);
+    bool whole = parse_name(rest, "shape") && gn_text_word(&word, rest) && gn_text_decimal(&shape, word, 3) == GN_OK &&
+                 parse_name(rest, scale) && parse_time(&out->scale, rest, GN_DISTRIBUTION_SCALE_MAX);
 
     out->shape_milli = (uint32_t)(shape <= GN_DISTRIBUTION_SHAPE_MAX ? shape : 0);
     return whole && out->shape_milli >= GN_DISTRIBUTION_SHAPE_MIN && out->scale > 0;
 }
 
-static bool take_exponential(struct gn_distribution *out, struct gn_slice *rest)
+static bool parse_exponential(struct gn_distribution *out, struct gn_slice *rest)
 {
     struct gn_slice word;
 
@@ -96,8 +96,8 @@ static bool take_exponential(struct gn_distribution *out, struct gn_slice *rest)
     bool median = gn_text_is(word, "median");
     /* The longest median is printed as its mean, which must be taken as well. */
     bool whole =
-        take_time(&out->scale, rest,
-                  median ? GN_DISTRIBUTION_SCALE_MAX : gn_distribution_median(GN_DISTRIBUTION_SCALE_MAX).scale);
+        parse_time(&out->scale, rest,
+                   median ? GN_DISTRIBUTION_SCALE_MAX : gn_distribution_median(GN_DISTRIBUTION_SCALE_MAX).scale);
     if (whole && median) {
         out->scale = gn_distribution_median(out->scale).scale;
     }
@@ -112,16 +112,16 @@ enum gn_err gn_distribution_parse(struct gn_distribution *out, const char **why,
 
     if (known && gn_text_is(word, "fixed")) {
         s.kind = GN_DISTRIBUTION_FIXED;
-        whole = take_time(&s.scale, &rest, GN_DISTRIBUTION_SCALE_MAX);
+        whole = parse_time(&s.scale, &rest, GN_DISTRIBUTION_SCALE_MAX);
     } else if (known && gn_text_is(word, "exponential")) {
         s.kind = GN_DISTRIBUTION_EXPONENTIAL;
-        whole = take_exponential(&s, &rest);
+        whole = parse_exponential(&s, &rest);
     } else if (known && gn_text_is(word, "weibull")) {
         s.kind = GN_DISTRIBUTION_WEIBULL;
-        whole = take_shaped(&s, &rest, "scale");
+        whole = parse_shaped(&s, &rest, "scale");
     } else if (known && gn_text_is(word, "pareto")) {
         s.kind = GN_DISTRIBUTION_PARETO;
-        whole = take_shaped(&s, &rest, "least");
+        whole = parse_shaped(&s, &rest, "least");
     } else {
         whole = known && gn_text_is(word, "never");
     }

@@ -167,7 +167,7 @@ struct words {
     size_t len;
 };
 
-__attribute__((format(printf, 2, 3))) static void say(struct words *w, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void append(struct words *w, const char *format, ...)
 {
     va_list args;
 
@@ -177,101 +177,101 @@ __attribute__((format(printf, 2, 3))) static void say(struct words *w, const cha
     w->len += n > 0 && (size_t)n < sizeof w->text - w->len ? (size_t)n : 0;
 }
 
-static void say_times(struct words *w, const struct gn_param *k)
+static void describe_times(struct words *w, const struct gn_param *k)
 {
     char least[GN_UNITS_TEXT_MAX], most[GN_UNITS_TEXT_MAX];
 
     gn_units_print_duration(least, k->least);
     gn_units_print_duration(most, k->most);
-    say(w, "a time like 500ms, 30s, 10m or 2h, from %s to %s", least, most);
+    append(w, "a time like 500ms, 30s, 10m or 2h, from %s to %s", least, most);
 }
 
-static void say_list(struct words *w, const char *const *words)
+static void describe_choices(struct words *w, const char *const *words)
 {
     for (size_t i = 0; words[i]; i++) {
-        say(w, "%s%s", i > 0 ? ", " : "one of ", words[i]);
+        append(w, "%s%s", i > 0 ? ", " : "one of ", words[i]);
     }
 }
 
-static void say_names(struct words *w, enum gn_param_shape shape)
+static void describe_names(struct words *w, enum gn_param_shape shape)
 {
-    say(w, "one of ");
+    append(w, "one of ");
     for (const struct gn_churn_preset *p = gn_churn_presets; shape == GN_PARAM_PRESET && p->name; p++) {
-        say(w, "%s%s", p == gn_churn_presets ? "" : ", ", p->name);
+        append(w, "%s%s", p == gn_churn_presets ? "" : ", ", p->name);
     }
     for (const struct gn_scenario *s = gn_scenarios; shape == GN_PARAM_LIKE && s->name[0] != '\0'; s++) {
-        say(w, "%s%s", s == gn_scenarios ? "" : ", ", s->name);
+        append(w, "%s%s", s == gn_scenarios ? "" : ", ", s->name);
     }
-    say(w, "%s", shape == GN_PARAM_LIKE ? "; before every other knob" : "");
+    append(w, "%s", shape == GN_PARAM_LIKE ? "; before every other knob" : "");
 }
 
-static void say_what(struct words *w, const struct gn_param *k)
+static void describe_param(struct words *w, const struct gn_param *k)
 {
     struct gn_distribution unused;
     const char *why = "";
 
     switch (k->shape) {
     case GN_PARAM_NAME:
-        say(w, "a word of letters, digits, - and _, at most %u bytes", (unsigned)k->most - 1U);
+        append(w, "a word of letters, digits, - and _, at most %u bytes", (unsigned)k->most - 1U);
         break;
     case GN_PARAM_TEXT:
-        say(w, "at most %u bytes", (unsigned)k->most - 1U);
+        append(w, "at most %u bytes", (unsigned)k->most - 1U);
         break;
     case GN_PARAM_COUNT:
-        say(w, "a number from %" PRIu64 " to %" PRIu64, k->least, k->most);
+        append(w, "a number from %" PRIu64 " to %" PRIu64, k->least, k->most);
         break;
     case GN_PARAM_WHOLE:
-        say(w, "whole per cent from 0%% to %" PRIu64 "%%", k->most);
+        append(w, "whole per cent from 0%% to %" PRIu64 "%%", k->most);
         break;
     case GN_PARAM_SHARE:
-        say(w, "per cent like 0.1%%, from 0%% to 100%%");
+        append(w, "per cent like 0.1%%, from 0%% to 100%%");
         break;
     case GN_PARAM_BYTES:
-        say(w, "a size like 1280 or 64KiB, from %" PRIu64 " to %" PRIu64 " bytes", k->least, k->most);
+        append(w, "a size like 1280 or 64KiB, from %" PRIu64 " to %" PRIu64 " bytes", k->least, k->most);
         break;
     case GN_PARAM_RATE:
-        say(w, "a rate like 512kbit, 20Mbit or 1Gbit, at most 100Gbit; 0: no limit");
+        append(w, "a rate like 512kbit, 20Mbit or 1Gbit, at most 100Gbit; 0: no limit");
         break;
     case GN_PARAM_TIME:
     case GN_PARAM_TIME32:
     case GN_PARAM_SECONDS:
-        say_times(w, k);
+        describe_times(w, k);
         break;
     case GN_PARAM_RECOVER:
     case GN_PARAM_AUTO:
-        say(w, k->shape == GN_PARAM_AUTO ? "auto, or " : "never, or ");
-        say_times(w, k);
+        append(w, k->shape == GN_PARAM_AUTO ? "auto, or " : "never, or ");
+        describe_times(w, k);
         break;
     case GN_PARAM_REGIONS:
-        say(w, "up to %u cities with their shares, like: Frankfurt 30%%, Singapore 45%%; `sim cities` lists them",
-            GN_REGIONS_MAX);
+        append(w, "up to %u cities with their shares, like: Frankfurt 30%%, Singapore 45%%; `sim cities` lists them",
+               GN_REGIONS_MAX);
         break;
     case GN_PARAM_REGION:
-        say(w, "one of the cities that `places` names, above");
+        append(w, "one of the cities that `places` names, above");
         break;
     case GN_PARAM_WHEN:
-        say(w, "1%% to 95%% of the duration, or ");
-        say_times(w, k);
+        append(w, "1%% to 95%% of the duration, or ");
+        describe_times(w, k);
         break;
     case GN_PARAM_SPAN:
         if (gn_distribution_parse(&unused, &why, "", 0) != GN_OK) { /* which tells what it takes */
-            say(w, "%s", why);
+            append(w, "%s", why);
         }
         break;
     case GN_PARAM_YES:
     case GN_PARAM_CALM:
-        say(w, "yes or no");
+        append(w, "yes or no");
         break;
     case GN_PARAM_CHOICE:
-        say_list(w, k->words);
+        describe_choices(w, k->words);
         break;
     case GN_PARAM_LATENCY:
-        say_list(w, k->words);
-        say(w, ", or the name of a file that ends with .csv");
+        describe_choices(w, k->words);
+        append(w, ", or the name of a file that ends with .csv");
         break;
     case GN_PARAM_PRESET:
     case GN_PARAM_LIKE:
-        say_names(w, k->shape);
+        describe_names(w, k->shape);
         break;
     }
 }
@@ -281,6 +281,6 @@ void gn_params_allowed(char *out, size_t cap, const struct gn_param *k)
     struct words w = {.len = 0};
 
     w.text[0] = '\0';
-    say_what(&w, k);
+    describe_param(&w, k);
     (void)snprintf(out, cap, "%s", w.text);
 }

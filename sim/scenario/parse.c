@@ -25,18 +25,18 @@ struct reader {
     char cause[80]; /* what is wrong with a value, where its kind does not say it; "": nothing */
 };
 
-static void *knob_value_at(struct gn_scenario *s, const struct gn_param *k)
+static void *param_value_at(struct gn_scenario *s, const struct gn_param *k)
 {
     return (uint8_t *)s + k->offset;
 }
 
-static bool take_time(gn_time_us *out, struct gn_slice v, const struct gn_param *k)
+static bool parse_time(gn_time_us *out, struct gn_slice v, const struct gn_param *k)
 {
     return gn_units_parse_duration(out, (const char *)v.data, v.len) == GN_OK && *out >= k->least && *out <= k->most;
 }
 
 /* "1.5%" in units of 10^-places per cent. */
-static bool take_percent(uint64_t *out, struct gn_slice v, unsigned places)
+static bool parse_percent(uint64_t *out, struct gn_slice v, unsigned places)
 {
     if (v.len < 2 || v.data[v.len - 1U] != '%') {
         return false;
@@ -45,7 +45,7 @@ static bool take_percent(uint64_t *out, struct gn_slice v, unsigned places)
     return gn_text_decimal(out, gn_text_trim(v), places) == GN_OK;
 }
 
-static bool take_u32(void *to, uint64_t x, const struct gn_param *k)
+static bool parse_u32(void *to, uint64_t x, const struct gn_param *k)
 {
     uint32_t value = (uint32_t)x;
 
@@ -57,7 +57,7 @@ static bool take_u32(void *to, uint64_t x, const struct gn_param *k)
 }
 
 /* "20Mbit", "512kbit", "1Gbit" a second; "0" is no limit. */
-static bool take_rate(void *to, struct gn_slice v, const struct gn_param *k)
+static bool parse_rate(void *to, struct gn_slice v, const struct gn_param *k)
 {
     static const struct {
         const char *unit;
@@ -66,20 +66,20 @@ static bool take_rate(void *to, struct gn_slice v, const struct gn_param *k)
     uint64_t x = 0;
 
     if (gn_text_is(v, "0")) {
-        return take_u32(to, 0, k);
+        return parse_u32(to, 0, k);
     }
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         size_t len = strlen(units[i].unit);
         if (v.len > len && memcmp(v.data + v.len - len, units[i].unit, len) == 0) {
             v.len -= len;
             return gn_text_decimal(&x, gn_text_trim(v), 0) == GN_OK && x <= GN_WORLD_KBIT_MAX &&
-                   take_u32(to, x * units[i].kbit, k);
+                   parse_u32(to, x * units[i].kbit, k);
         }
     }
     return false;
 }
 
-static bool take_text(char *to, struct gn_slice v, size_t cap)
+static bool parse_text(char *to, struct gn_slice v, size_t cap)
 {
     if (v.len >= cap || (v.len > 0 && memchr(v.data, '\0', v.len))) {
         return false;
@@ -89,7 +89,7 @@ static bool take_text(char *to, struct gn_slice v, size_t cap)
     return true;
 }
 
-static bool take_name(char *to, struct gn_slice v, size_t cap)
+static bool parse_name(char *to, struct gn_slice v, size_t cap)
 {
     for (size_t i = 0; i < v.len; i++) {
         uint8_t c = v.data[i];
@@ -97,10 +97,10 @@ static bool take_name(char *to, struct gn_slice v, size_t cap)
             return false;
         }
     }
-    return v.len > 0 && take_text(to, v, cap);
+    return v.len > 0 && parse_text(to, v, cap);
 }
 
-static bool take_choice(void *to, struct gn_slice v, const char *const *words)
+static bool parse_choice(void *to, struct gn_slice v, const char *const *words)
 {
     for (uint32_t i = 0; words[i]; i++) {
         if (gn_text_is(v, words[i])) {
@@ -111,17 +111,17 @@ static bool take_choice(void *to, struct gn_slice v, const char *const *words)
     return false;
 }
 
-static bool take_when(struct gn_scenario_time *to, struct gn_slice v, const struct gn_param *k)
+static bool parse_when(struct gn_scenario_time *to, struct gn_slice v, const struct gn_param *k)
 {
     struct gn_scenario_time t = {0};
     uint64_t percent = 0;
 
-    if (take_percent(&percent, v, 0)) {
+    if (parse_percent(&percent, v, 0)) {
         t.percent = (uint32_t)percent;
         *to = t;
         return percent >= 1 && percent <= 95;
     }
-    bool good = take_time(&t.at, v, k);
+    bool good = parse_time(&t.at, v, k);
     *to = good ? t : *to;
     return good;
 }
@@ -155,7 +155,7 @@ static uint32_t find_city(struct gn_slice name)
 }
 
 /* "Frankfurt 30%". False: the cause is told. */
-static bool take_place(struct reader *r, uint32_t *out, struct gn_slice piece)
+static bool parse_place(struct reader *r, uint32_t *out, struct gn_slice piece)
 {
     struct gn_slice name = {0}, share = {0}, more;
     uint64_t percent = 0;
@@ -168,7 +168,7 @@ static bool take_place(struct reader *r, uint32_t *out, struct gn_slice piece)
                        (const char *)name.data);
         return false;
     }
-    if (!take_percent(&percent, share, 0) || percent == 0 || percent > 100) {
+    if (!parse_percent(&percent, share, 0) || percent == 0 || percent > 100) {
         (void)snprintf(r->cause, sizeof r->cause, "'%.*s' is no share; ", (int)(share.len < 40 ? share.len : 40),
                        (const char *)share.data);
         return false;
@@ -178,7 +178,7 @@ static bool take_place(struct reader *r, uint32_t *out, struct gn_slice piece)
 }
 
 /* "Frankfurt 30%, Singapore 45%" */
-static bool take_regions(struct reader *r, struct gn_slice v)
+static bool parse_regions(struct reader *r, struct gn_slice v)
 {
     uint32_t *regions = r->s->net.regions;
     struct gn_slice piece;
@@ -186,7 +186,7 @@ static bool take_regions(struct reader *r, struct gn_slice v)
 
     memset(regions, 0, GN_REGIONS_MAX * sizeof *regions);
     for (unsigned i = 0; gn_text_piece(&piece, &v, ','); i++) {
-        if (i == GN_REGIONS_MAX || !take_place(r, &regions[i], piece)) {
+        if (i == GN_REGIONS_MAX || !parse_place(r, &regions[i], piece)) {
             return false;
         }
         sum += gn_regions_percent(regions[i]);
@@ -203,7 +203,7 @@ static bool take_regions(struct reader *r, struct gn_slice v)
     return sum <= 100 && sum > 0;
 }
 
-static bool take_region(void *to, struct gn_slice v, const uint32_t regions[GN_REGIONS_MAX])
+static bool parse_region(void *to, struct gn_slice v, const uint32_t regions[GN_REGIONS_MAX])
 {
     uint32_t city = find_city(v);
 
@@ -217,17 +217,17 @@ static bool take_region(void *to, struct gn_slice v, const uint32_t regions[GN_R
     return false;
 }
 
-static bool take_latency(struct gn_scenario *s, struct gn_slice v, const struct gn_param *k)
+static bool parse_latency(struct gn_scenario *s, struct gn_slice v, const struct gn_param *k)
 {
     s->latency_file[0] = '\0';
-    if (take_choice(knob_value_at(s, k), v, k->words)) {
+    if (parse_choice(param_value_at(s, k), v, k->words)) {
         return true;
     }
     s->net.latency = GN_LATENCY_MATRIX;
-    return is_table_file(v) && take_text(s->latency_file, v, sizeof s->latency_file);
+    return is_table_file(v) && parse_text(s->latency_file, v, sizeof s->latency_file);
 }
 
-static bool take_preset(struct gn_churn *to, struct gn_slice v)
+static bool parse_preset(struct gn_churn *to, struct gn_slice v)
 {
     for (const struct gn_churn_preset *p = gn_churn_presets; p->name; p++) {
         if (gn_text_is(v, p->name)) {
@@ -238,7 +238,7 @@ static bool take_preset(struct gn_churn *to, struct gn_slice v)
     return false;
 }
 
-static bool take_like(struct reader *r, struct gn_slice v)
+static bool parse_like(struct reader *r, struct gn_slice v)
 {
     for (const struct gn_scenario *s = gn_scenarios; !r->any && s->name[0] != '\0'; s++) {
         if (gn_text_is(v, s->name)) {
@@ -251,61 +251,61 @@ static bool take_like(struct reader *r, struct gn_slice v)
     return false;
 }
 
-static bool take_knob_value(struct reader *r, const struct gn_param *k, struct gn_slice v)
+static bool parse_param_value(struct reader *r, const struct gn_param *k, struct gn_slice v)
 {
-    void *to = knob_value_at(r->s, k);
+    void *to = param_value_at(r->s, k);
     const char *why;
     uint64_t x = 0;
 
     switch (k->shape) {
     case GN_PARAM_NAME:
-        return take_name(to, v, k->most);
+        return parse_name(to, v, k->most);
     case GN_PARAM_TEXT:
-        return take_text(to, v, k->most);
+        return parse_text(to, v, k->most);
     case GN_PARAM_COUNT:
-        return gn_text_decimal(&x, v, 0) == GN_OK && take_u32(to, x, k);
+        return gn_text_decimal(&x, v, 0) == GN_OK && parse_u32(to, x, k);
     case GN_PARAM_WHOLE:
-        return take_percent(&x, v, 0) && take_u32(to, x, k);
+        return parse_percent(&x, v, 0) && parse_u32(to, x, k);
     case GN_PARAM_SHARE:
-        return take_percent(&x, v, 4) && take_u32(to, x, k);
+        return parse_percent(&x, v, 4) && parse_u32(to, x, k);
     case GN_PARAM_BYTES:
-        return gn_units_parse_size(&x, (const char *)v.data, v.len) == GN_OK && take_u32(to, x, k);
+        return gn_units_parse_size(&x, (const char *)v.data, v.len) == GN_OK && parse_u32(to, x, k);
     case GN_PARAM_RATE:
-        return take_rate(to, v, k);
+        return parse_rate(to, v, k);
     case GN_PARAM_TIME:
-        return take_time(to, v, k);
+        return parse_time(to, v, k);
     case GN_PARAM_TIME32:
-        return take_time(&x, v, k) && take_u32(to, x, k);
+        return parse_time(&x, v, k) && parse_u32(to, x, k);
     case GN_PARAM_SECONDS:
-        return take_time(&x, v, k) && x % GN_SECONDS(1) == 0 && take_u32(to, x / GN_SECONDS(1), k);
+        return parse_time(&x, v, k) && x % GN_SECONDS(1) == 0 && parse_u32(to, x / GN_SECONDS(1), k);
     case GN_PARAM_AUTO:
         *(gn_time_us *)to = GN_SCENARIO_AUTO;
-        return gn_text_is(v, "auto") || take_time(to, v, k);
+        return gn_text_is(v, "auto") || parse_time(to, v, k);
     case GN_PARAM_REGIONS:
-        return take_regions(r, v);
+        return parse_regions(r, v);
     case GN_PARAM_REGION:
-        return take_region(to, v, r->s->net.regions);
+        return parse_region(to, v, r->s->net.regions);
     case GN_PARAM_SPAN:
         return gn_distribution_parse(to, &why, (const char *)v.data, v.len) == GN_OK;
     case GN_PARAM_WHEN:
-        return take_when(to, v, k);
+        return parse_when(to, v, k);
     case GN_PARAM_YES:
         x = gn_text_is(v, "yes");
-        return (x == 1U || gn_text_is(v, "no")) && take_u32(to, x, k);
+        return (x == 1U || gn_text_is(v, "no")) && parse_u32(to, x, k);
     case GN_PARAM_CALM:
         *(bool *)to = gn_text_is(v, "yes");
         return *(bool *)to || gn_text_is(v, "no");
     case GN_PARAM_CHOICE:
-        return take_choice(to, v, k->words);
+        return parse_choice(to, v, k->words);
     case GN_PARAM_RECOVER:
         *(gn_time_us *)to = GN_TIME_NEVER;
-        return gn_text_is(v, "never") || take_time(to, v, k);
+        return gn_text_is(v, "never") || parse_time(to, v, k);
     case GN_PARAM_LATENCY:
-        return take_latency(r->s, v, k);
+        return parse_latency(r->s, v, k);
     case GN_PARAM_PRESET:
-        return take_preset(to, v);
+        return parse_preset(to, v);
     case GN_PARAM_LIKE:
-        return take_like(r, v);
+        return parse_like(r, v);
     }
     return false;
 }
@@ -335,7 +335,7 @@ static enum gn_err read_section(struct reader *r, struct gn_slice line)
 }
 
 /* Tells the names that the section has. */
-static enum gn_err no_knob(struct reader *r, struct gn_slice name)
+static enum gn_err fail_unknown_param(struct reader *r, struct gn_slice name)
 {
     char all[GN_TEXT_WHY_MAX] = "";
     size_t len = 0;
@@ -350,7 +350,7 @@ static enum gn_err no_knob(struct reader *r, struct gn_slice name)
                         (int)(name.len < 40 ? name.len : 40), (const char *)name.data, all);
 }
 
-static enum gn_err read_knob(struct reader *r, size_t i, struct gn_slice value)
+static enum gn_err read_param(struct reader *r, size_t i, struct gn_slice value)
 {
     const struct gn_param *k = &gn_params[i];
     char allowed[GN_TEXT_WHY_MAX];
@@ -359,7 +359,7 @@ static enum gn_err read_knob(struct reader *r, size_t i, struct gn_slice value)
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "'%s' is there twice", k->name);
     }
     r->set[i / 64U] |= UINT64_C(1) << (i % 64U);
-    if (!take_knob_value(r, k, value)) {
+    if (!parse_param_value(r, k, value)) {
         gn_params_allowed(allowed, sizeof allowed, k);
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "%s = '%.*s': %sit takes %s", k->name,
                             (int)(value.len < 40 ? value.len : 40), (const char *)value.data, r->cause, allowed);
@@ -387,10 +387,10 @@ static enum gn_err read_line(struct reader *r, struct gn_slice line)
     }
     for (size_t i = 0; i < gn_params_len; i++) {
         if (strcmp(gn_params[i].section, r->section) == 0 && gn_text_is(name, gn_params[i].name)) {
-            return read_knob(r, i, value);
+            return read_param(r, i, value);
         }
     }
-    return no_knob(r, name);
+    return fail_unknown_param(r, name);
 }
 
 /* ---- Do the knobs fit together? ---- */
@@ -467,7 +467,7 @@ static enum gn_err check_demands(struct reader *r)
     return missing ? gn_text_fail(r->e, GN_E_INVALID, 0, "%s is missing", missing) : GN_OK;
 }
 
-static enum gn_err check_whole(struct reader *r)
+static enum gn_err check_consistency(struct reader *r)
 {
     const struct gn_scenario *s = r->s;
     uint32_t nats = 0;
@@ -519,5 +519,5 @@ enum gn_err gn_scenario_parse(struct gn_scenario *out, struct gn_text_error *e, 
         r.line++;
         err = read_line(&r, line);
     }
-    return err == GN_OK ? check_whole(&r) : err;
+    return err == GN_OK ? check_consistency(&r) : err;
 }

@@ -55,7 +55,7 @@ static struct gn_slice cut_empty_cells(char separator, struct gn_slice line)
     return gn_slice_of(line.data, len);
 }
 
-static bool take_line(struct gn_slice *rest, char separator, struct gn_slice *line)
+static bool next_line(struct gn_slice *rest, char separator, struct gn_slice *line)
 {
     if (rest->len == 0) {
         return false;
@@ -67,7 +67,7 @@ static bool take_line(struct gn_slice *rest, char separator, struct gn_slice *li
     return true;
 }
 
-static bool take_cell(char separator, struct gn_slice *cell, struct gn_slice *line)
+static bool next_cell(char separator, struct gn_slice *cell, struct gn_slice *line)
 {
     size_t len = 0;
     bool quoted = false;
@@ -89,7 +89,7 @@ static bool take_cell(char separator, struct gn_slice *cell, struct gn_slice *li
 
 bool gn_csv_line(struct gn_csv *t, struct gn_slice *line)
 {
-    while (take_line(&t->rest, t->separator, line)) {
+    while (next_line(&t->rest, t->separator, line)) {
         t->line++;
         if (line->len > 0) {
             return true;
@@ -100,7 +100,7 @@ bool gn_csv_line(struct gn_csv *t, struct gn_slice *line)
 
 bool gn_csv_cell(const struct gn_csv *t, struct gn_slice *cell, struct gn_slice *line)
 {
-    return take_cell(t->separator, cell, line);
+    return next_cell(t->separator, cell, line);
 }
 
 /* ---- Numbers ---- */
@@ -113,7 +113,7 @@ struct number_form {
     bool groups; /* one to three digits, then threes: the marks may part thousands */
 };
 
-static struct number_form look_at_number(struct gn_slice cell)
+static struct number_form classify_number(struct gn_slice cell)
 {
     struct number_form f = {0};
     size_t after = 0;
@@ -148,7 +148,7 @@ struct marks {
 
 static void note_marks(struct marks *m, struct gn_slice cell, unsigned line)
 {
-    struct number_form f = look_at_number(cell);
+    struct number_form f = classify_number(cell);
     unsigned comma = f.last == ',';
 
     if (!f.is_number || !f.last) {
@@ -220,14 +220,14 @@ enum gn_err gn_csv_decimal(const struct gn_csv *t, uint64_t *out, struct gn_slic
 /* ---- How it was saved ---- */
 
 /* Do these cells hold numbers behind the first one, and nothing else if `strict`? */
-static bool does_part_numbers(char separator, struct gn_slice line, bool strict)
+static bool separates_numbers(char separator, struct gn_slice line, bool strict)
 {
     struct gn_slice cell;
     unsigned numbers = 0, others = 0;
 
-    for (bool first = true; take_cell(separator, &cell, &line); first = false) {
-        numbers += !first && look_at_number(cell).is_number;
-        others += !first && cell.len > 0 && !look_at_number(cell).is_number;
+    for (bool first = true; next_cell(separator, &cell, &line); first = false) {
+        numbers += !first && classify_number(cell).is_number;
+        others += !first && cell.len > 0 && !classify_number(cell).is_number;
     }
     return numbers > 0 && (!strict || others == 0);
 }
@@ -238,9 +238,9 @@ static char find_separator(struct gn_slice text, char standard, bool strict)
     const char *const others = standard == ' ' ? ";," : "\t; ,";
     struct gn_slice line;
 
-    while (take_line(&text, standard, &line)) { /* what follows " ;" is a comment still */
+    while (next_line(&text, standard, &line)) { /* what follows " ;" is a comment still */
         for (const char *s = others; *s; s++) {
-            if (does_part_numbers(*s, line, strict)) {
+            if (separates_numbers(*s, line, strict)) {
                 return *s;
             }
         }
@@ -249,7 +249,7 @@ static char find_separator(struct gn_slice text, char standard, bool strict)
 }
 
 /* A first line "sep=;" tells one spreadsheet what it is to take. */
-static bool take_hint(struct gn_csv *t)
+static bool parse_separator_hint(struct gn_csv *t)
 {
     const struct gn_slice s = t->rest;
 
@@ -265,7 +265,7 @@ static bool take_hint(struct gn_csv *t)
 enum gn_err gn_csv_begin(struct gn_csv *t, struct gn_text_error *e, struct gn_slice text, char separator)
 {
     *t = (struct gn_csv){.rest = text};
-    if (!take_hint(t)) {
+    if (!parse_separator_hint(t)) {
         t->separator = find_separator(text, separator, true);
         t->separator = t->separator ? t->separator : find_separator(text, separator, false);
     }

@@ -40,7 +40,7 @@ static struct gn_slice without_comment(struct gn_slice s)
 }
 
 /* What comes before the separator; *rest begins behind it. */
-static struct gn_slice take_piece(struct gn_slice *rest, char separator)
+static struct gn_slice next_piece(struct gn_slice *rest, char separator)
 {
     struct gn_slice piece = *rest;
     const uint8_t *end = memchr(rest->data, separator, rest->len);
@@ -59,7 +59,7 @@ bool gn_text_line(struct gn_slice *line, struct gn_slice *rest)
     if (rest->len == 0) {
         return false;
     }
-    *line = gn_text_trim(without_comment(take_piece(rest, '\n')));
+    *line = gn_text_trim(without_comment(next_piece(rest, '\n')));
     return true;
 }
 
@@ -69,7 +69,7 @@ bool gn_text_piece(struct gn_slice *piece, struct gn_slice *rest, char separator
         return false;
     }
     if (rest->len > 0) {
-        *piece = gn_text_trim(take_piece(rest, separator));
+        *piece = gn_text_trim(next_piece(rest, separator));
     } else { /* it ended with a separator */
         *piece = *rest;
         rest->data = NULL;

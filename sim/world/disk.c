@@ -255,7 +255,7 @@ bool gn_disk_fetch(struct gn_disk *d, struct gn_store_entry *e)
     return true;
 }
 
-static bool take_key(void *data, const struct gn_store_record *record)
+static bool copy_entry(void *data, const struct gn_store_record *record)
 {
     *(struct gn_store_entry *)data = entry_of(record);
     return false;
@@ -271,7 +271,7 @@ static bool pick_from(struct gn_disk *d, struct gn_store_entry *e, uint8_t kind,
         gn_store_u64(scan.next.target.b, head);
     }
     *e = (struct gn_store_entry){0};
-    return gn_store_scan(d->store, &scan, 1, take_key, e) == GN_OK && e->kind != 0;
+    return gn_store_scan(d->store, &scan, 1, copy_entry, e) == GN_OK && e->kind != 0;
 }
 
 bool gn_disk_pick(struct gn_disk *d, struct gn_store_entry *e, uint64_t draw)

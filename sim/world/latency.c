@@ -83,7 +83,7 @@ static gn_time_us point_distance(const int32_t a[GN_LATENCY_AXES], const int32_t
     return gn_fixed_sqrt(sum);
 }
 
-gn_time_us gn_latency_way(const struct gn_latency *l, uint32_t from, uint32_t to)
+gn_time_us gn_latency_one_way(const struct gn_latency *l, uint32_t from, uint32_t to)
 {
     GN_CHECK(from < l->spots && to < l->spots);
     switch (l->kind) {
@@ -94,7 +94,7 @@ gn_time_us gn_latency_way(const struct gn_latency *l, uint32_t from, uint32_t to
     case GN_LATENCY_PLANE:
         return point_distance(l->points[from], l->points[to]);
     case GN_LATENCY_MATRIX:
-        return l->matrix->way_us[(size_t)from * l->spots + to];
+        return l->matrix->one_way_us[(size_t)from * l->spots + to];
     }
     return 0;
 }
@@ -142,8 +142,8 @@ static enum gn_err begin_matrix(struct reader *r, struct gn_slice line, bool fir
     } else if (names != m->spots) {
         r->names = gn_slice_of(NULL, 0); /* a title */
     }
-    m->way_us = gn_alloc_zeroed(m->alloc, (size_t)m->spots * m->spots, sizeof *m->way_us);
-    return m->way_us ? GN_OK : gn_text_fail(r->e, GN_E_NO_MEMORY, r->table.line, "out of memory");
+    m->one_way_us = gn_alloc_zeroed(m->alloc, (size_t)m->spots * m->spots, sizeof *m->one_way_us);
+    return m->one_way_us ? GN_OK : gn_text_fail(r->e, GN_E_NO_MEMORY, r->table.line, "out of memory");
 }
 
 /* UINT32_MAX: no column has this name. */
@@ -205,7 +205,7 @@ static enum gn_err read_row(struct reader *r, struct gn_slice line)
         if (us > GN_LATENCY_MOST) {
             return gn_text_fail(r->e, GN_E_LIMIT, r->table.line, "time %" PRIu32 " is more than a minute", i + 1U);
         }
-        m->way_us[(size_t)row * m->spots + i] = (uint32_t)(us / 2U);
+        m->one_way_us[(size_t)row * m->spots + i] = (uint32_t)(us / 2U);
     }
     if (err == GN_OK && gn_csv_cell(&r->table, &cell, &line)) {
         return gn_text_fail(r->e, GN_E_INVALID, r->table.line, "more than %" PRIu32 " times", m->spots);
@@ -267,7 +267,7 @@ enum gn_err gn_latency_parse(struct gn_latency_matrix *out, struct gn_text_error
 void gn_latency_matrix_free(struct gn_latency_matrix *m)
 {
     if (m->alloc) {
-        gn_alloc_free(m->alloc, m->way_us);
+        gn_alloc_free(m->alloc, m->one_way_us);
     }
     *m = (struct gn_latency_matrix){0};
 }

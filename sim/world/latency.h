@@ -33,7 +33,7 @@ enum gn_latency_kind {
 struct gn_latency_matrix {
     const struct gn_alloc *alloc;
     uint32_t spots;
-    uint32_t *way_us; /* from * spots + to: half of the round-trip time */
+    uint32_t *one_way_us; /* from * spots + to: half of the round-trip time */
 };
 
 /* Reads a table (sim/text/csv.h) of round-trip times in milliseconds: one line for each spot. A first line that holds
@@ -61,7 +61,7 @@ void gn_latency_fini(struct gn_latency *l);
 /* The spot of a place, from a draw about the place. */
 uint32_t gn_latency_spot(const struct gn_latency *l, uint64_t draw, uint32_t place);
 /* One way between two spots. */
-gn_time_us gn_latency_way(const struct gn_latency *l, uint32_t from, uint32_t to);
+gn_time_us gn_latency_one_way(const struct gn_latency *l, uint32_t from, uint32_t to);
 
 /* aws_table.c: 10 us; [i][j] for j <= i. */
 extern const uint16_t gn_aws_table[GN_LATENCY_AWS_REGIONS][GN_LATENCY_AWS_REGIONS];

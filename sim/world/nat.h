@@ -16,10 +16,10 @@
 #include "base/err.h"
 #include "base/time.h"
 
-#define GN_NAT_REMOTES_MAX 1024U /* of 16 bytes each; one more takes the place of the oldest of its set */
-#define GN_NAT_SHARED 16U        /* nodes behind one address of a carrier */
-#define GN_NAT_STRANGER 4748U    /* a node's second port, for dial-backs */
-#define GN_NAT_PORT 4747U        /* of the node itself, on both sides where the port is preserved */
+#define GN_NAT_REMOTES_MAX 1024U    /* of 16 bytes each; one more takes the place of the oldest of its set */
+#define GN_NAT_SHARED 16U           /* nodes behind one address of a carrier */
+#define GN_NAT_DIAL_BACK_PORT 4748U /* a node's second port, for dial-backs */
+#define GN_NAT_PORT 4747U           /* of the node itself, on both sides where the port is preserved */
 #define GN_NAT_FIRST_PORT 1024U
 #define GN_NAT_BLOCK ((65536U - GN_NAT_FIRST_PORT) / GN_NAT_SHARED) /* ports of one node of a carrier (RFC 7422) */
 

@@ -216,8 +216,8 @@ static bool grow_keys(struct gn_shard *l)
     return true;
 }
 
-static void take_sealed_query(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p, uint32_t from,
-                              const struct gn_seal_event *ev)
+static void handle_sealed_query(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p, uint32_t from,
+                                const struct gn_seal_event *ev)
 {
     struct gn_world *w = l->world;
     struct gn_input in = {.type = GN_IN_QUERY};
@@ -239,7 +239,7 @@ static void take_sealed_query(struct gn_shard *l, struct gn_world_node *to, cons
     (void)gn_world_deliver(l, to, &in); /* a refusal is the answering side's own business */
 }
 
-static void take_sealed_reply(struct gn_shard *l, struct gn_world_node *to, const struct gn_seal_event *ev)
+static void handle_sealed_reply(struct gn_shard *l, struct gn_world_node *to, const struct gn_seal_event *ev)
 {
     struct gn_input in = {.type = GN_IN_REPLY};
 
@@ -262,8 +262,8 @@ static void send_seal_packet(struct gn_shard *l, struct gn_world_node *n, const 
     gn_world_send_datagram(l, n, &d);
 }
 
-bool gn_sealed_take(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p, uint32_t from,
-                    bool damaged)
+bool gn_sealed_receive(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p, uint32_t from,
+                       bool damaged)
 {
     struct gn_world *w = l->world;
     struct gn_addr addr = gn_book_get(&l->book, p->contact)->addr;
@@ -280,10 +280,10 @@ bool gn_sealed_take(struct gn_shard *l, struct gn_world_node *to, const struct g
         send_seal_packet(l, to, p, &ev);
         break;
     case GN_SEAL_QUERY:
-        take_sealed_query(l, to, p, from, &ev);
+        handle_sealed_query(l, to, p, from, &ev);
         break;
     case GN_SEAL_REPLY:
-        take_sealed_reply(l, to, &ev);
+        handle_sealed_reply(l, to, &ev);
         break;
     }
     return true;

@@ -36,8 +36,8 @@ void gn_sealed_reply(struct gn_shard *l, struct gn_world_node *from, uint64_t nu
                      struct gn_slice body);
 /* A datagram has arrived. False: the seal dropped it. `damaged` is what the world knows and the node does not: such a
  * one must not be opened, and is counted as forged when it is. */
-bool gn_sealed_take(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p, uint32_t from,
-                    bool damaged);
+bool gn_sealed_receive(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p, uint32_t from,
+                       bool damaged);
 
 /* By the node's own clock. */
 gn_time_us gn_sealed_deadline(const struct gn_shard *l, const struct gn_world_node *n);

@@ -228,7 +228,7 @@ void gn_streams_pump(struct gn_shard *l, struct gn_world_node *n)
     s->pumping = false;
 }
 
-bool gn_streams_take(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p)
+bool gn_streams_receive(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p)
 {
     struct gn_world *w = l->world;
     struct streams_node *s = streams_node_of(w, to);

@@ -34,7 +34,7 @@ void gn_streams_query(struct gn_shard *l, const struct gn_world_node *from, cons
 void gn_streams_answer(struct gn_shard *l, const struct gn_world_node *from, struct gn_world_query *a,
                        struct gn_slice body);
 /* A packet has arrived, whole or damaged. False: it is not taken for QUIC. */
-bool gn_streams_take(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p);
+bool gn_streams_receive(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p);
 /* After each step of a node: what waits is told and sent. */
 void gn_streams_pump(struct gn_shard *l, struct gn_world_node *n);
 

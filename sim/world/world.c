@@ -32,7 +32,7 @@ const char *gn_world_event_name(unsigned kind)
 
 /* ---- Life ---- */
 
-static void settle_place(struct gn_world *w, uint32_t place)
+static void init_place(struct gn_world *w, uint32_t place)
 {
     struct gn_world_node *n = &w->nodes[place];
     uint64_t draw = gn_draw(w->config.seed, place, GN_DRAW_IDENTITY, 0);
@@ -47,7 +47,7 @@ static void settle_place(struct gn_world *w, uint32_t place)
     gn_world_shard(w, place)->sum += n->hash;
 }
 
-static enum gn_err furnish_world(struct gn_world *w)
+static enum gn_err allocate_world(struct gn_world *w)
 {
     const struct gn_world_config *config = &w->config;
     const struct gn_alloc *alloc = &w->meter.alloc;
@@ -90,14 +90,14 @@ enum gn_err gn_world_new(struct gn_world **out, const struct gn_world_config *co
     w->meter.whole = config->meter;
     gn_event_heap_init(&w->alarms, &w->meter.alloc);
     w->second = gn_world_start_time(w) / GN_SECONDS(1);
-    w->luck = config->seed;
+    w->random_seed = config->seed;
     w->key = gn_draw(config->seed, 0, GN_DRAW_IDENTITY, UINT64_MAX);
-    if (furnish_world(w) != GN_OK) {
+    if (allocate_world(w) != GN_OK) {
         gn_world_free(w);
         return GN_E_NO_MEMORY;
     }
     for (uint32_t i = 0; i < config->places; i++) {
-        settle_place(w, i);
+        init_place(w, i);
     }
     *out = w;
     return GN_OK;

@@ -298,7 +298,7 @@ uint64_t gn_world_density_alarms(const struct gn_world *w);
 /* totals.forged alone. */
 uint64_t gn_world_forged(const struct gn_world *w);
 /* Tells the watch that something, of this number, was done at a place. */
-void gn_world_tell_entry(const struct gn_world *w, uint32_t place, uint32_t number);
+void gn_world_report_entry(const struct gn_world *w, uint32_t place, uint32_t number);
 /* "query", "timer", ...; "?" when there is no such kind. */
 const char *gn_world_event_name(unsigned kind);
 /* Taken from the queue so far. */

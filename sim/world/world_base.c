@@ -16,7 +16,7 @@ void gn_world_fail(struct gn_shard *l, enum gn_err err)
     }
 }
 
-void gn_world_note(struct gn_shard *l, struct gn_world_node *n, uint64_t x)
+void gn_world_hash_value(struct gn_shard *l, struct gn_world_node *n, uint64_t x)
 {
     uint64_t was = n->hash;
 
@@ -24,10 +24,10 @@ void gn_world_note(struct gn_shard *l, struct gn_world_node *n, uint64_t x)
     l->sum += n->hash - was;
 }
 
-void gn_world_note_event(struct gn_shard *l, const struct gn_event *e)
+void gn_world_hash_event(struct gn_shard *l, const struct gn_event *e)
 {
-    gn_world_note(l, &l->world->nodes[e->to],
-                  (uint64_t)e->from << 32U ^ (uint64_t)e->seq << 3U ^ e->ref >> GN_WORLD_REF_BITS);
+    gn_world_hash_value(l, &l->world->nodes[e->to],
+                        (uint64_t)e->from << 32U ^ (uint64_t)e->seq << 3U ^ e->ref >> GN_WORLD_REF_BITS);
 }
 
 gn_time_us gn_world_now(const struct gn_world *w)

@@ -21,7 +21,7 @@ static bool does_fault_strike(const struct gn_world *w, const struct gn_world_no
 {
     uint64_t counter = COUNTER + UINT64_C(4) * n->disk_ops + (uint64_t)fault;
 
-    return ppm > 0 && gn_draw_hit(gn_draw(w->luck, gn_world_place(w, n), GN_DRAW_FAULT, counter), ppm);
+    return ppm > 0 && gn_draw_hit(gn_draw(w->random_seed, gn_world_place(w, n), GN_DRAW_FAULT, counter), ppm);
 }
 
 /* Has another node that is up the same bytes? */
@@ -98,7 +98,7 @@ enum gn_err gn_world_rot(struct gn_world *w, uint32_t place, uint64_t draw)
     if (gn_disk_pick(&n->disk, &e, gn_draw_mix(draw)) && may_lose_entry(l, n, &e) && gn_disk_fetch(&n->disk, &e)) {
         damage_entry(l, n, &e, false, draw);
         l->totals.disk_rotten++;
-        gn_world_note(l, n, draw);
+        gn_world_hash_value(l, n, draw);
     }
     return l->err;
 }
@@ -306,7 +306,7 @@ static void settle_unsynced(struct gn_shard *l, uint32_t place, uint32_t handle)
     }
 }
 
-void gn_world_take_stored(struct gn_shard *l, struct gn_world_node *n, uint32_t handle)
+void gn_world_finish_write(struct gn_shard *l, struct gn_world_node *n, uint32_t handle)
 {
     const struct gn_packet *p = gn_packets_get(&l->packets, handle);
     struct gn_input in = {.type = GN_IN_STORE};

@@ -19,7 +19,7 @@
 
 /* ---- Packets ---- */
 
-static void take_plain_query(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p, uint32_t from)
+static void handle_plain_query(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p, uint32_t from)
 {
     struct gn_input in = {.type = GN_IN_QUERY};
     struct gn_input_query *q = &in.u.query;
@@ -41,7 +41,7 @@ static void take_plain_query(struct gn_shard *l, struct gn_world_node *to, const
     (void)gn_world_step(l, to, &in); /* a refusal is the answering side's own business */
 }
 
-static void take_plain_reply(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p)
+static void handle_plain_reply(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p)
 {
     struct gn_world *w = l->world;
     struct gn_input in = {.type = GN_IN_REPLY};
@@ -77,7 +77,7 @@ static bool queue_on_downlink(struct gn_shard *l, const struct gn_world_node *to
                               const struct gn_event *event)
 {
     bool query = event->ref >> GN_WORLD_REF_BITS == GN_WORLD_QUERY_DOWN;
-    gn_time_us through = gn_world_descend(l, to, p, gn_world_wire_bytes(p, query));
+    gn_time_us through = gn_world_pass_downlink(l, to, p, gn_world_wire_bytes(p, query));
 
     if (through != GN_TIME_NEVER) {
         struct gn_event later = *event;
@@ -93,7 +93,7 @@ static bool accept_packet(struct gn_shard *l, struct gn_world_node *to, const st
                           const struct gn_event *event)
 {
     if (p->quic) {
-        if (gn_streams_take(l, to, p)) {
+        if (gn_streams_receive(l, to, p)) {
             gn_world_arm(l, to);
         }
         return !p->touched;
@@ -101,17 +101,17 @@ static bool accept_packet(struct gn_shard *l, struct gn_world_node *to, const st
     bool whole = !p->touched || p->tag == gn_world_tag_of(l, p, event->from, event->to);
 
     if (p->sealed) {
-        return gn_sealed_take(l, to, p, event->from, !whole) || whole;
+        return gn_sealed_receive(l, to, p, event->from, !whole) || whole;
     }
     if (whole && event->ref >> GN_WORLD_REF_BITS == GN_WORLD_QUERY) {
-        take_plain_query(l, to, p, event->from);
+        handle_plain_query(l, to, p, event->from);
     } else if (whole) {
-        take_plain_reply(l, to, p);
+        handle_plain_reply(l, to, p);
     }
     return whole;
 }
 
-static void take_packet(struct gn_shard *l, struct gn_world_node *to, const struct gn_event *event)
+static void handle_packet(struct gn_shard *l, struct gn_world_node *to, const struct gn_event *event)
 {
     struct gn_world *w = l->world;
     uint32_t handle = event->ref & GN_WORLD_REF_MASK, kind = event->ref >> GN_WORLD_REF_BITS;
@@ -125,23 +125,23 @@ static void take_packet(struct gn_shard *l, struct gn_world_node *to, const stru
         struct gn_event arrived = *event;
         arrived.ref -= GN_WORLD_DOWN << GN_WORLD_REF_BITS;
         l->totals.overflowed++;
-        gn_world_tell_fate(l, p, &arrived, GN_WORLD_NO_NODE);
+        gn_world_report_fate(l, p, &arrived, GN_WORLD_NO_NODE);
     } else if (w->nats && !gn_world_translate_in(l, &w->nodes[event->from], to, p)) {
         l->totals.nat_refused++;
-        gn_world_tell_fate(l, p, event, GN_WORLD_NO_NODE);
+        gn_world_report_fate(l, p, event, GN_WORLD_NO_NODE);
     } else if (!is_for(to, p, query)) {
         l->totals.no_node++;
-        gn_world_tell_fate(l, p, event, GN_WORLD_NO_NODE);
+        gn_world_report_fate(l, p, event, GN_WORLD_NO_NODE);
     } else if (!accept_packet(l, to, p, event)) {
         l->totals.refused++;
-        gn_world_tell_fate(l, p, event, GN_WORLD_REFUSED);
+        gn_world_report_fate(l, p, event, GN_WORLD_REFUSED);
     }
     gn_world_drop_packet(l, handle);
 }
 
 /* ---- All events ---- */
 
-static void take_timer(struct gn_shard *l, struct gn_world_node *n, gn_time_us at)
+static void handle_timer(struct gn_shard *l, struct gn_world_node *n, gn_time_us at)
 {
     struct gn_input in = {.type = GN_IN_TIMER};
 
@@ -150,7 +150,7 @@ static void take_timer(struct gn_shard *l, struct gn_world_node *n, gn_time_us a
     }
     n->timer_at = GN_TIME_NEVER;
     if (l->world->sealed && gn_sealed_timer(l, n)) {
-        gn_world_fail(l, gn_world_tell_self(l, n));
+        gn_world_fail(l, gn_world_update_self(l, n));
     }
     if (n->hostile || gn_overlay_deadline(n->overlay) <= gn_world_node_now(l, n)) {
         (void)gn_world_step(l, n, &in); /* a timer is never refused */
@@ -159,12 +159,12 @@ static void take_timer(struct gn_shard *l, struct gn_world_node *n, gn_time_us a
     }
 }
 
-static void take_event(struct gn_shard *l, const struct gn_event *e)
+static void handle_event(struct gn_shard *l, const struct gn_event *e)
 {
     struct gn_world *w = l->world;
     struct gn_world_node *n = &w->nodes[e->to];
 
-    if (w->clocks && gn_world_doze(l, n, e)) {
+    if (w->clocks && gn_world_defer_if_asleep(l, n, e)) {
         return;
     }
     switch ((enum gn_world_kind)(e->ref >> GN_WORLD_REF_BITS)) {
@@ -172,13 +172,13 @@ static void take_event(struct gn_shard *l, const struct gn_event *e)
     case GN_WORLD_REPLY:
     case GN_WORLD_QUERY_DOWN:
     case GN_WORLD_REPLY_DOWN:
-        take_packet(l, n, e);
+        handle_packet(l, n, e);
         break;
     case GN_WORLD_STORED:
-        gn_world_take_stored(l, n, e->ref & GN_WORLD_REF_MASK);
+        gn_world_finish_write(l, n, e->ref & GN_WORLD_REF_MASK);
         break;
     case GN_WORLD_TIMER:
-        take_timer(l, n, e->at);
+        handle_timer(l, n, e->at);
         break;
     case GN_WORLD_WAKE:
         gn_world_wake(l, n);
@@ -259,35 +259,35 @@ static void prefetch_next_events(const struct gn_shard *l)
     }
 }
 
-void gn_world_tell_event(const struct gn_world *w, const struct gn_event *e)
+void gn_world_report_event(const struct gn_world *w, const struct gn_event *e)
 {
-    struct gn_world_event told = {.at = e->at - gn_world_start_time(w),
-                                  .place = e->to,
-                                  .from = e->from,
-                                  .number = e->seq,
-                                  .kind = e->ref >> GN_WORLD_REF_BITS,
-                                  .hash = w->nodes[e->to].hash};
+    struct gn_world_event report = {.at = e->at - gn_world_start_time(w),
+                                    .place = e->to,
+                                    .from = e->from,
+                                    .number = e->seq,
+                                    .kind = e->ref >> GN_WORLD_REF_BITS,
+                                    .hash = w->nodes[e->to].hash};
 
     if (w->hooks.watch) {
-        w->hooks.watch->event(w->hooks.watch->ctx, &told);
+        w->hooks.watch->event(w->hooks.watch->ctx, &report);
     }
 }
 
-void gn_world_tell_entry(const struct gn_world *w, uint32_t place, uint32_t number)
+void gn_world_report_entry(const struct gn_world *w, uint32_t place, uint32_t number)
 {
-    struct gn_world_event told = {.at = gn_world_now(w) - gn_world_start_time(w),
-                                  .place = place,
-                                  .from = place,
-                                  .number = number,
-                                  .kind = GN_WORLD_ENTRY,
-                                  .hash = w->nodes[place].hash};
+    struct gn_world_event report = {.at = gn_world_now(w) - gn_world_start_time(w),
+                                    .place = place,
+                                    .from = place,
+                                    .number = number,
+                                    .kind = GN_WORLD_ENTRY,
+                                    .hash = w->nodes[place].hash};
 
     if (w->hooks.watch) {
-        w->hooks.watch->event(w->hooks.watch->ctx, &told);
+        w->hooks.watch->event(w->hooks.watch->ctx, &report);
     }
 }
 
-void gn_world_take_events(struct gn_shard *l, gn_time_us until)
+void gn_world_process_events(struct gn_shard *l, gn_time_us until)
 {
     const struct gn_world *w = l->world;
     struct gn_event e;
@@ -298,9 +298,9 @@ void gn_world_take_events(struct gn_shard *l, gn_time_us until)
         GN_CHECK_SLOW(gn_world_shard(w, e.to) == l);
         l->totals.events++;
         prefetch_next_events(l);
-        gn_world_note_event(l, &e);
-        take_event(l, &e);
-        gn_world_tell_event(w, &e);
+        gn_world_hash_event(l, &e);
+        handle_event(l, &e);
+        gn_world_report_event(w, &e);
     }
     gn_world_fail(l, err);
 }

@@ -60,10 +60,10 @@ static bool is_lost_in_burst(struct gn_shard *l, const struct gn_world_node *fro
     const struct gn_world *w = l->world;
     const struct gn_world_net *net = &w->config.net;
     uint32_t place = gn_world_place(w, from);
-    uint64_t fate = gn_draw(w->luck, place, GN_DRAW_LOSS, from->packets - 1U);
+    uint64_t fate = gn_draw(w->random_seed, place, GN_DRAW_LOSS, from->packets - 1U);
 
     return net->burst_gap_us > 0 && net->burst_us > 0 &&
-           gn_path_is_bad(path, w->luck, place, net->burst_gap_us, net->burst_us, l->now) &&
+           gn_path_is_bad(path, w->random_seed, place, net->burst_gap_us, net->burst_us, l->now) &&
            gn_draw_hit(gn_draw_mix(fate + 7U), net->burst_loss_ppm);
 }
 
@@ -122,8 +122,8 @@ enum gn_world_fate gn_world_obstruct(struct gn_shard *l, gn_time_us *t, const st
     return GN_WORLD_SENT;
 }
 
-gn_time_us gn_world_descend(struct gn_shard *l, const struct gn_world_node *to, const struct gn_packet *p,
-                            uint32_t bytes)
+gn_time_us gn_world_pass_downlink(struct gn_shard *l, const struct gn_world_node *to, const struct gn_packet *p,
+                                  uint32_t bytes)
 {
     const struct gn_world *w = l->world;
     const struct gn_world_net *net = &w->config.net;
@@ -183,7 +183,7 @@ uint32_t gn_world_behind(const struct gn_world *w, uint32_t place, uint16_t port
         inner < place + GN_NAT_SHARED && is_carrier(w, inner)) {
         return inner;
     }
-    return nat_of(w, place) || port == GN_NAT_PORT || port == GN_NAT_STRANGER ? place : GN_WORLD_PLACES_MAX;
+    return nat_of(w, place) || port == GN_NAT_PORT || port == GN_NAT_DIAL_BACK_PORT ? place : GN_WORLD_PLACES_MAX;
 }
 
 static void rules_of(const struct gn_world *w, struct gn_nat_rules *rules)
@@ -294,11 +294,11 @@ enum gn_err gn_world_sleep(struct gn_world *w, uint32_t place, enum gn_clock_sle
     }
     gn_clock_sleep(&w->clocks[place], sleep, l->now + span, l->now);
     gn_world_queue(l, l->now + span, place, n, (uint32_t)GN_WORLD_WAKE << GN_WORLD_REF_BITS);
-    gn_world_note(l, n, (uint64_t)sleep);
+    gn_world_hash_value(l, n, (uint64_t)sleep);
     return l->err;
 }
 
-bool gn_world_doze(struct gn_shard *l, struct gn_world_node *n, const struct gn_event *e)
+bool gn_world_defer_if_asleep(struct gn_shard *l, struct gn_world_node *n, const struct gn_event *e)
 {
     const struct gn_world *w = l->world;
     const struct gn_clock *c = &w->clocks[gn_world_place(w, n)];

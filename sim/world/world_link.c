@@ -63,11 +63,11 @@ static uint32_t spot_of(const struct gn_world *w, uint32_t place)
 
 gn_time_us gn_world_distance(const struct gn_world *w, uint32_t from, uint32_t to)
 {
-    return gn_latency_way(&w->latency, spot_of(w, from), spot_of(w, to)) + w->sites[from].access_us +
+    return gn_latency_one_way(&w->latency, spot_of(w, from), spot_of(w, to)) + w->sites[from].access_us +
            w->sites[to].access_us;
 }
 
-gn_time_us gn_world_way(const struct gn_world *w, uint32_t a, uint32_t b, uint64_t draw)
+gn_time_us gn_world_delay(const struct gn_world *w, uint32_t a, uint32_t b, uint64_t draw)
 {
     gn_time_us t = gn_world_distance(w, a, b);
     uint64_t span = t * w->config.net.jitter_percent / 100U;
@@ -78,12 +78,12 @@ gn_time_us gn_world_way(const struct gn_world *w, uint32_t a, uint32_t b, uint64
 
 /* Queues on the way keep packets that follow each other in order, and QUIC takes disorder for loss: the way gets longer
  * and shorter steadily. */
-static gn_time_us steady_way(const struct gn_shard *l, uint32_t a, uint32_t b)
+static gn_time_us smoothed_delay(const struct gn_shard *l, uint32_t a, uint32_t b)
 {
     struct gn_world *w = l->world;
     uint64_t turn = UINT64_C(1) << 63U | l->now >> STEADY_BITS, part = l->now & ((1U << STEADY_BITS) - 1U);
-    gn_time_us before = gn_world_way(w, a, b, gn_draw(w->luck, a, GN_DRAW_LATENCY, turn));
-    gn_time_us after = gn_world_way(w, a, b, gn_draw(w->luck, a, GN_DRAW_LATENCY, turn + 1U));
+    gn_time_us before = gn_world_delay(w, a, b, gn_draw(w->random_seed, a, GN_DRAW_LATENCY, turn));
+    gn_time_us after = gn_world_delay(w, a, b, gn_draw(w->random_seed, a, GN_DRAW_LATENCY, turn + 1U));
 
     return (before * ((1U << STEADY_BITS) - part) + after * part) >> STEADY_BITS;
 }
@@ -121,32 +121,32 @@ uint64_t gn_world_tag_of(const struct gn_shard *l, const struct gn_packet *p, ui
     return gn_null_crypto_tag(l->world->key, pieces, 2);
 }
 
-void gn_world_tell_fate(struct gn_shard *l, const struct gn_packet *p, const struct gn_event *way,
-                        enum gn_world_fate fate)
+void gn_world_report_fate(struct gn_shard *l, const struct gn_packet *p, const struct gn_event *arrival,
+                          enum gn_world_fate fate)
 {
-    uint32_t kind = way->ref >> GN_WORLD_REF_BITS;
+    uint32_t kind = arrival->ref >> GN_WORLD_REF_BITS;
 
     if (l->world->hooks.packet) {
         struct gn_world_packet packet = {.fate = fate,
-                                         .from = way->from,
-                                         .to = way->to,
+                                         .from = arrival->from,
+                                         .to = arrival->to,
                                          .bytes = gn_world_wire_bytes(p, kind == GN_WORLD_QUERY),
                                          .method = p->method,
                                          .via = p->via,
                                          .why = p->why,
                                          .reply = kind == GN_WORLD_REPLY,
-                                         .arrives = way->at};
-        gn_world_tell_packet(l, way->to, &packet);
+                                         .arrives = arrival->at};
+        gn_world_report_packet(l, arrival->to, &packet);
     }
 }
 
 /* Turns over a bit, holds up, sends twice: what happens to packets that arrive. */
-static void deliver_packet(struct gn_shard *l, struct gn_world_node *from, struct gn_event *way_of, uint64_t fate,
+static void deliver_packet(struct gn_shard *l, struct gn_world_node *from, struct gn_event *arrival, uint64_t fate,
                            gn_time_us t)
 {
     struct gn_world *w = l->world;
     const struct gn_world_net *net = &w->config.net;
-    uint32_t kind = way_of->ref >> GN_WORLD_REF_BITS, handle = way_of->ref & GN_WORLD_REF_MASK;
+    uint32_t kind = arrival->ref >> GN_WORLD_REF_BITS, handle = arrival->ref & GN_WORLD_REF_MASK;
     struct gn_packet *p = gn_packets_get(&l->packets, handle);
     bool datagram = p->via == GN_VIA_DATAGRAM;
 
@@ -160,16 +160,16 @@ static void deliver_packet(struct gn_shard *l, struct gn_world_node *from, struc
         t += gn_draw_below(gn_draw_mix(fate + 4U), (uint32_t)REORDER_MAX);
     }
     t *= !datagram && kind == GN_WORLD_QUERY ? STREAM_TRIPS : 1U;
-    way_of->at = l->now + t;
-    gn_world_tell_fate(l, p, way_of, GN_WORLD_SENT);
-    uint32_t ref = way_of->ref + ((net->down_kbit > 0 ? GN_WORLD_DOWN : 0U) << GN_WORLD_REF_BITS);
+    arrival->at = l->now + t;
+    gn_world_report_fate(l, p, arrival, GN_WORLD_SENT);
+    uint32_t ref = arrival->ref + ((net->down_kbit > 0 ? GN_WORLD_DOWN : 0U) << GN_WORLD_REF_BITS);
     if (datagram && gn_draw_hit(gn_draw_mix(fate + 5U), net->duplicate_ppm)) {
         gn_packets_hold(&l->packets, handle);
-        gn_world_queue(l, way_of->at + gn_draw_below(gn_draw_mix(fate + 6U), (uint32_t)REORDER_MAX), way_of->to, from,
+        gn_world_queue(l, arrival->at + gn_draw_below(gn_draw_mix(fate + 6U), (uint32_t)REORDER_MAX), arrival->to, from,
                        ref);
         l->totals.duplicated++;
     }
-    gn_world_queue(l, way_of->at, way_of->to, from, ref);
+    gn_world_queue(l, arrival->at, arrival->to, from, ref);
 }
 
 /* What the network does to a packet. Draws are counted by packet, one purpose each, so that another rate of one fault
@@ -180,14 +180,14 @@ static void send_packet(struct gn_shard *l, struct gn_world_node *from, struct g
     struct gn_world *w = l->world;
     struct gn_packet *p = gn_packets_get(&l->packets, handle);
     uint32_t at = gn_world_place(w, from), place = gn_world_place(w, to), count = from->packets++;
-    uint64_t fate = gn_draw(w->luck, at, GN_DRAW_LOSS, count);
-    gn_time_us t =
-        p->quic ? steady_way(l, at, place) : gn_world_way(w, at, place, gn_draw(w->luck, at, GN_DRAW_LATENCY, count));
-    struct gn_event way_of = {.from = at, .to = place, .ref = kind << GN_WORLD_REF_BITS | handle};
+    uint64_t fate = gn_draw(w->random_seed, at, GN_DRAW_LOSS, count);
+    gn_time_us t = p->quic ? smoothed_delay(l, at, place)
+                           : gn_world_delay(w, at, place, gn_draw(w->random_seed, at, GN_DRAW_LATENCY, count));
+    struct gn_event arrival = {.from = at, .to = place, .ref = kind << GN_WORLD_REF_BITS | handle};
     enum gn_world_fate met = GN_WORLD_SENT;
 
     p->tag = gn_world_tag_of(l, p, at, place);
-    gn_world_note(l, from, p->tag);
+    gn_world_hash_value(l, from, p->tag);
     if (w->nats && !gn_world_translate_out(l, from, to, p)) {
         met = GN_WORLD_LOST;
     } else if (w->obstructed) {
@@ -198,9 +198,9 @@ static void send_packet(struct gn_shard *l, struct gn_world_node *from, struct g
         l->totals.lost++;
     }
     if (met == GN_WORLD_SENT) {
-        deliver_packet(l, from, &way_of, fate, t);
+        deliver_packet(l, from, &arrival, fate, t);
     } else {
-        gn_world_tell_fate(l, p, &way_of, met);
+        gn_world_report_fate(l, p, &arrival, met);
         gn_world_drop_packet(l, handle);
     }
 }
@@ -241,14 +241,15 @@ static void count_packet(struct gn_shard *l, uint8_t why, uint64_t bytes)
     l->totals.packets_for[why]++;
 }
 
-static void tell_nowhere(struct gn_shard *l, const struct gn_world_node *from, const struct gn_packet *p, uint32_t kind)
+static void report_no_destination(struct gn_shard *l, const struct gn_world_node *from, const struct gn_packet *p,
+                                  uint32_t kind)
 {
     struct gn_world *w = l->world;
-    struct gn_event told = {
+    struct gn_event report = {
         .at = l->now, .from = gn_world_place(w, from), .to = GN_WORLD_NOWHERE, .ref = kind << GN_WORLD_REF_BITS};
 
     l->totals.no_node++;
-    gn_world_tell_fate(l, p, &told, GN_WORLD_NO_NODE);
+    gn_world_report_fate(l, p, &report, GN_WORLD_NO_NODE);
 }
 
 void gn_world_send_datagram(struct gn_shard *l, struct gn_world_node *from, const struct gn_world_datagram *d)
@@ -259,7 +260,7 @@ void gn_world_send_datagram(struct gn_shard *l, struct gn_world_node *from, cons
     count_packet(l, d->why, d->bytes.len + IP_UDP);
     if (!to) {
         struct gn_packet nowhere = {.body_len = (uint32_t)d->bytes.len, .sealed = 1, .method = d->method};
-        tell_nowhere(l, from, &nowhere, kind);
+        report_no_destination(l, from, &nowhere, kind);
         return;
     }
     struct gn_packet *p = new_packet(l, from, &handle, d->bytes);
@@ -298,7 +299,7 @@ void gn_world_send_query(struct gn_shard *l, struct gn_world_node *from, const s
                                     .introduce = fx->u.query.introduce,
                                     .brief = fx->u.query.brief,
                                     .method = gn_world_method_of(fx->u.query.body)};
-        tell_nowhere(l, from, &nowhere, GN_WORLD_QUERY);
+        report_no_destination(l, from, &nowhere, GN_WORLD_QUERY);
         return;
     }
     struct gn_packet *p = new_packet(l, from, &handle, fx->u.query.body);
@@ -314,7 +315,7 @@ void gn_world_send_query(struct gn_shard *l, struct gn_world_node *from, const s
     p->brief = fx->u.query.brief;
     p->why = (uint8_t)fx->u.query.why;
     p->to_port = fx->u.query.to.addr.port;
-    p->from_port = fx->u.query.is_dial_back ? GN_NAT_STRANGER : GN_NAT_PORT;
+    p->from_port = fx->u.query.is_dial_back ? GN_NAT_DIAL_BACK_PORT : GN_NAT_PORT;
     send_packet(l, from, to, GN_WORLD_QUERY, handle);
 }
 

@@ -146,39 +146,39 @@ void gn_world_empty_mail(struct gn_shard *l)
 
 /* ---- What is told after the window ---- */
 
-static void queue_report(struct gn_shard *l, const struct gn_shard_told *told)
+static void queue_report(struct gn_shard *l, const struct gn_shard_report *report)
 {
-    if (l->told_len == l->told_cap) {
-        size_t cap = l->told_cap ? l->told_cap * 2U : 16U;
-        struct gn_shard_told *grown = gn_alloc_resize(&l->meter.alloc, l->told, cap * sizeof *grown);
+    if (l->reports_len == l->reports_cap) {
+        size_t cap = l->reports_cap ? l->reports_cap * 2U : 16U;
+        struct gn_shard_report *grown = gn_alloc_resize(&l->meter.alloc, l->reports, cap * sizeof *grown);
         if (!grown) {
             gn_world_fail(l, GN_E_NO_MEMORY);
             return;
         }
-        l->told = grown;
-        l->told_cap = cap;
+        l->reports = grown;
+        l->reports_cap = cap;
     }
-    l->told[l->told_len++] = *told;
+    l->reports[l->reports_len++] = *report;
 }
 
-void gn_world_tell_packet(struct gn_shard *l, uint32_t place, const struct gn_world_packet *packet)
+void gn_world_report_packet(struct gn_shard *l, uint32_t place, const struct gn_world_packet *packet)
 {
     const struct gn_world_hooks *hooks = &l->world->hooks;
 
     if (l->runs && l->world->shards_len > 1U) {
-        queue_report(l, &(struct gn_shard_told){.at = l->now, .place = place, .is_packet = true, .packet = *packet});
+        queue_report(l, &(struct gn_shard_report){.at = l->now, .place = place, .is_packet = true, .packet = *packet});
     } else {
         hooks->packet(hooks->ctx, packet);
     }
 }
 
-void gn_world_tell_op(struct gn_shard *l, uint32_t place, const struct gn_effect *fx)
+void gn_world_report_op(struct gn_shard *l, uint32_t place, const struct gn_effect *fx)
 {
     const struct gn_world_hooks *hooks = &l->world->hooks;
 
     if (hooks->op && l->runs) {
         gn_world_fail(l, gn_outbox_push(l->ops, fx));
-        queue_report(l, &(struct gn_shard_told){.at = l->now, .place = place});
+        queue_report(l, &(struct gn_shard_report){.at = l->now, .place = place});
     } else if (hooks->op) {
         hooks->op(hooks->ctx, place, &fx->u.op);
     }

@@ -16,7 +16,7 @@ static void draw_bytes(const struct gn_world *w, uint8_t *out, size_t len, uint3
 }
 
 /* Another identity, as if another machine had come to this address: nothing is left of the old one. */
-static enum gn_err take_identity(struct gn_shard *l, struct gn_world_node *n)
+static enum gn_err new_identity(struct gn_shard *l, struct gn_world_node *n)
 {
     struct gn_world *w = l->world;
     struct gn_contact c = {.addr = gn_world_addr(gn_world_address_of(w, gn_world_place(w, n)))};
@@ -46,12 +46,12 @@ static enum gn_err take_identity(struct gn_shard *l, struct gn_world_node *n)
 
 static void seed_node(const struct gn_world *w, struct gn_world_node *n)
 {
-    gn_rng_init_test(&n->rng, gn_draw(w->luck, gn_world_place(w, n), GN_DRAW_PROTOCOL, 0), n->life);
+    gn_rng_init_test(&n->rng, gn_draw(w->random_seed, gn_world_place(w, n), GN_DRAW_PROTOCOL, 0), n->life);
 }
 
 void gn_world_reseed(struct gn_world *w, uint64_t number)
 {
-    w->luck = gn_draw(w->luck, 0, GN_DRAW_PROTOCOL, gn_draw_mix(number) + 1U);
+    w->random_seed = gn_draw(w->random_seed, 0, GN_DRAW_PROTOCOL, gn_draw_mix(number) + 1U);
     for (uint32_t place = 0; place < w->config.places; place++) {
         seed_node(w, &w->nodes[place]);
     }
@@ -73,7 +73,7 @@ static struct gn_addr home_addr(void)
     return (struct gn_addr){.family = GN_ADDR_V4, .port = GN_NAT_PORT, .ip = {192, 168, 1, 2}};
 }
 
-enum gn_err gn_world_tell_self(struct gn_shard *l, struct gn_world_node *n)
+enum gn_err gn_world_update_self(struct gn_shard *l, struct gn_world_node *n)
 {
     struct gn_world *w = l->world;
     const struct gn_nat *nat = w->nats ? w->nats[gn_world_place(w, n)] : NULL;
@@ -119,7 +119,7 @@ enum gn_err gn_world_start(struct gn_world *w, uint32_t place, bool fresh)
 
     GN_CHECK(place < w->config.places && !n->overlay && !n->hostile);
     if (fresh || n->contact == 0) {
-        err = take_identity(l, n);
+        err = new_identity(l, n);
     }
     if (err != GN_OK) {
         return err;
@@ -131,13 +131,13 @@ enum gn_err gn_world_start(struct gn_world *w, uint32_t place, bool fresh)
         return err;
     }
     config.self = gn_book_get(&l->book, n->contact)->id;
-    gn_world_equip(l, n);
+    gn_world_select_node(l, n);
     err = gn_overlay_new(&n->overlay, &config, &l->env, gn_world_node_now(l, n), gn_world_node_wall(l, n));
     if (err != GN_OK) {
         return err;
     }
     l->totals.starts++;
-    err = gn_world_tell_self(l, n);
+    err = gn_world_update_self(l, n);
     if (err == GN_OK && n->disk.table_len > 0) {
         table.u.table = gn_slice_of(n->disk.table, n->disk.table_len);
         err = gn_world_step(l, n, &table);
@@ -196,7 +196,7 @@ void gn_world_stop(struct gn_world *w, uint32_t place)
     }
     l->totals.up_us += l->now - n->since;
     l->totals.stops++;
-    gn_world_note(l, n, n->life);
+    gn_world_hash_value(l, n, n->life);
 }
 
 void gn_world_leave(struct gn_world *w, uint32_t place)
@@ -259,7 +259,7 @@ void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, cons
     struct gn_shard *l = gn_world_shard(w, place);
     struct gn_world_node *n = &w->nodes[place];
     gn_time_us there =
-        gn_world_way(w, place, other, gn_draw(w->config.seed, place, GN_DRAW_LATENCY, UINT64_MAX - other));
+        gn_world_delay(w, place, other, gn_draw(w->config.seed, place, GN_DRAW_LATENCY, UINT64_MAX - other));
 
     gn_book_handle handle;
 
@@ -269,7 +269,7 @@ void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, cons
         gn_world_fail(l, err);
         return;
     }
-    gn_world_equip(l, n);
+    gn_world_select_node(l, n);
     gn_overlay_assume(n->overlay, handle, 2U * there, gn_world_node_now(l, n) - ago);
     gn_book_drop(&l->book, handle);
 }
@@ -279,7 +279,7 @@ void gn_world_warm_start(struct gn_world *w, uint32_t place, bool calm)
     struct gn_shard *l = gn_world_shard(w, place);
     struct gn_world_node *n = &w->nodes[place];
 
-    gn_world_equip(l, n);
+    gn_world_select_node(l, n);
     if (calm) {
         gn_overlay_ripen_calm(n->overlay, gn_world_node_now(l, n));
     } else {

@@ -91,12 +91,12 @@ static void free_shard(struct gn_shard *l)
         gn_alloc_free(alloc, l->mail[i][1].bytes);
     }
     gn_alloc_free(alloc, l->mail);
-    gn_alloc_free(alloc, l->told);
+    gn_alloc_free(alloc, l->reports);
     gn_alloc_free(alloc, l->reads);
     gn_alloc_free(alloc, l->asked);
     gn_world_disks_fini(l);
     GN_CHECK(l->meter.bytes == 0); /* nothing leaks, whatever failed */
-    gn_meter_tell(&l->meter);
+    gn_meter_report(&l->meter);
 }
 
 void gn_world_shards_free(struct gn_world *w)
@@ -121,7 +121,7 @@ static void set_shard_times(struct gn_world *w, gn_time_us now)
 /* Of two shards that have something to tell. Two things of one place are in one shard. */
 static bool is_report_before(const struct gn_shard *l, const struct gn_shard *other)
 {
-    const struct gn_shard_told *a = &l->told[l->told_at], *b = &other->told[other->told_at];
+    const struct gn_shard_report *a = &l->reports[l->reports_at], *b = &other->reports[other->reports_at];
 
     return a->at != b->at ? a->at < b->at : a->place < b->place;
 }
@@ -133,7 +133,7 @@ static struct gn_shard *first_reporting_shard(const struct gn_world *w)
 
     for (unsigned i = 0; i < w->shards_len; i++) {
         struct gn_shard *l = w->shards[i];
-        if (l->told_at < l->told_len && (!first || is_report_before(l, first))) {
+        if (l->reports_at < l->reports_len && (!first || is_report_before(l, first))) {
             first = l;
         }
     }
@@ -142,13 +142,13 @@ static struct gn_shard *first_reporting_shard(const struct gn_world *w)
 
 static void deliver_next_report(struct gn_world *w, struct gn_shard *l)
 {
-    const struct gn_shard_told *told = &l->told[l->told_at++];
+    const struct gn_shard_report *report = &l->reports[l->reports_at++];
 
-    set_shard_times(w, told->at);
-    if (told->is_packet) {
-        w->hooks.packet(w->hooks.ctx, &told->packet);
+    set_shard_times(w, report->at);
+    if (report->is_packet) {
+        w->hooks.packet(w->hooks.ctx, &report->packet);
     } else if (l->ops_at < gn_outbox_len(l->ops)) { /* else there was no memory for it, and the run ends */
-        w->hooks.op(w->hooks.ctx, told->place, &gn_outbox_at(l->ops, l->ops_at++)->u.op);
+        w->hooks.op(w->hooks.ctx, report->place, &gn_outbox_at(l->ops, l->ops_at++)->u.op);
     }
 }
 
@@ -161,9 +161,9 @@ static void deliver_reports(struct gn_world *w)
     }
     for (unsigned i = 0; i < w->shards_len; i++) {
         l = w->shards[i];
-        if (l->told_len > 0) {
+        if (l->reports_len > 0) {
             gn_outbox_clear(l->ops);
-            l->told_len = l->told_at = l->ops_at = 0;
+            l->reports_len = l->reports_at = l->ops_at = 0;
         }
     }
 }
@@ -197,9 +197,9 @@ static void run_shard(void *ctx, unsigned number)
         gn_world_empty_mail(l);
         gn_world_read_mail(l);
     }
-    GN_CHECK(!l->runs && l->told_len == 0);
+    GN_CHECK(!l->runs && l->reports_len == 0);
     l->runs = true;
-    gn_world_take_events(l, w->window_end);
+    gn_world_process_events(l, w->window_end);
     l->runs = false;
     update_next_time(l);
 }
@@ -208,7 +208,7 @@ static void run_shard(void *ctx, unsigned number)
 static void settle_memory(struct gn_world *w)
 {
     for (unsigned i = 0; i < w->shards_len; i++) {
-        gn_meter_tell(&w->shards[i]->meter);
+        gn_meter_report(&w->shards[i]->meter);
     }
     for (unsigned i = 0; i < w->shards_len; i++) {
         gn_meter_allot(&w->shards[i]->meter, w->shards_len);
@@ -313,12 +313,12 @@ enum gn_err gn_world_alarm(struct gn_world *w, gn_time_us at, uint32_t place, ui
     return gn_event_heap_push(&w->alarms, &e);
 }
 
-static enum gn_err take_alarm(struct gn_world *w, const struct gn_event *e)
+static enum gn_err handle_alarm(struct gn_world *w, const struct gn_event *e)
 {
     w->alarmed++;
-    gn_world_note_event(gn_world_shard(w, e->to), e);
+    gn_world_hash_event(gn_world_shard(w, e->to), e);
     enum gn_err err = w->hooks.alarm(w->hooks.ctx, e->to, e->ref & GN_WORLD_REF_MASK);
-    gn_world_tell_event(w, e);
+    gn_world_report_event(w, e);
     return err;
 }
 
@@ -332,7 +332,7 @@ enum gn_err gn_world_run(struct gn_world *w, gn_time_us until)
         err = run_windows(w, gn_time_min(at, until));
         if (err == GN_OK && at <= until) {
             struct gn_event alarm = gn_event_heap_pop(&w->alarms);
-            err = take_alarm(w, &alarm);
+            err = handle_alarm(w, &alarm);
         }
     }
     settle_memory(w);

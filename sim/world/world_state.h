@@ -117,7 +117,7 @@ struct gn_shard_mail {
 };
 
 /* Something that is told when the window is over: a packet's fate, or the next event of an operation. */
-struct gn_shard_told {
+struct gn_shard_report {
     gn_time_us at;
     uint32_t place; /* of the node that took part in it */
     bool is_packet;
@@ -154,11 +154,11 @@ struct gn_shard {
     struct gn_world_unsynced *unsynced;
     size_t unsynced_len;
     size_t unsynced_cap;
-    struct gn_outbox *ops;      /* events of operations, in the order in which they happened */
-    struct gn_shard_told *told; /* the order of these and of packets */
-    size_t told_len;
-    size_t told_cap;
-    size_t told_at;
+    struct gn_outbox *ops;           /* events of operations, in the order in which they happened */
+    struct gn_shard_report *reports; /* the order of these and of packets */
+    size_t reports_len;
+    size_t reports_cap;
+    size_t reports_at;
     size_t ops_at;
     struct gn_shard_mail (*mail)[2]; /* by number of the other shard; NULL: there is none */
     gn_time_us mail_at;              /* the first of those that were not read */
@@ -180,7 +180,7 @@ struct gn_world {
     struct gn_meter meter;       /* of what follows */
     struct gn_event_heap alarms; /* they stop all shards */
     uint64_t key;                /* of the null crypto */
-    uint64_t luck;               /* the seed of what gn_world_reseed changes */
+    uint64_t random_seed;        /* the seed of what gn_world_reseed changes */
     struct gn_sealed *sealed;    /* NULL: links are modelled */
     struct gn_streams *streams;  /* NULL: streams are */
     uint64_t fold;               /* of the sums of past seconds */
@@ -220,18 +220,18 @@ void gn_world_shards_free(struct gn_world *w);
 
 /* world_event.c */
 /* Takes the events of a shard up to `until`. */
-void gn_world_take_events(struct gn_shard *l, gn_time_us until);
+void gn_world_process_events(struct gn_shard *l, gn_time_us until);
 /* A node has taken an event. */
-void gn_world_tell_event(const struct gn_world *w, const struct gn_event *e);
+void gn_world_report_event(const struct gn_world *w, const struct gn_event *e);
 
 /* world_node.c */
 /* The overlay hears what its contact is now. */
-GN_MUST_CHECK enum gn_err gn_world_tell_self(struct gn_shard *l, struct gn_world_node *n);
+GN_MUST_CHECK enum gn_err gn_world_update_self(struct gn_shard *l, struct gn_world_node *n);
 void gn_world_wake(struct gn_shard *l, struct gn_world_node *n);
 
 /* world_step.c */
 /* The shard's env becomes that of this node: before any call of its overlay that may need crypto or random numbers. */
-void gn_world_equip(struct gn_shard *l, struct gn_world_node *n);
+void gn_world_select_node(struct gn_shard *l, struct gn_world_node *n);
 /* One step of one node, with everything that comes of it. Gives the overlay's error. */
 enum gn_err gn_world_step(struct gn_shard *l, struct gn_world_node *n, struct gn_input *in);
 /* Its next event may be due earlier than was thought. */
@@ -249,20 +249,20 @@ struct gn_world_query *gn_world_close_query(struct gn_shard *l, uint64_t number)
 uint32_t gn_world_wire_bytes(const struct gn_packet *p, bool query);
 uint64_t gn_world_tag_of(const struct gn_shard *l, const struct gn_packet *p, uint32_t from, uint32_t to);
 /* One way; the draw decides about jitter. */
-gn_time_us gn_world_way(const struct gn_world *w, uint32_t a, uint32_t b, uint64_t draw);
+gn_time_us gn_world_delay(const struct gn_world *w, uint32_t a, uint32_t b, uint64_t draw);
 struct gn_addr gn_world_addr(uint32_t place);
 void gn_world_send_query(struct gn_shard *l, struct gn_world_node *from, const struct gn_effect *fx);
 /* To who asked *a. */
 void gn_world_send_reply(struct gn_shard *l, struct gn_world_node *from, const struct gn_world_query *a,
                          struct gn_slice body);
-void gn_world_tell_fate(struct gn_shard *l, const struct gn_packet *p, const struct gn_event *way,
-                        enum gn_world_fate fate);
+void gn_world_report_fate(struct gn_shard *l, const struct gn_packet *p, const struct gn_event *arrival,
+                          enum gn_world_fate fate);
 
 /* world_disk.c */
 void gn_world_query_store(struct gn_shard *l, struct gn_world_node *n, const struct gn_store_request *r);
 void gn_world_read_store(struct gn_shard *l, struct gn_world_node *n, struct gn_store_answer *answer,
                          const struct gn_store_request *request);
-void gn_world_take_stored(struct gn_shard *l, struct gn_world_node *n, uint32_t handle);
+void gn_world_finish_write(struct gn_shard *l, struct gn_world_node *n, uint32_t handle);
 /* The node crashes: what was not durable may be gone. */
 void gn_world_crash_disk(struct gn_shard *l, struct gn_world_node *n);
 void gn_world_disks_fini(struct gn_shard *l);
@@ -273,8 +273,8 @@ void gn_world_disks_fini(struct gn_shard *l);
 enum gn_world_fate gn_world_obstruct(struct gn_shard *l, gn_time_us *t, const struct gn_world_node *from,
                                      const struct gn_world_node *to, const struct gn_packet *p, uint32_t bytes);
 /* A packet has come as far as the line down: gives the time when it is through, GN_TIME_NEVER when it is dropped. */
-gn_time_us gn_world_descend(struct gn_shard *l, const struct gn_world_node *to, const struct gn_packet *p,
-                            uint32_t bytes);
+gn_time_us gn_world_pass_downlink(struct gn_shard *l, const struct gn_world_node *to, const struct gn_packet *p,
+                                  uint32_t bytes);
 /* The place whose address another one at this place has. */
 uint32_t gn_world_address_of(const struct gn_world *w, uint32_t place);
 /* The place that a port at the address of a place leads to; GN_WORLD_PLACES_MAX: none. */
@@ -285,7 +285,7 @@ bool gn_world_translate_out(struct gn_shard *l, const struct gn_world_node *from
 bool gn_world_translate_in(struct gn_shard *l, const struct gn_world_node *from, const struct gn_world_node *to,
                            const struct gn_packet *p);
 /* An event for a node that sleeps: true, it was dealt with. */
-bool gn_world_doze(struct gn_shard *l, struct gn_world_node *n, const struct gn_event *e);
+bool gn_world_defer_if_asleep(struct gn_shard *l, struct gn_world_node *n, const struct gn_event *e);
 void gn_world_faults_fini(struct gn_world *w);
 /* Clocks that may be wrong, from now on. */
 GN_MUST_CHECK enum gn_err gn_world_need_clocks(struct gn_world *w);
@@ -304,14 +304,14 @@ void gn_world_read_mail(struct gn_shard *l);
 /* What was written two windows ago has been read. */
 void gn_world_empty_mail(struct gn_shard *l);
 /* A packet has met its fate, for those that look at each. */
-void gn_world_tell_packet(struct gn_shard *l, uint32_t place, const struct gn_world_packet *packet);
+void gn_world_report_packet(struct gn_shard *l, uint32_t place, const struct gn_world_packet *packet);
 /* An operation of the node at `place` has something to tell. */
-void gn_world_tell_op(struct gn_shard *l, uint32_t place, const struct gn_effect *fx);
+void gn_world_report_op(struct gn_shard *l, uint32_t place, const struct gn_effect *fx);
 
 /* world_base.c */
-void gn_world_note(struct gn_shard *l, struct gn_world_node *n, uint64_t x);
+void gn_world_hash_value(struct gn_shard *l, struct gn_world_node *n, uint64_t x);
 /* In the hash of its node. */
-void gn_world_note_event(struct gn_shard *l, const struct gn_event *e);
+void gn_world_hash_event(struct gn_shard *l, const struct gn_event *e);
 /* The first error ends the run. */
 void gn_world_fail(struct gn_shard *l, enum gn_err err);
 /* Of the nodes' hashes. */

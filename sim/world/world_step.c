@@ -53,7 +53,7 @@ static void send_reply(struct gn_shard *l, struct gn_world_node *n, const struct
     }
 }
 
-static void take_effect(struct gn_shard *l, struct gn_world_node *n, const struct gn_effect *fx)
+static void handle_effect(struct gn_shard *l, struct gn_world_node *n, const struct gn_effect *fx)
 {
     switch (fx->type) {
     case GN_FX_QUERY:
@@ -63,19 +63,19 @@ static void take_effect(struct gn_shard *l, struct gn_world_node *n, const struc
         send_reply(l, n, fx);
         break;
     case GN_FX_STORE:
-        gn_world_note(l, n, (uint64_t)fx->u.store.op);
+        gn_world_hash_value(l, n, (uint64_t)fx->u.store.op);
         gn_world_query_store(l, n, &fx->u.store);
         break;
     case GN_FX_OP:
-        gn_world_note(l, n, (uint64_t)fx->u.op.type << 32U | (uint64_t)fx->u.op.err);
-        gn_world_tell_op(l, gn_world_place(l->world, n), fx);
+        gn_world_hash_value(l, n, (uint64_t)fx->u.op.type << 32U | (uint64_t)fx->u.op.err);
+        gn_world_report_op(l, gn_world_place(l->world, n), fx);
         break;
     }
 }
 
 /* ---- Steps ---- */
 
-void gn_world_equip(struct gn_shard *l, struct gn_world_node *n)
+void gn_world_select_node(struct gn_shard *l, struct gn_world_node *n)
 {
     fill_node_crypto(l->world, n, &l->crypto);
     l->env.rng = &n->rng;
@@ -88,10 +88,10 @@ static enum gn_err step_once(struct gn_shard *l, struct gn_world_node *n, struct
 
     in->now = gn_world_node_now(l, n);
     in->wall = gn_world_node_wall(l, n);
-    gn_world_equip(l, n);
+    gn_world_select_node(l, n);
     err = gn_overlay_step(n->overlay, l->out, in);
     for (size_t i = 0; i < gn_outbox_len(l->out); i++) {
-        take_effect(l, n, gn_outbox_at(l->out, i));
+        handle_effect(l, n, gn_outbox_at(l->out, i));
     }
     gn_outbox_clear(l->out);
     if (err == GN_E_NO_MEMORY) {
@@ -170,5 +170,5 @@ void gn_world_hostile_emit(struct gn_world *w, uint32_t place, const struct gn_e
     struct gn_world_node *n = &w->nodes[place];
 
     GN_CHECK(n->hostile && (fx->type == GN_FX_QUERY || fx->type == GN_FX_REPLY));
-    take_effect(l, n, fx);
+    handle_effect(l, n, fx);
 }

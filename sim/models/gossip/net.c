@@ -149,11 +149,11 @@ static void send_frame(struct gn_gnet *n, uint32_t from, const struct gn_gossip_
     n->totals.bytes += fx->data.len;
     if (n->cut && (from & 1U) != (to & 1U))
         return;
-    gn_time_us way = gn_latency_way(&n->latency, a->spot, b->spot) + a->access_us + b->access_us;
+    gn_time_us delay = gn_latency_one_way(&n->latency, a->spot, b->spot) + a->access_us + b->access_us;
     if (fx->data.data[0] == GN_GOSSIP_NEIGHBOR)
-        way *= 3U; /* a handshake comes first */
+        delay *= 3U; /* a handshake comes first */
     n->frames[ref - 1U].uses++;
-    queue_event(n, n->now + way, to, from, ref);
+    queue_event(n, n->now + delay, to, from, ref);
 }
 
 /* ---- Messages ---- */
@@ -306,7 +306,7 @@ static void answer_search(struct gn_gnet *n, uint32_t place)
     (void)step_member(n, place, &in);
 }
 
-static void take_net_event(struct gn_gnet *n, const struct gn_event *e)
+static void handle_net_event(struct gn_gnet *n, const struct gn_event *e)
 {
     struct member *m = &n->members[e->to];
     n->now = gn_time_max(n->now, e->at);
@@ -337,7 +337,7 @@ enum gn_err gn_gnet_run(struct gn_gnet *n, gn_time_us until)
     struct gn_event e;
     enum gn_err err = GN_OK;
     while (!n->err && gn_wheel_pop(&n->wheel, &e, until, &err))
-        take_net_event(n, &e);
+        handle_net_event(n, &e);
     set_net_error(n, err);
     n->now = gn_time_max(n->now, until);
     return n->err;
@@ -494,7 +494,7 @@ static size_t neighbours_of(const struct gn_gnet *n, uint32_t place, uint32_t ou
     return len;
 }
 
-uint32_t gn_gnet_lopsided(const struct gn_gnet *n, uint32_t *links)
+uint32_t gn_gnet_asymmetric(const struct gn_gnet *n, uint32_t *links)
 {
     uint32_t places[GN_GOSSIP_ACTIVE_MAX], lopsided = 0;
     size_t all = 0;

@@ -76,7 +76,7 @@ bool gn_gnet_has(const struct gn_gnet_message *m, uint32_t place);
 /* *up: honest members; *reached: those that the first of them reaches over links that both sides know. NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_gnet_connected(const struct gn_gnet *n, uint32_t *reached, uint32_t *up);
 /* Links that only one side knows; *links: all. */
-uint32_t gn_gnet_lopsided(const struct gn_gnet *n, uint32_t *links);
+uint32_t gn_gnet_asymmetric(const struct gn_gnet *n, uint32_t *links);
 void gn_gnet_totals(const struct gn_gnet *n, struct gn_gnet_totals *out);
 uint64_t gn_gnet_hash(const struct gn_gnet *n);
 uint64_t gn_gnet_bytes_most(const struct gn_gnet *n);

@@ -326,7 +326,7 @@ static void count_members(struct gn_gtrial *t, uint32_t *reached, uint32_t *link
     struct gn_gtrial_report *r = &t->report;
     if (gn_gnet_connected(t->net, reached, &r->nodes_up) != GN_OK)
         *reached = r->nodes_up;
-    r->lopsided = gn_gnet_lopsided(t->net, links);
+    r->lopsided = gn_gnet_asymmetric(t->net, links);
     r->neighbours_milli = r->nodes_up > 0 ? (uint32_t)((uint64_t)*links * 1000U / r->nodes_up) : 0;
 }
 

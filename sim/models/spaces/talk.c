@@ -56,7 +56,7 @@ static void on_event(struct gn_ktalk *t, size_t side, const struct gn_kv_event *
         gn_kv_session_judged(t->sessions[side], gn_krep_take(r, event->entry, wall_ms));
 }
 
-enum gn_err gn_ktalk_fly(struct gn_ktalk *t, bool *moved, size_t from, const uint64_t wall_ms[2])
+enum gn_err gn_ktalk_transfer(struct gn_ktalk *t, bool *moved, size_t from, const uint64_t wall_ms[2])
 {
     const size_t to = 1U - from;
     struct gn_kv_event event;

@@ -12,7 +12,7 @@
 #define WALL_MS UINT64_C(1800000000000) /* at time 0 */
 #define QUIET GN_SECONDS(60)            /* before the end: nothing is written, nothing fails, members meet */
 #define USER_EVERY GN_MS(400)
-#define MEET_EVERY GN_SECONDS(2)
+#define SYNC_EVERY GN_SECONDS(2)
 #define FAULT_EVERY GN_SECONDS(6)
 #define COMMIT_WITHIN GN_MS(50)
 #define DOWN_FOR GN_SECONDS(5)
@@ -26,7 +26,7 @@
 #define DURATION_MIN GN_MINUTES(2)
 #define DURATION_MAX GN_HOURS(24 * 7)
 
-enum what { WHAT_USER = 1, WHAT_COMMIT, WHAT_MEET, WHAT_TALK, WHAT_NEWS, WHAT_FAULT, WHAT_START };
+enum what { WHAT_USER = 1, WHAT_COMMIT, WHAT_START_SYNC, WHAT_SYNC, WHAT_NEWS, WHAT_FAULT, WHAT_START };
 
 struct member {
     struct gn_krep replica;
@@ -39,7 +39,7 @@ struct member {
     size_t open_len;
 };
 
-struct conversation {
+struct sync_session {
     struct gn_ktalk *talk; /* NULL: free */
     uint32_t members[2], lives[2];
 };
@@ -58,7 +58,7 @@ struct gn_ktrial {
     uint32_t nodes, seq;
     uint64_t draws;
     gn_time_us now, end;
-    struct conversation talks[TALKS_MAX];
+    struct sync_session talks[TALKS_MAX];
     struct news *news;
     enum gn_err err;
     struct gn_ktrial_report report;
@@ -91,7 +91,7 @@ static bool is_quiet(const struct gn_ktrial *t)
     return t->now + QUIET >= t->end;
 }
 
-static bool can_talk(const struct member *a, const struct member *b)
+static bool can_sync(const struct member *a, const struct member *b)
 {
     return a->up && b->up && a->side == b->side && a != b;
 }
@@ -126,7 +126,7 @@ static void broadcast_row(struct gn_ktrial *t, uint32_t from, const struct gn_kr
         return; /* members that meet find it */
     t->news[slot].row = *row;
     for (uint32_t i = 0; i < t->nodes; i++) {
-        if (!can_talk(&t->members[from], &t->members[i]) || gn_draw_hit(draw_kv_trial(t), NEWS_LOST_PPM))
+        if (!can_sync(&t->members[from], &t->members[i]) || gn_draw_hit(draw_kv_trial(t), NEWS_LOST_PPM))
             continue;
         t->news[slot].uses++;
         schedule_event(t, GN_MS(5) + draw_kv_below(t, GN_MS(400)), i, WHAT_NEWS, slot);
@@ -205,7 +205,7 @@ static void act_as_user(struct gn_ktrial *t, uint32_t at)
 
 /* ---- Meeting ---- */
 
-static void end_talk(struct gn_ktrial *t, struct conversation *c, bool over)
+static void end_sync(struct gn_ktrial *t, struct sync_session *c, bool over)
 {
     GN_CHECK(c->talk);
     gn_ktalk_free(c->talk);
@@ -214,31 +214,31 @@ static void end_talk(struct gn_ktrial *t, struct conversation *c, bool over)
     t->report.cut += !over;
 }
 
-static void begin_talk(struct gn_ktrial *t, uint32_t at)
+static void start_sync(struct gn_ktrial *t, uint32_t at)
 {
     const uint32_t other = draw_kv_below(t, t->nodes);
     struct member *both[2] = {&t->members[at], &t->members[other]};
     struct gn_krep *const replicas[2] = {&both[0]->replica, &both[1]->replica};
     const uint64_t wall_ms[2] = {wall_of(t, both[0]), wall_of(t, both[1])};
     uint32_t i = 0;
-    schedule_event(t, MEET_EVERY / 2U + draw_kv_below(t, MEET_EVERY), at, WHAT_MEET, 0);
+    schedule_event(t, SYNC_EVERY / 2U + draw_kv_below(t, SYNC_EVERY), at, WHAT_START_SYNC, 0);
     while (i < TALKS_MAX && t->talks[i].talk)
         i++;
-    if (i == TALKS_MAX || !can_talk(both[0], both[1]) || t->err)
+    if (i == TALKS_MAX || !can_sync(both[0], both[1]) || t->err)
         return;
-    struct conversation *c = &t->talks[i];
-    *c = (struct conversation){.members = {at, other}, .lives = {both[0]->life, both[1]->life}};
+    struct sync_session *c = &t->talks[i];
+    *c = (struct sync_session){.members = {at, other}, .lives = {both[0]->life, both[1]->life}};
     t->err = gn_ktalk_new(&c->talk, &t->meter.alloc, replicas, wall_ms, draw_kv_trial(t));
-    schedule_event(t, GN_MS(1), at, WHAT_TALK, i);
+    schedule_event(t, GN_MS(1), at, WHAT_SYNC, i);
 }
 
-static void continue_talk(struct gn_ktrial *t, uint32_t i)
+static void continue_sync(struct gn_ktrial *t, uint32_t i)
 {
-    struct conversation *c = &t->talks[i];
+    struct sync_session *c = &t->talks[i];
     struct member *both[2] = {&t->members[c->members[0]], &t->members[c->members[1]]};
     bool moved = false;
-    if (!can_talk(both[0], both[1]) || both[0]->life != c->lives[0] || both[1]->life != c->lives[1]) {
-        end_talk(t, c, false);
+    if (!can_sync(both[0], both[1]) || both[0]->life != c->lives[0] || both[1]->life != c->lives[1]) {
+        end_sync(t, c, false);
         return;
     }
     const uint64_t wall_ms[2] = {wall_of(t, both[0]), wall_of(t, both[1])};
@@ -246,18 +246,18 @@ static void continue_talk(struct gn_ktrial *t, uint32_t i)
         bool flew = false;
         if (gn_ktalk_must_commit(c->talk, from))
             commit_writes(t, both[from]);
-        t->err = gn_ktalk_fly(c->talk, &flew, from, wall_ms);
+        t->err = gn_ktalk_transfer(c->talk, &flew, from, wall_ms);
         moved |= flew;
         commit_soon(t, c->members[1U - from]);
     }
     GN_CHECK(moved || gn_ktalk_is_over(c->talk));
     if (gn_ktalk_is_over(c->talk))
-        end_talk(t, c, true);
+        end_sync(t, c, true);
     else
-        schedule_event(t, GN_MS(5) + draw_kv_below(t, GN_MS(200)), c->members[0], WHAT_TALK, i);
+        schedule_event(t, GN_MS(5) + draw_kv_below(t, GN_MS(200)), c->members[0], WHAT_SYNC, i);
 }
 
-static void take_news(struct gn_ktrial *t, uint32_t at, uint32_t slot)
+static void receive_gossip(struct gn_ktrial *t, uint32_t at, uint32_t slot)
 {
     struct member *m = &t->members[at];
     struct news *n = &t->news[slot];
@@ -305,14 +305,14 @@ static void handle_trial_event(struct gn_ktrial *t, const struct gn_event *e)
         if (t->members[e->to].committing && (t->members[e->to].life & 0xffffffU) == which)
             commit_writes(t, &t->members[e->to]);
         return;
-    case WHAT_MEET:
-        begin_talk(t, e->to);
+    case WHAT_START_SYNC:
+        start_sync(t, e->to);
         return;
-    case WHAT_TALK:
-        continue_talk(t, which);
+    case WHAT_SYNC:
+        continue_sync(t, which);
         return;
     case WHAT_NEWS:
-        take_news(t, e->to, which);
+        receive_gossip(t, e->to, which);
         return;
     case WHAT_FAULT:
         inject_fault(t);
@@ -373,7 +373,7 @@ static enum gn_err make_members(struct gn_ktrial *t)
         m->up = true;
         m->skew_ms = (int64_t)draw_kv_below(t, 2U * SKEW_MS / 1000U) * 1000 - (int64_t)SKEW_MS;
         schedule_event(t, GRAIN, i, WHAT_USER, 0);
-        schedule_event(t, draw_kv_below(t, MEET_EVERY) + 1U, i, WHAT_MEET, 0);
+        schedule_event(t, draw_kv_below(t, SYNC_EVERY) + 1U, i, WHAT_START_SYNC, 0);
     }
     for (uint32_t i = 1; i < t->nodes && !err; i++) {
         struct gn_kv_grant g = {.writer = ids[i], .seq = 1, .until = GN_KV_VERSION_MAX, .name_len = 1, .name = "m"};

@@ -18,7 +18,7 @@
 
 enum what { ARRIVES, WAKES };
 
-struct flying {
+struct in_flight {
     struct gn_addr from, to;
     uint8_t *bytes;
     uint32_t len, next_free;
@@ -50,14 +50,14 @@ struct gn_lab {
     struct node *nodes;
     uint32_t len;
     struct gn_event_heap events;
-    struct flying *flying;
-    uint32_t flying_len, flying_cap, free; /* free: number + 1 of the first */
+    struct in_flight *in_flight;
+    uint32_t in_flight_len, in_flight_cap, free; /* free: number + 1 of the first */
     uint64_t happened, hash;
     enum gn_err err;
 };
 
 /* A stream that content is fetched by, on either side. */
-struct fetching {
+struct fetch_stream {
     struct node *node;
     struct gn_link_stream *stream;
     struct gn_lab_fetch *fetch; /* NULL: the side that gives */
@@ -92,25 +92,25 @@ static void push_lab_event(struct gn_lab *l, struct node *from, const struct nod
     set_lab_error(l, gn_event_heap_push(&l->events, &e));
 }
 
-static bool take_flying_place(struct gn_lab *l, uint32_t *place)
+static bool allocate_in_flight(struct gn_lab *l, uint32_t *place)
 {
     if (l->free > 0) {
         *place = l->free - 1U;
-        l->free = l->flying[*place].next_free;
+        l->free = l->in_flight[*place].next_free;
         return true;
     }
-    if (l->flying_len == l->flying_cap) {
-        const uint32_t cap = l->flying_cap > 0 ? 2U * l->flying_cap : 256U;
-        struct flying *grown = gn_alloc_resize(l->config.alloc, l->flying, cap * sizeof *grown);
+    if (l->in_flight_len == l->in_flight_cap) {
+        const uint32_t cap = l->in_flight_cap > 0 ? 2U * l->in_flight_cap : 256U;
+        struct in_flight *grown = gn_alloc_resize(l->config.alloc, l->in_flight, cap * sizeof *grown);
 
         if (!grown) {
             set_lab_error(l, GN_E_NO_MEMORY);
             return false;
         }
-        l->flying = grown;
-        l->flying_cap = cap;
+        l->in_flight = grown;
+        l->in_flight_cap = cap;
     }
-    *place = l->flying_len++;
+    *place = l->in_flight_len++;
     return true;
 }
 
@@ -122,12 +122,12 @@ static void send_lab_datagram(struct node *n, const struct gn_addr *to, uint8_t 
     struct node *there = lab_node_at(l, to);
     uint32_t place = 0;
 
-    if (!gn_sim_nat_out(&n->nat, &from.port, to, l->now) || ttl > 0 || !there || !take_flying_place(l, &place)) {
+    if (!gn_sim_nat_out(&n->nat, &from.port, to, l->now) || ttl > 0 || !there || !allocate_in_flight(l, &place)) {
         return;
     }
-    struct flying *f = &l->flying[place];
+    struct in_flight *f = &l->in_flight[place];
 
-    *f = (struct flying){.from = from, .to = *to, .len = (uint32_t)bytes.len};
+    *f = (struct in_flight){.from = from, .to = *to, .len = (uint32_t)bytes.len};
     f->bytes = gn_alloc_zeroed(l->config.alloc, 1, bytes.len);
     if (!f->bytes) {
         set_lab_error(l, GN_E_NO_MEMORY);
@@ -233,12 +233,12 @@ static bool on_look_up(void *ctx, const struct gn_id *peer)
     return true;
 }
 
-static bool on_publish(void *ctx, struct gn_slice ways)
+static bool on_publish(void *ctx, struct gn_slice candidates)
 {
     struct node *n = ctx;
 
-    memcpy(n->record, ways.data, ways.len);
-    n->record_len = ways.len;
+    memcpy(n->record, candidates.data, candidates.len);
+    n->record_len = candidates.len;
     n->published_at = gn_time_add(n->lab->now, 4U * n->line);
     arm_node(n, n->published_at);
     return true;
@@ -352,7 +352,7 @@ static const struct gn_links_driver driver = {.now = now_of, .wake = wake_links,
 
 /* ---- Fetching ---- */
 
-static void write_fetch_pieces(struct fetching *f)
+static void write_fetch_pieces(struct fetch_stream *f)
 {
     static const uint8_t piece[PIECE];
 
@@ -365,9 +365,9 @@ static void write_fetch_pieces(struct fetching *f)
     }
 }
 
-static void on_room(void *user)
+static void on_writable(void *user)
 {
-    struct fetching *f = user;
+    struct fetch_stream *f = user;
 
     if (!f->fetch) {
         write_fetch_pieces(f);
@@ -376,7 +376,7 @@ static void on_room(void *user)
 
 static void on_data(void *user, struct gn_slice data, bool fin)
 {
-    struct fetching *f = user;
+    struct fetch_stream *f = user;
     const gn_time_us now = f->node->lab->now;
 
     gn_link_consume(f->stream, data.len);
@@ -400,7 +400,7 @@ static void on_data(void *user, struct gn_slice data, bool fin)
 
 static void on_closed(void *user, enum gn_err err)
 {
-    struct fetching *f = user;
+    struct fetch_stream *f = user;
 
     (void)err;
     if (f->fetch && f->fetch->done_at == 0) {
@@ -409,17 +409,17 @@ static void on_closed(void *user, enum gn_err err)
     gn_alloc_free(f->node->lab->config.alloc, f);
 }
 
-static const struct gn_link_stream_ops ops = {.data = on_data, .writable = on_room, .closed = on_closed};
+static const struct gn_link_stream_ops ops = {.data = on_data, .writable = on_writable, .closed = on_closed};
 
 static void *on_accept(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
                        const struct gn_link_stream_ops **out)
 {
     struct node *n = owner;
-    struct fetching *f = gn_alloc_zeroed(n->lab->config.alloc, 1, sizeof *f);
+    struct fetch_stream *f = gn_alloc_zeroed(n->lab->config.alloc, 1, sizeof *f);
 
     (void)peer;
     if (f) {
-        *f = (struct fetching){.node = n, .stream = stream};
+        *f = (struct fetch_stream){.node = n, .stream = stream};
         *out = &ops;
     }
     return f;
@@ -429,7 +429,7 @@ enum gn_err gn_lab_fetch(struct gn_lab *l, struct gn_lab_fetch *fetch, uint32_t 
 {
     struct node *n = &l->nodes[number];
     struct gn_contact peer = {.id = l->nodes[from].id};
-    struct fetching *f = gn_alloc_zeroed(l->config.alloc, 1, sizeof *f);
+    struct fetch_stream *f = gn_alloc_zeroed(l->config.alloc, 1, sizeof *f);
     uint8_t wanted[8];
 
     if (!f) {
@@ -439,7 +439,7 @@ enum gn_err gn_lab_fetch(struct gn_lab *l, struct gn_lab_fetch *fetch, uint32_t 
         peer.addr = l->nodes[from].addr; /* as records of providers tell */
     }
     *fetch = (struct gn_lab_fetch){.asked_at = l->now};
-    *f = (struct fetching){.node = n, .fetch = fetch};
+    *f = (struct fetch_stream){.node = n, .fetch = fetch};
     gn_store_u64(wanted, bytes);
     const enum gn_err err = gn_links_open(n->links, &f->stream, &peer, GN_LINK_FILE, &ops, f);
 
@@ -481,7 +481,7 @@ static void run_due_work(struct node *n)
     }
 }
 
-static void take_ping(struct node *n, const struct flying *f)
+static void handle_ping(struct node *n, const struct in_flight *f)
 {
     struct gn_contact from = {.addr = f->from};
     const struct node *other = lab_node_at(n->lab, &f->from);
@@ -497,13 +497,13 @@ static void take_ping(struct node *n, const struct flying *f)
     }
 }
 
-static void take_packet(struct node *n, const struct flying *f)
+static void handle_packet(struct node *n, const struct in_flight *f)
 {
     const struct gn_udp_packet packet = {.local = n->addr, .remote = f->from, .data = f->bytes, .len = f->len};
     const enum gn_demux_kind kind = gn_demux_classify(NULL, f->bytes, f->len);
 
     if (f->len == PING_BYTES && (f->bytes[0] == PING || f->bytes[0] == PONG)) {
-        take_ping(n, f);
+        handle_ping(n, f);
     } else if (kind == GN_DEMUX_QUIC) {
         gn_quic_receive(gn_links_quic(n->links), &packet, n->lab->now);
     } else {
@@ -511,7 +511,7 @@ static void take_packet(struct node *n, const struct flying *f)
     }
 }
 
-static void take_event(struct gn_lab *l, const struct gn_event *e)
+static void handle_event(struct gn_lab *l, const struct gn_event *e)
 {
     struct node *n = &l->nodes[e->to];
 
@@ -523,12 +523,12 @@ static void take_event(struct gn_lab *l, const struct gn_event *e)
         run_due_work(n);
     } else {
         const uint32_t place = e->ref >> 1U;
-        struct flying f = l->flying[place];
+        struct in_flight f = l->in_flight[place];
 
-        l->flying[place].next_free = l->free;
+        l->in_flight[place].next_free = l->free;
         l->free = place + 1U;
         if (n->links && gn_sim_nat_in(&n->nat, &f.from, f.to.port, l->now)) {
-            take_packet(n, &f);
+            handle_packet(n, &f);
         }
         gn_alloc_free(l->config.alloc, f.bytes);
         if (!n->links) {
@@ -547,7 +547,7 @@ enum gn_err gn_lab_run(struct gn_lab *l, gn_time_us until)
         l->now = e.at;
         l->happened++;
         l->hash = gn_draw_mix(l->hash ^ e.at ^ (uint64_t)e.to << 40U ^ (uint64_t)(e.ref & 1U) << 63U);
-        take_event(l, &e);
+        handle_event(l, &e);
     }
     l->now = gn_time_max(l->now, until);
     return l->err;
@@ -667,11 +667,11 @@ void gn_lab_free(struct gn_lab *l)
     while (gn_event_heap_first(&l->events) != GN_TIME_NEVER) {
         const struct gn_event e = gn_event_heap_pop(&l->events);
         if ((e.ref & 1U) == ARRIVES) {
-            gn_alloc_free(l->config.alloc, l->flying[e.ref >> 1U].bytes);
+            gn_alloc_free(l->config.alloc, l->in_flight[e.ref >> 1U].bytes);
         }
     }
     gn_event_heap_fini(&l->events);
-    gn_alloc_free(l->config.alloc, l->flying);
+    gn_alloc_free(l->config.alloc, l->in_flight);
     gn_alloc_free(l->config.alloc, l->nodes);
     gn_rng_wipe(&l->rng);
     gn_alloc_free(l->config.alloc, l);

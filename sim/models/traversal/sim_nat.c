@@ -41,8 +41,8 @@ void gn_sim_nat_init(struct gn_sim_nat *b, const struct gn_sim_nat_kind *kind, c
 
 void gn_sim_nat_fini(struct gn_sim_nat *b)
 {
-    gn_alloc_free(b->alloc, b->ways);
-    b->ways = NULL;
+    gn_alloc_free(b->alloc, b->mappings);
+    b->mappings = NULL;
 }
 
 static bool is_same_remote(enum gn_sim_nat_by by, const struct gn_addr *a, const struct gn_addr *b)
@@ -50,7 +50,7 @@ static bool is_same_remote(enum gn_sim_nat_by by, const struct gn_addr *a, const
     return by == GN_SIM_NAT_BY_NONE || (by == GN_SIM_NAT_BY_ADDRESS ? gn_addr_same_ip(a, b) : gn_addr_eq(a, b));
 }
 
-static bool is_way_alive(const struct gn_sim_nat_way *w, gn_time_us now)
+static bool is_mapping_alive(const struct gn_sim_nat_mapping *w, gn_time_us now)
 {
     return gn_time_sub(now, w->used) < GN_SIM_NAT_LIFE;
 }
@@ -68,24 +68,24 @@ static uint16_t new_port(struct gn_sim_nat *b)
     return b->kind->port == GN_SIM_NAT_KEEPS ? GN_SIM_NAT_PORT : random_port(b);
 }
 
-static struct gn_sim_nat_way *add_nat_way(struct gn_sim_nat *b)
+static struct gn_sim_nat_mapping *add_nat_mapping(struct gn_sim_nat *b)
 {
     if (b->len == b->cap) {
         const size_t cap = b->cap > 0 ? 2U * b->cap : 8U;
-        struct gn_sim_nat_way *grown = gn_alloc_resize(b->alloc, b->ways, cap * sizeof *grown);
+        struct gn_sim_nat_mapping *grown = gn_alloc_resize(b->alloc, b->mappings, cap * sizeof *grown);
 
         if (!grown) {
             return NULL;
         }
-        b->ways = grown;
+        b->mappings = grown;
         b->cap = cap;
     }
-    return &b->ways[b->len++];
+    return &b->mappings[b->len++];
 }
 
 bool gn_sim_nat_out(struct gn_sim_nat *b, uint16_t *port, const struct gn_addr *to, gn_time_us now)
 {
-    struct gn_sim_nat_way *way = NULL;
+    struct gn_sim_nat_mapping *mapping = NULL;
     uint16_t mapped = 0;
 
     *port = GN_SIM_NAT_PORT;
@@ -93,36 +93,36 @@ bool gn_sim_nat_out(struct gn_sim_nat *b, uint16_t *port, const struct gn_addr *
         return false;
     }
     for (size_t i = 0; i < b->len; i++) {
-        struct gn_sim_nat_way *w = &b->ways[i];
+        struct gn_sim_nat_mapping *w = &b->mappings[i];
 
-        if (!is_way_alive(w, now)) {
-            *w = b->ways[--b->len];
+        if (!is_mapping_alive(w, now)) {
+            *w = b->mappings[--b->len];
             i--;
             continue;
         }
         mapped = !w->odd && is_same_remote(b->kind->maps, &w->remote, to) ? w->port : mapped;
-        way = gn_addr_eq(&w->remote, to) ? w : way;
+        mapping = gn_addr_eq(&w->remote, to) ? w : mapping;
     }
-    if (!way) {
-        way = add_nat_way(b);
-        if (!way) {
+    if (!mapping) {
+        mapping = add_nat_mapping(b);
+        if (!mapping) {
             return false;
         }
-        *way = (struct gn_sim_nat_way){.remote = *to, .port = mapped > 0 ? mapped : new_port(b)};
+        *mapping = (struct gn_sim_nat_mapping){.remote = *to, .port = mapped > 0 ? mapped : new_port(b)};
     }
-    way->used = now;
-    *port = b->kind->public ? GN_SIM_NAT_PORT : way->port;
+    mapping->used = now;
+    *port = b->kind->public ? GN_SIM_NAT_PORT : mapping->port;
     return true;
 }
 
 /* Linux does so when its firewall lets the packet through to the router itself: the connection that it begins is the
  * stranger's, and has the port. */
-static void note_stranger(struct gn_sim_nat *b, const struct gn_addr *from, gn_time_us now)
+static void record_unsolicited(struct gn_sim_nat *b, const struct gn_addr *from, gn_time_us now)
 {
-    struct gn_sim_nat_way *way = add_nat_way(b);
+    struct gn_sim_nat_mapping *mapping = add_nat_mapping(b);
 
-    if (way) {
-        *way = (struct gn_sim_nat_way){.remote = *from, .port = random_port(b), .odd = true, .used = now};
+    if (mapping) {
+        *mapping = (struct gn_sim_nat_mapping){.remote = *from, .port = random_port(b), .odd = true, .used = now};
     }
 }
 
@@ -131,14 +131,14 @@ bool gn_sim_nat_in(struct gn_sim_nat *b, const struct gn_addr *from, uint16_t po
     bool known = false, in = b->kind->public && b->kind->lets_in == GN_SIM_NAT_BY_NONE && port == GN_SIM_NAT_PORT;
 
     for (size_t i = 0; i < b->len; i++) {
-        const struct gn_sim_nat_way *w = &b->ways[i];
-        const bool here = is_way_alive(w, now) && (b->kind->public ? port == GN_SIM_NAT_PORT : w->port == port);
+        const struct gn_sim_nat_mapping *w = &b->mappings[i];
+        const bool here = is_mapping_alive(w, now) && (b->kind->public ? port == GN_SIM_NAT_PORT : w->port == port);
 
-        known = known || (is_way_alive(w, now) && gn_addr_eq(&w->remote, from));
+        known = known || (is_mapping_alive(w, now) && gn_addr_eq(&w->remote, from));
         in = in || (here && is_same_remote(b->kind->lets_in, &w->remote, from));
     }
     if (b->kind->clashes && !known && !in) {
-        note_stranger(b, from, now);
+        record_unsolicited(b, from, now);
     }
     return in && !b->kind->blocked;
 }

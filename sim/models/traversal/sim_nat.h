@@ -33,7 +33,7 @@ struct gn_sim_nat_kind {
 /* none, fw, fullcone, ...; NULL: there is no such kind. */
 const struct gn_sim_nat_kind *gn_sim_nat_kind(const char *name);
 
-struct gn_sim_nat_way {
+struct gn_sim_nat_mapping {
     struct gn_addr remote;
     uint16_t port; /* outside */
     bool odd;      /* another one than the node's usual port: a stranger's packet came first */
@@ -44,7 +44,7 @@ struct gn_sim_nat {
     const struct gn_sim_nat_kind *kind;
     const struct gn_alloc *alloc;
     struct gn_rng *rng; /* borrowed */
-    struct gn_sim_nat_way *ways;
+    struct gn_sim_nat_mapping *mappings;
     size_t len, cap;
     uint16_t last_port;
 };

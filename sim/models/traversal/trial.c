@@ -19,8 +19,8 @@
 static const struct {
     const char *kind;
     uint32_t permille;
-} people[] = {{"none", 90},  {"fw", 40},  {"fullcone", 60},  {"restricted", 60}, {"portres", 450}, {"portrand", 60},
-              {"clash", 60}, {"adm", 10}, {"symmetric", 50}, {"symseq", 20},     {"cgnat", 60},    {"cgneim", 40}};
+} nat_shares[] = {{"none", 90},  {"fw", 40},  {"fullcone", 60},  {"restricted", 60}, {"portres", 450}, {"portrand", 60},
+                  {"clash", 60}, {"adm", 10}, {"symmetric", 50}, {"symseq", 20},     {"cgnat", 60},    {"cgneim", 40}};
 
 struct gn_rtrial {
     struct gn_rtrial_options options;
@@ -42,11 +42,11 @@ static const struct gn_sim_nat_kind *draw_kind(struct gn_rtrial *t, uint32_t num
     if (number < 4) {
         return gn_sim_nat_kind("none"); /* else a small swarm might have no relay */
     }
-    for (size_t i = 0; i < sizeof people / sizeof *people; i++) {
-        if (at < people[i].permille) {
-            return gn_sim_nat_kind(people[i].kind);
+    for (size_t i = 0; i < sizeof nat_shares / sizeof *nat_shares; i++) {
+        if (at < nat_shares[i].permille) {
+            return gn_sim_nat_kind(nat_shares[i].kind);
         }
-        at -= people[i].permille;
+        at -= nat_shares[i].permille;
     }
     return gn_sim_nat_kind("portres");
 }

@@ -43,7 +43,7 @@ static size_t write_ladder(char *out, const struct gn_digest *l)
     for (size_t i = 0; i < l->events_len; i++) {
         len += gn_digest_print_event(out + len, l, i);
     }
-    for (size_t i = 0; i < l->rungs_len; i++) {
+    for (size_t i = 0; i < l->seconds_len; i++) {
         len += gn_digest_print_second(out + len, l, i);
     }
     return len + gn_digest_print_end(out + len, l);
@@ -58,10 +58,10 @@ static void a_run_climbs_a_rung_in_each_second(void **state)
     climb(&a, 1, GN_DIGEST_NO_SECOND);
     climb(&b, 1, 30);
     climb(&other, 2, GN_DIGEST_NO_SECOND);
-    assert_int_equal(a.rungs_len, 230); /* joining 30 s and 3 ms a node, settling, one minute, the tail */
+    assert_int_equal(a.seconds_len, 230); /* joining 30 s and 3 ms a node, settling, one minute, the tail */
     assert_int_equal(a.events_len, 0);
     assert_true(b.events_len > 0 && b.events[0].at / GN_SECONDS(1) == 30);
-    assert_int_equal(b.rungs[30].events - b.rungs[29].events, b.events_len - entries(&b));
+    assert_int_equal(b.seconds[30].events - b.seconds[29].events, b.events_len - entries(&b));
     gn_digest_compare(&d, &a, &b);
     assert_true(d.same);
     gn_digest_compare(&d, &a, &other);
@@ -82,7 +82,7 @@ static void the_first_event_that_differs_is_named(void **state)
     climb(&a, 1, 30); /* nodes still join, and ask around */
     climb(&b, 1, 30);
     assert_true(a.events_len > 5);
-    b.rungs[30].sum++;
+    b.seconds[30].sum++;
     b.events[3].hash++;
     gn_digest_compare(&d, &a, &b);
     assert_true(!d.same && d.second == 30 && d.has_events && !d.ended_a && !d.ended_b && !d.shorter);
@@ -93,8 +93,8 @@ static void the_first_event_that_differs_is_named(void **state)
     gn_digest_compare(&d, &a, &b);
     assert_true(d.has_events && !d.ended_a && d.ended_b);
     assert_memory_equal(&d.a, &a.events[5], sizeof d.a);
-    b.rungs[30].sum--;
-    b.rungs_len = 100;
+    b.seconds[30].sum--;
+    b.seconds_len = 100;
     gn_digest_compare(&d, &a, &b);
     assert_true(!d.same && d.shorter && d.second == 100 && !d.has_events);
     gn_digest_fini(&a);
@@ -113,8 +113,8 @@ static void a_ladder_reads_back_the_same(void **state)
     (void)snprintf(a.run, sizeof a.run, "churn, seed 3, 20 nodes");
     gn_digest_init(&b, gn_alloc_default(), GN_DIGEST_NO_SECOND);
     assert_int_equal(gn_digest_parse(&b, &e, gn_slice_of(text, write_ladder(text, &a))), GN_OK);
-    assert_int_equal(a.rungs_len, b.rungs_len);
-    assert_memory_equal(a.rungs, b.rungs, a.rungs_len * sizeof *a.rungs);
+    assert_int_equal(a.seconds_len, b.seconds_len);
+    assert_memory_equal(a.seconds, b.seconds, a.seconds_len * sizeof *a.seconds);
     assert_int_equal(a.events_len, b.events_len);
     for (size_t i = 0; i < a.events_len; i++) {
         assert_int_equal(a.events[i].at, b.events[i].at);
@@ -160,7 +160,7 @@ static void everything_else_is_refused_with_its_line_and_a_reason(void **state)
         assert_int_equal(gn_digest_parse(&l, &e, gn_slice_str(wrongs[i].text)), GN_E_INVALID);
         assert_int_equal(e.line, wrongs[i].line);
         assert_non_null(strstr(e.why, wrongs[i].said));
-        assert_int_equal(l.rungs_len + l.events_len, 0);
+        assert_int_equal(l.seconds_len + l.events_len, 0);
         gn_digest_fini(&l);
     }
 }

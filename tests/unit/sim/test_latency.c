@@ -28,8 +28,8 @@ static void take_pairs(const struct gn_latency *l)
         uint32_t a = gn_draw_below(draw, PLACES), b = gn_draw_below(gn_draw_mix(draw), PLACES);
         uint32_t from = gn_latency_spot(l, gn_draw(1, a, GN_DRAW_IDENTITY, 0), a);
         uint32_t to = gn_latency_spot(l, gn_draw(1, b, GN_DRAW_IDENTITY, 0), b);
-        ways[i] = gn_latency_way(l, from, to);
-        assert_int_equal(ways[i], gn_latency_way(l, to, from));
+        ways[i] = gn_latency_one_way(l, from, to);
+        assert_int_equal(ways[i], gn_latency_one_way(l, to, from));
     }
     qsort(ways, PAIRS, sizeof *ways, by_time);
 }
@@ -46,7 +46,7 @@ static void cities_have_the_times_of_the_table(void **state)
     (void)state;
     make(&l, GN_LATENCY_CITIES, 1);
     assert_int_equal(l.spots, 217);
-    assert_int_equal(gn_latency_way(&l, 3, 8), gn_cities_rtt(8, 3) / 2U);
+    assert_int_equal(gn_latency_one_way(&l, 3, 8), gn_cities_rtt(8, 3) / 2U);
     take_pairs(&l);
     assert_in_range(ways[PAIRS / 2U], GN_MS(62), GN_MS(76)); /* the median round trip is 138 ms */
     gn_latency_fini(&l);
@@ -60,13 +60,13 @@ static void regions_of_aws_have_the_times_of_the_table(void **state)
     make(&l, GN_LATENCY_AWS, 1);
     assert_int_equal(l.spots, 21);
     for (uint32_t i = 0; i < l.spots; i++) {
-        assert_true(gn_latency_way(&l, i, i) < GN_MS(4));
+        assert_true(gn_latency_one_way(&l, i, i) < GN_MS(4));
         for (uint32_t j = 0; j < i; j++) {
-            assert_in_range(gn_latency_way(&l, i, j), GN_MS(3), GN_MS(217));
+            assert_in_range(gn_latency_one_way(&l, i, j), GN_MS(3), GN_MS(217));
         }
     }
-    assert_in_range(gn_latency_way(&l, 17, 18), GN_MS(5), GN_MS(10));  /* Virginia and Ohio */
-    assert_in_range(gn_latency_way(&l, 9, 7), GN_MS(130), GN_MS(160)); /* Frankfurt and Sydney */
+    assert_in_range(gn_latency_one_way(&l, 17, 18), GN_MS(5), GN_MS(10));  /* Virginia and Ohio */
+    assert_in_range(gn_latency_one_way(&l, 9, 7), GN_MS(130), GN_MS(160)); /* Frankfurt and Sydney */
     gn_latency_fini(&l);
 }
 
@@ -79,8 +79,8 @@ static void the_plane_has_near_and_far_points(void **state)
     make(&b, GN_LATENCY_PLANE, 1);
     assert_int_equal(gn_latency_spot(&a, 77, 12), 12);
     for (uint32_t i = 1; i < PLACES; i++) {
-        assert_int_equal(gn_latency_way(&a, i, i - 1U),
-                         gn_latency_way(&b, i, i - 1U)); /* the same from the same seed */
+        assert_int_equal(gn_latency_one_way(&a, i, i - 1U),
+                         gn_latency_one_way(&b, i, i - 1U)); /* the same from the same seed */
     }
     take_pairs(&a);
     assert_true(ways[PAIRS / 20U] < GN_MS(14));
@@ -88,7 +88,7 @@ static void the_plane_has_near_and_far_points(void **state)
     assert_in_range(ways[PAIRS - 1U], GN_MS(70), GN_MS(170));
     gn_latency_fini(&b);
     make(&b, GN_LATENCY_PLANE, 2);
-    assert_int_not_equal(gn_latency_way(&a, 1, 2), gn_latency_way(&b, 1, 2));
+    assert_int_not_equal(gn_latency_one_way(&a, 1, 2), gn_latency_one_way(&b, 1, 2));
     gn_latency_fini(&a);
     gn_latency_fini(&b);
 }
@@ -126,9 +126,9 @@ static void a_matrix_is_read_with_and_without_names(void **state)
         assert_int_equal(parse(&m, &e, texts[i]), GN_OK);
         assert_int_equal(m.spots, 3);
         assert_int_equal(gn_latency_init(&l, gn_alloc_default(), GN_LATENCY_MATRIX, &m, 1, PLACES), GN_OK);
-        assert_int_equal(gn_latency_way(&l, 0, 2), 10250);
-        assert_int_equal(gn_latency_way(&l, 2, 0), 10500); /* the two directions differ */
-        assert_int_equal(gn_latency_way(&l, 2, 2), 125);
+        assert_int_equal(gn_latency_one_way(&l, 0, 2), 10250);
+        assert_int_equal(gn_latency_one_way(&l, 2, 0), 10500); /* the two directions differ */
+        assert_int_equal(gn_latency_one_way(&l, 2, 2), 125);
         assert_true(gn_latency_spot(&l, UINT64_MAX, 7) == 2);
         gn_latency_fini(&l);
         gn_latency_matrix_free(&m);
@@ -169,7 +169,7 @@ static void bad_matrices_are_refused_with_their_line(void **state)
         assert_int_equal(parse(&m, &e, bad[i].text), bad[i].err);
         assert_int_equal(e.line, bad[i].line);
         assert_non_null(strstr(e.why, bad[i].why));
-        assert_null(m.way_us);
+        assert_null(m.one_way_us);
     }
 }
 
