@@ -4,6 +4,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/check.h"
+
 #define HEAD 16U /* keeps the alignment of the block */
 
 /* The meter that counts, and has to allow, the same bytes. */

@@ -14,13 +14,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     gn_digest_init(&l, gn_alloc_default(), GN_DIGEST_NO_SECOND);
     if (gn_digest_parse(&l, &e, gn_slice_of(data, size)) != GN_OK) {
-        GN_CHECK(e.why[0] != '\0' && !l.rungs && !l.events);
+        GN_CHECK(e.why[0] != '\0' && !l.seconds && !l.events);
         return 0;
     }
     gn_digest_compare(&d, &l, &l);
-    GN_CHECK(d.same && d.second == l.rungs_len);
+    GN_CHECK(d.same && d.second == l.seconds_len);
     GN_CHECK(gn_digest_print_head(line, &l) < sizeof line);
-    for (size_t i = 0; i < l.rungs_len; i++) {
+    for (size_t i = 0; i < l.seconds_len; i++) {
         GN_CHECK(gn_digest_print_second(line, &l, i) < sizeof line);
     }
     for (size_t i = 0; i < l.events_len; i++) {

@@ -13,12 +13,12 @@ static void check_matrix(struct gn_slice text)
     struct gn_text_error e;
 
     if (gn_latency_parse(&m, &e, gn_alloc_default(), text) != GN_OK) {
-        GN_CHECK(e.why[0] != '\0' && !m.way_us);
+        GN_CHECK(e.why[0] != '\0' && !m.one_way_us);
         return;
     }
     GN_CHECK(m.spots > 0 && m.spots <= GN_LATENCY_SPOTS_MAX);
     for (size_t i = 0; i < (size_t)m.spots * m.spots; i++) {
-        GN_CHECK(m.way_us[i] <= GN_LATENCY_MOST / 2U);
+        GN_CHECK(m.one_way_us[i] <= GN_LATENCY_MOST / 2U);
     }
     gn_latency_matrix_free(&m);
 }
