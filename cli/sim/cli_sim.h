@@ -144,7 +144,8 @@ enum gn_cli_sim_better {
     GN_CLI_SIM_NONE, /* less, and one more is never chance */
 };
 struct gn_cli_sim_figure {
-    const char *name;
+    const char *name;             /* Name of the metric in JSON output. */
+    const char *label;            /* Name of the metric in tables on the terminal. */
     const char *object, *name_in; /* where it is in a document */
     const char *whole;            /* it is told as a share of this, which may stand beside the object; NULL: as it is */
     const char *unit;             /* "%" without a whole: the document has a share of 1 */

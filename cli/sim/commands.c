@@ -3,150 +3,149 @@
 
 static const struct gn_cli_option sim_options[] = {
     {"fidelity", 0, "LEVEL",
-     "model (default); sealed: real datagrams and signatures; quic: streams in real packets, too"},
-    {"nodes", 0, "N", "how many nodes, 20 to 1048576 (default: the scenario's)"},
-    {"seed", 0, "S", "everything random follows from it (default 1)"},
-    {"duration", 0, "T", "virtual time of the measured part, from 1m on (default: the scenario's)"},
-    {"memory", 0, "SIZE", "end the run when the world would take more than this"},
-    {"threads", 0, "N",
-     "share the nodes among so many threads (default: all processors from 20000 nodes on, else one)"},
-    {"warm", 0, NULL, "begin with a network that has grown, instead of one node after the other"},
-    {"record", 0, "FILE", "write the plan of the run"},
-    {"keep", 0, "FILE", "where a run that fails writes its plan (default: a new file in the current folder)"},
-    {"only-plan", 0, NULL, "write the plan, and do not run it"},
-    {"ladder", 0, "FILE", "write a hash of all nodes for each virtual second: `sim diff` compares them"},
-    {"events-of", 0, "SECOND", "and all events of this second"},
-    {"report", 0, "FILE", "write a report: a page (.html) or a document (.json); may be given for both"},
-    {"baseline", 0, "FILE", "compare in the report with this one (.json) of another run"},
+     "model (default), sealed (real encryption and signatures) or quic (also real QUIC streams)"},
+    {"nodes", 0, "N", "number of nodes, 20 to 1048576 (default: set by the scenario)"},
+    {"seed", 0, "S", "random seed; the same seed gives the same run (default 1)"},
+    {"duration", 0, "T", "virtual time to measure, at least 1m (default: set by the scenario)"},
+    {"memory", 0, "SIZE", "stop the run if the simulation needs more memory than this"},
+    {"threads", 0, "N", "number of threads (default: one per CPU for 20000 nodes or more, otherwise one)"},
+    {"warm", 0, NULL, "start with full routing tables instead of joining the nodes one by one"},
+    {"record", 0, "FILE", "write the run's plan (its list of actions) to this file, for `sim replay`"},
+    {"keep", 0, "FILE", "file for the plan if the run fails (default: a new file in the current folder)"},
+    {"only-plan", 0, NULL, "write the plan to the --record file without running it"},
+    {"ladder", 0, "FILE", "write a digest file for `sim diff`, with one state hash per virtual second"},
+    {"events-of", 0, "SECOND", "also write every event of this second to the --ladder file"},
+    {"report", 0, "FILE", "write a report in HTML (.html) or JSON (.json); repeat the option to get both"},
+    {"baseline", 0, "FILE", "compare the run with this earlier JSON report; requires --report"},
     {0},
 };
 
 static const struct gn_cli_option replay_options[] = {
-    {"threads", 0, "N", "as for `sim run`"},
-    {"memory", 0, "SIZE", "end the run when the world would take more than this"},
-    {"latency", 0, "FILE", "the matrix of latencies, when the run had one"},
-    {"ladder", 0, "FILE", "write a hash of all nodes for each virtual second: `sim diff` compares them"},
-    {"events-of", 0, "SECOND", "and all events of this second"},
-    {"force", 0, NULL, "also a plan of another build, which need not go the same way"},
-    {"report", 0, "FILE", "write a report: a page (.html) or a document (.json); may be given for both"},
-    {"baseline", 0, "FILE", "compare in the report with this one (.json) of another run"},
-    {"explain", 0, NULL, "of what a node has recorded: each step to reach a peer, as `connect --explain` tells them"},
+    {"threads", 0, "N", "number of threads (default: one per CPU for 20000 nodes or more, otherwise one)"},
+    {"memory", 0, "SIZE", "stop the run if the simulation needs more memory than this"},
+    {"latency", 0, "FILE", "latency table, required if the recorded run used one"},
+    {"ladder", 0, "FILE", "write a digest file for `sim diff`, with one state hash per virtual second"},
+    {"events-of", 0, "SECOND", "also write every event of this second to the --ladder file"},
+    {"force", 0, NULL, "accept a plan from a different build, although the run may differ"},
+    {"report", 0, "FILE", "write a report in HTML (.html) or JSON (.json); repeat the option to get both"},
+    {"baseline", 0, "FILE", "compare the run with this earlier JSON report; requires --report"},
+    {"explain", 0, NULL, "for a node's journal, print each step of connecting to a peer, like `connect --explain`"},
     {0},
 };
 
 static const struct gn_cli_option shrink_options[] = {
-    {"output", 'o', "FILE", "write the small plan to this file"},
-    {"budget", 0, "T", "end after so much real time (default 10m)"},
-    {"runs", 0, "N", "end after so many runs"},
-    {"memory", 0, "SIZE", "runs that would take more than this count as ones that do not fail"},
-    {"latency", 0, "FILE", "the matrix of latencies, when the run had one"},
-    {"force", 0, NULL, "also a plan of another build"},
+    {"output", 'o', "FILE", "write the reduced plan to this file"},
+    {"budget", 0, "T", "stop after this much real time (default 10m)"},
+    {"runs", 0, "N", "stop after this many runs"},
+    {"memory", 0, "SIZE", "memory limit for each run; a run that exceeds it counts as passing"},
+    {"latency", 0, "FILE", "latency table, required if the recorded run used one"},
+    {"force", 0, NULL, "accept a plan from a different build"},
     {0},
 };
 
 static const struct gn_cli_option fork_options[] = {
-    {"at", 0, "T,T,...", "moments of virtual time (default: eight, up to the plan's failure or end)"},
-    {"branches", 0, "N", "from each moment (default 20)"},
-    {"jobs", 'j', "N", "so many branches at once, 1 to 64 (default: one for each processor)"},
-    {"plans", 0, "FOLDER", "where plans of failing branches go (default: nowhere)"},
-    {"memory", 0, "SIZE", "of the run and of each branch"},
-    {"latency", 0, "FILE", "the matrix of latencies, when the run had one"},
-    {"force", 0, NULL, "also a plan of another build"},
+    {"at", 0, "T,T,...", "virtual times to branch from (default: eight times, up to the plan's failure or end)"},
+    {"branches", 0, "N", "number of branches from each point in time (default 20)"},
+    {"jobs", 'j', "N", "branches to run in parallel, 1 to 64 (default: one per CPU)"},
+    {"plans", 0, "FOLDER", "folder for the plans of failed branches (default: do not save them)"},
+    {"memory", 0, "SIZE", "memory limit for the run and for each branch"},
+    {"latency", 0, "FILE", "latency table, required if the recorded run used one"},
+    {"force", 0, NULL, "accept a plan from a different build"},
     {0},
 };
 
 static const struct gn_cli_option diff_options[] = {
-    {"memory", 0, "SIZE", "of each run"},
-    {"latency", 0, "FILE", "the matrix of latencies, when the runs had one"},
-    {"force", 0, NULL, "also plans of another build"},
+    {"memory", 0, "SIZE", "memory limit for each run"},
+    {"latency", 0, "FILE", "latency table, required if the recorded runs used one"},
+    {"force", 0, NULL, "accept plans from a different build"},
     {0},
 };
 
 static const struct gn_cli_option sweep_options[] = {
-    {"fidelity", 0, "LEVEL", "as for `sim run`"},
-    {"seeds", 0, "A..B", "from the first to the last (default 1..10)"},
-    {"jobs", 'j', "N", "so many runs at once, 1 to 64 (default: one for each processor)"},
-    {"plans", 0, "FOLDER", "where plans of failing seeds go (default: the current folder)"},
-    {"nodes", 0, "N", "as for `sim run`"},
-    {"duration", 0, "T", "as for `sim run`"},
-    {"warm", 0, NULL, "as for `sim run`"},
-    {"memory", 0, "SIZE", "of each run, as for `sim run`"},
+    {"fidelity", 0, "LEVEL", "model (default), sealed or quic; see `sim run`"},
+    {"seeds", 0, "A..B", "range of random seeds to run (default 1..10)"},
+    {"jobs", 'j', "N", "seeds to run in parallel, 1 to 64 (default: one per CPU)"},
+    {"plans", 0, "FOLDER", "folder for the plans of failed seeds (default: the current folder)"},
+    {"nodes", 0, "N", "number of nodes (default: set by the scenario)"},
+    {"duration", 0, "T", "virtual time to measure (default: set by the scenario)"},
+    {"warm", 0, NULL, "start with full routing tables instead of joining the nodes one by one"},
+    {"memory", 0, "SIZE", "memory limit for each run"},
     {0},
 };
 
 static const struct gn_cli_option compare_options[] = {
-    {"fidelity", 0, "LEVEL", "as for `sim run`"},
-    {"seeds", 0, "A..B", "from the first to the last (default 1..10)"},
-    {"jobs", 'j', "N", "so many runs at once, 1 to 64 (default: one for each processor)"},
-    {"plans", 0, "FOLDER", "where plans of failing seeds go (default: the current folder)"},
-    {"nodes", 0, "N", "as for `sim run`"},
-    {"duration", 0, "T", "as for `sim run`"},
-    {"warm", 0, NULL, "as for `sim run`"},
-    {"memory", 0, "SIZE", "of each run, as for `sim run`"},
+    {"fidelity", 0, "LEVEL", "model (default), sealed or quic; see `sim run`"},
+    {"seeds", 0, "A..B", "range of random seeds to run (default 1..10)"},
+    {"jobs", 'j', "N", "seeds to run in parallel, 1 to 64 (default: one per CPU)"},
+    {"plans", 0, "FOLDER", "folder for the plans of failed seeds (default: the current folder)"},
+    {"nodes", 0, "N", "number of nodes (default: set by the scenario)"},
+    {"duration", 0, "T", "virtual time to measure (default: set by the scenario)"},
+    {"warm", 0, NULL, "start with full routing tables instead of joining the nodes one by one"},
+    {"memory", 0, "SIZE", "memory limit for each run"},
     {0},
 };
 
 const struct gn_cli_command gn_cli_sim_commands[] = {
     {"sim run", "SCENARIO|FILE.ini", "simulate a network in virtual time",
-     "Runs many nodes of this program's own overlay in one process, without a clock or a socket: the same seed gives\n"
-     "the same run, to the last event, on every machine. Nodes join, users work, things fail as the scenario says,\n"
-     "and invariants are checked all the time; a violation is told with its time and nodes, and the exit code is 1.\n"
-     "Then the plan of the run, which is all that was done to it, is written to a new file in the current folder.",
+     "Runs many ghostnet nodes in one process, with a simulated clock and network. The same seed gives exactly the\n"
+     "same run on every machine. The scenario defines the workload and the faults. Invariants are checked throughout.\n"
+     "If an invariant is violated, the violation is printed, the exit code is 1, and the run's plan (the list of all\n"
+     "its actions) is written to a new file in the current folder.",
      sim_options, 1, 1, gn_cli_sim_run},
-    {"sim replay", "PLAN|JOURNAL", "repeat a recorded run, or a recorded node",
-     "A plan is what `sim run --record FILE` wrote, or a run that failed, or `sim shrink`: it leads to the same "
-     "events\n"
-     "and the same trace hash. One entry a line: when, at which place, what; it may be changed by hand.\n"
-     "Of a file that `ghostnet run --record FILE` wrote all that this one node heard is repeated, and must lead to "
-     "the\n"
-     "routing table that it had, and to the same steps wherever it tried to reach a peer; --explain tells them.",
+    {"sim replay", "PLAN|JOURNAL", "replay a recorded simulation or a real node's journal",
+     "A plan is written by `sim run --record FILE`, by a failed run or by `sim shrink`. Replaying it gives the same\n"
+     "events and the same trace hash. Each line has a time, a node and an action, and you can edit it by hand.\n"
+     "A journal is written by `ghostnet run --record FILE` and holds everything that one real node received. The "
+     "replay\n"
+     "must produce the same routing table and the same connection steps as that node. --explain prints the steps.",
      replay_options, 1, 1, gn_cli_sim_replay},
-    {"sim shrink", "PLAN", "make a failing plan small",
-     "Runs the plan again and again with less in it - a shorter time, fewer faults, nodes and operations, a better\n"
-     "network - and keeps what still violates the same invariant with the same message but for its numbers. Ctrl-C, "
-     "or\n"
-     "the end of the budget, writes the smallest so far. The result goes to PLAN with .small.plan instead of .plan.",
+    {"sim shrink", "PLAN", "reduce a failing plan to a minimal one",
+     "Runs the plan repeatedly with less time, fewer faults, fewer nodes and fewer operations. A reduction is kept if\n"
+     "the run still violates the same invariant with the same message, ignoring numbers. On Ctrl-C, or when the "
+     "budget\n"
+     "is used up, the smallest plan so far is written. The result of NAME.plan is written to NAME.small.plan.",
      shrink_options, 1, 1, gn_cli_sim_shrink},
-    {"sim fork", "PLAN", "when did a failure become inevitable?",
-     "Runs the plan, and from a snapshot at each moment many branches to the end. The same is done to each, but with\n"
-     "other luck: other packets are lost and late, nodes draw other numbers. A line for each moment says how many\n"
-     "branches violate an invariant; where that jumps, the failure was decided. Exit code 1: a branch failed.",
+    {"sim fork", "PLAN", "find the point at which a failure became inevitable",
+     "Restarts the plan from several points in time, with different random numbers in each branch, so that different\n"
+     "packets are lost or delayed. For each point it prints how many branches violate an invariant. The failure "
+     "became\n"
+     "inevitable where that number jumps. The exit code is 1 if any branch failed.",
      fork_options, 1, 1, gn_cli_sim_fork},
-    {"sim diff", "A B", "where two runs part",
-     "A and B are two plans, which are run, or two ladders (of --ladder), perhaps of two machines or builds. Tells "
-     "the\n"
-     "first virtual second that differs, and of plans, or of ladders with the events of that second (--events-of), "
-     "the\n"
-     "first event that does, with its node. Exit code 0: they are the same; 1: they are not; 2 or more: they cannot "
-     "be\n"
-     "compared.",
+    {"sim diff", "A B", "find the first difference between two runs",
+     "A and B are two plans, which are run, or two digest files written by --ladder, for example on two machines.\n"
+     "Prints the first virtual second that differs. For plans, and for digest files with --events-of that second, it\n"
+     "also prints the first event that differs. The exit code is 0 if the runs are the same, 1 if they differ, and 2 "
+     "or\n"
+     "more if they cannot be compared.",
      diff_options, 2, 2, gn_cli_sim_diff},
     {"sim sweep", "SCENARIO|FILE.ini", "run a scenario with many seeds",
-     "A process for each seed, several at once, and a line for each: outcome, trace hash, figures. Seeds that fail\n"
-     "leave their plans behind, as SCENARIO-SEED.plan in the folder of --plans; then the exit code is 1. A run that\n"
-     "crashes is a failure too. Ctrl-C ends the runs and tells what there is.",
-     sweep_options, 1, 1, gn_cli_sim_sweep},
-    {"sim compare", "A B", "is B better than A?",
-     "A and B are scenarios, which are swept with the same seeds, or files of what `sim sweep --json` printed, perhaps "
-     "by\n"
-     "two builds. Prints the mean of each figure, the difference of B, and where that lies with 99 % confidence, seed "
-     "by\n"
-     "seed. Better or worse is told only outside of the noise. Exit code 1: some figure of B is worse.",
-     compare_options, 2, 2, gn_cli_sim_compare},
-    {"sim merge", "FILE...", "join the results of many machines",
-     "Each file has what `sim sweep --json` or `sim run --json` printed for some seeds of one scenario. Prints the "
-     "table of\n"
-     "all, or with --json one file in the order of seeds. Results of another build or other settings are refused; a "
+     "Runs the seeds in parallel processes, and prints the outcome, trace hash and main metrics of each seed. If a "
      "seed\n"
-     "that was run twice must have gone the same way. Exit code 1: a seed failed.",
+     "fails or crashes, its plan is saved as SCENARIO-SEED.plan in the --plans folder, and the exit code is 1.\n"
+     "Ctrl-C stops the runs and prints the results so far.",
+     sweep_options, 1, 1, gn_cli_sim_sweep},
+    {"sim compare", "A B", "compare two scenarios or two sets of results",
+     "A and B are two scenarios, which are run with the same seeds, or two files with the output of `sim sweep "
+     "--json`.\n"
+     "Runs are paired by seed. For each metric it prints both means, the difference B - A and its 99% confidence\n"
+     "interval. B is called better or worse only if the interval excludes zero. The exit code is 1 if B is worse in\n"
+     "any metric.",
+     compare_options, 2, 2, gn_cli_sim_compare},
+    {"sim merge", "FILE...", "combine sweep results from several machines",
+     "Each file contains the output of `sim sweep --json` or `sim run --json` for the same scenario. Prints one "
+     "table,\n"
+     "or with --json one result per line, sorted by seed. All results must come from the same build and settings, and "
+     "a\n"
+     "seed that was run twice must have the same trace hash. The exit code is 1 if any seed failed.",
      NULL, 1, 1000, gn_cli_sim_merge},
-    {"sim cities", "", "the cities that regions are named after", "One a line, for `places` in the section [regions].",
-     NULL, 0, 0, gn_cli_sim_cities},
-    {"sim list", "", "the scenarios there are", "One line each: name, usual size, what happens.", NULL, 0, 0,
-     gn_cli_sim_list},
-    {"sim show", "SCENARIO|FILE.ini", "print a scenario as a file",
-     "What a scenario does, knob by knob, each with its unit; what is not printed is off, or as usual. To make one of\n"
-     "your own: `ghostnet sim show churn > mine.ini`, change it, `ghostnet sim run mine.ini`.",
+    {"sim cities", "", "list the cities that can name a region",
+     "Prints one city per line. Use these names for `places` in the [regions] section of a scenario.", NULL, 0, 0,
+     gn_cli_sim_cities},
+    {"sim list", "", "list the built-in scenarios", "Prints the name, default size and description of each scenario.",
+     NULL, 0, 0, gn_cli_sim_list},
+    {"sim show", "SCENARIO|FILE.ini", "print a scenario in .ini format",
+     "Prints the settings of a scenario. Settings that are not printed are off or have their defaults. To write your\n"
+     "own scenario, run `ghostnet sim show churn > mine.ini`, edit the file, and run `ghostnet sim run mine.ini`.",
      NULL, 1, 1, gn_cli_sim_show},
     {0},
 };

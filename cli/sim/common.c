@@ -52,8 +52,8 @@ bool gn_cli_sim_parse_number(const struct gn_cli *cli, const char *name, uint64_
     errno = 0;
     unsigned long long number = strtoull(text, &end, 10);
     if (*text < '0' || *text > '9' || *end != '\0' || errno != 0 || number < least || number > most) {
-        (void)gn_cli_fail(GN_EXIT_USAGE, "--%s '%.40s' is not a number from %" PRIu64 " to %" PRIu64, name, text, least,
-                          most);
+        (void)gn_cli_fail(GN_EXIT_USAGE, "invalid --%s '%.40s': expected a number from %" PRIu64 " to %" PRIu64, name,
+                          text, least, most);
         return false;
     }
     *out = number;
@@ -66,12 +66,12 @@ bool gn_cli_sim_parse_limits(const struct gn_cli *cli, uint64_t *out)
 
     if (cli->timeout_us > 0) {
         (void)gn_cli_fail(GN_EXIT_USAGE,
-                          "--timeout is for commands that ask a node: %s ends with its plan, or by Ctrl-C",
+                          "--timeout does not apply to '%s', which runs until it finishes or you press Ctrl-C",
                           cli->command->name);
         return false;
     }
     if (memory && (gn_units_parse_size(out, memory, strlen(memory)) != GN_OK || *out == 0)) {
-        (void)gn_cli_fail(GN_EXIT_USAGE, "--memory '%.40s' is not a size: use 512MiB or 4GiB", memory);
+        (void)gn_cli_fail(GN_EXIT_USAGE, "invalid --memory '%.40s': expected a size like 512MiB or 4GiB", memory);
         return false;
     }
     return true;
@@ -93,7 +93,7 @@ bool gn_cli_sim_has_no_dht_options(const struct gn_cli *cli, const char *scenari
 {
     for (size_t i = 0; others[i]; i++)
         if (gn_cli_value(cli, others[i])) {
-            (void)gn_cli_fail(GN_EXIT_USAGE, "--%s is for the scenarios of the DHT, not for %s", others[i], scenario);
+            (void)gn_cli_fail(GN_EXIT_USAGE, "--%s applies only to DHT scenarios, not to %s", others[i], scenario);
             return false;
         }
     return true;
@@ -107,7 +107,7 @@ void gn_cli_sim_print_violations(const struct gn_sim_claims *c)
         (void)fprintf(stderr, "violated: %s at %.3f s: %s\n", c->failures[i].invariant, (double)c->failures[i].at / 1e6,
                       c->failures[i].text);
     if (c->violated > c->failures_len)
-        (void)fprintf(stderr, "and %" PRIu64 " more\n", c->violated - c->failures_len);
+        (void)fprintf(stderr, "and %" PRIu64 " more violations\n", c->violated - c->failures_len);
 }
 
 json_t *gn_cli_sim_invariants_json(const struct gn_sim_claims *c)

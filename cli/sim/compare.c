@@ -94,7 +94,7 @@ static const char *verdict_of(const struct comparison *c, const struct gn_cli_si
 
 static void print_comparison(const struct comparison *c, const struct gn_cli_sim_figure *f)
 {
-    (void)printf("%-20s %10.2f %10.2f %-4s %+10.2f  (%+.2f to %+.2f)  %s\n", f->name, c->a, c->b, f->unit, c->b - c->a,
+    (void)printf("%-20s %10.2f %10.2f %-4s %+10.2f  (%+.2f to %+.2f)  %s\n", f->label, c->a, c->b, f->unit, c->b - c->a,
                  c->low, c->high, verdict_of(c, f));
 }
 
@@ -115,11 +115,12 @@ static int report_no_comparison(const struct gn_cli *cli, const json_t *a, const
     }
     if (common < PAIRS_LEAST) {
         return gn_cli_fail(GN_EXIT_USAGE,
-                           "%s has results of %zu seeds and %s of %zu, %zu of them in common, but a comparison takes "
-                           "%u: use more --seeds",
+                           "%s has %zu seeds and %s has %zu, with %zu of them in common, but a comparison needs at "
+                           "least %u. Use more --seeds",
                            cli->args[0], json_array_size(a), cli->args[1], json_array_size(b), common, PAIRS_LEAST);
     }
-    return gn_cli_fail(GN_EXIT_USAGE, "%s and %s have %zu seeds in common, but no figure: compare runs of one kind",
+    return gn_cli_fail(GN_EXIT_USAGE,
+                       "%s and %s have %zu seeds in common, but no metric. Compare runs of the same kind of scenario",
                        cli->args[0], cli->args[1], common);
 }
 
@@ -135,7 +136,7 @@ static int report_comparison(const struct gn_cli *cli, const json_t *a, const js
             continue;
         }
         if (known++ == 0 && !cli->json) {
-            (void)printf("%-20s %10s %10s %-4s %10s  (99 %% confidence)\n", "mean of", "A", "B", "", "B - A");
+            (void)printf("%-20s %10s %10s %-4s %10s  (99%% confidence)\n", "metric (mean)", "A", "B", "", "B - A");
         }
         worse += strcmp(verdict_of(&c, f), "worse") == 0;
         if (cli->json) {
@@ -158,8 +159,8 @@ static int refuse_repeated_seeds(const json_t *docs, const char *name)
         const json_t *doc = json_array_get(docs, i), *seed = json_object_get(doc, "seed");
         if (find_seed(docs, seed) != doc) {
             return gn_cli_fail(GN_EXIT_USAGE,
-                               "%s has two results of seed %" JSON_INTEGER_FORMAT ": join files of one sweep with "
-                               "`sim merge --json`",
+                               "%s contains seed %" JSON_INTEGER_FORMAT
+                               " twice. To combine the files of one sweep, use `sim merge --json`",
                                name, json_integer_value(seed));
         }
     }

@@ -38,7 +38,7 @@ static int load_side(const struct gn_cli *cli, struct side *s)
     int code = -1;
 
     if (err != GN_OK) {
-        return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED, "%s cannot be read: %s", s->path,
+        return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED, "cannot read %s: %s", s->path,
                            gn_err_text(err));
     }
     s->is_plan = len >= strlen(GN_PLAN_TEXT_MAGIC) && memcmp(text, GN_PLAN_TEXT_MAGIC, strlen(GN_PLAN_TEXT_MAGIC)) == 0;
@@ -78,7 +78,7 @@ static int build_digest(struct side *s, uint64_t events_of, uint64_t last)
     }
     gn_sim_free(sim);
     if (err != GN_OK || s->digest.no_memory) {
-        return gn_cli_fail(GN_EXIT_FAILED, "%s cannot be run to its end: %s", s->path,
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot finish running %s: %s", s->path,
                            gn_err_text(err != GN_OK ? err : GN_E_NO_MEMORY));
     }
     return -1;
@@ -91,12 +91,13 @@ static void print_side(const struct side *s, const struct gn_world_event *e, boo
         return;
     }
     if (e->kind == GN_WORLD_ENTRY) {
-        (void)printf("  %s: at %.6f s at place %" PRIu32 " the plan has: %s; hash then %016" PRIx64 "\n", s->path,
-                     (double)e->at / 1e6, e->place, e->number < GN_ACTIONS ? gn_actions[e->number].name : "?", e->hash);
+        (void)printf("  %s: at %.6f s, node %" PRIu32 " gets the plan action '%s'; resulting hash %016" PRIx64 "\n",
+                     s->path, (double)e->at / 1e6, e->place, e->number < GN_ACTIONS ? gn_actions[e->number].name : "?",
+                     e->hash);
         return;
     }
-    (void)printf("  %s: at %.6f s node %" PRIu32 " takes a %s from %" PRIu32 " (its number %" PRIu32
-                 "), hash then %016" PRIx64 "\n",
+    (void)printf("  %s: at %.6f s, node %" PRIu32 " handles a %s event from node %" PRIu32 " (sequence number %" PRIu32
+                 "); resulting hash %016" PRIx64 "\n",
                  s->path, (double)e->at / 1e6, e->place, gn_world_event_name(e->kind), e->from, e->number, e->hash);
 }
 
@@ -134,16 +135,16 @@ static int print_difference(const struct gn_cli *cli, const struct side *a, cons
     if (cli->json) {
         print_json(d);
     } else if (d->same) {
-        (void)printf("the same in all %zu seconds\n", a->digest.seconds_len);
+        (void)printf("the runs are the same in all %zu seconds\n", a->digest.seconds_len);
     } else if (d->shorter && !d->has_events) {
-        (void)printf("the same in the first %" PRIu64 " seconds; then one of them ends\n", d->second);
+        (void)printf("the runs are the same for %" PRIu64 " seconds, and then one run ends\n", d->second);
     } else {
-        (void)printf("the same until second %" PRIu64 ", which differs\n", d->second);
+        (void)printf("the runs first differ in second %" PRIu64 "\n", d->second);
         if (d->has_events) {
             print_side(a, &d->a, d->ended_a);
             print_side(b, &d->b, d->ended_b);
         } else {
-            (void)printf("  for the node and the event: record both ladders with --events-of %" PRIu64
+            (void)printf("  to find the node and the event, record both digest files with --events-of %" PRIu64
                          ", or compare the plans\n",
                          d->second);
         }
@@ -185,7 +186,8 @@ int gn_cli_sim_diff(struct gn_cli *cli)
         code = gn_cli_sim_parse_limits(cli, &sides[i].options.memory_max) ? load_side(cli, &sides[i]) : GN_EXIT_USAGE;
     }
     if (code < 0 && sides[0].is_plan != sides[1].is_plan) {
-        code = gn_cli_fail(GN_EXIT_USAGE, "one is a plan and one a ladder: compare two of a kind");
+        code = gn_cli_fail(GN_EXIT_USAGE,
+                           "cannot compare a plan with a digest file: expected two plans or two digest files");
     }
     if (code < 0) {
         code = compare_sides(&d, &sides[0], &sides[1]);

@@ -47,7 +47,7 @@ int gn_cli_sim_open_digest(const struct gn_cli *cli, struct gn_cli_sim_digest *o
         return GN_EXIT_USAGE;
     }
     if (second != GN_DIGEST_NO_SECOND && !out->to.path) {
-        return gn_cli_fail(GN_EXIT_USAGE, "--events-of writes into a ladder: name its file with --ladder FILE");
+        return gn_cli_fail(GN_EXIT_USAGE, "--events-of requires --ladder FILE");
     }
     gn_digest_init(&out->digest, gn_alloc_default(), second);
     return out->to.path ? gn_cli_sim_open_output(&out->to, out->to.path) : -1;
@@ -64,5 +64,5 @@ int gn_cli_sim_close_digest(struct gn_cli_sim_digest *l, const struct gn_sim_rep
     if (l->digest.alloc) {
         gn_digest_fini(&l->digest);
     }
-    return err == GN_OK ? -1 : gn_cli_fail(GN_EXIT_FAILED, "%s was not written: %s", l->to.path, gn_err_text(err));
+    return err == GN_OK ? -1 : gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", l->to.path, gn_err_text(err));
 }

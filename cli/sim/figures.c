@@ -16,7 +16,7 @@ static void print_traffic(const struct gn_sim_report *r)
 {
     const char *before = ":";
 
-    (void)printf("  traffic     %" PRIu64 " bytes a node and second", r->traffic_bytes_per_node_s);
+    (void)printf("  traffic     %" PRIu64 " bytes per node per second", r->traffic_bytes_per_node_s);
     for (unsigned i = 0; i < GN_WHYS; i++) {
         if (r->traffic_for[i] >= 500U) {
             (void)printf("%s %s %.0f", before, gn_overlay_why((enum gn_query_why)i), (double)r->traffic_for[i] / 1e3);
@@ -29,8 +29,8 @@ static void print_traffic(const struct gn_sim_report *r)
 static void print_sealing(const struct gn_sim_report *r)
 {
     if (r->fidelity != GN_WORLD_MODEL) {
-        (void)printf("  sealing     %" PRIu64 " key agreements, %" PRIu64 " epochs turned over, %" PRIu64
-                     " REKEY, %" PRIu64 " RETRY, %" PRIu64 " queries repeated for them\n",
+        (void)printf("  sealing     %" PRIu64 " key agreements, %" PRIu64 " key rotations, %" PRIu64 " REKEY, %" PRIu64
+                     " RETRY, %" PRIu64 " queries resent as a result\n",
                      r->agreed, r->epochs, r->rekeys, r->retries, r->repeated);
     }
 }
@@ -40,27 +40,28 @@ static void print_streams(const struct gn_sim_report *r)
     const struct gn_world_streams *s = &r->streams;
 
     if (r->fidelity == GN_WORLD_QUIC) {
-        (void)printf(
-            "  quic        %" PRIu64 " of %" PRIu64 " queries answered on streams; %" PRIu64 " of %" PRIu64
-            " connections stood, %" PRIu64 " resumed, %" PRIu64 " lost; %" PRIu64 " packets, %" PRIu64 " sent again\n",
-            s->answered, r->stream_queries, s->connected, s->dials, s->resumed, s->broken, s->packets, s->repeated);
+        (void)printf("  quic        %" PRIu64 " of %" PRIu64 " queries answered on streams; %" PRIu64 " of %" PRIu64
+                     " connections established, %" PRIu64 " resumed, %" PRIu64 " lost; %" PRIu64 " packets, %" PRIu64
+                     " retransmitted\n",
+                     s->answered, r->stream_queries, s->connected, s->dials, s->resumed, s->broken, s->packets,
+                     s->repeated);
     }
 }
 
 static void print_faults(const struct gn_sim_report *r)
 {
     if (r->burst_lost + r->overflowed + r->narrowed > 0) {
-        (void)printf("  lines       %" PRIu64 " lost in bursts, %" PRIu64 " dropped by full queues, %" PRIu64
+        (void)printf("  links       %" PRIu64 " packets lost in bursts, %" PRIu64 " dropped by full queues, %" PRIu64
                      " larger than the MTU\n",
                      r->burst_lost, r->overflowed, r->narrowed);
     }
     if (r->nat_refused + r->slept > 0) {
-        (void)printf("  NATs        %" PRIu64 " packets kept out; %" PRIu64 " came to machines that sleep\n",
+        (void)printf("  NATs        %" PRIu64 " packets blocked; %" PRIu64 " sent to suspended machines\n",
                      r->nat_refused, r->slept);
     }
     if (r->disk_errors + r->disk_forgotten + r->disk_torn + r->disk_rotten + r->disk_spared > 0) {
-        (void)printf("  disks       %" PRIu64 " errors, %" PRIu64 " writes forgotten, %" PRIu64 " torn, %" PRIu64
-                     " records rotten, %" PRIu64 " last copies spared\n",
+        (void)printf("  disks       %" PRIu64 " errors, %" PRIu64 " writes lost, %" PRIu64 " torn, %" PRIu64
+                     " records corrupted, %" PRIu64 " faults skipped to protect a last copy\n",
                      r->disk_errors, r->disk_forgotten, r->disk_torn, r->disk_rotten, r->disk_spared);
     }
 }
@@ -71,12 +72,12 @@ static void print_other_lookups(const struct gn_sim_report *r)
     const struct {
         uint64_t count;
         const char *what;
-    } others[] = {{r->lookups_judged - r->lookups_succeeded - r->lookups_failed, "found another node"},
-                  {r->lookups_failed, "found none"},
-                  {r->lookups_died, "not judged: their nodes went"},
-                  {r->lookups_slept, "not judged: their nodes slept"},
-                  {r->lookups_alone, "not judged: there was no other node"},
-                  {r->lookups_unjoined, "not begun: their nodes had not joined"}};
+    } others[] = {{r->lookups_judged - r->lookups_succeeded - r->lookups_failed, "found the wrong node"},
+                  {r->lookups_failed, "found no node"},
+                  {r->lookups_died, "not scored because the node stopped"},
+                  {r->lookups_slept, "not scored because the node was asleep"},
+                  {r->lookups_alone, "not scored because the node had no peers"},
+                  {r->lookups_unjoined, "not started because the node had not joined"}};
     const char *before = "              ";
 
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
@@ -92,14 +93,14 @@ static void print_other_lookups(const struct gn_sim_report *r)
 
 static void print_pace(const struct gn_cli_sim_pace *p, unsigned shards)
 {
-    char on[32] = "of processor time";
+    char on[32] = "of CPU time";
     double took = (double)((shards > 1U ? p->took_us : p->cpu_us) + 1U) / 1e6;
 
     if (shards > 1U) {
         (void)snprintf(on, sizeof on, "on %u threads", shards);
     }
     if (p->virtual_us > 0) {
-        (void)printf("  after joining %.1f s virtual in %.2f s %s: %.1f x real time, %.0f events a second\n",
+        (void)printf("  after joining %.1f s virtual in %.2f s %s: %.1f x real time, %.0f events per second\n",
                      (double)p->virtual_us / 1e6, took, on, (double)p->virtual_us / 1e6 / took,
                      (double)p->events / took);
     }
@@ -112,42 +113,43 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
 
     (void)printf("%s: %u nodes, seed %" PRIu64 "\n", r->scenario, r->nodes, r->seed);
     (void)printf("  time        %.1f s virtual in %.2f s: %.1f x real time\n", virtual_s, wall, virtual_s / wall);
-    (void)printf("  events      %" PRIu64 ", %.0f a second; trace hash %016" PRIx64 "\n", r->events,
+    (void)printf("  events      %" PRIu64 ", %.0f per second; trace hash %016" PRIx64 "\n", r->events,
                  (double)r->events / wall, r->trace_hash);
     print_pace(&o->measured, r->shards);
-    (void)printf("  memory      %" PRIu64 " bytes a node at most\n", r->bytes_per_node);
+    (void)printf("  memory      %" PRIu64 " bytes per node at peak\n", r->bytes_per_node);
     (void)printf("  nodes       %u up, %" PRIu64 " starts, %" PRIu64 " crashes\n", r->nodes_up, r->starts, r->stops);
-    (void)printf("  packets     %" PRIu64 " sent, %" PRIu64 " lost, %" PRIu64 " twice, %" PRIu64 " damaged, %" PRIu64
-                 " refused for damage, %" PRIu64 " cut off\n",
+    (void)printf("  packets     %" PRIu64 " sent, %" PRIu64 " lost, %" PRIu64 " duplicated, %" PRIu64
+                 " corrupted, %" PRIu64 " rejected as corrupt, %" PRIu64 " blocked by partitions\n",
                  r->sent, r->lost, r->duplicated, r->corrupted, r->refused, r->cut);
     print_traffic(r);
     if (r->warm_up_us > 0) {
-        (void)printf("  warm-up     %.1f min in which nodes came and went before, with %" PRIu64
-                     " lookups: not in lookups, traffic and values\n",
+        (void)printf("  warm-up     %.1f min of churn with %" PRIu64
+                     " lookups, not counted in the lookup, traffic and value metrics\n",
                      (double)r->warm_up_us / 60e6, r->lookups_early);
     }
     if (r->lookups_judged > 0) {
-        (void)printf("  lookups     %" PRIu64 ", %.2f %% right, p50 %.0f ms, p95 %.0f ms, %.2f hops\n",
+        (void)printf("  lookups     %" PRIu64 ", %.2f%% correct, p50 %.0f ms, p95 %.0f ms, %.2f hops\n",
                      r->lookups_judged, percent_of(r->lookups_succeeded, r->lookups_judged), (double)r->p50_us / 1e3,
                      (double)r->p95_us / 1e3, (double)r->mean_hops_milli / 1e3);
     }
     print_other_lookups(r);
     print_faults(r);
     if (r->heals.ended > 0) {
-        (void)printf("  partitions  %u ended; one network again after %u, within %.0f s and %.1f kB a node\n",
+        (void)printf("  partitions  %u ended; the network reconnected after %u of them, using at most %.0f s and %.1f "
+                     "kB per node\n",
                      r->heals.ended, r->heals.whole, (double)r->heals.most_us / 1e6, (double)r->heals.bytes / 1e3);
     }
     if (r->puts_started > 0) {
         (void)printf("  values      %" PRIu64 " of %" PRIu64 " puts acknowledged, %" PRIu64 " of %" PRIu64
-                     " reads found theirs, %" PRIu64 " lost (%" PRIu64 " of them as all that held them crashed)\n",
+                     " reads succeeded, %" PRIu64 " values lost (%" PRIu64 " because all their holders crashed)\n",
                      r->values_acknowledged, r->puts_started, r->gets_succeeded, r->gets_started,
                      r->values_lost + r->values_orphaned, r->values_orphaned);
-        (void)printf("  replicas    %.1f %% of the 16 closest nodes hold their values at the end\n",
+        (void)printf("  replicas    %.1f%% of the 16 nodes closest to a value store it at the end\n",
                      percent_of(r->replicas_there, r->replicas_wanted));
     }
     if (r->hostile > 0) {
-        (void)printf("  hostile     %u nodes, asked %" PRIu64 " times, took and dropped %" PRIu64
-                     " writes, denied %" PRIu64 " reads; %" PRIu64 " alarms\n",
+        (void)printf("  hostile     %u nodes received %" PRIu64 " queries, discarded %" PRIu64
+                     " writes and denied %" PRIu64 " reads; %" PRIu64 " Sybil alarms\n",
                      r->hostile, r->hostile_asked, r->hostile_swallowed, r->hostile_denied, r->density_alarms);
     }
     print_sealing(r);

@@ -114,7 +114,7 @@ static int run_branch(void *forks, uint64_t branch)
 
     err = err == GN_OK ? run_while_sound(f, gn_sim_end(f->sim)) : err;
     if (err != GN_OK) {
-        return gn_cli_fail(GN_EXIT_FAILED, "a branch cannot go on: %s", gn_err_text(err));
+        return gn_cli_fail(GN_EXIT_FAILED, "a branch stopped with an error: %s", gn_err_text(err));
     }
     const struct gn_sim_claims *claims = gn_sim_claims(f->sim);
     json_t *document = gn_cli_sim_invariants_json(claims);
@@ -178,7 +178,7 @@ static int run_branches(struct forks *f, struct tally *t)
         if (err == GN_OK && !starts) {
             code = count_branch(f, t, &end);
         } else if (err != GN_OK && err != GN_E_TIMEOUT) {
-            code = gn_cli_fail(GN_EXIT_FAILED, "a branch cannot be started: %s: use fewer --jobs", gn_err_text(err));
+            code = gn_cli_fail(GN_EXIT_FAILED, "cannot start a branch: %s. Use fewer --jobs", gn_err_text(err));
         }
         f->interrupted |= gn_cli_sim_is_interrupted();
     }
@@ -198,7 +198,7 @@ static int print_moment(const struct forks *f, gn_time_us at, const struct tally
         json_decref(line);
         return code == GN_EXIT_DONE ? -1 : code;
     }
-    (void)printf("%10.3f %9" PRIu64 " %7" PRIu64 " %5.0f %%", (double)at / 1e6, t->ended, t->failed,
+    (void)printf("%10.3f %9" PRIu64 " %7" PRIu64 " %6.0f%%", (double)at / 1e6, t->ended, t->failed,
                  100.0 * (double)t->failed / (double)t->ended);
     if (t->first != 0) {
         (void)printf("  branch %" PRIu64 ": %s", t->first, t->why);
@@ -220,11 +220,11 @@ static int fork_at(struct forks *f, gn_time_us at)
     const struct gn_sim_claims *claims = gn_sim_claims(f->sim);
 
     if (err != GN_OK) {
-        return gn_cli_fail(GN_EXIT_FAILED, "the run ended after %.0f virtual seconds: %s",
+        return gn_cli_fail(GN_EXIT_FAILED, "the run failed after %.0f virtual seconds: %s",
                            (double)gn_sim_now(f->sim) / 1e6, gn_err_text(err));
     }
     if (claims->violated > 0) {
-        return gn_cli_fail(GN_EXIT_FAILED, "the run itself violates %s at %.3f s: there is nothing to decide at %.3f s",
+        return gn_cli_fail(GN_EXIT_FAILED, "the run itself violates %s at %.3f s, so it cannot be forked at %.3f s",
                            claims->failures[0].invariant, (double)claims->failures[0].at / 1e6, (double)at / 1e6);
     }
     int code = run_branches(f, &t);
@@ -239,14 +239,14 @@ static int fork_at_all(struct forks *f)
     int code = -1;
 
     if (sodium_init() < 0) { /* picks the fast implementations */
-        return gn_cli_fail(GN_EXIT_FAILED, "libsodium does not start");
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot initialize libsodium");
     }
     enum gn_err err = gn_sim_new(&f->sim, &f->options); /* without threads: a branch would not have them */
     if (err != GN_OK) {
-        return gn_cli_fail(GN_EXIT_FAILED, "the world cannot be built: %s: use more --memory", gn_err_text(err));
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot set up the simulation: %s. Raise --memory", gn_err_text(err));
     }
     if (!f->cli->json) {
-        (void)printf("%10s %9s %7s %7s  %s\n", "from s", "branches", "failed", "", "first");
+        (void)printf("%10s %9s %7s %7s  %s\n", "from s", "branches", "failed", "", "first failure");
     }
     gn_cli_sim_hold_interrupts();
     gn_children_init(&f->children);
@@ -260,7 +260,7 @@ static int fork_at_all(struct forks *f)
     }
     return f->failed == 0 ? GN_EXIT_DONE
                           : gn_cli_fail(GN_EXIT_FAILED, "%" PRIu64 " branches failed: %s%s", f->failed,
-                                        f->folder ? "their plans are in " : "--plans FOLDER keeps their plans",
+                                        f->folder ? "their plans are in " : "use --plans FOLDER to save their plans",
                                         f->folder ? f->folder : "");
 }
 
@@ -276,8 +276,9 @@ static bool parse_moments(struct forks *f, const char *text)
         if (f->moments_len == MOMENTS_MAX || gn_units_parse_duration(&moment, at, len) != GN_OK ||
             moment >= f->options.plan->head.end || (f->moments_len > 0 && moment <= f->moments[f->moments_len - 1U])) {
             (void)gn_cli_fail(GN_EXIT_USAGE,
-                              "--at '%.40s': use up to %u rising times before the end at %.0f s, as in 0s,90s,2m", text,
-                              MOMENTS_MAX, (double)f->options.plan->head.end / 1e6);
+                              "invalid --at '%.40s': expected up to %u increasing times before the plan ends at %.0f "
+                              "s, like 0s,90s,2m",
+                              text, MOMENTS_MAX, (double)f->options.plan->head.end / 1e6);
             return false;
         }
         f->moments[f->moments_len++] = moment;

@@ -26,7 +26,7 @@ static int parse_options(const struct gn_cli *cli, struct gn_gtrial_options *o)
     o->nodes = (uint32_t)nodes;
     if (duration && (gn_units_parse_duration(&o->duration, duration, strlen(duration)) != GN_OK ||
                      o->duration < GN_SIM_DURATION_MIN || o->duration > GN_HOURS(168)))
-        return gn_cli_fail(GN_EXIT_USAGE, "--duration '%.40s' is no time from 1m to 168h", duration);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --duration '%.40s': expected a time from 1m to 168h", duration);
     return -1;
 }
 
@@ -37,17 +37,17 @@ static void print_report(const struct gn_gtrial_report *r, double wall)
     double virtual_s = (double)r->virtual_us / 1e6;
     (void)printf("%s: %u members, seed %" PRIu64 "\n", r->scenario, r->nodes, r->seed);
     (void)printf("  time        %.1f s virtual in %.2f s: %.1f x real time\n", virtual_s, wall, virtual_s / wall);
-    (void)printf("  events      %" PRIu64 ", %.0f a second; trace hash %016" PRIx64 "\n", r->events,
+    (void)printf("  events      %" PRIu64 ", %.0f per second; trace hash %016" PRIx64 "\n", r->events,
                  (double)r->events / wall, r->trace_hash);
-    (void)printf("  memory      %" PRIu64 " bytes a member at most\n", r->bytes_per_node);
-    (void)printf("  members     %u up, %.2f neighbours each, %u links known to one side only, %u banned\n", r->nodes_up,
-                 (double)r->neighbours_milli / 1e3, r->lopsided, r->banned);
-    (void)printf("  messages    %" PRIu64 ", reach %.4f %% on average, %.4f %% at least\n", r->messages,
+    (void)printf("  memory      %" PRIu64 " bytes per member at peak\n", r->bytes_per_node);
+    (void)printf("  members     %u up, %.2f neighbours each, %u one-sided neighbour relations, %u banned\n",
+                 r->nodes_up, (double)r->neighbours_milli / 1e3, r->lopsided, r->banned);
+    (void)printf("  messages    %" PRIu64 ", delivered to %.4f%% of members on average, %.4f%% at worst\n", r->messages,
                  (double)r->reach_mean_ppm / 1e4, (double)r->reach_min_ppm / 1e4);
     (void)printf("  delivery    %.1f hops to the last member, after %.0f ms on average, %.0f ms at most\n",
                  (double)r->ldh_mean_milli / 1e3, (double)r->last_mean_us / 1e3, (double)r->last_max_us / 1e3);
-    (void)printf("  redundancy  %.4f copies too many for each delivery\n", (double)r->rmr_ppm / 1e6);
-    (void)printf("  traffic     %" PRIu64 " bytes a member and second\n", r->traffic_bytes_per_node_s);
+    (void)printf("  redundancy  %.4f redundant copies per delivery\n", (double)r->rmr_ppm / 1e6);
+    (void)printf("  traffic     %" PRIu64 " bytes per member per second\n", r->traffic_bytes_per_node_s);
     (void)printf("  invariants  %" PRIu64 " checks, %" PRIu64 " violated\n", r->claims.checked, r->claims.violated);
 }
 
@@ -115,8 +115,8 @@ int gn_cli_sim_gossip(struct gn_cli *cli, const struct gn_gtrial_scenario *scena
         err = run_gossip_trial(t, scenario, !cli->quiet && isatty(STDERR_FILENO), &interrupted);
     if (err) {
         gn_gtrial_free(t);
-        return gn_cli_fail(GN_EXIT_FAILED, "%s ended: %s: use fewer --nodes, or more --memory", scenario->name,
-                           gn_err_text(err));
+        return gn_cli_fail(GN_EXIT_FAILED, "the %s run failed: %s. Use fewer --nodes, or raise --memory",
+                           scenario->name, gn_err_text(err));
     }
     gn_gtrial_report(t, &report);
     gn_gtrial_free(t);
@@ -127,7 +127,7 @@ int gn_cli_sim_gossip(struct gn_cli *cli, const struct gn_gtrial_scenario *scena
         print_report(&report, wall);
     gn_cli_sim_print_violations(&report.claims);
     if (report.claims.violated > 0)
-        return gn_cli_fail(GN_EXIT_FAILED, "%" PRIu64 " invariants were violated: repeat it with --seed %" PRIu64,
+        return gn_cli_fail(GN_EXIT_FAILED, "%" PRIu64 " invariant checks failed. Repeat the run with --seed %" PRIu64,
                            report.claims.violated, report.seed);
     return interrupted ? GN_EXIT_INTERRUPTED : code > 0 ? code : GN_EXIT_DONE;
 }

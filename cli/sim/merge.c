@@ -68,17 +68,19 @@ static int join_results(json_t *out, const json_t *sorted)
         json_t *doc = json_array_get(sorted, i);
         const char *other = first_difference(first, doc);
         if (other) {
-            return gn_cli_fail(GN_EXIT_FAILED,
-                               "seeds %" JSON_INTEGER_FORMAT " and %" JSON_INTEGER_FORMAT
-                               " are not of one sweep: %s differs. `sim compare A B` compares two sweeps",
-                               seed_of(first), seed_of(doc), other);
+            return gn_cli_fail(
+                GN_EXIT_FAILED,
+                "seeds %" JSON_INTEGER_FORMAT " and %" JSON_INTEGER_FORMAT
+                " are not from the same sweep: their %s differs. To compare two sweeps, use `sim compare A B`",
+                seed_of(first), seed_of(doc), other);
         }
         if (last && seed_of(last) == seed_of(doc)) {
             if (strcmp(hash_of(last), hash_of(doc)) != 0) {
-                return gn_cli_fail(GN_EXIT_FAILED,
-                                   "seed %" JSON_INTEGER_FORMAT " has the trace hashes %s and %s: one of the machines "
-                                   "is not to be trusted",
-                                   seed_of(doc), hash_of(last), hash_of(doc));
+                return gn_cli_fail(
+                    GN_EXIT_FAILED,
+                    "seed %" JSON_INTEGER_FORMAT
+                    " was run twice with different trace hashes, %s and %s, so one of the results is unreliable",
+                    seed_of(doc), hash_of(last), hash_of(doc));
             }
             continue;
         }

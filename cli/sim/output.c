@@ -54,7 +54,7 @@ int gn_cli_sim_open_output(struct gn_cli_sim_output *o, const char *path)
         if (fd >= 0) {
             (void)close(fd);
         }
-        return gn_cli_fail(GN_EXIT_FAILED, "%s cannot be written: %s: name another file", path, strerror(error));
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, strerror(error));
     }
     return -1;
 }

@@ -70,7 +70,7 @@ void gn_cli_sim_print_demands(const struct gn_cli_sim_demands *d)
 {
     for (size_t i = 0; i < d->len; i++) {
         const struct gn_cli_sim_demand *one = &d->list[i];
-        (void)printf("  %-11s %s: %.2f %s, %s %g wanted\n", one->met ? "pass" : "FAIL", one->name, one->value,
+        (void)printf("  %-11s %s: %.2f %s (required: %s %g)\n", one->met ? "pass" : "FAIL", one->name, one->value,
                      one->unit, one->at_least ? "at least" : "at most", one->limit);
     }
 }

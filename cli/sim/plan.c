@@ -137,7 +137,7 @@ void gn_cli_sim_keep_plan(char path[PATH_MAX], const struct gn_sim_options *opti
         err = gn_err_from_errno(errno);
     }
     if (err != GN_OK) {
-        (void)gn_cli_fail(GN_EXIT_FAILED, "the plan %s was not written: %s: repeat the run with --record FILE", path,
+        (void)gn_cli_fail(GN_EXIT_FAILED, "cannot write the plan %s: %s. Repeat the run with --record FILE", path,
                           gn_err_text(err));
         if (file) {
             (void)remove(path);
@@ -152,9 +152,9 @@ int gn_cli_sim_make_plan_folder(const char *folder)
     bool usable = gn_os_file_mkdirs(folder, 0777) == GN_OK && stat(folder, &st) == 0 && S_ISDIR(st.st_mode) &&
                   access(folder, W_OK) == 0;
 
-    return usable
-               ? -1
-               : gn_cli_fail(GN_EXIT_FAILED, "plans cannot be written to %s: name another folder with --plans", folder);
+    return usable ? -1
+                  : gn_cli_fail(GN_EXIT_FAILED,
+                                "cannot write plans to the folder %s. Choose a different folder with --plans", folder);
 }
 
 /* ---- Reading ---- */
@@ -174,7 +174,7 @@ int gn_cli_sim_load_plan(const struct gn_cli *cli, struct gn_plan *out, const ch
     gn_plan_init(out, gn_alloc_default());
     if (err != GN_OK) {
         return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED,
-                           "%s cannot be read: %s: give a plan that `sim run --record FILE` wrote", path,
+                           "cannot read the plan %s: %s. `sim run --record FILE` writes a plan", path,
                            gn_err_text(err));
     }
     err = gn_plan_parse(out, &e, gn_slice_of(text, len));
@@ -184,8 +184,8 @@ int gn_cli_sim_load_plan(const struct gn_cli *cli, struct gn_plan *out, const ch
     }
     if (strcmp(out->build, gn_cli_sim_build()) != 0 && !is_forced(cli)) {
         int code = gn_cli_fail(GN_EXIT_FAILED,
-                               "%s was written by build %s and this is %s: it need not go the same way again: use that "
-                               "build, or --force",
+                               "%s was written by build %s, but this is build %s, so the run may differ. Use the "
+                               "original build, or --force",
                                path, out->build, gn_cli_sim_build());
         gn_plan_fini(out);
         return code;
@@ -202,7 +202,8 @@ int gn_cli_sim_load_plan_matrix(const struct gn_cli *cli, struct gn_sim_options 
         return -1;
     }
     if (!path) {
-        return gn_cli_fail(GN_EXIT_USAGE, "%s needs --latency FILE: the matrix of latencies that the run had", plan);
+        return gn_cli_fail(GN_EXIT_USAGE, "%s needs --latency FILE, because the recorded run used a latency table",
+                           plan);
     }
     options->matrix = matrix;
     return gn_cli_sim_load_matrix(matrix, path);

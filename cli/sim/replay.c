@@ -46,7 +46,7 @@ static void on_step(void *owner, gn_time_us at, const struct gn_traversal_step *
         return;
     }
     if (!s->any) {
-        (void)printf("%11s  %-8s  %-36s  %s\n", "at ms", "peer", "where", "what");
+        (void)printf("%11s  %-8s  %-36s  %s\n", "at ms", "peer", "address", "step");
     }
     s->any = true;
     (void)printf("%11.1f  %.8s  %-36s  %s%s%s\n", (double)at / 1e3, peer, *where ? where : "-",
@@ -72,12 +72,12 @@ static int print_node(const struct gn_replay *r, const struct steps *steps)
     if (steps->cli->json) {
         return print_json(r, steps);
     }
-    (void)printf("%s%" PRIu64 " inputs of %.1f s, %" PRIu64 " effects, %zu contacts: %s\n", steps->any ? "\n" : "",
+    (void)printf("%s%" PRIu64 " inputs over %.1f s, %" PRIu64 " effects, %zu contacts: %s\n", steps->any ? "\n" : "",
                  r->inputs, (double)r->lasted_us / 1e6, r->effects, r->contacts,
-                 r->has_end ? "the same routing table as the node had"
-                            : "the node did not end in peace, nothing to compare with");
+                 r->has_end ? "the replay produced the same routing table as the node"
+                            : "the node did not shut down cleanly, so there is no routing table to compare with");
     if (r->reach_inputs > 0) {
-        (void)printf("%" PRIu64 " inputs of what reaches peers, %" PRIu64 " steps: all as they were\n", r->reach_inputs,
+        (void)printf("%" PRIu64 " NAT traversal inputs, %" PRIu64 " steps: all match the recording\n", r->reach_inputs,
                      r->reach_steps);
     }
     return GN_EXIT_DONE;
@@ -91,10 +91,11 @@ static int report_replayed_node(const struct gn_replay *r, const struct steps *s
     if (table && reach) {
         return code;
     }
-    return gn_cli_fail(
-        GN_EXIT_FAILED, "%s leads to %s: it was recorded by another build, or %s depends on something that is no input",
-        path, table ? "other steps to reach peers than the node took" : "another routing table than the node had",
-        table ? "reaching them" : "the overlay");
+    return gn_cli_fail(GN_EXIT_FAILED,
+                       "replaying %s produced %s. Either a different build recorded it, or %s depends on an input that "
+                       "was not recorded",
+                       path, table ? "different NAT traversal steps" : "a different routing table",
+                       table ? "NAT traversal" : "the overlay");
 }
 
 /* What a live node has recorded. -1: the file is none of that. */
@@ -109,12 +110,13 @@ static int replay_node(const struct gn_cli *cli)
     size_t len = 0;
 
     if (!is_journal(path)) {
-        return explain ? gn_cli_fail(GN_EXIT_USAGE, "--explain is for what a node has recorded: %s is a plan", path)
+        return explain ? gn_cli_fail(GN_EXIT_USAGE,
+                                     "--explain applies only to a node's journal, but %s is not a journal", path)
                        : -1;
     }
     for (size_t i = 0; i < cli->given_len; i++) {
         if (strcmp(cli->given[i].option->name, "explain") != 0) {
-            return gn_cli_fail(GN_EXIT_USAGE, "--%s is for plans: %s is what a node has recorded",
+            return gn_cli_fail(GN_EXIT_USAGE, "--%s is for plans, but %s is a node's journal",
                                cli->given[i].option->name, path);
         }
     }
@@ -124,8 +126,9 @@ static int replay_node(const struct gn_cli *cli)
         err = gn_replay_run(&report, gn_alloc_default(), gn_slice_of(bytes, len), explain ? &watch : NULL);
     }
     gn_alloc_free(gn_alloc_default(), bytes);
-    int code = err == GN_OK ? report_replayed_node(&report, &steps, path)
-                            : gn_cli_fail(GN_EXIT_FAILED, "%s cannot be repeated: %s", path, gn_err_text(err));
+    int code = err == GN_OK
+                   ? report_replayed_node(&report, &steps, path)
+                   : gn_cli_fail(GN_EXIT_FAILED, "the journal %s cannot be repeated: %s", path, gn_err_text(err));
     json_decref(steps.list);
     return code;
 }
@@ -167,12 +170,12 @@ int gn_cli_sim_replay(struct gn_cli *cli)
     gn_plan_fini(&plan);
     if ((code == GN_EXIT_DONE || code == GN_EXIT_FAILED) && whole && recorded != 0 && recorded != hash) {
         if (!same_build) {
-            gn_cli_say(cli, "another run than the recorded one, whose trace hash was %016" PRIx64, recorded);
+            gn_cli_say(cli, "this run differs from the recorded run, whose trace hash was %016" PRIx64, recorded);
             return code;
         }
         return gn_cli_fail(GN_EXIT_FAILED,
-                           "the trace hash is %016" PRIx64 " and was %016" PRIx64
-                           ": the plan was changed since, or the same code does not do the same",
+                           "the trace hash is %016" PRIx64 ", but the plan recorded %016" PRIx64
+                           ". Either the plan was edited, or the simulation is not deterministic",
                            hash, recorded);
     }
     return code;

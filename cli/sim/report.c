@@ -27,11 +27,11 @@ static int open_file(struct gn_cli_sim_report *r, const char *path)
     bool is_page = ends_in(path, ".html") || ends_in(path, ".htm");
 
     if (!is_page && !ends_in(path, ".json")) {
-        return gn_cli_fail(GN_EXIT_USAGE,
-                           "--report '%.200s' is neither .html nor .json: name a file of one of these kinds", path);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --report '%.200s': expected a file name that ends in .html or .json",
+                           path);
     }
     if (r->files_len == GN_CLI_SIM_REPORTS) {
-        return gn_cli_fail(GN_EXIT_USAGE, "more than %u times --report: leave some out", GN_CLI_SIM_REPORTS);
+        return gn_cli_fail(GN_EXIT_USAGE, "--report cannot be given more than %u times", GN_CLI_SIM_REPORTS);
     }
     struct gn_cli_sim_report_file *f = &r->files[r->files_len];
     int code = gn_cli_sim_open_output(&f->to, path);
@@ -50,23 +50,25 @@ static int read_baseline(struct gn_cli_sim_report *r, const char *path)
 
     if (err == GN_E_LIMIT) {
         return gn_cli_fail(GN_EXIT_FAILED,
-                           "%s is too large for a report: use one that `sim run --report FILE.json` wrote", path);
+                           "%s is too large to be a report: expected a file written by `sim run --report FILE.json`",
+                           path);
     }
     if (err != GN_OK) {
         return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED,
-                           "%s cannot be read: %s: use one that `sim run --report FILE.json` wrote", path,
+                           "cannot read the baseline %s: %s. `sim run --report FILE.json` writes a baseline", path,
                            gn_err_text(err));
     }
     r->baseline = json_loadb((const char *)text, len, JSON_REJECT_DUPLICATES, &error);
     gn_alloc_free(gn_alloc_default(), text);
     if (!r->baseline) {
-        return gn_cli_fail(GN_EXIT_FAILED, "%s:%d: %s: use a file that `sim run --report FILE.json` wrote", path,
+        return gn_cli_fail(GN_EXIT_FAILED, "%s:%d: %s: expected a file written by `sim run --report FILE.json`", path,
                            error.line, error.text);
     }
     if (!json_is_string(json_object_get(r->baseline, "scenario")) ||
         !json_is_string(json_object_get(r->baseline, "trace_hash")) ||
         !json_is_object(json_object_get(r->baseline, "lookups"))) {
-        return gn_cli_fail(GN_EXIT_FAILED, "%s is no report of a run: use one that `sim run --report FILE.json` wrote",
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "%s is not a simulator report: expected a file written by `sim run --report FILE.json`",
                            path);
     }
     (void)json_object_del(r->baseline, "report");
@@ -86,13 +88,14 @@ int gn_cli_sim_report_open(struct gn_cli_sim_report *r, const struct gn_cli *cli
         }
     }
     if (code < 0 && baseline && r->files_len == 0) {
-        code = gn_cli_fail(GN_EXIT_USAGE, "--baseline compares in a report: add --report FILE.html");
+        code = gn_cli_fail(GN_EXIT_USAGE,
+                           "--baseline requires --report FILE, because the comparison is shown in the report");
     }
     if (code < 0 && baseline) {
         code = read_baseline(r, baseline);
     }
     if (code < 0 && r->files_len > 0 && gn_recorder_new(&r->recorder, gn_alloc_default()) != GN_OK) {
-        code = gn_cli_fail(GN_EXIT_FAILED, "out of memory: a report takes 3 MB");
+        code = gn_cli_fail(GN_EXIT_FAILED, "out of memory: a report needs 3 MB");
     }
     return code;
 }
@@ -200,9 +203,9 @@ int gn_cli_sim_report_write(struct gn_cli_sim_report *r, const struct gn_cli *cl
         struct gn_cli_sim_report_file *f = &r->files[i];
         enum gn_err err = gn_cli_sim_close_output(&f->to, write_file(f->to.file, f->is_page, whole));
         if (err != GN_OK) {
-            code = gn_cli_fail(GN_EXIT_FAILED, "the report %s was not written: %s: %s", f->to.path, gn_err_text(err),
-                               err == GN_E_NO_SPACE ? "free some space, or name a file on another disk"
-                                                    : "name another file");
+            code = gn_cli_fail(GN_EXIT_FAILED, "cannot write the report %s: %s. %s", f->to.path, gn_err_text(err),
+                               err == GN_E_NO_SPACE ? "Free some space, or choose a file on a different disk"
+                                                    : "Choose a different file");
         }
     }
     json_decref(whole);

@@ -94,7 +94,7 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
 
     recorded.recorder = report->recorder;
     if (sodium_init() < 0) { /* picks the fast implementations */
-        return gn_cli_fail(GN_EXIT_FAILED, "libsodium does not start");
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot initialize libsodium");
     }
     if (gn_sim_head(&head, options) == GN_OK) { /* else gn_sim_new tells */
         gn_os_expect_memory((size_t)head.nodes * NODE_BYTES);
@@ -106,7 +106,7 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
     out->err = gn_sim_new(&s, &recorded);
     if (out->err != GN_OK) {
         gn_cli_sim_threads_free(threads);
-        return gn_cli_fail(GN_EXIT_FAILED, "the world cannot be built: %s: use fewer --nodes, or more --memory",
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot set up the simulation: %s. Use fewer --nodes, or raise --memory",
                            gn_err_text(out->err));
     }
     out->err = run_until_over(s, !cli->quiet && isatty(STDERR_FILENO), out);
@@ -152,23 +152,23 @@ int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *
     struct gn_cli_sim_demands demands;
 
     if (outcome->err == GN_E_NO_MEMORY) {
-        return gn_cli_fail(GN_EXIT_FAILED,
-                           "out of memory after %.0f virtual seconds, with %u nodes up: use fewer --nodes, or more "
-                           "--memory",
-                           (double)r->virtual_us / 1e6, r->nodes_up);
+        return gn_cli_fail(
+            GN_EXIT_FAILED,
+            "out of memory after %.0f virtual seconds, with %u nodes up. Use fewer --nodes, or raise --memory",
+            (double)r->virtual_us / 1e6, r->nodes_up);
     }
     if (outcome->err != GN_OK) {
-        return gn_cli_fail(GN_EXIT_FAILED, "the run ended after %.0f virtual seconds: %s", (double)r->virtual_us / 1e6,
+        return gn_cli_fail(GN_EXIT_FAILED, "the run failed after %.0f virtual seconds: %s", (double)r->virtual_us / 1e6,
                            gn_err_text(outcome->err));
     }
     if (r->claims.violated > 0 && plan) {
         return gn_cli_fail(GN_EXIT_FAILED,
-                           "%" PRIu64 " invariants were violated: `ghostnet sim replay %s` repeats it, `sim shrink` "
-                           "makes it small",
+                           "%" PRIu64 " invariant checks failed. Repeat the run with `ghostnet sim replay %s`, or "
+                                      "reduce the plan with `sim shrink`",
                            r->claims.violated, plan);
     }
     if (r->claims.violated > 0) {
-        return gn_cli_fail(GN_EXIT_FAILED, "%" PRIu64 " invariants were violated: repeat it with --seed %" PRIu64,
+        return gn_cli_fail(GN_EXIT_FAILED, "%" PRIu64 " invariant checks failed. Repeat the run with --seed %" PRIu64,
                            r->claims.violated, r->seed);
     }
     if (outcome->interrupted) {
@@ -176,7 +176,7 @@ int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *
     }
     gn_cli_sim_demands(&demands, outcome);
     const struct gn_cli_sim_demand *d = gn_cli_sim_first_unmet(&demands);
-    return d ? gn_cli_fail(GN_EXIT_FAILED, "[pass] %s: %.2f %s, %s %g is wanted", d->name, d->value, d->unit,
-                           d->at_least ? "at least" : "at most", d->limit)
+    return d ? gn_cli_fail(GN_EXIT_FAILED, "the [pass] criterion %s was not met: got %.2f %s, required %s %g", d->name,
+                           d->value, d->unit, d->at_least ? "at least" : "at most", d->limit)
              : GN_EXIT_DONE;
 }

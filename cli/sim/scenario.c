@@ -17,7 +17,7 @@
 
 static int fail_unreadable(const char *path, enum gn_err err, const char *what)
 {
-    return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED, "%s cannot be read: %s: %s", path,
+    return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED, "cannot read %s: %s. %s", path,
                        gn_err_text(err), what);
 }
 
@@ -37,7 +37,7 @@ int gn_cli_sim_load_matrix(struct gn_latency_matrix *out, const char *path)
     enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, MATRIX_MAX);
 
     if (err != GN_OK) {
-        return fail_unreadable(path, err, "give a table of round-trip times in milliseconds, with commas between them");
+        return fail_unreadable(path, err, "Expected a CSV table of round-trip times in milliseconds");
     }
     err = gn_latency_parse(out, &e, gn_alloc_default(), gn_slice_of(text, len));
     gn_alloc_free(gn_alloc_default(), text);
@@ -52,7 +52,8 @@ static int load_trace(struct gn_churn_trace *out, const char *path)
     enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, TRACE_MAX);
 
     if (err != GN_OK) {
-        return fail_unreadable(path, err, "give lines of seconds, place, and up, new, crash or leave");
+        return fail_unreadable(path, err,
+                               "Expected lines with a time in seconds, a node number, and up, new, crash or leave");
     }
     err = gn_churn_trace_parse(out, &e, gn_alloc_default(), gn_slice_of(text, len));
     gn_alloc_free(gn_alloc_default(), text);
@@ -74,14 +75,16 @@ static int load_named(struct gn_cli_sim_input *in, const char *scenario)
     int code = -1;
 
     if (in->scenario.latency_file[0] != '\0') {
-        code = resolve_scenario_path(path, scenario, in->scenario.latency_file)
-                   ? gn_cli_sim_load_matrix(&in->matrix, path)
-                   : fail_unreadable(scenario, GN_E_LIMIT, "use shorter paths");
+        code =
+            resolve_scenario_path(path, scenario, in->scenario.latency_file)
+                ? gn_cli_sim_load_matrix(&in->matrix, path)
+                : fail_unreadable(scenario, GN_E_LIMIT, "The path of a file that the scenario refers to is too long");
     }
     if (code < 0 && in->scenario.trace_file[0] != '\0') {
-        code = resolve_scenario_path(path, scenario, in->scenario.trace_file)
-                   ? load_trace(&in->trace, path)
-                   : fail_unreadable(scenario, GN_E_LIMIT, "use shorter paths");
+        code =
+            resolve_scenario_path(path, scenario, in->scenario.trace_file)
+                ? load_trace(&in->trace, path)
+                : fail_unreadable(scenario, GN_E_LIMIT, "The path of a file that the scenario refers to is too long");
     }
     return code;
 }
@@ -91,7 +94,7 @@ static int load_named(struct gn_cli_sim_input *in, const char *scenario)
 static int no_scenario(const char *name)
 {
     return gn_cli_fail(GN_EXIT_USAGE,
-                       "no scenario '%.40s': see 'ghostnet sim list', or name a file that ends with .ini", name);
+                       "unknown scenario '%.40s': expected a name from 'ghostnet sim list' or an .ini file", name);
 }
 
 static int load_file(struct gn_cli_sim_input *in, const char *path)
@@ -102,7 +105,7 @@ static int load_file(struct gn_cli_sim_input *in, const char *path)
     enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, GN_SCENARIO_TEXT_MAX);
 
     if (err != GN_OK) {
-        return fail_unreadable(path, err, "`sim show churn` prints a scenario to begin with");
+        return fail_unreadable(path, err, "`sim show churn` prints an example scenario");
     }
     err = gn_scenario_parse(&in->scenario, &e, gn_slice_of(text, len));
     gn_alloc_free(gn_alloc_default(), text);
@@ -177,7 +180,8 @@ int gn_cli_sim_show(struct gn_cli *cli)
     char text[GN_SCENARIO_TEXT_MAX];
 
     if (gn_cli_sim_is_standalone(cli->args[0])) {
-        return gn_cli_fail(GN_EXIT_USAGE, "%s has no knobs: `sim run %s` takes --nodes, --duration and --seed",
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "%s has no settings to show. `sim run %s` accepts --nodes, --duration and --seed",
                            cli->args[0], cli->args[0]);
     }
     int code = gn_cli_sim_load_scenario(&in, cli->args[0]);

@@ -21,11 +21,11 @@ static int parse_fidelity(const struct gn_cli *cli, struct gn_scenario *s)
         level++;
     }
     if (level == GN_WORLD_FIDELITIES) {
-        return gn_cli_fail(GN_EXIT_USAGE, "--fidelity '%.40s' is none of model, sealed, quic", text);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --fidelity '%.40s': expected model, sealed or quic", text);
     }
     s->net.fidelity = level;
     if (level != GN_WORLD_MODEL && (s->hostile_percent > 0 || s->sybils > 0)) {
-        return gn_cli_fail(GN_EXIT_USAGE, "%s has hostile nodes, which choose their ids: use --fidelity model",
+        return gn_cli_fail(GN_EXIT_USAGE, "%s has hostile nodes with chosen ids, which require --fidelity model",
                            s->name);
     }
     return -1;
@@ -53,7 +53,7 @@ static int parse_options(const struct gn_cli *cli, struct gn_sim_options *o, str
     o->warm = gn_cli_value(cli, "warm") != NULL;
     if (duration && (gn_units_parse_duration(&o->duration, duration, strlen(duration)) != GN_OK ||
                      o->duration < GN_SIM_DURATION_MIN || o->duration > GN_SIM_DURATION_MAX)) {
-        return gn_cli_fail(GN_EXIT_USAGE, "--duration '%.40s' is no time from 1m to 744h", duration);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --duration '%.40s': expected a time from 1m to 744h", duration);
     }
     int refused = parse_fidelity(cli, &in->scenario);
     return refused >= 0 ? refused : gn_cli_sim_parse_limits(cli, &o->memory_max) ? -1 : GN_EXIT_USAGE;
@@ -87,7 +87,7 @@ static int run_recorded(const struct gn_cli *cli, const struct gn_sim_options *o
         enum gn_err err = gn_cli_sim_write_plan(to->file, options, only_plan ? NULL : &outcome);
         err = gn_cli_sim_close_output(to, err);
         if (err != GN_OK) {
-            return gn_cli_fail(GN_EXIT_FAILED, "%s was not written: %s", path, gn_err_text(err));
+            return gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, gn_err_text(err));
         }
     } else if (outcome.report.claims.violated > 0) {
         path = keep_plan(cli, kept, options, &outcome);
@@ -102,7 +102,7 @@ static int run_file(const struct gn_cli *cli, const struct gn_sim_options *optio
     struct gn_cli_sim_output to = {0};
 
     if (gn_cli_value(cli, "only-plan") && !path) {
-        return gn_cli_fail(GN_EXIT_USAGE, "--only-plan writes a plan: name its file with --record FILE");
+        return gn_cli_fail(GN_EXIT_USAGE, "--only-plan requires --record FILE");
     }
     int code = path ? gn_cli_sim_open_output(&to, path) : -1;
     if (code < 0) {

@@ -7,22 +7,22 @@
 #include "cli/sim/cli_sim.h"
 
 const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES] = {
-    {"lookups right", "lookups", "succeeded", "judged", "%", GN_CLI_SIM_MORE},
-    {"lookup, median", "lookups", "p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    {"lookup, 95 of 100", "lookups", "p95_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    {"hops of a lookup", "lookups", "mean_hops", NULL, "", GN_CLI_SIM_LESS},
-    {"traffic of a node", NULL, "traffic_bytes_per_node_s", NULL, "B/s", GN_CLI_SIM_LESS},
-    {"reads that found", "values", "reads_found", "reads", "%", GN_CLI_SIM_MORE},
-    {"read, median", "values", "read_p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    {"values lost", "values", "gone", "acknowledged", "%", GN_CLI_SIM_LESS},
-    {"members in time", NULL, "reach_mean", NULL, "%", GN_CLI_SIM_MORE},
-    {"last member has it", NULL, "last_mean_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    {"superfluous copies", NULL, "rmr", NULL, "%", GN_CLI_SIM_LESS},
-    {"writes acknowledged", "values", "acknowledged", "writes", "%", GN_CLI_SIM_MORE},
-    {"files served", NULL, "served", "fetches", "%", GN_CLI_SIM_MORE},
-    {"first byte, median", NULL, "first_p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    {"memory of a node", NULL, "bytes_per_node", NULL, "B", GN_CLI_SIM_LESS},
-    {"invariants violated", "invariants", "violated", NULL, "", GN_CLI_SIM_NONE},
+    {"lookups right", "correct lookups", "lookups", "succeeded", "judged", "%", GN_CLI_SIM_MORE},
+    {"lookup, median", "lookup latency p50", "lookups", "p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
+    {"lookup, 95 of 100", "lookup latency p95", "lookups", "p95_ms", NULL, "ms", GN_CLI_SIM_LESS},
+    {"hops of a lookup", "hops per lookup", "lookups", "mean_hops", NULL, "", GN_CLI_SIM_LESS},
+    {"traffic of a node", "traffic per node", NULL, "traffic_bytes_per_node_s", NULL, "B/s", GN_CLI_SIM_LESS},
+    {"reads that found", "successful reads", "values", "reads_found", "reads", "%", GN_CLI_SIM_MORE},
+    {"read, median", "read latency p50", "values", "read_p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
+    {"values lost", "values lost", "values", "gone", "acknowledged", "%", GN_CLI_SIM_LESS},
+    {"members in time", "delivered in time", NULL, "reach_mean", NULL, "%", GN_CLI_SIM_MORE},
+    {"last member has it", "time to last member", NULL, "last_mean_ms", NULL, "ms", GN_CLI_SIM_LESS},
+    {"superfluous copies", "redundant copies", NULL, "rmr", NULL, "%", GN_CLI_SIM_LESS},
+    {"writes acknowledged", "writes acknowledged", "values", "acknowledged", "writes", "%", GN_CLI_SIM_MORE},
+    {"files served", "files served", NULL, "served", "fetches", "%", GN_CLI_SIM_MORE},
+    {"first byte, median", "first byte p50", NULL, "first_p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
+    {"memory of a node", "memory per node", NULL, "bytes_per_node", NULL, "B", GN_CLI_SIM_LESS},
+    {"invariants violated", "invariants violated", "invariants", "violated", NULL, "", GN_CLI_SIM_NONE},
 };
 
 static bool get_number(const json_t *at, const char *name, double *out)
@@ -105,12 +105,12 @@ void gn_cli_sim_print_ranges(const json_t *docs)
     if (!values) {
         return; /* the rows are there */
     }
-    (void)printf("%-20s %10s %10s %10s  over %zu seeds\n", "", "least", "median", "most", json_array_size(docs));
+    (void)printf("%-20s %10s %10s %10s  over %zu seeds\n", "", "min", "median", "max", json_array_size(docs));
     for (size_t i = 0; i < GN_CLI_SIM_FIGURES; i++) {
         const struct gn_cli_sim_figure *f = &gn_cli_sim_figures[i];
         size_t len = sort_figure(values, docs, f);
         if (len > 0) {
-            (void)printf("%-20s %10.2f %10.2f %10.2f  %s\n", f->name, values[0], median_of(values, len),
+            (void)printf("%-20s %10.2f %10.2f %10.2f  %s\n", f->label, values[0], median_of(values, len),
                          values[len - 1U], f->unit);
         }
     }
@@ -126,10 +126,10 @@ static int add_line(json_t *docs, char *line, const char *path, size_t number)
 
     if (!json_is_object(doc) || !json_is_integer(json_object_get(doc, "seed")) || !json_object_get(doc, "scenario")) {
         json_decref(doc);
-        return gn_cli_fail(GN_EXIT_FAILED,
-                           "%s:%zu: no result of a run: use what `sim sweep --json` or `sim run --json` "
-                           "printed",
-                           path, number);
+        return gn_cli_fail(
+            GN_EXIT_FAILED,
+            "%s:%zu: not a simulation result: expected the output of `sim sweep --json` or `sim run --json`", path,
+            number);
     }
     return json_array_append_new(docs, doc) == 0 ? -1 : gn_cli_fail(GN_EXIT_FAILED, "out of memory");
 }
@@ -142,7 +142,8 @@ int gn_cli_sim_load_results(json_t *docs, const char *path)
     int code = -1;
 
     if (!file) {
-        return gn_cli_fail(GN_EXIT_NOT_FOUND, "%s cannot be read: name a file of `sim sweep --json`", path);
+        return gn_cli_fail(GN_EXIT_NOT_FOUND, "cannot read %s: expected a file with the output of `sim sweep --json`",
+                           path);
     }
     while (code < 0 && getline(&line, &cap, file) >= 0) {
         number++;

@@ -52,8 +52,8 @@ static int print_result(const struct gn_cli *cli, const struct gn_plan *was, con
     double took = (double)(gn_os_clock_now() - t->began) / 1e6;
 
     if (!cli->json) {
-        (void)printf("%s: %zu nodes, %zu entries, %.6g s, after %" PRIu64 " runs in %.1f s; it was %zu nodes, %zu "
-                     "entries, %.6g s\n",
+        (void)printf("%s: %zu nodes, %zu entries, %.6g s, after %" PRIu64
+                     " runs in %.1f s; reduced from %zu nodes, %zu entries, %.6g s\n",
                      path, gn_plan_places(p), p->len, (double)p->head.end / 1e6, t->trial.runs, took,
                      gn_plan_places(was), was->len, (double)was->head.end / 1e6);
         (void)printf("violated: %s: %s\n", t->trial.wanted.invariant, t->trial.wanted.text);
@@ -109,10 +109,10 @@ static int open_output(const struct gn_cli *cli, struct gn_cli_sim_output *to, c
         n = snprintf(path, PATH_MAX, "%.*s.small" ENDING, (int)len, plan);
     }
     if (n < 0 || n >= PATH_MAX) {
-        return gn_cli_fail(GN_EXIT_FAILED, "%s: the name is too long: name a file with -o", plan);
+        return gn_cli_fail(GN_EXIT_FAILED, "%s: the output file name is too long. Choose a shorter name with -o", plan);
     }
     if (!output && access(path, F_OK) == 0) { /* a file that the user did not name is not overwritten */
-        return gn_cli_fail(GN_EXIT_FAILED, "%s is there already: name another file with -o", path);
+        return gn_cli_fail(GN_EXIT_FAILED, "%s already exists. Choose a different file with -o", path);
     }
     return gn_cli_sim_open_output(to, path);
 }
@@ -123,9 +123,10 @@ static int report_shrink_end(const struct task *t, enum gn_err err, const char *
         return GN_EXIT_INTERRUPTED;
     }
     if (err == GN_E_CANCELLED) {
-        (void)fprintf(stderr, "ghostnet: the budget is used up: `sim shrink` with the small plan goes on from there\n");
+        (void)fprintf(stderr, "ghostnet: the budget is used up. To continue, run `sim shrink` on the reduced plan\n");
     } else if (err != GN_OK) {
-        return gn_cli_fail(GN_EXIT_FAILED, "%s: %s: this is the smallest so far", plan, gn_err_text(err));
+        return gn_cli_fail(GN_EXIT_FAILED, "shrinking %s stopped: %s. The smallest plan so far was saved", plan,
+                           gn_err_text(err));
     }
     return GN_EXIT_DONE;
 }
@@ -150,15 +151,15 @@ static int shrink_plan(const struct gn_cli *cli, struct gn_plan *p, struct task 
     }
     int code = -1;
     if (err == GN_E_NOT_FOUND) {
-        code = gn_cli_fail(GN_EXIT_FAILED, "%s does not fail: nothing was made smaller", cli->args[0]);
+        code = gn_cli_fail(GN_EXIT_FAILED, "%s does not fail, so there is nothing to shrink", cli->args[0]);
     } else if (!t->trial.wanted.invariant) {
-        code = t->interrupted ? GN_EXIT_INTERRUPTED
-                              : gn_cli_fail(GN_EXIT_FAILED, "%s did not fail within the budget: give it more --budget",
-                                            cli->args[0]);
+        code = t->interrupted
+                   ? GN_EXIT_INTERRUPTED
+                   : gn_cli_fail(GN_EXIT_FAILED, "%s did not fail within the budget. Raise --budget", cli->args[0]);
     } else {
         enum gn_err written = gn_cli_sim_close_output(to, write_small(to->file, p, t));
         if (written != GN_OK) {
-            code = gn_cli_fail(GN_EXIT_FAILED, "%s was not written: %s", to->path, gn_err_text(written));
+            code = gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", to->path, gn_err_text(written));
         }
     }
     if (code < 0) {
@@ -196,7 +197,7 @@ int gn_cli_sim_shrink(struct gn_cli *cli)
         return GN_EXIT_USAGE;
     }
     if (budget && (gn_units_parse_duration(&within, budget, strlen(budget)) != GN_OK || within == 0)) {
-        return gn_cli_fail(GN_EXIT_USAGE, "--budget '%.40s' is not a time: use 30s or 10m", budget);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --budget '%.40s': expected a time like 30s or 10m", budget);
     }
     t.trial.go_on = check_shrink_budget;
     t.trial.ctx = &t;

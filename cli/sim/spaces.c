@@ -24,7 +24,7 @@ static int parse_options(const struct gn_cli *cli, struct gn_ktrial_options *o)
     o->nodes = (uint32_t)nodes;
     if (duration && (gn_units_parse_duration(&o->duration, duration, strlen(duration)) != GN_OK ||
                      o->duration < GN_MINUTES(2) || o->duration > GN_HOURS(168)))
-        return gn_cli_fail(GN_EXIT_USAGE, "--duration '%.40s' is no time from 2m to 168h", duration);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --duration '%.40s': expected a time from 2m to 168h", duration);
     return -1;
 }
 
@@ -37,12 +37,13 @@ static void print_report(const struct gn_ktrial_report *r, double wall)
     (void)printf("  events      %" PRIu64 "; trace hash %016" PRIx64 "\n", r->events, r->trace_hash);
     (void)printf("  writes      %" PRIu64 ", %" PRIu64 " acknowledged; %" PRIu64 " reads\n", r->writes, r->acknowledged,
                  r->reads);
-    (void)printf("  conditions  %" PRIu64 " writes that named a version took place, %" PRIu64 " came too late\n",
+    (void)printf("  conditions  %" PRIu64 " conditional writes succeeded, %" PRIu64 " failed with a version mismatch\n",
                  r->set, r->outrun);
-    (void)printf("  ties        %" PRIu64 " entries met another one of the same version\n", r->ties);
-    (void)printf("  members met %" PRIu64 " times, %" PRIu64 " times in vain; %" PRIu64 " entries came by gossip\n",
+    (void)printf("  ties        %" PRIu64 " entries had the same version as another writer's entry\n", r->ties);
+    (void)printf("  syncs       %" PRIu64 " completed, %" PRIu64 " interrupted; %" PRIu64
+                 " entries arrived by gossip\n",
                  r->talks, r->cut, r->news);
-    (void)printf("  trouble     %" PRIu64 " crashes, %" PRIu64 " partitions\n", r->crashes, r->partitions);
+    (void)printf("  faults      %" PRIu64 " crashes, %" PRIu64 " partitions\n", r->crashes, r->partitions);
     (void)printf("  invariants  %" PRIu64 " checks, %" PRIu64 " violated\n", r->claims.checked, r->claims.violated);
 }
 
@@ -81,7 +82,7 @@ static int report_kv_trial(const struct gn_cli *cli, const struct gn_ktrial_repo
         print_report(r, wall);
     gn_cli_sim_print_violations(&r->claims);
     if (r->claims.violated > 0)
-        return gn_cli_fail(GN_EXIT_FAILED, "%" PRIu64 " invariants were violated: repeat it with --seed %" PRIu64,
+        return gn_cli_fail(GN_EXIT_FAILED, "%" PRIu64 " invariant checks failed. Repeat the run with --seed %" PRIu64,
                            r->claims.violated, r->seed);
     return code;
 }
@@ -101,8 +102,8 @@ int gn_cli_sim_kv(struct gn_cli *cli)
         err = gn_ktrial_run(t);
     if (err) {
         gn_ktrial_free(t);
-        return gn_cli_fail(GN_EXIT_FAILED, "%s ended: %s: use fewer --nodes, or more --memory", GN_KTRIAL_NAME,
-                           gn_err_text(err));
+        return gn_cli_fail(GN_EXIT_FAILED, "the %s run failed: %s. Use fewer --nodes, or raise --memory",
+                           GN_KTRIAL_NAME, gn_err_text(err));
     }
     gn_ktrial_report(t, &report);
     code = report_kv_trial(cli, &report, (double)(gn_os_clock_now() - began + 1U) / 1e6);

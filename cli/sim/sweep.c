@@ -179,7 +179,7 @@ static double number_at(const json_t *doc, const char *object, const char *name)
 static void print_head(void)
 {
     (void)printf("%8s  %-20s %-16s %9s %5s %9s %8s %6s %8s\n", "seed", "outcome", "trace hash", "events", "up",
-                 "right %", "p95 ms", "lost", "wall s");
+                 "correct %", "p95 ms", "lost", "wall s");
 }
 
 /* Acknowledged values that no node finds any more; when the last holder of one crashed, the seed has not failed. */
@@ -272,7 +272,7 @@ static int report_sweep_end(const struct sweep *w)
     }
     if (!w->collects) {
         gn_cli_say(w->cli, "%" PRIu64 " seeds, none failed%s", w->shown,
-                   w->interrupted ? "; the others were not run" : "");
+                   w->interrupted ? "; the remaining seeds were not run" : "");
     }
     return w->interrupted && !w->stdout_closed ? GN_EXIT_INTERRUPTED : GN_EXIT_DONE;
 }
@@ -313,8 +313,8 @@ static bool parse_seeds_option(const struct gn_cli *cli, struct sweep *w)
 
     w->first = 1;
     if (text && !parse_seeds(text, &w->first, &last)) {
-        (void)gn_cli_fail(GN_EXIT_USAGE, "--seeds '%.40s' is no range: use 1..100, with at most %u seeds", text,
-                          SEEDS_MAX);
+        (void)gn_cli_fail(GN_EXIT_USAGE, "invalid --seeds '%.40s': expected a range like 1..100, with at most %u seeds",
+                          text, SEEDS_MAX);
         return false;
     }
     w->seeds = last - w->first + 1U;
@@ -412,14 +412,14 @@ static int run_sweep(struct gn_cli *cli, const char *scenario, json_t *kept, boo
     if (unusable >= 0) {
         code = unusable;
     } else if (!w->results) {
-        code = gn_cli_fail(GN_EXIT_FAILED, "out of memory: use fewer seeds");
+        code = gn_cli_fail(GN_EXIT_FAILED, "out of memory. Use fewer --seeds");
     } else {
         gn_cli_sim_hold_interrupts();
         gn_children_init(&w->children);
         enum gn_err err = run_all(w, jobs);
         gn_children_end(&w->children);
         if (err != GN_OK) {
-            code = gn_cli_fail(GN_EXIT_FAILED, "a run cannot be started: %s", gn_err_text(err));
+            code = gn_cli_fail(GN_EXIT_FAILED, "cannot start a run: %s", gn_err_text(err));
         } else if (!w->refused) {
             code = report_sweep_end(w);
         }

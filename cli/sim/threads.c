@@ -220,7 +220,7 @@ bool gn_cli_sim_start_threads(const struct gn_cli *cli, struct gn_cli_sim_thread
     if (size > 1) {
         *out = new_threads((unsigned)size);
         if (!*out) {
-            (void)fprintf(stderr, "%u threads could not be started: one does it all\n", (unsigned)size);
+            (void)fprintf(stderr, "cannot start %u threads; continuing with one thread\n", (unsigned)size);
         }
     }
     return true;

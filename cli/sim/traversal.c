@@ -22,22 +22,22 @@ static int parse_options(const struct gn_cli *cli, struct gn_rtrial_options *o)
     o->nodes = (uint32_t)nodes;
     if (duration && (gn_units_parse_duration(&o->duration, duration, strlen(duration)) != GN_OK ||
                      o->duration < GN_MINUTES(1) || o->duration > GN_HOURS(168)))
-        return gn_cli_fail(GN_EXIT_USAGE, "--duration '%.40s' is no time from 1m to 168h", duration);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --duration '%.40s': expected a time from 1m to 168h", duration);
     return -1;
 }
 
 static void print_report(const struct gn_rtrial_report *r, double wall)
 {
-    (void)printf("%s: %u nodes, %u of them behind routers, seed %" PRIu64 "\n", GN_RTRIAL_NAME, r->nodes, r->homes,
-                 r->seed);
+    (void)printf("%s: %u nodes, %u of them behind a NAT or firewall, seed %" PRIu64 "\n", GN_RTRIAL_NAME, r->nodes,
+                 r->homes, r->seed);
     (void)printf("  time        %.1f s virtual in %.2f s\n", (double)r->virtual_us / 1e6, wall);
     (void)printf("  events      %" PRIu64 "; trace hash %016" PRIx64 "\n", r->events, r->trace_hash);
-    (void)printf("  memory      %" PRIu64 " bytes a node at most\n", r->bytes_per_node);
+    (void)printf("  memory      %" PRIu64 " bytes per node at peak\n", r->bytes_per_node);
     (void)printf("  fetches     %u of 4 MiB, %u served, %u of them directly\n", r->fetches, r->served, r->direct);
-    (void)printf("  first byte  p50 %.0f ms, p95 %.0f ms; directly p50 %.0f ms, p95 %.0f ms\n",
+    (void)printf("  first byte  p50 %.0f ms, p95 %.0f ms; over a direct path p50 %.0f ms, p95 %.0f ms\n",
                  (double)r->first_p50 / 1e3, (double)r->first_p95 / 1e3, (double)r->direct_p50 / 1e3,
                  (double)r->direct_p95 / 1e3);
-    (void)printf("  relays      at most %zu reservations, %zu circuits, %" PRIu64 " bytes in a second for any one\n",
+    (void)printf("  relays      peak per relay: %zu reservations, %zu circuits, %" PRIu64 " bytes per second\n",
                  r->reservations_max, r->circuits_max, r->relay_bytes_per_s_max);
     (void)printf("  invariants  %" PRIu64 " checks, %" PRIu64 " violated\n", r->claims.checked, r->claims.violated);
 }
@@ -76,7 +76,7 @@ static int report_reach_trial(const struct gn_cli *cli, const struct gn_rtrial_r
         print_report(r, wall);
     gn_cli_sim_print_violations(&r->claims);
     if (r->claims.violated > 0)
-        return gn_cli_fail(GN_EXIT_FAILED, "%" PRIu64 " invariants were violated: repeat it with --seed %" PRIu64,
+        return gn_cli_fail(GN_EXIT_FAILED, "%" PRIu64 " invariant checks failed. Repeat the run with --seed %" PRIu64,
                            r->claims.violated, r->seed);
     return code;
 }
@@ -96,8 +96,8 @@ int gn_cli_sim_reach(struct gn_cli *cli)
         err = gn_rtrial_run(t);
     if (err) {
         gn_rtrial_free(t);
-        return gn_cli_fail(GN_EXIT_FAILED, "%s ended: %s: use fewer --nodes, or more --memory", GN_RTRIAL_NAME,
-                           gn_err_text(err));
+        return gn_cli_fail(GN_EXIT_FAILED, "the %s run failed: %s. Use fewer --nodes, or raise --memory",
+                           GN_RTRIAL_NAME, gn_err_text(err));
     }
     gn_rtrial_report(t, &report);
     code = report_reach_trial(cli, &report, (double)(gn_os_clock_now() - began + 1U) / 1e6);

@@ -222,14 +222,14 @@ static enum gn_err read_event(struct in *in, struct gn_digest *l)
     if (!parse_number(in, &e.at, 6, GN_HOURS(24 * 365)) || !parse_number(in, &place, 0, UINT32_MAX) ||
         !parse_number(in, &from, 0, UINT32_MAX) || !parse_number(in, &number, 0, UINT32_MAX) ||
         !parse_kind(in, &e.kind) || !parse_hash(in, &e.hash) || !is_line_over(in)) {
-        return FAIL(in, "an event is a time, a place, whence, its number there, a kind and a hash");
+        return FAIL(in, "invalid event: expected a time, a node, a source node, a sequence number, a kind and a hash");
     }
     e.place = (uint32_t)place;
     e.from = (uint32_t)from;
     e.number = (uint32_t)number;
     uint64_t second = e.at / GN_SECONDS(1);
     if (l->events_len > 0 && (second != l->second || e.at < l->events[l->events_len - 1U].at)) {
-        return FAIL(in, "events are of one second, and in the order of time");
+        return FAIL(in, "all events must be from the same second, and sorted by time");
     }
     l->second = second;
     return add_event(l, &e) ? GN_OK : GN_E_NO_MEMORY;
@@ -241,7 +241,7 @@ static enum gn_err read_second(struct in *in, struct gn_digest *l, struct gn_sli
 
     if (gn_text_decimal(&second, word, 0) != GN_OK || second != l->seconds_len || !parse_hash(in, &sum) ||
         !parse_number(in, &events, 0, UINT64_MAX) || !is_line_over(in)) {
-        return FAIL(in, "second %zu, its hash of 16 hexadecimal digits and a number of events are missing",
+        return FAIL(in, "expected second %zu, followed by a hash of 16 hexadecimal digits and an event count",
                     l->seconds_len);
     }
     return add_second(l, sum, events) ? GN_OK : GN_E_NO_MEMORY;
@@ -279,12 +279,12 @@ static enum gn_err read_seconds(struct in *in, struct gn_digest *l)
         } else if (!gn_text_is(word, "end")) {
             err = read_second(in, l, word);
         } else if (!parse_number(in, &count, 0, UINT64_MAX) || count != l->seconds_len) {
-            return FAIL(in, "the last line counts other seconds than the %zu there are", l->seconds_len);
+            return FAIL(in, "the count on the 'end' line is wrong: the file has %zu seconds", l->seconds_len);
         } else {
-            return next_line(in) ? FAIL(in, "there is something behind the end") : GN_OK;
+            return next_line(in) ? FAIL(in, "unexpected text after the 'end' line") : GN_OK;
         }
     }
-    return err == GN_OK ? FAIL(in, "the line 'end %zu' is missing: the ladder was cut short", l->seconds_len) : err;
+    return err == GN_OK ? FAIL(in, "the line 'end %zu' is missing: the file is truncated", l->seconds_len) : err;
 }
 
 enum gn_err gn_digest_parse(struct gn_digest *out, struct gn_text_error *e, struct gn_slice text)
@@ -294,7 +294,7 @@ enum gn_err gn_digest_parse(struct gn_digest *out, struct gn_text_error *e, stru
 
     *e = (struct gn_text_error){0};
     if (!next_line(&in) || !gn_text_is(in.line, MAGIC)) {
-        err = FAIL(&in, "this is no ladder: its first line is '" MAGIC "'");
+        err = FAIL(&in, "not a digest file: expected the first line to be '" MAGIC "'");
     }
     if (err == GN_OK) {
         err = read_words(&in, out->build, sizeof out->build, "build");
@@ -306,7 +306,7 @@ enum gn_err gn_digest_parse(struct gn_digest *out, struct gn_text_error *e, stru
         err = read_seconds(&in, out);
     }
     if (err == GN_E_NO_MEMORY) {
-        (void)gn_text_fail(e, err, in.number, "out of memory: the ladder is too long");
+        (void)gn_text_fail(e, err, in.number, "out of memory: the digest file is too long");
     }
     if (err != GN_OK) {
         gn_digest_fini(out);

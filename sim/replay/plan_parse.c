@@ -43,7 +43,7 @@ static enum gn_err read_number(struct in *in, uint64_t *out, struct gn_slice tex
                                const uint64_t limits[2])
 {
     if (gn_text_decimal(out, text, 0) != GN_OK || *out < limits[0] || *out > limits[1]) {
-        return FAIL(in, "%s is '%.*s': a number from %" PRIu64 " to %" PRIu64 " is allowed", name,
+        return FAIL(in, "invalid %s '%.*s': expected a number from %" PRIu64 " to %" PRIu64, name,
                     shown_word_length(text), (const char *)text.data, limits[0], limits[1]);
     }
     return GN_OK;
@@ -57,7 +57,7 @@ static enum gn_err read_time(struct in *in, uint64_t *out, struct gn_slice text,
         return GN_OK;
     }
     if (gn_text_decimal(out, text, 6) != GN_OK || *out < limits[0] || *out > limits[1]) {
-        return FAIL(in, "%s is '%.*s': seconds like 12.5 are allowed, from %" PRIu64 ".%06u to %" PRIu64, name,
+        return FAIL(in, "invalid %s '%.*s': expected seconds like 12.5, from %" PRIu64 ".%06u to %" PRIu64, name,
                     shown_word_length(text), (const char *)text.data, limits[0] / GN_SECONDS(1),
                     (unsigned)(limits[0] % GN_SECONDS(1)), limits[1] / GN_SECONDS(1));
     }
@@ -70,7 +70,7 @@ static enum gn_err read_hex(struct in *in, uint64_t *out, struct gn_slice text, 
     size_t len;
 
     if (gn_hex_decode(bytes, sizeof bytes, &len, (const char *)text.data, text.len) != GN_OK || len != sizeof bytes) {
-        return FAIL(in, "%s is '%.*s': 16 hexadecimal digits are allowed", name, shown_word_length(text),
+        return FAIL(in, "invalid %s '%.*s': expected 16 hexadecimal digits", name, shown_word_length(text),
                     (const char *)text.data);
     }
     *out = gn_load_u64(bytes);
@@ -105,7 +105,7 @@ static enum gn_err read_net(struct in *in, struct gn_world_net *net)
             f++;
         }
         if (!f->name) {
-            return FAIL(in, "the network has no parameter '%.*s'", shown_word_length(name), (const char *)name.data);
+            return FAIL(in, "unknown network parameter '%.*s'", shown_word_length(name), (const char *)name.data);
         }
         err = read_number(in, &number, value, f->name, (uint64_t[2]){0, f->most});
         if (err != GN_OK) {
@@ -119,7 +119,7 @@ static enum gn_err read_net(struct in *in, struct gn_world_net *net)
 static enum gn_err read_text(struct in *in, char *out, size_t cap, struct gn_slice text, const char *name)
 {
     if (text.len == 0 || text.len >= cap) {
-        return FAIL(in, "%s is empty or too long: 1 to %zu characters are allowed", name, cap - 1U);
+        return FAIL(in, "%s is empty or too long: expected 1 to %zu characters", name, cap - 1U);
     }
     for (size_t i = 0; i < text.len; i++) {
         if (text.data[i] < ' ' || text.data[i] >= 0x7f) {
@@ -134,7 +134,7 @@ static enum gn_err read_text(struct in *in, char *out, size_t cap, struct gn_sli
 static enum gn_err read_switch(struct in *in, bool *out, struct gn_slice text, const char *name)
 {
     *out = gn_text_is(text, "yes");
-    return *out || gn_text_is(text, "no") ? GN_OK : FAIL(in, "%s is yes or no", name);
+    return *out || gn_text_is(text, "no") ? GN_OK : FAIL(in, "%s must be yes or no", name);
 }
 
 /* What comes behind the name of the field. */
@@ -149,7 +149,7 @@ static enum gn_err read_field(struct in *in, struct gn_plan *p, const struct gn_
         err = read_net(in, &p->head.net);
         return err != GN_OK || gn_world_net_is_usable(&p->head.net)
                    ? err
-                   : FAIL(in, "narrow paths with an mtu of %u: nodes need %u bytes, so they could never join",
+                   : FAIL(in, "an mtu of %u is too small: nodes need at least %u bytes, and could never join",
                           p->head.net.mtu_bytes, GN_WORLD_MTU_LEAST);
     }
     if (f->kind == GN_PLAN_TEXT_REST) {
@@ -190,7 +190,7 @@ static enum gn_err read_field(struct in *in, struct gn_plan *p, const struct gn_
         break;
     }
     if (err == GN_OK && gn_text_word(&word, &in->line)) {
-        return FAIL(in, "%s has one value", f->name);
+        return FAIL(in, "%s must have exactly one value", f->name);
     }
     return err;
 }
@@ -202,11 +202,11 @@ static enum gn_err read_magic(struct in *in)
 
     if (!next_line(in) || !gn_text_word(&word, &in->line) || !gn_text_is(word, "ghostnet") ||
         !gn_text_word(&word, &in->line) || !gn_text_is(word, "plan") || !gn_text_word(&word, &in->line)) {
-        return FAIL(in, "this is no plan: its first line is '" GN_PLAN_TEXT_MAGIC " %u'", GN_PLAN_TEXT_VERSION);
+        return FAIL(in, "not a plan: expected the first line to be '" GN_PLAN_TEXT_MAGIC " %u'", GN_PLAN_TEXT_VERSION);
     }
     if (gn_text_decimal(&version, word, 0) != GN_OK || version != GN_PLAN_TEXT_VERSION) {
         return gn_text_fail(in->error, GN_E_VERSION, in->number,
-                            "a plan of version %.*s: this program reads version %u", shown_word_length(word),
+                            "unsupported plan version %.*s: this program reads version %u", shown_word_length(word),
                             (const char *)word.data, GN_PLAN_TEXT_VERSION);
     }
     return GN_OK;
@@ -216,7 +216,7 @@ static enum gn_err read_magic(struct in *in)
 static enum gn_err read_name(struct in *in, struct gn_slice *name)
 {
     if (!next_line(in) || !gn_text_word(name, &in->line)) {
-        return FAIL(in, "the plan ends before its entries: it was cut short");
+        return FAIL(in, "the plan is truncated: it ends before the 'entries' line");
     }
     return GN_OK;
 }
@@ -232,14 +232,14 @@ static enum gn_err read_head(struct in *in, struct gn_plan *p)
             err = read_field(in, p, f);
             err = err == GN_OK ? read_name(in, &name) : err;
         } else if (!f->optional) {
-            err = FAIL(in, "'%.*s' instead of '%s'", shown_word_length(name), (const char *)name.data, f->name);
+            err = FAIL(in, "found '%.*s' instead of '%s'", shown_word_length(name), (const char *)name.data, f->name);
         }
     }
     if (err == GN_OK && !gn_text_is(name, "entries")) {
-        err = FAIL(in, "'%.*s' instead of 'entries'", shown_word_length(name), (const char *)name.data);
+        err = FAIL(in, "found '%.*s' instead of 'entries'", shown_word_length(name), (const char *)name.data);
     }
     if (err == GN_OK && p->head.begin > p->head.work_end) {
-        err = FAIL(in, "work-end is before begin");
+        err = FAIL(in, "work-end must not be before begin");
     }
     return err;
 }
@@ -264,7 +264,8 @@ static enum gn_err read_word(struct in *in, uint16_t *out, const struct gn_actio
         int n = snprintf(allowed + len, sizeof allowed - len, "%s%s", i > 0 ? ", " : "", a->words[i]);
         len += n > 0 && (size_t)n < sizeof allowed - len ? (size_t)n : 0;
     }
-    return FAIL(in, "%s '%.*s': use one of %s", a->name, shown_word_length(word), (const char *)word.data, allowed);
+    return FAIL(in, "invalid argument for %s '%.*s': expected one of %s", a->name, shown_word_length(word),
+                (const char *)word.data, allowed);
 }
 
 static enum gn_err read_signed(struct in *in, uint64_t *out, struct gn_slice text, const struct gn_action_arg *arg)
@@ -273,7 +274,7 @@ static enum gn_err read_signed(struct in *in, uint64_t *out, struct gn_slice tex
     struct gn_slice digits = negative ? gn_slice_of(text.data + 1, text.len - 1U) : text;
 
     if (gn_text_decimal(out, digits, 0) != GN_OK || *out > arg->most) {
-        return FAIL(in, "%s is '%.*s': a number from -%" PRIu64 " to %" PRIu64 " is allowed", arg->name,
+        return FAIL(in, "invalid %s '%.*s': expected a number from -%" PRIu64 " to %" PRIu64, arg->name,
                     shown_word_length(text), (const char *)text.data, arg->most, arg->most);
     }
     *out = negative ? 0 - *out : *out;
@@ -290,12 +291,12 @@ static enum gn_err read_arg(struct in *in, uint64_t *out, const struct gn_action
         return GN_OK;
     }
     if (!gn_text_word(&word, &in->line)) {
-        return FAIL(in, "%s needs %s=", a->name, arg->name);
+        return FAIL(in, "%s requires the argument %s=", a->name, arg->name);
     }
     err = read_pair(in, &name, &value, word);
     if (err == GN_OK && !gn_text_is(name, arg->name)) {
-        err =
-            FAIL(in, "%s needs %s=, not '%.*s'", a->name, arg->name, shown_word_length(name), (const char *)name.data);
+        err = FAIL(in, "%s requires the argument %s=, not '%.*s'", a->name, arg->name, shown_word_length(name),
+                   (const char *)name.data);
     }
     if (err != GN_OK) {
         return err;
@@ -323,18 +324,21 @@ static enum gn_err read_place(struct in *in, struct gn_plan_entry *e, const stru
     enum gn_err err = GN_OK;
 
     if (!gn_text_word(&place, &in->line) || !gn_text_word(&name, &in->line)) {
-        return FAIL(in, "an entry is a time, a place (or *), an action and its arguments");
+        return FAIL(in, "invalid entry: expected a time, a node number (or *), an action and its arguments");
     }
     const struct gn_action *a = gn_action_find((const char *)name.data, name.len);
     if (!a) {
-        return FAIL(in, "there is no action '%.*s'", shown_word_length(name), (const char *)name.data);
+        return FAIL(in, "unknown action '%.*s'", shown_word_length(name), (const char *)name.data);
     }
     e->act = (uint16_t)gn_action_id(a);
     if (a->worldwide != gn_text_is(place, "*")) {
-        return FAIL(in, a->worldwide ? "%s is worldwide: its place is *" : "%s needs the number of a place", a->name);
+        return FAIL(in,
+                    a->worldwide ? "%s affects the whole network: expected * instead of a node number"
+                                 : "%s affects one node: expected a node number instead of *",
+                    a->name);
     }
     if (!a->worldwide) {
-        err = read_number(in, &number, place, "the place", (uint64_t[2]){0, p->head.nodes - 1U});
+        err = read_number(in, &number, place, "node number", (uint64_t[2]){0, p->head.nodes - 1U});
     }
     e->place = (uint32_t)number;
     return err;
@@ -344,7 +348,7 @@ static enum gn_err read_entry(struct in *in, struct gn_plan *p, struct gn_slice 
 {
     struct gn_plan_entry e = {0};
     uint64_t earliest = p->len > 0 ? p->entries[p->len - 1U].at : 0;
-    enum gn_err err = read_time(in, &e.at, time, "the time", (uint64_t[2]){0, p->head.end});
+    enum gn_err err = read_time(in, &e.at, time, "time", (uint64_t[2]){0, p->head.end});
 
     if (err == GN_OK && e.at < earliest) {
         err = FAIL(in, "entries must not go back in time");
@@ -360,8 +364,7 @@ static enum gn_err read_entry(struct in *in, struct gn_plan *p, struct gn_slice 
         err = read_arg(in, &e.args[i], a, &a->args[i]);
     }
     if (err == GN_OK && gn_text_word(&time, &in->line)) {
-        err = FAIL(in, "%s: too many arguments, from '%.*s' on", a->name, shown_word_length(time),
-                   (const char *)time.data);
+        err = FAIL(in, "%s: unexpected argument '%.*s'", a->name, shown_word_length(time), (const char *)time.data);
     }
     return err == GN_OK ? gn_plan_add(p, &e) : err;
 }
@@ -380,11 +383,11 @@ static enum gn_err read_entries(struct in *in, struct gn_plan *p)
             continue;
         }
         if (!gn_text_word(&word, &in->line) || gn_text_decimal(&count, word, 0) != GN_OK || count != p->len) {
-            return FAIL(in, "the last line counts other entries than the %zu there are", p->len);
+            return FAIL(in, "the count on the 'end' line is wrong: the plan has %zu entries", p->len);
         }
-        return next_line(in) ? FAIL(in, "there is something behind the end") : GN_OK;
+        return next_line(in) ? FAIL(in, "unexpected text after the 'end' line") : GN_OK;
     }
-    return FAIL(in, "the line 'end %zu' is missing: the plan was cut short", p->len);
+    return FAIL(in, "the line 'end %zu' is missing: the plan is truncated", p->len);
 }
 
 enum gn_err gn_plan_parse(struct gn_plan *out, struct gn_text_error *e, struct gn_slice text)

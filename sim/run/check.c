@@ -121,17 +121,17 @@ static void inspect_tables(void *ctx, unsigned shard)
 
 static void judge_table(struct gn_sim *s, const struct gn_sim_check *l, uint32_t place)
 {
-    (void)gn_sim_holds(s, l->wrong == 0, "table.right_bucket", "node %u: %u contacts in a wrong bucket", place,
+    (void)gn_sim_holds(s, l->wrong == 0, "table.right_bucket", "node %u has %u contacts in the wrong bucket", place,
                        l->wrong);
-    (void)gn_sim_holds(s, l->crowded == 0, "table.bucket_size", "node %u: %u contacts more than buckets may have",
+    (void)gn_sim_holds(s, l->crowded == 0, "table.bucket_size", "node %u has %u more contacts than its buckets allow",
                        place, l->crowded);
-    (void)gn_sim_holds(s, l->own == 0, "table.no_self", "node %u has itself in its table", place);
-    (void)gn_sim_holds(s, l->clients == 0, "table.no_client", "node %u: %u contacts that no node reaches", place,
-                       l->clients);
-    (void)gn_sim_holds(s, l->twice == 0, "table.no_duplicate", "node %u: %u contacts are there twice", place, l->twice);
-    (void)gn_sim_holds(s, l->sound, "table.sound", "node %u: the table or its timers do not hold", place);
+    (void)gn_sim_holds(s, l->own == 0, "table.no_self", "node %u is listed in its own routing table", place);
+    (void)gn_sim_holds(s, l->clients == 0, "table.no_client",
+                       "node %u has %u contacts that are unreachable behind a NAT", place, l->clients);
+    (void)gn_sim_holds(s, l->twice == 0, "table.no_duplicate", "node %u has %u duplicate contacts", place, l->twice);
+    (void)gn_sim_holds(s, l->sound, "table.sound", "node %u has an inconsistent routing table or timers", place);
     (void)gn_sim_holds(s, l->alike <= GN_TABLE_BUCKET_PER_GROUP, "table.diversity",
-                       "node %u: %u contacts of one address group in a bucket", place, l->alike);
+                       "node %u has %u contacts from the same address group in one bucket", place, l->alike);
 }
 
 void gn_sim_check_tables(struct gn_sim *s)
@@ -245,7 +245,7 @@ static void check_true_k(struct gn_sim *s, const struct gn_sim_op *op, const str
         late += !there && was_asked(op, id);
     }
     s->lookups_exact += found == len;
-    (void)gn_sim_holds(s, found + late == len, "lookup.true_k", "node %u never hears of %zu of the %zu closest nodes",
+    (void)gn_sim_holds(s, found + late == len, "lookup.true_k", "node %u never learned of %zu of the %zu closest nodes",
                        op->place, len - found - late, len);
 }
 
@@ -307,8 +307,9 @@ void gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_
     gn_sim_record_lookup(s, event->elapsed_us, count_hops(s, op, event));
     gn_sim_keep_time(s, &s->latencies, event->elapsed_us);
     if (calm) {
-        (void)gn_sim_holds(s, right, "lookup.right", "node %u does not find the node nearest to its target: %s",
-                           op->place, gn_err_text(event->err));
+        (void)gn_sim_holds(s, right, "lookup.right",
+                           "node %u did not find the node closest to the target (lookup result: %s)", op->place,
+                           gn_err_text(event->err));
     }
     if (calm && s->head.calm) {
         check_true_k(s, op, event);

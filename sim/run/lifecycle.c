@@ -189,7 +189,8 @@ void gn_sim_begin(struct gn_sim *s)
         up += judged;
         joined += judged && s->places[i].joined;
     }
-    (void)gn_sim_holds(s, joined == up || s->cut, "join.all", "%u of %u nodes have joined", joined, up);
+    (void)gn_sim_holds(s, joined == up || s->cut, "join.all",
+                       "only %u of %u nodes had joined when the measurement started", joined, up);
 }
 
 void gn_sim_cut(struct gn_sim *s, const struct gn_groups *groups)

@@ -89,7 +89,7 @@ void gn_sim_partition_tick(struct gn_sim *s)
     GN_CHECK(!s->cut && s->heals.whole < s->heals.ended);
     s->healing = false;
     (void)gn_sim_holds(s, whole, "network.whole",
-                       "%u of %u nodes do not know the node nearest to them %u s after the partition", apart, settled,
+                       "%u of %u nodes do not know their closest peer %u s after the partition ended", apart, settled,
                        (unsigned)(took / GN_SECONDS(1)));
     if (whole && s->joined > 0) {
         uint64_t each = (bytes_so_far(s) - s->healed_bytes) / s->joined;

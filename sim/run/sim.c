@@ -20,7 +20,8 @@ static enum gn_err on_tick(struct gn_sim *s)
     gn_sim_partition_tick(s);
     if (s->head.net.fidelity != GN_WORLD_MODEL) {
         uint64_t forged = gn_world_forged(s->world);
-        (void)gn_sim_holds(s, forged == 0, "seal.refuses", "%u damaged datagrams were opened", (unsigned)forged);
+        (void)gn_sim_holds(s, forged == 0, "seal.refuses", "%u corrupted datagrams passed authentication",
+                           (unsigned)forged);
     }
     gn_sim_record_tick(s);
     return gn_sim_alarm(s, now + GN_SECONDS(1), 0, GN_SIM_TICK, 0); /* also behind the end: nothing may depend on it */

@@ -84,7 +84,7 @@ enum gn_err gn_sim_op_start(struct gn_sim *s, struct gn_sim_op *op, struct gn_co
     if (err == GN_E_NO_MEMORY) { /* the run has reached its limit: no fault of the overlay */
         return err;
     }
-    (void)gn_sim_holds(s, false, "op.accepted", "node %u refuses a command: %s", op->place, gn_err_text(err));
+    (void)gn_sim_holds(s, false, "op.accepted", "node %u rejected a command: %s", op->place, gn_err_text(err));
     return s->err;
 }
 
@@ -106,7 +106,7 @@ void gn_sim_op_overdue(struct gn_sim *s)
     for (uint32_t i = 0; i < s->ops_len; i++) {
         struct gn_sim_op *op = s->ops[i];
         if (op->running && op->deadline + OVERDUE < now) {
-            (void)gn_sim_holds(s, false, "op.ends", "node %u: an operation of type %u has not ended after %u ms",
+            (void)gn_sim_holds(s, false, "op.ends", "node %u: an operation of type %u has not finished after %u ms",
                                op->place, (unsigned)op->type, (unsigned)((now - op->began) / 1000U));
             op->deadline = GN_TIME_NEVER - OVERDUE; /* told once */
         }
@@ -149,7 +149,7 @@ static void note_hop(struct gn_sim *s, struct gn_sim_op *op, const struct gn_hop
     for (uint32_t i = 0; hop->reason != GN_HOP_RETRY && i < op->asked_len; i++) {
         twice |= op->asked[i].mark == mark && gn_addr_eq(&op->asked[i].addr, &hop->contact.addr);
     }
-    (void)gn_sim_holds(s, !twice, "lookup.asks_once", "node %u asks one node twice in one lookup", op->place);
+    (void)gn_sim_holds(s, !twice, "lookup.asks_once", "node %u queried the same peer twice in one lookup", op->place);
     if (op->asked_len < GN_SIM_REQUESTS_MAX && (op->asked_len < op->asked_cap || grow_asked(s, op))) {
         op->asked[op->asked_len++] =
             (struct gn_sim_request){.mark = mark, .addr = hop->contact.addr, .depth = hop->depth};
@@ -193,8 +193,8 @@ void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event)
 
     GN_CHECK(event->op > 0 && event->op <= s->ops_len);
     struct gn_sim_op *op = s->ops[event->op - 1U];
-    if (!gn_sim_holds(s, op->running && op->place == place, "op.done_is_last", "node %u: an event after the end",
-                      place)) {
+    if (!gn_sim_holds(s, op->running && op->place == place, "op.done_is_last",
+                      "node %u reported an event for an operation that had already finished", place)) {
         return;
     }
     switch (event->type) {
@@ -402,9 +402,9 @@ void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     v->orphaned = crashed && find_holder(s, v, NO_PLACE) == NO_PLACE;
     s->values_orphaned += v->orphaned;
     (void)gn_sim_holds(s, event->stored > 0 && (crashed || find_holder(s, v, NO_PLACE) != NO_PLACE), "put.stored",
-                       "node %u: a put of value %u that no node stored succeeds", op->place, v->number);
+                       "node %u: the put of value %u succeeded, but no node stored the value", op->place, v->number);
     (void)gn_sim_holds(s, event->stored == op->stored, "put.counted",
-                       "node %u: a put of value %u claims %u replicas and named %u", op->place, v->number,
+                       "node %u: the put of value %u reported %u replicas, but listed %u", op->place, v->number,
                        (unsigned)event->stored, op->stored);
 }
 
@@ -501,8 +501,8 @@ static void count_lost(struct gn_sim *s, struct gn_sim_value *v)
     v->lost = true;
     s->values_lost++;
     (void)gn_sim_holds(s, false, holders > 0 ? "value.readable" : "value.kept",
-                       "value %u was acknowledged and is not found by %u readers; %u nodes hold it", v->number,
-                       RECHECKS, holders);
+                       "value %u was acknowledged, but %u consecutive reads did not find it; %u nodes store it",
+                       v->number, RECHECKS, holders);
 }
 
 /* Where disks fail, a reader may be told that a node that may have the value could not look. That says nothing about

@@ -198,8 +198,9 @@ static enum gn_err set_place_up(struct reader *r, uint32_t place, bool up)
         r->down_len = len;
     }
     if (up == ((r->down[at] & bit) == 0)) {
-        return gn_text_fail(r->e, GN_E_INVALID, r->table.line, "place %" PRIu32 " is %s already: every place begins up",
-                            place, up ? "up" : "down");
+        return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
+                            "node %" PRIu32 " is already %s (all nodes are up when the trace starts)", place,
+                            up ? "up" : "down");
     }
     r->down[at] ^= bit;
     return GN_OK;
@@ -259,14 +260,15 @@ static enum gn_err read_line(struct reader *r, struct gn_slice rest)
         gn_text_decimal(&number, place, 0) != GN_OK || number >= (UINT32_C(1) << 20U) ||
         !gn_csv_cell(table, &act, &rest) || read_act(&step.act, act) != GN_OK || gn_csv_cell(table, &more, &rest)) {
         return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
-                            "a line is: seconds, place (0 to 1048575), and up, new, crash or leave");
+                            "expected a time in seconds, a node number (0 to 1048575), and up, new, crash or leave");
     }
     if (t->len > 0 && step.at < t->steps[t->len - 1U].at) {
         return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
-                            "this is before the line above: lines are ordered by time");
+                            "the time is earlier than on the previous line; lines must be sorted by time");
     }
     if (t->len == GN_CHURN_TRACE_MAX) {
-        return gn_text_fail(r->e, GN_E_LIMIT, r->table.line, "at most %u lines are read", GN_CHURN_TRACE_MAX);
+        return gn_text_fail(r->e, GN_E_LIMIT, r->table.line, "the trace has more than the maximum of %u lines",
+                            GN_CHURN_TRACE_MAX);
     }
     step.place = (uint32_t)number;
     enum gn_err err = set_place_up(r, step.place, step.act == GN_CHURN_UP || step.act == GN_CHURN_NEW);

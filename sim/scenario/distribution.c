@@ -57,7 +57,7 @@ struct gn_distribution gn_distribution_median(gn_time_us median)
 /* ---- As text ---- */
 
 static const char allowed[] = "never, 'fixed 10m', 'exponential mean 1h', 'exponential median 84s', 'weibull shape "
-                              "0.68 scale 4h' or 'pareto shape 1.5 least 10m': shapes 0.1 to 10, times up to 30d";
+                              "0.68 scale 4h' or 'pareto shape 1.5 least 10m' (shape 0.1 to 10, times up to 30d)";
 
 /* It is the last of each span, and may have several words: "1h 30m". */
 static bool parse_time(gn_time_us *out, struct gn_slice *rest, gn_time_us most)

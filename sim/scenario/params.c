@@ -202,7 +202,7 @@ static void describe_names(struct words *w, enum gn_param_shape shape)
     for (const struct gn_scenario *s = gn_scenarios; shape == GN_PARAM_LIKE && s->name[0] != '\0'; s++) {
         append(w, "%s%s", s == gn_scenarios ? "" : ", ", s->name);
     }
-    append(w, "%s", shape == GN_PARAM_LIKE ? "; before every other knob" : "");
+    append(w, "%s", shape == GN_PARAM_LIKE ? " (like must be the first setting)" : "");
 }
 
 static void describe_param(struct words *w, const struct gn_param *k)
@@ -212,25 +212,25 @@ static void describe_param(struct words *w, const struct gn_param *k)
 
     switch (k->shape) {
     case GN_PARAM_NAME:
-        append(w, "a word of letters, digits, - and _, at most %u bytes", (unsigned)k->most - 1U);
+        append(w, "a name of letters, digits, - and _, at most %u bytes long", (unsigned)k->most - 1U);
         break;
     case GN_PARAM_TEXT:
-        append(w, "at most %u bytes", (unsigned)k->most - 1U);
+        append(w, "text of at most %u bytes", (unsigned)k->most - 1U);
         break;
     case GN_PARAM_COUNT:
         append(w, "a number from %" PRIu64 " to %" PRIu64, k->least, k->most);
         break;
     case GN_PARAM_WHOLE:
-        append(w, "whole per cent from 0%% to %" PRIu64 "%%", k->most);
+        append(w, "a whole percentage from 0%% to %" PRIu64 "%%", k->most);
         break;
     case GN_PARAM_SHARE:
-        append(w, "per cent like 0.1%%, from 0%% to 100%%");
+        append(w, "a percentage like 0.1%%, from 0%% to 100%%");
         break;
     case GN_PARAM_BYTES:
         append(w, "a size like 1280 or 64KiB, from %" PRIu64 " to %" PRIu64 " bytes", k->least, k->most);
         break;
     case GN_PARAM_RATE:
-        append(w, "a rate like 512kbit, 20Mbit or 1Gbit, at most 100Gbit; 0: no limit");
+        append(w, "a rate like 512kbit, 20Mbit or 1Gbit, at most 100Gbit, or 0 for no limit");
         break;
     case GN_PARAM_TIME:
     case GN_PARAM_TIME32:
@@ -243,11 +243,12 @@ static void describe_param(struct words *w, const struct gn_param *k)
         describe_times(w, k);
         break;
     case GN_PARAM_REGIONS:
-        append(w, "up to %u cities with their shares, like: Frankfurt 30%%, Singapore 45%%; `sim cities` lists them",
+        append(w,
+               "up to %u cities with percentages, like 'Frankfurt 30%%, Singapore 45%%'. `sim cities` lists the cities",
                GN_REGIONS_MAX);
         break;
     case GN_PARAM_REGION:
-        append(w, "one of the cities that `places` names, above");
+        append(w, "one of the cities in an earlier `places` line");
         break;
     case GN_PARAM_WHEN:
         append(w, "1%% to 95%% of the duration, or ");
@@ -267,7 +268,7 @@ static void describe_param(struct words *w, const struct gn_param *k)
         break;
     case GN_PARAM_LATENCY:
         describe_choices(w, k->words);
-        append(w, ", or the name of a file that ends with .csv");
+        append(w, ", or the name of a .csv file");
         break;
     case GN_PARAM_PRESET:
     case GN_PARAM_LIKE:

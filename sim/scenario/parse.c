@@ -164,13 +164,13 @@ static bool parse_place(struct reader *r, uint32_t *out, struct gn_slice piece)
         return false;
     }
     if (find_city(name) == GN_CITIES) {
-        (void)snprintf(r->cause, sizeof r->cause, "there is no city '%.*s'; ", (int)(name.len < 40 ? name.len : 40),
+        (void)snprintf(r->cause, sizeof r->cause, "unknown city '%.*s'; ", (int)(name.len < 40 ? name.len : 40),
                        (const char *)name.data);
         return false;
     }
     if (!parse_percent(&percent, share, 0) || percent == 0 || percent > 100) {
-        (void)snprintf(r->cause, sizeof r->cause, "'%.*s' is no share; ", (int)(share.len < 40 ? share.len : 40),
-                       (const char *)share.data);
+        (void)snprintf(r->cause, sizeof r->cause, "'%.*s' is not a percentage; ",
+                       (int)(share.len < 40 ? share.len : 40), (const char *)share.data);
         return false;
     }
     *out = gn_regions_make(find_city(name), (uint32_t)percent);
@@ -192,13 +192,13 @@ static bool parse_regions(struct reader *r, struct gn_slice v)
         sum += gn_regions_percent(regions[i]);
         for (unsigned j = 0; j < i; j++) {
             if (gn_regions_city(regions[j]) == gn_regions_city(regions[i])) {
-                (void)snprintf(r->cause, sizeof r->cause, "a city is there twice; ");
+                (void)snprintf(r->cause, sizeof r->cause, "a city is listed twice; ");
                 return false;
             }
         }
     }
     if (sum > 100) {
-        (void)snprintf(r->cause, sizeof r->cause, "that is %" PRIu32 "%% together; ", sum);
+        (void)snprintf(r->cause, sizeof r->cause, "the percentages add up to %" PRIu32 "%%; ", sum);
     }
     return sum <= 100 && sum > 0;
 }
@@ -244,7 +244,7 @@ static bool parse_like(struct reader *r, struct gn_slice v)
         if (gn_text_is(v, s->name)) {
             *r->s = *s;
             /* what that one demands need not be true of this one */
-            (void)snprintf(r->s->line, sizeof r->s->line, "like %s, with settings of its own", s->name);
+            (void)snprintf(r->s->line, sizeof r->s->line, "based on the scenario %s, with modified settings", s->name);
             return true;
         }
     }
@@ -330,8 +330,8 @@ static enum gn_err read_section(struct reader *r, struct gn_slice line)
             len += n > 0 ? (size_t)n : 0;
         }
     }
-    return gn_text_fail(r->e, GN_E_INVALID, r->line, "no section '%.*s': use %s", (int)(line.len < 40 ? line.len : 40),
-                        (const char *)line.data, all);
+    return gn_text_fail(r->e, GN_E_INVALID, r->line, "unknown section '%.*s': expected one of %s",
+                        (int)(line.len < 40 ? line.len : 40), (const char *)line.data, all);
 }
 
 /* Tells the names that the section has. */
@@ -346,7 +346,7 @@ static enum gn_err fail_unknown_param(struct reader *r, struct gn_slice name)
             len += n > 0 ? (size_t)n : 0;
         }
     }
-    return gn_text_fail(r->e, GN_E_INVALID, r->line, "[%s] has no '%.*s': use %s", r->section,
+    return gn_text_fail(r->e, GN_E_INVALID, r->line, "[%s] has no setting '%.*s': expected one of %s", r->section,
                         (int)(name.len < 40 ? name.len : 40), (const char *)name.data, all);
 }
 
@@ -356,12 +356,12 @@ static enum gn_err read_param(struct reader *r, size_t i, struct gn_slice value)
     char allowed[GN_TEXT_WHY_MAX];
 
     if ((r->set[i / 64U] >> (i % 64U) & 1U) != 0) {
-        return gn_text_fail(r->e, GN_E_INVALID, r->line, "'%s' is there twice", k->name);
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "'%s' is set twice", k->name);
     }
     r->set[i / 64U] |= UINT64_C(1) << (i % 64U);
     if (!parse_param_value(r, k, value)) {
         gn_params_allowed(allowed, sizeof allowed, k);
-        return gn_text_fail(r->e, GN_E_INVALID, r->line, "%s = '%.*s': %sit takes %s", k->name,
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "invalid %s '%.*s': %sexpected %s", k->name,
                             (int)(value.len < 40 ? value.len : 40), (const char *)value.data, r->cause, allowed);
     }
     r->any = true;
@@ -379,11 +379,11 @@ static enum gn_err read_line(struct reader *r, struct gn_slice line)
         return read_section(r, line);
     }
     if (!gn_text_piece(&name, &rest, '=') || !rest.data) {
-        return gn_text_fail(r->e, GN_E_INVALID, r->line, "a line is [section], or name = value");
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "expected '[section]' or 'name = value'");
     }
     value = gn_text_unquote(gn_text_trim(rest));
     if (!r->section) {
-        return gn_text_fail(r->e, GN_E_INVALID, r->line, "a [section] must come before the first knob");
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "a [section] must come before the first setting");
     }
     for (size_t i = 0; i < gn_params_len; i++) {
         if (strcmp(gn_params[i].section, r->section) == 0 && gn_text_is(name, gn_params[i].name)) {
@@ -433,21 +433,21 @@ static enum gn_err check_network(const struct reader *r)
 
     if (!gn_world_net_is_usable(&s->net)) {
         return gn_text_fail(r->e, GN_E_INVALID, 0,
-                            "[network] mtu = %" PRIu32 " where mtu_share is above 0%%: a node needs %u bytes, as IPv6 "
-                            "does, and could never join there",
+                            "[network] mtu = %" PRIu32
+                            " is too small: nodes need an MTU of at least %u bytes, as IPv6 does, and could never join",
                             s->net.mtu_bytes, GN_WORLD_MTU_LEAST);
     }
     if (s->net.regions[0] != 0 && s->net.latency != GN_LATENCY_CITIES) {
-        return gn_text_fail(r->e, GN_E_INVALID, 0, "[regions] places are cities: [network] latency must be, too");
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[regions] places requires [network] latency = cities");
     }
     if ((s->gone_region > 0) != (s->gone_for > 0) || (s->severed_region > 0) != (s->severed_for > 0)) {
-        return gn_text_fail(r->e, GN_E_INVALID, 0, "[regions] gone and gone_for, cut and cut_for belong together");
+        return gn_text_fail(r->e, GN_E_INVALID, 0,
+                            "in [regions], gone and gone_for must be set together, and so must cut and cut_for");
     }
     if (s->severed_region > 0 && (s->cut_for > 0 || s->severed_from == s->severed_region)) {
         return gn_text_fail(r->e, GN_E_INVALID, 0,
-                            s->cut_for > 0
-                                ? "[regions] cut and [partition] for cannot be at the same time: use one of them"
-                                : "[regions] cut and cut_from are the same region");
+                            s->cut_for > 0 ? "[regions] cut cannot be combined with a [partition]"
+                                           : "[regions] cut and cut_from must be different regions");
     }
     return GN_OK;
 }
@@ -457,14 +457,14 @@ static enum gn_err check_demands(struct reader *r)
 {
     const struct gn_scenario *s = r->s;
     const bool of_lookups = s->pass.lookups_right > 0 || s->pass.lookup_p50 > 0 || s->pass.lookup_p95 > 0;
-    const char *missing = of_lookups && s->lookup_every == 0 ? "[pass] demands lookups: [users] lookup_every"
-                          : s->pass.reads_found > 0 && s->get_every == 0 ? "[pass] reads_found: [users] get_every"
-                          : s->pass.values_kept > 0 && s->put_every == 0 ? "[pass] values_kept: [users] put_every"
-                          : s->hostile_kind > 0 && s->hostile_percent + s->sybils == 0
-                              ? "[hostile] kind: share or sybils"
-                              : NULL;
+    const char *missing =
+        of_lookups && s->lookup_every == 0             ? "the lookup criteria in [pass] require [users] lookup_every"
+        : s->pass.reads_found > 0 && s->get_every == 0 ? "[pass] reads_found requires [users] get_every"
+        : s->pass.values_kept > 0 && s->put_every == 0 ? "[pass] values_kept requires [users] put_every"
+        : s->hostile_kind > 0 && s->hostile_percent + s->sybils == 0 ? "[hostile] kind requires share or sybils"
+                                                                     : NULL;
 
-    return missing ? gn_text_fail(r->e, GN_E_INVALID, 0, "%s is missing", missing) : GN_OK;
+    return missing ? gn_text_fail(r->e, GN_E_INVALID, 0, "%s, which is not set", missing) : GN_OK;
 }
 
 static enum gn_err check_consistency(struct reader *r)
@@ -477,28 +477,35 @@ static enum gn_err check_consistency(struct reader *r)
         nats += s->nat_percent[i];
     }
     if (nats > 100) {
-        return gn_text_fail(r->e, GN_E_INVALID, 0, "[nat] adds up to %" PRIu32 "%%: at most 100%%", nats);
+        return gn_text_fail(r->e, GN_E_INVALID, 0,
+                            "the percentages in [nat] add up to %" PRIu32 "%%, but the maximum is 100%%", nats);
     }
     if (s->cut_for > 0 && timed && s->cut_time == 0) {
-        return gn_text_fail(r->e, GN_E_INVALID, 0, "[partition] of kind flapping or clogged needs a time");
+        return gn_text_fail(r->e, GN_E_INVALID, 0,
+                            "a [partition] of kind flapping or clogged requires the setting 'time'");
     }
     if ((s->net.burst_gap_us > 0) != (s->net.burst_us > 0)) {
-        return gn_text_fail(r->e, GN_E_INVALID, 0, "[network] burst_gap and burst_length belong together");
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[network] burst_gap and burst_length must be set together");
     }
     if ((s->freeze_every > 0) != (s->freeze_for > 0) || (s->suspend_every > 0) != (s->suspend_for > 0)) {
-        return gn_text_fail(r->e, GN_E_INVALID, 0, "[clock] every and for belong together");
+        return gn_text_fail(
+            r->e, GN_E_INVALID, 0,
+            "in [clock], freeze_every and freeze_for must be set together, and so must suspend_every and suspend_for");
     }
     if (is_too_often(s->freeze_every) || is_too_often(s->suspend_every) || is_too_often(s->rot_every)) {
-        return gn_text_fail(r->e, GN_E_INVALID, 0, "[clock] and [disk] every: 0s, or 10ms at least");
+        return gn_text_fail(r->e, GN_E_INVALID, 0,
+                            "freeze_every, suspend_every and rot_every must be 0s or at least 10ms");
     }
     if (s->get_every > 0 && s->put_every == 0) {
-        return gn_text_fail(r->e, GN_E_INVALID, 0, "[users] get_every needs put_every: there is nothing to read");
+        return gn_text_fail(r->e, GN_E_INVALID, 0,
+                            "[users] get_every requires put_every, because otherwise there is nothing to read");
     }
     if (!does_churn_advance(&s->churn)) {
-        return gn_text_fail(r->e, GN_E_INVALID, 0, "[churn] session and offline are too short: a second together");
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[churn] session and offline must add up to at least one second");
     }
     if (s->calm && (nats > 0 || nodes_fail(s) || packets_fail(&s->net))) {
-        return gn_text_fail(r->e, GN_E_INVALID, 0, "[scenario] calm says that nothing fails");
+        return gn_text_fail(r->e, GN_E_INVALID, 0,
+                            "[scenario] calm = yes cannot be combined with faults, churn or NATs");
     }
     enum gn_err err = check_demands(r);
     return err == GN_OK ? check_network(r) : err;
@@ -513,7 +520,8 @@ enum gn_err gn_scenario_parse(struct gn_scenario *out, struct gn_text_error *e, 
     gn_params_begin(out);
     *e = (struct gn_text_error){0};
     if (text.len > GN_SCENARIO_TEXT_MAX) {
-        return gn_text_fail(e, GN_E_LIMIT, 0, "longer than %u bytes", GN_SCENARIO_TEXT_MAX);
+        return gn_text_fail(e, GN_E_LIMIT, 0, "the scenario is longer than the maximum of %u bytes",
+                            GN_SCENARIO_TEXT_MAX);
     }
     while (err == GN_OK && gn_text_line(&line, &text)) {
         r.line++;

@@ -177,7 +177,7 @@ static enum gn_err find_decimal(struct gn_csv *t, struct gn_text_error *e)
         }
     }
     if (m.decimal[0] && m.decimal[1]) {
-        return gn_text_fail(e, GN_E_INVALID, 0, "it has numbers with a decimal point and numbers with a decimal comma");
+        return gn_text_fail(e, GN_E_INVALID, 0, "the file mixes decimal points and decimal commas");
     }
     t->decimal = m.decimal[1] ? ',' : '.';
     /* Where ',' or white space parts the cells, a point is what it has always been. */
@@ -186,7 +186,8 @@ static enum gn_err find_decimal(struct gn_csv *t, struct gn_text_error *e)
                                                                           : m.unclear[0];
     if (unclear > 0 && !m.decimal[0] && !m.decimal[1]) {
         return gn_text_fail(e, GN_E_INVALID, unclear,
-                            "a number may be a thousand times another here: write 1234 or 1.2, not 1,234 or 1.234");
+                            "ambiguous number: 1,234 or 1.234 could have a decimal mark or a thousands separator. "
+                            "Write 1234 or 1.2 instead");
     }
     return GN_OK;
 }

@@ -135,7 +135,7 @@ static enum gn_err begin_matrix(struct reader *r, struct gn_slice line, bool fir
     m->spots = cells - r->row_names;
     if (m->spots == 0 || m->spots > GN_LATENCY_SPOTS_MAX) {
         return gn_text_fail(r->e, m->spots == 0 ? GN_E_INVALID : GN_E_LIMIT, r->table.line,
-                            "1 to %u times in a line, not %" PRIu32, GN_LATENCY_SPOTS_MAX, m->spots);
+                            "expected 1 to %u latencies per row, got %" PRIu32, GN_LATENCY_SPOTS_MAX, m->spots);
     }
     if (names == m->spots + 1U) {
         r->names = below;
@@ -170,12 +170,14 @@ static enum gn_err find_row(struct reader *r, uint32_t *out, struct gn_slice nam
     }
     *out = r->by_name ? column : r->rows;
     if (r->by_name != (column != UINT32_MAX)) {
-        return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
-                            "lines and columns have other names: '%.*s' is one of %s", shown, (const char *)name.data,
-                            r->by_name ? "lines alone" : "both, those above are not");
+        return gn_text_fail(r->e, GN_E_INVALID, r->table.line, "row and column names do not match: row '%.*s' %s",
+                            shown, (const char *)name.data,
+                            r->by_name ? "has no column with that name"
+                                       : "matches a column, but the earlier rows do not");
     }
     if ((r->seen[*out / 8U] >> (*out % 8U) & 1U) != 0) {
-        return gn_text_fail(r->e, GN_E_INVALID, r->table.line, "'%.*s' has two lines", shown, (const char *)name.data);
+        return gn_text_fail(r->e, GN_E_INVALID, r->table.line, "there are two rows named '%.*s'", shown,
+                            (const char *)name.data);
     }
     r->seen[*out / 8U] |= (uint8_t)(1U << (*out % 8U));
     return GN_OK;
@@ -189,8 +191,8 @@ static enum gn_err read_row(struct reader *r, struct gn_slice line)
     uint32_t row = 0;
 
     if (r->rows == m->spots) {
-        return gn_text_fail(r->e, GN_E_INVALID, r->table.line, "more lines than the %" PRIu32 " times of a line",
-                            m->spots);
+        return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
+                            "too many rows: the table has %" PRIu32 " columns and must be square", m->spots);
     }
     if (r->row_names) {
         (void)gn_csv_cell(&r->table, &cell, &line);
@@ -199,16 +201,19 @@ static enum gn_err read_row(struct reader *r, struct gn_slice line)
     for (uint32_t i = 0; err == GN_OK && i < m->spots; i++) {
         if (!gn_csv_cell(&r->table, &cell, &line) || gn_csv_decimal(&r->table, &us, cell, 3) == GN_E_INVALID) {
             return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
-                                "time %" PRIu32 " of %" PRIu32 " is not a number of milliseconds like 12 or 0.5",
+                                "latency %" PRIu32 " of %" PRIu32
+                                " is invalid: expected a time in milliseconds, like 12 or 0.5",
                                 i + 1U, m->spots);
         }
         if (us > GN_LATENCY_MOST) {
-            return gn_text_fail(r->e, GN_E_LIMIT, r->table.line, "time %" PRIu32 " is more than a minute", i + 1U);
+            return gn_text_fail(r->e, GN_E_LIMIT, r->table.line,
+                                "latency %" PRIu32 " in this row is more than a minute", i + 1U);
         }
         m->one_way_us[(size_t)row * m->spots + i] = (uint32_t)(us / 2U);
     }
     if (err == GN_OK && gn_csv_cell(&r->table, &cell, &line)) {
-        return gn_text_fail(r->e, GN_E_INVALID, r->table.line, "more than %" PRIu32 " times", m->spots);
+        return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
+                            "too many cells: expected %" PRIu32 " latencies in this row", m->spots);
     }
     r->rows++;
     return err;
@@ -235,7 +240,7 @@ static enum gn_err read_line(struct reader *r, struct gn_slice line, bool first_
         }
         if (!times) {
             return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
-                                "a line of times has numbers, of the way to itself, too");
+                                "expected a time in milliseconds in every cell, including the cells on the diagonal");
         }
         err = begin_matrix(r, line, is_number(r, first));
     }
@@ -255,8 +260,9 @@ enum gn_err gn_latency_parse(struct gn_latency_matrix *out, struct gn_text_error
         err = read_line(&r, line, first);
     }
     if (err == GN_OK && (out->spots == 0 || r.rows < out->spots)) {
-        err = gn_text_fail(e, GN_E_INVALID, r.table.line, "%" PRIu32 " lines of times, where %" PRIu32 " are needed",
-                           r.rows, out->spots > 0 ? out->spots : 1U);
+        err =
+            gn_text_fail(e, GN_E_INVALID, r.table.line, "too few rows of latencies: got %" PRIu32 ", expected %" PRIu32,
+                         r.rows, out->spots > 0 ? out->spots : 1U);
     }
     if (err != GN_OK) {
         gn_latency_matrix_free(out);

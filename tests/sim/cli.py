@@ -77,25 +77,25 @@ with tempfile.TemporaryDirectory() as folder:
     check(shown.returncode == 0 and "[network]\n" in shown.stdout and "loss = 1%\n" in shown.stdout, "sim show prints knobs")
     for name in ("gossip", "kv-history"):
         run = sim("sim", "show", name)
-        check(run.returncode == 2 and f"{name} has no knobs" in run.stderr, f"sim show {name}: it has none, and that is told")
+        check(run.returncode == 2 and f"{name} has no settings" in run.stderr, f"sim show {name}: it has none, and that is told")
     again = json.loads(sim("sim", "run", written(shown.stdout), "--json", *small).stdout)
     check(again["trace_hash"] == json.loads(sim("sim", "run", "kv", "--json", *small).stdout)["trace_hash"],
           "a shown scenario runs as the one it was made from")
-    for text, said in (("[network]\nloss = 5\n", ":2: loss = '5': it takes per cent like 0.1%"),
-                       ("[network]\nlos = 5%\n", ":2: [network] has no 'los': use latency, jitter, loss"),
-                       ("[weather]\n", ":1: no section '[weather]': use [scenario], [users], [network]"),
-                       ("[network]\nlatency = no.csv\n", "no.csv cannot be read"),
-                       ("[churn]\ntrace = no.txt\n", "no.txt cannot be read"),
-                       ("[nat]\nsymmetric = 60%\ncarrier = 50%\n", "adds up to 110%")):
+    for text, said in (("[network]\nloss = 5\n", ":2: invalid loss '5': expected a percentage like 0.1%"),
+                       ("[network]\nlos = 5%\n", ":2: [network] has no setting 'los': expected one of latency, jitter, loss"),
+                       ("[weather]\n", ":1: unknown section '[weather]': expected one of [scenario], [users], [network]"),
+                       ("[network]\nlatency = no.csv\n", "no.csv: not found"),
+                       ("[churn]\ntrace = no.txt\n", "no.txt: not found"),
+                       ("[nat]\nsymmetric = 60%\ncarrier = 50%\n", "add up to 110%")):
         run = sim("sim", "run", written(text))
         check(run.returncode != 0 and said in run.stderr and run.stdout == "" and run.stderr.count("\n") == 1,
               f"a bad scenario is told: {said}")
     written("0,1\n1,x\n", "bad.csv")
     run = sim("sim", "run", written("[network]\nlatency = bad.csv\n"))
-    check(run.returncode != 0 and "bad.csv:2: time 2 of 2" in run.stderr, "a bad matrix is told with its line")
+    check(run.returncode != 0 and "bad.csv:2: latency 2 of 2" in run.stderr, "a bad matrix is told with its line")
     written("1 2 up\n", "bad.txt")
     run = sim("sim", "run", written("[churn]\ntrace = bad.txt\n"))
-    check(run.returncode != 0 and "bad.txt:1: place 2 is up already" in run.stderr, "a bad trace is told with its line")
+    check(run.returncode != 0 and "bad.txt:1: node 2 is already up" in run.stderr, "a bad trace is told with its line")
     run = sim("sim", "run", os.path.join(folder, "none.ini"))
     check(run.returncode != 0 and "sim show churn" in run.stderr, "a file that is not there: the way out is told")
     plan = os.path.join(folder, "matrix.plan")

@@ -147,12 +147,12 @@ for name in ("a", "less"):
     sim("replay", f"{name}.plan", "--ladder", f"{name}.ladder")
     sim("replay", f"{name}.plan", "--ladder", f"{name}.full.ladder", "--events-of", str(where["second"]))
 run = sim("diff", "a.ladder", "less.ladder")
-check(run.returncode == 1 and f"second {where['second']}," in run.stdout and "--events-of" in run.stdout,
+check(run.returncode == 1 and f"second {where['second']}\n" in run.stdout and "--events-of" in run.stdout,
       "recorded ladders tell the second")
 run = sim("diff", "a.full.ladder", "less.full.ladder", "--json")
 check(run.returncode == 1 and json.loads(run.stdout) == where, "and with its events the node and the event")
 check(sim("diff", "a.ladder", "a.full.ladder").returncode == 0, "a ladder is the same with and without events")
-check(one_line(sim("diff", "a.plan", "a.ladder"), 2, "two of a kind"), "a plan is not compared with a ladder")
+check(one_line(sim("diff", "a.plan", "a.ladder"), 2, "two plans or two digest files"), "a plan is not compared with a ladder")
 check(one_line(sim("diff", "a.plan", "missing"), 3, "missing"), "a file that is not there: exit code 3")
 check(one_line(sim("diff", "a.ladder", "noise.plan"), 2, "noise.plan:1"), "noise is no ladder: exit code 2")
 check(one_line(sim("diff", "a.plan", "other.plan"), 2, "--force"), "a plan of another build is not compared: exit code 2")
@@ -190,14 +190,14 @@ memory = next(row for row in json.loads(run.stdout)["figures"] if row["figure"] 
 check(run.returncode == 1 and memory["verdict"] == "worse" and 0 < memory["low"] < memory["difference"] < memory["high"]
       and memory["pairs"] == 10, "more replicas take more memory: that is worse, and the exit code says so")
 check(one_line(sim("compare", "one", "two"), 2, "in common"), "without common seeds there is nothing to compare")
-check(one_line(sim("compare", "one", "one"), 2, "2 of them in common", "takes 3"), "too few common seeds are counted")
+check(one_line(sim("compare", "one", "one"), 2, "2 of them in common", "needs at least 3"), "too few common seeds are counted")
 for name, own in (("gossip", {"members in time", "last member has it", "superfluous copies", "traffic of a node"}),
                   ("kv-history", {"writes acknowledged", "values lost"}), ("home-files", {"files served", "first byte, median"})):
     told = json.loads(sim("compare", name, name, "--nodes", "20", "--duration", "2m", "--seeds", "1..3", "--json").stdout)
     check({row["figure"] for row in told["figures"]} == own | {"memory of a node", "invariants violated"}
           and {row["verdict"] for row in told["figures"]} == {"the same"}, f"{name} is compared by the figures that it has")
 pathlib.Path("bare").write_text("".join('{"seed":%d,"scenario":"kv"}\n' % seed for seed in range(3, 7)), encoding="utf-8")
-check(one_line(sim("compare", "all", "bare"), 2, "4 seeds in common, but no figure"), "results without common figures: that is told")
+check(one_line(sim("compare", "all", "bare"), 2, "4 seeds in common, but no metric"), "results without common figures: that is told")
 broken = [json.loads(line) for line in pathlib.Path("all").read_text(encoding="utf-8").splitlines()]
 broken[0]["invariants"]["violated"] = 1
 pathlib.Path("broken").write_text("".join(json.dumps(row) + "\n" for row in broken), encoding="utf-8")
@@ -222,7 +222,7 @@ with subprocess.Popen([PROGRAM, "sim", "sweep", "kv", *SMALL, "--seeds", "1..100
     process.stdout.readline()
     process.stdout.close()
     said = process.stderr.read()
-    check(process.wait() == 0 and "the others were not run" in said, "a sweep ends when nobody reads its table any more")
+    check(process.wait() == 0 and "the remaining seeds were not run" in said, "a sweep ends when nobody reads its table any more")
 run = sim("sweep", "chatter", "--nodes", "40", "--duration", "1m", "--seeds", "3..4", "--json")
 check(run.returncode == 0 and [json.loads(line)["seed"] for line in run.stdout.splitlines()] == [3, 4],
       "scenarios without plans are swept, too")

@@ -9,7 +9,7 @@ const source = await readFile(`${process.env.GN_SOURCE_DIR}/sim/report/page/repo
 const { words } = await import(`data:text/javascript,${encodeURIComponent(source)}`);
 for (const [kind, value, text] of [
   ["count", 0, "0"], ["count", 1234567, "1,234,567"], ["number", 1.25, "1.25"], ["number", 99.999, "100"], ["number", 12345.678, "12,346"],
-  ["percent", 1, "100 %"], ["percent", 0.999999, "99.999 %"], ["percent", 0.998312, "99.83 %"], ["percent", 0.9995, "99.95 %"], ["percent", 0, "0 %"],
+  ["percent", 1, "100%"], ["percent", 0.999999, "99.999%"], ["percent", 0.998312, "99.83%"], ["percent", 0.9995, "99.95%"], ["percent", 0, "0%"],
   ["latency", 887.4, "887 ms"], ["latency", 1668, "1.67 s"], ["latency", 0.512, "0.51 ms"],
   ["time", 3720, "1 h 2 min"], ["time", 86400 * 14, "14 d"], ["time", 16.5, "16.5 s"], ["time", 90, "1 min 30 s"], ["time", 0, "0 s"],
   ["rate", 626, "626 B/s"], ["rate", 3217, "3.22 kB/s"], ["bytes", 31453, "31.5 kB"], ["bytes", 7e9, "7 GB"],

@@ -143,7 +143,7 @@ def check_windows(seen, document, name):
 def percent(part, whole):
     ppm = part * 1000000 // whole
     value = ppm // 10 / 1000 if 999000 <= ppm < 1000000 else (ppm + 50) // 100 / 100
-    return f"{value:.3f}".rstrip("0").rstrip(".") + " %"
+    return f"{value:.3f}".rstrip("0").rstrip(".") + "%"
 
 
 def check_values(seen, document, name):
@@ -218,7 +218,7 @@ run = sim("run", "strict.ini", *small, "--warm", "--fidelity", "quic", "--memory
 check(run.returncode == 1 and document_of("w.html")["report"]["command"].endswith(
     "--nodes 60 --seed 7 --duration 3m --warm --fidelity quic --memory 1GiB"), "the command that repeats a run has all that changes it")
 seen = check_page("w.html", "quic", EVERY | {"lookups", "streams"})
-check(not seen or all(words in seen["text"] for words in ("1 of 2 demands not met", "where at most 1 ms is demanded", "like lookup, with settings of its own")),
+check(not seen or all(words in seen["text"] for words in ("1 of 2 pass criteria not met", "but at most 1 ms is required", "based on the scenario lookup, with modified settings")),
       "demands that are not met stand at the top, and the scenario does not speak for the one it is like")
 
 # A baseline: one line for each figure, and a name that is no markup.
@@ -241,9 +241,9 @@ check(run.returncode == 0, "a run with another baseline")
 seen = check_page("c.html", "worse", EVERY | {"lookups", "baseline"})
 if seen:
     rows = {row[0]: row for row in table_of(seen, "c-baseline")}
-    check("better" in rows["lookup latency, median"][-1] and "worse" in rows["traffic of a node"][-1]
+    check("better" in rows["lookup latency, median"][-1] and "worse" in rows["traffic per node"][-1]
           and "compare with care" in seen["text"] and worse["scenario"] in seen["text"], "baseline: better, worse, and another scenario are told")
-    check(rows["lookup latency, 95 of 100"][-1] == "within the noise" and "better" in rows["invariants violated"][-1],
+    check(rows["lookup latency, p95"][-1] == "within the noise" and "better" in rows["invariants violated"][-1],
           "baseline: another seed changes times by a seventh, and violates no invariant")
 
 # A run that fails: where every lookup must be right at all times, the network loses nearly all; later many nodes crash.
@@ -300,13 +300,13 @@ for name, other in (("nothing happened", emptied(changed(document, 0, "x"))), ("
 os.mkdir("folder.html")
 with open("kept.html", "w", encoding="utf-8") as file:
     file.write("kept")
-for arguments, code, said in ((("--report", "no/such/r.html"), 1, "no/such/r.html cannot be written"),
+for arguments, code, said in ((("--report", "no/such/r.html"), 1, "cannot write no/such/r.html"),
                               (("--report", "folder.html"), 1, "directory"),
-                              (("--report", "r.txt"), 2, "neither .html nor .json"),
-                              (("--report", ".html"), 2, "neither .html nor .json"),
+                              (("--report", "r.txt"), 2, "ends in .html or .json"),
+                              (("--report", ".html"), 2, "ends in .html or .json"),
                               (("--report",), 2, "--report"),
                               (("--baseline", "worse.json"), 2, "--report"),
-                              (("--report", "kept.html", "--baseline", "none.json"), 3, "none.json cannot be read"),
+                              (("--report", "kept.html", "--baseline", "none.json"), 3, "cannot read the baseline none.json"),
                               (("--report", "kept.html", "--baseline", "kept.html"), 1, "kept.html:1"),
                               (("--report", "kept.html", "--baseline", "/dev/null"), 1, "/dev/null"),
                               (("--report", "a.html") * 5, 2, "more than 4")):
@@ -317,7 +317,7 @@ for arguments, code, said in ((("--report", "no/such/r.html"), 1, "no/such/r.htm
 with open("empty.json", "w", encoding="utf-8") as file:
     file.write('{"scenario": 7}')
 run = sim("run", "churn", *small, "--report", "kept.html", "--baseline", "empty.json")
-check(run.returncode == 1 and "no report of a run" in run.stderr, "a baseline that is no report is refused")
+check(run.returncode == 1 and "not a simulator report" in run.stderr, "a baseline that is no report is refused")
 check(read("kept.html") == "kept" and not [n for n in os.listdir(".") if ".part" in n],
       "a report that was there is kept, and nothing is left over")
 if os.path.exists("/dev/full"):

@@ -1,9 +1,9 @@
 # kubernetes.yaml - a sweep as an Indexed Job: twenty pods with fifty seeds each.
 #
-# Wants the image of packaging/container, and a claim `results` that many pods may write to.
+# Requires the image from packaging/container, and a ReadWriteMany volume claim named `results`.
 #
 #   kubectl apply -f examples/sim/jobs/kubernetes.yaml
-#   ghostnet sim merge results/*.jsonl          # where the claim is mounted, when all have ended
+#   ghostnet sim merge results/*.jsonl          # run this on the volume after all pods have finished
 apiVersion: batch/v1
 kind: Job
 metadata:

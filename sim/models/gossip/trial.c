@@ -22,7 +22,8 @@
 
 const struct gn_gtrial_scenario gn_gtrial_scenarios[] = {
     {.name = "gossip",
-     .line = "a topic: random members talk, 1 % of them crash each minute: nearly all of them hear all within 2 s",
+     .line = "random members publish to a topic while 1% crash each minute: nearly all must receive every message "
+             "within 2 s",
      .nodes = 1000,
      .duration = GN_MINUTES(3),
      .churn_ppm_per_min = 10000,
@@ -31,8 +32,7 @@ const struct gn_gtrial_scenario gn_gtrial_scenarios[] = {
      .lowest_ppm = 990000,
      .copies_ppm = 100000},
     {.name = "chatter",
-     .line =
-         "a topic in which many talk at once, ten messages a second: still hardly a copy too many, and no member waits",
+     .line = "a busy topic with ten messages per second: delivery must stay fast, with few duplicates",
      .nodes = 300,
      .duration = GN_MINUTES(3),
      .talk_per_s = 10,
@@ -42,7 +42,8 @@ const struct gn_gtrial_scenario gn_gtrial_scenarios[] = {
      .lowest_ppm = 990000,
      .copies_ppm = 100000},
     {.name = "islands",
-     .line = "a topic in which nothing fails for a long time: no part of it may shuffle itself off the rest",
+     .line =
+         "a topic runs for a long time without faults: neighbour shuffling must not disconnect any group of members",
      .nodes = 1000,
      .duration = GN_MINUTES(25),
      .within = GN_SECONDS(3),
@@ -50,7 +51,7 @@ const struct gn_gtrial_scenario gn_gtrial_scenarios[] = {
      .lowest_ppm = 1000000,
      .copies_ppm = 100000},
     {.name = "mass-crash",
-     .line = "80 % of a topic's members crash at once: three keep-alives later the others hear each other again",
+     .line = "80% of a topic's members crash simultaneously: delivery must recover within three keep-alive intervals",
      .nodes = 1000,
      .duration = GN_MINUTES(2),
      .crash_percent = 80,
@@ -59,14 +60,14 @@ const struct gn_gtrial_scenario gn_gtrial_scenarios[] = {
      .reach_ppm = 999000,
      .lowest_ppm = 950000},
     {.name = "partition-heal",
-     .line = "a topic in two halves for five minutes: a minute after it is whole all have heard everything",
+     .line = "a topic is split in two for five minutes: a minute later every member must have received every message",
      .nodes = 1000,
      .duration = GN_MINUTES(7),
      .cut_for = GN_MINUTES(5),
      .reach_ppm = 1000000,
      .lowest_ppm = 1000000},
     {.name = "silencer",
-     .line = "a tenth of a topic's members take part in everything, but pass no message on",
+     .line = "10% of a topic's members follow the protocol but never forward a message",
      .nodes = 1000,
      .duration = GN_MINUTES(3),
      .hostile_kind = GN_GNET_SILENCER,
@@ -75,7 +76,7 @@ const struct gn_gtrial_scenario gn_gtrial_scenarios[] = {
      .reach_ppm = 999000,
      .lowest_ppm = 950000},
     {.name = "liar",
-     .line = "a tenth of a topic's members change what they pass on, and announce messages that do not exist",
+     .line = "10% of a topic's members alter the messages that they forward, and announce messages that do not exist",
      .nodes = 1000,
      .duration = GN_MINUTES(3),
      .hostile_kind = GN_GNET_MALICIOUS,
@@ -231,7 +232,7 @@ static void judge_message(struct gn_gtrial *t, const struct gn_gnet_message *m)
     r->last_max_us = gn_time_max(r->last_max_us, m->last - m->at);
     r->reach_min_ppm = r->messages == 1 || reach < r->reach_min_ppm ? reach : r->reach_min_ppm;
     holds(t, is_reach_enough(reach, t->scenario->lowest_ppm, missing), "gossip.reach",
-          "a message reaches %.2f %% of the members", (double)reach / 1e4);
+          "a message reached only %.2f%% of the members", (double)reach / 1e4);
 }
 
 static void judge_due(struct gn_gtrial *t, bool all)
@@ -336,16 +337,18 @@ static void check_end(struct gn_gtrial *t, const struct gn_gnet_totals *totals, 
     struct gn_gtrial_report *r = &t->report;
     for (uint32_t i = 0; i < t->nodes; i++)
         if (gn_gnet_engine(t->net, i))
-            holds(t, gn_gossip_is_sound(gn_gnet_engine(t->net, i)), "gossip.sound", "member %u does not hold", i);
-    holds(t, reached == r->nodes_up, "gossip.one_piece", "%u of %u members are connected", reached, r->nodes_up);
-    holds(t, (uint64_t)r->lopsided * 50U <= links, "gossip.symmetric", "%u of %u links are known to one side only",
-          r->lopsided, links);
+            holds(t, gn_gossip_is_sound(gn_gnet_engine(t->net, i)), "gossip.sound",
+                  "the gossip state of member %u is inconsistent", i);
+    holds(t, reached == r->nodes_up, "gossip.one_piece", "only %u of %u members are connected to each other", reached,
+          r->nodes_up);
+    holds(t, (uint64_t)r->lopsided * 50U <= links, "gossip.symmetric",
+          "%u of %u neighbour relations are known to only one side", r->lopsided, links);
     holds(t, totals->forged == 0, "gossip.signed", "%u forged messages were delivered", (unsigned)totals->forged);
     holds(t, totals->twice == 0, "gossip.once", "%u messages were delivered twice", (unsigned)totals->twice);
     holds(t, is_reach_enough(r->reach_mean_ppm, s->reach_ppm, t->missed), "gossip.reach_mean",
-          "a message reaches %.3f %% of the members", (double)r->reach_mean_ppm / 1e4);
+          "on average, a message reached only %.3f%% of the members", (double)r->reach_mean_ppm / 1e4);
     holds(t, s->copies_ppm == 0 || t->nodes < COPIES_NODES || r->rmr_ppm <= s->copies_ppm, "gossip.rmr",
-          "%.3f copies too many a delivery", (double)r->rmr_ppm / 1e6);
+          "%.3f redundant copies were sent per delivery", (double)r->rmr_ppm / 1e6);
 }
 
 void gn_gtrial_report(struct gn_gtrial *t, struct gn_gtrial_report *out)

@@ -60,8 +60,8 @@ enum gn_err gn_khist_wrote(struct gn_khist *h, gn_time_us now, const struct gn_k
     }
     h->writes[h->len++] = *w;
     holds(h, now, w->rank.version > seen, "kv.session",
-          "member %u had seen version %" PRIu64 " of key %u and wrote %" PRIu64 ", which loses", w->member, seen,
-          w->key, w->rank.version);
+          "member %u had seen version %" PRIu64 " of key %u but then wrote version %" PRIu64 ", which is not newer",
+          w->member, seen, w->key, w->rank.version);
     return GN_OK;
 }
 
@@ -77,8 +77,9 @@ void gn_khist_acked(struct gn_khist *h, gn_time_us now, size_t write)
         return;
     /* Versions of a key only grow, so what is named grows, too. */
     holds(h, now, w->named > *named, "kv.once",
-          "member %u let key %u be set from version %" PRIu64 " when it had been set from %" PRIu64, w->member, w->key,
-          w->named, *named);
+          "member %u accepted a write to key %u that required version %" PRIu64
+          ", after a write that required version %" PRIu64,
+          w->member, w->key, w->named, *named);
     *named = w->named;
 }
 
@@ -86,7 +87,8 @@ void gn_khist_read(struct gn_khist *h, gn_time_us now, uint32_t member, uint32_t
 {
     uint64_t *seen = &h->shown[known_place(h, member, key)];
     holds(h, now, version >= *seen, "kv.session",
-          "member %u was shown version %" PRIu64 " of key %u, later version %" PRIu64, member, *seen, key, version);
+          "member %u read version %" PRIu64 " of key %u, and later the older version %" PRIu64, member, *seen, key,
+          version);
     *seen = version > *seen ? version : *seen;
 }
 
@@ -117,6 +119,6 @@ void gn_khist_end(struct gn_khist *h, gn_time_us now, uint32_t key, const struct
 void gn_khist_compare(struct gn_khist *h, gn_time_us now, uint32_t member, uint32_t key, const struct gn_kv_rank *has,
                       const struct gn_kv_rank *first)
 {
-    holds(h, now, is_same_rank(has, first), "kv.converged", "member %u has another entry of key %u than member 0",
+    holds(h, now, is_same_rank(has, first), "kv.converged", "member %u and member 0 have different entries for key %u",
           member, key);
 }

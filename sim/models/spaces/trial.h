@@ -12,7 +12,7 @@
 
 #define GN_KTRIAL_NAME "kv-history"
 #define GN_KTRIAL_LINE \
-    "a key-value space under concurrent writers, partitions, crashes and wrong clocks: its history must be sound"
+    "a key-value space with concurrent writers, partitions, crashes and clock skew: its history must stay consistent"
 #define GN_KTRIAL_NODES 7U
 #define GN_KTRIAL_NODES_MAX 64U
 #define GN_KTRIAL_DURATION GN_MINUTES(10)

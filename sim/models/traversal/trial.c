@@ -155,7 +155,8 @@ static void check_relays(struct gn_rtrial *t)
         r->circuits_max = s.circuits > r->circuits_max ? s.circuits : r->circuits_max;
         r->relay_bytes_per_s_max = bytes > r->relay_bytes_per_s_max ? bytes : r->relay_bytes_per_s_max;
         if (!holds) {
-            (void)snprintf(text, sizeof text, "node %u: %zu reservations, %zu circuits, %llu bytes in a second", i,
+            (void)snprintf(text, sizeof text,
+                           "relay %u exceeded its limits: %zu reservations, %zu circuits, %llu bytes in one second", i,
                            s.reservations, s.circuits, (unsigned long long)bytes);
         }
         gn_sim_claims_add(&r->claims, at, holds, "relay.limits", holds ? "" : text);
@@ -216,8 +217,8 @@ void gn_rtrial_report(const struct gn_rtrial *t, struct gn_rtrial_report *out)
         const bool served = f->done_at > 0 && f->got == BYTES && f->done_at - f->asked_at < WITHIN;
         char text[GN_SIM_FAILURE_TEXT];
 
-        (void)snprintf(text, sizeof text, "fetch %u: %llu bytes came%s", i, (unsigned long long)f->got,
-                       f->failed ? ", and the connection ended" : "");
+        (void)snprintf(text, sizeof text, "fetch %u did not complete in time: %llu bytes were received%s", i,
+                       (unsigned long long)f->got, f->failed ? " before the connection closed" : "");
         gn_sim_claims_add(&out->claims, f->asked_at - t->began, served, "reach.served", text);
         out->served += served;
         if (f->first_at > 0) {

@@ -13,7 +13,7 @@
 
 #define GN_RTRIAL_NAME "home-files"
 #define GN_RTRIAL_LINE \
-    "91 % of the nodes are behind routers of all kinds, and strangers fetch from each other: all do, most directly"
+    "91% of the nodes are behind various NATs and fetch files from random peers: every fetch must succeed"
 #define GN_RTRIAL_NODES 1000U
 #define GN_RTRIAL_NODES_MAX 10000U
 #define GN_RTRIAL_DURATION GN_MINUTES(5)

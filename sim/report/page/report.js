@@ -1,18 +1,19 @@
-// report.js - draws the report of a simulated run from the document that is inside of the page
-// (docs/reference/simulator.md names its members). Text is always text, never HTML. Times are in virtual seconds since the beginning of the run.
+// report.js - renders the simulator report from the JSON that is embedded in the page.
+// docs/reference/simulator.md describes the JSON fields. Strings are always inserted as text, never as HTML.
+// Times are in virtual seconds since the start of the run.
 
-/* ---- Numbers as people read them ---- */
+/* ---- Number formatting ---- */
 
-const fixed = (x, digits) => String(Math.round(x * 10 ** digits) / 10 ** digits).replace(/\B(?=(\d{3})+(?!\d))/g, ","); // 1,234.567
-const three = (x) => fixed(x, x >= 100 ? 0 : x >= 10 ? 1 : 2); // digits that count
+const fixed = (x, digits) => String(Math.round(x * 10 ** digits) / 10 ** digits).replace(/\B(?=(\d{3})+(?!\d))/g, ","); // For example, 1,234.567.
+const three = (x) => fixed(x, x >= 100 ? 0 : x >= 10 ? 1 : 2); // About three significant digits.
 const UNITS = [[86400, "d"], [3600, "h"], [60, "min"], [1, "s"]];
 
 export const words = {
   count: (n) => fixed(n, 0),
   number: three,
   percent(share) {
-    const ppm = Math.floor(share * 1e6 + 1e-3); // 99.999 is not 100: nothing is rounded up to perfection
-    return `${ppm < 1e6 && ppm >= 999000 ? fixed(Math.floor(ppm / 10) / 1000, 3) : fixed(Math.floor((ppm + 50) / 100) / 100, 2)} %`;
+    const ppm = Math.floor(share * 1e6 + 1e-3); // Round down so that 99.999% is never shown as 100%.
+    return `${ppm < 1e6 && ppm >= 999000 ? fixed(Math.floor(ppm / 10) / 1000, 3) : fixed(Math.floor((ppm + 50) / 100) / 100, 2)}%`;
   },
   latency: (ms) => (ms >= 1000 ? `${three(ms / 1000)} s` : `${ms >= 10 ? fixed(ms, 0) : three(ms)} ms`),
   time(s) {
@@ -52,22 +53,22 @@ function section(id, title, ...cards) {
     narrow.length > 0 && h("div", { class: "cards" }, narrow));
 }
 
-// names: [class, name]
+// Builds a legend from pairs of a CSS class and a label.
 const legend = (names) => h("ul", { class: "legend" }, names.map(([style, name]) => h("li", {}, h("i", { class: style }), name)));
 
 const prose = (...text) => h("td", { class: "prose" }, text);
 const mark = (good, text) => h("b", { class: good ? "yes" : "no" }, text);
 
-// A cell that is no <td> already becomes one, the first of a row its head. Above a column stands the class of its cells.
+// Builds a table. The first cell of a row becomes its header. Each column header gets the CSS class of the column's cells.
 const table = (heads, rows) => h("table", {},
   h("thead", {}, h("tr", {}, heads.map((head, i) => h("th", { scope: "col", class: rows[0]?.[i]?.className }, head)))),
   h("tbody", {}, rows.map(([first, ...cells]) => h("tr", {}, h("th", { scope: "row" }, first),
     cells.map((cell) => (cell.tagName === "TD" ? cell : h("td", {}, cell)))))));
 
-// What can be scrolled can also be reached by the keyboard.
+// Builds a scrollable region that can receive keyboard focus.
 const scroll = (name, ...parts) => h("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": name }, parts);
 
-// The values of a chart. They are closed at first: what is seen is drawn before them.
+// The data tables under the charts are collapsed at first, so they are filled only after the visible page is drawn.
 const waiting = [];
 function values(title, heads, rows) {
   const place = scroll(`${title}: values`);
@@ -84,13 +85,13 @@ const within = (x) => Math.min(Math.max(x, 0), 1);
 const text = (style, x, y, ...words) => svg("text", { class: style, x: round(x), y: round(y) }, words);
 const titled = (shape, title) => (shape.append(svg("title", {}, title)), shape);
 
-// 1, 2 or 5 times a power of ten: at most so many fit into the range.
+// Returns an axis step of 1, 2 or 5 times a power of ten, such that at most `most` steps fit into `range`.
 function stepOf(range, most, least = 0) {
   const step = Math.max(range / most, least), ten = 10 ** Math.floor(Math.log10(step));
   return ten * [1, 2, 5, 10].find((times) => times * ten >= step * (1 - 1e-9));
 }
 
-// Scales from 0 to `last` and from `low` to a round number from `most` on, and the lines across with their values.
+// Returns the scales and labelled grid lines of a chart. X runs from 0 to `last`, and y from `low` to `most`, rounded up.
 function scales(last, low, most, say, top = TOP) {
   const range = most > low ? most - low : say === percent ? 0.01 : 1, step = stepOf(range, 4, say === count ? 1 : 0);
   const steps = Math.ceil(range / step - 1e-9), high = low + steps * step;
@@ -100,7 +101,7 @@ function scales(last, low, most, say, top = TOP) {
     lines.map((v) => text("end", LEFT - 7, y(v) + 4, v === 0 ? "0" : say(v)))] };
 }
 
-// The axis below: a mark at each step.
+// Draws the x axis with a tick at each step.
 function below(s, step, say) {
   const at = Array.from({ length: Math.floor(s.last / step + 1e-9) + 1 }, (_, i) => i * step);
   return [svg("path", { class: "axis", d: `M${LEFT},${BOTTOM}H${RIGHT}${at.map((v) => `M${round(s.x(v))},${BOTTOM}v4`).join("")}` }),
@@ -113,14 +114,14 @@ function belowInTime(s) {
   return below(s, step, (v) => `${v / size} ${name}`);
 }
 
-// A line with a gap where a value is null. A point by itself is a dot: the ends of lines are round.
+// Draws a line with a gap for each null value. An isolated point appears as a dot, because line caps are round.
 function line(style, s, xs, ys) {
   const point = (y, i) => (y === null ? "" : `${(ys[i - 1] ?? null) !== null ? "L" : "M"}${round(s.x(xs[i]))},${round(s.y(y))}`
     + `${(ys[i - 1] ?? ys[i + 1] ?? null) === null ? "h.1" : ""}`);
   return svg("path", { class: `line ${style}`, d: ys.map(point).join("") });
 }
 
-// Between low[i] and high[i], for each stretch without gaps.
+// Fills the area between low[i] and high[i], leaving a gap for each null value.
 function area(style, s, xs, low, high) {
   let d = "", there = [];
   for (let i = 0; i <= high.length; i++) {
@@ -140,14 +141,14 @@ const bar = (style, s, left, width, from, to, title) => titled(svg("rect", { cla
 
 const picture = (title, ...parts) => svg("svg", { viewBox: "0 0 560 224", role: "img", "aria-label": `${title}; the values are below` }, parts);
 
-/* ---- The document, and its windows of time ---- */
+/* ---- Report data and time windows ---- */
 
-let doc, report, windows; // set once, by draw
+let doc, report, windows; // draw() sets these variables once.
 
 const total = (list) => list.reduce((a, b) => a + b, 0);
 const share = (parts, wholes) => parts.map((part, i) => (wholes[i] > 0 ? part / wholes[i] : null));
 
-// Some of the series' windows are one in a chart.
+// Returns the time windows of the charts. Each combines several windows of the recorded series.
 function windowsOf() {
   const { latency_p50_ms: drawn, windows: group } = report.drawn, width = report.window_s;
   return drawn.map((_, i) => {
@@ -176,7 +177,7 @@ function readable(drawing, title, tell) {
   const cursor = svg("path", { class: "cursor" }), read = h("p", { class: "read" }, "\u00a0");
   const choose = (i) => {
     const at = Math.min(Math.max(i, 0), windows.length - 1);
-    build(drawing, { "aria-valuenow": at, "aria-valuetext": windows.length > 0 ? tell(at) : "nothing" }, []);
+    build(drawing, { "aria-valuenow": at, "aria-valuetext": windows.length > 0 ? tell(at) : "no data" }, []);
     return at;
   };
   const last = Math.max(windows.length - 1, 0);
@@ -200,21 +201,22 @@ function readable(drawing, title, tell) {
   return read;
 }
 
-// What was broken, and the time before anything is measured, behind the lines.
+// Draws background bands for the faults, and for the time before the measurement.
 function faults(s, named) {
   const band = (style, from, to, title) => titled(svg("rect", { class: style, x: round(s.x(from)), y: TOP, height: BOTTOM - TOP,
     width: round(Math.max(s.x(to) - s.x(from), 1.5)) }), title);
   const begin = report.measured_from_s;
-  return [begin > 0 && band("joining", 0, begin, "nodes join and settle; not measured"), report.faults.map(({ fault, from_s: from, to_s }, i) => {
+  return [begin > 0 && band("joining", 0, begin, "nodes are joining; not measured"), report.faults.map(({ fault, from_s: from, to_s }, i) => {
     const to = Math.min(to_s ?? Infinity, doc.virtual_s), lasts = to > from, right = s.x(from) > (LEFT + RIGHT) / 2;
     const label = text(`label${right ? " end" : ""}`, right ? s.x(from) - 5 : s.x(to) + 5, BOTTOM - 8 - 15 * i, fault);
     return [band(lasts ? "fault" : "moment", from, to, `${fault}: ${lasts ? `from ${time(from)} to ${time(to)}` : `at ${time(from)}`}`),
-      named && i < 8 && label]; // more would cover the picture
+      named && i < 8 && label]; // More labels would cover the chart.
   })];
 }
 
-// traces: [name, colour, values]. shape: "lines", "filled" (the first one), "stack" or "range" (between first and last).
-// measured: what is larger before the measured part is cut off by the scale. nearAll: all is near 100 %, the scale does not begin at 0.
+// Draws a chart over time. Each trace is [name, colour, values]. `shape` is "lines", "filled" (under the first trace), "stack"
+// or "range" (between the first and last trace). With `measured`, the y axis is scaled to the measurement period only.
+// With `nearAll`, the values are close to 100%, so the y axis does not start at 0.
 function overTime({ id, title, note, say, traces, shape = "lines", measured = false, named = false, nearAll = false }, ...more) {
   const begin = measured && report.measured_from_s < doc.virtual_s ? report.measured_from_s : 0;
   const seen = windows.flatMap(({ middle }, i) => (middle < begin ? [] : [traces.map(([, , ys]) => ys[i] ?? 0)]));
@@ -232,7 +234,7 @@ function overTime({ id, title, note, say, traces, shape = "lines", measured = fa
     }
   } else {
     if (shape !== "lines") shapes.push(area(`soft ${colour}`, s, xs, shape === "range" ? traces.at(-1)[2] : zeros, first));
-    shapes.push(...traces.map(([, style, ys]) => line(style, s, xs, ys)).reverse()); // the first one lies on top
+    shapes.push(...traces.map(([, style, ys]) => line(style, s, xs, ys)).reverse()); // The first trace is drawn on top.
   }
   const cells = (i) => traces.map(([, , ys]) => (ys[i] === null ? "\u2013" : say(ys[i])));
   const drawing = svg("svg", { viewBox: "0 0 560 224" }, s.lines, faults(s, named), shapes, belowInTime(s));
@@ -242,91 +244,92 @@ function overTime({ id, title, note, say, traces, shape = "lines", measured = fa
     values(title, ["from", ...traces.map(([name]) => name)], () => windows.map((w, i) => [time(w.begin), ...cells(i)])), more);
 }
 
-/* ---- Head: what ran, and the answers at a glance ---- */
+/* ---- Header and summary tiles ---- */
 
 function head() {
   const unmet = (doc.pass ?? []).filter((one) => !one.met).length;
   const { checked, violated } = doc.invariants, facts = { nodes: count(doc.nodes), seed: doc.seed, "virtual time": time(doc.virtual_s),
-    events: count(doc.events), "memory a node": words.bytes(doc.bytes_per_node), "trace hash": h("code", {}, doc.trace_hash) };
+    events: count(doc.events), "memory per node": words.bytes(doc.bytes_per_node), "trace hash": h("code", {}, doc.trace_hash) };
   return h("header", {}, h("p", { class: "kicker" }, "ghostnet sim"), h("h1", {}, doc.scenario),
     report.about && h("p", { class: "about" }, report.about),
     violated > 0 ? h("p", { class: "verdict no" }, `\u2717 ${count(violated)} of ${count(checked)} checks failed`)
-      : h("p", { class: "verdict yes" }, `\u2713 all ${count(checked)} checks hold`),
-    unmet > 0 && h("p", { class: "verdict no" }, `\u2717 ${unmet} of ${doc.pass.length} demands not met`),
+      : h("p", { class: "verdict yes" }, `\u2713 all ${count(checked)} checks passed`),
+    unmet > 0 && h("p", { class: "verdict no" }, `\u2717 ${unmet} of ${doc.pass.length} pass criteria not met`),
     report.ended_early && h("p", { class: "verdict early" }, `! ended early: ${report.ended_early}`),
     h("dl", { class: "facts" }, Object.entries(facts).map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value)))),
-    h("p", { class: "repeat" }, h("span", {}, "Repeat it"), h("code", {}, report.command)));
+    h("p", { class: "repeat" }, h("span", {}, "Repeat this run"), h("code", {}, report.command)));
 }
 
 function whatBroke() {
-  const { checked, violated, failures: [first] } = doc.invariants, { judged, succeeded } = doc.lookups, all = `all of ${count(checked)} checks hold`;
+  const { checked, violated, failures: [first] } = doc.invariants, { judged, succeeded } = doc.lookups, all = `all ${count(checked)} checks passed`;
   const gone = doc.values.lost + (doc.values.orphaned ?? 0), unmet = (doc.pass ?? []).find((one) => !one.met);
   if (violated > 0)
-    return ["no", "What broke?", first.invariant, `at ${time(first.at_s)}, for the first time; ${count(violated)} of ${count(checked)} checks failed`];
-  if (succeeded < judged * 0.95) // no invariant says how many may go wrong while the network is disturbed
-    return ["no", "What broke?", "lookups", `${count(judged - succeeded)} of ${count(judged)} did not find the nearest node; ${all}`];
+    return ["no", "What broke?", first.invariant, `first violated at ${time(first.at_s)}; ${count(violated)} of ${count(checked)} checks failed`];
+  if (succeeded < judged * 0.95) // No invariant limits how many lookups may fail during faults.
+    return ["no", "What broke?", "lookups", `${count(judged - succeeded)} of ${count(judged)} did not find the closest node; ${all}`];
   if (unmet)
-    return ["no", "What broke?", unmet.figure, `${three(unmet.value)} ${unmet.unit} where ${
-      unmet.at_least === undefined ? `at most ${three(unmet.at_most)}` : `at least ${three(unmet.at_least)}`} ${unmet.unit} is demanded; ${all}`];
-  if (gone > 0) // crashes of all that held a value are no fault of the overlay, but the value is lost
-    return ["no", "What broke?", "values", `${count(gone)} of ${count(doc.values.acknowledged)} acknowledged ones are lost; ${all}`];
+    return ["no", "What broke?", unmet.figure, `${three(unmet.value)} ${unmet.unit}, but ${
+      unmet.at_least === undefined ? `at most ${three(unmet.at_most)}` : `at least ${three(unmet.at_least)}`} ${unmet.unit} is required; ${all}`];
+  if (gone > 0) // If all holders of a value crash, no invariant is violated, but the value is still lost.
+    return ["no", "What broke?", "values", `${count(gone)} of ${count(doc.values.acknowledged)} acknowledged values were lost; ${all}`];
   return ["yes", "What broke?", "nothing", `${all}; ${count(doc.churn.crashes)} crashes, ${count(doc.churn.up)} nodes up at the end`];
 }
 
-// Lookups that are in no share, by name.
+// Describes the lookups that are not included in the success rate.
 function others({ node_died: died, node_slept: slept, not_joined: unjoined }) {
-  const named = [[died, "whose nodes went"], [slept, "whose nodes slept"], [unjoined, "not begun: their nodes had not joined"]];
+  const named = [[died, "whose node stopped"], [slept, "whose node was asleep"], [unjoined, "whose node had not joined"]];
   const some = named.filter(([n]) => n > 0).map(([n, what]) => `${count(n)} ${what}`);
-  return some.length > 0 ? `; besides ${some.join(", ")}` : "";
+  return some.length > 0 ? `; not counted: ${some.join(", ")}` : "";
 }
 
-// A long name may go on in the next line behind a dot or "_", and nowhere else.
+// Allows a long name to wrap only after a dot or an underscore.
 const breakable = (name) => name.split(/(?<=[a-z][._])(?=[a-z])/).flatMap((part, i) => (i > 0 ? [h("wbr", {}), part] : [part]));
 
 function glance() {
   const { lookups, values: kept } = doc, gone = kept.lost + (kept.orphaned ?? 0), tiles = [];
   if (lookups.judged > 0)
-    tiles.push(["", "Did lookups work?", percent(lookups.succeeded / lookups.judged), `of ${count(lookups.judged)} lookups found the nearest node${others(lookups)}`],
-      ["", "How fast?", latency(lookups.p50_ms), `median; 95 of 100 within ${latency(lookups.p95_ms)}, ${three(lookups.mean_hops)} hops on average`]);
+    tiles.push(["", "Did lookups work?", percent(lookups.succeeded / lookups.judged), `of ${count(lookups.judged)} lookups found the closest node${others(lookups)}`],
+      ["", "How fast?", latency(lookups.p50_ms), `median; p95 is ${latency(lookups.p95_ms)}, ${three(lookups.mean_hops)} hops on average`]);
   if (kept.puts > 0)
     tiles.push([gone > 0 ? "no" : "yes", "Were values lost?", gone > 0 ? count(gone) : "none",
-      `of ${count(kept.acknowledged)} acknowledged values; ${count(kept.reads_found)} of ${count(kept.reads)} reads found theirs`]);
-  tiles.push(["", "At what traffic?", words.rate(doc.traffic_bytes_per_node_s), "sent by a node while it is up, in the measured part"], whatBroke());
+      `of ${count(kept.acknowledged)} acknowledged values; ${count(kept.reads_found)} of ${count(kept.reads)} reads succeeded`]);
+  tiles.push(["", "How much traffic?", words.rate(doc.traffic_bytes_per_node_s), "sent per running node during the measurement"], whatBroke());
   return h("dl", { class: "tiles", id: "glance" }, tiles.map(([style, question, answer, more]) =>
     h("div", { class: `tile ${style}` }, h("dt", {}, question), h("dd", {}, h("strong", {}, breakable(answer)), h("span", {}, more)))));
 }
 
-/* ---- Against the baseline ---- */
+/* ---- Comparison with the baseline ---- */
 
-const LESS = -1, MORE = 1, NEITHER = 0; // which is better
-const FIGURES = [ // name, where in the document, of which the former is a share, unit, better
-  ["lookups right", "lookups.succeeded", "lookups.judged", "", MORE],
+const LESS = -1, MORE = 1, NEITHER = 0; // The direction in which a metric improves.
+const FIGURES = [ // Each row has a label, a JSON path, the path of the denominator, a unit and the better direction.
+  ["correct lookups", "lookups.succeeded", "lookups.judged", "", MORE],
   ["lookup latency, median", "lookups.p50_ms", null, " ms", LESS],
-  ["lookup latency, 95 of 100", "lookups.p95_ms", null, " ms", LESS],
-  ["hops of a lookup", "lookups.mean_hops", null, "", LESS],
+  ["lookup latency, p95", "lookups.p95_ms", null, " ms", LESS],
+  ["hops per lookup", "lookups.mean_hops", null, "", LESS],
   ["lookups", "lookups.judged", null, "", NEITHER],
-  ["traffic of a node", "traffic_bytes_per_node_s", null, " B/s", LESS],
+  ["traffic per node", "traffic_bytes_per_node_s", null, " B/s", LESS],
   ["reads that found the value", "values.reads_found", "values.reads", "", MORE],
   ["puts acknowledged", "values.acknowledged", "values.puts", "", MORE],
   ["values lost", "values.lost", null, "", LESS],
   ["queries answered on streams", "streams.answered", "streams.queries", "", MORE],
-  ["QUIC packets sent again", "streams.packets_repeated", "streams.packets", "", LESS],
+  ["QUIC packets retransmitted", "streams.packets_repeated", "streams.packets", "", LESS],
   ["invariants violated", "invariants.violated", null, "", LESS],
   ["invariants checked", "invariants.checked", null, "", NEITHER],
   ["crashes", "churn.crashes", null, "", NEITHER],
   ["packets lost by the network", "packets.lost", null, "", NEITHER],
   ["events", "events", null, "", NEITHER],
-  ["memory of a node", "bytes_per_node", null, " B", LESS],
+  ["memory per node", "bytes_per_node", null, " B", LESS],
 ];
 
-// null: the document has none, or nothing to divide by.
+// Returns a metric from a report, or null if the metric is missing or its denominator is zero.
 function figure(of, path, whole) {
   const value = path.split(".").reduce((at, name) => at?.[name], of), all = whole ? figure(of, whole) : 1;
   return typeof value === "number" && value >= 0 && all > 0 ? value / all : null;
 }
 
-// What another seed may change, too. Shares and counts: 99 of 100 differences by chance are smaller. Others: two fifths, since
-// ten seeds of a short run lie nearly so far apart; `ghostnet sim compare` tells smaller differences. No invariant is violated by chance.
+// Returns the largest difference that a different seed could explain. For rates and counts this is the 99% confidence bound.
+// For other metrics it is 40%, because ten seeds of a short run vary by nearly that much (`ghostnet sim compare` detects
+// smaller differences). A change in the number of invariant violations is never treated as noise.
 function noise(was, is, [, path, whole, unit]) {
   if (path === "invariants.violated") return 0;
   const sizes = whole && [report.baseline, doc].map((d) => figure(d, whole)), p = sizes && (was * sizes[0] + is * sizes[1]) / (sizes[0] + sizes[1]);
@@ -342,24 +345,24 @@ function compare([name, path, whole, unit, better]) {
     : Math.abs(delta) <= noise(was, is, [name, path, whole, unit]) ? "within the noise"
     : delta * better > 0 ? mark(true, "\u25b2\u00a0better") : mark(false, "\u25bc\u00a0worse");
   return [[name, say(was), say(is), delta === 0 ? "0" : words.signed(whole ? delta * 100 : delta, whole ? " points" : unit),
-    was > 0 && delta !== 0 ? words.signed(delta / was * 100, " %") : "", prose(verdict)]];
+    was > 0 && delta !== 0 ? words.signed(delta / was * 100, "%") : "", prose(verdict)]];
 }
 
 function baseline() {
   const b = report.baseline, title = "This run and the baseline";
   const other = ["scenario", "nodes", "seed"].some((name) => b[name] !== doc[name]);
-  return section("baseline", "Against the baseline", wide("c-baseline", title, null,
+  return section("baseline", "Comparison with the baseline", wide("c-baseline", title, null,
     h("p", {}, "Baseline: ", h("code", {}, b.file), ", scenario ", h("b", {}, b.scenario),
       `, ${count(Number(b.nodes) || 0)} nodes, seed ${b.seed}, trace hash `, h("code", {}, b.trace_hash), ". ", other && mark(false, "Scenario, nodes or seed differ: compare with care.")),
-    scroll(title, table(["figure", "baseline", "this run", "difference", "in percent", ""], FIGURES.flatMap(compare)))));
+    scroll(title, table(["metric", "baseline", "this run", "difference", "relative change", ""], FIGURES.flatMap(compare)))));
 }
 
-/* ---- What led to a violation: a row for each event, a column for each of the nodes that have most to do with it ---- */
+/* ---- Sequence chart before a violation: one row per event, one column for each of the most involved nodes ---- */
 
 const FIRST = 125, COLUMN = 107, ROW = 20.5;
-const FATES = { lost: " (lost)", "cut off": " (cut off)", "nobody there": " (no node there)", refused: " (damaged)" };
+const FATES = { lost: " (lost)", "cut off": " (partitioned)", "nobody there": " (no recipient)", refused: " (corrupted)" };
 
-// A message and its end are one row, which tells how it ended.
+// Merges the event for sending a message with the event for its failed delivery, so that the message takes one row.
 function joined(events) {
   const rows = [], same = ["node", "to", "message", "answer"];
   for (const e of events) {
@@ -371,7 +374,7 @@ function joined(events) {
   return rows;
 }
 
-// The node it is about, then those that appear most often; of equals, those that appear first.
+// Returns the nodes to show as columns: first the node that violated the invariant, then the nodes with the most events.
 function columnsOf(scene) {
   const often = new Map();
   for (const { node, to } of scene.events)
@@ -380,15 +383,15 @@ function columnsOf(scene) {
   return [...often].sort((a, b) => b[1] - a[1]).slice(0, 8).map(([place]) => place);
 }
 
-const whatHappened = (e) => (e.event === "operation begins" ? `begins a ${e.operation}`
+const whatHappened = (e) => (e.event === "operation begins" ? `starts a ${e.operation}`
   : e.event === "operation ends" ? `${e.operation} ends: ${e.how}` : e.event);
-const fateOf = (e, scene) => FATES[e.event] ?? (e.arrives_s > scene.at_s ? " (on its way)" : "");
+const fateOf = (e, scene) => FATES[e.event] ?? (e.arrives_s > scene.at_s ? " (in flight)" : "");
 const before = (e, scene) => `${scene.at_s > e.at_s ? "\u2212" : ""}${(Math.floor((scene.at_s - e.at_s) * 1e4 + 1e-3) / 10).toFixed(1)} ms`;
 
 function inWords(e, scene) {
   if (!e.message) return `node ${e.node} ${whatHappened(e)}`;
-  return `${e.answer ? "answer to " : ""}${e.message}${e.stream ? " on a stream" : ""}${fateOf(e, scene)}, node ${e.node} to ${
-    e.to === null ? "nowhere" : `node ${e.to}`}${e.event === "sent" ? `, ${latency((e.arrives_s - e.at_s) * 1000)} on its way` : ""}`;
+  return `${e.answer ? "response to " : ""}${e.message}${e.stream ? " on a stream" : ""}${fateOf(e, scene)}, node ${e.node} to ${
+    e.to === null ? "an unused address" : `node ${e.to}`}${e.event === "sent" ? `, ${latency((e.arrives_s - e.at_s) * 1000)} in flight` : ""}`;
 }
 
 function drawEvent(e, y, scene, columns) {
@@ -397,7 +400,7 @@ function drawEvent(e, y, scene, columns) {
   if (!e.message)
     return [svg("rect", { class: `bar ${e.event === "crashes" ? "s2" : "s5"}`, x: x - 4, y: y - 4, width: 8, height: 8 }),
       text("event", x + 7, y + 3.5, isOther ? `node ${e.node} ` : "", whatHappened(e))];
-  const to = columnOf(e.to), target = to === from ? x + 42 : FIRST + COLUMN * to, way = target > x ? 1 : -1; // between two of the others
+  const to = columnOf(e.to), target = to === from ? x + 42 : FIRST + COLUMN * to, way = target > x ? 1 : -1; // If both nodes share a column, the arrow is short.
   const fails = e.event !== "sent", end = e.event === "lost" || e.event === "cut off" ? x + (target - x) * 0.6 : target;
   const tip = fails ? `M${round(end - 3.5)},${y - 3.5}l7,7m0,-7l-7,7` : `M${end - 6 * way},${y - 3.5}L${end},${y}L${end - 6 * way},${y + 3.5}`;
   const other = to === columns.length && e.to !== null ? ` to ${e.to}` : isOther ? ` from ${e.node}` : "";
@@ -419,52 +422,52 @@ function sequence(scene, number) {
   const chart = scroll(title,
     sized("heads", 30, names.join(", "),
       names.map((name, i) => text(i === 0 && scene.node !== null ? "middle focus" : "middle", FIRST + COLUMN * i, 20, name))),
-    sized("rows", height, "messages and events, newest at the bottom; the same as a table below",
+    sized("rows", height, "messages and events, newest at the bottom; a table with the same data follows",
       svg("path", { class: "grid", d: names.map((_, i) => `M${FIRST + COLUMN * i},0V${height}`).join("") }),
       rows.map((e, i) => [text("end", FIRST - 35, ROW * (i + 1) + 3.5, before(e, scene)), drawEvent(e, ROW * (i + 1), scene, columns)]),
       text("failed", FIRST + 7, height - 10, `\u2717 ${scene.invariant}`)));
   chart.classList.add("scene");
   return wide(`c-scene${number + 1}`, title,
-    `Violated at ${scene.at_s.toFixed(3)} s; times are before that. Blue: queries; green: answers; orange: what did not arrive.`,
-    null, chart, values(title, ["before", ""], () => rows.map((e) => [before(e, scene), prose(inWords(e, scene))])));
+    `Violated at ${scene.at_s.toFixed(3)} s. Times are relative to the violation. Queries are blue, responses green, and undelivered messages orange.`,
+    null, chart, values(title, ["time", "event"], () => rows.map((e) => [before(e, scene), prose(inWords(e, scene))])));
 }
 
 /* ---- What happened ---- */
 
 function availability() {
-  const levels = [[0.999, "99.9 % and more"], [0.99, "99 % and more"], [0.95, "95 % and more"], [0, "less"]];
+  const levels = [[0.999, "at least 99.9%"], [0.99, "at least 99%"], [0.95, "at least 95%"], [0, "below 95%"]];
   const [right, found, lookups, reads] = ["lookups_right", "reads_found", "lookups", "reads_ended"].map(sums);
   const well = share(right.map((n, i) => n + found[i]), lookups.map((n, i) => n + reads[i]));
   const level = well.map((v) => (v === null ? null : levels.findIndex(([least]) => v >= least)));
   const spans = levels.map((_, l) => total(windows.filter((w, i) => level[i] === l).map(({ span }) => span))), all = total(spans);
-  return wide("c-strip", "Availability", "Lookups that were right and reads that found their value, of all that ended in each window.",
+  return wide("c-strip", "Availability", "Success rate of the lookups and reads that finished in each time window.",
     legend(levels.map(([, name], l) => [`a${l + 1}`, name])),
-    h("div", { class: "strip", role: "img", "aria-label": "Availability over time; as a table below" }, well.map((v, i) => h("i", {
-      class: v === null ? "none" : `a${level[i] + 1}`, title: `${time(windows[i].begin)}: ${v === null ? "nothing was asked" : percent(v)}` }))),
+    h("div", { class: "strip", role: "img", "aria-label": "Availability over time; a table with the same data follows" }, well.map((v, i) => h("i", {
+      class: v === null ? "none" : `a${level[i] + 1}`, title: `${time(windows[i].begin)}: ${v === null ? "no lookups or reads" : percent(v)}` }))),
     h("p", { class: "ends" }, h("span", {}, "0"), h("span", {}, time(doc.virtual_s))),
-    values("Availability", ["operations that ended well", "time", "share of the time with any"],
+    values("Availability", ["success rate", "time", "share of the time with operations"],
       () => levels.map(([, name], l) => [name, time(spans[l]), percent(all > 0 ? spans[l] / all : 0)])));
 }
 
 function happened() {
-  const single = total(report.series.faults) > 0 ? [["other faults of single nodes", "s4", perMinute("faults")]] : [];
+  const single = total(report.series.faults) > 0 ? [["other node faults", "s4", perMinute("faults")]] : [];
   return section("time", "What happened", doc.lookups.judged + doc.values.reads > 0 && availability(),
     overTime({ id: "c-nodes", title: "Nodes that are up and have joined", shape: "filled", say: count, named: true,
-      note: "Shaded: what was broken; grey: nodes join and settle before the measured part.",
+      note: "Shaded bands mark faults. In the grey band, nodes are joining and nothing is measured.",
       traces: [["nodes up", "s1", share(sums("node_seconds"), sums("seconds"))]] }),
     overTime({ id: "c-churn", title: "Starts and crashes per minute", measured: true, say: three,
-      note: "Crashes are crashes: nothing is saved, no other node is told.",
+      note: "A crashed node saves nothing and notifies nobody. Clean shutdowns are counted as crashes here.",
       traces: [["crashes", "s2", perMinute("crashes")], ["starts", "s1", perMinute("starts")], ...single] }));
 }
 
 /* ---- Lookups ---- */
 
 function hops() {
-  const some = report.lookup_hops, all = total(some.slice(1)), last = Math.max(3, some.findLastIndex((n) => n > 0)), title = "Hops of a lookup";
+  const some = report.lookup_hops, all = total(some.slice(1)), last = Math.max(3, some.findLastIndex((n) => n > 0)), title = "Hops per lookup";
   if (all === 0) return null;
   const s = scales(1, 0, Math.max(...some.slice(1)) / all, percent, TOP + 10), slot = (RIGHT - LEFT) / last, width = Math.min(slot * 0.6, 70);
   const names = some.map((_, i) => (i === some.length - 1 ? `${i} or more` : `${i}`)).slice(1, last + 1);
-  return card("c-hops", title, "At which depth the nearest node was asked; 1 is a node of the asker's own table.", null,
+  return card("c-hops", title, "Hops needed to reach the closest node. One hop means that it was already in the routing table.", null,
     picture(title, s.lines, names.map((name, i) => {
       const n = some[i + 1], middle = LEFT + slot * (i + 0.5);
       return [bar("s1", s, middle - width / 2, width, 0, n / all, `${name}: ${count(n)} lookups`),
@@ -472,13 +475,13 @@ function hops() {
     })), values(title, ["hops", "lookups"], () => names.map((name, i) => [name, count(some[i + 1])])));
 }
 
-// Latencies are counted in classes; inside of one they are taken to be spread evenly.
+// Returns percentile and CDF functions for the latency histogram. Values are assumed to be uniform within each bucket.
 function spread(countOf) {
   const classes = report.lookup_latency.map((c) => ({ from: c.from_ms, width: c.below_ms - c.from_ms, n: countOf(c) }));
   const all = total(classes.map((c) => c.n));
   return {
     all,
-    at(permille) { // all but the slowest take at most this long
+    at(permille) { // Returns the latency that `permille` of 1,000 lookups do not exceed.
       let rank = all > 0 ? 1 + Math.floor((all - 1) * permille / 1000) : 0;
       const there = classes.find(({ n }) => rank <= n || (rank -= n, false));
       return rank > 0 ? there.from + there.width * rank / (there.n + 1) : 0;
@@ -489,26 +492,26 @@ function spread(countOf) {
 
 function distribution() {
   const all = spread((c) => c.first_half + c.second_half), early = spread((c) => c.first_half), late = spread((c) => c.second_half);
-  const title = "How lookups are distributed by the time they take", { p50_ms: p50, p95_ms: p95 } = doc.lookups;
+  const title = "Distribution of lookup latency", { p50_ms: p50, p95_ms: p95 } = doc.lookups;
   if (all.all === 0) return null;
   const s = scales(all.at(998) + 0.001, 0, 1, percent), xs = Array.from({ length: 129 }, (_, i) => s.last * i / 128);
   const curve = (style, of) => of.all > 0 && line(style, s, xs, xs.map(of.until));
   const drop = (at, height, name, above) => [line("mark", s, [0, at, at], [height, height, 0]),
     text(s.x(at) > 360 ? "note end" : "note", s.x(at) + (s.x(at) > 360 ? -6 : 6), BOTTOM - above, `${name}: ${latency(at)}`)];
-  return card("c-cdf", title, "The share of lookups that took at most so long.",
-    legend([["s1", "all"], ["s3 dashed", "first half of the measured part"], ["s4 dotted", "second half"]]),
+  return card("c-cdf", title, "Percentage of lookups that finished within the given time.",
+    legend([["s1", "all"], ["s3 dashed", "first half of the measurement"], ["s4 dotted", "second half"]]),
     picture(title, s.lines, curve("s4 dotted", late), curve("s3 dashed", early), curve("s1", all),
-      drop(p50, 0.5, "half", 30), drop(p95, 0.95, "95 of 100", 7), below(s, stepOf(s.last, 6), latency)),
-    values(title, ["of 1,000 lookups", "all take at most", "first half", "second half"],
-      () => [10, 100, 250, 500, 750, 900, 950, 990, 999].map((permille) => [permille, latency({ 500: p50, 950: p95 }[permille] ?? all.at(permille)), latency(early.at(permille)), latency(late.at(permille))])));
+      drop(p50, 0.5, "median", 30), drop(p95, 0.95, "p95", 7), below(s, stepOf(s.last, 6), latency)),
+    values(title, ["percentile", "whole measurement", "first half", "second half"],
+      () => [10, 100, 250, 500, 750, 900, 950, 990, 999].map((permille) => [`p${permille / 10}`, latency({ 500: p50, 950: p95 }[permille] ?? all.at(permille)), latency(early.at(permille)), latency(late.at(permille))])));
 }
 
 const lookups = () => section("lookups", "Lookups",
-  overTime({ id: "c-right", title: "Lookups that found the nearest node", note: "Of those that ended in each window; the scale does not begin at 0.",
-    say: percent, nearAll: true, traces: [["right", "s1", share(sums("lookups_right"), sums("lookups"))]] }),
-  overTime({ id: "c-latency", title: "How long a lookup takes", shape: "range", say: latency,
-    note: "Half of the lookups of a window take at most the median, 95 of 100 at most the upper line.",
-    traces: [["median", "s1", report.drawn.latency_p50_ms], ["95 of 100", "s4", report.drawn.latency_p95_ms]] }),
+  overTime({ id: "c-right", title: "Lookups that found the closest node", note: "Success rate in each time window. The y axis may not start at 0.",
+    say: percent, nearAll: true, traces: [["correct", "s1", share(sums("lookups_right"), sums("lookups"))]] }),
+  overTime({ id: "c-latency", title: "Lookup latency", shape: "range", say: latency,
+    note: "Median and 95th percentile in each time window.",
+    traces: [["median", "s1", report.drawn.latency_p50_ms], ["p95", "s4", report.drawn.latency_p95_ms]] }),
   hops(), distribution());
 
 /* ---- Values, traffic, QUIC ---- */
@@ -516,14 +519,14 @@ const lookups = () => section("lookups", "Lookups",
 function stored() {
   const soFar = (name) => sums(name).map((n, i, all) => total(all.slice(0, i + 1)));
   return section("values", "Values",
-    overTime({ id: "c-values", title: "Values acknowledged and lost, so far", shape: "filled", say: count,
-      note: "Lost is an acknowledged value that three readers in a row do not find.",
+    overTime({ id: "c-values", title: "Values acknowledged and lost (cumulative)", shape: "filled", say: count,
+      note: "An acknowledged value counts as lost when three consecutive reads fail to find it.",
       traces: [["acknowledged", "s1", soFar("values_acknowledged")], ["lost", "s2", soFar("values_lost")]] }),
-    overTime({ id: "c-reads", title: "Reads that found the value", note: "Of those that ended in each window; the scale does not begin at 0.",
+    overTime({ id: "c-reads", title: "Reads that found the value", note: "Success rate in each time window. The y axis may not start at 0.",
       say: percent, nearAll: true, traces: [["found", "s1", share(sums("reads_found"), sums("reads_ended"))]] }));
 }
 
-// All bytes, divided by the lines of the series whose names begin so. The largest parts have colours of their own.
+// Draws the traffic, broken down by the series whose names start with `prefix`. The six largest series get their own colours.
 function division(prefix, chart) {
   const parts = Object.entries(report.series).filter(([line, ns]) => line.startsWith(prefix) && total(ns) > 0)
     .map(([line, ns]) => ({ line, name: line.slice(prefix.length), bytes: total(ns) })).sort((a, b) => b.bytes - a.bytes);
@@ -539,25 +542,25 @@ function division(prefix, chart) {
     return h("td", { class: "share" }, length, percent(p.bytes / all));
   };
   return overTime({ ...chart, shape: "stack", measured: true, say: words.rate, traces }, scroll(`${chart.title}: in the whole run`,
-    table(["in the whole run", ...(packets ? ["packets"] : []), "bytes", "of all"],
+    table(["in the whole run", ...(packets ? ["packets"] : []), "bytes", "share"],
       parts.map((p, i) => [p.name, ...sent(p), words.bytes(p.bytes), cell(p, i)]))));
 }
 
 const traffic = () => section("traffic", "Traffic",
-  division("bytes.", { id: "c-traffic", title: "Bytes a node sends in a second, by type of message",
-    note: "Whole datagrams, sealed and padded, with IPv4 and UDP headers; queries and their answers together." }),
-  division("bytes_for.", { id: "c-purposes", title: "The same bytes, by what they are for", note: "What the query that causes them was sent for." }),
-  doc.packets.lost + doc.packets.cut > 0 && overTime({ id: "c-packets", title: "Packets that the network kept, per minute", measured: true, say: three,
-    note: "Lost on the way, or sent across a cut.",
-    traces: [["lost", "s2", perMinute("packets_lost")], ...(doc.packets.cut > 0 ? [["cut off", "s4", perMinute("packets_cut")]] : [])] }));
+  division("bytes.", { id: "c-traffic", title: "Bytes sent per node per second, by message type",
+    note: "Includes queries and responses, with encryption, padding, and IPv4 and UDP headers." }),
+  division("bytes_for.", { id: "c-purposes", title: "Bytes sent per node per second, by purpose", note: "A response counts towards the purpose of its query." }),
+  doc.packets.lost + doc.packets.cut > 0 && overTime({ id: "c-packets", title: "Packets dropped per minute", measured: true, say: three,
+    note: "Packets that were lost in transit or blocked by a partition.",
+    traces: [["lost", "s2", perMinute("packets_lost")], ...(doc.packets.cut > 0 ? [["blocked by a partition", "s4", perMinute("packets_cut")]] : [])] }));
 
 function streams() {
-  const s = doc.streams, title = "Queries on streams", rows = [["queries", s.queries], ["of these answered", s.answered, s.queries],
-    ["connections dialled", s.dials], ["handshakes done", s.connected, s.dials], ["of these resumed", s.resumed, s.connected],
-    ["connections lost", s.lost, s.connected], ["packets", s.packets], ["of these lost and sent again", s.packets_repeated, s.packets]];
+  const s = doc.streams, title = "Queries on streams", rows = [["queries", s.queries], ["queries answered", s.answered, s.queries],
+    ["connections dialled", s.dials], ["handshakes completed", s.connected, s.dials], ["handshakes resumed", s.resumed, s.connected],
+    ["connections lost", s.lost, s.connected], ["packets", s.packets], ["packets retransmitted", s.packets_repeated, s.packets]];
   return section("streams", "QUIC", wide("c-streams", title,
-    "Values that do not fit a datagram travel in QUIC. A connection is lost when neither side closed it; each end that notices counts.", null,
-    scroll(title, table(["what", "count", "share"], rows.map(([name, n, of]) => [name, count(n), of > 0 ? percent(n / of) : ""])))));
+    "Values that do not fit into a datagram are sent over QUIC. A connection that ends without being closed counts as lost, once at each end that notices.", null,
+    scroll(title, table(["metric", "count", "share"], rows.map(([name, n, of]) => [name, count(n), of > 0 ? percent(n / of) : ""])))));
 }
 
 /* ---- Routing tables ---- */
@@ -565,26 +568,26 @@ function streams() {
 function buckets() {
   const { read, contacts, dead, room } = report.tables, title = "Contacts by bucket, at the end";
   if (read === 0) return null;
-  const len = Math.max(contacts.findLastIndex((n) => n / read >= 0.05) + 1, 1); // as many as have something in one of twenty tables
+  const len = Math.max(contacts.findLastIndex((n) => n / read >= 0.05) + 1, 1); // Omit trailing buckets with under 0.05 contacts on average.
   const rows = contacts.slice(0, len).map((n, b) => ({ all: n / read, dead: dead[b] / read, most: Math.min(doc.churn.up / 2 ** (b + 1), room[b]) }));
   const s = scales(1, 0, Math.max(...rows.flatMap((r) => [r.all, r.most])), three), slot = (RIGHT - LEFT) / len;
   return card("c-buckets", title,
-    "Mean of the tables. Bucket n holds nodes that share n leading bits with the owner: 0 is the far half of the key space.",
-    legend([["s1", "alive"], ["s2", "dead"], ["most", "most that could be there"]]),
+    "Average over the routing tables. Bucket n holds nodes that share n leading bits with the owner: 0 is the far half of the key space.",
+    legend([["s1", "alive"], ["s2", "dead"], ["most", "maximum possible"]]),
     picture(title, s.lines, rows.map((r, b) => {
       const left = LEFT + slot * (b + 1 / 6), width = slot * 2 / 3, tip = `bucket ${b}: ${three(r.all)} contacts, ${three(r.dead)} of them dead`;
       return [bar("s1", s, left, width, 0, r.all - r.dead, tip), r.dead > 0 && bar("s2", s, left, width, r.all - r.dead, r.all, tip),
         svg("path", { class: "most", d: `M${round(left - slot / 12)},${round(s.y(r.most))}h${round(width + slot / 6)}` }),
         (len <= 16 || b % 2 === 0) && text("middle", left + width / 2, BOTTOM + 19, b)];
-    })), values(title, ["bucket", "contacts", "dead", "could be there"], () => rows.map((r, b) => [b, three(r.all), three(r.dead), three(r.most)])));
+    })), values(title, ["bucket", "contacts", "dead", "maximum possible"], () => rows.map((r, b) => [b, three(r.all), three(r.dead), three(r.most)])));
 }
 
-// A sample of the nodes on the ring of the key space, clockwise from the top, with their contacts.
+// Draws a sample of the nodes on the ring of the key space, clockwise from the top, with their contacts.
 function graph(g, number) {
   const MIDDLE = 280, RADIUS = 250, title = `Which nodes know each other: ${g.when}`;
   const nodes = new Map(g.sample.map((n) => [n.node, { ...n, angle: n.id_begins / 2 ** 32 * 2 * Math.PI }]));
   const x = (n) => MIDDLE + Math.sin(n.angle) * RADIUS, y = (n) => MIDDLE - Math.cos(n.angle) * RADIUS;
-  const bow = (a, b) => { // near the ring between neighbours, near the centre between the two sides
+  const bow = (a, b) => { // Edges between neighbours stay near the ring, and long edges bend towards the centre.
     const keep = Math.max(0.05, 0.92 - 0.7 * Math.hypot(x(a) - x(b), y(a) - y(b)) / (2 * RADIUS)) / 2;
     const bend = (p, q) => round(MIDDLE + (p + q - 2 * MIDDLE) * keep);
     return `M${round(x(a))},${round(y(a))}Q${bend(x(a), x(b))},${bend(y(a), y(b))} ${round(x(b))},${round(y(b))}`;
@@ -593,10 +596,10 @@ function graph(g, number) {
   const edges = (component, style, part) => svg("path", { class: `edges ${style} ${colour(component)}`,
     d: [...nodes.values()].filter((n) => n.component === component).flatMap((n) => part(n).map((place) => bow(n, nodes.get(place)))).join("") });
   const id = (n) => n.id_begins.toString(16).padStart(8, "0");
-  const note = `At ${time(g.at_s)}: ${g.up} nodes up${g.tables_read < g.up ? ", of which every n-th table was read" : ""}. ${
+  const note = `At ${time(g.at_s)}: ${g.up} nodes up${g.tables_read < g.up ? " (only a sample of their routing tables was read)" : ""}. ${
     g.components === 1 ? "Connected: 1 component" : `NOT connected: ${g.components} components`} (of ${g.largest.join(", ")} nodes).`;
   return card(`c-graph${number + 1}`, title, note, null,
-  svg("svg", { viewBox: "0 0 560 560", role: "img", "aria-label": `${title}; as a table below` },
+  svg("svg", { viewBox: "0 0 560 560", role: "img", "aria-label": `${title}; a table with the same data follows` },
     components.map((c) => [edges(c, "far", (n) => n.knows.slice(n.near)), edges(c, "near", (n) => n.knows.slice(0, n.near))]),
     [...nodes.values()].map((n) => titled(
       svg("circle", { class: `node ${colour(n.component)}`, cx: round(x(n)), cy: round(y(n)), r: n.component === 0 ? 3.8 : 4.6 }),
@@ -606,8 +609,8 @@ function graph(g, number) {
 }
 
 const tables = () => section("tables", "Routing tables",
-  overTime({ id: "c-stale", title: "Contacts that lead to no node", shape: "filled", say: percent,
-    note: "Two tables are looked into each second; their share of contacts whose node is gone.",
+  overTime({ id: "c-stale", title: "Stale contacts", shape: "filled", say: percent,
+    note: "Percentage of contacts whose node is down, from a sample of two routing tables per second.",
     traces: [["dead contacts", "s2", share(sums("contacts_dead"), sums("contacts_seen"))]] }),
   buckets(), report.graphs.map(graph));
 
@@ -617,10 +620,10 @@ function checks() {
   const { violated, failures } = doc.invariants, name = (c) => h("code", {}, c.invariant);
   return section("checks", "Invariants",
     failures.length > 0 && wide("c-failures", "Violations", null, null,
-      scroll("Violations", table(["invariant", "at", "what was seen"], failures.map((f) => [name(f), `${f.at_s.toFixed(3)} s`, prose(f.text)]))),
+      scroll("Violations", table(["invariant", "at", "details"], failures.map((f) => [name(f), `${f.at_s.toFixed(3)} s`, prose(f.text)]))),
       violated > failures.length && h("p", {}, `and ${count(violated - failures.length)} more.`)),
     wide("c-claims", "What was checked",
-      "Each claim about each event or table counts once. What they mean: docs/reference/simulator.md, \"Invariants\".", null,
+      "Each event or routing table that is checked counts once. The invariants are described in docs/reference/simulator.md, \"Invariants\".", null,
       scroll("What was checked", table(["invariant", "checked", "violated", ""], report.invariants.map((c) => [name(c), count(c.checked),
         count(c.violated), prose(c.violated > 0 ? mark(false, "\u2717\u00a0violated") : mark(true, "\u2713\u00a0holds"))])))));
 }
@@ -628,25 +631,25 @@ function checks() {
 /* ---- The page ---- */
 
 function foot() {
-  const wall = Math.max(doc.wall_s, 1e-6), pace = `${three(doc.virtual_s / wall)} x real time, ${count(doc.events / wall)} events a second`;
-  return h("footer", {}, h("p", {}, "All but this line follows from the seed. The run took ",
+  const wall = Math.max(doc.wall_s, 1e-6), pace = `${three(doc.virtual_s / wall)} x real time, ${count(doc.events / wall)} events per second`;
+  return h("footer", {}, h("p", {}, "Everything except this timing is reproducible from the seed. The run took ",
     `${time(wall)}: ${pace}. ${report.version}`));
 }
 
 function draw(json) {
-  doc = JSON.parse(json.replace(/"seed":(\d+)/g, '"seed":"$1"')); // it has up to 63 bits, and a number here 53
+  doc = JSON.parse(json.replace(/"seed":(\d+)/g, '"seed":"$1"')); // A seed has up to 63 bits, but a JavaScript number holds only 53.
   report = doc.report;
-  doc.virtual_s = Math.max(doc.virtual_s, 1e-6); // the end of all axes of time
+  doc.virtual_s = Math.max(doc.virtual_s, 1e-6); // The time axes divide by this value.
   windows = windowsOf();
   document.title = `${doc.scenario}, seed ${doc.seed} - ghostnet sim`;
   document.body.prepend(head(), h("main", {}, glance(), report.baseline && baseline(),
-    report.sequences.length > 0 && section("sequence", "What led to it", report.sequences.filter((s) => s.events.length > 0).map(sequence)),
+    report.sequences.length > 0 && section("sequence", "Events before the violation", report.sequences.filter((s) => s.events.length > 0).map(sequence)),
     happened(), doc.lookups.judged > 0 && lookups(), doc.values.puts > 0 && stored(), traffic(),
     doc.sealing.fidelity === "quic" && streams(), tables(), checks()), foot());
   for (const scene of document.querySelectorAll(".scene")) scene.scrollTop = scene.scrollHeight;
   requestAnimationFrame(() => setTimeout(fillTables));
   const details = [...document.querySelectorAll("details")];
-  let open = []; // on paper nobody opens anything
+  let open = []; // All tables are expanded for printing, and restored afterwards.
   addEventListener("beforeprint", () => {
     fillTables();
     open = details.filter((d) => d.open);
@@ -655,4 +658,4 @@ function draw(json) {
   addEventListener("afterprint", () => details.forEach((d) => (d.open = open.includes(d))));
 }
 
-if (globalThis.document) draw(document.getElementById("data").textContent); // tests read the words without a page
+if (globalThis.document) draw(document.getElementById("data").textContent); // Tests import `words` without a DOM.

@@ -395,11 +395,11 @@ static void bad_traces_are_refused_with_their_line(void **state)
         {"1 2 vanish", 1, "up, new, crash or leave"},
         {"1 1048576 crash", 1, "1048575"},
         {"1 -2 crash", 1, "seconds, place"},
-        {"1 2 crash now", 1, "a line is"},
-        {"99999999999 2 crash", 1, "a line is"},
+        {"1 2 crash now", 1, "expected a time in seconds"},
+        {"99999999999 2 crash", 1, "expected a time in seconds"},
         {"\n2 1 crash\n1 2 crash", 3, "ordered"},
-        {"1 7 up", 1, "place 7 is up already"},
-        {"1 7 crash\n2 7 leave", 2, "place 7 is down already"},
+        {"1 7 up", 1, "node 7 is already up"},
+        {"1 7 crash\n2 7 leave", 2, "node 7 is already down"},
     };
     struct gn_churn_trace t;
     struct gn_text_error e;

@@ -136,8 +136,8 @@ static void everything_else_is_refused_with_its_line_and_a_reason(void **state)
         unsigned line;
         const char *said;
     } wrongs[] = {
-        {"", 0, "no ladder"},
-        {"ghostnet plan 1\n", 1, "no ladder"},
+        {"", 0, "not a digest file"},
+        {"ghostnet plan 1\n", 1, "not a digest file"},
         {"ghostnet ladder 1\nrun x\n", 2, "'build ...'"},
         {"ghostnet ladder 1\nbuild x\n", 2, "'run ...'"},
         {HEAD, 3, "'end 0' is missing"},
@@ -145,11 +145,12 @@ static void everything_else_is_refused_with_its_line_and_a_reason(void **state)
         {HEAD "0 0123456789abcde 2\n", 4, "second 0"},
         {HEAD "0 0123456789abcdef\n", 4, "second 0"},
         {HEAD "0 0123456789abcdef 2 3\n", 4, "second 0"},
-        {HEAD "0 0123456789abcdef 2\nend 2\n", 5, "than the 1"},
-        {HEAD "end 0\nend 0\n", 5, "behind the end"},
-        {HEAD "event 1 2 3 4 nothing 0123456789abcdef\nend 0\n", 4, "an event is"},
-        {HEAD "event 1 2 3 4 timer 0123456789abcdef 5\nend 0\n", 4, "an event is"},
-        {HEAD "event 1 2 3 4 timer 0123456789abcdef\nevent 2 2 3 4 timer 0123456789abcdef\nend 0\n", 5, "one second"},
+        {HEAD "0 0123456789abcdef 2\nend 2\n", 5, "has 1 seconds"},
+        {HEAD "end 0\nend 0\n", 5, "after the 'end' line"},
+        {HEAD "event 1 2 3 4 nothing 0123456789abcdef\nend 0\n", 4, "invalid event"},
+        {HEAD "event 1 2 3 4 timer 0123456789abcdef 5\nend 0\n", 4, "invalid event"},
+        {HEAD "event 1 2 3 4 timer 0123456789abcdef\nevent 2 2 3 4 timer 0123456789abcdef\nend 0\n", 5,
+         "the same second"},
     };
     struct gn_text_error e;
     struct gn_digest l;

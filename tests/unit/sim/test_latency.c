@@ -143,23 +143,23 @@ static void bad_matrices_are_refused_with_their_line(void **state)
         unsigned line;
         const char *why;
     } bad[] = {
-        {"", GN_E_INVALID, 0, "0 lines of times"},
-        {"a,b\nc,d\n", GN_E_INVALID, 2, "has numbers"},
-        {"0,1\n1,0\n2,2\n", GN_E_INVALID, 3, "more lines"},
-        {"0,1\n1,0,3\n", GN_E_INVALID, 2, "more than 2 times"},
+        {"", GN_E_INVALID, 0, "rows of latencies: got 0"},
+        {"a,b\nc,d\n", GN_E_INVALID, 2, "in every cell"},
+        {"0,1\n1,0\n2,2\n", GN_E_INVALID, 3, "too many rows"},
+        {"0,1\n1,0,3\n", GN_E_INVALID, 2, "expected 2 latencies"},
         {"0,1\n1,x\n", GN_E_INVALID, 2, "time 2 of 2"},
         {"0,1\n1\n", GN_E_INVALID, 2, "time 2 of 2"},
         {"0,1\n1,-1\n", GN_E_INVALID, 2, "milliseconds"},
         {"0,1.00001\n1,0\n", GN_E_INVALID, 1, "time 2 of 2"},
         {"0,60001\n1,0\n", GN_E_LIMIT, 1, "more than a minute"},
         {"0,99999999999999999999\n1,0\n", GN_E_LIMIT, 1, "more than a minute"},
-        {"0,1\n", GN_E_INVALID, 1, "1 lines of times, where 2 are needed"},
-        {",a,b\na,0,1\nc,1,0\n", GN_E_INVALID, 3, "'c' is one of lines alone"},
-        {",a,b\nc,0,1\na,1,0\n", GN_E_INVALID, 3, "'a' is one of both"},
-        {",a,b\na,0,1\na,1,0\n", GN_E_INVALID, 3, "'a' has two lines"},
+        {"0,1\n", GN_E_INVALID, 1, "got 1, expected 2"},
+        {",a,b\na,0,1\nc,1,0\n", GN_E_INVALID, 3, "'c' has no column"},
+        {",a,b\nc,0,1\na,1,0\n", GN_E_INVALID, 3, "'a' matches a column"},
+        {",a,b\na,0,1\na,1,0\n", GN_E_INVALID, 3, "two rows named 'a'"},
         {"0;1,5\n1.5;0\n", GN_E_INVALID, 0, "decimal comma"},
-        {"0;1,234\n1,234;0\n", GN_E_INVALID, 1, "a thousand times"},
-        {"0;1.234\n1.234;0\n", GN_E_INVALID, 1, "a thousand times"},
+        {"0;1,234\n1,234;0\n", GN_E_INVALID, 1, "ambiguous number"},
+        {"0;1.234\n1.234;0\n", GN_E_INVALID, 1, "ambiguous number"},
     };
     struct gn_latency_matrix m;
     struct gn_text_error e;
