@@ -456,7 +456,7 @@ function happened() {
       note: "Shaded bands mark faults. In the grey band, nodes are joining and nothing is measured.",
       traces: [["nodes up", "s1", share(sums("node_seconds"), sums("seconds"))]] }),
     overTime({ id: "c-churn", title: "Starts and crashes per minute", measured: true, say: three,
-      note: "A crashed node saves nothing and notifies nobody. Clean shutdowns are counted as crashes here.",
+      note: "A crashed node saves nothing and does not notify its peers. Clean shutdowns are counted as crashes here.",
       traces: [["crashes", "s2", perMinute("crashes")], ["starts", "s1", perMinute("starts")], ...single] }));
 }
 
@@ -622,9 +622,9 @@ function checks() {
     failures.length > 0 && wide("c-failures", "Violations", null, null,
       scroll("Violations", table(["invariant", "at", "details"], failures.map((f) => [name(f), `${f.at_s.toFixed(3)} s`, prose(f.text)]))),
       violated > failures.length && h("p", {}, `and ${count(violated - failures.length)} more.`)),
-    wide("c-claims", "What was checked",
+    wide("c-claims", "Invariant checks",
       "Each event or routing table that is checked counts once. The invariants are described in docs/reference/simulator.md, \"Invariants\".", null,
-      scroll("What was checked", table(["invariant", "checked", "violated", ""], report.invariants.map((c) => [name(c), count(c.checked),
+      scroll("Invariant checks", table(["invariant", "checked", "violated", ""], report.invariants.map((c) => [name(c), count(c.checked),
         count(c.violated), prose(c.violated > 0 ? mark(false, "\u2717\u00a0violated") : mark(true, "\u2713\u00a0holds"))])))));
 }
 
