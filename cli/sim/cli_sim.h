@@ -1,26 +1,23 @@
-/* cli/sim/cli_sim.h - `ghostnet sim ...`: the simulator on the command line.
+/* cli/sim/cli_sim.h - the `ghostnet sim` commands and the helpers that they share.
  *
- * Life: constants and plain calls. Threads: the main one. Purity: none.
+ * All functions run on the main thread. Many helpers return -1 on success, and otherwise print an error and return
+ * the exit code for the command. Each file calls only the files that are listed above it.
  *
- * Part of the program, not of the folder's library: only this folder and cli/main.c may know both the node and the
- * simulator. A file that comes later here calls those before:
- *
- *   common.c        options, interrupts, violations
- *   output.c        files that appear when they are whole
- *   scenario.c      scenarios by name and as files, `list`, `show`
- *   plan.c          plans as files
- *   ladder.c        ladders as files
- *   report.c        --report and --baseline; report_json.c
- *   pass.c          what a scenario demands of a run
- *   figures.c       what a run prints
- *   seeds.c         the figures of many runs
- *   threads.c       threads that share a simulation
- *   run.c           runs a simulation and tells its end
- *   gossip.c, kv.c, reach.c  the same for topics, for spaces, and for nodes that reach each other
- *   scenario_run.c  `run`
- *   replay.c, shrink.c, diff.c, sweep.c, merge.c, fork.c
- *   compare.c       two sweeps, or their results
- *   commands.c      the table of all
+ *   common.c        options, interrupts and violations
+ *   output.c        output files that are replaced atomically
+ *   scenario.c      loads scenarios; `sim list` and `sim show`
+ *   plan.c          reads and writes plan files
+ *   digest.c        writes digest files (--ladder)
+ *   report.c        --report and --baseline, with report_json.c
+ *   pass.c          the pass criteria of a scenario
+ *   figures.c       prints the metrics of one run
+ *   seeds.c         the metrics of many runs
+ *   threads.c       the thread pool for the shards
+ *   run.c           runs a simulation and reports its outcome
+ *   gossip.c, spaces.c, traversal.c   the scenarios for topics, spaces and NAT traversal
+ *   scenario_run.c  `sim run`
+ *   replay.c, shrink.c, diff.c, sweep.c, merge.c, fork.c, compare.c   the commands with those names
+ *   commands.c      the command table and help texts
  */
 #ifndef GN_CLI_SIM_CLI_SIM_H
 #define GN_CLI_SIM_CLI_SIM_H
@@ -36,78 +33,83 @@
 #include "sim/run/sim.h"
 #include "sim/world/latency.h"
 
-extern const struct gn_cli_command gn_cli_sim_commands[]; /* ended by a name of NULL */
+extern const struct gn_cli_command gn_cli_sim_commands[]; /* The last row has a NULL name. */
 
 /* ---- common.c ---- */
 
-/* SIGINT and SIGTERM are not delivered from now on but asked for, so that what there is so far is written. */
+/* Blocks SIGINT and SIGTERM, so that a command can poll with gn_cli_sim_is_interrupted and still write partial
+ * results. */
 void gn_cli_sim_hold_interrupts(void);
 bool gn_cli_sim_is_interrupted(void);
-/* A whole number within limits; *out stays as it is when the option is not given. False: told. */
+/* Parses the option `name` as an integer from `least` to `most`. Leaves *out unchanged if the option is absent.
+ * Prints an error and returns false if the value is invalid. */
 bool gn_cli_sim_parse_number(const struct gn_cli *cli, const char *name, uint64_t *out, uint64_t least, uint64_t most);
-/* The option --memory. --timeout, which every command of the program has, is refused. False: told. */
+/* Parses --memory into *out, and rejects the global option --timeout. Prints an error and returns false on failure. */
 bool gn_cli_sim_parse_limits(const struct gn_cli *cli, uint64_t *out);
-/* The option --jobs, or one for each processor. False: told. */
+/* Parses --jobs, which defaults to the number of CPUs. Prints an error and returns false if the value is invalid. */
 bool gn_cli_sim_parse_jobs(const struct gn_cli *cli, uint64_t *out);
-/* No option was given that only the scenarios of the DHT know. False: told. */
+/* Prints an error and returns false if an option was given that only DHT scenarios support. */
 bool gn_cli_sim_has_no_dht_options(const struct gn_cli *cli, const char *scenario);
-/* The first ones, to stderr. */
+/* Prints the first invariant violations to stderr. */
 void gn_cli_sim_print_violations(const struct gn_sim_claims *c);
-/* The member "invariants" of every report; NULL without memory. Gives it. */
+/* Returns a new JSON object for the "invariants" field of a result, or NULL if allocation fails. */
 json_t *gn_cli_sim_invariants_json(const struct gn_sim_claims *c);
-/* Prints a document on a line; NULL: there was no memory for it. Gives the exit code. */
+/* Prints a JSON value on one line and returns the exit code. A NULL value is reported as an allocation failure. */
 int gn_cli_sim_put_json(const json_t *document);
 
 /* ---- output.c ---- */
 
-/* A regular file is written beside its name and moved there when it is whole, so that one that was there before is
- * never half gone. Anything else (a pipe, a device) is written as it comes. */
+/* An output file. A regular file is written under a temporary name and renamed when complete, so an existing file is
+ * never left truncated. Pipes and devices are written directly. */
 struct gn_cli_sim_output {
-    const char *path;    /* borrowed */
-    FILE *file;          /* NULL: it is not open */
-    char part[PATH_MAX]; /* what is written; empty: the path itself */
+    const char *path;    /* The final path, which the caller owns. */
+    FILE *file;          /* NULL if the file is not open. */
+    char part[PATH_MAX]; /* The temporary path, or an empty string if `path` is written directly. */
 };
 
-/* -1, or the exit code (told). */
+/* Opens an output file. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_open_output(struct gn_cli_sim_output *o, const char *path);
-/* With GN_OK the file takes its place, after any error it is gone. Returns that error, or the one of closing. Nothing
- * happens when it is not open. */
+/* Closes an output file. If `err` is GN_OK, the file is renamed to its final path, and otherwise it is deleted.
+ * Returns `err` or the error from closing. Does nothing if the file is not open. */
 enum gn_err gn_cli_sim_close_output(struct gn_cli_sim_output *o, enum gn_err err);
 
 /* ---- threads.c ---- */
 
-/* Threads for the shards of a world, as many as `size` with the one that runs it. */
+/* A thread pool that runs the shards of a simulation. The calling thread acts as one of the workers. */
 struct gn_cli_sim_threads;
-/* From --threads, or as many as are worth it. NULL: one is enough. False: the option was refused (told). */
+/* Starts the threads requested by --threads, or a default number based on `nodes`. *out is NULL if only one thread
+ * is used. Prints an error and returns false if the option is invalid. */
 bool gn_cli_sim_start_threads(const struct gn_cli *cli, struct gn_cli_sim_threads **out, uint32_t nodes);
-/* Borrowed. NULL for NULL. */
+/* Returns the pool's interface for the simulator, or NULL if `c` is NULL. */
 const struct gn_world_threads *gn_cli_sim_threads_world(const struct gn_cli_sim_threads *c);
 void gn_cli_sim_threads_free(struct gn_cli_sim_threads *c);
 
 /* ---- run.c ---- */
 
-/* A part of a run and what it took. */
+/* The virtual time, real time, CPU time and events of a part of a run. */
 struct gn_cli_sim_pace {
     gn_time_us virtual_us;
-    gn_time_us took_us; /* of real time */
-    gn_time_us cpu_us;  /* of processor time, of all threads */
+    gn_time_us took_us; /* Elapsed real time. */
+    gn_time_us cpu_us;  /* CPU time of all threads together. */
     uint64_t events;
 };
 
-/* How a run ended. */
+/* The result of a run. */
 struct gn_cli_sim_outcome {
     struct gn_sim_report report;
-    gn_time_us took;                 /* of real time, > 0 */
-    struct gn_cli_sim_pace measured; /* the part behind joining, so far; all zero: it was not reached */
+    gn_time_us took; /* Elapsed real time, which is positive once the run has started. */
+    /* Cost of the run after the joining phase, or all zero if that point was not reached. */
+    struct gn_cli_sim_pace measured;
     enum gn_err err;
     bool interrupted;
-    struct gn_scenario_pass pass; /* what the scenario demands; all zero: nothing */
+    struct gn_scenario_pass pass; /* The scenario's pass criteria, or all zero if it has none. */
 };
 
-/* Runs to the end, an error or Ctrl-C, with a progress line on a terminal; then prints report and violations. Gives -1,
- * or the exit code of what went wrong before or while that was done (told). */
+/* Runs a simulation until it ends, fails or is interrupted, and prints its metrics and violations. Shows progress on
+ * a terminal. Returns -1 with the result in `out`, or prints an error and returns the exit code if setup or output
+ * fails. */
 int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *options, struct gn_cli_sim_outcome *out);
-/* Tells how the run ended; `plan` (may be NULL) repeats it. Gives the exit code. */
+/* Prints why a run failed, if it did, and returns the exit code. `plan` is the path of the run's plan file, or NULL. */
 int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *plan);
 
 /* ---- pass.c ---- */
@@ -116,16 +118,16 @@ int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *
 struct gn_cli_sim_demand {
     const char *name, *unit;
     double limit, value;
-    bool at_least; /* else at most */
+    bool at_least; /* True if `limit` is a minimum, and false if it is a maximum. */
     bool met;
 };
 struct gn_cli_sim_demands {
     struct gn_cli_sim_demand list[GN_CLI_SIM_DEMANDS];
     size_t len;
 };
-/* Fills d with what was demanded of this run. */
+/* Evaluates the scenario's pass criteria for a run, and stores the results in `d`. */
 void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_outcome *o);
-/* NULL: the run passes. */
+/* Returns the first criterion that was not met, or NULL if the run passed. */
 const struct gn_cli_sim_demand *gn_cli_sim_first_unmet(const struct gn_cli_sim_demands *d);
 json_t *gn_cli_sim_demands_json(const struct gn_cli_sim_demands *d);
 void gn_cli_sim_print_demands(const struct gn_cli_sim_demands *d);
@@ -133,7 +135,7 @@ void gn_cli_sim_print_demands(const struct gn_cli_sim_demands *d);
 /* ---- figures.c ---- */
 
 void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o);
-/* The same as a document; NULL without memory. Gives it. */
+/* Returns the metrics of a run as a new JSON object, or NULL if allocation fails. */
 json_t *gn_cli_sim_figures_json(const struct gn_cli_sim_outcome *o);
 
 /* ---- seeds.c ---- */
@@ -141,107 +143,113 @@ json_t *gn_cli_sim_figures_json(const struct gn_cli_sim_outcome *o);
 enum gn_cli_sim_better {
     GN_CLI_SIM_LESS,
     GN_CLI_SIM_MORE,
-    GN_CLI_SIM_NONE, /* less, and one more is never chance */
+    GN_CLI_SIM_NONE, /* Lower is better, and any difference is significant. */
 };
 struct gn_cli_sim_figure {
     const char *name;             /* Name of the metric in JSON output. */
     const char *label;            /* Name of the metric in tables on the terminal. */
-    const char *object, *name_in; /* where it is in a document */
-    const char *whole;            /* it is told as a share of this, which may stand beside the object; NULL: as it is */
-    const char *unit;             /* "%" without a whole: the document has a share of 1 */
+    const char *object, *name_in; /* The JSON object (NULL for the top level) and the field that hold the value. */
+    /* Field that holds the denominator of a percentage, in `object` or at the top level. May be NULL. */
+    const char *whole;
+    const char *unit; /* Unit to print. With "%" and no denominator, the JSON value is a fraction of 1. */
     enum gn_cli_sim_better better;
 };
 #define GN_CLI_SIM_FIGURES 16U
 extern const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES];
-/* False: the run has no such figure. */
+/* Extracts the metric `f` from the JSON result of a run. Returns false if the run does not have that metric. */
 bool gn_cli_sim_figure_of(const json_t *doc, const struct gn_cli_sim_figure *f, double *out);
-/* Least, median and most of each. */
+/* Prints the minimum, median and maximum of each metric over all results. */
 void gn_cli_sim_print_ranges(const json_t *docs);
-/* Appends the documents of a file, one a line. -1, or the exit code (told). */
+/* Appends the results in a JSON Lines file to `docs`. Returns -1 on success, or prints an error and returns the exit
+ * code. */
 int gn_cli_sim_load_results(json_t *docs, const char *path);
 
 /* ---- sweep.c ---- */
 
-/* Runs the seeds that the options name and appends their documents, in order, instead of printing them. -1, or the exit
- * code (told). */
+/* Runs a sweep and appends its results to `docs` in seed order instead of printing them. Returns -1 on success, or
+ * prints an error and returns the exit code. */
 int gn_cli_sim_collect(struct gn_cli *cli, const char *scenario, json_t *docs);
-/* The first figure of [pass] that the run did not show; NULL: all is well. */
+/* Returns the name of the first pass criterion that a JSON result did not meet, or NULL if it met all criteria. */
 const char *gn_cli_sim_unmet_demand(const json_t *doc);
-/* A row for each document, with a line above. */
+/* Prints a table with a header and one row per result. */
 void gn_cli_sim_print_results(const json_t *docs);
 
 /* ---- gossip.c ---- */
 
 struct gn_gtrial_scenario;
-/* `sim run` of a scenario of topics. Gives the exit code. */
+/* Implements `sim run` for a topic scenario. Returns the exit code. */
 int gn_cli_sim_gossip(struct gn_cli *cli, const struct gn_gtrial_scenario *scenario);
 
-/* ---- kv.c ---- */
+/* ---- spaces.c ---- */
 
-/* `sim run kv-history`. Gives the exit code. */
+/* Implements `sim run kv-history`. Returns the exit code. */
 int gn_cli_sim_kv(struct gn_cli *cli);
 
-/* ---- reach.c ---- */
+/* ---- traversal.c ---- */
 
-/* `sim run home-files`. Gives the exit code. */
+/* Implements `sim run home-files`. Returns the exit code. */
 int gn_cli_sim_reach(struct gn_cli *cli);
 
 /* ---- scenario.c ---- */
 
-/* A scenario and what the files that it names hold. */
+/* A scenario, together with the contents of the files that it refers to. */
 struct gn_cli_sim_input {
     struct gn_scenario scenario;
-    struct gn_latency_matrix matrix; /* spots 0: there is none */
-    struct gn_churn_trace trace;     /* places 0 and no steps: there is none */
+    struct gn_latency_matrix matrix; /* The latency table. `spots` is 0 if the scenario has none. */
+    struct gn_churn_trace trace;     /* The churn trace, which is empty if the scenario has none. */
 };
 
-/* One of topics or spaces: it has a world of its own, no knobs and no plans. */
+/* Returns true for the topic, space and NAT traversal scenarios, which have their own models and no settings or
+ * plans. */
 bool gn_cli_sim_is_standalone(const char *name);
-/* Fills in with a built-in scenario, or with that of a file (*.ini). -1, or the exit code (told).
- * gn_cli_sim_free_input in every case. */
+/* Loads a built-in scenario or an .ini file. Returns -1 on success, or prints an error and returns the exit code.
+ * Call gn_cli_sim_free_input in either case. */
 int gn_cli_sim_load_scenario(struct gn_cli_sim_input *in, const char *name);
 void gn_cli_sim_free_input(struct gn_cli_sim_input *in);
-/* Reads a matrix of latencies. -1, or the exit code (told). */
+/* Loads a latency table. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_load_matrix(struct gn_latency_matrix *out, const char *path);
 int gn_cli_sim_list(struct gn_cli *cli);
 int gn_cli_sim_show(struct gn_cli *cli);
 
 /* ---- plan.c ---- */
 
-/* The code that is simulated: version and fingerprint. */
+/* Returns the build id, which consists of the version and a fingerprint of the simulated code. */
 const char *gn_cli_sim_build(void);
-/* Reads a plan; gn_plan_fini is the caller's. -1, or the exit code (told): it cannot be read, is no plan, or is one of
- * another build and there is no --force. */
+/* Loads a plan, which the caller must free with gn_plan_fini. A plan from a different build is rejected without
+ * --force. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_load_plan(const struct gn_cli *cli, struct gn_plan *out, const char *path);
-/* Writes what the options stand for, and what came of it; outcome NULL: nothing yet. */
+/* Writes the plan for these options to `file`, including the run's result unless `outcome` is NULL. */
 GN_MUST_CHECK enum gn_err gn_cli_sim_write_plan(FILE *file, const struct gn_sim_options *options,
                                                 const struct gn_cli_sim_outcome *outcome);
-/* Writes the plan of a failed run into the file `path`; when that is empty, into a new one of the current folder, whose
- * name it becomes. An empty path afterwards: it could not be written (told). */
+/* Saves the plan of a failed run to `path`. If `path` is empty, creates a new file in the current folder and stores
+ * its name in `path`. On failure, prints an error and clears `path`. */
 void gn_cli_sim_keep_plan(char path[PATH_MAX], const struct gn_sim_options *options,
                           const struct gn_cli_sim_outcome *outcome);
-/* The folder of --plans is there afterwards, and can be written to. -1, or the exit code (told). */
+/* Creates the --plans folder if needed and checks that it is writable. Returns -1 on success, or prints an error and
+ * returns the exit code. */
 int gn_cli_sim_make_plan_folder(const char *folder);
-/* The matrix of latencies, when the plan needs one: it does not hold it. -1, or the exit code (told);
- * gn_latency_matrix_free is the caller's. */
+/* Loads the --latency table if the plan needs one, because plans do not contain the table. The caller must call
+ * gn_latency_matrix_free. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_load_plan_matrix(const struct gn_cli *cli, struct gn_sim_options *options,
                                 struct gn_latency_matrix *matrix, const char *plan);
 
-/* ---- ladder.c ---- */
+/* ---- digest.c ---- */
 
-/* What --ladder and --events-of ask for. */
+/* The digest that --ladder and --events-of request, and its output file. */
 struct gn_cli_sim_digest {
-    struct gn_cli_sim_output to; /* path NULL: nothing */
+    struct gn_cli_sim_output to; /* to.path is NULL if no digest was requested. */
     struct gn_digest digest;
 };
 
-/* -1, or the exit code (told). gn_cli_sim_close_digest in every case. */
+/* Parses the digest options and opens the file. Returns -1 on success, or prints an error and returns the exit code.
+ * Call gn_cli_sim_close_digest in either case. */
 int gn_cli_sim_open_digest(const struct gn_cli *cli, struct gn_cli_sim_digest *out);
-/* Writes the ladder; report NULL: there was no run. -1, or the exit code (told). */
+/* Writes and frees the digest. If `report` is NULL, no run took place and the file is discarded. Returns -1 on
+ * success, or prints an error and returns the exit code. */
 int gn_cli_sim_close_digest(struct gn_cli_sim_digest *l, const struct gn_sim_report *report);
 GN_MUST_CHECK enum gn_err gn_cli_sim_write_digest(FILE *file, struct gn_digest *l, const struct gn_sim_report *r);
 
-/* ---- the other commands: each gives its exit code ---- */
+/* ---- Commands, each of which returns its exit code ---- */
 
 int gn_cli_sim_run(struct gn_cli *cli);
 int gn_cli_sim_replay(struct gn_cli *cli);

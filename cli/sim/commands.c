@@ -1,4 +1,4 @@
-/* cli/sim/commands.c - `ghostnet sim ...`: commands, their options and what their help says. */
+/* cli/sim/commands.c - the table of `ghostnet sim` commands, with their options and help texts. */
 #include "cli/sim/cli_sim.h"
 
 static const struct gn_cli_option sim_options[] = {

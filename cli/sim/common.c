@@ -1,4 +1,4 @@
-/* cli/sim/common.c - what several commands need: options, interrupts, violations. */
+/* cli/sim/common.c - option parsing, interrupt handling and violation output that several commands share. */
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -85,7 +85,7 @@ bool gn_cli_sim_parse_jobs(const struct gn_cli *cli, uint64_t *out)
     return gn_cli_sim_parse_number(cli, "jobs", out, 1, GN_CHILDREN_MAX);
 }
 
-/* What runs of topics and spaces cannot do. */
+/* Options that only DHT scenarios support. */
 static const char *const others[] = {"fidelity", "threads",   "warm",   "record",   "keep", "only-plan",
                                      "ladder",   "events-of", "report", "baseline", NULL};
 

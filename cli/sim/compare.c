@@ -1,8 +1,8 @@
-/* cli/sim/compare.c - `ghostnet sim compare`: the same seeds under two scenarios, builds or settings, in pairs.
+/* cli/sim/compare.c - `ghostnet sim compare`: a paired comparison of two scenarios or builds over the same seeds.
  *
- * A figure of one run says little: another seed gives another one. Of each seed the difference is taken, and a figure
- * is called better or worse only when the interval in which the mean of all differences lies, with 99 % confidence
- * (Student, 1908), does not contain zero: of a hundred figures that nothing has changed one is called so.
+ * Metrics vary from seed to seed, so the comparison uses a paired t-test. A metric is called better or worse only if
+ * the 99% confidence interval of the mean difference excludes zero. About one unchanged metric in a hundred is still
+ * flagged by chance.
  */
 #include <inttypes.h>
 #include <jansson.h>
@@ -16,11 +16,11 @@
 
 struct comparison {
     size_t pairs;
-    double a, b; /* means */
+    double a, b; /* Mean of the metric on each side. */
     double low, high;
 };
 
-/* Two-sided, 99 %, by degrees of freedom. */
+/* Returns the critical value of Student's t-distribution for a two-sided 99% interval. */
 static double student_99(size_t freedom)
 {
     static const double table[] = {0,     63.66, 9.925, 5.841, 4.604, 4.032, 3.707, 3.499, 3.355, 3.250, 3.169,
@@ -28,7 +28,8 @@ static double student_99(size_t freedom)
                                    2.819, 2.807, 2.797, 2.787, 2.779, 2.771, 2.763, 2.756, 2.750};
     size_t last = sizeof table / sizeof table[0] - 1U;
 
-    return freedom <= last ? table[freedom] : 2.576 + 5.3 / (double)freedom; /* a little too wide */
+    /* Beyond the table, this approximation is slightly conservative. */
+    return freedom <= last ? table[freedom] : 2.576 + 5.3 / (double)freedom;
 }
 
 static double root_of(double x)
@@ -36,7 +37,7 @@ static double root_of(double x)
     double r = x > 1.0 ? x : 1.0;
 
     for (unsigned i = 0; x > 0 && i < 100U; i++) {
-        r = (r + x / r) / 2.0; /* Newton */
+        r = (r + x / r) / 2.0; /* One step of Newton's method for the square root. */
     }
     return x > 0 ? r : 0.0;
 }
@@ -52,7 +53,8 @@ static const json_t *find_seed(const json_t *docs, const json_t *seed)
     return NULL;
 }
 
-/* False: fewer than PAIRS_LEAST seeds have this figure on both sides. */
+/* Computes the means and the confidence interval of one metric. Returns false if fewer than PAIRS_LEAST seeds have
+ * the metric on both sides. */
 static bool compare_figure(struct comparison *c, const json_t *a, const json_t *b, const struct gn_cli_sim_figure *f)
 {
     double x, y, sum = 0, squares = 0;
@@ -80,7 +82,7 @@ static bool compare_figure(struct comparison *c, const json_t *a, const json_t *
     return true;
 }
 
-/* "better", "worse": B against A. */
+/* Returns the verdict on B relative to A, such as "better" or "worse". */
 static const char *verdict_of(const struct comparison *c, const struct gn_cli_sim_figure *f)
 {
     if (f->better == GN_CLI_SIM_NONE && (c->a < c->b || c->a > c->b)) {
@@ -105,7 +107,7 @@ static json_t *comparison_json(const struct comparison *c, const struct gn_cli_s
                      "verdict", verdict_of(c, f));
 }
 
-/* Nothing was compared: why. */
+/* Prints why no metric could be compared, and returns the exit code. */
 static int report_no_comparison(const struct gn_cli *cli, const json_t *a, const json_t *b)
 {
     size_t common = 0;
@@ -152,7 +154,8 @@ static int report_comparison(const struct gn_cli *cli, const json_t *a, const js
     return code == GN_EXIT_DONE && worse > 0 ? GN_EXIT_FAILED : code;
 }
 
-/* A seed that counted twice would make the intervals too small. -1, or the exit code (told). */
+/* Rejects results that contain a seed twice, which would make the confidence intervals too narrow. Returns -1 on
+ * success, or prints an error and returns the exit code. */
 static int refuse_repeated_seeds(const json_t *docs, const char *name)
 {
     for (size_t i = 0; i < json_array_size(docs); i++) {
@@ -167,7 +170,7 @@ static int refuse_repeated_seeds(const json_t *docs, const char *name)
     return -1;
 }
 
-/* Results that are there, or those of a sweep that is made now. */
+/* Gets the results for one side, by sweeping `name` if it is a scenario, or by loading it as a file. */
 static int load_side(struct gn_cli *cli, json_t *docs, const char *name)
 {
     size_t len = strlen(name);

@@ -1,4 +1,4 @@
-/* cli/sim/diff.c - `ghostnet sim diff`: where two plans, or two ladders, part. */
+/* cli/sim/diff.c - `ghostnet sim diff`: finds the first difference between two plans or two digest files. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 #include "sim/replay/plan_text.h"
 #include "sim/run/action.h"
 
-/* One of the two that are compared. */
+/* One of the two runs that are compared. */
 struct side {
     const char *path;
     bool is_plan;
@@ -56,7 +56,8 @@ static int load_side(const struct gn_cli *cli, struct side *s)
     return code;
 }
 
-/* Makes the ladder of a plan, up to the end of `last`. -1, or the exit code (told). */
+/* Runs a plan through the second `last` to compute its digest. Returns -1 on success, or the exit code after an
+ * error or interrupt. */
 static int build_digest(struct side *s, uint64_t events_of, uint64_t last)
 {
     struct gn_sim *sim = NULL;
@@ -152,8 +153,8 @@ static int print_difference(const struct gn_cli *cli, const struct side *a, cons
     return d->same ? GN_EXIT_DONE : GN_EXIT_FAILED;
 }
 
-/* First both ladders, then once more up to the second that differs, with all its events. -1, or the exit code (told).
- */
+/* Compares the digests of both sides. If two plans differ, runs them again to record the events of the first
+ * differing second. Returns -1 on success, or the exit code. */
 static int compare_sides(struct gn_digest_difference *d, struct side *a, struct side *b)
 {
     int code = build_digest(a, GN_DIGEST_NO_SECOND, UINT64_MAX);
@@ -192,7 +193,7 @@ int gn_cli_sim_diff(struct gn_cli *cli)
     if (code < 0) {
         code = compare_sides(&d, &sides[0], &sides[1]);
     }
-    /* As diff(1): 0 the same, 1 another, 2 trouble. */
+    /* The exit codes follow diff(1): 0 for equal, 1 for different and 2 for an error. */
     code = code < 0 ? print_difference(cli, &sides[0], &sides[1], &d) : code == GN_EXIT_FAILED ? GN_EXIT_USAGE : code;
     for (size_t i = 0; i < 2; i++) {
         gn_plan_fini(&sides[i].plan);

@@ -1,4 +1,4 @@
-/* cli/sim/digest.c - ladders as files, and `ghostnet sim diff`: where two plans, or two ladders, part. */
+/* cli/sim/digest.c - writes the digest file that --ladder requests. */
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -60,7 +60,7 @@ int gn_cli_sim_close_digest(struct gn_cli_sim_digest *l, const struct gn_sim_rep
     if (l->to.file && report) {
         err = gn_cli_sim_close_output(&l->to, gn_cli_sim_write_digest(l->to.file, &l->digest, report));
     }
-    (void)gn_cli_sim_close_output(&l->to, GN_E_CANCELLED); /* of a run that never was */
+    (void)gn_cli_sim_close_output(&l->to, GN_E_CANCELLED); /* Discard the file if no run took place. */
     if (l->digest.alloc) {
         gn_digest_fini(&l->digest);
     }

@@ -1,11 +1,11 @@
-/* cli/sim/figures.c - the figures of a run, for people and for programs. */
+/* cli/sim/figures.c - prints the metrics of a run as text or JSON. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 
 #include "cli/sim/cli_sim.h"
 
-/* ---- For people ---- */
+/* ---- Text ---- */
 
 static double percent_of(uint64_t part, uint64_t whole)
 {
@@ -66,7 +66,7 @@ static void print_faults(const struct gn_sim_report *r)
     }
 }
 
-/* Each that did not find the nearest node, or was not judged, by name. */
+/* Prints the number of lookups for each outcome other than success. */
 static void print_other_lookups(const struct gn_sim_report *r)
 {
     const struct {
@@ -160,7 +160,7 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
     gn_cli_sim_print_demands(&demands);
 }
 
-/* ---- For programs ---- */
+/* ---- JSON ---- */
 
 static json_t *packets_json(const struct gn_sim_report *r)
 {
@@ -221,7 +221,8 @@ static json_t *hostile_json(const struct gn_sim_report *r)
                      (json_int_t)r->density_alarms);
 }
 
-/* What is in no rate, by name; and what the scenario demands. */
+/* Adds the counts of unsuccessful and unscored operations, and the pass criteria, to `doc`. Returns false if
+ * allocation fails. */
 static bool add_named_losses(json_t *doc, const struct gn_cli_sim_outcome *o)
 {
     const struct gn_sim_report *r = &o->report;

@@ -1,7 +1,7 @@
-/* cli/sim/fork.c - `ghostnet sim fork`: from some moments of a run, many branches with other luck.
+/* cli/sim/fork.c - `ghostnet sim fork`: branches a run at several points in time, with different random numbers.
  *
- * The snapshot is the process: fork(2) copies a page when a branch writes to it. A branch is the plan with one entry
- * more, `reseed`, so each can be written down and repeated like any other run.
+ * Each branch is a child process, so fork(2) provides a copy-on-write snapshot. A branch is equivalent to the plan
+ * with one extra `reseed` entry, so it can be saved and replayed like any other run.
  */
 #include <inttypes.h>
 #include <jansson.h>
@@ -19,27 +19,27 @@
 #define MOMENTS 8U
 #define BRANCHES_MAX 100000U
 #define BRANCHES 20U
-#define SLICE GN_SECONDS(1)   /* of virtual time between two looks at the invariants */
-#define POLL_EVERY GN_MS(200) /* for Ctrl-C */
+#define SLICE GN_SECONDS(1)   /* Virtual time between two checks for violations. */
+#define POLL_EVERY GN_MS(200) /* Interval for checking whether Ctrl-C was pressed. */
 
-/* What came of the branches from one moment. */
+/* The results of all branches from one point in time. */
 struct tally {
     uint64_t ended, failed;
-    uint64_t first; /* the failed branch with the lowest number; 0: none */
+    uint64_t first; /* Lowest number of a failed branch, or 0 if none failed. */
     char why[GN_PLAN_NAME_MAX];
-    gn_time_us failed_at; /* of that one; 0: it crashed */
+    gn_time_us failed_at; /* Time of that branch's violation, or 0 if its process crashed. */
 };
 
 struct forks {
     const struct gn_cli *cli;
     struct gn_sim_options options;
     struct gn_sim *sim;
-    const char *folder; /* for plans of branches that fail; NULL: none are wanted */
+    const char *folder; /* Folder for the plans of failed branches, or NULL to not save them. */
     uint64_t branches, jobs;
     gn_time_us moments[MOMENTS_MAX];
     size_t moments_len;
     struct gn_children children;
-    uint64_t failed; /* of all moments */
+    uint64_t failed; /* Failed branches over all points in time. */
     bool interrupted;
 };
 
@@ -50,7 +50,8 @@ static struct gn_plan_entry reseed_entry(gn_time_us at, uint64_t branch)
     return (struct gn_plan_entry){.at = at, .act = GN_ACTION_RESEED, .args = {branch}};
 }
 
-/* Behind the entries of its time, which the run had carried out when it forked. */
+/* Copies a plan and inserts `more` after all entries up to the same time, because those had been executed before the
+ * fork. */
 static enum gn_err copy_plan_with(struct gn_plan *out, const struct gn_plan *plan, const struct gn_plan_entry *more)
 {
     enum gn_err err = GN_OK;
@@ -72,7 +73,7 @@ static void branch_path(const struct forks *f, char path[PATH_MAX], gn_time_us a
     (void)snprintf(path, PATH_MAX, "%s/fork-%" PRIu64 "ms-%" PRIu64 ".plan", f->folder, at / GN_MS(1), branch);
 }
 
-/* False: told. */
+/* Saves the plan of a failed branch. Prints an error and returns false on failure. */
 static bool keep_branch(const struct forks *f, const struct gn_plan_entry *reseed)
 {
     struct gn_cli_sim_outcome outcome = {0};
@@ -93,7 +94,7 @@ static bool keep_branch(const struct forks *f, const struct gn_plan_entry *resee
     return path[0] != '\0';
 }
 
-/* Runs until `until`, or to the end of the second in which an invariant is violated. */
+/* Runs until `until`, but stops early on an interrupt or after the second in which an invariant is violated. */
 static enum gn_err run_while_sound(struct forks *f, gn_time_us until)
 {
     enum gn_err err = GN_OK;
@@ -105,7 +106,7 @@ static enum gn_err run_while_sound(struct forks *f, gn_time_us until)
     return err;
 }
 
-/* Prints the invariants of the branch. Gives the exit code of its process. */
+/* Runs one branch in the child process, prints its invariant results as JSON, and returns the exit code. */
 static int run_branch(void *forks, uint64_t branch)
 {
     struct forks *f = forks;
@@ -124,7 +125,7 @@ static int run_branch(void *forks, uint64_t branch)
     return code;
 }
 
-/* ---- All branches of a moment ---- */
+/* ---- All branches from one point in time ---- */
 
 static void count_failure(struct tally *t, uint64_t branch, const char *why, gn_time_us at)
 {
@@ -136,7 +137,7 @@ static void count_failure(struct tally *t, uint64_t branch, const char *why, gn_
     }
 }
 
-/* -1, or the exit code (told). */
+/* Adds a finished branch to the tally. Returns -1 on success, or prints the child's error and returns the exit code. */
 static int count_branch(struct forks *f, struct tally *t, const struct gn_child_end *end)
 {
     if (end->killed && (end->code == SIGINT || end->code == SIGTERM)) {
@@ -152,7 +153,7 @@ static int count_branch(struct forks *f, struct tally *t, const struct gn_child_
     const char *invariant = json_string_value(json_object_get(failure, "invariant"));
 
     t->ended++;
-    if (end->killed) { /* a check of the overlay's own */
+    if (end->killed) { /* An assertion in the branch has failed, or the process crashed. */
         (void)fputs(end->err, stderr);
         count_failure(t, end->number, "crashed", 0);
     } else if (invariant) {
@@ -163,7 +164,7 @@ static int count_branch(struct forks *f, struct tally *t, const struct gn_child_
     return -1;
 }
 
-/* -1, or the exit code (told). */
+/* Runs all branches from the current state. Returns -1 on success, or prints an error and returns the exit code. */
 static int run_branches(struct forks *f, struct tally *t)
 {
     uint64_t started = 0;
@@ -185,7 +186,7 @@ static int run_branches(struct forks *f, struct tally *t)
     return code;
 }
 
-/* -1, or the exit code (told). */
+/* Prints the tally for one point in time. Returns -1 on success, or prints an error and returns the exit code. */
 static int print_moment(const struct forks *f, gn_time_us at, const struct tally *t)
 {
     if (f->cli->json) {
@@ -210,9 +211,10 @@ static int print_moment(const struct forks *f, gn_time_us at, const struct tally
     return -1;
 }
 
-/* ---- The run that they branch from ---- */
+/* ---- The parent run ---- */
 
-/* -1, or the exit code (told). */
+/* Advances the parent run to `at` and runs the branches from there. Returns -1 on success, or prints an error and
+ * returns the exit code. */
 static int fork_at(struct forks *f, gn_time_us at)
 {
     struct tally t = {0};
@@ -230,7 +232,7 @@ static int fork_at(struct forks *f, gn_time_us at)
     int code = run_branches(f, &t);
     f->failed += t.failed;
     code = code < 0 && !f->interrupted ? print_moment(f, at, &t) : code;
-    (void)fflush(stdout); /* the next line may take long; an error is told at the end */
+    (void)fflush(stdout); /* Flush now, because the next line may take a while. Write errors are reported at exit. */
     return code;
 }
 
@@ -238,10 +240,11 @@ static int fork_at_all(struct forks *f)
 {
     int code = -1;
 
-    if (sodium_init() < 0) { /* picks the fast implementations */
+    if (sodium_init() < 0) { /* This selects libsodium's fastest implementations for the CPU. */
         return gn_cli_fail(GN_EXIT_FAILED, "cannot initialize libsodium");
     }
-    enum gn_err err = gn_sim_new(&f->sim, &f->options); /* without threads: a branch would not have them */
+    /* The run uses no threads, because fork(2) would not copy them. */
+    enum gn_err err = gn_sim_new(&f->sim, &f->options);
     if (err != GN_OK) {
         return gn_cli_fail(GN_EXIT_FAILED, "cannot set up the simulation: %s. Raise --memory", gn_err_text(err));
     }
@@ -266,7 +269,7 @@ static int fork_at_all(struct forks *f)
 
 /* ---- Options ---- */
 
-/* "90s,2m,10m". False: told. */
+/* Parses a list of times such as "90s,2m,10m". Prints an error and returns false if the list is invalid. */
 static bool parse_moments(struct forks *f, const char *text)
 {
     for (const char *at = text;; at++) {
@@ -289,7 +292,8 @@ static bool parse_moments(struct forks *f, const char *text)
     }
 }
 
-/* Evenly from the beginning to the plan's failure, the last just before it; or to its end. */
+/* Chooses evenly spaced branch times from the start of the plan to just before its failure, or towards its end if it
+ * does not fail. */
 static void spread_moments(struct forks *f)
 {
     const struct gn_plan *p = f->options.plan;
@@ -305,7 +309,7 @@ static void spread_moments(struct forks *f)
     }
 }
 
-/* -1, or the exit code (told). */
+/* Parses the options of `sim fork`. Returns -1 on success, or prints an error and returns the exit code. */
 static int parse_fork_options(struct forks *f)
 {
     const char *moments = gn_cli_value(f->cli, "at");

@@ -1,4 +1,4 @@
-/* cli/sim/gossip.c - `sim run` of the scenarios of topics: their loop and their report. */
+/* cli/sim/gossip.c - runs a topic scenario and prints its results. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -30,7 +30,7 @@ static int parse_options(const struct gn_cli *cli, struct gn_gtrial_options *o)
     return -1;
 }
 
-/* ---- Telling ---- */
+/* ---- Output ---- */
 
 static void print_report(const struct gn_gtrial_report *r, double wall)
 {
@@ -51,7 +51,8 @@ static void print_report(const struct gn_gtrial_report *r, double wall)
     (void)printf("  invariants  %" PRIu64 " checks, %" PRIu64 " violated\n", r->claims.checked, r->claims.violated);
 }
 
-/* The members that every scenario has come first; here nothing is looked up. */
+/* Prints the result as JSON. It includes the fields that all scenarios share, so the lookup fields are present but
+ * zero. */
 static int print_json(const struct gn_gtrial_report *r, double wall)
 {
     char hash[17];

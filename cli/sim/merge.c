@@ -1,4 +1,4 @@
-/* cli/sim/merge.c - `ghostnet sim merge`: results of many machines become those of one sweep. */
+/* cli/sim/merge.c - `ghostnet sim merge`: combines results from several machines into one sweep. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -19,7 +19,7 @@ static int by_seed(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* In the order of seeds. NULL without memory; else the caller's. */
+/* Returns a new array with the results sorted by seed. The caller owns the array. */
 static json_t *sort_results(const json_t *docs)
 {
     size_t len = json_array_size(docs);
@@ -38,7 +38,7 @@ static json_t *sort_results(const json_t *docs)
     return sorted;
 }
 
-/* Results are of one sweep when all this is the same. */
+/* Results belong to the same sweep only if all these fields are equal. */
 static const char *const settings[] = {"scenario", "build", "nodes", "duration_s", "warm", "warm_up_s"};
 
 static const char *first_difference(const json_t *a, const json_t *b)
@@ -59,7 +59,8 @@ static const char *hash_of(const json_t *doc)
     return hash ? hash : "-";
 }
 
-/* One for each seed; a seed that two machines ran must have gone the same way. -1, or the exit code (told). */
+/* Appends one result per seed to `out`. Duplicates of a seed must have the same trace hash. Returns -1 on success,
+ * or prints an error and returns the exit code. */
 static int join_results(json_t *out, const json_t *sorted)
 {
     const json_t *first = json_array_get(sorted, 0), *last = NULL;

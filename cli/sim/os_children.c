@@ -1,4 +1,4 @@
-/* cli/sim/os_children.c - fork, two pipes each, poll. */
+/* cli/sim/os_children.c - starts child processes with fork(2), and collects their output through pipes. */
 #include "cli/sim/os_children.h"
 
 #include <errno.h>
@@ -14,7 +14,7 @@
 
 #include "base/check.h"
 
-#define NOT_RUN 127 /* an exit code, as of shells */
+#define NOT_RUN 127 /* Exit code of a child that could not be run, following the shell convention. */
 
 void gn_children_init(struct gn_children *c)
 {
@@ -53,7 +53,8 @@ void gn_children_signal(const struct gn_children *c, int signal_number)
     }
 }
 
-/* In the child. Signals are as at the start of a program, whatever the parent held back. */
+/* Prepares a new child process. Unblocks all signals, ties the child's lifetime to its parent, and redirects its
+ * output. */
 static bool become_child(int out, int err, pid_t parent)
 {
     sigset_t none;
@@ -90,7 +91,7 @@ enum gn_err gn_children_fork(struct gn_children *c, uint64_t number, int (*run)(
     if (!child->text) {
         return GN_E_NO_MEMORY;
     }
-    (void)fflush(stdout); /* or the child would print it again */
+    (void)fflush(stdout); /* Flush first, or the child would print the buffered output again. */
     if (pipe2(out, O_CLOEXEC) != 0 || pipe2(err, O_CLOEXEC) != 0 || (pid = fork()) < 0) {
         result = gn_err_from_errno(errno);
         close_pipe(&out[0]);
@@ -123,7 +124,7 @@ enum gn_err gn_children_start(struct gn_children *c, uint64_t number, char *cons
     return gn_children_fork(c, number, exec_self, &argv);
 }
 
-/* ---- What they print ---- */
+/* ---- Collecting output ---- */
 
 static bool read_child_pipe(int *fd, char *into, size_t cap, size_t *got)
 {
@@ -148,7 +149,7 @@ static void collect_stdout(struct gn_child *child)
     }
 }
 
-/* The last lines matter. */
+/* Reads from a child's stderr. Only the most recent output is kept, because the last lines contain the error. */
 static void collect_stderr(struct gn_child *child)
 {
     size_t half = GN_CHILDREN_ERR_MAX / 2U, got;
@@ -162,7 +163,7 @@ static void collect_stderr(struct gn_child *child)
     }
 }
 
-/* Both pipes are at their end: so is the child. */
+/* Waits for a child that has closed both pipes, and fills `out` with its exit status and output. */
 static void reap_child(struct gn_children *c, struct gn_child *child, struct gn_child_end *out)
 {
     int status = 0;

@@ -1,9 +1,7 @@
-/* cli/sim/os_children.h - several copies of this program at work at once, and what they print.
+/* cli/sim/os_children.h - runs copies of this program in parallel and collects their output.
  *
- * Life: gn_children_init .. gn_children_end. Threads: one owner. Purity: none: processes and pipes.
- *
- * A child ends with its parent, whatever happens to it. Children inherit the process group: Ctrl-C on a terminal
- * reaches them too.
+ * A child is killed when its parent exits for any reason. Children stay in the parent's process group, so Ctrl-C on
+ * a terminal reaches them too.
  */
 #ifndef GN_CLI_SIM_OS_CHILDREN_H
 #define GN_CLI_SIM_OS_CHILDREN_H
@@ -17,14 +15,14 @@
 #include "base/time.h"
 
 #define GN_CHILDREN_MAX 64U
-#define GN_CHILDREN_OUT_MAX 65536U /* of stdout; what is more is dropped */
-#define GN_CHILDREN_ERR_MAX 2048U  /* of stderr: the end of it */
+#define GN_CHILDREN_OUT_MAX 65536U /* Bytes of stdout kept per child. Further output is discarded. */
+#define GN_CHILDREN_ERR_MAX 2048U  /* Buffer size for the end of a child's stderr. */
 
 struct gn_child {
-    uint64_t number; /* the caller's */
-    pid_t pid;       /* 0: none */
-    int out, err;    /* pipes, -1: at its end */
-    char *text;      /* GN_CHILDREN_OUT_MAX */
+    uint64_t number; /* An identifier that the caller chose. */
+    pid_t pid;       /* 0 if this entry is unused. */
+    int out, err;    /* Pipes from stdout and stderr, or -1 after end of file. */
+    char *text;      /* Buffer of GN_CHILDREN_OUT_MAX bytes for stdout. */
     size_t text_len;
     char err_text[GN_CHILDREN_ERR_MAX];
     size_t err_len;
@@ -35,27 +33,28 @@ struct gn_children {
     size_t running;
 };
 
-/* How a child ended. Texts are borrowed until the next gn_children_start, and end with a NUL. */
+/* The exit status and output of a child. The strings are NUL-terminated and valid until the next child is started. */
 struct gn_child_end {
     uint64_t number;
-    bool killed; /* by the signal `code`; else it ended with the exit code `code` */
+    bool killed; /* If true, `code` is the signal that killed the child. Otherwise `code` is its exit code. */
     int code;
     const char *out, *err;
 };
 
 void gn_children_init(struct gn_children *c);
-/* Kills what still runs and waits for it. */
+/* Kills all remaining children, waits for them, and frees the buffers. */
 void gn_children_end(struct gn_children *c);
-/* Starts this program with these arguments (argv[0] is its name, NULL ends them), which are borrowed for the call.
- * FULL: GN_CHILDREN_MAX are running. NO_MEMORY, DESCRIPTORS, SYSTEM, ... */
+/* Starts this program with the NULL-terminated arguments `argv`, where argv[0] is the program name. Returns
+ * GN_E_FULL if GN_CHILDREN_MAX children are running, or the error from allocating, pipe(2) or fork(2). */
 GN_MUST_CHECK enum gn_err gn_children_start(struct gn_children *c, uint64_t number, char *const *argv);
-/* The same for a copy of this process as it is, which must have no other thread: there run(ctx, number) gives the exit
- * code. */
+/* Forks this process, which must be single-threaded. The child exits with the result of run(ctx, number). Returns
+ * the same errors as gn_children_start. */
 GN_MUST_CHECK enum gn_err gn_children_fork(struct gn_children *c, uint64_t number,
                                            int (*run)(void *ctx, uint64_t number), void *ctx);
-/* Waits for a child to end, at most so long. TIMEOUT: none did. NOT_FOUND: none is running. */
+/* Waits for a child to exit. Returns GN_E_TIMEOUT if none exits within the timeout, and GN_E_NOT_FOUND if none is
+ * running. */
 GN_MUST_CHECK enum gn_err gn_children_wait(struct gn_children *c, struct gn_child_end *out, gn_time_us timeout_us);
-/* Sends a signal to all that run. */
+/* Sends a signal to all running children. */
 void gn_children_signal(const struct gn_children *c, int signal_number);
 
 #endif

@@ -1,4 +1,4 @@
-/* cli/sim/output.c - a file that is written beside its name, and moved there when it is whole. */
+/* cli/sim/output.c - writes an output file under a temporary name and renames it when it is complete. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -9,7 +9,8 @@
 
 #define TRIES 100U
 
-/* A file of a name that no other has, beside the path. */
+/* Creates a temporary file with an unused name next to the output path. Returns its descriptor, or -1 with errno
+ * set. */
 static int create_part(struct gn_cli_sim_output *o)
 {
     for (unsigned i = 0; i < TRIES; i++) {

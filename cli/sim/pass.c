@@ -1,4 +1,4 @@
-/* cli/sim/pass.c - what a scenario demands of a run ([pass]), and whether the run shows it. */
+/* cli/sim/pass.c - checks a run against the criteria in its scenario's [pass] section. */
 #include <jansson.h>
 #include <stdio.h>
 
@@ -27,7 +27,7 @@ void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_ou
     const struct gn_scenario_pass *p = &o->pass;
     const struct gn_sim_report *r = &o->report;
     uint64_t gone = r->values_lost + r->values_orphaned;
-    /* What never happened cannot be good: times of no lookup are endless. */
+    /* Without any lookups, use a huge latency so that a latency criterion fails. */
     double p50 = r->lookups_judged > 0 ? (double)r->p50_us / 1e3 : 1e12;
     double p95 = r->lookups_judged > 0 ? (double)r->p95_us / 1e3 : 1e12;
 

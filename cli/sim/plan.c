@@ -1,4 +1,4 @@
-/* cli/sim/plan.c - plans as files: written by a run, read by the commands that repeat it. */
+/* cli/sim/plan.c - reads and writes plan files. */
 #include <errno.h>
 #include <fingerprint.h> /* made by the build */
 #include <inttypes.h>
@@ -14,7 +14,7 @@
 #include "sim/replay/plan_text.h"
 #include "sim/run/expand.h"
 
-#define NAMES_MAX 100U /* plans of one scenario and seed in one folder */
+#define NAMES_MAX 100U /* Number of file names to try for the same scenario and seed. */
 
 const char *gn_cli_sim_build(void)
 {
@@ -36,7 +36,7 @@ static enum gn_err put_entry(FILE *file, const struct gn_plan_entry *e, size_t *
     return put_plan_line(file, line, gn_plan_text_entry(line, e));
 }
 
-/* Entries one by one: the plan of a big world is longer than what should be held in memory. */
+/* Generates and writes the entries one at a time, because a large plan may not fit in memory. */
 static enum gn_err put_expanded(FILE *file, const struct gn_plan_head *head, const struct gn_sim_options *options,
                                 size_t *entries)
 {
@@ -71,7 +71,8 @@ static void fill_result(struct gn_plan_result *out, const struct gn_cli_sim_outc
 {
     const struct gn_sim_report *r = &o->report;
 
-    out->hash = o->err == GN_OK ? r->trace_hash : 0; /* where memory ends is not the plan's */
+    /* Omit the hash after an error, because a replay may not run out of memory at the same point. */
+    out->hash = o->err == GN_OK ? r->trace_hash : 0;
     out->violated = r->claims.violated;
     if (r->claims.failures_len > 0) {
         out->failed_at = r->claims.failures[0].at;
@@ -94,7 +95,7 @@ enum gn_err gn_cli_sim_write_plan(FILE *file, const struct gn_sim_options *optio
         return err;
     }
     if (outcome) {
-        p.head.end = gn_time_min(p.head.end, outcome->report.virtual_us); /* it may have been ended early */
+        p.head.end = gn_time_min(p.head.end, outcome->report.virtual_us); /* The run may have stopped early. */
         fill_result(&p.result, outcome);
     }
     err = put_plan_line(file, text, gn_plan_text_head(text, &p));
@@ -107,7 +108,8 @@ enum gn_err gn_cli_sim_write_plan(FILE *file, const struct gn_sim_options *optio
     return err;
 }
 
-/* The first name that is free. NULL: there is none, or the folder cannot be written to. */
+/* Creates a plan file under the first unused name and stores that name in `path`. Returns NULL if all names are
+ * taken or the file cannot be created. */
 static FILE *open_new(char path[PATH_MAX], const char *scenario, uint64_t seed)
 {
     for (unsigned i = 1; i <= NAMES_MAX; i++) {

@@ -1,4 +1,4 @@
-/* cli/sim/replay.c - `ghostnet sim replay`: of a plan, or of what a live node has recorded. */
+/* cli/sim/replay.c - `ghostnet sim replay`: replays a plan, or the journal of a real node. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -23,11 +23,11 @@ static bool is_journal(const char *path)
     return gn_replay_is_journal(gn_slice_of(magic, len));
 }
 
-/* What is told of each step to reach a peer (--explain). */
+/* Output state for the NAT traversal steps that --explain prints. */
 struct steps {
     const struct gn_cli *cli;
-    json_t *list; /* with --json */
-    bool any;     /* was printed */
+    json_t *list; /* Collects the steps with --json, and is NULL otherwise. */
+    bool any;     /* True once the table header has been printed. */
 };
 
 static void on_step(void *owner, gn_time_us at, const struct gn_traversal_step *step)
@@ -98,7 +98,8 @@ static int report_replayed_node(const struct gn_replay *r, const struct steps *s
                        table ? "NAT traversal" : "the overlay");
 }
 
-/* What a live node has recorded. -1: the file is none of that. */
+/* Replays the file if it is a node's journal, and returns the exit code. Returns -1 if the file should be treated as
+ * a plan. */
 static int replay_node(const struct gn_cli *cli)
 {
     const char *path = cli->args[0];
@@ -133,7 +134,7 @@ static int replay_node(const struct gn_cli *cli)
     return code;
 }
 
-/* ---- A plan ---- */
+/* ---- Replaying a plan ---- */
 
 int gn_cli_sim_replay(struct gn_cli *cli)
 {

@@ -1,4 +1,4 @@
-/* cli/sim/report.c - names, files and the order of things around a report. */
+/* cli/sim/report.c - opens the report files, loads the baseline, and writes the HTML or JSON report. */
 #include "cli/sim/report.h"
 
 #include <errno.h>
@@ -102,7 +102,7 @@ int gn_cli_sim_report_open(struct gn_cli_sim_report *r, const struct gn_cli *cli
 
 /* ---- Writing ---- */
 
-/* Beside nodes, seed and duration. */
+/* Returns true for the options, other than --nodes, --seed and --duration, that affect the result of a run. */
 static bool changes_a_run(const char *option)
 {
     static const char *const names[] = {"warm", "latency", "fidelity", "memory"};
@@ -114,7 +114,8 @@ static bool changes_a_run(const char *option)
     return found;
 }
 
-/* The command that repeats this run; the plan names all of a replayed one. */
+/* Formats the command line that repeats this run. A replay needs no --nodes, --seed or --duration, because the plan
+ * contains them. */
 static void show_repeat_command(char *out, size_t cap, const struct gn_cli *cli, const struct gn_sim_options *options,
                                 const struct gn_cli_sim_outcome *outcome)
 {
@@ -140,7 +141,7 @@ static void show_repeat_command(char *out, size_t cap, const struct gn_cli *cli,
     }
 }
 
-/* The document of --json, and what a report has beside it; gives it. */
+/* Returns a new JSON object with the fields of the --json output plus a "report" field. */
 static json_t *make_document(const struct gn_cli_sim_report *r, const struct gn_cli *cli,
                              const struct gn_sim_options *options, const struct gn_cli_sim_outcome *outcome,
                              const json_t *document)
@@ -150,7 +151,8 @@ static json_t *make_document(const struct gn_cli_sim_report *r, const struct gn_
     char command[2U * PATH_MAX + 128U];
     const char *ended = outcome->interrupted ? "interrupted" : outcome->err != GN_OK ? gn_err_text(outcome->err) : NULL;
     json_t *report = gn_cli_sim_report_json(r->recorder, outcome->report.virtual_us);
-    struct gn_json whole = {.object = json_copy((json_t *)(uintptr_t)document)}; /* shallow: its members are counted */
+    /* A shallow copy is enough, because the values are reference-counted. */
+    struct gn_json whole = {.object = json_copy((json_t *)(uintptr_t)document)};
 
     show_repeat_command(command, sizeof command, cli, options, outcome);
     (void)json_object_set_new(report, "about", gn_json_text(scenario ? scenario->line : NULL));
@@ -167,7 +169,7 @@ static int write_json_chunk(const char *bytes, size_t len, void *file)
     return fwrite(bytes, 1, len, file) == len ? 0 : -1;
 }
 
-/* Inside of a page: no text can end the element that it is in. */
+/* Writes JSON for embedding in HTML. Escapes '<' so that no string can close the script element. */
 static int dump_without_markup(const char *bytes, size_t len, void *file)
 {
     int code = 0;

@@ -1,7 +1,6 @@
-/* cli/sim/report.h - `--report FILE` and `--baseline FILE` of the simulator: the files, opened before the run
- * begins.
+/* cli/sim/report.h - the simulator options --report and --baseline.
  *
- * Life: gn_cli_sim_report_open .. gn_cli_sim_report_close; caller's memory. Threads: the main one. Purity: none.
+ * The files are opened before the run starts, so that a bad path is reported immediately.
  */
 #ifndef GN_CLI_SIM_REPORT_H
 #define GN_CLI_SIM_REPORT_H
@@ -19,29 +18,31 @@
 
 struct gn_cli_sim_report_file {
     struct gn_cli_sim_output to;
-    bool is_page; /* the document inside of a page that draws it; else it alone */
+    bool is_page; /* True for an HTML report, and false for a JSON report. */
 };
 
 struct gn_cli_sim_report {
     struct gn_cli_sim_report_file files[GN_CLI_SIM_REPORTS];
     size_t files_len;
-    struct gn_recorder *recorder; /* NULL: no report is wanted */
-    json_t *baseline;             /* the document of another run, without its member "report"; NULL: none */
+    struct gn_recorder *recorder; /* NULL if no report was requested. */
+    json_t *baseline; /* The baseline run's JSON without its "report" field, or NULL if there is no baseline. */
 };
 
-/* -1; or the exit code (told): a name that is neither HTML nor JSON, a file that cannot be written, a baseline that
- * cannot be read. gn_cli_sim_report_close is due in any case. */
+/* Opens the report files and loads the baseline. Returns -1 on success, or prints an error and returns the exit
+ * code. Call gn_cli_sim_report_close in either case. */
 int gn_cli_sim_report_open(struct gn_cli_sim_report *r, const struct gn_cli *cli);
-/* Writes all of them. `document` is borrowed: that of --json. -1, or the exit code (told). */
+/* Writes all report files. `document` is the run's --json output and remains the caller's. Returns -1 on success, or
+ * prints an error and returns the exit code. */
 int gn_cli_sim_report_write(struct gn_cli_sim_report *r, const struct gn_cli *cli, const struct gn_sim_options *options,
                             const struct gn_cli_sim_outcome *outcome, const json_t *document);
-/* Files that were not written whole are removed. */
+/* Frees the report, and deletes any file that was not written completely. */
 void gn_cli_sim_report_close(struct gn_cli_sim_report *r);
 
-/* report_json.c: all that is recorded; gives it. NULL without memory. end: of the run. */
+/* Returns the recorder's data as a new JSON object, or NULL if allocation fails. `end` is the virtual time at which
+ * the run ended. */
 json_t *gn_cli_sim_report_json(const struct gn_recorder *r, gn_time_us end);
 
-/* The page before and behind the document: sim/report/page/, put together by cmake/GnReport.cmake. */
+/* The HTML before and after the embedded JSON. cmake/GnReport.cmake generates it from sim/report/page/. */
 extern const struct gn_slice gn_cli_sim_report_page[2];
 
 #endif

@@ -1,10 +1,10 @@
-/* cli/sim/report_json.c - what the recorder has as JSON. */
+/* cli/sim/report_json.c - converts the recorder's data to JSON. */
 #include "base/check.h"
 #include "cli/sim/report.h"
 #include "overlay/kad/table.h"
 #include "overlay/msg/msg.h"
 
-#define DRAWN 80U /* windows in a chart, at most: more are noise */
+#define DRAWN 80U /* Maximum number of points in a chart. More points would mostly show noise. */
 
 static double us_to_seconds(gn_time_us t)
 {
@@ -21,9 +21,10 @@ static json_t *integers_json(const uint64_t *values, size_t len)
     return list;
 }
 
-/* ---- Over time ---- */
+/* ---- Time series ---- */
 
-/* Of lookups, for so many windows together; a rest shorter than half of that belongs to the last ones. */
+/* Returns a lookup latency percentile for each run of `group` windows. A remainder shorter than half a group is
+ * merged into the last group. */
 static json_t *latencies_json(const struct gn_series *s, unsigned permille, uint32_t group, gn_time_us end)
 {
     json_t *list = json_array();
@@ -41,7 +42,8 @@ static json_t *latencies_json(const struct gn_series *s, unsigned permille, uint
     return list;
 }
 
-/* How many windows are one in a chart, and what cannot be told from their figures. */
+/* Returns the number of windows per chart point, and the latency percentiles for those points. The page cannot
+ * derive percentiles from the windows itself. */
 static json_t *chart_json(const struct gn_series *s, gn_time_us end)
 {
     uint32_t group = (s->len + DRAWN - 1U) / DRAWN;
@@ -79,7 +81,7 @@ static json_t *fault_list_json(const struct gn_recorder *r)
     return list;
 }
 
-/* ---- All together ---- */
+/* ---- Totals and snapshots ---- */
 
 static json_t *spread_json(const struct gn_recorder *r)
 {
@@ -143,7 +145,7 @@ static json_t *trail_event_json(const struct gn_trail_entry *e)
                                         [GN_TRAIL_REFUSED] = "refused",       [GN_TRAIL_STARTS] = "starts",
                                         [GN_TRAIL_CRASHES] = "crashes",       [GN_TRAIL_OP_BEGINS] = "operation begins",
                                         [GN_TRAIL_OP_ENDS] = "operation ends"};
-    static const char *const operations[] = {"join", "lookup", "put", "get"}; /* as enum gn_sim_op_type */
+    static const char *const operations[] = {"join", "lookup", "put", "get"}; /* In the order of enum gn_sim_op_type. */
     json_t *o =
         json_pack("{s:f,s:s,s:I}", "at_s", us_to_seconds(e->at), "event", kinds[e->kind], "node", (json_int_t)e->from);
 

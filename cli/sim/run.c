@@ -1,4 +1,4 @@
-/* cli/sim/run.c - runs a simulation: the loop with its progress line, the files that are wanted of it, its end. */
+/* cli/sim/run.c - runs a simulation with a progress line, writes its output files, and reports its outcome. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <sodium.h>
@@ -12,11 +12,11 @@
 #include "cli/sim/report.h"
 #include "node/system/os_process.h"
 
-#define NODE_BYTES 14000U     /* of a node, about */
-#define SLICE GN_MS(250)      /* of virtual time between two looks at the clock */
-#define SHOW_EVERY GN_MS(200) /* of real time */
+#define NODE_BYTES 14000U     /* Approximate memory per node. */
+#define SLICE GN_MS(250)      /* Virtual time between two checks for progress output and interrupts. */
+#define SHOW_EVERY GN_MS(200) /* Real time between two updates of the progress line. */
 
-/* ---- The loop ---- */
+/* ---- Main loop ---- */
 
 static void show_progress(struct gn_sim *s, gn_time_us took)
 {
@@ -41,7 +41,7 @@ static struct gn_cli_sim_pace measure_pace(struct gn_sim *s)
                                     .events = gn_sim_events(s)};
 }
 
-/* What was done since `from`. */
+/* Returns the time and events that have accumulated since the snapshot `from`. */
 static struct gn_cli_sim_pace pace_since(struct gn_sim *s, const struct gn_cli_sim_pace *from)
 {
     struct gn_cli_sim_pace now = measure_pace(s);
@@ -81,7 +81,7 @@ static enum gn_err run_until_over(struct gn_sim *s, bool show, struct gn_cli_sim
     return err;
 }
 
-/* ---- Around it ---- */
+/* ---- Setup and output ---- */
 
 static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options *options,
                           struct gn_cli_sim_outcome *out, struct gn_cli_sim_report *report)
@@ -93,10 +93,10 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
     int code = -1;
 
     recorded.recorder = report->recorder;
-    if (sodium_init() < 0) { /* picks the fast implementations */
+    if (sodium_init() < 0) { /* This selects libsodium's fastest implementations for the CPU. */
         return gn_cli_fail(GN_EXIT_FAILED, "cannot initialize libsodium");
     }
-    if (gn_sim_head(&head, options) == GN_OK) { /* else gn_sim_new tells */
+    if (gn_sim_head(&head, options) == GN_OK) { /* If the options are invalid, gn_sim_new returns the error below. */
         gn_os_expect_memory((size_t)head.nodes * NODE_BYTES);
     }
     if (!gn_cli_sim_start_threads(cli, &threads, head.nodes)) {
@@ -164,7 +164,7 @@ int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *
     if (r->claims.violated > 0 && plan) {
         return gn_cli_fail(GN_EXIT_FAILED,
                            "%" PRIu64 " invariant checks failed. Repeat the run with `ghostnet sim replay %s`, or "
-                                      "reduce the plan with `sim shrink`",
+                           "reduce the plan with `sim shrink`",
                            r->claims.violated, plan);
     }
     if (r->claims.violated > 0) {

@@ -1,4 +1,4 @@
-/* cli/sim/scenario.c - scenarios by name and as files, with the files that they name; `list` and `show`. */
+/* cli/sim/scenario.c - loads scenarios and the files that they refer to, and implements `sim list` and `sim show`. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,7 +27,7 @@ static int fail_scenario_text(const char *path, const struct gn_text_error *e)
                        : gn_cli_fail(GN_EXIT_FAILED, "%s: %s", path, e->why);
 }
 
-/* ---- Files that a scenario names ---- */
+/* ---- Latency tables and churn traces ---- */
 
 int gn_cli_sim_load_matrix(struct gn_latency_matrix *out, const char *path)
 {
@@ -60,7 +60,7 @@ static int load_trace(struct gn_churn_trace *out, const char *path)
     return err == GN_OK ? -1 : fail_scenario_text(path, &e);
 }
 
-/* A path in a scenario is relative to the folder of the scenario. */
+/* Resolves a relative path against the folder of the scenario file. Returns false if the result is too long. */
 static bool resolve_scenario_path(char out[PATH_MAX], const char *scenario, const char *path)
 {
     const char *slash = path[0] != '/' ? strrchr(scenario, '/') : NULL;
@@ -190,7 +190,8 @@ int gn_cli_sim_show(struct gn_cli *cli)
     if (code >= 0) {
         return code;
     }
-    (void)gn_scenario_print(text, sizeof text, &in.scenario); /* the longest is a third of it */
+    /* The buffer is three times as large as the longest scenario. */
+    (void)gn_scenario_print(text, sizeof text, &in.scenario);
     (void)fputs(text, stdout);
     return GN_EXIT_DONE;
 }

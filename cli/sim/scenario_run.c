@@ -1,4 +1,4 @@
-/* cli/sim/scenario_run.c - `ghostnet sim run`: a scenario with its options, and the plan that it leaves behind. */
+/* cli/sim/scenario_run.c - `ghostnet sim run`: parses the options, runs a scenario and saves its plan. */
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -31,7 +31,7 @@ static int parse_fidelity(const struct gn_cli *cli, struct gn_scenario *s)
     return -1;
 }
 
-/* -1: go on; else the exit code. */
+/* Loads the scenario and parses the options. Returns -1 on success, or prints an error and returns the exit code. */
 static int parse_options(const struct gn_cli *cli, struct gn_sim_options *o, struct gn_cli_sim_input *in)
 {
     const char *duration = gn_cli_value(cli, "duration");
@@ -61,7 +61,8 @@ static int parse_options(const struct gn_cli *cli, struct gn_sim_options *o, str
 
 /* ---- Running ---- */
 
-/* A failed run leaves its plan behind: where --keep says, or in a new file of the current folder. */
+/* Saves a failed run's plan to the --keep file, or to a new file in the current folder. Returns the path, or NULL on
+ * failure. */
 static const char *keep_plan(const struct gn_cli *cli, char path[PATH_MAX], const struct gn_sim_options *options,
                              const struct gn_cli_sim_outcome *outcome)
 {
@@ -95,7 +96,8 @@ static int run_recorded(const struct gn_cli *cli, const struct gn_sim_options *o
     return only_plan ? GN_EXIT_DONE : gn_cli_sim_report_end(&outcome, path);
 }
 
-/* A plan that was asked for is opened before the run: a path that cannot be written to is told at once. */
+/* Opens the --record file before the run, so that an unwritable path is reported immediately, and then runs the
+ * scenario. */
 static int run_file(const struct gn_cli *cli, const struct gn_sim_options *options)
 {
     const char *path = gn_cli_value(cli, "record");
@@ -108,7 +110,7 @@ static int run_file(const struct gn_cli *cli, const struct gn_sim_options *optio
     if (code < 0) {
         code = run_recorded(cli, options, &to);
     }
-    (void)gn_cli_sim_close_output(&to, GN_E_CANCELLED); /* of a run that never was */
+    (void)gn_cli_sim_close_output(&to, GN_E_CANCELLED); /* Discard the file if the plan was not written. */
     return code;
 }
 

@@ -1,4 +1,4 @@
-/* cli/sim/seeds.c - the figures of many runs: where each is in a document, and its range over all seeds. */
+/* cli/sim/seeds.c - extracts metrics from the JSON results of many runs, and prints their ranges. */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,7 +33,7 @@ static bool get_number(const json_t *at, const char *name, double *out)
     return json_is_number(value);
 }
 
-/* Of a value nothing is left when readers miss it, and when all that held it crashed. */
+/* Gets the total number of lost values: those that reads could not find, plus those whose holders all crashed. */
 static bool get_lost_values(const json_t *values, double *out)
 {
     double orphaned = 0;
@@ -44,7 +44,8 @@ static bool get_lost_values(const json_t *values, double *out)
     return known;
 }
 
-/* Of reads those count whose node was there until their end. */
+/* Gets the denominator of a percentage. Reads whose node stopped are excluded. Returns false unless the result is
+ * positive. */
 static bool get_denominator(const json_t *at, const char *name, double *out)
 {
     double died = 0;
@@ -69,7 +70,7 @@ bool gn_cli_sim_figure_of(const json_t *doc, const struct gn_cli_sim_figure *f, 
     } else if (strcmp(f->unit, "%") == 0) {
         *out *= 100.0;
     } else if (f->better != GN_CLI_SIM_NONE) {
-        known = known && *out > 0; /* a time of nothing, or not counted */
+        known = known && *out > 0; /* Zero means that the run did not measure this metric. */
     }
     return known;
 }
@@ -81,7 +82,7 @@ static int by_number(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Fills out with what the documents have of this figure, in order. Returns how many. */
+/* Writes the sorted values of one metric over all results to `out`, and returns their number. */
 static size_t sort_figure(double *out, const json_t *docs, const struct gn_cli_sim_figure *f)
 {
     size_t len = 0;
@@ -103,7 +104,7 @@ void gn_cli_sim_print_ranges(const json_t *docs)
     double *values = calloc(json_array_size(docs) + 1U, sizeof *values);
 
     if (!values) {
-        return; /* the rows are there */
+        return; /* Skip the summary. The individual results have already been printed. */
     }
     (void)printf("%-20s %10s %10s %10s  over %zu seeds\n", "", "min", "median", "max", json_array_size(docs));
     for (size_t i = 0; i < GN_CLI_SIM_FIGURES; i++) {
@@ -117,7 +118,7 @@ void gn_cli_sim_print_ranges(const json_t *docs)
     free(values);
 }
 
-/* ---- Files of results ---- */
+/* ---- Result files ---- */
 
 static int add_line(json_t *docs, char *line, const char *path, size_t number)
 {

@@ -1,4 +1,4 @@
-/* cli/sim/shrink.c - `ghostnet sim shrink`: runs candidates in this process, within a budget. */
+/* cli/sim/shrink.c - `ghostnet sim shrink`: runs candidate plans in this process, within a time budget. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@
 #include "sim/replay/shrink.h"
 
 #define BUDGET GN_MINUTES(10)
-#define SHOW_EVERY GN_MS(200) /* of real time */
+#define SHOW_EVERY GN_MS(200) /* Real time between two updates of the progress line. */
 #define ENDING ".plan"
 
 struct task {
@@ -24,7 +24,7 @@ struct task {
     bool show, interrupted;
 };
 
-/* The budget, Ctrl-C, and the progress line. */
+/* Updates the progress line. Returns GN_E_CANCELLED on Ctrl-C, or when the time budget or the run limit is reached. */
 static enum gn_err check_shrink_budget(void *ctx, const struct gn_plan *candidate, gn_time_us at)
 {
     struct task *t = ctx;
@@ -74,8 +74,8 @@ static int print_result(const struct gn_cli *cli, const struct gn_plan *was, con
     return GN_EXIT_DONE;
 }
 
-/* Runs the small plan to its end, so that its file has the trace hash and the violation of exactly that; the latter is
- * what will be told. */
+/* Runs the reduced plan once more and writes it, so that the file has that run's trace hash and violation. Also
+ * updates t->trial.wanted to that violation. */
 static enum gn_err write_small(FILE *file, const struct gn_plan *p, struct task *t)
 {
     struct gn_cli_sim_outcome outcome = {.took = 1};
@@ -95,7 +95,7 @@ static enum gn_err write_small(FILE *file, const struct gn_plan *p, struct task 
     return gn_cli_sim_write_plan(file, &options, &outcome);
 }
 
-/* Where the small plan goes: opened before the first run, so that a wrong path is told at once. */
+/* Opens the output file before shrinking starts, so that a bad path is reported immediately. */
 static int open_output(const struct gn_cli *cli, struct gn_cli_sim_output *to, char path[PATH_MAX])
 {
     const char *output = gn_cli_value(cli, "output"), *plan = cli->args[0];
@@ -111,7 +111,7 @@ static int open_output(const struct gn_cli *cli, struct gn_cli_sim_output *to, c
     if (n < 0 || n >= PATH_MAX) {
         return gn_cli_fail(GN_EXIT_FAILED, "%s: the output file name is too long. Choose a shorter name with -o", plan);
     }
-    if (!output && access(path, F_OK) == 0) { /* a file that the user did not name is not overwritten */
+    if (!output && access(path, F_OK) == 0) { /* Never overwrite a file that the user did not name. */
         return gn_cli_fail(GN_EXIT_FAILED, "%s already exists. Choose a different file with -o", path);
     }
     return gn_cli_sim_open_output(to, path);
@@ -180,7 +180,7 @@ static int shrink_into(const struct gn_cli *cli, struct gn_plan *p, struct task 
     if (code < 0) {
         code = shrink_plan(cli, p, t, &to);
     }
-    (void)gn_cli_sim_close_output(&to, GN_E_CANCELLED); /* nothing was made smaller */
+    (void)gn_cli_sim_close_output(&to, GN_E_CANCELLED); /* Discard the file if no reduced plan was written. */
     return code;
 }
 

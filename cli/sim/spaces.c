@@ -1,4 +1,4 @@
-/* cli/sim/spaces.c - `sim run kv-history`: its loop and its report. */
+/* cli/sim/spaces.c - runs the scenario `kv-history` and prints its results. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -28,7 +28,7 @@ static int parse_options(const struct gn_cli *cli, struct gn_ktrial_options *o)
     return -1;
 }
 
-/* ---- Telling ---- */
+/* ---- Output ---- */
 
 static void print_report(const struct gn_ktrial_report *r, double wall)
 {
@@ -47,8 +47,8 @@ static void print_report(const struct gn_ktrial_report *r, double wall)
     (void)printf("  invariants  %" PRIu64 " checks, %" PRIu64 " violated\n", r->claims.checked, r->claims.violated);
 }
 
-/* The members that every scenario has come first; here nothing is looked up. An acknowledged value that is lost is a
- * violated invariant. */
+/* Prints the result as JSON. It includes the fields that all scenarios share, so the lookup fields are present but
+ * zero. "lost" is also zero, because this scenario reports a lost write as an invariant violation. */
 static int print_json(const struct gn_ktrial_report *r, double wall)
 {
     char hash[17];

@@ -1,4 +1,4 @@
-/* cli/sim/sweep.c - `ghostnet sim sweep`: a process for each seed, and a table of what came of them. */
+/* cli/sim/sweep.c - `ghostnet sim sweep`: runs one process per seed and prints a table of the results. */
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -14,12 +14,12 @@
 #include "rpc/json/json.h"
 
 #define SEEDS_MAX 1000000U
-#define POLL_EVERY GN_MS(200) /* for Ctrl-C */
+#define POLL_EVERY GN_MS(200) /* Interval for checking whether Ctrl-C was pressed. */
 #define ARGS_MAX 24U
 #define FAILED_SHOWN 20U
-#define RANGES_MAX 10000U /* documents that are kept for the ranges at the end */
+#define RANGES_MAX 10000U /* Maximum number of results kept for the summary at the end. */
 
-/* What came of a seed; the document is the child's. */
+/* The result of one seed. `doc` is the JSON that the child process printed. */
 struct result {
     json_t *doc;
     char outcome[48];
@@ -36,11 +36,11 @@ struct sweep {
     uint64_t failed;
     struct gn_children children;
     bool interrupted;
-    bool stdout_closed; /* the reader of the table has seen enough */
-    bool has_plans;     /* not the scenarios of topics and spaces: their seed repeats them */
-    json_t *kept;       /* documents; the ranges of their figures come last */
-    bool collects;      /* they are wanted, not a table */
-    bool refused;       /* the first run says that it was asked for the wrong thing: the others would too */
+    bool stdout_closed; /* True once writing to stdout has failed, for example because the reader closed the pipe. */
+    bool has_plans;     /* False for the standalone scenarios, which have no plans and are repeated by seed. */
+    json_t *kept;       /* Results kept for the summary or for the caller. */
+    bool collects;      /* If true, the results are only collected, and no table is printed. */
+    bool refused;       /* True once a child has reported a usage error, which all other children would repeat. */
 };
 
 static void plan_path(const struct sweep *w, char path[PATH_MAX], uint64_t seed)
@@ -52,7 +52,7 @@ static void plan_path(const struct sweep *w, char path[PATH_MAX], uint64_t seed)
 
 /* ---- Children ---- */
 
-/* Hands the options on that a run has as well. */
+/* Appends the options that `sim run` also accepts to a child's arguments. Returns the new argument count. */
 static size_t copy_run_options(const struct gn_cli *cli, char **argv, size_t len, char options[][32])
 {
     static const char *const own[] = {"seeds", "jobs", "plans"};
@@ -75,7 +75,7 @@ static size_t copy_run_options(const struct gn_cli *cli, char **argv, size_t len
     return len;
 }
 
-/* only_plan: what a run that crashed would have done is written down, and nothing is run. */
+/* Starts the child process for one seed. With `only_plan`, the child writes the plan without running it. */
 static enum gn_err start_seed(struct sweep *w, uint64_t seed, bool only_plan)
 {
     char words[][12] = {"ghostnet", "sim",      "run",         "--json",    "-q", "--seed",
@@ -89,7 +89,7 @@ static enum gn_err start_seed(struct sweep *w, uint64_t seed, bool only_plan)
     if (w->has_plans) {
         argv[len++] = only_plan ? words[7] : words[6];
         argv[len++] = path;
-        argv[len++] = words[9]; /* the processors are busy with other seeds */
+        argv[len++] = words[9]; /* Use one thread, because the other CPUs are running other seeds. */
         argv[len++] = words[10];
     }
     if (only_plan) {
@@ -101,7 +101,7 @@ static enum gn_err start_seed(struct sweep *w, uint64_t seed, bool only_plan)
     return gn_children_start(&w->children, seed, argv);
 }
 
-/* The last line of what the child said on stderr. */
+/* Copies the last non-empty line of a child's stderr to `out`. */
 static void last_line(char *out, size_t cap, const char *err_text)
 {
     size_t len = strlen(err_text);
@@ -116,7 +116,7 @@ static void last_line(char *out, size_t cap, const char *err_text)
     (void)snprintf(out, cap, "%.*s", (int)(len - from), err_text + from);
 }
 
-/* What the first violation was. */
+/* Returns the name of the first violated invariant in a result, or "?" if there is none. */
 static const char *invariant_of(const json_t *doc)
 {
     const json_t *failures = json_object_get(json_object_get(doc, "invariants"), "failures");
@@ -141,7 +141,8 @@ const char *gn_cli_sim_unmet_demand(const json_t *doc)
 static void judge_run(struct sweep *w, const struct gn_child_end *end)
 {
     struct result *r = &w->results[end->number - w->first];
-    bool stopped = end->killed && (end->code == SIGINT || end->code == SIGTERM); /* before it could hold them back */
+    /* The signal arrived before the child could block it. */
+    bool stopped = end->killed && (end->code == SIGINT || end->code == SIGTERM);
     char line[200];
 
     r->done = true;
@@ -182,7 +183,8 @@ static void print_head(void)
                  "correct %", "p95 ms", "lost", "wall s");
 }
 
-/* Acknowledged values that no node finds any more; when the last holder of one crashed, the seed has not failed. */
+/* Returns the number of lost values, including values whose holders all crashed. Losses of that kind do not fail the
+ * seed. */
 static double count_lost(const struct result *r)
 {
     return number_at(r->doc, "values", "lost") + number_at(r->doc, "values", "orphaned");
@@ -223,7 +225,7 @@ static void print_json(const struct sweep *w, const struct result *r, uint64_t s
     json_decref(line);
 }
 
-/* Rows come in the order of seeds. */
+/* Prints the finished results in seed order, and stops at the first seed that is still running. */
 static void print_finished_rows(struct sweep *w)
 {
     if (w->shown == 0 && w->results[0].done && !w->cli->json && !w->cli->quiet && !w->collects) {
@@ -235,7 +237,7 @@ static void print_finished_rows(struct sweep *w)
             (void)json_array_append(w->kept, r->doc);
         }
         if (w->collects) {
-            /* the caller prints */
+            /* The caller prints the results. */
         } else if (w->cli->json) {
             print_json(w, r, w->first + w->shown);
         } else if (!w->cli->quiet || r->failed || count_lost(r) > 0) {
@@ -243,7 +245,7 @@ static void print_finished_rows(struct sweep *w)
         }
         if (fflush(stdout) != 0) {
             w->stdout_closed = true;
-            if (errno == EPIPE) { /* that is no failure */
+            if (errno == EPIPE) { /* A closed pipe is not an error. */
                 clearerr(stdout);
             }
         }
@@ -277,9 +279,9 @@ static int report_sweep_end(const struct sweep *w)
     return w->interrupted && !w->stdout_closed ? GN_EXIT_INTERRUPTED : GN_EXIT_DONE;
 }
 
-/* ---- All of it ---- */
+/* ---- Main loop ---- */
 
-/* A number at the beginning of *text, which goes on behind it. */
+/* Parses a decimal number at the start of *text, and advances *text past it. */
 static bool parse_digits(uint64_t *out, const char **text)
 {
     char *end = NULL;
@@ -290,7 +292,7 @@ static bool parse_digits(uint64_t *out, const char **text)
     return end && errno == 0 && *out <= INT64_MAX;
 }
 
-/* "3..17" or "5". */
+/* Parses a seed range such as "3..17", or a single seed such as "5". */
 static bool parse_seeds(const char *text, uint64_t *first, uint64_t *last)
 {
     if (!parse_digits(first, &text)) {
@@ -321,7 +323,8 @@ static bool parse_seeds_option(const struct gn_cli *cli, struct sweep *w)
     return true;
 }
 
-/* A run that crashed, or ended early, has left no plan: it is written now, so that it can be repeated. */
+/* Starts a child that writes the plan of a failed seed, if the run crashed or stopped before it could write the plan
+ * itself. */
 static enum gn_err plan_of_failure(struct sweep *w, uint64_t seed)
 {
     char path[PATH_MAX];
@@ -340,7 +343,8 @@ static enum gn_err handle_run_end(struct sweep *w, const struct gn_child_end *en
         w->refused = true;
         return GN_OK;
     }
-    if (w->results[end->number - w->first].done) { /* its plan is written */
+    if (w->results[end->number - w->first].done) {
+        /* This child only wrote the plan of a seed that had already failed. */
         return GN_OK;
     }
     judge_run(w, end);
@@ -386,12 +390,12 @@ void gn_cli_sim_print_results(const json_t *docs)
     }
 }
 
-/* kept: filled with the documents. collects: they are wanted, not a table. */
+/* Runs a sweep, appends the results to `kept`, and returns the exit code. With `collects`, no table is printed. */
 static int run_sweep(struct gn_cli *cli, const char *scenario, json_t *kept, bool collects)
 {
     struct sweep *w = calloc(1, sizeof *w);
     uint64_t jobs = 1;
-    uint64_t memory = 0; /* each run is given the option, too */
+    uint64_t memory = 0; /* Parsed only for validation. Each child receives the option itself. */
     int code = GN_EXIT_USAGE;
 
     if (!w) {

@@ -1,8 +1,8 @@
-/* cli/sim/threads.c - the threads that run the shards of a world (sim/world/world_shards.c).
+/* cli/sim/threads.c - the thread pool that runs the shards of a simulation (sim/world/world_shards.c).
  *
- * They meet a thousand times a virtual second, for less time than a thread takes to fall asleep: so a thread that waits
- * looks again and again at first, and sleeps only when it takes longer. Where there is too little to do, or other
- * programs need the processors, one thread is faster: that is tried out now and then.
+ * The threads synchronize up to a thousand times per virtual second, which is too often to sleep each time. A
+ * waiting thread therefore spins first, and sleeps only if the wait is long. A single thread is faster when there is
+ * little work or the CPUs are busy, so the pool periodically times both modes and keeps the faster one.
  */
 #include <pthread.h>
 #include <stdatomic.h>
@@ -12,9 +12,9 @@
 
 #include "cli/sim/cli_sim.h"
 
-#define THREADED_NODES_MIN 20000U /* nodes: fewer have too little to do in a window */
-#define SPINS 4000U               /* some tens of microseconds */
-#define TRIAL 64U                 /* brief jobs */
+#define THREADED_NODES_MIN 20000U /* Smaller networks have too little work per window to benefit from threads. */
+#define SPINS 4000U               /* Spin iterations before sleeping, which take some tens of microseconds. */
+#define TRIAL 64U                 /* Number of jobs for which the other mode is timed. */
 #define PERIOD_FIRST 1024U
 #define PERIOD_LAST 65536U
 
@@ -24,15 +24,16 @@ struct worker {
     unsigned number;
 };
 
-/* How brief jobs are done: for a period in the way that was faster, then a trial of the other one. */
+/* Chooses between parallel and serial execution of short jobs. It uses the faster mode for a period, and then times
+ * the other mode. */
 struct choice {
     bool together;
     bool trying;
-    uint32_t left; /* jobs until the next decision */
+    uint32_t left; /* Jobs remaining until the next decision. */
     uint32_t period;
     uint32_t jobs;
-    uint64_t took_ns;  /* for these */
-    uint64_t usual_ns; /* for a job in the way that was faster so far */
+    uint64_t took_ns;  /* Total time of the jobs since the last decision. */
+    uint64_t usual_ns; /* Mean time per job in the mode that has been faster so far. */
 };
 
 struct gn_cli_sim_threads {
@@ -40,17 +41,17 @@ struct gn_cli_sim_threads {
     struct choice choice;
     void (*job)(void *ctx, unsigned i);
     void *job_ctx;
-    atomic_uint round; /* jobs so far */
-    atomic_uint busy;  /* workers that have not ended the latest one */
+    atomic_uint round; /* Number of jobs started so far. */
+    atomic_uint busy;  /* Workers that have not finished the current job. */
     atomic_uint asleep;
     atomic_bool over;
     pthread_mutex_t lock;
-    pthread_cond_t changed; /* round, busy or over */
+    pthread_cond_t changed; /* Signalled when `round`, `busy` or `over` changes. */
     unsigned started;
     struct worker workers[];
 };
 
-/* ---- Meeting ---- */
+/* ---- Synchronization ---- */
 
 static void pause_cpu(void)
 {
@@ -59,7 +60,7 @@ static void pause_cpu(void)
 #endif
 }
 
-/* Until *value is (equal) or is not (!equal) `other`. */
+/* Waits until *value equals `other` if `equal` is true, or until it differs from `other` if `equal` is false. */
 static void await_value(struct gn_cli_sim_threads *c, const atomic_uint *value, unsigned other, bool equal)
 {
     for (unsigned i = 0; i < SPINS; i++) {
@@ -77,7 +78,8 @@ static void await_value(struct gn_cli_sim_threads *c, const atomic_uint *value, 
     (void)pthread_mutex_unlock(&c->lock);
 }
 
-/* After a change. A thread that is about to sleep has said so before it looked for the last time. */
+/* Wakes the sleeping threads after a change. No wake-up is lost, because a thread increments `asleep` before its
+ * final check. */
 static void wake_all(struct gn_cli_sim_threads *c)
 {
     if (atomic_load(&c->asleep) > 0) {
@@ -117,7 +119,7 @@ static void run_on_workers(void *ctx, void (*job)(void *job_ctx, unsigned i), vo
     await_value(c, &c->busy, 0, true);
 }
 
-/* ---- Together, or one after the other ---- */
+/* ---- Choosing between parallel and serial execution ---- */
 
 static uint64_t now_ns(void)
 {
@@ -131,7 +133,7 @@ static void choose_threading(struct choice *c)
 {
     uint64_t each_ns = c->jobs > 0 ? c->took_ns / c->jobs : 0;
 
-    if (!c->trying) { /* a period is over */
+    if (!c->trying) { /* A period has ended, so start timing the other mode. */
         c->usual_ns = each_ns;
         c->trying = true;
         c->together = !c->together;
@@ -166,7 +168,7 @@ static void run_brief(void *ctx, void (*job)(void *job_ctx, unsigned i), void *j
     }
 }
 
-/* ---- Life ---- */
+/* ---- Setup and teardown ---- */
 
 void gn_cli_sim_threads_free(struct gn_cli_sim_threads *c)
 {

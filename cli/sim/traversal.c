@@ -1,4 +1,4 @@
-/* cli/sim/traversal.c - `sim run home-files`: its loop and its report. */
+/* cli/sim/traversal.c - runs the scenario `home-files` and prints its results. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -42,7 +42,8 @@ static void print_report(const struct gn_rtrial_report *r, double wall)
     (void)printf("  invariants  %" PRIu64 " checks, %" PRIu64 " violated\n", r->claims.checked, r->claims.violated);
 }
 
-/* The members that every scenario has come first; here nothing is looked up. */
+/* Prints the result as JSON. It includes the fields that all scenarios share, so the lookup fields are present but
+ * zero. */
 static int print_json(const struct gn_rtrial_report *r, double wall)
 {
     char hash[17];

@@ -1,4 +1,4 @@
-/* sim/adversary/adversary.c - members, their ids, and what they do by themselves: introduce, replay, flood. */
+/* sim/adversary/adversary.c - how simulated hostile nodes respond to queries, and which queries they send. */
 #include "sim/adversary/adversary.h"
 
 #include <string.h>
@@ -16,10 +16,10 @@ struct gn_adversary_member {
     uint64_t draws;
     uint32_t place;
     uint32_t next;
-    uint8_t kind; /* enum gn_adversary_kind */
+    uint8_t kind; /* An enum gn_adversary_kind. */
 };
 
-/* A query that an honest node sent to one of them. */
+/* A write request that a hostile node received and can replay. */
 struct gn_adversary_capture {
     struct gn_id target;
     uint16_t len;
@@ -34,7 +34,7 @@ struct gn_adversary {
     struct gn_adversary_member *members;
     uint32_t len;
     uint32_t cap;
-    struct gn_adversary_capture *captures; /* NULL: no member replays */
+    struct gn_adversary_capture *captures; /* Ring of captured requests, or NULL if no hostile node replays. */
     uint32_t capture_at;
     struct gn_adversary_totals totals;
 };
@@ -44,12 +44,14 @@ static void introduce_member(struct gn_adversary *a, struct gn_adversary_member 
 static void flood_victims(struct gn_adversary *a, struct gn_adversary_member *m);
 static void replay_writes(struct gn_adversary *a, struct gn_adversary_member *m);
 
-/* ---- What a hostile node says when it is asked ---- */
+/* ---- Responses of hostile nodes ---- */
 
 #define REPLY_BYTES 2048U
-#define JUNK_BITS 48U /* shared with the target: nearer than any real node */
+#define JUNK_BITS 48U /* A fake id shares this many leading bits with the target, so it is closer than any real node. \
+                       */
 
-/* The nearest of its own kind, by insertion. */
+/* Merges the hostile nodes into the `have` contacts in `out`, sorted by distance to `target`. Returns the new number
+ * of contacts. */
 static size_t name_members(const struct gn_adversary *a, struct gn_contact *out, size_t have,
                            const struct gn_id *target)
 {
@@ -83,7 +85,7 @@ static size_t name_honest(const struct gn_adversary *a, struct gn_contact *out, 
     return len;
 }
 
-/* Half of them at addresses where no node is, half at those of honest nodes, which have other ids. */
+/* Fills `out` with fake contacts. Half of them have unused addresses, and half have the addresses of honest nodes. */
 static size_t name_junk(struct gn_adversary *a, struct gn_adversary_member *m, struct gn_contact *out,
                         const struct gn_id *target)
 {
@@ -134,7 +136,7 @@ static void record_write(struct gn_adversary *a, const struct gn_msg_query *q, s
     }
 }
 
-/* adversary_answer.c */
+/* Responds to a query. Writes are acknowledged but discarded, and reads get "not found". */
 static void adversary_answer(struct gn_adversary *a, struct gn_adversary_member *m, const struct gn_input_query *in)
 {
     struct gn_msg_reply r = {.status = GN_MSG_OK};
@@ -170,8 +172,8 @@ static void adversary_answer(struct gn_adversary *a, struct gn_adversary_member 
 }
 
 #define INTRODUCE_EVERY GN_SECONDS(4)
-#define INTRODUCE_NEAR 24U /* the honest nodes next to it, one after the other */
-#define INTRODUCE_EACH 3U  /* of those, and as many of all */
+#define INTRODUCE_NEAR 24U /* A hostile node pings this many of its closest honest nodes in rotation. */
+#define INTRODUCE_EACH 3U  /* Number of close nodes, and of random nodes, that are contacted in each round. */
 #define FLOOD_VICTIMS 4U
 #define FLOOD_EVERY GN_MS(20)
 #define FLOOD_EACH 4U
@@ -196,7 +198,7 @@ bool gn_adversary_find(enum gn_adversary_kind *out, const char *name)
     return false;
 }
 
-/* ---- Life ---- */
+/* ---- Setup and teardown ---- */
 
 enum gn_err gn_adversary_new(struct gn_adversary **out, const struct gn_alloc *alloc, struct gn_world *world,
                              const struct gn_oracle *oracle, uint64_t seed)
@@ -292,13 +294,12 @@ const struct gn_adversary_totals *gn_adversary_totals(const struct gn_adversary 
     return &a->totals;
 }
 
-/* adversary.c */
 static uint64_t adversary_draw(struct gn_adversary *a, struct gn_adversary_member *m)
 {
     return gn_draw(a->seed, m->place, GN_DRAW_FAULT, UINT64_C(1) << 32U | m->draws++);
 }
 
-/* ---- What they do by themselves ---- */
+/* ---- Queries of hostile nodes ---- */
 
 static void send_hostile_query(struct gn_adversary *a, struct gn_adversary_member *m, uint32_t place, bool introduce,
                                struct gn_slice body)
@@ -353,7 +354,7 @@ static void flood_victims(struct gn_adversary *a, struct gn_adversary_member *m)
     }
 }
 
-/* What others wrote, tokens and all, to the nodes nearest to it. */
+/* Resends captured write requests, with their original tokens, to the nodes closest to their targets. */
 static void replay_writes(struct gn_adversary *a, struct gn_adversary_member *m)
 {
     uint32_t near[REPLAY_EACH * 4U];

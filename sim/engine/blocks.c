@@ -1,4 +1,5 @@
-/* sim/engine/blocks.c - free places are linked within their block, blocks with room among each other. */
+/* sim/engine/blocks.c - a pool allocator with a free list in each block, and a list of the blocks that have free
+ * slots. */
 #include "sim/engine/blocks.h"
 
 #include <stdbool.h>
@@ -44,7 +45,7 @@ static bool grow_table(struct gn_blocks *p)
     return true;
 }
 
-/* Called when no block has room. */
+/* Allocates a new block. Called when all existing blocks are full. */
 static enum gn_err add_block(struct gn_blocks *p)
 {
     if (p->absent == 0 && !grow_table(p)) {
@@ -95,7 +96,7 @@ void gn_blocks_drop(struct gn_blocks *p, uint32_t number)
     b->free = place + 1U;
 }
 
-/* The first blocks stand in front afterwards, so that the last ones become empty. */
+/* Rebuilds the lists with the lowest blocks first, so that the highest blocks become empty over time. */
 void gn_blocks_trim(struct gn_blocks *p)
 {
     p->room = p->absent = 0;

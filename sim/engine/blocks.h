@@ -1,9 +1,7 @@
-/* sim/engine/blocks.h - things of one size, addressed by number, in blocks that can be given back.
+/* sim/engine/blocks.h - a pool of fixed-size items that are addressed by number.
  *
- * Life: gn_blocks_init .. gn_blocks_fini. Threads: one owner. Purity: pure.
- *
- * A slab of base/ checks each handle and uses places again as late as it can. This one trusts its owner, and uses the
- * place again that was left last: it is still in the cache.
+ * Unlike the slab in base/, this pool does not validate handles. It reuses the most recently freed slot first,
+ * because that slot is still in the CPU cache. A pool is not thread-safe.
  */
 #ifndef GN_SIM_ENGINE_BLOCKS_H
 #define GN_SIM_ENGINE_BLOCKS_H
@@ -14,37 +12,37 @@
 #include "base/alloc.h"
 #include "base/err.h"
 
-/* A number is a place in a block, and above it the block. */
+/* An item number holds the slot index in its low bits and the block index above them. */
 #define GN_BLOCKS_PLACE_BITS 5U
 #define GN_BLOCKS_PLACE_MASK ((UINT32_C(1) << GN_BLOCKS_PLACE_BITS) - 1U)
 
 struct gn_block {
-    uint8_t *items; /* NULL: not there */
-    uint32_t len;   /* things that are there */
-    uint32_t used;  /* places ever taken */
-    uint32_t free;  /* a place that was left, + 1 */
-    uint32_t next;  /* of its list, + 1 */
+    uint8_t *items; /* The block's memory, or NULL if the block is not allocated. */
+    uint32_t len;   /* Number of items in use. */
+    uint32_t used;  /* Number of slots that have ever been used. */
+    uint32_t free;  /* Index of the first free slot plus 1, or 0 if the free list is empty. */
+    uint32_t next;  /* Index of the next block in the same list plus 1, or 0 at the end. */
 };
 
 struct gn_blocks {
     const struct gn_alloc *alloc;
     struct gn_block *blocks;
     uint32_t blocks_len;
-    uint32_t room;     /* list of blocks with room */
-    uint32_t absent;   /* list of those that are not there */
-    uint32_t item_len; /* bytes */
-    uint32_t places;   /* of a block */
+    uint32_t room;     /* Head of the list of blocks that have free slots. */
+    uint32_t absent;   /* Head of the list of unallocated blocks. */
+    uint32_t item_len; /* Size of an item in bytes. */
+    uint32_t places;   /* Number of items per block. */
 };
 
-/* thing_len: bytes, at least 4, a multiple of the alignment that things need. places: in a block, at most 32. Borrows
- * alloc until gn_blocks_fini. */
+/* Initializes a pool with `places` items per block, at most 32. `item_len` must be at least 4 and a multiple of the
+ * items' alignment. Borrows `alloc` until gn_blocks_fini. */
 void gn_blocks_init(struct gn_blocks *p, const struct gn_alloc *alloc, uint32_t item_len, uint32_t places);
 void gn_blocks_fini(struct gn_blocks *p);
-/* Gives a thing, whose bytes are not set, and its number. NO_MEMORY: nothing has changed. */
+/* Allocates an uninitialized item and returns its number and address. After GN_E_NO_MEMORY the pool is unchanged. */
 GN_MUST_CHECK enum gn_err gn_blocks_take(struct gn_blocks *p, uint32_t *number, void **item);
-/* The number was given and not dropped since. */
+/* Frees an item. `number` must refer to an item that is in use. */
 void gn_blocks_drop(struct gn_blocks *p, uint32_t number);
-/* Gives back the blocks that are empty. They are kept until then, so that a steady state allocates nothing. */
+/* Frees the empty blocks. They are kept until this call so that a steady load needs no allocations. */
 void gn_blocks_trim(struct gn_blocks *p);
 
 static inline void *gn_blocks_at(const struct gn_blocks *p, uint32_t number)

@@ -1,10 +1,10 @@
-/* sim/engine/draw.c - a finaliser of the xor-shift-multiply kind, applied once per argument. */
+/* sim/engine/draw.c - counter-based random numbers, computed with one xorshift-multiply round per argument. */
 #include "sim/engine/draw.h"
 
 #include "sim/engine/fixed.h"
 
-#define LN2 UINT64_C(726817)                /* ln 2 * 2^20 */
-#define GOLDEN UINT64_C(0x9e3779b97f4a7c15) /* 2^64 / golden ratio */
+#define LN2 UINT64_C(726817)                /* ln(2) scaled by 2^20. */
+#define GOLDEN UINT64_C(0x9e3779b97f4a7c15) /* 2^64 divided by the golden ratio. */
 
 uint64_t gn_draw_mix(uint64_t x)
 {

@@ -1,8 +1,7 @@
-/* sim/engine/draw.h - random numbers that are counted, not consumed: draw(seed, node, purpose, counter).
+/* sim/engine/draw.h - random numbers as a pure function of seed, node, purpose and counter.
  *
- * Life: plain calls. Threads: any. Purity: pure, integers only: the same on every machine and compiler.
- *
- * A draw does not depend on which draws were made before it: another fault leaves all other draws as they were.
+ * A number does not depend on earlier calls, so adding a fault leaves all other random choices unchanged. Only
+ * integer arithmetic is used, so the results are the same on every machine and compiler.
  */
 #ifndef GN_SIM_ENGINE_DRAW_H
 #define GN_SIM_ENGINE_DRAW_H
@@ -22,19 +21,19 @@ enum gn_draw_purpose {
     GN_DRAW_FAULT,
 };
 
-/* 64 bits, uniform. */
+/* Returns a uniformly distributed 64-bit number. */
 uint64_t gn_draw(uint64_t seed, uint32_t node, enum gn_draw_purpose purpose, uint64_t counter);
-/* A draw as a number in [0, bound); bound > 0. */
+/* Maps a random number to the range [0, bound). `bound` must be positive. */
 uint32_t gn_draw_below(uint64_t draw, uint32_t bound);
-/* True in `ppm` of a million draws. */
+/* Returns true with a probability of `ppm` parts per million. */
 bool gn_draw_hit(uint64_t draw, uint32_t ppm);
-/* A draw as an exponentially distributed time: -mean * ln(draw / 2^64), exact to about a millionth; at most 45 means.
- * mean_us up to 30 days. */
+/* Maps a random number to an exponentially distributed time, -mean * ln(draw / 2^64). The relative error is about
+ * 1e-6, and the result is at most 45 times the mean. `mean_us` can be up to 30 days. */
 gn_time_us gn_draw_exponential(uint64_t draw, gn_time_us mean_us);
-/* -log2(draw / 2^64) and -ln(draw / 2^64), with 20 bits after the point: what distributions are made of. */
+/* These functions return -log2(draw / 2^64) and -ln(draw / 2^64) in fixed point with 20 fractional bits. */
 uint64_t gn_draw_bits(uint64_t draw);
 uint64_t gn_draw_nats(uint64_t draw);
-/* One of the 64-bit mixing steps: a bijection that spreads every bit over all. */
+/* Mixes the bits of `x`. The function is a bijection in which every input bit affects all output bits. */
 uint64_t gn_draw_mix(uint64_t x);
 
 #endif

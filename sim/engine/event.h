@@ -1,9 +1,7 @@
-/* sim/engine/event.h - one thing that will happen: 24 bytes, and the order in which things happen.
+/* sim/engine/event.h - a scheduled event, and the order in which events are processed.
  *
- * Life: plain values. Threads: any. Purity: pure.
- *
- * The order is (time, destination, source, number of the source), never one global counter: taking one event away does
- * not renumber the others, so that two runs that differ in one fault stay alike everywhere else.
+ * Events are ordered by time, destination, source and the source's sequence number. There is no global counter, so
+ * removing one event does not renumber the others, and two runs that differ in one fault stay comparable.
  */
 #ifndef GN_SIM_ENGINE_EVENT_H
 #define GN_SIM_ENGINE_EVENT_H
@@ -15,10 +13,10 @@
 
 struct gn_event {
     gn_time_us at;
-    uint32_t to;   /* place of the node that it happens to */
-    uint32_t from; /* place of the node that caused it */
-    uint32_t seq;  /* counts the events of `from` */
-    uint32_t ref;  /* kind and argument, see sim/world/world_state.h */
+    uint32_t to;   /* Slot of the node that receives the event. */
+    uint32_t from; /* Slot of the node that caused the event. */
+    uint32_t seq;  /* Sequence number among the events caused by `from`. */
+    uint32_t ref;  /* Event kind and argument, encoded as described in sim/world/world_state.h. */
 };
 
 _Static_assert(sizeof(struct gn_event) == 24, "an event has 24 bytes");

@@ -1,4 +1,4 @@
-/* sim/engine/event_heap.c - the first event stands at 0, those behind the one at i at 2 i + 1 and 2 i + 2. */
+/* sim/engine/event_heap.c - a binary min-heap in an array. The children of index i are at 2i + 1 and 2i + 2. */
 #include "sim/engine/event_heap.h"
 
 #include "base/check.h"

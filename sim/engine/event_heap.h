@@ -1,7 +1,4 @@
-/* sim/engine/event_heap.h - a binary heap of events: the first one is known, and taken in logarithmic time.
- *
- * Life: gn_event_heap_init .. gn_event_heap_fini. Threads: one owner. Purity: pure.
- */
+/* sim/engine/event_heap.h - a priority queue of events, implemented as a binary heap. */
 #ifndef GN_SIM_ENGINE_EVENT_HEAP_H
 #define GN_SIM_ENGINE_EVENT_HEAP_H
 
@@ -18,14 +15,14 @@ struct gn_event_heap {
     size_t cap;
 };
 
-/* Borrows alloc until gn_event_heap_fini. */
+/* Initializes an empty heap. Borrows `alloc` until gn_event_heap_fini. */
 void gn_event_heap_init(struct gn_event_heap *h, const struct gn_alloc *alloc);
 void gn_event_heap_fini(struct gn_event_heap *h);
-/* NO_MEMORY: the heap is unchanged. */
+/* Adds an event. After GN_E_NO_MEMORY the heap is unchanged. */
 GN_MUST_CHECK enum gn_err gn_event_heap_push(struct gn_event_heap *h, const struct gn_event *e);
-/* Takes the first event; there is one. */
+/* Removes and returns the earliest event. The heap must not be empty. */
 struct gn_event gn_event_heap_pop(struct gn_event_heap *h);
-/* When it is due; GN_TIME_NEVER: there is none. */
+/* Returns the time of the earliest event, or GN_TIME_NEVER if the heap is empty. */
 gn_time_us gn_event_heap_first(const struct gn_event_heap *h);
 
 #endif

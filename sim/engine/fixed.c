@@ -1,19 +1,19 @@
-/* sim/engine/fixed.c - one bit of the result at a time. */
+/* sim/engine/fixed.c - fixed-point functions that compute their result one bit at a time. */
 #include "sim/engine/fixed.h"
 
 #include "base/check.h"
 
-#define MANTISSA 31U /* bits after the point of a number in [1, 2) */
+#define MANTISSA 31U /* Fractional bits of a mantissa in the range [1, 2). */
 
-/* 2^(1/2), 2^(1/4), 2^(1/8) ... with 31 bits after the point. */
+/* The values 2^(1/2), 2^(1/4), 2^(1/8) and so on, with 31 fractional bits. */
 static const uint32_t roots[GN_FIXED_BITS] = {
     3037000500U, 2553802834U, 2341847524U, 2242560872U, 2194507417U, 2170868212U, 2159144272U,
     2153306067U, 2150392887U, 2148937775U, 2148210589U, 2147847087U, 2147665360U, 2147574502U,
     2147529075U, 2147506361U, 2147495005U, 2147489326U, 2147486487U, 2147485068U,
 };
 
-/* The whole part is the place of the highest bit; each further bit tells whether the square of what is left passes 2.
- */
+/* The integer part of the logarithm is the position of the highest set bit. Each fractional bit is 1 if squaring the
+ * mantissa gives 2 or more. */
 int64_t gn_fixed_log2(uint64_t x)
 {
     uint64_t whole = 63;
@@ -35,7 +35,7 @@ int64_t gn_fixed_log2(uint64_t x)
     return (int64_t)result;
 }
 
-/* value * mantissa / 2^31, without a product of more than 64 bits. */
+/* Returns value * mantissa / 2^31 without overflowing 64 bits. */
 static uint64_t multiply_mantissa(uint64_t value, uint64_t mantissa)
 {
     return ((value >> 32U) * mantissa << 1U) + ((value & UINT32_MAX) * mantissa >> MANTISSA);
@@ -54,7 +54,7 @@ uint64_t gn_fixed_scale(uint64_t value, int64_t exponent)
     if (whole < -63 || value == 0) {
         return 0;
     }
-    if (value >> 62U != 0) { /* one bit less, so that the product fits */
+    if (value >> 62U != 0) { /* Drop one bit so that the product fits into 64 bits. */
         value >>= 1U;
         whole++;
     }

@@ -1,4 +1,4 @@
-/* sim/engine/meter.c - each block is preceded by its length. */
+/* sim/engine/meter.c - a counting allocator that stores the length of each allocation in a header. */
 #include "sim/engine/meter.h"
 
 #include <stdbool.h>
@@ -6,9 +6,10 @@
 
 #include "base/check.h"
 
-#define HEAD 16U /* keeps the alignment of the block */
+#define HEAD 16U /* Header size in bytes. 16 preserves the alignment of the allocation. */
 
-/* The meter that counts, and has to allow, the same bytes. */
+/* Returns the parent meter that is charged together with `m`, or NULL if `m` has no parent or runs on its own
+ * thread. */
 static struct gn_meter *next_meter(const struct gn_meter *m)
 {
     return m->apart ? NULL : m->whole;
@@ -116,6 +117,6 @@ void gn_meter_allot(struct gn_meter *m, unsigned shares)
 
     if (m->apart && whole && whole->limit != 0) {
         uint64_t left = whole->limit > whole->bytes ? whole->limit - whole->bytes : 0;
-        m->limit = m->bytes + left / shares + 1U; /* 0 would be no limit */
+        m->limit = m->bytes + left / shares + 1U; /* Add 1, because a limit of 0 would mean unlimited. */
     }
 }

@@ -1,6 +1,6 @@
-/* sim/engine/meter.h - an allocator that counts, and refuses beyond a limit.
+/* sim/engine/meter.h - an allocator that counts memory and enforces a limit.
  *
- * Life: caller's memory, outlives what was allocated through it. Threads: one owner. Purity: memory only.
+ * A meter must outlive every allocation made through it, and must be used by one thread at a time.
  */
 #ifndef GN_SIM_ENGINE_METER_H
 #define GN_SIM_ENGINE_METER_H
@@ -11,21 +11,22 @@
 #include "base/alloc.h"
 
 struct gn_meter {
-    struct gn_alloc alloc; /* for the code that is to be metered */
-    uint64_t bytes;        /* held now, with 16 bytes for each block */
-    uint64_t bytes_most;   /* the most that was held */
+    struct gn_alloc alloc; /* The allocator to pass to the code that is being measured. */
+    uint64_t bytes;        /* Bytes currently allocated, including a 16-byte header per allocation. */
+    uint64_t bytes_most;   /* Peak value of `bytes`. */
     uint64_t limit;
-    uint64_t calls;         /* allocations and resizings so far */
-    struct gn_meter *whole; /* of which this is a part: counts and limits it, too; NULL: of nothing */
-    bool apart;             /* used by another thread than the whole, which learns of it by gn_meter_tell */
+    uint64_t calls;         /* Number of allocations, and of resizes that grew an allocation. */
+    struct gn_meter *whole; /* Parent meter that also counts and limits these allocations, or NULL. */
+    bool apart; /* True if this meter runs on its own thread. The parent is then updated only by gn_meter_report. */
     uint64_t reported;
 };
 
-/* limit: bytes; 0 = none. A request past it is refused as if memory had run out. */
+/* Initializes a meter with a limit in bytes, or 0 for no limit. An allocation beyond the limit fails as if memory
+ * had run out. */
 void gn_meter_init(struct gn_meter *m, uint64_t limit);
-/* The whole learns what a part that stands apart holds now. Others are known to it anyway: nothing happens. */
+/* Adds the change in this meter's usage to its parent. Does nothing unless `apart` is set. */
 void gn_meter_report(struct gn_meter *m);
-/* Such a part may take one of so many shares of what is left of the whole. */
+/* Limits a meter with `apart` set to its current usage plus 1/`shares` of the parent's remaining memory. */
 void gn_meter_allot(struct gn_meter *m, unsigned shares);
 
 #endif

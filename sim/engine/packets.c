@@ -1,4 +1,4 @@
-/* sim/engine/packets.c - a handle is a size and a number in the pool of that size. */
+/* sim/engine/packets.c - packet pools. A handle consists of a size class and an item number in that class's pool. */
 #include "sim/engine/packets.h"
 
 #include <string.h>
@@ -9,10 +9,11 @@
 #define NUMBER_BITS (GN_PACKETS_HANDLE_BITS - SIZE_BITS)
 #define NUMBER_MASK ((UINT32_C(1) << NUMBER_BITS) - 1U)
 
-/* With the header. Most queries fit the second, full replies the fifth; the last holds a value of 64 KiB. */
+/* Size classes in bytes, including the header. Most queries fit 192 bytes, a full response fits 1,280 bytes, and the
+ * largest class holds a 64 KiB value. */
 static const uint32_t sizes[GN_PACKETS_SIZES] = {128, 192, 256, 512, 1280, 4096, 16384, 81920};
 
-/* Blocks of 4 KiB, or of one large packet. */
+/* Packets per block for each size class. A block holds about 4 KiB, or a single large packet. */
 static const uint32_t places[GN_PACKETS_SIZES] = {32, 21, 16, 8, 3, 1, 1, 1};
 
 void gn_packets_init(struct gn_packets *p, const struct gn_alloc *alloc)

@@ -1,8 +1,7 @@
-/* sim/engine/packets.h - messages on their way, in pools of eight sizes, counted by reference.
+/* sim/engine/packets.h - reference-counted storage for packets in flight, in eight size classes.
  *
- * Life: gn_packets_init .. gn_packets_fini. Threads: one owner. Purity: pure.
- *
- * A packet that the network duplicates is stored once. A handle has 29 bits, so that it fits an event beside its kind.
+ * A packet that the network duplicates is stored only once. A handle has 29 bits, so it fits into an event together
+ * with the event kind. The pools are not thread-safe.
  */
 #ifndef GN_SIM_ENGINE_PACKETS_H
 #define GN_SIM_ENGINE_PACKETS_H
@@ -18,24 +17,24 @@
 #define GN_PACKETS_SIZES 8U
 #define GN_PACKETS_HANDLE_BITS 29U
 
-/* What the simulated transport knows about a message; its body follows in memory. */
+/* The header of a simulated packet. The body follows it in memory. */
 struct gn_packet {
     uint32_t refs;
     uint32_t body_len;
     uint64_t txid;
-    uint64_t tag;     /* keyed, over everything that counts: a changed packet is refused */
-    uint64_t to_id;   /* first 8 bytes of the id it is sealed for; 0 = any node that answers */
-    uint32_t contact; /* of the sender, a reference into the shared book */
-    uint32_t life;    /* of the node that asked */
-    uint8_t via;      /* enum gn_via */
+    uint64_t tag;     /* Keyed hash of the header and body, used to detect corruption. */
+    uint64_t to_id;   /* First 8 bytes of the recipient's id, or 0 if any node may respond. */
+    uint32_t contact; /* The sender's contact, as a handle into the shard's contact book. */
+    uint32_t life;    /* Start count of the node that sent the query. */
+    uint8_t via;      /* An enum gn_via. */
     uint8_t introduce;
     uint8_t brief;
-    uint8_t quic;       /* the body is a packet of transport/quic */
-    uint8_t method;     /* of the query, or of the one that is answered */
-    uint8_t why;        /* enum gn_query_why */
-    uint8_t sealed;     /* the body is a whole datagram of transport/seal */
-    uint8_t touched;    /* something was done to it on its way: the receiver looks at the tag */
-    uint16_t from_port; /* as the receiver sees it; 0 where there is no address translation */
+    uint8_t quic;       /* True if the body is a QUIC packet. */
+    uint8_t method;     /* Method of the query. A response carries the method of its query. */
+    uint8_t why;        /* An enum gn_query_why. */
+    uint8_t sealed;     /* True if the body is a complete datagram from transport/seal. */
+    uint8_t touched;    /* True if the packet was modified in transit, so the receiver must verify the tag. */
+    uint16_t from_port; /* Source port as seen by the receiver, after any NAT. */
     uint16_t to_port;
     uint8_t body[];
 };
@@ -47,16 +46,16 @@ struct gn_packets {
 
 void gn_packets_init(struct gn_packets *p, const struct gn_alloc *alloc);
 void gn_packets_fini(struct gn_packets *p);
-/* Gives a packet for a body of body_len bytes, with one reference; the fields but refs and body_len are not set.
- * LIMIT: longer than the largest size. NO_MEMORY. FULL: no handle is left. */
+/* Allocates a packet with one reference and room for `body_len` bytes. Only `refs` and `body_len` are initialized.
+ * Returns GN_E_LIMIT if the body exceeds the largest size class, GN_E_FULL if no handle is left, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_packets_take(struct gn_packets *p, uint32_t *handle, struct gn_packet **out,
                                           size_t body_len);
 struct gn_packet *gn_packets_get(const struct gn_packets *p, uint32_t handle);
-/* One reference more. */
+/* Adds a reference to a packet. */
 void gn_packets_hold(struct gn_packets *p, uint32_t handle);
-/* One reference less; true: it was the last one, and the packet is gone. */
+/* Removes a reference. Returns true if it was the last reference and the packet was freed. */
 bool gn_packets_drop(struct gn_packets *p, uint32_t handle);
-/* Gives memory back that no packet needs now. */
+/* Frees the blocks that hold no packets. */
 void gn_packets_trim(struct gn_packets *p);
 
 #endif

@@ -1,4 +1,5 @@
-/* sim/engine/wheel.c - slots are lists of chunks of five events; a bitmap finds the next slot that is not empty. */
+/* sim/engine/wheel.c - a timing wheel. Each slot is a list of five-event chunks, and a bitmap marks the occupied
+ * slots. */
 #include "sim/engine/wheel.h"
 
 #include <string.h>
@@ -6,15 +7,15 @@
 #include "base/check.h"
 #include "base/prefetch.h"
 
-#define NEAR_SHIFT 8U                 /* 256 us */
-#define WIDE_SHIFT (NEAR_SHIFT + 12U) /* 2^20 us */
+#define NEAR_SHIFT 8U                 /* A slot of the near wheel covers 256 microseconds. */
+#define WIDE_SHIFT (NEAR_SHIFT + 12U) /* A slot of the wide wheel covers 2^20 microseconds. */
 #define SLOT_MASK (GN_WHEEL_SLOTS - 1U)
 #define CHUNK_EVENTS 5U
-#define BLOCK_CHUNKS 32U /* 4 KiB */
+#define BLOCK_CHUNKS 32U /* 32 chunks fill a 4 KiB block. */
 #define NO_SLOT GN_WHEEL_SLOTS
 
 struct gn_wheel_chunk {
-    uint32_t next; /* + 1 */
+    uint32_t next; /* Number of the next chunk plus 1, or 0 at the end of the list. */
     struct gn_event events[CHUNK_EVENTS];
 };
 
@@ -82,7 +83,7 @@ static enum gn_err place_event(struct gn_wheel *w, const struct gn_event *e)
     return gn_event_heap_push(&w->far, e);
 }
 
-/* Into the line, which it belongs to. The last one makes room. */
+/* Inserts an event into the sorted lookahead buffer. If the buffer is full, its last event moves to the heap. */
 static enum gn_err insert_into_lookahead(struct gn_wheel *w, const struct gn_event *e)
 {
     uint32_t at;
@@ -111,7 +112,7 @@ enum gn_err gn_wheel_push(struct gn_wheel *w, const struct gn_event *event)
     return err;
 }
 
-/* The first slot that is not empty, from `from` on, not going round; NO_SLOT when there is none. */
+/* Returns the first occupied slot at or after `from`, without wrapping around, or NO_SLOT. */
 static uint32_t next_slot(const struct gn_wheel_level *level, uint32_t from)
 {
     for (uint32_t word = from / 64U; word < GN_WHEEL_SLOTS / 64U; word++) {
@@ -126,7 +127,8 @@ static uint32_t next_slot(const struct gn_wheel_level *level, uint32_t from)
     return NO_SLOT;
 }
 
-/* Moves the events of a slot to where they belong now that the tick has advanced. What could not be moved stays. */
+/* Redistributes the events of a slot after the tick has advanced. If allocation fails, the remaining events stay in
+ * the slot. */
 static enum gn_err empty_slot(struct gn_wheel *w, struct gn_wheel_level *level, uint32_t slot)
 {
     while (level->slots[slot] != 0) {
@@ -150,7 +152,7 @@ static enum gn_err empty_slot(struct gn_wheel *w, struct gn_wheel_level *level, 
     return GN_OK;
 }
 
-/* Where level 1 goes on: its next slot that is not empty, or the first far event, whichever comes first. */
+/* Returns the next tick of the wide wheel that has an event, either in a slot or in the far heap. */
 static uint64_t next_wide(const struct gn_wheel *w)
 {
     uint64_t wide_now = w->tick / GN_WHEEL_SLOTS, best = UINT64_MAX;
@@ -169,7 +171,7 @@ static uint64_t next_wide(const struct gn_wheel *w)
     return best;
 }
 
-/* Advances to the next slot with events. Called when nothing is left up to `tick`. */
+/* Advances to the next occupied slot. Called when no events up to the current tick remain. */
 static enum gn_err advance_to_next_slot(struct gn_wheel *w)
 {
     uint64_t wide_now = w->tick / GN_WHEEL_SLOTS;
@@ -193,7 +195,7 @@ static enum gn_err advance_to_next_slot(struct gn_wheel *w)
     return err;
 }
 
-/* Without memory the line may stay short; it is an error only when it is empty. */
+/* Refills the lookahead buffer. An allocation failure is returned only if the buffer is still empty. */
 static enum gn_err fill_lookahead(struct gn_wheel *w)
 {
     while (w->next_len < GN_WHEEL_AHEAD && w->next_len < w->len) {

@@ -1,11 +1,9 @@
-/* sim/engine/wheel.h - the queue of events: two levels of slots, a far heap, and a small heap for the current slot.
+/* sim/engine/wheel.h - the event queue: a two-level timing wheel with a heap for distant events.
  *
- * Life: gn_wheel_init .. gn_wheel_fini. Threads: one owner. Purity: pure.
- *
- * Level 0 has 4,096 slots of 256 us, level 1 has 4,096 slots of 2^20 us (1.05 s); what is later than 71 minutes waits
- * in a binary heap. Only the events of the current slot are sorted, by a heap that stays in the cache. The first eight
- * of all stand in line, so that the code that takes one can fetch what the next ones need. An event for the past is
- * allowed: it comes next.
+ * The near wheel has 4,096 slots of 256 microseconds, and the wide wheel has 4,096 slots of about 1.05 s. Events
+ * more than 71 minutes ahead wait in a binary heap. Only the current slot is sorted, by a small heap that stays in
+ * the CPU cache. The next eight events are kept in a lookahead buffer, so that the caller can prefetch their data.
+ * An event may be scheduled in the past, and is then returned next. The queue is not thread-safe.
  */
 #ifndef GN_SIM_ENGINE_WHEEL_H
 #define GN_SIM_ENGINE_WHEEL_H
@@ -24,36 +22,38 @@
 #define GN_WHEEL_AHEAD 8U
 
 struct gn_wheel_level {
-    uint32_t slots[GN_WHEEL_SLOTS]; /* first chunk of each, + 1; 0 = empty */
-    uint8_t lens[GN_WHEEL_SLOTS];   /* events in that chunk, the others are full: so a push waits for no memory */
+    uint32_t slots[GN_WHEEL_SLOTS]; /* Number of each slot's first chunk plus 1, or 0 if the slot is empty. */
+    /* Number of events in each slot's first chunk. All other chunks are full. Keeping the count here saves a cache
+     * miss per push. */
+    uint8_t lens[GN_WHEEL_SLOTS];
     uint64_t used[GN_WHEEL_SLOTS / 64U];
 };
 
 struct gn_wheel {
-    struct gn_event next[GN_WHEEL_AHEAD]; /* the first ones, in order */
+    struct gn_event next[GN_WHEEL_AHEAD]; /* Lookahead buffer with the earliest events, sorted. */
     uint32_t next_len;
-    struct gn_event_heap now; /* all events of ticks up to `tick` */
+    struct gn_event_heap now; /* Events up to the current tick that are not in `next`. */
     struct gn_event_heap far;
     struct gn_wheel_level near, wide;
-    uint64_t tick; /* current slot of level 0, counted from time 0 */
+    uint64_t tick; /* Current slot of the near wheel, counted from time 0. */
     struct gn_blocks chunks;
     size_t len;
 };
 
-/* Borrows alloc until gn_wheel_fini. */
+/* Initializes an empty queue. Borrows `alloc` until gn_wheel_fini. */
 void gn_wheel_init(struct gn_wheel *w, const struct gn_alloc *alloc);
 void gn_wheel_fini(struct gn_wheel *w);
-/* NO_MEMORY: the queue is unchanged. */
+/* Adds an event. After GN_E_NO_MEMORY the queue is unchanged. */
 GN_MUST_CHECK enum gn_err gn_wheel_push(struct gn_wheel *w, const struct gn_event *event);
-/* Takes the first event if it is due at or before `until`. False: there is none. NO_MEMORY is told in *err (else OK):
- * then nothing was taken, and the call may be repeated. */
+/* Removes the earliest event and returns true if it is due at or before `until`. Otherwise returns false. If
+ * allocation fails, sets *err to GN_E_NO_MEMORY and removes nothing, and the call may be repeated. */
 bool gn_wheel_pop(struct gn_wheel *w, struct gn_event *out, gn_time_us until, enum gn_err *err);
-/* When the first event is due; GN_TIME_NEVER: there is none. NO_MEMORY: as gn_wheel_pop. */
+/* Stores the time of the earliest event in *at, or GN_TIME_NEVER if the queue is empty. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_wheel_first(struct gn_wheel *w, gn_time_us *at);
-/* The event `place` places behind the first; NULL: it is not known yet, or there is none. */
+/* Returns the event at index `place` of the lookahead buffer, or NULL if the buffer has fewer events. */
 const struct gn_event *gn_wheel_peek(const struct gn_wheel *w, uint32_t place);
 size_t gn_wheel_len(const struct gn_wheel *w);
-/* Gives memory back that no event needs now. */
+/* Frees the blocks that hold no events. */
 void gn_wheel_trim(struct gn_wheel *w);
 
 #endif

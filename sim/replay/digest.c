@@ -1,4 +1,4 @@
-/* sim/replay/digest.c - keeping, comparing, writing and reading ladders. */
+/* sim/replay/digest.c - records, compares, prints and parses run digests. */
 #include "sim/replay/digest.h"
 
 #include <inttypes.h>
@@ -10,7 +10,7 @@
 #define MAGIC "ghostnet ladder 1"
 #define HEX_BYTES 8U
 
-/* ---- Keeping ---- */
+/* ---- Recording ---- */
 
 static bool add_second(struct gn_digest *l, uint64_t sum, uint64_t events)
 {
@@ -121,7 +121,7 @@ void gn_digest_compare(struct gn_digest_difference *out, const struct gn_digest 
 
 static size_t printed_length(int n)
 {
-    return n > 0 ? (size_t)n : 0; /* every line fits */
+    return n > 0 ? (size_t)n : 0; /* Every line fits into GN_DIGEST_LINE_MAX, so nothing is truncated. */
 }
 
 size_t gn_digest_print_head(char out[GN_DIGEST_LINE_MAX], const struct gn_digest *l)
@@ -247,7 +247,8 @@ static enum gn_err read_second(struct in *in, struct gn_digest *l, struct gn_sli
     return add_second(l, sum, events) ? GN_OK : GN_E_NO_MEMORY;
 }
 
-/* "build ..." and "run ...", to the end of the line. */
+/* Reads the header line that starts with `name` and copies the rest of it to `out`, replacing unprintable
+ * characters. */
 static enum gn_err read_words(struct in *in, char *out, size_t cap, const char *name)
 {
     struct gn_slice word;

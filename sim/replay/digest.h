@@ -1,9 +1,7 @@
-/* sim/replay/digest.h - what a run did, in steps of one virtual second, and where two runs part.
+/* sim/replay/digest.h - a digest of a run, with one hash per virtual second, for finding where two runs diverge.
  *
- * Life: gn_digest_init .. gn_digest_fini. Threads: one owner. Purity: pure.
- *
- * Each rung is the sum of all nodes' rolling hashes when a second ends. For one second all events can be kept, so that
- * the first one that differs can be named. As text:
+ * Each entry is the sum of all nodes' rolling hashes at the end of a second. The digest can also keep every event of
+ * one chosen second, to identify the first event that differs. The option --ladder writes a digest in this format:
  *
  *     ghostnet ladder 1
  *     build 0.1.0-9f12ab34
@@ -28,49 +26,51 @@
 
 #define GN_DIGEST_NO_SECOND UINT64_MAX
 #define GN_DIGEST_LINE_MAX 256U
-#define GN_DIGEST_EVENTS_MAX 4000000U            /* of the one second; later ones are not kept */
-#define GN_DIGEST_BYTES_MAX (UINT32_C(1) << 28U) /* of a file that is worth reading */
+/* Maximum number of events kept for the chosen second. Later events are dropped. */
+#define GN_DIGEST_EVENTS_MAX 4000000U
+#define GN_DIGEST_BYTES_MAX (UINT32_C(1) << 28U) /* Maximum size of a digest file. */
 
 struct gn_digest_second {
     uint64_t sum;
-    uint64_t events; /* so far */
+    uint64_t events; /* Total number of events up to the end of this second. */
 };
 
 struct gn_digest {
     const struct gn_alloc *alloc;
-    struct gn_world_watch watch; /* for gn_sim_options, when the ladder is made by a run */
+    struct gn_world_watch watch; /* The observer to put into gn_sim_options so that a run fills this digest. */
     struct gn_digest_second *seconds;
     size_t seconds_len, seconds_cap;
-    uint64_t second; /* whose events are kept; GN_DIGEST_NO_SECOND: of none */
+    uint64_t second; /* The second whose events are kept, or GN_DIGEST_NO_SECOND. */
     struct gn_world_event *events;
     size_t events_len, events_cap;
-    bool no_memory; /* something was left out */
-    char build[48]; /* for people, as in the head */
+    bool no_memory; /* True if the digest is incomplete because an allocation failed. */
+    char build[48]; /* Human-readable build id from the file's header. */
     char run[96];
 };
 
-/* How two ladders differ. */
+/* The result of comparing two digests. */
 struct gn_digest_difference {
     bool same;
-    uint64_t second;       /* the first that differs */
-    bool shorter;          /* one of them ends there */
-    bool has_events;       /* both have events of that second: a and b are the first that differ */
-    bool ended_a, ended_b; /* there is no such event on this side */
+    uint64_t second; /* The first second that differs. */
+    bool shorter;    /* True if one digest ends at that second. */
+    /* True if both digests have that second's events. `a` and `b` are then the first events that differ. */
+    bool has_events;
+    bool ended_a, ended_b; /* True if that digest has no further event in the second. */
     struct gn_world_event a, b;
 };
 
-/* The ladder must not move afterwards. Borrows alloc. */
+/* Initializes a digest that keeps the events of `second`. Borrows `alloc`. The struct must not be moved afterwards. */
 void gn_digest_init(struct gn_digest *l, const struct gn_alloc *alloc, uint64_t second);
 void gn_digest_fini(struct gn_digest *l);
 void gn_digest_compare(struct gn_digest_difference *out, const struct gn_digest *a, const struct gn_digest *b);
 
-/* Lines of text with their ends and a NUL; the length is returned. */
+/* Each of these functions writes newline-terminated text and a NUL to `out`, and returns the text's length. */
 size_t gn_digest_print_head(char out[GN_DIGEST_LINE_MAX], const struct gn_digest *l);
 size_t gn_digest_print_second(char out[GN_DIGEST_LINE_MAX], const struct gn_digest *l, size_t second);
 size_t gn_digest_print_event(char out[GN_DIGEST_LINE_MAX], const struct gn_digest *l, size_t event);
 size_t gn_digest_print_end(char out[GN_DIGEST_LINE_MAX], const struct gn_digest *l);
-/* Reads the whole text into `out`, which was initialised. INVALID: `e` tells where and why. NO_MEMORY. After an error
- * out is empty. */
+/* Parses a digest file into `out`, which must be initialized. Returns GN_E_INVALID or GN_E_NO_MEMORY on failure. In
+ * that case, `e` describes the problem and `out` is empty. */
 GN_MUST_CHECK enum gn_err gn_digest_parse(struct gn_digest *out, struct gn_text_error *e, struct gn_slice text);
 
 #endif

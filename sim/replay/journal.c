@@ -1,4 +1,4 @@
-/* sim/replay/journal.c - one overlay without a world: its inputs are on paper. */
+/* sim/replay/journal.c - feeds the inputs from a journal to a single overlay, without a simulated network. */
 #include "sim/replay/journal.h"
 
 #include <string.h>
@@ -17,7 +17,7 @@ struct run {
     struct gn_outbox *out;
     gn_time_us began;
     struct gn_journal_room room;
-    uint8_t *reach; /* the pieces of that record, one behind the other; room for the whole journal */
+    uint8_t *reach; /* The concatenated NAT traversal records. The buffer is as large as the whole journal. */
     size_t reach_len;
     uint8_t table[GN_OVERLAY_TABLE_BYTES];
 };
@@ -27,7 +27,8 @@ bool gn_replay_is_journal(struct gn_slice bytes)
     return bytes.len >= GN_JOURNAL_MAGIC_BYTES && memcmp(bytes.data, GN_JOURNAL_MAGIC, GN_JOURNAL_MAGIC_BYTES) == 0;
 }
 
-/* The node's key stays with the node: what it signs here is worth nothing, and is not looked at. */
+/* Creates the overlay from the journal's header. The journal has no secret key, so the replay signs with a dummy
+ * key. Those signatures are never verified. */
 static enum gn_err begin_replay(struct run *run, const struct gn_journal_head *head)
 {
     static const uint8_t dummy_secret[32] = {1};
@@ -85,7 +86,7 @@ static enum gn_err replay_item(struct run *run, const struct gn_journal_item *it
     return GN_E_MALFORMED;
 }
 
-/* The engine that reaches peers hears apart from the overlay: what it asks that one is in its own record. */
+/* Replays the NAT traversal engine separately. Its record includes the results of its calls to the overlay. */
 static enum gn_err repeat_reach(const struct run *run, const struct gn_alloc *alloc,
                                 const struct gn_replay_watch *watch)
 {

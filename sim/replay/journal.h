@@ -1,6 +1,6 @@
-/* sim/replay/journal.h - repeats what one live node has heard (overlay/journal.h).
+/* sim/replay/journal.h - replays the journal that a real node recorded (overlay/journal.h).
  *
- * Life: plain calls. Threads: one. Purity: pure: time and random numbers come from the journal.
+ * All times and random numbers come from the journal, so the replay is deterministic.
  */
 #ifndef GN_SIM_REPLAY_JOURNAL_H
 #define GN_SIM_REPLAY_JOURNAL_H
@@ -14,24 +14,25 @@
 struct gn_replay {
     uint64_t inputs;
     gn_time_us lasted_us;
-    size_t contacts;       /* in the table at the end */
-    bool has_end;          /* the node ended in peace and wrote down its table */
-    bool same;             /* which is that of the replay, byte for byte */
-    uint64_t effects;      /* what the overlay asked for */
-    uint64_t reach_inputs; /* of the part that reaches peers */
+    size_t contacts;       /* Contacts in the routing table at the end of the replay. */
+    bool has_end;          /* True if the node shut down cleanly and recorded its final routing table. */
+    bool same;             /* True if the replayed routing table equals the recorded table byte for byte. */
+    uint64_t effects;      /* Number of effects that the overlay produced. */
+    uint64_t reach_inputs; /* Number of inputs replayed to the NAT traversal engine. */
     uint64_t reach_steps;
-    bool reach_same; /* it asked the same of its connections and of the node as it did then, all the way */
+    bool reach_same; /* True if the NAT traversal engine made exactly the recorded calls. */
 };
 
-/* Each step of reaching a peer, `at` since the node began. NULL: none is wanted. */
+/* An optional observer that is called for each NAT traversal step. `at` is the time since the node started. */
 struct gn_replay_watch {
     void (*step)(void *owner, gn_time_us at, const struct gn_traversal_step *step);
     void *owner;
 };
 
 bool gn_replay_is_journal(struct gn_slice bytes);
-/* MALFORMED: no journal, or damaged; what came before has been repeated. A node that was killed in the middle of a
- * write leaves half an item, which counts as no end. Errors of the overlay that are FATAL. */
+/* Replays a journal and fills `out`. Returns GN_E_MALFORMED if the data is not a journal or is damaged, after
+ * replaying the intact part. A partial last item, as left by a killed node, is treated as a missing end. Fatal
+ * errors of the overlay are passed on. */
 GN_MUST_CHECK enum gn_err gn_replay_run(struct gn_replay *out, const struct gn_alloc *alloc, struct gn_slice journal,
                                         const struct gn_replay_watch *watch);
 

@@ -1,4 +1,4 @@
-/* sim/replay/plan_parse.c - line by line, strictly: what the tables do not name is refused. */
+/* sim/replay/plan_parse.c - a strict parser for plan files, which rejects unknown fields and actions. */
 #include "sim/replay/plan_parse.h"
 
 #include <inttypes.h>
@@ -14,12 +14,12 @@
 
 struct in {
     struct gn_slice rest;
-    struct gn_slice line; /* the current one, what is left of it */
+    struct gn_slice line; /* The unread part of the current line. */
     unsigned number;
     struct gn_text_error *error;
 };
 
-/* The next line with something on it. False: there is none. */
+/* Advances to the next non-empty line. Returns false at the end of the text. */
 static bool next_line(struct in *in)
 {
     while (gn_text_line(&in->line, &in->rest)) {
@@ -33,7 +33,7 @@ static bool next_line(struct in *in)
 
 #define FAIL(in, ...) gn_text_fail((in)->error, GN_E_INVALID, (in)->number, __VA_ARGS__)
 
-/* As much of a word as fits into a message. */
+/* Returns how many bytes of a word to quote in an error message. */
 static int shown_word_length(struct gn_slice word)
 {
     return word.len < 40U ? (int)word.len : 40;
@@ -77,7 +77,7 @@ static enum gn_err read_hex(struct in *in, uint64_t *out, struct gn_slice text, 
     return GN_OK;
 }
 
-/* Splits "name=value". */
+/* Splits a word of the form "name=value" into its name and value. */
 static enum gn_err read_pair(struct in *in, struct gn_slice *name, struct gn_slice *value, struct gn_slice word)
 {
     const uint8_t *equals = word.len > 0 ? memchr(word.data, '=', word.len) : NULL;
@@ -137,7 +137,7 @@ static enum gn_err read_switch(struct in *in, bool *out, struct gn_slice text, c
     return *out || gn_text_is(text, "no") ? GN_OK : FAIL(in, "%s must be yes or no", name);
 }
 
-/* What comes behind the name of the field. */
+/* Parses the value of a header field whose name has already been read. */
 static enum gn_err read_field(struct in *in, struct gn_plan *p, const struct gn_plan_text_field *f)
 {
     uint8_t *at = (uint8_t *)p + f->offset;
@@ -212,7 +212,7 @@ static enum gn_err read_magic(struct in *in)
     return GN_OK;
 }
 
-/* The next line's name; its value is what is left of in->line. */
+/* Advances to the next header line and reads its field name. The value remains in in->line. */
 static enum gn_err read_name(struct in *in, struct gn_slice *name)
 {
     if (!next_line(in) || !gn_text_word(name, &in->line)) {
@@ -221,7 +221,7 @@ static enum gn_err read_name(struct in *in, struct gn_slice *name)
     return GN_OK;
 }
 
-/* Stops behind the line "entries". */
+/* Parses the header, up to and including the line "entries". */
 static enum gn_err read_head(struct in *in, struct gn_plan *p)
 {
     struct gn_slice name = {0};
@@ -316,7 +316,7 @@ static enum gn_err read_arg(struct in *in, uint64_t *out, const struct gn_action
     return GN_OK;
 }
 
-/* Place and action; `word` is the place. */
+/* Parses the node slot and the action name of an entry. */
 static enum gn_err read_place(struct in *in, struct gn_plan_entry *e, const struct gn_plan *p)
 {
     struct gn_slice place = {0}, name = {0};

@@ -1,4 +1,4 @@
-/* sim/replay/plan_text.c - the fields of the head, and writing. */
+/* sim/replay/plan_text.c - the table of plan header fields, and the functions that print a plan. */
 #include "sim/replay/plan_text.h"
 
 #include <inttypes.h>
@@ -64,7 +64,8 @@ __attribute__((format(printf, 2, 3))) static void put(struct out *o, const char 
     va_start(args, format);
     int n = vsnprintf(o->text + o->len, o->cap - o->len, format, args);
     va_end(args);
-    GN_CHECK(n >= 0 && (size_t)n < o->cap - o->len); /* all our texts are bounded */
+    /* All fields have bounded lengths, so the buffer cannot overflow. */
+    GN_CHECK(n >= 0 && (size_t)n < o->cap - o->len);
     o->len += (size_t)n;
 }
 
@@ -77,7 +78,8 @@ static void put_time(struct out *o, gn_time_us t)
     }
 }
 
-/* Text of others: a message may contain what a comment begins with, the name of a scenario blanks. */
+/* Prints free-form text. Comment markers, non-ASCII bytes and characters below `least` become '_', so that the plan
+ * can be parsed again. */
 static void put_plain(struct out *o, const char *text, uint8_t least)
 {
     size_t from = o->len;
@@ -89,7 +91,7 @@ static void put_plain(struct out *o, const char *text, uint8_t least)
     }
 }
 
-/* Those that are not zero; the parser takes the others for it. */
+/* Prints the network parameters that are not zero. The parser sets omitted parameters to zero. */
 static void put_net(struct out *o, const struct gn_world_net *net)
 {
     const char *before = "";

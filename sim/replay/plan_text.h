@@ -1,6 +1,4 @@
-/* sim/replay/plan_text.h - plans as text: a head of names and values, then one entry a line.
- *
- * Life: plain calls. Threads: any. Purity: pure.
+/* sim/replay/plan_text.h - the text format of a plan: a header of names and values, then one entry per line.
  *
  *     ghostnet plan 1
  *     build 0.1.0-9f12ab34
@@ -13,8 +11,8 @@
  *     160.000000 3 lookup target=00000000deadbeef
  *     end 3
  *
- * White space may be more, and comments begin with '#'. The last line counts the entries: a plan that was cut short is
- * noticed. sim/replay/plan_parse.h reads it.
+ * Extra whitespace is ignored, and '#' starts a comment. The last line has the number of entries, so that a
+ * truncated plan is detected. The parser is in sim/replay/plan_parse.h.
  */
 #ifndef GN_SIM_REPLAY_PLAN_TEXT_H
 #define GN_SIM_REPLAY_PLAN_TEXT_H
@@ -30,37 +28,37 @@
 #define GN_PLAN_TEXT_HEAD_MAX 2048U
 #define GN_PLAN_TEXT_LINE_MAX 256U
 
-/* ---- The head, for both directions ---- */
+/* ---- Header fields, shared by the printer and the parser ---- */
 
 enum gn_plan_text_kind {
-    GN_PLAN_TEXT_TEXT,   /* char[GN_PLAN_NAME_MAX], one word */
-    GN_PLAN_TEXT_REST,   /* char[GN_PLAN_WHY_MAX], to the end of the line */
-    GN_PLAN_TEXT_U64,    /* decimal */
-    GN_PLAN_TEXT_U32,    /* decimal */
-    GN_PLAN_TEXT_HEX,    /* uint64_t */
-    GN_PLAN_TEXT_TIME,   /* seconds, or "never" */
-    GN_PLAN_TEXT_SWITCH, /* yes or no */
-    GN_PLAN_TEXT_NET,    /* struct gn_world_net: name=number ... */
+    GN_PLAN_TEXT_TEXT,   /* A single word, stored in char[GN_PLAN_NAME_MAX]. */
+    GN_PLAN_TEXT_REST,   /* The rest of the line, stored in char[GN_PLAN_WHY_MAX]. */
+    GN_PLAN_TEXT_U64,    /* A uint64_t in decimal. */
+    GN_PLAN_TEXT_U32,    /* A uint32_t in decimal. */
+    GN_PLAN_TEXT_HEX,    /* A uint64_t as 16 hexadecimal digits. */
+    GN_PLAN_TEXT_TIME,   /* A gn_time_us in seconds, or "never". */
+    GN_PLAN_TEXT_SWITCH, /* A bool as "yes" or "no". */
+    GN_PLAN_TEXT_NET,    /* A struct gn_world_net as a list of name=number pairs. */
 };
 
-/* A line of the head. Lines come in this order, each once; those of the result may be missing. */
+/* Describes one header line. The lines must appear in the order of the table, each at most once. */
 struct gn_plan_text_field {
     const char *name;
     enum gn_plan_text_kind kind;
-    bool optional; /* and not written when it is zero */
-    size_t offset; /* in struct gn_plan */
+    bool optional; /* If true, the line may be missing, and it is omitted when its value is zero. */
+    size_t offset; /* Offset of the field in struct gn_plan. */
     uint64_t least, most;
 };
 
-extern const struct gn_plan_text_field gn_plan_text_fields[]; /* ended by a name of NULL */
+extern const struct gn_plan_text_field gn_plan_text_fields[]; /* The last row has a NULL name. */
 
 /* ---- Writing ---- */
 
-/* Fills out with all before the entries, and a NUL; returns the length. build, head and result of the plan are used. */
+/* Writes the plan's header, including the line "entries", to `out` as a string. Returns its length. */
 size_t gn_plan_text_head(char out[GN_PLAN_TEXT_HEAD_MAX], const struct gn_plan *p);
-/* Fills out with the line of a valid entry, its end and a NUL; returns the length. */
+/* Writes the line for a valid entry to `out` as a string with a trailing newline. Returns its length. */
 size_t gn_plan_text_entry(char out[GN_PLAN_TEXT_LINE_MAX], const struct gn_plan_entry *e);
-/* The last line. */
+/* Writes the final "end" line with the number of entries to `out`. Returns its length. */
 size_t gn_plan_text_end(char out[GN_PLAN_TEXT_LINE_MAX], size_t entries);
 
 #endif

@@ -1,4 +1,4 @@
-/* sim/replay/reproduce.c - second by second, and not further than it must. */
+/* sim/replay/reproduce.c - runs a plan one virtual second at a time, and stops when the wanted violation occurs. */
 #include "sim/replay/reproduce.h"
 
 #include "sim/replay/shrink.h"

@@ -1,7 +1,4 @@
-/* sim/replay/reproduce.h - does a plan fail in a certain way? What the shrinker asks of each candidate.
- *
- * Life: caller's memory. Threads: one. Purity: pure: the clock is the caller's.
- */
+/* sim/replay/reproduce.h - tests whether a plan reproduces a given invariant violation. Used by the shrinker. */
 #ifndef GN_SIM_REPLAY_REPRODUCE_H
 #define GN_SIM_REPLAY_REPRODUCE_H
 
@@ -13,18 +10,20 @@
 #include "sim/run/sim.h"
 
 struct gn_trial {
-    struct gn_sim_failure wanted;  /* invariant NULL: the first violation that is met, which is kept here */
-    struct gn_sim_options options; /* of each run: memory_max, matrix; the rest is not looked at */
-    uint64_t runs;                 /* so far */
-    /* Asked at the beginning of each run and after each virtual second: an error ends the trial. May be NULL. */
+    /* The violation to look for. If its invariant is NULL, it is set to the first violation that occurs. */
+    struct gn_sim_failure wanted;
+    struct gn_sim_options options; /* Options for each run. Only `memory_max` and `matrix` are used. */
+    uint64_t runs;                 /* Number of runs started so far. */
+    /* Optional callback that runs before each run and after each virtual second. Returning an error stops the trial. */
     enum gn_err (*go_on)(void *ctx, const struct gn_plan *candidate, gn_time_us now);
     void *ctx;
 };
 
-/* The violation that is looked for, among those of a run; NULL: it is not there. */
+/* Returns the violation in `c` that matches t->wanted, or NULL if there is none. */
 const struct gn_sim_failure *gn_trial_find(const struct gn_trial *t, const struct gn_sim_claims *c);
-/* Runs the candidate until it fails as wanted (gn_shrink_is_same), or its end. A run that breaks off for want of memory
- * does not fail. `trial` is a struct gn_trial: fits struct gn_shrink_oracle. Errors are those of go_on. */
+/* Runs a candidate plan until it ends or reproduces the wanted violation, and sets *same and *at accordingly.
+ * Running out of memory does not count as a violation. `trial` points to a struct gn_trial, so the function fits
+ * struct gn_shrink_oracle. Returns the error of `go_on`, if any. */
 GN_MUST_CHECK enum gn_err gn_trial_fails(void *trial, bool *same, gn_time_us *at, const struct gn_plan *candidate);
 
 #endif

@@ -1,4 +1,4 @@
-/* sim/replay/shrink.c - candidates, from the largest step to the smallest. */
+/* sim/replay/shrink.c - generates smaller candidate plans, starting with the largest reductions. */
 #include "sim/replay/shrink.h"
 
 #include <string.h>
@@ -7,25 +7,25 @@
 #include "sim/run/action.h"
 
 #define ROUNDS_MAX 16U
-#define SEEDS 8U            /* other seeds that a plan of */
-#define SEEDS_ENTRIES 60U   /* so many entries is tried with */
-#define KEEP UINT32_MAX     /* no unit */
-#define GAPS_MAX 200U       /* plans with more entries have their times left alone */
-#define SLACK GN_MINUTES(5) /* a smaller plan may take so much longer to fail */
+#define SEEDS 8U            /* Number of other random seeds to try when no reduction works. */
+#define SEEDS_ENTRIES 60U   /* Other seeds are tried only for plans with at most this many entries. */
+#define KEEP UINT32_MAX     /* Marks an entry that the current pass does not try to remove. */
+#define GAPS_MAX 200U       /* Time gaps are shortened only in plans with at most this many entries. */
+#define SLACK GN_MINUTES(5) /* A candidate may take this much longer to fail than the best plan. */
 
 struct work {
-    struct gn_plan *plan; /* the best so far: it fails */
+    struct gn_plan *plan; /* The smallest failing plan so far. */
     struct gn_plan candidate;
     const struct gn_shrink_oracle *oracle;
-    uint32_t *unit; /* of each entry, in the pass that leaves units out */
-    gn_time_us end; /* of the plan that it began with */
-    uint64_t seed;  /* that things are left out under */
-    bool better;    /* something helped in this round */
+    uint32_t *unit; /* Unit number of each entry in the current removal pass. */
+    gn_time_us end; /* End time of the original plan. */
+    uint64_t seed;  /* Random seed for the candidates of the current removal pass. */
+    bool better;    /* True if any reduction succeeded in this round. */
 };
 
 /* ---- Candidates ---- */
 
-/* What comes after the failure does not matter: a run up to there is the same without it. */
+/* Truncates a plan at the time of its failure, because later entries cannot have caused the failure. */
 static void cut_plan_end(struct gn_plan *p, gn_time_us at)
 {
     p->head.end = gn_time_min(p->head.end, at);
@@ -34,7 +34,7 @@ static void cut_plan_end(struct gn_plan *p, gn_time_us at)
     }
 }
 
-/* Begins a candidate: the same as the best. */
+/* Starts a new candidate as a copy of the best plan. */
 static enum gn_err copy_best_plan(struct work *w)
 {
     struct gn_plan *c = &w->candidate;
@@ -50,7 +50,7 @@ static enum gn_err copy_best_plan(struct work *w)
     return GN_OK;
 }
 
-/* Runs the candidate. *kept: it fails as well and is the best now. */
+/* Runs the candidate. If it still fails, it replaces the best plan and *kept is set to true. */
 static enum gn_err try_candidate(struct work *w, bool *kept)
 {
     gn_time_us at = 0;
@@ -67,7 +67,7 @@ static enum gn_err try_candidate(struct work *w, bool *kept)
         cut_plan_end(&w->candidate, at);
         GN_CHECK(w->candidate.len <= w->plan->len);
         w->plan->head = w->candidate.head;
-        w->plan->len = w->candidate.len; /* never longer: no step adds entries */
+        w->plan->len = w->candidate.len; /* The entries fit, because no reduction adds any. */
         if (w->candidate.len > 0) {
             memcpy(w->plan->entries, w->candidate.entries, w->candidate.len * sizeof *w->plan->entries);
         }
@@ -76,11 +76,12 @@ static enum gn_err try_candidate(struct work *w, bool *kept)
     return err;
 }
 
-/* ---- Leaving out ---- */
+/* ---- Removing entries ---- */
 
 enum pass { PASS_FAULTS, PASS_NODES, PASS_WORK, PASS_STARTS, PASSES };
 
-/* Gives each entry the number of its unit: units are left out as a whole. Returns how many there are. */
+/* Groups the entries into units that are removed together, such as all entries of one node. Returns the number of
+ * units. */
 static uint32_t number_units(struct work *w, enum pass pass, uint32_t *unit_of_place)
 {
     uint32_t units = 0;
@@ -103,8 +104,8 @@ static uint32_t number_units(struct work *w, enum pass pass, uint32_t *unit_of_p
     return units;
 }
 
-/* Leaves out the units from `first` on, `count` of them. *kept: it still fails without, under the seed w->seed; those
- * behind have moved up. */
+/* Tries the plan without `count` units starting at `first`, using w->seed. If the plan still fails, sets *kept and
+ * renumbers the remaining units. */
 static enum gn_err leave_out_units(struct work *w, bool *kept, uint32_t first, uint32_t count)
 {
     struct gn_plan *c = &w->candidate;
@@ -121,7 +122,7 @@ static enum gn_err leave_out_units(struct work *w, bool *kept, uint32_t first, u
             c->entries[c->len++] = w->plan->entries[i];
         }
     }
-    if (c->len == w->plan->len) { /* the end came earlier meanwhile, and took them along */
+    if (c->len == w->plan->len) { /* These units were already removed when the plan was truncated. */
         *kept = false;
         return GN_OK;
     }
@@ -172,7 +173,8 @@ static enum gn_err leave_everything_out(struct work *w)
     return err;
 }
 
-/* What fails by chance fails under another seed with less: ids, distances and losses are others. */
+/* Retries the removals with other random seeds, because a failure that depends on chance may need fewer entries with
+ * different ids and losses. */
 static enum gn_err other_seeds(struct work *w)
 {
     enum gn_err err = GN_OK;
@@ -190,11 +192,11 @@ static enum gn_err other_seeds(struct work *w)
 
 /* ---- Simplifying ---- */
 
-/* A number that a candidate may have smaller. `set` puts it into the candidate. */
+/* A number in the plan that the shrinker tries to reduce. `set` writes a new value into the candidate. */
 struct variable {
     void (*set)(struct gn_plan *candidate, const struct variable *k, uint64_t value);
     bool of_entry;
-    size_t index; /* of an entry, or a field of the network */
+    size_t index; /* Index of the plan entry or of the network parameter. */
     unsigned arg;
     uint64_t value, least;
 };
@@ -209,7 +211,7 @@ static void set_arg(struct gn_plan *candidate, const struct variable *k, uint64_
     candidate->entries[k->index].args[k->arg] = value;
 }
 
-/* All that is at `from` or later comes earlier by `less`. */
+/* Moves all entries and header times at or after `from` earlier by `less`. */
 static void shift_plan(struct gn_plan *candidate, gn_time_us from, gn_time_us less)
 {
     gn_time_us *others[] = {&candidate->head.begin, &candidate->head.work_end, &candidate->head.end};
@@ -222,19 +224,20 @@ static void shift_plan(struct gn_plan *candidate, gn_time_us from, gn_time_us le
     }
 }
 
-/* Before an entry. */
+/* Shortens the time gap before an entry to `value`. */
 static void set_gap(struct gn_plan *candidate, const struct variable *k, uint64_t value)
 {
     shift_plan(candidate, candidate->entries[k->index].at, k->value - value);
 }
 
-/* Before the measured part. */
+/* Shortens the time gap before the start of the measurement to `value`. */
 static void set_begin(struct gn_plan *candidate, const struct variable *k, uint64_t value)
 {
     shift_plan(candidate, candidate->head.begin, k->value - value);
 }
 
-/* As low as it goes: the least, or halfway there as often as it helps. */
+/* Reduces a variable as far as the plan still fails. It tries the minimum first, and then repeatedly halves the
+ * distance to the minimum. */
 static enum gn_err minimize_variable(struct work *w, struct variable k)
 {
     uint64_t to = k.least;
@@ -248,7 +251,7 @@ static enum gn_err minimize_variable(struct work *w, struct variable k)
             err = try_candidate(w, &kept);
         }
         if (k.of_entry && k.index >= w->plan->len) {
-            break; /* the end came earlier, and took the entry along */
+            break; /* Truncating the plan has removed this entry. */
         }
         if (kept) {
             k.value = to;
@@ -289,7 +292,7 @@ static enum gn_err least_arguments(struct work *w)
     return err;
 }
 
-/* The time of the last entry before `t`. */
+/* Returns the time of the last entry before `t`, or 0 if there is none. */
 static gn_time_us last_entry_before(const struct gn_plan *p, gn_time_us t)
 {
     gn_time_us last = 0;
@@ -300,7 +303,7 @@ static gn_time_us last_entry_before(const struct gn_plan *p, gn_time_us t)
     return last;
 }
 
-/* Whatever waits, waits no longer; the measured part begins between the same entries as before. */
+/* Shortens the idle time between entries. The measurement still starts between the same two entries. */
 static enum gn_err close_gaps(struct work *w)
 {
     const struct gn_plan *p = w->plan;
@@ -318,7 +321,8 @@ static enum gn_err close_gaps(struct work *w)
     return err;
 }
 
-/* Places 0, 1, 2, ... in the order of their numbers: other ids and other distances, so it often does not help. */
+/* Tries to renumber the used node slots consecutively from 0. This often fails, because it changes the nodes' ids
+ * and locations. */
 static enum gn_err renumber_places(struct work *w)
 {
     const struct gn_alloc *alloc = w->plan->alloc;
@@ -343,7 +347,7 @@ static enum gn_err renumber_places(struct work *w)
     return err;
 }
 
-/* No more places than the highest one that is used. */
+/* Tries to drop the unused node slots above the highest slot in use. */
 static enum gn_err fewer_places(struct work *w)
 {
     uint32_t highest = 0;
@@ -361,7 +365,7 @@ static enum gn_err fewer_places(struct work *w)
     return try_candidate(w, &kept);
 }
 
-/* ---- All of it ---- */
+/* ---- Main loop ---- */
 
 static enum gn_err round_of_steps(struct work *w)
 {

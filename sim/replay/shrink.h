@@ -1,11 +1,10 @@
-/* sim/replay/shrink.h - a plan that fails becomes a small one that fails in the same way.
+/* sim/replay/shrink.h - reduces a failing plan to a small plan that fails in the same way.
  *
- * Life: plain calls. Threads: one. Purity: pure: the caller runs the candidates and says when it is enough.
- *
- * Delta debugging (Zeller and Hildebrandt, 2002): what comes after the failure is dropped; then faults, nodes and
- * operations are left out, in halves, quarters and at last one by one; then times move together, parameters of the
- * network go to zero, arguments to their least, places to the lowest numbers; when nothing helps any more, less is
- * tried under other seeds. Each step is kept if the plan still fails, and all of it is repeated until nothing helps.
+ * The method is delta debugging (Zeller and Hildebrandt, 2002). The shrinker first drops everything after the
+ * failure. It then removes faults, nodes and operations in ever smaller chunks, renumbers the node slots, minimizes
+ * network parameters and arguments, and shortens time gaps. If nothing helps, it tries other random seeds. A
+ * reduction is kept if the plan still fails, and the steps repeat until none succeeds. The caller runs the
+ * candidates and decides when to stop.
  */
 #ifndef GN_SIM_REPLAY_SHRINK_H
 #define GN_SIM_REPLAY_SHRINK_H
@@ -19,15 +18,15 @@
 
 struct gn_shrink_oracle {
     void *ctx;
-    /* Runs the candidate. *same: it fails in the way that is looked for, first at *at (since the beginning). CANCELLED
-     * ends the shrinking; any other error does too. */
+    /* Runs a candidate plan. Sets *same to true if the wanted violation occurs, and *at to its virtual time. Any
+     * error, such as GN_E_CANCELLED, stops the shrinking. */
     enum gn_err (*fails)(void *ctx, bool *same, gn_time_us *at, const struct gn_plan *candidate);
 };
 
-/* Makes `plan` small. NOT_FOUND: it does not fail. NO_MEMORY, CANCELLED and other errors of the oracle: plan is the
- * smallest so far, which fails too. Its result is left as it was. */
+/* Shrinks `plan` in place, without updating plan->result. Returns GN_E_NOT_FOUND if the plan does not fail. After
+ * GN_E_NO_MEMORY or an error from the oracle, `plan` is the smallest failing plan found so far. */
 GN_MUST_CHECK enum gn_err gn_shrink(struct gn_plan *plan, const struct gn_shrink_oracle *oracle);
-/* Do two violations mean the same? Their invariants are the same and their messages differ in numbers only. */
+/* Returns true if two violations have the same invariant and their messages differ only in numbers. */
 bool gn_shrink_is_same(const char *invariant_a, const char *why_a, const char *invariant_b, const char *why_b);
 
 #endif

@@ -1,4 +1,4 @@
-/* sim/report/invariants.c - counting, and keeping what the first violations were. */
+/* sim/report/invariants.c - counts invariant checks and stores the first violations. */
 #include "sim/report/invariants.h"
 
 #include <stdio.h>

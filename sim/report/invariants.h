@@ -1,7 +1,4 @@
-/* sim/report/invariants.h - what a run is held to: how often its invariants were checked, and which did not hold.
- *
- * Life: all zero is empty. Threads: those of the run. Purity: pure.
- */
+/* sim/report/invariants.h - the results of a run's invariant checks. A zeroed struct gn_sim_claims is empty. */
 #ifndef GN_SIM_REPORT_INVARIANTS_H
 #define GN_SIM_REPORT_INVARIANTS_H
 
@@ -11,22 +8,23 @@
 
 #include "base/time.h"
 
-#define GN_SIM_FAILURES 8U /* so many violations are told in full */
+#define GN_SIM_FAILURES 8U /* Number of violations that are stored with their messages. */
 #define GN_SIM_FAILURE_TEXT 240U
 
 struct gn_sim_failure {
     const char *invariant;
-    gn_time_us at; /* virtual time since the beginning */
+    gn_time_us at; /* Virtual time since the start of the run. */
     char text[GN_SIM_FAILURE_TEXT];
 };
 
 struct gn_sim_claims {
     uint64_t checked, violated;
     size_t failures_len;
-    struct gn_sim_failure failures[GN_SIM_FAILURES]; /* the first ones */
+    struct gn_sim_failure failures[GN_SIM_FAILURES]; /* The earliest violations. */
 };
 
-/* One was checked at `now`. `text` tells of what did not hold; it is not looked at when all is well. */
+/* Records one invariant check at the time `now`. `text` is the violation message, and is read only if `holds` is
+ * false. */
 void gn_sim_claims_add(struct gn_sim_claims *c, gn_time_us now, bool holds, const char *invariant, const char *text);
 
 #endif

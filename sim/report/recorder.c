@@ -1,4 +1,4 @@
-/* sim/report/recorder.c - the parts of a record, filled one by one. */
+/* sim/report/recorder.c - collects the data for a report during a run. */
 #include "sim/report/recorder.h"
 
 #include <stdio.h>
@@ -6,9 +6,9 @@
 
 #include "base/check.h"
 
-#define WINDOW GN_SECONDS(1) /* at first */
-#define CLUSTER_LEAST 3U     /* so many nodes that crash within a second, and this share of all, */
-#define CLUSTER_PERCENT 5U   /* did not leave one by one */
+#define WINDOW GN_SECONDS(1) /* Initial width of a time window. */
+#define CLUSTER_LEAST 3U     /* A mass crash needs at least this many crashes within one second. */
+#define CLUSTER_PERCENT 5U   /* A mass crash must also affect at least this percentage of the nodes. */
 
 enum gn_err gn_recorder_new(struct gn_recorder **out, const struct gn_alloc *alloc)
 {
@@ -122,7 +122,8 @@ void gn_recorder_fault_ends(struct gn_recorder *r, const char *label, gn_time_us
 static struct gn_recorder_claim *claim_of(struct gn_recorder *r, const char *name)
 {
     for (uint32_t i = 0; i < r->claims_len; i++) {
-        if (r->claims[i].name == name) { /* nearly always: constants of one place */
+        if (r->claims[i].name == name) {
+            /* Compare pointers first, because a name is usually the same string literal. */
             return &r->claims[i];
         }
     }

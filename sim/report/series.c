@@ -1,4 +1,4 @@
-/* sim/report/series.c - windows that merge by two. */
+/* sim/report/series.c - time series whose windows are merged in pairs when they run out. */
 #include "sim/report/series.h"
 
 #include <stdio.h>

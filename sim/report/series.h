@@ -1,9 +1,8 @@
-/* sim/report/series.h - what happened over time: sums per window of time, in bounded memory whatever the duration.
+/* sim/report/series.h - time series of a run, in about 350 kB regardless of the run's duration.
  *
- * Life: gn_series_init; plain memory (some 350 kB). Threads: one owner. Purity: pure, no floating point.
- *
- * There are at most GN_SERIES_WINDOWS windows. When time runs past the last one, windows are merged by two and become
- * twice as wide. All lines are sums; a mean is the ratio of two of them, so that merging loses nothing but detail.
+ * Each series has at most GN_SERIES_WINDOWS time windows. When time passes the last window, adjacent windows are
+ * merged and become twice as wide. Every series is a sum, and a mean is computed as the ratio of two series, so
+ * merging only lowers the resolution.
  */
 #ifndef GN_SIM_REPORT_SERIES_H
 #define GN_SIM_REPORT_SERIES_H
@@ -14,47 +13,47 @@
 #include "sim/report/spread.h"
 
 #define GN_SERIES_WINDOWS 240U
-#define GN_SERIES_METHODS 16U /* messages by the method of their query; 0: all that are unknown */
-#define GN_SERIES_WHYS 16U    /* as enum gn_query_why; the last one: all that are unknown */
+#define GN_SERIES_METHODS 16U /* Number of series for query methods. Index 0 collects unknown methods. */
+#define GN_SERIES_WHYS 16U    /* Number of series for enum gn_query_why. The last index collects unknown purposes. */
 
 enum gn_series_line {
-    GN_SERIES_TICKS,       /* virtual seconds that were looked at */
-    GN_SERIES_UP,          /* nodes that had joined, at each tick */
-    GN_SERIES_STARTS,      /* nodes that began */
-    GN_SERIES_CRASHES,     /* and ended */
-    GN_SERIES_LOOKUPS,     /* that ended and were judged */
-    GN_SERIES_RIGHT,       /* of these, found the nearest node */
-    GN_SERIES_PUTS,        /* values that users wanted to store */
-    GN_SERIES_STORED,      /* and that were acknowledged */
-    GN_SERIES_READS,       /* values that were asked for */
-    GN_SERIES_READS_ENDED, /* those whose node lived to the end of it */
-    GN_SERIES_READS_FOUND, /* and that found the value */
-    GN_SERIES_LOST,        /* values found to be lost */
-    GN_SERIES_CONTACTS,    /* in the tables that were looked into */
-    GN_SERIES_DEAD,        /* of these, lead to no node */
-    GN_SERIES_DROPPED,     /* packets that the network lost */
-    GN_SERIES_CUT,         /* packets between halves of a broken network */
-    GN_SERIES_VIOLATED,    /* invariants */
-    GN_SERIES_FAULTS,      /* that hit a single node, other than crashes: its clock, its disk, its NAT */
-    GN_SERIES_PACKETS,     /* sent, by method */
+    GN_SERIES_TICKS,       /* Virtual seconds sampled. */
+    GN_SERIES_UP,          /* Joined nodes, summed over the sampled seconds. */
+    GN_SERIES_STARTS,      /* Nodes that started. */
+    GN_SERIES_CRASHES,     /* Nodes that crashed or shut down. */
+    GN_SERIES_LOOKUPS,     /* Lookups that finished and were scored. */
+    GN_SERIES_RIGHT,       /* Lookups that found the closest node. */
+    GN_SERIES_PUTS,        /* Puts started. */
+    GN_SERIES_STORED,      /* Puts acknowledged. */
+    GN_SERIES_READS,       /* Reads started. */
+    GN_SERIES_READS_ENDED, /* Reads that finished before their node stopped. */
+    GN_SERIES_READS_FOUND, /* Reads that found the value. */
+    GN_SERIES_LOST,        /* Values detected as lost. */
+    GN_SERIES_CONTACTS,    /* Contacts in the sampled routing tables. */
+    GN_SERIES_DEAD,        /* Sampled contacts whose node is down. */
+    GN_SERIES_DROPPED,     /* Packets lost in transit. */
+    GN_SERIES_CUT,         /* Packets blocked by a partition. */
+    GN_SERIES_VIOLATED,    /* Failed invariant checks. */
+    GN_SERIES_FAULTS,      /* Clock, disk and NAT faults of individual nodes. */
+    GN_SERIES_PACKETS,     /* First of the series for packets sent, one per method. */
     GN_SERIES_BYTES = GN_SERIES_PACKETS + GN_SERIES_METHODS,
-    GN_SERIES_FOR = GN_SERIES_BYTES + GN_SERIES_METHODS, /* bytes sent, by what the query was for */
-    GN_SERIES_LINES = GN_SERIES_FOR + GN_SERIES_WHYS,    /* gossip's lines follow here: delivered, again, last hop */
+    GN_SERIES_FOR = GN_SERIES_BYTES + GN_SERIES_METHODS, /* First of the series for bytes sent, one per purpose. */
+    GN_SERIES_LINES = GN_SERIES_FOR + GN_SERIES_WHYS,    /* Total number of series. */
 };
 
 struct gn_series {
-    gn_time_us width; /* of a window */
-    uint32_t len;     /* windows that have begun */
+    gn_time_us width; /* Current duration of one window. */
+    uint32_t len;     /* Number of windows in use. */
     uint64_t sum[GN_SERIES_LINES][GN_SERIES_WINDOWS];
-    struct gn_spread latency[GN_SERIES_WINDOWS]; /* of lookups, by the time of their end */
+    struct gn_spread latency[GN_SERIES_WINDOWS]; /* Latency histogram of the lookups that finished in each window. */
 };
 
-/* width: of a window at first; not 0. */
+/* Initializes empty series. `width` is the initial duration of a window and must be positive. */
 void gn_series_init(struct gn_series *s, gn_time_us width);
-/* at: since the beginning of the run. line < GN_SERIES_LINES. */
+/* Adds `value` to the series `line`, in the window that contains the time `at` since the start of the run. */
 void gn_series_add(struct gn_series *s, unsigned line, gn_time_us at, uint64_t value);
 void gn_series_add_latency(struct gn_series *s, gn_time_us at, gn_time_us latency);
-/* "nodes_up", "bytes.FIND_NODE", "bytes_for.refresh"; copied into out. */
+/* Buffer size for the name of a series, such as "bytes.FIND_NODE" or "bytes_for.refresh". */
 #define GN_SERIES_NAME 48U
 void gn_series_name(char out[GN_SERIES_NAME], unsigned line);
 uint64_t gn_series_total(const struct gn_series *s, unsigned line);

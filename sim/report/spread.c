@@ -1,4 +1,4 @@
-/* sim/report/spread.c - classes of a logarithmic scale, from the bits of the value. */
+/* sim/report/spread.c - a logarithmic histogram whose bin is computed from the leading bits of a value. */
 #include "sim/report/spread.h"
 
 #include "base/check.h"

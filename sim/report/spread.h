@@ -1,9 +1,7 @@
-/* sim/report/spread.h - how durations are spread: counts in classes that grow with the value, 16 to a doubling.
+/* sim/report/spread.h - a logarithmic histogram of durations, with 16 bins per doubling.
  *
- * Life: plain values, all zero is empty. Threads: one owner. Purity: pure, no floating point.
- *
- * Two spreads add up class by class, so windows of time can be merged and their percentiles still be told: the class of
- * a percentile is exact, the place inside of it is interpolated (an error of 3 % at most).
+ * A zeroed struct is an empty histogram. Histograms can be added bin by bin, so percentiles remain available after
+ * time windows are merged. A percentile is interpolated within its bin, with an error of at most 3%.
  */
 #ifndef GN_SIM_REPORT_SPREAD_H
 #define GN_SIM_REPORT_SPREAD_H
@@ -12,8 +10,9 @@
 
 #include "base/time.h"
 
-#define GN_SPREAD_LEAST_BITS 10U /* one class for all below 1,024 us */
-#define GN_SPREAD_MOST_BITS 24U  /* and one for all from 16.8 s on: the longest operation takes 10 s */
+#define GN_SPREAD_LEAST_BITS 10U /* All durations below 2^10 microseconds share the first bin. */
+/* All durations from 2^24 microseconds (16.8 s) share the last bin. Operations time out after 10 s. */
+#define GN_SPREAD_MOST_BITS 24U
 #define GN_SPREAD_STEPS 16U
 #define GN_SPREAD_CLASSES ((GN_SPREAD_MOST_BITS - GN_SPREAD_LEAST_BITS) * GN_SPREAD_STEPS + 2U)
 
@@ -24,9 +23,9 @@ struct gn_spread {
 
 void gn_spread_add(struct gn_spread *s, gn_time_us value);
 void gn_spread_merge(struct gn_spread *s, const struct gn_spread *other);
-/* Where a class begins, in us; the last one ends at GN_SPREAD_CLASSES. class <= GN_SPREAD_CLASSES. */
+/* Returns the lower bound of a bin in microseconds. For GN_SPREAD_CLASSES, returns the upper bound of the last bin. */
 gn_time_us gn_spread_from(unsigned class);
-/* The value that `permille` of all do not exceed; 0 when there is none. */
+/* Returns the duration that `permille` thousandths of the samples do not exceed, or 0 if the histogram is empty. */
 gn_time_us gn_spread_at(const struct gn_spread *s, unsigned permille);
 
 #endif

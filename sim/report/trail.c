@@ -1,4 +1,4 @@
-/* sim/report/trail.c - a ring. */
+/* sim/report/trail.c - a ring buffer of recent events, sorted by time. */
 #include "sim/report/trail.h"
 
 enum gn_err gn_trail_init(struct gn_trail *t, const struct gn_alloc *alloc)

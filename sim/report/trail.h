@@ -1,8 +1,6 @@
-/* sim/report/trail.h - the last things that happened, kept for the moment when an invariant fails.
+/* sim/report/trail.h - keeps the most recent events, so that a report can show what preceded a violation.
  *
- * Life: gn_trail_init .. gn_trail_fini. Threads: one owner. Purity: pure.
- *
- * A ring: the newest GN_TRAIL_MAX are there, 2 MB. A node among 1,000 sees its last seconds, or more.
+ * The ring buffer holds GN_TRAIL_MAX events in 2 MB. With 1,000 nodes, that covers at least the last few seconds.
  */
 #ifndef GN_SIM_REPORT_TRAIL_H
 #define GN_SIM_REPORT_TRAIL_H
@@ -15,42 +13,44 @@
 #include "base/time.h"
 
 #define GN_TRAIL_MAX 65536U
-#define GN_TRAIL_NOBODY UINT32_MAX /* no place: an address where no node can be */
+#define GN_TRAIL_NOBODY UINT32_MAX /* Stands for no node slot, such as an address that belongs to no node. */
 
 enum gn_trail_kind {
-    GN_TRAIL_ARRIVES,      /* a message that will arrive, at `until` */
-    GN_TRAIL_LOST,         /* one that the network lost */
-    GN_TRAIL_CUT,          /* one that does not get to the other half */
-    GN_TRAIL_NOBODY_THERE, /* one that finds no node, or another one, where it arrives */
-    GN_TRAIL_REFUSED,      /* one that arrives damaged */
-    GN_TRAIL_STARTS,       /* a node begins */
-    GN_TRAIL_CRASHES,      /* and ends */
-    GN_TRAIL_OP_BEGINS,    /* method: enum gn_sim_op_type */
-    GN_TRAIL_OP_ENDS,      /* error: how */
+    GN_TRAIL_ARRIVES,      /* A message was sent and will arrive at `until`. */
+    GN_TRAIL_LOST,         /* A message was lost in transit. */
+    GN_TRAIL_CUT,          /* A message was blocked by a partition. */
+    GN_TRAIL_NOBODY_THERE, /* A message arrived, but its recipient was down or unreachable. */
+    GN_TRAIL_REFUSED,      /* A message arrived corrupted. */
+    GN_TRAIL_STARTS,       /* A node started. */
+    GN_TRAIL_CRASHES,      /* A node crashed or shut down. */
+    GN_TRAIL_OP_BEGINS,    /* An operation started. `method` holds its enum gn_sim_op_type. */
+    GN_TRAIL_OP_ENDS,      /* An operation finished. `error` holds its result. */
 };
 
 struct gn_trail_entry {
-    gn_time_us at; /* since the beginning of the run */
+    gn_time_us at; /* Time since the start of the run. */
     gn_time_us until;
-    uint32_t from, to; /* the same for what is not a message */
-    uint8_t kind;      /* enum gn_trail_kind */
+    uint32_t from, to; /* Sender and recipient of a message. For other events, both hold the node's slot. */
+    uint8_t kind;      /* An enum gn_trail_kind. */
     uint8_t method;
-    uint8_t reply;  /* 1: the answer to such a query */
-    uint8_t stream; /* 1: on a stream, not in a datagram */
-    uint8_t error;  /* enum gn_err */
+    uint8_t reply;  /* 1 if the message is a response. */
+    uint8_t stream; /* 1 if the message was sent on a stream instead of in a datagram. */
+    uint8_t error;  /* An enum gn_err. */
 };
 
 struct gn_trail {
     const struct gn_alloc *alloc;
     struct gn_trail_entry *entries;
-    uint64_t next; /* number of the next one */
+    uint64_t next; /* Total number of entries added so far. */
 };
 
 GN_MUST_CHECK enum gn_err gn_trail_init(struct gn_trail *t, const struct gn_alloc *alloc);
 void gn_trail_fini(struct gn_trail *t);
-/* In the order of `at`: what operations tell comes up to a millisecond late. */
+/* Inserts an entry in chronological order. Sorting is needed because operation events are reported up to a
+ * millisecond late. */
 void gn_trail_add(struct gn_trail *t, const struct gn_trail_entry *entry);
-/* Fills out with the newest cap entries that touch `place` (GN_TRAIL_NOBODY: any), oldest first. Returns how many. */
+/* Copies the newest `cap` entries that involve the node `place` to `out`, oldest first, and returns their number.
+ * GN_TRAIL_NOBODY selects all nodes. */
 size_t gn_trail_last(const struct gn_trail *t, struct gn_trail_entry *out, size_t cap, uint32_t place);
 
 #endif

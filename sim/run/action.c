@@ -1,4 +1,4 @@
-/* sim/run/action.c - the table, and the small functions that stand between a plan's entry and the run. */
+/* sim/run/action.c - the table of plan actions, and the function that executes each action. */
 #include "sim/run/action.h"
 
 #include <string.h>
@@ -12,7 +12,7 @@ static const char *const start_words[] = {
     NULL,
 };
 
-/* The names of gn_plan_net_fields, in their order. */
+/* The names in gn_plan_net_fields, in the same order. */
 static const char *const net_words[] = {
     "loss",         "duplicate",   "reorder",   "corrupt",    "jitter",     "latency",     "burst-gap",   "burst",
     "burst-loss",   "up",          "down",      "queue",      "narrow",     "mtu",         "nat-timeout", "nat-rebind",
@@ -20,7 +20,7 @@ static const char *const net_words[] = {
     "fidelity",     "k",           "alpha",     "replicas",   "slow",       "timeout",     "refresh",     "region1",
     "region2",      "region3",     "region4",   "region5",    "region6",    NULL};
 
-/* In the order of enum gn_groups_kind, and of enum gn_nat_kind. */
+/* These lists follow the order of enum gn_groups_kind, enum gn_adversary_kind and enum gn_nat_kind. */
 static const char *const split_words[] = {"islands", "one-way", "flapping", "clogged", "chain", NULL};
 static const char *const hostile_words[] = {"dropper", "eclipse", "poison", "replay", "flood", NULL};
 _Static_assert(sizeof hostile_words / sizeof *hostile_words == GN_ADVERSARY_KINDS + 1U, "a word for each kind");
@@ -88,7 +88,7 @@ static enum gn_err run_nat(struct gn_sim *s, const struct gn_plan_entry *e)
 static enum gn_err run_clock(struct gn_sim *s, const struct gn_plan_entry *e)
 {
     gn_sim_disturbed(s);
-    gn_sim_op_excuse(s, e->place); /* its timeouts were reckoned by the clock as it was */
+    gn_sim_op_excuse(s, e->place); /* The node's deadlines were computed with the old clock. */
     return e->act == GN_ACTION_DRIFT ? gn_world_drift(s->world, e->place, (int32_t)(int64_t)e->args[0])
                                      : gn_world_jump(s->world, e->place, (int64_t)e->args[0]);
 }
@@ -117,7 +117,7 @@ static enum gn_err run_reseed(struct gn_sim *s, const struct gn_plan_entry *e)
     return GN_OK;
 }
 
-/* Near a value that was never put there is nothing to do. */
+/* Starts a hostile node in an empty slot. Does nothing if the value to attack was never stored. */
 static enum gn_err run_hostile(struct gn_sim *s, const struct gn_plan_entry *e)
 {
     bool here = gn_world_is_up(s->world, e->place) || gn_world_is_hostile(s->world, e->place);
@@ -131,7 +131,7 @@ static enum gn_err run_net(struct gn_sim *s, const struct gn_plan_entry *e)
     struct gn_world_net net = s->head.net;
 
     gn_plan_net_set(&net, field, (uint32_t)(e->args[0] < field->most ? e->args[0] : field->most));
-    if (!gn_world_net_is_usable(&net)) { /* no node could live there: passed over */
+    if (!gn_world_net_is_usable(&net)) { /* Skip the change, because no node could work in such a network. */
         return GN_OK;
     }
     s->head.net = net;

@@ -1,13 +1,11 @@
-/* sim/run/action.h - what a plan can have done: one table of actions with their names, arguments and functions.
+/* sim/run/action.h - the actions that a plan can contain, with their names, arguments and functions.
  *
- * Life: constants. Threads: any; the functions belong to the run that they are given. Purity: pure.
+ * To add a fault, add a name to enum gn_action_id, a row to gn_actions, and a generator that puts the action into
+ * plans (sim/run/generate.c). Printing, parsing, replay and shrinking are all driven by the row. In a plan file, an
+ * entry consists of a time, a node slot, the action's name, an optional keyword and the arguments:
  *
- * A new fault is a name in enum gn_action_id, a row in the table, a function, and a source that puts it into plans
- * (sim/run/expand.c). Text (sim/replay/plan_text.h), replay and shrinking follow from the row:
- *
- *     312.500000 17 nat symmetric timeout=30.000000
- *     ^ at       ^  ^   ^ word    ^ args[0]
- *       place ---+  +-- action
+ *     312.500000 17 nat symmetric
+ *     315.000000 17 put value=0 bytes=258
  */
 #ifndef GN_SIM_RUN_ACTION_H
 #define GN_SIM_RUN_ACTION_H
@@ -30,7 +28,7 @@ enum gn_action_id {
     GN_ACTION_PUT,
     GN_ACTION_GET,
     GN_ACTION_READ_ALL,
-    GN_ACTION_LEAVE, /* new ones stand at the end: draws about users are counted by number of action */
+    GN_ACTION_LEAVE, /* Add new actions at the end, because the workload's random numbers depend on the action ids. */
     GN_ACTION_SPLIT,
     GN_ACTION_NAT,
     GN_ACTION_DRIFT,
@@ -45,19 +43,19 @@ enum gn_action_id {
     GN_ACTIONS,
 };
 
-/* In this order the shrinker tries to do without them. */
+/* Categories of actions. The shrinker tries to remove them in this order. */
 enum gn_action_kind {
-    GN_ACTION_FAULT, /* something fails or recovers */
-    GN_ACTION_NODE,  /* a node begins */
-    GN_ACTION_WORK,  /* a user or the run itself wants something */
+    GN_ACTION_FAULT, /* A component fails or recovers. */
+    GN_ACTION_NODE,  /* A node starts. */
+    GN_ACTION_WORK,  /* A node performs a lookup, put or get. */
 };
 
 enum gn_action_shape {
-    GN_SHAPE_NONE,   /* no argument */
-    GN_SHAPE_NUMBER, /* decimal, least .. most */
-    GN_SHAPE_SIGNED, /* decimal, kept as two's complement; its size is at most `most` */
-    GN_SHAPE_HEX,    /* 16 digits; no limits */
-    GN_SHAPE_TIME,   /* seconds with six digits after the point; least and most in microseconds */
+    GN_SHAPE_NONE,   /* The argument is unused. */
+    GN_SHAPE_NUMBER, /* A decimal number from `least` to `most`. */
+    GN_SHAPE_SIGNED, /* A decimal number from -`most` to `most`, stored in two's complement. */
+    GN_SHAPE_HEX,    /* Any 16 hexadecimal digits. */
+    GN_SHAPE_TIME,   /* Seconds with six decimal places. `least` and `most` are in microseconds. */
 };
 
 struct gn_action_arg {
@@ -68,10 +66,10 @@ struct gn_action_arg {
 
 struct gn_action {
     const char *name;
-    const char *line; /* for people */
+    const char *line; /* Human-readable description of the action. */
     enum gn_action_kind kind;
-    bool worldwide;           /* has no place */
-    const char *const *words; /* ended by NULL; NULL: the action has none */
+    bool worldwide;           /* True if the action affects the whole network instead of one node. */
+    const char *const *words; /* NULL-terminated list of allowed keywords, or NULL if the action has none. */
     struct gn_action_arg args[2];
     enum gn_err (*run)(struct gn_sim *s, const struct gn_plan_entry *e);
 };
@@ -81,10 +79,10 @@ enum gn_action_disk_word { GN_DISK_FULL, GN_DISK_FREE };
 
 extern const struct gn_action gn_actions[GN_ACTIONS];
 
-/* NULL: there is none of this name. */
+/* Returns the action with this name, or NULL if the name is unknown. */
 const struct gn_action *gn_action_find(const char *name, size_t len);
 enum gn_action_id gn_action_id(const struct gn_action *a);
-/* May a run be given this? Place, word and arguments are within the limits of the row. */
+/* Returns true if the entry's node slot, keyword and arguments are within the limits of its action. */
 bool gn_action_is_valid(const struct gn_plan_entry *e, uint32_t nodes);
 
 #endif

@@ -1,8 +1,8 @@
-/* sim/run/check.c - lookups and tables against the truth.
+/* sim/run/check.c - checks lookups and routing tables against the oracle, which knows all nodes.
  *
- * Right is a lookup whose first contact is the nearest of the nodes that had joined when it began or when it ended, or
- * one still nearer that is just joining: it did answer. The asker itself does not count, nor, during a partition, the
- * other half.
+ * A lookup is correct if its first result is the closest node among those that had joined when the lookup started or
+ * when it finished. An even closer node that is still joining is also accepted. The requesting node is excluded, and
+ * so are nodes on the other side of a partition.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -13,9 +13,9 @@
 #include "overlay/kad/table.h"
 #include "sim/run/state.h"
 
-/* ---- Invariants of tables, and how violations are counted and told ---- */
+/* ---- Routing table invariants ---- */
 
-#define ROUND 300U /* seconds in which every table is checked once */
+#define ROUND 300U /* Every routing table is checked once in this many virtual seconds. */
 
 bool gn_sim_holds(struct gn_sim *s, bool claim, const char *invariant, const char *format, ...)
 {
@@ -32,7 +32,8 @@ bool gn_sim_holds(struct gn_sim *s, bool claim, const char *invariant, const cha
     return claim;
 }
 
-/* How often this key has come since the tally began. Places of earlier tallies count as free. */
+/* Counts one occurrence of `key` and returns its count in the current round. Entries from earlier rounds are treated
+ * as free. */
 static uint32_t count_tally_key(struct gn_sim_tally *t, uint64_t key)
 {
     uint32_t at = (uint32_t)((key * UINT64_C(0x9e3779b97f4a7c15) >> 32U) % GN_SIM_TALLY);
@@ -46,7 +47,8 @@ static uint32_t count_tally_key(struct gn_sim_tally *t, uint64_t key)
     return ++t->places[at].count;
 }
 
-/* Of one address group (/24) a bucket has few, those that wait for a place included. */
+/* Returns the largest number of contacts in a bucket that share an address group (/24), including replacement
+ * contacts. */
 static uint32_t most_alike(struct gn_sim_inspector *l, size_t len)
 {
     uint32_t most = 0;
@@ -59,9 +61,8 @@ static uint32_t most_alike(struct gn_sim_inspector *l, size_t len)
     return most;
 }
 
-/* A node that strangers do not reach should have met none. But a node that knew it before it got its NAT goes on
- * knowing it until it stays silent, and the nodes that it sends something to itself still hear from it when they
- * ask. */
+/* Returns true if the contact is behind a NAT that blocks unsolicited packets, and so must not be in a routing
+ * table. A slot that was reachable earlier is exempt, because peers keep such a contact until it stops responding. */
 static bool is_client(const struct gn_sim *s, const struct gn_contact *c)
 {
     uint32_t place = s->has_nats ? gn_world_place_at(s->world, &c->addr) : GN_WORLD_PLACES_MAX;
@@ -82,7 +83,8 @@ static void inspect_bucket(const struct gn_sim *s, struct gn_sim_inspector *l, s
     for (size_t i = 0; i < len; i++) {
         const struct gn_contact *c = l->contacts[i];
         out->twice += count_tally_key(&l->tally, gn_sim_id_hash(&c->id)) > 1U;
-        out->wrong += bucket != gn_id_common_bits(self, &c->id); /* no node can be in two buckets */
+        /* This also ensures that no contact is in two buckets. */
+        out->wrong += bucket != gn_id_common_bits(self, &c->id);
         out->own += gn_id_eq(self, &c->id);
         out->clients += is_client(s, c);
     }
@@ -171,12 +173,14 @@ bool gn_sim_is_calm(const struct gn_sim *s)
            gn_world_now(s->world) >= gn_time_add(s->calm_from, s->head.recover);
 }
 
-/* Fills out with those nearest to target that `asker` can reach; returns how many, at most cap. */
+/* Writes the slots of up to `cap` nodes that are closest to `target` and reachable from `requester` to `out`.
+ * Returns their number. */
 static size_t nearest_reachable(struct gn_sim *s, uint32_t *out, size_t cap, uint32_t requester,
                                 const struct gn_id *target)
 {
     uint32_t places[GN_ORACLE_MOST];
-    size_t most = s->cut || cap >= GN_ORACLE_MOST ? GN_ORACLE_MOST : cap + 1U; /* the asker may be among them */
+    /* Request one extra node, because the result may include the requester. */
+    size_t most = s->cut || cap >= GN_ORACLE_MOST ? GN_ORACLE_MOST : cap + 1U;
     size_t found = gn_oracle_nearest(&s->oracle, places, most, target), len = 0;
 
     for (size_t i = 0; i < found && len < cap; i++) {
@@ -205,7 +209,7 @@ static bool is_right(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     size_t at = 0;
 
     while (at < event->closest_len && gn_adversary_has(s->adversary, &event->closest[at].id)) {
-        at++; /* it lives where it says, so it is rightly named */
+        at++; /* Skip hostile nodes. They do exist, so returning them is not an error. */
     }
     if (event->err != GN_OK || at == event->closest_len) {
         return false;
@@ -227,9 +231,8 @@ static bool was_asked(const struct gn_sim_op *op, const struct gn_id *id)
     return false;
 }
 
-/* Are the k closest all found? An answer that takes longer than twice the soft timeout is not waited for
- * (docs/design/dht.md, "Lookups"), so a node may be missing because it was late; never because no node named it.
- */
+/* Checks that a lookup learned of all k closest nodes. A node may be missing from the result only if it was queried
+ * and responded late, because a lookup waits for at most twice the soft timeout (docs/design/dht.md, "Lookups"). */
 static void check_true_k(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
 {
     uint32_t places[GN_SIM_K];
@@ -264,7 +267,7 @@ void gn_sim_keep_time(struct gn_sim *s, struct gn_sim_times *t, gn_time_us elaps
     t->us[t->len++] = (uint32_t)gn_time_min(elapsed, UINT32_MAX);
 }
 
-/* Returns at which depth the nearest node was asked; 0: it was not. */
+/* Adds a lookup's hop count to the totals and returns it. Returns 0 if the closest result was never queried. */
 static unsigned count_hops(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
 {
     uint64_t mark = event->closest_len > 0 ? gn_sim_id_hash(&event->closest[0].id) : 0;
@@ -279,7 +282,7 @@ static unsigned count_hops(struct gn_sim *s, const struct gn_sim_op *op, const s
     return 0;
 }
 
-/* There was no other node that it could have found, nor is there now. */
+/* Returns true if the node had no reachable peer when the lookup started, and still has none. */
 static bool is_alone(struct gn_sim *s, const struct gn_sim_op *op)
 {
     struct gn_id nearest;

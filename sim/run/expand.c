@@ -1,4 +1,4 @@
-/* sim/run/expand.c - sources of entries, and how those of some seconds are put in order. */
+/* sim/run/expand.c - merges the entries of all generators in chronological order, one time window at a time. */
 #include "sim/run/expand.h"
 
 #include <stdio.h>
@@ -12,18 +12,18 @@
 
 #define SETTLE GN_MINUTES(2)
 #define SETTLE_WARM GN_SECONDS(29)
-#define TAIL GN_SECONDS(20)         /* operations take at most 10 s */
-#define TAIL_VALUES GN_SECONDS(150) /* every value is read once more, three times if it must be */
-#define WINDOW GN_SECONDS(8)        /* so much is put in order at a time */
+#define TAIL GN_SECONDS(20)         /* Time to let the last operations finish, which takes at most 10 s. */
+#define TAIL_VALUES GN_SECONDS(150) /* Time to read every value at the end, with up to three attempts. */
+#define WINDOW GN_SECONDS(8)        /* Length of the time window whose entries are sorted together. */
 
-/* Where a source is at one place. */
+/* The position of one generator for one node slot. */
 struct cursor {
-    gn_time_us last; /* of the entry before; the beginning of the run before the first */
-    gn_time_us at;   /* of the next one; GN_TIME_NEVER: there is none */
-    uint32_t number; /* of the next one, from 0 */
+    gn_time_us last; /* Time of the previous entry, or 0 before the first entry. */
+    gn_time_us at;   /* Time of the next entry, or GN_TIME_NEVER if there are no more entries. */
+    uint32_t number; /* Index of the next entry, starting at 0. */
 };
 
-/* An entry and what decides between entries of one time and place. */
+/* A plan entry, with the keys that break ties between entries for the same time and slot. */
 struct due {
     struct gn_plan_entry entry;
     uint32_t source;
@@ -32,25 +32,25 @@ struct due {
 
 struct gn_expand {
     const struct gn_alloc *alloc;
-    struct gn_generator_view view; /* what sources know */
-    struct cursor **cursors;       /* of each source, by place; NULL: it has no more entries */
-    struct due *due;               /* of this window, in order */
+    struct gn_generator_view view; /* The input that is passed to the generators. */
+    struct cursor **cursors;       /* Cursors by generator and node slot. A finished generator has NULL. */
+    struct due *due;               /* The sorted entries of the current time window. */
     size_t due_len;
     size_t due_cap;
     size_t due_next;
     gn_time_us window_end;
-    bool filling;    /* the window is not complete */
-    uint32_t values; /* put so far */
+    bool filling;    /* True while the current window is only partly filled. */
+    uint32_t values; /* Number of put entries generated so far. */
 };
 
-/* ---- Putting in order ---- */
+/* ---- Sorting entries ---- */
 
 static uint32_t places_of(const struct gn_expand *x, size_t source)
 {
     return gn_generators[source].worldwide ? 1U : x->view.head.nodes;
 }
 
-/* Fills e with the entry that the cursor stands at, and the cursor with its time. */
+/* Generates the entry at the cursor into `e` without advancing, and stores the entry's time in the cursor. */
 static void peek_entry(const struct gn_expand *x, struct cursor *c, struct gn_plan_entry *e, size_t source,
                        uint32_t place)
 {
@@ -89,7 +89,7 @@ static int by_time(const void *a, const void *b)
     return (x->number > y->number) - (x->number < y->number);
 }
 
-/* Notes what one source has to do at one place before `until`. */
+/* Collects the entries that one generator produces for one node slot before `until`. */
 static enum gn_err gather_entries(struct gn_expand *x, struct cursor *c, size_t source, uint32_t place,
                                   gn_time_us until)
 {
@@ -120,7 +120,8 @@ static gn_time_us first_of_all(const struct gn_expand *x)
     return first;
 }
 
-/* The next window that has entries. NOT_FOUND: there is none. Repeated after NO_MEMORY it goes on where it was. */
+/* Collects and sorts the next time window that has entries. Returns GN_E_NOT_FOUND at the end of the plan. After
+ * GN_E_NO_MEMORY, another call continues with the same window. */
 static enum gn_err fill_next_window(struct gn_expand *x)
 {
     if (!x->filling) {
@@ -141,7 +142,7 @@ static enum gn_err fill_next_window(struct gn_expand *x)
             }
             next = gn_time_min(next, x->cursors[i][place].at);
         }
-        if (next == GN_TIME_NEVER) { /* as the source of joins, when all have begun */
+        if (next == GN_TIME_NEVER) { /* The generator has no more entries, so its cursors can be freed. */
             gn_alloc_free(x->alloc, x->cursors[i]);
             x->cursors[i] = NULL;
         }
@@ -152,7 +153,8 @@ static enum gn_err fill_next_window(struct gn_expand *x)
     return GN_OK;
 }
 
-/* Numbers values in the order of time. False: there is nothing to read yet, or the place of a trace is not there. */
+/* Assigns a value number to a put or get entry. Returns false if the entry must be skipped, because no value exists
+ * yet to read or because a trace refers to a slot that does not exist. */
 static bool number_values(struct gn_expand *x, struct gn_plan_entry *e)
 {
     if (e->place >= x->view.head.nodes) {
@@ -186,7 +188,7 @@ enum gn_err gn_expand_next(struct gn_expand *x, struct gn_plan_entry *out)
     }
 }
 
-/* ---- Life ---- */
+/* ---- Setup and teardown ---- */
 
 void gn_expand_head(struct gn_plan_head *out, const struct gn_scenario *scenario, uint32_t nodes, uint64_t seed,
                     gn_time_us duration)
@@ -217,7 +219,7 @@ void gn_expand_warm(struct gn_plan_head *head)
     head->end -= sooner;
 }
 
-/* Only sources that have something to do take memory. */
+/* Allocates the cursors of a generator, unless the generator produces no entries. */
 static enum gn_err open_source(struct gn_expand *x, size_t source)
 {
     uint32_t places = places_of(x, source), first = 0;

@@ -1,4 +1,4 @@
-/* sim/run/generate.c - one small function for each kind of thing that happens. */
+/* sim/run/generate.c - one generator function for each kind of plan entry. */
 #include "sim/run/generate.h"
 
 #include "base/check.h"
@@ -10,18 +10,18 @@
 #define JOIN_EACH GN_MS(3)
 #define VALUE_MIN 32U
 #define VALUE_SPAN 900U
-#define SEEDS_LEAST 4U /* so many places, and a sixteenth, are reached by every node whatever the scenario says */
+#define SEEDS_LEAST 4U /* At least this many nodes, and at least 1/16 of all nodes, are never behind a NAT. */
 
-/* Counters of draws about faults, by purpose; a place's group of partitions is 0, its crash 1. */
+/* Random number counters for each kind of fault. Counter 0 selects a node's partition group. */
 #define DRAW_CRASH 1U
 #define DRAW_NAT 2U
 #define DRAW_CLOCK 3U
 #define DRAW_FULL 6U
-#define DRAW_CUT 7U /* five */
+#define DRAW_CUT 7U /* Uses five consecutive counters. */
 #define DRAW_BACK 12U
 #define DRAW_LEAVE 13U
-#define LEAVE_WITHIN 4U                 /* the first quarter of the warm-up */
-#define DRAW_SLEEP (UINT64_C(1) << 33U) /* two streams of 2^33 */
+#define LEAVE_WITHIN 4U                 /* Nodes that start offline leave within the first quarter of the warm-up. */
+#define DRAW_SLEEP (UINT64_C(1) << 33U) /* Freezes and suspends each use a range of 2^33 counters. */
 #define DRAW_ROT (UINT64_C(1) << 35U)
 
 static uint64_t draw_fault(const struct gn_generator_view *v, uint32_t place, uint64_t counter)
@@ -39,7 +39,7 @@ static bool is_chosen(const struct gn_generator_view *v, uint32_t place, uint64_
     return percent > 0 && gn_draw_below(draw_fault(v, place, counter), 100) < percent;
 }
 
-/* ---- Nodes come and go ---- */
+/* ---- Churn ---- */
 
 gn_time_us gn_generator_join_span(uint32_t nodes, bool warm)
 {
@@ -60,13 +60,13 @@ gn_time_us gn_generator_warm_up(const struct gn_scenario *s)
     return by_itself > 0 && s->warm_up != GN_SCENARIO_AUTO ? s->warm_up : by_itself;
 }
 
-/* When nodes begin to come and go. */
+/* Returns the time at which nodes start to leave and return. */
 static gn_time_us churn_begins(const struct gn_generator_view *v)
 {
     return v->head.begin - v->head.warm_up;
 }
 
-/* How many nodes cluster around each key, and how many keys there is place for. */
+/* Returns the number of Sybil nodes around each attacked key. */
 static uint32_t cluster_size(const struct gn_generator_view *v)
 {
     return v->scenario->sybils < v->head.nodes / 3U ? v->scenario->sybils : v->head.nodes / 3U;
@@ -79,7 +79,8 @@ static uint32_t count_clusters(const struct gn_generator_view *v)
     return v->scenario->sybil_keys < most ? v->scenario->sybil_keys : most;
 }
 
-/* The first place of hostile nodes: those that cluster come first, then those with random ids. */
+/* Returns the first node slot that is reserved for hostile nodes. Sybil nodes come first, followed by hostile nodes
+ * with random ids. */
 static uint32_t hostile_from(const struct gn_generator_view *v)
 {
     uint64_t share = (uint64_t)v->head.nodes * v->scenario->hostile_percent / 100U;
@@ -101,7 +102,7 @@ static bool next_hostile(const struct gn_generator_view *v, struct gn_plan_entry
     return true;
 }
 
-/* When the first node of a place begins. */
+/* Returns the time at which the first node in a slot starts. */
 static gn_time_us first_start(const struct gn_generator_view *v, uint32_t place)
 {
     const struct gn_scenario *s = v->scenario;
@@ -127,7 +128,7 @@ static bool is_in_region(const struct gn_generator_view *v, uint32_t place, uint
     return number > 0 && gn_regions_of(v->head.net.regions, v->head.seed, place) + 1U == number;
 }
 
-#define BACK_WITHIN GN_MINUTES(1) /* when there is power again */
+#define BACK_WITHIN GN_MINUTES(1) /* Nodes restart within this time after a regional outage ends. */
 
 static gn_time_us region_is_back(const struct gn_generator_view *v, uint32_t place)
 {
@@ -144,7 +145,7 @@ static bool next_region_gone(const struct gn_generator_view *v, struct gn_plan_e
            is_in_region(v, e->place, v->scenario->gone_region);
 }
 
-/* No node can begin where there is no power. */
+/* Returns the start time `at`, postponed to the end of the outage if the node's region is down at that time. */
 static gn_time_us when_power_is_back(const struct gn_generator_view *v, uint32_t place, gn_time_us at)
 {
     const struct gn_scenario *s = v->scenario;
@@ -165,8 +166,9 @@ static bool next_region_severed(const struct gn_generator_view *v, struct gn_pla
     return number <= 1 && s->severed_region > 0 && s->severed_for > 0;
 }
 
-/* In the steady state some places are empty: their nodes leave in the first part of the warm-up. Fills e with the end
- * of the first session, or with the return after it. False: the place is in neither. */
+/* Sets the time of the entry that ends a slot's first session or first offline period, so that churn starts in its
+ * steady state. Nodes that should be offline in that state leave early in the warm-up. Returns false if the entry
+ * needs no special time. */
 static bool end_first_turn(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
     gn_time_us from = churn_begins(v), soon = v->head.warm_up / LEAVE_WITHIN;
@@ -176,7 +178,7 @@ static bool end_first_turn(const struct gn_generator_view *v, struct gn_plan_ent
         return false;
     }
     gn_churn_steady(&turn, &v->scenario->churn, v->head.seed, e->place);
-    bool stays = turn.up || turn.left <= soon; /* or is back so soon that it need not have left */
+    bool stays = turn.up || turn.left <= soon; /* A node that would return almost immediately does not leave at all. */
     if (number == 2U && !stays) {
         e->at = gn_time_add(from, turn.left);
     } else if (number == 1U && turn.up) {
@@ -189,8 +191,8 @@ static bool end_first_turn(const struct gn_generator_view *v, struct gn_plan_ent
     return true;
 }
 
-/* A node joins, leaves when its session is over, and a node comes back. Churn begins with the warm-up, or the measured
- * part; a session that begins before it lasts at least until then. */
+/* Generates the alternating starts and stops of a node slot. No session ends before churn starts, which is at the
+ * start of the warm-up or, without a warm-up, of the measurement. */
 static bool next_life(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
     const struct gn_churn *c = &v->scenario->churn;
@@ -258,7 +260,7 @@ static bool next_restart(const struct gn_generator_view *v, struct gn_plan_entry
     return s->restart_over > 0 && number <= 1;
 }
 
-/* ---- What fails ---- */
+/* ---- Faults ---- */
 
 static bool next_nat(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
@@ -280,7 +282,8 @@ static bool next_nat(const struct gn_generator_view *v, struct gn_plan_entry *e,
     return false;
 }
 
-/* As likely between one and two minutes as between three and six hours. */
+/* Draws a partition duration from one minute to `most` on a logarithmic scale, so that short and long partitions are
+ * equally likely. */
 static gn_time_us varied_span(const struct gn_generator_view *v, gn_time_us most)
 {
     gn_time_us span = GN_MINUTES(1);
@@ -309,7 +312,8 @@ static bool next_cut(const struct gn_generator_view *v, struct gn_plan_entry *e,
     const struct gn_scenario *s = v->scenario;
     gn_time_us duration = v->head.work_end - v->head.begin;
     gn_time_us most =
-        gn_time_min(s->cut_for, s->cut_varies ? duration / 4U * 3U : duration / 4U); /* it is seen to heal */
+        /* Leave enough time to observe the recovery. */
+        gn_time_min(s->cut_for, s->cut_varies ? duration / 4U * 3U : duration / 4U);
 
     e->at = plan_time(v, &s->cut_at) + (number == 0 ? 0 : s->cut_varies ? varied_span(v, most) : most);
     if (number == 1) {
@@ -327,7 +331,7 @@ static bool next_cut(const struct gn_generator_view *v, struct gn_plan_entry *e,
     return number <= 1 && s->cut_for > 0;
 }
 
-/* -most .. most, as two's complement */
+/* Maps a random number to the range -most to most, in two's complement. */
 static uint64_t draw_signed(uint64_t draw, uint64_t most)
 {
     return (uint64_t)((int64_t)gn_draw_below(draw, (uint32_t)(2U * most + 1U)) - (int64_t)most);
@@ -397,9 +401,10 @@ static bool next_rot(const struct gn_generator_view *v, struct gn_plan_entry *e,
     return every > 0 && e->at < v->head.work_end;
 }
 
-/* ---- What users do ---- */
+/* ---- Workload ---- */
 
-/* Random numbers of what users do: a stream for each action, so that adding one leaves the others as they are. */
+/* Returns a random number for a workload entry. Each action has its own range of counters, so adding an action does
+ * not change the other actions. */
 static uint64_t draw_work(const struct gn_generator_view *v, const struct gn_plan_entry *e, uint32_t number,
                           unsigned which)
 {
@@ -408,8 +413,8 @@ static uint64_t draw_work(const struct gn_generator_view *v, const struct gn_pla
     return gn_draw(v->head.seed, e->place, GN_DRAW_WORKLOAD, counter);
 }
 
-/* Users come at random, independent of each other: the times between are exponentially distributed. Lookups keep tables
- * fresh, and so begin with the warm-up. */
+/* Schedules the next operation of a Poisson process with the mean interval `every`. Lookups already start during the
+ * warm-up, because they keep the routing tables fresh. */
 static bool next_work(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number, gn_time_us every)
 {
     e->at = gn_time_max(e->at, e->act == GN_ACTION_LOOKUP ? churn_begins(v) : v->head.begin) +
@@ -424,7 +429,7 @@ static bool next_lookup(const struct gn_generator_view *v, struct gn_plan_entry 
     return next_work(v, e, number, v->scenario->lookup_every);
 }
 
-/* One in 16 is so large that it travels on a stream. */
+/* Generates a put. One value in 16 is too large for a datagram and is sent over a stream. */
 static bool next_put(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
     e->act = GN_ACTION_PUT;
@@ -434,7 +439,7 @@ static bool next_put(const struct gn_generator_view *v, struct gn_plan_entry *e,
     return next_work(v, e, number, v->scenario->put_every);
 }
 
-/* Which value is decided when it is known how many there are (sim/run/expand.c). */
+/* Generates a get. The value to read is chosen later, in sim/run/expand.c, when the number of values is known. */
 static bool next_get(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
     e->act = GN_ACTION_GET;

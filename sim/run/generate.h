@@ -1,6 +1,6 @@
-/* sim/run/generate.h - where the entries of a plan come from: which nodes start and leave, what fails, what users do.
+/* sim/run/generate.h - generators of plan entries for churn, faults and the workload.
  *
- * Life: constants. Threads: any. Purity: pure: an entry follows from the scenario, the seed and its own number alone.
+ * An entry depends only on the scenario, the random seed, the node slot and the entry's index.
  */
 #ifndef GN_SIM_RUN_GENERATE_H
 #define GN_SIM_RUN_GENERATE_H
@@ -15,25 +15,26 @@
 struct gn_generator_view {
     struct gn_plan_head head;
     const struct gn_scenario *scenario;
-    const struct gn_churn_trace *trace; /* NULL: there is none */
+    const struct gn_churn_trace *trace; /* Recorded churn trace, or NULL if the scenario has none. */
 };
 
-/* Gives entry `number` of a place. `e` comes with the place and, in e->at, the time of the entry before; it leaves with
- * everything set. False: there is no such entry. */
+/* A source of plan entries. `next` fills `e` with entry `number` of one node slot, and returns false if there is no
+ * such entry. On input, e->place is the slot and e->at is the time of the previous entry. */
 struct gn_generator {
-    bool worldwide; /* asked for place 0 only; it may name another place */
+    bool worldwide; /* If true, `next` is called only for slot 0, but may return entries for any slot. */
     bool (*next)(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number);
 };
 
 #define GN_GENERATORS 19U
 extern const struct gn_generator
-    gn_generators[GN_GENERATORS]; /* of entries for one time and place, the first row comes first */
+    /* The generators. Entries for the same time and node slot are executed in the order of this table. */
+    gn_generators[GN_GENERATORS];
 
-/* How long it takes until all nodes have begun. */
+/* Returns the time needed to start all nodes. */
 gn_time_us gn_generator_join_span(uint32_t nodes, bool warm);
-/* How long nodes come and go before the measured part begins. */
+/* Returns how long churn runs before the measurement starts. */
 gn_time_us gn_generator_warm_up(const struct gn_scenario *s);
-/* Do nodes ever come back to a disk of their own? */
+/* Returns true if nodes can restart with their old disk, in which case routing tables must be saved. */
 bool gn_generator_keeps_tables(const struct gn_scenario *s);
 
 #endif

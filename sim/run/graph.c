@@ -1,7 +1,7 @@
-/* sim/run/graph.c - which nodes know each other: the components of the network, and a sample of it for drawing.
+/* sim/run/graph.c - finds the connected components of the network, and samples nodes for the report's graph.
  *
- * Two nodes are connected when one has the other in its table and can reach it. Of a large network every n-th table is
- * read: each names nodes all over the key space, so that a split would still be seen.
+ * Two nodes are connected if one has the other in its routing table and can reach it. In a large network, only a
+ * sample of the routing tables is read. Each table covers the whole key space, so the sample still reveals a split.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,11 +16,11 @@
 struct walk {
     struct gn_sim *s;
     struct gn_graph *graph;
-    uint32_t *parent; /* by place */
-    uint32_t *size;   /* tables read, by the root of a component */
+    uint32_t *parent; /* Union-find parent of each node slot. */
+    uint32_t *size;   /* Number of routing tables read in each component, indexed by the component's root. */
     struct gn_oracle_entry *order;
-    uint32_t len;  /* nodes that have joined, in the order of the key space */
-    uint32_t step; /* between two whose tables are read */
+    uint32_t len;  /* Number of joined nodes in `order`, which is sorted by id. */
+    uint32_t step; /* One routing table in every `step` is read. */
 };
 
 static uint32_t root_of(struct walk *w, uint32_t place)
@@ -39,7 +39,7 @@ static int by_head(const void *a, const void *b)
     return (x->head > y->head) - (x->head < y->head);
 }
 
-/* The place that a contact leads to, when it can be reached from `from`. */
+/* Returns the node slot of a contact, or GN_ORACLE_NONE if the contact is down or unreachable from `from`. */
 static uint32_t reachable_place(const struct gn_sim *s, uint32_t from, const struct gn_peer_info *p)
 {
     uint32_t place = gn_oracle_find(&s->oracle, &p->contact.id);
@@ -78,7 +78,7 @@ static void connect_nodes(struct walk *w)
     }
 }
 
-/* Sizes of the components, and the roots of the largest ones in `largest`. */
+/* Counts the components, records the sizes of the largest components, and writes their roots to `largest`. */
 static void measure_components(struct walk *w, uint32_t largest[GN_GRAPH_COMPONENTS])
 {
     struct gn_graph *g = w->graph;
@@ -126,7 +126,7 @@ static void add_edge(struct gn_graph_node *n, uint32_t other)
     n->edges[n->edges_len++] = (uint8_t)other;
 }
 
-/* To nodes of the sample that are in this bucket, until there are `most` edges. */
+/* Adds edges from `n` to the sampled nodes in one of its buckets, until `n` has `most` edges. */
 static void draw_bucket(struct walk *w, struct gn_graph_node *n, unsigned bucket, uint32_t most)
 {
     const struct gn_graph *g = w->graph;
@@ -141,7 +141,7 @@ static void draw_bucket(struct walk *w, struct gn_graph_node *n, unsigned bucket
     }
 }
 
-/* Some to the nearest, then some to the farthest: buckets come from far to near. */
+/* Adds edges to a node's closest contacts first, and then to its farthest contacts. Bucket 0 is the farthest. */
 static void draw_edges(struct walk *w, uint32_t at)
 {
     struct gn_graph_node *n = &w->graph->nodes[at];
@@ -207,7 +207,7 @@ void gn_sim_record_graph(struct gn_sim *s, const char *label)
     w.parent = gn_alloc_zeroed(r->alloc, s->head.nodes, sizeof *w.parent);
     w.size = gn_alloc_zeroed(r->alloc, s->head.nodes, sizeof *w.size);
     w.order = gn_alloc_zeroed(r->alloc, s->head.nodes, sizeof *w.order);
-    if (w.parent && w.size && w.order) { /* else the report has no picture of the graph */
+    if (w.parent && w.size && w.order) { /* If allocation fails, the report simply omits the graph. */
         w.graph = &r->graphs[r->graphs_len++];
         (void)snprintf(w.graph->label, sizeof w.graph->label, "%s", label);
         w.graph->at = gn_world_now(s->world) - s->origin;

@@ -7,7 +7,8 @@
 #define RETRY_JOIN_AFTER GN_SECONDS(5)
 #define JOINED_WITHIN GN_MINUTES(1)
 
-/* Lookups are judged by those that can be found: not clients, not sleepers. */
+/* Adds a node to the oracle or removes it. The oracle lists only nodes that a lookup can find, so it excludes DHT
+ * clients and sleeping nodes. */
 static enum gn_err set_listed(struct gn_sim *s, uint32_t place, bool listed)
 {
     struct gn_sim_place *p = &s->places[place];
@@ -50,7 +51,7 @@ static enum gn_err bootstrap_node(struct gn_sim *s, uint32_t place)
     uint32_t other = gn_sim_random_node(s, place, true);
     struct gn_command c = {.type = GN_CMD_BOOTSTRAP};
 
-    if (other == place) { /* the first one */
+    if (other == place) { /* The first node has no peer to bootstrap from. */
         finish_join(s, place, GN_OK);
         return s->err;
     }
@@ -73,7 +74,7 @@ enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh)
     s->places[place].was_open |= !gn_nat_hides(gn_world_nat(s->world, place));
     s->places[place].since = gn_world_now(s->world);
     if (err == GN_OK && s->head.warm && gn_sim_now(s) < GN_SIM_WARM_AT) {
-        return GN_OK; /* gn_sim_warm does the rest */
+        return GN_OK; /* gn_sim_warm will fill the routing table and mark the node as joined. */
     }
     return err == GN_OK ? bootstrap_node(s, place) : err;
 }
@@ -97,7 +98,7 @@ enum gn_err gn_sim_grown(struct gn_sim *s, uint32_t place)
     return s->err;
 }
 
-/* It is gone, or sleeps. */
+/* Marks a node as no longer joined, because it has stopped or is asleep. */
 static void withdraw_node(struct gn_sim *s, uint32_t place)
 {
     struct gn_sim_place *p = &s->places[place];
@@ -105,7 +106,7 @@ static void withdraw_node(struct gn_sim *s, uint32_t place)
     GN_CHECK(!p->joined || s->joined > 0);
     s->joined -= p->joined;
     p->joined = false;
-    (void)set_listed(s, place, false); /* taking a node off needs no memory */
+    (void)set_listed(s, place, false); /* Removing a node from the oracle cannot fail. */
 }
 
 static void forget_node(struct gn_sim *s, uint32_t place)
@@ -182,7 +183,7 @@ void gn_sim_begin(struct gn_sim *s)
     memcpy(s->bytes_for_at_begin, totals.bytes_for, sizeof s->bytes_for_at_begin);
     s->up_at_begin = totals.up_us;
     s->measuring = true;
-    gn_sim_disturbed(s); /* nothing is asked of the network before */
+    gn_sim_disturbed(s); /* Start a grace period, because lookups are not checked before the measurement. */
     for (uint32_t i = 0; i < s->head.nodes; i++) {
         bool judged = gn_world_is_up(s->world, i) && gn_world_nat(s->world, i) != GN_NAT_BLOCKED &&
                       !s->places[i].asleep && s->places[i].since + JOINED_WITHIN <= now;

@@ -1,14 +1,14 @@
-/* sim/run/partition.c - after a partition: how soon is it one network again, and what does that cost?
+/* sim/run/partition.c - measures the time and traffic that the network needs to reconnect after a partition.
  *
- * It is one when every node knows the node nearest to itself: on that lookups and values depend, and after a split the
- * nearest one is as likely as not from another part. A node that has come or returned just now does not count.
+ * The network counts as reconnected when 99% of the nodes know their closest peer. Lookups and storage depend on
+ * that, and the closest peer was often on the other side of the partition. Nodes that have just started are ignored.
  */
 #include "base/check.h"
 #include "sim/run/state.h"
 
 #define WITHIN GN_MINUTES(10)
 #define SETTLED GN_MINUTES(2)
-#define TABLES 2048U /* of more nodes every n-th is looked at */
+#define TABLES 2048U /* At most this many routing tables are sampled. */
 #define MISSING_PERCENT 1U
 
 static bool is_settled(const struct gn_sim *s, uint32_t place)
@@ -40,7 +40,7 @@ static bool knows_nearest(struct gn_sim *s, uint32_t place)
     return len < 2 || !is_settled(s, other) || knows_place(s, place, other);
 }
 
-/* Counts the settled nodes, and gives how many of them lack their nearest one. */
+/* Returns the number of sampled nodes that do not know their closest peer, and stores the sample size in *settled. */
 static uint32_t count_apart(struct gn_sim *s, uint32_t *settled)
 {
     uint32_t step = s->head.nodes / TABLES + 1U, apart = 0;

@@ -1,4 +1,4 @@
-/* sim/run/plan.c - plans in memory. */
+/* sim/run/plan.c - the in-memory form of a plan. */
 #include "sim/run/plan.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* sim/run/record.c - what a run tells its recorder. Without one, nothing is done here. */
+/* sim/run/record.c - passes the events of a run to the recorder. Does nothing if no report was requested. */
 #include <stdio.h>
 #include <string.h>
 
@@ -7,14 +7,14 @@
 #include "sim/run/action.h"
 #include "sim/run/state.h"
 
-#define TABLES_A_TICK 2U /* looked into for dead contacts */
+#define TABLES_A_TICK 2U /* Routing tables sampled for dead contacts in each virtual second. */
 
 static gn_time_us time_since_origin(const struct gn_sim *s)
 {
     return gn_world_now(s->world) - s->origin;
 }
 
-/* ---- Messages, nodes, operations ---- */
+/* ---- Packets, nodes and operations ---- */
 
 static void on_packet(void *ctx, const struct gn_world_packet *p)
 {
@@ -87,7 +87,7 @@ void gn_sim_record_lookup(struct gn_sim *s, gn_time_us elapsed, unsigned hops)
     }
 }
 
-/* ---- Faults and claims ---- */
+/* ---- Faults and invariant checks ---- */
 
 void gn_sim_record_fault(struct gn_sim *s, const char *label, bool begins)
 {
@@ -113,7 +113,7 @@ void gn_sim_record_entry(struct gn_sim *s, const struct gn_plan_entry *e)
     const struct gn_action *a = &s->actions[e->act];
     bool elsewhere = e->act == GN_ACTION_CUT || e->act == GN_ACTION_SPLIT || e->act == GN_ACTION_HEAL ||
                      e->act == GN_ACTION_SEVER || e->act == GN_ACTION_CRASH ||
-                     e->act == GN_ACTION_LEAVE; /* told where they are done */
+                     e->act == GN_ACTION_LEAVE; /* These actions are recorded by the functions that execute them. */
     char label[GN_RECORDER_LABEL];
 
     if (!s->recorder || a->kind != GN_ACTION_FAULT || elsewhere) {
@@ -132,7 +132,8 @@ void gn_sim_record_entry(struct gn_sim *s, const struct gn_plan_entry *e)
     gn_recorder_fault_ends(s->recorder, label, time_since_origin(s));
 }
 
-/* Texts about a node begin with it. */
+/* Returns the node slot from a violation message that starts with "node N", or GN_TRAIL_NOBODY for any other
+ * message. */
 static uint32_t place_in(const struct gn_sim *s, const char *text)
 {
     static const char before[] = "node ";
@@ -157,9 +158,9 @@ void gn_sim_record_claim(struct gn_sim *s, const char *invariant, const char *fa
     }
 }
 
-/* ---- Each virtual second ---- */
+/* ---- Per-second samples ---- */
 
-/* Contacts that lead to no node that has joined and is up. */
+/* Adds a node's contacts to `out`, and counts a contact as dead if its node is down or has not joined. */
 static void count_dead_contacts(struct gn_sim *s, uint32_t place, struct gn_recorder_tables *out)
 {
     const struct gn_overlay *o = gn_world_overlay(s->world, place);

@@ -1,4 +1,4 @@
-/* sim/run/report.c - the figures of a run. */
+/* sim/run/report.c - computes the metrics of a run. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,13 +18,13 @@ static void sort_times(struct gn_sim_times *t)
     }
 }
 
-/* The least time that so many per cent of all do not exceed: the nearest rank. */
+/* Returns a percentile of the sorted times by the nearest-rank method, or 0 if there are no times. */
 static gn_time_us percentile_of(const struct gn_sim_times *sorted, unsigned percent)
 {
     return sorted->len > 0 ? sorted->us[(sorted->len * percent + 99U) / 100U - 1U] : 0;
 }
 
-/* Thousandths of a byte per second of time that nodes were up. */
+/* Converts a byte count to thousandths of a byte per second of node uptime. */
 static uint64_t traffic_rate(const struct gn_sim *s, const struct gn_world_totals *totals, uint64_t bytes)
 {
     uint64_t up_s = (totals->up_us - s->up_at_begin) / GN_SECONDS(1);
@@ -48,7 +48,7 @@ static void report_hostile(struct gn_sim *s, struct gn_sim_report *out)
     out->density_alarms = gn_world_density_alarms(s->world);
 }
 
-/* What the run was asked for. */
+/* Copies the requested settings of the run into the report. */
 static void report_settings(const struct gn_sim *s, struct gn_sim_report *out)
 {
     memcpy(out->scenario, s->head.scenario, sizeof out->scenario);
@@ -57,7 +57,7 @@ static void report_settings(const struct gn_sim *s, struct gn_sim_report *out)
     out->warm_up_us = s->head.warm_up;
 }
 
-/* Each lookup by what became of it. */
+/* Copies the lookup counts for each outcome into the report. */
 static void report_lookups(const struct gn_sim *s, struct gn_sim_report *out)
 {
     out->lookups_started = s->lookups_started;
@@ -80,7 +80,7 @@ void gn_sim_report(struct gn_sim *s, struct gn_sim_report *out)
     gn_world_totals(s->world, &totals);
     sort_times(&s->latencies);
     sort_times(&s->reads);
-    memset(out, 0, sizeof *out); /* with its gaps: reports are compared as bytes */
+    memset(out, 0, sizeof *out); /* Clear the padding too, because reports are compared with memcmp. */
     out->nodes = s->head.nodes;
     out->nodes_up = s->joined;
     out->shards = gn_sim_shards(s);

@@ -1,4 +1,4 @@
-/* sim/run/sim.c - the beginning and the end of a run, the plan that it follows, and what alarms are for. */
+/* sim/run/sim.c - creates and frees a run, executes its plan, and dispatches its alarms. */
 #include "sim/run/sim.h"
 
 #include <string.h>
@@ -24,7 +24,8 @@ static enum gn_err on_tick(struct gn_sim *s)
                            (unsigned)forged);
     }
     gn_sim_record_tick(s);
-    return gn_sim_alarm(s, now + GN_SECONDS(1), 0, GN_SIM_TICK, 0); /* also behind the end: nothing may depend on it */
+    /* The next tick is scheduled even past the end of the run, so that the trace does not depend on the end time. */
+    return gn_sim_alarm(s, now + GN_SECONDS(1), 0, GN_SIM_TICK, 0);
 }
 
 static enum gn_err dispatch_sim_alarm(struct gn_sim *s, uint32_t place, enum gn_sim_alarm_kind what, uint32_t argument)
@@ -56,9 +57,9 @@ static enum gn_err on_alarm(void *ctx, uint32_t place, uint32_t what)
     return err != GN_OK ? err : s->err;
 }
 
-/* ---- Beginning ---- */
+/* ---- Setup ---- */
 
-/* Fills s->entry with the next entry of the plan. */
+/* Loads the next plan entry into s->entry. */
 static enum gn_err next_entry(struct gn_sim *s)
 {
     enum gn_err err = GN_OK;
@@ -106,7 +107,8 @@ static void on_hostile(void *ctx, uint32_t place, const struct gn_input *in)
     gn_adversary_step(s->adversary, place, in);
 }
 
-/* Hostile nodes know of each other, and so cannot be in several shards. */
+/* Returns true if the run can contain hostile nodes. Such a run needs a single shard, because hostile nodes share
+ * state. */
 static bool may_be_hostile(const struct gn_sim_options *o)
 {
     bool found = false;
@@ -225,8 +227,8 @@ void gn_sim_free(struct gn_sim *s)
 
 /* ---- Running ---- */
 
-/* What the world does at the time of an entry comes before the entry, and what follows from one entry comes before the
- * next, so that a run is the same however it is cut. */
+/* Each plan entry runs after all world events up to and including its time. The result therefore does not depend on
+ * how the caller divides the run into calls. */
 enum gn_err gn_sim_run(struct gn_sim *s, gn_time_us until)
 {
     enum gn_err err = GN_OK;

@@ -1,7 +1,6 @@
-/* sim/run/sim.h - one run of a scenario: nodes join, users work, faults happen, invariants are checked, figures are
- * kept.
+/* sim/run/sim.h - one run of a scenario or plan, with its invariant checks and metrics.
  *
- * Life: gn_sim_new .. gn_sim_free. Threads: one owner. Purity: pure: the caller measures real time.
+ * A run must be used by one thread at a time. It never reads the real clock.
  *
  *     gn_sim_new(&sim, &options);
  *     while (!gn_sim_is_over(sim) && gn_sim_run(sim, gn_sim_now(sim) + GN_SECONDS(1)) == GN_OK) { show progress }
@@ -25,101 +24,107 @@ struct gn_recorder;
 #define GN_SIM_NODES_MIN 20U
 #define GN_SIM_DURATION_MIN GN_MINUTES(1)
 #define GN_SIM_DURATION_MAX GN_HOURS(24 * 31)
-#define GN_SIM_VALUE_NONE UINT32_MAX /* of a hostile node that is near no value */
-#define GN_SIM_VALUE_MAX 5000U       /* bytes: such a value travels on a stream */
+#define GN_SIM_VALUE_NONE UINT32_MAX /* Value number for a hostile node that attacks no particular value. */
+#define GN_SIM_VALUE_MAX 5000U       /* Largest value in bytes. A value of this size is sent over a stream. */
 
 struct gn_sim_options {
     const struct gn_scenario *scenario;
-    const struct gn_churn_trace *trace;     /* of churn, when the scenario has one; borrowed */
-    const struct gn_latency_matrix *matrix; /* of latency, when the scenario or plan needs one; borrowed */
-    uint32_t nodes;                         /* 0 = the scenario's; GN_SIM_NODES_MIN .. GN_WORLD_PLACES_MAX */
+    const struct gn_churn_trace *trace;     /* Borrowed churn trace, if the scenario uses one. */
+    const struct gn_latency_matrix *matrix; /* Borrowed latency table, if the scenario or plan needs one. */
+    uint32_t nodes; /* GN_SIM_NODES_MIN to GN_WORLD_PLACES_MAX, or 0 for the scenario's default. */
     uint64_t seed;
-    gn_time_us duration;        /* of the measured part; 0 = the scenario's */
-    uint64_t memory_max;        /* bytes; 0 = no limit */
-    bool warm;                  /* begins with a network that has grown, instead of one node after the other */
-    const struct gn_plan *plan; /* NULL, or what is run instead of the above but memory_max: borrowed by the run */
-    const struct gn_world_watch *watch;     /* told of each event; NULL: none; borrowed */
-    const struct gn_world_threads *threads; /* run parts of it at the same time; NULL: the caller does; borrowed */
-    struct gn_recorder *recorder;           /* borrowed; filled for a report; NULL: none is wanted */
+    gn_time_us duration; /* Length of the measurement, or 0 for the scenario's default. */
+    uint64_t memory_max; /* Memory limit in bytes, or 0 for no limit. */
+    bool warm;           /* If true, nodes start with full routing tables instead of joining one by one. */
+    /* Borrowed plan to run, or NULL. A plan replaces all fields above except `matrix` and `memory_max`. */
+    const struct gn_plan *plan;
+    const struct gn_world_watch *watch; /* Borrowed observer that is notified of every event, or NULL. */
+    /* Borrowed thread pool for the shards, or NULL to run on the calling thread. */
+    const struct gn_world_threads *threads;
+    struct gn_recorder *recorder; /* Borrowed recorder that collects data for a report, or NULL. */
 };
 
-/* Partitions that ended. */
+/* Statistics about the recovery from partitions. */
 struct gn_sim_heals {
     uint32_t ended;
-    uint32_t whole;     /* after so many of them all found each other again: */
-    gn_time_us most_us; /* how long that took, */
-    uint64_t bytes;     /* and what a node sent until then, at most */
+    uint32_t whole;     /* Number of partitions after which the network reconnected. */
+    gn_time_us most_us; /* Longest time needed to reconnect. */
+    uint64_t bytes;     /* Highest traffic per node, in bytes, needed to reconnect. */
 };
 
 struct gn_sim_report {
     char scenario[GN_PLAN_NAME_MAX];
     uint32_t nodes;
     uint32_t nodes_up;
-    unsigned shards; /* parts that ran at the same time */
+    unsigned shards; /* Number of shards that ran in parallel. */
     uint64_t seed;
-    gn_time_us virtual_us; /* so far, joining included */
+    gn_time_us virtual_us; /* Virtual time so far, including the joining phase. */
     uint64_t events;
     uint64_t trace_hash;
-    uint64_t bytes_per_node; /* at most, everything that the simulation holds */
+    uint64_t bytes_per_node; /* Peak memory of the whole simulation, divided by the number of nodes. */
     struct gn_sim_claims claims;
-    /* Of the measured part. Each that was started is judged, or its node went or slept, or there was no other node;
-     * those that the end of the run cut short are the rest. Of the judged ones the others named another node. */
+    /* Lookups during the measurement. A started lookup is judged (scored as correct or not) unless its node stopped,
+     * slept or had no peers, or the run ended first. A judged lookup that neither succeeded nor failed returned the
+     * wrong node. */
     uint64_t lookups_started, lookups_succeeded, lookups_judged;
-    uint64_t lookups_failed; /* judged, and ended without a node: timed out */
+    uint64_t lookups_failed; /* Judged lookups that ended with an error, such as a timeout. */
     uint64_t lookups_died, lookups_slept, lookups_alone;
-    uint64_t lookups_unjoined; /* not started: their nodes were up, but had not joined */
-    uint64_t lookups_early;    /* of the warm-up: in no other figure */
-    uint64_t lookups_exact;    /* where nothing fails: found all of the 16 closest, though some answer late */
+    uint64_t lookups_unjoined; /* Lookups that were skipped because the node had not joined yet. */
+    uint64_t lookups_early;    /* Lookups during the warm-up, which no other metric includes. */
+    uint64_t lookups_exact; /* Lookups that returned all 16 closest nodes. Counted only in scenarios without faults. */
     gn_time_us p50_us, p95_us;
-    gn_time_us read_p50_us, read_p95_us; /* until the first copy of the value came */
+    gn_time_us read_p50_us, read_p95_us; /* Time until the first copy of a value arrived. */
     uint64_t mean_hops_milli;
-    uint64_t traffic_bytes_per_node_s; /* while measured */
-    uint64_t traffic_for[GN_WHYS];     /* the same in thousandths of a byte, by what it was for */
+    uint64_t traffic_bytes_per_node_s; /* Bytes sent per node per second during the measurement. */
+    uint64_t traffic_for[GN_WHYS];     /* Traffic by purpose, in thousandths of a byte per node per second. */
     uint64_t puts_started, gets_started, gets_succeeded;
-    uint64_t gets_died; /* their nodes went, or slept */
+    uint64_t gets_died; /* Reads that were abandoned because the node stopped or slept. */
     struct gn_sim_heals heals;
-    gn_time_us duration_us; /* of the measured part, as it was asked for */
-    gn_time_us warm_up_us;  /* before it, in which nodes came and went */
+    gn_time_us duration_us; /* Requested length of the measurement. */
+    gn_time_us warm_up_us;  /* How long churn ran before the measurement. */
     bool warm;
-    uint32_t fidelity; /* enum gn_world_fidelity; of sealed worlds, as in struct gn_world_totals: */
+    /* An enum gn_world_fidelity. The counters on the next line are copied from struct gn_world_totals. */
+    uint32_t fidelity;
     uint64_t rekeys, retries, repeated, agreed, epochs, unsealed, forged;
-    struct gn_world_streams streams; /* of worlds with real QUIC */
+    struct gn_world_streams streams; /* QUIC counters, which are zero unless the fidelity is `quic`. */
     uint64_t stream_queries;
-    uint32_t hostile; /* nodes */
+    uint32_t hostile; /* Number of hostile nodes. */
     uint64_t hostile_asked, hostile_swallowed, hostile_denied, density_alarms;
     uint64_t values_acknowledged, values_lost;
-    uint64_t replicas_there, replicas_wanted; /* at the end: of the k nodes closest to each value, those that hold it */
-    uint64_t values_orphaned;                 /* every node that held them crashed before another one did, and none
-                                               * has come back with them */
-    uint64_t burst_lost, overflowed, narrowed, nat_refused, slept; /* packets, by what lies in their way */
+    /* Summed over all values at the end: how many of the k closest nodes store the value, and how many should. */
+    uint64_t replicas_there, replicas_wanted;
+    uint64_t values_orphaned; /* Values that were lost because all their holders crashed and none returned. */
+    uint64_t burst_lost, overflowed, narrowed, nat_refused, slept; /* Dropped packets, by cause. */
     uint64_t disk_errors, disk_forgotten, disk_torn, disk_rotten, disk_spared;
     uint64_t starts, stops, sent, lost, duplicated, corrupted, refused, cut;
 };
 
 struct gn_sim;
 
-/* The head of the plan that the options stand for. INVALID: nodes or duration outside of their limits. */
+/* Computes the plan header for these options. Returns GN_E_INVALID if the node count or the duration is out of
+ * range. */
 GN_MUST_CHECK enum gn_err gn_sim_head(struct gn_plan_head *out, const struct gn_sim_options *options);
-/* INVALID: as gn_sim_head. NO_MEMORY. */
+/* Creates a run. Returns GN_E_INVALID if the options are out of range or unusable, and GN_E_NO_MEMORY if allocation
+ * fails. */
 GN_MUST_CHECK enum gn_err gn_sim_new(struct gn_sim **out, const struct gn_sim_options *options);
 void gn_sim_free(struct gn_sim *s);
-/* Runs until this virtual time, or the end. Times are since the beginning. NO_MEMORY: the limit is reached; the report
- * so far can still be read. */
+/* Runs until the virtual time `until`, counted from the start of the run, or until the run ends. Returns
+ * GN_E_NO_MEMORY if the memory limit is reached. gn_sim_report still works after that error. */
 GN_MUST_CHECK enum gn_err gn_sim_run(struct gn_sim *s, gn_time_us until);
 gn_time_us gn_sim_now(const struct gn_sim *s);
-/* How many parts of it run at the same time. One with hostile nodes, a watch or real seals has one. */
+/* Returns the number of shards. A run with hostile nodes, an observer or real encryption has a single shard. */
 unsigned gn_sim_shards(const struct gn_sim *s);
-/* When the measured part begins. */
+/* Returns the virtual time at which the measurement starts. */
 gn_time_us gn_sim_begins(const struct gn_sim *s);
-/* So far. */
+/* Returns the number of events processed so far. */
 uint64_t gn_sim_events(const struct gn_sim *s);
 gn_time_us gn_sim_end(const struct gn_sim *s);
 bool gn_sim_is_over(const struct gn_sim *s);
-/* So far; borrowed until the next call of gn_sim_run. */
+/* Returns the invariant results so far. The pointer is valid until the next call of gn_sim_run. */
 const struct gn_sim_claims *gn_sim_claims(const struct gn_sim *s);
 void gn_sim_report(struct gn_sim *s, struct gn_sim_report *out);
-/* The last of what the recorder is told: tables and graph as they are now. Once, when the run is over or given up;
- * nothing happens without a recorder. */
+/* Records the final routing tables and graph for the report. Call it once, after the run has finished or was
+ * stopped. Does nothing without a recorder. */
 void gn_sim_record_end(struct gn_sim *s);
 
 #endif

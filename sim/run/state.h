@@ -1,15 +1,17 @@
-/* sim/run/state.h - the parts of a run; for sim_*.c only.
+/* sim/run/state.h - the state of a run, shared only by the files in sim/run/.
  *
- * Life, Threads, Purity: as sim/run/sim.h.
+ * Each file calls only the files that are listed below it.
  *
- *   sim.c         beginning, end, the plan's entries, alarms
- *   action.c      the functions that entries call
- *   sim_warm.c    a network that has grown before the run
- *   sim_life.c    joining, crashes, partition; what users do, and the operations that run for them
- *   sim_whole.c   is it one network again?
- *   sim_judge.c   was a lookup right? Invariants
- *   sim_report.c  figures
- *   sim_record.c  what a report is drawn from; sim_graph.c: which nodes know each other
+ *   sim.c         setup, teardown, plan execution and alarms
+ *   action.c      the function for each plan action
+ *   warm_start.c  fills the routing tables for a warm start
+ *   lifecycle.c   nodes join, leave, crash and sleep; partitions start and end
+ *   workload.c    lookups, puts and gets, and the tracking of operations
+ *   partition.c   measures the recovery from a partition
+ *   check.c       invariant checks and the scoring of lookups
+ *   report.c      the final metrics
+ *   record.c      data for the report; graph.c samples the connectivity
+ *   world.c       helpers for alarms, random choices and routing tables
  */
 #ifndef GN_SIM_RUN_STATE_H
 #define GN_SIM_RUN_STATE_H
@@ -22,26 +24,26 @@
 #include "sim/world/world.h"
 
 #define GN_SIM_K 16U
-#define GN_SIM_GROWN_AGE GN_HOURS(1) /* of a network that has grown: its nodes have heard of each other since then */
+#define GN_SIM_GROWN_AGE GN_HOURS(1) /* Simulated age of the network at a warm start. */
 #define GN_SIM_REQUESTS_MAX 192U
-#define GN_SIM_PEERS_MAX 136U /* of a bucket, with those that wait for a place */
+#define GN_SIM_PEERS_MAX 136U /* Maximum contacts in a bucket, including replacement contacts. */
 
-/* What a run does by itself, apart from its plan; what an alarm is about: the lower 5 bits; above them the life that it
- * is meant for, or a number. */
+/* Timers that a run sets in addition to its plan. An alarm stores the kind in its lower 5 bits. The upper bits hold
+ * the node's start count or a value index. */
 enum gn_sim_alarm_kind {
-    GN_SIM_WARM,       /* the nodes that are up get to know each other */
-    GN_SIM_RETRY_JOIN, /* no node answered the one that joins: once more */
-    GN_SIM_BEGIN,      /* the measured part begins */
-    GN_SIM_TICK,       /* a virtual second is over */
-    GN_SIM_WAKE,       /* a sleep is over */
-    GN_SIM_RECHECK,    /* the value at this index, once more, by another node */
+    GN_SIM_WARM,       /* Fills the routing tables for a warm start. */
+    GN_SIM_RETRY_JOIN, /* Retries a failed join. */
+    GN_SIM_BEGIN,      /* Starts the measurement. */
+    GN_SIM_TICK,       /* Runs the checks that are due every virtual second. */
+    GN_SIM_WAKE,       /* Ends a node's freeze or suspend. */
+    GN_SIM_RECHECK,    /* Reads a value again from a random node. */
 };
 #define GN_SIM_WHAT_BITS 5U
 
 enum gn_sim_op_type { GN_SIM_OP_JOIN, GN_SIM_OP_LOOKUP, GN_SIM_OP_PUT, GN_SIM_OP_GET };
 
 struct gn_sim_request {
-    uint64_t mark; /* of the id */
+    uint64_t mark; /* 64-bit hash of the queried node's id. */
     struct gn_addr addr;
     unsigned depth;
 };
@@ -49,20 +51,20 @@ struct gn_sim_request {
 struct gn_sim_op {
     enum gn_sim_op_type type;
     bool running;
-    bool excused; /* its node slept in the middle of it */
-    bool counted; /* LOOKUP: the measured part had begun */
-    bool strict;  /* every node had joined and nothing was broken when it began */
-    bool found;   /* GET: the value came */
+    bool excused; /* True if the node slept or its clock changed, so the operation may finish late or fail. */
+    bool counted; /* True if the operation started during the measurement. */
+    bool strict;  /* True if the operation started outside the grace period of any fault. */
+    bool found;   /* True if a get has received the value. */
     uint32_t place;
     uint32_t number;
-    uint32_t next_free; /* number + 1 */
-    uint32_t value;     /* PUT, GET: its index */
-    uint32_t stored;    /* PUT: nodes that were named as having stored it */
+    uint32_t next_free; /* Number of the next free operation plus 1, or 0 at the end of the free list. */
+    uint32_t value;     /* Index of the value for a put or get. */
+    uint32_t stored;    /* Number of nodes that have confirmed a put. */
     gn_time_us began;
     gn_time_us deadline;
     struct gn_id target;
-    struct gn_id nearest; /* the node nearest to target when it began; zero: there was none */
-    uint32_t asked_len;   /* at most GN_SIM_REQUESTS_MAX */
+    struct gn_id nearest; /* The node that was closest to `target` at the start, or zero if there was none. */
+    uint32_t asked_len;   /* Number of recorded queries, at most GN_SIM_REQUESTS_MAX. */
     uint32_t asked_cap;
     struct gn_sim_request *asked;
     /* Receives the result of a GN_SIM_OP_JOIN operation. */
@@ -71,32 +73,32 @@ struct gn_sim_op {
 
 struct gn_sim_value {
     struct gn_id target;
-    uint32_t number; /* in the plan; they rise */
+    uint32_t number; /* The value's number in the plan. Values are sorted by this number. */
     bool acknowledged, lost;
-    bool orphaned;  /* the last node that held it crashed: no node can be blamed */
-    uint8_t misses; /* reads in a row that did not find it */
+    bool orphaned;  /* True if the value's last holder crashed, so losing the value violates no invariant. */
+    uint8_t misses; /* Number of consecutive reads that did not find the value. */
     gn_wall_s expires_at;
 };
 
-/* What the run knows about a place. */
+/* The run's bookkeeping for one node slot. */
 struct gn_sim_place {
-    uint32_t life;  /* starts so far */
-    uint32_t draws; /* counter of its own random choices */
+    uint32_t life;  /* Number of times that a node has started in this slot. */
+    uint32_t draws; /* Counter for this slot's random choices. */
     bool joined;
-    bool listed;      /* joined, and others can find it: a server that is awake */
-    bool asleep;      /* joined, and sleeps */
-    bool was_open;    /* strangers have reached a node there */
-    gn_time_us since; /* the last start; the world's time */
+    bool listed;      /* True if the node is in the oracle: it has joined, is awake and is a DHT server. */
+    bool asleep;      /* True if the node had joined and is now frozen or suspended. */
+    bool was_open;    /* True if any node in this slot was ever reachable by unsolicited packets. */
+    gn_time_us since; /* World time of the latest start. */
 };
 
-/* Each time, for exact percentiles. */
+/* A list of durations. Every sample is kept so that percentiles are exact. */
 struct gn_sim_times {
     uint32_t *us;
     size_t len;
     size_t cap;
 };
 
-/* Counts equal keys of a bucket; begins anew by another `round`. More places than a bucket has contacts. */
+/* Size of the hash table that counts equal keys in a bucket. It must be larger than GN_SIM_PEERS_MAX. */
 #define GN_SIM_TALLY 256U
 struct gn_sim_tally_place {
     uint64_t key;
@@ -109,70 +111,71 @@ struct gn_sim_tally {
     struct gn_sim_tally_place places[GN_SIM_TALLY];
 };
 
-/* What one shard looks at tables with. */
+/* Scratch space that one shard uses to inspect routing tables. */
 struct gn_sim_inspector {
     struct gn_sim_tally tally;
     struct gn_peer_info peers[GN_SIM_PEERS_MAX];
     const struct gn_contact *contacts[GN_SIM_PEERS_MAX];
 };
 
-/* What it saw: contacts of a table that should not be there, or not like that. */
+/* The result of inspecting one routing table: the number of contacts that break each rule. */
 struct gn_sim_check {
     uint32_t twice, wrong, own, clients, crowded;
-    uint32_t alike; /* of one address group in a bucket, at most */
+    uint32_t alike; /* Largest number of contacts from one address group in any bucket. */
     bool sound;
 };
 
 struct gn_sim {
-    const struct gn_action *actions; /* gn_actions: what entries of a plan do */
-    struct gn_meter meter;           /* of all memory, the world's included */
+    const struct gn_action *actions; /* Points to gn_actions, so that record.c does not depend on action.c. */
+    struct gn_meter meter;           /* Counts all memory of the run, including the world. */
     struct gn_plan_head head;
-    struct gn_expand *expand;   /* where entries come from: this */
-    const struct gn_plan *plan; /* or this */
+    struct gn_expand *expand;   /* Source of entries when running a scenario, otherwise NULL. */
+    const struct gn_plan *plan; /* Source of entries when replaying a plan, otherwise NULL. */
     size_t plan_next;
-    struct gn_plan_entry entry; /* the next one; at GN_TIME_NEVER: there is none */
+    struct gn_plan_entry entry; /* The next entry to execute. Its time is GN_TIME_NEVER after the last entry. */
     struct gn_world *world;
-    struct gn_recorder *recorder; /* NULL: no report is wanted */
+    struct gn_recorder *recorder; /* NULL if no report was requested. */
     struct gn_oracle oracle;
     struct gn_adversary *adversary;
     struct gn_sim_place *places;
-    struct gn_sim_op **ops; /* by number; the id of an operation is its number + 1 */
+    struct gn_sim_op **ops; /* Operations by number. The id that the overlay sees is the number plus 1. */
     uint32_t ops_len;
     uint32_t ops_cap;
-    uint32_t op_free; /* + 1 */
+    uint32_t op_free; /* Number of the first free operation plus 1, or 0 if none is free. */
     struct gn_sim_value *values;
     uint32_t values_len;
     uint32_t values_cap;
-    struct gn_sim_times latencies; /* of lookups that were judged */
-    struct gn_sim_times reads;     /* until the first copy came, of reads that found one */
-    gn_time_us origin;             /* the world's time at the beginning */
-    gn_time_us end;                /* the world's time */
-    gn_time_us calm_from;          /* since then nothing has been broken */
-    bool cut;                      /* something is */
-    bool healing;                  /* nothing is any more, but the parts have not found each other yet */
-    gn_time_us healed_at;          /* since then */
-    uint64_t healed_bytes;         /* that all had sent by then */
+    struct gn_sim_times latencies; /* Durations of the judged lookups. */
+    struct gn_sim_times reads;     /* Time to the first copy for each successful read. */
+    gn_time_us origin;             /* World time at which the run started. */
+    gn_time_us end;                /* World time at which the run ends. */
+    gn_time_us calm_from;          /* World time of the latest fault. */
+    bool cut;                      /* True during a partition. */
+    bool healing;                  /* True from the end of a partition until the network has reconnected. */
+    gn_time_us healed_at;          /* World time at which the latest partition ended. */
+    uint64_t healed_bytes;         /* Total bytes that all nodes had sent at `healed_at`. */
     struct gn_sim_heals heals;
-    gn_time_us crashed_at; /* the last time a node went */
+    gn_time_us crashed_at; /* World time at which a node last crashed or left. */
     bool measuring;
-    uint32_t check_at;                   /* place whose table is checked next */
-    struct gn_sim_inspector *inspectors; /* by shard */
-    struct gn_sim_check *checks;         /* of one tick */
+    uint32_t check_at;                   /* The slot whose routing table is checked next. */
+    struct gn_sim_inspector *inspectors; /* One inspector per shard. */
+    struct gn_sim_check *checks;         /* Results for the routing tables inspected in the current tick. */
     uint32_t checks_len;
     uint32_t joined;
-    bool has_nats; /* some nodes do not know at first whether others reach them */
+    bool has_nats; /* True if the plan has put any node behind a NAT. */
     uint64_t bytes_at_begin;
     uint64_t bytes_for_at_begin[GN_WHYS];
     gn_time_us up_at_begin;
-    enum gn_err err; /* of something inside of a step: told after it */
+    enum gn_err err; /* First error inside a callback. gn_sim_run returns it after the step. */
     uint64_t lookups_started, lookups_judged, lookups_succeeded, lookups_exact, hops, hops_of;
     uint64_t lookups_failed, lookups_died, lookups_slept, lookups_alone, lookups_unjoined, lookups_early, gets_died;
     uint64_t puts_started, gets_started, gets_succeeded, values_acknowledged, values_lost, values_orphaned;
-    uint64_t replicas_there, replicas_wanted; /* at the end: of the k nodes closest to each value, those that hold it */
+    /* Summed over all values at the end: how many of the k closest nodes store the value, and how many should. */
+    uint64_t replicas_there, replicas_wanted;
     struct gn_sim_claims claims;
 };
 
-/* sim.c */
+/* ---- world.c ---- */
 enum gn_err gn_sim_alarm(struct gn_sim *s, gn_time_us at, uint32_t place, enum gn_sim_alarm_kind what,
                          uint32_t argument);
 uint64_t gn_sim_draw(struct gn_sim *s, uint32_t place);
@@ -182,90 +185,94 @@ void gn_sim_disturbed(struct gn_sim *s);
  * reachable. Returns `except` if there is no such node. */
 uint32_t gn_sim_random_node(struct gn_sim *s, uint32_t except, bool listed);
 
-/* sim_life.c */
-/* A node begins at a place where none is. */
+/* ---- lifecycle.c ---- */
+/* Starts a node in an empty slot and lets it join. With `fresh`, the node gets a new identity and an empty disk. */
 enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh);
-/* The node of this life has not joined yet: it tries again. */
+/* Retries the join, unless the node has joined, is asleep, or has stopped or restarted since start number `life`. */
 enum gn_err gn_sim_retry_join(struct gn_sim *s, uint32_t place, uint32_t life);
-/* The node is a part of a network that has grown: it has joined, or will have when it wakes. */
+/* Marks a node as joined in a warm start. A sleeping node is marked when it wakes. */
 enum gn_err gn_sim_grown(struct gn_sim *s, uint32_t place);
 void gn_sim_begin(struct gn_sim *s);
-/* The node at this place, which is up. */
+/* Crashes the node in this slot, which must be up. */
 void gn_sim_crash(struct gn_sim *s, uint32_t place);
-/* NULL: the network is whole again. */
+/* Partitions the network into `groups`, or ends the partition if `groups` is NULL. */
 void gn_sim_cut(struct gn_sim *s, const struct gn_groups *groups);
-/* It saves its table before it ends. */
+/* Shuts a node down cleanly, which lets it save its routing table. */
 void gn_sim_leave(struct gn_sim *s, uint32_t place);
 enum gn_err gn_sim_sleep(struct gn_sim *s, uint32_t place, enum gn_clock_sleep sleep, gn_time_us span);
 enum gn_err gn_sim_wake(struct gn_sim *s, uint32_t place, uint32_t life);
 
-/* sim_whole.c */
-/* The network falls apart, or its parts reach each other again; before s->cut is set. */
+/* ---- partition.c ---- */
+/* Records that a partition starts (`cut`) or ends. Must be called before s->cut is updated. */
 void gn_sim_partition_changes(struct gn_sim *s, bool cut);
 void gn_sim_partition_tick(struct gn_sim *s);
 
-/* sim_warm.c */
+/* ---- warm_start.c ---- */
 enum gn_err gn_sim_warm(struct gn_sim *s);
 
-/* sim_life.c: operations */
+/* ---- workload.c: operations ---- */
 void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event);
-/* A free operation; NULL without memory. */
+/* Returns a new running operation, or NULL if allocation fails. */
 struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uint32_t place, gn_time_us timeout);
-/* Gives the command to its node. A refusal ends the operation. */
+/* Sends the command to the operation's node. If the node rejects the command, the operation is released. */
 enum gn_err gn_sim_op_start(struct gn_sim *s, struct gn_sim_op *op, struct gn_command *command);
-/* Those of a node that falls asleep may end late, and as they like. */
+/* Exempts a node's running operations from the checks on their deadline and result. */
 void gn_sim_op_excuse(struct gn_sim *s, uint32_t place);
-/* Forgets those of a node that has crashed. */
+/* Releases the running operations of a node that has stopped. */
 void gn_sim_op_forget(struct gn_sim *s, uint32_t place);
 void gn_sim_op_overdue(struct gn_sim *s);
 
-/* sim_life.c: what users do; at a place where no node has joined nothing happens */
+/* ---- workload.c: user requests, which are skipped if the node has not joined ---- */
 enum gn_err gn_sim_lookup(struct gn_sim *s, uint32_t place, uint64_t target);
 enum gn_err gn_sim_put(struct gn_sim *s, uint32_t place, uint32_t number, size_t len);
 enum gn_err gn_sim_get(struct gn_sim *s, uint32_t place, uint32_t number);
 enum gn_err gn_sim_read_all(struct gn_sim *s);
-/* A hostile node begins; GN_SIM_VALUE_NONE: with a random id, else nearer to the value than the nearest honest node. */
+/* Starts a hostile node whose id is closer to value `number` than any honest node. With GN_SIM_VALUE_NONE, the id is
+ * random. */
 enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_kind kind, uint32_t number);
 enum gn_err gn_sim_recheck(struct gn_sim *s, uint32_t value);
 void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
-/* This node is about to go, with what it holds. */
+/* Marks the values that only this node holds as orphaned. Call it just before the node stops. */
 void gn_sim_orphan_values(struct gn_sim *s, uint32_t place);
 void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
 
-/* sim_judge.c */
-/* 64 bits of a whole id: hostile nodes choose the first ones. */
+/* ---- check.c: lookups ---- */
+/* Returns a 64-bit hash of the whole id. A prefix would not be unique, because hostile nodes choose their prefixes. */
 uint64_t gn_sim_id_hash(const struct gn_id *id);
 bool gn_sim_is_calm(const struct gn_sim *s);
-/* Fills out with the id of the node nearest to target that `asker` can reach; zero: there is none. */
+/* Writes the id of the node closest to `target` that `requester` can reach to `out`, or zero if there is no such
+ * node. */
 void gn_sim_nearest(struct gn_sim *s, struct gn_id *out, uint32_t requester, const struct gn_id *target);
-/* Without memory the run ends. */
+/* Appends a duration to `t`. Sets s->err if allocation fails, which ends the run. */
 void gn_sim_keep_time(struct gn_sim *s, struct gn_sim_times *t, gn_time_us elapsed);
 void gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
 
-/* sim_record.c: nothing happens without a recorder. */
-#define GN_SIM_RECORD_TABLES 2048U /* so many are read at most for a picture of all */
+/* ---- record.c: these functions do nothing without a recorder ---- */
+#define GN_SIM_RECORD_TABLES 2048U /* Maximum number of routing tables sampled for the report. */
 void gn_sim_record_begin(struct gn_sim *s, struct gn_world_hooks *hooks);
 void gn_sim_record_life(struct gn_sim *s, uint32_t place, bool begins);
-/* end: NULL when it begins. */
+/* Records the start of an operation if `end` is NULL, and otherwise its result. */
 void gn_sim_record_op(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *end);
-/* hops: 0 when the nearest node was not asked. */
+/* Records a finished lookup. `hops` is 0 if the closest node was never queried. */
 void gn_sim_record_lookup(struct gn_sim *s, gn_time_us elapsed, unsigned hops);
 void gn_sim_record_fault(struct gn_sim *s, const char *label, bool begins);
-/* Before it is done. Faults of the whole world are marked in the report. */
+/* Records a plan entry before it is executed. Network-wide faults are marked in the report's charts. */
 void gn_sim_record_entry(struct gn_sim *s, const struct gn_plan_entry *e);
-/* failure: what is told of it; NULL: the claim holds. */
+/* Records an invariant check. `failure` is the violation message, or NULL if the invariant held. */
 void gn_sim_record_claim(struct gn_sim *s, const char *invariant, const char *failure);
 void gn_sim_record_tick(struct gn_sim *s);
 
-/* sim_graph.c: nothing happens without a recorder, nor when it has its graphs. */
+/* Records a snapshot of the connectivity graph (graph.c), unless the recorder already has GN_RECORDER_GRAPHS
+ * snapshots. */
 void gn_sim_record_graph(struct gn_sim *s, const char *label);
 
-/* sim_judge.c: invariants */
+/* ---- check.c: invariants ---- */
 GN_MUST_CHECK enum gn_err gn_sim_inspectors_new(struct gn_sim *s);
 void gn_sim_check_tables(struct gn_sim *s);
-/* Gives how many nodes a bucket has, and puts them into s->lookers[0].peers; without those that wait for a place. */
+/* Copies a bucket's contacts, without replacement contacts, to s->inspectors[0].peers and returns their number. */
 size_t gn_sim_peers(struct gn_sim *s, uint32_t place, unsigned bucket);
-/* Counts a check; when it did not hold, a violation. */
+/* Counts one check of `invariant`, and records a violation with the formatted message if `claim` is false. Returns
+ * `claim`. */
 __attribute__((format(printf, 4, 5))) bool gn_sim_holds(struct gn_sim *s, bool claim, const char *invariant,
                                                         const char *format, ...);
 

@@ -1,8 +1,7 @@
-/* sim/run/warm_start.c - a network that has grown before the run: each node knows those that its buckets would have
- * found.
+/* sim/run/warm_start.c - fills the routing tables directly, as if the network had been running for hours.
  *
- * From each range of ids that a bucket stands for, as many nodes as it holds, spread over the range: what lookups and
- * the choice by prefix leave in a table after some hours. Measured round-trip times are those of the links.
+ * Each bucket is filled with nodes that are spread evenly over its id range, which is the state that lookups and
+ * prefix-based selection reach over time. The round-trip times of the contacts are taken from the latency model.
  */
 #include "base/prefetch.h"
 #include "base/slice.h"
@@ -10,22 +9,23 @@
 #include "sim/engine/draw.h"
 #include "sim/run/state.h"
 
-/* A contact that is silent for so long is asked, each at a moment of its own between that and 1.4 times as much. */
+/* The overlay pings a contact after it has been silent for 1 to 1.4 times this long. */
 #define SILENT GN_MINUTES(10)
-#define SILENT_CALM GN_MINUTES(40) /* where no node goes */
+#define SILENT_CALM GN_MINUTES(40) /* The silence before a ping in a network without churn. */
 _Static_assert(SILENT_CALM * 14U / 10U < GN_SIM_GROWN_AGE, "the world is old enough");
 
-#define GROUP 16U /* as many as gn_book_expect takes */
-#define TRIES 4U  /* nodes with a short way are kept rather than others */
+#define GROUP 16U /* The largest batch that gn_book_expect accepts. */
+#define TRIES 4U  /* Candidates drawn for each contact. The candidate with the lowest latency is kept. */
 
 struct warm_start {
     struct gn_sim *s;
     struct gn_oracle all;
-    struct gn_contact *contacts; /* by place: a shard cannot look into another one */
+    /* A copy of each slot's contact, because a shard must not read another shard's data. */
+    struct gn_contact *contacts;
     bool calm;
 };
 
-/* Of some from entries[first..end), the one with the shortest way. */
+/* Draws up to TRIES nodes from entries[first..end) and returns the slot with the lowest latency from `place`. */
 static uint32_t pick_near(const struct warm_start *w, uint32_t place, size_t first, size_t end)
 {
     gn_time_us best = GN_TIME_NEVER;
@@ -43,7 +43,8 @@ static uint32_t pick_near(const struct warm_start *w, uint32_t place, size_t fir
     return near;
 }
 
-/* Nodes that are introduced together: each of them is three waits for memory, one behind the other. */
+/* A batch of contacts to insert. Each insertion causes three dependent cache misses, so the batch is prefetched
+ * together. */
 struct group {
     size_t len;
     uint32_t others[GROUP];
@@ -64,14 +65,14 @@ static void introduce_group(const struct warm_start *w, uint32_t place, struct g
     g->len = 0;
 }
 
-/* Introduces nodes from entries[first..end). */
+/* Fills one bucket with nodes from entries[first..end). */
 static void fill_bucket(const struct warm_start *w, uint32_t place, unsigned bucket, size_t first, size_t end)
 {
     size_t size = end - first, cap = gn_table_bucket_cap(bucket), count = size < cap ? size : cap;
     gn_time_us silent = w->calm ? SILENT_CALM : SILENT;
     struct group g = {.len = 0};
 
-    for (size_t i = 0; i < count; i++) { /* one from each of `count` equal parts */
+    for (size_t i = 0; i < count; i++) { /* Pick one node from each of `count` equal subranges. */
         size_t from = size * i / count, to = size * (i + 1U) / count;
         uint32_t other = pick_near(w, place, first + from, first + to);
         gn_time_us asked = silent + gn_draw_below(gn_sim_draw(w->s, place), (uint32_t)(silent * 4U / 10U));
@@ -90,12 +91,13 @@ static void fill_table(const struct warm_start *w, uint32_t place)
     size_t first, end;
 
     for (unsigned bucket = 0; bucket < 64U; bucket++) {
-        uint64_t other = head ^ UINT64_C(1) << (63U - bucket); /* the bit in which its nodes differ from us */
+        /* Flip the bit in which this bucket's ids differ from the node's own id. */
+        uint64_t other = head ^ UINT64_C(1) << (63U - bucket);
         gn_oracle_range(&w->all, &first, &end, other, bucket + 1U);
         fill_bucket(w, place, bucket, first, end);
         gn_oracle_range(&w->all, &first, &end, head, bucket + 1U);
         if (end - first <= 1U) {
-            return; /* no node but itself is nearer */
+            return; /* All deeper buckets would be empty. */
         }
     }
 }

@@ -1,4 +1,4 @@
-/* sim/run/workload.c - nodes come, leave, crash and are cut off; what their users do. */
+/* sim/run/workload.c - runs lookups, puts and gets on the nodes, and checks their results. */
 #include <string.h>
 
 #include "base/check.h"
@@ -7,9 +7,9 @@
 #include "sim/engine/draw.h"
 #include "sim/run/state.h"
 
-/* ---- Operations that were given to nodes, and what the nodes tell about them ---- */
+/* ---- Tracking operations ---- */
 
-#define TIMEOUT GN_SECONDS(10) /* the overlay's own, when none is asked for */
+#define TIMEOUT GN_SECONDS(10) /* The overlay's default operation timeout. */
 #define OVERDUE GN_SECONDS(1)
 
 static bool grow_ops(struct gn_sim *s)
@@ -81,7 +81,7 @@ enum gn_err gn_sim_op_start(struct gn_sim *s, struct gn_sim_op *op, struct gn_co
         return s->err;
     }
     release_op(s, op);
-    if (err == GN_E_NO_MEMORY) { /* the run has reached its limit: no fault of the overlay */
+    if (err == GN_E_NO_MEMORY) { /* The run has hit its memory limit, which is not a fault of the overlay. */
         return err;
     }
     (void)gn_sim_holds(s, false, "op.accepted", "node %u rejected a command: %s", op->place, gn_err_text(err));
@@ -108,7 +108,7 @@ void gn_sim_op_overdue(struct gn_sim *s)
         if (op->running && op->deadline + OVERDUE < now) {
             (void)gn_sim_holds(s, false, "op.ends", "node %u: an operation of type %u has not finished after %u ms",
                                op->place, (unsigned)op->type, (unsigned)((now - op->began) / 1000U));
-            op->deadline = GN_TIME_NEVER - OVERDUE; /* told once */
+            op->deadline = GN_TIME_NEVER - OVERDUE; /* Report the overdue operation only once. */
         }
     }
 }
@@ -123,7 +123,7 @@ void gn_sim_op_excuse(struct gn_sim *s, uint32_t place)
     }
 }
 
-/* Most lookups ask about twenty nodes. */
+/* Grows the list of queried nodes. The initial capacity covers a typical lookup of about twenty queries. */
 static bool grow_asked(struct gn_sim *s, struct gn_sim_op *op)
 {
     uint32_t cap = op->asked_cap ? op->asked_cap * 2U : GN_SIM_REQUESTS_MAX / 8U;
@@ -216,17 +216,18 @@ void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event)
     }
 }
 
-/* ---- What users do: they look up random ids, store values, read values of others ---- */
+/* ---- Workload ---- */
 
 #define RECHECK_AFTER GN_SECONDS(30)
 #define UNSURE_AFTER GN_SECONDS(5)
 #define RECHECKS 3U
-#define EXPIRY_SPARE UINT64_C(14400) /* s; jumps of the built-in scenarios are smaller */
-#define READ_SPAN GN_SECONDS(30)     /* at the end all values are read within this time */
+/* Margin in seconds before a value expires. It exceeds the clock jumps in the built-in scenarios. */
+#define EXPIRY_SPARE UINT64_C(14400)
+#define READ_SPAN GN_SECONDS(30) /* The final reads of all values are spread over this time. */
 
 /* ---- Lookups ---- */
 
-/* The plan names the first 8 bytes; the others follow from them. */
+/* Derives a full id from the 8-byte prefix that the plan contains. */
 static void make_target(struct gn_id *out, uint64_t head)
 {
     uint64_t word = head;
@@ -275,7 +276,7 @@ static struct gn_sim_value *new_value(struct gn_sim *s)
     return v;
 }
 
-/* NULL: the plan's value of this number was never put. */
+/* Returns the value with this number in the plan, or NULL if the value was never put. */
 static struct gn_sim_value *find_value(const struct gn_sim *s, uint32_t number)
 {
     uint32_t low = 0, high = s->values_len;
@@ -291,8 +292,8 @@ static struct gn_sim_value *find_value(const struct gn_sim *s, uint32_t number)
     return low < s->values_len && s->values[low].number == number ? &s->values[low] : NULL;
 }
 
-/* Writes a value that there is once in the world, as a record that ends by the clock of the node that stores it.
- * Returns its length. */
+/* Encodes a record with unique content into `out` and returns its length. The expiry time is based on the publishing
+ * node's clock. */
 static size_t make_record(struct gn_sim *s, uint8_t *out, size_t cap, uint32_t place, struct gn_sim_value *v,
                           size_t len)
 {
@@ -336,19 +337,19 @@ enum gn_err gn_sim_put(struct gn_sim *s, uint32_t place, uint32_t number, size_t
     return gn_sim_op_start(s, op, &c);
 }
 
-/* A clock that is fast by hours ends it earlier. */
+/* Returns true if the value may have expired on a node whose clock is a few hours ahead. */
 static bool has_value_expired(const struct gn_sim *s, const struct gn_sim_value *v)
 {
     return gn_world_wall(s->world) + EXPIRY_SPARE >= v->expires_at;
 }
 
-/* By the right time: nothing is lost any more. */
+/* Returns true if the value has expired by the true time, so it can no longer count as lost. */
 static bool has_value_ended(const struct gn_sim *s, const struct gn_sim_value *v)
 {
     return gn_world_wall(s->world) >= v->expires_at;
 }
 
-/* ---- Which nodes hold it ---- */
+/* ---- Holders of a value ---- */
 
 #define NO_PLACE UINT32_MAX
 
@@ -357,7 +358,8 @@ static bool holds_value(const struct gn_sim *s, uint32_t place, const struct gn_
     return gn_world_is_up(s->world, place) && gn_world_holds(s->world, place, GN_RECORD_IMMUTABLE, &v->target);
 }
 
-/* A node that is up and holds the value, not `except`. Where it should be is looked at first. */
+/* Returns the slot of a running node other than `except` that stores the value, or NO_PLACE. The closest nodes are
+ * checked first. */
 static uint32_t find_holder(const struct gn_sim *s, const struct gn_sim_value *v, uint32_t except)
 {
     uint32_t places[GN_ORACLE_MOST];
@@ -398,7 +400,8 @@ void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     GN_CHECK(!v->acknowledged);
     v->acknowledged = true;
     s->values_acknowledged++;
-    bool crashed = s->crashed_at >= op->began; /* perhaps just those that had stored it */
+    /* A crash during the put may have removed all the nodes that stored the value. */
+    bool crashed = s->crashed_at >= op->began;
     v->orphaned = crashed && find_holder(s, v, NO_PLACE) == NO_PLACE;
     s->values_orphaned += v->orphaned;
     (void)gn_sim_holds(s, event->stored > 0 && (crashed || find_holder(s, v, NO_PLACE) != NO_PLACE), "put.stored",
@@ -461,8 +464,7 @@ enum gn_err gn_sim_recheck(struct gn_sim *s, uint32_t value)
     return read_value(s, reader, value);
 }
 
-/* How far the nodes that should be asked now and those that were given the value are the same (Kang and others, 2009:
- * 18 % in Kad). */
+/* Counts how many of the k nodes closest to a value store it. Kang et al. (2009) measured 18% in Kad. */
 static void count_replicas(struct gn_sim *s, const struct gn_sim_value *v)
 {
     uint32_t places[GN_SIM_K];
@@ -489,7 +491,7 @@ enum gn_err gn_sim_read_all(struct gn_sim *s)
     return err;
 }
 
-/* Three readers in a row did not find it. */
+/* Records a value as lost after RECHECKS consecutive reads have missed it. */
 static void count_lost(struct gn_sim *s, struct gn_sim_value *v)
 {
     uint32_t holders = 0;
@@ -505,10 +507,9 @@ static void count_lost(struct gn_sim *s, struct gn_sim_value *v)
                        v->number, RECHECKS, holders);
 }
 
-/* Where disks fail, a reader may be told that a node that may have the value could not look. That says nothing about
- * the value: of eight writes that need three of the disk's answers one succeeds when half of the answers are errors, so
- * two of 16 holders have it, and three readers in a row miss both in one of 64 cases. Such a reader asks again. But
- * when no node that is up has the value it is lost, whatever readers are told. */
+/* Returns true if a read failed because of a disk error and some running node still stores the value. Such a read is
+ * retried and does not count as a miss. With a high disk error rate, three consecutive reads could otherwise miss a
+ * stored value by chance. */
 static bool is_unsure(const struct gn_sim *s, const struct gn_sim_value *v, const struct gn_op_event *event)
 {
     return s->head.net.disk_error_ppm > 0 && (event->err == GN_E_AGAIN || event->err == GN_E_IO) &&
@@ -520,7 +521,7 @@ void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     struct gn_sim_value *v = &s->values[op->value];
 
     s->gets_succeeded += op->found;
-    if (op->found && v->orphaned) { /* a node that held it is back */
+    if (op->found && v->orphaned) { /* A node that stores the value has restarted. */
         v->orphaned = false;
         GN_CHECK(s->values_orphaned > 0);
         s->values_orphaned--;
@@ -530,7 +531,7 @@ void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
         v->misses = 0;
         return;
     }
-    /* The other half may have it; and for a reader whose clock is days ahead it has expired. */
+    /* A miss does not count during a partition, or if the value has already expired by the reader's clock. */
     bool unsure = is_unsure(s, v, event);
     bool excused = unsure || s->cut || gn_world_wall_of(s->world, op->place) >= v->expires_at;
     v->misses += !excused;

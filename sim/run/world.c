@@ -1,4 +1,4 @@
-/* sim/run/world.c - what all parts of a run ask of its world. */
+/* sim/run/world.c - helpers for alarms, random choices and routing tables that all parts of a run use. */
 #include "sim/engine/draw.h"
 #include "sim/run/state.h"
 

@@ -1,4 +1,4 @@
-/* sim/scenario/churn.c - draws, the hours of a day, and the lines of a trace. */
+/* sim/scenario/churn.c - draws session lengths, models the daily cycle, and parses churn traces. */
 #include "sim/scenario/churn.h"
 
 #include <inttypes.h>
@@ -6,7 +6,7 @@
 #include "sim/engine/draw.h"
 #include "sim/text/csv.h"
 
-/* Counters of the draws of one place. */
+/* Random number counters for the churn decisions of one node slot. */
 #define DRAW_GRACEFUL (UINT64_C(1) << 40U)
 #define DRAW_FRESH (UINT64_C(2) << 40U)
 #define DRAW_CORE (UINT64_C(3) << 40U)
@@ -15,7 +15,7 @@
 #define HOUR GN_HOURS(1)
 #define DAY_HOURS 24U
 
-/* 1000 cos(2 pi (h - 16) / 24): most people come at four in the afternoon, fewest at four in the morning. */
+/* Activity by local hour h, computed as 1000 * cos(2 pi (h - 16) / 24). It peaks at 16:00 and is lowest at 04:00. */
 static const int16_t day_curve[DAY_HOURS] = {-500, -707, -866, -966, -1000, -966, -866, -707, -500, -259, 0, 259,
                                              500,  707,  866,  966,  1000,  966,  866,  707,  500,  259,  0, -259};
 
@@ -31,17 +31,19 @@ const struct gn_churn_preset gn_churn_presets[] = {
                .graceful_percent = 50}},
     {.name = "ipfs",
      .churn = {.session = {GN_DISTRIBUTION_WEIBULL, 795,
-                           GN_SECONDS(11417)}, /* median 2 h, 12.4 % stay longer than 8 h */
+                           GN_SECONDS(11417)}, /* The median session is 2 h, and 12.4% of sessions exceed 8 h. */
                .offline = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_HOURS(1)},
                .core_percent = 55,
                .graceful_percent = 30,
                .fresh_percent = 50}},
     {.name = "opendht",
-     .churn = {.session = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_MS(316271)}, /* 600 s / -ln 0.15 */
+     /* The mean is 600 s / -ln(0.15), so 85% of the nodes leave within ten minutes. */
+     .churn = {.session = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_MS(316271)},
                .offline = {GN_DISTRIBUTION_FIXED, 0, 0},
                .fresh_percent = 100}},
     {.name = "bamboo",
-     .churn = {.session = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_MS(121184)}, /* median 84 s = mean * ln 2 */
+     /* A median of 84 s corresponds to this mean (median = mean * ln 2). */
+     .churn = {.session = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_MS(121184)},
                .offline = {GN_DISTRIBUTION_FIXED, 0, 0},
                .fresh_percent = 100}},
     {0},
@@ -65,7 +67,8 @@ gn_time_us gn_churn_session(const struct gn_churn *c, uint64_t seed, uint32_t pl
     return gn_distribution_draw(&c->session, gn_draw(seed, place, GN_DRAW_CHURN, UINT64_C(2) * life));
 }
 
-/* Shares of the world's users by time zone: 45 % east Asia, 30 % Europe, 25 % America. */
+/* Returns a node's time zone in hours east of UTC. 45% of the nodes are in East Asia, 30% in Europe and 25% in
+ * America. */
 static unsigned zone_of(uint64_t seed, uint32_t place)
 {
     uint32_t x = gn_draw_below(gn_draw(seed, place, GN_DRAW_CHURN, DRAW_ZONE), 100U);
@@ -73,14 +76,16 @@ static unsigned zone_of(uint64_t seed, uint32_t place)
     return x < 45U ? 8U : x < 75U ? 1U : 18U;
 }
 
-/* A span that passes at the pace of the hour: in an hour of activity 0.5 half as much of it passes. */
+/* Adjusts an offline period for the time of day. In an hour with half the average activity, the period elapses at
+ * half speed. */
 static gn_time_us stretch_by_hour(gn_time_us span, unsigned percent, unsigned zone, gn_time_us now)
 {
     gn_time_us end = now;
 
     while (end - now < GN_DISTRIBUTION_MOST) {
         unsigned hour = (unsigned)((end / HOUR + zone) % DAY_HOURS);
-        uint64_t pace = (uint64_t)(100000 + (int64_t)percent * day_curve[hour]); /* 100,000: as it is */
+        /* A pace of 100,000 is the average activity. */
+        uint64_t pace = (uint64_t)(100000 + (int64_t)percent * day_curve[hour]);
         gn_time_us left = HOUR - end % HOUR, passes = left * pace / 100000U;
         if (passes > span) {
             return end - now + span * 100000U / pace;
@@ -113,8 +118,8 @@ bool gn_churn_is_fresh(const struct gn_churn *c, uint64_t seed, uint32_t place, 
 
 /* ---- The steady state ---- */
 
-#define PAST_LIVES (UINT32_C(1) << 30U) /* lives before the run are numbered from here on */
-#define PAST_TURNS 20U                  /* of mean length, about, before the run begins */
+#define PAST_LIVES (UINT32_C(1) << 30U) /* Sessions that precede the run are numbered from this value. */
+#define PAST_TURNS 20U /* Approximate number of sessions simulated before the run to reach the steady state. */
 #define PAST_LIVES_MAX 1000U
 #define WARM_UP_MAX GN_HOURS(6)
 
@@ -123,7 +128,8 @@ void gn_churn_steady(struct gn_churn_turn *out, const struct gn_churn *c, uint64
     gn_time_us past = PAST_TURNS * gn_time_min(gn_time_add(c->session.scale, c->offline.scale), GN_DISTRIBUTION_MOST),
                at = 0;
 
-    past -= past % GN_HOURS(DAY_HOURS) * (c->day_percent > 0); /* so that it ends at the hour at which the run begins */
+    /* Round down to whole days so that the history ends at the hour at which the run starts. */
+    past -= past % GN_HOURS(DAY_HOURS) * (c->day_percent > 0);
     for (uint32_t i = 0; i < PAST_LIVES_MAX; i++) {
         gn_time_us session = gn_churn_session(c, seed, place, PAST_LIVES + i);
         at = gn_time_add(at, session);
@@ -149,18 +155,18 @@ gn_time_us gn_churn_warm_up(const struct gn_churn *c)
     return gn_time_min((c->session.scale + c->offline.scale) / 2U, WARM_UP_MAX);
 }
 
-/* ---- A recorded trace ---- */
+/* ---- Churn traces ---- */
 
 struct reader {
     struct gn_churn_trace *trace;
     struct gn_text_error *e;
-    uint8_t *down; /* by place: a bit */
+    uint8_t *down; /* Bitmap with a set bit for each node slot that is currently down. */
     size_t down_len;
     size_t cap;
     struct gn_csv table;
 };
 
-/* Spreadsheets begin a cell with a capital. */
+/* Compares without regard to case, because spreadsheets often capitalize a cell. */
 static bool is_word(struct gn_slice text, const char *word)
 {
     return gn_text_same(text, gn_slice_str(word));
@@ -179,7 +185,7 @@ static enum gn_err read_act(enum gn_churn_act *out, struct gn_slice word)
     return GN_E_INVALID;
 }
 
-/* Remembers that the place goes up or down. INVALID: it is so already. */
+/* Records that a node goes up or down. Returns GN_E_INVALID if the node is already in that state. */
 static enum gn_err set_place_up(struct reader *r, uint32_t place, bool up)
 {
     size_t at = place / 8U;
@@ -224,7 +230,7 @@ static enum gn_err add_step(struct reader *r, const struct gn_churn_step *step)
     return GN_OK;
 }
 
-/* A first line may name the columns, if it names ours. */
+/* Returns true if the line is a header row with recognized names for the three columns. */
 static bool are_names(const struct reader *r, struct gn_slice line)
 {
     static const char *const names[3][7] = {{"seconds", "second", "s", "time", "t", "at"},

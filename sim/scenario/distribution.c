@@ -1,4 +1,4 @@
-/* sim/scenario/distribution.c - drawn by inversion: the quantile function at a uniform draw. */
+/* sim/scenario/distribution.c - draws random durations by inverse transform sampling. */
 #include "sim/scenario/distribution.h"
 
 #include <inttypes.h>
@@ -17,7 +17,7 @@ static gn_time_us cap_span(uint64_t t)
     return gn_time_min(t, GN_DISTRIBUTION_MOST);
 }
 
-/* scale * (-ln u)^(1 / shape) */
+/* Returns scale * (-ln u)^(1 / shape), where u is the random number mapped to (0, 1). */
 static uint64_t draw_weibull(const struct gn_distribution *s, uint64_t draw)
 {
     uint64_t nats = gn_draw_nats(draw);
@@ -26,7 +26,7 @@ static uint64_t draw_weibull(const struct gn_distribution *s, uint64_t draw)
     return gn_fixed_scale(s->scale, log * 1000 / (int64_t)s->shape_milli);
 }
 
-/* least * u^(-1 / shape) */
+/* Returns scale * u^(-1 / shape), where u is the random number mapped to (0, 1). */
 static uint64_t draw_pareto(const struct gn_distribution *s, uint64_t draw)
 {
     return gn_fixed_scale(s->scale, (int64_t)gn_draw_bits(draw) * 1000 / (int64_t)s->shape_milli);
@@ -54,12 +54,12 @@ struct gn_distribution gn_distribution_median(gn_time_us median)
     return (struct gn_distribution){.kind = GN_DISTRIBUTION_EXPONENTIAL, .scale = median * 1000000U / LN2_MILLIONTHS};
 }
 
-/* ---- As text ---- */
+/* ---- Parsing and printing ---- */
 
 static const char allowed[] = "never, 'fixed 10m', 'exponential mean 1h', 'exponential median 84s', 'weibull shape "
                               "0.68 scale 4h' or 'pareto shape 1.5 least 10m' (shape 0.1 to 10, times up to 30d)";
 
-/* It is the last of each span, and may have several words: "1h 30m". */
+/* Parses all remaining text as a duration, because a duration may consist of several words, as in "1h 30m". */
 static bool parse_time(gn_time_us *out, struct gn_slice *rest, gn_time_us most)
 {
     struct gn_slice text = *rest;
@@ -94,7 +94,7 @@ static bool parse_exponential(struct gn_distribution *out, struct gn_slice *rest
         return false;
     }
     bool median = gn_text_is(word, "median");
-    /* The longest median is printed as its mean, which must be taken as well. */
+    /* A median is printed as the equivalent mean, so the parser must accept the mean of the largest median. */
     bool whole =
         parse_time(&out->scale, rest,
                    median ? GN_DISTRIBUTION_SCALE_MAX : gn_distribution_median(GN_DISTRIBUTION_SCALE_MAX).scale);

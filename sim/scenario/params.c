@@ -1,4 +1,4 @@
-/* sim/scenario/params.c - the table, and what each row takes, in words. */
+/* sim/scenario/params.c - the table of scenario settings, and descriptions of the values that they accept. */
 #include "sim/scenario/params.h"
 
 #include <inttypes.h>
@@ -160,7 +160,7 @@ void gn_params_begin(struct gn_scenario *s)
                               .hostile_at = {.percent = 25}};
 }
 
-/* ---- Saying what is allowed ---- */
+/* ---- Describing the allowed values ---- */
 
 struct words {
     char text[GN_TEXT_WHY_MAX];
@@ -255,7 +255,8 @@ static void describe_param(struct words *w, const struct gn_param *k)
         describe_times(w, k);
         break;
     case GN_PARAM_SPAN:
-        if (gn_distribution_parse(&unused, &why, "", 0) != GN_OK) { /* which tells what it takes */
+        if (gn_distribution_parse(&unused, &why, "", 0) != GN_OK) {
+            /* Parsing an empty string fails and yields the description of the allowed forms. */
             append(w, "%s", why);
         }
         break;

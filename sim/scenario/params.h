@@ -1,7 +1,5 @@
-/* sim/scenario/params.h - the knobs of a scenario: where each is in the struct, what it takes; for scenario_*.c only.
- *
- * Life: constants. Threads: any. Purity: pure.
- */
+/* sim/scenario/params.h - the name, type, limits and struct offset of each scenario setting. Private to
+ * sim/scenario/. */
 #ifndef GN_SIM_SCENARIO_PARAMS_H
 #define GN_SIM_SCENARIO_PARAMS_H
 
@@ -12,28 +10,28 @@
 #include "sim/text/text.h"
 
 enum gn_param_shape {
-    GN_PARAM_NAME,    /* a word */
-    GN_PARAM_TEXT,    /* the rest of the line; most: bytes with NUL */
-    GN_PARAM_COUNT,   /* a whole number, uint32_t */
-    GN_PARAM_WHOLE,   /* "30%": whole per cent, uint32_t */
-    GN_PARAM_SHARE,   /* "1.5%": ppm, uint32_t */
-    GN_PARAM_BYTES,   /* "32KiB", uint32_t */
-    GN_PARAM_RATE,    /* "20Mbit": kbit a second, uint32_t */
-    GN_PARAM_TIME,    /* gn_time_us */
-    GN_PARAM_TIME32,  /* us, uint32_t */
-    GN_PARAM_SECONDS, /* whole seconds, uint32_t */
-    GN_PARAM_SPAN,    /* struct gn_distribution */
-    GN_PARAM_WHEN,    /* struct gn_scenario_time */
-    GN_PARAM_YES,     /* uint32_t, 0 or 1 */
-    GN_PARAM_CALM,    /* bool */
-    GN_PARAM_CHOICE,  /* one of words, uint32_t */
-    GN_PARAM_RECOVER, /* gn_time_us, or "never" */
-    GN_PARAM_LATENCY, /* one of words, or a file */
-    GN_PARAM_PRESET,  /* struct gn_churn */
-    GN_PARAM_LIKE,    /* the whole scenario */
-    GN_PARAM_AUTO,    /* gn_time_us, or "auto" */
-    GN_PARAM_REGIONS, /* cities with shares: net.regions */
-    GN_PARAM_REGION,  /* one of these cities, uint32_t from 1; it must have been named */
+    GN_PARAM_NAME,    /* A single word. */
+    GN_PARAM_TEXT,    /* The rest of the line. `most` is the buffer size, including the NUL. */
+    GN_PARAM_COUNT,   /* An integer, stored as uint32_t. */
+    GN_PARAM_WHOLE,   /* A whole percentage such as "30%", stored as uint32_t. */
+    GN_PARAM_SHARE,   /* A percentage such as "1.5%", stored as uint32_t parts per million. */
+    GN_PARAM_BYTES,   /* A size such as "32KiB", stored as uint32_t bytes. */
+    GN_PARAM_RATE,    /* A rate such as "20Mbit", stored as uint32_t kbit/s. */
+    GN_PARAM_TIME,    /* A duration, stored as gn_time_us. */
+    GN_PARAM_TIME32,  /* A duration, stored as uint32_t microseconds. */
+    GN_PARAM_SECONDS, /* A duration, stored as uint32_t seconds. */
+    GN_PARAM_SPAN,    /* A random duration, stored as struct gn_distribution. */
+    GN_PARAM_WHEN,    /* A point in time, stored as struct gn_scenario_time. */
+    GN_PARAM_YES,     /* "yes" or "no", stored as uint32_t. */
+    GN_PARAM_CALM,    /* "yes" or "no", stored as bool. */
+    GN_PARAM_CHOICE,  /* One of `words`, stored as a uint32_t index. */
+    GN_PARAM_RECOVER, /* A duration or "never", stored as gn_time_us. */
+    GN_PARAM_LATENCY, /* One of `words`, or the name of a latency table. */
+    GN_PARAM_PRESET,  /* The name of a churn model, which replaces the whole struct gn_churn. */
+    GN_PARAM_LIKE,    /* The name of a built-in scenario, which replaces the whole scenario. */
+    GN_PARAM_AUTO,    /* A duration or "auto", stored as gn_time_us. */
+    GN_PARAM_REGIONS, /* A list of cities with percentages, stored in net.regions. */
+    GN_PARAM_REGION,  /* A city from the list of regions, stored as a uint32_t index starting at 1. */
 };
 
 struct gn_param {
@@ -48,9 +46,9 @@ struct gn_param {
 extern const struct gn_param gn_params[];
 extern const size_t gn_params_len;
 
-/* A scenario of a file that names nothing. */
+/* Initializes a scenario with the defaults, which are the settings of an empty file. */
 void gn_params_begin(struct gn_scenario *s);
-/* Writes what the knob takes, in words. */
+/* Writes a human-readable description of the values that setting `k` accepts. */
 void gn_params_allowed(char *out, size_t cap, const struct gn_param *k);
 static inline const void *gn_params_at(const struct gn_scenario *s, const struct gn_param *k)
 {

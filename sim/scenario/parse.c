@@ -1,4 +1,4 @@
-/* sim/scenario/parse.c - reads and writes what the table of knobs says. */
+/* sim/scenario/parse.c - parses a scenario file according to the table of settings. */
 #include "sim/scenario/parse.h"
 
 #include <inttypes.h>
@@ -10,19 +10,19 @@
 #include "sim/world/cities.h"
 #include "sim/world/latency.h"
 
-#define TURN_LEAST GN_SECONDS(1) /* from one start of a place to the next, about */
-#define EVERY_LEAST GN_MS(10)    /* as [users] has it */
+#define TURN_LEAST GN_SECONDS(1) /* Minimum for the typical session and offline period combined. */
+#define EVERY_LEAST GN_MS(10)    /* Minimum interval between recurring faults, the same as for the [users] settings. */
 
-/* ---- Reading ---- */
+/* ---- Values ---- */
 
 struct reader {
     struct gn_scenario *s;
     struct gn_text_error *e;
-    const char *section; /* NULL: none yet */
+    const char *section; /* The current section, or NULL before the first section header. */
     unsigned line;
-    uint64_t set[3]; /* bits of the knobs that were named */
+    uint64_t set[3]; /* Bitmap of the settings that the file has already set. */
     bool any;
-    char cause[80]; /* what is wrong with a value, where its kind does not say it; "": nothing */
+    char cause[80]; /* Specific reason why a value is invalid, or an empty string. */
 };
 
 static void *param_value_at(struct gn_scenario *s, const struct gn_param *k)
@@ -35,7 +35,7 @@ static bool parse_time(gn_time_us *out, struct gn_slice v, const struct gn_param
     return gn_units_parse_duration(out, (const char *)v.data, v.len) == GN_OK && *out >= k->least && *out <= k->most;
 }
 
-/* "1.5%" in units of 10^-places per cent. */
+/* Parses a percentage such as "1.5%" and stores it multiplied by 10^places. */
 static bool parse_percent(uint64_t *out, struct gn_slice v, unsigned places)
 {
     if (v.len < 2 || v.data[v.len - 1U] != '%') {
@@ -56,7 +56,7 @@ static bool parse_u32(void *to, uint64_t x, const struct gn_param *k)
     return true;
 }
 
-/* "20Mbit", "512kbit", "1Gbit" a second; "0" is no limit. */
+/* Parses a bit rate such as "512kbit", "20Mbit" or "1Gbit". "0" means no limit. */
 static bool parse_rate(void *to, struct gn_slice v, const struct gn_param *k)
 {
     static const struct {
@@ -126,7 +126,7 @@ static bool parse_when(struct gn_scenario_time *to, struct gn_slice v, const str
     return good;
 }
 
-/* As spreadsheets name them. */
+/* Returns true if the path ends in .csv, .tsv or .txt, in upper or lower case. */
 static bool is_table_file(struct gn_slice path)
 {
     static const char *const ends[] = {".csv", ".tsv", ".txt"};
@@ -143,7 +143,7 @@ static bool is_table_file(struct gn_slice path)
     return false;
 }
 
-/* GN_CITIES: there is none of this name. */
+/* Returns the index of a city, or GN_CITIES if the name is unknown. */
 static uint32_t find_city(struct gn_slice name)
 {
     uint32_t city = 0;
@@ -154,7 +154,7 @@ static uint32_t find_city(struct gn_slice name)
     return city;
 }
 
-/* "Frankfurt 30%". False: the cause is told. */
+/* Parses one region such as "Frankfurt 30%". On failure, returns false and may set r->cause. */
 static bool parse_place(struct reader *r, uint32_t *out, struct gn_slice piece)
 {
     struct gn_slice name = {0}, share = {0}, more;
@@ -177,7 +177,7 @@ static bool parse_place(struct reader *r, uint32_t *out, struct gn_slice piece)
     return true;
 }
 
-/* "Frankfurt 30%, Singapore 45%" */
+/* Parses a list of regions such as "Frankfurt 30%, Singapore 45%". */
 static bool parse_regions(struct reader *r, struct gn_slice v)
 {
     uint32_t *regions = r->s->net.regions;
@@ -243,7 +243,7 @@ static bool parse_like(struct reader *r, struct gn_slice v)
     for (const struct gn_scenario *s = gn_scenarios; !r->any && s->name[0] != '\0'; s++) {
         if (gn_text_is(v, s->name)) {
             *r->s = *s;
-            /* what that one demands need not be true of this one */
+            /* Replace the description, because it may no longer apply to the modified scenario. */
             (void)snprintf(r->s->line, sizeof r->s->line, "based on the scenario %s, with modified settings", s->name);
             return true;
         }
@@ -334,7 +334,7 @@ static enum gn_err read_section(struct reader *r, struct gn_slice line)
                         (int)(line.len < 40 ? line.len : 40), (const char *)line.data, all);
 }
 
-/* Tells the names that the section has. */
+/* Reports an unknown setting, and lists the settings of the current section. */
 static enum gn_err fail_unknown_param(struct reader *r, struct gn_slice name)
 {
     char all[GN_TEXT_WHY_MAX] = "";
@@ -393,9 +393,9 @@ static enum gn_err read_line(struct reader *r, struct gn_slice line)
     return fail_unknown_param(r, name);
 }
 
-/* ---- Do the knobs fit together? ---- */
+/* ---- Consistency checks ---- */
 
-/* Sessions and absences of no length would follow each other for ever in one moment. */
+/* Returns false if sessions and offline periods are so short that virtual time would barely advance. */
 static bool does_churn_advance(const struct gn_churn *c)
 {
     bool ends = c->session.kind == GN_DISTRIBUTION_NEVER || c->offline.kind == GN_DISTRIBUTION_NEVER;
@@ -418,7 +418,7 @@ static bool nodes_fail(const struct gn_scenario *s)
            s->hostile_percent > 0 || s->sybils > 0;
 }
 
-/* Bandwidth and small MTUs are there to lose some, too. */
+/* Returns true if the network can lose or delay packets, which includes bandwidth limits and small MTUs. */
 static bool packets_fail(const struct gn_world_net *n)
 {
     bool lost = n->loss_ppm > 0 || n->corrupt_ppm > 0 || (n->burst_us > 0 && n->burst_loss_ppm > 0);
@@ -452,7 +452,7 @@ static enum gn_err check_network(const struct reader *r)
     return GN_OK;
 }
 
-/* What would be demanded of nothing, or done by nobody. */
+/* Rejects pass criteria that have no workload to measure, and a hostile kind without any hostile nodes. */
 static enum gn_err check_demands(struct reader *r)
 {
     const struct gn_scenario *s = r->s;

@@ -1,6 +1,4 @@
-/* sim/scenario/parse.h - scenarios as text: sections and knobs, one a line, each with its unit.
- *
- * Life: plain calls. Threads: any. Purity: pure.
+/* sim/scenario/parse.h - reads and writes scenario files.
  *
  *     [scenario]
  *     name = mine
@@ -8,7 +6,8 @@
  *     [network]
  *     loss = 1.5%          ; a comment
  *
- * What is not named is as in a scenario without faults, or as in the one that `like` names, which must come first.
+ * Omitted settings default to a network without faults. If the first setting is `like`, they are copied from that
+ * built-in scenario instead.
  */
 #ifndef GN_SIM_SCENARIO_PARSE_H
 #define GN_SIM_SCENARIO_PARSE_H
@@ -22,11 +21,13 @@
 
 #define GN_SCENARIO_TEXT_MAX 16384U
 
-/* Fills `out`. INVALID: a line is no section, no knob, or not what the knob takes; or the knobs do not fit together.
- * LIMIT: longer than GN_SCENARIO_TEXT_MAX. Then `e` tells the line and what is allowed, and out is not to be used. */
+/* Parses a scenario into `out`. Returns GN_E_INVALID if a line is invalid or the settings contradict each other, and
+ * GN_E_LIMIT if the text is longer than GN_SCENARIO_TEXT_MAX. After an error, `e` describes the problem and `out`
+ * must not be used. */
 GN_MUST_CHECK enum gn_err gn_scenario_parse(struct gn_scenario *out, struct gn_text_error *e, struct gn_slice text);
-/* Writes it so that it parses back to the same, knobs without effect left out. Gives the length, which is more than cap
- * when it did not fit (then out holds the beginning); cap > 0; ends with NUL. */
+/* Formats a scenario so that gn_scenario_parse returns the same settings. Settings with default values are omitted.
+ * Like snprintf, always terminates `out` and returns the full length, even if the text was truncated. `cap` must be
+ * positive. */
 size_t gn_scenario_print(char *out, size_t cap, const struct gn_scenario *s);
 
 #endif

@@ -1,4 +1,4 @@
-/* sim/scenario/print.c - a scenario as text: the knobs that differ from those of an empty file. */
+/* sim/scenario/print.c - prints the settings of a scenario that differ from the defaults. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@ struct printer {
     char *out;
     size_t cap;
     size_t len;
-    const char *section; /* the last that was written */
+    const char *section; /* The section whose header was printed last. */
 };
 
 __attribute__((format(printf, 2, 3))) static void put(struct printer *p, const char *format, ...)
@@ -166,7 +166,7 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
         break;
     case GN_PARAM_PRESET:
     case GN_PARAM_LIKE:
-        break; /* their parts are written */
+        break; /* These shortcuts are printed as the individual settings that they expand to. */
     }
 }
 

@@ -1,4 +1,4 @@
-/* sim/scenario/scenario.c - the table. */
+/* sim/scenario/scenario.c - the built-in scenarios. */
 #include "sim/scenario/scenario.h"
 
 #include <stddef.h>
@@ -6,7 +6,7 @@
 
 #include "sim/world/latency.h"
 
-/* What a file that names nothing has, too: sim/scenario/params.c. */
+/* Default settings. They must match gn_params_begin in sim/scenario/params.c. */
 #define USUAL USUAL_BUT_CUT, .cut_at = {.percent = 25}
 #define USUAL_BUT_CUT \
     .warm_up = GN_SCENARIO_AUTO, .gone_at = {.percent = 25}, .severed_at = {.percent = 25}, \
@@ -42,7 +42,8 @@ const struct gn_scenario gn_scenarios[] = {
      .duration = GN_MINUTES(20),
      .net = {USUAL_NET, USUAL_QUEUE, .jitter_percent = 5},
      .lookup_every = GN_SECONDS(60),
-     .churn = {.session = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_MS(121184)}, /* median 84 s = mean * ln 2 */
+     /* A median of 84 s corresponds to this mean (median = mean * ln 2). */
+     .churn = {.session = {GN_DISTRIBUTION_EXPONENTIAL, 0, GN_MS(121184)},
                .offline = {GN_DISTRIBUTION_FIXED, 0, 0},
                .fresh_percent = 100},
      .recover = GN_TIME_NEVER},

@@ -1,8 +1,6 @@
-/* sim/scenario/scenario.h - what the network, its nodes and its users do; the scenarios that are built in.
+/* sim/scenario/scenario.h - a scenario: the network, workload, churn and faults of a simulation.
  *
- * Life: constants and plain values. Threads: any. Purity: pure.
- *
- * A scenario is a row of the table here, or a file (sim/scenario/parse.h) that names the same knobs.
+ * A scenario is either built in or read from a file (sim/scenario/parse.h). Both forms have the same settings.
  */
 #ifndef GN_SIM_SCENARIO_SCENARIO_H
 #define GN_SIM_SCENARIO_SCENARIO_H
@@ -19,96 +17,102 @@
 #define GN_SCENARIO_LINE_MAX 160U
 #define GN_SCENARIO_PATH_MAX 256U
 
-/* A time in the measured part. */
+/* A point in time during the measurement. */
 struct gn_scenario_time {
-    uint32_t percent; /* of its duration; else */
-    gn_time_us at;    /* since its beginning */
+    uint32_t percent; /* Percentage of the measurement's duration, or 0 to use `at`. */
+    gn_time_us at;    /* Time since the start of the measurement. */
 };
 
-/* What a run must show at its end; 0: it need not. Shares in ppm. */
+/* The criteria that a run must meet to pass. A criterion of 0 is not checked. */
 struct gn_scenario_pass {
-    uint32_t lookups_right; /* at least; of those that were judged */
+    uint32_t lookups_right; /* Minimum success rates, in parts per million. */
     uint32_t reads_found;
     uint32_t values_kept;
-    gn_time_us lookup_p50; /* at most */
+    gn_time_us lookup_p50; /* Maximum lookup latencies. */
     gn_time_us lookup_p95;
-    uint32_t traffic; /* at most; bytes of a node in a second */
+    uint32_t traffic; /* Maximum bytes sent per node per second. */
 };
 
 #define GN_SCENARIO_AUTO GN_TIME_NEVER
 
 struct gn_scenario {
     char name[GN_SCENARIO_NAME_MAX];
-    char line[GN_SCENARIO_LINE_MAX]; /* what it is, for `sim list` */
-    uint32_t nodes;                  /* defaults of --nodes and --duration */
+    char line[GN_SCENARIO_LINE_MAX]; /* One-line description that `sim list` prints. */
+    uint32_t nodes;                  /* Defaults for --nodes and --duration. */
     gn_time_us duration;
-    gn_time_us recover; /* so long after the last fault lookups may go wrong; GN_TIME_NEVER: always */
-    bool calm;          /* nothing fails: every lookup hears of all of the k closest */
+    gn_time_us recover; /* Grace period after a fault in which lookups may fail. GN_TIME_NEVER disables the check. */
+    bool calm;          /* If true, there are no faults, and every lookup must learn of all k closest nodes. */
 
-    gn_time_us lookup_every; /* mean time between two lookups of one node; 0 = none */
-    gn_time_us put_every;    /* mean time between two values stored by one node; 0 = none */
-    gn_time_us get_every;    /* mean time between two values read by one node */
+    gn_time_us lookup_every; /* Mean time between the lookups of one node, or 0 for no lookups. */
+    gn_time_us put_every;    /* Mean time between the puts of one node, or 0 for no puts. */
+    gn_time_us get_every;    /* Mean time between the gets of one node, or 0 for no gets. */
 
-    struct gn_world_net net;                 /* what goes wrong everywhere */
-    char latency_file[GN_SCENARIO_PATH_MAX]; /* net.latency is a matrix: read by the caller */
+    struct gn_world_net net;                 /* Network and disk parameters that apply to all nodes. */
+    char latency_file[GN_SCENARIO_PATH_MAX]; /* Path of the latency table, which the caller must load. */
 
     struct gn_churn churn;
-    gn_time_us warm_up;                    /* of churn; GN_SCENARIO_AUTO: gn_churn_warm_up */
-    char trace_file[GN_SCENARIO_PATH_MAX]; /* of churn: read by the caller */
-    uint32_t cluster_percent;              /* of the places are empty until cluster_at, */
+    gn_time_us warm_up; /* How long churn runs before the measurement. GN_SCENARIO_AUTO uses gn_churn_warm_up. */
+    char trace_file[GN_SCENARIO_PATH_MAX]; /* Path of the churn trace, which the caller must load. */
+    uint32_t cluster_percent;              /* Percentage of nodes that join late, as a flash crowd at `cluster_at`. */
     struct gn_scenario_time cluster_at;
-    gn_time_us cluster_over; /* and are taken within this time */
-    uint32_t crash_percent;  /* so many crash at once */
+    gn_time_us cluster_over; /* The flash crowd joins within this time. */
+    uint32_t crash_percent;  /* Percentage of nodes that crash simultaneously at `crash_at`. */
     struct gn_scenario_time crash_at;
-    gn_time_us restart_over; /* all nodes are restarted, one after the other, within this time; 0 = not */
+    gn_time_us restart_over; /* Duration of a rolling restart of all nodes, or 0 for no restart. */
     struct gn_scenario_time restart_at;
-    gn_time_us restart_down; /* each is away for so long */
+    gn_time_us restart_down; /* How long each node is down during the rolling restart. */
 
-    gn_time_us cut_for; /* so long the network is in pieces, for a quarter of the duration at most; 0 = not */
+    /* Duration of the partition, or 0 for no partition. It is capped at a quarter of the measurement, or at three
+     * quarters with `cut_varies`. */
+    gn_time_us cut_for;
     struct gn_scenario_time cut_at;
-    uint32_t cut_kind;   /* enum gn_groups_kind */
-    uint32_t cut_groups; /* 2 .. GN_GROUPS_MAX */
-    gn_time_us cut_time; /* of flapping and clogged links */
-    uint32_t cut_varies; /* kind, groups and time follow from the seed, and it lasts for a minute to cut_for */
+    uint32_t cut_kind;   /* An enum gn_groups_kind. */
+    uint32_t cut_groups; /* Number of groups in the partition, 2 to GN_GROUPS_MAX. */
+    gn_time_us cut_time; /* The period of a flapping partition, or the extra delay of a clogged partition. */
+    /* If set, the seed chooses the kind of partition and a duration from one minute to `cut_for`. */
+    uint32_t cut_varies;
 
-    uint32_t gone_region; /* from 1, as the next two; 0: none: all its nodes crash */
+    /* Region whose nodes all crash at `gone_at`. Regions are numbered from 1, and 0 means none. */
+    uint32_t gone_region;
     struct gn_scenario_time gone_at;
-    gn_time_us gone_for;     /* then they are back */
-    uint32_t severed_region; /* cut off, but alive: */
-    uint32_t severed_from;   /* from this one; 0: from all others */
+    gn_time_us gone_for;     /* Duration of the regional outage. */
+    uint32_t severed_region; /* Region that is disconnected while its nodes keep running, or 0 for none. */
+    uint32_t severed_from;   /* Region from which `severed_region` is disconnected, or 0 for all other regions. */
     struct gn_scenario_time severed_at;
     gn_time_us severed_for;
 
     struct gn_scenario_pass pass;
 
-    uint32_t nat_percent[GN_NAT_KINDS]; /* of the places, by kind; the rest has no NAT */
+    /* Percentage of nodes behind each kind of NAT. The remaining nodes have no NAT. */
+    uint32_t nat_percent[GN_NAT_KINDS];
 
-    uint32_t clock_percent; /* of the places have clocks that are wrong: */
-    uint32_t drift_ppm;     /* by at most so much too fast or too slow, */
-    gn_time_us jump;        /* and set by at most so much at clock_at */
+    uint32_t clock_percent; /* Percentage of nodes whose clocks drift and jump. */
+    uint32_t drift_ppm;     /* Maximum clock drift in either direction, in parts per million. */
+    gn_time_us jump;        /* Maximum jump of the wall clock in either direction, applied at `clock_at`. */
     struct gn_scenario_time clock_at;
-    gn_time_us freeze_every; /* mean time between two sleeps of one node; 0 = none */
+    gn_time_us freeze_every; /* Mean time between the freezes of one node, or 0 for no freezes. */
     gn_time_us freeze_for;
     gn_time_us suspend_every;
     gn_time_us suspend_for;
 
-    uint32_t full_percent; /* of the disks are full */
+    uint32_t full_percent; /* Percentage of disks that become full at `full_at`. */
     struct gn_scenario_time full_at;
     gn_time_us full_for;
-    gn_time_us rot_every; /* mean time between two bits that turn over on one disk; 0 = never */
+    gn_time_us rot_every; /* Mean time between bit flips on one disk, or 0 for no bit flips. */
 
-    uint32_t hostile_kind;    /* enum gn_adversary_kind; of the last places, a third at most: */
-    uint32_t hostile_percent; /* so many have random ids; */
-    uint32_t sybils;          /* so many cluster around each of */
-    uint32_t sybil_keys;      /* the first values that were put */
+    uint32_t hostile_kind;    /* An enum gn_adversary_kind. Hostile nodes occupy the highest node slots. */
+    uint32_t hostile_percent; /* Percentage of nodes that are hostile and have random ids. */
+    /* Number of Sybil nodes around each attacked key. Sybil nodes take at most a third of all slots. */
+    uint32_t sybils;
+    uint32_t sybil_keys; /* Number of attacked keys. The attack targets the first values that are put. */
     struct gn_scenario_time hostile_at;
 };
 
-extern const struct gn_scenario gn_scenarios[]; /* ended by an empty name */
+extern const struct gn_scenario gn_scenarios[]; /* The last row has an empty name. */
 
-/* NULL: there is none of this name. */
+/* Returns the built-in scenario with this name, or NULL if the name is unknown. */
 const struct gn_scenario *gn_scenario_find(const char *name);
-/* A time as time since the beginning of a measured part of this duration; never after its end. */
+/* Converts `t` to a time since the start of a measurement that lasts `duration`. The result is at most `duration`. */
 gn_time_us gn_scenario_when(const struct gn_scenario_time *t, gn_time_us duration);
 
 #endif

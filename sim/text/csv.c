@@ -1,9 +1,9 @@
-/* sim/text/csv.c - looks at all lines first: one alone may not tell how they were saved. */
+/* sim/text/csv.c - a CSV reader that scans the whole text first, because a single line may not reveal the format. */
 #include "sim/text/csv.h"
 
 #include <string.h>
 
-#define NUMBER_MAX 32U /* characters */
+#define NUMBER_MAX 32U /* Maximum length of a number in characters. */
 
 /* ---- Lines and cells ---- */
 
@@ -38,7 +38,7 @@ static struct gn_slice cut_comment(char separator, struct gn_slice line)
     return line;
 }
 
-/* Without the empty cells at its end, which spreadsheets add. */
+/* Removes the trailing empty cells that spreadsheets add to a line. */
 static struct gn_slice cut_empty_cells(char separator, struct gn_slice line)
 {
     size_t len = 0;
@@ -50,7 +50,7 @@ static struct gn_slice cut_empty_cells(char separator, struct gn_slice line)
     }
     while (len > 0 && len < line.len && !is_end_of_cell(separator, line.data[len]) &&
            (line.data[len] == '"' || is_blank(line.data[len]))) {
-        len++; /* to the end of its own cell */
+        len++; /* Keep the closing quote and spaces of the last non-empty cell. */
     }
     return gn_slice_of(line.data, len);
 }
@@ -105,19 +105,20 @@ bool gn_csv_cell(const struct gn_csv *t, struct gn_slice *cell, struct gn_slice 
 
 /* ---- Numbers ---- */
 
-/* How a number is written; counts[] are those of '.' and ','. */
+/* The notation of a number. counts[0] is the number of periods, and counts[1] the number of commas. */
 struct number_form {
     bool is_number;
     unsigned counts[2];
-    char last;   /* the mark that comes last; 0: none */
-    bool groups; /* one to three digits, then threes: the marks may part thousands */
+    char last;   /* The last period or comma in the number, or 0 if it has neither. */
+    bool groups; /* True if the digits are grouped so that the marks could be thousands separators. */
 };
 
 static struct number_form classify_number(struct gn_slice cell)
 {
     struct number_form f = {0};
     size_t after = 0;
-    bool thousands = cell.len > 0 && cell.data[0] != '0'; /* what stands before the last mark */
+    /* True while the digits before the last mark form valid groups of thousands. */
+    bool thousands = cell.len > 0 && cell.data[0] != '0';
 
     for (size_t i = 0; i < cell.len; i++) {
         uint8_t c = cell.data[i];
@@ -135,15 +136,15 @@ static struct number_form classify_number(struct gn_slice cell)
     }
     const unsigned marks = f.counts[0] + f.counts[1], same = f.counts[f.last == ','];
     f.groups = thousands && f.last && after == 3;
-    /* Others are addresses, versions, or cells of a table that is parted in another way. */
+    /* Other patterns are IP addresses, version numbers, or several cells with a different separator. */
     f.is_number = after > 0 && (marks <= 1 || (marks == 2 && same == 2 && f.groups) || (same == 1 && thousands));
     return f;
 }
 
-/* What the numbers of a table say of its decimal mark. */
+/* Evidence about which decimal mark a table uses. Index 0 is the period, and index 1 the comma. */
 struct marks {
-    bool decimal[2];     /* '.', ',' surely are it */
-    unsigned unclear[2]; /* a line where they may part thousands as well */
+    bool decimal[2];     /* True if some number proves that this character is the decimal mark. */
+    unsigned unclear[2]; /* First line on which this character could also be a thousands separator, or 0. */
 };
 
 static void note_marks(struct marks *m, struct gn_slice cell, unsigned line)
@@ -156,7 +157,7 @@ static void note_marks(struct marks *m, struct gn_slice cell, unsigned line)
     }
     if (f.counts[0] > 0 && f.counts[1] > 0) {
         m->decimal[comma] = true;
-    } else if (f.counts[comma] > 1) { /* 1.234.567 */
+    } else if (f.counts[comma] > 1) { /* A repeated mark, as in 1.234.567, must be a thousands separator. */
         m->decimal[!comma] = true;
     } else if (!f.groups) {
         m->decimal[comma] = true;
@@ -180,7 +181,7 @@ static enum gn_err find_decimal(struct gn_csv *t, struct gn_text_error *e)
         return gn_text_fail(e, GN_E_INVALID, 0, "the file mixes decimal points and decimal commas");
     }
     t->decimal = m.decimal[1] ? ',' : '.';
-    /* Where ',' or white space parts the cells, a point is what it has always been. */
+    /* If cells are separated by commas or spaces, a period is taken to be the decimal mark. */
     const unsigned unclear = m.unclear[1] > 0                             ? m.unclear[1]
                              : t->separator == ',' || t->separator == ' ' ? 0
                                                                           : m.unclear[0];
@@ -218,9 +219,10 @@ enum gn_err gn_csv_decimal(const struct gn_csv *t, uint64_t *out, struct gn_slic
     return good ? gn_text_decimal(out, gn_slice_of(plain, len), places) : GN_E_INVALID;
 }
 
-/* ---- How it was saved ---- */
+/* ---- Format detection ---- */
 
-/* Do these cells hold numbers behind the first one, and nothing else if `strict`? */
+/* Returns true if splitting the line at `separator` gives at least one number after the first cell. With `strict`,
+ * all non-empty cells after the first must be numbers. */
 static bool separates_numbers(char separator, struct gn_slice line, bool strict)
 {
     struct gn_slice cell;
@@ -233,13 +235,14 @@ static bool separates_numbers(char separator, struct gn_slice line, bool strict)
     return numbers > 0 && (!strict || others == 0);
 }
 
-/* The first line that says it. Blanks come before commas, which may stand in the numbers between them. */
+/* Returns the separator of the first line that can be split into numbers. Spaces are tried before commas, because a
+ * comma may be part of a number. */
 static char find_separator(struct gn_slice text, char standard, bool strict)
 {
     const char *const others = standard == ' ' ? ";," : "\t; ,";
     struct gn_slice line;
 
-    while (next_line(&text, standard, &line)) { /* what follows " ;" is a comment still */
+    while (next_line(&text, standard, &line)) { /* Text after " ;" is still treated as a comment here. */
         for (const char *s = others; *s; s++) {
             if (separates_numbers(*s, line, strict)) {
                 return *s;
@@ -249,7 +252,8 @@ static char find_separator(struct gn_slice text, char standard, bool strict)
     return strict ? 0 : standard;
 }
 
-/* A first line "sep=;" tells one spreadsheet what it is to take. */
+/* Consumes a first line such as "sep=;", which some spreadsheets use to declare the separator. Returns true if there
+ * was one. */
 static bool parse_separator_hint(struct gn_csv *t)
 {
     const struct gn_slice s = t->rest;

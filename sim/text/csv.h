@@ -1,10 +1,8 @@
-/* sim/text/csv.h - tables as spreadsheets and programs save them: cells between commas, semicolons, tabs or blanks,
- * maybe in quotes; numbers with a decimal point or comma.
+/* sim/text/csv.h - reads tables as spreadsheets export them.
  *
- * Life: plain values; cells borrow the text. Threads: any. Purity: pure.
- *
- * The text is plain (base/plain.h). '#' begins a comment, at the beginning of a line or after a blank; so does ';'
- * where it parts no cells.
+ * Cells may be quoted, and may be separated by commas, semicolons, tabs or spaces. Numbers may use a decimal point
+ * or a decimal comma. The text must already be normalized (base/plain.h), and cells point into it. A '#' at the
+ * start of a line or after a space starts a comment. So does ';', unless it is the separator.
  */
 #ifndef GN_SIM_TEXT_CSV_H
 #define GN_SIM_TEXT_CSV_H
@@ -17,21 +15,21 @@
 #include "sim/text/text.h"
 
 struct gn_csv {
-    struct gn_slice rest; /* lines to come */
-    unsigned line;        /* the one that was taken last, from 1 */
-    char separator;       /* ' ': white space */
-    char decimal;         /* '.' or ','; the other one parts thousands */
+    struct gn_slice rest; /* The text that has not been read yet. */
+    unsigned line;        /* Number of the line that was read last, starting at 1. */
+    char separator;       /* The cell separator. A space stands for any whitespace. */
+    char decimal;         /* The decimal mark, '.' or ','. The other character is the thousands separator. */
 };
 
-/* Finds out how the text was saved. `separator` is that of a text that does not say: ',' or ' '. INVALID: decimal
- * points and commas are mixed, or a number such as "1,234" may mean two things; `e` tells. */
+/* Detects the format of `text` and starts reading it. `separator` is the default, either ',' or ' '. Returns
+ * GN_E_INVALID and fills `e` if decimal points and commas are mixed, or if a number such as "1,234" is ambiguous. */
 GN_MUST_CHECK enum gn_err gn_csv_begin(struct gn_csv *t, struct gn_text_error *e, struct gn_slice text, char separator);
-/* Takes the next line that has something in a cell. False: there is none. */
+/* Reads the next line that has a non-empty cell. Returns false at the end of the text. */
 bool gn_csv_line(struct gn_csv *t, struct gn_slice *line);
-/* Takes the next cell off `line`, without quotes and white space around it. Empty ones at the end count for nothing.
- * False: there is none. */
+/* Removes the next cell from `line` and returns it without quotes or surrounding whitespace. Trailing empty cells
+ * are ignored. Returns false at the end of the line. */
 bool gn_csv_cell(const struct gn_csv *t, struct gn_slice *cell, struct gn_slice *line);
-/* As gn_text_decimal, of a cell. */
+/* Parses a cell like gn_text_decimal, but with the table's decimal mark and thousands separator. */
 GN_MUST_CHECK enum gn_err gn_csv_decimal(const struct gn_csv *t, uint64_t *out, struct gn_slice cell, unsigned places);
 
 #endif

@@ -1,4 +1,4 @@
-/* sim/text/text.c - from the left to the right. */
+/* sim/text/text.c - splits text into lines and words, and parses decimal numbers. */
 #include "sim/text/text.h"
 
 #include <stdarg.h>
@@ -39,7 +39,7 @@ static struct gn_slice without_comment(struct gn_slice s)
     return s;
 }
 
-/* What comes before the separator; *rest begins behind it. */
+/* Returns the text before the next separator, and advances *rest past the separator. */
 static struct gn_slice next_piece(struct gn_slice *rest, char separator)
 {
     struct gn_slice piece = *rest;
@@ -70,7 +70,7 @@ bool gn_text_piece(struct gn_slice *piece, struct gn_slice *rest, char separator
     }
     if (rest->len > 0) {
         *piece = gn_text_trim(next_piece(rest, separator));
-    } else { /* it ended with a separator */
+    } else { /* The text is used up, so the last piece is empty. */
         *piece = *rest;
         rest->data = NULL;
     }

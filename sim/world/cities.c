@@ -1,11 +1,11 @@
-/* sim/world/cities.c - reads the table. */
+/* sim/world/cities.c - decodes the table of round-trip times between cities. */
 #include "sim/world/cities.h"
 
 #include <stddef.h>
 
 #include "base/check.h"
 
-/* By the upper four bits, without a branch: no processor guesses digits. */
+/* Decodes a base-64 digit with a table lookup on its upper four bits, which avoids unpredictable branches. */
 static uint32_t base64_digit(char c)
 {
     static const int8_t offsets[8] = {0, 0, 62 - '+', 52 - '0', -'A', -'A', 26 - 'a', 26 - 'a'};

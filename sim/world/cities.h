@@ -1,7 +1,4 @@
-/* sim/world/cities.h - where nodes are: 217 cities and the round-trip times between them.
- *
- * Life: constants. Threads: any. Purity: pure.
- */
+/* sim/world/cities.h - measured round-trip times between 217 cities. */
 #ifndef GN_SIM_WORLD_CITIES_H
 #define GN_SIM_WORLD_CITIES_H
 
@@ -11,12 +8,12 @@
 
 #define GN_CITIES 217U
 
-/* Round trip between two cities, 0 within one. */
+/* Returns the round-trip time between two cities, or 0 if they are the same city. */
 gn_time_us gn_cities_rtt(uint32_t a, uint32_t b);
 
-/* cities_table.c: two base-64 digits for each b < a. */
+/* Row a holds the round-trip time to each city b < a as two base-64 digits. Defined in cities_table.c. */
 extern const char *const gn_cities_table[GN_CITIES];
-/* "Frankfurt", "NewYork", ... */
+/* City names without spaces, such as "Frankfurt" and "NewYork". */
 extern const char *const gn_cities_names[GN_CITIES];
 
 #endif

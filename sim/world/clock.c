@@ -1,11 +1,11 @@
-/* sim/world/clock.c - straight lines between changes. */
+/* sim/world/clock.c - models a clock as a piecewise linear function of the true time. */
 #include "sim/world/clock.h"
 
 #include "base/check.h"
 
 #define MILLION 1000000
 
-/* How much the clock shows for so much true time. */
+/* Returns how far the clock advances during `span` of true time. */
 static gn_time_us shown_time(const struct gn_clock *c, gn_time_us span)
 {
     uint64_t rate = (uint64_t)(MILLION + c->drift_ppm);
@@ -36,7 +36,8 @@ gn_time_us gn_clock_when(const struct gn_clock *c, gn_time_us at)
 
 gn_time_us gn_clock_wall(const struct gn_clock *c, gn_time_us now)
 {
-    /* It goes on during a suspend, so it is reckoned from the anchor, not from the monotonic clock. */
+    /* The wall clock keeps running during a suspend, so it is computed from the anchor instead of the monotonic
+     * clock. */
     int64_t wall = (int64_t)(c->at + shown_time(c, gn_time_sub(now, c->anchor))) + c->wall_off_us;
 
     return wall > 0 ? (gn_time_us)wall : 0;

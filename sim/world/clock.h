@@ -1,9 +1,6 @@
-/* sim/world/clock.h - the clocks of one machine: wrong, too fast, set in mid-run, or asleep.
+/* sim/world/clock.h - the clocks of one simulated machine, with drift, jumps and sleep.
  *
- * Life: gn_clock_init, then plain values. Threads: one owner. Purity: pure.
- *
- * A machine has a monotonic clock, which stands still during a suspend, and a wall clock, which does not and may be
- * set. Both run too fast or too slow by the drift.
+ * The monotonic clock stops during a suspend. The wall clock keeps running and can jump. Drift affects both clocks.
  */
 #ifndef GN_SIM_WORLD_CLOCK_H
 #define GN_SIM_WORLD_CLOCK_H
@@ -13,38 +10,39 @@
 
 #include "base/time.h"
 
-#define GN_CLOCK_DRIFT_MAX 100000 /* millionths */
+#define GN_CLOCK_DRIFT_MAX 100000 /* Maximum drift in parts per million. */
 
 enum gn_clock_sleep {
     GN_CLOCK_AWAKE,
-    GN_CLOCK_FROZEN,    /* the process gets no processor time: packets wait, both clocks go on */
-    GN_CLOCK_SUSPENDED, /* the machine sleeps: packets are lost, the monotonic clock stands still */
+    GN_CLOCK_FROZEN,    /* The process is paused. Incoming packets are queued, and both clocks keep running. */
+    GN_CLOCK_SUSPENDED, /* The machine is suspended. Incoming packets are lost, and the monotonic clock stops. */
 };
 
 struct gn_clock {
-    gn_time_us anchor;   /* true time at which the following was set */
-    gn_time_us at;       /* the monotonic clock then */
-    int64_t wall_off_us; /* wall clock minus monotonic clock, beside the world's start of counting */
-    gn_time_us until;    /* of the sleep */
+    gn_time_us anchor;   /* True time at which `at` was last updated. */
+    gn_time_us at;       /* Value of the monotonic clock at `anchor`. */
+    int64_t wall_off_us; /* Offset of the wall clock from the monotonic clock, excluding the world's epoch. */
+    gn_time_us until;    /* True time at which the current sleep ends. */
     int32_t drift_ppm;
     enum gn_clock_sleep sleep;
 };
 
-/* A right clock. */
+/* Initializes an accurate clock. */
 void gn_clock_init(struct gn_clock *c, gn_time_us now);
-/* The monotonic clock at this true time, not before the last change. */
+/* Returns the monotonic clock's value at the true time `now`, which must not precede the clock's last change. */
 gn_time_us gn_clock_at(const struct gn_clock *c, gn_time_us now);
-/* The true time at which the monotonic clock shows `at`, or a little later, never earlier. NEVER stays NEVER. While the
- * machine is suspended: as if it woke now. */
+/* Returns the true time at which the monotonic clock reaches `at`, rounded up. GN_TIME_NEVER is returned unchanged.
+ * For a suspended machine, the result ignores the suspend. */
 gn_time_us gn_clock_when(const struct gn_clock *c, gn_time_us at);
-/* What the wall clock shows, as true time that would be shown right: never below 0. */
+/* Returns the wall clock's value at the true time `now`, on the same scale as the true time. The result is clamped
+ * at 0. */
 gn_time_us gn_clock_wall(const struct gn_clock *c, gn_time_us now);
 
-/* drift within +-GN_CLOCK_DRIFT_MAX (checked). */
+/* Sets the drift. The magnitude of `ppm` must not exceed GN_CLOCK_DRIFT_MAX. */
 void gn_clock_drift(struct gn_clock *c, int32_t ppm, gn_time_us now);
-/* The wall clock jumps. */
+/* Moves the wall clock by `by_us`, which may be negative. */
 void gn_clock_jump(struct gn_clock *c, int64_t by_us);
-/* Sleeps until then. A sleep that is on is over. */
+/* Puts the machine to sleep until the true time `until`, replacing any current sleep. */
 void gn_clock_sleep(struct gn_clock *c, enum gn_clock_sleep sleep, gn_time_us until, gn_time_us now);
 void gn_clock_wake(struct gn_clock *c, gn_time_us now);
 

@@ -1,4 +1,4 @@
-/* sim/world/disk.c - from the overlay's requests to storage/store/mem_store.h. */
+/* sim/world/disk.c - executes the overlay's storage requests on an in-memory store (storage/store/mem_store.h). */
 #include "sim/world/disk.h"
 
 #include <string.h>
@@ -83,11 +83,12 @@ static bool collect_record(void *data, const struct gn_store_record *record)
     memcpy(s->bytes + s->bytes_len, record->data.data, record->data.len);
     s->bytes_len += record->data.len;
     s->entries[s->entries_len] = entry_of(record);
-    s->entries[s->entries_len++].record.data = NULL; /* set when the buffer stands still */
+    /* The pointer is set later, because the buffer may still be reallocated. */
+    s->entries[s->entries_len++].record.data = NULL;
     return true;
 }
 
-/* Keys are ordered numbers: the next one after a key is that key plus one. */
+/* Starts a scan just after `cursor`, by incrementing the cursor's key as a big-endian number. */
 static void key_after(struct gn_store_scan *scan, const struct gn_store_entry *cursor)
 {
     gn_store_scan_start(scan);

@@ -1,8 +1,7 @@
-/* sim/world/disk.h - the storage of one simulated node: store requests are done on a store in memory.
+/* sim/world/disk.h - the in-memory disk of one simulated node.
  *
- * Life: zeroed memory is an empty disk; gn_disk_fini makes it empty again. Threads: one owner. Purity: pure.
- *
- * A disk outlives its node's crash. It takes no memory before the first write.
+ * A zeroed struct gn_disk is an empty disk, and gn_disk_fini empties it again. A disk survives the crash of its
+ * node. It allocates no memory before the first write.
  */
 #ifndef GN_SIM_WORLD_DISK_H
 #define GN_SIM_WORLD_DISK_H
@@ -16,11 +15,11 @@ struct gn_store;
 
 struct gn_disk {
     struct gn_store *store;
-    uint8_t *table; /* the last saved routing table */
+    uint8_t *table; /* The routing table that the node saved last. */
     uint32_t table_len;
 };
 
-/* What the answers of reads are collected in: reused by all disks of a world. */
+/* Buffers for the results of reads, shared by all disks in a shard. */
 struct gn_disk_scratch {
     const struct gn_alloc *alloc;
     struct gn_store_entry *entries;
@@ -35,20 +34,20 @@ struct gn_disk_scratch {
 void gn_disk_fini(struct gn_disk *d, const struct gn_alloc *alloc);
 void gn_disk_scratch_fini(struct gn_disk_scratch *s);
 bool gn_disk_is_read(enum gn_store_op op);
-/* GET, LIST, SCAN, USAGE: fills `answer`, which borrows from `scratch` until its next use. */
+/* Executes a GET, LIST, SCAN or USAGE request. `answer` points into `scratch` and is valid until `scratch` is used
+ * again. */
 void gn_disk_read(struct gn_disk *d, struct gn_store_answer *answer, struct gn_disk_scratch *scratch,
                   const struct gn_store_request *request);
-/* PUT, DELETE, EXPIRE, SAVE_TABLE: done at once; when the node may learn of it is the world's question.
- * EXPIRE: *dropped tells how many. */
+/* Executes a PUT, DELETE, EXPIRE or SAVE_TABLE request immediately. The caller decides when the node is notified.
+ * For EXPIRE, *dropped is the number of records removed. */
 GN_MUST_CHECK enum gn_err gn_disk_write(struct gn_disk *d, uint32_t *dropped, const struct gn_alloc *alloc,
                                         const struct gn_store_request *request);
-/* Fills `e` with the record of e's key (kind, target, sub); e->record is borrowed until the next call. False: there is
- * none. */
+/* Loads the record whose key (kind, target and sub) is in `e`. e->record is valid until the next call. Returns false
+ * if there is no such record. */
 bool gn_disk_fetch(struct gn_disk *d, struct gn_store_entry *e);
-/* The same with the first record at or after the place in the order of keys that the draw says, from the beginning
- * again at the end. */
+/* Loads a random record, selected by `draw`, into `e`. Returns false if the disk is empty. */
 bool gn_disk_pick(struct gn_disk *d, struct gn_store_entry *e, uint64_t draw);
-/* Is a record of this kind and target there? */
+/* Returns true if the disk has a record of this kind for `target`. */
 bool gn_disk_has(struct gn_disk *d, uint8_t kind, const struct gn_id *target);
 
 #endif

@@ -1,4 +1,4 @@
-/* sim/world/groups.c - rows of bits. */
+/* sim/world/groups.c - represents a partition as one bitmask per group. */
 #include "sim/world/groups.h"
 
 #include "base/check.h"
@@ -33,7 +33,8 @@ void gn_groups_make(struct gn_groups *g, enum gn_groups_kind kind, unsigned coun
 
 void gn_groups_sever(struct gn_groups *g, uint32_t one, uint32_t other, gn_time_us now)
 {
-    unsigned count = GN_GROUPS_MAX - 1U; /* the last one has the places that are in no region */
+    /* Use one group per region, plus a last group for the nodes outside all regions. */
+    unsigned count = GN_GROUPS_MAX - 1U;
 
     GN_CHECK(one < count && (other < count || other == GN_GROUPS_ALL));
     *g = (struct gn_groups){.regions = true, .count = (uint8_t)count, .since = now};

@@ -1,4 +1,4 @@
-/* sim/world/latency.c - tables, points, and a matrix that is read from text. */
+/* sim/world/latency.c - the latency models, and the parser for latency tables. */
 #include "sim/world/latency.h"
 
 #include <inttypes.h>
@@ -10,10 +10,12 @@
 #include "sim/world/cities.h"
 
 #define CLUSTERS 12U
-#define CLUSTER_SPAN 70000U /* us: centres lie in a cube of this edge; half a round trip is about its length */
-#define POINT_SPAN 12000U   /* us: and their points around them */
+/* Edge length, in microseconds of one-way delay, of the cube that holds the cluster centres. */
+#define CLUSTER_SPAN 70000U
+/* Edge length, in microseconds, of the cube around a centre that holds the cluster's nodes. */
+#define POINT_SPAN 12000U
 
-/* ---- Points ---- */
+/* ---- Latency models ---- */
 
 static int32_t draw_coordinate(uint64_t seed, uint32_t item, uint64_t counter, uint32_t span)
 {
@@ -23,7 +25,7 @@ static int32_t draw_coordinate(uint64_t seed, uint32_t item, uint64_t counter, u
 static void settle_point(struct gn_latency *l, uint64_t seed, uint32_t place)
 {
     uint64_t draw = gn_draw(seed, place, GN_DRAW_LATENCY, UINT64_MAX);
-    /* The lesser of two: some clusters have many more points than others. */
+    /* Taking the smaller of two random numbers makes some clusters much larger than others. */
     uint32_t a = gn_draw_below(draw, CLUSTERS), b = gn_draw_below(gn_draw_mix(draw), CLUSTERS), cluster = a < b ? a : b;
 
     for (uint64_t i = 0; i < GN_LATENCY_AXES; i++) {
@@ -99,15 +101,15 @@ gn_time_us gn_latency_one_way(const struct gn_latency *l, uint32_t from, uint32_
     return 0;
 }
 
-/* ---- A matrix as text ---- */
+/* ---- Parsing a latency table ---- */
 
 struct reader {
     struct gn_latency_matrix *m;
     struct gn_text_error *e;
     struct gn_csv table;
-    struct gn_slice names; /* of the columns; empty: there are none */
-    bool row_names;        /* each line begins with one */
-    bool by_name;          /* and says which spot it is of: lines may have another order than columns */
+    struct gn_slice names; /* The header row with the column names, or empty if there is none. */
+    bool row_names;        /* True if each row starts with a name. */
+    bool by_name;          /* True if rows are matched to columns by name, so their order may differ. */
     uint32_t rows;
     uint8_t seen[GN_LATENCY_SPOTS_MAX / 8U];
 };
@@ -123,7 +125,7 @@ static uint32_t count_cells(const struct reader *r, struct gn_slice line)
     return n;
 }
 
-/* The first line with numbers tells how many spots there are. */
+/* Determines the size of the table from its first row of numbers, and allocates the matrix. */
 static enum gn_err begin_matrix(struct reader *r, struct gn_slice line, bool first_is_number)
 {
     struct gn_latency_matrix *m = r->m;
@@ -131,7 +133,8 @@ static enum gn_err begin_matrix(struct reader *r, struct gn_slice line, bool fir
     const uint32_t names = count_cells(r, r->names), cells = count_cells(r, line);
 
     const bool cornered = gn_csv_cell(&r->table, &corner, &below) && corner.len == 0 && names == cells;
-    r->row_names = !first_is_number || cornered; /* names may be numbers */
+    /* With an empty corner cell, the first column holds names even if they are numeric. */
+    r->row_names = !first_is_number || cornered;
     m->spots = cells - r->row_names;
     if (m->spots == 0 || m->spots > GN_LATENCY_SPOTS_MAX) {
         return gn_text_fail(r->e, m->spots == 0 ? GN_E_INVALID : GN_E_LIMIT, r->table.line,
@@ -140,13 +143,13 @@ static enum gn_err begin_matrix(struct reader *r, struct gn_slice line, bool fir
     if (names == m->spots + 1U) {
         r->names = below;
     } else if (names != m->spots) {
-        r->names = gn_slice_of(NULL, 0); /* a title */
+        r->names = gn_slice_of(NULL, 0); /* The first line does not match the columns, so treat it as a title. */
     }
     m->one_way_us = gn_alloc_zeroed(m->alloc, (size_t)m->spots * m->spots, sizeof *m->one_way_us);
     return m->one_way_us ? GN_OK : gn_text_fail(r->e, GN_E_NO_MEMORY, r->table.line, "out of memory");
 }
 
-/* UINT32_MAX: no column has this name. */
+/* Returns the index of the column with this name, or UINT32_MAX if there is none. */
 static uint32_t find_column(const struct reader *r, struct gn_slice name)
 {
     struct gn_slice names = r->names, cell;
@@ -159,7 +162,8 @@ static uint32_t find_column(const struct reader *r, struct gn_slice name)
     return UINT32_MAX;
 }
 
-/* Which spot a line is of. Names that no column has say nothing, unless those of other lines do. */
+/* Determines the matrix index of a row. If the first row's name matches a column, all rows are matched by name.
+ * Otherwise rows are taken in order. */
 static enum gn_err find_row(struct reader *r, uint32_t *out, struct gn_slice name)
 {
     const uint32_t column = find_column(r, name);
@@ -234,7 +238,8 @@ static enum gn_err read_line(struct reader *r, struct gn_slice line, bool first_
     if (r->m->spots == 0) {
         (void)gn_csv_cell(&r->table, &first, &rest);
         const bool times = is_number(r, first) || (gn_csv_cell(&r->table, &second, &rest) && is_number(r, second));
-        if (first_line && (!times || first.len == 0)) { /* names, which may be numbers below an empty corner */
+        if (first_line && (!times || first.len == 0)) {
+            /* This is the header row. After an empty corner cell, the column names may be numbers. */
             r->names = line;
             return GN_OK;
         }

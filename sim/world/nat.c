@@ -1,4 +1,4 @@
-/* sim/world/nat.c - a small set-associative table of remotes: sets of eight, the oldest of a set makes room. */
+/* sim/world/nat.c - a NAT whose remote endpoints are kept in an 8-way set-associative table with LRU eviction. */
 #include "sim/world/nat.h"
 
 #include "base/check.h"
@@ -6,13 +6,13 @@
 
 #define WAYS 8U
 #define CAP_LEAST 16U
-#define COUNTER (UINT64_C(6) << 60U) /* of draws about ports */
+#define COUNTER (UINT64_C(6) << 60U) /* First random number counter for port allocation. */
 
 struct remote {
-    gn_time_us used; /* of the last packet out; 0: the entry is free */
+    gn_time_us used; /* Time of the last outgoing packet to this remote, or 0 if the entry is free. */
     uint32_t ip;
     uint16_t port;
-    uint16_t mapped; /* SYMMETRIC: the external port it sees */
+    uint16_t mapped; /* External port that a symmetric NAT uses for this remote. */
 };
 
 struct gn_nat {
@@ -20,12 +20,12 @@ struct gn_nat {
     uint64_t seed;
     uint32_t place;
     enum gn_nat_kind kind;
-    gn_time_us used;   /* of the last packet out to it */
-    uint64_t epoch;    /* how often it was rebound */
-    uint32_t mappings; /* made so far */
-    uint16_t port;     /* external, of the one mapping by source */
+    gn_time_us used;   /* Time of the last outgoing packet to any remote. */
+    uint64_t epoch;    /* Number of the current rebinding period. */
+    uint32_t mappings; /* Number of mappings created so far. */
+    uint16_t port;     /* External port of the single mapping, unless the NAT is symmetric. */
     uint32_t len;
-    uint32_t cap; /* 0, or a power of two */
+    uint32_t cap; /* Capacity of `remotes`, which is 0 or a power of two. */
     struct remote *remotes;
 };
 
@@ -78,9 +78,9 @@ uint32_t gn_nat_remotes(const struct gn_nat *n)
     return n->len;
 }
 
-/* ---- The table ---- */
+/* ---- The table of remotes ---- */
 
-/* A NAT that looks at addresses alone knows a remote by any port. */
+/* Returns the table key for a remote endpoint. An address-restricted NAT ignores the port. */
 static struct gn_nat_remote key_of(const struct gn_nat *n, struct gn_nat_remote r)
 {
     r.port = n->kind == GN_NAT_ADDRESS ? 0 : r.port;
@@ -106,7 +106,8 @@ static struct remote *find_remote(const struct gn_nat *n, struct gn_nat_remote r
     return NULL;
 }
 
-/* A free entry of the set, or one whose time is over, or (when nothing else helps) the oldest. */
+/* Returns a free or expired entry in the remote's set. If there is none, returns the oldest entry with `force`, and
+ * NULL otherwise. */
 static struct remote *make_remote_room(struct gn_nat *n, struct gn_nat_remote r, gn_time_us stale, bool force)
 {
     struct remote *set = n->cap > 0 ? set_of(n, r) : NULL, *oldest = set;
@@ -134,7 +135,7 @@ static enum gn_err grow_remotes(struct gn_nat *n)
     n->len = 0;
     for (uint32_t i = 0; i < old.cap; i++) {
         const struct remote *r = &old.remotes[i];
-        if (r->used != 0) { /* a set of the old table is spread over two of the new one */
+        if (r->used != 0) { /* There is always room, because each old set is split into two new sets. */
             *make_remote_room(n, (struct gn_nat_remote){r->ip, r->port}, 0, true) = *r;
         }
     }
@@ -163,7 +164,7 @@ static bool is_live(gn_time_us used, const struct gn_nat_rules *rules, gn_time_u
     return used != 0 && gn_time_sub(now, used) < rules->timeout_us;
 }
 
-/* NATs are rebound at times of their own. */
+/* Drops all mappings when a new rebinding period starts. Each NAT has its own random phase. */
 static void rebind_when_due(struct gn_nat *n, const struct gn_nat_rules *rules, gn_time_us now)
 {
     if (rules->rebind_us == 0) {

@@ -1,10 +1,8 @@
-/* sim/world/nat.h - the NAT between a node and the network: address translation of six kinds, or none.
+/* sim/world/nat.h - a simulated NAT or firewall in front of one node.
  *
- * Life: gn_nat_new .. gn_nat_free. Threads: one owner. Purity: pure.
- *
- * After RFC 4787: how external ports are mapped (by source alone, or by destination), what is let in (any remote, known
- * addresses, known addresses and ports), how long a mapping lives without outbound packets, whether it keeps the port.
- * A node has one socket, so a NAT with mappings by source has one of them, and a bounded set of those that may answer.
+ * The model follows RFC 4787. It covers how external ports are mapped, which remote endpoints may send packets in,
+ * how long an idle mapping lasts, and whether the port is preserved. A node has one socket, so a NAT that is not
+ * symmetric has a single mapping and a bounded set of permitted remote endpoints.
  */
 #ifndef GN_SIM_WORLD_NAT_H
 #define GN_SIM_WORLD_NAT_H
@@ -16,35 +14,38 @@
 #include "base/err.h"
 #include "base/time.h"
 
-#define GN_NAT_REMOTES_MAX 1024U    /* of 16 bytes each; one more takes the place of the oldest of its set */
-#define GN_NAT_SHARED 16U           /* nodes behind one address of a carrier */
-#define GN_NAT_DIAL_BACK_PORT 4748U /* a node's second port, for dial-backs */
-#define GN_NAT_PORT 4747U           /* of the node itself, on both sides where the port is preserved */
+/* Maximum remote endpoints per NAT. Beyond this number, the oldest entry of a set is evicted. */
+#define GN_NAT_REMOTES_MAX 1024U
+#define GN_NAT_SHARED 16U           /* Number of nodes that share one address of a carrier-grade NAT. */
+#define GN_NAT_DIAL_BACK_PORT 4748U /* The second port of a node, from which it sends dial-backs. */
+#define GN_NAT_PORT 4747U /* The node's own port, which is also the external port if the NAT preserves ports. */
 #define GN_NAT_FIRST_PORT 1024U
-#define GN_NAT_BLOCK ((65536U - GN_NAT_FIRST_PORT) / GN_NAT_SHARED) /* ports of one node of a carrier (RFC 7422) */
+/* Number of ports assigned to each node behind a carrier-grade NAT (RFC 7422). */
+#define GN_NAT_BLOCK ((65536U - GN_NAT_FIRST_PORT) / GN_NAT_SHARED)
 
 enum gn_nat_kind {
     GN_NAT_NONE,
-    GN_NAT_FULL_CONE, /* any remote that knows the mapping reaches the node */
-    GN_NAT_ADDRESS,   /* ... whose address the node has sent something to */
-    GN_NAT_PORT_BOTH, /* ... whose address and port it has sent something to */
-    GN_NAT_SYMMETRIC, /* each destination sees another port, and only it may answer */
-    GN_NAT_CARRIER,   /* as PORT_BOTH, and 16 nodes share one address */
-    GN_NAT_BLOCKED,   /* no UDP at all */
-    GN_NAT_OPEN,      /* no NAT, but the node does not know it: it has to find out */
+    GN_NAT_FULL_CONE, /* Accepts packets from any remote endpoint while the mapping exists. */
+    GN_NAT_ADDRESS,   /* Accepts packets only from addresses that the node has sent to. */
+    GN_NAT_PORT_BOTH, /* Accepts packets only from addresses and ports that the node has sent to. */
+    GN_NAT_SYMMETRIC, /* Uses a separate external port for each destination, which only that destination can reach. */
+    GN_NAT_CARRIER,   /* Filters like GN_NAT_PORT_BOTH, and 16 nodes share one external address. */
+    GN_NAT_BLOCKED,   /* Blocks all UDP traffic. */
+    GN_NAT_OPEN,      /* There is no NAT, but the node must discover that for itself. */
     GN_NAT_KINDS,
 };
 
-/* Does a NAT of this kind keep strangers out? */
+/* Returns true if this kind of NAT blocks unsolicited packets. */
 bool gn_nat_hides(enum gn_nat_kind kind);
 
 struct gn_nat_rules {
-    uint32_t timeout_us; /* of a mapping, and of the right to answer, since the last packet out */
-    uint32_t rebind_us;  /* so often the NAT forgets everything and takes another port; 0 = never */
-    bool preserve;       /* the external port is the node's own (not SYMMETRIC, not CARRIER) */
+    uint32_t timeout_us; /* Mappings and filter entries expire this long after the last outgoing packet. */
+    uint32_t rebind_us;  /* Interval at which the NAT drops all its mappings, or 0 for never. */
+    /* If true, the external port equals the node's port. Symmetric and carrier-grade NATs ignore this. */
+    bool preserve;
 };
 
-/* An address and port on the other side of the NAT. */
+/* An address and port outside the NAT. */
 struct gn_nat_remote {
     uint32_t ip;
     uint16_t port;
@@ -52,21 +53,21 @@ struct gn_nat_remote {
 
 struct gn_nat;
 
-/* A NAT for the node of a place. kind is not NONE. NO_MEMORY. */
+/* Creates the NAT for a node slot. `kind` must not be GN_NAT_NONE. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_nat_new(struct gn_nat **out, const struct gn_alloc *alloc, enum gn_nat_kind kind,
                                      uint64_t seed, uint32_t place);
 void gn_nat_free(struct gn_nat *n);
 enum gn_nat_kind gn_nat_kind(const struct gn_nat *n);
-/* The node sends something: *port is where the remote sees it come from. NOT_FOUND: the NAT lets nothing out.
- * NO_MEMORY. */
+/* Translates an outgoing packet and stores its external source port in *port. Returns GN_E_NOT_FOUND if the NAT
+ * blocks all traffic, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_nat_out(struct gn_nat *n, uint16_t *port, struct gn_nat_remote to,
                                      const struct gn_nat_rules *rules, gn_time_us now);
-/* Something arrives from the remote at this external port: does it get in? */
+/* Returns true if the NAT accepts a packet from `from` that arrives at the external port `port`. */
 bool gn_nat_in(struct gn_nat *n, struct gn_nat_remote from, uint16_t port, const struct gn_nat_rules *rules,
                gn_time_us now);
-/* The NAT restarts: everything is forgotten. */
+/* Drops all mappings, as if the NAT had restarted. */
 void gn_nat_reset(struct gn_nat *n);
-/* Remotes it remembers, stale ones included. */
+/* Returns the number of remote endpoints in the table, including expired entries. */
 uint32_t gn_nat_remotes(const struct gn_nat *n);
 
 #endif

@@ -1,5 +1,4 @@
-/* sim/world/null_crypto.c - eight bytes at a time are mixed into two halves of a state; the last mixing depends on
- * both. */
+/* sim/world/null_crypto.c - a fast keyed hash with two 64-bit words of state, used instead of real cryptography. */
 #include "sim/world/null_crypto.h"
 
 #include <string.h>
@@ -13,7 +12,7 @@ struct hash_state {
     uint64_t a, b;
 };
 
-/* Little endian; written out, compilers make one load of it. */
+/* Loads a little-endian word. Compilers reduce this expression to a single load. */
 static inline uint64_t load_word(const uint8_t *p)
 {
     return (uint64_t)p[0] | (uint64_t)p[1] << 8U | (uint64_t)p[2] << 16U | (uint64_t)p[3] << 24U |
@@ -42,7 +41,8 @@ static void absorb_bytes(struct hash_state *h, struct gn_slice s)
 {
     size_t at = 0;
 
-    for (; s.len - at >= 16; at += 16) { /* a word for each half: the two do not wait for each other */
+    for (; s.len - at >= 16; at += 16) {
+        /* Each half of the state absorbs its own word, so the CPU can compute both in parallel. */
         h->a = (h->a ^ load_word(s.data + at)) * STEP_A;
         h->b = (h->b + load_word(s.data + at + 8)) * STEP_B;
         h->a ^= h->a >> 29U;
@@ -84,7 +84,7 @@ uint64_t gn_null_crypto_tag(uint64_t key, const struct gn_slice *pieces, size_t 
     return hash_word(&h, 0);
 }
 
-/* One text, however it is cut into pieces: a hash of (ab, c) is that of (a, bc). */
+/* Hashes the concatenation of the pieces, so the result does not depend on how the input is split. */
 static void null_hash(void *ctx, struct gn_id *out, const uint8_t key[32], const struct gn_slice *pieces,
                       size_t pieces_len)
 {

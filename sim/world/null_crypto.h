@@ -1,9 +1,8 @@
-/* sim/world/null_crypto.h - crypto that costs a fraction of a microsecond and still refuses tampering.
+/* sim/world/null_crypto.h - a fast stand-in for hashes and signatures that still detects tampering.
  *
- * Life: borrows key and id until the end. Threads: any. Purity: pure.
- *
- * Tags and hashes are keyed by a secret of the world that no simulated node is given: a node that changes a record, or
- * signs for another, is caught as with Ed25519. Against an attacker outside of the simulation this protects nothing.
+ * Hashes and signatures are keyed with a secret that simulated nodes never see. A node that alters a record or
+ * forges a signature is therefore detected, as it would be with Ed25519. This provides no security outside the
+ * simulator.
  */
 #ifndef GN_SIM_WORLD_NULL_CRYPTO_H
 #define GN_SIM_WORLD_NULL_CRYPTO_H
@@ -13,13 +12,13 @@
 #include "overlay/env.h"
 
 struct gn_null_signer {
-    uint64_t key;           /* of the world */
-    const struct gn_id *id; /* the signer */
+    uint64_t key;           /* The secret key of the simulated world. */
+    const struct gn_id *id; /* Id of the signing node. The caller owns the id. */
 };
 
-/* Fills `out`, whose ctx is `signer`: borrowed. */
+/* Fills `out` with the stand-in functions. `signer` must outlive `out`. */
 void gn_null_crypto_init(struct gn_crypto *out, struct gn_null_signer *signer);
-/* 64 bits over the pieces and their lengths, keyed. */
+/* Returns a keyed 64-bit hash of the pieces and their lengths. */
 uint64_t gn_null_crypto_tag(uint64_t key, const struct gn_slice *pieces, size_t pieces_len);
 
 #endif

@@ -1,4 +1,4 @@
-/* sim/world/oracle.c - the nearest ones share the longest prefix with the target, so they stand together. */
+/* sim/world/oracle.c - a sorted array of ids. The nodes closest to a target share its prefix, so they are adjacent. */
 #include "sim/world/oracle.h"
 
 #include <stdlib.h>
@@ -18,7 +18,7 @@ void gn_oracle_fini(struct gn_oracle *o)
     gn_oracle_init(o, o->alloc);
 }
 
-/* The first entry with a head of at least this. */
+/* Returns the index of the first entry whose id prefix is at least `head`. */
 static size_t find_by_head(const struct gn_oracle *o, uint64_t head)
 {
     size_t low = 0, high = o->len;
@@ -115,7 +115,7 @@ size_t gn_oracle_nearest(const struct gn_oracle *o, uint32_t *out, size_t cap, c
     size_t first = 0, end = 0, len = 0;
 
     GN_CHECK(cap > 0 && cap <= GN_ORACLE_MOST);
-    /* Among random ids a prefix of so many bits has a sixteenth of `cap` nodes or less. */
+    /* Start with a prefix so long that about cap / 16 random ids share it, then shorten the prefix. */
     unsigned deep = o->len > cap ? 68U - (unsigned)__builtin_clzll(o->len / cap) : 4U;
     for (unsigned bits = deep < 64U ? deep : 64U; bits > 0; bits--) {
         gn_oracle_range(o, &first, &end, head, bits);

@@ -1,7 +1,4 @@
-/* sim/world/oracle.h - which nodes are really nearest: the ids of all nodes that have joined, sorted.
- *
- * Life: gn_oracle_init .. gn_oracle_fini. Threads: one owner. Purity: pure.
- */
+/* sim/world/oracle.h - the ground truth for lookups: a sorted list of the ids of all nodes that have joined. */
 #ifndef GN_SIM_WORLD_ORACLE_H
 #define GN_SIM_WORLD_ORACLE_H
 
@@ -14,7 +11,7 @@
 #include "base/id.h"
 
 struct gn_oracle_entry {
-    uint64_t head; /* first 8 bytes of the id: enough, the ids are random */
+    uint64_t head; /* First 8 bytes of the node's id, which are unique enough because ids are random. */
     uint32_t place;
 };
 
@@ -23,24 +20,25 @@ struct gn_oracle {
     struct gn_oracle_entry *entries;
     size_t len;
     size_t cap;
-    bool cluster; /* the entries are in no order yet */
+    bool cluster; /* True during a bulk insertion, while the entries are unsorted. */
 };
 
 void gn_oracle_init(struct gn_oracle *o, const struct gn_alloc *alloc);
 void gn_oracle_fini(struct gn_oracle *o);
 GN_MUST_CHECK enum gn_err gn_oracle_add(struct gn_oracle *o, const struct gn_id *id, uint32_t place);
-/* Many are added between these two, in no order and without a question; the end sorts them once. */
+/* These functions enclose a bulk insertion. Only gn_oracle_add may be called in between, and the entries are sorted
+ * once at the end. */
 void gn_oracle_cluster_begins(struct gn_oracle *o);
 void gn_oracle_cluster_ends(struct gn_oracle *o);
-/* Nothing happens when it is not there. */
+/* Removes a node. Does nothing if the id is not listed. */
 void gn_oracle_remove(struct gn_oracle *o, const struct gn_id *id);
-/* The place of the node with exactly this id; GN_ORACLE_NOBODY: it is not there. */
+/* gn_oracle_find returns the slot of the node with the given id, or this value if the id is not listed. */
 #define GN_ORACLE_NONE UINT32_MAX
 uint32_t gn_oracle_find(const struct gn_oracle *o, const struct gn_id *id);
-/* The entries that share at least `bits` leading bits with `head`: from *first to before *end. */
+/* Stores the index range [*first, *end) of the entries that share at least `bits` leading bits with `head`. */
 void gn_oracle_range(const struct gn_oracle *o, size_t *first, size_t *end, uint64_t head, unsigned bits);
-/* Fills out with the places of the nodes nearest to target, nearest first, at most cap <= GN_ORACLE_MOST. Returns how
- * many. */
+/* gn_oracle_nearest writes the slots of up to `cap` nodes closest to `target` to `out`, closest first, and returns
+ * their number. `cap` must not exceed this value. */
 #define GN_ORACLE_MOST 64U
 size_t gn_oracle_nearest(const struct gn_oracle *o, uint32_t *out, size_t cap, const struct gn_id *target);
 

@@ -1,12 +1,13 @@
-/* sim/world/path.c - queues as a time, bursts as a walk from turn to turn. */
+/* sim/world/path.c - models a queue by the time at which it drains, and burst loss by alternating good and bad
+ * periods. */
 #include "sim/world/path.h"
 
 #include "base/check.h"
 #include "sim/engine/draw.h"
 
-#define TURN UINT64_C(0x4000000000000000)   /* counters of draws about bursts begin here */
-#define NARROW UINT64_C(0x5000000000000000) /* and about the MTU */
-#define TURNS_MAX 1024U                     /* a line that was idle for longer begins anew */
+#define TURN UINT64_C(0x4000000000000000)   /* First random number counter for the lengths of good and bad periods. */
+#define NARROW UINT64_C(0x5000000000000000) /* Random number counter that decides whether a link has a small MTU. */
+#define TURNS_MAX 1024U /* After this many periods without traffic, the sequence skips ahead to the present. */
 
 static gn_time_us draw_turn_length(const struct gn_path *p, uint64_t seed, uint32_t place, uint32_t good_us,
                                    uint32_t bad_us)
@@ -19,12 +20,12 @@ static gn_time_us draw_turn_length(const struct gn_path *p, uint64_t seed, uint3
 bool gn_path_is_bad(struct gn_path *p, uint64_t seed, uint32_t place, uint32_t good_us, uint32_t bad_us, gn_time_us now)
 {
     GN_CHECK(good_us > 0 && bad_us > 0);
-    if (p->turns_at == 0) { /* the walk begins at time 0, whenever it is first asked for */
+    if (p->turns_at == 0) { /* The first period starts at time 0, regardless of when the link is first used. */
         p->turns_at = draw_turn_length(p, seed, place, good_us, bad_us);
     }
     for (unsigned i = 0; p->turns_at <= now; i++) {
         p->turns++;
-        if (i == TURNS_MAX) { /* exponential times have no memory */
+        if (i == TURNS_MAX) { /* Skipping ahead is valid, because the exponential distribution is memoryless. */
             p->turns_at = now;
         }
         p->turns_at += draw_turn_length(p, seed, place, good_us, bad_us);

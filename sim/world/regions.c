@@ -1,11 +1,11 @@
-/* sim/world/regions.c - draws by share; a city belongs to the nearest of those that regions are named after. */
+/* sim/world/regions.c - assigns nodes to regions at random, and each city to the region with the lowest latency. */
 #include "sim/world/regions.h"
 
 #include "base/check.h"
 #include "sim/engine/draw.h"
 #include "sim/world/cities.h"
 
-#define TRIES 256U /* a region has some of 217 cities, its own at least */
+#define TRIES 256U /* Attempts to draw a city of the region before falling back to the region's own city. */
 
 unsigned gn_regions_of(const uint32_t regions[GN_REGIONS_MAX], uint64_t seed, uint32_t place)
 {

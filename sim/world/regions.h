@@ -1,7 +1,4 @@
-/* sim/world/regions.h - which part of the world a place is in: named after a city, with all cities nearest to that one.
- *
- * Life: plain values. Threads: any. Purity: pure: it follows from the seed.
- */
+/* sim/world/regions.h - geographic regions. A region is named after a city, and includes the cities closest to it. */
 #ifndef GN_SIM_WORLD_REGIONS_H
 #define GN_SIM_WORLD_REGIONS_H
 
@@ -10,7 +7,7 @@
 
 #define GN_REGIONS_MAX 6U
 
-/* A region as one number, so that plans can name it. percent: of the places, 1 .. 100. */
+/* Packs a city and its percentage of the nodes (1 to 100) into one number, so that a plan can store the region. */
 static inline uint32_t gn_regions_make(uint32_t city, uint32_t percent)
 {
     return (city + 1U) << 7U | percent;
@@ -25,15 +22,15 @@ static inline uint32_t gn_regions_percent(uint32_t region)
 }
 #define GN_REGIONS_MOST (217U << 7U | 100U)
 
-/* Plans that were changed by hand may hold any number. */
+/* Returns true if the number encodes a region. A hand-edited plan may contain numbers that do not. */
 static inline bool gn_regions_is_set(uint32_t region)
 {
     return region >> 7U != 0 && gn_regions_percent(region) > 0;
 }
 
-/* The region of a place; GN_REGIONS_MAX: none of them. */
+/* Returns the region of a node slot, or GN_REGIONS_MAX if the slot is in no region. */
 unsigned gn_regions_of(const uint32_t regions[GN_REGIONS_MAX], uint64_t seed, uint32_t place);
-/* A city of this region. */
+/* Returns a random city in the region. */
 uint32_t gn_regions_spot(const uint32_t regions[GN_REGIONS_MAX], unsigned region, uint64_t draw);
 
 #endif

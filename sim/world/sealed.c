@@ -1,4 +1,4 @@
-/* sim/world/sealed.c - a seal for each node, between its overlay and the links. */
+/* sim/world/sealed.c - encrypts and decrypts each node's datagrams with its own instance of transport/seal. */
 #include "sim/world/sealed.h"
 
 #include <string.h>
@@ -9,16 +9,17 @@
 #include "transport/seal/seal.h"
 #include "transport/seal/seal_wire.h"
 
-#define QUERY_KEPT GN_SECONDS(4) /* late answers are wanted, as in node/host/host.c */
+#define QUERY_KEPT GN_SECONDS(4) /* How long late responses are still accepted. Matches node/host/host.c. */
 
 struct sealed_node {
     struct gn_sodium_identity identity;
-    struct gn_seal *seal; /* NULL: no node is here */
+    struct gn_seal *seal; /* NULL if the node is down. */
 };
 
 struct gn_sealed {
     struct sealed_node *nodes;
-    struct gn_seal_reply_key *keys; /* beside w->asked, same places */
+    /* Reply keys for pending queries, at the same indexes as the shard's `asked` ring. */
+    struct gn_seal_reply_key *keys;
     uint64_t keys_cap;
     uint8_t net_id[16];
 };
@@ -28,7 +29,7 @@ static struct sealed_node *sealed_node_of(const struct gn_world *w, const struct
     return &w->sealed->nodes[gn_world_place(w, n)];
 }
 
-/* ---- Life ---- */
+/* ---- Setup and teardown ---- */
 
 enum gn_err gn_sealed_new(struct gn_sealed **out, const struct gn_shard *l)
 {
@@ -74,7 +75,7 @@ void gn_sealed_crypto(const struct gn_world *w, const struct gn_world_node *n, s
     gn_sodium_crypto_init(crypto, &sealed_node_of(w, n)->identity);
 }
 
-/* The contact tells the seal's epoch key. */
+/* Updates the node's contact with its current epoch key. */
 static enum gn_err renew_contact(struct gn_shard *l, struct gn_world_node *n)
 {
     struct gn_contact c = *gn_book_get(&l->book, n->contact);
@@ -96,7 +97,8 @@ enum gn_err gn_sealed_begin(struct gn_shard *l, struct gn_world_node *n)
     struct gn_seal_config config = {.alloc = &l->meter.alloc};
 
     GN_CHECK(!s->seal);
-    memcpy(config.identity_seed, s->identity.secret, sizeof config.identity_seed); /* a seed is how a secret begins */
+    /* An Ed25519 secret key starts with its seed. */
+    memcpy(config.identity_seed, s->identity.secret, sizeof config.identity_seed);
     memcpy(config.net_id, w->sealed->net_id, sizeof config.net_id);
     gn_rng_bytes(&n->rng, config.rng_seed, sizeof config.rng_seed);
     enum gn_err err = gn_seal_new(&s->seal, &config, gn_world_node_now(l, n), gn_world_node_wall(l, n));
@@ -186,7 +188,7 @@ void gn_sealed_reply(struct gn_shard *l, struct gn_world_node *from, uint64_t nu
     enum gn_err err = gn_seal_reply(sealed_node_of(w, from)->seal, packet, &len, key, body, gn_world_node_now(l, from));
 
     if (err != GN_OK) {
-        GN_CHECK(err != GN_E_LIMIT); /* the overlay was told how much there is room for */
+        GN_CHECK(err != GN_E_LIMIT); /* The overlay was given the size limit, so the response must fit. */
         not_sealed(l, err);
         return;
     }
@@ -236,7 +238,7 @@ static void handle_sealed_query(struct gn_shard *l, struct gn_world_node *to, co
                                          .reply_max = ev->reply_body_max,
                                          .body = ev->body};
     memcpy(in.u.query.client_key, ev->client_key, sizeof in.u.query.client_key);
-    (void)gn_world_deliver(l, to, &in); /* a refusal is the answering side's own business */
+    (void)gn_world_deliver(l, to, &in); /* The overlay may reject a query, which is not an error of the simulation. */
 }
 
 static void handle_sealed_reply(struct gn_shard *l, struct gn_world_node *to, const struct gn_seal_event *ev)
@@ -245,10 +247,12 @@ static void handle_sealed_reply(struct gn_shard *l, struct gn_world_node *to, co
 
     in.u.reply = (struct gn_input_reply){
         .txid = ev->cookie, .from = ev->from, .observed = ev->observed, .via = GN_VIA_DATAGRAM, .body = ev->body};
-    (void)gn_world_deliver(l, to, &in); /* late answers have unknown numbers */
+    /* The overlay rejects late responses, which is not an error of the simulation. */
+    (void)gn_world_deliver(l, to, &in);
 }
 
-/* REKEY, RETRY, or our query once more. What it is for is known from the packet that led to it. */
+/* Sends a packet that the seal generated: a REKEY, a RETRY or a repeated query. The traffic is attributed to the
+ * purpose of the received packet `p`. */
 static void send_seal_packet(struct gn_shard *l, struct gn_world_node *n, const struct gn_packet *p,
                              const struct gn_seal_event *ev)
 {
@@ -289,7 +293,7 @@ bool gn_sealed_receive(struct gn_shard *l, struct gn_world_node *to, const struc
     return true;
 }
 
-/* ---- Time ---- */
+/* ---- Timers ---- */
 
 gn_time_us gn_sealed_deadline(const struct gn_shard *l, const struct gn_world_node *n)
 {

@@ -1,10 +1,10 @@
-/* sim/world/sealed.h - the fidelity `sealed`: every datagram is made and opened by transport/seal, with real keys.
+/* sim/world/sealed.h - the fidelity level `sealed`, in which transport/seal encrypts every datagram with real keys.
  *
- * Life: gn_sealed_new .. gn_sealed_free, part of a world; for the world's own files. Threads, Purity: as world.h. The
- * program calls sodium_init before; without it the same bytes come from slower code.
+ * This header is private to sim/world/. The program should call sodium_init first, which selects faster code with
+ * the same results.
  *
- * Keys follow from the seed: an identity from the place's draws, a seal's from the random stream of its node. A seal
- * lives as long as its node, so that one that comes back has other epoch keys. Queries on streams stay modelled.
+ * All keys are derived from the random seed. A node that restarts gets new epoch keys. Queries on streams are still
+ * only modelled at this level.
  */
 #ifndef GN_SIM_WORLD_SEALED_H
 #define GN_SIM_WORLD_SEALED_H
@@ -17,35 +17,37 @@
 #include "sim/world/world_state.h"
 
 GN_MUST_CHECK enum gn_err gn_sealed_new(struct gn_sealed **out, const struct gn_shard *l);
-/* Wipes all keys. NULL is fine. */
+/* Wipes all keys and frees the sealing state. Does nothing if the world has none. */
 void gn_sealed_free(struct gn_shard *l);
-/* The key pair that follows from `seed`, from now on the one of this place. */
+/* Derives the node's key pair from `seed`, and writes the resulting id to `id`. */
 void gn_sealed_identity(struct gn_shard *l, const struct gn_world_node *n, struct gn_id *id, const uint8_t seed[32]);
-/* Fills crypto with that of the place, which is real. */
+/* Fills `crypto` with the real hash and signature functions for this node. */
 void gn_sealed_crypto(const struct gn_world *w, const struct gn_world_node *n, struct gn_crypto *crypto);
-/* A node begins: its seal has a new epoch key, which its contact tells. NO_MEMORY: it has not
- * begun.
- */
+/* Creates the seal of a starting node, and puts the new epoch key into the node's contact. After GN_E_NO_MEMORY the
+ * node has not started. */
 GN_MUST_CHECK enum gn_err gn_sealed_begin(struct gn_shard *l, struct gn_world_node *n);
 void gn_sealed_end(struct gn_shard *l, const struct gn_world_node *n);
 
-/* A query of the overlay by datagram. One that the seal does not take (1,024 are in flight) is lost, and counted. */
+/* Encrypts and sends a query. If the seal rejects the query, for example because 1,024 queries are in flight, the
+ * query is dropped and counted. */
 void gn_sealed_query(struct gn_shard *l, struct gn_world_node *from, const struct gn_effect *fx);
-/* The answer to query `number`, whose entry is *a. One whose epoch key is gone is lost, and counted. */
+/* Encrypts and sends the response to query `number`, which is described by `a`. If the epoch key has expired, the
+ * response is dropped and counted. */
 void gn_sealed_reply(struct gn_shard *l, struct gn_world_node *from, uint64_t number, const struct gn_world_query *a,
                      struct gn_slice body);
-/* A datagram has arrived. False: the seal dropped it. `damaged` is what the world knows and the node does not: such a
- * one must not be opened, and is counted as forged when it is. */
+/* Decrypts and handles a received datagram. Returns false if the seal dropped it. `damaged` says that the simulator
+ * corrupted the datagram. If such a datagram is accepted anyway, it is counted as forged. */
 bool gn_sealed_receive(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p, uint32_t from,
                        bool damaged);
 
-/* By the node's own clock. */
+/* Returns the next deadline of the node's seal and streams, by the node's own clock. */
 gn_time_us gn_sealed_deadline(const struct gn_shard *l, const struct gn_world_node *n);
-/* Keys turn over when it is time. True: the overlay must hear of its new contact. */
+/* Runs the seal's timers and rotates its keys when due. Returns true if the node's contact changed and the overlay
+ * must be notified. */
 bool gn_sealed_timer(struct gn_shard *l, struct gn_world_node *n);
-/* A new client key, as after a suspend. */
+/* Gives the node a new client key, as happens after a suspend. */
 void gn_sealed_network_changed(struct gn_shard *l, const struct gn_world_node *n);
-/* Adds the counters of the seals that live. */
+/* Adds the seal counters of all running nodes to `out`. */
 void gn_sealed_totals(const struct gn_world *w, struct gn_world_totals *out);
 
 #endif

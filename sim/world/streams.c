@@ -1,4 +1,4 @@
-/* sim/world/streams.c - a QUIC endpoint for each node, between its overlay and the links. */
+/* sim/world/streams.c - connects each node's overlay to its own QUIC endpoint. */
 #include "sim/world/streams.h"
 
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "transport/link/link_query.h"
 #include "transport/udp/demux.h"
 
-#define ROUNDS_MAX 64U /* as on a loop: then others get their turn */
+#define ROUNDS_MAX 64U /* Maximum rounds of work before yielding to other events, as on the real event loop. */
 
 struct failed {
     uint64_t txid;
@@ -16,13 +16,13 @@ struct failed {
 
 struct streams_node {
     struct gn_shard *shard;
-    struct gn_links *links; /* NULL: no node is here */
+    struct gn_links *links; /* NULL if the node is down. */
     struct gn_link_queries queries;
-    struct failed *failed; /* to be told to the overlay */
+    struct failed *failed; /* Failed queries that have not been reported to the overlay yet. */
     size_t failed_len, failed_cap;
     gn_time_us sweep_at;
     uint32_t place;
-    uint8_t method, why; /* of the latest query: packets count for it */
+    uint8_t method, why; /* Method and purpose of the latest query, to which QUIC traffic is attributed. */
     bool awake, pumping;
 };
 
@@ -40,7 +40,7 @@ static struct gn_world_node *world_node(const struct streams_node *s)
     return &s->shard->world->nodes[s->place];
 }
 
-/* ---- The overlay's side ---- */
+/* ---- Interface to the overlay ---- */
 
 static enum gn_err on_asked(void *owner, struct gn_link_query *q, const struct gn_contact *peer, struct gn_slice body)
 {
@@ -61,7 +61,8 @@ static enum gn_err on_asked(void *owner, struct gn_link_query *q, const struct g
                                          .reply_max = GN_LINK_QUERY_BODY_MAX,
                                          .body = body};
     memcpy(in.u.query.client_key, peer->id.b, sizeof in.u.query.client_key);
-    (void)gn_world_deliver(l, world_node(s), &in); /* a refusal is the answering side's own business */
+    /* The overlay may reject a query, which is not an error of the simulation. */
+    (void)gn_world_deliver(l, world_node(s), &in);
     return GN_OK;
 }
 
@@ -84,10 +85,11 @@ static void on_answered(void *owner, uint64_t txid, const struct gn_contact *pee
 
     s->shard->totals.streams.answered++;
     in.u.reply = (struct gn_input_reply){.txid = txid, .from = *peer, .via = GN_VIA_STREAM, .body = body};
-    (void)gn_world_deliver(s->shard, world_node(s), &in); /* late answers have unknown numbers */
+    /* The overlay rejects late responses, which is not an error of the simulation. */
+    (void)gn_world_deliver(s->shard, world_node(s), &in);
 }
 
-/* Maybe in the middle of a step: it waits. */
+/* Queues a query failure for later, because this callback can run in the middle of an overlay step. */
 static void on_failed(void *owner, uint64_t txid, enum gn_err err)
 {
     struct streams_node *s = owner;
@@ -113,10 +115,10 @@ static bool report_failed_queries(struct streams_node *s)
 {
     bool any = s->failed_len > 0;
 
-    for (size_t i = 0; i < s->failed_len; i++) { /* grows while it runs */
+    for (size_t i = 0; i < s->failed_len; i++) { /* The list can grow during this loop. */
         struct gn_input in = {.type = GN_IN_QUERY_FAILED,
                               .u.failed = {.txid = s->failed[i].txid, .err = s->failed[i].err}};
-        (void)gn_world_deliver(s->shard, world_node(s), &in); /* the overlay may have given it up */
+        (void)gn_world_deliver(s->shard, world_node(s), &in); /* The overlay may already have abandoned the query. */
     }
     s->failed_len = 0;
     return any;
@@ -138,12 +140,12 @@ void gn_streams_answer(struct gn_shard *l, const struct gn_world_node *from, str
 {
     (void)from;
     l->totals.replies++;
-    if (a->stream) { /* else the connection has ended meanwhile */
+    if (a->stream) { /* The stream is NULL if the connection has closed in the meantime. */
         gn_link_query_answer(a->stream, body);
     }
 }
 
-/* ---- The network's side ---- */
+/* ---- Interface to the network ---- */
 
 static gn_time_us now_of(void *ctx)
 {
@@ -209,7 +211,7 @@ void gn_streams_pump(struct gn_shard *l, struct gn_world_node *n)
 {
     struct streams_node *s = streams_node_of(l->world, n);
 
-    if (!s->awake || s->pumping || !s->links) { /* called from inside: the outer call goes on */
+    if (!s->awake || s->pumping || !s->links) { /* In a nested call, the outer call does the work. */
         return;
     }
     s->pumping = true;
@@ -238,7 +240,7 @@ bool gn_streams_receive(struct gn_shard *l, struct gn_world_node *to, const stru
                                    .len = p->body_len};
 
     if (gn_demux_classify(NULL, p->body, p->body_len) != GN_DEMUX_QUIC) {
-        return false; /* the damage is in its first byte */
+        return false; /* Corruption has changed the first byte, so the packet no longer looks like QUIC. */
     }
     packet.local.port = GN_NAT_PORT;
     packet.remote.port = w->nats ? p->from_port : packet.remote.port;
@@ -250,14 +252,14 @@ bool gn_streams_receive(struct gn_shard *l, struct gn_world_node *to, const stru
     return true;
 }
 
-/* ---- Time ---- */
+/* ---- Timers ---- */
 
 gn_time_us gn_streams_deadline(const struct gn_shard *l, const struct gn_world_node *n)
 {
     const struct streams_node *s = streams_node_of(l->world, n);
     gn_time_us due = gn_quic_deadline(gn_links_quic(s->links));
 
-    if (s->awake) { /* a round had its bound: on a loop, the next turn */
+    if (s->awake) { /* Work is left over, so continue immediately, like the next iteration of an event loop. */
         return gn_time_add(gn_world_node_now(l, n), 1);
     }
     return gn_links_len(s->links) > 0 ? gn_time_min(due, s->sweep_at) : due;
@@ -276,7 +278,7 @@ void gn_streams_timer(struct gn_shard *l, struct gn_world_node *n)
     gn_streams_pump(l, n);
 }
 
-/* ---- Life ---- */
+/* ---- Setup and teardown ---- */
 
 enum gn_err gn_streams_new(struct gn_streams **out, struct gn_shard *l)
 {

@@ -1,10 +1,8 @@
-/* sim/world/streams.h - the fidelity `quic`: queries on streams travel in real QUIC packets through the same links.
+/* sim/world/streams.h - the fidelity level `quic`, in which stream queries are sent as real QUIC packets.
  *
- * Life: gn_streams_new .. gn_streams_free, part of a sealed world; for the world's own files. Threads: as world.h.
- * Purity: pure, but for GnuTLS: its randoms and its clock are in no figure and in no hash
- * (docs/design/simulator.md).
- *
- * Connections, streams and queries are the daemon's own (transport/link), driven by virtual time instead of a loop.
+ * This header is private to sim/world/. The connections and streams use the daemon's own code (transport/link),
+ * driven by virtual time. GnuTLS uses real random numbers and the real clock, but neither affects a metric or the
+ * trace hash (docs/design/simulator.md).
  */
 #ifndef GN_SIM_WORLD_STREAMS_H
 #define GN_SIM_WORLD_STREAMS_H
@@ -18,30 +16,32 @@
 #include "sim/world/world_state.h"
 
 GN_MUST_CHECK enum gn_err gn_streams_new(struct gn_streams **out, struct gn_shard *l);
-/* NULL is fine. */
+/* Frees the QUIC state of all nodes. Does nothing if the world has none. */
 void gn_streams_free(struct gn_shard *l);
-/* A node begins; its key follows from the seed. NO_MEMORY, CRYPTO: it has not begun. */
+/* Creates the QUIC endpoint of a starting node, with a key derived from `seed`. After GN_E_NO_MEMORY or GN_E_CRYPTO
+ * the node has not started. */
 GN_MUST_CHECK enum gn_err gn_streams_begin(struct gn_shard *l, struct gn_world_node *n, const uint8_t seed[32],
                                            const uint8_t net_id[16]);
-/* It crashes: no other node is told. */
+/* Frees a node's QUIC endpoint without notifying its peers. */
 void gn_streams_end(struct gn_shard *l, const struct gn_world_node *n);
-/* It will end, and says goodbye on each connection. */
+/* Closes each of the node's connections cleanly before a shutdown. */
 void gn_streams_leave(struct gn_shard *l, struct gn_world_node *n);
 
-/* A query of the overlay by stream. Copies all of it; a failure is told to the overlay after the step that runs. */
+/* Copies a query and sends it over a stream. A failure is reported to the overlay after the current step. */
 void gn_streams_query(struct gn_shard *l, const struct gn_world_node *from, const struct gn_effect *fx);
-/* The answer to the query of this entry. */
+/* Sends the response to the query `a` on the query's stream. */
 void gn_streams_answer(struct gn_shard *l, const struct gn_world_node *from, struct gn_world_query *a,
                        struct gn_slice body);
-/* A packet has arrived, whole or damaged. False: it is not taken for QUIC. */
+/* Passes a received packet, which may be corrupted, to the node's QUIC endpoint. Returns false if the packet is not
+ * recognized as QUIC. */
 bool gn_streams_receive(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p);
-/* After each step of a node: what waits is told and sent. */
+/* Delivers pending QUIC events and sends pending packets. Called after each step of a node. */
 void gn_streams_pump(struct gn_shard *l, struct gn_world_node *n);
 
-/* By the node's own clock. */
+/* Returns the next deadline of the node's QUIC endpoint, by the node's own clock. */
 gn_time_us gn_streams_deadline(const struct gn_shard *l, const struct gn_world_node *n);
 void gn_streams_timer(struct gn_shard *l, struct gn_world_node *n);
-/* Adds the figures of the nodes that are up. */
+/* Adds the QUIC counters of all running nodes to `out`. */
 void gn_streams_totals(const struct gn_world *w, struct gn_world_totals *out);
 
 #endif

@@ -1,4 +1,4 @@
-/* sim/world/world.c - the life of a world, and looking into it. */
+/* sim/world/world.c - creates and frees a world, and collects its statistics. */
 #include "sim/world/world.h"
 
 #include <string.h>
@@ -30,7 +30,7 @@ const char *gn_world_event_name(unsigned kind)
     return kind < GN_ARRAY_LEN(names) && names[kind] ? names[kind] : "?";
 }
 
-/* ---- Life ---- */
+/* ---- Setup and teardown ---- */
 
 static void init_place(struct gn_world *w, uint32_t place)
 {
@@ -118,11 +118,11 @@ void gn_world_free(struct gn_world *w)
     gn_latency_fini(&w->latency);
     gn_alloc_free(&w->meter.alloc, w->nodes);
     gn_alloc_free(&w->meter.alloc, w->sites);
-    GN_CHECK(w->meter.bytes == 0); /* nothing leaks, whatever failed */
+    GN_CHECK(w->meter.bytes == 0); /* No memory may leak, even after an error. */
     gn_alloc_free(gn_alloc_default(), w);
 }
 
-/* ---- Looking in ---- */
+/* ---- Statistics ---- */
 
 gn_wall_s gn_world_wall_of(const struct gn_world *w, uint32_t place)
 {
@@ -136,7 +136,7 @@ uint64_t gn_world_hash(const struct gn_world *w)
     return gn_draw_mix(w->fold ^ gn_world_sum(w));
 }
 
-/* Counters only, so that those of all shards can be added. */
+/* The totals must consist only of 64-bit counters, because add_totals sums them as an array. */
 _Static_assert(sizeof(struct gn_world_totals) % sizeof(uint64_t) == 0, "totals are numbers of 64 bits");
 
 static void add_totals(struct gn_world_totals *out, const struct gn_world_totals *more)
@@ -175,5 +175,5 @@ uint64_t gn_world_density_alarms(const struct gn_world *w)
 
 uint64_t gn_world_forged(const struct gn_world *w)
 {
-    return w->shards[0]->totals.forged; /* only sealed worlds have some, and those have one shard */
+    return w->shards[0]->totals.forged; /* Only sealed worlds count forged datagrams, and they have a single shard. */
 }

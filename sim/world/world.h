@@ -1,9 +1,11 @@
-/* sim/world/world.h - a network of production overlays under virtual time: nodes, links with faults, disks, alarms.
+/* sim/world/world.h - a simulated network of real overlay instances, with links, disks, clocks and faults.
  *
- * Life: gn_world_new .. gn_world_free. Threads: one owner. Purity: pure; everything follows from the configuration.
+ * Nodes run in numbered slots, which the code calls places. A slot has a fixed address and location, and holds at
+ * most one node at a time. Everything that happens is determined by the configuration. A world must be used by one
+ * thread at a time.
  *
- * Nodes live at places, numbered from 0; a place has an address and a city for ever, and a node from time to time. The
- * hooks are called from inside of a step: they must not start, stop or command nodes, but may set alarms.
+ * Except for `alarm`, the hooks are called during a step. They may set alarms, but must not start, stop or command
+ * nodes.
  */
 #ifndef GN_SIM_WORLD_WORLD_H
 #define GN_SIM_WORLD_WORLD_H
@@ -26,176 +28,183 @@
 #define GN_WORLD_PLACES_MAX (UINT32_C(1) << 20U)
 #define GN_WORLD_WHAT_MAX ((UINT32_C(1) << 29U) - 1U)
 
-/* How datagrams are made. */
+/* How realistically packets are simulated. */
 enum gn_world_fidelity {
-    GN_WORLD_MODEL,  /* null crypto, sizes as they would be */
-    GN_WORLD_SEALED, /* transport/seal, and real signatures: sim/world/sealed.h */
-    GN_WORLD_QUIC,   /* the same, and transport/quic for what datagrams are too small for: sim/world/streams.h */
+    GN_WORLD_MODEL,  /* Packets use stand-in cryptography, but have realistic sizes. */
+    GN_WORLD_SEALED, /* Datagrams and signatures use real cryptography (sim/world/sealed.h). */
+    GN_WORLD_QUIC,   /* In addition, streams use real QUIC (sim/world/streams.h). */
     GN_WORLD_FIDELITIES,
 };
 
-/* What goes wrong everywhere: plans name every field (gn_plan_net_fields), each a uint32_t. Zero: it does not happen.
- */
+/* Network and disk parameters for all nodes. Zero disables a fault. Every field must be a uint32_t and be listed in
+ * gn_plan_net_fields. */
 struct gn_world_net {
-    uint32_t loss_ppm; /* of datagrams; modelled streams lose nothing */
+    uint32_t loss_ppm; /* Probability that a datagram is lost. Modelled streams are not affected. */
     uint32_t duplicate_ppm;
-    uint32_t reorder_ppm;    /* these are held up for up to 50 ms more */
-    uint32_t corrupt_ppm;    /* one bit of the body is turned over */
-    uint32_t jitter_percent; /* of the way of each packet, up and down */
-    uint32_t latency;        /* enum gn_latency_kind; fixed when the world begins */
-    uint32_t fidelity;       /* enum gn_world_fidelity; fixed when the world begins */
-    /* Access lines: sim/world/path.h. */
-    uint32_t burst_gap_us; /* mean time between two bursts of loss on a node's line up; 0 = no bursts */
-    uint32_t burst_us;     /* mean length of a burst */
+    uint32_t reorder_ppm;    /* Probability that a datagram is delayed by up to 50 ms. */
+    uint32_t corrupt_ppm;    /* Probability that one bit of a datagram's body is flipped. */
+    uint32_t jitter_percent; /* Maximum random variation of each packet's delay, in both directions. */
+    uint32_t latency;        /* An enum gn_latency_kind. It cannot change after the world is created. */
+    uint32_t fidelity;       /* An enum gn_world_fidelity. It cannot change after the world is created. */
+    /* Parameters of each node's access link (sim/world/path.h). */
+    uint32_t burst_gap_us; /* Mean time between loss bursts on a node's uplink, or 0 for no bursts. */
+    uint32_t burst_us;     /* Mean duration of a loss burst. */
     uint32_t burst_loss_ppm;
-    uint32_t up_kbit; /* 0 = no limit */
+    uint32_t up_kbit; /* Uplink bandwidth in kbit/s, or 0 for no limit. */
     uint32_t down_kbit;
-    uint32_t queue_bytes; /* before each of the two */
-    uint32_t narrow_ppm;  /* of the places: larger packets than mtu_bytes vanish there without a word */
-    uint32_t mtu_bytes;   /* with the headers of IP and UDP */
-    /* Address translation, at the places that have a NAT: sim/world/nat.h. */
+    uint32_t queue_bytes; /* Capacity of each uplink queue and each downlink queue. */
+    uint32_t narrow_ppm;  /* Fraction of nodes whose link silently drops packets larger than `mtu_bytes`. */
+    uint32_t mtu_bytes;   /* The small MTU, including the IP and UDP headers. */
+    /* Parameters for the nodes that are behind a NAT (sim/world/nat.h). */
     uint32_t nat_timeout_us;
     uint32_t nat_rebind_us;
-    uint32_t nat_preserve; /* 1: the NAT keeps the port */
-    uint32_t nat_hairpin;  /* 1: nodes of one carrier reach each other by the address that they share */
-    /* Disks: sim/world/world_disk.c. */
-    uint32_t disk_slow_ppm; /* of the writes take disk_slow_us longer */
+    uint32_t nat_preserve; /* 1 if NATs preserve the node's port. */
+    uint32_t nat_hairpin;  /* 1 if nodes behind the same carrier-grade NAT can reach each other through its address. */
+    /* Disk faults (sim/world/world_disk.c). */
+    uint32_t disk_slow_ppm; /* Probability that a write is delayed by `disk_slow_us`. */
     uint32_t disk_slow_us;
-    uint32_t disk_error_ppm;  /* of reads and writes fail (EIO) */
-    uint32_t disk_forget_ppm; /* of the writes that were not yet durable when their node crashed are gone */
-    uint32_t disk_torn_ppm;   /* and of these, half of the record is there */
-    uint32_t disk_spare;      /* 1: no fault of a disk takes the last copy of a record */
-    /* Of each node, from its next start on; 0: as usual. See struct gn_overlay_tuning. */
+    uint32_t disk_error_ppm;  /* Probability that a read or write fails with an I/O error. */
+    uint32_t disk_forget_ppm; /* Probability that a crash undoes a write that was not yet durable. */
+    uint32_t disk_torn_ppm;   /* Probability that such an undone write leaves half of the record behind. */
+    uint32_t disk_spare;      /* 1 if disk faults never destroy the last copy of a record. */
+    /* Overlay tuning (struct gn_overlay_tuning), applied when a node next starts. 0 selects the default. */
     uint32_t k, alpha, replicas, slow_us, timeout_us, refresh_s;
-    /* Fixed when the world begins; only with latencies of cities: sim/world/regions.h. */
+    /* Geographic regions (sim/world/regions.h). They require the city latency model and cannot change after the
+     * world is created. */
     uint32_t regions[GN_REGIONS_MAX];
 };
-#define GN_WORLD_K_MAX 16U       /* of k, alpha and replicas */
-#define GN_WORLD_MTU_LEAST 1280U /* what the protocol needs of a path: docs/reference/protocol.md */
+#define GN_WORLD_K_MAX 16U       /* Upper limit for k, alpha and replicas. */
+#define GN_WORLD_MTU_LEAST 1280U /* Smallest MTU that the protocol supports (docs/reference/protocol.md). */
 
-/* Can nodes use such a network? No: some of its paths are too narrow. */
+/* Returns false if some links would have an MTU that is too small for the protocol. */
 static inline bool gn_world_net_is_usable(const struct gn_world_net *net)
 {
     return net->narrow_ppm == 0 || net->mtu_bytes >= GN_WORLD_MTU_LEAST;
 }
 
-#define GN_WORLD_KBIT_MAX 100000000U /* 100 Gbit/s */
+#define GN_WORLD_KBIT_MAX 100000000U /* The highest bandwidth, 100 Gbit/s. */
 
 struct gn_latency_matrix;
 struct gn_meter;
 
-/* "model", "sealed", "quic"; "?": there is no such level. */
+/* Returns "model", "sealed" or "quic", or "?" for an invalid fidelity level. */
 const char *gn_world_fidelity_name(uint32_t fidelity);
 
 #define GN_WORLD_SHARDS_MAX 64U
-#define GN_WORLD_WINDOW GN_MS(1) /* no packet is faster */
+#define GN_WORLD_WINDOW GN_MS(1) /* Length of a synchronization window, which is also the minimum delay of a packet. \
+                                  */
 
-/* Runs parts of a world at the same time: threads are the caller's business. */
+/* A thread pool that runs the shards in parallel. The caller provides it, because the simulator starts no threads. */
 struct gn_world_threads {
     void *ctx;
-    /* Calls job(job_ctx, i) for each i below `size`, at the same time if it can, and returns when all have ended. What
-     * was written before is seen by all of them, and what they write by the caller. */
+    /* Calls job(job_ctx, i) for each i below `size`, in parallel if possible, and waits for all calls. Earlier
+     * writes must be visible to the jobs, and the jobs' writes must be visible to the caller afterwards. */
     void (*run)(void *ctx, void (*job)(void *job_ctx, unsigned i), void *job_ctx);
-    /* The same for one of thousands of jobs a second, that may each take less than it takes to tell others of it. */
+    /* Like `run`, but for very short and frequent jobs, which may be faster to run on the calling thread. */
     void (*run_brief)(void *ctx, void (*job)(void *job_ctx, unsigned i), void *job_ctx);
     unsigned size;
 };
 
 struct gn_world_config {
     uint64_t seed;
-    uint32_t places; /* 1 .. GN_WORLD_PLACES_MAX */
+    uint32_t places; /* Number of node slots, 1 to GN_WORLD_PLACES_MAX. */
     struct gn_world_net net;
-    gn_time_us store_us;                    /* how long a write takes to be durable */
-    gn_time_us age;                         /* whole seconds that its clocks have gone on when it begins */
-    const struct gn_latency_matrix *matrix; /* borrowed; of GN_LATENCY_MATRIX only */
-    bool keep_tables;                       /* saved routing tables are kept for nodes that come back */
-    uint8_t paths, without;                 /* of each overlay, as in struct gn_overlay_config */
-    struct gn_meter *meter;                 /* the world's memory is a part of this; NULL: of nothing */
-    bool one_count;                         /* the nodes of a shard share their counters: that is smaller */
-    const struct gn_world_threads *threads; /* borrowed; NULL: the caller does everything. Not for hostile nodes. The
-                                             * same happens in any case. */
+    gn_time_us store_us; /* Time until a disk write is durable. */
+    gn_time_us age;      /* How far the clocks have already advanced at the start. Must be whole seconds. */
+    const struct gn_latency_matrix *matrix; /* Borrowed latency table, used only with GN_LATENCY_MATRIX. */
+    bool keep_tables;                       /* If true, saved routing tables are kept for nodes that restart. */
+    uint8_t paths, without;                 /* Passed to each overlay in struct gn_overlay_config. */
+    struct gn_meter *meter;                 /* Parent meter that is charged for the world's memory, or NULL. */
+    bool one_count; /* If true, the nodes of a shard share one set of counters to save memory. */
+    /* Borrowed thread pool, or NULL to run on the calling thread. The results are the same either way. Must be NULL
+     * if there are hostile nodes. */
+    const struct gn_world_threads *threads;
 };
 
 enum gn_world_fate {
-    GN_WORLD_SENT, /* and will arrive */
+    GN_WORLD_SENT, /* The packet was sent and will arrive. */
     GN_WORLD_LOST,
     GN_WORLD_CUT_OFF,
-    GN_WORLD_NO_NODE, /* it arrived, but no node is there, or another one */
-    GN_WORLD_REFUSED, /* it arrived damaged */
+    GN_WORLD_NO_NODE, /* The packet arrived, but its recipient is down or unreachable. */
+    GN_WORLD_REFUSED, /* The packet arrived corrupted and was rejected. */
 };
 #define GN_WORLD_NOWHERE UINT32_MAX
 
-/* A packet, told when it leaves (SENT, LOST, CUT_OFF; NOBODY to NOWHERE), and once more when it arrives in vain. */
+/* Describes a packet to the `packet` hook. A packet is reported when it is sent, and a second time if it arrives but
+ * cannot be delivered. */
 struct gn_world_packet {
     enum gn_world_fate fate;
-    uint32_t from, to; /* places; NOWHERE: an address where there is none */
-    uint32_t bytes;    /* on the wire, as in the totals */
-    uint8_t method;    /* of the query, or of the one that is answered; 0: unknown */
-    uint8_t via;       /* enum gn_via */
-    uint8_t why;       /* enum gn_query_why */
+    uint32_t from, to; /* Node slots. `to` is GN_WORLD_NOWHERE if the address belongs to no slot. */
+    uint32_t bytes;    /* Size on the wire, including the IP and UDP headers. */
+    uint8_t method;    /* Method of the query, or 0 if unknown. A response has the method of its query. */
+    uint8_t via;       /* An enum gn_via. */
+    uint8_t why;       /* An enum gn_query_why. */
     bool reply;
-    gn_time_us arrives; /* SENT: at this time */
+    gn_time_us arrives; /* Arrival time, valid only if `fate` is GN_WORLD_SENT. */
 };
 
 struct gn_world_event {
-    gn_time_us at; /* since the beginning */
+    gn_time_us at; /* Time since the start of the run. */
     uint32_t place, from, number;
     unsigned kind;
-    uint64_t hash; /* of the node, afterwards */
+    uint64_t hash; /* The node's rolling hash after the event. */
 };
-#define GN_WORLD_ENTRY 15U /* kind: no event of the world, but something that was done to it (gn_world_tell_entry) */
+#define GN_WORLD_ENTRY 15U /* Event kind for a plan entry (see gn_world_report_entry). */
 
-/* Is told of each event: for ladders (sim/replay/digest.h). */
+/* An observer of all events, used to build run digests (sim/replay/digest.h). */
 struct gn_world_watch {
     void *ctx;
-    /* A virtual second is over: the sum of the nodes' hashes, and how many events there were so far. */
+    /* Called at the end of each virtual second, with the sum of all node hashes and the total number of events. */
     void (*second)(void *ctx, uint64_t sum, uint64_t events);
-    /* A node has taken an event. */
+    /* Called after a node has processed an event. */
     void (*event)(void *ctx, const struct gn_world_event *event);
 };
 
 struct gn_world_hooks {
     void *ctx;
-    const struct gn_world_watch *watch; /* NULL: none; borrowed */
+    const struct gn_world_watch *watch; /* Borrowed observer, or NULL. */
     void (*op)(void *ctx, uint32_t place, const struct gn_op_event *event);
-    /* what: as given to gn_world_alarm. Called between steps: here nodes may be started, stopped and commanded. */
+    /* Called when an alarm from gn_world_alarm is due. It runs between steps, so it may start, stop and command
+     * nodes. */
     enum gn_err (*alarm)(void *ctx, uint32_t place, uint32_t what);
-    /* NULL: packets are not reported. */
+    /* Called to report each packet. May be NULL. */
     void (*packet)(void *ctx, const struct gn_world_packet *packet);
-    /* A hostile node (gn_world_start_hostile) gets a query, a reply, or its timer is due. It may emit and wake. */
+    /* Called when a hostile node receives a query or a response, or when its timer is due. It may call
+     * gn_world_hostile_emit and gn_world_hostile_wake. */
     void (*hostile)(void *ctx, uint32_t place, const struct gn_input *in);
     void *hostile_ctx;
 };
 
-/* What QUIC did. Zero unless the fidelity is GN_WORLD_QUIC. */
+/* QUIC counters. They are zero unless the fidelity is GN_WORLD_QUIC. */
 struct gn_world_streams {
-    uint64_t dials, connected, resumed; /* counted at the side that dialled */
-    uint64_t answered;                  /* of the stream_queries */
-    uint64_t packets, repeated;         /* sent; and of these, so many were lost and their content sent again */
-    uint64_t broken;                    /* connections that neither side closed, told by each end that noticed */
+    uint64_t dials, connected, resumed; /* Connections, counted at the dialling side. */
+    uint64_t answered;                  /* Stream queries that received a response. */
+    uint64_t packets, repeated;         /* Packets sent, and packets that were lost and retransmitted. */
+    uint64_t broken; /* Connections that ended without being closed, counted at each end that noticed. */
 };
 
 struct gn_world_totals {
-    uint64_t events; /* taken from the queue */
+    uint64_t events; /* Events processed. */
     uint64_t queries, replies, stream_queries;
-    uint64_t bytes; /* of UDP payload of all packets sent, sealed and padded as on the wire, and 28 for IPv4 and UDP */
-    uint64_t bytes_for[GN_WHYS];   /* the same by what the query was for, its answer included */
-    uint64_t packets_for[GN_WHYS]; /* datagrams sent, both ways */
-    uint64_t hostile_packets;      /* sent by hostile nodes: in none of the numbers above */
+    uint64_t bytes; /* Bytes sent, including encryption, padding, and 28 bytes per packet for IPv4 and UDP. */
+    uint64_t bytes_for[GN_WHYS];   /* Bytes sent, by the purpose of the query. Responses are included. */
+    uint64_t packets_for[GN_WHYS]; /* Queries and responses sent, by the purpose of the query. */
+    uint64_t hostile_packets;      /* Packets sent by hostile nodes, which the counters above exclude. */
     uint64_t lost, duplicated, corrupted, refused, cut, no_node;
-    uint64_t burst_lost, overflowed, narrowed; /* by bursts, full queues, a small MTU */
-    uint64_t nat_refused, slept;               /* not let in or out by a NAT; came to a suspended machine */
+    uint64_t burst_lost, overflowed, narrowed; /* Packets dropped by loss bursts, full queues and small MTUs. */
+    uint64_t nat_refused, slept;               /* Packets blocked by a NAT, and packets sent to a suspended machine. */
     uint64_t disk_errors, disk_forgotten, disk_torn, disk_rotten, disk_spared;
-    /* Of sealed worlds: sim/world/sealed.h. */
-    uint64_t rekeys, retries; /* such packets sent; rekeys tell an asker an epoch key, retries a token */
-    uint64_t repeated;        /* queries sent once more because of them */
-    uint64_t agreed;          /* X25519 done */
-    uint64_t epochs;          /* keys that turned over while their nodes were up */
-    uint64_t unsealed;        /* not sent: too many in flight, or the epoch key is gone */
-    uint64_t forged;          /* damaged on the way and opened all the same: must be zero */
+    /* Counters for the fidelity levels with real encryption (sim/world/sealed.h). */
+    /* REKEY packets (which carry an epoch key) and RETRY packets (which carry a token) sent. */
+    uint64_t rekeys, retries;
+    uint64_t repeated; /* Queries that were resent after a REKEY or RETRY. */
+    uint64_t agreed;   /* X25519 key agreements computed. */
+    uint64_t epochs;   /* Epoch key rotations on running nodes. */
+    uint64_t unsealed; /* Datagrams not sent because too many queries were in flight or the epoch key had expired. */
+    uint64_t forged;   /* Corrupted datagrams that passed authentication. Must be zero. */
     struct gn_world_streams streams;
     uint64_t starts, stops;
-    gn_time_us up_us; /* of all nodes together */
+    gn_time_us up_us; /* Total uptime of all nodes. */
 };
 
 struct gn_world;
@@ -204,106 +213,110 @@ GN_MUST_CHECK enum gn_err gn_world_new(struct gn_world **out, const struct gn_wo
                                        const struct gn_world_hooks *hooks);
 void gn_world_free(struct gn_world *w);
 
-/* A node begins at an empty place. fresh: with a new identity and an empty disk; else those of the last one there, and
- * its saved table. */
+/* Starts a node in an empty slot. With `fresh`, the node gets a new identity and an empty disk. Otherwise it reuses
+ * the identity, disk and saved routing table of the slot's previous node. */
 GN_MUST_CHECK enum gn_err gn_world_start(struct gn_world *w, uint32_t place, bool fresh);
-/* A node begins that is no overlay: what it gets goes to the hook `hostile`. It counts as not up. UNSUPPORTED: the
- * world is sealed, where no node can choose an id. */
+/* Starts a hostile node, whose inputs go to the `hostile` hook instead of an overlay. gn_world_is_up returns false
+ * for such a node. Returns GN_E_UNSUPPORTED with real encryption, because a node cannot choose its id then. */
 GN_MUST_CHECK enum gn_err gn_world_start_hostile(struct gn_world *w, uint32_t place, const struct gn_id *id);
 bool gn_world_is_hostile(const struct gn_world *w, uint32_t place);
-/* From the hook `hostile`, or between steps: sends a query or a reply of this hostile node. */
+/* Sends a query or response from a hostile node. Call it from the `hostile` hook or between steps. */
 void gn_world_hostile_emit(struct gn_world *w, uint32_t place, const struct gn_effect *fx);
-/* Its timer, once; an earlier one that is set already stays. */
+/* Sets a one-shot timer for a hostile node, unless an earlier timer is already set. */
 void gn_world_hostile_wake(struct gn_world *w, uint32_t place, gn_time_us at);
-/* The node crashes: nothing is saved, no other node is told. */
+/* Crashes a node. The node saves nothing and does not notify its peers. */
 void gn_world_stop(struct gn_world *w, uint32_t place);
-/* The node is shut down: it saves its table first. */
+/* Shuts a node down cleanly, which lets it save its routing table. */
 void gn_world_leave(struct gn_world *w, uint32_t place);
-/* From now on chance is another, by this number: what is lost, how long packets take, when disks fail, what nodes draw.
- * Ids, places, NATs and the sides of a partition stay the seed's. */
+/* Switches to a different random sequence, selected by `number`, for packet loss, delays, disk faults and the nodes'
+ * own decisions. Ids, locations, NATs and partition groups do not change. */
 void gn_world_reseed(struct gn_world *w, uint64_t number);
-/* These will soon be introduced to the node at `place`: as gn_prefetch. */
+/* Prefetches the memory that gn_world_introduce will need to add these contacts to the node in slot `place`. */
 void gn_world_expect(const struct gn_world *w, uint32_t place, const struct gn_contact *contacts, size_t len);
-/* The node at `place` knows the one at `other`, whose contact this is, from now on, as if that had answered so long ago
- * (less than the world's age). Both are up. Also for jobs of gn_world_share. */
+/* Adds `contact`, the node in slot `other`, to the routing table of the node in slot `place`, as if it had responded
+ * `ago` microseconds ago. Both nodes must be up, and `ago` must be less than the world's age. May be called from a
+ * gn_world_share job. */
 void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, const struct gn_contact *contact,
                         gn_time_us ago);
-/* How long a packet takes, one way, without jitter. */
+/* Returns the one-way delay between two node slots, without jitter. */
 gn_time_us gn_world_distance(const struct gn_world *w, uint32_t from, uint32_t to);
-/* The node has been up for hours: its upkeep is at a random moment. calm: no node has gone meanwhile. Also for jobs of
- * gn_world_share. */
+/* Sets a node's maintenance timers to random phases, as if the node had been up for hours. `calm` means that there
+ * was no churn in that time. May be called from a gn_world_share job. */
 void gn_world_warm_start(struct gn_world *w, uint32_t place, bool calm);
 GN_MUST_CHECK enum gn_err gn_world_command(struct gn_world *w, uint32_t place, const struct gn_command *command);
-/* Calls the hook `alarm` at this time with this place; what <= GN_WORLD_WHAT_MAX. */
+/* Schedules a call of the `alarm` hook at time `at`. `what` is passed to the hook and must not exceed
+ * GN_WORLD_WHAT_MAX. */
 GN_MUST_CHECK enum gn_err gn_world_alarm(struct gn_world *w, gn_time_us at, uint32_t place, uint32_t what);
-/* Another rate of what goes wrong, from now on; latency stays as it is. */
+/* Replaces the network parameters. The latency model, the fidelity and the regions are not changed. */
 void gn_world_set_net(struct gn_world *w, const struct gn_world_net *net);
 
-/* ---- Faults of some: world_fault.c, world_disk.c ---- */
+/* ---- Faults (world_fault.c and world_disk.c) ---- */
 
-/* A partition; NULL: the network is whole again. */
+/* Partitions the network into `groups`, or ends the partition if `groups` is NULL. */
 void gn_world_set_groups(struct gn_world *w, const struct gn_groups *groups);
-/* Do packets that are sent now arrive, as far as partitions go? */
+/* Returns true if no partition currently blocks packets from slot `from` to slot `to`. */
 bool gn_world_reaches(const struct gn_world *w, uint32_t from, uint32_t to);
-/* The place gets a NAT (NONE: loses it), and nodes that begin there have to find out whether others reach them. Called
- * while no node is there. */
+/* Puts an empty slot behind a NAT, or removes the NAT if `kind` is GN_NAT_NONE. A node that starts behind a NAT must
+ * discover whether it is reachable. */
 GN_MUST_CHECK enum gn_err gn_world_set_nat(struct gn_world *w, uint32_t place, enum gn_nat_kind kind);
 enum gn_nat_kind gn_world_nat(const struct gn_world *w, uint32_t place);
-/* The place that an address leads to; GN_WORLD_PLACES_MAX: none. */
+/* Returns the node slot that an address belongs to, or GN_WORLD_PLACES_MAX if there is none. */
 uint32_t gn_world_place_at(const struct gn_world *w, const struct gn_addr *a);
-/* The machine's clocks: from now on too fast by so much; and the wall clock jumps. */
+/* gn_world_drift makes a node's clocks run fast by `ppm` parts per million. gn_world_jump moves its wall clock. */
 GN_MUST_CHECK enum gn_err gn_world_drift(struct gn_world *w, uint32_t place, int32_t ppm);
 GN_MUST_CHECK enum gn_err gn_world_jump(struct gn_world *w, uint32_t place, int64_t by_us);
-/* The machine sleeps for this time, if there is a node; a suspended one is told afterwards that the network changed, as
- * the program notices it (node/host/network_monitor.c). */
+/* Freezes or suspends a node for `span`. Does nothing if the node is down or already asleep. After a suspend, the
+ * node gets a network change notification, as it would from node/host/network_monitor.c. */
 GN_MUST_CHECK enum gn_err gn_world_sleep(struct gn_world *w, uint32_t place, enum gn_clock_sleep sleep,
                                          gn_time_us span);
-/* The time at which the monotonic clock of the place has gone on by `span`. */
+/* Returns the world time at which the node's monotonic clock will have advanced by `span`. */
 gn_time_us gn_world_when(const struct gn_world *w, uint32_t place, gn_time_us span);
-/* Nodes that sleep must not be commanded. */
+/* Returns false while a node is frozen or suspended. Such a node must not be given commands. */
 bool gn_world_is_awake(const struct gn_world *w, uint32_t place);
-/* The disk of the place is full: writes that need room fail, until it is not. */
+/* Marks a node's disk as full or not full. On a full disk, writes that need space fail. */
 void gn_world_set_full(struct gn_world *w, uint32_t place, bool full);
-/* A bit of a record at the place turns over; the draw decides which. Nothing happens when there is none, or
- * (disk_spare) when no other node that is up has the same record. */
+/* Flips one bit of a record on a node's disk, selected by `draw`. Does nothing if the disk is empty, or if
+ * `disk_spare` is set and no other running node has the record. */
 GN_MUST_CHECK enum gn_err gn_world_rot(struct gn_world *w, uint32_t place, uint64_t draw);
 
-/* Runs all events up to `until`; now is `until` afterwards. NO_MEMORY: the limit or the machine's end is reached. Other
- * errors are those of the hook. After an error the world can only be looked at and freed. */
+/* Processes all events up to `until` and advances the clock to `until`. Returns GN_E_NO_MEMORY if memory runs out,
+ * or the error of the `alarm` hook. After an error, the world can only be inspected and freed. */
 GN_MUST_CHECK enum gn_err gn_world_run(struct gn_world *w, gn_time_us until);
 
-/* Shards: parts that run at the same time. */
+/* Returns the number of shards, which are the groups of nodes that run in parallel. */
 unsigned gn_world_shards(const struct gn_world *w);
 unsigned gn_world_shard_of(const struct gn_world *w, uint32_t place);
-/* Calls job(ctx, i) for each shard i, at the same time if there is a threads. A job changes nothing but the nodes of
- * its own shard, and looks only at those. */
+/* Calls job(ctx, i) for each shard i, in parallel if the world has a thread pool. A job must access only the nodes
+ * of its own shard. */
 void gn_world_share(struct gn_world *w, void (*job)(void *ctx, unsigned shard), void *ctx);
 gn_time_us gn_world_now(const struct gn_world *w);
 gn_wall_s gn_world_wall(const struct gn_world *w);
-/* What the machine's own clock says. */
+/* Returns the time on the node's own wall clock. */
 gn_wall_s gn_world_wall_of(const struct gn_world *w, uint32_t place);
 bool gn_world_is_up(const struct gn_world *w, uint32_t place);
-/* Its node's, or the last one's; all zero before the first. Borrowed until the next start there, in sealed worlds until
- * time goes on. */
+/* Returns the contact of the slot's current or most recent node, or a zeroed contact if the slot was never used. The
+ * pointer is valid until the next start in this slot or, with real encryption, until time advances. */
 const struct gn_contact *gn_world_contact(const struct gn_world *w, uint32_t place);
-/* NULL when no node is there. */
+/* Returns the node's overlay, or NULL if the node is down. */
 const struct gn_overlay *gn_world_overlay(const struct gn_world *w, uint32_t place);
-/* Crypto of the node, for encoding and signing records as it would. Borrows its identity until the next start there. */
+/* Returns the node's crypto functions, for signing records on its behalf. They are valid until the next start in
+ * this slot. */
 struct gn_crypto gn_world_crypto(const struct gn_world *w, uint32_t place);
 bool gn_world_holds(const struct gn_world *w, uint32_t place, uint8_t kind, const struct gn_id *target);
 void gn_world_totals(const struct gn_world *w, struct gn_world_totals *out);
-/* Lookups that found far more nodes near their target than chance allows. With config.one_count; else each node knows
- * its own (gn_overlay_counters). */
+/* Returns the number of lookups that found implausibly many nodes near their target, a sign of a Sybil attack.
+ * Requires config.one_count. Without that option, use gn_overlay_counters on each node. */
 uint64_t gn_world_density_alarms(const struct gn_world *w);
-/* totals.forged alone. */
+/* Returns the `forged` counter without computing all the totals. */
 uint64_t gn_world_forged(const struct gn_world *w);
-/* Tells the watch that something, of this number, was done at a place. */
+/* Notifies the observer that the plan action with id `number` was executed in slot `place`. */
 void gn_world_report_entry(const struct gn_world *w, uint32_t place, uint32_t number);
-/* "query", "timer", ...; "?" when there is no such kind. */
+/* Returns the name of an event kind, such as "query" or "timer", or "?" for an invalid kind. */
 const char *gn_world_event_name(unsigned kind);
-/* Taken from the queue so far. */
+/* Returns the number of events processed so far. */
 uint64_t gn_world_events(const struct gn_world *w);
-/* A rolling hash of all that happened at every node, summed over the nodes, folded once per virtual second. */
+/* Returns the trace hash. Each node keeps a rolling hash of its events, and their sum is folded into the trace hash
+ * once per virtual second. */
 uint64_t gn_world_hash(const struct gn_world *w);
 
 #endif

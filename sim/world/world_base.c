@@ -1,4 +1,4 @@
-/* sim/world/world_base.c - what every part of a world does: time, the hash of a node, the first error of a shard. */
+/* sim/world/world_base.c - helpers for time, node hashes and errors that all parts of a world use. */
 #include "sim/engine/draw.h"
 #include "sim/world/world_state.h"
 
@@ -32,7 +32,7 @@ void gn_world_hash_event(struct gn_shard *l, const struct gn_event *e)
 
 gn_time_us gn_world_now(const struct gn_world *w)
 {
-    return w->shards[0]->now; /* between windows all are at the same time */
+    return w->shards[0]->now; /* Between windows, all shards have the same time. */
 }
 
 gn_wall_s gn_world_wall_at(gn_time_us t)

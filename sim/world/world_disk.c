@@ -1,8 +1,8 @@
-/* sim/world/world_disk.c - what nodes ask of their disks, and how those fail.
+/* sim/world/world_disk.c - storage requests of simulated nodes, and disk faults.
  *
- * A write is seen by its node at once and is durable when the answer comes. A crash in between may take it back, or
- * leave half of it. A fault atlas watches over the last copies: while disk_spare is on, no fault of a disk takes a
- * record from the network of which no other node that is up has the same bytes.
+ * A write is visible to its node immediately, but is durable only when its completion is delivered. A crash in
+ * between may undo the write or leave half of it. If `disk_spare` is set, a fault is skipped when no other running
+ * node has an identical copy of the record.
  */
 #include <string.h>
 
@@ -11,7 +11,8 @@
 #include "sim/world/world_state.h"
 
 #define READS_MAX 64U
-#define COUNTER (UINT64_C(7) << 60U) /* of draws about disks; four for each request */
+#define COUNTER (UINT64_C(7) << 60U) /* First random number counter for disk faults. Each request uses four counters. \
+                                      */
 
 /* ---- Faults ---- */
 
@@ -24,7 +25,7 @@ static bool does_fault_strike(const struct gn_world *w, const struct gn_world_no
     return ppm > 0 && gn_draw_hit(gn_draw(w->random_seed, gn_world_place(w, n), GN_DRAW_FAULT, counter), ppm);
 }
 
-/* Has another node that is up the same bytes? */
+/* Returns true if another running node stores an identical copy of the record. */
 static bool is_elsewhere(struct gn_world *w, const struct gn_world_node *n, const struct gn_store_entry *e)
 {
     for (uint32_t i = 0; i < w->config.places; i++) {
@@ -57,7 +58,7 @@ static void write_back(struct gn_shard *l, struct gn_world_node *n, const struct
     }
 }
 
-/* Writes half of what is there, or with a bit turned over. */
+/* Corrupts a stored record, by truncating it to half its length or by flipping one bit. */
 static void damage_entry(struct gn_shard *l, struct gn_world_node *n, const struct gn_store_entry *e, bool half,
                          uint64_t draw)
 {
@@ -113,7 +114,7 @@ static void forget_unsynced(struct gn_shard *l, size_t at)
     memmove(&l->unsynced[at], &l->unsynced[at + 1U], (l->unsynced_len - at) * sizeof l->unsynced[0]);
 }
 
-/* Keeps what is there now, before a PUT. False: no memory, which was told. */
+/* Saves the current record before a PUT overwrites it. If allocation fails, fails the shard and returns false. */
 static bool keep_unsynced(struct gn_shard *l, struct gn_world_node *n, const struct gn_store_entry *key)
 {
     struct gn_world_unsynced u = {.place = gn_world_place(l->world, n), .was = *key};
@@ -141,7 +142,7 @@ static bool keep_unsynced(struct gn_shard *l, struct gn_world_node *n, const str
     return true;
 }
 
-/* Takes a write back. */
+/* Decides at random whether a crash keeps, undoes or tears a write that was not yet durable. */
 static void undo_write(struct gn_shard *l, struct gn_world_node *n, const struct gn_world_unsynced *u)
 {
     struct gn_world *w = l->world;
@@ -160,7 +161,7 @@ static void undo_write(struct gn_shard *l, struct gn_world_node *n, const struct
     }
 }
 
-/* The latest first, so that what was there before all of them comes back. */
+/* Writes are undone from newest to oldest, so that the original record is restored last. */
 void gn_world_crash_disk(struct gn_shard *l, struct gn_world_node *n)
 {
     uint32_t place = gn_world_place(l->world, n);
@@ -185,8 +186,8 @@ void gn_world_disks_fini(struct gn_shard *l)
 
 /* ---- Requests ---- */
 
-/* The answer of a write comes back as a packet without a body: txid is the request, life tells which node asked. Gives
- * its handle. */
+/* Schedules the completion of a write and returns its packet handle. The completion is a packet without a body, in
+ * which `txid` is the request id and `life` identifies the node instance. */
 static uint32_t queue_stored(struct gn_shard *l, struct gn_world_node *n, const struct gn_store_answer *a,
                              gn_time_us after)
 {
@@ -223,7 +224,7 @@ static void keep_read(struct gn_shard *l, const struct gn_store_request *r)
     l->reads[l->reads_len++] = *r;
 }
 
-/* Does the disk take this write? OK: it does; *after is when it is durable. */
+/* Applies disk faults to a write. Returns GN_OK if the write may proceed, and adds any extra delay to *after. */
 static enum gn_err admit_request(struct gn_shard *l, struct gn_world_node *n, const struct gn_store_request *r,
                                  gn_time_us *after)
 {
@@ -271,7 +272,7 @@ void gn_world_query_store(struct gn_shard *l, struct gn_world_node *n, const str
         gn_world_fail(l, a.err);
         return;
     }
-    if (r->op != GN_STORE_SAVE_TABLE) { /* the answer to that one is not waited for */
+    if (r->op != GN_STORE_SAVE_TABLE) { /* The overlay expects no completion when it saves its routing table. */
         uint32_t handle = queue_stored(l, n, &a, after);
         if (may_be_forgotten) {
             l->unsynced[l->unsynced_len - 1U].packet = handle;
@@ -316,7 +317,7 @@ void gn_world_finish_write(struct gn_shard *l, struct gn_world_node *n, uint32_t
         in.u.store.req = (uint32_t)p->txid;
         in.u.store.err = (enum gn_err)p->tag;
         in.u.store.records_total = p->to_id;
-        (void)gn_world_deliver(l, n, &in); /* about an operation that has ended meanwhile */
+        (void)gn_world_deliver(l, n, &in); /* The overlay rejects the result if its operation has already finished. */
     }
     gn_world_drop_packet(l, handle);
 }

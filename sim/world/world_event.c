@@ -1,4 +1,4 @@
-/* sim/world/world_event.c - an event goes to its node: a packet arrives and is accepted or not, a timer is due. */
+/* sim/world/world_event.c - delivers packets and timer events to their nodes. */
 #include <string.h>
 
 #include "base/check.h"
@@ -8,14 +8,15 @@
 #include "sim/world/streams.h"
 #include "sim/world/world_state.h"
 
-#define NODE_BYTES 128U   /* of a node: what each event needs */
-#define PACKET_BYTES 128U /* of a packet: its head, and a query's target */
-#define TARGET_AT 15U /* in a query's body: behind array, txid, method, flags and its own head (overlay/msg/msg.h) */
-#define AHEAD_NODE 5U /* places in line behind the event that runs */
+#define NODE_BYTES 128U   /* Bytes of a node to prefetch, which cover the fields that every event uses. */
+#define PACKET_BYTES 128U /* Bytes of a packet to prefetch, which cover its header and a query's target. */
+#define TARGET_AT 15U     /* Offset of the target id in a query's body (overlay/msg/msg.h). */
+#define AHEAD_NODE 5U     /* Position in the event queue's lookahead buffer for each prefetch stage. */
 #define AHEAD_OVERLAY 3U
 #define AHEAD_PARTS 1U
 #define AHEAD_BUCKETS 0U
-#define LARGE_PLACES 4096U /* the buckets of fewer nodes are in the cache */
+/* Buckets are prefetched only from this many nodes, because smaller networks fit in the CPU cache. */
+#define LARGE_PLACES 4096U
 
 /* ---- Packets ---- */
 
@@ -35,10 +36,11 @@ static void handle_plain_query(struct gn_shard *l, struct gn_world_node *to, con
     q->has_self = p->introduce != 0;
     q->self = *sender;
     memcpy(q->client_key, sender->id.b, sizeof q->client_key);
-    q->client_key[0] ^= p->via == GN_VIA_STREAM ? 0U : 0xffU; /* the two paths have different keys */
+    /* A peer has different client keys for datagrams and streams. */
+    q->client_key[0] ^= p->via == GN_VIA_STREAM ? 0U : 0xffU;
     q->reply_max = p->via == GN_VIA_STREAM ? GN_MSG_REPLY_MAX : GN_WORLD_REPLY_MAX;
     q->body = gn_slice_of(p->body, p->body_len);
-    (void)gn_world_step(l, to, &in); /* a refusal is the answering side's own business */
+    (void)gn_world_step(l, to, &in); /* The overlay may reject a query, which is not an error of the simulation. */
 }
 
 static void handle_plain_reply(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p)
@@ -55,24 +57,23 @@ static void handle_plain_reply(struct gn_shard *l, struct gn_world_node *to, con
     }
     in.u.reply.via = (enum gn_via)p->via;
     in.u.reply.body = gn_slice_of(p->body, p->body_len);
-    (void)gn_world_step(l, to, &in); /* late answers have unknown numbers */
+    (void)gn_world_step(l, to, &in); /* The overlay rejects late responses, which is not an error of the simulation. */
 }
 
-/* A query that is sealed for a node that was here before cannot be opened; an answer to one that asked before means
- * nothing.
- */
+/* Returns true if the packet is addressed to the node that is now in the slot, and not to an earlier node in that
+ * slot. */
 static bool is_for(const struct gn_world_node *to, const struct gn_packet *p, bool query)
 {
     if (!to->overlay && !to->hostile) {
         return false;
     }
     if (p->sealed) {
-        return true; /* the seal finds out */
+        return true; /* Decryption will fail if the packet was meant for a different node. */
     }
     return query ? p->to_id == 0 || p->to_id == to->id_head : p->life == to->life;
 }
 
-/* The packet waits before the line down. False: there is no room. */
+/* Adds an arriving packet to the node's downlink queue. Returns false if the queue is full. */
 static bool queue_on_downlink(struct gn_shard *l, const struct gn_world_node *to, const struct gn_packet *p,
                               const struct gn_event *event)
 {
@@ -88,7 +89,8 @@ static bool queue_on_downlink(struct gn_shard *l, const struct gn_world_node *to
     return through != GN_TIME_NEVER;
 }
 
-/* False: it is damaged, and no node was told. What a seal drops for other reasons (a second answer) is not refused. */
+/* Delivers a packet to its node. Returns false only if the packet was corrupted, and not if the seal drops it for
+ * another reason, such as a duplicate response. */
 static bool accept_packet(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p,
                           const struct gn_event *event)
 {
@@ -139,13 +141,14 @@ static void handle_packet(struct gn_shard *l, struct gn_world_node *to, const st
     gn_world_drop_packet(l, handle);
 }
 
-/* ---- All events ---- */
+/* ---- Event dispatch ---- */
 
 static void handle_timer(struct gn_shard *l, struct gn_world_node *n, gn_time_us at)
 {
     struct gn_input in = {.type = GN_IN_TIMER};
 
-    if ((!n->overlay && !n->hostile) || at != n->timer_at) { /* one was set for earlier, or another node lives here */
+    if ((!n->overlay && !n->hostile) || at != n->timer_at) {
+        /* This timer is stale, because it was rescheduled or its node has stopped. */
         return;
     }
     n->timer_at = GN_TIME_NEVER;
@@ -153,9 +156,9 @@ static void handle_timer(struct gn_shard *l, struct gn_world_node *n, gn_time_us
         gn_world_fail(l, gn_world_update_self(l, n));
     }
     if (n->hostile || gn_overlay_deadline(n->overlay) <= gn_world_node_now(l, n)) {
-        (void)gn_world_step(l, n, &in); /* a timer is never refused */
+        (void)gn_world_step(l, n, &in); /* A timer input is never rejected. */
     } else {
-        gn_world_arm(l, n); /* what it was for has come to an end before: an answer has come */
+        gn_world_arm(l, n); /* Nothing is due any more, for example because the awaited response has arrived. */
     }
 }
 
@@ -183,12 +186,12 @@ static void handle_event(struct gn_shard *l, const struct gn_event *e)
     case GN_WORLD_WAKE:
         gn_world_wake(l, n);
         break;
-    case GN_WORLD_ALARM: /* in a queue of their own: world_shards.c */
+    case GN_WORLD_ALARM: /* Alarms have their own queue in world_shards.c. */
         break;
     }
 }
 
-/* The packet that this event brings to an overlay; NULL: it is none, or there is none. */
+/* Returns the packet that `e` delivers, or NULL if `e` is not a packet event for a running node. */
 static const struct gn_packet *packet_for_overlay(const struct gn_shard *l, const struct gn_event *e)
 {
     bool brings = e && e->ref >> GN_WORLD_REF_BITS <= GN_WORLD_REPLY && l->world->nodes[e->to].overlay;
@@ -239,8 +242,8 @@ static void prefetch_for_packet(const struct gn_shard *l, const struct gn_event 
                             query ? &target : NULL);
 }
 
-/* Much of the time of a large world is spent in waiting for memory: what the next events need is fetched while this one
- * runs, nearer to its turn from one place behind the other. */
+/* Prefetches the data for upcoming events, because a large simulation spends much of its time on cache misses. Each
+ * stage follows pointers that the previous stage has loaded. */
 static void prefetch_next_events(const struct gn_shard *l)
 {
     const struct gn_event *e;

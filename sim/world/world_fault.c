@@ -1,6 +1,6 @@
-/* sim/world/world_fault.c - partitions, access lines, address translation and clocks, where a scenario has them.
+/* sim/world/world_fault.c - partitions, access links, NATs and faulty clocks.
  *
- * Each has memory of its own for every place, taken when it is first used: a world without it pays one comparison.
+ * The per-node state for each feature is allocated on first use, so an unused feature costs only one comparison.
  */
 #include <string.h>
 
@@ -32,7 +32,7 @@ bool gn_world_reaches(const struct gn_world *w, uint32_t from, uint32_t to)
     return w->groups.count == 0 || !gn_groups_is_shut(&w->groups, group_of(w, from), group_of(w, to), gn_world_now(w));
 }
 
-/* ---- Access lines ---- */
+/* ---- Access links ---- */
 
 void gn_world_set_net(struct gn_world *w, const struct gn_world_net *net)
 {
@@ -67,7 +67,8 @@ static bool is_lost_in_burst(struct gn_shard *l, const struct gn_world_node *fro
            gn_draw_hit(gn_draw_mix(fate + 7U), net->burst_loss_ppm);
 }
 
-/* A datagram that is too large, or a stream: the handshake of QUIC needs datagrams of 1,200 bytes. */
+/* Returns true if a packet exceeds the MTU of this node's link. A modelled stream counts as a 1,200-byte datagram,
+ * which is the size that a QUIC handshake needs. */
 static bool is_too_large(const struct gn_world *w, const struct gn_world_node *at, bool datagram, uint32_t bytes)
 {
     const struct gn_world_net *net = &w->config.net;
@@ -76,7 +77,8 @@ static bool is_too_large(const struct gn_world *w, const struct gn_world_node *a
            gn_path_is_narrow(w->config.seed, gn_world_place(w, at), net->narrow_ppm);
 }
 
-/* What the lines of both ends do to a packet on its way up. */
+/* Applies the sender's uplink queue, both nodes' MTUs and burst loss to a packet. Adds the queueing delay to *t.
+ * Returns false if the packet is dropped. */
 static bool pass_lines(struct gn_shard *l, gn_time_us *t, const struct gn_world_node *from,
                        const struct gn_world_node *to, bool datagram, uint32_t bytes)
 {
@@ -128,7 +130,7 @@ gn_time_us gn_world_pass_downlink(struct gn_shard *l, const struct gn_world_node
     const struct gn_world *w = l->world;
     const struct gn_world_net *net = &w->config.net;
 
-    if (net->down_kbit == 0 || !w->paths) { /* the limit was taken away while the packet was on its way */
+    if (net->down_kbit == 0 || !w->paths) { /* The bandwidth limit was removed while the packet was in flight. */
         return l->now;
     }
     return gn_path_queue(&w->paths[gn_world_place(w, to)].down_free, net->down_kbit, net->queue_bytes, bytes,
@@ -309,19 +311,19 @@ bool gn_world_defer_if_asleep(struct gn_shard *l, struct gn_world_node *n, const
         return false;
     }
     if (kind == GN_WORLD_TIMER) {
-        return true; /* set anew when it wakes */
+        return true; /* Drop the timer, because it is set again when the node wakes. */
     }
     if (c->sleep == GN_CLOCK_SUSPENDED && kind != GN_WORLD_STORED) {
         l->totals.slept++;
         gn_world_drop_packet(l, e->ref & GN_WORLD_REF_MASK);
         return true;
     }
-    later.at = c->until; /* it waits in the socket, or in the kernel */
+    later.at = c->until; /* The event waits until the node wakes, as it would in a kernel buffer. */
     gn_world_fail(l, gn_wheel_push(&l->wheel, &later));
     return true;
 }
 
-/* ---- The end ---- */
+/* ---- Teardown ---- */
 
 void gn_world_faults_fini(struct gn_world *w)
 {

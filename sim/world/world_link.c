@@ -1,4 +1,4 @@
-/* sim/world/world_link.c - packets between nodes: how long they take, and what happens to them. */
+/* sim/world/world_link.c - sends packets between nodes, with delay, loss, duplication and corruption. */
 #include <string.h>
 
 #include "base/check.h"
@@ -7,11 +7,12 @@
 #include "sim/world/world_state.h"
 
 #define REORDER_MAX GN_MS(50)
-#define ASKED_KEEP GN_SECONDS(3) /* no node waits longer for an answer: the hard timeout is 1.5 s */
-#define STEADY_BITS 17U          /* the jitter that packets of QUIC meet turns every 131 ms */
-#define STREAM_TRIPS 3U          /* one-way trips until a query on a new stream has arrived */
+#define ASKED_KEEP GN_SECONDS(3) /* How long a query can still be answered. The overlay's hard timeout is only 1.5 s. \
+                                  */
+#define STEADY_BITS 17U          /* The jitter of QUIC packets is redrawn every 2^17 microseconds (131 ms). */
+#define STREAM_TRIPS 3U          /* A query on a new stream takes this many one-way trips, including the handshake. */
 
-/* Bytes around a body: docs/reference/protocol.md, "Sealed datagrams". */
+/* Overheads and minimum sizes of datagrams in bytes (docs/reference/protocol.md, "Sealed datagrams"). */
 #define QUERY_AROUND 97U
 #define QUERY_SELF 136U
 #define QUERY_LEAST 416U
@@ -19,7 +20,7 @@
 #define REPLY_AROUND 76U
 #define IP_UDP 28U
 
-/* ---- Addresses: each place has a /24 of its own, neighbours differ in their /16 ---- */
+/* ---- Addresses: each slot has its own /24, and adjacent slots are in different /16 networks ---- */
 
 struct gn_addr gn_world_addr(uint32_t place)
 {
@@ -54,7 +55,7 @@ static struct gn_world_node *world_node_at(struct gn_world *w, const struct gn_a
     return place < w->config.places ? &w->nodes[place] : NULL;
 }
 
-/* ---- The way ---- */
+/* ---- Delay and packet faults ---- */
 
 static uint32_t spot_of(const struct gn_world *w, uint32_t place)
 {
@@ -76,8 +77,8 @@ gn_time_us gn_world_delay(const struct gn_world *w, uint32_t a, uint32_t b, uint
     return gn_time_max(t, GN_WORLD_WINDOW);
 }
 
-/* Queues on the way keep packets that follow each other in order, and QUIC takes disorder for loss: the way gets longer
- * and shorter steadily. */
+/* Returns a delay whose jitter changes gradually, so that consecutive packets stay in order as they do in real
+ * router queues. QUIC would treat reordering as loss. */
 static gn_time_us smoothed_delay(const struct gn_shard *l, uint32_t a, uint32_t b)
 {
     struct gn_world *w = l->world;
@@ -113,8 +114,7 @@ uint64_t gn_world_tag_of(const struct gn_shard *l, const struct gn_packet *p, ui
 {
     uint64_t head[5] = {p->txid, p->to_id, load_id_head(&gn_book_get(&l->book, p->contact)->id),
                         (uint64_t)from << 32U | to, (uint64_t)p->life << 32U | (uint64_t)p->via << 8U | p->introduce};
-    /* GnuTLS chooses random bytes of its own: of a packet of QUIC its length counts, and when it goes from which node
-     * to which. */
+    /* For a QUIC packet, only the length is hashed instead of the content, because GnuTLS uses real random bytes. */
     struct gn_slice body = p->quic ? gn_slice_of(&p->body_len, sizeof p->body_len) : gn_slice_of(p->body, p->body_len);
     struct gn_slice pieces[] = {gn_slice_of(head, sizeof head), body};
 
@@ -140,7 +140,7 @@ void gn_world_report_fate(struct gn_shard *l, const struct gn_packet *p, const s
     }
 }
 
-/* Turns over a bit, holds up, sends twice: what happens to packets that arrive. */
+/* Schedules the arrival of a packet that was not lost, after randomly corrupting, delaying or duplicating it. */
 static void deliver_packet(struct gn_shard *l, struct gn_world_node *from, struct gn_event *arrival, uint64_t fate,
                            gn_time_us t)
 {
@@ -172,8 +172,8 @@ static void deliver_packet(struct gn_shard *l, struct gn_world_node *from, struc
     gn_world_queue(l, arrival->at, arrival->to, from, ref);
 }
 
-/* What the network does to a packet. Draws are counted by packet, one purpose each, so that another rate of one fault
- * leaves the others as they were. */
+/* Sends a packet through NATs, access links, partitions and random loss. Each fault has its own random number per
+ * packet, so changing the rate of one fault does not affect the other faults. */
 static void send_packet(struct gn_shard *l, struct gn_world_node *from, struct gn_world_node *to, uint32_t kind,
                         uint32_t handle)
 {
@@ -228,7 +228,7 @@ static struct gn_packet *new_packet(struct gn_shard *l, const struct gn_world_no
     return p;
 }
 
-/* The third thing in a query's body, behind one byte of the array and ten of the txid (overlay/msg/msg.h). */
+/* The method follows the one-byte array header and the ten-byte transaction id (overlay/msg/msg.h). */
 uint8_t gn_world_method_of(struct gn_slice body)
 {
     return body.len > 11U ? body.data[11] : 0;
@@ -267,7 +267,7 @@ void gn_world_send_datagram(struct gn_shard *l, struct gn_world_node *from, cons
     if (!p) {
         return;
     }
-    p->txid = p->to_id = 0; /* the datagram knows */
+    p->txid = p->to_id = 0; /* A real datagram carries this information in its body. */
     p->quic = d->quic;
     p->life = 0;
     p->via = GN_VIA_DATAGRAM;
@@ -322,8 +322,8 @@ void gn_world_send_query(struct gn_shard *l, struct gn_world_node *from, const s
 struct gn_world_query *gn_world_close_query(struct gn_shard *l, uint64_t number)
 {
     if (number < l->asked_first) {
-        GN_CHECK(number < l->asked_late); /* a query is answered once */
-        return NULL;                      /* so late that no node waits any more */
+        GN_CHECK(number < l->asked_late); /* A query must not be answered twice. */
+        return NULL;                      /* The response is so late that the requester has given up. */
     }
     GN_CHECK(number < l->asked_next);
     struct gn_world_query *a = &l->asked[number & (l->asked_cap - 1U)];
@@ -364,7 +364,7 @@ void gn_world_send_reply(struct gn_shard *l, struct gn_world_node *from, const s
     send_packet(l, from, &w->nodes[a->place], GN_WORLD_REPLY, handle);
 }
 
-/* ---- Queries that were delivered ---- */
+/* ---- Queries that await a response ---- */
 
 static bool grow_asked(struct gn_shard *l)
 {
@@ -384,7 +384,8 @@ static bool grow_asked(struct gn_shard *l)
     return true;
 }
 
-/* Most queries are answered at once: few are kept. */
+/* Removes answered and expired queries from the front of the ring. The ring stays short, because most queries are
+ * answered immediately. */
 static void forget_asked(struct gn_shard *l)
 {
     for (; l->asked_first < l->asked_next; l->asked_first++) {

@@ -1,6 +1,4 @@
-/* sim/world/world_mail.c - events on their way to nodes of this shard or another one; what is told when a window is
- * over.
- */
+/* sim/world/world_mail.c - queues events within and between shards, and defers hook calls to the end of a window. */
 #include <string.h>
 
 #include "base/check.h"
@@ -18,11 +16,11 @@ void gn_world_drop_packet(struct gn_shard *l, uint32_t handle)
     }
 }
 
-/* In front of a copy of the packet. */
+/* The header of a message to another shard. A copy of the packet follows it. */
 struct letter {
     struct gn_event event;
     struct gn_contact sender;
-    uint32_t bytes; /* with the packet, a multiple of 8 */
+    uint32_t bytes; /* Total size including the packet, rounded up to a multiple of 8. */
 };
 
 static size_t letter_bytes(const struct gn_packet *p)
@@ -92,7 +90,8 @@ static enum gn_err open_letter(struct gn_shard *l, const struct letter *letter)
     uint32_t handle;
     gn_book_handle sender;
 
-    GN_CHECK(e.at > l->now); /* or the window was too long */
+    /* The event must be in the future. Otherwise the window exceeded the minimum packet delay. */
+    GN_CHECK(e.at > l->now);
     enum gn_err err = gn_packets_take(&l->packets, &handle, &p, sent->body_len);
     if (err != GN_OK) {
         return err;
@@ -105,7 +104,7 @@ static enum gn_err open_letter(struct gn_shard *l, const struct letter *letter)
     return err == GN_OK ? gn_wheel_push(&l->wheel, &e) : err;
 }
 
-/* The letters, which another processor wrote, and their senders' places in the book: waited for all at once. */
+/* Prefetches the messages from another shard, and the contact book entries of their senders, in one batch. */
 static void prefetch_mail(const struct gn_shard *l, const struct gn_shard_mail *mail)
 {
     gn_prefetch(mail->bytes, mail->len);
@@ -144,7 +143,7 @@ void gn_world_empty_mail(struct gn_shard *l)
     l->mail_at = GN_TIME_NEVER;
 }
 
-/* ---- What is told after the window ---- */
+/* ---- Deferred hook calls ---- */
 
 static void queue_report(struct gn_shard *l, const struct gn_shard_report *report)
 {

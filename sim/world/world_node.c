@@ -1,4 +1,4 @@
-/* sim/world/world_node.c - nodes begin, end, and are told what to do. */
+/* sim/world/world_node.c - starts and stops simulated nodes, and passes commands to them. */
 #include <string.h>
 
 #include "base/check.h"
@@ -15,7 +15,7 @@ static void draw_bytes(const struct gn_world *w, uint8_t *out, size_t len, uint3
     }
 }
 
-/* Another identity, as if another machine had come to this address: nothing is left of the old one. */
+/* Gives a slot a new identity and an empty disk, as if a different machine had taken over the address. */
 static enum gn_err new_identity(struct gn_shard *l, struct gn_world_node *n)
 {
     struct gn_world *w = l->world;
@@ -67,7 +67,7 @@ static void prepare_node(struct gn_shard *l, struct gn_world_node *n)
     n->since = l->now;
 }
 
-/* What a node behind a NAT knows of itself. */
+/* Returns the private address that a node behind a NAT sees on its own interface. */
 static struct gn_addr home_addr(void)
 {
     return (struct gn_addr){.family = GN_ADDR_V4, .port = GN_NAT_PORT, .ip = {192, 168, 1, 2}};
@@ -107,7 +107,7 @@ enum gn_err gn_world_start(struct gn_world *w, uint32_t place, bool fresh)
 {
     struct gn_shard *l = gn_world_shard(w, place);
     struct gn_world_node *n = &w->nodes[place];
-    bool knows = !w->nats || !w->nats[place]; /* that others reach it */
+    bool knows = !w->nats || !w->nats[place]; /* A node without a NAT knows that it is reachable. */
     struct gn_overlay_config config = {.mode = knows ? GN_MODE_SERVER : GN_MODE_AUTO,
                                        .book = &l->book,
                                        .counters = w->config.one_count ? &l->counters : NULL,
@@ -205,7 +205,8 @@ void gn_world_leave(struct gn_world *w, uint32_t place)
     struct gn_input in = {.type = GN_IN_STOP};
 
     if (gn_world_is_awake(w, place)) {
-        (void)gn_world_step(l, &w->nodes[place], &in); /* what fails is told by the world */
+        /* A fatal error is recorded in the shard, so the result can be ignored. */
+        (void)gn_world_step(l, &w->nodes[place], &in);
         if (w->streams) {
             gn_streams_leave(l, &w->nodes[place]);
         }
@@ -246,7 +247,7 @@ bool gn_world_holds(const struct gn_world *w, uint32_t place, uint8_t kind, cons
     return gn_disk_has(&w->nodes[place].disk, kind, target);
 }
 
-/* ---- What others do to a node ---- */
+/* ---- Warm start, clock changes and waking ---- */
 
 void gn_world_expect(const struct gn_world *w, uint32_t place, const struct gn_contact *contacts, size_t len)
 {
@@ -288,7 +289,7 @@ void gn_world_warm_start(struct gn_world *w, uint32_t place, bool calm)
     gn_world_arm(l, n);
 }
 
-/* The timer that is queued is for the clock as it was. */
+/* Reschedules a node's timer after its clock has changed, because the queued timer was computed for the old clock. */
 static void rearm_node_timer(struct gn_shard *l, struct gn_world_node *n)
 {
     const struct gn_world *w = l->world;
@@ -296,7 +297,7 @@ static void rearm_node_timer(struct gn_shard *l, struct gn_world_node *n)
     if (n->overlay && gn_world_is_awake(w, gn_world_place(w, n))) {
         struct gn_input in = {.type = GN_IN_TIMER};
         n->timer_at = GN_TIME_NEVER;
-        (void)gn_world_step(l, n, &in); /* a timer is never refused */
+        (void)gn_world_step(l, n, &in); /* A timer input is never rejected. */
     }
 }
 
@@ -321,7 +322,7 @@ void gn_world_wake(struct gn_shard *l, struct gn_world_node *n)
     struct gn_input in = {.type = GN_IN_NET_CHANGED};
 
     if (c->sleep == GN_CLOCK_AWAKE || c->until > l->now) {
-        return; /* the node that slept has crashed, or this is about a sleep before */
+        return; /* This wake-up is stale, because the node has crashed or has started another sleep. */
     }
     bool suspended = c->sleep == GN_CLOCK_SUSPENDED;
     gn_clock_wake(c, l->now);
@@ -330,7 +331,7 @@ void gn_world_wake(struct gn_shard *l, struct gn_world_node *n)
             gn_sealed_network_changed(l, n);
         }
         n->timer_at = GN_TIME_NEVER;
-        (void)gn_world_step(l, n, &in); /* never refused */
+        (void)gn_world_step(l, n, &in); /* A network change input is never rejected. */
     } else {
         rearm_node_timer(l, n);
     }

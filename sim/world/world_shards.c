@@ -1,10 +1,9 @@
-/* sim/world/world_shards.c - shards run at the same time, window by window, and the result is the same for any number.
+/* sim/world/world_shards.c - runs the shards in parallel, with the same result for any number of shards.
  *
- * A packet takes a window at least to get from one node to another (GN_WORLD_WINDOW). So what happens within a window
- * at one node has no influence on another one before the next: a conservative simulation in parallel, after Chandy and
- * Misra (1979). What shards send to each other is read at the beginning of the next window; what operations tell is
- * told after the window, in the order of time and place; alarms, and whatever is done to the world between two calls of
- * gn_world_run, find all shards at the same time.
+ * This is conservative parallel simulation (Chandy and Misra, 1979). Every packet takes at least one window
+ * (GN_WORLD_WINDOW), so nodes cannot affect each other within a window. Messages between shards are read at the
+ * start of the next window. Hook calls are made after the window, ordered by time and node slot. Alarms, and calls
+ * made outside gn_world_run, see all shards at the same virtual time.
  */
 #include <string.h>
 
@@ -14,20 +13,20 @@
 #include "sim/world/streams.h"
 #include "sim/world/world_state.h"
 
-#define TRIM_EVERY 10U /* virtual seconds */
+#define TRIM_EVERY 10U /* Unused memory is freed at this interval, in virtual seconds. */
 #define BOOK_MAX (UINT32_C(1) << 28U)
 
-_Static_assert(GN_SECONDS(1) % GN_WORLD_WINDOW == 0, "no window lies in two seconds");
+_Static_assert(GN_SECONDS(1) % GN_WORLD_WINDOW == 0, "a window must not span two seconds");
 
 static const uint8_t book_key[16] = "ghostnet sim bk";
 
-/* ---- Life ---- */
+/* ---- Setup and teardown ---- */
 
 static unsigned count_shards(const struct gn_world *w)
 {
     const struct gn_world_threads *threads = w->config.threads;
 
-    if (!threads || threads->size == 0 || w->hooks.watch /* which wants to see one event after the other */ ||
+    if (!threads || threads->size == 0 || w->hooks.watch /* An observer needs the events in order. */ ||
         w->config.net.fidelity != GN_WORLD_MODEL) {
         return 1;
     }
@@ -95,7 +94,7 @@ static void free_shard(struct gn_shard *l)
     gn_alloc_free(alloc, l->reads);
     gn_alloc_free(alloc, l->asked);
     gn_world_disks_fini(l);
-    GN_CHECK(l->meter.bytes == 0); /* nothing leaks, whatever failed */
+    GN_CHECK(l->meter.bytes == 0); /* No memory may leak, even after an error. */
     gn_meter_report(&l->meter);
 }
 
@@ -109,7 +108,7 @@ void gn_world_shards_free(struct gn_world *w)
     }
 }
 
-/* ---- What is told after the window ---- */
+/* ---- Deferred hook calls ---- */
 
 static void set_shard_times(struct gn_world *w, gn_time_us now)
 {
@@ -118,7 +117,8 @@ static void set_shard_times(struct gn_world *w, gn_time_us now)
     }
 }
 
-/* Of two shards that have something to tell. Two things of one place are in one shard. */
+/* Returns true if the next report of shard `l` precedes the next report of `other`. There are no ties, because a
+ * node slot belongs to one shard. */
 static bool is_report_before(const struct gn_shard *l, const struct gn_shard *other)
 {
     const struct gn_shard_report *a = &l->reports[l->reports_at], *b = &other->reports[other->reports_at];
@@ -126,7 +126,7 @@ static bool is_report_before(const struct gn_shard *l, const struct gn_shard *ot
     return a->at != b->at ? a->at < b->at : a->place < b->place;
 }
 
-/* NULL: all was told. */
+/* Returns the shard with the earliest pending report, or NULL if all reports have been delivered. */
 static struct gn_shard *first_reporting_shard(const struct gn_world *w)
 {
     struct gn_shard *first = NULL;
@@ -147,7 +147,8 @@ static void deliver_next_report(struct gn_world *w, struct gn_shard *l)
     set_shard_times(w, report->at);
     if (report->is_packet) {
         w->hooks.packet(w->hooks.ctx, &report->packet);
-    } else if (l->ops_at < gn_outbox_len(l->ops)) { /* else there was no memory for it, and the run ends */
+    } else if (l->ops_at < gn_outbox_len(l->ops)) {
+        /* The event is missing only if allocation failed, which ends the run. */
         w->hooks.op(w->hooks.ctx, report->place, &gn_outbox_at(l->ops, l->ops_at++)->u.op);
     }
 }
@@ -204,7 +205,7 @@ static void run_shard(void *ctx, unsigned number)
     update_next_time(l);
 }
 
-/* Memory is counted by each shard for itself, and a share of what is left is given to each, every now and then. */
+/* Adds each shard's memory use to the total, and divides the remaining memory equally among the shards. */
 static void settle_memory(struct gn_world *w)
 {
     for (unsigned i = 0; i < w->shards_len; i++) {
@@ -257,7 +258,7 @@ static gn_time_us next_window_time(const struct gn_world *w)
     return next;
 }
 
-/* A rush, as when all join, needs much that is not needed later. */
+/* Periodically frees the unused memory that a burst of activity, such as the joining phase, leaves behind. */
 static void trim_shards(const struct gn_world *w)
 {
     for (unsigned i = 0; w->second % TRIM_EVERY == 0 && i < w->shards_len; i++) {

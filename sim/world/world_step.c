@@ -1,4 +1,4 @@
-/* sim/world/world_step.c - one step of one node: an input goes to its overlay, the effects go to links and disks. */
+/* sim/world/world_step.c - passes one input to a node's overlay, and executes the network and disk effects. */
 #include "base/check.h"
 #include "sim/world/sealed.h"
 #include "sim/world/streams.h"
@@ -81,7 +81,7 @@ void gn_world_select_node(struct gn_shard *l, struct gn_world_node *n)
     l->env.rng = &n->rng;
 }
 
-/* One call of the overlay, without the reads that it asks for. */
+/* Calls the overlay once and executes its effects. Disk reads are only queued, and the caller executes them. */
 static enum gn_err step_once(struct gn_shard *l, struct gn_world_node *n, struct gn_input *in)
 {
     enum gn_err err;
@@ -140,11 +140,11 @@ enum gn_err gn_world_step(struct gn_shard *l, struct gn_world_node *n, struct gn
     }
     enum gn_err err = step_once(l, n, in);
 
-    for (size_t i = 0; i < l->reads_len; i++) { /* grows while it runs */
+    for (size_t i = 0; i < l->reads_len; i++) { /* The list can grow during this loop. */
         struct gn_store_request request = l->reads[i];
         struct gn_input answer = {.type = GN_IN_STORE};
         gn_world_read_store(l, n, &answer.u.store, &request);
-        (void)step_once(l, n, &answer); /* about an operation that has ended meanwhile */
+        (void)step_once(l, n, &answer); /* The overlay rejects the result if its operation has already finished. */
     }
     l->reads_len = 0;
     if (l->world->streams) {

@@ -1,4 +1,4 @@
-/* sim/models/gossip/net.c - members, their frames on the way, and the directory that they find each other in. */
+/* sim/models/gossip/net.c - simulates the members of a topic, their frames in flight, and peer discovery. */
 #include "sim/models/gossip/net.h"
 
 #include <string.h>
@@ -11,18 +11,18 @@
 #include "sim/world/latency.h"
 #include "sim/world/null_crypto.h"
 
-#define WALL UINT64_C(1800000000) /* at time 0 */
-#define ACCESS_US 4000U           /* at most, one way, between a member and its city */
+#define WALL UINT64_C(1800000000) /* Unix time at virtual time 0. */
+#define ACCESS_US 4000U           /* Maximum one-way delay between a member and its city. */
 #define CACHE_BYTES (256U * 1024U)
-#define SEARCH_US 300000U      /* a search in the DHT takes so long at least, */
-#define SEARCH_MORE_US 700000U /* and up to so much more */
+#define SEARCH_US 300000U      /* Minimum duration of a simulated DHT search. */
+#define SEARCH_MORE_US 700000U /* Maximum random time added to a simulated DHT search. */
 
-/* What an event is about: `ref` of a frame is its number + 1. */
+/* Special values of an event's `ref`. Any other value is a frame index plus 1. */
 #define REF_TIMER 0U
 #define REF_SEARCH UINT32_MAX
 
 struct member {
-    struct gn_gossip *engine; /* NULL: no member is here */
+    struct gn_gossip *engine; /* NULL if the member is down. */
     struct gn_env env;
     struct gn_crypto crypto;
     struct gn_null_signer signer;
@@ -33,10 +33,10 @@ struct member {
     enum gn_gnet_kind kind;
 };
 
-/* Bytes on the way, shared by all copies of one frame. */
+/* A frame in flight. All copies of the frame share one reference-counted buffer. */
 struct frame {
     uint32_t uses;
-    uint32_t next_free; /* + 1 */
+    uint32_t next_free; /* Index of the next free frame plus 1, or 0 at the end of the free list. */
     uint32_t len;
     uint8_t *bytes;
 };
@@ -48,8 +48,8 @@ struct record {
 };
 
 struct gn_gnet {
-    struct gn_meter all;   /* also what judges the members: all messages, and who has them */
-    struct gn_meter meter; /* the members' part */
+    struct gn_meter all;   /* Counts all memory, including the delivery records used for checking. */
+    struct gn_meter meter; /* Counts only the memory of the members. */
     struct gn_gnet_config config;
     struct member *members;
     struct gn_wheel wheel;
@@ -66,7 +66,7 @@ struct gn_gnet {
     bool cut;
     enum gn_err err;
     uint64_t hash;
-    struct gn_gnet_totals totals; /* of members that are gone, too */
+    struct gn_gnet_totals totals; /* Network counters, plus the counters of members that have stopped. */
 };
 
 static void set_net_error(struct gn_gnet *n, enum gn_err err)
@@ -133,7 +133,8 @@ static uint32_t place_of_addr(const struct gn_addr *a)
     return (uint32_t)a->ip[3] << 16U | (uint32_t)a->ip[2] << 8U | a->ip[1];
 }
 
-/* Neighbouring places are in different networks: of one network a member remembers but a few. */
+/* Returns a slot's address. Adjacent slots get different subnets, because a member remembers only a few peers per
+ * subnet. */
 static struct gn_addr addr_of_place(uint32_t place)
 {
     return (struct gn_addr){.ip = {11, (uint8_t)place, (uint8_t)(place >> 8U), (uint8_t)(place >> 16U)},
@@ -151,7 +152,7 @@ static void send_frame(struct gn_gnet *n, uint32_t from, const struct gn_gossip_
         return;
     gn_time_us delay = gn_latency_one_way(&n->latency, a->spot, b->spot) + a->access_us + b->access_us;
     if (fx->data.data[0] == GN_GOSSIP_NEIGHBOR)
-        delay *= 3U; /* a handshake comes first */
+        delay *= 3U; /* A new neighbour needs a handshake first. */
     n->frames[ref - 1U].uses++;
     queue_event(n, n->now + delay, to, from, ref);
 }
@@ -175,7 +176,7 @@ static void record_delivery(struct gn_gnet *n, uint32_t place, const struct gn_g
 {
     uint64_t id = gn_load_u64(in->id.b);
     struct gn_gnet_message *m = message_find(n, id);
-    if (!m && in->hops == 0) { /* by its publisher, to itself */
+    if (!m && in->hops == 0) { /* A new message is delivered to its publisher first. */
         if (n->messages_len == n->messages_cap) {
             size_t cap = n->messages_cap ? n->messages_cap * 2U : 256U;
             struct gn_gnet_message *messages = gn_alloc_resize(&n->all.alloc, n->messages, cap * sizeof *messages);
@@ -219,7 +220,7 @@ static void store_member_record(struct gn_gnet *n, uint32_t place, bool on)
     }
 }
 
-/* What a hostile member does instead. False: nothing leaves. */
+/* Alters a frame that a hostile member sends. Returns false if the member drops the frame instead. */
 static bool distort_frame(struct gn_gnet *n, uint32_t place, const struct gn_gossip_effect *fx, uint8_t *bytes)
 {
     struct member *m = &n->members[place];
@@ -233,7 +234,8 @@ static bool distort_frame(struct gn_gnet *n, uint32_t place, const struct gn_gos
     return true;
 }
 
-/* The frame of an effect; copies of one frame share it. The last one is let go. */
+/* Returns the frame for a send effect. Reuses the previous frame `ref` if the data is the same, and otherwise
+ * releases that frame. */
 static uint32_t frame_for(struct gn_gnet *n, uint32_t place, const struct gn_gossip_effect *fx, uint32_t ref,
                           const uint8_t **last)
 {
@@ -291,14 +293,15 @@ static enum gn_err step_member(struct gn_gnet *n, uint32_t place, struct gn_goss
     return err;
 }
 
-/* As the DHT answers: at most 20 at random, dead ones among them. */
+/* Answers a member's search as the DHT would, with a random selection of providers that may include crashed members. */
 static void answer_search(struct gn_gnet *n, uint32_t place)
 {
     struct gn_contact found[GN_GOSSIP_MEMBERS_MAX];
     size_t len = 0;
     uint32_t first = gn_draw_below(draw_for_member(n, place, GN_DRAW_PROTOCOL), GN_GNET_RECORDS);
     for (uint32_t i = 0; i < GN_GNET_RECORDS && len < GN_GOSSIP_MEMBERS_MAX; i++) {
-        const struct record *r = &n->records[(first + i * 7U) % GN_GNET_RECORDS]; /* 7 and 500 share no factor */
+        /* A step of 7 visits all 500 records, because the numbers are coprime. */
+        const struct record *r = &n->records[(first + i * 7U) % GN_GNET_RECORDS];
         if (r->until > n->now && r->place != place)
             found[len++] = r->contact;
     }
@@ -343,7 +346,7 @@ enum gn_err gn_gnet_run(struct gn_gnet *n, gn_time_us until)
     return n->err;
 }
 
-/* ---- Members come and go ---- */
+/* ---- Starting and stopping members ---- */
 
 enum gn_err gn_gnet_start(struct gn_gnet *n, uint32_t place, enum gn_gnet_kind kind)
 {
@@ -361,7 +364,7 @@ enum gn_err gn_gnet_start(struct gn_gnet *n, uint32_t place, enum gn_gnet_kind k
     m->kind = kind;
     m->since = n->now;
     m->timer_at = GN_TIME_NEVER;
-    for (size_t i = 0; i < n->messages_len; i++) /* the member that was here before was another one */
+    for (size_t i = 0; i < n->messages_len; i++) /* A new member has not received any earlier messages. */
         n->messages[i].receivers[place / 8U] &= (uint8_t) ~(1U << (place % 8U));
     struct gn_gossip_config config = {.self = m->contact.id, .cache_bytes = CACHE_BYTES};
     enum gn_err err = gn_gossip_new(&m->engine, &config, &m->env, n->now);
@@ -404,7 +407,7 @@ enum gn_err gn_gnet_publish(struct gn_gnet *n, uint32_t place, size_t len)
     return step_member(n, place, &in);
 }
 
-/* ---- Life ---- */
+/* ---- Setup and teardown ---- */
 
 enum gn_err gn_gnet_new(struct gn_gnet **out, const struct gn_gnet_config *config)
 {
@@ -450,7 +453,7 @@ void gn_gnet_free(struct gn_gnet *n)
     gn_alloc_free(gn_alloc_default(), n);
 }
 
-/* ---- Looking ---- */
+/* ---- Inspection ---- */
 
 gn_time_us gn_gnet_now(const struct gn_gnet *n)
 {
@@ -474,7 +477,8 @@ const struct gn_gnet_message *gn_gnet_messages(const struct gn_gnet *n, size_t *
     return n->messages;
 }
 
-/* Places of the neighbours that are there and take `place` for one, too. */
+/* Writes the slots of a member's mutual neighbours to `out` and returns their number. *all also counts the one-sided
+ * neighbours. */
 static size_t neighbours_of(const struct gn_gnet *n, uint32_t place, uint32_t out[GN_GOSSIP_ACTIVE_MAX], size_t *all)
 {
     struct gn_gossip_neighbour mine[GN_GOSSIP_ACTIVE_MAX], theirs[GN_GOSSIP_ACTIVE_MAX];

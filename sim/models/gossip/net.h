@@ -1,11 +1,8 @@
-/* sim/models/gossip/net.h - a topic under virtual time: the production engine at every place, streams with measured
- * latencies.
+/* sim/models/gossip/net.h - simulates one topic, with the real gossip engine on every member and measured latencies.
  *
- * Life: gn_gnet_new .. gn_gnet_free. Threads: one owner. Purity: pure; everything follows from the configuration.
- *
- * Apart from the world of the DHT (sim/world), so that 10,000 members of one topic run on one core: their searches are
- * answered by a directory that behaves as provider records do. It names members that have crashed until their record
- * expires, and knows the newest GN_GNET_RECORDS only.
+ * This model is separate from the DHT simulation in sim/world, so that 10,000 members can run on one core. A simple
+ * directory stands in for the DHT's provider records. It keeps the newest GN_GNET_RECORDS records, and lists crashed
+ * members until their records expire.
  */
 #ifndef GN_SIM_MODELS_GOSSIP_NET_H
 #define GN_SIM_MODELS_GOSSIP_NET_H
@@ -19,35 +16,36 @@
 #include "overlay/gossip/gossip.h"
 
 #define GN_GNET_PLACES_MAX 200000U
-#define GN_GNET_RECORDS 500U /* provider records that a key may have */
+#define GN_GNET_RECORDS 500U /* Maximum number of provider records for the topic. */
 #define GN_GNET_RECORD_TTL GN_HOURS(1)
 
 enum gn_gnet_kind {
     GN_GNET_HONEST,
-    GN_GNET_SILENCER,  /* takes part in everything, but passes no message on and announces none */
-    GN_GNET_MALICIOUS, /* announces messages that do not exist, and changes those that it passes on */
+    GN_GNET_SILENCER,  /* Follows the protocol, but never forwards or announces a message. */
+    GN_GNET_MALICIOUS, /* Announces messages that do not exist, and alters the messages that it forwards. */
 };
 
 struct gn_gnet_config {
     uint64_t seed;
     uint32_t places;
-    uint64_t memory_max; /* bytes; 0 = no limit */
+    uint64_t memory_max; /* Memory limit in bytes, or 0 for no limit. */
 };
 
-/* One message that was published. */
+/* A published message and its delivery status. */
 struct gn_gnet_message {
     uint64_t id;
     gn_time_us at;
     uint32_t from;
     uint32_t hops;
-    gn_time_us last;    /* when the last one got it */
-    uint8_t *receivers; /* a bit for each place that got it */
+    gn_time_us last;    /* Time of the latest delivery. */
+    uint8_t *receivers; /* Bitmap of the slots that have received the message. */
 };
 
 struct gn_gnet_totals {
     uint64_t events, bytes, frames;
-    uint64_t received, duplicates, delivered, forged; /* forged: delivered though no member published it: must be 0 */
-    uint64_t twice;                                   /* delivered more than once at one place: must be 0 */
+    /* `forged` counts delivered messages that no member published, and must be 0. */
+    uint64_t received, duplicates, delivered, forged;
+    uint64_t twice; /* Repeated deliveries of a message to the same member. Must be 0. */
     uint64_t searches, banned;
 };
 
@@ -55,27 +53,29 @@ struct gn_gnet;
 
 GN_MUST_CHECK enum gn_err gn_gnet_new(struct gn_gnet **out, const struct gn_gnet_config *config);
 void gn_gnet_free(struct gn_gnet *n);
-/* A new member at an empty place. */
+/* Starts a new member in an empty slot. */
 GN_MUST_CHECK enum gn_err gn_gnet_start(struct gn_gnet *n, uint32_t place, enum gn_gnet_kind kind);
-/* It crashes: no other member is told. */
+/* Crashes a member without notifying its neighbours. */
 void gn_gnet_stop(struct gn_gnet *n, uint32_t place);
-/* From now on nothing passes between odd and even places, or again everything. */
+/* Starts or ends a partition between the odd and the even slots. */
 void gn_gnet_cut(struct gn_gnet *n, bool cut);
-/* The member at this place publishes `len` bytes. */
+/* Makes the member in this slot publish a message of `len` bytes. */
 GN_MUST_CHECK enum gn_err gn_gnet_publish(struct gn_gnet *n, uint32_t place, size_t len);
-/* Runs all events up to `until`. NO_MEMORY. */
+/* Processes all events up to `until`. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_gnet_run(struct gn_gnet *n, gn_time_us until);
 
 gn_time_us gn_gnet_now(const struct gn_gnet *n);
-/* When the member there began; GN_TIME_NEVER: no member is there, or it is hostile. */
+/* Returns the start time of the member in this slot, or GN_TIME_NEVER if the member is down or hostile. */
 gn_time_us gn_gnet_since(const struct gn_gnet *n, uint32_t place);
 const struct gn_gossip *gn_gnet_engine(const struct gn_gnet *n, uint32_t place);
-/* Borrowed until the next one is published. */
+/* Returns all published messages. The array is valid until the next message is published. */
 const struct gn_gnet_message *gn_gnet_messages(const struct gn_gnet *n, size_t *len);
 bool gn_gnet_has(const struct gn_gnet_message *m, uint32_t place);
-/* *up: honest members; *reached: those that the first of them reaches over links that both sides know. NO_MEMORY. */
+/* Stores the number of honest members in *up, and the number that the first of them reaches through mutual
+ * neighbours in *reached. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_gnet_connected(const struct gn_gnet *n, uint32_t *reached, uint32_t *up);
-/* Links that only one side knows; *links: all. */
+/* Returns the number of neighbour entries that the other side does not have, and stores the total number of entries
+ * in *links. */
 uint32_t gn_gnet_asymmetric(const struct gn_gnet *n, uint32_t *links);
 void gn_gnet_totals(const struct gn_gnet *n, struct gn_gnet_totals *out);
 uint64_t gn_gnet_hash(const struct gn_gnet *n);

@@ -1,4 +1,4 @@
-/* sim/models/gossip/trial.c - the table of scenarios, and the run second by second. */
+/* sim/models/gossip/trial.c - the built-in topic scenarios, and the code that runs and checks them. */
 #include "sim/models/gossip/trial.h"
 
 #include <stdarg.h>
@@ -8,15 +8,18 @@
 #include "base/check.h"
 #include "sim/engine/draw.h"
 
-#define JOIN GN_SECONDS(60)    /* all members come within this time, */
-#define SETTLE GN_SECONDS(90)  /* and have so much to find their places */
-#define AFTER GN_SECONDS(5)    /* the last message, before the end */
-#define HEAL GN_SECONDS(65)    /* after a partition, before the end */
-#define SETTLED GN_SECONDS(10) /* a member that came less than this before a message need not hear it */
+#define JOIN GN_SECONDS(60)    /* All members join within this time. */
+#define SETTLE GN_SECONDS(90)  /* Time for the members to find their neighbours after joining. */
+#define AFTER GN_SECONDS(5)    /* Minimum time between the last message and the end of the run. */
+#define HEAL GN_SECONDS(65)    /* Time reserved for recovery between the end of a partition and the end of the run. */
+#define SETTLED GN_SECONDS(10) /* A member must have been up this long before a message to be expected to receive it. \
+                                */
 #define MESSAGE_BYTES 64U
-#define TALK GN_SECONDS(20) /* before anything is measured members talk for so long: a tree grows */
+/* Members publish for this long before the measurement, so that the broadcast tree can form. */
+#define TALK GN_SECONDS(20)
 #define NODES_MIN 20U
-#define COPIES_NODES 300U /* of fewer, one link more than a tree has is a share that says nothing */
+/* Redundancy is checked only from this many members, because one extra edge distorts it in a small topic. */
+#define COPIES_NODES 300U
 #define DURATION_MIN GN_MINUTES(1)
 #define DURATION_MAX GN_HOURS(24 * 7)
 
@@ -101,12 +104,12 @@ struct gn_gtrial {
     uint32_t nodes, hostile, joined;
     uint64_t seed, draws;
     gn_time_us end, begins, last_message, cut_for;
-    gn_time_us broken_at, whole_at; /* GN_TIME_NEVER: not yet */
-    uint64_t churn;                 /* millionths of a member that are due to crash */
-    size_t judged;                  /* messages so far, in order */
-    struct gn_gnet_totals before;   /* when the measured part began */
+    gn_time_us broken_at, whole_at; /* Start and end of the fault, or GN_TIME_NEVER if not reached yet. */
+    uint64_t churn;                 /* Accumulated crashes that are due, in millionths of a member. */
+    size_t judged;                  /* Number of messages whose delivery has been checked. */
+    struct gn_gnet_totals before;   /* Counters at the start of the measurement. */
     uint64_t reach_sum, hops_sum, last_sum;
-    uint64_t missed; /* by members, of all messages together */
+    uint64_t missed; /* Missed deliveries, summed over all messages. */
     struct gn_gtrial_report report;
 };
 
@@ -135,7 +138,7 @@ static enum gn_err start_member(struct gn_gtrial *t, uint32_t place)
     return gn_gnet_start(t->net, place, place < t->hostile ? t->scenario->hostile_kind : GN_GNET_HONEST);
 }
 
-/* In an order that has nothing to do with which members are hostile, nor with the halves of a partition. */
+/* Starts the members that are due to join, in a scrambled order that mixes hostile and honest members. */
 static enum gn_err join_some(struct gn_gtrial *t, gn_time_us now)
 {
     uint32_t due = now >= JOIN ? t->nodes : (uint32_t)((uint64_t)t->nodes * now / JOIN) + 1U;
@@ -186,14 +189,15 @@ static void cause_fault(struct gn_gtrial *t, gn_time_us now)
 
 /* ---- Messages ---- */
 
-/* Since then, and still is. */
+/* Returns true if an honest member has been up in this slot continuously since `then`. */
 static bool is_member_since(const struct gn_gtrial *t, uint32_t place, gn_time_us then)
 {
     gn_time_us since = gn_gnet_since(t->net, place);
     return since != GN_TIME_NEVER && since <= then;
 }
 
-/* Of those that were there before and still are, how many have it? Fills `missing` with the number of the others. */
+/* Returns the fraction, in ppm, of the long-standing members that have received a message. Stores the number that
+ * have not in *missing. */
 static uint32_t reach_of(const struct gn_gtrial *t, const struct gn_gnet_message *m, uint64_t *missing)
 {
     uint64_t there = 0, have = 0;
@@ -207,8 +211,8 @@ static uint32_t reach_of(const struct gn_gtrial *t, const struct gn_gnet_message
     return there > 0 ? (uint32_t)(have * 1000000U / there) : 1000000U;
 }
 
-/* Is a share of the members as large as it must be? Where not all are demanded, one may be missing, however few there
- * are: of twelve that is a twelfth. */
+/* Returns true if a message reached enough members. Unless 100% is required, one missing member is always tolerated,
+ * so that small topics can pass. */
 static bool is_reach_enough(uint32_t reach_ppm, uint32_t least_ppm, uint64_t missing)
 {
     return reach_ppm >= least_ppm || (least_ppm < 1000000U && missing <= 1U);
@@ -244,7 +248,7 @@ static void judge_due(struct gn_gtrial *t, bool all)
         judge_message(t, &m[t->judged++]);
 }
 
-/* ---- The run ---- */
+/* ---- Running ---- */
 
 enum gn_err gn_gtrial_run(struct gn_gtrial *t)
 {
@@ -262,7 +266,7 @@ enum gn_err gn_gtrial_run(struct gn_gtrial *t)
             err = gn_gnet_publish(t->net, honest_one(t), MESSAGE_BYTES);
         if (!err)
             err = gn_gnet_run(t->net, now + GN_SECONDS(1) * i / talk);
-        judge_due(t, false); /* at each step, so that a message has its time and not more */
+        judge_due(t, false); /* Check after every step, so that a message gets no more than its allowed time. */
     }
     return err;
 }
@@ -319,9 +323,10 @@ gn_time_us gn_gtrial_end(const struct gn_gtrial *t)
     return t->end;
 }
 
-/* ---- Telling ---- */
+/* ---- Reporting ---- */
 
-/* *reached: by the first member; *links: of all. */
+/* Fills in the member statistics. *reached is the size of the first member's component, and *links the number of
+ * neighbour entries. */
 static void count_members(struct gn_gtrial *t, uint32_t *reached, uint32_t *links)
 {
     struct gn_gtrial_report *r = &t->report;

@@ -1,4 +1,4 @@
-/* sim/models/spaces/history.c - checks as things happen, and of what is left in the end. */
+/* sim/models/spaces/history.c - checks each read and write of a space, and the final state of its replicas. */
 #include "sim/models/spaces/history.h"
 
 #include <inttypes.h>
@@ -45,7 +45,7 @@ static size_t known_place(const struct gn_khist *h, uint32_t member, uint32_t ke
     return (size_t)member * h->keys + key;
 }
 
-/* ---- As it happens ---- */
+/* ---- Checks during the run ---- */
 
 enum gn_err gn_khist_wrote(struct gn_khist *h, gn_time_us now, const struct gn_khist_write *w)
 {
@@ -75,7 +75,8 @@ void gn_khist_acked(struct gn_khist *h, gn_time_us now, size_t write)
     *seen = w->rank.version > *seen ? w->rank.version : *seen;
     if (w->named == 0)
         return;
-    /* Versions of a key only grow, so what is named grows, too. */
+    /* A key's version only increases, so each successful conditional write must require a newer version than the
+     * previous one. */
     holds(h, now, w->named > *named, "kv.once",
           "member %u accepted a write to key %u that required version %" PRIu64
           ", after a write that required version %" PRIu64,
@@ -92,7 +93,7 @@ void gn_khist_read(struct gn_khist *h, gn_time_us now, uint32_t member, uint32_t
     *seen = version > *seen ? version : *seen;
 }
 
-/* ---- In the end ---- */
+/* ---- Checks at the end ---- */
 
 static bool is_same_rank(const struct gn_kv_rank *a, const struct gn_kv_rank *b)
 {

@@ -1,16 +1,13 @@
-/* sim/models/spaces/history.h - what users of a replicated space did and saw, and whether the promises of
- * docs/guides/spaces.md hold.
+/* sim/models/spaces/history.h - checks the reads and writes of a replicated space against docs/guides/spaces.md.
  *
- * Life: gn_khist_init .. gn_khist_fini. Threads: one owner. Purity: pure.
+ * The checker sees only the versions that were returned to users. It verifies these invariants:
  *
- * It knows replicas only from outside: versions that users were given. Promised is:
- *
- *   kv.session    a user never sees a key go back, always finds his own acknowledged writes, and whoever writes after
- *                 having read wins over what he read
- *   kv.once       of the writes at one replica that name the same version one at most is acknowledged
- *   kv.kept       in the end each key has an acknowledged write, or one that ranks higher than all of them
- *   kv.issued     and nothing that was never written
- *   kv.converged  on all replicas the same
+ *   kv.session    A user never reads an older version than before, sees their own acknowledged writes, and
+ *                 always writes a newer version than they have read.
+ *   kv.once       At one replica, at most one conditional write that requires a given version succeeds.
+ *   kv.kept       At the end, each key holds an entry that ranks at least as high as every acknowledged write.
+ *   kv.issued     At the end, no key holds an entry that was never written.
+ *   kv.converged  At the end, all replicas hold the same entries.
  */
 #ifndef GN_SIM_MODELS_SPACES_HISTORY_H
 #define GN_SIM_MODELS_SPACES_HISTORY_H
@@ -26,7 +23,7 @@
 
 struct gn_khist_write {
     uint32_t member, key;
-    uint64_t named; /* the version that it named, 0: none */
+    uint64_t named; /* The version that a conditional write required, or 0 for an unconditional write. */
     struct gn_kv_rank rank;
     bool acked;
 };
@@ -35,26 +32,26 @@ struct gn_khist {
     const struct gn_alloc *alloc;
     struct gn_khist_write *writes;
     size_t len, cap;
-    uint64_t *shown; /* the highest version that the user of each member was shown of each key, */
-    uint64_t *named; /* and the last one that an acknowledged write there named */
+    uint64_t *shown; /* Highest version that each member's user has seen of each key. */
+    uint64_t *named; /* Version that the last successful conditional write required, for each member and key. */
     uint32_t members, keys;
     struct gn_sim_claims claims;
 };
 
-/* NO_MEMORY. Borrows alloc. */
+/* Initializes an empty history that borrows `alloc`. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_khist_init(struct gn_khist *h, const struct gn_alloc *alloc, uint32_t members,
                                         uint32_t keys);
 void gn_khist_fini(struct gn_khist *h);
 
-/* A replica took a write of its user; its number is h->len - 1. NO_MEMORY. */
+/* Records a write that a replica accepted. Afterwards, the write's index is h->len - 1. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_khist_wrote(struct gn_khist *h, gn_time_us now, const struct gn_khist_write *w);
-/* The user was told that it is safe. */
+/* Records that the write with this index was acknowledged to the user as durable. */
 void gn_khist_acked(struct gn_khist *h, gn_time_us now, size_t write);
-/* version 0: there was never anything. A deleted key has the version of its mark. */
+/* Records a read. `version` is 0 if the key was never written. A deleted key has the version of its tombstone. */
 void gn_khist_read(struct gn_khist *h, gn_time_us now, uint32_t member, uint32_t key, uint64_t version);
-/* In the end: what the first member has for a key (NULL: nothing); */
+/* Checks the first member's final entry for a key against all writes. `has` is NULL if the member has no entry. */
 void gn_khist_end(struct gn_khist *h, gn_time_us now, uint32_t key, const struct gn_kv_rank *has);
-/* and another one, beside the first. */
+/* Checks that a member's final entry for a key, `has`, equals the first member's entry. */
 void gn_khist_compare(struct gn_khist *h, gn_time_us now, uint32_t member, uint32_t key, const struct gn_kv_rank *has,
                       const struct gn_kv_rank *first);
 

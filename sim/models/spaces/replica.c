@@ -1,11 +1,11 @@
-/* sim/models/spaces/replica.c - rows in the order of their places, judged by overlay/spaces. */
+/* sim/models/spaces/replica.c - a replica as a sorted array of entries, validated by the code in overlay/spaces. */
 #include "sim/models/spaces/replica.h"
 
 #include <string.h>
 
 #include "base/check.h"
 
-/* ---- As reconciliation sees it ---- */
+/* ---- Data source for set reconciliation ---- */
 
 static unsigned digit_of(const uint8_t place[GN_KV_PLACE], unsigned i)
 {
@@ -80,7 +80,7 @@ void gn_krep_fini(struct gn_krep *r)
 
 /* ---- Rows ---- */
 
-/* Where the place stands, or should. */
+/* Returns the index of the row with this key position, or the index at which such a row would be inserted. */
 static size_t index_of(const struct gn_krep *r, const uint8_t place[GN_KV_PLACE], bool *found)
 {
     size_t i = 0;
@@ -157,12 +157,13 @@ enum gn_err gn_krep_write(struct gn_krep *r, struct gn_krep_row *out, uint32_t k
     struct gn_kv_rank rank = {.version = e.version, .writer = r->id};
     gn_kv_entry_hash(&rank.hash, &e, &r->crypto);
     gn_kv_entry_place(place, &r->writers.space, e.key, &r->crypto);
-    store_row(r, e.bytes, &rank, place); /* the rule has been asked; a replica does not judge its own writes */
+    /* A local write is not validated again, because gn_kv_write_decide has accepted it. */
+    store_row(r, e.bytes, &rank, place);
     *out = *gn_krep_find(r, key);
     return GN_OK;
 }
 
-/* ---- The disk ---- */
+/* ---- Simulated disk ---- */
 
 void gn_krep_commit(struct gn_krep *r)
 {

@@ -1,4 +1,4 @@
-/* sim/models/spaces/talk.c - the sessions of both sides, and the bytes between them. */
+/* sim/models/spaces/talk.c - connects the sync sessions of two replicas through a buffer. */
 #include "sim/models/spaces/talk.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* sim/models/spaces/trial.c - members of a space, their users, their disks, and what goes wrong. */
+/* sim/models/spaces/trial.c - simulates the members of a space, with their users, disks, syncs and faults. */
 #include "sim/models/spaces/trial.h"
 
 #include <string.h>
@@ -9,15 +9,17 @@
 #include "sim/engine/wheel.h"
 #include "sim/models/spaces/talk.h"
 
-#define WALL_MS UINT64_C(1800000000000) /* at time 0 */
-#define QUIET GN_SECONDS(60)            /* before the end: nothing is written, nothing fails, members meet */
+#define WALL_MS UINT64_C(1800000000000) /* Unix time in milliseconds at virtual time 0. */
+/* The run ends with this period without writes or faults, so that the replicas can converge. */
+#define QUIET GN_SECONDS(60)
 #define USER_EVERY GN_MS(400)
 #define SYNC_EVERY GN_SECONDS(2)
 #define FAULT_EVERY GN_SECONDS(6)
 #define COMMIT_WITHIN GN_MS(50)
 #define DOWN_FOR GN_SECONDS(5)
-#define SKEW_MS 140000U /* a clock is this much ahead at most, or behind: two differ by less than GN_KV_DRIFT_MS */
-#define GRAIN GN_MS(50) /* users act at the same moments, so that versions tie */
+/* Maximum clock error in either direction. Any two clocks then differ by less than GN_KV_DRIFT_MS. */
+#define SKEW_MS 140000U
+#define GRAIN GN_MS(50) /* Users act at multiples of this time, which provokes writes with equal versions. */
 #define TALKS_MAX 32U
 #define NEWS_MAX 1024U
 #define NEWS_LOST_PPM 100000U
@@ -31,16 +33,16 @@ enum what { WHAT_USER = 1, WHAT_COMMIT, WHAT_START_SYNC, WHAT_SYNC, WHAT_NEWS, W
 struct member {
     struct gn_krep replica;
     bool up, committing;
-    uint32_t side; /* of the partition */
+    uint32_t side; /* The member's side of the partition. */
     uint32_t life;
     int64_t skew_ms;
-    uint64_t known[GN_KREP_KEYS]; /* versions as the user last read them */
-    size_t open[OPEN_MAX];        /* writes that are not on the disk */
+    uint64_t known[GN_KREP_KEYS]; /* The version of each key that the user read last. */
+    size_t open[OPEN_MAX];        /* History indexes of the writes that are not yet committed. */
     size_t open_len;
 };
 
 struct sync_session {
-    struct gn_ktalk *talk; /* NULL: free */
+    struct gn_ktalk *talk; /* NULL if this entry is unused. */
     uint32_t members[2], lives[2];
 };
 
@@ -50,8 +52,8 @@ struct news {
 };
 
 struct gn_ktrial {
-    struct gn_meter all;   /* also the history that judges the members */
-    struct gn_meter meter; /* the members' part */
+    struct gn_meter all;   /* Counts all memory, including the history used for checking. */
+    struct gn_meter meter; /* Counts only the memory of the members. */
     struct gn_wheel wheel;
     struct gn_khist history;
     struct member *members;
@@ -116,14 +118,14 @@ static void commit_soon(struct gn_ktrial *t, uint32_t at)
     m->committing = true;
 }
 
-/* By the topic of the space: to all that can hear it, mostly. */
+/* Gossips a new entry to every reachable member, with some random loss. */
 static void broadcast_row(struct gn_ktrial *t, uint32_t from, const struct gn_krep_row *row)
 {
     uint32_t slot = 0;
     while (slot < NEWS_MAX && t->news[slot].uses > 0)
         slot++;
     if (slot == NEWS_MAX)
-        return; /* members that meet find it */
+        return; /* Drop the gossip. A later sync will deliver the entry. */
     t->news[slot].row = *row;
     for (uint32_t i = 0; i < t->nodes; i++) {
         if (!can_sync(&t->members[from], &t->members[i]) || gn_draw_hit(draw_kv_trial(t), NEWS_LOST_PPM))
@@ -162,7 +164,7 @@ static void read_trial_key(struct gn_ktrial *t, uint32_t at, uint32_t key)
 {
     struct member *m = &t->members[at];
     if (m->committing)
-        commit_writes(t, m); /* no user is shown what a crash may take back */
+        commit_writes(t, m); /* Commit first, so that a user never reads data that a crash could undo. */
     const struct gn_krep_row *row = gn_krep_find(&m->replica, key);
     m->known[key] = row ? row->rank.version : 0;
     gn_khist_read(&t->history, t->now, at, key, m->known[key]);
@@ -196,14 +198,14 @@ static void act_as_user(struct gn_ktrial *t, uint32_t at)
     const struct gn_kv_change from_known = {.cond = GN_KV_IF_VERSION, .version = t->members[at].known[key]};
     if (what >= 3 && what < 7)
         write_trial_key(t, at, key, &(struct gn_kv_change){.del = what == 6});
-    else if (what >= 7 && from_known.version > 0) /* two programs that have read the same, just now or a while ago */
+    else if (what >= 7 && from_known.version > 0) /* Simulate two programs that both write based on the same version. */
         for (int i = 0; i < 2; i++)
             write_trial_key(t, at, key, &from_known);
     if (t->members[at].open_len > 0 && gn_draw_hit(draw_kv_trial(t), CRASH_PPM))
-        crash_member(t, at); /* before the disk has it */
+        crash_member(t, at); /* Crash before the write is committed. */
 }
 
-/* ---- Meeting ---- */
+/* ---- Syncs ---- */
 
 static void end_sync(struct gn_ktrial *t, struct sync_session *c, bool over)
 {
@@ -268,7 +270,7 @@ static void receive_gossip(struct gn_ktrial *t, uint32_t at, uint32_t slot)
         commit_soon(t, at);
 }
 
-/* ---- What goes wrong ---- */
+/* ---- Faults ---- */
 
 static void inject_fault(struct gn_ktrial *t)
 {
@@ -284,13 +286,14 @@ static void inject_fault(struct gn_ktrial *t)
         crash_member(t, (uint32_t)(m - t->members));
     else if (what == 1)
         m->skew_ms =
-            (int64_t)draw_kv_below(t, 2U * SKEW_MS / 1000U) * 1000 - (int64_t)SKEW_MS; /* set by hand, or by NTP */
+            /* The clock is stepped, as by an administrator or NTP. */
+            (int64_t)draw_kv_below(t, 2U * SKEW_MS / 1000U) * 1000 - (int64_t)SKEW_MS;
     for (uint32_t i = 0; i < t->nodes && what > 1; i++)
         t->members[i].side = what == 2 ? draw_kv_below(t, 2) : 0;
     t->report.partitions += what == 2;
 }
 
-/* ---- The run ---- */
+/* ---- Running ---- */
 
 static void handle_trial_event(struct gn_ktrial *t, const struct gn_event *e)
 {
@@ -324,7 +327,7 @@ static void handle_trial_event(struct gn_ktrial *t, const struct gn_event *e)
     }
 }
 
-/* All promises are due: the last minute was quiet. */
+/* Checks the final state of all replicas, which must have converged during the quiet last minute. */
 static void check_end(struct gn_ktrial *t)
 {
     for (uint32_t key = 0; key < GN_KREP_KEYS; key++) {
@@ -357,9 +360,9 @@ bool gn_ktrial_is_over(const struct gn_ktrial *t)
     return t->now >= t->end;
 }
 
-/* ---- Life ---- */
+/* ---- Setup and teardown ---- */
 
-/* The first member owns the space and lets the others write. */
+/* Creates the members. The first member owns the space and grants write access to all other members. */
 static enum gn_err make_members(struct gn_ktrial *t)
 {
     struct gn_id ids[GN_KTRIAL_NODES_MAX];

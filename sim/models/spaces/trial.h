@@ -1,9 +1,9 @@
-/* sim/models/spaces/trial.h - the scenario `kv-history`: members of a replicated space write at the same time, are cut
- * off from each other, crash, and have clocks that differ; what their users were promised is checked.
+/* sim/models/spaces/trial.h - the scenario `kv-history`, which checks the consistency of a replicated space.
  *
- * Life: gn_ktrial_new .. gn_ktrial_free. Threads: one owner. Purity: pure; everything follows from the options.
+ * Members write concurrently while they crash, are partitioned and have skewed clocks. Each call of gn_ktrial_run
+ * advances the run by one virtual second:
  *
- *     while (!gn_ktrial_is_over(t) && gn_ktrial_run(t) == GN_OK) { show progress }     a virtual second each
+ *     while (!gn_ktrial_is_over(t) && gn_ktrial_run(t) == GN_OK) { show progress }
  */
 #ifndef GN_SIM_MODELS_SPACES_TRIAL_H
 #define GN_SIM_MODELS_SPACES_TRIAL_H
@@ -18,10 +18,10 @@
 #define GN_KTRIAL_DURATION GN_MINUTES(10)
 
 struct gn_ktrial_options {
-    uint32_t nodes;      /* 0 = GN_KTRIAL_NODES; 2 .. GN_KTRIAL_NODES_MAX */
-    gn_time_us duration; /* 0 = GN_KTRIAL_DURATION; 2 min .. 24 h */
+    uint32_t nodes;      /* 2 to GN_KTRIAL_NODES_MAX, or 0 for GN_KTRIAL_NODES. */
+    gn_time_us duration; /* 2 minutes to 7 days, or 0 for GN_KTRIAL_DURATION. */
     uint64_t seed;
-    uint64_t memory_max; /* bytes; 0 = no limit */
+    uint64_t memory_max; /* Memory limit in bytes, or 0 for no limit. */
 };
 
 struct gn_ktrial_report {
@@ -30,19 +30,19 @@ struct gn_ktrial_report {
     gn_time_us virtual_us;
     uint64_t events, trace_hash, bytes;
     uint64_t writes, acknowledged, reads;
-    uint64_t set, outrun; /* writes that named a version: took place, were told that it is another one */
-    uint64_t ties;        /* entries that met one of the same version, of another writer */
-    uint64_t talks, cut;  /* conversations that came to their end; that did not */
+    uint64_t set, outrun; /* Conditional writes that succeeded, and that failed with a version mismatch. */
+    uint64_t ties;        /* Received entries that had the same version as another writer's stored entry. */
+    uint64_t talks, cut;  /* Syncs that completed, and syncs that were interrupted. */
     uint64_t news, crashes, partitions;
     struct gn_sim_claims claims;
 };
 
 struct gn_ktrial;
 
-/* INVALID: nodes or duration out of range. NO_MEMORY. */
+/* Creates a run. Returns GN_E_INVALID if the node count or duration is out of range, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_ktrial_new(struct gn_ktrial **out, const struct gn_ktrial_options *options);
 void gn_ktrial_free(struct gn_ktrial *t);
-/* One virtual second more. NO_MEMORY. */
+/* Advances the run by one virtual second. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_ktrial_run(struct gn_ktrial *t);
 bool gn_ktrial_is_over(const struct gn_ktrial *t);
 void gn_ktrial_report(const struct gn_ktrial *t, struct gn_ktrial_report *out);

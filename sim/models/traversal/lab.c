@@ -1,4 +1,4 @@
-/* sim/models/traversal/lab.c - nodes, their packets on the way, and their clocks. */
+/* sim/models/traversal/lab.c - simulates the nodes, packets and timers of the NAT traversal model. */
 #include "sim/models/traversal/lab.h"
 
 #include <string.h>
@@ -8,13 +8,13 @@
 #include "sim/engine/event_heap.h"
 #include "transport/link/link_paths.h"
 
-#define START GN_SECONDS(100) /* time 0 means "never" in some places */
-#define PING 0x04U            /* stands for the sealed query of a node's probe, and for its answer: */
+#define START GN_SECONDS(100) /* The clock starts above zero, because some code uses time 0 to mean "never". */
+#define PING 0x04U            /* PING and PONG stand in for the encrypted query and response of a probe. */
 #define PONG 0x05U
 #define PING_BYTES 9U
 #define ROUNDS_MAX 64U
 #define PIECE 16384U
-#define RELAYS_MAX 32U /* that a node knows */
+#define RELAYS_MAX 32U /* Maximum number of relay candidates that a node knows. */
 
 enum what { ARRIVES, WAKES };
 
@@ -29,18 +29,19 @@ struct node {
     uint32_t number;
     gn_time_us line;
     struct gn_sim_nat nat;
-    struct gn_links *links; /* NULL: no node is here */
+    struct gn_links *links; /* NULL if the node is down. */
     struct gn_traversal_engine *engine;
-    struct gn_addr addr; /* outside */
+    struct gn_addr addr; /* The node's public address. */
     struct gn_id id;
     gn_time_us wakes_at, sweep_at, tick_at;
     uint32_t seq;
     bool awake, pumping, wants_tick;
-    uint8_t record[GN_NAT_CANDIDATES_BYTES_MAX]; /* that every node finds */
+    /* The node's published address record, which every node can look up. */
+    uint8_t record[GN_NAT_CANDIDATES_BYTES_MAX];
     size_t record_len;
-    gn_time_us published_at; /* the answer to calls->publish is due; GN_TIME_NEVER: none */
+    gn_time_us published_at; /* Time at which the pending publish completes, or GN_TIME_NEVER. */
     struct gn_id looked_up;
-    gn_time_us found_at; /* the same of look_up */
+    gn_time_us found_at; /* Time at which the pending lookup completes, or GN_TIME_NEVER. */
 };
 
 struct gn_lab {
@@ -51,16 +52,16 @@ struct gn_lab {
     uint32_t len;
     struct gn_event_heap events;
     struct in_flight *in_flight;
-    uint32_t in_flight_len, in_flight_cap, free; /* free: number + 1 of the first */
+    uint32_t in_flight_len, in_flight_cap, free; /* `free` is the index of the first free packet plus 1, or 0. */
     uint64_t happened, hash;
     enum gn_err err;
 };
 
-/* A stream that content is fetched by, on either side. */
+/* The state of a file transfer stream, at either end. */
 struct fetch_stream {
     struct node *node;
     struct gn_link_stream *stream;
-    struct gn_lab_fetch *fetch; /* NULL: the side that gives */
+    struct gn_lab_fetch *fetch; /* The result to fill in at the downloading end, or NULL at the sending end. */
     uint64_t left;
 };
 
@@ -114,7 +115,8 @@ static bool allocate_in_flight(struct gn_lab *l, uint32_t *place)
     return true;
 }
 
-/* ttl: a packet that dies on the way has opened its own NAT all the same. */
+/* Sends a datagram through the node's NAT. With a nonzero `ttl`, the datagram opens the NAT mapping but never
+ * arrives. */
 static void send_lab_datagram(struct node *n, const struct gn_addr *to, uint8_t ttl, struct gn_slice bytes)
 {
     struct gn_lab *l = n->lab;
@@ -137,7 +139,7 @@ static void send_lab_datagram(struct node *n, const struct gn_addr *to, uint8_t 
     push_lab_event(l, n, there, gn_time_add(l->now, n->line + there->line), place << 1U | ARRIVES);
 }
 
-/* ---- What the engine needs ---- */
+/* ---- Callbacks for the traversal engine ---- */
 
 static void arm_node(struct node *n, gn_time_us at)
 {
@@ -184,7 +186,7 @@ static bool is_public(const struct node *n)
     return n->nat.kind->public && n->nat.kind->lets_in == GN_SIM_NAT_BY_NONE;
 }
 
-/* Some of all, as a routing table has. */
+/* Returns a subset of the public nodes as relay candidates, as a routing table would. */
 static size_t on_relays(void *ctx, struct gn_contact *out, size_t cap)
 {
     const struct node *n = ctx;
@@ -228,7 +230,8 @@ static bool on_look_up(void *ctx, const struct gn_id *peer)
         return false;
     }
     n->looked_up = *peer;
-    n->found_at = gn_time_add(n->lab->now, 4U * n->line); /* there and back, by nodes elsewhere */
+    /* Model a DHT lookup as one round trip to a similarly distant node. */
+    n->found_at = gn_time_add(n->lab->now, 4U * n->line);
     arm_node(n, n->found_at);
     return true;
 }
@@ -264,7 +267,7 @@ static const struct gn_traversal_calls calls = {.probe = on_probe,
                                                 .publish = on_publish,
                                                 .wake = on_wake};
 
-/* The DHT answers. */
+/* Completes the simulated DHT publish and lookup when they are due. */
 static void answer_from_dht(struct node *n)
 {
     struct gn_lab *l = n->lab;
@@ -288,7 +291,7 @@ static void answer_from_dht(struct node *n)
     gn_traversal_engine_record_over(n->engine, &peer);
 }
 
-/* ---- The links ---- */
+/* ---- QUIC connections ---- */
 
 static gn_time_us now_of(void *ctx)
 {
@@ -380,7 +383,7 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     const gn_time_us now = f->node->lab->now;
 
     gn_link_consume(f->stream, data.len);
-    if (!f->fetch) { /* how much is wanted */
+    if (!f->fetch) { /* At the sending end, the request contains the number of bytes to send. */
         f->left = data.len == 8 ? gn_load_u64(data.data) : 0;
         write_fetch_pieces(f);
         return;
@@ -436,7 +439,7 @@ enum gn_err gn_lab_fetch(struct gn_lab *l, struct gn_lab_fetch *fetch, uint32_t 
         return GN_E_NO_MEMORY;
     }
     if (l->nodes[from].nat.kind->public) {
-        peer.addr = l->nodes[from].addr; /* as records of providers tell */
+        peer.addr = l->nodes[from].addr; /* A provider record would contain the address of a public node. */
     }
     *fetch = (struct gn_lab_fetch){.asked_at = l->now};
     *f = (struct fetch_stream){.node = n, .fetch = fetch};
@@ -450,7 +453,7 @@ enum gn_err gn_lab_fetch(struct gn_lab *l, struct gn_lab_fetch *fetch, uint32_t 
     return gn_link_write(f->stream, gn_slice_of(wanted, sizeof wanted), true);
 }
 
-/* ---- Time ---- */
+/* ---- Timers and events ---- */
 
 static void rearm_node(struct node *n)
 {
@@ -517,7 +520,7 @@ static void handle_event(struct gn_lab *l, const struct gn_event *e)
 
     if ((e->ref & 1U) == WAKES) {
         if (!n->links || e->at != n->wakes_at) {
-            return; /* an earlier one came since */
+            return; /* This timer is stale, because it was rescheduled or the node has stopped. */
         }
         n->wakes_at = GN_TIME_NEVER;
         run_due_work(n);
@@ -569,7 +572,7 @@ void gn_lab_status(const struct gn_lab *l, uint32_t number, struct gn_traversal_
     gn_traversal_engine_status(l->nodes[number].engine, out);
 }
 
-/* ---- Life ---- */
+/* ---- Setup and teardown ---- */
 
 enum gn_err gn_lab_new(struct gn_lab **out, const struct gn_lab_config *config)
 {

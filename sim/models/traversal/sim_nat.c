@@ -1,4 +1,4 @@
-/* sim/models/traversal/sim_nat.c - a list of ways out, few enough to be searched. */
+/* sim/models/traversal/sim_nat.c - a NAT whose mappings are kept in a short list that is searched linearly. */
 #include "sim/models/traversal/sim_nat.h"
 
 #include <string.h>
@@ -115,8 +115,8 @@ bool gn_sim_nat_out(struct gn_sim_nat *b, uint16_t *port, const struct gn_addr *
     return true;
 }
 
-/* Linux does so when its firewall lets the packet through to the router itself: the connection that it begins is the
- * stranger's, and has the port. */
+/* Records an unsolicited packet the way Linux does when its firewall accepts the packet for the router itself. The
+ * resulting connection entry occupies the usual port, so later packets to that remote get a different port. */
 static void record_unsolicited(struct gn_sim_nat *b, const struct gn_addr *from, gn_time_us now)
 {
     struct gn_sim_nat_mapping *mapping = add_nat_mapping(b);

@@ -1,4 +1,4 @@
-/* sim/models/traversal/trial.c - which NAT each node is behind, when it fetches, and what relays may carry. */
+/* sim/models/traversal/trial.c - assigns NATs to the nodes, starts fetches, and checks the limits of the relays. */
 #include "sim/models/traversal/trial.h"
 
 #include <stdio.h>
@@ -7,15 +7,15 @@
 
 #include "sim/engine/meter.h"
 
-#define SETTLES 10U /* seconds before the first fetch, and after the last */
+#define SETTLES 10U /* No fetch starts in the first SETTLES seconds or in the last LAST seconds. */
 #define LAST 30U
-#define EACH_HOME_S 300U /* a home wants something so often */
+#define EACH_HOME_S 300U /* Mean time in seconds between the fetches of one node. */
 #define BYTES (UINT64_C(4) << 20)
-#define RELAY_RATE (UINT64_C(1) << 20) /* the daemon's standard */
+#define RELAY_RATE (UINT64_C(1) << 20) /* The daemon's default relay bandwidth, in bytes per second. */
 #define WITHIN GN_SECONDS(30)
 
-/* Of 1,000 nodes; how many are at home: IPFS's crawls of 2024 found 91 %. What their routers do: the kinds of
- * tests/nat, the usual ones most. */
+/* Share of each NAT kind, per 1,000 nodes. IPFS crawls in 2024 found 91% of the nodes behind a NAT or firewall. The
+ * kinds are those of tests/nat, weighted towards the common kinds. */
 static const struct {
     const char *kind;
     uint32_t permille;
@@ -29,9 +29,9 @@ struct gn_rtrial {
     struct gn_rng rng;
     gn_time_us began;
     uint32_t homes, seconds;
-    struct gn_lab_fetch *fetches; /* one for each, to the end: they count for no node's memory */
+    struct gn_lab_fetch *fetches; /* Results of all fetches. They are not counted as node memory. */
     uint32_t fetches_len, fetches_cap;
-    uint64_t *carried; /* by node, of a relay */
+    uint64_t *carried; /* Bytes that each node had relayed at the previous check. */
     struct gn_rtrial_report report;
 };
 
@@ -40,7 +40,7 @@ static const struct gn_sim_nat_kind *draw_kind(struct gn_rtrial *t, uint32_t num
     uint32_t at = (uint32_t)gn_rng_below(&t->rng, 1000);
 
     if (number < 4) {
-        return gn_sim_nat_kind("none"); /* else a small swarm might have no relay */
+        return gn_sim_nat_kind("none"); /* Ensure that even a small network has relays. */
     }
     for (size_t i = 0; i < sizeof nat_shares / sizeof *nat_shares; i++) {
         if (at < nat_shares[i].permille) {
@@ -115,7 +115,7 @@ void gn_rtrial_free(struct gn_rtrial *t)
     gn_alloc_free(gn_alloc_default(), t);
 }
 
-/* ---- A second ---- */
+/* ---- Running ---- */
 
 static enum gn_err begin_fetches(struct gn_rtrial *t)
 {
@@ -148,7 +148,7 @@ static void check_relays(struct gn_rtrial *t)
         gn_lab_status(t->lab, i, &s);
         const uint64_t bytes = s.counters.bytes - t->carried[i];
         const bool holds = s.reservations <= GN_RELAY_RESERVATIONS_MAX && s.circuits <= GN_RELAY_CIRCUITS_MAX &&
-                           bytes <= 3U * RELAY_RATE; /* two seconds' worth may go at once */
+                           bytes <= 3U * RELAY_RATE; /* The rate limiter allows a burst of two seconds' traffic. */
 
         t->carried[i] = s.counters.bytes;
         r->reservations_max = s.reservations > r->reservations_max ? s.reservations : r->reservations_max;
@@ -180,7 +180,7 @@ bool gn_rtrial_is_over(const struct gn_rtrial *t)
     return GN_SECONDS(t->seconds) >= t->options.duration;
 }
 
-/* ---- The end ---- */
+/* ---- Reporting ---- */
 
 static int by_time(const void *left, const void *right)
 {

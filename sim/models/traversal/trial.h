@@ -1,9 +1,9 @@
-/* sim/models/traversal/trial.h - the scenario `home-files`: most nodes are at home, and strangers fetch from each
- * other.
+/* sim/models/traversal/trial.h - the scenario `home-files`, in which nodes behind NATs fetch files from random
+ * peers.
  *
- * Life: gn_rtrial_new .. gn_rtrial_free. Threads: one owner. Purity: as sim/models/traversal/lab.h.
+ * Each call of gn_rtrial_run advances the run by one virtual second:
  *
- *     while (!gn_rtrial_is_over(t) && gn_rtrial_run(t) == GN_OK) { show progress }     a virtual second each
+ *     while (!gn_rtrial_is_over(t) && gn_rtrial_run(t) == GN_OK) { show progress }
  */
 #ifndef GN_SIM_MODELS_TRAVERSAL_TRIAL_H
 #define GN_SIM_MODELS_TRAVERSAL_TRIAL_H
@@ -19,10 +19,10 @@
 #define GN_RTRIAL_DURATION GN_MINUTES(5)
 
 struct gn_rtrial_options {
-    uint32_t nodes;      /* 0 = GN_RTRIAL_NODES; 20 .. GN_RTRIAL_NODES_MAX */
-    gn_time_us duration; /* 0 = GN_RTRIAL_DURATION; 1 min .. 7 days */
+    uint32_t nodes;      /* 20 to GN_RTRIAL_NODES_MAX, or 0 for GN_RTRIAL_NODES. */
+    gn_time_us duration; /* 1 minute to 7 days, or 0 for GN_RTRIAL_DURATION. */
     uint64_t seed;
-    uint64_t memory_max; /* bytes; 0 = no limit */
+    uint64_t memory_max; /* Memory limit in bytes, or 0 for no limit. */
 };
 
 struct gn_rtrial_report {
@@ -30,20 +30,20 @@ struct gn_rtrial_report {
     uint32_t nodes, homes;
     gn_time_us virtual_us;
     uint64_t events, trace_hash, bytes_per_node;
-    uint32_t fetches, served, direct;      /* direct: for a part of them at least */
-    gn_time_us first_p50, first_p95;       /* from the request to the first byte */
-    gn_time_us direct_p50, direct_p95;     /* to the first byte over a direct path */
-    size_t reservations_max, circuits_max; /* of any one relay, at any time */
-    uint64_t relay_bytes_per_s_max;        /* over a second */
+    uint32_t fetches, served, direct;      /* `direct` counts the fetches that received any data over a direct path. */
+    gn_time_us first_p50, first_p95;       /* Time from the request to the first byte. */
+    gn_time_us direct_p50, direct_p95;     /* Time from the request to the first byte over a direct path. */
+    size_t reservations_max, circuits_max; /* Peak numbers on any single relay. */
+    uint64_t relay_bytes_per_s_max;        /* Most bytes that any relay forwarded in one second. */
     struct gn_sim_claims claims;
 };
 
 struct gn_rtrial;
 
-/* INVALID: nodes or duration out of range. NO_MEMORY. */
+/* Creates a run. Returns GN_E_INVALID if the node count is out of range, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_rtrial_new(struct gn_rtrial **out, const struct gn_rtrial_options *options);
-void gn_rtrial_free(struct gn_rtrial *t); /* NULL is fine */
-/* One virtual second more. NO_MEMORY. */
+void gn_rtrial_free(struct gn_rtrial *t); /* Accepts NULL. */
+/* Advances the run by one virtual second. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_rtrial_run(struct gn_rtrial *t);
 bool gn_rtrial_is_over(const struct gn_rtrial *t);
 void gn_rtrial_report(const struct gn_rtrial *t, struct gn_rtrial_report *out);
