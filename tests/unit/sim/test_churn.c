@@ -391,13 +391,13 @@ static void bad_traces_are_refused_with_their_line(void **state)
         unsigned line;
         const char *why;
     } bad[] = {
-        {"1 2 crash\n1 2\n", 2, "seconds, place"},
+        {"1 2 crash\n1 2\n", 2, "seconds, a node number"},
         {"1 2 vanish", 1, "up, new, crash or leave"},
         {"1 1048576 crash", 1, "1048575"},
-        {"1 -2 crash", 1, "seconds, place"},
+        {"1 -2 crash", 1, "seconds, a node number"},
         {"1 2 crash now", 1, "expected a time in seconds"},
         {"99999999999 2 crash", 1, "expected a time in seconds"},
-        {"\n2 1 crash\n1 2 crash", 3, "ordered"},
+        {"\n2 1 crash\n1 2 crash", 3, "sorted by time"},
         {"1 7 up", 1, "node 7 is already up"},
         {"1 7 crash\n2 7 leave", 2, "node 7 is already down"},
     };

@@ -143,7 +143,7 @@ static const struct wrong wrongs[] = {
     {HEAD "entries\n2 1 crash\n1 1 crash\n", 15, "back in time"},
     {HEAD "entries\n1 20 crash\n", 14, "from 0 to 19"},
     {HEAD "entries\n1 * crash\n", 14, "expected a node number"},
-    {HEAD "entries\n1 1 cut\n", 14, "worldwide"},
+    {HEAD "entries\n1 1 cut\n", 14, "affects the whole network"},
     {HEAD "entries\n1 1 explode\n", 14, "unknown action 'explode'"},
     {HEAD "entries\n1 1 start\n", 14, "expected one of fresh, again"},
     {HEAD "entries\n1 1 start stale\n", 14, "expected one of fresh, again"},

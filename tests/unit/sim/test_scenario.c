@@ -235,7 +235,7 @@ static void regions_settings_and_demands_are_read(void **state)
     static const struct {
         const char *text, *why;
     } wrong[] = {{"[regions]\nplaces = Paris 30%, Atlantis 30%\n", "unknown city 'Atlantis'"},
-                 {"[regions]\nplaces = Paris 60%, Rome 60%\n", "120% together"},
+                 {"[regions]\nplaces = Paris 60%, Rome 60%\n", "add up to 120%"},
                  {"[regions]\nplaces = Paris 30, Rome 60%\n", "'30' is not a percentage"},
                  {"[regions]\nplaces = Paris 30%, Paris 60%\n", "twice"},
                  {"[pass]\nlookup_p50 = 1s\n", "lookup_every, which is not set"},
