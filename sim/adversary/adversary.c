@@ -47,8 +47,9 @@ static void replay_writes(struct gn_adversary *a, struct gn_adversary_member *m)
 /* ---- Responses of hostile nodes ---- */
 
 #define REPLY_BYTES 2048U
-#define JUNK_BITS 48U /* A fake id shares this many leading bits with the target, so it is closer than any real node. \
-                       */
+#define JUNK_BITS \
+    48U /* A fake id shares this many leading bits with the target, so it is closer than any real node. \
+         */
 
 /* Merges the hostile nodes into the `have` contacts in `out`, sorted by distance to `target`. Returns the new number
  * of contacts. */

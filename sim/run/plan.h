@@ -19,8 +19,9 @@
 
 #define GN_PLAN_NAME_MAX 32U
 #define GN_PLAN_END_MAX GN_HOURS(24 * 15) /* Maximum virtual duration of a plan. */
-#define GN_SIM_WARM_AT GN_SECONDS(1) /* In a warm start, the nodes that are up at this time get full routing tables. \
-                                      */
+#define GN_SIM_WARM_AT \
+    GN_SECONDS(1) /* In a warm start, the nodes that are up at this time get full routing tables. \
+                   */
 #define GN_PLAN_WHY_MAX 240U
 
 /* One action at one point in time. The action (sim/run/action.h) defines the meaning of `word` and `args`. */

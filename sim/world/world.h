@@ -91,8 +91,9 @@ struct gn_meter;
 const char *gn_world_fidelity_name(uint32_t fidelity);
 
 #define GN_WORLD_SHARDS_MAX 64U
-#define GN_WORLD_WINDOW GN_MS(1) /* Length of a synchronization window, which is also the minimum delay of a packet. \
-                                  */
+#define GN_WORLD_WINDOW \
+    GN_MS(1) /* Length of a synchronization window, which is also the minimum delay of a packet. \
+              */
 
 /* A thread pool that runs the shards in parallel. The caller provides it, because the simulator starts no threads. */
 struct gn_world_threads {

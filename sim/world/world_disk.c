@@ -11,8 +11,9 @@
 #include "sim/world/world_state.h"
 
 #define READS_MAX 64U
-#define COUNTER (UINT64_C(7) << 60U) /* First random number counter for disk faults. Each request uses four counters. \
-                                      */
+#define COUNTER \
+    (UINT64_C(7) << 60U) /* First random number counter for disk faults. Each request uses four counters. \
+                          */
 
 /* ---- Faults ---- */
 

@@ -7,10 +7,11 @@
 #include "sim/world/world_state.h"
 
 #define REORDER_MAX GN_MS(50)
-#define ASKED_KEEP GN_SECONDS(3) /* How long a query can still be answered. The overlay's hard timeout is only 1.5 s. \
-                                  */
-#define STEADY_BITS 17U          /* The jitter of QUIC packets is redrawn every 2^17 microseconds (131 ms). */
-#define STREAM_TRIPS 3U          /* A query on a new stream takes this many one-way trips, including the handshake. */
+#define ASKED_KEEP \
+    GN_SECONDS(3)       /* How long a query can still be answered. The overlay's hard timeout is only 1.5 s. \
+                         */
+#define STEADY_BITS 17U /* The jitter of QUIC packets is redrawn every 2^17 microseconds (131 ms). */
+#define STREAM_TRIPS 3U /* A query on a new stream takes this many one-way trips, including the handshake. */
 
 /* Overheads and minimum sizes of datagrams in bytes (docs/reference/protocol.md, "Sealed datagrams"). */
 #define QUERY_AROUND 97U

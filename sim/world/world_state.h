@@ -27,9 +27,10 @@
 #include "sim/world/path.h"
 #include "sim/world/world.h"
 
-#define GN_WORLD_REPLY_MAX 1150U       /* Maximum size of a response body in a datagram, in bytes. */
-#define GN_WORLD_START GN_SECONDS(100) /* The clock starts above zero, because some code uses time 0 to mean "never". \
-                                        */
+#define GN_WORLD_REPLY_MAX 1150U /* Maximum size of a response body in a datagram, in bytes. */
+#define GN_WORLD_START \
+    GN_SECONDS(100) /* The clock starts above zero, because some code uses time 0 to mean "never". \
+                     */
 
 /* The kind of an event, stored in the upper 3 bits of `ref`. The lower 29 bits hold a packet handle or an alarm's
  * argument. */

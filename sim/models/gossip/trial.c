@@ -8,12 +8,13 @@
 #include "base/check.h"
 #include "sim/engine/draw.h"
 
-#define JOIN GN_SECONDS(60)    /* All members join within this time. */
-#define SETTLE GN_SECONDS(90)  /* Time for the members to find their neighbours after joining. */
-#define AFTER GN_SECONDS(5)    /* Minimum time between the last message and the end of the run. */
-#define HEAL GN_SECONDS(65)    /* Time reserved for recovery between the end of a partition and the end of the run. */
-#define SETTLED GN_SECONDS(10) /* A member must have been up this long before a message to be expected to receive it. \
-                                */
+#define JOIN GN_SECONDS(60)   /* All members join within this time. */
+#define SETTLE GN_SECONDS(90) /* Time for the members to find their neighbours after joining. */
+#define AFTER GN_SECONDS(5)   /* Minimum time between the last message and the end of the run. */
+#define HEAL GN_SECONDS(65)   /* Time reserved for recovery between the end of a partition and the end of the run. */
+#define SETTLED \
+    GN_SECONDS(10) /* A member must have been up this long before a message to be expected to receive it. \
+                    */
 #define MESSAGE_BYTES 64U
 /* Members publish for this long before the measurement, so that the broadcast tree can form. */
 #define TALK GN_SECONDS(20)
