@@ -115,30 +115,34 @@ struct gn_json_table {
  * struct. Without `write`, the field appears only in the schema.
  */
 /* clang-format off */
-#define GN_FIELD(...) GN_FIELD_(__VA_ARGS__, )
-#define GN_FIELD_AS(...) GN_FIELD_AS_(__VA_ARGS__, )
-#define GN_FIELD_SELF(...) GN_FIELD_SELF_(__VA_ARGS__, )
-#define GN_FIELD_OBJECT(...) GN_FIELD_OBJECT_(__VA_ARGS__, )
-#define GN_FIELD_LIST(...) GN_FIELD_LIST_(__VA_ARGS__, )
-#define GN_FIELD_VALUES(...) GN_FIELD_VALUES_(__VA_ARGS__, )
-#define GN_FIELD_COMPUTED(...) GN_FIELD_COMPUTED_(__VA_ARGS__, )
+#define GN_FIELD(...) GN_FIELD_IMPL(__VA_ARGS__, )
+#define GN_FIELD_AS(...) GN_FIELD_AS_IMPL(__VA_ARGS__, )
+#define GN_FIELD_SELF(...) GN_FIELD_SELF_IMPL(__VA_ARGS__, )
+#define GN_FIELD_OBJECT(...) GN_FIELD_OBJECT_IMPL(__VA_ARGS__, )
+#define GN_FIELD_LIST(...) GN_FIELD_LIST_IMPL(__VA_ARGS__, )
+#define GN_FIELD_VALUES(...) GN_FIELD_VALUES_IMPL(__VA_ARGS__, )
+#define GN_FIELD_COMPUTED(...) GN_FIELD_COMPUTED_IMPL(__VA_ARGS__, )
 
 /* The macros above append an empty argument, because C11 requires at least one argument for "...". */
-#define GN_FIELD_(m, ...) GN_FIELD_AS_(#m, m, __VA_ARGS__)
-#define GN_FIELD_AS_(n, m, ...) {.name = n, .offset = offsetof(gn_self, m), GN_SCALAR_(GN_MEMBER_(m)), __VA_ARGS__}
-#define GN_FIELD_SELF_(n, ...) {.name = n, GN_SCALAR_(*(gn_self *)0), __VA_ARGS__}
-#define GN_FIELD_OBJECT_(n, m, t, ...) {.name = n, .offset = offsetof(gn_self, m), GN_NESTED_(GN_MEMBER_(m), t), __VA_ARGS__}
-#define GN_FIELD_LIST_(n, m, len, t, ...) \
-    {.name = n, GN_ELEMENTS_(m, len), GN_NESTED_(GN_MEMBER_(m)[0], t), \
-     .embedded = _Generic(&GN_MEMBER_(m), const t##_c **: false, t##_c **: false, default: true), __VA_ARGS__}
-#define GN_FIELD_VALUES_(n, m, len, ...) {.name = n, GN_ELEMENTS_(m, len), GN_SCALAR_(GN_MEMBER_(m)[0]), __VA_ARGS__}
-#define GN_FIELD_COMPUTED_(n, field_type, ...) {.name = n, .type = field_type, __VA_ARGS__}
+#define GN_FIELD_IMPL(m, ...) GN_FIELD_AS_IMPL(#m, m, __VA_ARGS__)
+#define GN_FIELD_AS_IMPL(n, m, ...) \
+    {.name = n, .offset = offsetof(gn_self, m), GN_JSON_SCALAR(GN_JSON_MEMBER(m)), __VA_ARGS__}
+#define GN_FIELD_SELF_IMPL(n, ...) {.name = n, GN_JSON_SCALAR(*(gn_self *)0), __VA_ARGS__}
+#define GN_FIELD_OBJECT_IMPL(n, m, t, ...) \
+    {.name = n, .offset = offsetof(gn_self, m), GN_JSON_NESTED(GN_JSON_MEMBER(m), t), __VA_ARGS__}
+#define GN_FIELD_LIST_IMPL(n, m, len, t, ...) \
+    {.name = n, GN_JSON_ELEMENTS(m, len), GN_JSON_NESTED(GN_JSON_MEMBER(m)[0], t), \
+     .embedded = _Generic(&GN_JSON_MEMBER(m), const t##_c **: false, t##_c **: false, default: true), __VA_ARGS__}
+#define GN_FIELD_VALUES_IMPL(n, m, len, ...) \
+    {.name = n, GN_JSON_ELEMENTS(m, len), GN_JSON_SCALAR(GN_JSON_MEMBER(m)[0]), __VA_ARGS__}
+#define GN_FIELD_COMPUTED_IMPL(n, field_type, ...) {.name = n, .type = field_type, __VA_ARGS__}
 
-#define GN_MEMBER_(m) (((gn_self *)0)->m)
-#define GN_NESTED_(value, t) .type = GN_TYPE_OBJECT, .size = sizeof(value), .table = _Generic((value), t##_c: t)
-#define GN_ELEMENTS_(m, len) \
-    .offset = offsetof(gn_self, m), .list = true, .len_offset = offsetof(gn_self, len), .len_size = sizeof GN_MEMBER_(len)
-#define GN_SCALAR_(value) \
+#define GN_JSON_MEMBER(m) (((gn_self *)0)->m)
+#define GN_JSON_NESTED(value, t) .type = GN_TYPE_OBJECT, .size = sizeof(value), .table = _Generic((value), t##_c: t)
+#define GN_JSON_ELEMENTS(m, len) \
+    .offset = offsetof(gn_self, m), .list = true, .len_offset = offsetof(gn_self, len), \
+    .len_size = sizeof GN_JSON_MEMBER(len)
+#define GN_JSON_SCALAR(value) \
     .size = sizeof(value), \
     .type = _Generic((value), bool: GN_TYPE_BOOL, unsigned: GN_TYPE_UINT, unsigned long: GN_TYPE_UINT, \
                      unsigned long long: GN_TYPE_UINT, int64_t: GN_TYPE_INT, const char *: GN_TYPE_STRING, \
