@@ -10,7 +10,7 @@ import { state, watch } from "./state.js";
 const PACE = matchMedia("(prefers-reduced-motion: reduce)").matches ? 0 : 110; // Milliseconds between animation steps. A real lookup is often too fast to watch.
 
 const KINDS = { find: "Nodes close to", get: "Get", put: "Put", providers: "Find providers of", provide: "Announce file", bootstrap: "Bootstrap near" };
-const OUTCOMES = { asked: "waiting…", answered: "responded", value: "had the value", slow: "slow", late: "late", timeout: "timed out", lied: "invalid reply", refused: "refused" };
+const OUTCOMES = { asked: "waiting…", answered: "replied", value: "found", slow: "slow", late: "late", timeout: "timeout", lied: "invalid", refused: "refused" };
 
 // Returns the peers of the first `steps` hops, each with its state at that point.
 function peersOf(lookup, steps) {
@@ -111,7 +111,7 @@ export default {
     const list = h("ol", { class: "choices" });
     const none = h("p", { class: "empty" }, "No lookups yet. Choose a random target to watch a lookup. Lookups that commands such as ghostnet get start also appear here.");
     const picture = h("div", { class: "ring-and-table" }, h("section", { "aria-label": "Key space" }, view.ring.element,
-      legend({ own: "this node", aim: "target", answered: "responded", timeout: "timed out" }), h("h2", {}, "Latest lookups"), list),
+      legend({ own: "this node", aim: "target", answered: "replied", timeout: "timeout" }), h("h2", {}, "Latest lookups"), list),
     h("section", { "aria-label": "Queried peers" }, view.heading, view.table.element, view.said));
     const update = () => {
       const lookups = state.lookups.filter((l) => l.hops.length > 0 || (l.done && l.done.asked > 0));
