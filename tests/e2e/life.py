@@ -159,7 +159,7 @@ def a_moved_node_starts_in_one_place_alone():
         check(nowhere.returncode != 0 and node.json("GET", "/v1/node")["id"] == identity, "a node stops for a backup that cannot be")
         os.unlink(settings)
         moved = node.cli("backup", file, "--move", "--passphrase-file", passphrase(swarm))
-        check(moved.returncode == 0 and b"settings.ini is gone" in moved.stderr, f"lost settings are not told: {moved}")
+        check(moved.returncode == 0 and b"settings.ini no longer exists" in moved.stderr, f"lost settings are not told: {moved}")
         node.wait_end()
         refused = must(node, "run", "--listen", "127.0.0.1:0", code=6)  # for the service manager: never again
         check("has moved to another machine" in refused, f"it starts again, or says another thing: {refused}")
