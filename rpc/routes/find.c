@@ -14,9 +14,12 @@ GN_JSON_TABLE(gn_rpc_hop_json, struct gn_api_hop, "Hop", GN_FIELD(seq, GN_OPTION
 static GN_JSON_TABLE(nearest_json, struct gn_api_found_peer, NULL, GN_RPC_CONTACT_FIELDS(contact),
                      GN_FIELD(common_bits), GN_FIELD_AS("rtt_ms", rtt_us, GN_AS_MS, GN_NULL_IF_ZERO));
 
+/* The released OpenAPI schema describes a provider inline, and not as a reference to Contact. */
+static GN_JSON_TABLE(provider_json, struct gn_contact, NULL, GN_FIELD(id), GN_FIELD_AS("address", addr));
+
 static GN_JSON_TABLE(found_json, struct gn_api_found, "Found", GN_FIELD(target),
                      GN_FIELD_LIST("nearest", nearest, nearest_len, nearest_json),
-                     GN_FIELD_LIST("providers", providers, providers_len, gn_rpc_contact_json), GN_FIELD(value_found),
+                     GN_FIELD_LIST("providers", providers, providers_len, provider_json), GN_FIELD(value_found),
                      GN_FIELD_AS("depth", hops), GN_FIELD(asked), GN_FIELD(answered), GN_FIELD(timeouts),
                      GN_FIELD_AS("took_ms", took_us, GN_AS_MS),
                      GN_FIELD_COMPUTED("hops", GN_TYPE_OBJECT, .table = gn_rpc_hop_json, .list = true, GN_OPTIONAL));
