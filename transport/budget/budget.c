@@ -1,4 +1,4 @@
-/* transport/budget/budget.c - each bucket is one number: the time at which its debt is paid. */
+/* transport/budget/budget.c - token buckets, each stored as the time at which its debt is paid off. */
 #include "transport/budget/budget.h"
 
 #include <string.h>
@@ -9,23 +9,23 @@
 #define NS_PER_US UINT64_C(1000)
 #define NS_PER_S UINT64_C(1000000000)
 #define RATE_MAX (UINT64_C(1) << 40)
-#define BYTES_MAX (UINT64_C(1) << 33) /* in one go: times NS_PER_S it fits 64 bits */
-#define PEERS_MAX 65536U              /* with a debt; without a place a peer has only the limit of all */
+#define BYTES_MAX (UINT64_C(1) << 33) /* Largest single charge, so that multiplying by NS_PER_S fits in 64 bits. */
+#define PEERS_MAX 65536U /* Maximum peers with a bucket. Further peers are subject only to the overall limit. */
 #define PEERS_SWEPT 64U
 #define BINDS_FOR GN_SECONDS(5)
 
 struct bucket {
-    uint64_t paid_at[GN_BUDGET_WAYS]; /* ns */
+    uint64_t paid_at[GN_BUDGET_WAYS]; /* Time in nanoseconds at which the debt is paid off. */
 };
 
 struct gn_budget {
     const struct gn_alloc *alloc;
     struct gn_budget_limits limits;
-    uint64_t left; /* UINT64_MAX: no limit */
+    uint64_t left; /* Remaining allowance in bytes, or UINT64_MAX for no limit. */
     struct bucket all;
-    struct gn_map peers; /* id -> struct bucket */
-    uint32_t swept_len;  /* peers that had a debt when we looked last */
-    uint64_t swept_at;   /* ns */
+    struct gn_map peers; /* Maps a peer id to its struct bucket. */
+    uint32_t swept_len;  /* Number of peers that remained after the last sweep. */
+    uint64_t swept_at;   /* Time of the last sweep in nanoseconds. */
     struct gn_ratelimit admitted;
     gn_time_us held_until[GN_BUDGET_WAYS];
     struct gn_budget_counters counters;
@@ -51,7 +51,7 @@ void gn_budget_free(struct gn_budget *b)
     gn_alloc_free(b->alloc, b);
 }
 
-/* A debt is bytes: at another rate it is paid at another time. */
+/* Returns the time at which the same debt in bytes is paid off at the new rate. */
 static uint64_t rescale_debt(uint64_t paid_at, uint64_t now_ns, uint64_t old_rate, uint64_t rate)
 {
     if (old_rate == 0 || rate == 0 || paid_at <= now_ns)
@@ -89,7 +89,7 @@ void gn_budget_allow(struct gn_budget *b, uint64_t bytes)
     b->left = bytes;
 }
 
-/* Is it worth a look? Not for every packet, also while all places are taken. */
+/* Returns true if the table should be swept. Even a full table is not swept for every packet. */
 static bool is_sweep_due(const struct gn_budget *b, uint64_t now_ns)
 {
     const uint32_t len = gn_map_len(&b->peers);
@@ -98,7 +98,7 @@ static bool is_sweep_due(const struct gn_budget *b, uint64_t now_ns)
     return len >= PEERS_SWEPT && len >= 2U * b->swept_len;
 }
 
-/* Those without a debt are as good as new ones. */
+/* Removes the buckets without debt, because they are equivalent to new buckets. */
 static void sweep_peers(struct gn_budget *b, uint64_t now_ns)
 {
     const void *id = NULL;

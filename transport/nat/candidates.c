@@ -1,4 +1,4 @@
-/* transport/nat/candidates.c - addresses and relays of a node, to bytes and back. */
+/* transport/nat/candidates.c - encodes, decodes and selects a node's candidate addresses. */
 #include "transport/nat/candidates.h"
 
 #include <string.h>
@@ -7,8 +7,8 @@
 
 #define VERSION 1U
 
-#define PREDICTED 8 /* ports that a NAT may have come to since the relays saw it */
-#define STEP_MAX 16 /* between two ports that a NAT gives one after the other */
+#define PREDICTED 8 /* Number of future NAT ports that are predicted. */
+#define STEP_MAX 16 /* Largest port increment that counts as sequential allocation. */
 
 enum kind { ADDRESS = 1, RELAY = 2, SEEN = 3, SEARCH = 4 };
 

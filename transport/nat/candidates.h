@@ -1,12 +1,11 @@
-/* transport/nat/candidates.h - how a node can be reached: its addresses and its relays, as it tells others in a signed
- * record.
+/* transport/nat/candidates.h - the candidate addresses and relays at which a node can be reached.
  *
- * Life: plain values. Threads: any. Purity: pure. Format: docs/reference/protocol.md, "How to reach a node":
- *   version 1 u8, then entries: kind u8 | length u8 | body; unknown kinds are skipped
- *     1 address  6 or 18 bytes, dialled directly      2 relay  id 32 | address 6 or 18
- *     3 seen     address 6 or 18: as a relay sees the node; only between two that open a path, as
- *     4 search   nothing: would look for a path among many ports
- * Where a relay is named the node holds a reservation there (transport/nat/relay/relay.h).
+ * The encoding is a version byte (1), followed by entries of the form kind u8 | length u8 | body. Unknown kinds are
+ * skipped. See docs/reference/protocol.md, "How to reach a node".
+ *   1 address  6 or 18 bytes: an address that can be dialled directly
+ *   2 relay    id 32 | address 6 or 18: a relay at which the node has a reservation
+ *   3 seen     6 or 18 bytes: the node's address as a relay sees it (hole punching only)
+ *   4 search   empty: the node offers a port search (hole punching only)
  */
 #ifndef GN_TRANSPORT_NAT_CANDIDATES_H
 #define GN_TRANSPORT_NAT_CANDIDATES_H
@@ -24,7 +23,7 @@
 #define GN_NAT_CANDIDATES_SEEN_MAX 4U
 #define GN_NAT_CANDIDATES_BYTES_MAX 480U
 
-/* The salt of the mutable record that holds them; its owner is the node. */
+/* The salt of the mutable record in which a node publishes its candidates. */
 #define GN_NAT_CANDIDATES_SALT "ghostnet/reach"
 
 struct gn_nat_candidates {
@@ -32,30 +31,32 @@ struct gn_nat_candidates {
     size_t addrs_len;
     struct gn_contact relays[GN_NAT_CANDIDATES_RELAYS_MAX];
     size_t relays_len;
-    struct gn_addr seen[GN_NAT_CANDIDATES_SEEN_MAX]; /* the latest last */
+    struct gn_addr seen[GN_NAT_CANDIDATES_SEEN_MAX]; /* Server-reflexive addresses, newest last. */
     size_t seen_len;
     bool search;
 };
 
-/* What a NAT does with the port, as different nodes see it. */
+/* The mapping behaviour of a NAT (RFC 4787 section 4.1). */
 enum gn_nat_candidates_port {
-    GN_NAT_CANDIDATES_PORT_UNKNOWN, /* fewer than two have told */
-    GN_NAT_CANDIDATES_PORT_KEPT,    /* one for all */
-    GN_NAT_CANDIDATES_PORT_CHANGES, /* another one for each */
+    GN_NAT_CANDIDATES_PORT_UNKNOWN, /* Fewer than two observations are available. */
+    GN_NAT_CANDIDATES_PORT_KEPT,    /* Endpoint-independent: all peers see the same port. */
+    GN_NAT_CANDIDATES_PORT_CHANGES, /* Endpoint-dependent: each peer sees a different port. */
 };
 #define GN_NAT_CANDIDATES_PORTS 3U
 
-/* Returns the length. */
+/* Encodes the candidates into `out` and returns the length. */
 size_t gn_nat_candidates_encode(uint8_t out[GN_NAT_CANDIDATES_BYTES_MAX], const struct gn_nat_candidates *w);
-/* Addresses that no packet may be sent to are left out, and what is beyond the limits. VERSION. MALFORMED. */
+/* Decodes candidates, omitting unusable addresses and entries beyond the limits. Returns GN_E_VERSION or
+ * GN_E_MALFORMED on failure. */
 GN_MUST_CHECK enum gn_err gn_nat_candidates_decode(struct gn_nat_candidates *out, struct gn_slice bytes);
 
-/* Which addresses of a peer probes may go to, as it tells them: `seen`, where a relay has its connection; other ports
- * of that host, those that its NAT is likely to give next among them; private ones if we (`own`) are seen at the same
- * address. Any other address that it names may be a host that knows nothing of it. Returns how many of cap. */
+/* Selects up to `cap` addresses to probe, and returns their number. They are `seen` (the peer's address at the
+ * relay), other announced or predicted ports of that IP address, and private addresses if `own` has the same IP
+ * address. Other addresses are ignored, because they could belong to an uninvolved host. */
 size_t gn_nat_candidates_targets(struct gn_addr *out, size_t cap, const struct gn_nat_candidates *peer,
                                  const struct gn_addr *seen, const struct gn_addr *own);
-/* From `seen`. Fills *step: by how much the port has grown from one to the next, 0: it does not say. */
+/* Infers the NAT's mapping behaviour from w->seen. Sets `*step` to the port increment, or to 0 if ports are not
+ * sequential. */
 enum gn_nat_candidates_port gn_nat_candidates_port(const struct gn_nat_candidates *w, int *step);
 
 #endif

@@ -66,7 +66,7 @@ static void append_address(struct route_request *request, uint16_t type, const s
     request->header.nlmsg_len += attribute.rta_len;
 }
 
-/* `from` may be NULL. */
+/* Asks the kernel for the route to `to`, from the source address `from` unless that is NULL. */
 static bool look_up_route(struct gn_os_route *out, const struct gn_addr *to, const struct gn_addr *from)
 {
     const uint8_t bits = (uint8_t)(8U * ip_bytes(to->family));

@@ -1,6 +1,6 @@
 /* transport/nat/os_route.h - asks the kernel which route a packet would take, including policy routing rules.
  *
- * Life: plain values. Threads: any. Purity: system. No packet is sent.
+ * No packet is sent.
  */
 #ifndef GN_NAT_OS_ROUTE_H
 #define GN_NAT_OS_ROUTE_H
@@ -12,7 +12,7 @@
 struct gn_os_route {
     struct gn_addr source;  /* the local address that the kernel would choose; port 0 */
     struct gn_addr gateway; /* family NONE if the destination is on the link or the interface is a tunnel; port 0 */
-    unsigned interface;     /* its index */
+    unsigned interface;     /* Index of the outgoing interface. */
 };
 
 /* Fills `out` and returns true if there is a route to `to`. Otherwise `out` is zeroed. */

@@ -1,16 +1,17 @@
-/* transport/nat/punch.c - the timetable of probes, and their MACs. */
+/* transport/nat/punch.c - schedules and authenticates hole punching probes. */
 #include "transport/nat/punch.h"
 
 #include <sodium.h>
 #include <string.h>
 
 #define OPENERS 2U
-#define GUESS_EVERY GN_MS(7) /* some 150 a second: what home routers bear */
-#define FIRST_PORT 1024U     /* of those that NATs give */
+#define GUESS_EVERY GN_MS(7) /* About 150 probes per second, which home routers tolerate. */
+#define FIRST_PORT 1024U     /* The lowest port that NATs assign. */
 #define OPENER_EVERY GN_MS(100)
-#define EVERY GN_MS(150) /* with jitter: two that always meet half-way would never get through some NATs */
+/* Probe interval. Jitter is added, because some NATs drop probes that always cross in flight. */
+#define EVERY GN_MS(150)
 
-enum what { PROBE = 0, ANSWER = 1, OF_ASKER = 2 }; /* bits */
+enum what { PROBE = 0, ANSWER = 1, OF_ASKER = 2 }; /* Bits of a probe's type byte. */
 
 enum { AT_WHAT = 1, AT_NUMBER = 2, AT_NAME = 3, AT_MAC = 11 };
 
@@ -35,7 +36,7 @@ void gn_punch_begin(struct gn_punch *p, const uint8_t secret[GN_PUNCH_SECRET], b
 
     memset(p, 0, sizeof *p);
     memcpy(p->secret, secret, sizeof p->secret);
-    /* The name stands in clear text in each probe, so it is no part of the secret. */
+    /* The name is a hash of the secret, because every probe carries the name in clear text. */
     (void)crypto_generichash(hash, sizeof hash, (const uint8_t *)"name", 4, secret, GN_PUNCH_SECRET);
     memcpy(p->name, hash, sizeof p->name);
     p->asker = asker;
@@ -147,6 +148,7 @@ bool gn_punch_receive(struct gn_punch *p, struct gn_punch_packet *answer, const 
     answer->ttl = 0;
     write_packet(p, answer, ANSWER, bytes[AT_NUMBER]);
     if (p->found.family == GN_ADDR_NONE)
-        add_punch_target(p, from, OPENERS, now); /* its NAT has taken another port for us; it is open already */
+        /* Also probe this peer-reflexive address. Its NAT is already open, so skip the low-TTL probes. */
+        add_punch_target(p, from, OPENERS, now);
     return true;
 }

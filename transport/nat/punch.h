@@ -1,13 +1,11 @@
-/* transport/nat/punch.h - two nodes behind NATs open a direct path between them: which side sends which probe when.
+/* transport/nat/punch.h - the probes with which two nodes behind NATs open a direct path.
  *
- * Life: plain memory of the caller, gn_punch_begin; nothing to free. Threads: one owner. Purity: pure; time, addresses
- * and packets come in, probes go out. Format: docs/reference/protocol.md, "Opening a direct path".
+ * The nodes first exchange a secret and their addresses through a relay. Then both send probes, so that each NAT has
+ * a mapping before the other side's packets arrive. The first two probes to each address have a low TTL. They open
+ * the local NAT without reaching the remote one, because some NATs change ports after an unsolicited packet. A
+ * response goes to the probe's source address, which may be peer-reflexive (RFC 8445).
  *
- * Both sides agree over a connection that they have already, through a relay: on a secret, and on where each is seen.
- * Then both send at once, so that each NAT has let a packet out before one from the other side comes in. The first two
- * probes to each address die on the way (a small TTL): they open our own NAT without arriving at the other one, because
- * some NATs change the port when a packet from a stranger arrives. A probe is answered to where it came from, which may
- * be an address that neither side has named: that of a NAT with another port for each peer.
+ * The format is in docs/reference/protocol.md, "Opening a direct path".
  */
 #ifndef GN_NAT_PUNCH_H
 #define GN_NAT_PUNCH_H
@@ -23,13 +21,14 @@
 
 #define GN_PUNCH_SECRET 16U
 #define GN_PUNCH_PACKET 0x09U
-#define GN_PUNCH_BYTES 27U /* 0x09 | what u8 | number u8 | name 8 | MAC 16 */
-#define GN_PUNCH_NAME 8U   /* of the attempt: what a probe is sorted by */
+#define GN_PUNCH_BYTES 27U /* A probe is 0x09 | type u8 | number u8 | name 8 | MAC 16. */
+#define GN_PUNCH_NAME 8U   /* Size of the name that identifies a probe's attempt. */
 #define GN_PUNCH_TARGETS_MAX 12U
-#define GN_PUNCH_TTL 5U /* of the first probes: past any home and carrier NAT, not as far as the other side */
+#define GN_PUNCH_TTL 5U /* TTL of the first probes, which pass the home and carrier NAT but do not reach the peer. */
 #define GN_PUNCH_LASTS GN_SECONDS(5)
-#define GN_PUNCH_PORTS 256U    /* held open by one side of a search ... */
-#define GN_PUNCH_GUESSES 2048U /* ... and tried by the other: one is hit in 99.9 % of cases */
+#define GN_PUNCH_PORTS 256U /* Ports that one side holds open during a port search. */
+/* Random ports that the other side probes, which finds an open port in 99.9% of cases. */
+#define GN_PUNCH_GUESSES 2048U
 #define GN_PUNCH_SEARCH_LASTS GN_SECONDS(15)
 
 struct gn_punch_target {
@@ -41,41 +40,42 @@ struct gn_punch_target {
 struct gn_punch {
     uint8_t secret[GN_PUNCH_SECRET];
     uint8_t name[GN_PUNCH_NAME];
-    bool asker; /* we proposed it: the probes of the two sides must not be taken for each other */
+    bool asker; /* True on the initiating side. Probes carry this flag, so that a reflected probe is rejected. */
     struct gn_punch_target targets[GN_PUNCH_TARGETS_MAX];
     size_t targets_len;
     gn_time_us began_at, until;
-    struct gn_rng *rng;   /* borrowed: for the moments of probes */
-    struct gn_addr found; /* a path that has carried a probe and its answer; family NONE: none yet */
-    struct gn_addr guess; /* gn_punch_guess: its ports are tried at random; family NONE: no */
+    struct gn_rng *rng;   /* Borrowed generator for jitter and random ports. */
+    struct gn_addr found; /* The address from which a probe was acknowledged. The family is GN_ADDR_NONE until then. */
+    /* The address whose ports are probed at random. The family is GN_ADDR_NONE without a port search. */
+    struct gn_addr guess;
     gn_time_us guess_at;
     unsigned guesses;
 };
 
 struct gn_punch_packet {
     struct gn_addr to;
-    uint8_t ttl; /* 0 = as usual */
+    uint8_t ttl; /* The IP hop limit, or 0 for the default. */
     uint8_t bytes[GN_PUNCH_BYTES];
 };
 
-/* Copies the secret and as many addresses as there is room for. */
+/* Starts an attempt with a copy of the secret. Add the addresses to probe with gn_punch_add. */
 void gn_punch_begin(struct gn_punch *p, const uint8_t secret[GN_PUNCH_SECRET], bool asker, struct gn_rng *rng,
                     gn_time_us now);
 void gn_punch_add(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now);
-/* The other side's NAT has another port for each peer, and it holds many open for us: ports of that address are tried
- * at random, GN_PUNCH_GUESSES in all, until one of them is hit. */
+/* Starts probing up to GN_PUNCH_GUESSES random ports of `addr`, while the peer holds many ports open. */
 void gn_punch_guess(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now);
-/* The side that holds them open: it goes on for as long. gn_punch_probe is what to send from each. */
+/* Extends the attempt for a port search in which this side holds ports open. gn_punch_probe builds the packet to
+ * send from each port. */
 void gn_punch_hold(struct gn_punch *p, gn_time_us now);
 void gn_punch_probe(const struct gn_punch *p, struct gn_punch_packet *out, const struct gn_addr *to);
-/* The next probe that is due. False: none now. */
+/* Writes the next probe that is due to `out`. Returns false if none is due. */
 bool gn_punch_next(struct gn_punch *p, struct gn_punch_packet *out, gn_time_us now);
-/* When gn_punch_next has something again; GN_TIME_NEVER: the attempt is over. */
+/* Returns when the next probe is due, or GN_TIME_NEVER if the attempt has ended. */
 gn_time_us gn_punch_deadline(const struct gn_punch *p);
-/* The name in a packet of GN_PUNCH_BYTES, to find the attempt by. Borrows it. */
+/* Returns a pointer to the attempt's name inside the probe `bytes`. */
 const uint8_t *gn_punch_name_of(const uint8_t bytes[GN_PUNCH_BYTES]);
-/* A probe of this attempt has come. True: *answer is to be sent. p->found is set when the path works both ways. What
- * has not the right MAC is ignored. */
+/* Handles a probe or response, ignoring it if the MAC is invalid. Returns true if `*answer` must be sent. Sets
+ * p->found when the path works in both directions. */
 bool gn_punch_receive(struct gn_punch *p, struct gn_punch_packet *answer, const struct gn_addr *from,
                       const uint8_t bytes[GN_PUNCH_BYTES], gn_time_us now);
 

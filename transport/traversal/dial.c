@@ -1,4 +1,4 @@
-/* transport/traversal/dial.c - searches: probes, the record, circuits. */
+/* transport/traversal/dial.c - searches for paths with probes, record lookups and relay circuits. */
 #include "transport/traversal/dial.h"
 
 #include <string.h>
@@ -10,28 +10,29 @@
 #include "transport/traversal/io.h"
 
 #define SEARCHES_MAX 256U
-#define TARGETS_MAX 28U /* hints, the addresses of a record, and verified addresses */
+#define TARGETS_MAX 28U /* Enough for the hints, the addresses of a record and the verified addresses. */
 #define PROBES_MAX 4U
-#define PROBES_PER_S 5U /* to one group of addresses, whatever is looked for */
+#define PROBES_PER_S 5U /* Probe rate per address group, for all searches together. */
 #define PROBES_BURST 60U
-#define PRIVATE_PER_S 20U /* to all private addresses together, because they span thousands of groups */
+#define PRIVATE_PER_S 20U /* Probe rate for all private addresses together, because they span thousands of groups. */
 #define PRIVATE_BURST 120U
 #define GROUPS_MAX 1024U
 #define PROBE_AGAIN GN_MS(300)
-#define RECORD_AFTER GN_MS(100) /* a peer that answers a probe by then needs no other way */
-#define RECORD_AGAIN GN_MS(200) /* doubled each time */
+#define RECORD_AFTER GN_MS(100) /* The record is not looked up if the peer responds to a probe within this time. */
+#define RECORD_AGAIN GN_MS(200) /* Base delay between record lookups. It doubles with each lookup. */
 #define RECORDS_MAX 5U
-#define OFFER_EVERY GN_MS(2100) /* longer than links wait for a path to answer */
+/* Interval between spare circuits, which is longer than the links wait for a migration. */
+#define OFFER_EVERY GN_MS(2100)
 #define FIND_NODE_AFTER GN_SECONDS(1)
 #define DIRECTORY_EVERY GN_SECONDS(1)
 #define LAST_PROBE_WAIT GN_SECONDS(4)
-#define GIVE_UP GN_SECONDS(10)       /* without progress */
-#define GIVE_UP_SLOW GN_SECONDS(35)  /* even with progress */
-#define CIRCUIT_SPARE GN_SECONDS(30) /* a circuit that nothing uses is kept for so long: the direct path may die */
+#define GIVE_UP GN_SECONDS(10)       /* A search ends after this long without progress. */
+#define GIVE_UP_SLOW GN_SECONDS(35)  /* A search ends after this long even if it makes progress. */
+#define CIRCUIT_SPARE GN_SECONDS(30) /* An unused circuit is kept this long, in case the direct path fails. */
 #define KEEP_ALIVE GN_SECONDS(15)
-#define CALLS_MAX 2U /* relays of one peer that are asked */
+#define CALLS_MAX 2U /* Maximum number of relays that are contacted for one peer. */
 
-/* A circuit that we asked for: as long as its stream to the relay is open. */
+/* An outbound circuit, which exists as long as its stream to the relay is open. */
 struct call {
     struct gn_list_node node;
     struct gn_traversal_find *find;
@@ -39,8 +40,8 @@ struct call {
     struct gn_relay_reader reader;
     struct gn_contact relay;
     struct gn_id peer;
-    struct gn_addr name; /* family NONE: not connected yet */
-    const char *refused; /* why; NULL: it was not */
+    struct gn_addr name; /* The circuit's relayed address. The family is GN_ADDR_NONE until the relay confirms. */
+    const char *refused; /* The relay's reason for refusing, or NULL. */
     gn_time_us used_at;
 };
 
@@ -49,27 +50,28 @@ struct target {
     unsigned probes;
     gn_time_us next_at;
     bool answered;
-    bool verified; /* the peer has replied from this address before, so probes are not rate-limited */
+    bool verified; /* True if the peer has replied from this address before, so probes are not rate-limited. */
 };
 
 struct search {
     struct gn_list_node node;
     struct gn_traversal_find *find;
     struct gn_id peer;
-    uint64_t cookie; /* of the probe to targets[0]; the others follow */
+    uint64_t cookie; /* The probe to targets[i] uses this cookie plus i. */
     struct target targets[TARGETS_MAX];
     size_t targets_len;
     gn_time_us began_at;
-    gn_time_us progress_at;  /* when the last step succeeded; slow networks need several seconds for each step */
-    gn_time_us directory_at; /* when the verified addresses are read again */
+    gn_time_us progress_at;  /* Time of the last successful step. Slow networks need several seconds per step. */
+    gn_time_us directory_at; /* Time at which the verified addresses are read again. */
     bool node_looked_up;
     bool has_record;
-    bool direct_only; /* a relay must not be looked for behind a relay */
-    bool any;         /* a probe was answered */
+    bool direct_only; /* True if the peer is needed as a relay, and so must be reached directly. */
+    bool any;         /* True if any probe has received a response. */
     unsigned records_asked;
-    gn_time_us record_at; /* of the next question; GN_TIME_NEVER: one runs, or a relay is known */
-    gn_time_us offer_at;  /* of the next circuit that stands already */
-    bool asking;          /* the network, for the record */
+    /* Time of the next record lookup, or GN_TIME_NEVER if a lookup is running or a relay is known. */
+    gn_time_us record_at;
+    gn_time_us offer_at; /* Time at which the next spare circuit is offered to the links. */
+    bool asking;         /* True while a record lookup is running. */
     unsigned calls;
 };
 
@@ -77,7 +79,7 @@ struct gn_traversal_find {
     const struct gn_traversal_env *env;
     struct gn_list searches, calls;
     size_t searches_len, calls_len;
-    struct gn_ratelimit_table probes; /* by group of addresses */
+    struct gn_ratelimit_table probes; /* Rate limits for probes, per address group. */
     struct gn_ratelimit private_probes;
     uint64_t next_cookie;
 };
@@ -108,7 +110,7 @@ static void note_progress(const struct gn_traversal_find *f, const struct gn_id 
         s->progress_at = gn_traversal_net_now(f->env->net);
 }
 
-/* False: it cannot be used. */
+/* Handles the relay's CONNECTED frame. Returns false if the circuit cannot be used. */
 static bool on_connected(struct call *c, const struct gn_relay_frame *frame)
 {
     struct gn_traversal_find *f = c->find;
@@ -119,7 +121,7 @@ static bool on_connected(struct call *c, const struct gn_relay_frame *frame)
         .seen = frame->addr,
     };
 
-    if (c->name.family != GN_ADDR_NONE) /* the peer has moved */
+    if (c->name.family != GN_ADDR_NONE) /* A repeated CONNECTED reports the peer's new address. */
         return gn_circuits_seen(f->env->circuits, &c->relay.id, frame->token, &frame->addr);
     if (gn_circuits_add(f->env->circuits, &c->name, &circuit))
         return false;
@@ -164,7 +166,7 @@ static void on_call_closed(void *user, enum gn_err err)
         note_search_step(f, GN_TRAVERSAL_RELAY_FAILED, &c->peer, &c->relay, c->refused ? c->refused : gn_err_text(err));
     if (s && s->calls > 0)
         s->calls--;
-    if (s && s->calls == 0 && !s->asking) /* the record may have been stale */
+    if (s && s->calls == 0 && !s->asking) /* The record may have been stale, so look it up again. */
         s->record_at = gn_time_add(gn_traversal_net_now(f->env->net), RECORD_AGAIN << s->records_asked);
     gn_circuits_remove(f->env->circuits, &c->name);
     gn_list_remove(&c->node);
@@ -203,7 +205,7 @@ static void call_relay(struct search *s, const struct gn_contact *relay)
         gn_traversal_stream_abort(c->stream, GN_LINK_DONE);
 }
 
-/* ---- The record ---- */
+/* ---- Record lookups ---- */
 
 /* The last slots are reserved for verified addresses, so that hints cannot crowd them out. */
 static void add_target(struct search *s, const struct gn_addr *addr, bool verified)
@@ -250,12 +252,12 @@ void gn_traversal_find_record_over(struct gn_traversal_find *f, const struct gn_
 {
     struct search *s = search_of(f, peer);
 
-    if (!s || !s->asking) /* it may have ended meanwhile */
+    if (!s || !s->asking) /* The search may have ended during the lookup. */
         return;
     s->asking = false;
     if (s->calls > 0)
         return;
-    /* it may have begun just now, and publish its relays in a moment */
+    /* The peer may have just started and not yet published its relays, so try again later. */
     note_search_step(f, GN_TRAVERSAL_RECORD_NONE, peer, NULL, NULL);
     s->record_at = gn_time_add(gn_traversal_net_now(f->env->net), RECORD_AGAIN << s->records_asked);
 }
@@ -274,7 +276,7 @@ static void ask_record(struct search *s)
 
 /* ---- Searches ---- */
 
-/* The path in use has died: circuits that led to the peer before are still there, one after the other. */
+/* Offers the links an unused circuit to the peer, as a replacement for a path that has failed. */
 static void offer_circuit(struct search *s, gn_time_us now)
 {
     struct gn_traversal_find *f = s->find;
@@ -283,7 +285,7 @@ static void offer_circuit(struct search *s, gn_time_us now)
     s->offer_at = gn_time_add(now, OFFER_EVERY);
     for (size_t i = 0; n && i < f->calls_len; i++, n = gn_list_first(&f->calls)) {
         const struct call *c = GN_CONTAINER_OF(n, struct call, node);
-        gn_list_move_back(&f->calls, n); /* the next time another one */
+        gn_list_move_back(&f->calls, n); /* Rotate the list, so that the next call offers another circuit. */
         if (c->name.family != GN_ADDR_NONE && gn_id_eq(&c->peer, &s->peer) &&
             !gn_traversal_net_uses(f->env->net, &c->name)) {
             gn_traversal_net_way(f->env->net, &s->peer, &c->name);
@@ -302,7 +304,7 @@ void gn_traversal_find_peer(struct gn_traversal_find *f, const struct gn_contact
     }
     s = f->searches_len < SEARCHES_MAX ? gn_alloc_zeroed(f->env->alloc, 1, sizeof *s) : NULL;
     if (!s)
-        return; /* the links give up by themselves */
+        return; /* The links time out on their own if no search runs. */
     s->find = f;
     s->peer = peer->id;
     s->cookie = f->next_cookie;
@@ -311,7 +313,8 @@ void gn_traversal_find_peer(struct gn_traversal_find *f, const struct gn_contact
     s->progress_at = s->began_at;
     s->direct_only = kind == GN_LINK_RELAY;
     add_target(s, &peer->addr, false);
-    const gn_time_us record_after = s->direct_only ? FIND_NODE_AFTER : RECORD_AFTER; /* relays rarely move */
+    /* Relays rarely change their address. */
+    const gn_time_us record_after = s->direct_only ? FIND_NODE_AFTER : RECORD_AFTER;
 
     s->record_at = gn_time_add(s->began_at, s->targets_len > 0 ? record_after : 0);
     GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.search", GN_F_ID("peer", &peer->id), GN_F_ADDR("addr", &peer->addr));
@@ -339,7 +342,7 @@ bool gn_traversal_find_answered(struct gn_traversal_find *f, uint64_t cookie, co
     return false;
 }
 
-/* Notes for the story what became of it. */
+/* Adds the outcome of the search to the trace. */
 static void note_search_end(const struct search *s)
 {
     const struct gn_traversal_find *f = s->find;
@@ -462,7 +465,7 @@ static gn_time_us tick_search(struct search *s, gn_time_us now)
     return gn_time_min(next, gn_time_add(now, GN_MS(200)));
 }
 
-/* A circuit ends when nothing has used it for a while. */
+/* Closes circuits that have been unused for CIRCUIT_SPARE. */
 static gn_time_us tick_calls(struct gn_traversal_find *f, gn_time_us now)
 {
     GN_LIST_FOR_SAFE (n, after, &f->calls) {
@@ -507,7 +510,7 @@ void gn_traversal_find_free(struct gn_traversal_find *f)
         return;
     for (struct gn_list_node *n; (n = gn_list_pop_front(&f->searches));)
         gn_alloc_free(f->env->alloc, GN_CONTAINER_OF(n, struct search, node));
-    GN_CHECK(gn_list_is_empty(&f->calls)); /* the links have closed them */
+    GN_CHECK(gn_list_is_empty(&f->calls)); /* Stopping the links has closed all circuits. */
     gn_ratelimit_table_fini(&f->probes);
     gn_alloc_free(f->env->alloc, f);
 }

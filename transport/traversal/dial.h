@@ -1,11 +1,8 @@
-/* transport/traversal/dial.h - a peer is wanted: which ways lead to it? Its addresses are tried with small packets, its
- * signed record is looked up, and relays that it names are asked for a circuit, all at once.
+/* transport/traversal/dial.h - searches for paths to a peer.
  *
- * Life: gn_traversal_find_new .. gn_traversal_find_free, after the links have stopped. Threads: one owner. Purity:
- * pure.
- *
- * What answers is given to the links (gn_links_way), which dial it. No packet larger than a probe goes to an address
- * that another node has named before a probe was answered from there.
+ * A search probes the peer's known addresses, looks up its signed record, and requests circuits from the relays in
+ * that record, all concurrently. Each path that responds is passed to gn_links_way. Until an address has responded,
+ * it receives nothing larger than a probe.
  */
 #ifndef GN_TRANSPORT_TRAVERSAL_DIAL_H
 #define GN_TRANSPORT_TRAVERSAL_DIAL_H
@@ -16,18 +13,19 @@
 
 struct gn_traversal_find;
 
-/* Borrows env; circuits that we ask for are added there. */
+/* Creates the dialler, which borrows `env` and adds its circuits to env->circuits. */
 GN_MUST_CHECK enum gn_err gn_traversal_find_new(struct gn_traversal_find **out, const struct gn_traversal_env *env);
-void gn_traversal_find_free(struct gn_traversal_find *f); /* NULL is fine */
+void gn_traversal_find_free(struct gn_traversal_find *f); /* Call after the links have stopped. `f` may be NULL. */
 
-/* Begins a search, if none goes on for this peer. Nothing is called from within. */
+/* Starts a search for the peer, or adds peer->addr to the running search. No callback runs during this call. */
 void gn_traversal_find_peer(struct gn_traversal_find *f, const struct gn_contact *peer, enum gn_link_kind kind);
-/* What the peer's record says, or nonsense; then that no more comes. */
+/* Passes the untrusted value of the peer's record to its search. The next function reports that the lookup has
+ * finished. */
 void gn_traversal_find_record(struct gn_traversal_find *f, const struct gn_id *peer, struct gn_slice bytes);
 void gn_traversal_find_record_over(struct gn_traversal_find *f, const struct gn_id *peer);
-/* A probe was answered. False: it is none of ours. */
+/* Handles the response to a probe. Returns false if `cookie` belongs to no search. */
 bool gn_traversal_find_answered(struct gn_traversal_find *f, uint64_t cookie, const struct gn_contact *from);
-/* Often while a search goes on: when to be called next, GN_TIME_NEVER: when one begins. */
+/* Advances all searches. Returns the time of the next call, or GN_TIME_NEVER if there is nothing to do. */
 gn_time_us gn_traversal_find_tick(struct gn_traversal_find *f);
 
 #endif

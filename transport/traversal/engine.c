@@ -1,4 +1,5 @@
-/* transport/traversal/engine.c - joins the parts: packets to the part they are for, the record, the clock. */
+/* transport/traversal/engine.c - dispatches packets and timers to the traversal modules, and publishes this node's
+ * record. */
 #include "transport/traversal/engine.h"
 
 #include <sodium.h>
@@ -11,14 +12,15 @@
 #include "transport/traversal/relay_server.h"
 
 #define TICK GN_SECONDS(1)
-#define TICK_YOUNG GN_MS(100) /* until a node relays for us: others may want us at once */
+#define TICK_YOUNG GN_MS(100) /* Faster ticks after startup, so that the node gets a relay quickly. */
 #define YOUNG GN_SECONDS(10)
-#define CIRCUIT_RATE ((uint64_t)256 * 1024) /* for strangers, after CIRCUIT_BURST */
+/* Rate limit of a circuit in the public network, after CIRCUIT_BURST bytes. */
+#define CIRCUIT_RATE ((uint64_t)256 * 1024)
 #define CIRCUIT_BURST ((uint64_t)4 * 1024 * 1024)
-#define PUBLISH_SOON GN_MS(50) /* a second relay may follow the first at once */
+#define PUBLISH_SOON GN_MS(50) /* Short delay, so that one record covers two reservations that are made together. */
 #define PUBLISH_EVERY GN_SECONDS(3600)
 #define PUBLISH_FAILED GN_SECONDS(10)
-#define BEGINNING_MAX 256U /* of a record */
+#define BEGINNING_MAX 256U /* Maximum size of a recording's header. */
 
 struct gn_traversal_engine {
     struct gn_traversal_env env;
@@ -29,13 +31,13 @@ struct gn_traversal_engine {
     struct gn_traversal_home *home;
     struct gn_traversal_find *find;
     struct gn_traversal_direct *direct;
-    uint64_t bytes_in, bytes_out; /* of our own, through relays */
+    uint64_t bytes_in, bytes_out; /* Traffic of this node's own relayed connections. */
     gn_time_us born, ticked_at;
-    gn_time_us publish_at; /* GN_TIME_NEVER: nothing is to be told */
+    gn_time_us publish_at; /* Time of the next publication, or GN_TIME_NEVER if none is due. */
     bool publishing;
 };
 
-/* ---- The record that says how we are reached ---- */
+/* ---- Publishing this node's addresses and relays ---- */
 
 static void publish_own_ways(struct gn_traversal_engine *e, gn_time_us now)
 {
@@ -48,7 +50,7 @@ static void publish_own_ways(struct gn_traversal_engine *e, gn_time_us now)
     e->publish_at = GN_TIME_NEVER;
     ways.relays_len = gn_traversal_home_relays(e->home, ways.relays);
     if (ways.relays_len == 0)
-        return; /* what was told last ends by itself */
+        return; /* The previously published record will expire. */
     for (size_t i = 0; i < len; i++)
         if (!gn_addr_is_private(&addrs[i]))
             ways.addrs[ways.addrs_len++] = addrs[i];
@@ -62,7 +64,7 @@ void gn_traversal_engine_published(struct gn_traversal_engine *e, enum gn_err er
     gn_traversal_net_hear(e->env.net,
                           &(struct gn_traversal_heard){.what = GN_TRAVERSAL_IN_PUBLISHED, .number = (uint64_t)err});
     e->publishing = false;
-    if (e->publish_at == GN_TIME_NEVER) /* else another set is to be told already */
+    if (e->publish_at == GN_TIME_NEVER) /* Keep an earlier time if the relays changed during publishing. */
         e->publish_at = gn_time_add(gn_traversal_net_now(e->env.net), err ? PUBLISH_FAILED : PUBLISH_EVERY);
 }
 
@@ -74,7 +76,7 @@ static void on_relays_changed(void *owner)
     gn_traversal_net_wake(e->env.net);
 }
 
-/* ---- Time ---- */
+/* ---- Timers ---- */
 
 static gn_time_us tick_interval(const struct gn_traversal_engine *e, gn_time_us now)
 {
@@ -103,7 +105,7 @@ gn_time_us gn_traversal_engine_tick(struct gn_traversal_engine *e)
     return e->publishing ? next : gn_time_min(next, e->publish_at);
 }
 
-/* ---- What the node and the links bring ---- */
+/* ---- Inputs from the node and the links ---- */
 
 bool gn_traversal_engine_packet(struct gn_traversal_engine *e, enum gn_demux_kind kind,
                                 const struct gn_udp_packet *packet)
@@ -175,7 +177,7 @@ static void on_wanted(void *owner, const struct gn_contact *peer, enum gn_link_k
 {
     struct gn_traversal_engine *e = owner;
 
-    if (kind != GN_LINK_PUNCH) /* else a circuit is in use: gn_traversal_direct_tick sees it */
+    if (kind != GN_LINK_PUNCH) /* Hole punching needs no search, because the next tick finds the relayed connection. */
         gn_traversal_find_peer(e->find, peer, kind);
     gn_traversal_net_wake(e->env.net);
 }
@@ -195,7 +197,7 @@ static size_t addrs_seen_by_relays(void *owner, struct gn_addr out[GN_NAT_CANDID
     return gn_traversal_home_seen(e->home, out);
 }
 
-/* ---- Looking in ---- */
+/* ---- Status ---- */
 
 void gn_traversal_engine_status(const struct gn_traversal_engine *e, struct gn_traversal_status *out)
 {
@@ -227,9 +229,9 @@ const struct gn_circuit *gn_traversal_engine_circuit(const struct gn_traversal_e
     return gn_circuits_get(&e->circuits, name);
 }
 
-/* ---- Life ---- */
+/* ---- Creation and replay ---- */
 
-/* What is repeated comes as it came then. */
+/* Passes a replayed input to the function that originally received it. */
 static void take_reach_input(void *owner, const struct gn_traversal_heard *in)
 {
     struct gn_traversal_engine *e = owner;
@@ -240,7 +242,8 @@ static void take_reach_input(void *owner, const struct gn_traversal_heard *in)
         (void)gn_traversal_engine_tick(e);
         return;
     case GN_TRAVERSAL_IN_PACKET:
-        if (gn_demux_classify(NULL, packet.data, packet.len) == (enum gn_demux_kind)in->number) /* else: damaged */
+        /* Skip a damaged entry. */
+        if (gn_demux_classify(NULL, packet.data, packet.len) == (enum gn_demux_kind)in->number)
             (void)gn_traversal_engine_packet(e, (enum gn_demux_kind)in->number, &packet);
         return;
     case GN_TRAVERSAL_IN_ANSWERED:
@@ -310,7 +313,7 @@ static void codec_beginning(struct gn_codec *x, struct beginning *b)
 static void write_beginning(const struct beginning *b)
 {
     uint8_t bytes[BEGINNING_MAX];
-    struct beginning copy = *b; /* it is not changed, but goes through the same function */
+    struct beginning copy = *b; /* The codec needs a mutable struct even for encoding. */
     struct gn_writer w;
 
     gn_writer_init(&w, bytes, sizeof bytes);

@@ -1,12 +1,12 @@
-/* transport/traversal/engine.h - how others reach a node, and how it reaches them: relays, circuits, probes, direct
- * paths.
+/* transport/traversal/engine.h - NAT traversal: relays, path searches and hole punching.
  *
- * Life: gn_traversal_engine_new, before anything opens streams .. gn_traversal_engine_free, after the links have
- * stopped. Threads: one owner. Purity: pure. Design and limits: docs/design/transport.md.
+ * A publicly reachable node is dialled directly and may relay for other nodes (relay_server.h). Any other node keeps
+ * reservations at relays and publishes them in a signed record (relay_client.h). When the links need a connection,
+ * the engine searches for paths (dial.h). A relayed connection then migrates to a direct path if possible
+ * (hole_punch.h).
  *
- * A node that serves the DHT is dialled directly, and relays for others (serve.h). One that cannot be dialled keeps
- * reservations at relays and names them in a signed record (home.h). A part that wants a connection asks the links,
- * which ask here for ways (find.h). What goes through a relay moves to a direct path (direct.h).
+ * Create the engine before any stream is opened, and free it after the links have stopped. The engine does no I/O of
+ * its own. docs/design/transport.md describes the design and its limits.
  */
 #ifndef GN_TRANSPORT_TRAVERSAL_ENGINE_H
 #define GN_TRANSPORT_TRAVERSAL_ENGINE_H
@@ -18,7 +18,7 @@
 struct gn_traversal_engine;
 
 enum gn_traversal_relay {
-    GN_TRAVERSAL_RELAY_AUTO, /* while it serves the DHT */
+    GN_TRAVERSAL_RELAY_AUTO, /* Relay for other nodes only while this node is a DHT server. */
     GN_TRAVERSAL_RELAY_ON,
     GN_TRAVERSAL_RELAY_OFF,
 };
@@ -26,68 +26,70 @@ enum gn_traversal_relay {
 struct gn_traversal_engine_config {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_links *links; /* borrowed; gets a finder */
+    struct gn_links *links; /* Borrowed. The engine installs itself as the finder of these links. */
     struct gn_id self;
     uint8_t rng_seed[32];
-    const struct gn_traversal_calls *calls; /* borrowed, and ctx */
+    const struct gn_traversal_calls *calls; /* The callbacks and `ctx` must outlive the engine. */
     void *ctx;
     enum gn_traversal_relay relay;
-    uint64_t relay_rate;  /* bytes per second for all that it relays; 0: no limit */
-    uint64_t relay_month; /* bytes for the same in any 30 days; 0: no limit */
-    bool own_network;     /* only people with our key get here: a circuit has no limit of its own */
-    /* All that the engine hears and asks goes there, from its first moment: gn_traversal_engine_again. put NULL:
-     * nowhere. It has the seed, so it is as secret as what it tells. */
+    uint64_t relay_rate;  /* Limit on all relayed traffic in bytes per second, or 0 for no limit. */
+    uint64_t relay_month; /* Limit on the bytes relayed in any 30 days, or 0 for no limit. */
+    bool own_network;     /* True in a private network, where circuits have no individual rate limit. */
+    /* Receives a recording of all inputs and calls, for replay. Nothing is recorded if sink.put is NULL. The
+     * recording contains the random seed and must be kept secret. */
     struct gn_traversal_sink sink;
 };
 
-/* What a user is told. */
+/* The NAT traversal state that is shown to the user. */
 struct gn_traversal_status {
-    bool direct;                                            /* others dial us: we serve the DHT */
-    struct gn_contact relays[GN_NAT_CANDIDATES_RELAYS_MAX]; /* through which we are reached */
+    bool direct;                                            /* True if peers can dial this node directly. */
+    struct gn_contact relays[GN_NAT_CANDIDATES_RELAYS_MAX]; /* The relays at which this node has a reservation. */
     size_t relays_len;
-    bool relaying;                     /* for others, if they ask */
-    size_t reservations, circuits;     /* of others, now */
-    struct gn_relay_counters counters; /* of what we relayed */
-    uint64_t bytes_in, bytes_out;      /* of our own connections, through relays */
-    /* Where UDP is blocked, which the daemon adds (node/traversal): */
-    size_t exits;       /* other nodes that are let out here, now */
-    const char *tunnel; /* URL of the node that lets us out; NULL: UDP does */
+    bool relaying;                     /* True if this node offers to relay for other nodes. */
+    size_t reservations, circuits;     /* Reservations and circuits that this node holds for other nodes. */
+    struct gn_relay_counters counters; /* Statistics of the traffic that this node has relayed. */
+    uint64_t bytes_in, bytes_out;      /* Traffic of this node's own relayed connections. */
+    /* The daemon (node/traversal) fills in the following fields for networks that block UDP. */
+    size_t exits;       /* Number of nodes that currently tunnel through this node. */
+    const char *tunnel; /* URL of the exit node that this node tunnels through, or NULL if UDP works. */
 };
 
 GN_MUST_CHECK enum gn_err gn_traversal_engine_new(struct gn_traversal_engine **out,
                                                   const struct gn_traversal_engine_config *config);
-/* Makes an engine again from what another one of the same build has written down, without links and without a node.
- * Borrows the record until it is freed. MALFORMED: it is none. */
+/* Creates an engine that replays a recording from the same build, without links or a node. `record` must outlive the
+ * engine. Returns GN_E_MALFORMED if `record` is not a recording. */
 GN_MUST_CHECK enum gn_err gn_traversal_engine_again(struct gn_traversal_engine **out, const struct gn_alloc *alloc,
                                                     const struct gn_log *log, struct gn_slice record);
-/* Such an engine hears what the other one heard next. NOT_FOUND: that was all. CHANGED: it asks something else than
- * that one did, and goes on no more. MALFORMED: the record is damaged here. */
+/* Replays the next recorded input. Returns GN_E_NOT_FOUND at the end of the recording, GN_E_CHANGED if the engine's
+ * calls differ from the recorded calls, and GN_E_MALFORMED if the recording is damaged. */
 GN_MUST_CHECK enum gn_err gn_traversal_engine_repeat(struct gn_traversal_engine *e);
-/* No more ways are looked for. */
+/* Detaches the engine from the links, so that no new searches start. */
 void gn_traversal_engine_stop(struct gn_traversal_engine *e);
-void gn_traversal_engine_free(struct gn_traversal_engine *e); /* NULL is fine */
+void gn_traversal_engine_free(struct gn_traversal_engine *e); /* `e` may be NULL. */
 
-/* Returns when to be called next; calls->wake asks for it sooner. */
+/* Runs the timers, and returns the time of the next call. calls->wake requests an earlier call. */
 gn_time_us gn_traversal_engine_tick(struct gn_traversal_engine *e);
-/* A packet of kind RELAYED or PROBE. True: it was for an attempt or a circuit that stands. */
+/* Handles a GN_DEMUX_RELAYED or GN_DEMUX_PROBE packet. Returns true if it belongs to a known circuit or hole
+ * punching attempt. */
 bool gn_traversal_engine_packet(struct gn_traversal_engine *e, enum gn_demux_kind kind,
                                 const struct gn_udp_packet *packet);
-/* A train of QUIC to a relayed address: puts headers in. False: there is no such path any more. `buf` has
- * GN_CIRCUITS_TRAIN_ROOM bytes more than the train. */
+/* Adds relay headers to a batch of QUIC packets for a relayed address. `buf` needs GN_CIRCUITS_TRAIN_ROOM spare
+ * bytes. Returns false if the circuit no longer exists. */
 bool gn_traversal_engine_train(struct gn_traversal_engine *e, struct gn_udp_train *train, uint8_t *buf);
-/* Answers to calls->probe, look_up and publish. The first gives false when the cookie is none of ours. */
+/* These functions deliver the results of calls->probe, calls->look_up and calls->publish. The first returns false if
+ * `cookie` is unknown. */
 bool gn_traversal_engine_answered(struct gn_traversal_engine *e, uint64_t cookie, const struct gn_contact *from);
 void gn_traversal_engine_record(struct gn_traversal_engine *e, const struct gn_id *peer, struct gn_slice ways);
 void gn_traversal_engine_record_over(struct gn_traversal_engine *e, const struct gn_id *peer);
 void gn_traversal_engine_published(struct gn_traversal_engine *e, enum gn_err err);
-/* This address may lead to a peer that a connection is wanted to: it is tried, too. */
+/* Adds peer->addr to the search for the peer, and starts a search if none is running. */
 void gn_traversal_engine_hint(struct gn_traversal_engine *e, const struct gn_contact *peer);
 
 void gn_traversal_engine_status(const struct gn_traversal_engine *e, struct gn_traversal_status *out);
-/* What was tried lately. Borrowed, as the relay's book. */
+/* Returns the trace of recent connection attempts, which the engine owns. */
 const struct gn_traversal_trace *gn_traversal_engine_trace(const struct gn_traversal_engine *e);
 struct gn_relay *gn_traversal_engine_book(const struct gn_traversal_engine *e);
-/* The circuit behind an address of a connection (gn_addr_is_relayed); NULL: there is none any more. */
+/* Returns the circuit that the relayed address `name` stands for, or NULL if the circuit has ended. */
 const struct gn_circuit *gn_traversal_engine_circuit(const struct gn_traversal_engine *e, const struct gn_addr *name);
 
 #endif

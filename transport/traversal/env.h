@@ -1,8 +1,5 @@
-/* transport/traversal/env.h - what the parts of this folder share, and what they need of the node around them: the
- * daemon's (node/traversal/traversal.c) or a simulated one.
- *
- * Life: filled by gn_traversal_engine_new, before any part begins. Threads: one owner. Purity: pure.
- */
+/* transport/traversal/env.h - the state that the traversal modules share, and their callbacks to the real or
+ * simulated node. */
 #ifndef GN_TRANSPORT_TRAVERSAL_ENV_H
 #define GN_TRANSPORT_TRAVERSAL_ENV_H
 
@@ -20,44 +17,45 @@
 #include "transport/traversal/trace.h"
 #include "transport/udp/packet.h"
 
-/* None of these calls back, but for deliver. */
+/* Callbacks to the node. Only `deliver` may call back into the engine. */
 struct gn_traversal_calls {
-    /* A small sealed query; gn_traversal_engine_answered tells that it was answered. */
+    /* Sends a small sealed query. The node reports the response with gn_traversal_engine_answered. */
     void (*probe)(void *ctx, uint64_t cookie, const struct gn_contact *to);
     /* Sends the same query from a second port. If NULL, `probe` is used. */
     void (*probe_aside)(void *ctx, uint64_t cookie, const struct gn_contact *to);
-    /* One datagram from the node's port; ttl 0: as usual. */
+    /* Sends one datagram from the node's port. A `ttl` of 0 selects the default TTL. */
     void (*send)(void *ctx, const struct gn_addr *to, uint8_t ttl, struct gn_slice datagram);
-    /* The same bytes go on to the other end of a circuit, with its token in their header. */
+    /* Forwards a relayed packet to the other end of its circuit, with that end's token in the header. */
     void (*forward)(void *ctx, const struct gn_addr *to, uint64_t token, const struct gn_udp_packet *packet);
-    /* A packet that came through a relay is QUIC's. */
+    /* Passes a packet that arrived through a relay to QUIC. */
     void (*deliver)(void *ctx, const struct gn_udp_packet *packet);
-    /* Public nodes that have answered lately: one of them may relay for us. Returns how many. */
+    /* Fills `out` with public nodes that responded recently and could act as relays. Returns their number. */
     size_t (*relays)(void *ctx, struct gn_contact *out, size_t cap);
-    /* Addresses that others may dial us at, those of a LAN, too. Returns how many. */
+    /* Fills `out` with this node's own addresses, including LAN addresses. Returns their number. */
     size_t (*addrs)(void *ctx, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX]);
-    /* Where most peers see us; family NONE: not known. */
+    /* Returns the reflexive address that most peers report, with family GN_ADDR_NONE if it is unknown. */
     struct gn_addr (*observed)(void *ctx);
-    /* Others dial us: we serve the DHT. */
+    /* Returns true if peers can dial this node directly. */
     bool (*is_dialled)(void *ctx);
-    /* Returns true if the node needs a relay although it is dialled, for another address family. May be NULL. */
+    /* Returns true if a reachable node still needs a relay for its other address family. May be NULL. */
     bool (*needs_relay)(void *ctx);
-    /* Looks for the record of how this peer is reached: gn_traversal_engine_record for each that is found, then
-     * ..._over. False: not now. */
+    /* Starts a lookup of the peer's signed record. The node calls gn_traversal_engine_record for each result, and
+     * then gn_traversal_engine_record_over. Returns false if the lookup cannot start. */
     bool (*look_up)(void *ctx, const struct gn_id *peer);
     /* Starts a DHT lookup of the node itself and passes its addresses to gn_links_hint. May be NULL. */
     void (*find_node)(void *ctx, const struct gn_id *peer);
-    /* Publishes how we are reached; gn_traversal_engine_published follows. False: not now. */
+    /* Publishes this node's addresses and relays, and later calls gn_traversal_engine_published. Returns false if
+     * publishing cannot start. */
     bool (*publish)(void *ctx, struct gn_slice ways);
-    /* Sends this from each of many ports that are held open, and closes them again. NULL, both: no search among ports.
-     */
+    /* `hold` opens many ports and sends the probe from each, and `release` closes those ports. If both are NULL,
+     * port searches are disabled. */
     bool (*hold)(void *ctx, const struct gn_punch_packet *packet);
     void (*release)(void *ctx);
-    /* gn_traversal_engine_tick has something to do at once. */
+    /* Requests a call of gn_traversal_engine_tick as soon as possible. */
     void (*wake)(void *ctx);
 };
 
-/* Takes what is written down of an engine, piece by piece. */
+/* Receives the recording of an engine, piece by piece. */
 struct gn_traversal_sink {
     void (*put)(void *owner, struct gn_slice piece);
     void *owner;

@@ -1,5 +1,4 @@
-/* transport/traversal/hole_punch.c - attempts: the asker writes what it knows of itself, the other side answers, then
- * both probe. */
+/* transport/traversal/hole_punch.c - exchanges candidates with the peer and runs hole punching attempts. */
 #include "transport/traversal/hole_punch.h"
 
 #include <sodium.h>
@@ -15,11 +14,13 @@
 #define ASK_BYTES (1U + GN_PUNCH_SECRET)
 #define MESSAGE_MAX (ASK_BYTES + GN_NAT_CANDIDATES_BYTES_MAX)
 #define SEARCH_EVERY GN_SECONDS(60)
-#define PLAIN_LASTS GN_MS(1500)  /* where a search may follow: what opens without one does so within a second */
-#define HOLD_EVERY GN_SECONDS(3) /* routers keep a port open for 30 s; some packets are lost */
-#define MOVE_AGAIN GN_MS(100)    /* QUIC may have no spare connection id for the new path yet */
+/* A simple hole punch succeeds within a second. After this time, a port search is tried. */
+#define PLAIN_LASTS GN_MS(1500)
+#define HOLD_EVERY GN_SECONDS(3) /* Held ports are refreshed at this interval, because some packets are lost. */
+#define MOVE_AGAIN GN_MS(100)    /* Migration is retried, because QUIC may have no spare connection id yet. */
 
-#define AGREE_WITHIN GN_SECONDS(12) /* a round trip through a relay can take 5 s */
+#define AGREE_WITHIN GN_SECONDS(12) /* Timeout for the candidate exchange. A round trip through a relay can take 5 s. \
+                                     */
 
 /* The pauses between attempts. The third outlasts the 30 s for which a router remembers the probes that failed. */
 static const gn_time_us pauses[] = {GN_SECONDS(2), GN_SECONDS(10), GN_SECONDS(35), GN_SECONDS(60)};
@@ -30,23 +31,23 @@ struct attempt {
     struct gn_list_node node;
     struct gn_traversal_direct *direct;
     struct gn_id peer;
-    struct gn_addr name; /* of the circuit */
-    struct gn_addr seen; /* where the relay sees the peer */
+    struct gn_addr name; /* The circuit's relayed address. */
+    struct gn_addr seen; /* The peer's address as the relay sees it. */
     enum state state;
     bool asker;
-    bool was_direct;                                 /* the connection, since the last try */
-    bool heard;                                      /* a probe of the peer has come */
-    bool search;                                     /* among many ports, if the other side would, too */
-    bool holds;                                      /* those ports open */
-    enum gn_nat_candidates_port own_port, peer_port; /* as both sides have told */
-    bool hurry;                                      /* the next try is such a search */
+    bool was_direct; /* True if the connection has been direct since the last attempt. */
+    bool heard;      /* True if a probe from the peer has arrived. */
+    bool search;     /* True if this side offers or runs a port search. */
+    bool holds;      /* True if this side holds many ports open during the port search. */
+    enum gn_nat_candidates_port own_port, peer_port; /* The mapping behaviour of both NATs. */
+    bool hurry; /* True if the next attempt follows immediately, with a port search. */
     gn_time_us hold_at;
-    gn_time_us opened_at; /* when a path was found */
+    gn_time_us opened_at; /* Time at which a direct path was found. */
     unsigned tries;
-    gn_time_us next_at; /* RESTING: of the next try; else when this one has failed */
+    gn_time_us next_at; /* Start of the next attempt while RESTING, and otherwise the current attempt's timeout. */
     struct gn_traversal_stream *stream;
     uint8_t secret[GN_PUNCH_SECRET];
-    uint8_t message[MESSAGE_MAX]; /* of the other side */
+    uint8_t message[MESSAGE_MAX]; /* The candidate message received from the peer. */
     size_t message_len;
     struct gn_punch punch;
 };
@@ -55,8 +56,8 @@ struct gn_traversal_direct {
     struct gn_traversal_direct_config config;
     struct gn_list attempts;
     size_t attempts_len;
-    struct attempt *searcher; /* one at a time searches among many ports */
-    gn_time_us search_at;     /* not before */
+    struct attempt *searcher; /* The only attempt that is running a port search, or NULL. */
+    gn_time_us search_at;     /* Earliest time for the next port search. */
 };
 
 static void end_port_search(const struct attempt *a)
@@ -117,9 +118,10 @@ static void note_attempt_step(const struct attempt *a, enum gn_traversal_what wh
                             &a->peer, &via, why);
 }
 
-/* ---- What both tell each other ---- */
+/* ---- Candidate exchange ---- */
 
-/* A search costs thousands of packets: only after a try without one has failed, and not often. */
+/* Returns true if a port search is allowed. A search costs thousands of packets, so it is rate-limited and follows
+ * only a failed simple attempt. */
 static bool may_search(const struct attempt *a)
 {
     const struct gn_traversal_direct *d = a->direct;
@@ -158,7 +160,8 @@ static enum gn_err send_ways(const struct attempt *a)
     return gn_traversal_stream_write(a->stream, gn_slice_of(bytes, at), true);
 }
 
-/* Exactly one side has another port for each peer: it holds many open, the other one tries ports at random. */
+/* Starts a port search if exactly one NAT has an endpoint-dependent mapping. The node behind that NAT holds many
+ * ports open, and the other node probes random ports. */
 static void begin_search(struct attempt *a, const struct gn_nat_candidates *peer, gn_time_us now)
 {
     struct gn_traversal_direct *d = a->direct;
@@ -194,12 +197,12 @@ static void begin_search(struct attempt *a, const struct gn_nat_candidates *peer
     a->next_at = gn_time_add(now, GN_PUNCH_SEARCH_LASTS);
 }
 
-/* False: it makes no sense. */
+/* Parses the peer's candidates and starts probing. Returns false if the message is malformed. */
 static bool begin_probing(struct attempt *a)
 {
     struct gn_traversal_direct *d = a->direct;
     const gn_time_us now = gn_traversal_net_now(d->config.env->net);
-    const size_t head = a->asker ? 1U : ASK_BYTES; /* the asked one gets the secret, too */
+    const size_t head = a->asker ? 1U : ASK_BYTES; /* The initiator's message also contains the secret. */
     struct gn_addr targets[GN_PUNCH_TARGETS_MAX];
     struct gn_nat_candidates ways;
 
@@ -279,12 +282,12 @@ static void *accept_attempt(void *owner, struct gn_traversal_stream *stream, con
     struct attempt *a = find_attempt(d, &peer->id, false);
 
     if (a && a->stream)
-        return NULL; /* one at a time */
+        return NULL; /* A peer may run only one exchange at a time. */
     if (a)
         remove_attempt(a);
     a = add_path_attempt(d, &peer->id, &name, false);
     if (!a)
-        return NULL; /* not through a relay */
+        return NULL; /* The stream is not relayed, or there are too many attempts. */
     a->stream = stream;
     *out = &ops;
     return a;
@@ -344,7 +347,7 @@ static void on_open(struct attempt *a, gn_time_us now)
         move_to_found_path(a, now);
 }
 
-/* False: it is none of this attempt. */
+/* Handles a probe or its response. Returns false if the packet is invalid or has no effect. */
 static bool take_probe(struct attempt *a, const struct gn_udp_packet *packet, gn_time_us now)
 {
     const bool found = a->punch.found.family != GN_ADDR_NONE;
@@ -373,11 +376,12 @@ bool gn_traversal_direct_packet(struct gn_traversal_direct *d, const struct gn_u
     return false;
 }
 
-/* ---- Time ---- */
+/* ---- Timers ---- */
 
 static void end_probing(struct attempt *a)
 {
-    if (a->punch.found.family == GN_ADDR_NONE && !a->hurry) { /* else it goes on at once */
+    if (a->punch.found.family == GN_ADDR_NONE && !a->hurry) {
+        /* Do not count a failure if a port search follows immediately. */
         gn_traversal_trace_tried(a->direct->config.env->story, a->own_port, a->peer_port, false);
         note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL,
                           a->heard ? "the peer's packets arrive here, ours not there"
@@ -430,9 +434,9 @@ static gn_time_us tick_attempt(struct attempt *a, gn_time_us now)
             return a->next_at;
         if (a->stream)
             gn_traversal_stream_abort(a->stream, GN_LINK_DONE);
-        return gn_time_add(now, GN_MS(100)); /* the stream's end is reported later, from the loop */
+        return gn_time_add(now, GN_MS(100)); /* The event loop reports the end of the stream later. */
     }
-    if (a->asker && relayed && a->was_direct) { /* that path has died: what was tried before says nothing any more */
+    if (a->asker && relayed && a->was_direct) { /* The direct path has failed, so reset the back-off. */
         a->was_direct = false;
         a->tries = 0;
         a->next_at = now;
@@ -445,11 +449,11 @@ static gn_time_us tick_attempt(struct attempt *a, gn_time_us now)
         return a->next_at;
     }
     if (!a->stream)
-        remove_attempt(a); /* direct by now, or over */
+        remove_attempt(a); /* The connection is now direct, or has ended. */
     return GN_TIME_NEVER;
 }
 
-/* A connection of ours runs through a circuit: it shall not stay there. */
+/* Creates an attempt for each outbound connection that uses a circuit. */
 static void begin_attempts(struct gn_traversal_direct *d)
 {
     const struct gn_circuit *circuit = NULL;
@@ -463,7 +467,7 @@ static void begin_attempts(struct gn_traversal_direct *d)
         struct attempt *a = find_attempt(d, &circuit->peer, true);
         if (!a)
             a = add_path_attempt(d, &circuit->peer, &name, true);
-        if (a && a->state == RESTING) { /* it may go through another relay by now */
+        if (a && a->state == RESTING) { /* The connection may have moved to another relay. */
             a->name = name;
             a->seen = circuit->seen;
         }
@@ -481,7 +485,7 @@ gn_time_us gn_traversal_direct_tick(struct gn_traversal_direct *d)
     return next;
 }
 
-/* ---- Life ---- */
+/* ---- Creation and destruction ---- */
 
 enum gn_err gn_traversal_direct_new(struct gn_traversal_direct **out, const struct gn_traversal_direct_config *config)
 {

@@ -1,4 +1,4 @@
-/* transport/traversal/io.c - entries of the record, streams, and one small function for each question. */
+/* transport/traversal/io.c - records and replays the inputs and calls of the traversal engine. */
 #include "transport/traversal/io.h"
 
 #include <string.h>
@@ -9,18 +9,18 @@
 #include "transport/link/link_info.h"
 #include "transport/link/link_paths.h"
 
-#define PACKET_SEEN 64U /* no more is looked at of a packet that is handed on */
-#define PIECE_MAX 4096U /* of a stream, in one entry */
-#define ENTRY_MAX 8192U /* GN_TRAVERSAL_CANDIDATES contacts fit */
+#define PACKET_SEEN 64U /* Only this many bytes of a packet are recorded, because the engine reads no more. */
+#define PIECE_MAX 4096U /* Maximum stream bytes in one entry. */
+#define ENTRY_MAX 8192U /* Large enough for GN_TRAVERSAL_CANDIDATES contacts. */
 #define BYTES_MAX 65536U
 
 enum entry {
-    /* heard: enum gn_traversal_input, and */
+    /* Inputs from the links, numbered after enum gn_traversal_input. */
     WANTED = GN_TRAVERSAL_INPUTS,
     ACCEPTED,
     DATA,
     CLOSED,
-    /* asked */
+    /* Calls that the engine makes. */
     USES,
     HEARS,
     CONNECTED,
@@ -54,7 +54,7 @@ struct gn_traversal_stream {
     struct gn_list_node node;
     struct gn_traversal_net *net;
     uint64_t number;
-    struct gn_link_stream *link; /* NULL: repeats */
+    struct gn_link_stream *link; /* NULL during replay. */
     const struct gn_link_stream_ops *ops;
     void *user;
     struct gn_id peer;
@@ -74,9 +74,9 @@ struct gn_traversal_net {
     struct gn_list streams;
     uint64_t last_stream;
     struct served served[GN_LINK_KINDS];
-    struct gn_reader record; /* repeats: what is still to come */
-    enum gn_err err;         /* why it goes on no more */
-    struct gn_writer w;      /* the entry that is being written, in: */
+    struct gn_reader record; /* The unread part of the recording, during replay. */
+    enum gn_err err;         /* The error that stopped the replay. */
+    struct gn_writer w;      /* Writes the current entry into `room`. */
     uint8_t room[ENTRY_MAX];
 };
 
@@ -90,10 +90,11 @@ static bool is_recorded(const struct gn_traversal_net *n)
 static void fail_replay(struct gn_traversal_net *n, enum gn_err err)
 {
     n->err = n->err ? n->err : err;
-    (void)gn_reader_take(&n->record, gn_reader_left(&n->record)); /* the answers are zeros from now on */
+    /* Discard the rest, so that all further calls return zeros. */
+    (void)gn_reader_take(&n->record, gn_reader_left(&n->record));
 }
 
-/* What was asked, in short: 0 where it is not compared. */
+/* Returns a hash of a call's arguments, or 0 if neither recording nor replay is active. */
 static uint64_t sum_of_question(const struct gn_traversal_net *n, const struct gn_id *peer, const struct gn_addr *addr,
                                 struct gn_slice bytes, uint64_t number)
 {
@@ -127,7 +128,8 @@ static void put_entry(struct gn_traversal_net *n)
     n->config.sink.put(n->config.sink.owner, gn_slice_of(n->room, n->w.len));
 }
 
-/* The answer is next: while something is asked nothing comes but the links' request for a way. */
+/* Checks that the next entry is the call `what`. First replays any path requests that the links made during that
+ * call. */
 static bool find_record_entry(struct gn_traversal_net *n, enum entry what)
 {
     struct gn_reader *r = &n->record;
@@ -141,7 +143,8 @@ static bool find_record_entry(struct gn_traversal_net *n, enum entry what)
     return n->err == GN_OK;
 }
 
-/* False: nothing is recorded. Else the answer goes through the codec, and close_answer follows. */
+/* Starts recording or replaying a call's result. If it returns true, the caller passes the result through the codec
+ * and calls close_answer. */
 static bool open_answer(struct gn_traversal_net *n, struct gn_codec *x, enum entry what, uint64_t asked)
 {
     if (!is_recorded(n))
@@ -211,9 +214,9 @@ static struct gn_slice empty_slice(void)
     return gn_slice_of(NULL, 0);
 }
 
-/* ---- What is heard ---- */
+/* ---- Inputs ---- */
 
-/* The fields of every input. `len` is more than there are bytes where the rest does not matter. */
+/* Encodes or decodes an input. `len` is the original length, which exceeds the stored bytes for a truncated packet. */
 static void code_reach_input(struct gn_codec *x, struct gn_traversal_net *n, struct gn_traversal_heard *in, size_t *len)
 {
     n->now = gn_codec_num(x, n->now);
@@ -317,7 +320,7 @@ static void on_closed(void *user, enum gn_err err)
 
 static const struct gn_link_stream_ops stream_ops = {.data = on_data, .closed = on_closed};
 
-/* NULL: refused. */
+/* Passes an inbound stream to its service. Returns NULL if the stream is rejected. */
 static struct gn_traversal_stream *take_accept(const struct served *served, struct gn_link_stream *link,
                                                const struct gn_contact *peer)
 {
@@ -584,7 +587,7 @@ bool gn_traversal_net_searches(const struct gn_traversal_net *n)
 void gn_traversal_net_hold(struct gn_traversal_net *n, const struct gn_punch_packet *packet)
 {
     if (net_is_live(n))
-        (void)n->config.calls->hold(n->config.ctx, packet); /* some ports will do */
+        (void)n->config.calls->hold(n->config.ctx, packet); /* The search can work even if only some ports open. */
     (void)code_number(n, HOLD, sum_of_question(n, NULL, &packet->to, empty_slice(), 0), 0);
 }
 
@@ -603,7 +606,7 @@ void gn_traversal_net_wake(struct gn_traversal_net *n)
         n->config.calls->wake(n->config.ctx);
 }
 
-/* ---- Repeating ---- */
+/* ---- Replay ---- */
 
 static struct gn_traversal_stream *stream_of(const struct gn_traversal_net *n, uint64_t number)
 {
@@ -615,7 +618,7 @@ static struct gn_traversal_stream *stream_of(const struct gn_traversal_net *n, u
     return NULL;
 }
 
-/* False: a stream that there is not. */
+/* Replays a DATA or CLOSED entry. Returns false if its stream does not exist or accepts no data. */
 static bool take_stream(struct gn_traversal_net *n, unsigned what, const struct gn_traversal_heard *in)
 {
     struct gn_traversal_stream *s = stream_of(n, what == DATA ? in->number >> 1U : in->number >> 8U);
@@ -658,7 +661,7 @@ enum gn_err gn_traversal_net_repeat(struct gn_traversal_net *n)
         return n->err ? n->err : GN_E_NOT_FOUND;
     const unsigned what = gn_reader_u8(r);
 
-    if (what >= USES) { /* it was asked then, and is not now */
+    if (what >= USES) { /* The recording has a call here that the engine did not make. */
         fail_replay(n, GN_E_CHANGED);
         return n->err;
     }
@@ -667,7 +670,8 @@ enum gn_err gn_traversal_net_repeat(struct gn_traversal_net *n)
         fail_replay(n, GN_E_MALFORMED);
         return n->err;
     }
-    uint8_t *bytes = gn_alloc_zeroed(n->config.alloc, 1, len + 1U); /* zeros: what was not recorded of a packet */
+    /* The unrecorded part of a packet is replayed as zeros. */
+    uint8_t *bytes = gn_alloc_zeroed(n->config.alloc, 1, len + 1U);
 
     if (!bytes) {
         fail_replay(n, GN_E_NO_MEMORY);
@@ -682,7 +686,7 @@ enum gn_err gn_traversal_net_repeat(struct gn_traversal_net *n)
     return n->err;
 }
 
-/* ---- Life ---- */
+/* ---- Creation and destruction ---- */
 
 gn_time_us gn_traversal_net_now(const struct gn_traversal_net *n)
 {

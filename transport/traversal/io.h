@@ -1,11 +1,8 @@
-/* transport/traversal/io.h - what the engine hears of the links and of the node around it, and what it asks of them.
- * All of it passes here, so that it can be written down, and repeated without either.
+/* transport/traversal/io.h - the I/O boundary of the traversal engine, with recording and replay.
  *
- * Life: gn_traversal_net_new .. gn_traversal_net_free, after the links have stopped. Threads: one owner. Purity: pure.
- *
- * A record is a row of entries. One that was heard (enum gn_traversal_input, and what the links tell) has the time and
- * all that came with it. One of a question has the answer, and a hash of what was asked. A net that repeats has no
- * links and makes no calls: it gives the same answers, and tells when the engine asks something else than it did then.
+ * A recording is a sequence of entries. An input entry holds the time and the data of an event. A call entry holds a
+ * hash of the arguments of a call that the engine made, and the call's result. During replay there are no links and
+ * no node: calls return the recorded results, and a call that differs from the recording is an error.
  */
 #ifndef GN_TRANSPORT_TRAVERSAL_IO_H
 #define GN_TRANSPORT_TRAVERSAL_IO_H
@@ -18,14 +15,14 @@
 struct gn_traversal_net;
 struct gn_traversal_stream;
 
-/* What the engine itself is told. */
+/* The kinds of input that the node passes to the engine. */
 enum gn_traversal_input {
     GN_TRAVERSAL_IN_TICK = 1,
-    GN_TRAVERSAL_IN_PACKET,   /* number: enum gn_demux_kind */
-    GN_TRAVERSAL_IN_ANSWERED, /* number: the cookie */
+    GN_TRAVERSAL_IN_PACKET,   /* `number` is the packet's enum gn_demux_kind. */
+    GN_TRAVERSAL_IN_ANSWERED, /* `number` is the probe's cookie. */
     GN_TRAVERSAL_IN_RECORD,
     GN_TRAVERSAL_IN_RECORD_OVER,
-    GN_TRAVERSAL_IN_PUBLISHED, /* number: enum gn_err */
+    GN_TRAVERSAL_IN_PUBLISHED, /* `number` is the result of publishing, as an enum gn_err. */
     GN_TRAVERSAL_IN_HINT,
     GN_TRAVERSAL_INPUTS
 };
@@ -39,49 +36,50 @@ struct gn_traversal_heard {
 
 struct gn_traversal_net_config {
     const struct gn_alloc *alloc;
-    struct gn_links *links; /* borrowed; NULL: repeats */
+    struct gn_links *links; /* Borrowed. NULL selects replay. */
     const struct gn_traversal_calls *calls;
     void *ctx;
     gn_time_us now;
-    struct gn_traversal_sink sink; /* put NULL: nothing is written down */
-    struct gn_slice record;        /* what is repeated; not looked at any more after the first error */
-    bool searches;                 /* repeats: calls->hold was there */
-    /* The links want a way to a peer; while it repeats, the next input is to be taken. */
+    struct gn_traversal_sink sink; /* Nothing is recorded if sink.put is NULL. */
+    struct gn_slice record;        /* The recording to replay. Replay stops at the first error. */
+    bool searches;                 /* During replay, true if the recorded node supported port searches. */
+    /* `wanted` reports that the links need a path to a peer. `take` delivers the next input during replay. */
     void (*wanted)(void *owner, const struct gn_contact *peer, enum gn_link_kind kind);
     void (*take)(void *owner, const struct gn_traversal_heard *in);
-    gn_qlimit_lookup_fn lookup_limit; /* Only reads the state of the engine, so its calls are not recorded. */
+    /* This callback only reads the state of the engine, so its calls are not recorded. */
+    gn_qlimit_lookup_fn lookup_limit;
     void *owner;
 };
 
 typedef void *(*gn_traversal_accept_fn)(void *owner, struct gn_traversal_stream *stream, const struct gn_contact *peer,
                                         const struct gn_link_stream_ops **ops);
 
-#define GN_TRAVERSAL_CANDIDATES 64U /* public nodes that one relay is chosen from */
+#define GN_TRAVERSAL_CANDIDATES 64U /* Maximum number of public nodes from which a relay is chosen. */
 
 struct gn_traversal_link {
-    struct gn_addr addr; /* where it leads now */
-    gn_time_us since;    /* it stands */
+    struct gn_addr addr; /* The connection's current remote address. */
+    gn_time_us since;    /* Time at which the connection was established. */
     gn_time_us path_since;
 };
 
 GN_MUST_CHECK enum gn_err gn_traversal_net_new(struct gn_traversal_net **out,
                                                const struct gn_traversal_net_config *config);
-/* Streams that a repeated record has left open end, as the links end those of a live one before this. */
+/* Ends the streams that are still open after a replay. In a live node, the links end the streams instead. */
 void gn_traversal_net_close(struct gn_traversal_net *n);
-void gn_traversal_net_free(struct gn_traversal_net *n); /* NULL is fine */
-/* The links find no more ways here. */
+void gn_traversal_net_free(struct gn_traversal_net *n); /* `n` may be NULL. */
+/* Removes the engine's callbacks from the links. */
 void gn_traversal_net_stop(struct gn_traversal_net *n);
 
-/* First of all with each input: from here on it is that time. Writes it down. */
+/* Records an input and updates the current time. Call this function before handling each input. */
 void gn_traversal_net_hear(struct gn_traversal_net *n, const struct gn_traversal_heard *in);
-/* Repeats the next input, of whatever kind. NOT_FOUND: that was all. MALFORMED: it is no record. CHANGED: the engine
- * does something else than it did. */
+/* Replays the next input. Returns GN_E_NOT_FOUND at the end of the recording, GN_E_MALFORMED if the recording is
+ * damaged, and GN_E_CHANGED if the engine's calls differ from the recorded calls. */
 GN_MUST_CHECK enum gn_err gn_traversal_net_repeat(struct gn_traversal_net *n);
 
-/* When the input came that is being taken. */
+/* Returns the arrival time of the input that is being handled. */
 gn_time_us gn_traversal_net_now(const struct gn_traversal_net *n);
 
-/* The links: as in link/links.h, link/link_ways.h, link/link_info.h. */
+/* Recorded wrappers for the functions of link/links.h, link/link_paths.h and link/link_info.h. */
 bool gn_traversal_net_uses(struct gn_traversal_net *n, const struct gn_addr *addr);
 bool gn_traversal_net_hears(struct gn_traversal_net *n, const struct gn_id *peer);
 bool gn_traversal_net_connected(struct gn_traversal_net *n, const struct gn_id *peer);
@@ -92,7 +90,7 @@ size_t gn_traversal_net_verified(struct gn_traversal_net *n, struct gn_addr out[
 void gn_traversal_net_way(struct gn_traversal_net *n, const struct gn_id *peer, const struct gn_addr *addr);
 void gn_traversal_net_ways_over(struct gn_traversal_net *n, const struct gn_id *peer);
 
-/* Streams. What comes counts as consumed. */
+/* Recorded wrappers for streams. Received data is consumed automatically. */
 void gn_traversal_net_serve(struct gn_traversal_net *n, enum gn_link_kind kind, gn_traversal_accept_fn accept,
                             void *owner);
 GN_MUST_CHECK enum gn_err gn_traversal_net_open(struct gn_traversal_net *n, struct gn_traversal_stream **out,
@@ -104,24 +102,25 @@ void gn_traversal_stream_keep_alive(struct gn_traversal_stream *s, gn_time_us in
 const struct gn_id *gn_traversal_stream_peer(const struct gn_traversal_stream *s);
 struct gn_addr gn_traversal_stream_addr(const struct gn_traversal_stream *s);
 
-/* The node: as in transport/traversal/env.h. */
+/* Recorded wrappers for the callbacks in struct gn_traversal_calls. */
 void gn_traversal_net_probe(struct gn_traversal_net *n, uint64_t cookie, const struct gn_contact *to, bool aside);
 void gn_traversal_net_send(struct gn_traversal_net *n, const struct gn_punch_packet *packet);
 void gn_traversal_net_forward(struct gn_traversal_net *n, const struct gn_addr *to, uint64_t token,
                               const struct gn_udp_packet *packet);
-/* Last of all with an input: what the packet brings may come at once. */
+/* Passes a relayed packet to QUIC. This must be the last call for an input, because the packet may trigger further
+ * inputs. */
 void gn_traversal_net_deliver(struct gn_traversal_net *n, const struct gn_udp_packet *packet);
 size_t gn_traversal_net_relays(struct gn_traversal_net *n, struct gn_contact out[GN_TRAVERSAL_CANDIDATES]);
 size_t gn_traversal_net_addrs(struct gn_traversal_net *n, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX]);
 struct gn_addr gn_traversal_net_observed(struct gn_traversal_net *n);
 bool gn_traversal_net_is_dialled(struct gn_traversal_net *n);
 bool gn_traversal_net_peek_dialled(
-    const struct gn_traversal_net *n); /* for statistics: not recorded, as no input led to it */
+    const struct gn_traversal_net *n); /* For statistics only. The call is not recorded. */
 bool gn_traversal_net_needs_relay(struct gn_traversal_net *n);
 bool gn_traversal_net_lookup(struct gn_traversal_net *n, const struct gn_id *peer);
 void gn_traversal_net_find_node(struct gn_traversal_net *n, const struct gn_id *peer);
 bool gn_traversal_net_publish(struct gn_traversal_net *n, struct gn_slice ways);
-bool gn_traversal_net_searches(const struct gn_traversal_net *n); /* hold and release are there */
+bool gn_traversal_net_searches(const struct gn_traversal_net *n); /* Returns true if the node supports port searches. */
 void gn_traversal_net_hold(struct gn_traversal_net *n, const struct gn_punch_packet *packet);
 void gn_traversal_net_release(struct gn_traversal_net *n);
 void gn_traversal_net_wake(struct gn_traversal_net *n);

@@ -1,4 +1,4 @@
-/* transport/traversal/relay_client.c - which relay to ask for a reservation, asking, and keeping it. */
+/* transport/traversal/relay_client.c - chooses relays, and requests and renews reservations. */
 #include "transport/traversal/relay_client.h"
 
 #include <string.h>
@@ -7,10 +7,9 @@
 #include "transport/traversal/io.h"
 
 #define REFUSED_MAX 64U
-#define ANSWER_WITHIN GN_SECONDS(15) /* a probe, a handshake and the request take up to five round trips */
-#define KEEP_ALIVE GN_SECONDS(17)    /* home routers forget a mapping after 30 s */
-/* So much later a node is asked again: one that never answered, one that refused (it may be new itself), one that was
- * our relay. */
+#define ANSWER_WITHIN GN_SECONDS(15) /* A probe, a handshake and the request take up to five round trips. */
+#define KEEP_ALIVE GN_SECONDS(17)    /* Shorter than the 30 s after which home routers drop a mapping. */
+/* Delays before contacting a relay again after it never responded, refused (it may have just started), or was lost. */
 #define AGAIN_NEVER_HEARD GN_SECONDS(600)
 #define AGAIN_REFUSED GN_SECONDS(15)
 #define AGAIN_LOST GN_SECONDS(5)
@@ -26,7 +25,7 @@ struct place {
     bool refused;
     gn_time_us since;
     gn_time_us renew_at;
-    struct gn_addr seen; /* where the relay sees us */
+    struct gn_addr seen; /* This node's address as the relay sees it. */
 };
 
 struct refused {
@@ -37,11 +36,11 @@ struct refused {
 struct gn_traversal_home {
     struct gn_traversal_home_config config;
     struct place places[GN_TRAVERSAL_RELAYS];
-    struct refused refused[REFUSED_MAX]; /* a ring */
+    struct refused refused[REFUSED_MAX]; /* Ring buffer of relays that must not be contacted yet. */
     size_t refused_next;
 };
 
-/* ---- Which relay to ask ---- */
+/* ---- Choosing a relay ---- */
 
 static void rest_relay(struct gn_traversal_home *home, const struct gn_id *id, gn_time_us wait)
 {
@@ -61,7 +60,7 @@ static bool may_ask_relay(const struct gn_traversal_home *home, const struct gn_
     return true;
 }
 
-/* Does another reservation stand in the same network? It would be gone at the same time. */
+/* Returns true if another reservation is in the same network as `c`, so that both relays could fail together. */
 static bool is_near(const struct gn_traversal_home *home, const struct gn_contact *c)
 {
     for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
@@ -71,7 +70,8 @@ static bool is_near(const struct gn_traversal_home *home, const struct gn_contac
     return false;
 }
 
-/* Any relay that we know, at random, so that the load is shared; one from another network first. */
+/* Chooses a relay at random to spread the load, preferring a network that is not yet used. Returns false if none is
+ * available. */
 static bool choose_relay(struct gn_traversal_home *home, struct gn_contact *out)
 {
     const struct gn_traversal_env *env = home->config.env;
@@ -93,14 +93,14 @@ static bool choose_relay(struct gn_traversal_home *home, struct gn_contact *out)
     return best > 0;
 }
 
-/* ---- One reservation ---- */
+/* ---- Reservations ---- */
 
 static void send_reserve(struct place *p)
 {
     uint8_t bytes[GN_RELAY_FRAME_MAX];
     const size_t len = gn_relay_frame_write(bytes, &(struct gn_relay_frame){.type = GN_RELAY_RESERVE});
 
-    if (gn_traversal_stream_write(p->stream, gn_slice_of(bytes, len), false)) /* `since` ends it */
+    if (gn_traversal_stream_write(p->stream, gn_slice_of(bytes, len), false)) /* A timeout will end the reservation. */
         GN_LOG(p->home->config.env->log, GN_LOG_DEBUG, "reach.relay.full", GN_F_ID("relay", &p->relay.id));
 }
 
@@ -128,7 +128,7 @@ static void on_incoming(const struct place *p, const struct gn_relay_frame *f)
     struct gn_addr name;
 
     if (gn_circuits_seen(p->home->config.env->circuits, &p->relay.id, f->token, &f->addr))
-        return; /* that peer has moved */
+        return; /* A repeated INCOMING reports the peer's new address. */
     const enum gn_err err = gn_circuits_add(p->home->config.env->circuits, &name, &circuit);
 
     if (err)
@@ -160,11 +160,11 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     while ((err = gn_relay_frame_read(&p->reader, &f, &data)) == GN_OK && f.type != GN_RELAY_REFUSED)
         on_frame(p, &f);
     p->refused = err == GN_OK;
-    if (fin || err != GN_E_NOT_FOUND) /* refused, or nonsense */
+    if (fin || err != GN_E_NOT_FOUND) /* The relay refused, or sent a malformed frame. */
         gn_traversal_stream_abort(p->stream, GN_LINK_DONE);
 }
 
-/* No peer comes through this relay any more. */
+/* Removes all inbound circuits through `relay`. */
 static void drop_circuits(struct gn_traversal_home *home, const struct gn_id *relay)
 {
     struct gn_addr name;

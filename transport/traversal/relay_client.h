@@ -1,9 +1,5 @@
-/* transport/traversal/relay_client.h - a node that others cannot dial: its reservations at relays, and the peers that
- * come through them.
- *
- * Life: gn_traversal_home_new .. gn_traversal_home_free, after the links have stopped. Threads: one owner. Purity:
- * pure.
- */
+/* transport/traversal/relay_client.h - keeps reservations at relays for a node that peers cannot dial, and accepts
+ * circuits. */
 #ifndef GN_TRANSPORT_TRAVERSAL_RELAY_CLIENT_H
 #define GN_TRANSPORT_TRAVERSAL_RELAY_CLIENT_H
 
@@ -12,26 +8,26 @@
 
 #include "transport/traversal/env.h"
 
-#define GN_TRAVERSAL_RELAYS 2U /* so many at once: one may die */
+#define GN_TRAVERSAL_RELAYS 2U /* Number of concurrent reservations, so that one relay may fail. */
 
 struct gn_traversal_home;
 
 struct gn_traversal_home_config {
-    const struct gn_traversal_env *env; /* borrowed; circuits that come through our relays are added there */
-    void (*changed)(void *owner);       /* another set of relays; from the loop */
+    const struct gn_traversal_env *env; /* Borrowed. Inbound circuits are added to env->circuits. */
+    void (*changed)(void *owner);       /* Called from the event loop when the set of relays changes. */
     void *owner;
 };
 
 GN_MUST_CHECK enum gn_err gn_traversal_home_new(struct gn_traversal_home **out,
                                                 const struct gn_traversal_home_config *config);
-void gn_traversal_home_free(struct gn_traversal_home *home); /* NULL is fine */
-/* Every second or so. `wanted`: others cannot dial us. */
+void gn_traversal_home_free(struct gn_traversal_home *home); /* Call after the links have stopped. NULL is allowed. */
+/* Requests, renews and ends reservations. Call about once per second, with `wanted` true if the node needs relays. */
 void gn_traversal_home_tick(struct gn_traversal_home *home, bool wanted);
-/* Where they see us, the latest last. Returns how many. */
+/* Fills `out` with this node's addresses as its relays see them, newest last, and returns their number. */
 size_t gn_traversal_home_seen(const struct gn_traversal_home *home, struct gn_addr out[GN_NAT_CANDIDATES_SEEN_MAX]);
-/* We may be seen elsewhere by now: the relays hear from us at once. */
+/* Renews all reservations immediately, so that the relays learn of a changed address. */
 void gn_traversal_home_show(struct gn_traversal_home *home);
-/* The relays that keep us reachable now. Returns how many. */
+/* Fills `out` with the relays at which this node has a reservation, and returns their number. */
 size_t gn_traversal_home_relays(const struct gn_traversal_home *home,
                                 struct gn_contact out[GN_NAT_CANDIDATES_RELAYS_MAX]);
 

@@ -1,5 +1,4 @@
-/* transport/traversal/relay_server.c - streams of nodes that want to be reached, and of nodes that want to reach them.
- */
+/* transport/traversal/relay_server.c - handles reservation and circuit requests from relay clients. */
 #include "transport/traversal/relay_server.h"
 
 #include <string.h>
@@ -9,16 +8,16 @@
 #include "transport/nat/relay/relay_wire.h"
 #include "transport/traversal/io.h"
 
-/* A stream to us as a relay: for one reservation, or for one circuit. */
+/* A client's stream to this relay, for one reservation or one circuit. */
 struct visitor {
     struct gn_list_node node;
     struct gn_traversal_serve *serve;
     struct gn_traversal_stream *stream;
     struct gn_relay_reader reader;
-    gn_time_us until; /* of the reservation; 0: it has none */
-    uint64_t token;   /* of the asker's end of the circuit */
+    gn_time_us until; /* Expiry time of the reservation, or 0 if there is none. */
+    uint64_t token;   /* The token of the initiator's end of the circuit. */
     bool has_circuit;
-    bool deaf; /* it does not read what we say */
+    bool deaf; /* True if a write failed, usually because the client is not reading. */
 };
 
 struct gn_traversal_serve {
@@ -51,7 +50,7 @@ static void on_reserve(struct visitor *v)
         refuse_visitor(v, GN_RELAY_NO_RELAY);
         return;
     }
-    if (gn_addr_is_relayed(&peer.addr) || gn_relay_reserve(s->relay, &peer, v)) { /* one relay on the way, not two */
+    if (gn_addr_is_relayed(&peer.addr) || gn_relay_reserve(s->relay, &peer, v)) { /* Relays cannot be chained. */
         refuse_visitor(v, GN_RELAY_FULL);
         return;
     }
@@ -94,9 +93,10 @@ static void on_connect(struct visitor *v, const struct gn_id *target)
     v->has_circuit = true;
     v->token = ends[0].token;
     ends[1].peer.addr =
-        gn_traversal_stream_addr(((const struct visitor *)ends[1].user)->stream); /* it may have moved since */
+        /* The target may have moved since it made the reservation. */
+        gn_traversal_stream_addr(((const struct visitor *)ends[1].user)->stream);
     gn_relay_moved(s->relay, ends[1].token, &ends[1].peer.addr);
-    /* The target first, so that it knows the circuit when the first packet comes. */
+    /* Notify the target first, so that it knows the circuit when the first packet arrives. */
     send_visitor_frame(ends[1].user,
                        &(struct gn_relay_frame){
                            .type = GN_RELAY_INCOMING, .token = ends[1].token, .id = asker.id, .addr = asker.addr});
@@ -172,7 +172,7 @@ bool gn_traversal_serve_packet(struct gn_traversal_serve *s, const struct gn_udp
     struct gn_relay_end to;
     enum gn_err err = gn_relay_pass(s->relay, &to, token, &packet->remote, packet->len, now);
 
-    if (err == GN_E_CHANGED) { /* QUIC has proved the new address of that end before we believe it */
+    if (err == GN_E_CHANGED) { /* Accept a new source address only if QUIC has validated it for that client. */
         const struct visitor *v = to.user;
         const struct gn_addr at = v ? gn_traversal_stream_addr(v->stream) : (struct gn_addr){.family = GN_ADDR_NONE};
         if (!gn_addr_eq(&at, &packet->remote))
@@ -185,9 +185,9 @@ bool gn_traversal_serve_packet(struct gn_traversal_serve *s, const struct gn_udp
     return err != GN_E_NOT_FOUND;
 }
 
-/* ---- Life ---- */
+/* ---- Timers, creation and destruction ---- */
 
-/* The other end hears it as when the circuit began: it may want to send probes there. */
+/* Reports a client's new address to the other end of its circuit, which needs the address for hole punching. */
 static void notify_moved_peers(struct gn_traversal_serve *s)
 {
     struct gn_relay_end to, moved;

@@ -1,7 +1,7 @@
-/* transport/traversal/relay_server.h - this node as a relay: takes reservations, makes circuits, hands packets on.
+/* transport/traversal/relay_server.h - the relay service: grants reservations, creates circuits and forwards
+ * packets.
  *
- * Life: gn_traversal_serve_new .. gn_traversal_serve_free, after the links have stopped. Threads: one owner. Purity:
- * pure. The book and its limits are transport/nat/relay/relay.h.
+ * The tables and their limits are in transport/nat/relay/relay.h.
  */
 #ifndef GN_TRANSPORT_TRAVERSAL_RELAY_SERVER_H
 #define GN_TRANSPORT_TRAVERSAL_RELAY_SERVER_H
@@ -12,23 +12,23 @@
 #include "transport/nat/relay/relay.h"
 #include "transport/traversal/env.h"
 
-#define GN_TRAVERSAL_RESERVATION GN_SECONDS(3600) /* then it has to be asked for again */
+#define GN_TRAVERSAL_RESERVATION GN_SECONDS(3600) /* A reservation expires unless it is renewed within this time. */
 
 struct gn_traversal_serve;
 
 struct gn_traversal_serve_config {
-    const struct gn_traversal_env *env; /* borrowed */
-    struct gn_relay_config relay;       /* alloc and rng_seed are filled in */
-    bool (*willing)(void *owner);       /* is this node one to relay for others now? */
+    const struct gn_traversal_env *env; /* Must outlive the module. */
+    struct gn_relay_config relay;       /* The fields alloc and rng_seed are taken from `env`. */
+    bool (*willing)(void *owner);       /* Returns true if this node currently offers to relay. */
     void *owner;
 };
 
 GN_MUST_CHECK enum gn_err gn_traversal_serve_new(struct gn_traversal_serve **out,
                                                  const struct gn_traversal_serve_config *config);
-void gn_traversal_serve_free(struct gn_traversal_serve *s); /* NULL is fine */
-/* A packet with a relay's header. False: it belongs to no circuit of ours. */
+void gn_traversal_serve_free(struct gn_traversal_serve *s); /* Call after the links have stopped. `s` may be NULL. */
+/* Forwards a packet with a relay header. Returns false if its token belongs to no circuit. */
 bool gn_traversal_serve_packet(struct gn_traversal_serve *s, const struct gn_udp_packet *packet);
-/* Every second or so: what has idled or expired ends. */
+/* Ends idle circuits and expired reservations. Call about once per second. */
 void gn_traversal_serve_tick(struct gn_traversal_serve *s);
 struct gn_relay *gn_traversal_serve_book(const struct gn_traversal_serve *s);
 

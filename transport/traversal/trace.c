@@ -1,14 +1,15 @@
-/* transport/traversal/trace.c - a ring of steps, and how long peers took to be reached. */
+/* transport/traversal/trace.c - a ring buffer of steps, and histograms of connection times. */
 #include "transport/traversal/trace.h"
 
 #include "base/check.h"
 
 struct gn_traversal_trace {
     const struct gn_alloc *alloc;
-    struct gn_traversal_step steps[GN_TRAVERSAL_STEPS]; /* number n is at n % GN_TRAVERSAL_STEPS */
-    uint64_t end;                                       /* number of the next one */
+    struct gn_traversal_step steps[GN_TRAVERSAL_STEPS]; /* Step number n is stored at index n % GN_TRAVERSAL_STEPS. */
+    uint64_t end;                                       /* Number of the next step to be added. */
     struct gn_traversal_times times[GN_TRAVERSAL_SPANS];
-    uint64_t tries[GN_NAT_CANDIDATES_PORTS][GN_NAT_CANDIDATES_PORTS][2]; /* own, peer's, open */
+    /* Indexed by this node's NAT, the peer's NAT and success. */
+    uint64_t tries[GN_NAT_CANDIDATES_PORTS][GN_NAT_CANDIDATES_PORTS][2];
 };
 
 static const struct {
@@ -72,7 +73,7 @@ bool gn_traversal_trace_next(const struct gn_traversal_trace *s, struct gn_trave
                              const struct gn_id *peer)
 {
     if (s->end > GN_TRAVERSAL_STEPS && *next < s->end - GN_TRAVERSAL_STEPS)
-        *next = s->end - GN_TRAVERSAL_STEPS; /* what was before it is gone */
+        *next = s->end - GN_TRAVERSAL_STEPS; /* Skip the steps that have been overwritten. */
     while (*next < s->end) {
         const struct gn_traversal_step *step = &s->steps[(*next)++ % GN_TRAVERSAL_STEPS];
         if (!peer || gn_id_eq(&step->peer, peer)) {

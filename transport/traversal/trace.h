@@ -1,8 +1,6 @@
-/* transport/traversal/trace.h - what was tried to reach peers, step by step: to explain why it took long, or failed.
+/* transport/traversal/trace.h - a log of the steps taken to reach peers, which explains slow or failed connections.
  *
- * Life: gn_traversal_trace_new .. gn_traversal_trace_free. Threads: one owner. Purity: pure; time comes in.
- *
- * The latest GN_TRAVERSAL_STEPS of all peers are kept. To follow a peer, ask for the next one now and then.
+ * The log keeps the latest GN_TRAVERSAL_STEPS steps of all peers together.
  */
 #ifndef GN_TRANSPORT_TRAVERSAL_TRACE_H
 #define GN_TRANSPORT_TRAVERSAL_TRACE_H
@@ -23,67 +21,69 @@
 struct gn_traversal_trace;
 
 enum gn_traversal_what {
-    /* a search */
-    GN_TRAVERSAL_ASKED,        /* this address: is the peer there? */
-    GN_TRAVERSAL_ANSWERED,     /* it is */
-    GN_TRAVERSAL_SILENT,       /* the search is over, and it has not answered */
-    GN_TRAVERSAL_RECORD_ASKED, /* the DHT: how does the peer say that it is reached? */
+    /* Steps of a search for paths. */
+    GN_TRAVERSAL_ASKED,        /* An address of the peer was probed. */
+    GN_TRAVERSAL_ANSWERED,     /* The peer responded to a probe. */
+    GN_TRAVERSAL_SILENT,       /* The search ended without a response from this address. */
+    GN_TRAVERSAL_RECORD_ASKED, /* A DHT lookup of the peer's signed record started. */
     GN_TRAVERSAL_RECORD_FOUND,
     GN_TRAVERSAL_RECORD_NONE,
-    GN_TRAVERSAL_RELAY_ASKED,  /* this relay: a circuit to the peer */
-    GN_TRAVERSAL_RELAY_READY,  /* it made one, and sees the peer at this address */
-    GN_TRAVERSAL_RELAY_FAILED, /* why */
-    /* from a relay to a direct path */
-    GN_TRAVERSAL_PROBED, /* both sides send to each other: this is an address of the peer */
-    GN_TRAVERSAL_SEARCH, /* one side has another port for each peer: many are tried */
-    GN_TRAVERSAL_HEARD,  /* a probe of the peer has come from there */
-    GN_TRAVERSAL_OPEN,   /* this path works both ways */
-    GN_TRAVERSAL_CLOSED, /* none was found: why */
+    GN_TRAVERSAL_RELAY_ASKED,  /* A circuit to the peer was requested from a relay. */
+    GN_TRAVERSAL_RELAY_READY,  /* The relay created the circuit and reported the peer's address. */
+    GN_TRAVERSAL_RELAY_FAILED, /* The relay did not create a circuit, and `why` gives the reason. */
+    /* Steps of hole punching. */
+    GN_TRAVERSAL_PROBED, /* Hole punching probes are being sent to this address. */
+    GN_TRAVERSAL_SEARCH, /* A port search started, because one NAT has an endpoint-dependent mapping. */
+    GN_TRAVERSAL_HEARD,  /* A probe from the peer arrived from this address. */
+    GN_TRAVERSAL_OPEN,   /* The direct path works in both directions. */
+    GN_TRAVERSAL_CLOSED, /* No direct path was found, and `why` gives the reason. */
 };
-const char *gn_traversal_what_name(enum gn_traversal_what what); /* "asked", "record-found": for programs */
-const char *gn_traversal_what_text(enum gn_traversal_what what); /* for people */
+const char *gn_traversal_what_name(enum gn_traversal_what what); /* Returns a stable name such as "record-found". */
+const char *gn_traversal_what_text(enum gn_traversal_what what); /* Returns a description for users. */
 
 struct gn_traversal_step {
     enum gn_traversal_what what;
     gn_time_us at;
     struct gn_id peer;
-    struct gn_contact via; /* the address, or the relay; family NONE: neither */
-    const char *why;       /* a literal; NULL: nothing to say */
+    struct gn_contact via; /* The address or relay involved. The family is GN_ADDR_NONE if there is none. */
+    const char *why;       /* A string literal with the reason, or NULL. */
 };
 
-/* How long something took: counts[i] of them up to gn_traversal_bounds[i] seconds, and more than the bound before. */
+/* A histogram of durations. counts[i] counts those above the previous bound and up to gn_traversal_trace_bounds[i]
+ * seconds. */
 struct gn_traversal_times {
     uint64_t counts[GN_TRAVERSAL_TIMES];
-    uint64_t count; /* of all */
+    uint64_t count; /* Total number of samples. */
     gn_time_us sum;
 };
 extern const double gn_traversal_trace_bounds[GN_TRAVERSAL_TIMES];
 
 enum gn_traversal_span {
-    GN_TRAVERSAL_FIRST_BYTE, /* from the request for a connection until it stood, over whatever path */
-    GN_TRAVERSAL_DIRECT,     /* from then until it was direct; 0: it was so at once */
+    GN_TRAVERSAL_FIRST_BYTE, /* Time from the start of a search until a connection is established. */
+    GN_TRAVERSAL_DIRECT, /* Time from establishment until the path is direct, or 0 if it was direct from the start. */
     GN_TRAVERSAL_SPANS,
 };
 
 GN_MUST_CHECK enum gn_err gn_traversal_trace_new(struct gn_traversal_trace **out, const struct gn_alloc *alloc);
-void gn_traversal_trace_free(struct gn_traversal_trace *s); /* NULL is fine */
+void gn_traversal_trace_free(struct gn_traversal_trace *s); /* `s` may be NULL. */
 
-/* The oldest step goes. Copies all but `why`. via and why may be NULL. */
+/* Adds a step, replacing the oldest step if the log is full. `why` is not copied. `via` and `why` may be NULL. */
 void gn_traversal_trace_tell(struct gn_traversal_trace *s, gn_time_us at, enum gn_traversal_what what,
                              const struct gn_id *peer, const struct gn_contact *via, const char *why);
-/* Fills the first step of this peer (NULL: of any) whose number is *next or greater, and moves *next behind it. Begin
- * with 0 for all that is kept, or with gn_traversal_trace_end. False: there is none yet. */
+/* Reads the first step for `peer` (or any peer, if NULL) whose number is at least `*next`, and advances `*next`.
+ * Start with 0 for all stored steps, or with gn_traversal_trace_end for new steps only. Returns false if there is no
+ * such step. */
 bool gn_traversal_trace_next(const struct gn_traversal_trace *s, struct gn_traversal_step *out, uint64_t *next,
                              const struct gn_id *peer);
 uint64_t gn_traversal_trace_end(const struct gn_traversal_trace *s);
 
 void gn_traversal_trace_took(struct gn_traversal_trace *s, enum gn_traversal_span span, gn_time_us took);
-/* How tries for a direct path have ended, by what the NATs of both sides do with ports. */
+/* Counts the outcome of a hole punching attempt, by the mapping behaviour of both NATs. */
 void gn_traversal_trace_tried(struct gn_traversal_trace *s, enum gn_nat_candidates_port own,
                               enum gn_nat_candidates_port peer, bool open);
 uint64_t gn_traversal_trace_tries(const struct gn_traversal_trace *s, enum gn_nat_candidates_port own,
                                   enum gn_nat_candidates_port peer, bool open);
-/* Borrowed. */
+/* Returns the histogram for `span`, which the trace owns. */
 const struct gn_traversal_times *gn_traversal_trace_times(const struct gn_traversal_trace *s,
                                                           enum gn_traversal_span span);
 

@@ -6,11 +6,11 @@
 
 #define STUN_HEADER 20U
 #define STUN_COOKIE UINT32_C(0x2112A442)
-#define QUIC_SHORT_MIN 21U /* 1 + 8 of our connection ids + packet number and sample as header protection needs */
-#define QUIC_LONG_MIN 7U   /* first byte, version, two empty connection ids */
-#define SEALED_MIN 16U     /* no sealed packet is shorter than its tag */
+#define QUIC_SHORT_MIN 21U /* One header byte, an 8-byte connection id, and the bytes that header protection needs. */
+#define QUIC_LONG_MIN 7U   /* One header byte, the version and two empty connection ids. */
+#define SEALED_MIN 16U     /* A sealed packet is at least as long as its authentication tag. */
 #define RELAYED 0x08U
-#define RELAYED_MIN (9U + QUIC_LONG_MIN) /* header, and a QUIC packet */
+#define RELAYED_MIN (9U + QUIC_LONG_MIN) /* A relay header followed by the shortest QUIC packet. */
 #define PROBE 0x09U
 #define PROBE_LEN 27U
 
@@ -19,8 +19,7 @@ static enum gn_demux_reason check_stun(const uint8_t *data, size_t len)
     if (len < STUN_HEADER || gn_load_u32(data + 4) != STUN_COOKIE) {
         return GN_DEMUX_BAD_STUN;
     }
-    /* RFC 8489 section 5: attributes are padded, so the length is a multiple of 4, and the message fills the datagram.
-     */
+    /* The length must be a multiple of 4 and match the datagram (RFC 8489 section 5). */
     const size_t body = gn_load_u16(data + 2);
 
     return body % 4 == 0 && body == len - STUN_HEADER ? GN_DEMUX_ACCEPTED : GN_DEMUX_BAD_STUN;
@@ -37,7 +36,7 @@ static enum gn_demux_reason check_quic(const uint8_t *data, size_t len)
     if (len < QUIC_LONG_MIN) {
         return GN_DEMUX_SHORT;
     }
-    if (!fixed && gn_load_u32(data + 1) == 1) { /* other versions need not have it (RFC 8999 section 5.1) */
+    if (!fixed && gn_load_u32(data + 1) == 1) { /* Only QUIC version 1 requires the fixed bit (RFC 8999 section 5.1). */
         return GN_DEMUX_FIXED_BIT;
     }
     return GN_DEMUX_ACCEPTED;

@@ -1,7 +1,4 @@
-/* transport/udp/os_sockaddr.h - between gn_addr and the system's socket addresses.
- *
- * Life: plain values. Threads: any. Purity: system types only.
- */
+/* transport/udp/os_sockaddr.h - converts between struct gn_addr and the system's socket addresses. */
 #ifndef GN_UDP_OS_SOCKADDR_H
 #define GN_UDP_OS_SOCKADDR_H
 
@@ -10,9 +7,9 @@
 
 #include "base/addr.h"
 
-/* Fills out; returns its length. Family NONE is taken as IPv6. */
+/* Converts `a` to a socket address and returns its length. The family GN_ADDR_NONE is treated as IPv6. */
 socklen_t gn_os_sockaddr_set(struct sockaddr_storage *out, const struct gn_addr *a);
-/* False: neither IPv4 nor IPv6; out has family NONE then. */
+/* Converts a socket address. Returns false and zeroes `out` if the address is neither IPv4 nor IPv6. */
 bool gn_os_sockaddr_get(struct gn_addr *out, const struct sockaddr_storage *a);
 
 #endif

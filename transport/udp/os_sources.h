@@ -1,12 +1,9 @@
-/* transport/udp/os_sources.h - remembers which local address each peer contacted, so that datagrams to it leave from
- * there.
- *
- * Life: caller's memory; gn_os_sources_init .. gn_os_sources_fini. Threads: one owner. Purity: system (route lookups).
+/* transport/udp/os_sources.h - remembers which local address each peer contacted, for use as the source of replies.
  *
  * A socket that is bound to a wildcard address lets the kernel choose the source address. On a host with several
  * addresses, that may not be the address that a peer contacted, and the peer or its NAT then drops the reply. When a
- * peer contacts an address that the kernel would not choose, that address is pinned for the peer. All other peers are
- * left to the kernel, so their traffic follows a change of route immediately.
+ * peer contacts an address that the kernel would not choose, that address is pinned for the peer. All other peers
+ * are left to the kernel, so their traffic follows a change of route immediately.
  */
 #ifndef GN_UDP_OS_SOURCES_H
 #define GN_UDP_OS_SOURCES_H
@@ -21,7 +18,7 @@
 
 struct gn_os_sources {
     struct gn_map peers;
-    uint32_t pinned; /* entries of `peers` with a pinned address */
+    uint32_t pinned; /* Number of entries in `peers` that have a pinned address. */
     struct gn_ratelimit lookups;
     gn_time_us swept_at;
     /* The previous datagram. Most datagrams of a transfer repeat it, which saves a table lookup. */

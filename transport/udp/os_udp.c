@@ -10,7 +10,7 @@
 #include "base/addr_zone.h"
 #include "transport/udp/os_sockaddr.h"
 
-/* Linux 4.18 and 5.0; older C libraries do not name them. */
+/* Older C libraries do not define these options of Linux 4.18 and 5.0. */
 #ifndef UDP_SEGMENT
 #define UDP_SEGMENT 103
 #endif
@@ -18,13 +18,13 @@
 #define UDP_GRO 104
 #endif
 
-#define HEADERS 48           /* IPv6 and UDP */
-#define COALESCED_MAX 65536U /* the largest message that GRO makes */
-#define SINGLE_MAX 16384U    /* the largest datagram that is sent to us: QUIC on loopback */
+#define HEADERS 48           /* Size of the IPv6 and UDP headers. */
+#define COALESCED_MAX 65536U /* The largest message that receive offload (GRO) produces. */
+#define SINGLE_MAX 16384U    /* The largest expected datagram, which is a QUIC packet on loopback. */
 #define BATCH_MAX (GN_OS_UDP_RECV_BYTES / SINGLE_MAX)
-#define KERNEL_BUFFER (4 * 1024 * 1024) /* asked for; the kernel gives at most net.core.{r,w}mem_max */
+#define KERNEL_BUFFER (4 * 1024 * 1024) /* Requested buffer size. The kernel caps it at net.core.{r,w}mem_max. */
 
-/* Room for packet info, traffic class, segment size and whatever else a kernel may add. */
+/* Buffer for control messages: packet info, traffic class and segment size. */
 struct control {
     _Alignas(struct cmsghdr) uint8_t bytes[160];
 };
@@ -53,7 +53,7 @@ static void set_options(struct gn_os_udp *s, bool v6, const struct gn_os_udp_opt
     int segment = 0;
     socklen_t len = (socklen_t)sizeof segment;
 
-    /* None of these is required: without one the socket is slower or knows less, but works. */
+    /* Failures are ignored, because the socket works without these options. */
     (void)set_option(s->fd, SOL_SOCKET, SO_RCVBUF, KERNEL_BUFFER);
     (void)set_option(s->fd, SOL_SOCKET, SO_SNDBUF, KERNEL_BUFFER);
     if (v6) {
@@ -141,10 +141,10 @@ void gn_os_udp_close(struct gn_os_udp *s)
     }
 }
 
-/* What the control messages of one receive said. */
+/* Information from the control messages of one received message. */
 struct arrival {
     struct gn_addr local;
-    size_t segment; /* 0: one datagram */
+    size_t segment; /* Size of each coalesced datagram, or 0 for a single datagram. */
     uint8_t ecn;
 };
 
@@ -179,7 +179,7 @@ static void read_control(struct arrival *out, struct msghdr *m)
     }
 }
 
-/* Hands over the datagrams of one message. False: the receiver closed the socket. */
+/* Passes each datagram of one message to `receive`. Returns false if the callback closed the socket. */
 static bool deliver_datagrams(struct gn_os_udp *s, struct mmsghdr *m,
                               bool (*receive)(void *, const struct gn_udp_packet *), void *data)
 {
@@ -252,7 +252,7 @@ enum gn_err gn_os_udp_receive(struct gn_os_udp *s, bool *more, uint8_t *buf,
         case EFAULT:
         case EINVAL:
             return GN_E_SYSTEM;
-        default: /* an ICMP error of an earlier datagram, a signal, no kernel memory: the socket itself is fine */
+        default: /* An ICMP error, a signal or a lack of kernel memory leaves the socket usable. */
             s->counters.refused++;
             *more = true;
             return GN_OK;

@@ -8,16 +8,16 @@
 #include "transport/udp/os_sockaddr.h"
 #include "transport/udp/os_udp.h"
 
-/* Linux 4.18; older C libraries do not name it. */
+/* Older C libraries do not define this option of Linux 4.18. */
 #ifndef UDP_SEGMENT
 #define UDP_SEGMENT 103
 #endif
 
-#define SEGMENTS_MAX 64U         /* UDP_MAX_SEGMENTS of Linux before 6.9 */
-#define MESSAGE_BYTES_MAX 65000U /* below 65,535 less IPv6 and UDP headers */
-#define ERRORS_PER_CALL 256U     /* bound of the work that one gn_os_udp_send spends on failing messages */
+#define SEGMENTS_MAX 64U         /* The value of UDP_MAX_SEGMENTS before Linux 6.9. */
+#define MESSAGE_BYTES_MAX 65000U /* Leaves space for the IPv6 and UDP headers within 65,535 bytes. */
+#define ERRORS_PER_CALL 256U     /* Maximum retries in one call of gn_os_udp_send. */
 
-/* Room for packet info, traffic class, segment size and whatever else a kernel may add. */
+/* Buffer for control messages: packet info, traffic class and segment size. */
 struct control {
     _Alignas(struct cmsghdr) uint8_t bytes[160];
 };
@@ -29,13 +29,13 @@ static bool has_ip(const struct gn_addr *a)
     return a->family != GN_ADDR_NONE && memcmp(a->ip, none, sizeof none) != 0;
 }
 
-/* One sendmmsg under construction. */
+/* The arguments of one sendmmsg call. */
 struct batch {
     struct mmsghdr messages[GN_OS_UDP_SEND_BATCH];
     struct iovec iov[GN_OS_UDP_SEND_BATCH];
     struct sockaddr_storage to[GN_OS_UDP_SEND_BATCH];
     struct control control[GN_OS_UDP_SEND_BATCH];
-    size_t train[GN_OS_UDP_SEND_BATCH]; /* which train a message belongs to */
+    size_t train[GN_OS_UDP_SEND_BATCH]; /* For each message, the index of its entry in `trains`. */
     unsigned count;
 };
 
@@ -81,7 +81,7 @@ static void write_control(struct msghdr *h, const struct gn_os_udp_out *o, size_
     }
 }
 
-/* Bytes of the train that the next message may carry. */
+/* Returns how many of the `left` unsent bytes fit into the next message. */
 static size_t message_bytes(const struct gn_os_udp *s, const struct gn_udp_train *t, size_t left)
 {
     if (t->segment >= left) {
@@ -104,7 +104,7 @@ static void add_message(struct batch *b, const struct gn_os_udp_out *o, size_t t
     union {
         const uint8_t *in;
         void *out;
-    } bytes = {.in = o->data + at}; /* iovec has no const; sendmsg only reads */
+    } bytes = {.in = o->data + at}; /* iovec has no const pointer, but sendmsg only reads the data. */
 
     memset(&b->messages[i], 0, sizeof b->messages[i]);
     b->train[i] = train;
@@ -138,7 +138,8 @@ static void build_batch(struct batch *b, const struct gn_os_udp *s, const struct
     }
 }
 
-/* Moves past message i, sent or not. Returns the index of the first train that is not done. */
+/* Advances past message `i`, whether it was sent or dropped. Returns the index of the first unfinished entry of
+ * `trains`. */
 static size_t advance_train(struct gn_os_udp *s, struct gn_os_udp_out *trains, const struct batch *b, unsigned i,
                             bool sent)
 {
@@ -158,7 +159,7 @@ static size_t advance_train(struct gn_os_udp *s, struct gn_os_udp_out *trains, c
 
 enum verdict { SEND_AGAIN, SKIP_IT, WAIT };
 
-/* Decides about the first message of a batch that failed with errno e. */
+/* Decides whether to retry, drop or postpone a message that failed with errno `e`. */
 static enum verdict judge_send_error(struct gn_os_udp *s, struct gn_os_udp_out *o, int e, bool segmented, bool *doubt)
 {
     struct gn_os_udp_counters *c = &s->counters;
@@ -173,7 +174,7 @@ static enum verdict judge_send_error(struct gn_os_udp *s, struct gn_os_udp_out *
     case EINVAL:
     case EADDRNOTAVAIL:
     case ENETUNREACH:
-        if (sourced) { /* the address that the peer talked to is gone: better from another one than not at all */
+        if (sourced) { /* The source address may have been removed, so let the kernel choose another. */
             o->no_source = true;
             c->source_fallbacks++;
             return SEND_AGAIN;
@@ -190,7 +191,7 @@ static enum verdict judge_send_error(struct gn_os_udp *s, struct gn_os_udp_out *
         c->other_errors++;
         return SKIP_IT;
     case EMSGSIZE:
-        if (*doubt) { /* not the offload was wrong but the size */
+        if (*doubt) { /* The earlier failure was caused by the size, so enable offload again. */
             s->gso = true;
             *doubt = false;
         }
@@ -207,7 +208,7 @@ static enum verdict judge_send_error(struct gn_os_udp *s, struct gn_os_udp_out *
     case ECONNREFUSED:
         c->refused++;
         return SEND_AGAIN;
-    default: /* ENOBUFS, ENOMEM and what else: a full device drops, as the network would */
+    default: /* Treat ENOBUFS, ENOMEM and other errors as packet loss. */
         c->other_errors++;
         return SKIP_IT;
     }
@@ -226,7 +227,7 @@ size_t gn_os_udp_send(struct gn_os_udp *s, struct gn_os_udp_out *trains, size_t 
 
     while (done < count) {
         build_batch(&b, s, trains, done, count);
-        if (b.count == 0) { /* an empty train sends nothing */
+        if (b.count == 0) { /* Skip an entry that has no bytes. */
             done++;
             continue;
         }

@@ -1,7 +1,4 @@
-/* transport/udp/packet.h - one datagram received, and one train of equal datagrams to send, as plain values.
- *
- * Life: plain values; data is borrowed. Threads: none shared. Purity: pure.
- */
+/* transport/udp/packet.h - descriptions of a received datagram and of a batch of datagrams to send. */
 #ifndef GN_UDP_PACKET_H
 #define GN_UDP_PACKET_H
 
@@ -10,21 +7,23 @@
 
 #include "base/addr.h"
 
-/* One datagram as it arrived (already split when the kernel had coalesced several). */
+/* One received datagram. Datagrams that the kernel coalesced have already been split. */
 struct gn_udp_packet {
-    struct gn_addr local;  /* where it arrived: address from IP_PKTINFO, port of the socket */
-    struct gn_addr remote; /* the sender */
-    const uint8_t *data;   /* borrowed for the call that gets it */
+    struct gn_addr local;  /* The local address and port at which the datagram arrived. */
+    struct gn_addr remote; /* The sender's address. */
+    const uint8_t *data;   /* The payload, which is valid only during the call that receives this struct. */
     size_t len;
     uint8_t ecn; /* the two ECN bits of the IP header (RFC 3168 section 5) */
 };
 
-/* Datagrams to one address, laid end to end: each has `segment` bytes, only the last may be shorter. */
+/* A train is a batch of datagrams to one address, stored consecutively in a buffer. Each datagram has `segment`
+ * bytes, except that the last may be shorter. */
 struct gn_udp_train {
-    struct gn_addr local; /* source address; family NONE or an unspecified IP: the kernel chooses */
+    /* The source address. The kernel chooses one if the family is GN_ADDR_NONE or the IP is unspecified. */
+    struct gn_addr local;
     struct gn_addr remote;
-    size_t len;     /* bytes of all datagrams together */
-    size_t segment; /* bytes of each; >= len means one datagram */
+    size_t len;     /* Total size of all datagrams in bytes. */
+    size_t segment; /* Size of each datagram. A value of at least `len` means a single datagram. */
     uint8_t ecn;
 };
 

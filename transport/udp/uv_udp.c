@@ -10,16 +10,16 @@
 
 #define STAGE_BYTES ((size_t)4 * 65536U)
 #define BACKLOG_DEFAULT ((size_t)1024 * 1024U)
-#define BATCHES_PER_WAKE 4U  /* then the timers and the other sockets of the loop get their turn */
-#define BACKLOG_PER_WAKE 16U /* trains handed over at once when the kernel has room again */
+#define BATCHES_PER_WAKE 4U  /* Maximum receive batches before control returns to the event loop. */
+#define BACKLOG_PER_WAKE 16U /* Maximum backlog entries sent each time the socket becomes writable. */
 
 struct port_socket;
 
 struct gn_uv_udp_pool {
-    uv_prepare_t prepare; /* runs just before the loop sleeps, while something is staged */
+    uv_prepare_t prepare; /* Flushes the staged datagrams just before the event loop sleeps. */
     const struct gn_alloc *alloc;
-    uint8_t *received; /* GN_OS_UDP_RECV_BYTES */
-    uint8_t *stage;    /* STAGE_BYTES */
+    uint8_t *received; /* Receive buffer of GN_OS_UDP_RECV_BYTES. */
+    uint8_t *stage;    /* Send buffer of STAGE_BYTES. */
     size_t stage_len;
     struct gn_os_udp_out staged[GN_OS_UDP_SEND_BATCH];
     struct port_socket *staged_for[GN_OS_UDP_SEND_BATCH];
@@ -27,7 +27,7 @@ struct gn_uv_udp_pool {
     bool flushing;
 };
 
-/* A train that waits for the kernel; its bytes follow. */
+/* A backlog entry: a batch that waits until the socket is writable. */
 struct waiting {
     struct gn_list_node node;
     struct gn_os_udp_out out;
@@ -49,14 +49,14 @@ struct port_socket {
 struct gn_uv_udp {
     struct gn_uv_udp_config config;
     struct port_socket *v4, *v6;
-    struct gn_os_udp_counters retired; /* of sockets closed before */
-    gn_uv_udp_outlet_fn outlet;        /* NULL: the sockets are the way out */
+    struct gn_os_udp_counters retired; /* Accumulated counters of sockets that have been closed. */
+    gn_uv_udp_outlet_fn outlet;        /* Diverts outgoing datagrams to a tunnel. NULL if the sockets are used. */
     void *outlet_owner;
     void (*observe)(void *data, const struct gn_udp_packet *packet);
     void *observer_data;
     struct gn_addr stranded[GN_UV_UDP_STRANDED_MAX];
     size_t stranded_len;
-    unsigned handles; /* sockets whose uv_close has not come back */
+    unsigned handles; /* Number of sockets whose close callback has not run yet. */
     bool closing;
     void (*closed)(void *data);
     void *closed_data;
@@ -111,7 +111,7 @@ enum gn_err gn_uv_udp_pool_new(struct gn_uv_udp_pool **out, uv_loop_t *loop, con
     if (!pool->stage) {
         goto free_received;
     }
-    (void)uv_prepare_init(loop, &pool->prepare); /* cannot fail in libuv 1.x */
+    (void)uv_prepare_init(loop, &pool->prepare); /* uv_prepare_init cannot fail in libuv 1.x. */
     pool->prepare.data = pool;
     *out = pool;
     return GN_OK;
@@ -122,14 +122,15 @@ free_pool:
     return GN_E_NO_MEMORY;
 }
 
-/* The whole pages among these bytes, whose content does not matter any more. */
+/* Returns the whole pages within this range to the system, discarding their content. */
 static void release_pages(uint8_t *bytes, size_t len)
 {
     const size_t page = (size_t)sysconf(_SC_PAGESIZE);
     const size_t skip = (page - (uintptr_t)bytes % page) % page;
 
     if (len >= skip + page) {
-        (void)madvise(bytes + skip, (len - skip) / page * page, MADV_DONTNEED); /* else they stay, that is all */
+        /* On failure the pages simply stay resident. */
+        (void)madvise(bytes + skip, (len - skip) / page * page, MADV_DONTNEED);
     }
 }
 
@@ -205,7 +206,7 @@ static void on_socket_closed(uv_handle_t *handle)
     }
 }
 
-/* Closes the descriptor at once; the memory follows when libuv is done with the handle. */
+/* Closes the descriptor immediately. The memory is freed in libuv's close callback. */
 static void retire_socket(struct port_socket *s)
 {
     struct gn_uv_udp *u = s->port;
@@ -346,7 +347,7 @@ static void watch_socket(struct port_socket *s)
 {
     const int events = gn_list_is_empty(&s->backlog) ? UV_READABLE : UV_READABLE | UV_WRITABLE;
 
-    (void)uv_poll_start(&s->poll, events, on_poll); /* fails only for a handle that is closing */
+    (void)uv_poll_start(&s->poll, events, on_poll); /* This call fails only if the handle is closing. */
 }
 
 static void wait_for_kernel(struct port_socket *s, const struct gn_os_udp_out *out)
@@ -371,7 +372,7 @@ static void wait_for_kernel(struct port_socket *s, const struct gn_os_udp_out *o
     watch_socket(s);
 }
 
-/* True: the outlet has taken the whole train. */
+/* Offers each datagram to the outlet. Returns true if the outlet accepted all of them. */
 static bool give_to_outlet(const struct gn_uv_udp *u, const struct gn_os_udp_out *out)
 {
     const struct gn_udp_train *t = &out->train;
@@ -398,7 +399,7 @@ static void send_staged(struct port_socket *s, struct gn_os_udp_out *outs, size_
         }
     }
     count = left;
-    if (gn_list_is_empty(&s->backlog)) { /* else in order, behind what waits */
+    if (gn_list_is_empty(&s->backlog)) { /* With a backlog, new datagrams are queued after it to preserve order. */
         done = gn_os_udp_send(&s->os, outs, count);
     }
     for (; done < count; done++) {
@@ -449,8 +450,8 @@ uint8_t *gn_uv_udp_reserve(struct gn_uv_udp *u)
     return pool->stage + pool->stage_len;
 }
 
-/* True: the new train was added to the last staged one, which goes to the same place. Datagrams of a train are of one
- * size; only the last may be shorter, so a train of shorter ones can join only when it is a single datagram. */
+/* Appends `train` to the last staged batch if the addresses and datagram sizes are compatible. Returns true if it
+ * was appended. */
 static bool merge_train(struct gn_uv_udp_pool *pool, const struct port_socket *s, const struct gn_udp_train *train)
 {
     if (pool->staged_count == 0 || pool->staged_for[pool->staged_count - 1] != s) {
@@ -643,7 +644,8 @@ static void on_poll(uv_poll_t *handle, int status, int events)
 {
     struct port_socket *s = handle->data;
 
-    if (status < 0) { /* a pending error: libuv has stopped the handle; receiving takes and counts the error */
+    if (status < 0) {
+        /* libuv stops the handle on a socket error. Restart it, and let a receive call clear the error. */
         watch_socket(s);
         events = UV_READABLE;
     }

@@ -1,16 +1,15 @@
-/* transport/udp/uv_udp.h - a node's UDP port on a libuv loop: one socket per address family, batched both ways.
+/* transport/udp/uv_udp.h - a node's UDP port on a libuv event loop, with one socket per address family.
  *
- * Life: gn_uv_udp_new .. gn_uv_udp_close (asynchronous, like every libuv handle); the pool outlives its ports.
- * Threads: the loop's. Purity: system (sockets through os_udp.h, libuv).
+ * All functions must be called on the event loop's thread. The ports of one loop share the buffers of a pool, which
+ * must outlive them.
  *
- * Receiving: recvmmsg into the pool's buffers, with UDP_GRO where the kernel has it; each datagram is handed over
- * on its own. Sending: trains are staged in the pool's one buffer and leave with sendmmsg + UDP_SEGMENT just before the
- * loop sleeps (or at gn_uv_udp_flush, or when the stage is full). When the kernel is full (EAGAIN) the rest
- * waits in a bounded backlog of the socket; beyond it datagrams are dropped and counted, as a network would. An idle
- * port costs two small structures; the buffers belong to the pool, once per loop.
+ * Datagrams are received with recvmmsg and UDP_GRO, and delivered one at a time. Outgoing datagrams are staged in
+ * the pool's buffer. They are sent with sendmmsg and UDP_SEGMENT just before the loop sleeps, when the buffer is
+ * full, or by gn_uv_udp_flush. If the kernel's buffer is full, they wait in a bounded backlog. Beyond that they are
+ * dropped and counted.
  *
- * Source address: on a socket that is bound to a wildcard address, a datagram whose sender names no source address
- * leaves from the address that its recipient contacted within the last 30 s. Otherwise the kernel chooses.
+ * On a socket that is bound to a wildcard address, a datagram without a source address is sent from the address that
+ * its recipient contacted within the last 30 s. Otherwise the kernel chooses.
  */
 #ifndef GN_UDP_UV_UDP_H
 #define GN_UDP_UV_UDP_H
@@ -29,70 +28,76 @@
 struct gn_uv_udp_pool;
 struct gn_uv_udp;
 
-/* Receive and send buffers shared by all ports of one loop (about 0.8 MB when busy, untouched pages when idle).
- * GN_E_NO_MEMORY, GN_E_SYSTEM. */
+/* Creates the buffers that all ports of `loop` share (about 0.8 MB). The caller frees them with
+ * gn_uv_udp_pool_close. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_uv_udp_pool_new(struct gn_uv_udp_pool **out, uv_loop_t *loop,
                                              const struct gn_alloc *alloc);
-/* Gives the pages that a burst has touched back to the system; what is staged stays. Not from a callback of a port. */
+/* Returns unused buffer pages to the system and keeps the staged datagrams. It must not be called from a port's
+ * callback. */
 void gn_uv_udp_pool_trim(struct gn_uv_udp_pool *pool);
-/* All ports must be closed. The memory goes when the loop has run its close callbacks. NULL is fine. */
+/* Frees the pool asynchronously. All its ports must be closed first. `pool` may be NULL. */
 void gn_uv_udp_pool_close(struct gn_uv_udp_pool *pool);
 
 struct gn_uv_udp_config {
-    struct gn_uv_udp_pool *pool; /* borrowed */
+    struct gn_uv_udp_pool *pool; /* The pool must outlive the port. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    /* Each datagram; the packet is borrowed for the call. May send, may close the port. */
+    /* Receives each datagram, which is valid only during the call. The callback may send datagrams or close the
+     * port. */
     void (*receive)(void *owner, const struct gn_udp_packet *packet);
-    /* After each batch of receive calls: the moment to answer. May be NULL. */
+    /* Called after each batch of `receive` calls, which is a good time to send responses. May be NULL. */
     void (*received)(void *owner);
-    /* The backlog is empty again after gn_uv_udp_blocked was true. May be NULL. */
+    /* Called when the backlog is empty again after gn_uv_udp_blocked returned true. May be NULL. */
     void (*writable)(void *owner);
     void *owner;
-    size_t backlog_max;                  /* bytes per socket; 0 = 1 MiB */
-    bool no_gso, no_gro;                 /* do not even try */
-    bool share_port;                     /* see struct gn_os_udp_options */
-    const struct gn_os_udp_calls *calls; /* NULL = the system's; tests inject failures */
+    size_t backlog_max;                  /* Maximum backlog per socket in bytes. 0 selects 1 MiB. */
+    bool no_gso, no_gro;                 /* These flags disable send offload (GSO) and receive offload (GRO). */
+    bool share_port;                     /* If true, the sockets are bound with SO_REUSEPORT. */
+    const struct gn_os_udp_calls *calls; /* Replacement system calls for tests, or NULL. */
 };
 
+/* Creates a port without sockets from a copy of `config`. The caller frees it with gn_uv_udp_close. Returns
+ * GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_uv_udp_new(struct gn_uv_udp **out, const struct gn_uv_udp_config *config);
-/* Opens the socket of addr's family, or replaces it (rebind after a network change; the old one is closed only when
- * the new one is bound, unless both want the same port). Port 0: the kernel chooses. The IP may be unspecified.
- * GN_E_IN_USE, GN_E_PERMISSION, GN_E_DESCRIPTORS, GN_E_UNSUPPORTED (no such family here), GN_E_SYSTEM. On error the
- * socket that was open before stays, unless both wanted the same port. */
+/* Opens or replaces the socket for the family of `addr`. The IP may be unspecified, and port 0 lets the kernel
+ * choose. An existing socket is closed only after the new one is bound, unless both use the same port. Returns
+ * GN_E_IN_USE, GN_E_PERMISSION, GN_E_DESCRIPTORS, GN_E_UNSUPPORTED (the family is unavailable), GN_E_UNREACHABLE
+ * (the address is not local) or GN_E_SYSTEM on failure. */
 GN_MUST_CHECK enum gn_err gn_uv_udp_open(struct gn_uv_udp *u, const struct gn_addr *addr);
-/* Fills out with the bound address of a family (GN_ADDR_V4, GN_ADDR_V6). GN_E_NOT_FOUND: no socket of it is open. */
+/* Stores the bound address for `family` in `out`. Returns GN_E_NOT_FOUND if no socket of that family is open. */
 GN_MUST_CHECK enum gn_err gn_uv_udp_bound(const struct gn_uv_udp *u, struct gn_addr *out, uint8_t family);
-/* Sends what is staged, closes both sockets, frees everything; then `closed` is called (may be NULL). Takes u. */
+/* Sends the staged datagrams, closes the sockets and frees `u`. Calls `closed` afterwards, unless it is NULL. */
 void gn_uv_udp_close(struct gn_uv_udp *u, void (*closed)(void *data), void *data);
 
-/* Stages one train; copies data (train->len bytes). Errors of the network are counted, not returned, as they come
- * later. GN_E_INVALID: empty, more than GN_UV_UDP_TRAIN_MAX, or no usable address. GN_E_UNREACHABLE: no socket of that
- * family. GN_E_FULL: the backlog is full, the train was dropped and counted. */
+/* Stages a copy of a batch of train->len bytes. Network errors occur later and are only counted. Returns
+ * GN_E_INVALID if the batch is empty, exceeds GN_UV_UDP_TRAIN_MAX or has no valid address, GN_E_UNREACHABLE if no
+ * socket of that family is open, and GN_E_FULL if the backlog is full. */
 enum gn_err gn_uv_udp_send(struct gn_uv_udp *u, const struct gn_udp_train *train, const uint8_t *data);
-/* One datagram. If local is NULL, the source address is chosen as described above. */
+/* Stages one datagram like gn_uv_udp_send. If `local` is NULL, the source address is chosen automatically. */
 enum gn_err gn_uv_udp_send_one(struct gn_uv_udp *u, const struct gn_addr *to, const struct gn_addr *local,
                                const uint8_t *data, size_t len);
 #define GN_UV_UDP_TRAIN_MAX 65000U
-/* One datagram at once, before what is staged; errors are as good as a lost one. ttl: after so many routers it dies,
- * having opened our own NAT without arriving; 0: as usual. */
+/* Sends one datagram immediately, ahead of the staged ones, and ignores errors. `ttl` is the IP hop limit, or 0 for
+ * the default. A low limit opens the local NAT without reaching the peer. */
 void gn_uv_udp_send_now(const struct gn_uv_udp *u, const struct gn_addr *to, uint8_t ttl, const uint8_t *data,
                         size_t len);
 
-/* Without copying: a place of GN_UV_UDP_TRAIN_MAX bytes in the stage to write into, then commit (same errors as send),
- * or simply do not commit. Valid until the next call on any port of the pool. */
+/* Returns a buffer of GN_UV_UDP_TRAIN_MAX bytes for building a batch in place. The buffer is valid until the next
+ * call on any port of the pool. Committing it is optional. */
 uint8_t *gn_uv_udp_reserve(struct gn_uv_udp *u);
+/* Stages the batch that was written to the buffer from gn_uv_udp_reserve. Returns the same errors as gn_uv_udp_send. */
 enum gn_err gn_uv_udp_commit(struct gn_uv_udp *u, const struct gn_udp_train *train);
 
-/* Another way out than the sockets, where a network lets no UDP through: it gets each datagram that leaves, borrowed,
- * when trains would go to the kernel. False: the socket takes it after all. NULL: none any more. */
+/* An outlet diverts outgoing datagrams, for example to a tunnel where UDP is blocked. `packet` is valid only during
+ * the call. If the outlet returns false, the socket sends the datagram. */
 typedef bool (*gn_uv_udp_outlet_fn)(void *owner, const struct gn_udp_packet *packet);
+/* Flushes the staged datagrams and sets the port's outlet. NULL removes the outlet. */
 void gn_uv_udp_set_outlet(struct gn_uv_udp *u, gn_uv_udp_outlet_fn outlet, void *owner);
 /* `observe` sees each datagram that arrives at a socket, before the owner does. It does not see the datagrams of
  * gn_uv_udp_deliver, and it must not close the port. NULL removes the observer. */
 void gn_uv_udp_set_observer(struct gn_uv_udp *u, void (*observe)(void *data, const struct gn_udp_packet *packet),
                             void *data);
-/* A datagram that has come back through the outlet. Borrows it. */
+/* Passes a datagram that arrived through the outlet's tunnel to the `receive` callback. `packet` is borrowed. */
 void gn_uv_udp_deliver(struct gn_uv_udp *u, const struct gn_udp_packet *packet);
 
 /* Names local addresses that are no longer routed to the internet. The kernel chooses the source of datagrams that
@@ -100,13 +105,13 @@ void gn_uv_udp_deliver(struct gn_uv_udp *u, const struct gn_udp_packet *packet);
 #define GN_UV_UDP_STRANDED_MAX 4U
 void gn_uv_udp_set_stranded(struct gn_uv_udp *u, const struct gn_addr *addrs, size_t len);
 
-/* false: its sockets alone do not keep the loop running. */
+/* Sets whether the open sockets keep the event loop running. */
 void gn_uv_udp_ref(struct gn_uv_udp *u, bool on);
-/* Hands the staged trains to the kernel now. */
+/* Sends all staged datagrams of the pool now. */
 void gn_uv_udp_flush(struct gn_uv_udp *u);
-/* True while a socket has a backlog: a sender that can wait (QUIC) should wait for `writable`. */
+/* Returns true while a socket has a backlog. Senders that can wait should then wait for `writable`. */
 bool gn_uv_udp_blocked(const struct gn_uv_udp *u);
-/* Sums of both sockets since the start, closed ones included. */
+/* Stores the summed counters of all current and previous sockets of the port in `out`. */
 void gn_uv_udp_counters(const struct gn_uv_udp *u, struct gn_os_udp_counters *out);
 
 #endif

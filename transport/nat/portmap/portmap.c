@@ -4,14 +4,14 @@
 
 #include "base/check.h"
 
-#define TRIES 3U /* a gateway is one hop away: after 0, 0.25 and 0.75 s, given up after 1.75 s */
+#define TRIES 3U /* Requests are sent after 0, 0.25 and 0.75 s, and time out after 1.75 s. */
 #define FIRST_WAIT GN_MS(250)
-#define REST GN_MINUTES(10)      /* until all are asked again */
-#define CHECK GN_MINUTES(2)      /* between questions for the epoch */
-#define RENEW GN_MINUTES(10)     /* at the latest, where there is no epoch to ask for */
-#define FIRST_REST GN_SECONDS(5) /* after a mapping was lost; it doubles up to REST */
-#define NETWORK_FAILURE 7U       /* of PCP: the router has no external address */
-#define SHORTEST GN_SECONDS(10)  /* between renewals, whatever life a router grants */
+#define REST GN_MINUTES(10)      /* Longest pause before all protocols are tried again. */
+#define CHECK GN_MINUTES(2)      /* Interval between checks of the PCP server's epoch. */
+#define RENEW GN_MINUTES(10)     /* Longest renewal interval for NAT-PMP and UPnP. */
+#define FIRST_REST GN_SECONDS(5) /* First pause after a mapping was lost. It doubles up to REST. */
+#define NETWORK_FAILURE 7U       /* The PCP result code for a router without an external address. */
+#define SHORTEST GN_SECONDS(10)  /* Shortest renewal interval, whatever lifetime the router grants. */
 
 void gn_portmap_init(struct gn_portmap *p, struct gn_rng *rng)
 {
@@ -44,10 +44,10 @@ static void begin_mapping(struct gn_portmap *p, enum gn_portmap_way way, gn_time
     p->check_at = GN_TIME_NEVER;
 }
 
-/* The gateway did not grant it, or did not answer. */
+/* Handles a request that the gateway refused or did not respond to. */
 static void on_mapping_failed(struct gn_portmap *p, gn_time_us now)
 {
-    if (p->granted && p->ends_at > now) { /* it lives on; asked again at half of what is left */
+    if (p->granted && p->ends_at > now) { /* The mapping is still valid, so retry after half of its remaining life. */
         p->phase = GN_PORTMAP_HOLDS;
         p->due = gn_time_min(p->ends_at, now + gn_time_max(SHORTEST, gn_time_min(RENEW, (p->ends_at - now) / 2)));
     } else if (p->granted) {
@@ -77,7 +77,7 @@ static void on_mapping_granted(struct gn_portmap *p, const struct gn_addr *exter
     gn_time_us life = lifetime_s ? GN_SECONDS(lifetime_s) : GN_TIME_NEVER;
     p->phase = GN_PORTMAP_HOLDS;
     p->granted = true;
-    p->rest = FIRST_REST; /* a router's services start some time after its LAN ports */
+    p->rest = FIRST_REST; /* Retry soon after a loss, because a restarted router's services start late. */
     p->map.external = *external;
     p->map.lifetime_s = lifetime_s;
     p->ends_at = gn_time_add(now, life);
@@ -87,13 +87,13 @@ static void on_mapping_granted(struct gn_portmap *p, const struct gn_addr *exter
     set_portmap_news(p, is_global_addr(external) ? GN_PORTMAP_MAPPED : GN_PORTMAP_CARRIER_NAT);
 }
 
-/* ---- What is to be done ------------------------------------------------------------------------------------------ */
+/* ---- Requests ---- */
 
 static void send_map(struct gn_portmap *p, struct gn_portmap_event *ev, uint32_t lifetime_s, gn_time_us now)
 {
     struct gn_pcp_map map = p->map;
     map.lifetime_s = lifetime_s;
-    if (!lifetime_s) /* RFC 6887 section 15.1: no suggestion when it is removed */
+    if (!lifetime_s) /* A deletion suggests no external address (RFC 6887 section 15.1). */
         map.external = (struct gn_addr){0};
     gn_pcp_write_map(ev->packet, &map);
     ev->type = GN_PORTMAP_SEND;
@@ -101,7 +101,7 @@ static void send_map(struct gn_portmap *p, struct gn_portmap_event *ev, uint32_t
     p->due = gn_time_add(now, FIRST_WAIT << p->tries++);
 }
 
-/* The driver asks the gateway; nothing is due until it has the answer. */
+/* Asks the driver to send a NAT-PMP or UPnP request, and waits for gn_portmap_answered. */
 static void request_mapping(struct gn_portmap *p, struct gn_portmap_event *ev, uint32_t lifetime_s)
 {
     ev->type = GN_PORTMAP_ASK;
@@ -169,7 +169,7 @@ void gn_portmap_again(struct gn_portmap *p, const struct gn_addr *client, gn_tim
     static const struct gn_addr none = {0};
     if (p->phase >= GN_PORTMAP_REMOVES)
         return;
-    if (!client || !gn_addr_eq(client, &p->map.client)) { /* what another network's router granted is of no use here */
+    if (!client || !gn_addr_eq(client, &p->map.client)) { /* A mapping from the previous network is useless here. */
         p->map.client = client ? *client : none;
         p->map.external = (struct gn_addr){.port = p->map.client.port};
         p->granted = false;
@@ -193,9 +193,9 @@ void gn_portmap_remove(struct gn_portmap *p, gn_time_us now)
         p->due = now;
 }
 
-/* ---- What the router says ---------------------------------------------------------------------------------------- */
+/* ---- Responses ---- */
 
-/* RFC 6887 section 8.5: its clock and ours have gone equally far, or it has lost its state. */
+/* Returns true if the router's epoch shows that it has lost its state (RFC 6887 section 8.5). */
 static bool has_restarted(struct gn_portmap *p, uint32_t epoch_s, gn_time_us now)
 {
     uint64_t ours = gn_time_sub(now, p->epoch_at) / GN_SECONDS(1), its = epoch_s - (uint64_t)p->epoch_s;
@@ -215,7 +215,7 @@ void gn_portmap_receive(struct gn_portmap *p, const uint8_t *data, size_t len, g
     bool asked = p->phase == GN_PORTMAP_ASKS && p->tries > 0;
     if (p->way != GN_PORTMAP_PCP || err == GN_E_MALFORMED)
         return;
-    if (err) { /* it speaks NAT-PMP */
+    if (err) { /* The router speaks another version, probably NAT-PMP. */
         if (asked)
             on_mapping_failed(p, now);
         return;
@@ -223,7 +223,7 @@ void gn_portmap_receive(struct gn_portmap *p, const uint8_t *data, size_t len, g
     bool restarted = has_restarted(p, answer.epoch_s, now);
     if (answer.external.family == GN_ADDR_NONE) {
         if (restarted && p->phase == GN_PORTMAP_HOLDS) {
-            p->ends_at = now; /* forgotten, unless it grants it again */
+            p->ends_at = now; /* The mapping counts as lost unless it is granted again. */
             begin_mapping(p, GN_PORTMAP_PCP, now);
         }
         return;
@@ -257,7 +257,7 @@ void gn_portmap_answered(struct gn_portmap *p, const struct gn_portmap_answer *a
     GN_CHECK(p->waiting);
     p->waiting = false;
     if (p->phase == GN_PORTMAP_REMOVES) {
-        /* It was the removal; or a mapping that was under way, which is removed now if it stands. */
+        /* This response is for the deletion, or for an earlier request whose mapping must now be deleted. */
         if (!answer->err)
             p->map.external = answer->external;
         p->granted = p->tries == 0 && (p->granted || !answer->err);

@@ -1,12 +1,10 @@
-/* transport/nat/portmap/portmap.h - asks the home router to pass a UDP port on to us: which protocol, when again, what
- * it means.
+/* transport/nat/portmap/portmap.h - the state machine that obtains and renews a UDP port mapping at the router.
  *
- * Life: gn_portmap_init, then plain calls; caller's memory, nothing to free. Threads: one owner. Purity: pure.
+ * This module implements PCP (RFC 6887). For NAT-PMP (RFC 6886) and UPnP IGD, it asks the driver (uv_portmap.h) to
+ * call a library. The protocols are tried in turn, and again after ten minutes if all fail.
  *
- * PCP (RFC 6887) is spoken here; NAT-PMP (RFC 6886) and UPnP IGD are spoken by libraries, which the driver calls when
- * gn_portmap_step says so (uv_portmap.h). One after the other is asked until a mapping is granted; after ten minutes
- * all are asked again. A restarted router has forgotten the mapping: PCP renews at half of its life and asks for the
- * router's epoch every two minutes; the others, which have no such question, renew every ten minutes at the latest.
+ * A router forgets its mappings when it restarts. PCP therefore checks the router's epoch every two minutes and
+ * renews at half of the lifetime. The other protocols renew at least every ten minutes.
  */
 #ifndef GN_TRANSPORT_NAT_PORTMAP_PORTMAP_H
 #define GN_TRANSPORT_NAT_PORTMAP_PORTMAP_H
@@ -23,43 +21,44 @@ enum gn_portmap_way { GN_PORTMAP_PCP, GN_PORTMAP_NATPMP, GN_PORTMAP_UPNP, GN_POR
 
 enum gn_portmap_state {
     GN_PORTMAP_ASKING,
-    GN_PORTMAP_MAPPED,      /* external is reached from everywhere, as far as this router knows */
-    GN_PORTMAP_CARRIER_NAT, /* the router itself has no public address */
-    GN_PORTMAP_REFUSED,     /* a service is there and grants nothing */
-    GN_PORTMAP_NO_SERVICE,  /* the router speaks none of the protocols, or they are switched off */
-    GN_PORTMAP_NOT_NEEDED,  /* no router to ask: our address is public, or we listen on loopback */
+    GN_PORTMAP_MAPPED,      /* The router forwards a public address to this node. */
+    GN_PORTMAP_CARRIER_NAT, /* The router itself has no public address. */
+    GN_PORTMAP_REFUSED,     /* The router has a mapping service but refused the request. */
+    GN_PORTMAP_NO_SERVICE,  /* The router responds to none of the protocols. */
+    GN_PORTMAP_NOT_NEEDED,  /* The node has a public address or listens only on loopback. */
 };
 
-/* What is known. */
+/* The current result of port mapping. */
 struct gn_portmap_news {
     enum gn_portmap_state state;
-    enum gn_portmap_way way; /* with MAPPED and CARRIER_NAT */
-    struct gn_addr external; /* the same; family NONE when it granted nothing */
-    uint32_t lifetime_s;     /* 0: until it is removed */
+    enum gn_portmap_way way; /* The protocol in use, in the states MAPPED and CARRIER_NAT. */
+    struct gn_addr external; /* The mapped address. The family is GN_ADDR_NONE if nothing was granted. */
+    uint32_t lifetime_s;     /* Lifetime of the mapping, or 0 if it is permanent. */
 };
 
-/* What the driver asks by NAT-PMP or UPnP. */
+/* A NAT-PMP or UPnP request that the driver sends. */
 struct gn_portmap_question {
-    struct gn_addr client;  /* we, as the gateway sees us */
-    struct gn_addr gateway; /* no other host is talked to */
-    uint16_t port;          /* the external one that we would like, or that is removed */
-    uint32_t lifetime_s;    /* 0: remove the mapping */
+    struct gn_addr client;  /* This node's address on the gateway's LAN. */
+    struct gn_addr gateway; /* The only host that receives the request. */
+    uint16_t port;          /* The external port to request or to delete. */
+    uint32_t lifetime_s;    /* Requested lifetime, or 0 to delete the mapping. */
 };
 
-/* What a router said to the driver's NAT-PMP or UPnP. */
+/* The router's response to a NAT-PMP or UPnP request. */
 struct gn_portmap_answer {
-    enum gn_err err;         /* OK: granted; REFUSED: it does not want to; UNREACHABLE: no router knows the protocol */
-    struct gn_addr external; /* also with REFUSED, if the router told its address: 0.0.0.0 when it has none that it
-                              * could give; family NONE when it did not tell */
-    uint32_t lifetime_s;     /* 0: until it is removed */
+    enum gn_err err; /* GN_OK if granted, GN_E_REFUSED if refused, or GN_E_UNREACHABLE if no router responded. */
+    /* The router's external address, even after a refusal. It is 0.0.0.0 if the router has none, and has the family
+     * GN_ADDR_NONE if the router did not report it. */
+    struct gn_addr external;
+    uint32_t lifetime_s; /* Lifetime of the mapping, or 0 if it is permanent. */
 };
 
 enum gn_portmap_event_type {
     GN_PORTMAP_NOTHING,
-    GN_PORTMAP_SEND, /* this PCP packet to the gateway */
-    GN_PORTMAP_ASK,  /* for a mapping by `way`, then gn_portmap_answered */
-    GN_PORTMAP_TELL, /* another state, way or external address */
-    GN_PORTMAP_GONE, /* after gn_portmap_remove: the mapping is removed, or no answer comes any more */
+    GN_PORTMAP_SEND, /* Send the event's PCP packet to the gateway. */
+    GN_PORTMAP_ASK,  /* Request a mapping with the protocol `way`, and then call gn_portmap_answered. */
+    GN_PORTMAP_TELL, /* The state, protocol or external address has changed. */
+    GN_PORTMAP_GONE, /* The deletion that gn_portmap_remove started has finished or timed out. */
 };
 
 struct gn_portmap_event {
@@ -67,51 +66,51 @@ struct gn_portmap_event {
     uint8_t packet[GN_PCP_MAP];
     size_t len;
     enum gn_portmap_way way;
-    uint16_t port;       /* the external one that we would like, or have */
-    uint32_t lifetime_s; /* 0: remove it */
+    uint16_t port;       /* The requested or current external port. */
+    uint32_t lifetime_s; /* Requested lifetime, or 0 to delete the mapping. */
     struct gn_portmap_news news;
 };
 
 enum gn_portmap_phase { GN_PORTMAP_ASKS, GN_PORTMAP_HOLDS, GN_PORTMAP_RESTS, GN_PORTMAP_REMOVES, GN_PORTMAP_ENDED };
 
 struct gn_portmap {
-    struct gn_pcp_map map; /* with the external address that we would like, or have */
+    struct gn_pcp_map map; /* The requested or current mapping. */
     struct gn_portmap_news news;
     enum gn_portmap_phase phase;
-    enum gn_portmap_way way; /* that is tried now, or has granted it */
+    enum gn_portmap_way way; /* The protocol that is being tried or has granted the mapping. */
     unsigned tries;
     bool granted;
-    bool refused;  /* some service has said no */
-    bool carrier;  /* and has no public address itself */
-    bool waiting;  /* for gn_portmap_answered */
-    bool stale;    /* and what it says will be of no use */
-    bool news_due; /* not told yet */
+    bool refused;  /* True if any protocol refused the request. */
+    bool carrier;  /* True if the router reported that it has no public address. */
+    bool waiting;  /* True until the driver calls gn_portmap_answered. */
+    bool stale;    /* True if the pending response is outdated and must be ignored. */
+    bool news_due; /* True if `news` has not been reported yet. */
     gn_time_us due;
     gn_time_us rest;     /* the wait after the next round in which no protocol grants a mapping */
-    gn_time_us check_at; /* the next question for the epoch */
-    gn_time_us ends_at;  /* the mapping's life */
+    gn_time_us check_at; /* Time of the next epoch check. */
+    gn_time_us ends_at;  /* Time at which the mapping expires. */
     uint32_t epoch_s;
-    gn_time_us epoch_at; /* when it was told; 0: never */
+    gn_time_us epoch_at; /* Time at which epoch_s was received, or 0 if it never was. */
 };
 
-/* Asks nothing before gn_portmap_again. */
+/* Initializes the state. No request is made before gn_portmap_again. */
 void gn_portmap_init(struct gn_portmap *p, struct gn_rng *rng);
-/* At the start, and when the network may have changed: asks now. client: our address and port, as the gateway sees
- * them; NULL: there is no gateway that needs to be asked. */
+/* Requests a mapping now. Call this function at startup and after a network change. `client` is this node's LAN
+ * address and port, or NULL if no mapping is needed. */
 void gn_portmap_again(struct gn_portmap *p, const struct gn_addr *client, gn_time_us now);
-/* Fills ev with what is to be done next. Call until GN_PORTMAP_NOTHING. */
+/* Writes the next action to `ev`. Call repeatedly until the type is GN_PORTMAP_NOTHING. */
 void gn_portmap_step(struct gn_portmap *p, struct gn_portmap_event *ev, gn_time_us now);
-/* A datagram from the gateway's PCP port. */
+/* Handles a datagram from the gateway's PCP port. */
 void gn_portmap_receive(struct gn_portmap *p, const uint8_t *data, size_t len, gn_time_us now);
-/* The gateway has no PCP port (ICMP). */
+/* Handles an ICMP error which shows that the gateway does not run PCP. */
 void gn_portmap_unreachable(struct gn_portmap *p, gn_time_us now);
-/* Of GN_PORTMAP_ASK. */
+/* Delivers the result of a GN_PORTMAP_ASK event. */
 void gn_portmap_answered(struct gn_portmap *p, const struct gn_portmap_answer *answer, gn_time_us now);
-/* The mapping is not wanted any more: GN_PORTMAP_GONE comes when it is removed, after two seconds of silence at the
- * latest, and after gn_portmap_answered where that is due. */
+/* Starts deleting the mapping, after any pending request has completed. GN_PORTMAP_GONE follows when the router
+ * confirms, or after two seconds of silence. */
 void gn_portmap_remove(struct gn_portmap *p, gn_time_us now);
 gn_time_us gn_portmap_deadline(const struct gn_portmap *p);
-/* "pcp", "nat-pmp", "upnp". */
+/* Returns "pcp", "nat-pmp" or "upnp". */
 const char *gn_portmap_way_name(enum gn_portmap_way way);
 
 #endif

@@ -11,7 +11,7 @@
 #define UDP 17U
 #define UNSUPP_VERSION 1U
 
-/* Addresses take 16 bytes, IPv4 as ::ffff:a.b.c.d (section 5). */
+/* Writes an address as 16 bytes, with IPv4 mapped to ::ffff:a.b.c.d (RFC 6887 section 5). */
 static void put_ip(struct gn_writer *w, const struct gn_addr *a)
 {
     if (a->family == GN_ADDR_V6) {
@@ -20,7 +20,7 @@ static void put_ip(struct gn_writer *w, const struct gn_addr *a)
     }
     gn_writer_zeros(w, 10);
     gn_writer_u16(w, 0xffff);
-    gn_writer_bytes(w, a->ip, 4); /* zeros, when any will do */
+    gn_writer_bytes(w, a->ip, 4); /* All zeros means that any address is acceptable. */
 }
 
 static void put_header(struct gn_writer *w, unsigned op, uint32_t lifetime_s, const struct gn_addr *client)

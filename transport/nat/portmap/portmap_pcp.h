@@ -1,8 +1,4 @@
-/* transport/nat/portmap/portmap_pcp.h - messages of the Port Control Protocol (RFC 6887), as a client writes and reads
- * them.
- *
- * Life: plain calls. Threads: any. Purity: pure.
- */
+/* transport/nat/portmap/portmap_pcp.h - client messages of the Port Control Protocol (RFC 6887). */
 #ifndef GN_TRANSPORT_NAT_PORTMAP_PORTMAP_PCP_H
 #define GN_TRANSPORT_NAT_PORTMAP_PORTMAP_PCP_H
 
@@ -15,30 +11,31 @@
 #define GN_PCP_HEADER 24U
 #define GN_PCP_MAP 60U
 #define GN_PCP_NONCE 12U
-#define GN_PCP_MAX 1100U /* RFC 6887 section 7: no message is longer */
+#define GN_PCP_MAX 1100U /* Maximum length of a PCP message (RFC 6887 section 7). */
 
 /* A request for a mapping of a UDP port. */
 struct gn_pcp_map {
-    struct gn_addr client;   /* the address and port inside, from where the request is sent */
-    struct gn_addr external; /* what we would like, or have; family NONE: any address, port 0: any port */
+    struct gn_addr client;   /* The internal address and port. */
+    struct gn_addr external; /* The suggested external address. Family GN_ADDR_NONE and port 0 mean no preference. */
     uint8_t nonce[GN_PCP_NONCE];
-    uint32_t lifetime_s; /* 0 removes it */
+    uint32_t lifetime_s; /* Requested lifetime, or 0 to delete the mapping. */
 };
 
 struct gn_pcp_answer {
-    unsigned result; /* 0: success; the others are listed in section 7.4 */
+    unsigned result; /* 0 for success, or an error code from RFC 6887 section 7.4. */
     uint32_t lifetime_s;
     uint32_t epoch_s;
-    /* Of a mapping; family NONE when it is the answer to an ANNOUNCE. */
+    /* The assigned external address. The family is GN_ADDR_NONE in a response to ANNOUNCE. */
     struct gn_addr external;
     uint16_t client_port;
     uint8_t nonce[GN_PCP_NONCE];
 };
 
 void gn_pcp_write_map(uint8_t out[GN_PCP_MAP], const struct gn_pcp_map *map);
-/* Asks for nothing but the server's epoch (section 14.1). */
+/* Writes an ANNOUNCE request, which only retrieves the server's epoch (RFC 6887 section 14.1). */
 void gn_pcp_write_announce(uint8_t out[GN_PCP_HEADER], const struct gn_addr *client);
-/* MALFORMED: no answer to one of the two. VERSION: the server speaks another version, such as NAT-PMP. */
+/* Parses a MAP or ANNOUNCE response. Returns GN_E_VERSION if the server speaks another version such as NAT-PMP, and
+ * GN_E_MALFORMED for any other message. */
 GN_MUST_CHECK enum gn_err gn_pcp_read(struct gn_pcp_answer *out, const uint8_t *data, size_t len);
 
 #endif

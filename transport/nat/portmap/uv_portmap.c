@@ -8,21 +8,21 @@
 #include "transport/nat/portmap/uv_portmap_natpmp.h"
 #include "transport/nat/portmap/uv_portmap_upnp.h"
 
-#define GATEWAY_PORT 5351U      /* of PCP and NAT-PMP */
-#define LAST_WORD GN_SECONDS(3) /* a close does not wait longer for the router */
+#define GATEWAY_PORT 5351U      /* The server port of PCP and NAT-PMP. */
+#define LAST_WORD GN_SECONDS(3) /* Longest time that closing waits for the router. */
 
 struct gn_uv_portmap {
     struct gn_uv_portmap_config config;
     struct gn_portmap map;
     struct gn_addr gateway;
     uv_timer_t timer;
-    uv_udp_t pcp; /* connected to the gateway */
+    uv_udp_t pcp; /* The PCP socket, which is connected to the gateway. */
     uint8_t datagram[GN_PCP_MAX];
-    struct gn_uv_natpmp *natpmp; /* while it is asked */
+    struct gn_uv_natpmp *natpmp; /* The pending NAT-PMP request, or NULL. */
     struct gn_uv_upnp *upnp;
     bool closing;
     gn_time_us close_at;
-    unsigned open; /* handles that are not closed yet */
+    unsigned open; /* Number of libuv handles that are still open. */
     void (*closed)(void *data);
     void *closed_data;
 };
@@ -31,10 +31,10 @@ static void step_portmap(struct gn_uv_portmap *u);
 
 static gn_time_us now_of(const struct gn_uv_portmap *u)
 {
-    return GN_MS(uv_now(u->config.loop)) + 1; /* never 0 */
+    return GN_MS(uv_now(u->config.loop)) + 1; /* Add 1, because a time of 0 means "never". */
 }
 
-/* ---- The end ----------------------------------------------------------------------------------------------------- */
+/* ---- Closing ---- */
 
 static void on_closed(uv_handle_t *handle)
 {
@@ -55,7 +55,7 @@ static void close_portmap_handles(struct gn_uv_portmap *u)
     uv_close((uv_handle_t *)&u->timer, on_closed);
 }
 
-/* ---- Asking ------------------------------------------------------------------------------------------------------ */
+/* ---- Requests ---- */
 
 static void on_answered(void *owner, const struct gn_portmap_answer *answer)
 {
@@ -83,7 +83,7 @@ static void send_pcp(struct gn_uv_portmap *u, struct gn_portmap_event *ev)
         gn_portmap_unreachable(&u->map, now_of(u));
 }
 
-/* False when told has closed us. */
+/* Reports a change to the owner. Returns false if the callback closed this object. */
 static bool notify_portmap_owner(struct gn_uv_portmap *u, const struct gn_portmap_news *news)
 {
     u->config.told(u->config.owner, news);
@@ -95,7 +95,7 @@ static void on_timer(uv_timer_t *timer)
     step_portmap(timer->data);
 }
 
-/* At the next turn of the loop, or when the engine wants it. */
+/* Schedules step_portmap for the time `at`, or for the next loop iteration if that time has passed. */
 static void schedule_portmap_step(struct gn_uv_portmap *u, gn_time_us at)
 {
     gn_time_us now = now_of(u);
@@ -127,7 +127,7 @@ static void step_portmap(struct gn_uv_portmap *u)
         schedule_portmap_step(u, gn_portmap_deadline(&u->map));
 }
 
-/* ---- PCP's socket ------------------------------------------------------------------------------------------------ */
+/* ---- The PCP socket ---- */
 
 static void on_buffer(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
 {
@@ -155,16 +155,16 @@ static bool connect_pcp_socket(struct gn_uv_portmap *u, const struct gn_addr *ga
 {
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(gateway->port)};
     memcpy(&to.sin_addr, gateway->ip, 4);
-    (void)uv_udp_connect(&u->pcp, NULL); /* from the one before */
+    (void)uv_udp_connect(&u->pcp, NULL); /* Disconnect from the previous gateway. */
     if (uv_udp_connect(&u->pcp, (const struct sockaddr *)&to) != 0)
         return false;
     int rc = uv_udp_recv_start(&u->pcp, on_buffer, on_datagram);
     return rc == 0 || rc == UV_EALREADY;
 }
 
-/* ---- Life -------------------------------------------------------------------------------------------------------- */
+/* ---- Public interface ---- */
 
-/* Fills gateway and client. False: no mapping is needed. */
+/* Finds the gateway and this node's address on its LAN. Returns false if no mapping is needed. */
 static bool find_router(const struct gn_addr *listen, struct gn_addr *gateway, struct gn_addr *client)
 {
     static const uint8_t any[4] = {0};
@@ -177,7 +177,7 @@ static bool find_router(const struct gn_addr *listen, struct gn_addr *gateway, s
     *client = route.source;
     client->port = listen->port;
     if (memcmp(listen->ip, any, sizeof any) != 0 && !gn_addr_same_ip(listen, client))
-        return false; /* it listens in another network */
+        return false; /* The node listens on another interface than the default route uses. */
     return gn_addr_is_private(client) && !gn_addr_is_loopback(client);
 }
 

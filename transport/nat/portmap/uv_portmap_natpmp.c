@@ -7,16 +7,16 @@
 
 #include "base/check.h"
 
-#define TRIES 3 /* the library waits 0.25, 0.5 and 1 s for an answer, and longer after that */
+#define TRIES 3 /* The library waits 0.25, 0.5 and 1 s for these three attempts. */
 
 struct gn_uv_natpmp {
     natpmp_t lib;
     uv_poll_t poll;
     uv_timer_t timer;
-    unsigned open; /* handles that are not closed yet */
+    unsigned open; /* Number of libuv handles that are still open. */
     struct gn_portmap_question question;
     struct gn_portmap_answer answer;
-    bool knows_address; /* the first of the two questions is answered */
+    bool knows_address; /* True once the external address is known, which precedes the mapping request. */
     void (*answered)(void *owner, const struct gn_portmap_answer *answer);
     void *owner;
 };
@@ -52,7 +52,7 @@ static void finish_natpmp(struct gn_uv_natpmp *n, enum gn_err err)
 
 static void on_timer(uv_timer_t *timer);
 
-/* Waits for what comes first, a datagram or the library's next try. */
+/* Sets the timer for the library's next retransmission. */
 static void wait_for_response(struct gn_uv_natpmp *n)
 {
     struct timeval left = {0};
@@ -62,7 +62,7 @@ static void wait_for_response(struct gn_uv_natpmp *n)
     (void)uv_timer_start(&n->timer, on_timer, ms, 0);
 }
 
-/* Whether the mapping was asked for, once the address is known. */
+/* Sends the mapping request. Returns false if sending failed. */
 static bool ask_for_mapping(struct gn_uv_natpmp *n)
 {
     const struct gn_portmap_question *q = &n->question;
@@ -91,7 +91,7 @@ static void on_response(struct gn_uv_natpmp *n, const natpmpresp_t *response)
 static void on_natpmp_refused(struct gn_uv_natpmp *n, int code)
 {
     if (code == NATPMP_ERR_NETWORKFAILURE)
-        n->answer.external = (struct gn_addr){.family = GN_ADDR_V4}; /* it has no address to give */
+        n->answer.external = (struct gn_addr){.family = GN_ADDR_V4}; /* The router has no external address. */
     finish_natpmp(n, GN_E_REFUSED);
 }
 
@@ -103,7 +103,8 @@ static void read_response(struct gn_uv_natpmp *n)
         on_response(n, &response);
     else if (rc == NATPMP_TRYAGAIN && n->lib.try_number <= TRIES)
         wait_for_response(n);
-    else if (rc <= NATPMP_ERR_UNDEFINEDERROR && rc > NATPMP_TRYAGAIN) /* the server's own codes */
+    /* This range holds the error codes that the server returns. */
+    else if (rc <= NATPMP_ERR_UNDEFINEDERROR && rc > NATPMP_TRYAGAIN)
         on_natpmp_refused(n, rc);
     else
         finish_natpmp(n, GN_E_UNREACHABLE);

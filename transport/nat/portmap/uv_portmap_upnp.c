@@ -12,19 +12,19 @@
 
 #define DISCOVERY_MS 2000
 #define TTL 2
-#define OTHER_PORTS 8U /* tried when another host has ours */
+#define OTHER_PORTS 8U /* Number of further ports to try if another host has mapped the requested port. */
 #define IP_TEXT 48U
 
 /* An error code of AddPortMapping (UPnP WANIPConnection:1, table 2.4.16). */
 enum { CONFLICT = 718 };
 
-/* What the thread works on. It belongs to the thread while `running`, to the loop else. */
+/* State that the worker thread owns while `running` is true, and that the event loop owns otherwise. */
 struct work {
     uv_mutex_t lock;
-    uv_async_t *wake; /* NULL: no owner waits for it any more */
+    uv_async_t *wake; /* NULL after the owner has closed. */
     bool running;
-    bool searched; /* and nothing has been asked since */
-    bool found;    /* urls and data are those of the gateway's service */
+    bool searched; /* True if a search has finished and no request has followed it. */
+    bool found;    /* True if `urls` and `data` describe the gateway's service. */
     struct gn_addr found_at;
     struct UPNPUrls urls;
     struct IGDdatas data;
@@ -37,21 +37,21 @@ struct work {
 struct gn_uv_upnp {
     uv_async_t wake;
     struct work *work;
-    bool asked; /* an answer is owed */
+    bool asked; /* True while a call of `answered` is pending. */
     struct gn_portmap_question next;
     bool next_waits;
     void (*answered)(void *owner, const struct gn_portmap_answer *answer);
     void *owner;
 };
 
-/* ---- On the thread ----------------------------------------------------------------------------------------------- */
+/* ---- Worker thread ---- */
 
 static void print_ip(char out[IP_TEXT], const struct gn_addr *a)
 {
     (void)snprintf(out, IP_TEXT, "%u.%u.%u.%u", a->ip[0], a->ip[1], a->ip[2], a->ip[3]);
 }
 
-/* The URL leads to the gateway and to no other host. */
+/* Returns true if the URL's host is exactly `ip`. */
 static bool url_is_at(const char *url, const char *ip)
 {
     static const char scheme[] = "http://";
@@ -60,7 +60,7 @@ static bool url_is_at(const char *url, const char *ip)
            strchr(":/", url[sizeof scheme - 1 + len]) != NULL;
 }
 
-/* Takes the devices of others out of the list, which gives them. */
+/* Removes all devices except the gateway from `list`, and returns the removed devices. */
 static struct UPNPDev *without_others(struct UPNPDev **list, const char *gateway)
 {
     struct UPNPDev *others = NULL;
@@ -104,7 +104,7 @@ static void forget_router(struct work *w)
 
 static void search_router(struct work *w)
 {
-    /* One after the other, until a router answers; a router of the second version answers for the first, too. */
+    /* These types are searched in turn. Version 2 routers also respond to version 1. */
     static const char *const services[] = {"urn:schemas-upnp-org:device:InternetGatewayDevice:1",
                                            "urn:schemas-upnp-org:service:WANIPConnection:1", NULL};
     char gateway[IP_TEXT], client[IP_TEXT];
@@ -116,7 +116,7 @@ static void search_router(struct work *w)
     struct UPNPDev *others = without_others(&list, gateway);
     w->found = list && get_service(w, list);
     if (w->found && !url_is_at(w->urls.controlURL, gateway))
-        forget_router(w); /* a description may name any address */
+        forget_router(w); /* Reject a description whose control URL points to another host. */
     w->found_at = w->question.gateway;
     freeUPNPDevlist(list);
     freeUPNPDevlist(others);
@@ -133,7 +133,8 @@ static int add_port_mapping(struct work *w, unsigned port, uint32_t lifetime_s)
                                "UDP", NULL, life);
 }
 
-/* The router's address and `port`; 0.0.0.0 when it has none, family NONE when it does not tell. */
+/* Returns the router's external address with `port`. The result is 0.0.0.0 if the router has none, and has the
+ * family GN_ADDR_NONE if the request failed. */
 static struct gn_addr get_external_addr(struct work *w, unsigned port)
 {
     char ip[IP_TEXT] = "", text[IP_TEXT + 8];
@@ -188,7 +189,7 @@ static void map_port(struct work *w)
     w->answer.lifetime_s = lifetime_s;
     w->answer.err = code > 0 ? GN_E_REFUSED : code < 0 ? GN_E_UNREACHABLE : GN_OK;
     if (!code && !gn_addr_is_usable(&w->answer.external))
-        w->answer.err = GN_E_REFUSED; /* mapped to an address that the router does not have */
+        w->answer.err = GN_E_REFUSED; /* The mapping is useless, because the router has no external address. */
     if (!w->answer.err) {
         w->granted = w->question;
         w->granted.port = (uint16_t)port;
@@ -250,7 +251,7 @@ static void *run_upnp_work(void *arg)
     return NULL;
 }
 
-/* ---- On the loop ------------------------------------------------------------------------------------------------- */
+/* ---- Event loop ---- */
 
 static bool is_running(struct work *w)
 {
@@ -260,7 +261,7 @@ static bool is_running(struct work *w)
     return running;
 }
 
-/* The thread ends by itself. Without one the question is answered as if there was no router. */
+/* Starts a detached worker thread. If that fails, the request completes with GN_E_UNREACHABLE. */
 static void start_upnp_work(struct gn_uv_upnp *u, const struct gn_portmap_question *question, bool only_prepare)
 {
     pthread_attr_t detached;
@@ -346,7 +347,7 @@ void gn_uv_upnp_close(struct gn_uv_upnp *u)
     struct work *w = u->work;
     uv_mutex_lock(&w->lock);
     bool running = w->running;
-    w->wake = NULL; /* the thread frees its work itself */
+    w->wake = NULL; /* A running thread now frees `w` itself. */
     uv_mutex_unlock(&w->lock);
     if (!running)
         free_work(w);

@@ -1,9 +1,4 @@
-/* transport/nat/portmap/uv_portmap_upnp.h - port mappings by UPnP IGD, on a thread, because miniupnpc waits for each
- * answer.
- *
- * Life: gn_uv_upnp_new .. gn_uv_upnp_close (asynchronous). Threads: the loop's; one thread for as long as a question
- * runs. Purity: system.
- */
+/* transport/nat/portmap/uv_portmap_upnp.h - UPnP IGD port mapping on a worker thread, because miniupnpc blocks. */
 #ifndef GN_TRANSPORT_NAT_PORTMAP_UV_PORTMAP_UPNP_H
 #define GN_TRANSPORT_NAT_PORTMAP_UV_PORTMAP_UPNP_H
 
@@ -16,12 +11,12 @@ struct gn_uv_upnp;
 GN_MUST_CHECK enum gn_err gn_uv_upnp_new(struct gn_uv_upnp **out, uv_loop_t *loop,
                                          void (*answered)(void *owner, const struct gn_portmap_answer *answer),
                                          void *owner);
-/* Looks for the gateway's service, two seconds long, so that a later question is answered quickly. Not answered itself.
- */
+/* Searches for the gateway's service in advance, so that a later request completes quickly. `answered` is not
+ * called. */
 void gn_uv_upnp_prepare(struct gn_uv_upnp *u, const struct gn_portmap_question *question);
-/* One at a time: the next after `answered`. */
+/* Starts a request. The previous request must have been answered. */
 void gn_uv_upnp_request(struct gn_uv_upnp *u, const struct gn_portmap_question *question);
-/* Takes u; a question that runs is left alone, and its answer is dropped. The loop needs one more turn. */
+/* Frees `u` in the next loop iteration. A running request continues, but its result is discarded. */
 void gn_uv_upnp_close(struct gn_uv_upnp *u);
 
 #endif

@@ -1,4 +1,4 @@
-/* transport/nat/relay/circuits.c - names, tokens, and the header between them. */
+/* transport/nat/relay/circuits.c - maps between relayed addresses and relay tokens. */
 #include "transport/nat/relay/circuits.h"
 
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "base/slice.h"
 #include "transport/nat/relay/relay_wire.h"
 
-/* Two relays may give the same token: the address tells them apart. */
+/* The key includes the relay's address, because two relays may issue the same token. */
 struct gn_circuits_key {
     uint64_t token;
     uint8_t addr[GN_ADDR_WIRE_MAX];
@@ -155,7 +155,7 @@ bool gn_circuits_wrap(const struct gn_circuits *c, struct gn_udp_train *train, u
     }
     const size_t packets = (train->len + segment - 1) / segment;
 
-    for (size_t i = packets; i-- > 0;) { /* from the last one, so that none is written over */
+    for (size_t i = packets; i-- > 0;) { /* Work backwards, so that no packet is overwritten before it is moved. */
         const size_t len = i + 1 < packets ? segment : train->len - i * segment;
         uint8_t *to = buf + i * (segment + GN_RELAY_HEADER);
 

@@ -1,4 +1,4 @@
-/* transport/nat/relay/relay.c - reservations by node, circuits by token. */
+/* transport/nat/relay/relay.c - a relay's tables of reservations and circuits. */
 #include "transport/nat/relay/relay.h"
 
 #include <string.h>
@@ -17,18 +17,18 @@ struct reservation {
 };
 
 struct gn_relay_circuit {
-    struct gn_list_node node; /* in r->circuits */
+    struct gn_list_node node; /* Entry in r->circuits. */
     struct gn_relay_end ends[2];
-    struct gn_addr told[2]; /* where each of them is, as the other one knows it */
-    uint64_t group;         /* of the asker */
+    struct gn_addr told[2]; /* Each end's address as last reported to the other end. */
+    uint64_t group;         /* The initiator's address group. */
     gn_time_us used_at;
     struct gn_ratelimit bytes;
 };
 
 struct gn_relay {
     struct gn_relay_config config;
-    struct gn_map reservations; /* struct gn_id -> struct reservation */
-    struct gn_map tokens;       /* uint64_t -> struct gn_relay_circuit * */
+    struct gn_map reservations; /* Maps a node id to its struct reservation. */
+    struct gn_map tokens;       /* Maps a token to its struct gn_relay_circuit pointer. */
     struct gn_list circuits;
     size_t circuits_len;
     struct gn_rng rng;
@@ -58,7 +58,7 @@ enum gn_err gn_relay_new(struct gn_relay **out, const struct gn_relay_config *co
     gn_map_set_hash_key(&r->reservations, hash_key);
     gn_list_init(&r->circuits);
     gn_ratelimit_init(&r->bytes, config->rate, 2U * config->rate, now);
-    /* A day's share may go at once; with what comes back meanwhile no 30 days see more than the month's. */
+    /* The burst is one day's share, and the refill rate keeps any 30 days within the monthly limit. */
     const uint64_t day = config->month / MONTH_DAYS;
     gn_ratelimit_init(&r->month, (config->month - day) / (MONTH_DAYS * 24U * 3600U), day, now);
     return GN_OK;
@@ -95,7 +95,7 @@ enum gn_err gn_relay_reserve(struct gn_relay *r, const struct gn_contact *peer, 
     }
     v->peer = *peer;
     v->user = user;
-    if (v->circuits > 0) { /* they are told over the new stream from now on */
+    if (v->circuits > 0) { /* Existing circuits use the new stream for notifications from now on. */
         GN_LIST_FOR (n, &r->circuits) {
             struct gn_relay_circuit *c = GN_CONTAINER_OF(n, struct gn_relay_circuit, node);
             if (gn_id_eq(&c->ends[1].peer.id, &peer->id)) {
@@ -171,7 +171,7 @@ static bool has_circuit_room(const struct gn_relay *r, const struct reservation 
     return same < GN_RELAY_PER_GROUP_MAX;
 }
 
-/* True: the token was free, and the circuit is found by it. */
+/* Assigns an unused random token to one end of the circuit. Returns false if the token cannot be stored. */
 static bool add_token(struct gn_relay *r, struct gn_relay_circuit *c, unsigned side)
 {
     enum gn_err err;
@@ -327,7 +327,7 @@ bool gn_relay_news(struct gn_relay *r, struct gn_relay_end *to, struct gn_relay_
     return false;
 }
 
-/* ---- Looking in, and the end ---- */
+/* ---- Statistics and destruction ---- */
 
 struct gn_ratelimit *gn_relay_month_bucket(struct gn_relay *r)
 {

@@ -1,12 +1,9 @@
-/* transport/nat/relay/relay.h - a relay's book: which nodes may be reached through it, and which packet goes where.
+/* transport/nat/relay/relay.h - a relay's reservations, circuits and forwarding rules.
  *
- * Life: gn_relay_new .. gn_relay_free. Threads: one owner. Purity: pure; time is an argument.
- *
- * A node that others cannot dial keeps a reservation over a connection of its own. A node that wants to reach it asks
- * for a circuit: two tokens, one for each end. A packet with the token of one end, from the address where that end's
- * connection is, leaves with the token of the other end to that one's address: to no other address, and never more
- * bytes than came. The book has limits for nodes, groups of addresses and bytes; a node that goes beyond them loses
- * packets, as on any network.
+ * A node that cannot be dialled keeps a reservation over its own connection to the relay. Another node reaches it by
+ * requesting a circuit, which has one token for each end. A packet with one end's token, from that end's address, is
+ * forwarded to the other end with the other token. The relay never sends to another address and never amplifies
+ * traffic. Packets beyond the rate limits are dropped.
  */
 #ifndef GN_TRANSPORT_NAT_RELAY_RELAY_H
 #define GN_TRANSPORT_NAT_RELAY_RELAY_H
@@ -23,10 +20,10 @@
 #include "base/time.h"
 
 #define GN_RELAY_RESERVATIONS_MAX 128U
-#define GN_RELAY_PER_CLIENT_MAX 8U   /* reservations of one address */
-#define GN_RELAY_CIRCUITS_MAX 1024U  /* in all */
-#define GN_RELAY_PER_TARGET_MAX 128U /* circuits to one node */
-#define GN_RELAY_PER_GROUP_MAX 64U   /* circuits that one group of addresses asked for */
+#define GN_RELAY_PER_CLIENT_MAX 8U   /* Maximum reservations from one client address. */
+#define GN_RELAY_CIRCUITS_MAX 1024U  /* Maximum circuits in total. */
+#define GN_RELAY_PER_TARGET_MAX 128U /* Maximum circuits to one node. */
+#define GN_RELAY_PER_GROUP_MAX 64U   /* Maximum circuits requested from one address group. */
 #define GN_RELAY_CIRCUIT_IDLE GN_SECONDS(120)
 
 struct gn_relay;
@@ -34,58 +31,61 @@ struct gn_relay;
 struct gn_relay_config {
     const struct gn_alloc *alloc;
     uint8_t rng_seed[32];
-    uint32_t reservations_max; /* 0 = GN_RELAY_RESERVATIONS_MAX */
-    uint64_t circuit_rate;     /* bytes per second of a circuit, both ways together; 0 = no limit */
-    uint64_t circuit_burst;    /* bytes before that limit is felt */
-    uint64_t rate;             /* bytes per second of all circuits; 0 = no limit */
-    uint64_t month;            /* bytes in any 30 days; 0 = no limit */
+    uint32_t reservations_max; /* 0 selects GN_RELAY_RESERVATIONS_MAX. */
+    uint64_t circuit_rate;     /* Bytes per second per circuit in both directions together, or 0 for no limit. */
+    uint64_t circuit_burst;    /* Bytes that a circuit may send before circuit_rate applies. */
+    uint64_t rate;             /* Bytes per second for all circuits together, or 0 for no limit. */
+    uint64_t month;            /* Bytes in any 30 days, or 0 for no limit. */
 };
 
 struct gn_relay_counters {
-    uint64_t packets, bytes;         /* handed on */
-    uint64_t dropped_limit;          /* beyond a limit of bytes */
-    uint64_t dropped_unknown;        /* no such token, or from elsewhere */
-    uint64_t circuits, refused_busy; /* made; refused for a limit */
+    uint64_t packets, bytes;         /* Traffic that was forwarded. */
+    uint64_t dropped_limit;          /* Packets that were dropped because of a rate limit. */
+    uint64_t dropped_unknown;        /* Packets that were dropped for an unknown token or a wrong source address. */
+    uint64_t circuits, refused_busy; /* Circuits that were created, and requests that a limit refused. */
 };
 
-/* One end of a circuit, as the other ends hear of it. */
+/* One end of a circuit. */
 struct gn_relay_end {
     uint64_t token;
-    struct gn_contact peer; /* id; address where the relay sees its connection */
-    void *user;             /* the caller's: over which this end is told; NULL: forgotten */
+    struct gn_contact peer; /* The client's id and the address of its connection to the relay. */
+    void *user;             /* The caller's handle for notifying this end, or NULL after gn_relay_forget. */
 };
 
 GN_MUST_CHECK enum gn_err gn_relay_new(struct gn_relay **out, const struct gn_relay_config *config, gn_time_us now);
-void gn_relay_free(struct gn_relay *r); /* NULL is fine */
+void gn_relay_free(struct gn_relay *r); /* `r` may be NULL. */
 
-/* Keeps `peer` reachable, over `user`; a later one of the same node takes the place of the first, whose circuits go on.
- * FULL: too many, in all or from one address. */
+/* Creates or replaces the reservation of `peer`, keeping its circuits. `user` is the caller's handle for the client.
+ * Returns GN_E_FULL if there are too many reservations in total or from this address. */
 GN_MUST_CHECK enum gn_err gn_relay_reserve(struct gn_relay *r, const struct gn_contact *peer, void *user);
-/* `user` is gone: so is the reservation over it, whose circuits gn_relay_ended gives; no end names it any more. */
+/* Removes the reservation of `user` and all references to `user`. gn_relay_ended then returns the reservation's
+ * circuits. */
 void gn_relay_forget(struct gn_relay *r, const void *user);
 
-/* A circuit between the asker and the node `target`; ends[0] is the asker's, ends[1] the target's. NOT_FOUND: no
- * reservation. FULL: a limit. */
+/* Creates a circuit, with the initiator in ends[0] and `target` in ends[1]. Returns GN_E_NOT_FOUND if the target has
+ * no reservation, and GN_E_FULL if a limit is reached. */
 GN_MUST_CHECK enum gn_err gn_relay_connect(struct gn_relay *r, struct gn_relay_end ends[2],
                                            const struct gn_contact *asker, void *user, const struct gn_id *target,
                                            gn_time_us now);
-/* Ends the circuit of this token. Fills `other` (may be NULL) with its other end. False: there is none. */
+/* Ends the circuit with this token, and stores its other end in `other` unless that is NULL. Returns false if the
+ * token is unknown. */
 bool gn_relay_disconnect(struct gn_relay *r, struct gn_relay_end *other, uint64_t token);
-/* Takes out one circuit that has idled for too long, or whose target has no reservation any more. False: none. */
+/* Removes one circuit that is idle or whose target has lost its reservation. Returns false if there is none. */
 bool gn_relay_ended(struct gn_relay *r, struct gn_relay_end ends[2], gn_time_us now);
 
-/* Where a packet of `len` bytes with this token, from this address, goes on to. OK: *to. NOT_FOUND: no such token.
- * CHANGED: it came from elsewhere than the end's connection: *to is that end; see gn_relay_moved. FULL: a limit. */
+/* Stores in `*to` the end to which a packet must be forwarded. Returns GN_E_NOT_FOUND for an unknown token, and
+ * GN_E_FULL if a rate limit is reached. If `from` is not the sender's known address, returns GN_E_CHANGED with the
+ * sender's end in `*to` (see gn_relay_moved). */
 GN_MUST_CHECK enum gn_err gn_relay_pass(struct gn_relay *r, struct gn_relay_end *to, uint64_t token,
                                         const struct gn_addr *from, size_t len, gn_time_us now);
-/* The connection of this end is now there. */
+/* Updates the address of the circuit end that has this token. */
 void gn_relay_moved(struct gn_relay *r, uint64_t token, const struct gn_addr *addr);
 
-/* Bytes that are carried for others another way count, too. False: a limit of all circuits together is reached. */
+/* Charges `len` bytes of relayed or tunnelled traffic to the overall limits. Returns false if a limit is reached. */
 bool gn_relay_spend(struct gn_relay *r, size_t len, gn_time_us now);
 
-/* The relay sees one end of a circuit at another address than the other end was told: fills `to` with the end that must
- * be told, `moved` with the one that has moved. False: there is none. */
+/* Finds an unreported address change. `moved` is the end whose address changed, and `to` is the end to notify.
+ * Returns false if there is none. */
 bool gn_relay_news(struct gn_relay *r, struct gn_relay_end *to, struct gn_relay_end *moved, bool *to_asker);
 
 /* The token bucket that enforces `month`, for saving and restoring its level. Its burst is 0 without a limit. */

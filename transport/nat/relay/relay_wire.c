@@ -1,4 +1,4 @@
-/* transport/nat/relay/relay_wire.c - frames of relays. */
+/* transport/nat/relay/relay_wire.c - encodes and decodes the frames of the relay protocol. */
 #include "transport/nat/relay/relay_wire.h"
 
 #include <string.h>
@@ -56,7 +56,7 @@ static enum gn_err read_addr(struct gn_reader *r, struct gn_addr *out)
     return r->failed || gn_addr_from_wire(out, wire.data, wire.len) ? GN_E_MALFORMED : GN_OK;
 }
 
-/* NOT_FOUND: a type that we do not know. */
+/* Decodes one complete frame. Returns GN_E_NOT_FOUND if its type is unknown. */
 static enum gn_err decode_relay_frame(struct gn_relay_frame *out, const uint8_t *bytes, size_t len)
 {
     struct gn_reader r;
@@ -101,7 +101,7 @@ static enum gn_err decode_relay_frame(struct gn_relay_frame *out, const uint8_t 
     return r.failed ? GN_E_MALFORMED : err;
 }
 
-/* Collects up to `len` bytes of the frame. True: they are there. */
+/* Buffers bytes from `data` until the reader holds `len` bytes. Returns true once it does. */
 static bool collect_frame_bytes(struct gn_relay_reader *r, struct gn_slice *data, size_t len)
 {
     size_t wanted = len > r->len ? len - r->len : 0;

@@ -1,20 +1,17 @@
-/* transport/nat/relay/relay_wire.h - what nodes say to a relay, and the packets that it hands on: to bytes and back.
+/* transport/nat/relay/relay_wire.h - the wire format of the relay protocol (docs/reference/protocol.md, "Relays").
  *
- * Life: plain values; a reader holds the beginning of a frame that has not come whole. Threads: one owner.
- * Purity: pure. Format: docs/reference/protocol.md, "Relays". Numbers are big endian.
+ * A frame on a QUIC stream is type u8 | length u8 | body. Numbers are big-endian. Unknown types and extra bytes
+ * after a known body are skipped.
+ *   RESERVE    (empty)                             requests or renews a reservation
+ *   RESERVED   seconds u32 | rate u32 | address    gives the lifetime, the circuit rate and the client's address
+ *   CONNECT    id 32                               requests a circuit to this node
+ *   CONNECTED  token u64 | address                 confirms the circuit and gives the target's address
+ *   INCOMING   token u64 | id 32 | address         announces a circuit to its target
+ *   ENDED      token u64                           reports that the circuit has ended
+ *   REFUSED    reason u8                           rejects a request
+ *   LIMIT      token u64 | rate u32 | burst u32    describes the circuit's token bucket
  *
- * On a QUIC stream to the relay:  type u8 | length u8 | body; unknown types are skipped, and bytes behind a known body
- *   RESERVE    -                                   keep me reachable; again: go on
- *   RESERVED   seconds u32 | rate u32 | address 6 or 18   for so long; bytes per second of one circuit, 0 = no limit;
- *                                                  where you are seen
- *   CONNECT    id 32                               I want to reach this node
- *   CONNECTED  token u64 | address 6 or 18         by this circuit; where the relay sees the other one
- *   INCOMING   token u64 | id 32 | address 6 or 18 a node wants to reach you
- *   ENDED      token u64                           the circuit is over
- *   REFUSED    reason u8
- *   LIMIT      token u64 | rate u32 | burst u32    the token bucket of the circuit
- *
- * As a datagram, between an end of a circuit and the relay:  0x08 | token u64 | a QUIC packet
+ * An address has 6 or 18 bytes. A relayed datagram is 0x08 | token u64 | QUIC packet.
  */
 #ifndef GN_TRANSPORT_NAT_RELAY_RELAY_WIRE_H
 #define GN_TRANSPORT_NAT_RELAY_RELAY_WIRE_H
@@ -29,7 +26,7 @@
 #include "base/slice.h"
 
 #define GN_RELAY_PACKET 0x08U
-#define GN_RELAY_HEADER 9U /* bytes before the packet */
+#define GN_RELAY_HEADER 9U /* Size of the header of a relayed datagram. */
 #define GN_RELAY_FRAME_MAX 257U
 
 enum gn_relay_frame_type {
@@ -44,14 +41,14 @@ enum gn_relay_frame_type {
 };
 
 enum gn_relay_reason {
-    GN_RELAY_NO_RELAY = 1, /* it relays for no node */
-    GN_RELAY_FULL = 2,     /* later perhaps */
-    GN_RELAY_UNKNOWN = 3,  /* that node has no reservation here */
-    GN_RELAY_BUSY = 4,     /* the asker has too many circuits, or asks too often */
+    GN_RELAY_NO_RELAY = 1, /* The node does not offer to relay. */
+    GN_RELAY_FULL = 2,     /* The relay cannot accept the reservation at present. */
+    GN_RELAY_UNKNOWN = 3,  /* The target has no reservation at this relay. */
+    GN_RELAY_BUSY = 4,     /* A limit on circuits has been reached. */
 };
 
 struct gn_relay_frame {
-    uint8_t type; /* enum gn_relay_frame_type */
+    uint8_t type; /* A value of enum gn_relay_frame_type. */
     uint8_t reason;
     uint32_t seconds, rate, burst;
     uint64_t token;
@@ -59,7 +56,7 @@ struct gn_relay_frame {
     struct gn_addr addr;
 };
 
-/* Returns the length. */
+/* Encodes the frame into `out` and returns its length. */
 size_t gn_relay_frame_write(uint8_t out[GN_RELAY_FRAME_MAX], const struct gn_relay_frame *f);
 
 struct gn_relay_reader {
@@ -67,12 +64,12 @@ struct gn_relay_reader {
     size_t len;
 };
 
-/* Takes the next frame that we know out of `data`, which moves on. NOT_FOUND: no whole one is left, all of data was
- * taken. MALFORMED: the body is too short, or no address. */
+/* Parses the next known frame and advances `data`. Returns GN_E_NOT_FOUND after buffering an incomplete frame or
+ * reaching the end, and GN_E_MALFORMED if a body is invalid. */
 GN_MUST_CHECK enum gn_err gn_relay_frame_read(struct gn_relay_reader *r, struct gn_relay_frame *out,
                                               struct gn_slice *data);
 
-/* What to tell a user. Never NULL. */
+/* Returns a description of a refusal for users. Never returns NULL. */
 const char *gn_relay_reason_text(unsigned reason);
 
 #endif

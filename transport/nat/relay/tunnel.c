@@ -1,4 +1,4 @@
-/* transport/nat/relay/tunnel.c - the gate between a tunnel and its UDP port. */
+/* transport/nat/relay/tunnel.c - the packet filter between a tunnel and its UDP port. */
 #include "transport/nat/relay/tunnel.h"
 
 #include <sodium.h>
@@ -9,14 +9,14 @@
 #include "transport/seal/seal_wire.h"
 #include "transport/udp/demux.h"
 
-#define ANSWERED GN_SECONDS(600) /* so long everything may go to a peer that has answered */
-#define OPEN GN_SECONDS(120)     /* so long an answer may come after we wrote */
-#define STRANGERS_PER_S 50U      /* packets to peers that have not answered */
+#define ANSWERED GN_SECONDS(600) /* After a peer responds, all protocols may be sent to it for this long. */
+#define OPEN GN_SECONDS(120)     /* A peer's packets are accepted for this long after the last packet to it. */
+#define STRANGERS_PER_S 50U      /* Packets per second to peers that have not responded. */
 #define STRANGERS_BURST 200U
 #define TAG_BYTES 8U
 
 struct peer {
-    gn_time_us wrote_at, answered_at; /* 0: never */
+    gn_time_us wrote_at, answered_at; /* Times of the last packet to and from the peer, or 0 if there was none. */
 };
 
 struct key {
@@ -100,7 +100,7 @@ bool gn_tunnel_proves_membership(const struct gn_tunnel *t, struct gn_slice data
     return valid;
 }
 
-/* Could any member of the network send this to a node it has never met? */
+/* Returns true if the datagram may be sent to an unknown peer: a query of this network or a hole punching probe. */
 static bool is_greeting(const struct gn_tunnel *t, struct gn_slice d)
 {
     if (d.data[0] == GN_PUNCH_PACKET) {
@@ -109,7 +109,7 @@ static bool is_greeting(const struct gn_tunnel *t, struct gn_slice d)
     return is_query(d) && (t->hidden || has_network_tag(t, d));
 }
 
-/* Makes place: drops peers that were not written to for long. */
+/* Removes the peers to which nothing has been sent recently. */
 static void forget_old_tunnel_peers(struct gn_tunnel *t, gn_time_us now)
 {
     const void *key = NULL;

@@ -1,13 +1,11 @@
-/* transport/nat/relay/tunnel.h - datagrams of a node whose network lets no UDP out, carried by a relay: what may pass.
+/* transport/nat/relay/tunnel.h - the message format and packet filter of a tunnel for networks that block UDP.
  *
- * Life: gn_tunnel_init .. gn_tunnel_fini; the owner has one for each tunnel. Threads: one owner. Purity: pure.
- * Format: docs/reference/protocol.md, "Networks without UDP". A message of the WebSocket is one datagram:
- *   length of the address u8 (6 or 18) | address | datagram
+ * Each WebSocket message carries one datagram: address length u8 (6 or 18) | address | datagram. See
+ * docs/reference/protocol.md, "Networks without UDP".
  *
- * The relay gives each tunnel a UDP port of its own. To strangers goes only what any member of the network could send
- * them: queries that know the network, and probes. Everything else goes only to peers that have answered, and only a
- * peer that was written to may answer: for the others the tunnel is a node behind a careful NAT, and never a means to
- * hide an attack.
+ * The exit node gives each tunnel its own UDP port. Only queries and probes may be sent to a peer until that peer
+ * responds, and only peers that were contacted may send. The tunnel therefore behaves like a restrictive NAT and
+ * cannot be used as an open proxy.
  */
 #ifndef GN_TRANSPORT_NAT_RELAY_TUNNEL_H
 #define GN_TRANSPORT_NAT_RELAY_TUNNEL_H
@@ -31,9 +29,10 @@
 #define GN_TUNNEL_MESSAGE_MAX (GN_TUNNEL_HEADER_MAX + GN_TUNNEL_DATAGRAM_MAX)
 #define GN_TUNNEL_PEERS_MAX 4096U
 
-/* Writes the header of a message, the datagram follows. Returns its length. */
+/* Writes the header that precedes a datagram, and returns the header's length. */
 size_t gn_tunnel_header(uint8_t out[GN_TUNNEL_HEADER_MAX], const struct gn_addr *addr);
-/* Splits a message; datagram borrows it. MALFORMED. */
+/* Splits a message into its address and its datagram, which points into `message`. Returns GN_E_MALFORMED on
+ * failure. */
 GN_MUST_CHECK enum gn_err gn_tunnel_read(struct gn_addr *addr, struct gn_slice *datagram, struct gn_slice message);
 
 struct gn_tunnel_config {
@@ -41,12 +40,12 @@ struct gn_tunnel_config {
     uint8_t hash_key[16];
     uint8_t net_id[16];
     struct gn_id self;  /* the id of the node that runs the exit */
-    bool hidden;        /* the network's queries have tags that only their answerer can check */
-    bool private_peers; /* addresses of private networks are peers, too */
+    bool hidden;        /* True in a hidden network, where only a query's recipient can check its tag. */
+    bool private_peers; /* True if datagrams may be sent to private addresses. */
 };
 
 struct gn_tunnel {
-    struct gn_map peers; /* address as on the wire -> when it was written to, and answered */
+    struct gn_map peers; /* Maps an encoded address to the times of the last packets to and from it. */
     struct gn_seal_net net;
     struct gn_id self;
     struct gn_ratelimit strangers;
@@ -59,9 +58,9 @@ void gn_tunnel_fini(struct gn_tunnel *t);
  * must be addressed to this node, within an hour of `wall`. The owner forwards nothing until this has been true once.
  */
 bool gn_tunnel_proves_membership(const struct gn_tunnel *t, struct gn_slice datagram, gn_wall_s wall);
-/* May the node behind the tunnel send this there? */
+/* Returns true if the tunnel's client may send this datagram to `to`. */
 bool gn_tunnel_out(struct gn_tunnel *t, const struct gn_addr *to, struct gn_slice datagram, gn_time_us now);
-/* May this come back to it? */
+/* Returns true if this datagram may be passed to the tunnel's client. */
 bool gn_tunnel_in(struct gn_tunnel *t, const struct gn_addr *from, struct gn_slice datagram, gn_time_us now);
 
 #endif

@@ -7,7 +7,7 @@ void gn_nat_type_reset(struct gn_nat_type *t)
     memset(t, 0, sizeof *t);
 }
 
-/* How many of them say what most say. */
+/* Returns the size of the largest set of observations with the same address. */
 static unsigned count_agreeing(const struct gn_nat_seen seen[GN_NAT_TYPE_PEERS])
 {
     unsigned most = 0;
@@ -23,7 +23,7 @@ static unsigned count_agreeing(const struct gn_nat_seen seen[GN_NAT_TYPE_PEERS])
 static void judge_mapping(struct gn_nat_type *t)
 {
     const unsigned same = count_agreeing(t->seen);
-    const enum gn_nat_mapping result = same + 1 >= GN_NAT_TYPE_PEERS ? GN_NAT_INDEPENDENT /* one may lie */
+    const enum gn_nat_mapping result = same + 1 >= GN_NAT_TYPE_PEERS ? GN_NAT_INDEPENDENT /* Tolerate one lying peer. */
                                        : same == 1                   ? GN_NAT_DEPENDENT
                                                                      : GN_NAT_UNKNOWN;
     memcpy(t->last, t->seen, sizeof t->last);

@@ -1,11 +1,11 @@
-/* transport/nat/stun/nat_type.h - what a NAT before us does with our port, from how peers see us (RFC 4787
- * section 4.1).
+/* transport/nat/stun/nat_type.h - infers the NAT's mapping behaviour (RFC 4787 section 4.1) from peers'
+ * observations.
  *
- * Life: plain value, zeroed at the start. Threads: one owner. Purity: pure.
+ * Each sealed reply reports the address from which its query arrived. Four reports from different networks within a
+ * minute give one result. The first result applies immediately. Changing it takes three contrary results in a row,
+ * because a peer may lie and a NAT may drop a mapping.
  *
- * Each sealed reply tells under which address its sender sees us. Those of four peers in different wide groups, heard
- * within a minute, make a result: one port for all of them, or one for each. The first result counts at once; three in
- * a row that say the other change it, since one peer may lie and a NAT may forget a mapping in between.
+ * The caller owns the struct and zeroes it initially. Only one thread may use it at a time.
  */
 #ifndef GN_TRANSPORT_NAT_STUN_NAT_TYPE_H
 #define GN_TRANSPORT_NAT_STUN_NAT_TYPE_H
@@ -21,30 +21,31 @@
 
 enum gn_nat_mapping {
     GN_NAT_UNKNOWN,
-    GN_NAT_INDEPENDENT, /* all see the same address and port: it can be told to others */
-    GN_NAT_DEPENDENT,   /* each peer sees another one */
+    GN_NAT_INDEPENDENT, /* Endpoint-independent mapping: all peers see the same address and port. */
+    GN_NAT_DEPENDENT,   /* Endpoint-dependent mapping: each peer sees a different address or port. */
 };
 
 struct gn_nat_seen {
-    uint64_t group; /* of the peer that says so: gn_addr_wide_group */
+    uint64_t group; /* The reporting peer's network (gn_addr_wide_group). */
     struct gn_addr addr;
     gn_time_us at;
 };
 
 struct gn_nat_type {
     enum gn_nat_mapping mapping;
-    struct gn_nat_seen last[GN_NAT_TYPE_PEERS]; /* what the last result was made of; family NONE: none yet */
-    struct gn_nat_seen seen[GN_NAT_TYPE_PEERS]; /* of the next one */
+    /* The observations of the last result. The family is GN_ADDR_NONE before the first result. */
+    struct gn_nat_seen last[GN_NAT_TYPE_PEERS];
+    struct gn_nat_seen seen[GN_NAT_TYPE_PEERS]; /* The observations collected for the next result. */
     uint8_t seen_len;
-    uint8_t against; /* results in a row that say the other */
+    uint8_t against; /* Number of consecutive results that contradict `mapping`. */
 };
 
-/* A peer at `by` sees us at `addr`. Only IPv4 counts, and only what public peers say. */
+/* Records that the peer at `by` sees this node at `addr`. Only public IPv4 addresses are counted. */
 void gn_nat_type_hear(struct gn_nat_type *t, const struct gn_addr *by, const struct gn_addr *addr, gn_time_us now);
-/* Found out in another way, with servers of the owner's: counts at once, and until three results in a row say the
- * other. */
+/* Sets a result that was obtained from STUN servers, with `seen` as the reflexive address. It applies until three
+ * results in a row contradict it. */
 void gn_nat_type_set(struct gn_nat_type *t, enum gn_nat_mapping mapping, const struct gn_addr *seen, gn_time_us now);
-/* Another network: nothing is known. */
+/* Discards all observations. Call this function after a network change. */
 void gn_nat_type_reset(struct gn_nat_type *t);
 
 #endif

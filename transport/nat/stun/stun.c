@@ -8,18 +8,18 @@
 #include "base/hash.h"
 
 #define COOKIE UINT32_C(0x2112A442)
-#define ATTRIBUTE 4U /* type and length, before the value */
+#define ATTRIBUTE 4U /* Size of an attribute's type and length fields. */
 #define FINGERPRINT_XOR UINT32_C(0x5354554E)
 #define FAMILY_V4 1U
 #define FAMILY_V6 2U
-#define SHA256_SHORTEST 16U /* a MESSAGE-INTEGRITY-SHA256 may be cut to this (section 14.6) */
+#define SHA256_SHORTEST 16U /* Shortest truncated MESSAGE-INTEGRITY-SHA256 (RFC 8489 section 14.6). */
 
 static size_t padded_len(size_t len)
 {
     return (len + 3) & ~(size_t)3;
 }
 
-/* CRC-32 of ITU-T V.42 (section 14.7), four bits at a time. */
+/* Computes the CRC-32 of ITU-T V.42 (RFC 8489 section 14.7), four bits at a time. */
 static uint32_t crc32_of(const uint8_t *data, size_t len)
 {
     static const uint32_t steps[16] = {0x00000000, 0x1db71064, 0x3b6e20c8, 0x26d930ac, 0x76dc4190, 0x6b6b51f4,
@@ -36,7 +36,8 @@ static uint32_t crc32_of(const uint8_t *data, size_t len)
 
 /* ---- Reading ----------------------------------------------------------------------------------------------------- */
 
-/* What one attribute does to the message: they stand in an order (section 14.5 to 14.7). */
+/* Records the position of an integrity attribute and checks a FINGERPRINT (RFC 8489 sections 14.5 to 14.7). Returns
+ * false if the attribute is invalid. */
 static bool note_attribute(struct gn_stun *m, unsigned type, size_t at, size_t len)
 {
     const uint8_t *data = m->bytes.data;
@@ -63,7 +64,7 @@ enum gn_err gn_stun_read(struct gn_stun *out, const uint8_t *data, size_t len)
     if (len < GN_STUN_HEADER || len > GN_STUN_MAX || data[0] > 0x3f || gn_load_u32(data + 4) != COOKIE ||
         gn_load_u16(data + 2) != len - GN_STUN_HEADER || len % 4 != 0)
         return GN_E_MALFORMED;
-    /* The two bits of the class lie between those of the method (section 5). */
+    /* The two class bits are interleaved with the method bits (RFC 8489 section 5). */
     unsigned type = gn_load_u16(data);
     out->class = (enum gn_stun_class)((type >> 7 & 2U) | (type >> 4 & 1U));
     out->method = (uint16_t)((type & 0x000fU) | (type >> 1 & 0x0070U) | (type >> 2 & 0x0f80U));
@@ -98,8 +99,7 @@ static bool is_xored(enum gn_stun_attribute type)
            type == GN_STUN_XOR_RELAYED_ADDRESS;
 }
 
-/* An address is XORed with the cookie and, IPv6, the transaction's id: with what stands in the header from byte 4 on.
- */
+/* XORs an address with the magic cookie and the transaction id, which start at byte 4 of the header. */
 static void xor_address(uint8_t *ip, size_t len, const uint8_t *message)
 {
     for (size_t i = 0; i < len; i++)
@@ -159,7 +159,8 @@ size_t gn_stun_unknown(const struct gn_stun *m, uint16_t out[GN_STUN_UNKNOWN_MAX
 
 /* ---- Integrity --------------------------------------------------------------------------------------------------- */
 
-/* The header as it was when the integrity value with `len` bytes at `at` was the last attribute (section 14.5). */
+/* Copies the header, with its length adjusted to end at the integrity attribute at offset `at` (RFC 8489 section
+ * 14.5). */
 static void header_until(uint8_t out[GN_STUN_HEADER], const uint8_t *data, size_t at, size_t len)
 {
     memcpy(out, data, GN_STUN_HEADER);
@@ -289,7 +290,8 @@ void gn_stun_put_integrity_sha256(struct gn_writer *w, const void *key, size_t l
 void gn_stun_put_fingerprint(struct gn_writer *w)
 {
     size_t at = w->len;
-    gn_stun_put_u32(w, GN_STUN_FINGERPRINT, 0); /* first, because the length in the header counts it */
+    /* Add the attribute first, because the CRC covers the final length in the header. */
+    gn_stun_put_u32(w, GN_STUN_FINGERPRINT, 0);
     if (!w->overflow)
         gn_store_u32(w->data + at + ATTRIBUTE, crc32_of(w->data, at) ^ FINGERPRINT_XOR);
 }

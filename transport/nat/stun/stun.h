@@ -1,8 +1,5 @@
-/* transport/nat/stun/stun.h - STUN messages (RFC 8489) read and written, with the attributes of RFC 5780 and TURN (RFC
- * 8656).
- *
- * Life: plain values over borrowed bytes, nothing to free. Threads: any. Purity: pure.
- */
+/* transport/nat/stun/stun.h - reads and writes STUN messages (RFC 8489), including the attributes of RFC 5780 and
+ * RFC 8656. */
 #ifndef GN_TRANSPORT_NAT_STUN_STUN_H
 #define GN_TRANSPORT_NAT_STUN_STUN_H
 
@@ -16,8 +13,8 @@
 
 #define GN_STUN_HEADER 20U
 #define GN_STUN_ID 12U
-#define GN_STUN_MAX 1472U      /* no longer message is read or written: a datagram on Ethernet */
-#define GN_STUN_UNKNOWN_MAX 8U /* attributes named in an UNKNOWN-ATTRIBUTES */
+#define GN_STUN_MAX 1472U      /* Maximum message size, which is the UDP payload of an Ethernet frame. */
+#define GN_STUN_UNKNOWN_MAX 8U /* Maximum number of types in an UNKNOWN-ATTRIBUTES attribute. */
 #define GN_STUN_LONG_TERM_KEY 16U
 
 enum gn_stun_class { GN_STUN_REQUEST, GN_STUN_INDICATION, GN_STUN_SUCCESS, GN_STUN_ERROR };
@@ -32,7 +29,7 @@ enum gn_stun_method {
     GN_STUN_CHANNEL_BIND = 0x009,
 };
 
-/* Below 0x8000: a receiver that does not know it must not go on (RFC 8489 section 14). */
+/* Attribute types. Types below 0x8000 are comprehension-required (RFC 8489 section 14). */
 enum gn_stun_attribute {
     GN_STUN_MAPPED_ADDRESS = 0x0001,
     GN_STUN_CHANGE_REQUEST = 0x0003,
@@ -61,56 +58,57 @@ enum gn_stun_attribute {
 #define GN_STUN_CHANGE_IP UINT32_C(4)
 #define GN_STUN_CHANGE_PORT UINT32_C(2)
 
-/* A message that was read. Borrows its bytes. */
+/* A parsed message, which points into the received bytes. */
 struct gn_stun {
     enum gn_stun_class class;
-    uint16_t method; /* enum gn_stun_method, or one that we do not know */
+    uint16_t method; /* A value of enum gn_stun_method, or an unknown method. */
     const uint8_t *id;
     struct gn_slice bytes;
-    size_t counts_to; /* attributes behind an integrity value do not count (section 14.5) */
-    size_t sha1_at;   /* where MESSAGE-INTEGRITY begins; 0: there is none */
+    size_t counts_to; /* Offset after which attributes are ignored, because they follow an integrity attribute. */
+    size_t sha1_at;   /* Offset of MESSAGE-INTEGRITY, or 0 if it is absent. */
     size_t sha256_at;
 };
 
-/* Is it an answer to a request? Of a message that gn_demux_classify has seen. */
+/* Returns true if the message is a response. gn_demux_classify must have identified `data` as STUN. */
 static inline bool gn_stun_is_answer(const uint8_t *data)
 {
     return (data[0] & 1U) != 0;
 }
-/* Fills `out`, which borrows data. MALFORMED: no STUN message, longer than GN_STUN_MAX, an attribute beyond the end, or
- * a FINGERPRINT that is wrong or not the last. */
+/* Parses a message into `out`, which borrows `data`. Returns GN_E_MALFORMED if the message is invalid, exceeds
+ * GN_STUN_MAX, or has a wrong or misplaced FINGERPRINT. */
 GN_MUST_CHECK enum gn_err gn_stun_read(struct gn_stun *out, const uint8_t *data, size_t len);
-/* Fills `value` (may be NULL) with the first attribute of this type, borrowed. False when there is none. */
+/* Finds the first attribute of this type, and points `value` at it unless `value` is NULL. Returns false if it is
+ * absent. */
 bool gn_stun_find(const struct gn_stun *m, struct gn_slice *value, enum gn_stun_attribute type);
-/* The same for addresses, XOR-... or plain ones. False also when it is malformed. */
+/* Reads a plain or XOR-encoded address attribute. Returns false if it is absent or malformed. */
 bool gn_stun_find_addr(const struct gn_stun *m, struct gn_addr *out, enum gn_stun_attribute type);
-/* The same for numbers of 32 bits. */
+/* Reads a 32-bit attribute. Returns false if it is absent or malformed. */
 bool gn_stun_find_u32(const struct gn_stun *m, uint32_t *out, enum gn_stun_attribute type);
-/* The code of an ERROR-CODE, 300 to 699; 0 when there is none or it is malformed. */
+/* Returns the message's error code (300 to 699), or 0 if ERROR-CODE is absent or malformed. */
 unsigned gn_stun_error(const struct gn_stun *m);
-/* Fills `out` with types that must be understood and are not among `known`. Returns how many, GN_STUN_UNKNOWN_MAX at
- * most. */
+/* Lists up to GN_STUN_UNKNOWN_MAX comprehension-required attributes that are not in `known`, and returns their
+ * number. */
 size_t gn_stun_unknown(const struct gn_stun *m, uint16_t out[GN_STUN_UNKNOWN_MAX], const uint16_t *known, size_t len);
-/* MESSAGE-INTEGRITY-SHA256 if there is one, else MESSAGE-INTEGRITY, holds for this key (short-term: the password as it
- * is after OpaqueString or SASLprep). AUTH: it does not, or there is none. */
+/* Verifies MESSAGE-INTEGRITY-SHA256, or MESSAGE-INTEGRITY if that is absent. A short-term key is the password after
+ * OpaqueString processing. Returns GN_E_AUTH if the attribute is missing or wrong. */
 GN_MUST_CHECK enum gn_err gn_stun_authentic(const struct gn_stun *m, const void *key, size_t len);
 
-/* Writing: begin, attributes in the order in which they shall stand, end. The length in the header is right after each
- * step. Nothing is written beyond cap. */
+/* Starts a message in `out`. Add the attributes in order with the gn_stun_put functions, and then call gn_stun_end.
+ * At most `cap` bytes are written. */
 void gn_stun_begin(struct gn_writer *w, uint8_t *out, size_t cap, enum gn_stun_class class, enum gn_stun_method method,
                    const uint8_t id[GN_STUN_ID]);
 void gn_stun_put(struct gn_writer *w, enum gn_stun_attribute type, const void *value, size_t len);
 void gn_stun_put_u32(struct gn_writer *w, enum gn_stun_attribute type, uint32_t value);
 void gn_stun_put_addr(struct gn_writer *w, enum gn_stun_attribute type, const struct gn_addr *a);
-/* Code 300 to 699, without a phrase. */
+/* Adds an ERROR-CODE from 300 to 699, without a reason phrase. */
 void gn_stun_put_error(struct gn_writer *w, unsigned code);
 void gn_stun_put_integrity(struct gn_writer *w, const void *key, size_t len);
 void gn_stun_put_integrity_sha256(struct gn_writer *w, const void *key, size_t len);
 void gn_stun_put_fingerprint(struct gn_writer *w);
-/* Bytes of the message; 0 when it did not fit. */
+/* Returns the length of the message, or 0 if it did not fit. */
 size_t gn_stun_end(const struct gn_writer *w);
 
-/* The key of a long-term credential: MD5 of username:realm:password (section 9.2.2). */
+/* Computes the key of a long-term credential as MD5(username:realm:password) (RFC 8489 section 9.2.2). */
 void gn_stun_long_term_key(uint8_t out[GN_STUN_LONG_TERM_KEY], struct gn_slice username, struct gn_slice realm,
                            struct gn_slice password);
 

@@ -5,8 +5,8 @@
 #include "base/check.h"
 
 #define FIRST_WAIT GN_MS(500)
-#define TIMES 7U                   /* Rc */
-#define LAST_WAIT FIRST_WAIT * 16U /* Rm */
+#define TIMES 7U                   /* Number of transmissions (Rc in RFC 8489). */
+#define LAST_WAIT FIRST_WAIT * 16U /* Wait after the last transmission (Rm in RFC 8489). */
 
 void gn_stun_client_init(struct gn_stun_client *c, struct gn_rng *rng)
 {
@@ -86,7 +86,7 @@ void gn_stun_client_receive(struct gn_stun_client *c, struct gn_stun_event *ev, 
     if (m.class == GN_STUN_ERROR ? !ev->error
                                  : !gn_stun_find_addr(&m, &ev->mapped, GN_STUN_XOR_MAPPED_ADDRESS) &&
                                        !gn_stun_find_addr(&m, &ev->mapped, GN_STUN_MAPPED_ADDRESS))
-        return; /* malformed: a better one may come */
+        return; /* Ignore a malformed response, because a valid one may still arrive. */
     ev->type = GN_STUN_ANSWER;
     ev->server = q->server;
     ev->change = q->change;

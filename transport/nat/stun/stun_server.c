@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "transport/nat/stun/stun.h"
 
-#define CLIENTS_MAX 4096U /* remembered at once: 160 KiB at most */
+#define CLIENTS_MAX 4096U /* Maximum clients in the rate limit table, which then uses 160 KiB. */
 
 void gn_stun_server_init(struct gn_stun_server *s, const struct gn_alloc *alloc, uint64_t salt)
 {
@@ -17,7 +17,7 @@ void gn_stun_server_fini(struct gn_stun_server *s)
     gn_ratelimit_table_fini(&s->asked);
 }
 
-/* Types that the question has and this server does not understand, in `out`. */
+/* Lists the request's attributes that this server does not support, and returns their number. */
 static size_t not_understood(const struct gn_stun *m, uint16_t out[GN_STUN_UNKNOWN_MAX])
 {
     static const uint16_t known[] = {GN_STUN_USERNAME, GN_STUN_REALM, GN_STUN_NONCE, GN_STUN_CHANGE_REQUEST};

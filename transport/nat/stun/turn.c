@@ -6,18 +6,18 @@
 #include "base/check.h"
 
 #define FIRST_WAIT GN_MS(500)
-#define TRIES 7U             /* as for any STUN request: given up after 39.5 s */
-#define LAST_TRIES 2U        /* of a farewell */
-#define LAST_WAIT 16U        /* times the first */
-#define REBIND GN_MINUTES(4) /* a permission lives 5 minutes, a channel 10 (section 9 and 12) */
+#define TRIES 7U             /* Transmissions of a request, which then times out after 39.5 s. */
+#define LAST_TRIES 2U        /* Transmissions of the request that deletes the allocation. */
+#define LAST_WAIT 16U        /* The final wait, as a multiple of FIRST_WAIT. */
+#define REBIND GN_MINUTES(4) /* Permissions last 5 minutes and channels 10 (RFC 8656 sections 9 and 12). */
 #define CHANNEL GN_MINUTES(10)
-#define UNUSED GN_MINUTES(5) /* before a channel's number may mean another peer (section 12) */
+#define UNUSED GN_MINUTES(5) /* Wait before an expired channel number is reused (RFC 8656 section 12). */
 #define PERMISSION GN_MINUTES(5)
 #define PERMISSION_MARGIN GN_MINUTES(2) /* a permission that is in use is renewed this long before it expires */
 #define FIRST_CHANNEL 0x4000U
 #define UDP (UINT32_C(17) << 24)
 
-/* ---- Life -------------------------------------------------------------------------------------------------------- */
+/* ---- Starting and closing ---- */
 
 static bool set_text(struct gn_turn_text *t, struct gn_slice s)
 {
@@ -109,7 +109,7 @@ static void write_turn_request(const struct gn_turn *t, struct gn_turn_event *ev
     finish_turn_request(t, ev, &w);
 }
 
-/* The next wait; false: it was sent often enough. */
+/* Schedules the next retransmission. Returns false if the request has already been sent `tries` times. */
 static bool schedule_turn_retry(struct gn_turn_request *r, unsigned tries, gn_time_us now)
 {
     if (r->sent == tries)
@@ -227,9 +227,9 @@ gn_time_us gn_turn_deadline(const struct gn_turn *t)
     return next;
 }
 
-/* ---- Answers ----------------------------------------------------------------------------------------------------- */
+/* ---- Responses ---- */
 
-/* 401 to a request without a name, or 438: the server says under which realm and nonce to ask. False: it says no. */
+/* Stores the realm and nonce from a 401 or 438 challenge. Returns false if the error is a final refusal. */
 static bool take_challenge(struct gn_turn *t, const struct gn_stun *m, unsigned code)
 {
     struct gn_slice realm, nonce;
@@ -251,7 +251,7 @@ static void on_allocation(struct gn_turn *t, const struct gn_stun *m, gn_time_us
         begin_turn_request(t, &t->allocation, now);
         return;
     }
-    if (t->phase == GN_TURN_CLOSES) { /* whatever it said */
+    if (t->phase == GN_TURN_CLOSES) { /* Any response completes the deletion. */
         t->allocation.sent = LAST_TRIES;
         t->allocation.due = now;
         return;
@@ -311,7 +311,7 @@ static void on_message(struct gn_turn *t, const uint8_t *data, size_t len, gn_ti
     if (t->phase >= GN_TURN_ENDS || gn_stun_read(&m, data, len) ||
         (m.class != GN_STUN_SUCCESS && m.class != GN_STUN_ERROR))
         return;
-    /* An answer to a signed request is signed; only refusals of the signature cannot be (RFC 8489 section 9.2.5). */
+    /* A success response to an authenticated request must be authenticated too (RFC 8489 section 9.2.5). */
     if (m.class == GN_STUN_SUCCESS && t->has_key && gn_stun_authentic(&m, t->key, sizeof t->key))
         return;
     if (answers_turn_request(&t->allocation, &m)) {
