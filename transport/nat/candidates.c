@@ -50,7 +50,7 @@ size_t gn_nat_candidates_encode(uint8_t out[GN_NAT_CANDIDATES_BYTES_MAX], const 
     return to.len;
 }
 
-static enum gn_err take_way(struct gn_nat_candidates *out, unsigned kind, struct gn_slice body)
+static enum gn_err parse_candidate(struct gn_nat_candidates *out, unsigned kind, struct gn_slice body)
 {
     struct gn_contact c = {.addr = {.family = GN_ADDR_NONE}};
 
@@ -146,7 +146,7 @@ enum gn_err gn_nat_candidates_decode(struct gn_nat_candidates *out, struct gn_sl
         const unsigned kind = gn_reader_u8(&r);
         const struct gn_slice body = gn_reader_take(&r, gn_reader_u8(&r));
 
-        if (r.failed || take_way(out, kind, body)) {
+        if (r.failed || parse_candidate(out, kind, body)) {
             memset(out, 0, sizeof *out);
             return GN_E_MALFORMED;
         }

@@ -11,7 +11,7 @@
 /* Probe interval. Jitter is added, because some NATs drop probes that always cross in flight. */
 #define EVERY GN_MS(150)
 
-enum what { PROBE = 0, ANSWER = 1, OF_ASKER = 2 }; /* Bits of a probe's type byte. */
+enum what { PROBE = 0, ANSWER = 1, FROM_INITIATOR = 2 }; /* Bits of a probe's type byte. */
 
 enum { AT_WHAT = 1, AT_NUMBER = 2, AT_NAME = 3, AT_MAC = 11 };
 
@@ -23,13 +23,13 @@ static void compute_punch_mac(uint8_t out[GN_PUNCH_BYTES - AT_MAC], const struct
 static void write_packet(const struct gn_punch *p, struct gn_punch_packet *out, unsigned what, uint8_t number)
 {
     out->bytes[0] = GN_PUNCH_PACKET;
-    out->bytes[AT_WHAT] = (uint8_t)(what | (p->asker ? OF_ASKER : 0U));
+    out->bytes[AT_WHAT] = (uint8_t)(what | (p->initiator ? FROM_INITIATOR : 0U));
     out->bytes[AT_NUMBER] = number;
     memcpy(out->bytes + AT_NAME, p->name, sizeof p->name);
     compute_punch_mac(out->bytes + AT_MAC, p, out->bytes);
 }
 
-void gn_punch_begin(struct gn_punch *p, const uint8_t secret[GN_PUNCH_SECRET], bool asker, struct gn_rng *rng,
+void gn_punch_begin(struct gn_punch *p, const uint8_t secret[GN_PUNCH_SECRET], bool initiator, struct gn_rng *rng,
                     gn_time_us now)
 {
     uint8_t hash[crypto_generichash_BYTES_MIN];
@@ -39,7 +39,7 @@ void gn_punch_begin(struct gn_punch *p, const uint8_t secret[GN_PUNCH_SECRET], b
     /* The name is a hash of the secret, because every probe carries the name in clear text. */
     (void)crypto_generichash(hash, sizeof hash, (const uint8_t *)"name", 4, secret, GN_PUNCH_SECRET);
     memcpy(p->name, hash, sizeof p->name);
-    p->asker = asker;
+    p->initiator = initiator;
     p->rng = rng;
     p->began_at = now;
     p->until = gn_time_add(now, GN_PUNCH_LASTS);
@@ -134,10 +134,10 @@ bool gn_punch_receive(struct gn_punch *p, struct gn_punch_packet *answer, const 
                       const uint8_t bytes[GN_PUNCH_BYTES], gn_time_us now)
 {
     uint8_t right[GN_PUNCH_BYTES - AT_MAC];
-    const bool by_asker = (bytes[AT_WHAT] & OF_ASKER) != 0;
+    const bool by_initiator = (bytes[AT_WHAT] & FROM_INITIATOR) != 0;
 
     compute_punch_mac(right, p, bytes);
-    if (by_asker == p->asker || sodium_memcmp(right, bytes + AT_MAC, sizeof right) != 0)
+    if (by_initiator == p->initiator || sodium_memcmp(right, bytes + AT_MAC, sizeof right) != 0)
         return false;
     if (bytes[AT_WHAT] & ANSWER) {
         if (p->found.family == GN_ADDR_NONE)

@@ -40,7 +40,7 @@ struct gn_punch_target {
 struct gn_punch {
     uint8_t secret[GN_PUNCH_SECRET];
     uint8_t name[GN_PUNCH_NAME];
-    bool asker; /* True on the initiating side. Probes carry this flag, so that a reflected probe is rejected. */
+    bool initiator; /* True on the initiating side. Probes carry this flag, so that a reflected probe is rejected. */
     struct gn_punch_target targets[GN_PUNCH_TARGETS_MAX];
     size_t targets_len;
     gn_time_us began_at, until;
@@ -59,7 +59,7 @@ struct gn_punch_packet {
 };
 
 /* Starts an attempt with a copy of the secret. Add the addresses to probe with gn_punch_add. */
-void gn_punch_begin(struct gn_punch *p, const uint8_t secret[GN_PUNCH_SECRET], bool asker, struct gn_rng *rng,
+void gn_punch_begin(struct gn_punch *p, const uint8_t secret[GN_PUNCH_SECRET], bool initiator, struct gn_rng *rng,
                     gn_time_us now);
 void gn_punch_add(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now);
 /* Starts probing up to GN_PUNCH_GUESSES random ports of `addr`, while the peer holds many ports open. */

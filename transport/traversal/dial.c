@@ -26,16 +26,16 @@
 #define FIND_NODE_AFTER GN_SECONDS(1)
 #define DIRECTORY_EVERY GN_SECONDS(1)
 #define LAST_PROBE_WAIT GN_SECONDS(4)
-#define GIVE_UP GN_SECONDS(10)       /* A search ends after this long without progress. */
-#define GIVE_UP_SLOW GN_SECONDS(35)  /* A search ends after this long even if it makes progress. */
-#define CIRCUIT_SPARE GN_SECONDS(30) /* An unused circuit is kept this long, in case the direct path fails. */
+#define SEARCH_IDLE_TIMEOUT GN_SECONDS(10) /* A search ends after this long without progress. */
+#define SEARCH_TIMEOUT GN_SECONDS(35)      /* A search ends after this long even if it makes progress. */
+#define CIRCUIT_SPARE GN_SECONDS(30)       /* An unused circuit is kept this long, in case the direct path fails. */
 #define KEEP_ALIVE GN_SECONDS(15)
 #define CALLS_MAX 2U /* Maximum number of relays that are contacted for one peer. */
 
 /* An outbound circuit, which exists as long as its stream to the relay is open. */
 struct call {
     struct gn_list_node node;
-    struct gn_traversal_find *find;
+    struct gn_traversal_dial *dial;
     struct gn_traversal_stream *stream;
     struct gn_relay_reader reader;
     struct gn_contact relay;
@@ -55,7 +55,7 @@ struct target {
 
 struct search {
     struct gn_list_node node;
-    struct gn_traversal_find *find;
+    struct gn_traversal_dial *dial;
     struct gn_id peer;
     uint64_t cookie; /* The probe to targets[i] uses this cookie plus i. */
     struct target targets[TARGETS_MAX];
@@ -75,7 +75,7 @@ struct search {
     unsigned calls;
 };
 
-struct gn_traversal_find {
+struct gn_traversal_dial {
     const struct gn_traversal_env *env;
     struct gn_list searches, calls;
     size_t searches_len, calls_len;
@@ -84,15 +84,15 @@ struct gn_traversal_find {
     uint64_t next_cookie;
 };
 
-static void note_search_step(const struct gn_traversal_find *f, enum gn_traversal_what what, const struct gn_id *peer,
+static void note_search_step(const struct gn_traversal_dial *f, enum gn_traversal_what what, const struct gn_id *peer,
                              const struct gn_contact *via, const char *why)
 {
-    gn_traversal_trace_tell(f->env->story, gn_traversal_net_now(f->env->net), what, peer, via, why);
+    gn_traversal_trace_tell(f->env->trace, gn_traversal_io_now(f->env->io), what, peer, via, why);
 }
 
 /* ---- Circuits ---- */
 
-static struct search *search_of(const struct gn_traversal_find *f, const struct gn_id *peer)
+static struct search *search_of(const struct gn_traversal_dial *f, const struct gn_id *peer)
 {
     GN_LIST_FOR (n, &f->searches) {
         struct search *s = GN_CONTAINER_OF(n, struct search, node);
@@ -102,18 +102,18 @@ static struct search *search_of(const struct gn_traversal_find *f, const struct 
     return NULL;
 }
 
-static void note_progress(const struct gn_traversal_find *f, const struct gn_id *peer)
+static void note_progress(const struct gn_traversal_dial *f, const struct gn_id *peer)
 {
     struct search *s = search_of(f, peer);
 
     if (s)
-        s->progress_at = gn_traversal_net_now(f->env->net);
+        s->progress_at = gn_traversal_io_now(f->env->io);
 }
 
 /* Handles the relay's CONNECTED frame. Returns false if the circuit cannot be used. */
 static bool on_connected(struct call *c, const struct gn_relay_frame *frame)
 {
-    struct gn_traversal_find *f = c->find;
+    struct gn_traversal_dial *f = c->dial;
     const struct gn_circuit circuit = {
         .relay = {.id = c->relay.id, .addr = gn_traversal_stream_addr(c->stream)},
         .token = frame->token,
@@ -125,13 +125,13 @@ static bool on_connected(struct call *c, const struct gn_relay_frame *frame)
         return gn_circuits_seen(f->env->circuits, &c->relay.id, frame->token, &frame->addr);
     if (gn_circuits_add(f->env->circuits, &c->name, &circuit))
         return false;
-    c->used_at = gn_traversal_net_now(f->env->net);
+    c->used_at = gn_traversal_io_now(f->env->io);
     note_progress(f, &c->peer);
     gn_traversal_stream_keep_alive(c->stream, KEEP_ALIVE);
     GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.circuit", GN_F_ID("peer", &c->peer), GN_F_ID("relay", &c->relay.id));
     note_search_step(f, GN_TRAVERSAL_RELAY_READY, &c->peer,
                      &(struct gn_contact){.id = c->relay.id, .addr = frame->addr}, NULL);
-    gn_traversal_net_way(f->env->net, &c->peer, &c->name);
+    gn_traversal_io_way(f->env->io, &c->peer, &c->name);
     return true;
 }
 
@@ -143,13 +143,13 @@ static void on_call_data(void *user, struct gn_slice data, bool fin)
 
     while ((err = gn_relay_frame_read(&c->reader, &frame, &data)) == GN_OK) {
         if (frame.type == GN_RELAY_LIMIT)
-            gn_circuits_set_limit(c->find->env->circuits, &c->relay.id, frame.token, frame.rate, frame.burst);
+            gn_circuits_set_limit(c->dial->env->circuits, &c->relay.id, frame.token, frame.rate, frame.burst);
         else if (frame.type != GN_RELAY_CONNECTED || !on_connected(c, &frame))
             break;
     }
     if (err == GN_OK && frame.type == GN_RELAY_REFUSED) {
         c->refused = gn_relay_reason_text(frame.reason);
-        GN_LOG(c->find->env->log, GN_LOG_DEBUG, "reach.circuit.refused", GN_F_ID("peer", &c->peer),
+        GN_LOG(c->dial->env->log, GN_LOG_DEBUG, "reach.circuit.refused", GN_F_ID("peer", &c->peer),
                GN_F_ID("relay", &c->relay.id), GN_F_STR("reason", c->refused));
     }
     if (fin || err != GN_E_NOT_FOUND)
@@ -159,7 +159,7 @@ static void on_call_data(void *user, struct gn_slice data, bool fin)
 static void on_call_closed(void *user, enum gn_err err)
 {
     struct call *c = user;
-    struct gn_traversal_find *f = c->find;
+    struct gn_traversal_dial *f = c->dial;
     struct search *s = search_of(f, &c->peer);
 
     if (c->name.family == GN_ADDR_NONE)
@@ -167,7 +167,7 @@ static void on_call_closed(void *user, enum gn_err err)
     if (s && s->calls > 0)
         s->calls--;
     if (s && s->calls == 0 && !s->asking) /* The record may have been stale, so look it up again. */
-        s->record_at = gn_time_add(gn_traversal_net_now(f->env->net), RECORD_AGAIN << s->records_asked);
+        s->record_at = gn_time_add(gn_traversal_io_now(f->env->io), RECORD_AGAIN << s->records_asked);
     gn_circuits_remove(f->env->circuits, &c->name);
     gn_list_remove(&c->node);
     f->calls_len--;
@@ -178,7 +178,7 @@ static const struct gn_link_stream_ops call_ops = {.data = on_call_data, .closed
 
 static void call_relay(struct search *s, const struct gn_contact *relay)
 {
-    struct gn_traversal_find *f = s->find;
+    struct gn_traversal_dial *f = s->dial;
     uint8_t bytes[GN_RELAY_FRAME_MAX];
 
     if (s->calls >= CALLS_MAX || gn_id_eq(&relay->id, &f->env->self) || gn_id_eq(&relay->id, &s->peer))
@@ -187,11 +187,11 @@ static void call_relay(struct search *s, const struct gn_contact *relay)
 
     if (!c)
         return;
-    c->find = f;
+    c->dial = f;
     c->relay = *relay;
     c->peer = s->peer;
     const size_t len = gn_relay_frame_write(bytes, &(struct gn_relay_frame){.type = GN_RELAY_CONNECT, .id = s->peer});
-    enum gn_err err = gn_traversal_net_open(f->env->net, &c->stream, relay, GN_LINK_RELAY, &call_ops, c);
+    enum gn_err err = gn_traversal_io_open(f->env->io, &c->stream, relay, GN_LINK_RELAY, &call_ops, c);
 
     if (err) {
         gn_alloc_free(f->env->alloc, c);
@@ -222,33 +222,33 @@ static void add_target(struct search *s, const struct gn_addr *addr, bool verifi
 static void add_verified_targets(struct search *s, gn_time_us now)
 {
     struct gn_addr addrs[GN_LINKS_VERIFIED_MAX];
-    const size_t len = gn_traversal_net_verified(s->find->env->net, addrs, &s->peer);
+    const size_t len = gn_traversal_io_verified(s->dial->env->io, addrs, &s->peer);
 
     for (size_t i = 0; i < len; i++)
         add_target(s, &addrs[i], true);
     s->directory_at = gn_time_add(now, DIRECTORY_EVERY);
 }
 
-void gn_traversal_find_record(struct gn_traversal_find *f, const struct gn_id *peer, struct gn_slice bytes)
+void gn_traversal_dial_record(struct gn_traversal_dial *f, const struct gn_id *peer, struct gn_slice bytes)
 {
     struct search *s = search_of(f, peer);
-    struct gn_nat_candidates ways;
+    struct gn_nat_candidates candidates;
 
-    if (!s || gn_nat_candidates_decode(&ways, bytes))
+    if (!s || gn_nat_candidates_decode(&candidates, bytes))
         return;
-    GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.record", GN_F_ID("peer", peer), GN_F_U64("addresses", ways.addrs_len),
-           GN_F_U64("relays", ways.relays_len));
+    GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.record", GN_F_ID("peer", peer),
+           GN_F_U64("addresses", candidates.addrs_len), GN_F_U64("relays", candidates.relays_len));
     note_search_step(f, GN_TRAVERSAL_RECORD_FOUND, peer, NULL, NULL);
     if (!s->has_record)
         note_progress(f, peer);
     s->has_record = true;
-    for (size_t i = 0; i < ways.addrs_len; i++)
-        add_target(s, &ways.addrs[i], false);
-    for (size_t i = 0; i < ways.relays_len && !s->direct_only; i++)
-        call_relay(s, &ways.relays[i]);
+    for (size_t i = 0; i < candidates.addrs_len; i++)
+        add_target(s, &candidates.addrs[i], false);
+    for (size_t i = 0; i < candidates.relays_len && !s->direct_only; i++)
+        call_relay(s, &candidates.relays[i]);
 }
 
-void gn_traversal_find_record_over(struct gn_traversal_find *f, const struct gn_id *peer)
+void gn_traversal_dial_record_over(struct gn_traversal_dial *f, const struct gn_id *peer)
 {
     struct search *s = search_of(f, peer);
 
@@ -259,17 +259,17 @@ void gn_traversal_find_record_over(struct gn_traversal_find *f, const struct gn_
         return;
     /* The peer may have just started and not yet published its relays, so try again later. */
     note_search_step(f, GN_TRAVERSAL_RECORD_NONE, peer, NULL, NULL);
-    s->record_at = gn_time_add(gn_traversal_net_now(f->env->net), RECORD_AGAIN << s->records_asked);
+    s->record_at = gn_time_add(gn_traversal_io_now(f->env->io), RECORD_AGAIN << s->records_asked);
 }
 
 static void ask_record(struct search *s)
 {
-    const struct gn_traversal_env *env = s->find->env;
+    const struct gn_traversal_env *env = s->dial->env;
 
     s->records_asked++;
     s->record_at = GN_TIME_NEVER;
-    note_search_step(s->find, GN_TRAVERSAL_RECORD_ASKED, &s->peer, NULL, NULL);
-    s->asking = gn_traversal_net_lookup(env->net, &s->peer);
+    note_search_step(s->dial, GN_TRAVERSAL_RECORD_ASKED, &s->peer, NULL, NULL);
+    s->asking = gn_traversal_io_lookup(env->io, &s->peer);
     if (!s->asking)
         s->records_asked = RECORDS_MAX;
 }
@@ -279,7 +279,7 @@ static void ask_record(struct search *s)
 /* Offers the links an unused circuit to the peer, as a replacement for a path that has failed. */
 static void offer_circuit(struct search *s, gn_time_us now)
 {
-    struct gn_traversal_find *f = s->find;
+    struct gn_traversal_dial *f = s->dial;
     struct gn_list_node *n = gn_list_first(&f->calls);
 
     s->offer_at = gn_time_add(now, OFFER_EVERY);
@@ -287,14 +287,14 @@ static void offer_circuit(struct search *s, gn_time_us now)
         const struct call *c = GN_CONTAINER_OF(n, struct call, node);
         gn_list_move_back(&f->calls, n); /* Rotate the list, so that the next call offers another circuit. */
         if (c->name.family != GN_ADDR_NONE && gn_id_eq(&c->peer, &s->peer) &&
-            !gn_traversal_net_uses(f->env->net, &c->name)) {
-            gn_traversal_net_way(f->env->net, &s->peer, &c->name);
+            !gn_traversal_io_uses(f->env->io, &c->name)) {
+            gn_traversal_io_way(f->env->io, &s->peer, &c->name);
             return;
         }
     }
 }
 
-void gn_traversal_find_peer(struct gn_traversal_find *f, const struct gn_contact *peer, enum gn_link_kind kind)
+void gn_traversal_dial_peer(struct gn_traversal_dial *f, const struct gn_contact *peer, enum gn_link_kind kind)
 {
     struct search *s = search_of(f, &peer->id);
 
@@ -305,11 +305,11 @@ void gn_traversal_find_peer(struct gn_traversal_find *f, const struct gn_contact
     s = f->searches_len < SEARCHES_MAX ? gn_alloc_zeroed(f->env->alloc, 1, sizeof *s) : NULL;
     if (!s)
         return; /* The links time out on their own if no search runs. */
-    s->find = f;
+    s->dial = f;
     s->peer = peer->id;
     s->cookie = f->next_cookie;
     f->next_cookie += GN_ARRAY_LEN(s->targets);
-    s->began_at = gn_traversal_net_now(f->env->net);
+    s->began_at = gn_traversal_io_now(f->env->io);
     s->progress_at = s->began_at;
     s->direct_only = kind == GN_LINK_RELAY;
     add_target(s, &peer->addr, false);
@@ -322,7 +322,7 @@ void gn_traversal_find_peer(struct gn_traversal_find *f, const struct gn_contact
     f->searches_len++;
 }
 
-bool gn_traversal_find_answered(struct gn_traversal_find *f, uint64_t cookie, const struct gn_contact *from)
+bool gn_traversal_dial_answered(struct gn_traversal_dial *f, uint64_t cookie, const struct gn_contact *from)
 {
     GN_LIST_FOR (n, &f->searches) {
         struct search *s = GN_CONTAINER_OF(n, struct search, node);
@@ -334,7 +334,7 @@ bool gn_traversal_find_answered(struct gn_traversal_find *f, uint64_t cookie, co
         s->any = true;
         if (!s->targets[at].answered) {
             note_search_step(f, GN_TRAVERSAL_ANSWERED, &s->peer, from, NULL);
-            gn_traversal_net_way(f->env->net, &s->peer, &from->addr);
+            gn_traversal_io_way(f->env->io, &s->peer, &from->addr);
         }
         s->targets[at].answered = true;
         return true;
@@ -345,38 +345,38 @@ bool gn_traversal_find_answered(struct gn_traversal_find *f, uint64_t cookie, co
 /* Adds the outcome of the search to the trace. */
 static void note_search_end(const struct search *s)
 {
-    const struct gn_traversal_find *f = s->find;
+    const struct gn_traversal_dial *f = s->dial;
     struct gn_traversal_link link;
 
     for (size_t i = 0; i < s->targets_len; i++)
         if (!s->targets[i].answered && s->targets[i].probes > 0)
             note_search_step(f, GN_TRAVERSAL_SILENT, &s->peer,
                              &(struct gn_contact){.id = s->peer, .addr = s->targets[i].addr}, NULL);
-    if (!gn_traversal_net_link(f->env->net, &link, &s->peer) || link.since < s->began_at)
+    if (!gn_traversal_io_link(f->env->io, &link, &s->peer) || link.since < s->began_at)
         return;
-    gn_traversal_trace_took(f->env->story, GN_TRAVERSAL_FIRST_BYTE, link.since - s->began_at);
+    gn_traversal_trace_took(f->env->trace, GN_TRAVERSAL_FIRST_BYTE, link.since - s->began_at);
     if (!gn_addr_is_relayed(&link.addr))
-        gn_traversal_trace_took(f->env->story, GN_TRAVERSAL_DIRECT, 0);
+        gn_traversal_trace_took(f->env->trace, GN_TRAVERSAL_DIRECT, 0);
 }
 
 static void end_peer_search(struct search *s)
 {
-    struct gn_traversal_find *f = s->find;
+    struct gn_traversal_dial *f = s->dial;
     const struct gn_id peer = s->peer;
-    const bool connected = gn_traversal_net_hears(f->env->net, &peer);
+    const bool connected = gn_traversal_io_hears(f->env->io, &peer);
 
     note_search_end(s);
     GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.search.over", GN_F_ID("peer", &peer), GN_F_BOOL("connected", connected),
-           GN_F_U64("took_us", gn_time_sub(gn_traversal_net_now(f->env->net), s->began_at)));
+           GN_F_U64("took_us", gn_time_sub(gn_traversal_io_now(f->env->io), s->began_at)));
     gn_list_remove(&s->node);
     f->searches_len--;
     gn_alloc_free(f->env->alloc, s);
-    gn_traversal_net_ways_over(f->env->net, &peer);
+    gn_traversal_io_ways_over(f->env->io, &peer);
 }
 
 /* A record or link may name any address, including hosts in this node's LAN. The limits keep its author from using this
  * node to flood or scan them. */
-static bool may_probe(struct gn_traversal_find *f, const struct gn_addr *addr, gn_time_us now)
+static bool may_probe(struct gn_traversal_dial *f, const struct gn_addr *addr, gn_time_us now)
 {
     const bool is_private = gn_addr_is_private(addr);
 
@@ -404,12 +404,12 @@ static gn_time_us probe_search_targets(struct search *s, gn_time_us now)
         const struct gn_contact to = {.id = s->peer, .addr = t->addr};
         if (t->answered || t->probes == PROBES_MAX)
             continue;
-        if (t->next_at <= now && !t->verified && !may_probe(s->find, &t->addr, now))
+        if (t->next_at <= now && !t->verified && !may_probe(s->dial, &t->addr, now))
             t->next_at = gn_time_add(now, PROBE_AGAIN);
         if (t->next_at <= now) {
             if (t->probes == 0)
-                note_search_step(s->find, GN_TRAVERSAL_ASKED, &s->peer, &to, NULL);
-            gn_traversal_net_probe(s->find->env->net, s->cookie + i, &to, needs_second_port(s, t));
+                note_search_step(s->dial, GN_TRAVERSAL_ASKED, &s->peer, &to, NULL);
+            gn_traversal_io_probe(s->dial->env->io, s->cookie + i, &to, needs_second_port(s, t));
             t->next_at = gn_time_add(now, t->probes + 1U < PROBES_MAX ? PROBE_AGAIN << t->probes : LAST_PROBE_WAIT);
             t->probes++;
         }
@@ -420,7 +420,7 @@ static gn_time_us probe_search_targets(struct search *s, gn_time_us now)
 
 static bool is_calling_relay(const struct search *s)
 {
-    GN_LIST_FOR (n, &s->find->calls) {
+    GN_LIST_FOR (n, &s->dial->calls) {
         const struct call *c = GN_CONTAINER_OF(n, struct call, node);
         if (c->name.family == GN_ADDR_NONE && gn_id_eq(&c->peer, &s->peer))
             return true;
@@ -431,13 +431,13 @@ static bool is_calling_relay(const struct search *s)
 static bool search_is_over(const struct search *s, gn_time_us now)
 {
     /* Connecting to a relay takes four round trips, and nothing is reported in between. */
-    const gn_time_us patience = is_calling_relay(s) ? 2U * GIVE_UP : GIVE_UP;
+    const gn_time_us timeout = is_calling_relay(s) ? 2U * SEARCH_IDLE_TIMEOUT : SEARCH_IDLE_TIMEOUT;
     bool waits = s->records_asked < RECORDS_MAX || s->asking || s->calls > 0;
 
     for (size_t i = 0; i < s->targets_len; i++)
         waits = waits || (!s->targets[i].answered && now < s->targets[i].next_at);
-    return !waits || gn_time_sub(now, s->progress_at) > patience || gn_time_sub(now, s->began_at) > GIVE_UP_SLOW ||
-           gn_traversal_net_hears(s->find->env->net, &s->peer);
+    return !waits || gn_time_sub(now, s->progress_at) > timeout || gn_time_sub(now, s->began_at) > SEARCH_TIMEOUT ||
+           gn_traversal_io_hears(s->dial->env->io, &s->peer);
 }
 
 static gn_time_us tick_search(struct search *s, gn_time_us now)
@@ -449,7 +449,7 @@ static gn_time_us tick_search(struct search *s, gn_time_us now)
     if (!s->node_looked_up && !s->any && s->calls == 0 &&
         (s->targets_len == 0 || gn_time_sub(now, s->began_at) >= FIND_NODE_AFTER)) {
         s->node_looked_up = true;
-        gn_traversal_net_find_node(s->find->env->net, &s->peer);
+        gn_traversal_io_find_node(s->dial->env->io, &s->peer);
     }
     if (now >= s->offer_at)
         offer_circuit(s, now);
@@ -466,11 +466,11 @@ static gn_time_us tick_search(struct search *s, gn_time_us now)
 }
 
 /* Closes circuits that have been unused for CIRCUIT_SPARE. */
-static gn_time_us tick_calls(struct gn_traversal_find *f, gn_time_us now)
+static gn_time_us tick_calls(struct gn_traversal_dial *f, gn_time_us now)
 {
     GN_LIST_FOR_SAFE (n, after, &f->calls) {
         struct call *c = GN_CONTAINER_OF(n, struct call, node);
-        if (c->name.family == GN_ADDR_NONE || gn_traversal_net_uses(f->env->net, &c->name))
+        if (c->name.family == GN_ADDR_NONE || gn_traversal_io_uses(f->env->io, &c->name))
             c->used_at = now;
         else if (gn_time_sub(now, c->used_at) > CIRCUIT_SPARE)
             gn_traversal_stream_abort(c->stream, GN_LINK_DONE);
@@ -478,9 +478,9 @@ static gn_time_us tick_calls(struct gn_traversal_find *f, gn_time_us now)
     return gn_list_is_empty(&f->calls) ? GN_TIME_NEVER : gn_time_add(now, GN_SECONDS(1));
 }
 
-gn_time_us gn_traversal_find_tick(struct gn_traversal_find *f)
+gn_time_us gn_traversal_dial_tick(struct gn_traversal_dial *f)
 {
-    const gn_time_us now = gn_traversal_net_now(f->env->net);
+    const gn_time_us now = gn_traversal_io_now(f->env->io);
     gn_time_us next = tick_calls(f, now);
 
     GN_LIST_FOR_SAFE (n, after, &f->searches)
@@ -488,23 +488,23 @@ gn_time_us gn_traversal_find_tick(struct gn_traversal_find *f)
     return next;
 }
 
-enum gn_err gn_traversal_find_new(struct gn_traversal_find **out, const struct gn_traversal_env *env)
+enum gn_err gn_traversal_dial_new(struct gn_traversal_dial **out, const struct gn_traversal_env *env)
 {
-    struct gn_traversal_find *f = gn_alloc_zeroed(env->alloc, 1, sizeof *f);
+    struct gn_traversal_dial *f = gn_alloc_zeroed(env->alloc, 1, sizeof *f);
 
     *out = f;
     if (!f)
         return GN_E_NO_MEMORY;
     f->env = env;
     gn_ratelimit_table_init(&f->probes, env->alloc, PROBES_PER_S, PROBES_BURST, GROUPS_MAX);
-    gn_ratelimit_init(&f->private_probes, PRIVATE_PER_S, PRIVATE_BURST, gn_traversal_net_now(env->net));
+    gn_ratelimit_init(&f->private_probes, PRIVATE_PER_S, PRIVATE_BURST, gn_traversal_io_now(env->io));
     gn_list_init(&f->searches);
     gn_list_init(&f->calls);
     gn_rng_bytes(env->rng, (uint8_t *)&f->next_cookie, sizeof f->next_cookie);
     return GN_OK;
 }
 
-void gn_traversal_find_free(struct gn_traversal_find *f)
+void gn_traversal_dial_free(struct gn_traversal_dial *f)
 {
     if (!f)
         return;

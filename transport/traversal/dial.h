@@ -11,21 +11,21 @@
 
 #include "transport/traversal/env.h"
 
-struct gn_traversal_find;
+struct gn_traversal_dial;
 
 /* Creates the dialler, which borrows `env` and adds its circuits to env->circuits. */
-GN_MUST_CHECK enum gn_err gn_traversal_find_new(struct gn_traversal_find **out, const struct gn_traversal_env *env);
-void gn_traversal_find_free(struct gn_traversal_find *f); /* Call after the links have stopped. `f` may be NULL. */
+GN_MUST_CHECK enum gn_err gn_traversal_dial_new(struct gn_traversal_dial **out, const struct gn_traversal_env *env);
+void gn_traversal_dial_free(struct gn_traversal_dial *f); /* Call after the links have stopped. `f` may be NULL. */
 
 /* Starts a search for the peer, or adds peer->addr to the running search. No callback runs during this call. */
-void gn_traversal_find_peer(struct gn_traversal_find *f, const struct gn_contact *peer, enum gn_link_kind kind);
+void gn_traversal_dial_peer(struct gn_traversal_dial *f, const struct gn_contact *peer, enum gn_link_kind kind);
 /* Passes the untrusted value of the peer's record to its search. The next function reports that the lookup has
  * finished. */
-void gn_traversal_find_record(struct gn_traversal_find *f, const struct gn_id *peer, struct gn_slice bytes);
-void gn_traversal_find_record_over(struct gn_traversal_find *f, const struct gn_id *peer);
+void gn_traversal_dial_record(struct gn_traversal_dial *f, const struct gn_id *peer, struct gn_slice bytes);
+void gn_traversal_dial_record_over(struct gn_traversal_dial *f, const struct gn_id *peer);
 /* Handles the response to a probe. Returns false if `cookie` belongs to no search. */
-bool gn_traversal_find_answered(struct gn_traversal_find *f, uint64_t cookie, const struct gn_contact *from);
+bool gn_traversal_dial_answered(struct gn_traversal_dial *f, uint64_t cookie, const struct gn_contact *from);
 /* Advances all searches. Returns the time of the next call, or GN_TIME_NEVER if there is nothing to do. */
-gn_time_us gn_traversal_find_tick(struct gn_traversal_find *f);
+gn_time_us gn_traversal_dial_tick(struct gn_traversal_dial *f);
 
 #endif

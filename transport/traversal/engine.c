@@ -12,68 +12,68 @@
 #include "transport/traversal/relay_server.h"
 
 #define TICK GN_SECONDS(1)
-#define TICK_YOUNG GN_MS(100) /* Faster ticks after startup, so that the node gets a relay quickly. */
-#define YOUNG GN_SECONDS(10)
+#define TICK_STARTUP GN_MS(100) /* Faster ticks after startup, so that the node gets a relay quickly. */
+#define STARTUP_PERIOD GN_SECONDS(10)
 /* Rate limit of a circuit in the public network, after CIRCUIT_BURST bytes. */
 #define CIRCUIT_RATE ((uint64_t)256 * 1024)
 #define CIRCUIT_BURST ((uint64_t)4 * 1024 * 1024)
 #define PUBLISH_SOON GN_MS(50) /* Short delay, so that one record covers two reservations that are made together. */
 #define PUBLISH_EVERY GN_SECONDS(3600)
 #define PUBLISH_FAILED GN_SECONDS(10)
-#define BEGINNING_MAX 256U /* Maximum size of a recording's header. */
+#define RECORDING_HEADER_MAX 256U /* Maximum size of a recording's header. */
 
 struct gn_traversal_engine {
     struct gn_traversal_env env;
     struct gn_circuits circuits;
     struct gn_rng rng;
     enum gn_traversal_relay relay;
-    struct gn_traversal_serve *serve;
-    struct gn_traversal_home *home;
-    struct gn_traversal_find *find;
-    struct gn_traversal_direct *direct;
+    struct gn_traversal_relay_server *server;
+    struct gn_traversal_relay_client *client;
+    struct gn_traversal_dial *dial;
+    struct gn_traversal_hole_punch *hole_punch;
     uint64_t bytes_in, bytes_out; /* Traffic of this node's own relayed connections. */
-    gn_time_us born, ticked_at;
+    gn_time_us started_at, ticked_at;
     gn_time_us publish_at; /* Time of the next publication, or GN_TIME_NEVER if none is due. */
     bool publishing;
 };
 
 /* ---- Publishing this node's addresses and relays ---- */
 
-static void publish_own_ways(struct gn_traversal_engine *e, gn_time_us now)
+static void publish_candidates(struct gn_traversal_engine *e, gn_time_us now)
 {
     const struct gn_traversal_env *env = &e->env;
     struct gn_addr addrs[GN_NAT_CANDIDATES_ADDRS_MAX];
     uint8_t value[GN_NAT_CANDIDATES_BYTES_MAX];
-    struct gn_nat_candidates ways = {.addrs_len = 0};
-    const size_t len = gn_traversal_net_addrs(env->net, addrs);
+    struct gn_nat_candidates candidates = {.addrs_len = 0};
+    const size_t len = gn_traversal_io_addrs(env->io, addrs);
 
     e->publish_at = GN_TIME_NEVER;
-    ways.relays_len = gn_traversal_home_relays(e->home, ways.relays);
-    if (ways.relays_len == 0)
+    candidates.relays_len = gn_traversal_relay_client_relays(e->client, candidates.relays);
+    if (candidates.relays_len == 0)
         return; /* The previously published record will expire. */
     for (size_t i = 0; i < len; i++)
         if (!gn_addr_is_private(&addrs[i]))
-            ways.addrs[ways.addrs_len++] = addrs[i];
-    e->publishing = gn_traversal_net_publish(env->net, gn_slice_of(value, gn_nat_candidates_encode(value, &ways)));
+            candidates.addrs[candidates.addrs_len++] = addrs[i];
+    e->publishing = gn_traversal_io_publish(env->io, gn_slice_of(value, gn_nat_candidates_encode(value, &candidates)));
     if (!e->publishing)
         e->publish_at = gn_time_add(now, PUBLISH_FAILED);
 }
 
 void gn_traversal_engine_published(struct gn_traversal_engine *e, enum gn_err err)
 {
-    gn_traversal_net_hear(e->env.net,
-                          &(struct gn_traversal_heard){.what = GN_TRAVERSAL_IN_PUBLISHED, .number = (uint64_t)err});
+    gn_traversal_io_record_input(
+        e->env.io, &(struct gn_traversal_event){.what = GN_TRAVERSAL_IN_PUBLISHED, .number = (uint64_t)err});
     e->publishing = false;
     if (e->publish_at == GN_TIME_NEVER) /* Keep an earlier time if the relays changed during publishing. */
-        e->publish_at = gn_time_add(gn_traversal_net_now(e->env.net), err ? PUBLISH_FAILED : PUBLISH_EVERY);
+        e->publish_at = gn_time_add(gn_traversal_io_now(e->env.io), err ? PUBLISH_FAILED : PUBLISH_EVERY);
 }
 
 static void on_relays_changed(void *owner)
 {
     struct gn_traversal_engine *e = owner;
 
-    e->publish_at = gn_time_add(gn_traversal_net_now(e->env.net), PUBLISH_SOON);
-    gn_traversal_net_wake(e->env.net);
+    e->publish_at = gn_time_add(gn_traversal_io_now(e->env.io), PUBLISH_SOON);
+    gn_traversal_io_wake(e->env.io);
 }
 
 /* ---- Timers ---- */
@@ -82,26 +82,28 @@ static gn_time_us tick_interval(const struct gn_traversal_engine *e, gn_time_us 
 {
     struct gn_contact relays[GN_NAT_CANDIDATES_RELAYS_MAX];
 
-    return gn_time_sub(now, e->born) < YOUNG && gn_traversal_home_relays(e->home, relays) == 0 ? TICK_YOUNG : TICK;
+    return gn_time_sub(now, e->started_at) < STARTUP_PERIOD && gn_traversal_relay_client_relays(e->client, relays) == 0
+               ? TICK_STARTUP
+               : TICK;
 }
 
 gn_time_us gn_traversal_engine_tick(struct gn_traversal_engine *e)
 {
-    gn_traversal_net_hear(e->env.net, &(struct gn_traversal_heard){.what = GN_TRAVERSAL_IN_TICK});
-    const gn_time_us now = gn_traversal_net_now(e->env.net);
+    gn_traversal_io_record_input(e->env.io, &(struct gn_traversal_event){.what = GN_TRAVERSAL_IN_TICK});
+    const gn_time_us now = gn_traversal_io_now(e->env.io);
 
     if (gn_time_sub(now, e->ticked_at) >= tick_interval(e, now)) {
         e->ticked_at = now;
-        gn_traversal_home_tick(e->home,
-                               !gn_traversal_net_is_dialled(e->env.net) || gn_traversal_net_needs_relay(e->env.net));
-        gn_traversal_serve_tick(e->serve);
-        if (gn_traversal_net_retry(e->env.net))
-            gn_traversal_home_show(e->home);
+        gn_traversal_relay_client_tick(e->client, !gn_traversal_io_is_dialled(e->env.io) ||
+                                                      gn_traversal_io_needs_relay(e->env.io));
+        gn_traversal_relay_server_tick(e->server);
+        if (gn_traversal_io_retry(e->env.io))
+            gn_traversal_relay_client_renew(e->client);
     }
     if (e->publish_at <= now && !e->publishing)
-        publish_own_ways(e, now);
-    gn_time_us next = gn_time_min(gn_traversal_find_tick(e->find), gn_time_add(e->ticked_at, tick_interval(e, now)));
-    next = gn_time_min(next, gn_traversal_direct_tick(e->direct));
+        publish_candidates(e, now);
+    gn_time_us next = gn_time_min(gn_traversal_dial_tick(e->dial), gn_time_add(e->ticked_at, tick_interval(e, now)));
+    next = gn_time_min(next, gn_traversal_hole_punch_tick(e->hole_punch));
     return e->publishing ? next : gn_time_min(next, e->publish_at);
 }
 
@@ -110,23 +112,23 @@ gn_time_us gn_traversal_engine_tick(struct gn_traversal_engine *e)
 bool gn_traversal_engine_packet(struct gn_traversal_engine *e, enum gn_demux_kind kind,
                                 const struct gn_udp_packet *packet)
 {
-    const struct gn_traversal_heard heard = {.what = GN_TRAVERSAL_IN_PACKET,
+    const struct gn_traversal_event heard = {.what = GN_TRAVERSAL_IN_PACKET,
                                              .number = kind,
                                              .peer.addr = packet->remote,
                                              .bytes = gn_slice_of(packet->data, packet->len)};
     struct gn_udp_packet inner;
 
-    gn_traversal_net_hear(e->env.net, &heard);
+    gn_traversal_io_record_input(e->env.io, &heard);
     if (kind == GN_DEMUX_PROBE)
-        return gn_traversal_direct_packet(e->direct, packet);
+        return gn_traversal_hole_punch_packet(e->hole_punch, packet);
     if (kind != GN_DEMUX_RELAYED)
         return false;
     if (!gn_circuits_unwrap(&e->circuits, &inner, packet))
-        return gn_traversal_serve_packet(e->serve, packet);
+        return gn_traversal_relay_server_packet(e->server, packet);
     if (gn_demux_classify(NULL, inner.data, inner.len) != GN_DEMUX_QUIC)
         return false;
     e->bytes_in += inner.len;
-    gn_traversal_net_deliver(e->env.net, &inner);
+    gn_traversal_io_deliver(e->env.io, &inner);
     return true;
 }
 
@@ -147,30 +149,30 @@ bool gn_traversal_engine_train(struct gn_traversal_engine *e, struct gn_udp_trai
 
 bool gn_traversal_engine_answered(struct gn_traversal_engine *e, uint64_t cookie, const struct gn_contact *from)
 {
-    gn_traversal_net_hear(
-        e->env.net, &(struct gn_traversal_heard){.what = GN_TRAVERSAL_IN_ANSWERED, .number = cookie, .peer = *from});
-    return gn_traversal_find_answered(e->find, cookie, from);
+    gn_traversal_io_record_input(
+        e->env.io, &(struct gn_traversal_event){.what = GN_TRAVERSAL_IN_ANSWERED, .number = cookie, .peer = *from});
+    return gn_traversal_dial_answered(e->dial, cookie, from);
 }
 
-void gn_traversal_engine_record(struct gn_traversal_engine *e, const struct gn_id *peer, struct gn_slice ways)
+void gn_traversal_engine_record(struct gn_traversal_engine *e, const struct gn_id *peer, struct gn_slice candidates)
 {
-    gn_traversal_net_hear(
-        e->env.net, &(struct gn_traversal_heard){.what = GN_TRAVERSAL_IN_RECORD, .peer.id = *peer, .bytes = ways});
-    gn_traversal_find_record(e->find, peer, ways);
+    gn_traversal_io_record_input(
+        e->env.io, &(struct gn_traversal_event){.what = GN_TRAVERSAL_IN_RECORD, .peer.id = *peer, .bytes = candidates});
+    gn_traversal_dial_record(e->dial, peer, candidates);
 }
 
 void gn_traversal_engine_record_over(struct gn_traversal_engine *e, const struct gn_id *peer)
 {
-    gn_traversal_net_hear(e->env.net,
-                          &(struct gn_traversal_heard){.what = GN_TRAVERSAL_IN_RECORD_OVER, .peer.id = *peer});
-    gn_traversal_find_record_over(e->find, peer);
+    gn_traversal_io_record_input(e->env.io,
+                                 &(struct gn_traversal_event){.what = GN_TRAVERSAL_IN_RECORD_OVER, .peer.id = *peer});
+    gn_traversal_dial_record_over(e->dial, peer);
 }
 
 void gn_traversal_engine_hint(struct gn_traversal_engine *e, const struct gn_contact *peer)
 {
-    gn_traversal_net_hear(e->env.net, &(struct gn_traversal_heard){.what = GN_TRAVERSAL_IN_HINT, .peer = *peer});
-    gn_traversal_find_peer(e->find, peer, GN_LINK_FILE);
-    gn_traversal_net_wake(e->env.net);
+    gn_traversal_io_record_input(e->env.io, &(struct gn_traversal_event){.what = GN_TRAVERSAL_IN_HINT, .peer = *peer});
+    gn_traversal_dial_peer(e->dial, peer, GN_LINK_FILE);
+    gn_traversal_io_wake(e->env.io);
 }
 
 static void on_wanted(void *owner, const struct gn_contact *peer, enum gn_link_kind kind)
@@ -178,8 +180,8 @@ static void on_wanted(void *owner, const struct gn_contact *peer, enum gn_link_k
     struct gn_traversal_engine *e = owner;
 
     if (kind != GN_LINK_PUNCH) /* Hole punching needs no search, because the next tick finds the relayed connection. */
-        gn_traversal_find_peer(e->find, peer, kind);
-    gn_traversal_net_wake(e->env.net);
+        gn_traversal_dial_peer(e->dial, peer, kind);
+    gn_traversal_io_wake(e->env.io);
 }
 
 static bool is_willing(void *owner)
@@ -187,41 +189,41 @@ static bool is_willing(void *owner)
     const struct gn_traversal_engine *e = owner;
 
     return e->relay == GN_TRAVERSAL_RELAY_ON ||
-           (e->relay == GN_TRAVERSAL_RELAY_AUTO && gn_traversal_net_is_dialled(e->env.net));
+           (e->relay == GN_TRAVERSAL_RELAY_AUTO && gn_traversal_io_is_dialled(e->env.io));
 }
 
 static size_t addrs_seen_by_relays(void *owner, struct gn_addr out[GN_NAT_CANDIDATES_SEEN_MAX])
 {
     const struct gn_traversal_engine *e = owner;
 
-    return gn_traversal_home_seen(e->home, out);
+    return gn_traversal_relay_client_seen(e->client, out);
 }
 
 /* ---- Status ---- */
 
 void gn_traversal_engine_status(const struct gn_traversal_engine *e, struct gn_traversal_status *out)
 {
-    const struct gn_relay *book = gn_traversal_serve_book(e->serve);
+    const struct gn_relay *tables = gn_traversal_relay_server_tables(e->server);
 
     memset(out, 0, sizeof *out);
-    out->direct = gn_traversal_net_peek_dialled(e->env.net);
-    out->relays_len = gn_traversal_home_relays(e->home, out->relays);
+    out->direct = gn_traversal_io_peek_dialled(e->env.io);
+    out->relays_len = gn_traversal_relay_client_relays(e->client, out->relays);
     out->relaying = e->relay == GN_TRAVERSAL_RELAY_ON || (e->relay == GN_TRAVERSAL_RELAY_AUTO && out->direct);
-    out->reservations = gn_relay_reservations(book);
-    out->circuits = gn_relay_circuits(book);
-    out->counters = *gn_relay_counters(book);
+    out->reservations = gn_relay_reservations(tables);
+    out->circuits = gn_relay_circuits(tables);
+    out->counters = *gn_relay_counters(tables);
     out->bytes_in = e->bytes_in;
     out->bytes_out = e->bytes_out;
 }
 
 const struct gn_traversal_trace *gn_traversal_engine_trace(const struct gn_traversal_engine *e)
 {
-    return e->env.story;
+    return e->env.trace;
 }
 
 struct gn_relay *gn_traversal_engine_book(const struct gn_traversal_engine *e)
 {
-    return gn_traversal_serve_book(e->serve);
+    return gn_traversal_relay_server_tables(e->server);
 }
 
 const struct gn_circuit *gn_traversal_engine_circuit(const struct gn_traversal_engine *e, const struct gn_addr *name)
@@ -232,7 +234,7 @@ const struct gn_circuit *gn_traversal_engine_circuit(const struct gn_traversal_e
 /* ---- Creation and replay ---- */
 
 /* Passes a replayed input to the function that originally received it. */
-static void take_reach_input(void *owner, const struct gn_traversal_heard *in)
+static void replay_input(void *owner, const struct gn_traversal_event *in)
 {
     struct gn_traversal_engine *e = owner;
     const struct gn_udp_packet packet = {.remote = in->peer.addr, .data = in->bytes.data, .len = in->bytes.len};
@@ -268,35 +270,35 @@ static void take_reach_input(void *owner, const struct gn_traversal_heard *in)
 
 static enum gn_err make_parts(struct gn_traversal_engine *e, const struct gn_traversal_engine_config *c)
 {
-    const struct gn_traversal_serve_config serve = {.env = &e->env,
-                                                    .relay = {.circuit_rate = c->own_network ? 0 : CIRCUIT_RATE,
-                                                              .circuit_burst = CIRCUIT_BURST,
-                                                              .rate = c->relay_rate,
-                                                              .month = c->relay_month},
-                                                    .willing = is_willing,
-                                                    .owner = e};
-    const struct gn_traversal_home_config home = {.env = &e->env, .changed = on_relays_changed, .owner = e};
-    const struct gn_traversal_direct_config direct = {.env = &e->env, .seen = addrs_seen_by_relays, .owner = e};
-    enum gn_err err = gn_traversal_trace_new(&e->env.story, c->alloc);
+    const struct gn_traversal_relay_server_config server = {.env = &e->env,
+                                                            .relay = {.circuit_rate = c->own_network ? 0 : CIRCUIT_RATE,
+                                                                      .circuit_burst = CIRCUIT_BURST,
+                                                                      .rate = c->relay_rate,
+                                                                      .month = c->relay_month},
+                                                            .willing = is_willing,
+                                                            .owner = e};
+    const struct gn_traversal_relay_client_config client = {.env = &e->env, .changed = on_relays_changed, .owner = e};
+    const struct gn_traversal_hole_punch_config hole_punch = {.env = &e->env, .seen = addrs_seen_by_relays, .owner = e};
+    enum gn_err err = gn_traversal_trace_new(&e->env.trace, c->alloc);
 
     if (!err)
-        err = gn_traversal_serve_new(&e->serve, &serve);
+        err = gn_traversal_relay_server_new(&e->server, &server);
     if (!err)
-        err = gn_traversal_home_new(&e->home, &home);
+        err = gn_traversal_relay_client_new(&e->client, &client);
     if (!err)
-        err = gn_traversal_find_new(&e->find, &e->env);
+        err = gn_traversal_dial_new(&e->dial, &e->env);
     if (!err)
-        err = gn_traversal_direct_new(&e->direct, &direct);
+        err = gn_traversal_hole_punch_new(&e->hole_punch, &hole_punch);
     return err;
 }
 
-struct beginning {
+struct recording_header {
     struct gn_traversal_engine_config config;
     gn_time_us now;
     bool searches;
 };
 
-static void codec_beginning(struct gn_codec *x, struct beginning *b)
+static void codec_recording_header(struct gn_codec *x, struct recording_header *b)
 {
     struct gn_traversal_engine_config *c = &b->config;
 
@@ -310,35 +312,36 @@ static void codec_beginning(struct gn_codec *x, struct beginning *b)
     b->searches = gn_codec_flag(x, b->searches);
 }
 
-static void write_beginning(const struct beginning *b)
+static void write_recording_header(const struct recording_header *b)
 {
-    uint8_t bytes[BEGINNING_MAX];
-    struct beginning copy = *b; /* The codec needs a mutable struct even for encoding. */
+    uint8_t bytes[RECORDING_HEADER_MAX];
+    struct recording_header copy = *b; /* The codec needs a mutable struct even for encoding. */
     struct gn_writer w;
 
     gn_writer_init(&w, bytes, sizeof bytes);
-    codec_beginning(&(struct gn_codec){.w = &w}, &copy);
+    codec_recording_header(&(struct gn_codec){.w = &w}, &copy);
     b->config.sink.put(b->config.sink.owner, gn_slice_of(bytes, w.len));
     sodium_memzero(bytes, sizeof bytes);
     sodium_memzero(&copy, sizeof copy);
 }
 
-static enum gn_err make_engine(struct gn_traversal_engine **out, const struct beginning *b, struct gn_slice record)
+static enum gn_err make_engine(struct gn_traversal_engine **out, const struct recording_header *b,
+                               struct gn_slice record)
 {
     const struct gn_traversal_engine_config *c = &b->config;
     struct gn_traversal_engine *e = gn_alloc_zeroed(c->alloc, 1, sizeof *e);
-    const struct gn_traversal_net_config net = {.alloc = c->alloc,
-                                                .links = c->links,
-                                                .calls = c->calls,
-                                                .ctx = c->ctx,
-                                                .now = b->now,
-                                                .sink = c->sink,
-                                                .record = record,
-                                                .searches = b->searches,
-                                                .wanted = on_wanted,
-                                                .take = take_reach_input,
-                                                .lookup_limit = lookup_circuit_limit,
-                                                .owner = e};
+    const struct gn_traversal_io_config io = {.alloc = c->alloc,
+                                              .links = c->links,
+                                              .calls = c->calls,
+                                              .ctx = c->ctx,
+                                              .now = b->now,
+                                              .sink = c->sink,
+                                              .record = record,
+                                              .searches = b->searches,
+                                              .wanted = on_wanted,
+                                              .take = replay_input,
+                                              .lookup_limit = lookup_circuit_limit,
+                                              .owner = e};
     uint8_t hash_key[16];
 
     *out = NULL;
@@ -349,10 +352,10 @@ static enum gn_err make_engine(struct gn_traversal_engine **out, const struct be
     gn_circuits_init(&e->circuits, c->alloc, hash_key);
     e->relay = c->relay;
     e->publish_at = GN_TIME_NEVER;
-    e->born = b->now;
+    e->started_at = b->now;
     e->env = (struct gn_traversal_env){
         .alloc = c->alloc, .log = c->log, .circuits = &e->circuits, .rng = &e->rng, .self = c->self};
-    enum gn_err err = gn_traversal_net_new(&e->env.net, &net);
+    enum gn_err err = gn_traversal_io_new(&e->env.io, &io);
 
     if (!err)
         err = make_parts(e, c);
@@ -366,49 +369,49 @@ static enum gn_err make_engine(struct gn_traversal_engine **out, const struct be
 
 enum gn_err gn_traversal_engine_new(struct gn_traversal_engine **out, const struct gn_traversal_engine_config *config)
 {
-    const struct beginning b = {
+    const struct recording_header b = {
         .config = *config, .now = gn_links_now(config->links), .searches = config->calls->hold != NULL};
 
     if (config->sink.put)
-        write_beginning(&b);
+        write_recording_header(&b);
     return make_engine(out, &b, gn_slice_of(NULL, 0));
 }
 
 enum gn_err gn_traversal_engine_again(struct gn_traversal_engine **out, const struct gn_alloc *alloc,
                                       const struct gn_log *log, struct gn_slice record)
 {
-    struct beginning b = {.config = {.alloc = alloc, .log = log}};
+    struct recording_header b = {.config = {.alloc = alloc, .log = log}};
     struct gn_reader r;
     struct gn_codec x = {.r = &r};
 
     *out = NULL;
     gn_reader_init(&r, record);
-    codec_beginning(&x, &b);
+    codec_recording_header(&x, &b);
     return x.bad || r.failed ? GN_E_MALFORMED : make_engine(out, &b, gn_reader_take(&r, gn_reader_left(&r)));
 }
 
 enum gn_err gn_traversal_engine_repeat(struct gn_traversal_engine *e)
 {
-    return gn_traversal_net_repeat(e->env.net);
+    return gn_traversal_io_replay(e->env.io);
 }
 
 void gn_traversal_engine_stop(struct gn_traversal_engine *e)
 {
-    gn_traversal_net_stop(e->env.net);
+    gn_traversal_io_stop(e->env.io);
 }
 
 void gn_traversal_engine_free(struct gn_traversal_engine *e)
 {
     if (!e)
         return;
-    if (e->env.net)
-        gn_traversal_net_close(e->env.net);
-    gn_traversal_direct_free(e->direct);
-    gn_traversal_find_free(e->find);
-    gn_traversal_home_free(e->home);
-    gn_traversal_serve_free(e->serve);
-    gn_traversal_net_free(e->env.net);
-    gn_traversal_trace_free(e->env.story);
+    if (e->env.io)
+        gn_traversal_io_close(e->env.io);
+    gn_traversal_hole_punch_free(e->hole_punch);
+    gn_traversal_dial_free(e->dial);
+    gn_traversal_relay_client_free(e->client);
+    gn_traversal_relay_server_free(e->server);
+    gn_traversal_io_free(e->env.io);
+    gn_traversal_trace_free(e->env.trace);
     gn_circuits_fini(&e->circuits);
     gn_rng_wipe(&e->rng);
     gn_alloc_free(e->env.alloc, e);

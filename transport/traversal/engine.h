@@ -79,7 +79,7 @@ bool gn_traversal_engine_train(struct gn_traversal_engine *e, struct gn_udp_trai
 /* These functions deliver the results of calls->probe, calls->look_up and calls->publish. The first returns false if
  * `cookie` is unknown. */
 bool gn_traversal_engine_answered(struct gn_traversal_engine *e, uint64_t cookie, const struct gn_contact *from);
-void gn_traversal_engine_record(struct gn_traversal_engine *e, const struct gn_id *peer, struct gn_slice ways);
+void gn_traversal_engine_record(struct gn_traversal_engine *e, const struct gn_id *peer, struct gn_slice candidates);
 void gn_traversal_engine_record_over(struct gn_traversal_engine *e, const struct gn_id *peer);
 void gn_traversal_engine_published(struct gn_traversal_engine *e, enum gn_err err);
 /* Adds peer->addr to the search for the peer, and starts a search if none is running. */

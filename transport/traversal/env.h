@@ -46,7 +46,7 @@ struct gn_traversal_calls {
     void (*find_node)(void *ctx, const struct gn_id *peer);
     /* Publishes this node's addresses and relays, and later calls gn_traversal_engine_published. Returns false if
      * publishing cannot start. */
-    bool (*publish)(void *ctx, struct gn_slice ways);
+    bool (*publish)(void *ctx, struct gn_slice candidates);
     /* `hold` opens many ports and sends the probe from each, and `release` closes those ports. If both are NULL,
      * port searches are disabled. */
     bool (*hold)(void *ctx, const struct gn_punch_packet *packet);
@@ -61,14 +61,14 @@ struct gn_traversal_sink {
     void *owner;
 };
 
-struct gn_traversal_net;
+struct gn_traversal_io;
 
 struct gn_traversal_env {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_traversal_net *net;
+    struct gn_traversal_io *io;
     struct gn_circuits *circuits;
-    struct gn_traversal_trace *story;
+    struct gn_traversal_trace *trace;
     struct gn_rng *rng;
     struct gn_id self;
 };

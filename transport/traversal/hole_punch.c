@@ -11,36 +11,37 @@
 
 #define ATTEMPTS_MAX 128U
 #define VERSION 1U
-#define ASK_BYTES (1U + GN_PUNCH_SECRET)
-#define MESSAGE_MAX (ASK_BYTES + GN_NAT_CANDIDATES_BYTES_MAX)
+#define REQUEST_HEADER (1U + GN_PUNCH_SECRET)
+#define MESSAGE_MAX (REQUEST_HEADER + GN_NAT_CANDIDATES_BYTES_MAX)
 #define SEARCH_EVERY GN_SECONDS(60)
 /* A simple hole punch succeeds within a second. After this time, a port search is tried. */
-#define PLAIN_LASTS GN_MS(1500)
+#define SIMPLE_PUNCH_TIMEOUT GN_MS(1500)
 #define HOLD_EVERY GN_SECONDS(3) /* Held ports are refreshed at this interval, because some packets are lost. */
-#define MOVE_AGAIN GN_MS(100)    /* Migration is retried, because QUIC may have no spare connection id yet. */
+#define MIGRATE_RETRY GN_MS(100) /* Migration is retried, because QUIC may have no spare connection id yet. */
 
-#define AGREE_WITHIN GN_SECONDS(12) /* Timeout for the candidate exchange. A round trip through a relay can take 5 s. \
-                                     */
+#define EXCHANGE_TIMEOUT \
+    GN_SECONDS(12) /* Timeout for the candidate exchange. A round trip through a relay can take 5 s. \
+                    */
 
 /* The pauses between attempts. The third outlasts the 30 s for which a router remembers the probes that failed. */
 static const gn_time_us pauses[] = {GN_SECONDS(2), GN_SECONDS(10), GN_SECONDS(35), GN_SECONDS(60)};
 
-enum state { AGREEING, PROBING, RESTING };
+enum state { EXCHANGING, PROBING, RESTING };
 
 struct attempt {
     struct gn_list_node node;
-    struct gn_traversal_direct *direct;
+    struct gn_traversal_hole_punch *hole_punch;
     struct gn_id peer;
     struct gn_addr name; /* The circuit's relayed address. */
     struct gn_addr seen; /* The peer's address as the relay sees it. */
     enum state state;
-    bool asker;
+    bool initiator;
     bool was_direct; /* True if the connection has been direct since the last attempt. */
     bool heard;      /* True if a probe from the peer has arrived. */
     bool search;     /* True if this side offers or runs a port search. */
     bool holds;      /* True if this side holds many ports open during the port search. */
     enum gn_nat_candidates_port own_port, peer_port; /* The mapping behaviour of both NATs. */
-    bool hurry; /* True if the next attempt follows immediately, with a port search. */
+    bool search_next; /* True if the next attempt follows immediately, with a port search. */
     gn_time_us hold_at;
     gn_time_us opened_at; /* Time at which a direct path was found. */
     unsigned tries;
@@ -52,8 +53,8 @@ struct attempt {
     struct gn_punch punch;
 };
 
-struct gn_traversal_direct {
-    struct gn_traversal_direct_config config;
+struct gn_traversal_hole_punch {
+    struct gn_traversal_hole_punch_config config;
     struct gn_list attempts;
     size_t attempts_len;
     struct attempt *searcher; /* The only attempt that is running a port search, or NULL. */
@@ -62,15 +63,15 @@ struct gn_traversal_direct {
 
 static void end_port_search(const struct attempt *a)
 {
-    if (a->direct->searcher != a)
+    if (a->hole_punch->searcher != a)
         return;
-    a->direct->searcher = NULL;
-    gn_traversal_net_release(a->direct->config.env->net);
+    a->hole_punch->searcher = NULL;
+    gn_traversal_io_release(a->hole_punch->config.env->io);
 }
 
 static void remove_attempt(struct attempt *a)
 {
-    struct gn_traversal_direct *d = a->direct;
+    struct gn_traversal_hole_punch *d = a->hole_punch;
 
     end_port_search(a);
     gn_list_remove(&a->node);
@@ -79,18 +80,18 @@ static void remove_attempt(struct attempt *a)
     gn_alloc_free(d->config.env->alloc, a);
 }
 
-static struct attempt *find_attempt(const struct gn_traversal_direct *d, const struct gn_id *peer, bool asker)
+static struct attempt *find_attempt(const struct gn_traversal_hole_punch *d, const struct gn_id *peer, bool initiator)
 {
     GN_LIST_FOR (n, &d->attempts) {
         struct attempt *a = GN_CONTAINER_OF(n, struct attempt, node);
-        if (a->asker == asker && gn_id_eq(&a->peer, peer))
+        if (a->initiator == initiator && gn_id_eq(&a->peer, peer))
             return a;
     }
     return NULL;
 }
 
-static struct attempt *add_path_attempt(struct gn_traversal_direct *d, const struct gn_id *peer,
-                                        const struct gn_addr *name, bool asker)
+static struct attempt *add_path_attempt(struct gn_traversal_hole_punch *d, const struct gn_id *peer,
+                                        const struct gn_addr *name, bool initiator)
 {
     const struct gn_circuit *circuit = gn_circuits_get(d->config.env->circuits, name);
     struct attempt *a =
@@ -98,12 +99,12 @@ static struct attempt *add_path_attempt(struct gn_traversal_direct *d, const str
 
     if (!a)
         return NULL;
-    a->direct = d;
+    a->hole_punch = d;
     a->peer = *peer;
     a->name = *name;
     a->seen = circuit->seen;
-    a->asker = asker;
-    a->state = asker ? RESTING : AGREEING;
+    a->initiator = initiator;
+    a->state = initiator ? RESTING : EXCHANGING;
     gn_list_push_back(&d->attempts, &a->node);
     d->attempts_len++;
     return a;
@@ -114,7 +115,7 @@ static void note_attempt_step(const struct attempt *a, enum gn_traversal_what wh
 {
     const struct gn_contact via = {.id = a->peer, .addr = addr ? *addr : (struct gn_addr){.family = GN_ADDR_NONE}};
 
-    gn_traversal_trace_tell(a->direct->config.env->story, gn_traversal_net_now(a->direct->config.env->net), what,
+    gn_traversal_trace_tell(a->hole_punch->config.env->trace, gn_traversal_io_now(a->hole_punch->config.env->io), what,
                             &a->peer, &via, why);
 }
 
@@ -124,17 +125,17 @@ static void note_attempt_step(const struct attempt *a, enum gn_traversal_what wh
  * only a failed simple attempt. */
 static bool may_search(const struct attempt *a)
 {
-    const struct gn_traversal_direct *d = a->direct;
+    const struct gn_traversal_hole_punch *d = a->hole_punch;
 
-    return gn_traversal_net_searches(d->config.env->net) && !d->searcher &&
-           gn_traversal_net_now(d->config.env->net) >= d->search_at && (!a->asker || a->tries > 0);
+    return gn_traversal_io_searches(d->config.env->io) && !d->searcher &&
+           gn_traversal_io_now(d->config.env->io) >= d->search_at && (!a->initiator || a->tries > 0);
 }
 
-static void collect_ways(const struct attempt *a, struct gn_nat_candidates *out)
+static void collect_candidates(const struct attempt *a, struct gn_nat_candidates *out)
 {
-    const struct gn_traversal_direct_config *c = &a->direct->config;
+    const struct gn_traversal_hole_punch_config *c = &a->hole_punch->config;
     struct gn_addr addrs[GN_NAT_CANDIDATES_ADDRS_MAX];
-    const size_t len = gn_traversal_net_addrs(c->env->net, addrs);
+    const size_t len = gn_traversal_io_addrs(c->env->io, addrs);
 
     memset(out, 0, sizeof *out);
     for (size_t i = 0; i < len; i++)
@@ -144,19 +145,19 @@ static void collect_ways(const struct attempt *a, struct gn_nat_candidates *out)
     out->search = a->search;
 }
 
-static enum gn_err send_ways(const struct attempt *a)
+static enum gn_err send_candidates(const struct attempt *a)
 {
     uint8_t bytes[MESSAGE_MAX];
-    struct gn_nat_candidates ways;
+    struct gn_nat_candidates candidates;
     size_t at = 1;
 
-    collect_ways(a, &ways);
+    collect_candidates(a, &candidates);
     bytes[0] = VERSION;
-    if (a->asker) {
+    if (a->initiator) {
         memcpy(bytes + at, a->secret, sizeof a->secret);
         at += sizeof a->secret;
     }
-    at += gn_nat_candidates_encode(bytes + at, &ways);
+    at += gn_nat_candidates_encode(bytes + at, &candidates);
     return gn_traversal_stream_write(a->stream, gn_slice_of(bytes, at), true);
 }
 
@@ -164,11 +165,11 @@ static enum gn_err send_ways(const struct attempt *a)
  * ports open, and the other node probes random ports. */
 static void begin_search(struct attempt *a, const struct gn_nat_candidates *peer, gn_time_us now)
 {
-    struct gn_traversal_direct *d = a->direct;
+    struct gn_traversal_hole_punch *d = a->hole_punch;
     struct gn_nat_candidates own;
     int step = 0;
 
-    collect_ways(a, &own);
+    collect_candidates(a, &own);
     const enum gn_nat_candidates_port ours = gn_nat_candidates_port(&own, &step),
                                       theirs = gn_nat_candidates_port(peer, &step);
 
@@ -178,9 +179,9 @@ static void begin_search(struct attempt *a, const struct gn_nat_candidates *peer
         ours != theirs && ours != GN_NAT_CANDIDATES_PORT_UNKNOWN && theirs != GN_NAT_CANDIDATES_PORT_UNKNOWN;
 
     a->search = a->search && peer->search && sensible;
-    a->hurry = sensible && a->tries == 0 && gn_traversal_net_searches(d->config.env->net);
-    if (a->hurry)
-        a->next_at = gn_time_add(now, PLAIN_LASTS);
+    a->search_next = sensible && a->tries == 0 && gn_traversal_io_searches(d->config.env->io);
+    if (a->search_next)
+        a->next_at = gn_time_add(now, SIMPLE_PUNCH_TIMEOUT);
     if (!a->search)
         return;
     GN_LOG(d->config.env->log, GN_LOG_DEBUG, "reach.direct.search", GN_F_ID("peer", &a->peer),
@@ -200,20 +201,20 @@ static void begin_search(struct attempt *a, const struct gn_nat_candidates *peer
 /* Parses the peer's candidates and starts probing. Returns false if the message is malformed. */
 static bool begin_probing(struct attempt *a)
 {
-    struct gn_traversal_direct *d = a->direct;
-    const gn_time_us now = gn_traversal_net_now(d->config.env->net);
-    const size_t head = a->asker ? 1U : ASK_BYTES; /* The initiator's message also contains the secret. */
+    struct gn_traversal_hole_punch *d = a->hole_punch;
+    const gn_time_us now = gn_traversal_io_now(d->config.env->io);
+    const size_t head = a->initiator ? 1U : REQUEST_HEADER; /* The initiator's message also contains the secret. */
     struct gn_addr targets[GN_PUNCH_TARGETS_MAX];
-    struct gn_nat_candidates ways;
+    struct gn_nat_candidates candidates;
 
     if (a->message_len <= head || a->message[0] != VERSION ||
-        gn_nat_candidates_decode(&ways, gn_slice_of(a->message + head, a->message_len - head)))
+        gn_nat_candidates_decode(&candidates, gn_slice_of(a->message + head, a->message_len - head)))
         return false;
-    if (!a->asker)
+    if (!a->initiator)
         memcpy(a->secret, a->message + 1, sizeof a->secret);
-    gn_punch_begin(&a->punch, a->secret, a->asker, d->config.env->rng, now);
-    const struct gn_addr own = gn_traversal_net_observed(d->config.env->net);
-    const size_t targets_len = gn_nat_candidates_targets(targets, GN_PUNCH_TARGETS_MAX, &ways, &a->seen, &own);
+    gn_punch_begin(&a->punch, a->secret, a->initiator, d->config.env->rng, now);
+    const struct gn_addr own = gn_traversal_io_observed(d->config.env->io);
+    const size_t targets_len = gn_nat_candidates_targets(targets, GN_PUNCH_TARGETS_MAX, &candidates, &a->seen, &own);
 
     for (size_t i = 0; i < targets_len; i++)
         gn_punch_add(&a->punch, &targets[i], now);
@@ -222,10 +223,10 @@ static bool begin_probing(struct attempt *a)
     a->heard = false;
     a->state = PROBING;
     a->next_at = gn_time_add(now, GN_PUNCH_LASTS);
-    if (!a->asker)
-        a->search = ways.search && may_search(a);
-    begin_search(a, &ways, now);
-    gn_traversal_net_wake(d->config.env->net);
+    if (!a->initiator)
+        a->search = candidates.search && may_search(a);
+    begin_search(a, &candidates, now);
+    gn_traversal_io_wake(d->config.env->io);
     return true;
 }
 
@@ -235,8 +236,8 @@ static void rest_attempt(struct attempt *a)
 
     end_port_search(a);
     a->state = RESTING;
-    a->next_at = gn_time_add(gn_traversal_net_now(a->direct->config.env->net),
-                             a->hurry ? MOVE_AGAIN : pauses[a->tries < last ? a->tries : last]);
+    a->next_at = gn_time_add(gn_traversal_io_now(a->hole_punch->config.env->io),
+                             a->search_next ? MIGRATE_RETRY : pauses[a->tries < last ? a->tries : last]);
     a->tries++;
 }
 
@@ -253,7 +254,7 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     a->message_len += data.len;
     if (!fin)
         return;
-    if (!begin_probing(a) || (!a->asker && send_ways(a)))
+    if (!begin_probing(a) || (!a->initiator && send_candidates(a)))
         gn_traversal_stream_abort(a->stream, GN_LINK_BAD_REQUEST);
 }
 
@@ -263,10 +264,10 @@ static void on_closed(void *user, enum gn_err err)
 
     (void)err;
     a->stream = NULL;
-    if (a->state != AGREEING)
+    if (a->state != EXCHANGING)
         return;
-    note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL, "the peer did not agree on a direct path");
-    if (a->asker)
+    note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL, "the exchange of addresses with the peer failed");
+    if (a->initiator)
         rest_attempt(a);
     else
         remove_attempt(a);
@@ -277,7 +278,7 @@ static const struct gn_link_stream_ops ops = {.data = on_data, .closed = on_clos
 static void *accept_attempt(void *owner, struct gn_traversal_stream *stream, const struct gn_contact *peer,
                             const struct gn_link_stream_ops **out)
 {
-    struct gn_traversal_direct *d = owner;
+    struct gn_traversal_hole_punch *d = owner;
     const struct gn_addr name = gn_traversal_stream_addr(stream);
     struct attempt *a = find_attempt(d, &peer->id, false);
 
@@ -295,35 +296,35 @@ static void *accept_attempt(void *owner, struct gn_traversal_stream *stream, con
 
 static void propose_attempt(struct attempt *a)
 {
-    struct gn_traversal_direct *d = a->direct;
+    struct gn_traversal_hole_punch *d = a->hole_punch;
     const struct gn_contact peer = {.id = a->peer, .addr = a->name};
 
     a->message_len = 0;
     a->search = may_search(a);
     gn_rng_bytes(d->config.env->rng, a->secret, sizeof a->secret);
-    if (gn_traversal_net_open(d->config.env->net, &a->stream, &peer, GN_LINK_PUNCH, &ops, a)) {
+    if (gn_traversal_io_open(d->config.env->io, &a->stream, &peer, GN_LINK_PUNCH, &ops, a)) {
         rest_attempt(a);
         return;
     }
-    a->state = AGREEING;
-    a->next_at = gn_time_add(gn_traversal_net_now(d->config.env->net), AGREE_WITHIN);
-    if (send_ways(a))
+    a->state = EXCHANGING;
+    a->next_at = gn_time_add(gn_traversal_io_now(d->config.env->io), EXCHANGE_TIMEOUT);
+    if (send_candidates(a))
         gn_traversal_stream_abort(a->stream, GN_LINK_DONE);
 }
 
 /* ---- Probes ---- */
 
-static void send_probe(const struct gn_traversal_direct *d, const struct gn_punch_packet *p)
+static void send_probe(const struct gn_traversal_hole_punch *d, const struct gn_punch_packet *p)
 {
     const struct gn_traversal_env *env = d->config.env;
 
-    gn_traversal_net_send(env->net, p);
+    gn_traversal_io_send(env->io, p);
 }
 
 static void move_to_found_path(struct attempt *a, gn_time_us now)
 {
-    gn_traversal_net_way(a->direct->config.env->net, &a->peer, &a->punch.found);
-    a->next_at = gn_time_add(now, MOVE_AGAIN);
+    gn_traversal_io_way(a->hole_punch->config.env->io, &a->peer, &a->punch.found);
+    a->next_at = gn_time_add(now, MIGRATE_RETRY);
 }
 
 static void note_path_open(const struct attempt *a, gn_time_us now)
@@ -331,24 +332,25 @@ static void note_path_open(const struct attempt *a, gn_time_us now)
     struct gn_traversal_link link;
 
     note_attempt_step(a, GN_TRAVERSAL_OPEN, &a->punch.found, NULL);
-    if (gn_traversal_net_link(a->direct->config.env->net, &link, &a->peer) && gn_addr_is_relayed(&link.addr))
-        gn_traversal_trace_took(a->direct->config.env->story, GN_TRAVERSAL_DIRECT, gn_time_sub(now, link.path_since));
+    if (gn_traversal_io_link(a->hole_punch->config.env->io, &link, &a->peer) && gn_addr_is_relayed(&link.addr))
+        gn_traversal_trace_took(a->hole_punch->config.env->trace, GN_TRAVERSAL_DIRECT,
+                                gn_time_sub(now, link.path_since));
 }
 
 static void on_open(struct attempt *a, gn_time_us now)
 {
-    GN_LOG(a->direct->config.env->log, GN_LOG_DEBUG, "reach.direct", GN_F_ID("peer", &a->peer),
+    GN_LOG(a->hole_punch->config.env->log, GN_LOG_DEBUG, "reach.direct", GN_F_ID("peer", &a->peer),
            GN_F_ADDR("addr", &a->punch.found), GN_F_U64("took_us", gn_time_sub(now, a->punch.began_at)));
     note_path_open(a, now);
-    gn_traversal_trace_tried(a->direct->config.env->story, a->own_port, a->peer_port, true);
+    gn_traversal_trace_tried(a->hole_punch->config.env->trace, a->own_port, a->peer_port, true);
     a->opened_at = now;
     end_port_search(a);
-    if (a->asker)
+    if (a->initiator)
         move_to_found_path(a, now);
 }
 
 /* Handles a probe or its response. Returns false if the packet is invalid or has no effect. */
-static bool take_probe(struct attempt *a, const struct gn_udp_packet *packet, gn_time_us now)
+static bool handle_probe(struct attempt *a, const struct gn_udp_packet *packet, gn_time_us now)
 {
     const bool found = a->punch.found.family != GN_ADDR_NONE;
     struct gn_punch_packet answer;
@@ -356,7 +358,7 @@ static bool take_probe(struct attempt *a, const struct gn_udp_packet *packet, gn
     const bool opened = !found && a->punch.found.family != GN_ADDR_NONE;
 
     if (probed) {
-        send_probe(a->direct, &answer);
+        send_probe(a->hole_punch, &answer);
         if (!a->heard && !found)
             note_attempt_step(a, GN_TRAVERSAL_HEARD, &packet->remote, NULL);
         a->heard = true;
@@ -366,12 +368,12 @@ static bool take_probe(struct attempt *a, const struct gn_udp_packet *packet, gn
     return probed || opened;
 }
 
-bool gn_traversal_direct_packet(struct gn_traversal_direct *d, const struct gn_udp_packet *packet)
+bool gn_traversal_hole_punch_packet(struct gn_traversal_hole_punch *d, const struct gn_udp_packet *packet)
 {
     GN_LIST_FOR (n, &d->attempts) {
         struct attempt *a = GN_CONTAINER_OF(n, struct attempt, node);
-        if (a->state != AGREEING && memcmp(gn_punch_name_of(packet->data), a->punch.name, sizeof a->punch.name) == 0)
-            return take_probe(a, packet, gn_traversal_net_now(d->config.env->net));
+        if (a->state != EXCHANGING && memcmp(gn_punch_name_of(packet->data), a->punch.name, sizeof a->punch.name) == 0)
+            return handle_probe(a, packet, gn_traversal_io_now(d->config.env->io));
     }
     return false;
 }
@@ -380,12 +382,12 @@ bool gn_traversal_direct_packet(struct gn_traversal_direct *d, const struct gn_u
 
 static void end_probing(struct attempt *a)
 {
-    if (a->punch.found.family == GN_ADDR_NONE && !a->hurry) {
+    if (a->punch.found.family == GN_ADDR_NONE && !a->search_next) {
         /* Do not count a failure if a port search follows immediately. */
-        gn_traversal_trace_tried(a->direct->config.env->story, a->own_port, a->peer_port, false);
+        gn_traversal_trace_tried(a->hole_punch->config.env->trace, a->own_port, a->peer_port, false);
         note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL,
-                          a->heard ? "the peer's packets arrive here, ours not there"
-                                   : "no packet of the peer got through");
+                          a->heard ? "the peer's probes arrived, but it did not respond to this node's probes"
+                                   : "none of the peer's probes arrived");
     }
     rest_attempt(a);
 }
@@ -393,7 +395,7 @@ static void end_probing(struct attempt *a)
 /* A relay reports a peer's new address with a delay, so the report can arrive after probing has begun. */
 static void follow_moved_peer(struct attempt *a, gn_time_us now)
 {
-    const struct gn_circuit *circuit = gn_circuits_get(a->direct->config.env->circuits, &a->name);
+    const struct gn_circuit *circuit = gn_circuits_get(a->hole_punch->config.env->circuits, &a->name);
 
     if (!circuit || gn_addr_eq(&circuit->seen, &a->seen))
         return;
@@ -408,14 +410,14 @@ static gn_time_us probe_peer(struct attempt *a, gn_time_us now)
 
     follow_moved_peer(a, now);
     while (gn_punch_next(&a->punch, &packet, now))
-        send_probe(a->direct, &packet);
-    if (a->direct->searcher == a && a->holds && now >= a->hold_at) {
+        send_probe(a->hole_punch, &packet);
+    if (a->hole_punch->searcher == a && a->holds && now >= a->hold_at) {
         gn_punch_probe(&a->punch, &packet, &a->seen);
-        gn_traversal_net_hold(a->direct->config.env->net, &packet);
+        gn_traversal_io_hold(a->hole_punch->config.env->io, &packet);
         a->hold_at = gn_time_add(now, HOLD_EVERY);
     }
     if (now >= a->next_at) {
-        if (a->punch.found.family != GN_ADDR_NONE && a->asker && gn_time_sub(now, a->opened_at) < GN_PUNCH_LASTS)
+        if (a->punch.found.family != GN_ADDR_NONE && a->initiator && gn_time_sub(now, a->opened_at) < GN_PUNCH_LASTS)
             move_to_found_path(a, now);
         else
             end_probing(a);
@@ -425,26 +427,26 @@ static gn_time_us probe_peer(struct attempt *a, gn_time_us now)
 
 static gn_time_us tick_attempt(struct attempt *a, gn_time_us now)
 {
-    const bool relayed = gn_traversal_net_uses(a->direct->config.env->net, &a->name);
+    const bool relayed = gn_traversal_io_uses(a->hole_punch->config.env->io, &a->name);
 
     if (a->state == PROBING)
         return probe_peer(a, now);
-    if (a->state == AGREEING) {
+    if (a->state == EXCHANGING) {
         if (now < a->next_at)
             return a->next_at;
         if (a->stream)
             gn_traversal_stream_abort(a->stream, GN_LINK_DONE);
         return gn_time_add(now, GN_MS(100)); /* The event loop reports the end of the stream later. */
     }
-    if (a->asker && relayed && a->was_direct) { /* The direct path has failed, so reset the back-off. */
+    if (a->initiator && relayed && a->was_direct) { /* The direct path has failed, so reset the back-off. */
         a->was_direct = false;
         a->tries = 0;
         a->next_at = now;
     }
-    a->was_direct = a->was_direct || (a->asker && !relayed);
+    a->was_direct = a->was_direct || (a->initiator && !relayed);
     if (now < a->next_at)
         return a->next_at;
-    if (a->asker && relayed) {
+    if (a->initiator && relayed) {
         propose_attempt(a);
         return a->next_at;
     }
@@ -454,15 +456,15 @@ static gn_time_us tick_attempt(struct attempt *a, gn_time_us now)
 }
 
 /* Creates an attempt for each outbound connection that uses a circuit. */
-static void begin_attempts(struct gn_traversal_direct *d)
+static void begin_attempts(struct gn_traversal_hole_punch *d)
 {
     const struct gn_circuit *circuit = NULL;
     struct gn_addr name;
     uint32_t cursor = 0;
 
     while (gn_circuits_next(d->config.env->circuits, &cursor, &name, &circuit)) {
-        if (circuit->inbound || !gn_traversal_net_connected(d->config.env->net, &circuit->peer) ||
-            !gn_traversal_net_uses(d->config.env->net, &name))
+        if (circuit->inbound || !gn_traversal_io_connected(d->config.env->io, &circuit->peer) ||
+            !gn_traversal_io_uses(d->config.env->io, &name))
             continue;
         struct attempt *a = find_attempt(d, &circuit->peer, true);
         if (!a)
@@ -474,9 +476,9 @@ static void begin_attempts(struct gn_traversal_direct *d)
     }
 }
 
-gn_time_us gn_traversal_direct_tick(struct gn_traversal_direct *d)
+gn_time_us gn_traversal_hole_punch_tick(struct gn_traversal_hole_punch *d)
 {
-    const gn_time_us now = gn_traversal_net_now(d->config.env->net);
+    const gn_time_us now = gn_traversal_io_now(d->config.env->io);
     gn_time_us next = GN_TIME_NEVER;
 
     begin_attempts(d);
@@ -487,20 +489,21 @@ gn_time_us gn_traversal_direct_tick(struct gn_traversal_direct *d)
 
 /* ---- Creation and destruction ---- */
 
-enum gn_err gn_traversal_direct_new(struct gn_traversal_direct **out, const struct gn_traversal_direct_config *config)
+enum gn_err gn_traversal_hole_punch_new(struct gn_traversal_hole_punch **out,
+                                        const struct gn_traversal_hole_punch_config *config)
 {
-    struct gn_traversal_direct *d = gn_alloc_zeroed(config->env->alloc, 1, sizeof *d);
+    struct gn_traversal_hole_punch *d = gn_alloc_zeroed(config->env->alloc, 1, sizeof *d);
 
     *out = d;
     if (!d)
         return GN_E_NO_MEMORY;
     d->config = *config;
     gn_list_init(&d->attempts);
-    gn_traversal_net_serve(config->env->net, GN_LINK_PUNCH, accept_attempt, d);
+    gn_traversal_io_serve(config->env->io, GN_LINK_PUNCH, accept_attempt, d);
     return GN_OK;
 }
 
-void gn_traversal_direct_free(struct gn_traversal_direct *d)
+void gn_traversal_hole_punch_free(struct gn_traversal_hole_punch *d)
 {
     if (!d)
         return;

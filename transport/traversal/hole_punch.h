@@ -13,21 +13,22 @@
 
 #include "transport/traversal/env.h"
 
-struct gn_traversal_direct;
+struct gn_traversal_hole_punch;
 
-struct gn_traversal_direct_config {
+struct gn_traversal_hole_punch_config {
     const struct gn_traversal_env *env; /* Must outlive the module. */
     /* Fills `out` with this node's addresses as its relays see them, newest last, and returns their number. */
     size_t (*seen)(void *owner, struct gn_addr out[GN_NAT_CANDIDATES_SEEN_MAX]);
     void *owner;
 };
 
-GN_MUST_CHECK enum gn_err gn_traversal_direct_new(struct gn_traversal_direct **out,
-                                                  const struct gn_traversal_direct_config *config);
-void gn_traversal_direct_free(struct gn_traversal_direct *d); /* Call after the links have stopped. `d` may be NULL. */
+GN_MUST_CHECK enum gn_err gn_traversal_hole_punch_new(struct gn_traversal_hole_punch **out,
+                                                      const struct gn_traversal_hole_punch_config *config);
+void gn_traversal_hole_punch_free(
+    struct gn_traversal_hole_punch *d); /* Call after the links have stopped. `d` may be NULL. */
 /* Handles a GN_DEMUX_PROBE packet. Returns true if it belongs to a running attempt. */
-bool gn_traversal_direct_packet(struct gn_traversal_direct *d, const struct gn_udp_packet *packet);
+bool gn_traversal_hole_punch_packet(struct gn_traversal_hole_punch *d, const struct gn_udp_packet *packet);
 /* Starts attempts for relayed connections and sends the probes that are due. Returns the time of the next call. */
-gn_time_us gn_traversal_direct_tick(struct gn_traversal_direct *d);
+gn_time_us gn_traversal_hole_punch_tick(struct gn_traversal_hole_punch *d);
 
 #endif

@@ -52,7 +52,7 @@ enum entry {
 
 struct gn_traversal_stream {
     struct gn_list_node node;
-    struct gn_traversal_net *net;
+    struct gn_traversal_io *io;
     uint64_t number;
     struct gn_link_stream *link; /* NULL during replay. */
     const struct gn_link_stream_ops *ops;
@@ -62,14 +62,14 @@ struct gn_traversal_stream {
 };
 
 struct served {
-    struct gn_traversal_net *net;
+    struct gn_traversal_io *io;
     enum gn_link_kind kind;
     gn_traversal_accept_fn accept;
     void *owner;
 };
 
-struct gn_traversal_net {
-    struct gn_traversal_net_config config;
+struct gn_traversal_io {
+    struct gn_traversal_io_config config;
     gn_time_us now;
     struct gn_list streams;
     uint64_t last_stream;
@@ -82,12 +82,12 @@ struct gn_traversal_net {
 
 /* ---- Entries ---- */
 
-static bool is_recorded(const struct gn_traversal_net *n)
+static bool is_recorded(const struct gn_traversal_io *n)
 {
     return n->config.sink.put != NULL || !n->config.links;
 }
 
-static void fail_replay(struct gn_traversal_net *n, enum gn_err err)
+static void fail_replay(struct gn_traversal_io *n, enum gn_err err)
 {
     n->err = n->err ? n->err : err;
     /* Discard the rest, so that all further calls return zeros. */
@@ -95,8 +95,8 @@ static void fail_replay(struct gn_traversal_net *n, enum gn_err err)
 }
 
 /* Returns a hash of a call's arguments, or 0 if neither recording nor replay is active. */
-static uint64_t sum_of_question(const struct gn_traversal_net *n, const struct gn_id *peer, const struct gn_addr *addr,
-                                struct gn_slice bytes, uint64_t number)
+static uint64_t hash_call(const struct gn_traversal_io *n, const struct gn_id *peer, const struct gn_addr *addr,
+                          struct gn_slice bytes, uint64_t number)
 {
     uint8_t all[sizeof *peer + sizeof addr->ip + 4U * sizeof(uint64_t)];
     struct gn_writer w;
@@ -116,26 +116,26 @@ static uint64_t sum_of_question(const struct gn_traversal_net *n, const struct g
     return gn_hash_table(all, w.len);
 }
 
-static struct gn_codec write_entry(struct gn_traversal_net *n, unsigned what)
+static struct gn_codec write_entry(struct gn_traversal_io *n, unsigned what)
 {
     gn_writer_init(&n->w, n->room, sizeof n->room);
     gn_writer_u8(&n->w, (uint8_t)what);
     return (struct gn_codec){.w = &n->w};
 }
 
-static void put_entry(struct gn_traversal_net *n)
+static void put_entry(struct gn_traversal_io *n)
 {
     n->config.sink.put(n->config.sink.owner, gn_slice_of(n->room, n->w.len));
 }
 
 /* Checks that the next entry is the call `what`. First replays any path requests that the links made during that
  * call. */
-static bool find_record_entry(struct gn_traversal_net *n, enum entry what)
+static bool find_record_entry(struct gn_traversal_io *n, enum entry what)
 {
     struct gn_reader *r = &n->record;
 
     while (!n->err && gn_reader_left(r) > 0 && r->data[r->at] == WANTED)
-        (void)!gn_traversal_net_repeat(n);
+        (void)!gn_traversal_io_replay(n);
     if (gn_reader_left(r) == 0)
         fail_replay(n, GN_E_NOT_FOUND);
     else if (gn_reader_u8(r) != (uint8_t)what)
@@ -145,7 +145,7 @@ static bool find_record_entry(struct gn_traversal_net *n, enum entry what)
 
 /* Starts recording or replaying a call's result. If it returns true, the caller passes the result through the codec
  * and calls close_answer. */
-static bool open_answer(struct gn_traversal_net *n, struct gn_codec *x, enum entry what, uint64_t asked)
+static bool open_answer(struct gn_traversal_io *n, struct gn_codec *x, enum entry what, uint64_t asked)
 {
     if (!is_recorded(n))
         return false;
@@ -160,7 +160,7 @@ static bool open_answer(struct gn_traversal_net *n, struct gn_codec *x, enum ent
     return true;
 }
 
-static void close_answer(struct gn_traversal_net *n, const struct gn_codec *x)
+static void close_answer(struct gn_traversal_io *n, const struct gn_codec *x)
 {
     if (x->w)
         put_entry(n);
@@ -168,7 +168,7 @@ static void close_answer(struct gn_traversal_net *n, const struct gn_codec *x)
         fail_replay(n, GN_E_MALFORMED);
 }
 
-static uint64_t code_number(struct gn_traversal_net *n, enum entry what, uint64_t asked, uint64_t live)
+static uint64_t code_number(struct gn_traversal_io *n, enum entry what, uint64_t asked, uint64_t live)
 {
     struct gn_codec x;
 
@@ -179,7 +179,7 @@ static uint64_t code_number(struct gn_traversal_net *n, enum entry what, uint64_
     return live;
 }
 
-static struct gn_addr answer_addr(struct gn_traversal_net *n, enum entry what, uint64_t asked, struct gn_addr live)
+static struct gn_addr answer_addr(struct gn_traversal_io *n, enum entry what, uint64_t asked, struct gn_addr live)
 {
     struct gn_codec x;
 
@@ -190,7 +190,7 @@ static struct gn_addr answer_addr(struct gn_traversal_net *n, enum entry what, u
     return live;
 }
 
-static size_t answer_addrs(struct gn_traversal_net *n, enum entry what, uint64_t asked, struct gn_addr *addrs,
+static size_t answer_addrs(struct gn_traversal_io *n, enum entry what, uint64_t asked, struct gn_addr *addrs,
                            size_t len, size_t cap)
 {
     struct gn_codec x;
@@ -204,7 +204,7 @@ static size_t answer_addrs(struct gn_traversal_net *n, enum entry what, uint64_t
     return len;
 }
 
-static bool net_is_live(const struct gn_traversal_net *n)
+static bool io_is_live(const struct gn_traversal_io *n)
 {
     return n->config.links != NULL;
 }
@@ -217,7 +217,7 @@ static struct gn_slice empty_slice(void)
 /* ---- Inputs ---- */
 
 /* Encodes or decodes an input. `len` is the original length, which exceeds the stored bytes for a truncated packet. */
-static void code_reach_input(struct gn_codec *x, struct gn_traversal_net *n, struct gn_traversal_heard *in, size_t *len)
+static void codec_input(struct gn_codec *x, struct gn_traversal_io *n, struct gn_traversal_event *in, size_t *len)
 {
     n->now = gn_codec_num(x, n->now);
     in->number = gn_codec_num(x, in->number);
@@ -226,12 +226,12 @@ static void code_reach_input(struct gn_codec *x, struct gn_traversal_net *n, str
     gn_codec_slice(x, &in->bytes);
 }
 
-static void record_input(struct gn_traversal_net *n, unsigned what, const struct gn_traversal_heard *in)
+static void record_input(struct gn_traversal_io *n, unsigned what, const struct gn_traversal_event *in)
 {
-    struct gn_traversal_heard copy = *in;
+    struct gn_traversal_event copy = *in;
     size_t len = in->bytes.len;
 
-    if (!net_is_live(n))
+    if (!io_is_live(n))
         return;
     n->now = gn_links_now(n->config.links);
     if (!n->config.sink.put)
@@ -240,33 +240,33 @@ static void record_input(struct gn_traversal_net *n, unsigned what, const struct
 
     if (what == GN_TRAVERSAL_IN_PACKET && len > PACKET_SEEN)
         copy.bytes.len = PACKET_SEEN;
-    code_reach_input(&x, n, &copy, &len);
+    codec_input(&x, n, &copy, &len);
     put_entry(n);
 }
 
-void gn_traversal_net_hear(struct gn_traversal_net *n, const struct gn_traversal_heard *in)
+void gn_traversal_io_record_input(struct gn_traversal_io *n, const struct gn_traversal_event *in)
 {
     record_input(n, in->what, in);
 }
 
 static void on_wanted(void *owner, const struct gn_contact *peer, enum gn_link_kind kind)
 {
-    struct gn_traversal_net *n = owner;
+    struct gn_traversal_io *n = owner;
 
-    record_input(n, WANTED, &(struct gn_traversal_heard){.number = kind, .peer = *peer});
+    record_input(n, WANTED, &(struct gn_traversal_event){.number = kind, .peer = *peer});
     n->config.wanted(n->config.owner, peer, kind);
 }
 
 /* ---- Streams ---- */
 
-static struct gn_traversal_stream *add_stream(struct gn_traversal_net *n, struct gn_link_stream *link,
+static struct gn_traversal_stream *add_stream(struct gn_traversal_io *n, struct gn_link_stream *link,
                                               const struct gn_id *peer)
 {
     struct gn_traversal_stream *s = gn_alloc_zeroed(n->config.alloc, 1, sizeof *s);
 
     if (!s)
         return NULL;
-    s->net = n;
+    s->io = n;
     s->number = ++n->last_stream;
     s->link = link;
     s->peer = *peer;
@@ -277,10 +277,10 @@ static struct gn_traversal_stream *add_stream(struct gn_traversal_net *n, struct
 static void remove_stream(struct gn_traversal_stream *s)
 {
     gn_list_remove(&s->node);
-    gn_alloc_free(s->net->config.alloc, s);
+    gn_alloc_free(s->io->config.alloc, s);
 }
 
-static void take_data(struct gn_traversal_stream *s, struct gn_slice data, bool fin)
+static void deliver_stream_data(struct gn_traversal_stream *s, struct gn_slice data, bool fin)
 {
     if (s->ops->data)
         s->ops->data(s->user, data, fin);
@@ -294,13 +294,13 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     do {
         const struct gn_slice piece = gn_slice_of(data.data, data.len < PIECE_MAX ? data.len : PIECE_MAX);
         data = data.len > piece.len ? gn_slice_of(data.data + piece.len, data.len - piece.len) : empty_slice();
-        record_input(s->net, DATA,
-                     &(struct gn_traversal_heard){.number = s->number << 1U | (fin && data.len == 0), .bytes = piece});
-        take_data(s, piece, fin && data.len == 0);
+        record_input(s->io, DATA,
+                     &(struct gn_traversal_event){.number = s->number << 1U | (fin && data.len == 0), .bytes = piece});
+        deliver_stream_data(s, piece, fin && data.len == 0);
     } while (data.len > 0 && !s->aborted);
 }
 
-static void take_closed(struct gn_traversal_stream *s, enum gn_err err)
+static void deliver_stream_closed(struct gn_traversal_stream *s, enum gn_err err)
 {
     const struct gn_link_stream_ops *ops = s->ops;
     void *user = s->user;
@@ -314,17 +314,17 @@ static void on_closed(void *user, enum gn_err err)
 {
     struct gn_traversal_stream *s = user;
 
-    record_input(s->net, CLOSED, &(struct gn_traversal_heard){.number = s->number << 8U | (uint8_t)err});
-    take_closed(s, err);
+    record_input(s->io, CLOSED, &(struct gn_traversal_event){.number = s->number << 8U | (uint8_t)err});
+    deliver_stream_closed(s, err);
 }
 
 static const struct gn_link_stream_ops stream_ops = {.data = on_data, .closed = on_closed};
 
 /* Passes an inbound stream to its service. Returns NULL if the stream is rejected. */
-static struct gn_traversal_stream *take_accept(const struct served *served, struct gn_link_stream *link,
-                                               const struct gn_contact *peer)
+static struct gn_traversal_stream *deliver_stream_accept(const struct served *served, struct gn_link_stream *link,
+                                                         const struct gn_contact *peer)
 {
-    struct gn_traversal_stream *s = served->accept ? add_stream(served->net, link, &peer->id) : NULL;
+    struct gn_traversal_stream *s = served->accept ? add_stream(served->io, link, &peer->id) : NULL;
 
     if (!s)
         return NULL;
@@ -340,22 +340,22 @@ static void *on_accept(void *owner, struct gn_link_stream *link, const struct gn
 {
     const struct served *served = owner;
 
-    record_input(served->net, ACCEPTED, &(struct gn_traversal_heard){.number = served->kind, .peer = *peer});
+    record_input(served->io, ACCEPTED, &(struct gn_traversal_event){.number = served->kind, .peer = *peer});
     *ops = &stream_ops;
-    return take_accept(served, link, peer);
+    return deliver_stream_accept(served, link, peer);
 }
 
-void gn_traversal_net_serve(struct gn_traversal_net *n, enum gn_link_kind kind, gn_traversal_accept_fn accept,
-                            void *owner)
+void gn_traversal_io_serve(struct gn_traversal_io *n, enum gn_link_kind kind, gn_traversal_accept_fn accept,
+                           void *owner)
 {
-    n->served[kind] = (struct served){.net = n, .kind = kind, .accept = accept, .owner = owner};
-    if (net_is_live(n))
+    n->served[kind] = (struct served){.io = n, .kind = kind, .accept = accept, .owner = owner};
+    if (io_is_live(n))
         gn_links_serve(n->config.links, kind, on_accept, &n->served[kind]);
 }
 
-enum gn_err gn_traversal_net_open(struct gn_traversal_net *n, struct gn_traversal_stream **out,
-                                  const struct gn_contact *peer, enum gn_link_kind kind,
-                                  const struct gn_link_stream_ops *ops, void *user)
+enum gn_err gn_traversal_io_open(struct gn_traversal_io *n, struct gn_traversal_stream **out,
+                                 const struct gn_contact *peer, enum gn_link_kind kind,
+                                 const struct gn_link_stream_ops *ops, void *user)
 {
     struct gn_traversal_stream *s = add_stream(n, NULL, &peer->id);
 
@@ -364,10 +364,9 @@ enum gn_err gn_traversal_net_open(struct gn_traversal_net *n, struct gn_traversa
         return GN_E_NO_MEMORY;
     s->ops = ops;
     s->user = user;
-    enum gn_err err = net_is_live(n) ? gn_links_open(n->config.links, &s->link, peer, kind, &stream_ops, s) : GN_OK;
+    enum gn_err err = io_is_live(n) ? gn_links_open(n->config.links, &s->link, peer, kind, &stream_ops, s) : GN_OK;
 
-    err = (enum gn_err)code_number(n, OPEN, sum_of_question(n, &peer->id, &peer->addr, empty_slice(), kind),
-                                   (uint64_t)err);
+    err = (enum gn_err)code_number(n, OPEN, hash_call(n, &peer->id, &peer->addr, empty_slice(), kind), (uint64_t)err);
     if (err)
         remove_stream(s);
     else
@@ -377,30 +376,29 @@ enum gn_err gn_traversal_net_open(struct gn_traversal_net *n, struct gn_traversa
 
 enum gn_err gn_traversal_stream_write(struct gn_traversal_stream *s, struct gn_slice data, bool fin)
 {
-    struct gn_traversal_net *n = s->net;
-    const enum gn_err err = net_is_live(n) ? gn_link_write(s->link, data, fin) : GN_OK;
+    struct gn_traversal_io *n = s->io;
+    const enum gn_err err = io_is_live(n) ? gn_link_write(s->link, data, fin) : GN_OK;
 
-    return (enum gn_err)code_number(n, WRITE, sum_of_question(n, NULL, NULL, data, s->number << 1U | fin),
-                                    (uint64_t)err);
+    return (enum gn_err)code_number(n, WRITE, hash_call(n, NULL, NULL, data, s->number << 1U | fin), (uint64_t)err);
 }
 
 void gn_traversal_stream_abort(struct gn_traversal_stream *s, enum gn_link_code code)
 {
-    struct gn_traversal_net *n = s->net;
+    struct gn_traversal_io *n = s->io;
 
     s->aborted = true;
-    if (net_is_live(n))
+    if (io_is_live(n))
         gn_link_abort(s->link, code);
-    (void)code_number(n, ABORT, sum_of_question(n, NULL, NULL, empty_slice(), s->number << 8U | (uint8_t)code), 0);
+    (void)code_number(n, ABORT, hash_call(n, NULL, NULL, empty_slice(), s->number << 8U | (uint8_t)code), 0);
 }
 
 void gn_traversal_stream_keep_alive(struct gn_traversal_stream *s, gn_time_us interval)
 {
-    struct gn_traversal_net *n = s->net;
+    struct gn_traversal_io *n = s->io;
 
-    if (net_is_live(n))
+    if (io_is_live(n))
         gn_link_keep_alive(s->link, interval);
-    (void)code_number(n, KEEP_ALIVE, sum_of_question(n, &s->peer, NULL, empty_slice(), interval), 0);
+    (void)code_number(n, KEEP_ALIVE, hash_call(n, &s->peer, NULL, empty_slice(), interval), 0);
 }
 
 const struct gn_id *gn_traversal_stream_peer(const struct gn_traversal_stream *s)
@@ -410,45 +408,45 @@ const struct gn_id *gn_traversal_stream_peer(const struct gn_traversal_stream *s
 
 struct gn_addr gn_traversal_stream_addr(const struct gn_traversal_stream *s)
 {
-    struct gn_traversal_net *n = s->net;
-    const struct gn_addr live = net_is_live(n) ? gn_link_addr(s->link) : (struct gn_addr){.family = GN_ADDR_NONE};
+    struct gn_traversal_io *n = s->io;
+    const struct gn_addr live = io_is_live(n) ? gn_link_addr(s->link) : (struct gn_addr){.family = GN_ADDR_NONE};
 
     return answer_addr(n, ADDR, s->number, live);
 }
 
 /* ---- The links ---- */
 
-bool gn_traversal_net_uses(struct gn_traversal_net *n, const struct gn_addr *addr)
+bool gn_traversal_io_uses(struct gn_traversal_io *n, const struct gn_addr *addr)
 {
-    return code_number(n, USES, sum_of_question(n, NULL, addr, empty_slice(), 0),
-                       net_is_live(n) && gn_links_uses(n->config.links, addr)) != 0;
+    return code_number(n, USES, hash_call(n, NULL, addr, empty_slice(), 0),
+                       io_is_live(n) && gn_links_uses(n->config.links, addr)) != 0;
 }
 
-bool gn_traversal_net_hears(struct gn_traversal_net *n, const struct gn_id *peer)
+bool gn_traversal_io_hears(struct gn_traversal_io *n, const struct gn_id *peer)
 {
-    return code_number(n, HEARS, sum_of_question(n, peer, NULL, empty_slice(), 0),
-                       net_is_live(n) && gn_links_hears(n->config.links, peer)) != 0;
+    return code_number(n, HEARS, hash_call(n, peer, NULL, empty_slice(), 0),
+                       io_is_live(n) && gn_links_hears(n->config.links, peer)) != 0;
 }
 
-bool gn_traversal_net_connected(struct gn_traversal_net *n, const struct gn_id *peer)
+bool gn_traversal_io_connected(struct gn_traversal_io *n, const struct gn_id *peer)
 {
-    return code_number(n, CONNECTED, sum_of_question(n, peer, NULL, empty_slice(), 0),
-                       net_is_live(n) && gn_links_connected(n->config.links, peer)) != 0;
+    return code_number(n, CONNECTED, hash_call(n, peer, NULL, empty_slice(), 0),
+                       io_is_live(n) && gn_links_connected(n->config.links, peer)) != 0;
 }
 
-bool gn_traversal_net_retry(struct gn_traversal_net *n)
+bool gn_traversal_io_retry(struct gn_traversal_io *n)
 {
-    return code_number(n, LOOK_AGAIN, 0, net_is_live(n) && gn_links_retry(n->config.links)) != 0;
+    return code_number(n, LOOK_AGAIN, 0, io_is_live(n) && gn_links_retry(n->config.links)) != 0;
 }
 
-bool gn_traversal_net_link(struct gn_traversal_net *n, struct gn_traversal_link *out, const struct gn_id *peer)
+bool gn_traversal_io_link(struct gn_traversal_io *n, struct gn_traversal_link *out, const struct gn_id *peer)
 {
     struct gn_link_info info = {.since = 0};
-    bool found = net_is_live(n) && gn_link_info_find(n->config.links, &info, peer);
+    bool found = io_is_live(n) && gn_link_info_find(n->config.links, &info, peer);
     struct gn_codec x;
 
     *out = (struct gn_traversal_link){.addr = info.peer.addr, .since = info.since, .path_since = info.path_since};
-    if (open_answer(n, &x, LINK, sum_of_question(n, peer, NULL, empty_slice(), 0))) {
+    if (open_answer(n, &x, LINK, hash_call(n, peer, NULL, empty_slice(), 0))) {
         found = gn_codec_flag(&x, found);
         gn_codec_addr(&x, &out->addr);
         out->since = gn_codec_num(&x, out->since);
@@ -458,66 +456,66 @@ bool gn_traversal_net_link(struct gn_traversal_net *n, struct gn_traversal_link 
     return found;
 }
 
-size_t gn_traversal_net_verified(struct gn_traversal_net *n, struct gn_addr out[GN_LINKS_VERIFIED_MAX],
-                                 const struct gn_id *peer)
+size_t gn_traversal_io_verified(struct gn_traversal_io *n, struct gn_addr out[GN_LINKS_VERIFIED_MAX],
+                                const struct gn_id *peer)
 {
-    const size_t len = net_is_live(n) ? gn_links_verified(n->config.links, out, peer) : 0;
+    const size_t len = io_is_live(n) ? gn_links_verified(n->config.links, out, peer) : 0;
 
-    return answer_addrs(n, VERIFIED, sum_of_question(n, peer, NULL, empty_slice(), 0), out, len, GN_LINKS_VERIFIED_MAX);
+    return answer_addrs(n, VERIFIED, hash_call(n, peer, NULL, empty_slice(), 0), out, len, GN_LINKS_VERIFIED_MAX);
 }
 
-void gn_traversal_net_way(struct gn_traversal_net *n, const struct gn_id *peer, const struct gn_addr *addr)
+void gn_traversal_io_way(struct gn_traversal_io *n, const struct gn_id *peer, const struct gn_addr *addr)
 {
-    if (net_is_live(n))
+    if (io_is_live(n))
         gn_links_way(n->config.links, peer, addr);
-    (void)code_number(n, WAY, sum_of_question(n, peer, addr, empty_slice(), 0), 0);
+    (void)code_number(n, WAY, hash_call(n, peer, addr, empty_slice(), 0), 0);
 }
 
-void gn_traversal_net_ways_over(struct gn_traversal_net *n, const struct gn_id *peer)
+void gn_traversal_io_ways_over(struct gn_traversal_io *n, const struct gn_id *peer)
 {
-    if (net_is_live(n))
+    if (io_is_live(n))
         gn_links_ways_over(n->config.links, peer);
-    (void)code_number(n, WAYS_OVER, sum_of_question(n, peer, NULL, empty_slice(), 0), 0);
+    (void)code_number(n, WAYS_OVER, hash_call(n, peer, NULL, empty_slice(), 0), 0);
 }
 
 /* ---- The node ---- */
 
-void gn_traversal_net_probe(struct gn_traversal_net *n, uint64_t cookie, const struct gn_contact *to, bool aside)
+void gn_traversal_io_probe(struct gn_traversal_io *n, uint64_t cookie, const struct gn_contact *to, bool aside)
 {
-    if (net_is_live(n) && aside && n->config.calls->probe_aside)
+    if (io_is_live(n) && aside && n->config.calls->probe_aside)
         n->config.calls->probe_aside(n->config.ctx, cookie, to);
-    else if (net_is_live(n))
+    else if (io_is_live(n))
         n->config.calls->probe(n->config.ctx, cookie, to);
-    (void)code_number(n, PROBE, sum_of_question(n, &to->id, &to->addr, empty_slice(), cookie), 0);
+    (void)code_number(n, PROBE, hash_call(n, &to->id, &to->addr, empty_slice(), cookie), 0);
 }
 
-void gn_traversal_net_send(struct gn_traversal_net *n, const struct gn_punch_packet *packet)
+void gn_traversal_io_send(struct gn_traversal_io *n, const struct gn_punch_packet *packet)
 {
     const struct gn_slice bytes = gn_slice_of(packet->bytes, sizeof packet->bytes);
 
-    if (net_is_live(n))
+    if (io_is_live(n))
         n->config.calls->send(n->config.ctx, &packet->to, packet->ttl, bytes);
-    (void)code_number(n, SEND, sum_of_question(n, NULL, &packet->to, bytes, packet->ttl), 0);
+    (void)code_number(n, SEND, hash_call(n, NULL, &packet->to, bytes, packet->ttl), 0);
 }
 
-void gn_traversal_net_forward(struct gn_traversal_net *n, const struct gn_addr *to, uint64_t token,
-                              const struct gn_udp_packet *packet)
+void gn_traversal_io_forward(struct gn_traversal_io *n, const struct gn_addr *to, uint64_t token,
+                             const struct gn_udp_packet *packet)
 {
-    if (net_is_live(n))
+    if (io_is_live(n))
         n->config.calls->forward(n->config.ctx, to, token, packet);
-    (void)code_number(n, FORWARD, sum_of_question(n, NULL, to, empty_slice(), token), 0);
+    (void)code_number(n, FORWARD, hash_call(n, NULL, to, empty_slice(), token), 0);
 }
 
-void gn_traversal_net_deliver(struct gn_traversal_net *n, const struct gn_udp_packet *packet)
+void gn_traversal_io_deliver(struct gn_traversal_io *n, const struct gn_udp_packet *packet)
 {
-    (void)code_number(n, DELIVER, sum_of_question(n, NULL, &packet->remote, empty_slice(), packet->len), 0);
-    if (net_is_live(n))
+    (void)code_number(n, DELIVER, hash_call(n, NULL, &packet->remote, empty_slice(), packet->len), 0);
+    if (io_is_live(n))
         n->config.calls->deliver(n->config.ctx, packet);
 }
 
-size_t gn_traversal_net_relays(struct gn_traversal_net *n, struct gn_contact out[GN_TRAVERSAL_CANDIDATES])
+size_t gn_traversal_io_relays(struct gn_traversal_io *n, struct gn_contact out[GN_TRAVERSAL_CANDIDATES])
 {
-    size_t len = net_is_live(n) ? n->config.calls->relays(n->config.ctx, out, GN_TRAVERSAL_CANDIDATES) : 0;
+    size_t len = io_is_live(n) ? n->config.calls->relays(n->config.ctx, out, GN_TRAVERSAL_CANDIDATES) : 0;
     struct gn_codec x;
 
     if (!open_answer(n, &x, RELAYS, 0))
@@ -529,86 +527,86 @@ size_t gn_traversal_net_relays(struct gn_traversal_net *n, struct gn_contact out
     return len;
 }
 
-size_t gn_traversal_net_addrs(struct gn_traversal_net *n, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX])
+size_t gn_traversal_io_addrs(struct gn_traversal_io *n, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX])
 {
-    const size_t len = net_is_live(n) ? n->config.calls->addrs(n->config.ctx, out) : 0;
+    const size_t len = io_is_live(n) ? n->config.calls->addrs(n->config.ctx, out) : 0;
 
     return answer_addrs(n, ADDRS, 0, out, len, GN_NAT_CANDIDATES_ADDRS_MAX);
 }
 
-struct gn_addr gn_traversal_net_observed(struct gn_traversal_net *n)
+struct gn_addr gn_traversal_io_observed(struct gn_traversal_io *n)
 {
     return answer_addr(n, OBSERVED, 0,
-                       net_is_live(n) ? n->config.calls->observed(n->config.ctx)
-                                      : (struct gn_addr){.family = GN_ADDR_NONE});
+                       io_is_live(n) ? n->config.calls->observed(n->config.ctx)
+                                     : (struct gn_addr){.family = GN_ADDR_NONE});
 }
 
-bool gn_traversal_net_peek_dialled(const struct gn_traversal_net *n)
+bool gn_traversal_io_peek_dialled(const struct gn_traversal_io *n)
 {
-    return net_is_live(n) && n->config.calls->is_dialled(n->config.ctx);
+    return io_is_live(n) && n->config.calls->is_dialled(n->config.ctx);
 }
 
-bool gn_traversal_net_is_dialled(struct gn_traversal_net *n)
+bool gn_traversal_io_is_dialled(struct gn_traversal_io *n)
 {
-    return code_number(n, IS_DIALLED, 0, gn_traversal_net_peek_dialled(n)) != 0;
+    return code_number(n, IS_DIALLED, 0, gn_traversal_io_peek_dialled(n)) != 0;
 }
 
-bool gn_traversal_net_needs_relay(struct gn_traversal_net *n)
+bool gn_traversal_io_needs_relay(struct gn_traversal_io *n)
 {
-    const bool live = net_is_live(n) && n->config.calls->needs_relay && n->config.calls->needs_relay(n->config.ctx);
+    const bool live = io_is_live(n) && n->config.calls->needs_relay && n->config.calls->needs_relay(n->config.ctx);
 
     return code_number(n, NEEDS_RELAY, 0, live) != 0;
 }
 
-bool gn_traversal_net_lookup(struct gn_traversal_net *n, const struct gn_id *peer)
+bool gn_traversal_io_lookup(struct gn_traversal_io *n, const struct gn_id *peer)
 {
-    return code_number(n, LOOK_UP, sum_of_question(n, peer, NULL, empty_slice(), 0),
-                       net_is_live(n) && n->config.calls->look_up(n->config.ctx, peer)) != 0;
+    return code_number(n, LOOK_UP, hash_call(n, peer, NULL, empty_slice(), 0),
+                       io_is_live(n) && n->config.calls->look_up(n->config.ctx, peer)) != 0;
 }
 
-void gn_traversal_net_find_node(struct gn_traversal_net *n, const struct gn_id *peer)
+void gn_traversal_io_find_node(struct gn_traversal_io *n, const struct gn_id *peer)
 {
-    if (net_is_live(n) && n->config.calls->find_node)
+    if (io_is_live(n) && n->config.calls->find_node)
         n->config.calls->find_node(n->config.ctx, peer);
-    (void)code_number(n, FIND_NODE, sum_of_question(n, peer, NULL, empty_slice(), 0), 0);
+    (void)code_number(n, FIND_NODE, hash_call(n, peer, NULL, empty_slice(), 0), 0);
 }
 
-bool gn_traversal_net_publish(struct gn_traversal_net *n, struct gn_slice ways)
+bool gn_traversal_io_publish(struct gn_traversal_io *n, struct gn_slice candidates)
 {
-    return code_number(n, PUBLISH, sum_of_question(n, NULL, NULL, ways, 0),
-                       net_is_live(n) && n->config.calls->publish(n->config.ctx, ways)) != 0;
+    return code_number(n, PUBLISH, hash_call(n, NULL, NULL, candidates, 0),
+                       io_is_live(n) && n->config.calls->publish(n->config.ctx, candidates)) != 0;
 }
 
-bool gn_traversal_net_searches(const struct gn_traversal_net *n)
+bool gn_traversal_io_searches(const struct gn_traversal_io *n)
 {
-    return net_is_live(n) ? n->config.calls->hold != NULL : n->config.searches;
+    return io_is_live(n) ? n->config.calls->hold != NULL : n->config.searches;
 }
 
-void gn_traversal_net_hold(struct gn_traversal_net *n, const struct gn_punch_packet *packet)
+void gn_traversal_io_hold(struct gn_traversal_io *n, const struct gn_punch_packet *packet)
 {
-    if (net_is_live(n))
+    if (io_is_live(n))
         (void)n->config.calls->hold(n->config.ctx, packet); /* The search can work even if only some ports open. */
-    (void)code_number(n, HOLD, sum_of_question(n, NULL, &packet->to, empty_slice(), 0), 0);
+    (void)code_number(n, HOLD, hash_call(n, NULL, &packet->to, empty_slice(), 0), 0);
 }
 
-void gn_traversal_net_release(struct gn_traversal_net *n)
+void gn_traversal_io_release(struct gn_traversal_io *n)
 {
-    if (!gn_traversal_net_searches(n))
+    if (!gn_traversal_io_searches(n))
         return;
-    if (net_is_live(n))
+    if (io_is_live(n))
         n->config.calls->release(n->config.ctx);
     (void)code_number(n, RELEASE, 0, 0);
 }
 
-void gn_traversal_net_wake(struct gn_traversal_net *n)
+void gn_traversal_io_wake(struct gn_traversal_io *n)
 {
-    if (net_is_live(n))
+    if (io_is_live(n))
         n->config.calls->wake(n->config.ctx);
 }
 
 /* ---- Replay ---- */
 
-static struct gn_traversal_stream *stream_of(const struct gn_traversal_net *n, uint64_t number)
+static struct gn_traversal_stream *stream_of(const struct gn_traversal_io *n, uint64_t number)
 {
     GN_LIST_FOR (node, &n->streams) {
         struct gn_traversal_stream *s = GN_CONTAINER_OF(node, struct gn_traversal_stream, node);
@@ -619,20 +617,20 @@ static struct gn_traversal_stream *stream_of(const struct gn_traversal_net *n, u
 }
 
 /* Replays a DATA or CLOSED entry. Returns false if its stream does not exist or accepts no data. */
-static bool take_stream(struct gn_traversal_net *n, unsigned what, const struct gn_traversal_heard *in)
+static bool replay_stream_entry(struct gn_traversal_io *n, unsigned what, const struct gn_traversal_event *in)
 {
     struct gn_traversal_stream *s = stream_of(n, what == DATA ? in->number >> 1U : in->number >> 8U);
 
     if (!s || (what == DATA && s->aborted))
         return false;
     if (what == DATA)
-        take_data(s, in->bytes, (in->number & 1U) != 0);
+        deliver_stream_data(s, in->bytes, (in->number & 1U) != 0);
     else
-        take_closed(s, (enum gn_err)(uint8_t)in->number);
+        deliver_stream_closed(s, (enum gn_err)(uint8_t)in->number);
     return true;
 }
 
-static bool dispatch_input(struct gn_traversal_net *n, unsigned what, struct gn_traversal_heard *in)
+static bool dispatch_input(struct gn_traversal_io *n, unsigned what, struct gn_traversal_event *in)
 {
     if (what < GN_TRAVERSAL_INPUTS) {
         in->what = (enum gn_traversal_input)what;
@@ -640,21 +638,21 @@ static bool dispatch_input(struct gn_traversal_net *n, unsigned what, struct gn_
         return true;
     }
     if (what == DATA || what == CLOSED)
-        return take_stream(n, what, in);
+        return replay_stream_entry(n, what, in);
     if (in->number == 0 || in->number >= GN_LINK_KINDS)
         return false;
     if (what == WANTED)
         n->config.wanted(n->config.owner, &in->peer, (enum gn_link_kind)in->number);
     else
-        (void)take_accept(&n->served[in->number], NULL, &in->peer);
+        (void)deliver_stream_accept(&n->served[in->number], NULL, &in->peer);
     return true;
 }
 
-enum gn_err gn_traversal_net_repeat(struct gn_traversal_net *n)
+enum gn_err gn_traversal_io_replay(struct gn_traversal_io *n)
 {
     struct gn_reader *r = &n->record;
     struct gn_codec x = {.r = r};
-    struct gn_traversal_heard in = {.number = 0};
+    struct gn_traversal_event in = {.number = 0};
     size_t len = 0;
 
     if (n->err || gn_reader_left(r) == 0)
@@ -665,7 +663,7 @@ enum gn_err gn_traversal_net_repeat(struct gn_traversal_net *n)
         fail_replay(n, GN_E_CHANGED);
         return n->err;
     }
-    code_reach_input(&x, n, &in, &len);
+    codec_input(&x, n, &in, &len);
     if (what == 0 || x.bad || r->failed || in.bytes.len > len) {
         fail_replay(n, GN_E_MALFORMED);
         return n->err;
@@ -688,14 +686,14 @@ enum gn_err gn_traversal_net_repeat(struct gn_traversal_net *n)
 
 /* ---- Creation and destruction ---- */
 
-gn_time_us gn_traversal_net_now(const struct gn_traversal_net *n)
+gn_time_us gn_traversal_io_now(const struct gn_traversal_io *n)
 {
     return n->now;
 }
 
-enum gn_err gn_traversal_net_new(struct gn_traversal_net **out, const struct gn_traversal_net_config *config)
+enum gn_err gn_traversal_io_new(struct gn_traversal_io **out, const struct gn_traversal_io_config *config)
 {
-    struct gn_traversal_net *n = gn_alloc_zeroed(config->alloc, 1, sizeof *n);
+    struct gn_traversal_io *n = gn_alloc_zeroed(config->alloc, 1, sizeof *n);
 
     *out = NULL;
     if (!n)
@@ -712,23 +710,23 @@ enum gn_err gn_traversal_net_new(struct gn_traversal_net **out, const struct gn_
     return GN_OK;
 }
 
-void gn_traversal_net_stop(struct gn_traversal_net *n)
+void gn_traversal_io_stop(struct gn_traversal_io *n)
 {
-    if (net_is_live(n)) {
+    if (io_is_live(n)) {
         gn_links_set_finder(n->config.links, NULL, NULL);
         gn_qlimit_set_lookup(gn_links_quic(n->config.links), NULL, NULL);
     }
 }
 
-void gn_traversal_net_close(struct gn_traversal_net *n)
+void gn_traversal_io_close(struct gn_traversal_io *n)
 {
-    if (net_is_live(n))
+    if (io_is_live(n))
         return;
     for (struct gn_list_node *node; (node = gn_list_first(&n->streams));)
-        take_closed(GN_CONTAINER_OF(node, struct gn_traversal_stream, node), GN_E_CANCELLED);
+        deliver_stream_closed(GN_CONTAINER_OF(node, struct gn_traversal_stream, node), GN_E_CANCELLED);
 }
 
-void gn_traversal_net_free(struct gn_traversal_net *n)
+void gn_traversal_io_free(struct gn_traversal_io *n)
 {
     if (!n)
         return;

@@ -12,7 +12,7 @@
 #include "transport/quic/qlimit.h"
 #include "transport/traversal/env.h"
 
-struct gn_traversal_net;
+struct gn_traversal_io;
 struct gn_traversal_stream;
 
 /* The kinds of input that the node passes to the engine. */
@@ -27,14 +27,14 @@ enum gn_traversal_input {
     GN_TRAVERSAL_INPUTS
 };
 
-struct gn_traversal_heard {
+struct gn_traversal_event {
     enum gn_traversal_input what;
     uint64_t number;
     struct gn_contact peer;
     struct gn_slice bytes;
 };
 
-struct gn_traversal_net_config {
+struct gn_traversal_io_config {
     const struct gn_alloc *alloc;
     struct gn_links *links; /* Borrowed. NULL selects replay. */
     const struct gn_traversal_calls *calls;
@@ -45,7 +45,7 @@ struct gn_traversal_net_config {
     bool searches;                 /* During replay, true if the recorded node supported port searches. */
     /* `wanted` reports that the links need a path to a peer. `take` delivers the next input during replay. */
     void (*wanted)(void *owner, const struct gn_contact *peer, enum gn_link_kind kind);
-    void (*take)(void *owner, const struct gn_traversal_heard *in);
+    void (*take)(void *owner, const struct gn_traversal_event *in);
     /* This callback only reads the state of the engine, so its calls are not recorded. */
     gn_qlimit_lookup_fn lookup_limit;
     void *owner;
@@ -62,40 +62,40 @@ struct gn_traversal_link {
     gn_time_us path_since;
 };
 
-GN_MUST_CHECK enum gn_err gn_traversal_net_new(struct gn_traversal_net **out,
-                                               const struct gn_traversal_net_config *config);
+GN_MUST_CHECK enum gn_err gn_traversal_io_new(struct gn_traversal_io **out,
+                                              const struct gn_traversal_io_config *config);
 /* Ends the streams that are still open after a replay. In a live node, the links end the streams instead. */
-void gn_traversal_net_close(struct gn_traversal_net *n);
-void gn_traversal_net_free(struct gn_traversal_net *n); /* `n` may be NULL. */
+void gn_traversal_io_close(struct gn_traversal_io *n);
+void gn_traversal_io_free(struct gn_traversal_io *n); /* `n` may be NULL. */
 /* Removes the engine's callbacks from the links. */
-void gn_traversal_net_stop(struct gn_traversal_net *n);
+void gn_traversal_io_stop(struct gn_traversal_io *n);
 
 /* Records an input and updates the current time. Call this function before handling each input. */
-void gn_traversal_net_hear(struct gn_traversal_net *n, const struct gn_traversal_heard *in);
+void gn_traversal_io_record_input(struct gn_traversal_io *n, const struct gn_traversal_event *in);
 /* Replays the next input. Returns GN_E_NOT_FOUND at the end of the recording, GN_E_MALFORMED if the recording is
  * damaged, and GN_E_CHANGED if the engine's calls differ from the recorded calls. */
-GN_MUST_CHECK enum gn_err gn_traversal_net_repeat(struct gn_traversal_net *n);
+GN_MUST_CHECK enum gn_err gn_traversal_io_replay(struct gn_traversal_io *n);
 
 /* Returns the arrival time of the input that is being handled. */
-gn_time_us gn_traversal_net_now(const struct gn_traversal_net *n);
+gn_time_us gn_traversal_io_now(const struct gn_traversal_io *n);
 
 /* Recorded wrappers for the functions of link/links.h, link/link_paths.h and link/link_info.h. */
-bool gn_traversal_net_uses(struct gn_traversal_net *n, const struct gn_addr *addr);
-bool gn_traversal_net_hears(struct gn_traversal_net *n, const struct gn_id *peer);
-bool gn_traversal_net_connected(struct gn_traversal_net *n, const struct gn_id *peer);
-bool gn_traversal_net_retry(struct gn_traversal_net *n);
-bool gn_traversal_net_link(struct gn_traversal_net *n, struct gn_traversal_link *out, const struct gn_id *peer);
-size_t gn_traversal_net_verified(struct gn_traversal_net *n, struct gn_addr out[GN_LINKS_VERIFIED_MAX],
-                                 const struct gn_id *peer);
-void gn_traversal_net_way(struct gn_traversal_net *n, const struct gn_id *peer, const struct gn_addr *addr);
-void gn_traversal_net_ways_over(struct gn_traversal_net *n, const struct gn_id *peer);
+bool gn_traversal_io_uses(struct gn_traversal_io *n, const struct gn_addr *addr);
+bool gn_traversal_io_hears(struct gn_traversal_io *n, const struct gn_id *peer);
+bool gn_traversal_io_connected(struct gn_traversal_io *n, const struct gn_id *peer);
+bool gn_traversal_io_retry(struct gn_traversal_io *n);
+bool gn_traversal_io_link(struct gn_traversal_io *n, struct gn_traversal_link *out, const struct gn_id *peer);
+size_t gn_traversal_io_verified(struct gn_traversal_io *n, struct gn_addr out[GN_LINKS_VERIFIED_MAX],
+                                const struct gn_id *peer);
+void gn_traversal_io_way(struct gn_traversal_io *n, const struct gn_id *peer, const struct gn_addr *addr);
+void gn_traversal_io_ways_over(struct gn_traversal_io *n, const struct gn_id *peer);
 
 /* Recorded wrappers for streams. Received data is consumed automatically. */
-void gn_traversal_net_serve(struct gn_traversal_net *n, enum gn_link_kind kind, gn_traversal_accept_fn accept,
-                            void *owner);
-GN_MUST_CHECK enum gn_err gn_traversal_net_open(struct gn_traversal_net *n, struct gn_traversal_stream **out,
-                                                const struct gn_contact *peer, enum gn_link_kind kind,
-                                                const struct gn_link_stream_ops *ops, void *user);
+void gn_traversal_io_serve(struct gn_traversal_io *n, enum gn_link_kind kind, gn_traversal_accept_fn accept,
+                           void *owner);
+GN_MUST_CHECK enum gn_err gn_traversal_io_open(struct gn_traversal_io *n, struct gn_traversal_stream **out,
+                                               const struct gn_contact *peer, enum gn_link_kind kind,
+                                               const struct gn_link_stream_ops *ops, void *user);
 GN_MUST_CHECK enum gn_err gn_traversal_stream_write(struct gn_traversal_stream *s, struct gn_slice data, bool fin);
 void gn_traversal_stream_abort(struct gn_traversal_stream *s, enum gn_link_code code);
 void gn_traversal_stream_keep_alive(struct gn_traversal_stream *s, gn_time_us interval);
@@ -103,26 +103,25 @@ const struct gn_id *gn_traversal_stream_peer(const struct gn_traversal_stream *s
 struct gn_addr gn_traversal_stream_addr(const struct gn_traversal_stream *s);
 
 /* Recorded wrappers for the callbacks in struct gn_traversal_calls. */
-void gn_traversal_net_probe(struct gn_traversal_net *n, uint64_t cookie, const struct gn_contact *to, bool aside);
-void gn_traversal_net_send(struct gn_traversal_net *n, const struct gn_punch_packet *packet);
-void gn_traversal_net_forward(struct gn_traversal_net *n, const struct gn_addr *to, uint64_t token,
-                              const struct gn_udp_packet *packet);
+void gn_traversal_io_probe(struct gn_traversal_io *n, uint64_t cookie, const struct gn_contact *to, bool aside);
+void gn_traversal_io_send(struct gn_traversal_io *n, const struct gn_punch_packet *packet);
+void gn_traversal_io_forward(struct gn_traversal_io *n, const struct gn_addr *to, uint64_t token,
+                             const struct gn_udp_packet *packet);
 /* Passes a relayed packet to QUIC. This must be the last call for an input, because the packet may trigger further
  * inputs. */
-void gn_traversal_net_deliver(struct gn_traversal_net *n, const struct gn_udp_packet *packet);
-size_t gn_traversal_net_relays(struct gn_traversal_net *n, struct gn_contact out[GN_TRAVERSAL_CANDIDATES]);
-size_t gn_traversal_net_addrs(struct gn_traversal_net *n, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX]);
-struct gn_addr gn_traversal_net_observed(struct gn_traversal_net *n);
-bool gn_traversal_net_is_dialled(struct gn_traversal_net *n);
-bool gn_traversal_net_peek_dialled(
-    const struct gn_traversal_net *n); /* For statistics only. The call is not recorded. */
-bool gn_traversal_net_needs_relay(struct gn_traversal_net *n);
-bool gn_traversal_net_lookup(struct gn_traversal_net *n, const struct gn_id *peer);
-void gn_traversal_net_find_node(struct gn_traversal_net *n, const struct gn_id *peer);
-bool gn_traversal_net_publish(struct gn_traversal_net *n, struct gn_slice ways);
-bool gn_traversal_net_searches(const struct gn_traversal_net *n); /* Returns true if the node supports port searches. */
-void gn_traversal_net_hold(struct gn_traversal_net *n, const struct gn_punch_packet *packet);
-void gn_traversal_net_release(struct gn_traversal_net *n);
-void gn_traversal_net_wake(struct gn_traversal_net *n);
+void gn_traversal_io_deliver(struct gn_traversal_io *n, const struct gn_udp_packet *packet);
+size_t gn_traversal_io_relays(struct gn_traversal_io *n, struct gn_contact out[GN_TRAVERSAL_CANDIDATES]);
+size_t gn_traversal_io_addrs(struct gn_traversal_io *n, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX]);
+struct gn_addr gn_traversal_io_observed(struct gn_traversal_io *n);
+bool gn_traversal_io_is_dialled(struct gn_traversal_io *n);
+bool gn_traversal_io_peek_dialled(const struct gn_traversal_io *n); /* For statistics only. The call is not recorded. */
+bool gn_traversal_io_needs_relay(struct gn_traversal_io *n);
+bool gn_traversal_io_lookup(struct gn_traversal_io *n, const struct gn_id *peer);
+void gn_traversal_io_find_node(struct gn_traversal_io *n, const struct gn_id *peer);
+bool gn_traversal_io_publish(struct gn_traversal_io *n, struct gn_slice candidates);
+bool gn_traversal_io_searches(const struct gn_traversal_io *n); /* Returns true if the node supports port searches. */
+void gn_traversal_io_hold(struct gn_traversal_io *n, const struct gn_punch_packet *packet);
+void gn_traversal_io_release(struct gn_traversal_io *n);
+void gn_traversal_io_wake(struct gn_traversal_io *n);
 
 #endif

@@ -7,17 +7,17 @@
 #include "transport/traversal/io.h"
 
 #define REFUSED_MAX 64U
-#define ANSWER_WITHIN GN_SECONDS(15) /* A probe, a handshake and the request take up to five round trips. */
-#define KEEP_ALIVE GN_SECONDS(17)    /* Shorter than the 30 s after which home routers drop a mapping. */
+#define RESERVE_TIMEOUT GN_SECONDS(15) /* A probe, a handshake and the request take up to five round trips. */
+#define KEEP_ALIVE GN_SECONDS(17)      /* Shorter than the 30 s after which home routers drop a mapping. */
 /* Delays before contacting a relay again after it never responded, refused (it may have just started), or was lost. */
 #define AGAIN_NEVER_HEARD GN_SECONDS(600)
 #define AGAIN_REFUSED GN_SECONDS(15)
 #define AGAIN_LOST GN_SECONDS(5)
 
-enum state { FREE, ASKING, UP };
+enum state { FREE, RESERVING, UP };
 
-struct place {
-    struct gn_traversal_home *home;
+struct slot {
+    struct gn_traversal_relay_client *client;
     enum state state;
     struct gn_contact relay;
     struct gn_traversal_stream *stream;
@@ -33,58 +33,58 @@ struct refused {
     gn_time_us until;
 };
 
-struct gn_traversal_home {
-    struct gn_traversal_home_config config;
-    struct place places[GN_TRAVERSAL_RELAYS];
+struct gn_traversal_relay_client {
+    struct gn_traversal_relay_client_config config;
+    struct slot slots[GN_TRAVERSAL_RELAYS];
     struct refused refused[REFUSED_MAX]; /* Ring buffer of relays that must not be contacted yet. */
     size_t refused_next;
 };
 
 /* ---- Choosing a relay ---- */
 
-static void rest_relay(struct gn_traversal_home *home, const struct gn_id *id, gn_time_us wait)
+static void rest_relay(struct gn_traversal_relay_client *client, const struct gn_id *id, gn_time_us wait)
 {
-    home->refused[home->refused_next] =
-        (struct refused){.id = *id, .until = gn_time_add(gn_traversal_net_now(home->config.env->net), wait)};
-    home->refused_next = (home->refused_next + 1) % REFUSED_MAX;
+    client->refused[client->refused_next] =
+        (struct refused){.id = *id, .until = gn_time_add(gn_traversal_io_now(client->config.env->io), wait)};
+    client->refused_next = (client->refused_next + 1) % REFUSED_MAX;
 }
 
-static bool may_ask_relay(const struct gn_traversal_home *home, const struct gn_contact *peer, gn_time_us now)
+static bool may_ask_relay(const struct gn_traversal_relay_client *client, const struct gn_contact *peer, gn_time_us now)
 {
     for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
-        if (home->places[i].state != FREE && gn_id_eq(&home->places[i].relay.id, &peer->id))
+        if (client->slots[i].state != FREE && gn_id_eq(&client->slots[i].relay.id, &peer->id))
             return false;
     for (size_t i = 0; i < REFUSED_MAX; i++)
-        if (home->refused[i].until > now && gn_id_eq(&home->refused[i].id, &peer->id))
+        if (client->refused[i].until > now && gn_id_eq(&client->refused[i].id, &peer->id))
             return false;
     return true;
 }
 
 /* Returns true if another reservation is in the same network as `c`, so that both relays could fail together. */
-static bool is_near(const struct gn_traversal_home *home, const struct gn_contact *c)
+static bool is_near(const struct gn_traversal_relay_client *client, const struct gn_contact *c)
 {
     for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
-        if (home->places[i].state != FREE &&
-            gn_addr_wide_group(&home->places[i].relay.addr) == gn_addr_wide_group(&c->addr))
+        if (client->slots[i].state != FREE &&
+            gn_addr_wide_group(&client->slots[i].relay.addr) == gn_addr_wide_group(&c->addr))
             return true;
     return false;
 }
 
 /* Chooses a relay at random to spread the load, preferring a network that is not yet used. Returns false if none is
  * available. */
-static bool choose_relay(struct gn_traversal_home *home, struct gn_contact *out)
+static bool choose_relay(struct gn_traversal_relay_client *client, struct gn_contact *out)
 {
-    const struct gn_traversal_env *env = home->config.env;
+    const struct gn_traversal_env *env = client->config.env;
     struct gn_contact peers[GN_TRAVERSAL_CANDIDATES];
-    const gn_time_us now = gn_traversal_net_now(home->config.env->net);
-    const size_t len = gn_traversal_net_relays(env->net, peers);
+    const gn_time_us now = gn_traversal_io_now(client->config.env->io);
+    const size_t len = gn_traversal_io_relays(env->io, peers);
     size_t best = 0;
 
     for (size_t i = 0; i < len; i++) {
-        if (!may_ask_relay(home, &peers[i], now))
+        if (!may_ask_relay(client, &peers[i], now))
             continue;
         const size_t rank =
-            1 + (size_t)gn_rng_below(home->config.env->rng, 1000) + (is_near(home, &peers[i]) ? 0 : 1000);
+            1 + (size_t)gn_rng_below(client->config.env->rng, 1000) + (is_near(client, &peers[i]) ? 0 : 1000);
         if (rank > best) {
             best = rank;
             *out = peers[i];
@@ -95,18 +95,18 @@ static bool choose_relay(struct gn_traversal_home *home, struct gn_contact *out)
 
 /* ---- Reservations ---- */
 
-static void send_reserve(struct place *p)
+static void send_reserve(struct slot *p)
 {
     uint8_t bytes[GN_RELAY_FRAME_MAX];
     const size_t len = gn_relay_frame_write(bytes, &(struct gn_relay_frame){.type = GN_RELAY_RESERVE});
 
     if (gn_traversal_stream_write(p->stream, gn_slice_of(bytes, len), false)) /* A timeout will end the reservation. */
-        GN_LOG(p->home->config.env->log, GN_LOG_DEBUG, "reach.relay.full", GN_F_ID("relay", &p->relay.id));
+        GN_LOG(p->client->config.env->log, GN_LOG_DEBUG, "reach.relay.full", GN_F_ID("relay", &p->relay.id));
 }
 
-static void on_reserved(struct place *p, const struct gn_relay_frame *f)
+static void on_reserved(struct slot *p, const struct gn_relay_frame *f)
 {
-    const gn_time_us now = gn_traversal_net_now(p->home->config.env->net);
+    const gn_time_us now = gn_traversal_io_now(p->client->config.env->io);
     const bool fresh = p->state != UP;
 
     p->renew_at = gn_time_add(now, GN_SECONDS(f->seconds) / 2U);
@@ -116,27 +116,27 @@ static void on_reserved(struct place *p, const struct gn_relay_frame *f)
         return;
     p->relay.addr = gn_traversal_stream_addr(p->stream);
     gn_traversal_stream_keep_alive(p->stream, KEEP_ALIVE);
-    GN_LOG(p->home->config.env->log, GN_LOG_INFO, "reach.relay.reserved", GN_F_ID("relay", &p->relay.id),
+    GN_LOG(p->client->config.env->log, GN_LOG_INFO, "reach.relay.reserved", GN_F_ID("relay", &p->relay.id),
            GN_F_ADDR("addr", &p->relay.addr));
-    p->home->config.changed(p->home->config.owner);
+    p->client->config.changed(p->client->config.owner);
 }
 
-static void on_incoming(const struct place *p, const struct gn_relay_frame *f)
+static void on_incoming(const struct slot *p, const struct gn_relay_frame *f)
 {
     const struct gn_circuit circuit = {
         .relay = p->relay, .token = f->token, .peer = f->id, .seen = f->addr, .inbound = true};
     struct gn_addr name;
 
-    if (gn_circuits_seen(p->home->config.env->circuits, &p->relay.id, f->token, &f->addr))
+    if (gn_circuits_seen(p->client->config.env->circuits, &p->relay.id, f->token, &f->addr))
         return; /* A repeated INCOMING reports the peer's new address. */
-    const enum gn_err err = gn_circuits_add(p->home->config.env->circuits, &name, &circuit);
+    const enum gn_err err = gn_circuits_add(p->client->config.env->circuits, &name, &circuit);
 
     if (err)
-        GN_LOG(p->home->config.env->log, GN_LOG_WARN, "reach.circuit.failed", GN_F_ID("peer", &f->id),
+        GN_LOG(p->client->config.env->log, GN_LOG_WARN, "reach.circuit.failed", GN_F_ID("peer", &f->id),
                GN_F_ERR("err", err));
 }
 
-static void on_frame(struct place *p, const struct gn_relay_frame *f)
+static void on_frame(struct slot *p, const struct gn_relay_frame *f)
 {
     struct gn_addr name;
 
@@ -145,15 +145,15 @@ static void on_frame(struct place *p, const struct gn_relay_frame *f)
     else if (f->type == GN_RELAY_INCOMING)
         on_incoming(p, f);
     else if (f->type == GN_RELAY_LIMIT)
-        gn_circuits_set_limit(p->home->config.env->circuits, &p->relay.id, f->token, f->rate, f->burst);
+        gn_circuits_set_limit(p->client->config.env->circuits, &p->relay.id, f->token, f->rate, f->burst);
     else if (f->type == GN_RELAY_ENDED &&
-             gn_circuits_find(p->home->config.env->circuits, &name, &p->relay.id, f->token))
-        gn_circuits_remove(p->home->config.env->circuits, &name);
+             gn_circuits_find(p->client->config.env->circuits, &name, &p->relay.id, f->token))
+        gn_circuits_remove(p->client->config.env->circuits, &name);
 }
 
 static void on_data(void *user, struct gn_slice data, bool fin)
 {
-    struct place *p = user;
+    struct slot *p = user;
     struct gn_relay_frame f;
     enum gn_err err = GN_OK;
 
@@ -165,62 +165,62 @@ static void on_data(void *user, struct gn_slice data, bool fin)
 }
 
 /* Removes all inbound circuits through `relay`. */
-static void drop_circuits(struct gn_traversal_home *home, const struct gn_id *relay)
+static void drop_circuits(struct gn_traversal_relay_client *client, const struct gn_id *relay)
 {
     struct gn_addr name;
     const struct gn_circuit *c = NULL;
     uint32_t cursor = 0;
 
-    while (gn_circuits_next(home->config.env->circuits, &cursor, &name, &c))
+    while (gn_circuits_next(client->config.env->circuits, &cursor, &name, &c))
         if (c->inbound && gn_id_eq(&c->relay.id, relay))
-            gn_circuits_remove(home->config.env->circuits, &name);
+            gn_circuits_remove(client->config.env->circuits, &name);
 }
 
 static void on_closed(void *user, enum gn_err err)
 {
-    struct place *p = user;
-    struct gn_traversal_home *home = p->home;
+    struct slot *p = user;
+    struct gn_traversal_relay_client *client = p->client;
     const bool was_up = p->state == UP;
     struct gn_contact relays[GN_NAT_CANDIDATES_RELAYS_MAX];
 
-    GN_LOG(home->config.env->log, was_up ? GN_LOG_INFO : GN_LOG_DEBUG,
+    GN_LOG(client->config.env->log, was_up ? GN_LOG_INFO : GN_LOG_DEBUG,
            was_up ? "reach.relay.lost" : "reach.relay.refused", GN_F_ID("relay", &p->relay.id), GN_F_ERR("err", err));
     /* Without any working relay, the silence may be an outage of this node's own uplink. */
-    const bool retry_soon = p->refused || gn_traversal_home_relays(home, relays) == 0;
+    const bool retry_soon = p->refused || gn_traversal_relay_client_relays(client, relays) == 0;
 
-    rest_relay(home, &p->relay.id, was_up ? AGAIN_LOST : retry_soon ? AGAIN_REFUSED : AGAIN_NEVER_HEARD);
-    drop_circuits(home, &p->relay.id);
-    *p = (struct place){.home = home};
+    rest_relay(client, &p->relay.id, was_up ? AGAIN_LOST : retry_soon ? AGAIN_REFUSED : AGAIN_NEVER_HEARD);
+    drop_circuits(client, &p->relay.id);
+    *p = (struct slot){.client = client};
     if (was_up)
-        home->config.changed(home->config.owner);
+        client->config.changed(client->config.owner);
 }
 
 static const struct gn_link_stream_ops ops = {.data = on_data, .closed = on_closed};
 
-static void request_reservation(struct gn_traversal_home *home, struct place *p)
+static void request_reservation(struct gn_traversal_relay_client *client, struct slot *p)
 {
-    if (!choose_relay(home, &p->relay))
+    if (!choose_relay(client, &p->relay))
         return;
-    const enum gn_err err = gn_traversal_net_open(home->config.env->net, &p->stream, &p->relay, GN_LINK_RELAY, &ops, p);
+    const enum gn_err err = gn_traversal_io_open(client->config.env->io, &p->stream, &p->relay, GN_LINK_RELAY, &ops, p);
 
     if (err) {
-        rest_relay(home, &p->relay.id, AGAIN_LOST);
+        rest_relay(client, &p->relay.id, AGAIN_LOST);
         return;
     }
-    p->state = ASKING;
-    p->since = gn_traversal_net_now(home->config.env->net);
+    p->state = RESERVING;
+    p->since = gn_traversal_io_now(client->config.env->io);
     send_reserve(p);
 }
 
-void gn_traversal_home_tick(struct gn_traversal_home *home, bool wanted)
+void gn_traversal_relay_client_tick(struct gn_traversal_relay_client *client, bool wanted)
 {
-    const gn_time_us now = gn_traversal_net_now(home->config.env->net);
+    const gn_time_us now = gn_traversal_io_now(client->config.env->io);
 
     for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++) {
-        struct place *p = &home->places[i];
+        struct slot *p = &client->slots[i];
         if (p->state == FREE && wanted)
-            request_reservation(home, p);
-        else if (p->state == ASKING && gn_time_sub(now, p->since) > ANSWER_WITHIN)
+            request_reservation(client, p);
+        else if (p->state == RESERVING && gn_time_sub(now, p->since) > RESERVE_TIMEOUT)
             gn_traversal_stream_abort(p->stream, GN_LINK_DONE);
         else if (p->state == UP && !wanted)
             gn_traversal_stream_abort(p->stream, GN_LINK_DONE);
@@ -231,14 +231,15 @@ void gn_traversal_home_tick(struct gn_traversal_home *home, bool wanted)
     }
 }
 
-size_t gn_traversal_home_seen(const struct gn_traversal_home *home, struct gn_addr out[GN_NAT_CANDIDATES_SEEN_MAX])
+size_t gn_traversal_relay_client_seen(const struct gn_traversal_relay_client *client,
+                                      struct gn_addr out[GN_NAT_CANDIDATES_SEEN_MAX])
 {
-    const struct place *a = &home->places[0], *b = &home->places[1];
+    const struct slot *a = &client->slots[0], *b = &client->slots[1];
     size_t len = 0;
 
     if (a->since > b->since) {
         a = b;
-        b = &home->places[0];
+        b = &client->slots[0];
     }
     if (a->state == UP)
         out[len++] = a->seen;
@@ -247,39 +248,40 @@ size_t gn_traversal_home_seen(const struct gn_traversal_home *home, struct gn_ad
     return len;
 }
 
-void gn_traversal_home_show(struct gn_traversal_home *home)
+void gn_traversal_relay_client_renew(struct gn_traversal_relay_client *client)
 {
     for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
-        if (home->places[i].state == UP)
-            send_reserve(&home->places[i]);
+        if (client->slots[i].state == UP)
+            send_reserve(&client->slots[i]);
 }
 
-size_t gn_traversal_home_relays(const struct gn_traversal_home *home,
-                                struct gn_contact out[GN_NAT_CANDIDATES_RELAYS_MAX])
+size_t gn_traversal_relay_client_relays(const struct gn_traversal_relay_client *client,
+                                        struct gn_contact out[GN_NAT_CANDIDATES_RELAYS_MAX])
 {
     size_t len = 0;
 
     for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
-        if (home->places[i].state == UP)
-            out[len++] = home->places[i].relay;
+        if (client->slots[i].state == UP)
+            out[len++] = client->slots[i].relay;
     return len;
 }
 
-enum gn_err gn_traversal_home_new(struct gn_traversal_home **out, const struct gn_traversal_home_config *config)
+enum gn_err gn_traversal_relay_client_new(struct gn_traversal_relay_client **out,
+                                          const struct gn_traversal_relay_client_config *config)
 {
-    struct gn_traversal_home *home = gn_alloc_zeroed(config->env->alloc, 1, sizeof *home);
+    struct gn_traversal_relay_client *client = gn_alloc_zeroed(config->env->alloc, 1, sizeof *client);
 
-    *out = home;
-    if (!home)
+    *out = client;
+    if (!client)
         return GN_E_NO_MEMORY;
-    home->config = *config;
+    client->config = *config;
     for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
-        home->places[i].home = home;
+        client->slots[i].client = client;
     return GN_OK;
 }
 
-void gn_traversal_home_free(struct gn_traversal_home *home)
+void gn_traversal_relay_client_free(struct gn_traversal_relay_client *client)
 {
-    if (home)
-        gn_alloc_free(home->config.env->alloc, home);
+    if (client)
+        gn_alloc_free(client->config.env->alloc, client);
 }

@@ -10,25 +10,27 @@
 
 #define GN_TRAVERSAL_RELAYS 2U /* Number of concurrent reservations, so that one relay may fail. */
 
-struct gn_traversal_home;
+struct gn_traversal_relay_client;
 
-struct gn_traversal_home_config {
+struct gn_traversal_relay_client_config {
     const struct gn_traversal_env *env; /* Borrowed. Inbound circuits are added to env->circuits. */
     void (*changed)(void *owner);       /* Called from the event loop when the set of relays changes. */
     void *owner;
 };
 
-GN_MUST_CHECK enum gn_err gn_traversal_home_new(struct gn_traversal_home **out,
-                                                const struct gn_traversal_home_config *config);
-void gn_traversal_home_free(struct gn_traversal_home *home); /* Call after the links have stopped. NULL is allowed. */
+GN_MUST_CHECK enum gn_err gn_traversal_relay_client_new(struct gn_traversal_relay_client **out,
+                                                        const struct gn_traversal_relay_client_config *config);
+void gn_traversal_relay_client_free(
+    struct gn_traversal_relay_client *client); /* Call after the links have stopped. NULL is allowed. */
 /* Requests, renews and ends reservations. Call about once per second, with `wanted` true if the node needs relays. */
-void gn_traversal_home_tick(struct gn_traversal_home *home, bool wanted);
+void gn_traversal_relay_client_tick(struct gn_traversal_relay_client *client, bool wanted);
 /* Fills `out` with this node's addresses as its relays see them, newest last, and returns their number. */
-size_t gn_traversal_home_seen(const struct gn_traversal_home *home, struct gn_addr out[GN_NAT_CANDIDATES_SEEN_MAX]);
+size_t gn_traversal_relay_client_seen(const struct gn_traversal_relay_client *client,
+                                      struct gn_addr out[GN_NAT_CANDIDATES_SEEN_MAX]);
 /* Renews all reservations immediately, so that the relays learn of a changed address. */
-void gn_traversal_home_show(struct gn_traversal_home *home);
+void gn_traversal_relay_client_renew(struct gn_traversal_relay_client *client);
 /* Fills `out` with the relays at which this node has a reservation, and returns their number. */
-size_t gn_traversal_home_relays(const struct gn_traversal_home *home,
-                                struct gn_contact out[GN_NAT_CANDIDATES_RELAYS_MAX]);
+size_t gn_traversal_relay_client_relays(const struct gn_traversal_relay_client *client,
+                                        struct gn_contact out[GN_NAT_CANDIDATES_RELAYS_MAX]);
 
 #endif

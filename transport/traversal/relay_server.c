@@ -9,98 +9,99 @@
 #include "transport/traversal/io.h"
 
 /* A client's stream to this relay, for one reservation or one circuit. */
-struct visitor {
+struct client {
     struct gn_list_node node;
-    struct gn_traversal_serve *serve;
+    struct gn_traversal_relay_server *server;
     struct gn_traversal_stream *stream;
     struct gn_relay_reader reader;
     gn_time_us until; /* Expiry time of the reservation, or 0 if there is none. */
     uint64_t token;   /* The token of the initiator's end of the circuit. */
     bool has_circuit;
-    bool deaf; /* True if a write failed, usually because the client is not reading. */
+    bool write_failed; /* True if a write failed, usually because the client is not reading. */
 };
 
-struct gn_traversal_serve {
-    struct gn_traversal_serve_config config;
+struct gn_traversal_relay_server {
+    struct gn_traversal_relay_server_config config;
     struct gn_relay *relay;
-    struct gn_list visitors;
+    struct gn_list clients;
 };
 
-static void send_visitor_frame(struct visitor *v, const struct gn_relay_frame *frame)
+static void send_client_frame(struct client *v, const struct gn_relay_frame *frame)
 {
     uint8_t bytes[GN_RELAY_FRAME_MAX];
     const size_t len = gn_relay_frame_write(bytes, frame);
 
     if (gn_traversal_stream_write(v->stream, gn_slice_of(bytes, len), false))
-        v->deaf = true;
+        v->write_failed = true;
 }
 
-static void refuse_visitor(struct visitor *v, enum gn_relay_reason reason)
+static void refuse_client(struct client *v, enum gn_relay_reason reason)
 {
-    send_visitor_frame(v, &(struct gn_relay_frame){.type = GN_RELAY_REFUSED, .reason = (uint8_t)reason});
+    send_client_frame(v, &(struct gn_relay_frame){.type = GN_RELAY_REFUSED, .reason = (uint8_t)reason});
 }
 
-static void on_reserve(struct visitor *v)
+static void on_reserve(struct client *v)
 {
-    struct gn_traversal_serve *s = v->serve;
+    struct gn_traversal_relay_server *s = v->server;
     const struct gn_contact peer = {.id = *gn_traversal_stream_peer(v->stream),
                                     .addr = gn_traversal_stream_addr(v->stream)};
 
     if (!s->config.willing(s->config.owner)) {
-        refuse_visitor(v, GN_RELAY_NO_RELAY);
+        refuse_client(v, GN_RELAY_NO_RELAY);
         return;
     }
     if (gn_addr_is_relayed(&peer.addr) || gn_relay_reserve(s->relay, &peer, v)) { /* Relays cannot be chained. */
-        refuse_visitor(v, GN_RELAY_FULL);
+        refuse_client(v, GN_RELAY_FULL);
         return;
     }
-    v->until = gn_time_add(gn_traversal_net_now(s->config.env->net), GN_TRAVERSAL_RESERVATION);
-    send_visitor_frame(v, &(struct gn_relay_frame){.type = GN_RELAY_RESERVED,
-                                                   .seconds = (uint32_t)(GN_TRAVERSAL_RESERVATION / GN_SECONDS(1)),
-                                                   .rate = (uint32_t)s->config.relay.circuit_rate,
-                                                   .addr = peer.addr});
+    v->until = gn_time_add(gn_traversal_io_now(s->config.env->io), GN_TRAVERSAL_RESERVATION);
+    send_client_frame(v, &(struct gn_relay_frame){.type = GN_RELAY_RESERVED,
+                                                  .seconds = (uint32_t)(GN_TRAVERSAL_RESERVATION / GN_SECONDS(1)),
+                                                  .rate = (uint32_t)s->config.relay.circuit_rate,
+                                                  .addr = peer.addr});
 }
 
-static void announce_limit(const struct gn_traversal_serve *s, const struct gn_relay_end *end)
+static void announce_limit(const struct gn_traversal_relay_server *s, const struct gn_relay_end *end)
 {
     const struct gn_relay_config *c = &s->config.relay;
 
     if (c->circuit_rate > 0)
-        send_visitor_frame(end->user, &(struct gn_relay_frame){.type = GN_RELAY_LIMIT,
-                                                               .token = end->token,
-                                                               .rate = (uint32_t)c->circuit_rate,
-                                                               .burst = (uint32_t)c->circuit_burst});
+        send_client_frame(end->user, &(struct gn_relay_frame){.type = GN_RELAY_LIMIT,
+                                                              .token = end->token,
+                                                              .rate = (uint32_t)c->circuit_rate,
+                                                              .burst = (uint32_t)c->circuit_burst});
 }
 
-static void on_connect(struct visitor *v, const struct gn_id *target)
+static void on_connect(struct client *v, const struct gn_id *target)
 {
-    struct gn_traversal_serve *s = v->serve;
-    const struct gn_contact asker = {.id = *gn_traversal_stream_peer(v->stream),
-                                     .addr = gn_traversal_stream_addr(v->stream)};
+    struct gn_traversal_relay_server *s = v->server;
+    const struct gn_contact initiator = {.id = *gn_traversal_stream_peer(v->stream),
+                                         .addr = gn_traversal_stream_addr(v->stream)};
     struct gn_relay_end ends[2];
 
-    if (v->has_circuit || gn_addr_is_relayed(&asker.addr)) {
-        refuse_visitor(v, GN_RELAY_BUSY);
+    if (v->has_circuit || gn_addr_is_relayed(&initiator.addr)) {
+        refuse_client(v, GN_RELAY_BUSY);
         return;
     }
     const enum gn_err err =
-        gn_relay_connect(s->relay, ends, &asker, v, target, gn_traversal_net_now(s->config.env->net));
+        gn_relay_connect(s->relay, ends, &initiator, v, target, gn_traversal_io_now(s->config.env->io));
 
     if (err) {
-        refuse_visitor(v, err == GN_E_NOT_FOUND ? GN_RELAY_UNKNOWN : GN_RELAY_BUSY);
+        refuse_client(v, err == GN_E_NOT_FOUND ? GN_RELAY_UNKNOWN : GN_RELAY_BUSY);
         return;
     }
     v->has_circuit = true;
     v->token = ends[0].token;
     ends[1].peer.addr =
         /* The target may have moved since it made the reservation. */
-        gn_traversal_stream_addr(((const struct visitor *)ends[1].user)->stream);
+        gn_traversal_stream_addr(((const struct client *)ends[1].user)->stream);
     gn_relay_moved(s->relay, ends[1].token, &ends[1].peer.addr);
     /* Notify the target first, so that it knows the circuit when the first packet arrives. */
-    send_visitor_frame(ends[1].user,
-                       &(struct gn_relay_frame){
-                           .type = GN_RELAY_INCOMING, .token = ends[1].token, .id = asker.id, .addr = asker.addr});
-    send_visitor_frame(
+    send_client_frame(ends[1].user, &(struct gn_relay_frame){.type = GN_RELAY_INCOMING,
+                                                             .token = ends[1].token,
+                                                             .id = initiator.id,
+                                                             .addr = initiator.addr});
+    send_client_frame(
         v, &(struct gn_relay_frame){.type = GN_RELAY_CONNECTED, .token = ends[0].token, .addr = ends[1].peer.addr});
     announce_limit(s, &ends[0]);
     announce_limit(s, &ends[1]);
@@ -108,7 +109,7 @@ static void on_connect(struct visitor *v, const struct gn_id *target)
 
 static void on_data(void *user, struct gn_slice data, bool fin)
 {
-    struct visitor *v = user;
+    struct client *v = user;
     struct gn_relay_frame frame;
     enum gn_err err = GN_OK;
 
@@ -124,16 +125,16 @@ static void on_data(void *user, struct gn_slice data, bool fin)
 
 static void notify_circuit_ended(const struct gn_relay_end *end)
 {
-    struct visitor *v = end->user;
+    struct client *v = end->user;
 
     if (v)
-        send_visitor_frame(v, &(struct gn_relay_frame){.type = GN_RELAY_ENDED, .token = end->token});
+        send_client_frame(v, &(struct gn_relay_frame){.type = GN_RELAY_ENDED, .token = end->token});
 }
 
 static void on_closed(void *user, enum gn_err err)
 {
-    struct visitor *v = user;
-    struct gn_traversal_serve *s = v->serve;
+    struct client *v = user;
+    struct gn_traversal_relay_server *s = v->server;
     struct gn_relay_end other;
 
     (void)err;
@@ -147,33 +148,33 @@ static void on_closed(void *user, enum gn_err err)
 
 static const struct gn_link_stream_ops ops = {.data = on_data, .closed = on_closed};
 
-static void *accept_visitor(void *owner, struct gn_traversal_stream *stream, const struct gn_contact *peer,
-                            const struct gn_link_stream_ops **out)
+static void *accept_client(void *owner, struct gn_traversal_stream *stream, const struct gn_contact *peer,
+                           const struct gn_link_stream_ops **out)
 {
-    struct gn_traversal_serve *s = owner;
-    struct visitor *v = gn_alloc_zeroed(s->config.env->alloc, 1, sizeof *v);
+    struct gn_traversal_relay_server *s = owner;
+    struct client *v = gn_alloc_zeroed(s->config.env->alloc, 1, sizeof *v);
 
     (void)peer;
     if (!v)
         return NULL;
-    v->serve = s;
+    v->server = s;
     v->stream = stream;
-    gn_list_push_back(&s->visitors, &v->node);
+    gn_list_push_back(&s->clients, &v->node);
     *out = &ops;
     return v;
 }
 
 /* ---- Packets ---- */
 
-bool gn_traversal_serve_packet(struct gn_traversal_serve *s, const struct gn_udp_packet *packet)
+bool gn_traversal_relay_server_packet(struct gn_traversal_relay_server *s, const struct gn_udp_packet *packet)
 {
     const uint64_t token = gn_load_u64(packet->data + 1);
-    const gn_time_us now = gn_traversal_net_now(s->config.env->net);
+    const gn_time_us now = gn_traversal_io_now(s->config.env->io);
     struct gn_relay_end to;
     enum gn_err err = gn_relay_pass(s->relay, &to, token, &packet->remote, packet->len, now);
 
     if (err == GN_E_CHANGED) { /* Accept a new source address only if QUIC has validated it for that client. */
-        const struct visitor *v = to.user;
+        const struct client *v = to.user;
         const struct gn_addr at = v ? gn_traversal_stream_addr(v->stream) : (struct gn_addr){.family = GN_ADDR_NONE};
         if (!gn_addr_eq(&at, &packet->remote))
             return true;
@@ -181,30 +182,30 @@ bool gn_traversal_serve_packet(struct gn_traversal_serve *s, const struct gn_udp
         err = gn_relay_pass(s->relay, &to, token, &packet->remote, packet->len, now);
     }
     if (!err)
-        gn_traversal_net_forward(s->config.env->net, &to.peer.addr, to.token, packet);
+        gn_traversal_io_forward(s->config.env->io, &to.peer.addr, to.token, packet);
     return err != GN_E_NOT_FOUND;
 }
 
 /* ---- Timers, creation and destruction ---- */
 
 /* Reports a client's new address to the other end of its circuit, which needs the address for hole punching. */
-static void notify_moved_peers(struct gn_traversal_serve *s)
+static void notify_moved_peers(struct gn_traversal_relay_server *s)
 {
     struct gn_relay_end to, moved;
-    bool to_asker = false;
+    bool to_initiator = false;
 
-    while (gn_relay_news(s->relay, &to, &moved, &to_asker))
+    while (gn_relay_news(s->relay, &to, &moved, &to_initiator))
         if (to.user)
-            send_visitor_frame(to.user,
-                               &(struct gn_relay_frame){.type = to_asker ? GN_RELAY_CONNECTED : GN_RELAY_INCOMING,
-                                                        .token = to.token,
-                                                        .id = moved.peer.id,
-                                                        .addr = moved.peer.addr});
+            send_client_frame(to.user,
+                              &(struct gn_relay_frame){.type = to_initiator ? GN_RELAY_CONNECTED : GN_RELAY_INCOMING,
+                                                       .token = to.token,
+                                                       .id = moved.peer.id,
+                                                       .addr = moved.peer.addr});
 }
 
-void gn_traversal_serve_tick(struct gn_traversal_serve *s)
+void gn_traversal_relay_server_tick(struct gn_traversal_relay_server *s)
 {
-    const gn_time_us now = gn_traversal_net_now(s->config.env->net);
+    const gn_time_us now = gn_traversal_io_now(s->config.env->io);
     struct gn_relay_end ends[2];
 
     notify_moved_peers(s);
@@ -213,22 +214,23 @@ void gn_traversal_serve_tick(struct gn_traversal_serve *s)
         notify_circuit_ended(&ends[0]);
         notify_circuit_ended(&ends[1]);
     }
-    GN_LIST_FOR_SAFE (n, after, &s->visitors) {
-        struct visitor *v = GN_CONTAINER_OF(n, struct visitor, node);
-        if (v->deaf || (v->until > 0 && v->until < now))
+    GN_LIST_FOR_SAFE (n, after, &s->clients) {
+        struct client *v = GN_CONTAINER_OF(n, struct client, node);
+        if (v->write_failed || (v->until > 0 && v->until < now))
             gn_traversal_stream_abort(v->stream, GN_LINK_DONE);
     }
 }
 
-struct gn_relay *gn_traversal_serve_book(const struct gn_traversal_serve *s)
+struct gn_relay *gn_traversal_relay_server_tables(const struct gn_traversal_relay_server *s)
 {
     return s->relay;
 }
 
-enum gn_err gn_traversal_serve_new(struct gn_traversal_serve **out, const struct gn_traversal_serve_config *config)
+enum gn_err gn_traversal_relay_server_new(struct gn_traversal_relay_server **out,
+                                          const struct gn_traversal_relay_server_config *config)
 {
     const struct gn_traversal_env *env = config->env;
-    struct gn_traversal_serve *s = gn_alloc_zeroed(env->alloc, 1, sizeof *s);
+    struct gn_traversal_relay_server *s = gn_alloc_zeroed(env->alloc, 1, sizeof *s);
 
     *out = NULL;
     if (!s)
@@ -236,19 +238,19 @@ enum gn_err gn_traversal_serve_new(struct gn_traversal_serve **out, const struct
     s->config = *config;
     s->config.relay.alloc = env->alloc;
     gn_rng_bytes(env->rng, s->config.relay.rng_seed, sizeof s->config.relay.rng_seed);
-    gn_list_init(&s->visitors);
-    const enum gn_err err = gn_relay_new(&s->relay, &s->config.relay, gn_traversal_net_now(env->net));
+    gn_list_init(&s->clients);
+    const enum gn_err err = gn_relay_new(&s->relay, &s->config.relay, gn_traversal_io_now(env->io));
 
     if (err) {
         gn_alloc_free(env->alloc, s);
         return err;
     }
-    gn_traversal_net_serve(env->net, GN_LINK_RELAY, accept_visitor, s);
+    gn_traversal_io_serve(env->io, GN_LINK_RELAY, accept_client, s);
     *out = s;
     return GN_OK;
 }
 
-void gn_traversal_serve_free(struct gn_traversal_serve *s)
+void gn_traversal_relay_server_free(struct gn_traversal_relay_server *s)
 {
     if (!s)
         return;

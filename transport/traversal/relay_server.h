@@ -14,22 +14,23 @@
 
 #define GN_TRAVERSAL_RESERVATION GN_SECONDS(3600) /* A reservation expires unless it is renewed within this time. */
 
-struct gn_traversal_serve;
+struct gn_traversal_relay_server;
 
-struct gn_traversal_serve_config {
+struct gn_traversal_relay_server_config {
     const struct gn_traversal_env *env; /* Must outlive the module. */
     struct gn_relay_config relay;       /* The fields alloc and rng_seed are taken from `env`. */
     bool (*willing)(void *owner);       /* Returns true if this node currently offers to relay. */
     void *owner;
 };
 
-GN_MUST_CHECK enum gn_err gn_traversal_serve_new(struct gn_traversal_serve **out,
-                                                 const struct gn_traversal_serve_config *config);
-void gn_traversal_serve_free(struct gn_traversal_serve *s); /* Call after the links have stopped. `s` may be NULL. */
+GN_MUST_CHECK enum gn_err gn_traversal_relay_server_new(struct gn_traversal_relay_server **out,
+                                                        const struct gn_traversal_relay_server_config *config);
+void gn_traversal_relay_server_free(
+    struct gn_traversal_relay_server *s); /* Call after the links have stopped. `s` may be NULL. */
 /* Forwards a packet with a relay header. Returns false if its token belongs to no circuit. */
-bool gn_traversal_serve_packet(struct gn_traversal_serve *s, const struct gn_udp_packet *packet);
+bool gn_traversal_relay_server_packet(struct gn_traversal_relay_server *s, const struct gn_udp_packet *packet);
 /* Ends idle circuits and expired reservations. Call about once per second. */
-void gn_traversal_serve_tick(struct gn_traversal_serve *s);
-struct gn_relay *gn_traversal_serve_book(const struct gn_traversal_serve *s);
+void gn_traversal_relay_server_tick(struct gn_traversal_relay_server *s);
+struct gn_relay *gn_traversal_relay_server_tables(const struct gn_traversal_relay_server *s);
 
 #endif

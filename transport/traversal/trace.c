@@ -15,20 +15,20 @@ struct gn_traversal_trace {
 static const struct {
     const char *what, *text;
 } words[] = {
-    [GN_TRAVERSAL_ASKED] = {"asked", "is the peer there? Small packets, up to four"},
-    [GN_TRAVERSAL_ANSWERED] = {"answered", "it answers"},
-    [GN_TRAVERSAL_SILENT] = {"silent", "no answer"},
-    [GN_TRAVERSAL_RECORD_ASKED] = {"record-asked", "asked the network how the peer is reached"},
-    [GN_TRAVERSAL_RECORD_FOUND] = {"record-found", "the peer says how, in a signed record"},
-    [GN_TRAVERSAL_RECORD_NONE] = {"record-none", "the network knows no relay of it"},
-    [GN_TRAVERSAL_RELAY_ASKED] = {"relay-asked", "asked this relay for a way to the peer"},
-    [GN_TRAVERSAL_RELAY_READY] = {"relay-ready", "the relay leads to the peer, and sees it at this address"},
-    [GN_TRAVERSAL_RELAY_FAILED] = {"relay-failed", "no way through this relay"},
-    [GN_TRAVERSAL_PROBED] = {"probed", "for a direct path both sides send now, so that each router lets the other in"},
+    [GN_TRAVERSAL_ASKED] = {"asked", "probing this address with up to four small packets"},
+    [GN_TRAVERSAL_ANSWERED] = {"answered", "the peer responded"},
+    [GN_TRAVERSAL_SILENT] = {"silent", "no response from this address"},
+    [GN_TRAVERSAL_RECORD_ASKED] = {"record-asked", "looking up the peer's addresses and relays in the DHT"},
+    [GN_TRAVERSAL_RECORD_FOUND] = {"record-found", "found the peer's signed record of addresses and relays"},
+    [GN_TRAVERSAL_RECORD_NONE] = {"record-none", "the lookup found no usable relay for the peer"},
+    [GN_TRAVERSAL_RELAY_ASKED] = {"relay-asked", "requesting a circuit to the peer from this relay"},
+    [GN_TRAVERSAL_RELAY_READY] = {"relay-ready", "the relay opened a circuit and sees the peer at this address"},
+    [GN_TRAVERSAL_RELAY_FAILED] = {"relay-failed", "cannot reach the peer through this relay"},
+    [GN_TRAVERSAL_PROBED] = {"probed", "hole punching: sending probes to this address"},
     [GN_TRAVERSAL_SEARCH] = {"search",
-                             "one router takes another port for each peer: many are tried now, for 15 s at most"},
-    [GN_TRAVERSAL_HEARD] = {"heard", "a packet of the peer has come from here"},
-    [GN_TRAVERSAL_OPEN] = {"open", "packets pass both ways: the connection moves here"},
+                             "one NAT uses a different port for each peer; trying random ports for up to 15 s"},
+    [GN_TRAVERSAL_HEARD] = {"heard", "received the peer's probe from this address"},
+    [GN_TRAVERSAL_OPEN] = {"open", "the direct path works; moving the connection to this address"},
     [GN_TRAVERSAL_CLOSED] = {"closed", "no direct path"},
 };
 

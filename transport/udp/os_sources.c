@@ -8,9 +8,8 @@
 #include "base/slice.h"
 #include "transport/udp/os_sockaddr.h"
 
-#define LOOKUPS_PER_SECOND \
-    1000U /* a lookup costs four system calls; beyond this rate, peers are pinned without one \
-           */
+/* A route lookup costs four system calls. Beyond this rate, peers are pinned without a lookup. */
+#define LOOKUPS_PER_SECOND 1000U
 #define REFRESH GN_SECONDS(1)
 
 struct peer_key {

@@ -157,10 +157,11 @@ static size_t advance_train(struct gn_os_udp *s, struct gn_os_udp_out *trains, c
     return o->train.len == 0 ? b->train[i] + 1 : b->train[i];
 }
 
-enum verdict { SEND_AGAIN, SKIP_IT, WAIT };
+enum send_action { SEND_AGAIN, DROP, WAIT };
 
 /* Decides whether to retry, drop or postpone a message that failed with errno `e`. */
-static enum verdict judge_send_error(struct gn_os_udp *s, struct gn_os_udp_out *o, int e, bool segmented, bool *doubt)
+static enum send_action handle_send_error(struct gn_os_udp *s, struct gn_os_udp_out *o, int e, bool segmented,
+                                          bool *gso_suspected)
 {
     struct gn_os_udp_counters *c = &s->counters;
     const bool sourced = !o->no_source && has_ip(&o->train.local);
@@ -183,37 +184,37 @@ static enum verdict judge_send_error(struct gn_os_udp *s, struct gn_os_udp_out *
             break;
         }
         c->unreachable++;
-        return SKIP_IT;
+        return DROP;
     case EIO:
         if (segmented) {
             break;
         }
         c->other_errors++;
-        return SKIP_IT;
+        return DROP;
     case EMSGSIZE:
-        if (*doubt) { /* The earlier failure was caused by the size, so enable offload again. */
+        if (*gso_suspected) { /* The earlier failure was caused by the size, so enable offload again. */
             s->gso = true;
-            *doubt = false;
+            *gso_suspected = false;
         }
         c->too_big++;
-        return SKIP_IT;
+        return DROP;
     case EPERM:
     case EACCES:
         c->not_permitted++;
-        return SKIP_IT;
+        return DROP;
     case EHOSTUNREACH:
     case ENETDOWN:
         c->unreachable++;
-        return SKIP_IT;
+        return DROP;
     case ECONNREFUSED:
         c->refused++;
         return SEND_AGAIN;
     default: /* Treat ENOBUFS, ENOMEM and other errors as packet loss. */
         c->other_errors++;
-        return SKIP_IT;
+        return DROP;
     }
     s->gso = false;
-    *doubt = true;
+    *gso_suspected = true;
     c->gso_fallbacks++;
     return SEND_AGAIN;
 }
@@ -223,7 +224,7 @@ size_t gn_os_udp_send(struct gn_os_udp *s, struct gn_os_udp_out *trains, size_t 
     struct batch b;
     size_t done = 0;
     unsigned errors = 0;
-    bool doubt = false;
+    bool gso_suspected = false;
 
     while (done < count) {
         build_batch(&b, s, trains, done, count);
@@ -241,15 +242,16 @@ size_t gn_os_udp_send(struct gn_os_udp *s, struct gn_os_udp_out *trains, size_t 
             continue;
         }
         struct gn_os_udp_out *o = &trains[b.train[0]];
-        enum verdict v = judge_send_error(s, o, n < 0 ? errno : EAGAIN, b.iov[0].iov_len > o->train.segment, &doubt);
+        enum send_action v =
+            handle_send_error(s, o, n < 0 ? errno : EAGAIN, b.iov[0].iov_len > o->train.segment, &gso_suspected);
 
         if (v == SEND_AGAIN && ++errors > ERRORS_PER_CALL) {
-            v = SKIP_IT;
+            v = DROP;
         }
         if (v == WAIT) {
             break;
         }
-        if (v == SKIP_IT) {
+        if (v == DROP) {
             done = advance_train(s, trains, &b, 0, false);
         }
     }

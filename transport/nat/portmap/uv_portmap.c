@@ -8,8 +8,8 @@
 #include "transport/nat/portmap/uv_portmap_natpmp.h"
 #include "transport/nat/portmap/uv_portmap_upnp.h"
 
-#define GATEWAY_PORT 5351U      /* The server port of PCP and NAT-PMP. */
-#define LAST_WORD GN_SECONDS(3) /* Longest time that closing waits for the router. */
+#define GATEWAY_PORT 5351U          /* The server port of PCP and NAT-PMP. */
+#define CLOSE_TIMEOUT GN_SECONDS(3) /* Longest time that closing waits for the router. */
 
 struct gn_uv_portmap {
     struct gn_uv_portmap_config config;
@@ -239,7 +239,7 @@ void gn_uv_portmap_close(struct gn_uv_portmap *u, void (*closed)(void *data), vo
     u->closing = true;
     u->closed = closed;
     u->closed_data = data;
-    u->close_at = gn_time_add(now_of(u), LAST_WORD);
+    u->close_at = gn_time_add(now_of(u), CLOSE_TIMEOUT);
     gn_portmap_remove(&u->map, now_of(u));
     schedule_portmap_step(u, 0);
 }

@@ -19,8 +19,8 @@ struct reservation {
 struct gn_relay_circuit {
     struct gn_list_node node; /* Entry in r->circuits. */
     struct gn_relay_end ends[2];
-    struct gn_addr told[2]; /* Each end's address as last reported to the other end. */
-    uint64_t group;         /* The initiator's address group. */
+    struct gn_addr reported[2]; /* Each end's address as last reported to the other end. */
+    uint64_t group;             /* The initiator's address group. */
     gn_time_us used_at;
     struct gn_ratelimit bytes;
 };
@@ -188,13 +188,13 @@ static bool add_token(struct gn_relay *r, struct gn_relay_circuit *c, unsigned s
     return true;
 }
 
-enum gn_err gn_relay_connect(struct gn_relay *r, struct gn_relay_end ends[2], const struct gn_contact *asker,
+enum gn_err gn_relay_connect(struct gn_relay *r, struct gn_relay_end ends[2], const struct gn_contact *initiator,
                              void *user, const struct gn_id *target, gn_time_us now)
 {
     struct reservation *v = gn_map_get(&r->reservations, target);
-    const uint64_t group = gn_addr_group(&asker->addr);
+    const uint64_t group = gn_addr_group(&initiator->addr);
 
-    if (!v || gn_id_eq(&asker->id, target)) {
+    if (!v || gn_id_eq(&initiator->id, target)) {
         return GN_E_NOT_FOUND;
     }
     if (!has_circuit_room(r, v, group)) {
@@ -206,12 +206,12 @@ enum gn_err gn_relay_connect(struct gn_relay *r, struct gn_relay_end ends[2], co
     if (!c) {
         return GN_E_NO_MEMORY;
     }
-    c->ends[0].peer = *asker;
+    c->ends[0].peer = *initiator;
     c->ends[0].user = user;
     c->ends[1].peer = v->peer;
     c->ends[1].user = v->user;
-    c->told[0] = asker->addr;
-    c->told[1] = v->peer.addr;
+    c->reported[0] = initiator->addr;
+    c->reported[1] = v->peer.addr;
     c->group = group;
     c->used_at = now;
     gn_ratelimit_init(&c->bytes, r->config.circuit_rate, r->config.circuit_burst, now);
@@ -308,19 +308,19 @@ void gn_relay_moved(struct gn_relay *r, uint64_t token, const struct gn_addr *ad
     }
 }
 
-bool gn_relay_news(struct gn_relay *r, struct gn_relay_end *to, struct gn_relay_end *moved, bool *to_asker)
+bool gn_relay_news(struct gn_relay *r, struct gn_relay_end *to, struct gn_relay_end *moved, bool *to_initiator)
 {
     GN_LIST_FOR (n, &r->circuits) {
         struct gn_relay_circuit *c = GN_CONTAINER_OF(n, struct gn_relay_circuit, node);
 
         for (unsigned i = 0; i < 2; i++) {
-            if (gn_addr_eq(&c->told[i], &c->ends[i].peer.addr)) {
+            if (gn_addr_eq(&c->reported[i], &c->ends[i].peer.addr)) {
                 continue;
             }
-            c->told[i] = c->ends[i].peer.addr;
+            c->reported[i] = c->ends[i].peer.addr;
             *moved = c->ends[i];
             *to = c->ends[1U - i];
-            *to_asker = i == 1U;
+            *to_initiator = i == 1U;
             return true;
         }
     }

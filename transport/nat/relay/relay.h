@@ -65,7 +65,7 @@ void gn_relay_forget(struct gn_relay *r, const void *user);
 /* Creates a circuit, with the initiator in ends[0] and `target` in ends[1]. Returns GN_E_NOT_FOUND if the target has
  * no reservation, and GN_E_FULL if a limit is reached. */
 GN_MUST_CHECK enum gn_err gn_relay_connect(struct gn_relay *r, struct gn_relay_end ends[2],
-                                           const struct gn_contact *asker, void *user, const struct gn_id *target,
+                                           const struct gn_contact *initiator, void *user, const struct gn_id *target,
                                            gn_time_us now);
 /* Ends the circuit with this token, and stores its other end in `other` unless that is NULL. Returns false if the
  * token is unknown. */
@@ -86,7 +86,7 @@ bool gn_relay_spend(struct gn_relay *r, size_t len, gn_time_us now);
 
 /* Finds an unreported address change. `moved` is the end whose address changed, and `to` is the end to notify.
  * Returns false if there is none. */
-bool gn_relay_news(struct gn_relay *r, struct gn_relay_end *to, struct gn_relay_end *moved, bool *to_asker);
+bool gn_relay_news(struct gn_relay *r, struct gn_relay_end *to, struct gn_relay_end *moved, bool *to_initiator);
 
 /* The token bucket that enforces `month`, for saving and restoring its level. Its burst is 0 without a limit. */
 struct gn_ratelimit *gn_relay_month_bucket(struct gn_relay *r);

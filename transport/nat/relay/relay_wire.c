@@ -134,14 +134,14 @@ const char *gn_relay_reason_text(unsigned reason)
 {
     switch (reason) {
     case GN_RELAY_NO_RELAY:
-        return "it is no relay";
+        return "that node does not act as a relay";
     case GN_RELAY_FULL:
         return "the relay is full";
     case GN_RELAY_UNKNOWN:
-        return "the node has no reservation there any more";
+        return "the peer has no reservation at this relay";
     case GN_RELAY_BUSY:
-        return "too many connections from here go through that relay";
+        return "the relay has reached a limit on circuits";
     default:
-        return "the relay refused";
+        return "the relay refused the request";
     }
 }

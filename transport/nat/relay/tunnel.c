@@ -11,8 +11,8 @@
 
 #define ANSWERED GN_SECONDS(600) /* After a peer responds, all protocols may be sent to it for this long. */
 #define OPEN GN_SECONDS(120)     /* A peer's packets are accepted for this long after the last packet to it. */
-#define STRANGERS_PER_S 50U      /* Packets per second to peers that have not responded. */
-#define STRANGERS_BURST 200U
+#define UNSOLICITED_PER_S 50U    /* Packets per second to peers that have not responded. */
+#define UNSOLICITED_BURST 200U
 #define TAG_BYTES 8U
 
 struct peer {
@@ -56,7 +56,7 @@ void gn_tunnel_init(struct gn_tunnel *t, const struct gn_tunnel_config *config, 
     gn_map_init(&t->peers, config->alloc, sizeof(struct key), sizeof(struct peer), GN_TUNNEL_PEERS_MAX);
     gn_map_set_hash_key(&t->peers, config->hash_key);
     gn_seal_keys_net(&t->net, config->net_id);
-    gn_ratelimit_init(&t->strangers, STRANGERS_PER_S, STRANGERS_BURST, now);
+    gn_ratelimit_init(&t->unsolicited, UNSOLICITED_PER_S, UNSOLICITED_BURST, now);
     t->self = config->self;
     t->hidden = config->hidden;
     t->private_peers = config->private_peers;
@@ -101,7 +101,7 @@ bool gn_tunnel_proves_membership(const struct gn_tunnel *t, struct gn_slice data
 }
 
 /* Returns true if the datagram may be sent to an unknown peer: a query of this network or a hole punching probe. */
-static bool is_greeting(const struct gn_tunnel *t, struct gn_slice d)
+static bool is_first_contact(const struct gn_tunnel *t, struct gn_slice d)
 {
     if (d.data[0] == GN_PUNCH_PACKET) {
         return d.len == GN_PUNCH_BYTES;
@@ -138,7 +138,7 @@ bool gn_tunnel_out(struct gn_tunnel *t, const struct gn_addr *to, struct gn_slic
         p->wrote_at = now;
         return gn_demux_classify(NULL, datagram.data, datagram.len) != GN_DEMUX_DROP;
     }
-    if (!is_greeting(t, datagram) || !gn_ratelimit_take(&t->strangers, 1, now)) {
+    if (!is_first_contact(t, datagram) || !gn_ratelimit_take(&t->unsolicited, 1, now)) {
         return false;
     }
     if (!p && gn_map_len(&t->peers) == GN_TUNNEL_PEERS_MAX) {

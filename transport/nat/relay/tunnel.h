@@ -48,7 +48,7 @@ struct gn_tunnel {
     struct gn_map peers; /* Maps an encoded address to the times of the last packets to and from it. */
     struct gn_seal_net net;
     struct gn_id self;
-    struct gn_ratelimit strangers;
+    struct gn_ratelimit unsolicited;
     bool hidden, private_peers;
 };
 

@@ -20,7 +20,7 @@ static unsigned count_agreeing(const struct gn_nat_seen seen[GN_NAT_TYPE_PEERS])
     return most;
 }
 
-static void judge_mapping(struct gn_nat_type *t)
+static void update_mapping(struct gn_nat_type *t)
 {
     const unsigned same = count_agreeing(t->seen);
     const enum gn_nat_mapping result = same + 1 >= GN_NAT_TYPE_PEERS ? GN_NAT_INDEPENDENT /* Tolerate one lying peer. */
@@ -53,7 +53,7 @@ void gn_nat_type_hear(struct gn_nat_type *t, const struct gn_addr *by, const str
     forget_old_sightings(t, group, now);
     t->seen[t->seen_len++] = (struct gn_nat_seen){.group = group, .addr = *addr, .at = now};
     if (t->seen_len == GN_NAT_TYPE_PEERS)
-        judge_mapping(t);
+        update_mapping(t);
 }
 
 void gn_nat_type_set(struct gn_nat_type *t, enum gn_nat_mapping mapping, const struct gn_addr *seen, gn_time_us now)

@@ -138,7 +138,7 @@ static void free_turn_peer(struct gn_turn_peer *p)
     *p = (struct gn_turn_peer){.bind.due = GN_TIME_NEVER};
 }
 
-static void give_turn_peer_news(struct gn_turn_event *ev, struct gn_turn_peer *p)
+static void report_turn_peer_event(struct gn_turn_event *ev, struct gn_turn_peer *p)
 {
     ev->type = p->news;
     ev->peer = p->addr;
@@ -156,7 +156,7 @@ static void step_peer(struct gn_turn *t, struct gn_turn_event *ev, struct gn_tur
         write_turn_request(t, ev, &p->bind, GN_STUN_CHANNEL_BIND, p);
     } else {
         p->news = GN_TURN_REFUSED;
-        give_turn_peer_news(ev, p);
+        report_turn_peer_event(ev, p);
     }
 }
 
@@ -176,7 +176,7 @@ static void step_permit(struct gn_turn *t, struct gn_turn_event *ev, struct gn_t
     }
 }
 
-static bool give_turn_news(struct gn_turn *t, struct gn_turn_event *ev)
+static bool report_turn_event(struct gn_turn *t, struct gn_turn_event *ev)
 {
     if (t->phase == GN_TURN_ENDS) {
         t->phase = GN_TURN_ENDED;
@@ -195,17 +195,17 @@ static bool give_turn_news(struct gn_turn *t, struct gn_turn_event *ev)
 void gn_turn_step(struct gn_turn *t, struct gn_turn_event *ev, gn_time_us now)
 {
     *ev = (struct gn_turn_event){.type = GN_TURN_NOTHING};
-    if (give_turn_news(t, ev) || t->phase == GN_TURN_ENDED)
+    if (report_turn_event(t, ev) || t->phase == GN_TURN_ENDED)
         return;
     if (t->allocation.due <= now) {
         step_allocation(t, ev, now);
-        if (ev->type != GN_TURN_NOTHING || give_turn_news(t, ev))
+        if (ev->type != GN_TURN_NOTHING || report_turn_event(t, ev))
             return;
     }
     for (size_t i = 0; i < GN_TURN_PEERS_MAX && t->phase == GN_TURN_STANDS && ev->type == GN_TURN_NOTHING; i++) {
         struct gn_turn_peer *p = &t->peers[i];
         if (p->news != GN_TURN_NOTHING)
-            give_turn_peer_news(ev, p);
+            report_turn_peer_event(ev, p);
         else if (p->bind.due <= now)
             step_peer(t, ev, p, now);
     }
@@ -230,7 +230,7 @@ gn_time_us gn_turn_deadline(const struct gn_turn *t)
 /* ---- Responses ---- */
 
 /* Stores the realm and nonce from a 401 or 438 challenge. Returns false if the error is a final refusal. */
-static bool take_challenge(struct gn_turn *t, const struct gn_stun *m, unsigned code)
+static bool accept_challenge(struct gn_turn *t, const struct gn_stun *m, unsigned code)
 {
     struct gn_slice realm, nonce;
     if (code != 438 && (code != 401 || t->has_key))
@@ -247,7 +247,7 @@ static void on_allocation(struct gn_turn *t, const struct gn_stun *m, gn_time_us
 {
     uint32_t lifetime_s = 0;
     unsigned code = m->class == GN_STUN_ERROR ? gn_stun_error(m) : 0;
-    if (m->class == GN_STUN_ERROR && take_challenge(t, m, code)) {
+    if (m->class == GN_STUN_ERROR && accept_challenge(t, m, code)) {
         begin_turn_request(t, &t->allocation, now);
         return;
     }
@@ -285,7 +285,7 @@ static void on_bound(struct gn_turn *t, const struct gn_stun *m, struct gn_turn_
         return;
     }
     p->code = gn_stun_error(m);
-    if (take_challenge(t, m, p->code))
+    if (accept_challenge(t, m, p->code))
         begin_turn_request(t, &p->bind, now);
     else
         p->news = GN_TURN_REFUSED;
@@ -293,7 +293,7 @@ static void on_bound(struct gn_turn *t, const struct gn_stun *m, struct gn_turn_
 
 static void on_permit_response(struct gn_turn *t, const struct gn_stun *m, struct gn_turn_permit *p, gn_time_us now)
 {
-    const bool challenged = m->class == GN_STUN_ERROR && take_challenge(t, m, gn_stun_error(m));
+    const bool challenged = m->class == GN_STUN_ERROR && accept_challenge(t, m, gn_stun_error(m));
     p->granted = m->class == GN_STUN_SUCCESS;
     if (p->granted)
         p->valid_to = gn_time_add(now, PERMISSION);
