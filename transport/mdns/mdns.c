@@ -6,14 +6,15 @@
 #include "base/addr_zone.h"
 #include "base/check.h"
 
-#define TTL_S 4500U     /* RFC 6762 section 10 */
-#define HOST_TTL_S 120U /* of what an address or a host's name stands in */
+#define TTL_S 4500U     /* Lifetime of PTR and TXT records (RFC 6762 section 10). */
+#define HOST_TTL_S 120U /* Lifetime of records that contain a host name or an address. */
 #define BURST GN_SECONDS(1)
 #define ASK_MOST GN_HOURS(1)
 #define TELL_FIRST 2U
-#define GOODBYE GN_SECONDS(1) /* a node that says goodbye may have restarted (section 10.1) */
+/* Delay before a goodbye takes effect, in case the node restarts (RFC 6762 section 10.1). */
+#define GOODBYE GN_SECONDS(1)
 
-/* ---- Life ---- */
+/* ---- Initialization ---- */
 
 enum gn_err gn_mdns_init(struct gn_mdns *m, const struct gn_mdns_config *config, struct gn_rng *rng)
 {
@@ -36,7 +37,8 @@ enum gn_err gn_mdns_init(struct gn_mdns *m, const struct gn_mdns_config *config,
     return gn_mdns_name_prepend(&m->instance, label) || gn_mdns_name_prepend(&m->host, label) ? GN_E_INVALID : GN_OK;
 }
 
-static gn_time_us random_answer_time(struct gn_mdns *m, gn_time_us now) /* not all at once (section 6) */
+/* A random delay avoids collisions (RFC 6762 section 6). */
+static gn_time_us random_answer_time(struct gn_mdns *m, gn_time_us now)
 {
     return gn_time_add(now, GN_MS(20) + gn_rng_below(m->rng, GN_MS(100)));
 }
@@ -62,13 +64,14 @@ gn_time_us gn_mdns_deadline(const struct gn_mdns *m)
     return next;
 }
 
-/* ---- What we say ---- */
+/* ---- Sending ---- */
 
-/* All about us, whatever was asked. ttl 0: it is over. */
+/* Writes all of this node's records. If `over` is true, their TTL is 0, which makes the packet a goodbye. */
 static size_t write_self(const struct gn_mdns *m, uint8_t out[GN_MDNS_PACKET_MAX], bool over)
 {
     const uint32_t ttl = over ? 0 : TTL_S, host_ttl = over ? 0 : HOST_TTL_S;
-    const bool listed = m->listed && !over; /* others of the type may be there still */
+    /* Do not withdraw the service type, because other nodes may still offer it. */
+    const bool listed = m->listed && !over;
     uint64_t types = 0;
     struct gn_writer w;
     gn_writer_init(&w, out, GN_MDNS_PACKET_MAX);
@@ -101,8 +104,9 @@ static size_t write_question(const struct gn_mdns *m, uint8_t out[GN_MDNS_PACKET
     gn_writer_init(&w, out, GN_MDNS_PACKET_MAX);
     gn_mdns_put_header(&w, false, 1, 0);
     gn_mdns_put_question(&w, &m->type, GN_MDNS_PTR);
-    gn_mdns_put_ptr(&w, &m->type, &m->instance, TTL_S);   /* we hear this question, too */
-    for (size_t i = 0; i < GN_MDNS_NEIGHBOURS_MAX; i++) { /* a known neighbour need not answer (section 7.1) */
+    /* List this node as a known answer, because it receives its own query. */
+    gn_mdns_put_ptr(&w, &m->type, &m->instance, TTL_S);
+    for (size_t i = 0; i < GN_MDNS_NEIGHBOURS_MAX; i++) { /* Known answers suppress responses (RFC 6762 section 7.1). */
         const struct gn_mdns_entry *e = &m->entries[i];
         struct gn_mdns_name name = m->type;
         const uint32_t left_s = gn_time_seconds(gn_time_sub(e->ends_at, now));
@@ -110,7 +114,7 @@ static size_t write_question(const struct gn_mdns *m, uint8_t out[GN_MDNS_PACKET
             continue;
         struct gn_writer before = w;
         gn_mdns_put_ptr(&w, &m->type, &name, left_s);
-        if (w.overflow) { /* the others will answer */
+        if (w.overflow) { /* The neighbours that do not fit will simply respond. */
             w = before;
             break;
         }
@@ -120,7 +124,7 @@ static size_t write_question(const struct gn_mdns *m, uint8_t out[GN_MDNS_PACKET
     return w.len;
 }
 
-/* ---- What others say ---- */
+/* ---- Receiving ---- */
 
 static struct gn_mdns_entry *find_mdns_neighbour(struct gn_mdns *m, const struct gn_mdns_neighbour *neighbour)
 {
@@ -186,7 +190,7 @@ static void add_neighbour_addr(struct gn_mdns_neighbour *neighbour, const struct
     neighbour->addrs[at] = a;
 }
 
-/* The rest of the message that named this instance. False when there is no text, which all of ours have. */
+/* Reads the TXT, SRV and address records of `instance`. Returns false if the message has no usable TXT record. */
 static bool read_neighbour(struct gn_mdns_neighbour *neighbour, struct gn_mdns_message message,
                            const struct gn_mdns_name *instance)
 {
@@ -215,7 +219,7 @@ static bool read_neighbour(struct gn_mdns_neighbour *neighbour, struct gn_mdns_m
     return has_txt;
 }
 
-/* One instance a message: a node speaks for itself alone. */
+/* Handles a response. Only its first instance counts, because each node announces only itself. */
 static void receive_response(struct gn_mdns *m, struct gn_mdns_message *message, gn_time_us now)
 {
     const struct gn_mdns_message all = *message;
@@ -262,7 +266,7 @@ static void receive_query(struct gn_mdns *m, struct gn_mdns_message *message, gn
     if (!asked || (!needed && knows_us(m, message)))
         return;
     gn_time_us at = random_answer_time(m, now);
-    if (m->told_at) /* once a second is enough for all questions (section 6) */
+    if (m->told_at) /* Respond at most once per second (RFC 6762 section 6). */
         at = gn_time_max(at, gn_time_add(m->told_at, BURST));
     m->tell_at = gn_time_min(m->tell_at, at);
 }
@@ -270,7 +274,7 @@ static void receive_query(struct gn_mdns *m, struct gn_mdns_message *message, gn
 void gn_mdns_receive(struct gn_mdns *m, const uint8_t *data, size_t len, gn_time_us now)
 {
     struct gn_mdns_message message;
-    if (m->tell_at == GN_TIME_NEVER && m->ask_at == GN_TIME_NEVER) /* not begun */
+    if (m->tell_at == GN_TIME_NEVER && m->ask_at == GN_TIME_NEVER) /* gn_mdns_begin has not been called yet. */
         return;
     if (gn_mdns_read(&message, gn_slice_of(data, len)))
         return;
@@ -280,7 +284,7 @@ void gn_mdns_receive(struct gn_mdns *m, const uint8_t *data, size_t len, gn_time
         receive_query(m, &message, now);
 }
 
-/* ---- What is due ---- */
+/* ---- Events ---- */
 
 static bool give_neighbour_news(struct gn_mdns *m, struct gn_mdns_event *ev, gn_time_us now)
 {

@@ -5,7 +5,7 @@
 #include "base/check.h"
 
 #define CLASS_IN 1U
-#define CLASS_TOP_BIT 0x8000U /* of records: forget others; of questions: answer me alone */
+#define CLASS_TOP_BIT 0x8000U /* The cache-flush bit in a record, and the unicast-response bit in a question. */
 #define FLAG_RESPONSE 0x8000U
 #define FLAGS_OPCODE 0x7800U
 #define FLAG_AUTHORITATIVE 0x0400U
@@ -14,7 +14,7 @@
 
 static bool add_label(struct gn_mdns_name *name, const uint8_t *label, size_t len)
 {
-    if (len > GN_MDNS_LABEL_MAX || name->len + len + 2 > GN_MDNS_NAME_MAX) /* the empty label has room, too */
+    if (len > GN_MDNS_LABEL_MAX || name->len + len + 2 > GN_MDNS_NAME_MAX) /* Leave space for the final empty label. */
         return false;
     name->data[name->len++] = (uint8_t)len;
     memcpy(name->data + name->len, label, len);
@@ -55,7 +55,8 @@ static uint8_t lower_label_byte(uint8_t c)
 static bool equal_labels(const uint8_t *a, const uint8_t *b, size_t len)
 {
     for (size_t i = 0; i < len; i++)
-        if (lower_label_byte(a[i]) != lower_label_byte(b[i])) /* lengths of labels are below 64, where no letter is */
+        /* Length bytes are below 64, so case folding does not change them. */
+        if (lower_label_byte(a[i]) != lower_label_byte(b[i]))
             return false;
     return true;
 }
@@ -73,7 +74,8 @@ bool gn_mdns_name_is_child(const struct gn_mdns_name *name, const struct gn_mdns
 
 /* ---- Reading ---- */
 
-/* A pointer leads only backwards (RFC 1035 section 4.1.4), to before the one that led here: so it ends. */
+/* Reads a possibly compressed name. Each pointer must lead further back than the previous one, which rules out
+ * loops. */
 static bool read_name(struct gn_reader *r, struct gn_mdns_name *out)
 {
     struct gn_reader at = *r;
@@ -109,7 +111,7 @@ static bool read_name(struct gn_reader *r, struct gn_mdns_name *out)
 enum gn_err gn_mdns_read(struct gn_mdns_message *out, struct gn_slice bytes)
 {
     gn_reader_init(&out->reader, bytes);
-    (void)gn_reader_u16(&out->reader); /* the id means nothing here (RFC 6762 section 18.1) */
+    (void)gn_reader_u16(&out->reader); /* The message id is ignored (RFC 6762 section 18.1). */
     uint16_t flags = gn_reader_u16(&out->reader);
     out->response = (flags & FLAG_RESPONSE) != 0;
     out->questions = gn_reader_u16(&out->reader);
@@ -138,16 +140,16 @@ bool gn_mdns_next_question(struct gn_mdns_message *m, struct gn_mdns_question *o
     return false;
 }
 
-/* What the types that we know have in their data. False: malformed. */
+/* Parses the data of a known record type. Returns false if it is malformed. */
 static bool read_data(const struct gn_mdns_message *m, struct gn_mdns_record *out, size_t end)
 {
-    struct gn_reader r = m->reader; /* names in it may point to anywhere before */
+    struct gn_reader r = m->reader; /* Compressed names may point to any earlier part of the message. */
     r.len = end;
     out->port = 0;
     out->target.len = 0;
     switch (out->type) {
     case GN_MDNS_SRV:
-        (void)gn_reader_u32(&r); /* priority and weight: there is one of each name */
+        (void)gn_reader_u32(&r); /* Skip the priority and the weight. */
         out->port = gn_reader_u16(&r);
         return !r.failed && read_name(&r, &out->target);
     case GN_MDNS_PTR:
@@ -215,7 +217,8 @@ static void put_head(struct gn_writer *w, const struct gn_mdns_name *name, enum 
     GN_CHECK(len <= UINT16_MAX);
     gn_writer_bytes(w, name->data, name->len);
     gn_writer_u16(w, (uint16_t)type);
-    gn_writer_u16(w, type == GN_MDNS_PTR ? CLASS_IN : CLASS_IN | CLASS_TOP_BIT); /* others have a PTR like it */
+    /* PTR records are shared, so they have no cache-flush bit. */
+    gn_writer_u16(w, type == GN_MDNS_PTR ? CLASS_IN : CLASS_IN | CLASS_TOP_BIT);
     gn_writer_u32(w, ttl_s);
     gn_writer_u16(w, (uint16_t)len);
 }
@@ -231,7 +234,7 @@ void gn_mdns_put_srv(struct gn_writer *w, const struct gn_mdns_name *name, const
                      uint16_t port, uint32_t ttl_s)
 {
     put_head(w, name, GN_MDNS_SRV, ttl_s, 6U + target->len);
-    gn_writer_u32(w, 0); /* priority and weight */
+    gn_writer_u32(w, 0); /* The priority and the weight are both 0. */
     gn_writer_u16(w, port);
     gn_writer_bytes(w, target->data, target->len);
 }
@@ -252,15 +255,15 @@ void gn_mdns_put_addr(struct gn_writer *w, const struct gn_mdns_name *name, cons
 void gn_mdns_put_nsec(struct gn_writer *w, const struct gn_mdns_name *name, uint64_t types, uint32_t ttl_s)
 {
     uint8_t bits[8] = {0};
-    uint8_t len = 0; /* without the zeros at the end (RFC 4034 section 4.1.2) */
+    uint8_t len = 0; /* The bitmap omits trailing zero bytes (RFC 4034 section 4.1.2). */
     for (unsigned type = 0; type < 64; type++)
         if (types >> type & 1U) {
             len = (uint8_t)(type / 8 + 1);
             bits[len - 1] = (uint8_t)(bits[len - 1] | 0x80U >> type % 8);
         }
     put_head(w, name, GN_MDNS_NSEC, ttl_s, name->len + 2U + len);
-    gn_writer_bytes(w, name->data, name->len); /* "the next name" is the name itself */
-    gn_writer_u8(w, 0);                        /* block 0 */
+    gn_writer_bytes(w, name->data, name->len); /* In Multicast DNS, the next domain name is the record's own name. */
+    gn_writer_u8(w, 0);                        /* Window block 0 covers the types 0 to 255. */
     gn_writer_u8(w, len);
     gn_writer_bytes(w, bits, len);
 }

@@ -7,14 +7,15 @@
 #include "base/base32.h"
 #include "base/hash.h"
 
-#define TAG 10U                                                         /* bytes of a hash in a name: 16 letters */
-#define PLAIN (GN_ID_BYTES + GN_MDNS_ADDRS_MAX * GN_ADDR_WIRE_MAX + 1U) /* id, how many addresses, each 18 bytes */
+#define TAG 10U /* Hash bytes in a name (16 characters). */
+/* Plaintext size: the id, an address count and 18 bytes per address. */
+#define PLAIN (GN_ID_BYTES + GN_MDNS_ADDRS_MAX * GN_ADDR_WIRE_MAX + 1U)
 #define NONCE crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
 #define SEALED (NONCE + PLAIN + crypto_aead_xchacha20poly1305_ietf_ABYTES)
 
 static const char id_key[] = "id=", net_key[] = "net=", sealed_key[] = "s=";
 
-/* Different numbers for different uses of the same secret. */
+/* Derives `len` bytes from the network id, independently for each `use`. */
 static void derive_lan_bytes(uint8_t *out, size_t len, const uint8_t net_id[16], const char *use)
 {
     uint8_t hash[32];
@@ -54,7 +55,7 @@ static void write_open(struct gn_txt_record_text *out, const struct gn_txt_recor
     out->txt_len = w.len;
 }
 
-/* 18 bytes for both families: IPv4 as ::ffff:a.b.c.d, which gn_addr_from_wire turns back. */
+/* Writes an address as 18 bytes, with IPv4 mapped to ::ffff:a.b.c.d. */
 static void put_addr(uint8_t out[GN_ADDR_WIRE_MAX], const struct gn_addr *a)
 {
     const size_t before = a->family == GN_ADDR_V4 ? 12 : 0;
@@ -80,7 +81,8 @@ static void write_sealed(struct gn_txt_record_text *out, const struct gn_txt_rec
                                                      key);
     sodium_memzero(key, sizeof key);
     derive_name(service, net_id, "service");
-    (void)snprintf(out->service, sizeof out->service, "_x%.14s", service); /* one letter at least */
+    /* The "x" ensures that the service name contains a letter. */
+    (void)snprintf(out->service, sizeof out->service, "_x%.14s", service);
     gn_rng_bytes(rng, name, sizeof name);
     gn_base32_encode(out->instance, sizeof out->instance, name, sizeof name);
     gn_writer_init(&w, out->txt, sizeof out->txt);
@@ -100,7 +102,7 @@ void gn_txt_record_write(struct gn_txt_record_text *out, const struct gn_txt_rec
 
 /* ---- Reading ---- */
 
-/* The value of a key among the strings of a text (RFC 6763 section 6.4: the first counts, case does not). */
+/* Finds the value of the first TXT string that starts with `key` (RFC 6763 section 6.4). */
 static bool find_string(const struct gn_mdns_neighbour *neighbour, struct gn_slice *value, const char *key)
 {
     struct gn_reader r;

@@ -1,12 +1,8 @@
-/* transport/mdns/txt_record.h - what a node says about itself in its LAN: readable, or for members of its network
- * alone.
+/* transport/mdns/txt_record.h - the names and the TXT record with which a node announces itself on a LAN.
  *
- * Life: plain calls. Threads: any. Purity: pure.
- *
- * Open networks use plain DNS-SD (docs/reference/protocol.md): `_ghostnet._udp`, a port, addresses, and a text with the
- * node's id and a tag of the network. One with a key names its service by a hash under that key, tells neither port nor
- * addresses, and its text is sealed (XChaCha20-Poly1305) and always of the same length: without the key nothing can be
- * learnt from it.
+ * A public network uses plain DNS-SD with the service `_ghostnet._udp`, and the TXT record holds the node's id and a
+ * network tag. A network with a key uses a hashed service name, announces no port or address records, and encrypts a
+ * fixed-size TXT record.
  */
 #ifndef GN_TRANSPORT_MDNS_TXT_RECORD_H
 #define GN_TRANSPORT_MDNS_TXT_RECORD_H
@@ -28,10 +24,12 @@ struct gn_txt_record_text {
     size_t txt_len;
 };
 
-/* sealed: the network has a key. rng gives the names and nonces of sealed ones. */
+/* Builds the names and the TXT data. `sealed` is true for a network with a key, and `rng` then supplies the instance
+ * name and the nonce. */
 void gn_txt_record_write(struct gn_txt_record_text *out, const struct gn_txt_record *card, const uint8_t net_id[16],
                          bool sealed, struct gn_rng *rng);
-/* MALFORMED: no card. NOT_FOUND: one of another network. AUTH: sealed, with another key or changed. */
+/* Parses a neighbour's TXT data. Returns GN_E_MALFORMED if it is invalid, GN_E_NOT_FOUND if it belongs to another
+ * network, and GN_E_AUTH if decryption fails. */
 GN_MUST_CHECK enum gn_err gn_txt_record_read(struct gn_txt_record *out, const struct gn_mdns_neighbour *from,
                                              const uint8_t net_id[16], bool sealed);
 

@@ -1,4 +1,4 @@
-/* transport/seal/seal.c - the sealed datagrams of one node: dispatch to the asking and the answering role. */
+/* transport/seal/seal.c - dispatches sealed datagrams to the initiator and the responder. */
 #include "transport/seal/seal.h"
 
 #include <sodium.h>
@@ -11,7 +11,7 @@
 #define PENDING_MAX 1024U
 #define INITIATOR_CACHE 4096U
 #define RESPONDER_CACHE 4096U
-#define CACHE_LIMIT (1U << 20) /* more than this is a mistake in a configuration */
+#define CACHE_LIMIT (1U << 20) /* A larger configured size is assumed to be a mistake. */
 
 struct gn_seal {
     struct gn_seal_context context;
@@ -115,7 +115,7 @@ void gn_seal_slept(struct gn_seal *s, gn_time_us slept)
     s->context.clock.slept = slept;
 }
 
-/* Most have spoken, or fall silent: what was taken on trust before is looked at again. */
+/* Reacts to a change in the network time, and rechecks the epochs that were accepted earlier. */
 static void apply_clock_verdict(struct gn_seal *s)
 {
     struct gn_seal_clock *clock = &s->context.clock;

@@ -1,8 +1,8 @@
 /* transport/seal/seal.h - sealed datagrams: encrypted, authenticated, forward-secret queries in one round trip.
  *
- * Life: gn_seal_new .. gn_seal_free (wipes all keys). Threads: one at a time. Purity: pure; time and randomness come
- * in. The program calls sodium_init once before (it picks the fast implementations); no call in here asks for entropy.
- * Format and rules: docs/reference/protocol.md, "Sealed datagrams". No state is kept for an unauthenticated packet.
+ * Call sodium_init once before using this module. Only one thread may use a seal at a time. The module does no I/O:
+ * the caller supplies the monotonic time (`now`), the machine's wall clock (`wall`) and a random seed. No state is
+ * kept for an unauthenticated packet. The format is in docs/reference/protocol.md, "Sealed datagrams".
  */
 #ifndef GN_TRANSPORT_SEAL_SEAL_H
 #define GN_TRANSPORT_SEAL_SEAL_H
@@ -19,25 +19,27 @@
 #include "base/slice.h"
 #include "base/time.h"
 
-#define GN_SEAL_DATAGRAM_MAX 1232U       /* IPv6 minimum MTU less headers */
-#define GN_SEAL_QUERY_PAD 416U           /* queries are padded to this: replies are at most 3 x */
-#define GN_SEAL_QUERY_MIN 160U           /* and brief ones to this: their replies have at most 200 bytes */
-#define GN_SEAL_EPOCH_RECORD 104U        /* epk 32 | epoch u64be | sig 64 */
-#define GN_SEAL_QUERY_BODY_MAX 1135U     /* bytes of body that a query carries without `self` */
-#define GN_SEAL_QUERY_BODY_MAX_SELF 999U /* and with it */
+#define GN_SEAL_DATAGRAM_MAX 1232U /* The minimum IPv6 MTU minus the IPv6 and UDP headers. */
+#define GN_SEAL_QUERY_PAD 416U /* Queries are padded to this size, so that a reply is at most three times as large. */
+#define GN_SEAL_QUERY_MIN 160U /* Padded size of a brief query, whose reply has at most 200 bytes. */
+#define GN_SEAL_EPOCH_RECORD 104U        /* Size of an epoch record: key 32 | epoch u64 | signature 64. */
+#define GN_SEAL_QUERY_BODY_MAX 1135U     /* Largest body of an anonymous query. */
+#define GN_SEAL_QUERY_BODY_MAX_SELF 999U /* Largest body of a query that includes the sender's identity. */
 
 struct gn_seal_config {
-    uint8_t identity_seed[32]; /* Ed25519 seed; copied, wiped at the end */
+    uint8_t identity_seed[32]; /* The node's Ed25519 seed. gn_seal_free wipes the derived keys. */
     uint8_t net_id[16];
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    uint32_t pending_max;     /* 0 = 1,024 queries in flight */
-    uint32_t initiator_cache; /* 0 = 4,096 peers */
-    uint32_t responder_cache; /* 0 = 4,096 peers */
-    uint8_t rng_seed[32];     /* seed of its own random stream */
-    gn_wall_s epoch;          /* number of the first epoch, larger than any of an earlier run; 0 = the present second */
-    bool clock;               /* ask peers for the time; when most agree it counts more than `wall` */
-    bool hidden;              /* a recorded packet finds no member: all nodes of the network must have this */
+    uint32_t pending_max;     /* Maximum pending queries. 0 selects 1,024. */
+    uint32_t initiator_cache; /* Maximum queried peers whose keys are cached. 0 selects 4,096. */
+    uint32_t responder_cache; /* Maximum querying clients whose keys are cached. 0 selects 4,096. */
+    uint8_t rng_seed[32];     /* Secret seed for the seal's random number generator. */
+    /* The first epoch number, which must exceed those of earlier runs. 0 selects the current Unix time. */
+    gn_wall_s epoch;
+    bool clock; /* If true, peers are asked for the time, and their majority overrides `wall`. */
+    /* If true, replaying a captured packet reveals no member. All nodes of the network must use the same value. */
+    bool hidden;
 };
 
 struct gn_seal_counters {
@@ -46,23 +48,23 @@ struct gn_seal_counters {
     uint64_t dropped_malformed, dropped_auth, dropped_unknown, dropped_rate, dh_done, cache_hits;
 };
 
-/* What came out of a received datagram. Slices borrow the seal's scratch until the next call. */
+/* The result of receiving a datagram. The slices in an event are valid until the next call on the seal. */
 enum gn_seal_event_type {
-    GN_SEAL_NOTHING, /* dropped (and counted) or fully handled */
-    GN_SEAL_SEND,    /* `packet` must go to `addr` now: REKEY, RETRY, or our query again after one of those */
+    GN_SEAL_NOTHING, /* The datagram was dropped or needs no further action. */
+    GN_SEAL_SEND,    /* The caller must send `packet` to `addr`. It is a REKEY, a RETRY or a repeated query. */
     GN_SEAL_QUERY,
     GN_SEAL_REPLY,
 };
 
-/* Everything needed to answer one query, by value: keep it as long as the answer takes (seconds). Secret. */
+/* The secret state that is needed to reply to one query. The caller may copy it and keep it for a few seconds. */
 struct gn_seal_reply_key {
     uint8_t k_r[32];
     uint8_t req_tag[8];
-    uint8_t src_token[16]; /* proof of `addr` that the asker may show next time */
-    uint8_t dst_tag[4];    /* which of our epoch keys was asked */
+    uint8_t src_token[16]; /* A token with which the initiator can prove its address in later queries. */
+    uint8_t dst_tag[4];    /* Identifies the epoch key for which the query was sealed. */
     struct gn_addr addr;
-    uint64_t told;      /* our clock, for an asker that wants to know; 0: it does not */
-    uint16_t reply_max; /* largest REPLY datagram allowed */
+    uint64_t told;      /* This node's clock if the initiator requested the time, and otherwise 0. */
+    uint16_t reply_max; /* Maximum size of the REPLY datagram. */
     bool want_record;
 };
 
@@ -71,94 +73,108 @@ struct gn_seal_event {
     struct gn_addr addr;
     struct gn_slice packet;
     struct gn_slice body;
-    /* QUERY */
+    /* Fields for GN_SEAL_QUERY. */
     struct gn_seal_reply_key reply_key;
     bool addr_proved;
     bool has_self;
     struct gn_contact self;
     uint8_t client_key[32];
     size_t reply_body_max;
-    /* REPLY */
-    uint64_t cookie;        /* as given to gn_seal_query */
-    struct gn_contact from; /* proved id, epoch key, address */
+    /* Fields for GN_SEAL_REPLY. */
+    uint64_t cookie;        /* The cookie that was passed to gn_seal_query. */
+    struct gn_contact from; /* The responder's authenticated id, epoch key and address. */
     struct gn_addr observed;
 };
 
 struct gn_seal;
+/* Creates a seal and its first epoch key. The caller frees `*out` with gn_seal_free. The allocator and the log must
+ * outlive the seal. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_seal_new(struct gn_seal **out, const struct gn_seal_config *config, gn_time_us now,
                                       gn_wall_s wall);
+/* Wipes all keys and frees the seal. */
 void gn_seal_free(struct gn_seal *s);
 
-/* Have we a use for the sender of this query, whom we do not know? Else its record is not verified, which takes as long
- * as all the rest of the answer, and has_self stays false. Called within gn_seal_receive. */
+/* Returns true if the identity of an unknown sender is worth verifying. Otherwise the costly signature check is
+ * skipped and has_self stays false. The function is called from within gn_seal_receive. */
 typedef bool (*gn_seal_wants_fn)(void *owner, const struct gn_contact *self, struct gn_slice body);
-/* Without a function every sender is wanted. */
+/* Sets the filter for sender identities. Without a filter, every identity is verified. */
 void gn_seal_set_wants(struct gn_seal *s, gn_seal_wants_fn fn, void *owner);
 
+/* Returns this node's id, which is valid until gn_seal_free. */
 const struct gn_id *gn_seal_id(const struct gn_seal *s);
-/* Our contact's current epoch key; changes when an epoch begins (compare after gn_seal_timer). */
+/* Copies the current public epoch key to `epk`. The key may change during gn_seal_timer. */
 void gn_seal_epoch_key(const struct gn_seal *s, uint8_t epk[32]);
 
 struct gn_seal_request {
-    uint64_t cookie;             /* the caller's number for this query */
-    const struct gn_contact *to; /* id zero (bootstrap by address only): any node may answer, its REKEY tells the id */
+    uint64_t cookie; /* The caller's identifier for this query. */
+    /* The recipient. If its id is zero, any node at the address may respond, and its REKEY reveals the id. */
+    const struct gn_contact *to;
     struct gn_slice body;
-    bool introduce; /* we are a server: here is our id and epoch record */
-    bool brief;     /* the reply is short as well (PING): less padding, as long as we do not introduce ourselves */
+    bool introduce; /* If true, the query includes this node's id and epoch record. */
+    bool brief;     /* If true, the reply is known to be short, so an anonymous query needs less padding. */
     gn_time_us expires_at;
 };
 
-/* Seals a query (copies it) and fills `packet` (cap >= GN_SEAL_DATAGRAM_MAX). Remembers it under its cookie until it is
- * answered, cancelled or expires_at. A repeated call with the same cookie is a retransmission of the same query with a
- * new nonce: it takes the new expires_at, the rest of the request is not looked at but for its validity. Answers count
- * only when they come from to->addr. `introduce` is obeyed when the body leaves room for its 136 bytes.
+/* Writes a sealed query to `packet`, which must hold GN_SEAL_DATAGRAM_MAX bytes. A copy of the query stays pending
+ * until it is answered, cancelled or expires. Calling again with the same cookie retransmits the original query with
+ * a new nonce and the new expires_at. Replies are accepted only from to->addr. `introduce` takes effect only if the
+ * body leaves 136 bytes free.
  *
- * INVALID: to->addr cannot be sent to, expires_at is not after now, or `to` has no id and the network is hidden. LIMIT:
- * body longer than GN_SEAL_QUERY_BODY_MAX. FULL: pending_max queries wait. NO_MEMORY. After an error the query is not
- * sent; a new one is not remembered. */
+ * After an error nothing must be sent. The errors are:
+ * - GN_E_INVALID: the address is unusable, expires_at has passed, or a hidden network lacks the recipient's id.
+ * - GN_E_LIMIT: the body is longer than GN_SEAL_QUERY_BODY_MAX.
+ * - GN_E_FULL: pending_max queries are already pending.
+ * - GN_E_NO_MEMORY: allocation failed.
+ */
 GN_MUST_CHECK enum gn_err gn_seal_query(struct gn_seal *s, uint8_t *packet, size_t *packet_len,
                                         const struct gn_seal_request *request, gn_time_us now);
-/* The overlay no longer waits for this query. Late answers within expires_at may still be wanted: then do not call. */
+/* Removes the pending query with this cookie, so that a late reply is dropped. */
 void gn_seal_cancel(struct gn_seal *s, uint64_t cookie);
 
-/* Seals a reply. LIMIT: body longer than the query's reply_body_max. EXPIRED: the query wanted a record and was sealed
- * for an epoch key that is gone by now. */
+/* Writes a sealed reply to `packet`, which must hold GN_SEAL_DATAGRAM_MAX bytes. Returns GN_E_LIMIT if `body`
+ * exceeds the query's reply_body_max, and GN_E_EXPIRED if the query requested the record of an epoch key that has
+ * since been wiped. */
 GN_MUST_CHECK enum gn_err gn_seal_reply(struct gn_seal *s, uint8_t *packet, size_t *packet_len,
                                         const struct gn_seal_reply_key *key, struct gn_slice body, gn_time_us now);
 
-/* Takes a datagram whose first byte is 0x04..0x07. Never fails: hostile bytes give GN_SEAL_NOTHING and a counter. */
+/* Processes an untrusted datagram whose first byte is 0x04 to 0x07, and writes the result to `event`. An invalid
+ * datagram is counted and yields GN_SEAL_NOTHING. */
 void gn_seal_receive(struct gn_seal *s, struct gn_seal_event *event, const struct gn_addr *from,
                      struct gn_slice datagram, gn_time_us now, gn_wall_s wall);
 
-/* Rotations and expiry. Call when gn_seal_deadline is due. */
+/* Rotates keys and removes expired queries. Call this function at gn_seal_deadline. */
 void gn_seal_timer(struct gn_seal *s, gn_time_us now, gn_wall_s wall);
+/* Returns when gn_seal_timer must be called next. */
 gn_time_us gn_seal_deadline(const struct gn_seal *s);
-/* A fresh client key now (address change, resume from suspend). */
+/* Replaces the client key immediately. Call this function after an address change or a suspend. */
 void gn_seal_network_changed(struct gn_seal *s, gn_time_us now);
+/* Returns the seal's counters, which are valid until gn_seal_free. */
 const struct gn_seal_counters *gn_seal_counters(const struct gn_seal *s);
 
-/* What peers say of our clock. `wall` is always that of the machine; the seal itself goes by the network's time. */
-#define GN_SEAL_TIME_SINCE UINT64_C(1704067200) /* 2024-01-01: a clock before that was never set */
+/* ---- Network time: the time on which most peers agree ---- */
+/* 2024-01-01. A clock that shows an earlier time is assumed to be unset. */
+#define GN_SEAL_TIME_SINCE UINT64_C(1704067200)
 enum gn_seal_time_state {
-    GN_SEAL_TIME_UNKNOWN, /* too few have told theirs, or they do not agree */
+    GN_SEAL_TIME_UNKNOWN, /* Too few peers have reported the time, or they disagree. */
     GN_SEAL_TIME_RIGHT,
     GN_SEAL_TIME_WRONG,
 };
 struct gn_seal_time {
     enum gn_seal_time_state state;
-    int64_t ahead_s; /* our clock less that of `peers`; 0: they agree */
-    uint32_t peers;  /* that share one time, each of another address group */
-    uint32_t heard;  /* all that have told theirs */
+    int64_t ahead_s; /* Seconds by which this machine's clock is ahead of the peers, or 0 if they agree. */
+    uint32_t peers;  /* Number of peers in distinct address groups that agree on the time. */
+    uint32_t heard;  /* Number of peers that have reported the time. */
 };
+/* Compares the machine's clock with the peers' clocks, and writes the result to `out`. */
 void gn_seal_time(struct gn_seal *s, struct gn_seal_time *out, gn_time_us now, gn_wall_s wall);
-/* The time to go by: the network's when our clock is known to be WRONG, else `wall`. */
+/* Returns the network time if the machine's clock is known to be wrong, and otherwise `wall`. */
 gn_wall_s gn_seal_wall(struct gn_seal *s, gn_time_us now, gn_wall_s wall);
-/* The hour of this moment in a hidden network, as its members have it; for other things that its packets carry. */
+/* Returns the current hour since 1970 as the members of a hidden network count it. */
 uint64_t gn_seal_hour(const struct gn_seal *s);
-/* For how long the machine has slept since it started: `now` stands still meanwhile, the peers' clocks do not. */
+/* Reports the total time for which the machine has been suspended, because `now` does not advance during a suspend. */
 void gn_seal_slept(struct gn_seal *s, gn_time_us slept);
 
-/* net_id of a private network: BLAKE2b-128(name, key = BLAKE2b-256(secret)); the public network has an empty secret. */
+/* Computes a network id as BLAKE2b-128(name, key = BLAKE2b-256(secret)). A public network has an empty secret. */
 void gn_seal_net_id(uint8_t net_id[16], struct gn_slice name, struct gn_slice secret);
 
 #endif

@@ -1,4 +1,4 @@
-/* transport/seal/seal_cache.c - bounded table of secrets: chunks that never move, chained hash, LRU list by number. */
+/* transport/seal/seal_cache.c - a chained hash table with an LRU list, stored in chunks that never move. */
 #include "transport/seal/seal_cache.h"
 
 #include <sodium.h>
@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 
-#define CHUNK 16U /* entries allocated together */
+#define CHUNK 16U /* Number of entries per allocation. */
 #define HEADS_MIN 16U
 
 void gn_seal_cache_init(struct gn_seal_cache *c, const struct gn_alloc *alloc, size_t entry_len, uint32_t limit,
@@ -100,7 +100,7 @@ void gn_seal_cache_remove(struct gn_seal_cache *c, void *entry)
     c->len--;
 }
 
-/* Twice the heads when there are as many entries. Failure is no harm: chains become longer. */
+/* Doubles the number of hash buckets when the table is full. A failure only makes the chains longer. */
 static bool grow_heads(struct gn_seal_cache *c)
 {
     if (c->len < c->heads_len || c->heads_len >= c->limit) {
@@ -139,7 +139,7 @@ static bool grow_chunks(struct gn_seal_cache *c)
     return true;
 }
 
-/* A free place: a released one, a new one, or that of the oldest entry. 0: no memory for the first. */
+/* Returns a free slot, evicting the oldest entry if necessary, or 0 if no slot can be allocated. */
 static uint32_t take_entry_place(struct gn_seal_cache *c)
 {
     if (c->free_first == 0 && c->used < c->limit && (c->used < c->chunks_len * CHUNK || grow_chunks(c))) {

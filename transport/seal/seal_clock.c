@@ -1,4 +1,4 @@
-/* transport/seal/seal_clock.c - voices about the time, and what most of them share. */
+/* transport/seal/seal_clock.c - collects the peers' votes on the time and finds the majority. */
 #include "transport/seal/seal_clock.h"
 
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "base/hash.h"
 #include "transport/seal/seal_epoch.h"
 
-/* A key lives for an hour and a tenth; its successor may be late. */
+/* Maximum age of a current epoch key: 66 minutes plus a margin. */
 #define KEY_AGE_S 4200
 #define JUDGE_AGAIN GN_MINUTES(1)
 
@@ -20,7 +20,8 @@ static bool is_possible(uint64_t wall)
     return wall >= GN_SEAL_TIME_SINCE && wall <= GN_SEAL_CLOCK_LATEST;
 }
 
-/* Peers of one network share a voice, or one host could have all of them. On one machine each port is a node. */
+/* Returns the voting group. Peers in one network share a vote, so that one host cannot cast them all. On loopback
+ * each port votes. */
 static uint64_t group_of(const struct gn_addr *from)
 {
     struct gn_addr source = *from;
@@ -37,7 +38,7 @@ static uint64_t group_of(const struct gn_addr *from)
     return gn_hash_table(bytes, sizeof bytes);
 }
 
-/* The voice of this group, a new one, or that which was heard least lately. */
+/* Returns the group's vote, using a free slot or the oldest vote's slot if it has none. */
 static struct gn_seal_voice *voice_of(struct gn_seal_clock *c, uint64_t group)
 {
     struct gn_seal_voice *oldest = &c->voices[0];
@@ -97,7 +98,7 @@ bool gn_seal_clock_wants(const struct gn_seal_clock *c, gn_time_us now)
                      gn_time_sub(now, c->heard_at) > GN_SEAL_CLOCK_ASK_US);
 }
 
-/* ---- Judging ---------------------------------------------------------------------------------------------------- */
+/* ---- Finding the majority ---- */
 
 static void forget_old_voices(struct gn_seal_clock *c, gn_time_us now)
 {
@@ -123,7 +124,8 @@ static uint32_t count_at(const struct gn_seal_clock *c, int64_t at)
     return n;
 }
 
-/* A moment that as many voices share as any: ours, if it is one. The ends of the intervals are all that need a look. */
+/* Returns a time that lies within the most votes, preferring the local clock. Only the ends of the intervals need
+ * checking. */
 static int64_t most_shared(const struct gn_seal_clock *c)
 {
     int64_t best = c->own;
@@ -142,8 +144,8 @@ static int64_t most_shared(const struct gn_seal_clock *c)
     return best;
 }
 
-/* The time of the voices that share `at`: the middle one of those that told theirs. Else it is past the latest epoch,
- * and that date is the one which all of them accept. */
+/* Returns the median reported time among the votes that contain `at`. If none reported a time, the result is derived
+ * from the latest epoch number. */
 static int64_t time_at(const struct gn_seal_clock *c, int64_t at)
 {
     int64_t told[GN_SEAL_CLOCK_VOICES];
@@ -186,7 +188,7 @@ static void judge_clock(struct gn_seal_clock *c, bool own_is_possible)
 {
     int64_t at = most_shared(c);
     uint32_t peers = count_at(c, at);
-    /* Two clocks agree when their intervals meet: each has its slack. */
+    /* Two clocks agree if their error intervals overlap. */
     int64_t time = peers > 0 ? time_at(c, at) : c->own;
     int64_t ahead = c->own - time;
     bool own_agrees = own_is_possible && ahead <= GN_SEAL_CLOCK_AGREE_S && ahead >= -GN_SEAL_CLOCK_AGREE_S;
@@ -212,7 +214,7 @@ const struct gn_seal_time *gn_seal_clock_judge(struct gn_seal_clock *c, gn_time_
 {
     bool possible = is_possible(wall);
     int64_t own = (int64_t)(wall <= GN_SEAL_CLOCK_LATEST ? wall : GN_SEAL_CLOCK_LATEST) - steady_s(c, now);
-    bool same = own - c->own <= 1 && c->own - own <= 1; /* the two are rounded */
+    bool same = own - c->own <= 1 && c->own - own <= 1; /* Allow one second for rounding. */
 
     if (!c->judged || !same || gn_time_sub(now, c->judged_at) > JUDGE_AGAIN) {
         forget_old_voices(c, now);

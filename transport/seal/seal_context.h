@@ -1,8 +1,4 @@
-/* transport/seal/seal_context.h - what both roles of one node's seal share: identity, epochs, randomness, counters,
- * scratch.
- *
- * Life: part of struct gn_seal; borrowed by initiator and responder. Threads: one owner. Purity: pure.
- */
+/* transport/seal/seal_context.h - the state that the initiator and the responder share. */
 #ifndef GN_TRANSPORT_SEAL_SEAL_CONTEXT_H
 #define GN_TRANSPORT_SEAL_SEAL_CONTEXT_H
 
@@ -28,21 +24,21 @@ struct gn_seal_context {
     struct gn_seal_epochs epochs;
     struct gn_seal_clock clock;
     struct gn_seal_hidden hidden;
-    gn_time_us now; /* of the call that runs */
-    gn_wall_s wall; /* the machine's clock, as it was at wall_at */
+    gn_time_us now; /* The time of the current call. */
+    gn_wall_s wall; /* The machine's wall clock at the monotonic time wall_at. */
     gn_time_us wall_at;
     struct gn_seal_counters counters;
-    uint8_t hash_key[16];                  /* of tables whose keys strangers choose */
-    uint8_t scratch[GN_SEAL_DATAGRAM_MAX]; /* the plaintext that came in, or the packet that goes out */
+    uint8_t hash_key[16];                  /* Hash key for tables whose keys come from untrusted peers. */
+    uint8_t scratch[GN_SEAL_DATAGRAM_MAX]; /* Holds the received plaintext or the outgoing packet. */
 };
 
-/* The machine's clock now. Not every call brings it. */
+/* Returns the current wall clock, extrapolated from the last value that the caller supplied. */
 static inline gn_wall_s gn_seal_context_wall(const struct gn_seal_context *c)
 {
     return c->wall + gn_time_sub(c->now, c->wall_at) / GN_SECONDS(1);
 }
 
-/* A datagram that came in. */
+/* A received datagram with its source and arrival time. */
 struct gn_seal_arrival {
     const struct gn_addr *from;
     struct gn_slice bytes;

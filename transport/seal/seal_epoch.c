@@ -1,4 +1,4 @@
-/* transport/seal/seal_epoch.c - epoch records, and our own epoch keys. */
+/* transport/seal/seal_epoch.c - signs, verifies and rotates epoch keys. */
 #include "transport/seal/seal_epoch.h"
 
 #include <sodium.h>
@@ -9,7 +9,7 @@
 #define LABEL "ghostnet/1 e"
 #define LABEL_LEN (sizeof LABEL - 1U)
 #define SIGNED_LEN (LABEL_LEN + 16U + 32U + 32U + 8U)
-#define UNSIGNED_LEN 40U /* epk | epoch: the part of a record before its signature */
+#define UNSIGNED_LEN 40U /* Size of the key and the epoch number, which precede the signature. */
 
 uint64_t gn_seal_epoch_number(const uint8_t record[GN_SEAL_EPOCH_RECORD])
 {
@@ -50,7 +50,7 @@ enum gn_err gn_seal_epoch_verify(const uint8_t record[GN_SEAL_EPOCH_RECORD], con
     return crypto_sign_verify_detached(record + UNSIGNED_LEN, text, sizeof text, id->b) == 0 ? GN_OK : GN_E_AUTH;
 }
 
-/* A tag of zero means "epoch unknown" in a query, and two equal ones could not be told apart. */
+/* Returns true if the tag is unique and nonzero. A zero tag in a query means that the epoch key is unknown. */
 static bool tag_is_usable(const struct gn_seal_epochs *e, const uint8_t tag[4])
 {
     static const uint8_t none[4];
@@ -58,8 +58,7 @@ static bool tag_is_usable(const struct gn_seal_epochs *e, const uint8_t tag[4])
     return memcmp(tag, none, sizeof none) != 0 && gn_seal_epochs_find(e, tag) == NULL;
 }
 
-/* Larger than the last one, so that peers prefer it, unless the last one lies so far in the future that no peer has
- * accepted it anyway. */
+/* Returns the next epoch number. It exceeds `last`, unless `last` is so far in the future that no peer accepted it. */
 static uint64_t next_number(uint64_t last, gn_wall_s wall)
 {
     if (last < wall) {
@@ -76,7 +75,7 @@ static void begin_seal_epoch(struct gn_seal_epochs *e, const struct gn_seal_net 
     sodium_memzero(&e->kept[GN_SEAL_EPOCHS_KEPT - 1U], sizeof e->kept[0]);
     memmove(&e->kept[1], &e->kept[0], (GN_SEAL_EPOCHS_KEPT - 1U) * sizeof e->kept[0]);
     sodium_memzero(current, sizeof *current);
-    /* After a suspend the older ones may be much older than their places say. */
+    /* After a suspend, the older keys may have outlived their maximum age. */
     for (unsigned i = 1; i < GN_SEAL_EPOCHS_KEPT; i++) {
         if (gn_time_sub(now, e->kept[i].made_at) > GN_SEAL_EPOCHS_KEPT * (GN_SEAL_EPOCH_US + GN_SEAL_EPOCH_US / 10U)) {
             sodium_memzero(&e->kept[i], sizeof e->kept[i]);

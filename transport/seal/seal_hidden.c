@@ -1,4 +1,4 @@
-/* transport/seal/seal_hidden.c - tags for one answerer and one hour, and the REKEY that only members can read. */
+/* transport/seal/seal_hidden.c - hourly network tags and encrypted REKEY packets. */
 #include "transport/seal/seal_hidden.h"
 
 #include <sodium.h>
@@ -6,10 +6,10 @@
 
 #include "base/check.h"
 
-#define LABEL_LEN 12U /* "ghostnet/1 h": no NUL */
+#define LABEL_LEN 12U /* Length of "ghostnet/1 h" without a NUL. */
 #define HOUR_S 3600
-#define PATIENCE_S 2U                                  /* no answer for that long: perhaps our hour is wrong */
-#define REKEY_TEXT (GN_SEAL_REKEY_LEN - GN_SEAL_R_AAD) /* id | epoch record */
+#define PATIENCE_S 2U /* After this many seconds without a reply, other hours are tried. */
+#define REKEY_TEXT (GN_SEAL_REKEY_LEN - GN_SEAL_R_AAD) /* Size of a REKEY's id and epoch record. */
 
 void gn_seal_hidden_init(struct gn_seal_hidden *h, const uint8_t net_id[16], const struct gn_id *self)
 {
@@ -38,20 +38,20 @@ void gn_seal_hidden_key(uint8_t key[16], const uint8_t net_id[16], const struct 
 
 /* ---- Time ------------------------------------------------------------------------------------------------------- */
 
-/* Our time by the clock of the last node that answered. */
+/* Returns the wall clock shifted by `by` seconds. */
 static uint64_t shifted_wall(gn_wall_s wall, int64_t by)
 {
     return by < 0 && wall < (uint64_t)-by ? 0 : wall + (uint64_t)by;
 }
 
-/* For how long has no node answered? A clock that was set meanwhile does no harm. */
+/* Returns true if queries have gone unanswered for long enough to suspect the local clock. */
 static bool is_unanswered(const struct gn_seal_hidden *h, gn_wall_s wall)
 {
     return h->since != 0 && (wall < h->since || wall - h->since >= PATIENCE_S);
 }
 
-/* Every second try is of the time that was right, or of our clock, which may have been set. The others go round: a
- * clock that shows the time of another part of the world is up to 14 hours off, and each try serves three hours. */
+/* Returns the clock offset to try next. Every second attempt uses the last good offset or the local clock. The
+ * others cycle in steps of three hours, because a wrong time zone can be 14 hours off. */
 static int64_t guess_offset(uint32_t tries, int64_t ahead_s)
 {
     static const int8_t hours[] = {3, -3, 6, -6, 9, -9, 12, -12, 15, -15};

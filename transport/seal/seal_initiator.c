@@ -1,4 +1,4 @@
-/* transport/seal/seal_initiator.c - asking: keys for a peer, transmissions, and the packets that answer them. */
+/* transport/seal/seal_initiator.c - sends queries and handles their responses. */
 #include "transport/seal/seal_initiator.h"
 
 #include <sodium.h>
@@ -70,7 +70,7 @@ static void peer_set_epoch(struct gn_seal_peer *peer, const uint8_t epk[32], uin
     peer->epoch = number;
 }
 
-/* Must this record give way to what we know of its id? */
+/* Returns true if a newer epoch than `number` is known for the peer. */
 static bool is_outdone(struct gn_seal_initiator *i, const struct gn_seal_peer *peer, uint64_t number)
 {
     struct gn_seal_context *c = i->context;
@@ -124,7 +124,8 @@ static enum gn_err derive_peer_keys(const struct gn_seal_initiator *i, struct gn
     return gn_seal_keys_client(keys, &i->client, epk, &i->context->net, id);
 }
 
-/* The peer of this query with keys for our present client key, or NULL: not known, or its epoch key is of low order. */
+/* Returns the cached peer with keys for the current client key, or NULL if the peer is unknown or its epoch key is
+ * invalid. */
 static struct gn_seal_peer *keyed_peer(struct gn_seal_initiator *i, const struct gn_id *id)
 {
     struct gn_seal_peer *peer = gn_seal_cache_find(&i->peers, id->b);
@@ -143,15 +144,14 @@ static struct gn_seal_peer *keyed_peer(struct gn_seal_initiator *i, const struct
 
 /* ---- Transmission ----------------------------------------------------------------------------------------------- */
 
-/* What the header of a transmission needs besides keys. All zero: a probe. */
+/* The header fields of a transmission. They are all zero for a probe. */
 struct envelope {
     uint8_t token[GN_SEAL_TOKEN];
     uint8_t dst_tag[4];
 };
 
-/* Brings q->keys up to date: from the peer we know, else from the epoch key that the caller's contact hints at. If they
- * change, a late answer to an earlier transmission will not open any more: it is dropped like any other such.
- * False: there is none, so we can only probe. */
+/* Updates q->keys from the cached peer or the contact's epoch key. If the keys change, replies to earlier
+ * transmissions are dropped. Returns false if no epoch key is known, so that a probe must be sent. */
 static bool prepare_query_keys(struct gn_seal_initiator *i, struct gn_seal_pending *q, struct envelope *envelope)
 {
     struct gn_seal_peer *peer = gn_id_is_zero(&q->to.id) ? NULL : keyed_peer(i, &q->to.id);
@@ -196,8 +196,8 @@ static size_t put_text(struct gn_seal_initiator *i, uint8_t *text, const struct 
     return gn_seal_wire_put_query(text, &question);
 }
 
-/* Sends q once more: a fresh nonce, and with it a fresh req_tag, every time. EXISTS: that req_tag is in use (2^-64).
- * NO_MEMORY. After an error nothing was sent. */
+/* Builds a transmission of the query with a new nonce and request tag. Returns GN_E_EXISTS on a tag collision, or
+ * GN_E_NO_MEMORY. */
 static enum gn_err transmit_query(struct gn_seal_initiator *i, struct gn_seal_pending *q, uint8_t *packet,
                                   size_t *packet_len)
 {
@@ -224,7 +224,7 @@ static enum gn_err transmit_query(struct gn_seal_initiator *i, struct gn_seal_pe
     if (keyed) {
         *packet_len = gn_seal_keys_close(packet, put_text(i, packet + GN_SEAL_Q_HEADER, q), q->keys.q);
     } else {
-        /* no text, and no key for one: looks like any other query */
+        /* A probe has a random payload, so that it looks like any other query. */
         gn_rng_bytes(&context->rng, packet + GN_SEAL_Q_HEADER, GN_SEAL_QUERY_PAD - GN_SEAL_Q_HEADER);
         *packet_len = GN_SEAL_QUERY_PAD;
     }
@@ -233,7 +233,7 @@ static enum gn_err transmit_query(struct gn_seal_initiator *i, struct gn_seal_pe
     return GN_OK;
 }
 
-/* The same as an event that asks the caller to send. */
+/* Builds a new transmission of the query as a GN_SEAL_SEND event. */
 static void transmit_event(struct gn_seal_initiator *i, struct gn_seal_event *event, struct gn_seal_pending *q)
 {
     size_t len = 0;
@@ -274,7 +274,7 @@ enum gn_err gn_seal_initiator_query(struct gn_seal_initiator *i, uint8_t *packet
     }
     q->to = *request->to;
     if (gn_id_is_zero(&q->to.id)) {
-        memset(q->to.epk, 0, sizeof q->to.epk); /* a key without its owner's id is good for nothing */
+        memset(q->to.epk, 0, sizeof q->to.epk); /* An epoch key is useless without its owner's id. */
     }
     q->introduce = request->introduce;
     q->brief = request->brief;
@@ -294,9 +294,9 @@ void gn_seal_initiator_cancel(struct gn_seal_initiator *i, uint64_t cookie)
     }
 }
 
-/* ---- Answers ---------------------------------------------------------------------------------------------------- */
+/* ---- Responses ---- */
 
-/* The query that this packet answers: its tag is one of ours and it comes from where we asked. */
+/* Returns the pending query that matches the packet's request tag and source address, or NULL. */
 static struct gn_seal_pending *find_answered_query(struct gn_seal_initiator *i, const struct gn_seal_arrival *in)
 {
     struct gn_seal_pending *q = gn_seal_pending_by_tag(&i->pendings, in->bytes.data + GN_SEAL_R_REQ_TAG);
@@ -308,7 +308,7 @@ static struct gn_seal_pending *find_answered_query(struct gn_seal_initiator *i, 
     return NULL;
 }
 
-/* Rule 1: an answer under an epoch key that is not signed yet needs a record of just this key by the wanted id. */
+/* Verifies that `record` is the expected peer's signature for the epoch key that the query used. */
 static enum gn_err prove_epoch(struct gn_seal_initiator *i, struct gn_seal_pending *q, const uint8_t *record,
                                gn_wall_s wall)
 {
@@ -332,8 +332,8 @@ static enum gn_err prove_epoch(struct gn_seal_initiator *i, struct gn_seal_pendi
     return err;
 }
 
-/* Keeps what the answer has taught about its sender, unless something newer is known by now. The peer; NULL: no memory,
- * so asking again will cost a little more, that is all. */
+/* Caches the responder's keys, unless a newer epoch is known. Returns the cached peer, or NULL if memory is
+ * exhausted. */
 static const struct gn_seal_peer *remember_seal_peer(struct gn_seal_initiator *i, const struct gn_seal_pending *q,
                                                      const uint8_t token[GN_SEAL_TOKEN])
 {
@@ -385,14 +385,16 @@ void gn_seal_initiator_reply(struct gn_seal_initiator *i, struct gn_seal_event *
     event->type = GN_SEAL_REPLY;
     event->cookie = q->cookie;
     event->from = q->to;
-    memcpy(event->from.epk, peer ? peer->epk : q->to.epk, sizeof event->from.epk); /* the newest that it has signed */
+    /* Report the peer's newest verified epoch key. */
+    memcpy(event->from.epk, peer ? peer->epk : q->to.epk, sizeof event->from.epk);
     event->observed = answer.observed;
     event->body = answer.body;
     context->counters.replies_opened++;
     gn_seal_pending_remove(&i->pendings, q);
 }
 
-/* Is this record news for q: by the wanted id, fresh, newer than what we sealed for, not older than what we know? */
+/* Checks that a REKEY's record belongs to the expected peer, is fresh, and is newer than the epoch that the query
+ * used. */
 static enum gn_err judge_rekey(struct gn_seal_initiator *i, struct gn_seal_pending *q, const struct gn_id *id,
                                const uint8_t *record, gn_wall_s wall)
 {
@@ -419,7 +421,7 @@ static enum gn_err judge_rekey(struct gn_seal_initiator *i, struct gn_seal_pendi
     return gn_seal_epoch_verify(record, &i->context->net, id);
 }
 
-/* The REKEY as it is in a network that is not hidden. */
+/* Copies a REKEY to `rekey`, decrypting it in a hidden network. */
 static enum gn_err read_rekey(const struct gn_seal_context *c, uint8_t rekey[GN_SEAL_REKEY_LEN], struct gn_slice bytes)
 {
     if (bytes.len != (c->hidden.on ? GN_SEAL_HIDDEN_REKEY_LEN : GN_SEAL_REKEY_LEN)) {
@@ -482,7 +484,7 @@ void gn_seal_initiator_retry(struct gn_seal_initiator *i, struct gn_seal_event *
         i->context->counters.dropped_unknown++;
         return;
     }
-    /* This token is not signed: it serves this query only, the next one uses what an answer has brought. */
+    /* A RETRY is not authenticated, so its token is used only for this query. */
     memcpy(q->token, token, GN_SEAL_TOKEN);
     q->retried = true;
     i->context->counters.retries_taken++;

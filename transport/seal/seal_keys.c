@@ -6,7 +6,7 @@
 
 #include "transport/seal/seal_wire.h"
 
-#define LABEL_LEN 12U /* "ghostnet/1 q": no NUL */
+#define LABEL_LEN 12U /* Length of "ghostnet/1 q" without a NUL. */
 
 void gn_seal_keys_net(struct gn_seal_net *net, const uint8_t net_id[16])
 {
@@ -31,8 +31,8 @@ void gn_seal_keys_dst_tag(uint8_t tag[4], const uint8_t epk[32])
     memcpy(tag, hash, 4);
 }
 
-/* BLAKE2b-256(label | net_id | responder, key = one direction of crypto_kx). The responder's id in the label keeps a
- * third party from passing off another node's epoch key as its own (unknown key share). */
+/* Derives one direction's key as BLAKE2b-256(label | net_id | responder). Including the responder's id prevents an
+ * unknown key-share attack. */
 static void derive_direction_key(uint8_t out[32], const char *label, const uint8_t key[32],
                                  const struct gn_seal_net *net, const struct gn_id *responder)
 {
@@ -84,7 +84,7 @@ void gn_seal_keys_net_tag(uint8_t tag[8], const struct gn_seal_net *net, const u
     (void)crypto_shorthash(tag, query, GN_SEAL_Q_NET_TAG, net->tag_key);
 }
 
-/* Both kinds: header (authenticated) | nonce | text | tag. */
+/* Returns the length of the authenticated header of a QUERY or REPLY. */
 static size_t aad_len(const uint8_t *packet)
 {
     return packet[0] == GN_SEAL_T_QUERY ? GN_SEAL_Q_AAD : GN_SEAL_R_AAD;

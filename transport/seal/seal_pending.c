@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 
-#define CHUNK 8U /* queries allocated together */
+#define CHUNK 8U /* Number of queries per allocation. */
 
 static struct gn_seal_pending *of_node(struct gn_heap_node *n)
 {
@@ -20,7 +20,7 @@ static bool expires_before(const struct gn_heap_node *a, const struct gn_heap_no
     const struct gn_seal_pending *y =
         (const struct gn_seal_pending *)(const void *)((const char *)b - offsetof(struct gn_seal_pending, node));
 
-    /* the handle makes the order the same in every run */
+    /* Break ties by handle, so that the order is deterministic. */
     return x->expires_at != y->expires_at ? x->expires_at < y->expires_at : x->handle < y->handle;
 }
 
@@ -33,7 +33,7 @@ void gn_seal_pendings_init(struct gn_seal_pendings *p, const struct gn_alloc *al
     gn_heap_init(&p->by_expiry, expires_before);
 }
 
-/* Wipes the contents, not the slab's own header in front of them. */
+/* Wipes the query's contents, but not the slab's header. */
 static void wipe_pending(struct gn_seal_pendings *p, struct gn_seal_pending *q)
 {
     if (q->body && q->body != q->body_inline) {
@@ -145,7 +145,7 @@ enum gn_err gn_seal_pending_note(struct gn_seal_pendings *p, struct gn_seal_pend
     if (gn_map_get(&p->by_tag, tag)) {
         return GN_E_EXISTS;
     }
-    /* The oldest goes only when the new one is in, except when the map is full of exactly these. */
+    /* Normally the oldest tag is removed after the insertion, but a full map needs the space first. */
     if (gn_map_len(&p->by_tag) == p->by_tag.limit) {
         forget_old_tags(p, q, GN_SEAL_PENDING_TAGS - 1U);
     }

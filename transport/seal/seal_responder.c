@@ -1,4 +1,4 @@
-/* transport/seal/seal_responder.c - answering: network tag, source token, epoch, load, keys, and only then the text. */
+/* transport/seal/seal_responder.c - validates and decrypts queries, with the cheapest checks first. */
 #include "transport/seal/seal_responder.h"
 
 #include <sodium.h>
@@ -44,15 +44,15 @@ void gn_seal_responder_epoch_began(struct gn_seal_responder *r)
     }
 }
 
-/* One query on its way through the responder. */
+/* The state of one query while the responder processes it. */
 struct visit {
     const struct gn_seal_arrival *in;
     struct gn_seal_event *event;
     const uint8_t *req_tag;
-    uint8_t token[GN_SEAL_TOKEN]; /* for this address, as of now */
-    bool proved;                  /* the query has shown one */
+    uint8_t token[GN_SEAL_TOKEN]; /* The current source token for the sender's address. */
+    bool proved;                  /* True if the query carried a valid source token. */
     const struct gn_seal_epoch *epoch;
-    struct gn_seal_client *client; /* known, or NULL */
+    struct gn_seal_client *client; /* The cached client, or NULL. */
     struct gn_seal_keys keys;
 };
 
@@ -85,14 +85,14 @@ static void send_rekey(struct gn_seal_responder *r, struct visit *v)
     r->context->counters.rekeys_sent++;
 }
 
-/* May we answer an address that has not proved itself? There is a limit, or our answers could flood a third party. */
+/* Returns true if the rate limits allow a response. They keep spoofed queries from flooding a third party. */
 static bool may_answer(struct gn_seal_responder *r, const struct visit *v)
 {
     return v->proved || (gn_ratelimit_table_take(&r->unproved_groups, gn_addr_group(v->in->from), 1, v->in->now) &&
                          gn_ratelimit_take(&r->unproved, 1, v->in->now));
 }
 
-/* Counts costly work that is wanted: 1 for a DH, 2 for a signature to verify. True: the load is high. */
+/* Counts requested work (1 for a key agreement, 2 for a signature check). Returns true if the load is high. */
 static bool load_note(struct gn_seal_responder *r, gn_time_us now, uint32_t cost)
 {
     struct gn_seal_load *load = &r->load;
@@ -114,7 +114,8 @@ static bool load_note(struct gn_seal_responder *r, gn_time_us now, uint32_t cost
     return load->high;
 }
 
-/* Rule 4: under load no client gets a DH before it has proved its address, and no address group more than its share. */
+/* Returns true if a key agreement is allowed. Under load, the client must have a validated address and stay within
+ * its group's rate. */
 static bool may_cost_dh(struct gn_seal_responder *r, struct visit *v)
 {
     if (!load_note(r, v->in->now, 1)) {
@@ -131,7 +132,7 @@ static bool may_cost_dh(struct gn_seal_responder *r, struct visit *v)
     return true;
 }
 
-/* Fills v->keys from the cache or by a DH. False: the query is done with. */
+/* Fills v->keys from the cache or by a key agreement. Returns false if processing of the query ends here. */
 static bool find_keys(struct gn_seal_responder *r, struct visit *v)
 {
     struct gn_seal_context *context = r->context;
@@ -155,7 +156,7 @@ static bool find_keys(struct gn_seal_responder *r, struct visit *v)
     return true;
 }
 
-/* The query has opened: its client is worth remembering. */
+/* Caches the client's keys after its query has been decrypted. */
 static void remember_client(struct gn_seal_responder *r, struct visit *v)
 {
     if (v->client) {
@@ -163,7 +164,7 @@ static void remember_client(struct gn_seal_responder *r, struct visit *v)
     }
     struct gn_seal_client *client = gn_seal_cache_add(&r->clients, v->in->bytes.data + GN_SEAL_Q_CLIENT);
     if (!client) {
-        return; /* no memory: its next query costs a DH again */
+        return; /* Without a cache entry, the next query needs another key agreement. */
     }
     client->keys = v->keys;
     memcpy(client->dst_tag, v->epoch->dst_tag, sizeof client->dst_tag);
@@ -171,7 +172,7 @@ static void remember_client(struct gn_seal_responder *r, struct visit *v)
     v->client = client;
 }
 
-/* Is it worth a signature to know that the sender is who it says? */
+/* Returns true if the sender's identity is worth a signature check. */
 static bool wants_sender(struct gn_seal_responder *r, const struct visit *v, const struct gn_seal_question *question,
                          const struct gn_id *id)
 {
@@ -181,8 +182,8 @@ static bool wants_sender(struct gn_seal_responder *r, const struct visit *v, con
     return !r->wants_self || r->wants_self(r->owner, &claimed, question->body);
 }
 
-/* The id that the sender claims. A record that its id did not sign is an attack (false: drop the query); one out of its
- * time, or older than what we know, or too costly to verify just now, only means that we do not hand the contact on. */
+/* Verifies the sender's claimed identity. Returns false for a forged record, so that the query is dropped. A record
+ * that is stale or too costly to verify is only ignored. */
 static bool check_sender(struct gn_seal_responder *r, struct visit *v, const struct gn_seal_question *question)
 {
     const uint8_t *self = question->self;
@@ -235,7 +236,7 @@ static void query_event(struct gn_seal_responder *r, struct visit *v, const stru
     key->addr = *v->in->from;
     key->want_record = question->want_record;
     key->told = question->want_time && v->in->wall >= GN_SEAL_TIME_SINCE ? v->in->wall : 0;
-    /* Rule 3. With today's smallest query it never binds; it keeps the rule true when that number changes. */
+    /* Limit amplification to three times the query's size for an unvalidated address. */
     key->reply_max = (uint16_t)(v->proved || three_times > GN_SEAL_DATAGRAM_MAX ? GN_SEAL_DATAGRAM_MAX : three_times);
     event->type = GN_SEAL_QUERY;
     event->addr = *v->in->from;
@@ -246,7 +247,7 @@ static void query_event(struct gn_seal_responder *r, struct visit *v, const stru
     r->context->counters.queries_opened++;
 }
 
-/* Opens and judges the text of a query whose keys are in v. */
+/* Decrypts and validates a query with the keys in `v`. */
 static void open_query(struct gn_seal_responder *r, struct visit *v)
 {
     struct gn_seal_context *context = r->context;
@@ -273,7 +274,7 @@ static void open_query(struct gn_seal_responder *r, struct visit *v)
     query_event(r, v, &question);
 }
 
-/* Did a member of our network make the header? Costs 60 ns; strangers and noise end here, unanswered. */
+/* Returns true if the query has a valid network tag. This cheap check drops all packets from outsiders. */
 static bool is_of_our_network(struct gn_seal_responder *r, struct gn_slice bytes)
 {
     uint8_t tag[8];

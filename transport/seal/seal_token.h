@@ -1,8 +1,7 @@
-/* transport/seal/seal_token.h - source tokens: a stateless proof that a client receives at the address it sends from.
+/* transport/seal/seal_token.h - source tokens, which prove without stored state that a client owns its address.
  *
- * Life: caller's memory; wipe at the end (plain memory). Threads: one owner. Purity: pure.
- * token = BLAKE2b-128("src" | ip 16 | port u16be | bucket u64be, key = K_t). K_t is new in every bucket of 5 minutes of
- * monotonic time, the one of the bucket before is still accepted. IPv4 is written as ::ffff:a.b.c.d. Zero = no token.
+ * A token is BLAKE2b-128("src" | ip 16 | port u16 | bucket u64, key), with IPv4 written as ::ffff:a.b.c.d. The key
+ * changes with each 5-minute bucket, and the previous key is still accepted. A token of zeros means no token.
  */
 #ifndef GN_TRANSPORT_SEAL_SEAL_TOKEN_H
 #define GN_TRANSPORT_SEAL_SEAL_TOKEN_H
@@ -25,11 +24,12 @@ struct gn_seal_tokens {
 };
 
 void gn_seal_tokens_init(struct gn_seal_tokens *t, struct gn_rng *rng, gn_time_us now);
-/* Call before the others whenever time has passed: begins the bucket of `now`. */
+/* Rotates the key if `now` is in a new bucket. Call this function before making or checking a token. */
 void gn_seal_tokens_turn(struct gn_seal_tokens *t, struct gn_rng *rng, gn_time_us now);
-/* The token that `addr` may show from now on. */
+/* Creates the current token for `addr`. */
 void gn_seal_tokens_make(const struct gn_seal_tokens *t, uint8_t token[GN_SEAL_TOKEN], const struct gn_addr *addr);
-/* Is `shown` one that we gave to `addr`? `fresh` is what gn_seal_tokens_make says for it. Constant time in `shown`. */
+/* Returns true if `shown` is a valid token for `addr`, comparing in constant time. `fresh` is the result of
+ * gn_seal_tokens_make for `addr`. */
 bool gn_seal_tokens_check(const struct gn_seal_tokens *t, const uint8_t shown[GN_SEAL_TOKEN],
                           const uint8_t fresh[GN_SEAL_TOKEN], const struct gn_addr *addr);
 

@@ -1,8 +1,7 @@
-/* transport/seal/seal_wire.h - the bytes of the four sealed packets and of their plaintexts: parse and format, no keys.
+/* transport/seal/seal_wire.h - encodes and parses the four sealed packet types and their plaintexts.
  *
- * Life: plain values; parsed views borrow the datagram. Threads: any. Purity: pure.
- * Layout: docs/reference/protocol.md, "Sealed datagrams". Whatever the bytes are, a parser reads inside them and says
- * MALFORMED.
+ * The parsers accept untrusted input, and their results point into it. The layout is in docs/reference/protocol.md,
+ * "Sealed datagrams".
  */
 #ifndef GN_TRANSPORT_SEAL_SEAL_WIRE_H
 #define GN_TRANSPORT_SEAL_SEAL_WIRE_H
@@ -20,7 +19,7 @@
 #define GN_SEAL_VERSION 1U
 enum gn_seal_type { GN_SEAL_T_QUERY = 4, GN_SEAL_T_REPLY = 5, GN_SEAL_T_REKEY = 6, GN_SEAL_T_RETRY = 7 };
 
-#define GN_SEAL_TAG 16U /* of the AEAD */
+#define GN_SEAL_TAG 16U /* Size of the AEAD authentication tag. */
 #define GN_SEAL_NONCE 24U
 #define GN_SEAL_REQ_TAG 8U
 #define GN_SEAL_TOKEN 16U
@@ -43,50 +42,49 @@ enum gn_seal_type { GN_SEAL_T_QUERY = 4, GN_SEAL_T_REPLY = 5, GN_SEAL_T_REKEY = 
 /* REKEY: type 1 | ver 1 | req_tag 8 | id 32 | epoch record 104. RETRY: type 1 | ver 1 | req_tag 8 | src_token 16. */
 #define GN_SEAL_REKEY_LEN 146U
 #define GN_SEAL_RETRY_LEN 26U
-/* The same in a hidden network: type 1 | ver 1 | req_tag 8 | nonce 24 | ciphertext of id and record, and tag. */
+/* A REKEY in a hidden network: type 1 | ver 1 | req_tag 8 | nonce 24 | encrypted id and record | tag. */
 #define GN_SEAL_HIDDEN_REKEY_LEN (GN_SEAL_REKEY_LEN + GN_SEAL_NONCE + GN_SEAL_TAG)
 
 /* Flags of the query's plaintext; the other bits are zero. */
 #define GN_SEAL_F_WANT_RECORD 0x01U
 #define GN_SEAL_F_SELF 0x02U
-/* What a query asks for in its first byte of padding, which nodes that do not know it skip. */
+/* A flag in the first padding byte that requests the time. Older nodes ignore it. */
 #define GN_SEAL_MORE_TIME 0x01U
 /* Flags of the reply's plaintext. */
 #define GN_SEAL_F_RECORD 0x01U
-#define GN_SEAL_F_TIME 0x02U /* only where it was asked for */
+#define GN_SEAL_F_TIME 0x02U /* Set only if the query requested the time. */
 #define GN_SEAL_TIME_LEN 8U
 
 /* The plaintext of a query. */
 struct gn_seal_question {
     bool want_record;
-    bool brief;          /* padded to GN_SEAL_QUERY_MIN only, unless self is there */
-    bool want_time;      /* said only where there is padding */
-    const uint8_t *self; /* id 32 | epoch record 104, or NULL */
+    bool brief;          /* If true, an anonymous query is padded only to GN_SEAL_QUERY_MIN. */
+    bool want_time;      /* Requests the responder's clock, if the query has padding to carry the flag. */
+    const uint8_t *self; /* The sender's id and epoch record, or NULL. */
     struct gn_slice body;
 };
 
 /* The plaintext of a reply. */
 struct gn_seal_answer {
     struct gn_addr observed;
-    const uint8_t *token;  /* 16 bytes */
-    const uint8_t *record; /* 104 bytes, or NULL */
-    uint64_t time;         /* the answerer's clock; 0: not told */
+    const uint8_t *token;  /* The 16-byte source token. */
+    const uint8_t *record; /* The 104-byte epoch record, or NULL. */
+    uint64_t time;         /* The responder's clock, or 0 if it is not included. */
     struct gn_slice body;
 };
 
-/* Is the header one of ours with a length that its type may have? Fills the type. VERSION: another version. MALFORMED.
- */
+/* Checks the header and length, and stores the packet's type. Returns GN_E_VERSION or GN_E_MALFORMED on failure. */
 GN_MUST_CHECK enum gn_err gn_seal_wire_type(enum gn_seal_type *type, struct gn_slice datagram);
 
-/* Bytes that it takes as a whole datagram, padding included. */
+/* Returns the size of the query's datagram, including padding. */
 size_t gn_seal_wire_query_len(const struct gn_seal_question *question);
-/* Fills `plain` with the padded plaintext (gn_seal_wire_query_len less header and tag). Returns its length. */
+/* Writes the padded plaintext of a query and returns its length. */
 size_t gn_seal_wire_put_query(uint8_t *plain, const struct gn_seal_question *question);
 GN_MUST_CHECK enum gn_err gn_seal_wire_get_query(struct gn_seal_question *question, struct gn_slice plain);
 
-/* Bytes of a REPLY datagram that are not body, but for the time. */
+/* Returns the size of a REPLY datagram without its body and time field. */
 size_t gn_seal_wire_answer_overhead(const struct gn_addr *observed, bool with_record);
-/* Fills `plain`; the caller has checked that the whole fits. Returns its length. */
+/* Writes the plaintext of a reply and returns its length. The caller must have checked that it fits. */
 size_t gn_seal_wire_put_answer(uint8_t *plain, const struct gn_seal_answer *answer);
 GN_MUST_CHECK enum gn_err gn_seal_wire_get_answer(struct gn_seal_answer *answer, struct gn_slice plain);
 
