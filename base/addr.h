@@ -9,29 +9,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <ghostnet/types.h>
+
 #include "base/err.h"
 
-enum gn_addr_family { GN_ADDR_NONE = 0, GN_ADDR_V4 = 4, GN_ADDR_V6 = 6 };
-
-struct gn_addr {
-    uint8_t ip[16]; /* IP address in network byte order. IPv4 uses the first 4 bytes, and the rest are zero. */
-    uint16_t port;  /* Port in host byte order. */
-    uint8_t family; /* A value of enum gn_addr_family. */
-};
-
-#define GN_ADDR_TEXT_MAX 56U /* Size of a buffer that can hold any address as text, including the NUL. */
 /* Maximum size of an address in the wire format. */
 #define GN_ADDR_WIRE_MAX 18U
-
-/* Returns true if `a` and `b` have the same family, IP address and port. */
-bool gn_addr_eq(const struct gn_addr *a, const struct gn_addr *b);
 /* Returns true if `a` and `b` have the same family and IP address. The ports are ignored. */
 bool gn_addr_same_ip(const struct gn_addr *a, const struct gn_addr *b);
-/* Parses `len` characters of a numeric address such as "1.2.3.4:5" or "[::1]:5". An IPv4-mapped IPv6 address is
- * converted to IPv4. Returns GN_E_INVALID if the text has any other form. */
-GN_MUST_CHECK enum gn_err gn_addr_parse(struct gn_addr *out, const char *text, size_t len);
-/* Writes the address to `out` as "1.2.3.4:5" or "[::1]:5", or as "none" for GN_ADDR_NONE. */
-void gn_addr_print(char out[GN_ADDR_TEXT_MAX], const struct gn_addr *a);
 /* Encodes the IP address followed by the big-endian port. Returns the length, which is 6 for IPv4, 18 for IPv6 and 0
  * for GN_ADDR_NONE. */
 size_t gn_addr_to_wire(uint8_t out[GN_ADDR_WIRE_MAX], const struct gn_addr *a);

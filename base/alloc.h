@@ -8,16 +8,8 @@
 
 #include <stddef.h>
 
-/* The three functions behave like those of the C library, and receive `ctx` as their first argument. */
-struct gn_alloc {
-    void *(*calloc)(void *ctx, size_t n, size_t size);
-    void *(*realloc)(void *ctx, void *p, size_t size);
-    void (*free)(void *ctx, void *p); /* Must accept a NULL `p`. */
-    void *ctx;
-};
+#include <ghostnet/types.h>
 
-/* Returns the allocator that uses the C library. Never returns NULL. */
-const struct gn_alloc *gn_alloc_default(void);
 /* Allocates `n` * `size` zeroed bytes, which the caller frees with gn_alloc_free. Neither argument may be 0. Returns
  * NULL if there is no memory or if the product overflows. */
 void *gn_alloc_zeroed(const struct gn_alloc *a, size_t n, size_t size);

@@ -11,18 +11,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <ghostnet/types.h>
+
 #include "base/err.h"
 
-#define GN_ID_BYTES 32U
-#define GN_ID_BITS 256U
-#define GN_ID_TEXT_LEN 52U
-
-struct gn_id {
-    uint8_t b[GN_ID_BYTES];
-};
-
-/* Returns true if the two ids are equal. */
-bool gn_id_eq(const struct gn_id *a, const struct gn_id *b);
 /* Returns true if all bits of the id are zero. */
 bool gn_id_is_zero(const struct gn_id *a);
 /* Compares two ids as big-endian numbers, and returns a negative, zero or positive result like memcmp. */
@@ -38,10 +30,5 @@ unsigned gn_id_common_bits(const struct gn_id *a, const struct gn_id *b);
 bool gn_id_bit(const struct gn_id *a, unsigned index);
 /* Sets the bit at `index`, which must be less than GN_ID_BITS. Index 0 is the most significant bit. */
 void gn_id_set_bit(struct gn_id *a, unsigned index, bool value);
-/* Writes the id to `out` as 52 characters and a NUL. */
-void gn_id_print(char out[GN_ID_TEXT_LEN + 1], const struct gn_id *id);
-/* Parses exactly 52 upper- or lower-case base32 characters. Returns GN_E_INVALID if the length is wrong, a character
- * is invalid, or the unused trailing bits are not zero. */
-GN_MUST_CHECK enum gn_err gn_id_parse(struct gn_id *out, const char *text, size_t len);
 
 #endif

@@ -4,17 +4,14 @@
 
 #include <stdint.h>
 
+#include <ghostnet/util.h>
+
 #include "base/stamp.h"
 #include "base/time.h"
 
-/* Returns CLOCK_MONOTONIC in microseconds. This clock never goes backwards, and stops while the machine is
- * suspended. */
-gn_time_us gn_os_clock_now(void);
 /* Returns CLOCK_BOOTTIME in microseconds. This clock keeps running during a suspend, so a jump relative to
  * gn_os_clock_now gives the length of a suspend. */
 gn_time_us gn_os_clock_boot(void);
-/* Returns the wall-clock time in seconds since 1970, or 0 if the clock is set to an earlier date. */
-gn_wall_s gn_os_clock_wall(void);
 /* Returns the wall-clock time in milliseconds since 1970, or 0 if the clock is set to an earlier date. */
 uint64_t gn_os_clock_wall_ms(void);
 /* Writes the current wall-clock time to `out` in the format of gn_stamp_print_ms. */

@@ -4,14 +4,13 @@
 
 #include <stddef.h>
 
+#include <ghostnet/util.h>
+
 #include "base/err.h"
 #include "base/rng.h"
 
 /* Fills `out` with `len` random bytes. Returns GN_E_SYSTEM if getrandom fails, in which case `out` is zeroed and
  * must not be used. */
 GN_MUST_CHECK enum gn_err gn_os_random_fill(void *out, size_t len);
-/* Initializes `r` with a random 32-byte seed. Returns GN_E_SYSTEM if getrandom fails, in which case `r` must not be
- * used. */
-GN_MUST_CHECK enum gn_err gn_os_random_seed(struct gn_rng *r);
 
 #endif

@@ -9,6 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include <ghostnet/util.h>
+
 #include "base/alloc.h"
 #include "base/time.h"
 
@@ -32,32 +34,6 @@ bool gn_ratelimit_take(struct gn_ratelimit *r, uint64_t tokens, gn_time_us now);
 gn_time_us gn_ratelimit_ready(struct gn_ratelimit *r, uint64_t tokens, gn_time_us now);
 /* Returns the number of tokens that are available, rounded down. */
 uint64_t gn_ratelimit_level(struct gn_ratelimit *r, gn_time_us now);
-
-struct gn_ratelimit_place;
-
-/* A table of token buckets with a common rate and burst, keyed by a group number such as gn_addr_group(). A bucket
- * that has refilled completely frees its slot, so the table holds only recently active groups. When the table has
- * reached its limit, a new group evicts the least used of eight candidate buckets, so the busiest groups stay
- * limited. */
-struct gn_ratelimit_table {
-    const struct gn_alloc *alloc;
-    struct gn_ratelimit_place *places;
-    uint64_t rate;
-    uint64_t burst;
-    uint64_t salt;
-    uint32_t cap; /* Number of slots, which is a power of two or 0. */
-    uint32_t limit;
-};
-
-/* Initializes an empty table that borrows `alloc` and allocates memory on first use. `limit` is the maximum number
- * of tracked groups. It must be between 1 and 2^30, and is rounded up to a power of two. */
-void gn_ratelimit_table_init(struct gn_ratelimit_table *t, const struct gn_alloc *alloc, uint64_t rate_per_s,
-                             uint64_t burst, uint32_t limit);
-/* Sets a secret salt for hashing group numbers, so that an attacker cannot choose groups that evict each other. Call
- * this before the first gn_ratelimit_table_take. */
-void gn_ratelimit_table_salt(struct gn_ratelimit_table *t, uint64_t salt);
-/* Frees the table's memory and forgets all buckets. */
-void gn_ratelimit_table_fini(struct gn_ratelimit_table *t);
 /* Works like gn_ratelimit_take on the bucket of `group`. If the table cannot grow, another bucket is evicted. Also
  * returns false if not even one slot can be allocated. */
 bool gn_ratelimit_table_take(struct gn_ratelimit_table *t, uint64_t group, uint64_t tokens, gn_time_us now);

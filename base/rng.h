@@ -9,12 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct gn_rng {
-    uint8_t seed[32];
-    uint64_t block; /* Number of the next keystream block. */
-    uint8_t buf[64];
-    unsigned used; /* Number of bytes of `buf` that have been used. 64 means that `buf` is exhausted. */
-};
+#include <ghostnet/util.h>
 
 /* Initializes `r` with a copy of the 32-byte `seed`. */
 void gn_rng_init(struct gn_rng *r, const uint8_t seed[32]);
@@ -31,7 +26,5 @@ uint64_t gn_rng_u64(struct gn_rng *r);
 uint64_t gn_rng_below(struct gn_rng *r, uint64_t bound);
 /* Returns a uniformly distributed number within `percent` percent of `value`. `percent` must not exceed 100. */
 uint64_t gn_rng_jitter(struct gn_rng *r, uint64_t value, unsigned percent);
-/* Erases the seed and the buffered output. `r` must be initialized again before further use. */
-void gn_rng_wipe(struct gn_rng *r);
 
 #endif

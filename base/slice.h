@@ -9,24 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A view of bytes that are owned elsewhere. `data` may be NULL only if `len` is 0. */
-struct gn_slice {
-    const uint8_t *data;
-    size_t len;
-};
-
-/* Returns a slice that points to `len` bytes at `data`. The bytes are not copied. */
-static inline struct gn_slice gn_slice_of(const void *data, size_t len)
-{
-    struct gn_slice s; /* A compound literal would not compile as C++. */
-    s.data = (const uint8_t *)data;
-    s.len = len;
-    return s;
-}
-/* Returns a slice that points to the characters of the string `s`, excluding the NUL. */
-struct gn_slice gn_slice_str(const char *s);
-/* Returns true if the two slices have the same length and contents. */
-bool gn_slice_eq(struct gn_slice a, struct gn_slice b);
+#include <ghostnet/types.h>
 
 /* Writes into a fixed buffer. A write that does not fit sets `overflow`, and all later writes do nothing. It is
  * therefore enough to check `overflow` once at the end. */

@@ -1,17 +1,23 @@
-# GnLibrary.cmake - libghostnet.so and libghostnet.a, as ghostnet::ghostnet and ghostnet::ghostnet_static for other projects.
+# GnLibrary.cmake - builds and installs libghostnet.so and libghostnet.a from the objects of all folders except sim and cli.
 #
-# Both are made of the objects of the folder libraries (all but sim). Which headers and functions programs get stands in
-# offered.txt. Installed are also ghostnet.pc for pkg-config, and ghostnet-config.cmake for find_package(ghostnet).
+# Other projects use them as ghostnet::ghostnet and ghostnet::ghostnet_static, through find_package(ghostnet) or pkg-config.
+# The supported API is declared in include/ghostnet/. deprecated_headers.txt and deprecated_symbols.txt list the internal
+# headers and functions that remain available because an earlier release installed them.
 
 set(objects "")
-set(headers "")
 foreach(folder IN LISTS GN_FOLDERS)
     if(NOT folder MATCHES "^(sim|cli)$")
         list(APPEND objects $<TARGET_OBJECTS:gn_${folder}>)
-        file(GLOB_RECURSE found CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${folder}/*.h)
-        list(APPEND headers ${found})
     endif()
 endforeach()
+file(GLOB headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/ghostnet/*.h)
+
+# A project that builds ghostnet with add_subdirectory finds the generated headers here.
+set(deprecated ${PROJECT_BINARY_DIR}/deprecated)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cmake/deprecated_headers.txt)
+execute_process(COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DHEADERS=${deprecated} -DONLY_GENERATED=ON
+    -P ${PROJECT_SOURCE_DIR}/cmake/write_deprecated_headers.cmake COMMAND_ERROR_IS_FATAL ANY)
+
 set(third gn_sodium gn_msgpack gn_lmdb gn_nettle gn_quic gn_uv gn_jansson gn_nghttp2 gn_nghttp3 gn_zlib
     gn_brotli gn_zstd gn_psl gn_portmap Threads::Threads)
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/ghostnet)
@@ -21,7 +27,7 @@ function(gn_offer target name)
     set_target_properties(${target} PROPERTIES OUTPUT_NAME ghostnet LINKER_LANGUAGE C EXPORT_NAME ${name})
     add_library(ghostnet::${name} ALIAS ${target})
     target_include_directories(${target} SYSTEM INTERFACE
-        "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include;${PROJECT_SOURCE_DIR}>")
+        "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include;${PROJECT_SOURCE_DIR};${deprecated}>")
     # uv.h needs more than -std=c11 shows of the system
     target_compile_definitions(${target} INTERFACE _DEFAULT_SOURCE=)
     if(GN_INSTALL)
@@ -45,10 +51,10 @@ gn_offer(ghostnet_static ghostnet_static)
 
 if(GN_SHARED)
     set(map ${PROJECT_BINARY_DIR}/ghostnet.map)
-    add_custom_command(OUTPUT ${map} VERBATIM COMMENT "Listing what libghostnet.so exports"
-        COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DMAP=${map} -P ${PROJECT_SOURCE_DIR}/cmake/offered.cmake
+    add_custom_command(OUTPUT ${map} VERBATIM COMMENT "Listing the exports of libghostnet.so"
+        COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DMAP=${map} -P ${PROJECT_SOURCE_DIR}/cmake/write_exports.cmake
         COMMAND ${CMAKE_COMMAND} -E touch ${map}
-        DEPENDS ${headers} ${PROJECT_SOURCE_DIR}/cmake/offered.cmake ${PROJECT_SOURCE_DIR}/cmake/offered.txt)
+        DEPENDS ${headers} ${PROJECT_SOURCE_DIR}/cmake/write_exports.cmake ${PROJECT_SOURCE_DIR}/cmake/deprecated_symbols.txt)
     add_library(ghostnet_shared SHARED ${objects} ${map})
     target_link_libraries(ghostnet_shared PRIVATE gn_flags ${third})
     target_link_options(ghostnet_shared PRIVATE
@@ -65,7 +71,7 @@ if(NOT GN_INSTALL)
 endif()
 install(CODE "set(SOURCE \"${PROJECT_SOURCE_DIR}\")
     set(HEADERS \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_INCLUDEDIR}/ghostnet\")
-    include(\"${PROJECT_SOURCE_DIR}/cmake/offered.cmake\")")
+    include(\"${PROJECT_SOURCE_DIR}/cmake/write_deprecated_headers.cmake\")")
 if(EXISTS ${PROJECT_SOURCE_DIR}/include/ghostnet)
     install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/ghostnet DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 endif()

@@ -5,13 +5,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 #include <time.h>
 #include <uv.h>
 
-#include "base/list.h"
 #include "examples/chat/page.h"
-#include "transport/http/middleware/uv_app.h"
-#include "transport/ws/uv_ws.h"
+#include <ghostnet/web.h>
 
 #define ROOMS_MAX 100U
 #define PEOPLE_MAX 1000U /* in a room */
@@ -21,14 +20,14 @@
 
 struct room {
     char name[NAME_MAX_BYTES + 1]; /* "": free */
-    struct gn_list people;
+    TAILQ_HEAD(people, person) people;
     size_t people_len;
     json_t *history[HISTORY]; /* number n is at n % HISTORY */
     json_int_t said;          /* the last message's number */
 };
 
 struct person {
-    struct gn_list_node node;
+    TAILQ_ENTRY(person) node;
     struct room *room;
     struct gn_uv_ws *ws;
     char name[NAME_MAX_BYTES + 1]; /* "": has not said it yet */
@@ -43,7 +42,7 @@ static void clear_room(struct room *r)
     for (size_t i = 0; i < HISTORY; i++)
         json_decref(r->history[i]);
     memset(r, 0, sizeof *r);
-    gn_list_init(&r->people);
+    TAILQ_INIT(&r->people);
 }
 
 static struct room *find_room(struct gn_slice name)
@@ -84,9 +83,9 @@ static void send_to_all(struct room *r, json_t *doc)
 {
     char *text = doc ? json_dumps(doc, JSON_COMPACT) : NULL;
     json_decref(doc);
-    GN_LIST_FOR (at, &r->people)
-        if (text && GN_CONTAINER_OF(at, struct person, node)->name[0])
-            send_to(GN_CONTAINER_OF(at, struct person, node), text);
+    for (struct person *p = TAILQ_FIRST(&r->people); p; p = TAILQ_NEXT(p, node))
+        if (text && p->name[0])
+            send_to(p, text);
     free(text);
 }
 
@@ -116,8 +115,7 @@ static json_t *messages_json(const struct room *r, json_int_t after)
 static json_t *people_json(const struct room *r)
 {
     json_t *all = json_array();
-    GN_LIST_FOR (at, &r->people) {
-        const struct person *p = GN_CONTAINER_OF(at, struct person, node);
+    for (const struct person *p = TAILQ_FIRST(&r->people); p; p = TAILQ_NEXT(p, node)) {
         if (p->name[0])
             (void)json_array_append_new(all, json_string(p->name));
     }
@@ -168,7 +166,7 @@ static void on_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reason)
     struct person *p = gn_uv_ws_app(ws);
     (void)code;
     (void)reason;
-    gn_list_remove(&p->node);
+    TAILQ_REMOVE(&p->room->people, p, node);
     p->room->people_len--;
     if (p->name[0])
         send_to_all(p->room, json_pack("{s:s, s:s}", "kind", "left", "name", p->name));
@@ -195,7 +193,7 @@ static void open_websocket(struct gn_exchange *x, struct room *r)
         return;
     }
     p->room = r;
-    gn_list_push_back(&r->people, &p->node);
+    TAILQ_INSERT_TAIL(&r->people, p, node);
     r->people_len++;
 }
 

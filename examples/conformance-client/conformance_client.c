@@ -4,7 +4,7 @@
 #include <string.h>
 #include <uv.h>
 
-#include "transport/ws/uv_ws_client.h"
+#include <ghostnet/web.h>
 
 #define QUEUE_MAX ((size_t)64 << 20) /* an echo as long as the longest message fits, whatever waits before it */
 

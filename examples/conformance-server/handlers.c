@@ -1,13 +1,11 @@
 #include "handlers.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <uv.h>
 
-#include "base/buffer.h"
 #include "options.h"
-#include "transport/http/server/uv_http_files.h"
-#include "transport/http/server/uv_http_threads.h"
-#include "transport/ws/uv_ws.h"
+#include <ghostnet/web.h>
 
 static const struct options *options_of(const struct gn_exchange *x)
 {
@@ -116,7 +114,7 @@ static void echo_close(struct gn_exchange *x, bool complete)
     struct echo *e = x->app;
     (void)complete;
     gn_buffer_fini(&e->held, gn_alloc_default());
-    gn_alloc_free(gn_alloc_default(), e);
+    free(e);
 }
 
 static void begin_echo(struct gn_exchange *x)
@@ -127,7 +125,7 @@ static void begin_echo(struct gn_exchange *x)
         gn_exchange_respond(x, 200, echo_headers(x), gn_slice_of(NULL, 0));
         return;
     }
-    struct echo *e = gn_alloc_zeroed(gn_alloc_default(), 1, sizeof *e);
+    struct echo *e = calloc(1, sizeof *e);
     if (!e) {
         answer_text(x, 503, "out of memory");
         return;
@@ -147,7 +145,7 @@ struct wait {
 
 static void wait_closed(uv_handle_t *timer)
 {
-    gn_alloc_free(gn_alloc_default(), timer->data);
+    free(timer->data);
 }
 
 static void wait_over(uv_timer_t *timer)
@@ -167,7 +165,7 @@ static void begin_wait(struct gn_exchange *x)
 {
     static const struct gn_exchange_handler handler = {.on_close = wait_close};
     const struct gn_uv_http_thread *thread = x->server_app;
-    struct wait *w = gn_alloc_zeroed(gn_alloc_default(), 1, sizeof *w);
+    struct wait *w = calloc(1, sizeof *w);
     if (!w) {
         answer_text(x, 503, "out of memory");
         return;

@@ -3,12 +3,9 @@
 #include <stdlib.h>
 #include <uv.h>
 
-#include "base/os_clock.h"
 #include "handlers.h"
 #include "options.h"
-#include "transport/http/server/uv_http_threads.h"
-#include "transport/http/speaks.h"
-#include "transport/tls/os_cert.h"
+#include <ghostnet/web.h>
 
 struct app {
     struct options options;

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/units.h"
+#include <ghostnet/web.h>
 
 enum kind { ADDRESS, TEXT, SWITCH, NUMBER, SIZE, DURATION };
 

@@ -8,8 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/addr.h"
-#include "base/time.h"
+#include <ghostnet/web.h>
 
 struct options {
     struct gn_addr http, https; /* family NONE: no such listener */

@@ -4,8 +4,7 @@
 #include <string.h>
 #include <uv.h>
 
-#include "transport/http/client/uv_http_client.h"
-#include "transport/http/cookie/cookie_jar.h"
+#include <ghostnet/web.h>
 
 struct fetch {
     const char *url;

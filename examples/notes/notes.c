@@ -7,9 +7,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/os_log.h"
-#include "transport/http/conditional.h"
-#include "transport/http/middleware/uv_app.h"
+#include <ghostnet/web.h>
 
 #define NOTES_MAX 1000U
 #define BODY_MAX 16384U

@@ -5,14 +5,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/os_clock.h"
-#include "base/os_log.h"
-#include "base/units.h"
-#include "transport/http/server/uv_http_server.h"
-#include "transport/http/speaks.h"
-#include "transport/proxy/uv_proxy.h"
-#include "transport/tls/os_cert.h"
-#include "transport/tls/tls_cred.h"
+#include <ghostnet/web.h>
 
 struct options {
     struct gn_addr http, https;

@@ -4,9 +4,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/os_log.h"
-#include "transport/http/middleware/uv_app.h"
-#include "transport/http/server/uv_http_files.h"
+#include <ghostnet/web.h>
 
 /* A path of any length fits no route: the last link of the chain is the application. */
 static bool serve_file(struct gn_exchange *x, const void *config)

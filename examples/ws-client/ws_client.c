@@ -4,9 +4,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/backoff.h"
-#include "base/os_random.h"
-#include "transport/ws/uv_ws_client.h"
+#include <ghostnet/web.h>
 
 #define STEADY_MS 30000U /* a connection that lasts as long was a good one */
 

@@ -8,9 +8,7 @@
 #include <string.h>
 #include <uv.h>
 
-#include "base/addr.h"
-#include "transport/http/server/uv_http_server.h"
-#include "transport/ws/uv_ws.h"
+#include <ghostnet/web.h>
 
 static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *m)
 {

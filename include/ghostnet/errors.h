@@ -64,14 +64,16 @@ enum gn_err_class {
 
 /* Makes the compiler warn if the caller ignores the function's result. */
 #define GN_MUST_CHECK __attribute__((warn_unused_result))
+/* Marks a function of the supported API. The shared library exports every function that has this mark. */
+#define GN_EXPORT __attribute__((visibility("default")))
 
 /* Returns the name of `e` without its prefix, such as "TIMEOUT", as a static string. An unknown code gives
  * "UNKNOWN". */
-const char *gn_err_name(enum gn_err e);
+GN_EXPORT const char *gn_err_name(enum gn_err e);
 /* Returns a lower-case description of `e`, such as "timed out", as a static string. Never returns NULL. */
-const char *gn_err_text(enum gn_err e);
+GN_EXPORT const char *gn_err_text(enum gn_err e);
 /* Returns the class of `e`. GN_OK has GN_ERR_CLASS_NONE, and an unknown code has GN_ERR_CLASS_FATAL. */
-enum gn_err_class gn_err_class(enum gn_err e);
+GN_EXPORT enum gn_err_class gn_err_class(enum gn_err e);
 
 #ifdef __cplusplus
 }

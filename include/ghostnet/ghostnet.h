@@ -16,7 +16,7 @@ extern "C" {
 #define GN_VERSION "0.1.0" /* of these headers */
 
 /* Of the library that the program runs with. */
-const char *gn_version(void);
+GN_EXPORT const char *gn_version(void);
 
 #ifdef __cplusplus
 }

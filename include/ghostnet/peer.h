@@ -69,41 +69,42 @@ static inline void gn_peer_config_init(struct gn_peer_config *config)
 
 /* Opens the data folder and the port. LOCKED: another node or peer uses the folder. IN_USE: another program has the
  * port. INVALID: an option is wrong. PERMISSION, CORRUPT, NO_SPACE, ... After an error *peer is NULL. */
-GN_MUST_CHECK enum gn_err gn_peer_new(struct gn_peer **peer, char why[GN_PEER_WHY_MAX],
-                                      const struct gn_peer_config *config);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_new(struct gn_peer **peer, char why[GN_PEER_WHY_MAX],
+                                                const struct gn_peer_config *config);
 /* Ends everything: calls of other threads return with CANCELLED, and no callback runs any more. No call may begin
  * after it. A callback that runs is waited for. Downloads that it interrupts go on when a peer is opened on the folder
  * again. NULL is fine. REFUSED: called in a callback; the peer stays open. */
-enum gn_err gn_peer_close(struct gn_peer *peer);
+GN_EXPORT enum gn_err gn_peer_close(struct gn_peer *peer);
 
 /* Joins the network of another node, "ID@HOST:PORT" or "HOST:PORT"; HOST may be a name. One is enough, and once: the
  * data folder remembers others. The option "bootstrap=ADDRESS" joins as soon as that node is there, and waits for
  * nothing. TIMEOUT, UNREACHABLE: it does not answer. NOT_FOUND: no such name. INVALID. */
-GN_MUST_CHECK enum gn_err gn_peer_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *address);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *address);
 /* Fills address with one that others can join. It may change with the network. */
-GN_MUST_CHECK enum gn_err gn_peer_address(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
-                                          char address[GN_PEER_ADDRESS_MAX]);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_address(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                    char address[GN_PEER_ADDRESS_MAX]);
 
 /* Stores a value of up to 64 KiB on the nodes closest to its key, which is its hash. Fills key. UNREACHABLE: no node
  * took it; it is kept here and published again. LIMIT: it is too long. */
-GN_MUST_CHECK enum gn_err gn_peer_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char key[GN_PEER_KEY_MAX],
-                                      const void *value, size_t len);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                char key[GN_PEER_KEY_MAX], const void *value, size_t len);
 /* Gives *value, to be released with free(): len bytes, and a NUL behind them. NOT_FOUND: no node has it. INVALID: this
  * is no key. */
-GN_MUST_CHECK enum gn_err gn_peer_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **value, size_t *len,
-                                      const char *key);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **value,
+                                                size_t *len, const char *key);
 
 /* Serves a file or folder from where it lies, and gives *link, which others fetch it with; to be released with free().
  * NOT_FOUND, PERMISSION, ... */
-GN_MUST_CHECK enum gn_err gn_peer_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **link, const char *path);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **link,
+                                                  const char *path);
 /* Fetches a file or folder to path, verified; into path when that is a folder. Returns when it is there. EXISTS:
  * something else is. TIMEOUT: no peer was found that has it, or none sends. INVALID: this is no link. */
-GN_MUST_CHECK enum gn_err gn_peer_fetch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *link,
-                                        const char *path);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_fetch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *link,
+                                                  const char *path);
 
 /* Says something to all subscribers of a topic: up to 16 KiB. Waits some seconds for the first of them. LIMIT. */
-GN_MUST_CHECK enum gn_err gn_peer_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic,
-                                          const void *data, size_t len);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic,
+                                                    const void *data, size_t len);
 
 /* Lives until the callback returns. Later versions add fields at the end. */
 struct gn_peer_message {
@@ -116,11 +117,11 @@ struct gn_peer_message {
 typedef void (*gn_peer_message_fn)(void *data, const struct gn_peer_message *message);
 
 /* Hears a topic, 1 to 255 bytes of UTF-8, until gn_peer_unsubscribe. EXISTS: this peer does already. FULL. */
-GN_MUST_CHECK enum gn_err gn_peer_subscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic,
-                                            gn_peer_message_fn fn, void *data);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_subscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                      const char *topic, gn_peer_message_fn fn, void *data);
 /* After it fn is not called any more; one that runs on another thread is waited for. NOT_FOUND: it was not subscribed.
  */
-enum gn_err gn_peer_unsubscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic);
+GN_EXPORT enum gn_err gn_peer_unsubscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic);
 
 #ifdef __cplusplus
 }

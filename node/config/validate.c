@@ -12,7 +12,7 @@
 #include "base/os_file.h"
 #include "base/utf8.h"
 #include "base/why.h"
-#include "transport/tls/os_cert.h"
+#include <ghostnet/tls.h>
 
 #define SECRET_MIN 16U
 #define SECRET_MAX 4096U

@@ -8,9 +8,9 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/state.h"
-#include "transport/http/speaks.h"
-#include "transport/tls/os_cert.h"
 #include "transport/tls/tls_cred.h"
+#include <ghostnet/http.h>
+#include <ghostnet/tls.h>
 
 #define DAY_S 86400U
 #define WARN_DAYS 14U

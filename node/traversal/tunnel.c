@@ -11,15 +11,18 @@
 #include "node/traversal/turn.h"
 #include "transport/nat/relay/tunnel.h"
 #include "transport/udp/demux.h"
-#include "transport/ws/uv_ws_client.h"
+#include "transport/ws/uv_ws.h"
+#include <ghostnet/websocket.h>
 
 #define PORT 443U
 #define TRIES_AT_ONCE 4U
-#define SENT_MIN 3U                       /* The fewest unanswered packets after which UDP can count as blocked. */
-#define BLOCKED_AFTER_START GN_SECONDS(2) /* UDP counts as blocked after this silence if no packet has ever arrived. \
-                                           */
-#define BLOCKED_AFTER_TRAFFIC GN_SECONDS(12) /* UDP counts as blocked after this silence if packets arrived earlier. \
-                                              */
+#define SENT_MIN 3U /* The fewest unanswered packets after which UDP can count as blocked. */
+#define BLOCKED_AFTER_START \
+    GN_SECONDS(2) /* UDP counts as blocked after this silence if no packet has ever arrived. \
+                   */
+#define BLOCKED_AFTER_TRAFFIC \
+    GN_SECONDS(12) /* UDP counts as blocked after this silence if packets arrived earlier. \
+                    */
 /* The first interval between direct UDP probes. It doubles up to PROBE_LAST while a tunnel is open. */
 #define PROBE_FIRST GN_SECONDS(3)
 #define PROBE_LAST GN_SECONDS(60)

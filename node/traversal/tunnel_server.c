@@ -7,9 +7,9 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "transport/http/server/uv_http_base.h"
-#include "transport/tls/os_cert.h"
 #include "transport/tls/tls_cred.h"
 #include "transport/ws/uv_ws.h"
+#include <ghostnet/tls.h>
 
 /* The queue limit for a slow client. QUIC treats dropped datagrams as packet loss. */
 #define QUEUE_MAX ((size_t)512 * 1024)

@@ -5,8 +5,8 @@
 #include "rpc/routes/asset.h"
 #include "rpc/routes/common.h"
 #include "rpc/server/auth.h"
-#include "transport/http/conditional.h"
 #include "transport/http/encode.h"
+#include <ghostnet/http_server.h>
 
 /* The Content-Security-Policy allows only scripts, styles and requests from the same origin. It names the WebSocket
  * URL explicitly, because some browsers do not treat that URL as 'self'. */

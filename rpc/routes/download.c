@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "rpc/routes/common.h"
-#include "transport/http/conditional.h"
 #include "transport/http/uri.h"
+#include <ghostnet/http_server.h>
 
 #define PIECE_MIN ((size_t)64 * 1024)
 #define NAME_MAX_BYTES 255U

@@ -6,7 +6,7 @@
 #include "base/utf8.h"
 #include "rpc/routes/common.h"
 #include "rpc/server/precondition.h"
-#include "transport/http/conditional.h"
+#include <ghostnet/http_server.h>
 
 #define LIST_MAX 1000U
 

@@ -6,7 +6,7 @@
 #include "base/buffer.h"
 #include "rpc/routes/common.h"
 #include "rpc/server/state.h"
-#include "transport/http/server/uv_http_server.h"
+#include <ghostnet/http_server.h>
 
 struct page {
     const struct gn_alloc *alloc;

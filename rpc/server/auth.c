@@ -5,9 +5,9 @@
 
 #include "base/hash.h"
 #include "rpc/server/session.h"
-#include "transport/http/router.h"
 #include "transport/http/uri.h"
 #include "transport/tls/tls_cred.h"
+#include <ghostnet/http_server.h>
 
 /* Parses a host without a port as an IP address. The family is GN_ADDR_NONE if the host is a name. */
 static struct gn_addr addr_of_host(struct gn_slice host)

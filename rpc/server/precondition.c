@@ -1,7 +1,7 @@
 /* rpc/server/precondition.c - parses the If-Match and If-None-Match headers of a write. */
 #include "rpc/server/precondition.h"
 
-#include "transport/http/conditional.h"
+#include <ghostnet/http_server.h>
 
 enum gn_err gn_precondition_read(enum gn_api_kv_if *cond, uint64_t *version, struct gn_http_headers headers)
 {

@@ -11,8 +11,8 @@
 #include "rpc/server/route.h"
 #include "rpc/server/state.h"
 #include "rpc/server/task.h"
-#include "transport/http/server/uv_http_server.h"
 #include "transport/tls/tls_cred.h"
+#include <ghostnet/http_server.h>
 
 #define CONNECTIONS_MAX 256U
 #define VALUE_BODY_MAX ((size_t)1024 * 1024)

@@ -15,7 +15,7 @@
 #include "rpc/api/api.h"
 #include "rpc/server/feed.h"
 #include "transport/http/exchange.h"
-#include "transport/http/router.h"
+#include <ghostnet/http_server.h>
 
 struct gn_rpc_server;
 struct gn_rpc_task;

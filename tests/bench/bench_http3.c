@@ -9,8 +9,8 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "transport/http/client/uv_http_client.h"
-#include "transport/http/server/uv_http_threads.h"
+#include <ghostnet/http_client.h>
+#include <ghostnet/http_server.h>
 
 #define AT_ONCE 64U
 #define SECONDS 3U

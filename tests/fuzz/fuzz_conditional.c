@@ -7,7 +7,8 @@
 
 #include "base/check.h"
 #include "tests/support/fuzz.h"
-#include "transport/http/conditional.h"
+#include "transport/http/http.h"
+#include <ghostnet/http_server.h>
 
 #define FIELDS_MAX 16U
 

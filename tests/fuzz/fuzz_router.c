@@ -8,9 +8,8 @@
 #include "rpc/json/problem.h"
 #include "rpc/server/precondition.h"
 #include "tests/support/fuzz.h"
-#include "transport/http/conditional.h"
-#include "transport/http/router.h"
 #include "transport/http/uri.h"
+#include <ghostnet/http_server.h>
 
 static const struct gn_route routes[] = {
     {GN_HTTP_GET, "/", 0},

@@ -28,7 +28,7 @@ def soname() -> str:
 
 def write_interface(out: pathlib.Path, headers: pathlib.Path) -> None:
     """Fills `out` with what the installed headers promise."""
-    subprocess.run(["cmake", f"-DSOURCE={ROOT}", f"-DHEADERS={headers}", "-P", ROOT / "cmake" / "offered.cmake"],
+    subprocess.run(["cmake", f"-DSOURCE={ROOT}", f"-DHEADERS={headers}", "-P", ROOT / "cmake" / "write_deprecated_headers.cmake"],
                    check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     shutil.copytree(ROOT / "include" / "ghostnet", headers / "ghostnet")
     subprocess.run(["abidw", "--headers-dir", headers, "--drop-private-types", "--exported-interfaces-only",

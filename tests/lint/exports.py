@@ -2,7 +2,7 @@
 """exports.py - a .c file exports only names of its own, libghostnet.so exports only gn_*, and nothing keeps state.
 
 Names of its own: gn_, then the file's name or its leading words (os_, uv_, lmdb_ may be left out) or its folder's
-name; or any gn_ name that the header of the same name declares. State: writable variables that outlive a call, which
+name; or any gn_ name that the header of the same name or a public header declares. State: writable variables that outlive a call, which
 would keep two nodes from sharing a process."""
 import pathlib
 import re
@@ -44,11 +44,12 @@ must_accept(export_problems("base/slice.c", ["gn_reader_u8"], "uint8_t gn_reader
 must_refuse(state_problems("x.c", "0000000000000000 l     O .bss\t0000000000000004 counter"), "a static variable")
 must_accept(state_problems("x.c", "0000000000000000 l     O .data.rel.ro.local\t0000000000000004 names"), "a table")
 
+public = "".join(re.findall(r"^GN_EXPORT [^(]+\(", "".join(p.read_text() for p in ROOT.glob("include/ghostnet/*.h")), re.M))
 problems, states = [], tables_of("objdump", "-t")
 for source, table in tables_of("nm", "-g", "--defined-only").items():
     defined = [line.split()[-1] for line in table.splitlines() if line.strip()]
     header = (ROOT / source).with_suffix(".h")
-    problems += export_problems(source.as_posix(), defined, header.read_text() if header.exists() else "")
+    problems += export_problems(source.as_posix(), defined, (header.read_text() if header.exists() else "") + public)
     problems += state_problems(source.as_posix(), states[source])
 
 library = BUILD / "libghostnet.so"

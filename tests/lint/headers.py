@@ -48,7 +48,7 @@ def compile_problems(path, options):
 def public_problems(path):
     """As a program outside of the tree sees it."""
     problems = []
-    others = ["-I", ROOT] if re.search(r"/(web|ghostnet)\.h$", path) else []
+    others = ["-I", ROOT] if re.search(r"/(web|ghostnet|deprecated)\.h$", path) else []
     for language, compiler in {"c11": "gcc", "c++11": "g++"}.items():
         run = subprocess.run([compiler, f"-std={language}", "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-fsyntax-only",
                               "-I", ROOT / "include", *others, "-x", "c++" if "+" in language else "c", "-"],

@@ -17,7 +17,7 @@ MAY = {
     "sim": {"base", "overlay", "storage", "transport", "sim"},
     "cli": {"base", "overlay", "storage", "transport", "rpc", "node", "sim", "cli"},
     "include": set(),
-    "include/ghostnet/web.h": {"transport"},  # the door to what programs use of it
+    "include/ghostnet/deprecated.h": {"base", "transport"},
 }
 ISO_C = {"assert.h", "ctype.h", "errno.h", "float.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdbool.h",
          "stddef.h", "stdint.h", "stdio.h", "stdlib.h", "string.h"}
@@ -35,6 +35,7 @@ LIBRARIES = {
     "cli": r".*",
     "sim": r"",
     "include": r"",
+    "include/ghostnet/log_sink.h": r"pthread\.h",
 }
 
 

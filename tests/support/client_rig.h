@@ -9,7 +9,7 @@
 #include <uv.h>
 
 #include "tests/support/http_peer.h"
-#include "transport/http/client/uv_http_client.h"
+#include <ghostnet/http_client.h>
 
 /* What became of a request. */
 struct gn_client_got {

@@ -12,7 +12,7 @@
 #include <uv.h>
 
 #include "tests/support/http_peer.h"
-#include "transport/http/server/uv_http_server.h"
+#include <ghostnet/http_server.h>
 
 #define GET(path) "GET " path " HTTP/1.1\r\nHost: a\r\n\r\n"
 

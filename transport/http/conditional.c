@@ -1,9 +1,10 @@
 /* transport/http/conditional.c - evaluates preconditions and Range fields. */
-#include "transport/http/conditional.h"
+#include <ghostnet/http_server.h>
 
 #include <string.h>
 
 #include "transport/http/date.h"
+#include "transport/http/http.h"
 
 /* Removes the next entity tag, [W/]"...", from the list *rest. Returns false at the end of the list or on invalid
  * input. */

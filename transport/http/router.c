@@ -1,9 +1,10 @@
 /* transport/http/router.c - matches paths against route patterns and decodes their parameters. */
-#include "transport/http/router.h"
+#include <ghostnet/http_server.h>
 
 #include <string.h>
 
 #include "base/check.h"
+#include "transport/http/http.h"
 #include "transport/http/uri.h"
 
 /* Removes the next slash-separated segment from *rest. Returns false at the end of the path. */

@@ -1,6 +1,6 @@
 /* transport/http/speaks.c - reports the supported HTTP versions. cmake/GnParts.cmake defines GN_HTTP2 and GN_HTTP3
  * for this file only. */
-#include "transport/http/speaks.h"
+#include <ghostnet/http.h>
 
 bool gn_http_speaks(enum gn_http_version version)
 {

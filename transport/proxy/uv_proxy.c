@@ -1,5 +1,5 @@
 /* transport/proxy/uv_proxy.c - forwards requests to upstream servers and checks their health. */
-#include "transport/proxy/uv_proxy.h"
+#include <ghostnet/http_proxy.h>
 
 #include <stdio.h>
 #include <string.h>

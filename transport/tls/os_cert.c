@@ -1,5 +1,5 @@
 /* transport/tls/os_cert.c - loads and saves certificates as PEM files. */
-#include "transport/tls/os_cert.h"
+#include <ghostnet/tls.h>
 
 #include <sodium.h>
 

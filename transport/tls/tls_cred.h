@@ -14,54 +14,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <ghostnet/tls.h>
+
 #include "base/alloc.h"
 #include "base/err.h"
 #include "base/slice.h"
 #include "transport/tls/tls_cert.h"
 
-struct gn_tls_cred;
 struct gnutls_certificate_credentials_st; /* This struct and the next one are GnuTLS types. */
 struct gnutls_session_int;
-
-#define GN_TLS_CRED_TICKET_KEY 64U
-#define GN_TLS_CRED_ALPN_MAX 8U
-
-enum gn_tls_cred_clients {
-    GN_TLS_CRED_CLIENTS_ANY,    /* Clients are not asked for a certificate. */
-    GN_TLS_CRED_CLIENTS_ASKED,  /* A client certificate is optional, but must be valid if it is presented. */
-    GN_TLS_CRED_CLIENTS_PROVEN, /* Clients must present a valid certificate. */
-};
-
-struct gn_tls_cred_config {
-    const struct gn_alloc *alloc; /* Borrowed. It must outlive the credentials. */
-    bool server;
-    /* The certificates, which are copied. A server needs at least one. The client's SNI selects among them, and the
-     * first is the default. */
-    const struct gn_tls_cert *certs;
-    size_t certs_len;
-    /* PEM certificates of the trusted authorities. A server uses them to verify clients. A client uses them to
-     * verify servers, and uses the system's authorities if this is empty. */
-    struct gn_slice trust;
-    enum gn_tls_cred_clients clients;
-    bool insecure; /* Client only: disables certificate verification. Use this only in tests. */
-    /* Up to GN_TLS_CRED_ALPN_MAX ALPN names in order of preference, such as "h2" and "http/1.1". If the list is
-     * empty, an HTTP server fills in its own protocols, and other users do not use ALPN. */
-    const char *const *alpn;
-    size_t alpn_len;
-    /* Server only: GN_TLS_CRED_TICKET_KEY secret random bytes, which keep session tickets valid across threads,
-     * reloads and restarts. If empty, a key is generated. */
-    struct gn_slice ticket_key;
-};
-
-/* Creates credentials with one reference. Returns GN_E_INVALID if a server has no certificate or if the ALPN list or
- * ticket key is invalid. Returns GN_E_MALFORMED if `trust` is not valid PEM or a staple does not match its
- * certificate. Returns GN_E_NOT_FOUND if the system has no trusted authorities. Other errors are GN_E_NO_MEMORY and
- * GN_E_CRYPTO. */
-GN_MUST_CHECK enum gn_err gn_tls_cred_new(struct gn_tls_cred **out, const struct gn_tls_cred_config *config);
-/* Adds a reference and returns `c`. */
-struct gn_tls_cred *gn_tls_cred_share(struct gn_tls_cred *c);
-/* Drops a reference, and frees the credentials with the last one. `c` may be NULL. */
-void gn_tls_cred_free(struct gn_tls_cred *c);
 /* Sets the ALPN names if the configuration had none. Aborts if there are more than GN_TLS_CRED_ALPN_MAX names or a
  * name is not 1 to 15 bytes long. */
 void gn_tls_cred_default_alpn(struct gn_tls_cred *c, const char *const *names, size_t len);

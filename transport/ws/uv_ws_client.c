@@ -1,10 +1,13 @@
 /* transport/ws/uv_ws_client.c - performs the client handshake and presents the tunnel to uv_ws.c as an exchange. */
-#include "transport/ws/uv_ws_client.h"
+#include <ghostnet/websocket.h>
 
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/os_random.h"
+#include "transport/ws/uv_ws.h"
+#include "transport/ws/ws_handshake.h"
 
 #define FIELDS_MAX 64U
 

@@ -15,6 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <ghostnet/websocket.h>
+
 #include "base/alloc.h"
 #include "base/err.h"
 #include "base/slice.h"
@@ -23,19 +25,6 @@
 
 struct gn_rng;
 struct gn_ws;
-
-/* Close status codes (RFC 6455 section 7.4.1). */
-#define GN_WS_CODE_NORMAL 1000U
-#define GN_WS_CODE_GOING_AWAY 1001U
-#define GN_WS_CODE_PROTOCOL 1002U
-#define GN_WS_CODE_NONE 1005U     /* The peer's Close frame had no code. This code is never sent. */
-#define GN_WS_CODE_ABNORMAL 1006U /* The connection ended without a Close frame. This code is never sent. */
-#define GN_WS_CODE_DATA 1007U     /* A text message is not valid UTF-8, or a message cannot be decompressed. */
-#define GN_WS_CODE_POLICY 1008U
-#define GN_WS_CODE_TOO_BIG 1009U
-#define GN_WS_CODE_INTERNAL 1011U
-
-#define GN_WS_REASON_MAX 123U
 
 struct gn_ws_config {
     const struct gn_alloc *alloc; /* Borrowed. It must outlive the engine. */
@@ -46,26 +35,6 @@ struct gn_ws_config {
     bool pieces;         /* Deliver messages in pieces as they arrive, instead of complete. */
     size_t compress_min; /* Messages shorter than this many bytes are not compressed. 0 means 128. */
     struct gn_ws_deflate_params deflate;
-};
-
-enum gn_ws_event_type {
-    GN_WS_MORE,    /* All input was consumed. Call again when more input arrives. */
-    GN_WS_MESSAGE, /* A message or a piece of one arrived. See `data`, `text`, `first` and `last`. */
-    GN_WS_PINGED,  /* A Ping with the payload `data` arrived. The engine queues the Pong. */
-    GN_WS_PONGED,  /* A Pong with the payload `data` arrived. */
-    /* The peer sent a Close frame with `code` and the reason `data`. This event repeats on every later call. */
-    GN_WS_CLOSED,
-    /* The peer violated the protocol or memory ran out. See `code` and the reason `data`. This event repeats on
-     * every later call. */
-    GN_WS_FAILED,
-};
-
-struct gn_ws_event {
-    enum gn_ws_event_type type;
-    bool text;
-    bool first, last;     /* Mark the first and last piece of a message. Both are true unless config.pieces is set. */
-    struct gn_slice data; /* Valid until the next call. A piece of a text message may end inside a UTF-8 character. */
-    unsigned code;
 };
 
 /* Creates an engine and copies `config`. Returns GN_E_NO_MEMORY if allocation fails. */

@@ -10,19 +10,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <ghostnet/websocket.h>
+
 #include "base/alloc.h"
 #include "base/buffer.h"
 #include "base/err.h"
 #include "base/slice.h"
-
-/* The negotiated compression parameters. Window sizes are 8 to 15 bits. */
-struct gn_ws_deflate_params {
-    bool on;
-    uint8_t server_bits;
-    uint8_t client_bits;
-    bool server_no_takeover; /* The server resets its compression context after every message. */
-    bool client_no_takeover;
-};
 
 struct gn_ws_deflate;
 

@@ -10,6 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <ghostnet/websocket.h>
+
 #include "base/err.h"
 #include "base/slice.h"
 #include "transport/http/exchange.h"
@@ -22,14 +24,6 @@ struct gn_rng;
 #define GN_WS_ACCEPT_LEN 28U      /* Length of Sec-WebSocket-Accept, which is 20 bytes in base64. */
 #define GN_WS_EXTENSIONS_MAX 160U /* Buffer size for an outgoing Sec-WebSocket-Extensions value, including the NUL. */
 #define GN_WS_HANDSHAKE_FIELDS 5U
-
-/* The options that the local endpoint is willing to negotiate. */
-struct gn_ws_terms {
-    const char *const *protocols; /* NULL-terminated list of subprotocols in order of preference, or NULL. */
-    /* `on` enables permessage-deflate. The bits fields limit each side's window to 9 to 15 bits, and 0 means 15. A
-     * no_takeover flag that is set is required of the connection. */
-    struct gn_ws_deflate_params deflate;
-};
 
 /* The result of the negotiation. */
 struct gn_ws_agreement {

@@ -8,10 +8,10 @@
 #include <uv.h>
 
 #include "base/check.h"
-#include "transport/http/client/uv_http_client.h"
 #include "transport/http/uri.h"
 #include "transport/http/url.h"
 #include "transport/http/uv_http_socket.h"
+#include <ghostnet/http_client.h>
 
 #define SOURCE_MAX 32768U
 #define URL_ROOM 512U /* Buffer size for the socket part of the URL. */

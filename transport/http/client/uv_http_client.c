@@ -1,5 +1,5 @@
 /* transport/http/client/uv_http_client.c - creates and closes the HTTP client, and accepts its requests. */
-#include "transport/http/client/uv_http_client.h"
+#include <ghostnet/http_client.h>
 
 #include <stdio.h>
 #include <string.h>
@@ -7,9 +7,9 @@
 #include "base/check.h"
 #include "base/os_random.h"
 #include "transport/http/client/uv_http_state.h"
-#include "transport/http/speaks.h"
 #include "transport/http/uv_http_socket.h"
 #include "transport/tls/tls_cred.h"
+#include <ghostnet/http.h>
 
 #define LINKS_PER_ORIGIN 8U
 #define LINKS_MAX 256U

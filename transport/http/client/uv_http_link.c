@@ -7,9 +7,9 @@
 
 #include "base/check.h"
 #include "transport/http/client/uv_http_state.h"
-#include "transport/http/speaks.h"
 #include "transport/http/uv_http_socket.h"
 #include "transport/tls/tls_cred.h"
+#include <ghostnet/http.h>
 
 #define FLIGHT_MAX 65536U           /* Maximum bytes to take from the session for one libuv write. */
 #define PROBE_AFTER GN_SECONDS(15)  /* Send an HTTP/2 PING after this much silence during a request. */

@@ -26,7 +26,6 @@
 #include "transport/http/client/rules/pool.h"
 #include "transport/http/client/rules/proxy_rule.h"
 #include "transport/http/client/session/session.h"
-#include "transport/http/client/uv_http_client.h"
 #include "transport/http/client/uv_http_turns.h"
 #include "transport/http/decode.h"
 #include "transport/http/fields.h"
@@ -34,6 +33,7 @@
 #include "transport/http/h3/h3_quic.h"
 #include "transport/http/url.h"
 #include "transport/tls/tls.h"
+#include <ghostnet/http_client.h>
 
 #define GN_HTTP_READ_MAX 65536U
 #define GN_HTTP_LINKS_PER_ORIGIN_MAX 64U

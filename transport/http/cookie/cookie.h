@@ -7,6 +7,8 @@
 
 #include <stdbool.h>
 
+#include <ghostnet/http_client.h>
+
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/time.h"
@@ -15,13 +17,6 @@
 /* Maximum size of an attribute value in bytes. Longer attributes are ignored. */
 #define GN_COOKIE_ATTRIBUTE_MAX 1024U
 #define GN_COOKIE_AGE_MAX (UINT64_C(400) * 86400)
-
-enum gn_cookie_same_site {
-    GN_COOKIE_SITE_DEFAULT, /* The cookie has no SameSite attribute and is treated as Lax. */
-    GN_COOKIE_SITE_NONE,
-    GN_COOKIE_SITE_LAX,
-    GN_COOKIE_SITE_STRICT,
-};
 
 struct gn_cookie_text {
     struct gn_slice name; /* The name may be empty if the value is not. */

@@ -11,22 +11,14 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include <ghostnet/http_client.h>
+
 #include "base/alloc.h"
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/time.h"
 #include "transport/http/cookie/cookie.h"
 #include "transport/http/url.h"
-
-struct gn_cookie_jar;
-
-#define GN_COOKIE_JAR_DOMAIN_MAX 50U
-#define GN_COOKIE_JAR_MAX 3000U
-
-/* Creates an empty jar. `alloc` must outlive the jar. Returns GN_E_NO_MEMORY if allocation fails. */
-GN_MUST_CHECK enum gn_err gn_cookie_jar_new(struct gn_cookie_jar **out, const struct gn_alloc *alloc);
-/* Frees the jar and its cookies. `j` may be NULL. */
-void gn_cookie_jar_free(struct gn_cookie_jar *j);
 
 /* Stores a copy of the cookie in `field`, the value of a Set-Cookie field in a response from `url`. After an error,
  * the jar is unchanged.
@@ -49,19 +41,5 @@ void gn_cookie_jar_write(struct gn_cookie_jar *j, struct gn_writer *w, const str
 /* Returns true if both URLs have the same scheme and registrable domain, as "a.example.co.uk" and "example.co.uk"
  * do. */
 bool gn_cookie_jar_same_site(const struct gn_url *a, const struct gn_url *b);
-
-struct gn_cookie {
-    struct gn_slice name, value, domain, path;
-    gn_wall_s expires; /* Expiry time, or GN_TIME_NEVER for a session cookie. */
-    bool host_only, secure, http_only;
-    enum gn_cookie_same_site same_site;
-};
-/* Iterates over all cookies. Start with *cursor set to 0. Returns false after the last cookie. The slices in *out
- * are valid until the jar changes. */
-bool gn_cookie_jar_next(const struct gn_cookie_jar *j, size_t *cursor, struct gn_cookie *out);
-/* Returns the number of stored cookies. */
-size_t gn_cookie_jar_len(const struct gn_cookie_jar *j);
-/* Deletes all cookies. */
-void gn_cookie_jar_clear(struct gn_cookie_jar *j);
 
 #endif

@@ -15,17 +15,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <ghostnet/http_server.h>
+
 #include "base/alloc.h"
 #include "base/err.h"
 #include "base/slice.h"
 #include "transport/http/h1/h1_chunk.h"
 #include "transport/http/h1/h1_head.h"
-
-struct gn_h1_limits {
-    size_t head_max;   /* Maximum size of a head or a trailer section in bytes. 0 means 16 KiB. */
-    size_t target_max; /* Maximum length of the request target in bytes. 0 means 8 KiB. */
-    uint64_t body_max; /* Maximum body size in bytes. 0 means no limit. gn_h1_body_max overrides it for one message. */
-};
 
 enum gn_h1_event_type {
     GN_H1_MORE,    /* All input was consumed. Call again when more input arrives. */

@@ -4,7 +4,8 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "transport/http/middleware/builtin.h"
+#include "transport/http/http.h"
+#include <ghostnet/http_server.h>
 
 #define BASIC_MAX 128U
 

@@ -1,10 +1,16 @@
 /* transport/http/middleware/builtin.c - middleware for request ids, logging, timeouts, body limits and rate limits. */
-#include "transport/http/middleware/builtin.h"
+#include <ghostnet/http_server.h>
 
 #include <string.h>
 
 #include "base/addr.h"
 #include "base/base32.h"
+#include "base/list.h"
+#include "base/ratelimit.h"
+#include "base/rng.h"
+#include "base/time.h"
+#include "transport/http/http.h"
+#include "transport/http/middleware/middleware.h"
 
 #define ID_MAX 64U
 

@@ -7,8 +7,7 @@
 
 #include "base/buffer.h"
 #include "base/check.h"
-#include "transport/http/conditional.h"
-#include "transport/http/middleware/builtin.h"
+#include <ghostnet/http_server.h>
 
 /* ---- Response compression ---- */
 

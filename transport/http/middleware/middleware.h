@@ -1,28 +1,11 @@
-/* transport/http/middleware/middleware.h - middleware chains, which process requests before the handler and modify
- * responses.
- *
- * A chain is an array of struct gn_middle that ends with a NULL function. Each middleware inspects the request and
- * either passes it on or responds itself. A middleware that wants to change the response registers the change in
- * advance:
- *
- *       static bool be_polite(struct gn_exchange *x, const void *config)
- *       {
- *           return gn_middle_add(x, "X-Greeting", config) == GN_OK;
- *       }
- *       static const struct gn_middle chain[] = {
- *           {gn_middle_log, NULL}, {gn_middle_compress, NULL}, {be_polite, "hello"}, {NULL, NULL}};
- *
- * Handlers work the same with or without middleware. builtin.h has the built-in middleware, and uv_app.h combines
- * chains with routes.
- *
- * The caller owns the chains. A gn_middle_exchange exists from gn_middle_run until after the handler's on_close. All
- * functions must be called on the event loop's thread.
- */
+/* transport/http/middleware/middleware.h - runs a middleware chain and keeps its state for each request. */
 #ifndef GN_TRANSPORT_HTTP_MIDDLEWARE_MIDDLEWARE_H
 #define GN_TRANSPORT_HTTP_MIDDLEWARE_MIDDLEWARE_H
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include <ghostnet/http_server.h>
 
 #include "base/alloc.h"
 #include "base/err.h"
@@ -32,16 +15,6 @@
 #include "base/time.h"
 #include "transport/http/encode.h"
 #include "transport/http/exchange.h"
-
-#define GN_MIDDLE_FIELDS_MAX 16U /* Maximum number of fields that middleware can add to one response. */
-#define GN_MIDDLE_TEXT_MAX 1024U /* Maximum total size of the added fields' names and values in bytes. */
-
-/* A middleware function. Returns true to pass the request on, or false if it has responded or will respond itself. */
-typedef bool (*gn_middle_fn)(struct gn_exchange *x, const void *config);
-struct gn_middle {
-    gn_middle_fn run;
-    const void *config;
-};
 
 /* State that all middleware of one server shares. */
 struct gn_middle_host {
@@ -88,16 +61,8 @@ bool gn_middle_run(struct gn_middle_host *host, struct gn_exchange *x, const str
 /* Times out the exchanges whose deadline has passed, by responding with 504 or aborting a started response. Returns
  * the next deadline, or GN_TIME_NEVER. */
 gn_time_us gn_middle_sweep(struct gn_middle_host *host);
-
-/* ---- Functions for middleware ---- */
-
-/* Adds a field to the eventual response, whether middleware or the handler sends it. Copies `name` and `value`.
- * Returns GN_E_LIMIT if GN_MIDDLE_FIELDS_MAX or GN_MIDDLE_TEXT_MAX would be exceeded. */
-GN_MUST_CHECK enum gn_err gn_middle_add(struct gn_exchange *x, const char *name, const char *value);
 /* Returns the middleware state of `x`, or NULL if no chain has run on it. */
 struct gn_middle_exchange *gn_middle_of(const struct gn_exchange *x);
-/* Responds with a problem document (RFC 9457), like gn_exchange_refuse. */
-void gn_middle_refuse(struct gn_exchange *x, unsigned status, const char *detail);
 
 /* Starts to compress the response if its type and length make that worthwhile, and updates the ETag in `fields`.
  * Returns false if the response stays uncompressed. */

@@ -1,13 +1,16 @@
 /* transport/http/middleware/uv_app.c - dispatches requests to routes, and supplies the middleware's timer and random
  * numbers. */
-#include "transport/http/middleware/uv_app.h"
+#include <ghostnet/http_server.h>
 
 #include <string.h>
 #include <uv.h>
 
+#include "base/alloc.h"
 #include "base/check.h"
+#include "base/list.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
+#include "transport/http/middleware/middleware.h"
 
 #define SWEEP_MS 100U /* Interval between deadline checks. */
 

@@ -4,10 +4,10 @@
 #include <uv.h>
 
 #include "base/check.h"
-#include "transport/http/middleware/uv_app.h"
-#include "transport/http/server/uv_http_server.h"
-#include "transport/tls/os_cert.h"
+#include "base/log.h"
 #include "transport/tls/tls_cred.h"
+#include <ghostnet/http_server.h>
+#include <ghostnet/tls.h>
 
 #define DRAIN GN_SECONDS(5)
 

@@ -15,9 +15,9 @@
 #include "transport/http/h1/h1_write.h"
 #include "transport/http/pool.h"
 #include "transport/http/server/os_blocks.h"
-#include "transport/http/server/uv_http_server.h"
 #include "transport/http/stream.h"
 #include "transport/tls/tls_cred.h"
+#include <ghostnet/http_server.h>
 
 /* Work that is deferred to the next event loop iteration. Zero the struct and set `run`. */
 struct gn_uv_http_turn {

@@ -1,5 +1,5 @@
 /* transport/http/server/uv_http_files.c - serves static files. */
-#include "transport/http/server/uv_http_files.h"
+#include <ghostnet/http_server.h>
 
 #include <fcntl.h>
 #include <limits.h>
@@ -11,7 +11,6 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "transport/http/conditional.h"
 #include "transport/http/encode.h"
 #include "transport/http/h1/h1_write.h"
 #include "transport/http/uri.h"

@@ -1,5 +1,5 @@
 /* transport/http/server/uv_http_server.c - the HTTP server's listeners, timeout timer and graceful shutdown. */
-#include "transport/http/server/uv_http_server.h"
+#include <ghostnet/http_server.h>
 
 #include <stdio.h>
 #include <string.h>
@@ -11,9 +11,9 @@
 #include "transport/http/server/os_port.h"
 #include "transport/http/server/uv_http_conn.h"
 #include "transport/http/server/uv_http_quic.h"
-#include "transport/http/speaks.h"
 #include "transport/http/uv_http_socket.h"
 #include "transport/tls/tls_cred.h"
+#include <ghostnet/http.h>
 
 #define SWEEP_MIN_MS 10U
 #define SWEEP_MAX_MS 1000U

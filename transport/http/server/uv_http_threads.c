@@ -1,5 +1,5 @@
 /* transport/http/server/uv_http_threads.c - runs one event loop and HTTP server per thread. */
-#include "transport/http/server/uv_http_threads.h"
+#include <ghostnet/http_server.h>
 
 #include <sched.h>
 #include <stdatomic.h>

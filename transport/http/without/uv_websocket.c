@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "transport/http/middleware/middleware.h"
 #include "transport/ws/uv_ws.h"
-#include "transport/ws/uv_ws_client.h"
+#include <ghostnet/websocket.h>
 
 enum gn_err gn_uv_ws_accept(struct gn_uv_ws **out, struct gn_exchange *x, const struct gn_uv_ws_config *config,
                             const struct gn_uv_ws_handler *handler, void *app)

@@ -5,12 +5,12 @@
 
 #include "base/check.h"
 #include "tests/support/gn_cmocka.h"
-#include "transport/http/conditional.h"
 #include "transport/http/h1/h1_chunk.h"
 #include "transport/http/h1/h1_head.h"
 #include "transport/http/h1/h1_write.h"
 #include "transport/http/http.h"
 #include "transport/http/uri.h"
+#include <ghostnet/http_server.h>
 
 #define S(text) gn_slice_str(text)
 

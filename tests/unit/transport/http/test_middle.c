@@ -5,13 +5,13 @@
 #include <zlib.h>
 
 #include "base/check.h"
+#include "base/list.h"
 #include "base/os_clock.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/http_peer.h"
-#include "transport/http/client/uv_http_client.h"
-#include "transport/http/conditional.h"
-#include "transport/http/middleware/uv_app.h"
-#include "transport/http/server/uv_http_server.h"
+#include "transport/http/middleware/middleware.h"
+#include <ghostnet/http_client.h>
+#include <ghostnet/http_server.h>
 
 struct rig {
     uv_loop_t loop;

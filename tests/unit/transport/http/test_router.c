@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "tests/support/gn_cmocka.h"
-#include "transport/http/router.h"
+#include <ghostnet/http_server.h>
 
 static const struct gn_route table[] = {
     {GN_HTTP_GET, "/", 0},

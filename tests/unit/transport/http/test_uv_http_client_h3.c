@@ -12,10 +12,10 @@
 #include "base/os_clock.h"
 #include "tests/support/client_rig.h"
 #include "tests/support/gn_cmocka.h"
-#include "transport/http/server/uv_http_server.h"
 #include "transport/tls/tls_cred.h"
 #include "transport/udp/os_sockaddr.h"
 #include "transport/udp/os_udp.h"
+#include <ghostnet/http_server.h>
 
 static struct gn_client_rig rig;
 static struct gn_tls_cert cert;

@@ -8,7 +8,7 @@
 
 #include "tests/support/failing_alloc.h"
 #include "tests/support/gn_cmocka.h"
-#include "transport/http/server/uv_http_threads.h"
+#include <ghostnet/http_server.h>
 
 #define THREADS 3U
 

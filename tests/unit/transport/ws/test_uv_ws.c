@@ -9,8 +9,8 @@
 #include "tests/support/failing_alloc.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/http_peer.h"
-#include "transport/http/server/uv_http_server.h"
 #include "transport/ws/uv_ws.h"
+#include <ghostnet/http_server.h>
 
 #define UPGRADE \
     "GET /echo HTTP/1.1\r\nHost: a\r\nConnection: keep-alive, Upgrade\r\nUpgrade: websocket\r\n" \

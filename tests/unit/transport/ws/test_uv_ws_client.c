@@ -7,7 +7,7 @@
 #include "tests/support/client_rig.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/http_app.h"
-#include "transport/ws/uv_ws_client.h"
+#include <ghostnet/websocket.h>
 
 static struct {
     struct gn_client_rig rig;

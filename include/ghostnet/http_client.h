@@ -1,4 +1,59 @@
-/* transport/http/client/uv_http_client.h - an HTTP/1.1, HTTP/2 and HTTP/3 client on libuv, for TCP, TLS, QUIC and
+/* include/ghostnet/http_client.h - an HTTP/1.1, HTTP/2 and HTTP/3 client, with a cookie jar. */
+#ifndef GN_GHOSTNET_HTTP_CLIENT_H
+#define GN_GHOSTNET_HTTP_CLIENT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <ghostnet/errors.h>
+#include <ghostnet/http.h>
+#include <ghostnet/types.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct gn_cookie_jar;
+struct gn_http_client;
+struct gn_http_transfer;
+struct uv_loop_s;
+
+/* ---- Cookies ---- */
+
+enum gn_cookie_same_site {
+    GN_COOKIE_SITE_DEFAULT, /* The cookie has no SameSite attribute and is treated as Lax. */
+    GN_COOKIE_SITE_NONE,
+    GN_COOKIE_SITE_LAX,
+    GN_COOKIE_SITE_STRICT,
+};
+
+#define GN_COOKIE_JAR_DOMAIN_MAX 50U
+#define GN_COOKIE_JAR_MAX 3000U
+
+/* Creates an empty jar. `alloc` must outlive the jar. Returns GN_E_NO_MEMORY if allocation fails. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_cookie_jar_new(struct gn_cookie_jar **out, const struct gn_alloc *alloc);
+/* Frees the jar and its cookies. `j` may be NULL. */
+GN_EXPORT void gn_cookie_jar_free(struct gn_cookie_jar *j);
+
+struct gn_cookie {
+    struct gn_slice name, value, domain, path;
+    gn_wall_s expires; /* Expiry time, or GN_TIME_NEVER for a session cookie. */
+    bool host_only, secure, http_only;
+    enum gn_cookie_same_site same_site;
+};
+/* Iterates over all cookies. Start with *cursor set to 0. Returns false after the last cookie. The slices in *out
+ * are valid until the jar changes. */
+GN_EXPORT bool gn_cookie_jar_next(const struct gn_cookie_jar *j, size_t *cursor, struct gn_cookie *out);
+/* Returns the number of stored cookies. */
+GN_EXPORT size_t gn_cookie_jar_len(const struct gn_cookie_jar *j);
+/* Deletes all cookies. */
+GN_EXPORT void gn_cookie_jar_clear(struct gn_cookie_jar *j);
+
+/* ---- The client ---- */
+
+/* An HTTP/1.1, HTTP/2 and HTTP/3 client on libuv, for TCP, TLS, QUIC and
  * Unix sockets.
  *
  *       static void on_done(struct gn_http_transfer *a, enum gn_err err)
@@ -21,24 +76,6 @@
  * event loop's thread. Creating a client makes the process ignore SIGPIPE, unless the program handles or blocks that
  * signal.
  */
-#ifndef GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_CLIENT_H
-#define GN_TRANSPORT_HTTP_CLIENT_UV_HTTP_CLIENT_H
-
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/addr.h"
-#include "base/alloc.h"
-#include "base/err.h"
-#include "base/slice.h"
-#include "base/time.h"
-#include "transport/http/http.h"
-#include "transport/http/speaks.h"
-
-struct gn_http_client;
-struct gn_cookie_jar;
-struct uv_loop_s;
 
 #define GN_HTTP_NEVER GN_TIME_NEVER /* Timeout value that disables the timeout. */
 
@@ -73,8 +110,6 @@ struct gn_http_client_config {
     gn_time_us idle_timeout_us;    /* Time after which an idle connection is closed. 0 means 60 s. */
     uint32_t failures_max;         /* Consecutive failures after which requests to a server are suspended. 0 means 5. */
 };
-
-struct gn_http_transfer;
 
 struct gn_http_request {
     const char *method; /* NULL means GET, or POST if the request has a body. */
@@ -141,7 +176,8 @@ struct gn_http_transfer {
 
 /* Creates a client. Returns GN_E_INVALID if user_agent or a proxy setting is invalid, GN_E_MALFORMED if `trust` is
  * not valid PEM, or GN_E_NO_MEMORY. */
-GN_MUST_CHECK enum gn_err gn_http_client_new(struct gn_http_client **out, const struct gn_http_client_config *config);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_new(struct gn_http_client **out,
+                                                       const struct gn_http_client_config *config);
 /* Starts a request and copies everything in `request`. Callbacks run from the event loop, never inside a function of
  * this file. If `out` is not NULL, *out receives the transfer, which is valid until on_done returns.
  *
@@ -149,22 +185,23 @@ GN_MUST_CHECK enum gn_err gn_http_client_new(struct gn_http_client **out, const 
  * if this build lacks the HTTP version, GN_E_CLOSED if the client is closing, or GN_E_NO_MEMORY. After an error, no
  * callback is called.
  */
-GN_MUST_CHECK enum gn_err gn_http_client_request(struct gn_http_transfer **out, struct gn_http_client *c,
-                                                 const struct gn_http_request *request);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_request(struct gn_http_transfer **out, struct gn_http_client *c,
+                                                           const struct gn_http_request *request);
 /* Starts a GET request with default options and delivers the complete response to `on_done`. Returns the errors of
  * gn_http_client_request. */
-GN_MUST_CHECK enum gn_err gn_http_client_get(struct gn_http_client *c, const char *url,
-                                             void (*on_done)(struct gn_http_transfer *a, enum gn_err err), void *app);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_get(struct gn_http_client *c, const char *url,
+                                                       void (*on_done)(struct gn_http_transfer *a, enum gn_err err),
+                                                       void *app);
 /* Overrides name resolution for `host`, written as in a URL. The addresses are copied and their ports are ignored. A
  * `len` of 0 removes the override. Returns GN_E_LIMIT for more than 16 addresses or 64 hosts, or GN_E_NO_MEMORY. */
-GN_MUST_CHECK enum gn_err gn_http_client_resolve(struct gn_http_client *c, const char *host,
-                                                 const struct gn_addr *addrs, size_t len);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_resolve(struct gn_http_client *c, const char *host,
+                                                           const struct gn_addr *addrs, size_t len);
 /* Returns the client's configuration with its defaults filled in. The client owns the result. */
-const struct gn_http_client_config *gn_http_client_config(const struct gn_http_client *c);
+GN_EXPORT const struct gn_http_client_config *gn_http_client_config(const struct gn_http_client *c);
 /* Cancels all requests and closes all connections. Calls done(data) from the event loop when that has finished. */
-void gn_http_client_close(struct gn_http_client *c, void (*done)(void *data), void *data);
+GN_EXPORT void gn_http_client_close(struct gn_http_client *c, void (*done)(void *data), void *data);
 /* Frees the client. Call it only after the callback of gn_http_client_close. `c` may be NULL. */
-void gn_http_client_free(struct gn_http_client *c);
+GN_EXPORT void gn_http_client_free(struct gn_http_client *c);
 
 /* ---- Requests in progress ---- */
 
@@ -172,16 +209,16 @@ void gn_http_client_free(struct gn_http_client *c);
  * not fit, and calls on_room later. Returns GN_E_CLOSED if the server accepts no more data or the connection is
  * lost, in which case on_done reports the outcome. Returns GN_E_LIMIT if `data` exceeds the declared length, or
  * GN_E_NO_MEMORY. */
-GN_MUST_CHECK enum gn_err gn_http_transfer_write(struct gn_http_transfer *transfer, struct gn_slice data);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_transfer_write(struct gn_http_transfer *transfer, struct gn_slice data);
 /* Returns the number of bytes that gn_http_transfer_write accepts now. */
-size_t gn_http_transfer_room(const struct gn_http_transfer *transfer);
+GN_EXPORT size_t gn_http_transfer_room(const struct gn_http_transfer *transfer);
 /* Ends a streamed request body. If the body is shorter than its declared length, on_done reports GN_E_INVALID. */
-void gn_http_transfer_end(struct gn_http_transfer *transfer);
+GN_EXPORT void gn_http_transfer_end(struct gn_http_transfer *transfer);
 /* Pauses or resumes the response. While paused, on_data and on_done are not called and flow control slows the server
  * down. */
-void gn_http_transfer_pause(struct gn_http_transfer *transfer, bool paused);
+GN_EXPORT void gn_http_transfer_pause(struct gn_http_transfer *transfer, bool paused);
 /* Cancels the request. on_done is called from the event loop with `err`, which must not be GN_OK. */
-void gn_http_transfer_cancel(struct gn_http_transfer *transfer, enum gn_err err);
+GN_EXPORT void gn_http_transfer_cancel(struct gn_http_transfer *transfer, enum gn_err err);
 
 struct gn_http_client_counters {
     uint64_t asks;      /* Requests started. */
@@ -193,7 +230,7 @@ struct gn_http_client_counters {
     uint64_t waiting;   /* Requests that are currently waiting for a connection. */
 };
 /* Copies the client's counters to *out. */
-void gn_http_client_counters(struct gn_http_client_counters *out, const struct gn_http_client *c);
+GN_EXPORT void gn_http_client_counters(struct gn_http_client_counters *out, const struct gn_http_client *c);
 
 /* ---- Deprecated aliases, kept for source compatibility ---- */
 
@@ -206,5 +243,9 @@ void gn_http_client_counters(struct gn_http_client_counters *out, const struct g
 #define gn_http_ask_cancel gn_http_transfer_cancel
 #define gn_http_client_ask gn_http_client_request
 /* NOLINTEND(readability-identifier-naming) */
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

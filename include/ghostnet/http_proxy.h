@@ -1,4 +1,24 @@
-/* transport/proxy/uv_proxy.h - a reverse proxy that forwards requests of any HTTP version to upstream servers.
+/* include/ghostnet/http_proxy.h - a reverse proxy for HTTP and WebSocket. */
+#ifndef GN_GHOSTNET_HTTP_PROXY_H
+#define GN_GHOSTNET_HTTP_PROXY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <ghostnet/errors.h>
+#include <ghostnet/http_server.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct gn_uv_proxy;
+
+/* ---- The proxy ---- */
+
+/* A reverse proxy that forwards requests of any HTTP version to upstream servers.
  *
  *       static void on_request(struct gn_exchange *x)
  *       {
@@ -15,22 +35,6 @@
  * To stop, drain the HTTP server, call gn_uv_proxy_close, and free the proxy after its callback. All functions must
  * be called on the event loop's thread.
  */
-#ifndef GN_TRANSPORT_PROXY_UV_PROXY_H
-#define GN_TRANSPORT_PROXY_UV_PROXY_H
-
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/alloc.h"
-#include "base/err.h"
-#include "base/log.h"
-#include "base/slice.h"
-#include "base/time.h"
-#include "transport/http/client/uv_http_client.h"
-#include "transport/http/exchange.h"
-
-struct gn_uv_proxy;
 
 #define GN_UV_PROXY_SERVERS_MAX 64U
 
@@ -63,13 +67,17 @@ struct gn_uv_proxy_config {
 
 /* Creates a proxy. Returns GN_E_INVALID if the number of servers is out of range, or if an origin, the name or the
  * health path is invalid. Also returns the errors of gn_http_client_new. */
-GN_MUST_CHECK enum gn_err gn_uv_proxy_new(struct gn_uv_proxy **out, const struct gn_uv_proxy_config *config);
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_proxy_new(struct gn_uv_proxy **out, const struct gn_uv_proxy_config *config);
 /* Takes over `x` and forwards the request. Call it inside on_request. Failures are reported to the client as error
  * responses. */
-void gn_uv_proxy_answer(struct gn_uv_proxy *p, struct gn_exchange *x);
+GN_EXPORT void gn_uv_proxy_answer(struct gn_uv_proxy *p, struct gn_exchange *x);
 /* Cancels the remaining requests. Calls done(data) from the event loop when that has finished. */
-void gn_uv_proxy_close(struct gn_uv_proxy *p, void (*done)(void *data), void *data);
+GN_EXPORT void gn_uv_proxy_close(struct gn_uv_proxy *p, void (*done)(void *data), void *data);
 /* Frees the proxy. Call it only after the callback of gn_uv_proxy_close. `p` may be NULL. */
-void gn_uv_proxy_free(struct gn_uv_proxy *p);
+GN_EXPORT void gn_uv_proxy_free(struct gn_uv_proxy *p);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

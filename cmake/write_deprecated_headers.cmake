@@ -1,0 +1,38 @@
+# write_deprecated_headers.cmake - writes the headers of deprecated_headers.txt into a folder:
+# cmake -DSOURCE=FOLDER -DHEADERS=FOLDER [-DONLY_GENERATED=ON] -P write_deprecated_headers.cmake
+#
+# Unless ONLY_GENERATED is set, the internal headers that these headers include are copied too.
+
+cmake_policy(VERSION 3.25)
+file(STRINGS ${SOURCE}/cmake/deprecated_headers.txt rows REGEX "^[a-z]")
+set(pending "")
+if(NOT ONLY_GENERATED)
+    set(destdir "$ENV{DESTDIR}")
+endif()
+foreach(row IN LISTS rows)
+    string(REPLACE " " ";" paths "${row}")
+    list(POP_FRONT paths header)
+    if(paths)
+        list(APPEND pending ${paths})
+        list(TRANSFORM paths REPLACE "(.+)" "#include <\\1>\n")
+        list(JOIN paths "" includes)
+        # file(INSTALL) honours DESTDIR by itself, but file(CONFIGURE) does not.
+        file(CONFIGURE OUTPUT ${destdir}${HEADERS}/${header} @ONLY
+            CONTENT "/* This path is deprecated. New programs should include <ghostnet/ghostnet.h>. */\n@includes@")
+    else()
+        list(APPEND pending ${header})
+    endif()
+endforeach()
+
+set(copied "")
+while(pending AND NOT ONLY_GENERATED)
+    list(POP_FRONT pending header)
+    if(NOT header IN_LIST copied AND NOT header MATCHES "^ghostnet/")
+        list(APPEND copied ${header})
+        get_filename_component(folder ${header} DIRECTORY)
+        file(INSTALL ${SOURCE}/${header} DESTINATION ${HEADERS}/${folder})
+        file(STRINGS ${SOURCE}/${header} includes REGEX "^#include \"")
+        list(TRANSFORM includes REPLACE "^#include \"([^\"]+)\".*" "\\1")
+        list(APPEND pending ${includes})
+    endif()
+endwhile()
