@@ -642,7 +642,7 @@ static void replay_prefetched(struct gn_files_channel *c)
 {
     const struct prefetch prefetch = take_prefetch(c);
     uint64_t credited = 0; /* The provider received flow-control credit when the bytes were buffered. */
-    if (prefetch.len > 0)
+    if (prefetch.bytes && prefetch.len > 0)
         report_read(c, receive_bytes(c, gn_slice_of(prefetch.bytes, prefetch.len), &credited), false);
     gn_alloc_free(c->all->env->alloc, prefetch.bytes);
 }
