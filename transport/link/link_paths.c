@@ -3,9 +3,9 @@
 
 #include "transport/link/link_stream.h"
 
-#define REPLACE_AFTER GN_SECONDS(8)     /* An inbound connection may be replaced after this much silence. */
-#define MIGRATION_TIMEOUT GN_SECONDS(2) /* Minimum time that a new path gets to respond before another one is tried. \
-                                         */
+#define REPLACE_AFTER GN_SECONDS(8) /* An inbound connection may be replaced after this much silence. */
+/* Minimum time that a new path gets to respond before another one is tried. */
+#define MIGRATION_TIMEOUT GN_SECONDS(2)
 
 void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *owner)
 {

@@ -249,8 +249,8 @@ void gn_link_streams_finish(struct gn_links *l)
 }
 
 #define LIVENESS_INTERVAL GN_MS(500) /* Keep-alive interval during a liveness check. */
-#define SILENCE_TIMEOUT \
-    GN_SECONDS(3) /* After this long without an acknowledgement, a search for another path starts. */
+/* After this long without an acknowledgement, a search for another path starts. */
+#define SILENCE_TIMEOUT GN_SECONDS(3)
 #define SEARCH_TIMEOUT GN_SECONDS(40) /* Lifetime of a placeholder connection, which is longer than any search. */
 /* Timeout of a liveness check. It allows for a long path and a lost packet or two. */
 #define LIVENESS_TIMEOUT GN_SECONDS(3)

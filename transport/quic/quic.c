@@ -25,9 +25,8 @@
 #define CONN_FIRST_DEFAULT (UINT64_C(3) * 512U * 1024U)
 #define STREAM_FIRST_DEFAULT (UINT64_C(1024) * 1024U)
 #define SEND_BUFFER_DEFAULT (UINT64_C(4) * 1024U * 1024U)
-#define FOREIGN_ONEWAY_DEFAULT \
-    16U                       /* HTTP/3 needs three unidirectional streams, and browsers open more for greasing. \
-                               */
+/* HTTP/3 needs three unidirectional streams, and browsers open more for greasing. */
+#define FOREIGN_ONEWAY_DEFAULT 16U
 #define HOST_MAX 255U         /* Maximum length of a host name (RFC 1035 section 2.3.4). */
 #define TIME_MAX GN_HOURS(24) /* Longer timeouts and intervals are reduced to this value. */
 #define IDLE_DEFAULT GN_SECONDS(30)

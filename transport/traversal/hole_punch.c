@@ -19,9 +19,8 @@
 #define HOLD_EVERY GN_SECONDS(3) /* Held ports are refreshed at this interval, because some packets are lost. */
 #define MIGRATE_RETRY GN_MS(100) /* Migration is retried, because QUIC may have no spare connection id yet. */
 
-#define EXCHANGE_TIMEOUT \
-    GN_SECONDS(12) /* Timeout for the candidate exchange. A round trip through a relay can take 5 s. \
-                    */
+/* Timeout for the candidate exchange. A round trip through a relay can take 5 s. */
+#define EXCHANGE_TIMEOUT GN_SECONDS(12)
 
 /* The pauses between attempts. The third outlasts the 30 s for which a router remembers the probes that failed. */
 static const gn_time_us pauses[] = {GN_SECONDS(2), GN_SECONDS(10), GN_SECONDS(35), GN_SECONDS(60)};
