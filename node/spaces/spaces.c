@@ -16,6 +16,7 @@
 #include "base/os_random.h"
 #include "base/utf8.h"
 #include "node/spaces/announce.h"
+#include "node/spaces/batch.h"
 #include "node/spaces/cipher.h"
 #include "node/spaces/members.h"
 #include "node/spaces/push.h"
@@ -26,6 +27,7 @@
 
 #define TICK_MS 1000U
 #define WRITES_MAX 1024U   /* Maximum number of writes that wait for a commit. */
+#define SIGNING_MAX 64U    /* Maximum number of batches that are being signed. */
 #define AWAITING_MAX 1024U /* Maximum number of writes that wait for other replicas. */
 #define REMOVED_MAX 125U   /* Maximum number of revoked entries that are removed in one tick. */
 #define CLOCK_SET_MS 10000 /* A wall-clock jump of this size between two ticks means that the clock was set. */
@@ -54,6 +56,7 @@ struct gn_spaces {
     struct gn_announce *announce;
     struct gn_list spaces;
     size_t writes_len;
+    size_t signing_len;
     struct gn_list awaiting; /* Committed writes that are waiting for other replicas. */
     size_t awaiting_len;
     int64_t clock_ms; /* Value of gn_members_clock_ms at the last tick. */
@@ -201,11 +204,25 @@ struct write {
     struct space *space;
     struct gn_api_call *call;
     struct gn_api_kv_value result;
-    uint64_t change;   /* Change number of the write. */
+    uint64_t first_change, change; /* Change numbers of the write's first and last entry. */
     uint64_t wanted;   /* Number of replicas that must store the write. With 0 or 1, the local replica is enough. */
     uint64_t within_s; /* Timeout in seconds for reaching that many replicas, or 0 for the default. */
     gn_time_us until;
+    /* The remaining fields are used only by a batch. */
+    bool is_batch;
+    struct gn_spaces *spaces;
+    struct gn_id space_id;  /* The space is looked up again after signing, because the node may have left it. */
+    struct gn_batch *batch; /* The entries, until they are in the store. */
+    size_t versions_len;
+    uint64_t versions[];
 };
+
+static void report_written(const struct write *w)
+{
+    const struct gn_api_kv_batch_result batch = {
+        .versions = w->versions, .len = w->versions_len, .replicas = w->result.replicas};
+    gn_api_done(w->call, w->is_batch ? (const void *)&batch : &w->result);
+}
 
 /* Returns the number of replicas that have stored the write, including the local replica. */
 static uint32_t count_holders(const struct write *w)
@@ -230,7 +247,7 @@ static void end_write(struct write *w, enum gn_err err)
     if (err)
         gn_api_fail(call, err, why);
     else
-        gn_api_done(call, &w->result);
+        report_written(w);
     gn_alloc_free(s->env.alloc, w);
 }
 
@@ -260,7 +277,7 @@ static void deliver_awaiting(struct space *sp)
         const struct write *w = GN_CONTAINER_OF(n, struct write, waiter.node);
         if (w->space != sp)
             continue;
-        first = w->change < first ? w->change : first;
+        first = w->first_change < first ? w->first_change : first;
         last = w->change > last ? w->change : last;
     }
     if (last > 0 && !sp->leave_call)
@@ -299,7 +316,7 @@ static void finish_committed_writes(struct gn_spaces *s)
         if (waiter->err)
             fail_call(s, w->call, waiter->err);
         else if (!waits)
-            gn_api_done(w->call, &w->result);
+            report_written(w);
         else if (w->call->gone) /* The client disconnected before a cancel handler was installed. */
             gn_api_fail(w->call, GN_E_CANCELLED, NULL);
         else
@@ -342,74 +359,142 @@ static const char *why_too_large(const struct space *sp)
                  "bytes. Share larger data as a file, and store its link";
 }
 
-/* Converts an API write request to the form that overlay/spaces uses. */
-static struct gn_kv_change kv_change_of(const struct gn_api_kv_write *req, bool del)
+/* Returns the space if a write that waits for `wait` replicas may start in it. Otherwise fails the call and returns
+ * NULL. */
+static struct space *need_writable_space(const struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *id,
+                                         uint64_t wait)
 {
-    static const enum gn_kv_if conds[] = {[GN_API_KV_ALWAYS] = GN_KV_ALWAYS,
-                                          [GN_API_KV_IF_VERSION] = GN_KV_IF_VERSION,
-                                          [GN_API_KV_IF_EXISTS] = GN_KV_IF_EXISTS,
-                                          [GN_API_KV_IF_ABSENT] = GN_KV_IF_ABSENT};
-    return (struct gn_kv_change){
-        .del = del, .cond = conds[req->cond], .version = req->version, .ttl_s = del ? 0 : req->ttl_s};
+    struct space *sp = need_open_space(s, call, id);
+    enum gn_err err = GN_E_FULL;
+    if (!sp)
+        return NULL;
+    const char *why = s->writes_len == WRITES_MAX || s->signing_len == SIGNING_MAX
+                          ? "too many writes are in progress. Try again"
+                          : why_not_write(sp, &err);
+    if (!why && wait > GN_MEMBERS_MAX + 1U) {
+        err = GN_E_INVALID;
+        why = "cannot wait for more than 33 replicas, because a node tracks at most 32 other members";
+    }
+    if (why)
+        gn_api_fail(call, err, why);
+    return why ? NULL : sp;
+}
+
+/* Makes a write wait for the commit. Its `entries` entries are the last ones in the open batch. */
+static void await_commit(struct write *w, struct space *sp, size_t entries)
+{
+    struct gn_spaces *s = sp->spaces;
+    w->space = sp;
+    w->change = gn_spaces_store_last_change(s->store);
+    w->first_change = w->change + 1U - entries;
+    s->writes_len++;
+    gn_announce_wrote(sp->announce);
+    gn_spaces_store_wait(s->store, &w->waiter);
 }
 
 /* Writes the entry to the open batch. On an error, fails the call and returns false. */
 static bool write_or_fail(struct space *sp, struct gn_api_call *call, struct gn_kv_entry *e,
                           const struct gn_kv_change *change)
 {
-    static const char *const why[] = {[GN_KV_IF_VERSION] =
-                                          "version mismatch: the key does not have the expected version",
-                                      [GN_KV_IF_EXISTS] = "there is no such key",
-                                      [GN_KV_IF_ABSENT] = "the key already exists"};
+    char why[GN_KV_CONFLICT_MAX];
+    struct gn_kv_entry old;
     enum gn_err err = gn_replica_write(sp->replica, e, change);
-    if (err == GN_E_NOT_FOUND)
+    if (err == GN_E_NOT_FOUND) {
         gn_api_fail(call, err, "there is no such key");
-    else if (err == GN_E_CONFLICT)
-        gn_api_fail(call, err, why[change->cond]);
-    else if (err)
+    } else if (err == GN_E_CONFLICT) {
+        const bool found = gn_replica_find(sp->replica, &old, e->key) == GN_OK;
+        gn_kv_write_explain(why, change, gn_kv_write_current(found ? &old : NULL, gn_os_clock_wall()));
+        gn_api_fail(call, err, why);
+    } else if (err) {
         fail_call(sp->spaces, call, err);
+    }
     return !err;
 }
 
 void gn_spaces_write(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del)
 {
-    const struct gn_kv_change change = kv_change_of(req, del);
+    const struct gn_kv_change change = gn_batch_change_of(
+        &(struct gn_api_kv_operation){.del = del, .cond = req->cond, .version = req->version, .ttl_s = req->ttl_s});
     struct gn_kv_entry e = {.flags = del ? GN_KV_TOMBSTONE : 0, .value = del ? gn_slice_of(NULL, 0) : req->value};
-    struct space *sp = need_open_space(s, call, &req->space);
-    enum gn_err err;
+    struct space *sp = need_writable_space(s, call, &req->space, req->wait);
     if (!sp)
         return;
-    if (s->writes_len == WRITES_MAX) {
-        gn_api_fail(call, GN_E_FULL, "too many writes are in progress. Try again");
+    if (gn_replica_seal(sp->replica, &e, req->key)) {
+        gn_api_fail(call, GN_E_LIMIT, why_too_large(sp));
         return;
     }
-    const char *why = why_not_write(sp, &err);
-    if (!why && req->wait > GN_MEMBERS_MAX + 1U) {
-        err = GN_E_INVALID;
-        why = "cannot wait for more than 33 replicas, because a node tracks at most 32 other members";
-    }
-    if (!why && gn_replica_seal(sp->replica, &e, req->key)) {
-        err = GN_E_LIMIT;
-        why = why_too_large(sp);
-    }
-    struct write *w = why ? NULL : gn_alloc_zeroed(s->env.alloc, 1, sizeof *w);
+    struct write *w = gn_alloc_zeroed(s->env.alloc, 1, sizeof *w);
     if (!w) {
-        gn_api_fail(call, why ? err : GN_E_NO_MEMORY, why);
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
     if (!write_or_fail(sp, call, &e, &change)) {
         gn_alloc_free(s->env.alloc, w);
         return;
     }
-    *w = (struct write){.space = sp,
-                        .call = call,
+    *w = (struct write){.call = call,
                         .result = {.version = e.version, .expires = e.expires, .replicas = 1},
-                        .change = gn_spaces_store_last_change(s->store),
                         .wanted = req->wait,
                         .within_s = req->timeout_s};
-    s->writes_len++;
-    gn_announce_wrote(sp->announce);
-    gn_spaces_store_wait(s->store, &w->waiter);
+    await_commit(w, sp, 1);
+}
+
+static void on_batch_signed(void *data)
+{
+    struct write *w = data;
+    struct gn_spaces *s = w->spaces;
+    char why[GN_API_DETAIL_MAX];
+    size_t written = 0;
+    s->signing_len--;
+    struct space *sp = need_writable_space(s, w->call, &w->space_id, w->wanted);
+    const enum gn_err err = sp ? gn_batch_store(w->batch, w->versions, &written, why, sp->replica) : GN_OK;
+    gn_batch_free(w->batch);
+    w->batch = NULL;
+    if (sp && !err && (written > 0 || gn_spaces_store_in_batch(s->store))) {
+        /* A batch without entries also waits, because its conditions may depend on writes that are not on disk yet. */
+        w->wanted = written > 0 ? w->wanted : 0;
+        await_commit(w, sp, written);
+        return;
+    }
+    if (err && *why)
+        gn_api_fail(w->call, err, why);
+    else if (err)
+        fail_call(s, w->call, err);
+    else if (sp)
+        report_written(w);
+    gn_alloc_free(s->env.alloc, w);
+}
+
+void gn_spaces_write_batch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_batch *req)
+{
+    _Static_assert(GN_API_KV_BATCH_MAX <= GN_SPACE_BATCH, "a batch of the API fits into one commit");
+    char why[GN_API_DETAIL_MAX];
+    struct gn_batch *batch = NULL;
+    if (req->len > GN_API_KV_BATCH_MAX) {
+        gn_api_fail(call, GN_E_LIMIT, "too many operations in the batch: the limit is 4096");
+        return;
+    }
+    const struct space *sp = need_writable_space(s, call, &req->space, req->wait);
+    if (!sp)
+        return;
+    const enum gn_err err = gn_batch_new(&batch, why, &s->env, sp->replica, req);
+    struct write *w = err ? NULL : gn_alloc_zeroed(s->env.alloc, 1, sizeof *w + req->len * sizeof *w->versions);
+    if (!w) {
+        gn_batch_free(batch);
+        gn_api_fail(call, err ? err : GN_E_NO_MEMORY, *why ? why : NULL);
+        return;
+    }
+    *w = (struct write){.call = call,
+                        .result = {.replicas = 1},
+                        .wanted = req->wait,
+                        .within_s = req->timeout_s,
+                        .is_batch = true,
+                        .spaces = s,
+                        .space_id = req->space,
+                        .batch = batch,
+                        .versions_len = req->len};
+    s->signing_len++;
+    gn_batch_sign(batch, on_batch_signed, w);
 }
 
 /* ---- Watching ---- */

@@ -24,6 +24,7 @@
 #include "node/host/host.h"
 #include "node/topics/topics.h"
 #include "overlay/msg/record.h"
+#include "rpc/api/kv_batch.h"
 #include "rpc/api/spaces.h"
 #include "storage/store/lmdb_store.h"
 
@@ -67,6 +68,11 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
  * may not write or its clock is ahead. After GN_E_TIMEOUT, the write is stored locally but has reached too few
  * replicas. */
 void gn_spaces_write(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del);
+/* Applies all operations of `req` in one commit, or none of them. Finishes `call` with a struct
+ * gn_api_kv_batch_result. Fails as gn_spaces_write does, except that deleting a missing key is not an error. Also fails
+ * with GN_E_INVALID if a key appears twice, or with GN_E_LIMIT if there are more than GN_API_KV_BATCH_MAX operations.
+ */
+void gn_spaces_write_batch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_batch *req);
 /* Lists up to req->limit keys that start with req->prefix and sort after req->after. Finishes `call` with a struct
  * gn_api_kv_entries. */
 void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req);

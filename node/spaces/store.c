@@ -396,25 +396,57 @@ enum gn_err gn_replica_read(struct gn_replica *r, struct gn_kv_entry *out, const
 
 /* ---- Writing ---- */
 
-/* Writes a signed entry to the open batch. */
-static enum gn_err put_entry(struct gn_replica *r, const struct gn_kv_entry *e, const struct gn_kv_rank *rank)
+/* Writes a signed entry to the batch, which must be open. Rolls the batch back on an error. */
+static enum gn_err put_row(struct gn_replica *r, const struct gn_kv_entry *e, const struct gn_id *hash)
 {
-    struct gn_spaces_store *s = r->store;
     uint8_t name[GN_KV_ENTRY_KEY_MAX];
-    struct gn_space_entry row = {
-        .hash = rank->hash, .version = e->version, .ends = gn_kv_entry_ends(e), .bytes = e->bytes};
+    struct gn_space_entry row = {.hash = *hash, .version = e->version, .ends = gn_kv_entry_ends(e), .bytes = e->bytes};
     gn_kv_entry_place(row.place, &r->ticket.space, e->key, &r->crypto);
     row.key = unseal_name(r, name, e->key, row.place);
-    enum gn_err err = open_batch(s);
+    enum gn_err err = gn_lmdb_space_put(r->store->db, r->number, &row);
     if (err)
-        return err;
-    err = gn_lmdb_space_put(s->db, r->number, &row);
-    if (err)
-        fail_batch(s, err);
+        fail_batch(r->store, err);
     else
         gn_replica_see(r, e->version);
-    GN_CHECK(err || r->seen >= e->version);
     return err;
+}
+
+/* Writes a signed entry to the open batch, and starts a new batch if necessary. */
+static enum gn_err put_entry(struct gn_replica *r, const struct gn_kv_entry *e, const struct gn_kv_rank *rank)
+{
+    enum gn_err err = open_batch(r->store);
+    return err ? err : put_row(r, e, &rank->hash);
+}
+
+void gn_replica_make_room(struct gn_replica *r, size_t len)
+{
+    if (r->store->batch_len + len > GN_SPACE_BATCH || r->store->batch_uses_reserve)
+        (void)gn_spaces_store_commit(r->store);
+}
+
+enum gn_err gn_replica_put_all(struct gn_replica *r, const struct gn_replica_signed *entries, size_t len)
+{
+    struct gn_spaces_store *s = r->store;
+    GN_CHECK(len > 0 && len <= GN_SPACE_BATCH);
+    enum gn_err err = open_batch(s);
+    if (!err)
+        s->batch_len += len - 1U;
+    for (size_t i = 0; i < len && !err; i++)
+        err = put_row(r, &entries[i].entry, &entries[i].hash);
+    return err;
+}
+
+enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice key)
+{
+    return find_entry(r, out, NULL, key);
+}
+
+void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_change *change,
+                      const struct gn_kv_entry *stored)
+{
+    GN_CHECK(r->ticket.is_owner || r->ticket.can_write);
+    e->writer = r->writer.id;
+    gn_kv_write_stamp(e, &r->seen, change, stored, gn_os_clock_wall_ms());
 }
 
 /* Signs `e` with `crypto`, which must hold the key of e->writer, and writes it to the open batch. Afterwards `e`
@@ -436,6 +468,7 @@ enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_entry *e, const 
 {
     struct gn_kv_entry old;
     GN_CHECK(r->ticket.is_owner || r->ticket.can_write);
+    gn_replica_make_room(r, 1);
     enum gn_err err = find_entry(r, &old, NULL, e->key);
     if (err && err != GN_E_NOT_FOUND)
         return err;
@@ -573,6 +606,11 @@ const struct gn_kv_writers *gn_replica_writers(const struct gn_replica *r)
 const struct gn_id *gn_replica_writer(const struct gn_replica *r)
 {
     return &r->writer.id;
+}
+
+const struct gn_sodium_identity *gn_replica_identity(const struct gn_replica *r)
+{
+    return &r->writer;
 }
 
 const struct gn_crypto *gn_replica_crypto(const struct gn_replica *r)

@@ -27,6 +27,7 @@
 
 struct gn_spaces_store;
 struct gn_replica;
+struct gn_sodium_identity;
 
 /* ---- The store ---- */
 
@@ -103,6 +104,7 @@ const struct gn_kv_ticket *gn_replica_ticket(const struct gn_replica *r);
 const struct gn_kv_writers *gn_replica_writers(const struct gn_replica *r);
 /* Returns this node's writer key, which is zero if the node is read-only. */
 const struct gn_id *gn_replica_writer(const struct gn_replica *r);
+const struct gn_sodium_identity *gn_replica_identity(const struct gn_replica *r); /* Returns the writer's key pair. */
 const struct gn_crypto *gn_replica_crypto(const struct gn_replica *r);
 const struct gn_kv_source *gn_replica_source(const struct gn_replica *r);
 
@@ -165,6 +167,24 @@ GN_MUST_CHECK enum gn_err gn_replica_seal(struct gn_replica *r, struct gn_kv_ent
  * GN_E_NOT_FOUND as gn_kv_write_decide does. */
 GN_MUST_CHECK enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_entry *e,
                                            const struct gn_kv_change *change);
+
+/* The next four functions are the steps of gn_replica_write, for a caller that signs several entries itself. */
+
+/* Reads the stored entry for `key`, as gn_replica_seal has set it. Returns GN_E_NOT_FOUND if there is none. */
+GN_MUST_CHECK enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice key);
+/* Sets the writer of `e`, and calls gn_kv_write_stamp. */
+void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_change *change,
+                      const struct gn_kv_entry *stored);
+/* Commits the open batch unless `len` more entries fit into it. Call this before conditions are checked, so that no
+ * condition depends on a write that is rolled back afterwards. */
+void gn_replica_make_room(struct gn_replica *r, size_t len);
+struct gn_replica_signed {
+    struct gn_kv_entry entry;
+    struct gn_id hash;
+};
+/* Writes all entries to the same batch, so that they reach the disk together or not at all. */
+GN_MUST_CHECK enum gn_err gn_replica_put_all(struct gn_replica *r, const struct gn_replica_signed *entries, size_t len);
+
 /* Ensures that later local writes get a version higher than `version`. */
 void gn_replica_see(struct gn_replica *r, uint64_t version);
 

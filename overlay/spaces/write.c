@@ -1,35 +1,65 @@
 /* overlay/spaces/write.c - compare-and-set conditions and version numbers for local writes. */
 #include "overlay/spaces/write.h"
 
-/* `version` is the key's current version, or 0 if the key is missing, deleted or expired. */
-static bool is_condition_met(const struct gn_kv_change *change, uint64_t version)
+#include <inttypes.h>
+#include <stdio.h>
+
+uint64_t gn_kv_write_current(const struct gn_kv_entry *stored, gn_wall_s wall)
+{
+    return stored && gn_kv_entry_is_live(stored, wall) ? stored->version : 0;
+}
+
+bool gn_kv_write_allows(const struct gn_kv_change *change, uint64_t current)
 {
     switch (change->cond) {
     case GN_KV_IF_VERSION:
-        return version == change->version;
+        return current == change->version;
     case GN_KV_IF_EXISTS:
-        return version != 0;
+        return current != 0;
     case GN_KV_IF_ABSENT:
-        return version == 0;
+        return current == 0;
     case GN_KV_ALWAYS:
         break;
     }
     return true;
 }
 
-enum gn_err gn_kv_write_decide(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv_change *change,
-                               const struct gn_kv_entry *stored, uint64_t wall_ms)
+void gn_kv_write_explain(char out[GN_KV_CONFLICT_MAX], const struct gn_kv_change *change, uint64_t current)
+{
+    if (change->cond == GN_KV_IF_EXISTS)
+        (void)snprintf(out, GN_KV_CONFLICT_MAX, "there is no such key");
+    else if (change->cond == GN_KV_IF_ABSENT || change->version == 0)
+        (void)snprintf(out, GN_KV_CONFLICT_MAX, "the key already exists, with version %" PRIu64, current);
+    else if (current == 0)
+        (void)snprintf(out, GN_KV_CONFLICT_MAX, "version mismatch: expected %" PRIu64 ", but the key does not exist",
+                       change->version);
+    else
+        (void)snprintf(out, GN_KV_CONFLICT_MAX, "version mismatch: expected %" PRIu64 ", found %" PRIu64,
+                       change->version, current);
+}
+
+void gn_kv_write_stamp(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv_change *change,
+                       const struct gn_kv_entry *stored, uint64_t wall_ms)
 {
     const gn_wall_s wall = wall_ms / 1000U;
-    const uint64_t version = stored && gn_kv_entry_is_live(stored, wall) ? stored->version : 0;
-    if (stored && stored->version > *seen)
+    /* An invalid `*seen` must not hide a valid stored version, or the other members would keep the stored entry. */
+    if (gn_kv_version_is_ahead(*seen, wall_ms))
+        *seen = 0;
+    if (stored && stored->version > *seen && !gn_kv_version_is_ahead(stored->version, wall_ms))
         *seen = stored->version;
-    if (change->del && version == 0)
-        return GN_E_NOT_FOUND;
-    if (!is_condition_met(change, version))
-        return GN_E_CONFLICT;
     e->flags = change->del ? GN_KV_TOMBSTONE : 0;
     e->expires = change->del ? wall : change->ttl_s ? wall + change->ttl_s : 0;
     e->version = gn_kv_version_next(seen, wall_ms);
+}
+
+enum gn_err gn_kv_write_decide(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv_change *change,
+                               const struct gn_kv_entry *stored, uint64_t wall_ms)
+{
+    const uint64_t current = gn_kv_write_current(stored, wall_ms / 1000U);
+    if (change->del && current == 0)
+        return GN_E_NOT_FOUND;
+    if (!gn_kv_write_allows(change, current))
+        return GN_E_CONFLICT;
+    gn_kv_write_stamp(e, seen, change, stored, wall_ms);
     return GN_OK;
 }

@@ -26,10 +26,22 @@ struct gn_kv_change {
     uint64_t ttl_s; /* Lifetime of the key in seconds, or 0 if the key never expires. */
 };
 
+/* Returns the current version of a key whose entry is `stored`, which may be NULL. Returns 0 if the key is missing,
+ * deleted or expired. */
+uint64_t gn_kv_write_current(const struct gn_kv_entry *stored, gn_wall_s wall);
+/* Returns true if a key with the version `current` meets the condition in `change`. */
+bool gn_kv_write_allows(const struct gn_kv_change *change, uint64_t current);
+#define GN_KV_CONFLICT_MAX 128U
+/* Writes an error message for a condition that a key with the version `current` does not meet. */
+void gn_kv_write_explain(char out[GN_KV_CONFLICT_MAX], const struct gn_kv_change *change, uint64_t current);
+
 /* Sets the flags, version and expiry of `e` for a local write. `stored` is the current entry for the key, or NULL.
- * The new version is higher than both `*seen` and the stored version, and is saved in `*seen`. Returns GN_E_CONFLICT
- * if the condition is not met, or GN_E_NOT_FOUND if a key to be deleted does not exist. After an error, `e` is
- * unchanged. */
+ * The new version is saved in `*seen`. It is higher than both `*seen` and the stored version, except that either of
+ * them is ignored if it is too far in the future. */
+void gn_kv_write_stamp(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv_change *change,
+                       const struct gn_kv_entry *stored, uint64_t wall_ms);
+/* Checks the condition in `change`, and calls gn_kv_write_stamp. Returns GN_E_CONFLICT if the condition is not met, or
+ * GN_E_NOT_FOUND if a key to be deleted does not exist. After an error, `e` is unchanged. */
 GN_MUST_CHECK enum gn_err gn_kv_write_decide(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv_change *change,
                                              const struct gn_kv_entry *stored, uint64_t wall_ms);
 

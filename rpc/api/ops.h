@@ -100,7 +100,8 @@
     DIRECT(metrics, void, (void *self, gn_api_metric_fn emit, void *data)) \
     REQUEST(file_set_public, struct gn_api_set_public, struct gn_api_file) \
     /* The request is an absolute path. */ \
-    REQUEST(path_stat, char, struct gn_api_path_stat)
+    REQUEST(path_stat, char, struct gn_api_path_stat) \
+    REQUEST(kv_batch, struct gn_api_kv_batch, struct gn_api_kv_batch_result)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

@@ -28,6 +28,7 @@ struct gn_rpc_route {
     enum gn_rpc_right right;
     size_t op; /* The operation, from GN_RPC_OP(), or 0. The server responds with 501 if no service implements it. */
     gn_json_table_fn request;
+    uint64_t json_max; /* Maximum size of a JSON request body. 0 means GN_RPC_JSON_MAX. */
     gn_json_table_fn response;
     unsigned status;   /* The status of a successful response. 0 means 200. */
     const char *media; /* The media type of a response that has no field table. */

@@ -889,7 +889,7 @@ enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t sp
     static const uint8_t first[GN_SPACE_PLACE];
     struct gn_space_entry e = {0};
     *done = false;
-    for (size_t i = 0; i < GN_SPACE_BATCH; i++) {
+    for (size_t i = 0; i < GN_SPACE_DROP; i++) {
         uint8_t place[GN_SPACE_PLACE];
         enum gn_err err = gn_lmdb_space_next(s, &e, space | REMOVALS, first);
         if (err == GN_E_NOT_FOUND)

@@ -1,0 +1,15 @@
+/* node/api/kv_batch.c - passes a batch of writes to the replicated space that it is for. */
+#include "node/api/api.h"
+
+static void kv_batch(void *node, struct gn_api_call *call, const struct gn_api_kv_batch *req)
+{
+    struct gn_node *n = node;
+    if (gn_id_is_zero(&req->space) || gn_id_eq(&req->space, gn_host_id(n->host)))
+        gn_api_fail(call, GN_E_INVALID,
+                    "a batch needs a replicated space, because this node's own keys are separate DHT records. Create a "
+                    "space with 'kv space new'");
+    else
+        gn_spaces_write_batch(n->spaces, call, req);
+}
+
+const struct gn_api_ops gn_api_kv_batch_ops = {.kv_batch = kv_batch};

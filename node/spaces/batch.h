@@ -1,0 +1,36 @@
+/* node/spaces/batch.h - prepares several writes to one space, and stores all of them or none.
+ *
+ * Signing is the most expensive part of a write, so a large batch is signed on worker threads. The replica can change
+ * meanwhile. Conditions are therefore checked afterwards, in the same step that stores the entries. All functions must
+ * be called on the event loop's thread.
+ */
+#ifndef GN_NODE_SPACES_BATCH_H
+#define GN_NODE_SPACES_BATCH_H
+
+#include "node/spaces/env.h"
+#include "node/spaces/store.h"
+#include "rpc/api/call.h"
+#include "rpc/api/kv_batch.h"
+
+struct gn_batch;
+
+/* Converts an operation of the API to the form that overlay/spaces uses. */
+struct gn_kv_change gn_batch_change_of(const struct gn_api_kv_operation *op);
+
+/* Copies, encrypts and dates the operations of `req`. The batch borrows `env`, but keeps no pointer to `replica`.
+ * Returns GN_E_INVALID or GN_E_LIMIT with a message in `why` if an operation is invalid, or GN_E_NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX],
+                                       const struct gn_spaces_env *env, struct gn_replica *replica,
+                                       const struct gn_api_kv_batch *req);
+void gn_batch_free(struct gn_batch *b); /* `b` may be NULL. It must not be freed while it is being signed. */
+
+/* Signs the entries and calls `done`, either before this function returns or later from the event loop. */
+void gn_batch_sign(struct gn_batch *b, void (*done)(void *data), void *data);
+
+/* Checks the conditions and writes the signed entries to the store's open batch. Fills `versions` with the new version
+ * for each operation, and sets `*written` to the number of entries. After an error nothing is written. Returns
+ * GN_E_CONFLICT or GN_E_AGAIN with a message in `why`, or an error of the store. */
+GN_MUST_CHECK enum gn_err gn_batch_store(struct gn_batch *b, uint64_t *versions, size_t *written,
+                                         char why[GN_API_DETAIL_MAX], struct gn_replica *replica);
+
+#endif

@@ -1,0 +1,31 @@
+/* rpc/api/kv_batch.h - the request and result for writing several keys of a replicated space in one commit. */
+#ifndef GN_RPC_API_KV_BATCH_H
+#define GN_RPC_API_KV_BATCH_H
+
+#include "rpc/api/kv.h"
+
+#define GN_API_KV_BATCH_MAX 4096U       /* Maximum number of operations in a batch. */
+#define GN_API_KV_BATCH_BYTES 4194304U  /* Maximum size of the JSON request for a batch. */
+#define GN_API_KV_TTL_MAX_S 3153600000U /* Maximum time to live in a batch, which is 100 years. */
+
+struct gn_api_kv_operation {
+    struct gn_slice key;
+    struct gn_slice value; /* Ignored by a delete. */
+    bool del;              /* Delete the key. The operation does nothing if the key does not exist. */
+    enum gn_api_kv_if cond;
+    uint64_t version;
+    uint64_t ttl_s; /* Time to live of a put, or 0 if the key never expires. */
+};
+struct gn_api_kv_batch {
+    struct gn_id space;
+    const struct gn_api_kv_operation *items; /* No key may appear twice. */
+    size_t len;
+    uint64_t wait, timeout_s; /* These fields have the same meaning as in struct gn_api_kv_write. */
+};
+struct gn_api_kv_batch_result {
+    const uint64_t *versions; /* The new version for each operation, or 0 for the deletion of a missing key. */
+    size_t len;
+    uint32_t replicas; /* Number of nodes that have stored the entire batch. */
+};
+
+#endif

@@ -1,0 +1,88 @@
+/* rpc/routes/kv_batch.c - the route that writes and deletes several keys of a space in one commit. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/base64.h"
+#include "rpc/api/kv_batch.h"
+#include "rpc/routes/common.h"
+
+#define NO_VERSION UINT64_MAX /* A JSON integer cannot have this value. */
+
+/* An operation as the client sends it. The slice of an absent field has a NULL pointer. */
+struct operation {
+    struct gn_slice key, value, value_base64;
+    bool del;
+    uint64_t if_version, ttl_s;
+};
+
+struct batch {
+    struct gn_api_kv_batch base;
+    const struct operation *operations;
+};
+
+static GN_JSON_TABLE(operation_json, struct operation, NULL, GN_FIELD(key), GN_FIELD(value, GN_OPTIONAL),
+                     GN_FIELD(value_base64, GN_OPTIONAL), GN_FIELD_AS("delete", del, GN_OPTIONAL),
+                     GN_FIELD(if_version, GN_OPTIONAL, .default_number = NO_VERSION),
+                     GN_FIELD_AS("ttl", ttl_s, GN_OPTIONAL));
+
+static GN_JSON_TABLE(batch_json, struct batch, NULL, GN_FIELD_AS("space", base.space, GN_IN_PATH, .zero_word = "own"),
+                     GN_FIELD_AS("wait", base.wait, GN_IN_QUERY), GN_FIELD_AS("timeout", base.timeout_s, GN_IN_QUERY),
+                     GN_FIELD_LIST("operations", operations, base.len, operation_json, .max = GN_API_KV_BATCH_MAX));
+
+static GN_JSON_TABLE(batch_result_json, struct gn_api_kv_batch_result, NULL, GN_FIELD_VALUES("versions", versions, len),
+                     GN_FIELD(replicas));
+
+/* Fills `out` from `in`. A base64 value is decoded to `*buffer`, which is then advanced. Returns an error message, or
+ * NULL if the operation is valid. */
+static const char *convert_operation(struct gn_api_kv_operation *out, uint8_t **buffer, const struct operation *in)
+{
+    *out = (struct gn_api_kv_operation){.key = in->key,
+                                        .value = in->value,
+                                        .del = in->del,
+                                        .cond = in->if_version == NO_VERSION ? GN_API_KV_ALWAYS : GN_API_KV_IF_VERSION,
+                                        .version = in->if_version,
+                                        .ttl_s = in->ttl_s};
+    if ((in->value.data != NULL) + (in->value_base64.data != NULL) + in->del != 1)
+        return "expected exactly one of \"value\", \"value_base64\" and \"delete\": true";
+    if (in->del && in->ttl_s)
+        return "a deletion cannot have a \"ttl\"";
+    if (!in->value_base64.data)
+        return NULL;
+    out->value.data = *buffer;
+    if (gn_base64_decode(*buffer, &out->value.len, in->value_base64))
+        return "invalid \"value_base64\": expected standard base64 with padding";
+    *buffer += out->value.len;
+    return NULL;
+}
+
+static void begin_batch(struct gn_rpc_task *t, void *request)
+{
+    struct batch *req = request;
+    char detail[GN_API_DETAIL_MAX];
+    const char *problem = NULL;
+    size_t size = req->base.len * sizeof(struct gn_api_kv_operation) + 1U, i = 0;
+    for (size_t k = 0; k < req->base.len; k++)
+        size += req->operations[k].value_base64.len;
+    struct gn_api_kv_operation *items = malloc(size);
+    if (!items) {
+        gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    for (uint8_t *buffer = (uint8_t *)(items + req->base.len); i < req->base.len && !problem; i++)
+        problem = convert_operation(&items[i], &buffer, &req->operations[i]);
+    req->base.items = items;
+    if (problem) {
+        (void)snprintf(detail, sizeof detail, "operations[%zu]: %s", i - 1U, problem);
+        gn_rpc_task_fail(t, GN_E_INVALID, detail);
+    } else {
+        GN_RPC_CALL(t, kv_batch, &req->base, gn_rpc_respond, NULL);
+    }
+    free(items);
+}
+
+const struct gn_rpc_route gn_rpc_kv_batch_routes[] = {
+    {GN_HTTP_POST, "/v1/kv/{space}", "Write and delete several keys in one commit, all or nothing",
+     .op = GN_RPC_OP(kv_batch), .request = batch_json, .json_max = GN_API_KV_BATCH_BYTES, .response = batch_result_json,
+     .begin = begin_batch},
+    {.pattern = NULL},
+};

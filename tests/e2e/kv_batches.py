@@ -1,0 +1,118 @@
+"""Batches of writes to a replicated space, and the import and export of files."""
+import base64
+import contextlib
+import http.client
+import json
+import os
+import random
+import threading
+import time
+
+from libswarm import Swarm, Unix, check, main, wait_for
+from spaces import get, put, team, wait_equal
+
+
+def batch(node, space, operations, query=""):
+    with contextlib.closing(Unix(os.path.join(node.dir, "api.sock"), 30)) as conn:  # Threads cannot share a connection.
+        conn.request("POST", f"/v1/kv/{space}{query}", json.dumps({"operations": operations}), {"Content-Type": "application/json"})
+        response = conn.getresponse()
+        return response.status, json.load(response)
+
+
+def fillers(count, value="x"):
+    return [{"key": f"filler/{i}", "value": value} for i in range(count)]
+
+
+def a_batch_is_applied_entirely_or_not_at_all():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        for sealed in (False, True):
+            space = node.json("POST", "/v1/spaces", {"sealed": sealed})["id"]
+            status, first = batch(node, space, [{"key": "a", "value": "1", "if_version": 0}, {"key": "b", "value": ""},
+                                                {"key": "bytes", "value_base64": base64.b64encode(b"\0\xff").decode()},
+                                                {"key": "missing", "delete": True}])
+            version = first["versions"][0]
+            check(status == 200 and all(first["versions"][:3]) and first["versions"][3] == 0, f"{first}")
+            check(node.ask("GET", f"/v1/kv/{space}/bytes")[2] == b"\0\xff" and get(node, space, "b") == "", "wrong values")
+            for last, expected, words in [
+                    ({"key": "a", "value": "2", "if_version": 9}, 412, f"expected 9, found {version}"),
+                    ({"key": "a", "delete": True, "if_version": 0}, 412, "already exists"),
+                    ({"key": "missing", "delete": True, "if_version": 9}, 412, "does not exist"),
+                    ({"key": "filler/7", "value": "2"}, 400, "twice"),
+                    ({"key": "", "value": "2"}, 400, "invalid key"),
+                    ({"key": "k" * 256, "value": "2"}, 413, "256 bytes"),
+                    ({"key": "a", "value": "v" * 65537}, 413, "65537 bytes"),
+                    ({"key": "a", "value": "2", "ttl": 2**63 - 1}, 400, "ttl"),
+                    ({"key": "a"}, 400, "exactly one"),
+                    ({"key": "a", "value": "2", "delete": True}, 400, "exactly one"),
+                    ({"key": "a", "value_base64": "!"}, 400, "base64")]:
+                status, problem = batch(node, space, fillers(100) + [last])
+                check(status == expected and words in problem["detail"] and "operations[100]" in problem["detail"], f"{problem}")
+            check(batch(node, space, fillers(4097))[0] == 400, "the limit is not enforced")
+            check(len(node.json("GET", f"/v1/kv/{space}")["entries"]) == 3, "a failed batch has written keys")
+            status, _ = batch(node, space, [{"key": "a", "value": "2", "if_version": version}, {"key": "b", "delete": True}])
+            check(status == 200 and get(node, space, "a") == "2" and node.ask("GET", f"/v1/kv/{space}/b")[0] == 404, "not applied")
+            check(batch(node, space, []) == (200, {"versions": [], "replicas": 1}), "an empty batch fails")
+        check(batch(node, "own", fillers(1))[0] == 400, "own keys have no batches")
+
+
+def concurrent_batches_leave_equal_replicas_and_one_winner():
+    with Swarm() as swarm:
+        (a, b), space, _ = team(swarm, 2)
+        put(a, space, "before", "1")
+        wait_equal([a, b], space)
+        results = []
+
+        def write(i):
+            results.append(batch(a, space, fillers(40 * (6 - i), str(i)), "?wait=2"))
+            results.append(batch(a, space, fillers(100)[99:] + [{"key": "once", "value": str(i), "if_version": 0}]
+                                 + [{"key": f"{i}/{k}", "value": ""} for k in range(100)]))
+        threads = [threading.Thread(target=write, args=(i,)) for i in range(6)]
+        for t in threads:
+            t.start()
+        for t in threads:
+            t.join()
+        check(sorted(status for status, _ in results) == [200] * 7 + [412] * 5, f"{results}"[:500])
+        check(sum(r.get("replicas") == 2 for _, r in results) == 6, "a batch did not wait for the other member")
+        wait_equal([a, b], space)
+        check(len({get(b, space, f"filler/{i}") for i in range(40)}) == 1, "the keys are from different batches")
+
+
+def killing_the_node_never_leaves_half_a_batch():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        space = node.json("POST", "/v1/spaces", {})["id"]
+        rng, acknowledged = random.Random(33), {}
+
+        def write(round_):
+            try:
+                for i in range(10**6):
+                    name = f"{round_}-{i}"
+                    if batch(node, space, [{"key": f"{name}/{k}", "value": name} for k in range(700)])[0] == 200:
+                        acknowledged[name] = round_
+            except (OSError, http.client.HTTPException):
+                pass
+        for round_ in range(4):
+            writers = [threading.Thread(target=write, args=(f"{round_}{w}",)) for w in "ab"]
+            before = len(acknowledged)
+            for t in writers:
+                t.start()
+            wait_for("a batch", lambda: len(acknowledged) > before, 30)
+            time.sleep(rng.uniform(0, 0.05))
+            node.kill()
+            for t in writers:
+                t.join()
+            node.id = None
+            node.start().wait_ready()
+        counts, page = {}, {"more": True, "entries": [{"key": ""}]}
+        while page["more"]:
+            page = node.json("GET", f"/v1/kv/{space}?after={page['entries'][-1]['key']}")
+            for e in page["entries"]:
+                name = e["key"].split("/")[0]
+                counts[name] = counts.get(name, 0) + 1
+        check(set(counts.values()) == {700} and set(acknowledged) <= set(counts), f"{counts}")
+
+
+if __name__ == "__main__":
+    main(a_batch_is_applied_entirely_or_not_at_all, concurrent_batches_leave_equal_replicas_and_one_winner,
+         killing_the_node_never_leaves_half_a_batch)
