@@ -1,37 +1,37 @@
-# CMakeLists.txt - how ghostnet is built: one static library per folder, then the program, libghostnet and the tests.
+# CMakeLists.txt - builds one static library per folder, and then the program, libghostnet and the tests.
 #
-# The reader's map:
-#   cmake/GnParts.cmake     HTTP/2, HTTP/3 and WebSocket, which a build may leave out
-#   cmake/GnFlags.cmake     warnings, sanitizers, hardening: what every file is compiled with
-#   cmake/GnThird.cmake     other people's libraries, found once, one target each
-#   cmake/GnFolder.cmake    a folder becomes a static library that may only link what style allows
-#   cmake/GnDashboard.cmake the dashboard's files, compiled into the program
-#   cmake/GnReport.cmake    the page of the simulator's reports, likewise
-#   cmake/GnLibrary.cmake   libghostnet (shared and static), its packages for pkg-config and CMake, installation
-#   cmake/GnFingerprint.cmake  what the simulated code is, as a number: plans name it
-#   cmake/GnManual.cmake    man pages and bash completion, printed by the program itself
+# The rules are in these files:
+#   cmake/GnParts.cmake     options that disable HTTP/2, HTTP/3 and WebSocket
+#   cmake/GnFlags.cmake     compiler flags for warnings, sanitizers and hardening
+#   cmake/GnThird.cmake     one target for each third-party library
+#   cmake/GnFolder.cmake    gn_folder(), which builds a folder as a static library
+#   cmake/GnDashboard.cmake embeds the dashboard's files in the program
+#   cmake/GnReport.cmake    embeds the simulator's report page in the program
+#   cmake/GnLibrary.cmake   libghostnet (shared and static), its pkg-config and CMake files, and installation
+#   cmake/GnFingerprint.cmake  a hash of the simulated code, which simulation plans record
+#   cmake/GnManual.cmake    man pages and shell completions, which the program generates
 #   cmake/GnPackaging.cmake systemd units
 #   cmake/GnTests.cmake     unit, step, e2e, lint and fuzz tests, benchmarks
 cmake_minimum_required(VERSION 3.25)
 project(ghostnet VERSION 0.1.0 LANGUAGES C DESCRIPTION "A peer-to-peer node agent and its library")
 
-option(GN_WERROR "Warnings are errors" OFF)
-option(GN_SLOW_CHECKS "Compile in the checks that walk whole structures" OFF)
-option(GN_HARDEN "Fortify, stack protector, PIE, read-only relocations" OFF)
-option(GN_LTO "Link-time optimisation" OFF)
-option(GN_COVERAGE "Instrument for gcov" OFF)
-option(GN_FUZZ "Build the fuzz targets for libFuzzer (clang only), and no other test" OFF)
+option(GN_WERROR "Treat compiler warnings as errors" OFF)
+option(GN_SLOW_CHECKS "Enable slow assertions that check whole data structures" OFF)
+option(GN_HARDEN "Enable _FORTIFY_SOURCE, the stack protector, PIE and read-only relocations" OFF)
+option(GN_LTO "Enable link-time optimisation" OFF)
+option(GN_COVERAGE "Collect code coverage for gcov" OFF)
+option(GN_FUZZ "Build the libFuzzer targets instead of the tests (requires clang)" OFF)
 option(GN_SHARED "Build libghostnet.so" ON)
-# A project that takes this one in with add_subdirectory or FetchContent gets the library alone, and builds what it links.
-option(GN_PROGRAM "Build the program ghostnet" ${PROJECT_IS_TOP_LEVEL})
+# A project that includes ghostnet with add_subdirectory or FetchContent builds only the library targets that it links.
+option(GN_PROGRAM "Build the ghostnet program" ${PROJECT_IS_TOP_LEVEL})
 option(GN_TESTS "Build the tests and examples" ${PROJECT_IS_TOP_LEVEL})
-option(GN_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
-option(GN_DASHBOARD "Put the dashboard into the program" ON)
+option(GN_INSTALL "Generate the install rules" ${PROJECT_IS_TOP_LEVEL})
+option(GN_DASHBOARD "Embed the web dashboard in the program" ON)
 set(GN_SANITIZE "" CACHE STRING "Value of -fsanitize, for example address,undefined")
 set(GN_PRESET "none" CACHE STRING "Name of the preset, shown by `ghostnet version`")
 
 if(GN_TESTS AND NOT GN_PROGRAM)
-    message(FATAL_ERROR "The tests need the program: add -DGN_TESTS=OFF")
+    message(FATAL_ERROR "The tests require GN_PROGRAM. Add -DGN_TESTS=OFF to build without the program.")
 endif()
 if(NOT GN_PROGRAM AND NOT GN_INSTALL)
     set_property(DIRECTORY PROPERTY EXCLUDE_FROM_ALL ON)
@@ -44,8 +44,8 @@ include(GnFlags)
 include(GnThird)
 include(GnFolder)
 
-# Who may link whom. A folder gets the libraries named here and nothing else, so that a wrong dependency fails to link
-# in its unit tests. `tests/lint` checks the same directions in the #include lines.
+# The allowed dependencies. Each folder links only the libraries that are listed here, so a forbidden dependency causes a
+# link error in the folder's unit tests. `tests/lint` checks the #include lines against the same rules.
 gn_folder(base      THIRD gn_sodium)
 gn_folder(overlay   BELOW base                                THIRD gn_msgpack gn_sodium)
 gn_folder(storage   BELOW base                                THIRD gn_lmdb gn_nettle)

@@ -1,4 +1,4 @@
-# GnDashboard.cmake - the files of rpc/dashboard become part of the library gn_rpc; -DGN_DASHBOARD=OFF leaves them out.
+# GnDashboard.cmake - embeds the files of rpc/dashboard in the library gn_rpc, unless GN_DASHBOARD is OFF.
 set(files "")
 if(GN_DASHBOARD)
     file(GLOB files CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/rpc/dashboard/*)

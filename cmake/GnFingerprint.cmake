@@ -1,6 +1,6 @@
-# GnFingerprint.cmake - fingerprint.h: a hash of all that decides what a simulated run does.
+# GnFingerprint.cmake - generates fingerprint.h, which contains a hash of all source files that affect a simulation.
 #
-# A plan replays to the same event only under the same code. The version does not tell: it stays while we work.
+# A plan replays exactly only with the same code. The version number is not enough, because it changes only with a release.
 set(folder ${PROJECT_BINARY_DIR}/fingerprint)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/ghostnet/errors.h
     ${PROJECT_SOURCE_DIR}/base/*.[ch] ${PROJECT_SOURCE_DIR}/overlay/*.[ch] ${PROJECT_SOURCE_DIR}/storage/*.[ch]
@@ -10,7 +10,7 @@ add_custom_command(OUTPUT ${folder}/fingerprint.h
     COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} -DOUT=${folder}/fingerprint.h
         -P ${PROJECT_SOURCE_DIR}/cmake/write_fingerprint.cmake
     DEPENDS ${sources} ${PROJECT_SOURCE_DIR}/cmake/write_fingerprint.cmake
-    COMMENT "Hashing what is simulated"
+    COMMENT "Hashing the simulated source files"
     VERBATIM)
 target_sources(gn_cli PRIVATE ${folder}/fingerprint.h)
 target_include_directories(gn_cli PRIVATE ${folder})

@@ -1,4 +1,4 @@
-# GnFlags.cmake - the target gn_flags: what every file of ours is compiled and linked with.
+# GnFlags.cmake - defines the target gn_flags, which holds the compiler and linker flags for all of ghostnet's files.
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -23,7 +23,7 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 target_compile_options(gn_flags INTERFACE
     -fno-common -fvisibility=default
-    # __FILE__ in a failed check names the file from the root, not a path of the machine that built it
+    # Makes __FILE__ relative to the source root, so that failed assertions do not show paths of the build machine.
     -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 if(GN_WERROR)
     target_compile_options(gn_flags INTERFACE -Werror)
@@ -35,7 +35,7 @@ endif()
 if(GN_HARDEN)
     include(CheckPIESupported)
     check_pie_supported(LANGUAGES C)
-    # Level 3 needs both a compiler and a C library that know it; the latter only warns.
+    # _FORTIFY_SOURCE=3 needs support in both the compiler and the C library. A C library without support only warns.
     include(CheckCSourceCompiles)
     set(CMAKE_REQUIRED_FLAGS "-O2 -Werror -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3")
     check_c_source_compiles("#include <string.h>
@@ -56,12 +56,12 @@ if(GN_HARDEN)
     target_link_options(gn_flags INTERFACE -Wl,-z,relro -Wl,-z,now -Wl,-z,noexecstack)
 endif()
 
-# Fat objects: the archive libghostnet.a must be usable by a program that is linked without LTO.
+# Fat LTO objects keep libghostnet.a usable for programs that are linked without LTO.
 if(GN_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
     target_compile_options(gn_flags INTERFACE -flto=auto -ffat-lto-objects)
     target_link_options(gn_flags INTERFACE -flto=auto)
-    # Structures are cleared and copied all the time. GCC does it with `rep stos`, which takes some 30 cycles to begin: a twentieth of
-    # a simulation's time.
+    # By default, GCC clears and copies structs with `rep` instructions. Their startup cost of about 30 cycles adds up to 5% of
+    # a simulation's time, so vector loops are used instead.
     set(GN_STRINGS vector_loop:1024:noalign,libcall:-1:noalign)
     check_c_compiler_flag(-mmemset-strategy=${GN_STRINGS} GN_HAS_STRINGS)
     if(GN_HAS_STRINGS)
@@ -71,7 +71,7 @@ if(GN_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
 endif()
 
 if(GN_COVERAGE)
-    # atomic: the counters are also written by worker threads
+    # The counters are updated atomically, because worker threads also write them.
     target_compile_options(gn_flags INTERFACE --coverage -fprofile-update=atomic)
     target_link_options(gn_flags INTERFACE --coverage)
 endif()
@@ -83,7 +83,7 @@ if(GN_SANITIZE)
 endif()
 if(GN_FUZZ)
     if(NOT CMAKE_C_COMPILER_ID MATCHES "Clang")
-        message(FATAL_ERROR "GN_FUZZ needs clang: use the preset fuzz")
+        message(FATAL_ERROR "GN_FUZZ requires clang. Use the preset 'fuzz'.")
     endif()
     target_compile_options(gn_flags INTERFACE -fsanitize=fuzzer-no-link)
 endif()

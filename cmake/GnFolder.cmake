@@ -1,7 +1,7 @@
-# GnFolder.cmake - gn_folder(NAME BELOW folder... THIRD target...): NAME/**/*.c becomes the static library gn_NAME.
+# GnFolder.cmake - gn_folder(NAME BELOW folder... THIRD target...) builds NAME/**/*.c as the static library gn_NAME.
 #
-# A folder without any .c file yet becomes an empty interface library, so that the others can name it all the same.
-# Only files named os_*, uv_* and lmdb_* (and the folders node and cli) see more than ISO C: they get _GNU_SOURCE.
+# A folder without .c files becomes an empty interface library, so that other folders can still depend on it.
+# Files named os_*, uv_* and lmdb_*, and the folders node and cli, are compiled with _GNU_SOURCE. All other files use only ISO C.
 
 set(GN_FOLDERS "")
 set(GN_NODE_DEFINITIONS GN_VERSION="${PROJECT_VERSION}" GN_BUILD="${GN_PRESET}")
@@ -26,7 +26,7 @@ function(gn_folder name)
         endif()
     endforeach()
     if(GN_LTO AND name MATCHES "^(base|overlay|sim)$")
-        target_compile_options(gn_${name} PRIVATE -O3) # what runs a million times a second in a simulation
+        target_compile_options(gn_${name} PRIVATE -O3) # These folders contain the simulator's hot paths.
     endif()
     if(name MATCHES "^(rpc|node|cli)$")
         target_compile_definitions(gn_${name} PRIVATE ${GN_NODE_DEFINITIONS})

@@ -22,13 +22,13 @@ set(third gn_sodium gn_msgpack gn_lmdb gn_nettle gn_quic gn_uv gn_jansson gn_ngh
     gn_brotli gn_zstd gn_psl gn_portmap Threads::Threads)
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/ghostnet)
 
-# gn_offer(TARGET NAME): other projects link TARGET as ghostnet::NAME, and find <ghostnet/peer.h> and "base/id.h".
+# gn_offer(TARGET NAME) exports TARGET as ghostnet::NAME, with include paths for both <ghostnet/peer.h> and "base/id.h".
 function(gn_offer target name)
     set_target_properties(${target} PROPERTIES OUTPUT_NAME ghostnet LINKER_LANGUAGE C EXPORT_NAME ${name})
     add_library(ghostnet::${name} ALIAS ${target})
     target_include_directories(${target} SYSTEM INTERFACE
         "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include;${PROJECT_SOURCE_DIR};${deprecated}>")
-    # uv.h needs more than -std=c11 shows of the system
+    # uv.h needs POSIX declarations, which -std=c11 hides.
     target_compile_definitions(${target} INTERFACE _DEFAULT_SOURCE=)
     if(GN_INSTALL)
         install(TARGETS ${target} EXPORT ${target} DESTINATION ${CMAKE_INSTALL_LIBDIR}
@@ -41,9 +41,9 @@ add_library(ghostnet_static STATIC ${objects})
 foreach(library IN LISTS third)
     target_link_libraries(ghostnet_static INTERFACE $<BUILD_INTERFACE:${library}>)
 endforeach()
-target_link_libraries(ghostnet_static INTERFACE $<INSTALL_INTERFACE:ghostnet::third>) # ghostnet-config.cmake finds them again
+target_link_libraries(ghostnet_static INTERFACE $<INSTALL_INTERFACE:ghostnet::third>) # Defined in ghostnet-config.cmake.
 if(GN_LTO)
-    # What LTO keeps in an object, only the same version of the same compiler can read.
+    # Removes the LTO sections, because only the same version of the same compiler can read them.
     add_custom_command(TARGET ghostnet_static POST_BUILD VERBATIM COMMAND ${CMAKE_OBJCOPY} --wildcard
         --remove-section=.gnu.lto_* --remove-section=.gnu.debuglto_* --strip-symbol=__gnu_lto_* $<TARGET_FILE:ghostnet_static>)
 endif()
@@ -76,7 +76,7 @@ if(EXISTS ${PROJECT_SOURCE_DIR}/include/ghostnet)
     install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/ghostnet DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 endif()
 
-# Not as Requires.private, which would have everybody install what those libraries were made of.
+# The dependencies go into Libs.private. Requires.private would force every user to install their development packages.
 list(TRANSFORM CMAKE_C_IMPLICIT_LINK_DIRECTORIES PREPEND -L OUTPUT_VARIABLE usual)
 list(REMOVE_ITEM GN_LINKS ${usual})
 list(REMOVE_DUPLICATES GN_LINKS)
@@ -85,7 +85,7 @@ set(GN_PC_LINKS "")
 if(NOT GN_SHARED)
     set(GN_PC_LINKS " ${GN_PC_LINKS_PRIVATE}")
 endif()
-file(RELATIVE_PATH GN_PC_UP /${CMAKE_INSTALL_LIBDIR}/pkgconfig /) # it may be installed, or moved, anywhere
+file(RELATIVE_PATH GN_PC_UP /${CMAKE_INSTALL_LIBDIR}/pkgconfig /) # A relative prefix keeps the installation relocatable.
 string(REGEX REPLACE "/$" "" GN_PC_UP "${GN_PC_UP}")
 configure_file(${PROJECT_SOURCE_DIR}/cmake/ghostnet.pc.in ${PROJECT_BINARY_DIR}/ghostnet.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/ghostnet.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)

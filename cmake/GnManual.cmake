@@ -1,6 +1,6 @@
-# GnManual.cmake - man pages and completion for shells: the program prints them from its own table of commands.
+# GnManual.cmake - generates the man pages and shell completions by running the program, which prints them.
 #
-# Builds without instrumentation only: the others are not installed.
+# Instrumented builds skip this step because they are never installed. Cross builds skip it because they cannot run the program.
 
 if(NOT GN_PROGRAM OR GN_SANITIZE OR GN_COVERAGE OR GN_FUZZ OR CMAKE_CROSSCOMPILING)
     return()
@@ -10,7 +10,7 @@ add_custom_command(OUTPUT ${manual}/made
     COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:ghostnet> -DFOLDER=${manual}
         -P ${PROJECT_SOURCE_DIR}/cmake/write_manual.cmake
     DEPENDS ghostnet ${PROJECT_SOURCE_DIR}/cmake/write_manual.cmake
-    COMMENT "Writing man pages and completion"
+    COMMENT "Writing man pages and shell completions"
     VERBATIM)
 add_custom_target(ghostnet_manual ALL DEPENDS ${manual}/made)
 if(GN_INSTALL)

@@ -1,4 +1,4 @@
-# GnPackaging.cmake - systemd units for the folder that the program is installed in, and the user of the service.
+# GnPackaging.cmake - installs the systemd units, with the program's install path filled in, and the service's sysusers file.
 
 if(NOT GN_PROGRAM OR NOT GN_INSTALL)
     return()

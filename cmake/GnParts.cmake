@@ -1,14 +1,15 @@
-# GnParts.cmake - parts of transport that a build may do without. What is left out is replaced by a file of
-# transport/http/without, which says so to whoever asks; nothing else changes, and no other file knows.
+# GnParts.cmake - optional protocols. A disabled protocol is replaced by a stub from transport/http/without, which
+# reports that the protocol is not supported.
 #
-#   -DGN_HTTP2=OFF      no nghttp2        -DGN_HTTP3=OFF  no nghttp3 (nodes talk QUIC to each other all the same)
-#   -DGN_WEBSOCKET=OFF  implies -DGN_DASHBOARD=OFF, which needs one
+#   -DGN_HTTP2=OFF      builds without nghttp2
+#   -DGN_HTTP3=OFF      builds without nghttp3; nodes still use QUIC between each other
+#   -DGN_WEBSOCKET=OFF  also disables the dashboard, which needs WebSocket
 
-option(GN_HTTP2 "HTTP/2, servers and clients" ON)
-option(GN_HTTP3 "HTTP/3, servers and clients" ON)
-option(GN_WEBSOCKET "WebSocket, servers and clients" ON)
+option(GN_HTTP2 "Build the HTTP/2 server and client" ON)
+option(GN_HTTP3 "Build the HTTP/3 server and client" ON)
+option(GN_WEBSOCKET "Build the WebSocket server and client" ON)
 
-set(GN_LEFT_OUT "") # regular expressions of source files
+set(GN_LEFT_OUT "") # Regular expressions that match the source files to exclude.
 if(GN_HTTP2)
     list(APPEND GN_LEFT_OUT "/without/uv_http2\\.c$")
 else()
@@ -25,11 +26,11 @@ endif()
 if(GN_WEBSOCKET)
     list(APPEND GN_LEFT_OUT "/without/uv_websocket\\.c$")
 else()
-    list(APPEND GN_LEFT_OUT "/ws/(uv_ws|uv_ws_client|ws|ws_deflate|ws_read)\\.c$") # a proxy passes them on
+    list(APPEND GN_LEFT_OUT "/ws/(uv_ws|uv_ws_client|ws|ws_deflate|ws_read)\\.c$") # The proxy still forwards WebSockets.
     set(GN_DASHBOARD OFF)
 endif()
 if(GN_TESTS AND NOT (GN_HTTP2 AND GN_HTTP3 AND GN_WEBSOCKET))
-    message(FATAL_ERROR "The tests and examples need all parts: add -DGN_TESTS=OFF")
+    message(FATAL_ERROR "The tests and examples require HTTP/2, HTTP/3 and WebSocket. Add -DGN_TESTS=OFF to build without them.")
 endif()
 string(REPLACE ";" "|" GN_LEFT_OUT "${GN_LEFT_OUT}")
 

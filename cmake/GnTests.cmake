@@ -1,43 +1,43 @@
-# GnTests.cmake - files under tests/ become tests; nothing has to be listed anywhere.
+# GnTests.cmake - registers the files under tests/ as tests. New files are found by their names.
 #
-#   tests/unit/FOLDER/test_X.c   -> unit_FOLDER_X     label unit         links FOLDER and what is below it
+#   tests/unit/FOLDER/test_X.c   -> unit_FOLDER_X     label unit         links FOLDER and its dependencies
 #   tests/step/test_X.c          -> step_X            label step         links overlay, storage, transport, base
-#   tests/sim/test_X.c           -> sim_X             label sim          links sim and what is below it
+#   tests/sim/test_X.c           -> sim_X             label sim          links sim and its dependencies
 #   tests/sim/X.sh, X.py         -> sim_X             label sim
-#   tests/sim/plans/X.plan       -> sim_plan_X        label sim          replayed: no invariant may be violated
+#   tests/sim/plans/X.plan       -> sim_plan_X        label sim          the replay must violate no invariant
 #   tests/e2e/X.sh, X.py         -> e2e_X             label e2e          GN_PROGRAM names the program under test
-#   tests/e2e/test_X.c           -> e2e_X             label e2e          links everything
-#   tests/conformance/X.py       -> conformance_X     label conformance  asks examples/conformance-*
+#   tests/e2e/test_X.c           -> e2e_X             label e2e          links all libraries
+#   tests/conformance/X.py       -> conformance_X     label conformance  tests examples/conformance-*
 #   tests/conformance/test_X.c   -> conformance_X     label conformance  links transport
-#   tests/interop/X.py           -> interop_X         label interop      another implementation among real nodes
+#   tests/interop/X.py           -> interop_X         label interop      runs a second implementation against real nodes
 #   tests/nat/X.py               -> nat_X             label nat          real nodes in network namespaces
 #   tests/nat/X.c                -> nat_X                                a program that these scripts start
 #   tests/lint/X.sh, X.py        -> lint_X            label lint
 #   tests/fuzz/fuzz_X.c          -> fuzz_X            label fuzz-replay  libFuzzer under the preset fuzz
-#   tests/bench/bench_X.c        -> bench_X           no test
-# Scripts whose names begin with lib or _ are parts of others, not tests.
+#   tests/bench/bench_X.c        -> bench_X           not run as a test
+# Scripts whose names begin with lib or _ are helper modules, and are not registered.
 
 find_package(Python3 COMPONENTS Interpreter)
 set(all_folders gn_node gn_rpc gn_transport gn_storage gn_overlay gn_base)
 set(tests_dir ${PROJECT_SOURCE_DIR}/tests)
 
-# gn_test_program(NAME SOURCE LIBRARY...): an executable with our flags, _GNU_SOURCE, and the tests' shared helpers.
+# gn_test_program(NAME SOURCE LIBRARY...) builds an executable with gn_flags, _GNU_SOURCE and the test helpers.
 function(gn_test_program name source)
     add_executable(${name} ${source})
     target_compile_definitions(${name} PRIVATE _GNU_SOURCE GN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
     target_link_libraries(${name} PRIVATE gn_flags gn_test_support ${ARGN} gn_sodium)
-    # Many small programs: the machine code in the fat objects will do. A benchmark measures what is installed.
+    # Tests are linked without LTO to save build time. Benchmarks keep LTO, so that they measure the code as it is shipped.
     if(GN_LTO AND NOT name MATCHES "^bench_")
         target_compile_options(${name} PRIVATE -fno-lto)
         target_link_options(${name} PRIVATE -fno-lto)
     endif()
-    # A fuzz target runs the code; which error came of random bytes is nothing to look at.
+    # Fuzz targets may ignore return values, because errors are expected for random input.
     if(name MATCHES "^fuzz_")
         target_compile_options(${name} PRIVATE -Wno-unused-result)
     endif()
 endfunction()
 
-# gn_libraries(OUT SOURCE): all libraries, without node (and rpc) when the source does not include it; sim if it does.
+# gn_libraries(OUT SOURCE) sets OUT to the libraries for SOURCE. node, rpc, sim and cli are linked only if SOURCE needs them.
 function(gn_libraries out source)
     set(libraries ${all_folders})
     file(STRINGS ${source} node REGEX "#include \"node/")
@@ -59,7 +59,7 @@ function(gn_libraries out source)
     set(${out} ${libraries} PARENT_SCOPE)
 endfunction()
 
-# gn_test_name(OUT KIND SOURCE): tests/unit/base/test_heap.c -> unit_base_heap.
+# gn_test_name(OUT KIND SOURCE) derives a test's name. For example, tests/unit/base/test_heap.c becomes unit_base_heap.
 function(gn_test_name out kind source)
     file(RELATIVE_PATH name ${tests_dir}/${kind} ${source})
     string(REGEX REPLACE "\\.[a-z]+$" "" name ${name})
@@ -68,7 +68,7 @@ function(gn_test_name out kind source)
     set(${out} ${kind}_${name} PARENT_SCOPE)
 endfunction()
 
-# GN_TEST_WRAPPER runs every test program and the program under test through a script (valgrind).
+# GN_TEST_WRAPPER runs every test program and the program under test through a script, for example to use valgrind.
 set(GN_TEST_WRAPPER "" CACHE FILEPATH "A script that runs its arguments as a command")
 set(program ${PROJECT_BINARY_DIR}/ghostnet)
 if(GN_TEST_WRAPPER)
@@ -83,8 +83,8 @@ set(test_environment
     "GN_PROGRAM=${program}"
     "GN_BUILD_DIR=${PROJECT_BINARY_DIR}" "GN_SOURCE_DIR=${PROJECT_SOURCE_DIR}" "GN_PRESET=${GN_PRESET}")
 
-# gn_register(NAME LABEL TIMEOUT COMMAND...). Exit code 77 means skipped. Under a sanitizer the name ends in @asan, so
-# that one run of ctest can hold two builds.
+# gn_register(NAME LABEL TIMEOUT COMMAND...) adds a test. Exit code 77 marks the test as skipped. In a sanitizer build, the
+# name gets a suffix such as @asan, so that one ctest run can cover two builds.
 function(gn_register name label timeout)
     set(command ${ARGN})
     if(TARGET ${ARGV3})
@@ -95,14 +95,14 @@ function(gn_register name label timeout)
         string(APPEND name @${GN_PRESET})
     endif()
     set(environment ${test_environment})
-    if(label STREQUAL "sim") # a quarter of their time; unit and step tests run the same code with this check
+    if(label STREQUAL "sim") # This check costs 25% of a simulation's time. Unit and step tests still use it.
         list(TRANSFORM environment REPLACE "after_return=1" "after_return=0")
     endif()
     add_test(NAME ${name} COMMAND ${command})
     set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
         ENVIRONMENT "${environment}")
-    # What takes long begins first, so that no core waits for it in the end. Swarms mostly wait; routers keep time.
-    if(name STREQUAL "lint_tidy") # takes all cores
+    # Long tests start first, so that no core is idle at the end. NAT tests reserve two cores, because they depend on timing.
+    if(name STREQUAL "lint_tidy") # clang-tidy runs on all cores.
         set_tests_properties(${name} PROPERTIES COST 200 PROCESSORS 2)
     elseif(label STREQUAL "nat")
         set_tests_properties(${name} PROPERTIES COST 100 PROCESSORS 2)
@@ -111,7 +111,7 @@ function(gn_register name label timeout)
     endif()
 endfunction()
 
-# gn_scripts(KIND TIMEOUT): every shell or python script of tests/KIND is a test.
+# gn_scripts(KIND TIMEOUT) registers every shell and Python script in tests/KIND as a test.
 function(gn_scripts kind timeout)
     file(GLOB scripts CONFIGURE_DEPENDS ${tests_dir}/${kind}/*.sh ${tests_dir}/${kind}/*.py)
     foreach(script IN LISTS scripts)
@@ -128,7 +128,7 @@ function(gn_scripts kind timeout)
     endforeach()
 endfunction()
 
-# Helpers of the tests, pulled in only where a test uses them.
+# The test helpers form a static library, so a test links only the helpers that it uses.
 file(GLOB support CONFIGURE_DEPENDS ${tests_dir}/support/*.c)
 list(FILTER support EXCLUDE REGEX "/fuzz_main\\.c$")
 if(support)
@@ -150,7 +150,7 @@ if(GN_FUZZ)
     return()
 endif()
 
-# The same targets without libFuzzer: replay the kept inputs, then mutate them in a way that never changes.
+# Without libFuzzer, each fuzz target replays its corpus and then a fixed sequence of mutations.
 foreach(source IN LISTS fuzz_sources)
     gn_test_name(name fuzz ${source})
     gn_libraries(libraries ${source})
@@ -183,7 +183,7 @@ foreach(source IN LISTS sources)
     gn_test_program(${name} ${source} gn_sim gn_cmocka)
     gn_register(${name} sim 600 ${name})
 endforeach()
-# Plans of failures that were mended: small, so they run under sanitizers too. Another build wrote them.
+# These plans reproduce fixed bugs, and are small enough for sanitizer builds. --force is needed because other builds wrote them.
 file(GLOB plans CONFIGURE_DEPENDS ${tests_dir}/sim/plans/*.plan)
 foreach(plan IN LISTS plans)
     cmake_path(GET plan STEM name)
@@ -227,7 +227,7 @@ foreach(source IN LISTS sources)
     gn_test_program(${name} ${source} ${libraries})
 endforeach()
 
-# A folder of examples with C files is one program, named after the folder, with its own README.
+# Each folder in examples/ that contains C files is built as one program with the folder's name.
 file(GLOB folders CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/examples/*)
 foreach(folder IN LISTS folders)
     file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.c)

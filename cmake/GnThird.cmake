@@ -1,14 +1,15 @@
-# GnThird.cmake - other people's libraries: one INTERFACE target gn_<name> each, so that the rest names no package.
+# GnThird.cmake - defines one INTERFACE target gn_<name> for each third-party library, so that no other file names a package.
 #
-# Differences between Debian 12 and 13 stay in this file: msgpack's two names.
+# This file also handles the one difference between Debian 12 and 13, which is the name of the msgpack package.
 
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 
-set(GN_MODULES "") # all of them, for programs with libghostnet.a; and how a linker is told of them
+# All pkg-config modules and their linker flags. Programs that link libghostnet.a need them.
+set(GN_MODULES "")
 set(GN_LINKS -pthread)
 
-# gn_third(TARGET MODULE...): the pkg-config modules become TARGET. Their headers are system headers.
+# gn_third(TARGET MODULE...) defines TARGET from pkg-config modules, whose headers are treated as system headers.
 function(gn_third target)
     add_library(${target} INTERFACE)
     foreach(module IN LISTS ARGN)
@@ -30,7 +31,7 @@ foreach(n 2 3)
     if(GN_HTTP${n})
         gn_third(gn_nghttp${n} libnghttp${n})
     else()
-        gn_third(gn_nghttp${n}) # empty: see GnParts.cmake
+        gn_third(gn_nghttp${n}) # The target is empty if the protocol is disabled (see GnParts.cmake).
     endif()
 endforeach()
 gn_third(gn_zlib zlib)
@@ -44,9 +45,9 @@ find_path(GN_NATPMP_INCLUDE natpmp.h REQUIRED)
 find_library(GN_NATPMP_LIBRARY natpmp REQUIRED)
 target_include_directories(gn_portmap SYSTEM INTERFACE ${GN_NATPMP_INCLUDE})
 target_link_libraries(gn_portmap INTERFACE ${GN_NATPMP_LIBRARY})
-target_link_libraries(gn_uv INTERFACE gn_portmap) # both are for drivers on a loop
+target_link_libraries(gn_uv INTERFACE gn_portmap) # Only event loop code uses the port mapping libraries.
 
-# msgpack: pkg-config only for its name, because Debian 13's msgpack-c.pc gives relative folders.
+# pkg-config supplies only the name of the msgpack library, because Debian 13's msgpack-c.pc contains relative paths.
 pkg_search_module(GN_PC_MSGPACK REQUIRED msgpack-c msgpack)
 find_path(GN_MSGPACK_INCLUDE msgpack.h REQUIRED)
 find_library(GN_MSGPACK_LIBRARY NAMES msgpack-c msgpackc REQUIRED)

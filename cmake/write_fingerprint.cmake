@@ -1,4 +1,4 @@
-# write_fingerprint.cmake - writes OUT with the hash of the simulated sources below ROOT; leaves it alone when it is right.
+# write_fingerprint.cmake - writes the hash of the simulated sources in ROOT to OUT. OUT is not touched if it is up to date.
 file(GLOB_RECURSE sources ${ROOT}/include/ghostnet/errors.h ${ROOT}/base/*.[ch] ${ROOT}/overlay/*.[ch]
     ${ROOT}/storage/*.[ch] ${ROOT}/sim/*.[ch] ${ROOT}/transport/seal/*.[ch] ${ROOT}/transport/quic/*.[ch] ${ROOT}/transport/link/*.[ch])
 list(SORT sources)

@@ -1,4 +1,4 @@
-# write_manual.cmake - run by GnManual.cmake: PROGRAM writes man1/*.1, man5/*.5 and completions into FOLDER.
+# write_manual.cmake - runs PROGRAM to write man1/*.1, man5/*.5 and the shell completions into FOLDER. See GnManual.cmake.
 
 function(write file)
     execute_process(COMMAND ${PROGRAM} help ${ARGN} OUTPUT_FILE ${FOLDER}/${file} COMMAND_ERROR_IS_FATAL ANY)
