@@ -1,21 +1,21 @@
-# Three ghostnet nodes that keep their identities, for a cluster of their own. `image` names that of packaging/container, where
-# your cluster finds it.
+# A private network of three ghostnet nodes with persistent identities. Build the image from packaging/container, push it
+# to a registry that your cluster can reach, and set `image` to its name.
 #
 #   kubectl create secret generic ghostnet --from-file=network.key   # ghostnet network new-key network.key
 #   kubectl apply -f ghostnet.yaml
 #
-# Each pod has a volume with its identity and a name, so that the others find it again: all join through ghostnet-0.
-# For peers outside of the cluster give each pod a public UDP port of its own, and name it with --announce.
+# Each pod has a stable DNS name, and a volume that stores its identity. All pods use ghostnet-0 as their bootstrap node.
+# To accept peers from outside the cluster, give each pod its own public UDP port and pass that address with --announce.
 #
-# Tried with Kubernetes 1.34 on one machine, with pod security "restricted": pods that went came back as the same nodes, one
-# by one in an upgrade, too. Not tried with more machines.
+# This manifest was tested on a single-machine Kubernetes 1.34 cluster with the "restricted" pod security level. Nodes kept
+# their identities when pods were deleted, and during a rolling upgrade. Larger clusters were not tested.
 apiVersion: v1
 kind: Service
 metadata:
   name: ghostnet
 spec:
-  clusterIP: None # names for the pods, no balancing: each node is another peer
-  publishNotReadyAddresses: true # they need the names to become ready
+  clusterIP: None # The service is headless, because each pod is a distinct peer.
+  publishNotReadyAddresses: true # Pods must resolve each other before they are ready.
   selector: {app: ghostnet}
   ports: [{name: peers, port: 4747, protocol: UDP}]
 ---
@@ -33,10 +33,10 @@ spec:
     metadata:
       labels: {app: ghostnet}
     spec:
-      terminationGracePeriodSeconds: 10 # a node drains within 5
+      terminationGracePeriodSeconds: 10 # A node shuts down within 5 s.
       securityContext:
         {runAsNonRoot: true, runAsUser: 4747, runAsGroup: 4747, fsGroup: 4747, seccompProfile: {type: RuntimeDefault},
-         fsGroupChangePolicy: OnRootMismatch} # else each start lets the group read the identity, which the node refuses
+         fsGroupChangePolicy: OnRootMismatch} # The default policy makes the identity group-readable, and the node then refuses to start.
       containers:
         - name: node
           image: ghostnet

@@ -1,6 +1,6 @@
-# alerts.yml - rules for Prometheus: what a person should look at. Each names the command that tells more.
+# alerts.yml - Prometheus alerting rules for ghostnet nodes. Each description suggests the next step.
 #
-# A node of one machine for one person needs none of them: `ghostnet doctor` says the same.
+# For a single personal node, `ghostnet doctor` is usually enough.
 groups:
   - name: ghostnet
     rules:
@@ -9,41 +9,41 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: "systemctl status ghostnet tells whether it runs, journalctl -u ghostnet why it ended."
+          summary: "{{ $labels.instance }} is not responding"
+          description: "Run 'systemctl status ghostnet' to see whether the node is running, and 'journalctl -u ghostnet' to see why it stopped."
       - alert: GhostnetRestarts
         expr: changes(process_start_time_seconds{job="ghostnet"}[30m]) > 3
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has started {{ $value }} times in half an hour"
-          description: "journalctl -u ghostnet tells why it ends."
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times in 30 minutes"
+          description: "Run 'journalctl -u ghostnet' to see why the node stops."
       - alert: GhostnetAlone
         expr: ghostnet_peers == 0 and ghostnet_uptime_seconds > 600
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} knows no peer"
-          description: "ghostnet doctor tells whether the network or the bootstrap peers are to blame."
+          summary: "{{ $labels.instance }} has no peers"
+          description: "Run 'ghostnet doctor' to check the network connection and the bootstrap nodes."
       - alert: GhostnetStoreErrors
         expr: increase(ghostnet_store_errors_total[10m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write to its store"
-          description: "Is the disk full or broken? The log tells the error."
+          description: "The disk may be full or failing. The node's log shows the error."
       - alert: GhostnetClockWrong
         expr: ghostnet_clock_wrong == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "the clock of {{ $labels.instance }} is wrong"
-          description: "Its peers have another time: is the time service running?"
+          description: "The node's clock differs from the clocks of its peers. Check that time synchronisation (NTP) is running."
       - alert: GhostnetDescriptors
         expr: process_open_fds{job="ghostnet"} > 0.8 * process_max_fds{job="ghostnet"}
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has nearly no file descriptors left"
-          description: "Raise LimitNOFILE of the service."
+          summary: "{{ $labels.instance }} uses more than 80% of its file descriptors"
+          description: "Raise LimitNOFILE with 'systemctl edit ghostnet'."
       - alert: GhostnetLookupsFail
         expr: |
           sum by (instance) (increase(ghostnet_lookups_total{result="failed"}[15m]))
@@ -51,11 +51,11 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "most lookups of {{ $labels.instance }} fail"
-          description: "ghostnet find ID --explain shows each hop."
+          summary: "most lookups on {{ $labels.instance }} are failing"
+          description: "Run 'ghostnet find ID --explain' to see each hop of a lookup."
       - alert: GhostnetApiGuessed
         expr: increase(ghostnet_api_denied_total[10m]) > 100
         labels: {severity: warning}
         annotations:
-          summary: "somebody without the token asks the API of {{ $labels.instance }}"
-          description: "Should it be reachable from there? See [api] listen in its settings."
+          summary: "the API of {{ $labels.instance }} is receiving many unauthorised requests"
+          description: "Check that the API is reachable only from trusted hosts. Its address is the 'listen' setting in the [api] section of config.ini."

@@ -1,5 +1,6 @@
-# scrape.yml - for scrape_configs in prometheus.yml. The node listens there with `[api] listen = 127.0.0.1:4780` in its settings.
-# A copy of its api.token, which Prometheus may read, belongs beside this file; see docs for TLS (`--api-tls`) between machines.
+# scrape.yml - add this job to scrape_configs in prometheus.yml, and set `[api] listen = 127.0.0.1:4780` in the node's config.ini.
+# Copy the node's api.token to ghostnet.token next to prometheus.yml, and make the copy readable for Prometheus.
+# If Prometheus runs on another machine, protect the API with TLS (`--api-tls`).
 scrape_configs:
   - job_name: ghostnet
     authorization:
