@@ -1,5 +1,8 @@
-/* examples/chat/chat.c - chat rooms: a page, a WebSocket for each person in a room, and HTTP for what was said, who is
- * there, and programs that have something to say. chat [PORT] */
+/* examples/chat/chat.c - a chat server with rooms. Usage: chat [PORT]
+ *
+ * Each person in a room has a WebSocket. HTTP routes serve the web page, list a room's people and history, and let
+ * scripts post messages.
+ */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -13,29 +16,29 @@
 #include <ghostnet/web.h>
 
 #define ROOMS_MAX 100U
-#define PEOPLE_MAX 1000U /* in a room */
-#define HISTORY 100U     /* messages of a room that are kept */
+#define PEOPLE_MAX 1000U /* Maximum number of people in one room. */
+#define HISTORY 100U     /* Number of recent messages that each room keeps. */
 #define MESSAGE_MAX 2000U
 #define NAME_MAX_BYTES 40U
 
 struct room {
-    char name[NAME_MAX_BYTES + 1]; /* "": free */
+    char name[NAME_MAX_BYTES + 1]; /* Empty if this room slot is unused. */
     TAILQ_HEAD(people, person) people;
     size_t people_len;
-    json_t *history[HISTORY]; /* number n is at n % HISTORY */
-    json_int_t said;          /* the last message's number */
+    json_t *history[HISTORY]; /* Ring buffer. Message n is stored at index n % HISTORY. */
+    json_int_t said;          /* The id of the latest message. */
 };
 
 struct person {
     TAILQ_ENTRY(person) node;
     struct room *room;
     struct gn_uv_ws *ws;
-    char name[NAME_MAX_BYTES + 1]; /* "": has not said it yet */
+    char name[NAME_MAX_BYTES + 1]; /* Empty until the client has sent its name. */
 };
 
 static struct room rooms[ROOMS_MAX];
 
-/* ---- rooms ---- */
+/* ---- Rooms ---- */
 
 static void clear_room(struct room *r)
 {
@@ -53,7 +56,8 @@ static struct room *find_room(struct gn_slice name)
     return NULL;
 }
 
-/* Finds or opens it; when there are too many an empty one makes place. NULL: no such name can be, or all are in use. */
+/* Returns the room with this name, and creates the room if necessary. If all slots are used, a room without people
+ * is replaced. Returns NULL if the name is invalid or every room has people in it. */
 static struct room *open_room(struct gn_slice name)
 {
     struct room *r = find_room(name), *unused = NULL;
@@ -69,16 +73,17 @@ static struct room *open_room(struct gn_slice name)
     return unused;
 }
 
-/* ---- what is said ---- */
+/* ---- Messages ---- */
 
-/* A connection that reads too slowly is closed: the others go on. */
+/* Sends `text` to one person. Closes the connection if its send queue is full, so that a slow client cannot delay
+ * the room. */
 static void send_to(struct person *p, const char *text)
 {
     if (gn_uv_ws_send(p->ws, true, gn_slice_str(text), true, true) == GN_E_FULL)
         gn_uv_ws_close(p->ws, GN_WS_CODE_POLICY, "too slow");
 }
 
-/* Takes doc. */
+/* Sends `doc` to everyone in the room who has sent a name. Takes ownership of `doc`. */
 static void send_to_all(struct room *r, json_t *doc)
 {
     char *text = doc ? json_dumps(doc, JSON_COMPACT) : NULL;
@@ -94,7 +99,7 @@ static void add_message(struct room *r, const char *name, const char *text)
     json_t *doc = json_pack("{s:s, s:I, s:I, s:s, s:s}", "kind", "said", "id", r->said + 1, "time",
                             (json_int_t)time(NULL), "name", name, "text", text);
     if (!doc)
-        return; /* no memory, or no UTF-8 */
+        return; /* Memory ran out, or the text is not valid UTF-8. */
     json_t **place = &r->history[++r->said % (json_int_t)HISTORY];
     json_decref(*place);
     *place = json_incref(doc);
@@ -105,7 +110,8 @@ static json_t *messages_json(const struct room *r, json_int_t after)
 {
     json_t *all = json_array();
     json_int_t kept = r->said > (json_int_t)HISTORY ? r->said - (json_int_t)HISTORY : 0;
-    for (json_int_t id = after > kept ? after : kept; id < r->said;) { /* after may be the largest number there is */
+    for (json_int_t id = after > kept ? after : kept; id < r->said;) {
+        /* `after` may be the largest integer, so `id` is incremented only after the comparison. */
         id++;
         (void)json_array_append(all, r->history[id % (json_int_t)HISTORY]);
     }
@@ -142,7 +148,7 @@ static void welcome_person(struct person *p, const char *name)
     send_to_all(p->room, json_pack("{s:s, s:s}", "kind", "came", "name", p->name));
 }
 
-/* {"name": "Ada"} first, then {"text": "hello"} any number of times. */
+/* Handles a client's message. The first message must be {"name": "Ada"}, and all later ones {"text": "hello"}. */
 static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *m)
 {
     struct person *p = gn_uv_ws_app(ws);
@@ -179,7 +185,7 @@ static void open_websocket(struct gn_exchange *x, struct room *r)
     const struct gn_uv_ws_config config = {.alloc = gn_alloc_default(),
                                            .loop = uv_default_loop(),
                                            .message_max = MESSAGE_MAX,
-                                           .out_max = (size_t)1 << 20, /* a whole history fits */
+                                           .out_max = (size_t)1 << 20, /* Large enough for a room's whole history. */
                                            .terms = {.deflate = {.on = true}}};
     struct person *p = r && r->people_len < PEOPLE_MAX ? calloc(1, sizeof *p) : NULL;
     if (!p) {
@@ -199,7 +205,7 @@ static void open_websocket(struct gn_exchange *x, struct room *r)
 
 /* ---- HTTP ---- */
 
-/* Takes doc. */
+/* Sends `doc` as the JSON response, and takes ownership of `doc`. */
 static void respond_json(struct gn_exchange *x, unsigned status, json_t *doc)
 {
     const struct gn_http_header type = gn_http_header_of("Content-Type", "application/json");
@@ -223,7 +229,8 @@ static void list_rooms(struct gn_exchange *x, const struct gn_router_match *matc
     respond_json(x, 200, all);
 }
 
-/* A WebSocket if the request is for one; else who is there, and what was said after the message ?after=ID. */
+/* Accepts a WebSocket if the request asks for an upgrade. Otherwise responds with the room's people and messages.
+ * The query ?after=ID selects only messages with a higher id. */
 static void enter_room(struct gn_exchange *x, const struct gn_router_match *match)
 {
     uint8_t text[20];
@@ -245,7 +252,7 @@ static void enter_room(struct gn_exchange *x, const struct gn_router_match *matc
         respond_json(x, 200, room_json(r, (json_int_t)after));
 }
 
-/* {"name": "build", "text": "it is green"} from a program that does not stay. */
+/* Adds the message from a POST request, whose body has the form {"name": "build", "text": "tests passed"}. */
 static void on_said(struct gn_exchange *x, struct gn_slice body)
 {
     const char *name = NULL, *text = NULL;
@@ -274,13 +281,13 @@ static void post_message(struct gn_exchange *x, const struct gn_router_match *ma
 {
     static const struct gn_exchange_handler handler = {.on_body = on_said, .on_close = on_over};
     x->handler = &handler;
-    struct room *r = find_room(match->params[0]); /* opened when somebody enters it */
+    struct room *r = find_room(match->params[0]); /* A POST request never creates a room. */
     x->app = r;
     if (!r) {
         gn_middle_refuse(x, 404, "there is no such room");
         return;
     }
-    r->people_len++; /* it must not make place for another one before the message is there */
+    r->people_len++; /* Prevents the room from being replaced while the request body arrives. */
     if (gn_exchange_collect(x, MESSAGE_MAX))
         gn_middle_refuse(x, 503, "out of memory");
 }
@@ -292,7 +299,8 @@ static void show_page(struct gn_exchange *x, const struct gn_router_match *match
     gn_exchange_respond(x, 200, (struct gn_http_headers){&type, 1}, gn_slice_str(chat_page));
 }
 
-/* Browsers let any page open a WebSocket anywhere: the server has to look where the page came from. */
+/* Returns true if the request has no Origin header or comes from this server's own page. The server must check this
+ * itself, because browsers let any website open a WebSocket to any server. */
 static bool is_own_page(const struct gn_exchange *x, void *data)
 {
     const struct gn_http_header *origin = gn_http_headers_find(x->request.headers, "origin");

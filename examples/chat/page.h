@@ -1,7 +1,4 @@
-/* examples/chat/page.h - the page of the chat. Texts of others become text, never HTML.
- *
- * Life: a constant. Threads: any. Purity: pure.
- */
+/* examples/chat/page.h - the chat's web page. The script inserts messages and names as text, never as HTML. */
 #ifndef GN_EXAMPLES_CHAT_PAGE_H
 #define GN_EXAMPLES_CHAT_PAGE_H
 

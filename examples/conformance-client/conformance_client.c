@@ -1,4 +1,4 @@
-/* examples/conformance-client/conformance_client.c - sends back what a server that tests WebSocket clients sends. */
+/* examples/conformance-client/conformance_client.c - a WebSocket echo client for the Autobahn test suite. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -6,12 +6,13 @@
 
 #include <ghostnet/web.h>
 
-#define QUEUE_MAX ((size_t)64 << 20) /* an echo as long as the longest message fits, whatever waits before it */
+#define QUEUE_MAX ((size_t)64 << 20) /* Size of the send queue, which holds four messages of the maximum size. */
 
 struct app {
     struct gn_http_client *http;
-    const char *url;   /* of the server, without a path */
-    unsigned long now; /* the case that runs; 0: none yet, cases + 1: the report is asked for */
+    const char *url; /* The server's URL, without a path. */
+    /* Number of the running test case. 0 while requesting the case count, and cases + 1 while requesting the report. */
+    unsigned long now;
     unsigned long cases;
     int result;
 };
@@ -52,7 +53,7 @@ static void on_fail(void *app, enum gn_err err, unsigned status, const char *why
     a->result = 1;
 }
 
-/* The paths are those of Autobahn's fuzzing server. */
+/* Opens the WebSocket for the next step. The URL paths are those of Autobahn's fuzzing server. */
 static void ask_next(struct app *a)
 {
     static const struct gn_uv_ws_handler handler = {.on_message = on_message, .on_close = on_close};

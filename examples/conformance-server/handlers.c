@@ -25,7 +25,7 @@ static void answer_text(struct gn_exchange *x, unsigned status, const char *text
     gn_exchange_respond(x, status, (struct gn_http_headers){fields, len}, gn_slice_str(text));
 }
 
-/* ---- /hello: 13 bytes, after the request has come whole ---- */
+/* ---- /hello responds with 13 bytes after it has received the complete request ---- */
 
 static void on_whole(struct gn_exchange *x)
 {
@@ -49,13 +49,17 @@ static void begin_hello(struct gn_exchange *x)
         gn_exchange_abort(x);
 }
 
-/* ---- /echo: what fits is answered when all has come, so that a request that ends badly is refused; the rest streams
- * back while it comes, and the client is read as fast as it reads ---- */
+/* ---- /echo ----
+ *
+ * A body of up to HOLD_MAX bytes is buffered and echoed when it is complete, so that a request with a malformed
+ * ending can still be rejected. A longer body is streamed back, and is read only as fast as the client reads the
+ * response.
+ */
 
 #define HOLD_MAX 65536U
 
 struct echo {
-    struct gn_buffer held; /* not yet written */
+    struct gn_buffer held; /* Request data that has not been echoed yet. */
     bool started, complete;
 };
 
@@ -136,7 +140,7 @@ static void begin_echo(struct gn_exchange *x)
         gn_exchange_abort(x);
 }
 
-/* ---- /wait: answers after a second ---- */
+/* ---- /wait responds after one second ---- */
 
 struct wait {
     uv_timer_t timer;
@@ -151,7 +155,7 @@ static void wait_closed(uv_handle_t *timer)
 static void wait_over(uv_timer_t *timer)
 {
     struct wait *w = timer->data;
-    answer_text(w->x, 200, "Hello, world!"); /* wait_close comes */
+    answer_text(w->x, 200, "Hello, world!"); /* The server then calls wait_close, which frees `w`. */
 }
 
 static void wait_close(struct gn_exchange *x, bool complete)
@@ -174,7 +178,7 @@ static void begin_wait(struct gn_exchange *x)
     x->app = w;
     w->x = x;
     w->timer.data = w;
-    (void)uv_timer_init(thread->loop, &w->timer); /* neither can fail */
+    (void)uv_timer_init(thread->loop, &w->timer); /* These two timer calls cannot fail. */
     (void)uv_timer_start(&w->timer, wait_over, 1000, 0);
 }
 
@@ -183,7 +187,7 @@ static void begin_wait(struct gn_exchange *x)
 static void ws_message(struct gn_uv_ws *ws, const struct gn_ws_event *m)
 {
     enum gn_err err = gn_uv_ws_send(ws, m->text, m->data, m->first, m->last);
-    if (err) /* FULL cannot be: no message comes while the queue is full */
+    if (err) /* The error is never GN_E_FULL, because no message is delivered while the send queue is full. */
         gn_uv_ws_close(ws, GN_WS_CODE_INTERNAL, gn_err_text(err));
 }
 
@@ -215,7 +219,7 @@ static void begin_ws(struct gn_exchange *x)
 static bool begin_files(struct gn_exchange *x)
 {
     static const char prefix[] = "/files/";
-    const size_t len = sizeof prefix - 2; /* the path below begins with the slash */
+    const size_t len = sizeof prefix - 2; /* Excludes the last slash, which starts the file's path. */
     struct gn_slice path = x->request.path;
     const struct gn_uv_http_files files = {.alloc = gn_alloc_default(), .folder = options_of(x)->files, .pack = true};
     if (!files.folder || path.len <= len || memcmp(path.data, prefix, len + 1) != 0)
@@ -226,7 +230,8 @@ static bool begin_files(struct gn_exchange *x)
 
 /* ---- /page ---- */
 
-/* What a browser makes of this server: the protocol that it chose, and whether a body comes back. */
+/* Serves a test page for browsers. The page shows the negotiated protocol, and whether /echo returns a large body
+ * intact. */
 static void begin_page(struct gn_exchange *x)
 {
     static const char page[] =
@@ -240,7 +245,7 @@ static void begin_page(struct gn_exchange *x)
     gn_exchange_respond(x, 200, (struct gn_http_headers){&type, 1}, gn_slice_str(page));
 }
 
-/* ---- which ---- */
+/* ---- Routing ---- */
 
 void handlers_on_request(struct gn_exchange *x)
 {

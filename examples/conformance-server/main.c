@@ -1,4 +1,5 @@
-/* examples/conformance-server/main.c - a server for protocol tests and benchmarks: see README.md beside it. */
+/* examples/conformance-server/main.c - an HTTP and WebSocket server for protocol tests and benchmarks. See
+ * README.md. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <uv.h>
@@ -93,7 +94,7 @@ static void say_ready(const struct gn_uv_http_listen *listen, size_t len)
 int main(int argc, char **argv)
 {
     static const int numbers[] = {SIGTERM, SIGINT, SIGHUP};
-    static struct app app; /* not on the stack: threads read it */
+    static struct app app; /* Static, because the server threads read the options. */
     struct gn_uv_http_listen listen[2];
     size_t len = 0;
     int code;

@@ -11,7 +11,7 @@ enum kind { ADDRESS, TEXT, SWITCH, NUMBER, SIZE, DURATION };
 static const struct flag {
     const char *name;
     enum kind kind;
-    size_t at; /* in struct options */
+    size_t at; /* Offset of the value in struct options. */
     const char *help;
 } flags[] = {
     {"http", ADDRESS, offsetof(struct options, http), "HOST:PORT  HTTP/1.1 and HTTP/2 without TLS; port 0 picks one"},

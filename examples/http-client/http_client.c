@@ -1,4 +1,4 @@
-/* examples/http-client/http_client.c - fetches URLs, all at once, over as few connections as that needs. */
+/* examples/http-client/http_client.c - fetches URLs concurrently, and reuses connections between requests. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +11,7 @@ struct fetch {
     uint64_t begun_ms;
     size_t bytes;
     unsigned *failures;
-    FILE *out; /* NULL: the body is counted only */
+    FILE *out; /* Receives the response body. If NULL, the body's bytes are only counted. */
 };
 
 static void on_data(struct gn_http_transfer *a, struct gn_slice data)
@@ -89,7 +89,7 @@ int main(int argc, char **argv)
             failures++;
         }
     }
-    (void)uv_run(uv_default_loop(), UV_RUN_DEFAULT); /* until the last answer */
+    (void)uv_run(uv_default_loop(), UV_RUN_DEFAULT); /* Returns when all requests have finished. */
     struct gn_http_client_counters counters;
     gn_http_client_counters(&counters, client);
     (void)fprintf(stderr, "%llu requests, %llu connections\n", (unsigned long long)counters.asks,

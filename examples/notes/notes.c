@@ -1,4 +1,5 @@
-/* examples/notes/notes.c - a REST API with JSON: notes that anybody may read, and write with the token. notes [PORT] */
+/* examples/notes/notes.c - a JSON REST API for notes. Anyone may read, and writing requires a token. Usage: notes
+ * [PORT] */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -13,7 +14,7 @@
 #define BODY_MAX 16384U
 
 struct note {
-    uint64_t id; /* 0: free */
+    uint64_t id; /* 0 if this slot is unused. */
     uint64_t version;
     json_t *text;
 };
@@ -33,7 +34,8 @@ static struct note *find_note(struct notes *n, struct gn_slice text)
     return NULL;
 }
 
-/* Takes doc. note: for its version; NULL: none. */
+/* Sends `doc` as the JSON response, and takes ownership of `doc`. If `note` is not NULL, its version is sent as the
+ * ETag. */
 static void respond_note(struct gn_exchange *x, unsigned status, const struct note *note, json_t *doc)
 {
     char tag[32];
@@ -65,7 +67,7 @@ static void list_notes(struct gn_exchange *x, const struct gn_router_match *matc
     respond_note(x, 200, NULL, all);
 }
 
-/* What the client has, or wants to change, against what there is. */
+/* Compares the request's If-Match and If-None-Match headers with the note's current version. */
 static enum gn_condition compare_versions(const struct gn_exchange *x, const struct note *note)
 {
     char version[24];
@@ -86,7 +88,8 @@ static void read_one(struct gn_exchange *x, const struct gn_router_match *match)
         respond_note(x, condition == GN_CONDITION_UNCHANGED ? 304 : 200, note, json_of(note));
 }
 
-/* {"text": "..."} and nothing else becomes the note's text. */
+/* Sets the note's text from `body`, and increments the version. Returns false unless `body` has the form {"text":
+ * "..."}. */
 static bool take_note_text(struct note *note, struct gn_slice body)
 {
     json_t *text = NULL;
@@ -142,7 +145,8 @@ static void add_note(struct gn_exchange *x, const struct gn_router_match *match)
     collect_body(x, &handler);
 }
 
-/* A client that names the version it has read cannot undo what another one has written meanwhile. */
+/* Returns true if the note exists and the request's preconditions hold. Otherwise sends an error response. A client
+ * sends If-Match to avoid overwriting a change that it has not seen. */
 static bool may_change(struct gn_exchange *x, const struct note *note)
 {
     if (!note)
@@ -172,7 +176,7 @@ static void delete_note(struct gn_exchange *x, const struct gn_router_match *mat
     gn_exchange_respond(x, 204, (struct gn_http_headers){NULL, 0}, gn_slice_of(NULL, 0));
 }
 
-/* ---- the program ---- */
+/* ---- Routes and startup ---- */
 
 static const struct gn_middle_timeout ten_seconds = {GN_SECONDS(10)};
 static struct gn_middle_bearer bearer;
@@ -202,7 +206,8 @@ int main(int argc, char **argv)
     const struct gn_middle chain[] = {{gn_middle_request_id, NULL}, {gn_middle_log, NULL},
                                       {gn_middle_rate, &rate},      {gn_middle_timeout, &ten_seconds},
                                       {gn_middle_compress, NULL},   {NULL, NULL}};
-    const char *const tokens[] = {getenv("NOTES_TOKEN"), NULL}; /* without one no client may write */
+    /* If the variable is not set, all writes are rejected. */
+    const char *const tokens[] = {getenv("NOTES_TOKEN"), NULL};
     char text[GN_ADDR_TEXT_MAX];
     struct gn_addr addr;
     bearer.tokens = tokens;

@@ -1,4 +1,5 @@
-/* examples/reverse-proxy/reverse_proxy.c - HTTP/1.1, 2, 3 and WebSocket in front, several servers behind. */
+/* examples/reverse-proxy/reverse_proxy.c - a load-balancing reverse proxy for HTTP/1.1, HTTP/2, HTTP/3 and
+ * WebSocket. */
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,7 +14,7 @@ struct options {
     const char *health;
     gn_time_us timeout;
     bool behind;
-    enum gn_http_version version; /* of the servers */
+    enum gn_http_version version; /* The HTTP version to use with the backend servers. */
     struct gn_uv_proxy_server servers[GN_UV_PROXY_SERVERS_MAX];
     size_t servers_len;
 };
@@ -37,7 +38,7 @@ static const char help[] = "usage: reverse-proxy [OPTION ...] SERVER ...\n"
                            "  --h2c              the servers speak HTTP/2 without TLS\n"
                            "  --behind           another proxy is in front: pass on what it says about clients\n";
 
-/* ---- options ---- */
+/* ---- Options ---- */
 
 static bool read_addr(struct gn_addr *out, const char *text)
 {
@@ -106,7 +107,7 @@ static enum gn_err set_tls(struct program *p)
     return GN_OK;
 }
 
-/* ---- life ---- */
+/* ---- Startup and shutdown ---- */
 
 static void on_request(struct gn_exchange *x)
 {
@@ -126,7 +127,7 @@ static void on_drained(void *data)
     gn_uv_proxy_close(p->proxy, on_closed, p);
 }
 
-/* Answers under way may finish, WebSockets have five seconds. */
+/* Starts a graceful shutdown, which gives active requests and WebSockets five seconds to finish. */
 static void end_program(struct program *p)
 {
     if (p->ending)
@@ -205,7 +206,7 @@ static enum gn_err start_proxy(struct program *p, const struct gn_log *log)
         return err;
     }
     for (size_t i = 0; i < 3; i++) {
-        (void)uv_signal_init(uv_default_loop(), &p->signals[i]); /* what can fail is told by start */
+        (void)uv_signal_init(uv_default_loop(), &p->signals[i]); /* Only the result of uv_signal_start is checked. */
         p->signals[i].data = p;
         if (uv_signal_start(&p->signals[i], on_signal, numbers[i]) != 0)
             err = GN_E_SYSTEM;

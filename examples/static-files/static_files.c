@@ -1,4 +1,4 @@
-/* examples/static-files/static_files.c - serves a folder. static-files FOLDER [PORT] */
+/* examples/static-files/static_files.c - serves the files of a folder over HTTP. Usage: static-files FOLDER [PORT] */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -6,7 +6,8 @@
 
 #include <ghostnet/web.h>
 
-/* A path of any length fits no route: the last link of the chain is the application. */
+/* Responds with the requested file. This is the last middleware instead of a route, because a route cannot match
+ * paths of arbitrary depth. */
 static bool serve_file(struct gn_exchange *x, const void *config)
 {
     gn_uv_http_files_answer(config, x, x->request.path);

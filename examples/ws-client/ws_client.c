@@ -1,4 +1,5 @@
-/* examples/ws-client/ws_client.c - lines of the terminal to a WebSocket and back; connects again when it is lost. */
+/* examples/ws-client/ws_client.c - sends lines from standard input to a WebSocket, and prints the messages that it
+ * receives. The client reconnects if the connection is lost. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -6,20 +7,20 @@
 
 #include <ghostnet/web.h>
 
-#define STEADY_MS 30000U /* a connection that lasts as long was a good one */
+#define STEADY_MS 30000U /* A connection that lasts this long resets the reconnect delay. */
 
 struct app {
     struct gn_http_client *http;
     const char *url;
-    struct gn_uv_ws *ws; /* NULL: not open */
+    struct gn_uv_ws *ws; /* NULL while no connection is open. */
     uint64_t opened_ms;
     struct gn_backoff backoff;
     struct gn_rng rng;
     uv_timer_t again;
     uv_poll_t input;
-    char text[4096]; /* read, not yet sent */
+    char text[4096]; /* Input that was read but has not been sent yet. */
     size_t len;
-    bool ended; /* of the input: say goodbye, do not come back */
+    bool ended; /* Standard input has ended, so the client closes the connection and does not reconnect. */
     int result;
 };
 
@@ -39,14 +40,14 @@ static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *m)
     (void)fflush(stdout);
 }
 
-/* The input is read while the connection is open and takes more; else it waits in the terminal or pipe. */
+/* Sends the buffered lines. Standard input is read only while the connection is open and its send queue has space. */
 static void send_lines(struct app *a)
 {
     enum gn_err err = GN_OK;
     while (a->len > 0 && !err) {
         const char *end = memchr(a->text, '\n', a->len);
         if (!end && a->len < sizeof a->text && !a->ended)
-            break; /* the rest of the line is to come */
+            break; /* Wait for the rest of the line. */
         size_t len = end ? (size_t)(end - a->text) : a->len, skip = end ? len + 1 : len;
         err = gn_uv_ws_send(a->ws, true, gn_slice_of(a->text, len), true, true);
         if (err && err != GN_E_FULL)
@@ -57,7 +58,7 @@ static void send_lines(struct app *a)
         }
     }
     if (err == GN_E_FULL)
-        (void)uv_poll_stop(&a->input); /* on_room comes */
+        (void)uv_poll_stop(&a->input); /* on_room resumes sending when the queue has space. */
     else if (a->ended)
         gn_uv_ws_close(a->ws, GN_WS_CODE_NORMAL, "");
     else
@@ -76,7 +77,9 @@ static void on_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reason)
     a->ws = NULL;
     (void)uv_poll_stop(&a->input);
     if (uv_now(uv_default_loop()) - a->opened_ms >= STEADY_MS)
-        gn_backoff_reset(&a->backoff); /* else it may let us in only to say "later": the rests go on growing */
+        /* After a short connection the delay keeps growing, because an overloaded server may accept and then close
+         * immediately. */
+        gn_backoff_reset(&a->backoff);
     connect_later(a);
 }
 
@@ -97,7 +100,7 @@ static void on_fail(void *app, enum gn_err err, unsigned status, const char *why
         connect_later(a);
         return;
     }
-    a->result = 1; /* another try would end like this one */
+    a->result = 1; /* The error is permanent, so the client does not retry. */
     (void)uv_poll_stop(&a->input);
 }
 

@@ -1,7 +1,9 @@
-/* examples/ws-echo/ws_echo.c - a WebSocket server in a page: every message comes back. ws-echo [PORT]
+/* examples/ws-echo/ws_echo.c - a minimal WebSocket server that echoes every message. Usage: ws-echo [PORT]
  *
- * Try it: in a browser's console, ws = new WebSocket("ws://127.0.0.1:PORT/"); ws.onmessage = e => console.log(e.data);
- * ws.onopen = () => ws.send("hello").
+ * To try the server, enter these lines in a browser's console:
+ *   ws = new WebSocket("ws://127.0.0.1:PORT/");
+ *   ws.onmessage = e => console.log(e.data);
+ *   ws.onopen = () => ws.send("hello");
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +15,7 @@
 static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *m)
 {
     enum gn_err err = gn_uv_ws_send(ws, m->text, m->data, m->first, m->last);
-    if (err) /* FULL cannot be: no message comes while the queue is full */
+    if (err) /* The error is never GN_E_FULL, because no message is delivered while the send queue is full. */
         gn_uv_ws_close(ws, GN_WS_CODE_INTERNAL, gn_err_text(err));
 }
 
