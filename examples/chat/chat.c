@@ -80,7 +80,7 @@ static struct room *open_room(struct gn_slice name)
 static void send_to(struct person *p, const char *text)
 {
     if (gn_uv_ws_send(p->ws, true, gn_slice_str(text), true, true) == GN_E_FULL)
-        gn_uv_ws_close(p->ws, GN_WS_CODE_POLICY, "too slow");
+        gn_uv_ws_close(p->ws, GN_WS_CODE_POLICY, "the client reads too slowly");
 }
 
 /* Sends `doc` to everyone in the room who has sent a name. Takes ownership of `doc`. */
@@ -159,7 +159,7 @@ static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *m)
     bool good = doc && json_unpack(doc, "{s:s!}", named ? "text" : "name", &value) == 0 && value[0] &&
                 (named || strlen(value) <= NAME_MAX_BYTES);
     if (!good)
-        gn_uv_ws_close(ws, GN_WS_CODE_POLICY, "first a name, then texts");
+        gn_uv_ws_close(ws, GN_WS_CODE_POLICY, "invalid message: expected a name first, and then texts");
     else if (named)
         add_message(p->room, p->name, value);
     else
@@ -189,7 +189,7 @@ static void open_websocket(struct gn_exchange *x, struct room *r)
                                            .terms = {.deflate = {.on = true}}};
     struct person *p = r && r->people_len < PEOPLE_MAX ? calloc(1, sizeof *p) : NULL;
     if (!p) {
-        gn_middle_refuse(x, 503, "the room is full, or there are too many");
+        gn_middle_refuse(x, 503, "cannot join: the room is full, its name is invalid, or there are too many rooms");
         return;
     }
     enum gn_err err = gn_uv_ws_accept(&p->ws, x, &config, &handler, p);
@@ -245,9 +245,9 @@ static void enter_room(struct gn_exchange *x, const struct gn_router_match *matc
     if (!err)
         err = gn_http_number(&after, gn_slice_of(text, len));
     if (err && err != GN_E_NOT_FOUND)
-        gn_middle_refuse(x, 400, "after is the number of a message");
+        gn_middle_refuse(x, 400, "invalid parameter 'after': expected a message id");
     else if (!r)
-        gn_middle_refuse(x, 404, "there is no such room");
+        gn_middle_refuse(x, 404, "room not found");
     else
         respond_json(x, 200, room_json(r, (json_int_t)after));
 }
@@ -264,7 +264,7 @@ static void on_said(struct gn_exchange *x, struct gn_slice body)
         add_message(r, name, text);
         respond_json(x, 201, json_pack("{s:I}", "id", r->said));
     } else {
-        gn_middle_refuse(x, 400, "a message is an object with a name and a text");
+        gn_middle_refuse(x, 400, "invalid message: expected a JSON object with the fields 'name' and 'text'");
     }
     json_decref(doc);
 }
@@ -284,7 +284,7 @@ static void post_message(struct gn_exchange *x, const struct gn_router_match *ma
     struct room *r = find_room(match->params[0]); /* A POST request never creates a room. */
     x->app = r;
     if (!r) {
-        gn_middle_refuse(x, 404, "there is no such room");
+        gn_middle_refuse(x, 404, "room not found");
         return;
     }
     r->people_len++; /* Prevents the room from being replaced while the request body arrives. */
@@ -344,7 +344,7 @@ int main(int argc, char **argv)
     if (!err)
         err = gn_uv_app_serve(&config, &addr, print_url);
     if (err)
-        (void)fprintf(stderr, "chat: %s: %s\n", text, gn_err_text(err));
+        (void)fprintf(stderr, "chat: cannot serve on %s: %s\n", text, gn_err_text(err));
     for (size_t i = 0; i < ROOMS_MAX; i++)
         clear_room(&rooms[i]);
     return err ? 1 : 0;

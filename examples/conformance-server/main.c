@@ -45,7 +45,8 @@ static void on_signal(uv_signal_t *handle, int number)
         gn_tls_cert_fini(&cert);
     }
     if (err)
-        (void)fprintf(stderr, "conformance-server: the old certificate stays: %s\n", gn_err_text(err));
+        (void)fprintf(stderr, "conformance-server: cannot reload the certificate, keeping the old one: %s\n",
+                      gn_err_text(err));
 }
 
 static enum gn_err start_server(struct app *a, struct gn_uv_http_listen *listen, size_t len)
@@ -75,7 +76,8 @@ static enum gn_err start_server(struct app *a, struct gn_uv_http_listen *listen,
     gn_tls_cert_fini(&cert);
     const enum gn_err refused = !err && o->batch ? gn_uv_http_threads_batch(a->threads) : GN_OK;
     if (refused)
-        (void)fprintf(stderr, "conformance-server: serves without batches: %s\n", gn_err_text(refused));
+        (void)fprintf(stderr, "conformance-server: cannot use io_uring, continuing without batching: %s\n",
+                      gn_err_text(refused));
     return err;
 }
 

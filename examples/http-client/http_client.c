@@ -60,8 +60,10 @@ int main(int argc, char **argv)
         insecure = insecure || strcmp(argv[first], "-k") == 0;
     }
     if (argc <= first) {
-        (void)fprintf(stderr, "usage: http-client [-p] [-k] URL...\n  -p  prints the bodies\n"
-                              "  -k  takes any certificate\nhttp_proxy, https_proxy and no_proxy are heeded.\n");
+        (void)fprintf(
+            stderr,
+            "usage: http-client [-p] [-k] URL...\n  -p  print the response bodies\n"
+            "  -k  do not verify certificates\nThe variables http_proxy, https_proxy and no_proxy select a proxy.\n");
         return 2;
     }
     enum gn_err err = gn_cookie_jar_new(&jar, gn_alloc_default());

@@ -81,9 +81,9 @@ static void read_one(struct gn_exchange *x, const struct gn_router_match *match)
     const struct note *note = find_note(gn_uv_app_data(x), match->params[0]);
     enum gn_condition condition = note ? compare_versions(x, note) : GN_CONDITION_HOLDS;
     if (!note)
-        gn_middle_refuse(x, 404, "there is no such note");
+        gn_middle_refuse(x, 404, "note not found");
     else if (condition == GN_CONDITION_FAILED)
-        gn_middle_refuse(x, 412, "this note has another version");
+        gn_middle_refuse(x, 412, "the note's version does not match the request's precondition");
     else
         respond_note(x, condition == GN_CONDITION_UNCHANGED ? 304 : 200, note, json_of(note));
 }
@@ -113,9 +113,9 @@ static void on_new(struct gn_exchange *x, struct gn_slice body)
     while (note < n->items + NOTES_MAX && note->id > 0)
         note++;
     if (note == n->items + NOTES_MAX) {
-        gn_middle_refuse(x, 507, "there are a thousand notes: delete some");
+        gn_middle_refuse(x, 507, "the limit of 1000 notes is reached. Delete a note first");
     } else if (!take_note_text(note, body)) {
-        gn_middle_refuse(x, 400, "a note is an object with one text");
+        gn_middle_refuse(x, 400, "invalid note: expected a JSON object with only the string field 'text'");
     } else {
         note->id = ++n->last_id;
         respond_note(x, 201, note, json_of(note));
@@ -128,7 +128,7 @@ static void on_change(struct gn_exchange *x, struct gn_slice body)
     if (take_note_text(note, body))
         respond_note(x, 200, note, json_of(note));
     else
-        gn_middle_refuse(x, 400, "a note is an object with one text");
+        gn_middle_refuse(x, 400, "invalid note: expected a JSON object with only the string field 'text'");
 }
 
 static void collect_body(struct gn_exchange *x, const struct gn_exchange_handler *handler)
@@ -150,9 +150,9 @@ static void add_note(struct gn_exchange *x, const struct gn_router_match *match)
 static bool may_change(struct gn_exchange *x, const struct note *note)
 {
     if (!note)
-        gn_middle_refuse(x, 404, "there is no such note");
+        gn_middle_refuse(x, 404, "note not found");
     else if (compare_versions(x, note) != GN_CONDITION_HOLDS)
-        gn_middle_refuse(x, 412, "somebody has changed this note");
+        gn_middle_refuse(x, 412, "the note has changed since it was read");
     else
         return true;
     return false;
@@ -227,7 +227,7 @@ int main(int argc, char **argv)
     gn_ratelimit_table_init(&table, config.alloc, 50, 100, 10000);
     enum gn_err err = gn_uv_app_serve(&config, &addr, print_url);
     if (err)
-        (void)fprintf(stderr, "notes: %s: %s\n", text, gn_err_text(err));
+        (void)fprintf(stderr, "notes: cannot serve on %s: %s\n", text, gn_err_text(err));
     gn_ratelimit_table_fini(&table);
     gn_os_log_fini(&sink);
     for (size_t i = 0; i < NOTES_MAX; i++)

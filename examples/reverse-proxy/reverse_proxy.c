@@ -28,15 +28,15 @@ struct program {
 };
 
 static const char help[] = "usage: reverse-proxy [OPTION ...] SERVER ...\n"
-                           "  SERVER             http://HOST:PORT, https://HOST, unix:/PATH\n"
-                           "  --http HOST:PORT   HTTP/1.1 and HTTP/2 without TLS; port 0 picks one\n"
-                           "  --https HOST:PORT  the same with TLS, and HTTP/3 on the UDP port\n"
-                           "  --cert FILE        certificates (PEM); without it one for localhost is made\n"
-                           "  --key FILE         its private key; both are read again on SIGHUP\n"
-                           "  --health PATH      asked of every server, every second\n"
-                           "  --timeout TIME     without a byte from a server [60s]\n"
-                           "  --h2c              the servers speak HTTP/2 without TLS\n"
-                           "  --behind           another proxy is in front: pass on what it says about clients\n";
+                           "  SERVER             a backend: http://HOST:PORT, https://HOST or unix:/PATH\n"
+                           "  --http HOST:PORT   serve HTTP/1.1 and HTTP/2 without TLS; port 0 selects a free port\n"
+                           "  --https HOST:PORT  serve HTTP/1.1, HTTP/2 and HTTP/3 with TLS\n"
+                           "  --cert FILE        certificate chain (PEM) [a generated certificate for localhost]\n"
+                           "  --key FILE         private key (PEM); SIGHUP reloads the certificate and the key\n"
+                           "  --health PATH      check each backend by requesting this path once a second\n"
+                           "  --timeout TIME     give up if a backend sends nothing for this time [60s]\n"
+                           "  --h2c              use HTTP/2 without TLS for the backends\n"
+                           "  --behind           trust the Forwarded headers of another proxy in front of this one\n";
 
 /* ---- Options ---- */
 
@@ -147,7 +147,8 @@ static void on_signal(uv_signal_t *signal, int number)
     }
     enum gn_err err = set_tls(p);
     if (err)
-        (void)fprintf(stderr, "reverse-proxy: the old certificate stays: %s\n", gn_err_text(err));
+        (void)fprintf(stderr, "reverse-proxy: cannot reload the certificate, keeping the old one: %s\n",
+                      gn_err_text(err));
 }
 
 static void print_listener(const char *name, const struct gn_addr *at)

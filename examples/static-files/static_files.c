@@ -41,7 +41,7 @@ int main(int argc, char **argv)
         .loop = uv_default_loop(), .alloc = files.alloc, .log = &log, .chain = chain};
     enum gn_err err = gn_uv_app_serve(&config, &addr, print_url);
     if (err)
-        (void)fprintf(stderr, "static-files: %s: %s\n", text, gn_err_text(err));
+        (void)fprintf(stderr, "static-files: cannot serve on %s: %s\n", text, gn_err_text(err));
     gn_os_log_fini(&sink);
     return err ? 1 : 0;
 }

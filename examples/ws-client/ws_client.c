@@ -51,7 +51,7 @@ static void send_lines(struct app *a)
         size_t len = end ? (size_t)(end - a->text) : a->len, skip = end ? len + 1 : len;
         err = gn_uv_ws_send(a->ws, true, gn_slice_of(a->text, len), true, true);
         if (err && err != GN_E_FULL)
-            (void)fprintf(stderr, "not sent: %s\n", gn_err_text(err));
+            (void)fprintf(stderr, "cannot send the line: %s\n", gn_err_text(err));
         if (err != GN_E_FULL) {
             a->len -= skip;
             memmove(a->text, a->text + skip, a->len);
@@ -146,7 +146,8 @@ int main(int argc, char **argv)
     if (!err)
         err = gn_http_client_new(&a.http, &config);
     if (err || uv_poll_init(loop, &a.input, STDIN_FILENO) != 0) {
-        (void)fprintf(stderr, "ws-client: %s\n", err ? gn_err_text(err) : "the input must be a terminal or a pipe");
+        (void)fprintf(stderr, "ws-client: %s\n",
+                      err ? gn_err_text(err) : "standard input must be a terminal or a pipe");
         return 1;
     }
     gn_backoff_init(&a.backoff, GN_MS(500), GN_SECONDS(30));

@@ -56,7 +56,7 @@ int main(int argc, char **argv)
     if (!err)
         err = gn_uv_http_server_listen_tcp(server, &bound, &addr);
     if (err) {
-        (void)fprintf(stderr, "ws_echo: %s: %s\n", text, gn_err_text(err));
+        (void)fprintf(stderr, "ws-echo: cannot listen on %s: %s\n", text, gn_err_text(err));
         return 1;
     }
     gn_addr_print(text, &bound);

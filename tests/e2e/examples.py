@@ -98,7 +98,7 @@ def people_in_a_room_hear_each_other():
             while late.recv():
                 pass
         except Closed as goodbye:
-            check(b"first a name" in goodbye.args[0], str(goodbye))
+            check(b"expected a name first" in goodbye.args[0], str(goodbye))
         eve.send('{"text":"alone"}')
         check(json.loads(eve.recv())["text"] == "alone", "Eve has heard nothing of the others")
         for person in (ada, bob, eve, late):
