@@ -11,7 +11,7 @@
 #define PENDING_MAX 1024U
 #define INITIATOR_CACHE 4096U
 #define RESPONDER_CACHE 4096U
-#define CACHE_LIMIT (1U << 20) /* A larger configured size is assumed to be a mistake. */
+#define CACHE_LIMIT (1U << 20) /* Larger configured cache sizes are reduced to this limit. */
 
 struct gn_seal {
     struct gn_seal_context context;
@@ -115,7 +115,8 @@ void gn_seal_slept(struct gn_seal *s, gn_time_us slept)
     s->context.clock.slept = slept;
 }
 
-/* Reacts to a change in the network time, and rechecks the epochs that were accepted earlier. */
+/* If the verdict on the local clock has changed, logs the new verdict and forgets peers whose epochs are no longer
+ * acceptable. */
 static void apply_clock_verdict(struct gn_seal *s)
 {
     struct gn_seal_clock *clock = &s->context.clock;

@@ -100,7 +100,8 @@ void gn_seal_cache_remove(struct gn_seal_cache *c, void *entry)
     c->len--;
 }
 
-/* Doubles the number of hash buckets when the table is full. A failure only makes the chains longer. */
+/* Doubles the number of hash buckets when there are as many entries as buckets. If that allocation fails, the old
+ * buckets stay in use. Returns false only if the table has no buckets at all. */
 static bool grow_heads(struct gn_seal_cache *c)
 {
     if (c->len < c->heads_len || c->heads_len >= c->limit) {
@@ -139,7 +140,8 @@ static bool grow_chunks(struct gn_seal_cache *c)
     return true;
 }
 
-/* Returns a free slot, evicting the oldest entry if necessary, or 0 if no slot can be allocated. */
+/* Returns the 1-based index of a free slot. Evicts the least recently used entry if the cache cannot grow. Returns 0
+ * if the cache is empty and memory is exhausted. */
 static uint32_t take_entry_place(struct gn_seal_cache *c)
 {
     if (c->free_first == 0 && c->used < c->limit && (c->used < c->chunks_len * CHUNK || grow_chunks(c))) {

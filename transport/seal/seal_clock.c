@@ -20,8 +20,8 @@ static bool is_possible(uint64_t wall)
     return wall >= GN_SEAL_TIME_SINCE && wall <= GN_SEAL_CLOCK_LATEST;
 }
 
-/* Returns the voting group. Peers in one network share a vote, so that one host cannot cast them all. On loopback
- * each port votes. */
+/* Returns the group that shares one vote on the time, so that a single host cannot cast many votes. Public addresses
+ * are grouped by /24 or /48. Each private IP address is its own group, and so is each loopback port. */
 static uint64_t group_of(const struct gn_addr *from)
 {
     struct gn_addr source = *from;
@@ -38,7 +38,7 @@ static uint64_t group_of(const struct gn_addr *from)
     return gn_hash_table(bytes, sizeof bytes);
 }
 
-/* Returns the group's vote, using a free slot or the oldest vote's slot if it has none. */
+/* Returns the group's vote. A new group gets a free slot, or replaces the oldest vote if all slots are used. */
 static struct gn_seal_voice *voice_of(struct gn_seal_clock *c, uint64_t group)
 {
     struct gn_seal_voice *oldest = &c->voices[0];
@@ -124,8 +124,8 @@ static uint32_t count_at(const struct gn_seal_clock *c, int64_t at)
     return n;
 }
 
-/* Returns a time that lies within the most votes, preferring the local clock. Only the ends of the intervals need
- * checking. */
+/* Returns the time that lies within the intervals of the most votes. The local clock wins a tie. The maximum is
+ * always reached at the end of an interval, so only the ends are checked. */
 static int64_t most_shared(const struct gn_seal_clock *c)
 {
     int64_t best = c->own;
@@ -144,8 +144,9 @@ static int64_t most_shared(const struct gn_seal_clock *c)
     return best;
 }
 
-/* Returns the median reported time among the votes that contain `at`. If none reported a time, the result is derived
- * from the latest epoch number. */
+/* Returns the median of the exact times among the votes whose intervals contain `at`. If all of these votes come
+ * from epoch numbers, returns the local time if it fits every interval, and otherwise the time of the latest epoch
+ * number. */
 static int64_t time_at(const struct gn_seal_clock *c, int64_t at)
 {
     int64_t told[GN_SEAL_CLOCK_VOICES];
@@ -188,7 +189,7 @@ static void judge_clock(struct gn_seal_clock *c, bool own_is_possible)
 {
     int64_t at = most_shared(c);
     uint32_t peers = count_at(c, at);
-    /* Two clocks agree if their error intervals overlap. */
+    /* The local clock agrees with the peers if it is within GN_SEAL_CLOCK_AGREE_S of their time. */
     int64_t time = peers > 0 ? time_at(c, at) : c->own;
     int64_t ahead = c->own - time;
     bool own_agrees = own_is_possible && ahead <= GN_SEAL_CLOCK_AGREE_S && ahead >= -GN_SEAL_CLOCK_AGREE_S;

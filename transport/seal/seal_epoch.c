@@ -50,7 +50,7 @@ enum gn_err gn_seal_epoch_verify(const uint8_t record[GN_SEAL_EPOCH_RECORD], con
     return crypto_sign_verify_detached(record + UNSIGNED_LEN, text, sizeof text, id->b) == 0 ? GN_OK : GN_E_AUTH;
 }
 
-/* Returns true if the tag is unique and nonzero. A zero tag in a query means that the epoch key is unknown. */
+/* Returns true if the tag is nonzero and no retained epoch key uses it. The zero tag is reserved for probes. */
 static bool tag_is_usable(const struct gn_seal_epochs *e, const uint8_t tag[4])
 {
     static const uint8_t none[4];
@@ -58,7 +58,8 @@ static bool tag_is_usable(const struct gn_seal_epochs *e, const uint8_t tag[4])
     return memcmp(tag, none, sizeof none) != 0 && gn_seal_epochs_find(e, tag) == NULL;
 }
 
-/* Returns the next epoch number. It exceeds `last`, unless `last` is so far in the future that no peer accepted it. */
+/* Returns the next epoch number, which is normally the Unix time `wall`. The result exceeds `last`, unless `last` is
+ * so far in the future that peers reject it. */
 static uint64_t next_number(uint64_t last, gn_wall_s wall)
 {
     if (last < wall) {
@@ -75,7 +76,7 @@ static void begin_seal_epoch(struct gn_seal_epochs *e, const struct gn_seal_net 
     sodium_memzero(&e->kept[GN_SEAL_EPOCHS_KEPT - 1U], sizeof e->kept[0]);
     memmove(&e->kept[1], &e->kept[0], (GN_SEAL_EPOCHS_KEPT - 1U) * sizeof e->kept[0]);
     sodium_memzero(current, sizeof *current);
-    /* After a suspend, the older keys may have outlived their maximum age. */
+    /* Erase keys that are past their maximum age, which can happen if the process was paused for a long time. */
     for (unsigned i = 1; i < GN_SEAL_EPOCHS_KEPT; i++) {
         if (gn_time_sub(now, e->kept[i].made_at) > GN_SEAL_EPOCHS_KEPT * (GN_SEAL_EPOCH_US + GN_SEAL_EPOCH_US / 10U)) {
             sodium_memzero(&e->kept[i], sizeof e->kept[i]);

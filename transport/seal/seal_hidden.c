@@ -8,7 +8,8 @@
 
 #define LABEL_LEN 12U /* Length of "ghostnet/1 h" without a NUL. */
 #define HOUR_S 3600
-#define PATIENCE_S 2U /* After this many seconds without a reply, other hours are tried. */
+/* After this many seconds without a reply, queries are tagged for other hours, in case the local clock is wrong. */
+#define PATIENCE_S 2U
 #define REKEY_TEXT (GN_SEAL_REKEY_LEN - GN_SEAL_R_AAD) /* Size of a REKEY's id and epoch record. */
 
 void gn_seal_hidden_init(struct gn_seal_hidden *h, const uint8_t net_id[16], const struct gn_id *self)
@@ -50,8 +51,9 @@ static bool is_unanswered(const struct gn_seal_hidden *h, gn_wall_s wall)
     return h->since != 0 && (wall < h->since || wall - h->since >= PATIENCE_S);
 }
 
-/* Returns the clock offset to try next. Every second attempt uses the last good offset or the local clock. The
- * others cycle in steps of three hours, because a wrong time zone can be 14 hours off. */
+/* Returns the clock offset in seconds for attempt number `tries`. Even attempts alternate between `ahead_s`, the
+ * last offset that worked, and 0. Odd attempts try up to 15 hours in both directions, because a wrong time zone can
+ * be 14 hours off. Steps of three hours suffice, because responders also accept the adjacent hours. */
 static int64_t guess_offset(uint32_t tries, int64_t ahead_s)
 {
     static const int8_t hours[] = {3, -3, 6, -6, 9, -9, 12, -12, 15, -15};

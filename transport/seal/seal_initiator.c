@@ -144,14 +144,15 @@ static struct gn_seal_peer *keyed_peer(struct gn_seal_initiator *i, const struct
 
 /* ---- Transmission ----------------------------------------------------------------------------------------------- */
 
-/* The header fields of a transmission. They are all zero for a probe. */
+/* The header fields of a query that depend on the responder. Both fields are zero for a probe. */
 struct envelope {
     uint8_t token[GN_SEAL_TOKEN];
     uint8_t dst_tag[4];
 };
 
-/* Updates q->keys from the cached peer or the contact's epoch key. If the keys change, replies to earlier
- * transmissions are dropped. Returns false if no epoch key is known, so that a probe must be sent. */
+/* Sets q->keys and `envelope` from the cached peer, or otherwise from the contact's epoch key. If the keys change,
+ * replies to earlier transmissions can no longer be decrypted. Returns false if no usable epoch key is known, in
+ * which case the caller sends a probe. */
 static bool prepare_query_keys(struct gn_seal_initiator *i, struct gn_seal_pending *q, struct envelope *envelope)
 {
     struct gn_seal_peer *peer = gn_id_is_zero(&q->to.id) ? NULL : keyed_peer(i, &q->to.id);
@@ -196,8 +197,8 @@ static size_t put_text(struct gn_seal_initiator *i, uint8_t *text, const struct 
     return gn_seal_wire_put_query(text, &question);
 }
 
-/* Builds a transmission of the query with a new nonce and request tag. Returns GN_E_EXISTS on a tag collision, or
- * GN_E_NO_MEMORY. */
+/* Writes the query into `packet` with a new nonce and request tag. Returns GN_E_EXISTS if the tag is already in use,
+ * or GN_E_NO_MEMORY. */
 static enum gn_err transmit_query(struct gn_seal_initiator *i, struct gn_seal_pending *q, uint8_t *packet,
                                   size_t *packet_len)
 {
@@ -308,7 +309,8 @@ static struct gn_seal_pending *find_answered_query(struct gn_seal_initiator *i, 
     return NULL;
 }
 
-/* Verifies that `record` is the expected peer's signature for the epoch key that the query used. */
+/* Verifies that `record` is a current record of the epoch key that the query used, signed by the expected peer. Does
+ * nothing if that key is already verified. */
 static enum gn_err prove_epoch(struct gn_seal_initiator *i, struct gn_seal_pending *q, const uint8_t *record,
                                gn_wall_s wall)
 {
@@ -332,8 +334,8 @@ static enum gn_err prove_epoch(struct gn_seal_initiator *i, struct gn_seal_pendi
     return err;
 }
 
-/* Caches the responder's keys, unless a newer epoch is known. Returns the cached peer, or NULL if memory is
- * exhausted. */
+/* Caches the responder's source token. Also caches its epoch key and the derived keys, unless a newer epoch is
+ * known. Returns the cached peer, or NULL if memory is exhausted. */
 static const struct gn_seal_peer *remember_seal_peer(struct gn_seal_initiator *i, const struct gn_seal_pending *q,
                                                      const uint8_t token[GN_SEAL_TOKEN])
 {
@@ -393,8 +395,8 @@ void gn_seal_initiator_reply(struct gn_seal_initiator *i, struct gn_seal_event *
     gn_seal_pending_remove(&i->pendings, q);
 }
 
-/* Checks that a REKEY's record belongs to the expected peer, is fresh, and is newer than the epoch that the query
- * used. */
+/* Checks that a REKEY's record is signed by the expected peer, is currently valid, and is newer than the epoch that
+ * the query used. Returns GN_E_FULL if GN_SEAL_REKEYS_MAX signatures were already verified for this query. */
 static enum gn_err judge_rekey(struct gn_seal_initiator *i, struct gn_seal_pending *q, const struct gn_id *id,
                                const uint8_t *record, gn_wall_s wall)
 {

@@ -31,8 +31,8 @@ void gn_seal_keys_dst_tag(uint8_t tag[4], const uint8_t epk[32])
     memcpy(tag, hash, 4);
 }
 
-/* Derives one direction's key as BLAKE2b-256(label | net_id | responder). Including the responder's id prevents an
- * unknown key-share attack. */
+/* Derives the key for one direction as BLAKE2b-256(label | net_id | responder), keyed with `key`. Including the
+ * responder's id prevents an unknown key-share attack. */
 static void derive_direction_key(uint8_t out[32], const char *label, const uint8_t key[32],
                                  const struct gn_seal_net *net, const struct gn_id *responder)
 {
@@ -84,7 +84,7 @@ void gn_seal_keys_net_tag(uint8_t tag[8], const struct gn_seal_net *net, const u
     (void)crypto_shorthash(tag, query, GN_SEAL_Q_NET_TAG, net->tag_key);
 }
 
-/* Returns the length of the authenticated header of a QUERY or REPLY. */
+/* Returns the length of the AEAD's additional data, which is the part of the packet before the nonce. */
 static size_t aad_len(const uint8_t *packet)
 {
     return packet[0] == GN_SEAL_T_QUERY ? GN_SEAL_Q_AAD : GN_SEAL_R_AAD;

@@ -1,4 +1,4 @@
-/* transport/seal/seal_pending.c - queries in flight. */
+/* transport/seal/seal_pending.c - the table of pending queries, indexed by cookie, request tag and expiry time. */
 #include "transport/seal/seal_pending.h"
 
 #include <sodium.h>
@@ -33,7 +33,8 @@ void gn_seal_pendings_init(struct gn_seal_pendings *p, const struct gn_alloc *al
     gn_heap_init(&p->by_expiry, expires_before);
 }
 
-/* Wipes the query's contents, but not the slab's header. */
+/* Zeroes the query and its body, and frees the body if it was allocated separately. The caller releases the slab
+ * slot. */
 static void wipe_pending(struct gn_seal_pendings *p, struct gn_seal_pending *q)
 {
     if (q->body && q->body != q->body_inline) {
@@ -125,7 +126,7 @@ struct gn_seal_pending *gn_seal_pending_by_tag(const struct gn_seal_pendings *p,
     return pending_by_value(p, gn_map_get(&p->by_tag, tag));
 }
 
-/* Forgets the tags of all transmissions but the newest `keep`. */
+/* Removes the query's request tags from the index, except for the newest `keep` tags. */
 static void forget_old_tags(struct gn_seal_pendings *p, struct gn_seal_pending *q, unsigned keep)
 {
     unsigned drop = q->tags_len > keep ? q->tags_len - keep : 0;

@@ -85,14 +85,16 @@ static void send_rekey(struct gn_seal_responder *r, struct visit *v)
     r->context->counters.rekeys_sent++;
 }
 
-/* Returns true if the rate limits allow a response. They keep spoofed queries from flooding a third party. */
+/* Returns true if the source address is validated, or if the rate limits for unvalidated addresses allow a full
+ * response. These limits keep spoofed queries from flooding a third party. */
 static bool may_answer(struct gn_seal_responder *r, const struct visit *v)
 {
     return v->proved || (gn_ratelimit_table_take(&r->unproved_groups, gn_addr_group(v->in->from), 1, v->in->now) &&
                          gn_ratelimit_take(&r->unproved, 1, v->in->now));
 }
 
-/* Counts requested work (1 for a key agreement, 2 for a signature check). Returns true if the load is high. */
+/* Adds `cost` to the work requested in the current second. A key agreement costs 1 and a signature check costs 2.
+ * Returns true if the responder is under load. */
 static bool load_note(struct gn_seal_responder *r, gn_time_us now, uint32_t cost)
 {
     struct gn_seal_load *load = &r->load;
@@ -114,8 +116,8 @@ static bool load_note(struct gn_seal_responder *r, gn_time_us now, uint32_t cost
     return load->high;
 }
 
-/* Returns true if a key agreement is allowed. Under load, the client must have a validated address and stay within
- * its group's rate. */
+/* Returns true if a key agreement is allowed. Under load, an unvalidated client gets a RETRY instead, and a
+ * validated client must stay within the rate limit of its address group. */
 static bool may_cost_dh(struct gn_seal_responder *r, struct visit *v)
 {
     if (!load_note(r, v->in->now, 1)) {
@@ -132,7 +134,8 @@ static bool may_cost_dh(struct gn_seal_responder *r, struct visit *v)
     return true;
 }
 
-/* Fills v->keys from the cache or by a key agreement. Returns false if processing of the query ends here. */
+/* Fills v->keys from the cache or by a key agreement. Returns false if the query was dropped or answered with a
+ * RETRY. */
 static bool find_keys(struct gn_seal_responder *r, struct visit *v)
 {
     struct gn_seal_context *context = r->context;
@@ -172,7 +175,7 @@ static void remember_client(struct gn_seal_responder *r, struct visit *v)
     v->client = client;
 }
 
-/* Returns true if the sender's identity is worth a signature check. */
+/* Returns true if the owner's wants_self callback needs this sender's identity, or if no callback is set. */
 static bool wants_sender(struct gn_seal_responder *r, const struct visit *v, const struct gn_seal_question *question,
                          const struct gn_id *id)
 {
@@ -182,8 +185,9 @@ static bool wants_sender(struct gn_seal_responder *r, const struct visit *v, con
     return !r->wants_self || r->wants_self(r->owner, &claimed, question->body);
 }
 
-/* Verifies the sender's claimed identity. Returns false for a forged record, so that the query is dropped. A record
- * that is stale or too costly to verify is only ignored. */
+/* Verifies the identity in the query's SELF field, and adds it to the event. Returns false if the signature is
+ * wrong, in which case the caller drops the query. The query is treated as anonymous if the identity is stale, is
+ * not needed, is this node's own, or would need a signature check under load. */
 static bool check_sender(struct gn_seal_responder *r, struct visit *v, const struct gn_seal_question *question)
 {
     const uint8_t *self = question->self;

@@ -1,4 +1,5 @@
-/* transport/seal/seal_token.c - source tokens. */
+/* transport/seal/seal_token.c - creates and checks source tokens, which prove that a client receives packets at its
+ * address. */
 #include "transport/seal/seal_token.h"
 
 #include <sodium.h>

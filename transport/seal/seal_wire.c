@@ -1,4 +1,4 @@
-/* transport/seal/seal_wire.c - parse and format of the sealed packets and of their plaintexts. */
+/* transport/seal/seal_wire.c - encodes and decodes sealed packets and their plaintexts. */
 #include "transport/seal/seal_wire.h"
 
 #include <string.h>
