@@ -124,7 +124,7 @@ struct gn_http_request {
     /* Requests a switch to the protocol named in the Upgrade field, using HTTP/1.1. After a 101 response, the
      * transfer is a tunnel without timeouts. on_data receives bytes, gn_http_transfer_write sends them, and
      * gn_http_transfer_end closes the tunnel after the queued bytes are sent. ws and wss URLs are allowed. For
-     * WebSockets, use transport/ws/uv_ws_client.h instead. */
+     * WebSockets, use gn_uv_ws_client_open from <ghostnet/websocket.h> instead. */
     bool upgrade;
     enum gn_http_version version;
     gn_time_us timeout_us;      /* Time limit for the entire request, including redirects and retries. 0 means 60 s. */

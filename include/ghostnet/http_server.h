@@ -287,8 +287,8 @@ GN_EXPORT enum gn_range_result gn_conditional_part(struct gn_range *out, enum gn
  *       static const struct gn_middle chain[] = {
  *           {gn_middle_log, NULL}, {gn_middle_compress, NULL}, {be_polite, "hello"}, {NULL, NULL}};
  *
- * Handlers work the same with or without middleware. builtin.h has the built-in middleware, and uv_app.h combines
- * chains with routes.
+ * Handlers work the same with or without middleware. The built-in middleware is declared below, and
+ * gn_uv_app_serve combines chains with routes.
  *
  * The caller owns the chains. A gn_middle_exchange exists from gn_middle_run until after the handler's on_close. All
  * functions must be called on the event loop's thread.
@@ -417,7 +417,7 @@ GN_EXPORT bool gn_middle_compress(struct gn_exchange *x, const void *config);
 
 struct gn_uv_app_route {
     enum gn_http_method method; /* A GET route also matches HEAD requests. */
-    const char *pattern;        /* Path pattern, as described in transport/http/router.h. */
+    const char *pattern;        /* Path pattern, as described under "Routing" above. */
     /* Handles a matching request. `match` is valid only during the call. The default x->handler ignores on_close, so
      * set your own handler if you respond later. */
     void (*handle)(struct gn_exchange *x, const struct gn_router_match *match);

@@ -1,4 +1,4 @@
-/* tests/unit/storage/test_name.c - names from peers: what is safe to create, and how the rest is shown. */
+/* tests/unit/base/test_name.c - names from peers: what is safe to create, and how the rest is shown. */
 #include "base/name.h"
 
 #include <string.h>
