@@ -6,6 +6,7 @@
 #include "base/id.h"
 #include "base/units.h"
 #include "cli/commands/cmd.h"
+#include "cli/commands/kv_bulk.h"
 #include "cli/commands/ticket.h"
 #include "cli/commands/value.h"
 #include "cli/term/table.h"
@@ -90,76 +91,11 @@ static int print_written(struct gn_cli *cli, json_t *answer, bool deleted)
     return GN_EXIT_DONE;
 }
 
-/* Splits `line` at the first '=' or tab. Returns false if there is no separator or the key is empty. */
-static bool split_line(char *line, char **value)
-{
-    char *sign = line + strcspn(line, "=\t");
-    if (*sign == '\0' || sign == line)
-        return false;
-    *value = sign + 1;
-    *sign = '\0';
-    return true;
-}
-
-/* Prints the error that ends `kv put --from`, including how many keys were stored before it. Returns `code`. */
-static int report_import_error(int code, const char *path, unsigned number, const char *problem, unsigned stored)
-{
-    if (stored == 0)
-        return gn_cli_fail(code, "%s:%u: %s. No keys were stored", path, number, problem);
-    return gn_cli_fail(code, "%s:%u: %s. The %u key%s before this line %s stored; the rest were not", path, number,
-                       problem, stored, gn_cli_plural(stored), stored == 1 ? "was" : "were");
-}
-
-static int put_line(struct gn_cli *cli, char *line, const char *path, unsigned number, unsigned stored)
-{
-    struct gn_rpc_target target;
-    struct gn_rpc_request request = {.method = "PUT"};
-    json_t *answer = NULL;
-    char *value = NULL;
-    if (!split_line(line, &value))
-        return report_import_error(GN_EXIT_USAGE, path, number, "expected KEY=VALUE", stored);
-    int code = kv_target(cli, &target, line);
-    if (!code)
-        code = gn_cli_add_ttl(cli, &target);
-    if (!code)
-        code = gn_cli_add_wait(cli, &target, &request);
-    if (!code)
-        code = gn_cli_send_value(cli, &request, &target, gn_slice_str(value), &answer);
-    if (code)
-        (void)report_import_error(code, path, number, "stopped at this line because of the error above", stored);
-    else if (cli->json)
-        gn_cli_print_json(answer);
-    json_decref(answer);
-    return code;
-}
-
-/* Stores each KEY=VALUE line of a file, or of stdin for "-", and stops at the first error. */
 static int put_many(struct gn_cli *cli, const char *path)
 {
-    const bool from_stdin = strcmp(path, "-") == 0;
-    uint8_t *text = NULL;
-    size_t len = 0;
-    unsigned number = 0, stored = 0;
     if (cli->args_len > 0 || gn_cli_value(cli, "if-version"))
         return gn_cli_fail(GN_EXIT_USAGE, "--from cannot be combined with a KEY argument or with --if-version");
-    int code = gn_cli_expect_stdin(cli, from_stdin ? "one KEY=VALUE per line" : NULL);
-    if (!code)
-        code = gn_cli_read_text(&text, &len, path);
-    for (char *line = (char *)text, *end = line + len; !code && line < end;) {
-        char *next = memchr(line, '\n', (size_t)(end - line));
-        next = next ? next : end;
-        *next = '\0';
-        number++;
-        if (*line && *line != '#') {
-            code = put_line(cli, line, from_stdin ? "stdin" : path, number, stored);
-            stored += !code;
-        }
-        line = next + 1;
-    }
-    free(text);
-    if (!code)
-        gn_cli_say(cli, "%u key%s stored", stored, gn_cli_plural(stored));
-    return code;
+    return gn_cli_kv_import(cli, path, kv_target);
 }
 
 static int put_key(struct gn_cli *cli, const char *key, const char *value, json_t **answer)
@@ -206,8 +142,7 @@ static const struct gn_cli_option kv_put_options[] = {
     {"wait", 0, "N",
      "wait until N nodes have stored the key (a replicated space counts this node); exit with 5 if fewer do"},
     {"space", 0, "ID", "write to this replicated space instead of this node's own keys"},
-    {"from", 0, "FILE",
-     "store one KEY=VALUE per line from FILE, or from stdin for '-'; lines that start with '#' are skipped"},
+    {"from", 0, "FILE", "store the keys in FILE, or in stdin for '-', as 'kv import' does"},
     {0},
 };
 
@@ -472,4 +407,55 @@ const struct gn_cli_command gn_cli_cmd_kv_watch = {
     .options = kv_watch_options,
     .args_max = 1,
     .run = cmd_kv_watch,
+};
+
+/* ---- import and export ---- */
+
+static int cmd_kv_import(struct gn_cli *cli)
+{
+    return gn_cli_kv_import(cli, cli->args_len ? cli->args[0] : "-", kv_target);
+}
+
+static const struct gn_cli_option kv_import_options[] = {
+    {"space", 0, "ID", "write to this replicated space instead of this node's own keys"},
+    {"ttl", 0, "T", "time until the keys expire, from 1s to 48h, unless the file sets a time"},
+    {"wait", 0, "N", "wait until N nodes have stored each batch; exit with 5 if fewer do"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_import = {
+    .name = "kv import",
+    .args = "[FILE|-]",
+    .summary = "store the keys of a KEY=VALUE or JSON Lines file",
+    .help = "Stores the keys in FILE, or in stdin if FILE is '-' or missing. Each line has one of these forms:\n\n"
+            "  host = db1             # a comment\n"
+            "  export GREETING=\"two\\nlines\"\n"
+            "  {\"key\": \"port\", \"value\": \"5432\", \"ttl\": 3600}\n\n"
+            "The entire file is checked first, and nothing is stored if a line is invalid. The keys are then\n"
+            "written in batches of up to 4,096. Without --space, the keys expire after 2 hours (see --ttl).",
+    .options = kv_import_options,
+    .args_max = 1,
+    .run = cmd_kv_import,
+};
+
+static int cmd_kv_export(struct gn_cli *cli)
+{
+    return gn_cli_kv_export(cli, cli->args_len ? cli->args[0] : "", kv_target);
+}
+
+static const struct gn_cli_option kv_export_options[] = {
+    {"space", 0, "ID", "export this replicated space instead of this node's own keys"},
+    {"format", 0, "FORMAT", "jsonl for JSON Lines (the default), or env for KEY=VALUE lines"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_export = {
+    .name = "kv export",
+    .args = "[PREFIX]",
+    .summary = "print keys and values for 'kv import'",
+    .help = "Prints the keys that start with PREFIX and their values, in sorted order. Only JSON Lines can hold\n"
+            "binary values and expiry times. The output is not a snapshot: it may include concurrent writes.",
+    .options = kv_export_options,
+    .args_max = 1,
+    .run = cmd_kv_export,
 };

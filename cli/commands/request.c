@@ -19,12 +19,13 @@
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"
 
-#define START_GRACE GN_MS(300)       /* How long to wait for a new node to lock its data folder. */
-#define ID_START_GRACE GN_SECONDS(2) /* `id` waits longer, because scripts often call it right after starting a node. \
+#define START_GRACE GN_MS(300) /* How long to wait for a new node to lock its data folder. */
+#define ID_START_GRACE \
+    GN_SECONDS(2)                    /* `id` waits longer, because scripts often call it right after starting a node. \
                                       */
 #define READY_TIMEOUT GN_SECONDS(10) /* How long to wait for a starting node to open its socket. */
 #define JOIN_TIMEOUT GN_SECONDS(5)   /* How long after its start a node may still be looking for its first peers. */
-#define TEXT_MAX ((size_t)64 << 20)
+#define TEXT_MAX ((size_t)256 << 20)
 #define START_POLL_US 20000U /* The interval between attempts to reach a starting node. */
 
 static enum gn_err new_client(struct gn_rpc_client **out, const struct gn_cli *cli)
@@ -311,7 +312,7 @@ int gn_cli_read_text(uint8_t **text, size_t *len, const char *path)
     free(data);
     return failed ? gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, strerror(why))
                   : gn_cli_fail(GN_EXIT_USAGE, "cannot read %s: %s", path,
-                                got > TEXT_MAX ? "the file is larger than 64 MiB. Split it into smaller files"
+                                got > TEXT_MAX ? "the file is larger than 256 MiB. Split it into smaller files"
                                                : "the file contains invalid UTF-16. Save it as UTF-8");
 }
 

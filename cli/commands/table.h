@@ -28,6 +28,8 @@
     X(kv_del) \
     X(kv_list) \
     X(kv_watch) \
+    X(kv_import) \
+    X(kv_export) \
     X(kv_space) \
     X(share) \
     X(fetch) \

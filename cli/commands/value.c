@@ -12,10 +12,9 @@
 #define VALUE_MAX 65536U
 #define TTL_MAX GN_HOURS(48) /* The longest lifetime that the node accepts for a record. */
 
-int gn_cli_add_ttl(const struct gn_cli *cli, struct gn_rpc_target *target)
+int gn_cli_read_ttl(const struct gn_cli *cli, uint64_t *ttl_s)
 {
     gn_time_us ttl = 0;
-    char seconds[24];
     const char *text = gn_cli_value(cli, "ttl");
     if (!text)
         return GN_EXIT_DONE;
@@ -23,7 +22,18 @@ int gn_cli_add_ttl(const struct gn_cli *cli, struct gn_rpc_target *target)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --ttl '%.40s': expected a duration such as 30s, 10m or 2h", text);
     if (ttl < GN_SECONDS(1) || ttl > TTL_MAX)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --ttl '%.40s': expected a duration from 1s to 48h", text);
-    (void)snprintf(seconds, sizeof seconds, "%llu", (unsigned long long)(ttl / GN_SECONDS(1)));
+    *ttl_s = ttl / GN_SECONDS(1);
+    return GN_EXIT_DONE;
+}
+
+int gn_cli_add_ttl(const struct gn_cli *cli, struct gn_rpc_target *target)
+{
+    uint64_t ttl_s = 0;
+    char seconds[24];
+    const int code = gn_cli_read_ttl(cli, &ttl_s);
+    if (code || ttl_s == 0)
+        return code;
+    (void)snprintf(seconds, sizeof seconds, "%llu", (unsigned long long)ttl_s);
     gn_rpc_target_query(target, "ttl", gn_slice_str(seconds));
     return GN_EXIT_DONE;
 }

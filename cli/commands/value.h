@@ -10,6 +10,8 @@
 /* The default timeout of a request that needs one DHT lookup. */
 #define GN_CLI_LOOKUP_TIMEOUT GN_SECONDS(15)
 
+/* Sets `*ttl_s` to the value of --ttl in seconds, if that option is given. */
+int gn_cli_read_ttl(const struct gn_cli *cli, uint64_t *ttl_s);
 /* Adds the value of --ttl, if given, to the query string of `target`. */
 int gn_cli_add_ttl(const struct gn_cli *cli, struct gn_rpc_target *target);
 /* Adds --wait and --timeout, if --wait is given, to the query string of `target`. The request's own timeout is set

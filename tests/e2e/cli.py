@@ -462,8 +462,8 @@ def many_keys_come_from_one_file():
         for key, value in (("colour", b"blue = green"), ("size", b"12"), ("empty", b""), ("pipe", b"1")):
             check(ask("kv", "get", key)[0] == value, f"{key} is something else")
         done = swarm.nodes[0].cli("kv", "put", "--from", "-", stdin=b"good=1\nbad\n")
-        check(done.returncode == 2 and b"stdin:2:" in done.stderr and b"The 1 key before" in done.stderr, f"a line without a value: {done}")
-        check(ask("kv", "get", "good")[0] == b"1", "what stands above it is stored")
+        check(done.returncode == 2 and b"stdin:2:" in done.stderr and b"No keys were stored" in done.stderr, f"a line without a value: {done}")
+        check(b"good" not in ask("kv", "list")[0], "a key of an invalid file is stored")
 
 
 def a_node_in_a_terminal_ends_with_it():

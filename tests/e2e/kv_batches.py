@@ -113,6 +113,55 @@ def killing_the_node_never_leaves_half_a_batch():
         check(set(counts.values()) == {700} and set(acknowledged) <= set(counts), f"{counts}")
 
 
+def exported(node, space):
+    done = node.cli("kv", "export", "--space", space)
+    check(done.returncode == 0, f"{done}")
+    return {e["key"]: e["value"].encode() if "value" in e else base64.b64decode(e["value_base64"])
+            for e in map(json.loads, done.stdout.splitlines())}
+
+
+def import_reads_files_as_people_write_them():
+    lines = {"\ufeffhost = db1  ": ("host", "db1"), "  export\tA='x \\n $y' # note": ("A", "x \\n $y"), "export=1": ("export", "1"),
+             'B="two\\nlines\r\n\\"3\\""': ("B", 'two\nlines\n"3"'), "port=5432 # the default": ("port", "5432"),
+             "colour = #fff": ("colour", "#fff"), "title=Issue #5": ("title", "Issue #5"), "empty= # none": ("empty", ""),
+             "tab\t= a=b": ("tab", "a=b"), "tsv\ta=b": ("tsv", "a=b"), '"a = b"\u00a0= it\'s': ("a = b", "it's"),
+             "{tag}:1=C:\\new": ("{tag}:1", "C:\\new"), '{"key": "..", "value": "\u00e9\\r"}': ("..", "\u00e9\r"),
+             "watch=1": ("watch", "1"), "a//b/=2": ("a//b/", "2")}
+    text = "# settings\r\n\r\n; more\r\nhost=replaced\r\n" + "\r\n".join(lines)
+    expected = {key: value.encode() for key, value in lines.values()}
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        one, two, three = (node.json("POST", "/v1/spaces", {"sealed": sealed})["id"] for sealed in (False, False, True))
+        done = node.cli("kv", "import", "--space", one, stdin=text.encode())
+        check(done.returncode == 0 and b"also on line 4" in done.stderr and b"includes the '#'" in done.stderr, f"{done}")
+        check(exported(node, one) == expected, f"{exported(node, one)}")
+        pairs = node.cli("kv", "export", "--space", one, "--format", "env").stdout
+        check(node.cli("kv", "put", "--from", "-", "--space", two, stdin=pairs).returncode == 0, f"{pairs}")
+        check(exported(node, two) == expected, f"{pairs}")
+        for bad in (b"novalue", b"[section]", b"=1", b'a="open', b'a="x" y', b"\xff=1", b"a=\0", b"k" * 224 + b"=1", b"a=" + b"v" * 65472,
+                    b'{"key": "a"}', b'{"key": "a", "value": 1}', b'{"key": "a", "value": "", "vaule": ""}', b'{"key": "a",'):
+            done = node.cli("kv", "import", "-", "--space", three, stdin=b"good=1\n\n" + bad + b"\n")
+            check(done.returncode == 2 and b"stdin:3: " in done.stderr, f"{bad[:40]}: {done.stderr}")
+        check(exported(node, three) == {}, "keys of an invalid file are stored")
+
+
+def export_and_import_copy_a_space_of_several_batches():
+    values = {f"k{i}": str(i).encode() for i in range(4200)} | {f"binary{i}": bytes(range(250)) * 250 for i in range(70)}
+    lines = [{"key": k, "value_base64": base64.b64encode(v).decode()} for k, v in values.items()]
+    lines[0]["ttl"] = 10**6
+    lines.append({"key": "expired", "value": "", "expires": 1})
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        one, two = (node.json("POST", "/v1/spaces", {"sealed": sealed})["id"] for sealed in (False, True))
+        check(node.cli("kv", "import", "--space", one, stdin="\n".join(map(json.dumps, lines)).encode()).returncode == 0, "import")
+        done = node.cli("kv", "import", "--space", two, stdin=node.cli("kv", "export", "--space", one).stdout)
+        check(done.returncode == 0 and exported(node, two) == values, f"{done}")
+        expires = node.json("GET", f"/v1/kv/{two}?prefix=k0")["entries"][0]["expires"]
+        check(abs(expires - time.time() - 10**6) < 120, "the expiry time is lost")
+        check(node.cli("kv", "export", "--space", one, "--format", "env").returncode == 1, "binary data is printed as text")
+
+
 if __name__ == "__main__":
     main(a_batch_is_applied_entirely_or_not_at_all, concurrent_batches_leave_equal_replicas_and_one_winner,
-         killing_the_node_never_leaves_half_a_batch)
+         killing_the_node_never_leaves_half_a_batch, import_reads_files_as_people_write_them,
+         export_and_import_copy_a_space_of_several_batches)

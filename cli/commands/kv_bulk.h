@@ -1,0 +1,16 @@
+/* cli/commands/kv_bulk.h - moves many keys between a file and the node, for `kv import`, `kv export` and `kv put
+ * --from`. Both functions return an exit code, and print the error if the code is not GN_EXIT_DONE. */
+#ifndef GN_CLI_COMMANDS_KV_BULK_H
+#define GN_CLI_COMMANDS_KV_BULK_H
+
+#include "cli/commands/cmd.h"
+
+/* Builds the API path of `key` in the space that the command line selects, or of the space if `key` is NULL. */
+typedef int (*gn_cli_kv_target_fn)(struct gn_cli *cli, struct gn_rpc_target *target, const char *key);
+
+/* Checks the entire file at `path`, or stdin for "-", and then stores its keys. Applies --ttl and --wait. */
+int gn_cli_kv_import(struct gn_cli *cli, const char *path, gn_cli_kv_target_fn target_of);
+/* Prints the keys that start with `prefix` and their values. Applies --format. */
+int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn target_of);
+
+#endif

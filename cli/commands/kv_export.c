@@ -1,0 +1,93 @@
+/* cli/commands/kv_export.c - prints the keys and values of a space in a form that `kv import` reads. */
+#include <string.h>
+
+#include "cli/commands/kv_bulk.h"
+#include "cli/commands/kv_file.h"
+#include "cli/commands/value.h"
+
+struct export
+{
+    struct gn_cli *cli;
+    struct gn_rpc_target space;
+    bool as_pairs;
+    size_t printed;
+};
+
+static int print_entry(const struct export *ex, const json_t *entry, struct gn_slice value)
+{
+    const char *name = gn_cli_text(entry, "key");
+    const struct gn_slice key = gn_slice_str(name);
+    json_t *expires = json_object_get(entry, "expires");
+    char shown[100];
+    if (ex->as_pairs && gn_kv_file_is_text(key) && gn_kv_file_is_text(value)) {
+        gn_kv_file_print_pair(stdout, key, value);
+        return GN_EXIT_DONE;
+    }
+    if (ex->as_pairs) {
+        gn_cli_sanitize(shown, sizeof shown, name);
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "kv export: cannot write '%s' as KEY=VALUE, because it has binary data. The output is "
+                           "incomplete. Use --format jsonl",
+                           shown);
+    }
+    json_t *line = gn_kv_file_json(key, value);
+    const bool failed = !line || (json_integer_value(expires) != 0 && json_object_set(line, "expires", expires) != 0);
+    if (!failed)
+        gn_cli_print_json(line);
+    json_decref(line);
+    return failed ? gn_cli_fail(GN_EXIT_FAILED, "kv export: out of memory") : GN_EXIT_DONE;
+}
+
+/* Reads the value of a listed key and prints both. Skips a key that was deleted after it was listed. */
+static int export_entry(struct export *ex, const json_t *entry)
+{
+    struct gn_rpc_target target = ex->space;
+    struct gn_rpc_response response;
+    gn_rpc_target_raw(&target, "/");
+    gn_rpc_target_segment(&target, gn_slice_str(gn_cli_text(entry, "key")));
+    ex->cli->allow_not_found = true;
+    int code = gn_cli_request(ex->cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
+                              GN_CLI_LOOKUP_TIMEOUT, &response, NULL);
+    ex->cli->allow_not_found = false;
+    if (code)
+        return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+    ex->printed++;
+    return print_entry(ex, entry, response.body);
+}
+
+/* Replaces `*page` with the next page of the listing. `*page` is NULL for the first page. */
+static int next_page(const struct export *ex, json_t **page, const char *prefix)
+{
+    struct gn_rpc_target target = ex->space;
+    const json_t *entries = json_object_get(*page, "entries");
+    gn_rpc_target_query(&target, "prefix", gn_slice_str(prefix));
+    gn_rpc_target_query(&target, "after",
+                        gn_slice_str(gn_cli_text(json_array_get(entries, json_array_size(entries) - 1U), "key")));
+    json_decref(*page);
+    return gn_cli_request(ex->cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
+                          GN_CLI_LOOKUP_TIMEOUT, NULL, page);
+}
+
+int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn target_of)
+{
+    const char *format = gn_cli_value(cli, "format");
+    struct export ex = {.cli = cli, .as_pairs = format && strcmp(format, "env") == 0};
+    json_t *page = NULL;
+    if (format && !ex.as_pairs && strcmp(format, "jsonl") != 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --format '%.40s': expected jsonl or env", format);
+    int code = target_of(cli, &ex.space, NULL);
+    for (bool more = true; more && !code; more = json_is_true(json_object_get(page, "more"))) {
+        code = next_page(&ex, &page, prefix);
+        const json_t *entries = json_object_get(page, "entries");
+        for (size_t i = 0; i < json_array_size(entries) && !code; i++)
+            code = export_entry(&ex, json_array_get(entries, i));
+        if (!code && gn_cli_end_line(cli)) {
+            json_decref(page);
+            return gn_cli_report_write_error(cli);
+        }
+    }
+    json_decref(page);
+    if (!code)
+        gn_cli_say(cli, "%zu key%s exported", ex.printed, gn_cli_plural((double)ex.printed));
+    return code;
+}

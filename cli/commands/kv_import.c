@@ -1,0 +1,288 @@
+/* cli/commands/kv_import.c - checks a file of keys, and stores the keys in batches. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os_clock.h"
+#include "cli/commands/kv_bulk.h"
+#include "cli/commands/kv_file.h"
+#include "cli/commands/value.h"
+#include "node/spaces/cipher.h"
+#include "rpc/api/kv_batch.h"
+
+#define OPERATION_OVERHEAD 64U /* Upper bound on the JSON of an operation, without its key and value. */
+#define BATCH_TIMEOUT GN_SECONDS(60)
+
+struct limits {
+    size_t key, value;
+    uint64_t ttl_s;
+};
+
+struct import {
+    struct gn_cli *cli;
+    const char *file; /* The name of the input, for messages. */
+    gn_cli_kv_target_fn target_of;
+    struct gn_rpc_target space;
+    bool is_replicated;
+    struct limits limits;
+    uint64_t ttl_s; /* The value of --ttl, or 0. */
+    struct gn_kv_file_item *items;
+    size_t len, cap;
+    size_t stored;
+};
+
+static int fail_for_memory(const struct import *im)
+{
+    return gn_cli_fail(GN_EXIT_FAILED, "%s: out of memory", im->cli->command->name);
+}
+
+/* ---- Checking the file ---- */
+
+/* Finds out whether the target is a replicated space, and which limits apply to it. */
+static int inspect_space(struct import *im)
+{
+    json_t *answer = NULL, *space = NULL;
+    size_t i = 0;
+    const char *wanted = strrchr(im->space.text, '/') + 1;
+    im->limits = (struct limits){GN_RECORD_SALT_MAX - 1U, GN_KV_ENTRY_VALUE_MAX, GN_RECORD_TTL_MAX};
+    const int code = gn_cli_request(im->cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"},
+                                    GN_CLI_LOOKUP_TIMEOUT, NULL, &answer);
+    json_array_foreach(json_object_get(answer, "spaces"), i, space)
+    {
+        if (strcmp(gn_cli_text(space, "id"), wanted) != 0 && strcmp(gn_cli_text(space, "name"), wanted) != 0)
+            continue;
+        im->is_replicated = true;
+        im->limits = json_is_true(json_object_get(space, "sealed"))
+                         ? (struct limits){GN_CIPHER_NAME_MAX, GN_CIPHER_VALUE_MAX, GN_API_KV_TTL_MAX_S}
+                         : (struct limits){GN_KV_ENTRY_KEY_MAX, GN_KV_ENTRY_VALUE_MAX, GN_API_KV_TTL_MAX_S};
+    }
+    json_decref(answer);
+    return code;
+}
+
+/* Returns the time to live with which `item` is stored now, or 0 for the default. */
+static uint64_t ttl_of(const struct import *im, const struct gn_kv_file_item *item)
+{
+    const gn_wall_s now = gn_os_clock_wall();
+    if (item->expires)
+        return item->expires > now ? item->expires - now : 1U;
+    return item->ttl_s ? item->ttl_s : im->ttl_s;
+}
+
+/* Returns false and sets f->problem if the node would refuse `item`. */
+static bool check_item(const struct import *im, struct gn_kv_file *f, const struct gn_kv_file_item *item)
+{
+    struct gn_id space;
+    const bool names_space = !gn_cli_value(im->cli, "space") && item->key.len > GN_ID_TEXT_LEN + 1U &&
+                             item->key.data[GN_ID_TEXT_LEN] == '/' &&
+                             gn_id_parse(&space, (const char *)item->key.data, GN_ID_TEXT_LEN) == GN_OK;
+    const size_t key_max = names_space ? GN_ID_TEXT_LEN + 1U + GN_KV_ENTRY_KEY_MAX : im->limits.key;
+    if (item->key.len > key_max)
+        (void)snprintf(f->problem, sizeof f->problem, "the key has %zu bytes, and the limit is %zu", item->key.len,
+                       key_max);
+    else if (item->value.len > im->limits.value)
+        (void)snprintf(f->problem, sizeof f->problem, "the value has %zu bytes, and the limit is %zu", item->value.len,
+                       im->limits.value);
+    else if (ttl_of(im, item) > im->limits.ttl_s)
+        (void)snprintf(f->problem, sizeof f->problem,
+                       "the key expires too late: expected a ttl of at most %llu seconds",
+                       (unsigned long long)im->limits.ttl_s);
+    else
+        return true;
+    return false;
+}
+
+static bool add_item(struct import *im, const struct gn_kv_file_item *item)
+{
+    if (im->len == im->cap) {
+        const size_t cap = im->cap ? im->cap * 2U : 1024U;
+        struct gn_kv_file_item *items = realloc(im->items, cap * sizeof *items);
+        if (!items)
+            return false;
+        im->items = items;
+        im->cap = cap;
+    }
+    im->items[im->len++] = *item;
+    return true;
+}
+
+static int parse_file(struct import *im, struct gn_kv_file *f)
+{
+    struct gn_kv_file_item item;
+    size_t expired = 0;
+    unsigned hash_line = 0;
+    for (enum gn_err err; (err = gn_kv_file_next(f, &item)) != GN_E_NOT_FOUND;) {
+        if (err || !check_item(im, f, &item))
+            return gn_cli_fail(GN_EXIT_USAGE, "%s:%u: %s. No keys were stored", im->file, item.line, f->problem);
+        if (item.keeps_hash && hash_line == 0)
+            hash_line = item.line;
+        if (item.expires && item.expires <= gn_os_clock_wall())
+            expired++;
+        else if (!add_item(im, &item))
+            return fail_for_memory(im);
+    }
+    if (hash_line)
+        gn_cli_say(im->cli,
+                   "%s:%u: the value includes the '#'. A comment after a value needs a space on both sides of '#'",
+                   im->file, hash_line);
+    if (expired)
+        gn_cli_say(im->cli, "skipping %zu expired key%s", expired, gn_cli_plural((double)expired));
+    return GN_EXIT_DONE;
+}
+
+static int compare_lines(const void *left, const void *right)
+{
+    const struct gn_kv_file_item *x = left, *y = right;
+    return (x->line > y->line) - (x->line < y->line);
+}
+
+static int compare_keys_and_lines(const void *left, const void *right)
+{
+    const struct gn_kv_file_item *x = left, *y = right;
+    if (x->key.len != y->key.len)
+        return x->key.len < y->key.len ? -1 : 1;
+    const int order = memcmp(x->key.data, y->key.data, x->key.len);
+    return order ? order : compare_lines(left, right);
+}
+
+/* Keeps only the last line for each key, because a batch must not contain a key twice. */
+static void drop_repeated_keys(struct import *im)
+{
+    size_t kept = 0;
+    unsigned dropped = 0, replacement = 0;
+    if (im->len == 0)
+        return;
+    qsort(im->items, im->len, sizeof *im->items, compare_keys_and_lines);
+    for (size_t i = 0; i < im->len; i++) {
+        if (i + 1U == im->len || !gn_slice_eq(im->items[i].key, im->items[i + 1U].key)) {
+            im->items[kept++] = im->items[i];
+        } else if (dropped == 0) {
+            dropped = im->items[i].line;
+            replacement = im->items[i + 1U].line;
+        }
+    }
+    if (dropped)
+        gn_cli_say(im->cli, "%s:%u: this key is also on line %u. The last value of a repeated key is stored", im->file,
+                   replacement, dropped);
+    im->len = kept;
+    qsort(im->items, im->len, sizeof *im->items, compare_lines);
+}
+
+/* ---- Storing the keys ---- */
+
+/* Stores the next key with its own request. The node's own keys are separate DHT records, so they have no batches. */
+static int store_one(struct import *im)
+{
+    const struct gn_kv_file_item *item = &im->items[im->stored];
+    struct gn_rpc_target target;
+    struct gn_rpc_request request = {.method = "PUT"};
+    char key[GN_ID_TEXT_LEN + GN_KV_ENTRY_KEY_MAX + 2U], ttl[24];
+    json_t *answer = NULL;
+    (void)snprintf(key, sizeof key, "%.*s", (int)item->key.len, (const char *)item->key.data);
+    (void)snprintf(ttl, sizeof ttl, "%llu", (unsigned long long)ttl_of(im, item));
+    int code = im->target_of(im->cli, &target, key);
+    if (code)
+        return code;
+    gn_rpc_target_query(&target, "ttl", gn_slice_str(ttl));
+    code = gn_cli_add_wait(im->cli, &target, &request);
+    if (!code)
+        code = gn_cli_send_value(im->cli, &request, &target, item->value, &answer);
+    if (!code && im->cli->json)
+        gn_cli_print_json(answer);
+    im->stored += !code;
+    json_decref(answer);
+    return code;
+}
+
+/* Returns the operations for as many of the remaining keys as fit into a batch, or NULL if there is no memory. */
+static json_t *next_operations(const struct import *im)
+{
+    json_t *operations = json_array();
+    size_t bytes = OPERATION_OVERHEAD;
+    for (size_t i = im->stored; i < im->len && i - im->stored < GN_API_KV_BATCH_MAX; i++) {
+        const struct gn_kv_file_item *item = &im->items[i];
+        const uint64_t ttl_s = ttl_of(im, item);
+        /* JSON needs up to six bytes for a byte of a key, and up to two for a byte of a value. */
+        bytes += OPERATION_OVERHEAD + 6U * item->key.len + 2U * item->value.len;
+        if (bytes > GN_API_KV_BATCH_BYTES)
+            break;
+        json_t *op = gn_kv_file_json(item->key, item->value);
+        if (json_array_append_new(operations, op) ||
+            (ttl_s && json_object_set_new(op, "ttl", json_integer((json_int_t)ttl_s)))) {
+            json_decref(operations);
+            return NULL;
+        }
+    }
+    return operations;
+}
+
+/* Prints one line for each key of a batch, with the fields that `kv put --json` prints for a single key. */
+static void print_versions(const json_t *operations, const json_t *answer)
+{
+    for (size_t i = 0; i < json_array_size(operations); i++) {
+        const json_int_t ttl_s = json_integer_value(json_object_get(json_array_get(operations, i), "ttl"));
+        json_t *line = json_pack("{s:O,s:I,s:O}", "version", json_array_get(json_object_get(answer, "versions"), i),
+                                 "expires", ttl_s ? (json_int_t)gn_os_clock_wall() + ttl_s : 0, "replicas",
+                                 json_object_get(answer, "replicas"));
+        if (line)
+            gn_cli_print_json(line);
+        json_decref(line);
+    }
+}
+
+static int store_batch(struct import *im)
+{
+    struct gn_rpc_target target = im->space;
+    json_t *body = json_pack("{s:o}", "operations", next_operations(im)), *answer = NULL;
+    const json_t *operations = json_object_get(body, "operations");
+    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
+    struct gn_rpc_request request = {.method = "POST", .target = target.text, .body = gn_slice_str(text ? text : "")};
+    int code = text ? gn_cli_add_wait(im->cli, &target, &request) : fail_for_memory(im);
+    if (!code)
+        code = gn_cli_request(im->cli, &request, BATCH_TIMEOUT, NULL, &answer);
+    if (!code && im->cli->json)
+        print_versions(operations, answer);
+    im->stored += code ? 0 : json_array_size(operations);
+    json_decref(answer);
+    json_decref(body);
+    free(text);
+    return code;
+}
+
+static int store_all(struct import *im)
+{
+    int code = GN_EXIT_DONE;
+    while (!code && im->stored < im->len)
+        code = im->is_replicated ? store_batch(im) : store_one(im);
+    if (code)
+        return gn_cli_fail(code,
+                           "%s:%u: the import stopped at this line, after %zu of %zu keys. It is safe to repeat it",
+                           im->file, im->items[im->stored].line, im->stored, im->len);
+    gn_cli_say(im->cli, "%zu key%s stored", im->stored, gn_cli_plural((double)im->stored));
+    return GN_EXIT_DONE;
+}
+
+int gn_cli_kv_import(struct gn_cli *cli, const char *path, gn_cli_kv_target_fn target_of)
+{
+    const bool from_stdin = strcmp(path, "-") == 0;
+    struct import im = {.cli = cli, .file = from_stdin ? "stdin" : path, .target_of = target_of};
+    uint8_t *text = NULL;
+    size_t len = 0;
+    int code = target_of(cli, &im.space, NULL);
+    if (!code)
+        code = gn_cli_read_ttl(cli, &im.ttl_s);
+    if (!code)
+        code = gn_cli_expect_stdin(cli, from_stdin ? "one KEY=VALUE per line" : NULL);
+    if (!code)
+        code = gn_cli_read_text(&text, &len, path);
+    if (!code)
+        code = inspect_space(&im);
+    if (!code)
+        code = parse_file(&im, &(struct gn_kv_file){.at = text, .end = text + len});
+    if (!code) {
+        drop_repeated_keys(&im);
+        code = store_all(&im);
+    }
+    free(im.items);
+    free(text);
+    return code;
+}

@@ -1,0 +1,50 @@
+/* tests/fuzz/fuzz_kv_file.c - parses any text as an import file. Each item must survive export and import unchanged. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "cli/commands/kv_file.h"
+#include "tests/support/fuzz.h"
+
+static void check_printed(const struct gn_kv_file_item *item, bool as_json)
+{
+    char *text = NULL;
+    size_t len = 0;
+    struct gn_kv_file_item again;
+    FILE *out = open_memstream(&text, &len);
+    GN_CHECK(out != NULL);
+    json_t *object = gn_kv_file_json(item->key, item->value);
+    if (as_json)
+        GN_CHECK(json_dumpf(object, out, JSON_COMPACT) == 0);
+    else
+        gn_kv_file_print_pair(out, item->key, item->value);
+    json_decref(object);
+    GN_CHECK(fclose(out) == 0);
+    struct gn_kv_file f = {.at = (uint8_t *)text, .end = (uint8_t *)text + len};
+    GN_CHECK(gn_kv_file_next(&f, &again) == GN_OK);
+    GN_CHECK(gn_slice_eq(again.key, item->key) && gn_slice_eq(again.value, item->value));
+    GN_CHECK(gn_kv_file_next(&f, &again) == GN_E_NOT_FOUND);
+    free(text);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct gn_kv_file_item item;
+    enum gn_err err;
+    unsigned line = 0;
+    uint8_t *text = malloc(size ? size : 1U);
+    GN_CHECK(text != NULL);
+    if (size > 0)
+        memcpy(text, data, size);
+    struct gn_kv_file f = {.at = text, .end = text + size};
+    while ((err = gn_kv_file_next(&f, &item)) == GN_OK) {
+        GN_CHECK(item.line > line && item.key.data >= text && item.value.data + item.value.len <= f.at);
+        line = item.line;
+        check_printed(&item, true);
+        if (gn_kv_file_is_text(item.key) && gn_kv_file_is_text(item.value))
+            check_printed(&item, false);
+    }
+    GN_CHECK(err == GN_E_NOT_FOUND || (item.line > line && f.problem[0]));
+    free(text);
+    return 0;
+}
