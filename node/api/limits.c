@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/edit_distance.h"
 #include "node/api/api.h"
 
 static const char *unit_of(enum gn_query_limit which)
@@ -70,6 +71,22 @@ static enum gn_err read_value(uint64_t *out, char why[GN_CONF_WHY_MAX], enum gn_
     return err;
 }
 
+/* Returns the name of the limit that the user probably meant by `word`, or NULL. */
+static const char *similar_limit(const char *word)
+{
+    struct gn_similar similar = gn_similar_to(word);
+    const char *prefix = NULL;       /* The longest name that `word` starts with, such as "up" for "upload-rate". */
+    if (strcmp(word, "upload") == 0) /* This word is closer to the disk limit "uploaded", but usually means the rate. */
+        return gn_limits_name(GN_LIMIT_UP);
+    for (unsigned i = 0; i < GN_LIMIT_KINDS; i++) {
+        const char *name = gn_limits_name((enum gn_query_limit)i);
+        gn_similar_try(&similar, name);
+        if (strncmp(word, name, strlen(name)) == 0 && (!prefix || strlen(name) > strlen(prefix)))
+            prefix = name;
+    }
+    return similar.best ? similar.best : prefix;
+}
+
 void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_limit_set *req)
 {
     struct gn_node *n = node;
@@ -80,8 +97,12 @@ void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_
         which++;
     if (which == GN_LIMIT_KINDS || !n->limits) {
         char detail[GN_API_DETAIL_MAX];
-        (void)snprintf(detail, sizeof detail, "no such limit: '%.64s'. Run 'ghostnet limits' to list the limits",
-                       req->name);
+        const char *similar = similar_limit(req->name);
+        if (similar)
+            (void)snprintf(detail, sizeof detail, "no such limit: '%.64s'. Did you mean '%s'?", req->name, similar);
+        else
+            (void)snprintf(detail, sizeof detail, "no such limit: '%.64s'. Run 'ghostnet limits' to list the limits",
+                           req->name);
         gn_api_fail(call, n->limits ? GN_E_NOT_FOUND : GN_E_CLOSED, n->limits ? detail : NULL);
         return;
     }
