@@ -508,6 +508,7 @@ enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct
     n->config = config->settings;
     n->hooks = config->hooks;
     n->dir.lock_fd = -1;
+    gn_list_init(&n->activities);
     n->started = gn_os_clock_now();
     n->output = config->log;
     n->log = (struct gn_log){.sink = on_log, .sink_data = n};
@@ -623,6 +624,10 @@ void gn_node_close(struct gn_node *n)
     if (n->closing)
         return;
     n->closing = true;
+    GN_LIST_FOR_SAFE (at, after, &n->activities) {
+        struct gn_node_activity *activity = GN_CONTAINER_OF(at, struct gn_node_activity, node);
+        activity->close(activity);
+    }
     stop_joining(n);
     gn_network_monitor_close(n->monitor);
     n->monitor = NULL;

@@ -8,6 +8,7 @@
 
 #include <uv.h>
 
+#include "base/list.h"
 #include "node/config/config.h"
 #include "node/events/log_tail.h"
 #include "node/events/recent_errors.h"
@@ -20,6 +21,12 @@
 #include "overlay/sodium_crypto.h"
 #include "rpc/api/api.h"
 #include "storage/store/store.h"
+
+/* A call that would run forever unless gn_node_close ended it. `close` may remove only its own list entry. */
+struct gn_node_activity {
+    struct gn_list_node node;
+    void (*close)(struct gn_node_activity *activity);
+};
 
 struct gn_node {
     uv_loop_t loop;
@@ -48,6 +55,8 @@ struct gn_node {
     struct gn_events *events;          /* NULL unless the front end has opened the API server. */
     struct gn_traversal_nat *nat;      /* NULL once the shutdown has started. */
     struct gn_mutable_writing *writes; /* Signed writes that are running or queued behind a write to the same key. */
+    struct gn_list activities;
+    size_t holds_len; /* The number of held keys. */
     uint8_t net_id[16];
     struct gn_crypto crypto; /* Signs records with the node's identity key. */
     struct gn_sodium_identity identity;

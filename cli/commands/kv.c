@@ -98,6 +98,34 @@ static int put_many(struct gn_cli *cli, const char *path)
     return gn_cli_kv_import(cli, path, kv_target);
 }
 
+static enum gn_err on_held(void *data, struct gn_slice line)
+{
+    struct gn_cli *cli = data;
+    json_t *message = json_loadb((const char *)line.data, line.len, 0, NULL);
+    const json_t *held = json_object_get(message, "held");
+    if (held && cli->json) {
+        gn_cli_print_json(held);
+    } else if (held) {
+        (void)printf("%.0f\n", gn_cli_number(held, "version"));
+        gn_cli_say(cli, "holding the key until this command ends. Press Ctrl-C to delete the key");
+    }
+    json_decref(message);
+    return held ? gn_cli_end_line(cli) : GN_E_MALFORMED;
+}
+
+/* Holds a key until the command is interrupted, which counts as success. */
+static int hold_key(struct gn_cli *cli, struct gn_rpc_request *request, struct gn_rpc_target *target, const char *value)
+{
+    gn_rpc_target_query(target, "hold", gn_slice_str("1"));
+    request->on_line = on_held;
+    request->data = cli;
+    cli->listening = true;
+    const int code = gn_cli_put_value(cli, request, target, value, NULL);
+    if (code == GN_EXIT_INTERRUPTED)
+        return GN_EXIT_DONE;
+    return code ? code : gn_cli_fail(GN_EXIT_FAILED, "kv put: the key is no longer held");
+}
+
 static int put_key(struct gn_cli *cli, const char *key, const char *value, json_t **answer)
 {
     struct gn_rpc_target target;
@@ -107,16 +135,18 @@ static int put_key(struct gn_cli *cli, const char *key, const char *value, json_
     int code = kv_target(cli, &target, key);
     if (!code)
         code = if_version(cli, &header, etag, &headers);
-    if (!code)
-        code =
-            gn_cli_put_value(cli, &(struct gn_rpc_request){.method = "PUT", .headers = &header, .headers_len = headers},
-                             &target, value, answer);
-    return code;
+    if (code)
+        return code;
+    struct gn_rpc_request request = {.method = "PUT", .headers = &header, .headers_len = headers};
+    return gn_cli_value(cli, "hold") ? hold_key(cli, &request, &target, value)
+                                     : gn_cli_put_value(cli, &request, &target, value, answer);
 }
 
 static int cmd_kv_put(struct gn_cli *cli)
 {
     json_t *answer = NULL;
+    if (gn_cli_value(cli, "from") && gn_cli_value(cli, "hold"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--hold cannot be combined with --from");
     if (gn_cli_value(cli, "from"))
         return put_many(cli, gn_cli_value(cli, "from"));
     if (cli->args_len == 0)
@@ -124,7 +154,7 @@ static int cmd_kv_put(struct gn_cli *cli)
             GN_EXIT_USAGE,
             "kv put: missing argument: expected KEY [VALUE|-] or --from FILE. See 'ghostnet help kv put'");
     int code = put_key(cli, cli->args[0], cli->args_len > 1 ? cli->args[1] : NULL, &answer);
-    if (code)
+    if (code || !answer)
         return code;
     code = print_written(cli, answer, false);
     if (cli->args_len > 1) {
@@ -138,6 +168,7 @@ static int cmd_kv_put(struct gn_cli *cli)
 static const struct gn_cli_option kv_put_options[] = {
     {"ttl", 0, "T",
      "time until the key expires, from 1s to 48h (default 2h without --space, and never in a replicated space)"},
+    {"hold", 0, NULL, "keep running and renew the key; delete the key when the command ends (default --ttl 15s)"},
     {"if-version", 0, "V", "write only if the current version is V; 0 means that the key must not exist"},
     {"wait", 0, "N",
      "wait until N nodes have stored the key (a replicated space counts this node); exit with 5 if fewer do"},
@@ -154,7 +185,10 @@ const struct gn_cli_command gn_cli_cmd_kv_put = {
             "Without --space, the key belongs to this node alone and expires after 2 hours (see --ttl). It can\n"
             "be up to 63 bytes long. Other nodes can read it with 'ghostnet kv get KEY --space NODE_ID'.\n\n"
             "With --space, the key is stored in a replicated space (see 'ghostnet help kv space') and never\n"
-            "expires unless you pass --ttl. It can be up to 255 bytes long.",
+            "expires unless you pass --ttl. It can be up to 255 bytes long.\n\n"
+            "With --hold, the key exists for as long as the command runs. If the node crashes or loses its\n"
+            "connection, the other members see the key expire after --ttl. A held key is not a lock: another\n"
+            "write can replace it, and the command then exits with 6.",
     .options = kv_put_options,
     .args_max = 2,
     .run = cmd_kv_put,

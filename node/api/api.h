@@ -65,6 +65,8 @@ void gn_api_node_info(void *node, struct gn_api_call *call);
 void gn_api_peer_connect(void *node, struct gn_api_call *call, const struct gn_api_connect *req);
 void gn_api_record_put(void *node, struct gn_api_call *call, const struct gn_api_record_put *req);
 void gn_api_record_get(void *node, struct gn_api_call *call, const struct gn_id *key);
+/* Stores a key or, if `tombstone` is true, deletes the key. */
+void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone);
 void gn_api_share(void *node, struct gn_api_call *call, const struct gn_api_share *req);
 void gn_api_fetch(void *node, struct gn_api_call *call, const struct gn_api_fetch *req);
 void gn_api_transfers(void *node, struct gn_api_call *call);

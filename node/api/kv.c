@@ -79,7 +79,7 @@ static void on_kv_written(struct gn_api_op *op, const struct gn_signed_write_res
         gn_api_op_done(op, &value);
 }
 
-static void kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone)
+void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone)
 {
     struct gn_signed_write_write write = {.tombstone = tombstone,
                                           .ttl_s = tombstone ? GN_RECORD_TTL_MAX : req->ttl_s,
@@ -104,12 +104,12 @@ static void kv_write(struct gn_node *n, struct gn_api_call *call, const struct g
 
 static void kv_put(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
 {
-    kv_write(node, call, req, false);
+    gn_api_kv_write(node, call, req, false);
 }
 
 static void kv_del(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
 {
-    kv_write(node, call, req, true);
+    gn_api_kv_write(node, call, req, true);
 }
 
 /* ---- Listing ---- */

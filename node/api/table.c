@@ -12,6 +12,7 @@ extern const struct gn_api_ops gn_api_dht_ops;
 extern const struct gn_api_ops gn_api_records_ops;
 extern const struct gn_api_ops gn_api_kv_ops;
 extern const struct gn_api_ops gn_api_kv_batch_ops;
+extern const struct gn_api_ops gn_api_hold_ops;
 extern const struct gn_api_ops gn_api_spaces_ops;
 extern const struct gn_api_ops gn_api_topics_ops;
 extern const struct gn_api_ops gn_api_files_ops;
@@ -28,6 +29,7 @@ const struct gn_api_service gn_api_services[] = {
     {.ops = &gn_api_records_ops},
     {.ops = &gn_api_kv_ops},
     {.ops = &gn_api_kv_batch_ops},
+    {.ops = &gn_api_hold_ops},
     {.ops = &gn_api_spaces_ops},
     {.ops = &gn_api_topics_ops},
     {.ops = &gn_api_files_ops, .self = gn_api_files_of},

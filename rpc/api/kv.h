@@ -10,7 +10,9 @@
 #include "base/slice.h"
 #include "base/time.h"
 
-#define GN_API_KV_KEY_MAX 1024U /* Maximum key length in bytes. A space may have a lower limit. */
+#define GN_API_KV_KEY_MAX 1024U     /* Maximum key length in bytes. A space may have a lower limit. */
+#define GN_API_KV_HOLD_TTL_S 15U    /* Default time to live of a held key. */
+#define GN_API_KV_HOLD_TTL_MIN_S 2U /* Expiry times are whole seconds, so a key with 1 s could expire immediately. */
 
 struct gn_api_kv_key {
     struct gn_id space;     /* The all-zero id selects this node's own keys. */

@@ -101,7 +101,10 @@
     REQUEST(file_set_public, struct gn_api_set_public, struct gn_api_file) \
     /* The request is an absolute path. */ \
     REQUEST(path_stat, char, struct gn_api_path_stat) \
-    REQUEST(kv_batch, struct gn_api_kv_batch, struct gn_api_kv_batch_result)
+    REQUEST(kv_batch, struct gn_api_kv_batch, struct gn_api_kv_batch_result) \
+    /* Stores a key, reports one struct gn_api_kv_value, and renews the key until the call is cancelled. Then deletes \
+     * the key and fails with GN_E_CANCELLED. Fails with GN_E_CONFLICT if another write replaces the key. */ \
+    REQUEST(kv_hold, struct gn_api_kv_write, void)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

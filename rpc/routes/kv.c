@@ -26,8 +26,15 @@ static const char *check_limit(const void *member)
 #define SPACE_FIELD GN_FIELD(space, GN_IN_PATH, .zero_word = "own")
 #define KEY_FIELDS SPACE_FIELD, GN_FIELD(key, GN_IN_PATH, .check = check_key)
 #define WRITE_FIELDS \
-    KEY_FIELDS, GN_FIELD_AS("ttl", ttl_s, GN_IN_QUERY), GN_FIELD(wait, GN_IN_QUERY), \
-        GN_FIELD_AS("timeout", timeout_s, GN_IN_QUERY), GN_RPC_HEADER("If-Match")
+    GN_FIELD_AS("space", write.space, GN_IN_PATH, .zero_word = "own"), \
+        GN_FIELD_AS("key", write.key, GN_IN_PATH, .check = check_key), GN_FIELD_AS("ttl", write.ttl_s, GN_IN_QUERY), \
+        GN_FIELD_AS("wait", write.wait, GN_IN_QUERY), GN_FIELD_AS("timeout", write.timeout_s, GN_IN_QUERY), \
+        GN_RPC_HEADER("If-Match")
+
+struct write_request {
+    struct gn_api_kv_write write;
+    bool hold;
+};
 
 /* The parameters "prefix" and "after" apply only to a watch, and rpc/routes/watch.c reads them. */
 static GN_JSON_TABLE(get_json, struct gn_api_kv_key, NULL, KEY_FIELDS, GN_RPC_HEADER("If-None-Match"),
@@ -35,10 +42,10 @@ static GN_JSON_TABLE(get_json, struct gn_api_kv_key, NULL, KEY_FIELDS, GN_RPC_HE
                      GN_FIELD_COMPUTED("prefix", GN_TYPE_STRING, GN_IN_QUERY),
                      GN_FIELD_COMPUTED("after", GN_TYPE_UINT, GN_IN_QUERY));
 
-static GN_JSON_TABLE(put_json, struct gn_api_kv_write, NULL, WRITE_FIELDS, GN_RPC_HEADER("If-None-Match"),
-                     GN_FIELD(value, GN_IN_BYTES));
+static GN_JSON_TABLE(put_json, struct write_request, NULL, WRITE_FIELDS, GN_RPC_HEADER("If-None-Match"),
+                     GN_FIELD(hold, GN_IN_QUERY), GN_FIELD_AS("value", write.value, GN_IN_BYTES));
 
-static GN_JSON_TABLE(delete_json, struct gn_api_kv_write, NULL, WRITE_FIELDS);
+static GN_JSON_TABLE(delete_json, struct write_request, NULL, WRITE_FIELDS);
 
 static GN_JSON_TABLE(written_json, struct gn_api_kv_value, "KvWritten", GN_FIELD(version), GN_FIELD(expires),
                      GN_FIELD(replicas));
@@ -110,13 +117,28 @@ static void on_written(struct gn_rpc_task *t, const void *result)
     gn_rpc_task_json(t, 200, gn_json_write(written_json, result), h.items, 2);
 }
 
+static void on_held(struct gn_rpc_task *t, const void *part)
+{
+    t->lines = true; /* Until now, an error was reported with its own HTTP status. */
+    gn_rpc_task_line(t, t->route->part_name, gn_json_write(written_json, part), false);
+}
+
+static void begin_hold(struct gn_rpc_task *t, const struct gn_api_kv_write *req)
+{
+    t->endless = true;
+    GN_RPC_CALL(t, kv_hold, req, gn_rpc_respond, on_held);
+}
+
 static void begin_write(struct gn_rpc_task *t, void *request)
 {
-    struct gn_api_kv_write *req = request;
+    struct write_request *parsed = request;
+    struct gn_api_kv_write *req = &parsed->write;
     if (gn_precondition_read(&req->cond, &req->version, t->x->request.headers))
         gn_rpc_task_fail(
             t, GN_E_INVALID,
             "invalid precondition: expected one of If-Match: \"VERSION\", If-Match: * or If-None-Match: *");
+    else if (parsed->hold)
+        begin_hold(t, req);
     else
         gn_rpc_request_run(t, req, false);
 }
@@ -129,9 +151,11 @@ const struct gn_rpc_route gn_rpc_kv_routes[] = {
      "lines",
      .op = GN_RPC_OP(kv_get), .request = get_json, .media = GN_RPC_BYTES, .feed = gn_rpc_kv_event_json,
      .begin = begin_get},
-    {GN_HTTP_PUT, "/v1/kv/{space}/{key}", "Set the value of a key", GN_RPC_PLAIN(kv_put, put_json, written_json),
-     .begin = begin_write, .on_result = on_written},
-    {GN_HTTP_DELETE, "/v1/kv/{space}/{key}", "Delete a key", GN_RPC_PLAIN(kv_del, delete_json, written_json),
-     .begin = begin_write, .on_result = on_written},
+    {GN_HTTP_PUT, "/v1/kv/{space}/{key}",
+     "Set the value of a key. With hold=1, keep the key alive until the client disconnects", .op = GN_RPC_OP(kv_put),
+     .request = put_json, .response = written_json, .part_name = "held", .part = written_json, .begin = begin_write,
+     .on_result = on_written},
+    {GN_HTTP_DELETE, "/v1/kv/{space}/{key}", "Delete a key", .op = GN_RPC_OP(kv_del), .request = delete_json,
+     .response = written_json, .begin = begin_write, .on_result = on_written},
     {.pattern = NULL},
 };

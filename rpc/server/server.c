@@ -281,8 +281,13 @@ enum gn_err gn_rpc_server_listen_tls(struct gn_rpc_server *s, struct gn_addr *bo
 
 void gn_rpc_server_drain(struct gn_rpc_server *s, gn_time_us timeout_us, void (*done)(void *data), void *data)
 {
-    GN_LIST_FOR_SAFE (at, after, &s->tasks)
-        gn_rpc_feed_end(GN_CONTAINER_OF(at, struct gn_rpc_task, node)); /* A feed never ends by itself. */
+    GN_LIST_FOR_SAFE (at, after, &s->tasks) {
+        struct gn_rpc_task *t = GN_CONTAINER_OF(at, struct gn_rpc_task, node);
+        if (t->endless)
+            gn_rpc_task_fail(t, GN_E_CLOSED, "the node is stopping");
+        else
+            gn_rpc_feed_end(t); /* A feed never ends by itself. */
+    }
     gn_uv_http_server_drain(s->http, timeout_us, done, data);
 }
 

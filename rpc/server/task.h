@@ -46,6 +46,7 @@ struct gn_rpc_task {
     bool lines;   /* The response is streamed as application/x-ndjson. */
     bool started; /* The response headers have been sent. */
     bool answered;
+    bool endless;    /* The response is not a feed, but never ends by itself either. */
     bool login_only; /* The client authenticated with a login pass. */
     gn_rpc_result_fn on_result;
     gn_rpc_part_fn on_part;

@@ -1,0 +1,197 @@
+/* node/api/hold.c - the operation kv_hold, which renews a key until the call is cancelled and then deletes the key.
+ *
+ * Each renewal and the final deletion are conditional on the version that the hold wrote last. A hold therefore never
+ * overwrites or deletes a newer value that this node has received.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os_clock.h"
+#include "node/api/api.h"
+
+#define HOLDS_MAX 1024U
+#define RENEWALS_PER_TTL 3U /* A key survives one lost renewal. */
+
+struct hold {
+    struct gn_node_activity activity;
+    struct gn_node *node;
+    struct gn_api_call *call;
+    struct gn_api_call write; /* The pending put or delete, if `writing` is true. */
+    struct gn_api_kv_write req;
+    uv_timer_t timer;
+    uint64_t write_began_ms; /* The event loop's time at the start of the last put. */
+    uint64_t version;        /* The version that this hold wrote last, or 0 before the first write. */
+    gn_wall_s expires;
+    bool writing;
+    enum gn_err stop; /* The reason to release the key, or GN_OK while the hold continues. */
+    uint8_t bytes[];  /* The key, followed by the value. */
+};
+
+typedef void (*finish_fn)(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result);
+
+static void free_hold(uv_handle_t *timer)
+{
+    free(timer->data);
+}
+
+static void end_hold(struct hold *h, enum gn_err err, const char *detail)
+{
+    gn_list_remove(&h->activity.node);
+    h->node->holds_len--;
+    h->call->cancel = NULL;
+    uv_close((uv_handle_t *)&h->timer, free_hold);
+    gn_api_fail(h->call, err, detail);
+}
+
+static void start_write(struct hold *h, bool del, finish_fn finish)
+{
+    h->writing = true;
+    h->write = (struct gn_api_call){.finish = finish, .asker = h};
+    gn_api_kv_write(h->node, &h->write, &h->req, del);
+}
+
+/* A failed deletion is not reported, because the key has been replaced or will expire. */
+static void on_released(struct gn_api_call *write, enum gn_err err, const char *detail, const void *result)
+{
+    struct hold *h = write->asker;
+    (void)err;
+    (void)detail;
+    (void)result;
+    end_hold(h, h->stop, NULL);
+}
+
+static void release_key(struct hold *h)
+{
+    (void)uv_timer_stop(&h->timer);
+    h->req.cond = GN_API_KV_IF_VERSION;
+    h->req.version = h->version;
+    if (h->version && h->node->spaces)
+        start_write(h, true, on_released);
+    else
+        end_hold(h, h->stop, NULL);
+}
+
+static void stop_hold(struct hold *h, enum gn_err reason)
+{
+    if (h->stop)
+        return;
+    h->stop = reason;
+    if (!h->writing) {
+        release_key(h);
+    } else if (h->req.wait > 1) { /* Other writes finish soon, and their version is needed to delete the key. */
+        h->write.gone = true;
+        if (h->write.cancel)
+            h->write.cancel(&h->write);
+    }
+}
+
+static void on_hold_cancel(struct gn_api_call *call)
+{
+    stop_hold(call->work, GN_E_CANCELLED);
+}
+
+static void on_node_close(struct gn_node_activity *activity)
+{
+    stop_hold(GN_CONTAINER_OF(activity, struct hold, activity), GN_E_CLOSED);
+}
+
+static void on_renewal_due(uv_timer_t *timer);
+
+static void schedule_renewal(struct hold *h)
+{
+    const uint64_t due_ms = h->write_began_ms + h->req.ttl_s * 1000U / RENEWALS_PER_TTL;
+    const uint64_t now_ms = uv_now(&h->node->loop);
+    (void)uv_timer_start(&h->timer, on_renewal_due, due_ms > now_ms ? due_ms - now_ms : 1U, 0);
+}
+
+/* Handles a failed renewal. A key can expire during a hold if the machine was suspended or its clock was set. */
+static void retry_or_end(struct hold *h, enum gn_err err, const char *detail)
+{
+    const bool expired = h->expires <= gn_os_clock_wall();
+    if (err == GN_E_CONFLICT && expired && h->req.cond == GN_API_KV_IF_VERSION) {
+        h->req.cond = GN_API_KV_IF_ABSENT;
+        (void)uv_timer_start(&h->timer, on_renewal_due, 1, 0);
+    } else if (err == GN_E_FULL && !expired) {
+        schedule_renewal(h);
+    } else {
+        end_hold(h, err,
+                 err == GN_E_CONFLICT ? "the key is no longer held, because another write has replaced or deleted it"
+                                      : detail);
+    }
+}
+
+static void on_stored(struct gn_api_call *write, enum gn_err err, const char *detail, const void *result)
+{
+    struct hold *h = write->asker;
+    const struct gn_api_kv_value *stored = result;
+    const bool first = h->version == 0;
+    h->writing = false;
+    h->req.wait = 0;
+    if (!err) {
+        h->req.cond = GN_API_KV_IF_VERSION;
+        h->req.version = h->version = stored->version;
+        h->expires = stored->expires;
+    }
+    if (h->stop) {
+        release_key(h);
+    } else if (err && first) {
+        end_hold(h, err, detail);
+    } else if (err) {
+        retry_or_end(h, err, detail);
+    } else {
+        schedule_renewal(h);
+        if (first)
+            gn_api_part(h->call, stored);
+    }
+}
+
+static void store_key(struct hold *h)
+{
+    h->write_began_ms = uv_now(&h->node->loop);
+    start_write(h, false, on_stored);
+}
+
+static void on_renewal_due(uv_timer_t *timer)
+{
+    store_key(timer->data);
+}
+
+static void kv_hold(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+{
+    struct gn_node *n = node;
+    const uint64_t ttl_s = req->ttl_s ? req->ttl_s : GN_API_KV_HOLD_TTL_S;
+    if (ttl_s < GN_API_KV_HOLD_TTL_MIN_S || ttl_s > GN_RECORD_TTL_MAX) {
+        gn_api_fail(call, GN_E_INVALID, "invalid time to live for a held key: expected 2 seconds to 48 hours");
+        return;
+    }
+    if (n->closing || n->holds_len == HOLDS_MAX) {
+        gn_api_fail(call, n->closing ? GN_E_CLOSED : GN_E_LIMIT,
+                    n->closing ? NULL : "this node already holds 1024 keys, which is the limit");
+        return;
+    }
+    struct hold *h = calloc(1, sizeof *h + req->key.len + req->value.len);
+    if (!h) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    h->activity.close = on_node_close;
+    h->node = n;
+    h->call = call;
+    h->req = *req;
+    h->req.ttl_s = ttl_s;
+    h->req.key.data = h->bytes;
+    h->req.value.data = h->bytes + req->key.len;
+    if (req->key.len > 0)
+        memcpy(h->bytes, req->key.data, req->key.len);
+    if (req->value.len > 0)
+        memcpy(h->bytes + req->key.len, req->value.data, req->value.len);
+    (void)uv_timer_init(&n->loop, &h->timer);
+    h->timer.data = h;
+    gn_list_push_back(&n->activities, &h->activity.node);
+    n->holds_len++;
+    call->work = h;
+    call->cancel = on_hold_cancel;
+    store_key(h);
+}
+
+const struct gn_api_ops gn_api_hold_ops = {.kv_hold = kv_hold};
