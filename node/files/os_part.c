@@ -271,17 +271,22 @@ static void distrust_index(struct gn_os_part *g)
         g->overwrite = true;
 }
 
-/* Checks a small file after a failed sync, when it may read correctly without being on the disk. Returns
- * GN_E_NOT_FOUND if the file must be written again, or GN_OK if a different file is at the target. */
+/* Checks a small file after a failed sync. The file may read correctly without being on the disk, or its lost blocks
+ * may read as zeros. Returns GN_E_NOT_FOUND if the file must be written again, GN_OK if the user has replaced it, and
+ * GN_E_EXISTS if damage cannot be distinguished from an edit. */
 static enum gn_err distrust_target(struct gn_os_part *g, int folder)
 {
     struct stat st;
-    if (strcmp(g->entry.path, g->what.target) == 0)
+    const bool indexed = strcmp(g->entry.path, g->what.target) == 0;
+    if (indexed)
         g->copied = false; /* The file cannot be restored by copying it from itself. */
     if (!stat_target(g, folder, &st))
         return GN_E_NOT_FOUND;
-    if (!S_ISREG(st.st_mode) || !has_content(g, open_target(g, folder)))
+    if (!S_ISREG(st.st_mode) || (uint64_t)st.st_size != g->what.length)
         return GN_OK;
+    const bool unmodified = indexed && gn_blob_entry_check(&g->entry) == GN_OK;
+    if (!unmodified && !has_content(g, open_target(g, folder)) && !is_target_zero(g, folder))
+        return indexed ? GN_OK : GN_E_EXISTS;
     g->overwrite = true;
     g->repair = false;
     return GN_E_NOT_FOUND;

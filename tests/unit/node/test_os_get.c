@@ -61,10 +61,33 @@ static void a_copy_counts_when_it_is_on_the_disk(void **state)
     assert_true(world_same(world_path(&w, "here"), get.what.target));
 }
 
+static void a_file_that_reads_as_zeros_after_a_failed_sync_is_fetched_again(void **state)
+{
+    (void)state;
+    world_file(get.what.target, 0, 1);
+    assert_int_equal(truncate(get.what.target, 300000), 0);
+    get.what.again = true;
+    assert_int_equal(gn_os_part_open(&get), GN_OK);
+    assert_non_null(get.part);
+    assert_true(get.overwrite);
+    gn_blob_part_discard(get.part);
+    gn_blob_part_close(get.part);
+}
+
+static void unexplained_bytes_after_a_failed_sync_are_not_a_success(void **state)
+{
+    (void)state;
+    world_file(get.what.target, 300000, 2);
+    get.what.again = true;
+    assert_int_equal(gn_os_part_open(&get), GN_E_EXISTS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_copy_counts_when_it_is_on_the_disk, start, end),
+        cmocka_unit_test_setup_teardown(a_file_that_reads_as_zeros_after_a_failed_sync_is_fetched_again, start, end),
+        cmocka_unit_test_setup_teardown(unexplained_bytes_after_a_failed_sync_are_not_a_success, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
