@@ -60,6 +60,7 @@ struct gn_topics_subscription {
 struct gn_topics_op {
     struct gn_list_node node;
     struct gn_topics *topics; /* NULL if the topics service was closed before the operation ended. */
+    const struct gn_alloc *alloc;
     struct gn_id target;
     struct gn_contact found[GN_GOSSIP_MEMBERS_MAX];
     size_t found_len, found_all;
@@ -179,6 +180,7 @@ static enum gn_err topics_begin_op(struct gn_topics *t, const struct gn_command 
     if (!op)
         return GN_E_NO_MEMORY;
     op->topics = t;
+    op->alloc = t->config.alloc;
     op->target = command->target;
     op->found[0] = command->contact;
     enum gn_err err = gn_host_command(t->config.host, &id, command, fn, op);
@@ -191,9 +193,8 @@ static enum gn_err topics_begin_op(struct gn_topics *t, const struct gn_command 
 
 static void topics_end_op(struct gn_topics_op *op)
 {
-    const struct gn_alloc *alloc = op->topics ? op->topics->config.alloc : gn_alloc_default();
     gn_list_remove(&op->node);
-    gn_alloc_free(alloc, op);
+    gn_alloc_free(op->alloc, op);
 }
 
 /* Detaches the running DHT operations from `t`, so that their callbacks ignore the results. */
@@ -315,8 +316,9 @@ static void topics_search(struct gn_topics *t, const struct gn_id *target)
 
 /* ---- Publishing without a subscription ---- */
 
-#define NEIGHBOUR_WAIT GN_SECONDS(4) /* How long a message waits for the first neighbour after the topic was joined. \
-                                      */
+#define NEIGHBOUR_WAIT \
+    GN_SECONDS(4) /* How long a message waits for the first neighbour after the topic was joined. \
+                   */
 /* The longest that a message waits. It must be below the 20 s timeout of `ghostnet publish`. */
 #define POST_TIMEOUT GN_SECONDS(18)
 #define PUBLISH_RETRY GN_MS(20) /* The retry interval while neighbours are congested or the rate limit is reached. */
@@ -427,11 +429,13 @@ static void topics_end_posts(struct gn_topics *t)
  * node are skipped, because they may still lead back to it.
  */
 
-#define DUPLICATE_WARN_INTERVAL GN_MINUTES(10) /* The shortest time between two warnings about a duplicate identity. \
-                                                */
+#define DUPLICATE_WARN_INTERVAL \
+    GN_MINUTES(10) /* The shortest time between two warnings about a duplicate identity. \
+                    */
 #define DUPLICATE_PING_TIMEOUT GN_SECONDS(3)
-#define DUPLICATE_ANNOUNCE_DELAY GN_SECONDS(3) /* Allows for clock skew, and for timestamps that count whole seconds. \
-                                                */
+#define DUPLICATE_ANNOUNCE_DELAY \
+    GN_SECONDS(3) /* Allows for clock skew, and for timestamps that count whole seconds. \
+                   */
 
 static bool is_known_own_addr(const struct gn_topics *t, const struct gn_addr *addr)
 {

@@ -21,8 +21,9 @@
 struct gn_rpc_task;
 struct gn_uv_ws;
 
-#define GN_RPC_FEED_ROOM 262144U /* Bytes that are buffered for a slow WebSocket client before messages are dropped. \
-                                  */
+#define GN_RPC_FEED_ROOM \
+    262144U /* Bytes that are buffered for a slow WebSocket client before messages are dropped. \
+             */
 #define GN_RPC_FEED_PROTOCOL "ghostnet.v1"
 
 struct gn_rpc_feed {
