@@ -90,7 +90,7 @@ static void read_one(struct gn_exchange *x, const struct gn_router_match *match)
 
 /* Sets the note's text from `body`, and increments the version. Returns false unless `body` has the form {"text":
  * "..."}. */
-static bool take_note_text(struct note *note, struct gn_slice body)
+static bool set_note_text(struct note *note, struct gn_slice body)
 {
     json_t *text = NULL;
     json_t *doc = json_loadb(body.len ? (const char *)body.data : "", body.len, JSON_REJECT_DUPLICATES, NULL);
@@ -114,7 +114,7 @@ static void on_new(struct gn_exchange *x, struct gn_slice body)
         note++;
     if (note == n->items + NOTES_MAX) {
         gn_middle_refuse(x, 507, "the limit of 1000 notes is reached. Delete a note first");
-    } else if (!take_note_text(note, body)) {
+    } else if (!set_note_text(note, body)) {
         gn_middle_refuse(x, 400, "invalid note: expected a JSON object with only the string field 'text'");
     } else {
         note->id = ++n->last_id;
@@ -122,10 +122,28 @@ static void on_new(struct gn_exchange *x, struct gn_slice body)
     }
 }
 
+/* Returns true if the note exists and the request's preconditions hold. Otherwise sends an error response. A client
+ * sends If-Match to avoid overwriting a change that it has not seen. */
+static bool may_change(struct gn_exchange *x, const struct note *note)
+{
+    if (!note)
+        gn_middle_refuse(x, 404, "note not found");
+    else if (compare_versions(x, note) != GN_CONDITION_HOLDS)
+        gn_middle_refuse(x, 412, "the note has changed since it was read");
+    else
+        return true;
+    return false;
+}
+
 static void on_change(struct gn_exchange *x, struct gn_slice body)
 {
-    struct note *note = x->app;
-    if (take_note_text(note, body))
+    /* Another request may have changed or deleted the note while the body arrived. */
+    const size_t prefix = strlen("/notes/");
+    struct note *note =
+        find_note(gn_uv_app_data(x), gn_slice_of(x->request.path.data + prefix, x->request.path.len - prefix));
+    if (!may_change(x, note))
+        return;
+    if (set_note_text(note, body))
         respond_note(x, 200, note, json_of(note));
     else
         gn_middle_refuse(x, 400, "invalid note: expected a JSON object with only the string field 'text'");
@@ -145,24 +163,10 @@ static void add_note(struct gn_exchange *x, const struct gn_router_match *match)
     collect_body(x, &handler);
 }
 
-/* Returns true if the note exists and the request's preconditions hold. Otherwise sends an error response. A client
- * sends If-Match to avoid overwriting a change that it has not seen. */
-static bool may_change(struct gn_exchange *x, const struct note *note)
-{
-    if (!note)
-        gn_middle_refuse(x, 404, "note not found");
-    else if (compare_versions(x, note) != GN_CONDITION_HOLDS)
-        gn_middle_refuse(x, 412, "the note has changed since it was read");
-    else
-        return true;
-    return false;
-}
-
 static void change_note(struct gn_exchange *x, const struct gn_router_match *match)
 {
     static const struct gn_exchange_handler handler = {.on_body = on_change};
-    x->app = find_note(gn_uv_app_data(x), match->params[0]);
-    if (may_change(x, x->app))
+    if (may_change(x, find_note(gn_uv_app_data(x), match->params[0])))
         collect_body(x, &handler);
 }
 

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import socket
 import subprocess
 import tempfile
 import urllib.error
@@ -49,7 +50,12 @@ def notes_are_written_by_those_who_may_and_lost_by_nobody():
         check(ask(url + "/1", "PUT", b'{"text":"buy rice"}', If_Match=fields["ETag"], **secret)[0] == 412, "too late")
         check(ask(url, "POST", b'{"word":"x"}', **secret)[0] == 400, "not a note")
         check(json.loads(ask(url)[2]) == [{"id": 1, "text": "buy oat milk"}], "the list")
-        check(ask(url + "/1", "DELETE", **secret)[0] == 204 and ask(url + "/1")[0] == 404, "deleted")
+        with socket.create_connection(("127.0.0.1", int(url.split(":")[2].split("/")[0]))) as slow:
+            slow.sendall(b"PUT /notes/1 HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer secret\r\nExpect: 100-continue\r\nContent-Length: 12\r\n\r\n")
+            check(b" 100 " in slow.recv(1000), "the server did not ask for the body")
+            check(ask(url + "/1", "DELETE", **secret)[0] == 204 and ask(url + "/1")[0] == 404, "deleted")
+            slow.sendall(b'{"text":"x"}')
+            check(b" 404 " in slow.recv(1000), "a note that was deleted during a PUT was written")
 
 
 def a_folder_is_served_and_nothing_else():
