@@ -98,8 +98,8 @@ struct gn_exchange {
     struct gn_middle_exchange *middle; /* Middleware state, or NULL if no middleware has run. */
     void (*on_closed)(struct gn_exchange *x, bool complete);
 };
-/* Responds with a problem document (RFC 9457). `detail` must be at most 300 bytes long and must not need JSON
- * escaping. May call on_close before returning. */
+/* Responds with a problem document (RFC 9457). `detail` is UTF-8 text, and is truncated to 400
+ * bytes. May call on_close before returning. */
 GN_EXPORT void gn_exchange_refuse(struct gn_exchange *x, unsigned status, const char *detail);
 
 /* Requests the complete body, which is delivered to on_body. Call this function only inside on_request.

@@ -2,8 +2,12 @@
 #include "transport/http/exchange.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/check.h"
+#include "base/utf8.h"
+
+#define DETAIL_MAX 400U
 
 void gn_exchange_closed(struct gn_exchange *x, bool complete)
 {
@@ -22,13 +26,26 @@ void gn_exchange_take(struct gn_exchange *x)
     x->handler = &no_handler;
 }
 
+/* Copies at most DETAIL_MAX bytes of `text` as the contents of a JSON string. Control characters become spaces. */
+static void escape_detail(char out[2U * DETAIL_MAX + 1U], const char *text)
+{
+    const size_t len = gn_utf8_cut((const uint8_t *)text, strlen(text), DETAIL_MAX);
+    for (size_t i = 0; i < len; i++) {
+        if (text[i] == '"' || text[i] == '\\')
+            *out++ = '\\';
+        *out++ = (char)((unsigned char)text[i] < ' ' ? ' ' : text[i]);
+    }
+    *out = '\0';
+}
+
 void gn_exchange_refuse(struct gn_exchange *x, unsigned status, const char *detail)
 {
-    char body[512];
+    char escaped[2U * DETAIL_MAX + 1U], body[sizeof escaped + 200U];
     const struct gn_http_header type = gn_http_header_of("Content-Type", "application/problem+json");
+    escape_detail(escaped, detail);
     int len =
         snprintf(body, sizeof body, "{\"type\":\"about:blank\",\"title\":\"%s\",\"status\":%u,\"detail\":\"%s\"}\n",
-                 gn_http_reason(status), status, detail);
+                 gn_http_reason(status), status, escaped);
     GN_CHECK(len > 0 && (size_t)len < sizeof body);
     gn_exchange_respond(x, status, (struct gn_http_headers){&type, 1}, gn_slice_of(body, (size_t)len));
 }
