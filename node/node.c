@@ -397,6 +397,14 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
     return err;
 }
 
+static enum gn_err open_names(struct gn_node *n, char why[GN_WHY_MAX])
+{
+    const enum gn_err err = gn_names_new(&n->names, n->host, n->store);
+    return err ? gn_why_fail(why, err, "cannot read the names of peers and spaces in", n->dir.path,
+                             err == GN_E_VERSION ? "run the newer version" : "restore a backup")
+               : GN_OK;
+}
+
 static enum gn_err open_nat(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const char *stun[GN_CONF_VALUES_MAX];
@@ -463,6 +471,8 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
         gn_sodium_crypto_init(&n->crypto, &n->identity);
         err = open_traversal(n, why);
     }
+    if (!err)
+        err = open_names(n, why);
     if (!err)
         err = open_limits(n, why);
     if (!err)
@@ -657,6 +667,7 @@ void gn_node_free(struct gn_node *n)
     gn_host_journal_close(n->journal);
     gn_budget_free(n->budget);
     gn_memory_free(n->memory);
+    gn_names_free(n->names);
     gn_store_close(n->store);
     gn_datadir_close(&n->dir);
     gn_sodium_crypto_wipe(&n->identity);

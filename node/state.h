@@ -15,6 +15,7 @@
 #include "node/files/files.h"
 #include "node/host/bootstrap.h"
 #include "node/host/host.h"
+#include "node/names/names.h"
 #include "node/node.h"
 #include "node/spaces/spaces.h"
 #include "node/system/os_datadir.h"
@@ -49,6 +50,7 @@ struct gn_node {
     struct gn_traversal *reach;
     struct gn_files *files;
     struct gn_spaces *spaces;
+    struct gn_names *names;
     struct gn_topics *topics;
     struct gn_bootstrap *bootstrap;
     struct gn_network_monitor *monitor;

@@ -79,6 +79,7 @@ void gn_cli_sanitize(char *out, size_t cap, const char *text);
 struct gn_cli_ids {
     const char *target, *array, *member;
     const char *what, *command; /* For error messages: the kind of id, and the command that lists such ids. */
+    const char *name_kind;      /* The kind of local name that is accepted in place of an id, or NULL. */
     const char *forms;          /* The accepted forms of the argument, for error messages. */
 };
 extern const struct gn_cli_ids gn_cli_peer_ids, gn_cli_file_ids;
@@ -89,6 +90,8 @@ GN_MUST_CHECK enum gn_err gn_cli_read_id(char id[GN_ID_TEXT_LEN + 1], const char
 int gn_cli_reject_id(const char *what, const char *text, size_t len, const char *advice);
 /* Calls gn_cli_read_id, and then gn_cli_reject_id if `text` is not an id. Returns an exit code. */
 int gn_cli_require_id(char id[GN_ID_TEXT_LEN + 1], const char *text, const char *what);
+/* Fills `id` from `text`, which is an id or a name. `what` describes the argument in errors, such as "space id". */
+int gn_cli_require_id_or_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const char *what);
 /* Removes surrounding whitespace, quotes and punctuation from `text` in place, and returns the start of the result. */
 char *gn_cli_trim(char *text);
 /* Fills `id` from a complete id, or from a prefix that matches exactly one id in `among`. Returns an exit code. */

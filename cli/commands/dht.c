@@ -5,6 +5,7 @@
 
 #include "base/id.h"
 #include "cli/commands/cmd.h"
+#include "cli/commands/names.h"
 #include "cli/commands/ticket.h"
 #include "cli/commands/value.h"
 
@@ -22,9 +23,13 @@ static int resolve_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const c
             text, text);
     if (text[len] == '\0')
         return gn_cli_resolve_id(cli, id, text, &gn_cli_peer_ids);
-    if (gn_id_parse(&parsed, text, len))
-        return gn_cli_reject_id("peer id", text, len, "");
-    gn_id_print(id, &parsed);
+    int code = GN_EXIT_DONE;
+    if (gn_id_parse(&parsed, text, len) == GN_OK)
+        gn_id_print(id, &parsed);
+    else
+        code = gn_cli_find_name(cli, id, gn_slice_of(text, len), "peer");
+    if (code)
+        return code == GN_EXIT_NOT_FOUND ? gn_cli_reject_id("peer id", text, len, "") : code;
     json_t *request = json_pack("{s:s}", "address", text);
     char target[48] = "/v1/peers";
     if (cli->timeout_us)
@@ -34,7 +39,7 @@ static int resolve_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const c
     if (!body)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid peer '%.80s': expected UTF-8 text", text);
     struct gn_rpc_request connect = {.method = "POST", .target = target, .body = gn_slice_str(body)};
-    int code = gn_cli_request(cli, &connect, GN_CLI_LOOKUP_TIMEOUT, NULL, NULL);
+    code = gn_cli_request(cli, &connect, GN_CLI_LOOKUP_TIMEOUT, NULL, NULL);
     free(body);
     return code;
 }
@@ -144,8 +149,9 @@ static int cmd_find(struct gn_cli *cli)
     struct find_state f = {.cli = cli};
     char body[256], target[GN_ID_TEXT_LEN + 1];
     const char *want = gn_cli_value(cli, "want");
-    if (gn_cli_require_id(target, cli->args[0], "id or key"))
-        return GN_EXIT_USAGE;
+    const int invalid = gn_cli_require_id_or_name(cli, target, cli->args[0], "id or key");
+    if (invalid)
+        return invalid;
     if (want && strcmp(want, "nodes") != 0 && strcmp(want, "value") != 0 && strcmp(want, "providers") != 0 &&
         strcmp(want, "public-providers") != 0)
         return gn_cli_fail(GN_EXIT_USAGE,

@@ -7,6 +7,8 @@
 #include "base/units.h"
 #include "cli/commands/cmd.h"
 #include "cli/commands/kv_bulk.h"
+#include "cli/commands/kv_file.h"
+#include "cli/commands/names.h"
 #include "cli/commands/ticket.h"
 #include "cli/commands/value.h"
 #include "cli/term/table.h"
@@ -21,7 +23,31 @@ static const char *ticket_of(struct gn_cli *cli)
     return space && strncmp(space, TICKET, strlen(TICKET)) == 0 ? space : NULL;
 }
 
-/* Builds the API path for `key`, which may have the form SPACE/KEY. If `key` is NULL, builds the path of the space. */
+/* If --space is missing and the first argument has the form SPACE/REST, turns SPACE into the value of --space. SPACE is
+ * an id or a local name. If `is_prefix` is true, an id is also accepted without the slash. Returns an exit code. */
+static int split_space_argument(struct gn_cli *cli, bool is_prefix)
+{
+    static const struct gn_cli_option option = {.name = "space"};
+    char id[GN_ID_TEXT_LEN + 1U];
+    struct gn_id parsed;
+    if (cli->args_len == 0 || gn_cli_value(cli, "space") || cli->given_len == GN_CLI_GIVEN_MAX)
+        return GN_EXIT_DONE;
+    char *argument = cli->args[0];
+    const size_t len = strcspn(argument, "/");
+    const bool has_slash = argument[len] == '/', is_id = gn_id_parse(&parsed, argument, len) == GN_OK;
+    if (!has_slash && !(is_id && is_prefix))
+        return GN_EXIT_DONE;
+    const int code = is_id ? GN_EXIT_DONE : gn_cli_find_name(cli, id, gn_slice_of(argument, len), NULL);
+    if (code)
+        return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+    argument[len] = '\0';
+    cli->args[0] = argument + len + has_slash;
+    cli->given[cli->given_len].option = &option;
+    cli->given[cli->given_len++].value = argument;
+    return GN_EXIT_DONE;
+}
+
+/* Builds the API path for `key`, which may have the form ID/KEY. If `key` is NULL, builds the path of the space. */
 static int kv_target(struct gn_cli *cli, struct gn_rpc_target *target, const char *key)
 {
     const char *space = gn_cli_value(cli, "space");
@@ -38,8 +64,9 @@ static int kv_target(struct gn_cli *cli, struct gn_rpc_target *target, const cha
         key += GN_ID_TEXT_LEN + 1U;
     }
     if (space && strcmp(space, "own") != 0 && space != named) {
-        if (gn_cli_require_id(named, space, "space id"))
-            return GN_EXIT_USAGE;
+        const int code = gn_cli_require_id_or_name(cli, named, space, "space id");
+        if (code)
+            return code;
         space = named;
     }
     if (key && !*key)
@@ -153,7 +180,9 @@ static int cmd_kv_put(struct gn_cli *cli)
         return gn_cli_fail(
             GN_EXIT_USAGE,
             "kv put: missing argument: expected KEY [VALUE|-] or --from FILE. See 'ghostnet help kv put'");
-    int code = put_key(cli, cli->args[0], cli->args_len > 1 ? cli->args[1] : NULL, &answer);
+    int code = split_space_argument(cli, false);
+    if (!code)
+        code = put_key(cli, cli->args[0], cli->args_len > 1 ? cli->args[1] : NULL, &answer);
     if (code || !answer)
         return code;
     code = print_written(cli, answer, false);
@@ -172,7 +201,7 @@ static const struct gn_cli_option kv_put_options[] = {
     {"if-version", 0, "V", "write only if the current version is V; 0 means that the key must not exist"},
     {"wait", 0, "N",
      "wait until N nodes have stored the key (a replicated space counts this node); exit with 5 if fewer do"},
-    {"space", 0, "ID", "write to this replicated space instead of this node's own keys"},
+    {"space", 0, "SPACE", "write to this replicated space instead of this node's own keys"},
     {"from", 0, "FILE", "store the keys in FILE, or in stdin for '-', as 'kv import' does"},
     {0},
 };
@@ -194,6 +223,30 @@ const struct gn_cli_command gn_cli_cmd_kv_put = {
     .run = cmd_kv_put,
 };
 
+/* Returns the number in a response header. The number may be in quotes, as in an ETag. */
+static json_t *header_number(const struct gn_rpc_response *response, const char *name)
+{
+    struct gn_slice text;
+    uint64_t number = 0;
+    if (gn_http_headers_one(&text, response->headers, name))
+        return json_null();
+    if (text.len > 2 && text.data[0] == '"')
+        text = gn_slice_of(text.data + 1, text.len - 2);
+    return gn_http_number(&number, text) ? json_null() : json_integer((json_int_t)number);
+}
+
+/* Prints a value in the form that `kv export` uses, together with its version. */
+static int print_value_as_json(const char *key, const struct gn_rpc_response *response)
+{
+    json_t *entry = gn_kv_file_json(gn_slice_str(key), response->body);
+    const bool complete = entry && json_object_set_new(entry, "version", header_number(response, "etag")) == 0 &&
+                          json_object_set_new(entry, "expires", header_number(response, "x-ghost-expires")) == 0;
+    if (complete)
+        gn_cli_print_json(entry);
+    json_decref(entry);
+    return complete ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_FAILED, "kv get: out of memory");
+}
+
 static int get_value(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
@@ -205,6 +258,8 @@ static int get_value(struct gn_cli *cli)
         .method = "GET", .target = target.text, .headers = &header, .headers_len = ticket ? 1 : 0};
     if (!code)
         code = gn_cli_request(cli, &request, GN_CLI_LOOKUP_TIMEOUT, &response, NULL);
+    if (!code && cli->json && !gn_cli_value(cli, "output"))
+        return print_value_as_json(cli->args[0], &response);
     return code ? code : gn_cli_write_value(cli, response.body);
 }
 
@@ -221,14 +276,16 @@ static int cmd_kv_get(struct gn_cli *cli)
         cli->given[i - 1].value = ticket;
     }
     if (!code)
+        code = split_space_argument(cli, false);
+    if (!code)
         code = get_value(cli);
     free(ticket);
     return code;
 }
 
 static const struct gn_cli_option kv_get_options[] = {
-    {"space", 0, "ID",
-     "read from a replicated space (by id or ticket) or from another node (by id) instead of this node's own keys"},
+    {"space", 0, "SPACE",
+     "read from a replicated space (by id, name or ticket) or from another node instead of this node's own keys"},
     {"output", 'o', "PATH", "write to this file instead of stdout"},
     {0},
 };
@@ -237,8 +294,10 @@ const struct gn_cli_command gn_cli_cmd_kv_get = {
     .name = "kv get",
     .args = "KEY",
     .summary = "print the value of a key",
-    .help = "Writes the value of KEY to stdout. The bytes are written unchanged, also with --json, and no\n"
-            "newline is added. You can write SPACE/KEY instead of KEY --space SPACE.",
+    .help = "Writes the value of KEY to stdout. The bytes are written unchanged, and no newline is added.\n"
+            "With --json and without --output, prints an object with key, value, version and expires. A value\n"
+            "that is not text is in the field value_base64.\n\n"
+            "You can write SPACE/KEY instead of KEY --space SPACE, where SPACE is an id or a local name.",
     .options = kv_get_options,
     .args_min = 1,
     .args_max = 1,
@@ -250,22 +309,25 @@ static int cmd_kv_del(struct gn_cli *cli)
     struct gn_rpc_target target;
     struct gn_http_header header;
     char etag[32];
-    size_t headers = 0;
     json_t *answer = NULL;
-    int code = kv_target(cli, &target, cli->args[0]);
+    struct gn_rpc_request request = {.method = "DELETE", .target = target.text, .headers = &header};
+    int code = split_space_argument(cli, false);
     if (!code)
-        code = if_version(cli, &header, etag, &headers);
+        code = kv_target(cli, &target, cli->args[0]);
+    if (!code)
+        code = if_version(cli, &header, etag, &request.headers_len);
+    if (!code)
+        code = gn_cli_add_wait(cli, &target, &request);
     if (code)
         return code;
-    struct gn_rpc_request request = {
-        .method = "DELETE", .target = target.text, .headers = &header, .headers_len = headers};
     code = gn_cli_request(cli, &request, GN_CLI_LOOKUP_TIMEOUT * 2, NULL, &answer);
     return code ? code : print_written(cli, answer, true);
 }
 
 static const struct gn_cli_option kv_del_options[] = {
     {"if-version", 0, "V", "delete only if the current version is V"},
-    {"space", 0, "ID", "delete from this replicated space instead of this node's own keys"},
+    {"wait", 0, "N", "wait until N nodes have stored the deletion; exit with 5 if fewer do"},
+    {"space", 0, "SPACE", "delete from this replicated space instead of this node's own keys"},
     {0},
 };
 
@@ -348,14 +410,16 @@ static int cmd_kv_list(struct gn_cli *cli)
     const size_t width = cli->json ? 0 : gn_listing_width();
     struct gn_listing list;
     gn_listing_init(&list, columns);
-    int code = list_keys(cli, width ? &list : NULL);
+    int code = split_space_argument(cli, true);
+    if (!code)
+        code = list_keys(cli, width ? &list : NULL);
     gn_listing_print(&list, stdout, width);
     gn_listing_fini(&list);
     return code;
 }
 
 static const struct gn_cli_option kv_list_options[] = {
-    {"space", 0, "ID", "list this replicated space instead of this node's own keys"},
+    {"space", 0, "SPACE", "list this replicated space instead of this node's own keys"},
     {0},
 };
 
@@ -363,7 +427,8 @@ const struct gn_cli_command gn_cli_cmd_kv_list = {
     .name = "kv list",
     .args = "[PREFIX]",
     .summary = "list keys",
-    .help = "Lists the keys that start with PREFIX in sorted order, with version, size and time until expiry.",
+    .help = "Lists the keys that start with PREFIX in sorted order, with version, size and time until expiry.\n"
+            "You can write SPACE/ or SPACE/PREFIX instead of --space SPACE.",
     .options = kv_list_options,
     .args_max = 1,
     .run = cmd_kv_list,
@@ -400,16 +465,16 @@ static enum gn_err on_change(void *data, struct gn_slice line)
 static int cmd_kv_watch(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
-    const char *space = gn_cli_value(cli, "space"), *after = gn_cli_value(cli, "after");
-    char id[GN_ID_TEXT_LEN + 1] = "own";
-    if (space && strcmp(space, "own") != 0 && gn_cli_require_id(id, space, "space id"))
-        return GN_EXIT_USAGE;
+    const char *after = gn_cli_value(cli, "after");
     if (after && (strspn(after, "0123456789") != strlen(after) || !*after))
         return gn_cli_fail(GN_EXIT_USAGE,
                            "invalid --after '%.40s': expected a cursor number, or 0 to start from the beginning",
                            after);
-    gn_rpc_target_init(&target, "/v1/kv/");
-    gn_rpc_target_segment(&target, gn_slice_str(id));
+    int code = split_space_argument(cli, true);
+    if (!code)
+        code = kv_target(cli, &target, NULL);
+    if (code)
+        return code;
     gn_rpc_target_raw(&target, "/watch");
     if (cli->args_len)
         gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
@@ -427,7 +492,7 @@ static int cmd_kv_watch(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option kv_watch_options[] = {
-    {"space", 0, "ID", "watch this replicated space instead of this node's own keys"},
+    {"space", 0, "SPACE", "watch this replicated space instead of this node's own keys"},
     {"after", 0, "CURSOR", "resume after this cursor; 0 prints all existing keys first"},
     {0},
 };
@@ -451,7 +516,7 @@ static int cmd_kv_import(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option kv_import_options[] = {
-    {"space", 0, "ID", "write to this replicated space instead of this node's own keys"},
+    {"space", 0, "SPACE", "write to this replicated space instead of this node's own keys"},
     {"ttl", 0, "T", "time until the keys expire, from 1s to 48h, unless the file sets a time"},
     {"wait", 0, "N", "wait until N nodes have stored each batch; exit with 5 if fewer do"},
     {0},
@@ -474,11 +539,12 @@ const struct gn_cli_command gn_cli_cmd_kv_import = {
 
 static int cmd_kv_export(struct gn_cli *cli)
 {
-    return gn_cli_kv_export(cli, cli->args_len ? cli->args[0] : "", kv_target);
+    const int code = split_space_argument(cli, true);
+    return code ? code : gn_cli_kv_export(cli, cli->args_len ? cli->args[0] : "", kv_target);
 }
 
 static const struct gn_cli_option kv_export_options[] = {
-    {"space", 0, "ID", "export this replicated space instead of this node's own keys"},
+    {"space", 0, "SPACE", "export this replicated space instead of this node's own keys"},
     {"format", 0, "FORMAT", "jsonl for JSON Lines (the default), or env for KEY=VALUE lines"},
     {0},
 };

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "cli/commands/cmd.h"
+#include "cli/commands/names.h"
+#include "node/names/names.h"
 
 #define PREFIX_MIN 6U /* Six characters are 30 bits, so collisions among thousands of ids are rare. */
 
@@ -12,7 +14,8 @@ const struct gn_cli_ids gn_cli_peer_ids = {.target = "/v1/peers",
                                            .member = "id",
                                            .what = "peer",
                                            .command = "peers",
-                                           .forms = "ID@HOST:PORT, an id of 52 characters"};
+                                           .name_kind = "peer",
+                                           .forms = "a local name, ID@HOST:PORT, an id of 52 characters"};
 const struct gn_cli_ids gn_cli_file_ids = {.target = "/v1/files",
                                            .array = "files",
                                            .member = "root",
@@ -89,11 +92,26 @@ int gn_cli_require_id(char id[GN_ID_TEXT_LEN + 1], const char *text, const char 
     return gn_cli_read_id(id, text) ? gn_cli_reject_id(what, text, strlen(text), "") : GN_EXIT_DONE;
 }
 
+int gn_cli_require_id_or_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const char *what)
+{
+    if (gn_cli_read_id(id, text) == GN_OK)
+        return GN_EXIT_DONE;
+    const int code = gn_cli_find_name(cli, id, gn_slice_str(text), NULL);
+    if (code != GN_EXIT_NOT_FOUND)
+        return code;
+    return gn_cli_reject_id(what, text, strlen(text),
+                            gn_names_is_valid(gn_slice_str(text)) ? "No peer or space has this name either" : "");
+}
+
 int gn_cli_resolve_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const struct gn_cli_ids *among)
 {
     const size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz234567");
     if (gn_cli_read_id(id, text) == GN_OK)
         return GN_EXIT_DONE;
+    const int code =
+        among->name_kind ? gn_cli_find_name(cli, id, gn_slice_str(text), among->name_kind) : GN_EXIT_NOT_FOUND;
+    if (code != GN_EXIT_NOT_FOUND)
+        return code;
     /* A prefix that was copied from a listing may end in an ellipsis. */
     if (len >= PREFIX_MIN && len < GN_ID_TEXT_LEN && (!text[len] || strcmp(text + len, "\u2026") == 0))
         return complete_short_id(cli, id, text, (int)len, among);

@@ -9,27 +9,18 @@
 #include "base/id.h"
 #include "base/os_clock.h"
 #include "base/units.h"
-#include "cli/commands/cmd.h"
+#include "cli/commands/names.h"
 #include "cli/commands/ticket.h"
 #include "cli/term/progress.h"
 #include "cli/term/table.h"
 #include "rpc/api/spaces.h"
+#include "rpc/json/json.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(15)
 #define LEAVE_TIMEOUT GN_MINUTES(5)
 #define REVOKE_TIMEOUT GN_MINUTES(5)
 #define JOIN_IDLE_TIMEOUT GN_SECONDS(10) /* `join` stops waiting if no new key arrives for this long. */
 #define JOIN_POLL_US 50000U              /* The interval at which `join` checks the progress of the first sync. */
-
-/* Replaces `text` with the bare id that it contains, and returns an exit code. `what` names the argument in errors. */
-static int normalize_id(char *text, const char *what)
-{
-    char id[GN_ID_TEXT_LEN + 1];
-    if (gn_cli_require_id(id, text, what))
-        return GN_EXIT_USAGE;
-    memcpy(text, id, sizeof id);
-    return GN_EXIT_DONE;
-}
 
 /* ---- new, join, list ---- */
 
@@ -44,14 +35,15 @@ static void print_space(const struct gn_cli *cli, const json_t *space)
     }
     if (json_is_number(equal))
         gn_units_show_duration(ago, (gn_time_us)(json_number_value(equal) * 1000.0));
-    (void)printf("%s  %-6s %8.0f entries  %.0f of %.0f members reached, equal %s%s\n", gn_cli_text(space, "id"),
+    (void)printf("%s  %-6s %8.0f entries  %.0f of %.0f members reached, equal %s%s%s%s\n", gn_cli_text(space, "id"),
                  gn_cli_text(space, "role"), gn_cli_number(space, "entries"), gn_cli_number(space, "reached"),
-                 gn_cli_number(space, "members"), ago, json_is_number(equal) ? " ago" : "");
+                 gn_cli_number(space, "members"), ago, json_is_number(equal) ? " ago" : "",
+                 *gn_cli_text(space, "name") ? "  name=" : "", gn_cli_text(space, "name"));
     if (json_is_string(error))
         (void)printf("  ! %s\n", json_string_value(error));
 }
 
-static void list_space(struct gn_listing *l, const json_t *space)
+static void list_space(struct gn_listing *l, const json_t *space, bool named)
 {
     char ago[GN_UNITS_TEXT_MAX], equal[GN_UNITS_TEXT_MAX + 8U] = "never", entries[32], members[64];
     const json_t *since = json_object_get(space, "equal_ago_ms");
@@ -64,8 +56,9 @@ static void list_space(struct gn_listing *l, const json_t *space)
                    gn_cli_number(space, "members"));
     if (gn_cli_number(space, "members") == 0)
         (void)snprintf(members, sizeof members, "no other members");
-    const char *const cells[] = {gn_cli_text(space, "id"), gn_cli_text(space, "role"), entries, members, equal};
-    gn_listing_add(l, cells);
+    const char *const cells[] = {
+        gn_cli_text(space, "name"), gn_cli_text(space, "id"), gn_cli_text(space, "role"), entries, members, equal};
+    gn_listing_add(l, cells + !named);
 }
 
 /* Sets *found to the current state of the space `id`, or to NULL if the node is not a member. Returns an exit code. */
@@ -129,7 +122,10 @@ static json_t *wait_for_first_sync(struct gn_cli *cli, json_t *space)
 /* Joins the space of `ticket`, or creates a space if `ticket` is NULL. Prints only the id to stdout, for scripts. */
 static int create_or_join_space(struct gn_cli *cli, const char *ticket)
 {
+    const char *name = gn_cli_value(cli, "name");
     json_t *body = json_object(), *answer = NULL;
+    if (name)
+        (void)json_object_set_new(body, "name", gn_json_text(name));
     if (ticket)
         (void)json_object_set_new(body, "ticket", json_string(ticket));
     else
@@ -177,7 +173,8 @@ static int space_join(struct gn_cli *cli)
 
 static int space_list(struct gn_cli *cli)
 {
-    static const struct gn_listing_column columns[] = {{.title = "space", .id = true, .drop = 1},
+    static const struct gn_listing_column columns[] = {{.title = "name"},
+                                                       {.title = "space", .id = true, .drop = 1},
                                                        {.title = "role"},
                                                        {.title = "entries", .right = true},
                                                        {.title = "members reached", .right = true, .drop = 3},
@@ -191,11 +188,12 @@ static int space_list(struct gn_cli *cli)
                               NULL, &answer);
     if (code)
         return code;
-    gn_listing_init(&listing, columns);
+    const bool named = gn_cli_any_named(json_object_get(answer, "spaces"));
+    gn_listing_init(&listing, columns + !named);
     json_array_foreach(json_object_get(answer, "spaces"), i, space)
     {
         if (width)
-            list_space(&listing, space);
+            list_space(&listing, space, named);
         else
             print_space(cli, space);
     }
@@ -302,20 +300,21 @@ static int space_revoke(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
     struct gn_rpc_response response;
-    int code = normalize_id(cli->args[2], "writer id");
-    if (code)
-        return code;
+    char id[GN_ID_TEXT_LEN + 1];
+    const char *writer = gn_cli_read_id(id, cli->args[2]) == GN_OK ? id : cli->args[2];
+    if (!*writer)
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid writer: expected an id or a name from 'ghostnet kv space writers'");
     gn_rpc_target_init(&target, "/v1/spaces/");
     gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
     gn_rpc_target_raw(&target, "/writers/");
-    gn_rpc_target_segment(&target, gn_slice_str(cli->args[2]));
+    gn_rpc_target_segment(&target, gn_slice_str(writer));
     if (gn_cli_value(cli, "erase"))
         gn_rpc_target_query(&target, "erase", gn_slice_str("1"));
     if (gn_cli_value(cli, "force"))
         gn_rpc_target_query(&target, "force", gn_slice_str("1"));
     gn_rpc_target_query(&target, "report", gn_slice_str("1"));
-    code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, REVOKE_TIMEOUT,
-                          &response, NULL);
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text},
+                                    REVOKE_TIMEOUT, &response, NULL);
     if (code)
         return code;
     /* An older node responds without a report. */
@@ -350,14 +349,32 @@ static int space_leave(struct gn_cli *cli)
     return code;
 }
 
-static const struct {
+static int space_name(struct gn_cli *cli)
+{
+    return gn_cli_set_name(cli, cli->args[1], cli->args[2], "space");
+}
+
+static int space_unname(struct gn_cli *cli)
+{
+    return gn_cli_remove_name(cli, cli->args[1], "space");
+}
+
+static const struct action {
     const char *name, *args;
-    int args_len; /* The number of arguments after the action. Except for `join`, the first is a space id. */
+    int args_len;        /* The number of arguments after the action. */
+    int space_arg;       /* The index of the argument that is a space's id or name, or 0. */
+    const char *options; /* The options that apply to the action. */
     int (*run)(struct gn_cli *cli);
 } actions[] = {
-    {"new", "", 0, space_new},          {"join", " TICKET|-", 1, space_join}, {"list", "", 0, space_list},
-    {"export", " ID", 1, space_export}, {"writers", " ID", 1, space_writers}, {"revoke", " ID WRITER", 2, space_revoke},
-    {"leave", " ID", 1, space_leave},
+    {"new", "", 0, 0, "public sealed name", space_new},
+    {"join", " TICKET|-", 1, 0, "name", space_join},
+    {"list", "", 0, 0, "", space_list},
+    {"export", " ID", 1, 1, "write owner keep name", space_export},
+    {"writers", " ID", 1, 1, "", space_writers},
+    {"revoke", " ID WRITER", 2, 1, "erase force", space_revoke},
+    {"leave", " ID", 1, 1, "", space_leave},
+    {"name", " NAME ID", 2, 2, "", space_name},
+    {"unname", " NAME", 1, 0, "", space_unname},
 };
 
 const char *gn_cli_space_action(size_t index)
@@ -385,6 +402,30 @@ static int report_unknown_action(const char *word)
     return gn_cli_fail(GN_EXIT_USAGE, "kv space: unknown action '%.40s': expected %s", word, choices.text);
 }
 
+static void warn_about_ignored_options(const struct gn_cli *cli, const struct action *action)
+{
+    for (size_t i = 0; i < cli->given_len; i++)
+        if (!strstr(action->options, cli->given[i].option->name))
+            gn_cli_say(cli, "warning: --%s has no effect on 'kv space %s'", cli->given[i].option->name, action->name);
+    if (action->run == space_export && gn_cli_value(cli, "name") && !gn_cli_value(cli, "write"))
+        gn_cli_say(cli, "warning: --name has no effect without --write");
+}
+
+static int run_action(struct gn_cli *cli, const struct action *action)
+{
+    char id[GN_ID_TEXT_LEN + 1];
+    warn_about_ignored_options(cli, action);
+    if (action->space_arg == 0)
+        return action->run(cli);
+    char *given = cli->args[action->space_arg];
+    int code = gn_cli_require_id_or_name(cli, id, given, "space id");
+    cli->args[action->space_arg] = id;
+    if (!code)
+        code = action->run(cli);
+    cli->args[action->space_arg] = given;
+    return code;
+}
+
 static int cmd_kv_space(struct gn_cli *cli)
 {
     for (size_t i = 0; i < GN_ARRAY_LEN(actions); i++) {
@@ -393,8 +434,7 @@ static int cmd_kv_space(struct gn_cli *cli)
         if (cli->args_len != 1 + actions[i].args_len)
             return gn_cli_fail(GN_EXIT_USAGE, "wrong number of arguments: expected 'ghostnet kv space %s%s'",
                                actions[i].name, actions[i].args);
-        int code = actions[i].args_len > 0 && actions[i].run != space_join ? normalize_id(cli->args[1], "space id") : 0;
-        return code ? code : actions[i].run(cli);
+        return run_action(cli, &actions[i]);
     }
     return report_unknown_action(cli->args[0]);
 }
@@ -406,7 +446,7 @@ static const struct gn_cli_option kv_space_options[] = {
     {"owner", 0, NULL, "with export: create a ticket with full ownership, to move or back up the space"},
     {"keep", 0, NULL,
      "with export: create a storage-only ticket, which lets an untrusted node store a sealed space but not read it"},
-    {"name", 0, "NAME", "with export --write: the writer's name, which 'kv space writers' shows"},
+    {"name", 0, "NAME", "with new or join: a local name for the space; with export --write: the writer's name"},
     {"erase", 0, NULL, "with revoke: also remove every entry that the writer has written"},
     {"force", 0, NULL,
      "with revoke: proceed even if no member is reachable; entries that exist only on the writer's node are lost"},
@@ -424,8 +464,10 @@ const struct gn_cli_command gn_cli_cmd_kv_space = {
             "  list               list this node's spaces and their sync state\n"
             "  export ID          print a ticket that lets another node join; read-only unless you pass --write\n"
             "  writers ID         list the writers of a space\n"
-            "  revoke ID WRITER   remove a writer's permission to write\n"
+            "  revoke ID WRITER   remove a writer's permission to write; WRITER is an id or a name\n"
             "  leave ID           delete this node's replica; the other members keep their replicas\n"
+            "  name NAME ID       give a space a local name, which you can then use in place of its id\n"
+            "  unname NAME        remove a name\n"
             "To use a space, pass --space ID to 'kv put', 'kv get', 'kv del', 'kv list' and 'kv watch'.",
     .options = kv_space_options,
     .args_min = 1,

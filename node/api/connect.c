@@ -337,12 +337,14 @@ void gn_api_reach(void *node, struct gn_api_call *call, const struct gn_api_reac
     c->timer.data = c;
     call->work = c;
     call->cancel = on_cancel;
-    const enum gn_err err = read_peer(c, req->peer, &later);
+    char expanded[GN_NAMES_ADDRESS_MAX];
+    const enum gn_err err = read_peer(c, gn_names_expand_peer(n->names, expanded, req->peer), &later);
     if (err == GN_E_NOT_FOUND)
         gn_api_fail(end_attempt(c), GN_E_INVALID,
                     "the link contains no peer address. Use 'ghostnet fetch' to search for providers of the file");
     else if (err)
-        gn_api_fail(end_attempt(c), GN_E_INVALID, "invalid peer: expected an id, ID@HOST:PORT, HOST:PORT or a link");
+        gn_api_fail(end_attempt(c), GN_E_INVALID,
+                    "invalid peer: expected an id, ID@HOST:PORT, HOST:PORT, a link or a local name");
     else if (!later)
         start_attempt(c);
 }

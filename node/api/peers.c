@@ -233,7 +233,9 @@ void gn_api_peer_connect(void *node, struct gn_api_call *call, const struct gn_a
     c->node = node;
     c->call = call;
     gn_time_us timeout = GN_SECONDS(req->timeout_s ? req->timeout_s : CONNECT_TIMEOUT_S);
-    enum gn_err err = gn_bootstrap_peer(c->node->bootstrap, req->address, timeout, on_joined, c);
+    char expanded[GN_NAMES_ADDRESS_MAX];
+    const char *address = gn_names_expand_peer(c->node->names, expanded, req->address);
+    enum gn_err err = gn_bootstrap_peer(c->node->bootstrap, address, timeout, on_joined, c);
     if (err) {
         free(c);
         gn_api_fail(call, err, "invalid address: expected ID@HOST:PORT or HOST:PORT");

@@ -38,7 +38,12 @@ void gn_api_space_revoke(void *node, struct gn_api_call *call, const struct gn_a
 
 static void space_leave(void *node, struct gn_api_call *call, const struct gn_id *space)
 {
-    gn_spaces_leave(spaces_of(node), call, space);
+    struct gn_node *n = node;
+    const struct gn_id id = *space;
+    const bool was_member = gn_spaces_has(n->spaces, &id);
+    gn_spaces_leave(n->spaces, call, &id);
+    if (was_member && !gn_spaces_has(n->spaces, &id))
+        (void)!gn_names_remove(n->names, &id); /* If this fails, the name stays listed and can be removed later. */
 }
 
 void gn_api_kv_watch(void *node, struct gn_api_call *call, const struct gn_api_kv_watch *req)

@@ -13,6 +13,7 @@
 #include "base/slice.h"
 #include "rpc/api/call.h"
 #include "rpc/api/metrics.h"
+#include "rpc/api/names.h"
 
 /* Every operation has one row, in one of four forms. A result type of void means that the result is NULL.
  *
@@ -104,7 +105,17 @@
     REQUEST(kv_batch, struct gn_api_kv_batch, struct gn_api_kv_batch_result) \
     /* Stores a key, reports one struct gn_api_kv_value, and renews the key until the call is cancelled. Then deletes \
      * the key and fails with GN_E_CANCELLED. Fails with GN_E_CONFLICT if another write replaces the key. */ \
-    REQUEST(kv_hold, struct gn_api_kv_write, void)
+    REQUEST(kv_hold, struct gn_api_kv_write, void) \
+    PLAIN(names, struct gn_api_names) \
+    REQUEST(name_set, struct gn_api_name, struct gn_api_name) \
+    REQUEST(name_remove, struct gn_slice, void) \
+    /* Looks up a local name. Returns false if no peer or space has the name. */ \
+    DIRECT(name_find, bool, (void *self, struct gn_api_name *out, struct gn_slice name)) \
+    /* Returns the local name of an id, or an empty slice. The result is valid until the names change. */ \
+    DIRECT(name_of, struct gn_slice, (void *self, const struct gn_id *id)) \
+    REQUEST(space_add, struct gn_api_space_add, struct gn_api_space) \
+    /* Finds a writer by name. Returns GN_E_NOT_FOUND, or GN_E_INVALID if several writers have the name. */ \
+    DIRECT(writer_find, enum gn_err, (void *self, struct gn_id *out, const struct gn_id *space, struct gn_slice name))
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

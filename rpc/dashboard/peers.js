@@ -3,6 +3,7 @@
 import * as api from "./api.js";
 import { h, text, attribute, act, copyButton, field, toast } from "./dom.js";
 import { ago, count, ms, short } from "./format.js";
+import { renameButton } from "./names.js";
 import { Ring, legend } from "./ring.js";
 import { Table } from "./table.js";
 import { state, watch, repeat, since, loadPeers } from "./state.js";
@@ -26,11 +27,11 @@ function actions(peer) {
     await api.ask("DELETE", `/v1/peers/${peer.id}`);
     toast(`Forgot ${short(peer.id)}. The peer is added again if it contacts this node.`);
   }));
-  return h("span", { class: "actions" }, ping, peer.in_table && forget, copyButton(`${peer.id}@${peer.address}`, "the peer's address", "Copy address"));
+  return h("span", { class: "actions" }, ping, renameButton("peer", peer, loadPeers), peer.in_table && forget, copyButton(`${peer.id}@${peer.address}`, "the peer's address", "Copy address"));
 }
 
 function connectForm() {
-  const address = h("input", { type: "text", required: true, spellcheck: "false", autocomplete: "off", placeholder: "ID or ID@HOST:PORT" });
+  const address = h("input", { type: "text", required: true, spellcheck: "false", autocomplete: "off", placeholder: "Name, ID or ID@HOST:PORT" });
   const button = h("button", {}, "Connect");
   return h("form", { class: "line", onsubmit: act(button, async () => {
     const peer = await api.ask("POST", "/v1/connect", { peer: address.value.trim() });
@@ -46,14 +47,14 @@ export default {
     const ring = new Ring("The key space with this node and its peers. The table lists the same peers."), total = h("strong"), under = h("span");
     ring.middle.append(total, under);
     const table = new Table("Known peers", [
-      { name: "Peer", sort: (p) => p.id, cell: (p) => h("code", { title: p.id }, short(p.id)), stamp: (p) => p.id },
+      { name: "Peer", sort: (p) => p.name ?? p.id, cell: (p) => h("code", { title: p.id }, p.name ?? short(p.id)), stamp: (p) => p.id + p.name },
       { name: "Address", sort: (p) => p.address, cell: (p) => p.address },
       { name: "State", sort: wordOf, cell: wordOf },
       { name: "Round trip", kind: "number", sort: (p) => p.rtt_ms ?? 1e9, cell: (p) => ms(p.rtt_ms) },
       { name: "Path", sort: pathOf, cell: pathOf },
       { name: "Last seen", kind: "number extra", sort: (p) => p.seen_ago_ms ?? 1e15, cell: (p) => ago(p.seen_ago_ms === null ? null : p.seen_ago_ms + since(p.asked)) },
       { name: "Shared bits", kind: "number extra", sort: (p) => -p.common_bits, cell: (p) => p.common_bits },
-      { name: "", cell: actions, stamp: (p) => p.id + p.address + p.in_table },
+      { name: "", cell: actions, stamp: (p) => p.id + p.address + p.in_table + p.name },
     ], (p) => p.id, "cards");
     table.by = 3;
     const filter = h("input", { type: "search", oninput: () => show(), spellcheck: "false" });
@@ -68,9 +69,9 @@ export default {
     }
     function show() {
       const peers = [...state.peers.values()], wanted = filter.value.trim().toLowerCase();
-      const found = peers.filter((p) => `${p.id} ${p.address} ${wordOf(p)} ${pathOf(p)}`.includes(wanted));
+      const found = peers.filter((p) => `${p.id} ${p.name?.toLowerCase() ?? ""} ${p.address} ${wordOf(p)} ${pathOf(p)}`.includes(wanted));
       if (state.node) ring.setOwn(state.node.id);
-      ring.setDots(peers.map((p) => ({ id: p.id, kind: kindOf(p), title: `${short(p.id)}, ${p.address}, ${ms(p.rtt_ms)}` })), point);
+      ring.setDots(peers.map((p) => ({ id: p.id, kind: kindOf(p), title: `${p.name ?? short(p.id)}, ${p.address}, ${ms(p.rtt_ms)}` })), point);
       ring.setBows(peers.length <= 80 ? peers.filter((p) => p.state === "good") : peers.filter((p) => p.connected));
       table.show(found);
       text(total, peers.length.toLocaleString("en"));

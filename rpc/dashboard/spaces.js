@@ -5,6 +5,7 @@ import { Changes } from "./changes.js";
 import { h, text, attribute, act, copyButton, field, toast } from "./dom.js";
 import { ago, short } from "./format.js";
 import { keys } from "./keys.js";
+import { renameButton } from "./names.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
 
@@ -12,16 +13,21 @@ const ROLES = { owner: "owner", writer: "writer", reader: "reader", keeper: "sto
 
 function newForms(onNew) {
   const make = h("button", { type: "button" }, "New space");
+  const name = h("input", { type: "text", spellcheck: "false", autocomplete: "off" });
+  async function add(request) {
+    onNew(await api.ask("POST", "/v1/spaces", { ...request, ...(name.value.trim() && { name: name.value.trim() }) }));
+    name.value = "";
+  }
   const kind = h("select", {}, h("option", { value: "" }, "Members only"), h("option", { value: "public" }, "Anyone can read"),
     h("option", { value: "sealed" }, "Members only, encrypted on disk"));
   make.addEventListener("click", act(make, async () => {
-    onNew(await api.ask("POST", "/v1/spaces", kind.value ? { [kind.value]: true } : {}));
+    await add(kind.value ? { [kind.value]: true } : {});
     toast("Created a space. Create a ticket to invite other nodes.");
   }));
   const ticket = h("input", { type: "text", required: true, spellcheck: "false", autocomplete: "off", placeholder: "ghostspace:…" });
   const join = h("button", {}, "Join");
-  return h("div", { class: "tools" }, h("form", { class: "line", onsubmit: act(join, async () => {
-    onNew(await api.ask("POST", "/v1/spaces", { ticket: ticket.value.trim() }));
+  return h("div", { class: "tools" }, field("Local name (optional)", name), h("form", { class: "line", onsubmit: act(join, async () => {
+    await add({ ticket: ticket.value.trim() });
     ticket.value = "";
     toast("Joined the space. Its keys will arrive when a member responds.");
   }) }, field("Join with a ticket", ticket), join), h("div", { class: "line" }, field("Access", kind), make));
@@ -93,7 +99,7 @@ class View {
       this.onLeft();
     }));
     const who = writers(space);
-    this.element.replaceChildren(h("h2", {}, "Keys of ", h("code", {}, short(space.id))),
+    this.element.replaceChildren(h("h2", {}, "Keys of ", h("code", {}, space.name ?? short(space.id))),
       ...(closed ? [h("p", {}, "The space is sealed. This node stores the encrypted entries for other members and cannot read them.")] : [this.table.element, changes.element]),
       inviteForm(space, who.load), who.element, h("p", {}, leave));
   }
@@ -112,12 +118,13 @@ export default {
     let spaces = [], chosen = null;
     const view = new View(() => load(null));
     const table = new Table("Spaces", [
-      { name: "Space", sort: (s) => s.id, stamp: (s) => s.id, cell: (s) => h("button", { type: "button", class: "quiet", title: s.id, onclick: () => choose(s.id) }, h("code", {}, short(s.id))) },
+      { name: "Space", sort: (s) => s.name ?? s.id, stamp: (s) => s.id + s.name, cell: (s) => h("button", { type: "button", class: "quiet", title: s.id, onclick: () => choose(s.id) }, h("code", {}, s.name ?? short(s.id))) },
       { name: "Role", sort: (s) => s.role, cell: (s) => ROLES[s.role] },
       { name: "Entries", kind: "number", sort: (s) => -s.entries, cell: (s) => s.entries.toLocaleString("en") },
       { name: "Members reached", kind: "number extra", sort: (s) => -s.reached, cell: (s) => `${s.reached} of ${s.members}` },
       { name: "Last synced", kind: "number extra", sort: (s) => s.equal_ago_ms ?? 1e15, cell: (s) => ago(s.equal_ago_ms) },
       { name: "", kind: "most", cell: (s) => s.trouble ?? "" },
+      { name: "", cell: (s) => renameButton("space", s, load), stamp: (s) => s.id + s.name },
     ], (s) => s.id);
     table.onRow = (tr, space) => tr.classList.toggle("pointed", space.id === chosen);
     const none = h("p", { class: "empty", hidden: true }, "No spaces yet. A space is a set of keys that is replicated on several nodes. Writers can change keys even while offline, and the replicas sync when they reconnect.");

@@ -57,10 +57,11 @@ struct gn_json_field {
     enum gn_json_null null;
     bool optional;
     bool ms;
-    const char *choices;      /* The allowed values, as "a|b|c". An enum member holds the index of its value. */
-    const char *schema;       /* The name under which OpenAPI lists `choices`. */
-    const char *zero_word;    /* A word that a client may send in place of the all-zero id. */
-    size_t max;               /* Maximum bytes of a text query parameter, or maximum elements of a list in a request. */
+    const char *choices;   /* The allowed values, as "a|b|c". An enum member holds the index of its value. */
+    const char *schema;    /* The name under which OpenAPI lists `choices`. */
+    const char *zero_word; /* A word that a client may send in place of the all-zero id. */
+    bool peer_name; /* A path parameter accepts a peer's local name. A parameter called "space" always accepts names. */
+    size_t max;     /* Maximum bytes of a text query parameter, or maximum elements of a list in a request. */
     uint64_t default_number;  /* Value of an integer or boolean that the request omits. */
     const char *default_text; /* Value of a string that the request omits. */
     /* Replaces the standard conversion to JSON. Returns a new reference, or NULL if memory runs out. */

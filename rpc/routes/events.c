@@ -67,8 +67,10 @@ static void on_event(struct gn_rpc_task *t, const void *part)
     GN_CHECK(e->type < GN_ARRAY_LEN(types));
     /* A hop uses two members of the union, so its table describes the entire event. */
     const void *data = e->type == GN_API_LOOKUP_HOP ? (const void *)e : (const void *)&e->u;
-    gn_rpc_feed_send(t, types[e->type].name, e->at_ms,
-                     e->type == GN_API_LOG ? json_loads(e->u.log, 0, NULL) : gn_json_write(types[e->type].table, data));
+    json_t *doc = e->type == GN_API_LOG ? json_loads(e->u.log, 0, NULL) : gn_json_write(types[e->type].table, data);
+    if (types[e->type].table == gn_rpc_peer_json)
+        gn_rpc_name_add(t, doc);
+    gn_rpc_feed_send(t, types[e->type].name, e->at_ms, doc);
 }
 
 static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail)

@@ -1,10 +1,15 @@
 /* rpc/routes/find.c - the route for DHT lookups. */
 #include "rpc/routes/common.h"
 
-static GN_JSON_TABLE(find_json, struct gn_api_find, NULL, GN_FIELD(target), GN_FIELD(explain, GN_OPTIONAL),
-                     GN_FIELD(secure, GN_OPTIONAL),
-                     GN_FIELD(want, GN_OPTIONAL, .choices = "nodes|value|providers|public-providers",
-                              .default_text = "nodes"));
+struct find_request {
+    struct gn_slice target; /* An id, a record key or the local name of a peer. */
+    struct gn_api_find find;
+};
+
+static GN_JSON_TABLE(find_json, struct find_request, NULL, GN_FIELD(target),
+                     GN_FIELD_AS("explain", find.explain, GN_OPTIONAL), GN_FIELD_AS("secure", find.secure, GN_OPTIONAL),
+                     GN_FIELD_AS("want", find.want, GN_OPTIONAL, .choices = "nodes|value|providers|public-providers",
+                                 .default_text = "nodes"));
 
 GN_JSON_TABLE(gn_rpc_hop_json, struct gn_api_hop, "Hop", GN_FIELD(seq, GN_OPTIONAL), GN_FIELD(round),
               GN_FIELD_AS("at_ms", at_us, GN_AS_MS), GN_RPC_CONTACT_FIELDS(peer), GN_FIELD(common_bits),
@@ -26,13 +31,17 @@ static GN_JSON_TABLE(found_json, struct gn_api_found, "Found", GN_FIELD(target),
 
 static void begin_find(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_find *req = request;
-    gn_rpc_request_run(t, req, req->explain);
+    struct find_request *req = request;
+    if (gn_rpc_request_peer(t, &req->find.target, req->target))
+        gn_rpc_request_run(t, &req->find, req->find.explain);
+    else
+        gn_rpc_task_fail(t, GN_E_INVALID,
+                         "invalid field \"target\": expected 52 base32 characters, or a peer's local name");
 }
 
 const struct gn_rpc_route gn_rpc_find_routes[] = {
-    {GN_HTTP_POST, "/v1/dht/find", "Look up the nodes closest to a target",
-     GN_RPC_PLAIN(dht_find, find_json, found_json), .part_name = "hop", .part = gn_rpc_hop_json, .parts_name = "hops",
+    {GN_HTTP_POST, "/v1/dht/find", "Look up the nodes closest to a target", .op = GN_RPC_OP(dht_find),
+     .request = find_json, .response = found_json, .part_name = "hop", .part = gn_rpc_hop_json, .parts_name = "hops",
      .begin = begin_find},
     {.pattern = NULL},
 };

@@ -100,9 +100,22 @@ static void on_value(struct gn_rpc_task *t, const void *result)
     gn_rpc_task_bytes(t, unchanged ? 304 : 200, unchanged ? gn_slice_of(NULL, 0) : v->value, h.items, 2);
 }
 
+/* Users often expect a key without a space to be shared between nodes, so the error explains that it is not. */
+static void on_own_key_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail)
+{
+    char why[GN_API_DETAIL_MAX];
+    (void)snprintf(why, sizeof why,
+                   "%.90s. Without a space, a key belongs to the node that wrote it. Use --space with that node's id, "
+                   "or with a space from 'kv space new'",
+                   detail ? detail : gn_err_text(err));
+    gn_rpc_task_fail(t, err, err == GN_E_NOT_FOUND ? why : detail);
+}
+
 static void begin_get(struct gn_rpc_task *t, void *request)
 {
     const struct gn_api_kv_key *req = request;
+    if (gn_id_is_zero(&req->space))
+        t->on_fail = on_own_key_failed;
     /* "watch" is also a valid key, so the request is a watch only if the client requests a stream. */
     if (gn_http_slice_is(req->key, "watch") && (t->lines || t->x->request.tunnel.len > 0))
         gn_rpc_watch_begin(t);

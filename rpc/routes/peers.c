@@ -9,8 +9,8 @@ static json_t *write_relay(const void *member)
     return gn_id_is_zero(&relay->id) ? json_null() : gn_json_write(gn_rpc_contact_json, relay);
 }
 
-GN_JSON_TABLE(gn_rpc_peer_json, struct gn_api_peer, "Peer", GN_RPC_CONTACT_FIELDS(contact), GN_FIELD(state),
-              GN_FIELD_AS("rtt_ms", rtt_us, GN_AS_MS, GN_NULL_IF_ZERO),
+GN_JSON_TABLE(gn_rpc_peer_json, struct gn_api_peer, "Peer", GN_RPC_CONTACT_FIELDS(contact), GN_RPC_NAME_FIELD,
+              GN_FIELD(state), GN_FIELD_AS("rtt_ms", rtt_us, GN_AS_MS, GN_NULL_IF_ZERO),
               GN_FIELD_AS("seen_ago_ms", seen_ago_us, GN_AS_MS, GN_NULLABLE),
               GN_FIELD_AS("known_ms", known_us, GN_AS_MS, GN_NULLABLE), GN_FIELD(common_bits), GN_FIELD(connected),
               GN_FIELD(bootstrap), GN_FIELD(in_table), GN_FIELD(path, .choices = "direct|relayed"),
@@ -22,7 +22,7 @@ static GN_JSON_TABLE(peers_json, struct gn_api_peers, NULL, GN_FIELD_LIST("peers
 static GN_JSON_TABLE(connect_json, struct gn_api_connect, NULL, GN_FIELD_AS("timeout", timeout_s, GN_IN_QUERY),
                      GN_FIELD(address));
 
-static GN_JSON_TABLE(peer_id_json, struct gn_id, NULL, GN_FIELD_SELF("id", GN_IN_PATH));
+static GN_JSON_TABLE(peer_id_json, struct gn_id, NULL, GN_FIELD_SELF("id", GN_IN_PATH, .peer_name = true));
 
 static GN_JSON_TABLE(pong_json, struct gn_api_pong, NULL, GN_RPC_CONTACT_FIELDS(contact),
                      GN_FIELD_AS("rtt_ms", rtt_us, GN_AS_MS));
@@ -54,9 +54,10 @@ static void begin_reach(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_peers_routes[] = {
-    {GN_HTTP_GET, "/v1/peers", "List the known and connected peers", GN_RPC_PLAIN(peers, gn_json_none, peers_json)},
+    {GN_HTTP_GET, "/v1/peers", "List the known and connected peers", GN_RPC_PLAIN(peers, gn_json_none, peers_json),
+     .on_result = gn_rpc_name_respond},
     {GN_HTTP_POST, "/v1/peers", "Add a peer by its address", GN_RPC_PLAIN(peer_connect, connect_json, gn_rpc_peer_json),
-     .status = 201},
+     .status = 201, .on_result = gn_rpc_name_respond},
     {GN_HTTP_DELETE, "/v1/peers/{id}", "Remove a peer from the routing table",
      GN_RPC_PLAIN(peer_forget, peer_id_json, gn_json_none), .status = 204},
     {GN_HTTP_POST, "/v1/peers/{id}/ping", "Ping a peer", GN_RPC_PLAIN(peer_ping, peer_id_json, pong_json)},

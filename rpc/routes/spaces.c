@@ -11,7 +11,7 @@ static json_t *write_mark(const void *object)
     return json_sprintf("%016" PRIx64, space->mark);
 }
 
-static GN_JSON_TABLE(space_json, struct gn_api_space, "Space", GN_FIELD(id),
+static GN_JSON_TABLE(space_json, struct gn_api_space, "Space", GN_FIELD(id), GN_RPC_NAME_FIELD,
                      GN_FIELD(role, .choices = "owner|writer|reader|keeper"), GN_FIELD_AS("public", is_public),
                      GN_FIELD_AS("sealed", is_sealed), GN_FIELD(entries),
                      GN_FIELD_COMPUTED("mark", GN_TYPE_STRING, .write = write_mark), GN_FIELD(members),
@@ -22,22 +22,21 @@ static GN_JSON_TABLE(spaces_json, struct gn_api_spaces, NULL, GN_FIELD_LIST("spa
 
 static GN_JSON_TABLE(space_id_json, struct gn_id, NULL, GN_FIELD_SELF("space", GN_IN_PATH));
 
-struct add_request {
-    struct gn_api_space_join join;
-    struct gn_api_space_new create;
-};
-
-static GN_JSON_TABLE(add_json, struct add_request, NULL, GN_FIELD_AS("ticket", join.ticket, GN_OPTIONAL),
-                     GN_FIELD_AS("public", create.is_public, GN_OPTIONAL),
-                     GN_FIELD_AS("sealed", create.is_sealed, GN_OPTIONAL));
+static GN_JSON_TABLE(add_json, struct gn_api_space_add, NULL, GN_FIELD(ticket, GN_OPTIONAL),
+                     GN_FIELD_AS("public", is_public, GN_OPTIONAL), GN_FIELD_AS("sealed", is_sealed, GN_OPTIONAL),
+                     GN_FIELD(name, GN_OPTIONAL));
 
 static void begin_add(struct gn_rpc_task *t, void *request)
 {
-    const struct add_request *req = request;
-    if (req->join.ticket)
-        GN_RPC_CALL(t, space_join, &req->join, gn_rpc_respond, NULL);
+    const struct gn_api_space_add *req = request;
+    const struct gn_api_space_join join = {.ticket = req->ticket};
+    const struct gn_api_space_new create = {.is_public = req->is_public, .is_sealed = req->is_sealed};
+    if (req->name.data)
+        GN_RPC_CALL(t, space_add, req, gn_rpc_name_respond, NULL);
+    else if (req->ticket)
+        GN_RPC_CALL(t, space_join, &join, gn_rpc_name_respond, NULL);
     else
-        GN_RPC_CALL(t, space_new, &req->create, gn_rpc_respond, NULL);
+        GN_RPC_CALL(t, space_new, &create, gn_rpc_respond, NULL);
 }
 
 static GN_JSON_TABLE(export_json, struct gn_api_space_export, NULL, GN_FIELD(space, GN_IN_PATH),
@@ -52,12 +51,12 @@ static GN_JSON_TABLE(writers_json, struct gn_api_writers, NULL, GN_FIELD_LIST("w
 
 struct revoke_request {
     struct gn_api_space_revocation revocation;
+    struct gn_slice writer; /* The writer's id or name. */
     bool report;
 };
 
 static GN_JSON_TABLE(revoke_json, struct revoke_request, NULL, GN_FIELD_AS("space", revocation.base.space, GN_IN_PATH),
-                     GN_FIELD_AS("writer", revocation.base.writer, GN_IN_PATH),
-                     GN_FIELD_AS("erase", revocation.base.erase, GN_IN_QUERY),
+                     GN_FIELD(writer, GN_IN_PATH), GN_FIELD_AS("erase", revocation.base.erase, GN_IN_QUERY),
                      GN_FIELD_AS("force", revocation.force, GN_IN_QUERY), GN_FIELD(report, GN_IN_QUERY));
 
 static GN_JSON_TABLE(revoked_json, struct gn_api_space_revoked, NULL, GN_FIELD(pending), GN_FIELD(writer_unreached));
@@ -67,15 +66,30 @@ static void on_revoked(struct gn_rpc_task *t, const void *result)
     gn_rpc_task_json(t, 200, gn_json_write(revoked_json, result), NULL, 0);
 }
 
+static enum gn_err resolve_writer(const struct gn_rpc_task *t, struct gn_api_space_revoke *revoke, struct gn_slice text)
+{
+    void *self;
+    if (gn_id_parse(&revoke->writer, (const char *)text.data, text.len) == GN_OK)
+        return GN_OK;
+    const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, GN_RPC_OP(writer_find));
+    return ops ? ops->writer_find(self, &revoke->writer, &revoke->space, text) : GN_E_NOT_FOUND;
+}
+
 static void begin_revoke(struct gn_rpc_task *t, void *request)
 {
-    const struct revoke_request *req = request;
-    GN_RPC_CALL(t, space_revoke, &req->revocation.base, req->report ? on_revoked : gn_rpc_respond, NULL);
+    struct revoke_request *req = request;
+    const enum gn_err err = resolve_writer(t, &req->revocation.base, req->writer);
+    if (err)
+        gn_rpc_task_fail(t, err,
+                         err == GN_E_INVALID ? "several writers have this name. Use the id from 'kv space writers'"
+                                             : "the space has no writer with this id or name. See 'kv space writers'");
+    else
+        GN_RPC_CALL(t, space_revoke, &req->revocation.base, req->report ? on_revoked : gn_rpc_respond, NULL);
 }
 
 const struct gn_rpc_route gn_rpc_spaces_routes[] = {
     {GN_HTTP_GET, "/v1/spaces", "List the spaces that this node replicates",
-     GN_RPC_PLAIN(spaces, gn_json_none, spaces_json)},
+     GN_RPC_PLAIN(spaces, gn_json_none, spaces_json), .on_result = gn_rpc_name_respond},
     {GN_HTTP_POST, "/v1/spaces", "Create a replicated space, or join a space with a ticket", .op = GN_RPC_OP(space_new),
      .request = add_json, .response = space_json, .status = 201, .begin = begin_add},
     {GN_HTTP_DELETE, "/v1/spaces/{space}", "Leave a space and delete the local replica",

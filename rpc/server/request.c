@@ -33,6 +33,43 @@ static enum gn_err reject(struct parser *p, const struct gn_json_field *f, const
     return GN_E_INVALID;
 }
 
+static bool resolve_id(const struct gn_rpc_task *t, struct gn_id *out, struct gn_slice text, bool peers_only)
+{
+    void *self;
+    struct gn_api_name entry;
+    if (gn_id_parse(out, (const char *)text.data, text.len) == GN_OK)
+        return true;
+    const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, GN_RPC_OP(name_find));
+    if (!ops || !ops->name_find(self, &entry, text) || (peers_only && entry.kind != GN_API_NAME_PEER))
+        return false;
+    *out = entry.id;
+    return true;
+}
+
+bool gn_rpc_request_peer(const struct gn_rpc_task *t, struct gn_id *out, struct gn_slice text)
+{
+    return resolve_id(t, out, text, true);
+}
+
+bool gn_rpc_request_space(const struct gn_rpc_task *t, struct gn_id *out, struct gn_slice text)
+{
+    *out = (struct gn_id){{0}};
+    return gn_http_slice_is(text, "own") || resolve_id(t, out, text, false);
+}
+
+static enum gn_err parse_id(struct parser *p, const struct gn_json_field *f, struct gn_slice text)
+{
+    struct gn_id *id = (void *)(p->request + f->offset);
+    if (f->zero_word && gn_http_slice_is(text, f->zero_word))
+        return GN_OK;
+    if (!f->peer_name && strcmp(f->name, "space") != 0)
+        return gn_id_parse(id, (const char *)text.data, text.len) ? reject(p, f, "an id of 52 base32 characters")
+                                                                  : GN_OK;
+    return resolve_id(p->task, id, text, f->peer_name)
+               ? GN_OK
+               : reject(p, f, "an id of 52 base32 characters, or a name from /v1/names");
+}
+
 static enum gn_err parse_text(struct parser *p, const struct gn_json_field *f, struct gn_slice text)
 {
     void *member = p->request + f->offset;
@@ -40,9 +77,8 @@ static enum gn_err parse_text(struct parser *p, const struct gn_json_field *f, s
     if (f->type == GN_TYPE_SLICE) {
         *(struct gn_slice *)member = text;
     } else if (f->type == GN_TYPE_ID) {
-        if (!(f->zero_word && gn_http_slice_is(text, f->zero_word)) &&
-            gn_id_parse(member, (const char *)text.data, text.len))
-            return reject(p, f, "an id of 52 base32 characters");
+        if (parse_id(p, f, text))
+            return GN_E_INVALID;
     } else {
         GN_CHECK(f->type == GN_TYPE_UINT || f->type == GN_TYPE_BOOL);
         if (gn_http_number(&number, text) || !gn_json_store_number(f, member, number))
@@ -54,8 +90,7 @@ static enum gn_err parse_text(struct parser *p, const struct gn_json_field *f, s
     return problem ? GN_E_INVALID : GN_OK;
 }
 
-/* Returns the decoded path segment that matched {name} in the route's pattern. */
-static struct gn_slice path_segment(const struct gn_rpc_task *t, const char *name)
+struct gn_slice gn_rpc_request_segment(const struct gn_rpc_task *t, const char *name)
 {
     const size_t len = strlen(name);
     size_t i = 0;
@@ -98,7 +133,7 @@ static enum gn_err parse_parameter(struct parser *p, const struct gn_json_field 
     const struct gn_http_header *header;
     switch (f->place) {
     case GN_PLACE_PATH:
-        return parse_text(p, f, path_segment(p->task, f->name));
+        return parse_text(p, f, gn_rpc_request_segment(p->task, f->name));
     case GN_PLACE_QUERY:
         return parse_query(p, f);
     case GN_PLACE_HEADER:

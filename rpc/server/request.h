@@ -8,6 +8,15 @@
 /* Returns true if `table` has a field in the given part of the request. `table` may be NULL. */
 bool gn_rpc_request_has(gn_json_table_fn table, enum gn_json_place place);
 
+/* Returns the decoded path segment that matched {name} in the route's pattern. */
+struct gn_slice gn_rpc_request_segment(const struct gn_rpc_task *t, const char *name);
+
+/* Parses `text` as an id or as the local name of a peer. Returns false if it is neither. */
+bool gn_rpc_request_peer(const struct gn_rpc_task *t, struct gn_id *out, struct gn_slice text);
+/* Parses `text` as an id, as "own" for the all-zero id, or as a local name. A peer's name is accepted too, because a
+ * peer's id selects that peer's own keys. Returns false if `text` is none of these. */
+bool gn_rpc_request_space(const struct gn_rpc_task *t, struct gn_id *out, struct gn_slice text);
+
 /* Serves the task's route after the request body has arrived. */
 void gn_rpc_request_serve(struct gn_rpc_task *t, struct gn_slice body);
 

@@ -96,10 +96,7 @@ static void no_route(struct gn_rpc_task *t)
         gn_rpc_task_fail_as(t, 414, GN_E_LIMIT, "the request path is too long");
         return;
     default:
-        gn_rpc_task_fail(t, GN_E_NOT_FOUND,
-                         has_prefix(t->x->request.path, "/v1/kv/") || has_prefix(t->x->request.path, "/v1/topics/")
-                             ? "no such resource. A slash in a key or topic name must be encoded as %2F"
-                             : "no such resource");
+        gn_rpc_task_fail(t, GN_E_NOT_FOUND, "no such resource");
         return;
     }
 }
@@ -110,10 +107,32 @@ static bool wants_lines(const struct gn_rpc_task *t)
     return h && gn_http_list_has(h->value, "application/x-ndjson");
 }
 
+/* Matches the path again with the slashes after the first `kept` slashes percent-encoded, so that the rest of the path
+ * becomes one parameter. */
+static void match_with_slashes(struct gn_rpc_task *t, unsigned kept)
+{
+    const struct gn_exchange_request *req = &t->x->request;
+    uint8_t path[3U * GN_ROUTER_TEXT_MAX];
+    size_t len = 0, i = 0;
+    for (unsigned slashes = 0; i < req->path.len && len + 3U <= sizeof path; i++) {
+        const bool encode = req->path.data[i] == '/' && ++slashes > kept;
+        memcpy(path + len, encode ? (const uint8_t *)"%2F" : &req->path.data[i], encode ? 3U : 1U);
+        len += encode ? 3U : 1U;
+    }
+    if (i < req->path.len)
+        t->match.status = 414;
+    else
+        gn_router_find(&t->match, t->server->patterns, t->server->routes_len, req->method, gn_slice_of(path, len));
+}
+
 static void dispatch_task(struct gn_rpc_task *t)
 {
     const struct gn_exchange_request *req = &t->x->request;
     gn_router_find(&t->match, t->server->patterns, t->server->routes_len, req->method, req->path);
+    if (t->match.status == 404 && has_prefix(req->path, "/v1/kv/"))
+        match_with_slashes(t, 4); /* Keys and topic names may contain slashes. */
+    else if (t->match.status == 404 && has_prefix(req->path, "/v1/topics/"))
+        match_with_slashes(t, 3);
     if (t->match.status == 200)
         t->route = t->server->routes[t->match.route->id];
     if (!check_guard(t)) /* Authenticate first, so that a 404 does not reveal which routes exist. */

@@ -100,9 +100,9 @@ def wrong_usage_is_exit_2_and_says_what_was_meant():
         (["fetch", "ghost:foo"], "52-character id"), (["status", "-z"], "'-z'"), (["status", "-vz"], "'-z'"), (["status", "--json=1"], "takes no value"),
         (["put", "--ttl"], "requires a value"), (["fetch", "-o"], "requires a value"), (["get"], "expected KEY"),
         (["get", KEY, "b"], "'b'"), (["status", "x"], "'x'"), (["get", "short"], "52 characters"),
-        (["get", "!" * 52], "52 characters"), (["find", "x"], "52 characters"), (["find", KEY, "--want", "love"], "nodes"),
-        (["ping", "x"], "52 characters"), (["ping", "x@1.2.3.4:5"], "52 characters"), (["fetch", "http://x"], "ghost:"),
-        (["files", "--unshare", "x"], "52 characters"), (["kv", "get", "k", "--space", "x"], "52 characters"),
+        (["get", "!" * 52], "52 characters"), (["find", "x!"], "52 characters"), (["find", KEY, "--want", "love"], "nodes"),
+        (["ping", "x!"], "52 characters"), (["ping", "x!@1.2.3.4:5"], "52 characters"), (["fetch", "http://x"], "ghost:"),
+        (["files", "--unshare", "x"], "52 characters"), (["kv", "get", "k", "--space", "x!"], "52 characters"),
         (["kv", "put", "k", "v", "--if-version", "-1"], "number"), (["kv", "put", "k", "v", "--if-version", "1x"], "number"),
         (["put", "x", "--wait", "many"], "number"), (["put", "x", "--wait", "0"], "number"),
         (["put", "x", "--ttl", "soon"], "duration"), (["put", "x", "--ttl", "-5s"], "duration"),
@@ -115,6 +115,8 @@ def wrong_usage_is_exit_2_and_says_what_was_meant():
         (["run", "--log-level", "loud"], "error"), (["run", "--network", "n" * 65], "64"), (["run", "extra"], "extra"),
     ]:
         plain(*args, code=2, text=text)
+    for args in (["find", "x"], ["ping", "x"], ["ping", f"x@{swarm.nodes[1].listen}"], ["kv", "get", "k", "--space", "x"]):
+        check("52 characters" in ask(*args, code=2)[1], f"{args}")  # Only the node knows that x is not a local name.
     bare = run()
     check(bare.returncode == 2 and not bare.stdout and b"usage: ghostnet COMMAND" in bare.stderr, f"alone: {bare}")
 

@@ -69,7 +69,7 @@ static void unknown_paths_and_methods_say_what_is_allowed(void **state)
     gn_api_rig_ask(&r, "GET /v2/node HTTP/1.1", "", "HTTP/1.1 404 ");
     gn_api_rig_ask(&r, "GET /v1/node/ HTTP/1.1", "", "HTTP/1.1 404 ");
     gn_api_rig_ask(&r, "GET /v1/kv/own/ HTTP/1.1", "", "HTTP/1.1 404 ");
-    gn_api_rig_ask(&r, "GET /v1/kv/own/a/b HTTP/1.1", "", "must be encoded as %2F");
+    gn_api_rig_ask(&r, "GET /v1/kv/own/a/b HTTP/1.1", "", "belongs to the node that wrote it");
     gn_api_rig_ask(&r, "DELETE /v1/node HTTP/1.1", "", "Allow: GET, HEAD\r\n");
     gn_api_rig_must_hold(&r, "HTTP/1.1 405 ");
     gn_api_rig_ask(&r, "PATCH /v1/kv/own/a HTTP/1.1", "", "Allow: GET, HEAD, PUT, DELETE\r\n");

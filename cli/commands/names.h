@@ -1,0 +1,22 @@
+/* cli/commands/names.h - resolves, assigns and lists the local names of peers and spaces.
+ *
+ * `kind` is "peer" or "space". A function that returns an int returns an exit code, and prints the error unless stated
+ * otherwise.
+ */
+#ifndef GN_CLI_COMMANDS_NAMES_H
+#define GN_CLI_COMMANDS_NAMES_H
+
+#include "cli/commands/cmd.h"
+
+/* Fills `id` with the id that has the name `name`. A NULL `kind` accepts both kinds. Returns GN_EXIT_NOT_FOUND
+ * without printing an error if there is no such name. */
+int gn_cli_find_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], struct gn_slice name, const char *kind);
+
+int gn_cli_set_name(struct gn_cli *cli, const char *name, const char *id, const char *kind);
+int gn_cli_remove_name(struct gn_cli *cli, const char *name, const char *kind);
+int gn_cli_list_names(struct gn_cli *cli, const char *kind);
+
+/* Returns true if an object in the JSON array `items` has a name. A table omits its name column otherwise. */
+bool gn_cli_any_named(const json_t *items);
+
+#endif

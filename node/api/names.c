@@ -1,0 +1,178 @@
+/* node/api/names.c - lists, assigns, removes and resolves the local names of peers and spaces. */
+#include "node/names/names.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/utf8.h"
+#include "node/api/api.h"
+#include "overlay/spaces/ticket.h"
+
+static int shown_len(struct gn_slice name)
+{
+    return (int)gn_utf8_cut(name.data, name.len, 40);
+}
+
+/* Fails the call with an error of gn_names_set or gn_names_remove. */
+static void fail_change(struct gn_node *n, struct gn_api_call *call, enum gn_err err, struct gn_slice name)
+{
+    char why[GN_API_DETAIL_MAX];
+    struct gn_api_name other;
+    const char *text = (const char *)name.data;
+    if (err == GN_E_INVALID)
+        (void)snprintf(why, sizeof why, "invalid name '%.*s': expected " GN_NAMES_SYNTAX ". The name 'own' is reserved",
+                       shown_len(name), text);
+    else if (err == GN_E_EXISTS && gn_names_find(n->names, &other, name))
+        (void)snprintf(why, sizeof why,
+                       "the name '%.*s' belongs to another peer or space. Remove it first with '%s unname'",
+                       shown_len(name), text, other.kind == GN_API_NAME_PEER ? "ghostnet peers" : "ghostnet kv space");
+    else if (err == GN_E_NOT_FOUND)
+        (void)snprintf(why, sizeof why, "no peer or space has the name '%.*s'", shown_len(name), text);
+    else if (err == GN_E_LIMIT)
+        (void)snprintf(why, sizeof why, "this node already has %u names, which is the limit", GN_NAMES_MAX);
+    else
+        (void)snprintf(why, sizeof why, "cannot save the names: %s", gn_err_text(err));
+    gn_api_fail(call, err, why);
+}
+
+static void list_names(void *node, struct gn_api_call *call)
+{
+    const struct gn_node *n = node;
+    struct gn_api_name *items = calloc(GN_NAMES_MAX, sizeof *items);
+    struct gn_slice rest = gn_names_entries(n->names);
+    size_t len = 0;
+    while (items && len < GN_NAMES_MAX && gn_names_next(&items[len], &rest))
+        len++;
+    if (items)
+        gn_api_done(call, &(struct gn_api_names){.items = items, .len = len});
+    else
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+    free(items);
+}
+
+static void name_set(void *node, struct gn_api_call *call, const struct gn_api_name *req)
+{
+    struct gn_node *n = node;
+    if (gn_id_is_zero(&req->id) || (req->kind == GN_API_NAME_PEER && gn_spaces_has(n->spaces, &req->id))) {
+        gn_api_fail(call, GN_E_INVALID,
+                    gn_id_is_zero(&req->id) ? "the all-zero id cannot have a name"
+                                            : "the id belongs to a space, not to a peer. Use 'ghostnet kv space name'");
+        return;
+    }
+    const enum gn_err err = gn_names_set(n->names, req);
+    if (err)
+        fail_change(n, call, err, req->name);
+    else
+        gn_api_done(call, req);
+}
+
+static void name_remove(void *node, struct gn_api_call *call, const struct gn_slice *name)
+{
+    struct gn_node *n = node;
+    struct gn_api_name entry;
+    const enum gn_err err =
+        gn_names_find(n->names, &entry, *name) ? gn_names_remove(n->names, &entry.id) : GN_E_NOT_FOUND;
+    if (err)
+        fail_change(n, call, err, *name);
+    else
+        gn_api_done(call, NULL);
+}
+
+static bool name_find(void *node, struct gn_api_name *out, struct gn_slice name)
+{
+    return gn_names_find(((struct gn_node *)node)->names, out, name);
+}
+
+static struct gn_slice name_of(void *node, const struct gn_id *id)
+{
+    return gn_names_of(((struct gn_node *)node)->names, id);
+}
+
+/* ---- Spaces. The functions gn_spaces_make, gn_spaces_join and gn_spaces_writers finish their calls before they
+ * return, so the inner calls below can be on the stack. ---- */
+
+struct naming {
+    struct gn_node *node;
+    struct gn_api_call *call;
+    struct gn_api_name entry;
+};
+
+static void on_space_added(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)
+{
+    struct naming *naming = inner->asker;
+    char why[GN_API_DETAIL_MAX], id[GN_ID_TEXT_LEN + 1];
+    if (err) {
+        gn_api_fail(naming->call, err, detail);
+        return;
+    }
+    naming->entry.id = ((const struct gn_api_space *)result)->id;
+    err = gn_names_set(naming->node->names, &naming->entry);
+    if (!err) {
+        gn_api_done(naming->call, result);
+        return;
+    }
+    gn_id_print(id, &naming->entry.id);
+    (void)snprintf(why, sizeof why, "added the space %s, but cannot save its name: %s", id, gn_err_text(err));
+    gn_api_fail(naming->call, err, why);
+}
+
+static void space_add(void *node, struct gn_api_call *call, const struct gn_api_space_add *req)
+{
+    struct naming naming = {.node = node, .call = call, .entry = {.name = req->name, .kind = GN_API_NAME_SPACE}};
+    struct gn_api_call inner = {.finish = on_space_added, .asker = &naming};
+    struct gn_kv_ticket ticket;
+    if (req->ticket && gn_kv_ticket_parse(&ticket, req->ticket, strlen(req->ticket)) == GN_OK)
+        naming.entry.id = ticket.space; /* A space may be joined again under the name that it already has. */
+    gn_kv_ticket_wipe(&ticket);
+    const enum gn_err err = gn_names_check(naming.node->names, &naming.entry);
+    if (err)
+        fail_change(node, call, err, req->name);
+    else if (req->ticket)
+        gn_spaces_join(naming.node->spaces, &inner, &(struct gn_api_space_join){.ticket = req->ticket});
+    else
+        gn_spaces_make(naming.node->spaces, &inner,
+                       &(struct gn_api_space_new){.is_public = req->is_public, .is_sealed = req->is_sealed});
+}
+
+struct writer_search {
+    struct gn_slice name;
+    struct gn_id *found;
+    enum gn_err err;
+};
+
+/* Revoked writers are considered only if no active writer has the name, because a name can be used again. */
+static void on_writers_listed(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)
+{
+    struct writer_search *search = inner->asker;
+    const struct gn_api_writers *writers = result;
+    size_t matches = 0;
+    (void)detail;
+    for (unsigned revoked = 0; !err && revoked <= 1 && matches == 0; revoked++) {
+        for (size_t i = 0; i < writers->len; i++) {
+            if (writers->items[i].revoked != (revoked == 1) || !gn_slice_eq(writers->items[i].name, search->name))
+                continue;
+            *search->found = writers->items[i].id;
+            matches++;
+        }
+    }
+    search->err = err ? err : matches == 0 ? GN_E_NOT_FOUND : matches > 1 ? GN_E_INVALID : GN_OK;
+}
+
+static enum gn_err writer_find(void *node, struct gn_id *out, const struct gn_id *space, struct gn_slice name)
+{
+    struct writer_search search = {.name = name, .found = out, .err = GN_E_NOT_FOUND};
+    gn_spaces_writers(((struct gn_node *)node)->spaces,
+                      &(struct gn_api_call){.finish = on_writers_listed, .asker = &search}, space);
+    return search.err;
+}
+
+const struct gn_api_ops gn_api_names_ops = {
+    .names = list_names,
+    .name_set = name_set,
+    .name_remove = name_remove,
+    .name_find = name_find,
+    .name_of = name_of,
+    .space_add = space_add,
+    .writer_find = writer_find,
+};

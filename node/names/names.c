@@ -1,0 +1,209 @@
+/* node/names/names.c - stores the local names as one value in the node's store.
+ *
+ * The value is a format number (1 byte), followed by the entries: kind (1), id (32), name length (1) and name.
+ */
+#include "node/names/names.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "node/host/host.h"
+#include "storage/store/store.h"
+
+#define VALUE_NAME "names"
+#define FORMAT 1U
+#define ENTRY_HEAD (2U + sizeof(struct gn_id))
+
+struct gn_names {
+    struct gn_host *host;
+    struct gn_store *store;
+    uint8_t *value; /* A copy of the stored value, or NULL if the store has none. */
+    size_t len;
+};
+
+static bool is_same_name(struct gn_slice a, struct gn_slice b)
+{
+    return a.len == b.len && strncasecmp((const char *)a.data, (const char *)b.data, a.len) == 0;
+}
+
+bool gn_names_is_valid(struct gn_slice name)
+{
+    for (size_t i = 0; i < name.len; i++) {
+        const uint8_t c = name.data[i];
+        const bool alnum = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+        if (!alnum && (i == 0 || (c != '.' && c != '_' && c != '-')))
+            return false;
+    }
+    return name.len >= 1 && name.len <= GN_API_NAME_MAX && !is_same_name(name, gn_slice_str("own"));
+}
+
+bool gn_names_next(struct gn_api_name *out, struct gn_slice *entries)
+{
+    if (entries->len < ENTRY_HEAD || entries->data[0] > GN_API_NAME_SPACE)
+        return false;
+    out->kind = (enum gn_api_name_kind)entries->data[0];
+    memcpy(out->id.b, entries->data + 1, sizeof out->id.b);
+    out->name = gn_slice_of(entries->data + ENTRY_HEAD, entries->data[ENTRY_HEAD - 1U]);
+    const size_t size = ENTRY_HEAD + out->name.len;
+    if (size > entries->len || !gn_names_is_valid(out->name))
+        return false;
+    *entries = gn_slice_of(entries->data + size, entries->len - size);
+    return true;
+}
+
+struct gn_slice gn_names_entries(const struct gn_names *names)
+{
+    return names->value ? gn_slice_of(names->value + 1, names->len - 1U) : gn_slice_of(NULL, 0);
+}
+
+/* ---- Lookups ---- */
+
+bool gn_names_find(const struct gn_names *names, struct gn_api_name *out, struct gn_slice name)
+{
+    for (struct gn_slice rest = gn_names_entries(names); gn_names_next(out, &rest);)
+        if (is_same_name(out->name, name))
+            return true;
+    return false;
+}
+
+bool gn_names_find_peer(const struct gn_names *names, struct gn_id *out, struct gn_slice name)
+{
+    struct gn_api_name entry;
+    if (!gn_names_find(names, &entry, name) || entry.kind != GN_API_NAME_PEER)
+        return false;
+    *out = entry.id;
+    return true;
+}
+
+struct gn_slice gn_names_of(const struct gn_names *names, const struct gn_id *id)
+{
+    struct gn_api_name entry;
+    for (struct gn_slice rest = gn_names_entries(names); gn_names_next(&entry, &rest);)
+        if (gn_id_eq(&entry.id, id))
+            return entry.name;
+    return gn_slice_of(NULL, 0);
+}
+
+const char *gn_names_expand_peer(const struct gn_names *names, char buffer[GN_NAMES_ADDRESS_MAX], const char *text)
+{
+    struct gn_id id;
+    const size_t len = strcspn(text, "@");
+    if (strlen(text + len) >= GN_NAMES_ADDRESS_MAX - GN_ID_TEXT_LEN ||
+        !gn_names_find_peer(names, &id, gn_slice_of(text, len)))
+        return text;
+    gn_id_print(buffer, &id);
+    (void)snprintf(buffer + GN_ID_TEXT_LEN, GN_NAMES_ADDRESS_MAX - GN_ID_TEXT_LEN, "%s", text + len);
+    return buffer;
+}
+
+/* ---- Changes ---- */
+
+static void write_entry(struct gn_writer *w, const struct gn_api_name *entry)
+{
+    gn_writer_u8(w, (uint8_t)entry->kind);
+    gn_writer_bytes(w, entry->id.b, sizeof entry->id.b);
+    gn_writer_u8(w, (uint8_t)entry->name.len);
+    gn_writer_bytes(w, entry->name.data, entry->name.len);
+}
+
+/* Replaces the entry of `id` with `added`, which may be NULL. The names in memory change only after the commit. */
+static enum gn_err replace_entry(struct gn_names *names, const struct gn_id *id, const struct gn_api_name *added)
+{
+    const size_t cap = 1U + names->len + ENTRY_HEAD + GN_API_NAME_MAX;
+    struct gn_api_name entry;
+    struct gn_writer w;
+    uint8_t *value = malloc(cap);
+    if (!value)
+        return GN_E_NO_MEMORY;
+    gn_writer_init(&w, value, cap);
+    gn_writer_u8(&w, FORMAT);
+    for (struct gn_slice rest = gn_names_entries(names); gn_names_next(&entry, &rest);)
+        if (!gn_id_eq(&entry.id, id))
+            write_entry(&w, &entry);
+    if (added)
+        write_entry(&w, added);
+    gn_host_flush(names->host); /* Commit the host's open batch, so that the next write is durable by itself. */
+    const enum gn_err err = gn_store_meta_put(names->store, VALUE_NAME, gn_slice_of(value, w.len));
+    if (err) {
+        free(value);
+        return err;
+    }
+    free(names->value);
+    names->value = value;
+    names->len = w.len;
+    return GN_OK;
+}
+
+enum gn_err gn_names_check(const struct gn_names *names, const struct gn_api_name *entry)
+{
+    struct gn_api_name other;
+    size_t others = 0;
+    if (!gn_names_is_valid(entry->name))
+        return GN_E_INVALID;
+    for (struct gn_slice rest = gn_names_entries(names); gn_names_next(&other, &rest);) {
+        if (gn_id_eq(&other.id, &entry->id))
+            continue;
+        if (is_same_name(other.name, entry->name))
+            return GN_E_EXISTS;
+        others++;
+    }
+    return others < GN_NAMES_MAX ? GN_OK : GN_E_LIMIT;
+}
+
+enum gn_err gn_names_set(struct gn_names *names, const struct gn_api_name *entry)
+{
+    const enum gn_err err = gn_names_check(names, entry);
+    return err ? err : replace_entry(names, &entry->id, entry);
+}
+
+enum gn_err gn_names_remove(struct gn_names *names, const struct gn_id *id)
+{
+    return gn_names_of(names, id).len > 0 ? replace_entry(names, id, NULL) : GN_E_NOT_FOUND;
+}
+
+/* ---- Lifetime ---- */
+
+static enum gn_err load_names(struct gn_names *names)
+{
+    struct gn_slice stored;
+    struct gn_api_name entry;
+    const enum gn_err err = gn_store_meta_get(names->store, &stored, VALUE_NAME);
+    if (err)
+        return err == GN_E_NOT_FOUND ? GN_OK : err;
+    if (stored.len == 0 || stored.data[0] != FORMAT)
+        return stored.len > 0 && stored.data[0] > FORMAT ? GN_E_VERSION : GN_E_CORRUPT;
+    names->value = malloc(stored.len);
+    if (!names->value)
+        return GN_E_NO_MEMORY;
+    memcpy(names->value, stored.data, stored.len);
+    names->len = stored.len;
+    struct gn_slice rest = gn_names_entries(names);
+    while (gn_names_next(&entry, &rest))
+        continue;
+    return rest.len == 0 ? GN_OK : GN_E_CORRUPT;
+}
+
+enum gn_err gn_names_new(struct gn_names **out, struct gn_host *host, struct gn_store *store)
+{
+    struct gn_names *names = calloc(1, sizeof *names);
+    *out = NULL;
+    if (!names)
+        return GN_E_NO_MEMORY;
+    names->host = host;
+    names->store = store;
+    const enum gn_err err = load_names(names);
+    if (err)
+        gn_names_free(names);
+    else
+        *out = names;
+    return err;
+}
+
+void gn_names_free(struct gn_names *names)
+{
+    if (names)
+        free(names->value);
+    free(names);
+}

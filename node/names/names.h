@@ -1,0 +1,52 @@
+/* node/names/names.h - the local names of peers and spaces.
+ *
+ * Only the node's user assigns names. They are never sent to peers or learned from peers. Peers and spaces share one
+ * set of names, each id has at most one name, and names are compared without regard to case. The names are kept in
+ * the node's store, so backups include them. All functions must be called on the event loop's thread.
+ */
+#ifndef GN_NODE_NAMES_NAMES_H
+#define GN_NODE_NAMES_NAMES_H
+
+#include "base/err.h"
+#include "rpc/api/names.h"
+
+#define GN_NAMES_MAX 1024U
+#define GN_NAMES_SYNTAX "1 to 32 letters, digits, '.', '_' or '-', starting with a letter or digit"
+
+struct gn_host;
+struct gn_names;
+struct gn_store;
+
+/* Sets `out` to the id of the peer called `name`. Returns false if no peer has that name. An access rule must store
+ * the id, because the name can later be given to another peer. */
+bool gn_names_find_peer(const struct gn_names *names, struct gn_id *out, struct gn_slice name);
+/* Looks up the peer or space called `name`. out->name is valid until the names change. */
+bool gn_names_find(const struct gn_names *names, struct gn_api_name *out, struct gn_slice name);
+/* Returns the name of `id`, or an empty slice. The result is valid until the names change. */
+struct gn_slice gn_names_of(const struct gn_names *names, const struct gn_id *id);
+
+#define GN_NAMES_ADDRESS_MAX 400U
+/* If `text` is a peer's name, alone or followed by "@HOST:PORT", returns a copy in `buffer` that has the id in place
+ * of the name. Otherwise returns `text`. */
+const char *gn_names_expand_peer(const struct gn_names *names, char buffer[GN_NAMES_ADDRESS_MAX], const char *text);
+
+/* Returns true if `name` follows GN_NAMES_SYNTAX and is not the reserved word "own". */
+bool gn_names_is_valid(struct gn_slice name);
+/* Assigns a name durably, and removes any previous name of the id. Returns GN_E_INVALID for an invalid name,
+ * GN_E_EXISTS if another id has the name, GN_E_LIMIT if there are GN_NAMES_MAX names, or an error of the store. */
+GN_MUST_CHECK enum gn_err gn_names_set(struct gn_names *names, const struct gn_api_name *entry);
+/* Returns the error that gn_names_set would return before it writes to the store. */
+GN_MUST_CHECK enum gn_err gn_names_check(const struct gn_names *names, const struct gn_api_name *entry);
+/* Removes the name of `id` durably. Returns GN_E_NOT_FOUND if the id has no name, or an error of the store. */
+GN_MUST_CHECK enum gn_err gn_names_remove(struct gn_names *names, const struct gn_id *id);
+
+/* Returns the encoded entries, which are valid until the names change. */
+struct gn_slice gn_names_entries(const struct gn_names *names);
+/* Decodes the first entry of `entries` and advances the slice. Returns false at the end or at an invalid entry. */
+bool gn_names_next(struct gn_api_name *out, struct gn_slice *entries);
+
+/* Loads the names. Borrows `host` and `store`. Returns GN_E_VERSION, GN_E_CORRUPT or an error of the store. */
+GN_MUST_CHECK enum gn_err gn_names_new(struct gn_names **out, struct gn_host *host, struct gn_store *store);
+void gn_names_free(struct gn_names *names);
+
+#endif
