@@ -343,6 +343,15 @@ void gn_files_download_cancel(struct gn_files_download *d, struct gn_api_call *c
     gn_api_done(call, &out);
 }
 
+void gn_files_download_stop(struct gn_files_download *d, uint64_t id, bool discard)
+{
+    const struct entry *e = find_transfer(d, id);
+    if (e && discard)
+        gn_files_transfer_cancel(e->transfer);
+    else if (e)
+        gn_files_transfer_suspend(e->transfer);
+}
+
 /* ---- life cycle ---- */
 
 bool gn_files_download_tick(struct gn_files_download *d)

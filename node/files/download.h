@@ -50,5 +50,6 @@ void gn_files_download_repair(struct gn_files_download *d, struct gn_api_call *c
 void gn_files_download_list(struct gn_files_download *d, struct gn_api_call *call);
 void gn_files_download_watch(struct gn_files_download *d, struct gn_api_call *call, uint64_t id);
 void gn_files_download_cancel(struct gn_files_download *d, struct gn_api_call *call, uint64_t id);
+void gn_files_download_stop(struct gn_files_download *d, uint64_t id, bool discard);
 
 #endif

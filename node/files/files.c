@@ -431,6 +431,11 @@ void gn_files_api_transfer_watch(void *files, struct gn_api_call *call, uint64_t
     gn_files_download_watch(((struct gn_files *)files)->download, call, id);
 }
 
+void gn_files_stop_transfer(struct gn_files *f, uint64_t id, bool discard)
+{
+    gn_files_download_stop(f->download, id, discard);
+}
+
 void gn_files_api_transfer_cancel(void *files, struct gn_api_call *call, uint64_t id)
 {
     gn_files_download_cancel(((struct gn_files *)files)->download, call, id);

@@ -51,6 +51,10 @@ struct gn_files_stats {
 };
 void gn_files_stats(const struct gn_files *f, struct gn_files_stats *out);
 
+/* Ends the transfer `id` if it is running. Its incomplete files are deleted if `discard` is true. Otherwise they are
+ * kept, and a later fetch of the same link continues with them. */
+void gn_files_stop_transfer(struct gn_files *f, uint64_t id, bool discard);
+
 void gn_files_api_share(void *files, struct gn_api_call *call, const struct gn_api_share *req);
 void gn_files_api_upload_open(void *files, struct gn_api_call *call, const struct gn_api_share *req);
 void gn_files_api_upload_write(void *files, struct gn_api_call *call, const struct gn_api_chunk *req);

@@ -1282,6 +1282,11 @@ void gn_files_transfer_cancel(struct gn_files_transfer *t)
     end_transfer(t, TRANSFER_CANCELLED, GN_E_CANCELLED, "cancelled");
 }
 
+void gn_files_transfer_suspend(struct gn_files_transfer *t)
+{
+    fail_transfer(t, GN_E_CANCELLED, "the download was stopped. Fetch the link again to resume it");
+}
+
 void gn_files_transfer_close(struct gn_files_transfer *t)
 {
     fail_transfer(t, GN_E_CLOSED, NULL);

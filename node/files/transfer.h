@@ -55,6 +55,8 @@ void gn_files_transfer_tick(struct gn_files_transfer *t, uint64_t window, gn_tim
 void gn_files_transfer_settle(struct gn_files_transfer *t);
 /* Ends the transfer, and deletes its incomplete files. */
 void gn_files_transfer_cancel(struct gn_files_transfer *t);
+/* Ends the transfer with GN_E_CANCELLED, and keeps its incomplete files for a later fetch of the same link. */
+void gn_files_transfer_suspend(struct gn_files_transfer *t);
 /* Ends the transfer with GN_E_CLOSED, and keeps its incomplete files for the next start. */
 void gn_files_transfer_close(struct gn_files_transfer *t);
 /* Frees the tables of a transfer that has ended. Returns true if the transfer itself may be freed. */
