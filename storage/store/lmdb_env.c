@@ -252,7 +252,13 @@ static int open_folder(struct gn_lmdb_env *env, const char *folder, unsigned mor
     env->map_bytes = map_for(env, 0);
     if (rc == 0)
         rc = mdb_env_set_mapsize(env->env, env->map_bytes);
-    return rc ? rc : mdb_env_open(env->env, folder, flags, 0600);
+    if (rc == 0)
+        rc = mdb_env_open(env->env, folder, flags, 0600);
+    /* LMDB opens the data file without O_CLOEXEC, so programs that this process starts would inherit it. */
+    mdb_filehandle_t fd = -1;
+    if (rc == 0 && mdb_env_get_fd(env->env, &fd) == 0)
+        (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+    return rc;
 }
 
 /* Creates the data file in a temporary folder, and renames it into place after its tables are on disk. A crash
