@@ -1,7 +1,4 @@
-/* include/ghostnet/ghostnet.h - all of the library: a peer inside of a program, HTTP and WebSocket, and the version.
- *
- * Life: constants. Threads: any. Purity: pure.
- */
+/* include/ghostnet/ghostnet.h - includes the whole library: the embedded peer, HTTP and WebSocket. */
 #ifndef GN_GHOSTNET_GHOSTNET_H
 #define GN_GHOSTNET_GHOSTNET_H
 
@@ -13,9 +10,9 @@
 extern "C" {
 #endif
 
-#define GN_VERSION "0.1.0" /* of these headers */
+#define GN_VERSION "0.1.0" /* The version of these headers. */
 
-/* Of the library that the program runs with. */
+/* Returns the version of the library that the program is running with, as a static string. */
 GN_EXPORT const char *gn_version(void);
 
 #ifdef __cplusplus

@@ -1,4 +1,7 @@
-/* include/ghostnet/peer.h - a peer inside of your program: values, files and messages, without a server.
+/* include/ghostnet/peer.h - a ghostnet node that runs inside your program.
+ *
+ * A peer joins the same network as `ghostnet run`. It stores values and keys, shares and downloads files, and sends
+ * and receives messages. A program can open several peers, each with its own data folder.
  *
  *     struct gn_peer_config config;
  *     struct gn_peer *peer;
@@ -11,24 +14,26 @@
  *         fprintf(stderr, "%s\n", why);
  *     gn_peer_close(peer);
  *
- * Life: gn_peer_new .. gn_peer_close; a program may have several, each with a data folder of its own. The same network
- * as `ghostnet run`, and the same rules: what is put lives for two hours, what is shared is served as long as the peer
- * runs.
+ * Errors. Functions return GN_OK or a code from ghostnet/errors.h. On failure, `why` receives a one-line message for
+ * the user. On success, it receives an empty string. `why` may be NULL. Besides the errors that are listed for each
+ * function, a call can return GN_E_NO_MEMORY, GN_E_FULL if GN_PEER_OPS_MAX operations are running, and GN_E_CLOSED or
+ * GN_E_CANCELLED if another thread closes the peer. The library prints nothing and installs no signal handlers.
  *
- * Threads: any, also several at once. The network runs on a thread of the peer's own, disk work on those of libuv. A
- * call waits until it is done, and may be made in a message callback, too. Messages come one after the other on one
- * thread, which nothing else needs: a callback may take its time. No signal is handled, nothing is printed, and no
- * error ends the process.
+ * Ownership. The library copies all arguments before a function returns. A result that is returned through a pointer
+ * to a pointer belongs to the caller, and is set to NULL on failure. Unless a function says otherwise, one call of
+ * free() releases the result together with all strings that it points to.
  *
- * Errors: 0, or what went wrong (ghostnet/errors.h). `why` is filled with one line for people that names the cause and
- * mostly what to do, "" after success; NULL: no text is wanted. Options of `ghostnet run` that it names, --listen say,
- * are those of struct gn_peer_config. CLOSED and CANCELLED: another thread closes the peer.
+ * Threads. The network runs on the peer's own threads. Any number of threads may call these functions at the same
+ * time. A function blocks until its work is done. The gn_peer_start_* functions return immediately instead.
  *
- * Purity: none.
+ * Processes. A child that is created by fork() cannot use its parent's peers. All calls on them fail with
+ * GN_E_CLOSED, and gn_peer_close does nothing. The child does not keep their data folders locked or their ports open,
+ * and it can open peers of its own.
  */
 #ifndef GN_GHOSTNET_PEER_H
 #define GN_GHOSTNET_PEER_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -39,89 +44,338 @@
 extern "C" {
 #endif
 
-#define GN_PEER_WHY_MAX 512     /* these sizes count the terminator */
-#define GN_PEER_KEY_MAX 53      /* of a value */
-#define GN_PEER_ADDRESS_MAX 128 /* ID@HOST:PORT */
+/* The three buffer sizes include the terminating NUL. */
+#define GN_PEER_WHY_MAX 512     /* Size of an error message. */
+#define GN_PEER_KEY_MAX 53      /* Size of a value's key, a node id or a space id. */
+#define GN_PEER_ADDRESS_MAX 128 /* Size of an address in the form ID@HOST:PORT. */
+#define GN_PEER_OPS_MAX 4096    /* Maximum number of calls and operations that one peer runs at the same time. */
 
 struct gn_peer;
+struct gn_peer_op; /* An operation that runs in the background. See "Operations that do not block". */
 
-/* Begin with gn_peer_config_init; all but data_dir may stay as it is. Later versions add fields at the end, and
- * programs that were compiled with fewer go on to work. Borrowed during gn_peer_new. */
+/* ---- Opening and closing a peer ---- */
+
+/* The settings for gn_peer_new. Only `data_dir` is required. Later versions may add fields at the end, and programs
+ * that were compiled with an older header keep working. */
 struct gn_peer_config {
-    size_t size;          /* gn_peer_config_init sets it */
-    const char *data_dir; /* holds identity, values and unfinished downloads; made if it is missing */
-    const char *listen;   /* UDP, "127.0.0.1:0" say; NULL: a free port on all interfaces */
-    /* More options of `ghostnet run`, such as "network=team" or "mode=client"; NULL ends them. NULL: none. */
+    size_t size; /* Size of this struct, which gn_peer_config_init sets. */
+    /* Folder for the peer's identity, stored data and unfinished downloads. It is created if it does not exist. */
+    const char *data_dir;
+    /* UDP address to listen on, such as "127.0.0.1:0". NULL selects a free port on all interfaces. */
+    const char *listen;
+    /* NULL-terminated list of options of `ghostnet run`, such as "network=team" or "mode=client". May be NULL. */
     const char *const *options;
-    unsigned join_timeout_s;  /* without an answer; 0: 3, at most 60 */
-    unsigned fetch_timeout_s; /* without progress; 0: 60 */
-    /* Hears what the peer logs, a line without its end, on any of the peer's threads and inside of gn_peer_new. It must
-     * not call the peer. NULL: it is not wanted. */
+    unsigned join_timeout_s;  /* Seconds that gn_peer_join waits for a response, at most 60. 0 selects 3. */
+    unsigned fetch_timeout_s; /* Seconds that a download may go without receiving data. 0 selects 60. */
+    /* Receives each log line, without a newline. The function runs on the peer's threads and during gn_peer_new, and
+     * must not call gn_peer functions. NULL disables logging. */
     void (*log)(void *data, const char *line);
-    void *log_data;
+    void *log_data; /* First argument of `log`. */
+    /* If true, the peer serves the control API on the socket api.sock in its data folder. Commands such as
+     * `ghostnet status --data-dir FOLDER` then work on this peer. No TCP port is opened for the API. */
+    bool serve_api;
 };
 
+/* Sets all fields of `config` to their defaults. Call this function before you set any field. */
 static inline void gn_peer_config_init(struct gn_peer_config *config)
 {
     memset(config, 0, sizeof *config);
     config->size = sizeof *config;
 }
 
-/* Opens the data folder and the port. LOCKED: another node or peer uses the folder. IN_USE: another program has the
- * port. INVALID: an option is wrong. PERMISSION, CORRUPT, NO_SPACE, ... After an error *peer is NULL. */
+/* Opens the data folder and the UDP port, and starts the peer's threads. Release `*peer` with gn_peer_close. Returns
+ * GN_E_LOCKED if another node uses the folder, GN_E_IN_USE if the port is taken, or GN_E_INVALID if an option is
+ * invalid. Disk errors include GN_E_PERMISSION, GN_E_CORRUPT and GN_E_NO_SPACE. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_new(struct gn_peer **peer, char why[GN_PEER_WHY_MAX],
                                                 const struct gn_peer_config *config);
-/* Ends everything: calls of other threads return with CANCELLED, and no callback runs any more. No call may begin
- * after it. A callback that runs is waited for. Downloads that it interrupts go on when a peer is opened on the folder
- * again. NULL is fine. REFUSED: called in a callback; the peer stays open. */
+/* Stops the peer, waits for a running message callback, and releases the peer. `peer` may be NULL. Running calls and
+ * operations fail with GN_E_CANCELLED, and no thread may start another call. Operations stay valid until
+ * gn_peer_op_free. Interrupted downloads continue when the data folder is next opened. Returns GN_E_REFUSED, and
+ * leaves the peer open, if it is called from a callback. */
 GN_EXPORT enum gn_err gn_peer_close(struct gn_peer *peer);
 
-/* Joins the network of another node, "ID@HOST:PORT" or "HOST:PORT"; HOST may be a name. One is enough, and once: the
- * data folder remembers others. The option "bootstrap=ADDRESS" joins as soon as that node is there, and waits for
- * nothing. TIMEOUT, UNREACHABLE: it does not answer. NOT_FOUND: no such name. INVALID. */
+/* ---- The network ---- */
+
+/* Joins the network through the node at `address`, which is "ID@HOST:PORT" or "HOST:PORT". HOST may be a DNS name. The
+ * data folder remembers other nodes, so one successful call is enough. To join in the background instead, use the
+ * option "bootstrap=ADDRESS". Returns GN_E_TIMEOUT or GN_E_UNREACHABLE if the node does not respond, GN_E_NOT_FOUND if
+ * the name cannot be resolved, or GN_E_INVALID if the address is malformed. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *address);
-/* Fills address with one that others can join. It may change with the network. */
+/* Writes an address through which other nodes can join this peer. The address can change with the local network. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_address(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                     char address[GN_PEER_ADDRESS_MAX]);
 
-/* Stores a value of up to 64 KiB on the nodes closest to its key, which is its hash. Fills key. UNREACHABLE: no node
- * took it; it is kept here and published again. LIMIT: it is too long. */
+/* A snapshot of a peer's state. Later versions may add fields at the end. */
+struct gn_peer_status {
+    char id[GN_PEER_KEY_MAX]; /* The peer's node id. */
+    bool ready;               /* True if the peer has joined the network, or has no bootstrap node. */
+    char reachability[16];    /* "public", "relayed", "private", "unproved", "behind-nat" or "unknown". */
+    uint64_t peers;           /* Number of nodes in the routing table. */
+    uint64_t connections;     /* Number of open connections. */
+    uint64_t network_size;    /* Estimated number of nodes in the network, or 0 if unknown. */
+    uint64_t records;         /* Number of DHT records that the peer stores. */
+    uint64_t files;           /* Number of shared and downloaded files. */
+    uint64_t bytes_in;        /* Bytes received since the peer was opened. */
+    uint64_t bytes_out;       /* Bytes sent since the peer was opened. */
+};
+/* Returns the peer's current state in `*status`, which the caller frees. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_get_status(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                       struct gn_peer_status **status);
+
+/* ---- Values that are stored under their hash ---- */
+
+/* Stores up to 64 KiB in the DHT for two hours, and writes the hash of the value to `key`. Returns GN_E_LIMIT if the
+ * value is too long. Returns GN_E_UNREACHABLE if no node accepted the value. The peer then keeps the value and
+ * publishes it again later. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                 char key[GN_PEER_KEY_MAX], const void *value, size_t len);
-/* Gives *value, to be released with free(): len bytes, and a NUL behind them. NOT_FOUND: no node has it. INVALID: this
- * is no key. */
+/* Looks up the value for a key from gn_peer_put. `*value` has `*len` bytes followed by a NUL, and the caller frees it.
+ * Returns GN_E_NOT_FOUND if no node has the value, or GN_E_INVALID if `key` is malformed. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **value,
                                                 size_t *len, const char *key);
 
-/* Serves a file or folder from where it lies, and gives *link, which others fetch it with; to be released with free().
- * NOT_FOUND, PERMISSION, ... */
+/* ---- Spaces ----
+ *
+ * A space is a key-value store of which every member has a complete replica. Reads and writes use the local replica,
+ * so they work offline. If two members write the same key, the later write wins. The data folder remembers the peer's
+ * spaces. Functions that take a `space` return GN_E_INVALID if it is malformed. */
+
+/* Flags for gn_peer_space_create. */
+#define GN_PEER_SPACE_PUBLIC 1U /* Also publishes the keys in the DHT, where nodes that are not members read them. */
+#define GN_PEER_SPACE_SEALED 2U /* Encrypts keys and values, so that only holders of a ticket can read them. */
+
+/* The right that a ticket grants. */
+enum gn_peer_right {
+    GN_PEER_READ,  /* The holder can read the space. */
+    GN_PEER_WRITE, /* The holder can read and write. */
+    GN_PEER_OWN,   /* The holder can also add and revoke writers. */
+    GN_PEER_KEEP,  /* The holder stores a sealed space, but cannot read it. */
+};
+
+/* Describes a space that the peer is a member of. Later versions may add fields at the end. */
+struct gn_peer_space {
+    char id[GN_PEER_KEY_MAX]; /* The id, which other functions accept as `space`. */
+    enum gn_peer_right right; /* This peer's right in the space. */
+    unsigned flags;           /* A combination of GN_PEER_SPACE_PUBLIC and GN_PEER_SPACE_SEALED. */
+    uint64_t members;         /* Number of other known members. */
+    uint64_t reached;         /* Number of members with which the last sync succeeded. */
+};
+
+/* Creates a space that this peer owns, and writes its id to `id`. `flags` is 0 or a combination of the
+ * GN_PEER_SPACE_* flags. Returns GN_E_LIMIT if the peer has too many spaces. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_create(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                         char id[GN_PEER_KEY_MAX], unsigned flags);
+/* Joins the space that `ticket` grants access to, and writes its id to `id`. The keys arrive in the background after
+ * the function has returned. Returns GN_E_INVALID if the ticket is malformed. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                       char id[GN_PEER_KEY_MAX], const char *ticket);
+/* Creates a ticket with which another node can join `space`. The ticket is a secret, and the caller frees it. `name`
+ * labels a new writer and may be NULL. Returns GN_E_REFUSED if the peer cannot grant `right`. Only an owner can grant
+ * GN_PEER_WRITE and GN_PEER_OWN. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_ticket(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **ticket,
+                                                         const char *space, enum gn_peer_right right, const char *name);
+/* Leaves `space` and deletes the local replica. Returns GN_E_NOT_FOUND if the peer is not a member. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_leave(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                        const char *space);
+/* Returns the peer's spaces in `*spaces`, as a NULL-terminated array of pointers that the caller frees. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_list(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                       struct gn_peer_space ***spaces);
+
+/* ---- Keys ----
+ *
+ * A key is 1 to 255 bytes of UTF-8, and a value has at most 64 KiB. A NULL `space` selects the peer's own keys. Those
+ * keys are stored in the DHT, are at most 63 bytes long, and expire after two hours by default. Only this peer can
+ * write them, and other nodes read them by passing this peer's id as `space`. */
+
+/* A key with its value. Later versions may add fields at the end. */
+struct gn_peer_entry {
+    const char *key;   /* The key as a NUL-terminated string. */
+    const char *value; /* `len` bytes followed by a NUL. NULL in a listing and in the result of a write. */
+    size_t len;        /* Length of the value in bytes. */
+    uint64_t version;  /* A number that increases with each write to the key. */
+    uint64_t expires;  /* Expiry time in seconds since 1970, or 0 if the key never expires. */
+    bool deleted;      /* True if a watch reports that the key was deleted or has expired. */
+    uint64_t cursor;   /* Position of a watched change. Pass it to gn_peer_kv_watch to resume after that change. */
+    uint64_t missed;   /* Number of changes that a watch on the peer's own keys dropped just before this change. */
+};
+
+/* A condition for a write. It is checked against the local replica only, so it is not a distributed lock. */
+enum gn_peer_condition {
+    GN_PEER_ALWAYS,     /* The write has no condition. */
+    GN_PEER_IF_VERSION, /* The key must have the version that is given in the write. */
+    GN_PEER_IF_EXISTS,  /* The key must exist. */
+    GN_PEER_IF_ABSENT,  /* The key must not exist. */
+};
+
+/* Describes one write. Set unused fields to zero. */
+struct gn_peer_write {
+    const char *key;                  /* The key to write or delete. */
+    const void *value;                /* The new value, which has `len` bytes. */
+    size_t len;                       /* Length of the value in bytes. */
+    bool deleted;                     /* If true, the key is deleted and `value` is ignored. */
+    unsigned ttl_s;                   /* Seconds until the key expires. With 0, a key in a space never expires. */
+    enum gn_peer_condition condition; /* The write fails with GN_E_CONFLICT unless this condition holds. */
+    uint64_t version;                 /* The version that GN_PEER_IF_VERSION expects. */
+};
+
+/* Reads `key` into `*entry`, which the caller frees. Returns GN_E_NOT_FOUND if the key does not exist. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                   struct gn_peer_entry **entry, const char *space, const char *key);
+/* Sets `key` to `len` bytes at `value`, and returns when the write is on the local disk. Returns GN_E_REFUSED if the
+ * peer may not write to the space, or GN_E_LIMIT if the key or the value is too long. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
+                                                   const char *key, const void *value, size_t len);
+/* Deletes `key`. Returns the errors of gn_peer_kv_put, or GN_E_NOT_FOUND if a space has no such key. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_delete(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                      const char *space, const char *key);
+/* Writes or deletes one key, with a lifetime or a condition. The new version is stored in `*version` unless `version`
+ * is NULL. If `replicas` is above 1, the function waits up to 10 seconds until that many replicas, including the local
+ * one, have the write. It then returns GN_E_TIMEOUT, but the write is not undone. Also returns GN_E_CONFLICT if the
+ * condition does not hold, and the errors of gn_peer_kv_delete. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_write(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], uint64_t *version,
+                                                     const char *space, const struct gn_peer_write *write,
+                                                     unsigned replicas);
+/* Applies `len` writes to `space` in one commit. Either all of them take effect on the local replica, or none does.
+ * Other members can see a part of the batch for a while. Deleting a missing key is not an error. `replicas` and the
+ * errors are those of gn_peer_kv_write. Also returns GN_E_LIMIT if there are more than 4,096 writes, and GN_E_INVALID
+ * if a key appears twice. The peer's own keys cannot be written in batches. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_batch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
+                                                     const struct gn_peer_write *writes, size_t len, unsigned replicas);
+/* Lists up to 1,000 keys that start with `prefix` and sort after the key `after`. Both may be NULL. `*entries` is a
+ * sorted, NULL-terminated array of pointers that the caller frees. To list more keys, pass the last key as `after`
+ * until the array is empty. Returns GN_E_UNSUPPORTED if `space` is neither NULL nor one of the peer's spaces. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_list(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                    struct gn_peer_entry ***entries, const char *space,
+                                                    const char *prefix, const char *after);
+
+#define GN_PEER_WATCH_ALL UINT64_C(0) /* Makes a watch report all existing keys first. Requires a space. */
+#define GN_PEER_WATCH_NEW UINT64_MAX  /* Makes a watch report only future changes. */
+
+/* Starts to watch the keys that begin with `prefix`, which may be NULL. `after` is GN_PEER_WATCH_ALL,
+ * GN_PEER_WATCH_NEW or the cursor of an earlier change. Read the changes with gn_peer_watch_next, and end the watch
+ * with gn_peer_op_free. A slow reader of a space misses only values that have since been overwritten. Returns
+ * GN_E_STALE if the cursor is unknown to this replica, and GN_E_EXPIRED if it is too old. In both cases, discard your
+ * copy of the keys and use GN_PEER_WATCH_ALL. Returns GN_E_LIMIT if the peer already has 256 watches. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_watch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                     struct gn_peer_op **watch, const char *space, const char *prefix,
+                                                     uint64_t after);
+/* Returns the next change in `*change`, which the caller frees. Waits for up to `timeout_ms` milliseconds, or without
+ * a limit if `timeout_ms` is negative. Returns GN_E_AGAIN if no change arrived in that time. Any other error means
+ * that the watch has ended. GN_E_CLOSED is returned if the peer has left the space. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_watch_next(struct gn_peer_op *watch, char why[GN_PEER_WHY_MAX],
+                                                       struct gn_peer_entry **change, int timeout_ms);
+
+/* ---- Files ---- */
+
+/* Shares the file or folder at `path` without copying it. `*link` lets other nodes download it while a peer is open on
+ * this data folder. The caller frees the link. Returns GN_E_NOT_FOUND or GN_E_PERMISSION if `path` cannot be read. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **link,
                                                   const char *path);
-/* Fetches a file or folder to path, verified; into path when that is a folder. Returns when it is there. EXISTS:
- * something else is. TIMEOUT: no peer was found that has it, or none sends. INVALID: this is no link. */
+/* Stops sharing the content that `link` names. `link` may also be a content id. Files outside the data folder are not
+ * deleted. Returns GN_E_NOT_FOUND if the peer does not share the content, or GN_E_INVALID if the link is malformed. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_unshare(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *link);
+/* Downloads and verifies a file or folder, and stores it at `path`. If `path` is an existing folder, the download is
+ * placed inside it. Returns GN_E_EXISTS if different content is at the destination, or GN_E_INVALID if the link is
+ * malformed. Returns GN_E_TIMEOUT if no data arrives for `fetch_timeout_s` seconds. The verified data is then kept, and
+ * another call with the same link and path continues the download. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_fetch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *link,
                                                   const char *path);
 
-/* Says something to all subscribers of a topic: up to 16 KiB. Waits some seconds for the first of them. LIMIT. */
+/* ---- Topics ---- */
+
+/* Sends up to 16 KiB to all subscribers of `topic`. If no subscriber is known yet, the function searches for a few
+ * seconds. Returns GN_E_LIMIT if the message is too long, or GN_E_INVALID if the topic name is invalid. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic,
                                                     const void *data, size_t len);
 
-/* Lives until the callback returns. Later versions add fields at the end. */
+/* A received message, which is valid until the callback returns. Later versions may add fields at the end. */
 struct gn_peer_message {
-    const char *topic;
-    const char *publisher; /* the id of the sender, which has signed it; also our own */
-    const void *data;
-    size_t len;
-    uint64_t missed; /* just before it: lost on the way, or while 1,024 waited for the callback */
+    const char *topic;     /* Name of the topic. */
+    const char *publisher; /* Id of the node that signed the message. A peer also receives its own messages. */
+    const void *data;      /* The payload, which has `len` bytes. */
+    size_t len;            /* Length of the payload in bytes. */
+    /* Number of messages that were lost just before this one, either in the network or because 1,024 messages were
+     * already waiting for the callback. */
+    uint64_t missed;
 };
+/* Receives a message. All callbacks of a peer run one at a time on a dedicated thread. A callback may block, and may
+ * call any function in this header except gn_peer_close. */
 typedef void (*gn_peer_message_fn)(void *data, const struct gn_peer_message *message);
 
-/* Hears a topic, 1 to 255 bytes of UTF-8, until gn_peer_unsubscribe. EXISTS: this peer does already. FULL. */
+/* Calls `fn` with `data` for each message in `topic`, until gn_peer_unsubscribe. A topic name is 1 to 255 bytes of
+ * UTF-8. Returns GN_E_EXISTS if the peer is already subscribed, or GN_E_FULL if it has too many topics. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_subscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                       const char *topic, gn_peer_message_fn fn, void *data);
-/* After it fn is not called any more; one that runs on another thread is waited for. NOT_FOUND: it was not subscribed.
- */
+/* Ends the subscription to `topic`. If its callback is running on another thread, the function waits for the callback
+ * to return. Returns GN_E_NOT_FOUND if the peer is not subscribed. */
 GN_EXPORT enum gn_err gn_peer_unsubscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic);
+/* Stores in `*count` the number of other subscribers of `topic` that this peer is directly connected to. A published
+ * message reaches other nodes only if the count is above 0. The count is 0 if the peer has not joined the topic. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_topic_neighbours(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                             size_t *count, const char *topic);
+
+/* ---- Operations that do not block ----
+ *
+ * Each gn_peer_start_* function starts the work of the blocking function with the same name, and returns an operation
+ * in `*op`. Release the operation with gn_peer_op_free. gn_peer_op_wait reports the errors of the work itself.
+ *
+ * To use operations in an event loop, poll the descriptor from gn_peer_fd. When it is readable, call
+ * gn_peer_next_ready until it returns NULL. */
+
+/* Starts gn_peer_join. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                       struct gn_peer_op **op, const char *address);
+/* Starts gn_peer_put. gn_peer_op_text returns the key. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                      struct gn_peer_op **op, const void *value, size_t len);
+/* Starts gn_peer_get. gn_peer_op_entry returns the value. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                      struct gn_peer_op **op, const char *key);
+/* Starts gn_peer_kv_get. gn_peer_op_entry returns the entry. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_kv_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                         struct gn_peer_op **op, const char *space, const char *key);
+/* Starts gn_peer_kv_write. gn_peer_op_entry returns the new version and expiry time. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_kv_write(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                           struct gn_peer_op **op, const char *space,
+                                                           const struct gn_peer_write *write, unsigned replicas);
+/* Starts gn_peer_share. gn_peer_op_progress counts the hashed bytes, and gn_peer_op_text returns the link. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                        struct gn_peer_op **op, const char *path);
+/* Starts gn_peer_fetch. gn_peer_op_progress counts the verified bytes, and gn_peer_op_text returns the final path. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_fetch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                        struct gn_peer_op **op, const char *link, const char *path);
+/* Starts gn_peer_publish. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                          struct gn_peer_op **op, const char *topic, const void *data,
+                                                          size_t len);
+
+/* Returns a descriptor that is readable while gn_peer_next_ready has an operation to return. The descriptor belongs to
+ * the peer. Do not read or close it, and stop polling it before gn_peer_close. Returns -1 in a forked child. */
+GN_EXPORT int gn_peer_fd(struct gn_peer *peer);
+/* Returns an operation that has finished, or a watch that has received changes. Returns NULL if there is none. Each
+ * event is reported once, so read a returned watch until gn_peer_watch_next returns GN_E_AGAIN. Does not block. */
+GN_EXPORT struct gn_peer_op *gn_peer_next_ready(struct gn_peer *peer);
+
+/* Waits until `op` has finished, and returns its outcome. Waits for up to `timeout_ms` milliseconds, or without a limit
+ * if `timeout_ms` is negative. Returns GN_E_AGAIN only if the operation is still running. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_op_wait(struct gn_peer_op *op, char why[GN_PEER_WHY_MAX], int timeout_ms);
+/* Stores the bytes that a share or fetch has processed in `*done`, and the total in `*total`. The total is 0 while it
+ * is unknown. Both numbers are 0 for other operations. */
+GN_EXPORT void gn_peer_op_progress(struct gn_peer_op *op, uint64_t *done, uint64_t *total);
+/* Return the result of an operation that has succeeded, or NULL if there is no result of that type. The result is valid
+ * until gn_peer_op_free. */
+GN_EXPORT const char *gn_peer_op_text(struct gn_peer_op *op);
+GN_EXPORT const struct gn_peer_entry *gn_peer_op_entry(struct gn_peer_op *op);
+/* Attaches a pointer to `op`, so that you can find your own state after gn_peer_next_ready. */
+GN_EXPORT void gn_peer_op_set_data(struct gn_peer_op *op, void *data);
+/* Returns the pointer from gn_peer_op_set_data, or NULL if none was set. */
+GN_EXPORT void *gn_peer_op_data(struct gn_peer_op *op);
+/* Asks `op` to stop, and returns immediately. The operation fails with GN_E_CANCELLED unless it finishes first. A
+ * cancelled write may still take effect. Cancelling a fetch deletes its partial data. */
+GN_EXPORT void gn_peer_op_cancel(struct gn_peer_op *op);
+/* Releases `op`, which may be NULL. No other thread may be using it. A running operation is stopped, but a fetch keeps
+ * its verified data for a later attempt. */
+GN_EXPORT void gn_peer_op_free(struct gn_peer_op *op);
 
 #ifdef __cplusplus
 }

@@ -1,270 +1,150 @@
-/* node/peer/calls.c - the blocking calls of the embedded peer: join, put, get, share, fetch and publish. */
+/* node/peer/calls.c - an embedded peer's calls that join the network, report its state, and put and get DHT values. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "base/check.h"
-#include "base/os_clock.h"
 #include "node/api/api.h"
-#include "node/peer/state.h"
+#include "node/peer/entry.h"
+#include "node/peer/op.h"
 
 _Static_assert(GN_PEER_KEY_MAX == GN_ID_TEXT_LEN + 1U, "a key buffer must hold the text of an id");
 _Static_assert(GN_PEER_ADDRESS_MAX >= GN_CONTACT_TEXT_MAX, "an address buffer must hold the text of a contact");
 
-/* ---- Joining the network ---- */
+/* ---- The network ---- */
 
-static void begin_join(struct gn_peer_request *q)
+static void begin_join(struct gn_peer_op *op)
 {
-    const struct gn_api_connect request = {.address = q->request, .timeout_s = q->peer->join_timeout_s};
-    gn_api_peer_connect(q->peer->node, &q->call, &request);
+    const struct gn_api_connect request = {.address = op->args.subject, .timeout_s = op->peer->join_timeout_s};
+    gn_api_peer_connect(op->peer->node, &op->call, &request);
 }
+
+static const struct gn_peer_op_type join_op = {.failure = "cannot join through", .begin = begin_join};
 
 enum gn_err gn_peer_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *address)
 {
-    struct gn_peer_request q = {.begin = begin_join, .request = address};
-    const enum gn_err err = gn_peer_query(peer, &q);
-    return gn_peer_explain(why, err, "cannot join through", address, q.detail);
+    return gn_peer_op_run(peer, why, NULL, &join_op, &(struct gn_peer_args){.subject = address});
 }
 
-static void copy_address(struct gn_peer_request *q)
+enum gn_err gn_peer_start_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_op **op,
+                               const char *address)
 {
-    const struct gn_host *host = q->peer->node->host;
+    return gn_peer_op_start(peer, why, op, &join_op, &(struct gn_peer_args){.subject = address});
+}
+
+static void begin_address(struct gn_peer_op *op)
+{
+    const struct gn_host *host = op->peer->node->host;
     struct gn_addr addrs[GN_HOST_ADDRS_MAX];
-    char text[GN_CONTACT_TEXT_MAX];
     if (gn_host_addrs(host, addrs) == 0)
         (void)gn_host_listen(host, addrs);
-    gn_contact_print(text, &(struct gn_contact){.id = *gn_host_id(host), .addr = addrs[0]});
-    (void)snprintf(q->output, GN_PEER_ADDRESS_MAX, "%s", text);
-    gn_api_done(&q->call, NULL);
+    gn_contact_print(op->args.pointer, &(struct gn_contact){.id = *gn_host_id(host), .addr = addrs[0]});
+    gn_api_done(&op->call, NULL);
 }
 
 enum gn_err gn_peer_address(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char address[GN_PEER_ADDRESS_MAX])
 {
-    struct gn_peer_request q = {.begin = copy_address, .output = address};
-    const enum gn_err err = gn_peer_query(peer, &q);
-    return gn_peer_explain(why, err, "cannot get this peer's address", "", q.detail);
+    static const struct gn_peer_op_type type = {.failure = "cannot get this peer's address", .begin = begin_address};
+    return gn_peer_op_run(peer, why, NULL, &type, &(struct gn_peer_args){.pointer = address});
 }
 
-/* ---- Values ---------------------------------------------------------------------------------------------------- */
-
-static void begin_put(struct gn_peer_request *q)
+static void begin_status(struct gn_peer_op *op)
 {
-    gn_api_record_put(q->peer->node, &q->call, q->request);
+    gn_api_node_info(op->peer->node, &op->call);
 }
 
-static enum gn_err copy_stored_key(struct gn_peer_request *q, const void *result)
+static void *copy_status(struct gn_peer_op *op, const void *result)
 {
-    gn_id_print(q->output, &((const struct gn_api_stored *)result)->key);
-    return GN_OK;
+    const struct gn_api_node *n = result;
+    struct gn_peer_status *s = malloc(sizeof *s);
+    (void)op;
+    if (!s)
+        return NULL;
+    *s = (struct gn_peer_status){.ready = n->ready,
+                                 .peers = n->peers,
+                                 .connections = n->connections,
+                                 .network_size = n->network_size,
+                                 .records = n->records,
+                                 .files = n->files,
+                                 .bytes_in = n->bytes_in,
+                                 .bytes_out = n->bytes_out};
+    gn_id_print(s->id, &n->id);
+    (void)snprintf(s->reachability, sizeof s->reachability, "%s", n->reachability);
+    return s;
 }
+
+enum gn_err gn_peer_get_status(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_status **status)
+{
+    static const struct gn_peer_op_type type = {
+        .failure = "cannot get this peer's status", .begin = begin_status, .copy_result = copy_status};
+    void *result = NULL;
+    const enum gn_err err = gn_peer_op_run(peer, why, &result, &type, &(struct gn_peer_args){0});
+    *status = result;
+    return err;
+}
+
+/* ---- Values ---- */
+
+static void begin_put(struct gn_peer_op *op)
+{
+    gn_api_record_put(op->peer->node, &op->call, &(struct gn_api_record_put){.value = op->args.data});
+}
+
+static void *copy_stored_key(struct gn_peer_op *op, const void *result)
+{
+    char key[GN_PEER_KEY_MAX];
+    (void)op;
+    gn_id_print(key, &((const struct gn_api_stored *)result)->key);
+    return strdup(key);
+}
+
+static const struct gn_peer_op_type put_op = {.failure = "cannot put the value",
+                                              .begin = begin_put,
+                                              .copy_result = copy_stored_key,
+                                              .result_kind = GN_PEER_RESULT_TEXT};
 
 enum gn_err gn_peer_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char key[GN_PEER_KEY_MAX], const void *value,
                         size_t len)
 {
-    const struct gn_api_record_put request = {.value = gn_slice_of(value, len)};
-    struct gn_peer_request q = {.begin = begin_put, .on_result = copy_stored_key, .request = &request, .output = key};
-    const enum gn_err err = gn_peer_query(peer, &q);
-    return gn_peer_explain(why, err, "cannot put the value", "", q.detail);
+    const struct gn_peer_args args = {.data = gn_slice_of(value, len)};
+    return gn_peer_op_run_text(peer, why, key, GN_PEER_KEY_MAX, &put_op, &args);
 }
 
-struct value {
-    char *bytes;
-    size_t len;
-};
-
-static void begin_get(struct gn_peer_request *q)
+enum gn_err gn_peer_start_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_op **op,
+                              const void *value, size_t len)
 {
-    gn_api_record_get(q->peer->node, &q->call, q->request);
+    return gn_peer_op_start(peer, why, op, &put_op, &(struct gn_peer_args){.data = gn_slice_of(value, len)});
 }
 
-static enum gn_err copy_value(struct gn_peer_request *q, const void *result)
+static void begin_get(struct gn_peer_op *op)
 {
-    const struct gn_slice from = ((const struct gn_api_record *)result)->value;
-    struct value *to = q->output;
-    to->bytes = malloc(from.len + 1U);
-    if (!to->bytes) {
-        (void)snprintf(q->detail, sizeof q->detail, "%s", gn_err_text(GN_E_NO_MEMORY));
-        return GN_E_NO_MEMORY;
-    }
-    if (from.len > 0)
-        memcpy(to->bytes, from.data, from.len);
-    to->bytes[from.len] = '\0';
-    to->len = from.len;
-    return GN_OK;
+    struct gn_id id;
+    if (gn_id_parse(&id, op->args.subject, strlen(op->args.subject)))
+        gn_api_fail(&op->call, GN_E_INVALID, "invalid key: expected 52 letters and digits");
+    else
+        gn_api_record_get(op->peer->node, &op->call, &id);
 }
+
+static void *copy_record(struct gn_peer_op *op, const void *result)
+{
+    const struct gn_api_record *r = result;
+    return gn_peer_entry_new(&(struct gn_peer_entry){.expires = r->expires}, gn_slice_str(op->args.subject), &r->value);
+}
+
+static const struct gn_peer_op_type get_op = {
+    .failure = "cannot get", .begin = begin_get, .copy_result = copy_record, .result_kind = GN_PEER_RESULT_ENTRY};
 
 enum gn_err gn_peer_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **value, size_t *len, const char *key)
 {
-    struct gn_id id;
-    struct value found = {0};
-    struct gn_peer_request q = {.begin = begin_get, .on_result = copy_value, .request = &id, .output = &found};
-    enum gn_err err = gn_id_parse(&id, key, strlen(key));
-    if (err)
-        (void)snprintf(q.detail, sizeof q.detail, "invalid key: expected 52 letters and digits");
-    else
-        err = gn_peer_query(peer, &q);
-    *value = found.bytes;
-    *len = found.len;
-    return gn_peer_explain(why, err, "cannot get", key, q.detail);
-}
-
-/* ---- Files ----------------------------------------------------------------------------------------------------- */
-
-/* Makes `path` absolute, because the node's API accepts only absolute paths. */
-static enum gn_err make_absolute(char out[PATH_MAX], struct gn_peer_request *q, const char *path)
-{
-    char folder[PATH_MAX] = "";
-    int len = -1;
-    if (path[0] == '/' || getcwd(folder, sizeof folder))
-        len = snprintf(out, PATH_MAX, "%s%s%s", folder, *folder ? "/" : "", path);
-    if (*path && len > 0 && len < PATH_MAX)
-        return GN_OK;
-    (void)snprintf(q->detail, sizeof q->detail,
-                   "invalid path: it is empty or too long, or the current directory is inaccessible");
-    return GN_E_INVALID;
-}
-
-static void begin_share(struct gn_peer_request *q)
-{
-    gn_api_share(q->peer->node, &q->call, q->request);
-}
-
-static enum gn_err copy_link(struct gn_peer_request *q, const void *result)
-{
-    const struct gn_api_file *file = result;
-    char **link = q->output;
-    *link = file->link ? strdup(file->link) : NULL;
-    if (*link)
-        return GN_OK;
-    const enum gn_err err = file->link ? GN_E_NO_MEMORY : GN_E_CHANGED;
-    (void)snprintf(q->detail, sizeof q->detail, "%s", gn_err_text(err));
+    void *result = NULL;
+    const enum gn_err err = gn_peer_op_run(peer, why, &result, &get_op, &(struct gn_peer_args){.subject = key});
+    const struct gn_peer_entry *entry = result;
+    *len = entry ? entry->len : 0;
+    /* Move the value to the start of its block, because the caller passes `*value` to free(). */
+    *value = entry ? memmove(result, entry->value, *len + 1U) : NULL;
     return err;
 }
 
-enum gn_err gn_peer_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **link, const char *path)
+enum gn_err gn_peer_start_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_op **op, const char *key)
 {
-    char full[PATH_MAX];
-    const struct gn_api_share request = {.path = full};
-    struct gn_peer_request q = {.begin = begin_share, .on_result = copy_link, .request = &request, .output = link};
-    *link = NULL;
-    enum gn_err err = make_absolute(full, &q, path);
-    if (!err)
-        err = gn_peer_query(peer, &q);
-    return gn_peer_explain(why, err, "cannot share", path, q.detail);
-}
-
-/* The state of gn_peer_fetch. The call `begin` starts the transfer, and the request `parent` then watches the
- * transfer until it ends. */
-struct fetch_state {
-    struct gn_api_fetch request;
-    struct gn_api_call begin;
-    struct gn_peer_request *parent;
-    uint64_t id, have;
-    gn_time_us progress_at; /* When the transfer last received data. */
-    bool timed_out;
-    char stall_reason[GN_API_DETAIL_MAX]; /* The latest reason why the transfer is not progressing. */
-};
-
-static void on_begun(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
-{
-    struct fetch_state *f = call->asker;
-    struct gn_peer_request *q = f->parent;
-    if (err) {
-        gn_api_fail(&q->call, err, detail);
-        return;
-    }
-    f->id = ((const struct gn_api_transfer *)result)->id;
-    f->progress_at = gn_os_clock_now();
-    gn_files_api_transfer_watch(q->peer->node->files, &q->call, f->id);
-}
-
-static void begin_fetch(struct gn_peer_request *q)
-{
-    struct fetch_state *f = q->output;
-    f->begin = (struct gn_api_call){.finish = on_begun, .asker = f};
-    gn_api_fetch(q->peer->node, &f->begin, &f->request);
-}
-
-static void note_fetch_progress(struct gn_peer_request *q, const void *part)
-{
-    const struct gn_api_transfer *t = part;
-    struct fetch_state *f = q->output;
-    const gn_time_us now = gn_os_clock_now();
-    (void)snprintf(f->stall_reason, sizeof f->stall_reason, "%s",
-                   t->detail ? t->detail : "no provider is sending data");
-    if (t->have != f->have)
-        f->progress_at = now;
-    f->have = t->have;
-    if (f->timed_out || gn_time_sub(now, f->progress_at) < q->peer->fetch_timeout)
-        return;
-    f->timed_out = true;
-    gn_peer_stop_soon(q);
-}
-
-static void on_stopped(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
-{
-    (void)err;
-    (void)detail;
-    (void)result;
-    free(call);
-}
-
-/* Cancels the transfer. The call is allocated on the heap because the cancellation also finishes `q`, which is then
- * freed. */
-static void stop_fetch(struct gn_peer_request *q)
-{
-    struct gn_api_call *call = calloc(1, sizeof *call);
-    if (!call)
-        return;
-    call->finish = on_stopped;
-    gn_files_api_transfer_cancel(q->peer->node->files, call, ((const struct fetch_state *)q->output)->id);
-}
-
-static enum gn_err check_fetch_end(struct gn_peer_request *q, const void *result)
-{
-    const struct gn_api_transfer *t = result;
-    const struct fetch_state *f = q->output;
-    if (strcmp(t->state, "done") == 0)
-        return GN_OK;
-    const enum gn_err err = f->timed_out ? GN_E_TIMEOUT : t->err ? t->err : GN_E_CANCELLED;
-    (void)snprintf(q->detail, sizeof q->detail, "%s",
-                   f->timed_out ? f->stall_reason
-                   : t->detail  ? t->detail
-                                : gn_err_text(err));
-    return err;
-}
-
-enum gn_err gn_peer_fetch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *link, const char *path)
-{
-    char full[PATH_MAX];
-    struct fetch_state f = {.request = {.link = link, .path = full}};
-    struct gn_peer_request q = {.begin = begin_fetch,
-                                .on_result = check_fetch_end,
-                                .part = note_fetch_progress,
-                                .stop = stop_fetch,
-                                .output = &f};
-    f.parent = &q;
-    enum gn_err err = make_absolute(full, &q, path);
-    if (!err)
-        err = gn_peer_query(peer, &q);
-    return gn_peer_explain(why, err, "cannot fetch", link, q.detail);
-}
-
-/* ---- Topics ---------------------------------------------------------------------------------------------------- */
-
-static void begin_publish(struct gn_peer_request *q)
-{
-    gn_api_topic_publish(q->peer->node, &q->call, q->request);
-}
-
-enum gn_err gn_peer_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic, const void *data,
-                            size_t len)
-{
-    const struct gn_api_publish request = {.topic = gn_slice_str(topic), .data = gn_slice_of(data, len)};
-    struct gn_peer_request q = {.begin = begin_publish, .request = &request};
-    enum gn_err err = gn_peer_check_topic(&q, topic);
-    if (!err)
-        err = gn_peer_query(peer, &q);
-    return gn_peer_explain(why, err, "cannot publish to", topic, q.detail);
+    return gn_peer_op_start(peer, why, op, &get_op, &(struct gn_peer_args){.subject = key});
 }

@@ -1,12 +1,13 @@
-/* node/peer/listen.c - topic subscriptions, and the queue that carries messages from the event loop to the callback
- * thread. */
+/* node/peer/listen.c - publishing and subscribing, and the queue that carries messages from the event loop to the
+ * callback thread. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "base/utf8.h"
 #include "node/api/api.h"
-#include "node/peer/state.h"
+#include "node/peer/op.h"
 
 #define MESSAGES_MAX 1024U /* Limits the queue of a slow callback. Each message can be 16 KiB long. */
 
@@ -62,7 +63,7 @@ static void on_event(struct gn_api_call *call, const void *part)
         m->content.publisher = m->publisher;
         m->content.data = m->data;
     }
-    GN_CHECK(pthread_mutex_lock(&p->mutex) == 0);
+    gn_peer_lock(p);
     if (m && p->messages_len < MESSAGES_MAX) {
         m->content.missed += s->dropped;
         s->dropped = 0;
@@ -73,14 +74,14 @@ static void on_event(struct gn_api_call *call, const void *part)
     } else if (from) {
         s->dropped += from->missed + 1U;
     }
-    GN_CHECK(pthread_mutex_unlock(&p->mutex) == 0);
+    gn_peer_unlock(p);
     free(m);
 }
 
 void *gn_peer_deliver_messages(void *peer)
 {
     struct gn_peer *p = peer;
-    GN_CHECK(pthread_mutex_lock(&p->mutex) == 0);
+    gn_peer_lock(p);
     while (!p->closing) {
         struct message *m = first_message(p);
         if (!m) {
@@ -92,14 +93,14 @@ void *gn_peer_deliver_messages(void *peer)
         gn_list_remove(&m->node);
         p->messages_len--;
         p->delivering = m->to;
-        GN_CHECK(pthread_mutex_unlock(&p->mutex) == 0);
+        gn_peer_unlock(p);
         fn(data, &m->content);
         free(m);
-        GN_CHECK(pthread_mutex_lock(&p->mutex) == 0);
+        gn_peer_lock(p);
         p->delivering = NULL;
         GN_CHECK(pthread_cond_broadcast(&p->changed) == 0);
     }
-    GN_CHECK(pthread_mutex_unlock(&p->mutex) == 0);
+    gn_peer_unlock(p);
     return NULL;
 }
 
@@ -129,22 +130,58 @@ static void on_end(struct gn_api_call *call, enum gn_err err, const char *detail
     (void)snprintf(s->detail, sizeof s->detail, "%s", detail ? detail : gn_err_text(err));
 }
 
-static void begin_subscribe(struct gn_peer_request *q)
+/* Fails the operation and returns false if its topic name is invalid. */
+static bool check_topic(struct gn_peer_op *op)
 {
-    struct gn_peer_subscription *s = q->output;
-    const struct gn_slice topic = gn_slice_str(s->topic);
-    if (find_subscription(q->peer, s->topic)) {
-        gn_api_fail(&q->call, GN_E_EXISTS, "this peer is already subscribed to the topic");
+    const struct gn_slice topic = gn_slice_str(op->args.subject);
+    if (topic.len > 0 && topic.len <= GN_API_TOPIC_MAX && gn_utf8_is_valid(topic.data, topic.len))
+        return true;
+    gn_api_fail(&op->call, GN_E_INVALID, "invalid topic name: expected 1 to 255 bytes of UTF-8");
+    return false;
+}
+
+static void begin_publish(struct gn_peer_op *op)
+{
+    const struct gn_api_publish request = {.topic = gn_slice_str(op->args.subject), .data = op->args.data};
+    if (check_topic(op))
+        gn_api_topic_publish(op->peer->node, &op->call, &request);
+}
+
+static void begin_count_neighbours(struct gn_peer_op *op)
+{
+    if (check_topic(op))
+        gn_api_topics(op->peer->node, &op->call);
+}
+
+static void *copy_neighbour_count(struct gn_peer_op *op, const void *result)
+{
+    const struct gn_api_topics *topics = result;
+    size_t *count = calloc(1, sizeof *count);
+    for (size_t i = 0; count && i < topics->len; i++)
+        if (strcmp(topics->items[i].name, op->args.subject) == 0)
+            *count = topics->items[i].neighbours_len;
+    return count;
+}
+
+static void begin_subscribe(struct gn_peer_op *op)
+{
+    struct gn_peer_subscription *s = op->args.pointer;
+    const struct gn_slice topic = gn_slice_str(op->args.subject);
+    if (!check_topic(op))
+        return;
+    if (find_subscription(op->peer, op->args.subject)) {
+        gn_api_fail(&op->call, GN_E_EXISTS, "this peer is already subscribed to the topic");
         return;
     }
+    memcpy(s->topic, topic.data, topic.len);
     s->call = (struct gn_api_call){.finish = on_end, .part = on_event, .asker = s};
-    gn_api_topic_subscribe(q->peer->node, &s->call, &topic);
+    gn_api_topic_subscribe(op->peer->node, &s->call, &topic);
     if (s->err) {
-        gn_api_fail(&q->call, s->err, s->detail);
+        gn_api_fail(&op->call, s->err, s->detail);
         return;
     }
-    gn_list_push_back(&q->peer->subscriptions, &s->node);
-    gn_api_done(&q->call, NULL);
+    gn_list_push_back(&op->peer->subscriptions, &s->node);
+    gn_api_done(&op->call, NULL);
 }
 
 /* Ends the subscription and discards its queued messages. A callback that is already running is not interrupted. The
@@ -156,25 +193,26 @@ static void end_subscription(struct gn_peer_subscription *s)
     s->call.gone = true;
     if (s->call.cancel)
         s->call.cancel(&s->call);
-    GN_CHECK(pthread_mutex_lock(&p->mutex) == 0);
+    gn_peer_lock(p);
     GN_LIST_FOR_SAFE (n, after, &p->messages) {
         struct message *m = GN_CONTAINER_OF(n, struct message, node);
         if (m->to == s)
             drop_message(p, m);
     }
-    GN_CHECK(pthread_mutex_unlock(&p->mutex) == 0);
+    gn_peer_unlock(p);
 }
 
-static void begin_unsubscribe(struct gn_peer_request *q)
+/* Makes the ended subscription the result of the operation, so that it is freed with the operation. */
+static void begin_unsubscribe(struct gn_peer_op *op)
 {
-    struct gn_peer_subscription *s = find_subscription(q->peer, q->request);
+    struct gn_peer_subscription *s = find_subscription(op->peer, op->args.subject);
     if (!s) {
-        gn_api_fail(&q->call, GN_E_NOT_FOUND, "this peer is not subscribed to the topic");
+        gn_api_fail(&op->call, GN_E_NOT_FOUND, "this peer is not subscribed to the topic");
         return;
     }
     end_subscription(s);
-    q->ended_subscription = s;
-    gn_api_done(&q->call, NULL);
+    op->result = s;
+    gn_api_done(&op->call, NULL);
 }
 
 void gn_peer_end_subscriptions(struct gn_peer *p)
@@ -188,28 +226,62 @@ void gn_peer_end_subscriptions(struct gn_peer *p)
 
 /* ---- Functions that any thread may call ---- */
 
+static const struct gn_peer_op_type publish_op = {.failure = "cannot publish to", .begin = begin_publish};
+
+enum gn_err gn_peer_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic, const void *data,
+                            size_t len)
+{
+    const struct gn_peer_args args = {.subject = topic, .data = gn_slice_of(data, len)};
+    return gn_peer_op_run(peer, why, NULL, &publish_op, &args);
+}
+
+enum gn_err gn_peer_start_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_op **op,
+                                  const char *topic, const void *data, size_t len)
+{
+    const struct gn_peer_args args = {.subject = topic, .data = gn_slice_of(data, len)};
+    return gn_peer_op_start(peer, why, op, &publish_op, &args);
+}
+
+enum gn_err gn_peer_topic_neighbours(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], size_t *count, const char *topic)
+{
+    static const struct gn_peer_op_type type = {.failure = "cannot count the neighbours in",
+                                                .begin = begin_count_neighbours,
+                                                .copy_result = copy_neighbour_count};
+    void *result = NULL;
+    const enum gn_err err = gn_peer_op_run(peer, why, &result, &type, &(struct gn_peer_args){.subject = topic});
+    *count = result ? *(const size_t *)result : 0;
+    free(result);
+    return err;
+}
+
 enum gn_err gn_peer_subscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic, gn_peer_message_fn fn,
                               void *data)
 {
-    struct gn_peer_subscription *s = calloc(1, sizeof *s);
-    struct gn_peer_request q = {.begin = begin_subscribe, .output = s};
-    enum gn_err err = s ? gn_peer_check_topic(&q, topic) : GN_E_NO_MEMORY;
-    if (!err) {
-        (void)snprintf(s->topic, sizeof s->topic, "%s", topic);
-        s->peer = peer;
-        s->fn = fn;
-        s->data = data;
-        err = gn_peer_query(peer, &q);
-    }
+    static const struct gn_peer_op_type type = {.failure = "cannot subscribe to", .begin = begin_subscribe};
+    struct gn_peer_subscription *s = malloc(sizeof *s);
+    if (!s)
+        return gn_peer_explain(why, GN_E_NO_MEMORY, type.failure, topic, gn_err_text(GN_E_NO_MEMORY));
+    *s = (struct gn_peer_subscription){.peer = peer, .fn = fn, .data = data};
+    const enum gn_err err =
+        gn_peer_op_run(peer, why, NULL, &type, &(struct gn_peer_args){.subject = topic, .pointer = s});
     if (err)
         free(s);
-    return gn_peer_explain(why, err, "cannot subscribe to", topic, s ? q.detail : gn_err_text(err));
+    return err;
 }
 
 enum gn_err gn_peer_unsubscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic)
 {
-    struct gn_peer_request q = {.begin = begin_unsubscribe, .request = topic};
-    const enum gn_err err = gn_peer_query(peer, &q);
-    free(q.ended_subscription);
-    return gn_peer_explain(why, err, "cannot unsubscribe from", topic, q.detail);
+    static const struct gn_peer_op_type type = {.failure = "cannot unsubscribe from", .begin = begin_unsubscribe};
+    struct gn_peer_op *op = NULL;
+    enum gn_err err = gn_peer_op_start_private(peer, why, &op, &type, &(struct gn_peer_args){.subject = topic});
+    if (err)
+        return err;
+    err = gn_peer_op_wait(op, why, -1);
+    /* Wait for the subscription's running callback, unless that callback is the caller. */
+    gn_peer_lock(peer);
+    while (!err && peer->delivering == op->result && !pthread_equal(pthread_self(), peer->callback_thread))
+        GN_CHECK(pthread_cond_wait(&peer->changed, &peer->mutex) == 0);
+    gn_peer_unlock(peer);
+    gn_peer_op_free(op);
+    return err;
 }

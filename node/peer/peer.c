@@ -1,17 +1,24 @@
 /* node/peer/peer.c - the front end for a node that is embedded in another program. It parses the options and runs
  * the node on its own thread. */
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #include "base/check.h"
+#include "node/api/server.h"
 #include "node/node.h"
-#include "node/peer/state.h"
+#include "node/peer/fork.h"
+#include "node/peer/op.h"
+#include "rpc/server/server.h"
 
 #define JOIN_TIMEOUT_S 3U
 #define JOIN_TIMEOUT_S_MAX 60U
 #define FETCH_TIMEOUT_S 60U
+#define API_DRAIN_TIMEOUT GN_MS(200) /* Time that API requests get to finish when the peer is closed. */
 #define OPTION_MAX 64U
 
 _Static_assert(GN_PEER_WHY_MAX == GN_WHY_MAX, "the node's error messages must fit the caller's buffer");
@@ -107,33 +114,62 @@ static void on_log(void *data, enum gn_log_level level, const char *event, const
 
 static void begin_closing(struct gn_peer *p)
 {
-    GN_CHECK(pthread_mutex_lock(&p->mutex) == 0);
+    gn_peer_lock(p);
     if (!p->closing)
         (void)uv_async_send(&p->wake);
     p->closing = true;
     GN_CHECK(pthread_cond_broadcast(&p->changed) == 0);
-    GN_CHECK(pthread_mutex_unlock(&p->mutex) == 0);
+    gn_peer_unlock(p);
 }
 
 static bool is_closing(struct gn_peer *p)
 {
-    GN_CHECK(pthread_mutex_lock(&p->mutex) == 0);
+    gn_peer_lock(p);
     const bool closing = p->closing;
-    GN_CHECK(pthread_mutex_unlock(&p->mutex) == 0);
+    gn_peer_unlock(p);
     return closing;
+}
+
+static void on_api_drained(void *node)
+{
+    gn_node_close(node);
+}
+
+/* Closes the API server, if there is one, and then the node's services. */
+static void close_node(struct gn_peer *p)
+{
+    if (p->api)
+        gn_rpc_server_drain(p->api, API_DRAIN_TIMEOUT, on_api_drained, p->node);
+    else
+        gn_node_close(p->node);
 }
 
 static void on_wake(uv_async_t *wake)
 {
     struct gn_peer *p = wake->data;
-    gn_peer_begin_queries(p);
-    if (!is_closing(p))
+    /* Read the flag first. No operation is queued after it is set, so none is left in the queue. */
+    const bool closing = is_closing(p);
+    gn_peer_run_queued(p);
+    if (!closing)
         return;
     gn_peer_cancel_running(p);
     gn_peer_end_subscriptions(p);
     uv_close((uv_handle_t *)wake, NULL);
     gn_node_drain(p->node);
-    gn_node_close(p->node);
+    close_node(p);
+}
+
+/* Frees the node and unlocks its data folder. Closing the lock file is not enough, because a child that was forked a
+ * moment ago may not have closed its copy of the descriptor yet. */
+static void free_node(struct gn_peer *p)
+{
+    const int lock = p->node->dir.lock_fd;
+    p->node->dir.lock_fd = -1;
+    gn_node_free(p->node);
+    gn_rpc_server_free(p->api);
+    (void)fcntl(lock, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK, .l_whence = SEEK_SET});
+    (void)close(lock);
+    gn_peer_fork_guard_free(p->fork_guard);
 }
 
 static void *run_node(void *peer)
@@ -142,37 +178,42 @@ static void *run_node(void *peer)
     (void)is_closing(p); /* Taking the mutex waits until start_threads has stored both thread ids. */
     gn_node_run(p->node);
     gn_peer_fail_running(p);
-    gn_node_free(p->node);
+    free_node(p);
     return NULL;
 }
 
 /* ---- Startup and shutdown ---- */
 
-static void free_peer(struct gn_peer *p)
-{
-    gn_peer_free_messages(p);
-    gn_config_fini(&p->config);
-    (void)pthread_cond_destroy(&p->changed);
-    (void)pthread_mutex_destroy(&p->mutex);
-    free(p);
-}
-
 /* Starts the callback thread and the event loop's thread. Returns false, with neither thread running, on failure. */
 static bool start_threads(struct gn_peer *p)
 {
-    GN_CHECK(pthread_mutex_lock(&p->mutex) == 0);
+    gn_peer_lock(p);
     const bool first = pthread_create(&p->callback_thread, NULL, gn_peer_deliver_messages, p) == 0;
     const bool both = first && pthread_create(&p->loop_thread, NULL, run_node, p) == 0;
     p->closing = !both;
-    GN_CHECK(pthread_mutex_unlock(&p->mutex) == 0);
+    gn_peer_unlock(p);
     if (first && !both)
         (void)pthread_join(p->callback_thread, NULL);
     return both;
 }
 
-static enum gn_err open_node(struct gn_peer *p, char why[GN_PEER_WHY_MAX], const char *data_dir)
+static enum gn_err start_loop(struct gn_peer *p, char why[GN_PEER_WHY_MAX])
 {
-    struct gn_node_config config = {.settings = &p->config, .data_dir = data_dir, .log.level = GN_LOG_OFF};
+    p->fork_guard = gn_peer_fork_guard_new(&p->node->loop, p->node->dir.path);
+    if (!p->fork_guard)
+        return gn_peer_explain(why, GN_E_NO_MEMORY, "cannot open a peer", "", gn_err_text(GN_E_NO_MEMORY));
+    /* This cannot fail, because the loop has already created its eventfd. */
+    (void)uv_async_init(&p->node->loop, &p->wake, on_wake);
+    p->wake.data = p;
+    if (start_threads(p))
+        return GN_OK;
+    uv_close((uv_handle_t *)&p->wake, NULL);
+    return gn_peer_explain(why, GN_E_SYSTEM, "cannot open a peer", "", "the system refused to start another thread");
+}
+
+static enum gn_err open_node(struct gn_peer *p, char why[GN_PEER_WHY_MAX], const struct gn_peer_config *from)
+{
+    struct gn_node_config config = {.settings = &p->config, .data_dir = from->data_dir, .log.level = GN_LOG_OFF};
     enum gn_err err = GN_OK;
     if (p->log) {
         config.log = (struct gn_log){.sink = on_log, .sink_data = p};
@@ -180,26 +221,25 @@ static enum gn_err open_node(struct gn_peer *p, char why[GN_PEER_WHY_MAX], const
     }
     if (!err)
         err = gn_node_new(&p->node, why, &config);
+    if (err)
+        return err;
+    if (from->serve_api)
+        err = gn_api_server_open(&p->api, why, p->node);
     if (!err)
         err = gn_node_start(p->node, why);
+    if (!err)
+        err = start_loop(p, why);
     if (err) {
-        gn_node_free(p->node);
-        return err;
+        close_node(p);
+        free_node(p);
     }
-    /* This cannot fail, because the loop has already created its eventfd. */
-    (void)uv_async_init(&p->node->loop, &p->wake, on_wake);
-    p->wake.data = p;
-    if (start_threads(p))
-        return GN_OK;
-    uv_close((uv_handle_t *)&p->wake, NULL);
-    gn_node_free(p->node);
-    return gn_peer_explain(why, GN_E_SYSTEM, "cannot open a peer", "", "the system refused to start another thread");
+    return err;
 }
 
 /* Opens the node with signals blocked, so that the new threads inherit that mask. The application's threads then
  * receive all signals, and a broken connection cannot kill the process with SIGPIPE. Signals that indicate a crash
  * stay unblocked. */
-static enum gn_err open_without_signals(struct gn_peer *p, char why[GN_PEER_WHY_MAX], const char *data_dir)
+static enum gn_err open_without_signals(struct gn_peer *p, char why[GN_PEER_WHY_MAX], const struct gn_peer_config *from)
 {
     static const int crashes[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT};
     sigset_t blocked, before;
@@ -207,9 +247,29 @@ static enum gn_err open_without_signals(struct gn_peer *p, char why[GN_PEER_WHY_
     for (size_t i = 0; i < GN_ARRAY_LEN(crashes); i++)
         (void)sigdelset(&blocked, crashes[i]);
     (void)pthread_sigmask(SIG_BLOCK, &blocked, &before);
-    const enum gn_err err = open_node(p, why, data_dir);
+    const enum gn_err err = open_node(p, why, from);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return err;
+}
+
+/* Returns a peer that has no node yet, or NULL if memory has run out. */
+static struct gn_peer *allocate_peer(void)
+{
+    pthread_condattr_t monotonic;
+    struct gn_peer *p = calloc(1, sizeof *p);
+    if (!p || gn_config_init(&p->config)) {
+        free(p);
+        return NULL;
+    }
+    GN_CHECK(pthread_condattr_init(&monotonic) == 0 && pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0);
+    GN_CHECK(pthread_mutex_init(&p->mutex, NULL) == 0 && pthread_cond_init(&p->changed, &monotonic) == 0);
+    (void)pthread_condattr_destroy(&monotonic);
+    struct gn_list *const lists[] = {&p->running, &p->subscriptions, &p->queued, &p->ready, &p->messages};
+    for (size_t i = 0; i < GN_ARRAY_LEN(lists); i++)
+        gn_list_init(lists[i]);
+    p->pid = getpid();
+    p->refs = 1;
+    return p;
 }
 
 enum gn_err gn_peer_new(struct gn_peer **peer, char why[GN_PEER_WHY_MAX], const struct gn_peer_config *config)
@@ -220,22 +280,20 @@ enum gn_err gn_peer_new(struct gn_peer **peer, char why[GN_PEER_WHY_MAX], const 
     enum gn_err err = read_config(&from, why, config);
     if (err)
         return err;
-    struct gn_peer *p = calloc(1, sizeof *p);
-    if (!p || gn_config_init(&p->config)) {
-        free(p);
+    struct gn_peer *p = allocate_peer();
+    if (!p)
         return gn_peer_explain(why, GN_E_NO_MEMORY, "cannot open a peer", "", gn_err_text(GN_E_NO_MEMORY));
-    }
-    GN_CHECK(pthread_mutex_init(&p->mutex, NULL) == 0 && pthread_cond_init(&p->changed, NULL) == 0);
-    struct gn_list *const lists[] = {&p->running, &p->subscriptions, &p->queued, &p->messages};
-    for (size_t i = 0; i < GN_ARRAY_LEN(lists); i++)
-        gn_list_init(lists[i]);
-    err = read_options(p, reason, &from);
+    p->ready_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (p->ready_fd < 0)
+        err = gn_peer_explain(reason, GN_E_DESCRIPTORS, "cannot open a peer", "", gn_err_text(GN_E_DESCRIPTORS));
     if (!err)
-        err = open_without_signals(p, reason, from.data_dir);
+        err = read_options(p, reason, &from);
+    if (!err)
+        err = open_without_signals(p, reason, &from);
     if (why)
         memcpy(why, reason, sizeof reason);
     if (err)
-        free_peer(p);
+        gn_peer_release(p);
     else
         *peer = p;
     return err;
@@ -243,17 +301,14 @@ enum gn_err gn_peer_new(struct gn_peer **peer, char why[GN_PEER_WHY_MAX], const 
 
 enum gn_err gn_peer_close(struct gn_peer *peer)
 {
-    if (!peer)
+    if (!peer || gn_peer_is_inherited(peer))
         return GN_OK;
     if (pthread_equal(pthread_self(), peer->callback_thread) || pthread_equal(pthread_self(), peer->loop_thread))
         return GN_E_REFUSED;
     begin_closing(peer);
     (void)pthread_join(peer->loop_thread, NULL);
     (void)pthread_join(peer->callback_thread, NULL);
-    GN_CHECK(pthread_mutex_lock(&peer->mutex) == 0);
-    while (peer->waiting_threads > 0)
-        GN_CHECK(pthread_cond_wait(&peer->changed, &peer->mutex) == 0);
-    GN_CHECK(pthread_mutex_unlock(&peer->mutex) == 0);
-    free_peer(peer);
+    gn_peer_free_messages(peer);
+    gn_peer_release(peer);
     return GN_OK;
 }

@@ -1,0 +1,148 @@
+/* node/peer/spaces.c - an embedded peer's calls that create, join, list and leave replicated spaces. */
+#include "node/peer/spaces.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/api/api.h"
+
+extern const struct gn_api_ops gn_api_spaces_ops;
+
+_Static_assert((int)GN_PEER_READ == GN_API_SPACE_READ && (int)GN_PEER_WRITE == GN_API_SPACE_WRITE &&
+                   (int)GN_PEER_OWN == GN_API_SPACE_OWN && (int)GN_PEER_KEEP == GN_API_SPACE_KEEP,
+               "the public rights must have the values of the node's rights");
+
+bool gn_peer_resolve_space(struct gn_peer_op *op, struct gn_id *out)
+{
+    const char *text = op->args.space;
+    *out = (struct gn_id){0};
+    if (!text || gn_id_parse(out, text, strlen(text)) == GN_OK)
+        return true;
+    gn_api_fail(&op->call, GN_E_INVALID, "invalid space id: expected 52 letters and digits");
+    return false;
+}
+
+static void *copy_space_id(struct gn_peer_op *op, const void *result)
+{
+    char id[GN_PEER_KEY_MAX];
+    (void)op;
+    gn_id_print(id, &((const struct gn_api_space *)result)->id);
+    return strdup(id);
+}
+
+static void begin_create(struct gn_peer_op *op)
+{
+    const uint64_t flags = op->args.number;
+    const struct gn_api_space_new request = {.is_public = flags & GN_PEER_SPACE_PUBLIC,
+                                             .is_sealed = flags & GN_PEER_SPACE_SEALED};
+    if (flags & ~(uint64_t)(GN_PEER_SPACE_PUBLIC | GN_PEER_SPACE_SEALED))
+        gn_api_fail(&op->call, GN_E_INVALID, "unknown flags: expected GN_PEER_SPACE_PUBLIC or GN_PEER_SPACE_SEALED");
+    else
+        gn_api_space_new(op->peer->node, &op->call, &request);
+}
+
+enum gn_err gn_peer_space_create(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char id[GN_PEER_KEY_MAX],
+                                 unsigned flags)
+{
+    static const struct gn_peer_op_type type = {
+        .failure = "cannot create a space", .begin = begin_create, .copy_result = copy_space_id};
+    return gn_peer_op_run_text(peer, why, id, GN_PEER_KEY_MAX, &type, &(struct gn_peer_args){.number = flags});
+}
+
+static void begin_join(struct gn_peer_op *op)
+{
+    gn_api_space_join(op->peer->node, &op->call, &(struct gn_api_space_join){.ticket = op->args.text});
+}
+
+enum gn_err gn_peer_space_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char id[GN_PEER_KEY_MAX],
+                               const char *ticket)
+{
+    /* The ticket is not the subject of the operation, because a secret must not appear in error messages. */
+    static const struct gn_peer_op_type type = {
+        .failure = "cannot join the space", .begin = begin_join, .copy_result = copy_space_id};
+    return gn_peer_op_run_text(peer, why, id, GN_PEER_KEY_MAX, &type, &(struct gn_peer_args){.text = ticket});
+}
+
+static void begin_ticket(struct gn_peer_op *op)
+{
+    struct gn_api_space_export request = {.right = (enum gn_api_space_right)op->args.number, .name = op->args.text};
+    if (op->args.number > GN_PEER_KEEP)
+        gn_api_fail(&op->call, GN_E_INVALID, "unknown right: expected a value of enum gn_peer_right");
+    else if (gn_peer_resolve_space(op, &request.space))
+        gn_api_space_export(op->peer->node, &op->call, &request);
+}
+
+static void *copy_ticket(struct gn_peer_op *op, const void *result)
+{
+    (void)op;
+    return strdup(((const struct gn_api_ticket *)result)->text);
+}
+
+enum gn_err gn_peer_space_ticket(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **ticket, const char *space,
+                                 enum gn_peer_right right, const char *name)
+{
+    static const struct gn_peer_op_type type = {
+        .failure = "cannot create a ticket for", .begin = begin_ticket, .copy_result = copy_ticket};
+    const struct gn_peer_args args = {.subject = space, .space = space, .text = name ? name : "", .number = right};
+    void *result = NULL;
+    const enum gn_err err = gn_peer_op_run(peer, why, &result, &type, &args);
+    *ticket = result;
+    return err;
+}
+
+static void begin_leave(struct gn_peer_op *op)
+{
+    struct gn_id space;
+    if (gn_peer_resolve_space(op, &space))
+        gn_api_spaces_ops.space_leave(op->peer->node, &op->call, &space);
+}
+
+enum gn_err gn_peer_space_leave(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space)
+{
+    static const struct gn_peer_op_type type = {.failure = "cannot leave the space", .begin = begin_leave};
+    return gn_peer_op_run(peer, why, NULL, &type, &(struct gn_peer_args){.subject = space, .space = space});
+}
+
+static void begin_list(struct gn_peer_op *op)
+{
+    gn_api_spaces(op->peer->node, &op->call);
+}
+
+static enum gn_peer_right right_of(const char *role)
+{
+    static const char *const roles[] = {
+        [GN_PEER_READ] = "reader", [GN_PEER_WRITE] = "writer", [GN_PEER_OWN] = "owner", [GN_PEER_KEEP] = "keeper"};
+    for (size_t i = 0; i < GN_ARRAY_LEN(roles); i++)
+        if (strcmp(role, roles[i]) == 0)
+            return (enum gn_peer_right)i;
+    return GN_PEER_READ;
+}
+
+/* Returns one block with a NULL-terminated array of pointers, followed by the structs that they point to. */
+static void *copy_spaces(struct gn_peer_op *op, const void *result)
+{
+    const struct gn_api_spaces *from = result;
+    struct gn_peer_space **list = calloc(from->len + 1U, sizeof(void *) + sizeof **list);
+    (void)op;
+    for (size_t i = 0; list && i < from->len; i++) {
+        const struct gn_api_space *s = &from->items[i];
+        list[i] = (struct gn_peer_space *)(list + from->len + 1U) + i;
+        *list[i] = (struct gn_peer_space){.right = right_of(s->role),
+                                          .flags = (s->is_public ? GN_PEER_SPACE_PUBLIC : 0) |
+                                                   (s->is_sealed ? GN_PEER_SPACE_SEALED : 0),
+                                          .members = s->members,
+                                          .reached = s->reached};
+        gn_id_print(list[i]->id, &s->id);
+    }
+    return list;
+}
+
+enum gn_err gn_peer_space_list(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_space ***spaces)
+{
+    static const struct gn_peer_op_type type = {
+        .failure = "cannot list the spaces", .begin = begin_list, .copy_result = copy_spaces};
+    void *result = NULL;
+    const enum gn_err err = gn_peer_op_run(peer, why, &result, &type, &(struct gn_peer_args){0});
+    *spaces = result;
+    return err;
+}

@@ -1,0 +1,382 @@
+/* tests/e2e/test_peer_ops.c - tests the embedded peer's keys, watches, background operations, API socket and behaviour
+ * after fork. */
+#include <fcntl.h>
+#include <ftw.h>
+#include <ghostnet/ghostnet.h>
+#include <glob.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "tests/support/gn_cmocka.h"
+
+#define UNKNOWN_LINK "ghost:baaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+#define PATIENCE_MS 60000
+#define assert_ok(call) assert_int_equal((call), GN_OK)
+
+/* Each test runs in a temporary current directory, with one peer that owns one space. */
+struct rig {
+    char folder[32];
+    struct gn_peer *one, *two;
+    char space[GN_PEER_KEY_MAX];
+    char why[GN_PEER_WHY_MAX];
+};
+
+static struct gn_peer *open_peer(const char *folder, const char *listen)
+{
+    struct gn_peer *peer = NULL;
+    struct gn_peer_config config;
+    char why[GN_PEER_WHY_MAX];
+    gn_peer_config_init(&config);
+    config.data_dir = folder;
+    config.listen = listen;
+    config.serve_api = true;
+    if (gn_peer_new(&peer, why, &config))
+        fail_msg("%s", why);
+    return peer;
+}
+
+static int set_up(void **state)
+{
+    struct rig *r = calloc(1, sizeof *r);
+    *state = r;
+    (void)snprintf(r->folder, sizeof r->folder, "/tmp/gn-peer-XXXXXX");
+    if (!mkdtemp(r->folder) || chdir(r->folder) != 0)
+        return -1;
+    r->one = open_peer("one", "127.0.0.1:0");
+    return gn_peer_space_create(r->one, r->why, r->space, 0) ? -1 : 0;
+}
+
+static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *position)
+{
+    (void)st;
+    (void)type;
+    (void)position;
+    return remove(path);
+}
+
+static int tear_down(void **state)
+{
+    struct rig *r = *state;
+    const bool failed = gn_peer_close(r->two) || gn_peer_close(r->one) || chdir("/") != 0 ||
+                        nftw(r->folder, remove_entry, 8, FTW_DEPTH | FTW_PHYS) != 0;
+    free(r);
+    return failed ? -1 : 0;
+}
+
+/* Reads the next change, checks it, and returns its cursor. A NULL `value` expects a deletion. */
+static uint64_t expect_change(struct gn_peer_op *watch, const char *key, const char *value)
+{
+    struct gn_peer_entry *change = NULL;
+    assert_ok(gn_peer_watch_next(watch, NULL, &change, PATIENCE_MS));
+    assert_string_equal(change->key, key);
+    assert_string_equal(change->value, value ? value : "");
+    assert_int_equal(change->deleted, value == NULL);
+    const uint64_t cursor = change->cursor;
+    free(change);
+    return cursor;
+}
+
+static bool is_readable(struct gn_peer *peer, int timeout_ms)
+{
+    return poll(&(struct pollfd){.fd = gn_peer_fd(peer), .events = POLLIN}, 1, timeout_ms) == 1;
+}
+
+/* ---- Keys ---- */
+
+static void keys_replicate_and_a_watch_resumes_at_its_cursor(void **state)
+{
+    struct rig *r = *state;
+    struct gn_peer_op *watch = NULL;
+    struct gn_peer_space **spaces = NULL;
+    struct gn_peer_entry *entry = NULL;
+    char *ticket = NULL, joined[GN_PEER_KEY_MAX];
+    r->two = open_peer("two", "127.0.0.1:0");
+    assert_ok(gn_peer_kv_put(r->one, r->why, r->space, "a/1", "x", 1));
+    assert_ok(gn_peer_space_ticket(r->one, r->why, &ticket, r->space, GN_PEER_READ, NULL));
+    assert_ok(gn_peer_space_join(r->two, r->why, joined, ticket));
+    free(ticket);
+    assert_ok(gn_peer_space_list(r->two, r->why, &spaces));
+    assert_string_equal(spaces[0]->id, r->space);
+    assert_int_equal(spaces[0]->right, GN_PEER_READ);
+    assert_null(spaces[1]);
+    free(spaces);
+    assert_int_equal(gn_peer_kv_put(r->two, r->why, joined, "a/1", "y", 1), GN_E_REFUSED);
+
+    assert_ok(gn_peer_kv_watch(r->two, r->why, &watch, joined, "a/", GN_PEER_WATCH_ALL));
+    const uint64_t cursor = expect_change(watch, "a/1", "x");
+    gn_peer_op_free(watch);
+    assert_ok(gn_peer_kv_put(r->one, r->why, r->space, "b", "ignored", 7));
+    assert_ok(gn_peer_kv_delete(r->one, r->why, r->space, "a/1"));
+    assert_ok(gn_peer_kv_watch(r->two, r->why, &watch, joined, "a/", cursor));
+    (void)expect_change(watch, "a/1", NULL);
+    assert_ok(gn_peer_space_leave(r->two, r->why, joined));
+    assert_int_equal(gn_peer_watch_next(watch, r->why, &entry, PATIENCE_MS), GN_E_CLOSED);
+    gn_peer_op_free(watch);
+    assert_int_equal(gn_peer_kv_watch(r->one, r->why, &watch, r->space, NULL, UINT64_MAX / 4U), GN_E_STALE);
+    assert_null(watch);
+}
+
+static void conditions_and_invalid_arguments_are_reported(void **state)
+{
+    struct rig *r = *state;
+    struct gn_peer_entry *entry = NULL;
+    struct gn_peer_write write = {.key = "k", .value = "a\0b", .len = 3, .condition = GN_PEER_IF_ABSENT};
+    char long_key[2000] = "";
+    assert_ok(gn_peer_kv_write(r->one, r->why, &write.version, r->space, &write, 0));
+    assert_int_equal(gn_peer_kv_write(r->one, r->why, NULL, r->space, &write, 0), GN_E_CONFLICT);
+    write.condition = GN_PEER_IF_VERSION;
+    assert_ok(gn_peer_kv_write(r->one, r->why, NULL, r->space, &write, 0));
+    const struct gn_peer_write batch[] = {{.key = "new", .value = "1", .len = 1}, write};
+    assert_int_equal(gn_peer_kv_batch(r->one, r->why, r->space, batch, 2, 0), GN_E_CONFLICT);
+    assert_int_equal(gn_peer_kv_get(r->one, r->why, &entry, r->space, "new"), GN_E_NOT_FOUND);
+    assert_ok(gn_peer_kv_get(r->one, r->why, &entry, r->space, "k"));
+    assert_true(entry->len == 3 && entry->version > write.version);
+    assert_memory_equal(entry->value, "a\0b", 4);
+    free(entry);
+
+    memset(long_key, 'k', sizeof long_key - 1U);
+    assert_int_equal(gn_peer_kv_put(r->one, r->why, r->space, long_key, "", 0), GN_E_LIMIT);
+    assert_int_equal(gn_peer_kv_put(r->one, r->why, r->space, "k", "", SIZE_MAX), GN_E_LIMIT);
+    assert_int_equal(gn_peer_kv_put(r->one, r->why, r->space, "\xff", "", 0), GN_E_INVALID);
+    assert_int_equal(gn_peer_kv_put(r->one, r->why, r->space, "", "", 0), GN_E_INVALID);
+    assert_int_equal(gn_peer_kv_get(r->one, r->why, &entry, "no such space", "k"), GN_E_INVALID);
+    assert_null(entry);
+}
+
+static void a_slow_watcher_and_a_paged_listing_see_every_key(void **state)
+{
+    enum { KEYS = 1100 };
+    static char names[KEYS][8];
+    static struct gn_peer_write writes[KEYS];
+    struct rig *r = *state;
+    struct gn_peer_op *watch = NULL;
+    struct gn_peer_entry **first = NULL, **second = NULL, *change = NULL;
+    for (unsigned i = 0; i < KEYS; i++) {
+        (void)snprintf(names[i], sizeof names[i], "%04u", i);
+        writes[i] = (struct gn_peer_write){.key = names[i], .value = "v", .len = 1};
+    }
+    assert_ok(gn_peer_kv_watch(r->one, r->why, &watch, r->space, NULL, GN_PEER_WATCH_NEW));
+    assert_false(is_readable(r->one, 0));
+    assert_ok(gn_peer_kv_batch(r->one, r->why, r->space, writes, KEYS, 0));
+    assert_ok(gn_peer_kv_list(r->one, r->why, &first, r->space, NULL, NULL));
+    assert_null(first[1000]);
+    assert_ok(gn_peer_kv_list(r->one, r->why, &second, r->space, NULL, first[999]->key));
+    assert_string_equal(second[99]->key, "1099");
+    assert_null(second[100]);
+    free(first);
+    free(second);
+    assert_true(is_readable(r->one, PATIENCE_MS));
+    assert_ptr_equal(gn_peer_next_ready(r->one), watch);
+    (void)usleep(50000); /* Lets the watch's queue fill up. */
+    for (unsigned i = 0; i < KEYS; i++)
+        (void)expect_change(watch, names[i], "v");
+    assert_int_equal(gn_peer_watch_next(watch, r->why, &change, 1), GN_E_AGAIN);
+    assert_false(is_readable(r->one, 0));
+    gn_peer_op_free(watch);
+}
+
+/* ---- Operations ---- */
+
+static void the_descriptor_reports_each_operation_once(void **state)
+{
+    struct rig *r = *state;
+    bool seen[20] = {false};
+    for (unsigned i = 0; i < sizeof seen; i++) {
+        struct gn_peer_op *op = NULL;
+        const char key[] = {(char)('a' + i), '\0'};
+        assert_ok(gn_peer_start_kv_write(r->one, r->why, &op, r->space, &(struct gn_peer_write){.key = key}, 0));
+        gn_peer_op_set_data(op, &seen[i]);
+    }
+    for (unsigned i = 0; i < sizeof seen; i++) {
+        assert_true(is_readable(r->one, PATIENCE_MS));
+        struct gn_peer_op *op = gn_peer_next_ready(r->one);
+        bool *flag = gn_peer_op_data(op);
+        assert_false(*flag);
+        *flag = true;
+        assert_ok(gn_peer_op_wait(op, r->why, 0));
+        assert_int_equal(gn_peer_op_entry(op)->key[0], 'a' + (flag - seen));
+        assert_null(gn_peer_op_text(op));
+        gn_peer_op_free(op);
+    }
+    assert_false(is_readable(r->one, 0));
+    assert_null(gn_peer_next_ready(r->one));
+}
+
+static void operations_can_be_cancelled_and_outlive_their_peer(void **state)
+{
+    struct rig *r = *state;
+    struct gn_peer_op *cancelled = NULL, *sibling = NULL;
+    assert_ok(gn_peer_start_fetch(r->one, r->why, &cancelled, UNKNOWN_LINK, "copy"));
+    assert_ok(gn_peer_start_fetch(r->one, r->why, &sibling, UNKNOWN_LINK, "copy"));
+    assert_int_equal(gn_peer_op_wait(cancelled, r->why, 20), GN_E_AGAIN);
+    gn_peer_op_cancel(cancelled);
+    assert_int_equal(gn_peer_op_wait(cancelled, r->why, PATIENCE_MS), GN_E_CANCELLED);
+    assert_int_equal(gn_peer_op_wait(sibling, r->why, 20), GN_E_AGAIN);
+    assert_ok(gn_peer_close(r->one));
+    r->one = NULL;
+    assert_int_equal(gn_peer_op_wait(sibling, r->why, 0), GN_E_CANCELLED);
+    gn_peer_op_cancel(sibling);
+    gn_peer_op_free(sibling);
+    gn_peer_op_free(cancelled);
+}
+
+/* Sends a request to the second peer's API socket. */
+static void limit_upload_rate_of_two(void)
+{
+    static const char body[] = "{\"name\": \"up\", \"value\": \"4MB\"}";
+    const struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = "two/api.sock"};
+    char status[13] = "";
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(connect(fd, (const struct sockaddr *)&address, sizeof address), 0);
+    assert_true(dprintf(fd,
+                        "POST /v1/limits HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+                        "Content-Length: %zu\r\n\r\n%s",
+                        strlen(body), body) > 0);
+    assert_int_equal(recv(fd, status, sizeof status - 1U, MSG_WAITALL), sizeof status - 1U);
+    assert_string_equal(status, "HTTP/1.1 200");
+    assert_int_equal(close(fd), 0);
+}
+
+/* Starts to fetch `link` into the file "copy", and returns when a part of the file has arrived. */
+static struct gn_peer_op *fetch_partly(struct rig *r, const char *link)
+{
+    struct gn_peer_op *op = NULL;
+    uint64_t done = 0, total = 0;
+    assert_ok(gn_peer_start_fetch(r->one, r->why, &op, link, "copy"));
+    while (done == 0) {
+        assert_int_equal(gn_peer_op_wait(op, NULL, 5), GN_E_AGAIN);
+        gn_peer_op_progress(op, &done, &total);
+    }
+    assert_true(done < total);
+    return op;
+}
+
+/* Closes the downloading peer, so that its disk work has ended, and then looks for the partial file. */
+static bool close_and_find_partial_file(struct rig *r)
+{
+    glob_t found;
+    assert_ok(gn_peer_close(r->one));
+    r->one = NULL;
+    const bool exists = glob(".copy.*", 0, NULL, &found) == 0;
+    globfree(&found);
+    return exists;
+}
+
+static void a_fetch_keeps_its_data_unless_it_is_cancelled(void **state)
+{
+    struct rig *r = *state;
+    struct gn_peer_config config;
+    char *link = NULL;
+    const int file = open("big", O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
+    assert_true(file >= 0 && ftruncate(file, 32 << 20) == 0 && close(file) == 0);
+    r->two = open_peer("two", "127.0.0.1:0");
+    limit_upload_rate_of_two();
+    assert_ok(gn_peer_share(r->two, r->why, &link, "big"));
+    struct gn_peer_op *op = fetch_partly(r, link);
+    gn_peer_op_cancel(op);
+    assert_int_equal(gn_peer_op_wait(op, r->why, PATIENCE_MS), GN_E_CANCELLED);
+    gn_peer_op_free(op);
+    assert_false(close_and_find_partial_file(r));
+
+    r->one = open_peer("one", "127.0.0.1:0");
+    gn_peer_op_free(fetch_partly(r, link));
+    assert_true(close_and_find_partial_file(r));
+
+    assert_ok(gn_peer_unshare(r->two, r->why, link));
+    assert_int_equal(gn_peer_unshare(r->two, r->why, link), GN_E_NOT_FOUND);
+    gn_peer_config_init(&config);
+    config.data_dir = "one";
+    config.listen = "127.0.0.1:0";
+    config.fetch_timeout_s = 1;
+    assert_ok(gn_peer_new(&r->one, r->why, &config));
+    assert_int_equal(gn_peer_fetch(r->one, r->why, link, "copy"), GN_E_TIMEOUT);
+    assert_true(close_and_find_partial_file(r));
+    free(link);
+}
+
+/* ---- The process ---- */
+
+/* Counts the open descriptors below `folder`. With `inherited`, counts only those that would survive an exec. */
+static unsigned count_descriptors(const char *folder, bool inherited)
+{
+    unsigned count = 0;
+    for (int fd = 0; fd < 256; fd++) {
+        char name[32], path[256] = "";
+        (void)snprintf(name, sizeof name, "/proc/self/fd/%d", fd);
+        if (readlink(name, path, sizeof path - 1U) > 0 && strstr(path, folder))
+            count += !inherited || !(fcntl(fd, F_GETFD) & FD_CLOEXEC);
+    }
+    return count;
+}
+
+static void a_forked_child_gets_errors_and_keeps_neither_files_nor_ports(void **state)
+{
+    struct rig *r = *state;
+    struct gn_peer_op *watch = NULL;
+    struct gn_peer_entry *change = NULL;
+    char address[GN_PEER_ADDRESS_MAX], byte = 0;
+    int to_parent[2], to_child[2], status = 0;
+    assert_ok(gn_peer_address(r->one, r->why, address));
+    assert_ok(gn_peer_kv_watch(r->one, r->why, &watch, r->space, NULL, GN_PEER_WATCH_NEW));
+    assert_true(count_descriptors(r->folder, false) > 0);
+    assert_int_equal(count_descriptors(r->folder, true), 0);
+    assert_true(pipe(to_parent) == 0 && pipe(to_child) == 0);
+    const pid_t child = fork();
+    if (child == 0) {
+        (void)alarm(PATIENCE_MS / 1000);
+        const bool good = gn_peer_kv_put(r->one, r->why, r->space, "k", "", 0) == GN_E_CLOSED &&
+                          strstr(r->why, "fork") && gn_peer_watch_next(watch, NULL, &change, -1) == GN_E_CLOSED &&
+                          gn_peer_fd(r->one) == -1 && count_descriptors(r->folder, false) == 0 &&
+                          gn_peer_close(r->one) == GN_OK;
+        _exit(write(to_parent[1], &byte, 1) == 1 && read(to_child[0], &byte, 1) == 1 && good ? 0 : 1);
+    }
+    (void)close(to_parent[1]);
+    assert_int_equal(read(to_parent[0], &byte, 1), 1);
+    assert_ok(gn_peer_kv_put(r->one, r->why, r->space, "k", "parent", 6));
+    (void)expect_change(watch, "k", "parent");
+    gn_peer_op_free(watch);
+    assert_ok(gn_peer_close(r->one));
+    r->one = open_peer("one", strchr(address, '@') + 1);
+    assert_int_equal(write(to_child[1], &byte, 1), 1);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+    assert_true(close(to_parent[0]) == 0 && close(to_child[0]) == 0 && close(to_child[1]) == 0);
+}
+
+static void the_api_socket_exists_while_the_peer_is_open(void **state)
+{
+    struct rig *r = *state;
+    struct gn_peer_status *status = NULL;
+    char address[GN_PEER_ADDRESS_MAX];
+    assert_ok(gn_peer_get_status(r->one, r->why, &status));
+    assert_ok(gn_peer_address(r->one, r->why, address));
+    assert_memory_equal(status->id, address, GN_PEER_KEY_MAX - 1);
+    assert_true(status->ready);
+    free(status);
+    assert_int_equal(access("one/api.sock", F_OK), 0);
+    assert_ok(gn_peer_close(r->one));
+    r->one = NULL;
+    assert_int_equal(access("one/api.sock", F_OK), -1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(keys_replicate_and_a_watch_resumes_at_its_cursor),
+        TEST(conditions_and_invalid_arguments_are_reported),
+        TEST(a_slow_watcher_and_a_paged_listing_see_every_key),
+        TEST(the_descriptor_reports_each_operation_once),
+        TEST(operations_can_be_cancelled_and_outlive_their_peer),
+        TEST(a_fetch_keeps_its_data_unless_it_is_cancelled),
+        TEST(a_forked_child_gets_errors_and_keeps_neither_files_nor_ports),
+        TEST(the_api_socket_exists_while_the_peer_is_open),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
