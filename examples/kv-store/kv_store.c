@@ -1,237 +1,123 @@
-/* examples/kv-store/kv_store.c - a distributed key-value store in one program: kv-store FOLDER [TICKET]
+/* examples/kv-store/kv_store.c - a replicated key-value store. Usage: kv-store FOLDER [TICKET]
  *
- * The first process makes a space and prints a ticket; start others with it, here or elsewhere. Each has a node of its
- * own inside, holds everything in its folder, and takes commands from stdin: put KEY VALUE, get KEY, del KEY, list.
- * Stop one, cut its cable, write on all: when they meet again they hold the same.
+ * The first process creates a space and prints a ticket, with which other processes join the space. Each process keeps
+ * a complete replica in its folder, and reads commands from standard input.
  */
-#include <limits.h>
-#include <signal.h>
-#include <sodium.h>
+#include <ghostnet/peer.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-#include "base/os_file.h"
-#include "node/spaces/spaces.h"
-#include "storage/store/mem_store.h"
 
 struct store {
-    uv_loop_t loop;
-    struct gn_uv_udp_pool *pool;
-    struct gn_store *records; /* what the node holds for the DHT: in memory, it is not ours */
-    struct gn_host *host;
-    struct gn_spaces *spaces;
-    struct gn_id space;
-    uv_pipe_t input;
-    char line[70000];
-    size_t line_len;
+    struct gn_peer *peer;
+    char space[GN_PEER_KEY_MAX];
+    char why[GN_PEER_WHY_MAX]; /* The message of the last failed call. */
 };
 
-/* ---- asking: a call of rpc/api/api.h, answered by printing ---- */
-
-struct question {
-    struct gn_api_call call;
-    struct store *store;
-    void (*print)(struct store *s, const void *result);
-};
-
-static void on_answer(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+static enum gn_err write_key(struct store *s, const struct gn_peer_write *write)
 {
-    struct question *q = call->asker;
-    if (err)
-        (void)printf("error: %s\n", detail ? detail : gn_err_text(err));
-    else
-        q->print(q->store, result);
-    (void)fflush(stdout);
-    free(q);
+    uint64_t version = 0;
+    const enum gn_err err = gn_peer_kv_write(s->peer, s->why, &version, s->space, write, 0);
+    if (!err)
+        (void)printf("ok %" PRIu64 "\n", version);
+    return err;
 }
 
-static struct gn_api_call *new_question(struct store *s, void (*print)(struct store *s, const void *result))
+static enum gn_err print_value(struct store *s, const char *key)
 {
-    struct question *q = calloc(1, sizeof *q);
-    if (!q)
-        abort();
-    q->store = s;
-    q->print = print;
-    q->call = (struct gn_api_call){.finish = on_answer, .asker = q};
-    return &q->call;
+    struct gn_peer_entry *entry = NULL;
+    const enum gn_err err = gn_peer_kv_get(s->peer, s->why, &entry, s->space, key);
+    if (!err)
+        (void)printf("= %s\n", entry->value);
+    free(entry);
+    return err;
 }
 
-static void print_version(struct store *s, const void *result)
+/* Prints the keys page by page. Each page starts after the last key of the previous page. */
+static enum gn_err print_keys(struct store *s, const char *prefix)
 {
-    (void)s;
-    (void)printf("ok %llu\n", (unsigned long long)((const struct gn_api_kv_value *)result)->version);
+    char last[256] = "";
+    for (size_t count = 0;;) {
+        struct gn_peer_entry **page = NULL;
+        const enum gn_err err = gn_peer_kv_list(s->peer, s->why, &page, s->space, prefix, last);
+        if (err)
+            return err;
+        const bool done = !page[0];
+        for (size_t i = 0; page[i]; i++, count++) {
+            (void)printf("%s ", page[i]->key);
+            (void)snprintf(last, sizeof last, "%s", page[i]->key);
+        }
+        free(page);
+        if (done) {
+            (void)printf("(%zu keys)\n", count);
+            return GN_OK;
+        }
+    }
 }
 
-static void print_value(struct store *s, const void *result)
+static void run_command(struct store *s, char *line)
 {
-    const struct gn_slice value = ((const struct gn_api_kv_value *)result)->value;
-    (void)s;
-    (void)printf("= %.*s\n", (int)value.len, (const char *)value.data);
-}
-
-static void print_keys(struct store *s, const void *result)
-{
-    const struct gn_api_kv_entries *entries = result;
-    (void)s;
-    for (size_t i = 0; i < entries->len; i++)
-        (void)printf("%.*s ", (int)entries->items[i].key.len, (const char *)entries->items[i].key.data);
-    (void)printf("(%zu keys%s)\n", entries->len, entries->more ? " and more" : "");
-}
-
-static void print_ticket(struct store *s, const void *result)
-{
-    (void)s;
-    (void)printf("ticket %s\n", ((const struct gn_api_ticket *)result)->text);
-}
-
-static void take_space(struct store *s, const void *result)
-{
-    s->space = ((const struct gn_api_space *)result)->id;
-    const struct gn_api_space_export req = {.space = s->space, .right = GN_API_SPACE_WRITE, .name = "a friend"};
-    if (strcmp(((const struct gn_api_space *)result)->role, "owner") == 0)
-        gn_spaces_export(s->spaces, new_question(s, print_ticket), &req);
-    else
-        (void)printf("joined\n");
-}
-
-/* After a restart the space is in the folder. */
-static void find_space(struct store *s, const void *result)
-{
-    const struct gn_api_spaces *spaces = result;
-    if (spaces->len > 0)
-        take_space(s, &spaces->items[0]);
-}
-
-/* ---- commands ---- */
-
-static void run_line(struct store *s, char *line)
-{
-    const char *command = strsep(&line, " "), *key = strsep(&line, " ");
-    const struct gn_slice name = gn_slice_str(key ? key : "");
-    const struct gn_api_kv_write write = {.space = s->space, .key = name, .value = gn_slice_str(line ? line : "")};
+    const char *command = strsep(&line, " "), *key = strsep(&line, " "), *value = line ? line : "";
+    enum gn_err err = GN_OK;
     if (strcmp(command, "list") == 0)
-        gn_spaces_list(s->spaces, new_question(s, print_keys),
-                       &(struct gn_api_kv_list){.space = s->space, .prefix = name, .limit = 1000});
+        err = print_keys(s, key);
     else if (key && strcmp(command, "put") == 0)
-        gn_spaces_write(s->spaces, new_question(s, print_version), &write, false);
+        err = write_key(s, &(struct gn_peer_write){.key = key, .value = value, .len = strlen(value)});
     else if (key && strcmp(command, "del") == 0)
-        gn_spaces_write(s->spaces, new_question(s, print_version),
-                        &(struct gn_api_kv_write){.space = s->space, .key = name}, true);
+        err = write_key(s, &(struct gn_peer_write){.key = key, .deleted = true});
     else if (key && strcmp(command, "get") == 0)
-        gn_spaces_get(s->spaces, new_question(s, print_value), &(struct gn_api_kv_key){.space = s->space, .key = name});
+        err = print_value(s, key);
     else
-        (void)printf("error: put KEY VALUE, get KEY, del KEY, list [PREFIX]\n");
-}
-
-static void on_host_closed(void *data)
-{
-    gn_uv_udp_pool_close(((struct store *)data)->pool);
-}
-
-static void on_spaces_closed(void *data)
-{
-    gn_host_close(((struct store *)data)->host, on_host_closed, data);
-}
-
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
-{
-    struct store *s = handle->data;
-    (void)suggested;
-    *buf = uv_buf_init(s->line + s->line_len, (unsigned)(sizeof s->line - 1 - s->line_len));
-}
-
-static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
-{
-    struct store *s = stream->data;
-    (void)buf;
-    if (n < 0) { /* the end of the input is the end of the program */
-        uv_close((uv_handle_t *)stream, NULL);
-        gn_spaces_close(s->spaces, on_spaces_closed, s);
-        return;
-    }
-    s->line_len += (size_t)n;
-    for (char *end; (end = memchr(s->line, '\n', s->line_len));) {
-        const size_t len = (size_t)(end - s->line) + 1;
-        *end = '\0';
-        run_line(s, s->line);
-        s->line_len -= len;
-        memmove(s->line, end + 1, s->line_len);
-    }
-    (void)fflush(stdout);
-}
-
-/* ---- a node ---- */
-
-/* The identity stays in the folder, so that others know this node again. */
-static enum gn_err load_seed(uint8_t seed[32], const char *folder)
-{
-    char path[PATH_MAX];
-    uint8_t *bytes = NULL;
-    size_t len = 0;
-    (void)snprintf(path, sizeof path, "%s/seed", folder);
-    if (gn_os_file_read(gn_alloc_default(), &bytes, &len, path, 32) == GN_OK && len == 32) {
-        memcpy(seed, bytes, 32);
-        gn_alloc_free(gn_alloc_default(), bytes);
-        return GN_OK;
-    }
-    randombytes_buf(seed, 32);
-    return gn_os_file_write(path, seed, 32, 0600);
-}
-
-static enum gn_err open_node(struct store *s, const char *folder)
-{
-    struct gn_addr listen;
-    char path[PATH_MAX], why[GN_LMDB_STORE_WHY_MAX] = "";
-    struct gn_host_config host = {.loop = &s->loop,
-                                  .alloc = gn_alloc_default(),
-                                  .listen = &listen,
-                                  .listen_len = 1,
-                                  .links = true,
-                                  .overlay = {.allow_private = true}};
-    enum gn_err err = gn_addr_parse(&listen, "0.0.0.0:0", 9);
-    if (!err)
-        err = load_seed(host.identity_seed, folder);
-    if (!err)
-        err = gn_uv_udp_pool_new(&s->pool, &s->loop, gn_alloc_default());
-    if (!err)
-        err = gn_mem_store_new(&s->records, gn_alloc_default(), 1U << 20U);
-    host.pool = s->pool;
-    host.store = s->records;
-    if (!err)
-        err = gn_host_new(&s->host, NULL, &host);
-    (void)snprintf(path, sizeof path, "%s/spaces", folder);
-    const struct gn_spaces_config spaces = {
-        .loop = &s->loop, .host = s->host, .alloc = gn_alloc_default(), .path = path, .limit_bytes = 1U << 30U};
-    if (!err)
-        err = gn_spaces_new(&s->spaces, why, &spaces);
+        (void)printf("error: expected put KEY VALUE, get KEY, del KEY or list [PREFIX]\n");
     if (err)
-        (void)fprintf(stderr, "kv_store: %s: %s\n", folder, *why ? why : gn_err_text(err));
+        (void)printf("error: %s\n", s->why);
+}
+
+/* Uses the space that the folder already has. Otherwise, joins a space with `ticket` or creates a new one. */
+static enum gn_err open_space(struct store *s, const char *ticket)
+{
+    struct gn_peer_space **spaces = NULL;
+    char *invitation = NULL;
+    enum gn_err err = gn_peer_space_list(s->peer, s->why, &spaces);
+    if (err)
+        return err;
+    const bool owner = spaces[0] ? spaces[0]->right == GN_PEER_OWN : !ticket;
+    if (spaces[0])
+        memcpy(s->space, spaces[0]->id, sizeof s->space);
+    else if (ticket)
+        err = gn_peer_space_join(s->peer, s->why, s->space, ticket);
+    else
+        err = gn_peer_space_create(s->peer, s->why, s->space, 0);
+    if (!err && owner)
+        err = gn_peer_space_ticket(s->peer, s->why, &invitation, s->space, GN_PEER_WRITE, "a friend");
+    if (!err)
+        (void)printf("%s%s\n", owner ? "ticket " : "joined", owner ? invitation : "");
+    free(invitation);
+    free(spaces);
     return err;
 }
 
 int main(int argc, char **argv)
 {
-    static struct store s;
-    if (argc < 2 || sodium_init() < 0 || uv_loop_init(&s.loop) != 0) {
-        (void)fprintf(stderr, "use: kv-store FOLDER [TICKET]\n");
-        return 2;
+    struct store s = {.why = "usage: kv-store FOLDER [TICKET]"};
+    struct gn_peer_config config;
+    char *line = NULL;
+    size_t size = 0;
+    gn_peer_config_init(&config);
+    config.data_dir = argv[1];
+    config.listen = getenv("LISTEN");
+    (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    if (argc < 2 || argc > 3 || gn_peer_new(&s.peer, s.why, &config) || open_space(&s, argv[2])) {
+        (void)fprintf(stderr, "kv-store: %s\n", s.why);
+        (void)gn_peer_close(s.peer);
+        return 1;
     }
-    (void)mkdir(argv[1], 0700);
-    if (open_node(&s, argv[1]))
-        return 1;
-    gn_spaces_all(s.spaces, new_question(&s, find_space));
-    if (gn_id_is_zero(&s.space) && argc > 2)
-        gn_spaces_join(s.spaces, new_question(&s, take_space), &(struct gn_api_space_join){.ticket = argv[2]});
-    else if (gn_id_is_zero(&s.space))
-        gn_spaces_make(s.spaces, new_question(&s, take_space), &(struct gn_api_space_new){.is_public = false});
-    (void)uv_pipe_init(&s.loop, &s.input, 0);
-    s.input.data = &s;
-    if (uv_pipe_open(&s.input, STDIN_FILENO) != 0 || uv_read_start((uv_stream_t *)&s.input, on_alloc, on_read) != 0)
-        return 1;
-    (void)uv_run(&s.loop, UV_RUN_DEFAULT);
-    gn_store_close(s.records);
-    return uv_loop_close(&s.loop) == 0 ? 0 : 1;
+    while (getline(&line, &size, stdin) > 0) {
+        line[strcspn(line, "\n")] = '\0';
+        run_command(&s, line);
+    }
+    free(line);
+    (void)gn_peer_close(s.peer);
+    return 0;
 }

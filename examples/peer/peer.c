@@ -1,4 +1,4 @@
-/* examples/peer/peer.c - a node inside of a program: peer ID@HOST:PORT FILE LINK */
+/* examples/peer/peer.c - a node that is embedded in a program. Usage: peer ID@HOST:PORT FILE LINK */
 #include <ghostnet/ghostnet.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +17,7 @@ static enum gn_err use_peer(struct gn_peer *peer, char *why, char **argv)
     if (!err)
         err = gn_peer_fetch(peer, why, argv[3], ".");
     if (!err && printf("%s is %s\n%s\n", key, value, link) > 0 && fflush(stdout) == 0)
-        (void)getchar(); /* others fetch the file as long as the peer is open */
+        (void)getchar(); /* Other nodes can download the file while the peer is open. */
     free(value);
     free(link);
     return err;
@@ -30,7 +30,7 @@ int main(int argc, char **argv)
     struct gn_peer_config config;
     gn_peer_config_init(&config);
     config.data_dir = "peer-data";
-    config.listen = "127.0.0.1:0"; /* for nodes on this machine; without it for all */
+    config.listen = "127.0.0.1:0"; /* Omit this line to listen on all interfaces. */
     enum gn_err err = argc == 4 ? gn_peer_new(&peer, why, &config) : GN_E_INVALID;
     if (!err)
         err = use_peer(peer, why, argv);

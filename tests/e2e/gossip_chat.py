@@ -14,7 +14,8 @@ class Person:
         self.name = name
         self.heard, self.notes = [], []
         self.process = subprocess.Popen([CHAT, name, "kitchen", *address], stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, bufsize=1)
+                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, bufsize=1,
+                                        env=dict(os.environ, LISTEN="127.0.0.1:0"))
         self.threads = [threading.Thread(target=self.read, args=pair)
                         for pair in ((self.process.stdout, self.heard), (self.process.stderr, self.notes))]
         for thread in self.threads:

@@ -469,7 +469,8 @@ class Store:
 
     def __init__(self, folder, *ticket):
         program = os.path.join(os.environ.get("GN_BUILD_DIR", "build/dev"), "kv-store")
-        self.process = subprocess.Popen([program, folder, *ticket], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
+        self.process = subprocess.Popen([program, folder, *ticket], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1,
+                                        env=dict(os.environ, LISTEN="127.0.0.1:0"))
         self.greeting = self.process.stdout.readline().strip()
 
     def ask(self, line):
