@@ -35,6 +35,9 @@
     X(fetch) \
     X(files) \
     X(dashboard) \
+    X(token_new) \
+    X(token_list) \
+    X(token_revoke) \
     X(publish) \
     X(subscribe) \
     X(topics) \

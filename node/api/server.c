@@ -5,6 +5,18 @@
 
 #include "node/api/api.h"
 
+static enum gn_err load_tokens(struct gn_rpc_server *s, char why[GN_WHY_MAX], const struct gn_node *n)
+{
+    char path[PATH_MAX];
+    enum gn_err err = gn_datadir_join(path, n->dir.path, "tokens.json");
+    if (!err)
+        err = gn_rpc_server_load_tokens(s, path);
+    return err ? gn_why_fail(why, err, "cannot read", path,
+                             err == GN_E_VERSION ? "run the newer version"
+                                                 : "repair the file, or delete it to revoke all limited API tokens")
+               : GN_OK;
+}
+
 enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX], struct gn_node *n)
 {
     *out = NULL;
@@ -25,6 +37,9 @@ enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX],
         return gn_why_fail(why, err, "cannot listen on", path,
                            err == GN_E_INVALID ? "a socket path is limited to 107 bytes, so use a shorter --data-dir"
                                                : "check the data folder");
+    err = load_tokens(*out, why, n);
+    if (err)
+        return err;
     const char *group = gn_config_text(n->config, GN_CONF_API_GROUP);
     err = *group ? gn_datadir_admit_group(&n->dir, path, group) : GN_OK;
     if (err)

@@ -7,6 +7,7 @@ export class Refused extends Error {} // The pass is missing, invalid or expired
 
 const pass = () => sessionStorage.getItem(KEY);
 export const isLoggedIn = () => pass() !== null;
+export const logout = () => sessionStorage.removeItem(KEY);
 
 const left = () => sessionStorage.getItem(KEPT) - Date.now() / 1000; // Seconds until the session expires.
 let isLast = false; // The session cannot be renewed, because it ends one week after the login.
@@ -71,7 +72,7 @@ async function renew() {
     if (isLoggedIn()) await login(pass());
   } catch (error) {
     if (!(error instanceof Refused) || !isLoggedIn()) return;
-    sessionStorage.removeItem(KEY);
+    logout();
     location.reload();
   }
 }

@@ -11,10 +11,11 @@ import spaces from "./spaces.js";
 import topics from "./topics.js";
 import files from "./files.js";
 import limits from "./limits.js";
+import tokens from "./tokens.js";
 import logs from "./logs.js";
 
 // A page is {path, title, needs, show}. show(main) returns a cleanup function. A page is hidden if the API lacks the route `needs`.
-let pages = [overview, peers, lookup, values, spaces, topics, files, limits, logs];
+let pages = [overview, peers, lookup, values, spaces, topics, files, limits, tokens, logs];
 const main = document.getElementById("main"), nav = document.getElementById("nav"), live = document.getElementById("live");
 let leave = null;
 
@@ -50,8 +51,8 @@ function showLogin(message) {
         text(problem, error instanceof api.Refused ? "That is not the token of this node." : sentence(error.message));
         return;
       }
-      await start();
-    }) }, field("Or paste the token", token, "The token is in the file api.token in the node's data folder."), problem, button)));
+      await start().catch((error) => text(problem, sentence(error.message)));
+    }) }, field("Or paste the token", token, "The token is in the file api.token in the node's data folder. A read-only token also works."), problem, button)));
 }
 
 function showState() {
@@ -63,6 +64,11 @@ function showState() {
 
 let started = false;
 async function start() {
+  await api.get("/v1/node").catch((error) => {
+    if (error.code !== "PERMISSION") return;
+    api.logout();
+    throw new Error("the dashboard needs a token that can read the entire node, but this token is restricted to certain spaces and topics");
+  });
   if (nav.childElementCount === 0) {
     const { paths } = await api.get("/openapi.json");
     pages = pages.filter((page) => !page.needs || paths[page.needs]);

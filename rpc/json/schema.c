@@ -32,7 +32,7 @@ static json_t *value_schema(json_t *named, const struct gn_json_field *f)
         return register_schema(named, f->schema, choices_schema(f->choices));
     if (f->type == GN_TYPE_OBJECT)
         return f->table ? gn_schema_of_table(named, f->table()) : json_object();
-    if (f->type == GN_TYPE_ID)
+    if (f->type == GN_TYPE_ID && !f->zero_word)
         return json_pack("{s:s, s:s}", "type", type, "pattern", "^[a-z2-7]{52}$");
     if (f->type == GN_TYPE_BOOL)
         type = f->place == GN_PLACE_QUERY ? "integer" : "boolean";

@@ -192,7 +192,7 @@ static GN_JSON_TABLE(download_json, struct gn_id, NULL, GN_FIELD_SELF("root", GN
                      GN_RPC_HEADER("If-Range"), GN_RPC_HEADER("If-None-Match"));
 
 const struct gn_rpc_route gn_rpc_download_routes[] = {
-    {GN_HTTP_GET, "/v1/files/{root}", "Download the content of a file", .op = GN_RPC_OP(file_open),
-     .request = download_json, .media = GN_RPC_BYTES, .begin = begin_download},
+    {GN_HTTP_GET, "/v1/files/{root}", "Download the content of a file", .right = GN_RPC_RIGHT_READ,
+     .op = GN_RPC_OP(file_open), .request = download_json, .media = GN_RPC_BYTES, .begin = begin_download},
     {.pattern = NULL},
 };

@@ -157,18 +157,18 @@ static void begin_write(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_kv_routes[] = {
-    {GN_HTTP_GET, "/v1/kv/{space}", "List the keys of a space in sorted order", .op = GN_RPC_OP(kv_list),
-     .request = list_json, .response = listing_json, .on_result = on_listed},
+    {GN_HTTP_GET, "/v1/kv/{space}", "List the keys of a space in sorted order", .right = GN_RPC_RIGHT_SPACE_READ,
+     .op = GN_RPC_OP(kv_list), .request = list_json, .response = listing_json, .on_result = on_listed},
     {GN_HTTP_GET, "/v1/kv/{space}/{key}",
      "Get the value of a key. With the key \"watch\", stream the changes of the space over a WebSocket or as JSON "
      "lines",
-     .op = GN_RPC_OP(kv_get), .request = get_json, .media = GN_RPC_BYTES, .feed = gn_rpc_kv_event_json,
-     .begin = begin_get},
+     .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(kv_get), .request = get_json, .media = GN_RPC_BYTES,
+     .feed = gn_rpc_kv_event_json, .begin = begin_get},
     {GN_HTTP_PUT, "/v1/kv/{space}/{key}",
-     "Set the value of a key. With hold=1, keep the key alive until the client disconnects", .op = GN_RPC_OP(kv_put),
-     .request = put_json, .response = written_json, .part_name = "held", .part = written_json, .begin = begin_write,
-     .on_result = on_written},
-    {GN_HTTP_DELETE, "/v1/kv/{space}/{key}", "Delete a key", .op = GN_RPC_OP(kv_del), .request = delete_json,
-     .response = written_json, .begin = begin_write, .on_result = on_written},
+     "Set the value of a key. With hold=1, keep the key alive until the client disconnects",
+     .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_put), .request = put_json, .response = written_json,
+     .part_name = "held", .part = written_json, .begin = begin_write, .on_result = on_written},
+    {GN_HTTP_DELETE, "/v1/kv/{space}/{key}", "Delete a key", .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_del),
+     .request = delete_json, .response = written_json, .begin = begin_write, .on_result = on_written},
     {.pattern = NULL},
 };

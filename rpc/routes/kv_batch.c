@@ -82,7 +82,7 @@ static void begin_batch(struct gn_rpc_task *t, void *request)
 
 const struct gn_rpc_route gn_rpc_kv_batch_routes[] = {
     {GN_HTTP_POST, "/v1/kv/{space}", "Write and delete several keys in one commit, all or nothing",
-     .op = GN_RPC_OP(kv_batch), .request = batch_json, .json_max = GN_API_KV_BATCH_BYTES, .response = batch_result_json,
-     .begin = begin_batch},
+     .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_batch), .request = batch_json,
+     .json_max = GN_API_KV_BATCH_BYTES, .response = batch_result_json, .begin = begin_batch},
     {.pattern = NULL},
 };

@@ -11,7 +11,7 @@ static GN_JSON_TABLE(limit_set_json, struct gn_api_limit_set, NULL, GN_FIELD(nam
 
 const struct gn_rpc_route gn_rpc_limits_routes[] = {
     {GN_HTTP_GET, "/v1/limits", "List the resource limits, their usage and the node's idle traffic",
-     GN_RPC_PLAIN(limits, gn_json_none, limits_json)},
+     .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(limits, gn_json_none, limits_json)},
     {GN_HTTP_POST, "/v1/limits", "Change a resource limit until the node stops",
      GN_RPC_PLAIN(limit_set, limit_set_json, limits_json)},
     {.pattern = NULL},

@@ -33,7 +33,7 @@ void gn_rpc_name_respond(struct gn_rpc_task *t, const void *result)
 }
 
 const struct gn_rpc_route gn_rpc_names_routes[] = {
-    {GN_HTTP_GET, "/v1/names", "List the local names of peers and spaces",
+    {GN_HTTP_GET, "/v1/names", "List the local names of peers and spaces", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(names, gn_json_none, names_json)},
     {GN_HTTP_PUT, "/v1/names/{name}", "Give a peer or space a local name, which replaces its previous name",
      GN_RPC_PLAIN(name_set, set_json, name_json)},

@@ -62,7 +62,7 @@ static void on_backup(struct gn_rpc_task *t, const void *result)
 }
 
 const struct gn_rpc_route gn_rpc_node_routes[] = {
-    {GN_HTTP_GET, "/v1/node", "Get the node's id, addresses, uptime and totals",
+    {GN_HTTP_GET, "/v1/node", "Get the node's id, addresses, uptime and totals", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(node_info, gn_json_none, node_json)},
     {GN_HTTP_POST, "/v1/node/stop", "Stop the node after the requests in flight have finished", .op = GN_RPC_OP(stop),
      .response = stopping_json, .status = 202, .on_result = on_stop},
@@ -73,6 +73,6 @@ const struct gn_rpc_route gn_rpc_node_routes[] = {
     {GN_HTTP_GET, "/v1/config", "List the current settings and the source of each value",
      GN_RPC_PLAIN(config, gn_json_none, settings_json)},
     {GN_HTTP_GET, "/v1/nat", "Get the node's reachability and the results of the `ghostnet doctor` checks",
-     GN_RPC_PLAIN(nat, gn_json_none, nat_json)},
+     .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(nat, gn_json_none, nat_json)},
     {.pattern = NULL},
 };

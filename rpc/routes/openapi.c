@@ -114,6 +114,7 @@ static json_t *operation_of(json_t *named, const struct gn_rpc_route *r)
     set_parameters(&j, named, r);
     set_request_body(&j, named, r);
     gn_json_set(&j, "responses", responses_of(named, r));
+    gn_json_set(&j, "x-permission", gn_json_bytes(gn_json_choice(GN_RPC_RIGHT_NAMES, r->right)));
     if (r->right == GN_RPC_RIGHT_NONE)
         gn_json_set(&j, "security", json_array());
     return gn_json_end(&j);

@@ -3,6 +3,7 @@
 
 #include "base/os_clock.h"
 #include "rpc/routes/common.h"
+#include "rpc/server/access.h"
 #include "rpc/server/session.h"
 #include "rpc/server/state.h"
 
@@ -24,13 +25,13 @@ static GN_JSON_TABLE(pass_json, struct pass, NULL, GN_FIELD(pass), GN_FIELD(expi
 static void issue_pass(struct gn_rpc_task *t, enum gn_session_kind kind, const char *path)
 {
     char pass[GN_SESSION_MAX];
-    const struct gn_auth_secret *secret = &t->server->secret;
-    const gn_wall_s now = gn_os_clock_wall(), last = gn_auth_last(&t->x->request, secret, now);
+    const struct gn_auth_secret secret = gn_rpc_access_secret(t);
+    const gn_wall_s now = gn_os_clock_wall(), last = gn_auth_last(&t->x->request, &secret, now);
     const gn_wall_s expires = now + gn_session_ttl(kind) < last ? now + gn_session_ttl(kind) : last;
     if (path)
-        gn_session_make(pass, &secret->pass_key, kind, gn_slice_str(path), expires);
+        gn_session_make(pass, &secret.pass_key, kind, gn_slice_str(path), expires);
     else
-        gn_session_make_first(pass, &secret->pass_key, kind, expires, last);
+        gn_session_make_first(pass, &secret.pass_key, kind, expires, last);
     gn_rpc_respond(t, &(struct pass){.pass = pass, .expires = expires});
 }
 

@@ -54,8 +54,8 @@ static void begin_reach(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_peers_routes[] = {
-    {GN_HTTP_GET, "/v1/peers", "List the known and connected peers", GN_RPC_PLAIN(peers, gn_json_none, peers_json),
-     .on_result = gn_rpc_name_respond},
+    {GN_HTTP_GET, "/v1/peers", "List the known and connected peers", .right = GN_RPC_RIGHT_READ,
+     GN_RPC_PLAIN(peers, gn_json_none, peers_json), .on_result = gn_rpc_name_respond},
     {GN_HTTP_POST, "/v1/peers", "Add a peer by its address", GN_RPC_PLAIN(peer_connect, connect_json, gn_rpc_peer_json),
      .status = 201, .on_result = gn_rpc_name_respond},
     {GN_HTTP_DELETE, "/v1/peers/{id}", "Remove a peer from the routing table",

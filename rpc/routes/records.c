@@ -90,7 +90,7 @@ const struct gn_rpc_route gn_rpc_records_routes[] = {
     {GN_HTTP_POST, "/v1/records",
      "Store a value under its hash or, with a salt, as a mutable record that this node signs",
      GN_RPC_PLAIN(record_put, put_json, stored_json), .status = 201, .begin = begin_put, .on_result = on_stored},
-    {GN_HTTP_GET, "/v1/records/{key}", "Get the value of a record", .op = GN_RPC_OP(record_get), .request = key_json,
-     .media = GN_RPC_BYTES, .on_result = on_record},
+    {GN_HTTP_GET, "/v1/records/{key}", "Get the value of a record", .right = GN_RPC_RIGHT_READ,
+     .op = GN_RPC_OP(record_get), .request = key_json, .media = GN_RPC_BYTES, .on_result = on_record},
     {.pattern = NULL},
 };

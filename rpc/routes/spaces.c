@@ -2,8 +2,10 @@
 #include "rpc/api/spaces.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "rpc/routes/common.h"
+#include "rpc/server/access.h"
 
 static json_t *write_mark(const void *object)
 {
@@ -19,6 +21,22 @@ static GN_JSON_TABLE(space_json, struct gn_api_space, "Space", GN_FIELD(id), GN_
                      GN_FIELD(trouble, GN_NULL_IF_ZERO));
 
 static GN_JSON_TABLE(spaces_json, struct gn_api_spaces, NULL, GN_FIELD_LIST("spaces", items, len, space_json));
+
+/* Lists only the spaces that the client's token may read. */
+static void on_listed(struct gn_rpc_task *t, const void *result)
+{
+    const struct gn_api_spaces *all = result;
+    struct gn_api_space *items = calloc(all->len + 1U, sizeof *items);
+    size_t len = 0;
+    for (size_t i = 0; items && i < all->len; i++)
+        if (gn_rpc_access_may_read(t, &all->items[i].id))
+            items[len++] = all->items[i];
+    if (items)
+        gn_rpc_name_respond(t, &(struct gn_api_spaces){.items = items, .len = len});
+    else
+        gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
+    free(items);
+}
 
 static GN_JSON_TABLE(space_id_json, struct gn_id, NULL, GN_FIELD_SELF("space", GN_IN_PATH));
 
@@ -88,15 +106,15 @@ static void begin_revoke(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_spaces_routes[] = {
-    {GN_HTTP_GET, "/v1/spaces", "List the spaces that this node replicates",
-     GN_RPC_PLAIN(spaces, gn_json_none, spaces_json), .on_result = gn_rpc_name_respond},
+    {GN_HTTP_GET, "/v1/spaces", "List the spaces that this node replicates", .right = GN_RPC_RIGHT_ANY,
+     GN_RPC_PLAIN(spaces, gn_json_none, spaces_json), .on_result = on_listed},
     {GN_HTTP_POST, "/v1/spaces", "Create a replicated space, or join a space with a ticket", .op = GN_RPC_OP(space_new),
      .request = add_json, .response = space_json, .status = 201, .begin = begin_add},
     {GN_HTTP_DELETE, "/v1/spaces/{space}", "Leave a space and delete the local replica",
      GN_RPC_PLAIN(space_leave, space_id_json, gn_json_none), .status = 204},
     {GN_HTTP_POST, "/v1/spaces/{space}/tickets", "Create a ticket that lets another node join a space",
      GN_RPC_PLAIN(space_export, export_json, ticket_json), .status = 201},
-    {GN_HTTP_GET, "/v1/spaces/{space}/writers", "List the writers of a space",
+    {GN_HTTP_GET, "/v1/spaces/{space}/writers", "List the writers of a space", .right = GN_RPC_RIGHT_SPACE_READ,
      GN_RPC_PLAIN(space_writers, space_id_json, writers_json)},
     {GN_HTTP_DELETE, "/v1/spaces/{space}/writers/{writer}", "Revoke a writer's permission",
      .op = GN_RPC_OP(space_revoke), .request = revoke_json, .status = 204, .begin = begin_revoke},

@@ -4,6 +4,7 @@
 #include "base/hex.h"
 #include "base/utf8.h"
 #include "rpc/routes/common.h"
+#include "rpc/server/access.h"
 
 static const char *check_topic(const void *member)
 {
@@ -77,6 +78,10 @@ static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail
 static void on_client_message(struct gn_rpc_task *t, struct gn_slice text)
 {
     void *self;
+    if (!gn_rpc_access_allows(t, GN_RPC_RIGHT_TOPIC_WRITE)) {
+        send_refusal(t, GN_E_PERMISSION, "this token may not publish to the topic");
+        return;
+    }
     const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, GN_RPC_OP(topic_say));
     const enum gn_err err = t->pending && ops ? ops->topic_say(self, &t->call, text) : GN_E_CLOSED;
     if (err)
@@ -93,11 +98,11 @@ static void begin_subscribe(struct gn_rpc_task *t, void *request)
 
 const struct gn_rpc_route gn_rpc_topics_routes[] = {
     {GN_HTTP_GET, "/v1/topics", "List the topics that this node has joined, with their neighbours and counters",
-     GN_RPC_PLAIN(topics, gn_json_none, topics_json)},
+     .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(topics, gn_json_none, topics_json)},
     {GN_HTTP_POST, "/v1/topics/{topic}", "Publish a message to all subscribers of a topic",
-     GN_RPC_PLAIN(topic_publish, publish_json, published_json)},
+     .right = GN_RPC_RIGHT_TOPIC_WRITE, GN_RPC_PLAIN(topic_publish, publish_json, published_json)},
     {GN_HTTP_GET, "/v1/topics/{topic}", "Subscribe to a topic as JSON lines, or over a WebSocket that can also publish",
-     GN_RPC_PLAIN(topic_subscribe, subscribe_json, gn_json_none), .status = 101, .feed = gn_rpc_event_json,
-     .begin = begin_subscribe},
+     .right = GN_RPC_RIGHT_TOPIC_READ, GN_RPC_PLAIN(topic_subscribe, subscribe_json, gn_json_none), .status = 101,
+     .feed = gn_rpc_event_json, .begin = begin_subscribe},
     {.pattern = NULL},
 };

@@ -14,12 +14,21 @@
 #include "rpc/json/table.h"
 #include "rpc/server/task.h"
 
-/* The credential that a route requires over TCP. The Unix socket requires none. */
+/* The credential that a route requires over TCP. The Unix socket requires none. The node's API token may use every
+ * route. A pass (rpc/server/session.h) has the permissions of the token that obtained it. */
 enum gn_rpc_right {
-    GN_RPC_RIGHT_TOKEN, /* The API token or a session pass (see rpc/server/session.h). */
-    GN_RPC_RIGHT_LOGIN, /* The API token, a session pass or a login pass. */
+    GN_RPC_RIGHT_TOKEN, /* The default. Limited tokens (rpc/server/tokens.h) are refused. */
+    GN_RPC_RIGHT_LOGIN, /* Any token, or a login pass. */
     GN_RPC_RIGHT_NONE,
+    GN_RPC_RIGHT_ANY,         /* Any token. The route itself omits the data that the token may not read. */
+    GN_RPC_RIGHT_READ,        /* A token that may read the entire node. */
+    GN_RPC_RIGHT_SPACE_READ,  /* A token that may read the path's {space}. */
+    GN_RPC_RIGHT_SPACE_WRITE, /* A token that may write to the path's {space}. */
+    GN_RPC_RIGHT_TOPIC_READ,  /* A token that may subscribe to the path's {topic}. */
+    GN_RPC_RIGHT_TOPIC_WRITE, /* A token that may publish to the path's {topic}. */
 };
+/* The names of the rights in the OpenAPI field "x-permission", in the order of the enum. */
+#define GN_RPC_RIGHT_NAMES "full|login|none|any|read|space-read|space-write|topic-read|topic-write"
 
 struct gn_rpc_route {
     enum gn_http_method method;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/os_clock.h"
+#include "rpc/server/access.h"
 #include "rpc/server/auth.h"
 #include "rpc/server/request.h"
 #include "rpc/server/route.h"
@@ -40,7 +40,8 @@ static void collect_bytes(struct gn_rpc_task *t)
 static void on_body(struct gn_exchange *x, struct gn_slice body)
 {
     struct gn_rpc_task *t = x->app;
-    if (!t->answered)
+    /* Check the permission again, because a name in the path may have been reassigned while the body arrived. */
+    if (!t->answered && gn_rpc_access_require(t))
         gn_rpc_request_serve(t, body.data ? body : gn_slice_of("", 0));
 }
 
@@ -60,7 +61,7 @@ static bool check_guard(struct gn_rpc_task *t)
     enum gn_rpc_right right = t->route ? t->route->right : GN_RPC_RIGHT_TOKEN;
     enum gn_auth_verdict verdict = gn_auth_check_site(req, t->server->cred);
     if (verdict == GN_AUTH_PASS && !req->from_unix && right != GN_RPC_RIGHT_NONE)
-        verdict = gn_auth_check_right(req, &t->server->secret, gn_os_clock_wall());
+        verdict = gn_rpc_access_authenticate(t);
     t->login_only = verdict == GN_AUTH_LOGIN_ONLY;
     if (verdict == GN_AUTH_PASS || (t->login_only && right == GN_RPC_RIGHT_LOGIN))
         return true;
@@ -141,6 +142,8 @@ static void dispatch_task(struct gn_rpc_task *t)
         no_route(t);
         return;
     }
+    if (!gn_rpc_access_require(t))
+        return;
     t->lines = wants_lines(t);
     if (t->route->on_head)
         t->route->on_head(t);
@@ -240,6 +243,8 @@ static enum gn_err index_routes(struct gn_rpc_server *s)
 
 static void free_memory(struct gn_rpc_server *s)
 {
+    gn_tokens_fini(&s->tokens);
+    gn_alloc_free(s->config.alloc, s->tokens_path);
     gn_alloc_free(s->config.alloc, s->routes);
     gn_alloc_free(s->config.alloc, s->patterns);
     gn_alloc_free(s->config.alloc, s);
@@ -272,6 +277,16 @@ enum gn_err gn_rpc_server_new(struct gn_rpc_server **out, const struct gn_rpc_se
     }
     *out = s;
     return GN_OK;
+}
+
+enum gn_err gn_rpc_server_load_tokens(struct gn_rpc_server *s, const char *path)
+{
+    GN_CHECK(!s->tokens_path);
+    s->tokens_path = gn_alloc_zeroed(s->config.alloc, 1, strlen(path) + 1U);
+    if (!s->tokens_path)
+        return GN_E_NO_MEMORY;
+    memcpy(s->tokens_path, path, strlen(path) + 1U);
+    return gn_tokens_load(&s->tokens, path);
 }
 
 enum gn_err gn_rpc_server_listen_unix(struct gn_rpc_server *s, const char *path)

@@ -44,6 +44,9 @@ struct gn_rpc_server_config {
 
 /* Creates a server without listeners. Returns GN_E_INVALID if the token is invalid, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_rpc_server_new(struct gn_rpc_server **out, const struct gn_rpc_server_config *config);
+/* Loads the limited tokens from the file at `path`, which need not exist yet, and saves later changes there. Call this
+ * at most once. Returns GN_E_CORRUPT, GN_E_VERSION or a file error. */
+GN_MUST_CHECK enum gn_err gn_rpc_server_load_tokens(struct gn_rpc_server *s, const char *path);
 /* Listens on a Unix socket with mode 0600, and replaces a stale socket file. Returns GN_E_IN_USE if a process is
  * listening on `path`, and GN_E_INVALID if `path` is too long or is not a socket. Can also return GN_E_PERMISSION or
  * GN_E_SYSTEM. */

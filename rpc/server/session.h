@@ -19,7 +19,7 @@
 
 enum gn_session_kind {
     GN_SESSION_LOGIN = 'l',   /* Part of the link from `ghostnet dashboard`. Can only obtain a session pass. */
-    GN_SESSION_SESSION = 's', /* Grants the same access as the API token. */
+    GN_SESSION_SESSION = 's', /* Grants the same access as the token that obtained the pass. */
     GN_SESSION_PATH = 'p',    /* Allows GET on one path, so that the browser can download a file. */
 };
 

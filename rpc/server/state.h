@@ -6,6 +6,7 @@
 #include "rpc/server/auth.h"
 #include "rpc/server/route.h"
 #include "rpc/server/server.h"
+#include "rpc/server/tokens.h"
 
 struct gn_uv_http_server;
 
@@ -15,12 +16,14 @@ struct gn_rpc_server {
     struct gn_tls_cred *cred; /* NULL if TLS is not configured. */
     struct gn_list tasks;
     struct gn_auth_secret secret;
+    struct gn_tokens tokens;
+    char *tokens_path; /* NULL if the server has no file for limited tokens. */
     const struct gn_rpc_route **routes;
     struct gn_route *patterns; /* The method and pattern of each route, in the format that the router needs. */
     size_t routes_len;
     char name[64]; /* Value of the Server header, such as "ghostnet/0.1.0". */
     uint64_t requests;
-    uint64_t denied; /* Requests that failed the Host, Origin or token check. */
+    uint64_t denied; /* Requests that failed the Host, Origin, token or permission check. */
 };
 
 #endif

@@ -48,6 +48,9 @@ struct gn_rpc_task {
     bool answered;
     bool endless;    /* The response is not a feed, but never ends by itself either. */
     bool login_only; /* The client authenticated with a login pass. */
+    bool limited;    /* The client authenticated with the limited token whose hash is `token_hash`, or with its pass. */
+    bool revoked;    /* That token has been revoked, and the response has been ended. */
+    struct gn_id token_hash;
     gn_rpc_result_fn on_result;
     gn_rpc_part_fn on_part;
     /* If NULL, a failed call is reported with gn_rpc_task_fail. */

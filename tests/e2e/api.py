@@ -159,6 +159,9 @@ def every_answer_is_as_the_description_says():
         ask_about_topics(api)
         ask_about_files(api, other)
         api.ask("POST", "/v1/passes", {"for": "session"})
+        api.ask("POST", "/v1/tokens", {"name": "app", "spaces": ["own"], "topics": ["talk"]})
+        check(api.ask("GET", "/v1/tokens")["tokens"][0]["spaces"] == ["own"], "the token is not listed")
+        api.ask("DELETE", "/v1/tokens/{name}", name="app")
         api.ask("GET", "/v1/limits")
         limit = node.json("GET", "/v1/limits")["limits"][0]
         api.ask("POST", "/v1/limits", {"name": limit["name"], "value": str(limit["value"])})

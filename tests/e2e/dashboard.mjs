@@ -18,7 +18,7 @@ const page = await context.newPage();
 const problems = []; // a blocked script or style, an error nobody caught
 page.on("pageerror", (error) => problems.push(error.stack));
 page.on("console", (message) => message.type() === "error" && problems.push(message.text()));
-page.on("dialog", (dialog) => dialog.accept());
+page.on("dialog", (dialog) => dialog.accept(dialog.type() === "prompt" ? "kitchen" : undefined));
 
 const open = (name) => page.getByRole("link", { name, exact: true }).click();
 const button = (name, place = page) => place.getByRole("button", { name, exact: true });
@@ -239,6 +239,22 @@ async function aLimitIsSetAndLifted() {
   await row("total for all peers").getByText("none").waitFor();
 }
 
+async function aTokenIsCreatedAndRevoked() {
+  await open("Tokens");
+  await page.getByLabel("Name", { exact: true }).fill("viewer");
+  await page.getByRole("button", { name: "Create a token" }).click();
+  await page.getByText(/^gnt_[a-z2-7]{52}$/).waitFor();
+  await page.getByRole("cell", { name: "the entire node" }).waitFor();
+  await page.getByRole("button", { name: "Revoke viewer" }).click();
+  await page.getByText("No limited tokens yet.").waitFor();
+}
+
+async function aSpaceIsRenamed() {
+  await open("Spaces");
+  await page.getByRole("button", { name: "Rename" }).first().click();
+  await page.getByRole("button", { name: "kitchen" }).waitFor();
+}
+
 async function logsAreFiltered() {
   await open("Logs");
   await sees("node.ready");
@@ -249,7 +265,7 @@ async function logsAreFiltered() {
 async function everyPageFitsAPhoneAndHasNames() {
   await page.setViewportSize(PHONE);
   await page.emulateMedia({ colorScheme: "dark" });
-  for (const name of ["Overview", "Peers", "Lookup", "Values", "Spaces", "Topics", "Files", "Limits", "Logs"]) {
+  for (const name of ["Overview", "Peers", "Lookup", "Values", "Spaces", "Topics", "Files", "Limits", "Tokens", "Logs"]) {
     await open(name);
     await page.locator("h1").waitFor();
     const [wide, nameless] = await page.evaluate(() => [document.scrollingElement.scrollWidth > innerWidth,
@@ -293,7 +309,7 @@ async function aStoppedNodeIsToldAsGone() {
 let failed = 0;
 for (const test of [theLinkLogsIn, peersAreOnRingAndTable, aLookupIsDrawnHopByHop, valuesAreSetChangedAndDeleted,
   aSpaceIsMadeAndFilled, aTopicCarriesWords, filesGoInAndOut, aChangedFileIsNotOffered, focusStaysWhenAnotherRowGoes, anotherTabIsLetIn, aSubscriptionOutlivesItsConnection,
-  aLimitIsSetAndLifted, logsAreFiltered, everyPageFitsAPhoneAndHasNames, strangersMeetALogin, aStoppedNodeIsToldAsGone]) {
+  aLimitIsSetAndLifted, aTokenIsCreatedAndRevoked, aSpaceIsRenamed, logsAreFiltered, everyPageFitsAPhoneAndHasNames, strangersMeetALogin, aStoppedNodeIsToldAsGone]) {
   try {
     await test();
     console.log(`ok   ${test.name}`);

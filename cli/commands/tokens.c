@@ -1,0 +1,136 @@
+/* cli/commands/tokens.c - the commands `token new`, `token list` and `token revoke`. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/commands/cmd.h"
+
+#define REQUEST_TIMEOUT GN_SECONDS(15)
+
+/* Adds all values of the repeatable option `option` to `body` as the array `field`. Returns false for invalid UTF-8. */
+static bool add_values(const struct gn_cli *cli, json_t *body, const char *field, const char *option)
+{
+    bool valid = !gn_cli_value(cli, option) || json_object_set_new(body, field, json_array()) == 0;
+    for (size_t i = 0; valid && i < cli->given_len; i++)
+        if (strcmp(cli->given[i].option->name, option) == 0)
+            valid = json_array_append_new(json_object_get(body, field), json_string(cli->given[i].value)) == 0;
+    return valid;
+}
+
+static int cmd_token_new(struct gn_cli *cli)
+{
+    const bool read_only = gn_cli_value(cli, "read-only") != NULL;
+    json_t *response = NULL;
+    if (!read_only && !gn_cli_value(cli, "space") && !gn_cli_value(cli, "topic"))
+        return gn_cli_fail(GN_EXIT_USAGE, "token new: expected at least one of --read-only, --space and --topic");
+    json_t *body = json_pack("{s:s, s:b}", "name", cli->args[0], "read_only", read_only);
+    const bool valid = body && add_values(cli, body, "spaces", "space") && add_values(cli, body, "topics", "topic");
+    char *text = valid ? json_dumps(body, JSON_COMPACT) : NULL;
+    json_decref(body);
+    if (!text)
+        return gn_cli_fail(GN_EXIT_USAGE, "token new: invalid argument: expected UTF-8 text");
+    struct gn_rpc_request request = {.method = "POST", .target = "/v1/tokens", .body = gn_slice_str(text)};
+    const int code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, &response);
+    if (!code && cli->json) {
+        gn_cli_print_json(response);
+    } else if (!code) {
+        (void)printf("%s\n", gn_cli_text(response, "token"));
+        gn_cli_say(cli, "Save this token now. The node stores only its hash and cannot show it again");
+    }
+    json_decref(response);
+    free(text);
+    return code;
+}
+
+static const struct gn_cli_option token_new_options[] = {
+    {"read-only", 0, NULL, "forbid writing and publishing"},
+    {"space", 0, "SPACE", "allow the keys of this space, given by id or name, or 'own'; can be repeated"},
+    {"topic", 0, "TOPIC", "allow this topic; can be repeated"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_token_new = {
+    .name = "token new",
+    .args = "NAME",
+    .summary = "create an API token with limited permissions",
+    .help = "Prints a new token for the control API on TCP. A program sends the token in the header\n"
+            "'Authorization: Bearer TOKEN'. NAME identifies the token when you list or revoke tokens.\n\n"
+            "With --space or --topic, the token can use only those spaces and topics. With --read-only alone,\n"
+            "it can read all keys, topics and files, and the node's status, logs and metrics. A limited token\n"
+            "can never change settings, create tickets or manage tokens.",
+    .options = token_new_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_token_new,
+};
+
+static void print_scopes(const json_t *scopes, const char *kind)
+{
+    const json_t *scope = NULL;
+    size_t i = 0;
+    json_array_foreach(scopes, i, scope)
+    {
+        char text[256];
+        gn_cli_sanitize(text, sizeof text, json_is_string(scope) ? json_string_value(scope) : "");
+        (void)printf("  %s %s", kind, text);
+    }
+}
+
+static void print_token(const json_t *token)
+{
+    const json_t *spaces = json_object_get(token, "spaces"), *topics = json_object_get(token, "topics");
+    (void)printf("%-20s  %-10s", gn_cli_text(token, "name"),
+                 json_is_true(json_object_get(token, "read_only")) ? "read-only" : "read-write");
+    print_scopes(spaces, "space");
+    print_scopes(topics, "topic");
+    (void)printf("%s\n", json_array_size(spaces) + json_array_size(topics) == 0 ? "  entire node" : "");
+}
+
+static int cmd_token_list(struct gn_cli *cli)
+{
+    json_t *response = NULL, *token = NULL;
+    size_t i = 0;
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/tokens"},
+                                    REQUEST_TIMEOUT, NULL, &response);
+    json_array_foreach(json_object_get(response, "tokens"), i, token)
+    {
+        if (cli->json)
+            gn_cli_print_json(token);
+        else
+            print_token(token);
+    }
+    if (!code && i == 0 && !cli->json)
+        gn_cli_say(cli, "this node has no limited tokens. Create one with 'ghostnet token new'");
+    json_decref(response);
+    return code;
+}
+
+const struct gn_cli_command gn_cli_cmd_token_list = {
+    .name = "token list",
+    .args = "",
+    .summary = "list the limited API tokens",
+    .help = "Prints the name and the permissions of each token from 'ghostnet token new'.",
+    .run = cmd_token_list,
+};
+
+static int cmd_token_revoke(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    gn_rpc_target_init(&target, "/v1/tokens/");
+    gn_rpc_target_segment(&target, gn_slice_str(cli->args[0]));
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text},
+                                    REQUEST_TIMEOUT, NULL, NULL);
+    if (!code)
+        gn_cli_say(cli, "revoked the token");
+    return code;
+}
+
+const struct gn_cli_command gn_cli_cmd_token_revoke = {
+    .name = "token revoke",
+    .args = "NAME",
+    .summary = "revoke a limited API token",
+    .help = "Revokes a token immediately. Its watches, subscriptions, held keys and dashboard sessions end.",
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_token_revoke,
+};

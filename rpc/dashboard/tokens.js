@@ -1,0 +1,61 @@
+// tokens.js - the Tokens page, which creates, lists and revokes API tokens with limited permissions.
+
+import * as api from "./api.js";
+import { h, text, attribute, act, copyButton, field, sentence, toast } from "./dom.js";
+import { short } from "./format.js";
+import { Table } from "./table.js";
+
+const listOf = (input) => input.value.split(",").map((word) => word.trim()).filter(Boolean);
+
+function createForm(onCreated) {
+  const input = (more) => h("input", { type: "text", spellcheck: "false", autocomplete: "off", ...more });
+  const name = input({ required: true }), spaces = input(), topics = input();
+  const access = h("select", {}, h("option", { value: "read" }, "Read-only"), h("option", { value: "write" }, "Read and write"));
+  const button = h("button", {}, "Create a token"), token = h("code", { class: "long" });
+  const result = h("div", { class: "copyable", hidden: true }, token, copyButton(() => token.textContent, "the token"));
+  return h("form", { onsubmit: act(button, async () => {
+    const created = await api.ask("POST", "/v1/tokens", { name: name.value.trim(), read_only: access.value === "read",
+      ...(spaces.value.trim() && { spaces: listOf(spaces) }), ...(topics.value.trim() && { topics: listOf(topics) }) });
+    text(token, created.token);
+    result.hidden = false;
+    toast("Copy the token now. It cannot be shown again.");
+    await onCreated();
+  }) }, field("Name", name), field("Access", access),
+  field("Spaces", spaces, "Names or ids, separated by commas. A read-only token without spaces and topics can read the entire node."),
+  field("Topics", topics, "Separated by commas."), button, h("div", { role: "status" }, result));
+}
+
+export default {
+  path: "/tokens",
+  needs: "/v1/tokens",
+  title: "Tokens",
+  show(main) {
+    let names = new Map();
+    const scopeOf = (token) => [...token.spaces.map((id) => `space ${names.get(id) ?? short(id)}`), ...token.topics.map((topic) => `topic ${topic}`)].join(", ") || "the entire node";
+    const revokeButton = (token) => h("button", { type: "button", class: "quiet", "aria-label": `Revoke ${token.name}`, onclick: act(null, async () => {
+      if (!confirm(`Revoke the token ${token.name}? Programs that use it lose access immediately.`)) return;
+      await api.ask("DELETE", `/v1/tokens/${token.name}`);
+      await load();
+    }) }, "Revoke");
+    const table = new Table("Limited tokens", [
+      { name: "Name", sort: (t) => t.name, cell: (t) => t.name },
+      { name: "Access", cell: (t) => (t.read_only ? "read-only" : "read and write") },
+      { name: "Applies to", kind: "most", cell: scopeOf },
+      { name: "", cell: revokeButton, stamp: (t) => t.name },
+    ], (t) => t.name, "cards");
+    const none = h("p", { class: "empty" });
+    async function load() {
+      const { tokens } = await api.get("/v1/tokens");
+      names = new Map((await api.get("/v1/names")).names.map((entry) => [entry.id, entry.name]));
+      table.show(tokens);
+      attribute(table.element, "hidden", tokens.length === 0);
+      attribute(none, "hidden", tokens.length > 0);
+      text(none, "No limited tokens yet. A limited token lets a program use the API without full control of the node.");
+    }
+    table.element.hidden = true;
+    main.append(h("h1", {}, "Tokens"), h("section", { "aria-label": "Limited tokens" }, table.element, none),
+      h("section", { "aria-label": "New token" }, h("h2", {}, "New token"), createForm(load)));
+    load().catch((error) => text(none, sentence(error.message)));
+    return () => {};
+  },
+};

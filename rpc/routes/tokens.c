@@ -1,0 +1,146 @@
+/* rpc/routes/tokens.c - routes that create, list and revoke API tokens with limited permissions. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/os_clock.h"
+#include "rpc/routes/common.h"
+#include "rpc/server/access.h"
+#include "rpc/server/state.h"
+
+static json_t *write_space(const void *member)
+{
+    return gn_id_is_zero(member) ? json_string("own") : gn_json_id(member);
+}
+
+struct token_view {
+    struct gn_token token;
+    const char *text;
+};
+
+#define TOKEN_FIELDS(at) \
+    GN_FIELD_AS("name", at name), GN_FIELD_AS("created", at created), GN_FIELD_AS("read_only", at read_only), \
+        GN_FIELD_VALUES("spaces", at spaces, at spaces_len, .zero_word = "own", .write = write_space), \
+        GN_FIELD_VALUES("topics", at topics, at topics_len)
+
+static GN_JSON_TABLE(token_json, struct gn_token, "Token", TOKEN_FIELDS());
+static GN_JSON_TABLE(tokens_json, struct gn_tokens, NULL, GN_FIELD_LIST("tokens", items, len, token_json));
+static GN_JSON_TABLE(created_json, struct token_view, NULL, GN_FIELD_AS("token", text), TOKEN_FIELDS(token.));
+static GN_JSON_TABLE(revoke_json, struct gn_slice, NULL, GN_FIELD_SELF("name", GN_IN_PATH));
+
+static void begin_list(struct gn_rpc_task *t, void *request)
+{
+    (void)request;
+    gn_rpc_respond(t, &t->server->tokens);
+}
+
+/* ---- Creating ---- */
+
+struct create_request {
+    const char *name;
+    bool read_only;
+    const struct gn_slice *spaces; /* NULL if the request has no such field. */
+    size_t spaces_len;
+    const struct gn_slice *topics;
+    size_t topics_len;
+};
+
+static const char *check_name(const void *member)
+{
+    const char *name = *(const char *const *)member;
+    const size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    return len >= 1 && len <= GN_TOKEN_NAME_MAX && !name[len] && !strchr("._-", name[0])
+               ? NULL
+               : "invalid token name: expected 1 to 64 letters, digits, '.', '_' or '-', starting with a letter or "
+                 "digit";
+}
+
+static GN_JSON_TABLE(create_json, struct create_request, NULL, GN_FIELD(name, .check = check_name),
+                     GN_FIELD(read_only, GN_OPTIONAL),
+                     GN_FIELD_VALUES("spaces", spaces, spaces_len, GN_OPTIONAL, .max = GN_TOKEN_SCOPES_MAX),
+                     GN_FIELD_VALUES("topics", topics, topics_len, GN_OPTIONAL, .max = GN_TOKEN_SCOPES_MAX));
+
+/* Resolves the request's spaces into `spaces`. Returns a message if the permissions are invalid, and NULL otherwise. */
+static const char *read_permissions(const struct gn_rpc_task *t, struct gn_id spaces[GN_TOKEN_SCOPES_MAX],
+                                    char why[GN_API_DETAIL_MAX], const struct create_request *req)
+{
+    const bool restricted = req->spaces_len + req->topics_len > 0;
+    if (!restricted && (req->spaces || req->topics)) /* An empty list must not silently grant access to everything. */
+        return "the lists of spaces and topics are empty. Omit them to create a token that can read everything";
+    if (!restricted && !req->read_only)
+        return "a token must be read-only, or restricted to at least one space or topic";
+    for (size_t i = 0; i < req->topics_len; i++)
+        if (req->topics[i].len == 0 || req->topics[i].len > GN_API_TOPIC_MAX)
+            return "invalid topic name: expected 1 to 255 bytes of UTF-8";
+    for (size_t i = 0; i < req->spaces_len; i++) {
+        if (gn_rpc_request_space(t, &spaces[i], req->spaces[i]))
+            continue;
+        (void)snprintf(why, GN_API_DETAIL_MAX, "unknown space '%.60s': expected an id, a local name or 'own'",
+                       (const char *)req->spaces[i].data);
+        return why;
+    }
+    return NULL;
+}
+
+static void begin_create(struct gn_rpc_task *t, void *request)
+{
+    const struct create_request *req = request;
+    struct gn_rpc_server *s = t->server;
+    struct gn_id spaces[GN_TOKEN_SCOPES_MAX];
+    char text[GN_TOKEN_TEXT_MAX], why[GN_API_DETAIL_MAX];
+    const char *invalid = read_permissions(t, spaces, why, req);
+    if (!s->tokens_path || invalid) {
+        gn_rpc_task_fail(t, invalid ? GN_E_INVALID : GN_E_UNSUPPORTED,
+                         invalid ? invalid : "this server has no file in which to store tokens");
+        return;
+    }
+    struct gn_token token = {.name = req->name,
+                             .created = gn_os_clock_wall(),
+                             .read_only = req->read_only,
+                             .spaces = spaces,
+                             .spaces_len = req->spaces_len,
+                             .topics = req->topics,
+                             .topics_len = req->topics_len};
+    const enum gn_err err = gn_tokens_add(&s->tokens, text, &token, s->tokens_path);
+    if (err == GN_E_EXISTS)
+        (void)snprintf(why, sizeof why, "a token named '%s' already exists. Revoke it first", req->name);
+    else if (err == GN_E_LIMIT)
+        (void)snprintf(why, sizeof why, "this node already has %u tokens, which is the limit", GN_TOKENS_MAX);
+    else
+        (void)snprintf(why, sizeof why, "cannot save the token: %s", gn_err_text(err));
+    if (err)
+        gn_rpc_task_fail(t, err, why);
+    else
+        gn_rpc_respond(t, &(struct token_view){.token = token, .text = text});
+}
+
+/* ---- Revoking ---- */
+
+static void begin_revoke(struct gn_rpc_task *t, void *request)
+{
+    char why[GN_API_DETAIL_MAX];
+    struct gn_rpc_server *s = t->server;
+    const struct gn_token *token = gn_tokens_by_name(&s->tokens, *(const struct gn_slice *)request);
+    if (!token) {
+        gn_rpc_task_fail(t, GN_E_NOT_FOUND, "no token has this name. See 'ghostnet token list'");
+        return;
+    }
+    const struct gn_id hash = token->hash;
+    const enum gn_err err = gn_tokens_remove(&s->tokens, token, s->tokens_path);
+    if (err) {
+        (void)snprintf(why, sizeof why, "the token is still valid, because the list of tokens cannot be saved: %s",
+                       gn_err_text(err));
+        gn_rpc_task_fail(t, err, why);
+        return;
+    }
+    gn_rpc_respond(t, NULL);
+    gn_rpc_access_disconnect(s, &hash);
+}
+
+const struct gn_rpc_route gn_rpc_tokens_routes[] = {
+    {GN_HTTP_GET, "/v1/tokens", "List the limited API tokens", .response = tokens_json, .begin = begin_list},
+    {GN_HTTP_POST, "/v1/tokens", "Create an API token that is read-only, or restricted to certain spaces and topics",
+     .request = create_json, .response = created_json, .status = 201, .begin = begin_create},
+    {GN_HTTP_DELETE, "/v1/tokens/{name}", "Revoke a limited API token, and end its open requests and sessions",
+     .request = revoke_json, .status = 204, .begin = begin_revoke},
+    {.pattern = NULL},
+};

@@ -1,0 +1,153 @@
+/* rpc/server/access.c - applies the permissions of limited tokens to requests. */
+#include "rpc/server/access.h"
+
+#include "base/os_clock.h"
+#include "rpc/json/problem.h"
+#include "rpc/server/request.h"
+#include "rpc/server/state.h"
+
+#define REVOKED "the token has been revoked"
+
+enum gn_auth_verdict gn_rpc_access_authenticate(struct gn_rpc_task *t)
+{
+    const struct gn_rpc_server *s = t->server;
+    const gn_wall_s now = gn_os_clock_wall();
+    enum gn_auth_verdict verdict = gn_auth_check_right(&t->x->request, &s->secret, now);
+    for (size_t i = 0; verdict == GN_AUTH_NO_TOKEN && i < s->tokens.len; i++) {
+        struct gn_auth_secret secret;
+        gn_tokens_secret(&secret, &s->tokens.items[i], &s->secret);
+        verdict = gn_auth_check_right(&t->x->request, &secret, now);
+        t->limited = verdict != GN_AUTH_NO_TOKEN;
+        t->token_hash = secret.token_hash;
+    }
+    return verdict;
+}
+
+struct gn_auth_secret gn_rpc_access_secret(const struct gn_rpc_task *t)
+{
+    struct gn_auth_secret secret = t->server->secret;
+    if (t->limited)
+        gn_tokens_secret(&secret, &(struct gn_token){.hash = t->token_hash}, &t->server->secret);
+    return secret;
+}
+
+/* ---- Permissions ---- */
+
+static bool reads_everything(const struct gn_token *token)
+{
+    return token->spaces_len == 0 && token->topics_len == 0;
+}
+
+static bool lists_space(const struct gn_token *token, const struct gn_id *space)
+{
+    for (size_t i = 0; i < token->spaces_len; i++)
+        if (gn_id_eq(&token->spaces[i], space))
+            return true;
+    return false;
+}
+
+static bool lists_path_space(const struct gn_rpc_task *t, const struct gn_token *token)
+{
+    struct gn_id space;
+    return gn_rpc_request_space(t, &space, gn_rpc_request_segment(t, "space")) && lists_space(token, &space);
+}
+
+static bool lists_path_topic(const struct gn_rpc_task *t, const struct gn_token *token)
+{
+    for (size_t i = 0; i < token->topics_len; i++)
+        if (gn_slice_eq(token->topics[i], gn_rpc_request_segment(t, "topic")))
+            return true;
+    return false;
+}
+
+bool gn_rpc_access_allows(const struct gn_rpc_task *t, enum gn_rpc_right right)
+{
+    if (!t->limited)
+        return true;
+    const struct gn_token *token = gn_tokens_by_hash(&t->server->tokens, &t->token_hash);
+    if (!token)
+        return false;
+    switch (right) {
+    case GN_RPC_RIGHT_TOKEN:
+        break;
+    case GN_RPC_RIGHT_LOGIN:
+    case GN_RPC_RIGHT_NONE:
+    case GN_RPC_RIGHT_ANY:
+        return true;
+    case GN_RPC_RIGHT_READ:
+        return reads_everything(token);
+    case GN_RPC_RIGHT_SPACE_READ:
+        return reads_everything(token) || lists_path_space(t, token);
+    case GN_RPC_RIGHT_SPACE_WRITE:
+        return !token->read_only && lists_path_space(t, token);
+    case GN_RPC_RIGHT_TOPIC_READ:
+        return reads_everything(token) || lists_path_topic(t, token);
+    case GN_RPC_RIGHT_TOPIC_WRITE:
+        return !token->read_only && lists_path_topic(t, token);
+    }
+    return false;
+}
+
+bool gn_rpc_access_may_read(const struct gn_rpc_task *t, const struct gn_id *space)
+{
+    const struct gn_token *token = t->limited ? gn_tokens_by_hash(&t->server->tokens, &t->token_hash) : NULL;
+    return !t->limited || (token && (reads_everything(token) || lists_space(token, space)));
+}
+
+static const char *why_refused(const struct gn_rpc_task *t)
+{
+    const struct gn_token *token = gn_tokens_by_hash(&t->server->tokens, &t->token_hash);
+    const enum gn_rpc_right right = t->route->right;
+    if (!token)
+        return REVOKED;
+    if (right == GN_RPC_RIGHT_TOKEN)
+        return "a limited token cannot make this request. It requires the token in api.token";
+    if (token->read_only && (right == GN_RPC_RIGHT_SPACE_WRITE || right == GN_RPC_RIGHT_TOPIC_WRITE))
+        return "this token is read-only";
+    return "this token is restricted to certain spaces and topics, and the request is outside them";
+}
+
+bool gn_rpc_access_require(struct gn_rpc_task *t)
+{
+    if (gn_rpc_access_allows(t, t->route->right))
+        return true;
+    t->server->denied++;
+    gn_rpc_task_fail(t, GN_E_PERMISSION, why_refused(t));
+    return false;
+}
+
+/* ---- Revocation ---- */
+
+static void disconnect_task(struct gn_rpc_task *t)
+{
+    char problem[GN_PROBLEM_MAX];
+    if (t->feed.ws) {
+        (void)gn_problem_write(problem, GN_E_AUTH, 0, REVOKED);
+        gn_rpc_feed_send(t, "error", gn_os_clock_wall_ms(), json_loads(problem, 0, NULL));
+        gn_rpc_feed_end(t);
+        return;
+    }
+    if (t->feed.open) { /* Close the feed, so that the error is sent as the last line of the stream. */
+        t->feed.open = false;
+        t->answered = false;
+    }
+    if (!t->answered)
+        gn_rpc_task_fail(t, GN_E_AUTH, REVOKED);
+    else if (!t->x->ended)
+        gn_exchange_abort(t->x);
+}
+
+void gn_rpc_access_disconnect(struct gn_rpc_server *s, const struct gn_id *hash)
+{
+    /* Closing one exchange can free other tasks of the same connection, so the search restarts after each task. */
+    for (struct gn_list_node *at = gn_list_first(&s->tasks); at;) {
+        struct gn_rpc_task *t = GN_CONTAINER_OF(at, struct gn_rpc_task, node);
+        if (t->x && t->limited && !t->revoked && gn_id_eq(&t->token_hash, hash)) {
+            t->revoked = true;
+            disconnect_task(t);
+            at = gn_list_first(&s->tasks);
+        } else {
+            at = gn_list_next(&s->tasks, at);
+        }
+    }
+}

@@ -1,0 +1,24 @@
+/* rpc/server/access.h - authenticates a request, and decides what the request's token permits. */
+#ifndef GN_RPC_SERVER_ACCESS_H
+#define GN_RPC_SERVER_ACCESS_H
+
+#include "rpc/server/auth.h"
+#include "rpc/server/route.h"
+
+/* Checks the request's token or pass. If the credential belongs to a limited token, records that token in the task. */
+enum gn_auth_verdict gn_rpc_access_authenticate(struct gn_rpc_task *t);
+/* Returns the secret of the task's token, with which the task's passes must be signed. */
+struct gn_auth_secret gn_rpc_access_secret(const struct gn_rpc_task *t);
+
+/* Returns true if the task's token grants `right` on the space or topic in the request's path. Returns false if the
+ * token has been revoked since the request arrived. */
+bool gn_rpc_access_allows(const struct gn_rpc_task *t, enum gn_rpc_right right);
+/* Returns true if the task's token may read `space`. */
+bool gn_rpc_access_may_read(const struct gn_rpc_task *t, const struct gn_id *space);
+/* Returns true if the task's token may use the task's route. Otherwise responds with 403 and returns false. */
+bool gn_rpc_access_require(struct gn_rpc_task *t);
+
+/* Ends all requests, watches and WebSockets that were authenticated by the token with this hash. */
+void gn_rpc_access_disconnect(struct gn_rpc_server *s, const struct gn_id *hash);
+
+#endif

@@ -1,0 +1,129 @@
+/* rpc/server/tokens.c - loads, changes and saves the list of limited API tokens. */
+#include "rpc/server/tokens.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/hash.h"
+#include "base/os_file.h"
+#include "base/os_random.h"
+#include "rpc/json/json.h"
+#include "rpc/json/table.h"
+
+#define FORMAT 1U
+#define FILE_MAX ((size_t)32 * 1024 * 1024) /* Fits the longest topic names, even if every byte must be escaped. */
+
+static GN_JSON_TABLE(token_json, struct gn_token, NULL, GN_FIELD(name), GN_FIELD(hash), GN_FIELD(created),
+                     GN_FIELD(read_only), GN_FIELD_VALUES("spaces", spaces, spaces_len, .max = GN_TOKEN_SCOPES_MAX),
+                     GN_FIELD_VALUES("topics", topics, topics_len, .max = GN_TOKEN_SCOPES_MAX));
+
+static GN_JSON_TABLE(file_json, struct gn_tokens, NULL, GN_FIELD(format),
+                     GN_FIELD_LIST("tokens", items, len, token_json, .max = GN_TOKENS_MAX));
+
+void gn_tokens_fini(struct gn_tokens *tokens)
+{
+    gn_json_release(file_json, tokens);
+    json_decref(tokens->doc);
+    *tokens = (struct gn_tokens){.items = NULL};
+}
+
+enum gn_err gn_tokens_parse(struct gn_tokens *out, struct gn_slice text)
+{
+    char detail[GN_JSON_DETAIL_MAX];
+    *out = (struct gn_tokens){.doc = json_loadb((const char *)text.data, text.len, JSON_REJECT_DUPLICATES, NULL)};
+    const json_int_t format = json_integer_value(json_object_get(out->doc, "format"));
+    enum gn_err err = format == FORMAT  ? gn_json_read(file_json, out, detail, out->doc)
+                      : format > FORMAT ? GN_E_VERSION
+                                        : GN_E_INVALID;
+    if (err)
+        gn_tokens_fini(out);
+    return err == GN_E_INVALID ? GN_E_CORRUPT : err;
+}
+
+enum gn_err gn_tokens_load(struct gn_tokens *out, const char *path)
+{
+    uint8_t *text = NULL;
+    size_t len = 0;
+    *out = (struct gn_tokens){.items = NULL};
+    enum gn_err err = gn_os_file_read(gn_alloc_default(), &text, &len, path, FILE_MAX);
+    if (err)
+        return err == GN_E_NOT_FOUND ? GN_OK : err;
+    err = gn_tokens_parse(out, gn_slice_of(text, len));
+    gn_alloc_free(gn_alloc_default(), text);
+    return err;
+}
+
+/* Saves and adopts a list without `removed` and with `added`. Either may be NULL. */
+static enum gn_err change_list(struct gn_tokens *tokens, const struct gn_token *removed, const struct gn_token *added,
+                               const char *path)
+{
+    struct gn_token *items = calloc(tokens->len + 1U, sizeof *items);
+    struct gn_tokens changed = {.items = NULL};
+    char *text = NULL;
+    size_t len = 0, text_len = 0;
+    if (!items)
+        return GN_E_NO_MEMORY;
+    for (size_t i = 0; i < tokens->len; i++)
+        if (&tokens->items[i] != removed)
+            items[len++] = tokens->items[i];
+    if (added)
+        items[len++] = *added;
+    json_t *doc = gn_json_write(file_json, &(struct gn_tokens){.items = items, .len = len, .format = FORMAT});
+    enum gn_err err = gn_json_print(&text, &text_len, doc);
+    json_decref(doc);
+    free(items);
+    if (!err)
+        err = gn_tokens_parse(&changed, gn_slice_of(text, text_len));
+    if (!err)
+        err = gn_os_file_write(path, text, text_len, 0600);
+    gn_json_free_text(text);
+    gn_tokens_fini(err ? &changed : tokens);
+    if (!err)
+        *tokens = changed;
+    return err;
+}
+
+enum gn_err gn_tokens_add(struct gn_tokens *tokens, char text[GN_TOKEN_TEXT_MAX], struct gn_token *token,
+                          const char *path)
+{
+    struct gn_id random;
+    if (gn_tokens_by_name(tokens, gn_slice_str(token->name)))
+        return GN_E_EXISTS;
+    const enum gn_err err = tokens->len < GN_TOKENS_MAX ? gn_os_random_fill(random.b, sizeof random.b) : GN_E_LIMIT;
+    if (err)
+        return err;
+    memcpy(text, GN_TOKEN_PREFIX, sizeof GN_TOKEN_PREFIX);
+    gn_id_print(text + strlen(GN_TOKEN_PREFIX), &random);
+    gn_hash_256(&token->hash, gn_slice_str(text));
+    return change_list(tokens, NULL, token, path);
+}
+
+enum gn_err gn_tokens_remove(struct gn_tokens *tokens, const struct gn_token *token, const char *path)
+{
+    return change_list(tokens, token, NULL, path);
+}
+
+const struct gn_token *gn_tokens_by_name(const struct gn_tokens *tokens, struct gn_slice name)
+{
+    for (size_t i = 0; i < tokens->len; i++)
+        if (gn_slice_eq(gn_slice_str(tokens->items[i].name), name))
+            return &tokens->items[i];
+    return NULL;
+}
+
+const struct gn_token *gn_tokens_by_hash(const struct gn_tokens *tokens, const struct gn_id *hash)
+{
+    for (size_t i = 0; i < tokens->len; i++)
+        if (gn_id_eq(&tokens->items[i].hash, hash))
+            return &tokens->items[i];
+    return NULL;
+}
+
+void gn_tokens_secret(struct gn_auth_secret *out, const struct gn_token *token, const struct gn_auth_secret *node)
+{
+    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 limited pass"),
+                                      gn_slice_of(token->hash.b, sizeof token->hash.b)};
+    out->token_hash = token->hash;
+    gn_hash_pieces(out->pass_key.b, sizeof out->pass_key.b, node->pass_key.b, sizeof node->pass_key.b, pieces,
+                   GN_ARRAY_LEN(pieces));
+}

@@ -1,0 +1,62 @@
+/* rpc/server/tokens.h - API tokens with limited permissions, and the file that stores them.
+ *
+ * The file is JSON and holds only the hash of each token. A change takes effect only after the file has been replaced
+ * durably. All functions must be called on the event loop's thread.
+ */
+#ifndef GN_RPC_SERVER_TOKENS_H
+#define GN_RPC_SERVER_TOKENS_H
+
+#include <jansson.h>
+
+#include "base/id.h"
+#include "base/time.h"
+#include "rpc/server/auth.h"
+
+#define GN_TOKENS_MAX 256U
+#define GN_TOKEN_NAME_MAX 64U
+#define GN_TOKEN_SCOPES_MAX 64U /* The maximum number of spaces, and of topics, for one token. */
+#define GN_TOKEN_PREFIX "gnt_"  /* Lets secret scanners and people recognize a token. */
+#define GN_TOKEN_TEXT_MAX (sizeof GN_TOKEN_PREFIX + GN_ID_TEXT_LEN)
+
+/* A token without spaces and topics can read the entire node, and is always read-only. */
+struct gn_token {
+    const char *name;
+    struct gn_id hash;
+    gn_wall_s created;
+    bool read_only;
+    const struct gn_id *spaces; /* The all-zero id stands for the node's own keys. */
+    size_t spaces_len;
+    const struct gn_slice *topics;
+    size_t topics_len;
+};
+
+/* A zeroed struct is an empty list. Pointers into the list are valid until the list changes. */
+struct gn_tokens {
+    const struct gn_token *items;
+    size_t len;
+    unsigned format;
+    json_t *doc; /* Owns the strings in `items`. */
+};
+
+/* Reads the file at `path`. A missing file is an empty list. Returns GN_E_CORRUPT, GN_E_VERSION or a file error. */
+GN_MUST_CHECK enum gn_err gn_tokens_load(struct gn_tokens *out, const char *path);
+/* Works like gn_tokens_load, on the content of a file. */
+GN_MUST_CHECK enum gn_err gn_tokens_parse(struct gn_tokens *out, struct gn_slice text);
+void gn_tokens_fini(struct gn_tokens *tokens);
+
+/* Creates a random token, writes its text to `text`, and saves its hash with a copy of `token`. Fills token->hash.
+ * Returns GN_E_EXISTS if the name is in use, GN_E_LIMIT if there are GN_TOKENS_MAX tokens, or a file error. */
+GN_MUST_CHECK enum gn_err gn_tokens_add(struct gn_tokens *tokens, char text[GN_TOKEN_TEXT_MAX], struct gn_token *token,
+                                        const char *path);
+/* Removes `token`, which is an element of the list. Returns a file error if the change cannot be saved. */
+GN_MUST_CHECK enum gn_err gn_tokens_remove(struct gn_tokens *tokens, const struct gn_token *token, const char *path);
+
+/* These functions return NULL if there is no such token. */
+const struct gn_token *gn_tokens_by_name(const struct gn_tokens *tokens, struct gn_slice name);
+const struct gn_token *gn_tokens_by_hash(const struct gn_tokens *tokens, const struct gn_id *hash);
+
+/* Derives the values that authenticate `token` and its passes. The key for passes depends on the node's secret, so
+ * the file alone is not enough to forge a pass. */
+void gn_tokens_secret(struct gn_auth_secret *out, const struct gn_token *token, const struct gn_auth_secret *node);
+
+#endif

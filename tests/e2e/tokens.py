@@ -1,0 +1,125 @@
+"""tokens.py - limited API tokens permit only what they name, on every route, and revoking a token ends its streams."""
+import http.client
+import json
+import os
+import re
+
+from libswarm import PATIENCE, Swarm, check, main, wait_for
+from libws import CLOSE, WebSocket
+
+LINES = {"Accept": "application/x-ndjson"}
+# The permissions that each kind of token has on the space and topic "in", and on the space and topic "out".
+READING = {"read", "space-read", "topic-read"}
+KINDS = {
+    "reader": (["--read-only"], READING, READING),
+    "space": (["--space", "in"], {"space-read", "space-write"}, set()),
+    "topic": (["--topic", "in"], {"topic-read", "topic-write"}, set()),
+    "both-read": (["--read-only", "--space", "in", "--topic", "in"], {"space-read", "topic-read"}, set()),
+}
+
+
+def request(node, token, method, target, body=None, headers=None):
+    conn = http.client.HTTPConnection(node.api.removeprefix("http://"), timeout=20 * PATIENCE)
+    fields = {**({"Authorization": f"Bearer {token}"} if token else {}), **(headers or {})}
+    if isinstance(body, dict):
+        body, fields["Content-Type"] = json.dumps(body), "application/json"
+    conn.request(method, target, body, fields)
+    return conn.getresponse()
+
+
+def new_token(node, name, *options):
+    result = node.cli("token", "new", name, *options)
+    check(result.returncode == 0, result.stderr)
+    return result.stdout.decode().strip()
+
+
+def new_pass(node, token, purpose, **more):
+    return json.load(request(node, token, "POST", "/v1/passes", {"for": purpose, **more}))["pass"]
+
+
+def open_websocket(node, secret, path):
+    protocols = {"Sec-WebSocket-Protocol": f"ghostnet.v1, ghostnet.pass.{secret}"}
+    return WebSocket(int(node.api.rsplit(":", 1)[1]), path, timeout=20 * PATIENCE, fields=protocols)
+
+
+def every_route_checks_every_kind_of_token():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        for name in ("in", "out"):
+            node.json("POST", "/v1/spaces", {"name": name})
+        routes = {(method.upper(), path): operation["x-permission"]
+                  for path, methods in node.json("GET", "/openapi.json")["paths"].items() for method, operation in methods.items()}
+        for (method, path), permission in routes.items():
+            check(method == "GET" or permission in ("full", "space-write", "topic-write") or path == "/v1/passes",
+                  f"{method} {path} is open to read-only tokens")
+            check(permission == "full" or not re.search("ticket|token|config|backup", path), f"{path} reveals secrets")
+            check(permission not in ("none", "any", "login") or not path.startswith("/v1/") or path in ("/v1/spaces", "/v1/passes"),
+                  f"{method} {path} is open to all tokens")
+        for name, (options, inside, outside) in KINDS.items():
+            token = new_token(node, name, *options)
+            session = new_pass(node, new_pass(node, token, "login"), "session")
+            for secret, scope, granted in ((token, "in", inside), (token, "out", outside), (session, "in", inside)):
+                for (method, path), permission in routes.items():
+                    target = re.sub(r"\{\w+\}", scope, path)
+                    # The wrong media type makes a permitted write fail with 415, so the write has no effect.
+                    status = request(node, secret, method, target, None, {"Content-Type": "text/plain"}).status
+                    allowed = permission in granted | {"none", "any", "login"}
+                    check(status not in (401, 403) if allowed else status == 403, f"{name}: {method} {target}: {status}")
+            listed = {space["name"] for space in json.load(request(node, token, "GET", "/v1/spaces"))["spaces"]}
+            check(listed == {scope for scope, granted in (("in", inside), ("out", outside)) if "space-read" in granted}, listed)
+            root = node.ask("POST", "/v1/files?name=f", b"secret", {"Content-Type": "application/octet-stream"})[2]
+            path = "/v1/files/" + json.loads(root)["root"]
+            status = request(node, None, "GET", f"{path}?pass={new_pass(node, token, 'path', path=path)}").status
+            check(status == (200 if "read" in inside else 403), f"{name}: a download pass gives {status}")
+
+
+def a_token_is_bound_to_the_space_and_not_to_its_name():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        first, second = (node.json("POST", "/v1/spaces", {"name": name})["id"] for name in ("app", "other"))
+        token = new_token(node, "app", "--space", "app")
+        node.json("PUT", "/v1/names/renamed", {"kind": "space", "id": first})
+        node.json("PUT", "/v1/names/app", {"kind": "space", "id": second})
+        for space, status in (("renamed", 200), (first, 200), ("app", 403), ("own", 403), ("unknown", 403), ("%61pp", 403)):
+            check(request(node, token, "PUT", f"/v1/kv/{space}/a/b", b"x").status == status, space)
+        for body in ({}, {"read_only": True, "spaces": []}, {"spaces": ["unknown"]}, {"topics": [""]}):
+            node.json("POST", "/v1/tokens", {"name": "bad", **body}, expect=(400,))
+        node.json("POST", "/v1/tokens", {"name": "app", "read_only": True}, expect=(409,))
+
+
+def revoking_ends_streams_and_sessions_and_survives_a_crash():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        node.json("POST", "/v1/spaces", {"name": "s"})
+        token, reader = new_token(node, "app", "--space", "s", "--topic", "t"), new_token(node, "reader", "--read-only")
+        with open(os.path.join(node.dir, "tokens.json")) as stored:
+            check(token[4:] not in stored.read(), "the token itself is stored")
+        listener = open_websocket(node, reader, "/v1/topics/t")
+
+        session = new_pass(node, token, "session")
+        streams = [request(node, token, "GET", path, None, LINES) for path in ("/v1/kv/s/watch", "/v1/topics/t")]
+        streams.append(request(node, token, "PUT", "/v1/kv/s/held?hold=1&ttl=3600", b"x"))
+        websocket = open_websocket(node, session, "/v1/kv/s/watch")
+        check(node.cli("token", "revoke", "app").returncode == 0, "the token was not revoked")
+        for stream in streams:
+            check(json.loads(stream.read().splitlines()[-1])["error"]["code"] == "AUTH", "a stream has no final error")
+        check(json.loads(websocket.recv())["data"]["code"] == "AUTH", "the WebSocket has no final error")
+        check(websocket.recv_frame()[0] == CLOSE, "the WebSocket stays open")
+        wait_for("the end of the held key", lambda: node.ask("GET", "/v1/kv/s/held")[0] == 404)
+        listener.send("forbidden")  # The other token's WebSocket is still open, but must not publish.
+        while (event := json.loads(listener.recv()))["type"] == "neighbours":
+            pass
+        check(event["type"] == "refused", f"a read-only token has published: {event}")
+
+        new_token(node, "app", "--space", "s")
+        node.kill()
+        node.start().wait_ready()
+        for secret, status in ((token, 401), (session, 401), (reader, 200)):
+            check(request(node, secret, "GET", "/v1/kv/s").status == status, f"expected {status}")
+        check([json.loads(line)["name"] for line in node.cli("token", "list", "--json").stdout.splitlines()] == ["reader", "app"],
+              "the list of tokens has changed")
+
+
+if __name__ == "__main__":
+    main(every_route_checks_every_kind_of_token, a_token_is_bound_to_the_space_and_not_to_its_name,
+         revoking_ends_streams_and_sessions_and_survives_a_crash)

@@ -1,0 +1,15 @@
+/* tests/fuzz/fuzz_tokens.c - parses damaged token files. A rejected file must leave no tokens. */
+#include "base/check.h"
+#include "rpc/server/tokens.h"
+#include "tests/support/fuzz.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct gn_tokens tokens;
+    const enum gn_err err = gn_tokens_parse(&tokens, gn_slice_of(data, size));
+    GN_CHECK(tokens.len <= (err ? 0 : GN_TOKENS_MAX));
+    for (size_t i = 0; i < tokens.len; i++)
+        GN_CHECK(gn_tokens_by_name(&tokens, gn_slice_str(tokens.items[i].name)) != NULL);
+    gn_tokens_fini(&tokens);
+    return 0;
+}
